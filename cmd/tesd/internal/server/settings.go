@@ -100,7 +100,7 @@ func (o *options) settings() settings {
 		{name: "registry-id", kind: "id", fallback: "tes-registry-v1", remember: true, set: store(&o.cluster.RegistryID, text),
 			help: "id of the default registry; cannot change after the first start"},
 		{name: "history-keep", kind: "N", fallback: "0", remember: true, set: store(&o.cluster.HistoryKeep, wholeNumber[uint64](math.MaxUint64)),
-			help: "number of transactions to keep per registry besides those of the last day, 0 for all; cannot change after the first start"},
+			help: "number of transactions to keep per registry besides those of the last day, 0 for all; after the first start, only a restore changes it"},
 		{name: "state-limit", kind: "size", fallback: autoLimit, set: store(&o.cluster.StateLimit, stateLimit),
 			help: "size of the state in memory, such as 2GiB, from which new versions are refused; auto follows from the memory, and 0 is no limit"},
 		{name: "signing-key-env", kind: "name", fallback: cli.DefaultKeyEnv, remember: true, set: store(&o.signingKeyEnv, text),

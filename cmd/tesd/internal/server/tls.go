@@ -104,8 +104,10 @@ func (o *options) warning() string {
 			lines = append(lines, k.Warning())
 		}
 	}
-	if k := o.security.keepers["raft"]; k != nil && k.CAWarning() != "" { // only the raft port knows the CA
-		lines = append(lines, k.CAWarning())
+	if k := o.security.keepers["raft"]; k != nil { // only the raft port knows the CA
+		if warning := k.CAWarning(); warning != "" {
+			lines = append(lines, warning)
+		}
 	}
 	return strings.Join(lines, "\n")
 }
