@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -63,13 +64,41 @@ func TestFullCluster(t *testing.T) {
 			t.Error("a retry is not replayed")
 		}
 		mustApply(clustertest.Command(fsm.Commit{Reservation: reservation}))
-		before := follower.View().Stamp()
-		<-time.After(2 * time.Minute)
-		if follower.View().Stamp() == before {
-			t.Error("time stands still, so the keys cannot expire")
-		}
 
 		mustApply(fsm.Command{Registry: "filler", Actor: fsm.Anonymous, Op: fsm.DeleteRegistry{}})
 		mustApply(patch("api:a"))
+	})
+}
+
+// TestFullClusterForgetsKeys fills a node with idempotency keys, and then sends nothing. A day later, there is room again.
+func TestFullClusterForgetsKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		var fast atomic.Bool
+		c := clustertest.New(t, 1, func(cfg *cluster.Config) {
+			seeded(cfg)
+			cfg.StateLimit = 100 << 10
+			cfg.Clock = func() time.Time { // so that the test need not simulate a whole day
+				if fast.Load() {
+					return began.Add(10 * time.Since(began))
+				}
+				return time.Now()
+			}
+		})
+		c.Ready()
+		n := c.Nodes[0]
+		var full error
+		for i := 0; full == nil && i < 10_000; i++ {
+			bump := patch("api:a")
+			bump.Key = fmt.Sprint("key", i)
+			_, full = n.Propose(t.Context(), bump)
+		}
+		if !errors.Is(full, cluster.ErrStateFull) {
+			t.Fatalf("filling ends with %v", full)
+		}
+
+		fast.Store(true)
+		<-time.After(3 * time.Hour)
+		mustBump(t, n, "api:a", "after")
 	})
 }

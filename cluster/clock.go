@@ -30,46 +30,65 @@ type clockCheck struct {
 	compared bool // another voter has reported a time; if not, the other fields are zero
 
 	at      time.Time     // when it was made, on the monotonic clock
-	trusted int64         // the time of day then, in Unix milliseconds
-	latest  int64         // the same by the clock that was furthest ahead, which may be this node's
+	trusted time.Time     // the time of day then
+	latest  time.Time     // the same by the clock that was furthest ahead, which may be this node's
 	ahead   time.Duration // of the latest other clock; negative if behind the earliest, and 0 between the two
 }
+
+// Now returns the time by the node's clock, or by those of the other voters if its own is far ahead of them all. Use it to
+// decide whether a token has expired, so that one wrong clock does not lock out the callers of this node.
+func (n *Node) Now() time.Time { return n.clock.now() }
 
 func (g *clockGuard) isChecked() bool { return g.checked.Load() != nil }
 
 // check compares the clock with the times that the other voters have reported. Older releases report none.
 func (g *clockGuard) check(reports map[raft.ServerID]report) {
-	var theirs []int64
+	var theirs []time.Time
 	for _, r := range reports {
 		if r.Time != 0 {
-			theirs = append(theirs, r.Time+time.Since(r.received).Milliseconds())
+			theirs = append(theirs, time.UnixMilli(r.Time).Add(time.Since(r.received)))
 		}
 	}
 	if len(theirs) == 0 {
 		g.checked.Store(&clockCheck{})
 		return
 	}
-	own := g.own().UnixMilli()
-	nearest := min(max(own, slices.Min(theirs)), slices.Max(theirs))
-	result := &clockCheck{compared: true, at: time.Now(), trusted: own, latest: max(own, slices.Max(theirs))}
-	result.ahead = time.UnixMilli(own).Sub(time.UnixMilli(nearest))
+	result := &clockCheck{compared: true, at: time.Now()}
+	own := g.own().Round(0) // without its monotonic reading, which would hide a jump
+	earliest, latest := slices.MinFunc(theirs, time.Time.Compare), slices.MaxFunc(theirs, time.Time.Compare)
+	result.trusted, result.latest = own, latest
+	switch {
+	case own.After(latest):
+		result.ahead, result.latest = own.Sub(latest), own
+	case own.Before(earliest):
+		result.ahead = own.Sub(earliest)
+	}
 	if result.ahead > clockTolerance {
-		result.trusted = nearest
+		result.trusted = latest
 	}
 	g.checked.Store(result)
 }
 
-// stamp returns the timestamp of the entry that follows one with the given timestamp, in Unix milliseconds. Time stands
-// still until the first check, and a forward jump of the clock counts only after the next one.
-func (g *clockGuard) stamp(previous int64) int64 {
-	now := g.own().UnixMilli()
-	switch last := g.checked.Load(); {
-	case last == nil && previous > 0:
-		return previous
-	case last != nil && last.compared:
-		now = min(now, last.trusted+time.Since(last.at).Milliseconds())
+// now returns the time of the node's clock, unless that is later than the last check allows. So a forward jump of the clock
+// counts only after the next check.
+func (g *clockGuard) now() time.Time {
+	own, last := g.own(), g.checked.Load()
+	if last == nil || !last.compared {
+		return own
 	}
-	return max(now, previous)
+	if allowed := last.trusted.Add(time.Since(last.at)); own.After(allowed) {
+		return allowed
+	}
+	return own
+}
+
+// stamp returns the timestamp of the entry that follows one with the given timestamp, in Unix milliseconds. Time stands
+// still until the first check.
+func (g *clockGuard) stamp(previous int64) int64 {
+	if !g.isChecked() && previous > 0 {
+		return previous
+	}
+	return max(g.now().UnixMilli(), previous)
 }
 
 // ahead returns by how much the clock was ahead of all other voters at the last check. It is negative if the clock was behind.
@@ -82,11 +101,11 @@ func (g *clockGuard) ahead() time.Duration {
 
 // stateAhead returns by how much the last timestamp of the log is ahead of every voter's clock, or 0.
 func (g *clockGuard) stateAhead(stamp int64) time.Duration {
-	latest := g.own().UnixMilli()
+	ahead := time.UnixMilli(stamp).Sub(g.own())
 	if last := g.checked.Load(); last != nil && last.compared {
-		latest = max(latest, last.latest+time.Since(last.at).Milliseconds())
+		ahead = min(ahead, time.UnixMilli(stamp).Sub(last.latest.Add(time.Since(last.at))))
 	}
-	return max(time.UnixMilli(stamp).Sub(time.UnixMilli(latest)), 0)
+	return max(ahead, 0)
 }
 
 // warnings returns what is wrong with the clock, and with the last timestamp of the log.

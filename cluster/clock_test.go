@@ -69,6 +69,9 @@ func TestWrongClocks(t *testing.T) {
 					t.Errorf("the last bump is %v ahead of the right time", ahead)
 				}
 				settle()
+				if ahead := time.Until(c.Nodes[0].Current().Now()); ahead > time.Minute && !test.inFuture {
+					t.Errorf("n1 lets tokens expire %v too early", ahead)
+				}
 				if got := c.Nodes[0].Status().Warning; !strings.Contains(got, test.warning) || test.warning == "" && got != "" {
 					t.Errorf("n1 warns of %q, want %q", got, test.warning)
 				}
@@ -78,6 +81,31 @@ func TestWrongClocks(t *testing.T) {
 				got := c.Nodes[0].Status().Warning
 				if strings.Contains(got, "ahead of every clock") != test.inFuture || !test.inFuture && got != "" {
 					t.Errorf("after all clocks are corrected, n1 warns of %q", got)
+				}
+			})
+		})
+	}
+}
+
+// TestWrongClockBesideOlderNodes lets a node lead whose clock is a year ahead. Older releases report no time, which the
+// test imitates with a clock that stands at zero. The node relies on its own clock only if no other voter reports one.
+func TestWrongClockBesideOlderNodes(t *testing.T) {
+	for older, inFuture := range map[string]bool{"n3": false, "n2 n3": true} {
+		t.Run(older, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+					seeded(cfg)
+					switch {
+					case cfg.NodeID == "n1":
+						cfg.Clock = func() time.Time { return time.Now().Add(year) }
+					case strings.Contains(older, cfg.NodeID):
+						cfg.Clock = func() time.Time { return time.UnixMilli(0) }
+					}
+				})
+				c.Ready()
+				settle()
+				if ahead := stampAsLeader(t, c, c.Nodes[0]); (ahead > time.Minute) != inFuture || ahead < -time.Second {
+					t.Errorf("a bump is %v ahead of the right time", ahead)
 				}
 			})
 		})

@@ -306,6 +306,8 @@ func TestPromotionWaits(t *testing.T) {
 		<-time.After(time.Minute)
 		if m := n.Member(); m == nil || m.Voter {
 			t.Errorf("the new node is %+v, want a non-voter", m)
+		} else if want := "it has no vote yet, because node " + away.ID + " does not answer"; !strings.Contains(m.Status.Warning, want) {
+			t.Errorf("the new node warns of %q, want %q", m.Status.Warning, want)
 		}
 		c.Start(away)
 		mustAdd(t, c, away, n, false)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tesd/tesd/cluster"
@@ -188,4 +189,34 @@ func TestDamagedSnapshotIsReplaced(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestSnapshotIsCheckedHourly changes one bit of the snapshot of a node that nobody reads, stops or calls.
+func TestSnapshotIsCheckedHourly(t *testing.T) {
+	t.Parallel()
+	dir := restoredDir(t)
+	pattern := filepath.Join(dir, "snapshots", "*[0-9]", "state.bin")
+	synctest.Test(t, func(t *testing.T) {
+		storage, err := cluster.OpenDir(dir, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := clustertest.New(t, 1, func(cfg *cluster.Config) { cfg.Storage = storage })
+		c.Ready()
+		files, _ := filepath.Glob(pattern)
+		content, err := os.ReadFile(files[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		content[len(content)/2] ^= 1
+		if err := os.WriteFile(files[0], content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		<-time.After(time.Hour + time.Minute)
+		if files, _ = filepath.Glob(pattern); len(files) != 2 {
+			t.Errorf("the node has the snapshots %q, want a new one beside the damaged one", files)
+		}
+		c.Ready()
+	})
 }

@@ -199,7 +199,7 @@ func (c *consensus) role(removed bool) Role {
 func (n *Node) Members(ctx context.Context) []Member {
 	c := n.started()
 	if c == nil {
-		return n.configuredMembers()
+		return n.membersBeforeJoining()
 	}
 	commit := c.raft.CommitIndex() // before the poll, or every member of a busy cluster would seem to be behind
 	members := n.roster.members(ctx, c)
@@ -207,8 +207,9 @@ func (n *Node) Members(ctx context.Context) []Member {
 	return members
 }
 
-// configuredMembers returns the configured peers and this node, which has not joined them yet.
-func (n *Node) configuredMembers() []Member {
+// membersBeforeJoining returns the members as far as [Config.Peers] tells, for a node that has no configuration of raft yet.
+// The peers are the initial voters. This node has no vote until it has joined, even if it is one of them.
+func (n *Node) membersBeforeJoining() []Member {
 	status := n.Status()
 	members := []Member{{ID: n.cfg.NodeID, RaftAddress: n.cfg.RaftAddress, Status: &status, Problem: status.Problem}}
 	for _, p := range n.cfg.Peers {

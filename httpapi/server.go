@@ -88,7 +88,7 @@ type Config struct {
 	Patience       time.Duration // how long a watching client may accept no data; default 5 s
 
 	Version      string           // of this build, for metrics and the OpenAPI document; default "(devel)"
-	Now          func() time.Time // the clock of lifecycles and durations; default time.Now
+	Now          func() time.Time // the clock of expiry, lifecycles and durations; default time.Now
 	NewRequestID func() string    // names requests that come without an id; default 128 random bits
 }
 

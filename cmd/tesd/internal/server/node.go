@@ -70,7 +70,8 @@ func openMember(o options, log hclog.Logger) (*member, error) {
 	o.api.Node, o.api.DefaultRegistry = node, o.cluster.RegistryID
 	o.api.Log, o.api.Version = log, cli.ReadBuild().Version
 	o.api.BackupSent = node.BackupSent
-	o.api.Issuers = oidc.New(log, time.Now)
+	o.api.Now = node.Now
+	o.api.Issuers = oidc.New(log, node.Now)
 	api, err := httpapi.New(o.api)
 	if err != nil {
 		return nil, errors.Join(err, listener.Close(), node.Run(endedContext())) // Run closes the storage
