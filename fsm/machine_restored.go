@@ -9,6 +9,13 @@ import (
 
 // The methods in this file are for a machine that [Restore] has made, before it applies any log.
 
+// upgradeTo raises the level until the state has a feature. It runs all steps of the backfill if that is necessary.
+func (m *Machine) upgradeTo(f feature) {
+	for !m.has(f) {
+		m.upgrade(featureLevel(f))
+	}
+}
+
 // ResetClock sets the time of the state to now, in Unix milliseconds, even if that is earlier. Transactions keep their
 // signed timestamps.
 func (m *Machine) ResetClock(now int64) { m.stamp = now }
@@ -21,6 +28,9 @@ func (m *Machine) SetHistoryKeep(keep uint64) error {
 		if keep == 0 && r.OldestRevision() > 1 {
 			return fmt.Errorf("registry %q has dropped transactions already; to drop no more, give a large number instead of 0", r.ID())
 		}
+	}
+	if keep > 0 { // a backup may omit the ledgers, and the backfill needs the history that is about to be dropped
+		m.upgradeTo(ledgerIsComplete)
 	}
 	m.cluster.HistoryKeep = keep
 	for _, id := range m.names {

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 )
 
@@ -59,6 +60,38 @@ func TestSetHistoryKeep(t *testing.T) {
 		}
 		applyAt(t, m, 2, bump)
 		copyOf(t, m)
+	}
+}
+
+// A backup of plain bumps has no ledger, so the history is the only record of their versions.
+func TestSetHistoryKeepKeepsTheLedger(t *testing.T) {
+	const bumps = 20
+	m := New()
+	applyAt(t, m, 1, Genesis{ClusterID: "c1", RegistryID: "main"}, Upgrade{MaxLevel}, Put{Entity: *bareEntity("app")})
+	for range bumps {
+		applyAt(t, m, 1, Bump{EntityID: "app", Scope: Minor, Ref: "a-commit"})
+	}
+	versions := func(m *Machine) (all []string) {
+		r, _ := m.View().Registry("main")
+		for v, err := range r.Versions(VersionFilter{}) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			all = append(all, v.Version+" "+v.Ref)
+		}
+		return all
+	}
+	want := versions(m)
+
+	m = copyOf(t, m)
+	m.backfillStep = 5 // so that the backfill takes several steps
+	if err := m.SetHistoryKeep(2); err != nil {
+		t.Fatal(err)
+	}
+	m = copyOf(t, m)
+	applyAt(t, m, 2, Upgrade{MaxLevel})
+	if got := versions(m); len(want) != bumps+1 || !slices.Equal(got, want) {
+		t.Errorf("the ledger has %q, want %q", got, want)
 	}
 }
 

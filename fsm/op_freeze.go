@@ -61,9 +61,7 @@ func (r Registry) Frozen() (reason string, frozen bool) {
 // on a machine that [Restore] made, before it applies any log.
 func (m *Machine) FreezeAll(now int64, reason string) {
 	m.stamp = max(m.stamp, now)
-	for !m.has(registriesCanBeFrozen) {
-		m.upgrade(featureLevel(registriesCanBeFrozen))
-	}
+	m.upgradeTo(registriesCanBeFrozen)
 	for r := range m.View().Registries() {
 		Freeze{true, reason}.execute(&draft{m: m, r: r.registry, c: &Command{Actor: System.Actor}})
 	}
