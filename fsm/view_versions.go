@@ -62,7 +62,12 @@ func (r Registry) LastState(id string) (Entity, bool) {
 // MayReturn reports whether an [Apply] may give e's version to the deleted entity with e's id. It is true if there is none.
 func (r Registry) MayReturn(e Entity) bool {
 	s := r.registry.slot(e.ID)
-	return s == nil || !s.gone || r.registry.checkReturn(r.state.level, new(r.registry.inherit(e)), s, true) == nil
+	if s == nil || !s.gone {
+		return true
+	}
+	e = r.registry.inherit(e)
+	schemeIsAvailable := e.Scheme == "" || r.state.has(entitiesHaveSchemes)
+	return schemeIsAvailable && r.registry.checkReturn(r.state.level, &e, s, true) == nil
 }
 
 // Versions iterates over the ledger by entity id, highest version first. It is empty below [LedgerLevel].
