@@ -15,8 +15,9 @@ import (
 // restored cluster gets a new id, because it can have other content at the same revision. Nodes of the first release
 // accept only a revision in If-Match, so the tag is no more than that until the feature level rules them out.
 func (c *call) entityTag(revision uint64) string {
+	const clusterInTagLevel = 3
 	tag := strconv.FormatUint(revision, 10)
-	if view := c.s.node.View(); view.Level() >= 3 {
+	if view := c.s.node.View(); view.Level() >= clusterInTagLevel {
 		tag += "-" + view.Cluster().ClusterID
 		if c.variant != "" {
 			tag += "-" + c.variant

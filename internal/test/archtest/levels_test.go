@@ -35,6 +35,14 @@ func TestRawLevelsAreFound(t *testing.T) {
 		{"plan.go", "_ = p.has(feature(7))", true},
 		{"entity.go", "e.Since(5, more)", true},
 		{"op_legacy.go", "_ = m.level < 8", true},
+		{"plan.go", "_ = (m.level) >= 6", true},
+		{"plan.go", "_ = int(m.level) >= 6", true},
+		{"plan.go", "_ = m.level-1 >= 5", true},
+		{"plan.go", "_ = feature(m.level) >= bumpsUseLedger", true},
+		{"plan.go", "if n := c.Level(); n > 6 {}", true},
+		{"command_kind.go", `_ = spec{"bump", 9, VerbBump}`, true},
+		{"command_kind.go", `_ = spec{"bump", firstCommands, VerbBump}`, false},
+		{"plan.go", "level := c.Level()", false},
 		{"op_lease.go", "_ = frozen && d.m.has(freezeBlocksReopening)", false},
 		{"entity.go", "e.Since(entitiesHaveManyFiles, len(files) > 64)", false},
 		{"op_put.go", "_ = r.checkPut(d.m.level) != nil", false},
@@ -68,7 +76,11 @@ func rawLevels(fset *token.FileSet, file *ast.File) (found []string) {
 			isRaw = isLevel(node.Tag)
 		case *ast.CallExpr:
 			takesFeature := slices.Contains([]string{"has", "Since"}, nameOf(node.Fun)) && len(node.Args) > 0
-			isRaw = takesFeature && (nameOf(node.Args[0]) == "" || isLevel(node.Args[0]))
+			isRaw = takesFeature && !isFeature(node.Args[0])
+		case *ast.CompositeLit: // a row of the table of commands
+			isRaw = nameOf(node.Type) == "spec" && len(node.Elts) > 1 && !isFeature(node.Elts[1])
+		case *ast.AssignStmt: // under another name, a comparison would go unnoticed
+			isRaw = slices.ContainsFunc(node.Rhs, isLevel) && !slices.ContainsFunc(node.Lhs, isLevel)
 		}
 		if isRaw {
 			found = append(found, fmt.Sprintf("%v: use a feature from the table in op_upgrade.go instead of a level", fset.Position(node.Pos())))
@@ -77,16 +89,24 @@ func rawLevels(fset *token.FileSet, file *ast.File) (found []string) {
 	return found
 }
 
-// isLevel reports whether the name of an expression says that it is a level, as in m.level, c.Level() and uint64(MaxLevel).
+// isFeature reports whether an expression can be the name of a feature.
+func isFeature(e ast.Expr) bool { return nameOf(e) != "" && !isLevel(e) }
+
+// isLevel reports whether a name in an expression says that it is a level, as in m.level, c.Level() and uint64(MaxLevel)-1.
 func isLevel(e ast.Expr) bool {
-	name := nameOf(e)
-	if call, ok := e.(*ast.CallExpr); ok {
-		if nameOf(call.Fun) == "uint64" {
-			return isLevel(call.Args[0])
+	switch e := e.(type) {
+	case *ast.ParenExpr:
+		return isLevel(e.X)
+	case *ast.BinaryExpr:
+		return (e.Op == token.ADD || e.Op == token.SUB) && (isLevel(e.X) || isLevel(e.Y))
+	case *ast.CallExpr:
+		if slices.Contains([]string{"int", "int64", "uint", "uint64", "feature"}, nameOf(e.Fun)) {
+			return isLevel(e.Args[0])
 		}
-		name = nameOf(call.Fun)
+		return isLevel(e.Fun)
 	}
-	return strings.HasSuffix(strings.ToLower(name), "level")
+	name := nameOf(e)
+	return strings.HasSuffix(strings.ToLower(name), "level") && !strings.HasPrefix(name, "check")
 }
 
 // nameOf returns the name of an identifier or a field, and "" for other expressions.
