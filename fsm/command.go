@@ -61,11 +61,10 @@ func (c *Command) EntityID() string {
 
 // Check returns the validation errors that do not depend on the state. The machine refuses
 // such a command with INVALID_REQUEST.
-func (c *Command) Check() []Problem { return c.checkFor(true) }
+func (c *Command) Check() []Problem { return c.checkWith(checker{}) }
 
-// checkFor is Check for a state that has all schemes of versions, or only SemVer.
-func (c *Command) checkFor(allSchemes bool) []Problem {
-	ch := checker{semverOnly: !allSchemes}
+// checkWith is Check with a checker that may have the rules of a lower feature level.
+func (c *Command) checkWith(ch checker) []Problem {
 	if c.Kind().spec().target != onCluster {
 		ch.err("", CheckRegistryID(c.Registry))
 	}
@@ -134,8 +133,8 @@ func DecodeCommand(b []byte) (Command, error) {
 	} else if len(b) > 0 {
 		return Command{}, fmt.Errorf("unknown command type %d: %w", kind, ErrNewerFormat)
 	}
-	if op, ok := c.Op.(Upgrade); ok && op.checkSupported() != nil {
-		return Command{}, op.checkSupported()
+	if op, ok := c.Op.(Upgrade); ok && !op.isSupported() {
+		return Command{}, fmt.Errorf("an upgrade to level %d, and this build supports level %d: %w", op.Level, MaxLevel, ErrNewerFormat)
 	}
 	if err := d.Finish(); err != nil {
 		return Command{}, fmt.Errorf("decoding a %v command: %w", kind, err)

@@ -17,7 +17,7 @@ type state struct {
 	cluster   Genesis      // zero until the bootstrap
 	malformed uint64       // commands that could not be read
 
-	// The two clocks never go back, and age never gains more than stamp; see the package comment.
+	// The two clocks never go back, except through ResetClock, and age never gains more than stamp; see the package comment.
 	stamp int64
 	age   int64
 
@@ -33,7 +33,8 @@ type state struct {
 	auditLog   []AuditEntry            // the last MaxAudit entries, whose numbers have no gaps
 
 	// sum adds up the hashes of all registries, slots, holds, idempotency keys, grants, replaced keys and audit entries.
-	// Whoever changes one of those subtracts its old hash, and adds the new one. They keep size up to date likewise.
+	// Whoever changes one of those subtracts its old hash, and adds the new one. The same goes for size,
+	// which omits the few replaced keys.
 	sum  digest.Sum
 	size int // see [View.Size]
 }
@@ -200,7 +201,7 @@ func (s *state) check(c *Command) *Refusal {
 	if refusal := s.checkLevel(c); refusal != nil {
 		return refusal
 	}
-	if problems := c.checkFor(s.has(entitiesHaveSchemes)); problems != nil {
+	if problems := c.checkWith(checker{semverOnly: !s.has(entitiesHaveSchemes)}); problems != nil {
 		return refuseShape(problems)
 	}
 	return nil

@@ -1,10 +1,12 @@
 package fsm
 
-// Grows reports whether a command would add versions, entities or registries if it were applied now. A leader whose memory
-// is full refuses such commands before they reach the log.
+// Grows reports whether a command would add versions, entities or registries if it were applied now. A leader whose memory is full
+// refuses such commands before they reach the log.
 //
 // These commands do not count: a repeat of one that was applied, a deletion, a revert, the steps of a release after its
-// reservation, and everything that concerns the cluster itself. Each of them adds little, or makes room.
+// reservation, and everything that concerns the cluster itself. They must keep working, although they too can add to a full state:
+// each may store a transaction, and one of at most [MaxKeys] idempotency keys. A [Describe] adds the most, in proportion to
+// [MaxDescribeSize], but only while some version lacks details.
 func (m *Machine) Grows(c Command) bool {
 	switch c.Kind() {
 	case KindBatch, KindReserve, KindPut, KindMigrate, KindRecord:

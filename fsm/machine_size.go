@@ -2,9 +2,10 @@ package fsm
 
 // Size returns the counted size of the state, which estimates its live heap in bytes. It takes constant time.
 //
-// The size follows from the content of the state, and not from the allocator. So it is the same on every node and after a
-// restart, and it falls as soon as something is deleted or expires. The exception is that it omits the blocks that a
-// [BlockStore] has taken. It is not part of the state hash, and no command depends on it, so a release may count differently.
+// The size follows from the content of the state, and not from the allocator. So it is the same on every node and after a restart,
+// except that it omits the blocks that a [BlockStore] has taken. It falls as soon as a registry is deleted or something expires.
+// Deleting an entity frees little or nothing, because its slot and its versions stay. The size is not part of the state hash, and
+// no command depends on it, so a release may count differently.
 func (v View) Size() int64 { return int64(v.s.size) }
 
 // An overhead is the memory that something takes besides its text: its structs and its share of trees and maps, on a 64-bit
@@ -46,7 +47,9 @@ func (s *slot) size() int {
 	e := s.def
 	size := slotOverhead + len(s.version)
 	size += textSize(e.ID, e.ParentVersionID, e.DisplayName, e.Description, e.APIEndpointPrefix, e.CLICommandName, e.Scheme)
-	size += textSize(e.ParentVersionID, e.ID) // among the children
+	if !s.gone {
+		size += textSize(e.ParentVersionID, e.ID) // among the children
+	}
 	if e.Group != nil {
 		size += textSize(*e.Group, *e.Group, e.ID) // also among the members
 	}

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"fmt"
 	"strconv"
 
 	"github.com/tesd/tesd/fsm/internal/codec"
@@ -110,13 +109,8 @@ func (u Upgrade) encode(e *codec.Encoder) {
 
 func decodeUpgrade(d *codec.Decoder) Op { return Upgrade{d.Uint()} }
 
-// checkSupported returns [ErrNewerFormat] if this build does not know the level.
-func (u Upgrade) checkSupported() error {
-	if u.Level > MaxLevel {
-		return fmt.Errorf("an upgrade to level %d, and this build supports level %d: %w", u.Level, MaxLevel, ErrNewerFormat)
-	}
-	return nil
-}
+// isSupported reports whether this build knows the rules of the level.
+func (u Upgrade) isSupported() bool { return u.Level <= MaxLevel }
 
 // upgrade raises the level. It stops just below the ledger until a step of the backfill has completed all ledgers.
 func (m *Machine) upgrade(level featureLevel) {

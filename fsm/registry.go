@@ -48,7 +48,7 @@ type registry struct {
 	slotsSize  int                         // the sum of slot.size
 
 	holds  *holds  // nil until the first reservation or revert
-	ledger *ledger // nil until the backfill reaches the registry, and never with ledgerIsComplete
+	ledger *ledger // nil until the backfill reaches it; with ledgerIsComplete, nil only before Machine.insert
 
 	// These are what the state has last counted for the registry. Call state.rehash after a change to bring them up to date.
 	sum  Hash // without the slots and the holds, which are hashed one by one

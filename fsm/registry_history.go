@@ -200,8 +200,8 @@ type attribution struct {
 // severalReasons stands for the reasons of a batch, which only the transaction can match to its versions.
 const severalReasons = "*"
 
-// indexTransaction adds the next transaction of a block to its attributions. Their size also counts the transaction's
-// places in the revisions of its entities, because those expire with the block.
+// indexTransaction adds the next transaction of a block to its attributions. Their size also counts the transaction's places in the
+// revisions of its entities. That is an approximation, because an entity forgets dropped revisions only when it gets new ones.
 func indexTransaction(b *block, t *Transaction) {
 	all := &b.Index
 	reason := t.rawString("reason")
