@@ -9,7 +9,7 @@ import (
 )
 
 // This file has every reason for which a node is not ready, serves no request, or should not lead. [Node.Propose] lists
-// the further reasons for which a single write can fail.
+// the further reasons for which a single write can fail. Package httpapi adds one check, which fails while its server drains.
 
 // Check is the result of one readiness check.
 type Check struct {

@@ -452,3 +452,13 @@ func TestAdministrationIsLogged(t *testing.T) {
 		t.Errorf("logged %+v", got)
 	}
 }
+
+// TestAppliedChangeIsNotDenied lets the read fail that follows a change of the tokens.
+func TestAppliedChangeIsNotDenied(t *testing.T) {
+	h := start(t)
+	h.allow("ci", "", 0, "read")
+	h.node.proposing = func(context.Context) { h.node.readErr = cluster.ErrNoLeader }
+	if body := h.do("DELETE", "/cluster/tokens/ci", "").wantFailure(504, client.CodeOutcomeUnknown); body.Outcome != client.OutcomeUnknown {
+		t.Errorf("the outcome is %q", body.Outcome)
+	}
+}

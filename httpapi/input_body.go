@@ -29,7 +29,7 @@ func body[T any](in *input) *T {
 
 // largeBody is body with a higher limit, for a request that counts against the quota of large requests.
 func largeBody[T any](in *input, limit int64) *T {
-	if in.describing == nil {
+	if in.describing == nil && in.err == nil {
 		in.err = in.c.enterLarge()
 	}
 	v := new(T)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,6 +17,8 @@ func TestReservationID(t *testing.T) {
 	h := start(t)
 	made := decodeAs[client.ReserveResponse](h.post("/version/reservations", `{"scope":"minor","entityId":"global:main"}`))
 	right, wrong := "Tes-Reservation-Id: "+made.TransactionID, "Tes-Reservation-Id: 00000000-0000-8000-8000-000000000000"
+	large := "{" + strings.Repeat(" ", 2<<20) + "}"
+	h.post("/version/reservations/2/progress", large, wrong).wantFailure(404, client.CodeReservationNotFound)
 	for i, verb := range []string{"abandon", "commit"} {
 		h.post("/version/reservations/2/"+verb, "", wrong).wantFailure(404, client.CodeReservationNotFound)
 		h.post("/version/reservations/9/"+verb, "", right).wantFailure(404, client.CodeReservationNotFound)
