@@ -46,7 +46,8 @@ func TestKilledAndPausedNodes(t *testing.T) {
 	l.check()
 }
 
-// TestRollingRestart restarts each node in turn, as an upgrade does. No request fails or waits long.
+// TestRollingRestart restarts each node in turn, as an upgrade does. No request fails or waits long, and the status
+// warns of nothing.
 func TestRollingRestart(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -57,10 +58,16 @@ func TestRollingRestart(t *testing.T) {
 			t.Errorf("%s ended with %v", n.ID, err)
 		}
 		l.servedBy(others(c, n)...)
+		if status, _ := c.Run("status"); strings.Contains(status, "Warning:") {
+			t.Errorf("while %s restarts, the status is\n%s", n.ID, status)
+		}
 		c.Start(n)
 		c.Ready()
 	}
 	l.check()
+	if status, code := c.Run("status", "--strict"); code != 0 {
+		t.Errorf("after the restarts, status --strict exits with %d:\n%s", code, status)
+	}
 	if l.unknown > 0 || l.slowest > 3*time.Second {
 		t.Errorf("%d outcomes are unknown, and the slowest bump took %v", l.unknown, l.slowest)
 	}
