@@ -80,7 +80,7 @@ func (f *NewestFilter) find(registries []TimedRegistry, fewRefs int) iter.Seq[*m
 	return func(yield func(*match) bool) {
 		// The index takes over after the last match, and not after the last skipped key. That key may be a stale one, whose
 		// version is still to come at the same position in another lane.
-		lastMatch := *cmp.Or(f.After, &Position{Timestamp: math.MaxInt64})
+		lastMatch := cmp.Or(f.After, &Position{Timestamp: math.MaxInt64}).withRevision(registries)
 		yieldFromIndex := func() {
 			for _, m := range f.sorted(registries, lastMatch) {
 				if !yield(m) {

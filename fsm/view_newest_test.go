@@ -53,6 +53,23 @@ func checkPages(t *testing.T, timed []fsm.TimedRegistry, filter fsm.VersionFilte
 	}
 }
 
+// TestNewestAfterPositionWithoutRevision builds positions as a program does that was written before they had a revision.
+func TestNewestAfterPositionWithoutRevision(t *testing.T) {
+	m := withVersions(fsm.MaxLevel, 2, 0, nil)
+	bump := inDefault(fsm.Bump{Scope: fsm.Patch, Cascade: true})
+	m.Apply(m.View().Index()+1, fsm.Entry{Stamp: m.View().Stamp() + 1, Commands: []fsm.Command{bump, bump}})
+	timed := updateTimelines(t, make(map[string]fsm.Timeline), m.View())
+	all := sortLedgers(t, timed, fsm.VersionFilter{})
+	if len(all) != 9 {
+		t.Fatalf("got %d versions, want 9", len(all))
+	}
+	for i, v := range all[:len(all)-1] {
+		after := fsm.Position{Timestamp: v.Timestamp, RegistryID: v.RegistryID, EntityID: v.EntityID, Version: v.Version}
+		checkNewestQuery(t, timed, fsm.NewestFilter{After: &after}, all[i+1:])
+	}
+	checkNewestQuery(t, timed, fsm.NewestFilter{After: &fsm.Position{Timestamp: all[0].Timestamp, RegistryID: defaultRegistry}}, all)
+}
+
 // mustApply applies an operation to a registry, in a log entry of its own, and returns its revision.
 func mustApply(t *testing.T, m *fsm.Machine, registry string, op fsm.Op) uint64 {
 	t.Helper()

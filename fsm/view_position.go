@@ -17,7 +17,26 @@ import (
 type Position struct {
 	Timestamp                     int64
 	RegistryID, EntityID, Version string
-	Revision                      uint64
+	Revision                      uint64 // if it is 0, [Newest] looks it up
+}
+
+// withRevision completes a position that has no revision. If the ledger has no such version at that time, the result comes
+// before all versions of its registry and millisecond, so that a query skips none of them.
+func (p Position) withRevision(registries []TimedRegistry) Position {
+	if p.Revision != 0 {
+		return p
+	}
+	p.Revision = math.MaxUint64
+	for _, t := range registries {
+		r := t.Registry.registry
+		if r.id != p.RegistryID || !t.Registry.state.has(ledgerIsComplete) || r.slot(p.EntityID) == nil {
+			continue
+		}
+		if e := r.ledger.find(r.slot(p.EntityID), p.Version); e.timestamp == p.Timestamp {
+			p.Revision = e.revision
+		}
+	}
+	return p
 }
 
 func (r *registry) positionOf(e *ledgerEntry) Position {
