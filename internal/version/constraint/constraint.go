@@ -69,6 +69,9 @@ func npmTerms(text string) (terms []predicate, err error) {
 // otherTerms applies the same operators to a scheme that npm cannot read. Pre-releases match only if a term names one.
 func otherTerms(text string, scheme version.Scheme) (terms []predicate, err error) {
 	text = regexp.MustCompile(`(\S+)\s+-\s+`).ReplaceAllString(text, ">=$1 <=")
+	if strings.HasPrefix(scheme.String(), "calver:") { // PEP 440 would read 2026-02 as a post-release of 2026
+		text = regexp.MustCompile(`[-_]([\dxX*])`).ReplaceAllString(text, ".$1")
+	}
 	prereleases := false
 	for _, m := range regexp.MustCompile(`([<>=]=?|!=|\^|~)?\s*(\S+?)((?:\.[xX*])*)(?:\s+|$)`).FindAllStringSubmatch(text, -1) {
 		operator, operand, wildcard := m[1], m[2], m[3] != ""

@@ -66,6 +66,7 @@ func TestOtherSchemes(t *testing.T) {
 		"numeric":              "1.4.0.9 1.4.0.27 1.5.0.0 2.0.0.0",
 		"pep440":               "0.9 1.0rc1 1.0 1.0.post1 1.0.5 1.1 2.0",
 		"calver:YYYY.0M.MICRO": "2025.12.3 2026.02.0 2026.02.1 2026.10.0",
+		"calver:YYYY-0M-0D":    "2026-01-15 2026-02-10 2026-02-28 2026-03-01",
 	}
 	for _, c := range []struct{ scheme, constraint, want string }{
 		{"counter", ">9", "41 100"},
@@ -81,6 +82,12 @@ func TestOtherSchemes(t *testing.T) {
 		{"pep440", "*", "0.9 1.0 1.0.post1 1.0.5 1.1 2.0"},
 		{"calver:YYYY.0M.MICRO", "2026.02", "2026.02.0 2026.02.1"},
 		{"calver:YYYY.0M.MICRO", ">2026.02.0", "2026.02.1 2026.10.0"},
+		{"calver:YYYY-0M-0D", "2026-02-10", "2026-02-10"},
+		{"calver:YYYY-0M-0D", "2026-02", "2026-02-10 2026-02-28"},
+		{"calver:YYYY-0M-0D", "2026-02-x", "2026-02-10 2026-02-28"},
+		{"calver:YYYY-0M-0D", "<2026-02", "2026-01-15"},
+		{"calver:YYYY-0M-0D", "~2026-02-11", "2026-02-28"},
+		{"calver:YYYY-0M-0D", "2026-02-11 - 2026-03", "2026-02-28 2026-03-01"},
 	} {
 		matches, err := Parse(c.constraint, c.scheme)
 		if err != nil {

@@ -133,10 +133,11 @@ func parseConstraint(flag, text, scheme string) (func(version string) bool, erro
 }
 
 // checkConstraint rejects a constraint that fits no scheme, before the cluster is called.
-func checkConstraint(flag, text string) error {
-	_, err := parseConstraint(flag, text, "semver")
-	if err != nil {
-		_, err = parseConstraint(flag, text, "pep440")
+func checkConstraint(flag, text string) (err error) {
+	for _, scheme := range []string{"semver", "pep440", "calver:YYYY"} {
+		if _, err = parseConstraint(flag, text, scheme); err == nil {
+			break
+		}
 	}
 	return err
 }
