@@ -3,6 +3,7 @@ package httpapi
 import (
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/client"
@@ -10,10 +11,10 @@ import (
 	"github.com/tesd/tesd/internal/auth/oidc"
 )
 
-// tokens returns all tokens.
+// tokens returns all tokens. Until somebody limits anonymous, it has no grant and may do everything.
 func (c *call) tokens(view fsm.View) (*response, error) {
 	list := client.TokensResponse{Tokens: []client.Token{}}
-	if view.AccessChanges() == 0 {
+	if !slices.ContainsFunc(view.Grants(), func(g *fsm.Grant) bool { return g.Name == fsm.Anonymous }) {
 		list.Tokens = append(list.Tokens, client.Token{Name: fsm.Anonymous, Allow: []string{string(fsm.VerbAdmin)}})
 	}
 	for _, g := range view.Grants() {
@@ -23,6 +24,7 @@ func (c *call) tokens(view fsm.View) (*response, error) {
 			})
 		}
 	}
+	slices.SortFunc(list.Tokens, func(a, b client.Token) int { return strings.Compare(a.Name, b.Name) })
 	return jsonResponse(list)
 }
 

@@ -44,7 +44,7 @@ export default class Access extends View {
   async load() {
     /** @type {Data} */
     const data = Object.assign({}, ...await Promise.all(['tokens', 'trusts', 'audit'].map((list) => api.json(`/cluster/${list}`))))
-    // Until somebody limits anonymous, it may do everything, but the cluster need not list it.
+    // Until somebody limits anonymous, it may do everything. Nodes up to 0.5.0 omit it once there is another token.
     if (!data.tokens.some(({ name }) => name === anonymous)) data.tokens.unshift({ name: anonymous, allow: ['admin'] })
     return data
   }
