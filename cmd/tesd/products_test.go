@@ -133,6 +133,26 @@ func TestFromEntityAfterEveryStep(t *testing.T) {
 	}
 }
 
+// TestFromEntityKeepsSideBranchAside renames an entity whose highest version is a pre-release of a side branch.
+func TestFromEntityKeepsSideBranchAside(t *testing.T) {
+	t.Parallel()
+	s := newProductSession(t, `[{id: auth, currentVersion: "1.7.0"}, {id: early, currentVersion: "1.7.0"}, {id: late, currentVersion: "1.7.0"}]`)
+	s.run("bump preminor auth --preid rc --ref c180")
+	side := client.RecordRequest{
+		Versions: []client.RecordedVersion{{EntityID: "auth", Version: "2.0.0-next.0", Ref: "c200"}},
+		Source:   &client.Source{Commit: "c200", Side: true},
+	}
+	if _, err := s.Client().Record(t.Context(), side); err != nil {
+		t.Fatal(err)
+	}
+	s.run("record early --from-entity auth", "delete auth", "record late --from-entity auth")
+	for _, id := range []string{"early", "late"} {
+		if diff := cmp.Diff(s.ledger("auth"), s.ledger(id)); diff != "" || s.Version(id) != "1.8.0-rc.0" {
+			t.Errorf("%s is at %s, want 1.8.0-rc.0 (-auth +%[1]s):\n%[3]s", id, s.Version(id), diff)
+		}
+	}
+}
+
 // TestReleaseThatCannotStoreContents follows the advice of a release whose last step has failed.
 func TestReleaseThatCannotStoreContents(t *testing.T) {
 	t.Parallel()

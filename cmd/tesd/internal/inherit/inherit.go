@@ -29,12 +29,17 @@ type Plan struct {
 	Released   []client.RecordedVersion // versions to record
 	Unreleased []string                 // versions to reserve and abandon, which takes them without making them current
 	Clashes    []string                 // versions that both entities have handed out, independently of each other
+	Unshipped  string                   // the version that stays current, if the old entity has not released it
 
 	id      string
 	oldID   string
 	floor   string   // a version below the unreleased ones, so that those below the current version can be reserved
 	open    []uint64 // reservations that an interrupted run has not abandoned
 	details []client.DescribedVersion
+
+	// The last sideCount versions of Released are pre-releases of side branches. sideSource keeps them from becoming current.
+	sideCount  int
+	sideSource *client.Source
 }
 
 // NewPlan compares the versions of an entity with those of an old one, which may have been deleted. It writes nothing, and
@@ -48,9 +53,8 @@ func NewPlan(ctx context.Context, c *client.Client, id, oldID string) (*Plan, er
 	if err != nil {
 		return nil, err
 	}
-	_, err = c.Entity(ctx, oldID)
-	oldExists := err == nil
-	if err != nil && !errors.Is(err, client.ErrNotFound) {
+	oldCurrent, oldExists, err := lastCurrent(ctx, c, oldID)
+	if err != nil {
 		return nil, err
 	}
 	old, err := readLedger(ctx, c, oldID)
@@ -84,9 +88,76 @@ func NewPlan(ctx context.Context, c *client.Client, id, oldID string) (*Plan, er
 		}
 		existing := byKey[parsed.Key()]
 		p.add(v, existing, existing.Version == created.Version)
+		if v.State != "released" && existing.Version == resp.Entity.CurrentVersion && !slices.Contains(p.Clashes, v.Version) {
+			p.Unshipped = existing.Version
+		}
+	}
+	if err := p.findSideReleases(ctx, c, scheme, oldCurrent); err != nil {
+		return nil, err
+	}
+	if promoted := p.promoted(); len(promoted) > 0 && isAbove(scheme, promoted[len(promoted)-1].Version, p.Unshipped) {
+		p.Unshipped = ""
 	}
 	return p, nil
 }
+
+func isAbove(scheme version.Scheme, a, b string) bool {
+	return version.Adopt(scheme, a).Compare(version.Adopt(scheme, b)) > 0
+}
+
+// lastCurrent returns the current version of an entity, or the one at which it was deleted. That is empty if the history no
+// longer has it.
+func lastCurrent(ctx context.Context, c *client.Client, id string) (current string, exists bool, _ error) {
+	resp, err := c.Entity(ctx, id)
+	if err == nil {
+		return resp.Entity.CurrentVersion, true, nil
+	} else if !errors.Is(err, client.ErrNotFound) {
+		return "", false, err
+	}
+	// Releases that were running can end after the deletion.
+	for event, err := range c.Events(ctx, client.HistoryOptions{EntityID: id, Last: 20}) {
+		if err != nil {
+			return "", false, err
+		}
+		for _, change := range event.Changes {
+			if change.EntityID == id && change.NewVersion == nil {
+				current = *change.OldVersion
+			}
+		}
+	}
+	return current, false, nil
+}
+
+// findSideReleases looks for pre-releases above the old entity's current version, as a repository makes them on a side branch.
+// Only a repository can record them so, and that makes it the owner of the new entity, unless that has an owner.
+func (p *Plan) findSideReleases(ctx context.Context, c *client.Client, scheme version.Scheme, oldCurrent string) error {
+	count := 0
+	for _, v := range slices.Backward(p.Released) {
+		if oldCurrent == "" || !isAbove(scheme, v.Version, oldCurrent) || !version.Adopt(scheme, v.Version).IsPrerelease() {
+			break
+		}
+		count++
+	}
+	if count == 0 {
+		return nil
+	}
+	resp, err := c.Owners(ctx)
+	if err != nil {
+		return err
+	}
+	for _, id := range []string{p.oldID, p.id} {
+		for _, owner := range resp.Owners {
+			if slices.Contains(owner.Entities, id) {
+				p.sideCount = count
+				p.sideSource = &client.Source{Repository: owner.Repository, Commit: owner.Commit, Side: true}
+			}
+		}
+	}
+	return nil
+}
+
+// promoted returns the released versions that can become current.
+func (p *Plan) promoted() []client.RecordedVersion { return p.Released[:len(p.Released)-p.sideCount] }
 
 // readLedger returns all versions of an entity, highest first.
 func readLedger(ctx context.Context, c *client.Client, id string) (list []client.ReleaseInfo, _ error) {
@@ -146,7 +217,7 @@ func isSameRelease(old, own client.ReleaseInfo) bool {
 	return old.ReleaseTimestamp == "" || old.ReleaseTimestamp == own.ReleaseTimestamp
 }
 
-// Run takes the steps. The highest released version comes after all others, so an entity that has reached it skips them all.
+// Run takes the steps. The version that becomes current comes after all others, so an entity that has reached it skips them all.
 func (p *Plan) Run(ctx context.Context, c *client.Client) error {
 	for _, reservation := range p.open {
 		if _, err := c.Abandon(ctx, reservation, client.AbandonRequest{}); err != nil {
@@ -158,13 +229,24 @@ func (p *Plan) Run(ctx context.Context, c *client.Client) error {
 			return err
 		}
 	}
-	for versions := range slices.Chunk(p.Released, recordSize) {
-		if _, err := c.Record(ctx, client.RecordRequest{Versions: versions}); err != nil {
-			return err
-		}
+	promoted := p.promoted()
+	if err := record(ctx, c, p.Released[len(promoted):], p.sideSource); err != nil {
+		return err
+	}
+	if err := record(ctx, c, promoted, nil); err != nil {
+		return err
 	}
 	for _, request := range wire.SplitDescribed(p.details) {
 		if _, err := c.Describe(ctx, request); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func record(ctx context.Context, c *client.Client, all []client.RecordedVersion, source *client.Source) error {
+	for versions := range slices.Chunk(all, recordSize) {
+		if _, err := c.Record(ctx, client.RecordRequest{Versions: versions, Source: source}); err != nil {
 			return err
 		}
 	}

@@ -139,6 +139,10 @@ func recordFrom(ctx context.Context, r *cli.Remote, id, old string, dryRun bool)
 			r.Tell("tesd: warning: %s and %s have both handed out %s. Check that one release has not replaced the other.\n",
 				id, old, strings.Join(plan.Clashes, ", "))
 		}
+		if plan.Unshipped != "" {
+			r.Tell("tesd: warning: %s stays at %s, which is a failed, running or reverted version of %s. Bump %[1]s before anything uses that version.\n",
+				id, plan.Unshipped, old)
+		}
 		verb := "would skip"
 		if !dryRun {
 			verb = "will skip"
