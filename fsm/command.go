@@ -31,6 +31,7 @@ type Op interface {
 	// appendRequest appends the request as canonical JSON, with defaults filled in. Receipts contain
 	// these bytes, and an idempotency key is compared by their hash. So leave out a field that a later
 	// level added when it is absent: a request from before the upgrade must give the same bytes.
+	// A command that has no fields, or no use for an idempotency key, appends nothing.
 	appendRequest(dst []byte) []byte
 }
 
@@ -87,6 +88,7 @@ const (
 	commandFlags codec.Flags = 1<<iota - 1 // all of them
 )
 
+// encode returns the encoder, because that has both the bytes and the feature level that they need.
 func (c *Command) encode(dst []byte) codec.Encoder {
 	e := codec.Encoder{Buf: dst, Level: uint64(c.Kind().spec().needs)}
 	if dst == nil {
@@ -113,7 +115,7 @@ func (c *Command) encode(dst []byte) codec.Encoder {
 func DecodeCommand(b []byte) (Command, error) {
 	d := codec.Decoder{Buf: b}
 	kind := Kind(d.Byte())
-	if kind == KindBump { // the state keeps strings of other commands, which would keep the whole text
+	if kind == KindBump { // its strings share one allocation; the state keeps those of other kinds, and each would pin all of it
 		d.Text = string(b)
 	}
 	c := Command{
@@ -130,7 +132,7 @@ func DecodeCommand(b []byte) (Command, error) {
 	}
 	if decode := kind.spec().decode; decode != nil {
 		c.Op = decode(&d)
-	} else if len(b) > 0 {
+	} else if len(b) > 0 { // an empty command is not newer but malformed, as Finish reports
 		return Command{}, fmt.Errorf("unknown command type %d: %w", kind, ErrNewerFormat)
 	}
 	if op, ok := c.Op.(Upgrade); ok && !op.isSupported() {
@@ -142,8 +144,8 @@ func DecodeCommand(b []byte) (Command, error) {
 	return c, nil
 }
 
-// requestHash returns a hash of what the command asks for. Two commands with the same idempotency key
-// must have the same. request is the result of appendRequest.
+// requestHash returns a hash of what the command asks for, so that an idempotency key cannot be reused for something else. request
+// is the result of appendRequest, which lacks the conditions IfMatch and CreateOnly.
 func (c *Command) requestHash(request []byte) (hash [16]byte) {
 	d := digest.New("tesd request").Uint(uint64(c.Kind())).String(c.Registry).Bool(c.IfMatch != nil)
 	if c.IfMatch != nil {

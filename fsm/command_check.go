@@ -83,7 +83,8 @@ func (c *checker) require(ok bool, path, message string) {
 	}
 }
 
-// version checks a version whose scheme is not known yet.
+// version checks a version before its entity, and so its scheme, is known. It passes if some scheme may read it. Otherwise the
+// problem is the one that SemVer has with it.
 func (c *checker) version(path, s string) {
 	if _, err := ParseVersion(s); c.semverOnly || !version.Plausible(s) {
 		c.err(path, err)
@@ -91,6 +92,7 @@ func (c *checker) version(path, s string) {
 	c.text(path, s, MaxText)
 }
 
+// from checks the optional [Bump.From].
 func (c *checker) from(s string) {
 	if s == "" {
 		return

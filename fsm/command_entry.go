@@ -77,7 +77,7 @@ func JoinEntry(stamp int64, commands [][]byte) ([]byte, error) {
 	flags := byte(0)
 	if body := e.Buf[headerSize:]; len(e.Buf) > compressAbove {
 		flags = flagDeflate
-		e = codec.Encoder{Buf: make([]byte, headerSize, len(body)/4)}
+		e = codec.Encoder{Buf: make([]byte, headerSize, len(body)/4)} // a guess at the compressed size
 		e.Uint(uint64(len(body)))
 		e.Fixed(deflate(body))
 	}
@@ -152,6 +152,7 @@ func (malformed) check(*checker)                  {}
 func (malformed) encode(*codec.Encoder)           {}
 func (malformed) appendRequest(dst []byte) []byte { return dst }
 
+// unreadable returns the entry that stands for one whose body cannot be read; see [DecodeEntry].
 func unreadable() Entry { return Entry{Commands: []Command{{Op: malformed{}}}} }
 
 // checksum returns the CRC-32C of the joined parts.
@@ -171,7 +172,7 @@ func deflate(src []byte) []byte {
 	return out.Bytes()
 }
 
-// inflate decompresses src, which must give size bytes.
+// inflate decompresses src, which must give size bytes. It reads at most one byte more, so forged data cannot fill the memory.
 func inflate(src []byte, size uint64) ([]byte, error) {
 	if size > maxBody {
 		return nil, codec.ErrMalformed

@@ -111,7 +111,7 @@ func (k Kind) spec() spec {
 	return spec{}
 }
 
-// Kinds returns the kinds that a transaction can have. Administrative commands go to the audit log instead.
+// Kinds returns the kinds that a transaction can have. Renewals and administrative commands make no transaction.
 func Kinds() (kinds []Kind) {
 	for k := range maxKind + 1 {
 		if s := k.spec(); s.target != onCluster && s.verb != VerbAdmin && k != kindRenew {

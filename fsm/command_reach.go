@@ -1,10 +1,11 @@
 package fsm
 
-// A reachingOp may change more than one entity.
+// A reachingOp may change more than one entity. reach estimates how many, or the equivalent in work; see [View.Reach].
 type reachingOp interface{ reach(r *registry) int }
 
-// typicalReach is the estimate for commands whose size only the history knows.
-const typicalReach = 256
+// guessReach is the reach of a command that acts on an earlier transaction. Reading that transaction would cost too much for
+// an estimate, so it assumes a large release.
+func (r *registry) guessReach() int { return min(r.entities, 256) }
 
 // Reach quickly estimates how many entities a command may change. Nodes use it to limit the work in one log entry.
 //
@@ -27,7 +28,8 @@ func (b Batch) reach(r *registry) (sum int) {
 	return sum
 }
 
-// reach counts a cascade of more than maxReach entities as the whole registry.
+// reach follows the cascade through groups, children and dependents, without choosing versions. To stay cheap, it gives up after
+// maxReach entities and assumes the whole registry.
 func (b Bump) reach(r *registry) int {
 	const maxReach = 1024
 	if b.EntityID == "" && b.Targets == nil {

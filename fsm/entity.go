@@ -112,7 +112,7 @@ func (e *Entity) SetDefaults(given func(name string) bool) {
 	}
 }
 
-// scheme returns the entity's scheme. [Entity.Check] reports an unknown one.
+// scheme returns the entity's scheme. For an unknown one, which [Entity.Check] refuses anyway, it returns SemVer.
 func (e *Entity) scheme() version.Scheme {
 	if scheme, err := version.ParseScheme(e.Scheme); err == nil {
 		return scheme
@@ -275,7 +275,7 @@ func decodeEntity(d *codec.Decoder) Entity {
 	x.Files = decodeFiles(d, MaxFiles)
 	if flags.Has(entityHasMoreFiles) {
 		more := decodeFiles(d, MaxPlaces-MaxFiles)
-		if len(x.Files) < MaxFiles || len(more) == 0 {
+		if len(x.Files) < MaxFiles || len(more) == 0 { // encode never splits the files like this
 			d.Fail()
 		}
 		x.Files = append(x.Files, more...)
@@ -286,7 +286,7 @@ func decodeEntity(d *codec.Decoder) Entity {
 			x.DependsOn[i].ID = d.String()
 			x.DependsOn[i].From = d.String()
 		}
-		if len(x.DependsOn) == 0 {
+		if len(x.DependsOn) == 0 { // encode would not have set the flag
 			d.Fail()
 		}
 	}
@@ -346,9 +346,7 @@ func (e *Entity) Check() []Problem {
 	for i := range e.Files {
 		f := &e.Files[i]
 		file := checker{}
-		if f.Path == "" {
-			file.add("path", "is empty")
-		}
+		file.require(f.Path != "", "path", "is empty")
 		file.text("path", f.Path, MaxText)
 		file.text("pattern", f.Pattern, MaxPattern)
 		file.text("replacement", f.Replacement, MaxText)

@@ -14,7 +14,7 @@ type Dependency struct {
 	From string `json:"from" default:"patch" doc:"The smallest step of the other entity that counts: patch, minor or major."`
 }
 
-// from returns From as a scope. It has been checked.
+// from returns From as a scope. It cannot fail, because checkStep has accepted From before the entity was stored.
 func (d Dependency) from() Scope {
 	scope, _ := ParseScope(d.From)
 	return scope

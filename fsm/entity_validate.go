@@ -106,7 +106,8 @@ func ValidateEntity(e *Entity) Report {
 	return r
 }
 
-// checkSpelling says how a version is read that is not strict SemVer. A date may have been meant, for example.
+// checkSpelling tells the user how tesd reads a version that is not strict SemVer, because a date, for example, may have been
+// meant.
 func (r *Report) checkSpelling(e *Entity) {
 	v, err := ParseVersion(e.CurrentVersion)
 	if err != nil || IsStrict(e.CurrentVersion) || e.scheme() != (version.SemVer{}) {

@@ -54,7 +54,7 @@ const (
 
 func newLedger() *ledger { return &ledger{records: packed.New()} }
 
-// clone takes constant time.
+// clone returns a copy that the machine may change while views read the original. It takes constant time.
 func (l *ledger) clone() *ledger {
 	if l == nil {
 		return nil
@@ -205,7 +205,8 @@ func (e *ledgerEntry) recordKey() string {
 	return tableVersions + e.id + separator + invert(e.key) + e.text
 }
 
-// invert reverses the order of strings of which none is a prefix of another.
+// invert reverses the order of version keys, so that a scan finds the highest first. That works because no key is a prefix of
+// another.
 func invert(key string) string {
 	b := []byte(key)
 	for i := range b {
@@ -299,7 +300,7 @@ func (l *ledger) entries(prefix, start string) iter.Seq[ledgerEntry] {
 	}
 }
 
-// between iterates over the versions of an entity within the bounds of lines, highest first.
+// between iterates over the versions of an entity whose keys are between low and high, highest first; see [version.Line.Bounds].
 func (l *ledger) between(id, low, high string) iter.Seq[ledgerEntry] {
 	return func(yield func(ledgerEntry) bool) {
 		for e := range l.entries(id+separator, invert(high)) {
@@ -327,7 +328,8 @@ func (l *ledger) find(s *slot, text string) ledgerEntry {
 	return found
 }
 
-// search applies the entity and the page of a filter, and narrows the rest down by the best index.
+// search iterates over the entries of a filter's entity that follow its previous page. With a ref, it scans only the candidates of
+// the ref index. The caller applies the rest of the filter; see [VersionFilter.matches].
 func (r *registry) search(f VersionFilter) iter.Seq[ledgerEntry] {
 	within, start := r.keyPrefixOf(f), r.keyAfter(f.After)
 	prefixes := []string{within}
@@ -365,7 +367,8 @@ func (r *registry) keyPrefixOf(f VersionFilter) string {
 	return prefix
 }
 
-// keyAfter returns the start for [ledger.entries] that follows ENTITY@VERSION. Any other text is its own start.
+// keyAfter returns where [ledger.entries] resumes after ENTITY@VERSION. Appending the separator, the lowest byte, gives the first
+// key above that of the version. Text that names no known entity is compared with the keys as it is.
 func (r *registry) keyAfter(last string) string {
 	at := strings.LastIndexByte(last, '@')
 	if at <= 0 || r.slot(last[:at]) == nil {
@@ -380,7 +383,7 @@ func (s *slot) ledgerEntry(text string) ledgerEntry {
 	return ledgerEntry{id: s.def.ID, key: s.parse(text).Key(), text: text}
 }
 
-// put adds or updates an entry. Use setRef to change its ref.
+// put adds or updates an entry. Use setRef to change its ref, or the index would keep the old one.
 func (l *ledger) put(e ledgerEntry) {
 	l.set(e.recordKey(), e.value())
 	l.indexRef(e, []byte{})
@@ -399,7 +402,8 @@ func (l *ledger) setRef(e *ledgerEntry, ref string) {
 	}
 }
 
-// rekey sorts the versions of an entity by its new scheme.
+// rekey sorts the versions of an entity by its new scheme, so that none of them becomes free. It changes the records only after the
+// scan, and removes all old keys before it writes new ones.
 func (l *ledger) rekey(old, s *slot) {
 	var moved []ledgerEntry
 	for e := range l.entries(s.def.ID+separator, "") {

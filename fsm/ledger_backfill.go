@@ -59,7 +59,7 @@ type filler struct {
 func (f *filler) history() bool {
 	for reader := f.reader(); f.next <= f.registry.revision && f.budget > 0; {
 		t := intact(reader.transaction(f.next))
-		posting{f.registry.ledger, f.Registry, &t, func(string) bool { return true }}.post()
+		posting{f.registry.ledger, f.Registry, &t, func(string) bool { return true }}.post() // advances f.next
 		f.budget -= 1 + len(t.Versions())
 	}
 	return f.next > f.registry.revision
@@ -126,7 +126,8 @@ func (f *filler) enter(v *reservation, state VersionState, revision uint64) {
 	}
 }
 
-// setHorizons notes the versions at which the entities of a transaction first appear in a truncated history.
+// setHorizons notes the version that each entity of a transaction had before it, or was created with. In a truncated history, the
+// first such version is the oldest that is known; see [ledger.horizon].
 func (p posting) setHorizons() {
 	for _, c := range p.t.Changes {
 		s := p.view.registry.slot(c.EntityID)
@@ -137,7 +138,7 @@ func (p posting) setHorizons() {
 	}
 }
 
-// setHorizon keeps the first horizon of an entity.
+// setHorizon sets the horizon of an entity unless it has one. The backfill goes forward in time, so the first is the oldest.
 func (l *ledger) setHorizon(s *slot, text string) {
 	if key := tableHorizons + s.def.ID; l.records.Get(key) == nil {
 		l.set(key, []byte(text))

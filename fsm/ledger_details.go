@@ -77,6 +77,7 @@ func (s *storedDetails) requirements() iter.Seq2[uint64, []byte] {
 // key identifies the package in the ledger. It differs from every entity id, so the two can share the ordinals.
 func (p Package) key() string { return p.Name + separator + p.Ecosystem }
 
+// packageOf returns the package whose [Package.key] was interned as an ordinal.
 func (l *ledger) packageOf(ordinal uint64) Package {
 	name, ecosystem, _ := strings.Cut(l.entityID(ordinal), separator)
 	return Package{ecosystem, name}
@@ -119,7 +120,7 @@ func (a *annotator) addDetails(details *Details, stored *storedDetails) (err err
 	for ordinal, text := range stored.requirements() {
 		details.Requires = append(details.Requires, Requirement{l.packageOf(ordinal), string(text)})
 	}
-	if body.notes.revision >= a.registry.oldest {
+	if body.notes.revision >= a.registry.oldest { // else there are no notes, or they have expired
 		details.Notes, err = a.readNotes(body.notes)
 	}
 	return err
@@ -136,7 +137,7 @@ func (a *annotator) readNotes(at notesLocation) (string, error) {
 		a.described = t
 	}
 	rest := Transaction{Request: a.described.Request}
-	for range at.index {
+	for range at.index { // skip the notes of the versions before it
 		_, rest.Request, _ = bytes.Cut(rest.Request, []byte(`"notes":"`))
 	}
 	quoted := rest.rawString("notes")

@@ -43,7 +43,8 @@ func (v View) Leases() iter.Seq[HeldLease] {
 	}
 }
 
-// HasLeases reports whether a run holds a lease on one of the registry's releases.
+// HasLeases reports whether a run holds a lease on one of the registry's releases. Only open reservations have leases, so most
+// registries need no scan of the ledger.
 func (r Registry) HasLeases() bool {
 	open, _ := r.OpenReservations()
 	return open > 0 && r.state.has(releasesHaveState) && r.registry.ledger.uses(tableLeases)
@@ -83,7 +84,8 @@ func (l *ledger) runs(number uint64) (runs []string) {
 	return runs
 }
 
-// grantLease starts or renews a lease, and stores the release.
+// grantLease starts or renews a lease with the release's next serial number, which outdates an expiry that is under way. A renewed
+// lease keeps its first number, by which [ledger.runs] sorts. It also stores the release.
 func (l *ledger) grantLease(r *release, lease Lease) {
 	r.serial++
 	l.putRelease(r)
@@ -119,7 +121,7 @@ func (d *draft) leave(op Abandon, outcome Outcome) (stays bool) {
 	return others > 0
 }
 
-// changeLedger changes the ledger without a transaction.
+// changeLedger changes the ledger without a transaction, for a lease that does not belong in the history.
 func (d *draft) changeLedger(change func(*ledger)) {
 	d.r = d.m.writable(d.r)
 	change(d.r.ledger)

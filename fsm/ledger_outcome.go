@@ -17,13 +17,12 @@ type Failure struct {
 	ExitStatus uint64 // of the command that has failed; 0 if there is none
 }
 
-// maxStep is the length of the longest name of a step.
-const maxStep = 32
+const maxStepLength = 32
 
 func (f Failure) check(c *checker) {
 	const letters = "abcdefghijklmnopqrstuvwxyz0123456789-"
-	if f.Step == "" || len(f.Step) > maxStep || strings.Trim(f.Step, letters) != "" {
-		c.add("failure.step", "must have 1 to %d characters of a-z 0-9 -", maxStep)
+	if f.Step == "" || len(f.Step) > maxStepLength || strings.Trim(f.Step, letters) != "" {
+		c.add("failure.step", "must have 1 to %d characters of a-z 0-9 -", maxStepLength)
 	}
 	if f.EntityID != "" {
 		c.err("failure.entityId", CheckEntityID(f.EntityID))
@@ -106,7 +105,7 @@ func (d *draft) outcomeAfter(op Abandon) Outcome {
 		return Outcome{}
 	}
 	o := l.outcome(op.Reservation)
-	if op.Run == "" && !op.Reuse {
+	if op.Run == "" && !op.Reuse { // an abandon without a run comes from a person
 		o.Dismissed = true
 	}
 	// A run that has lost its lease must not speak for a later run, whether that one is running, has failed or was killed.
@@ -139,7 +138,8 @@ const (
 	StatusCommitted  ReleaseStatus = "committed"
 )
 
-// status derives the status of a release from the state. No command depends on it.
+// status derives the status of a release from the state. An abandoned release counts as failed while it has a version that is still
+// worth releasing. No command depends on the status.
 func (r *registry) status(v *reservation, release *release) ReleaseStatus {
 	switch {
 	case v.state == Open:

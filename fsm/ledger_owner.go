@@ -69,7 +69,8 @@ func (s *Source) appendJSON(dst []byte) []byte {
 	return o.Close()
 }
 
-// promotes reports whether a version that is released from the source becomes current. The source may be nil.
+// promotes reports whether a version that is released from the source becomes current. A pre-release of a side branch does not, or
+// the default branch would count on from it. The source may be nil.
 func (s *Source) promotes(entity *slot, version string) bool {
 	if s != nil && s.Side && entity.parse(version).IsPrerelease() {
 		return false
@@ -83,7 +84,8 @@ type Owner struct {
 	Revision           uint64 // of the transaction that made it the owner
 }
 
-// is reports whether the source is the repository of an owner: it has the same URL or commit, or its caller has checked that.
+// is reports whether the source is the repository of an owner: it has the same URL or commit, or its caller has checked that. A
+// takeover does not rely on that check, so that it replaces the owner.
 func (s *Source) is(o Owner) bool {
 	sameURL := s.Repository != "" && s.Repository == o.Repository
 	if sameURL || s.Commit == o.Commit {

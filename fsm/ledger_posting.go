@@ -61,7 +61,8 @@ func (p posting) create() {
 	}
 }
 
-// allocate enters the new versions of a bump, a batch or a reservation.
+// allocate enters the new versions of a bump, a batch or a reservation, each with its cause and its ref. The version of the entity
+// that a bump has named also gets a signature, by which a later bump with Once finds it.
 func (p posting) allocate() {
 	var all request
 	if p.t.hasField("ref") || len(p.t.Versions()) > 1 { // a plain bump is not worth parsing
@@ -83,7 +84,7 @@ func (p posting) allocate() {
 				e.signature = (&Bump{Scope: scope, Version: request.Version, Preid: request.Preid, From: request.From}).signature()
 			}
 			p.enter(e, state)
-			if p.backfill == nil {
+			if p.backfill == nil { // a backfill meets slots that views share
 				p.raiseTop(s, e.key)
 			}
 		}
@@ -162,14 +163,14 @@ func (p posting) revert() {
 			p.put(e)
 		}
 	}
-	for _, c := range p.t.Changes {
+	for _, c := range p.t.Changes { // a version that becomes current again may date from dropped history
 		p.assumeReleased(p.view.registry.slot(c.EntityID), c.NewVersion)
 	}
 }
 
 // revertedVersions returns what the original transaction released, except for the entities that this revert leaves out.
 func (p posting) revertedVersions(original uint64) []Change {
-	if original < p.view.registry.oldest { // only the revert itself is left
+	if original < p.view.registry.oldest { // only the revert is left; the original has released the higher version of each change
 		versions := slices.Clone(p.t.Versions())
 		for i, c := range versions {
 			if s := p.view.registry.slot(c.EntityID); s.parse(c.OldVersion).Compare(s.parse(c.NewVersion)) > 0 {

@@ -44,7 +44,8 @@ func refPrefix(ref string, ordinal uint64, signature string) string {
 	return string(e.Buf)
 }
 
-// indexRef adds an entry to the index, or removes it if value is nil.
+// indexRef indexes the ref, the commit and the tag of an entry. The index has only keys: value is empty to add them, or nil to
+// remove them.
 func (l *ledger) indexRef(e ledgerEntry, value []byte) {
 	for _, ref := range [...]string{e.ref, e.details.commit, e.details.tag} {
 		if ref != "" {
@@ -76,7 +77,8 @@ func (l *ledger) candidates(prefix string) (found []string) {
 	return slices.Compact(found)
 }
 
-// signature tells apart the bumps of one entity with the same ref.
+// signature tells apart the bumps of one entity with the same ref, so that Once repeats only the same request. The ledger stores it
+// with each version, so it is short: one byte for a plain scope, and otherwise four bytes of a hash.
 func (b *Bump) signature() string {
 	if b.Version == "" && b.Preid == "" && b.From == "" {
 		return string(rune(b.Scope))
@@ -90,9 +92,9 @@ func freedKey(id, signature, ref string) string {
 	return tableFreed + id + separator + string(rune(len(signature))) + signature + ref
 }
 
-// repeat returns the plan of a bump with Once that was made before, or nil if it is new. It refuses the bump if all earlier
+// planRepeat returns the plan of a bump with Once that was made before, or nil if it is new. It refuses the bump if all earlier
 // ones were reverted, because a job that runs again must not publish a version that was taken back.
-func (r *registry) repeat(b *Bump) (*Plan, *Refusal) {
+func (r *registry) planRepeat(b *Bump) (*Plan, *Refusal) {
 	l, s := r.ledger, r.live(b.EntityID)
 	ordinal := l.ordinal(b.EntityID)
 	if s == nil || ordinal == 0 {
@@ -113,7 +115,7 @@ func (r *registry) repeat(b *Bump) (*Plan, *Refusal) {
 	}
 	if first.state != 0 {
 		allocated := []Change{s.change(first.text)}
-		allocated[0].OldVersion = first.text
+		allocated[0].OldVersion = first.text // a repeat moves nothing
 		return &Plan{Allocated: allocated, Entities: r.entitiesAfter(allocated), repeats: first.revision}, nil
 	}
 	if reverted != 0 {

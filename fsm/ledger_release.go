@@ -105,7 +105,7 @@ func (l *ledger) putRelease(r *release) {
 	l.set(releaseKey(r.number), e.Buf)
 }
 
-// source returns nil if r is nil.
+// source returns where a release comes from, or nil for a reservation without a claim.
 func (r *release) source() *Source {
 	if r == nil {
 		return nil
@@ -149,7 +149,8 @@ func (c *ReleaseClaim) admit(r *registry, versions []Change) *Refusal {
 	return nil
 }
 
-// claim starts the release that the current transaction reserves.
+// claim starts the release that the current transaction reserves. Its source becomes the owner of the entities, and it takes the
+// place of any abandoned release of them on the same branch.
 func (d *draft) claim(c *ReleaseClaim) {
 	l, branch := d.r.ledger, c.Source.Branch
 	for _, change := range d.t.Reserved {
@@ -208,7 +209,7 @@ func (d *draft) endRelease(v *reservation, state ReservationState, outcome Outco
 	for _, run := range l.runs(v.number) {
 		l.set(leaseKey(v.number, run), nil)
 	}
-	if state != Abandoned {
+	if state != Abandoned { // an abandoned release keeps its branch, because it can be continued
 		l.leaveBranch(r, v)
 	}
 	if state == Committed {
@@ -222,7 +223,7 @@ func (l *ledger) forgetRelease(v *reservation) {
 	if r == nil {
 		return
 	}
-	if !v.final() {
+	if !v.final() { // else endRelease has done it
 		l.leaveBranch(r, v)
 	}
 	l.set(releaseKey(v.number), nil)
@@ -250,7 +251,7 @@ func refuseUnclaimed(number uint64) *Refusal {
 	return refuseShape([]Problem{{"", message}})
 }
 
-// share notes that the run that made a reservation can no longer be sure that nothing was published.
+// share stores a reservation as no longer exclusive: the run that made it can no longer be sure that nothing was published.
 func (d *draft) share(v *reservation) {
 	shared := *v
 	shared.exclusive = false

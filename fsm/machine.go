@@ -73,7 +73,6 @@ func NewWith(store BlockStore) *Machine {
 		reservationKeys: make(map[keyName]reservationName),
 		maxKeys:         MaxKeys,
 		backfillStep:    backfillStep,
-		epoch:           1,
 	}
 }
 
@@ -174,7 +173,7 @@ func (m *Machine) applyOnce(c *Command) (Result, *Refusal) {
 		return Result{}, refusal
 	}
 	request := c.Op.appendRequest(make([]byte, 0, 256))
-	if c.Key == "" || c.Kind() == kindRenew {
+	if c.Key == "" || c.Kind() == kindRenew { // a replayed renewal would not extend the lease
 		return m.execute(c, request)
 	}
 	hash := c.requestHash(request)
@@ -281,7 +280,7 @@ func (d *draft) commit() Result {
 	r.revision = t.Revision
 	r.lastHash = t.Hash
 	r.stamp = t.Timestamp
-	r.causes = r.causes || t.causes()
+	r.causes = r.causes || t.hasCauses()
 	r.history.append(t, m.store)
 	if l := r.ledger; l != nil && (l.backfill == nil || l.backfill.next == t.Revision) {
 		l.essential = l.essential || m.usesLedger(d.c)
@@ -313,12 +312,12 @@ func (m *Machine) trim(r *registry) {
 	if keep == 0 || r.revision <= keep {
 		return
 	}
+	if r.ledger != nil && r.ledger.backfill != nil {
+		return
+	}
 	oldest := r.revision - keep + 1
 	if r.keys.living > 0 {
 		oldest = min(oldest, r.keys.floor+1)
-	}
-	if r.ledger != nil && r.ledger.backfill != nil {
-		return
 	}
 	if oldest > r.oldest {
 		r.oldest = oldest
@@ -338,7 +337,7 @@ func (m *Machine) insert(r *registry) {
 	m.recount(r)
 }
 
-// isNew reports whether a registry has yet to be inserted.
+// isNew reports whether a registry has yet to be inserted. Only such a registry has the next free ordinal.
 func (m *Machine) isNew(r *registry) bool { return int(r.ordinal) == len(m.names) }
 
 // writable returns the registry for changes: a copy if a view may have the original.

@@ -8,7 +8,8 @@ import (
 	"github.com/tesd/tesd/internal/text/glob"
 )
 
-// authorize refuses a command that its caller may not run. What a cascade moves does not matter.
+// authorize refuses a command that its caller may not run. The caller needs the right only for the entities that the command names,
+// and not for those that a cascade moves. A grant for all entities needs no list of them.
 func (s *state) authorize(c *Command) *Refusal {
 	if s.access == nil || c.Caller() == System {
 		return nil
@@ -81,7 +82,7 @@ func (s *state) grant(who Caller, now int64, verb Verb, registry string) (*Grant
 		return nil, refuse(CodeUnauthenticated, "", "", "the token has expired")
 	}
 	inRegistry := g.Registries == "" || glob.Match(g.Registries, registry)
-	if registry == "" { // about the whole cluster
+	if registry == "" { // about the whole cluster, which a grant for some registries may only read
 		inRegistry = g.Registries == "" || verb == VerbRead
 	}
 	if !inRegistry || !slices.ContainsFunc(g.Rules, func(r Rule) bool { return r.Verb == verb || r.Verb == VerbAdmin }) {
@@ -112,8 +113,8 @@ func (g *Grant) refuse(verb Verb, entity string) *Refusal {
 // requires it for [Command.EntityID].
 type namingOp interface{ named(r Registry) []string }
 
-// named returns the entities for which the caller needs the right. A command that refers to an earlier transaction
-// needs the same rights as that one did.
+// named returns the entities for which the caller needs the right. A command that refers to an earlier transaction needs the same
+// rights as that one did. A group shares one version, so bumping a member takes the right for all members.
 func (r Registry) named(op Op) []string {
 	ids := []string{(&Command{Op: op}).EntityID()}
 	if op, ok := op.(namingOp); ok {

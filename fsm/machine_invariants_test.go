@@ -73,7 +73,7 @@ func (v *violations) history(m *Machine, r *registry) {
 	for revision := r.oldest; revision <= r.revision; revision++ {
 		t, err := reader.transaction(revision)
 		v.check(err == nil, "the history has oldest to revision", err)
-		v.check(r.causes || !t.causes(), "causes is set", revision)
+		v.check(r.causes || !t.hasCauses(), "causes is set", revision)
 		for _, c := range t.Versions() {
 			var next uint64
 			for next = range r.slot(c.EntityID).revs.After(revision - 1) {

@@ -114,7 +114,8 @@ type keyEntry = keylog.Entry[savedResult]
 // lower feature level omits it.
 type keyToken = uint16
 
-// tokenOf folds the number of the caller's grant into 16 bits. Tokens whose numbers collide share their quota.
+// tokenOf folds the number of the caller's grant into 1 to 65535, so that keys stay small; 0 means that no quota applies. Tokens
+// whose numbers collide share their quota.
 func (m *Machine) tokenOf(c *Command) keyToken {
 	if c.Grant == 0 || !m.has(tokensHaveKeyQuotas) {
 		return 0
@@ -132,16 +133,15 @@ type savedResult struct {
 
 func (r *savedResult) refused() bool { return r != nil && r.refusal != nil }
 
-// encode writes the result. Unless words is set, it omits the messages of a refusal, which may differ
-// between builds.
-func (r *savedResult) encode(e *codec.Encoder, words bool) {
+// encode writes the result, which may be nil. The state hash omits the messages, because they may differ between builds.
+func (r *savedResult) encode(e *codec.Encoder, withMessages bool) {
 	e.Bool(r != nil)
 	if r == nil {
 		return
 	}
 	e.Bool(r.refusal != nil)
 	if r.refusal != nil {
-		r.refusal.encode(e, words)
+		r.refusal.encode(e, withMessages)
 	} else {
 		e.String(r.version)
 	}
@@ -273,7 +273,7 @@ func (m *Machine) replay(c *Command, number uint64, request [16]byte) (Result, *
 	}
 	result := Result{Revision: k.Revision, Replayed: true}
 	r, _ := m.registries.Get(m.names[k.Registry])
-	if r.deleted && c.Kind() != kindDeleteRegistry {
+	if r.deleted && c.Kind() != kindDeleteRegistry { // the result is gone with the history; only the deletion can be repeated
 		return Result{}, refuseDeleted()
 	}
 	if k.Saved != nil { // the command succeeded without a transaction

@@ -42,7 +42,7 @@ func (s *state) recount(r *registry) {
 	r.size = size
 }
 
-// size includes the entity's keys in the indexes of the registry.
+// size is the slot's part of [View.Size]. It includes the entity's keys in the indexes of the registry.
 func (s *slot) size() int {
 	e := s.def
 	size := slotOverhead + len(s.version)
@@ -62,6 +62,7 @@ func (s *slot) size() int {
 	return size
 }
 
+// size includes the memory that the open block has allocated for future transactions.
 func (h *history) size() int { return h.sealedSize + blockSize(&h.Open) + h.Spare() }
 
 func blockSize(b *block) int { return blockOverhead + len(b.Data) + b.Index.size }

@@ -114,15 +114,11 @@ func (RevokeAccess) kind() Kind { return kindRevokeAccess }
 func (o AllowAccess) check(c *checker) {
 	g := &o.Grant
 	c.err("name", CheckRegistryID(g.Name)) // the same rules
-	if g.Name == System.Actor {
-		c.add("name", "is reserved for the cluster itself")
-	}
+	c.require(g.Name != System.Actor, "name", "is reserved for the cluster itself")
 	if g.Name == Anonymous && g.Trust != nil {
 		c.add("name", "is that of the token for requests without one")
 	}
-	if len(g.Rules) == 0 {
-		c.add("allow", "is empty")
-	}
+	c.require(len(g.Rules) > 0, "allow", "is empty")
 	if len(g.Rules) > MaxRules {
 		c.add("allow", "has more than %d rules", MaxRules)
 	}
@@ -132,9 +128,9 @@ func (o AllowAccess) check(c *checker) {
 		c.text(fmt.Sprintf("allow[%d]", i), rule.Entities, MaxEntityID)
 	}
 	c.text("registry", g.Registries, MaxRegistryID)
-	if (g.Secret == Hash{}) != (g.Trust != nil || g.Name == Anonymous) {
-		c.add("sha256", "belongs to tokens, except to that of requests without a token")
-	}
+	hasSecret := g.Secret != Hash{}
+	needsSecret := g.Trust == nil && g.Name != Anonymous
+	c.require(hasSecret == needsSecret, "sha256", "belongs to tokens, except to that of requests without a token")
 	if t := g.Trust; t != nil {
 		t.check(c)
 	}
@@ -143,15 +139,9 @@ func (o AllowAccess) check(c *checker) {
 func (t *Trust) check(c *checker) {
 	c.text("issuer", t.Issuer, MaxText)
 	c.text("audience", t.Audience, MaxText)
-	if t.Issuer == "" {
-		c.add("issuer", "is required")
-	}
-	if t.Audience == "" {
-		c.add("audience", "is required")
-	}
-	if len(t.Claims) == 0 {
-		c.add("claims", "is required: without it, everybody who has an account at the issuer would be trusted")
-	}
+	c.require(t.Issuer != "", "issuer", "is required")
+	c.require(t.Audience != "", "audience", "is required")
+	c.require(len(t.Claims) > 0, "claims", "is required: without it, everybody who has an account at the issuer would be trusted")
 	if len(t.Claims) > MaxRules {
 		c.add("claims", "has more than %d claims", MaxRules)
 	}
@@ -164,6 +154,7 @@ func (t *Trust) check(c *checker) {
 	}
 }
 
+// check accepts any name, because one that no grant has is refused later.
 func (RevokeAccess) check(*checker) {}
 
 func (o AllowAccess) encode(e *codec.Encoder) {
@@ -241,7 +232,7 @@ func decodeGrant(d *codec.Decoder) (g Grant) {
 	return g
 }
 
-// sameAs reports whether two grants allow the same to the same callers.
+// sameAs reports whether two grants allow the same to the same callers. It compares their encodings, so that it misses no field.
 func (g *Grant) sameAs(other *Grant) bool {
 	bytes := func(g Grant) string {
 		g.Number, g.Created, g.CreatedBy = 0, 0, ""
@@ -284,7 +275,8 @@ func (a *access) find(name string) (i int, found bool) {
 	return slices.BinarySearchFunc(a.grants, name, func(g *Grant, name string) int { return strings.Compare(g.Name, name) })
 }
 
-// hasAdmin reports whether somebody can always administer the cluster.
+// hasAdmin reports whether somebody can always administer the cluster: anonymous callers, while no grant limits them, or an
+// unlimited token that never expires. A trust does not count, because it depends on its issuer.
 func (a *access) hasAdmin() bool {
 	if _, limited := a.find(Anonymous); !limited {
 		return true

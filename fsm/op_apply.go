@@ -32,7 +32,7 @@ func decodeApply(d *codec.Decoder) Op {
 	}
 }
 
-// appendRequest writes the hash of the entities' canonical JSON array in place of the entities.
+// appendRequest writes the hash of the entities in their place, because the history would otherwise keep a whole registry.
 func (op Apply) appendRequest(dst []byte) []byte {
 	o := canonical.Open(dst)
 	o.Uint("count", uint64(len(op.Entities)))
@@ -140,7 +140,7 @@ func (r *registry) planApply(level featureLevel, op *Apply) (*applied, *Refusal)
 	return plan, nil
 }
 
-// addChanges adds the changes of the entities that exist afterwards.
+// addChanges lists the entities that have a new slot. It walks the tree that they form afterwards, to get the order of a.changes.
 func (a *applied) addChanges(r *registry, after []Entity) {
 	slices.SortFunc(after, func(a, b Entity) int { return strings.Compare(b.ID, a.ID) }) // the last first, for the stack
 	children := make(map[string][]*Entity)

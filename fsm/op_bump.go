@@ -31,6 +31,7 @@ func (Batch) kind() Kind { return KindBatch }
 
 func (b Bump) entityID() string { return b.EntityID }
 
+// named gives "" for a bump of all entities, whose only target has no id.
 func (b Bump) named(Registry) (ids []string) {
 	for _, t := range b.targets() {
 		ids = append(ids, t.EntityID)
@@ -169,7 +170,8 @@ func decodeBatch(d *codec.Decoder) Op {
 
 func (b Bump) appendRequest(dst []byte) []byte { return b.appendJSON(dst, true, nil) }
 
-// appendJSON appends the bump as canonical JSON. In a batch it has no dryRun field. Only a reservation has a claim.
+// appendJSON appends the bump as canonical JSON, in the form of a request to the API. That has a dryRun field unless the bump is
+// part of a batch, and a dry run never gets here. Only a reservation has a claim.
 func (b Bump) appendJSON(dst []byte, alone bool, claim *ReleaseClaim) []byte {
 	o := canonical.Open(dst)
 	o.Bool("cascade", b.Cascade)

@@ -9,7 +9,7 @@ func (DeleteRegistry) kind() Kind                      { return kindDeleteRegist
 func (DeleteRegistry) check(*checker)                  {}
 func (DeleteRegistry) encode(*codec.Encoder)           {}
 func (DeleteRegistry) appendRequest(dst []byte) []byte { return dst }
-func (DeleteRegistry) reach(r *registry) int           { return r.slots.Len() }
+func (DeleteRegistry) reach(r *registry) int           { return r.slots.Len() } // execute visits each slot
 
 func decodeDeleteRegistry(*codec.Decoder) Op { return DeleteRegistry{} }
 

@@ -74,8 +74,10 @@ func CheckPackageName(name string) error {
 	return nil
 }
 
-func (Describe) kind() Kind             { return KindDescribe }
-func (op Describe) reach(*registry) int { return max(len(op.Versions), op.size()/recordWeight) }
+func (Describe) kind() Kind { return KindDescribe }
+
+// reach counts each recordWeight bytes as one entity, because the work grows with the size; see [View.Reach].
+func (op Describe) reach(*registry) int { return op.size() / recordWeight }
 
 func (op Describe) size() (sum int) {
 	for i := range op.Versions {

@@ -84,11 +84,19 @@ func (m *Machine) bootstrap(g Genesis) {
 func (v View) Begun() bool {
 	for _, id := range v.s.names {
 		r, _ := v.s.registries.Get(id)
-		if n := len(r.eras); r.revision > 0 && (n == 0 || r.eras[n-1].last < r.revision) {
+		if r.revision > r.lastRestored() {
 			return true
 		}
 	}
 	return false
+}
+
+// lastRestored returns the last revision that an earlier cluster has made, or 0.
+func (r *registry) lastRestored() uint64 {
+	if len(r.eras) == 0 {
+		return 0
+	}
+	return r.eras[len(r.eras)-1].last
 }
 
 // Refound turns the state of a backup into that of a new cluster, so that nobody confuses it with the
@@ -106,11 +114,7 @@ func (m *Machine) Refound(clusterID string) error {
 		r, _ := m.registries.Get(id)
 		r = m.writable(r)
 		r.eras = slices.DeleteFunc(slices.Clone(r.eras), func(e era) bool { return e.last < r.oldest })
-		last := uint64(0)
-		if n := len(r.eras); n > 0 {
-			last = r.eras[n-1].last
-		}
-		if r.revision > last {
+		if r.revision > r.lastRestored() {
 			r.eras = append(r.eras, era{old, r.revision})
 		}
 	}

@@ -48,7 +48,7 @@ type Join struct {
 }
 
 func (Join) kind() Kind                   { return KindJoin }
-func (Join) reach(r *registry) int        { return min(r.entities, typicalReach) }
+func (Join) reach(r *registry) int        { return r.guessReach() }
 func (op Join) named(r Registry) []string { return r.namedByReservation(op.Reservation) }
 
 func (op Join) check(c *checker) {

@@ -18,9 +18,7 @@ type Migrate struct {
 func (Migrate) kind() Kind { return KindMigrate }
 
 func (op Migrate) check(c *checker) {
-	if op.Source == "" {
-		c.add("source", "is empty")
-	}
+	c.require(op.Source != "", "source", "is empty")
 	c.text("source", op.Source, MaxText)
 	checkEntities(c, op.Entities)
 }
@@ -62,7 +60,7 @@ func decodeEntities(d *codec.Decoder) []Entity {
 	return entities
 }
 
-// appendRequest writes the hash of the entities' canonical JSON array in place of the entities.
+// appendRequest writes the hash of the entities in their place, because the history would otherwise keep a whole registry.
 func (op Migrate) appendRequest(dst []byte) []byte {
 	o := canonical.Open(dst)
 	o.Uint("count", uint64(len(op.Entities)))
@@ -89,7 +87,8 @@ func hashEntities(entities []Entity) string {
 
 func (op Migrate) reach(*registry) int { return len(op.Entities) }
 
-// execute repeats the deterministic checks of [Validate].
+// execute imports the entities into a registry that has no transaction yet. It repeats the deterministic checks of [Validate],
+// because the machine must not rely on the node that has proposed the command.
 func (op Migrate) execute(d *draft) (Result, *Refusal) {
 	if d.r.revision > 0 {
 		return Result{Revision: d.r.revision}, nil

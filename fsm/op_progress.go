@@ -31,7 +31,7 @@ func (op Progress) named(r Registry) []string { return r.namedByReservation(op.R
 func (op Progress) check(c *checker) {
 	c.name("commit", op.Commit)
 	c.name("tree", op.Tree)
-	if len(op.Uploads) == 0 {
+	if len(op.Uploads) == 0 { // checkList would refuse it, but a report may fix only the tree
 		return
 	}
 	checkList(c, "uploads", op.Uploads, MaxTargets, func(u Upload, c *checker) {

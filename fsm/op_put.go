@@ -107,7 +107,7 @@ func (r *registry) checkPut(level featureLevel, e *Entity, old *slot, createOnly
 	for id := range childrenOf(r.groups, e.group()) {
 		if id != e.ID {
 			report.checkSameScheme(e, r.live(id).def)
-			break
+			break // the other members agree with each other
 		}
 	}
 	report.checkLink(e)
@@ -123,9 +123,9 @@ func (r *registry) checkPut(level featureLevel, e *Entity, old *slot, createOnly
 	return nil
 }
 
-// checkReturn checks the version at which a deleted entity is created again. It must be free and above the last one,
-// or, if resume is set, equal to it.
-func (r *registry) checkReturn(level featureLevel, e *Entity, gone *slot, resume bool) *Refusal {
+// checkReturn checks the version at which a deleted entity is created again, so that it never gets a version twice. That must be
+// free and above the last one. With mayResume, as for an [Apply], the entity may also return at its last version.
+func (r *registry) checkReturn(level featureLevel, e *Entity, gone *slot, mayResume bool) *Refusal {
 	v, err := e.scheme().Parse(e.CurrentVersion)
 	if err != nil {
 		return nil // checkVersion reports it
@@ -133,7 +133,7 @@ func (r *registry) checkReturn(level featureLevel, e *Entity, gone *slot, resume
 	order := v.Compare(version.Adopt(e.scheme(), gone.version))
 	changesScheme := e.Scheme != gone.def.Scheme
 	switch {
-	case order < 0, order == 0 && !resume:
+	case order < 0, order == 0 && !mayResume:
 		refusal := refuse(CodeVersionConflict, e.ID, e.CurrentVersion, gone.version)
 		refusal.Deleted = true
 		return refusal

@@ -76,7 +76,7 @@ func decodeRecord(d *codec.Decoder) Op {
 			ReleasedAt: int64(d.Uint()),
 		}
 	})}
-	if len(d.Buf) > 0 {
+	if len(d.Buf) > 0 { // the source has no flag: it is whatever follows the versions
 		op.Source = new(decodeSource(d))
 	}
 	return op

@@ -62,8 +62,8 @@ func (k Kind) reserves() bool {
 func (op Reserve) entityID() string { return op.Bump.EntityID }
 
 func (op Reserve) reach(r *registry) int { return op.Bump.reach(r) }
-func (Commit) reach(r *registry) int     { return min(r.entities, typicalReach) }
-func (Abandon) reach(r *registry) int    { return min(r.entities, typicalReach) }
+func (Commit) reach(r *registry) int     { return r.guessReach() }
+func (Abandon) reach(r *registry) int    { return r.guessReach() }
 
 func (op Reserve) named(r Registry) []string { return op.Bump.named(r) }
 func (op Commit) named(r Registry) []string  { return r.namedByReservation(op.Reservation) }
@@ -106,7 +106,7 @@ func (op Abandon) check(c *checker) {
 	c.text("reason", op.Reason, MaxReason)
 	c.require(op.Reuse || !op.Exclusive, "exclusive", "needs reuse")
 	c.text("run", op.Run, MaxRef)
-	c.require(op.Run == "" || op.Reuse == op.Exclusive, "reuse", "needs exclusive if it comes from a run")
+	c.require(op.Run == "" || op.Reuse == op.Exclusive, "reuse", "needs exclusive if it comes from a run") // others may publish
 	c.require(op.Run != "" || op.Serial == 0, "run", "is required")
 	if op.Failure != nil {
 		c.require(op.Run != "", "failure", "needs run")
@@ -125,7 +125,7 @@ func (op Reserve) encode(e *codec.Encoder) {
 
 func decodeReserve(d *codec.Decoder) Op {
 	op := Reserve{Bump: decodeBump(d).(Bump)}
-	if len(d.Buf) > 0 {
+	if len(d.Buf) > 0 { // the claim has no flag: it is whatever follows the bump
 		op.Claim = decodeClaim(d)
 	}
 	return op
@@ -278,7 +278,7 @@ func (op Commit) execute(d *draft) (Result, *Refusal) {
 			change.OldVersion, change.DisplayName, change.Type = s.version, s.def.DisplayName, s.def.Type
 			plan.Changes = append(plan.Changes, change)
 		}
-		if hotfix {
+		if hotfix { // it may not become current, so the transaction lists all versions
 			plan.Allocated = append(plan.Allocated, change)
 		}
 	}
@@ -321,7 +321,8 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 	return d.commitEnd(v, state, &Plan{}), nil
 }
 
-// reservation returns a reservation, unless its commit was reverted.
+// reservation returns a reservation for a command to act on. It refuses one whose commit was reverted, because a job that runs
+// again must not publish versions that were taken back.
 func (m *Machine) reservation(r *registry, number uint64) (*reservation, *Refusal) {
 	v := r.holds.reservation(number)
 	switch {

@@ -20,7 +20,7 @@ type Revert struct {
 }
 
 func (Revert) kind() Kind                   { return KindRevert }
-func (Revert) reach(r *registry) int        { return min(r.entities, typicalReach) }
+func (Revert) reach(r *registry) int        { return r.guessReach() }
 func (op Revert) named(r Registry) []string { return r.namedByTransaction(op.Revision) }
 func (op Revert) check(c *checker)          { c.text("reason", op.Reason, MaxReason) }
 
@@ -148,7 +148,8 @@ func (op Revert) plan(r Registry) (*Plan, *Refusal) {
 	return nil, refusal
 }
 
-// countOthers returns how many entities of t have not moved since, or "" if all have. back undoes the changes of t.
+// countOthers tells a refused caller how many entities a revert with Rest would cover, or returns "" for none. Those are the
+// entities of back, which have not moved since, and those whose versions in t never became current.
 func countOthers(t *Transaction, back []Change) string {
 	others := make(map[string]bool)
 	for _, c := range t.Versions() {
@@ -186,7 +187,7 @@ func (op Revert) execute(d *draft) (Result, *Refusal) {
 	return d.commitPlan(plan), nil
 }
 
-// target returns the transaction to revert.
+// target returns the transaction to revert. It refuses one that is gone or reverted already, or whose kind cannot be undone.
 func (op Revert) target(r Registry) (t Transaction, _ *Refusal) {
 	revision := strconv.FormatUint(op.Revision, 10)
 	switch {

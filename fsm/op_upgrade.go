@@ -103,7 +103,7 @@ func (Upgrade) check(*checker)                  {}
 func (Upgrade) appendRequest(dst []byte) []byte { return dst }
 
 func (u Upgrade) encode(e *codec.Encoder) {
-	e.Since(feature(u.Level), true)
+	e.Since(feature(u.Level), true) // only a build that has the level can apply the command
 	e.Uint(u.Level)
 }
 

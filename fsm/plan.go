@@ -66,7 +66,7 @@ func (r Registry) planner(hotfixes bool) planner {
 // plan returns the earlier result of a bump with Once, or else the new versions.
 func (b Bump) plan(r Registry) (*Plan, *Refusal) {
 	if b.Once {
-		if plan, refusal := r.registry.repeat(&b); plan != nil || refusal != nil {
+		if plan, refusal := r.registry.planRepeat(&b); plan != nil || refusal != nil {
 			return plan, refusal
 		}
 	}
@@ -123,8 +123,8 @@ func (p *planner) bump(b *Bump) *Refusal {
 	return c.run()
 }
 
-// isPlain reports whether a bump is of the most common kind, which needs no cascade: it moves a single entity from its
-// current version, by a scope that all schemes have.
+// isPlain reports whether a bump is of the most common kind, which needs no cascade: it moves a single entity from its current
+// version, by a scope that all schemes have. No child, dependent or member of a group moves with it.
 func (r *registry) isPlain(b *Bump) bool {
 	if hasChildren(r.linked, b.EntityID) || hasChildren(r.dependents, b.EntityID) {
 		return false

@@ -75,7 +75,7 @@ func (p *planner) allocate(u *unit, step version.Step, withParent bool) (version
 				u, s.scheme)
 	case err != nil:
 		return next, refuse(CodeVersionOverflow, id, "", old)
-	case step.Preid != "" && next.Compare(base) <= 0:
+	case step.Preid != "" && next.Compare(base) <= 0: // another preid can go backward, as from rc to beta
 		return next, refuse(CodeVersionTaken, id, "", next.String())
 	case !u.from.IsZero():
 		return next, cmp.Or(p.checkJump(u, adapted, next), p.checkHorizon(u, next))
@@ -107,7 +107,8 @@ func (p *planner) checkExact(u *unit) *Refusal {
 	return p.checkHorizon(u, u.exact)
 }
 
-// checkJump refuses a minor or major step that would enter or skip a line with a release.
+// checkJump refuses a minor or major step from an older version that would enter or skip a line with a release. A minor step from
+// 1.4.2 must not become 1.6.0 because 1.5.0 is released: it would claim to have what 1.5.0 has.
 func (p *planner) checkJump(u *unit, step version.Step, next version.Version) *Refusal {
 	depth := slices.Index([]Scope{Major, Minor}, step.Scope.Part()) + 1 // numbers that name the line; 0 for a patch
 	first, err := u.from.Increment(step)
@@ -137,7 +138,8 @@ func (p *planner) checkHorizon(u *unit, v version.Version) *Refusal {
 	return nil
 }
 
-// highestRelease returns the highest released final version of any member within the bounds of lines, or zero.
+// highestRelease returns the highest released final version of any member whose key is between low and high, or zero. Versions that
+// earlier requests of a batch have planned count as released.
 func (p *planner) highestRelease(u *unit, low, high string) (highest version.Version) {
 	for _, s := range u.members {
 		candidates := slices.Clone(p.planned[s.def.ID])
@@ -163,7 +165,7 @@ func (r *registry) allocated(level featureLevel, s *slot, v version.Version) boo
 	if held || !level.has(ledgerIsComplete) {
 		return held
 	}
-	if s.top == "" || v.Key() <= s.top {
+	if s.top == "" || v.Key() <= s.top { // the ledger has nothing above the top
 		for range r.ledger.equal(s.def.ID, v.Key()) {
 			return true
 		}

@@ -84,7 +84,8 @@ func (c *cascade) node(s *slot) *node {
 	return n
 }
 
-// seed starts a wave at a target.
+// seed starts a wave at a target. Targets with the same step share a wave. The waves stay sorted by the size of their step, largest
+// first, because the first wave that reaches an entity decides it.
 func (c *cascade) seed(n *node, step version.Step) {
 	rank := []Scope{Major, Premajor, Minor, Preminor, Patch, Next, Prepatch, Release, Prerelease}
 	i, found := slices.BinarySearchFunc(c.waves, step, func(w wave, step version.Step) int {
@@ -103,7 +104,8 @@ func (w *wave) add(n *node, distance int) {
 	w.fronts[distance] = append(w.fronts[distance], n)
 }
 
-// offerTo returns where a node keeps the offer of a wave.
+// offerTo returns where a node keeps the offer of a wave. Any wave can make offers for the last one, which bumps the dependents, so
+// those need a place that the running wave does not overwrite.
 func (c *cascade) offerTo(n *node, wave int) *offer {
 	if wave == len(c.waves)-1 {
 		return &n.patchOffer
@@ -128,7 +130,8 @@ func (c *cascade) reach(s *slot, next offer) {
 	c.waves[next.wave].add(n, next.distance)
 }
 
-// run decides the entities wave by wave, and then adds them to the plan.
+// run decides the entities wave by wave, and then adds them to the plan. If the registry has dependents, the last wave must be a
+// patch, because that is what they get.
 func (c *cascade) run() *Refusal {
 	if n := len(c.waves); n > 0 && c.waves[n-1].step.Scope != Patch && c.r.dependents.Len() > 0 {
 		c.waves = append(c.waves, wave{step: c.step(Patch, "")})

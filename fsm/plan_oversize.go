@@ -7,7 +7,7 @@ package fsm
 // nil for every batch that the machine accepts.
 func (b Batch) oversize(r *registry) *Refusal {
 	const maxChangeWeight = changeWeight + MaxEntityID + MaxText
-	if r.freeze.Frozen || len(b.Requests)*r.entities <= maxPlan/maxChangeWeight {
+	if r.freeze.Frozen || len(b.Requests)*r.entities <= maxPlan/maxChangeWeight { // refused as frozen, or too small to matter
 		return nil
 	}
 	total := 0
@@ -17,7 +17,7 @@ func (b Batch) oversize(r *registry) *Refusal {
 			return nil // planning names the entity
 		}
 		if !request.Cascade || request.Scope == Release || request.From != "" || request.Targets != nil {
-			continue
+			continue // it need not move all linked children, and a lower bound may leave it out
 		}
 		if _, known := weights[request.EntityID]; !known {
 			weights[request.EntityID] = r.leastWeight(request.EntityID)

@@ -115,7 +115,7 @@ func (c *cascade) addTarget(n *node, t Target, path string) *Refusal {
 	}
 	if t.Version == "" {
 		step, err := s.scheme.Adapt(c.step(t.Scope, t.Preid))
-		if err != nil && step.Scope == t.Scope {
+		if err != nil && step.Scope == t.Scope { // the scheme has the scope, so it objects to the preid
 			return refuseField(s, path+"preid", err)
 		} else if err != nil {
 			return refuseField(s, path+"scope", err)
@@ -142,7 +142,7 @@ func (p *planner) countFrom(u *unit, from, path string) *Refusal {
 	s := u.members[0]
 	base, err := s.scheme.Parse(from)
 	if line, ok := version.ParseLine(from); ok {
-		if u.lines[from] {
+		if u.lines[from] { // another member of the group has resolved it
 			return nil
 		}
 		low, high := line.Bounds()
@@ -166,7 +166,7 @@ func (p *planner) countFrom(u *unit, from, path string) *Refusal {
 	return nil
 }
 
-// isPartial reports whether text consists of one or two numbers.
+// isPartial reports whether text consists of one or two numbers. As a From, 1.4 could mean the version 1.4.0 or the line 1.4.x.
 func isPartial(text string) bool {
 	return text != "" && strings.Trim(text, "v0123456789.") == "" && strings.Count(text, ".") < 2
 }

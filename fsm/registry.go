@@ -77,6 +77,7 @@ type slot struct {
 	top string
 }
 
+// newSlot keeps the version apart from the definition, so that a bump need neither copy nor hash the definition.
 func newSlot(registryID string, e *Entity, revs revisions.List) *slot {
 	def := *e
 	def.CurrentVersion = ""
@@ -143,7 +144,7 @@ func newRegistry(id string, ordinal uint32) *registry {
 	return r
 }
 
-// clone takes constant time.
+// clone returns a copy that the machine may change while views read the original. It takes constant time.
 func (r *registry) clone(epoch uint64) *registry {
 	c := *r
 	c.epoch = epoch
@@ -157,6 +158,8 @@ func (r *registry) clone(epoch uint64) *registry {
 	return &c
 }
 
+// hash covers the registry's own fields. Those of later feature levels count only while they are in use, so that older states keep
+// their hashes.
 func (r *registry) hash() Hash {
 	d := digest.New("tesd registry").String(r.id).Uint(uint64(r.ordinal)).Uint(r.revision).Bytes(r.lastHash[:]).
 		Uint(uint64(r.stamp)).Uint(r.oldest).Uint(r.keys.living).Uint(r.keys.floor)

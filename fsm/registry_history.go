@@ -133,7 +133,7 @@ func (h *history) read(i int, of lineage) iter.Seq2[Transaction, error] {
 	}
 }
 
-// prove checks that the hashes of a full block lead to the next block.
+// prove checks that the hashes of a full block lead to the next block. [Load] has left that to the readers, to start faster.
 func (h *history) prove(i int, of lineage) error {
 	var last Hash
 	for t, err := range readBlock(&h.Full[i], of, true) {

@@ -40,7 +40,7 @@ func (d *draft) needHolds() {
 	}
 }
 
-// clone takes constant time.
+// clone returns a copy that the machine may change while views read the original. It takes constant time.
 func (h *holds) clone() *holds {
 	if h == nil {
 		return nil
@@ -104,7 +104,7 @@ func decodeReservation(d *codec.Decoder) *reservation {
 	copy(r.key[:], d.Fixed(uint64(len(r.key))))
 	copy(r.request[:], d.Fixed(uint64(len(r.request))))
 	r.previous = d.Hash()
-	r.data = append([]byte(nil), d.Bytes()...)
+	r.data = append([]byte(nil), d.Bytes()...) // nil if empty; see reservation.data
 	if r.state < Open || r.state > Committed {
 		d.Fail()
 	}
@@ -186,7 +186,8 @@ func (d *draft) setReservation(v *reservation) {
 	}
 }
 
-// expireHolds forgets the reservations and reverts that have left the history. Their versions stay allocated.
+// expireHolds forgets the reservations and reverts that have left the history. Their versions stay allocated. What came with
+// allHoldsExpire goes in bounded steps, because an upgraded cluster may have a large backlog of it.
 func (m *Machine) expireHolds(r *registry) {
 	h := r.holds
 	if h == nil {

@@ -24,6 +24,7 @@ func parseSpan(key string, last uint64) span {
 	return span{key[:split], binary.BigEndian.Uint64([]byte(key[split:])), last}
 }
 
+// seriesOf returns the [span.series] of an entity's version, and its number there.
 func seriesOf(id string, v version.Version) (series string, number uint64) {
 	name, number := v.Series()
 	return id + separator + name + separator, number

@@ -231,8 +231,8 @@ func (r *Refusal) kept() bool {
 	return false
 }
 
-// slim returns what an idempotency key remembers of the refusal: all that the repeated request c does
-// not contain.
+// slim returns what an idempotency key remembers of the refusal. To save memory, it omits what the repeated request c contains
+// anyway; [Refusal.whole] puts that back.
 func (r *Refusal) slim(c *Command) *Refusal {
 	s := &Refusal{Code: r.Code, EntityID: r.EntityID, Item: r.Item, Actual: r.Actual, Deleted: r.Deleted, Findings: r.Findings}
 	if s.EntityID == c.EntityID() {
@@ -269,19 +269,18 @@ func (r *Refusal) whole(c *Command) *Refusal {
 	return w.about(c)
 }
 
-// encode writes a slim refusal. Unless words is set, it omits the messages of findings, which may differ
-// between builds.
-func (r *Refusal) encode(e *codec.Encoder, words bool) {
+// encode writes a slim refusal. The state hash omits the messages of findings, because they may differ between builds.
+func (r *Refusal) encode(e *codec.Encoder, withMessages bool) {
 	e.String(string(r.Code))
 	e.String(r.EntityID)
-	e.Uint(uint64(r.Item + 1))
+	e.Uint(uint64(r.Item + 1)) // Item may be -1
 	e.String(r.Actual)
 	e.Bool(r.Deleted)
 	e.Uint(uint64(len(r.Findings)))
 	for _, f := range r.Findings {
 		e.String(f.Code)
 		e.String(f.EntityID)
-		if words {
+		if withMessages {
 			e.String(f.Message)
 		}
 	}

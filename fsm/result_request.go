@@ -18,6 +18,7 @@ type request struct {
 	Reuse                       bool
 }
 
+// requestOf parses the request that a transaction has stored, or returns the zero value if that has another shape.
 func requestOf(t *Transaction) (r request) {
 	if json.Unmarshal(t.Request, &r) != nil {
 		return request{}
@@ -35,7 +36,7 @@ func (t *Transaction) rawString(field string) []byte {
 	if i < 0 {
 		return nil
 	}
-	value := t.Request[i+len(field)+3:]
+	value := t.Request[i+len(`"`)+len(field)+len(`":`):]
 	for end := 1; end < len(value); end++ {
 		switch value[end] {
 		case '\\':

@@ -44,7 +44,8 @@ func (t *Transaction) Versions() []Change {
 	return t.Changes
 }
 
-// notCurrent returns the versions that are not among the changes, which are a subsequence of them.
+// notCurrent returns the versions that did not become current, such as hotfixes. One pass finds them, because the changes are a
+// subsequence of all versions.
 func (t *Transaction) notCurrent() (rest []Change) {
 	changes := t.Changes
 	for _, c := range t.Versions() {
@@ -80,7 +81,7 @@ func (t *Transaction) Payload() []byte {
 }
 
 func (t *Transaction) appendPayload(dst []byte) []byte {
-	dst = slices.Grow(dst, 400+len(t.Request)+128*len(t.Changes))
+	dst = slices.Grow(dst, 400+len(t.Request)+128*len(t.Changes)) // a guess, so that most payloads need one allocation
 	dst = canonical.AppendString(append(dst, `{"actor":`...), t.Actor)
 	if t.Allocated != nil {
 		dst = appendChanges(append(dst, `,"allocated":`...), t.Allocated)
@@ -145,8 +146,8 @@ func transactionID(clusterID, registryID string, revision uint64) string {
 	b = append(append(b, registryID...), 0)
 	b = strconv.AppendUint(b, revision, 10)
 	h := sha256.Sum256(b)
-	h[6] = h[6]&0x0f | 0x80
-	h[8] = h[8]&0x3f | 0x80
+	h[6] = h[6]&0x0f | 0x80 // the version
+	h[8] = h[8]&0x3f | 0x80 // the variant
 	var id [36]byte
 	hex.Encode(id[0:], h[0:4])
 	hex.Encode(id[9:], h[4:6])
@@ -163,7 +164,7 @@ func transactionID(clusterID, registryID string, revision uint64) string {
 //	| kind and flags | timestamp | actor | key id | request | changes | items |
 //	| [allocated changes | their items] | [reserved changes] |
 func (t *Transaction) encode(e *codec.Encoder) {
-	kind, causes := byte(t.Kind), t.causes()
+	kind, causes := byte(t.Kind), t.hasCauses()
 	if causes {
 		kind |= withCauses
 	}
@@ -192,7 +193,7 @@ const (
 	withAllocated = 0x40
 )
 
-func (t *Transaction) causes() bool {
+func (t *Transaction) hasCauses() bool {
 	return slices.ContainsFunc(t.Versions(), func(c Change) bool { return c.Cause != "" })
 }
 

@@ -152,9 +152,15 @@ func (s *snapshotWriter) end(kind byte) {
 	s.Buf = s.Buf[:0]
 }
 
-// endAbove writes the section if it has more than size bytes. So a long list fills several sections of the same type.
-func (s *snapshotWriter) endAbove(size int, kind byte) {
-	if len(s.Buf) > size {
+// endIfFull splits a long list into several sections of the same type, so that neither side needs a large buffer.
+func (s *snapshotWriter) endIfFull(kind byte) {
+	if len(s.Buf) >= sectionTarget {
+		s.end(kind)
+	}
+}
+
+func (s *snapshotWriter) endUnlessEmpty(kind byte) {
+	if len(s.Buf) > 0 {
 		s.end(kind)
 	}
 }
@@ -202,10 +208,10 @@ func (s *snapshotWriter) registry(r *registry) {
 		s.Bool(slot.gone)
 		s.String(slot.version)
 		slot.def.encode(&s.Encoder)
-		s.endAbove(sectionTarget-1, sectionSlots)
+		s.endIfFull(sectionSlots)
 		return s.err == nil
 	})
-	s.endAbove(0, sectionSlots)
+	s.endUnlessEmpty(sectionSlots)
 	for i := range r.history.Full {
 		s.block(&r.history.Full[i])
 	}
@@ -235,12 +241,12 @@ func (s *snapshotWriter) ledger(l *ledger) {
 	for bound, page := range l.records.Pages() {
 		s.String(bound)
 		s.Bytes(page)
-		s.endAbove(sectionTarget-1, sectionPages)
+		s.endIfFull(sectionPages)
 		if s.err != nil {
 			return
 		}
 	}
-	s.endAbove(0, sectionPages)
+	s.endUnlessEmpty(sectionPages)
 }
 
 // holds writes one record after the other. Each begins with a byte that says what it is.
@@ -249,7 +255,7 @@ func (s *snapshotWriter) holds(l *holds) {
 		s.Byte(recordSpan)
 		s.String(key)
 		s.Uint(last)
-		s.endAbove(sectionTarget-1, sectionHolds)
+		s.endIfFull(sectionHolds)
 		return s.err == nil
 	})
 	l.reservations.Scan(func(_ uint64, v *reservation) bool {
@@ -259,14 +265,14 @@ func (s *snapshotWriter) holds(l *holds) {
 			s.Byte(recordReservation)
 		}
 		v.encode(&s.Encoder)
-		s.endAbove(sectionTarget-1, sectionHolds)
+		s.endIfFull(sectionHolds)
 		return s.err == nil
 	})
 	l.reverts.Scan(func(revision uint64, mark revertMark) bool {
 		s.Byte(recordRevert)
 		s.Uint(revision)
 		mark.encode(&s.Encoder)
-		s.endAbove(sectionTarget-1, sectionHolds)
+		s.endIfFull(sectionHolds)
 		return s.err == nil
 	})
 	s.end(sectionHolds) // may be empty: it says that there are holds
@@ -289,7 +295,7 @@ func (s *snapshotWriter) replaced(keys []ReplacedKey) {
 		s.String(k.ID)
 		s.Bytes(k.Key)
 	}
-	s.endAbove(0, sectionReplaced)
+	s.endUnlessEmpty(sectionReplaced)
 }
 
 func (s *snapshotWriter) audit(log []AuditEntry) {
@@ -298,9 +304,9 @@ func (s *snapshotWriter) audit(log []AuditEntry) {
 		s.Uint(uint64(entry.Timestamp))
 		s.String(entry.Actor)
 		entry.Audit.encode(&s.Encoder)
-		s.endAbove(sectionTarget-1, sectionAudit)
+		s.endIfFull(sectionAudit)
 	}
-	s.endAbove(0, sectionAudit)
+	s.endUnlessEmpty(sectionAudit)
 }
 
 // block writes a block of the history. One that cannot be read fails the whole snapshot.
@@ -334,7 +340,7 @@ func (s *snapshotWriter) keys(l *keylog.Log[savedResult]) {
 		if s.level.has(tokensHaveKeyQuotas) {
 			s.Uint(uint64(k.Token))
 		}
-		s.endAbove(sectionTarget-1, sectionKeys)
+		s.endIfFull(sectionKeys)
 	}
-	s.endAbove(0, sectionKeys)
+	s.endUnlessEmpty(sectionKeys)
 }

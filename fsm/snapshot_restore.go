@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"slices"
 	"strings"
@@ -116,7 +117,7 @@ func (s *snapshotReader) section() (kind byte, payload []byte, err error) {
 		return 0, nil, errors.New("length of the section")
 	}
 	s.payload.Reset()
-	if _, err := io.CopyN(&s.payload, s.r, int64(size)+4); err != nil {
+	if _, err := io.CopyN(&s.payload, s.r, int64(size)+crc32.Size); err != nil {
 		return 0, nil, errors.New("it ends early")
 	}
 	payload, sum := s.payload.Bytes()[:size], s.payload.Bytes()[size:]
@@ -333,7 +334,7 @@ func (s *snapshotReader) block(d *codec.Decoder) error {
 			sl.revs.Append(t.Revision, r.oldest)
 		}
 		indexTransaction(stored, &t)
-		r.causes = r.causes || t.causes()
+		r.causes = r.causes || t.hasCauses()
 		s.next, s.last = t.Revision+1, t.Hash
 	}
 	if b.Compressed {
@@ -355,7 +356,7 @@ func (s *snapshotReader) holds(d *codec.Decoder) error {
 		case recordSpan:
 			key := d.String()
 			last := d.Uint()
-			if len(key) < 8 {
+			if len(key) < 8 { // see span.key
 				return codec.ErrMalformed
 			}
 			draft.addSpan(parseSpan(key, last))
@@ -377,9 +378,6 @@ func (s *snapshotReader) holds(d *codec.Decoder) error {
 
 // reservation adds a reservation, after checking that commands can read its transaction and find its entities.
 func (s *snapshotReader) reservation(d *draft, v *reservation) error {
-	if len(v.data) == 0 {
-		v.data = nil
-	}
 	switch {
 	case v.number == 0 || v.number > d.r.revision || v.end > d.r.revision:
 		return fmt.Errorf("reservation %d does not fit to the history", v.number)
@@ -443,7 +441,7 @@ func (s *snapshotReader) pages(d *codec.Decoder) (err error) {
 	return err
 }
 
-// endRegistry checks the current registry, which is complete.
+// endRegistry checks what only a complete registry can show: the hash of its ledger, the end of its history, and its entities.
 func (s *snapshotReader) endRegistry() error {
 	r := s.current
 	if r == nil {

@@ -192,7 +192,8 @@ func (r Registry) Transaction(revision uint64) (Transaction, error) {
 
 // History iterates over the kept transactions above a revision, oldest first.
 func (r Registry) History(after uint64) iter.Seq2[Transaction, error] {
-	return r.registry.history.from(max(min(after, r.registry.revision)+1, r.registry.oldest), r.lineage())
+	first := min(after, r.registry.revision) + 1 // after+1 could overflow
+	return r.registry.history.from(max(first, r.registry.oldest), r.lineage())
 }
 
 // EntityHistory iterates over the kept transactions above a revision that changed an entity, oldest

@@ -13,7 +13,8 @@ func (v View) DeletedRegistries() []string {
 	return ids
 }
 
-// ReadsAll reports whether a caller may read every registry, including those that do not exist yet.
+// ReadsAll reports whether a caller may read every registry, including those that do not exist yet. So the glob of its grant must
+// be empty or consist of stars.
 func (v View) ReadsAll(who Caller, now int64) bool {
 	if v.s.access == nil || who == System {
 		return true

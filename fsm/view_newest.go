@@ -73,9 +73,10 @@ func (m *match) position() Position { return m.view.registry.positionOf(&m.entry
 
 // find iterates over the matches in order.
 //
-// Timelines know no refs. Walking them is fast if many recent versions have the ref, and sorting what the ref index finds is
-// fast if few versions have it. So a query for a ref walks only until it has skipped more than a quarter as many versions as it
-// would have to sort. It counts the keys in the index in growing steps, because there can be one for each version.
+// Timelines know no refs. Walking them is fast if many recent versions have the ref, and sorting what the ref index finds is fast
+// if few versions have it. So a query for a ref walks only until it has skipped more than a quarter as many versions as it would
+// have to sort. There can be a key in the index for each version, so it counts them only up to a limit, which starts at fewRefs and
+// doubles each time. A query for an exact version sorts at once, because a walk would skip nearly everything.
 func (f *NewestFilter) find(registries []TimedRegistry, fewRefs int) iter.Seq[*match] {
 	return func(yield func(*match) bool) {
 		// The index takes over after the last match, and not after the last skipped key. That key may be a stale one, whose

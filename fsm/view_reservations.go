@@ -136,7 +136,8 @@ func (r Registry) identify(t *Transaction) {
 	t.ID = transactionID(t.ClusterID, t.RegistryID, t.Revision)
 }
 
-// candidates narrows the reservations down by the best index for a filter.
+// candidates iterates over the reservations that a filter may select, oldest first. It uses the index of the filter's state or
+// entity, so that a query need not read all reservations. The caller applies the filter.
 func (r Registry) candidates(f ReservationFilter) iter.Seq[*reservation] {
 	h := r.registry.holds
 	return func(yield func(*reservation) bool) {

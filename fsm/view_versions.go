@@ -153,7 +153,8 @@ func (a *annotator) readBatch(revision uint64) error {
 	return err
 }
 
-// cause returns the entity that brought a version along. An implied cause is the parent, if that moved at the same time.
+// cause returns the entity that brought a version along. If the transaction stored no causes, the ledger has only the entity that
+// the request named. The direct cause is then the parent, provided that it moved in the same transaction.
 func (r Registry) cause(e ledgerEntry) string {
 	if e.cause == 0 {
 		return ""

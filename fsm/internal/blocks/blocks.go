@@ -74,7 +74,8 @@ func (l *Log[I]) Append(number uint64, previous [32]byte, encode func(dst []byte
 	return sealed
 }
 
-// likelySize returns how many bytes the open block is expected to need, judging by the block before it.
+// likelySize returns how many bytes the open block is expected to need: those of the block before it, and a sixteenth more, so that
+// slightly longer records do not make it grow and be copied.
 func (l *Log[I]) likelySize() int {
 	if len(l.Full) == 0 {
 		return 0

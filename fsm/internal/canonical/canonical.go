@@ -43,7 +43,8 @@ func AppendString(dst []byte, s string) []byte {
 	return append(append(dst, s[start:]...), '"')
 }
 
-// plainPrefix returns the length of a prefix of s that needs no escaping. It tests eight bytes at a time.
+// plainPrefix returns the length of a prefix of s that needs no escaping. For speed it tests eight bytes at a time, and may stop
+// too early, as at text that is not ASCII. The caller tests the rest byte by byte.
 func plainPrefix(s string) (n int) {
 	const ones = 0x0101010101010101
 	for ; n+8 <= len(s); n += 8 {
@@ -74,7 +75,6 @@ func (o *Object) Name(name string) {
 	o.Dst = append(append(append(o.Dst, '"'), name...), '"', ':')
 }
 
-// String adds a string.
 func (o *Object) String(name, value string) {
 	o.Name(name)
 	o.Dst = AppendString(o.Dst, value)
@@ -87,7 +87,6 @@ func (o *Object) Optional(name, value string) {
 	}
 }
 
-// Bool adds a boolean.
 func (o *Object) Bool(name string, value bool) {
 	o.Name(name)
 	o.Dst = strconv.AppendBool(o.Dst, value)
@@ -103,7 +102,6 @@ func (o *Object) Flag(name string, value bool) {
 // MaxInteger is the largest integer that JSON can represent (RFC 7493).
 const MaxInteger = 1<<53 - 1
 
-// Uint adds a number.
 func (o *Object) Uint(name string, value uint64) {
 	o.Name(name)
 	o.Dst = strconv.AppendUint(o.Dst, value, 10)

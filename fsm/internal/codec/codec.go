@@ -14,7 +14,6 @@ type Encoder struct {
 	Level uint64 // the feature level that a build needs to read Buf; see [Encoder.Since]
 }
 
-// Byte writes one byte.
 func (e *Encoder) Byte(b byte) { e.Buf = append(e.Buf, b) }
 
 // Uint writes a varint.
@@ -93,7 +92,6 @@ func (d *Decoder) Fail() {
 	}
 }
 
-// Byte reads one byte.
 func (d *Decoder) Byte() byte {
 	if len(d.Buf) == 0 {
 		d.Fail()
@@ -117,7 +115,7 @@ func (d *Decoder) Flags(known Flags) Flags {
 	return flags
 }
 
-// Uint reads a varint.
+// Uint reads a varint. Most have one byte, which takes a faster path.
 func (d *Decoder) Uint() uint64 {
 	if len(d.Buf) > 0 && d.Buf[0] < 0x80 {
 		return uint64(d.Byte())
@@ -151,7 +149,6 @@ func (d *Decoder) Hash() (h [32]byte) {
 	return h
 }
 
-// String reads a string.
 func (d *Decoder) String() string {
 	b := d.Bytes()
 	if d.Text == "" {
@@ -173,7 +170,6 @@ func (d *Decoder) Optional(present bool) string {
 	return s
 }
 
-// SkipStrings skips n strings.
 func (d *Decoder) SkipStrings(n int) {
 	// Most strings have a length of one byte. Skipping those in a local slice is much faster than calling Bytes.
 	buf := d.Buf

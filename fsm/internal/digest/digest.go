@@ -15,10 +15,9 @@ type Record []byte
 // New starts a record of the given kind.
 func New(kind string) Record { return Record(make([]byte, 0, 256)).String(kind) }
 
-// Uint adds a number.
 func (r Record) Uint(n uint64) Record { return binary.BigEndian.AppendUint64(r, n) }
 
-// String adds a string.
+// String adds a string after its length, so that neighboring values cannot run into each other.
 func (r Record) String(s string) Record { return append(r.Uint(uint64(len(s))), s...) }
 
 // Bytes adds b in the same way as a string.

@@ -55,7 +55,6 @@ func (l *Log[R]) Oldest() uint64 { return l.oldest }
 // End returns the number of the next entry.
 func (l *Log[R]) End() uint64 { return l.base + uint64(len(l.full)*runLength+len(l.open)) }
 
-// Len returns how many entries there are.
 func (l *Log[R]) Len() uint64 { return l.End() - l.oldest }
 
 // At returns the entry with a number, which must be in the log.
@@ -73,7 +72,6 @@ func (l *Log[R]) At(number uint64) Entry[R] {
 	return e
 }
 
-// Append adds an entry.
 func (l *Log[R]) Append(e Entry[R]) {
 	e.hasResult = e.Saved != nil
 	if e.hasResult {

@@ -38,7 +38,6 @@ const (
 	pageDegree = 8    // of the B-tree; the first write after a view copies a path of nodes
 )
 
-// New returns an empty map.
 func New() Map { return Map{pages: tree.NewWithDegree[string, []byte](pageDegree)} }
 
 // FromKeys returns a map in which each key has an empty value. The keys must be sorted and distinct. It writes each page
@@ -262,8 +261,9 @@ func (m *Map) split(page []byte, grewAtFront bool) (front []byte) {
 	return bytes.Clone(page[:end])
 }
 
-// splitPoint returns the offset of the record that shares the least with its predecessor, such as the first of an
-// entity. It ignores the outer quarters of the page.
+// splitPoint returns the offset of the record that shares the least with its predecessor, such as the first of an entity. That
+// record will start a page and need its whole key, so this wastes the fewest bytes. The outer quarters of the page do not count, so
+// that the parts are not too uneven.
 func splitPoint(page []byte) int {
 	best, least := len(page)/4, uint64(math.MaxUint64)
 	for r := readPage(page); r.next() && len(r.Buf) > len(page)/4; {

@@ -32,7 +32,6 @@ type Map[K cmp.Ordered, V any] interface {
 	Ascend(from K, visit func(K, V) bool)
 }
 
-// New returns an empty map.
 func New[K cmp.Ordered, V any]() Map[K, V] { return NewWithDegree[K, V](0) }
 
 // NewWithDegree returns an empty map whose nodes have up to twice degree children; 0 selects the default. With a lower
