@@ -137,7 +137,8 @@ func (s *stateMachine) breakAt(l *raft.Log, err error) error {
 	return s.broken
 }
 
-// grows calls [fsm.Machine.Grows]. A view cannot answer that, because only the machine has an index of the keys.
+// grows calls [fsm.Machine.Grows]. A view cannot answer that, because only the machine has an index of the keys. A broken machine
+// must not be used, so every command then counts as growing.
 func (s *stateMachine) grows(c fsm.Command) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

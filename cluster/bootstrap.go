@@ -73,13 +73,15 @@ func (b *bootstrapper) self() instance {
 	return instance{b.identity.NodeID, b.address, b.identity.Incarnation}
 }
 
-// mustJoin reports whether this node refuses to bootstrap a cluster. b.mu must be held.
+// mustJoin reports whether this node refuses to bootstrap a cluster: it was told to join, an existing cluster has dialed it, or it
+// is not among the initial voters. b.mu must be held.
 func (b *bootstrapper) mustJoin() bool {
 	isSelf := func(p Peer) bool { return p.ID == b.identity.NodeID }
 	return b.joinOnly || !b.claimed.IsZero() || !slices.ContainsFunc(b.peers, isSelf)
 }
 
-// reply returns the part of a probe reply that comes from the identity.
+// reply returns the part of a probe reply that comes from the identity. An empty node either refuses a caller that wants to
+// bootstrap, or remembers it if it is the coordinator; see the top of this file.
 func (b *bootstrapper) reply(call probeCall) probeReply {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -158,7 +160,7 @@ func (b *bootstrapper) round(ctx context.Context) (id identity, waiting string) 
 	self := b.self()
 	replies, silent := b.probePeers(ctx, self)
 	// A node that was removed may not know of this one, so members with a leader come first.
-	slices.SortStableFunc(replies, func(a, b probeReply) int { return cmp.Compare(rank(a), rank(b)) })
+	slices.SortStableFunc(replies, func(a, b probeReply) int { return cmp.Compare(probeRank(a), probeRank(b)) })
 	for _, r := range replies {
 		if !r.Initialised {
 			break
@@ -196,8 +198,8 @@ func (b *bootstrapper) round(ctx context.Context) (id identity, waiting string) 
 	return id, ""
 }
 
-// rank orders replies: members that know a leader, other members, others.
-func rank(r probeReply) int {
+// probeRank puts the best informed peers first: members that know a leader, then other members, then empty nodes.
+func probeRank(r probeReply) int {
 	switch {
 	case r.Initialised && r.KnowsLeader:
 		return 0
@@ -245,6 +247,7 @@ func (b *bootstrapper) consider(id identity, self instance, r probeReply) (_ ide
 		id.Founders = r.Founders
 		return id, ""
 	}
+	// If the cluster has another incarnation of this node, the operator must replace that one.
 	known := slices.ContainsFunc(r.Founders, func(o instance) bool { return o.ID == self.ID }) && len(r.Members) == 0
 	for _, m := range r.Members {
 		if m.ID == self.serverID() {
@@ -288,8 +291,8 @@ func (b *bootstrapper) checkCluster(clusterID string) error {
 	return b.adopt(next)
 }
 
-// configuration returns the initial raft configuration, which is the same on every initial voter.
-func configuration(voters []instance) raft.Configuration {
+// initialConfiguration returns the initial raft configuration, which is the same on every initial voter.
+func initialConfiguration(voters []instance) raft.Configuration {
 	var c raft.Configuration
 	for _, f := range voters {
 		c.Servers = append(c.Servers, raft.Server{

@@ -64,7 +64,7 @@ func Restore(storage *Storage, nodeID string, peers []Peer, backup io.Reader) (f
 	id.Founders = []instance{{nodeID, cfg.RaftAddress, id.Incarnation}}
 	id.ClusterID, id.Restored = view.Cluster().ClusterID, true
 	id.Invited = slices.Delete(slices.Clone(peers), at, at+1)
-	if err := d.BeginWith(view, configuration(id.Founders)); err != nil {
+	if err := d.BeginWith(view, initialConfiguration(id.Founders)); err != nil {
 		return fsm.View{}, err
 	}
 	return view, id.save(d) // last: a directory without it is refused

@@ -126,14 +126,14 @@ func (d *divergence) ask(ctx context.Context, s raft.Server, own checkpoint) *st
 	defer cancel()
 	call := stateCall{Index: own.index, From: d.port.ID(), Hash: own.hash}
 	r, err := peer.Call[stateReply](ctx, d.port, nodeAt(s.ID, s.Address), methodState, call)
-	if err != nil || !counts(r, s.ID, own.index, d.state.view().Cluster().ClusterID) {
+	if err != nil || !isComparable(r, s.ID, own.index, d.state.view().Cluster().ClusterID) {
 		return nil
 	}
 	return &r
 }
 
-// counts reports whether a reply can be compared.
-func counts(r stateReply, voter raft.ServerID, index uint64, clusterID string) bool {
+// isComparable reports whether a reply is about the same thing as this node's hash. Any other reply would differ without a fault.
+func isComparable(r stateReply, voter raft.ServerID, index uint64, clusterID string) bool {
 	return r.Known && r.ID == voter && r.Index == index && r.ClusterID == clusterID && r.Format == fsm.StateHashFormat
 }
 

@@ -25,7 +25,7 @@ type checkpoints struct {
 func (c *checkpoints) add(k checkpoint) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.all) == 2*keptCheckpoints {
+	if len(c.all) == 2*keptCheckpoints { // dropping half at once spreads the cost of the copy
 		c.all = append(c.all[:0], c.all[keptCheckpoints:]...)
 	}
 	c.all = append(c.all, k)

@@ -92,7 +92,7 @@ func TestVerdict(t *testing.T) {
 // TestRepliesThatDoNotCount changes one field at a time of a reply that counts.
 func TestRepliesThatDoNotCount(t *testing.T) {
 	good := stateReply{ID: "n2@1", ClusterID: "c", Format: fsm.StateHashFormat, Index: 7, Known: true}
-	if !counts(good, "n2@1", 7, "c") {
+	if !isComparable(good, "n2@1", 7, "c") {
 		t.Error("a good answer does not count")
 	}
 	for name, change := range map[string]func(*stateReply){
@@ -103,7 +103,7 @@ func TestRepliesThatDoNotCount(t *testing.T) {
 		"not known":                func(r *stateReply) { r.Known = false },
 	} {
 		bad := good
-		if change(&bad); counts(bad, "n2@1", 7, "c") {
+		if change(&bad); isComparable(bad, "n2@1", 7, "c") {
 			t.Errorf("%s: it counts", name)
 		}
 	}

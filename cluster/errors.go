@@ -118,7 +118,8 @@ func codeOf(err error) errorCode {
 	return codeUnknown // the request may have been carried out
 }
 
-// err returns the error that was sent, with its text.
+// err rebuilds the error that another node has sent, so that errors.Is works on it. Two errors share codeFull, and only the text
+// tells them apart.
 func (c errorCode) err(text string) error {
 	if c == codeNone {
 		return nil
@@ -145,7 +146,8 @@ type retry struct{ end time.Time }
 
 func (n *Node) newRetry() retry { return retry{time.Now().Add(n.cfg.Timing.LeaderWait)} }
 
-// wait sleeps before the next attempt, or returns the final error if time is up.
+// wait sleeps before the next attempt, for a random time so that waiting requests do not return together. If time is up, it returns
+// the cause if that tells the caller something, and otherwise [ErrNoLeader].
 func (r retry) wait(ctx context.Context, cause error) error {
 	left := time.Until(r.end)
 	if left <= 0 {

@@ -77,7 +77,8 @@ func (c *consensus) watchLeader(ctx context.Context, log hclog.Logger) {
 	}
 }
 
-// lead prepares this node whenever raft reports on leads that it has become the leader.
+// lead prepares this node whenever raft reports on leads that it has become the leader. It retries for as long as the node leads,
+// and logs a reason only when that changes.
 func (n *Node) lead(ctx context.Context, c *consensus, leads <-chan bool) {
 	for {
 		logged := ""
@@ -126,7 +127,7 @@ func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 	if err := n.createAdmin(ctx, c); err != nil {
 		return err
 	}
-	if n.condition().servingProblem() == "" {
+	if n.condition().servingProblem() == "" { // a node with wrong settings must not import its registry file
 		if err := n.seed(ctx, c); err != nil {
 			if !isTurnedAway(err) && !errors.Is(err, ErrUnknownOutcome) {
 				n.health.noteSeedError(err)

@@ -121,7 +121,7 @@ func (ch *change) transfer(ctx context.Context, id string) error {
 	}
 }
 
-// successor returns the most advanced voter that could lead; "" if there is none.
+// successor returns the voter that could lead and has the least to catch up on, or "" if there is none.
 func (ch *change) successor(ctx context.Context) string {
 	best, applied := "", uint64(0)
 	for _, member := range ch.roster.members(ctx, ch.c) {

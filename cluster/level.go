@@ -14,7 +14,8 @@ import (
 // with the membership locked, and never adds a node that is too old. A build that slips past these
 // checks, such as by an ill-timed downgrade, stops at the first unknown command instead of diverging.
 
-// supportedLevel returns a member's highest feature level, or 1 if it is unreachable.
+// supportedLevel returns a member's highest feature level. A member that does not respond may run any release, and the first
+// release reports no level, so both count as level 1.
 func supportedLevel(m Member) uint64 {
 	if m.Status == nil {
 		return 1

@@ -125,7 +125,7 @@ func (c *consensus) awaitChange(ctx context.Context, call changeCall) {
 		member := slices.ContainsFunc(c.servers(), func(s raft.Server) bool {
 			return nodeIDOf(s.ID) == call.NodeID && (call.Kind == removeNode || string(s.Address) == call.Address)
 		})
-		if member == (call.Kind == addNode) {
+		if member == (call.Kind == addNode) { // an added node has appeared at its address, or a removed one is gone
 			return
 		}
 		pause(ctx, 5*time.Millisecond)

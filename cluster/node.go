@@ -138,7 +138,7 @@ func (n *Node) Run(ctx context.Context) error {
 		group.Wait()
 		return nil
 	})
-	if close := n.cfg.Storage.Close; close != nil && ended == nil && !n.disk.Busy() {
+	if close := n.cfg.Storage.Close; close != nil && ended == nil && !n.disk.Busy() { // else Close could hang, too
 		err = errors.Join(err, n.waitForDisk(close))
 	}
 	if n.health.condition().lastCopy {

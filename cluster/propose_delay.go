@@ -57,7 +57,7 @@ func (d *batchDelay) entryApplied(commands, meanwhile int, took time.Duration) {
 		return
 	}
 	d.want = min(commands+meanwhile, maxWant)
-	d.deadline = time.Now().Add(min(2*took, maxDelay))
+	d.deadline = time.Now().Add(min(2*took, maxDelay)) // the slower an entry, the more it costs to miss one
 }
 
 // idleLimit returns how long a number of queued commands waits for another one to arrive. The wait
@@ -75,7 +75,8 @@ func (d *batchDelay) end(queued int) {
 	d.want = 0
 }
 
-// succeed notes that the delay has filled an entry with a number of commands.
+// succeed notes that the delay has filled an entry with a number of commands. That halves the next backoff, and a large entry earns
+// credit; see [batchDelay].
 func (d *batchDelay) succeed(commands int) {
 	d.skipped /= 2
 	if commands >= largeEntry {
@@ -107,7 +108,7 @@ func (q *proposer) waitForCommands(ctx context.Context) {
 		d.want = 0
 		return
 	}
-	tick := time.NewTicker(max(d.took/8, time.Microsecond))
+	tick := time.NewTicker(max(d.took/8, time.Microsecond)) // add does not wake it for each arrival, so it polls
 	defer tick.Stop()
 	lastArrival := time.Now()
 	for queued < d.want && q.bytes < entryBytes && ctx.Err() == nil {

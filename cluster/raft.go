@@ -94,7 +94,7 @@ func (n *Node) startRaft(voters []instance, leads chan<- bool) (*consensus, erro
 	go func() { // calls runtime.Goexit if the disk fails
 		defer close(done)
 		if len(voters) > 0 {
-			if err = n.disk.Bootstrap(configuration(voters)); err != nil {
+			if err = n.disk.Bootstrap(initialConfiguration(voters)); err != nil {
 				err = fmt.Errorf("bootstrapping: %w", err)
 				return
 			}

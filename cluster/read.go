@@ -418,6 +418,7 @@ func (s *sharedCalls) do(ctx context.Context) (uint64, error) {
 	}
 }
 
+// run makes one call at a time for those who wait, until ctx is done.
 func (s *sharedCalls) run(ctx context.Context) {
 	defer s.close()
 	for {

@@ -152,7 +152,7 @@ func (n *Node) handleCall(from string, m peer.Method, request []byte) (any, erro
 var _, _, _, _, _, _ peer.Compact = (*proposeCall)(nil), (*proposeReply)(nil), (*readIndexCall)(nil), (*readIndexReply)(nil),
 	(*termCall)(nil), (*termReply)(nil)
 
-// Size returns the approximate encoded size in bytes.
+// Size implements [peer.Sized], so that large commands do not hold up small ones. The other fields are too small to count.
 func (c *proposeCall) Size() (size int) {
 	for _, command := range c.Commands {
 		size += len(command)

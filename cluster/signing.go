@@ -82,7 +82,7 @@ func (n *Node) KeyRotation(ctx context.Context, force bool) (fsm.RotateKey, erro
 			missing = append(missing, m.ID+" does not answer")
 		case next != nil && !strings.Contains(m.Status.KeyIDs, next.ID):
 			missing = append(missing, m.ID+" lacks "+next.ID)
-		case next == nil && (m.Status.KeyIDs == "" || m.Status.KeyIDs == used[0].ID):
+		case next == nil && (m.Status.KeyIDs == "" || m.Status.KeyIDs == used[0].ID): // it has no key besides the current one
 			missing = append(missing, m.ID+" has none")
 		}
 	}

@@ -40,7 +40,7 @@ type keyring struct {
 	used    []*signing.Key // by the cluster, the current one first; empty if this node does not have that
 }
 
-// ring returns the keys that this node has for a state.
+// ring returns the keys that this node has for a state. Starting from the current key, each one decrypts its predecessor.
 func (k *keys) ring(view fsm.View) *keyring {
 	cluster := view.Cluster()
 	if ring := k.lastRing.Load(); ring != nil && ring.current == cluster.KeyID { // a retired key is never reused

@@ -63,7 +63,7 @@ type slowWrites struct {
 // note is called after each write. It logs at most once a minute.
 func (s *slowWrites) note(operation fmt.Stringer, took time.Duration) {
 	s.metrics.written(took)
-	if took < s.lease/2 {
+	if took < s.lease/2 { // warn well before a write costs the lease
 		return
 	}
 	s.mu.Lock()

@@ -88,7 +88,7 @@ type logReader struct {
 }
 
 func (r *logReader) next(key, value []byte) error {
-	if len(key) != 8 {
+	if len(key) != 8 { // the index, as a big-endian uint64
 		return fmt.Errorf("invalid log index %q", key)
 	}
 	index, before := binary.BigEndian.Uint64(key), r.last
@@ -147,7 +147,11 @@ func (f *boltFile) read(size int, at int64) ([]byte, error) {
 	return b, err
 }
 
-// meta reads the two meta pages. Both must be intact, or bbolt could silently roll back the last write.
+// meta reads the two meta pages. Both must be intact, or bbolt could silently roll back the last write. The one with the
+// later transaction counts. These are the offsets of the fields after the head of the page:
+//
+//	0       4         8           12      16          24  40    48            56
+//	| magic | version | page size | flags | root page | … | end | transaction | checksum |
 func (f *boltFile) meta() (root uint64, err error) {
 	var last uint64
 	for i := range int64(2) {
@@ -177,7 +181,7 @@ func (f *boltFile) meta() (root uint64, err error) {
 
 // page checks a page and those below it. It calls each for each element of the leaves.
 func (f *boltFile) page(number uint64, within keyRange, each func(element) error) error {
-	if number < 2 || number >= f.end {
+	if number < 2 || number >= f.end { // 0 and 1 are the meta pages
 		return fmt.Errorf("page %d is referenced, but the last page is %d", number, f.end)
 	}
 	head, err := f.read(pageHead, int64(number)*f.size)
@@ -235,7 +239,10 @@ func (f *boltFile) content(b []byte, number uint64, within keyRange, each func(e
 	return used, nil
 }
 
-// parse reads the elements of a page. It returns how many bytes they use.
+// parse reads the elements of a page. It returns how many bytes they use. An offset counts from the start of its element.
+//
+//	on a leaf page:   | flags | offset | key size | value size |
+//	on a branch page: | offset | key size | page (8 bytes) |
 func parse(b []byte, number uint64) (elements []element, leaf bool, used int, err error) {
 	if len(b) < pageHead || binary.NativeEndian.Uint64(b) != number {
 		return nil, false, 0, errors.New("page number mismatch")

@@ -142,7 +142,7 @@ func (d *Disk) fail(op operation, cause error) error {
 	return d.Err()
 }
 
-// Busy reports whether an operation on one of raft's stores is in flight.
+// Busy reports whether an operation on one of raft's stores is in flight. Closing the storage would wait for it, even if it hangs.
 func (d *Disk) Busy() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

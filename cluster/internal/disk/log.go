@@ -19,7 +19,7 @@ func (s span) holds(index uint64) bool { return index > 0 && s.first <= index &&
 // covers reports whether the log has all entries in a range, which may be empty.
 func (s span) covers(from, to uint64) bool { return from > to || s.holds(from) && s.holds(to) }
 
-// without returns the span after removing entries at one end. Some may already be gone.
+// without returns the span after removing the entries from..to, which must include one of its ends. Some may already be gone.
 func (s span) without(from, to uint64) span {
 	switch {
 	case s.empty() || to < s.first || from > s.last:
@@ -113,8 +113,8 @@ func (d *Disk) DeleteRange(from, to uint64) error {
 	if err != nil {
 		return fmt.Errorf("determining which entries the snapshots need: %w", err)
 	}
-	oldest := max(d.storage.Retained, 1) - 1
-	if len(snapshots) <= oldest {
+	oldest := max(d.storage.Retained, 1) - 1 // the newest comes first
+	if len(snapshots) <= oldest {            // only the whole log could stand in for a damaged snapshot
 		return nil
 	}
 	return d.compact(log.first, min(to, snapshots[oldest].Index))
@@ -147,7 +147,8 @@ func (d *Disk) remove(from, to uint64) error {
 	return d.write(operation{what: "removing", from: from, to: to}, func() error { return d.storage.Log.DeleteRange(from, to) })
 }
 
-// checkLog verifies the log, unless it is already checked, and returns its last entry, if any.
+// checkLog verifies the log, and returns its last entry, if any. If opening the storage has verified it, that entry is all it
+// reads.
 func (d *Disk) checkLog() (last raft.Log, err error) {
 	log := d.log()
 	if log.empty() {

@@ -33,7 +33,7 @@ func (d *Disk) Abandon(lost error) {
 // checkContent returns an error if the file was overwritten, with an older copy or with other data. Each append calls it
 // first, because new entries would hide the gap.
 func (d *Disk) checkContent() error {
-	if d.storage.Lost == nil {
+	if d.storage.Lost == nil { // the stores are not in a file
 		return nil
 	}
 	return d.checkOverwritten(d.checkLastEntry)

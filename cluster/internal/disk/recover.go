@@ -70,7 +70,7 @@ func (d *Disk) recover(blocks fsm.BlockStore) (*State, error) {
 	}
 	newest := s.Snapshot
 	for _, f := range s.damaged {
-		if f.index == 0 {
+		if f.index == 0 { // unknown, so no log can be shown to cover it
 			f.index = math.MaxUint64
 		}
 		newest = max(newest, f.index)

@@ -64,6 +64,7 @@ func (s *fileSnapshots) removeUnfinished(prefix string) error {
 	return err
 }
 
+// Create begins a snapshot as raft's store does, but makes its files private, and starts it with snapshotHead.
 func (s *fileSnapshots) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, cIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
 	if err := s.ensureDir(); err != nil {
 		return nil, err
@@ -308,7 +309,7 @@ func (r receivedSink) Close() error {
 // to a quarter of a core. Pauses are capped, so that a slow or busy node still finishes in time.
 const (
 	pacePiece  = 256 << 10 // bytes
-	pacePauses = 3
+	pacePauses = 3         // a pause is this many times as long as the work before it
 	paceLimit  = 20 * time.Millisecond
 )
 

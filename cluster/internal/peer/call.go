@@ -99,6 +99,7 @@ func (c *caller) call(ctx context.Context, to Node, m Method, request, response 
 	return err
 }
 
+// conn returns the cached connection, or opens one. It dials without the lock, so that a dead peer delays no call to another.
 func (c *caller) conn(ctx context.Context, to callee) (*clientConn, error) {
 	c.mu.Lock()
 	conn, closed := c.conns[to], c.conns == nil

@@ -55,7 +55,8 @@ func newFrameConn(conn net.Conn) *frameConn {
 	return &frameConn{conn: conn, in: bufio.NewReaderSize(conn, readBuffer), max: maxFrame, writing: make(chan struct{}, 1)}
 }
 
-// read returns [io.ErrUnexpectedEOF] wherever the connection ends.
+// read returns the next frame, or [io.ErrUnexpectedEOF] wherever the connection ends. The length may be forged, so the buffer only
+// doubles as the bytes arrive.
 func (f *frameConn) read() (frame, error) {
 	head, err := f.in.Peek(frameHead)
 	if err != nil {

@@ -60,7 +60,7 @@ func redirectClient(conn net.Conn, first byte) bool {
 // dialCalls opens an RPC connection and makes an empty call, which every release answers. A peer rejects
 // a certificate only after data was sent, which would give a real command an unknown outcome.
 func (p *Port) dialCalls(ctx context.Context, to Node) (net.Conn, error) {
-	conn, err := p.dial(ctx, to, []byte{protocolCalls, 0, 0, 0, 2, 0, 0})
+	conn, err := p.dial(ctx, to, []byte{protocolCalls, 0, 0, 0, 2, 0, 0}) // a frame of two bytes: call 0, method 0
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +118,8 @@ func (p *Port) connect(ctx context.Context, to Node, hello []byte, secure bool) 
 // ErrUntrusted means that a peer is reachable, but one side rejects the other's certificate.
 var ErrUntrusted = errors.New("the TLS handshake failed")
 
-// untrusted wraps ErrUntrusted around an error that comes from TLS and not from the network.
+// untrusted wraps ErrUntrusted around an error that comes from TLS and not from the network, so that the status of the cluster can
+// tell a wrong certificate from a node that is down.
 func untrusted(err error) error {
 	network, ok := errors.AsType[*net.OpError](err)
 	switch {

@@ -44,6 +44,7 @@ func (c *raftConn) SetDeadline(time.Time) error      { return nil }
 func (c *raftConn) SetReadDeadline(time.Time) error  { return nil }
 func (c *raftConn) SetWriteDeadline(time.Time) error { return nil }
 
+// Write counts the bytes of the message that it sends, because Read allows the peer more time after a large one.
 func (c *raftConn) Write(b []byte) (int, error) {
 	if c.arriving.Swap(false) {
 		c.sent.Store(0)

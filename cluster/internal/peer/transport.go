@@ -60,12 +60,12 @@ func NewTransport(port *Port, retry time.Duration, maxInFlight int, logger hclog
 // SetRaft attaches the transport to its raft instance. No messages are sent before.
 func (t *Transport) SetRaft(r *raft.Raft) { t.leader.Store(r) }
 
-// SetHeartbeatHandler does nothing.
+// SetHeartbeatHandler does nothing, so that heartbeats go through raft's main loop; see [Transport].
 func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 // AppendEntries sends entries to a follower. If the follower is down, it retries once when it returns.
 func (t *Transport) AppendEntries(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if args.PrevLogEntry == 0 && len(args.Entries) == 0 {
+	if args.PrevLogEntry == 0 && len(args.Entries) == 0 { // that is how raft sends a heartbeat
 		return t.heartbeat(id, at, args, resp)
 	}
 	size := 0
