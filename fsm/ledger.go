@@ -22,6 +22,8 @@ type ledger struct {
 	ordinals uint64     // the last one assigned; tableOrdinals and tableEntities both have all from 1 to this one
 	backfill *backfill  // nil once the ledger is complete
 
+	timelineSize int // the sum of [timelineShare] over the records
+
 	// essential is set for good once a transaction has entered something that a backfill could not rebuild; see
 	// registry.needsLedger.
 	essential bool
@@ -72,16 +74,18 @@ func (l *ledger) size() int {
 	if l == nil {
 		return 0
 	}
-	return l.records.Size()
+	return l.records.Size() + l.timelineSize
 }
 
 // set writes a record, or deletes it if value is nil.
 func (l *ledger) set(key string, value []byte) {
 	if old := l.records.Swap(key, value); old != nil {
 		l.sum.Sub(hashRecord(key, old))
+		l.timelineSize -= timelineShare(key)
 	}
 	if value != nil {
 		l.sum.Add(hashRecord(key, value))
+		l.timelineSize += timelineShare(key)
 	}
 }
 

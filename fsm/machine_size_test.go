@@ -11,10 +11,19 @@ import (
 	"pgregory.net/rapid"
 )
 
-// measureHeap returns a machine, and the live heap that it has added.
-func measureHeap(build func() *fsm.Machine) (*fsm.Machine, float64) {
+// measureHeap returns a machine, and the live heap that it and the timelines of its registries have added.
+func measureHeap(t *testing.T, build func() *fsm.Machine) (*fsm.Machine, float64) {
 	before := heap()
 	m := build()
+	var timelines []fsm.Timeline
+	for r := range m.View().Registries() {
+		timeline, err := fsm.Timeline{}.Update(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		timelines = append(timelines, timeline)
+	}
+	defer runtime.KeepAlive(timelines)
 	return m, float64(heap()) - float64(before)
 }
 
@@ -92,13 +101,13 @@ func TestSizeFollowsTheHeap(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			grown, grownHeap := measureHeap(func() *fsm.Machine {
+			grown, grownHeap := measureHeap(t, func() *fsm.Machine {
 				g := grow.New(t, fsm.New(), 0)
 				fill(g)
 				return g.Machine
 			})
 			file := snapshot(t, grown.View())
-			restored, restoredHeap := measureHeap(func() *fsm.Machine { return restore(t, file) })
+			restored, restoredHeap := measureHeap(t, func() *fsm.Machine { return restore(t, file) })
 			runtime.KeepAlive(file)
 			size := grown.View().Size()
 			if got := restored.View().Size(); got != size {

@@ -436,6 +436,7 @@ func (s *snapshotReader) pages(d *codec.Decoder) (err error) {
 		page := bytes.Clone(d.Bytes())
 		err = r.ledger.records.AppendPage(bound, page, func(key string, value []byte) {
 			r.ledger.sum.Add(hashRecord(key, value))
+			r.ledger.timelineSize += timelineShare(key)
 		})
 	}
 	return err
