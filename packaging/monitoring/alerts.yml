@@ -65,6 +65,18 @@ groups:
           summary: "{{ $labels.job }}: no backup was taken in the last 26 hours"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdoldbackup
 
+      # tesd-journal-check.service touches this file after each good check, and the node exporter reports its time.
+      # The second line fires if no journal reports at all. With several clusters, also alert on "up" of each exporter.
+      - alert: TesdOldJournal
+        expr: >
+          time() - node_textfile_mtime_seconds{file=~".*tesd-journal.prom"} > 600
+          or (group(up{job=~"tesd.*"}) unless on () node_textfile_mtime_seconds{file=~".*tesd-journal.prom"})
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The journal is old, damaged or missing, so a restore would lack versions"
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdoldjournal
+
       # Only the leader knows the tolerance, and it also counts the members that Prometheus does not scrape.
       - alert: TesdNoSpareVoter
         expr: max by (job) (tesd_failure_tolerance) == 0 and max by (job) (tesd_voters) > 1

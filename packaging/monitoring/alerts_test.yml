@@ -26,6 +26,7 @@ tests:
       - {series: 'tesd_token_expires_timestamp_seconds{job="tesd", instance="n1"}', values: '700000x60'}
       - {series: 'tesd_clock_ahead_seconds{job="tesd", instance="n1"}', values: '-2x60'}
       - {series: 'tesd_state_time_ahead_seconds{job="tesd", instance="n1"}', values: '0x60'}
+      - {series: 'node_textfile_mtime_seconds{instance="j1", file="tesd-journal.prom"}', values: '-360+60x60'}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 59m}
@@ -58,6 +59,7 @@ tests:
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdNodeNotReady", severity="ticket", job="tesd", instance="n1"}'}
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdNodeNotReady", severity="ticket", job="tesd", instance="n2"}'}
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdSlowWrites", severity="ticket", job="tesd"}'}
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldJournal", severity="ticket"}'} # there is none
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdDiskNearlyFull", severity="ticket", job="tesd", instance="n1"}'}
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldReservation", severity="ticket", job="tesd", registry="many"}'}
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldReservation", severity="ticket", job="tesd", registry="old"}'}
@@ -78,6 +80,20 @@ tests:
         eval_time: 37h
         exp_samples:
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldBackup", severity="ticket", job="tesd"}'}
+
+  - name: journals
+    interval: 1m
+    input_series:
+      - {series: 'node_textfile_mtime_seconds{instance="good", file="tesd-journal.prom"}', values: '0+60x60'}
+      - {series: 'node_textfile_mtime_seconds{instance="good", file="other.prom"}', values: '0x60'}
+      - {series: 'node_textfile_mtime_seconds{instance="old", file="/dir/tesd-journal.prom"}', values: '0x29 1800x10'} # repaired at 30m
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 15m}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 16m
+        exp_samples:
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldJournal", severity="ticket", instance="old", file="/dir/tesd-journal.prom"}'}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 31m}
 
   - name: dangers to a cluster that works
     interval: 5m
