@@ -85,14 +85,16 @@ func nextBuild() client.BumpRequest {
 	return client.BumpRequest{EntityID: "app:build", Scope: client.Next}
 }
 
-// TestRunbookDisaster loses all nodes, follows the manual, and repeats every request. Each seed is a team. They share one
-// cluster, because starting it is the expensive part.
-func TestRunbookDisaster(t *testing.T) {
-	testenv.SkipUnlessLong(t)
-	t.Parallel()
+// A disaster is a cluster with a backup, and teams that have released before and after it. Each seed is a team. They share
+// one cluster, because starting it is the expensive part.
+type disaster struct {
+	runbook
+	teams []*team
+}
+
+func newDisaster(t *testing.T) disaster {
 	c := e2e.New(t, binary)
-	r, n1 := runbook{t, c, c.Dir()}, c.Nodes[0]
-	var teams []*team
+	d, n1 := disaster{runbook: runbook{t, c, c.Dir()}}, c.Nodes[0]
 	for seed := range testenv.Scale(16, 16, 100) {
 		m := &team{t: t, registry: fmt.Sprint("seed", seed), random: rand.New(rand.NewPCG(uint64(seed), 0)), published: map[string]bool{}}
 		var err error
@@ -100,40 +102,49 @@ func TestRunbookDisaster(t *testing.T) {
 			t.Fatal(err)
 		}
 		m.work(seed % 4 * 2) // every fourth registry is not in the backup
-		teams = append(teams, m)
+		d.teams = append(d.teams, m)
 	}
-	r.run("Back up and restore", 0, n1)
-	for _, m := range teams {
+	d.run("Take a backup", 0, n1)
+	for _, m := range d.teams {
 		m.work(8)
 		m.release(nextBuild())
 	}
+	return d
+}
 
+// restore loses all nodes, and starts new ones after the manual's restore. flags stand in for those that name the journal.
+func (d disaster) restore(flags string) {
+	c := d.c
 	c.Kill(c.Nodes...)
 	for _, n := range c.Nodes {
 		n.DataDir += "-volume"
 		if err := os.MkdirAll(filepath.Join(n.DataDir, "lost+found"), 0o700); err != nil {
-			t.Fatal(err)
+			d.t.Fatal(err)
 		}
 	}
-	r.run("Disaster recovery", 0, n1)
+	d.shell("touch env\n" + strings.Replace(d.local("3. Restore one node", 0, c.Nodes[0]), withJournal, flags, 1))
 	for _, n := range c.Nodes {
 		c.Start(n)
 	}
 	c.Ready()
-	if _, code := c.Run("bump", "patch", teams[1].requests[0].EntityID, "--registry", teams[1].registry); code != 4 {
-		t.Errorf("a bump of a frozen registry exited with %d, want 4", code)
+	if _, code := c.Run("bump", "patch", d.teams[1].requests[0].EntityID, "--registry", d.teams[1].registry); code != 4 {
+		d.t.Errorf("a bump of a frozen registry exited with %d, want 4", code)
 	}
-
 	if out, _ := c.Run("status"); !strings.Contains(out, "registries are frozen") {
-		t.Errorf("the status does not say that the registries are frozen:\n%s", out)
+		d.t.Errorf("the status does not say that the registries are frozen:\n%s", out)
 	}
+}
+
+// recordMissing enters what the teams' tags and indexes show, and moves their counters ahead.
+func (d disaster) recordMissing() {
+	const step = "5. Record the missing versions"
 
 	// The first team has no checkout, and records the versions of one entity at a time.
-	alone := teams[0]
+	alone := d.teams[0]
 	env := []string{"TESD_REGISTRY=" + alone.registry, "FILE=" + alone.file}
-	r.shell(`printf %s "$FILE" > registry.yaml; tesd apply registry.yaml`, env...)
+	d.shell(`printf %s "$FILE" > registry.yaml; tesd apply registry.yaml`, env...)
 	for line := range strings.Lines(alone.index + alone.taggedVersions()) {
-		r.shell(strings.Replace(r.block("Disaster recovery", 1), "app 1.4.2 1.4.3 2.0.0", line, 1), env...)
+		d.shell(strings.Replace(d.block(step, 0), "app 1.4.2 1.4.3 2.0.0", line, 1), env...)
 	}
 
 	const checkout = `mkdir -p checkouts/$REGISTRY; cd checkouts/$REGISTRY
@@ -142,17 +153,43 @@ func TestRunbookDisaster(t *testing.T) {
 		git init -q --template=; git add .; git -c user.name=t -c user.email=t@example.com commit -qm start
 		printf %s "$TAGS" | git update-ref --stdin
 	`
-	for _, m := range teams[1:] {
-		r.shell(checkout, "REGISTRY="+m.registry, "FILE="+m.file, "INDEX="+m.index, "TAGS="+m.tags)
+	for _, m := range d.teams[1:] {
+		d.shell(checkout, "REGISTRY="+m.registry, "FILE="+m.file, "INDEX="+m.index, "TAGS="+m.tags)
 	}
-	r.shell("{\n" + r.block("After a restore of the cluster", 0) + "} > log; ! grep FAILED log")
-	for _, m := range teams {
-		r.shell(r.block("Disaster recovery", 2), "TESD_REGISTRY="+m.registry)
+	d.shell("{\n" + d.block("After a restore of the cluster", 0) + "} > log; ! grep FAILED log")
+	for _, m := range d.teams {
+		d.shell(d.block(step, 1), "TESD_REGISTRY="+m.registry)
 	}
-	r.run("Disaster recovery", 3, n1)
-	for _, m := range teams {
+}
+
+// resume unfreezes the registries, and repeats every request.
+func (d disaster) resume() {
+	d.shell(d.block("6. Resume", 0))
+	for _, m := range d.teams {
 		for _, req := range append(m.requests, nextBuild()) {
 			m.release(req)
 		}
 	}
+}
+
+const withJournal = "--journal tesd.journal"
+
+// TestRunbookDisaster follows both paths of the manual. packaging/test runs the steps that need ssh and systemd.
+func TestRunbookDisaster(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	t.Run("with a journal", func(t *testing.T) {
+		t.Parallel()
+		d := newDisaster(t)
+		d.shell("tesd journal tesd.journal --once")
+		d.restore(withJournal)
+		d.resume()
+	})
+	t.Run("without a journal", func(t *testing.T) {
+		t.Parallel()
+		d := newDisaster(t)
+		d.restore("--frozen")
+		d.recordMissing()
+		d.resume()
+	})
 }

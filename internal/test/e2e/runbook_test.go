@@ -27,13 +27,14 @@ type runbook struct {
 // block returns the i-th shell block below a heading.
 func (r runbook) block(heading string, i int) string {
 	r.t.Helper()
-	for _, name := range []string{"cluster/install.md", "cluster/operations.md", "releasing/failures.md"} {
+	for _, name := range []string{"cluster/install.md", "cluster/operations.md", "cluster/recovery.md", "releasing/failures.md"} {
 		page, err := os.ReadFile("../../../docs/" + name)
 		if err != nil {
 			r.t.Fatal(err)
 		}
 		if _, section, ok := strings.Cut(string(page), "# "+heading+"\n"); ok {
-			return regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1)[i][1]
+			block := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1)[i][1]
+			return strings.ReplaceAll(block, "\\\n", "")
 		}
 	}
 	r.t.Fatalf("no section %q", heading)
@@ -55,15 +56,21 @@ func (r runbook) shell(script string, env ...string) {
 	}
 }
 
-// run runs a block on the machine of a node.
-func (r runbook) run(heading string, i int, on *e2e.Node) {
+// local returns a block with the paths of a node and the addresses of the cluster.
+func (r runbook) local(heading string, i int, on *e2e.Node) string {
 	r.t.Helper()
 	pairs := []string{"/var/lib/tesd", on.DataDir, "/etc/tesd", r.dir, "-R tesd:", "-R $(id -u)", "--data-dir data", "--data-dir " + r.dir + "/data"}
 	for _, n := range r.c.Nodes {
 		k := n.ID[1:]
 		pairs = append(pairs, "10.0.0."+k+":9001", n.Raft, "https://10.0.0."+k+":8001", n.URL, "127.0.0.1:900"+k, n.Raft, "127.0.0.1:800"+k, n.HTTP)
 	}
-	for line := range strings.Lines(strings.NewReplacer(pairs...).Replace(r.block(heading, i))) {
+	return strings.NewReplacer(pairs...).Replace(r.block(heading, i))
+}
+
+// run runs a block on the machine of a node.
+func (r runbook) run(heading string, i int, on *e2e.Node) {
+	r.t.Helper()
+	for line := range strings.Lines(r.local(heading, i, on)) {
 		var err error
 		switch words := strings.Fields(strings.TrimSuffix(line, "&\n")); words[0] + " " + words[1] {
 		case "systemctl stop":
@@ -111,10 +118,12 @@ func TestRunbookSingleNode(t *testing.T) {
 	r.run("One node", 2, n1)
 	r.bump(2)
 
-	n2, n3 := c.Add("n2"), c.Add("n3")
-	r.run("Change members", 0, n1)
-	waitForVoter(t, c, n2)
-	waitForVoter(t, c, n3)
+	for _, id := range []string{"n2", "n3"} { // the first row of "Change members"
+		n := c.Add(id)
+		c.StartWith(n, "serve", "--data-dir", n.DataDir, "--node-id", id, "--http", n.HTTP, "--raft", n.Raft, "--join")
+		run(t, c, "node", "add", id+"="+n.Raft)
+		waitForVoter(t, c, n)
+	}
 	r.bump(3)
 
 	// Even --init starts no second cluster while the first one is running.
@@ -137,7 +146,7 @@ func TestRunbookThreeNodes(t *testing.T) {
 		n := c.Add("n" + k)
 		pairs = append(pairs, "127.0.0.1:800"+k, n.HTTP, "127.0.0.1:900"+k, n.Raft, "data/n"+k, n.DataDir)
 	}
-	block := strings.ReplaceAll(r.block("Three nodes on one machine", 0), "\\\n", "")
+	block := r.block("Three nodes on one machine", 0)
 	serve := regexp.MustCompile(`tesd (serve .*) 2>>`).FindStringSubmatch(block)[1]
 	for _, n := range c.Nodes {
 		command := strings.ReplaceAll(serve, "$n", n.ID[1:])
@@ -184,7 +193,7 @@ func TestRunbookGrowWithTLS(t *testing.T) {
 	add := r.block(heading, 2)
 	for _, k := range []string{"1", "2", "3"} {
 		n := c.Add("n" + k)
-		local := strings.NewReplacer("10.0.0."+k+":8001", n.HTTP, "10.0.0."+k+":9001", n.Raft, " data ", " "+n.DataDir+" ", " certs", " "+r.dir+"/certs", "\\\n", "")
+		local := strings.NewReplacer("10.0.0."+k+":8001", n.HTTP, "10.0.0."+k+":9001", n.Raft, " data ", " "+n.DataDir+" ", " certs", " "+r.dir+"/certs")
 		c.StartWith(n, strings.Fields(local.Replace(strings.ReplaceAll(r.block(heading, 1), "$n", k)))[1:]...)
 		c.Wait(n.ID+" does not listen", 30*time.Second, func() bool {
 			conn, err := net.Dial("tcp", n.HTTP)
