@@ -19,11 +19,12 @@ import (
 
 // Suggestions returns what only "tesd init" writes: facts about the clone that another clone may lack, and weak settings
 // for what a person should look at. caveats says what a person should look at, although no setting can be suggested.
-func Suggestions(ctx context.Context, repo *git.Repo, bases *plan.Bases) (settings []config.Setting, caveats []string, err error) {
+// proposed has the settings that init has found so far.
+func Suggestions(ctx context.Context, repo *git.Repo, bases *plan.Bases, proposed []config.Setting) (settings []config.Setting, caveats []string, err error) {
 	settings = []config.Setting{
 		{Key: []string{"infer"}, Value: new(false), Evidence: "This file is complete, so tesd learns nothing from the history."},
 	}
-	settings = append(settings, defaultTag(bases.Project)...)
+	settings = append(settings, defaultTag(bases.Project, proposed)...)
 	if folder := bases.Changesets; folder != nil {
 		settings = append(settings, config.Setting{Key: []string{"intents"}, Value: config.FromChangesets, Evidence: "The folder " + folder.Dir + " exists."})
 	}
@@ -67,17 +68,32 @@ func mentionsKey(c *config.Config, s config.Setting) bool {
 }
 
 // defaultTag states the default format if neither a tag nor another tool has given one. The format then stays the same
-// when a second package is added.
-func defaultTag(pr *plan.Project) []config.Setting {
+// when a second package is added. If a suggested group may own the tags without a name, the format is a part of that
+// open decision.
+func defaultTag(pr *plan.Project, proposed []config.Setting) []config.Setting {
 	users := filter(pr.Packages, func(p *plan.Package) bool { return p.TagPrefix == "" && pr.Config.Packages[p.ID].Tag == "" })
 	if users == nil || slices.ContainsFunc(users, hasTags) {
 		return nil
+	}
+	suggestsGroup := slices.ContainsFunc(proposed, func(s config.Setting) bool { return s.Weak && s.Key[0] == "groups" })
+	if shared, ok := tagOfSuggestedGroup(pr); ok && (suggestsGroup || pr.Config.Declines(shared)) {
+		return []config.Setting{shared}
 	}
 	format := config.NamedTag
 	if len(pr.Packages) == 1 {
 		format = config.PlainTag
 	}
 	return []config.Setting{{Key: []string{"tag"}, Value: format, Evidence: tagEvidence("")}}
+}
+
+// tagOfSuggestedGroup returns the weak setting with which a group continues the tags without a name, if there are any.
+func tagOfSuggestedGroup(pr *plan.Project) (config.Setting, bool) {
+	plain := pr.Tags.Series("v", "")
+	if len(plain) == 0 {
+		return config.Setting{}, false
+	}
+	format := config.TagFormat(plain[0].Prefix + config.WholeVersion)
+	return config.Setting{Key: []string{"tag"}, Value: format, Weak: true, Follows: "groups"}, true
 }
 
 // remoteSettings returns the address of the repository and its default branch, as far as they are known.

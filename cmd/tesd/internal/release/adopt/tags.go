@@ -82,7 +82,9 @@ func (in *inference) inferTags(ctx context.Context) (err error) {
 		return err
 	}
 	// Without any evidence, the format stays open for the settings of other tools. See defaultTag.
-	if anyTagged || formats.exceptions(in.Project) != nil {
+	shared, ok := tagOfSuggestedGroup(in.Project)
+	isUndecided := ok && in.Config.Declines(shared)
+	if anyTagged && !isUndecided || formats.exceptions(in.Project) != nil {
 		if err := formats.state(in); err != nil {
 			return err
 		}

@@ -77,7 +77,9 @@ func (s *tagSearch) ownersOfPlainTags(ctx context.Context) (owners []*plan.Packa
 		}
 	}
 	if shared := slices.Concat(matching, tagsOnly); highest.Name != "" && len(shared) > 1 {
-		s.suggest(groupSetting(s.Project, shared, fmt.Sprintf("The tag %s names no package. If it stands for all of these, also set tag to %q.", highest.Name, config.PlainTag)))
+		evidence := fmt.Sprintf("The tag %s names no package. If it stands for all of these, they need this group and the tag format %q.",
+			highest.Name, highest.Prefix+config.WholeVersion)
+		s.suggest(groupSetting(s.Project, shared, evidence))
 	}
 	return nil, nil
 }

@@ -65,7 +65,7 @@ func Propose(ctx context.Context, o Options) (*Proposal, error) {
 			return settings, err
 		},
 		func(bases *plan.Bases) ([]config.Setting, error) {
-			settings, caveats, err := adopt.Suggestions(ctx, c.Repo, bases)
+			settings, caveats, err := adopt.Suggestions(ctx, c.Repo, bases, p.Settings)
 			p.Caveats = append(p.Caveats, caveats...)
 			return settings, err
 		},

@@ -150,7 +150,7 @@ type addition struct {
 func group(settings []Setting) *addition {
 	settings = slices.Clone(settings)
 	slices.SortStableFunc(settings, func(a, b Setting) int {
-		order := fieldIndex[Config](a.Key[0]) - fieldIndex[Config](b.Key[0])
+		order := fieldIndex[Config](cmp.Or(a.Follows, a.Key[0])) - fieldIndex[Config](cmp.Or(b.Follows, b.Key[0]))
 		if order == 0 && a.Key[0] == "packages" {
 			return cmp.Or(strings.Compare(a.Key[1], b.Key[1]), fieldIndex[Package](a.Key[2])-fieldIndex[Package](b.Key[2]))
 		}
@@ -258,7 +258,8 @@ func insert(text string, additions *addition) string {
 			visit(key, value, child)
 			continue
 		}
-		if text != "" || end.Len() > 0 {
+		continuesBlock := child.setting != nil && child.setting.Follows != ""
+		if !continuesBlock && (text != "" || end.Len() > 0) {
 			end.WriteString("\n")
 		}
 		child.write(end, margin, "")

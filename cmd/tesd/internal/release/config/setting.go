@@ -20,6 +20,7 @@ type Setting struct {
 	Item     bool     // the value is added to a list
 	Evidence string   // one sentence
 	Weak     bool     // a person must decide, so it has no effect and is written as a comment
+	Follows  string   // the top-level key of another weak setting; the two are one decision, and so one block of comments
 }
 
 // String returns the setting on one line, such as "packages.ui.release: false".
