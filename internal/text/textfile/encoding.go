@@ -72,16 +72,19 @@ func (f Format) Encode(text []byte) []byte {
 }
 
 // CheckEdit returns an error if an edit adds UTF-8 to a text in another encoding, such as Latin-1. No program could read
-// the mixture. The error reads as a predicate of the file.
-func CheckEdit(before, after []byte) error {
-	if utf8.Valid(before) {
-		return nil
-	}
+// the mixture. A single byte does not prove an encoding, so it gives only a warning. Both read as predicates of the file.
+func CheckEdit(before, after []byte) (warning string, err error) {
 	invalid, wide := countNonASCII(before)
-	if _, wideAfter := countNonASCII(after); invalid > wide && wideAfter > wide { // UTF-8 may have a few stray bytes
-		return errors.New("is not in UTF-8, so it cannot take text other than ASCII; save it as UTF-8")
+	_, wideAfter := countNonASCII(after)
+	switch {
+	case wideAfter <= wide: // the edit adds only ASCII
+	case invalid <= wide: // UTF-8 may have a few stray bytes
+	case invalid == 1:
+		warning = "has a byte that is not UTF-8, and gets new text in UTF-8. Correct that byte if it is meant as a letter"
+	default:
+		err = errors.New("is not in UTF-8, so it cannot take text other than ASCII; save it as UTF-8")
 	}
-	return nil
+	return warning, err
 }
 
 // countNonASCII counts the bytes that are not UTF-8, and the characters that take several bytes.

@@ -12,6 +12,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/textfile"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -68,7 +69,7 @@ func (s *copySearch) searchConstants(ctx context.Context) (found []constant, err
 		if b == nil || !s.wanted(b.Package) || skipped || len(line) > maxCopyLine {
 			return
 		}
-		line = strings.TrimPrefix(line, byteOrderMark)
+		line = strings.TrimPrefix(line, textfile.ByteOrderMark)
 		m := versionAssignment.FindStringSubmatch(line)
 		if m == nil || !s.mayDeclare(b, name, strings.ToLower(m[2]), m[3]) {
 			return

@@ -13,9 +13,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
-
-const byteOrderMark = "\ufeff"
 
 // maxCopyLine is the length in bytes above which a line is minified code or data.
 const maxCopyLine = 400
@@ -66,7 +65,7 @@ func (s *copySearch) findFollowers(ctx context.Context) (found []finding, err er
 	files, err := s.repo.Blobs(ctx, slices.Compact(names))
 	texts := make(map[string]string)
 	for name, content := range files {
-		texts[name] = withoutNoise("\n" + strings.TrimPrefix(string(content), byteOrderMark) + "\n")
+		texts[name] = withoutNoise("\n" + strings.TrimPrefix(string(content), textfile.ByteOrderMark) + "\n")
 	}
 	confirmed := make(map[string]bool)
 	for _, m := range mentions {
@@ -125,7 +124,7 @@ func (s *copySearch) findMentions(ctx context.Context) (mentions []mention, err 
 		// The manifest of release-please goes away with that tool.
 		isSettings := slices.Contains([]string{".gitmodules", config.FileName, ".release-please-manifest.json"}, name)
 		if skipped := hasNotes || isSettings || workspace.IsGenerated(name); !skipped && len(line) <= maxCopyLine {
-			mentions = append(mentions, s.mentionsIn(name, number, strings.TrimPrefix(line, byteOrderMark))...)
+			mentions = append(mentions, s.mentionsIn(name, number, strings.TrimPrefix(line, textfile.ByteOrderMark))...)
 		}
 	})
 	return mentions, err

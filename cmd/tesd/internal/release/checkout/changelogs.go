@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -108,6 +110,9 @@ func (p editor) withChangelogs(ctx context.Context, files []workspace.FileEdit, 
 			}
 		}
 	}
+	if !p.onlyCheck {
+		p.checkout.Warn(d.warnings)
+	}
 	added := slices.DeleteFunc(d.files[len(files):], func(e workspace.FileEdit) bool { return bytes.Equal(e.Old, e.New) })
 	slices.SortFunc(added, func(a, b workspace.FileEdit) int { return strings.Compare(a.Path, b.Path) })
 	return d.files[:len(files)+len(added)], d.err
@@ -115,20 +120,33 @@ func (p editor) withChangelogs(ctx context.Context, files []workspace.FileEdit, 
 
 // takesAnyEntry reports whether adding entries to the changelogs of a package cannot fail: each is a file in UTF-8, or
 // is missing from a folder that exists.
-func (c *Checkout) takesAnyEntry(p *plan.Package, entries []changelog.Entry) bool {
+func (p editor) takesAnyEntry(pkg *plan.Package, entries []changelog.Entry) bool {
+	c := p.checkout
 	for _, e := range entries {
-		for _, pattern := range []string{p.Changelog.Path, p.Changelog.Summary} {
+		for _, pattern := range []string{pkg.Changelog.Path, pkg.Changelog.Summary} {
 			if pattern == "" {
 				continue
 			}
 			name := changelog.Page(pattern, e.Version)
-			text, err := c.readFile(name)
+			text, err := c.peekFile(p.project.Workspace, name)
 			if err != nil || !utf8.Valid(text) || text == nil && c.checkFolderOf(name) != nil {
 				return false
 			}
 		}
 	}
 	return true
+}
+
+// peekFile is like [Checkout.readFile], but may return the file as the workspace has first read it. A plan checks every
+// changelog, and opening each of them again would take a third of its time.
+func (c *Checkout) peekFile(w *workspace.Workspace, name string) ([]byte, error) {
+	if _, err := os.Lstat(filepath.Join(c.Root, name)); errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if f := w.Read(name); f != nil {
+		return f.Raw, nil
+	}
+	return c.readFile(name)
 }
 
 func (c *Checkout) checkFolderOf(changelog string) error {
@@ -144,7 +162,8 @@ type drafts struct {
 	workspace *workspace.Workspace
 	files     []workspace.FileEdit
 	index     map[string]int // by path
-	err       error          // the first error in reading or writing a file
+	warnings  []string
+	err       error // the first error in reading or writing a file
 }
 
 func (d *drafts) open(name string) *workspace.FileEdit {
@@ -168,8 +187,10 @@ func (d *drafts) Read(name string) string {
 func (d *drafts) Write(name, text string) {
 	file := d.open(name)
 	before, format, _ := textfile.Decode(file.New)
-	if err := textfile.CheckEdit(before, []byte(text)); err != nil {
+	if warning, err := textfile.CheckEdit(before, []byte(text)); err != nil {
 		d.err = cmp.Or(d.err, fmt.Errorf("%s %w", name, err))
+	} else if warning != "" {
+		d.warnings = append(d.warnings, name+" "+warning)
 	}
 	file.New = format.Encode([]byte(text))
 }

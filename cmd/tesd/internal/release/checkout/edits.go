@@ -74,7 +74,7 @@ func (c *Checkout) CheckEdits(ctx context.Context, p *plan.Plan, date time.Time)
 	if _, err := e.versionEdits(ctx, actions); err != nil {
 		return err
 	}
-	maps.DeleteFunc(actions.Entries, c.takesAnyEntry)
+	maps.DeleteFunc(actions.Entries, e.takesAnyEntry)
 	_, err = e.withChangelogs(ctx, nil, actions.Entries)
 	return err
 }
@@ -128,7 +128,7 @@ func (p editor) findCopies(ctx context.Context, next map[*plan.Package]version.V
 	if len(next) == 0 {
 		return nil, nil
 	}
-	if settings.Infers() {
+	if settings.Infers() && !p.onlyCheck { // an inferred rule is made from the files as they are, so it cannot fail
 		inferred, err := adopt.Copies(ctx, c.Repo, p.Bases, func(pkg *plan.Package) bool { return !next[pkg].IsZero() })
 		if err != nil {
 			return nil, err

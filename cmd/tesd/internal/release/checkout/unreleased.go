@@ -21,10 +21,12 @@ func (c *Checkout) checkUnreleased(ctx context.Context, p *plan.Plan) (warnings 
 			continue
 		}
 		checked[settings.Path] = true
-		log, err := c.ReadChangelog(r.Base.Package, r.NewVersion)
+		name := changelog.Page(settings.Path, r.NewVersion)
+		text, err := c.peekFile(p.Bases.Workspace, name)
 		if err != nil {
 			return nil, err
 		}
+		log := changelog.ParseFile(name, text)
 		heading := r.Understates(log.UnreleasedHeadings())
 		if heading == "" || log.Has(r.NewVersion) {
 			continue

@@ -29,6 +29,9 @@ func (h heading) words() string {
 	return emphasis.ReplaceAllString(h.title, "")
 }
 
+// hasDigit reports whether the title can have a version or a date. It spares most headings the slow patterns.
+func (h heading) hasDigit() bool { return strings.ContainsAny(h.title, "0123456789") }
+
 // frontMatter matches the YAML block that site generators read from the start of a page.
 var frontMatter = lazyregexp.New(`(?s)^---\r?\n[\w-]+:.*?\n---\r?\n`)
 

@@ -39,7 +39,7 @@ func (l Log) sections(yield func(section) bool) {
 		unreleased, outer := unreleasedTitle.MatchString(h.words()), h.level <= min(level, 2)
 		// Some tools give patches a deeper heading, but a deeper "Python 3.14 support" is not a release.
 		namesRelease := version != "" && (label == "" || label == l.label || h.level <= level)
-		datesRelease := outer && datedTitle.MatchString(h.words())
+		datesRelease := outer && h.hasDigit() && datedTitle.MatchString(h.words())
 		starts := !unreleased && (namesRelease || datesRelease)
 		if open != nil && (starts || outer) {
 			open.end = max(open.body, l.startOfTargets(h.start))
@@ -65,6 +65,9 @@ func (l Log) sections(yield func(section) bool) {
 
 // splitTitle returns the version in a heading and the text before it. Both are empty if the heading has no version.
 func (l Log) splitTitle(h heading) (label, version string) {
+	if !h.hasDigit() {
+		return "", ""
+	}
 	m := versionTitle.FindStringSubmatch(h.words())
 	if m == nil {
 		return "", ""
@@ -84,7 +87,11 @@ func (l Log) splitTitle(h heading) (label, version string) {
 // startOfTargets returns the offset of the link targets that precede the heading at an offset.
 func (l Log) startOfTargets(offset int) int {
 	const maxTargets = 200 // bytes
-	return offset - len(targets.FindString(l.text[max(0, offset-maxTargets):offset]))
+	above := l.text[max(0, offset-maxTargets):offset]
+	if !strings.ContainsAny(above, "_=") { // every target has one of these, and the pattern is slow
+		return offset
+	}
+	return offset - len(targets.FindString(above))
 }
 
 // labelName returns the name in the text that precedes the version in a title.
