@@ -47,9 +47,6 @@ or ENTITY=SCOPE@FROM.`,
 	c.Flags().BoolVar(&req.Once, "once", false, "if this bump was already made for --ref, return that version")
 	c.ValidArgsFunction = r.completeBump(&all)
 	a.Command(c, func(ctx context.Context, args []string) error {
-		if all && (req.From != "" || req.Once) {
-			return Usagef("--from and --once need an entity")
-		}
 		if err := readBump(&req, args[0], args[1:]); err != nil {
 			return err
 		}
@@ -58,10 +55,6 @@ or ENTITY=SCOPE@FROM.`,
 			return Usagef("name an entity, or use --all to bump every entity in the registry")
 		case named && all:
 			return Usagef("an entity and --all are mutually exclusive")
-		case all && req.Cascade != nil:
-			return Usagef("--no-cascade needs an entity")
-		case all && req.ExpectedVersion != "":
-			return Usagef("--expected-version needs an entity")
 		case req.EntityID == "" && r.Format == formatVersion:
 			return Usagef("-o version needs a single entity")
 		}

@@ -113,7 +113,16 @@ func looksLikeVersion(s string) bool {
 
 // checkBump validates a request as a node would, and names the flag or argument that is wrong.
 func checkBump(req *client.BumpRequest) error {
-	if req.Once && req.Ref == "" {
+	switch named := req.EntityID != "" || req.Targets != nil; {
+	case !named && (req.From != "" || req.Once):
+		return Usagef("--from and --once need an entity")
+	case !named && req.Cascade != nil:
+		return Usagef("--no-cascade needs an entity")
+	case !named && req.ExpectedVersion != "":
+		return Usagef("--expected-version needs an entity")
+	case !named && req.Version != "":
+		return Usagef("an exact version needs an entity")
+	case req.Once && req.Ref == "":
 		return Usagef("--once needs --ref, such as the commit that is being built")
 	}
 	if _, err := fsm.ParseVersion(req.ExpectedVersion); err != nil && req.ExpectedVersion != "" && !looksLikeVersion(req.ExpectedVersion) {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -18,9 +19,11 @@ func withFlagNames(e *client.Error, flags *pflag.FlagSet) *client.Error {
 	if flags.Lookup("once") != nil {
 		reworded.Message = strings.Replace(reworded.Message, " without once ", " without --once ", 1)
 	}
+	flagOfField := map[string]string{"claims": "claim", "entityId": "entity"} // where the names differ
 	reworded.Details = slices.Clone(e.Details)
 	for i, d := range e.Details {
 		name, _, _ := strings.Cut(strings.TrimPrefix(d.Path, "?"), "[") // as in allow[0]
+		name = cmp.Or(flagOfField[name], name)
 		if name == "" || !flags.Changed(name) {
 			continue
 		}
