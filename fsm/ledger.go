@@ -320,7 +320,8 @@ func (l *ledger) equal(id, key string) iter.Seq[ledgerEntry] {
 	return l.entries(id+separator+invert(key), "")
 }
 
-// find returns the entry for a version of an entity, which has no state if the version is not in the ledger.
+// find returns the entry for a version of an entity, which has no state if the version is not in the ledger. The entry may
+// have another spelling, such as 1.4 for 1.4.0, because equal versions are one number and must be handed out only once.
 func (l *ledger) find(s *slot, text string) ledgerEntry {
 	found := s.ledgerEntry(text)
 	for e := range l.equal(found.id, found.key) { // the same spelling wins among equal versions

@@ -210,6 +210,7 @@ func (op Revert) target(r Registry) (t Transaction, _ *Refusal) {
 	case r.registry.holds.mark(op.Revision).final:
 		return t, refuseShape([]Problem{{"revision", "is a revert that freed its versions, which is final"}})
 	}
+	// What remains is a record or a revert. Neither has allocated a version, so neither has one to free.
 	if op.Reuse {
 		return t, refuseShape([]Problem{{"reuse", "applies only to a bump, a batch or a commit, not to a " + t.Kind.String()}})
 	}
