@@ -50,8 +50,8 @@ class Store extends EventTarget {
   access
   /** Whether the caller is an administrator of the whole cluster, and not only of some registries. */
   administers = false
-  /** The actor for whom administers was determined. @type {string | undefined} */
-  #probedActor
+  /** The actor and the rights for which administers was determined. */
+  #probedAccess = ''
   /** The data includes every write acknowledged before this time. */
   currentAt = 0
   problem = ''
@@ -385,10 +385,10 @@ class Store extends EventTarget {
     })
     if (registry !== api.registry) return
     this.access = access
-    if (access.actor === this.#probedActor) return
+    if (JSON.stringify(access) === this.#probedAccess) return
     // The rights do not tell whether they are limited to some registries, so ask for something that needs them all.
     this.administers = access.allow.includes('admin') && (await api.send('/cluster/trusts')).ok
-    this.#probedActor = access.actor
+    this.#probedAccess = JSON.stringify(access)
   }
 
   /** Compares the page's revision with the cluster's, to learn whether the data is current. */

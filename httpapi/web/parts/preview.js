@@ -30,9 +30,14 @@ const outcome = (plan) => JSON.stringify([plan.changes, plan.allocated])
 /** @param {Plan} plan @param {Write} write */
 const rowsOf = (plan, write) => byCause(versionsOf(plan, write.body))
 
-/** Sums a plan up, so that its result is read before the button, however long its table is. @param {Change[]} changes */
-function summaryOf([first, ...others]) {
-  return [el('bdi', {}, first.displayName), ' would get ', el('strong', {}, first.newVersion),
+/**
+ * Sums a plan up, so that its result is read before the button, however long its table is.
+ * @param {import('./changes.js').Row[]} rows @param {string} verb
+ */
+function summaryOf([first, ...others], verb) {
+  const revertsHotfix = verb === 'Revert' && first.note // its newVersion is only what the hotfix has counted from
+  const result = revertsHotfix ? ' would keep its current version' : [' would get ', el('strong', {}, first.newVersion)]
+  return [el('bdi', {}, first.displayName), result,
     others.length > 0 && `, and ${count(others.length, 'other entity', 'other entities')} would move too`, '.']
 }
 
@@ -90,7 +95,7 @@ export class Preview extends HTMLElement {
     if (plan !== this.#shown) {
       const rows = plan ? rowsOf(plan, attempt.write) : []
       this.#tree.show(rows)
-      patch(this.#summary, rows.length > 0 && summaryOf(rows.map((node) => node.row)))
+      patch(this.#summary, rows.length > 0 && summaryOf(rows.map((node) => node.row), this.#verb))
     }
     this.#shown = plan
     patch(this.#message, attempt?.state === 'previewing' && 'Previewing…', attempt?.problem && el('span', { class: 'bad' }, attempt.problem))

@@ -27,8 +27,10 @@ func TestPageOfAnEmptyNode(t *testing.T) {
 
 	t.Log("the first view is small, and has none of the views that are loaded on demand")
 	const files = `performance.getEntriesByType("resource").filter((r) => r.name.includes("/web/"))`
-	if size, err := strconv.Atoi(p.eval(files + `.reduce((sum, r) => sum + r.transferSize, 0)`)); err != nil || size == 0 || size > 140_000 {
-		t.Errorf("the first view takes %d bytes; error: %v", size, err)
+	size, err := strconv.Atoi(p.eval(files + `.reduce((sum, r) => sum + r.transferSize, 0)`))
+	t.Logf("the first view takes %d bytes", size)
+	if err != nil || size == 0 || size > 140_000 {
+		t.Errorf("want 1 to 140,000 bytes; error: %v", err)
 	}
 	p.until(`!` + files + `.some((r) => /edit|draft|access|libraries/.test(r.name))`)
 	p.checkOnPhoneAndDesktop()

@@ -512,6 +512,7 @@ func (s site) reverts() {
 
 	s.visit(p, "transaction?revision=4")
 	p.click("main", "Revert…")
+	p.wantPart("tes-preview", "charts would keep its current version.")
 	p.click("main", "Revert 1 entity")
 	p.want(".title .tag", "reverted")
 	s.wantVersion("charts", "1.1.1")
@@ -523,7 +524,11 @@ func (s site) offersOnlyWhatTheTokenAllows() {
 	s.tesd("reserve", "patch", "@harbor/ui")
 	token, _ := s.cluster.Run("token", "create", "ui", "--allow", "read", "--allow", "bump:@harbor/*")
 	otherToken, _ := s.cluster.Run("token", "create", "root", "--allow", "admin")
+	earlier := s.open("registry", nil)
+	earlier.wantPart("nav", "Access")
 	s.cluster.Run("token", "create", "anonymous", "--allow", "read")
+	earlier.eval(`document.dispatchEvent(new Event("visibilitychange"))`) // makes the page check its rights
+	earlier.want("nav", "Entities Releases Graph History Cluster")
 	p := s.open("bump?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 		if isPageWrite(r) {
 			r.Header.Set("Authorization", "Bearer revoked")
