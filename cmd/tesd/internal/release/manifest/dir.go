@@ -91,12 +91,19 @@ func (d *Dir) Resolve(name string) (string, fs.FileInfo, error) {
 	return d.Resolve(name)
 }
 
+// ReadDir returns the entries of a folder. It remembers their names, so that [Dir.Resolve] need not read them again.
+func (d *Dir) ReadDir(dir string) ([]fs.DirEntry, error) {
+	entries, err := os.ReadDir(filepath.Join(d.Path, dir))
+	d.names[dir] = nil
+	for _, entry := range entries {
+		d.names[dir] = append(d.names[dir], entry.Name())
+	}
+	return entries, err
+}
+
 func (d *Dir) namesIn(dir string) []string {
 	if d.names[dir] == nil {
-		entries, _ := os.ReadDir(filepath.Join(d.Path, dir)) // without them, names keep their spelling
-		for _, entry := range entries {
-			d.names[dir] = append(d.names[dir], entry.Name())
-		}
+		_, _ = d.ReadDir(dir) // without the entries, names keep their spelling
 	}
 	return d.names[dir]
 }

@@ -30,7 +30,7 @@ func LoadDir(dir *manifest.Dir, opts Options) (*Workspace, error) {
 			return nil, fmt.Errorf("exclude: invalid pattern %q", pattern)
 		}
 	}
-	t, err := readTree(dir.Path, opts.Exclude)
+	t, err := readTree(dir, opts.Exclude)
 	if err != nil {
 		return nil, err
 	}

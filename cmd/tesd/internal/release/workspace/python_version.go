@@ -188,7 +188,7 @@ var (
 // metadataModules returns the readable modules of the project whose names are common for metadata.
 func (p *pythonProject) metadataModules() (files []*manifest.File) {
 	t, top := p.loader.tree, p.member.dir
-	fs.WalkDir(os.DirFS(t.root), top, func(name string, entry fs.DirEntry, err error) error {
+	fs.WalkDir(os.DirFS(t.root.Path), top, func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil, name == top: // readTree reports errors
 		case entry.IsDir():

@@ -3,7 +3,6 @@ package workspace
 import (
 	"cmp"
 	"io/fs"
-	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
@@ -19,7 +18,7 @@ import (
 // A tree lists the manifests, lock files and documents of a checkout. It omits installed packages, other repositories, and what
 // git ignores.
 type tree struct {
-	root      string
+	root      *manifest.Dir
 	exclude   []string
 	ignored   map[string]bool     // nil outside a git repository
 	dirs      map[string][]string // directories by the name of a file in them, parents first
@@ -32,11 +31,11 @@ type tree struct {
 	skipped   []string // the excluded and foreign directories, in which it has not looked
 }
 
-func readTree(root string, exclude []string) (*tree, error) {
+func readTree(root *manifest.Dir, exclude []string) (*tree, error) {
 	t := &tree{root: root, exclude: exclude, dirs: make(map[string][]string), files: make(map[string]bool)}
 	t.unmatched = slices.Clone(exclude)
 	git := exec.Command("git", "-c", "core.fsmonitor=false", "ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory")
-	git.Dir = root
+	git.Dir = root.Path
 	if out, err := git.Output(); err == nil {
 		t.ignored = make(map[string]bool)
 		for name := range strings.SplitSeq(string(out), "\x00") {
@@ -49,7 +48,7 @@ func readTree(root string, exclude []string) (*tree, error) {
 }
 
 func (t *tree) walk(dir string) error {
-	entries, err := os.ReadDir(filepath.Join(t.root, dir))
+	entries, err := t.root.ReadDir(dir)
 	if err != nil {
 		return err
 	}
@@ -99,7 +98,7 @@ func (t *tree) isNeverSeen(pattern string) bool {
 	}
 	// A rule such as "dist/" applies only to a directory, so git is asked about a file inside.
 	git := exec.Command("git", "-c", "core.fsmonitor=false", "check-ignore", "--quiet", "--no-index", "--", path.Join(".", pattern, "file"))
-	git.Dir = t.root
+	git.Dir = t.root.Path
 	return t.ignored != nil && git.Run() == nil
 }
 
