@@ -80,8 +80,8 @@ func (b *bootstrapper) mustJoin() bool {
 	return b.joinOnly || !b.claimed.IsZero() || !slices.ContainsFunc(b.peers, isSelf)
 }
 
-// reply returns the part of a probe reply that comes from the identity. An empty node either refuses a caller that wants to
-// bootstrap, or remembers it if it is the coordinator; see the top of this file.
+// reply returns the part of a probe reply that comes from the identity. An empty node that must join refuses a caller that wants
+// to bootstrap. Any other empty node remembers the last coordinator that probed it; see the top of this file.
 func (b *bootstrapper) reply(call probeCall) probeReply {
 	b.mu.Lock()
 	defer b.mu.Unlock()

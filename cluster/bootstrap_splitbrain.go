@@ -37,7 +37,7 @@ func (b *bootstrapper) splitBrain() string {
 	case !b.identity.Restored:
 		return "another cluster has a member with this node's id and address, and both could allocate the same versions; " +
 			"if this node lost its disk, start it with an empty data directory and --join; otherwise stop the other cluster and restart this node"
-	case time.Since(b.claimed) < 2*b.listenFor: // a node that still runs dials again within listenFor
+	case time.Since(b.claimed) < 2*b.listenFor: // a surviving node would dial again within listenFor
 		return "nodes of the cluster from before the restore are still running; stop them"
 	}
 	return ""

@@ -146,8 +146,8 @@ type retry struct{ end time.Time }
 
 func (n *Node) newRetry() retry { return retry{time.Now().Add(n.cfg.Timing.LeaderWait)} }
 
-// wait sleeps before the next attempt, for a random time so that waiting requests do not return together. If time is up, it returns
-// the cause if that tells the caller something, and otherwise [ErrNoLeader].
+// wait sleeps for a random time before the next attempt, so that waiting requests do not all retry at once. If time is up, it
+// returns the cause if that is useful to the caller, and otherwise [ErrNoLeader].
 func (r retry) wait(ctx context.Context, cause error) error {
 	left := time.Until(r.end)
 	if left <= 0 {

@@ -127,7 +127,7 @@ func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 	if err := n.createAdmin(ctx, c); err != nil {
 		return err
 	}
-	if n.condition().servingProblem() == "" { // a node with wrong settings must not import its registry file
+	if n.condition().servingProblem() == "" { // a node that must not serve must not import its registry file either
 		if err := n.seed(ctx, c); err != nil {
 			if !isTurnedAway(err) && !errors.Is(err, ErrUnknownOutcome) {
 				n.health.noteSeedError(err)

@@ -286,9 +286,9 @@ func (s *snapshots) write(r *raft.Raft) error {
 	return err
 }
 
-// trailing returns how many entries to retain behind a snapshot: those since the previous one, whose weight is given, plus a margin
-// for slow followers. The margin is up to more entries, or fewer if at the average weight they would exceed trailingBytes. The
-// result is at least one, so that raft deletes the log's tail only on a conflict.
+// trailing returns how many entries to retain behind a snapshot: those since the previous one, whose total weight is given, plus
+// a margin for slow followers. The parameter more caps the margin, and so does trailingBytes at the average weight of an entry.
+// The result is at least one, so that raft deletes the log's tail only on a conflict.
 func trailing(entries uint64, weight int64, more uint64) uint64 {
 	average := max(uint64(weight)/max(entries, 1), 1)
 	return max(entries+min(more, trailingBytes/average), 1)

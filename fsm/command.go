@@ -88,7 +88,7 @@ const (
 	commandFlags codec.Flags = 1<<iota - 1 // all of them
 )
 
-// encode returns the encoder, because that has both the bytes and the feature level that they need.
+// encode returns the encoder, which holds both the bytes and the feature level needed to read them.
 func (c *Command) encode(dst []byte) codec.Encoder {
 	e := codec.Encoder{Buf: dst, Level: uint64(c.Kind().spec().needs)}
 	if dst == nil {
@@ -115,7 +115,8 @@ func (c *Command) encode(dst []byte) codec.Encoder {
 func DecodeCommand(b []byte) (Command, error) {
 	d := codec.Decoder{Buf: b}
 	kind := Kind(d.Byte())
-	if kind == KindBump { // its strings share one allocation; the state keeps those of other kinds, and each would pin all of it
+	// The strings of a bump share one allocation. The state keeps strings of other commands, and each would pin the whole command.
+	if kind == KindBump {
 		d.Text = string(b)
 	}
 	c := Command{

@@ -83,8 +83,8 @@ func (c *checker) require(ok bool, path, message string) {
 	}
 }
 
-// version checks a version before its entity, and so its scheme, is known. It passes if some scheme may read it. Otherwise the
-// problem is the one that SemVer has with it.
+// version checks a version before its entity, and so its scheme, is known. It accepts what any scheme might read, or only SemVer
+// if semverOnly is set. It reports the error of the SemVer parser.
 func (c *checker) version(path, s string) {
 	if _, err := ParseVersion(s); c.semverOnly || !version.Plausible(s) {
 		c.err(path, err)

@@ -333,8 +333,8 @@ func (l *ledger) find(s *slot, text string) ledgerEntry {
 	return found
 }
 
-// search iterates over the entries of a filter's entity that follow its previous page. With a ref, it scans only the candidates of
-// the ref index. The caller applies the rest of the filter; see [VersionFilter.matches].
+// search iterates over the entries after f.After, narrowed to the filter's entity and version if it has an entity. With a ref, it
+// scans only the candidates from the ref index. The caller applies the rest of the filter; see [VersionFilter.matches].
 func (r *registry) search(f VersionFilter) iter.Seq[ledgerEntry] {
 	within, start := r.keyPrefixOf(f), r.keyAfter(f.After)
 	prefixes := []string{within}

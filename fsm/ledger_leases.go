@@ -84,8 +84,8 @@ func (l *ledger) runs(number uint64) (runs []string) {
 	return runs
 }
 
-// grantLease starts or renews a lease with the release's next serial number, which outdates an expiry that is under way. A renewed
-// lease keeps its first number, by which [ledger.runs] sorts. It also stores the release.
+// grantLease starts or renews a lease with the release's next serial number, which invalidates any expiry in flight. A renewed
+// lease keeps its first number, by which [ledger.runs] sorts. grantLease also stores the release.
 func (l *ledger) grantLease(r *release, lease Lease) {
 	r.serial++
 	l.putRelease(r)

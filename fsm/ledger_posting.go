@@ -61,8 +61,8 @@ func (p posting) create() {
 	}
 }
 
-// allocate enters the new versions of a bump, a batch or a reservation, each with its cause and its ref. The version of the entity
-// that a bump has named also gets a signature, by which a later bump with Once finds it.
+// allocate enters the new versions of a bump, a batch or a reservation, each with its cause and its ref. If a bump has a ref, the
+// version of the entity that it names also gets a signature, so that a later bump with Once can find it.
 func (p posting) allocate() {
 	var all request
 	if p.t.hasField("ref") || len(p.t.Versions()) > 1 { // a plain bump is not worth parsing

@@ -77,8 +77,8 @@ func (l *ledger) candidates(prefix string) (found []string) {
 	return slices.Compact(found)
 }
 
-// signature tells apart the bumps of one entity with the same ref, so that Once repeats only the same request. The ledger stores it
-// with each version, so it is short: one byte for a plain scope, and otherwise four bytes of a hash.
+// signature tells apart the bumps of one entity with the same ref, so that Once repeats only the same request. The ledger stores
+// one for each such bump, so it is short: one byte for a plain scope, and otherwise four bytes of a hash.
 func (b *Bump) signature() string {
 	if b.Version == "" && b.Preid == "" && b.From == "" {
 		return string(rune(b.Scope))

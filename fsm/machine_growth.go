@@ -5,8 +5,8 @@ package fsm
 //
 // These commands do not count: a repeat of one that was applied, a deletion, a revert, the steps of a release after its
 // reservation, and everything that concerns the cluster itself. They must keep working, although they too can add to a full state:
-// each may store a transaction, and one of at most [MaxKeys] idempotency keys. A [Describe] adds the most, in proportion to
-// [MaxDescribeSize], but only while some version lacks details.
+// each may store a transaction, and one of at most [MaxKeys] idempotency keys. The transaction of a commit or a revert grows with
+// the number of its versions. A [Describe] adds up to about [MaxDescribeSize], but only while some version lacks details.
 func (m *Machine) Grows(c Command) bool {
 	switch c.Kind() {
 	case KindBatch, KindReserve, KindPut, KindMigrate, KindRecord:

@@ -6,8 +6,8 @@ import "strings"
 //
 // The size follows from the content of the state, and not from the allocator. So it is the same on every node and after a restart,
 // except that it omits the blocks that a [BlockStore] has taken. It falls as soon as a registry is deleted or something expires.
-// Deleting an entity frees little or nothing, because its slot and its versions stay. The size is not part of the state hash, and
-// no command depends on it, so a release may count differently.
+// Deleting an entity frees only the large fields of its definition, because its slot and its versions stay. The size is not part
+// of the state hash, and no command depends on it, so a release may count differently.
 func (v View) Size() int64 { return int64(v.s.size) }
 
 // An overhead is the memory that something takes besides its text: its structs and its share of trees and maps, on a 64-bit

@@ -154,7 +154,7 @@ func (t *Trust) check(c *checker) {
 	}
 }
 
-// check accepts any name, because one that no grant has is refused later.
+// check accepts any name; [Machine.changeAccess] refuses an unknown one.
 func (RevokeAccess) check(*checker) {}
 
 func (o AllowAccess) encode(e *codec.Encoder) {

@@ -170,8 +170,8 @@ func decodeBatch(d *codec.Decoder) Op {
 
 func (b Bump) appendRequest(dst []byte) []byte { return b.appendJSON(dst, true, nil) }
 
-// appendJSON appends the bump as canonical JSON, in the form of a request to the API. That has a dryRun field unless the bump is
-// part of a batch, and a dry run never gets here. Only a reservation has a claim.
+// appendJSON appends the bump as canonical JSON, in the form of an API request. Outside a batch it has a dryRun field, which is
+// always false because dry runs are not stored. Only a reservation has a claim.
 func (b Bump) appendJSON(dst []byte, alone bool, claim *ReleaseClaim) []byte {
 	o := canonical.Open(dst)
 	o.Bool("cascade", b.Cascade)

@@ -123,8 +123,8 @@ func (r *registry) checkPut(level featureLevel, e *Entity, old *slot, createOnly
 	return nil
 }
 
-// checkReturn checks the version at which a deleted entity is created again, so that it never gets a version twice. That must be
-// free and above the last one. With mayResume, as for an [Apply], the entity may also return at its last version.
+// checkReturn checks the version at which a deleted entity is created again, so that no version is allocated twice. The version
+// must be free and above the last one. With mayResume, as for an [Apply], it may also equal the last one.
 func (r *registry) checkReturn(level featureLevel, e *Entity, gone *slot, mayResume bool) *Refusal {
 	v, err := e.scheme().Parse(e.CurrentVersion)
 	if err != nil {

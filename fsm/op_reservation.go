@@ -278,7 +278,7 @@ func (op Commit) execute(d *draft) (Result, *Refusal) {
 			change.OldVersion, change.DisplayName, change.Type = s.version, s.def.DisplayName, s.def.Type
 			plan.Changes = append(plan.Changes, change)
 		}
-		if hotfix { // it may not become current, so the transaction lists all versions
+		if hotfix { // a hotfix might not become current, so the transaction lists all versions
 			plan.Allocated = append(plan.Allocated, change)
 		}
 	}

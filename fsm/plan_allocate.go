@@ -107,8 +107,8 @@ func (p *planner) checkExact(u *unit) *Refusal {
 	return p.checkHorizon(u, u.exact)
 }
 
-// checkJump refuses a minor or major step from an older version that would enter or skip a line with a release. A minor step from
-// 1.4.2 must not become 1.6.0 because 1.5.0 is released: it would claim to have what 1.5.0 has.
+// checkJump refuses a minor or major step from an older version that would enter or skip a line with a release. If 1.5.0 is
+// released, a minor step from 1.4.2 must not skip to 1.6.0, which would appear to include the changes of 1.5.0.
 func (p *planner) checkJump(u *unit, step version.Step, next version.Version) *Refusal {
 	depth := slices.Index([]Scope{Major, Minor}, step.Scope.Part()) + 1 // numbers that name the line; 0 for a patch
 	first, err := u.from.Increment(step)

@@ -17,7 +17,7 @@ func (b Batch) oversize(r *registry) *Refusal {
 			return nil // planning names the entity
 		}
 		if !request.Cascade || request.Scope == Release || request.From != "" || request.Targets != nil {
-			continue // it need not move all linked children, and a lower bound may leave it out
+			continue // it might not move all linked children, and omitting it keeps the total a lower bound
 		}
 		if _, known := weights[request.EntityID]; !known {
 			weights[request.EntityID] = r.leastWeight(request.EntityID)

@@ -186,8 +186,8 @@ func (d *draft) setReservation(v *reservation) {
 	}
 }
 
-// expireHolds forgets the reservations and reverts that have left the history. Their versions stay allocated. What came with
-// allHoldsExpire goes in bounded steps, because an upgraded cluster may have a large backlog of it.
+// expireHolds forgets the reservations and reverts that have left the history. Their versions stay allocated. Abandoned
+// reservations and reverts expire in bounded steps, because they pile up until a cluster has allHoldsExpire.
 func (m *Machine) expireHolds(r *registry) {
 	h := r.holds
 	if h == nil {

@@ -174,8 +174,8 @@ type TimedRegistry struct {
 	Timeline Timeline
 }
 
-// next returns the first position in a lane after p, if there is one. p may be from another registry. Within one millisecond,
-// registries are in the order of their ids, so that millisecond is either still to come or over.
+// next returns the first position in a lane after p, if there is one. p may be from another registry. Ties in time are ordered by
+// registry id, so this registry's positions in p's millisecond then come either all before p or all after it.
 func (t *TimedRegistry) next(l lane, p Position) (Position, bool) {
 	start := timePrefix(p.Timestamp)
 	switch id := t.Registry.registry.id; {

@@ -17,8 +17,8 @@ const historyFile = "history.cache"
 // steps, and a follower cannot reject what the leader sends.
 const minFree = 32 << 20
 
-// RequiredSpace returns the free space below which a node rejects writes, given the size of its newest snapshot. The node needs
-// room for a new snapshot before it can drop an old one, and the state may have grown by then.
+// RequiredSpace returns the free space below which a node rejects writes, given the size of its newest snapshot. A node must
+// write a new snapshot before it can delete an old one. Room for a second one is a safety margin.
 func RequiredSpace(snapshot int64) uint64 { return minFree + 2*uint64(snapshot) }
 
 // checkRoomEvery is after how many bytes of blocks the free space is checked again.

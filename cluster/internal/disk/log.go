@@ -147,8 +147,8 @@ func (d *Disk) remove(from, to uint64) error {
 	return d.write(operation{what: "removing", from: from, to: to}, func() error { return d.storage.Log.DeleteRange(from, to) })
 }
 
-// checkLog verifies the log, and returns its last entry, if any. If opening the storage has verified it, that entry is all it
-// reads.
+// checkLog verifies the log, and returns its last entry, if any. If the log was verified when the storage was opened, it reads
+// only that entry.
 func (d *Disk) checkLog() (last raft.Log, err error) {
 	log := d.log()
 	if log.empty() {
