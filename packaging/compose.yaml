@@ -4,7 +4,7 @@ name: tesd
 x-tesd: &tesd
   image: localhost/tesd:0.5.0
   restart: unless-stopped
-  stop_grace_period: 20s
+  stop_grace_period: 90s # a node that stops first replaces a damaged snapshot
   read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges]

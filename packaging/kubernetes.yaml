@@ -46,6 +46,7 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector: {matchLabels: {app.kubernetes.io/name: tesd}}
+      terminationGracePeriodSeconds: 90 # a node that stops first replaces a damaged snapshot
       containers:
         - name: tesd
           image: localhost/tesd:0.5.0

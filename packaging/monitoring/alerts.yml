@@ -66,15 +66,13 @@ groups:
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdoldbackup
 
       # tesd-journal-check.service touches this file after each good check, and the node exporter reports its time.
-      # The second line fires if no journal reports at all. With several clusters, also alert on "up" of each exporter.
+      # The range covers a journal's machine that no longer reports. A cluster that has never had a journal raises no alert.
       - alert: TesdOldJournal
-        expr: >
-          time() - node_textfile_mtime_seconds{file=~".*tesd-journal.prom"} > 600
-          or (group(up{job=~"tesd.*"}) unless on () node_textfile_mtime_seconds{file=~".*tesd-journal.prom"})
+        expr: time() - max_over_time(node_textfile_mtime_seconds{file=~".*tesd-journal.prom"}[7d]) > 600
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "The journal is old, damaged or missing, so a restore would lack versions"
+          summary: "The journal is old or damaged, so a restore would lack versions"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdoldjournal
 
       # Only the leader knows the tolerance, and it also counts the members that Prometheus does not scrape.

@@ -59,7 +59,6 @@ tests:
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdNodeNotReady", severity="ticket", job="tesd", instance="n1"}'}
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdNodeNotReady", severity="ticket", job="tesd", instance="n2"}'}
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdSlowWrites", severity="ticket", job="tesd"}'}
-          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldJournal", severity="ticket"}'} # there is none
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdDiskNearlyFull", severity="ticket", job="tesd", instance="n1"}'}
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldReservation", severity="ticket", job="tesd", registry="many"}'}
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldReservation", severity="ticket", job="tesd", registry="old"}'}
@@ -94,6 +93,10 @@ tests:
         exp_samples:
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldJournal", severity="ticket", instance="old", file="/dir/tesd-journal.prom"}'}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 31m}
+      - expr: ALERTS{alertstate="firing"} # the machine has not reported since 40m
+        eval_time: 59m
+        exp_samples:
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldJournal", severity="ticket", instance="old", file="/dir/tesd-journal.prom"}'}
 
   - name: dangers to a cluster that works
     interval: 5m
