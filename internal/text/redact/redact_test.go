@@ -12,6 +12,8 @@ func TestURLs(t *testing.T) {
 	for text, want := range map[string]string{
 		"fix: fetch from https://bot:SECRET@h.example/x now":      "fix: fetch from https://h.example/x now",
 		"git+https://SECRET@h.example/x.git#v1":                   "git+https://h.example/x.git#v1",
+		"https://bot:2024/SECRET@db.example.com":                  "https://db.example.com",
+		"https://bot:SEC@RE/T@10.0.0.1/x":                         "https://10.0.0.1/x",
 		"https://bot:SEC/RE+T=@h.example/x":                       "https://h.example/x",
 		"https://bot:/SECRET@h.example/x":                         "https://h.example/x",
 		"HTTPS://bot:SECRET/@h.example/x":                         "HTTPS://h.example/x",
@@ -76,6 +78,8 @@ func TestURLsKeepsHarmlessText(t *testing.T) {
 		"", "://", "ada@example.com wrote ?token=1",
 		"https://h.example/@scope/name",
 		"https://h.example:4873/@scope/name",
+		"http://localhost:4873/ui@1.2.3",
+		"http://localhost:3000/example.com/shop@v1.2.3-rc.1",
 		"http://[::1]:4873/@scope/name",
 		"https://h.example/issues?author=ada&keyword=a@b#L1",
 		"https://localhost:${PORT}/@scope/name",

@@ -1,6 +1,8 @@
 package redact
 
 import (
+	"cmp"
+	"net/netip"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -24,11 +26,14 @@ func withoutUser(url string) string {
 		// harmless URLs look the same. They lose their beginning, which is better than a password in the history.
 		at = strings.IndexByte(url, '@')
 	}
-	if at < 0 || isSecret(lastParameter(url[:at])) { // the whole value is removed later
+	if at >= 0 && isSecret(lastParameter(url[:at])) { // the whole value is removed later
 		return url
 	}
-	if end := endOfPassword(url, at); end > 0 {
+	if end := cmp.Or(endOfPassword(url, max(at, 0)), endOfPasswordWithSlash(url, authority)); end > 0 {
 		return url[end:]
+	}
+	if at < 0 {
+		return url
 	}
 	if strings.HasPrefix(url[at:], digestMarker) {
 		return withoutUser(url[:at]) + url[at:]
@@ -72,6 +77,32 @@ func endOfPassword(url string, last int) int {
 		}
 	}
 	return 0
+}
+
+// endOfPasswordWithSlash is endOfPassword for a password that goes on after what looks like the authority, as in
+// "bot:2024/secret@db.example.com". A version such as that in "localhost:4873/ui@1.2.3" is no host.
+func endOfPasswordWithSlash(url, authority string) int {
+	name, _, hasColon := strings.Cut(authority, ":")
+	if !hasColon || strings.Contains(name, "@") || strings.ContainsFunc(name, endsLink) {
+		return 0
+	}
+	for at := len(authority); at < len(url); at++ {
+		if url[at] == '@' && startsWithDottedHost(url[at+1:]) {
+			return at + 1
+		}
+	}
+	return 0
+}
+
+// startsWithDottedHost reports whether a text begins with an IPv4 address, or with a domain whose last label has no digit.
+func startsWithDottedHost(text string) bool {
+	host, _ := cutName(text)
+	dot := strings.LastIndexByte(host, '.')
+	if dot <= 0 {
+		return false
+	}
+	_, err := netip.ParseAddr(host)
+	return err == nil || !strings.ContainsAny(host[dot:], digits)
 }
 
 // endsLink reports whether a character belongs to the text around a link, and not to the name of a user.
