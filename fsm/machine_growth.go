@@ -1,5 +1,7 @@
 package fsm
 
+import "slices"
+
 // Grows reports whether a command would add versions, entities or registries if it were applied now. A leader whose memory is full
 // refuses such commands before they reach the log.
 //
@@ -9,8 +11,10 @@ package fsm
 // the number of its versions. A [Describe] adds up to about [MaxDescribeSize], but only while some version lacks details.
 func (m *Machine) Grows(c Command) bool {
 	switch c.Kind() {
-	case KindBatch, KindReserve, KindPut, KindMigrate, KindRecord:
+	case KindBatch, KindReserve, KindPut, KindMigrate:
 		return !m.knowsKey(&c)
+	case KindRecord:
+		return !m.knowsKey(&c) && m.recordsNewVersions(&c)
 	case KindBump:
 		return !m.knowsKey(&c) && !m.repeatsBump(&c)
 	case KindApply:
@@ -35,6 +39,13 @@ func (m *Machine) repeatsBump(c *Command) bool {
 	}
 	plan, refusal := m.View().Plan(*c)
 	return refusal == nil && plan.repeats != 0
+}
+
+// recordsNewVersions reports whether a [Record] would enter a version that the ledger lacks. A job finishes an interrupted
+// release with a record of versions that it has reserved.
+func (m *Machine) recordsNewVersions(c *Command) bool {
+	all, refusal := c.Op.(Record).resolve(m.registryOrEmpty(c.Registry).registry)
+	return refusal != nil || slices.ContainsFunc(all, func(v recording) bool { return v.entry.state == 0 })
 }
 
 // onlyDeletes reports whether an [Apply] would change nothing but delete entities, or nothing at all.

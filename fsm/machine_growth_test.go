@@ -1,0 +1,42 @@
+package fsm_test
+
+import (
+	"testing"
+
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/grow"
+)
+
+func TestGrows(t *testing.T) {
+	g := grow.New(t, fsm.New(), 0)
+	g.Create(grow.Registry, 2, nil)
+	id := grow.Package(0)
+	once := fsm.Bump{EntityID: id, Scope: fsm.Patch, Ref: "abcdef1", Once: true}
+	bumped := g.Do(grow.Registry, "known", once)                           // 1.0.1
+	reserved := g.Do(grow.Registry, "", fsm.Reserve{Bump: grow.Patch(id)}) // 1.0.2
+	record := func(version string) fsm.Record {
+		return fsm.Record{Versions: []fsm.Recorded{{EntityID: id, Version: version}}}
+	}
+	for name, test := range map[string]struct {
+		key   string
+		op    fsm.Op
+		grows bool
+	}{
+		"a bump":                         {"", grow.Patch(id), true},
+		"a bump with a new key":          {"new", grow.Patch(id), true},
+		"a retry":                        {"known", once, false},
+		"a repeat with once":             {"", once, false},
+		"a reservation":                  {"", fsm.Reserve{Bump: grow.Patch(id)}, true},
+		"a commit":                       {"", fsm.Commit{Reservation: reserved.Revision}, false},
+		"a revert":                       {"", fsm.Revert{Revision: bumped.Revision}, false},
+		"a record of a new version":      {"", record("2.0.0"), true},
+		"a record of a released version": {"", record("1.0.1"), false},
+		"a record of a reserved version": {"", record("1.0.2"), false},
+		"a deletion of the registry":     {"", fsm.DeleteRegistry{}, false},
+	} {
+		command := fsm.Command{Registry: grow.Registry, Actor: fsm.Anonymous, Key: test.key, Op: test.op}
+		if got := g.Machine.Grows(command); got != test.grows {
+			t.Errorf("Grows(%s) = %v", name, got)
+		}
+	}
+}
