@@ -33,20 +33,28 @@ type stateBound struct {
 type stateLimit struct {
 	node  string
 	bytes int64 // 0 for none
+
+	// excess is by how much that node's state is larger than this node's. A node whose disk is short of space keeps its old
+	// history in memory.
+	excess int64
 }
 
+// reachedAt returns the size of this node's state at which the limit is reached.
+func (l stateLimit) reachedAt() int64 { return l.bytes - l.excess }
+
 func newStateBound(cfg *Config, state *stateMachine) *stateBound {
-	b := &stateBound{own: stateLimit{cfg.NodeID, cfg.StateLimit}, state: state}
+	b := &stateBound{own: stateLimit{node: cfg.NodeID, bytes: cfg.StateLimit}, state: state}
 	b.update(nil)
 	return b
 }
 
-// update finds the smallest limit. Older releases report none.
+// update finds the limit that is reached first. Older releases report none.
 func (b *stateBound) update(reports map[raft.ServerID]report) {
 	smallest := b.own
 	for _, r := range reports {
-		if r.StateLimit > 0 && (smallest.bytes == 0 || r.StateLimit < smallest.bytes) {
-			smallest = stateLimit{r.NodeID, r.StateLimit}
+		other := stateLimit{node: r.NodeID, bytes: r.StateLimit, excess: max(r.StateBytes-b.state.view().Size(), 0)}
+		if other.bytes > 0 && (smallest.bytes == 0 || other.reachedAt() < smallest.reachedAt()) {
+			smallest = other
 		}
 	}
 	b.smallest.Store(&smallest)
@@ -55,11 +63,11 @@ func (b *stateBound) update(reports map[raft.ServerID]report) {
 // check returns [ErrStateFull] if the state has reached the smallest limit.
 func (b *stateBound) check() error {
 	limit, size := b.smallest.Load(), b.state.view().Size()
-	if limit.bytes == 0 || size < limit.bytes {
+	if limit.bytes == 0 || size < limit.reachedAt() {
 		return nil
 	}
 	return fmt.Errorf("%w: it has %s, and the state-limit of node %s is %s; delete a registry, or raise that limit",
-		ErrStateFull, byteSize(size), limit.node, byteSize(limit.bytes))
+		ErrStateFull, byteSize(size+limit.excess), limit.node, byteSize(limit.bytes))
 }
 
 // admit fails the proposals that would make a full state grow, and returns the others.

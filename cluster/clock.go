@@ -27,7 +27,7 @@ type clockGuard struct {
 
 // A clockCheck is the result of comparing this node's clock with those of the other voters.
 type clockCheck struct {
-	compared bool // another voter has reported a time; if not, the other fields are zero
+	witnesses int // other voters that have reported a time; if there are none, the other fields are zero
 
 	at      time.Time     // when it was made, on the monotonic clock
 	trusted time.Time     // the time of day then
@@ -35,9 +35,15 @@ type clockCheck struct {
 	ahead   time.Duration // of the latest other clock; negative if behind the earliest, and 0 between the two
 }
 
-// Now returns the time by the node's clock, or by those of the other voters if its own is far ahead of them all. Use it to
-// decide whether a token has expired, so that one wrong clock does not lock out the callers of this node.
-func (n *Node) Now() time.Time { return n.clock.now() }
+// Now returns the time by which the node decides whether a token has expired. That is the time of its own clock, unless at
+// least two other voters have reported a time and its own is far ahead of them all. So one clock that is ahead locks nobody
+// out, and one clock that is behind does not make other nodes accept expired tokens.
+func (n *Node) Now() time.Time {
+	if last := n.clock.checked.Load(); last != nil && last.witnesses >= 2 {
+		return n.clock.now()
+	}
+	return n.clock.own()
+}
 
 func (g *clockGuard) isChecked() bool { return g.checked.Load() != nil }
 
@@ -53,7 +59,7 @@ func (g *clockGuard) check(reports map[raft.ServerID]report) {
 		g.checked.Store(&clockCheck{})
 		return
 	}
-	result := &clockCheck{compared: true, at: time.Now()}
+	result := &clockCheck{witnesses: len(theirs), at: time.Now()}
 	own := g.own().Round(0) // without its monotonic reading, which would hide a jump
 	earliest, latest := slices.MinFunc(theirs, time.Time.Compare), slices.MaxFunc(theirs, time.Time.Compare)
 	result.trusted, result.latest = own, latest
@@ -73,7 +79,7 @@ func (g *clockGuard) check(reports map[raft.ServerID]report) {
 // counts only after the next check.
 func (g *clockGuard) now() time.Time {
 	own, last := g.own(), g.checked.Load()
-	if last == nil || !last.compared {
+	if last == nil || last.witnesses == 0 {
 		return own
 	}
 	if allowed := last.trusted.Add(time.Since(last.at)); own.After(allowed) {
@@ -102,7 +108,7 @@ func (g *clockGuard) ahead() time.Duration {
 // stateAhead returns by how much the last timestamp of the log is ahead of every voter's clock, or 0.
 func (g *clockGuard) stateAhead(stamp int64) time.Duration {
 	ahead := time.UnixMilli(stamp).Sub(g.own())
-	if last := g.checked.Load(); last != nil && last.compared {
+	if last := g.checked.Load(); last != nil && last.witnesses > 0 {
 		ahead = min(ahead, time.UnixMilli(stamp).Sub(last.latest.Add(time.Since(last.at))))
 	}
 	return max(ahead, 0)

@@ -170,3 +170,39 @@ func TestFailureTolerance(t *testing.T) {
 		}
 	})
 }
+
+// TestOneSlowClockRevivesNoToken stops n3, so that only the wrong clock of n2 contradicts that of n1.
+func TestOneSlowClockRevivesNoToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+			if cfg.NodeID == "n2" {
+				cfg.Clock = func() time.Time { return time.Now().Add(-year) }
+			}
+		})
+		c.Ready()
+		c.Crash(c.Nodes[2])
+		<-time.After(time.Minute)
+		if behind := time.Since(c.Nodes[0].Current().Now()); behind > time.Second {
+			t.Errorf("n1 accepts tokens for %v after their expiry", behind)
+		}
+	})
+}
+
+// TestNewNodeWithWrongClock lets a node lead as soon as it has its vote.
+func TestNewNodeWithWrongClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+			seeded(cfg)
+			if cfg.NodeID == "n4" {
+				cfg.Clock = func() time.Time { return time.Now().Add(year) }
+			}
+		})
+		c.Ready()
+		n := c.Add()
+		c.Start(n)
+		mustAdd(t, c, c.Nodes[0], n, false)
+		if ahead := stampAsLeader(t, c, n); ahead > time.Minute {
+			t.Errorf("a bump is %v ahead of the right time", ahead)
+		}
+	})
+}

@@ -53,7 +53,9 @@ func (s *survey) beforeLeading(ctx context.Context, c *consensus) {
 
 // round asks all other voters, and passes their reports on.
 func (s *survey) round(ctx context.Context, c *consensus) {
-	others := slices.DeleteFunc(c.voters(), func(voter raft.Server) bool { return voter.ID == c.self })
+	voters := c.voters() // none until a joining node has received the configuration
+	isAlone := len(voters) == 1 && voters[0].ID == c.self
+	others := slices.DeleteFunc(voters, func(voter raft.Server) bool { return voter.ID == c.self })
 	replies := make([]*report, len(others))
 	var group sync.WaitGroup
 	for i, voter := range others {
@@ -77,7 +79,7 @@ func (s *survey) round(ctx context.Context, c *consensus) {
 		}
 	}
 	s.bound.update(s.reports)
-	if len(s.reports) > 0 || len(others) == 0 { // a node that is cut off must not forget that its clock is wrong
+	if len(s.reports) > 0 || isAlone { // a node that is cut off must not forget that its clock is wrong
 		s.clock.check(s.reports)
 	}
 }

@@ -19,12 +19,13 @@ const Always = math.MaxInt
 
 // FailNext makes the next n requests that read or write a registry fail with code, without applying them. Each attempt
 // counts, and a call of a client may make several. Malformed requests do not count, nor do those about the node (health,
-// cluster, readiness). [client.CodeOutcomeUnknown] and [client.CodeStorageFull] apply only to writes, not to dry runs.
+// cluster, readiness). [client.CodeOutcomeUnknown], [client.CodeStorageFull] and [client.CodeStateFull] apply only to writes,
+// not to dry runs.
 //
 // These codes are possible: [client.CodeNoLeader], [client.CodeNotReady], [client.CodeShuttingDown],
-// [client.CodeStorageFull], [client.CodeTooManyRequests], [client.CodeOutcomeUnknown], [client.CodeUnauthenticated],
-// [client.CodeForbidden] and [client.CodeInternal], which is [client.CodeBumpFailed] for bumps. Any other code fails the
-// test.
+// [client.CodeStorageFull], [client.CodeStateFull], [client.CodeTooManyRequests], [client.CodeOutcomeUnknown],
+// [client.CodeUnauthenticated], [client.CodeForbidden] and [client.CodeInternal], which is [client.CodeBumpFailed] for bumps.
+// Any other code fails the test.
 //
 // If you call FailNext several times, the failures occur in that order.
 func (s *Server) FailNext(n int, code client.Code) {
@@ -33,7 +34,8 @@ func (s *Server) FailNext(n int, code client.Code) {
 	if err == nil {
 		s.tb.Fatalf("clienttest: %s is not a failure of a cluster; bring it about with a request or with the state of the registry", code)
 	}
-	s.node.plan(plan{left: n, err: err, writes: code == client.CodeOutcomeUnknown || code == client.CodeStorageFull})
+	onlyWrites := code == client.CodeOutcomeUnknown || code == client.CodeStorageFull || code == client.CodeStateFull
+	s.node.plan(plan{left: n, err: err, writes: onlyWrites})
 }
 
 // LoseAnswers applies the next n writes, but returns [client.CodeOutcomeUnknown] for them. A retry with the same
@@ -62,6 +64,8 @@ func failure(code client.Code) error {
 		return errors.New("requested by the test")
 	case client.CodeStorageFull:
 		return cluster.ErrStorageFull
+	case client.CodeStateFull:
+		return cluster.ErrStateFull
 	case client.CodeUnauthenticated, client.CodeForbidden:
 		return &fsm.Refusal{Code: fsm.Code(code), Item: -1} // nodes do not return it, but it has the code
 	}

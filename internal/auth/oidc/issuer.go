@@ -83,7 +83,7 @@ func (k *keySet) VerifySignature(ctx context.Context, token string) (payload []b
 func (i *issuer) refresh(age time.Duration) <-chan struct{} {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if now := i.now(); i.fetched == nil || now.Sub(i.asked) >= age {
+	if now := i.now(); i.fetched == nil || now.Sub(i.asked).Abs() >= age { // the clock may have been set back
 		i.asked, i.fetched = now, make(chan struct{})
 		go i.update(i.fetched)
 	}

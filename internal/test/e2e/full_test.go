@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
@@ -44,13 +45,17 @@ func TestFullCluster(t *testing.T) {
 
 	for _, command := range [][]string{
 		{"get", hot},
+		{"record", hot, "1.0.0"}, // which the registry has
 		{"backup", filepath.Join(c.Dir(), "backup")},
 		{"journal", filepath.Join(c.Dir(), "journal"), "--once"},
 		{"registry", "delete", "large", "--yes"},
-		{"bump", "patch", hot},
 	} {
 		if _, code := c.Run(command...); code != 0 {
 			t.Errorf("tesd %s exits with %d", strings.Join(command, " "), code)
 		}
 	}
+	c.Wait("writes do not resume", time.Minute, func() bool {
+		_, code := c.Run("bump", "patch", hot)
+		return code == 0
+	})
 }
