@@ -71,10 +71,12 @@ func (rec *Recovery) run(registry string, op Op) Result {
 
 // lostRequest holds the fields of [Transaction.Request] that a recovery needs.
 type lostRequest struct {
-	Ref                   string
+	Ref, Commit, Tree     string
 	Reservation, Revision uint64
 	Reuse                 bool
 	Versions, Requests    []Recorded // of a record and of a batch
+	Uploads               []Upload
+	Claim                 struct{ Source Source }
 }
 
 // origins returns the new versions of changes, each with its ref and its time.
@@ -101,7 +103,9 @@ func (rec *Recovery) Enter(t Transaction) {
 	reason := fmt.Sprintf("from the journal: %v by %s", t.Kind, t.Actor)
 	revision := before.revision
 	switch {
-	case t.Kind == KindCommit: // refused unless the backup has the reservation, and so is the abandon
+	case t.Kind == KindProgress: // refused unless the backup has the reservation, and so are the commit and the abandon
+		rec.run(t.RegistryID, Progress{request.Reservation, request.Commit, request.Tree, request.Uploads})
+	case t.Kind == KindCommit:
 		rec.run(t.RegistryID, Commit{Reservation: request.Reservation, Ref: request.Ref, Reason: reason})
 	case t.Kind == KindAbandon:
 		rec.run(t.RegistryID, Abandon{Reservation: request.Reservation, Reuse: request.Reuse, Reason: reason})
@@ -143,6 +147,12 @@ func (rec *Recovery) record(r *registry, t *Transaction, request lostRequest, re
 			d.set(newSlot(r.id, bareEntity(c.EntityID), revisions.List{}).deleted(r.id))
 		}
 	}
+	for _, c := range t.Versions() {
+		r.forgetFreed(c, t)
+		if earlier := r.unfinished(c.EntityID, request.Claim.Source.Branch); earlier != nil {
+			d.supersede(earlier)
+		}
+	}
 	plan := &Plan{Allocated: released}
 	for _, c := range changes {
 		if s := r.live(c.EntityID); s != nil {
@@ -162,6 +172,23 @@ func (rec *Recovery) record(r *registry, t *Transaction, request lostRequest, re
 			rec.take(r, Recorded{EntityID: c.EntityID, Version: c.OldVersion}, VersionReverted, 0)
 		}
 	}
+}
+
+// forgetFreed removes the ref and the details from a version that t hands out although an earlier job has had it. The old
+// cluster must have freed that version in between, whereas a recovery frees nothing.
+func (r *registry) forgetFreed(c Change, t *Transaction) {
+	if t.Kind != KindBump && t.Kind != KindBatch && t.Kind != KindReserve && t.Kind != KindRecord {
+		return
+	}
+	e := r.ledger.find(r.slot(c.EntityID), c.NewVersion)
+	if wasFreed := e.state == VersionReverted || e.state == VersionAbandoned && t.Kind != KindRecord; !wasFreed {
+		return
+	}
+	if e.signature != "" { // a bump with Once must still learn that it was reverted
+		r.ledger.setNumber(freedKey(e.id, e.signature, e.ref), e.revision)
+	}
+	r.ledger.remove(e)
+	r.ledger.put(ledgerEntry{id: e.id, key: e.key, text: e.text, state: VersionAbandoned, timestamp: t.Timestamp})
 }
 
 // creations notes which entities the changes create or delete, and returns those that create one.
