@@ -78,7 +78,9 @@ func (r *Remote) openJournal(path, after string) (*journal.Follower, error) {
 		return nil, err
 	}
 	var backup *fsm.View
-	if r.Given("after") {
+	if info, err := os.Stat(path); r.Given("after") && err == nil && info.Size() > 0 { // a service restarts with the same flags
+		r.Tell("Continuing %s. --after applies only to a new file.\n", Printable(path))
+	} else if r.Given("after") {
 		view, err := readBackup(r.App, after, checkBackup)
 		if err != nil {
 			return nil, err
@@ -108,16 +110,24 @@ func (r *Remote) checkJournal(path string, maxAge time.Duration) error {
 	if err != nil {
 		return aboutJournal(path, err)
 	}
-	if err := r.printJournal(status); err != nil || maxAge == 0 {
+	if err := r.printJournal(status); err != nil {
 		return err
 	}
+	r.warnOfFutureCheckpoint(status.CompleteUntil)
 	switch {
-	case began.Sub(status.CompleteUntil) > maxAge:
+	case maxAge > 0 && began.Sub(status.CompleteUntil) > maxAge:
 		return NewError(ExitUnavailable, fmt.Sprintf("the journal is more than %v behind; see whether \"tesd journal\" runs and reaches the cluster", maxAge))
-	case time.Until(status.CompleteUntil) > maxAge:
-		return NewError(ExitUnavailable, "that time is in the future; correct the clock of this machine or of the journal's")
+	case maxAge > 0 && time.Until(status.CompleteUntil) > maxAge:
+		return NewError(ExitUnavailable, "the age of the journal is unknown, because its time is in the future")
 	}
 	return nil
+}
+
+func (a *App) warnOfFutureCheckpoint(t time.Time) {
+	if time.Until(t) > time.Minute {
+		a.Tell("tesd: warning: the journal's time %s is in the future, so the journal ends earlier than it says. "+
+			"Compare the clocks of its machine and of this one, and subtract the difference.\n", timeText(t.UnixMilli()))
+	}
 }
 
 func (r *Remote) printJournal(s journal.Status) error {

@@ -74,6 +74,7 @@ func (e *backupEdits) warn(restored fsm.View) {
 	after := "the backup"
 	if e.replayed != nil && !e.hasGaps() {
 		after = timeText(e.replayed.CompleteUntil.UnixMilli())
+		e.warnOfFutureCheckpoint(e.replayed.CompleteUntil)
 	}
 	e.Tell("tesd: warning: versions allocated after %s can be allocated again; before releases resume, skip them with %q or %q\n",
 		after, "tesd record --tags", "tesd record ENTITY VERSION")

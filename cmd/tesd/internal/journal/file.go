@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -16,6 +17,7 @@ type file struct {
 	*progress
 	disk *os.File
 	size int64 // of its whole lines
+	end  int64 // its size on the disk, which includes an unfinished line from before it was opened
 }
 
 // openFile creates or opens a journal, and locks it. It changes nothing in an existing file.
@@ -29,6 +31,9 @@ func openFile(path string) (_ *file, err error) {
 	}
 	if err = lock(f.disk); err == nil {
 		f.progress, f.size, err = load(f.disk)
+	}
+	if err == nil {
+		f.end, err = f.disk.Seek(0, io.SeekCurrent)
 	}
 	if err != nil {
 		f.disk.Close()
@@ -59,14 +64,17 @@ func (f *file) append(lines ...*line) error {
 			return err
 		}
 	}
-	if err := f.checkInPlace(); err != nil { // Truncate would fill a file that was cut with zeros
+	if err := f.checkInPlace(); err != nil {
 		return err
 	}
-	if err := f.disk.Truncate(f.size); err != nil {
-		return err
+	if f.end > f.size {
+		if err := f.disk.Truncate(f.size); err != nil {
+			return err
+		}
 	}
 	n, err := f.disk.WriteAt(text.Bytes(), f.size)
 	f.size += int64(n)
+	f.end = f.size
 	return err
 }
 
@@ -74,14 +82,14 @@ func errDiscontinued(cause any) error {
 	return fail(client.ErrGap, "the cluster does not continue it: %v; %s", cause, startAnew)
 }
 
-// checkInPlace returns an error if something else, such as a rotation of logs, has removed or cut the file.
+// checkInPlace returns an error if something else, such as a rotation of logs, has removed the file or changed its size.
 func (f *file) checkInPlace() error {
 	opened, err := f.disk.Stat()
 	if err != nil {
 		return err
 	}
-	if named, err := os.Stat(f.disk.Name()); err != nil || !os.SameFile(opened, named) || opened.Size() < f.size {
-		return fmt.Errorf("another program has removed, replaced or cut it; %s", startAnew)
+	if named, err := os.Stat(f.disk.Name()); err != nil || !os.SameFile(opened, named) || opened.Size() != f.end {
+		return fmt.Errorf("another program has removed, replaced, cut or extended it; %s", startAnew)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,7 +20,7 @@ const idleCheckpoints = 10 * time.Second
 // A Follower appends the transactions of a cluster to a journal.
 type Follower struct {
 	file   *file
-	header *line          // to write if the file is empty; without a cluster id unless the journal follows a backup
+	header *line          // to write if the file is empty; nil unless the journal follows a backup
 	client *client.Client // of the registry that was read last, so that it knows a node that responds
 
 	checkpointed time.Time // when the round of the last checkpoint began, on the monotonic clock
@@ -33,11 +34,11 @@ func Open(path string, c *client.Client, backup *fsm.View) (*Follower, error) {
 	if err != nil {
 		return nil, err
 	}
-	header := &line{Journal: formatVersion}
+	f := &Follower{file: file, client: c}
 	if backup != nil {
-		header.ClusterID, header.After = backup.Cluster().ClusterID, headsOf(*backup)
+		f.header = &line{Journal: formatVersion, ClusterID: backup.Cluster().ClusterID, After: headsOf(*backup)}
 	}
-	return &Follower{file: file, header: header, client: c}, nil
+	return f, nil
 }
 
 // Close releases the file.
@@ -126,25 +127,27 @@ func (f *Follower) accept(ctx context.Context, list *client.RegistriesResponse) 
 		}
 		clusterID = health.ClusterID
 	}
+	listed := make(map[string]uint64)
+	for _, r := range list.Registries {
+		listed[r.RegistryID] = r.Revision
+	}
 	if f.file.lines == 0 {
-		if f.header.After != nil && f.header.ClusterID != clusterID {
-			return fail(client.ErrGap, "the backup is of cluster %s, not of %s; take a new one", f.header.ClusterID, clusterID)
+		header := cmp.Or(f.header, &line{Journal: formatVersion, ClusterID: clusterID, Listed: listed})
+		if header.ClusterID != clusterID {
+			return fail(client.ErrGap, "the backup is of cluster %s, not of %s; take a new one", header.ClusterID, clusterID)
 		}
-		f.header.ClusterID = clusterID
-		if err := f.file.append(f.header); err != nil {
+		f.file.beginAt(header)
+		if err := f.file.append(header); err != nil {
 			return err
 		}
 	}
 	if f.file.ClusterID != clusterID {
 		return fail(client.ErrGap, "it is of cluster %s, not of %s; %s", f.file.ClusterID, clusterID, startAnew)
 	}
-	listed := make(map[string]uint64)
-	for _, r := range list.Registries {
-		listed[r.RegistryID] = r.Revision
-	}
 	for id, at := range f.file.heads {
-		mayBeDeleted := list.Deleted == nil && listed[id] == 0
-		if listed[id] < at.Revision && !mayBeDeleted && !slices.Contains(list.Deleted, id) {
+		_, isDeleted := slices.BinarySearch(list.Deleted, id)
+		mayBeDeleted := isDeleted || list.Deleted == nil && listed[id] == 0
+		if listed[id] < at.Revision && !mayBeDeleted {
 			return errDiscontinued(fmt.Sprintf("registry %s has lost revision %d", id, at.Revision))
 		}
 	}

@@ -4,7 +4,7 @@
 // A [Follower] writes the file, [Check] verifies it, and [Replay] enters it into the state of a backup. The file has one
 // JSON object on each line, and only the values matter:
 //
-//	{"journal":1,"clusterId":"e883…"}                                      the header
+//	{"journal":1,"listed":{"shop":1},"clusterId":"e883…"}                  the header
 //	{"registryId":"shop","entities":[{"id":"build","scheme":"counter"}]}   definitions
 //	{"receipt":{"registryId":"shop","revision":2,"payload":"…"}}           a transaction
 //	{"registryId":"trial","deleted":true}                                  a deleted registry
@@ -31,8 +31,11 @@ import (
 
 // A line is one line of a journal. Each kind of line has its own group of fields.
 type line struct {
-	Journal int             `json:"journal,omitzero"` // the version of the format
-	After   map[string]head `json:"after,omitzero"`   // where the registries begin; nil for all history that was kept
+	// A header has After if the journal follows a backup. Otherwise it has Listed, the revisions that the cluster had at
+	// the time, and a registry begins with as much of the history up to there as the cluster has kept.
+	Journal int               `json:"journal,omitzero"` // the version of the format
+	After   map[string]head   `json:"after,omitzero"`
+	Listed  map[string]uint64 `json:"listed,omitzero"`
 
 	RegistryID string       `json:"registryId,omitzero"`
 	Entities   []fsm.Entity `json:"entities,omitzero"` // because the receipt of an apply has only their hash
@@ -73,7 +76,7 @@ type payload struct {
 func (l *line) decode() bool {
 	switch {
 	case l.Journal != 0:
-		return l.Journal == formatVersion && l.ClusterID != ""
+		return l.ClusterID != ""
 	case l.Receipt != nil:
 		return l.decodeReceipt()
 	case l.Deleted || l.Entities != nil:
@@ -98,18 +101,17 @@ func (l *line) decodeReceipt() bool {
 }
 
 // scan calls visit for each whole line, with nil for a damaged one, and returns the size of those lines. It ignores an
-// unfinished last line, which a crash can leave behind. The first line that it visits is a header.
+// unfinished last line, which a crash can leave behind.
 func scan(r io.Reader, visit func(*line) error) (size int64, _ error) {
-	notJournal := fail(client.ErrVerification, "it is not a journal that this release of tesd can read")
 	lines := bufio.NewReaderSize(r, 1<<16)
-	if start, err := lines.Peek(1); err == nil && start[0] != '{' { // such a file may have no line break at all
-		return 0, notJournal
+	if start, err := lines.Peek(lines.Size()); err == nil && !bytes.Contains(start, []byte("{")) { // it may have no line break at all
+		return 0, errNotJournal()
 	}
 	for {
 		text, err := lines.ReadBytes('\n')
 		if errors.Is(err, io.EOF) {
 			if size == 0 && !bytes.HasPrefix([]byte(headerStart), text[:min(len(text), len(headerStart))]) {
-				return 0, notJournal
+				return 0, errNotJournal()
 			}
 			return size, nil
 		}
@@ -119,15 +121,18 @@ func scan(r io.Reader, visit func(*line) error) (size int64, _ error) {
 		l := new(line)
 		if json.Unmarshal(text, l) != nil || !l.decode() {
 			l = nil
-		}
-		if size == 0 && (l == nil || l.Journal == 0) {
-			return 0, notJournal
+		} else if l.Journal > formatVersion {
+			return 0, errNotJournal()
 		}
 		if err := visit(l); err != nil {
 			return 0, err
 		}
 		size += int64(len(text))
 	}
+}
+
+func errNotJournal() error {
+	return fail(client.ErrVerification, "it is not a journal that this release of tesd can read, or its beginning is damaged")
 }
 
 // A failure is an error that matches one of the classes of package client.

@@ -148,13 +148,13 @@ func TestKillAtAnyByte(t *testing.T) {
 
 func TestOtherFilesAreNotWritten(t *testing.T) {
 	s, backup := story(t)
-	for _, text := range []string{"notes", "notes\n", "\n", `{"name":"app"}`, "{}\n", `{"journal":2,"clusterId":"c1"}` + "\n", string(backup)} {
+	for _, text := range []string{"notes", "notes\n", "\n", `{"name":"app"}`, "{}\n", `{"journal":2,"clusterId":"c1"}` + "\n", string(backup), strings.Repeat("\x00", 1<<17)} {
 		s.write([]byte(text))
 		wantError(t, s.once(nil), client.ErrVerification, "not a journal")
 		_, _, err := restore(backup, []byte(text))
 		wantError(t, err, client.ErrVerification, "not a journal")
 		if string(s.lines()) != text {
-			t.Errorf("%q was changed", text)
+			t.Errorf("%.80q was changed", text)
 		}
 	}
 	_, _, err := restore(backup, nil)
@@ -194,6 +194,19 @@ func TestDamage(t *testing.T) {
 		})
 	}
 	wantGaps(t, backup, []byte(strings.Join(whole[:6], "")), "the journal had not yet caught up with the cluster")
+}
+
+// TestDamagedHeader checks that a restore still uses the other lines, unless they are of another cluster.
+func TestDamagedHeader(t *testing.T) {
+	s, backup := story(t)
+	_, rest, _ := strings.Cut(string(s.lines()), "\n")
+	for header, gap := range map[string]string{"\x00\x00\n": "line 1 is damaged", "": "the first line is missing"} {
+		s.write([]byte(header + rest))
+		wantError(t, s.once(nil), client.ErrVerification, "its beginning is damaged")
+		wantVersions(t, wantGaps(t, backup, s.lines(), gap), "shop", "app", "1.2.0 abandoned, 1.1.0 reverted, 1.0.0 released*")
+		_, _, err := restore(newSite(t, "c2", 0).backup(), s.lines())
+		wantError(t, err, client.ErrVerification, "the backup is of cluster c2")
+	}
 }
 
 func TestOnlyValuesMatter(t *testing.T) {
@@ -288,6 +301,22 @@ func TestNewJournalOfATrimmedHistory(t *testing.T) {
 	wantGaps(t, s.backup(), s.lines())
 }
 
+// TestTrimmedBeforeTheFirstCheckpoint stops a journal after its header. A backup from that time would need the revisions
+// that the cluster then drops.
+func TestTrimmedBeforeTheFirstCheckpoint(t *testing.T) {
+	for registry, gap := range map[string]string{"shop": "registry shop lacks the revisions 1 to 3", "young": "registry young lacks"} {
+		s := newSite(t, "c1", 2)
+		s.run("shop", app)
+		header, _, _ := strings.Cut(string(s.catchUp()), "\n")
+		s.write([]byte(header + "\n"))
+		s.run(registry, app, minor, minor, minor, minor)
+		wantError(t, s.once(nil), client.ErrGap, gap)
+		if bytes.Contains(s.lines(), []byte("completeUntil")) {
+			t.Errorf("there is a checkpoint:\n%s", s.lines())
+		}
+	}
+}
+
 func TestAfter(t *testing.T) {
 	s := newSite(t, "c1", 0)
 	s.run("shop", app)
@@ -330,6 +359,22 @@ func TestOneWriter(t *testing.T) {
 	wantError(t, os.Rename(s.path, s.path+".1"), nil, "")
 	if err := f.CatchUp(t.Context()); err == nil || !strings.Contains(err.Error(), "removed") {
 		t.Errorf("after a rename: %v", err)
+	}
+}
+
+func TestFileThatAnotherProgramChanges(t *testing.T) {
+	for name, change := range map[string]func([]byte) []byte{
+		"extended": func(lines []byte) []byte { return append(lines, "a note\n"...) },
+		"cut":      func(lines []byte) []byte { return lines[:len(lines)-1] },
+	} {
+		s, _ := story(t)
+		f := must(journal.Open(s.path, s.routes.client(), nil))
+		defer f.Close()
+		changed := change(s.lines())
+		s.write(changed)
+		if err := f.CatchUp(t.Context()); err == nil || !strings.Contains(err.Error(), name) || !bytes.Equal(s.lines(), changed) {
+			t.Errorf("%s: got %v and\n%s", name, err, s.lines())
+		}
 	}
 }
 
@@ -401,6 +446,104 @@ func TestRestoredVersions(t *testing.T) {
 			s.run("shop", c.after...)
 			wantVersions(t, wantGaps(t, backup, s.catchUp()), "shop", "app", c.want)
 		})
+	}
+}
+
+// resume returns the machine of a restored cluster, as a function that applies a command to the unfrozen registry "shop".
+func resume(view fsm.View) func(fsm.Op) fsm.Result {
+	m := must(fsm.Restore(bytes.NewReader(backupOf(view))))
+	apply := func(op fsm.Op) fsm.Result {
+		c := fsm.Command{Registry: "shop", Actor: fsm.System.Actor, Grant: fsm.System.Grant, Op: op}
+		return m.Apply(m.View().Index()+1, fsm.Entry{Commands: []fsm.Command{c}})[0]
+	}
+	apply(fsm.Freeze{})
+	return apply
+}
+
+// TestFreedVersionOfAnotherJob checks that a job does not get back its version after that was freed and handed out again.
+func TestFreedVersionOfAnotherJob(t *testing.T) {
+	once := fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: "first", Once: true}
+	for name, next := range map[string][]fsm.Op{
+		"a bump":        {minor},
+		"a batch":       {fsm.Batch{Requests: []fsm.Bump{minor}}},
+		"a reservation": {fsm.Reserve{Bump: minor}, fsm.Commit{Reservation: 4}},
+		"a record":      {fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: "1.1.0"}}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, "c1", 0)
+			s.run("shop", app)
+			older := s.backup()
+			s.run("shop", once)
+			backup := s.backup()
+			s.run("shop", fsm.Revert{Revision: 2, Reuse: true})
+			s.run("shop", next...)
+			if r := resume(wantGaps(t, backup, s.catchUp()))(once); r.Refusal == nil || r.Refusal.Code != fsm.CodeReverted {
+				t.Errorf("the first job gets %+v", r)
+			}
+			for _, backup := range [][]byte{older, backup} {
+				view := wantGaps(t, backup, s.lines())
+				wantVersions(t, view, "shop", "app", "1.1.0 released*, 1.0.0 released")
+				r, _ := view.Registry("shop")
+				for v := range r.Versions(fsm.VersionFilter{Ref: once.Ref}) {
+					t.Errorf("the first job's ref has %s", v.Version)
+				}
+			}
+		})
+	}
+}
+
+// TestJobsOfTheOldCluster lets a job use the number of its reservation after a restore. The backup has release 2 open.
+func TestJobsOfTheOldCluster(t *testing.T) {
+	lease := fsm.Lease{Run: "run", Millis: fsm.MaxLease}
+	release := func(basis uint64) fsm.Op {
+		source := fsm.Source{Repository: "shop", Branch: "main", Commit: fmt.Sprint("abcdef", basis)}
+		return fsm.Reserve{Bump: minor, Claim: &fsm.ReleaseClaim{Source: source, Basis: basis, Lease: lease}}
+	}
+	for name, c := range map[string]struct {
+		lost   []fsm.Op
+		number uint64
+	}{
+		"superseded":                {[]fsm.Op{fsm.Abandon{Reservation: 2, Run: lease.Run}, release(3)}, 2},
+		"freed":                     {[]fsm.Op{fsm.Abandon{Reservation: 2, Reuse: true}}, 2},
+		"reverted":                  {[]fsm.Op{fsm.Commit{Reservation: 2}, fsm.Revert{Revision: 3}}, 2},
+		"reserved after the backup": {[]fsm.Op{fsm.Abandon{Reservation: 2}, fsm.Abandon{Reservation: 2, Reuse: true}, release(4)}, 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, "c1", 0)
+			s.run("shop", app, release(1))
+			backup := s.backup()
+			s.run("shop", c.lost...)
+			apply := resume(wantGaps(t, backup, s.catchUp()))
+			for range 5 {
+				apply(fsm.Reserve{Bump: fsm.Bump{EntityID: "app", Scope: fsm.Major}})
+			}
+			for _, op := range []fsm.Op{fsm.Join{Reservation: c.number, Lease: lease}, fsm.Commit{Reservation: c.number}} {
+				if r := apply(op); r.Refusal == nil {
+					t.Errorf("%+v is applied", op)
+				}
+			}
+			apply(fsm.Abandon{Reservation: c.number, Reuse: true})
+			if r := apply(fsm.Bump{EntityID: "app", Version: "1.1.0"}); r.Refusal == nil {
+				t.Error("the job has freed its version")
+			}
+		})
+	}
+}
+
+// TestProgressOfAnOpenRelease checks that a rerun cannot finish a half-uploaded release from other content.
+func TestProgressOfAnOpenRelease(t *testing.T) {
+	s := newSite(t, "c1", 0)
+	claim := &fsm.ReleaseClaim{Source: fsm.Source{Commit: "abcdef1"}, Basis: 1, Lease: fsm.Lease{Run: "run", Millis: fsm.MaxLease}}
+	s.run("shop", app, fsm.Reserve{Bump: minor, Claim: claim})
+	backup := s.backup()
+	report := fsm.Progress{Reservation: 2, Commit: "abcdef2", Tree: "first", Uploads: []fsm.Upload{{EntityID: "app", Version: "1.1.0", Command: "c"}}}
+	s.run("shop", report)
+	apply := resume(wantGaps(t, backup, s.catchUp()))
+	if r := apply(fsm.Progress{Reservation: 2, Commit: "abcdef3", Tree: "second"}); r.Refusal == nil || r.Refusal.Code != fsm.CodeTreeMismatch {
+		t.Errorf("a report about another tree gets %+v", r)
+	}
+	if r := apply(report); r.Refusal != nil || r.Transaction != nil {
+		t.Errorf("the upload is not known: %+v", r)
 	}
 }
 

@@ -28,9 +28,7 @@ type progress struct {
 	deleted map[string]bool
 	gaps    []gap // without those of deleted registries, which hand out no more versions
 
-	// ofBackup is set if heads began as those of a backup. Otherwise the journal decides where the registries begin.
-	ofBackup bool
-	opening  bool // a registry may still begin at any revision
+	listed map[string]uint64 // see line.Listed; nil if heads began as those of a backup
 
 	lines   int
 	entries int // see line.Entries
@@ -57,12 +55,23 @@ func headsOf(backup fsm.View) map[string]head {
 // add follows the next line, which is nil if it is damaged. The error says that the line contradicts an earlier one.
 func (p *progress) add(l *line) error {
 	p.lines++
+	if l != nil && p.lines == 1 && l.Journal == 0 {
+		p.gaps = append(p.gaps, gap{"", "the first line is missing"})
+	}
+	if l != nil && p.ClusterID == "" { // from the header, or else from the first checkpoint
+		p.ClusterID = l.ClusterID
+	}
 	switch {
-	case l == nil || l.ClusterID != "" && p.lines > 1 && l.ClusterID != p.ClusterID:
+	case l == nil || l.ClusterID != "" && l.ClusterID != p.ClusterID:
 		p.entries++
 		p.gaps = append(p.gaps, gap{"", fmt.Sprintf("line %d is damaged", p.lines)})
-	case l.Journal != 0:
-		return p.addHeader(l)
+	case l.Journal != 0: // also a later one, so that a restore can read several journals that cat has joined
+		p.entries = 0
+		for _, id := range slices.Sorted(maps.Keys(l.After)) {
+			if err := p.reach(id, l.After[id]); err != nil {
+				return err
+			}
+		}
 	case l.Receipt != nil:
 		p.entries++
 		return p.addReceipt(l.Receipt, l.payload.PreviousHash)
@@ -76,62 +85,47 @@ func (p *progress) add(l *line) error {
 		if p.entries < l.Entries {
 			p.gaps = append(p.gaps, gap{"", fmt.Sprintf("lines are missing before line %d", p.lines)})
 		}
-		p.CompleteUntil, p.entries, p.opening = l.CompleteUntil, l.Entries, false
+		p.CompleteUntil, p.entries = l.CompleteUntil, l.Entries
 	}
 	return nil
 }
 
-// addHeader also accepts a later header, so that a restore can read several journals of a cluster that cat has joined.
-func (p *progress) addHeader(l *line) error {
-	p.ClusterID, p.entries = l.ClusterID, 0
-	p.opening = p.lines == 1 && !p.ofBackup
-	for _, id := range slices.Sorted(maps.Keys(l.After)) {
-		if err := p.reach(id, l.After[id]); err != nil {
-			return err
-		}
-	}
-	p.opening = p.opening && l.After == nil
-	return nil
+// beginAt makes the registries begin where the first header says. A restore lets them begin at its backup instead.
+func (p *progress) beginAt(header *line) {
+	maps.Copy(p.heads, header.After)
+	p.listed = header.Listed
 }
 
 func (p *progress) addReceipt(r *client.Receipt, previousHash string) error {
-	if _, known := p.heads[r.RegistryID]; !known && p.opening && r.Revision > 1 {
+	id, previous := r.RegistryID, head{r.Revision - 1, previousHash}
+	if _, known := p.heads[id]; !known && previous.Revision > 0 && previous.Revision <= p.listed[id] {
+		p.heads[id] = previous
 		p.Trimmed++
 	}
-	if err := p.reach(r.RegistryID, head{r.Revision - 1, previousHash}); err != nil {
+	if err := p.reach(id, previous); err != nil {
 		return err
 	}
-	if r.Revision <= p.heads[r.RegistryID].Revision {
-		return p.reach(r.RegistryID, head{r.Revision, r.Hash})
+	if r.Revision <= p.heads[id].Revision {
+		return p.reach(id, head{r.Revision, r.Hash})
 	}
-	p.heads[r.RegistryID] = head{r.Revision, r.Hash}
+	p.heads[id] = head{r.Revision, r.Hash}
 	return nil
 }
 
 // reach notes that a registry has had a transaction. That is a gap if the lines so far end before it.
 func (p *progress) reach(id string, to head) error {
-	at, known := p.heads[id]
+	at := p.heads[id]
 	if to.Revision == at.Revision && to.Revision > 0 && to.Hash != at.Hash {
-		return &forkError{id, to.Revision}
+		return fmt.Errorf("the histories of registry %s differ at revision %d", id, to.Revision)
 	}
 	if to.Revision <= at.Revision {
 		return nil
 	}
-	if isStart := p.opening && !known; !isStart && !p.deleted[id] {
+	if !p.deleted[id] {
 		p.gaps = append(p.gaps, gap{id, fmt.Sprintf("registry %s lacks the revisions %d to %d", id, at.Revision+1, to.Revision)})
 	}
 	p.heads[id] = to
 	return nil
-}
-
-// A forkError says that two histories differ.
-type forkError struct {
-	registry string
-	revision uint64
-}
-
-func (e *forkError) Error() string {
-	return fmt.Sprintf("the histories of registry %s differ at revision %d", e.registry, e.revision)
 }
 
 // startAnew is the way out if a journal cannot be continued.
@@ -141,6 +135,12 @@ const startAnew = "keep this file, take a backup, and start a new journal"
 func load(r io.Reader) (*progress, int64, error) {
 	p := newProgress()
 	size, err := scan(r, func(l *line) error {
+		if p.lines == 0 {
+			if l == nil || l.Journal == 0 {
+				return errNotJournal()
+			}
+			p.beginAt(l)
+		}
 		if err := p.add(l); err != nil {
 			return fail(client.ErrVerification, "line %d: %v; %s", p.lines, err, startAnew)
 		}

@@ -3,7 +3,6 @@ package journal
 import (
 	"crypto/rand"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -41,7 +40,7 @@ type replayer struct {
 func Replay(m *fsm.Machine, journal io.Reader, secrets ...[]byte) (*Replayed, error) {
 	backup := m.View()
 	r := &replayer{progress: newProgress(), backupID: backup.Cluster().ClusterID, keys: make(map[string]*signing.Key)}
-	r.ofBackup, r.heads = true, headsOf(backup)
+	r.heads = headsOf(backup)
 	for _, id := range backup.DeletedRegistries() {
 		r.deleted[id] = true
 	}
@@ -55,17 +54,21 @@ func Replay(m *fsm.Machine, journal io.Reader, secrets ...[]byte) (*Replayed, er
 		return nil, err
 	}
 	r.recovery = m.Recover()
-	_, err := scan(journal, r.enter)
-	_, forked := errors.AsType[*forkError](err)
+	_, err := scan(journal, func(l *line) error {
+		if err := r.enter(l); err != nil {
+			return fail(client.ErrVerification, "it does not continue the backup: %v", err)
+		}
+		return nil
+	})
 	switch {
-	case err != nil && !forked:
+	case r.ClusterID != "" && r.ClusterID != r.backupID && !r.related:
+		return nil, fail(client.ErrVerification, "it is of cluster %s, but the backup is of cluster %s", r.ClusterID, r.backupID)
+	case err != nil:
 		return nil, err
 	case r.lines == 0:
 		return nil, fail(client.ErrVerification, "it is empty")
-	case r.ClusterID != r.backupID && !r.related:
-		return nil, fail(client.ErrVerification, "it is of cluster %s, but the backup is of cluster %s", r.ClusterID, r.backupID)
-	case forked:
-		return nil, fail(client.ErrVerification, "it does not continue the backup: %v", err)
+	case r.ClusterID == "" && !r.related:
+		return nil, errNotJournal()
 	}
 	return r.finish(), nil
 }
@@ -117,7 +120,7 @@ func (r *replayer) finish() *Replayed {
 		gaps = append(gaps, fmt.Sprintf("registry %s has the versions of %s, but needs \"tesd apply\" for their definitions",
 			id, strings.Join(undefined[id], ", ")))
 	}
-	if r.ClusterID != r.backupID {
+	if r.ClusterID != "" && r.ClusterID != r.backupID {
 		gaps = append(gaps, "the journal began after an earlier restore, and lacks the unreleased versions that this restore had added")
 	}
 	if r.CompleteUntil.IsZero() {
