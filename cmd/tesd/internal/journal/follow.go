@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/tesd/tesd/client"
@@ -24,7 +25,7 @@ type Follower struct {
 	client *client.Client // of the registry that was read last, so that it knows a node that responds
 
 	checkpointed time.Time // when the round of the last checkpoint began, on the monotonic clock
-	unconfirmed  bool      // entries were written since then
+	confirmed    int       // the entries that the file had then
 }
 
 // Open creates or continues a journal, which only one process may write. A new journal begins after the backup, or with
@@ -88,7 +89,8 @@ func (f *Follower) round(ctx context.Context, idle time.Duration) error {
 	if hasCode(err, client.CodeRegistryNotFound) && list.Deleted != nil { // the next list names it as deleted
 		return f.round(ctx, idle)
 	}
-	if f.unconfirmed { // a checkpoint must not reach the disk before its entries
+	hasNews := f.file.entries != f.confirmed
+	if hasNews { // a checkpoint must not reach the disk before its entries
 		if err := f.file.disk.Sync(); err != nil { // returned alone, so that it never passes for an outage
 			return err
 		}
@@ -100,22 +102,19 @@ func (f *Follower) round(ctx context.Context, idle time.Duration) error {
 		return f.file.checkWhole()
 	case list.Deleted == nil:
 		return fail(client.ErrUnavailable, "a node of an older release cannot name the deleted registries, so the journal may be incomplete; upgrade all nodes")
-	case !f.unconfirmed && began.Sub(f.checkpointed) < idle:
+	case !hasNews && began.Sub(f.checkpointed) < idle:
 		return nil
 	}
 	checkpoint := &line{CompleteUntil: began.UTC().Truncate(time.Millisecond), ClusterID: f.file.ClusterID, Entries: f.file.entries}
 	if err := f.file.append(checkpoint); err != nil {
 		return err
 	}
-	f.checkpointed, f.unconfirmed = began, false
+	f.checkpointed, f.confirmed = began, f.file.entries
 	return f.file.disk.Sync()
 }
 
 // accept returns an error unless the list continues the journal. It writes the header of a new one.
 func (f *Follower) accept(ctx context.Context, list *client.RegistriesResponse) error {
-	if err := f.file.checkInPlace(); err != nil {
-		return err
-	}
 	clusterID := list.ClusterID
 	if clusterID != "" && list.Deleted == nil {
 		return fail(client.ErrNotAllowed, "the token may read only some registries; create one without --registry")
@@ -160,7 +159,6 @@ func (f *Follower) copyAll(ctx context.Context, list *client.RegistriesResponse)
 		if f.file.deleted[id] {
 			continue
 		}
-		f.unconfirmed = true
 		if err := f.file.append(&line{RegistryID: id, Deleted: true}); err != nil {
 			return err
 		}
@@ -169,7 +167,7 @@ func (f *Follower) copyAll(ctx context.Context, list *client.RegistriesResponse)
 		if err := f.copyHistory(ctx, r); err != nil {
 			return err
 		}
-		if r.LastHash == "" {
+		if r.LastHash == "" { // the registry is empty, or the node is of an older release
 			continue
 		}
 		if err := f.file.reach(r.RegistryID, head{r.Revision, r.LastHash}); err != nil {
@@ -182,7 +180,7 @@ func (f *Follower) copyAll(ctx context.Context, list *client.RegistriesResponse)
 // copyHistory appends the transactions of a registry up to the listed one. Later ones wait for the next round, so that
 // a busy registry cannot delay the checkpoint.
 func (f *Follower) copyHistory(ctx context.Context, r client.RegistrySummary) error {
-	var definitions map[string]fsm.Entity // read when they are first needed
+	definitions := sync.OnceValues(func() (map[string]fsm.Entity, error) { return f.readDefinitions(ctx) })
 	for last := f.file.heads[r.RegistryID].Revision; last < r.Revision; last = f.file.heads[r.RegistryID].Revision {
 		f.client = f.client.InRegistry(r.RegistryID)
 		options := client.HistoryOptions{After: last, Limit: int(min(r.Revision-last, wire.MaxPage)), Receipts: true}
@@ -199,24 +197,15 @@ func (f *Follower) copyHistory(ctx context.Context, r client.RegistrySummary) er
 		}
 		var lines []*line
 		for _, e := range page.Events {
+			if e.Kind == "put" || e.Kind == "apply" || e.Kind == "migrate" {
+				all, err := definitions()
+				if err != nil {
+					return err
+				}
+				lines = appendDefinitions(lines, r.RegistryID, e.Changes, all)
+			}
 			lines = append(lines, &line{Receipt: new(e.Receipt(r.RegistryID))})
 		}
-		defined := definedBy(page.Events)
-		if len(defined) > 0 && definitions == nil {
-			if definitions, err = f.readDefinitions(ctx); err != nil {
-				return err
-			}
-		}
-		first := &line{RegistryID: r.RegistryID}
-		for _, id := range defined {
-			if e, exists := definitions[id]; exists {
-				first.Entities = append(first.Entities, e)
-			}
-		}
-		if first.Entities != nil {
-			lines = slices.Insert(lines, 0, first)
-		}
-		f.unconfirmed = true
 		if err := f.file.append(lines...); err != nil {
 			return err
 		}
@@ -224,17 +213,18 @@ func (f *Follower) copyHistory(ctx context.Context, r client.RegistrySummary) er
 	return nil
 }
 
-// definedBy returns the ids of the entities that some events have created or edited.
-func definedBy(events []client.Event) (ids []string) {
-	for _, e := range events {
-		if e.Kind == "put" || e.Kind == "apply" || e.Kind == "migrate" {
-			for _, c := range e.Changes {
-				ids = append(ids, c.EntityID)
-			}
+// appendDefinitions adds a line with the definitions of those changed entities that still exist, if there are any.
+func appendDefinitions(lines []*line, registry string, changes []client.Change, all map[string]fsm.Entity) []*line {
+	l := &line{RegistryID: registry}
+	for _, c := range changes {
+		if e, exists := all[c.EntityID]; exists {
+			l.Entities = append(l.Entities, e)
 		}
 	}
-	slices.Sort(ids)
-	return slices.Compact(ids)
+	if l.Entities == nil {
+		return lines
+	}
+	return append(lines, l)
 }
 
 func (f *Follower) readDefinitions(ctx context.Context) (map[string]fsm.Entity, error) {

@@ -33,7 +33,7 @@ import (
 type line struct {
 	// A header has After if the journal follows a backup. Otherwise it has Listed, the revisions that the cluster had at
 	// the time, and a registry begins with as much of the history up to there as the cluster has kept.
-	Journal int               `json:"journal,omitzero"` // the version of the format
+	Journal uint              `json:"journal,omitzero"` // the version of the format
 	After   map[string]head   `json:"after,omitzero"`
 	Listed  map[string]uint64 `json:"listed,omitzero"`
 

@@ -105,11 +105,10 @@ func (p *progress) addReceipt(r *client.Receipt, previousHash string) error {
 	if err := p.reach(id, previous); err != nil {
 		return err
 	}
-	if r.Revision <= p.heads[id].Revision {
-		return p.reach(id, head{r.Revision, r.Hash})
+	if r.Revision > p.heads[id].Revision {
+		p.heads[id] = head{r.Revision, r.Hash}
 	}
-	p.heads[id] = head{r.Revision, r.Hash}
-	return nil
+	return p.reach(id, head{r.Revision, r.Hash})
 }
 
 // reach notes that a registry has had a transaction. That is a gap if the lines so far end before it.
