@@ -40,19 +40,23 @@ func (t transport) client(endpoints ...string) *client.Client {
 	return must(client.New(endpoints, client.WithHTTPClient(&http.Client{Transport: t})))
 }
 
-// serve returns the routes of a node.
-func serve(tb testing.TB, node httpapi.Node) transport {
+func handler(tb testing.TB, node httpapi.Node) http.Handler {
 	api := must(httpapi.New(httpapi.Config{
 		Node: node, DefaultRegistry: client.DefaultRegistry, AlarmTimeout: time.Minute, Log: hclog.NewNullLogger(), MaxConnections: 1,
 	}))
 	tb.Cleanup(api.Close)
-	handler := api.Handler()
+	return api.Handler()
+}
+
+// serve returns the routes of a node.
+func serve(tb testing.TB, node httpapi.Node) transport {
+	routes := handler(tb, node)
 	return func(r *http.Request) (*http.Response, error) {
 		if r.Body == nil {
 			r.Body = http.NoBody
 		}
 		w := httptest.NewRecorder()
-		handler.ServeHTTP(w, r)
+		routes.ServeHTTP(w, r)
 		return w.Result(), nil
 	}
 }
