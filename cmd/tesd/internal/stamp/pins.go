@@ -42,7 +42,8 @@ func (s *stamper) noteStalePins(claims map[*manifest.File][]claim, shapes shapes
 }
 
 // checkRivals refuses to overwrite the version of an entity that is not selected. Entities of different repositories often
-// have the same pattern for the same file, such as Chart.yaml, so only the file's text can tell whose it is.
+// have the same pattern for the same file, such as Chart.yaml, so only the file's text can tell whose it is. If the text does not
+// name the other entity, checkRivals only warns.
 func (s *stamper) checkRivals(ctx context.Context, p *site) error {
 	e, at := p.entity, p.found[1]
 	isFound := func(v string) bool { return v == at.Text }
@@ -67,9 +68,9 @@ func (s *stamper) checkRivals(ctx context.Context, p *site) error {
 		switch {
 		case err != nil:
 			return err
-		case !fitsOwn:
+		case isMentioned && !fitsOwn:
 			return p.errorf("matches the version of %s", rival.ID)
-		case isMentioned && at.Text != e.CurrentVersion:
+		case !fitsOwn, isMentioned && at.Text != e.CurrentVersion:
 			s.note("warning: %s: %s may be the version of %s, and not of %s. If so, restore it, and give each a pattern of its own.",
 				p.position(), at.Text, rival.ID, e.ID)
 		}
