@@ -83,6 +83,7 @@ func (in *inference) inferTags(ctx context.Context) (err error) {
 	}
 	// Without any evidence, the format stays open for the settings of other tools. See defaultTag.
 	shared, ok := tagOfSuggestedGroup(in.Project)
+	shared.Weak = false // a comment declines it only in a file that init has written
 	isUndecided := ok && in.Config.Declines(shared)
 	if anyTagged && !isUndecided || formats.exceptions(in.Project) != nil {
 		if err := formats.state(in); err != nil {

@@ -140,8 +140,12 @@ func (p editor) takesAnyEntry(pkg *plan.Package, entries []changelog.Entry) bool
 // peekFile is like [Checkout.readFile], but may return the file as the workspace has first read it. A plan checks every
 // changelog, and opening each of them again would take a third of its time.
 func (c *Checkout) peekFile(w *workspace.Workspace, name string) ([]byte, error) {
-	if _, err := os.Lstat(filepath.Join(c.Root, name)); errors.Is(err, fs.ErrNotExist) {
+	info, err := os.Lstat(filepath.Join(c.Root, name))
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
+	}
+	if err != nil || !info.Mode().IsRegular() { // the workspace follows links that readFile refuses
+		return c.readFile(name)
 	}
 	if f := w.Read(name); f != nil {
 		return f.Raw, nil
