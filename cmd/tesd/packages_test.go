@@ -165,14 +165,14 @@ func uploadOlderRelease(t *testing.T, index *indextest.Index) {
 // startFromIndex installs tesd and starts three nodes with one command, on a PATH without Go. Then it bumps a version.
 func startFromIndex(t *testing.T, index *indextest.Index, command string) {
 	testenv.Need(t, strings.Fields(command)[0])
-	path := slices.DeleteFunc(filepath.SplitList(os.Getenv("PATH")), func(dir string) bool {
-		_, err := os.Stat(filepath.Join(dir, "go"))
-		return err == nil
-	})
+	noGo := t.TempDir() // Go may share its directory with the shell, so it is hidden and not removed from the PATH
+	if err := os.WriteFile(filepath.Join(noGo, "go"), []byte("#!/bin/sh\nexit 127\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
 	out := newTranscript()
 	cmd := exec.Command("sh", "-c", command+" dev --port-base 0")
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.TempDir(), out, out
-	cmd.Env = append(slices.Clone(index.LoggedOut), "PATH="+strings.Join(path, ":"), "TMPDIR="+t.TempDir())
+	cmd.Env = append(slices.Clone(index.LoggedOut), "PATH="+noGo+":"+os.Getenv("PATH"), "TMPDIR="+t.TempDir())
 	cmd.Env = append(cmd.Env, "YARN_NPM_MINIMAL_AGE_GATE=0") // or Yarn refuses a version that is this new
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	started := time.Now()
