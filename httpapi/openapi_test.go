@@ -19,12 +19,11 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// described returns the OpenAPI document of a server with the known values of each string as its enum, and the unchanged
-// document as plain values.
+// described returns the OpenAPI document of a server, and the same as plain values.
 func described(t *testing.T) (document *openapi3.T, plain map[string]any) {
 	t.Helper()
 	body := start(t).get("/openapi.json").body
-	document, err := openapi3.NewLoader().LoadFromData([]byte(strings.ReplaceAll(body, `"x-extensible-enum"`, `"enum"`)))
+	document, err := openapi3.NewLoader().LoadFromData([]byte(body))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,27 +132,16 @@ func TestOpenAPIAllowsNewFields(t *testing.T) {
 	}
 }
 
-// TestOpenAPIAllowsNewValues checks that a client which validates responses accepts the codes and kinds of later releases.
-func TestOpenAPIAllowsNewValues(t *testing.T) {
-	h := start(t)
-	document, err := openapi3.NewLoader().LoadFromData([]byte(h.get("/openapi.json").body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range []struct{ response, path, value string }{
-		{"NotFound", "/nothing", `"NOT_FOUND"`},
-		{"history.200", "/version/history", `"migrate"`},
+// TestOpenAPIKeepsEnums checks the enums of responses, from which generators make the constants that programs use.
+func TestOpenAPIKeepsEnums(t *testing.T) {
+	document, _ := described(t)
+	schemas := document.Components.Schemas
+	for want, schema := range map[string]*openapi3.SchemaRef{
+		"VERSION_CONFLICT": schemas["Code"],
+		"released":         schemas["ReleaseInfo"].Value.Properties["state"],
 	} {
-		body := h.get(c.path).body
-		if !strings.Contains(body, c.value) {
-			t.Fatalf("%s lacks %s: %s", c.path, c.value, body)
-		}
-		var later any
-		if err := json.Unmarshal([]byte(strings.ReplaceAll(body, c.value, `"new"`)), &later); err != nil {
-			t.Fatal(err)
-		}
-		if err := document.Components.Responses[c.response].Value.Content["application/json"].Schema.Value.VisitJSON(later); err != nil {
-			t.Errorf("%s with another value than %s: %v", c.path, c.value, err)
+		if !slices.Contains(schema.Value.Enum, any(want)) {
+			t.Errorf("the enum %v lacks %s", schema.Value.Enum, want)
 		}
 	}
 }

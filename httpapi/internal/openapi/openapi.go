@@ -183,7 +183,7 @@ func (d *document) errorResponse(headers string, codes ...client.Code) object {
 	if e.RetryAfter {
 		headers += " Retry-After"
 	}
-	code := object{"properties": object{"code": object{knownValues: slices.Compact(codes)}}}
+	code := object{"properties": object{"code": object{"enum": slices.Compact(codes)}}}
 	return object{
 		"description": http.StatusText(e.Status) + ".", "headers": headerRefs(headers),
 		"content": jsonContent(object{"allOf": []object{ref("schemas", "ErrorResponse"), {"properties": object{"error": code}}}}),
@@ -197,7 +197,7 @@ func (d *document) addEnums() {
 	for _, code := range codes {
 		doc += fmt.Sprintf("\n- `%s`: status %d, outcome `%s`", code, d.errors[code].Status, d.errors[code].Outcome)
 	}
-	d.schemas["Code"] = object{"type": "string", knownValues: codes, "description": doc}
+	d.schemas["Code"] = object{"type": "string", "enum": codes, "description": doc}
 	d.schemas["Outcome"] = enum(client.OutcomeRejected, client.OutcomeNotApplied, client.OutcomeUnknown)
 	d.schemas["Scope"] = enum(client.Major, client.Minor, client.Patch,
 		client.Premajor, client.Preminor, client.Prepatch, client.Prerelease, client.Release, client.Next)

@@ -62,10 +62,6 @@ func (d *document) format(name string) object {
 // fields to responses.
 const closed = "additionalProperties"
 
-// knownValues is the keyword that takes the place of enum in a response. A client that validates responses ignores it, and so
-// accepts the values that a later release adds, such as an error code or a kind of transaction.
-const knownValues = "x-extensible-enum"
-
 // schema returns the schema of a type in a request or a response. Structs become components of the document.
 func (d *document) schema(t reflect.Type, request bool) object {
 	switch t {
@@ -135,16 +131,11 @@ func (d *document) object(t reflect.Type, request bool) object {
 		if format := f.Tag.Get("format"); format != "" {
 			maps.Copy(property, d.format(format))
 		}
-		values, isEnum := property["enum"].([]any)
 		if f.Type.Kind() == reflect.Pointer && !optional {
 			property["type"] = []any{property["type"], "null"}
-			values = append(values, nil)
-		}
-		if isEnum && request {
-			property["enum"] = values
-		} else if isEnum {
-			delete(property, "enum")
-			property[knownValues] = values
+			if values, ok := property["enum"].([]any); ok {
+				property["enum"] = append(values, nil)
+			}
 		}
 		if doc := f.Tag.Get("doc"); request && fallback != "" {
 			property["description"] = doc + " Default: " + fallback + "."

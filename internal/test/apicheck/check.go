@@ -20,9 +20,8 @@ import (
 // Document is an OpenAPI document. It is safe for concurrent use.
 type Document struct{ *openapi3.T }
 
-// Parse reads a document. It allows no unknown fields or values in responses, because the server must describe all that it sends.
+// Parse reads a document. It allows no unknown fields in responses either, because the server must describe all that it sends.
 func Parse(raw []byte) (*Document, error) {
-	raw = bytes.ReplaceAll(raw, []byte(`"x-extensible-enum"`), []byte(`"enum"`))
 	t, err := openapi3.NewLoader().LoadFromData(raw)
 	if err != nil {
 		return nil, err
