@@ -153,6 +153,25 @@ func TestFromEntityKeepsSideBranchAside(t *testing.T) {
 	}
 }
 
+// TestContainsTellsReplacementFromRename searches for a component that has the same versions as a deleted one, but is no copy.
+func TestContainsTellsReplacementFromRename(t *testing.T) {
+	t.Parallel()
+	s := newProductSession(t, `[{id: shop, currentVersion: "1.0.0"}, {id: mail, currentVersion: "1.0.0"}, {id: push, currentVersion: "1.0.0"}]`)
+	for i, id := range []string{"mail", "push"} {
+		old := client.RecordedVersion{EntityID: id, Version: "0.9.0", ReleasedAt: time.Date(2020+i, 1, 1, 0, 0, 0, 0, time.UTC)}
+		if _, err := s.Client().Record(t.Context(), client.RecordRequest{Versions: []client.RecordedVersion{old}}); err != nil {
+			t.Fatal(err)
+		}
+		if code, _, stderr := s.try(s.URL, id+"@0.9.0", fmt.Sprintf("record shop 1.%d.0 --ref c --contents -", i)); code != cli.ExitDone {
+			t.Fatal(stderr)
+		}
+	}
+	s.run("delete mail")
+	if got := s.run("versions shop --contains push@0.9.0 -o version"); got != "1.1.0\n" {
+		t.Errorf("the search found %q, want 1.1.0", got)
+	}
+}
+
 // TestReleaseThatCannotStoreContents follows the advice of a release whose last step has failed.
 func TestReleaseThatCannotStoreContents(t *testing.T) {
 	t.Parallel()

@@ -84,6 +84,13 @@ func (r *Remote) containing(ctx context.Context, c *client.Client, q versionQuer
 		r.Tell("tesd: warning: check %s %s by hand: no contents, or a pre-release of the component.\n",
 			doubt.Product, Printable(strings.Join(doubt.Versions, ", ")))
 	}
+	renames, err := search.Renames(ctx, c, r.Freshness()...)
+	if err != nil {
+		return nil, err
+	}
+	for _, warning := range renames {
+		r.Tell("tesd: warning: %s\n", Printable(warning))
+	}
 	if !showsDetails {
 		for i, v := range list {
 			list[i].Details = client.Details{Commit: v.Commit, Tag: v.Tag}

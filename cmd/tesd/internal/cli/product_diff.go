@@ -49,6 +49,9 @@ func (r *Remote) diffContents(ctx context.Context, c *client.Client, points []st
 		// The pins decide, and not the times. A new component has only the notes of its pinned version.
 		isNew := change.OldVersion == nil
 		counts := func(v client.ReleaseInfo) bool { return !isNew || v.Version == after[id] }
+		if id == product { // a version cannot contain a hotfix that came after it
+			counts = func(v client.ReleaseInfo) bool { return v.Revision <= d.To }
+		}
 		if err := r.addReleases(ctx, c, &change, counts); err != nil && !HasCode(err, client.CodeEntityNotFound) {
 			return nil, err
 		}

@@ -1,8 +1,12 @@
 package contents
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/client"
 )
@@ -21,11 +25,14 @@ type Search struct {
 	wanted   []Component
 	products map[string]bool     // the entities that have had contents, and the one that the user has named
 	doubts   map[string][]string // versions, by entity
+	standIns map[pair][]string   // the versions, as ENTITY@VERSION, that would match if the other component were the wanted one
 }
+
+type pair struct{ wanted, other string }
 
 // NewSearch returns a search among the versions of a product, or of all entities if product is empty.
 func NewSearch(product string, wanted []Component) *Search {
-	return &Search{wanted, map[string]bool{product: true}, make(map[string][]string)}
+	return &Search{wanted, map[string]bool{product: true}, make(map[string][]string), make(map[pair][]string)}
 }
 
 // Observe learns from a version whether its entity is a product. Call it also for the versions that other filters exclude.
@@ -49,6 +56,14 @@ func (s *Search) Selects(v client.ReleaseInfo) bool {
 	if inDoubt {
 		s.doubts[v.EntityID] = append(s.doubts[v.EntityID], v.Version)
 	}
+	for _, component := range s.wanted {
+		for id, pinned := range list {
+			if list[component.ID] == "" && component.Matches(pinned) {
+				p := pair{component.ID, id}
+				s.standIns[p] = append(s.standIns[p], v.EntityID+"@"+v.Version)
+			}
+		}
+	}
 	return false
 }
 
@@ -66,4 +81,36 @@ func (s *Search) Doubts() (doubts []Doubt) {
 		}
 	}
 	return doubts
+}
+
+// Renames returns a warning for each wanted component that versions may contain under an earlier or a later id.
+func (s *Search) Renames(ctx context.Context, c *client.Client, options ...client.ReadOption) (warnings []string, _ error) {
+	for p, versions := range s.standIns {
+		if copied, err := p.haveCopiedRelease(ctx, c, options); err != nil && !errors.Is(err, client.ErrNotFound) {
+			return nil, err
+		} else if copied {
+			warnings = append(warnings, fmt.Sprintf("%s may contain %s as %s, because one has copied the other's versions. Repeat --contains for %[3]s.",
+				strings.Join(slices.Compact(versions), ", "), p.wanted, p.other))
+		}
+	}
+	slices.Sort(warnings)
+	return warnings, nil
+}
+
+// haveCopiedRelease reports whether two transactions have given both entities the same version, date and ref.
+func (p pair) haveCopiedRelease(ctx context.Context, c *client.Client, options []client.ReadOption) (bool, error) {
+	revisions := make(map[[3]string]uint64)
+	for _, id := range []string{p.wanted, p.other} {
+		for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: id, State: "all"}, options...) {
+			if err != nil {
+				return false, err
+			}
+			release := [3]string{v.Version, v.ReleaseTimestamp, v.Ref}
+			if first, seen := revisions[release]; seen && first != v.Revision && v.ReleaseTimestamp != "" {
+				return true, nil
+			}
+			revisions[release] = v.Revision
+		}
+	}
+	return false, nil
 }
