@@ -3,16 +3,17 @@
 /** An error response from the cluster. */
 export class APIError extends Error {
   /**
-   * @param {{code: string, message: string, outcome: string, details?: {message: string}[],
-   *   validation?: {errors: {message: string}[]}}} error
+   * @param {{code: string, message: string, outcome: string, details?: {path: string, message: string}[],
+   *   validation?: {errors: {code: string, message: string}[]}}} error
    */
   constructor(error) {
     super(sentence(error.message.replace(/^\?\w+: /, ''))) // the names of query parameters mean nothing on the page
     this.code = error.code
     /** Whether the same request would fail again. */
     this.rejected = error.outcome === 'rejected'
-    /** What is wrong with an entity, without the words about the registry that the message starts with. */
-    this.findings = (error.validation?.errors ?? []).map(({ message }) => sentence(message))
+    /** What is wrong with an entity. Each finding is about a field of the request, or else has the code of a validation. */
+    this.findings = [...error.details ?? [], ...error.validation?.errors ?? []]
+      .map((problem) => ({ about: 'path' in problem ? problem.path : problem.code, text: sentence(problem.message) }))
     /** Whether the node runs an older release, which lacks a query parameter. */
     this.unknownParameter = (error.details ?? []).some(({ message }) => message.includes('is not a known parameter'))
   }

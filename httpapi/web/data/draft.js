@@ -44,6 +44,9 @@ export class Conflict extends Error {
   }
 }
 
+/** The id cannot be part of a URL. */
+export class BadID extends Error {}
+
 /** A Draft lives in the session storage while it has changes, so it outlasts a reload, such as the one for a new token. */
 export class Draft {
   /** The entity as it was last read. */
@@ -110,7 +113,7 @@ export class Draft {
   #path(id) {
     const segments = id.split('/')
     // The browser would resolve such a path, and so send the request to another route.
-    if (segments.some((segment) => /^\.{0,2}$/.test(segment))) throw new Error('No part of an id between slashes may be empty, "." or "..".')
+    if (segments.some((segment) => /^\.{0,2}$/.test(segment))) throw new BadID('No part of an id between slashes may be empty, "." or "..".')
     return this.#entities + segments.map(encodeURIComponent).join('/')
   }
 

@@ -66,6 +66,7 @@ export class EntityForm extends HTMLElement {
 
   /** Sets all controls. @param {Fields} fields @param {boolean} isNew */
   fill(fields, isNew) {
+    this.clearErrors()
     for (const [name, control] of Object.entries(this.#texts)) control.value = fields[name] ?? ''
     this.#onlyNew.hidden = this.#texts.id.disabled = this.#texts.currentVersion.disabled = !isNew
     this.#listed.checked = fields.displayInUi
@@ -75,13 +76,36 @@ export class EntityForm extends HTMLElement {
     for (const { id, from } of fields.dependsOn) this.#addDependency(id, from)
   }
 
+  /** Shows an error below a field, and reports whether the form shows such a field. @param {string} name @param {string} text */
+  showError(name, text) {
+    const [, control] = Object.entries(this.#texts).find(([field]) => field === name) ?? []
+    if (!control || control.disabled || control.hasAttribute('aria-invalid')) return false
+    control.setAttribute('aria-invalid', 'true')
+    patch(/** @type {Element} */ (control.nextElementSibling), text)
+    return true
+  }
+
+  clearErrors() {
+    for (const control of Object.values(this.#texts)) {
+      control.removeAttribute('aria-invalid')
+      control.nextElementSibling?.replaceChildren()
+    }
+  }
+
+  /** Moves the focus to the first field that has an error. */
+  focusError() {
+    const control = /** @type {HTMLElement | null} */ (this.querySelector('[aria-invalid]'))
+    control?.focus()
+  }
+
   /** @param {'id' | 'currentVersion' | 'displayName' | 'description' | 'scheme' | 'type' | 'parentVersionId' | 'group'} name @param {string} [hint] */
   #field(name, hint) {
     const control = this.#texts[name]
     control.id = `field-${name}`
     control.oninput = () => this.#onChange({ [name]: control.value.trim() })
-    if (hint) control.setAttribute('aria-describedby', `${name}-hint`)
-    return el('div', { class: 'field' }, el('label', { for: control.id }, labels[name]), control, hint && el('small', { id: `${name}-hint` }, hint))
+    control.setAttribute('aria-describedby', hint ? `${name}-error ${name}-hint` : `${name}-error`)
+    return el('div', { class: 'field' }, el('label', { for: control.id }, labels[name]), control,
+      el('p', { id: `${name}-error`, class: 'bad' }), hint && el('small', { id: `${name}-hint` }, hint))
   }
 
   /** Adds a row to the dependencies, and returns its input. @param {string} id @param {string} from */

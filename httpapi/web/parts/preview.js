@@ -108,7 +108,9 @@ export class Preview extends HTMLElement {
     const again = (/** @type {string} */ label) => el('button', { type: 'button', onclick: () => this.#preview(write) }, label)
     if (state === 'done') {
       const link = el('a', { class: 'button', href: href('transaction', { revision: this.#revision }) }, 'Show transaction')
-      return [this.#verb === 'Bump' && again('Bump again'), link]
+      const entity = write.body.entityId
+      const back = entity && el('a', { class: 'button', href: href('entity', { entity }) }, 'Show entity')
+      return [this.#verb === 'Bump' && again('Bump again'), link, back]
     }
     if (!plan) return again('Retry')
     const expected = !write.body.from && plan.changes.find((c) => c.entityId === write.body.entityId)?.oldVersion

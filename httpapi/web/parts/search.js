@@ -29,8 +29,8 @@ async function search(text) {
 
 class Search extends HTMLElement {
   #input = el('input', {
-    id: 'search', type: 'search', role: 'combobox', placeholder: 'Find a package', autocomplete: 'off', spellcheck: 'false',
-    'aria-label': 'Find a package in all registries', 'aria-keyshortcuts': '/ Control+K', 'aria-controls': 'matches', 'aria-expanded': 'false',
+    id: 'search', type: 'search', role: 'combobox', placeholder: 'Find an entity', autocomplete: 'off', spellcheck: 'false',
+    'aria-label': 'Find an entity in all registries', 'aria-keyshortcuts': '/ Control+K', 'aria-controls': 'matches', 'aria-expanded': 'false',
   })
   #options = el('div', { id: 'matches', role: 'listbox', 'aria-label': 'Matches' })
   #note = el('p', { role: 'status' })

@@ -1,12 +1,15 @@
 // The form that creates, edits or deletes an entity.
 
 import { APIError } from '../data/api.js'
-import { Conflict, Draft } from '../data/draft.js'
+import { BadID, Conflict, Draft } from '../data/draft.js'
 import { store } from '../data/store.js'
 import { confirmRemoval } from '../parts/confirm.js'
 import { el, href, patch } from '../parts/dom.js'
 import { EntityForm, labels } from '../parts/entity-form.js'
 import { View } from '../parts/view.js'
+
+/** The field that an error or a finding is about, by its code. @type {Record<string, string>} */
+const fieldOfCode = { ENTITY_EXISTS: 'id', BAD_VERSION: 'currentVersion', MISSING_PARENT: 'parentVersionId' }
 
 /** @extends {View<Draft>} */
 export default class Edit extends View {
@@ -76,6 +79,7 @@ export default class Edit extends View {
     if (!draft || this.#saving) return
     this.#saving = true
     patch(this.#problem)
+    this.#fields.clearErrors()
     this.render()
     try {
       await draft.save()
@@ -86,6 +90,7 @@ export default class Edit extends View {
     }
     this.#saving = false
     this.render()
+    if (!this.#problem.hasChildNodes()) this.#fields.focusError() // the fields were inert until now
   }
 
   /** @param {Draft} draft */
@@ -107,8 +112,11 @@ export default class Edit extends View {
   /** @param {Draft} draft @param {Error} error */
   #report(draft, error) {
     if (!(error instanceof Conflict)) {
-      const texts = error instanceof APIError && error.findings.length > 0 ? error.findings : [error.message]
-      return patch(this.#problem, texts.map((text) => el('p', { class: 'bad' }, text)))
+      const others = []
+      for (const { about, text } of findingsOf(error)) {
+        if (!this.#fields.showError(fieldOfCode[about] ?? about, text)) others.push(el('p', { class: 'bad' }, text))
+      }
+      return patch(this.#problem, others)
     }
     this.#fields.fill(draft.fields, draft.isNew)
     patch(this.#problem,
@@ -118,6 +126,12 @@ export default class Edit extends View {
   }
 }
 customElements.define('tes-edit', Edit)
+
+/** Splits an error into its findings, each with the field or the code that it is about. @param {Error} error */
+function findingsOf(error) {
+  if (!(error instanceof APIError)) return [{ about: error instanceof BadID ? 'id' : '', text: error.message }]
+  return error.findings.length > 0 ? error.findings : [{ about: error.code, text: error.message }]
+}
 
 /** Replaces the form in the browser's history with an entity, or with the list of all. @param {string} [entity] */
 function leaveFor(entity) {

@@ -52,15 +52,17 @@ export class TransactionView extends View {
   #rest = el('input', { id: 'rest', type: 'checkbox', oninput: () => this.render() })
   #reuse = el('input', { id: 'reuse', type: 'checkbox', oninput: () => this.render() })
   #preview = new Preview('Revert')
-  #revert = el('section', { class: 'form', 'aria-label': 'Revert', hidden: true },
+  #options = el('div', { class: 'form' },
     field('Reason for the revert', this.#reason),
     el('label', { class: 'check' }, this.#rest, 'Skip entities that have changed since'),
-    el('label', { class: 'check' }, this.#reuse, 'Nothing was published: allow the versions to be reused'),
-    this.#preview)
+    el('label', { class: 'check' }, this.#reuse, 'Nothing was published: allow the versions to be reused'))
+  #taken = el('p', { class: 'quiet' }, 'The reverted versions stay taken, so later bumps skip them.')
+  #revert = el('section', { class: 'form', 'aria-label': 'Revert', hidden: true }, this.#options, this.#taken, this.#preview)
 
   constructor() {
     super()
     this.append(this.#title, this.status, el('div', { class: 'columns' }, this.#facts, el('div', {}, this.#revert, this.#tree)))
+    this.#preview.addEventListener('done', () => { this.#options.hidden = true })
   }
 
   async load() {
@@ -85,6 +87,7 @@ export class TransactionView extends View {
     const revertible = ['bump', 'batch', 'commit', 'record', 'revert'].includes(kind) && !request.reuse && !this.data?.reverted && store.mayBump(entities)
     const toggle = () => {
       this.#revert.hidden = reverting
+      this.#options.hidden = false
       this.render()
       if (!reverting) this.#reason.focus()
     }
@@ -95,6 +98,7 @@ export class TransactionView extends View {
         el('a', { class: 'button', href: href('compare', { from: revision }) }, 'Compare with now'),
         (revertible || reverting) && el('button', { id: 'revert', 'aria-expanded': String(reverting), onclick: toggle }, reverting ? 'Close' : 'Revert…')))
     patch(this.#facts, this.#describe(t))
+    this.#taken.hidden = this.#reuse.checked
     const flags = { rest: this.#rest.checked, reuse: this.#reuse.checked, reason: this.#reason.value || undefined }
     const write = { route: 'revert', body: { revision, ...flags }, args: ['revert', String(revision)], flags, entities }
     this.#preview.show(reverting ? write : undefined)

@@ -205,6 +205,7 @@ func (p tab) checkOnPhoneAndDesktop() {
 	for _, width := range []int64{375, 1280} {
 		p.do(chromedp.EmulateViewport(width, 800))
 		p.until(`innerWidth === %d && document.documentElement.scrollWidth <= innerWidth`, width)
+		p.until(`$("nav").scrollWidth <= $("nav").clientWidth`) // no tab is cut
 		p.checkAccessibility()
 	}
 }
