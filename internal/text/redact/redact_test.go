@@ -13,6 +13,7 @@ func TestURLs(t *testing.T) {
 		"fix: fetch from https://bot:SECRET@h.example/x now":      "fix: fetch from https://h.example/x now",
 		"git+https://SECRET@h.example/x.git#v1":                   "git+https://h.example/x.git#v1",
 		"https://bot:2024/SECRET@db.example.com":                  "https://db.example.com",
+		"https://h.example:8443/?u=a@b.example&token=SECRET":      "https://h.example:8443/?u=a@b.example&token=",
 		"https://bot:SEC@RE/T@10.0.0.1/x":                         "https://10.0.0.1/x",
 		"https://bot:SEC/RE+T=@h.example/x":                       "https://h.example/x",
 		"https://bot:/SECRET@h.example/x":                         "https://h.example/x",

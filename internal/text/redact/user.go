@@ -86,7 +86,8 @@ func endOfPasswordWithSlash(url, authority string) int {
 	if !hasColon || strings.Contains(name, "@") || strings.ContainsFunc(name, endsLink) {
 		return 0
 	}
-	for at := len(authority); at < len(url); at++ {
+	endOfPath := indexOfAnyOrEnd(url, "?#") // a query must keep its start, or its secret values would not be found
+	for at := len(authority); at < endOfPath; at++ {
 		if url[at] == '@' && startsWithDottedHost(url[at+1:]) {
 			return at + 1
 		}
