@@ -50,9 +50,12 @@ func newStateBound(cfg *Config, state *stateMachine) *stateBound {
 
 // update finds the limit that is reached first. Older releases report none.
 func (b *stateBound) update(reports map[raft.ServerID]report) {
-	smallest := b.own
+	smallest, view := b.own, b.state.view()
 	for _, r := range reports {
-		other := stateLimit{node: r.NodeID, bytes: r.StateLimit, excess: max(r.StateBytes-b.state.view().Size(), 0)}
+		other := stateLimit{node: r.NodeID, bytes: r.StateLimit}
+		if r.AppliedIndex <= view.Index() { // otherwise this node's state may be smaller only because it is behind
+			other.excess = max(r.StateBytes-view.Size(), 0)
+		}
 		if other.bytes > 0 && (smallest.bytes == 0 || other.reachedAt() < smallest.reachedAt()) {
 			smallest = other
 		}
