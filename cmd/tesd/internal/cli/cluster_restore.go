@@ -98,7 +98,11 @@ need the signing key that was in use when the backup was taken. The output names
 			return err
 		}
 		self := members[slices.IndexFunc(members, func(p cluster.Peer) bool { return p.ID == nodeID })]
-		if err := SaveSettings(dataDir, map[string]string{"node-id": nodeID, "raft": self.Address, "registry-id": view.Cluster().RegistryID}); err != nil {
+		settings := map[string]string{"node-id": nodeID, "raft": self.Address, "registry-id": view.Cluster().RegistryID}
+		if keep := view.Cluster().HistoryKeep; keep > 0 {
+			settings["history-keep"] = number(keep)
+		}
+		if err := SaveSettings(dataDir, settings); err != nil {
 			return err
 		}
 		edits.warn(view)
