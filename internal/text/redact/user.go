@@ -1,7 +1,6 @@
 package redact
 
 import (
-	"cmp"
 	"net/netip"
 	"strings"
 	"unicode"
@@ -29,8 +28,12 @@ func withoutUser(url string) string {
 	if at >= 0 && isSecret(lastParameter(url[:at])) { // the whole value is removed later
 		return url
 	}
-	if end := cmp.Or(endOfPassword(url, max(at, 0)), endOfPasswordWithSlash(url, authority)); end > 0 {
+	if end := endOfPassword(url, max(at, 0)); end > 0 {
 		return url[end:]
+	}
+	cleaned := withoutSecretValues(url) // first, because a cut inside the query would hide its later parameters
+	if end := endOfPasswordWithSlash(cleaned); end > 0 {
+		return cleaned[end:]
 	}
 	if at < 0 {
 		return url
@@ -81,13 +84,13 @@ func endOfPassword(url string, last int) int {
 
 // endOfPasswordWithSlash is endOfPassword for a password that goes on after what looks like the authority, as in
 // "bot:2024/secret@db.example.com". A version such as that in "localhost:4873/ui@1.2.3" is no host.
-func endOfPasswordWithSlash(url, authority string) int {
+func endOfPasswordWithSlash(url string) int {
+	authority := url[:indexOfAnyOrEnd(url, "/?#")]
 	name, _, hasColon := strings.Cut(authority, ":")
 	if !hasColon || strings.Contains(name, "@") || strings.ContainsFunc(name, endsLink) {
 		return 0
 	}
-	endOfPath := indexOfAnyOrEnd(url, "?#") // a query must keep its start, or its secret values would not be found
-	for at := len(authority); at < endOfPath; at++ {
+	for at := len(authority); at < len(url); at++ {
 		if url[at] == '@' && startsWithDottedHost(url[at+1:]) {
 			return at + 1
 		}
