@@ -50,7 +50,9 @@ func (r *Remote) diffContents(ctx context.Context, c *client.Client, points []st
 		isNew := change.OldVersion == nil
 		counts := func(v client.ReleaseInfo) bool { return !isNew || v.Version == after[id] }
 		if id == product { // a version cannot contain a hotfix that came after it
-			counts = func(v client.ReleaseInfo) bool { return v.Revision <= d.To }
+			counts = func(v client.ReleaseInfo) bool {
+				return v.Revision <= d.To || releaseTime(v).Before(releaseTime(versions[1])) // it may have been imported later
+			}
 		}
 		if err := r.addReleases(ctx, c, &change, counts); err != nil && !HasCode(err, client.CodeEntityNotFound) {
 			return nil, err

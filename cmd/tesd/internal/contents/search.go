@@ -85,32 +85,52 @@ func (s *Search) Doubts() (doubts []Doubt) {
 
 // Renames returns a warning for each wanted component that versions may contain under an earlier or a later id.
 func (s *Search) Renames(ctx context.Context, c *client.Client, options ...client.ReadOption) (warnings []string, _ error) {
+	ledgers := make(map[string]ledger) // so that each is read once
 	for p, versions := range s.standIns {
-		if copied, err := p.haveCopiedRelease(ctx, c, options); err != nil && !errors.Is(err, client.ErrNotFound) {
-			return nil, err
-		} else if copied {
-			warnings = append(warnings, fmt.Sprintf("%s may contain %s as %s, because one has copied the other's versions. Repeat --contains for %[3]s.",
-				strings.Join(slices.Compact(versions), ", "), p.wanted, p.other))
+		for _, id := range []string{p.wanted, p.other} {
+			if ledgers[id] != nil {
+				continue
+			}
+			read, err := readLedger(ctx, c, id, options)
+			if err != nil && !errors.Is(err, client.ErrNotFound) {
+				return nil, err
+			}
+			ledgers[id] = read
+		}
+		if ledgers[p.other].hasCopyIn(ledgers[p.wanted]) {
+			warnings = append(warnings, fmt.Sprintf("%s may contain %s as %s, because one seems to have copied the other's versions. "+
+				"Repeat --contains for %[3]s.", strings.Join(slices.Compact(versions), ", "), p.wanted, p.other))
 		}
 	}
 	slices.Sort(warnings)
 	return warnings, nil
 }
 
-// haveCopiedRelease reports whether two transactions have given both entities the same version, date and ref.
-func (p pair) haveCopiedRelease(ctx context.Context, c *client.Client, options []client.ReadOption) (bool, error) {
-	revisions := make(map[[3]string]uint64)
-	for _, id := range []string{p.wanted, p.other} {
-		for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: id, State: "all"}, options...) {
-			if err != nil {
-				return false, err
-			}
-			release := [3]string{v.Version, v.ReleaseTimestamp, v.Ref}
-			if first, seen := revisions[release]; seen && first != v.Revision && v.ReleaseTimestamp != "" {
-				return true, nil
-			}
-			revisions[release] = v.Revision
+// A ledger has the revision that has entered each dated version of an entity.
+type ledger map[release]uint64
+
+// A release has the fields of a version that a copy keeps.
+type release struct{ version, date, ref string }
+
+func readLedger(ctx context.Context, c *client.Client, id string, options []client.ReadOption) (ledger, error) {
+	l := make(ledger)
+	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: id, State: "all"}, options...) {
+		if err != nil {
+			return l, err
+		}
+		if v.ReleaseTimestamp != "" {
+			l[release{v.Version, v.ReleaseTimestamp, v.Ref}] = v.Revision
 		}
 	}
-	return false, nil
+	return l, nil
+}
+
+// hasCopyIn reports whether another transaction has entered one of the releases into the other ledger.
+func (l ledger) hasCopyIn(other ledger) bool {
+	for r, revision := range l {
+		if otherRevision, ok := other[r]; ok && otherRevision != revision {
+			return true
+		}
+	}
+	return false
 }
