@@ -77,6 +77,15 @@ func (l *ledger) size() int {
 	return l.records.Size() + l.timelineSize
 }
 
+// timelineShare returns what the ledger record with a key adds to a [Timeline]. A timeline is no part of the state, but one
+// visit to the web page builds it, and it can be nearly as large as the state.
+func timelineShare(key string) int {
+	if !strings.HasPrefix(key, tableVersions) {
+		return 0
+	}
+	return timelineOverhead + len(key)
+}
+
 // set writes a record, or deletes it if value is nil.
 func (l *ledger) set(key string, value []byte) {
 	if old := l.records.Swap(key, value); old != nil {

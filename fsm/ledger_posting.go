@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"cmp"
-	"encoding/binary"
 	"slices"
 )
 
@@ -152,9 +151,7 @@ func (p posting) revert() {
 		case e.revision == 0 && e.recorded && p.view.state.has(recordsCanBeReverted): // a record has only vouched for it
 		case mark.final && p.canFree(&e):
 			p.remove(e)
-			if e.signature != "" { // a bump with Once must still learn that it was reverted
-				p.set(freedKey(e.id, e.signature, e.ref), binary.AppendUvarint(nil, e.revision))
-			}
+			p.noteFreed(e)
 		case e.state == VersionReleased:
 			e.state = VersionReverted
 			p.put(e)

@@ -92,6 +92,13 @@ func freedKey(id, signature, ref string) string {
 	return tableFreed + id + separator + string(rune(len(signature))) + signature + ref
 }
 
+// noteFreed remembers the bump of an entry that leaves the ledger, so that a bump with Once learns that it was reverted.
+func (l *ledger) noteFreed(e ledgerEntry) {
+	if e.signature != "" {
+		l.setNumber(freedKey(e.id, e.signature, e.ref), e.revision)
+	}
+}
+
 // planRepeat returns the plan of a bump with Once that was made before, or nil if it is new. It refuses the bump if all earlier
 // ones were reverted, because a job that runs again must not publish a version that was taken back.
 func (r *registry) planRepeat(b *Bump) (*Plan, *Refusal) {

@@ -184,9 +184,7 @@ func (r *registry) forgetFreed(c Change, t *Transaction) {
 	if wasFreed := e.state == VersionReverted || e.state == VersionAbandoned && t.Kind != KindRecord; !wasFreed {
 		return
 	}
-	if e.signature != "" { // a bump with Once must still learn that it was reverted
-		r.ledger.setNumber(freedKey(e.id, e.signature, e.ref), e.revision)
-	}
+	r.ledger.noteFreed(e)
 	r.ledger.remove(e)
 	r.ledger.put(ledgerEntry{id: e.id, key: e.key, text: e.text, state: VersionAbandoned, timestamp: t.Timestamp})
 }

@@ -1,7 +1,5 @@
 package fsm
 
-import "strings"
-
 // Size returns the counted size of the state, which estimates its live heap in bytes. It takes constant time.
 //
 // The size follows from the content of the state, and not from the allocator. So it is the same on every node and after a restart,
@@ -63,15 +61,6 @@ func (s *slot) size() int {
 		size += dependencyOverhead + textSize(d.ID, d.ID, e.ID) // also among the dependents
 	}
 	return size
-}
-
-// timelineShare returns what the ledger record with a key adds to a [Timeline]. A timeline is no part of the state, but one
-// visit to the web page builds it, and it can be nearly as large as the state.
-func timelineShare(key string) int {
-	if !strings.HasPrefix(key, tableVersions) {
-		return 0
-	}
-	return timelineOverhead + len(key)
 }
 
 // size includes the memory that the open block has allocated for future transactions.
