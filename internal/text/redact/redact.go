@@ -48,7 +48,9 @@ const closers = ")>\"'`"
 // follow a semicolon, as in "jdbc:sqlserver://db;password=abc".
 func withoutSecretValues(url string) string {
 	endOfPath := indexOfAnyOrEnd(url, "?#")
-	return withoutValues(url[:endOfPath], ";") + withoutValues(url[endOfPath:], "?&#")
+	path := withoutValues(url[:endOfPath], ";")
+	path = withoutValues(path, "&") // the rest of a query whose start was removed with a password
+	return path + withoutValues(url[endOfPath:], "?&#")
 }
 
 // withoutValues removes the values of the secret parameters, each of which follows one of the separators.

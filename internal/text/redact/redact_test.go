@@ -14,6 +14,8 @@ func TestURLs(t *testing.T) {
 		"git+https://SECRET@h.example/x.git#v1":                   "git+https://h.example/x.git#v1",
 		"https://bot:2024/SECRET@db.example.com":                  "https://db.example.com",
 		"https://h.example:8443/?u=a@b.example&token=SECRET":      "https://b.example&token=",
+		"https://h.example:$P/?u=a@b.example&token=SECRET":        "https://b.example&token=",
+		"https://h:1/?u=a@b.example&x=a://c&token=SECRET":         "https://b.example&x=a://c&token=",
 		"postgres://bot:2024#SECRET@db.example":                   "postgres://db.example",
 		"https://bot:SEC@RE#T@db.example":                         "https://db.example",
 		"https://bot:SEC@RE/T@10.0.0.1/x":                         "https://10.0.0.1/x",
