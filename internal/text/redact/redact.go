@@ -44,22 +44,18 @@ func withoutCredentials(url string) string {
 // closers are the characters that end a URL in Markdown or in a quotation.
 const closers = ")>\"'`"
 
-// withoutSecretValues removes the values of secret parameters from a URL. Parameters are in its query and its fragment, or
-// follow a semicolon, as in "jdbc:sqlserver://db;password=abc".
+// withoutSecretValues removes the values of secret parameters from a URL, or from the end of one. Parameters are in its query
+// and its fragment, or follow a semicolon, as in "jdbc:sqlserver://db;password=abc".
 func withoutSecretValues(url string) string {
-	endOfPath := indexOfAnyOrEnd(url, "?#")
-	path := withoutValues(url[:endOfPath], ";")
-	path = withoutValues(path, "&") // the rest of a query whose start was removed with a password
-	return path + withoutValues(url[endOfPath:], "?&#")
-}
-
-// withoutValues removes the values of the secret parameters, each of which follows one of the separators.
-func withoutValues(url, separators string) string {
 	var b strings.Builder
 	for {
-		start := strings.IndexAny(url, separators) + 1
+		start := strings.IndexAny(url, "?&#;") + 1
 		if start == 0 {
 			return b.String() + url
+		}
+		separators := "?&#"
+		if url[start-1] == ';' { // such a value may contain "&"
+			separators = "?;#"
 		}
 		b.WriteString(url[:start])
 		url = url[start:]

@@ -62,6 +62,10 @@ func TestURLs(t *testing.T) {
 		"jdbc:sqlserver://db;user=ada@server;password=SEC@RET":     "jdbc:sqlserver://db;user=ada@server;password=",
 		"docker://bot:SECRET@h.example/app@sha256:abc":             "docker://h.example/app@sha256:abc",
 
+		"https://ada@example.com:2024/SECRET@db.k8s":          "https://db.k8s",
+		"docker://ci:2024/SECRET@alpine@sha256:abc":           "docker://alpine@sha256:abc",
+		"https://h.example:8443/?token=SEC@RE.T":              "https://h.example:8443/?token=",
+		"https://h.example/?v=1;token=SECRET":                 "https://h.example/?v=1;token=",
 		"docker://ci:SECRET@alpine:3.20@sha256:abc":           "docker://alpine:3.20@sha256:abc",
 		"docker://ci.bot:7|SECRET@alpine@sha256:abc":          "docker://alpine@sha256:abc",
 		"docker://SECRET@alpine@sha256:abc":                   "docker://alpine@sha256:abc",

@@ -18,7 +18,7 @@ func withoutUsers(url string) string {
 
 // withoutUser removes the user and the password from a URL that has no scheme.
 func withoutUser(url string) string {
-	authority := url[:indexOfAnyOrEnd(url, "/?#")]
+	authority := url[:indexOfAnyOrEnd(url, endsAuthority)]
 	at := strings.LastIndexByte(authority, '@')
 	if at < 0 && hasInvalidPort(authority) {
 		// A password with an unescaped slash makes a URL invalid, and so it tends to end up in an error message. Some
@@ -28,12 +28,10 @@ func withoutUser(url string) string {
 	if at >= 0 && isSecret(lastParameter(url[:at])) { // the whole value is removed later
 		return url
 	}
-	if end := endOfPassword(url, max(at, 0)); end > 0 {
+	rest := max(at, 0)
+	url = url[:rest] + withoutSecretValues(url[rest:]) // so that an "@" in such a value cannot end a password
+	if end := endOfPassword(url); end > 0 {
 		return url[end:]
-	}
-	cleaned := withoutSecretValues(url) // first, because a cut inside the query would hide its later parameters
-	if end := endOfPasswordWithSlash(cleaned); end > 0 {
-		return cleaned[end:]
 	}
 	if at < 0 {
 		return url
@@ -60,53 +58,43 @@ func withoutUser(url string) string {
 	return url[start:]
 }
 
+// endsAuthority has the characters that start the path, the query and the fragment of a URL.
+const endsAuthority = "/?#"
+
 // digestMarker separates an image from its digest.
 const digestMarker = "@sha256:"
 
 // endOfPassword returns where the host begins in a URL of the form "name:anything@dotted.host", or 0 for another URL.
-// An image with a digest counts as such a host. The index last is that of the last "@" to consider.
+// The password may contain "/" and "@", so the host is the last one before the path that follows the first one.
 //
 // A link with a port has the same form if an e-mail address follows without a space. It loses its beginning, because a
 // stored password is permanent.
-func endOfPassword(url string, last int) int {
-	colon := strings.IndexByte(url[:last], ':')
-	if colon < 0 || strings.ContainsFunc(url[:colon], endsLink) {
+func endOfPassword(url string) int {
+	name, _, hasColon := strings.Cut(url, ":")
+	if !hasColon || strings.ContainsAny(name, endsAuthority) || strings.ContainsFunc(name, endsLink) {
 		return 0
 	}
-	for at := last; at > colon; at = strings.LastIndexByte(url[:at], '@') {
-		host, rest := cutName(url[at+1:])
-		if strings.Contains(host, ".") || strings.Contains(rest, digestMarker) {
-			return at + 1
+	end := 0
+	for i := len(name); i < len(url); i++ {
+		if url[i] == '@' && startsWithHost(url[i+1:]) {
+			end = i + 1
+		}
+		if end > 0 && strings.IndexByte(endsAuthority, url[i]) >= 0 {
+			break
 		}
 	}
-	return 0
+	return end
 }
 
-// endOfPasswordWithSlash is endOfPassword for a password that goes on after what looks like the authority, as in
-// "bot:2024/secret@db.example.com". A version such as that in "localhost:4873/ui@1.2.3" is no host.
-func endOfPasswordWithSlash(url string) int {
-	authority := url[:indexOfAnyOrEnd(url, "/?#")]
-	name, _, hasColon := strings.Cut(authority, ":")
-	if !hasColon || strings.Contains(name, "@") || strings.ContainsFunc(name, endsLink) {
-		return 0
+// startsWithHost reports whether a text begins with a domain, an IPv4 address or an image with a digest. A version such as
+// that in "localhost:4873/ui@1.2.3" is none of these.
+func startsWithHost(text string) bool {
+	host, rest := cutName(text)
+	if _, err := netip.ParseAddr(host); err == nil || strings.Contains(rest, digestMarker) {
+		return true
 	}
-	for at := len(authority); at < len(url); at++ {
-		if url[at] == '@' && startsWithDottedHost(url[at+1:]) {
-			return at + 1
-		}
-	}
-	return 0
-}
-
-// startsWithDottedHost reports whether a text begins with an IPv4 address, or with a domain whose last label has no digit.
-func startsWithDottedHost(text string) bool {
-	host, _ := cutName(text)
 	dot := strings.LastIndexByte(host, '.')
-	if dot <= 0 {
-		return false
-	}
-	_, err := netip.ParseAddr(host)
-	return err == nil || !strings.ContainsAny(host[dot:], digits)
+	return dot > 0 && !unicode.IsDigit(rune(host[dot+1]))
 }
 
 // endsLink reports whether a character belongs to the text around a link, and not to the name of a user.
