@@ -44,6 +44,9 @@ func (m *Machine) repeatsBump(c *Command) bool {
 // recordsNewVersions reports whether a [Record] would enter a version that the ledger lacks. A job finishes an interrupted
 // release with a record of versions that it has reserved.
 func (m *Machine) recordsNewVersions(c *Command) bool {
+	if !m.has(ledgerIsComplete) { // the machine refuses the record
+		return false
+	}
 	all, refusal := c.Op.(Record).resolve(m.registryOrEmpty(c.Registry).registry)
 	return refusal != nil || slices.ContainsFunc(all, func(v recording) bool { return v.entry.state == 0 })
 }
@@ -51,13 +54,6 @@ func (m *Machine) recordsNewVersions(c *Command) bool {
 // onlyDeletes reports whether an [Apply] would change nothing but delete entities, or nothing at all.
 func (m *Machine) onlyDeletes(c *Command) bool {
 	plan, refusal := m.View().Plan(*c)
-	if refusal != nil {
-		return false
-	}
-	for _, change := range plan.Changes {
-		if change.NewVersion != "" {
-			return false
-		}
-	}
-	return true
+	createsOrEdits := func(change Change) bool { return change.NewVersion != "" }
+	return refusal == nil && !slices.ContainsFunc(plan.Changes, createsOrEdits)
 }

@@ -40,3 +40,17 @@ func TestGrows(t *testing.T) {
 		}
 	}
 }
+
+// The machine refuses a record before it has ledgers.
+func TestRecordDoesNotGrowWithoutLedgers(t *testing.T) {
+	const registry = "main"
+	e := fsm.Entity{ID: "app", CurrentVersion: "1.0.0"}
+	e.SetDefaults(func(string) bool { return false })
+	m := fsm.New()
+	mustApply(t, m, "", fsm.Genesis{ClusterID: "c1", RegistryID: registry})
+	mustApply(t, m, registry, fsm.Put{Entity: e})
+	record := fsm.Record{Versions: []fsm.Recorded{{EntityID: e.ID, Version: "2.0.0"}}}
+	if m.Grows(fsm.Command{Registry: registry, Op: record}) {
+		t.Error("a record that the machine would refuse counts as growing")
+	}
+}
