@@ -31,9 +31,7 @@ type lostEntity struct {
 
 // Recover starts a recovery. Call it after [Machine.Refound], and before the machine applies any log.
 func (m *Machine) Recover() *Recovery {
-	for !m.has(recordsCanBeReverted) {
-		m.upgrade(featureLevel(recordsCanBeReverted))
-	}
+	m.upgradeTo(recordsCanBeReverted)
 	return &Recovery{m: m, entities: make(map[string]map[string]*lostEntity)}
 }
 

@@ -2,6 +2,9 @@ package fsm
 
 // Size returns the counted size of the state, which estimates its live heap in bytes. It takes constant time.
 //
+// The size includes memory that the state may claim at any moment: a [Timeline] for each registry, and the room for the rest of
+// each open block of history, which is at most 128 KiB. A machine that was just loaded has neither, so its heap is smaller.
+//
 // The size follows from the content of the state, and not from the allocator. So it is the same on every node and after a restart,
 // except that it omits the blocks that a [BlockStore] has taken. It falls as soon as a registry is deleted or something expires.
 // Deleting an entity frees only the large fields of its definition, because its slot and its versions stay. The size is not part

@@ -82,9 +82,8 @@ func (m *Machine) bootstrap(g Genesis) {
 // Begun reports whether the cluster has committed a transaction. Those in the backup that it was restored from do
 // not count.
 func (v View) Begun() bool {
-	for _, id := range v.s.names {
-		r, _ := v.s.registries.Get(id)
-		if r.revision > r.lastRestored() {
+	for r := range v.Registries() {
+		if r.Revision() > r.registry.lastRestored() {
 			return true
 		}
 	}
