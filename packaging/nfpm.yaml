@@ -16,8 +16,8 @@ depends: [adduser]
 recommends: [ca-certificates]
 contents:
   - {src: tesd, dst: /usr/bin/tesd}
-  - {src: "packaging/*.service", dst: /lib/systemd/system/}
-  - {src: "packaging/*.timer", dst: /lib/systemd/system/}
+  - {src: "packaging/*.service", dst: /usr/lib/systemd/system/}
+  - {src: "packaging/*.timer", dst: /usr/lib/systemd/system/}
   - {src: "man/*.1.gz", dst: /usr/share/man/man1/}
   - {src: completions/tesd.bash, dst: /usr/share/bash-completion/completions/tesd}
   - {src: completions/tesd.zsh, dst: /usr/share/zsh/vendor-completions/_tesd}
