@@ -65,10 +65,12 @@ func NewPlan(ctx context.Context, c *client.Client, id, oldID string) (*Plan, er
 	if err != nil {
 		return nil, err
 	}
-	if len(own) == 0 {
+	// The failed versions that a restore has taken from a journal have no revision, but none of them came first.
+	candidates := slices.DeleteFunc(slices.Clone(own), func(v client.ReleaseInfo) bool { return v.Revision == 0 && v.State != "released" })
+	if len(candidates) == 0 {
 		return nil, fmt.Errorf("the cluster knows no versions of %s", id)
 	}
-	created := slices.MinFunc(own, func(a, b client.ReleaseInfo) int { return cmp.Compare(a.Revision, b.Revision) })
+	created := slices.MinFunc(candidates, func(a, b client.ReleaseInfo) int { return cmp.Compare(a.Revision, b.Revision) })
 	byKey := make(map[string]client.ReleaseInfo, len(own))
 	for _, v := range own {
 		byKey[version.Adopt(scheme, v.Version).Key()] = v
