@@ -18,7 +18,9 @@ func stateLimit(s string) (int64, error) {
 		return limitFor(memory()), nil
 	}
 	n, err := humanize.ParseBytes(s)
-	if err != nil || n > math.MaxInt64 || strings.Contains(s, ",") { // the parser would take 1,5 for 15
+	// The parser would take 1,5 for 15, and 0.5 for 0, which turns the limit off.
+	isMisread := strings.Contains(s, ",") || n == 0 && strings.ContainsAny(s, "123456789")
+	if err != nil || isMisread || n > math.MaxInt64 {
 		return 0, errors.New("must be a size such as 2GiB or 500MB, auto, or 0 for no limit")
 	}
 	return int64(n), nil
