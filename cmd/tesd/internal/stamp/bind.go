@@ -2,11 +2,11 @@ package stamp
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
@@ -27,13 +27,12 @@ func bind(w *workspace.Workspace, entities []*entity) map[*workspace.Package]*en
 			}
 		}
 	}
-	shapes := newShapes()
 	for _, p := range w.Packages {
 		e := byID[p.ID]
 		if bound[p] != nil || e == nil || e.packages != nil {
 			continue
 		}
-		scanned := slices.ContainsFunc(e.Files, func(f client.File) bool { return shapes.of(f, p.Name) != handWritten })
+		scanned := slices.ContainsFunc(e.Files, func(f client.File) bool { return shapeOf(f, p.Name) != handWritten })
 		if len(e.Files) == 0 || len(p.Locations()) == 0 || p.Group != "" || scanned {
 			link(p, e)
 			moved[e] = true
@@ -88,28 +87,24 @@ const (
 	scannedRange
 )
 
-type shapes struct{ group, version, dependency *regexp.Regexp }
+var (
+	scannedGroup    = lazyregexp.New(`\(\[\^.{1,2}\]\+\).{1,2}$|\\S\+\)$`)
+	versionKey      = lazyregexp.New(`(?i)^(\(\?m\)\^\s*|\\A.*|\\\[(package|project|workspace\\\.package)\\\].*)?["_]*version["_]*\s*[:=][\w =]*["']?v?\(?$`)
+	cargoDependency = lazyregexp.New(`\\\{.*version\s*=|dependencies.*version\s*=`)
+)
 
-func newShapes() shapes {
-	return shapes{
-		group:      regexp.MustCompile(`\(\[\^.{1,2}\]\+\).{1,2}$|\\S\+\)$`),
-		version:    regexp.MustCompile(`(?i)^(\(\?m\)\^\s*|\\A.*|\\\[(package|project|workspace\\\.package)\\\].*)?["_]*version["_]*\s*[:=][\w =]*["']?v?\(?$`),
-		dependency: regexp.MustCompile(`\\\{.*version\s*=|dependencies.*version\s*=`),
-	}
-}
-
-// of returns the shape of a file of the package with the given name.
-func (s shapes) of(f client.File, name string) shape {
-	group := s.group.FindStringIndex(f.Pattern)
+// shapeOf returns the shape of a file of the package with the given name.
+func shapeOf(f client.File, name string) shape {
+	group := scannedGroup.FindStringIndex(f.Pattern)
 	base := path.Base(f.Path)
 	switch {
 	case f.Replacement != "" || f.Description != "" || group == nil:
 		return handWritten
 	case strings.HasPrefix(f.Pattern, lineAnchor), base == "versions.yaml":
 		return scannedVersion
-	case s.version.MatchString(f.Pattern[:group[0]]) && (workspace.IsManifest(base) || path.Ext(base) == ".py"):
+	case versionKey.MatchString(f.Pattern[:group[0]]) && (workspace.IsManifest(base) || path.Ext(base) == ".py"):
 		return scannedVersion
-	case base == "go.mod", base == "Cargo.toml" && s.dependency.MatchString(f.Pattern):
+	case base == "go.mod", base == "Cargo.toml" && cargoDependency.MatchString(f.Pattern):
 		return scannedRange
 	}
 	fold := func(text string) string {

@@ -66,9 +66,8 @@ func (s *stamper) applyPatterns(ctx context.Context, edits *workspace.Edits) ([]
 	var errs []error
 	var files []*manifest.File
 	sites := make(map[*manifest.File][]*site)
-	shapes := newShapes()
 	for _, e := range s.entities {
-		for _, p := range s.locate(e, shapes) {
+		for _, p := range s.locate(e) {
 			if p.file == nil {
 				errs = append(errs, p.err)
 			} else if p.err != nil || s.claim(p, claims) {
@@ -84,7 +83,7 @@ func (s *stamper) applyPatterns(ctx context.Context, edits *workspace.Edits) ([]
 	if s.result.Places == 0 && len(s.result.Missing) > 0 {
 		errs = append(errs, fmt.Errorf("%s has none of the files; is it the root?", s.dir.Path))
 	}
-	s.noteStalePins(claims, shapes)
+	s.noteStalePins(claims)
 	index := make(map[string]int)
 	for i, edit := range edits.Files {
 		index[edit.Path] = i
@@ -100,7 +99,7 @@ func (s *stamper) applyPatterns(ctx context.Context, edits *workspace.Edits) ([]
 }
 
 // locate matches the patterns of a selected entity that the parsers do not supersede.
-func (s *stamper) locate(e *entity, shapes shapes) (sites []*site) {
+func (s *stamper) locate(e *entity) (sites []*site) {
 	if !e.selected {
 		return nil
 	}
@@ -110,7 +109,7 @@ func (s *stamper) locate(e *entity, shapes shapes) (sites []*site) {
 		file, err := s.dir.Read(f.Path)
 		p := &site{File: f, entity: e, file: file}
 		switch gone := errors.Is(err, fs.ErrNotExist); {
-		case e.superseded(f, gone, s.workspace, shapes):
+		case e.superseded(f, gone, s.workspace):
 			continue
 		case gone && !f.Required:
 			missing = append(missing, f.Path)
@@ -120,10 +119,10 @@ func (s *stamper) locate(e *entity, shapes shapes) (sites []*site) {
 		default:
 			if p.found, err = file.Match(f.Pattern); err != nil {
 				p.err = p.errorf("%v", err)
-			} else if shapes.of(f, e.ID) == scannedVersion {
+			} else if shapeOf(f, e.ID) == scannedVersion {
 				p.err = p.checkManifest()
 			}
-			here = here || p.found != nil && !s.looksForeign(p, shapes)
+			here = here || p.found != nil && !s.looksForeign(p)
 		}
 		sites = append(sites, p)
 	}
@@ -137,22 +136,22 @@ func (s *stamper) locate(e *entity, shapes shapes) (sites []*site) {
 
 // looksForeign reports whether a cascaded entity without a package matches only because repositories use the same file
 // names: it finds, instead of its own version, that of a manifest or of another entity.
-func (s *stamper) looksForeign(p *site, shapes shapes) bool {
+func (s *stamper) looksForeign(p *site) bool {
 	if !p.entity.cascaded() || p.found[1].Text == p.entity.CurrentVersion || p.found[1].Text == p.entity.version {
 		return false
 	}
 	isMember, _ := s.workspace.Describes(p.file.Path)
-	return isMember && p.entity.ParentVersionID == "" && shapes.of(p.File, p.entity.ID) == scannedVersion ||
+	return isMember && p.entity.ParentVersionID == "" && shapeOf(p.File, p.entity.ID) == scannedVersion ||
 		slices.ContainsFunc(s.byPath[p.file.Path], func(other *entity) bool {
 			return other.CurrentVersion == p.found[1].Text && other.finds(p.found[1])
 		})
 }
 
 // superseded reports whether a scan wrote f for something that the parsers now handle.
-func (e *entity) superseded(f client.File, gone bool, w *workspace.Workspace, shapes shapes) bool {
+func (e *entity) superseded(f client.File, gone bool, w *workspace.Workspace) bool {
 	return slices.ContainsFunc(e.packages, func(p *workspace.Package) bool {
 		isMember, isPackage := w.Describes(path.Clean(f.Path))
-		switch shapes.of(f, p.Name) {
+		switch shapeOf(f, p.Name) {
 		case scannedVersion:
 			return gone || isPackage || hasVersion(p, f) || isMember && path.Base(f.Path) == "Cargo.toml"
 		case scannedRange:

@@ -14,13 +14,13 @@ import (
 // A product's checkout has the versions of other entities: the pins of its components. This file has the checks for them.
 
 // noteStalePins names the pins that a reservation leaves behind. They stay, because a hotfix needs its old pins.
-func (s *stamper) noteStalePins(claims map[*manifest.File][]claim, shapes shapes) {
+func (s *stamper) noteStalePins(claims map[*manifest.File][]claim) {
 	if s.Reservation == 0 || len(s.IDs) > 0 {
 		return
 	}
 	for _, e := range s.entities {
 		for _, f := range e.Files {
-			if e.selected || shapes.of(f, e.ID) != handWritten {
+			if e.selected || shapeOf(f, e.ID) != handWritten {
 				continue
 			}
 			file, err := s.dir.Read(f.Path)
