@@ -61,6 +61,10 @@ func TestDescribeIndex(t *testing.T) {
 			files{"lib/package.json": node, "lib/.npmrc": "registry=own", ".npmrc": "registry=exported"},
 			[]string{script, inRoot, "npm_config_registry=exported"}, "refused: lib/.npmrc names",
 		},
+		"a script outside the workspace": {
+			files{"lib/package.json": node, "lib/.npmrc": "registry=own", "home/.npmrc": "registry=exported"},
+			[]string{script, inRoot, "npm_config_registry=exported"}, "refused: lib/.npmrc names",
+		},
 		"a script that agrees": {
 			own, []string{script, "npm_config_registry=https://own.example"}, "https://own.example",
 		},

@@ -63,11 +63,14 @@ func (p nodePackage) mayComeFromScript(x index) bool {
 	if script == "" || strings.HasPrefix(p.getenv("npm_config_user_agent"), "yarn/") {
 		return true
 	}
-	inFiles := cmp.Or(
-		p.npmrcValue(filepath.Join(filepath.Dir(script), ".npmrc"), "registry"),
-		p.npmrcValue(p.path(path.Join(p.Root, ".npmrc")), "registry"),
-		p.npmrcValue(p.userNPMRC(), "registry"),
-	)
+	inFiles := p.npmrcValue(filepath.Join(filepath.Dir(script), ".npmrc"), "registry")
+	if inFiles != "" {
+		return sameRegistry(inFiles, x.address)
+	}
+	if rel, _ := filepath.Rel(p.path(p.Root), script); !filepath.IsLocal(rel) {
+		return true // the script does not read the .npmrc of this workspace, and may have another one
+	}
+	inFiles = cmp.Or(p.npmrcValue(p.path(path.Join(p.Root, ".npmrc")), "registry"), p.npmrcValue(p.userNPMRC(), "registry"))
 	if inFiles == "" {
 		return x.public
 	}
