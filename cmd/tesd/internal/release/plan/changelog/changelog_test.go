@@ -45,6 +45,21 @@ func TestChangelogKeepsWhatIsThere(t *testing.T) {
 	}
 }
 
+func TestUnderscoresInTitles(t *testing.T) {
+	for title, name := range map[string]string{
+		"_core 1.0.0":                   "_core",
+		"core_ 1.0.0":                   "core_",
+		"@h/_core 1.0.0 (_2026-01-01_)": "@h/_core",
+		"_my_core 1.0.0_":               "my_core",
+		"__core__ **1.0.0**":            "core",
+		"**_core 1.0.0_**":              "core",
+	} {
+		if !Parse("CHANGELOG.md", "## "+title+"\n\n- Old\n").For(name).Has("1.0.0") {
+			t.Errorf("the title %q does not list version 1.0.0 of %s", title, name)
+		}
+	}
+}
+
 func TestChangelogKeepsEditsOfAPendingSection(t *testing.T) {
 	const text = "## 2.0.0\n\nRead the guide.\n\n### Features\n\n* Reworded (abc1234)\n"
 	got := Log{text: text}.With(Entry{Version: "2.0.1", Replaces: "2.0.0", Notes: []Note{{Heading: HeadingFeatures, Text: "terse (abc1234)", Commit: "abc1234"}}})

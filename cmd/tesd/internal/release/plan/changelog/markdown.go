@@ -18,15 +18,20 @@ type heading struct {
 	start, end int
 }
 
-// emphasis matches the marks around emphasized text. An underscore within a word, as in my_package, is none.
-var emphasis = lazyregexp.New(`\*+|\b_+|_+\b|(?i:</?(em|i|strong|b)>)`)
+var (
+	emphasisMark = lazyregexp.New(`\*+|(?i:</?(em|i|strong|b)>)`)
+
+	// underscored matches the text between a pair of underscores. Those in names such as my_package and _core are no marks.
+	underscored = lazyregexp.New(`\b_+((?:[^_]|\B_\B)+?)_+\b`)
+)
 
 // words returns the title without emphasis, which does not change what a heading means.
 func (h heading) words() string {
 	if !strings.ContainsAny(h.title, "*_<") {
 		return h.title
 	}
-	return emphasis.ReplaceAllString(h.title, "")
+	title := emphasisMark.ReplaceAllString(h.title, "")
+	return underscored.ReplaceAllString(title, "$1")
 }
 
 // hasDigit reports whether the title can have a version or a date. It spares most headings the slow patterns.
