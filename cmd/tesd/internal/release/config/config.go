@@ -12,13 +12,12 @@
 //	empty  if a list must have items, what to write instead of an empty one
 package config
 
-import "github.com/tesd/tesd/internal/text/textfile"
-
 import (
 	"fmt"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // FileName is the name of the settings file.

@@ -41,8 +41,8 @@ func keyOf(f reflect.StructField) string { return f.Tag.Get("key") }
 
 // fieldByKey returns the field of a struct that has a key.
 func fieldByKey(t reflect.Type, key string) (reflect.StructField, bool) {
-	for i := range t.NumField() {
-		if f := t.Field(i); key != "" && keyOf(f) == key {
+	for f := range t.Fields() {
+		if key != "" && keyOf(f) == key {
 			return f, true
 		}
 	}

@@ -34,7 +34,6 @@ type findings struct {
 	history   *history.History
 	project   *plan.Project // that of the history
 	arguments plan.Arguments
-	tip       string // of the remote branch; empty if unknown
 }
 
 func (f *findings) head() string { return f.project.Ancestry.Head() }
@@ -58,7 +57,7 @@ func (p planner) read(ctx context.Context, remote *git.Remote) (*findings, error
 	if p.checkout.Config.Infers() {
 		p.checkout.Logf(`the settings are inferred anew on each run; run "tesd init" to write them to %s`, config.FileName)
 	}
-	return &findings{history: h, project: h.Project, arguments: arguments, tip: tipOf(h.Project, remote)}, nil
+	return &findings{history: h, project: h.Project, arguments: arguments}, nil
 }
 
 // readHistory reads all evidence of earlier releases from the checkout and the cluster, and reconciles it. If remote is

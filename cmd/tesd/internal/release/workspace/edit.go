@@ -157,33 +157,6 @@ func sortedFiles(replacements map[*manifest.File][]manifest.Replacement) []*mani
 	return slices.SortedFunc(maps.Keys(replacements), func(a, b *manifest.File) int { return strings.Compare(a.Path, b.Path) })
 }
 
-// Verify reads the checkout again, and returns an error unless its manifests have the given versions, by ID.
-func (w *Workspace) Verify(versions map[string]string) error {
-	now, err := Load(w.Root(), w.options)
-	if err != nil {
-		return err
-	}
-	var errs []error
-	for _, id := range slices.Sorted(maps.Keys(versions)) {
-		for _, old := range w.byID[id].members {
-			if old.tagsOnly {
-				continue
-			}
-			want, _ := old.spell(versions[id]) // Edit has checked it
-			m := now.index[memberKey{ecosystem: old.ecosystem, dir: old.dir}]
-			if p := now.byID[id]; old.ecosystem == nil && p != nil { // several of these can share a directory
-				m = p.members[0]
-			}
-			if m == nil || len(m.locations) == 0 {
-				errs = append(errs, fmt.Errorf("%s no longer has the version of %s", old.at.File.Path, id))
-			} else if !m.sameVersion(withoutBuild(m.version), withoutBuild(want)) {
-				errs = append(errs, m.locations[0].Errorf("%s has version %s instead of %s", id, m.version, want))
-			}
-		}
-	}
-	return errors.Join(errs...)
-}
-
 func withoutBuild(v string) string {
 	v, _, _ = strings.Cut(v, "+")
 	return v

@@ -270,7 +270,7 @@ func (l *loader) suggestUnread() (notes []string) {
 			if p := l.byID[id]; p != nil && p.Dir != dir {
 				id += "-" + path.Base(dir)
 			}
-			l.Unread = append(l.Unread, Unread{id, dir, File{Path: name, Key: key}})
+			l.Unread = append(l.Unread, Unread{id, File{Path: name, Key: key}})
 			notes = append(notes, fmt.Sprintf(advice, at.Position(), id, dir, name, key))
 			break
 		}

@@ -2,8 +2,6 @@ package workspace_test
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -94,20 +92,6 @@ func TestPin(t *testing.T) {
 		edits, err := w.Pin(map[string]string{"a": "0.0.0-x", "b": "0.0.0-x"})
 		if must(t, err); !strings.Contains(string(edits[1].New), want) {
 			t.Errorf("%s: got %s, want %s", requirement, edits[1].New, want)
-		}
-	}
-}
-
-func TestVerify(t *testing.T) {
-	w := load(t, map[string]string{"package.json": `{"name": "a", "version": "1.0.0"}`})
-	for content, want := range map[string]string{
-		`{"name": "a", "version": "1.0.1"}`: "<nil>",
-		`{"name": "a", "version": "1.0.0"}`: "package.json:1: a has version 1.0.0 instead of 1.0.1",
-		`{"name": "a"}`:                     "package.json no longer has the version of a",
-	} {
-		must(t, os.WriteFile(filepath.Join(w.Root(), "package.json"), []byte(content), 0o666))
-		if got := fmt.Sprint(w.Verify(map[string]string{"a": "1.0.1"})); got != want {
-			t.Errorf("%s: got %s, want %s", content, got, want)
 		}
 	}
 }

@@ -67,8 +67,8 @@ type Workspace struct {
 
 // An Unread is a version in a manifest that no ecosystem reads, with the settings that would make it a package.
 type Unread struct {
-	ID, Dir string
-	File    File
+	ID   string
+	File File
 }
 
 // Package returns the package with the given ID, or nil.
