@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/contents"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
@@ -147,7 +148,7 @@ func (r *Remote) publishedIn(ctx context.Context, c *client.Client, revision uin
 	}
 	for _, change := range eventVersions(e) {
 		v, err := r.findRelease(ctx, c, change.EntityID, optional(change.NewVersion))
-		if err != nil || v.Commit == "" {
+		if err != nil || v.Commit == "" || len(contents.Of(v.Details)) > 0 { // a product has details, but no checkout
 			break
 		}
 		published = append(published, v)
