@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 	"unicode"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // checkPoints rejects arguments that cannot be points, such as file names.
@@ -31,10 +31,9 @@ func checkPoints(points ...string) error {
 // isPoint reports whether a text has the form of a revision, a date, a time or a release.
 func isPoint(text string) bool {
 	_, revisionErr := strconv.ParseUint(text, 10, 64)
-	_, dateErr := time.Parse(time.DateOnly, text)
-	_, timeErr := time.Parse(time.RFC3339, text)
+	_, isTime := wire.ParseTime(text)
 	_, _, isRelease := splitRelease(text)
-	return revisionErr == nil || dateErr == nil || timeErr == nil || isRelease
+	return revisionErr == nil || isTime || isRelease
 }
 
 // splitRelease splits a point of the form ENTITY@VERSION.
