@@ -5,7 +5,7 @@
 //
 //	access_*       login, logout, token, trust and audit
 //	bump*          bump, batch and revert
-//	cluster_*      status, node, key, cert, backup and restore
+//	cluster_*      status, node, key, cert, backup, journal and restore
 //	entity_*       get, list, put and delete
 //	history*       history, versions, show, dependents, diff and watch
 //	product_*      the contents of a product, for release, record, versions and diff

@@ -23,8 +23,13 @@ func Journal(a *App) *cobra.Command {
 "tesd restore --journal FILE" can skip the versions that a backup lacks. Run it outside the
 cluster, with a token that may read all registries. It outlasts outages, and resumes after a kill.
 
-The exit code is 3 if the cluster does not continue FILE, 4 if another process writes FILE, 5 if
-FILE could not catch up or is too old, 6 if the token is limited, and 8 if FILE is damaged.`,
+These exit codes say what is wrong:
+
+  3  the cluster has another id, or its history does not continue FILE
+  4  another process is writing FILE
+  5  FILE could not catch up, or is older than --max-age
+  6  the token may not read all registries
+  8  FILE is damaged`,
 		Example: `  tesd journal tesd.journal
   tesd journal next.journal --after tesd.backup
   tesd journal tesd.journal --check --max-age 5m`,
@@ -44,7 +49,7 @@ FILE could not catch up or is too old, 6 if the token is limited, and 8 if FILE 
 			return Usagef("--max-age needs --check, and a duration above zero")
 		case interval <= 0:
 			return Usagef("--interval must be above zero")
-		case path == "-" || path == "":
+		case path == "-":
 			return Usagef("FILE must be the name of a file")
 		case check:
 			return r.checkJournal(path, maxAge)
