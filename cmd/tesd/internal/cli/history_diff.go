@@ -38,7 +38,7 @@ and 2 for a general error. In -o json, null means absent or empty.
   tesd export --registry staging | tesd diff -`,
 	}
 	r := a.Remote(c)
-	r.AddMarkdownFormat(c)
+	r.AllowFormat(c, FormatMarkdown)
 	r.AddStale(c)
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		if len(args) == 2 {
@@ -256,48 +256,61 @@ func (r *Remote) diffPoints(ctx context.Context, c *client.Client, points []stri
 	}
 	var revisions [2]uint64
 	var notCurrent string // an entity whose named version was not the current one
-	versions := make(map[string][2]*string)
+	versions := [2]map[string]string{{}, {}}
 	for side, point := range points {
 		at, named, err := r.atRelease(ctx, c, point)
 		if err != nil {
 			return nil, err
 		}
 		revisions[side] = at.Revision
-		id, _, _ := splitRelease(point)
 		for _, v := range at.Versions {
-			// Release notes are about the named version, even if it was a hotfix or recorded later.
-			if r.Format == FormatMarkdown && named != "" && v.EntityID == id {
-				v.Version = named
-				notCurrent = id
-			}
-			pair := versions[v.EntityID]
-			pair[side] = &v.Version
-			versions[v.EntityID] = pair
+			versions[side][v.EntityID] = v.Version
+		}
+		// Release notes are about the named version, even if it was a hotfix or recorded later.
+		if r.Format == FormatMarkdown && named != "" {
+			notCurrent, _, _ = splitRelease(point)
+			versions[side][notCurrent] = named
 		}
 	}
-	d := &pointDiff{From: revisions[0], To: revisions[1], Changes: []pointChange{}}
+	d := &pointDiff{From: revisions[0], To: revisions[1], Changes: changesBetween(versions[0], versions[1])}
 	firstEntity, _, _ := splitRelease(points[0])
-	for _, id := range slices.Sorted(maps.Keys(versions)) {
-		change := pointChange{id, versions[id][0], versions[id][1], []client.ReleaseInfo{}}
-		if optional(change.OldVersion) == optional(change.NewVersion) {
-			continue
-		}
+	for i, change := range d.Changes {
 		// A release must have been entered after the first point, unless that point names the old version: one
 		// transaction can record many versions, in any order.
-		namesOldVersion := r.Format == FormatMarkdown && id == firstEntity
+		namesOldVersion := r.Format == FormatMarkdown && change.EntityID == firstEntity
 		inPeriod := func(v client.ReleaseInfo) bool {
 			return (namesOldVersion || v.Revision > d.From) && v.Revision <= max(d.From, d.To)
 		}
-		if err := r.addReleases(ctx, c, &change, inPeriod); err != nil {
+		if err := r.addReleases(ctx, c, &d.Changes[i], inPeriod); err != nil {
 			return nil, err
 		}
-		d.Changes = append(d.Changes, change)
 	}
 	if notCurrent != "" && slices.ContainsFunc(d.Changes, func(c pointChange) bool { return c.EntityID != notCurrent }) {
 		r.Tell("tesd: warning: the notes of the other entities may belong to another version of %s. "+
 			"For exact notes, store the contents of both versions with \"tesd record --contents\".\n", notCurrent)
 	}
 	return d, nil
+}
+
+// changesBetween compares two sets of versions, which are keyed by entity.
+func changesBetween(before, after map[string]string) []pointChange {
+	all := maps.Clone(before)
+	maps.Copy(all, after)
+	changes := []pointChange{}
+	for _, id := range slices.Sorted(maps.Keys(all)) {
+		if before[id] != after[id] {
+			changes = append(changes, pointChange{id, versionIn(before, id), versionIn(after, id), []client.ReleaseInfo{}})
+		}
+	}
+	return changes
+}
+
+// versionIn returns the version of an entity, or nil if the set lacks it.
+func versionIn(versions map[string]string, id string) *string {
+	if version, ok := versions[id]; ok {
+		return &version
+	}
+	return nil
 }
 
 // addReleases adds those releases between the two versions of a change that count. A table does not need them.

@@ -2,8 +2,6 @@ package cli
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/contents"
@@ -38,34 +36,19 @@ func (r *Remote) diffContents(ctx context.Context, c *client.Client, points []st
 		}
 	}
 	before[product], after[product] = versions[0].Version, versions[1].Version
-	all := maps.Clone(before)
-	maps.Copy(all, after)
-	d := &pointDiff{From: versions[0].Revision, To: versions[1].Revision, Changes: []pointChange{}, Contents: true}
-	for _, id := range slices.Sorted(maps.Keys(all)) {
-		if before[id] == after[id] {
-			continue
-		}
-		change := pointChange{id, pinOf(before, id), pinOf(after, id), []client.ReleaseInfo{}}
+	d := &pointDiff{From: versions[0].Revision, To: versions[1].Revision, Changes: changesBetween(before, after), Contents: true}
+	for i, change := range d.Changes {
 		// The pins decide, and not the times. A new component has only the notes of its pinned version.
 		isNew := change.OldVersion == nil
-		counts := func(v client.ReleaseInfo) bool { return !isNew || v.Version == after[id] }
-		if id == product { // a version cannot contain a hotfix that came after it
+		counts := func(v client.ReleaseInfo) bool { return !isNew || v.Version == after[change.EntityID] }
+		if change.EntityID == product { // a version cannot contain a hotfix that came after it
 			counts = func(v client.ReleaseInfo) bool {
 				return v.Revision <= d.To || releaseTime(v).Before(releaseTime(versions[1])) // it may have been imported later
 			}
 		}
-		if err := r.addReleases(ctx, c, &change, counts); err != nil && !HasCode(err, client.CodeEntityNotFound) {
+		if err := r.addReleases(ctx, c, &d.Changes[i], counts); err != nil && !HasCode(err, client.CodeEntityNotFound) {
 			return nil, err
 		}
-		d.Changes = append(d.Changes, change)
 	}
 	return d, nil
-}
-
-// pinOf returns the version of a component, or nil if the list lacks it.
-func pinOf(list contents.List, id string) *string {
-	if version, ok := list[id]; ok {
-		return &version
-	}
-	return nil
 }
