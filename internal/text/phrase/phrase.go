@@ -22,12 +22,17 @@ func List[T any](items []T) string {
 }
 
 // AnyOf returns texts as a list such as "a, b or c".
-func AnyOf(texts []string) string {
+func AnyOf(texts []string) string { return join(texts, " or ") }
+
+// AllOf returns texts as a list such as "a, b and c".
+func AllOf(texts []string) string { return join(texts, " and ") }
+
+func join(texts []string, beforeLast string) string {
 	last := len(texts) - 1
-	if last == 0 {
-		return texts[0]
+	if last < 1 {
+		return strings.Join(texts, "")
 	}
-	return strings.Join(texts[:last], ", ") + " or " + texts[last]
+	return strings.Join(texts[:last], ", ") + beforeLast + texts[last]
 }
 
 // DidYouMean returns a suggestion to append to a message, or "" if no name is close to the typed one.

@@ -53,11 +53,8 @@ sets the rights of requests without a token, and prints nothing.`,
   tesd token create anonymous --allow read`,
 	}
 	r := a.remoteCluster(c)
-	registry := c.Flags().Lookup("registry")
-	registry.Hidden, registry.Annotations, registry.Usage = false, nil, "limit the token to registries that match this `glob` (default all)"
-	c.Flags().StringArrayVar(&req.Allow, "allow", nil, "`verb` to allow, optionally as VERB:GLOB; repeatable")
+	addRightsFlags(c, "token", &req.Allow)
 	c.Flags().DurationVar(&expires, "expires", 0, "lifetime of the token (default unlimited)")
-	completeFlag(c, "allow", completeVerb())
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		req.Name, req.Registry = args[0], r.registryGlob("token")
 		if len(req.Allow) == 0 {
@@ -95,8 +92,13 @@ sets the rights of requests without a token, and prints nothing.`,
 	})
 }
 
-func completeVerb() cobra.CompletionFunc {
-	return cobra.FixedCompletions([]string{"read", "bump", "write", "backup", "admin"}, cobra.ShellCompDirectiveNoFileComp)
+// addRightsFlags adds the flags that say what a token or a trust allows, and in which registries.
+func addRightsFlags(c *cobra.Command, what string, allow *[]string) {
+	registry := c.Flags().Lookup("registry")
+	registry.Hidden, registry.Annotations = false, nil
+	registry.Usage = "limit the " + what + " to registries that match this `glob` (default all)"
+	c.Flags().StringArrayVar(allow, "allow", nil, "`verb` to allow, optionally as VERB:GLOB; repeatable")
+	completeFlag(c, "allow", cobra.FixedCompletions([]string{"read", "bump", "write", "backup", "admin"}, cobra.ShellCompDirectiveNoFileComp))
 }
 
 func tokenList(a *App) *cobra.Command {

@@ -40,13 +40,10 @@ match, the first by name applies. See "tesd token create --help" for --allow.`,
     --claim 'project_path=harbor/*' --claim ref_protected=true --allow read --allow bump`,
 	}
 	r := a.remoteCluster(c)
-	registry := c.Flags().Lookup("registry")
-	registry.Hidden, registry.Annotations, registry.Usage = false, nil, "limit the trust to registries that match this `glob` (default all)"
 	c.Flags().StringVar(&req.Issuer, "issuer", "", "issuer `URL`, as in the iss claim")
 	c.Flags().StringVar(&req.Audience, "audience", jobtoken.DefaultAudience, "required `value` of the aud claim")
 	c.Flags().StringArrayVar(&req.Claims, "claim", nil, "`name=glob` of a claim that must match; repeatable")
-	c.Flags().StringArrayVar(&req.Allow, "allow", nil, "`verb` to allow, optionally as VERB:GLOB; repeatable")
-	completeFlag(c, "allow", completeVerb())
+	addRightsFlags(c, "trust", &req.Allow)
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		req.Name, req.Registry = args[0], r.registryGlob("trust")
 		for _, flag := range []string{"issuer", "claim", "allow"} {

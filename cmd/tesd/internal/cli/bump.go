@@ -40,7 +40,7 @@ or ENTITY=SCOPE@FROM.`,
   BUILD=$(tesd bump next app:build --ref "$SHA" --once -o version)`,
 	}
 	r := a.RemoteWrite(c)
-	r.addVersionFormat(c)
+	r.AllowFormat(c, formatVersion)
 	addBumpFlags(c, &req)
 	c.Flags().BoolVar(&all, "all", false, "bump every entity in the registry")
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show the cascade as a tree, and change nothing")

@@ -69,8 +69,6 @@ need the signing key that was in use when the backup was taken. The output names
 		switch {
 		case dataDir == "":
 			return Usagef("--data-dir is required")
-		case c.Flags().Changed("journal") && edits.journal == "":
-			return Usagef("--journal needs the name of a file")
 		case nodeID == "" && peers == "":
 			nodeID, peers = DefaultNodeID, DefaultNodeID+"="+DefaultRaftAddress
 		case nodeID == "" || peers == "":

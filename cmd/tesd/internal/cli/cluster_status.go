@@ -10,6 +10,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // Status returns the command that shows the nodes of the cluster.
@@ -127,7 +128,7 @@ func (p *Page) frozen(ids []string) {
 	if n == 1 {
 		p.Line("Registry %s is frozen and refuses new releases. To resume: tesd registry unfreeze --registry %[1]s", ids[0])
 	} else if n > 1 {
-		p.Line("%d registries are frozen and refuse new releases: %s. To resume: tesd registry unfreeze -A", n, enumerate(ids, "and"))
+		p.Line("%d registries are frozen and refuse new releases: %s. To resume: tesd registry unfreeze -A", n, phrase.AllOf(ids))
 	}
 }
 
@@ -145,7 +146,7 @@ func (d *diagnosis) warnings() []string {
 		}
 	}
 	for i, line := range lines {
-		lines[i] = enumerate(on[line], "and") + ": " + line
+		lines[i] = phrase.AllOf(on[line]) + ": " + line
 	}
 	return slices.Concat(d.Warnings, lines)
 }

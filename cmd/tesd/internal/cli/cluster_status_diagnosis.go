@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // diagnosis combines the status reports of several nodes.
@@ -190,7 +191,7 @@ func (d *diagnosis) explainNoLeader() {
 	}
 	only := "no voter answers"
 	if len(answer) > 0 {
-		only = "only " + enumerate(answer, "and") + " answers"
+		only = "only " + phrase.AllOf(answer) + " answers"
 	}
 	if len(answer) > 1 {
 		only = strings.TrimSuffix(only, "s")
@@ -198,15 +199,15 @@ func (d *diagnosis) explainNoLeader() {
 	switch missing := voters/2 + 1 - len(answer); {
 	case missing <= 0:
 		d.say("No leader, although %s answer. If this lasts longer than a few seconds, check that they reach each other at %s.",
-			enumerate(answer, "and"), enumerate(addresses, "and"))
+			phrase.AllOf(answer), phrase.AllOf(addresses))
 	case missing > len(down): // the others have lost their data, or are other nodes
 		d.say(`No quorum: %s with its data. Start the others with theirs. If that is lost, see "When the majority is gone" in docs/cluster/operations.md.`, only)
 	case missing == len(down):
-		d.say("No quorum: %s. Start %s.", only, enumerate(down, "and"))
+		d.say("No quorum: %s. Start %s.", only, phrase.AllOf(down))
 	case missing == 1:
-		d.say("No quorum: %s. Start %s.", only, enumerate(down, "or"))
+		d.say("No quorum: %s. Start %s.", only, phrase.AnyOf(down))
 	default:
-		d.say("No quorum: %s. Start %d of %s.", only, missing, enumerate(down, "and"))
+		d.say("No quorum: %s. Start %d of %s.", only, missing, phrase.AllOf(down))
 	}
 }
 
@@ -238,13 +239,4 @@ func (d *diagnosis) add(report *client.ClusterStatus) {
 		unreached := fmt.Sprintf("it answers here, but %s does not reach it at %s; check the network between the nodes", d.Node, d.Nodes[at].Address)
 		d.Nodes[at].Problem = cmp.Or(report.Nodes[own].Problem, unreached)
 	}
-}
-
-// enumerate returns a list such as "a, b and c".
-func enumerate(texts []string, word string) string {
-	last := len(texts) - 1
-	if last < 1 {
-		return strings.Join(texts, "")
-	}
-	return strings.Join(texts[:last], ", ") + " " + word + " " + texts[last]
 }

@@ -49,7 +49,7 @@ not satisfied within --timeout, which defaults to 5 minutes here.`,
   tesd get component:booking-service --wait '>=4.3.0' --timeout 10m`,
 	}
 	r := a.Remote(c)
-	r.addVersionFormat(c)
+	r.AllowFormat(c, formatVersion)
 	r.AddStale(c)
 	c.ValidArgsFunction = completeOne(r.CompleteEntity())
 	c.Flags().Lookup("timeout").Usage += "; with --wait, for the whole command"

@@ -43,7 +43,7 @@ warns of the versions of a product that it cannot judge.`,
   tesd versions -A --since 2026-12-21             # what did anybody release this week?`,
 	}
 	r := a.Remote(c)
-	r.addVersionFormat(c)
+	r.AllowFormat(c, formatVersion)
 	r.AddStale(c)
 	c.ValidArgsFunction = completeOne(r.CompleteEntity())
 	r.addAllRegistries(c, "list the versions of all registries, newest first")
@@ -181,11 +181,9 @@ func (r *Remote) releases(ctx context.Context, c *client.Client, q versionQuery)
 // eachRelease calls visit for each version that q selects, until it returns an error.
 func (r *Remote) eachRelease(ctx context.Context, c *client.Client, q versionQuery, visit func(client.ReleaseInfo) error) error {
 	o := q.ReleasesOptions
-	if filtersByTime := !q.since.IsZero() && !r.allRegistries; filtersByTime || q.within != "" {
-		o.Limit = 0 // older nodes cannot apply these filters, so this command does
-	}
-	if q.search != nil {
-		o.Limit = 0
+	filtersByTime := !q.since.IsZero() && !r.allRegistries
+	if filtersByTime || q.within != "" || q.search != nil {
+		o.Limit = 0 // not all nodes can apply these filters, so this command does
 	}
 	versions := c.Releases(ctx, o, r.Freshness()...)
 	if r.allRegistries {

@@ -77,8 +77,6 @@ save the id from "tesd status" beside a revision, and give it as --cluster.`,
 		switch {
 		case r.Given("kind") && len(o.kinds) == 0:
 			return Usagef("--kind is empty")
-		case r.Given("cluster") && o.ClusterID == "":
-			return Usagef("--cluster is empty")
 		case r.Given("limit") && o.limit < 1:
 			return Usagef("--limit must be positive, not %d", o.limit)
 		case !o.verify && (r.keyFile != "" || len(r.publicKeys) > 0 || r.Given("signing-key-env")):

@@ -37,15 +37,9 @@ func addFormat(c *cobra.Command, format *string) {
 	c.Flags().VarP(&choice{format, "table|json", []string{FormatTable, FormatJSON}}, "output", "o", "output format")
 }
 
-// addVersionFormat lets --output of a command about one entity print only its version.
-func (r *Remote) addVersionFormat(c *cobra.Command) {
-	output := c.Flags().Lookup("output")
-	output.Value = &choice{&r.Format, "table|json|version", []string{FormatTable, FormatJSON, formatVersion}}
-}
-
-// AddMarkdownFormat lets --output be markdown, which the command's table function writes.
-func (r *Remote) AddMarkdownFormat(c *cobra.Command) {
-	c.Flags().Lookup("output").Value = &choice{&r.Format, "table|json|markdown", []string{FormatTable, FormatJSON, FormatMarkdown}}
+// AllowFormat lets --output have a third value. The table function of a command writes its Markdown.
+func (r *Remote) AllowFormat(c *cobra.Command, format string) {
+	c.Flags().Lookup("output").Value = &choice{&r.Format, "table|json|" + format, []string{FormatTable, FormatJSON, format}}
 }
 
 // choice is the value of a flag that accepts a fixed set of strings.

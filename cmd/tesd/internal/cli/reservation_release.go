@@ -66,7 +66,7 @@ and stores the list for the first ENTITY after the commit.`,
 	c.Flags().BoolVar(&r.options.AlwaysRun, "always-run", false, "run COMMAND even if a run with the same key has committed the version, as in a build matrix")
 	c.Flags().DurationVar(&r.spec.Grace, "kill-after", job.DefaultGrace, "how long a canceled COMMAND has to exit before it is killed")
 	AddContentsFlag(c, &r.contentsFile)
-	r.addVersionFormat(c)
+	r.AllowFormat(c, formatVersion)
 	c.Flags().Lookup("output").Hidden = true
 	c.ValidArgsFunction = r.completeBump(nil)
 	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {

@@ -29,7 +29,7 @@ versions, as long as the reservation exists.`,
   VERSION=$(tesd reserve patch @harbor/ui --idempotency-key "$CI_PIPELINE_ID" -o version)`,
 	}
 	r := a.RemoteWrite(c)
-	r.addVersionFormat(c)
+	r.AllowFormat(c, formatVersion)
 	addBumpFlags(c, &req)
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be reserved, and change nothing")
 	c.ValidArgsFunction = r.completeBump(nil)

@@ -51,7 +51,7 @@ but has no changeset or conventional commit. An empty changeset covers all packa
   tesd plan --write -o markdown > ../pull-request.md`,
 	}
 	r := a.Remote(c)
-	r.AddMarkdownFormat(c)
+	r.AllowFormat(c, cli.FormatMarkdown)
 	addPlanFlags(c, &o)
 	c.Flags().BoolVar(&write, "write", false, "write versions, ranges and changelogs, remove the changesets, and run prepare; do not commit")
 	c.Flags().BoolVar(&offline, "offline", false, "do not ask the cluster which versions are allocated")
@@ -90,8 +90,8 @@ func completePlanOptions(ctx context.Context, r *cli.Remote, o *publish.Options,
 	if err != nil {
 		return err
 	}
-	defaults.useBool("offline", &offline, defaults.Offline)
-	defaults.useString("preid", &o.Preid, defaults.preid)
+	useSetting(r, "offline", &offline, defaults.Offline)
+	useSetting(r, "preid", &o.Preid, defaults.preid)
 	if defaults.lacksBranch {
 		r.Tell("tesd: HEAD is detached from any branch, so publish.preid does not apply, and \"tesd publish\" refuses final versions\n")
 	}

@@ -17,7 +17,7 @@ import (
 
 func (p *publisher) addFlags(c *cobra.Command) {
 	o := &p.options
-	p.AddMarkdownFormat(c)
+	p.AllowFormat(c, cli.FormatMarkdown)
 	c.Flags().Lookup("output").Usage = "print the released plan in this format; the output of COMMAND then goes to standard error"
 	addPlanFlags(c, o)
 	c.Flags().BoolVar(&o.Each, "each", false, "run COMMAND in the folder of each public package, dependencies first")
@@ -100,13 +100,11 @@ func (p *publisher) readLease() (err error) {
 	return nil
 }
 
-// flagDefaults gives the flags that the user has left out their values from the block "publish" of tesd.yaml.
+// flagDefaults are the values that the block "publish" of tesd.yaml has for the flags that the user has left out.
 type flagDefaults struct {
 	config.Publish
 	preid       string // of the current branch
 	lacksBranch bool   // the branch would choose the preid, but it is unknown
-
-	given func(flag string) bool
 }
 
 // readFlagDefaults reads the block "publish" for the checkout in the working directory.
@@ -116,7 +114,7 @@ func readFlagDefaults(ctx context.Context, r *cli.Remote) (*flagDefaults, error)
 	if err != nil {
 		return nil, err
 	}
-	s := &flagDefaults{Publish: file.Publish, given: r.Given}
+	s := &flagDefaults{Publish: file.Publish}
 	if len(s.Preid) == 0 || r.Given("preid") {
 		return s, nil
 	}
@@ -130,16 +128,9 @@ func readFlagDefaults(ctx context.Context, r *cli.Remote) (*flagDefaults, error)
 	return s, err
 }
 
-// useBool turns a flag on if its setting does, unless the user has given the flag.
-func (s *flagDefaults) useBool(name string, flag *bool, setting bool) {
-	if setting && !s.given(name) {
-		*flag = true
-	}
-}
-
-// useString is useBool for a flag with a value.
-func (s *flagDefaults) useString(name string, flag *string, setting string) {
-	if setting != "" && !s.given(name) {
+// useSetting gives a flag the value of its setting, unless the user has given the flag.
+func useSetting[T any](r *cli.Remote, name string, flag *T, setting T) {
+	if !r.Given(name) {
 		*flag = setting
 	}
 }
@@ -156,15 +147,15 @@ func (p *publisher) applySettings(ctx context.Context) error {
 	o.HasBuild = defaults.Build != "" || p.Given("build")
 	p.choseOffline = defaults.Offline
 	if !p.Given("snapshot") {
-		defaults.useBool("upload", &o.Upload, defaults.Upload && !p.hasCommand())
-		defaults.useBool("push", &o.Push, defaults.Push && !p.pullRequest)
-		defaults.useBool("pull-request", &p.pullRequest, defaults.PullRequest && !o.Push)
-		defaults.useBool("offline", &o.Offline, defaults.Offline)
-		defaults.useString("remote", &o.Remote, defaults.Remote)
-		defaults.useString("preid", &o.Preid, defaults.preid)
+		useSetting(p.Remote, "upload", &o.Upload, defaults.Upload && !p.hasCommand())
+		useSetting(p.Remote, "push", &o.Push, defaults.Push && !p.pullRequest)
+		useSetting(p.Remote, "pull-request", &p.pullRequest, defaults.PullRequest && !o.Push)
+		useSetting(p.Remote, "offline", &o.Offline, defaults.Offline)
+		useSetting(p.Remote, "remote", &o.Remote, defaults.Remote)
+		useSetting(p.Remote, "preid", &o.Preid, defaults.preid)
 	}
 	if defaults.Build != config.Off {
-		defaults.useString("build", &o.Build, defaults.Build)
+		useSetting(p.Remote, "build", &o.Build, defaults.Build)
 	}
 	return nil
 }
