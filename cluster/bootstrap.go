@@ -211,22 +211,13 @@ func probeRank(r probeReply) int {
 
 // probePeers probes the other peers concurrently. silent lists those that did not respond.
 func (b *bootstrapper) probePeers(ctx context.Context, self instance) (replies []probeReply, silent []string) {
-	all := make([]probeReply, len(b.peers)) // zero for those that do not respond
-	var group sync.WaitGroup
-	for i, p := range b.peers {
-		if p.ID != self.ID {
-			group.Go(func() {
-				if r, err := b.probe(ctx, peer.Node(p), probeCall{Decider: self}); err == nil {
-					all[i] = r
-				}
-			})
-		}
-	}
-	group.Wait()
-	for i, p := range b.peers {
-		if p.ID == self.ID {
-			continue
-		} else if all[i].Self.ID == p.ID || all[i].Joining == p.ID {
+	others := slices.DeleteFunc(slices.Clone(b.peers), func(p Peer) bool { return p.ID == self.ID })
+	all := askEach(others, func(p Peer) probeReply {
+		reply, _ := b.probe(ctx, peer.Node(p), probeCall{Decider: self}) // zero if the peer does not respond
+		return reply
+	})
+	for i, p := range others {
+		if all[i].Self.ID == p.ID || all[i].Joining == p.ID {
 			replies = append(replies, all[i])
 		} else { // or another node has the address
 			silent = append(silent, p.ID)

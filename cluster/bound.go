@@ -44,17 +44,17 @@ func (l stateLimit) reachedAt() int64 { return l.bytes - l.excess }
 
 func newStateBound(cfg *Config, state *stateMachine) *stateBound {
 	b := &stateBound{own: stateLimit{node: cfg.NodeID, bytes: cfg.StateLimit}, state: state}
-	b.update(nil)
+	b.smallest.Store(&b.own)
 	return b
 }
 
-// update finds the limit that is reached first. Older releases report none.
-func (b *stateBound) update(reports map[raft.ServerID]report) {
-	smallest, view := b.own, b.state.view()
+// update finds the limit that is reached first, given the status of this node. Older releases report none.
+func (b *stateBound) update(own Status, reports map[raft.ServerID]report) {
+	smallest := b.own
 	for _, r := range reports {
 		other := stateLimit{node: r.NodeID, bytes: r.StateLimit}
-		if r.AppliedIndex <= view.Index() { // otherwise this node's state may be smaller only because it is behind
-			other.excess = max(r.StateBytes-view.Size(), 0)
+		if r.AppliedIndex <= own.AppliedIndex { // otherwise this node's state may be smaller only because it is behind
+			other.excess = max(r.StateBytes-own.StateBytes, 0)
 		}
 		if other.bytes > 0 && (smallest.bytes == 0 || other.reachedAt() < smallest.reachedAt()) {
 			smallest = other

@@ -1,8 +1,10 @@
 package cluster_test
 
 import (
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -101,4 +103,57 @@ func TestFullClusterForgetsKeys(t *testing.T) {
 		<-time.After(3 * time.Hour)
 		mustBump(t, n, "api:a", "after")
 	})
+}
+
+// TestLargerFollowerStaysFull gives n3 a larger state than the others have. Its limit must still count after an entry that has
+// no commands, such as a change of the membership.
+func TestLargerFollowerStaysFull(t *testing.T) {
+	const limit = 1 << 20
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+			seeded(cfg)
+			cfg.StateLimit = limit
+			if cfg.NodeID != "n3" {
+				keepHistoryOnDisk(t, cfg)
+			}
+		})
+		c.Ready()
+		leader := c.Nodes[0]
+		stampAsLeader(t, c, leader)
+		random, noise := rand.NewChaCha8([32]byte{}), make([]byte, fsm.MaxReason/2) // which does not compress
+		for c.Nodes[2].View().Size() < limit {
+			var batch fsm.Batch
+			for range 100 {
+				random.Read(noise)
+				batch.Requests = append(batch.Requests, fsm.Bump{EntityID: "api:a", Scope: fsm.Patch, Reason: hex.EncodeToString(noise)})
+			}
+			if _, err := leader.Propose(t.Context(), clustertest.Command(batch)); err != nil {
+				t.Fatal(err)
+			}
+			c.Agree()
+		}
+		settle()
+		_, full := leader.Propose(t.Context(), patch("api:a"))
+		if s := leader.Status(); !errors.Is(full, cluster.ErrStateFull) || s.StateBytes >= limit {
+			t.Fatalf("a bump ends with %v, and the leader has %d bytes", full, s.StateBytes)
+		}
+
+		if err := leader.Current().RemoveNode(t.Context(), "n2"); err != nil {
+			t.Fatal(err)
+		}
+		settle()
+		if _, err := leader.Propose(t.Context(), patch("api:a")); !errors.Is(err, cluster.ErrStateFull) {
+			t.Errorf("after the removal, a bump ends with %v", err)
+		}
+	})
+}
+
+// keepHistoryOnDisk gives a node a real data directory. A node with the stores of clustertest has all its history in memory.
+func keepHistoryOnDisk(t *testing.T, cfg *cluster.Config) {
+	t.Helper()
+	storage, err := cluster.OpenDir(t.TempDir(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg.Storage = storage
 }

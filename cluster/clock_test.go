@@ -206,3 +206,22 @@ func TestNewNodeWithWrongClock(t *testing.T) {
 		}
 	})
 }
+
+// TestTimePassesBetweenDistantNodes restarts a cluster whose nodes need longer than the election timeout for a first call.
+func TestTimePassesBetweenDistantNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 3, seeded)
+		c.Ready()
+		c.Crash(c.Nodes...)
+		for _, n := range c.Nodes {
+			for _, other := range without(c, n) {
+				c.Net.Delay(n.ID, other.ID, func() time.Duration { return 140 * time.Millisecond })
+			}
+			c.Start(n)
+		}
+		<-time.After(time.Minute)
+		if ahead := stampAsLeader(t, c, c.Leader()); ahead.Abs() > time.Second {
+			t.Errorf("a bump is %v ahead of the right time", ahead)
+		}
+	})
+}

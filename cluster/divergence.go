@@ -89,25 +89,12 @@ func (d *divergence) run(ctx context.Context, c *consensus) {
 // poll asks the other voters for their states. It returns false if there is nothing to compare.
 func (d *divergence) poll(ctx context.Context, c *consensus) (statePoll, bool) {
 	own, ok := d.state.checkpoints.newest()
-	servers := c.servers()
-	if !ok || !isMember(servers, c.self) || !d.state.view().Founded() {
+	if !ok || !isMember(c.servers(), c.self) || !d.state.view().Founded() {
 		return statePoll{}, false
 	}
-	p := statePoll{own: own}
-	replies := make([]*stateReply, len(servers))
-	var group sync.WaitGroup
-	for i, s := range servers {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
-		p.voters++
-		if s.ID == c.self {
-			p.votes = true
-			continue
-		}
-		group.Go(func() { replies[i] = d.ask(ctx, s, own) })
-	}
-	group.Wait()
+	voters := c.voters()
+	p := statePoll{own: own, voters: len(voters), votes: isMember(voters, c.self)}
+	replies := askEach(except(voters, c.self), func(s raft.Server) *stateReply { return d.ask(ctx, s, own) })
 	for _, r := range replies {
 		if r != nil {
 			p.replies = append(p.replies, *r)

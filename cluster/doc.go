@@ -13,6 +13,7 @@
 //	bootstrap.go                 creating a cluster from empty nodes or a backup
 //	leader.go                    tracking, assuming and transferring leadership
 //	membership.go                adding, promoting and removing nodes
+//	survey.go                    polling the voters, for the guard of the clock (clock.go) and the bound on the state (bound.go)
 //	level.go                     raising the feature level
 //	divergence.go                comparing state hashes
 //	storage.go                   the data directory and its free space, on top of internal/disk

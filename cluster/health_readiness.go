@@ -65,7 +65,7 @@ func (n *Node) condition() condition {
 	if c.founded {
 		c.wrongSetting = cmp.Or(registryProblem(view, n.cfg.RegistryID), n.keys.problem(view, c.restored))
 	}
-	if c.seedFailure != "" && hasTransactions(view, n.cfg.RegistryID) {
+	if c.seedFailure != "" && hasRevision(view, n.cfg.RegistryID, 1) {
 		c.seedFailure = ""
 	}
 	return c
@@ -88,11 +88,6 @@ func registryProblem(view fsm.View, configured string) string {
 	}
 	return fmt.Sprintf("the cluster's default registry is %q, but this node was started with %q; correct --registry-id and restart it",
 		founded, configured)
-}
-
-func hasTransactions(view fsm.View, registry string) bool {
-	r, ok := view.Registry(registry)
-	return ok && r.Revision() > 0
 }
 
 const (

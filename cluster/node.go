@@ -106,7 +106,7 @@ func (n *Node) assemble() {
 	n.roster = &roster{cfg: &n.cfg, port: n.port, health: n.health, divergence: n.divergence, ownStatus: n.Status, ownProbe: n.probed}
 	n.membership = &membership{cfg: &n.cfg, log: n.log, port: n.port, state: n.state, roster: n.roster, stopped: n.life.Done()}
 	n.clock = &clockGuard{own: n.cfg.Clock}
-	n.survey = &survey{port: n.port, timeout: n.cfg.Timing.Heartbeat, clock: n.clock, bound: n.bound}
+	n.survey = &survey{roster: n.roster, electionTimeout: n.cfg.Timing.Heartbeat, clock: n.clock, bound: n.bound}
 	n.bootstrap.probe = n.roster.probe
 }
 

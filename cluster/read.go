@@ -109,15 +109,17 @@ func (n *Node) freshness(ctx context.Context, o ReadOptions) (enough func(fsm.Vi
 		return nil, asOf, err
 	}
 	return func(v fsm.View) bool {
-		if v.Index() < index || !v.Founded() {
-			return false
-		}
-		if o.MinRevision == 0 {
-			return true
-		}
-		r, ok := v.Registry(o.Registry)
-		return ok && r.Revision() >= o.MinRevision
+		return v.Index() >= index && v.Founded() && hasRevision(v, o.Registry, o.MinRevision)
 	}, asOf, nil
+}
+
+// hasRevision reports whether a registry has reached a revision. Even one that does not exist has reached revision 0.
+func hasRevision(view fsm.View, registry string, revision uint64) bool {
+	if revision == 0 {
+		return true
+	}
+	r, exists := view.Registry(registry)
+	return exists && r.Revision() >= revision
 }
 
 // readIndex returns the log index that a linearizable read must observe.

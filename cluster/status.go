@@ -186,11 +186,8 @@ func (c *consensus) role(removed bool) Role {
 		return Nonvoter
 	case state == raft.Candidate:
 		return Candidate
-	}
-	for _, s := range c.servers() {
-		if s.ID == c.self && s.Suffrage == raft.Voter {
-			return Follower
-		}
+	case isMember(c.voters(), c.self):
+		return Follower
 	}
 	return Nonvoter
 }
@@ -241,4 +238,9 @@ func nodeAt(id raft.ServerID, address raft.ServerAddress) peer.Node {
 
 func isMember(servers []raft.Server, id raft.ServerID) bool {
 	return slices.ContainsFunc(servers, func(s raft.Server) bool { return s.ID == id })
+}
+
+// except returns a copy of servers without one of them.
+func except(servers []raft.Server, id raft.ServerID) []raft.Server {
+	return slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return s.ID == id })
 }

@@ -21,7 +21,7 @@ type roster struct {
 	ownStatus  func() Status
 	ownProbe   func(probeCall) probeReply
 
-	silent sync.Map // when each raft.ServerID last let the full statusTimeout pass; written by askStatus
+	silent sync.Map // when each raft.ServerID last let the full statusTimeout pass; written by askWithin
 }
 
 // A node that timed out recently gets a shorter timeout, so that a hung node does not delay every
@@ -34,28 +34,32 @@ const (
 
 // members implements [Node.Members] for a node that is a member.
 func (r *roster) members(ctx context.Context, c *consensus) []Member {
-	servers := c.servers()
-	members := make([]Member, len(servers))
-	var group sync.WaitGroup
-	for i, s := range servers {
-		member := &members[i]
-		*member = Member{ID: nodeIDOf(s.ID), RaftAddress: string(s.Address), Voter: s.Suffrage == raft.Voter}
+	return askEach(c.servers(), func(s raft.Server) Member {
+		member := Member{ID: nodeIDOf(s.ID), RaftAddress: string(s.Address), Voter: s.Suffrage == raft.Voter}
 		if s.ID == c.self {
 			member.Status = new(r.ownStatus())
 			member.Problem = member.Status.Problem
 			member.Voter = member.Voter && !r.health.condition().removed
-			continue
+			return member
 		}
-		group.Go(func() {
-			reply := r.askStatus(ctx, s)
-			if reply.ID == s.ID {
-				member.Status = &reply.Status
-			}
-			member.Problem = r.problemOf(s, reply)
-		})
+		reply := r.askStatus(ctx, s)
+		if reply.ID == s.ID {
+			member.Status = &reply.Status
+		}
+		member.Problem = r.problemOf(s, reply)
+		return member
+	})
+}
+
+// askEach calls ask for all nodes concurrently, and returns the replies in the order of the nodes.
+func askEach[N, Reply any](nodes []N, ask func(N) Reply) []Reply {
+	replies := make([]Reply, len(nodes))
+	var group sync.WaitGroup
+	for i, node := range nodes {
+		group.Go(func() { replies[i] = ask(node) })
 	}
 	group.Wait()
-	return members
+	return replies
 }
 
 // problemOf diagnoses a member from a reply, which may be empty or come from a different node.
@@ -86,25 +90,27 @@ func (r *roster) statusOf(ctx context.Context, s raft.Server) *Status {
 	return nil
 }
 
-// askStatus queries whichever node is at a member's address. On failure, the reply has no ID.
+// askStatus is askWithin for a caller that must not wait long.
 func (r *roster) askStatus(ctx context.Context, s raft.Server) statusReply {
-	timeout := statusTimeout
 	if since, ok := r.silent.Load(s.ID); ok && time.Since(since.(time.Time)) < shortStatusPeriod {
-		timeout = shortStatusTimeout
+		return r.askWithin(ctx, s, shortStatusTimeout)
 	}
+	return r.askWithin(ctx, s, statusTimeout)
+}
+
+// askWithin queries whichever node is at a member's address. On failure, the reply has no ID.
+func (r *roster) askWithin(ctx context.Context, s raft.Server, timeout time.Duration) statusReply {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	reply, err := peer.Call[statusReply](ctx, r.port, nodeAt(s.ID, s.Address), methodStatus, statusCall{})
-	if err != nil {
-		if timeout == statusTimeout && ctx.Err() != nil {
-			r.silent.Store(s.ID, time.Now())
-		}
-		if errors.Is(err, peer.ErrUntrusted) {
-			return statusReply{Status: Status{Problem: err.Error()}}
-		}
-		return statusReply{}
+	switch {
+	case err == nil:
+		r.silent.Delete(s.ID)
+	case errors.Is(err, peer.ErrUntrusted):
+		reply.Status.Problem = err.Error()
+	case timeout == statusTimeout && ctx.Err() != nil:
+		r.silent.Store(s.ID, time.Now())
 	}
-	r.silent.Delete(s.ID)
 	return reply
 }
 
@@ -120,10 +126,7 @@ func (r *roster) probe(ctx context.Context, to peer.Node, call probeCall) (probe
 
 // hasRemoved reports whether a member of the same cluster knows a leader, but does not know this node.
 func (r *roster) hasRemoved(ctx context.Context, c *consensus, clusterID string) bool {
-	for _, s := range c.servers() {
-		if s.ID == c.self {
-			continue
-		}
+	for _, s := range except(c.servers(), c.self) {
 		reply, err := r.probe(ctx, nodeAt(s.ID, s.Address), probeCall{})
 		if err != nil || reply.Self.serverID() != s.ID || reply.ClusterID != clusterID {
 			continue

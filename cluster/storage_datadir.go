@@ -48,9 +48,7 @@ func (n *Node) isOnlyMember() bool {
 // readLastCopy serves a read after the only member has lost its data directory. The state no longer changes.
 func (n *Node) readLastCopy(o ReadOptions) (fsm.View, error) {
 	view := n.state.view()
-	r, exists := view.Registry(o.Registry)
-	hasRevision := o.MinRevision == 0 || exists && r.Revision() >= o.MinRevision
-	if o.Mode != Stale || !hasRevision {
+	if o.Mode != Stale || !hasRevision(view, o.Registry, o.MinRevision) {
 		return fsm.View{}, notReady("%s", lastCopyProblem)
 	}
 	return view, nil

@@ -2,16 +2,18 @@ package cluster
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
-	"github.com/tesd/tesd/cluster/internal/peer"
 )
 
 const (
 	surveyEvery = 5 * time.Second
+
+	// surveyTimeout is the least time that a regular round allows for a reply. The first call to a distant voter takes four
+	// round trips with TLS, which can be longer than the election timeout.
+	surveyTimeout = 2 * time.Second
 
 	// reportLife is how long the report of a voter counts. It outlasts a restart of that voter, and a few lost replies.
 	reportLife = 30 * time.Second
@@ -20,10 +22,10 @@ const (
 // survey regularly asks the other voters for their statuses. Followers do that too, so that a new leader has the reports
 // before its first entry, and so that each node can warn of its own clock.
 type survey struct {
-	port    *peer.Port
-	timeout time.Duration // for a reply
-	clock   *clockGuard
-	bound   *stateBound
+	roster          *roster
+	electionTimeout time.Duration
+	clock           *clockGuard
+	bound           *stateBound
 
 	mu      sync.Mutex
 	reports map[raft.ServerID]report // the last one of each other voter; none was older than reportLife at the last round
@@ -39,7 +41,7 @@ type report struct {
 // run conducts a round every surveyEvery, until ctx is done.
 func (s *survey) run(ctx context.Context, c *consensus) {
 	for ; ctx.Err() == nil; pause(ctx, surveyEvery) {
-		s.round(ctx, c)
+		s.round(ctx, c, max(s.electionTimeout, surveyTimeout))
 	}
 }
 
@@ -47,21 +49,23 @@ func (s *survey) run(ctx context.Context, c *consensus) {
 // successor of a dead leader does not wait for that leader's reply.
 func (s *survey) beforeLeading(ctx context.Context, c *consensus) {
 	if !s.clock.isChecked() {
-		s.round(ctx, c)
+		s.round(ctx, c, s.electionTimeout)
 	}
 }
 
 // round asks all other voters, and passes their reports on.
-func (s *survey) round(ctx context.Context, c *consensus) {
+func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration) {
 	voters := c.voters() // none until a joining node has received the configuration
 	isAlone := len(voters) == 1 && voters[0].ID == c.self
-	others := slices.DeleteFunc(voters, func(voter raft.Server) bool { return voter.ID == c.self })
-	replies := make([]*report, len(others))
-	var group sync.WaitGroup
-	for i, voter := range others {
-		group.Go(func() { replies[i] = s.ask(ctx, voter) })
-	}
-	group.Wait()
+	others := except(voters, c.self)
+	replies := askEach(others, func(voter raft.Server) *report {
+		reply := s.roster.askWithin(ctx, voter, timeout)
+		if reply.ID != voter.ID {
+			return nil
+		}
+		return &report{reply.Status, time.Now()}
+	})
+	own := s.roster.ownStatus() // without the lock, because it calls tolerance
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,21 +82,10 @@ func (s *survey) round(ctx context.Context, c *consensus) {
 			s.reports[voter.ID] = old
 		}
 	}
-	s.bound.update(s.reports)
+	s.bound.update(own, s.reports)
 	if len(s.reports) > 0 || isAlone { // a node that is cut off must not forget that its clock is wrong
 		s.clock.check(s.reports)
 	}
-}
-
-// ask returns the report of a voter, or nil if that voter does not respond.
-func (s *survey) ask(ctx context.Context, voter raft.Server) *report {
-	ctx, cancel := context.WithTimeout(ctx, s.timeout)
-	defer cancel()
-	reply, err := peer.Call[statusReply](ctx, s.port, nodeAt(voter.ID, voter.Address), methodStatus, statusCall{})
-	if err != nil || reply.ID != voter.ID {
-		return nil
-	}
-	return &report{reply.Status, time.Now()}
 }
 
 // tolerance returns how many of the voters may fail before writes stop, provided that this node is one and is ready.

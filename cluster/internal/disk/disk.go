@@ -19,6 +19,7 @@
 package disk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -112,10 +113,7 @@ func (o operation) String() string {
 
 // New returns a Disk that wraps the stores.
 func New(s *Storage) (*Disk, error) {
-	d := &Disk{storage: s, name: s.Name, calls: make(map[*operation]struct{}), entries: &span{}}
-	if d.name == "" {
-		d.name = "the log"
-	}
+	d := &Disk{storage: s, name: cmp.Or(s.Name, "the log"), calls: make(map[*operation]struct{}), entries: &span{}}
 	d.healthy, d.failed = context.WithCancelCause(context.Background())
 	op := operation{what: "finding the ends of the log"}
 	err := d.call(op, func() (err error) {
