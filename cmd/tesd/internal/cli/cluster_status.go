@@ -105,7 +105,7 @@ func (p *Page) diagnosis(d *diagnosis) {
 	}
 	switch {
 	case len(d.Problems) > 0:
-	case len(d.FrozenRegistries) > 0, stateUseOf(d.Nodes).isFull():
+	case len(d.FrozenRegistries) > 0, stateUseOf(d.ClusterStatus).isFull():
 		p.Line("All nodes are ready.")
 	default:
 		p.Line("The cluster accepts writes, and all its nodes are ready.")
@@ -153,21 +153,31 @@ func (d *diagnosis) warnings() []string {
 
 // stateUse is the size of the state beside its limit, in bytes. Nodes before 0.6.0 report neither.
 type stateUse struct {
-	size  int64 // the largest that a node reports
-	limit int64 // the smallest among the voters; 0 for none
+	size  int64
+	limit int64 // 0 for none
 }
 
-func stateUseOf(nodes []client.NodeStatus) stateUse {
-	var u stateUse
-	for _, n := range nodes {
-		u.size = max(u.size, n.StateBytes)
-		if n.Voter && n.StateLimit > 0 && (u.limit == 0 || n.StateLimit < u.limit) {
-			u.limit = n.StateLimit
+// stateUseOf returns the use at the voter that has the least room, or the largest size if no voter has a limit. That is how the
+// leader decides. It also assumes that no voter's state is smaller than its own, because that voter may be behind.
+func stateUseOf(s *client.ClusterStatus) stateUse {
+	var largest, atLeader int64
+	for _, n := range s.Nodes {
+		largest = max(largest, n.StateBytes)
+		if n.ID == s.Leader {
+			atLeader = n.StateBytes
 		}
 	}
-	return u
+	fullest := stateUse{size: largest}
+	for _, n := range s.Nodes {
+		u := stateUse{size: max(n.StateBytes, atLeader), limit: n.StateLimit}
+		if n.Voter && u.limit > 0 && (fullest.limit == 0 || u.room() < fullest.room()) {
+			fullest = u
+		}
+	}
+	return fullest
 }
 
+func (u stateUse) room() int64  { return u.limit - u.size }
 func (u stateUse) isFull() bool { return u.limit > 0 && u.size >= u.limit }
 
 func (u stateUse) String() string {
@@ -190,7 +200,7 @@ func (p *Page) status(s *client.ClusterStatus) {
 		historyKeep = number(s.HistoryKeep)
 	}
 	p.facts("cluster", cmp.Or(s.ClusterID, "-"), "leader", cmp.Or(s.Leader, "-"), "term", number(s.Term), "level", level,
-		"history-keep", historyKeep, "state", stateUseOf(s.Nodes).String())
+		"history-keep", historyKeep, "state", stateUseOf(s).String())
 	p.Gap()
 	var rows [][]string
 	for _, n := range s.Nodes {
