@@ -31,8 +31,7 @@ const (
 // call fails if it reveals that the endpoints belong to different clusters.
 type Client struct {
 	endpoints []string // base URLs without a trailing slash
-	registry  string
-	literal   bool // registry is an id even if it equals DefaultRegistry
+	registry  string   // "" for the cluster's default, whatever its id
 	timeout   time.Duration
 	http      *http.Client
 	token     func(context.Context) (string, error) // nil for none
@@ -57,6 +56,9 @@ type Option func(*Client)
 
 // WithRegistry selects a registry. An empty id and [DefaultRegistry] select the cluster's default.
 func WithRegistry(id string) Option {
+	if id == DefaultRegistry { // the cluster may have been bootstrapped with another id
+		id = ""
+	}
 	return func(c *Client) { c.registry = id }
 }
 
@@ -121,10 +123,11 @@ func New(endpoints []string, options ...Option) (*Client, error) {
 }
 
 // InRegistry returns a client for a registry that [Client.Registries] has listed. It shares the settings and the
-// connections of c, and starts with the endpoint that has last responded to c.
+// connections of c, and starts with the endpoint that has last responded to c. Unlike [WithRegistry], it takes
+// [DefaultRegistry] literally, because a cluster with another default can have a registry of that name too.
 func (c *Client) InRegistry(id string) *Client {
 	other := &Client{
-		endpoints: c.endpoints, registry: id, literal: true, timeout: c.timeout, http: c.http,
+		endpoints: c.endpoints, registry: id, timeout: c.timeout, http: c.http,
 		token: c.token, insecure: c.insecure, tls: c.tls, slowAfter: c.slowAfter, slow: c.slow,
 	}
 	other.good.Store(c.good.Load())
@@ -177,7 +180,7 @@ func isPort(text string) bool {
 
 // path returns the path of a route in the client's registry.
 func (c *Client) path(route string) string {
-	if c.registry == "" || c.registry == DefaultRegistry && !c.literal {
+	if c.registry == "" {
 		return "/version" + route
 	}
 	return "/registries/" + c.registry + "/version" + route

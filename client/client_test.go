@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -288,4 +289,25 @@ func TestConcurrentUse(t *testing.T) {
 		})
 	}
 	callers.Wait()
+}
+
+// TestInRegistryTakesTheIDLiterally checks that the commit, which has a more patient client, stays in the reservation's registry.
+func TestInRegistryTakesTheIDLiterally(t *testing.T) {
+	var paths []string
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		paths = append(paths, r.URL.Path)
+		w.Header().Set("Tes-Request-Id", "r1")
+		io.WriteString(w, `{"reservation":7}`)
+	}))
+	defer server.Close()
+
+	c := newClient(t, []string{server.URL}).InRegistry(client.DefaultRegistry)
+	publish := func(context.Context, *client.ReserveResponse) error { return nil }
+	if _, err := c.Release(t.Context(), client.BumpRequest{Scope: client.Patch, EntityID: "a"}, client.ReleaseOptions{}, publish); err != nil {
+		t.Fatal(err)
+	}
+	const reservations = "/registries/" + client.DefaultRegistry + "/version/reservations"
+	if diff := cmp.Diff([]string{reservations, reservations + "/7/commit"}, paths); diff != "" {
+		t.Errorf("paths (-want +got):\n%s", diff)
+	}
 }

@@ -76,12 +76,9 @@ func (e *GapError) Is(target error) bool { return target == ErrGap }
 // server-sent events if a proxy does not support WebSockets.
 func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
-		w := &watcher{c: c, o: o, after: o.Since, cluster: o.ClusterID, at: int(c.good.Load())}
+		w := &watcher{c: c, o: o, after: o.Since, cluster: o.ClusterID, registry: c.registry, at: int(c.good.Load())}
 		if o.Verifier != nil {
 			w.chain = o.Verifier.newChain()
-		}
-		if c.registry != DefaultRegistry { // the default registry may have another id
-			w.registry = c.registry
 		}
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
