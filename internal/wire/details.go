@@ -8,12 +8,14 @@ import (
 // ContentsEcosystem marks a requirement as a part of a product's contents: one version of an entity in the same registry.
 const ContentsEcosystem = "tesd"
 
-// SplitDescribed divides versions into requests that the cluster accepts.
+// SplitDescribed divides versions into requests that the cluster accepts. A version that is too large by itself gets a
+// request of its own, so that the cluster's refusal is about that version.
 func SplitDescribed(versions []client.DescribedVersion) (requests []client.DescribeRequest) {
 	start, total := 0, 0
 	for i, v := range versions {
 		size := new(Described(v)).Size()
-		if total+size > fsm.MaxDescribeSize || i-start == fsm.MaxDescribed {
+		isFull := total+size > fsm.MaxDescribeSize || i-start == fsm.MaxDescribed
+		if isFull && i > start {
 			requests = append(requests, client.DescribeRequest{Versions: versions[start:i]})
 			start, total = i, 0
 		}
