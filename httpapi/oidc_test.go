@@ -295,6 +295,12 @@ func TestKeysOfIssuers(t *testing.T) {
 	bump(newKey(t)).wantFailure(503, client.CodeNotReady) // it may be a new key of the issuer
 	decodeAs[client.BumpResponse](bump(i.key))
 	wantAsks(8)
+
+	i.respond(nil)
+	i.rotate()
+	clock.Add(-30 * time.Minute.Milliseconds()) // the node must not wait until its clock has caught up with the last fetch
+	decodeAs[client.BumpResponse](bump(i.key))
+	wantAsks(9)
 }
 
 // TestWatchEndsWithToken checks that a watch ends when its token expires.
