@@ -54,11 +54,12 @@ export class EntityForm extends HTMLElement {
     this.append(
       el('div', { class: 'form' }, this.#onlyNew, this.#field('displayName'), this.#field('description'),
         this.#field('scheme', 'What its versions look like: semver, counter, numeric, pep440 or calver:FORMAT.'),
-        this.#field('type'), el('label', { class: 'check' }, this.#listed, labels.displayInUi)),
+        this.#field('type', 'It groups the list of entities, and has no effect on versions. Use global for a whole product.'),
+        el('label', { class: 'check' }, this.#listed, labels.displayInUi)),
       el('div', { class: 'form links-to' }, el('h3', {}, 'What moves this entity'),
-        this.#field('parentVersionId', 'A child gets the same bump as its parent: a minor for a minor.'), this.#linkedLabel,
+        this.#field('parentVersionId', 'The product that it is a part of. It gets the same bump as its parent: a minor for a minor.'), this.#linkedLabel,
         el('div', { class: 'field', role: 'group', 'aria-label': labels.dependsOn }, labels.dependsOn, this.#dependencies, this.#add,
-          el('small', {}, 'It gets a patch when one of its dependencies is bumped.')),
+          el('small', {}, 'What it uses, such as a library. It gets only a patch when one of them is bumped, even by a major.')),
         this.#field('group', 'Entities with the same group share one version.')),
       this.#ids, el('datalist', { id: 'schemes' }, schemes.map((value) => el('option', { value }))))
     for (const type of ['input', 'focusin']) this.addEventListener(type, ({ target }) => this.#update(/** @type {HTMLInputElement} */ (target)))

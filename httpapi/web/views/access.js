@@ -17,6 +17,12 @@ import { View } from '../parts/view.js'
 const anonymous = 'anonymous' // the token of requests that have none
 const entriesPerStep = 50
 
+/** What each right allows. */
+const meanings = {
+  read: 'shows entities and their history', bump: 'hands out and reverts versions', write: 'creates, edits and deletes entities',
+  backup: 'downloads backups', admin: 'allows everything',
+}
+
 /** @extends {View<Data>} */
 export default class Access extends View {
   #content = el('div')
@@ -57,7 +63,7 @@ export default class Access extends View {
       this.render()
     }
     patch(this.#content,
-      section('Tokens', ['To create one, run ', el('code', {}, 'tesd token create'), '.'],
+      section('Tokens', [explainRights(), ' To create a token, run ', el('code', {}, 'tesd token create'), '.'],
         ['Name', 'Rights', 'Expires', 'Created', 'Revoke'], tokens.map((token) => this.#tokenRow(token))),
       section('Trusts', ['A trust lets CI jobs in without a stored secret. To add one, run ', el('code', {}, 'tesd trust add'), '.'],
         ['Name', 'Rights', 'Accepts', 'Created'], trusts.map(trustRow)),
@@ -99,6 +105,10 @@ customElements.define('tes-access', Access)
 /** @param {string} title @param {any} hint @param {string[]} titles of the columns @param {HTMLElement[]} rows */
 const section = (title, hint, titles, rows) => el('section', { 'aria-label': title }, el('h3', {}, title), el('p', { class: 'quiet' }, hint),
   rows.length > 0 ? el('table', {}, columns(...titles), el('tbody', {}, rows)) : el('p', {}, 'There are none.'))
+
+const explainRights = () => [
+  'Rights: ', Object.entries(meanings).map(([right, meaning]) => [el('strong', {}, right), ` ${meaning}. `]),
+  'A pattern, as in ', el('strong', {}, 'bump:shop/*'), ', limits a right to the entities whose ids match.']
 
 /** @param {Grant} grant */
 const rights = ({ allow = [], registry }) => [allow.join(', ') || 'none', registry && el('small', {}, `in the registries ${registry}`)]
