@@ -11,7 +11,7 @@ import { Pushes } from './push.js'
  * @typedef {{revision: number, kind: string, timestamp: number, actor: string, reason?: string, changes: Change[]}} Update
  * @typedef {{id: string, address: string, httpAddress?: string, voter: boolean, role?: string, reachable: boolean,
  *   commitIndex?: number, appliedIndex?: number, ready?: boolean, problem?: string, warning?: string,
- *   version?: string, maxLevel?: number, diskFree?: number, lastBackup?: number}} Member
+ *   version?: string, maxLevel?: number, diskFree?: number, lastBackup?: number, stateBytes?: number, stateLimit?: number}} Member
  */
 
 /** Entity types in display order. @type {Record<string, string>} */
