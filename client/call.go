@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	mathrand "math/rand/v2"
 	"net"
@@ -473,9 +474,7 @@ func (call *call) request(ctx context.Context, endpoint string) (*http.Request, 
 		}
 		req.Body, _ = req.GetBody()
 	}
-	for name, values := range call.header {
-		req.Header[name] = values
-	}
+	maps.Copy(req.Header, call.header)
 	if call.key != "" {
 		req.Header.Set("Idempotency-Key", call.key)
 	}

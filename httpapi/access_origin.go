@@ -40,7 +40,7 @@ func (c *call) checkOrigin() error {
 	message := fmt.Sprintf("the web page is from %q, but the request is for the host %q; if a proxy changed the host, "+
 		"make it forward the Host header, in nginx with: proxy_set_header Host $http_host; for another server's page, set allowed-origins",
 		origin, c.r.Host)
-	return &failure{code: client.CodeForbidden, message: message, details: []client.Detail{{Path: "Origin", Message: message}}}
+	return failureAt(client.CodeForbidden, "Origin", message)
 }
 
 // ownPage reports whether a page is from the host that the request is for.
@@ -61,7 +61,7 @@ func (c *call) checkHost() error {
 		return nil
 	}
 	message := fmt.Sprintf("the request is for the host %q, but only this machine may use the node; use localhost or 127.0.0.1", host)
-	return &failure{code: client.CodeForbidden, message: message, details: []client.Detail{{Path: "Host", Message: message}}}
+	return failureAt(client.CodeForbidden, "Host", message)
 }
 
 // sharesWith reports whether the pages of another origin may use this node.

@@ -10,8 +10,8 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// A releaseCursor tells where a page of the newest versions starts. It points into a tie, which are the versions of one registry
-// and millisecond. Its text is TIME,REGISTRY,ENTITY,VERSION, optionally followed by *REVISION*ENTITY*VERSION.
+// A releaseCursor tells where a page of the newest versions starts. It points into a tie: the versions that share a registry
+// and a millisecond. Its text is TIME,REGISTRY,ENTITY,VERSION, optionally followed by *REVISION*ENTITY*VERSION.
 //
 // Nodes up to 0.5.0 order a tie by entity and version, as text, and write only the first part. A list can change between them
 // and newer nodes, so both must read the other's cursors. An older node takes the second part for the end of VERSION. It then

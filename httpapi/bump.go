@@ -178,7 +178,8 @@ func (c *call) reportBump(cmd fsm.Command, bumped int, start time.Time, err erro
 		_, o := c.verdict(failureOf(err))
 		outcome = string(o)
 	}
-	c.s.metrics.countBump(outcome, duration)
+	c.s.metrics.bumps.WithLabelValues(outcome).Inc()
+	c.s.metrics.bumpDuration.Observe(duration.Seconds())
 	if replayed || err == nil && !c.s.log.IsInfo() {
 		return
 	}

@@ -141,7 +141,7 @@ func (c *call) apply(cmd command) (*response, error) {
 }
 
 // explainReturns adds to the refusal of an apply all deleted entities that it lists at an impossible version. The state
-// machine stops at the first, and logs fix its result.
+// machine reports only the first. That cannot change, because a command in a log must always give the same result.
 func (c *call) explainReturns(op fsm.Apply, err error) error {
 	refusal, _ := errors.AsType[*fsm.Refusal](err)
 	if refusal == nil || refusal.Code != fsm.CodeVersionConflict && refusal.Code != fsm.CodeVersionTaken {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"runtime"
-	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -65,17 +64,6 @@ func newMetrics(s *Server, version string) *metrics {
 	m.registry.MustRegister(m.requests, m.bumps, m.bumpDuration, m.lastBackup, build, newCollector(s),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
-}
-
-// countRequest counts a request by its operation and the status of the response.
-func (m *metrics) countRequest(operation string, status int) {
-	m.requests.WithLabelValues(operation, strconv.Itoa(status)).Inc()
-}
-
-// countBump counts a bump that was proposed.
-func (m *metrics) countBump(outcome string, duration time.Duration) {
-	m.bumps.WithLabelValues(outcome).Inc()
-	m.bumpDuration.Observe(duration.Seconds())
 }
 
 // Metrics returns the registerer for additional metrics in GET /metrics.

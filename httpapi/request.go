@@ -107,7 +107,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, routes []route) {
 	if err != nil {
 		resp = c.errorResponse(err)
 	}
-	s.metrics.countRequest(c.operation, c.write(resp))
+	status := c.write(resp)
+	s.metrics.requests.WithLabelValues(c.operation, strconv.Itoa(status)).Inc()
 }
 
 // isRequestID reports whether a client's name for its request can be used in the log.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/go-json-experiment/json"
@@ -92,17 +93,14 @@ type eventWriter struct {
 
 // write sends text at once. A client that accepts nothing for too long loses the connection.
 func (e eventWriter) write(text []byte) error {
-	const part = 16 << 10 // bytes for which the client has time
-	for len(text) > 0 {
-		now := text[:min(part, len(text))]
+	for part := range slices.Chunk(text, partToFlush) {
 		e.pace.extend(e.n.server.patience)
-		if _, err := e.n.call.w.Write(now); err != nil {
+		if _, err := e.n.call.w.Write(part); err != nil {
 			return err
 		}
 		if err := e.rc.Flush(); err != nil {
 			return err
 		}
-		text = text[len(now):]
 	}
 	return nil
 }

@@ -367,13 +367,11 @@ func (d *decoder) object(v reflect.Value) error {
 		if err != nil {
 			return err
 		}
-		name, i := token.String(), 0
-		for i < len(members) && members[i].name != name {
-			i++
-		}
+		name := token.String()
+		i := slices.IndexFunc(members, func(m member) bool { return m.name == name })
 		d.path = AppendName(d.path, name)
 		switch {
-		case i == len(members):
+		case i < 0:
 			err = d.refuse("is not a known field" + suggestField(name, members))
 		case given&(1<<i) != 0:
 			err = d.refuse("is given more than once")

@@ -2,7 +2,6 @@ package wire
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/fsm"
@@ -64,14 +63,12 @@ func (f *Faults) Full() bool { return f.stopped || len(f.list) >= maxFaults }
 
 // List returns the errors. Syntax errors end with their position. If the list was truncated, a final entry says so.
 func (f *Faults) List() []fsm.Problem {
-	list := slices.Clone(f.list)
-	for i := range list {
-		if at := f.at[list[i].Path]; at.Line > 0 {
-			list[i].Message = fmt.Sprintf("%s (line %d, column %d)", list[i].Message, at.Line, at.Column)
+	var list []fsm.Problem
+	for p, at := range f.All() {
+		if at.Line > 0 {
+			p.Message = fmt.Sprintf("%s (line %d, column %d)", p.Message, at.Line, at.Column)
 		}
-	}
-	if f.more {
-		list = append(list, fsm.Problem{Message: "has more errors than are listed"})
+		list = append(list, p)
 	}
 	return list
 }

@@ -226,12 +226,8 @@ func (r *Reader) ReadMessage(text []byte, f *Faults) Message {
 	m := Message{Type: head.Type, RequestID: head.RequestID}
 	if m.Type != "bump" {
 		var b plainMessage
-		if r.Read(text, &b, f) {
-			switch b.Type {
-			case "ping", "pong", "refresh":
-			default:
-				f.Add("type", "is not ping, pong, refresh or bump")
-			}
+		if r.Read(text, &b, f) && !slices.Contains([]string{"ping", "pong", "refresh"}, b.Type) {
+			f.Add("type", "is not ping, pong, refresh or bump")
 		}
 		return m
 	}

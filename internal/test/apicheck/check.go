@@ -4,6 +4,7 @@ package apicheck
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"testing/iotest"
 
 	"github.com/getkin/kin-openapi/openapi3"
 )
@@ -57,7 +59,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	received, err := io.ReadAll(resp.Body)
 	resp.Body.Close()
-	resp.Body = io.NopCloser(io.MultiReader(bytes.NewReader(received), failed{err}))
+	resp.Body = io.NopCloser(io.MultiReader(bytes.NewReader(received), iotest.ErrReader(cmp.Or(err, io.EOF))))
 	if err != nil {
 		return resp, nil
 	}
@@ -65,16 +67,6 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		t.Report(fmt.Errorf("%s %s, status %d: %w", req.Method, req.URL.RequestURI(), resp.StatusCode, err))
 	}
 	return resp, nil
-}
-
-// failed is the end of a response: an error, or none.
-type failed struct{ err error }
-
-func (f failed) Read([]byte) (int, error) {
-	if f.err == nil {
-		return 0, io.EOF
-	}
-	return 0, f.err
 }
 
 // check returns everything that differs from the document.
