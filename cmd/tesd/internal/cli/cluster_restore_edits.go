@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/tesd/tesd/cluster"
@@ -23,6 +24,7 @@ type backupEdits struct {
 	// These are set by apply.
 	replayed *journal.Replayed // nil without a journal
 	stamp    int64             // of the backup, in Unix milliseconds
+	frozen   []string          // the registries that were frozen on purpose, whose reasons the restore replaces
 }
 
 // apply returns a copy of a backup with the changes.
@@ -40,6 +42,11 @@ func (e *backupEdits) apply(backup io.Reader) (io.Reader, error) {
 		m.ResetClock(now)
 	}
 	if e.freeze {
+		for r := range m.View().Registries() {
+			if reason, frozen := r.Frozen(); frozen && reason != cluster.RestoredReason {
+				e.frozen = append(e.frozen, r.ID())
+			}
+		}
 		m.FreezeAll(now, cluster.RestoredReason)
 	}
 	if e.journal != "" {
@@ -69,7 +76,7 @@ func (e *backupEdits) replay(m *fsm.Machine) (*journal.Replayed, error) {
 
 func (e *backupEdits) hasGaps() bool { return e.replayed != nil && len(e.replayed.Gaps) > 0 }
 
-// warn says what the restored state may lack, and what stays wrong after a wrong clock.
+// warn says what the restored state may lack, which freezes it has replaced, and what stays wrong after a wrong clock.
 func (e *backupEdits) warn(restored fsm.View) {
 	after := "the backup"
 	if e.replayed != nil && !e.hasGaps() {
@@ -78,6 +85,9 @@ func (e *backupEdits) warn(restored fsm.View) {
 	}
 	e.Tell("tesd: warning: versions allocated after %s can be allocated again; before releases resume, skip them with %q or %q\n",
 		after, "tesd record --tags", "tesd record ENTITY VERSION")
+	if len(e.frozen) > 0 {
+		e.Tell("tesd: warning: the backup has frozen registries, which \"tesd registry unfreeze -A\" also opens: %s\n", strings.Join(e.frozen, ", "))
+	}
 	switch stamp := restored.Stamp(); {
 	case e.stamp > stamp:
 		e.Tell("tesd: warning: transactions keep their signed times of up to %s, so queries by date are unreliable. "+
