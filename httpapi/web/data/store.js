@@ -42,7 +42,7 @@ class Store extends EventTarget {
   complete = false
   /** The cluster's members, or none while no node responds. @type {Member[]} */
   nodes = []
-  /** @type {{clusterId?: string, term?: number, level?: number}} */
+  /** @type {{clusterId?: string, term?: number, level?: number, warnings?: string[]}} */
   cluster = {}
   /** @type {{registryId: string, revision: number, entities: number, frozen?: boolean, frozenReason?: string}[]} */
   registries = []

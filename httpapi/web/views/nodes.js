@@ -110,7 +110,8 @@ export class Nodes extends View {
       el('div', { class: 'title' }, el('h2', {}, 'Cluster'),
         nodes.length > 0 && el('small', {}, `Term ${cluster.term}`, Boolean(cluster.level) && ` · feature level ${cluster.level}`)),
       el('div', { class: 'lead', role: 'status' }, el('p', {}, nodes.length + problems.length === 0 ? 'Loading…' : outlook()),
-        problems.slice(inBanner).map((text) => el('p', { class: 'bad' }, text))),
+        problems.slice(inBanner).map((text) => el('p', { class: 'bad' }, text)),
+        nodes.length > 0 && cluster.warnings?.map((text) => el('p', { class: 'warn' }, text))),
       nodes.length > 0 && el('div', { class: 'cluster' }, picture(nodes), el('ul', { class: 'cards' }, nodes.map(card))),
       nodes.length > 0 && el('p', { class: 'backup' }, lastBackup(nodes)))
   }

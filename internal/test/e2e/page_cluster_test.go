@@ -1,0 +1,26 @@
+package e2e_test
+
+import (
+	"testing"
+
+	"github.com/tesd/tesd/internal/test/e2e"
+)
+
+func TestPageOfAFullCluster(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary, "--state-limit", "1KiB")
+	c.Run("migrate", "../../../cmd/tesd/example-registry.json")
+	p := newTab(t, browser, c.Nodes[0].URL)
+	p.click("nav", "Cluster")
+	p.want(".lead p", "The cluster refuses most writes, because n1 has reached its state-limit. Delete a registry, or raise that limit.")
+}
+
+func TestPageWarnsOfTwoVoters(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := e2e.NewOn(t, make([]*e2e.Host, 2), binary)
+	p := newTab(t, browser, c.Nodes[0].URL)
+	p.click("nav", "Cluster")
+	p.want(".lead .warn", "One more failure stops writes, because the cluster has only two voters. Add a third voter.")
+}
