@@ -2,7 +2,7 @@
 name: tesd
 
 x-tesd: &tesd
-  image: localhost/tesd:0.5.0
+  image: localhost/tesd:0.6.0
   restart: unless-stopped
   stop_grace_period: 90s # a node that stops first replaces a damaged snapshot
   read_only: true
@@ -50,7 +50,7 @@ services:
     volumes: ["certs:/etc/tesd:ro", "n3:/var/lib/tesd"]
   # Creates the certificates. Only this service mounts the volume with ca.key.
   cert:
-    image: localhost/tesd:0.5.0
+    image: localhost/tesd:0.6.0
     profiles: [setup]
     entrypoint: [tesd, cert]
     working_dir: /var/lib/tesd

@@ -49,7 +49,7 @@ spec:
       terminationGracePeriodSeconds: 90 # a node that stops first replaces a damaged snapshot
       containers:
         - name: tesd
-          image: localhost/tesd:0.5.0
+          image: localhost/tesd:0.6.0
           env:
             - name: TESD_NODE_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
