@@ -48,14 +48,21 @@ func newStateBound(cfg *Config, state *stateMachine) *stateBound {
 	return b
 }
 
-// update finds the limit that is reached first, given the status of this node. Older releases report none.
-func (b *stateBound) update(own Status, reports map[raft.ServerID]report) {
+// limitOf returns the limit of another node, given its status and the status of this node at about the same time. Older
+// releases report none.
+func limitOf(other, own Status) stateLimit {
+	limit := stateLimit{node: other.NodeID, bytes: other.StateLimit}
+	if other.AppliedIndex <= own.AppliedIndex { // otherwise this node's state may be smaller only because it is behind
+		limit.excess = max(other.StateBytes-own.StateBytes, 0)
+	}
+	return limit
+}
+
+// update finds the limit that is reached first.
+func (b *stateBound) update(reports map[raft.ServerID]report) {
 	smallest := b.own
 	for _, r := range reports {
-		other := stateLimit{node: r.NodeID, bytes: r.StateLimit}
-		if r.AppliedIndex <= own.AppliedIndex { // otherwise this node's state may be smaller only because it is behind
-			other.excess = max(r.StateBytes-own.StateBytes, 0)
-		}
+		other := r.limit
 		if other.bytes > 0 && (smallest.bytes == 0 || other.reachedAt() < smallest.reachedAt()) {
 			smallest = other
 		}

@@ -67,7 +67,12 @@ func TestFullCluster(t *testing.T) {
 		}
 		mustApply(clustertest.Command(fsm.Commit{Reservation: reservation}))
 
+		// The last report of n3 has the size from before the deletion, which must not count against the new state.
+		settle()
+		c.Crash(small)
 		mustApply(fsm.Command{Registry: "filler", Actor: fsm.Anonymous, Op: fsm.DeleteRegistry{}})
+		mustApply(patch("api:a"))
+		settle()
 		mustApply(patch("api:a"))
 	})
 }
@@ -127,8 +132,8 @@ func TestLargerFollowerStaysFull(t *testing.T) {
 				random.Read(noise)
 				batch.Requests = append(batch.Requests, fsm.Bump{EntityID: "api:a", Scope: fsm.Patch, Reason: hex.EncodeToString(noise)})
 			}
-			if _, err := leader.Propose(t.Context(), clustertest.Command(batch)); err != nil {
-				t.Fatal(err)
+			if result, err := leader.Propose(t.Context(), clustertest.Command(batch)); err != nil || result.Refusal != nil {
+				t.Fatal(err, result.Refusal)
 			}
 			c.Agree()
 		}

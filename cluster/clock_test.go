@@ -13,8 +13,8 @@ import (
 
 const year = 365 * 24 * time.Hour
 
-// settle lets every node compare itself with the others again.
-func settle() { <-time.After(6 * time.Second) }
+// settle lets every node compare itself with the others again, even if one of them does not respond.
+func settle() { <-time.After(8 * time.Second) }
 
 // stampAsLeader makes a node the leader, and returns by how much the timestamp of its bump is ahead of the right time.
 func stampAsLeader(t *testing.T, c *clustertest.Cluster, n *clustertest.Node) time.Duration {

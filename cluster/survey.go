@@ -36,9 +36,10 @@ type survey struct {
 type report struct {
 	Status
 	received time.Time
+	limit    stateLimit // as of that time, because the sizes of two states are comparable only at the same time
 }
 
-// run conducts a round every surveyEvery, until ctx is done.
+// run conducts rounds with a pause of surveyEvery between them, until ctx is done.
 func (s *survey) run(ctx context.Context, c *consensus) {
 	for ; ctx.Err() == nil; pause(ctx, surveyEvery) {
 		s.round(ctx, c, max(s.electionTimeout, surveyTimeout))
@@ -63,7 +64,7 @@ func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration)
 		if reply.ID != voter.ID {
 			return nil
 		}
-		return &report{reply.Status, time.Now()}
+		return &report{Status: reply.Status, received: time.Now()}
 	})
 	own := s.roster.ownStatus() // without the lock, because it calls tolerance
 
@@ -74,6 +75,7 @@ func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration)
 	s.ready = 0
 	for i, voter := range others {
 		if reply := replies[i]; reply != nil {
+			reply.limit = limitOf(reply.Status, own)
 			s.reports[voter.ID] = *reply
 			if reply.Ready() {
 				s.ready++
@@ -82,7 +84,7 @@ func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration)
 			s.reports[voter.ID] = old
 		}
 	}
-	s.bound.update(own, s.reports)
+	s.bound.update(s.reports)
 	if len(s.reports) > 0 || isAlone { // a node that is cut off must not forget that its clock is wrong
 		s.clock.check(s.reports)
 	}
