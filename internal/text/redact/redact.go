@@ -47,20 +47,24 @@ const closers = ")>\"'`"
 // withoutSecretValues removes the values of secret parameters from a URL, or from the end of one. Parameters are in its query
 // and its fragment, or follow a semicolon, as in "jdbc:sqlserver://db;password=abc".
 func withoutSecretValues(url string) string {
+	const separators = "?&#;"
 	var b strings.Builder
+	inQuery := false
 	for {
-		start := strings.IndexAny(url, "?&#;") + 1
+		start := strings.IndexAny(url, separators) + 1
 		if start == 0 {
 			return b.String() + url
 		}
-		separators := "?&#"
-		if url[start-1] == ';' { // such a value may contain "&"
-			separators = "?;#"
+		separator := url[start-1]
+		inQuery = inQuery || separator == '?' || separator == '#'
+		endsValue := "?&#"
+		if separator == ';' && !inQuery {
+			endsValue = "?;#"
 		}
 		b.WriteString(url[:start])
 		url = url[start:]
-		parameter := url[:indexOfAnyOrEnd(url, separators+closers)]
-		if name, value, found := strings.Cut(parameter, "="); found && isSecret(name) {
+		parameter := url[:indexOfAnyOrEnd(url, endsValue+closers)]
+		if name, value, found := strings.Cut(parameter, "="); found && isSecret(name) && !strings.ContainsAny(name, separators) {
 			b.WriteString(name + "=")
 			url = url[len(name+"=")+indexOrEnd(value, isWidePunctuation):]
 		}

@@ -74,27 +74,36 @@ func endOfPassword(url string) int {
 	if !hasColon || strings.ContainsAny(name, endsAuthority) || strings.ContainsFunc(name, endsLink) {
 		return 0
 	}
-	end := 0
+	end, inPath := 0, false
 	for i := len(name); i < len(url); i++ {
-		if url[i] == '@' && startsWithHost(url[i+1:]) {
+		switch {
+		case url[i] == '@' && startsWithHost(url[i+1:], inPath):
 			end = i + 1
-		}
-		if end > 0 && strings.IndexByte(endsAuthority, url[i]) >= 0 {
-			break
+		case strings.IndexByte(endsAuthority, url[i]) >= 0:
+			if end > 0 {
+				return end
+			}
+			inPath = true
 		}
 	}
 	return end
 }
 
-// startsWithHost reports whether a text begins with a domain, an IPv4 address or an image with a digest. A version such as
-// that in "localhost:4873/ui@1.2.3" is none of these.
-func startsWithHost(text string) bool {
+// startsWithHost reports whether the text after an "@" begins with a dotted host, or with an image that has a digest. In
+// what looks like a path, an "@" more often precedes a version or a scope, as in "localhost:4873/@acme/ui@1.2.3".
+func startsWithHost(text string, inPath bool) bool {
 	host, rest := cutName(text)
-	if _, err := netip.ParseAddr(host); err == nil || strings.Contains(rest, digestMarker) {
-		return true
+	if inPath {
+		return strings.Contains(host, ".") && !isVersion(host)
 	}
-	dot := strings.LastIndexByte(host, '.')
-	return dot > 0 && !unicode.IsDigit(rune(host[dot+1]))
+	return strings.Contains(host, ".") || strings.Contains(rest, digestMarker)
+}
+
+// isVersion reports whether a dotted name starts like "1.2", "v1.2" or "1.x", and is not an IPv4 address.
+func isVersion(name string) bool {
+	major, rest, _ := strings.Cut(strings.TrimPrefix(name, "v"), ".")
+	_, err := netip.ParseAddr(name)
+	return err != nil && strings.Trim(major, digits) == "" && (rest == "x" || strings.IndexAny(rest, digits) == 0)
 }
 
 // endsLink reports whether a character belongs to the text around a link, and not to the name of a user.
