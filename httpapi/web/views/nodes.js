@@ -66,8 +66,8 @@ const card = (node) => el('li', { class: 'card node', id: `node-${node.id}` },
   node.warning && el('small', { class: 'warn' }, node.warning),
   node.httpAddress && api.needsReload(node.httpAddress) && el('small', {}, reloadAdvice(), ' to let it fail over to this node.'))
 
-/** @param {Member} node */
-const isFull = ({ stateBytes = 0, stateLimit = Infinity }) => stateBytes >= stateLimit
+/** A node that is behind will get the state of the leader. @param {Member} node */
+const isFull = ({ stateBytes = 0, stateLimit = Infinity }) => Math.max(stateBytes, store.nodes.find(leads)?.stateBytes ?? 0) >= stateLimit
 
 /** Says what the cluster can do now. */
 function outlook() {
