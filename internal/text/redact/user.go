@@ -99,11 +99,14 @@ func startsWithHost(text string, inPath bool) bool {
 	return strings.Contains(host, ".") || strings.Contains(rest, digestMarker)
 }
 
-// isVersion reports whether a dotted name starts like "1.2", "v1.2" or "1.x", and is not an IPv4 address.
+// isVersion reports whether a dotted name ends like "1.2.3", "release-1.0.post1" or "1.x". Neither a public domain nor an
+// IPv4 address counts.
 func isVersion(name string) bool {
-	major, rest, _ := strings.Cut(strings.TrimPrefix(name, "v"), ".")
-	_, err := netip.ParseAddr(name)
-	return err != nil && strings.Trim(major, digits) == "" && (rest == "x" || strings.IndexAny(rest, digits) == 0)
+	if _, err := netip.ParseAddr(name); err == nil {
+		return false
+	}
+	last := name[strings.LastIndexByte(name, '.')+1:]
+	return last == "x" || strings.ContainsAny(last, digits)
 }
 
 // endsLink reports whether a character belongs to the text around a link, and not to the name of a user.
