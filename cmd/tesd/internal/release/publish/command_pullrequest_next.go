@@ -27,12 +27,7 @@ func (p *proposer) propose(ctx context.Context) (url string, err error) {
 	if base, err := p.branch.fetch(ctx); err != nil {
 		return "", err
 	} else if base.Tip != p.head {
-		behind := fmt.Sprintf("HEAD is not the tip of %s at %s, so the release pull request is left to the job of that commit", p.branches.Base, p.Repo.RemoteName())
-		if err := p.branch.checkTipStartsJob(ctx, behind); err != nil {
-			return "", err
-		}
-		p.Logf("%s", behind)
-		return "", nil
+		return "", p.leaveProposalToTip(ctx)
 	}
 	old, err := p.Repo.ReadRemote(ctx, p.branches.Head)
 	if err != nil {
@@ -60,6 +55,20 @@ func (p *proposer) propose(ctx context.Context) (url string, err error) {
 		}
 	}
 	return p.savePullRequest(ctx, open, next, p.Repo.Tree(ctx, commit) == p.Repo.Tree(ctx, p.head))
+}
+
+// leaveProposalToTip returns an error unless the job of the branch's tip will propose what this run was asked to.
+func (p *proposer) leaveProposalToTip(ctx context.Context) error {
+	behind := fmt.Sprintf("HEAD is not the tip of %s at %s", p.branches.Base, p.Repo.RemoteName())
+	if len(p.options.Args) > 0 {
+		return plan.Conflictf("%s, and the job of that commit does not know the arguments.\nPull or push, and run the command again.", behind)
+	}
+	behind += ", so the release pull request is left to the job of that commit"
+	if err := p.branch.checkTipStartsJob(ctx, behind); err != nil {
+		return err
+	}
+	p.Logf("%s", behind)
+	return nil
 }
 
 // isEdited reports whether the tip of the release branch has other files than tesd has written. An update would
