@@ -139,7 +139,7 @@ func newCollector(s *Server) collector {
 		age:       byRegistry("oldest_open_reservation_age_seconds", "Age of the oldest open reservation; 0 if there is none."),
 		tolerance: prometheus.NewDesc("tesd_failure_tolerance", "How many more voters may fail before writes stop; only at the leader.", nil, nil),
 		tokenExpiry: prometheus.NewDesc("tesd_token_expires_timestamp_seconds",
-			"When the next token or trust expires that was made for a week or more; absent if there is none.", nil, nil),
+			"When the next token expires that was made for a week or more; absent if there is none.", nil, nil),
 	}
 	add := func(kind prometheus.ValueType, name, help string, value func(*moment) float64) {
 		c.readings = append(c.readings, reading{prometheus.NewDesc("tesd_"+name, help, nil, nil), kind, value})
