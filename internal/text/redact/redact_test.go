@@ -63,6 +63,7 @@ func TestURLs(t *testing.T) {
 		"docker://bot:SECRET@h.example/app@sha256:abc":             "docker://h.example/app@sha256:abc",
 
 		"https://ada@example.com:2024/SECRET@10.0.0.1.example": "https://10.0.0.1.example",
+		"https://bot:2024/SECRET@db.k8s":                       "https://db.k8s",
 		"https://ci.bot:7|SECRET@db.1":                         "https://db.1",
 		"https://bot:2024/SECRET@163.example":                  "https://163.example",
 		"https://h.example/?a=b;key=SECRET&page=2":             "https://h.example/?a=b;key=&page=2",

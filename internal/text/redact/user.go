@@ -99,14 +99,14 @@ func startsWithHost(text string, inPath bool) bool {
 	return strings.Contains(host, ".") || strings.Contains(rest, digestMarker)
 }
 
-// isVersion reports whether a dotted name ends like "1.2.3", "release-1.0.post1" or "1.x". Neither a public domain nor an
-// IPv4 address counts.
+// isVersion reports whether a dotted name is like "1.2.3", "release-1.0.post1" or "1.x". An IPv4 address does not count.
 func isVersion(name string) bool {
 	if _, err := netip.ParseAddr(name); err == nil {
 		return false
 	}
-	last := name[strings.LastIndexByte(name, '.')+1:]
-	return last == "x" || strings.ContainsAny(last, digits)
+	dot := strings.LastIndexByte(name, '.')
+	start, last := name[:dot], name[dot+1:]
+	return strings.ContainsAny(start, digits) && (last == "x" || strings.ContainsAny(last, digits))
 }
 
 // endsLink reports whether a character belongs to the text around a link, and not to the name of a user.
