@@ -53,7 +53,7 @@ func releasesWarning(members []cluster.Member) string {
 	return "The nodes run different releases: " + strings.Join(phrases, ", ") + ". Finish the upgrade."
 }
 
-// tokensWarning warns of the tokens and trusts that expire within tokenNotice.
+// tokensWarning warns of the tokens that expire within tokenNotice.
 func tokensWarning(view fsm.View, now time.Time, named bool) string {
 	var phrases []string
 	for _, g := range expiringGrants(view, now) {
@@ -70,7 +70,7 @@ func tokensWarning(view fsm.View, now time.Time, named bool) string {
 	return "Tokens expire soon: " + strings.Join(phrases, ", ") + ". Replace each of them, and then revoke it."
 }
 
-// expiringGrants returns the tokens and trusts that will expire and were made for at least tokenNotice, the next one first.
+// expiringGrants returns the tokens that will expire and were made for at least tokenNotice, the next one first.
 func expiringGrants(view fsm.View, now time.Time) []*fsm.Grant {
 	var grants []*fsm.Grant
 	for _, g := range view.Grants() {
