@@ -233,9 +233,8 @@ func (w *watcher) keep(s historycheck.Step) {
 	w.stream.Steps = append(w.stream.Steps, s)
 	switch s.Kind {
 	case historycheck.Connect:
-		if w.placed = !s.Now; w.placed {
-			w.position = s.Since
-		}
+		// The position of the last connection must not survive, because that connection may have begun in the future.
+		w.placed, w.position = !s.Now, s.Since
 		w.count("watches", 1)
 	case historycheck.Hello:
 		if !w.placed {
