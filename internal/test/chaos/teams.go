@@ -23,6 +23,12 @@ type team struct {
 	rng      *rand.Rand
 	registry string
 	bumps    []keyedBump // that were acknowledged
+	revision uint64      // of the latest acknowledged write
+	unknown  int         // how many attempts have had an unknown outcome
+
+	// doubtful counts the refused keys that may still be applied. A delayed attempt with a key that another team has
+	// taken succeeds if it arrives after the upgrade has given each registry its own keys.
+	doubtful uint64
 }
 
 type keyedBump struct {
@@ -57,6 +63,7 @@ func (t *team) work(ctx context.Context) error {
 	if _, err := t.send("create "+t.registry, fsm.Put{Entity: counter}); err != nil {
 		return err
 	}
+	t.revision = 1
 	const maxBumps = 2000
 	for n := 1; n <= maxBumps && ctx.Err() == nil; n++ {
 		if err := t.bump(fmt.Sprint("run ", n)); err != nil {
@@ -84,18 +91,24 @@ func (t *team) bump(key string) error {
 	isolated := slices.ContainsFunc(t.Nodes, func(n *clustertest.Node) bool {
 		return n.Running() && n.Current().View().Level() >= scopedKeysLevel
 	})
+	unknownBefore := t.unknown
 	result, err := t.send(key, teamBump())
-	want := uint64(len(t.bumps)) + 2 // revision 1 has created the counter
+	want := t.revision + 1
 	switch {
 	case err != nil:
 		return err
-	case result.Refusal == nil && result.Revision == want:
-		t.bumps = append(t.bumps, keyedBump{key, want})
+	case result.Refusal == nil && want <= result.Revision && result.Revision <= want+t.doubtful:
+		t.doubtful -= result.Revision - want
+		t.revision = result.Revision
+		t.bumps = append(t.bumps, keyedBump{key, result.Revision})
 		t.count("keys of teams", 1)
 		return nil
 	case result.Refusal == nil:
 		return fmt.Errorf("the key %q has revision %d, want %d", key, result.Revision, want)
 	case result.Refusal.Code == fsm.CodeKeyReused && !isolated:
+		if t.unknown > unknownBefore {
+			t.doubtful++
+		}
 		t.count("keys taken by another team", 1)
 		return nil
 	}
@@ -121,7 +134,9 @@ func (t *team) submit(command fsm.Command) (fsm.Result, error) {
 		ctx, cancel := context.WithTimeout(context.Background(), upTo(t.rng, 10*t.unit))
 		result, err := t.node(t.Nodes[t.rng.IntN(len(t.Nodes))]).Propose(ctx, command)
 		cancel()
-		if !unavailable(err) && !errors.Is(err, cluster.ErrUnknownOutcome) {
+		if errors.Is(err, cluster.ErrUnknownOutcome) {
+			t.unknown++
+		} else if !unavailable(err) {
 			return result, err
 		}
 	}
