@@ -328,7 +328,8 @@ func (e *Error) settles() bool {
 	case http.StatusNotFound:
 		return e.Code != CodeNotFound
 	case http.StatusConflict, http.StatusPreconditionFailed, http.StatusUnprocessableEntity:
-		return e.Code != CodeRegistryFrozen // which is not stored, so a delayed attempt can still succeed
+		// These refusals are not stored, and their cause can end, so a delayed attempt can still succeed.
+		return !slices.Contains([]Code{CodeRegistryFrozen, CodeBranchBusy, CodeOtherRepository}, e.Code)
 	}
 	return false
 }

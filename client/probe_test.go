@@ -54,7 +54,9 @@ func TestStalledEndpoint(t *testing.T) {
 		{"the others are down", small, far, dead, "n1", long, nil},
 		{"the others are not tesd", small, far, stranger(200, ""), "n1", long, nil},
 		{"stored refusal", small, hang, conflict, "n1 n2", short, client.ErrConflict},
-		{"refusal that is not stored", small, hang, refuse(409, client.CodeRegistryFrozen, client.OutcomeRejected), "n1 n2", short, client.ErrUnknownOutcome},
+		{"busy branch", small, hang, refuse(409, client.CodeBranchBusy, client.OutcomeRejected), "n1 n2", short, client.ErrUnknownOutcome},
+		{"other repository", small, hang, refuse(409, client.CodeOtherRepository, client.OutcomeRejected), "n1 n2", short, client.ErrUnknownOutcome},
+		{"frozen registry", small, hang, refuse(409, client.CodeRegistryFrozen, client.OutcomeRejected), "n1 n2", short, client.ErrUnknownOutcome},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
