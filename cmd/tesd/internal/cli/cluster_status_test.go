@@ -30,3 +30,19 @@ func TestStateUse(t *testing.T) {
 		}
 	}
 }
+
+// TestDiagnosisOfMixedReleases asks a node of 0.5.0, which has no warnings about the cluster, and a node of this release.
+func TestDiagnosisOfMixedReleases(t *testing.T) {
+	report := func(node string, stateBytes int64, warnings ...string) *client.ClusterStatus {
+		return &client.ClusterStatus{ClusterID: "c", Node: node, Leader: "old", Term: 2, Warnings: warnings, Nodes: []client.NodeStatus{
+			{ID: "old", Voter: true, Reachable: true, Role: new("leader")},
+			{ID: "new", Voter: true, Reachable: true, Role: new("follower"), StateBytes: stateBytes},
+		}}
+	}
+	older, newer := report("old", 0), report("new", 100, "The nodes run different releases.")
+	for _, reports := range [][]*client.ClusterStatus{{older, newer}, {newer, older}} {
+		if d := newDiagnosis(reports); len(d.Warnings) != 1 {
+			t.Errorf("if %s is asked first, the warnings are %q, want that of the newer node", reports[0].Node, d.Warnings)
+		}
+	}
+}
