@@ -278,7 +278,7 @@ func (r *releaser) manualEnd(verb, flags string) string {
 	return fmt.Sprintf("tesd %s %d%s%s --reservation-id %s", verb, r.spec.Reserved.Reservation, flags, r.target(), r.spec.Reserved.TransactionID)
 }
 
-// explainCommit prints how to finish a release whose commit failed with err, and returns err.
+// explainCommit prints how to finish a release whose commit failed with err, and returns the error of the command.
 func (r *releaser) explainCommit(err error) error {
 	finish := r.manualEnd("commit", "")
 	if errors.Is(err, client.ErrConflict) || errors.Is(err, client.ErrNotFound) { // it was freed, or lost in a restore
@@ -287,6 +287,10 @@ func (r *releaser) explainCommit(err error) error {
 	r.Tell("tesd: %s is published but not current. To finish the release: %s\n", r.version(), finish)
 	if r.contents != nil {
 		r.Tell("tesd: then store its contents: %s\n", r.manualContents(r.spec.Change.EntityID, r.version()))
+	}
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Outcome == client.OutcomeUnknown {
+		// The usual advice is to repeat the command with the commit's idempotency key, which would start another release.
+		return NewError(ExitUnknown, "the commit may have been applied: "+reasonOf(e))
 	}
 	return err
 }
