@@ -229,6 +229,9 @@ func (s *stamper) stampFile(ctx context.Context, edit *manifest.Edit, sites []*s
 		} else if found != p.found[1].Text && hasDigest(groups[1]) {
 			s.note("warning: %s: the digest decides which image runs, and it is not that of %s %s. Update the digest, or remove it.",
 				p.position(), p.entity.ID, p.want)
+		} else if found != p.found[1].Text && digestSuffix.MatchString(p.found[1].Text) {
+			s.note("warning: %s: the image's digest was part of the pattern's group, so it is replaced too. Add the digest of %s %s if you need one.",
+				p.position(), p.entity.ID, p.want)
 		}
 	}
 	edit.New = f.Raw
