@@ -69,11 +69,14 @@ func (s *Server) sharesWith(ctx context.Context, origin string) bool {
 	if slices.Contains(s.origins.allowed, origin) {
 		return true
 	}
-	origin = strings.Replace(origin, "//localhost:", "//127.0.0.1:", 1) // browsers send what the user typed
+	numeric := strings.Replace(origin, "//localhost:", "//127.0.0.1:", 1) // browsers send what the user typed
 	o := &s.origins
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	known := func() bool { return slices.Contains(slices.Collect(maps.Values(o.nodes)), origin) }
+	known := func() bool {
+		nodes := slices.Collect(maps.Values(o.nodes))
+		return slices.Contains(nodes, origin) || slices.Contains(nodes, numeric)
+	}
 	if !known() && time.Since(o.asked) > originsKeep {
 		o.learn(s.node.Members(context.WithoutCancel(ctx))) // others need the result, too
 	}

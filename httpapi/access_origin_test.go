@@ -18,6 +18,7 @@ func TestPagesOfOtherServers(t *testing.T) {
 		{ID: "n2", Status: &cluster.Status{HTTPAddress: "https://n2.example"}},
 		{ID: "n3", Status: &cluster.Status{HTTPAddress: "127.0.0.1:8003"}},
 		{ID: "n4"},
+		{ID: "n5", Status: &cluster.Status{HTTPAddress: "http://localhost:8005"}},
 	}
 	h := startWith(t, node, func(cfg *httpapi.Config) { cfg.AllowedOrigins = []string{"https://CI.example:443"} })
 	h.http = http.DefaultClient // the OpenAPI document leaves out what is between browsers and servers
@@ -27,6 +28,7 @@ func TestPagesOfOtherServers(t *testing.T) {
 		"https://ci.example":    true,
 		"http://localhost:8003": true,
 		"http://localhost:8004": false,
+		"http://localhost:8005": true,
 		"http://n2.example":     false,
 		"https://evil.example":  false,
 		"null":                  false,
