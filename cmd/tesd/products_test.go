@@ -61,20 +61,25 @@ func (s productSession) run(lines ...string) (output string) {
 
 // proxy returns an endpoint that refuses the writes for which refuses returns true.
 func (s productSession) proxy(refuses func(*http.Request) bool) string {
+	return s.failingProxy(client.OutcomeRejected, refuses)
+}
+
+// failingProxy returns an endpoint at which the writes for which fails returns true end with the given outcome.
+func (s productSession) failingProxy(outcome client.Outcome, fails func(*http.Request) bool) string {
 	target, err := url.Parse(s.URL)
 	if err != nil {
 		s.Fatal(err)
 	}
 	forward := httputil.NewSingleHostReverseProxy(target)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodGet || !refuses(r) {
+		if r.Method == http.MethodGet || !fails(r) {
 			forward.ServeHTTP(w, r)
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Tes-Request-Id", "1")
 		w.WriteHeader(http.StatusForbidden)
-		fmt.Fprint(w, `{"error": {"code": "FORBIDDEN", "message": "interrupted", "outcome": "rejected"}}`)
+		fmt.Fprintf(w, `{"error": {"code": "FORBIDDEN", "message": "interrupted", "outcome": %q}}`, outcome)
 	}))
 	s.Cleanup(proxy.Close)
 	return proxy.URL
@@ -93,6 +98,27 @@ func (s productSession) ledger(id string) (lines []string) {
 		lines = append(lines, line)
 	}
 	return lines
+}
+
+// TestReleaseWithUnknownOutcome fails the writes that follow the command. Repeating the release with the idempotency key
+// of such a write would publish another version.
+func TestReleaseWithUnknownOutcome(t *testing.T) {
+	t.Parallel()
+	for route, advice := range map[string]string{
+		"/commit":   "To finish the release: tesd commit",
+		"/describe": "To store them: tesd record shop 1.1.0",
+	} {
+		s := newProductSession(t, `[{id: shop, currentVersion: "1.0.0"}, {id: db, currentVersion: "1.0.0"}]`)
+		endpoint := s.failingProxy(client.OutcomeUnknown, func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, route) })
+		file := filepath.Join(t.TempDir(), "contents")
+		if err := os.WriteFile(file, []byte("db@1.0.0\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		code, _, stderr := s.try(endpoint, "", "release minor shop --ref c110 --contents "+file+" -- go version")
+		if code != cli.ExitUnknown || !strings.Contains(stderr, advice) || strings.Contains(stderr, "--idempotency-key") {
+			t.Errorf("%s: the exit code is %d, want %d with the advice %q and no key:\n%s", route, code, cli.ExitUnknown, advice, stderr)
+		}
+	}
 }
 
 // TestFromEntityAfterEveryStep interrupts a rename before each of its writes, and runs it again.

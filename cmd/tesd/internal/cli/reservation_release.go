@@ -180,7 +180,7 @@ func (r *releaser) storeContents(ctx context.Context, c *client.Client, id, vers
 	if err != nil && !errors.Is(err, client.ErrConflict) {
 		r.Tell("tesd: %s %s is released, but may lack its contents. To store them: %s\n", id, version, r.manualContents(id, version))
 	}
-	return err
+	return withoutKeyAdvice("the write of the contents", err)
 }
 
 // manualContents returns the command line that stores the contents afterwards.
@@ -288,9 +288,14 @@ func (r *releaser) explainCommit(err error) error {
 	if r.contents != nil {
 		r.Tell("tesd: then store its contents: %s\n", r.manualContents(r.spec.Change.EntityID, r.version()))
 	}
+	return withoutKeyAdvice("the commit", err)
+}
+
+// withoutKeyAdvice returns the error of a write that follows the command. The usual advice for an unknown outcome is to
+// repeat the command with the write's idempotency key, but that would start another release.
+func withoutKeyAdvice(write string, err error) error {
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Outcome == client.OutcomeUnknown {
-		// The usual advice is to repeat the command with the commit's idempotency key, which would start another release.
-		return NewError(ExitUnknown, "the commit may have been applied: "+reasonOf(e))
+		return NewError(ExitUnknown, write+" may have been applied: "+reasonOf(e))
 	}
 	return err
 }
