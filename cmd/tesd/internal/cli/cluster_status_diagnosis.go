@@ -101,7 +101,7 @@ func (r *Remote) frozenRegistries(ctx context.Context) (ids []string) {
 // newDiagnosis merges reports. Those from the first release have neither a node id nor problems.
 func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	best := slices.MaxFunc(reports, func(a, b *client.ClusterStatus) int {
-		return cmp.Or(cmp.Compare(knowledge(a), knowledge(b)), cmp.Compare(a.Term, b.Term), cmp.Compare(detail(a), detail(b)))
+		return cmp.Or(cmp.Compare(knowledge(a), knowledge(b)), cmp.Compare(a.Term, b.Term), cmp.Compare(generation(a), generation(b)))
 	})
 	d := &diagnosis{ClusterStatus: best, Problems: []string{}}
 	if best.ClusterID == "" {
@@ -223,9 +223,9 @@ func knowledge(s *client.ClusterStatus) (points int) {
 	return points
 }
 
-// detail is 1 for a report of release 0.6.0 or later, and 0 for an older one. Older reports lack the size of the state and
+// generation is 1 for a report of release 0.6.0 or later, and 0 for an older one. Older reports lack the size of the state and
 // the warnings about the cluster.
-func detail(s *client.ClusterStatus) int {
+func generation(s *client.ClusterStatus) int {
 	if slices.ContainsFunc(s.Nodes, func(n client.NodeStatus) bool { return n.StateBytes > 0 }) {
 		return 1
 	}
