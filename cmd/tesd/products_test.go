@@ -114,9 +114,16 @@ func TestReleaseWithUnknownOutcome(t *testing.T) {
 		if err := os.WriteFile(file, []byte("db@1.0.0\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		code, _, stderr := s.try(endpoint, "", "release minor shop --ref c110 --contents "+file+" -- go version")
+		release := "release minor shop --idempotency-key job --ref c110 --contents " + file + " -- go version"
+		code, _, stderr := s.try(endpoint, "", release)
 		if code != cli.ExitUnknown || !strings.Contains(stderr, advice) || strings.Contains(stderr, "--idempotency-key") {
 			t.Errorf("%s: the exit code is %d, want %d with the advice %q and no key:\n%s", route, code, cli.ExitUnknown, advice, stderr)
+		}
+
+		// A rerun of a finished release skips the command, but repeats the writes.
+		s.run(release)
+		if code, _, stderr := s.try(endpoint, "", release); code != cli.ExitUnknown || strings.Contains(stderr, "--idempotency-key") {
+			t.Errorf("%s: the exit code of a rerun is %d, want %d and no key:\n%s", route, code, cli.ExitUnknown, stderr)
 		}
 	}
 }

@@ -224,6 +224,8 @@ func (r *releaser) release(ctx context.Context) error {
 			return r.explainCommit(failed.Err)
 		}
 		return NewJobError(JobExitCode(failed.Err), fmt.Sprintf("%s: %v\n%s", r.command.Args[0], failed.Err, r.advice(failed)))
+	} else if ok { // an earlier run has committed the version, so the command was skipped
+		return withoutKeyAdvice("the commit", failed.Err)
 	} else if err != nil {
 		return err
 	}
