@@ -11,7 +11,7 @@ import (
 )
 
 // Merge updates a registry file with the packages found in a checkout, and changes only what differs. The notes name
-// entities and dependencies that the checkout no longer has. Only files that isScanned reports are removed.
+// entities, dependencies and files that the scan did not find. Only files that isScanned reports are removed.
 func Merge(text []byte, found []fsm.Entity, isScanned func(id string, f fsm.File) bool) (updated []byte, notes []string, err error) {
 	var f file
 	old, report := f.registry(text)
@@ -70,6 +70,13 @@ func Merge(text []byte, found []fsm.Entity, isScanned func(id string, f fsm.File
 			func(a, b fsm.File) bool { return a.Path == b.Path && a.Pattern == b.Pattern },
 			func(f fsm.File) bool { return isScanned(e.ID, f) },
 			func(f fsm.File) any { return scannedFile{f.Path, f.Pattern, f.Required} })
+		for _, f := range was.Files {
+			samePath := func(other fsm.File) bool { return other.Path == f.Path }
+			if isScanned(e.ID, f) && !slices.ContainsFunc(e.Files, samePath) {
+				notes = append(notes, fmt.Sprintf("%s has lost the pattern `%s` for %s; if you added it, restore it with a description",
+					e.ID, f.Pattern, f.Path))
+			}
+		}
 		needs := updateList(node, "dependsOn", was.DependsOn, e.DependsOn,
 			func(a, b fsm.Dependency) bool { return a.ID == b.ID }, func(fsm.Dependency) bool { return false },
 			func(d fsm.Dependency) any { return d })

@@ -33,8 +33,9 @@ tesd.yaml applies only to plan and publish. To keep "tesd bump" from moving depe
 "dependsOn" from the result.
 
 With --update, the result is merged into FILE. That keeps ids, schemes, comments, other entities and
-fields, and the "files" that are not manifests or have a description. It deletes nothing from
-"dependsOn", but the range in a manifest decides "from".`,
+fields. A pattern in "files" can be removed if it points into a manifest or looks like a result of a
+scan, unless it has a description. Nothing is deleted from "dependsOn", but the range in a manifest
+decides "from".`,
 		Example: `  tesd scan > registry.json
   tesd scan | tesd apply -
   tesd scan --update registry.json`,
