@@ -37,6 +37,7 @@ func restoredDir(t *testing.T) string {
 
 // TestLostSnapshotIsReplaced removes the snapshots of a running node, which must be able to start again.
 func TestLostSnapshotIsReplaced(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		electionTimeout time.Duration
 		stopsAtOnce     bool
@@ -121,6 +122,7 @@ func TestLostSnapshotIsDisplaced(t *testing.T) {
 
 // TestRestoredNodeNeedsItsSnapshot checks that a restored node never starts an empty cluster, or that of another backup.
 func TestRestoredNodeNeedsItsSnapshot(t *testing.T) {
+	t.Parallel()
 	for cause, isReplaced := range map[string]bool{"the restored state is missing": false, "its snapshot belongs to cluster": true} {
 		t.Run(cause, func(t *testing.T) {
 			t.Parallel()
@@ -148,6 +150,7 @@ func TestRestoredNodeNeedsItsSnapshot(t *testing.T) {
 
 // TestDamagedSnapshotIsReplaced changes one bit of the only snapshot of a running node, which must be able to start again.
 func TestDamagedSnapshotIsReplaced(t *testing.T) {
+	t.Parallel()
 	for name, beforeStop := range map[string]func(t *testing.T, n *cluster.Node, replaced func() bool){
 		"before the node stops": func(*testing.T, *cluster.Node, func() bool) {},
 		"after a failed read": func(t *testing.T, n *cluster.Node, replaced func() bool) {

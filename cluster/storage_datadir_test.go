@@ -20,6 +20,7 @@ import (
 // TestOnlyMemberLosesItsData takes the log away from a node in several ways. The node must refuse writes, and keep its
 // state readable until it is stopped.
 func TestOnlyMemberLosesItsData(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS == "windows" {
 		t.Skip("an open file cannot be removed")
 	}

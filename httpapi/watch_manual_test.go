@@ -142,6 +142,7 @@ func everyMessage(t *testing.T) (all []message) {
 }
 
 func TestManualListsFieldsOfMessages(t *testing.T) {
+	t.Parallel()
 	byType := make(map[string][]message)
 	for _, m := range everyMessage(t) {
 		byType[m.kind()] = append(byType[m.kind()], m)
@@ -299,6 +300,7 @@ func wantSameKeys[A, B any](t *testing.T, documented map[string]A, tested map[st
 }
 
 func TestManualListsCloseCodes(t *testing.T) {
+	t.Parallel()
 	failCheck := func(name string) func(*harness, *socket) {
 		return func(h *harness, _ *socket) {
 			h.node.set(func() { h.node.checks = []cluster.Check{{Name: name, Detail: "for this test"}} })

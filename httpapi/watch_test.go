@@ -463,6 +463,7 @@ func TestSlowWatcher(t *testing.T) {
 
 // TestDrainOfWatchers checks that all connections end when the server stops.
 func TestDrainOfWatchers(t *testing.T) {
+	t.Parallel()
 	h := start(t)
 	s, _ := h.dial("")
 	stream, err := http.Get(h.url + "/version/events")

@@ -100,6 +100,7 @@ func start(dir string) (fsm.View, error) {
 }
 
 func TestDirectoryIsLocked(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	storage, _ := mustOpen(t, dir)
 	defer storage.Close()
