@@ -11,7 +11,7 @@ import (
 )
 
 // Merge updates a registry file with the packages found in a checkout, and changes only what differs. The notes name
-// entities, dependencies and files that the scan did not find. Only files that isScanned reports are removed.
+// entities, dependencies and patterns that the scan did not find. Only files that isScanned reports are removed.
 func Merge(text []byte, found []fsm.Entity, isScanned func(id string, f fsm.File) bool) (updated []byte, notes []string, err error) {
 	var f file
 	old, report := f.registry(text)
@@ -66,18 +66,15 @@ func Merge(text []byte, found []fsm.Entity, isScanned func(id string, f fsm.File
 		} else if was.Group != nil && *was.Group != "" && e.Group == nil {
 			notes = append(notes, e.ID+` has a group only here; set it to "" unless you added it`)
 		}
-		files := updateList(node, "files", was.Files, e.Files,
+		files, removed := updateList(node, "files", was.Files, e.Files,
 			func(a, b fsm.File) bool { return a.Path == b.Path && a.Pattern == b.Pattern },
 			func(f fsm.File) bool { return isScanned(e.ID, f) },
 			func(f fsm.File) any { return scannedFile{f.Path, f.Pattern, f.Required} })
-		for _, f := range was.Files {
-			samePath := func(other fsm.File) bool { return other.Path == f.Path }
-			if isScanned(e.ID, f) && !slices.ContainsFunc(e.Files, samePath) {
-				notes = append(notes, fmt.Sprintf("%s has lost the pattern `%s` for %s; if you added it, restore it with a description",
-					e.ID, f.Pattern, f.Path))
-			}
+		for _, f := range removed {
+			notes = append(notes, fmt.Sprintf("%s no longer has the pattern `%s` for %s; if you wrote it by hand, restore it with a description",
+				e.ID, f.Pattern, f.Path))
 		}
-		needs := updateList(node, "dependsOn", was.DependsOn, e.DependsOn,
+		needs, _ := updateList(node, "dependsOn", was.DependsOn, e.DependsOn,
 			func(a, b fsm.Dependency) bool { return a.ID == b.ID }, func(fsm.Dependency) bool { return false },
 			func(d fsm.Dependency) any { return d })
 		for i, d := range was.DependsOn {
@@ -107,16 +104,17 @@ func Merge(text []byte, found []fsm.Entity, isScanned func(id string, f fsm.File
 }
 
 // updateList adds the new elements to a list of an entity, and removes those of ours that were not found again. It
-// reports whether the list changed.
-func updateList[T any](entity *yaml.Node, name string, old, found []T, same func(a, b T) bool, ours func(T) bool, write func(T) any) bool {
+// reports whether the list changed, and returns the removed elements.
+func updateList[T any](entity *yaml.Node, name string, old, found []T,
+	same func(a, b T) bool, ours func(T) bool, write func(T) any) (changed bool, removed []T) {
 	has := func(all []T, one T) bool {
 		return slices.ContainsFunc(all, func(other T) bool { return same(one, other) })
 	}
 	list := member(entity, name)
-	changed := false
 	for i, one := range slices.Backward(old) {
 		if ours(one) && !has(found, one) {
 			list.Content = slices.Delete(list.Content, i, i+1)
+			removed = append(removed, one)
 			changed = true
 		}
 	}
@@ -131,7 +129,7 @@ func updateList[T any](entity *yaml.Node, name string, old, found []T, same func
 		list.Content = append(list.Content, newNode(write(one), 0))
 		changed = true
 	}
-	return changed
+	return changed, removed
 }
 
 // member returns a value of an object, or nil if there is none.
