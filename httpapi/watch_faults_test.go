@@ -60,7 +60,6 @@ func (h *harness) connections() int {
 
 // TestStuckWatchersDoNotHoldTheShutdown checks that the server stops although clients read nothing.
 func TestStuckWatchersDoNotHoldTheShutdown(t *testing.T) {
-	t.Parallel()
 	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.Patience = time.Minute })
 	h.migrate("", example())
 	for range 5 {
