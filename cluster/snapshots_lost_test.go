@@ -14,6 +14,7 @@ import (
 
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // restoredDir returns a new data directory whose whole state is in a snapshot. api:a is at 1.0.1 there.
@@ -196,6 +197,7 @@ func TestDamagedSnapshotIsReplaced(t *testing.T) {
 
 // TestSnapshotIsCheckedHourly changes one bit of the snapshot of a node that nobody reads, stops or calls.
 func TestSnapshotIsCheckedHourly(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	dir := restoredDir(t)
 	pattern := filepath.Join(dir, "snapshots", "*[0-9]", "state.bin")

@@ -23,8 +23,9 @@ func TestGuideToGoClient(t *testing.T) {
 	r.follow(page)
 }
 
-// TestGuideToProducts runs the commands of the guide, and in the long run also its lines of Go.
+// TestGuideToProducts runs the commands of the guide and its lines of Go.
 func TestGuideToProducts(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	testenv.Need(t, "curl", "jq")
 	r := newRunner(t)
@@ -33,10 +34,7 @@ func TestGuideToProducts(t *testing.T) {
 	r.write("shop.yaml", codeBlocks(page, "yaml")[0])
 	r.follow(page)
 	r.want(r.shell("tesd diff shop@4.1.0 shop@4.2.0 --registry example-shop"), 0, "3 entities differ in the recorded contents")
-	t.Run("Go", func(t *testing.T) {
-		testenv.SkipUnlessLong(t)
-		(&runner{t: t, dir: r.dir, env: r.env}).checkGoExample(page)
-	})
+	r.checkGoExample(page)
 }
 
 // checkGoExample runs the lines of Go in a page. A comment in them has the output.

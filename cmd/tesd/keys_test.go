@@ -127,6 +127,7 @@ func TestLeakedKey(t *testing.T) {
 
 // TestRefusedCertificate replaces the files of both ports with a certificate from another CA.
 func TestRefusedCertificate(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	dir, other := t.TempDir(), t.TempDir()
 	for _, dir := range []string{dir, other} {

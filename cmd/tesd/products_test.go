@@ -21,6 +21,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/client/clienttest"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/internal/test/testenv"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -130,6 +131,7 @@ func TestReleaseWithUnknownOutcome(t *testing.T) {
 
 // TestFromEntityAfterEveryStep interrupts a rename before each of its writes, and runs it again.
 func TestFromEntityAfterEveryStep(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	for steps := int64(0); ; steps++ {
 		s := newProductSession(t, `[{id: auth, currentVersion: "1.7.0"}, {id: identity, currentVersion: "1.7.0"}, {id: db, currentVersion: "1.0.0"}]`)

@@ -16,6 +16,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 	"github.com/tesd/tesd/client/clienttest"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/internal/test/testenv"
 	"github.com/tesd/tesd/internal/text/textfile"
 )
 
@@ -113,6 +114,7 @@ func checkoutReaders() []reader {
 
 // TestReaders gives each command its files in each form in which people save them. An edited file must keep its form.
 func TestReaders(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	env, variables := newReaderCluster(t)
 	count := 0
@@ -145,6 +147,7 @@ func (r reader) check(t *testing.T, dir string, form savedForm, expand func(stri
 
 // TestReadersOfNode starts a node whose settings, registry, certificates and key are all saved in one form.
 func TestReadersOfNode(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	certs := t.TempDir()
 	tesd(t, nil, "cert", "ca", "--dir", certs)

@@ -96,6 +96,7 @@ func (r *runner) background(cmd *exec.Cmd, ready string) (finish func(code int, 
 
 // TestLatestRecipe has a second release overtake the first just before that writes the tag.
 func TestLatestRecipe(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	testenv.Need(t, "jq")
 	r := newRunner(t)

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 func mustDo(t *testing.T, err error) {
@@ -135,6 +136,7 @@ func TestCommandsRefuseStreams(t *testing.T) {
 }
 
 func TestAdminTokenKeepsPipe(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	dir, data := t.TempDir(), filepath.Join(t.TempDir(), "data")
 	tesd(t, nil, "cert", "ca", "--dir", dir)

@@ -12,11 +12,13 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestRemovedDataDirectories removes the data directory of a member, which must exit. It then shrinks the cluster to one
 // node and removes that node's directory too. The node must still serve a complete backup.
 func TestRemovedDataDirectories(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := newCluster(t)
 	run := func(args ...string) string {
@@ -61,6 +63,7 @@ func TestRemovedDataDirectories(t *testing.T) {
 
 // TestHangups closes the pipe that a node logs to, and sends it SIGHUP.
 func TestHangups(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := e2e.NewOn(t, []*e2e.Host{nil}, binary)
 	seed(t, c)

@@ -18,6 +18,7 @@ func others(c *e2e.Cluster, n *e2e.Node) []*e2e.Node {
 
 // TestKilledAndPausedNodes kills and pauses leaders, and kills all nodes at once, while clients bump.
 func TestKilledAndPausedNodes(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := newCluster(t)
 	l := startLoad(t, c, 12)
