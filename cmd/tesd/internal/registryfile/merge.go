@@ -66,16 +66,17 @@ func Merge(text []byte, found []fsm.Entity, isScanned func(id string, f fsm.File
 		} else if was.Group != nil && *was.Group != "" && e.Group == nil {
 			notes = append(notes, e.ID+` has a group only here; set it to "" unless you added it`)
 		}
-		files, removed := updateList(node, "files", was.Files, e.Files,
-			func(a, b fsm.File) bool { return a.Path == b.Path && a.Pattern == b.Pattern },
-			func(f fsm.File) bool { return isScanned(e.ID, f) },
-			func(f fsm.File) any { return scannedFile{f.Path, f.Pattern, f.Required} })
+		removed := removeFiles(node, was.Files, func(f fsm.File) bool {
+			return isScanned(e.ID, f) && !has(e.Files, f, sameFile)
+		})
 		for _, f := range removed {
 			notes = append(notes, fmt.Sprintf("%s no longer has the pattern `%s` for %s; if you wrote it by hand, restore it with a description",
 				e.ID, f.Pattern, f.Path))
 		}
-		needs, _ := updateList(node, "dependsOn", was.DependsOn, e.DependsOn,
-			func(a, b fsm.Dependency) bool { return a.ID == b.ID }, func(fsm.Dependency) bool { return false },
+		files := addMissing(node, "files", was.Files, e.Files, sameFile,
+			func(f fsm.File) any { return scannedFile{f.Path, f.Pattern, f.Required} })
+		needs := addMissing(node, "dependsOn", was.DependsOn, e.DependsOn,
+			func(a, b fsm.Dependency) bool { return a.ID == b.ID },
 			func(d fsm.Dependency) any { return d })
 		for i, d := range was.DependsOn {
 			known := slices.IndexFunc(e.DependsOn, func(other fsm.Dependency) bool { return other.ID == d.ID })
@@ -86,7 +87,7 @@ func Merge(text []byte, found []fsm.Entity, isScanned func(id string, f fsm.File
 				notes = append(notes, fmt.Sprintf("%s depends on %s only here, and in no manifest; delete this unless you added it", e.ID, d.ID))
 			}
 		}
-		changed = changed || files || needs
+		changed = changed || len(removed) > 0 || files || needs
 	}
 	for i := range old {
 		if !isPackage[old[i].ID] && slices.ContainsFunc(old[i].Files, func(f fsm.File) bool { return isScanned(old[i].ID, f) }) {
@@ -103,23 +104,29 @@ func Merge(text []byte, found []fsm.Entity, isScanned func(id string, f fsm.File
 	return f.format.Encode(updated), notes, err
 }
 
-// updateList adds the new elements to a list of an entity, and removes those of ours that were not found again. It
-// reports whether the list changed, and returns the removed elements.
-func updateList[T any](entity *yaml.Node, name string, old, found []T,
-	same func(a, b T) bool, ours func(T) bool, write func(T) any) (changed bool, removed []T) {
-	has := func(all []T, one T) bool {
-		return slices.ContainsFunc(all, func(other T) bool { return same(one, other) })
-	}
-	list := member(entity, name)
-	for i, one := range slices.Backward(old) {
-		if ours(one) && !has(found, one) {
+func sameFile(a, b fsm.File) bool { return a.Path == b.Path && a.Pattern == b.Pattern }
+
+func has[T any](all []T, one T, same func(a, b T) bool) bool {
+	return slices.ContainsFunc(all, func(other T) bool { return same(one, other) })
+}
+
+// removeFiles removes the stale ones among the files of an entity, and returns them.
+func removeFiles(entity *yaml.Node, files []fsm.File, isStale func(fsm.File) bool) (removed []fsm.File) {
+	list := member(entity, "files")
+	for i, f := range slices.Backward(files) {
+		if isStale(f) {
 			list.Content = slices.Delete(list.Content, i, i+1)
-			removed = append(removed, one)
-			changed = true
+			removed = append(removed, f)
 		}
 	}
+	return removed
+}
+
+// addMissing adds the new elements to a list of an entity, and reports whether there were any.
+func addMissing[T any](entity *yaml.Node, name string, old, found []T, same func(a, b T) bool, write func(T) any) (changed bool) {
+	list := member(entity, name)
 	for _, one := range found {
-		if has(old, one) {
+		if has(old, one, same) {
 			continue
 		}
 		if list == nil {
@@ -129,7 +136,7 @@ func updateList[T any](entity *yaml.Node, name string, old, found []T,
 		list.Content = append(list.Content, newNode(write(one), 0))
 		changed = true
 	}
-	return changed, removed
+	return changed
 }
 
 // member returns a value of an object, or nil if there is none.
