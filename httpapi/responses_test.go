@@ -14,6 +14,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/httpapi"
 )
 
@@ -256,6 +257,33 @@ func TestTelemetry(t *testing.T) {
 	want := []string{"version_bump_success", "version_bump_failed", "version_bump_success"}
 	if !slices.Equal(got, want) {
 		t.Errorf("logged %v, want %v", got, want)
+	}
+}
+
+// TestTelemetryOfRefusedCallers checks that a bump is logged unless its caller may neither read nor bump.
+func TestTelemetryOfRefusedCallers(t *testing.T) {
+	h := start(t)
+	h.allow("root", "", 0, "admin")
+	h.allow("reader", "", 0, "read")
+	h.allow("bumper", "", 0, "bump")
+	h.allow("stranger", "other", 0, "read", "bump")
+	h.change(fsm.RevokeAccess{Name: fsm.Anonymous})
+	for token, want := range map[string][]string{
+		"reader":   {"version_bump_failed"},
+		"bumper":   {"version_bump_success"},
+		"stranger": nil,
+		"unknown":  nil,
+	} {
+		h.post("/version/bump", `{"scope":"patch","entityId":"global:main"}`, "Authorization: Bearer "+token)
+		var got []string
+		for _, line := range h.log.take() {
+			if strings.HasPrefix(line.message, "version_bump_") {
+				got = append(got, line.message)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("the bump of %s logged %v, want %v", token, got, want)
+		}
 	}
 }
 
