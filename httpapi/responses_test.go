@@ -274,7 +274,7 @@ func TestTelemetryOfRefusedCallers(t *testing.T) {
 		"stranger": nil,
 		"unknown":  nil,
 	} {
-		h.post("/version/bump", `{"scope":"patch","entityId":"global:main"}`, "Authorization: Bearer "+token)
+		h.post("/version/bump", `{"scope":"patch","entityId":"global:main"}`, bearer(token))
 		var got []string
 		for _, line := range h.log.take() {
 			if strings.HasPrefix(line.message, "version_bump_") {
