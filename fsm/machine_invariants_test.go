@@ -26,7 +26,7 @@ func CheckInvariants(m *Machine) error {
 		v.check(entry.Number == m.auditLog[0].Number+uint64(i), "the audit log has no gaps", entry)
 	}
 	living := v.keys(m)
-	reservationKeys := 0
+	reservationKeys, unstored := 0, 0
 	for id, r := range m.registries.Scan {
 		v.check(m.names[r.ordinal] == id && r.id == id, "names is by ordinal", id)
 		v.check(r.keys.living == living[r.ordinal], "living counts the keys without a saved result", id)
@@ -35,14 +35,18 @@ func CheckInvariants(m *Machine) error {
 		v.slots(r)
 		v.ledger(m, r)
 		reservationKeys += v.holds(m, r)
+		for _, b := range r.history.Full {
+			unstored += len(b.Data)
+		}
 	}
+	v.check(m.unstored == unstored, "unstored is the data of the full blocks", m.unstored)
 	v.check(reservationKeys == len(m.reservationKeys), "reservationKeys has only keys of reservations", reservationKeys)
 	return errors.Join(v...)
 }
 
 // keys returns how many entries without a saved result each registry has.
 func (v *violations) keys(m *Machine) (living map[uint32]uint64) {
-	living, ofToken := make(map[uint32]uint64), make(map[keyToken]uint64)
+	living, ofToken := make(map[uint32]uint64), make(map[keyToken]keyTally)
 	born := int64(0)
 	for n := m.keys.Oldest(); n < m.keys.End(); n++ {
 		k := m.keys.At(n)
@@ -50,7 +54,8 @@ func (v *violations) keys(m *Machine) (living map[uint32]uint64) {
 		v.check(m.keyNumbers[k.Name] == n && !hasReservation, "a key is in one index", n)
 		v.check(k.Born >= born, "keys are in the order of their birth", n)
 		born = k.Born
-		ofToken[k.Token]++
+		held := ofToken[k.Token]
+		ofToken[k.Token] = keyTally{count: held.count + 1, size: held.size + keySize(&k), newest: k.Born}
 		if k.Saved == nil {
 			living[k.Registry]++
 			r, _ := m.registries.Get(m.names[k.Registry])
@@ -58,8 +63,9 @@ func (v *violations) keys(m *Machine) (living map[uint32]uint64) {
 		}
 	}
 	v.check(uint64(len(m.keyNumbers)) == m.keys.Len(), "keyNumbers has only keys of the log", len(m.keyNumbers))
-	for token, count := range m.keysOf {
-		v.check(count == ofToken[token], "keysOf counts the keys of a token", token)
+	v.check(m.keysOf.Len() == len(ofToken), "keysOf has the tokens that hold keys", m.keysOf.Keys())
+	for token, tally := range m.keysOf.Scan {
+		v.check(tally == ofToken[token], "keysOf counts the keys of a token", token)
 	}
 	return living
 }

@@ -120,7 +120,16 @@ func (m *Machine) tokenOf(c *Command) keyToken {
 	if c.Grant == 0 || !m.has(tokensHaveKeyQuotas) {
 		return 0
 	}
-	return keyToken(c.Grant%math.MaxUint16 + 1)
+	return foldGrant(c.Grant)
+}
+
+func foldGrant(number uint64) keyToken { return keyToken(number%math.MaxUint16 + 1) }
+
+// A keyTally sums up the entries of one token in the log of keys.
+type keyTally struct {
+	count  uint64
+	size   int   // the sum of keySize
+	newest int64 // the birth of the last entry, on the age clock
 }
 
 const noRegistry = ^uint32(0)
@@ -172,7 +181,9 @@ func (m *Machine) makeRoomForKey(c *Command) *Refusal {
 		return refuse(CodeTooMany, "", "", "")
 	}
 	free := m.maxKeys - m.keys.Len()
-	if token := m.tokenOf(c); token != 0 && m.keysOf[token] >= free {
+	token := m.tokenOf(c)
+	held, _ := m.keysOf.Get(token)
+	if token != 0 && held.count >= free {
 		return refuse(CodeTooMany, "", "", "").
 			because("%q has used up its share of idempotency keys; each expires after 24 hours", c.Actor)
 	}
@@ -232,7 +243,8 @@ func (m *Machine) keepKey(name keyName, request [16]byte, c *Command, result *Re
 // addKey appends an entry to the log of keys, and updates what is derived from that log.
 func (m *Machine) addKey(k keyEntry) {
 	m.keyNumbers[k.Name] = m.keys.End()
-	m.keysOf[k.Token]++
+	held, _ := m.keysOf.Get(k.Token)
+	m.keysOf.Set(k.Token, keyTally{count: held.count + 1, size: held.size + keySize(&k), newest: k.Born})
 	m.keys.Append(k)
 	m.sum.Add(hashKey(&k))
 	m.size += keySize(&k)
@@ -257,7 +269,11 @@ func (m *Machine) expireKey() bool {
 	m.sum.Sub(hashKey(&k))
 	m.size -= keySize(&k)
 	delete(m.keyNumbers, k.Name)
-	m.keysOf[k.Token]--
+	if held, _ := m.keysOf.Get(k.Token); held.count > 1 {
+		m.keysOf.Set(k.Token, keyTally{count: held.count - 1, size: held.size - keySize(&k), newest: held.newest})
+	} else {
+		m.keysOf.Delete(k.Token)
+	}
 	m.keys.Pop()
 	return true
 }

@@ -37,8 +37,8 @@ func (DeleteRegistry) execute(d *draft) (Result, *Refusal) {
 	tombstone := newRegistry(r.id, r.ordinal)
 	tombstone.deleted = true
 	tombstone.ledger = newLedger()
-	tombstone.keys = r.keys                       // they expire as usual
-	tombstone.sum, tombstone.size = r.sum, r.size // for rehash to subtract
+	tombstone.keys = r.keys                                                       // they expire as usual
+	tombstone.sum, tombstone.size, tombstone.unstored = r.sum, r.size, r.unstored // for rehash to subtract
 	m.rehash(tombstone)
 	m.registries.Set(r.id, tombstone)
 	m.audit(d.c, Audit{"registry.delete", r.id, ""})

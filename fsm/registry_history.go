@@ -19,6 +19,7 @@ import (
 type history struct {
 	blocks.Log[attributions]
 	sealedSize int // the sum of blockSize over the full blocks
+	unstored   int // the part of sealedSize that a BlockStore would have taken out of memory
 }
 
 type block = blocks.Block[attributions]
@@ -45,12 +46,14 @@ func (h *history) settle(b *block, store BlockStore) {
 		}
 	}
 	h.sealedSize += blockSize(b)
+	h.unstored += len(b.Data)
 }
 
 // drop removes the full blocks that have only revisions below oldest.
 func (h *history) drop(oldest uint64) {
 	for _, b := range h.Drop(oldest) {
 		h.sealedSize -= blockSize(&b)
+		h.unstored -= len(b.Data)
 	}
 }
 
