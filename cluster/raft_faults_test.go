@@ -18,8 +18,8 @@ import (
 // arrives, it takes the machine of the follower back. Reads must not go back with it.
 func TestSnapshotComesTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var g gate
-		c := clustertest.New(t, 3, g.gates)
+		var g clustertest.Gate
+		c := clustertest.New(t, 3, behind(&g))
 		c.Ready()
 		f := c.Follower()
 		c.Crash(f)
@@ -33,8 +33,8 @@ func TestSnapshotComesTwice(t *testing.T) {
 			}
 		}
 		sent := 0
-		release := g.hold(func(from, to string, request []byte) bool {
-			if to != f.ID || request[0] != installSnapshot {
+		release := g.Hold(func(from, to string, request clustertest.Request) bool {
+			if to != f.ID || !request.IsSnapshot() {
 				return false
 			}
 			sent++
@@ -72,15 +72,15 @@ func TestSnapshotComesTwice(t *testing.T) {
 func TestHeartbeatsTakeTheirTurn(t *testing.T) {
 	for range 5 {
 		synctest.Test(t, func(t *testing.T) {
-			var g gate
-			c := clustertest.New(t, 3, g.gates)
+			var g clustertest.Gate
+			c := clustertest.New(t, 3, behind(&g))
 			c.Ready()
 			old := c.Leader()
 			next := without(c, old)[0]
 			mustBump(t, old, "api:a", "first")
 			<-time.After(100 * time.Millisecond)
-			release := g.hold(func(from, to string, request []byte) bool {
-				return from == old.ID || to == old.ID && !isHeartbeat(request)
+			release := g.Hold(func(from, to string, request clustertest.Request) bool {
+				return from == old.ID || to == old.ID && !request.IsHeartbeat()
 			})
 			defer release()
 			if err := next.Current().Campaign(); err != nil {
