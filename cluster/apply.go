@@ -48,18 +48,11 @@ func newStateMachine(life context.Context, fail func(error), m *metrics, snapsho
 
 func (s *stateMachine) view() fsm.View { return s.published.Load().view }
 
-// publish lets readers see the state of the machine, and reports whether it did.
-//
-// A snapshot that arrives late takes the machine back, and raft then applies the following entries again. Until the
-// machine has caught up, readers keep the newer state. Otherwise they could miss a write, or accept a revoked token.
-func (s *stateMachine) publish() bool {
-	view := s.machine.View()
-	if view.Index() < s.view().Index() {
-		return false
-	}
-	old := s.published.Swap(&published{view, make(chan struct{})})
+// publish lets readers see the state of the machine. That state is never older than the previous one, because
+// [peer.Transport] keeps outdated snapshots from raft.
+func (s *stateMachine) publish() {
+	old := s.published.Swap(&published{s.machine.View(), make(chan struct{})})
 	close(old.newer)
-	return true
 }
 
 // wait returns the first view that satisfies enough, or ctx's error, or [ErrShuttingDown].
@@ -102,9 +95,8 @@ func (s *stateMachine) ApplyBatch(logs []*raft.Log) []any {
 	if s.broken != nil { // the machine may hold half an entry, and what readers cannot see must not be acknowledged
 		return slices.Repeat([]any{s.broken}, len(logs))
 	}
-	if s.publish() {
-		s.feed.Publish(s.view(), applied...)
-	}
+	s.publish()
+	s.feed.Publish(s.view(), applied...)
 	s.metrics.applied(time.Since(began))
 	return responses
 }

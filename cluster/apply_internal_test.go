@@ -7,41 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/grow"
 )
-
-// TestReadersNeverGoBack installs a snapshot that is older than the state, and then applies the log again.
-func TestReadersNeverGoBack(t *testing.T) {
-	a := newStateMachine(t.Context(), func(err error) { t.Error(err) }, newMetrics(), &snapshots{}, nil)
-	var old bytes.Buffer
-	if _, err := a.view().WriteTo(&old); err != nil {
-		t.Fatal(err)
-	}
-	entry, err := fsm.JoinEntry(1, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	apply := func(index, visible uint64) {
-		t.Helper()
-		a.Apply(&raft.Log{Index: index, Type: raft.LogCommand, Data: entry})
-		if got := a.view().Index(); got != visible {
-			t.Errorf("after entry %d, readers see index %d, want %d", index, got, visible)
-		}
-	}
-	apply(6, 6)
-	apply(7, 7)
-	if err := a.Restore(io.NopCloser(&old)); err != nil {
-		t.Fatal(err)
-	}
-	if machine, visible := a.machine.View().Index(), a.view().Index(); machine != 0 || visible != 7 {
-		t.Errorf("after the snapshot, the machine is at index %d and readers see %d, want 0 and 7", machine, visible)
-	}
-	apply(6, 7)
-	apply(7, 7)
-	apply(8, 8)
-}
 
 // TestNewerSnapshotStopsTheNode: the leader would send it again and again.
 func TestNewerSnapshotStopsTheNode(t *testing.T) {

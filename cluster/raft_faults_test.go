@@ -14,58 +14,6 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestSnapshotComesTwice: a snapshot is delayed, so the leader sends it again. When the delayed one
-// arrives, it takes the machine of the follower back. Reads must not go back with it.
-func TestSnapshotComesTwice(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var g clustertest.Gate
-		c := clustertest.New(t, 3, behind(&g))
-		c.Ready()
-		f := c.Follower()
-		c.Crash(f)
-		leader := c.Leader(f)
-		for range 20 {
-			mustBump(t, leader, "api:a", "")
-		}
-		for _, n := range without(c, f) {
-			if err := n.Current().Snapshot(); err != nil {
-				t.Fatal(err)
-			}
-		}
-		sent := 0
-		release := g.Hold(func(from, to string, request clustertest.Request) bool {
-			if to != f.ID || !request.IsSnapshot() {
-				return false
-			}
-			sent++
-			return sent == 1
-		})
-		defer release()
-		c.Start(f)
-		c.Ready()
-		mustBump(t, leader, "api:a", "")
-		c.Agree()
-		synctest.Wait()
-		if sent != 2 {
-			t.Fatalf("the schedule was not reached: %d snapshots were sent", sent)
-		}
-		release()
-		c.Wait("the late snapshot was not installed", time.Second, func() bool { return f.Current().SnapshotsInstalled() == 2 })
-		synctest.Wait()
-		if got := versionIn(t, f.View(), "api:a"); got != "1.0.21" {
-			t.Errorf("the local state went back to %s", got)
-		}
-		if !readsNot(t, f, "1.0.21", time.Second) {
-			t.Error("no read is served")
-		}
-		mustBump(t, leader, "api:a", "")
-		if !readsNot(t, f, "1.0.22", time.Second) {
-			t.Error("after another write no read is served")
-		}
-		c.Agree()
-	})
-}
-
 // TestHeartbeatsTakeTheirTurn: the first message of a new leader to the old one is a heartbeat. The
 // library would handle it beside the main loop of the old leader. Then the term changes during an
 // iteration of the loop, which writes its next entry to the log as one of the new term.

@@ -114,7 +114,6 @@ func (s *stateMachine) become(m *fsm.Machine, size int64) {
 	s.configured.Store(0)
 	s.checkpoints.restart(checkpoint{m.View().Index(), m.StateHash()})
 	s.snapshots.noteInstalled(size)
-	if s.publish() {
-		s.feed.Reset(s.view())
-	}
+	s.publish()
+	s.feed.Reset(s.view())
 }

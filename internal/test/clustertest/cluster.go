@@ -344,6 +344,29 @@ func (c *Cluster) Agreed() (fsm.View, error) {
 	return fsm.New().View(), errors.New("the nodes do not reach the same applied index")
 }
 
+// SameMembers waits until all running nodes list the same members. It returns an error if they still differ after a minute.
+func (c *Cluster) SameMembers() error {
+	for end := time.Now().Add(time.Minute); ; <-time.After(100 * time.Millisecond) {
+		nodesByList := make(map[string][]string)
+		for _, n := range c.Nodes {
+			if !n.Running() {
+				continue
+			}
+			list := ""
+			for _, m := range n.Current().Members(context.Background()) {
+				list += fmt.Sprintf("(%s voter=%t)", m.ID, m.Voter)
+			}
+			nodesByList[list] = append(nodesByList[list], n.ID)
+		}
+		if len(nodesByList) <= 1 {
+			return nil
+		}
+		if time.Now().After(end) {
+			return fmt.Errorf("the nodes have different members: %v", nodesByList)
+		}
+	}
+}
+
 // Command returns a command to the default registry.
 func Command(op fsm.Op) fsm.Command {
 	return fsm.Command{Registry: Registry, Actor: "anonymous", Op: op}

@@ -1,0 +1,133 @@
+package cluster_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tesd/tesd/internal/test/clustertest"
+)
+
+// compactAll bumps, and makes the running nodes drop their logs.
+func compactAll(t *testing.T, c *clustertest.Cluster) {
+	t.Helper()
+	for range 5 {
+		mustBump(t, c.Leader(), "api:a", "")
+	}
+	c.Agree()
+	for _, n := range c.Nodes {
+		if !n.Running() {
+			continue
+		}
+		if err := n.Current().Snapshot(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func wantSameMembers(t *testing.T, c *clustertest.Cluster) {
+	t.Helper()
+	if err := c.SameMembers(); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestSnapshotComesTwice delays a snapshot, so that the leader sends it again. The delayed copy arrives after a node has
+// joined, and must take back neither the follower's state nor its members.
+func TestSnapshotComesTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var g clustertest.Gate
+		c := clustertest.New(t, 3, behind(&g))
+		c.Ready()
+		leader, follower := c.Leader(), c.Follower()
+		c.Crash(follower)
+		compactAll(t, c)
+		release := g.HoldFirst(follower, clustertest.Request.IsSnapshot)
+		defer release()
+		c.Start(follower)
+		c.Ready()
+		added := c.Add()
+		c.Start(added)
+		mustAdd(t, c, leader, added, false)
+		mustBump(t, leader, "api:a", "")
+		c.Agree()
+
+		release()
+		synctest.Wait()
+		if got := follower.Current().SnapshotsInstalled(); got != 1 {
+			t.Errorf("the follower installed %d snapshots, want 1", got)
+		}
+		if got := versionIn(t, follower.View(), "api:a"); got != "1.0.6" {
+			t.Errorf("the follower has api:a at %s, want 1.0.6", got)
+		}
+		wantSameMembers(t, c)
+	})
+}
+
+// TestSnapshotOvertakesAnother delivers a delayed snapshot while the follower is still writing a newer one.
+func TestSnapshotOvertakesAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var g clustertest.Gate
+		c := clustertest.New(t, 3, behind(&g))
+		c.Ready()
+		leader, follower := c.Leader(), c.Follower()
+		c.Crash(follower)
+		compactAll(t, c)
+		release := g.HoldFirst(follower, clustertest.Request.IsSnapshot)
+		defer release()
+		resume := follower.Disk.Hang(func(what string) bool { return what == "snapshot" })
+		defer resume()
+		c.Start(follower)
+		<-time.After(time.Second)
+		mustBump(t, leader, "api:a", "")
+		if err := leader.Current().Snapshot(); err != nil {
+			t.Fatal(err)
+		}
+		c.Wait("the newer snapshot does not arrive", time.Minute, func() bool {
+			_, held := follower.Disk.Suffered()
+			return held > 0
+		})
+		release()
+		synctest.Wait()
+		resume()
+		c.Agree()
+		synctest.Wait()
+		if got := follower.Current().SnapshotsInstalled(); got != 1 {
+			t.Errorf("the follower installed %d snapshots, want only the newer one", got)
+		}
+	})
+}
+
+// TestSnapshotOfUnappliedEntries sends a follower a snapshot that ends within its log, before a change of members. The
+// follower has just restarted, so it has applied none of those entries.
+func TestSnapshotOfUnappliedEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var g clustertest.Gate
+		c := clustertest.New(t, 3, behind(&g))
+		c.Ready()
+		leader, follower := c.Leader(), c.Follower()
+		mustBump(t, leader, "api:a", "")
+		c.Agree()
+		if err := leader.Current().Snapshot(); err != nil {
+			t.Fatal(err)
+		}
+		added := c.Add()
+		c.Start(added)
+		mustAdd(t, c, leader, added, false)
+		wantSameMembers(t, c)
+
+		c.Crash(follower)
+		release := g.Hold(func(_, to string, request clustertest.Request) bool {
+			return to == follower.ID && !request.IsHeartbeat() && !request.IsSnapshot()
+		})
+		defer release()
+		c.Start(follower)
+		<-time.After(2 * time.Second)
+		if accepted, err := leader.Current().SendSnapshot(follower.Current()); !accepted || err != nil {
+			t.Errorf("sending the snapshot returned %t and %v, want it to be accepted", accepted, err)
+		}
+		release()
+		c.Agree()
+		wantSameMembers(t, c)
+	})
+}
