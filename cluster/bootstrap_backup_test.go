@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"bytes"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -89,6 +90,28 @@ func TestRestore(t *testing.T) {
 			c.Ready()
 			c.Agree()
 		})
+	}
+}
+
+// truncatingStore loses the end of each snapshot without an error.
+type truncatingStore struct{ raft.SnapshotStore }
+
+func (s truncatingStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	meta, r, err := s.SnapshotStore.Open(id)
+	if err != nil {
+		return nil, nil, err
+	}
+	return meta, io.NopCloser(io.LimitReader(r, meta.Size-1)), nil
+}
+
+func TestRestoreVerifiesWhatItWrote(t *testing.T) {
+	m := fsm.New()
+	m.Apply(1, fsm.Entry{Commands: []fsm.Command{{Op: fsm.Genesis{ClusterID: "old", RegistryID: clustertest.Registry}}}})
+	store := raft.NewInmemStore()
+	storage := &cluster.Storage{Log: store, Stable: store, Snapshots: truncatingStore{raft.NewInmemSnapshotStore()}}
+	_, err := cluster.Restore(storage, "n1", threePeers(), bytes.NewReader(backup(t, m.View())))
+	if !errors.Is(err, fsm.ErrBadSnapshot) || !strings.Contains(err.Error(), "verifying the restored state") {
+		t.Errorf("a restore whose snapshot was truncated returned %v", err)
 	}
 }
 

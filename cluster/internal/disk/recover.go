@@ -208,13 +208,38 @@ func (d *Disk) Bootstrap(initial raft.Configuration) error {
 	return d.StoreLog(&raft.Log{Index: 1, Term: firstTerm, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(initial)})
 }
 
-// BeginWith writes the initial snapshot of a restored node.
+// BeginWith writes the initial snapshot of a restored node, and verifies it.
 func (d *Disk) BeginWith(view fsm.View, members raft.Configuration) error {
 	meta := &raft.SnapshotMeta{Version: 1, Index: view.Index(), Term: firstTerm, Configuration: members, ConfigurationIndex: view.Index()}
 	if err := d.writeSnapshot(meta, view); err != nil {
 		return fmt.Errorf("%w: writing the initial snapshot: %w", ErrFailed, err)
 	}
+	if err := d.verifySnapshot(view); err != nil {
+		return fmt.Errorf("verifying the restored state: %w", err)
+	}
 	return d.SetUint64([]byte(termKey), firstTerm)
+}
+
+// verifySnapshot reads the only snapshot back, and compares it with the view that was written. Unlike the start of a node, it
+// also checks the hash chain of every history.
+func (d *Disk) verifySnapshot(written fsm.View) error {
+	all, err := d.storage.Snapshots.List()
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrFailed, err)
+	}
+	if len(all) != 1 {
+		return fmt.Errorf("%w: found %d snapshots instead of one", ErrFailed, len(all))
+	}
+	_, r, err := d.storage.Snapshots.Open(all[0].ID)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrFailed, err)
+	}
+	defer r.Close()
+	read, err := fsm.Restore(r)
+	if err == nil && read.StateHash() != written.StateHash() {
+		return fmt.Errorf("%w: its state hash has changed", fsm.ErrBadSnapshot)
+	}
+	return err
 }
 
 // writeSnapshot writes a snapshot without the help of raft.
