@@ -258,6 +258,30 @@ func TestOtherHistories(t *testing.T) {
 	}
 }
 
+func TestBackupThatOvertookTheJournal(t *testing.T) {
+	s, rolledBack := newSite(t, "c1", 0), newSite(t, "c1", 0)
+	s.run("shop", app, minor)
+	patch := fsm.Bump{EntityID: "app", Scope: fsm.Patch}
+	rolledBack.run("shop", app, patch, patch)
+	for _, lines := range [][]byte{s.catchUp(), slices.Concat(s.catchUp(), rolledBack.catchUp())} {
+		_, _, err := restore(rolledBack.backup(), lines)
+		wantError(t, err, client.ErrVerification, "the histories of registry shop differ at revision 2")
+	}
+}
+
+func TestJournalsJoinedNewestFirst(t *testing.T) {
+	s := newSite(t, "c1", 0)
+	s.run("shop", app)
+	backup, older := s.node.View(), s.catchUp()
+	s.write(nil)
+	s.run("shop", put("app", "numeric", "1.0.0"))
+	wantError(t, s.once(&backup), nil, "")
+	shop, _ := wantGaps(t, backupOf(backup), slices.Concat(s.lines(), older)).Registry("shop")
+	if e, _ := shop.Entity("app"); e.Scheme != "numeric" {
+		t.Errorf("app has the scheme %q, want numeric from the newer journal", e.Scheme)
+	}
+}
+
 func TestTrimmedHistory(t *testing.T) {
 	for name, isKnown := range map[string]bool{"of a known registry": true, "of a new registry": false} {
 		t.Run(name, func(t *testing.T) {

@@ -28,8 +28,16 @@ type Replayed struct {
 type replayer struct {
 	*progress
 	recovery *fsm.Recovery
+	backup   fsm.View
 	backupID string                  // of the backup's cluster
 	keys     map[string]*signing.Key // by id
+
+	// definitions has the line that precedes the next receipt. It counts only if that receipt is new, because otherwise the
+	// backup or an earlier line may have newer definitions.
+	definitions *line
+
+	// overlap has the last receipt of each registry whose revision the backup has too, until compareOverlap has checked it.
+	overlap map[string]head
 
 	related    bool // the journal has a transaction of the backup's cluster
 	unverified int
@@ -40,7 +48,9 @@ type replayer struct {
 func Replay(m *fsm.Machine, journal io.Reader, secrets ...[]byte) (*Replayed, error) {
 	backup := m.View()
 	r := &replayer{progress: newProgress(), backupID: backup.Cluster().ClusterID, keys: make(map[string]*signing.Key)}
+	r.backup = backup
 	r.heads = headsOf(backup)
+	r.overlap = make(map[string]head)
 	for _, id := range backup.DeletedRegistries() {
 		r.deleted[id] = true
 	}
@@ -56,7 +66,7 @@ func Replay(m *fsm.Machine, journal io.Reader, secrets ...[]byte) (*Replayed, er
 	r.recovery = m.Recover()
 	_, err := scan(journal, func(l *line) error {
 		if err := r.enter(l); err != nil {
-			return fail(client.ErrVerification, "it does not continue the backup: %v", err)
+			return errOtherHistory(err)
 		}
 		return nil
 	})
@@ -70,7 +80,29 @@ func Replay(m *fsm.Machine, journal io.Reader, secrets ...[]byte) (*Replayed, er
 	case r.ClusterID == "" && !r.related:
 		return nil, errNotJournal()
 	}
+	if err := r.compareOverlap(); err != nil {
+		return nil, errOtherHistory(err)
+	}
 	return r.finish(), nil
+}
+
+func errOtherHistory(cause error) error {
+	return fail(client.ErrVerification, "it does not continue the backup: %v", cause)
+}
+
+// compareOverlap checks that the backup has the receipts that the journal has had so far. It may not if the cluster was rolled back
+// and then overtook the journal. One receipt of each registry suffices, because its hash covers the earlier ones.
+func (r *replayer) compareOverlap() error {
+	for _, id := range slices.Sorted(maps.Keys(r.overlap)) {
+		last := r.overlap[id]
+		registry, _ := r.backup.Registry(id)
+		t, err := registry.Transaction(last.Revision)
+		if err == nil && hex.EncodeToString(t.Hash[:]) != last.Hash {
+			return fmt.Errorf("the histories of registry %s differ at revision %d", id, last.Revision)
+		}
+	}
+	clear(r.overlap)
+	return nil
 }
 
 func (r *replayer) enter(l *line) error {
@@ -80,9 +112,11 @@ func (r *replayer) enter(l *line) error {
 		return r.enterReceipt(l)
 	case l.Deleted:
 		r.recovery.DeleteRegistry(l.RegistryID)
-	default:
-		for _, e := range l.Entities {
-			r.recovery.Define(l.RegistryID, e)
+	case l.Entities != nil:
+		r.definitions = l
+	case l.Journal != 0: // the next of several joined files may belong to another history
+		if err := r.compareOverlap(); err != nil {
+			return err
 		}
 	}
 	return r.add(l)
@@ -96,12 +130,22 @@ func (r *replayer) enterReceipt(l *line) error {
 		return r.add(nil)
 	}
 	r.related = r.related || t.ClusterID == r.backupID
+	if registry, ok := r.backup.Registry(t.RegistryID); ok && t.Revision <= registry.Revision() {
+		r.overlap[t.RegistryID] = head{t.Revision, l.Receipt.Hash}
+	}
+	definitions := r.definitions
+	r.definitions = nil
 	isNew := t.Revision > r.heads[t.RegistryID].Revision
 	if err := r.add(l); err != nil || !isNew {
 		return err
 	}
 	if key == nil {
 		r.unverified++
+	}
+	if definitions != nil {
+		for _, e := range definitions.Entities {
+			r.recovery.Define(definitions.RegistryID, e)
+		}
 	}
 	r.recovery.Enter(fsm.Transaction{
 		RegistryID: t.RegistryID, Revision: t.Revision, Kind: kinds[kind], Timestamp: t.Timestamp, Actor: t.Actor,
