@@ -86,7 +86,7 @@ func (s *fileSnapshots) Create(version raft.SnapshotVersion, index, term uint64,
 		return nil, errors.Join(fmt.Errorf("creating a snapshot: %w", err), sink.Cancel(), os.RemoveAll(dir))
 	}
 	meta.ID = sink.ID()
-	return fileSink{sink, s, meta, dir}, nil
+	return &fileSink{SnapshotSink: sink, store: s, meta: meta, dir: dir}, nil
 }
 
 // ensureDir creates the directory of the snapshots if somebody has removed it. It does not recreate the data directory.
@@ -106,9 +106,29 @@ type fileSink struct {
 	store *fileSnapshots
 	meta  *raft.SnapshotMeta
 	dir   string
+
+	unsynced int // bytes written since the last sync
 }
 
-func (f fileSink) Close() error {
+// syncEvery bounds how much of a snapshot waits in the page cache. Raft syncs the file only when it is complete. For a large
+// snapshot, that one sync would hold up the writes to the log, and the watchdog would mistake it for a hung disk.
+const syncEvery = 8 << 20
+
+func (f *fileSink) Write(b []byte) (int, error) {
+	n, err := f.SnapshotSink.Write(b)
+	f.unsynced += n
+	if err != nil || f.unsynced < syncEvery {
+		return n, err
+	}
+	f.unsynced = 0
+	file, err := os.OpenFile(filepath.Join(f.dir, "state.bin"), os.O_WRONLY, 0) // raft does not expose its own descriptor
+	if err != nil {
+		return n, err
+	}
+	return n, errors.Join(file.Sync(), file.Close())
+}
+
+func (f *fileSink) Close() error {
 	if err := f.SnapshotSink.Close(); err != nil {
 		return errors.Join(err, os.RemoveAll(f.dir))
 	}
@@ -116,7 +136,7 @@ func (f fileSink) Close() error {
 	return nil
 }
 
-func (f fileSink) Cancel() error {
+func (f *fileSink) Cancel() error {
 	return errors.Join(f.SnapshotSink.Cancel(), os.RemoveAll(f.dir))
 }
 

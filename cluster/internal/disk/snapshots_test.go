@@ -107,6 +107,31 @@ func TestSnapshotOperationsFail(t *testing.T) {
 	}
 }
 
+// TestLargeSnapshotIsSyncedInParts checks that no single sync has to write a whole snapshot, which could outlast the watchdog.
+func TestLargeSnapshotIsSyncedInParts(t *testing.T) {
+	dir := t.TempDir()
+	power := mustMount(t, dir)
+	defer power.Close()
+	s, err := disk.OpenSnapshots(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, addresses := raft.NewInmemTransport("")
+	sink, err := s.Create(1, 10, 2, members("n1"), 1, addresses)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer sink.Cancel()
+	power.Fail(powerloss.Sync, 2, syscall.EIO, false)
+	written := 0
+	for ; err == nil && written < 20; written++ {
+		_, err = sink.Write(make([]byte, 1<<20))
+	}
+	if written != 16 || !errors.Is(err, syscall.EIO) || !strings.HasSuffix(power.Failed(), "state.bin") {
+		t.Errorf("writing %d MiB ended with %v, want the second sync of state.bin to fail after 16 MiB", written, err)
+	}
+}
+
 // TestPaced writes 64 pieces in four writes each, slowly, and as many in a hurry.
 func TestPaced(t *testing.T) {
 	const pieces, writes, piece = 64, 4, 256 << 10
