@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/tesd/tesd/cluster/internal/disk"
 )
 
 // health holds what the goroutines of a node have found out about it. It only records: [condition] decides what follows.
@@ -75,6 +76,16 @@ func (h *health) noteFreeSpace(free, required uint64) {
 
 func (h *health) isDiskFull() bool  { return h.diskFull.Load() }
 func (h *health) freeSpace() uint64 { return h.diskFree.Load() }
+
+// hasRoomFor reports whether the disk has enough free space for a command of the given size.
+func (h *health) hasRoomFor(size int) bool {
+	free := h.freeSpace()
+	isKnown := free > 0
+	if isKnown && free < disk.SpaceToAppend(size) {
+		return false
+	}
+	return !h.isDiskFull()
+}
 
 // takesWrites implements [Node.TakesWrites].
 func (h *health) takesWrites() bool {

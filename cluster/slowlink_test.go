@@ -14,13 +14,19 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// slowDisk takes a second to write 4 MiB.
+// slowDisk takes a second to write 4 MiB. Like bbolt at worst, it writes the last four entries again with each append.
 type slowDisk struct{ raft.LogStore }
 
 func (d slowDisk) StoreLogs(logs []*raft.Log) error {
 	size := 0
 	for _, l := range logs {
 		size += len(l.Data)
+	}
+	for back := uint64(1); back <= 4; back++ {
+		var earlier raft.Log
+		if d.GetLog(logs[0].Index-back, &earlier) == nil {
+			size += len(earlier.Data)
+		}
 	}
 	<-time.After(time.Duration(size) * time.Second / (4 << 20))
 	return d.LogStore.StoreLogs(logs)
@@ -87,6 +93,10 @@ func TestLargeWriteOnASlowLink(t *testing.T) {
 					t.Fatal(err)
 				}
 				t.Logf("the import took %v", time.Since(began))
+				c.Agree()
+				for range 5 {
+					mustBump(t, node, "api:a", "")
+				}
 				c.Agree()
 				if s := leader.Status(); s.Role != cluster.Leader || s.Term != term {
 					t.Errorf("the leader is a %v in term %d, and led term %d", s.Role, s.Term, term)

@@ -3,12 +3,14 @@ package cluster_test
 import (
 	"errors"
 	"math"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
 )
 
@@ -69,5 +71,21 @@ func TestStorageFull(t *testing.T) {
 			mustBump(t, n, "global:main", "")
 		}
 		c.Agree()
+	})
+}
+
+// TestLargeCommandNeedsRoom proposes a command that fits on the disk once, but not with the copies that bbolt makes of it.
+func TestLargeCommandNeedsRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 1, func(cfg *cluster.Config) {
+			seeded(cfg)
+			cfg.Storage.Free = func() (uint64, error) { return 33 << 20, nil }
+		})
+		c.Ready()
+		large := clustertest.Command(fsm.Migrate{Source: strings.Repeat("x", 6<<20)})
+		if _, err := c.Leader().Propose(t.Context(), large); !errors.Is(err, cluster.ErrStorageFull) {
+			t.Errorf("proposing 6 MiB with 33 MiB free returned %v, want ErrStorageFull", err)
+		}
+		mustBump(t, c.Leader(), "api:a", "")
 	})
 }
