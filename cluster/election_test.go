@@ -98,6 +98,25 @@ func TestTransferAfterRestarts(t *testing.T) {
 	})
 }
 
+// TestStopBesideADeadVoter stops the leader of an idle cluster, in which a dead voter's log is as long as any other.
+func TestStopBesideADeadVoter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 5, seeded)
+		c.Ready()
+		leader, dead := c.Leader(), c.Follower()
+		other := c.Follower(dead)
+		<-time.After(time.Second)
+		c.Net.Isolate(dead.ID)
+		<-time.After(time.Second)
+		began := time.Now()
+		c.Stop(leader)
+		mustBump(t, other, "api:a", "")
+		if took := time.Since(began); took > 400*time.Millisecond {
+			t.Errorf("the stop and a bump took %v, want less than an election timeout", took)
+		}
+	})
+}
+
 // TestCrashDuringAVote stops a voter at each of the three writes of a vote. Then the candidate for which it voted in an
 // earlier term asks for its vote in the new one. That candidate lacks an acknowledged bump, so it must not win.
 func TestCrashDuringAVote(t *testing.T) {

@@ -34,18 +34,30 @@ func (m *membership) transferBeforeStop(c *consensus) {
 	if c.raft.State() != raft.Leader || len(c.servers()) == 1 {
 		return
 	}
-	if m.transferFailed(c.raft.CurrentTerm(), "") { // raft chooses the next leader, and may choose the same one
+	request := c.raft.LeadershipTransfer
+	if to := m.promptSuccessor(c); to != nil {
+		request = func() raft.Future { return c.raft.LeadershipTransferToServer(to.ID, to.Address) }
+	} else if m.transferFailed(c.raft.CurrentTerm(), "") { // raft chooses the next leader, and may choose the same one
 		m.log.Warn("skipping the leadership transfer: one already failed in this term")
 		return
 	}
 	timeout := min(m.cfg.Timing.Stop, 2*m.cfg.Timing.Heartbeat) // raft gives up by then
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	if err := c.futures.await(ctx, c.raft.LeadershipTransfer); err != nil {
+	if err := c.futures.await(ctx, request); err != nil {
 		m.log.Warn("the leadership transfer timed out", "error", err)
 		return
 	}
 	m.log.Info("leadership handed over")
+}
+
+// promptSuccessor returns the best successor among the voters that respond promptly, or nil. Raft's own choice depends only
+// on the lengths of the logs, so in an idle cluster it can fall on a dead node.
+func (m *membership) promptSuccessor(c *consensus) *raft.Server {
+	ctx, cancel := context.WithTimeout(context.Background(), m.cfg.Timing.Heartbeat/5)
+	defer cancel()
+	change := m.begin(c)
+	return change.find(change.successor(ctx))
 }
 
 // transferIfUnfit transfers leadership if this leader cannot serve but another voter can. A restored node

@@ -82,7 +82,7 @@ func (f *futures) await(ctx context.Context, request func() raft.Future) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, raft.ErrAbortedByRestore):
+	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		return errNotLeader
 	case errors.Is(err, raft.ErrEnqueueTimeout):
 		return errBacklog
