@@ -301,6 +301,17 @@ func TestKeysOfIssuers(t *testing.T) {
 	clock.Add(-30 * time.Minute.Milliseconds()) // the node must not wait until its clock has caught up with the last fetch
 	decodeAs[client.BumpResponse](bump(i.key))
 	wantAsks(9)
+
+	withdrawn := i.key
+	i.rotate()
+	clock.Add(2 * time.Hour.Milliseconds()) // an idle node checks its keys before it uses them again
+	bump(withdrawn).wantFailure(401, client.CodeUnauthenticated)
+	wantAsks(10)
+
+	i.respond(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) })
+	clock.Add(2 * time.Hour.Milliseconds())
+	decodeAs[client.BumpResponse](bump(i.key))
+	wantAsks(11)
 }
 
 // TestWatchEndsWithToken checks that a watch ends when its token expires.

@@ -27,6 +27,7 @@ const (
 	maxKeys   = 64               // more are not used
 	pause     = 10 * time.Second // from one fetch to the next, if a token has an unknown signature
 	lifetime  = time.Hour        // of the keys. They stay in use until the issuer responds again
+	maxAge    = 2 * lifetime     // of keys that may be used while they are fetched again
 )
 
 // ErrNoKeys means that no cached key signed the token, and the issuer's keys could not be fetched.
@@ -41,7 +42,8 @@ type issuer struct {
 	keys    *oidc.StaticKeySet // nil until a fetch has succeeded
 	failed  bool               // the last fetch
 	asked   time.Time          // when the last fetch began
-	fetched chan struct{}      // closed when it has ended
+	ended   time.Time          // when the last completed fetch ended, with or without success
+	fetched chan struct{}      // closed when the fetch that began last has ended
 }
 
 func (s *Issuers) issuer(url string) *issuer {
@@ -68,15 +70,25 @@ type keySet struct {
 func (k *keySet) VerifySignature(ctx context.Context, token string) (payload []byte, err error) {
 	defer func() { k.err = err }()
 	k.refresh(lifetime)
-	if payload, err = k.check(ctx, token); err == nil {
-		return payload, nil
+	if k.isRecent() {
+		if payload, err = k.check(ctx, token); err == nil {
+			return payload, nil
+		}
 	}
-	select { // the issuer may have new keys
+	select { // the issuer may have added or withdrawn keys
 	case <-k.refresh(pause):
 	case <-ctx.Done():
 		return nil, ErrNoKeys
 	}
 	return k.check(ctx, token)
+}
+
+// isRecent reports whether the node has asked the issuer for its keys within maxAge. Only tokens trigger a fetch, so the keys
+// of an idle node can be months old.
+func (i *issuer) isRecent() bool {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.now().Sub(i.ended).Abs() < maxAge
 }
 
 // refresh fetches the keys unless they are younger than age. The channel closes when no fetch is under way.
@@ -112,7 +124,9 @@ func (i *issuer) update(fetched chan<- struct{}) {
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.failed = err != nil; !i.failed {
+	i.ended = i.now()
+	i.failed = err != nil
+	if !i.failed {
 		i.keys = keys
 	}
 }

@@ -19,7 +19,7 @@ func Trust(a *App) *cobra.Command {
 makes the cluster accept these, so jobs need no secret. Receipts record the job
 as the actor.`,
 		Example: `  tesd trust add github --issuer https://token.actions.githubusercontent.com \
-    --claim repository=harbor/ui --claim ref=refs/heads/main --allow read --allow 'bump:@harbor/ui'
+    --claim repository_id=4711 --claim ref=refs/heads/main --allow read --allow 'bump:@harbor/ui'
   tesd trust list`,
 	}
 	c.AddCommand(trustAdd(a), trustList(a), trustRemove(a))
@@ -35,9 +35,9 @@ func trustAdd(a *App) *cobra.Command {
 from a public issuer, so require your repository or group. If several trusts
 match, the first by name applies. See "tesd token create --help" for --allow.`,
 		Example: `  tesd trust add github --issuer https://token.actions.githubusercontent.com \
-    --claim repository=harbor/ui --claim ref=refs/heads/main --allow read --allow 'bump:@harbor/ui'
+    --claim repository_id=4711 --claim ref=refs/heads/main --allow read --allow 'bump:@harbor/ui'
   tesd trust add gitlab --issuer https://gitlab.com \
-    --claim 'project_path=harbor/*' --claim ref_protected=true --allow read --allow bump`,
+    --claim namespace_id=72 --claim ref_protected=true --allow read --allow bump`,
 	}
 	r := a.remoteCluster(c)
 	c.Flags().StringVar(&req.Issuer, "issuer", "", "issuer `URL`, as in the iss claim")
