@@ -200,6 +200,36 @@ func TestPowerLostAtEverySync(t *testing.T) {
 	}
 }
 
+// TestLeaderLosesPower cuts the power of the leader of three voters while it bumps. Its own disk must have every bump that it
+// acknowledged, and the cluster must continue with it.
+func TestLeaderLosesPower(t *testing.T) {
+	testenv.SkipUnlessFull(t)
+	skipWithoutDisk(t)
+	d := mount(t, scenario{})
+	d.life.Voters = t.TempDir()
+	d.mustLive(1, never)
+	rng := rand.New(rand.NewPCG(1, 2))
+	for sync := 30; sync < 42; sync++ { // the first syncs belong to the start and the election
+		d.mustLive(100, sync)
+		d.lose(rng, sync%3 == 0)
+		survived := filepath.Join(t.TempDir(), "data")
+		if err := os.CopyFS(survived, os.DirFS(d.life.Data)); err != nil {
+			t.Fatal(err)
+		}
+		view, err := cluster.Salvage(survived, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if view.Index() < d.seen.index {
+			t.Errorf("after a power loss at sync %d, the disk ends at entry %d, but entry %d was acknowledged", sync, view.Index(), d.seen.index)
+		}
+	}
+	if d.seen.bumps == 1 {
+		t.Error("the power was always lost before the first bump")
+	}
+	d.mustLive(1, never)
+}
+
 // TestSnapshotNameIsSynced starts a node after a process was killed that had renamed a snapshot,
 // but had not synced the name. The log may continue from that snapshot, so the node syncs the name.
 func TestSnapshotNameIsSynced(t *testing.T) {

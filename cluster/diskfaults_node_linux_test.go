@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +30,7 @@ const (
 type life struct {
 	Data   string // data directory
 	Leader string // data directory of a leader that adds the node and sends it a snapshot; "" for none
+	Voters string // directory with the data of n2 and n3, which the node leads; "" for none
 	Backup string // file that the node is restored from, unless Data exists; "" for none
 	Bumps  int    // after every second one the node takes a snapshot
 	Index  uint64 // at which the process prints the state hash, if the node knows it
@@ -76,6 +78,11 @@ func (l life) run(t *testing.T) error {
 			}
 		}()
 	}
+	for _, peer := range l.peers()[1:] {
+		if _, err := l.startNode(t, network, peer.ID, filepath.Join(l.Voters, peer.ID)); err != nil {
+			return err
+		}
+	}
 	if _, err := os.Stat(l.Data); l.Backup != "" && err != nil {
 		if err := l.restore(); err != nil {
 			return err
@@ -87,6 +94,11 @@ func (l life) run(t *testing.T) error {
 	}
 	if err := n.await(func() bool { return ready(n.Node) }); err != nil {
 		return err
+	}
+	if l.Voters != "" {
+		if err := n.await(func() bool { return n.TransferLeadership(t.Context(), id) == nil }); err != nil {
+			return err
+		}
 	}
 	var bumps int
 	if _, err := fmt.Sscanf(versionIn(t, n.View(), "api:a"), "1.0.%d", &bumps); err != nil {
@@ -132,16 +144,25 @@ type runningNode struct {
 	staysBroken bool // see life.StaysBroken
 }
 
-// timing lets a single node elect itself at once. It has no lease to lose, however slow the machine is. Two nodes keep the
+// timing lets a single node elect itself at once. It has no lease to lose, however slow the machine is. Several nodes keep the
 // defaults: their heartbeats wait behind the writes to the simulated disk, which take longer than such short timeouts.
 func (l life) timing() cluster.Timing {
-	if l.Leader != "" {
+	if l.Leader != "" || l.Voters != "" {
 		return cluster.Timing{}
 	}
 	return cluster.Timing{Heartbeat: 30 * time.Millisecond}
 }
 
-// startNode starts a node on a data directory. n1 is the only initial voter.
+// peers returns the initial voters.
+func (l life) peers() []cluster.Peer {
+	peers := []cluster.Peer{{ID: "n1", Address: "n1:9000"}, {ID: "n2", Address: "n2:9000"}, {ID: "n3", Address: "n3:9000"}}
+	if l.Voters == "" {
+		return peers[:1]
+	}
+	return peers
+}
+
+// startNode starts a node on a data directory.
 func (l life) startNode(t *testing.T, network *memnet.Network, id, dir string) (*runningNode, error) {
 	storage, err := cluster.OpenDir(dir, nil)
 	if err != nil {
@@ -149,7 +170,7 @@ func (l life) startNode(t *testing.T, network *memnet.Network, id, dir string) (
 	}
 	node, err := cluster.Open(cluster.Config{
 		NodeID: id, RaftAddress: id + ":9000", RegistryID: clustertest.Registry, Storage: storage, Seed: clustertest.Seed,
-		Peers: []cluster.Peer{{ID: "n1", Address: "n1:9000"}}, Network: hostNetwork{network, id}, TrailingLogs: 1,
+		Peers: l.peers(), Network: hostNetwork{network, id}, TrailingLogs: 1,
 		Timing: l.timing(),
 	})
 	if err != nil {

@@ -72,6 +72,29 @@ func TestClusters(t *testing.T) {
 	checkEnough(t, total, len(run))
 }
 
+// TestFaultsOfConsensus lets each fault that needs a precise sequence strike by itself, so that no other fault spoils it.
+func TestFaultsOfConsensus(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	for fault, storms := range map[string]int{
+		"leader crashed after a peer restarted": 4,
+		"crashed while voting":                  8,
+		"leader lost power while writing":       6,
+		"given a late snapshot":                 3,
+	} {
+		t.Run(fault, func(t *testing.T) {
+			t.Parallel()
+			r := runOnce(t, chaos.Options{Seed: 1, Storms: storms, Faults: []string{fault}, Direct: 8})
+			for _, err := range r.Findings[:min(len(r.Findings), 10)] {
+				t.Error(err)
+			}
+			t.Log(summary(r))
+			if effective, _ := r.Faults(); effective == 0 {
+				t.Error("the fault never had an effect")
+			}
+		})
+	}
+}
+
 // runOnce runs a cluster in a bubble of its own.
 func runOnce(t *testing.T, o chaos.Options) (r *chaos.Report) {
 	synctest.Test(t, func(t *testing.T) { r = chaos.Run(t, o) })

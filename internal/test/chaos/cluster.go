@@ -52,6 +52,7 @@ type run struct {
 	archive *clustertest.Archive
 	members map[string]*member // by node ID
 	busy    busy
+	gate    clustertest.Gate
 	usual   func() time.Duration // how long messages take when no fault delays them
 
 	known    atomic.Uint64 // highest revision that any user knows
@@ -74,6 +75,8 @@ type member struct {
 	api    *httpapi.Server
 	server *http.Server // nil while the node does not serve HTTP
 	ended  error        // why it last stopped by itself
+
+	stableFuse atomic.Int64 // see watchedStable
 }
 
 // startCluster bootstraps a cluster and waits until its nodes are ready.
@@ -122,6 +125,8 @@ func (r *run) configure(cfg *cluster.Config) {
 		}
 	}
 	cfg.Storage.Snapshots = clustertest.SlowListing(cfg.Storage.Snapshots)
+	cfg.Storage.Stable = watchedStable{cfg.Storage.Stable, &r.members[cfg.NodeID].stableFuse}
+	r.gate.Install(cfg)
 	if r.o.Seams.Storage != nil {
 		r.o.Seams.Storage(r.byID(cfg.NodeID), cfg.Storage)
 	}

@@ -48,6 +48,9 @@ func frequentFaults() []fault {
 		{"writes to the log fail", rough, func(in *injector) bool { return in.breakDisk(3, (*clustertest.Disk).Fail) }},
 		{"writes to the log hang", rough, func(in *injector) bool { return in.breakDisk(8, (*clustertest.Disk).Stall) }},
 		{"clock jumped", mild, (*injector).jumpClock},
+		{"leader crashed after a peer restarted", rough, (*injector).electAfterRestart},
+		{"crashed while voting", rough, (*injector).crashInElection},
+		{"leader lost power while writing", rough, (*injector).loseLeadersWrite},
 	}
 }
 
@@ -56,6 +59,7 @@ func rareFaults() []fault {
 	return []fault{
 		{"cut off from the other nodes alone", rough, (*injector).leaveBehind},
 		{"given a snapshot", delicate, (*injector).giveSnapshot},
+		{"given a late snapshot", delicate, (*injector).delaySnapshot},
 		{"lost its disk and was replaced", delicate, (*injector).loseDisk},
 		{"member added or removed", delicate, (*injector).changeMembers},
 	}

@@ -138,14 +138,15 @@ func (in *injector) leaveBehind() bool {
 // send it a snapshot.
 func (in *injector) giveSnapshot() bool {
 	n := in.follower()
-	if n == nil {
-		return false
-	}
+	return n != nil && in.giveSnapshotTo(n)
+}
+
+func (in *injector) giveSnapshotTo(n *clustertest.Node) bool {
 	before, links := in.Given(), in.linksOf(n)
 	each(links, in.Net.Cut)
 	in.fill.Store(true)
-	defer in.fill.Store(false)
 	compacted := in.until(60*in.unit, func() bool { return in.compactedBehind(n) })
+	in.fill.Store(false)
 	each(links, in.Net.Heal)
 	return compacted && in.until(20*time.Second, func() bool { return in.Given() > before })
 }

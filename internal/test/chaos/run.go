@@ -102,6 +102,7 @@ func Run(t *testing.T, o Options) *Report {
 	group.Wait()
 	r.Net.HealAll()
 	in.repair()
+	in.checkMembers()
 
 	jobs.stop()
 	finishTeams()
