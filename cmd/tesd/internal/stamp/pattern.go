@@ -227,10 +227,10 @@ func (s *stamper) stampFile(ctx context.Context, edit *manifest.Edit, sites []*s
 		} else if found := groups[1].Text; found != p.want && !(p.repeat && found == "v"+p.want) {
 			errs = append(errs, p.errorf("would find %s there, and not the new version %s", version.Quote(groups[1].Text), p.want))
 		} else if found != p.found[1].Text && hasDigest(groups[1]) {
-			s.note("warning: %s: the digest decides which image runs, and it is not that of %s %s. Update the digest, or remove it.",
+			s.warn("%s: the digest decides which image runs, and it is not that of %s %s. Update the digest, or remove it.",
 				p.position(), p.entity.ID, p.want)
 		} else if found != p.found[1].Text && digestSuffix.MatchString(p.found[1].Text) {
-			s.note("warning: %s: the image's digest was part of the pattern's group, so it is replaced too. Add the digest of %s %s if you need one.",
+			s.warn("%s: the image's digest was part of the pattern's group, so it is replaced too. Add the digest of %s %s if you need one.",
 				p.position(), p.entity.ID, p.want)
 		}
 	}

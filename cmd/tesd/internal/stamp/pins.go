@@ -71,7 +71,7 @@ func (s *stamper) checkRivals(ctx context.Context, p *site) error {
 		case isMentioned && !fitsOwn:
 			return p.errorf("matches the version of %s", rival.ID)
 		case !fitsOwn, isMentioned && at.Text != e.CurrentVersion:
-			s.note("warning: %s: %s may be the version of %s, and not of %s. If so, restore it, and give each a pattern of its own.",
+			s.warn("%s: %s may be the version of %s, and not of %s. If so, restore it, and give each a pattern of its own.",
 				p.position(), at.Text, rival.ID, e.ID)
 		}
 	}

@@ -60,7 +60,7 @@ func connectForPlan(ctx context.Context, r *cli.Remote, o *publish.Options) (err
 		return err
 	}
 	if err := checkRegistry(ctx, r, o.Options); err != nil {
-		o.Logf("%v", err)
+		o.Logf("warning: %v", err)
 	}
 	return nil
 }

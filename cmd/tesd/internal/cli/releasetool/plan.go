@@ -93,7 +93,7 @@ func completePlanOptions(ctx context.Context, r *cli.Remote, o *publish.Options,
 	useSetting(r, "offline", &offline, defaults.Offline)
 	useSetting(r, "preid", &o.Preid, defaults.preid)
 	if defaults.lacksBranch {
-		r.Tell("tesd: HEAD is detached from any branch, so publish.preid does not apply, and \"tesd publish\" refuses final versions\n")
+		r.Tell("tesd: warning: HEAD is detached from any branch, so publish.preid does not apply, and \"tesd publish\" refuses final versions\n")
 	}
 	if offline {
 		return nil

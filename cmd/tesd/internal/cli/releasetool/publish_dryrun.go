@@ -21,7 +21,7 @@ type packedArchive struct {
 func (p *publisher) dryRun(ctx context.Context) error {
 	if !p.options.Offline {
 		if err := connectForPlan(ctx, p.Remote, &p.options); err != nil {
-			p.Tell("tesd: planning offline, because the cluster cannot be used: %s\n", cli.Printable(err.Error()))
+			p.Tell("tesd: warning: planning offline, because the cluster cannot be used: %s\n", cli.Printable(err.Error()))
 		}
 	}
 	p.options.Push = p.pushes()

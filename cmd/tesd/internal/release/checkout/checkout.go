@@ -167,9 +167,14 @@ func (c *Checkout) readDir(name string) ([]fs.DirEntry, error) {
 	return entries, err
 }
 
-// Warn passes messages on to the user.
+// Warnf tells the user that the result may be wrong or incomplete. Progress goes to Logf instead.
+func (c *Checkout) Warnf(format string, args ...any) {
+	c.Logf("warning: "+format, args...)
+}
+
+// Warn prints each message as a warning.
 func (c *Checkout) Warn(messages []string) {
 	for _, message := range messages {
-		c.Logf("%s", message)
+		c.Warnf("%s", message)
 	}
 }

@@ -212,7 +212,7 @@ func (j Journal) discard(ctx context.Context, record journalRecord, changes []gi
 		j.checkout.Logf("undid the changes of the unfinished release to %s; copies are in %s", phrase.List(saved), j.path(journalDiscarded))
 	}
 	if kept != nil {
-		j.checkout.Logf("undid an unfinished release, but kept %s, which you may have changed. To keep its versions, retry on the same commit", phrase.List(kept))
+		j.checkout.Warnf("undid an unfinished release, but kept %s, which you may have changed. To keep its versions, retry on the same commit", phrase.List(kept))
 	}
 	return j.clear()
 }

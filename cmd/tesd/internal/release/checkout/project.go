@@ -212,7 +212,7 @@ func (c *Checkout) reportWorkspace(w *workspace.Workspace) error {
 		c.Warn(w.Warnings)
 	}
 	for _, err := range w.Errors {
-		c.Logf("%v", err)
+		c.Warnf("%v", err)
 	}
 	if len(w.Packages) == 0 {
 		return fmt.Errorf("found no package with a version in %s. To release by tags alone, add this line to %s:\n  packages: {%q: {dir: .}}",

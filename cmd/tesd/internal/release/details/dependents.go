@@ -19,12 +19,12 @@ func WarnOfDependents(ctx context.Context, api *client.Client, c *checkout.Check
 	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code == client.CodeNotFound {
 		return // the node is too old to know any
 	} else if err != nil {
-		c.Logf("cannot look for dependents in other repositories: %v", err)
+		c.Warnf("cannot look for dependents in other repositories: %v", err)
 		return
 	}
 	for _, r := range p.Releases {
 		if len(left[r]) > 0 {
-			c.Logf("%s leaves the range of %s", r, phrase.List(left[r]))
+			c.Warnf("%s leaves the range of %s", r, phrase.List(left[r]))
 		}
 	}
 }

@@ -105,7 +105,7 @@ func fitToLimits(c *checkout.Checkout, v client.DescribedVersion, requirements [
 		kept = kept[:len(kept)/2] // v.Requires points to kept, so this shrinks v
 	}
 	if lost := len(requirements) - len(kept); lost > 0 {
-		c.Logf("the details of %s@%s lack %d of its requirements, which exceed the limits of the cluster", v.EntityID, v.Version, lost)
+		c.Warnf("the details of %s@%s lack %d of its requirements, which exceed the limits of the cluster", v.EntityID, v.Version, lost)
 	}
 	v.Details = v.Sanitized()
 	return v

@@ -23,7 +23,7 @@ func (alloc *clusterAllocator) storeDetails(ctx context.Context, d *decision, ow
 		err = alloc.storeEarlierDetails(ctx, d.project, created)
 	}
 	if err != nil {
-		alloc.checkout.Logf("the cluster lacks the details of some versions; the next run will add them: %v", err)
+		alloc.checkout.Warnf("the cluster lacks the details of some versions; the next run will add them: %v", err)
 	}
 }
 

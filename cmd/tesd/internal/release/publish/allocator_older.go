@@ -33,7 +33,7 @@ func (alloc *olderAllocator) reserve(ctx context.Context, d *decision) (*reserva
 	if err != nil {
 		return nil, err
 	}
-	alloc.checkout.Logf("not all nodes of the cluster run this version of tesd, so the release has no lease, and its progress is not kept")
+	alloc.checkout.Warnf("not all nodes of the cluster run this version of tesd, so the release has no lease, and its progress is not kept")
 	req, key, err := alloc.legacyRequest(ctx, d)
 	if err != nil {
 		return nil, err

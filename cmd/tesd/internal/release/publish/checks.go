@@ -69,7 +69,7 @@ func runChecks(ctx context.Context, c *checkout.Checkout, d *decision, column fu
 		if err != nil && reaction == refuse {
 			return err
 		} else if err != nil {
-			c.Logf("%v", err)
+			c.Warnf("%v", err)
 		}
 	}
 	return nil

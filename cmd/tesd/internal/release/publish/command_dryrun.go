@@ -71,7 +71,7 @@ func readOnlyAllocator(ctx context.Context, c *checkout.Checkout, o Options) all
 	}
 	alloc, err := openAllocator(ctx, c, o)
 	if err != nil {
-		c.Logf("planning offline, because the cluster cannot be used: %v", err)
+		c.Warnf("planning offline, because the cluster cannot be used: %v", err)
 		return offlineAllocator{}
 	}
 	return alloc
@@ -92,7 +92,7 @@ func (r *rehearser) decide(ctx context.Context) (*decision, error) {
 	if r.options.Push {
 		var err error
 		if remote, err = fetchToPlan(ctx, r.checkout); err != nil {
-			r.checkout.Logf("planning from this clone alone: %v", err)
+			r.checkout.Warnf("planning from this clone alone: %v", err)
 		}
 	}
 	found, err := r.planner.read(ctx, remote)
@@ -107,7 +107,7 @@ func (r *rehearser) decide(ctx context.Context) (*decision, error) {
 func (r *rehearser) rehearseLateUpload(ctx context.Context, d *decision) (*Rehearsal, error) {
 	late, err := r.findLateUpload(ctx, r.planner, d.situation)
 	if late != nil && late.scripted != nil {
-		r.checkout.Logf("a real run would fail: %v", late.scriptedError())
+		r.checkout.Warnf("a real run would fail: %v", late.scriptedError())
 	}
 	if late == nil || late.missing == nil {
 		return &Rehearsal{Plan: d.released()}, err
@@ -142,7 +142,7 @@ func (r *rehearser) tolerateCredentials(err error) error {
 	if !errors.Is(err, upload.ErrCredentials) {
 		return err
 	}
-	r.checkout.Logf("a real run would stop here: %v", err)
+	r.checkout.Warnf("a real run would stop here: %v", err)
 	return nil
 }
 

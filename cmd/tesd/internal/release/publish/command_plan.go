@@ -49,7 +49,7 @@ func warnOfAllocator(ctx context.Context, c *checkout.Checkout, o Options, pr *p
 	}
 	if o.Client == nil {
 		if d != nil && pr.Ancestry.Shallow {
-			c.Logf(`"tesd publish --offline" would stop, because %v`, plan.ShallowError("release tags"))
+			c.Warnf(`"tesd publish --offline" would stop, because %v`, plan.ShallowError("release tags"))
 		}
 		return
 	}
@@ -59,7 +59,7 @@ func warnOfAllocator(ctx context.Context, c *checkout.Checkout, o Options, pr *p
 	}
 	if alloc, err := newClusterAllocator(ctx, c, o); err == nil { // a token for plans may not be allowed to read the owners
 		if err := alloc.checkOwners(ctx, pr, ids); err != nil {
-			c.Logf("%v", err)
+			c.Warnf("%v", err)
 		}
 	}
 }
@@ -70,7 +70,7 @@ func warnOfEdits(ctx context.Context, c *checkout.Checkout, d *decision, date ti
 		return
 	}
 	if err := c.CheckEdits(ctx, d.Plan, date); err != nil {
-		c.Logf(`"tesd publish" would stop: %v`, err)
+		c.Warnf(`"tesd publish" would stop: %v`, err)
 	}
 }
 

@@ -79,7 +79,7 @@ func (p *proposer) publishMerged(ctx context.Context) (*Result, error) {
 	}
 	// If a rerun lacks only a tag or a page, the job goes on, because an old release must never block a new one.
 	if unsent, ok := errors.AsType[*unsentError](err); ok && unsent.state != history.StateNew {
-		p.Logf("the earlier release at commit %.7s stays incomplete: %v", merge, err)
+		p.Warnf("the earlier release at commit %.7s stays incomplete: %v", merge, err)
 		return cmp.Or(result, &Result{Plan: plan.Nothing()}), nil
 	}
 	// If the release cannot succeed, only a pull request with the later commits can replace it.
@@ -171,7 +171,7 @@ func (p *proposer) unpublishedMerge(ctx context.Context, merged *forge.PullReque
 		p.Logf("%s", describeCanceled(p.branch.name, merge.ID))
 		return "", nil
 	case len(p.taken) > 0:
-		p.Logf("commit %.7s is not released, because another branch has released one of its versions; "+
+		p.Warnf("commit %.7s is not released, because another branch has released one of its versions; "+
 			"the next release pull request replaces the merged one.\n"+
 			"To keep the changes of that branch in the next version, merge its tag first.", merge.ID)
 		return "", nil

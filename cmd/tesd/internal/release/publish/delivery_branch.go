@@ -35,7 +35,7 @@ func findRemoteBranch(ctx context.Context, c *checkout.Checkout, o Options, flag
 		return nil, fmt.Errorf(`%s needs a branch, but HEAD is detached and the CI system names none; switch to it, or create it with "git switch -c BRANCH"`, flag)
 	}
 	if o.Remote == "" && b.Upstream != "" && b.Upstream != git.DefaultRemote {
-		c.Logf("%s tracks the remote %s, but the release goes to %s; to change that, pass --remote %s",
+		c.Warnf("%s tracks the remote %s, but the release goes to %s; to change that, pass --remote %s",
 			b.Name, b.Upstream, git.DefaultRemote, phrase.ShellQuote(b.Upstream))
 	}
 	return &remoteBranch{repo: c.Repo, logf: c.Logf, name: b.Name, seen: []string{b.Fetched, b.Triggered}}, nil

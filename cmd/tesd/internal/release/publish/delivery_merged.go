@@ -25,7 +25,7 @@ func (m mergedDelivery) decide(ctx context.Context, p planner, s *situation) (*d
 	})
 	for _, r := range merged.Releases {
 		if r.WasPending() && r.New.Compare(r.Base.Declared) != 0 {
-			m.checkout.Logf("%s@%s is not released, because the merged commit needs %s; the next release pull request replaces the merged one",
+			m.checkout.Warnf("%s@%s is not released, because the merged commit needs %s; the next release pull request replaces the merged one",
 				r.EntityID, r.Base.Declared, r.NewVersion)
 			return s.releaseNothing(), nil
 		}

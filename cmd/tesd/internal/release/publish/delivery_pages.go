@@ -34,7 +34,7 @@ func openForge(ctx context.Context, c *checkout.Checkout, wait time.Duration) (f
 		return nil, fmt.Errorf("checking the forge: %w", err)
 	}
 	if _, hasDrafts := f.(forge.Drafter); !hasDrafts && c.Config.ForgeReleases == config.Draft {
-		c.Logf("%s: GitLab has no drafts, so its releases are visible at once; files can still be attached to them", c.Config.Position("forge-releases"))
+		c.Warnf("%s: GitLab has no drafts, so its releases are visible at once; files can still be attached to them", c.Config.Position("forge-releases"))
 	}
 	return f, nil
 }
@@ -75,7 +75,7 @@ func (p *pushDelivery) createPages(ctx context.Context, tags []checkout.TaggedVe
 	if err != nil {
 		return false, err
 	}
-	w := pageWriter{forge: p.forge, logf: p.checkout.Logf, isOwn: head == tags[0].Commit}
+	w := pageWriter{forge: p.forge, logf: p.checkout.Logf, warnf: p.checkout.Warnf, isOwn: head == tags[0].Commit}
 	if drafter, ok := p.forge.(forge.Drafter); ok {
 		w.drafter = drafter
 		w.drafts = sync.OnceValues(func() (map[string]forge.Draft, error) { return drafter.Drafts(ctx) })
@@ -102,6 +102,7 @@ type pageWriter struct {
 	drafter forge.Drafter                          // nil if the forge has no drafts
 	drafts  func() (map[string]forge.Draft, error) // asks the forge only once
 	logf    func(format string, args ...any)
+	warnf   func(format string, args ...any)
 	isOwn   bool // the commit is the one that this run releases
 }
 
@@ -115,7 +116,7 @@ func (w pageWriter) write(ctx context.Context, r forge.Release) (bool, error) {
 		if err != nil && r.Draft { // without the list, each run would add another draft
 			return false, err
 		} else if err != nil { // the settings ask for no drafts, so their list must not stop the release
-			w.logf("cannot tell whether the forge has a draft for %s: %v", r.Tag, err)
+			w.warnf("cannot tell whether the forge has a draft for %s: %v", r.Tag, err)
 		}
 		if draft, ok := drafts[r.Tag]; ok {
 			return w.useDraft(ctx, draft, r)

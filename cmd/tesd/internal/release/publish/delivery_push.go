@@ -105,7 +105,7 @@ func (p *pushDelivery) check(ctx context.Context) (err error) {
 	}
 	if p.forge, err = openForge(ctx, p.checkout, p.wait); errors.Is(err, forge.ErrUnavailable) {
 		if !errors.Is(err, forge.ErrNoForge) { // there is a forge, so the user may expect pages
-			p.checkout.Logf("creating no releases on a forge, because %v. If you want none, set forge-releases to false", err)
+			p.checkout.Warnf("creating no releases on a forge, because %v. If you want none, set forge-releases to false", err)
 		}
 		return nil
 	}
@@ -193,7 +193,7 @@ func (p *pushDelivery) sendFinished(ctx context.Context, commit string) error {
 
 func (p *pushDelivery) warnOfLeftCommit() {
 	b := p.branch
-	p.checkout.Logf("%s has moved on at %s without the release commit; the next release will catch up with it", b.name, b.repo.RemoteName())
+	p.checkout.Warnf("%s has moved on at %s without the release commit; the next release will catch up with it", b.name, b.repo.RemoteName())
 }
 
 // checkNotLost fetches, and returns an error if the branch has lost a commit of HEAD. The error is never [errDone],

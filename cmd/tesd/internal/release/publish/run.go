@@ -192,7 +192,7 @@ func (a *attempt) read(ctx context.Context) (err error) {
 	}
 	s := found.classify(history.Run{Uploader: historyUploader(a.uploader), OnlyCatchesUp: a.onlyCatchesUp})
 	if s.state == history.StateContinued && s.earlier.EndIsUnknown {
-		a.checkout.Logf("%s has neither tags nor a mark, so git cannot tell whether its uploads have ended; repeating them", s.earlier)
+		a.checkout.Warnf("%s has neither tags nor a mark, so git cannot tell whether its uploads have ended; repeating them", s.earlier)
 	}
 	a.situation = s
 	return nil

@@ -67,7 +67,7 @@ func (s *stage) warnOfChanges(ctx context.Context, c commands, prepared []string
 	changed, err := s.loan.OtherChanges(ctx)
 	changed = slices.DeleteFunc(changed, func(path string) bool { return slices.Contains(prepared, path) })
 	if len(changed) > 0 {
-		s.checkout.Logf("%s changed during the build, so the upload may differ from its tag; change tracked files in prepare", phrase.List(changed))
+		s.checkout.Warnf("%s changed during the build, so the upload may differ from its tag; change tracked files in prepare", phrase.List(changed))
 	}
 	return err
 }

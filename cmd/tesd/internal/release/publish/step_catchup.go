@@ -40,7 +40,7 @@ func (a *attempt) catchUp(ctx context.Context) error {
 		case err != nil && (isOwn || ctx.Err() != nil):
 			return err
 		case err != nil:
-			a.checkout.Logf("the earlier release at commit %.7s stays incomplete: %v", commit, err)
+			a.checkout.Warnf("the earlier release at commit %.7s stays incomplete: %v", commit, err)
 		case hasSent, hasCreated: // the job that has started the release has never reported it
 			a.completed = append(a.completed, d.versionsOf(tags)...)
 		}

@@ -35,7 +35,7 @@ func createMissingTags(ctx context.Context, c *checkout.Checkout, s *situation, 
 			names = append(names, due[i].Tag)
 		}
 		if err := c.CreateTags(ctx, due, r.Time); err != nil {
-			c.Logf("cannot create the missing tags of %s: %v", r, err)
+			c.Warnf("cannot create the missing tags of %s: %v", r, err)
 			continue
 		}
 		c.Logf("created the missing tags of %s: %s", r, phrase.List(slices.Compact(names)))
@@ -105,10 +105,10 @@ func warnOfMissingTags(ctx context.Context, c *checkout.Checkout, s *situation) 
 		switch {
 		case len(names) == 0:
 		case ancestry.Contains(r.Source):
-			c.Logf(`tags of the release at commit %.7s are missing (%s). Fetch them, or repeat its "tesd publish" there and push them`,
+			c.Warnf(`tags of the release at commit %.7s are missing (%s). Fetch them, or repeat its "tesd publish" there and push them`,
 				commitToRepeat(r, ancestry), phrase.List(names))
 		default:
-			c.Logf("a failed release has uploaded %s from commit %.7s, which %s no longer has. No commit of the branch has the same files, so there is no tag",
+			c.Warnf("a failed release has uploaded %s from commit %.7s, which %s no longer has. No commit of the branch has the same files, so there is no tag",
 				strings.Join(names, ", "), r.Commit, r.Branch) // in full, because this warning comes only once
 		}
 	}

@@ -98,7 +98,7 @@ func (a *attempt) warnOfDroppedUploads() {
 	}
 	dropped := d.Only(func(r *plan.Release) bool { return !r.Private && !d.earlier.IsUploaded(r.Base.Package) })
 	if len(dropped.Releases) > 0 {
-		a.checkout.Logf(`an earlier run may have failed to upload %s, and this run uploads nothing. `+
+		a.checkout.Warnf(`an earlier run may have failed to upload %s, and this run uploads nothing. `+
 			`To upload what the index lacks, check out the release commit. `+
 			`Run "tesd publish --upload" there if the earlier run had --upload, and otherwise run its command yourself`, phrase.List(dropped.Releases))
 	}

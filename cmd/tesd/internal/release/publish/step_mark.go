@@ -48,7 +48,7 @@ func (a *attempt) markStart(ctx context.Context) error {
 	if markReplacesCommit && uploads && !a.allocator.isDurable() {
 		return a.commitInsteadOfMark(ctx, err)
 	}
-	a.checkout.Logf("cannot mark this release, so a job without the cluster may not know that its versions are used: %v", err)
+	a.checkout.Warnf("cannot mark this release, so a job without the cluster may not know that its versions are used: %v", err)
 	return nil
 }
 
@@ -77,7 +77,7 @@ func (a *attempt) markEnd(ctx context.Context) error {
 		return nil
 	}
 	if err := a.delivery.sendMark(context.WithoutCancel(ctx), a.trace(plan.Finished)); err != nil {
-		a.checkout.Logf("cannot mark this release as finished, so a later job may release its packages again: %v", err)
+		a.checkout.Warnf("cannot mark this release as finished, so a later job may release its packages again: %v", err)
 	}
 	return nil
 }

@@ -119,7 +119,7 @@ func (t tools) findLateUpload(ctx context.Context, p planner, s *situation) (*la
 				"Run the command in the clone that has made the release, or upload the packages from this commit without tesd.", phrase.List(late.missing))
 		}
 		if unanswered != nil { // probably the ordinary rerun of a job that has uploaded everything
-			c.Logf("cannot tell whether this release was uploaded, so nothing is uploaded now: %v", unanswered)
+			c.Warnf("cannot tell whether this release was uploaded, so nothing is uploaded now: %v", unanswered)
 		}
 		return nil, nil
 	}
@@ -211,7 +211,7 @@ func (t *lateTracker) track(ctx context.Context, releases []*plan.Release, send 
 	}
 	t.uploaded.Add(1)
 	if err := t.run.allocator.addUpload(ctx, t.late.release, r, commandOf(t.run.uploader, r)); err != nil {
-		t.run.checkout.Logf("%s is uploaded, but the cluster has not recorded that: %v", r, err)
+		t.run.checkout.Warnf("%s is uploaded, but the cluster has not recorded that: %v", r, err)
 	}
 	return nil
 }
@@ -234,6 +234,6 @@ func (a *attempt) noteLateUpload(ctx context.Context, late *lateUpload) {
 		errs = append(errs, a.delivery.sendMark(ctx, mark))
 	}
 	if err := errors.Join(errs...); err != nil {
-		a.checkout.Logf("the packages are uploaded, but git has not recorded that: %v", err)
+		a.checkout.Warnf("the packages are uploaded, but git has not recorded that: %v", err)
 	}
 }

@@ -91,7 +91,7 @@ func (c userCommand) check(releases []*plan.Release) error {
 		}
 	}
 	if c.each && len(calls) == 0 {
-		c.checkout.Logf("COMMAND will not run, because --each leaves out private packages, such as %s", releases[0].EntityID)
+		c.checkout.Warnf("COMMAND will not run, because --each leaves out private packages, such as %s", releases[0].EntityID)
 	}
 	return c.checkNPM(releases)
 }

@@ -69,7 +69,7 @@ func (m *packageManagers) uploadOfVersion(p *plan.Package, version string) *uplo
 
 // openBatch finds the package managers of some packages.
 func (m *packageManagers) openBatch(packages []*upload.Package) (err error) {
-	m.batch, err = upload.Open(m.checkout.Root, m.environ).NewBatch(packages, m.jobs, m.checkout.Logf)
+	m.batch, err = upload.Open(m.checkout.Root, m.environ).NewBatch(packages, m.jobs, m.checkout.Logf, m.checkout.Warnf)
 	if err != nil {
 		return err
 	}

@@ -75,14 +75,15 @@ type Batch struct {
 	checkout *Checkout
 	jobs     int
 	logf     func(format string, args ...any)
+	warnf    func(format string, args ...any)
 
 	limitedOnce  sync.Once
 	limitedSince time.Time // when an index first limited the rate
 }
 
 // NewBatch returns the batch for packages, which must be listed with dependencies first. It returns an error if a package
-// manager or a shell is not installed. The batch reports its progress to logf, from several goroutines.
-func (c *Checkout) NewBatch(packages []*Package, jobs int, logf func(format string, args ...any)) (*Batch, error) {
+// manager or a shell is not installed. The batch reports its progress to logf and its doubts to warnf, from several goroutines.
+func (c *Checkout) NewBatch(packages []*Package, jobs int, logf, warnf func(format string, args ...any)) (*Batch, error) {
 	earlier := make(map[string]*Package)
 	for _, p := range packages {
 		p.artifacts = nil
@@ -107,7 +108,7 @@ func (c *Checkout) NewBatch(packages []*Package, jobs int, logf func(format stri
 			p.artifacts = append(p.artifacts, &artifact{Artifact: a, manager: m, pkg: p})
 		}
 	}
-	return &Batch{Packages: packages, checkout: c, jobs: cmp.Or(jobs, DefaultJobs), logf: logf}, nil
+	return &Batch{Packages: packages, checkout: c, jobs: cmp.Or(jobs, DefaultJobs), logf: logf, warnf: warnf}, nil
 }
 
 func (b *Batch) artifacts() (all []*artifact) {
@@ -124,7 +125,7 @@ func (b *Batch) Check(ctx context.Context) error {
 	err := b.eachArtifact(ctx, func(ctx context.Context, i int, a *artifact) (err error) {
 		a.destination, err = a.index(ctx)
 		if a.destination.doubt != "" {
-			b.logf("%s", a.destination.doubt)
+			b.warnf("%s", a.destination.doubt)
 		}
 		if err == nil {
 			err = a.check(ctx, &a.destination)
@@ -145,7 +146,7 @@ func (b *Batch) Existing(ctx context.Context) ([]*Package, error) {
 		if !errors.Is(err, ErrNoIndex) {
 			return fmt.Errorf("asking the index for %s: %w", a.pkg, err)
 		}
-		b.logf("cannot tell whether %s is already published: %v", a.pkg, err)
+		b.warnf("cannot tell whether %s is already published: %v", a.pkg, err)
 		return nil
 	})
 	if err != nil {
@@ -153,7 +154,7 @@ func (b *Batch) Existing(ctx context.Context) ([]*Package, error) {
 	}
 	for _, a := range b.artifacts() {
 		if p, ok := a.manager.(interface{ mayBecomePrivate() bool }); ok && p.mayBecomePrivate() {
-			b.logf("%s is new and has a scope, so the index may make it private or refuse it. "+
+			b.warnf("%s is new and has a scope, so the index may make it private or refuse it. "+
 				`Set publishConfig.access in %s to "public" or "restricted"`, a.Name, a.Manifest.File.Path)
 		}
 	}

@@ -60,7 +60,7 @@ func (b *Batch) inspect(ctx context.Context, o PackOptions) ([]Archive, error) {
 		archives = append(archives, results[i].archives...)
 		subject := fmt.Sprintf("%s (%s)", a.pkg, a.Manifest.File.Path)
 		for _, warning := range distinct(results[i].Warnings) {
-			b.logf("%s: %s", subject, warning)
+			b.warnf("%s: %s", subject, warning)
 		}
 		for _, refusal := range distinct(results[i].Refusals) {
 			errs = append(errs, &PackError{a.pkg, fmt.Errorf("cannot upload %s: %s", subject, refusal)})
@@ -95,12 +95,12 @@ func (b *Batch) readWorkTree(ctx context.Context, o PackOptions) (*workTree, err
 			return nil, err
 		}
 	}
-	tree.emptySubmodules, err = c.emptySubmodulesIn(ctx, ".", b.logf)
+	tree.emptySubmodules, err = c.emptySubmodulesIn(ctx, ".", b.warnf)
 	return tree, err
 }
 
 // emptySubmodulesIn returns the submodules that are not checked out, at any depth below the repository in dir.
-func (c *Checkout) emptySubmodulesIn(ctx context.Context, dir string, logf func(format string, args ...any)) (empty []string, err error) {
+func (c *Checkout) emptySubmodulesIn(ctx context.Context, dir string, warnf func(format string, args ...any)) (empty []string, err error) {
 	if !c.has(dir, ".gitmodules") {
 		return nil, nil
 	}
@@ -117,9 +117,9 @@ func (c *Checkout) emptySubmodulesIn(ctx context.Context, dir string, logf func(
 		if entries, _ := os.ReadDir(c.path(submodule)); len(entries) == 0 {
 			empty = append(empty, submodule)
 		} else if c.has(submodule, ".git") {
-			nested, err := c.emptySubmodulesIn(ctx, submodule, logf)
+			nested, err := c.emptySubmodulesIn(ctx, submodule, warnf)
 			if err != nil { // git may refuse a submodule that belongs to another user
-				logf("cannot check the submodules within %s: %v", submodule, err)
+				warnf("cannot check the submodules within %s: %v", submodule, err)
 			}
 			empty = append(empty, nested...)
 		}

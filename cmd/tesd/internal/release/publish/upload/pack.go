@@ -154,7 +154,7 @@ func (b *Batch) packGroup(ctx context.Context, members []*artifact, o PackOption
 	}
 	err = members[0].manager.(groupPacker).packGroup(ctx, members, dir, o.forPackage(only))
 	if skipped, ok := errors.AsType[*uninspectedError](err); ok {
-		b.logf("%v, so these are uploaded without an inspection: %s", err, listPackages(skipped.artifacts))
+		b.warnf("%v, so these are uploaded without an inspection: %s", err, listPackages(skipped.artifacts))
 		rest := slices.DeleteFunc(slices.Clone(members), func(a *artifact) bool { return slices.Contains(skipped.artifacts, a) })
 		if len(rest) == 0 {
 			return nil

@@ -149,7 +149,7 @@ func (b *Batch) confirmDuplicate(ctx context.Context, a *artifact, files []strin
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case err != nil:
-		b.logf("the index refuses %s as a duplicate, which counts as uploaded, although tesd cannot confirm that the index lists it: %v", a.pkg, err)
+		b.warnf("the index refuses %s as a duplicate, which counts as uploaded, although tesd cannot confirm that the index lists it: %v", a.pkg, err)
 	case !listed:
 		return fmt.Errorf("%w\nThe index refuses this version, but does not list it. An index can hide a new version while it scans it, "+
 			"so wait 15 minutes and run the command again. If the version was unpublished or yanked, it cannot be used again, "+

@@ -106,12 +106,13 @@ func newBatch(t *testing.T, root string, environ []string, packages []*upload.Pa
 
 // open replaces the packages. The checkout still knows the settings, for which it has had to start the package manager.
 func (b *batch) open(packages []*upload.Package) {
-	var err error
-	b.Batch, err = b.checkout.NewBatch(packages, 0, func(format string, args ...any) {
+	logf := func(format string, args ...any) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.log += fmt.Sprintf(format+"\n", args...)
-	})
+	}
+	var err error
+	b.Batch, err = b.checkout.NewBatch(packages, 0, logf, logf)
 	if err != nil {
 		b.t.Fatal(err)
 	}
