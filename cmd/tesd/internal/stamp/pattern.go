@@ -214,6 +214,8 @@ func (s *stamper) stampFile(ctx context.Context, edit *manifest.Edit, sites []*s
 			errs = append(errs, p.err)
 		} else if edited, err := s.set(ctx, f, p); err != nil {
 			errs = append(errs, err)
+		} else if edited, err = s.quote(edited, p); err != nil {
+			errs = append(errs, err)
 		} else {
 			f = edited
 		}
@@ -271,7 +273,7 @@ func (s *stamper) set(ctx context.Context, f *manifest.File, p *site) (*manifest
 		whole := manifest.Replacement{Span: groups[0], New: expand(p.Replacement, p.want, groups)}
 		if e.named || old.Text != "" && expand(p.Replacement, old.Text, groups) == whole.Text {
 			r = whole
-		} else {
+		} else if expand(p.Replacement, `"`+old.Text+`"`, groups) != whole.Text {
 			s.note("%s: only the version of %s is written; to apply its whole replacement, name the entity", p.position(), e.ID)
 		}
 	}
@@ -279,6 +281,29 @@ func (s *stamper) set(ctx context.Context, f *manifest.File, p *site) (*manifest
 		s.result.Changes = append(s.result.Changes, workspace.Change{Path: p.Path, Line: old.Line(), EntityID: e.ID, OldVersion: old.Text, NewVersion: p.want})
 	}
 	return f.Apply([]manifest.Replacement{r})
+}
+
+// quote returns f with quotes around the version at the site, if the file's reader needs them. It is a separate step,
+// because the site's replacement may bring its own quotes, and because a version that is already there may lack them.
+func (s *stamper) quote(f *manifest.File, p *site) (*manifest.File, error) {
+	groups, err := f.Match(p.Pattern)
+	if err != nil || groups[1].Text != p.want {
+		return f, nil // stampFile reports this
+	}
+	r := manifest.Replacement{Span: groups[1], New: p.want}.QuoteIfNeeded()
+	if r.New == p.want {
+		return f, nil
+	}
+	if p.found[1].Text == p.want {
+		s.result.Changes = append(s.result.Changes, workspace.Change{Path: p.Path, Line: r.Line(), EntityID: p.entity.ID, OldVersion: p.want, NewVersion: p.want})
+	}
+	if f, err = f.Apply([]manifest.Replacement{r}); err != nil {
+		return nil, err
+	}
+	if groups, err := f.Match(p.Pattern); err != nil || groups[1].Text != p.want {
+		return nil, p.errorf("does not allow the quotes that %s needs; add them to the file and to the pattern", r.New)
+	}
+	return f, nil
 }
 
 // expand returns a replacement with v for $1, and the other groups for $2 and so on.

@@ -105,6 +105,9 @@ func writeStamped(p *cli.Page, result stamp.Result, done string) {
 	if len(result.Changes) > 0 {
 		var rows [][]string
 		for _, c := range result.Changes {
+			if c.NewVersion == c.OldVersion { // only the quotes were missing
+				c.NewVersion = `"` + c.NewVersion + `"`
+			}
 			rows = append(rows, []string{fmt.Sprintf("%s:%d", c.Path, c.Line), c.EntityID, c.OldVersion, "→", c.NewVersion})
 		}
 		p.Table([]string{"FILE", "ENTITY", "OLD", "", "NEW"}, rows)

@@ -193,10 +193,11 @@ func (m *mention) revisions() []string {
 	return []string{m.from.Commit + ":" + m.path, m.to.Commit + "^:" + m.path, m.to.Commit + ":" + m.path}
 }
 
-// noise matches what can change beside a copy: line ends, the comma that the last item of a list gains, and dates.
-var noise = lazyregexp.New(`(?m),?\r?$|\b20\d\d-\d\d-\d\d\b`)
+// noise matches what can change beside a copy: line ends, the comma that the last item of a list gains, dates, and the
+// quotes that a version such as 6.10 needs in YAML.
+var noise = lazyregexp.New(`(?m),?\r?$|\b20\d\d-\d\d-\d\d\b|"(\d+\.\d+)"`)
 
-func withoutNoise(text string) string { return noise.ReplaceAllString(text, "") }
+func withoutNoise(text string) string { return noise.ReplaceAllString(text, "$1") }
 
 func (m *mention) wholeLine() string { return "\n" + m.before + m.text + m.after + "\n" }
 

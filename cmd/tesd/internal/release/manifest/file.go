@@ -121,7 +121,7 @@ func (f *File) Match(pattern string) ([]Span, error) {
 	if re.NumSubexp() == 0 {
 		return nil, errors.New("has no group for the version")
 	}
-	found := re.FindAllStringSubmatchIndex(f.Text, 2)
+	found := f.FindAll(re, 1)
 	if found == nil {
 		return nil, errors.New("does not match")
 	}

@@ -67,11 +67,20 @@ func (w *Workspace) Places(r CopyRule) (places []manifest.Span, err error) {
 		at, err := f.Lookup(r.Key)
 		return []manifest.Span{trimV(at.Slice(0, len(withoutBuild(at.Text))))}, err
 	}
+	return r.match(f)
+}
+
+// match returns the text that the pattern of a rule finds in f.
+func (r CopyRule) match(f *manifest.File) (places []manifest.Span, err error) {
 	re, group, err := r.compile()
 	if err != nil {
 		return nil, err
 	}
-	for _, at := range re.FindAllStringSubmatchIndex(f.Text, -1) {
+	found := re.FindAllStringSubmatchIndex(f.Text, -1)
+	if found == nil { // a group that captures the quotes needs no help, because the whole value is replaced
+		found = f.FindAll(re, group)
+	}
+	for _, at := range found {
 		if at[2*group] >= 0 {
 			places = append(places, f.Span(at[2*group], at[2*group+1]))
 		}
@@ -88,6 +97,9 @@ func (w *Workspace) Places(r CopyRule) (places []manifest.Span, err error) {
 // Copies returns the replacements that a rule makes when a package gets the version v.
 func (w *Workspace) Copies(p *Package, r CopyRule, v version.Version) (copies []Copy, err error) {
 	places, err := w.Places(r)
+	if err != nil {
+		return nil, err
+	}
 	text := r.Format.Spell(v)
 	for _, at := range places {
 		staysFinal := r.FinalOnly && v.IsPrerelease() && !version.ParseAny(at.Text).IsPrerelease()
@@ -95,7 +107,29 @@ func (w *Workspace) Copies(p *Package, r CopyRule, v version.Version) (copies []
 			copies = append(copies, Copy{p, at, text})
 		}
 	}
-	return copies, err
+	return copies, r.checkQuotes(copies, len(places))
+}
+
+// checkQuotes returns an error if the copies need quotes with which the next release would miss one of the rule's places.
+func (r CopyRule) checkQuotes(copies []Copy, places int) error {
+	var quoted []manifest.Replacement
+	for _, c := range copies {
+		edit := manifest.Replacement{Span: c.At, New: c.New}.QuoteIfNeeded()
+		if edit.New != c.New {
+			quoted = append(quoted, edit)
+		}
+	}
+	if r.Key != "" || quoted == nil {
+		return nil
+	}
+	edited, err := quoted[0].File.Apply(quoted)
+	if err != nil {
+		return err
+	}
+	if found, _ := r.match(edited); len(found) != places { // an error means that none is found
+		return quoted[0].Errorf("%s needs quotes here, which pattern %#q does not allow", copies[0].New, r.Pattern)
+	}
+	return nil
 }
 
 // Read returns a file of the checkout, or nil if it cannot be read or [Options.Exclude] matches it.

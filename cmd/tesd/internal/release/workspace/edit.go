@@ -184,11 +184,12 @@ func (e *editor) releases(m *member) bool { return m.pkg != nil && e.versions[m.
 // replace records that a span which refers to p must have the given text.
 func (e *editor) replace(at manifest.Span, text string, p *Package) {
 	e.checked[at] = true
-	if text == at.Text || text == e.texts[at] {
+	r := manifest.Replacement{Span: at, New: text}.QuoteIfNeeded()
+	if r.New == at.Text || text == e.texts[at] {
 		return
 	}
 	e.texts[at] = text
-	e.replacements[at.File] = append(e.replacements[at.File], manifest.Replacement{Span: at, New: text})
+	e.replacements[at.File] = append(e.replacements[at.File], r)
 	was, now := at.Text, text
 	if i := strings.IndexAny(was, "0123456789"); i > 0 && strings.HasPrefix(now, was[:i]) && !strings.ContainsAny(was[i:], " ,|") {
 		was, now = was[i:], now[i:] // only the version in a simple range
@@ -345,7 +346,8 @@ func (e *editor) apply(f *manifest.File) {
 		if i < 0 {
 			continue
 		}
-		if groups, err := edited.Match(p.text); err != nil || !strings.HasSuffix(groups[1].Text, replacements[i].New) {
+		want := strings.Trim(replacements[i].New, `"`)
+		if groups, err := edited.Match(p.text); err != nil || !strings.HasSuffix(groups[1].Text, want) {
 			e.errs = append(e.errs, p.found.Errorf("pattern %#q of tesd.yaml would not match the new version %s", p.text, replacements[i].New))
 		}
 	}
