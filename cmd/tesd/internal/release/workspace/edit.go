@@ -205,11 +205,13 @@ func (e *editor) setVersions() {
 	}
 	var spans []manifest.Span
 	claims := make(map[manifest.Span]claim)
+	mayLower := make(map[manifest.Span]bool) // false for a version that no member has, as lerna.json can be above all of them
 	for _, p := range e.Packages {
 		for _, m := range p.members {
 			e.noteMove(m)
 			for _, at := range m.locations {
 				text := e.textAt(m, at)
+				mayLower[at.Span] = mayLower[at.Span] || !at.highest || m.version == at.Text
 				switch other, shared := claims[at.Span]; {
 				case !shared:
 					spans = append(spans, at.Span)
@@ -224,7 +226,12 @@ func (e *editor) setVersions() {
 		}
 	}
 	for _, at := range spans {
-		if c := claims[at]; e.versions[c.pkg.ID] != "" {
+		switch c := claims[at]; {
+		case e.versions[c.pkg.ID] == "":
+		case !mayLower[at] && c.pkg.Parse(c.text).Compare(c.pkg.Parse(at.Text)) < 0:
+			e.result.Warnings = append(e.result.Warnings, fmt.Sprintf("%s stays at %s, which is above the new version %s of %s. "+
+				"If %[2]s was released, ask for a higher version; otherwise correct the file", at.Position(), at.Text, c.text, c.pkg.ID))
+		default:
 			e.replace(at, c.text, c.pkg)
 		}
 	}
