@@ -231,7 +231,7 @@ func (w withdrawal) gitSteps(remote string) []string {
 	steps := []string{w.fileStep()}
 	ignored := tagsOf(w.allocated)
 	inUse := tagsOf(w.skipped) // a group shares its tag
-	var deleted, quoted []string
+	var deleted, refs, quoted []string
 	for _, tag := range tagsOf(w.reverted) {
 		switch {
 		case slices.Contains(inUse, tag):
@@ -239,11 +239,12 @@ func (w withdrawal) gitSteps(remote string) []string {
 			quoted = append(quoted, strconv.Quote(tag))
 		default: // the next release needs its name
 			deleted = append(deleted, tag)
+			refs = append(refs, "refs/tags/"+tag) // the short name could delete a branch
 		}
 	}
 	if deleted != nil {
-		names := phrase.ShellCommand(deleted...)
-		steps = append(steps, "git tag --delete "+names, "git push "+phrase.ShellQuote(remote)+" --delete "+names)
+		steps = append(steps, "git tag --delete "+phrase.ShellCommand(deleted...))
+		steps = append(steps, "git push "+phrase.ShellQuote(remote)+" --delete "+phrase.ShellCommand(refs...))
 	}
 	if quoted != nil {
 		steps = append(steps, "add to "+config.FileName+": ignore-tags: ["+strings.Join(quoted, ", ")+"]")

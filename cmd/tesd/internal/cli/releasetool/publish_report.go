@@ -56,14 +56,18 @@ func pushAdvice(r *publish.Result, remote string) string {
 	}
 	b := r.Branch
 	push := []string{"git", "push", "--follow-tags", "--atomic", cmp.Or(remote, b.Upstream, git.DefaultRemote)}
+	var tags []string
+	for _, name := range r.Tags {
+		tags = append(tags, "refs/tags/"+name) // a branch may have the same name
+	}
 	switch {
 	case b.Detached:
 		refspec := "HEAD:refs/heads/" + cmp.Or(b.Name, "BRANCH")
-		return " HEAD is detached, so run: " + phrase.ShellCommand(slices.Concat(push, []string{refspec}, r.Tags)...)
+		return " HEAD is detached, so run: " + phrase.ShellCommand(slices.Concat(push, []string{refspec}, tags)...)
 	case b.Upstream != "" && b.Fetched == "": // it may track a branch of another name, so git's settings must decide
 		return " Now run: " + phrase.ShellCommand(push...)
 	}
-	return " Now run: " + phrase.ShellCommand(slices.Concat(push, []string{"HEAD"}, r.Tags)...)
+	return " Now run: " + phrase.ShellCommand(slices.Concat(push, []string{"HEAD"}, tags)...)
 }
 
 func (p *publisher) writeOutputs(result *publish.Result) error {
