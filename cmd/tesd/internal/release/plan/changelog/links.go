@@ -45,11 +45,13 @@ func NewLinks(repository, forge string) Links {
 type Origin struct {
 	Commit string
 	Pull   string   // the number of the pull request, if known
-	Closes []string // the numbers of issues
+	Closes []string // the numbers of issues, or their addresses if the commit links to them
 }
 
 var (
-	reference = lazyregexp.New(`(^|[\s(,])([#!])(\d+)\b`)
+	// reference matches the number of an issue or a pull request. It also matches, with empty groups, the text of an escaped
+	// link, because a number in there may belong to another repository.
+	reference = lazyregexp.New(`(^|[\s(,])([#!])(\d+)\b|\[[^\[\]]*\]\\\(`)
 
 	// commitReference matches the commit of a note, as text or as a link in Markdown or reStructuredText.
 	commitReference = lazyregexp.New(`(?m)\s\((?:([0-9a-f]{7})\)$|\[([0-9a-f]{7})\]\([^\s()]+\)\)|\x60([0-9a-f]{7}) <\S+>\x60__\))`)
@@ -97,8 +99,10 @@ func (l Links) origin(text string, o Origin) string {
 	}
 	b.WriteString(" (" + link(shortID(o.Commit), l.commit+o.Commit) + ")")
 	separator := ", closes "
-	for _, number := range o.Closes {
-		if !slices.Contains(mentioned, "#"+number) {
+	for _, issue := range o.Closes {
+		number := strings.TrimPrefix(strings.TrimPrefix(issue, l.issue), l.pull)
+		isOwn := number != "" && strings.Trim(number, "0123456789") == ""
+		if isOwn && !slices.Contains(mentioned, "#"+number) {
 			b.WriteString(separator + link("#"+number, l.issue+number))
 			mentioned, separator = append(mentioned, "#"+number), " "
 		}

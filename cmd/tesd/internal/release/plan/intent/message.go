@@ -50,6 +50,7 @@ var (
 	pullInBody  = lazyregexp.New(`^See merge request \S*!(\d+)`)
 
 	closedIssues = lazyregexp.New(`(?i)\b(?:close[sd]?|fix(?:e[sd])?|resolve[sd]?):? +(#\d+\b(?:(?:,? +|,| and )#\d+\b)*)`)
+	anyLink      = lazyregexp.New(`\[[^\[\]]*\](?:\(([^\s)#?]*)|\[)|<a [^>]*href=["']([^"'#?]*).*?</a>`) // captures the address
 	onlyIssues   = lazyregexp.New(`^(?:(?:#\d+|https?://\S+)[\s,.]*)+$`)
 	number       = lazyregexp.New(`\d+`)
 	commitID     = lazyregexp.New(`\b[0-9a-f]{7,64}\b`)
@@ -182,11 +183,21 @@ func (b *bodyParser) parse(lines []line) {
 			b.noteSuspect(l.text, lines[i+1:])
 		}
 		if l.place == inProse && strings.Contains(l.text, "#") {
-			for _, found := range closedIssues.FindAllStringSubmatch(l.text, -1) {
-				b.closes = append(b.closes, number.FindAllString(found[1], -1)...)
-			}
+			b.readClosedIssues(l.text)
 		}
 		startsBlock, afterTitle = strings.TrimSpace(l.text) == "" || l.place == inComment, isTitle
+	}
+}
+
+// readClosedIssues adds the issues that a line closes. In a link, the address counts, because it may be in another repository.
+func (b *bodyParser) readClosedIssues(text string) {
+	for _, link := range anyLink.FindAllStringSubmatch(text, -1) {
+		if closedIssues.MatchString(link[0]) {
+			b.closes = append(b.closes, cmp.Or(link[1:]...))
+		}
+	}
+	for _, found := range closedIssues.FindAllStringSubmatch(anyLink.ReplaceAllString(text, "[]"), -1) {
+		b.closes = append(b.closes, number.FindAllString(found[1], -1)...)
 	}
 }
 

@@ -71,3 +71,26 @@ func TestMigrationText(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyOwnIssuesAreLinked(t *testing.T) {
+	const own, other = "https://git.example/a/b", "https://git.example/a/c"
+	for text, want := range map[string]bool{
+		"a\n\nFixes #4":   true,
+		"a\n\n[Fixes #4]": true,
+		"a\n\n[Fixes #4](" + own + "/issues/4#top)":              true,
+		"a\n\n[Fixes #4](" + other + "/issues/4), and closes #4": true,
+		"a\n\n[Fixes #4](" + other + "/issues/4)":                false,
+		"a\n\nFixes [#4](" + other + "/issues/4)":                false,
+		"a\n\n[Fixes #4][1]\n\n[1]: " + other + "/issues/4":      false,
+		"a\n\n<a href='" + other + "/issues/4'>Fixes #4</a>":     false,
+		"a\n\nFixes a/c#4":                   false,
+		"a [see #4]":                         true,
+		"a [see #4](" + other + "/issues/4)": false,
+	} {
+		c := rules(t, "").Parse("fix: "+text, 1)
+		note := c.Changes[0].Note(changelog.NewLinks(own, ""), changelog.Origin{Commit: "abc1234", Closes: c.Closes})
+		if got := strings.Contains(note.Text, own+"/issues/"); got != want {
+			t.Errorf("%q: got the note %q; want a link to an own issue: %t", text, note.Text, want)
+		}
+	}
+}
