@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -41,6 +42,17 @@ func TestOpenAPIIsValid(t *testing.T) {
 	}
 	if !document.IsOpenAPI31OrLater() {
 		t.Errorf("the document is of OpenAPI %s", document.OpenAPI)
+	}
+}
+
+func TestOpenAPIServerKeepsPathPrefix(t *testing.T) {
+	document, _ := described(t)
+	for _, prefix := range []string{"/", "/tesd/"} {
+		location := url.URL{Path: prefix + "openapi.json"}
+		server, err := location.Parse(document.Servers[0].URL)
+		if err != nil || server.Path != prefix {
+			t.Errorf("the document at %s names the server %v, %v; want %s", location.Path, server, err, prefix)
+		}
 	}
 }
 

@@ -89,7 +89,7 @@ func Generate(version string, operations []Operation, errors map[client.Code]Err
 				"gets the response `NotFound`, and an unsupported method gets `MethodNotAllowed`.",
 			"license": object{"name": "MIT", "identifier": "MIT"},
 		},
-		"servers":  []object{{"url": "/", "description": "Any node of the cluster."}},
+		"servers":  []object{{"url": ".", "description": "The address that serves this document, including any path prefix."}},
 		"security": []object{{"token": []string{}}, {}}, // anonymous callers may have permissions too
 		"tags": []object{
 			{"name": "registry", "description": "The entities, versions and transactions of a registry."},
