@@ -45,30 +45,46 @@ func withoutCredentials(url string) string {
 const closers = ")>\"'`"
 
 // withoutSecretValues removes the values of secret parameters from a URL, or from the end of one. Parameters are in its query
-// and its fragment, or follow a semicolon, as in "jdbc:sqlserver://db;password=abc".
+// and its fragment. In a connection string, they follow a semicolon, a colon or a comma, as in "jdbc:sqlserver://db;password=abc".
 func withoutSecretValues(url string) string {
-	const separators = "?&#;"
 	var b strings.Builder
 	inQuery := false
 	for {
-		start := strings.IndexAny(url, separators) + 1
+		start := strings.IndexAny(url, "?&#;:,") + 1
 		if start == 0 {
 			return b.String() + url
 		}
 		separator := url[start-1]
 		inQuery = inQuery || separator == '?' || separator == '#'
-		endsValue := "?&#"
-		if separator == ';' && !inQuery {
-			endsValue = "?;#"
-		}
 		b.WriteString(url[:start])
 		url = url[start:]
-		parameter := url[:indexOfAnyOrEnd(url, endsValue+closers)]
-		if name, value, found := strings.Cut(parameter, "="); found && isSecret(name) && !strings.ContainsAny(name, separators) {
+		name := url[:indexOfAnyOrEnd(url, endsName(separator))]
+		if value, found := strings.CutPrefix(url[len(name):], "="); found && isSecret(name) {
+			value = value[:indexOfAnyOrEnd(value, endsValue(separator, inQuery))]
 			b.WriteString(name + "=")
 			url = url[len(name+"=")+indexOrEnd(value, isWidePunctuation):]
 		}
 	}
+}
+
+// endsName returns the characters that end the name of a parameter which follows a separator.
+func endsName(separator byte) string {
+	const always = "=?&#;" + closers
+	if separator == ':' || separator == ',' { // these also occur before a path, as in "db:8080/key=1"
+		return always + ":,/"
+	}
+	return always
+}
+
+// endsValue is like endsName, for the parameter's value.
+func endsValue(separator byte, inQuery bool) string {
+	switch {
+	case inQuery || separator == '&':
+		return "?&#" + closers
+	case separator == ',':
+		return "?,#" + closers
+	}
+	return "?;#" + closers
 }
 
 // isWidePunctuation reports whether a character is punctuation such as "，", which no space follows in Chinese and Japanese.

@@ -1,7 +1,9 @@
 package redact
 
 import (
+	"net"
 	"net/netip"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -25,7 +27,7 @@ func withoutUser(url string) string {
 		// harmless URLs look the same. They lose their beginning, which is better than a password in the history.
 		at = strings.IndexByte(url, '@')
 	}
-	if at >= 0 && isSecret(lastParameter(url[:at])) { // the whole value is removed later
+	if at >= 0 && (isSecret(lastParameter(url[:at], ";")) || isSecret(lastParameter(url[:at], ","))) { // the whole value is removed later
 		return url
 	}
 	rest := max(at, 0)
@@ -39,7 +41,7 @@ func withoutUser(url string) string {
 	if strings.HasPrefix(url[at:], digestMarker) {
 		return withoutUser(url[:at]) + url[at:]
 	}
-	if isLogin(lastParameter(url[:at])) {
+	if isLogin(lastParameter(url[:at], ";")) {
 		return url
 	}
 	start := 0 // of the host
@@ -67,8 +69,8 @@ const digestMarker = "@sha256:"
 // endOfPassword returns where the host begins in a URL of the form "name:anything@dotted.host", or 0 for another URL.
 // The password may contain "/" and "@", so the host is the last one before the path that follows the first one.
 //
-// A link with a port has the same form if an e-mail address follows without a space. It loses its beginning, because a
-// stored password is permanent.
+// A link with a port has the same form if an "@" follows without a space. Unless a path follows that port, the link loses
+// its beginning, because a stored password is permanent.
 func endOfPassword(url string) int {
 	name, _, hasColon := strings.Cut(url, ":")
 	if !hasColon || strings.ContainsAny(name, endsAuthority) || strings.ContainsFunc(name, endsLink) {
@@ -80,13 +82,30 @@ func endOfPassword(url string) int {
 		case url[i] == '@' && startsWithHost(url[i+1:], inPath):
 			end = i + 1
 		case strings.IndexByte(endsAuthority, url[i]) >= 0:
-			if end > 0 {
+			if end > 0 || !inPath && url[i] == '/' && endsWithPort(url[:i]) {
 				return end
 			}
 			inPath = true
 		}
 	}
 	return end
+}
+
+// endsWithPort reports whether an authority ends with a port that follows a dotted name, an IP address or localhost.
+func endsWithPort(authority string) bool {
+	address := authority[strings.LastIndexByte(authority, '@')+1:]
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return false
+	}
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+		return false
+	}
+	if _, err := netip.ParseAddr(host); err == nil {
+		return true
+	}
+	isForeign := func(r rune) bool { return !isAlphanumeric(r) && !strings.ContainsRune(".-_", r) }
+	return isDomain(host) && !strings.ContainsFunc(host, isForeign)
 }
 
 // startsWithHost reports whether the text after an "@" begins with a dotted host, or with an image that has a digest. In
@@ -201,12 +220,12 @@ func suggestsProse(r rune) bool {
 
 // lastParameter returns the name of the last parameter if the start of an authority is like
 // "db:1433;user=sa;password=abc", or else "". An "@" after that start is a part of the parameter's value.
-func lastParameter(start string) string {
-	parts := strings.Split(start, ";")
+func lastParameter(start, separator string) string {
+	parts := strings.Split(start, separator)
 	host := parts[0]
 	isHost := !strings.Contains(host, "@") && !hasInvalidPort(host)
 	name, _, found := strings.Cut(parts[len(parts)-1], "=")
-	if len(parts) == 1 || !isHost || !found {
+	if len(parts) == 1 || !isHost || !found || strings.ContainsAny(name, endsAuthority) {
 		return ""
 	}
 	return strings.ToLower(name)
