@@ -2,11 +2,14 @@ package server
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"strings"
+	"unicode"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/dustin/go-humanize"
+	"github.com/tesd/tesd/fsm"
 )
 
 // autoLimit is the value of state-limit that derives the limit from the node's memory.
@@ -22,6 +25,9 @@ func stateLimit(s string) (int64, error) {
 	isMisread := strings.Contains(s, ",") || n == 0 && strings.ContainsAny(s, "123456789")
 	if err != nil || isMisread || n > math.MaxInt64 {
 		return 0, errors.New("must be a size such as 2GiB or 500MB, auto, or 0 for no limit")
+	}
+	if n > 0 && n <= fsm.EmptySize && !strings.ContainsFunc(s, unicode.IsLetter) {
+		return 0, fmt.Errorf("means %d bytes, which even an empty state exceeds; add a unit, as in %sMiB", n, s)
 	}
 	return int64(n), nil
 }

@@ -159,7 +159,10 @@ func aliasBomb() string {
 }
 
 func TestStateLimit(t *testing.T) {
-	for text, want := range map[string]int64{"0": 0, "2GiB": 2 << 30, "500 MB": 500e6, "1.5Gi": 3 << 29, "1,5GiB": -1, "0.5": -1, "-1": -1, "2 pages": -1, "16EiB": -1} {
+	for text, want := range map[string]int64{
+		"0": 0, "2GiB": 2 << 30, "500 MB": 500e6, "1.5Gi": 3 << 29, "1KiB": 1024, "500000": 500e3,
+		"1,5GiB": -1, "0.5": -1, "-1": -1, "2 pages": -1, "16EiB": -1, "512": -1, "1024": -1,
+	} {
 		if got, err := stateLimit(text); (err != nil) != (want < 0) || err == nil && got != want {
 			t.Errorf("%q gives %d and %v", text, got, err)
 		}
