@@ -1,88 +1,116 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/dustin/go-humanize"
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // All nodes hold the same state, so the kernel would kill them together if it outgrew their memory. The leader therefore
 // refuses commands that make a full state grow. It does so before the log, so that whatever is committed is applied by all.
 
 const (
-	nearlyFullPercent = 80 // of a node's limit, from which its status warns
+	logFullEvery = time.Minute // at most, because a state whose keys are expiring can hover around its limit
 
 	expireKeysEvery = time.Minute
 	expireKeysAgain = 10 * time.Millisecond // if the last entry has removed keys, because it removes only so many
 )
 
-// stateBound enforces [Config.StateLimit] at the leader. It is safe for concurrent use.
+// stateBound knows the limits of the voters, and enforces them at the leader. It is safe for concurrent use.
 type stateBound struct {
-	own      stateLimit
+	cfg      *Config
 	state    *stateMachine
-	smallest atomic.Pointer[stateLimit] // of this node and the other voters; never nil; written by update
+	others   atomic.Pointer[[]stateLimit] // of the other voters; never nil; written by update
+	nonvoter atomic.Bool                  // this node's own limit does not count; written by update
+
+	// Only logChange uses these fields.
+	loggedFull bool      // the last event was state_full
+	loggedAt   time.Time // of the last state_full
 }
 
 // A stateLimit is the limit of one node.
 type stateLimit struct {
-	node  string
-	bytes int64 // 0 for none
-
-	// excess is by how much that node's state is larger than this node's. A node whose disk is short of space keeps its old
-	// history in memory.
-	excess int64
+	node    string
+	bytes   int64 // 0 for none
+	history int64 // see [fsm.View.HistoryInMemory]
 }
 
-// reachedAt returns the size of this node's state at which the limit is reached.
-func (l stateLimit) reachedAt() int64 { return l.bytes - l.excess }
+// roomFor returns the room that the node has once it has applied the same log as a view.
+func (l stateLimit) roomFor(view fsm.View) Room {
+	return Room{Node: l.node, Size: sharedSize(view) + l.history, History: l.history, Limit: l.bytes}
+}
+
+// sharedSize returns the part of the state's size that is the same on every node.
+func sharedSize(view fsm.View) int64 { return view.Size() - view.HistoryInMemory() }
 
 func newStateBound(cfg *Config, state *stateMachine) *stateBound {
-	b := &stateBound{own: stateLimit{node: cfg.NodeID, bytes: cfg.StateLimit}, state: state}
-	b.smallest.Store(&b.own)
+	b := &stateBound{cfg: cfg, state: state}
+	b.others.Store(new([]stateLimit))
 	return b
 }
 
-// limitOf returns the limit of another node, given its status and the status of this node at about the same time. Older
-// releases report none.
+func (b *stateBound) ownLimit(view fsm.View) stateLimit {
+	return stateLimit{node: b.cfg.NodeID, bytes: b.cfg.StateLimit, history: view.HistoryInMemory()}
+}
+
+// limitOf returns the limit of another node, given its status and the status of this node at about the same time. Releases
+// before 0.6.0 report none.
 func limitOf(other, own Status) stateLimit {
 	limit := stateLimit{node: other.NodeID, bytes: other.StateLimit}
-	if other.AppliedIndex <= own.AppliedIndex { // otherwise this node's state may be smaller only because it is behind
-		limit.excess = max(other.StateBytes-own.StateBytes, 0)
+	switch {
+	case other.SharedBytes > 0:
+		limit.history = other.StateBytes - other.SharedBytes
+	case other.AppliedIndex <= own.AppliedIndex:
+		// Release 0.6.0 reports only its total. This node is not behind, so any excess is history.
+		limit.history = max(other.StateBytes-own.SharedBytes, 0)
 	}
 	return limit
 }
 
-// update finds the limit that is reached first.
-func (b *stateBound) update(reports map[raft.ServerID]report) {
-	smallest := b.own
+// update records the limits of the other voters, and whether this node is a voter itself.
+func (b *stateBound) update(reports map[raft.ServerID]report, isVoter bool) {
+	var others []stateLimit
 	for _, r := range reports {
-		other := r.limit
-		if other.bytes > 0 && (smallest.bytes == 0 || other.reachedAt() < smallest.reachedAt()) {
-			smallest = other
-		}
+		others = append(others, r.limit)
 	}
-	b.smallest.Store(&smallest)
+	b.others.Store(&others)
+	b.nonvoter.Store(!isVoter)
 }
 
-// check returns [ErrStateFull] if the state has reached the smallest limit.
-func (b *stateBound) check() error {
-	limit, size := b.smallest.Load(), b.state.view().Size()
-	if limit.bytes == 0 || size < limit.reachedAt() {
-		return nil
+// room returns the room at the voter that has the least. All nodes name the same voter if several have equally little.
+func (b *stateBound) room(view fsm.View) Room {
+	limits := slices.Clone(*b.others.Load())
+	if !b.nonvoter.Load() {
+		limits = append(limits, b.ownLimit(view))
 	}
-	return fmt.Errorf("%w: it has %s, and the state-limit of node %s is %s; delete a registry, or raise that limit",
-		ErrStateFull, byteSize(size+limit.excess), limit.node, byteSize(limit.bytes))
+	slices.SortFunc(limits, func(a, b stateLimit) int { return cmp.Compare(a.node, b.node) })
+	least := Room{Size: view.Size()}
+	var tight []string
+	for _, limit := range limits {
+		r := limit.roomFor(view)
+		if r.Limit > 0 && (least.Limit == 0 || r.Limit-r.Size < least.Limit-least.Size) {
+			least = r
+		}
+		if r.NearlyFull() {
+			tight = append(tight, r.Node)
+		}
+	}
+	least.Tight = phrase.AllOf(tight)
+	return least
 }
 
 // admit fails the proposals that would make a full state grow, and returns the others.
 func (b *stateBound) admit(batch []*proposal) []*proposal {
-	full := b.check()
+	view := b.state.view()
+	full := b.room(view).Err(view, Audience{}) // only the node that responds knows which names the caller may learn
 	if full == nil {
 		return batch
 	}
@@ -96,14 +124,15 @@ func (b *stateBound) admit(batch []*proposal) []*proposal {
 	})
 }
 
-// expireKeys commits empty entries while this node leads a full cluster, until ctx is done. Idempotency keys expire only
-// when an entry is applied, and a full cluster may have no other entries.
+// expireKeys commits empty entries while this node leads a cluster that is full or nearly full, until ctx is done.
+// Idempotency keys expire only when an entry is applied, and such a cluster may have no other entries.
 func (b *stateBound) expireKeys(ctx context.Context, c *consensus) {
 	wait := expireKeysEvery
 	for pause(ctx, wait); ctx.Err() == nil; pause(ctx, wait) {
 		wait = expireKeysEvery
-		keys := b.state.view().Keys()
-		if _, err := c.reads.leading(); err != nil || keys == 0 || b.check() == nil {
+		view := b.state.view()
+		keys := view.Keys()
+		if _, err := c.reads.leading(); err != nil || keys == 0 || !b.room(view).NearlyFull() {
 			continue
 		}
 		if err := c.commitLead(ctx, c.raft.CurrentTerm()); err == nil && b.state.view().Keys() < keys {
@@ -112,17 +141,34 @@ func (b *stateBound) expireKeys(ctx context.Context, c *consensus) {
 	}
 }
 
-// warning returns a warning if a state of the given size is close to this node's own limit, or "".
-func (b *stateBound) warning(size int64) string {
-	const advice = "delete a registry, or raise the limit"
-	switch limit := b.own.bytes; {
-	case limit == 0 || size < limit/100*nearlyFullPercent:
-		return ""
-	case size < limit:
-		return fmt.Sprintf("the state takes over %d %% of its state-limit of %s; %s", nearlyFullPercent, byteSize(limit), advice)
-	default:
-		return fmt.Sprintf("the state has reached its state-limit of %s, so new versions are refused; %s", byteSize(limit), advice)
+// logChange logs an event if the state has become full, or has room again.
+func (b *stateBound) logChange(log hclog.Logger) {
+	view := b.state.view()
+	switch room := b.room(view); {
+	case room.Full() && !b.loggedFull && time.Since(b.loggedAt) >= logFullEvery:
+		all := func(string) bool { return true }
+		log.Error("state_full", "stateBytes", room.Size, "limitBytes", room.Limit,
+			"advice", room.Warning(view, Audience{Registry: all, Token: all}))
+		b.loggedFull, b.loggedAt = true, time.Now()
+	case !room.Full() && b.loggedFull:
+		log.Info("state_free", "stateBytes", room.Size, "limitBytes", room.Limit)
+		b.loggedFull = false
 	}
 }
 
-func byteSize(n int64) string { return humanize.IBytes(uint64(n)) }
+// warnings returns what is wrong with this node's own memory. [Room.Warning] has the consequences for the cluster.
+func (b *stateBound) warnings(view fsm.View) []string {
+	var lines []string
+	own := b.ownLimit(view).roomFor(view)
+	switch {
+	case own.Full():
+		lines = append(lines, "the state has reached its state-limit of "+byteSize(own.Limit))
+	case own.NearlyFull():
+		lines = append(lines, fmt.Sprintf("the state takes over %d %% of its state-limit of %s", nearlyFullPercent, byteSize(own.Limit)))
+	}
+	if own.History > 0 && b.state.blocks != nil {
+		lines = append(lines, fmt.Sprintf("it keeps %s of old history in memory, because it could not write that history to its disk; "+
+			"free some disk space, and then restart the node", byteSize(own.History)))
+	}
+	return lines
+}

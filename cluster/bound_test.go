@@ -58,7 +58,7 @@ func TestFullCluster(t *testing.T) {
 		}
 		c.Ready()
 		c.Agree()
-		if warning := small.Status().Warning; !strings.Contains(warning, "new versions are refused") {
+		if warning := small.Status().Warning; !strings.Contains(warning, "has reached its state-limit") {
 			t.Errorf("n3 warns of %q", warning)
 		}
 
@@ -143,6 +143,10 @@ func TestLargerFollowerStaysFull(t *testing.T) {
 			t.Fatalf("a bump ends with %v, and the leader has %d bytes", full, s.StateBytes)
 		}
 
+		if !strings.Contains(full.Error(), "free some disk space on n3") {
+			t.Errorf("a bump ends with %v, want advice about the disk of n3", full)
+		}
+
 		if err := leader.Current().RemoveNode(t.Context(), "n2"); err != nil {
 			t.Fatal(err)
 		}
@@ -151,6 +155,41 @@ func TestLargerFollowerStaysFull(t *testing.T) {
 			t.Errorf("after the removal, a bump ends with %v", err)
 		}
 	})
+}
+
+// TestVoteOfASmallNode adds n2, whose limit is below the state. It gets a vote only if the limit of n1 is no higher.
+func TestVoteOfASmallNode(t *testing.T) {
+	const small = 2 << 10
+	for limit, wantsVote := range map[int64]bool{0: false, 1 << 20: false, small: true} {
+		synctest.Test(t, func(t *testing.T) {
+			var current atomic.Int64 // the limit of the next node that starts
+			c := clustertest.New(t, 1, func(cfg *cluster.Config) {
+				seeded(cfg)
+				cfg.StateLimit = current.Load()
+			})
+			c.Ready()
+			first := c.Nodes[0]
+			c.Crash(first)
+			current.Store(limit)
+			c.Start(first)
+			c.Ready()
+			current.Store(small)
+			added := c.Add()
+			c.Start(added)
+			if err := first.Current().AddNode(t.Context(), added.ID, added.ID+":9000", false); err != nil {
+				t.Fatal(err)
+			}
+			warning := first.Current().Members(t.Context())[1].Status.Warning
+			if strings.Contains(warning, "it gets no vote") == wantsVote {
+				t.Errorf("beside a limit of %d, the new node has the warning %q", limit, warning)
+			}
+			settle()
+			hasVote, isFull := first.Status().Voters == 2, added.Status().Room.Full()
+			if hasVote != wantsVote || isFull != wantsVote {
+				t.Errorf("beside a limit of %d, the new node has a vote: %t, and calls the cluster full: %t", limit, hasVote, isFull)
+			}
+		})
+	}
 }
 
 // keepHistoryOnDisk gives a node a real data directory. A node with the stores of clustertest has all its history in memory.

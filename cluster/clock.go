@@ -45,6 +45,20 @@ func (n *Node) Now() time.Time {
 	return n.clock.own()
 }
 
+// ClockDoubt says in which direction [Node.Now] may be wrong. A node with such a doubt must neither refuse a token because
+// of the time, nor accept it on the word of one other clock. It sends the caller to another node.
+type ClockDoubt struct{ Ahead, Behind bool }
+
+// doubt returns the doubts that remain after the correction that [Node.Now] makes.
+func (g *clockGuard) doubt() ClockDoubt {
+	last := g.checked.Load()
+	if last == nil {
+		return ClockDoubt{Ahead: true, Behind: true}
+	}
+	excess := g.own().Round(0).Sub(g.now()) // unlike last.ahead, it includes a jump since the check
+	return ClockDoubt{Ahead: last.witnesses < 2 && excess > clockTolerance, Behind: last.ahead < -clockTolerance}
+}
+
 func (g *clockGuard) isChecked() bool { return g.checked.Load() != nil }
 
 // check compares the clock with the times that the other voters have reported. Older releases report none.

@@ -185,6 +185,11 @@ func TestOneSlowClockRevivesNoToken(t *testing.T) {
 		if behind := time.Since(c.Nodes[0].Current().Now()); behind > time.Second {
 			t.Errorf("n1 accepts tokens for %v after their expiry", behind)
 		}
+		for i, want := range []cluster.ClockDoubt{{Ahead: true}, {Behind: true}} {
+			if got := c.Nodes[i].Status().ClockDoubt; got != want {
+				t.Errorf("%s has the doubt %+v, want %+v", c.Nodes[i].ID, got, want)
+			}
+		}
 	})
 }
 

@@ -24,7 +24,7 @@ var (
 	// ErrStorageFull means that the node rejects writes because its disk is nearly full.
 	ErrStorageFull = errors.New("the disk of the node is nearly full")
 
-	// ErrStateFull means that the state has reached the [Config.StateLimit] of a voter. It is wrapped with the sizes.
+	// ErrStateFull means that the state has reached the [Config.StateLimit] of a voter. It is wrapped with the cause.
 	ErrStateFull = errors.New("the state is full")
 
 	// ErrShuttingDown means that the node is stopping.

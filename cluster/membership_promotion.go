@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/raft"
 )
@@ -29,7 +31,8 @@ func (m *membership) promoteCaughtUp(ctx context.Context, c *consensus) {
 		if members == nil {
 			members = m.roster.members(ctx, c)
 		}
-		if obstacle := m.notPromotable(members, nodeIDOf(s.ID), c.raft.CommitIndex()); obstacle != "" {
+		obstacle := cmp.Or(m.tooSmall(members, nodeIDOf(s.ID)), m.notPromotable(members, nodeIDOf(s.ID), c.raft.CommitIndex()))
+		if obstacle != "" {
 			if obstacle != m.lastObstacle {
 				m.lastObstacle = obstacle
 				m.log.Info("a new node is not promoted yet", "node", nodeIDOf(s.ID), "reason", obstacle)
@@ -62,16 +65,37 @@ func (m *membership) notPromotable(members []Member, id string, commit uint64) s
 	return ""
 }
 
+// tooSmall returns why the limit of a non-voter rules out its promotion, or "". Its vote would make the cluster refuse new
+// versions. But a node that is no smaller than some voter makes nothing worse, so a full cluster can still replace a node.
+func (m *membership) tooSmall(members []Member, id string) string {
+	i := slices.IndexFunc(members, func(member Member) bool { return member.ID == id })
+	if i < 0 || members[i].Status == nil {
+		return ""
+	}
+	status := members[i].Status
+	room := Room{Size: max(status.StateBytes, sharedSize(m.state.view())), Limit: status.StateLimit} // it may not have the state yet
+	isAsSmall := func(other Member) bool {
+		return other.Voter && other.Status != nil && other.Status.StateLimit > 0 && other.Status.StateLimit <= room.Limit
+	}
+	if !room.Full() || slices.ContainsFunc(members, isAsSmall) {
+		return ""
+	}
+	return fmt.Sprintf("its state-limit of %s is too low for the state of %s", byteSize(room.Limit), byteSize(room.Size))
+}
+
 // explainMissingVotes adds a warning to the status of each member that waits for its vote.
 func (m *membership) explainMissingVotes(members []Member, commit uint64) {
 	for _, member := range members {
-		if member.Voter || member.Status == nil || member.Problem != "" {
+		if member.Voter || member.Status == nil {
 			continue
 		}
-		if obstacle := m.notPromotable(members, member.ID, commit); obstacle != "" {
-			warning := "it has no vote yet, because " + obstacle + "; if that lasts, repair or remove that node"
-			member.Status.Warning = joinLines(member.Status.Warning, warning)
+		warning := ""
+		if reason := m.tooSmall(members, member.ID); reason != "" {
+			warning = "it gets no vote, because " + reason + "; " + raiseLimitOf("it")
+		} else if obstacle := m.notPromotable(members, member.ID, commit); obstacle != "" && member.Problem == "" {
+			warning = "it has no vote yet, because " + obstacle + "; if that lasts, repair or remove that node"
 		}
+		member.Status.Warning = joinLines(member.Status.Warning, warning)
 	}
 }
 

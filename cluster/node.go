@@ -246,6 +246,7 @@ func (n *Node) housekeeping(ctx context.Context, c *consensus, group *sync.WaitG
 			return err
 		}
 		n.checkSpace()
+		n.bound.logChange(n.log)
 		n.membership.transferIfUnfit(ctx, c, n.condition())
 		n.snapshots.startIfDue(ctx, c.raft, group)
 	}

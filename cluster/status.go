@@ -57,6 +57,12 @@ type Status struct {
 	FailureTolerance int           // how many more voters may fail before writes stop; only the leader sets it
 	StateBytes       int64         // see [fsm.View.Size]
 	StateLimit       int64         // see [Config.StateLimit]
+
+	SharedBytes int64 // StateBytes without [fsm.View.HistoryInMemory]; zero before 0.7.0
+
+	// These fields are not sent to other nodes.
+	Room       Room       `json:"-"` // of the whole cluster, as far as this node knows
+	ClockDoubt ClockDoubt `json:"-"`
 }
 
 // Comparison summarizes a node's divergence checks since startup.
@@ -103,6 +109,9 @@ func (n *Node) Status() Status {
 		StateAhead:      n.clock.stateAhead(view.Stamp()),
 		StateBytes:      view.Size(),
 		StateLimit:      n.cfg.StateLimit,
+		SharedBytes:     sharedSize(view),
+		Room:            n.bound.room(view),
+		ClockDoubt:      n.clock.doubt(),
 	}
 	s.Problem = s.Fault
 	c := n.started()
@@ -130,7 +139,7 @@ func (n *Node) Status() Status {
 
 // warning returns the warnings of the node and of its configuration, one per line.
 func (n *Node) warning(view fsm.View) string {
-	lines := append(n.clock.warnings(view.Stamp()), n.bound.warning(view.Size()))
+	lines := append(n.clock.warnings(view.Stamp()), n.bound.warnings(view)...)
 	if n.cfg.Warning != nil {
 		lines = append(lines, n.cfg.Warning())
 	}

@@ -84,7 +84,7 @@ func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration)
 			s.reports[voter.ID] = old
 		}
 	}
-	s.bound.update(s.reports)
+	s.bound.update(s.reports, isMember(voters, c.self))
 	if len(s.reports) > 0 || isAlone { // a node that is cut off must not forget that its clock is wrong
 		s.clock.check(s.reports)
 	}

@@ -1,0 +1,73 @@
+package cluster_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/solo"
+	"github.com/tesd/tesd/internal/test/clustertest"
+)
+
+// stateWith returns a state with so many entities in each registry, and so many keys of refused bumps.
+func stateWith(t *testing.T, entities map[string]int, keys int) fsm.View {
+	t.Helper()
+	noon := func() time.Time { return time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC) }
+	node := solo.New(solo.Config{ClusterID: "c", Registry: "default", Now: noon})
+	propose := func(c fsm.Command) {
+		c.Actor = fsm.Anonymous
+		if _, err := node.Propose(t.Context(), c); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for registry, count := range entities {
+		for i := range count {
+			entity := clustertest.Entities()[0]
+			entity.ID, entity.Type = fmt.Sprint("part", i), fsm.TypeComponent
+			propose(fsm.Command{Registry: registry, Op: fsm.Put{Entity: entity}})
+		}
+	}
+	for i := range keys {
+		propose(fsm.Command{Registry: "default", Key: fmt.Sprint(i), Op: fsm.Bump{EntityID: "typo", Scope: fsm.Patch}})
+	}
+	return node.View()
+}
+
+func TestAdviceFitsTheCause(t *testing.T) {
+	remedies := map[string]string{
+		"disk": "free some disk space on n3", "wait": "expire by 2026-03-02T12:00:00Z", "memory": "more memory", "delete": "delete a registry",
+	}
+	for name, test := range map[string]struct {
+		entities       map[string]int
+		keys           int
+		history, limit int64 // in percent of the rest of the state
+		cause, want    string
+	}{
+		"a registry":               {map[string]int{"shop": 50, "web": 1}, 0, 0, 100, `in "shop")`, "memory delete"},
+		"nearly full":              {map[string]int{"shop": 50}, 0, 0, 110, "nearly full", "memory delete"},
+		"the default registry":     {map[string]int{"default": 50, "web": 1}, 0, 0, 100, `in "default")`, "memory"},
+		"too little can be freed":  {map[string]int{"default": 30, "web": 50}, 0, 0, 20, `in "web", `, "memory"},
+		"keys":                     {map[string]int{"shop": 5}, 500, 0, 100, "from callers without a token", "wait memory"},
+		"too few keys":             {map[string]int{"default": 50}, 150, 0, 20, "idempotency keys take", "memory"},
+		"history":                  {map[string]int{"shop": 50}, 0, 100, 200, "old history that n3", "disk"},
+		"history and little room":  {map[string]int{"default": 50}, 0, 100, 110, "old history that n3", "disk memory"},
+		"history and a full state": {map[string]int{"default": 50}, 0, 100, 90, "old history that n3", "memory"},
+		"enough room":              {map[string]int{"shop": 50}, 0, 0, 130, "", ""},
+	} {
+		view := stateWith(t, test.entities, test.keys)
+		history := view.Size() * test.history / 100
+		room := cluster.Room{Node: "n3", Size: view.Size() + history, History: history, Limit: view.Size() * test.limit / 100}
+		got := room.Warning(view, cluster.Audience{Registry: func(string) bool { return true }})
+		if !strings.Contains(got, test.cause) {
+			t.Errorf("%s: the warning is %q, want the cause %q", name, got, test.cause)
+		}
+		for remedy, text := range remedies {
+			if strings.Contains(got, text) != strings.Contains(test.want, remedy) {
+				t.Errorf("%s: the warning is %q, want exactly the remedies %q", name, got, test.want)
+			}
+		}
+	}
+}
