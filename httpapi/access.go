@@ -101,10 +101,15 @@ func (s *Server) readNewest(ctx context.Context) (fsm.View, error) {
 
 // may returns an error if the caller may not use a verb in a registry, or in the cluster if registry is "".
 func (c *call) may(verb fsm.Verb, registry string) error {
-	if refusal := c.s.node.View().Authorize(c.caller, c.s.now().UnixMilli(), verb, registry); refusal != nil {
-		return refusal
+	view := c.s.node.View()
+	refusal := view.Authorize(c.caller, c.s.now().UnixMilli(), verb, registry)
+	switch {
+	case refusal == nil:
+		return nil
+	case c.doubtsExpiry(view, refusal):
+		return clockFailure()
 	}
-	return nil
+	return refusal
 }
 
 // tokenOf returns the token of a request, or "".
@@ -147,7 +152,11 @@ func (s *Server) find(ctx context.Context, view fsm.View, token string) (fsm.Cal
 		return caller, nil
 	}
 	if s.issuers != nil && oidc.IsToken(token) {
-		return s.issuers.Identify(ctx, token, view.Grants())
+		caller, err := s.issuers.Identify(ctx, token, view.Grants())
+		if s.doubtsLifetime(err) {
+			return fsm.Caller{}, clockFailure()
+		}
+		return caller, err
 	}
 	return fsm.Caller{}, &failure{code: client.CodeUnauthenticated, message: "the cluster does not know this token; it may have been revoked"}
 }

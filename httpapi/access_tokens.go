@@ -41,6 +41,9 @@ func parseToken(in *input) fsm.AllowAccess {
 	}
 	if g.Expires != 0 && g.Expires <= in.c.s.now().UnixMilli() {
 		in.Add("expiresAt", "is in the past; the unit is Unix milliseconds")
+		if in.err == nil && g.Expires > in.c.s.node.View().Stamp() && in.c.s.node.Status().ClockDoubt.Ahead {
+			in.err = clockFailure()
+		}
 	}
 	return in.checkGrant(g)
 }

@@ -26,6 +26,12 @@ import (
 // maxSubject is the length of a subject in bytes. It becomes a part of every receipt.
 const maxSubject = 1 << 10
 
+// These errors accompany the refusals that depend on this node's clock.
+var (
+	ErrExpired     = errors.New("the lifetime of the token is over")
+	ErrNotYetValid = errors.New("the lifetime of the token has not begun")
+)
+
 // Logger receives warnings for the operator. hclog.Logger implements it.
 type Logger interface {
 	Warn(msg string, args ...any)
@@ -49,8 +55,8 @@ func New(log Logger, now func() time.Time) *Issuers {
 // IsToken reports whether a string looks like a JWT.
 func IsToken(s string) bool { return strings.Count(s, ".") == 2 }
 
-// Identify authenticates a token against the first trust in grants that accepts it. The error is an [*fsm.Refusal], or
-// wraps [ErrNoKeys].
+// Identify authenticates a token against the first trust in grants that accepts it. The error wraps an [*fsm.Refusal] or
+// [ErrNoKeys].
 func (s *Issuers) Identify(ctx context.Context, token string, grants []*fsm.Grant) (fsm.Caller, error) {
 	url, err := issuerOf(token)
 	if err != nil {
@@ -122,7 +128,9 @@ func (s *Issuers) verify(ctx context.Context, url, token string) (*oidc.IDToken,
 	case isExpired && expired.Expiry.IsZero():
 		return nil, refuse("the token has no expiry")
 	case isExpired:
-		return nil, refuse("the token expired at %s", expired.Expiry.UTC().Format(time.RFC3339))
+		return nil, errors.Join(ErrExpired, refuse("the token expired at %s", expired.Expiry.UTC().Format(time.RFC3339)))
+	case err != nil && strings.Contains(err.Error(), "before the nbf"): // the library has no type for this error
+		return nil, errors.Join(ErrNotYetValid, refuse("the token is not valid: %s", strings.TrimPrefix(err.Error(), "oidc: ")))
 	case err != nil:
 		return nil, refuse("the token is not valid: %s", strings.TrimPrefix(err.Error(), "oidc: "))
 	}
