@@ -91,6 +91,7 @@ func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 	done := wire.Result{
 		Kind: cmd.Kind(), DryRun: true, Registry: cmd.Registry, Revision: plan.Revision,
 		Changes: plan.Changes, Entities: plan.Entities, Items: plan.Items, Allocated: plan.Allocated, AllocatedItems: plan.AllocatedItems,
+		Warning: c.dryRunWarning(view, cmd),
 	}
 	if cmd.Kind() == fsm.KindReserve {
 		done.Reserved = plan.Changes
@@ -153,6 +154,9 @@ func (c *call) propose(cmd fsm.Command) (fsm.Result, error) {
 	defer cancel()
 	c.proposed = true
 	result, err := c.s.node.Propose(cluster.WithOrigin(ctx, cluster.Origin{RequestID: c.id}), cmd)
+	if errors.Is(err, cluster.ErrStateFull) {
+		return fsm.Result{}, c.explainFull(err)
+	}
 	if err != nil {
 		return fsm.Result{}, err
 	}

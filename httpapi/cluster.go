@@ -24,7 +24,10 @@ func (c *call) describeCluster(ctx context.Context) (*response, error) {
 	status, view := s.node.Status(), s.node.View()
 	resp := client.ClusterStatus{ClusterID: status.ClusterID, Leader: status.Leader, Term: status.Term, Nodes: []client.NodeStatus{},
 		Node: s.nodeID, Level: view.Level(), Connections: watchers, HistoryKeep: view.Cluster().HistoryKeep}
-	if warnings := c.clusterWarnings(members, view); len(warnings) > 0 {
+	if room := status.Room; room.Size > 0 {
+		resp.State = &client.StateStatus{Bytes: room.Size, Limit: room.Limit, Full: room.Full()}
+	}
+	if warnings := c.clusterWarnings(members, view, status.Room); len(warnings) > 0 {
 		resp.Warnings = warnings
 	}
 	for _, m := range members {

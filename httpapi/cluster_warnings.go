@@ -17,9 +17,11 @@ import (
 const tokenNotice = 7 * 24 * time.Hour
 
 // clusterWarnings returns what endangers a cluster that works. Only an administrator learns the names of tokens.
-func (c *call) clusterWarnings(members []cluster.Member, view fsm.View) []string {
+func (c *call) clusterWarnings(members []cluster.Member, view fsm.View, room cluster.Room) []string {
 	isAdmin := c.may(fsm.VerbAdmin, "") == nil
-	warnings := []string{votersWarning(members), releasesWarning(members), tokensWarning(view, c.s.now(), isAdmin)}
+	warnings := []string{
+		room.Warning(view, c.audience()), votersWarning(members), releasesWarning(members), tokensWarning(view, c.s.now(), isAdmin),
+	}
 	return slices.DeleteFunc(warnings, func(warning string) bool { return warning == "" })
 }
 

@@ -122,7 +122,7 @@ func (c *call) apply(cmd command) (*response, error) {
 		return nil, c.explainReturns(op, err)
 	}
 	resp := client.ApplyResponse{
-		Success: true, DryRun: cmd.dryRun, RegistryID: c.registry, Revision: done.Revision, HSL: wire.SuccessColour,
+		Success: true, DryRun: cmd.dryRun, Warning: done.Warning, RegistryID: c.registry, Revision: done.Revision, HSL: wire.SuccessColour,
 		TransactionID: done.TransactionID, Timestamp: done.Timestamp, Signature: done.Signature, KeyID: done.KeyID,
 	}
 	for _, change := range done.Changes {

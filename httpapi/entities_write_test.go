@@ -124,6 +124,8 @@ func TestPutMakesRegistry(t *testing.T) {
 	}
 	for i := range want {
 		want[i].LastHash = decodeAs[client.Receipt](h.get("/registries/" + want[i].RegistryID + "/version/receipts/last")).Hash
+		r, _ := h.node.View().Registry(want[i].RegistryID)
+		want[i].StateBytes = r.Size()
 	}
 	if diff := cmp.Diff(want, decodeAs[client.RegistriesResponse](h.get("/registries?consistency=stale")).Registries); diff != "" {
 		t.Errorf("registries (-want +got):\n%s", diff)

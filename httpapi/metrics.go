@@ -128,6 +128,8 @@ type collector struct {
 
 	// These are absent if they have no value.
 	tolerance, tokenExpiry *prometheus.Desc
+
+	started time.Time
 }
 
 func newCollector(s *Server) collector {
@@ -135,7 +137,8 @@ func newCollector(s *Server) collector {
 		return prometheus.NewDesc("tesd_"+name, help, []string{"registry"}, nil)
 	}
 	c := collector{
-		s: s, open: byRegistry("open_reservations", "Reservations that were neither committed nor abandoned."),
+		s: s, started: time.Now(),
+		open:      byRegistry("open_reservations", "Reservations that were neither committed nor abandoned."),
 		age:       byRegistry("oldest_open_reservation_age_seconds", "Age of the oldest open reservation; 0 if there is none."),
 		tolerance: prometheus.NewDesc("tesd_failure_tolerance", "How many more voters may fail before writes stop; only at the leader.", nil, nil),
 		tokenExpiry: prometheus.NewDesc("tesd_token_expires_timestamp_seconds",
@@ -155,6 +158,8 @@ func newCollector(s *Server) collector {
 		func(m *moment) float64 { return m.status.StateAhead.Seconds() })
 	add(gauge, "state_bytes", "The counted size of the state in memory.", func(m *moment) float64 { return float64(m.status.StateBytes) })
 	add(gauge, "state_limit_bytes", "This node's state-limit; 0 if it has none.", func(m *moment) float64 { return float64(m.status.StateLimit) })
+	add(gauge, "state_full", "1 if the state has reached the state-limit of a voter, so that new versions are refused, else 0.",
+		func(m *moment) float64 { return flag(m.status.Room.Full()) })
 	add(gauge, "term", "The current Raft term.", func(m *moment) float64 { return float64(m.status.Term) })
 	add(gauge, "commit_index", "The index up to which this node knows the log to be committed.",
 		func(m *moment) float64 { return float64(m.status.CommitIndex) })
@@ -205,11 +210,20 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		count, oldest := r.OpenReservations()
 		age := 0.0
 		if v, err := r.Reservation(oldest); err == nil {
-			age = max(0, c.s.now().Sub(time.UnixMilli(v.Made.Timestamp)).Seconds())
+			age = c.ageOf(v.Made, m.view).Seconds()
 		}
 		ch <- prometheus.MustNewConstMetric(c.open, prometheus.GaugeValue, float64(count), r.ID())
 		ch <- prometheus.MustNewConstMetric(c.age, prometheus.GaugeValue, age, r.ID())
 	}
+}
+
+// ageOf returns the time since a transaction. After a restore with --reset-clock, its timestamp can be far in the future.
+// Its age is then unknown, but it is at least as old as this process.
+func (c collector) ageOf(t fsm.Transaction, view fsm.View) time.Duration {
+	if t.Timestamp > view.Stamp() {
+		return time.Since(c.started)
+	}
+	return max(c.s.now().Sub(time.UnixMilli(t.Timestamp)), 0)
 }
 
 func flag(holds bool) float64 {

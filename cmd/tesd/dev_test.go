@@ -44,7 +44,7 @@ func TestDev(t *testing.T) {
 		{[]string{"history"}, "component:booking-service 4.2.0 → 4.3.0 (+4)"},
 		{[]string{"verify", "--history"}, "1 to 2, from the very first on\n"},
 		{[]string{"status"}, "leader   n"},
-		{[]string{"registries"}, "tes-registry-v1  2         24        RUNNING\n"},
+		{[]string{"registries"}, "tes-registry-v1  2         24        RUNNING "},
 		{[]string{"dependents", "@seaway/components", "--behind"}, "example-apps  @seaway/kiosk  1.8.3    ^2.7.0  3.0.0    no\n"},
 		{[]string{"versions", "-A", "--ref", "@seaway/portal@5.3.0"}, "Add a dark theme\n"},
 		{[]string{"reservations", "-A"}, "1 of 2 uploaded"},

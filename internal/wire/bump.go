@@ -3,6 +3,7 @@ package wire
 import (
 	"strconv"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/fsm"
 )
 
@@ -17,6 +18,7 @@ const (
 type Result struct {
 	Kind     fsm.Kind
 	DryRun   bool
+	Warning  string // of a dry run
 	Registry string
 	Revision uint64
 	Changes  []fsm.Change
@@ -99,6 +101,9 @@ func (b *Result) appendHead(send Sender) []byte {
 	}
 	dst := make([]byte, 0, size)
 	dst = strconv.AppendBool(append(dst, `{"success":true,"dryRun":`...), b.DryRun)
+	if b.Warning != "" {
+		dst, _ = jsontext.AppendQuote(append(dst, `,"warning":`...), b.Warning) // invalid UTF-8 is replaced
+	}
 	dst = append(append(append(dst, `,"registryId":"`...), b.Registry...), `","revision":`...)
 	dst = strconv.AppendUint(dst, b.Revision, 10)
 	if b.TransactionID != "" {

@@ -11,7 +11,7 @@ import { Pushes } from './push.js'
  * @typedef {{revision: number, kind: string, timestamp: number, actor: string, reason?: string, changes: Change[]}} Update
  * @typedef {{id: string, address: string, httpAddress?: string, voter: boolean, role?: string, reachable: boolean,
  *   commitIndex?: number, appliedIndex?: number, ready?: boolean, problem?: string, warning?: string,
- *   version?: string, maxLevel?: number, diskFree?: number, lastBackup?: number, stateBytes?: number, stateLimit?: number}} Member
+ *   version?: string, maxLevel?: number, diskFree?: number, lastBackup?: number}} Member
  */
 
 /** Entity types in display order. @type {Record<string, string>} */
@@ -42,7 +42,7 @@ class Store extends EventTarget {
   complete = false
   /** The cluster's members, or none while no node responds. @type {Member[]} */
   nodes = []
-  /** @type {{clusterId?: string, term?: number, level?: number, warnings?: string[]}} */
+  /** @type {{clusterId?: string, term?: number, level?: number, warnings?: string[], state?: {full: boolean}}} */
   cluster = {}
   /** @type {{registryId: string, revision: number, entities: number, frozen?: boolean, frozenReason?: string}[]} */
   registries = []

@@ -7,7 +7,7 @@ import { copyButtons } from './command.js'
 import { count, el, entities, href, patch } from './dom.js'
 
 /** @typedef {import('../data/store.js').Change} Change */
-/** @typedef {{revision: number, changes: Change[], allocated?: Change[]}} Plan */
+/** @typedef {{revision: number, changes: Change[], allocated?: Change[], warning?: string}} Plan */
 /** @typedef {import('./command.js').Write & {entities: string[]}} Write with the entities for which it needs rights */
 
 /**
@@ -98,7 +98,8 @@ export class Preview extends HTMLElement {
       patch(this.#summary, rows.length > 0 && summaryOf(rows.map((node) => node.row), this.#verb))
     }
     this.#shown = plan
-    patch(this.#message, attempt?.state === 'previewing' && 'Previewing…', attempt?.problem && el('span', { class: 'bad' }, attempt.problem))
+    patch(this.#message, attempt?.state === 'previewing' && 'Previewing…', attempt?.problem && el('span', { class: 'bad' }, attempt.problem),
+      plan?.warning && el('span', { class: 'warn' }, `Warning: ${plan.warning}.`))
     patch(this.#actions, attempt && attempt.state !== 'previewing' && this.#buttons(attempt))
   }
 

@@ -66,18 +66,15 @@ const card = (node) => el('li', { class: 'card node', id: `node-${node.id}` },
   node.warning && el('small', { class: 'warn' }, node.warning),
   node.httpAddress && api.needsReload(node.httpAddress) && el('small', {}, reloadAdvice(), ' to let it fail over to this node.'))
 
-/** A node that is behind will get the state of the leader. @param {Member} node */
-const isFull = ({ stateBytes = 0, stateLimit = Infinity }) => Math.max(stateBytes, store.nodes.find(leads)?.stateBytes ?? 0) >= stateLimit
-
 /** Says what the cluster can do now. */
 function outlook() {
   const voters = store.nodes.filter((node) => node.voter)
   const spare = voters.filter((node) => node.reachable).length - Math.floor(voters.length / 2) - 1
   const frozen = store.registries.filter((r) => r.frozen).map((r) => r.registryId)
-  const full = voters.find(isFull)
+  const full = store.cluster.state?.full
   const writable = !full && store.nodes.some((node) => leads(node) && node.ready !== false)
   return [
-    full && `The cluster refuses most writes, because ${full.id} has reached its state-limit. Delete a registry, or raise that limit. `,
+    full && 'The cluster refuses most writes. ',
     writable && `The cluster accepts writes, ${spare > 0 ? `and can lose ${count(spare, 'node')}` : 'but cannot lose a node'}. `,
     frozen.length > 0 && `These registries are frozen and refuse new releases: ${frozen.join(', ')}.`,
   ]

@@ -13,7 +13,8 @@ func TestPageOfAFullCluster(t *testing.T) {
 	c.Run("migrate", "../../../cmd/tesd/example-registry.json")
 	p := newTab(t, browser, c.Nodes[0].URL)
 	p.click("nav", "Cluster")
-	p.want(".lead p", "The cluster refuses most writes, because n1 has reached its state-limit. Delete a registry, or raise that limit.")
+	p.wantPart(".lead p", "The cluster refuses most writes.")
+	p.wantPart(".lead .warn", "The state is full, so new versions are refused")
 }
 
 func TestPageWarnsOfTwoVoters(t *testing.T) {

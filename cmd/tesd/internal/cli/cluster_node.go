@@ -30,7 +30,8 @@ func nodeAdd(a *App) *cobra.Command {
 		Use:   "add ID=RAFT_ADDRESS [flags]",
 		Short: "Add a node to the cluster",
 		Long: `Makes the node at RAFT_ADDRESS a member. First start it with an empty data directory and --join.
-It becomes a voter once it has caught up. For an existing member, this changes the address.
+It becomes a voter once it has caught up, unless its state-limit is too low for the state. For an
+existing member, this changes the address.
 
 If a node lost its disk, --replace removes the old member first, unless that still responds.`,
 		Example: `  tesd node add n4=127.0.0.1:9004
@@ -47,8 +48,25 @@ If a node lost its disk, --replace removes the old member first, unless that sti
 			return Usagef("%s", strings.ReplaceAll(err.Error(), "\n", "; "))
 		}
 		req.ID, req.Address = id, address
-		return CallAndPrint(r, func(c *client.Client) (*client.ClusterStatus, error) { return c.AddNode(ctx, req) }, (*Page).status)
+		return CallAndPrint(r, func(c *client.Client) (*client.ClusterStatus, error) {
+			status, err := c.AddNode(ctx, req)
+			if err == nil {
+				a.warnOfLimit(status, id)
+			}
+			return status, err
+		}, (*Page).status)
 	})
+}
+
+// warnOfLimit prints a new node's warnings about its state-limit. Its other warnings are normal while it joins.
+func (a *App) warnOfLimit(status *client.ClusterStatus, id string) {
+	for _, n := range status.Nodes {
+		for line := range strings.Lines(n.Warning) {
+			if n.ID == id && strings.Contains(line, "state-limit") {
+				a.Tell("tesd: warning: %s: %s\n", id, Printable(strings.TrimSpace(line)))
+			}
+		}
+	}
 }
 
 func nodeRemove(a *App) *cobra.Command {

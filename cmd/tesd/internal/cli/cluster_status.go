@@ -22,9 +22,9 @@ func Status(a *App) *cobra.Command {
 		Long: `Diagnoses the cluster and shows each node's role and progress, followed by the watchers of the
 best-informed node. It queries all --endpoints and works without a quorum.
 
-With --ready, the exit code is 5 unless the cluster accepts writes. With --strict, it is 5 if there
-is any problem or warning. With --checks, it is 5 unless a node is ready; this needs no token, so it
-suits container health checks.
+With --ready, the exit code is 5 unless the cluster accepts writes. A full cluster passes, because it
+accepts those that make room. With --strict, the exit code is 5 if there is any problem or warning.
+With --checks, it is 5 unless a node is ready; this needs no token, so it suits container health checks.
 
 STATE is a hash of the data. Nodes with the same APPLIED but a different STATE have diverged.`,
 		Example: `  tesd status
@@ -46,14 +46,14 @@ STATE is a hash of the data. Nodes with the same APPLIED but a different STATE h
 		if err != nil {
 			return err
 		}
-		if d.AcceptsWrites {
+		if d.hasReadyLeader {
 			d.FrozenRegistries = r.frozenRegistries(ctx)
 		}
 		if err := a.Print(r.Format, d, func(p *Page) { p.diagnosis(d) }); err != nil {
 			return err
 		}
 		switch problems, warnings := len(d.Problems), len(d.warnings()); {
-		case (ready || strict) && !d.AcceptsWrites:
+		case (ready || strict) && !d.hasReadyLeader:
 			return &codeError{ExitUnavailable, "the cluster does not accept writes"}
 		case strict && problems+warnings > 0:
 			text := "the cluster has " + Count(problems, "problem", "problems") + " and " + Count(warnings, "warning", "warnings")
@@ -105,7 +105,7 @@ func (p *Page) diagnosis(d *diagnosis) {
 	}
 	switch {
 	case len(d.Problems) > 0:
-	case len(d.FrozenRegistries) > 0, stateUseOf(d.ClusterStatus).isFull():
+	case len(d.FrozenRegistries) > 0, d.mayBeFull():
 		p.Line("All nodes are ready.")
 	default:
 		p.Line("The cluster accepts writes, and all its nodes are ready.")
@@ -151,43 +151,15 @@ func (d *diagnosis) warnings() []string {
 	return slices.Concat(d.Warnings, lines)
 }
 
-// stateUse is the size of the state beside its limit, in bytes. Nodes before 0.6.0 report neither.
-type stateUse struct {
-	size  int64
-	limit int64 // 0 for none
-}
-
-// stateUseOf returns the use at the voter that has the least room, or the largest size if no voter has a limit. That is how the
-// leader decides. It also assumes that no voter's state is smaller than its own, because that voter may be behind.
-func stateUseOf(s *client.ClusterStatus) stateUse {
-	var largest, atLeader int64
-	for _, n := range s.Nodes {
-		largest = max(largest, n.StateBytes)
-		if n.ID == s.Leader {
-			atLeader = n.StateBytes
-		}
-	}
-	fullest := stateUse{size: largest}
-	for _, n := range s.Nodes {
-		u := stateUse{size: max(n.StateBytes, atLeader), limit: n.StateLimit}
-		if n.Voter && u.limit > 0 && (fullest.limit == 0 || u.room() < fullest.room()) {
-			fullest = u
-		}
-	}
-	return fullest
-}
-
-func (u stateUse) room() int64  { return u.limit - u.size }
-func (u stateUse) isFull() bool { return u.limit > 0 && u.size >= u.limit }
-
-func (u stateUse) String() string {
+// roomText returns the size of the state beside its limit, or "" if the node is too old to tell.
+func roomText(s *client.StateStatus) string {
 	switch {
-	case u.size == 0:
+	case s == nil:
 		return ""
-	case u.limit == 0:
-		return humanize.IBytes(uint64(u.size)) + ", without a state-limit"
+	case s.Limit == 0:
+		return humanize.IBytes(uint64(s.Bytes)) + ", without a state-limit"
 	}
-	return humanize.IBytes(uint64(u.size)) + ", with a state-limit of " + humanize.IBytes(uint64(u.limit))
+	return humanize.IBytes(uint64(s.Bytes)) + ", with a state-limit of " + humanize.IBytes(uint64(s.Limit))
 }
 
 func (p *Page) status(s *client.ClusterStatus) {
@@ -200,7 +172,7 @@ func (p *Page) status(s *client.ClusterStatus) {
 		historyKeep = number(s.HistoryKeep)
 	}
 	p.facts("cluster", cmp.Or(s.ClusterID, "-"), "leader", cmp.Or(s.Leader, "-"), "term", number(s.Term), "level", level,
-		"history-keep", historyKeep, "state", stateUseOf(s).String())
+		"history-keep", historyKeep, "state", roomText(s.State))
 	p.Gap()
 	var rows [][]string
 	for _, n := range s.Nodes {

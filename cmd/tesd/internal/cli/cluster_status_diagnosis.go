@@ -20,7 +20,8 @@ type diagnosis struct {
 	Problems              []string `json:"problems"`                  // what is wrong and what to do, the most important first
 	FrozenRegistries      []string `json:"frozenRegistries,omitzero"` // those that the caller may read
 
-	cutOff []string // members that answer here, but not to the node that knows most
+	hasReadyLeader bool     // unlike AcceptsWrites, it is also true of a full cluster
+	cutOff         []string // members that answer here, but not to the node that knows most
 }
 
 // askAll is the timeout for each node. A node that is not hung responds within 500 ms. If it has known no leader since its
@@ -122,8 +123,9 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	if leader := slices.IndexFunc(best.Nodes, leads); leader < 0 {
 		d.explainNoLeader()
 	} else {
-		d.AcceptsWrites = best.Nodes[leader].Ready == nil || *best.Nodes[leader].Ready
+		d.hasReadyLeader = best.Nodes[leader].Ready == nil || *best.Nodes[leader].Ready
 	}
+	d.AcceptsWrites = d.hasReadyLeader && (best.State == nil || !best.State.Full)
 	serves := func(n client.NodeStatus) int { // problems of ready nodes are less urgent
 		if n.Ready != nil && *n.Ready {
 			return 1
@@ -142,10 +144,18 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 			d.say("%s does not answer, and has no vote yet. Start it, or run: tesd node remove %s", n.ID, n.ID)
 		}
 	}
-	if d.AcceptsWrites && hasLostSpareVoters(best.Nodes) {
+	if d.hasReadyLeader && hasLostSpareVoters(best.Nodes) {
 		d.say("One more failure stops writes.")
 	}
 	return d
+}
+
+// mayBeFull reports whether the cluster says that it is full. Release 0.6.0 says so only in the text of a node's warning.
+func (d *diagnosis) mayBeFull() bool {
+	if d.State != nil {
+		return d.State.Full
+	}
+	return slices.ContainsFunc(d.Nodes, func(n client.NodeStatus) bool { return strings.Contains(n.Warning, "state-limit") })
 }
 
 // hasLostSpareVoters reports whether some voters do not answer, and the others are only just a majority.
@@ -223,9 +233,12 @@ func knowledge(s *client.ClusterStatus) (points int) {
 	return points
 }
 
-// generation is 1 for a report of release 0.6.0 or later, and 0 for an older one. Older reports lack the size of the state and
-// the warnings about the cluster.
+// generation is 2 for a report of release 0.7.0 or later, 1 for one of 0.6.0, and 0 for an older one. Each generation says
+// more about the size of the state, and has more warnings.
 func generation(s *client.ClusterStatus) int {
+	if s.State != nil {
+		return 2
+	}
 	if slices.ContainsFunc(s.Nodes, func(n client.NodeStatus) bool { return n.StateBytes > 0 }) {
 		return 1
 	}

@@ -6,28 +6,17 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
-// TestStateUse gives the nodes different sizes, as if some had their old history in memory. n1 leads.
-func TestStateUse(t *testing.T) {
-	for name, test := range map[string]struct {
-		n1, n2, nonvoter stateUse
-		want             stateUse
-	}{
-		"older releases":                   {},
-		"no limits":                        {n1: stateUse{50, 0}, n2: stateUse{70, 0}, want: stateUse{70, 0}},
-		"the smallest limit":               {n1: stateUse{50, 200}, n2: stateUse{50, 100}, want: stateUse{50, 100}},
-		"a large follower with room":       {n1: stateUse{50, 100}, n2: stateUse{150, 400}, want: stateUse{50, 100}},
-		"a large follower without room":    {n1: stateUse{50, 100}, n2: stateUse{200, 200}, want: stateUse{200, 200}},
-		"a follower that is behind":        {n1: stateUse{100, 0}, n2: stateUse{10, 100}, want: stateUse{100, 100}},
-		"a full node that has no vote yet": {n1: stateUse{50, 100}, nonvoter: stateUse{150, 60}, want: stateUse{50, 100}},
-	} {
-		status := &client.ClusterStatus{Leader: "n1", Nodes: []client.NodeStatus{
-			{ID: "n1", Voter: true, StateBytes: test.n1.size, StateLimit: test.n1.limit},
-			{ID: "n2", Voter: true, StateBytes: test.n2.size, StateLimit: test.n2.limit},
-			{ID: "n3", StateBytes: test.nonvoter.size, StateLimit: test.nonvoter.limit},
-		}}
-		if got := stateUseOf(status); got != test.want {
-			t.Errorf("%s: the state has %q, want %q", name, got, test.want)
-		}
+func TestDiagnosisOfAFullCluster(t *testing.T) {
+	nodes := []client.NodeStatus{{
+		ID: "n1", Voter: true, Reachable: true, Role: new("leader"), StateBytes: 2, Warning: "the state has reached its state-limit of 1 B",
+	}}
+	older := &client.ClusterStatus{ClusterID: "c", Node: "n1", Nodes: nodes}
+	newer := &client.ClusterStatus{ClusterID: "c", Node: "n2", Nodes: nodes, State: &client.StateStatus{Bytes: 2, Limit: 1, Full: true}}
+	if d := newDiagnosis([]*client.ClusterStatus{older, newer}); d.AcceptsWrites || !d.hasReadyLeader {
+		t.Errorf("the diagnosis is %+v, want a ready leader that accepts no writes", d)
+	}
+	if d := newDiagnosis([]*client.ClusterStatus{older}); !d.mayBeFull() {
+		t.Error("the diagnosis ignores the warning of a node of 0.6.0")
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
@@ -17,7 +18,9 @@ func Registries(a *App) *cobra.Command {
 		Use:   "registries [flags]",
 		Short: "List the registries of the cluster",
 		Long: `Lists the registries of the cluster. Other commands select one with --registry.
-The first apply, put or migrate creates a registry.`,
+The first apply, put or migrate creates a registry.
+
+SIZE estimates the memory that a registry takes on each node, which counts against state-limit.`,
 		Example: `  tesd registries
   tesd registries -o json`,
 	}
@@ -29,10 +32,14 @@ The first apply, put or migrate creates a registry.`,
 }
 
 func (p *Page) registries(resp *client.RegistriesResponse) {
-	header := []string{"REGISTRY", "REVISION", "ENTITIES", "LIFECYCLE"}
+	header := []string{"REGISTRY", "REVISION", "ENTITIES", "LIFECYCLE", "SIZE"}
 	var rows [][]string
 	for _, r := range resp.Registries {
-		row := []string{r.RegistryID, number(r.Revision), strconv.Itoa(r.Entities), lifecycleText(r.Lifecycle)}
+		size := "-" // older nodes report none
+		if r.StateBytes > 0 {
+			size = humanize.IBytes(uint64(r.StateBytes))
+		}
+		row := []string{r.RegistryID, number(r.Revision), strconv.Itoa(r.Entities), lifecycleText(r.Lifecycle), size}
 		if r.Frozen {
 			header, row = append(header[:len(row)], "FROZEN"), append(row, cmp.Or(r.FrozenReason, "yes"))
 		}

@@ -1,0 +1,41 @@
+package httpapi
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/fsm"
+)
+
+// Package cluster decides whether the state is full, and why. This file decides which names the caller learns from that.
+
+// audience lets a caller learn the registries that it may read, and the name of its own token. An administrator learns all.
+func (c *call) audience() cluster.Audience {
+	own, _, _ := strings.Cut(c.caller.Actor, ":") // the actor of a trust is NAME:SUBJECT
+	isAdmin := c.may(fsm.VerbAdmin, "") == nil
+	return cluster.Audience{
+		Registry: func(id string) bool { return c.may(fsm.VerbRead, id) == nil },
+		Token:    func(name string) bool { return isAdmin || name == own },
+	}
+}
+
+// explainFull replaces the leader's refusal of a full cluster, which names no registry or token, with one for this caller.
+// It keeps the leader's if this node does not know yet that the state is full.
+func (c *call) explainFull(refusal error) error {
+	if !c.s.node.Status().Room.Full() { // this node may lack the entry that filled the state
+		if _, err := c.s.readNewest(c.r.Context()); err != nil {
+			return refusal
+		}
+	}
+	return cmp.Or(c.s.node.Status().Room.Err(c.s.node.View(), c.audience()), refusal)
+}
+
+// dryRunWarning returns a warning if the cluster is too full for a command that was planned on view, or "".
+func (c *call) dryRunWarning(view fsm.View, cmd fsm.Command) string {
+	room := c.s.node.Status().Room
+	if !room.Full() || !view.Grows(cmd) {
+		return ""
+	}
+	return "a real run would be refused, because " + room.Err(view, c.audience()).Error()
+}

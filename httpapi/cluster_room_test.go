@@ -1,0 +1,66 @@
+package httpapi_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
+)
+
+// fill makes the node report a full state, and refuse all writes.
+func (h *harness) fill() {
+	size := h.node.View().Size()
+	h.node.status.Room = cluster.Room{Node: "n1", Size: size, Limit: size}
+	h.node.proposeErr = cluster.ErrStateFull
+}
+
+func TestFullClusterKeepsNamesFromOtherTeams(t *testing.T) {
+	h := start(t)
+	h.migrate("/registries/hidden", example())
+	h.allow("root", "", 0, "admin")
+	h.allow("flood", defaultRegistry, 0, "read", "bump")
+	h.allow("victim", defaultRegistry, 0, "read", "bump")
+	for i := range 100 {
+		h.post("/version/bump", `{"scope":"patch","entityId":"typo"}`, bearer("flood"), fmt.Sprint("Idempotency-Key: run-", i))
+	}
+	h.fill()
+	for caller, sees := range map[string]struct{ token, registry bool }{"root": {true, true}, "flood": {true, false}, "victim": {}} {
+		for _, text := range []string{
+			h.post("/version/bump", shopBump, bearer(caller)).wantFailure(507, client.CodeStateFull).Message,
+			decodeAs[client.BumpResponse](h.post("/version/bump", `{"dryRun":true,`+shopBump[1:], bearer(caller))).Warning,
+			strings.Join(decodeAs[client.ClusterStatus](h.get("/cluster", bearer(caller))).Warnings, "\n"),
+		} {
+			hasToken, hasRegistry := strings.Contains(text, `"flood"`), strings.Contains(text, `"hidden"`)
+			if !strings.Contains(text, "idempotency keys take") || hasToken != sees.token || hasRegistry != sees.registry {
+				t.Errorf("%s is told %q, want the cause and the names %+v", caller, text, sees)
+			}
+		}
+	}
+}
+
+func TestDryRunWarnsOfAFullCluster(t *testing.T) {
+	h := start(t)
+	bumped := decodeAs[client.BumpResponse](h.post("/version/bump", shopBump))
+	for _, isFull := range []bool{false, true} {
+		if isFull {
+			h.fill()
+		}
+		for _, test := range []struct {
+			method, route, fields string
+			grows                 bool
+		}{
+			{"POST", "bump", `"scope":"patch","entityId":"component:shop"`, true},
+			{"POST", "batch", `"requests":[` + shopBump + `]`, true},
+			{"POST", "reservations", `"scope":"patch","entityId":"component:shop"`, true},
+			{"POST", "revert", fmt.Sprint(`"revision":`, bumped.Revision), false},
+			{"PUT", "registry", `"entities":[{"id":"new","currentVersion":"1.0.0"}]`, true},
+		} {
+			r := h.do(test.method, "/version/"+test.route, `{"dryRun":true,`+test.fields+`}`)
+			if want := isFull && test.grows; r.status != 200 || strings.Contains(r.body, `"warning"`) != want {
+				t.Errorf("a dry run of %s returns %d %s, want a warning: %t", test.route, r.status, r.body, want)
+			}
+		}
+	}
+}
