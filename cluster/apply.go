@@ -25,7 +25,8 @@ type stateMachine struct {
 	snapshots   *snapshots
 	metrics     *metrics
 
-	configured atomic.Uint64 // index of the last configuration in the log; 0 if only a snapshot has it
+	configured atomic.Uint64            // index of the last configuration in the log; 0 if only a snapshot has it
+	start      atomic.Pointer[logStart] // never nil; changes before the view that it describes is published
 
 	life   context.Context                               // of the node
 	fail   func(error)                                   // tells the node to stop
@@ -41,6 +42,7 @@ type published struct {
 
 func newStateMachine(life context.Context, fail func(error), m *metrics, snapshots *snapshots, blocks fsm.BlockStore) *stateMachine {
 	s := &stateMachine{machine: fsm.NewWith(blocks), blocks: blocks, metrics: m, snapshots: snapshots, life: life, fail: fail}
+	s.start.Store(&logStart{})
 	s.feed = feed.New(s.machine.View())
 	s.published.Store(&published{s.machine.View(), make(chan struct{})})
 	return s
@@ -117,6 +119,9 @@ func (s *stateMachine) apply(l *raft.Log) any {
 	results, err := s.machine.TryApply(l.Index, entry)
 	if err != nil {
 		return s.breakAt(l, err)
+	}
+	if start := s.start.Load(); start.first == 0 && l.Index > start.snapshot {
+		s.start.Store(&logStart{start.snapshot, l.Index})
 	}
 	s.checkpoints.add(checkpoint{l.Index, s.machine.StateHash()})
 	return results

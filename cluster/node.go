@@ -38,8 +38,9 @@ type Node struct {
 	bound      *stateBound
 	survey     *survey
 
-	consensus  atomic.Pointer[consensus] // nil until this node is a member; serve sets it once
-	lastBackup atomic.Int64              // see BackupSent
+	consensus      atomic.Pointer[consensus] // nil until this node is a member; serve sets it once
+	lastBackup     atomic.Int64              // see BackupSent
+	backupComplete atomic.Int64              // see LogStored
 
 	life   context.Context // ends when the node stops
 	end    context.CancelFunc

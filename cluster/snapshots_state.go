@@ -112,6 +112,9 @@ func (s *stateMachine) become(m *fsm.Machine, size int64) {
 	defer s.mu.Unlock()
 	s.machine = m
 	s.configured.Store(0)
+	if index := m.View().Index(); index > s.view().Index() {
+		s.start.Store(&logStart{snapshot: index})
+	}
 	s.checkpoints.restart(checkpoint{m.View().Index(), m.StateHash()})
 	s.snapshots.noteInstalled(size)
 	s.publish()

@@ -48,6 +48,7 @@ type Status struct {
 	Version         string // of tesd; empty before 0.4.0
 	DiskFree        uint64 // bytes for the data directory; 0 if unknown
 	LastBackup      int64  // see [Node.BackupSent]; in Unix milliseconds, or 0
+	BackupComplete  int64  // see [Node.LogStored]; in Unix milliseconds, or 0
 
 	// These fields are zero before 0.6.0.
 	Time             int64         // by the node's own clock, in Unix milliseconds
@@ -103,6 +104,7 @@ func (n *Node) Status() Status {
 		Version:         n.cfg.Version,
 		DiskFree:        n.health.freeSpace(),
 		LastBackup:      n.lastBackup.Load(),
+		BackupComplete:  n.backupComplete.Load(),
 		Warning:         n.warning(view),
 		Time:            n.cfg.Clock().UnixMilli(),
 		ClockAhead:      n.clock.ahead(),

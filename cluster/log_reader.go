@@ -1,0 +1,186 @@
+package cluster
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/tesd/tesd/fsm"
+)
+
+// This file lets a continuous backup copy the log. It must never get an entry that was not committed, and a node's log can
+// have such entries in two places:
+//
+//  1. Above the applied index. So a page ends at a view that the node has published.
+//  2. Below a snapshot. Suppose that a deposed leader has the uncommitted entries 101 to 200, and receives a snapshot at
+//     200. Raft appends 201 after them, and never compares them again. So a page begins at or after the last snapshot that
+//     replaced the state, including the one that the node started from.
+//
+// This process has applied every command in between, and raft applies only what is committed.
+
+// Errors of [Node.ReadLog].
+var (
+	ErrLogCompacted = errors.New("this node no longer has that part of the log")
+	ErrOtherHistory = errors.New("the cluster does not continue that log")
+)
+
+const (
+	logWait      = time.Second            // for a new entry
+	logProofWait = 250 * time.Millisecond // for a read index, while there are entries to send
+	logPageBytes = 3 << 20                // 4 MiB in base64
+)
+
+// A LogPosition identifies a command entry of one history. An index and a term would not, because both repeat after a
+// rollback of all disks.
+type LogPosition struct {
+	ClusterID string
+	Index     uint64
+	Digest    string
+}
+
+// A LogEntry has the commands that [fsm.DecodeEntry] reads.
+type LogEntry struct {
+	Index uint64
+	Data  []byte
+}
+
+// A LogPage has the command entries after a position.
+type LogPage struct {
+	Entries []LogEntry
+	End     LogPosition
+
+	// A full page has neither of these fields, and a node without a quorum cannot set the second.
+	StateHash     string    // at End
+	CompleteUntil time.Time // every write that was acknowledged before this time is at or below End
+}
+
+// A logStart says where the entries begin that this process has applied without a gap. The committed log has no command
+// between its two indexes, whatever this node's log has there.
+type logStart struct {
+	snapshot uint64 // the last command in the last snapshot that advanced the state; 0 if there was none
+	first    uint64 // the first command after it; 0 until that is applied
+}
+
+// LogPosition returns the position of a view that this node has published.
+func (n *Node) LogPosition(view fsm.View) (LogPosition, error) {
+	var l raft.Log
+	if view.Index() <= n.state.start.Load().snapshot || n.disk.GetLog(view.Index(), &l) != nil {
+		return LogPosition{}, notReady("this node has applied no entry since its snapshot")
+	}
+	return LogPosition{view.Cluster().ClusterID, l.Index, digestOf(&l)}, nil
+}
+
+func digestOf(l *raft.Log) string {
+	h := sha256.New()
+	h.Write(binary.BigEndian.AppendUint64(nil, l.Term))
+	h.Write(l.Data) // includes the leader's time
+	return hex.EncodeToString(h.Sum(nil)[:16])
+}
+
+// ReadLog returns the committed entries after a position, and waits up to a second for one. It needs no quorum to return
+// entries, so the last node alive still hands out what it has. An empty page and a refusal of the position do need a quorum,
+// so that a stray node cannot make a backup start over.
+func (n *Node) ReadLog(ctx context.Context, from LogPosition) (LogPage, error) {
+	if err := n.condition().checkServing(); err != nil {
+		return LogPage{}, err
+	}
+	waiting, cancel := context.WithTimeout(ctx, logWait)
+	defer cancel()
+	if _, err := n.state.wait(waiting, func(v fsm.View) bool { return v.Index() > from.Index }); err == nil {
+		proving, cancel := context.WithTimeout(ctx, logProofWait)
+		defer cancel()
+		_, _ = n.Read(proving, ReadOptions{Mode: Linearizable}) // if it fails, the page has an earlier time or none
+		if page, err := n.logPage(from); err == nil {
+			return page, nil
+		}
+	}
+	if _, err := n.Read(ctx, ReadOptions{Mode: Linearizable}); err != nil {
+		return LogPage{}, err
+	}
+	return n.logPage(from)
+}
+
+// logPage returns the entries from a position to the published state.
+func (n *Node) logPage(from LogPosition) (LogPage, error) {
+	round := n.started().reads.latest.Load()
+	view := n.state.view()
+	start := n.state.start.Load() // after the view, so that it knows of every snapshot in the view
+	if err := n.checkPosition(from, view, start); err != nil {
+		return LogPage{}, err
+	}
+	page := LogPage{End: from}
+	size := 0
+	for i := max(from.Index+1, start.first); i <= view.Index(); i++ {
+		if size >= logPageBytes {
+			return page, nil
+		}
+		l, err := n.logEntry(i)
+		if err != nil {
+			return LogPage{}, err
+		}
+		if l.Type == raft.LogCommand {
+			page.Entries = append(page.Entries, LogEntry{i, l.Data})
+			page.End.Index, page.End.Digest = i, digestOf(l)
+			size += len(l.Data)
+		}
+	}
+	page.StateHash = fmt.Sprintf("%x", view.StateHash())
+	if round != nil && round.index <= view.Index() {
+		page.CompleteUntil = n.survey.medianTime(n.Now(), round.began)
+	}
+	return page, nil
+}
+
+// checkPosition returns an error unless this node can vouch for the entries from a position to a view.
+func (n *Node) checkPosition(from LogPosition, view fsm.View, start *logStart) error {
+	switch id := view.Cluster().ClusterID; {
+	case id != from.ClusterID:
+		return fmt.Errorf("%w: its id is now %s", ErrOtherHistory, id)
+	case view.Index() < from.Index:
+		return fmt.Errorf("%w: it was rolled back to index %d", ErrOtherHistory, view.Index())
+	case from.Index < start.snapshot:
+		return ErrLogCompacted
+	}
+	l, err := n.logEntry(from.Index)
+	switch {
+	case err != nil || digestOf(l) == from.Digest:
+		return err
+	case from.Index == start.snapshot: // this node's entry may be the uncommitted one
+		return ErrLogCompacted
+	}
+	return fmt.Errorf("%w: it was rolled back, and has a different entry %d", ErrOtherHistory, from.Index)
+}
+
+// logEntry reads from the disk itself, because the store that raft uses ends the goroutine after a failure.
+func (n *Node) logEntry(index uint64) (*raft.Log, error) {
+	l := new(raft.Log)
+	err := n.disk.GetLog(index, l)
+	if errors.Is(err, raft.ErrLogNotFound) {
+		return nil, ErrLogCompacted
+	}
+	return l, err
+}
+
+// medianTime returns the time of day of a recent moment by the lower median of the voters' clocks, of which this node's
+// shows now. So one clock that is ahead cannot make a backup seem more complete than it is.
+func (s *survey) medianTime(now, moment time.Time) time.Time {
+	times := []time.Time{now.Round(0).Add(-time.Since(moment))}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range s.reports {
+		if r.Time != 0 {
+			times = append(times, time.UnixMilli(r.Time).Add(moment.Sub(r.received)))
+		}
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	return times[(len(times)-1)/2]
+}
+
+// LogStored notes in the node's status that a continuous backup is complete until a time. A restart forgets that.
+func (n *Node) LogStored(until time.Time) { n.backupComplete.Store(until.UnixMilli()) }
