@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/url"
 	"strconv"
+	"time"
 )
 
 // Backup describes a completed backup.
@@ -24,7 +25,8 @@ type Backup struct {
 //
 // By default it needs a leader and includes every acknowledged write; with [Stale], it is one node's
 // state. Backup tries each endpoint at most once and does not retry after writing to w, so discard the
-// output on error. The client's timeout applies until the response starts; after that, only ctx does.
+// output on error. The client's timeout applies until the response starts. After that, the download
+// fails if no data arrives for 30 seconds, or for that timeout if it is longer.
 func (c *Client) Backup(ctx context.Context, w io.Writer, options ...ReadOption) (*Backup, error) {
 	call := call{path: "/cluster/backup", query: url.Values{}, once: true}
 	for _, option := range options {
@@ -45,4 +47,21 @@ func (c *Client) Backup(ctx context.Context, w io.Writer, options ...ReadOption)
 	b.Node, b.ClusterID, b.StateHash = h.Get("Tes-Node"), h.Get("Tes-Cluster"), h.Get("Tes-State-Hash")
 	b.AppliedIndex, _ = strconv.ParseUint(h.Get("Tes-Applied-Index"), 10, 64) // every node sends it
 	return b, nil
+}
+
+// A stallGuard ends a download whose sender has stalled. The time between two reads does not count, so the receiver may be slow.
+type stallGuard struct {
+	body  io.Reader
+	abort *time.Timer // cancels the request
+	limit time.Duration
+}
+
+// Read reads from the body.
+func (g *stallGuard) Read(b []byte) (int, error) {
+	g.abort.Reset(g.limit)
+	n, err := g.body.Read(b)
+	if !g.abort.Stop() {
+		return n, fmt.Errorf("no data has arrived for %v", g.limit)
+	}
+	return n, err
 }

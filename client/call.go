@@ -42,6 +42,8 @@ type call struct {
 	decode func(body []byte) error    // reads the body of a success
 	stream func(body io.Reader) error // streams the body instead, which rules out further attempts
 	moved  func()                     // called for each 256 KiB of a body
+
+	refused func(*Error) // may change a refusal before the call acts on it; may be nil
 }
 
 // write sends req to a route of the client's registry, without a body if req is nil. It uses an idempotency
@@ -358,8 +360,8 @@ func (c *Client) attempt(ctx context.Context, endpoint string, call *call, limit
 	}
 	defer resp.Body.Close()
 	if call.stream != nil {
-		late.Stop() // only the context limits the rest
-		if err := call.stream(resp.Body); err != nil {
+		late.Stop() // a download may take any time, as long as it makes progress
+		if err := call.stream(&stallGuard{resp.Body, late, max(c.timeout, maxAttempt)}); err != nil {
 			return nil, call.failure(endpoint, err.Error(), OutcomeUnknown, err)
 		}
 		return resp.Header, nil
@@ -437,7 +439,11 @@ func (c *Client) exchange(ctx context.Context, endpoint string, call *call) (*ht
 	if err != nil && most == math.MaxInt64 {
 		return nil, call.broken(ctx, endpoint, start, err, OutcomeUnknown)
 	}
-	return nil, call.refusal(endpoint, resp, unzip(body))
+	failed := call.refusal(endpoint, resp, unzip(body))
+	if call.refused != nil {
+		call.refused(failed)
+	}
+	return nil, failed
 }
 
 // A meter reports each 256 KiB of a body.

@@ -1,0 +1,126 @@
+package client
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// A LogPosition identifies an entry of a cluster's log.
+type LogPosition struct {
+	ClusterID string `json:"clusterId"`
+	Index     uint64 `json:"index"`
+	Digest    string `json:"digest"`
+}
+
+// A LogBase is the first line of a base.
+type LogBase struct {
+	LogPosition
+	Time int64 `json:"time"` // when the base was taken, by the cluster's clock, in Unix milliseconds
+}
+
+// A LogEntry is an entry of the log.
+type LogEntry struct {
+	Index uint64 `json:"index" doc:"Its place in the log. Entries without commands are left out."`
+	Data  []byte `json:"data" doc:"Its commands in base64. Only a tesd that supports the cluster's feature level can read them."`
+}
+
+// A LogPage is a part of the log.
+type LogPage struct {
+	Entries       []LogEntry `json:"entries,omitzero" doc:"Committed entries, oldest first."`
+	Index         uint64     `json:"index" doc:"The index at which the page ends."`
+	Digest        string     `json:"digest" doc:"Identifies the entry at that index."`
+	StateHash     string     `json:"stateHash,omitzero" doc:"The hash of the state at that index. Absent if the page is full."`
+	CompleteUntil int64      `json:"completeUntil,omitzero" doc:"The log up to that index has every write that was acknowledged before this time, in Unix milliseconds. Absent if the node cannot tell."`
+	FromLeader    bool       `json:"fromLeader,omitzero" doc:"The node is the leader, which has new entries first."`
+}
+
+// leaderSearchEvery is how often a [LogReader] tries all endpoints if none of them was the leader.
+const leaderSearchEvery = time.Minute
+
+// A LogReader reads what "tesd backup --follow" stores. It skips nodes before 0.7.0, and asks each endpoint at most once in a
+// call. It is not safe for concurrent use.
+type LogReader struct {
+	c *Client // a copy, so that other calls do not change its endpoint
+
+	searchBegan time.Time // of the last search for the leader; zero once the leader has responded
+	untried     int       // endpoints that are left in that search
+}
+
+// LogReader returns a new reader of the cluster's log. It needs the backup permission.
+func (c *Client) LogReader() *LogReader {
+	own := c.InRegistry("")
+	own.slow = nil
+	own.timeout += 2 * time.Second // an attempt gets half of it, and an idle node waits for a second
+	return &LogReader{c: own}
+}
+
+// Base writes the state from which [LogReader.Next] continues: a [LogBase] as a line of JSON, a snapshot, and the SHA-256 of
+// both. Discard the output on error. Each call begins at another endpoint, so a retry avoids a node that sent a bad copy.
+func (r *LogReader) Base(ctx context.Context, w io.Writer) error {
+	defer r.moveOn()
+	call := call{path: "/cluster/backup", query: url.Values{"base": {"true"}}, once: true, refused: skipOlderNode}
+	call.stream = func(body io.Reader) error {
+		_, err := io.Copy(w, body)
+		return err
+	}
+	_, err := r.c.send(ctx, call)
+	return err
+}
+
+// Next returns the entries after a position, and waits up to a second for one. stored is the last CompleteUntil that the caller
+// has saved, or 0. If [CodeRevisionCompacted] or [CodeClusterChanged] persists, the caller needs a new base.
+func (r *LogReader) Next(ctx context.Context, from LogPosition, stored int64) (*LogPage, error) {
+	call := call{path: "/cluster/log", once: true, query: url.Values{
+		"cluster": {from.ClusterID},
+		"after":   {strconv.FormatUint(from.Index, 10)},
+		"digest":  {from.Digest},
+		"stored":  {strconv.FormatInt(stored, 10)},
+	}}
+	var gone *Error
+	call.refused = func(e *Error) {
+		skipOlderNode(e)
+		if e.Status == http.StatusGone {
+			e.retry = e.Code == CodeRevisionCompacted // another node may have kept more
+			gone = e
+		}
+	}
+	page, _, err := do[LogPage](ctx, r.c, call)
+	switch {
+	case err == nil:
+		r.preferLeader(page)
+	case gone != nil:
+		return nil, gone
+	}
+	return page, err
+}
+
+// preferLeader chooses the endpoint for the page after this one. The search is limited, because the leader may run an older
+// release, or may not be among the endpoints.
+func (r *LogReader) preferLeader(page *LogPage) {
+	if page.FromLeader {
+		r.searchBegan = time.Time{}
+		return
+	}
+	if time.Since(r.searchBegan) > leaderSearchEvery {
+		r.searchBegan = time.Now()
+		r.untried = len(r.c.endpoints) - 1
+	}
+	if r.untried > 0 {
+		r.untried--
+		r.moveOn()
+	}
+}
+
+func (r *LogReader) moveOn() { r.c.good.Store((r.c.good.Load() + 1) % int64(len(r.c.endpoints))) }
+
+// skipOlderNode makes a call continue with the next endpoint if a node does not know the route or a parameter.
+func skipOlderNode(e *Error) {
+	if e.Code == CodeNotFound || e.Code == CodeInvalidRequest {
+		message := "this node cannot send its log, which needs tesd 0.7.0 or later (" + e.Message + ")"
+		*e = Error{Endpoint: e.Endpoint, Message: message, Outcome: OutcomeNotApplied, retry: true}
+	}
+}
