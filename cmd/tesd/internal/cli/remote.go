@@ -95,12 +95,17 @@ func (r *Remote) Client() (*client.Client, error) { return r.clientOf(r.Registry
 
 // clientOf creates a client for another registry of the same cluster.
 func (r *Remote) clientOf(registry string) (*client.Client, error) {
+	return r.clientAt(r.endpointList(), registry)
+}
+
+// clientAt is like clientOf, but tries the endpoints in the given order.
+func (r *Remote) clientAt(endpoints []string, registry string) (*client.Client, error) {
 	options, err := r.security()
 	if err != nil {
 		return nil, err
 	}
 	options = append(options, client.WithRegistry(registry), client.WithTimeout(r.timeout), client.WithSlowCall(slowCall, r.tellWaiting))
-	c, err := client.New(r.endpointList(), options...)
+	c, err := client.New(endpoints, options...)
 	if err != nil {
 		return nil, Usagef("%s", strings.ReplaceAll(strings.TrimPrefix(err.Error(), "making a tesd client: "), "\n", "; "))
 	}
