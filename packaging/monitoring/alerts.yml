@@ -28,8 +28,9 @@ groups:
           summary: "{{ $labels.job }}: the p99 latency of bumps is {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdslowwrites
 
+      # This is room for three snapshots and 304 MiB. With 239 MiB less, the node begins to keep old history in memory.
       - alert: TesdDiskNearlyFull
-        expr: tesd_disk_free_bytes < 10 * tesd_disk_required_bytes
+        expr: tesd_disk_free_bytes < 1.5 * tesd_disk_required_bytes + 256 * 2^20
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -124,8 +125,9 @@ groups:
           summary: "{{ $labels.job }}: the state takes {{ $value | humanizePercentage }} of its limit"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdmemorynearlyfull
 
+      # The limit of a node without a vote stops no writes. Nodes before 0.7.0 lack tesd_state_full.
       - alert: TesdMemoryNearlyFull
-        expr: max by (job) (tesd_state_bytes / (tesd_state_limit_bytes > 0)) >= 1
+        expr: max by (job) (tesd_state_full or tesd_state_bytes / (tesd_state_limit_bytes > 0)) >= 1
         for: 1m
         labels: {severity: page}
         annotations:

@@ -132,6 +132,9 @@ tests:
       - {series: 'tesd_state_limit_bytes{job="tesd-close"}', values: '100x10'}
       - {series: 'tesd_state_bytes{job="tesd-full"}', values: '100x10'}
       - {series: 'tesd_state_limit_bytes{job="tesd-full"}', values: '100x10'}
+      - {series: 'tesd_state_bytes{job="tesd-close", instance="nonvoter"}', values: '80x10'}
+      - {series: 'tesd_state_limit_bytes{job="tesd-close", instance="nonvoter"}', values: '10x10'}
+      - {series: 'tesd_state_full{job="tesd-close", instance="nonvoter"}', values: '0x10'}
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 9m
