@@ -75,15 +75,16 @@ func TestClusters(t *testing.T) {
 // TestFaultsOfConsensus lets each fault that needs a precise sequence strike by itself, so that no other fault spoils it.
 func TestFaultsOfConsensus(t *testing.T) {
 	testenv.SkipUnlessLong(t)
-	for fault, storms := range map[string]int{
-		"leader crashed after a peer restarted": 4,
-		"crashed while voting":                  8,
-		"leader lost power while writing":       6,
-		"given a late snapshot":                 3,
+	for fault, o := range map[string]chaos.Options{
+		"leader crashed after a peer restarted": {Storms: 6},
+		"crashed while voting":                  {Storms: 8},
+		"leader lost power while writing":       {Storms: 6},
+		"given a late snapshot":                 {Storms: 3, Nodes: 4}, // three must remain after a removal
 	} {
 		t.Run(fault, func(t *testing.T) {
 			t.Parallel()
-			r := runOnce(t, chaos.Options{Seed: 1, Storms: storms, Faults: []string{fault}, Direct: 8})
+			o.Faults, o.Direct = []string{fault}, 8
+			r := runOnce(t, o)
 			for _, err := range r.Findings[:min(len(r.Findings), 10)] {
 				t.Error(err)
 			}

@@ -63,7 +63,15 @@ func (in *injector) loseLeadersWrite() bool {
 func (in *injector) delaySnapshot() bool {
 	n := in.follower()
 	return in.alone(func() bool {
-		release := in.gate.HoldFirst(n, clustertest.Request.IsSnapshot)
+		release := in.gate.HoldFirst(n, func(request clustertest.Request) bool {
+			if !request.IsSnapshot() {
+				return false
+			}
+			// The reset makes the leader try again at once. During a timeout, the follower would fall so far behind that it
+			// would take a snapshot of its own, and its store would then discard the late one.
+			each(in.linksOf(n), func(from, to string) { in.Net.Reset(from, to) })
+			return true
+		})
 		defer release()
 		if !in.giveSnapshotTo(n) {
 			return false
@@ -71,6 +79,7 @@ func (in *injector) delaySnapshot() bool {
 		if !in.until(10*time.Second, in.healthy) || !in.changeMembers() {
 			return false
 		}
+		in.checkMembers()
 		release()
 		<-time.After(in.unit)
 		in.checkMembers() // now, because the next change of members would repair the follower's list
