@@ -74,6 +74,7 @@ var routeRequests = map[string]struct{ method, path, body string }{
 	"addTrust":        {"POST", "/cluster/trusts", `{"name":"gh","issuer":"https://issuer.example","audience":"tesd","claims":["repository=acme/*"],"allow":["bump"]}`},
 	"removeTrust":     {"DELETE", "/cluster/trusts/gh", ""}, // there is none,
 	"backup":          {"GET", "/cluster/backup", ""},
+	"logReader":       {"GET", "/cluster/log", ""}, // refused later, because it has no position
 	"livez":           {"GET", "/livez", ""},
 	"readyz":          {"GET", "/readyz", ""},
 	"metrics":         {"GET", "/metrics", ""},
@@ -88,7 +89,7 @@ var verbs = map[string][]string{
 	"write":  {"migrate", "apply", "put", "delete"},
 	"read":   {"reservations", "reservation", "registry", "entity", "history", "receipt", "releases", "at", "owners", "access", "keys", "watch", "events", "registries", "allEntities", "allReleases", "allReservations", "dependents", "cluster", "metrics"},
 	"admin":  {"addNode", "removeNode", "transfer", "rotateKey", "tokens", "createToken", "revokeToken", "trusts", "addTrust", "removeTrust", "freeze", "unfreeze", "deleteRegistry", "audit"},
-	"backup": {"backup"},
+	"backup": {"backup", "logReader"},
 	"":       {"health", "livez", "readyz", "openapi", "page", "pageFile"},
 }
 

@@ -27,6 +27,7 @@ func (c *call) describeCluster(ctx context.Context) (*response, error) {
 	if room := status.Room; room.Size > 0 {
 		resp.State = &client.StateStatus{Bytes: room.Size, Limit: room.Limit, Full: room.Full()}
 	}
+	resp.BackupCompleteUntil = backupCompleteUntil(members)
 	if warnings := c.clusterWarnings(members, view, status.Room); len(warnings) > 0 {
 		resp.Warnings = warnings
 	}

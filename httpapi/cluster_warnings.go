@@ -21,6 +21,7 @@ func (c *call) clusterWarnings(members []cluster.Member, view fsm.View, room clu
 	isAdmin := c.may(fsm.VerbAdmin, "") == nil
 	warnings := []string{
 		room.Warning(view, c.audience()), votersWarning(members), releasesWarning(members), tokensWarning(view, c.s.now(), isAdmin),
+		backupWarning(members, c.s.now()),
 	}
 	return slices.DeleteFunc(warnings, func(warning string) bool { return warning == "" })
 }

@@ -40,7 +40,7 @@ func newMetrics(s *Server, version string) *metrics {
 			Name: "tesd_bumps_total", Help: "Bumps, batches, reservations, commits, abandons, reverts and records that this node proposed, by outcome.",
 		}, []string{"outcome"}),
 		lastBackup: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "tesd_last_backup_timestamp_seconds", Help: "When this node last sent a complete backup; 0 if it has not since it started.",
+			Name: "tesd_last_backup_timestamp_seconds", Help: "The time of the last backup, continuous or not, that this node has served; 0 if none since it started.",
 		}),
 		bumpDuration: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "tesd_bump_duration_seconds", Help: "Duration of the requests that tesd_bumps_total counts.",
@@ -160,6 +160,8 @@ func newCollector(s *Server) collector {
 	add(gauge, "state_limit_bytes", "This node's state-limit; 0 if it has none.", func(m *moment) float64 { return float64(m.status.StateLimit) })
 	add(gauge, "state_full", "1 if the state has reached the state-limit of a voter, so that new versions are refused, else 0.",
 		func(m *moment) float64 { return flag(m.status.Room.Full()) })
+	add(gauge, "backup_complete_timestamp_seconds", "The time up to which a continuous backup was complete when it last asked this node; 0 if none has.",
+		func(m *moment) float64 { return float64(m.status.BackupComplete) / 1000 })
 	add(gauge, "term", "The current Raft term.", func(m *moment) float64 { return float64(m.status.Term) })
 	add(gauge, "commit_index", "The index up to which this node knows the log to be committed.",
 		func(m *moment) float64 { return float64(m.status.CommitIndex) })

@@ -91,7 +91,7 @@ func TestMetrics(t *testing.T) {
 		"tesd_state_checks_total": 7, "tesd_state_mismatches_total": 2, "tesd_state_checked_index": 4,
 		"tesd_state_bytes": 700, "tesd_state_limit_bytes": 1000, "tesd_state_full": 0,
 		"tesd_voters": 3, "tesd_failure_tolerance": 1, "tesd_clock_ahead_seconds": -90, "tesd_state_time_ahead_seconds": 120,
-		"tesd_registries": 1, "tesd_last_backup_timestamp_seconds": 0,
+		"tesd_registries": 1, "tesd_last_backup_timestamp_seconds": 0, "tesd_backup_complete_timestamp_seconds": 0,
 		"tesd_entities": 4, "tesd_idempotency_keys": 1, "tesd_malformed_commands_total": 1, "tesd_snapshot_failures_total": 0,
 		`tesd_bumps_total{outcome="success"}`: 3, `tesd_bumps_total{outcome="replayed"}`: 1, `tesd_bumps_total{outcome="rejected"}`: 1,
 		`tesd_bumps_total{outcome="not_applied"}`: 1, `tesd_bumps_total{outcome="unknown"}`: 1,

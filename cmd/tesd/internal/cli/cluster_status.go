@@ -171,8 +171,12 @@ func (p *Page) status(s *client.ClusterStatus) {
 	if s.HistoryKeep > 0 {
 		historyKeep = number(s.HistoryKeep)
 	}
+	backup := ""
+	if s.BackupCompleteUntil > 0 {
+		backup = "continuous, complete until " + timeText(s.BackupCompleteUntil)
+	}
 	p.facts("cluster", cmp.Or(s.ClusterID, "-"), "leader", cmp.Or(s.Leader, "-"), "term", number(s.Term), "level", level,
-		"history-keep", historyKeep, "state", roomText(s.State))
+		"history-keep", historyKeep, "state", roomText(s.State), "backup", backup)
 	p.Gap()
 	var rows [][]string
 	for _, n := range s.Nodes {
