@@ -23,7 +23,7 @@
 //	op        the commands, each from its encoding to its execution; op_upgrade.go has the table of features,
 //	          and op_legacy.go the algorithms that only old log entries need
 //	machine   applying an entry: rights, idempotency keys, the draft of a transaction, and the size of the state;
-//	          machine_restored.go and machine_recover.go edit the state of a backup
+//	          machine_restored.go, machine_undo*.go and machine_legacy_journal.go edit the state of a backup
 //	plan      choosing new versions, without changing anything
 //	result    transactions and refusals
 //	entity    entities and their validation

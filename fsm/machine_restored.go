@@ -16,6 +16,24 @@ func (m *Machine) upgradeTo(f feature) {
 	}
 }
 
+// runAsSystem executes a command outside the log.
+func (m *Machine) runAsSystem(registry string, op Op) Result {
+	return m.apply(&Command{Registry: registry, Actor: System.Actor, Grant: System.Grant, Op: op})
+}
+
+// retireRegistry deletes a registry, or keeps its id from being used if it does not exist.
+func (m *Machine) retireRegistry(id string) {
+	if r := m.registryOrEmpty(id).registry; !r.deleted {
+		m.writable(r)
+		m.runAsSystem(id, DeleteRegistry{})
+	}
+}
+
+// bareEntity returns a definition that is valid in any registry.
+func bareEntity(id string) *Entity {
+	return &Entity{ID: id, Type: TypeComponent, UpdateStrategy: Independent, DisplayName: id, CurrentVersion: "0.0.0"}
+}
+
 // ResetClock sets the time of the state to now, in Unix milliseconds, even if that is earlier. Transactions keep their
 // signed timestamps.
 func (m *Machine) ResetClock(now int64) { m.stamp = now }

@@ -1,3 +1,5 @@
+// Legacy: this file exists only for "tesd restore --journal". Nothing new may depend on it.
+
 package fsm
 
 import (
@@ -56,15 +58,8 @@ func (rec *Recovery) Define(registry string, e Entity) {
 
 // DeleteRegistry deletes a registry, or keeps its id from being used if it does not exist.
 func (rec *Recovery) DeleteRegistry(id string) {
-	if r := rec.m.registryOrEmpty(id).registry; !r.deleted {
-		rec.m.writable(r)
-		rec.run(id, DeleteRegistry{})
-	}
+	rec.m.retireRegistry(id)
 	delete(rec.entities, id)
-}
-
-func (rec *Recovery) run(registry string, op Op) Result {
-	return rec.m.apply(&Command{Registry: registry, Actor: System.Actor, Grant: System.Grant, Op: op})
 }
 
 // lostRequest holds the fields of [Transaction.Request] that a recovery needs.
@@ -102,13 +97,13 @@ func (rec *Recovery) Enter(t Transaction) {
 	revision := before.revision
 	switch {
 	case t.Kind == KindProgress: // refused unless the backup has the reservation, and so are the commit and the abandon
-		rec.run(t.RegistryID, Progress{request.Reservation, request.Commit, request.Tree, request.Uploads})
+		rec.m.runAsSystem(t.RegistryID, Progress{request.Reservation, request.Commit, request.Tree, request.Uploads})
 	case t.Kind == KindCommit:
-		rec.run(t.RegistryID, Commit{Reservation: request.Reservation, Ref: request.Ref, Reason: reason})
+		rec.m.runAsSystem(t.RegistryID, Commit{Reservation: request.Reservation, Ref: request.Ref, Reason: reason})
 	case t.Kind == KindAbandon:
-		rec.run(t.RegistryID, Abandon{Reservation: request.Reservation, Reuse: request.Reuse, Reason: reason})
+		rec.m.runAsSystem(t.RegistryID, Abandon{Reservation: request.Reservation, Reuse: request.Reuse, Reason: reason})
 	case t.Kind == KindRevert && t.Revision == revision+1: // after a gap, the revisions no longer correspond
-		rec.run(t.RegistryID, Revert{Revision: request.Revision, Rest: true, Reason: reason})
+		rec.m.runAsSystem(t.RegistryID, Revert{Revision: request.Revision, Rest: true, Reason: reason})
 	}
 	r := rec.m.writable(rec.m.registryOrEmpty(t.RegistryID).registry)
 	r.ledger.essential = true // the history will not show all versions
@@ -200,11 +195,6 @@ func (rec *Recovery) creations(registry string, changes []Change) (creations []C
 	return creations
 }
 
-// bareEntity returns a definition that is valid in any registry.
-func bareEntity(id string) *Entity {
-	return &Entity{ID: id, Type: TypeComponent, UpdateStrategy: Independent, DisplayName: id, CurrentVersion: "0.0.0"}
-}
-
 // makeCurrent gives an entity a version, together with a scheme that can read it. It reports whether there is such a
 // scheme. The scheme that the entity had at the time is unknown, but the ledger follows each change of scheme.
 func (rec *Recovery) makeCurrent(d *draft, c Change) bool {
@@ -266,14 +256,14 @@ func (rec *Recovery) Finish() (undefined map[string][]string) {
 			case e.defined && e.created:
 				undefined[registry] = append(undefined[registry], id)
 			case e.created:
-				rec.run(registry, Delete{id})
+				rec.m.runAsSystem(registry, Delete{id})
 			}
 		}
-		if len(definitions) == 0 || rec.run(registry, Apply{Entities: definitions}).Refusal == nil {
+		if len(definitions) == 0 || rec.m.runAsSystem(registry, Apply{Entities: definitions}).Refusal == nil {
 			continue
 		}
 		for _, e := range definitions {
-			if rec.run(registry, Put{Entity: e}).Refusal != nil {
+			if rec.m.runAsSystem(registry, Put{Entity: e}).Refusal != nil {
 				undefined[registry] = append(undefined[registry], e.ID)
 			}
 		}
