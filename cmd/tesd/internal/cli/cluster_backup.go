@@ -7,8 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"slices"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
@@ -21,17 +24,31 @@ import (
 // Backup returns the command that writes the state of the cluster to a file.
 func Backup(a *App) *cobra.Command {
 	var dataDir string
-	var check bool
+	var check, follow bool
+	var baseEvery, keep, maxAge time.Duration
 	c := &cobra.Command{
-		Use:   "backup FILE [flags]",
-		Short: "Back up the cluster to a file",
+		Use:   "backup FILE|DIR [flags]",
+		Short: "Back up the cluster, once or continuously",
 		Long: `Writes all registries, their history and the idempotency keys to FILE, without blocking writes;
 "-" is standard output. FILE is readable only by its owner, because it may contain the signing key.
 If FILE is a pipe or a device, tesd writes into it. Discard that output unless the exit code is 0.
 
 A normal backup needs a leader and includes every acknowledged write. If the quorum is permanently
-lost, use --stale to back up a running node, or --data-dir for a stopped one.`,
-		Example: `  tesd backup tesd-2026-11-24.backup
+lost, use --stale to back up a running node, or --data-dir for a stopped one.
+
+With --follow, tesd copies every write of the cluster to DIR until it is interrupted. Run it outside
+the cluster. It survives outages, resumes after a kill, and removes what is older than --keep.
+For --follow and for --check of a DIR, these exit codes say what is wrong:
+
+  1  the disk has failed or is full, or DIR is in use for something else
+  3  DIR has no base, or it has more than one history
+  4  another process is writing DIR
+  5  DIR is further behind than --max-age
+  6  the cluster refuses the token
+  8  DIR is damaged`,
+		Example: `  tesd backup --follow /var/backups/tesd
+  tesd backup --check /var/backups/tesd --max-age 5m
+  tesd backup tesd-2026-11-24.backup
   tesd backup - | gzip > tesd.backup.gz
   tesd backup rescue.backup --stale --endpoints http://127.0.0.1:8002
   tesd backup rescue.backup --data-dir /var/lib/tesd`,
@@ -39,30 +56,43 @@ lost, use --stale to back up a running node, or --data-dir for a stopped one.`,
 	r := a.remoteCluster(c)
 	r.AddStale(c)
 	c.Flags().StringVar(&dataDir, "data-dir", "", "read the state from the data `dir` of a stopped node")
-	c.Flags().BoolVar(&check, "check", false, "verify FILE instead of writing it; needs no cluster")
+	c.Flags().BoolVar(&check, "check", false, "verify FILE or DIR instead of writing it; needs no cluster")
+	c.Flags().BoolVar(&follow, "follow", false, "keep a continuous backup in DIR")
+	c.Flags().DurationVar(&baseEvery, "base-every", 24*time.Hour, "with --follow, how often to copy the whole state")
+	c.Flags().DurationVar(&keep, "keep", 7*24*time.Hour, "with --follow, how far back a restore can go")
+	c.Flags().DurationVar(&maxAge, "max-age", 0, "with --check, fail if DIR is further behind than this")
 	return a.Command(c, func(ctx context.Context, args []string) error {
-		if check && (r.stale || dataDir != "") {
-			return Usagef("--check reads only FILE, and cannot be combined with --stale or --data-dir")
-		}
-		if r.stale && dataDir != "" {
-			return Usagef("--stale and --data-dir cannot be combined: the first reads a running node, the second a stopped one")
-		}
-		if err := CheckValue(args[0]); err != nil {
+		switch err := CheckValue(args[0]); {
+		case err != nil:
 			return Usagef("%q %v", args[0], err)
+		case check && (r.stale || dataDir != ""):
+			return Usagef("--check reads only FILE, and cannot be combined with --stale or --data-dir")
+		case r.stale && dataDir != "":
+			return Usagef("--stale and --data-dir cannot be combined: the first reads a running node, the second a stopped one")
+		case follow && (check || r.stale || dataDir != "" || args[0] == "-"):
+			return Usagef("--follow needs a directory, and cannot be combined with --check, --stale or --data-dir")
+		case !follow && (r.Given("keep") || r.Given("base-every")):
+			return Usagef("--keep and --base-every need --follow")
+		case keep < 0 || baseEvery <= 0:
+			return Usagef("--base-every must be above zero, and --keep must not be negative")
+		case r.Given("max-age") && (!check || maxAge <= 0 || isFile(args[0])):
+			return Usagef("--max-age needs --check, a directory, and a duration above zero")
+		case follow:
+			return r.follow(ctx, args[0], baseEvery, keep)
+		case check && isDir(args[0]):
+			return r.checkArchive(ctx, args[0], maxAge)
 		}
-		write := func(w io.Writer) error { return r.backup(ctx, w, dataDir) }
 		var view fsm.View
 		var err error
 		switch {
 		case check:
 			view, err = readBackup(a, args[0], checkBackup)
-		case args[0] == "-":
-			_, err = copyBackup(a.Stdout, write)
-			return err
+		case dataDir != "":
+			view, err = a.writeBackup(args[0], func(w io.Writer) error { return salvage(w, dataDir) })
 		default:
-			view, err = a.writeBackup(args[0], write)
+			view, err = r.downloadBackup(ctx, args[0])
 		}
-		if err != nil {
+		if err != nil || args[0] == "-" && !check {
 			return err
 		}
 		state := newBackupState(view)
@@ -87,25 +117,49 @@ func (a *App) printingBeside(path string) *App {
 	return &App{Stdout: io.Discard}
 }
 
-// backup writes the state of the cluster, or that in a data directory, to w.
-func (r *Remote) backup(ctx context.Context, w io.Writer, dataDir string) error {
-	if dataDir != "" {
-		view, err := cluster.Salvage(dataDir, nil)
-		if err == nil {
-			_, err = view.WriteTo(w)
-		}
-		return err
+// salvage writes the state in a data directory to w.
+func salvage(w io.Writer, dataDir string) error {
+	view, err := cluster.Salvage(dataDir, nil)
+	if err == nil {
+		_, err = view.WriteTo(w)
 	}
-	c, err := r.Client()
-	if err != nil {
-		return err
-	}
-	_, err = c.Backup(ctx, w, r.Freshness()...)
 	return err
+}
+
+// downloadBackup writes a backup of the cluster to path. If a download breaks off or is damaged, it starts again at the next
+// endpoint, unless path is a stream, which cannot take back what it has received.
+func (r *Remote) downloadBackup(ctx context.Context, path string) (fsm.View, error) {
+	endpoints := r.endpointList()
+	for i := 0; ; i++ {
+		c, err := r.clientAt(slices.Concat(endpoints[i:], endpoints[:i]), r.RegistryID())
+		if err != nil {
+			return fsm.View{}, err
+		}
+		view, err := r.writeBackup(path, func(w io.Writer) error {
+			_, err := c.Backup(ctx, w, r.Freshness()...)
+			return err
+		})
+		canRepeat := i+1 < len(endpoints) && path != "-" && !isStream(path) && ctx.Err() == nil
+		if !canRepeat || !isBadDownload(err) {
+			return view, err
+		}
+		r.Tell("tesd: warning: %s. Trying the next node.\n", Printable(err.Error()))
+	}
+}
+
+// isBadDownload reports whether a backup has failed between a node and the file.
+func isBadDownload(err error) bool {
+	_, neverBegan := errors.AsType[*client.Error](err) // the client has already asked every endpoint
+	_, inWriting := errors.AsType[*fs.PathError](err)
+	_, inRenaming := errors.AsType[*os.LinkError](err)
+	return err != nil && !neverBegan && !inWriting && !inRenaming && !errors.Is(err, fsm.ErrNewerFormat)
 }
 
 // writeBackup writes a backup into the stream at path, or replaces the file at path once the backup is verified.
 func (a *App) writeBackup(path string, write func(io.Writer) error) (view fsm.View, err error) {
+	if path == "-" {
+		return copyBackup(a.Stdout, write)
+	}
 	if !isStream(path) {
 		err = fillFile(path, func(f *os.File) (err error) {
 			view, err = copyBackup(f, write)
@@ -166,6 +220,7 @@ type backupState struct {
 	HistoryKeep     uint64 `json:"historyKeep"`
 
 	Journal *journal.Replayed `json:"journal,omitzero"` // only of a restore
+	Log     *restoredLog      `json:"log,omitzero"`     // likewise
 }
 
 type backupRegistry struct {

@@ -18,10 +18,13 @@ func Journal(a *App) *cobra.Command {
 	var after string
 	c := &cobra.Command{
 		Use:   "journal FILE [flags]",
-		Short: "Keep a copy of all transactions, for a restore",
-		Long: `Appends the transactions of all registries to FILE until it is interrupted, so that
+		Short: "Keep a journal (replaced by backup --follow)",
+		Long: `Prefer "tesd backup --follow", which restores the exact state. A journal restores little more
+than the versions.
+
+Appends the transactions of all registries to FILE until it is interrupted, so that
 "tesd restore --journal FILE" can skip the versions that a backup lacks. Run it outside the
-cluster, with a token that may read all registries. It outlasts outages, and resumes after a kill.
+cluster, with a token that may read all registries. It survives outages, and resumes after a kill.
 
 These exit codes say what is wrong:
 

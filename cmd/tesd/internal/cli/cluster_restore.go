@@ -16,6 +16,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // What "tesd restore" and "tesd serve" must agree on.
@@ -33,27 +34,31 @@ func SaveSettings(dataDir string, values map[string]string) error {
 
 // Restore returns the command that makes a data directory from a backup.
 func Restore(a *App) *cobra.Command {
-	var format, nodeID, dataDir, peers string
+	var format, nodeID, dataDir, peers, untilText string
 	var historyKeep uint64
 	edits := &backupEdits{App: a}
 	c := &cobra.Command{
-		Use:   "restore FILE [flags]",
+		Use:   "restore FILE|DIR [flags]",
 		Short: "Start a new cluster from a backup",
 		Long: `Creates the data directory of one node from the backup in FILE; "-" is standard input. Stop the
 old cluster first. Then start this node with "tesd serve", and the other --peers with empty
 directories; they join automatically. The cluster serves once all have the data. Without
 --node-id and --peers, the result is a single-node cluster.
 
-Versions that were allocated after the backup can be allocated again. --journal prevents that up
-to the time that it prints. If the journal has gaps, the directory is usable, but the exit code
-is 3. Before releases resume, skip the remaining versions with "tesd record --tags" in each
-checkout, or with "tesd record ENTITY VERSION", and move each counter ahead.
+DIR is a directory of "tesd backup --follow". It gives the exact state up to the time that the
+restore prints, and implies --frozen. --until goes back to an earlier time, but keeps later versions
+taken and later revocations in effect.
+
+Versions that were allocated after the end of the backup can be allocated again. Before releases
+resume, record them with "tesd record --tags" in each checkout, or with "tesd record ENTITY VERSION",
+and move each counter ahead. With exit code 3, the message says whether the result is usable.
 With --frozen, all registries, including new ones, reject bumps and reservations until
 "tesd registry unfreeze -A".
 
 Revisions, receipts and idempotency keys are preserved; only the cluster id changes. The new nodes
 need the signing key that was in use when the backup was taken. The output names that key.`,
-		Example: `  tesd restore tesd.backup --journal tesd.journal --data-dir data
+		Example: `  tesd restore /var/backups/tesd --data-dir data
+  tesd restore /var/backups/tesd --until 2026-12-01T09:00:00Z --data-dir data
   tesd restore tesd.backup --frozen --node-id n1 --data-dir /var/lib/tesd \
     --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003`,
 	}
@@ -62,7 +67,8 @@ need the signing key that was in use when the backup was taken. The output names
 	c.Flags().StringVar(&dataDir, "data-dir", "", "data `dir` of the node, which must be empty or missing")
 	c.Flags().StringVar(&peers, "peers", "", "all `nodes` of the new cluster and their raft addresses, as for \"tesd serve\"")
 	c.Flags().BoolVar(&edits.freeze, "frozen", false, "freeze all registries, so that you can record lost versions first")
-	c.Flags().StringVar(&edits.journal, "journal", "", "enter the later versions from this `file` of \"tesd journal\"; implies --frozen")
+	c.Flags().StringVar(&edits.journal, "journal", "", "add the versions in this journal `file`, and freeze; prefer \"tesd backup --follow\"")
+	c.Flags().StringVar(&untilText, "until", "", "with DIR, undo what came after this `time`, such as 2026-12-01T09:00:00Z")
 	c.Flags().BoolVar(&edits.resetClock, "reset-clock", false, "set the cluster's time back to now, after a node's clock was ahead")
 	c.Flags().Uint64Var(&historyKeep, "history-keep", 0, "keep this `number` of transactions in each registry, 0 for all (default that of the backup)")
 	return a.Command(c, func(ctx context.Context, args []string) error {
@@ -81,17 +87,33 @@ need the signing key that was in use when the backup was taken. The output names
 		if err != nil {
 			return Usagef("--peers: %v", err)
 		}
-		edits.freeze = edits.freeze || edits.journal != ""
+		until, isTime := wire.ParseTime(untilText)
+		isContinuous := isDir(args[0])
+		switch {
+		case c.Flags().Changed("until") && (!isTime || until.IsZero()):
+			return Usagef("--until %q is not a time such as 2026-12-01T09:00:00Z", untilText)
+		case isTime && isFile(args[0]):
+			return Usagef(`--until needs a directory of "tesd backup --follow", but %s is a file`, args[0])
+		case isContinuous && edits.journal != "":
+			return Usagef("--journal needs a backup file, but %s is a directory", args[0])
+		}
+		edits.freeze = edits.freeze || edits.journal != "" || isContinuous && !c.Flags().Changed("frozen")
 		if c.Flags().Changed("history-keep") {
 			edits.historyKeep = &historyKeep
 		}
-		view, err := readBackup(a, args[0], func(backup io.Reader) (fsm.View, error) {
+		load := func(backup io.Reader) (fsm.View, error) {
 			edited, err := edits.apply(backup)
 			if err = cmp.Or(err, ctx.Err()); err != nil {
 				return fsm.View{}, err
 			}
 			return cluster.RestoreDir(dataDir, nodeID, members, edited, nil)
-		})
+		}
+		var view fsm.View
+		if isContinuous {
+			view, err = edits.readArchive(ctx, args[0], until, load)
+		} else {
+			view, err = readBackup(a, args[0], load)
+		}
 		if err != nil {
 			return err
 		}
@@ -105,22 +127,19 @@ need the signing key that was in use when the backup was taken. The output names
 		}
 		edits.warn(view)
 		state := newBackupState(view)
-		state.DataDir, state.Journal = dataDir, edits.replayed
+		state.DataDir, state.Journal, state.Log = dataDir, edits.replayed, edits.log
 		a.warnOfWrongKey(state)
 		err = a.Print(format, state, func(p *Page) {
 			p.backup(state)
 			p.Gap()
-			edits.print(p)
+			edits.print(p, view)
 			if len(members) == 1 {
 				p.Line("Restored to %s. Now start node %s there: tesd serve --data-dir %s", dataDir, nodeID, phrase.ShellQuote(dataDir))
 				return
 			}
 			p.Line("Restored to %s. Now start node %s there, and the other peers with empty directories.", dataDir, nodeID)
 		})
-		if err == nil && edits.hasGaps() {
-			return NewError(ExitNotFound, "the directory is usable, but the journal has gaps; record their versions before you unfreeze")
-		}
-		return err
+		return cmp.Or(err, edits.checkComplete())
 	})
 }
 

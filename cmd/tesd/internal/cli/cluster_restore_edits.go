@@ -19,7 +19,8 @@ type backupEdits struct {
 	freeze      bool
 	journal     string // its path, or empty
 	resetClock  bool
-	historyKeep *uint64 // nil to leave it as it is
+	historyKeep *uint64      // nil to leave it as it is
+	log         *restoredLog // nil unless the backup is continuous
 
 	// These are set by apply.
 	replayed *journal.Replayed // nil without a journal
@@ -29,7 +30,8 @@ type backupEdits struct {
 
 // apply returns a copy of a backup with the changes.
 func (e *backupEdits) apply(backup io.Reader) (io.Reader, error) {
-	if !e.freeze && !e.resetClock && e.historyKeep == nil {
+	undoes := e.log != nil && e.log.Undo != nil
+	if !undoes && !e.freeze && !e.resetClock && e.historyKeep == nil {
 		return backup, nil
 	}
 	m, err := fsm.Restore(backup)
@@ -40,6 +42,11 @@ func (e *backupEdits) apply(backup io.Reader) (io.Reader, error) {
 	e.stamp = m.View().Stamp()
 	if e.resetClock {
 		m.ResetClock(now)
+	}
+	if undoes {
+		if err := e.log.undo(m); err != nil {
+			return nil, err
+		}
 	}
 	if e.freeze {
 		for r := range m.View().Registries() {
@@ -76,6 +83,17 @@ func (e *backupEdits) replay(m *fsm.Machine) (*journal.Replayed, error) {
 
 func (e *backupEdits) hasGaps() bool { return e.replayed != nil && len(e.replayed.Gaps) > 0 }
 
+// checkComplete returns an error if the restored state lacks something that the backup should have had.
+func (e *backupEdits) checkComplete() error {
+	switch {
+	case e.hasGaps():
+		return NewError(ExitNotFound, "the directory is usable, but the journal has gaps; record their versions before you unfreeze")
+	case e.log != nil && len(e.log.Problems) > 0:
+		return NewError(ExitNotFound, "the data directory is usable, but the restore had problems; resolve them before you unfreeze")
+	}
+	return nil
+}
+
 // warn says what the restored state may lack, which freezes it has replaced, and what stays wrong after a wrong clock.
 func (e *backupEdits) warn(restored fsm.View) {
 	after := "the backup"
@@ -83,8 +101,12 @@ func (e *backupEdits) warn(restored fsm.View) {
 		after = timeText(e.replayed.CompleteUntil.UnixMilli())
 		e.warnOfFutureCheckpoint(e.replayed.CompleteUntil)
 	}
-	e.Tell("tesd: warning: versions allocated after %s can be allocated again; before releases resume, skip them with %q or %q\n",
-		after, "tesd record --tags", "tesd record ENTITY VERSION")
+	if e.log != nil { // its output says how far it goes
+		e.warnOfRestoredLog(e.log)
+	} else {
+		e.Tell("tesd: warning: versions allocated after %s can be allocated again; before releases resume, skip them with %q or %q\n",
+			after, "tesd record --tags", "tesd record ENTITY VERSION")
+	}
 	if len(e.frozen) > 0 {
 		e.Tell("tesd: warning: the backup has frozen registries, which \"tesd registry unfreeze -A\" also opens: %s\n", strings.Join(e.frozen, ", "))
 	}
@@ -98,7 +120,10 @@ func (e *backupEdits) warn(restored fsm.View) {
 	}
 }
 
-func (e *backupEdits) print(p *Page) {
+func (e *backupEdits) print(p *Page, restored fsm.View) {
+	if e.log != nil {
+		p.restoredLog(e.log, restored)
+	}
 	if r := e.replayed; r != nil {
 		added := "The journal has added " + Count(r.Versions, "version", "versions") + "."
 		switch until := timeText(r.CompleteUntil.UnixMilli()); {

@@ -3,12 +3,14 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 )
 
@@ -108,8 +110,38 @@ func registryUnfreeze(a *App) *cobra.Command {
 		if r.allRegistries {
 			return r.setAllFrozen(ctx, false, unfreeze)
 		}
-		return WriteAndPrint(r, unfreeze, registryWritten("unfroze"))
+		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
+			guard, err := restoreGuard(ctx, c)
+			if errors.Is(err, client.ErrUnavailable) { // the write would wait just as long again
+				return nil, err
+			}
+			resp, err := unfreeze(c, key)
+			if err == nil && resp.RegistryID == guard && !resp.Replayed {
+				r.Tell("tesd: warning: new registries no longer start frozen, because that ends when the default registry is unfrozen. " +
+					"If the backup lacked a registry, create it and record its versions before its pipeline runs.\n")
+			}
+			return resp, err
+		}, registryWritten("unfroze"))
 	})
+}
+
+// restoreGuard returns the id of the default registry if it still has the freeze of a restore, which also freezes new registries.
+// Otherwise it returns "".
+func restoreGuard(ctx context.Context, c *client.Client) (string, error) {
+	all, err := c.Registries(ctx)
+	if err != nil {
+		return "", err
+	}
+	defaultRegistry, err := c.InRegistry("").Registry(ctx, client.RegistryOptions{Limit: 1})
+	if err != nil {
+		return "", err
+	}
+	for _, r := range all.Registries {
+		if r.RegistryID == defaultRegistry.RegistryID && r.FrozenReason == cluster.RestoredReason {
+			return r.RegistryID, nil
+		}
+	}
+	return "", nil
 }
 
 // registriesWritten is the result of freezing or unfreezing all registries.

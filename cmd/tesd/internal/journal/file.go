@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/filelock"
 )
 
 // A file is a journal that is open for writing. After an error, it must not be used again.
@@ -46,7 +47,12 @@ func openFile(path string) (_ *file, err error) {
 	return f, nil
 }
 
-func errLocked() error { return fail(client.ErrConflict, "another process is writing it") }
+func lock(f *os.File) error {
+	if locked, err := filelock.Try(f); locked || err != nil {
+		return err
+	}
+	return fail(client.ErrConflict, "another process is writing it")
+}
 
 // append writes lines after the last whole one. It writes none if one of them does not continue the journal.
 func (f *file) append(lines ...*line) error {

@@ -1,5 +1,6 @@
-// Package journal keeps a copy of a cluster's transactions in a file, so that a restore can enter those that its backup
-// lacks. See docs/decisions/0034-the-journal.md.
+// Package journal is legacy: it exists only for the journals of release 0.6.0, which package archive replaces. It keeps a copy of
+// a cluster's transactions in a file, so that a restore can enter those that its backup lacks. See
+// docs/decisions/0034-the-journal.md.
 //
 // A [Follower] writes the file, [Check] verifies it, and [Replay] enters it into the state of a backup. The file has one
 // JSON object on each line, and only the values matter:

@@ -1,0 +1,272 @@
+package archive
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+)
+
+const (
+	formatVersion = 1
+
+	manifestFile = "manifest"
+	baseFile     = "base"
+	endedFile    = "ended"
+
+	// These are formats for a number; see numberIn.
+	generationName = "%06d"
+	logName        = "%06d.log"
+	temporaryName  = "tmp-%06d.tesd"
+)
+
+// A manifest describes a generation as of the moment when it got its number. Its indexes reveal a copy that lacks the last log
+// files of this generation or of the one before.
+type manifest struct {
+	Format int    `json:"format"`
+	Chain  string `json:"chain"`
+	Index  uint64 `json:"index"` // that the log had reached
+
+	Previous client.LogPosition `json:"previous,omitzero"` // the base of the generation before, if the follower could read it
+	Reached  uint64             `json:"reached,omitzero"`  // the last index of that generation
+}
+
+// A line is a page of the log; see [client.LogPage]. It omits a digest and a state hash that the lines before it already have.
+type line struct {
+	After         uint64            `json:"after"` // the Index of the line before, so that a missing line is noticed
+	Entries       []client.LogEntry `json:"entries,omitzero"`
+	Index         uint64            `json:"index"`
+	Digest        string            `json:"digest,omitzero"`
+	StateHash     string            `json:"stateHash,omitzero"`
+	CompleteUntil int64             `json:"completeUntil,omitzero"`
+	Refused       bool              `json:"refused,omitzero"` // the follower stopped here, because the cluster refused its token
+}
+
+// A generation is a base and the log after it.
+type generation struct {
+	path     string
+	manifest manifest
+	base     client.LogBase
+	baseSize int64
+	err      error // why the fields above could not be read; nil if they could
+
+	end logEnd // of the lines that were scanned or appended
+}
+
+// A logEnd says how far a log goes.
+type logEnd struct {
+	client.LogPosition
+	completeUntil int64 // 0 if no line has a time
+	refused       bool
+	size          int64
+	lastFile      int
+}
+
+func (e *logEnd) add(l *line, size int) {
+	if len(l.Entries) > 0 {
+		e.Index, e.Digest = l.Index, l.Digest
+	}
+	if l.CompleteUntil != 0 {
+		e.completeUntil = l.CompleteUntil
+	}
+	e.refused = l.Refused
+	e.size += int64(size)
+}
+
+// openGeneration reads the manifest and the first line of the base.
+func openGeneration(path string) *generation {
+	g := &generation{path: path}
+	if g.err = g.readManifest(); g.err == nil {
+		g.err = g.readHead()
+	}
+	if missing, ok := errors.AsType[*fs.PathError](g.err); ok && errors.Is(g.err, fs.ErrNotExist) {
+		g.err = damaged("%s is missing", missing.Path)
+	}
+	return g
+}
+
+func (g *generation) file(name string) string { return filepath.Join(g.path, name) }
+
+func (g *generation) readManifest() error {
+	text, err := os.ReadFile(g.file(manifestFile))
+	switch {
+	case err != nil:
+		return err
+	case !unseal(text, &g.manifest):
+		return damaged("%s is damaged", g.file(manifestFile))
+	case g.manifest.Format != formatVersion:
+		return fmt.Errorf("%s has format %d: %w", g.path, g.manifest.Format, fsm.ErrNewerFormat)
+	}
+	return nil
+}
+
+func (g *generation) readHead() error {
+	f, err := os.Open(g.file(baseFile))
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := json.NewDecoder(io.LimitReader(f, 4<<10)).Decode(&g.base); err != nil || g.base.ClusterID == "" {
+		return damaged("%s is damaged or truncated", f.Name())
+	}
+	g.end = logEnd{LogPosition: g.base.LogPosition}
+	g.baseSize, err = f.Seek(0, io.SeekEnd)
+	return err
+}
+
+// verifyBase checks the SHA-256 of the base, which works for every feature level.
+func (g *generation) verifyBase() error {
+	if g.err != nil {
+		return g.err
+	}
+	f, err := os.Open(g.file(baseFile))
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	sum := sha256.New()
+	if _, err := io.Copy(sum, io.LimitReader(f, g.baseSize-sha256.Size)); err != nil {
+		return err
+	}
+	want, err := io.ReadAll(f)
+	if err == nil && !bytes.Equal(want, sum.Sum(nil)) {
+		return damaged("%s is damaged or truncated", f.Name())
+	}
+	return err
+}
+
+// loadBase verifies the base, and returns its state.
+func (g *generation) loadBase() (*fsm.Machine, error) {
+	if err := g.verifyBase(); err != nil {
+		return nil, err
+	}
+	f, err := os.Open(g.file(baseFile))
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	content := bufio.NewReader(io.LimitReader(f, g.baseSize-sha256.Size))
+	_, _ = content.ReadSlice('\n') // the head; if it has no end, the snapshot cannot be read either
+	m, err := fsm.Restore(content)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", f.Name(), err)
+	}
+	return m, nil
+}
+
+// verify checks all checksums, and finds the end of the log.
+func (g *generation) verify() error {
+	if err := g.verifyBase(); err != nil {
+		return err
+	}
+	return g.scan(func(*line) error { return nil })
+}
+
+// scan passes each line of the log to visit, and stops at the first one that is damaged or missing.
+func (g *generation) scan(visit func(*line) error) error {
+	g.end = logEnd{LogPosition: g.base.LogPosition}
+	numbers, err := listNumbers(g.path, logName)
+	if err != nil {
+		return err
+	}
+	for _, number := range numbers {
+		g.end.lastFile = number
+		if err := g.scanFile(g.lastLog(), visit); err != nil {
+			return err
+		}
+	}
+	if g.end.completeUntil == 0 || g.end.Index < g.manifest.Index {
+		return g.errTruncated()
+	}
+	return nil
+}
+
+func (g *generation) lastLog() string { return g.file(fmt.Sprintf(logName, g.end.lastFile)) }
+
+func (g *generation) errTruncated() error {
+	return damaged("%s lacks the log after index %d", g.path, g.end.Index)
+}
+
+// scanFile ignores a torn last line. Each line is synced before the next one is written, so a crash can tear only the last: it
+// then lacks its end, or has zeros in place of a lost sector. The follower repeats such a line in the next file.
+func (g *generation) scanFile(path string, visit func(*line) error) error {
+	rest, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	for number := 1; bytes.IndexByte(rest, '\n') >= 0; number++ {
+		text := rest[:bytes.IndexByte(rest, '\n')+1]
+		rest = rest[len(text):]
+		var l line
+		switch {
+		case len(rest) == 0 && bytes.IndexByte(text, 0) >= 0:
+			return nil
+		case !unseal(text, &l) || !l.isOrdered():
+			return damaged("line %d of %s is damaged", number, path)
+		case l.After != g.end.Index:
+			return damaged("entries are missing before line %d of %s, which follows index %d instead of %d", number, path, l.After, g.end.Index)
+		}
+		if err := visit(&l); err != nil {
+			return err
+		}
+		g.end.add(&l, len(text))
+	}
+	return nil
+}
+
+// isOrdered reports whether the entries lead from After to Index.
+func (l *line) isOrdered() bool {
+	at := l.After
+	for _, e := range l.Entries {
+		if e.Index <= at {
+			return false
+		}
+		at = e.Index
+	}
+	return at == l.Index
+}
+
+func seal(value any) []byte {
+	body, _ := json.Marshal(value) // cannot fail for a line or a manifest
+	return fmt.Appendf(nil, "%s %s\n", checksum(body), body)
+}
+
+func unseal(text []byte, value any) bool {
+	sum, body, _ := bytes.Cut(bytes.TrimSuffix(text, []byte("\n")), []byte(" "))
+	return string(sum) == checksum(body) && json.Unmarshal(body, value) == nil
+}
+
+func checksum(body []byte) string {
+	return fmt.Sprintf("%08x", crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)))
+}
+
+// A failure is an error that matches one of the classes of package client.
+type failure struct {
+	class   error
+	message string
+}
+
+func (f *failure) Error() string { return f.message }
+func (f *failure) Unwrap() error { return f.class }
+
+func fail(class error, format string, args ...any) error {
+	return &failure{class, fmt.Sprintf(format, args...)}
+}
+
+func damaged(format string, args ...any) error { return fail(client.ErrVerification, format, args...) }
+
+// isDamage tells a fault in the content from an interruption, a newer format, or a file that cannot be opened.
+func isDamage(err error) bool {
+	isBad := errors.Is(err, client.ErrVerification) || errors.Is(err, fsm.ErrBadSnapshot)
+	return isBad && !errors.Is(err, fsm.ErrNewerFormat)
+}

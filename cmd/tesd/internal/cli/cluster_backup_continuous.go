@@ -1,0 +1,127 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/archive"
+)
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir() && path != "-"
+}
+
+// isFile reports whether a path exists and is not a directory. A missing path should get its own error.
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.IsDir() || path == "-"
+}
+
+// follow keeps a continuous backup until ctx is done.
+func (r *Remote) follow(ctx context.Context, dir string, baseEvery, keep time.Duration) error {
+	c, err := r.Client()
+	if err != nil {
+		return err
+	}
+	f := &archive.Follower{Dir: dir, Client: c, BaseEvery: baseEvery, Keep: keep}
+	f.Tell = func(format string, args ...any) { r.Tell("%s\n", Printable(fmt.Sprintf(format, args...))) }
+	f.Warn = func(format string, args ...any) { f.Tell("tesd: warning: "+format, args...) }
+	return f.Follow(ctx)
+}
+
+// checkArchive verifies a continuous backup. maxAge may be 0.
+func (r *Remote) checkArchive(ctx context.Context, dir string, maxAge time.Duration) error {
+	began := time.Now() // the replay takes a while
+	progress, stop := r.showProgress()
+	replayed, err := archive.Check(ctx, dir, progress)
+	stop()
+	if err != nil {
+		return err
+	}
+	r.warnOfWrongKey(newBackupState(replayed.View))
+	r.warnOfArchive(replayed)
+	err = r.Print(r.Format, replayed, func(p *Page) {
+		p.replayed(replayed)
+		for _, path := range replayed.Continued {
+			p.Line("%s is never pruned, but the next generation descends from it, so you can remove it.", path)
+		}
+		p.completeness(replayed)
+	})
+	switch {
+	case err != nil:
+		return err
+	case len(replayed.Forks) > 0:
+		return replayed.ForkError()
+	case len(replayed.Problems) > 0:
+		return NewError(ExitVerification, "the backup is damaged")
+	case maxAge > 0 && began.Sub(replayed.CompleteUntil) > maxAge:
+		return NewError(ExitUnavailable, fmt.Sprintf(`the backup is more than %v behind; check that "tesd backup --follow" is running and can reach the cluster`, maxAge))
+	case maxAge > 0 && time.Until(replayed.CompleteUntil) > maxAge:
+		return NewError(ExitUnavailable, "the age of the backup is unknown, because the cluster's clock is ahead of this machine's")
+	}
+	return nil
+}
+
+// showProgress prints the latest message every few seconds until stop is called. So quick work prints nothing.
+func (a *App) showProgress() (progress archive.Progress, stop func()) {
+	var latest atomic.Value
+	done := make(chan struct{})
+	var printing sync.WaitGroup
+	printing.Go(func() {
+		for {
+			select {
+			case <-time.After(3 * time.Second):
+			case <-done:
+				return
+			}
+			if message, ok := latest.Load().(string); ok {
+				a.Tell("%s\n", Printable(message))
+			}
+		}
+	})
+	progress = func(format string, args ...any) { latest.Store(fmt.Sprintf(format, args...)) }
+	return progress, func() {
+		close(done)
+		printing.Wait()
+	}
+}
+
+func (a *App) warnOfArchive(r *archive.Replayed) {
+	if r.TokenRefused && r.Until.IsZero() { // otherwise it is among the problems
+		a.Tell("tesd: warning: the backup ends where the cluster refused the follower's token. If that token was revoked, revoke it again after a restore.\n")
+	}
+}
+
+func (p *Page) replayed(r *archive.Replayed) {
+	p.Line("Replayed %s to index %d of cluster %s, with state hash %s.", r.Generation, r.Index, r.ClusterID, r.StateHash)
+	if r.Proven {
+		p.Line("The replay matches the hash that the cluster has reported.")
+	} else {
+		p.Line("The log ends before the cluster's next hash, so only checksums protect its last entries.")
+	}
+}
+
+// completeness prints the problems of a replay, and how far it goes.
+func (p *Page) completeness(r *archive.Replayed) {
+	for _, problem := range r.Problems {
+		p.Line("Problem: %s", problem)
+	}
+	if r.CompleteUntil.IsZero() {
+		return
+	}
+	extent := "The backup is complete until"
+	if len(r.Problems) > 0 {
+		extent = "The readable part of the backup ends at"
+	}
+	age := time.Since(r.CompleteUntil).Round(time.Second)
+	ago := fmt.Sprintf("That was %v ago.", age)
+	if age < 0 {
+		ago = fmt.Sprintf("That is %v ahead of this machine's clock.", -age)
+	}
+	p.Line("%s %s, by the cluster's clock. %s", extent, timeText(r.CompleteUntil.UnixMilli()), ago)
+}
