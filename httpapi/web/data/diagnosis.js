@@ -2,7 +2,7 @@
 
 import { store } from './store.js'
 
-/** @typedef {import('./store.js').Member} Member */
+/** @typedef {import('./cluster.js').Member} Member */
 
 /** @param {Member} node */
 export function stateOf(node) {

@@ -5,7 +5,7 @@ import { api, APIError, newKey } from './api.js'
 /**
  * What the form edits: an entity with "" for what it lacks. Only a new one has currentVersion. Fields that the form does
  * not know, such as files, pass through.
- * @typedef {Required<Omit<import('./store.js').Entity, 'currentVersion'>> & {currentVersion?: string} & Record<string, any>} Fields
+ * @typedef {Required<Omit<import('./entities.js').Entity, 'currentVersion'>> & {currentVersion?: string} & Record<string, any>} Fields
  */
 
 /** @type {Fields} */
@@ -19,7 +19,7 @@ const maxTries = 10 // of one write, while other entities keep changing
 /** @param {unknown} a @param {unknown} b */
 const same = (a, b) => JSON.stringify(a) === JSON.stringify(b)
 
-/** @param {import('./store.js').Entity} entity @returns {Fields} */
+/** @param {import('./entities.js').Entity} entity @returns {Fields} */
 function fieldsOf(entity) {
   const fields = { ...blank, ...entity, currentVersion: undefined }
   if (!fields.parentVersionId) fields.updateStrategy = blank.updateStrategy // for the parent that it may get

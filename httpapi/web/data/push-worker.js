@@ -4,7 +4,7 @@
 // The stream follows the wish of the tab that was used last. Its events go to all tabs with the same path and token.
 
 /** @typedef {{node: string, path: string, token: string | null}} Wish */
-/** @typedef {{path: string} & ({type: 'opened' | 'closed'} | {type: 'event', event: import('./store.js').Update})} Push */
+/** @typedef {{path: string} & ({type: 'opened' | 'closed'} | {type: 'event', event: import('./entities.js').Update})} Push */
 
 /** The wish of each tab, the latest last. @type {Map<MessagePort, Wish>} */
 const wishes = new Map()

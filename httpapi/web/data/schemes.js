@@ -1,6 +1,6 @@
 // What the page offers for each version scheme. Parsing and incrementing versions is left to the cluster.
 
-/** @typedef {import('./store.js').Entity} Entity */
+/** @typedef {import('./entities.js').Entity} Entity */
 
 const semver = ['patch', 'minor', 'major', 'prepatch', 'preminor', 'premajor', 'prerelease', 'release']
 

@@ -4,7 +4,7 @@ import { store } from '../data/store.js'
 import { el, entityLink } from './dom.js'
 import { List } from './list.js'
 
-/** @typedef {import('../data/store.js').Change} Change */
+/** @typedef {import('../data/entities.js').Change} Change */
 /** @typedef {Change & {note?: string}} Row */
 /** @typedef {{entityId?: string, targets?: Request[], requests?: Request[]} & Record<string, any>} Request */
 

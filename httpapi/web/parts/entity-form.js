@@ -1,6 +1,7 @@
 // The fields of an entity. The controls are built once, so that no update of the page disturbs somebody who is typing.
 
-import { store, types } from '../data/store.js'
+import { types } from '../data/entities.js'
+import { store } from '../data/store.js'
 import { el, patch } from './dom.js'
 
 /** @typedef {import('../data/draft.js').Fields} Fields */

@@ -6,7 +6,7 @@ import { byCause, changeList, versionsOf } from './changes.js'
 import { copyButtons } from './command.js'
 import { count, el, entities, href, patch } from './dom.js'
 
-/** @typedef {import('../data/store.js').Change} Change */
+/** @typedef {import('../data/entities.js').Change} Change */
 /** @typedef {{revision: number, changes: Change[], allocated?: Change[], warning?: string}} Plan */
 /** @typedef {import('./command.js').Write & {entities: string[]}} Write with the entities for which it needs rights */
 

@@ -7,7 +7,7 @@ import { el, tag } from './dom.js'
  * @typedef {{source: {repository?: string, branch?: string, commit: string}, commit?: string, uploads?: {entityId: string}[],
  *   status?: string, failure?: Failure, url?: string, supersededBy?: number}} ReleaseState
  * @typedef {{reservation: number, transactionId?: string, actor: string, reason: string, ref: string, since: number, endedAt?: number,
- *   reserved: import('../data/store.js').Change[], state: string, release?: ReleaseState}} Reservation
+ *   reserved: import('../data/entities.js').Change[], state: string, release?: ReleaseState}} Reservation
  */
 
 /**

@@ -6,7 +6,7 @@ import { parts } from './changes.js'
 import { el } from './dom.js'
 import { statusOf } from './progress.js'
 
-/** @typedef {import('../data/store.js').Change} Change */
+/** @typedef {import('../data/entities.js').Change} Change */
 
 /**
  * @typedef {object} Transaction

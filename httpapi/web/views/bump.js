@@ -8,7 +8,7 @@ import { Preview } from '../parts/preview.js'
 import { ownerOf, ownerText } from '../parts/source.js'
 import { View } from '../parts/view.js'
 
-/** @typedef {import('../data/store.js').Entity} Entity */
+/** @typedef {import('../data/entities.js').Entity} Entity */
 
 /** @typedef {{id: string, lines: string[], owner?: import('../parts/source.js').Owner}} Data about the chosen entity */
 

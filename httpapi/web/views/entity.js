@@ -9,7 +9,7 @@ import { releaseCells, releaseColumns } from '../parts/releases.js'
 import { ownerOf, ownerText } from '../parts/source.js'
 import { View } from '../parts/view.js'
 
-/** @typedef {import('../data/store.js').Entity} Entity */
+/** @typedef {import('../data/entities.js').Entity} Entity */
 /** @typedef {import('../parts/releases.js').Release} Release */
 
 const pageSize = 200

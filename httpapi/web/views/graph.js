@@ -13,7 +13,7 @@ import { registryCards } from './registries.js'
 /** @typedef {import('../parts/network.js').Graph} Graph */
 /** @typedef {import('../parts/network.js').Vertex} Vertex */
 /** @typedef {{network: Network, owned: Set<string>, drawable: boolean}} Data owned has the ids of the entities that belong to a repository */
-/** @typedef {{request: string, revision: number, changes?: import('../data/store.js').Change[], problem?: string, retryAt?: number}} DryRun */
+/** @typedef {{request: string, revision: number, changes?: import('../data/entities.js').Change[], problem?: string, retryAt?: number}} DryRun */
 
 const retryAfter = 2000 // milliseconds after a dry run that got no answer
 

@@ -71,7 +71,7 @@ export async function readDetails(transactions, entity, earlier) {
 
 /**
  * Reads versions of one entity with one request, which can name a single version or else returns the highest ones.
- * @param {import('../data/store.js').Change[]} changes @returns {Promise<Release[]>}
+ * @param {import('../data/entities.js').Change[]} changes @returns {Promise<Release[]>}
  */
 async function readVersions(changes) {
   const [{ entityId, newVersion }] = changes

@@ -2,11 +2,12 @@
 
 import { api } from '../data/api.js'
 import { diagnose, stateOf, unhealthy } from '../data/diagnosis.js'
-import { leads, store } from '../data/store.js'
+import { leads } from '../data/cluster.js'
+import { store } from '../data/store.js'
 import { count, el, patch, reloadAdvice, shorten, svg, tag, utc, when } from '../parts/dom.js'
 import { View } from '../parts/view.js'
 
-/** @typedef {import('../data/store.js').Member} Member */
+/** @typedef {import('../data/cluster.js').Member} Member */
 
 /** @param {Member} node */
 const roleOf = (node) => (!node.reachable ? 'down' : node.voter ? node.role : 'learner')

@@ -1,12 +1,13 @@
 // The entities by type, with a search.
 
-import { store, types } from '../data/store.js'
+import { types } from '../data/entities.js'
+import { store } from '../data/store.js'
 import { el, entities, entityLink, href, patch, when } from '../parts/dom.js'
 import { List } from '../parts/list.js'
 import { View } from '../parts/view.js'
 import { pointHint } from './points.js'
 
-/** @typedef {import('../data/store.js').Entity} Entity */
+/** @typedef {import('../data/entities.js').Entity} Entity */
 
 /** @extends {View<void>} */
 export class Registry extends View {
