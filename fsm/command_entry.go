@@ -178,6 +178,7 @@ func inflate(src []byte, size uint64) ([]byte, error) {
 		return nil, codec.ErrMalformed
 	}
 	var out bytes.Buffer
+	out.Grow(min(int(size), 16*len(src)) + bytes.MinRead) // doubling would take up to three times the size, which may be forged
 	if n, err := io.Copy(&out, io.LimitReader(flate.NewReader(bytes.NewReader(src)), int64(size)+1)); err != nil || uint64(n) != size {
 		return nil, codec.ErrMalformed
 	}
