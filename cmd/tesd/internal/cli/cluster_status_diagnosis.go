@@ -99,6 +99,17 @@ func (r *Remote) frozenRegistries(ctx context.Context) (ids []string) {
 	return ids
 }
 
+// WarnIfFull is for a dry run that plans new versions without asking the cluster. It stays silent if the cluster does not
+// respond in time.
+func (a *App) WarnIfFull(ctx context.Context, c *client.Client) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	status, err := c.Cluster(ctx)
+	if err == nil && status.State != nil && status.State.Full {
+		a.Tell("tesd: warning: the cluster refuses new versions, because its state is full. \"tesd status\" says how to make room.\n")
+	}
+}
+
 // newDiagnosis merges reports. Those from the first release have neither a node id nor problems.
 func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	best := slices.MaxFunc(reports, func(a, b *client.ClusterStatus) int {

@@ -47,6 +47,9 @@ func (p *publisher) dryRun(ctx context.Context) error {
 	})
 	if len(rehearsal.Releases) > 0 {
 		p.Tell("tesd: this was a dry run, so nothing was released%s\n", p.uncheckedByDryRun())
+		if p.options.Client != nil {
+			p.WarnIfFull(ctx, p.options.Client)
+		}
 	}
 	return err
 }
