@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"strings"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
@@ -82,9 +84,17 @@ func TestFullClusterForgetsKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		var fast atomic.Bool
+		events := make(chan string, 1000)
+		log := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard})
+		log.RegisterSink(&sink{func(message string) {
+			if strings.HasPrefix(message, "state_") {
+				events <- message
+			}
+		}})
 		c := clustertest.New(t, 1, func(cfg *cluster.Config) {
 			seeded(cfg)
 			cfg.StateLimit = 100 << 10
+			cfg.Logger = log
 			cfg.Clock = func() time.Time { // so that the test need not simulate a whole day
 				if fast.Load() {
 					return began.Add(10 * time.Since(began))
@@ -107,6 +117,9 @@ func TestFullClusterForgetsKeys(t *testing.T) {
 		fast.Store(true)
 		<-time.After(3 * time.Hour)
 		mustBump(t, n, "api:a", "after")
+		if count := len(events); count != 2 || <-events != "state_full" || <-events != "state_free" {
+			t.Errorf("the log has %d events about the state, want state_full and then state_free", count)
+		}
 	})
 }
 

@@ -14,6 +14,7 @@
 //	leader.go                    tracking, assuming and transferring leadership
 //	membership.go                adding, promoting and removing nodes
 //	survey.go                    polling the voters, for the guard of the clock (clock.go) and the bound on the state (bound.go)
+//	bound_room.go                whether the state is full, what takes the room, and what would help
 //	level.go                     raising the feature level
 //	divergence.go                comparing state hashes
 //	storage.go                   the data directory and its free space, on top of internal/disk

@@ -175,6 +175,9 @@ func TestHistoryStaysInMemory(t *testing.T) {
 			if !n.hasFile() {
 				t.Error("the file takes no blocks although there is room again")
 			}
+			if warning := n.Status().Warning; !strings.Contains(warning, "of old history in memory") {
+				t.Errorf("the earlier blocks stay in memory until a restart, but the status warns of %q", warning)
+			}
 		})
 	}
 }

@@ -39,11 +39,12 @@ func TestFullCluster(t *testing.T) {
 	}
 	c.Ready()
 	status, code := c.Run("status", "--strict")
-	if code != 5 || !strings.Contains(status, "with a state-limit of 500 KiB") || !strings.Contains(status, "new versions are refused") {
+	if code != 5 || !strings.Contains(status, "with a state-limit of 500 KiB") || !strings.Contains(status, `in "large"`) {
 		t.Errorf("status --strict exits with %d:\n%s", code, status)
 	}
 
 	for _, command := range [][]string{
+		{"status", "--ready"},
 		{"get", hot},
 		{"record", hot, "1.0.0"}, // which the registry has
 		{"backup", filepath.Join(c.Dir(), "backup")},
