@@ -131,3 +131,49 @@ func TestSnapshotOfUnappliedEntries(t *testing.T) {
 		wantSameMembers(t, c)
 	})
 }
+
+// TestAppendWithinASnapshot makes a leader send an append whose previous entry the follower has only in its snapshot.
+func TestAppendWithinASnapshot(t *testing.T) {
+	for name, provoke := range map[string]func(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node){
+		"a response is lost": func(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node) {
+			resume := follower.Disk.Stall()
+			defer resume()
+			mustBump(t, c.Leader(), "api:a", "")
+			<-time.After(100 * time.Millisecond)
+			c.Net.Reset(c.Leader().ID, follower.ID)
+		},
+		"a leader with an older snapshot is rejected": func(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node) {
+			mend := follower.Disk.Fail()
+			if err := c.Leader().Current().TransferLeadership(t.Context(), c.Follower(follower).ID); err != nil {
+				t.Fatal(err)
+			}
+			<-time.After(2 * time.Second)
+			c.Crash(follower)
+			mend()
+			c.Start(follower)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, leader := distant(t)
+				follower := c.Follower()
+				<-time.After(time.Second)
+				c.Crash(follower)
+				compactAll(t, c)
+				for range 5 {
+					mustBump(t, leader, "api:a", "")
+				}
+				if err := leader.Current().Snapshot(); err != nil {
+					t.Fatal(err)
+				}
+				c.Start(follower)
+				c.Agree()
+				c.Ready()
+
+				provoke(t, c, follower)
+				mustBump(t, c.Leader(), "api:a", "")
+				c.Agree()
+			})
+		})
+	}
+}

@@ -24,9 +24,13 @@ func (t *Transport) receive() {
 	for {
 		select {
 		case rpc := <-t.NetworkTransport.Consumer():
-			if snapshot, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
-				t.receiveSnapshot(rpc, snapshot)
-			} else {
+			switch request := rpc.Command.(type) {
+			case *raft.InstallSnapshotRequest:
+				t.receiveSnapshot(rpc, request)
+			case *raft.AppendEntriesRequest:
+				t.skipCompacted(request)
+				t.deliver(rpc)
+			default:
 				t.deliver(rpc)
 			}
 		case <-t.port.raftOpen.Done():
@@ -76,4 +80,26 @@ func (t *Transport) hasEntriesOf(snapshot *raft.InstallSnapshotRequest) bool {
 	var last raft.Log
 	err := t.log.GetLog(snapshot.LastLogIndex, &last)
 	return err == nil && last.Term == snapshot.LastLogTerm
+}
+
+// skipCompacted removes from an append the entries that the node has only in its snapshot.
+//
+// Suppose that a follower has installed a snapshot up to entry 26 and stored entry 27, but its response was lost. The leader
+// sends entry 27 again. Raft rejects it, because it cannot look up the term of entry 26. The leader then falls back to the
+// snapshot and to the same append, forever. But the terms need no comparison: applied entries are committed, so every leader
+// whose term raft accepts has the same ones.
+//
+// An entry that is still in the log is left to raft, because it may be an uncommitted leftover that must be overwritten.
+func (t *Transport) skipCompacted(request *raft.AppendEntriesRequest) {
+	applied := t.raft.Load().AppliedIndex()
+	isCompacted := func(index uint64) bool { return 0 < index && index <= applied && !t.log.Holds(index) }
+	for isCompacted(request.PrevLogEntry) {
+		if request.PrevLogEntry == applied || len(request.Entries) == 0 {
+			request.PrevLogEntry, request.PrevLogTerm = 0, 0 // raft then compares nothing
+			return
+		}
+		skipped := request.Entries[0]
+		request.PrevLogEntry, request.PrevLogTerm = skipped.Index, skipped.Term
+		request.Entries = request.Entries[1:]
+	}
 }

@@ -32,7 +32,7 @@ func (s *snapshots) Create(version raft.SnapshotVersion, index, term uint64, c r
 func (s *snapshots) keep(one *raft.InmemSnapshotStore) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.kept = append(s.kept, one)
+	s.kept = slices.Insert(s.kept, 0, one) // it stays in front of older copies
 	slices.SortStableFunc(s.kept, func(a, b *raft.InmemSnapshotStore) int {
 		x, y := metaOf(a), metaOf(b)
 		return cmp.Or(cmp.Compare(y.Term, x.Term), cmp.Compare(y.Index, x.Index))
