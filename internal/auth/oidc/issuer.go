@@ -25,7 +25,7 @@ const (
 	fetchTime = 5 * time.Second  // for both documents
 	fetchSize = 1 << 20          // bytes of each
 	maxKeys   = 64               // more are not used
-	pause     = 10 * time.Second // from one fetch to the next, if a token has an unknown signature
+	pause     = 10 * time.Second // from one fetch to the next, after a failure or if a token has an unknown signature
 	lifetime  = time.Hour        // of the keys. They stay in use until the issuer responds again
 	maxAge    = 2 * lifetime     // of keys that may be used while they are fetched again
 )
@@ -91,10 +91,14 @@ func (i *issuer) isRecent() bool {
 	return i.now().Sub(i.ended).Abs() < maxAge
 }
 
-// refresh fetches the keys unless they are younger than age. The channel closes when no fetch is under way.
+// refresh fetches the keys unless they are younger than age. After a failed fetch, it tries again sooner. The channel closes
+// when no fetch is under way.
 func (i *issuer) refresh(age time.Duration) <-chan struct{} {
 	i.mu.Lock()
 	defer i.mu.Unlock()
+	if i.failed {
+		age = pause
+	}
 	if now := i.now(); i.fetched == nil || now.Sub(i.asked).Abs() >= age { // the clock may have been set back
 		i.asked, i.fetched = now, make(chan struct{})
 		go i.update(i.fetched)
