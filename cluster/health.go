@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"fmt"
 	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
@@ -77,14 +78,17 @@ func (h *health) noteFreeSpace(free, required uint64) {
 func (h *health) isDiskFull() bool  { return h.diskFull.Load() }
 func (h *health) freeSpace() uint64 { return h.diskFree.Load() }
 
-// hasRoomFor reports whether the disk has enough free space for a command of the given size.
-func (h *health) hasRoomFor(size int) bool {
-	free := h.freeSpace()
-	isKnown := free > 0
-	if isKnown && free < disk.SpaceToAppend(size) {
-		return false
+// checkRoom returns [ErrStorageFull] unless the disk has enough free space for a command of the given size.
+func (h *health) checkRoom(size int) error {
+	if h.isDiskFull() {
+		return ErrStorageFull
 	}
-	return !h.isDiskFull()
+	free, needed := h.freeSpace(), disk.SpaceToAppend(size)
+	isKnown := free > 0
+	if isKnown && free < needed {
+		return fmt.Errorf("%w: this request needs %d MiB, but only %d MiB are free", ErrStorageFull, needed>>20, free>>20)
+	}
+	return nil
 }
 
 // takesWrites implements [Node.TakesWrites].

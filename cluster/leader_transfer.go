@@ -51,13 +51,16 @@ func (m *membership) transferBeforeStop(c *consensus) {
 	m.log.Info("leadership handed over")
 }
 
-// promptSuccessor returns the best successor among the voters that respond promptly, or nil. Raft's own choice depends only
-// on the lengths of the logs, so in an idle cluster it can fall on a dead node.
+// promptSuccessor returns the best successor among the voters that promptly report that they are ready, or nil. Raft's own
+// choice depends only on the lengths of the logs, so in an idle cluster it can fall on a dead node.
 func (m *membership) promptSuccessor(c *consensus) *raft.Server {
 	ctx, cancel := context.WithTimeout(context.Background(), m.cfg.Timing.Heartbeat/5)
 	defer cancel()
+	members := slices.DeleteFunc(m.roster.members(ctx, c), func(member Member) bool {
+		return member.Status == nil || !member.Status.Ready() || c.isFarAheadOf(member)
+	})
 	change := m.begin(c)
-	return change.find(change.successor(ctx))
+	return change.find(change.successor(members))
 }
 
 // transferIfUnfit transfers leadership if this leader cannot serve but another voter can. A restored node
@@ -73,7 +76,7 @@ func (m *membership) transferIfUnfit(ctx context.Context, c *consensus, own cond
 	defer m.changing.Unlock()
 	change := m.begin(c)
 	for _, member := range m.roster.members(ctx, c) {
-		if !m.couldTakeOver(member) || member.Status.AppliedIndex+maxLag < c.raft.CommitIndex() {
+		if !m.couldTakeOver(member) || c.isFarAheadOf(member) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -82,6 +85,11 @@ func (m *membership) transferIfUnfit(ctx context.Context, c *consensus, own cond
 		m.log.Warn("transferring leadership", "reason", problem, "to", member.ID, "error", err)
 		return
 	}
+}
+
+// isFarAheadOf reports whether a member that has responded lags more than maxLag entries behind this node.
+func (c *consensus) isFarAheadOf(member Member) bool {
+	return member.Status.AppliedIndex+maxLag < c.raft.CommitIndex()
 }
 
 // couldTakeOver reports whether a member is another voter that responds, and that would stay the leader.
@@ -99,7 +107,7 @@ func (ch *change) transfer(ctx context.Context, id string) error {
 	}
 	anyone := id == ""
 	if anyone {
-		id = ch.successor(ctx)
+		id = ch.successor(ch.roster.members(ctx, ch.c))
 	}
 	to := ch.find(id)
 	switch {
@@ -134,9 +142,9 @@ func (ch *change) transfer(ctx context.Context, id string) error {
 }
 
 // successor returns the voter that could lead and has the least to catch up on, or "" if there is none.
-func (ch *change) successor(ctx context.Context) string {
+func (ch *change) successor(members []Member) string {
 	best, applied := "", uint64(0)
-	for _, member := range ch.roster.members(ctx, ch.c) {
+	for _, member := range members {
 		s := ch.find(member.ID)
 		if s == nil || !ch.couldTakeOver(member) || ch.transferFailed(ch.term, s.ID) {
 			continue

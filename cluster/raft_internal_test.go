@@ -55,7 +55,7 @@ func TestRequestsThatRaftTurnsAway(t *testing.T) {
 			t.Errorf("%v: %v counts as a failure of the request", cause, local)
 		}
 		for _, err := range []error{local, codeOf(local).err(local.Error())} {
-			if !n.mayRetry(err) {
+			if !n.mayRetry(nil, err) {
 				t.Errorf("%v: %v is not retried", cause, err)
 			}
 			if got := (retry{}).wait(t.Context(), err); !errors.Is(got, want) {
