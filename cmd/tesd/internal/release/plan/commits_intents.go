@@ -28,7 +28,7 @@ func (m merges) origin(c *Commit) changelog.Origin {
 		return o
 	}
 	if c.Intent != nil {
-		o.Pull, o.Closes = c.Intent.Pull, c.Intent.Closes
+		o.Pull, o.Closes, o.URLs = c.Intent.Pull, c.Intent.Closes, c.Intent.URLs
 	}
 	for merge := m.mergeOf[c]; merge != nil && o.Pull == ""; merge = m.mergeOf[merge] {
 		if merge.Intent != nil {

@@ -10,6 +10,7 @@ import (
 // Links turns references into links to the pages of a repository. The zero value leaves them as text.
 type Links struct {
 	commit, pull, issue string // each address lacks only the id
+	repository          string // its URL in lower case, with a final slash
 	pullSign            string // precedes the number of a pull request
 }
 
@@ -38,6 +39,7 @@ func NewLinks(repository, forge string) Links {
 		project, _, _ := strings.Cut(base, "/_git/")
 		l.pull, l.issue, l.pullSign = base+"/pullrequest/", project+"/_workitems/edit/", "!"
 	}
+	l.repository = strings.ToLower(base) + "/"
 	return l
 }
 
@@ -45,13 +47,19 @@ func NewLinks(repository, forge string) Links {
 type Origin struct {
 	Commit string
 	Pull   string   // the number of the pull request, if known
-	Closes []string // the numbers of issues, or their addresses if the commit links to them
+	Closes []string // the numbers of issues
+	URLs   []string // of the issues and pull requests that the commit message links to
+}
+
+// isForeign reports whether the commit message has a URL for a number, but only in other repositories.
+func (l Links) isForeign(number string, o Origin) bool {
+	hasNumber := func(url string) bool { return strings.HasSuffix(url, "/"+number) }
+	isOwn := func(url string) bool { return hasNumber(url) && strings.HasPrefix(strings.ToLower(url), l.repository) }
+	return number != o.Pull && slices.ContainsFunc(o.URLs, hasNumber) && !slices.ContainsFunc(o.URLs, isOwn)
 }
 
 var (
-	// reference matches the number of an issue or a pull request. It also matches, with empty groups, the text of an escaped
-	// link, because a number in there may belong to another repository.
-	reference = lazyregexp.New(`(^|[\s(,])([#!])(\d+)\b|\[[^\[\]]*\]\\\(`)
+	reference = lazyregexp.New(`(^|[\s(,])([#!])(\d+)\b`)
 
 	// commitReference matches the commit of a note, as text or as a link in Markdown or reStructuredText.
 	commitReference = lazyregexp.New(`(?m)\s\((?:([0-9a-f]{7})\)$|\[([0-9a-f]{7})\]\([^\s()]+\)\)|\x60([0-9a-f]{7}) <\S+>\x60__\))`)
@@ -60,7 +68,7 @@ var (
 
 // CommitNote returns the note for a change in a commit. title and explanation are in Markdown.
 func (l Links) CommitNote(heading, title, explanation string, o Origin) Note {
-	text := l.linkReferences(title, o.Pull) + l.origin(title, o) + "\n\n" + explanation
+	text := l.linkReferences(title, o) + l.origin(title, o) + "\n\n" + explanation
 	return Note{Heading: heading, Text: strings.TrimSpace(text), Commit: shortID(o.Commit)}
 }
 
@@ -99,10 +107,8 @@ func (l Links) origin(text string, o Origin) string {
 	}
 	b.WriteString(" (" + link(shortID(o.Commit), l.commit+o.Commit) + ")")
 	separator := ", closes "
-	for _, issue := range o.Closes {
-		number := strings.TrimPrefix(strings.TrimPrefix(issue, l.issue), l.pull)
-		isOwn := number != "" && strings.Trim(number, "0123456789") == ""
-		if isOwn && !slices.Contains(mentioned, "#"+number) {
+	for _, number := range o.Closes {
+		if !slices.Contains(mentioned, "#"+number) && !l.isForeign(number, o) {
 			b.WriteString(separator + link("#"+number, l.issue+number))
 			mentioned, separator = append(mentioned, "#"+number), " "
 		}
@@ -111,7 +117,7 @@ func (l Links) origin(text string, o Origin) string {
 }
 
 // linkReferences turns the numbers of issues and pull requests in a title into links.
-func (l Links) linkReferences(title, pull string) string {
+func (l Links) linkReferences(title string, o Origin) string {
 	if l.commit == "" {
 		return title
 	}
@@ -120,7 +126,8 @@ func (l Links) linkReferences(title, pull string) string {
 			m := reference.FindStringSubmatch(text)
 			before, sign, number := m[1], m[2], m[3]
 			switch {
-			case sign == l.pullSign && (number == pull || sign == "!"):
+			case l.isForeign(number, o):
+			case sign == l.pullSign && (number == o.Pull || sign == "!"):
 				return before + link(sign+number, l.pull+number)
 			case sign == "#":
 				return before + link(sign+number, l.issue+number)

@@ -36,7 +36,8 @@ type Commit struct {
 	Sources      []string // the [Change.Source] of each title in its body, oldest first
 
 	Pull   string   // the number of the pull request that it merges
-	Closes []string // as in [changelog.Origin]
+	Closes []string // the numbers of issues
+	URLs   []string // of the issues and pull requests that the message links to
 }
 
 // A Change is what one title of a commit asks for.
@@ -160,7 +161,7 @@ func (r *CommitRules) Parse(text string, parents int) *Commit {
 	m := r.parseMessage(text, parents > 1)
 	c := &Commit{
 		Title: strings.Clone(m.title.line), Reverts: m.reverts, RevertsTitle: m.title.reverts, Copies: m.copies, IsSquash: m.listed, Sources: m.sources,
-		Pull: m.pull, Closes: m.closes,
+		Pull: m.pull, Closes: m.closes, URLs: m.urls,
 	}
 	own := r.change(m.title, parents)
 	_, coversAll := r.levels[anyType]

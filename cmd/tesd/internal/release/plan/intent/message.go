@@ -19,7 +19,7 @@ type message struct {
 	reverts, copies []string // ids of commits
 	listed          bool     // the body has a list of squashed commits
 	pull            string
-	closes          []string
+	closes, urls    []string
 }
 
 // A title is the first line of a message, or of one that was squashed into it, together with its footers.
@@ -50,7 +50,7 @@ var (
 	pullInBody  = lazyregexp.New(`^See merge request \S*!(\d+)`)
 
 	closedIssues = lazyregexp.New(`(?i)\b(?:close[sd]?|fix(?:e[sd])?|resolve[sd]?):? +(#\d+\b(?:(?:,? +|,| and )#\d+\b)*)`)
-	anyLink      = lazyregexp.New(`\[[^\[\]]*\](?:\(([^\s)#?]*)|\[)|<a [^>]*href=["']([^"'#?]*).*?</a>`) // captures the address
+	issueURL     = lazyregexp.New(`https?://[\w.:/%~-]+/(?:issues|pulls?|merge_requests|pull-requests)/\d+`)
 	onlyIssues   = lazyregexp.New(`^(?:(?:#\d+|https?://\S+)[\s,.]*)+$`)
 	number       = lazyregexp.New(`\d+`)
 	commitID     = lazyregexp.New(`\b[0-9a-f]{7,64}\b`)
@@ -72,7 +72,7 @@ var (
 // parseMessage parses a commit message.
 func (r *CommitRules) parseMessage(text string, isMerge bool) *message {
 	first, body, _ := strings.Cut(changelog.Printable(normalize(text)), "\n")
-	m := &message{title: r.parseTitle(strings.TrimSpace(first))}
+	m := &message{title: r.parseTitle(strings.TrimSpace(first)), urls: issueURL.FindAllString(text, -1)}
 	if strings.ContainsAny(first, "#!") || strings.HasPrefix(first, "Merged PR") {
 		if found := pullInTitle.FindStringSubmatch(m.title.line); found != nil {
 			m.pull = cmp.Or(found[1:]...)
@@ -183,21 +183,11 @@ func (b *bodyParser) parse(lines []line) {
 			b.noteSuspect(l.text, lines[i+1:])
 		}
 		if l.place == inProse && strings.Contains(l.text, "#") {
-			b.readClosedIssues(l.text)
+			for _, found := range closedIssues.FindAllStringSubmatch(l.text, -1) {
+				b.closes = append(b.closes, number.FindAllString(found[1], -1)...)
+			}
 		}
 		startsBlock, afterTitle = strings.TrimSpace(l.text) == "" || l.place == inComment, isTitle
-	}
-}
-
-// readClosedIssues adds the issues that a line closes. In a link, the address counts, because it may be in another repository.
-func (b *bodyParser) readClosedIssues(text string) {
-	for _, link := range anyLink.FindAllStringSubmatch(text, -1) {
-		if closedIssues.MatchString(link[0]) {
-			b.closes = append(b.closes, cmp.Or(link[1:]...))
-		}
-	}
-	for _, found := range closedIssues.FindAllStringSubmatch(anyLink.ReplaceAllString(text, "[]"), -1) {
-		b.closes = append(b.closes, number.FindAllString(found[1], -1)...)
 	}
 }
 

@@ -78,19 +78,24 @@ func TestOnlyOwnIssuesAreLinked(t *testing.T) {
 		"a\n\nFixes #4":   true,
 		"a\n\n[Fixes #4]": true,
 		"a\n\n[Fixes #4](" + own + "/issues/4#top)":              true,
-		"a\n\n[Fixes #4](" + other + "/issues/4), and closes #4": true,
+		"a\n\n[Fixes #4](" + other + "/issues/4), and closes #5": true,
 		"a\n\n[Fixes #4](" + other + "/issues/4)":                false,
 		"a\n\nFixes [#4](" + other + "/issues/4)":                false,
 		"a\n\n[Fixes #4][1]\n\n[1]: " + other + "/issues/4":      false,
 		"a\n\n<a href='" + other + "/issues/4'>Fixes #4</a>":     false,
-		"a\n\nFixes a/c#4":                   false,
-		"a [see #4]":                         true,
-		"a [see #4](" + other + "/issues/4)": false,
+		"a\n\nFixes a/c#4":                                   false,
+		"a\n\n[Fixes #4][skip ci]":                           true,
+		"a\n\n[Fixes #4](../../issues/4)":                    true,
+		"a\n\n[Fixes #4](https://git.example/A/b/issues/4/)": true,
+		"a\n\n[Fixes #4: a\ncrash](" + other + "/issues/4)":  false,
+		"a\n\nFixes #4 (" + other + "/pull/4)":               false,
+		"a [see #4]":                                         true,
+		"a [see #4](" + other + "/issues/4)":                 false,
 	} {
 		c := rules(t, "").Parse("fix: "+text, 1)
-		note := c.Changes[0].Note(changelog.NewLinks(own, ""), changelog.Origin{Commit: "abc1234", Closes: c.Closes})
+		note := c.Changes[0].Note(changelog.NewLinks(own, ""), changelog.Origin{Commit: "abc1234", Closes: c.Closes, URLs: c.URLs})
 		if got := strings.Contains(note.Text, own+"/issues/"); got != want {
-			t.Errorf("%q: got the note %q; want a link to an own issue: %t", text, note.Text, want)
+			t.Errorf("%q: got the note %q; want a link to an issue of this repository: %t", text, note.Text, want)
 		}
 	}
 }
