@@ -110,7 +110,7 @@ func (c userCommand) checkNPM(releases []*plan.Release) error {
 			if err := upload.CheckForNPM(a); err != nil && c.args[0] == "npm" {
 				return err
 			} else if err != nil {
-				c.checkout.Logf("%v", err)
+				c.checkout.Warnf("%v", err)
 			}
 		}
 	}

@@ -190,7 +190,7 @@ func TestPythonIndexThatCannotBeAsked(t *testing.T) {
 	if err := b.pack(); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.upload(upload.Options{Rerun: true}); err != nil || !strings.Contains(b.log, "cannot confirm") {
+	if err := b.upload(upload.Options{Rerun: true}); err != nil || !strings.Contains(b.log, "cannot confirm") || !strings.Contains(b.log, "warning: ") {
 		t.Fatalf("got %v after\n%s", err, b.log)
 	}
 	f.sh("user", "echo kelp | uv pip compile --no-deps --no-binary kelp -")

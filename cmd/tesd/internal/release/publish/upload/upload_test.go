@@ -111,8 +111,9 @@ func (b *batch) open(packages []*upload.Package) {
 		defer b.mu.Unlock()
 		b.log += fmt.Sprintf(format+"\n", args...)
 	}
+	warnf := func(format string, args ...any) { logf("warning: "+format, args...) }
 	var err error
-	b.Batch, err = b.checkout.NewBatch(packages, 0, logf, logf)
+	b.Batch, err = b.checkout.NewBatch(packages, 0, logf, warnf)
 	if err != nil {
 		b.t.Fatal(err)
 	}
