@@ -67,7 +67,7 @@ func (s *stamper) applyPatterns(ctx context.Context, edits *workspace.Edits) ([]
 	var files []*manifest.File
 	sites := make(map[*manifest.File][]*site)
 	for _, e := range s.entities {
-		for _, p := range s.locate(e) {
+		for _, p := range s.locate(ctx, e) {
 			if p.file == nil {
 				errs = append(errs, p.err)
 			} else if p.err != nil || s.claim(p, claims) {
@@ -99,7 +99,7 @@ func (s *stamper) applyPatterns(ctx context.Context, edits *workspace.Edits) ([]
 }
 
 // locate matches the patterns of a selected entity that the parsers do not supersede.
-func (s *stamper) locate(e *entity) (sites []*site) {
+func (s *stamper) locate(ctx context.Context, e *entity) (sites []*site) {
 	if !e.selected {
 		return nil
 	}
@@ -117,7 +117,7 @@ func (s *stamper) locate(e *entity) (sites []*site) {
 		case err != nil:
 			p.err = fmt.Errorf("%s: %s: %w", oneLine(f.Path), e.ID, err)
 		default:
-			if p.found, err = file.Match(f.Pattern); err != nil {
+			if p.found, err = s.match(ctx, p); err != nil {
 				p.err = p.errorf("%v", err)
 			} else if shapeOf(f, e.ID) == scannedVersion {
 				p.err = p.checkManifest()
@@ -132,6 +132,20 @@ func (s *stamper) locate(e *entity) (sites []*site) {
 	}
 	s.result.Missing = append(s.result.Missing, missing...)
 	return sites
+}
+
+// match applies the pattern of a site. Inside quotes that the pattern does not expect, it accepts only a version that the
+// entity has had, because only then can an earlier run have added them.
+func (s *stamper) match(ctx context.Context, p *site) ([]manifest.Span, error) {
+	found, err := p.file.Match(p.Pattern)
+	if found == nil || regexp.MustCompile(p.Pattern).MatchString(p.file.Text) {
+		return found, err
+	}
+	known, lookupErr := s.knows(ctx, p.entity, func(v string) bool { return v == found[1].Text })
+	if lookupErr == nil && !known {
+		return nil, errors.New("does not match")
+	}
+	return found, cmp.Or(lookupErr, err)
 }
 
 // looksForeign reports whether a cascaded entity without a package matches only because repositories use the same file
@@ -269,11 +283,11 @@ func (s *stamper) set(ctx context.Context, f *manifest.File, p *site) (*manifest
 		}
 	}
 	r := manifest.Replacement{Span: old, New: p.want}
-	if p.Replacement != "" {
+	if p.Replacement != "" && !onlyUnquotes(p.Replacement, groups) {
 		whole := manifest.Replacement{Span: groups[0], New: expand(p.Replacement, p.want, groups)}
 		if e.named || old.Text != "" && expand(p.Replacement, old.Text, groups) == whole.Text {
 			r = whole
-		} else if expand(p.Replacement, `"`+old.Text+`"`, groups) != whole.Text {
+		} else {
 			s.note("%s: only the version of %s is written; to apply its whole replacement, name the entity", p.position(), e.ID)
 		}
 	}
@@ -304,6 +318,12 @@ func (s *stamper) quote(f *manifest.File, p *site) (*manifest.File, error) {
 		return nil, p.errorf("does not allow the quotes that %s needs; add them to the file and to the pattern", r.New)
 	}
 	return f, nil
+}
+
+// onlyUnquotes reports whether a replacement would change nothing around the version but remove quotes.
+func onlyUnquotes(replacement string, groups []manifest.Span) bool {
+	match, replaced := groups[0].Text, expand(replacement, groups[1].Text, groups)
+	return len(replaced) < len(match) && strings.ReplaceAll(replaced, `"`, "") == strings.ReplaceAll(match, `"`, "")
 }
 
 // expand returns a replacement with v for $1, and the other groups for $2 and so on.

@@ -121,7 +121,12 @@ func (f *File) Match(pattern string) ([]Span, error) {
 	if re.NumSubexp() == 0 {
 		return nil, errors.New("has no group for the version")
 	}
-	found := f.FindAll(re, 1)
+	found := re.FindAllStringSubmatchIndex(f.Text, 2)
+	if found == nil || strings.HasPrefix(f.Text[max(found[0][2], 0):max(found[0][3], 0)], `"`) { // it expects no quotes
+		if quoted := f.FindQuoted(re, 1); quoted != nil {
+			found = quoted
+		}
+	}
 	if found == nil {
 		return nil, errors.New("does not match")
 	}

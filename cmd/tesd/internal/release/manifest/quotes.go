@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"cmp"
 	"regexp"
 	"regexp/syntax"
 	"slices"
@@ -20,11 +21,11 @@ var (
 	// numberOrDate matches the versions that YAML does not read as strings.
 	numberOrDate = lazyregexp.New(`^(\d[\d_]*(\.[\d_]+)?|\d{4}-\d\d?-\d\d?)$`)
 
-	// zeroField matches a line that gives a key the value 0.
-	zeroField = lazyregexp.New(`^[\s-]*[\w"'./-]+: +0\s*,?\s*((#|//).*)?$`)
+	// zeroField matches a line in which 0 is the value of a key or an item of a list.
+	zeroField = lazyregexp.New(`^[\s-]*(-|[\w"'./-]+:) +0\s*,?\s*((#|//).*)?$`)
 )
 
-// QuoteIfNeeded returns a replacement that also puts the value in quotes, if the file's reader would otherwise get another
+// QuoteIfNeeded returns a replacement that also puts the value in quotes, if the file's reader would otherwise get a different
 // version or a syntax error. A number that reads back as it is written, such as 42 or 6.9, stays a number.
 func (r Replacement) QuoteIfNeeded() Replacement {
 	f := r.File
@@ -48,7 +49,7 @@ func (f *File) misreads(value string) bool {
 		return !yamlName.MatchString(f.Path) && strings.IndexAny(value, "0123456789") == 0 && !strings.Contains(value, ",")
 	}
 	number, err := strconv.ParseFloat(value, 64)
-	if strings.Contains(value, ".") {
+	if yamlName.MatchString(f.Path) && strings.Contains(value, ".") {
 		return err != nil || strconv.FormatFloat(number, 'g', -1, 32) != value // Helm keeps only 32 bits of a fraction
 	}
 	return err != nil || strconv.FormatFloat(number, 'f', -1, 64) != value
@@ -73,36 +74,36 @@ func (v *Value) hasScalar(at Span) bool {
 	return v.Span == at || slices.ContainsFunc(v.children, func(child *Value) bool { return child.hasScalar(at) })
 }
 
-// FindAll returns the offsets of all matches of re, in which the given group is a version. If re does not expect the quotes
-// that [Replacement.QuoteIfNeeded] adds, so that it finds nothing or captures them, FindAll looks inside the quotes.
-func (f *File) FindAll(re *regexp.Regexp, group int) [][]int {
-	found := re.FindAllStringSubmatchIndex(f.Text, -1)
-	captured := func(at []int) string { return f.Text[max(at[2*group], 0):max(at[2*group+1], 0)] }
-	isUnquoted := func(at []int) bool { return !strings.HasPrefix(captured(at), `"`) }
-	if !typedName.MatchString(f.Path) || slices.ContainsFunc(found, isUnquoted) {
-		return found
+// FindQuoted returns the offsets of the matches that re would have if its group, the version, allowed the quotes that
+// [Replacement.QuoteIfNeeded] adds. It returns none if the rest of re also fits another value, as in "tag: latest", because
+// the quoted version may then belong to something else.
+func (f *File) FindQuoted(re *regexp.Regexp, group int) [][]int {
+	if !typedName.MatchString(f.Path) {
+		return nil
 	}
-	tree, _ := syntax.Parse(re.String(), syntax.Perl) // re has compiled
-	quoted, err := regexp.Compile(quoteGroup(tree, group).String())
-	if err != nil {
-		return found
+	findWith := func(template string) [][]int {
+		tree, _ := syntax.Parse(re.String(), syntax.Perl) // re has compiled
+		changed, err := regexp.Compile(replaceGroup(tree, group, template).String())
+		if err != nil {
+			return nil
+		}
+		return changed.FindAllStringSubmatchIndex(f.Text, -1)
 	}
-	inside := quoted.FindAllStringSubmatchIndex(f.Text, -1)
-	inside = slices.DeleteFunc(inside, func(at []int) bool { return !numberOrDate.MatchString(captured(at)) })
-	if len(inside) == 0 || len(inside) < len(found) {
-		return found
+	quoted := findWith(`"()"`)
+	if len(quoted) != len(findWith(`.+?`)) {
+		return nil
 	}
-	return inside
+	return quoted
 }
 
-// quoteGroup changes a regular expression so that it requires double quotes around a group.
-func quoteGroup(re *syntax.Regexp, group int) *syntax.Regexp {
+// replaceGroup replaces a group of a regular expression with a template, in which () stands for that group.
+func replaceGroup(re *syntax.Regexp, group int, template string) *syntax.Regexp {
 	if re.Op == syntax.OpCapture && re.Cap == group {
-		quote := &syntax.Regexp{Op: syntax.OpLiteral, Rune: []rune{'"'}}
-		return &syntax.Regexp{Op: syntax.OpConcat, Sub: []*syntax.Regexp{quote, re, quote}}
+		replaced, _ := syntax.Parse(strings.Replace(template, "()", re.String(), 1), syntax.Perl)
+		return cmp.Or(replaced, re) // it is nil only if re was at the parser's limits
 	}
 	for i, sub := range re.Sub {
-		re.Sub[i] = quoteGroup(sub, group)
+		re.Sub[i] = replaceGroup(sub, group, template)
 	}
 	return re
 }

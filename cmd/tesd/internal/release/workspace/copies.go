@@ -78,7 +78,7 @@ func (r CopyRule) match(f *manifest.File) (places []manifest.Span, err error) {
 	}
 	found := re.FindAllStringSubmatchIndex(f.Text, -1)
 	if found == nil { // a group that captures the quotes needs no help, because the whole value is replaced
-		found = f.FindAll(re, group)
+		found = f.FindQuoted(re, group)
 	}
 	for _, at := range found {
 		if at[2*group] >= 0 {
@@ -110,7 +110,7 @@ func (w *Workspace) Copies(p *Package, r CopyRule, v version.Version) (copies []
 	return copies, r.checkQuotes(copies, len(places))
 }
 
-// checkQuotes returns an error if the copies need quotes with which the next release would miss one of the rule's places.
+// checkQuotes returns an error if the copies need quotes, and the pattern would then no longer match the same places.
 func (r CopyRule) checkQuotes(copies []Copy, places int) error {
 	var quoted []manifest.Replacement
 	for _, c := range copies {
@@ -127,7 +127,7 @@ func (r CopyRule) checkQuotes(copies []Copy, places int) error {
 		return err
 	}
 	if found, _ := r.match(edited); len(found) != places { // an error means that none is found
-		return quoted[0].Errorf("%s needs quotes here, which pattern %#q does not allow", copies[0].New, r.Pattern)
+		return quoted[0].Errorf("%s needs quotes here, which pattern %#q does not allow; add them to the file and to the pattern", copies[0].New, r.Pattern)
 	}
 	return nil
 }

@@ -205,7 +205,7 @@ func (e *editor) setVersions() {
 	}
 	var spans []manifest.Span
 	claims := make(map[manifest.Span]claim)
-	mayLower := make(map[manifest.Span]bool) // false for a version that no member has, as lerna.json can be above all of them
+	mayLower := make(map[manifest.Span]bool) // lerna.json may go down only together with a member that has its version
 	for _, p := range e.Packages {
 		for _, m := range p.members {
 			e.noteMove(m)
