@@ -2,11 +2,13 @@ package client_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/tesd/tesd/client"
 )
@@ -54,6 +56,34 @@ func TestBackup(t *testing.T) {
 	c, _ := play(t, 1, noLeader)
 	if _, err := c.Backup(t.Context(), io.Discard); !errors.Is(err, client.ErrUnavailable) {
 		t.Errorf("without a leader: %v", err)
+	}
+}
+
+func TestBackupThatStalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := play(t, 1, func(r *http.Request) (*http.Response, error) {
+			resp, _ := answer(200, "")(r)
+			body, sender := io.Pipe()
+			context.AfterFunc(r.Context(), func() { sender.Close() })
+			resp.Body = body
+			return resp, nil
+		})
+		if _, err := c.Backup(t.Context(), io.Discard); err == nil || !strings.Contains(err.Error(), "no data has arrived for 30s") {
+			t.Errorf("a download that stalls returned %v", err)
+		}
+	})
+}
+
+func TestLogReaderSkipsNodes(t *testing.T) {
+	older := answer(404, `{"error":{"code":"NOT_FOUND","message":"no such route"}}`)
+	compacted := answer(410, `{"error":{"code":"REVISION_COMPACTED","message":"why"}}`)
+	c, _ := play(t, 3, older, compacted, answer(200, `{"index":7}`))
+	if page, err := c.LogReader().Next(t.Context(), client.LogPosition{}, 0); err != nil || page.Index != 7 {
+		t.Errorf("got %+v and %v, want the page of the third node", page, err)
+	}
+	c, _ = play(t, 3, compacted, older, noLeader)
+	if _, err := c.LogReader().Next(t.Context(), client.LogPosition{}, 0); err == nil || !strings.Contains(err.Error(), "REVISION_COMPACTED") {
+		t.Errorf("got %v, want the refusal of the first node", err)
 	}
 }
 

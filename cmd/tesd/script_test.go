@@ -34,6 +34,10 @@ import (
 //	asked          prints the requests that the fake got since the last "asked"
 //	alter FROM TO OLD NEW  copies a file, and replaces the first OLD in it with NEW
 func TestScripts(t *testing.T) {
+	continuous, err := filepath.Abs("internal/archive/testdata/format1")
+	if err != nil {
+		t.Fatal(err)
+	}
 	runScripts(t, testscript.Params{
 		Dir:                 "testdata/script",
 		RequireExplicitExec: true,
@@ -54,6 +58,7 @@ func TestScripts(t *testing.T) {
 			e.Setenv("DOWN", "http://"+down.LocalAddr().String())
 			e.Setenv("OTHER", newOther(tb))
 			e.Setenv("TESD_ENDPOINTS", up.URL)
+			e.Setenv("CONTINUOUS", continuous)
 			e.Setenv("KEY", fakeKey)
 			e.Setenv("CR", "\r")
 			e.Setenv("WATCHED", newWatched(tb))

@@ -113,6 +113,11 @@ func TestBackupCutShort(t *testing.T) {
 			t.Errorf("%s: the exit code is %d", path, code)
 		}
 	}
+	var out bytes.Buffer
+	args := []string{"backup", filepath.Join(t.TempDir(), "backup"), "--endpoints", proxy.URL + "," + newFake(t).URL}
+	if code := run(t.Context(), args, nil, nil, &out, &out); code != cli.ExitDone || !strings.Contains(out.String(), "Trying the next node") {
+		t.Errorf("with a second node, the exit code is %d:\n%s", code, &out)
+	}
 }
 
 // TestCommandsRefuseStreams puts a link to a device where a command keeps a file.

@@ -151,9 +151,10 @@ func prune(dir string, horizon time.Time) error {
 	return errors.Join(err, removeTemporary(dir))
 }
 
-// retire gives a generation a temporary name, so that no reader sees half of it. The next one must be intact.
+// retire gives a generation a temporary name, so that no reader sees half of it. If it or the next one is
+// damaged, a person must decide.
 func retire(g, next *generation) error {
-	if err := errors.Join(checkRemovable(g.path), next.verify()); err != nil {
+	if err := errors.Join(checkRemovable(g.path), g.verify(), next.verify()); err != nil {
 		return err
 	}
 	dir := filepath.Dir(g.path)

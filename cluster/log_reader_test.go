@@ -1,0 +1,100 @@
+package cluster_test
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/internal/test/clustertest"
+)
+
+func logPosition(t *testing.T, n *clustertest.Node) cluster.LogPosition {
+	t.Helper()
+	at, err := n.Current().LogPosition(n.View())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return at
+}
+
+func TestReadLogWithoutQuorum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 3, seeded)
+		c.Ready()
+		n := c.Leader()
+		from := logPosition(t, n)
+		mustBump(t, n, "api:a", "")
+		committed, cutOff := logPosition(t, n), time.Now()
+		c.Net.Isolate(n.ID)
+		if _, err := n.Propose(t.Context(), patch("api:a")); !errors.Is(err, cluster.ErrUnknownOutcome) {
+			t.Fatalf("a bump without a quorum returned %v", err)
+		}
+		page, err := n.Current().ReadLog(t.Context(), from)
+		if err != nil || page.End != committed || page.CompleteUntil.After(cutOff) {
+			t.Errorf("got %+v and %v, want the entries up to %d, and no time after %v", page, err, committed.Index, cutOff)
+		}
+		for _, foreign := range []cluster.LogPosition{
+			{ClusterID: "other", Index: from.Index, Digest: from.Digest},
+			{ClusterID: from.ClusterID, Index: from.Index, Digest: "other"},
+			{ClusterID: from.ClusterID, Index: 1000, Digest: from.Digest},
+		} {
+			if _, err := n.Current().ReadLog(t.Context(), foreign); !errors.Is(err, cluster.ErrNoLeader) {
+				t.Errorf("without a quorum, %+v returned %v", foreign, err)
+			}
+			if _, err := c.Leader(n).Current().ReadLog(t.Context(), foreign); !errors.Is(err, cluster.ErrOtherHistory) {
+				t.Errorf("with a quorum, %+v returned %v", foreign, err)
+			}
+		}
+	})
+}
+
+// TestReadLogBelowSnapshot restarts a node whose log still has the entries below its snapshot. It can then no longer tell
+// whether they were committed.
+func TestReadLogBelowSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 1, func(cfg *cluster.Config) {
+			seeded(cfg)
+			cfg.SnapshotBytes = 32 << 10
+		})
+		c.Ready()
+		n := c.Leader()
+		from := logPosition(t, n)
+		for all, _ := n.Snapshots.List(); len(all) == 0; all, _ = n.Snapshots.List() {
+			mustBump(t, n, "api:a", "")
+			<-time.After(time.Second)
+		}
+		page, err := n.Current().ReadLog(t.Context(), from)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Crash(n)
+		c.Start(n)
+		c.Ready()
+		if _, err := n.Current().ReadLog(t.Context(), from); !errors.Is(err, cluster.ErrLogCompacted) {
+			t.Errorf("a position below the snapshot returned %v", err)
+		}
+		if _, err := n.Current().ReadLog(t.Context(), page.End); err != nil {
+			t.Errorf("the last position before the restart returned %v", err)
+		}
+	})
+}
+
+func TestReadLogWithClockAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+			if cfg.NodeID == "n1" {
+				cfg.Clock = func() time.Time { return time.Now().Add(40 * time.Second) }
+			}
+		})
+		c.Ready()
+		<-time.After(6 * time.Second)
+		for _, n := range c.Nodes {
+			page, err := n.Current().ReadLog(t.Context(), logPosition(t, n))
+			if age := time.Since(page.CompleteUntil); err != nil || age < 0 || age > time.Second {
+				t.Errorf("the page of %s is %v old (%v), want the true time", n.ID, age, err)
+			}
+		}
+	})
+}

@@ -1,0 +1,318 @@
+package archive_test
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"hash/crc32"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/archive"
+	"github.com/tesd/tesd/fsm"
+)
+
+// withSite runs a test with a cluster whose follower has stored a base and two bumps.
+func withSite(t *testing.T, size int, test func(*testing.T, *site)) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		s.prepare(size)
+		s.startAll()
+		s.run("shop", fsm.Put{Entity: entity("app", "", "1.0.0")})
+		s.follow()
+		pass(3 * time.Second)
+		s.bump(2)
+		test(t, s)
+	})
+}
+
+func (s *site) run(registry string, op fsm.Op) {
+	s.t.Helper()
+	if r := must(s.Leader().Propose(s.t.Context(), system(registry, op))); r.Refusal != nil {
+		s.t.Fatalf("%+v: %v", op, r.Refusal)
+	}
+	pass(time.Second)
+}
+
+func (s *site) bump(times int) {
+	for range times {
+		s.run("shop", fsm.Bump{EntityID: "app", Scope: fsm.Minor})
+	}
+}
+
+// takeBases lets the follower take several bases.
+func (s *site) takeBases() {
+	s.baseEvery = 3 * time.Second
+	s.follow()
+	pass(40 * time.Second)
+}
+
+func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
+func (s *site) generations() []string   { return must(filepath.Glob(s.path("0*"))) }
+
+func (s *site) replay(until time.Time) (*archive.Replayed, error) {
+	return archive.Replay(s.t.Context(), s.dir, until, quiet)
+}
+
+func (s *site) edit(name string, change func([]byte) []byte) {
+	check(os.WriteFile(s.path(name), change(must(os.ReadFile(s.path(name)))), 0o600))
+}
+
+func (s *site) wantExact() *archive.Replayed {
+	s.t.Helper()
+	r, err := s.replay(time.Time{})
+	if err != nil || !r.Proven || r.Problems != nil || r.View.StateHash() != s.Leader().View().StateHash() {
+		s.t.Fatalf("the replay gives %+v and %v, want the state of the cluster; the follower said:\n%s", r, err, s.said)
+	}
+	return r
+}
+
+func wantText(t *testing.T, got any, want string) {
+	t.Helper()
+	if !strings.Contains(fmt.Sprint(got), want) {
+		t.Errorf("got %q, want %q in it", got, want)
+	}
+}
+
+func seal(body []byte) []byte {
+	return fmt.Appendf(nil, "%08x %s\n", crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)), body)
+}
+
+func TestDamage(t *testing.T) {
+	half := func(text []byte) []byte { return text[:len(text)/2] }
+	flip := func(text []byte) []byte {
+		text[len(text)-5] ^= 1
+		return text
+	}
+	for _, c := range []struct {
+		file   string
+		change func([]byte) []byte // nil removes the file
+		usable bool
+		want   string
+	}{
+		{"base", half, false, "base is damaged or truncated"},
+		{"base", flip, false, "base is damaged or truncated"},
+		{"base", nil, false, "base is missing"},
+		{"manifest", flip, false, "manifest is damaged"},
+		{"manifest", nil, false, "manifest is missing"},
+		{"000002.log", nil, true, "entries are missing before line 1"},
+		{"000002.log", half, true, "entries are missing before line 1"},
+		{"000003.log", flip, true, "000003.log is damaged"},
+	} {
+		withSite(t, 1, func(t *testing.T, s *site) {
+			s.follow()
+			s.bump(1)
+			check(s.stopFollower())
+			if c.change == nil {
+				check(os.Remove(s.path("000001/" + c.file)))
+			} else {
+				s.edit("000001/"+c.file, c.change)
+			}
+			if r, err := s.replay(time.Time{}); c.usable {
+				wantText(t, must(r, err).Problems, c.want)
+			} else {
+				wantError(t, err, client.ErrVerification, c.want)
+			}
+			s.takeBases()
+			wantText(t, s.said, c.want)
+			wantText(t, must(archive.Check(t.Context(), s.dir, quiet)).Problems, "000001 away")
+			check(os.RemoveAll(s.path("000001")))
+			s.wantExact()
+		})
+	}
+}
+
+func TestDirectoriesThatAreRefused(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		wantError(t, s.follower().Follow(t.Context()), client.ErrConflict, "another process")
+		check(s.stopFollower())
+		s.edit("000001/manifest", func([]byte) []byte { return seal([]byte(`{"format":2}`)) })
+		wantError(t, s.follower().Follow(t.Context()), fsm.ErrNewerFormat, "has format 2")
+
+		s.dir = t.TempDir()
+		check(os.Mkdir(s.path("202612"), 0o700))
+		wantError(t, s.follower().Follow(t.Context()), nil, "it contains 202612")
+		if entries := must(os.ReadDir(s.dir)); len(entries) != 1 {
+			t.Errorf("the foreign directory now has %v", entries)
+		}
+	})
+}
+
+func TestRemovedDirectory(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		check(os.RemoveAll(s.dir))
+		s.bump(1)
+		wantError(t, s.stopFollower(), os.ErrNotExist, "moved or removed")
+	})
+}
+
+func TestPruning(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		check(os.WriteFile(s.path("000001/notes.txt"), nil, 0o600))
+		s.keep = 20 * time.Second
+		s.takeBases()
+		if r := must(s.replay(time.Now().Add(-s.keep))); r.Problems != nil || slices.Contains(s.generations(), s.path("000002")) {
+			t.Errorf("the generations %q have the problems %q, want none, and no 000002", s.generations(), r.Problems)
+		}
+		s.keep = 0
+		s.takeBases()
+		if all := s.generations(); len(all) != 3 || all[0] != s.path("000001") {
+			t.Errorf("got %q, want the last two generations and the one with a foreign file", all)
+		}
+		s.wantExact()
+	})
+}
+
+func TestGap(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		check(s.stopFollower())
+		inGap := time.Now().Add(time.Second)
+		s.bump(60)
+		s.takeBases()
+		wantText(t, s.wantExact().Continued, "000001")
+		wantText(t, must(s.replay(inGap)).Problems, "does not cover")
+		alone := must(archive.Replay(t.Context(), s.path("000001"), inGap.Add(-3*time.Second), quiet))
+		wantText(t, alone.Problems, "restore the whole directory")
+	})
+}
+
+func TestForks(t *testing.T) {
+	for _, from := range []string{"nothing", "an earlier state", "the end"} {
+		withSite(t, 1, func(t *testing.T, s *site) {
+			states := map[string]fsm.View{"an earlier state": s.Leader().View()}
+			s.bump(1)
+			states["the end"] = s.Leader().View()
+			s.crash(s.Nodes...)
+			s.prepare(1)
+			if state, ok := states[from]; ok {
+				s.restore(state)
+			}
+			s.startAll()
+			s.takeBases()
+			wantText(t, string(must(os.ReadFile(s.path("000001/ended")))), "its id is now")
+			if from != "the end" {
+				_, err := s.replay(time.Time{})
+				wantError(t, err, client.ErrGap, "does not descend from "+s.path("000001"))
+				wantText(t, must(archive.Check(t.Context(), s.dir, quiet)).Forks, slices.Max(s.generations()))
+				check(os.RemoveAll(s.path("000001")))
+			}
+			s.wantExact()
+		})
+	}
+}
+
+func TestWrongHashOfOneNode(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		s.setProxy(bug{page: func(p *client.LogPage) { p.StateHash = "diverged" }}.inNode)
+		s.bump(1)
+		_, err := s.replay(time.Time{})
+		wantError(t, err, client.ErrVerification, "does not match the state hash")
+		_, advice, _ := strings.Cut(err.Error(), "--until ")
+		if r := must(s.replay(must(time.Parse(time.RFC3339, advice)))); !r.Proven {
+			t.Errorf("the advised time gives %+v, want a proven state", r)
+		}
+		s.setProxy(nil)
+		pass(2 * time.Second)
+		s.wantExact()
+	})
+}
+
+func TestChoiceOfNodes(t *testing.T) {
+	withSite(t, 3, func(t *testing.T, s *site) {
+		var asked string
+		check(s.stopFollower())
+		s.dir = t.TempDir()
+		s.setProxy(func(r *http.Request, w *httptest.ResponseRecorder) {
+			if r.URL.Path == "/cluster/log" {
+				asked = r.URL.Host
+			} else if r.URL.Path == "/cluster/backup" && r.URL.Host != "n3" {
+				w.Body.Truncate(w.Body.Len() - 1)
+			}
+		})
+		s.follow()
+		for range 3 {
+			check(s.Leader().Current().TransferLeadership(t.Context(), s.Follower().ID))
+			pass(12 * time.Second)
+			s.wantExact()
+			if leader := s.Leader().ID; asked != leader {
+				t.Errorf("the follower asks %s, want the leader %s", asked, leader)
+			}
+		}
+	})
+}
+
+func TestRefusedToken(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		before := time.Now().Add(-time.Second)
+		s.run("", fsm.AllowAccess{Grant: fsm.Grant{Name: "root", Secret: fsm.Hash{1}, Rules: []fsm.Rule{{Verb: fsm.VerbAdmin}}}})
+		s.run("", fsm.RevokeAccess{Name: fsm.Anonymous})
+		wantError(t, s.stopFollower(), client.ErrNotAllowed, "needs a token")
+		wantText(t, must(s.replay(before)).Problems, "revoke it again")
+	})
+}
+
+func TestStatus(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		check(s.stopFollower())
+		status := must(s.client().Cluster(t.Context()))
+		if until := status.BackupCompleteUntil; until == 0 || until > s.wantExact().CompleteUntil.UnixMilli() || status.Warnings != nil {
+			t.Errorf("got the status %+v, want a time that the backup has reached, and no warning", status)
+		}
+		pass(6 * time.Minute)
+		wantText(t, must(s.client().Cluster(t.Context())).Warnings, "The continuous backup is 6m")
+	})
+}
+
+// TestFormat1 reads a directory that release 0.7.0 wrote. Never write its files again.
+func TestFormat1(t *testing.T) {
+	r := must(archive.Check(t.Context(), "testdata/format1", quiet))
+	registry, _ := r.View.Registry(client.DefaultRegistry)
+	if app, _ := registry.Entity("app"); !r.Proven || r.Problems != nil || app.CurrentVersion != "1.2.0" {
+		t.Errorf("got %+v with app %s, want a proven state with 1.2.0", r, app.CurrentVersion)
+	}
+}
+
+// FuzzReplay changes the files of a generation. With repair, their checksums are right, so that the content gets read.
+func FuzzReplay(f *testing.F) {
+	read := func(name string) []byte { return must(os.ReadFile("testdata/format1/000001/" + name)) }
+	for _, repair := range []bool{false, true} {
+		f.Add(read("manifest"), read("base"), read("000002.log"), repair)
+	}
+	original := must(archive.Check(f.Context(), "testdata/format1", quiet))
+	f.Fuzz(func(t *testing.T, manifest, base, log []byte, repair bool) {
+		if repair {
+			content := base[:max(0, len(base)-sha256.Size)]
+			base = slices.Concat(content, new(sha256.Sum256(content))[:])
+			manifest, log = reseal(manifest), reseal(log)
+		}
+		dir := t.TempDir()
+		for name, content := range map[string][]byte{"manifest": manifest, "base": base, "000001.log": log} {
+			check(os.WriteFile(filepath.Join(dir, name), content, 0o600))
+		}
+		r, err := archive.Check(t.Context(), dir, quiet)
+		if err == nil && !repair && r.Index == original.Index && r.StateHash != original.StateHash {
+			t.Errorf("damage has changed the state: %+v", r)
+		}
+		if r, err := archive.Replay(t.Context(), dir, time.UnixMilli(original.View.Stamp()-1), quiet); err == nil {
+			m := must(fsm.Restore(backupOf(r.View)))
+			must(r.Undo.Finish(m, "undone"))
+			must(fsm.Restore(backupOf(m.View())))
+		}
+	})
+}
+
+func reseal(lines []byte) (sealed []byte) {
+	for text := range bytes.Lines(lines) {
+		_, body, _ := bytes.Cut(bytes.TrimSpace(text), []byte(" "))
+		sealed = append(sealed, seal(body)...)
+	}
+	return sealed
+}

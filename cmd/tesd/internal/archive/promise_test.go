@@ -1,0 +1,262 @@
+package archive_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/archive"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+var seeds = flag.Int("seeds", testenv.Scale(2, 4, 100), "number of seeds in TestPromise")
+
+// TestPromise destroys and restores a cluster twice, after faults of its nodes and of its follower. The restored state must equal
+// a replay of the true log up to the printed time or later, and an undo must free nothing. Odd seeds have history-keep.
+func TestPromise(t *testing.T) {
+	counts := make(map[string]int)
+	for seed := range *seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			for _, finding := range play(t, seed, bug{}, counts) {
+				t.Error(finding)
+			}
+		})
+	}
+	t.Log(counts)
+	if counts["restores"] == 0 || counts["versions asked for again"] == 0 {
+		t.Error("too little has happened")
+	}
+}
+
+// A disaster is the run of one seed.
+type disaster struct {
+	*site
+	teams
+	bug      bug
+	findings []string
+	counts   map[string]int
+
+	// These belong to the current cluster.
+	logs    *clustertest.Archive // of all its nodes
+	initial fsm.View
+	acks    []ack
+}
+
+// An ack says how far the log was applied when a client got a response.
+type ack struct {
+	at    time.Time
+	index uint64
+}
+
+// A truth is the result of an entry of the true log.
+type truth struct {
+	view    fsm.View
+	results []fsm.Result
+}
+
+func play(t *testing.T, seed int, b bug, counts map[string]int) (findings []string) {
+	synctest.Test(t, func(t *testing.T) {
+		d := &disaster{site: newSite(t), teams: teams{random: rand.New(rand.NewPCG(uint64(seed), 0))}, bug: b, counts: counts}
+		d.historyKeep = uint64(seed % 2 * 5)
+		d.baseEvery = pick(d.random, 2*time.Second, 10*time.Second, time.Hour)
+		d.keep = pick(d.random, 20*time.Second, time.Hour)
+		d.setProxy(b.inNode)
+		state := fsm.New().View()
+		for round := 0; round < 2 && d.findings == nil; round++ {
+			d.found(state)
+			for range 150 {
+				d.step()
+			}
+			state = d.recover(d.destroy())
+		}
+		check(d.stopFollower())
+		counts["gaps"] += strings.Count(d.said, "no node has the entries")
+		counts["bases"] += strings.Count(d.said, "Began")
+		findings = d.findings
+	})
+	return findings
+}
+
+func (d *disaster) find(format string, args ...any) {
+	d.findings = append(d.findings, fmt.Sprintf(format, args...))
+}
+
+// found starts a cluster with a state, which may be empty, and waits for its first base.
+func (d *disaster) found(state fsm.View) {
+	d.prepare(3)
+	d.logs, d.initial, d.acks = clustertest.NewArchive(), state, nil
+	for _, n := range d.Nodes {
+		d.logs.Keep(n)
+	}
+	if state.Founded() {
+		d.initial = d.restore(state)
+		filler := new(clustertest.Node) // the record of the logs must begin at index 1
+		filler.Wipe()
+		d.logs.Keep(filler)
+		for i := range state.Index() {
+			check(filler.Log.StoreLog(&raft.Log{Index: i + 1, Term: 1, Type: raft.LogNoop}))
+		}
+	}
+	d.startAll()
+	d.follow()
+	pass(8 * time.Second)
+}
+
+func (d *disaster) step() {
+	switch n := d.random.IntN(100); {
+	case n < 90:
+		leader := d.Leader()
+		d.propose(leader, d.next(leader.View()))
+	case n < 92:
+		d.killFollower()
+		if !d.chance(3) {
+			d.follow()
+		}
+	case n < 95:
+		d.follow()
+	case n < 97:
+		d.startAll()
+		d.crash(pick(d.random, d.Nodes...))
+	case n < 98:
+		d.crash(d.Nodes...)
+		d.startAll()
+	case n < 99:
+		d.deposeLeader()
+	default:
+		if op, err := d.Leader().Current().KeyRotation(d.t.Context(), true); err == nil {
+			d.propose(d.Leader(), system("", op))
+		}
+	}
+}
+
+func (d *disaster) propose(n *clustertest.Node, c fsm.Command) {
+	ctx, cancel := context.WithTimeout(d.t.Context(), 100*time.Millisecond)
+	defer cancel()
+	result, err := n.Propose(ctx, c)
+	if err == nil {
+		d.acks = append(d.acks, ack{time.Now(), n.View().Index()})
+	}
+	if err == nil && result.Refusal == nil {
+		d.counts[c.Kind().String()]++
+	}
+	if result.Transaction != nil && len(result.Transaction.Versions()) > 0 {
+		d.note(result.Transaction)
+	}
+	pass(time.Duration(2+d.random.IntN(100)) * time.Millisecond)
+}
+
+// deposeLeader leaves an uncommitted entry in the leader's log, and keeps that node away until it may need a snapshot. The follower
+// can still reach it.
+func (d *disaster) deposeLeader() {
+	d.startAll()
+	old := d.Leader()
+	d.Net.Isolate(old.ID)
+	d.propose(old, d.next(old.View()))
+	for range d.random.IntN(50) {
+		leader := d.Leader(old)
+		d.propose(leader, d.next(leader.View()))
+	}
+	d.Net.Rejoin(old.ID)
+}
+
+// killFollower continues with a copy of the directory, which the follower had no chance to clean up. The last line is torn as by a
+// kill or by a loss of power. TestFollowerLosesPower in package e2e checks that earlier lines are durable.
+func (d *disaster) killFollower() {
+	synctest.Wait()
+	left := filepath.Join(d.t.TempDir(), "backup")
+	check(os.CopyFS(left, os.DirFS(d.dir)))
+	check(d.stopFollower())
+	d.dir = left
+	last := slices.Max(must(filepath.Glob(filepath.Join(left, "0*", "*.log"))))
+	if text := must(os.ReadFile(last)); !bytes.Contains(text, []byte("0badc0de")) {
+		torn := pick(d.random, `0badc0de {"after`, "0badc0de \x00\x00\x00}\n")
+		check(os.WriteFile(last, append(text, torn...), 0o600))
+	}
+}
+
+// destroy ends the cluster without a warning, and returns the results of its true log.
+func (d *disaster) destroy() (truths []truth) {
+	if d.chance(2) {
+		d.follow()
+		pass(12 * time.Second)
+		if behind := time.Since(time.UnixMilli(d.Leader().Status().BackupComplete)); behind > 10*time.Second {
+			d.find("the follower stays %v behind", behind)
+		}
+	}
+	synctest.Wait()
+	var applied uint64
+	for _, n := range d.Nodes {
+		d.setRoutes(n, nil)
+		applied = max(applied, n.View().Index())
+	}
+	d.Wait("no running node has the whole log", time.Minute, func() bool { return d.Leader().View().Index() >= applied })
+	var snapshot bytes.Buffer
+	must(d.initial.WriteSnapshot(&snapshot))
+	m := must(fsm.Restore(&snapshot))
+	for _, e := range must(d.logs.Entries(d.Leader().View().Index())) {
+		results := m.Apply(e.Index, e.Entry)
+		truths = append(truths, truth{m.View(), results})
+	}
+	_, received := d.logs.Snapshots()
+	d.counts["received snapshots"] += received
+	d.crash(d.Nodes...)
+	d.killFollower()
+	return truths
+}
+
+// recover checks a restore and some undos, and returns the state for the next cluster.
+func (d *disaster) recover(truths []truth) fsm.View {
+	last, err := archive.Check(d.t.Context(), d.dir, quiet)
+	if err != nil || !last.Proven || last.Problems != nil || last.Forks != nil {
+		d.find("the check has failed: %+v, %v", last, err)
+		return fsm.View{}
+	}
+	d.counts["restores"]++
+	end := d.checkExact(last, last.CompleteUntil, truths)
+	for range 4 {
+		until := pick(d.random, d.acks...).at.Add(time.Millisecond)
+		r, err := archive.Replay(d.t.Context(), d.dir, until, quiet)
+		switch {
+		case d.findings != nil:
+		case errors.Is(err, client.ErrNotFound) && d.keep < time.Hour:
+			d.counts["undos to a pruned time"]++
+		case err != nil:
+			d.find("the undo has failed: %v", err)
+		case len(r.Problems) == 1 && strings.Contains(r.Problems[0], "does not cover"):
+			d.counts["undos to a time without a log"]++
+		case r.Problems != nil || r.View.Stamp() > until.UnixMilli():
+			d.find("the undo to %v gives the state of %d, with the problems %q", until, r.View.Stamp(), r.Problems)
+		default:
+			d.checkUndo(r, truths[d.checkExact(r, until, truths):end+1])
+		}
+	}
+	return last.View
+}
+
+// checkExact checks that a replay has a true state with all that was acknowledged before a time, and returns its place in truths.
+func (d *disaster) checkExact(r *archive.Replayed, until time.Time, truths []truth) int {
+	for _, a := range d.acks {
+		if a.at.Before(until) && a.index > r.Index {
+			d.find("the state of %v lacks entry %d, which was acknowledged at %v", until, a.index, a.at)
+		}
+	}
+	i := slices.IndexFunc(truths, func(t truth) bool { return t.view.Index() == r.Index })
+	if i < 0 || truths[i].view.StateHash() != must(fsm.Restore(backupOf(r.View))).StateHash() {
+		d.find("the state at index %d differs from the true one", r.Index)
+	}
+	return max(i, 0)
+}

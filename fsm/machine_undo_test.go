@@ -1,0 +1,161 @@
+package fsm_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/fsm"
+)
+
+// systemEntry returns the next entry of a machine, with commands for the registry "shop".
+func systemEntry(m *fsm.Machine, ops ...fsm.Op) (uint64, fsm.Entry) {
+	entry := fsm.Entry{Stamp: m.View().Stamp() + 1}
+	for _, op := range ops {
+		c := fsm.Command{Registry: "shop", Actor: fsm.System.Actor, Grant: fsm.System.Grant, Op: op}
+		switch op.(type) {
+		case fsm.AllowAccess, fsm.RevokeAccess, fsm.Upgrade:
+			c.Registry = ""
+		}
+		entry.Commands = append(entry.Commands, c)
+	}
+	return m.View().Index() + 1, entry
+}
+
+func plainEntity(id, version string) fsm.Entity {
+	return fsm.Entity{ID: id, Type: fsm.TypeComponent, UpdateStrategy: fsm.Independent, CurrentVersion: version}
+}
+
+func minorOf(id string) fsm.Bump { return fsm.Bump{EntityID: id, Scope: fsm.Minor} }
+
+// machineWithApp returns a machine that has created app 1.0.0 in revision 1, and then run more commands.
+func machineWithApp(historyKeep uint64, ops ...fsm.Op) *fsm.Machine {
+	m := smallMachine(historyKeep, 0)
+	m.Apply(systemEntry(m, fsm.Upgrade{Level: fsm.MaxLevel}, fsm.Put{Entity: plainEntity("app", "1.0.0")}))
+	m.Apply(systemEntry(m, ops...))
+	return m
+}
+
+// undoLater undoes commands, which are in one entry or in a gap of the log.
+func undoLater(t *testing.T, m *fsm.Machine, inGap bool, ops ...fsm.Op) (*fsm.Machine, fsm.Undone) {
+	t.Helper()
+	kept := snapshot(t, m.View())
+	u := fsm.NewUndo(m)
+	if inGap {
+		later := restore(t, kept)
+		later.Apply(systemEntry(later, append([]fsm.Op{fsm.Upgrade{Level: fsm.MaxLevel}}, ops...)...))
+		if err := u.SkipTo(later); err != nil {
+			t.Fatal(err)
+		}
+	} else {
+		u.Apply(systemEntry(m, ops...))
+	}
+	m = restore(t, kept)
+	undone, err := u.Finish(m, "undone")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m = restore(t, snapshot(t, m.View()))
+	m.Apply(systemEntry(m, fsm.Upgrade{Level: fsm.MaxLevel}))
+	return m, undone
+}
+
+func TestUndoKeepsVersionsTaken(t *testing.T) {
+	type ops = []fsm.Op
+	minor := minorOf("app")
+	reserve, commit, free := fsm.Reserve{Bump: minor}, fsm.Commit{Reservation: 2}, fsm.Abandon{Reservation: 2, Reuse: true}
+	create := func(id, version string) fsm.Op { return fsm.Apply{Entities: []fsm.Entity{plainEntity(id, version)}} }
+	for name, c := range map[string]struct {
+		kept, undone, then ops
+		want               string // the version or the refusal of the last command
+	}{
+		"a bump":                      {nil, ops{minor}, ops{minor}, "1.2.0"},
+		"freed versions":              {nil, ops{fsm.Batch{Requests: []fsm.Bump{minor, minor}}, fsm.Revert{Revision: 2, Reuse: true}}, ops{minor}, "1.3.0"},
+		"a later reservation":         {nil, ops{reserve}, ops{reserve, commit}, "RESERVATION_NOT_FOUND"},
+		"a commit can be repeated":    {ops{reserve}, ops{commit}, ops{commit}, "1.1.0"},
+		"a commit cannot be freed":    {ops{reserve}, ops{commit}, ops{free, minor}, "1.2.0"},
+		"an untouched reservation":    {ops{reserve}, ops{minor}, ops{free, minor}, "1.1.0"},
+		"a version of another job":    {ops{reserve}, ops{free, minor}, ops{commit}, string(fsm.CodeReservationEnded)},
+		"a later entity":              {nil, ops{create("lib", "2.0.0"), minorOf("lib")}, ops{create("lib", "2.0.0"), minorOf("lib")}, "2.2.0"},
+		"below its first version":     {nil, ops{create("lib", "2.0.0")}, ops{create("lib", "1.9.0")}, "VERSION_CONFLICT"},
+		"an entity that had returned": {ops{fsm.Delete{EntityID: "app"}}, ops{create("app", "2.0.0"), minor}, ops{create("app", "2.0.0"), minor}, "2.2.0"},
+	} {
+		for _, inGap := range []bool{false, true} {
+			m, _ := undoLater(t, machineWithApp(0, c.kept...), inGap, c.undone...)
+			var got string
+			if last := m.Apply(systemEntry(m, c.then...))[len(c.then)-1]; last.Refusal != nil {
+				got = string(last.Refusal.Code)
+			} else {
+				got = last.Transaction.Versions()[0].NewVersion
+			}
+			if got != c.want {
+				t.Errorf("%s, in a gap: %t: got %s, want %s", name, inGap, got, c.want)
+			}
+		}
+	}
+}
+
+func TestUndoOfDeletedRegistry(t *testing.T) {
+	m, _ := undoLater(t, machineWithApp(0), false, minorOf("app"), fsm.DeleteRegistry{})
+	if got := m.Apply(systemEntry(m, minorOf("app")))[0].Entities[0].CurrentVersion; got != "1.2.0" {
+		t.Errorf("the next version is %s, want 1.2.0", got)
+	}
+	if _, undone := undoLater(t, machineWithApp(0), true, fsm.DeleteRegistry{}); len(undone.Doubts) != 1 {
+		t.Errorf("a deletion in a gap gives the doubts %q, want one", undone.Doubts)
+	}
+}
+
+func TestUndoRevivesNoAccess(t *testing.T) {
+	type ops = []fsm.Op
+	allow := func(name string, rules ...string) fsm.Op {
+		g := fsm.Grant{Name: name}
+		if name != fsm.Anonymous {
+			copy(g.Secret[:], name)
+		}
+		for _, text := range rules {
+			rule, _ := fsm.ParseRule(text)
+			g.Rules = append(g.Rules, rule)
+		}
+		return fsm.AllowAccess{Grant: g}
+	}
+	root, lock := allow("root", "admin"), fsm.RevokeAccess{Name: fsm.Anonymous}
+	for _, c := range []struct {
+		kept, undone ops
+		want         string
+	}{
+		{ops{root, allow("ci", "bump")}, ops{fsm.RevokeAccess{Name: "ci"}, allow("ci", "read")}, "root[admin]"},
+		{ops{root, lock}, ops{allow(fsm.Anonymous, "admin"), allow("thief", "admin")}, "anonymous[] root[admin]"},
+		{ops{root}, ops{lock, allow(fsm.Anonymous, "admin")}, "anonymous[] root[admin]"},
+		{ops{root, allow(fsm.Anonymous, "read", "bump")}, ops{allow(fsm.Anonymous, "bump:a*", "write")}, "anonymous[bump:a*] root[admin]"},
+		{nil, ops{root, lock}, "anonymous[] unusable-admin-3[admin]"},
+	} {
+		m, _ := undoLater(t, machineWithApp(0, c.kept...), false, c.undone...)
+		var grants []string
+		for _, g := range m.View().Grants() {
+			grants = append(grants, fmt.Sprint(g.Name, g.Rules))
+		}
+		if got := strings.Join(grants, " "); got != c.want {
+			t.Errorf("got the grants %s, want %s", got, c.want)
+		}
+	}
+}
+
+// TestCheckDescent rolls a cluster back, and lets it overtake the lost state with the same versions.
+func TestCheckDescent(t *testing.T) {
+	for _, historyKeep := range []uint64{0, 2} {
+		for _, lost := range []fsm.Op{minorOf("app"), fsm.Freeze{Frozen: true}, fsm.DeleteRegistry{}} {
+			continued, rolledBack := machineWithApp(historyKeep, lost), machineWithApp(historyKeep)
+			older := continued.View()
+			for range 10 {
+				continued.Apply(systemEntry(continued, minorOf("app")))
+				rolledBack.Apply(systemEntry(rolledBack, minorOf("app")))
+			}
+			if err := continued.View().CheckDescent(older); err != nil {
+				t.Errorf("with history-keep %d, the state after %T does not descend: %v", historyKeep, lost, err)
+			}
+			if rolledBack.View().CheckDescent(older) == nil {
+				t.Errorf("with history-keep %d, the loss of %T is not noticed", historyKeep, lost)
+			}
+		}
+	}
+}

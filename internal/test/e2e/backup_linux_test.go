@@ -1,0 +1,59 @@
+package e2e_test
+
+import (
+	"encoding/json"
+	"errors"
+	"math/rand/v2"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/tesd/tesd/internal/test/powerloss"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// TestFollowerLosesPower cuts the power of a follower that takes and prunes bases all the time, and then fills its disk. The
+// directory must stay intact, and have all that the follower has reported as stored.
+func TestFollowerLosesPower(t *testing.T) {
+	testenv.SkipUnlessFull(t)
+	root := t.TempDir()
+	disk, err := powerloss.New(root)
+	if errors.Is(err, powerloss.ErrUnavailable) {
+		t.Skip(err)
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	defer disk.Close()
+	c := newCluster(t)
+	defer startLoad(t, c, 1).stop()
+	dir := filepath.Join(root, "backup")
+	follower := func() *exec.Cmd {
+		return exec.Command(binary, "backup", "--follow", dir, "--base-every", "100ms", "--keep", "0s", "--endpoints", c.Nodes[0].URL)
+	}
+	check := func() {
+		t.Helper()
+		var got struct{ CompleteUntil time.Time }
+		err := json.Unmarshal([]byte(run(t, c, "backup", "--check", dir, "-o", "json")), &got)
+		if reported := c.Status().BackupCompleteUntil; err != nil || reported == 0 || got.CompleteUntil.UnixMilli() < reported {
+			t.Fatalf("the backup is complete until %d (%v), but the follower reported %d", got.CompleteUntil.UnixMilli(), err, reported)
+		}
+	}
+	for syncs := 40; syncs > 0; syncs-- {
+		disk.Live(follower(), syncs, func(string) {}) // it fails, because it loses its power
+		if _, err := disk.Lose(rand.New(rand.NewPCG(uint64(syncs), 0))); err != nil {
+			t.Fatal(err)
+		}
+		check()
+	}
+	for writes := 1; writes < 12; writes++ {
+		disk.Fail(powerloss.Write, writes, syscall.ENOSPC, true)
+		cmd := follower()
+		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 1 || !strings.Contains(string(out), "no space left") {
+			t.Fatalf("on a full disk, the follower ended with %v, want exit code 1:\n%s", cmd.ProcessState, out)
+		}
+		check()
+	}
+}
