@@ -16,7 +16,7 @@ export const leads = (node) => node.reachable && node.role === 'leader'
 export class Cluster {
   /** The cluster's members, or none while no node responds. @type {Member[]} */
   nodes = []
-  /** @type {{clusterId?: string, term?: number, level?: number, warnings?: string[], state?: {full: boolean}}} */
+  /** @type {{clusterId?: string, term?: number, level?: number, warnings?: string[], state?: {full: boolean}, backupCompleteUntil?: number}} */
   status = {}
   #greetedAt = 0
   #onRestore

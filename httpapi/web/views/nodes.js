@@ -81,8 +81,10 @@ function outlook() {
   ]
 }
 
-/** Says when a node has last sent a backup. @param {Member[]} nodes */
+/** Says how far the continuous backup goes, or else when a node last sent a backup. @param {Member[]} nodes */
 function lastBackup(nodes) {
+  const complete = store.cluster.backupCompleteUntil
+  if (complete) return ['The continuous backup is complete until ', utc(complete), ', ', when(complete), '.']
   const time = Math.max(...nodes.map((node) => node.lastBackup ?? 0))
   if (time === 0) return ['No backup is known, but a node forgets its last one when it restarts. To take one, run ', el('code', {}, 'tesd backup FILE'), '.']
   return ['The last known backup was taken at ', utc(time), ', ', when(time), '.']
