@@ -48,6 +48,16 @@ services:
       TESD_RAFT_TLS_KEY: *n3-key
     ports: ["127.0.0.1:8003:8001"]
     volumes: ["certs:/etc/tesd:ro", "n3:/var/lib/tesd"]
+  # The continuous backup. It has a profile, because it needs a token from the running cluster.
+  backup:
+    <<: *tesd
+    profiles: [backup]
+    command: [backup, --follow, /var/lib/tesd]
+    environment:
+      TESD_ENDPOINTS: https://n1:8001,https://n2:8001,https://n3:8001
+      TESD_TOKEN: ${TESD_BACKUP_TOKEN:-}
+    healthcheck: {disable: true} # that of the image is for a node
+    volumes: ["certs:/etc/tesd:ro", "backup:/var/lib/tesd"]
   # Creates the certificates. Only this service mounts the volume with ca.key.
   cert:
     image: localhost/tesd:0.6.0
@@ -56,4 +66,4 @@ services:
     working_dir: /var/lib/tesd
     volumes: ["ca:/var/lib/tesd", "certs:/etc/tesd"]
 
-volumes: {ca: {}, certs: {}, n1: {}, n2: {}, n3: {}}
+volumes: {backup: {}, ca: {}, certs: {}, n1: {}, n2: {}, n3: {}}

@@ -1,4 +1,4 @@
-# Three nodes with TLS. docs/cluster/containers.md says how to create the secrets.
+# Three nodes with TLS, and their continuous backup. docs/cluster/containers.md says how to create the secrets.
 apiVersion: v1
 kind: Service
 metadata:
@@ -82,6 +82,53 @@ spec:
       volumes:
         - name: certs
           secret: {secretName: tesd-certs, defaultMode: 0440}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOncePod]
+        resources: {requests: {storage: 10Gi}}
+---
+# This pod waits until the secret tesd-backup exists. Give it storage that does not fail together with that of the nodes.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: tesd-backup
+  labels: {app.kubernetes.io/name: tesd-backup}
+spec:
+  serviceName: tesd-backup
+  replicas: 1
+  selector: {matchLabels: {app.kubernetes.io/name: tesd-backup}}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: tesd-backup}
+    spec:
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        fsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: backup
+          image: localhost/tesd:0.6.0
+          args: [backup, --follow, /var/lib/tesd]
+          env:
+            - {name: TESD_ENDPOINTS, value: "https://tesd-0.tesd:8001,https://tesd-1.tesd:8001,https://tesd-2.tesd:8001"}
+            - name: TESD_TOKEN
+              valueFrom: {secretKeyRef: {name: tesd-backup, key: token}}
+          resources: # the limit leaves room for "tesd backup --check"
+            requests: {cpu: 50m, memory: 128Mi}
+            limits: {memory: 1Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/tesd}
+            - {name: ca, mountPath: /etc/tesd, readOnly: true}
+      volumes:
+        - name: ca
+          secret: {secretName: tesd-certs, items: [{key: ca.crt, path: ca.crt}]}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

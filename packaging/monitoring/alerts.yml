@@ -66,6 +66,15 @@ groups:
           summary: "{{ $labels.job }}: no backup was taken in the last 26 hours"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdoldbackup
 
+      # The range outlives restarts of the nodes. A cluster that has never had a continuous backup has only zeros.
+      - alert: TesdBackupBehind
+        expr: time() - (max by (job) (max_over_time(tesd_backup_complete_timestamp_seconds[7d])) > 0) > 300
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: the continuous backup is {{ $value | humanizeDuration }} behind"
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdbackupbehind
+
       # tesd-journal-check.service touches this file after each good check, and the node exporter reports its time.
       # The range covers a journal's machine that no longer reports. A cluster that has never had a journal raises no alert.
       - alert: TesdOldJournal

@@ -80,6 +80,22 @@ tests:
         exp_samples:
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldBackup", severity="ticket", job="tesd"}'}
 
+  - name: continuous backups
+    interval: 1m
+    input_series:
+      - {series: 'tesd_backup_complete_timestamp_seconds{job="tesd-daily", instance="n1"}', values: '0x60'}
+      # The follower moves to n2 at 10m, stops at 20m, and returns at 50m. Both nodes restart at 30m.
+      - {series: 'tesd_backup_complete_timestamp_seconds{job="tesd", instance="n1"}', values: '0+60x10 600x18 0x30'}
+      - {series: 'tesd_backup_complete_timestamp_seconds{job="tesd", instance="n2"}', values: '0x9 600+60x10 1200x8 0x19 3000+60x10'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 25m}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 27m
+        exp_samples: &behind
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdBackupBehind", severity="ticket", job="tesd"}'}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 49m, exp_samples: *behind}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 51m}
+
   - name: journals
     interval: 1m
     input_series:

@@ -7,7 +7,7 @@ scrape_configs:
     authorization: {credentials_file: token} # tesd token create prometheus --allow read > token
     static_configs:
       - targets: [10.0.0.1:8001, 10.0.0.2:8001, 10.0.0.3:8001]
-  # The node exporter on the machine of the journal, for the alert TesdOldJournal.
+  # Only if you still run a journal: the node exporter on its machine, for the alert TesdOldJournal.
   - job_name: journal
     static_configs:
       - targets: [10.0.0.9:9100]

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
@@ -112,8 +114,8 @@ func newDisaster(t *testing.T) disaster {
 	return d
 }
 
-// restore loses all nodes, and starts new ones after the manual's restore. flags stand in for those that name the journal.
-func (d disaster) restore(flags string) {
+// restore loses all nodes, and starts new ones after the restore below a heading of the manual, with a part of it replaced.
+func (d disaster) restore(heading, part, replacement string) {
 	c := d.c
 	c.Kill(c.Nodes...)
 	for _, n := range c.Nodes {
@@ -122,7 +124,7 @@ func (d disaster) restore(flags string) {
 			d.t.Fatal(err)
 		}
 	}
-	d.shell("touch env\n" + strings.Replace(d.local("3. Restore one node", 0, c.Nodes[0]), withJournal, flags, 1))
+	d.shell("touch env\n" + strings.Replace(d.local(heading, 0, c.Nodes[0]), part, replacement, 1))
 	for _, n := range c.Nodes {
 		c.Start(n)
 	}
@@ -172,23 +174,62 @@ func (d disaster) resume() {
 	}
 }
 
-const withJournal = "--journal tesd.journal"
+const continuous = "tesd-backup-follow"
 
-// TestRunbookDisaster follows both paths of the manual. packaging/test runs the steps that need ssh and systemd.
+// follow runs the continuous backup until it has caught up.
+func (d disaster) follow() {
+	cmd := exec.Command(binary, "backup", "--follow", filepath.Join(d.dir, continuous), "--endpoints", d.c.Nodes[0].URL)
+	if err := cmd.Start(); err != nil {
+		d.t.Fatal(err)
+	}
+	defer cmd.Wait()
+	defer cmd.Process.Kill()
+	began := time.Now().UnixMilli()
+	d.c.Wait("the backup has not caught up", time.Minute, func() bool { return d.c.Status().BackupCompleteUntil > began })
+}
+
+// TestRunbookDisaster follows each path of the manual. packaging/test runs the steps that need ssh and systemd.
 func TestRunbookDisaster(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
+	const step3 = "3. Restore one node"
+	t.Run("with a continuous backup", func(t *testing.T) {
+		t.Parallel()
+		d := newDisaster(t)
+		d.follow()
+		d.teams[1].work(8)
+		d.follow()
+		spare := d.c.Nodes[2] // the rehearsal takes its ports
+		d.run("1. Save what is left", 0, spare)
+		local := strings.NewReplacer("/var/lib/", "", "127.0.0.1:9101", spare.Raft, "127.0.0.1:8101", spare.HTTP)
+		d.shell(local.Replace(d.block("Rehearse a recovery", 0)))
+		d.c.Start(spare)
+		d.restore(step3, "", "")
+		d.resume()
+	})
+	t.Run("after a mistake", func(t *testing.T) {
+		testenv.SkipUnlessFull(t)
+		t.Parallel()
+		d := newDisaster(t)
+		d.follow()
+		before := time.Now().Format(time.RFC3339Nano)
+		d.teams[1].release(nextBuild())
+		d.shell("tesd registry delete --yes " + d.teams[1].registry + "\n" + d.block("Undo a mistake", 0))
+		d.follow()
+		d.restore("Go back to that time", "2026-12-29T02:06:19Z", before)
+		d.resume()
+	})
 	t.Run("with a journal", func(t *testing.T) {
 		t.Parallel()
 		d := newDisaster(t)
 		d.shell("tesd journal tesd.journal --once")
-		d.restore(withJournal)
+		d.restore(step3, continuous, "tesd.backup --journal tesd.journal")
 		d.resume()
 	})
-	t.Run("without a journal", func(t *testing.T) {
+	t.Run("with only a file", func(t *testing.T) {
 		t.Parallel()
 		d := newDisaster(t)
-		d.restore("--frozen")
+		d.restore(step3, continuous, "tesd.backup --frozen")
 		d.recordMissing()
 		d.resume()
 	})
