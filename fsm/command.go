@@ -147,7 +147,13 @@ func DecodeCommand(b []byte) (Command, error) {
 
 // requestHash returns a hash of what the command asks for, so that an idempotency key cannot be reused for something else. request
 // is the result of appendRequest, which lacks the conditions IfMatch and CreateOnly.
+//
+// The contents of a reservation do not count, because the rerun of a failed job must get its version even if its pins have changed.
 func (c *Command) requestHash(request []byte) (hash [16]byte) {
+	if reserve, ok := c.Op.(Reserve); ok && reserve.Bump.Contents != nil {
+		reserve.Bump.Contents = nil
+		request = reserve.appendRequest(nil)
+	}
 	d := digest.New("tesd request").Uint(uint64(c.Kind())).String(c.Registry).Bool(c.IfMatch != nil)
 	if c.IfMatch != nil {
 		d = d.Uint(*c.IfMatch)

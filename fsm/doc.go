@@ -9,7 +9,7 @@
 //   - Stability. A command in the log has the same result in every later release; see [MaxLevel].
 //   - Atomicity. A command is executed completely or refused. A refusal changes nothing, except that it may be stored
 //     under the command's idempotency key.
-//   - Uniqueness. An entity never gets a version twice, unless a caller has freed it with Reuse.
+//   - Uniqueness. An entity never gets a version twice, even under another id, unless a caller has freed it with Reuse.
 //   - History. Each transaction has the next revision of its registry and contains the hash of the previous one. All of
 //     them are kept, unless the cluster was bootstrapped with a limit.
 //   - Exactly once. For at least [KeyTTL], a repeated idempotency key returns the first result. Each registry has
@@ -45,6 +45,11 @@
 //
 // One goroutine applies entries to the [Machine]. Any number of goroutines read a [View], which is immutable. They
 // share memory: maps are copy-on-write B-trees, and histories are append-only.
+//
+// # Renames and products
+//
+// The family of an entity is the set of all ids that it has had; ledger_family.go explains it. A product is an entity whose versions
+// have [Contents], and a pin is one element of those. view_containing.go searches contents, and view_compare.go compares them.
 //
 // # History on disk
 //

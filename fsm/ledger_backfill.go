@@ -168,9 +168,11 @@ func (l *ledger) mayBeLost(s *slot, v version.Version) bool {
 		return false
 	}
 	low, _ := v.ParentLine().Bounds()
-	for e := range l.between(s.def.ID, low, v.Key()) {
-		if e.recorded {
-			return false
+	for _, id := range l.family(s.def.ID) {
+		for e := range l.between(id, low, v.Key()) {
+			if e.recorded {
+				return false
+			}
 		}
 	}
 	return true

@@ -121,7 +121,7 @@ func (d *draft) leave(op Abandon, outcome Outcome) (stays bool) {
 	return others > 0
 }
 
-// changeLedger changes the ledger without a transaction, for a lease that does not belong in the history.
+// changeLedger changes the ledger without a transaction, for something like a lease that does not belong in the history.
 func (d *draft) changeLedger(change func(*ledger)) {
 	d.r = d.m.writable(d.r)
 	change(d.r.ledger)

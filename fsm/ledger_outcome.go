@@ -3,6 +3,7 @@ package fsm
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/fsm/internal/canonical"
@@ -154,9 +155,9 @@ func (r *registry) status(v *reservation, release *release) ReleaseStatus {
 		return StatusAbandoned
 	}
 	for _, c := range intact(v.transaction()).Reserved {
-		entity := r.slot(c.EntityID)
-		e := r.ledger.find(entity, c.NewVersion)
-		if e.state == VersionAbandoned && !r.ledger.isOvertaken(entity, e) {
+		e := r.find(r.slot(c.EntityID), c.NewVersion)
+		overtakes := func(s *slot) bool { return r.ledger.isOvertaken(s, e) }
+		if e.state == VersionAbandoned && !slices.ContainsFunc(r.familySlots(e.id), overtakes) {
 			return StatusFailed
 		}
 	}
@@ -167,7 +168,7 @@ func (r *registry) status(v *reservation, release *release) ReleaseStatus {
 // because every hotfix has higher ones. Nor does a pre-release replace a final version for anybody.
 func (l *ledger) isOvertaken(entity *slot, reserved ledgerEntry) bool {
 	isPrerelease := entity.parse(reserved.text).IsPrerelease()
-	for e := range l.entries(reserved.id+separator, "") { // highest first
+	for e := range l.entries(entity.def.ID+separator, "") { // highest first
 		if e.key <= reserved.key {
 			break
 		}

@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"iter"
+	"slices"
 
 	"github.com/tesd/tesd/fsm/internal/canonical"
 	"github.com/tesd/tesd/fsm/internal/codec"
@@ -129,6 +130,14 @@ func (d *draft) own(id string, s *Source) {
 	e.String(s.Commit)
 	e.Uint(d.t.Revision)
 	d.r.ledger.set(tableOwners+id, e.Buf)
+}
+
+// inheritOwner gives the new id of an entity the owner of its former id, unless the new id has got an owner more recently.
+func (l *ledger) inheritOwner(id, formerID string) {
+	own, _ := l.owner(id)
+	if former, _ := l.owner(formerID); former.Revision > own.Revision {
+		l.set(tableOwners+id, slices.Clone(l.records.Get(tableOwners+formerID)))
+	}
 }
 
 // Owners iterates over the entities that have an owner, ordered by id. Deleted entities keep theirs.

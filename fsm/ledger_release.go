@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"encoding/binary"
 	"strconv"
 
@@ -126,7 +127,23 @@ func branchKey(id, branch string) string { return tableBranches + id + separator
 
 // unfinished returns the reservation of the open or abandoned release that has an entity on a branch, or nil.
 func (r *registry) unfinished(id, branch string) *reservation {
-	return r.holds.reservation(r.ledger.number(branchKey(id, branch)))
+	var newest *reservation
+	for _, member := range r.ledger.family(id) {
+		v := r.holds.reservation(r.ledger.number(branchKey(member, branch)))
+		if v != nil && v.state == Open {
+			return v
+		}
+		newest = cmp.Or(newest, v)
+	}
+	return newest
+}
+
+// lastChanged returns the revision at which a release last changed an entity under any of its ids, or 0.
+func (l *ledger) lastChanged(id string) (revision uint64) {
+	for _, member := range l.family(id) {
+		revision = max(revision, l.number(tableChanged+member))
+	}
+	return revision
 }
 
 // admit refuses a claim if one of its entities belongs to another repository, is being released on the same branch, or has
@@ -141,7 +158,7 @@ func (c *ReleaseClaim) admit(r *registry, versions []Change) *Refusal {
 			return refuse(CodeBranchBusy, id, "", other.name()).
 				because("reservation %d is releasing %q on branch %s: wait until it has ended", other.number, id, c.Source.Branch)
 		}
-		if changed := r.ledger.number(tableChanged + id); changed > c.Basis {
+		if changed := r.ledger.lastChanged(id); changed > c.Basis {
 			return refuse(CodePlanOutdated, id, "", "").
 				because("a release has changed %q at revision %d, after revision %d, which the plan is based on: plan again", id, changed, c.Basis)
 		}

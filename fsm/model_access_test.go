@@ -64,9 +64,14 @@ func (m *model) refusal(c fsm.Command, verb fsm.Verb, named []string) outcome {
 		return refused
 	}
 	for _, id := range named {
+		latest := id
+		if r := m.registries[c.Registry]; r != nil {
+			latest = r.latest(id)
+		}
 		allowed := slices.ContainsFunc(g.Rules, func(r fsm.Rule) bool {
 			ok, _ := path.Match(r.Entities, id)
-			return r.Verb == fsm.VerbAdmin || r.Verb == verb && (r.Entities == "" || ok && id != "")
+			asLatest, _ := path.Match(r.Entities, latest)
+			return r.Verb == fsm.VerbAdmin || r.Verb == verb && (r.Entities == "" || (ok || asLatest) && id != "")
 		})
 		if allowed {
 			continue
@@ -81,7 +86,16 @@ func (m *model) refusal(c fsm.Command, verb fsm.Verb, named []string) outcome {
 
 // authorize refuses a command if its caller lacks the right for an entity that it names, or for a member of their groups.
 func (m *model) authorize(c fsm.Command) outcome {
-	verb, r := modelVerb(c.Op), cmp.Or(m.registries[c.Registry], newModelRegistry())
+	if op, ok := c.Op.(fsm.SetContents); ok && op.Replace {
+		if refused := m.authorizeVerb(c, fsm.VerbWrite); refused.Code != "" {
+			return refused
+		}
+	}
+	return m.authorizeVerb(c, modelVerb(c.Op))
+}
+
+func (m *model) authorizeVerb(c fsm.Command, verb fsm.Verb) outcome {
+	r := cmp.Or(m.registries[c.Registry], newModelRegistry())
 	if refused := m.refusal(c, verb, nil); refused.Code != "" {
 		return refused
 	}
@@ -97,22 +111,42 @@ func (m *model) authorize(c fsm.Command) outcome {
 	}
 	named := m.named(c)
 	var groups []string
-	if verb == fsm.VerbBump {
+	if modelVerb(c.Op) == fsm.VerbBump {
 		for _, id := range named {
-			groups = append(groups, groupOf(r.entities[id]))
+			groups = append(groups, groupOf(r.entities[r.latest(id)]))
 		}
-		return m.refusal(c, verb, slices.Concat(named, r.members(groups...)))
+		others := slices.DeleteFunc(r.members(groups...), func(member string) bool {
+			return slices.ContainsFunc(named, func(id string) bool { return r.same(id, member) })
+		})
+		return m.refusal(c, verb, slices.Concat(named, others))
 	}
 	written := entitiesOf(c.Op)
+	var ids []string
+	oldIDs := make(map[string]string)
 	for _, e := range written {
-		links := func(e fsm.Entity) string {
-			return fmt.Sprintln(groupOf(e), e.ParentVersionID, e.UpdateStrategy, e.DependsOn)
+		ids = append(ids, e.ID)
+		if r.renames(e) {
+			oldIDs[e.ID] = r.latest(formerOf(e))
+			ids = append(ids, oldIDs[e.ID])
 		}
-		if e = inherit(e, r.entities[e.ID]); links(e) != links(r.entities[e.ID]) {
+	}
+	oldID := func(id string) string { return cmp.Or(oldIDs[id], id) }
+	links := func(e fsm.Entity) string {
+		text := fmt.Sprintln(groupOf(e), oldID(e.ParentVersionID), e.UpdateStrategy)
+		for _, d := range e.DependsOn {
+			text += fmt.Sprintln(oldID(d.ID), d.From)
+		}
+		return text
+	}
+	for _, e := range written {
+		if e := r.stored(e); links(e) != links(r.entities[oldID(e.ID)]) {
 			groups = append(groups, groupOf(e))
 		}
 	}
-	return m.refusal(c, verb, slices.Insert(named, min(len(written), len(named)), r.members(groups...)...))
+	if c.Kind() == fsm.KindMigrate {
+		return m.refusal(c, verb, named)
+	}
+	return m.refusal(c, verb, slices.Concat(ids, r.members(groups...), named))
 }
 
 // named returns the entities that a command names. The log remembers those of earlier commands.
@@ -136,7 +170,16 @@ func (m *model) named(c fsm.Command) []string {
 		}
 		return earlier(number)
 	}
+	byVersion := func(id, version string, replace bool) string {
+		r := cmp.Or(m.registries[c.Registry], newModelRegistry())
+		if e := r.spelled(id, version); replace || e != nil && e.EntityID != id {
+			return r.latest(id)
+		}
+		return id
+	}
 	switch op := c.Op.(type) {
+	case fsm.SetContents:
+		return []string{byVersion(op.EntityID, op.Version, op.Replace)}
 	case fsm.Bump, fsm.Batch, fsm.Reserve:
 		var ids []string
 		for _, b := range bumpsOf(op) {
@@ -156,6 +199,7 @@ func (m *model) named(c fsm.Command) []string {
 		for _, e := range op.Entities {
 			ids = append(ids, e.ID)
 		}
+		ids = append(ids, op.Delete...)
 		if r := m.registries[c.Registry]; r != nil && op.Prune {
 			for _, id := range slices.Sorted(maps.Keys(r.entities)) {
 				if !slices.Contains(ids, id) {
@@ -169,7 +213,7 @@ func (m *model) named(c fsm.Command) []string {
 	case fsm.Describe:
 		var ids []string
 		for _, v := range op.Versions {
-			ids = append(ids, v.EntityID)
+			ids = append(ids, byVersion(v.EntityID, v.Version, false))
 		}
 		return ids
 	case fsm.Join:
@@ -188,7 +232,11 @@ func (m *model) named(c fsm.Command) []string {
 		if original := r.reverts[op.Revision].original; original != 0 && !kept(original) {
 			return []string{""}
 		}
-		return earlier(op.Revision)
+		var ids []string
+		for _, id := range earlier(op.Revision) {
+			ids = append(ids, r.latest(id))
+		}
+		return ids
 	}
 	return []string{c.EntityID()}
 }

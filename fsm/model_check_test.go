@@ -200,6 +200,9 @@ func TestGeneratorReachesEverything(t *testing.T) {
 		seededDice(seed).runLog(machine, 300, func(s step, _ fsm.View, result fsm.Result) {
 			o := outcomeOf(result)
 			seen[string(o.Code)+o.Kind]++
+			if op, ok := s.command.Op.(fsm.Apply); ok && op.Delete != nil && o.Kind != "" {
+				seen["rename"]++
+			}
 			if result.Allocated != nil {
 				seen["once"]++
 			} else if o.Allocated != nil {
@@ -234,7 +237,7 @@ func TestGeneratorReachesEverything(t *testing.T) {
 		"replayed ", "compacted", fsm.CodeInvalidRequest, fsm.CodeRegistryNotFound, fsm.CodeEntityNotFound, fsm.CodeVersionConflict, fsm.CodeEntityExists,
 		fsm.CodeHasChildren, fsm.CodeRevisionMismatch, fsm.CodeKeyReused, fsm.CodeRegistryInvalid, fsm.CodeVersionOverflow, fsm.CodeNotReady,
 		fsm.CodeVersionTaken, fsm.CodeNotPrerelease, fsm.CodeReverted, fsm.CodeNoReservation, fsm.CodeReservationEnded, fsm.CodeUnauthenticated, fsm.CodeForbidden, fsm.CodeNameTaken, fsm.CodeNoGrant, fsm.CodeLastAdmin, fsm.CodeNoRevision,
-		fsm.CodeLineNotFound, fsm.CodeReservationShared, "once", "hotfix bump", "hotfix batch", "hotfix commit", "hotfix revert",
+		fsm.CodeLineNotFound, fsm.CodeReservationShared, "rename", "once", "hotfix bump", "hotfix batch", "hotfix commit", "hotfix revert",
 		fsm.CodeOtherRepository, fsm.CodeBranchBusy, fsm.CodePlanOutdated, fsm.CodeLeaseLost, fsm.CodeTreeMismatch,
 		fsm.CodeRegistryFrozen, "registry.delete", "member.add", "group", "counter", "numeric", "pep440", monthly, weekly,
 		fsm.CodeCompacted, "replayed " + fsm.CodeReverted, "replayed " + fsm.CodeEntityNotFound, "replayed " + fsm.CodeVersionConflict, "replayed " + fsm.CodeRegistryInvalid,
@@ -353,6 +356,7 @@ func checkHistories(t rapid.TB, m *model, view fsm.View) {
 				t.Fatalf("transaction %d alone: %v\n%s", next, err, diff(tx, one))
 			}
 			for _, c := range want.log[next-1].versions() {
+				c.EntityID = want.latest(c.EntityID)
 				if at := moved[c.EntityID]; len(at) == 0 || at[len(at)-1] != next {
 					moved[c.EntityID] = append(at, next)
 				}

@@ -20,7 +20,7 @@ func (g releaseDice) describe() (op fsm.Describe) {
 	d := g.dice
 	for range 1 + d(3) {
 		e := g.existing()
-		v := fsm.Described{EntityID: e.ID, Version: e.CurrentVersion, Details: fsm.Details{
+		v := fsm.Described{EntityID: g.anyID(e.ID), Version: e.CurrentVersion, Details: fsm.Details{
 			Commit: cmp.Or(d.ref(), "fedcba9876"), Tag: pick(d, "", "v1", "0123"),
 			Repository: pick(d, "", "https://git.example/a"), URL: pick(d, "", "https://ci.example/1"),
 			Notes: pick(d, "", "- one", "- two\n", `"notes":"three" \`+"\x01"),
@@ -57,7 +57,7 @@ func (r *modelRegistry) describe(op fsm.Describe, mayReplace func(provider strin
 		}
 		o.Kind, e.details, e.described = "describe", &v.Details, r.revision()+1
 		for _, p := range v.Packages {
-			previous := cmp.Or(r.entities[r.providers[p]].ID, r.entities[p.Name].ID)
+			previous := cmp.Or(r.entities[r.latest(r.providers[p])].ID, r.entities[p.Name].ID)
 			if previous == "" || mayReplace(previous) {
 				r.providers[p] = v.EntityID
 			}
@@ -122,7 +122,7 @@ func checkDependents(t rapid.TB, model *modelRegistry, r fsm.Registry) {
 		if d := diff(want, got); d != "" {
 			t.Fatalf("dependents of %v: model (-), machine (+):\n%s", p, d)
 		}
-		provider, exists := model.entities[model.providers[p]]
+		provider, exists := model.entities[model.latest(model.providers[p])]
 		if namesake, found := model.entities[p.Name]; !exists && found && current(p.Name) == nil {
 			provider = namesake
 		}

@@ -43,9 +43,11 @@ type releaseDice struct {
 
 func (g releaseDice) op() fsm.Op {
 	d := g.dice
-	switch n := d(28); {
+	switch n := d(33); {
 	case n < 2 || g.r.Len() < 3:
 		return fsm.Put{Entity: g.definition()}
+	case n >= 28 && g.products():
+		return g.productStep()
 	case n >= 26 && g.releases():
 		return g.describe()
 	case (n >= 20 || frozen(g.view, g.r.ID())) && g.releases():
@@ -119,7 +121,7 @@ func (g releaseDice) version(e fsm.Entity) string {
 // definition returns a new entity, or an existing one with other links, another scheme or another group.
 func (g releaseDice) definition() fsm.Entity {
 	d := g.dice
-	e := fsm.Entity{ID: d.id(), Type: fsm.TypeComponent, UpdateStrategy: fsm.Independent, DisplayName: "A name"}
+	e := fsm.Entity{ID: g.anyID(d.id()), Type: fsm.TypeComponent, UpdateStrategy: fsm.Independent, DisplayName: "A name"}
 	if g.r.Len() > 0 && !d.rarely(3) {
 		e.UpdateStrategy, e.ParentVersionID = fsm.LinkedToParent, g.existing().ID
 	}
@@ -132,6 +134,10 @@ func (g releaseDice) definition() fsm.Entity {
 			other := g.existing()
 			e.Scheme, e.Group = other.Scheme, other.Group
 		}
+	}
+	if g.products() {
+		e.Labels = pick(d, nil, nil, map[string]string{}, map[string]string{"owner": "a", "reason": "\"b\""})
+		e.Formerly = pick(d, nil, nil, new(""))
 	}
 	if _, exists := g.r.Entity(e.ID); !exists {
 		e.CurrentVersion = g.version(e)

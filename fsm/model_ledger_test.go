@@ -18,6 +18,7 @@ type modelEntry struct {
 	bump     fsm.Target // that named the entity; see once
 	initial  bool       // the entity was created with it
 	recorded bool
+	kept     bool // a product contains it, or it was recorded again
 
 	details   *fsm.Details
 	described uint64 // the revision that stored them
@@ -33,9 +34,9 @@ func (e *modelEntry) pending() bool {
 // find returns the entry of a version, or nil. Among equal versions it prefers the same spelling.
 func (r *modelRegistry) find(id, text string) (found *modelEntry) {
 	for i := range r.ledger {
-		if e := &r.ledger[i]; e.EntityID == id && e.Version == text {
+		if e := &r.ledger[i]; r.same(e.EntityID, id) && e.Version == text {
 			return e
-		} else if e.EntityID == id && r.compare(id, e.Version, text) == 0 && (found == nil || e.Version > found.Version) {
+		} else if r.same(e.EntityID, id) && r.compare(id, e.Version, text) == 0 && (found == nil || e.Version > found.Version) {
 			found = e
 		}
 	}
@@ -49,8 +50,9 @@ func (r *modelRegistry) allocated(id, text string) bool {
 		return r.given[id+" "+v.String()]
 	}
 	e := r.find(id, text)
-	return e != nil && !e.lost || r.held[holdName(id, r.parse(id, text))] ||
-		e != nil && r.held[holdName(id, version.Adopt(version.SemVer{}, e.Version))]
+	return e != nil && !e.lost || slices.ContainsFunc(r.ids(id), func(holder string) bool {
+		return r.held[holdName(holder, r.parse(id, text))] || e != nil && r.held[holdName(holder, version.Adopt(version.SemVer{}, e.Version))]
+	})
 }
 
 // holdName depends on how a scheme spells the version. So reuse after a change of scheme may leave a number unavailable.
@@ -61,6 +63,11 @@ func (m *model) hold(r *modelRegistry, c fsm.Command, changes []fsm.Change, reus
 	for _, change := range changes {
 		if id := change.EntityID; !reuse || m.mayFree(c, id) {
 			r.held[holdName(id, r.parse(id, change.NewVersion))] = !reuse
+			if reuse && c.Kind() == fsm.KindRevert {
+				for _, holder := range r.ids(id) {
+					delete(r.held, holdName(holder, r.parse(id, change.NewVersion)))
+				}
+			}
 		}
 	}
 }
@@ -84,18 +91,23 @@ func (r *modelRegistry) enter(id, text, ref string) *modelEntry {
 }
 
 func (r *modelRegistry) release(e *modelEntry, ref string) {
+	if e.pending() && e.details != nil && ref != "" && ref != e.Ref {
+		e.details = &fsm.Details{Commit: ref, Requires: e.details.Requires}
+	}
 	e.State, e.Revision, e.Timestamp, e.Ref = fsm.VersionReleased, r.revision()+1, r.now, cmp.Or(ref, e.Ref)
 }
 
 func (r *modelRegistry) remove(id, text string) {
-	r.ledger = slices.DeleteFunc(r.ledger, func(e modelEntry) bool { return e.EntityID == id && e.Version == text })
+	r.ledger = slices.DeleteFunc(r.ledger, func(e modelEntry) bool { return r.same(e.EntityID, id) && e.Version == text })
 }
 
 // post updates the ledger for the next transaction. Bumps and records have already entered their versions.
 func (m *model) post(r *modelRegistry, c fsm.Command, o outcome) {
 	for _, change := range o.Changes {
-		if before, id := m.registries[c.Registry], change.EntityID; before != nil && before.last(id).Scheme == "" && r.last(id).Scheme != "" {
-			r.leaveSemVer(id)
+		for _, id := range r.ids(change.EntityID) {
+			if before := m.registries[c.Registry]; before != nil && before.last(id).Scheme == "" && r.last(id).Scheme != "" {
+				r.leaveSemVer(id)
+			}
 		}
 		if change.OldVersion == "" && r.find(change.EntityID, change.NewVersion) == nil {
 			r.enter(change.EntityID, change.NewVersion, "").initial = true
@@ -139,17 +151,17 @@ func (m *model) postRevert(r *modelRegistry, c fsm.Command, op fsm.Revert, o out
 	original := r.log[cmp.Or(r.reverts[op.Revision].original, op.Revision)-1]
 	for _, change := range original.versions() {
 		e := r.find(change.EntityID, change.NewVersion)
-		leftOut := original.madeCurrent(change) && !slices.ContainsFunc(o.Changes, func(c fsm.Change) bool { return c.EntityID == change.EntityID })
+		leftOut := original.madeCurrent(change) && !slices.ContainsFunc(o.Changes, func(c fsm.Change) bool { return r.same(c.EntityID, change.EntityID) })
 		if original.Revision < oldestRevision(m.before, c.Registry) { // only what the revert itself lists changes its state
 			leftOut = !slices.ContainsFunc(o.versions(), func(c fsm.Change) bool {
-				return c.EntityID == change.EntityID && (c.OldVersion == change.NewVersion || c.NewVersion == change.NewVersion)
+				return r.same(c.EntityID, change.EntityID) && (c.OldVersion == change.NewVersion || c.NewVersion == change.NewVersion)
 			})
 		}
 		switch {
 		case e == nil || e.Revision != original.Revision || leftOut:
 		case r.undone(original.Revision):
 			e.State = fsm.VersionReleased
-		case op.Reuse && !e.recorded && e.Upload == "" && m.mayFree(c, e.EntityID):
+		case op.Reuse && !e.recorded && !e.kept && e.Upload == "" && m.mayFree(c, e.EntityID):
 			r.freed = append(r.freed, *e)
 			r.remove(e.EntityID, e.Version)
 		default:
@@ -165,6 +177,7 @@ func (m *model) mayFree(c fsm.Command, id string) bool {
 // once returns the result of a bump that was made before.
 func (r *modelRegistry) once(b fsm.Bump) (o outcome, found bool) {
 	for i, e := range slices.Concat(r.freed, r.ledger) {
+		e.EntityID, e.bump.EntityID = r.latest(e.EntityID), r.latest(e.bump.EntityID)
 		if e.vague || e.Ref != b.Ref || e.bump != modelTargets(b)[0] {
 			continue
 		}
@@ -198,12 +211,13 @@ func (r *modelRegistry) record(op fsm.Record) (o outcome) {
 		case e == nil:
 			e = r.enter(id, text, "")
 		case e.lost || e.pending():
-			if r.release(e, ""); e.lost {
-				e.Version = text
+			if r.release(e, v.Ref); e.lost {
+				e.EntityID, e.Version = id, text
 			}
 		case e.initial && !e.vague && e.Ref == "" && v.Ref != "" && v.ReleasedAt != 0:
-		case e.State == fsm.VersionReleased && !e.recorded && r.belowHorizon(id, text):
+		case e.State == fsm.VersionReleased && !e.recorded && slices.ContainsFunc(r.ids(id), func(id string) bool { return r.belowHorizon(id, text) }):
 		default:
+			e.kept = e.kept || r.level >= fsm.ProductLevel
 			continue
 		}
 		e.recorded, e.Ref, e.Timestamp = true, cmp.Or(v.Ref, e.Ref), cmp.Or(v.ReleasedAt, e.Timestamp)
@@ -253,9 +267,12 @@ func (r *modelRegistry) mayBeLost(id, text string) bool {
 		depth--
 	}
 	vouched := slices.ContainsFunc(r.ledger, func(e modelEntry) bool {
-		return e.EntityID == id && e.recorded && r.compare(id, e.Version, text) < 0 && slices.Equal(line(r.parse(id, e.Version), depth), line(v, depth))
+		return r.same(e.EntityID, id) && e.recorded && r.compare(id, e.Version, text) < 0 && slices.Equal(line(r.parse(id, e.Version), depth), line(v, depth))
 	})
-	return !vouched && (r.find(id, text) != nil || r.belowHorizon(id, text) && r.compare(id, text, r.entities[id].CurrentVersion) < 0)
+	isBelow := func(id string) bool {
+		return r.belowHorizon(id, text) && r.compare(id, text, r.last(id).CurrentVersion) < 0
+	}
+	return !vouched && (r.find(id, text) != nil || slices.ContainsFunc(r.ids(id), isBelow))
 }
 
 // line returns the first numbers of a version.
@@ -267,7 +284,7 @@ func line(v version.Version, depth int) []uint64 {
 func (r *modelRegistry) highestRelease(members []string, low, high []uint64) (highest string) {
 	for _, id := range members {
 		for _, e := range r.ledger {
-			if e.EntityID != id || e.lost || e.State != fsm.VersionReleased {
+			if !r.same(e.EntityID, id) || e.lost || e.State != fsm.VersionReleased {
 				continue
 			}
 			v := r.parse(id, e.Version)

@@ -78,11 +78,19 @@ func checkFilters(t rapid.TB, d dice, model *modelRegistry, r fsm.Registry) {
 		if v.Details != nil && d.rarely(2) {
 			f.Ref = pick(d, v.Details.Tag, v.Details.Commit[:d(len(v.Details.Commit)+1)])
 		}
+		all := all
+		if len(r.Family(f.EntityID)) > 1 { // the versions of all its ids form one list
+			all = slices.DeleteFunc(slices.Clone(all), func(v fsm.VersionInfo) bool { return !model.same(v.EntityID, f.EntityID) })
+			slices.SortFunc(all, func(a, b fsm.VersionInfo) int {
+				return cmp.Or(model.compare(f.EntityID, b.Version, a.Version), cmp.Compare(a.Version, b.Version))
+			})
+			skip %= len(all)
+		}
 		if skip > 0 {
 			f.After = all[skip-1].EntityID + "@" + all[skip-1].Version
 		}
 		want := slices.DeleteFunc(slices.Clone(all[skip:]), func(v fsm.VersionInfo) bool {
-			return f.EntityID != "" && v.EntityID != f.EntityID || f.State != 0 && v.State != f.State ||
+			return f.EntityID != "" && !model.same(v.EntityID, f.EntityID) || f.State != 0 && v.State != f.State ||
 				!hasRef(v, f.Ref) || f.Version != "" && model.compare(v.EntityID, v.Version, f.Version) != 0
 		})
 		if d := diff(want, queryLedger(t, r, f)); d != "" {

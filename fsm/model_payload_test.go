@@ -48,7 +48,13 @@ func entityObject(e fsm.Entity) jsonObject {
 			"defaultVersion": f.DefaultVersion, "required": f.Required, "from": f.From}
 		files = append(files, without(without(o, "", "defaultVersion", "from"), false, "required"))
 	}
-	var group, dependsOn any
+	var group, dependsOn, labels, formerly any
+	if e.Labels != nil {
+		labels = e.Labels
+	}
+	if e.Formerly != nil {
+		formerly = *e.Formerly
+	}
 	if e.Group != nil {
 		group = *e.Group
 	}
@@ -59,10 +65,10 @@ func entityObject(e fsm.Entity) jsonObject {
 		}
 		dependsOn = list
 	}
-	return without(without(jsonObject{"scheme": e.Scheme, "group": group,
+	return without(without(jsonObject{"scheme": e.Scheme, "group": group, "labels": labels, "formerly": formerly,
 		"dependsOn": dependsOn, "id": e.ID, "type": e.Type, "currentVersion": e.CurrentVersion, "updateStrategy": e.UpdateStrategy,
 		"parentVersionId": e.ParentVersionID, "files": files, "displayInUi": e.DisplayInUI, "displayName": e.DisplayName,
-		"description": e.Description, "apiEndpointPrefix": e.APIEndpointPrefix, "cliCommandName": e.CLICommandName}, nil, "dependsOn", "group"),
+		"description": e.Description, "apiEndpointPrefix": e.APIEndpointPrefix, "cliCommandName": e.CLICommandName}, nil, "dependsOn", "group", "labels", "formerly"),
 		"", "scheme", "currentVersion", "parentVersionId", "description", "apiEndpointPrefix", "cliCommandName")
 }
 
@@ -77,6 +83,9 @@ func targetObject(t fsm.Target) jsonObject {
 func bumpObject(b fsm.Bump) jsonObject {
 	o := targetObject(fsm.Target{EntityID: b.EntityID, Scope: b.Scope, Version: b.Version, Preid: b.Preid, From: b.From})
 	o["cascade"], o["expectedVersion"], o["reason"], o["ref"], o["once"] = b.Cascade, b.ExpectedVersion, b.Reason, b.Ref, b.Once
+	if b.Contents != nil {
+		o["contents"] = contentsObject(*b.Contents)
+	}
 	if b.Targets != nil {
 		var targets []any
 		for _, t := range *b.Targets {
@@ -108,6 +117,10 @@ func requestObject(op fsm.Op) jsonObject {
 		return o
 	case fsm.Join:
 		return without(jsonObject{"reservation": op.Reservation, "run": op.Lease.Run, "leaseMillis": op.Lease.Millis, "url": op.URL}, "", "url")
+	case fsm.SetContents:
+		o := jsonObject{"entityId": op.EntityID, "version": op.Version, "ref": op.Ref, "contents": contentsObject(op.Contents),
+			"reservation": op.Reservation, "replace": op.Replace, "reason": op.Reason}
+		return without(without(o, uint64(0), "reservation"), false, "replace")
 	case fsm.Describe:
 		return describeObject(op)
 	case fsm.Progress:
@@ -141,7 +154,16 @@ func requestObject(op fsm.Op) jsonObject {
 	case fsm.Migrate:
 		return jsonObject{"source": op.Source, "count": len(op.Entities), "sha256": modelHash(op.Entities)}
 	case fsm.Apply:
-		return jsonObject{"prune": op.Prune, "count": len(op.Entities), "sha256": modelHash(op.Entities)}
+		o := jsonObject{"prune": op.Prune, "count": len(op.Entities), "sha256": modelHash(op.Entities)}
+		if op.Delete != nil {
+			o["delete"] = op.Delete
+		}
+		for _, e := range op.Entities {
+			if renames, _ := o["formerly"].([]any); formerOf(e) != "" {
+				o["formerly"] = append(renames, jsonObject{"entityId": e.ID, "formerId": formerOf(e)})
+			}
+		}
+		return o
 	}
 	panic("no such operation")
 }
@@ -160,6 +182,10 @@ func modelIdentity(c fsm.Command) string {
 	ifMatch := "none"
 	if c.IfMatch != nil {
 		ifMatch = decimal(*c.IfMatch)
+	}
+	if reserve, ok := c.Op.(fsm.Reserve); ok {
+		reserve.Bump.Contents = nil
+		c.Op = reserve
 	}
 	put, _ := c.Op.(fsm.Put)
 	return fmt.Sprintf("%T %s %s %v %s", c.Op, c.Registry, ifMatch, put.CreateOnly, modelJSON(requestObject(c.Op)))
@@ -329,6 +355,8 @@ func modelLevel(op fsm.Op) (level uint64) {
 	case fsm.Record:
 		level = 6
 		since(7, op.Source != nil)
+	case fsm.SetContents:
+		level = 9
 	case fsm.Join:
 		level = 7
 		since(8, op.URL != "")
@@ -338,10 +366,12 @@ func modelLevel(op fsm.Op) (level uint64) {
 	for _, b := range bumpsOf(op) {
 		since(4, b.Scope > fsm.Patch || b.Preid+b.Version+b.Ref != "")
 		since(6, b.Scope == fsm.Next || b.From != "" || b.Once || b.Targets != nil)
+		since(9, b.Contents != nil)
 	}
 	for _, e := range entitiesOf(op) {
 		since(5, len(e.DependsOn) > 0)
 		since(6, e.Scheme != "" || e.Group != nil)
+		since(9, e.Labels != nil || e.Formerly != nil)
 	}
 	return level
 }

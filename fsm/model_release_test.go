@@ -58,7 +58,7 @@ func (r *modelRegistry) hidden(s *fsm.Source, id, text string) bool {
 func (r *modelRegistry) rivals(id, branch string) (numbers []uint64) {
 	for number, v := range r.reservations {
 		unfinished := v.claimed && v.SupersededBy == 0 && (v.state == fsm.Open || v.state == fsm.Abandoned)
-		if unfinished && branch != "" && v.Source.Branch == branch && slices.ContainsFunc(v.reserved, func(c fsm.Change) bool { return c.EntityID == id }) {
+		if unfinished && branch != "" && v.Source.Branch == branch && slices.ContainsFunc(v.reserved, func(c fsm.Change) bool { return r.same(c.EntityID, id) }) {
 			numbers = append(numbers, number)
 		}
 	}
@@ -123,7 +123,7 @@ func (r *modelRegistry) postRelease(op fsm.Op, o outcome) (started modelRelease)
 		}
 	}
 	for _, c := range changed {
-		r.changed[c.EntityID] = o.Revision
+		r.changed[r.latest(c.EntityID)] = o.Revision
 	}
 	return started
 }
@@ -302,7 +302,7 @@ func (r *modelRegistry) status(number uint64) fsm.ReleaseStatus {
 	v := r.reservations[number]
 	outstanding := func(c fsm.Change) bool {
 		overtakes := func(e modelEntry) bool {
-			if e.EntityID != c.EntityID || e.State != fsm.VersionReleased || e.Revision < number {
+			if !r.same(e.EntityID, c.EntityID) || e.State != fsm.VersionReleased || e.Revision < number {
 				return false
 			}
 			if r.parse(c.EntityID, e.Version).IsPrerelease() && !r.parse(c.EntityID, c.NewVersion).IsPrerelease() {

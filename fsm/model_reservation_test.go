@@ -29,7 +29,7 @@ type modelRevert struct {
 
 func (r *modelRegistry) reserve(op fsm.Reserve) outcome {
 	before := maps.Clone(r.entities)
-	o := r.bump(op.Bump)
+	o := r.bumpWithContents(op.Bump)
 	if r.entities = before; o.Code != "" {
 		return o
 	}
@@ -101,13 +101,17 @@ func (m *model) commit(r *modelRegistry, id string, op fsm.Commit) outcome {
 		return ended
 	}
 	o := outcome{Kind: "commit", Reserved: v.reserved}
+	renamed := slices.ContainsFunc(v.reserved, func(c fsm.Change) bool { return r.latest(c.EntityID) != c.EntityID })
 	for _, c := range v.reserved {
+		if renamed {
+			c.EntityID, c.Cause = r.latest(c.EntityID), r.latest(c.Cause)
+		}
 		e, exists := r.entities[c.EntityID]
 		if _, ok := r.read(c.EntityID, c.NewVersion); exists && ok && r.compare(e.ID, c.NewVersion, e.CurrentVersion) > 0 && !r.hidden(&v.Source, e.ID, c.NewVersion) {
 			c.OldVersion, c.DisplayName, c.Type = e.CurrentVersion, e.DisplayName, e.Type
 			r.move(&o, c)
 		}
-		if v.hotfix {
+		if v.hotfix || renamed {
 			o.Allocated = append(o.Allocated, c)
 		}
 	}
@@ -163,6 +167,7 @@ func (m *model) revert(r *modelRegistry, id string, op fsm.Revert) outcome {
 	first, last := make(map[string]string), make(map[string]string)
 	var order []string
 	for _, c := range t.Changes {
+		c.EntityID = r.latest(c.EntityID)
 		if _, again := first[c.EntityID]; !again {
 			first[c.EntityID] = c.OldVersion
 			order = append(order, c.EntityID)
@@ -194,8 +199,8 @@ func (m *model) revert(r *modelRegistry, id string, op fsm.Revert) outcome {
 			others := make(map[string]bool)
 			refused.Actual = ""
 			for i, c := range o.Allocated {
-				if i < len(o.Changes) || !slices.Contains(order, c.EntityID) {
-					others[c.EntityID] = true
+				if i < len(o.Changes) || !slices.Contains(order, r.latest(c.EntityID)) {
+					others[r.latest(c.EntityID)] = true
 					refused.Actual = decimal(uint64(len(others)))
 				}
 			}

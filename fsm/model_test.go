@@ -29,6 +29,7 @@ type model struct {
 type modelRegistry struct {
 	entities map[string]fsm.Entity
 	graves   map[string]fsm.Entity // deleted entities
+	renamed  map[string]string     // the latest id, by former id
 	freeze   fsm.Freeze
 	log      []modelTransaction
 	oldest   uint64 // oldest revision that must be kept
@@ -114,7 +115,8 @@ func newModelRegistry() *modelRegistry {
 	return &modelRegistry{
 		entities: make(map[string]fsm.Entity), graves: make(map[string]fsm.Entity), oldest: 1, given: make(map[string]bool),
 		reservations: make(map[uint64]modelReservation), reverts: make(map[uint64]modelRevert), held: make(map[string]bool),
-		owners: make(map[string]fsm.Owner), changed: make(map[string]uint64), providers: make(map[fsm.Package]string),
+		renamed: make(map[string]string),
+		owners:  make(map[string]fsm.Owner), changed: make(map[string]uint64), providers: make(map[fsm.Package]string),
 	}
 }
 
@@ -125,6 +127,7 @@ func (r *modelRegistry) clone() *modelRegistry {
 	c.entities, c.graves, c.given, c.held = maps.Clone(r.entities), maps.Clone(r.graves), maps.Clone(r.given), maps.Clone(r.held)
 	c.reservations, c.reverts, c.ledger = maps.Clone(r.reservations), maps.Clone(r.reverts), slices.Clone(r.ledger)
 	c.owners, c.changed, c.providers = maps.Clone(r.owners), maps.Clone(r.changed), maps.Clone(r.providers)
+	c.renamed = maps.Clone(r.renamed)
 	return &c // the other lists grow only when a command succeeds
 }
 
@@ -292,12 +295,14 @@ func (m *model) execute(c fsm.Command) outcome {
 	if o.Kind == "" {
 		if known := m.registries[c.Registry]; known != nil {
 			known.reservations = r.reservations // leases change without a transaction
+			known.ledger = r.ledger             // and a record protects versions without one
 		}
 		o.Revision = r.revision()
 		return o
 	}
 	o.Revision, o.Timestamp, o.Actor = r.revision()+1, m.stamp, c.Actor
-	if len(o.Allocated) == len(o.Changes) {
+	isFormer := func(c fsm.Change) bool { return r.latest(c.EntityID) != c.EntityID }
+	if len(o.Allocated) == len(o.Changes) && !slices.ContainsFunc(o.Reserved, isFormer) {
 		o.Allocated, o.AllocatedItems = nil, nil
 	}
 	if m.registries[c.Registry] == nil {
@@ -332,7 +337,9 @@ func (m *model) carryOut(r *modelRegistry, c fsm.Command) outcome {
 	id := c.Registry
 	switch op := c.Op.(type) {
 	case fsm.Bump:
-		return r.bump(op)
+		return r.bumpWithContents(op)
+	case fsm.SetContents:
+		return r.setContents(op)
 	case fsm.Batch:
 		return r.batch(op)
 	case fsm.Reserve:
@@ -423,13 +430,22 @@ func inherit(e, old fsm.Entity) fsm.Entity {
 	if e.Group = cmp.Or(e.Group, old.Group); groupOf(e) == "" {
 		e.Group = nil
 	}
+	if e.Labels == nil {
+		e.Labels = old.Labels
+	}
+	if len(e.Labels) == 0 {
+		e.Labels = nil
+	}
+	if formerOf(e) == "" {
+		e.Formerly = nil
+	}
 	return e
 }
 
 // checkReturn refuses the version of an entity that has just been created again. resume allows its last version.
 func (r *modelRegistry) checkReturn(e fsm.Entity, resume bool) outcome {
 	last, deleted := r.graves[e.ID]
-	if _, ok := r.read(e.ID, e.CurrentVersion); !ok || !deleted {
+	if _, ok := r.read(e.ID, e.CurrentVersion); !ok || !deleted || r.latest(e.ID) != e.ID {
 		return outcome{}
 	}
 	before := r.clone() // the version must be free in the old scheme, too
@@ -461,8 +477,10 @@ func (r *modelRegistry) batch(b fsm.Batch) outcome {
 
 func (r *modelRegistry) put(p fsm.Put) outcome {
 	old, exists := r.entities[p.Entity.ID]
-	e := inherit(p.Entity, old)
+	e := r.stored(p.Entity)
 	switch {
+	case r.usesFormerID(p.Entity):
+		return outcome{Code: fsm.CodeRegistryInvalid}
 	case exists && p.CreateOnly:
 		return outcome{Code: fsm.CodeEntityExists, Actual: old.CurrentVersion}
 	case exists && e.CurrentVersion != "" && e.CurrentVersion != old.CurrentVersion:
@@ -480,6 +498,7 @@ func (r *modelRegistry) put(p fsm.Put) outcome {
 	if refused := r.checkReturn(e, false); !exists && refused.Code != "" {
 		return refused
 	}
+	r.link(e)
 	o := outcome{Kind: "put", Entities: []string{e.ID + " " + e.CurrentVersion}}
 	if exists && modelJSON(entityObject(e)) == modelJSON(entityObject(old)) {
 		o.Kind = ""
@@ -531,14 +550,20 @@ func (r *modelRegistry) migrate(m fsm.Migrate) outcome {
 func (r *modelRegistry) apply(a fsm.Apply) outcome {
 	before, listed := maps.Clone(r.entities), make(map[string]bool)
 	twice := len(a.Entities) == 0
+	original := r.clone()
+	for _, id := range a.Delete {
+		if before[id].ID == "" {
+			return outcome{Code: fsm.CodeEntityNotFound, EntityID: id}
+		}
+	}
 	for _, e := range a.Entities {
 		old, exists := before[e.ID]
-		e = inherit(e, old)
+		e = original.stored(e)
 		r.entities[e.ID] = e
 		switch refused := r.checkReturn(e, true); {
 		case exists:
 			e.CurrentVersion = old.CurrentVersion
-		case e.CurrentVersion == "":
+		case e.CurrentVersion == "" && r.latest(e.ID) == e.ID:
 			return outcome{Code: fsm.CodeRegistryInvalid, EntityID: e.ID}
 		case refused.Code != "":
 			return refused
@@ -548,14 +573,17 @@ func (r *modelRegistry) apply(a fsm.Apply) outcome {
 	}
 	o := outcome{Kind: "apply"}
 	for _, id := range slices.Sorted(maps.Keys(before)) {
-		if a.Prune && !listed[id] {
+		if a.Prune && !listed[id] || slices.Contains(a.Delete, id) {
 			e := before[id]
 			delete(r.entities, id)
 			r.graves[id] = e
 			o.Changes = append(o.Changes, fsm.Change{EntityID: id, OldVersion: e.CurrentVersion, DisplayName: e.DisplayName, Type: e.Type})
 		}
 	}
-	if twice || !r.valid() {
+	for _, e := range a.Entities {
+		r.link(r.entities[e.ID])
+	}
+	if twice || slices.ContainsFunc(a.Entities, original.usesFormerID) || !r.valid() {
 		return outcome{Code: fsm.CodeRegistryInvalid}
 	}
 	var changes []fsm.Change
@@ -575,7 +603,7 @@ func (r *modelRegistry) apply(a fsm.Apply) outcome {
 func (r *modelRegistry) valid() bool {
 	for _, e := range r.entities {
 		mixed := slices.ContainsFunc(r.members(groupOf(e)), func(id string) bool { return r.entities[id].Scheme != e.Scheme })
-		if _, ok := r.read(e.ID, e.CurrentVersion); !ok || mixed {
+		if _, ok := r.read(e.ID, e.CurrentVersion); !ok || mixed || r.latest(e.ID) != e.ID {
 			return false
 		}
 		if e.UpdateStrategy == fsm.LinkedToParent && e.ParentVersionID == "" {

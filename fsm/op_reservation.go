@@ -240,6 +240,9 @@ func (op Reserve) execute(d *draft) (Result, *Refusal) {
 		d.claim(op.Claim)
 	}
 	result := d.commitPlan(&Plan{})
+	if op.Bump.Contents != nil {
+		d.storeContentsOf(op.Bump)
+	}
 	e := codec.Encoder{}
 	d.t.encode(&e)
 	d.setReservation(&reservation{
@@ -273,17 +276,22 @@ func (op Commit) execute(d *draft) (Result, *Refusal) {
 	reserve, plan := intact(v.transaction()), &Plan{}
 	d.t.Reserved = reserve.Reserved
 	hotfix := reserve.hasField("from")
-	for _, change := range reserve.Reserved {
+	versions, renamed := d.r.underLatestIDs(reserve.Reserved)
+	for _, change := range versions {
 		if s := d.r.slot(change.EntityID); release.source().promotes(s, change.NewVersion) {
 			change.OldVersion, change.DisplayName, change.Type = s.version, s.def.DisplayName, s.def.Type
 			plan.Changes = append(plan.Changes, change)
 		}
-		if hotfix { // a hotfix might not become current, so the transaction lists all versions
+		if hotfix || renamed { // a hotfix might not become current, so the transaction lists all versions
 			plan.Allocated = append(plan.Allocated, change)
 		}
 	}
+	plan.finish(d.r)
+	if renamed && plan.Allocated == nil { // Transaction.Versions must include the changes, and Reserved has the former ids
+		plan.Allocated = plan.Changes
+	}
 	d.endRelease(v, Committed, Outcome{})
-	return d.commitEnd(v, Committed, plan.finish(d.r)), nil
+	return d.commitEnd(v, Committed, plan), nil
 }
 
 // execute abandons or frees a reservation, unless other runs still have a lease on it. A repeated abandon whose first

@@ -19,10 +19,18 @@ type Revert struct {
 	Reason   string
 }
 
-func (Revert) kind() Kind                   { return KindRevert }
-func (Revert) reach(r *registry) int        { return r.guessReach() }
-func (op Revert) named(r Registry) []string { return r.namedByTransaction(op.Revision) }
-func (op Revert) check(c *checker)          { c.text("reason", op.Reason, MaxReason) }
+func (Revert) kind() Kind            { return KindRevert }
+func (Revert) reach(r *registry) int { return r.guessReach() }
+func (op Revert) check(c *checker)   { c.text("reason", op.Reason, MaxReason) }
+
+// named returns the latest ids, because those are the entities that the revert moves.
+func (op Revert) named(r Registry) []string {
+	ids := r.namedByTransaction(op.Revision)
+	for i, id := range ids {
+		ids[i] = r.registry.latest(id)
+	}
+	return ids
+}
 
 func (op Revert) encode(e *codec.Encoder) {
 	e.Uint(op.Revision)
@@ -122,7 +130,8 @@ func (op Revert) plan(r Registry) (*Plan, *Refusal) {
 	if refusal != nil {
 		return nil, refusal
 	}
-	back, moved := r.registry.planRevert(t.Changes)
+	changes, _ := r.registry.underLatestIDs(t.Changes)
+	back, moved := r.registry.planRevert(changes)
 	plan := &Plan{Changes: back}
 	if t.Allocated != nil {
 		plan.Allocated = slices.Clone(back)
@@ -141,7 +150,7 @@ func (op Revert) plan(r Registry) (*Plan, *Refusal) {
 	case nothingLeft:
 		refusal.Actual = "0"
 	case r.state.has(revertCountsEntities):
-		refusal.Actual = countOthers(&t, back)
+		refusal.Actual = r.registry.countOthers(&t, back)
 	default:
 		refusal.Actual = countVersions(plan)
 	}
@@ -150,13 +159,13 @@ func (op Revert) plan(r Registry) (*Plan, *Refusal) {
 
 // countOthers tells a refused caller how many entities a revert with Rest would cover, or returns "" for none. Those are the
 // entities of back, which have not moved since, and those whose versions in t never became current.
-func countOthers(t *Transaction, back []Change) string {
+func (r *registry) countOthers(t *Transaction, back []Change) string {
 	others := make(map[string]bool)
 	for _, c := range t.Versions() {
-		others[c.EntityID] = true
+		others[r.latest(c.EntityID)] = true
 	}
 	for _, c := range t.Changes {
-		delete(others, c.EntityID)
+		delete(others, r.latest(c.EntityID))
 	}
 	if n := len(others) + len(back); n > 0 {
 		return strconv.Itoa(n)
@@ -176,7 +185,9 @@ func (op Revert) execute(d *draft) (Result, *Refusal) {
 	t := intact(d.view().reader().transaction(op.Revision))
 	for _, change := range append(t.Changes, t.Reserved...) {
 		if op.Reuse {
-			d.free(change)
+			for _, s := range d.r.familySlots(change.EntityID) { // an earlier revert may have taken it under another id
+				d.free(s.change(change.NewVersion))
+			}
 		} else {
 			d.take(change)
 		}

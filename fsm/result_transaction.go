@@ -29,6 +29,7 @@ type Transaction struct {
 
 	// Allocated lists all new versions if some of them did not become current, and is nil otherwise. The OldVersion of
 	// a hotfix is the version that it counted from. A revert lists them in the opposite direction.
+	// A commit after a rename always has the list, with the new ids.
 	Allocated      []Change
 	AllocatedItems []int // like Items
 }

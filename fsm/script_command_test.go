@@ -33,10 +33,11 @@ func newStage(t *testing.T) *stage {
 //	found [keeping N]                        the cluster's first entry
 //	put ENTITY                               ENTITY is: ID [VERSION] [linked-to-parent PARENT | linked-to-nothing | independent below PARENT]
 //	                                         [after ID STEP]… [type TYPE] [named NAME] [file PATH [pattern RE]] [create-only]
-//	                                         [scheme SCHEME] [group GROUP]
+//	                                         [scheme SCHEME] [group GROUP] [formerly ID] [label KEY=VALUE | unlabeled]
 //	bump SCOPE ID|everything [alone] [expecting VERSION] [because REASON] [preid PREID] [ref REF]
 //	bump to VERSION ID                       an exact version
-//	bump ID=SCOPE|ID=VERSION…                several targets; any bump may have [from VERSION] [once]
+//	bump ID=SCOPE|ID=VERSION…                several targets; any bump may have [from VERSION] [once] [containing PIN,…]
+//	contents ID VERSION containing PIN,… [reservation N] [replacing REASON]
 //	record ID VERSION… [and ID VERSION…]… [ref REF]
 //	reserve …                                like bump
 //	reserve … on BRANCH [job URL]            a release, whose first run is "first"
@@ -46,7 +47,7 @@ func newStage(t *testing.T) *stage {
 //	                                         end a reservation
 //	revert N [rest] [reuse]                  takes revision N back
 //	batch, migrate SOURCE                    with an indented line for each bump or entity, without its verb
-//	apply [pruning]                          likewise
+//	apply [pruning] [deleting ID]            likewise
 //	delete ID
 //	freeze REASON, unfreeze, delete-registry, audit
 //	plan bump …, plan batch, plan apply      a dry run
@@ -174,6 +175,14 @@ func (s *stage) command(verb string, lines []string) fsm.Command {
 			op.Versions = append(op.Versions, fsm.Recorded{EntityID: id, Version: s.next(), Ref: ref})
 		}
 		c.Op = op
+	case "contents":
+		op := fsm.SetContents{Ref: "commit", Contents: *s.contents()}
+		op.Reason, op.Replace = s.named("replacing")
+		if number, ok := s.named("reservation"); ok {
+			op.Reservation = s.number(number)
+		}
+		op.EntityID, op.Version = s.next(), s.next()
+		c.Op = op
 	case "revert":
 		rest, reuse := s.has("rest"), s.has("reuse")
 		c.Op = fsm.Revert{Revision: s.number(s.next()), Rest: rest, Reuse: reuse}
@@ -196,6 +205,9 @@ func (s *stage) command(verb string, lines []string) fsm.Command {
 		return fsm.Command{Actor: c.Actor, Grant: c.Grant, Op: fsm.RotateKey{OldID: old, NewID: s.next(), Old: []byte("encrypted " + old)}}
 	case "apply":
 		a := fsm.Apply{Prune: s.has("pruning")}
+		if id, ok := s.named("deleting"); ok {
+			a.Delete = []string{id}
+		}
 		s.each(lines, func() { a.Entities = append(a.Entities, s.entity()) })
 		c.Op = a
 	case "freeze":
@@ -260,7 +272,7 @@ func (s *stage) grant() fsm.Grant {
 }
 
 func (s *stage) bump() fsm.Bump {
-	b := fsm.Bump{Cascade: !s.has("alone")}
+	b := fsm.Bump{Cascade: !s.has("alone"), Contents: s.contents()}
 	b.ExpectedVersion, _ = s.named("expecting")
 	b.Reason, _ = s.named("because")
 	b.Preid, _ = s.named("preid")
@@ -288,6 +300,19 @@ func (s *stage) bump() fsm.Bump {
 		b.EntityID = ""
 	}
 	return b
+}
+
+func (s *stage) contents() *fsm.Contents {
+	list, ok := s.named("containing")
+	if !ok {
+		return nil
+	}
+	var pins fsm.Contents
+	for pin := range strings.SplitSeq(list, ",") {
+		id, version, _ := strings.Cut(pin, "@")
+		pins = append(pins, fsm.EntityVersion{EntityID: id, Version: version})
+	}
+	return &pins
 }
 
 func (s *stage) entity() fsm.Entity {
@@ -320,6 +345,15 @@ func (s *stage) entity() fsm.Entity {
 	e.Scheme, _ = s.named("scheme")
 	if group, ok := s.named("group"); ok {
 		e.Group = &group
+	}
+	if former, ok := s.named("formerly"); ok {
+		e.Formerly = &former
+	}
+	if label, ok := s.named("label"); ok {
+		key, value, _ := strings.Cut(label, "=")
+		e.Labels = map[string]string{key: value}
+	} else if s.has("unlabeled") {
+		e.Labels = map[string]string{}
 	}
 	name, named := s.named("named")
 	if path, ok := s.named("file"); ok {

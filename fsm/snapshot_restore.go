@@ -437,6 +437,7 @@ func (s *snapshotReader) pages(d *codec.Decoder) (err error) {
 		err = r.ledger.records.AppendPage(bound, page, func(key string, value []byte) {
 			r.ledger.sum.Add(hashRecord(key, value))
 			r.ledger.timelineSize += timelineShare(key)
+			r.ledger.hasFamilies = r.ledger.hasFamilies || strings.HasPrefix(key, tableFamilies)
 		})
 	}
 	return err
@@ -469,6 +470,12 @@ func (r *registry) checkContent() error {
 	for id, s := range r.slots.Scan {
 		if problems := s.def.Check(); problems != nil {
 			return fmt.Errorf("entity %s: %s: %s", quoteShort(id), problems[0].Path, problems[0].Message)
+		}
+		if r.latest(id) != id { // a former id has the scheme of the latest, which need not be able to read its last version
+			if !s.gone || r.slot(r.latest(id)) == nil {
+				return fmt.Errorf("entity %s does not fit its rename", quoteShort(id))
+			}
+			continue
 		}
 		if _, err := s.scheme.Parse(s.version); err != nil {
 			return fmt.Errorf("entity %s: %w", quoteShort(id), err)

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"iter"
@@ -197,18 +198,18 @@ func (r Registry) History(after uint64) iter.Seq2[Transaction, error] {
 }
 
 // EntityHistory iterates over the kept transactions above a revision that changed an entity, oldest
-// first. The entity may have been deleted. It reads only the blocks of the history that it needs.
+// first. It covers all ids of the entity, which may have been deleted. It reads only the blocks of the history that it needs.
 func (r Registry) EntityHistory(id string, after uint64) iter.Seq2[Transaction, error] {
 	return r.registry.history.pick(r.EntityRevisions(id, after), r.lineage())
 }
 
 // EntityRevisions iterates over the revisions of the transactions that [Registry.EntityHistory] returns.
 func (r Registry) EntityRevisions(id string, after uint64) iter.Seq[uint64] {
-	s, ok := r.registry.slots.Get(id)
-	if !ok {
-		return func(func(uint64) bool) {}
+	var lists []iter.Seq[uint64]
+	for _, s := range r.registry.familySlots(id) {
+		lists = append(lists, s.revs.After(max(after, r.registry.oldest-1)))
 	}
-	return s.revs.After(max(after, r.registry.oldest-1))
+	return mergeSorted(lists, cmp.Compare)
 }
 
 func (r Registry) lineage() lineage { return r.registry.lineage(r.state.cluster.ClusterID) }

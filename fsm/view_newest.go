@@ -143,7 +143,7 @@ func (f *NewestFilter) sorted(registries []TimedRegistry, after Position) (match
 			continue
 		}
 		r := t.Registry.registry
-		for e := range r.search(f.VersionFilter) {
+		for e := range r.searchFamily(f.VersionFilter) {
 			m := &match{t.Registry, e}
 			inPeriod := e.timestamp != 0 && e.timestamp >= f.Since && m.position().compare(after) > 0
 			if inPeriod && f.selectsLane(r.laneOf(&e)) && f.selects(r, &e) {
@@ -176,8 +176,11 @@ func (f *NewestFilter) walk(registries []TimedRegistry, start Position) iter.Seq
 		}
 		for i, t := range registries {
 			for _, l := range t.Timeline.lanes.all() {
-				if f.selectsLane(l) {
-					advance(&timelineCursor{&registries[i], l.only(f.EntityID), start})
+				if !f.selectsLane(l) {
+					continue
+				}
+				for _, id := range t.Registry.Family(f.EntityID) {
+					advance(&timelineCursor{&registries[i], l.only(id), start})
 				}
 			}
 		}

@@ -113,7 +113,8 @@ func (r Registry) FindReservations(f ReservationFilter) iter.Seq2[Reservation, e
 			found := Reservation{State: r.registry.holds.stateOf(v)}
 			var err error
 			found.Made, err = v.read(reader)
-			if err == nil && f.EntityID != "" && !slices.ContainsFunc(found.Made.Reserved, func(c Change) bool { return c.EntityID == f.EntityID }) {
+			isWanted := func(c Change) bool { return r.registry.latest(c.EntityID) == r.registry.latest(f.EntityID) }
+			if err == nil && f.EntityID != "" && !slices.ContainsFunc(found.Made.Reserved, isWanted) {
 				continue
 			}
 			r.identify(&found.Made)

@@ -122,7 +122,7 @@ func (t Timeline) needsRebuild(r *registry, tx *Transaction) bool {
 	case KindRevert:
 		return r.holds.mark(tx.Revision).original < r.oldest
 	case KindPut, KindApply:
-		return slices.ContainsFunc(tx.Versions(), func(c Change) bool { return t.hasOtherScheme(r.slot(c.EntityID)) })
+		return slices.ContainsFunc(tx.Versions(), func(c Change) bool { return slices.ContainsFunc(r.familySlots(c.EntityID), t.hasOtherScheme) })
 	}
 	return false
 }
@@ -153,7 +153,7 @@ func (r Registry) touchedBy(tx *Transaction) (entries []ledgerEntry, _ error) {
 	}
 	for _, c := range changes {
 		if c.NewVersion != "" {
-			entries = append(entries, r.registry.ledger.find(r.registry.slot(c.EntityID), c.NewVersion))
+			entries = append(entries, r.registry.findAll(c.EntityID, c.NewVersion)...)
 		}
 	}
 	return entries, nil

@@ -3,6 +3,7 @@ package historycheck
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -31,30 +32,33 @@ func (a *Allocations) Check(history []*fsm.Transaction) []error {
 }
 
 func (a *Allocations) checkOwners(history []*fsm.Transaction) (found []error) {
-	owners := make(map[string]uint64)       // the revision that allocated each version
+	books := make(books)
 	reservations := make(map[uint64]uint64) // by the revision of their commit or abandon
 	for _, t := range history {
 		var request struct {
 			Reservation, Revision uint64
 			Reuse                 bool
+			Formerly              any // the former id of a put, or the renames of an apply
 		}
 		if err := json.Unmarshal(t.Request, &request); err != nil {
 			return append(found, fmt.Errorf("history: revision %d: %w", t.Revision, err))
 		}
 		reservations[t.Revision] = request.Reservation
+		renamed := books.linkAll(t, request.Formerly)
 		for _, origin := range []uint64{request.Reservation, request.Revision, reservations[request.Revision]} {
 			if !request.Reuse || !a.Waived[origin] || origin >= t.Revision {
 				continue
 			}
 			for _, c := range allocatedBy(history[origin-1]) {
-				if owners[identity(c)] == origin {
+				if owners := books.of(c.EntityID); owners[identity(c)] == origin {
 					delete(owners, identity(c))
 				}
 			}
 		}
 		for _, c := range allocatedBy(t) {
-			// A record takes over a reserved version, so that reuse no longer frees it.
-			if first, taken := owners[identity(c)]; taken && t.Kind != fsm.KindRecord {
+			owners := books.of(c.EntityID)
+			// A record takes over a reserved version, so that reuse no longer frees it. A rename continues at the last version.
+			if first, taken := owners[identity(c)]; taken && t.Kind != fsm.KindRecord && !renamed {
 				found = append(found, fmt.Errorf("%s: revision %d allocates %s %s again after revision %d: %s",
 					Exclusive, t.Revision, c.EntityID, c.NewVersion, first, t.Request))
 			}
@@ -62,6 +66,45 @@ func (a *Allocations) checkOwners(history []*fsm.Transaction) (found []error) {
 		}
 	}
 	return found
+}
+
+// A book has the revision that allocated each version of an entity.
+type book struct{ owners map[string]uint64 }
+
+// books has the book of each id. All ids of a renamed entity share one.
+type books map[string]*book
+
+func (b books) of(id string) map[string]uint64 {
+	if b[id] == nil {
+		b[id] = &book{make(map[string]uint64)}
+	}
+	return b[id].owners
+}
+
+// linkAll joins the books of the ids that a transaction links, and reports whether it has any.
+func (b books) linkAll(t *fsm.Transaction, formerly any) bool {
+	switch formerly := formerly.(type) {
+	case string:
+		if formerly != "" {
+			b.link(t.Changes[0].EntityID, formerly)
+		}
+	case []any:
+		for _, element := range formerly {
+			rename := element.(map[string]any)
+			b.link(rename["entityId"].(string), rename["formerId"].(string))
+		}
+	}
+	return formerly != nil && formerly != ""
+}
+
+func (b books) link(id, formerID string) {
+	maps.Copy(b.of(id), b.of(formerID))
+	former := b[formerID]
+	for other := range b {
+		if b[other] == former {
+			b[other] = b[id]
+		}
+	}
 }
 
 func (a *Allocations) checkClaims(history []*fsm.Transaction) (found []error) {
@@ -100,7 +143,7 @@ func allocatedBy(t *fsm.Transaction) []fsm.Change {
 	return nil
 }
 
-// identity is equal for all spellings of an entity's version, such as 1.02.0-rc.1 and 1.2rc1.
+// identity is equal for all spellings of a version, such as 1.02.0-rc.1 and 1.2rc1.
 func identity(c fsm.Change) string {
 	suffix := strings.TrimLeft(c.NewVersion, "0123456789.")
 	numbers := strings.Split(strings.TrimSuffix(c.NewVersion, suffix), ".")
@@ -108,5 +151,5 @@ func identity(c fsm.Change) string {
 		numbers[i] = strings.TrimLeft(numbers[i], "0")
 	}
 	suffix = strings.ReplaceAll(strings.TrimPrefix(suffix, "-"), ".", "")
-	return c.EntityID + " " + strings.TrimRight(strings.Join(numbers, "."), ".") + " " + suffix
+	return strings.TrimRight(strings.Join(numbers, "."), ".") + " " + suffix
 }

@@ -1,0 +1,75 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// ContentsEcosystem marks a requirement as a pin. The ledger stores the contents of a version as such requirements in its details.
+const ContentsEcosystem = "tesd"
+
+// contents returns the pins among the requirements, sorted by id.
+func (d *Details) contents() (list Contents) {
+	for _, r := range d.Requires {
+		if r.Ecosystem == ContentsEcosystem {
+			list = append(list, EntityVersion{r.Name, r.Range})
+		}
+	}
+	list.sort()
+	return list
+}
+
+// contents returns the contents of a version, or nil. A [Describe] does not check its pins, so they may name anything.
+func (l *ledger) contents(e *ledgerEntry) Contents {
+	details, _ := l.details(&e.details)
+	return details.contents()
+}
+
+func (l *ledger) hasContents(e *ledgerEntry) bool {
+	for ordinal := range e.details.requirements() {
+		if l.packageOf(ordinal).Ecosystem == ContentsEcosystem {
+			return true
+		}
+	}
+	return false
+}
+
+// storeContents replaces the contents of a version, and keeps its other details. ref becomes its commit if it has none. The list
+// must come from [Contents.resolve].
+func (r *registry) storeContents(e ledgerEntry, ref string, list Contents) {
+	details, notes := r.ledger.details(&e.details)
+	details.Commit = cmp.Or(details.Commit, ref)
+	details.Requires = slices.DeleteFunc(details.Requires, func(r Requirement) bool { return r.Ecosystem == ContentsEcosystem })
+	for _, pin := range list {
+		details.Requires = append(details.Requires, Requirement{Package{ContentsEcosystem, pin.EntityID}, pin.Version})
+	}
+	r.ledger.describe(e, &details, notes)
+	r.ledger.noteDescribe(r.revision)
+	r.keep(list)
+}
+
+// noteContentsSet records that the history has a transaction of [KindContents], so that backups need versionsHaveContents.
+func (l *ledger) noteContentsSet(revision uint64) { l.setNumber(tableContentsSet, revision) }
+
+// keep protects pinned versions against Reuse. If one were allocated again, its pin would name another build.
+func (r *registry) keep(pins Contents) {
+	for _, pin := range pins {
+		if e := r.findNamed(pin); r.ledger.needsKeeping(&e) {
+			r.ledger.keep(&e)
+		}
+	}
+}
+
+func keptKey(e *ledgerEntry) string { return tableKept + e.id + separator + e.text }
+
+func (l *ledger) isKept(e *ledgerEntry) bool { return l.records.Get(keptKey(e)) != nil }
+
+// needsKeeping reports whether a revert with Reuse could free a version.
+func (l *ledger) needsKeeping(e *ledgerEntry) bool {
+	return !e.pending() && !e.initial && !e.recorded && e.upload == "" && !l.isKept(e)
+}
+
+func (l *ledger) keep(e *ledgerEntry) {
+	l.set(keptKey(e), []byte{})
+	l.essential = true
+}

@@ -1,0 +1,128 @@
+package fsm_test
+
+import (
+	"cmp"
+	"maps"
+	"regexp"
+	"slices"
+
+	"github.com/tesd/tesd/fsm"
+)
+
+// products reports whether to use the features of ProductLevel.
+func (g releaseDice) products() bool { return g.view.Level() >= fsm.ProductLevel || g.rarely(20) }
+
+// contents returns pins that are mostly valid for a product.
+func (g releaseDice) contents(product string) (pins fsm.Contents) {
+	for e := range g.r.Entities("") {
+		if e.ID != product && g.rarely(2) {
+			pins = append(pins, fsm.EntityVersion{EntityID: g.anyID(e.ID), Version: e.CurrentVersion})
+		}
+	}
+	if e := g.existing(); pins == nil || g.rarely(8) {
+		pins = append(pins, fsm.EntityVersion{EntityID: g.anyID(e.ID), Version: g.version(e)})
+	}
+	return pins
+}
+
+// productStep returns a rename, or a command with contents.
+func (g releaseDice) productStep() fsm.Op {
+	d, e := g.dice, g.existing()
+	switch d(3) {
+	case 0:
+		return g.rename()
+	case 1:
+		b := fsm.Bump{EntityID: e.ID, Scope: fsm.Minor, Cascade: true, Ref: "0123abcd", Contents: new(g.contents(e.ID))}
+		return pick[fsm.Op](d, b, fsm.Reserve{Bump: b})
+	}
+	op := fsm.SetContents{
+		EntityID: g.anyID(e.ID), Version: pick(d, e.CurrentVersion, g.version(e)), Ref: "fedcba9876", Contents: g.contents(e.ID),
+		Replace: d.rarely(2), Reason: "wrong pins",
+	}
+	for v := range g.r.Versions(fsm.VersionFilter{EntityID: e.ID}) {
+		if v.Reservation > g.r.OldestRevision() && d.rarely(3) {
+			op.Version, op.Reservation = v.Version, v.Reservation
+		}
+	}
+	return op
+}
+
+// spelled returns the entry that a request names, or nil.
+func (r *modelRegistry) spelled(id, text string) *modelEntry {
+	e := r.find(id, text)
+	if _, valid := r.read(id, text); e == nil || e.lost || !valid && e.Version != text {
+		return nil
+	}
+	return e
+}
+
+// pin returns contents as requirements, and protects their versions. It returns nil if one is invalid.
+func (r *modelRegistry) pin(product string, pins fsm.Contents) (requires []fsm.Requirement) {
+	seen := []string{r.latest(product)}
+	for _, pin := range pins {
+		e := r.spelled(pin.EntityID, pin.Version)
+		if e == nil || e.pending() || slices.Contains(seen, r.latest(pin.EntityID)) {
+			return nil
+		}
+		if partial, _ := regexp.MatchString(`^v?\d+(\.\d+)?$`, pin.Version); partial && r.last(pin.EntityID).Scheme == "" && e.Version != pin.Version {
+			return nil
+		}
+		e.kept = true
+		seen = append(seen, r.latest(pin.EntityID))
+		requires = append(requires, fsm.Requirement{Package: fsm.Package{Ecosystem: "tesd", Name: pin.EntityID}, Range: e.Version})
+	}
+	slices.SortFunc(requires, func(a, b fsm.Requirement) int { return cmp.Compare(a.Name, b.Name) })
+	return requires
+}
+
+func (r *modelRegistry) bumpWithContents(b fsm.Bump) outcome {
+	if b.Contents == nil {
+		return r.bump(b)
+	}
+	requires := r.pin(b.EntityID, *b.Contents)
+	o := r.bump(b)
+	if o.Code != "" {
+		return o
+	}
+	if requires == nil {
+		return outcome{Code: fsm.CodeInvalidRequest}
+	}
+	r.find(b.EntityID, o.Allocated[0].NewVersion).details = &fsm.Details{Commit: b.Ref, Requires: requires}
+	return o
+}
+
+func (r *modelRegistry) setContents(op fsm.SetContents) outcome {
+	e, requires := r.spelled(op.EntityID, op.Version), r.pin(op.EntityID, op.Contents)
+	if e == nil || requires == nil || op.Reservation != 0 && op.Reservation != e.Reservation || op.Reservation == 0 && e.pending() {
+		return outcome{Code: fsm.CodeInvalidRequest}
+	}
+	isPin := func(required fsm.Requirement) bool { return required.Ecosystem == "tesd" }
+	asSet := func(list []fsm.Requirement) map[string]string {
+		set := make(map[string]string)
+		for _, required := range list {
+			if isPin(required) {
+				set[r.latest(required.Name)] = required.Range
+			}
+		}
+		return set
+	}
+	details := *cmp.Or(e.details, &fsm.Details{Commit: op.Ref})
+	if maps.Equal(asSet(details.Requires), asSet(requires)) {
+		return outcome{}
+	}
+	if e.details != nil && !e.pending() && !op.Replace {
+		return outcome{Code: fsm.CodeVersionTaken, Actual: e.Version}
+	}
+	details.Requires = append(slices.DeleteFunc(slices.Clone(details.Requires), isPin), requires...)
+	e.details = &details
+	change := modelChange(r.last(r.latest(op.EntityID)), e.Version)
+	change.OldVersion = e.Version
+	return outcome{Kind: "contents", Allocated: []fsm.Change{change}}
+}
+
+func contentsObject(pins fsm.Contents) (list []any) {
+	for _, pin := range pins {
+		list = append(list, jsonObject{"entityId": pin.EntityID, "version": pin.Version})
+	}
+	return list
+}

@@ -1,0 +1,184 @@
+package fsm
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// These limits bound one comparison of contents.
+const (
+	maxCompareSteps = 100_000 // versions and pins that it looks at
+	maxCompareBytes = 8 << 20 // of the versions that it returns
+)
+
+// A Difference is a product or a component whose version differs between the two sides of a comparison.
+//
+// The ledger does not know which commits a version has. It assumes that a version follows the highest lower one that was released
+// before it, which gives each version a line of predecessors. If the order of releases was 1.1.0, 1.2.0, 1.1.1 and 1.3.0, then the
+// line of 1.3.0 is 1.2.0 and 1.1.0, and does not have the hotfix.
+type Difference struct {
+	Via      []string      // the nested products that it is in, outermost first
+	Old, New EntityVersion // one is zero if it was added or removed; the ids differ after a rename
+
+	// These are sorted with the highest version first.
+	Releases []VersionInfo // on the line of New only
+	Missing  []VersionInfo // on the line of Old only
+	Later    []string      // between Old and New, but on neither line
+
+	Lacking []string // as ENTITY@VERSION, the side of a nested product that has no contents, if the other side has some
+}
+
+// HasContents reports whether a version is in the ledger, and whether it has contents. It needs [LedgerLevel].
+func (r Registry) HasContents(v EntityVersion) (exists, hasContents bool) {
+	e := r.registry.findNamed(v)
+	return e.state != 0, r.registry.ledger.hasContents(&e)
+}
+
+// A comparison is one call of [Registry.Compare].
+type comparison struct {
+	annotator
+	details     bool
+	steps, size int
+	err         error // the first failure to read the history
+}
+
+func (c *comparison) mustStop() bool {
+	return c.steps >= maxCompareSteps || c.size >= maxCompareBytes || c.err != nil
+}
+
+// Compare returns the differences between two versions that have contents: first that of the product itself, then those of its
+// components, and then those within nested products. A nested product that changes in the same way in several places is expanded
+// only at the first, which also ends a cycle. complete is false if there was too much to list.
+func (r Registry) Compare(from, to EntityVersion, details bool) (all []Difference, complete bool, _ error) {
+	from.Version = r.registry.findNamed(from).text
+	to.Version = r.registry.findNamed(to).text
+	if from == to {
+		return nil, true, nil
+	}
+	c := comparison{annotator: annotator{Registry: r}, details: details}
+	expanded := make(map[[2]EntityVersion]bool)
+	all = []Difference{{Old: from, New: to}}
+	for i := 0; i < len(all) && !c.mustStop(); i++ {
+		d := &all[i]
+		old, next := r.registry.findNamed(d.Old), r.registry.findNamed(d.New)
+		c.addVersions(d, &old, &next)
+		pair := [2]EntityVersion{d.Old, d.New}
+		if expanded[pair] || d.Old.EntityID == "" || d.New.EntityID == "" {
+			continue
+		}
+		expanded[pair] = true
+		before, after := r.registry.ledger.contents(&old), r.registry.ledger.contents(&next)
+		c.steps += len(before) + len(after) + len(d.Via)
+		switch {
+		case before == nil && after != nil:
+			d.Lacking = []string{d.Old.name()}
+		case before != nil && after == nil:
+			d.Lacking = []string{d.New.name()}
+		case i == 0:
+			all = append(all, r.registry.differences(before, after, nil)...)
+		default:
+			all = append(all, r.registry.differences(before, after, append(slices.Clone(d.Via), d.New.EntityID))...)
+		}
+	}
+	return all, !c.mustStop(), c.err
+}
+
+// differences pairs the pins of two lists by their id, or else by their family. It returns the pairs that differ, sorted by id.
+func (r *registry) differences(before, after Contents, via []string) (all []Difference) {
+	unpaired := make(map[string]EntityVersion, len(before))
+	for _, pin := range before {
+		unpaired[pin.EntityID] = pin
+	}
+	for _, pin := range after {
+		all = append(all, Difference{Via: via, Old: unpaired[pin.EntityID], New: pin})
+		delete(unpaired, pin.EntityID)
+	}
+	for i := range all {
+		for _, id := range r.ledger.family(all[i].New.EntityID) {
+			if all[i].Old.EntityID == "" {
+				all[i].Old = unpaired[id]
+				delete(unpaired, id)
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(unpaired)) {
+		all = append(all, Difference{Via: via, Old: unpaired[id]})
+	}
+	all = slices.DeleteFunc(all, func(d Difference) bool { return d.Old == d.New })
+	slices.SortStableFunc(all, func(a, b Difference) int { return strings.Compare(a.EntityID(), b.EntityID()) })
+	return all
+}
+
+// EntityID returns the id on the new side, or on the old side for a component that was removed.
+func (d *Difference) EntityID() string { return cmp.Or(d.New.EntityID, d.Old.EntityID) }
+
+// addVersions walks down from both versions until their lines meet.
+func (c *comparison) addVersions(d *Difference, old, next *ledgerEntry) {
+	r := c.registry
+	if next.state == 0 {
+		return
+	}
+	if old.state == 0 || r.latest(old.id) != r.latest(next.id) { // a new component has only the notes of its pin
+		d.Releases = c.appendVersion(nil, next)
+		return
+	}
+	top := next
+	if old.key > next.key {
+		top = old
+	}
+	oldLine, newLine := releaseLine{tip: *old}, releaseLine{tip: *next}
+	for e := range r.versionsDownFrom(top) {
+		c.steps++
+		if r.isHidden(&e) {
+			continue
+		}
+		onOld := oldLine.extend(&e)
+		onNew := newLine.extend(&e)
+		switch {
+		case onOld && onNew, c.mustStop():
+			return
+		case onOld:
+			d.Missing = c.appendVersion(d.Missing, &e)
+		case onNew:
+			d.Releases = c.appendVersion(d.Releases, &e)
+		case e.state == VersionReleased && e.key > old.key:
+			d.Later = append(d.Later, e.text)
+		}
+	}
+}
+
+func (c *comparison) appendVersion(list []VersionInfo, e *ledgerEntry) []VersionInfo {
+	info, err := c.info(*e, c.details)
+	c.err = cmp.Or(c.err, err)
+	c.size += info.size()
+	return append(list, info)
+}
+
+// A releaseLine follows the predecessors of a version; see [Difference].
+type releaseLine struct {
+	tip ledgerEntry // the lowest version that is known to be on the line
+}
+
+// extend reports whether an entry is on the line. It must be called for all entries in descending order.
+func (l *releaseLine) extend(e *ledgerEntry) bool {
+	isOnLine := e.is(&l.tip) || e.key < l.tip.key && e.state == VersionReleased && e.precedes(&l.tip)
+	if isOnLine {
+		l.tip = *e
+	}
+	return isOnLine
+}
+
+// precedes reports whether a version was released before a higher one.
+func (e *ledgerEntry) precedes(higher *ledgerEntry) bool {
+	switch {
+	case e.initial && !e.recorded && e.revision <= higher.revision: // its time is only that of the entity's creation
+		return true
+	case e.recorded || higher.recorded: // the order of imports says nothing, but their dates do
+		return cmp.Or(cmp.Compare(e.timestamp, higher.timestamp), cmp.Compare(e.revision, higher.revision)) <= 0
+	}
+	// A release is built when it is reserved, so it lacks a hotfix that was begun while it was being published.
+	allocatedBefore := cmp.Or(e.reservation, e.revision) <= cmp.Or(higher.reservation, higher.revision)
+	return allocatedBefore && e.revision <= higher.revision
+}

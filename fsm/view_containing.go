@@ -1,0 +1,232 @@
+package fsm
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"slices"
+)
+
+// These limits bound one page of a search in contents.
+const (
+	maxSearchSteps = 500_000 // versions and pins that it looks at
+	maxSearchBytes = 8 << 20 // of the details and paths that it returns
+)
+
+// A Wanted says which versions of a component a search looks for, under any id of that component.
+type Wanted struct {
+	EntityID string
+	Matches  func(version string) bool
+}
+
+// A ContainingFilter selects versions by their contents.
+type ContainingFilter struct {
+	VersionFilter                           // without an entity, it selects only products
+	Within        func(version string) bool // nil for any version
+	Components    []Wanted                  // alternatives
+	Limit         int                       // of the hits on a page; must be positive
+}
+
+// A Doubt says why a search cannot judge a version.
+type Doubt string
+
+// The doubts of a search, with their names in the API.
+const (
+	DoubtNoContents Doubt = "no-contents" // the version, or a product in it, has no contents
+	DoubtPrerelease Doubt = "prerelease"  // the pin is no final version, and constraints exclude most others
+	DoubtTooLarge   Doubt = "too-large"   // the version alone takes more steps than a page may
+)
+
+// A Hit is a version that contains a wanted component, or may do so.
+type Hit struct {
+	VersionInfo
+	Path  []EntityVersion // from one of its pins down to the component, or to the cause of the doubt
+	Doubt Doubt           // empty for a match
+}
+
+// Containing returns a page of the versions that contain a wanted component at any depth, or that cannot be judged. next continues
+// the search as f.After, and is empty on the last page. Any page can be empty. It needs [LedgerLevel].
+func (r Registry) Containing(f ContainingFilter) (hits []Hit, next string, _ error) {
+	s := r.registry.newContentsSearch(f.Components)
+	a := annotator{Registry: r}
+	var last EntityVersion
+	size := 0
+	for e := range s.candidates(f.VersionFilter) {
+		if len(hits) == f.Limit || s.steps >= maxSearchSteps || size >= maxSearchBytes {
+			return hits, last.name(), nil
+		}
+		last = EntityVersion{e.id, e.text}
+		s.steps++
+		if !f.matches(r.registry, &e) || f.Within != nil && !f.Within(e.text) {
+			continue
+		}
+		path, doubt := s.judge(&e)
+		if path == nil && doubt == "" {
+			continue
+		}
+		info, err := a.info(e, f.Details)
+		if err != nil {
+			return nil, "", err
+		}
+		size += info.size() + len(path)*recordWeight
+		hits = append(hits, Hit{info, path, doubt})
+	}
+	return hits, "", nil
+}
+
+// size estimates the bytes that a version adds to a response.
+func (v *VersionInfo) size() int {
+	size := changeWeight + len(v.Reason)
+	if v.Details != nil {
+		size += (&Described{Details: *v.Details}).Size()
+	}
+	return size
+}
+
+// A contentsSearch walks the graph of pins. It builds only the part that matters: the pins of wanted components and of products.
+// Thousands of releases share each pin, so the search reads and matches a pin only once.
+type contentsSearch struct {
+	r          *registry
+	products   map[string]bool          // all ids of the entities that have ever had contents
+	components map[uint64]*pinnedEntity // by the ordinal of the package; the value is nil if the entity does not matter
+	steps      int
+}
+
+// A pinnedEntity is a wanted component or a product, under one of its ids.
+type pinnedEntity struct {
+	id     string
+	wanted []Wanted
+	pins   map[string]*pinNode // by version
+}
+
+// A pinNode is a version in the graph of a search.
+type pinNode struct {
+	EntityVersion
+	matches bool
+	doubt   Doubt
+	unread  bool // it is a product whose pins have yet to be read
+	pins    []*pinNode
+
+	// These are of the last walk that has reached the node.
+	root, parent *pinNode
+}
+
+func (r *registry) newContentsSearch(wanted []Wanted) *contentsSearch {
+	s := &contentsSearch{r: r, products: make(map[string]bool), components: make(map[uint64]*pinnedEntity)}
+	var pinned []usage
+	for u := range r.ledger.usages("") {
+		if u.Ecosystem != ContentsEcosystem {
+			continue
+		}
+		pinned = append(pinned, u)
+		for _, id := range r.ledger.family(u.entityID) {
+			s.products[id] = true
+		}
+	}
+	for _, u := range slices.CompactFunc(pinned, func(a, b usage) bool { return a.ordinal == b.ordinal }) {
+		entity := &pinnedEntity{id: u.Name, pins: make(map[string]*pinNode)}
+		for _, w := range wanted {
+			if r.latest(w.EntityID) == r.latest(u.Name) {
+				entity.wanted = append(entity.wanted, w)
+			}
+		}
+		if entity.wanted == nil && !s.products[u.Name] {
+			entity = nil
+		}
+		s.components[u.ordinal] = entity
+	}
+	return s
+}
+
+// candidates iterates over the versions of the filter's entity, or else of all products.
+func (s *contentsSearch) candidates(f VersionFilter) iter.Seq[ledgerEntry] {
+	if f.EntityID != "" {
+		return s.r.searchFamily(f)
+	}
+	return func(yield func(ledgerEntry) bool) {
+		for _, id := range slices.Sorted(maps.Keys(s.products)) {
+			for e := range s.r.search(VersionFilter{EntityID: id, After: f.After}) {
+				if !yield(e) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// judge returns the shortest path from a version to a match, or else to a doubt. It returns neither if the version is known not to
+// contain a wanted component. It visits each pin once, because corrections and describes can make cycles.
+func (s *contentsSearch) judge(e *ledgerEntry) ([]EntityVersion, Doubt) {
+	limit := s.steps + maxSearchSteps
+	root := &pinNode{}
+	s.readPins(root, e)
+	var doubtful *pinNode
+	for queue := []*pinNode{root}; len(queue) > 0; queue = queue[1:] {
+		n := queue[0]
+		if n.matches {
+			return n.path(), ""
+		}
+		if s.steps > limit {
+			return nil, DoubtTooLarge
+		}
+		if n.unread {
+			s.readPins(n, new(s.r.findNamed(n.EntityVersion)))
+		}
+		if doubtful == nil && n.doubt != "" {
+			doubtful = n
+		}
+		for _, pin := range n.pins {
+			s.steps++
+			if pin.root != root {
+				pin.root, pin.parent = root, n
+				queue = append(queue, pin)
+			}
+		}
+	}
+	if doubtful == nil {
+		return nil, ""
+	}
+	return doubtful.path(), doubtful.doubt
+}
+
+// readPins gives a node the pins of its entry.
+func (s *contentsSearch) readPins(n *pinNode, e *ledgerEntry) {
+	hasContents := false
+	for ordinal, text := range e.details.requirements() {
+		s.steps++
+		entity, isPin := s.components[ordinal]
+		hasContents = hasContents || isPin
+		if entity != nil {
+			n.pins = append(n.pins, s.node(entity, string(text)))
+		}
+	}
+	n.unread = false
+	if !hasContents {
+		n.doubt = cmp.Or(n.doubt, DoubtNoContents)
+	}
+}
+
+// node returns the node of a pin, and creates it if necessary.
+func (s *contentsSearch) node(entity *pinnedEntity, text string) *pinNode {
+	if n := entity.pins[text]; n != nil {
+		return n
+	}
+	n := &pinNode{EntityVersion: EntityVersion{entity.id, text}, unread: s.products[entity.id]}
+	n.matches = slices.ContainsFunc(entity.wanted, func(w Wanted) bool { return w.Matches(text) })
+	if component := s.r.slot(s.r.latest(entity.id)); component != nil && entity.wanted != nil {
+		if v, err := component.scheme.Parse(text); err != nil || v.IsPrerelease() {
+			n.doubt = DoubtPrerelease
+		}
+	}
+	entity.pins[text] = n
+	return n
+}
+
+// path returns the pins through which the last walk has reached the node.
+func (n *pinNode) path() (path []EntityVersion) {
+	for ; n.parent != nil; n = n.parent {
+		path = append(path, n.EntityVersion)
+	}
+	slices.Reverse(path)
+	return path
+}

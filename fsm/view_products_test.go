@@ -1,0 +1,258 @@
+package fsm_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/grow"
+)
+
+// A catalog makes random products, and keeps its own books of them. Entity n has the ids "n-0", "n-1" and so on.
+type catalog struct {
+	*grow.Grower
+	dice
+	ids      [6][]string       // the latest last
+	releases []*catalogRelease // in the order of their release
+}
+
+type catalogRelease struct {
+	fsm.EntityVersion
+	entity  int
+	follows *catalogRelease // the highest lower version at the time of its release
+	pins    []catalogPin
+}
+
+type catalogPin struct {
+	id string // as the contents have it
+	*catalogRelease
+}
+
+func (p catalogPin) named() fsm.EntityVersion {
+	if p.catalogRelease == nil {
+		return fsm.EntityVersion{}
+	}
+	return fsm.EntityVersion{EntityID: p.id, Version: p.Version}
+}
+
+func (v *catalogRelease) isBelow(w *catalogRelease) bool {
+	return slices.Compare(numbers(v.Version), numbers(w.Version)) < 0
+}
+
+func (v *catalogRelease) line() []string {
+	if v == nil {
+		return nil
+	}
+	return append([]string{v.Version}, v.follows.line()...)
+}
+
+func newCatalog(t *testing.T, seed uint64) *catalog {
+	d := seededDice(seed)
+	c := &catalog{Grower: grow.New(t, fsm.New(), pick[uint64](d, 0, 5)), dice: d}
+	for n := range c.ids {
+		c.ids[n] = []string{fmt.Sprint(n, "-0")}
+		c.add(n, fsm.Put{Entity: plainEntity(c.ids[n][0])})
+	}
+	for range 90 {
+		c.step()
+	}
+	return c
+}
+
+func (c *catalog) of(entity int) []*catalogRelease {
+	return slices.DeleteFunc(slices.Clone(c.releases), func(v *catalogRelease) bool { return v.entity != entity })
+}
+
+func (c *catalog) add(entity int, op fsm.Op) *catalogRelease {
+	change := c.Do(grow.Registry, "", op).Transaction.Versions()[0]
+	v := &catalogRelease{EntityVersion: fsm.EntityVersion{EntityID: change.EntityID, Version: change.NewVersion}, entity: entity}
+	for _, earlier := range c.of(entity) {
+		if earlier.isBelow(v) && (v.follows == nil || v.follows.isBelow(earlier)) {
+			v.follows = earlier
+		}
+	}
+	c.releases = append(c.releases, v)
+	return v
+}
+
+// step releases, corrects or renames an entity. The first four are products, which can contain each other.
+func (c *catalog) step() {
+	d := c.dice
+	n := d(len(c.ids))
+	id, earlier := c.ids[n][len(c.ids[n])-1], pick(d, c.of(n)...)
+	var pins []catalogPin
+	var contents fsm.Contents
+	for other := range c.ids {
+		if n < 4 && other != n && d.rarely(2) {
+			pin := catalogPin{pick(d, c.ids[other]...), pick(d, c.of(other)...)}
+			pins, contents = append(pins, pin), append(contents, pin.named())
+		}
+	}
+	switch {
+	case d.rarely(12):
+		e := plainEntity(fmt.Sprint(n, "-", len(c.ids[n])))
+		e.Formerly = &id
+		c.Do(grow.Registry, "", fsm.Apply{Entities: []fsm.Entity{e}, Delete: []string{id}})
+		c.ids[n] = append(c.ids[n], e.ID)
+	case pins != nil && d.rarely(2):
+		op := fsm.SetContents{EntityID: id, Version: earlier.Version, Ref: "c", Contents: contents, Replace: true, Reason: "wrong"}
+		if c.Do(grow.Registry, "", op).Transaction != nil {
+			earlier.pins = pins
+		}
+	default:
+		b := pick(d, fsm.Bump{Scope: fsm.Minor}, fsm.Bump{Scope: fsm.Patch, From: earlier.Version})
+		b.EntityID, b.Ref = id, "c"
+		if pins != nil {
+			b.Contents = &contents
+		}
+		c.add(n, b).pins = pins
+	}
+}
+
+func (c *catalog) isProduct(entity int) bool {
+	return slices.ContainsFunc(c.of(entity), func(v *catalogRelease) bool { return v.pins != nil })
+}
+
+// inside adds everything that a release contains to a set.
+func (v *catalogRelease) inside(set map[*catalogRelease]bool) map[*catalogRelease]bool {
+	for _, pin := range v.pins {
+		if !set[pin.catalogRelease] {
+			set[pin.catalogRelease] = true
+			pin.inside(set)
+		}
+	}
+	return set
+}
+
+// checkSearch compares a search for one release, in small pages, with a look at every product.
+func (c *catalog) checkSearch(t *testing.T, r fsm.Registry, wanted *catalogRelease) {
+	d := c.dice
+	only := pick(d, -1, d(4))
+	want := make(map[fsm.EntityVersion]fsm.Doubt)
+	lacksContents := func(v *catalogRelease) bool { return v.pins == nil && c.isProduct(v.entity) }
+	for _, v := range c.releases {
+		switch inside := v.inside(map[*catalogRelease]bool{}); {
+		case v.entity != only && (only >= 0 || !c.isProduct(v.entity)):
+		case inside[wanted]:
+			want[v.EntityVersion] = ""
+		case v.pins == nil || slices.ContainsFunc(slices.Collect(maps.Keys(inside)), lacksContents):
+			want[v.EntityVersion] = fsm.DoubtNoContents
+		}
+	}
+	f := fsm.ContainingFilter{Limit: 1 + d(9)}
+	f.Components = []fsm.Wanted{{EntityID: pick(d, c.ids[wanted.entity]...), Matches: func(v string) bool { return v == wanted.Version }}}
+	if only >= 0 {
+		f.EntityID = pick(d, c.ids[only]...)
+	}
+	for more := true; more; more = f.After != "" {
+		hits, next, err := r.Containing(f)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.After = next
+		for _, hit := range hits {
+			name := fsm.EntityVersion{EntityID: hit.EntityID, Version: hit.Version}
+			doubt, expected := want[name]
+			end := c.follow(name, hit.Path)
+			if !expected || doubt != hit.Doubt || end == nil || doubt == "" && end != wanted || doubt != "" && end.pins != nil {
+				t.Fatalf("the search for %v found %v with the path %v and the doubt %q; still expected: %v", wanted.EntityVersion, name, hit.Path, hit.Doubt, want)
+			}
+			delete(want, name)
+		}
+	}
+	if len(want) > 0 {
+		t.Fatalf("the search for %v missed %v", wanted.EntityVersion, want)
+	}
+}
+
+// follow returns the release at the end of a path, or nil if there is no such path.
+func (c *catalog) follow(start fsm.EntityVersion, path []fsm.EntityVersion) *catalogRelease {
+	v := c.releases[slices.IndexFunc(c.releases, func(v *catalogRelease) bool { return v.EntityVersion == start })]
+	for _, step := range path {
+		i := slices.IndexFunc(v.pins, func(p catalogPin) bool { return p.named() == step })
+		if i < 0 {
+			return nil
+		}
+		v = v.pins[i].catalogRelease
+	}
+	return v
+}
+
+// compare adds the releases, the missing and the later versions of a pair of pins and of all pairs inside it.
+func (c *catalog) compare(old, next catalogPin, found map[[2]fsm.EntityVersion][3][]string) {
+	pair := [2]fsm.EntityVersion{old.named(), next.named()}
+	if _, seen := found[pair]; seen || old == next {
+		return
+	}
+	if old.catalogRelease == nil || next.catalogRelease == nil {
+		found[pair] = [3][]string{strings.Fields(pair[1].Version)}
+		return
+	}
+	var lists [3][]string
+	highestFirst := func(a, b *catalogRelease) int { return slices.Compare(numbers(b.Version), numbers(a.Version)) }
+	for _, v := range slices.SortedFunc(slices.Values(c.of(old.entity)), highestFirst) {
+		inOld, inNew := slices.Contains(old.line(), v.Version), slices.Contains(next.line(), v.Version)
+		isBetween := old.isBelow(v) && v.isBelow(next.catalogRelease)
+		if i := slices.Index([]bool{inNew && !inOld, inOld && !inNew, isBetween}, true); i >= 0 {
+			lists[i] = append(lists[i], v.Version)
+		}
+	}
+	found[pair] = lists
+	if old.pins == nil || next.pins == nil {
+		return
+	}
+	var inner [len(c.ids)][2]catalogPin
+	for side, product := range []catalogPin{old, next} {
+		for _, pin := range product.pins {
+			inner[pin.entity][side] = pin
+		}
+	}
+	for _, pins := range inner {
+		c.compare(pins[0], pins[1], found)
+	}
+}
+
+func (c *catalog) checkCompare(t *testing.T, r fsm.Registry, v *catalogRelease) {
+	old := catalogPin{pick(c.dice, c.ids[v.entity]...), v}
+	next := catalogPin{pick(c.dice, c.ids[v.entity]...), pick(c.dice, c.of(v.entity)...)}
+	want := make(map[[2]fsm.EntityVersion][3][]string)
+	got := maps.Clone(want)
+	c.compare(old, next, want)
+	all, complete, err := r.Compare(old.named(), next.named(), true)
+	versions := func(list []fsm.VersionInfo) (texts []string) {
+		for _, v := range list {
+			texts = append(texts, v.Version)
+		}
+		return texts
+	}
+	for _, d := range all {
+		got[[2]fsm.EntityVersion{d.Old, d.New}] = [3][]string{versions(d.Releases), versions(d.Missing), d.Later}
+	}
+	if fmt.Sprint(want) != fmt.Sprint(got) || !complete || err != nil {
+		t.Fatalf("Compare(%v, %v): complete %v, %v; want (-), got (+):\n%s", old.named(), next.named(), complete, err, diff(want, got))
+	}
+}
+
+// TestProductsAgainstNaiveSearch covers products that nest, form cycles, and are renamed and corrected.
+func TestProductsAgainstNaiveSearch(t *testing.T) {
+	cycles := 0
+	for seed := range *modelSeeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			c := newCatalog(t, seed)
+			r, _ := throughBackup(t, c.Machine.View()).Registry(grow.Registry)
+			for _, v := range c.releases {
+				c.checkSearch(t, r, v)
+				c.checkCompare(t, r, v)
+				if v.inside(map[*catalogRelease]bool{})[v] {
+					cycles++
+				}
+			}
+		})
+	}
+	if cycles == 0 {
+		t.Error("no product contained itself")
+	}
+}
