@@ -219,3 +219,11 @@ func (e *Error) class() error {
 func invalid(message string) *Error {
 	return &Error{Code: CodeInvalidRequest, Message: message, Outcome: OutcomeRejected}
 }
+
+// RenamedTo returns the id that an entity has now if a call has failed because it named a former id, and otherwise "".
+func RenamedTo(err error) string {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Context.RenamedTo
+	}
+	return ""
+}

@@ -150,6 +150,9 @@ type ReleaseOptions struct {
 // If r.Replayed is true, an earlier run with the same key had the version and may have published it. If that run also
 // committed it, Release returns its response and does not call publish. If that run has failed and the registry is frozen,
 // Release fails with [CodeRegistryFrozen].
+//
+// The contents of the request replace those of an earlier run with the same key, unless that run has committed the version. They never
+// make the commit fail. If runs with one key can overlap, confirm the contents afterwards with [Client.SetContents].
 func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions, publish func(ctx context.Context, r *ReserveResponse) error) (*BumpResponse, error) {
 	if req.DryRun {
 		return nil, invalid("a release cannot be a dry run; use Reserve")
@@ -171,10 +174,19 @@ func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions,
 			}
 		}
 		committed = earlier.State == "committed"
+		if !committed {
+			// A conflict means that the version has been released in the meantime, which must not keep this run from finishing.
+			if err := c.setReservedContents(ctx, req, r); err != nil && !errors.Is(err, ErrConflict) {
+				return nil, err
+			}
+		}
 	}
 	var failed error
 	if !committed || o.AlwaysRun {
 		failed = publish(ctx, r)
+	}
+	if !committed && failed == nil && o.Key != "" { // another run may have replaced the contents while this one was publishing
+		_ = c.setReservedContents(ctx, req, r)
 	}
 	done, err := c.FinishRelease(ctx, r, CommitRequest{Ref: req.Ref, Reason: req.Reason}, o, failed)
 	if refused, ok := errors.AsType[*Error](err); ok && committed && failed == nil && refused.Code == CodeReservationEnded {

@@ -52,6 +52,9 @@ var routeRequests = map[string]struct{ method, path, body string }{
 	"allReservations": {"GET", "/reservations", ""},
 	"dependents":      {"GET", "/dependents?name=a", ""},
 	"releases":        {"GET", "/version/releases", ""},
+	"setContents":     {"POST", "/version/contents", `{"entityId":"component:shop","version":"1.2.3","ref":"c","contents":[{"entityId":"a","version":"1.0.0"}]}`},
+	"containing":      {"GET", "/version/containing?component=component:shop@1.x", ""},
+	"compare":         {"GET", "/version/compare?from=component:shop@1.2.3&to=component:shop@1.2.3", ""},
 	"at":              {"GET", "/version/at?point=1", ""},
 	"freeze":          {"POST", "/version/freeze", ""},
 	"unfreeze":        {"POST", "/version/unfreeze", ""},
@@ -85,9 +88,9 @@ var routeRequests = map[string]struct{ method, path, body string }{
 
 // verbs has the verb that each route needs, as docs/cluster/access.md says.
 var verbs = map[string][]string{
-	"bump":   {"bump", "batch", "revert", "reserve", "commit", "abandon", "record", "join", "renew", "progress", "describe"},
+	"bump":   {"bump", "batch", "revert", "reserve", "commit", "abandon", "record", "join", "renew", "progress", "describe", "setContents"},
 	"write":  {"migrate", "apply", "put", "delete"},
-	"read":   {"reservations", "reservation", "registry", "entity", "history", "receipt", "releases", "at", "owners", "access", "keys", "watch", "events", "registries", "allEntities", "allReleases", "allReservations", "dependents", "cluster", "metrics"},
+	"read":   {"reservations", "reservation", "registry", "entity", "history", "receipt", "releases", "at", "containing", "compare", "owners", "access", "keys", "watch", "events", "registries", "allEntities", "allReleases", "allReservations", "dependents", "cluster", "metrics"},
 	"admin":  {"addNode", "removeNode", "transfer", "rotateKey", "tokens", "createToken", "revokeToken", "trusts", "addTrust", "removeTrust", "freeze", "unfreeze", "deleteRegistry", "audit"},
 	"backup": {"backup", "logReader"},
 	"":       {"health", "livez", "readyz", "openapi", "page", "pageFile"},

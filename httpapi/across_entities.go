@@ -19,7 +19,7 @@ const (
 	rankWholeName        // the text is the id, its last part or the name: "ui" for @harbor/ui
 	rankStartOfWord      // a word in the id or the name starts with the text: "ui" for @harbor/ui/charts
 	rankPartOfName       // the id or the name contains the text
-	rankDescription      // only the description does
+	rankDescription      // only the description, a label or a former id does
 )
 
 // A matchKey orders the results of a search.
@@ -42,7 +42,7 @@ type entitySearch struct {
 const searchPage = 100
 
 func parseEntitySearch(in *input) (p entitySearch) {
-	text, _ := in.param("q", "string", "Only entities whose id, name or description contains this text, ignoring case.")
+	text, _ := in.param("q", "string", "Only entities that have this text in their id, name or description, in a former id, or in a label as KEY=VALUE. Case is ignored.")
 	p.text = strings.ToLower(text)
 	if after := in.cursor(3); after != nil {
 		p.after = matchKey{rank(in.cursorNumber(after[0])), after[1], after[2]}
@@ -51,7 +51,7 @@ func parseEntitySearch(in *input) (p entitySearch) {
 	return p
 }
 
-func (p *entitySearch) rank(e *fsm.Entity) rank {
+func (p *entitySearch) rank(r fsm.Registry, e *fsm.Entity) rank {
 	id, name := strings.ToLower(e.ID), strings.ToLower(e.DisplayName)
 	lastPart := id[strings.LastIndexAny(id, "/:")+1:]
 	switch {
@@ -61,7 +61,7 @@ func (p *entitySearch) rank(e *fsm.Entity) rank {
 		return rankStartOfWord
 	case strings.Contains(id, p.text) || strings.Contains(name, p.text):
 		return rankPartOfName
-	case strings.Contains(strings.ToLower(e.Description), p.text):
+	case mentions(r, e, p.text):
 		return rankDescription
 	}
 	return noMatch
@@ -91,7 +91,7 @@ func (c *call) allEntities(registries []fsm.Registry, p entitySearch) (*response
 			return nil, fmt.Errorf("searching the entities: %w", err)
 		}
 		for e := range r.Entities("") {
-			key := matchKey{p.rank(&e), r.ID(), e.ID}
+			key := matchKey{p.rank(r, &e), r.ID(), e.ID}
 			if key.rank == noMatch || len(byRank[key.rank]) > p.limit || key.compare(p.after) <= 0 {
 				continue
 			}

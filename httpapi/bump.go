@@ -18,12 +18,13 @@ import (
 func parseBump(in *input) (fsm.Op, bool) {
 	r := listBody[client.BumpRequest](in)
 	in.limitPlainBump(r)
+	in.needContents(r.Contents)
 	return wire.Bump(r), r.DryRun
 }
 
-// limitPlainBump refuses a large body unless it has a list of targets.
+// limitPlainBump refuses a large body unless it has a list of targets or contents.
 func (in *input) limitPlainBump(r *client.BumpRequest) {
-	if in.c.size > maxBody && r.Targets == nil {
+	if in.c.size > maxBody && r.Targets == nil && r.Contents == nil {
 		in.err = tooLarge(maxBody)
 	}
 }

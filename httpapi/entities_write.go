@@ -103,7 +103,7 @@ func (c *call) migrate(cmd command) (*response, error) {
 
 func parseApply(in *input) (fsm.Op, bool) {
 	r := largeBody[wire.ApplyInput](in, wire.MaxMigrateBody)
-	return fsm.Apply{Entities: wire.Values(r.Entities), Prune: r.Prune}, r.DryRun
+	return fsm.Apply{Entities: wire.Values(r.Entities), Prune: r.Prune, Delete: r.Delete}, r.DryRun
 }
 
 func (c *call) apply(cmd command) (*response, error) {

@@ -111,6 +111,23 @@ func (in *input) param(name, format, doc string) (value string, given bool) {
 	return in.single("?", name, in.query[name])
 }
 
+// repeated returns the values of a query parameter that may be given up to limit times.
+func (in *input) repeated(name, doc string, limit int, check func(string) error) []string {
+	in.declare("query", name, "strings", doc)
+	if in.query == nil {
+		return nil
+	}
+	in.known = append(in.known, name)
+	values := in.query[name]
+	if len(values) > limit {
+		in.Add("?"+name, "is given more than %d times", limit)
+	}
+	for _, value := range values {
+		in.check("?"+name, check(value))
+	}
+	return values
+}
+
 func (in *input) single(prefix, name string, values []string) (value string, given bool) {
 	switch {
 	case len(values) == 0:

@@ -52,7 +52,7 @@ func parseReleases(in *input) (p releaseFilter) {
 // parseVersionFilter reads the parameters that the lists of one registry and of all registries share.
 func parseVersionFilter(in *input) (p fsm.VersionFilter) {
 	in.c.level = fsm.LedgerLevel
-	p.EntityID = in.entityID("entityId", "Only versions of this entity, which may have been deleted.")
+	p.EntityID = in.entityID("entityId", "Only versions of this entity, under any id that it has had. It may have been deleted.")
 	p.Version = in.checked("version", "string", "Only this version of entityId.", notEmpty)
 	if p.Version != "" && p.EntityID == "" {
 		in.Add("?version", "requires entityId")
@@ -109,6 +109,14 @@ func (p *releasePage) full() bool { return len(p.Releases) == p.limit || p.size 
 
 // add appends a version as clients see it, and returns that.
 func (p *releasePage) add(v *fsm.VersionInfo) *client.ReleaseInfo {
+	if v.Details != nil {
+		p.size += (&fsm.Described{Details: *v.Details}).Size()
+	}
+	p.Releases = append(p.Releases, releaseInfo(v))
+	return &p.Releases[len(p.Releases)-1]
+}
+
+func releaseInfo(v *fsm.VersionInfo) client.ReleaseInfo {
 	info := client.ReleaseInfo{
 		EntityID: v.EntityID, Version: v.Version, State: v.State.String(), Revision: v.Revision, Reservation: v.Reservation,
 		Ref: v.Ref, Actor: v.Actor, Reason: v.Reason, Cause: v.Cause, Uploaded: v.Upload != "",
@@ -118,10 +126,8 @@ func (p *releasePage) add(v *fsm.VersionInfo) *client.ReleaseInfo {
 	}
 	if v.Details != nil {
 		info.Details = wire.Details(v.Details)
-		p.size += (&fsm.Described{Details: *v.Details}).Size()
 	}
-	p.Releases = append(p.Releases, info)
-	return &p.Releases[len(p.Releases)-1]
+	return info
 }
 
 func parseAt(in *input) *point {

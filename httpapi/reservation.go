@@ -16,6 +16,7 @@ import (
 func parseReserve(in *input) (fsm.Op, bool) {
 	r := listBody[client.ReserveRequest](in)
 	in.limitPlainBump(&r.BumpRequest)
+	in.needContents(r.Contents)
 	op := fsm.Reserve{Bump: wire.Bump(&r.BumpRequest)}
 	if c := r.Claim; c != nil {
 		op.Claim = &fsm.ReleaseClaim{

@@ -20,6 +20,7 @@ func formats() map[string]object {
 	revision := object{"type": "integer", "minimum": 0}
 	return map[string]object{
 		"string":         {"type": "string"},
+		"strings":        {"type": "array", "items": object{"type": "string"}},
 		"boolean":        {"type": "boolean"},
 		"true":           {"enum": []bool{true}},
 		"false":          {"enum": []bool{false}},
@@ -71,6 +72,8 @@ func (d *document) schema(t reflect.Type, request bool) object {
 		return d.format("entityType")
 	case reflect.TypeFor[fsm.Strategy]():
 		return enum(fsm.LinkedToParent, fsm.Independent)
+	case reflect.TypeFor[map[string]string]():
+		return object{"type": "object", "additionalProperties": d.format("string")}
 	case reflect.TypeFor[[]byte]():
 		return object{"type": "string", "contentEncoding": "base64"}
 	case reflect.TypeFor[time.Time]():

@@ -224,6 +224,13 @@ func checkRequest(o *openapi3.Operation, req *http.Request, variables map[string
 
 // checkText checks a parameter or a header.
 func checkText(what string, p *openapi3.Parameter, values []string) error {
+	if items := p.Schema.Value.Items; items != nil { // the parameter may be repeated
+		var err error
+		for _, value := range values {
+			err = errors.Join(err, checkText(what, &openapi3.Parameter{Schema: items}, []string{value}))
+		}
+		return err
+	}
 	if len(values) != 1 {
 		return fmt.Errorf("%s is given %d times", what, len(values))
 	}
