@@ -22,15 +22,16 @@ func Decode(text []byte, read func(json []byte, f *wire.Faults)) Report {
 
 // file is a parsed file. YAML is converted to JSON, so that both formats get the same checks.
 type file struct {
-	list    string // the path of a top-level array
-	partial bool   // entities may omit what the registry has already
-	text    []byte
-	format  textfile.Format
-	isYAML  bool
-	json    []byte
-	yaml    *yaml.Node // the document; nil for JSON
-	faults  wire.Faults
-	places  map[string]textfile.Place // the paths to locate
+	list        string // the path of a top-level array
+	hasEntities bool   // it is a registry or one entity, in which an optional field may be empty
+	partial     bool   // entities may omit what the registry has already
+	text        []byte
+	format      textfile.Format
+	isYAML      bool
+	json        []byte
+	yaml        *yaml.Node // the document; nil for JSON
+	faults      wire.Faults
+	places      map[string]textfile.Place // the paths to locate
 }
 
 func (f *file) decode(raw []byte, read func([]byte, *wire.Faults)) Report {
@@ -68,7 +69,7 @@ func (f *file) parse(text []byte) bool {
 		f.faults.Add("", "%s", what)
 		return false
 	}
-	documents, err := yamlfile.Parse(text)
+	documents, err := parseYAML(text)
 	switch invalid, _ := errors.AsType[*yamlfile.Error](err); {
 	case err != nil:
 		f.faults.AddAt(invalid.Place, "", "%s", invalid.Message)
@@ -83,6 +84,21 @@ func (f *file) parse(text []byte) bool {
 		f.json = f.appendJSON(nil, f.yaml.Content[0], nil)
 	}
 	return f.yaml != nil
+}
+
+// parseYAML returns the documents of a file, except for empty ones. Templates often end with "---".
+func parseYAML(text []byte) ([]*yaml.Node, error) {
+	documents, err := yamlfile.Parse(text)
+	isEmpty := func(document *yaml.Node) bool { return isNull(document.Content[0]) && document.Content[0].Value == "" }
+	return slices.DeleteFunc(documents, isEmpty), err
+}
+
+func isNull(n *yaml.Node) bool { return yamlfile.Resolve(n).ShortTag() == "!!null" }
+
+// omits reports whether a member of the object at path counts as absent, because it is an optional field without a value. An
+// unknown key without a value remains an error, since it is often the rest of a text with a comma.
+func (f *file) omits(path []byte, key, value *yaml.Node) bool {
+	return f.hasEntities && isNull(value) && !bytes.HasSuffix(path, []byte("labels")) && wire.IsOptionalInEntity(key.Value)
 }
 
 // appendJSON appends the YAML value at path as JSON, and records the positions that f.places asks for. An invalid value
@@ -105,6 +121,9 @@ func (f *file) appendJSON(dst []byte, n *yaml.Node, path []byte) []byte {
 	case n.Kind == yaml.MappingNode:
 		dst = append(dst, '{')
 		for key, value := range yamlfile.Members(n) {
+			if f.omits(path, key, value) {
+				continue
+			}
 			dst, _ = jsontext.AppendQuote(dst, key.Value) // it is valid UTF-8
 			dst = append(f.appendJSON(append(dst, ':'), value, wire.AppendName(path, key.Value)), ',')
 		}

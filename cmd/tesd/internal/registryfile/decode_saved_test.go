@@ -1,9 +1,12 @@
 package registryfile_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/text/textfile"
 )
 
@@ -22,5 +25,35 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 				t.Errorf("%q: got %v, %v", raw, entities, err)
 			}
 		}
+	}
+}
+
+func TestFilesAsPeopleWriteThem(t *testing.T) {
+	const counter = "- id: app\n  scheme: counter\n  currentVersion: 41\n"
+	for text, wantError := range map[string]string{
+		"---\n" + counter + "---\n# generated\n":                         "",
+		counter + "  description:\n  files:\n  labels: ~\n  formerly:\n": "",
+		`[{"id": "app", "scheme": "counter", "currentVersion": 41}]`:     "",
+		counter + "---\n" + counter:                                      "second YAML document",
+		counter + "  labels:\n    group:\n":                              "labels.group: must not be null",
+		"- {id: app, currentVersion: 41, description: fast, small}":      "small: is not a known field",
+		"- {id: app, currentVersion: 1.10}":                              "put it in quotes",
+		"- {id: app, currentVersion: }":                                  "currentVersion: is required",
+	} {
+		entities, report := registryfile.Read([]byte(text))
+		err := report.Err()
+		if wantError == "" && (err != nil || entities[0].CurrentVersion != "41") || !strings.Contains(fmt.Sprint(err), wantError) {
+			t.Errorf("%q: got %v and the error %v, want the error %q", text, entities, err, wantError)
+		}
+	}
+}
+
+func TestMergeFillsEmptyFields(t *testing.T) {
+	found := fsm.Entity{ID: "app", CurrentVersion: "1.10", Group: new("g"), Files: []fsm.File{{Path: "VERSION", Pattern: "(.+)"}}}
+	const text = "- id: app\n  currentVersion: 1\n  group:\n  files:\n---\n"
+	merged, _, err := registryfile.Merge([]byte(text), []fsm.Entity{found}, func(string, fsm.File) bool { return true })
+	got, report := registryfile.Read(merged)
+	if err != nil || report.Err() != nil || got[0].CurrentVersion != "1.10" || got[0].Group == nil || len(got[0].Files) != 1 {
+		t.Errorf("the merge gave %v, %v:\n%s", err, report.Err(), merged)
 	}
 }

@@ -18,7 +18,7 @@ func Merge(text []byte, found []fsm.Entity, isScanned func(id string, f fsm.File
 	if err := report.Err(fsm.FindingEmpty, fsm.FindingMissingParent, fsm.FindingDependency); err != nil {
 		return nil, nil, err
 	}
-	documents, err := yamlfile.Parse(f.text) // JSON is YAML, too
+	documents, err := parseYAML(f.text) // JSON is YAML, too
 	if err != nil {
 		return nil, nil, err
 	}
@@ -56,9 +56,8 @@ func Merge(text []byte, found []fsm.Entity, isScanned func(id string, f fsm.File
 		}
 		was, node := &old[place], list.Content[place]
 		if was.CurrentVersion != e.CurrentVersion {
-			if version := member(node, "currentVersion"); version != nil {
-				version.Value, changed = e.CurrentVersion, true
-			}
+			setText(node, "currentVersion", e.CurrentVersion)
+			changed = true
 		}
 		if was.Group == nil && e.Group != nil {
 			setText(node, "group", *e.Group)
@@ -132,6 +131,8 @@ func addMissing[T any](entity *yaml.Node, name string, old, found []T, same func
 		if list == nil {
 			list = newNode([]any{}, 1)
 			entity.Content = append(entity.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: name}, list)
+		} else if isNull(list) {
+			*list = *newNode([]any{}, 1)
 		}
 		list.Content = append(list.Content, newNode(write(one), 0))
 		changed = true
@@ -153,6 +154,7 @@ func member(object *yaml.Node, name string) *yaml.Node {
 func setText(object *yaml.Node, name, text string) {
 	if known := member(object, name); known != nil {
 		known.Value = text
+		known.Tag = "!!str" // it may have been empty, or a number
 		return
 	}
 	object.Content = append(object.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: name}, &yaml.Node{Kind: yaml.ScalarNode, Value: text})

@@ -29,6 +29,11 @@ func CheckNew(text []byte, stored []client.Entity) error {
 	}
 	f := file{partial: true}
 	entities, _ := f.registry(text)
+	for _, e := range entities {
+		if e.Formerly != nil && *e.Formerly != "" { // only the cluster knows the version of a former id
+			exists[e.ID] = true
+		}
+	}
 	bad := slices.DeleteFunc(fsm.Validate(entities).Errors, func(found fsm.Finding) bool {
 		return found.Code != fsm.FindingBadVersion || exists[found.EntityID]
 	})
@@ -39,6 +44,7 @@ func CheckNew(text []byte, stored []client.Entity) error {
 
 func (f *file) registry(text []byte) (entities []fsm.Entity, r Report) {
 	f.list = "entities"
+	f.hasEntities = true
 	r = f.decode(text, func(json []byte, faults *wire.Faults) {
 		entities = wire.ReadRegistryFile(json, faults)
 		if f.partial || !jsontext.Value(json).IsValid(jsontext.AllowDuplicateNames(true)) {
@@ -64,7 +70,7 @@ func (f *file) registry(text []byte) (entities []fsm.Entity, r Report) {
 
 // ReadEntity decodes a file with one entity, and runs the checks that need no registry.
 func ReadEntity(text []byte) (client.Entity, Report) {
-	f := file{partial: true}
+	f := file{partial: true, hasEntities: true}
 	var entity fsm.Entity
 	r := f.decode(text, func(json []byte, faults *wire.Faults) {
 		if put, ok := wire.ReadPut(json, faults); ok {
@@ -116,6 +122,7 @@ func (f *file) report(report fsm.Report, entities []fsm.Entity) Report {
 		fsm.FindingNotStrict:     "currentVersion",
 		fsm.FindingMissingParent: "parentVersionId",
 		fsm.FindingMixedSchemes:  "group",
+		fsm.FindingFormerExists:  "formerly",
 		fsm.FindingCycle:         "parentVersionId",
 	}
 	list := func(findings []fsm.Finding) []Finding {
