@@ -188,26 +188,7 @@ func TestFromEntityKeepsSideBranchAside(t *testing.T) {
 	}
 }
 
-// TestContainsTellsReplacementFromRename searches for a component that has the same versions as a deleted one, but is no copy.
-func TestContainsTellsReplacementFromRename(t *testing.T) {
-	t.Parallel()
-	s := newProductSession(t, `[{id: shop, currentVersion: "1.0.0"}, {id: mail, currentVersion: "1.0.0"}, {id: push, currentVersion: "1.0.0"}]`)
-	for i, id := range []string{"mail", "push"} {
-		old := client.RecordedVersion{EntityID: id, Version: "0.9.0", ReleasedAt: time.Date(2020+i, 1, 1, 0, 0, 0, 0, time.UTC)}
-		if _, err := s.Client().Record(t.Context(), client.RecordRequest{Versions: []client.RecordedVersion{old}}); err != nil {
-			t.Fatal(err)
-		}
-		if code, _, stderr := s.try(s.URL, id+"@0.9.0", fmt.Sprintf("record shop 1.%d.0 --ref c --contents -", i)); code != cli.ExitDone {
-			t.Fatal(stderr)
-		}
-	}
-	s.run("delete mail")
-	if got := s.run("versions shop --contains push@0.9.0 -o version"); got != "1.1.0\n" {
-		t.Errorf("the search found %q, want 1.1.0", got)
-	}
-}
-
-// TestReleaseThatCannotStoreContents follows the advice of a release whose last step has failed.
+// TestReleaseThatCannotStoreContents follows the advice of a rerun that fails to add contents to a committed version.
 func TestReleaseThatCannotStoreContents(t *testing.T) {
 	t.Parallel()
 	s := newProductSession(t, `[{id: shop, currentVersion: "4.0.0"}, {id: auth, currentVersion: "1.7.2"}]`)
@@ -215,8 +196,9 @@ func TestReleaseThatCannotStoreContents(t *testing.T) {
 	if err := os.WriteFile(pins, []byte("auth@1.7.2"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	endpoint := s.proxy(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/describe") })
-	code, _, stderr := s.try(endpoint, "", "release minor shop --ref c410 --contents "+pins+" -- true")
+	s.try(s.URL, "", "release minor shop --ref c410 --idempotency-key k -- true")
+	endpoint := s.proxy(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/contents") })
+	code, _, stderr := s.try(endpoint, "", "release minor shop --ref c410 --idempotency-key k --contents "+pins+" -- true")
 	advice := regexp.MustCompile(`To store them: tesd (.*)`).FindStringSubmatch(stderr)
 	if code != cli.ExitNotAllowed || advice == nil {
 		t.Fatalf("the release exited with %d:\n%s", code, stderr)

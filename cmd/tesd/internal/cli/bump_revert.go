@@ -67,6 +67,9 @@ nothing (exit code 4).`,
 				w := r.withdrawalOf(ctx, c, published, resp, req.Reuse)
 				remaining = w.remainingSteps(r.releaseRemote())
 			}
+			if req.Reuse && !req.DryRun && remaining == "" {
+				remaining = r.describeKept(ctx, c, resp)
+			}
 			return resp, nil
 		}, (*Page).moved)
 		if skipped != "" {
@@ -91,7 +94,7 @@ func (r *Remote) describeSkipped(ctx context.Context, c *client.Client, revision
 	}
 	var skipped []string
 	for _, change := range e.Changes {
-		if !isReverted[change.EntityID] {
+		if !isReverted[change.EntityID] && !isReverted[r.latestID(ctx, c, change.EntityID)] {
 			skipped = append(skipped, change.EntityID+"@"+optional(change.NewVersion))
 		}
 	}
@@ -99,6 +102,20 @@ func (r *Remote) describeSkipped(ctx context.Context, c *client.Client, revision
 		return ""
 	}
 	return "Not reverted, because the entity has moved since: " + strings.Join(skipped, ", ")
+}
+
+// describeKept names the versions that a revert with --reuse has not freed, or returns "" if there are none.
+func (r *Remote) describeKept(ctx context.Context, c *client.Client, resp *client.BumpResponse) string {
+	var kept []client.ReleaseInfo
+	for _, change := range allVersions(resp.Allocated, resp.Changes) {
+		if v := (client.ReleaseInfo{EntityID: change.EntityID, Version: optional(change.OldVersion)}); r.staysAllocated(ctx, c, v) {
+			kept = append(kept, v)
+		}
+	}
+	if kept == nil {
+		return ""
+	}
+	return "--reuse has not freed " + listReleases(kept) + ", which a product contains, or which may have been published.\n"
 }
 
 // revisionOfRelease returns the transaction that has released a version. It refuses one that has only recorded the version
@@ -182,8 +199,10 @@ func (r *Remote) withdrawalOf(ctx context.Context, c *client.Client, published [
 		w.restored[change.EntityID] = optional(change.NewVersion)
 	}
 	for _, v := range published {
+		latest := r.latestID(ctx, c, v.EntityID)
+		w.restored[v.EntityID] = w.restored[latest]
 		isVersion := func(change client.Change) bool {
-			return change.EntityID == v.EntityID && optional(change.OldVersion) == v.Version
+			return (change.EntityID == v.EntityID || change.EntityID == latest) && optional(change.OldVersion) == v.Version
 		}
 		if !slices.ContainsFunc(resp.Changes, isVersion) && !slices.ContainsFunc(resp.Allocated, isVersion) {
 			w.skipped = append(w.skipped, v)

@@ -20,8 +20,8 @@ func Put(a *App) *cobra.Command {
 input. The registry is created if it does not exist.
 
 A new entity needs an id and a currentVersion. An existing one keeps its version
-(a different one fails with exit code 4), and its scheme and group if FILE omits
-them. Other omitted fields are reset to their defaults.`,
+(a different one fails with exit code 4), and its scheme, group, labels and
+former id if FILE omits them. Other omitted fields are reset to their defaults.`,
 		Example: `  tesd put berth-planner.json
   tesd put berth-planner.json --create
   tesd get component:booking-rules -o json | jq '.entity | .displayInUi = true' | tesd put -`,
@@ -41,7 +41,11 @@ them. Other omitted fields are reset to their defaults.`,
 			if create {
 				return c.Put(ctx, entity, key, client.CreateOnly())
 			}
-			return c.Put(ctx, entity, key)
+			resp, err := c.Put(ctx, entity, key)
+			if err == nil && resp.Entity != nil {
+				r.warnIfBelowFormer(ctx, c, *resp.Entity)
+			}
+			return resp, err
 		}, func(p *Page, resp *client.EntityWriteResponse) {
 			if resp.Entity != nil && resp.Entity.Scheme != "" { // the file may not have said so
 				report.Info = slices.DeleteFunc(report.Info, func(f registryfile.Finding) bool { return f.Code == fsm.FindingNotStrict })

@@ -162,6 +162,8 @@ func suggestID(ctx context.Context, c *client.Client, registry string, e *client
 	defer cancel()
 	var ids []string
 	switch {
+	case e.Context.RenamedTo != "": // the message already names the new id
+		return ""
 	case e.Code == client.CodeEntityNotFound && e.Context.EntityID != "":
 		for entity, err := range c.Entities(ctx, client.RegistryOptions{Limit: 10 * maxPage}, client.Stale()) {
 			if err == nil {

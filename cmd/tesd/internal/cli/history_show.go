@@ -43,12 +43,13 @@ type explained struct {
 	Reservation uint64 `json:"reservation,omitzero"`
 	Reverted    bool   `json:"reverted,omitzero"`
 
-	Described []string `json:"described,omitzero"` // the versions of a describe, as ENTITY@VERSION
+	Described []string               `json:"described,omitzero"` // the versions that have got details or contents, as ENTITY@VERSION
+	Contents  []client.EntityVersion `json:"contents,omitzero"`  // that the transaction has stored or corrected
 
 	// Uncommitted is the release that the transaction is a part of, as it is now, unless it was committed.
 	Uncommitted *client.Reservation `json:"uncommitted,omitzero"`
 
-	// These belong to the version that the point names, if it has details.
+	// These belong to the version that the point names, if it has details or was recorded.
 	client.Details
 	Release          string `json:"release,omitzero"`          // as ENTITY@VERSION
 	ReleaseTimestamp string `json:"releaseTimestamp,omitzero"` // a recorded version is older than its transaction
@@ -78,7 +79,10 @@ func (r *Remote) explainPoint(ctx context.Context, c *client.Client, point strin
 		e = &explained{Event: event, Reservation: v.Reservation}
 	}
 	e.Reverted = e.Reverted || v.State == "reverted"
-	if hasDetails {
+	if e.Kind == "record" { // each version of a record has its own ref and date
+		e.Ref = v.Ref
+	}
+	if hasDetails || e.Kind == "record" {
 		e.Details, e.Release, e.ReleaseTimestamp = v.Details, v.EntityID+"@"+v.Version, v.ReleaseTimestamp
 	}
 	return e, nil
@@ -143,6 +147,12 @@ func (r *Remote) explainTransaction(ctx context.Context, c *client.Client, point
 		e.Described, err = r.described(ctx, c, e.Revision)
 		return e, err
 	}
+	if e.Kind == "contents" {
+		request, err := requestOf[client.ContentsRequest](ctx, r, c, e.Revision)
+		e.Described = []string{request.EntityID + "@" + request.Version}
+		e.Contents = request.Contents
+		return e, err
+	}
 	e.Uncommitted, err = r.uncommittedRelease(ctx, c, e.Event)
 	if err != nil {
 		return nil, err
@@ -195,6 +205,11 @@ func (p *Page) explained(e *explained) {
 	if e.Requires != nil {
 		p.Gap()
 		p.requirements(*e.Requires)
+	}
+	if e.Contents != nil {
+		p.Gap()
+		p.entityVersions(e.Contents)
+		return
 	}
 	if e.Release != "" && (e.Kind == "record" || e.Kind == "apply") {
 		return // the other versions of the transaction were not released with this one

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -14,38 +15,49 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-// A pin is a line of the form ENTITY@VERSION.
+// A pin is a line of a file, which should have the form ENTITY@VERSION.
 type pin struct {
 	place       string // FILE:LINE
+	text        string // without its comment
 	id, version string
 }
 
-func (p pin) String() string { return p.place + ": " + p.id + "@" + p.version }
+func (p pin) String() string { return p.place + ": " + p.text }
+
+// maxWrongLines limits the error for a file that is probably no list of pins at all.
+const maxWrongLines = 100
 
 // Read returns the contents that a file lists for a product, in the registry's spelling. Each version must have been
-// released. reverted has the lines whose versions were reverted afterwards.
+// released. reverted has the lines whose versions were reverted afterwards. The error names all wrong lines, and has the
+// class of the first, or none if a line is malformed.
 func Read(ctx context.Context, c *client.Client, product, path string, raw []byte) (list List, reverted []string, _ error) {
 	pins, err := parse(path, raw)
 	if err != nil {
 		return nil, nil, err
 	}
 	list = List{}
+	var wrong []*refusal
 	for _, p := range pins {
-		if p.id == product {
-			return nil, nil, fmt.Errorf("%v: a product cannot contain itself", p)
-		}
-		v, err := p.resolve(ctx, c)
-		if err != nil {
-			return nil, nil, err
-		}
+		v, err := p.resolve(ctx, c, product)
 		earlier, repeated := list[p.id]
-		if repeated && earlier != v.Version {
-			return nil, nil, fmt.Errorf("%v: an earlier line has version %s, and a product contains only one", p, earlier)
+		if err == nil && repeated && earlier != v.Version {
+			err = refuse(nil, "%v: an earlier line has version %s, and a product contains only one", p, earlier)
+		}
+		if refused, ok := errors.AsType[*refusal](err); ok {
+			wrong = append(wrong, refused)
+			continue
+		} else if err != nil {
+			return nil, nil, err
 		}
 		if !repeated && v.State == "reverted" {
 			reverted = append(reverted, p.String())
 		}
 		list[p.id] = v.Version
+	}
+	if slices.ContainsFunc(pins, pin.isMalformed) {
+		return nil, nil, errors.New(describeWrong(path, wrong))
+	} else if wrong != nil {
+		return nil, nil, &refusal{wrong[0].class, describeWrong(path, wrong)}
 	}
 	// The version and the commit of the product may be unknown so far, so assume long ones.
 	long := strings.Repeat("0", fsm.MaxRef)
@@ -55,24 +67,34 @@ func Read(ctx context.Context, c *client.Client, product, path string, raw []byt
 	return list, reverted, nil
 }
 
+// describeWrong returns one message for all wrong lines of a file.
+func describeWrong(path string, wrong []*refusal) string {
+	if len(wrong) == 1 {
+		return wrong[0].message
+	}
+	lines := []string{fmt.Sprintf("%s has %d wrong lines:", path, len(wrong))}
+	for _, line := range wrong[:min(len(wrong), maxWrongLines)] {
+		lines = append(lines, line.message)
+	}
+	return strings.Join(lines, "\n  ")
+}
+
 // parse returns the pins of a file, which must have some. It skips blank lines and comments.
 func parse(path string, raw []byte) (pins []pin, _ error) {
 	text, _, err := textfile.Decode(raw)
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", path, err)
 	}
-	for i, line := range strings.Split(string(text), "\n") {
+	for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), "\n") {
+		line, _, _ = strings.Cut(line, "#") // neither an id nor a version can contain it
 		// Files that were joined can have a byte order mark on any line.
 		line = strings.TrimFunc(line, func(r rune) bool { return unicode.IsSpace(r) || textfile.Hidden(r) })
-		if line == "" || line[0] == '#' {
+		if line == "" {
 			continue
 		}
-		p := pin{place: fmt.Sprintf("%s:%d", path, i+1)}
+		p := pin{place: fmt.Sprintf("%s:%d", path, i+1), text: line}
 		if at := strings.LastIndexByte(line, '@'); at > 0 {
 			p.id, p.version = line[:at], line[at+1:]
-		}
-		if fsm.CheckEntityID(p.id) != nil || !version.Plausible(p.version) {
-			return nil, fmt.Errorf("%s: %s is not ENTITY@VERSION with an exact version, such as auth@1.7.3", p.place, version.Quote(line))
 		}
 		pins = append(pins, p)
 	}
@@ -82,9 +104,19 @@ func parse(path string, raw []byte) (pins []pin, _ error) {
 	return pins, nil
 }
 
-// resolve returns the released or reverted version that a pin names.
-func (p pin) resolve(ctx context.Context, c *client.Client) (client.ReleaseInfo, error) {
-	v, err := find(ctx, c, p.id, p.version)
+func (p pin) isMalformed() bool {
+	return fsm.CheckEntityID(p.id) != nil || !version.Plausible(p.version)
+}
+
+// resolve returns the released or reverted version that a pin names. The error is a [*refusal] if the line is at fault.
+func (p pin) resolve(ctx context.Context, c *client.Client, product string) (client.ReleaseInfo, error) {
+	if p.isMalformed() {
+		return client.ReleaseInfo{}, refuse(nil, "%s: %s is not ENTITY@VERSION with an exact version, such as auth@1.7.3", p.place, version.Quote(p.text))
+	}
+	if p.id == product {
+		return client.ReleaseInfo{}, refuse(nil, "%v: a product cannot contain itself", p)
+	}
+	v, err := Find(ctx, c, p.id, p.version)
 	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Code == client.CodeEntityNotFound {
 		return v, refuse(client.ErrNotFound, "%v: %s", p, failed.Message)
 	} else if err != nil {
@@ -112,7 +144,7 @@ func (p pin) checkComplete(ctx context.Context, c *client.Client, stored string)
 	}
 	resp, err := c.Entity(ctx, p.id)
 	if errors.Is(err, client.ErrNotFound) || err == nil && resp.Entity.Scheme == "" { // a deleted entity does not tell its scheme
-		return fmt.Errorf("%v: the version is incomplete; write all three numbers", p)
+		return refuse(nil, "%v: the version is incomplete; write all three numbers", p)
 	}
 	return err
 }

@@ -40,6 +40,7 @@ func TestRead(t *testing.T) {
 		reverted string
 	}{
 		"comments and repeats": {"# pins\n\n  auth@v1.7.2 \n@shop/web@3.0.0\nauth@1.7.2", both, "[]"},
+		"trailing comments":    {"auth@1.7.2  # held back by @ana\r@shop/web@3.0.0#new", both, "[]"},
 		"mixed line endings":   {"auth@1.7.2\r\n@shop/web@3.0.0\n", both, "[]"},
 		"joined files":         {"\uFEFFauth@1.7.2\n\uFEFF@shop/web@3.0.0\n", both, "[]"},
 		"UTF-16LE":             {"\xFF\xFE" + strings.Join(strings.Split(text, ""), "\x00") + "\x00", both, "[]"},
@@ -73,6 +74,8 @@ func TestReadRefuses(t *testing.T) {
 		{"shop@4.0.0", "cannot contain itself", nil},
 		{"atuh@1.7.2", `pins:1: atuh@1.7.2: entity "atuh" does not exist`, client.ErrNotFound},
 		{"auth@1.7.9", "no such version", client.ErrNotFound},
+		{"auth@1.8.1\nold@1.4\nredis@7.0.0", "2 wrong lines:\n  pins:1: auth@1.8.1: the version is reserved, not released\n  pins:3: redis", client.ErrConflict},
+		{"redis@7.0.0\nauth", "pins has 2 wrong lines", nil},
 		{"build@42", "no such version", client.ErrNotFound},
 		{"auth@1.8.1", "is reserved, not released", client.ErrConflict},
 	} {

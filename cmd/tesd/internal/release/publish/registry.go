@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -122,12 +123,19 @@ func (reg *registry) Histories(ctx context.Context, s *plan.Facts) (map[string]p
 	if len(queries) > fewRequests {
 		queries = []string{""} // the whole ledger
 	}
+	latest := make(map[string]string) // for the ids that no entity has
 	for _, id := range queries {
 		for info, err := range reg.client.Releases(ctx, client.ReleasesOptions{EntityID: id, State: "all"}) {
 			if hasCode(err, client.CodeEntityNotFound) { // a new package
 				break
 			} else if err != nil {
 				return nil, err
+			}
+			if _, exists := s.Entities[info.EntityID]; !exists {
+				info, err = reg.underLatestID(ctx, info, latest)
+				if err != nil {
+					return nil, err
+				}
 			}
 			if scheme := schemes[info.EntityID]; scheme != nil { // the whole ledger also has other entities
 				a := history.AllocationOf(info, scheme)
@@ -136,6 +144,23 @@ func (reg *registry) Histories(ctx context.Context, s *plan.Facts) (map[string]p
 		}
 	}
 	return histories, nil
+}
+
+// underLatestID gives a version of a former id to the renamed entity. The version loses its reservation, because a run must not
+// continue or tag a release that was made under another name. latest caches the ids.
+func (reg *registry) underLatestID(ctx context.Context, info client.ReleaseInfo, latest map[string]string) (client.ReleaseInfo, error) {
+	if latest[info.EntityID] == "" {
+		_, err := reg.client.Entity(ctx, info.EntityID)
+		if err != nil && !hasCode(err, client.CodeEntityNotFound) {
+			return info, err
+		}
+		latest[info.EntityID] = cmp.Or(client.RenamedTo(err), info.EntityID)
+	}
+	if id := latest[info.EntityID]; id != info.EntityID {
+		info.EntityID = id
+		info.Reservation = 0
+	}
+	return info, nil
 }
 
 // reservations reads what [history.Reserved] and [history.Traced] ask for, by number.

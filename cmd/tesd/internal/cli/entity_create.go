@@ -1,0 +1,83 @@
+package cli
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/wire"
+)
+
+// Create returns the command that creates an entity from its arguments.
+func Create(a *App) *cobra.Command {
+	var e fsm.Entity
+	var labels []string
+	c := &cobra.Command{
+		Use:   "create ID VERSION [flags]",
+		Short: "Create an entity",
+		Long: `Creates an entity at VERSION, the last version that it has had. Fails with exit
+code 4 if the id exists. The registry is created if it does not exist.
+
+To set other fields or to change an entity, use "tesd put" or "tesd apply".`,
+		Example: `  tesd create billing 1.4.2 --label owner=payments
+  tesd create ios-build 41 --scheme counter --name "iOS build number"`,
+	}
+	r := a.RemoteWrite(c)
+	c.ValidArgsFunction = cobra.NoFileCompletions
+	c.Flags().StringVar(&e.Scheme, "scheme", "", "the version `scheme`: semver (the default), counter, numeric, pep440 or calver:FORMAT")
+	c.Flags().StringVar(&e.DisplayName, "name", "", "a human-readable `name` (default the id)")
+	c.Flags().StringVar(&e.ParentVersionID, "parent", "", "the `entity` whose bumps also bump this one")
+	completeFlag(c, "parent", r.CompleteEntity())
+	c.Flags().StringArrayVar(&labels, "label", nil, "a `label` as KEY=VALUE; repeat it for several")
+	return a.Command(c, func(ctx context.Context, args []string) (err error) {
+		e.ID, e.CurrentVersion = args[0], args[1]
+		e.SetDefaults(func(field string) bool { return field == "displayName" && e.DisplayName != "" })
+		e.Labels, err = r.parseLabels(labels)
+		if err != nil {
+			return err
+		}
+		if problems := e.Check(); problems != nil {
+			return Usagef("%s: %s", problems[0].Path, problems[0].Message)
+		}
+		report := fsm.ValidateEntity(&e)
+		if !report.Valid() {
+			return Usagef("%s", report.Errors[0].Message)
+		}
+		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.EntityWriteResponse, error) {
+			return c.Put(ctx, wire.Entity(&e), key, client.CreateOnly())
+		}, func(p *Page, resp *client.EntityWriteResponse) {
+			p.findings(*wire.Validation(report))
+			p.entityWrite(e.ID, resp)
+		})
+	})
+}
+
+// parseLabels reads the values of --label. It returns nil for none, because an older cluster refuses even an empty set.
+func (r *Remote) parseLabels(flags []string) (map[string]string, error) {
+	if len(flags) == 0 {
+		return nil, nil
+	}
+	labels := make(map[string]string)
+	for _, label := range flags {
+		key, value, ok := strings.Cut(label, "=")
+		if !ok {
+			return nil, Usagef("--label %q is not KEY=VALUE", label)
+		}
+		if _, repeated := labels[key]; repeated {
+			return nil, Usagef("--label has the key %q more than once", key)
+		}
+		r.warnOfJoinedLabels(label)
+		labels[key] = value
+	}
+	return labels, nil
+}
+
+// warnOfJoinedLabels warns of a value such as "a=1,b=2", which kubectl would read as two labels. Here a value may contain commas.
+func (r *Remote) warnOfJoinedLabels(label string) {
+	_, rest, _ := strings.Cut(label, ",")
+	if key, _, ok := strings.Cut(strings.TrimSpace(rest), "="); ok && fsm.CheckLabelKey(key) == nil {
+		r.Tell("tesd: warning: %q is one label whose value contains a comma. For several labels, repeat --label.\n", label)
+	}
+}

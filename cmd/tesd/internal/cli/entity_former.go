@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// latestID returns the id that an entity has now. If that cannot be found out, it returns id.
+func (r *Remote) latestID(ctx context.Context, c *client.Client, id string) string {
+	_, err := c.Entity(ctx, id, r.Freshness()...)
+	return cmp.Or(client.RenamedTo(err), id)
+}
+
+// indexOfEntity returns the position of an entity among the versions at a point, under whichever id it had then, or -1.
+func (r *Remote) indexOfEntity(ctx context.Context, c *client.Client, versions []client.EntityVersion, id string) int {
+	if i := slices.IndexFunc(versions, func(v client.EntityVersion) bool { return v.EntityID == id }); i >= 0 {
+		return i
+	}
+	resp, err := c.Entity(ctx, r.latestID(ctx, c, id), r.Freshness()...)
+	if err != nil {
+		return -1
+	}
+	return slices.IndexFunc(versions, func(v client.EntityVersion) bool {
+		return v.EntityID == resp.Entity.ID || slices.Contains(resp.FormerIDs, v.EntityID)
+	})
+}
+
+// joinRenames turns the removal of one id and the creation of another into one change, if they name the same entity.
+func (r *Remote) joinRenames(ctx context.Context, c *client.Client, changes []client.PinChange) []client.PinChange {
+	var created []client.EntityVersion
+	for _, change := range changes {
+		if change.OldVersion == nil {
+			created = append(created, client.EntityVersion{EntityID: change.EntityID})
+		}
+	}
+	removals := make(map[string]client.PinChange) // by the new id
+	joined := []client.PinChange{}
+	for _, change := range changes {
+		if change.NewVersion == nil && len(created) > 0 {
+			if i := r.indexOfEntity(ctx, c, created, change.EntityID); i >= 0 {
+				removals[created[i].EntityID] = change
+				created = slices.Delete(created, i, i+1)
+				continue
+			}
+		}
+		joined = append(joined, change)
+	}
+	for i, change := range joined {
+		if old, ok := removals[change.EntityID]; ok {
+			joined[i].OldEntityID, joined[i].OldVersion = old.EntityID, old.OldVersion
+		}
+	}
+	return joined
+}
+
+// warnIfBelowFormer warns if an entity is below a release of a former id. That happens if it got the field formerly only after it
+// was created. The write has already succeeded, so a failure to read is ignored.
+func (r *Remote) warnIfBelowFormer(ctx context.Context, c *client.Client, e client.Entity) {
+	scheme, err := version.ParseScheme(e.Scheme)
+	if err != nil || e.Formerly == nil {
+		return
+	}
+	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: e.ID, Range: "*", Limit: 1}) {
+		if err == nil && v.EntityID != e.ID && version.Adopt(scheme, v.Version).Compare(version.Adopt(scheme, e.CurrentVersion)) > 0 {
+			r.Tell("tesd: warning: %s stays at %s, although it released %s as %s. To continue from there, make its next release with --from %[3]s.\n",
+				e.ID, Printable(e.CurrentVersion), Printable(v.Version), v.EntityID)
+		}
+	}
+}

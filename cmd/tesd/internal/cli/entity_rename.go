@@ -1,0 +1,206 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/text/glob"
+)
+
+// Rename returns the command that gives an entity a new id.
+func Rename(a *App) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "rename OLD NEW [flags]",
+		Short: "Give an entity a new id",
+		Long: `Renames an entity in one transaction, and updates the entities that have it as
+their parent or depend on it. It keeps its versions, and searches and release
+notes follow it. No other entity can ever get the old id, but you can rename
+this one back. Fails with exit code 4 if NEW exists.
+
+The command needs the write permission for both ids and for the entities that it
+updates. It cannot change registry files, pipelines or tokens, and lists what is
+left to do. It is safe to repeat.`,
+		Example: `  tesd rename auth identity --dry-run
+  tesd rename auth identity`,
+	}
+	r := &renamer{Remote: a.Remote(c)}
+	c.Flags().BoolVar(&r.dryRun, "dry-run", false, "show what would change, and change nothing")
+	c.ValidArgsFunction = completeOne(r.CompleteEntity())
+	return a.Command(c, func(ctx context.Context, args []string) error {
+		r.oldID, r.newID = args[0], args[1]
+		if err := cmp.Or(fsm.CheckEntityID(r.oldID), fsm.CheckEntityID(r.newID)); err != nil {
+			return Usagef("%v", err)
+		}
+		if r.oldID == r.newID {
+			return Usagef("the new id is the same as the old one")
+		}
+		return r.run(ctx)
+	})
+}
+
+// A renamer is one run of "tesd rename".
+type renamer struct {
+	*Remote
+	oldID, newID string
+	dryRun       bool
+}
+
+func (r *renamer) run(ctx context.Context) error {
+	c, err := r.Client()
+	if err != nil {
+		return err
+	}
+	old, err := c.Entity(ctx, r.oldID)
+	if err != nil && client.RenamedTo(err) != r.newID {
+		return err
+	}
+	// The past of the new id can be told apart only before the rename.
+	var past client.ReleaseInfo
+	if err == nil && !slices.Contains(old.FormerIDs, r.newID) {
+		past, _ = r.findRelease(ctx, c, r.newID, "")
+	}
+	resp, err := r.apply(ctx, c)
+	if err != nil {
+		return withoutKeyAdvice("the rename", err)
+	}
+	if err := r.Print(r.Format, resp, func(p *Page) { r.print(p, resp) }); err != nil {
+		return err
+	}
+	if past.Version != "" {
+		r.Tell("tesd: warning: a deleted entity had the id %s, so its versions up to %s count as those of the renamed one. Check them with \"tesd versions\".\n",
+			r.newID, Printable(past.Version))
+	}
+	r.Tell("\nA rename changes only the registry. What is left to do:\n%s", Indented(r.remainingSteps(ctx, c, resp.RegistryID)))
+	return nil
+}
+
+// apply sends the rename. The request repeats the definitions of entities, so it is conditional on the revision at which they were
+// read. In a busy registry, that condition may never hold. So it is dropped once several reads in a row have given the same request.
+func (r *renamer) apply(ctx context.Context, c *client.Client) (*client.ApplyResponse, error) {
+	const conditionalAttempts = 3
+	var previous client.ApplyRequest
+	for attempt := 0; ; attempt++ {
+		registry, err := c.Registry(ctx, client.RegistryOptions{})
+		if err != nil {
+			return nil, err
+		}
+		if r.latestID(ctx, c, r.oldID) == r.newID {
+			return &client.ApplyResponse{Success: true, DryRun: r.dryRun, RegistryID: registry.RegistryID, Revision: registry.Revision}, nil
+		}
+		req, err := r.request(registry.Entities)
+		if err != nil {
+			return nil, err
+		}
+		if attempt >= conditionalAttempts && reflect.DeepEqual(req, previous) {
+			return c.Apply(ctx, req)
+		}
+		resp, err := c.Apply(ctx, req, client.IfMatch(registry.Revision))
+		if !HasCode(err, client.CodeRevisionMismatch) {
+			return resp, err
+		}
+		previous = req
+	}
+}
+
+// request returns the apply that replaces the old id wherever the entities have it.
+func (r *renamer) request(entities []client.Entity) (client.ApplyRequest, error) {
+	req := client.ApplyRequest{Delete: []string{r.oldID}, DryRun: r.dryRun}
+	for _, e := range entities {
+		if e.ID == r.newID {
+			return req, NewError(ExitConflict, fmt.Sprintf(
+				"entity %q already exists; if it is a copy of %s, delete %[2]s and give the copy \"formerly: %[2]s\"", r.newID, r.oldID))
+		}
+		if e.ID == r.oldID {
+			e.Formerly = &r.oldID
+			if e.DisplayName == r.oldID { // the default
+				e.DisplayName = r.newID
+			}
+		}
+		ids := []*string{&e.ID, &e.ParentVersionID}
+		for i := range e.DependsOn {
+			ids = append(ids, &e.DependsOn[i].ID)
+		}
+		changed := false
+		for _, id := range ids {
+			if *id == r.oldID {
+				*id = r.newID
+				changed = true
+			}
+		}
+		if changed {
+			e.CurrentVersion = "" // the cluster keeps it
+			req.Entities = append(req.Entities, e)
+		}
+	}
+	return req, nil
+}
+
+func (r *renamer) print(p *Page, resp *client.ApplyResponse) {
+	if len(resp.Created) == 0 {
+		p.Line("nothing was changed: %s is already called %s", r.oldID, r.newID)
+		return
+	}
+	rows := [][]string{{"rename", r.oldID + " → " + r.newID}}
+	for _, id := range resp.Updated {
+		rows = append(rows, []string{"update", id})
+	}
+	p.Table([]string{"CHANGE", "ENTITY"}, rows)
+	p.outcome(resp, r.oldID+" would be renamed")
+}
+
+// remainingSteps lists what still uses the old id.
+func (r *renamer) remainingSteps(ctx context.Context, c *client.Client, registry string) []string {
+	steps := []string{
+		fmt.Sprintf("in registry files, change the id to %s and add \"formerly: %s\"", r.newID, r.oldID),
+		fmt.Sprintf("in pipelines, replace %s with %s", r.oldID, r.newID),
+	}
+	if names, err := r.outdatedGrants(ctx, c, registry); err != nil { // only an administrator may list them
+		steps = append(steps, fmt.Sprintf("ask an administrator to replace the tokens and trusts that allow %s but not %s", r.oldID, r.newID))
+	} else if names != nil {
+		steps = append(steps, fmt.Sprintf("replace the tokens and trusts that allow %s but not %s: %s", r.oldID, r.newID, strings.Join(names, ", ")))
+	}
+	for v, err := range c.Reservations(ctx, client.ReservationOptions{EntityID: r.oldID}) {
+		if err == nil {
+			steps = append(steps, fmt.Sprintf("reservation %d is open: its job can finish, but cannot be rerun under the old id", v.Reservation))
+		}
+	}
+	return steps
+}
+
+// outdatedGrants returns the names of the tokens and trusts that have a permission for the old id, but not for the new one.
+func (r *renamer) outdatedGrants(ctx context.Context, c *client.Client, registry string) (names []string, _ error) {
+	tokens, err := c.Tokens(ctx)
+	if err != nil {
+		return nil, err
+	}
+	trusts, err := c.Trusts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	grants := tokens.Tokens
+	for _, trust := range trusts.Trusts {
+		grants = append(grants, client.Token{Name: trust.Name, Allow: trust.Allow, Registry: trust.Registry})
+	}
+	for _, g := range grants {
+		loses := func(verb fsm.Verb) bool { return allows(g, verb, r.oldID) && !allows(g, verb, r.newID) }
+		if glob.Match(cmp.Or(g.Registry, "*"), registry) && (loses(fsm.VerbBump) || loses(fsm.VerbWrite)) {
+			names = append(names, g.Name)
+		}
+	}
+	return names, nil
+}
+
+// allows reports whether a token has a permission for an entity.
+func allows(token client.Token, verb fsm.Verb, id string) bool {
+	return slices.ContainsFunc(token.Allow, func(text string) bool {
+		rule, _ := fsm.ParseRule(text)
+		return rule.Verb == fsm.VerbAdmin || rule.Verb == verb && glob.Match(cmp.Or(rule.Entities, "*"), id)
+	})
+}
