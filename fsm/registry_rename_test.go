@@ -49,7 +49,7 @@ func TestLinkedEntities(t *testing.T) {
 		d := seededDice(seed)
 		g := grow.New(t, fsm.New(), pick[uint64](d, 0, 8))
 		allocations := historycheck.Allocations{Waived: make(map[uint64]bool)}
-		history := []*fsm.Transaction{g.Do(defaultRegistry, "", fsm.Put{Entity: plainEntity("a")}).Transaction}
+		history := []*fsm.Transaction{g.Do(defaultRegistry, "", fsm.Put{Entity: plainEntity("a", "1.0.0")}).Transaction}
 		for step := range 150 {
 			before, _ := g.Machine.View().Registry(defaultRegistry)
 			tx := g.Try(fsm.Command{Registry: defaultRegistry, Op: d.linkingOp(g.Machine.View())}).Transaction
@@ -74,10 +74,6 @@ func TestLinkedEntities(t *testing.T) {
 	if linked < 5 {
 		t.Errorf("only %d ids were linked", linked)
 	}
-}
-
-func plainEntity(id string) fsm.Entity {
-	return fsm.Entity{ID: id, CurrentVersion: "1.0.0", Type: fsm.TypeComponent, UpdateStrategy: fsm.Independent}
 }
 
 // checkFamilies checks the invariants of families, and that pages of one version add up to the list of an entity.

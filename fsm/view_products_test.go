@@ -54,7 +54,7 @@ func newCatalog(t *testing.T, seed uint64) *catalog {
 	c := &catalog{Grower: grow.New(t, fsm.New(), pick[uint64](d, 0, 5)), dice: d}
 	for n := range c.ids {
 		c.ids[n] = []string{fmt.Sprint(n, "-0")}
-		c.add(n, fsm.Put{Entity: plainEntity(c.ids[n][0])})
+		c.add(n, fsm.Put{Entity: plainEntity(c.ids[n][0], "1.0.0")})
 	}
 	for range 90 {
 		c.step()
@@ -93,7 +93,7 @@ func (c *catalog) step() {
 	}
 	switch {
 	case d.rarely(12):
-		e := plainEntity(fmt.Sprint(n, "-", len(c.ids[n])))
+		e := plainEntity(fmt.Sprint(n, "-", len(c.ids[n])), "")
 		e.Formerly = &id
 		c.Do(grow.Registry, "", fsm.Apply{Entities: []fsm.Entity{e}, Delete: []string{id}})
 		c.ids[n] = append(c.ids[n], e.ID)

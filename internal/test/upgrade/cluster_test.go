@@ -43,6 +43,7 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 	restart(c.Nodes[0], b.current)
 	useCommands(t, c)
 	sharesTags(t, c)
+	checkProducts := storeContentsDuringUpgrade(t, c, b)
 	leader := c.Leader()
 	c.Kill(leader)
 	teams.round()
@@ -71,6 +72,7 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 	keepsPreReleases(t, c)
 	checkData()
 	checkOldClientReadsLevel6(t, c, b)
+	checkProducts()
 	c.Status()
 }
 

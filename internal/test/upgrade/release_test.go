@@ -24,6 +24,7 @@ type release struct {
 // releases returns the releases, newest first.
 func releases() []release {
 	return []release{
+		{"6e9705684eaf3beba4b77bafd78dbefa6a75f3ff", 8},
 		{"ee2aa0b3db1edf3ea8c5390b65d2779a244b6750", 8},
 		{"af54249827533e9c92f7a929924124289c9b3cf4", 8},
 		{"927ed27ad45a6b018243f48c62448041c3a00ff0", 7},

@@ -1,0 +1,42 @@
+package httpapi_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+func TestProductRoutes(t *testing.T) {
+	h := startEmpty(t, newFakeNode(0))
+	for _, step := range [][2]string{
+		{"migrate", `{"source": "test", "entities": [{"id": "suite", "currentVersion": "1.0.0"}, {"id": "shop", "currentVersion": "1.0.0"},
+			{"id": "auth", "currentVersion": "1.0.0", "labels": {"owner": "accounts"}, "formerly": "login"}]}`},
+		{"contents", `{"entityId": "suite", "version": "1.0.0", "ref": "c", "contents": [{"entityId": "shop", "version": "1.0.0"}]}`},
+		{"bump", `{"entityId": "shop", "scope": "minor", "ref": "c", "contents": [{"entityId": "auth", "version": "1.0.0"}]}`},
+		{"bump", `{"entityId": "suite", "scope": "minor", "ref": "c", "contents": [{"entityId": "shop", "version": "1.1.0"}]}`},
+	} {
+		if r := h.post("/version/"+step[0], step[1]); r.status != http.StatusOK {
+			t.Fatalf("%s: %s", step, r.body)
+		}
+	}
+	for path, want := range map[string]string{
+		"containing?component=auth@1.x":                `"path":[{"entityId":"shop","version":"1.1.0"},{"entityId":"auth","version":"1.0.0"}]`,
+		"containing?component=auth@2.x&entityId=suite": `"path":[{"entityId":"shop","version":"1.0.0"}],"doubt":"no-contents"`,
+		"containing":                              "INVALID_REQUEST",
+		"containing?component=auth@x.y.z":         "INVALID_REQUEST",
+		"containing?component=atuh@1.x":           "ENTITY_NOT_FOUND",
+		"compare?from=suite@1.0.0&to=suite@1.1.0": `"lacking":["shop@1.0.0"]}]`,
+		"compare?from=shop@1.0.0&to=shop@1.1.0":   `{"changes":[],"lacking":["shop@1.0.0"]}`,
+		"compare?from=shop@1.1.0&to=suite@1.1.0":  `"unrelated":true`,
+		"compare?from=shop@1.1.0&to=shop@9.0.0":   "REVISION_NOT_FOUND",
+		"compare?from=shop&to=shop@1.1.0":         "INVALID_REQUEST",
+		"entities/auth":                           `"formerIds":["login"]`,
+		"entities/login":                          `"renamedTo":"auth"`,
+		"registry?q=OWNER=acc":                    `"id":"auth"`,
+		"registry?label=owner&label=tier":         `"entities":[]`,
+	} {
+		if got := string(h.get("/version/" + path).body); !strings.Contains(got, want) {
+			t.Errorf("GET %s: got %s, want %s in it", path, got, want)
+		}
+	}
+}
