@@ -208,7 +208,6 @@ func TestRunbookDisaster(t *testing.T) {
 		d.resume()
 	})
 	t.Run("after a mistake", func(t *testing.T) {
-		testenv.SkipUnlessFull(t)
 		t.Parallel()
 		d := newDisaster(t)
 		d.follow()
@@ -220,6 +219,7 @@ func TestRunbookDisaster(t *testing.T) {
 		d.resume()
 	})
 	t.Run("with a journal", func(t *testing.T) {
+		testenv.SkipUnlessFull(t)
 		t.Parallel()
 		d := newDisaster(t)
 		d.shell("tesd journal tesd.journal --once")

@@ -1,6 +1,7 @@
 package e2e_test
 
 import (
+	"os/exec"
 	"testing"
 
 	"github.com/tesd/tesd/internal/test/e2e"
@@ -24,4 +25,19 @@ func TestPageWarnsOfTwoVoters(t *testing.T) {
 	p := newTab(t, browser, c.Nodes[0].URL)
 	p.click("nav", "Cluster")
 	p.want(".lead .warn", "One more failure stops writes, because the cluster has only two voters. Add a third voter.")
+}
+
+func TestPageShowsTheContinuousBackup(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)
+	follower := exec.Command(binary, "backup", "--follow", t.TempDir(), "--endpoints", c.Nodes[0].URL)
+	if err := follower.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer follower.Wait()
+	defer follower.Process.Kill()
+	p := newTab(t, browser, c.Nodes[0].URL)
+	p.click("nav", "Cluster")
+	p.wantPart(".backup", "The continuous backup is complete until")
 }

@@ -249,6 +249,30 @@ func TestChoiceOfNodes(t *testing.T) {
 	})
 }
 
+// TestLoadBalancer has a proxy behind which only every third request reaches a node that has the log.
+func TestLoadBalancer(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		check(s.stopFollower())
+		s.dir = t.TempDir()
+		requests := 0
+		s.setProxy(func(r *http.Request, w *httptest.ResponseRecorder) {
+			if strings.HasPrefix(r.URL.Path, "/cluster/") {
+				requests++
+			}
+			if requests%3 != 0 {
+				w.Code = http.StatusGone
+				w.Body = bytes.NewBufferString(`{"error":{"code":"REVISION_COMPACTED","message":"why"}}`)
+			}
+		})
+		s.follow()
+		s.bump(15)
+		pass(5 * time.Second)
+		if s.wantExact(); len(s.generations()) != 1 {
+			t.Errorf("got the generations %q, want one", s.generations())
+		}
+	})
+}
+
 func TestRefusedToken(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
 		before := time.Now().Add(-time.Second)

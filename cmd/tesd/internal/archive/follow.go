@@ -139,7 +139,7 @@ func (f *Follower) step(ctx context.Context) error {
 
 // continueCurrent stores the next page, or notes that the cluster has refused to send it.
 func (f *Follower) continueCurrent(ctx context.Context) error {
-	err := f.current.fetch(ctx, f.pages, f.current.end.completeUntil)
+	err := f.current.fetch(ctx, f.pages.Next, f.current.end.completeUntil)
 	refusal, _ := errors.AsType[*client.Error](err)
 	switch {
 	case err == nil:
@@ -156,9 +156,12 @@ func (f *Follower) continueCurrent(ctx context.Context) error {
 	return nil
 }
 
+// A pageSource works like [client.LogReader.Next].
+type pageSource func(ctx context.Context, from client.LogPosition, stored int64) (*client.LogPage, error)
+
 // fetch stores the next page. It reports a time to the node as stored, unless that is 0.
-func (w *writer) fetch(ctx context.Context, r *client.LogReader, stored int64) error {
-	page, err := r.Next(ctx, w.end.LogPosition, stored)
+func (w *writer) fetch(ctx context.Context, next pageSource, stored int64) error {
+	page, err := next(ctx, w.end.LogPosition, stored)
 	if err != nil {
 		return err
 	}

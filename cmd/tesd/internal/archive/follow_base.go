@@ -87,9 +87,27 @@ func (w *writer) fill(ctx context.Context, bases, pages *client.LogReader) error
 	w.err = w.readHead()
 	err = w.verifyBase()
 	for err == nil && w.end.completeUntil == 0 {
-		err = w.fetch(ctx, pages, 0)
+		err = w.fetch(ctx, persist(pages), 0)
 	}
 	return err
+}
+
+// persist repeats a failed request for a while. Otherwise one bad node behind a load balancer would waste every download.
+func persist(r *client.LogReader) pageSource {
+	return func(ctx context.Context, from client.LogPosition, stored int64) (*client.LogPage, error) {
+		began := time.Now()
+		for {
+			page, err := r.Next(ctx, from, stored)
+			if !isTransient(err) || time.Since(began) > 2*patience {
+				return page, err
+			}
+			select {
+			case <-time.After(pollEvery):
+			case <-ctx.Done():
+				return nil, err
+			}
+		}
+	}
 }
 
 // discardDownload ends the download, if there is one, and removes whatever was not adopted.
@@ -140,22 +158,22 @@ func (f *Follower) checkDownload(ctx context.Context) error {
 //  3. Both end at the same entry, or the cluster still continues the current log. Otherwise a rollback during step 2 could have
 //     replaced the entries that the two logs seem to share.
 func (f *Follower) overlap(ctx context.Context, next *writer) error {
-	old := f.current
+	old, pages := f.current, persist(f.pages)
 	if next.base.ClusterID != old.base.ClusterID {
 		return damaged("the endpoints belong to two clusters, %s and %s", old.base.ClusterID, next.base.ClusterID)
 	}
 	for old.end.Index < next.base.Index {
-		if err := old.fetch(ctx, f.pages, old.end.completeUntil); err != nil {
+		if err := old.fetch(ctx, pages, old.end.completeUntil); err != nil {
 			return err
 		}
 	}
 	for next.end.Index < old.end.Index {
-		if err := next.fetch(ctx, f.pages, 0); err != nil {
+		if err := next.fetch(ctx, pages, 0); err != nil {
 			return err
 		}
 	}
 	if next.end.LogPosition != old.end.LogPosition {
-		if _, err := f.pages.Next(ctx, old.end.LogPosition, 0); err != nil {
+		if _, err := pages(ctx, old.end.LogPosition, 0); err != nil {
 			return err
 		}
 	}
