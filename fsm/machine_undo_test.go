@@ -22,7 +22,7 @@ func systemEntry(m *fsm.Machine, ops ...fsm.Op) (uint64, fsm.Entry) {
 	return m.View().Index() + 1, entry
 }
 
-func plainEntity(id, version string) fsm.Entity {
+func entityAtVersion(id, version string) fsm.Entity {
 	return fsm.Entity{ID: id, Type: fsm.TypeComponent, UpdateStrategy: fsm.Independent, CurrentVersion: version}
 }
 
@@ -31,7 +31,7 @@ func minorOf(id string) fsm.Bump { return fsm.Bump{EntityID: id, Scope: fsm.Mino
 // machineWithApp returns a machine that has created app 1.0.0 in revision 1, and then run more commands.
 func machineWithApp(historyKeep uint64, ops ...fsm.Op) *fsm.Machine {
 	m := smallMachine(historyKeep, 0)
-	m.Apply(systemEntry(m, fsm.Upgrade{Level: fsm.MaxLevel}, fsm.Put{Entity: plainEntity("app", "1.0.0")}))
+	m.Apply(systemEntry(m, fsm.Upgrade{Level: fsm.MaxLevel}, fsm.Put{Entity: entityAtVersion("app", "1.0.0")}))
 	m.Apply(systemEntry(m, ops...))
 	return m
 }
@@ -64,7 +64,12 @@ func TestUndoKeepsVersionsTaken(t *testing.T) {
 	type ops = []fsm.Op
 	minor := minorOf("app")
 	reserve, commit, free := fsm.Reserve{Bump: minor}, fsm.Commit{Reservation: 2}, fsm.Abandon{Reservation: 2, Reuse: true}
-	create := func(id, version string) fsm.Op { return fsm.Apply{Entities: []fsm.Entity{plainEntity(id, version)}} }
+	create := func(id, version string) fsm.Op {
+		return fsm.Apply{Entities: []fsm.Entity{entityAtVersion(id, version)}}
+	}
+	renamed := entityAtVersion("web", "1.0.0")
+	renamed.Formerly = new("app")
+	rename := fsm.Apply{Entities: []fsm.Entity{renamed}, Delete: []string{"app"}}
 	for name, c := range map[string]struct {
 		kept, undone, then ops
 		want               string // the version or the refusal of the last command
@@ -76,6 +81,10 @@ func TestUndoKeepsVersionsTaken(t *testing.T) {
 		"a commit cannot be freed":    {ops{reserve}, ops{commit}, ops{free, minor}, "1.2.0"},
 		"an untouched reservation":    {ops{reserve}, ops{minor}, ops{free, minor}, "1.1.0"},
 		"a version of another job":    {ops{reserve}, ops{free, minor}, ops{commit}, string(fsm.CodeReservationEnded)},
+		"under the former id":         {nil, ops{rename, minorOf("web")}, ops{minor}, "1.2.0"},
+		"under the later id":          {nil, ops{minor, rename}, ops{create("web", "1.0.0"), minorOf("web")}, "1.2.0"},
+		"a rename can be repeated":    {nil, ops{rename, minorOf("web")}, ops{rename, minorOf("web")}, "1.2.0"},
+		"given away after a rename":   {ops{reserve}, ops{free, rename, minorOf("web")}, ops{commit}, string(fsm.CodeReservationEnded)},
 		"a later entity":              {nil, ops{create("lib", "2.0.0"), minorOf("lib")}, ops{create("lib", "2.0.0"), minorOf("lib")}, "2.2.0"},
 		"below its first version":     {nil, ops{create("lib", "2.0.0")}, ops{create("lib", "1.9.0")}, "VERSION_CONFLICT"},
 		"an entity that had returned": {ops{fsm.Delete{EntityID: "app"}}, ops{create("app", "2.0.0"), minor}, ops{create("app", "2.0.0"), minor}, "2.2.0"},

@@ -24,14 +24,16 @@ func (w *withholding) keepAllTaken() {
 	if last.ledger == nil { // it was deleted before it was seen with one
 		return
 	}
-	for _, s := range last.slots.Scan {
-		w.keepFirstVersion(s)
+	for id, s := range last.slots.Scan {
+		for _, member := range last.ledger.family(id) {
+			w.addDeleted(member, s)
+		}
 	}
 	for e := range last.ledger.entries("", "") {
 		w.keepTaken(e)
 	}
 	for _, v := range w.later.versions {
-		if e := last.ledger.find(last.slot(v.EntityID), v.Version); e.state == 0 { // freeing it may be the very mistake
+		if e := last.find(last.slot(v.EntityID), v.Version); e.state == 0 { // freeing it may be the very mistake
 			e.timestamp = last.stamp
 			w.keepTaken(e)
 		}
@@ -39,23 +41,15 @@ func (w *withholding) keepAllTaken() {
 	w.m.rehash(w.r)
 }
 
-// keepFirstVersion turns an entity that was created later into one that was deleted at its first version. The registry file
-// that created it can then be applied again, but the entity cannot start lower and be bumped to that version.
-func (w *withholding) keepFirstVersion(later *slot) {
-	id := later.def.ID
-	if w.r.live(id) != nil {
+// addDeleted turns an entity that was created later into one that was deleted at its first version. The registry file that created it
+// can then be applied again, but the entity cannot start lower and be bumped to that version. later is any slot of its family.
+func (w *withholding) addDeleted(id string, later *slot) {
+	if w.r.live(id) != nil || w.r.ledger.isRenamed(id) { // a family already has a slot, whose scheme must stay
 		return
 	}
-	old := w.r.slot(id)
-	var first ledgerEntry
-	for e := range w.later.last.ledger.entries(id+separator, "") { // highest first
-		_, err := later.scheme.Parse(e.text)
-		if e.initial && err == nil && (old == nil || w.r.ledger.find(old, e.text).state == 0) {
-			first = e
-		}
-	}
+	first := w.firstVersion(id, later)
 	var revs revisions.List
-	if old != nil {
+	if old := w.r.slot(id); old != nil {
 		if first.state == 0 {
 			return
 		}
@@ -63,7 +57,7 @@ func (w *withholding) keepFirstVersion(later *slot) {
 	}
 	e := bareEntity(id)
 	e.Scheme = later.def.Scheme
-	e.CurrentVersion = cmp.Or(first.text, later.version)
+	e.CurrentVersion = cmp.Or(first.text, w.versionBeforeRename(id, later))
 	s := newSlot(w.r.id, e, revs).deleted(w.r.id)
 	w.m.sum.Sub(w.r.set(s))
 	w.m.sum.Add(s.sum)
@@ -73,22 +67,66 @@ func (w *withholding) keepFirstVersion(later *slot) {
 	}
 }
 
-// keepTaken enters a later version as abandoned, unless the kept state has it. If anything happened to the version later, it may
-// have been published, so it is marked as recorded, which keeps Reuse from freeing it.
+// firstVersion returns the lowest version at which an id was created after the kept state, or an entry without a state.
+func (w *withholding) firstVersion(id string, later *slot) (first ledgerEntry) {
+	for e := range w.later.last.ledger.entries(id+separator, "") { // highest first
+		if _, err := later.scheme.Parse(e.text); e.initial && err == nil && w.r.findAll(id, e.text) == nil {
+			first = e
+		}
+	}
+	return first
+}
+
+// versionBeforeRename returns a version for an id that has no first version of its own, because it came from a rename. If possible,
+// that is the kept version of the entity, so that repeating the rename does not move the entity.
+func (w *withholding) versionBeforeRename(id string, later *slot) string {
+	for _, member := range w.later.last.ledger.family(id) {
+		if s := w.r.live(member); s != nil && s.def.Scheme == later.def.Scheme {
+			return s.version
+		}
+	}
+	return later.version
+}
+
+// keepTaken enters a later version as abandoned, under each id of its entity that lacks it. The kept state may not know that
+// those ids belong together.
 func (w *withholding) keepTaken(later ledgerEntry) {
-	s := w.r.slot(later.id)
-	e := w.r.ledger.find(s, later.text)
-	isUnchanged := e.state == later.state && e.revision == later.revision && e.upload == later.upload && e.recorded == later.recorded
-	switch {
-	case e.state == 0 || e.text != later.text: // two spellings can be different versions in the entity's next scheme
-		e = s.ledgerEntry(later.text)
-		e.state = VersionAbandoned
-		e.timestamp = later.timestamp
-		e.ref = later.ref
+	isNew := true
+	family := w.later.last.ledger.family(later.id)
+	for _, id := range family {
+		for _, e := range w.r.findAll(id, later.text) {
+			w.protect(e)
+			isNew = false
+		}
+	}
+	if isNew {
 		w.added++
-	case isUnchanged || e.initial:
+	}
+	for _, id := range family {
+		s := w.r.slot(w.r.latest(id))
+		// Equal versions with different spellings can be different versions in the entity's next scheme.
+		if e := w.r.ledger.find(s, later.text); w.r.findAll(id, later.text) == nil || e.text != later.text {
+			e = s.ledgerEntry(later.text)
+			e.state = VersionAbandoned
+			e.timestamp, e.ref = later.timestamp, later.ref
+			w.put(e)
+		}
+	}
+}
+
+// protect keeps Reuse from freeing a version of the kept state if anything happened to it later, because it may have been
+// published then.
+func (w *withholding) protect(e ledgerEntry) {
+	last := w.later.last
+	if e.revision == 0 || e.initial || last.slot(e.id) == nil { // no transaction can free it
 		return
-	case e.pending() && e.reservation != 0 && e.reservation != later.reservation:
+	}
+	later := last.ledger.find(last.slot(e.id), e.text)
+	isSame := e.state == later.state && e.revision == later.revision && e.upload == later.upload && e.recorded == later.recorded
+	if isSame && w.r.ledger.isKept(&e) == last.ledger.isKept(&later) {
+		return
+	}
+	if e.pending() && e.reservation != later.reservation {
 		w.contested[e.reservation] = true
 	}
 	e.recorded = true

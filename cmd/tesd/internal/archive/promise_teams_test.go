@@ -78,12 +78,13 @@ func (m *teams) anyEntity(r fsm.Registry) fsm.Entity {
 }
 
 func (m *teams) allocate(r fsm.Registry) fsm.Op {
-	id := m.anyEntity(r).ID
+	id, part := m.anyEntity(r).ID, m.anyEntity(r)
 	bump := pick(m.random, []fsm.Bump{
 		{EntityID: id, Scope: fsm.Patch, Ref: m.ref(), Once: m.chance(2)},
 		{EntityID: id, Scope: fsm.Minor, Cascade: true},
 		{EntityID: id, Scope: fsm.Prerelease, Preid: "rc"},
 		{EntityID: id, Scope: fsm.Patch, From: "1.0.x"},
+		{EntityID: id, Scope: fsm.Minor, Ref: m.ref(), Contents: &fsm.Contents{{EntityID: part.ID, Version: part.CurrentVersion}}},
 		{EntityID: "build", Scope: fsm.Next},
 	}...)
 	claim := &fsm.ReleaseClaim{
@@ -117,6 +118,10 @@ func (m *teams) amend(t *fsm.Transaction) fsm.Op {
 	return pick[fsm.Op](m.random,
 		fsm.Revert{Revision: t.Revision},
 		fsm.Revert{Revision: t.Revision, Reuse: true},
+		fsm.SetContents{
+			EntityID: c.EntityID, Version: c.NewVersion, Ref: m.ref(), Replace: true, Reason: "wrong pins",
+			Contents: fsm.Contents{{EntityID: "build", Version: "1"}},
+		},
 		fsm.Describe{Versions: []fsm.Described{{EntityID: c.EntityID, Version: c.NewVersion, Details: fsm.Details{Commit: m.ref(), Notes: "Fixed."}}}},
 	)
 }
@@ -125,7 +130,12 @@ func (m *teams) edit(r fsm.Registry) fsm.Op {
 	edited := m.anyEntity(r)
 	edited.Scheme = cmp.Or(pick(m.random, "", "semver", "pep440"), edited.Scheme)
 	edited.Description = fmt.Sprint("edit ", m.serial)
+	edited.Labels = map[string]string{"owner": fmt.Sprint("team-", m.serial)}
+	renamed := entity(pick(m.random, "auth", "identity", "login", "late"), "", "1.0.0")
+	renamed.Formerly = &r.Family(pick(m.random, "auth", "auth", "wheel"))[0]
 	return pick[fsm.Op](m.random,
+		fsm.Apply{Entities: []fsm.Entity{renamed}, Delete: []string{*renamed.Formerly}},
+		fsm.Put{Entity: renamed},
 		fsm.Put{Entity: edited},
 		fsm.Put{Entity: entity(pick(m.random, "wheel", "late"), "", fmt.Sprint(m.serial, ".0.0"))},
 		fsm.Delete{EntityID: pick(m.random, "wheel", "late", "docs")},

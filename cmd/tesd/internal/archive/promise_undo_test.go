@@ -25,6 +25,12 @@ func (d *disaster) checkUndo(r *archive.Replayed, truths []truth) {
 	restored := m.View()
 	d.checkEntities(restored, truths[0].view)
 	d.checkCredentials(restored, truths)
+	last := make(map[string]fsm.Registry)
+	for _, later := range truths {
+		for r := range later.view.Registries() {
+			last[r.ID()] = r
+		}
+	}
 	for _, later := range truths[1:] {
 		for _, result := range later.results {
 			t := result.Transaction
@@ -36,7 +42,9 @@ func (d *disaster) checkUndo(r *archive.Replayed, truths []truth) {
 			}
 			run(t.RegistryID, fsm.Freeze{})
 			for _, c := range t.Versions() {
-				d.askAgain(func(op fsm.Op) fsm.Result { return run(t.RegistryID, op) }, c.EntityID, c.NewVersion)
+				for _, id := range last[t.RegistryID].Family(c.EntityID) {
+					d.askAgain(func(op fsm.Op) fsm.Result { return run(t.RegistryID, op) }, id, c.NewVersion)
+				}
 			}
 		}
 	}
