@@ -18,7 +18,8 @@ import (
 // Each lost transaction becomes exactly one new one, and none becomes a reservation. So the number of a lost
 // reservation, which an old job may still hold, never names a reservation again.
 type Recovery struct {
-	Versions int // that the backup did not have
+	Versions int      // that the backup did not have
+	Dropped  []string // the contents and labels that the recovery knows of, but does not restore
 
 	m        *Machine
 	entities map[string]map[string]*lostEntity // by registry and id
@@ -29,11 +30,12 @@ type lostEntity struct {
 	definition *Entity // the last that was given, or nil; unless defined is set, the backup may have a newer one
 	defined    bool    // it was created or edited, and not deleted afterwards
 	created    bool
+	labelled   bool // a put has given it labels
 }
 
 // Recover starts a recovery. Call it after [Machine.Refound], and before the machine applies any log.
 func (m *Machine) Recover() *Recovery {
-	m.upgradeTo(recordsCanBeReverted)
+	m.upgradeTo(entitiesHaveFormerIDs)
 	return &Recovery{m: m, entities: make(map[string]map[string]*lostEntity)}
 }
 
@@ -70,6 +72,19 @@ type lostRequest struct {
 	Versions, Requests    []Recorded // of a record and of a batch
 	Uploads               []Upload
 	Claim                 struct{ Source Source }
+
+	ID                         string // of a put
+	Formerly, Labels, Contents json.RawMessage
+}
+
+// renames returns the former ids that a request states. A put has a single one, and an apply or a migrate has a list.
+func (r lostRequest) renames() (all []lostRename) {
+	single := lostRename{EntityID: r.ID}
+	if json.Unmarshal(r.Formerly, &single.FormerID) == nil {
+		return []lostRename{single}
+	}
+	_ = json.Unmarshal(r.Formerly, &all) // it is usually absent
+	return all
 }
 
 // origins returns the new versions of changes, each with its ref and its time.
@@ -94,6 +109,12 @@ func (rec *Recovery) Enter(t Transaction) {
 	var request lostRequest
 	_ = json.Unmarshal(t.Request, &request) // the versions do not depend on it
 	reason := fmt.Sprintf("from the journal: %v by %s", t.Kind, t.Actor)
+	if versions := t.Versions(); request.Contents != nil && len(versions) > 0 {
+		rec.drop("the contents of %s@%s in %s", versions[0].EntityID, versions[0].NewVersion, t.RegistryID)
+	}
+	if request.Labels != nil {
+		rec.entity(t.RegistryID, request.ID).labelled = true
+	}
 	revision := before.revision
 	switch {
 	case t.Kind == KindProgress: // refused unless the backup has the reservation, and so are the commit and the abandon
@@ -116,6 +137,10 @@ func (rec *Recovery) Enter(t Transaction) {
 	rec.m.rehash(r)
 }
 
+func (rec *Recovery) drop(format string, args ...any) {
+	rec.Dropped = append(rec.Dropped, fmt.Sprintf(format, args...))
+}
+
 // record commits a transaction that releases the same versions as t, and makes the same ones current. A [Record] could
 // not do that, because it makes the highest version current.
 func (rec *Recovery) record(r *registry, t *Transaction, request lostRequest, reason string) {
@@ -124,7 +149,7 @@ func (rec *Recovery) record(r *registry, t *Transaction, request lostRequest, re
 	case KindPut, KindApply, KindMigrate, KindDelete:
 		changes = rec.creations(r.id, t.Changes)
 		op, released = Apply{}, changes
-	case KindReserve, KindAbandon, KindJoin, KindProgress, KindDescribe:
+	case KindReserve, KindAbandon, KindJoin, KindProgress, KindDescribe, KindContents:
 		changes, released = nil, nil
 	case KindRevert:
 		released = changes
@@ -155,6 +180,9 @@ func (rec *Recovery) record(r *registry, t *Transaction, request lostRequest, re
 			c.Type = r.slot(c.EntityID).def.Type
 			plan.Changes = append(plan.Changes, c)
 		}
+	}
+	for _, lost := range request.renames() {
+		d.rename(lost)
 	}
 	d.commitPlan(plan.finish(r))
 	for _, v := range versions {
@@ -253,6 +281,10 @@ func (rec *Recovery) Finish() (undefined map[string][]string) {
 			switch e := rec.entities[registry][id]; {
 			case e.defined && e.definition != nil:
 				definitions = append(definitions, *e.definition)
+				old, _ := rec.m.registryOrEmpty(registry).Entity(id)
+				if e.definition.Labels == nil && (e.labelled || old.Labels != nil) { // release 0.6.0 wrote the journal
+					rec.drop("any new labels of %s in %s", id, registry)
+				}
 			case e.defined && e.created:
 				undefined[registry] = append(undefined[registry], id)
 			case e.created:

@@ -107,6 +107,10 @@ func (e *backupEdits) warn(restored fsm.View) {
 		e.Tell("tesd: warning: versions allocated after %s can be allocated again; before releases resume, skip them with %q or %q\n",
 			after, "tesd record --tags", "tesd record ENTITY VERSION")
 	}
+	if e.replayed != nil && len(e.replayed.Dropped) > 0 {
+		e.Tell("tesd: warning: the journal does not restore %s. Add them again with \"tesd record --contents\" or \"tesd apply\".\n",
+			Printable(strings.Join(e.replayed.Dropped, ", ")))
+	}
 	if len(e.frozen) > 0 {
 		e.Tell("tesd: warning: the backup has frozen registries, which \"tesd registry unfreeze -A\" also opens: %s\n", strings.Join(e.frozen, ", "))
 	}

@@ -233,8 +233,8 @@ func (f *Follower) readDefinitions(ctx context.Context) (map[string]fsm.Entity, 
 		if err != nil {
 			return nil, err
 		}
-		var definition fsm.Entity
-		text, _ := json.Marshal(e) // the two types have the same JSON
+		definition := fsm.Entity{Labels: map[string]string{}} // absent labels would keep those of the backup
+		text, _ := json.Marshal(e)                            // the two types have the same JSON
 		if err := json.Unmarshal(text, &definition); err != nil {
 			return nil, err
 		}

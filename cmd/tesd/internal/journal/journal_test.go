@@ -582,6 +582,34 @@ func TestEntityThatCameAndWent(t *testing.T) {
 
 // FuzzJournal checks that no file makes a restore panic or write a state that cannot be read. The hashes are repaired, so
 // that changes to a payload get past them.
+func TestRenamesLabelsAndContents(t *testing.T) {
+	rename := func(from, to string) fsm.Op {
+		e, docs := put(to, "", "1.0.0").(fsm.Put).Entity, put("docs", "", "1.0.0").(fsm.Put).Entity
+		e.Formerly, docs.ParentVersionID = &from, to
+		docs.Labels = map[string]string{"follows": to}
+		return fsm.Apply{Entities: []fsm.Entity{e, docs}, Delete: []string{from}}
+	}
+	s := newSite(t, "c1", 0)
+	s.run("shop", app, minor, rename("app", "web"))
+	backup := s.backup()
+	contents := fsm.Contents{{EntityID: "docs", Version: "1.0.0"}}
+	s.run("shop", rename("web", "site"), fsm.Bump{EntityID: "site", Scope: fsm.Minor}, rename("site", "app"),
+		fsm.Reserve{Bump: fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: "c1", Contents: &contents}},
+		fsm.SetContents{EntityID: "app", Version: "1.2.0", Ref: "c0", Contents: contents})
+
+	view := wantGaps(t, backup, s.catchUp())
+	wantVersions(t, view, "shop", "app", "1.3.0 abandoned, 1.2.0 released*, 1.1.0 released, 1.0.0 released")
+	shop, _ := view.Registry("shop")
+	if docs, _ := shop.Entity("docs"); shop.Len() != 2 || len(shop.Family("app")) != 3 || docs.ParentVersionID != "app" || docs.Labels["follows"] != "app" {
+		t.Errorf("got %d entities, the ids %q and %+v, want docs below app, which has two former ids", shop.Len(), shop.Family("app"), docs)
+	}
+	_, replayed, _ := restore(backup, bytes.ReplaceAll(s.lines(), []byte(`"labels":`), []byte(`"unknown":`)))
+	want := []string{"the contents of app@1.3.0 in shop", "the contents of app@1.2.0 in shop", "any new labels of docs in shop"}
+	if !slices.Equal(replayed.Dropped, want) {
+		t.Errorf("a journal without labels drops %q, want %q", replayed.Dropped, want)
+	}
+}
+
 func FuzzJournal(f *testing.F) {
 	s, backup := story(f)
 	s.run("shop", fsm.Commit{Reservation: 3}, put("build", "counter", "7"), fsm.Delete{EntityID: "app"})

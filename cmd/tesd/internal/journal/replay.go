@@ -22,6 +22,7 @@ type Replayed struct {
 	Versions      int       `json:"versions"`
 	Gaps          []string  `json:"gaps"`
 	Unverified    int       `json:"unverified,omitzero"` // receipts that were entered although their key is missing
+	Dropped       []string  `json:"dropped,omitzero"`    // see [fsm.Recovery.Dropped]
 }
 
 // A replayer enters the lines of a journal into the state of a backup.
@@ -170,5 +171,5 @@ func (r *replayer) finish() *Replayed {
 	if r.CompleteUntil.IsZero() {
 		gaps = append(gaps, "the journal had not yet caught up with the cluster")
 	}
-	return &Replayed{r.CompleteUntil, r.recovery.Versions, gaps, r.unverified}
+	return &Replayed{r.CompleteUntil, r.recovery.Versions, gaps, r.unverified, slices.Compact(r.recovery.Dropped)}
 }
