@@ -12,6 +12,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/text/glob"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // Rename returns the command that gives an entity a new id.
@@ -92,7 +93,10 @@ func (r *renamer) apply(ctx context.Context, c *client.Client) (*client.ApplyRes
 			return nil, err
 		}
 		if r.latestID(ctx, c, r.oldID) == r.newID {
-			return &client.ApplyResponse{Success: true, DryRun: r.dryRun, RegistryID: registry.RegistryID, Revision: registry.Revision}, nil
+			return &client.ApplyResponse{
+				Success: true, DryRun: r.dryRun, RegistryID: registry.RegistryID, Revision: registry.Revision,
+				Created: []string{}, Updated: []string{}, Deleted: []string{}, HSL: wire.SuccessColour,
+			}, nil
 		}
 		req, err := r.request(registry.Entities)
 		if err != nil {

@@ -1,6 +1,7 @@
 package contents
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,11 +38,15 @@ func Read(ctx context.Context, c *client.Client, product, path string, raw []byt
 	}
 	list = List{}
 	var wrong []*refusal
+	seen := map[string]string{latestID(ctx, c, product): product} // the id that the file uses for each entity
 	for _, p := range pins {
 		v, err := p.resolve(ctx, c, product)
 		earlier, repeated := list[p.id]
 		if err == nil && repeated && earlier != v.Version {
 			err = refuse(nil, "%v: an earlier line has version %s, and a product contains only one", p, earlier)
+		}
+		if err == nil {
+			err = p.checkRenamed(latestID(ctx, c, p.id), seen)
 		}
 		if refused, ok := errors.AsType[*refusal](err); ok {
 			wrong = append(wrong, refused)
@@ -132,6 +137,21 @@ func (p pin) resolve(ctx context.Context, c *client.Client, product string) (cli
 		return v, refuse(client.ErrConflict, "%v: the version is %s, not released", p, v.State)
 	}
 	return v, nil
+}
+
+// latestID returns the id that an entity has now. If the call fails, it returns id, and leaves the check to the cluster.
+func latestID(ctx context.Context, c *client.Client, id string) string {
+	_, err := c.Entity(ctx, id)
+	return cmp.Or(client.RenamedTo(err), id)
+}
+
+// checkRenamed refuses a pin whose entity was seen under another id, and otherwise adds it to seen.
+func (p pin) checkRenamed(latest string, seen map[string]string) error {
+	if other := seen[latest]; other != "" && other != p.id {
+		return refuse(nil, "%v: %s and %s are two ids of one renamed entity, which can appear only once", p, other, p.id)
+	}
+	seen[latest] = p.id
+	return nil
 }
 
 // checkComplete refuses a semantic version such as 1.8, unless the registry spells it so. The cluster reads it as 1.8.0, but
