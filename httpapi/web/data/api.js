@@ -4,11 +4,13 @@
 export class APIError extends Error {
   /**
    * @param {{code: string, message: string, outcome: string, details?: {path: string, message: string}[],
-   *   validation?: {errors: {code: string, message: string}[]}}} error
+   *   context?: {renamedTo?: string}, validation?: {errors: {code: string, message: string}[]}}} error
    */
   constructor(error) {
     super(sentence(error.message.replace(/^\?\w+: /, ''))) // the names of query parameters mean nothing on the page
     this.code = error.code
+    /** The entity's current id, if the request named a former one. */
+    this.renamedTo = error.context?.renamedTo
     /** Whether the same request would fail again. */
     this.rejected = error.outcome === 'rejected'
     /** What is wrong with an entity. Each finding is about a field of the request, or else has the code of a validation. */

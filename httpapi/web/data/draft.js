@@ -5,13 +5,13 @@ import { api, APIError, newKey } from './api.js'
 /**
  * What the form edits: an entity with "" for what it lacks. Only a new one has currentVersion. Fields that the form does
  * not know, such as files, pass through.
- * @typedef {Required<Omit<import('./entities.js').Entity, 'currentVersion'>> & {currentVersion?: string} & Record<string, any>} Fields
+ * @typedef {Required<Omit<import('./entities.js').Entity, 'currentVersion' | 'formerly'>> & {currentVersion?: string} & Record<string, any>} Fields
  */
 
 /** @type {Fields} */
 const blank = {
   id: '', displayName: '', description: '', type: 'component', scheme: '', displayInUi: true,
-  parentVersionId: '', updateStrategy: 'linked-to-parent', dependsOn: [], group: '',
+  parentVersionId: '', updateStrategy: 'linked-to-parent', dependsOn: [], group: '', labels: {},
 }
 
 const maxTries = 10 // of one write, while other entities keep changing
@@ -26,9 +26,12 @@ function fieldsOf(entity) {
   return fields
 }
 
-/** Returns the body of a put. @param {Fields} fields */
-const requestOf = (fields) => ({
+/** Returns the body of a put. @param {Draft} draft */
+const requestOf = ({ fields, changes }) => ({
   ...fields,
+  formerly: undefined, // an omitted one stays as it is
+  // An empty object removes all labels. It is sent only for that purpose, because an older node rejects the field.
+  labels: changes.labels ?? (same(fields.labels, {}) ? undefined : fields.labels),
   displayName: fields.displayName || fields.id,
   scheme: fields.scheme || 'semver', // an omitted scheme would stay as it is
   parentVersionId: fields.parentVersionId || undefined,
@@ -98,7 +101,7 @@ export class Draft {
   }
 
   async save() {
-    const body = requestOf(this.fields)
+    const body = requestOf(this)
     if (this.isNew) await this.#send('PUT', body, { 'If-None-Match': '*' })
     else await this.#sendIfUnchanged('PUT', body)
     this.discard()
@@ -144,7 +147,7 @@ export class Draft {
   async #catchUp() {
     const old = this.base
     const current = await this.#read(old.id).catch((error) => {
-      if (error.code !== 'ENTITY_NOT_FOUND') throw error
+      if (error.code !== 'ENTITY_NOT_FOUND' || error.renamedTo) throw error
       return { revision: 0 }
     })
     Object.assign(this, current)

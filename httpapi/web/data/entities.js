@@ -2,7 +2,8 @@
 
 /**
  * @typedef {{id: string, type: string, displayName: string, currentVersion: string, description?: string, displayInUi: boolean,
- *   scheme?: string, group?: string, parentVersionId?: string, updateStrategy: string, dependsOn?: {id: string, from: string}[]}} Entity
+ *   scheme?: string, group?: string, parentVersionId?: string, updateStrategy: string, dependsOn?: {id: string, from: string}[],
+ *   labels?: Record<string, string>, formerly?: string}} Entity
  * @typedef {{entityId: string, displayName: string, oldVersion: string | null, newVersion: string | null, cause?: string}} Change
  * @typedef {{revision: number, kind: string, timestamp: number, actor: string, reason?: string, changes: Change[]}} Update
  */
@@ -20,6 +21,12 @@ export const types = {
   global: 'Global', component: 'Components', 'api-scope': 'APIs', 'cli-tool': 'Command-line tools', documentation: 'Documents',
 }
 
+/** Returns labels in the form KEY=VALUE. @param {Entity['labels']} labels */
+export const labelTexts = (labels = {}) => Object.entries(labels).map(([key, value]) => `${key}=${value}`)
+
+/** @param {Entity} e */
+const searchText = (e) => [e.displayName, e.id, e.formerly, ...labelTexts(e.labels)].join(' ').toLowerCase()
+
 /** @param {Iterable<Entity>} entities @returns {Index} */
 export function buildIndex(entities) {
   const list = [...entities].sort((a, b) => (a.id < b.id ? -1 : 1))
@@ -36,5 +43,5 @@ export function buildIndex(entities) {
     for (const on of dependsOn) if (on.id !== parentVersionId) add(on.id, id)
   }
   const groups = Map.groupBy(list.filter((e) => e.group), (e) => e.group)
-  return { list, names: list.map((e) => `${e.displayName} ${e.id}`.toLowerCase()), dependents, groups }
+  return { list, names: list.map(searchText), dependents, groups }
 }

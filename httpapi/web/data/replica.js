@@ -145,7 +145,7 @@ export class Replica {
     this.lastChanges.apply(transaction)
     if (edited.length > 50) this.complete = false
     else for (const id of edited) await this.#read(id, signal)
-    if (transaction.kind === 'describe') this.described = transaction.revision
+    if (['describe', 'contents'].includes(transaction.kind)) this.described = transaction.revision
     this.revision = transaction.revision
     if (this.revision >= this.#observed.revision) this.currentAt = Math.max(this.currentAt, this.#observed.at)
     this.#onChange()

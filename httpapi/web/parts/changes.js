@@ -35,7 +35,7 @@ export function versionsOf({ kind = 'bump', changes, allocated, reserved }, requ
   const pending = ['reserve', 'join', 'progress', 'abandon'].includes(kind)
   return all.map((c) => {
     const row = { ...c, cause: c.cause ?? implied(c.entityId) }
-    if (pending || current.has(`${c.entityId} ${c.newVersion}`)) return row
+    if (pending || kind === 'contents' || current.has(`${c.entityId} ${c.newVersion}`)) return row
     if (kind === 'record') return { ...row, note: 'recorded', oldVersion: null } // a record has no base version
     return { ...row, note: 'not current' }
   })

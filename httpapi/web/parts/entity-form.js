@@ -3,6 +3,7 @@
 import { types } from '../data/entities.js'
 import { store } from '../data/store.js'
 import { el, patch } from './dom.js'
+import { LabelRows } from './label-rows.js'
 
 /** @typedef {import('../data/draft.js').Fields} Fields */
 
@@ -10,7 +11,7 @@ import { el, patch } from './dom.js'
 export const labels = {
   id: 'Id', currentVersion: 'Current version', displayName: 'Name', description: 'Description', scheme: 'Scheme', type: 'Type',
   displayInUi: 'Show it in the list of entities', parentVersionId: 'Parent', updateStrategy: 'Moves with its parent',
-  dependsOn: 'Depends on', group: 'Group',
+  dependsOn: 'Depends on', group: 'Group', labels: 'Labels',
 }
 
 const schemes = ['semver', 'counter', 'numeric', 'pep440', 'calver:YYYY.MM.MICRO']
@@ -43,9 +44,10 @@ export class EntityForm extends HTMLElement {
   #linkedLabel = el('label', { class: 'check' }, this.#linked, labels.updateStrategy)
   #dependencies = el('ul', { class: 'dependencies', oninput: () => this.#changeDependencies() })
   #add = el('button', { type: 'button', class: 'more', onclick: () => this.#addDependency('', 'patch').focus() }, 'Add a dependency')
+  #labelRows = new LabelRows((edited) => this.#onChange({ labels: edited }))
   #ids = el('datalist', { id: 'ids' })
   #onlyNew = el('div', { class: 'form' },
-    this.#field('id', 'Commands name the entity by its id, such as shop or shop/api. It cannot be changed later.'),
+    this.#field('id', 'Commands name the entity by its id, such as shop or shop/api. To change it later, use tesd rename.'),
     this.#field('currentVersion', 'The last version that you have used, or 0.0.0. The entity can never go below it.'))
 
   /** @param {(fields: Partial<Fields>) => void} onChange gets the fields that the user has edited */
@@ -54,11 +56,14 @@ export class EntityForm extends HTMLElement {
     this.#onChange = onChange
     this.append(
       el('div', { class: 'form' }, this.#onlyNew, this.#field('displayName'), this.#field('description'),
+        el('div', { class: 'field', role: 'group', 'aria-label': labels.labels }, labels.labels, this.#labelRows,
+          el('small', {}, 'Facts such as its owner or the URL of its runbook. Keys are in lower case.')),
         this.#field('scheme', 'What its versions look like: semver, counter, numeric, pep440 or calver:FORMAT.'),
         this.#field('type', 'It groups the list of entities, and has no effect on versions. Use global for a whole product.'),
         el('label', { class: 'check' }, this.#listed, labels.displayInUi)),
       el('div', { class: 'form links-to' }, el('h3', {}, 'What moves this entity'),
-        this.#field('parentVersionId', 'The product that it is a part of. It gets the same bump as its parent: a minor for a minor.'), this.#linkedLabel,
+        this.#field('parentVersionId', 'It gets the same bump as its parent: a minor for a minor. This does not add it to the contents of a product.'),
+        this.#linkedLabel,
         el('div', { class: 'field', role: 'group', 'aria-label': labels.dependsOn }, labels.dependsOn, this.#dependencies, this.#add,
           el('small', {}, 'What it uses, such as a library. It gets only a patch when one of them is bumped, even by a major.')),
         this.#field('group', 'Entities with the same group share one version.')),
@@ -74,6 +79,7 @@ export class EntityForm extends HTMLElement {
     this.#listed.checked = fields.displayInUi
     this.#linked.checked = fields.updateStrategy === 'linked-to-parent'
     this.#linkedLabel.hidden = !fields.parentVersionId
+    this.#labelRows.fill(fields.labels)
     this.#dependencies.replaceChildren()
     for (const { id, from } of fields.dependsOn) this.#addDependency(id, from)
   }

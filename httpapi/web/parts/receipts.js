@@ -28,13 +28,15 @@ import { statusOf } from './progress.js'
 const titles = {
   bump: 'Bump', batch: 'Batch', revert: 'Revert', reserve: 'Reservation', commit: 'Release', abandon: 'Abandoned release',
   record: 'Recorded', migrate: 'Import', apply: 'Apply', put: 'Edit', delete: 'Deletion',
-  join: 'Continued release', progress: 'Progress', describe: 'Details',
+  join: 'Continued release', progress: 'Progress', describe: 'Details', contents: 'Contents',
 }
 
 /** @param {Transaction} t */
 export function titleOf({ kind, request, changes, allocated, status = '' }) {
   const failed = request.failure || ['failed', 'superseded', 'overtaken'].includes(status)
   if (kind === 'abandon' && failed) return 'Failed release'
+  if (kind === 'contents' && request.replace) return 'Corrected contents'
+  if (kind === 'apply' && request.formerly && request.delete) return 'Rename'
   if (kind === 'put' && !changes[0]?.oldVersion) return 'Creation'
   const hotfix = (kind === 'bump' || kind === 'commit') && allocated && changes.length === 0 && parts(request).some((part) => part.from)
   return hotfix ? 'Hotfix' : titles[kind] ?? kind

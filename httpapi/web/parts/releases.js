@@ -1,6 +1,7 @@
 // Tables of versions from the ledger.
 
 import { api } from '../data/api.js'
+import { pointOf } from '../data/products.js'
 import { store } from '../data/store.js'
 import { becauseOf } from './changes.js'
 import { columns, el, entityLink, href, refLink, tag, utc } from './dom.js'
@@ -13,11 +14,11 @@ import { commitLink } from './source.js'
  *   url?: string, notes?: string, packages?: {ecosystem: string, name: string}[], requires?: import('./dependencies.js').Requirement[]}} Release
  */
 
-/** Returns the view that says most about a version: its details, or else its transaction. @param {Release} r */
-export function versionHref({ registryId: registry = api.registry, entityId, version, commit, revision }) {
-  if (commit) return href('version', { registry, entity: entityId, version })
-  return revision > 0 && href('transaction', { registry, revision })
-}
+/** Returns the URL of a version's page. @param {{registryId?: string, entityId: string, version: string}} r */
+export const versionHref = ({ registryId: registry = api.registry, entityId, version }) => href('version', { registry, entity: entityId, version })
+
+/** Returns a link to a version, with the name of its entity. @param {import('../data/products.js').Pin} pin */
+export const pinLink = (pin) => el('a', { class: 'link', href: versionHref(pin) }, el('bdi', {}, store.name(pin.entityId)), ` ${pin.version}`)
 
 /** Sums a version up by its first note, or else by its reason and its cause in the open registry. @param {Release} r */
 export function summaryOf({ notes, reason, cause }) {
@@ -27,19 +28,22 @@ export function summaryOf({ notes, reason, cause }) {
 
 export const releaseColumns = ['Version', 'Date (UTC)', 'Ref', 'Reason', 'Links']
 
-/** Returns the cells for releaseColumns. @param {Release} r @param {Release} [previous] the release to compare it with */
-export function releaseCells(r, previous) {
+/**
+ * Returns the cells for releaseColumns.
+ * @param {Release} r @param {Release} [previous] the release to compare it with @param {string} [id] under which it is listed
+ */
+export function releaseCells(r, previous, id = r.entityId) {
   const released = r.state === 'released'
-  const point = `${r.entityId}@${r.version}`
+  const point = pointOf(r)
   const time = r.releaseTimestamp && utc(r.releaseTimestamp)
   return [
-    el('td', { class: 'version' }, el('a', { href: versionHref(r), class: Boolean(r.commit) && 'link' }, r.version),
-      tag(!released && r.state)),
+    el('td', { class: 'version' }, el('a', { href: versionHref(r), class: 'link' }, r.version),
+      tag(!released && r.state), r.entityId !== id && el('small', {}, `as ${r.entityId}`)),
     el('td', { class: 'date', title: time }, time?.slice(0, 10)),
     el('td', { class: 'ref' }, commitLink(r) || refLink(r.ref)),
     el('td', { class: 'reason' }, summaryOf(r)),
     el('td', { class: 'links' }, released && [
-      previous && el('a', { href: href('compare', { from: `${r.entityId}@${previous.version}`, to: point }),
+      previous && el('a', { href: href('compare', { from: pointOf(previous), to: point }),
         title: `What changed since ${previous.version}` }, 'Compare'), ' ',
       el('a', { href: href('at', { point }), title: `The registry when ${r.version} was released` }, 'Snapshot')]),
   ]

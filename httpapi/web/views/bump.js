@@ -1,6 +1,7 @@
 // The bump form.
 
 import { api } from '../data/api.js'
+import { hasContents, releaseAt } from '../data/products.js'
 import { hasLines, lineOf, scopesOf } from '../data/schemes.js'
 import { store } from '../data/store.js'
 import { el, field, patch } from '../parts/dom.js'
@@ -10,7 +11,7 @@ import { View } from '../parts/view.js'
 
 /** @typedef {import('../data/entities.js').Entity} Entity */
 
-/** @typedef {{id: string, lines: string[], owner?: import('../parts/source.js').Owner}} Data about the chosen entity */
+/** @typedef {{id: string, lines: string[], isProduct: boolean, owner?: import('../parts/source.js').Owner}} Data about the chosen entity */
 
 /** @extends {View<Data>} */
 export class Bump extends View {
@@ -26,6 +27,8 @@ export class Bump extends View {
   #reason = el('input', { id: 'reason', maxlength: 1000, placeholder: 'Optional', oninput: () => this.render() })
   #ref = el('input', { id: 'ref', maxlength: 256, placeholder: 'Optional: a commit or digest', oninput: () => this.render() })
   #hint = el('p', { class: 'hint' })
+  #productNotice = el('p', { class: 'notice warn', hidden: true },
+    'The current version has contents, but a version from this form has none. To include them, use ', el('code', {}, 'tesd bump --contents'), '.')
   #preview = new Preview('Bump')
 
   constructor() {
@@ -37,7 +40,7 @@ export class Bump extends View {
         field('Entity', this.input('entity', { list: 'entities', placeholder: 'Name or id' }), this.#entities, this.#about),
         el('div', { class: 'field' }, 'Scope', this.#scopes), this.#version, this.#preid, this.#from,
         field('Reason', this.#reason), field('Ref', this.#ref)),
-      el('section', { 'aria-label': 'Preview' }, this.#hint, this.#preview))
+      el('section', { 'aria-label': 'Preview' }, this.#productNotice, this.#hint, this.#preview))
     this.#preview.addEventListener('done', () => {
       this.#reason.value = this.#ref.value = ''
       this.render()
@@ -50,7 +53,8 @@ export class Bump extends View {
     /** @type {[{releases: {version: string}[]}, Data['owner']]} */
     const [{ releases }, owner] = await Promise.all([
       hasLines(entity) ? api.get('releases', { entityId: entity.id, limit: 200 }) : { releases: [] }, ownerOf(entity.id)])
-    return { id: entity.id, lines: [...new Set(releases.map((r) => lineOf(r.version, entity)))].slice(1), owner }
+    const isProduct = hasContents(await releaseAt(`${entity.id}@${entity.currentVersion}`))
+    return { id: entity.id, isProduct, lines: [...new Set(releases.map((r) => lineOf(r.version, entity)))].slice(1), owner }
   }
 
   /** Returns the entity with the typed id, or else those with that name. */
@@ -85,6 +89,7 @@ export class Bump extends View {
     const owner = this.data?.id === entity?.id && this.data?.owner
     const missing = owner ? ownerText(owner) : this.#missing(matches, scope)
     patch(this.#hint, missing)
+    this.#productNotice.hidden = Boolean(missing) || !this.data?.isProduct
     this.#preview.show(entity && !missing ? this.#write(entity, scope) : undefined)
   }
 

@@ -2,6 +2,7 @@
 
 import { APIError } from '../data/api.js'
 import { BadID, Conflict, Draft } from '../data/draft.js'
+import { labelTexts } from '../data/entities.js'
 import { store } from '../data/store.js'
 import { confirmRemoval } from '../parts/confirm.js'
 import { el, href, patch } from '../parts/dom.js'
@@ -105,7 +106,7 @@ export default class Edit extends View {
         this.render()
       }
     }
-    const effect = 'Its history stays, and its versions stay allocated. The id can be created again only at a higher version.'
+    const effect = 'Its history stays, and its versions stay allocated and in the contents of products. The id can be created again only at a higher version.'
     confirmRemoval(this, { verb: 'Delete', subject: draft.base.id, effect, act })
   }
 
@@ -114,7 +115,7 @@ export default class Edit extends View {
     if (!(error instanceof Conflict)) {
       const others = []
       for (const { about, text } of findingsOf(error)) {
-        if (!this.#fields.showError(fieldOfCode[about] ?? about, text)) others.push(el('p', { class: 'bad' }, text))
+        if (!this.#fields.showError(fieldOfCode[about] ?? about, text)) others.push(el('p', { class: 'bad' }, about.startsWith('labels') && `${about}: `, text))
       }
       return patch(this.#problem, others)
     }
@@ -139,10 +140,17 @@ function leaveFor(entity) {
   location.replace(entity ? href('entity', { entity }) : href('registry', { registry: store.registryId }))
 }
 
+/** @param {import('../data/draft.js').Fields} fields @param {string} name */
+function valueText(fields, name) {
+  if (name === 'dependsOn') return fields.dependsOn.map(({ id, from }) => `${id} (${from})`).join(', ')
+  if (name === 'labels') return labelTexts(fields.labels).join(', ')
+  return String(fields[name])
+}
+
 /** Says what somebody else has done to a field, and what saving would do to that. @param {Draft} draft @param {string} name */
 function theirChange({ base, changes }, name) {
   const label = el('strong', {}, labels[name] ?? name)
   if (!(name in changes)) return [label, ' has changed. Saving keeps that change.']
-  const value = name === 'dependsOn' ? base.dependsOn.map(({ id, from }) => `${id} (${from})`).join(', ') : String(base[name])
+  const value = valueText(base, name)
   return [label, ' is now ', value ? el('q', {}, el('bdi', {}, value)) : 'empty', '. Saving replaces that with yours.']
 }

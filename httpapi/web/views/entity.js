@@ -1,10 +1,11 @@
 // One entity: its versions by release line, and its neighbors in the dependency graph.
 
 import { api, APIError } from '../data/api.js'
+import { identify } from '../data/renames.js'
 import { hasLines, lineOf } from '../data/schemes.js'
 import { store } from '../data/store.js'
 import { dependentBox, dependentsOf, isBehind, requirementBox, requirementsOf } from '../parts/dependencies.js'
-import { columns, el, entityLink, href, patch, tag } from '../parts/dom.js'
+import { columns, el, entityLink, externalLink, href, patch, tag } from '../parts/dom.js'
 import { releaseCells, releaseColumns } from '../parts/releases.js'
 import { ownerOf, ownerText } from '../parts/source.js'
 import { View } from '../parts/view.js'
@@ -18,7 +19,7 @@ const recentVersions = 20 // whose details name the packages to look up
 /**
  * @typedef {{releases: Release[], next?: string, below: Release[]}} Versions below starts the next page
  * @typedef {{requirements: import('../parts/dependencies.js').Dependent[], dependents: import('../parts/dependencies.js').Dependent[]}} Packages
- * @typedef {Versions & Packages & {owner?: import('../parts/source.js').Owner}} Data
+ * @typedef {Versions & Packages & {identity: import('../data/renames.js').Identity, owner?: import('../parts/source.js').Owner}} Data
  */
 
 /** @extends {View<Data>} */
@@ -41,12 +42,16 @@ export class EntityView extends View {
 
   async load() {
     const entityId = this.query.entity ?? ''
-    const [versions, packages, owner] = await Promise.all([this.#loadVersions(), this.#loadPackages(entityId), ownerOf(entityId)])
-    return { ...versions, ...packages, owner }
+    const identity = await identify(entityId)
+    const [versions, packages, owner] = await Promise.all([this.#loadVersions(), this.#loadPackages(identity), ownerOf(entityId)])
+    return { ...versions, ...packages, identity, owner }
   }
 
-  /** Loads the requirements and the dependents that the manifests declare. @param {string} entityId @returns {Promise<Packages>} */
-  async #loadPackages(entityId) {
+  /**
+   * Loads the requirements and the dependents that manifests and contents declare.
+   * @param {Data['identity']} identity @returns {Promise<Packages>}
+   */
+  async #loadPackages({ id: entityId, formerIds }) {
     /** @type {[{registryId: string}, {releases: Release[]}]} */
     const [{ registryId }, { releases }] = await Promise.all([
       api.get('registry', { limit: 1 }), api.get('releases', { entityId, limit: recentVersions, details: true })])
@@ -54,7 +59,7 @@ export class EntityView extends View {
     const required = releases.flatMap((r) => r.requires ?? []).map((p) => p.name)
     const provided = releases.flatMap((r) => r.packages ?? []).map((p) => p.name)
     const [requirements, dependents] = await Promise.all([
-      requirementsOf(registryId, entityId, required), dependentsOf(registryId, entityId, provided)])
+      requirementsOf(registryId, entityId, required), dependentsOf(registryId, entityId, [...provided, ...formerIds])])
     return { requirements, dependents }
   }
 
@@ -75,7 +80,9 @@ export class EntityView extends View {
   render() {
     const id = this.query.entity ?? ''
     const entity = store.entities.get(id)
-    const owner = this.data?.owner
+    const { owner, identity } = this.data ?? {}
+    const renamedTo = identity?.id !== id && identity?.id
+    const formerly = !renamedTo && identity?.formerIds.join(', ')
     patch(this.#head,
       el('div', { class: 'title' }, el('h2', {}, store.name(id)), el('span', { class: 'current' }, entity?.currentVersion),
         el('div', { class: 'actions' }, // the ids keep the focus on a link while others appear
@@ -85,8 +92,12 @@ export class EntityView extends View {
           entity && el('a', { id: 'moves', class: 'button', href: href('graph', { entity: id }) }, 'What moves with it'),
           el('a', { class: 'button', href: href('history', { entity: id }) }, 'History'))),
       el('p', { class: 'summary quiet' }, id !== store.name(id) && el('span', {}, id),
-        entity ? [tag(entity.scheme ?? 'semver'), tag(entity.group && `group ${entity.group}`)] : tag(store.complete && 'not in the registry'),
+        entity ? [tag(entity.scheme ?? 'semver'), tag(entity.group && `group ${entity.group}`)] : tag(store.complete && !renamedTo && 'not in the registry'),
+        formerly && el('span', {}, `formerly ${formerly}`),
         entity?.description && el('bdi', {}, entity.description)),
+      renamedTo && el('p', { class: 'notice' }, 'This entity was renamed to ',
+        el('a', { class: 'link', href: href('entity', { entity: renamedTo }) }, renamedTo), '.'),
+      entity?.labels && labelList(entity.labels),
       owner && el('p', { class: 'owner' }, ownerText(owner)))
     patch(this.#versions, this.#table(entity))
     this.#graph.hidden = !entity
@@ -115,7 +126,7 @@ export class EntityView extends View {
       lines.size === 0 ? el('p', { class: 'empty' }, 'No versions match.')
         : el('table', { class: 'releases' }, columns(...releaseColumns), Array.from(lines, ([line, versions]) => el('tbody', { id: `line-${line}` },
           line && el('tr', { class: 'line' }, el('th', { scope: 'rowgroup', colspan: 4 }, line), el('td', { class: 'links' }, hotfix(line, versions))),
-          versions.map((r) => el('tr', { id: `version-${r.version}` }, releaseCells(r, previous(r))))))),
+          versions.map((r) => el('tr', { id: `version-${r.version}` }, releaseCells(r, previous(r), this.query.entity)))))),
       next && el('div', { class: 'actions pager' }, el('a', { class: 'button', href: this.href({ page: next }) }, 'Older')),
     ]
   }
@@ -156,3 +167,7 @@ export class EntityView extends View {
   }
 }
 customElements.define('tes-entity', EntityView)
+
+/** @param {Record<string, string>} labels */
+const labelList = (labels) => el('ul', { class: 'labels', 'aria-label': 'Labels' },
+  Object.entries(labels).map(([key, value]) => el('li', {}, el('span', { class: 'quiet' }, key), ' ', externalLink(value, value))))

@@ -3,6 +3,7 @@
 import { api } from '../data/api.js'
 import { abridge, causesFirst, isBreaking } from '../data/causes.js'
 import { readByRef, readSteps } from '../data/feed.js'
+import { allIds } from '../data/renames.js'
 import { store } from '../data/store.js'
 import { becauseOf, versionsOf } from '../parts/changes.js'
 import { el, field, href, patch, refLink, tag, utc } from '../parts/dom.js'
@@ -21,17 +22,20 @@ const maxDescribed = 24 // releases, and entities, whose details are loaded, wit
 
 /**
  * Returns the versions that a row lists, the causes first. The transaction of "tesd publish" names none, but its details do.
- * @param {Transaction} t @param {Release[]} described those of its versions that have details @param {string} [entity] the only one to list
+ * @param {Transaction} t @param {Release[]} described those of its versions that have details @param {string[]} [ids] of the only entity to list
  */
-function listed(t, described, entity) {
+function listed(t, described, ids) {
   const all = versionsOf(t, t.request)
-  if (entity) return all.filter((c) => c.entityId === entity).slice(0, maxLines)
+  if (ids) return all.filter((c) => ids.includes(c.entityId)).slice(0, maxLines)
   if (described.length === all.length) {
     return abridge(causesFirst(described), maxLines, maxLines)
       .flatMap(({ release }) => all.find((c) => c.entityId === release.entityId && c.newVersion === release.version) ?? [])
   }
   return [...all.filter((c) => !c.cause), ...all.filter((c) => c.cause)].slice(0, maxLines)
 }
+
+/** Reports whether a transaction gives an entity a new id. @param {Transaction} t @param {string} id the old one */
+const renames = ({ request: { formerly } }, id) => Array.isArray(formerly) && formerly.some((link) => link.formerId === id)
 
 /** Details are added to versions that were released from a commit. @param {Transaction} t */
 const mayHaveDetails = (t) => t.kind === 'commit' || t.kind === 'record' || (t.kind === 'bump' && Boolean(t.request.ref))
@@ -45,22 +49,22 @@ const mayHaveDetails = (t) => t.kind === 'commit' || t.kind === 'record' || (t.k
 
 /**
  * Reads the details that rows may list. A release is read as a whole, by its ref, and other versions by their entity.
- * @param {Transaction[]} transactions newest first @param {string} [entity] @param {Details} [earlier] the previous result
+ * @param {Transaction[]} transactions newest first @param {string[]} [ids] @param {Details} [earlier] the previous result
  * @returns {Promise<Details>}
  */
-export async function readDetails(transactions, entity, earlier) {
+export async function readDetails(transactions, ids, earlier) {
   const { described } = store
   const known = earlier?.releases ?? []
   const knownAt = Map.groupBy(known, (r) => r.revision)
   // Many versions never get details, so asking again is useful only after a describe.
   const askedUpTo = earlier?.described === described ? earlier.revision : 0
-  const size = (/** @type {Transaction} */ t) => versionsOf(t, t.request).filter((c) => !entity || c.entityId === entity).length
+  const size = (/** @type {Transaction} */ t) => versionsOf(t, t.request).filter((c) => !ids || ids.includes(c.entityId)).length
   const missing = transactions.filter((t) => t.revision > askedUpTo && mayHaveDetails(t) && knownAt.get(t.revision)?.length !== size(t))
   const releasesOf = Object.groupBy(missing.filter((t) => t.kind === 'commit' && t.request.ref), (t) => (size(t) > 1 ? 'several' : 'one'))
   const whole = [...releasesOf.several ?? [], ...releasesOf.one ?? []].slice(0, maxDescribed) // a single version can be read by its entity
-  const others = Map.groupBy(missing.filter((t) => !whole.includes(t)).flatMap((t) => listed(t, [], entity)), (c) => c.entityId)
+  const others = Map.groupBy(missing.filter((t) => !whole.includes(t)).flatMap((t) => listed(t, [], ids)), (c) => c.entityId)
   const pages = await Promise.all([
-    ...whole.map((t) => readByRef(t.request.ref, entity)),
+    ...whole.map((t) => readByRef(t.request.ref, ids?.[0])),
     ...[...others.values()].slice(0, maxDescribed).map(readVersions),
   ])
   const revisions = new Set(transactions.map((t) => t.revision))
@@ -81,9 +85,9 @@ async function readVersions(changes) {
 
 /**
  * Returns one row for each release: a reservation appears only in its latest state.
- * @param {Transaction[]} transactions @param {Release[]} described @param {Release[]} steps see readSteps @param {string} [entity]
+ * @param {Transaction[]} transactions @param {Release[]} described @param {Release[]} steps see readSteps @param {string[]} [ids]
  */
-export function historyRows(transactions, described, steps, entity) {
+export function historyRows(transactions, described, steps, ids) {
   const stepsAt = Map.groupBy(steps, (r) => r.revision)
   // A transaction has the state that its reservation had when the page read it, so the newest one knows best.
   const states = new Map(transactions.toReversed().map((t) => [reservationOf(t), t.state]))
@@ -93,23 +97,23 @@ export function historyRows(transactions, described, steps, entity) {
   return transactions.filter((t) => {
     const state = t.state && states.get(reservationOf(t))
     if (state === 'open') return t === openings.get(reservationOf(t))
-    if (stepKinds.includes(t.kind)) return false
+    if (stepKinds.includes(t.kind) || (t.kind === 'contents' && reservationOf(t))) return false
     const key = reservationOf(t) ?? t.revision
     const superseded = seen.has(key) || state === 'committed' || t.kind === 'reserve'
     seen.add(key)
     return !superseded
-  }).map((t) => row(t, described.filter((r) => r.revision === t.revision), stepsAt.get(t.revision) ?? [], entity))
+  }).map((t) => row(t, described.filter((r) => r.revision === t.revision), stepsAt.get(t.revision) ?? [], ids))
 }
 
 /**
  * @param {Transaction} t @param {Release[]} described those of its versions that have details
- * @param {Release[]} steps those of its versions whose step is known @param {string} [entity] the only one to list
+ * @param {Release[]} steps those of its versions whose step is known @param {string[]} [ids] of the only entity to list
  */
-function row(t, described, steps, entity) {
+function row(t, described, steps, ids) {
   const link = href('transaction', { revision: t.revision })
   const unfinished = t.state && href('release', { reservation: reservationOf(t) })
   const all = versionsOf(t, t.request)
-  const shown = listed(t, described, entity).map((c) => {
+  const shown = listed(t, described, ids).map((c) => {
     const isSame = (/** @type {Release} */ r) => r.entityId === c.entityId && r.version === c.newVersion
     const details = described.find(isSame)
     const step = steps.find(isSame)
@@ -128,7 +132,8 @@ function row(t, described, steps, entity) {
       shown.map((c) => el('div', { class: 'change' },
         el('a', { class: 'name', href: href('entity', { entity: c.entityId }) }, c.displayName),
         el('span', { class: 'step' }, c.oldVersion && c.oldVersion !== c.newVersion && el('span', { class: 'old' }, `${c.oldVersion} → `),
-          c.details ? el('a', { class: 'version', href: versionHref(c.details) }, c.newVersion) : el('span', { class: 'version' }, c.newVersion ?? 'deleted')),
+          c.details ? el('a', { class: 'version', href: versionHref(c.details) }, c.newVersion)
+            : el('span', { class: 'version' }, c.newVersion ?? (renames(t, c.entityId) ? 'renamed' : 'deleted'))),
         el('div', { class: 'why' }, tag(c.breaking && 'breaking', 'bad'), tag(c.prerelease && 'pre-release', 'warn'), tag(t.kind !== 'record' && c.note), ' ',
           c.details?.notes ? summaryOf(c.details) : c.cause && becauseOf(store.name(c.cause))))),
       all.length > shown.length && el('a', { class: 'quiet', href: link }, `and ${all.length - shown.length} more`)),
@@ -147,7 +152,7 @@ async function after(point) {
   return (r) => r.revision > (events[0]?.revision ?? 0)
 }
 
-/** @typedef {{transactions?: Transaction[], details?: Details, steps?: Release[], releases?: Release[], next?: string | number}} Data */
+/** @typedef {{ids?: string[], transactions?: Transaction[], details?: Details, steps?: Release[], releases?: Release[], next?: string | number}} Data */
 
 /** @extends {View<Data>} */
 export class History extends View {
@@ -184,8 +189,9 @@ export class History extends View {
     const fresh = await readHistory({ entityId, until: page || until, ...(known.length > 0 ? { after: known[0].revision } : { since }) })
     const transactions = [...fresh, ...known].slice(0, pageSize)
     const next = transactions.length === pageSize ? transactions[pageSize - 1].revision - 1 : undefined
-    const [details, steps] = await Promise.all([readDetails(transactions, entityId, this.data?.details), readSteps(transactions, entityId)])
-    return { transactions, details, steps, next }
+    const ids = entityId ? await allIds(entityId) : undefined
+    const [details, steps] = await Promise.all([readDetails(transactions, ids, this.data?.details), readSteps(transactions, entityId)])
+    return { ids, transactions, details, steps, next }
   }
 
   render() {
@@ -195,8 +201,8 @@ export class History extends View {
       !entity && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('compare') }, 'Compare two points')))
     if (!this.dirty()) return
     if (!this.data) return patch(this.#results)
-    const { transactions = [], details, steps = [], releases = [], next } = this.data
-    const rows = historyRows(transactions, details?.releases ?? [], steps, entity)
+    const { ids, transactions = [], details, steps = [], releases = [], next } = this.data
+    const rows = historyRows(transactions, details?.releases ?? [], steps, ids)
     const onlySteps = transactions.length > 0 && 'This page has only the steps of releases, such as uploads.'
     patch(this.#results,
       el('ol', { class: 'history' }, rows),

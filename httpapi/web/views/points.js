@@ -1,16 +1,22 @@
 // The registry at a point in its history, and two points compared. A point is a revision, a time or a release.
+// Two versions of a product are compared by their contents instead.
 
 import { api } from '../data/api.js'
 import { readSteps } from '../data/feed.js'
+import { compareContents, hasContents, pointOf, releaseAt } from '../data/products.js'
+import { identify, joinRenames } from '../data/renames.js'
 import { store } from '../data/store.js'
 import { byCause, changeList } from '../parts/changes.js'
 import { el, entities, entityLink, field, href, patch } from '../parts/dom.js'
 import { List } from '../parts/list.js'
+import { pinSummary, pinTable } from '../parts/pin-changes.js'
 import { pageSize, readHistory } from '../parts/receipts.js'
+import { pinLink } from '../parts/releases.js'
 import { View } from '../parts/view.js'
 import { historyRows, readDetails } from './history.js'
 
 /** @typedef {{revision: number, versions: {entityId: string, version: string}[]}} State */
+/** @typedef {import('../parts/releases.js').Release} Release */
 
 export const pointHint = 'id@1.2.3, date or revision'
 
@@ -29,29 +35,60 @@ function caveat(point, state) {
     `When ${point} was added, the current version was ${current}. Hotfixes and versions recorded later do not become current.`
 }
 
-/** @extends {View<State>} */
+/**
+ * Warns that the state of the registry is not what a product contains, if one of the points is a version with contents.
+ * @param {Release[]} releases the versions that the points name
+ */
+function contentsNotice(releases) {
+  const products = releases.filter(hasContents)
+  return products.length > 0 && el('p', { class: 'notice warn' },
+    releases.filter((r) => !hasContents(r)).map((r) => `${pointOf(r)} has no stored contents. `),
+    'These are the versions that were current in the registry, not the contents of a product. For the contents, see ',
+    products.map((r, i) => [i > 0 && ' and ', pinLink(r)]), '.')
+}
+
+/** @typedef {State & {release?: Release}} StateOfPoint release is the version that the point names */
+
+/** @extends {View<StateOfPoint>} */
 export class Snapshot extends View {
   #title = el('div', { class: 'title' })
   #summary = el('p', { class: 'count' })
+  /** What became of the ids that are no longer in use. @type {Map<string, string>} */
+  #fates = new Map()
+  #notice = el('div')
   #search = el('input', { type: 'search', placeholder: 'Name or id', oninput: () => this.render() })
   /** @type {List<State['versions'][number]>} */
   #list = new List('Versions', ['Name', 'Version', 'Now'],
-    ({ entityId, version }) => [entityId, store.name(entityId), version, store.entities.get(entityId)?.currentVersion ?? (store.complete && 'deleted')],
+    ({ entityId, version }) => [entityId, store.name(entityId), version, store.entities.get(entityId)?.currentVersion ?? (store.complete && this.#fate(entityId))],
     ([id, name, version, now]) => el('tr', {}, el('th', { scope: 'row' }, entityLink(id, name)),
       el('td', { class: 'version', title: version }, version), now === version ? el('td', { class: 'now quiet' }, 'same') : el('td', { class: 'now' }, now)))
 
   constructor() {
     super()
     const point = this.input('point', { placeholder: pointHint }, 'onchange')
-    this.append(this.#title, el('div', { class: 'tools' }, field('As of', point), field('Search', this.#search)), this.status, this.#summary, this.#list)
+    this.append(this.#title, el('div', { class: 'tools' }, field('As of', point), field('Search', this.#search)),
+      this.status, this.#notice, this.#summary, this.#list)
   }
 
   get live() {
     return false
   }
 
-  load() {
-    return stateAt(this.query.point)
+  async load() {
+    const [state, release] = await Promise.all([stateAt(this.query.point), releaseAt(this.query.point)])
+    return { ...state, release }
+  }
+
+  /** Says whether an entity was renamed or deleted, or starts to look that up. @param {string} id */
+  #fate(id) {
+    if (!this.#fates.has(id)) {
+      this.#fates.set(id, '')
+      identify(id).then((latest) => {
+        this.#fates.set(id, latest.id === id ? 'deleted' : 'renamed')
+        this.render()
+      }, () => this.#fates.delete(id))
+    }
+    return this.#fates.get(id)
   }
 
   render() {
@@ -61,6 +98,7 @@ export class Snapshot extends View {
     const text = this.#search.value.trim().toLowerCase()
     const versions = data?.versions.filter(({ entityId }) => !text || `${entityId} ${store.name(entityId)}`.toLowerCase().includes(text)) ?? []
     patch(this.#summary, data && [`${entities(versions.length)} at `, revisionLink(data.revision), el('small', {}, caveat(point, data))])
+    patch(this.#notice, data?.release && contentsNotice([data.release]))
     this.#list.show(versions)
   }
 }
@@ -74,15 +112,18 @@ function difference(from, to) {
 }
 
 /**
- * @typedef {{from: number, to: number, changes: ReturnType<typeof difference>, period: {since: number, until: number},
+ * @typedef {{from: number, to: number, changes: import('../data/renames.js').Difference[], period: {since: number, until: number},
  *   transactions: import('../parts/receipts.js').Transaction[], described: import('../data/feed.js').Release[], steps: import('../data/feed.js').Release[],
  *   caveats: ReturnType<typeof caveat>[]}} Comparison
+ * @typedef {{contents?: import('../data/products.js').ContentsComparison, points?: Comparison, releases: Release[]}} Data
+ *   It has either contents or points. releases are the versions that the two sides name.
  */
 
-/** @extends {View<Comparison>} */
+/** @extends {View<Data>} */
 export class Compare extends View {
   showsNotes = true
   #summary = el('p', { class: 'count' })
+  #products = el('div')
   #list = changeList('Differences')
   #history = el('section', { 'aria-label': 'Transactions' })
 
@@ -91,7 +132,7 @@ export class Compare extends View {
     this.append(el('div', { class: 'title' }, el('h2', {}, 'Compare')),
       el('div', { class: 'tools' }, field('From', this.input('from', { placeholder: pointHint }, 'onchange')),
         field('To', this.input('to', { placeholder: 'Now' }, 'onchange'))),
-      this.status, this.#summary, el('div', { class: 'columns' }, this.#list, this.#history))
+      this.status, this.#summary, this.#products, el('div', { class: 'columns' }, this.#list, this.#history))
   }
 
   get live() {
@@ -100,22 +141,34 @@ export class Compare extends View {
 
   async load() {
     if (!this.query.from) return undefined
+    const [from, to] = await Promise.all([releaseAt(this.query.from), releaseAt(this.query.to)])
+    const releases = [from, to].filter((r) => r !== undefined)
+    const contents = from && to && releases.every(hasContents) && await compareContents(from, to)
+    return contents ? { contents, releases } : { points: await this.#comparePoints(), releases }
+  }
+
+  /** @returns {Promise<Comparison>} */
+  async #comparePoints() {
     const [from, to] = await Promise.all([stateAt(this.query.from), stateAt(this.query.to)])
     const period = { since: Math.min(from.revision, to.revision), until: Math.max(from.revision, to.revision) }
     const transactions = period.since < period.until ? await readHistory(period) : []
     const caveats = [caveat(this.query.from, from), caveat(this.query.to, to)]
     const [{ releases: described }, steps] = await Promise.all([readDetails(transactions), readSteps(transactions)])
-    return { from: from.revision, to: to.revision, changes: difference(from, to), period, transactions, described, steps, caveats }
+    const changes = await joinRenames(difference(from, to))
+    return { from: from.revision, to: to.revision, changes, period, transactions, described, steps, caveats }
   }
 
   render() {
-    const { data } = this
+    const { points: data, contents, releases = [] } = this.data ?? {}
     patch(this.#summary,
       !this.query.from && 'Enter a release such as platform@4.3.0, a date such as 2026-12-01, or a revision, and press Enter.',
+      contents && pinSummary(contents),
       data && [`${entities(data.changes.length)} changed from `, revisionLink(data.from), ' to ', revisionLink(data.to),
         data.from > data.to && ', going back in time', data.caveats.map((text) => el('small', {}, text))])
     if (!this.dirty()) return
-    this.#list.show(byCause(data?.changes.map((c) => ({ ...c, displayName: store.name(c.entityId) })) ?? []))
+    patch(this.#products, contents ? pinTable(contents) : contentsNotice(releases))
+    const rows = data?.changes.map((c) => ({ ...c, displayName: store.name(c.entityId), note: c.oldEntityId && `formerly ${c.oldEntityId}` }))
+    this.#list.show(byCause(rows ?? []))
     patch(this.#history, data && data.transactions.length > 0 && [
       el('h3', {}, 'Changes in between'),
       el('ol', { class: 'history' }, historyRows(data.transactions.filter((t) => t.kind !== 'reserve' && t.kind !== 'abandon'), data.described, data.steps)),

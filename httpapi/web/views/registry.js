@@ -25,7 +25,7 @@ export class Registry extends View {
 
   constructor() {
     super()
-    const search = this.input('q', { type: 'search', placeholder: 'Filter by name or id', 'aria-label': 'Filter by name or id' })
+    const search = this.input('q', { type: 'search', placeholder: 'Filter by name, id or label', 'aria-label': 'Filter by name, id or label' })
     search.addEventListener('keydown', (event) => event.key === 'ArrowDown' && this.#list.enter())
     const point = el('input', { id: 'point', placeholder: `As of ${pointHint}`, 'aria-label': 'As of' })
     point.addEventListener('keydown', (event) => {

@@ -8,6 +8,7 @@ import { el, field, href, patch, tag, utc, when } from '../parts/dom.js'
 import { Preview } from '../parts/preview.js'
 import { statusTone } from '../parts/progress.js'
 import { proof, reservationOf, titleOf, transactionsOf, valuesOf } from '../parts/receipts.js'
+import { pinLink } from '../parts/releases.js'
 import { commitLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
 import { readDetails } from './history.js'
@@ -80,7 +81,7 @@ export class TransactionView extends View {
     const reverting = !this.#revert.hidden
     const t = this.data?.t
     if (this.dirty()) this.#tree.show(this.data ? rowsOf(this.data) : [])
-    this.#tree.hidden = !t || reverting || t.kind === 'describe'
+    this.#tree.hidden = !t || reverting || t.kind === 'describe' || t.kind === 'contents'
     if (!t) return
     const { revision, kind, request } = t
     const entities = named(request)
@@ -114,10 +115,13 @@ export class TransactionView extends View {
     const tagged = t.kind !== 'record' && commitLink(this.data?.details?.releases[0] ?? {}, 12) // a record has versions of many commits
     return [
       fact('Reason', valuesOf(t, 'reason')),
-      fact('Request', requested(t)),
+      fact('Request', t.kind === 'contents' ? [] : requested(t)),
       fact('Commit', tagged ? [tagged] : []),
       fact('Ref', valuesOf(t, 'ref').map((ref) => el('a', { class: 'ref', href: href('history', { ref }) }, ref))),
       fact('Details of', t.kind === 'describe' ? described(t) : []),
+      fact('Contents of', t.kind === 'contents' ? [pinLink({ entityId: t.request.entityId ?? '', version: t.request.version })] : []),
+      // The request of a reservation is left out, because a rerun may have replaced its contents.
+      fact('Contents', ['bump', 'contents'].includes(t.kind) ? (t.request.contents ?? []).map(pinLink) : []),
       fact('Actor', [t.actor]),
       fact('Time', [[utc(t.timestamp), ', ', when(t.timestamp)]]),
       fact('Reserved in', link(t.request.reservation)),

@@ -1,14 +1,15 @@
-// One version: its notes, what it contains and requires, and where it comes from.
+// One version: its notes, what it contains and requires, what contains it, and where it comes from.
 
 import { api } from '../data/api.js'
+import { isComponent } from '../data/products.js'
 import { store } from '../data/store.js'
+import { ContainedIn } from '../parts/contained-in.js'
 import { columns, el, entityLink, externalLink, fact, href, patch, tag, utc, when } from '../parts/dom.js'
 import { markdown } from '../parts/markdown.js'
 import { commitLink, repositoryLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
 
 /** @typedef {import('../parts/releases.js').Release} Release */
-/** @typedef {import('../parts/dependencies.js').Requirement} Requirement */
 
 /** @typedef {{releases: Release[]}} Data */
 
@@ -16,11 +17,14 @@ import { View } from '../parts/view.js'
 export class VersionView extends View {
   showsNotes = true
   #title = el('div', { class: 'title' })
-  #content = el('div', { class: 'columns' })
+  #facts = el('dl')
+  #details = el('div')
+  /** @type {ContainedIn | undefined} */
+  #containedIn
 
   constructor() {
     super()
-    this.append(this.#title, this.status, this.#content)
+    this.append(this.#title, this.status, el('div', { class: 'columns' }, this.#facts, el('div', {}, this.#details)))
   }
 
   load() {
@@ -35,8 +39,12 @@ export class VersionView extends View {
     patch(this.#title, el('h2', {}, el('a', { href: href('entity', { entity }) }, store.name(entity))), el('span', { class: 'current' }, version),
       r && tag(r.state !== 'released' && r.state),
       el('div', { class: 'actions' }, el('a', { class: 'button', href: href('entity', { entity }) }, 'Versions and dependents')))
-    patch(this.#content, r ? [el('dl', {}, facts(r)), el('div', {}, contents(r), notes(r), requirements(r))]
-      : this.data && el('p', { class: 'empty' }, 'There is no such version.'))
+    patch(this.#facts, r && facts(r))
+    patch(this.#details, r ? [contents(r), notes(r), requirements(r)] : this.data && el('p', { class: 'empty' }, 'There is no such version.'))
+    if (r && !this.#containedIn) {
+      this.#containedIn = new ContainedIn(r, this)
+      this.#details.after(this.#containedIn)
+    }
   }
 }
 customElements.define('tes-version', VersionView)
@@ -46,7 +54,8 @@ function facts(r) {
   return [
     fact('Released', r.releaseTimestamp && [utc(r.releaseTimestamp), ', ', when(Date.parse(r.releaseTimestamp))]),
     fact('Repository', r.repository && repositoryLink(r.repository)),
-    fact('Commit', commitLink(r, 12)),
+    fact('Commit', (r.repository || r.commit !== r.ref) && commitLink(r, 12)), // otherwise it would only repeat the ref
+    fact('Ref', r.ref && el('a', { class: 'ref', href: href('history', { ref: r.ref }) }, r.ref)),
     fact('Reason', r.reason && el('bdi', {}, r.reason)),
     fact('Tag', r.tag),
     fact('CI run', r.url && externalLink(r.url, r.url.replace(/^https?:\/\//, ''))),
@@ -57,9 +66,6 @@ function facts(r) {
 
 /** @param {Release} r */
 const notes = (r) => (r.notes ? markdown(r.notes) : el('p', { class: 'notes quiet' }, 'The cluster has no notes for this version.'))
-
-/** A product stores its contents as requirements: an entity of the same registry, and one exact version. @param {Requirement} requirement */
-const isComponent = ({ ecosystem }) => ecosystem === 'tesd'
 
 /** @param {Release} r */
 function contents({ requires = [] }) {

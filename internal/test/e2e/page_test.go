@@ -123,6 +123,8 @@ func TestPageViews(t *testing.T) {
 		{"deletion", site.deletesOnlyWhatItShowed},
 		{"lost-creation", site.createsOnce},
 		{"contents", site.linksContents},
+		{"products", site.answersAboutProducts},
+		{"labels", site.editsLabels},
 		{"rights", site.offersOnlyWhatTheTokenAllows}, // last, because it closes the cluster to anonymous writes
 	} {
 		t.Run(scenario.name, func(t *testing.T) {
@@ -443,8 +445,11 @@ func (s site) answersQuestionsAboutThePast() {
 	p.want("tbody tr")
 	back()
 	p.click("main", "1.1.0")
+	p.click("tes-version", "revision 3")
 	p.want("tbody th", "Platform platform", "@harbor/ui because of Platform", "charts because of @harbor/ui")
 	p.wantPart("dl", "Reason dark mode Request platform minor Ref abc123 Actor anonymous")
+	p.eval("history.back()")
+	p.until(`$("tes-version")`)
 	back()
 	p.click("main", "Compare")
 	p.until(`$("tes-compare")`)

@@ -1,0 +1,85 @@
+// Questions about the contents of products. The cluster computes the answers, so they agree with those of the command line.
+
+import { api, APIError } from './api.js'
+import { identify } from './renames.js'
+
+/**
+ * @typedef {import('../parts/releases.js').Release} Release
+ * @typedef {{entityId: string, version: string}} Pin
+ * @typedef {Release & {path?: Pin[], doubt?: string}} Hit path leads from one of its pins to the component, or to the cause of the doubt
+ * @typedef {{releases: Hit[], unknown: Hit[], next?: string}} Containing unknown has the versions that the search cannot judge
+ */
+
+/**
+ * @typedef {object} PinChange
+ * @property {string} entityId
+ * @property {string} [oldEntityId] if the entity was renamed between the two versions
+ * @property {string[]} [via] the nested products that it is in, outermost first
+ * @property {string | null} oldVersion
+ * @property {string | null} newVersion
+ * @property {Release[]} [releases] the versions that only the new side has
+ * @property {Release[]} [missing] the versions that only the old side has, such as a lost hotfix
+ * @property {string[]} [later] the versions in between that neither side has
+ * @property {string[]} [lacking] the sides of a nested product that have no contents
+ */
+
+/** @typedef {{changes: PinChange[], truncated?: boolean}} ContentsComparison the first change is that of the product itself */
+
+const hitsPerPage = 200
+
+/** A product stores its contents as requirements: an entity of the same registry, and one exact version. @param {{ecosystem: string}} requirement */
+export const isComponent = ({ ecosystem }) => ecosystem === 'tesd'
+
+/** @param {Release | undefined} release with its details */
+export const hasContents = (release) => release?.requires?.some(isComponent) ?? false
+
+/** @param {Pin} pin */
+export const pointOf = ({ entityId, version }) => `${entityId}@${version}`
+
+/** Returns the version that a point such as shop@4.1.0 names, if it names one. @param {string} [point] @returns {Promise<Release | undefined>} */
+export async function releaseAt(point = '') {
+  const [, entityId, version] = /^(.+)@(.+)$/.exec(point) ?? []
+  if (!version) return undefined
+  const page = await api.get('releases', { entityId, version, state: 'all', details: true, limit: 1 }).catch((error) => {
+    if (!(error instanceof APIError && error.rejected)) throw error // else reading the registry at that point reports the error
+  })
+  return page?.releases[0]
+}
+
+/** Explains the error of a node that lacks a route, and throws it. @param {APIError} error @returns {never} */
+function explainOlderNode(error) {
+  if (error.code === 'NOT_FOUND') error.message = 'This node runs an older release of tesd, which cannot search or compare contents. Upgrade the nodes.'
+  throw error
+}
+
+/**
+ * Compares two versions that have contents. It returns undefined unless they belong to one product, under any of its ids.
+ * @param {Release} from @param {Release} to @returns {Promise<ContentsComparison | undefined>}
+ */
+export async function compareContents(from, to) {
+  const result = await api.get('compare', { from: pointOf(from), to: pointOf(to), details: true }).catch((error) => {
+    if (error.code === 'NOT_FOUND' && from.entityId !== to.entityId) return { unrelated: true } // an older node knows no renames
+    return explainOlderNode(error)
+  })
+  return result.unrelated ? undefined : result
+}
+
+/**
+ * Searches for the released versions that contain a version, at any depth. The result has next if the search is incomplete.
+ * @param {Pin} component @param {number} pages the most that are read @returns {Promise<Containing>}
+ */
+export async function readContaining({ entityId, version }, pages) {
+  const { scheme } = await identify(entityId) // it is absent for semver, and for a deleted entity
+  const isSemver = !scheme && /^v?\d+\.\d+\.\d+([-+]|$)/.test(version)
+  const component = `${entityId}@${isSemver ? '=' : '=='}${version}` // in other schemes, =1.4 also matches 1.4.1
+  /** @type {Containing} */
+  const found = { releases: [], unknown: [] }
+  for (let read = 0; read < pages; read++) {
+    const page = await api.get('containing', { component, limit: hitsPerPage, after: found.next }).catch(explainOlderNode)
+    found.releases.push(...page.releases)
+    found.unknown.push(...page.unknown)
+    found.next = page.next
+    if (!page.next) break
+  }
+  return found
+}

@@ -1,0 +1,83 @@
+// The products that contain a version. The search can be slow, so it loads independently of the rest of the version's page.
+
+import { readContaining } from '../data/products.js'
+import { columns, count, el, patch } from './dom.js'
+import { pinLink } from './releases.js'
+import { View } from './view.js'
+
+/** @typedef {import('../data/products.js').Hit} Hit */
+/** @typedef {import('../data/products.js').Containing} Containing */
+
+/** @extends {View<Containing>} */
+export class ContainedIn extends View {
+  #component
+  #results = el('div')
+  #pages = 2
+  #showsUnknown = false
+  /** The earliest time at which a transaction may start another search. It keeps an open tab from occupying a node. */
+  #restUntil = 0
+
+  /** @param {import('../data/products.js').Pin} component @param {View<any>} parent the view whose URL this one shares */
+  constructor(component, parent) {
+    super()
+    this.#component = component
+    this.route = parent.route
+    this.query = parent.query
+    this.append(el('h3', {}, 'Contained in'), this.status, this.#results)
+  }
+
+  async load() {
+    await new Promise((resolve) => setTimeout(resolve, Math.max(0, this.#restUntil - performance.now())))
+    const started = performance.now()
+    const found = await readContaining(this.#component, this.#pages)
+    this.#restUntil = started + 5 * (performance.now() - started)
+    return found
+  }
+
+  render() {
+    if (this.dirty()) this.#show()
+  }
+
+  #show() {
+    if (!this.data) return patch(this.#results)
+    const { releases, unknown, next } = this.data
+    const toggle = () => {
+      this.#showsUnknown = !this.#showsUnknown
+      this.#show()
+    }
+    const searchOn = () => {
+      this.#pages *= 4
+      this.#restUntil = 0
+      this.set({}, { keepData: true })
+    }
+    const isCertain = unknown.length === 0 && !next
+    patch(this.#results,
+      releases.length > 0 ? hitTable(releases, 'Through', through)
+        : el('p', {}, isCertain ? 'No released product contains this version.' : 'No released product is known to contain this version.'),
+      unknown.length > 0 && el('p', { class: 'notice' }, `${count(unknown.length, 'product version')} could not be checked. `,
+        el('button', { class: 'more', 'aria-expanded': String(this.#showsUnknown), onclick: toggle }, this.#showsUnknown ? 'Hide' : 'Show why')),
+      unknown.length > 0 && this.#showsUnknown && hitTable(unknown, 'Reason', doubtOf),
+      next && el('p', { class: 'notice warn' }, 'This list is incomplete. ', el('button', { class: 'more', onclick: searchOn }, 'Continue the search')))
+  }
+}
+customElements.define('tes-contained-in', ContainedIn)
+
+/** @param {Hit[]} hits @param {string} title of the second column @param {(hit: Hit) => unknown} explain fills that column */
+const hitTable = (hits, title, explain) => el('table', {}, columns('Product', title),
+  el('tbody', {}, hits.map((hit) => el('tr', {}, el('th', { scope: 'row' }, pinLink(hit)), el('td', {}, explain(hit))))))
+
+/** @param {import('../data/products.js').Pin[]} path */
+const pathLinks = (path) => path.map((pin, i) => [i > 0 && ' › ', pinLink(pin)])
+
+/** Names the nested products between a product and the component. @param {Hit} hit */
+const through = ({ path = [] }) => (path.length > 1 ? pathLinks(path.slice(0, -1)) : el('span', { class: 'quiet' }, 'directly'))
+
+/** @param {Hit} hit */
+function doubtOf({ path = [], doubt }) {
+  switch (doubt) {
+    case 'no-contents': return path.length > 0 ? ['It contains ', pathLinks(path), ', which has no stored contents.'] : 'It has no stored contents.'
+    case 'prerelease': return ['It contains ', pathLinks(path), ', which is not a final version.']
+    case 'too-large': return 'Its contents are too large to search.'
+    default: return doubt
+  }
+}

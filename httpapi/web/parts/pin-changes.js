@@ -1,0 +1,47 @@
+// The differences between the contents of two versions of a product.
+
+import { store } from '../data/store.js'
+import { columns, count, el, entityLink, tag } from './dom.js'
+import { summaryOf, versionHref } from './releases.js'
+
+/** @typedef {import('../data/products.js').PinChange} PinChange */
+/** @typedef {import('../data/products.js').ContentsComparison} ContentsComparison */
+
+/** Says how many components have changed, and whether any may have lost something. @param {ContentsComparison} comparison */
+export function pinSummary({ changes, truncated }) {
+  const components = changes.slice(1)
+  const nested = components.filter((c) => c.via).length
+  const missing = changes.filter((c) => c.missing).map((c) => store.name(c.entityId))
+  return [
+    `${count(components.length - nested, 'component')} changed in the contents`, nested > 0 && `, and ${nested} inside nested products`,
+    missing.length > 0 && el('small', { class: 'warn' }, 'The new version may lack changes that the old one had in ',
+      el('bdi', {}, [...new Set(missing)].join(', ')), '. Check that they were merged, or dropped on purpose.'),
+    truncated && el('small', { class: 'warn' }, 'The result is incomplete, because there is too much to list. Compare versions that are closer to each other.'),
+  ]
+}
+
+/** @param {ContentsComparison} comparison */
+export const pinTable = ({ changes }) =>
+  changes.length > 0 && el('table', { class: 'pins' }, columns('Name', 'Versions', 'Changes'), el('tbody', {}, changes.map(row)))
+
+/** @param {string} entityId @param {string} version */
+const versionLink = (entityId, version) => el('a', { class: 'link', href: versionHref({ entityId, version }) }, version)
+
+/** @param {import('./releases.js').Release} r */
+const note = (r) => [versionLink(r.entityId, r.version), ' ', summaryOf(r)]
+
+/** @param {PinChange} change */
+function row({ entityId, oldEntityId, via, oldVersion, newVersion, releases = [], missing = [], later, lacking = [] }) {
+  return el('tr', {},
+    el('th', { scope: 'row' }, entityLink(entityId, store.name(entityId)),
+      via && el('small', {}, `in ${via.join(' › ')}`),
+      oldEntityId && el('small', {}, `formerly ${oldEntityId}`)),
+    el('td', {}, oldVersion ? versionLink(oldEntityId ?? entityId, oldVersion) : tag('added'),
+      oldVersion && newVersion ? ' → ' : ' ',
+      newVersion ? versionLink(entityId, newVersion) : tag('removed')),
+    el('td', { class: 'reason' },
+      missing.map((r) => el('p', { class: 'warn' }, 'May no longer include ', note(r))),
+      releases.filter((r) => r.notes || r.reason || r.version !== newVersion).map((r) => el('p', {}, note(r))),
+      lacking.map((side) => el('p', { class: 'warn' }, `${side} has no stored contents, so the changes inside it are not listed.`)),
+      later && el('small', {}, `Left out: ${later.join(', ')}, which came later than a higher version.`)))
+}
