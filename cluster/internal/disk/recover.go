@@ -235,12 +235,18 @@ func (d *Disk) verifySnapshot(written fsm.View) error {
 		return fmt.Errorf("%w: %w", ErrFailed, err)
 	}
 	defer r.Close()
-	read, err := fsm.Restore(r)
+	read, err := fsm.RestoreWith(r, discardedBlocks{})
 	if err == nil && read.StateHash() != written.StateHash() {
 		return fmt.Errorf("%w: its state hash has changed", fsm.ErrBadSnapshot)
 	}
 	return err
 }
+
+// discardedBlocks is a store for a state that is only verified, so that its history takes no memory.
+type discardedBlocks struct{}
+
+func (d discardedBlocks) Put([]byte) (fsm.StoredBlock, bool) { return d, true }
+func (discardedBlocks) Read() ([]byte, error)                { return nil, errors.New("the block was discarded") }
 
 // writeSnapshot writes a snapshot without the help of raft.
 func (d *Disk) writeSnapshot(meta *raft.SnapshotMeta, view fsm.View) error {
