@@ -5,6 +5,9 @@ import (
 	"slices"
 )
 
+// Neither the contents of a bump or a reservation nor tableKept raise the level of a backup, so that older releases can still verify
+// and restore it. A state below [ProductLevel] can therefore have both, and every rule that reads them must check for its feature.
+
 // ContentsEcosystem marks a requirement as a pin. The ledger stores the contents of a version as such requirements in its details.
 const ContentsEcosystem = "tesd"
 
@@ -46,6 +49,30 @@ func (r *registry) storeContents(e ledgerEntry, ref string, list Contents) {
 	r.ledger.describe(e, &details, notes)
 	r.ledger.noteDescribe(r.revision)
 	r.keep(list)
+}
+
+// setReleaseRef is [ledger.setRef] for a version that is about to be released. The contents of a reservation have its ref as their
+// commit, so that changes too.
+func (r Registry) setReleaseRef(e *ledgerEntry, ref string) {
+	before := e.ref
+	r.registry.ledger.setRef(e, ref)
+	if r.state.has(versionsHaveContents) && e.ref != before && e.pending() && e.details.commit != "" {
+		e.details.commit = ref
+	}
+}
+
+// forgetContents removes the contents from the versions of a failed reservation. It is for a rerun that brings none: that run may
+// publish other pins, and an older client stores them only after its commit.
+func (d *draft) forgetContents(reserved []Change) {
+	for _, c := range reserved {
+		if e := d.r.ledger.find(d.r.slot(c.EntityID), c.NewVersion); e.pending() && e.details.commit != "" {
+			d.changeLedger(func(l *ledger) {
+				l.remove(e)
+				e.details = storedDetails{}
+				l.put(e)
+			})
+		}
+	}
 }
 
 // noteContentsSet records that the history has a transaction of [KindContents], so that backups need versionsHaveContents.

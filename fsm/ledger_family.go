@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -132,10 +133,14 @@ func originalFirst(a, b ledgerEntry) int {
 // sameRelease reports whether two entries for one version stand for at most one release. They do not if two entities released
 // that version independently before they were linked. Hiding one of those would hide a build that has shipped.
 func (l *ledger) sameRelease(a, b *ledgerEntry) bool {
+	_, buildOfA, _ := strings.Cut(a.text, "+")
+	_, buildOfB, _ := strings.Cut(b.text, "+")
 	switch {
+	case buildOfA != buildOfB: // they were different versions in an earlier scheme
+		return false
 	case a.pending() || b.pending():
 		return true
-	case l.hasContents(a) && l.hasContents(b) && !slices.Equal(l.contents(a), l.contents(b)):
+	case l.hasContents(a) && l.hasContents(b) && !bytes.Equal(a.details.body().requires, b.details.body().requires):
 		return false
 	case a.ref != "" && b.ref != "":
 		return strings.HasPrefix(a.ref, b.ref) || strings.HasPrefix(b.ref, a.ref) // a hash may be abbreviated

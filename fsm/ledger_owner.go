@@ -132,7 +132,7 @@ func (d *draft) own(id string, s *Source) {
 	d.r.ledger.set(tableOwners+id, e.Buf)
 }
 
-// inheritOwner gives the new id of an entity the owner of its former id, unless the new id has got an owner more recently.
+// inheritOwner gives the new id of an entity the owner of its former id, unless the new id received an owner more recently.
 func (l *ledger) inheritOwner(id, formerID string) {
 	own, _ := l.owner(id)
 	if former, _ := l.owner(formerID); former.Revision > own.Revision {

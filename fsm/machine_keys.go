@@ -343,8 +343,8 @@ func (m *Machine) keepReservationKey(name keyName, request [16]byte, registryID 
 }
 
 // replayReserve returns the result of a [Reserve] again. Unlike other replays, it changes the state: an unfinished
-// reservation is now shared with another run.
-func (m *Machine) replayReserve(name reservationName, request [16]byte) (Result, *Refusal) {
+// reservation is now shared with another run, and a failed one may lose its contents.
+func (m *Machine) replayReserve(c *Command, name reservationName, request [16]byte) (Result, *Refusal) {
 	r, _ := m.registries.Get(m.names[name.registry])
 	v, _ := r.holds.reservations.Get(name.number)
 	if v.request != request {
@@ -362,5 +362,9 @@ func (m *Machine) replayReserve(name reservationName, request [16]byte) (Result,
 		(&draft{m: m, r: m.writable(r)}).setReservation(&shared)
 	}
 	t := intact(Registry{&m.state, r}.reserveOf(v))
+	if m.has(versionsHaveContents) && v.state == Abandoned && c.Op.(Reserve).Bump.Contents == nil {
+		d := draft{m: m, r: m.registryOrEmpty(r.id).registry} // r is outdated if it was copied above
+		d.forgetContents(t.Reserved)
+	}
 	return Result{Revision: name.number, Transaction: &t, Replayed: true}, nil
 }

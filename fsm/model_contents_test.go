@@ -120,6 +120,15 @@ func (r *modelRegistry) setContents(op fsm.SetContents) outcome {
 	return outcome{Kind: "contents", Allocated: []fsm.Change{change}}
 }
 
+// forgetContents removes the contents of a failed reservation whose rerun has none.
+func (r *modelRegistry) forgetContents(number uint64, rerun fsm.Reserve) {
+	for i, e := range r.ledger {
+		if e.Reservation == number && e.State == fsm.VersionAbandoned && rerun.Bump.Contents == nil {
+			r.ledger[i].details = nil
+		}
+	}
+}
+
 func contentsObject(pins fsm.Contents) (list []any) {
 	for _, pin := range pins {
 		list = append(list, jsonObject{"entityId": pin.EntityID, "version": pin.Version})

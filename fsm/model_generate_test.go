@@ -306,6 +306,10 @@ func (d dice) runLog(m *fsm.Machine, n int, after func(step, fsm.View, fsm.Resul
 		c := command(before)
 		if len(keyed) > 0 && d.rarely(6) {
 			c = pick(d, keyed...)
+			if rerun, ok := c.Op.(fsm.Reserve); ok && rerun.Bump.Contents != nil && d.rarely(2) {
+				rerun.Bump.Contents = nil
+				c.Op = rerun
+			}
 		} else if c.Key != "" {
 			keyed = append(keyed, c)
 		}

@@ -219,6 +219,7 @@ func (m *model) executeOnce(c fsm.Command) outcome {
 			if k.reserves {
 				revision = r.reservations[revision].end
 				m.rerun(r, k.answer.Revision)
+				r.forgetContents(k.answer.Revision, c.Op.(fsm.Reserve))
 			}
 			if r.undone(revision) {
 				return outcome{Code: fsm.CodeReverted, EntityID: c.EntityID(), Actual: decimal(revision), Replayed: true}

@@ -74,7 +74,7 @@ func (r *registry) checkRenames(report *Report, requested []Entity, after map[st
 		rival := slices.IndexFunc(family, func(id string) bool { return id != e.ID && after[id] != nil })
 		switch {
 		case rival >= 0 && family[rival] == e.former():
-			report.fail(FindingFormerExists, e.ID, "its former id %q would still exist: delete that entity, or apply a file without it and prune", e.former())
+			report.fail(FindingFormerExists, e.ID, "its former id %q would still exist: apply a file without it and prune, or use \"tesd rename\"", e.former())
 		case rival >= 0:
 			report.fail(FindingFormerExists, e.ID, "%q is a former id of %q, and only one entity can continue it", e.former(), family[rival])
 		case len(family) > 1+MaxFormerIDs:

@@ -76,6 +76,10 @@ func TestLinkedEntities(t *testing.T) {
 	}
 }
 
+func plainEntity(id, version string) fsm.Entity {
+	return fsm.Entity{ID: id, CurrentVersion: version, Type: fsm.TypeComponent, UpdateStrategy: fsm.Independent}
+}
+
 // checkFamilies checks the invariants of families, and that pages of one version add up to the list of an entity.
 func checkFamilies(t *testing.T, before, r fsm.Registry) error {
 	for e := range r.Entities("") {

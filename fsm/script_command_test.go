@@ -58,6 +58,7 @@ func newStage(t *testing.T) *stage {
 //	rotate NEW [from OLD], signing-keys      another key signs from then on; shows which signed what
 //	advance DURATION, jump DURATION          time passes, in entries ten minutes apart or at once; jump may go back
 //	backup-level                             the level that a backup has
+//	restore-backup                           continues from a backup, at its level
 //	snapshot-and-restore, show, history [ID] [after N], receipt N, registries, keys,
 //	reservations [all], versions [ID] [ref PREFIX], at REVISION
 //
@@ -80,12 +81,16 @@ func (s *stage) run(lines []string) {
 		if s.machine.View().StateHash() != before {
 			s.print("the state hash is another one")
 		}
-	case "backup-level":
+	case "backup-level", "restore-backup":
 		var backup bytes.Buffer
 		if _, err := s.machine.View().WriteTo(&backup); err != nil {
 			s.t.Fatal(err)
 		}
-		s.print("a backup has level %d", restore(s.t, backup.Bytes()).View().Level())
+		restored := restore(s.t, backup.Bytes())
+		s.print("a backup has level %d", restored.View().Level())
+		if verb == "restore-backup" {
+			s.machine = restored
+		}
 	case "malformed":
 		entry, err := fsm.DecodeEntry(frameEntry(uint64(s.now), []byte{byte(fsm.KindBump)}))
 		if err != nil {

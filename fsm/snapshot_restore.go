@@ -473,7 +473,7 @@ func (r *registry) checkContent() error {
 		}
 		if r.latest(id) != id { // a former id has the scheme of the latest, which need not be able to read its last version
 			if !s.gone || r.slot(r.latest(id)) == nil {
-				return fmt.Errorf("entity %s does not fit its rename", quoteShort(id))
+				return fmt.Errorf("entity %s was renamed, but it still exists or its new id does not", quoteShort(id))
 			}
 			continue
 		}

@@ -65,21 +65,21 @@ func (r Registry) Compare(from, to EntityVersion, details bool) (all []Differenc
 		old, next := r.registry.findNamed(d.Old), r.registry.findNamed(d.New)
 		c.addVersions(d, &old, &next)
 		pair := [2]EntityVersion{d.Old, d.New}
-		if expanded[pair] || d.Old.EntityID == "" || d.New.EntityID == "" {
+		if expanded[pair] {
 			continue
 		}
 		expanded[pair] = true
 		before, after := r.registry.ledger.contents(&old), r.registry.ledger.contents(&next)
 		c.steps += len(before) + len(after) + len(d.Via)
 		switch {
-		case before == nil && after != nil:
+		case before == nil && after != nil && d.Old.EntityID != "":
 			d.Lacking = []string{d.Old.name()}
-		case before != nil && after == nil:
+		case before != nil && after == nil && d.New.EntityID != "":
 			d.Lacking = []string{d.New.name()}
 		case i == 0:
 			all = append(all, r.registry.differences(before, after, nil)...)
-		default:
-			all = append(all, r.registry.differences(before, after, append(slices.Clone(d.Via), d.New.EntityID))...)
+		default: // a product that was added or removed is compared with an empty list
+			all = append(all, r.registry.differences(before, after, append(slices.Clone(d.Via), d.EntityID()))...)
 		}
 	}
 	return all, !c.mustStop(), c.err
@@ -175,10 +175,13 @@ func (e *ledgerEntry) precedes(higher *ledgerEntry) bool {
 	switch {
 	case e.initial && !e.recorded && e.revision <= higher.revision: // its time is only that of the entity's creation
 		return true
-	case e.recorded || higher.recorded: // the order of imports says nothing, but their dates do
+	case e.isImported() || higher.isImported(): // the order of imports says nothing, but their dates do
 		return cmp.Or(cmp.Compare(e.timestamp, higher.timestamp), cmp.Compare(e.revision, higher.revision)) <= 0
 	}
 	// A release is built when it is reserved, so it lacks a hotfix that was begun while it was being published.
 	allocatedBefore := cmp.Or(e.reservation, e.revision) <= cmp.Or(higher.reservation, higher.revision)
 	return allocatedBefore && e.revision <= higher.revision
 }
+
+// isImported reports whether the version was recorded without tesd having reserved it.
+func (e *ledgerEntry) isImported() bool { return e.recorded && e.reservation == 0 }

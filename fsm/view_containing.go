@@ -33,7 +33,7 @@ type Doubt string
 // The doubts of a search, with their names in the API.
 const (
 	DoubtNoContents Doubt = "no-contents" // the version, or a product in it, has no contents
-	DoubtPrerelease Doubt = "prerelease"  // the pin is no final version, and constraints exclude most others
+	DoubtPrerelease Doubt = "prerelease"  // the pin is not a final version, and constraints exclude most others
 	DoubtTooLarge   Doubt = "too-large"   // the version alone takes more steps than a page may
 )
 
@@ -107,7 +107,7 @@ type pinNode struct {
 	unread  bool // it is a product whose pins have yet to be read
 	pins    []*pinNode
 
-	// These are of the last walk that has reached the node.
+	// These fields belong to the last walk that reached the node.
 	root, parent *pinNode
 }
 

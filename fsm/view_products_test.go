@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -189,6 +190,7 @@ func (c *catalog) compare(old, next catalogPin, found map[[2]fsm.EntityVersion][
 	}
 	if old.catalogRelease == nil || next.catalogRelease == nil {
 		found[pair] = [3][]string{strings.Fields(pair[1].Version)}
+		c.compareInside(old, next, found)
 		return
 	}
 	var lists [3][]string
@@ -201,12 +203,15 @@ func (c *catalog) compare(old, next catalogPin, found map[[2]fsm.EntityVersion][
 		}
 	}
 	found[pair] = lists
-	if old.pins == nil || next.pins == nil {
-		return
+	if old.pins != nil && next.pins != nil {
+		c.compareInside(old, next, found)
 	}
+}
+
+func (c *catalog) compareInside(old, next catalogPin, found map[[2]fsm.EntityVersion][3][]string) {
 	var inner [len(c.ids)][2]catalogPin
 	for side, product := range []catalogPin{old, next} {
-		for _, pin := range product.pins {
+		for _, pin := range cmp.Or(product.catalogRelease, &catalogRelease{}).pins {
 			inner[pin.entity][side] = pin
 		}
 	}
