@@ -115,7 +115,7 @@ func (r *Remote) describeKept(ctx context.Context, c *client.Client, resp *clien
 	if kept == nil {
 		return ""
 	}
-	return "--reuse has not freed " + listReleases(kept) + ", which a product contains, or which may have been published.\n"
+	return "--reuse has not freed " + listReleases(kept) + ", which a product has pinned, or which may have been published.\n"
 }
 
 // revisionOfRelease returns the transaction that has released a version. It refuses one that has only recorded the version

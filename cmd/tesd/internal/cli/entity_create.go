@@ -69,7 +69,7 @@ func (r *Remote) parseLabels(flags []string) (map[string]string, error) {
 			return nil, Usagef("--label has the key %q more than once", key)
 		}
 		r.warnOfJoinedLabels(label)
-		labels[key] = value
+		labels[key] = strings.TrimSpace(value)
 	}
 	return labels, nil
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -23,7 +24,7 @@ func Rename(a *App) *cobra.Command {
 		Long: `Renames an entity in one transaction, and updates the entities that have it as
 their parent or depend on it. It keeps its versions, and searches and release
 notes follow it. No other entity can ever get the old id, but you can rename
-this one back. Fails with exit code 4 if NEW exists.
+this one back. Fails with exit code 4 if another entity has or had the id NEW.
 
 The command needs the write permission for both ids and for the entities that it
 updates. It cannot change registry files, pipelines or tokens, and lists what is
@@ -62,24 +63,35 @@ func (r *renamer) run(ctx context.Context) error {
 	if err != nil && client.RenamedTo(err) != r.newID {
 		return err
 	}
-	// The past of the new id can be told apart only before the rename.
-	var past client.ReleaseInfo
 	if err == nil && !slices.Contains(old.FormerIDs, r.newID) {
-		past, _ = r.findRelease(ctx, c, r.newID, "")
+		if err := r.checkUnused(ctx, c); err != nil {
+			return err
+		}
 	}
 	resp, err := r.apply(ctx, c)
+	if refused, ok := errors.AsType[*client.Error](err); ok && slices.ContainsFunc(refused.Details, func(d client.Detail) bool { return d.Path == "delete" }) {
+		return errors.New("an entity can be renamed only once all nodes run a newer tesd")
+	}
 	if err != nil {
 		return withoutKeyAdvice("the rename", err)
 	}
 	if err := r.Print(r.Format, resp, func(p *Page) { r.print(p, resp) }); err != nil {
 		return err
 	}
-	if past.Version != "" {
-		r.Tell("tesd: warning: a deleted entity had the id %s, so its versions up to %s count as those of the renamed one. Check them with \"tesd versions\".\n",
-			r.newID, Printable(past.Version))
-	}
 	r.Tell("\nA rename changes only the registry. What is left to do:\n%s", Indented(r.remainingSteps(ctx, c, resp.RegistryID)))
 	return nil
+}
+
+// checkUnused refuses an id under which another entity has versions. The two would be merged, which cannot be undone.
+func (r *renamer) checkUnused(ctx context.Context, c *client.Client) error {
+	v, err := r.findRelease(ctx, c, r.newID, "")
+	if exitCode(err) == ExitNotFound {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return NewError(ExitConflict, fmt.Sprintf("the id %q belongs to an existing or deleted entity, with versions up to %s; choose another one.\n"+
+		"If that entity is a copy of %s, delete %[3]s and give the copy \"formerly: %[3]s\", which merges them for good.", r.newID, v.Version, r.oldID))
 }
 
 // apply sends the rename. The request repeats the definitions of entities, so it is conditional on the revision at which they were
@@ -118,8 +130,7 @@ func (r *renamer) request(entities []client.Entity) (client.ApplyRequest, error)
 	req := client.ApplyRequest{Delete: []string{r.oldID}, DryRun: r.dryRun}
 	for _, e := range entities {
 		if e.ID == r.newID {
-			return req, NewError(ExitConflict, fmt.Sprintf(
-				"entity %q already exists; if it is a copy of %s, delete %[2]s and give the copy \"formerly: %[2]s\"", r.newID, r.oldID))
+			return req, NewError(ExitConflict, fmt.Sprintf("entity %q already exists", r.newID))
 		}
 		if e.ID == r.oldID {
 			e.Formerly = &r.oldID
@@ -174,6 +185,9 @@ func (r *renamer) remainingSteps(ctx context.Context, c *client.Client, registry
 		if err == nil {
 			steps = append(steps, fmt.Sprintf("reservation %d is open: its job can finish, but cannot be rerun under the old id", v.Reservation))
 		}
+	}
+	if v, _ := r.findRelease(ctx, c, r.oldID, ""); v.State == "abandoned" && v.Reservation != 0 {
+		steps = append(steps, fmt.Sprintf("the failed release of %s cannot be rerun: if it was published, run \"tesd commit %d\"", Printable(v.Version), v.Reservation))
 	}
 	return steps
 }

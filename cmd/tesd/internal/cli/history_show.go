@@ -43,7 +43,7 @@ type explained struct {
 	Reservation uint64 `json:"reservation,omitzero"`
 	Reverted    bool   `json:"reverted,omitzero"`
 
-	Described []string               `json:"described,omitzero"` // the versions that have got details or contents, as ENTITY@VERSION
+	Described []string               `json:"described,omitzero"` // the versions that received details or contents, as ENTITY@VERSION
 	Contents  []client.EntityVersion `json:"contents,omitzero"`  // that the transaction has stored or corrected
 
 	// Uncommitted is the release that the transaction is a part of, as it is now, unless it was committed.

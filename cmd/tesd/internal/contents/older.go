@@ -1,3 +1,5 @@
+// This file exists only for clusters below feature level 9, which take contents only through a describe, and do not check them.
+
 package contents
 
 import (
@@ -10,8 +12,6 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/wire"
 )
-
-// This file exists only for clusters below feature level 9, which take contents only through a describe, and do not check them.
 
 // IsUnsupported reports whether a request was refused because the cluster is too old for its contents.
 func IsUnsupported(err error) bool {

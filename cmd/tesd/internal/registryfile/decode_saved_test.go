@@ -35,7 +35,7 @@ func TestFilesAsPeopleWriteThem(t *testing.T) {
 		counter + "  description:\n  files:\n  labels: ~\n  formerly:\n": "",
 		`[{"id": "app", "scheme": "counter", "currentVersion": 41}]`:     "",
 		counter + "---\n" + counter:                                      "second YAML document",
-		counter + "  labels:\n    group:\n":                              "labels.group: must not be null",
+		counter + "  labels:\n    group:\n":                              "labels.group: has no value",
 		"- {id: app, currentVersion: 41, description: fast, small}":      "small: is not a known field",
 		"- {id: app, currentVersion: 1.10}":                              "put it in quotes",
 		"- {id: app, currentVersion: }":                                  "currentVersion: is required",

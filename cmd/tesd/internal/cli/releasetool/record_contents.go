@@ -81,7 +81,7 @@ func replaceContents(ctx context.Context, r *cli.Remote, file string, req client
 	})
 }
 
-// warnOfOtherRef warns if contents come from another commit than their version. That is no error, because one of the two refs may
+// warnOfOtherRef warns if contents come from another commit than their version. That is not an error, because one of the two refs may
 // be a tag or a digest.
 func warnOfOtherRef(r *cli.Remote, v client.ReleaseInfo, ref string) {
 	matches := func(stored string) bool {
@@ -89,7 +89,7 @@ func warnOfOtherRef(r *cli.Remote, v client.ReleaseInfo, ref string) {
 	}
 	known := cmp.Or(v.Ref, v.Commit)
 	if known != "" && !matches(v.Ref) && !matches(v.Commit) && ref != v.Tag {
-		r.Tell("tesd: warning: %s %s has the ref %s, not %s. If the pins come from the wrong commit, correct them with --replace.\n",
+		r.Tell("tesd: warning: %s %s has the ref %s, not %s, and keeps it. Check that the pins belong to this version.\n",
 			v.EntityID, cli.Printable(v.Version), cli.Printable(known), cli.Printable(ref))
 	}
 }
