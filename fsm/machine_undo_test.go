@@ -104,6 +104,18 @@ func TestUndoKeepsVersionsTaken(t *testing.T) {
 	}
 }
 
+func TestUndoOfRenamesWithAnotherScheme(t *testing.T) {
+	wheel, renamed := entityAtVersion("a", "1.0rc1"), entityAtVersion("b", "1.0rc1")
+	wheel.Scheme, renamed.Formerly = "pep440", new("a")
+	semantic := entityAtVersion("b", "2.0.0")
+	semantic.Scheme = "semver"
+	m, _ := undoLater(t, machineWithApp(0), false, fsm.Put{Entity: wheel}, fsm.Delete{EntityID: "a"}, fsm.Put{Entity: renamed},
+		fsm.Bump{EntityID: "b", Version: "2.0.0"}, fsm.Put{Entity: semantic})
+	if m.Apply(systemEntry(m, fsm.Put{Entity: wheel}))[0].Refusal == nil {
+		t.Error("the first version of the former id was handed out again")
+	}
+}
+
 func TestUndoOfDeletedRegistry(t *testing.T) {
 	m, _ := undoLater(t, machineWithApp(0), false, minorOf("app"), fsm.DeleteRegistry{})
 	if got := m.Apply(systemEntry(m, minorOf("app")))[0].Entities[0].CurrentVersion; got != "1.2.0" {

@@ -24,9 +24,9 @@ func (w *withholding) keepAllTaken() {
 	if last.ledger == nil { // it was deleted before it was seen with one
 		return
 	}
-	for id, s := range last.slots.Scan {
+	for id := range last.slots.Scan {
 		for _, member := range last.ledger.family(id) {
-			w.addDeleted(member, s)
+			w.addDeleted(member, last.slot(last.latest(id)))
 		}
 	}
 	for e := range last.ledger.entries("", "") {
@@ -42,7 +42,9 @@ func (w *withholding) keepAllTaken() {
 }
 
 // addDeleted turns an entity that was created later into one that was deleted at its first version. The registry file that created it
-// can then be applied again, but the entity cannot start lower and be bumped to that version. later is any slot of its family.
+// can then be applied again, but the entity cannot start lower and be bumped to that version.
+//
+// later is the latest slot of its family. The version of a former id may not fit the family's scheme.
 func (w *withholding) addDeleted(id string, later *slot) {
 	if w.r.live(id) != nil || w.r.ledger.isRenamed(id) { // a family already has a slot, whose scheme must stay
 		return
