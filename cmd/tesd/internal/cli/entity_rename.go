@@ -75,6 +75,7 @@ func (r *renamer) run(ctx context.Context) error {
 	if err != nil {
 		return withoutKeyAdvice("the rename", err)
 	}
+	r.tellWarning(resp.Warning)
 	if err := r.Print(r.Format, resp, func(p *Page) { r.print(p, resp) }); err != nil {
 		return err
 	}

@@ -167,9 +167,7 @@ func WriteAndPrint[T any](r *Remote, send func(*client.Client, client.WriteOptio
 	} else if o.revision == 0 && r.Given("dry-run") && r.namesRegistry() {
 		r.Tell("This would create the new registry %s.\n", Printable(o.registry))
 	}
-	if warning := warningOf(resp); warning != "" {
-		r.Tell("tesd: warning: %s\n", Printable(warning))
-	}
+	r.tellWarning(warningOf(resp))
 	if err := r.Print(r.Format, resp, func(p *Page) { table(p, resp) }); err != nil {
 		return fmt.Errorf("the write succeeded and registry %s is at revision %d, but %w", o.registry, o.revision, err)
 	}
@@ -208,6 +206,13 @@ func outcomeOf(resp any) outcome {
 		return outcome{r.RegistryID, r.Revision, r.TransactionID, r.KeyID, r.Replayed}
 	}
 	panic(fmt.Sprintf("%T is not the response to a write", resp))
+}
+
+// tellWarning prints a warning from the cluster, unless it is empty.
+func (a *App) tellWarning(warning string) {
+	if warning != "" {
+		a.Tell("tesd: warning: %s\n", Printable(warning))
+	}
 }
 
 // warningOf returns the warning in the response to a dry run, or "".
