@@ -8,9 +8,47 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// etcdGRPC is etcd at its fastest: plain puts and gets through its own client. All workers share that client, which
-// spreads their requests over one connection to each node.
+// etcdGRPC is etcd at its fastest: plain puts and gets through its own client.
 func etcdGRPC(ctx context.Context, place workplace) (system, error) {
+	return etcdWithClient(ctx, place, "etcd over gRPC", put)
+}
+
+// etcdCAS is etcd as a release job would have to use it to allocate a version.
+func etcdCAS(ctx context.Context, place workplace) (system, error) {
+	return etcdWithClient(ctx, place, "etcd with read and compare-and-set", readAndSet)
+}
+
+// An etcdOperation is what a worker does with the key of an entity.
+type etcdOperation func(ctx context.Context, client *clientv3.Client, key string) error
+
+func get(ctx context.Context, client *clientv3.Client, key string) error {
+	_, err := client.Get(ctx, key)
+	return err
+}
+
+func put(ctx context.Context, client *clientv3.Client, key string) error {
+	_, err := client.Put(ctx, key, "1.0.1")
+	return err
+}
+
+// readAndSet reads a key, and writes it unless another worker has done so in between. In that case it tries again.
+func readAndSet(ctx context.Context, client *clientv3.Client, key string) error {
+	for {
+		read, err := client.Get(ctx, key)
+		if err != nil {
+			return err
+		}
+		unchanged := clientv3.Compare(clientv3.ModRevision(key), "<", read.Header.Revision+1)
+		written, err := client.Txn(ctx).If(unchanged).Then(clientv3.OpPut(key, "1.0.1")).Commit()
+		if err != nil || written.Succeeded {
+			return err
+		}
+	}
+}
+
+// etcdWithClient is etcd behind its Go client. All workers share that client, which spreads their requests over one
+// connection to each node.
+func etcdWithClient(ctx context.Context, place workplace, name string, bump etcdOperation) (system, error) {
 	s, err := etcd(ctx, place)
 	var client *clientv3.Client
 	s.connect = func(nodes []node) (_ func() error, err error) {
@@ -23,16 +61,15 @@ func etcdGRPC(ctx context.Context, place workplace) (system, error) {
 		}
 		return client.Close, nil
 	}
-	do := func(op clientv3.Op) error {
+	do := func(op etcdOperation) error {
 		ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 		defer cancel()
-		_, err := client.Do(ctx, op)
-		return err
+		return op(ctx, client, entityID(rand.IntN(entities)))
 	}
-	s.name = "etcd over gRPC"
+	s.name = name
 	s.loads = []load{
-		{"bumps over all nodes", func(*worker) error { return do(clientv3.OpPut(entityID(rand.IntN(entities)), "1.0.1")) }},
-		{"linearizable reads", func(*worker) error { return do(clientv3.OpGet(entityID(rand.IntN(entities)))) }},
+		{"bumps over all nodes", func(*worker) error { return do(bump) }},
+		{"linearizable reads", func(*worker) error { return do(get) }},
 	}
 	return s, err
 }

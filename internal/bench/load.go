@@ -39,6 +39,7 @@ func runLoad(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer)
 	f.DurationVar(&c.duration, "duration", 2*time.Second, "how long to measure each load in a round")
 	secure := f.Bool("tls", false, "only compare tesd with and without TLS and tokens")
 	grpc := f.Bool("grpc", false, "only compare tesd with etcd over gRPC")
+	cas := f.Bool("cas", false, "like --grpc, but etcd bumps with a read and a compare-and-set")
 	against := f.String("against", "", fmt.Sprintf("compare this checkout to tesd at another `commit`, and fail below %v of its rate", minRatio))
 	only := f.String("only", "", "run only the loads whose name contains this `text`")
 	short := f.Bool("short", false, "take a quick look: one round of one second for each load")
@@ -55,9 +56,12 @@ func runLoad(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer)
 	defer place.remove()
 	type builder = func(context.Context, workplace) (system, error)
 	builds := []builder{tesd, raftLibrary, etcd, etcdGRPC, tesdWithTLS}
+	*grpc = *grpc || *cas
 	switch {
 	case *secure && *grpc, (*secure || *grpc) && *against != "":
-		return errors.New("--tls, --grpc and --against cannot be combined")
+		return errors.New("--tls, --grpc or --cas, and --against cannot be combined")
+	case *cas:
+		builds = []builder{tesd, etcdCAS}
 	case *grpc:
 		builds = []builder{tesd, etcdGRPC}
 	case *secure:
