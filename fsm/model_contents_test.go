@@ -59,12 +59,13 @@ func (r *modelRegistry) spelled(id, text string) *modelEntry {
 // pin returns contents as requirements, and protects their versions. It returns nil if one is invalid.
 func (r *modelRegistry) pin(product string, pins fsm.Contents) (requires []fsm.Requirement) {
 	seen := []string{r.latest(product)}
+	partial := regexp.MustCompile(`^v?\d+(\.\d+)?$`)
 	for _, pin := range pins {
 		e := r.spelled(pin.EntityID, pin.Version)
 		if e == nil || e.pending() || slices.Contains(seen, r.latest(pin.EntityID)) {
 			return nil
 		}
-		if partial, _ := regexp.MatchString(`^v?\d+(\.\d+)?$`, pin.Version); partial && r.last(pin.EntityID).Scheme == "" && e.Version != pin.Version {
+		if partial.MatchString(pin.Version) && r.last(pin.EntityID).Scheme == "" && e.Version != pin.Version {
 			return nil
 		}
 		e.kept = true
