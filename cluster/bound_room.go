@@ -18,6 +18,7 @@ import (
 const (
 	nearlyFullPercent = 80 // of the limit, from which the status warns; the alert TesdMemoryNearlyFull uses the same
 	notablePercent    = 20 // of the state, from which a part counts as a cause
+	decisivePercent   = 2  // the same for keys and history, if freeing them would end a full state
 	maxNamed          = 3  // registries or tokens in one explanation
 )
 
@@ -48,6 +49,14 @@ func (r Room) without(bytes int64) Room {
 
 func (r Room) isNotable(bytes int64) bool { return bytes*100 >= r.Size*notablePercent }
 
+// isWorthFreeing reports whether to advise freeing a part of the state that can go without a loss of data.
+func (r Room) isWorthFreeing(bytes int64) bool {
+	if !r.Full() {
+		return r.isNotable(bytes)
+	}
+	return bytes*100 >= r.Size*decisivePercent && !r.without(bytes).Full()
+}
+
 // An Audience says which names the reader of an explanation may learn. The zero value may learn none.
 type Audience struct {
 	Registry func(id string) bool
@@ -73,19 +82,19 @@ func (r Room) Warning(view fsm.View, to Audience) string {
 	return ""
 }
 
-// explain names the notable parts of the state, and then the remedies. It offers a remedy only if that alone would let
+// explain names the parts of the state that matter, and then the remedies. It offers a remedy only if that alone would let
 // writes resume. Deleting a registry destroys data, so it comes last, and only if such registries are most of the state.
 func (r Room) explain(view fsm.View, to Audience) string {
 	keys, expiry := keyShares(view, to)
 	registries, deletable := registryShares(view, to)
-	helps := func(freed int64) bool { return r.isNotable(freed) && !r.without(freed).Full() }
+	oneDeletionHelps := slices.ContainsFunc(deletable, func(s share) bool { return !r.without(s.bytes).Full() })
 	onlyHistory := !r.without(r.History).NearlyFull() // a higher limit would hide the fault, and risk a kill
 
 	var causes, remedies []string
-	if onlyHistory || r.isNotable(r.History) {
+	if onlyHistory || r.isNotable(r.History) || r.isWorthFreeing(r.History) {
 		causes = append(causes, fmt.Sprintf("old history that %s could not write to its disk takes %s", r.Node, byteSize(r.History)))
 	}
-	if r.isNotable(keys.total()) {
+	if r.isNotable(keys.total()) || r.isWorthFreeing(keys.total()) {
 		causes = append(causes, "idempotency keys take "+keys.String())
 	}
 	if r.isNotable(registries.total()) {
@@ -95,20 +104,29 @@ func (r Room) explain(view fsm.View, to Audience) string {
 		causes = append(causes, "tokens and the audit log take "+byteSize(rest))
 	}
 
-	if onlyHistory || helps(r.History) {
+	if onlyHistory || r.isWorthFreeing(r.History) {
 		remedies = append(remedies, fmt.Sprintf("free some disk space on %s, and then restart that node", r.Node))
 	}
 	if !onlyHistory {
-		if helps(keys.total()) {
+		if r.isWorthFreeing(keys.total()) {
 			remedies = append(remedies, "stop any job that floods the cluster, and wait for the keys to expire by "+expiry.UTC().Format(time.RFC3339))
 		}
 		remedies = append(remedies, raiseLimitOf(r.Tight))
-		if helps(deletable) && deletable >= r.Size/2 {
-			remedies = append(remedies, "delete a registry that you no longer need")
+		if oneDeletionHelps && deletable.total() >= r.Size/2 {
+			remedies = append(remedies, r.deletionAdvice())
 		}
 	}
 	return fmt.Sprintf("it has %s, and the state-limit of node %s is %s; %s. To make room, %s",
 		byteSize(r.Size), r.Node, byteSize(r.Limit), phrase.AllOf(causes), strings.Join(remedies, "; or "))
+}
+
+// deletionAdvice returns the advice to delete a registry, with the size that it must have for writes to resume.
+func (r Room) deletionAdvice() string {
+	const advice = "delete a registry that you no longer need"
+	if r.Size <= r.Limit {
+		return advice
+	}
+	return advice + " and that takes more than " + byteSize(r.Size-r.Limit)
 }
 
 // raiseLimitOf returns the advice to give some nodes a higher limit. The default limit follows from a node's memory.
@@ -164,8 +182,8 @@ func keyShares(view fsm.View, to Audience) (all shares, expiry time.Time) {
 	return all, time.UnixMilli(largest.Expires)
 }
 
-// registryShares returns the registries, and the size of those that can be deleted.
-func registryShares(view fsm.View, to Audience) (all shares, deletable int64) {
+// registryShares returns all registries, and those that can be deleted.
+func registryShares(view fsm.View, to Audience) (all, deletable shares) {
 	for r := range view.Registries() {
 		owner := "in one whose name an administrator can see"
 		if to.Registry != nil && to.Registry(r.ID()) {
@@ -173,7 +191,7 @@ func registryShares(view fsm.View, to Audience) (all shares, deletable int64) {
 		}
 		all = append(all, share{r.Size(), owner})
 		if r.ID() != view.Cluster().RegistryID {
-			deletable += r.Size()
+			deletable = append(deletable, share{r.Size(), owner})
 		}
 	}
 	return all, deletable

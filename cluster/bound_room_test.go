@@ -36,6 +36,20 @@ func stateWith(t *testing.T, entities map[string]int, keys int) fsm.View {
 	return node.View()
 }
 
+func TestAdviceSaysHowMuchToDelete(t *testing.T) {
+	view := stateWith(t, map[string]int{"shop": 50}, 0)
+	for excess, want := range map[int64]string{
+		-2048: "no longer need.",
+		0:     "no longer need.",
+		2048:  "no longer need and that takes more than 2.0 KiB.",
+	} {
+		room := cluster.Room{Node: "n3", Tight: "n3", Size: view.Size(), Limit: view.Size() - excess}
+		if got := room.Warning(view, cluster.Audience{}); !strings.HasSuffix(got, want) {
+			t.Errorf("%d bytes over the limit: the warning is %q, want the ending %q", excess, got, want)
+		}
+	}
+}
+
 func TestAdviceFitsTheCause(t *testing.T) {
 	remedies := map[string]string{
 		"disk": "free some disk space on n3", "wait": "expire by 2026-03-02T12:00:00Z", "memory": "more memory", "delete": "delete a registry",
@@ -56,6 +70,13 @@ func TestAdviceFitsTheCause(t *testing.T) {
 		"history and little room":  {map[string]int{"default": 50}, 0, 100, 110, "old history that n3", "disk memory"},
 		"history and a full state": {map[string]int{"default": 50}, 0, 100, 90, "old history that n3", "memory"},
 		"enough room":              {map[string]int{"shop": 50}, 0, 0, 130, "", ""},
+
+		"keys tip it over":       {map[string]int{"shop": 100}, 30, 0, 100, "idempotency keys take", "wait memory delete"},
+		"history tips it over":   {map[string]int{"shop": 50}, 0, 10, 105, "old history that n3", "disk memory delete"},
+		"a single key":           {map[string]int{"shop": 100}, 1, 0, 100, "registries take", "memory delete"},
+		"few keys and some room": {map[string]int{"shop": 100}, 30, 0, 110, "nearly full", "memory delete"},
+		"one deletion is enough": {map[string]int{"api": 5, "shop": 40, "web": 5}, 0, 0, 50, "that takes more than", "memory delete"},
+		"no deletion is enough":  {map[string]int{"api": 20, "shop": 20, "web": 20}, 0, 0, 50, "registries take", "memory"},
 	} {
 		view := stateWith(t, test.entities, test.keys)
 		history := view.Size() * test.history / 100
