@@ -47,10 +47,18 @@ const closers = ")>\"'`"
 // withoutSecretValues removes the values of secret parameters from a URL, or from the end of one. Parameters are in its query
 // and its fragment. In a connection string, they follow a semicolon, a colon or a comma, as in "jdbc:sqlserver://db;password=abc".
 func withoutSecretValues(url string) string {
+	// Colons and commas count only in the second pass. Otherwise the first value in "db,key=a;password=b,c" would include
+	// the name of the password, and end in the middle of that password.
+	url = withoutSecretValuesAfter(url, "?&#;")
+	return withoutSecretValuesAfter(url, "?&#;:,")
+}
+
+// withoutSecretValuesAfter removes the values of the secret parameters that follow one of the separators.
+func withoutSecretValuesAfter(url, separators string) string {
 	var b strings.Builder
 	inQuery := false
 	for {
-		start := strings.IndexAny(url, "?&#;:,") + 1
+		start := strings.IndexAny(url, separators) + 1
 		if start == 0 {
 			return b.String() + url
 		}

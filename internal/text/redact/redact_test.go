@@ -90,6 +90,27 @@ func TestURLs(t *testing.T) {
 		"redis://h.example:6380,password=SEC@RET,ssl=1":  "redis://h.example:6380,password=,ssl=1",
 		"https://h.example/?a=b,token=SEC,RET&page=2":    "https://h.example/?a=b,token=&page=2",
 		"https://bot:key=SECRET@h.example/x":             "https://h.example/x",
+
+		"https://bot:12345678,key=x@db.example.com/x":    "https://db.example.com/x",
+		"https://ci.bot:12345678,key=x@db.example.com/x": "https://db.example.com/x",
+		"https://SECRET,key=x@db.example.com/x":          "https://db.example.com/x",
+		"redis://h.example,password=SEC@RET":             "redis://h.example,password=",
+		"redis://[::1],password=SEC@RET":                 "redis://[::1],password=",
+		"redis://cache:6380,password=SECRET,ssl=1":       "redis://cache:6380,password=,ssl=1",
+		"jdbc:sqlserver://db,key=a;password=SEC,RET":     "jdbc:sqlserver://db,key=",
+		"jdbc:db2://db/shop:token=a&password=SEC;RET":    "jdbc:db2://db/shop:token=",
+
+		// SECURITY.md lists these limits.
+		"https://ada@example.com:2024/abc@db.example":    "https://example.com:2024/abc@db.example",
+		"https://bot:P@ss.w:12/abc@db.example":           "https://ss.w:12/abc@db.example",
+		"https://h.example:8443/?dsn=bot:abc@db.example": "https://h.example:8443/?dsn=bot:abc@db.example",
+		"https://abc.def,key=x@db.example":               "https://abc.def,key=",
+		"redis://cache:6380,password=abc@def":            "redis://def",
+		"https://h.example/x:key=1/more/path":            "https://h.example/x:key=",
+		"https://h.example/a,key=1/more/path":            "https://h.example/a,key=",
+		"ssh://gitea@h.example/x":                        "ssh://h.example/x",
+		"abfss://data@h.example/x":                       "abfss://h.example/x",
+		"http://localhost:$PORT/@vite/client":            "http://vite/client",
 	} {
 		if got := redact.URLs(text); got != want {
 			t.Errorf("URLs(%q) = %q, want %q", text, got, want)

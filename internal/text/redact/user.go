@@ -27,7 +27,7 @@ func withoutUser(url string) string {
 		// harmless URLs look the same. They lose their beginning, which is better than a password in the history.
 		at = strings.IndexByte(url, '@')
 	}
-	if at >= 0 && (isSecret(lastParameter(url[:at], ";")) || isSecret(lastParameter(url[:at], ","))) { // the whole value is removed later
+	if at >= 0 && endsInSecretValue(url[:at]) { // the whole value is removed later
 		return url
 	}
 	rest := max(at, 0)
@@ -216,6 +216,21 @@ func isDomain(name string) bool {
 // It is false for characters such as "é" and "€", which Western keyboards have.
 func suggestsProse(r rune) bool {
 	return r > unicode.MaxLatin1 && !unicode.Is(unicode.Sc, r) || strings.ContainsRune("\"<>[]`|", r)
+}
+
+// endsInSecretValue reports whether the start of an authority is like "db;password=abc" or "db.example,password=abc".
+// A comma counts only after what is clearly a server, because "bot:1234,key=abc" may be a user and a password.
+func endsInSecretValue(start string) bool {
+	address, _, _ := strings.Cut(start, ",")
+	return isSecret(lastParameter(start, ";")) || isServer(address) && isSecret(lastParameter(start, ","))
+}
+
+// isServer reports whether an address is a dotted name, an IP address or localhost, with a valid port or none.
+func isServer(address string) bool {
+	if _, _, err := net.SplitHostPort(address); err != nil {
+		return isDomain(address)
+	}
+	return endsWithPort(address)
 }
 
 // lastParameter returns the name of the last parameter if the start of an authority is like
