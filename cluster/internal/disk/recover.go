@@ -220,15 +220,15 @@ func (d *Disk) BeginWith(view fsm.View, members raft.Configuration) error {
 	return d.SetUint64([]byte(termKey), firstTerm)
 }
 
-// verifySnapshot reads the only snapshot back, and compares it with the view that was written. Unlike the start of a node, it
+// verifySnapshot reads the newest snapshot back, and compares it with the view that was written. Unlike the start of a node, it
 // also checks the hash chain of every history.
 func (d *Disk) verifySnapshot(written fsm.View) error {
 	all, err := d.storage.Snapshots.List()
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrFailed, err)
 	}
-	if len(all) != 1 {
-		return fmt.Errorf("%w: found %d snapshots instead of one", ErrFailed, len(all))
+	if len(all) == 0 {
+		return fmt.Errorf("%w: the snapshot is missing", ErrFailed)
 	}
 	_, r, err := d.storage.Snapshots.Open(all[0].ID)
 	if err != nil {
