@@ -179,6 +179,10 @@ func (u *Undo) finishRegistry(m *Machine, later *laterRegistry) {
 	w := withholding{m: m, r: r, later: later, contested: make(map[uint64]bool)}
 	w.keepAllTaken()
 	u.report.Versions += w.added
+	for _, v := range w.raisedCounters() {
+		u.doubt(`the counter %[1]s was raised later, and the numbers that it skipped are free again; `+
+			`unless that was the mistake, run "tesd record %[1]s %[2]s --registry %[3]s"`, v.EntityID, v.Version, r.id)
+	}
 	for _, number := range slices.Sorted(maps.Keys(w.contested)) {
 		// This ends the reservation for good, and drops its idempotency key. Its versions can no longer be freed.
 		if m.runAsSystem(r.id, Abandon{Reservation: number, Reuse: true, Reason: undoneReason}).Refusal == nil {

@@ -116,6 +116,24 @@ func TestUndoOfRenamesWithAnotherScheme(t *testing.T) {
 	}
 }
 
+func TestUndoOfRaisedCounter(t *testing.T) {
+	counter := entityAtVersion("build", "41")
+	counter.Scheme = "counter"
+	create := fsm.Put{Entity: counter}
+	next := fsm.Bump{EntityID: "build", Scope: fsm.Next}
+	raise := fsm.Bump{EntityID: "build", Version: "1041"}
+	for _, inGap := range []bool{false, true} {
+		_, undone := undoLater(t, machineWithApp(0, create), inGap, next, raise, next)
+		if len(undone.Doubts) != 1 || !strings.Contains(undone.Doubts[0], "tesd record build 1042 --registry shop") {
+			t.Errorf("in a gap: %t: an undone raise gives the doubts %q, want the advice to record 1042", inGap, undone.Doubts)
+		}
+		_, undone = undoLater(t, machineWithApp(0, create, raise), inGap, next, next)
+		if undone.Doubts != nil {
+			t.Errorf("in a gap: %t: consecutive numbers give the doubts %q, want none", inGap, undone.Doubts)
+		}
+	}
+}
+
 func TestUndoOfDeletedRegistry(t *testing.T) {
 	m, _ := undoLater(t, machineWithApp(0), false, minorOf("app"), fsm.DeleteRegistry{})
 	if got := m.Apply(systemEntry(m, minorOf("app")))[0].Entities[0].CurrentVersion; got != "1.2.0" {

@@ -2,8 +2,12 @@ package fsm
 
 import (
 	"cmp"
+	"maps"
+	"slices"
+	"strconv"
 
 	"github.com/tesd/tesd/fsm/internal/revisions"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // A withholding is the part of an [Undo] that keeps the later versions of one registry from being handed out again.
@@ -133,6 +137,45 @@ func (w *withholding) protect(e ledgerEntry) {
 	}
 	e.recorded = true
 	w.put(e)
+}
+
+// raisedCounters returns the highest later number of each counter that can still hand out a lower one after keepAllTaken.
+// Operators raise a counter to skip numbers that may be in use. The undo cannot repeat that, because it may be the mistake.
+func (w *withholding) raisedCounters() (raised []EntityVersion) {
+	highest := make(map[string]uint64)
+	for _, v := range w.later.versions {
+		number, err := strconv.ParseUint(v.Version, 10, 64)
+		if err != nil || w.later.last.ledger == nil {
+			continue
+		}
+		for _, id := range w.later.last.ledger.family(v.EntityID) {
+			highest[id] = max(highest[id], number)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(highest)) {
+		if w.hasFreeNumberBelow(id, highest[id]) {
+			raised = append(raised, EntityVersion{id, strconv.FormatUint(highest[id], 10)})
+		}
+	}
+	return raised
+}
+
+// hasFreeNumberBelow reports whether id is a counter with a free number between its version and limit.
+func (w *withholding) hasFreeNumberBelow(id string, limit uint64) bool {
+	s := w.r.slot(id)
+	if s == nil || s.scheme != (version.Counter{}) || w.r.latest(id) != id {
+		return false
+	}
+	current, err := strconv.ParseUint(s.version, 10, 64)
+	if err != nil {
+		return false
+	}
+	for number := limit; number > current; number-- {
+		if w.r.findAll(id, strconv.FormatUint(number, 10)) == nil {
+			return true
+		}
+	}
+	return false
 }
 
 func (w *withholding) put(e ledgerEntry) {
