@@ -130,6 +130,27 @@ func TestDamage(t *testing.T) {
 	}
 }
 
+func TestZeroedEnd(t *testing.T) {
+	for _, ending := range []string{"", "\n"} {
+		withSite(t, 1, func(t *testing.T, s *site) {
+			before := time.Now().Add(-2 * time.Second)
+			s.follow()
+			s.bump(2)
+			check(s.stopFollower())
+			s.edit("000001/000003.log", func(text []byte) []byte { return append(make([]byte, len(text)), ending...) })
+			if r := must(archive.Check(t.Context(), s.dir, quiet)); !r.EndsInZeros || r.Problems != nil {
+				t.Errorf("the check gives %+v, want EndsInZeros and no problem", r)
+			}
+			wantText(t, must(s.replay(before)).Problems, "ends in zeros")
+			s.follow()
+			s.bump(1)
+			if s.wantExact().EndsInZeros {
+				t.Error("the zeros are still reported after the follower has repeated the lost lines")
+			}
+		})
+	}
+}
+
 func TestDirectoriesThatAreRefused(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
 		wantError(t, s.follower().Follow(t.Context()), client.ErrConflict, "another process")
@@ -177,7 +198,10 @@ func TestGap(t *testing.T) {
 		inGap := time.Now().Add(time.Second)
 		s.bump(60)
 		s.takeBases()
-		wantText(t, s.wantExact().Continued, "000001")
+		continued := s.wantExact().Continued
+		if len(continued) != 1 || continued[0].Generation != s.path("000001") || !continued[0].NextBase.After(inGap) {
+			t.Errorf("got the continued generations %v, want 000001 with a time after the gap", continued)
+		}
 		wantText(t, must(s.replay(inGap)).Problems, "does not cover")
 		alone := must(archive.Replay(t.Context(), s.path("000001"), inGap.Add(-3*time.Second), quiet))
 		wantText(t, alone.Problems, "restore the whole directory")

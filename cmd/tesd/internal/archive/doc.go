@@ -17,7 +17,8 @@
 //	lock               held by the follower
 //
 // A sealed line consists of the CRC-32C of a JSON object in hex, a space, and that object. No byte is ever changed, and only the
-// last log file of the last generation grows. So a copy that is taken at any moment is either usable or visibly incomplete.
+// last log file of the last generation grows. So a copy that is taken at any moment is either usable or visibly incomplete,
+// except that one without the end of the log looks like an earlier copy.
 //
 // # Files
 //

@@ -220,7 +220,7 @@ func (f *Follower) endChain() error {
 	if g == nil {
 		return nil
 	}
-	const advice = `It is kept until you remove it; "tesd backup --check" tells you whether the next generation descends from it.`
+	const advice = `It is kept until you remove it; "tesd backup --check" tells you what you may still need it for.`
 	if f.refusal.Code == client.CodeRevisionCompacted {
 		f.Warn("%s ends at index %d, because no node has the entries after it. %s", g.path, g.end.Index, advice)
 		return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tesd/tesd/client"
 )
@@ -52,7 +53,7 @@ func (r *replay) compare(ctx context.Context, older, newer *generation) error {
 	if err := p.machine.View().CheckDescent(end); err != nil {
 		r.Forks = append(r.Forks, fmt.Sprintf("%s does not descend from %s, because %v", r.describeChain(newer), r.describeChain(older), err))
 	} else if damage == nil {
-		r.Continued = append(r.Continued, older.path)
+		r.Continued = append(r.Continued, Continued{Generation: older.path, NextBase: time.UnixMilli(newer.base.Time).UTC()})
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ const (
 type manifest struct {
 	Format int    `json:"format"`
 	Chain  string `json:"chain"`
-	Index  uint64 `json:"index"` // that the log had reached
+	Index  uint64 `json:"index"` // the last index of the log at that moment
 
 	Previous client.LogPosition `json:"previous,omitzero"` // the base of the generation before, if the follower could read it
 	Reached  uint64             `json:"reached,omitzero"`  // the last index of that generation
@@ -68,6 +68,7 @@ type logEnd struct {
 	client.LogPosition
 	completeUntil int64 // 0 if no line has a time
 	refused       bool
+	zeroed        bool // zeros follow the last line, and may have replaced any number of lines
 	size          int64
 	lastFile      int
 }
@@ -80,6 +81,7 @@ func (e *logEnd) add(l *line, size int) {
 		e.completeUntil = l.CompleteUntil
 	}
 	e.refused = l.Refused
+	e.zeroed = false
 	e.size += int64(size)
 }
 
@@ -210,6 +212,7 @@ func (g *generation) scanFile(path string, visit func(*line) error) error {
 		var l line
 		switch {
 		case len(rest) == 0 && bytes.IndexByte(text, 0) >= 0:
+			g.end.zeroed = true
 			return nil
 		case !unseal(text, &l) || !l.isOrdered():
 			return damaged("line %d of %s is damaged", number, path)
@@ -220,6 +223,9 @@ func (g *generation) scanFile(path string, visit func(*line) error) error {
 			return err
 		}
 		g.end.add(&l, len(text))
+	}
+	if bytes.IndexByte(rest, 0) >= 0 {
+		g.end.zeroed = true
 	}
 	return nil
 }

@@ -230,6 +230,9 @@ func (d *disaster) recover(truths []truth) fsm.View {
 	for range 4 {
 		until := pick(d.random, d.acks...).at.Add(time.Millisecond)
 		r, err := archive.Replay(d.t.Context(), d.dir, until, quiet)
+		if err == nil && last.EndsInZeros { // killFollower tore the last line, and all promises must still hold
+			r.Problems = slices.DeleteFunc(r.Problems, func(p string) bool { return strings.Contains(p, "ends in zeros") })
+		}
 		switch {
 		case d.findings != nil:
 		case errors.Is(err, client.ErrNotFound) && d.keep < time.Hour:
@@ -238,7 +241,7 @@ func (d *disaster) recover(truths []truth) fsm.View {
 			d.find("the undo has failed: %v", err)
 		case len(r.Problems) == 1 && strings.Contains(r.Problems[0], "does not cover"):
 			d.counts["undos to a time without a log"]++
-		case r.Problems != nil || r.View.Stamp() > until.UnixMilli():
+		case len(r.Problems) > 0 || r.View.Stamp() > until.UnixMilli():
 			d.find("the undo to %v gives the state of %d, with the problems %q", until, r.View.Stamp(), r.Problems)
 		default:
 			d.checkUndo(r, truths[d.checkExact(r, until, truths):end+1])

@@ -26,10 +26,18 @@ type Replayed struct {
 	// Unless there are problems, the replay has seen every write that was acknowledged before CompleteUntil.
 	CompleteUntil time.Time `json:"completeUntil,omitzero"`
 	Problems      []string  `json:"problems,omitzero"`
-	TokenRefused  bool      `json:"tokenRefused,omitzero"` // that ended the log, which may therefore lack the token's revocation
+	TokenRefused  bool      `json:"tokenRefused,omitzero"` // the log ends at a refusal, so it may lack the token's revocation
+	EndsInZeros   bool      `json:"endsInZeros,omitzero"`  // a crash tore the last line, or damage erased the last lines
 
-	Forks     []string `json:"forks,omitzero"`
-	Continued []string `json:"continued,omitzero"` // generations that are never pruned, although a later one descends from them
+	Forks     []string    `json:"forks,omitzero"`
+	Continued []Continued `json:"continued,omitzero"`
+}
+
+// Continued describes a generation that is never pruned, although the next one descends from it. It may have the only copy of
+// what was deleted between the two.
+type Continued struct {
+	Generation string    `json:"generation"`
+	NextBase   time.Time `json:"nextBase"` // the earliest time that the next generation can restore
 }
 
 // A replay is the work of [Replay] or [Check].
@@ -125,6 +133,7 @@ func (r *replay) run(ctx context.Context) error {
 		r.CompleteUntil = time.UnixMilli(p.completeUntil).UTC()
 	}
 	r.TokenRefused = r.all[len(r.all)-1].end.refused
+	r.EndsInZeros = r.all[len(r.all)-1].end.zeroed
 	return err
 }
 
@@ -181,6 +190,9 @@ func (r *replay) keepState(p *player) error {
 func (r *replay) doubtEnd(dir string) {
 	if r.TokenRefused {
 		r.problem("the log ends where the cluster refused the follower's token; if that token was revoked, revoke it again")
+	}
+	if r.EndsInZeros {
+		r.problem("the log ends in zeros, so it may have lost versions and revocations; try another copy of the backup")
 	}
 	path, _ := filepath.Abs(dir)
 	own := numberIn(filepath.Base(path), generationName)

@@ -47,8 +47,9 @@ func (r *Remote) checkArchive(ctx context.Context, dir string, maxAge time.Durat
 	r.warnOfArchive(replayed)
 	err = r.Print(r.Format, replayed, func(p *Page) {
 		p.replayed(replayed)
-		for _, path := range replayed.Continued {
-			p.Line("%s is never pruned, but the next generation descends from it, so you can remove it.", path)
+		for _, c := range replayed.Continued {
+			p.Line("%s is never pruned. Remove it once you no longer need to restore a time before %s.",
+				c.Generation, timeText(c.NextBase.UnixMilli()))
 		}
 		p.completeness(replayed)
 	})
@@ -94,6 +95,9 @@ func (a *App) showProgress() (progress archive.Progress, stop func()) {
 func (a *App) warnOfArchive(r *archive.Replayed) {
 	if r.TokenRefused && r.Until.IsZero() { // otherwise it is among the problems
 		a.Tell("tesd: warning: the backup ends where the cluster refused the follower's token. If that token was revoked, revoke it again after a restore.\n")
+	}
+	if r.EndsInZeros && r.Until.IsZero() {
+		a.Tell("tesd: warning: the log ends in zeros, so it may have lost versions and revocations. If you have another copy of the backup, check that too.\n")
 	}
 }
 

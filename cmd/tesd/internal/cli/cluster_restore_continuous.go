@@ -126,7 +126,7 @@ func (p *Page) restoredLog(l *restoredLog, restored fsm.View) {
 		}
 	}
 	p.completeness(l.Replayed)
-	p.Line(`If a job got a version after that, record it with "tesd record", or it can be handed out again.`)
+	p.Line(`If a job got a version after that, record it with "tesd record", or it can be handed out again. Repeat any later revocations too.`)
 	if len(l.Undone) > 0 {
 		p.Line(`The new cluster has a different history, so move this backup away before "tesd backup --follow" starts again.`)
 	}
