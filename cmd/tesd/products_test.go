@@ -107,7 +107,7 @@ func TestReleaseWithUnknownOutcome(t *testing.T) {
 	t.Parallel()
 	for route, advice := range map[string]string{
 		"/commit":   "To finish the release: tesd commit",
-		"/describe": "To store them: tesd record shop 1.1.0",
+		"/contents": "To store them: tesd record shop 1.1.0",
 	} {
 		s := newProductSession(t, `[{id: shop, currentVersion: "1.0.0"}, {id: db, currentVersion: "1.0.0"}]`)
 		endpoint := s.failingProxy(client.OutcomeUnknown, func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, route) })
