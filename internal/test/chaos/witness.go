@@ -47,7 +47,7 @@ func (r *run) startWitness() (finish func()) {
 		defer w.transport.CloseIdleConnections()
 		const maxRounds = 100
 		for round := 0; round < maxRounds && ctx.Err() == nil; pause(ctx, upTo(w.rng, 20*w.unit)) {
-			if w.node(w.Nodes[0]).View().Level() < fsm.ReleaseLevel { // some routes do not exist yet
+			if w.node(w.Nodes[0]).View().Level() < fsm.MaxLevel { // some routes do not exist yet
 				continue
 			}
 			round++
@@ -94,6 +94,20 @@ func (w *witness) round(name string) error {
 		return err
 	}
 	w.look(sighting{"dependents", "/dependents?name=" + name, name})
+
+	product := entity
+	product.ID = "product-" + name
+	if _, err := w.write("put "+product.ID, fsm.Put{Entity: product}); err != nil {
+		return err
+	}
+	contents := fsm.Contents{{EntityID: name, Version: "1.1.0"}}
+	if _, err := w.write("bump "+product.ID, fsm.Bump{EntityID: product.ID, Scope: fsm.Minor, Ref: source.Commit, Contents: &contents}); err != nil {
+		return err
+	}
+	w.look(
+		sighting{"containing", own + "containing?component=" + name + "@1.1.0", product.ID},
+		sighting{"compare", own + "compare?from=" + product.ID + "@1.0.0&to=" + product.ID + "@1.1.0", product.ID},
+	)
 
 	reservation, err := w.write("reserve "+name, fsm.Reserve{Bump: fsm.Bump{EntityID: name, Scope: fsm.Patch}})
 	if err != nil {
