@@ -7,10 +7,12 @@ type reachingOp interface{ reach(r *registry) int }
 // an estimate, so it assumes a large release.
 func (r *registry) guessReach() int { return min(r.entities, 256) }
 
-// Reach quickly estimates how many entities a command may change. Nodes use it to limit the work in one log entry.
-//
-// The estimate is 0 only for a batch that is so large that the machine is certain to refuse it. [View.Plan] returns a
+// Oversized reports whether a command is a batch so large that the machine is certain to refuse it. [View.Plan] returns a
 // refusal for such a batch at once, while the machine would take seconds.
+func (v View) Oversized(c Command) bool { return v.s.isOversized(&c) }
+
+// Reach quickly estimates how many entities a command may change. Nodes use it to limit the work in one log entry.
+// An [View.Oversized] batch changes nothing, so its estimate is 0.
 func (v View) Reach(c Command) int {
 	if v.s.isOversized(&c) {
 		return 0

@@ -115,7 +115,7 @@ func (l *ledger) checkOwner(id string, s *Source) *Refusal {
 	if !owned || s.TakeOver || s.is(owner) {
 		return nil
 	}
-	return refuse(CodeOtherRepository, id, "", "").
+	return refuseEntity(CodeOtherRepository, id).
 		because("%q belongs to another repository (%s): use a registry of your own, or take the entity over",
 			id, cmp.Or(owner.Repository, "the one with commit "+owner.Commit))
 }

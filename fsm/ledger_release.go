@@ -119,7 +119,7 @@ func (r *release) checkNotSuperseded() *Refusal {
 	if r == nil || r.SupersededBy == 0 {
 		return nil
 	}
-	return refuse(CodeReservationEnded, "", "", strconv.FormatUint(r.number, 10)).
+	return refuseReservation(CodeReservationEnded, r.number).
 		because("reservation %d was superseded by reservation %d: record those of its versions that were published", r.number, r.SupersededBy)
 }
 
@@ -155,11 +155,11 @@ func (c *ReleaseClaim) admit(r *registry, versions []Change) *Refusal {
 			return refusal
 		}
 		if other := r.unfinished(id, c.Source.Branch); other != nil && other.state == Open {
-			return refuse(CodeBranchBusy, id, "", other.name()).
+			return refuseReservation(CodeBranchBusy, other.number).forEntity(id).
 				because("reservation %d is releasing %q on branch %s: wait until it has ended", other.number, id, c.Source.Branch)
 		}
 		if changed := r.ledger.lastChanged(id); changed > c.Basis {
-			return refuse(CodePlanOutdated, id, "", "").
+			return refuseEntity(CodePlanOutdated, id).
 				because("a release has changed %q at revision %d, after revision %d, which the plan is based on: plan again", id, changed, c.Basis)
 		}
 	}
@@ -258,7 +258,7 @@ func (d *draft) resumable(number uint64) (*reservation, *release, *Refusal) {
 	case r == nil:
 		return nil, nil, refuseUnclaimed(number)
 	case v.final():
-		return nil, nil, refuse(CodeReservationEnded, "", "", v.name())
+		return nil, nil, refuseReservation(CodeReservationEnded, v.number)
 	}
 	return v, r, r.checkNotSuperseded()
 }

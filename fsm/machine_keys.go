@@ -3,7 +3,6 @@ package fsm
 import (
 	"crypto/sha256"
 	"math"
-	"strconv"
 
 	"github.com/tesd/tesd/fsm/internal/codec"
 	"github.com/tesd/tesd/fsm/internal/digest"
@@ -178,13 +177,13 @@ func hashKey(k *keyEntry) Hash {
 // as remain free, so that it can never fill the table for the others.
 func (m *Machine) makeRoomForKey(c *Command) *Refusal {
 	if m.keys.Len() >= m.maxKeys && !m.expireKey() {
-		return refuse(CodeTooMany, "", "", "")
+		return refuse(CodeTooMany)
 	}
 	free := m.maxKeys - m.keys.Len()
 	token := m.tokenOf(c)
 	held, _ := m.keysOf.Get(token)
 	if token != 0 && held.count >= free {
-		return refuse(CodeTooMany, "", "", "").
+		return refuse(CodeTooMany).
 			because("%q has used up its share of idempotency keys; each expires after 24 hours", c.Actor)
 	}
 	return nil
@@ -282,7 +281,7 @@ func (m *Machine) expireKey() bool {
 func (m *Machine) replay(c *Command, number uint64, request [16]byte) (Result, *Refusal) {
 	k := m.keys.At(number)
 	if k.Request != request {
-		return Result{}, refuse(CodeKeyReused, "", "", "")
+		return Result{}, refuse(CodeKeyReused)
 	}
 	if k.Saved.refused() {
 		return Result{Replayed: true}, k.Saved.refusal.whole(c)
@@ -300,7 +299,7 @@ func (m *Machine) replay(c *Command, number uint64, request [16]byte) (Result, *
 		return result, nil
 	}
 	if r.holds.reverted(k.Revision) { // a job that runs again must not publish versions that were taken back
-		return Result{Replayed: true}, refuse(CodeReverted, "", "", strconv.FormatUint(k.Revision, 10))
+		return Result{Replayed: true}, refuseRevision(CodeReverted, k.Revision)
 	}
 	t := intact(Registry{&m.state, r}.Transaction(k.Revision)) // the history keeps what keys refer to
 	result.Transaction = &t
@@ -348,7 +347,7 @@ func (m *Machine) replayReserve(c *Command, name reservationName, request [16]by
 	r, _ := m.registries.Get(m.names[name.registry])
 	v, _ := r.holds.reservations.Get(name.number)
 	if v.request != request {
-		return Result{}, refuse(CodeKeyReused, "", "", "")
+		return Result{}, refuse(CodeKeyReused)
 	}
 	if _, refusal := m.reservation(r, name.number); refusal != nil {
 		return Result{Replayed: true}, refusal

@@ -214,7 +214,7 @@ func TestEarlyRefusal(t *testing.T) {
 			m := fsm.New()
 			apply(m, founding(0), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}}, migrate)
 			batch := fsm.Command{Registry: defaultRegistry, Op: fsm.Batch{Requests: slices.Repeat([]fsm.Bump{c.bump}, c.requests)}}
-			if early := m.View().Reach(batch) == 0; early != (c.want != "") {
+			if early := m.View().Oversized(batch); early != (c.want != "") {
 				t.Errorf("refused early: %t", early)
 			}
 			if result := apply(m, batch)[0]; refusalCode(result) != c.want {

@@ -309,13 +309,13 @@ func (m *Machine) changeAccess(c *Command) *Refusal {
 		case exists && grants[i].sameAs(&g):
 			return nil
 		case exists && g.Name != Anonymous:
-			return refuse(CodeNameTaken, "", "", g.Name)
+			return refuseGrant(CodeNameTaken, g.Name)
 		case exists:
 			grants[i] = &g
 		case len(grants) >= MaxGrants && c.Caller() != System: // which adds an administrator when the last token was lost
-			return refuse(CodeTooLarge, "", fmt.Sprintf("%d tokens and trusts", MaxGrants), "")
+			return refuseLimit(CodeTooLarge, fmt.Sprintf("%d tokens and trusts", MaxGrants))
 		case g.Trust == nil && m.access != nil && m.access.secrets[g.Secret] != nil:
-			return refuse(CodeNameTaken, "", "", m.access.secrets[g.Secret].Name)
+			return refuseGrant(CodeNameTaken, m.access.secrets[g.Secret].Name)
 		default:
 			grants = slices.Insert(grants, i, &g)
 		}
@@ -334,14 +334,14 @@ func (m *Machine) changeAccess(c *Command) *Refusal {
 				grants = slices.Insert(grants, i, revoked)
 			}
 		case !exists || (grants[i].Trust != nil) != op.Trust:
-			return refuse(CodeNoGrant, "", "", op.Name)
+			return refuseGrant(CodeNoGrant, op.Name)
 		default:
 			grants = slices.Delete(grants, i, i+1)
 		}
 	}
 	next := newAccess(changes, grants)
 	if !next.hasAdmin() {
-		return refuse(CodeLastAdmin, "", "", "")
+		return refuse(CodeLastAdmin)
 	}
 	m.setAccess(next)
 	m.audit(c, what)

@@ -178,7 +178,7 @@ func (op SetContents) resolve(r *registry) (ledgerEntry, Contents, *Refusal) {
 	s := r.slot(op.EntityID)
 	switch {
 	case s == nil:
-		return e, nil, refuse(CodeEntityNotFound, op.EntityID, "", "")
+		return e, nil, refuseEntity(CodeEntityNotFound, op.EntityID)
 	case op.Reservation != 0 && op.Reservation != e.reservation:
 		return e, nil, refuseField(s, "reservation", fmt.Errorf("reservation %d does not have version %s", op.Reservation, quoteShort(op.Version)))
 	case op.Reservation == 0 && e.pending():
@@ -196,7 +196,7 @@ func (op SetContents) resolve(r *registry) (ledgerEntry, Contents, *Refusal) {
 	if stored == nil {
 		has = "details without contents"
 	}
-	return e, nil, refuse(CodeVersionTaken, op.EntityID, "", e.text).
+	return e, nil, refuseVersion(CodeVersionTaken, op.EntityID, e.text).
 		because("%s already has %s: to correct that, record them with --replace and --reason", op.version().name(), has)
 }
 

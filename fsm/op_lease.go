@@ -85,11 +85,11 @@ func (op Join) execute(d *draft) (Result, *Refusal) {
 	case refusal != nil:
 		return Result{}, refusal
 	case v.state != Open && d.r.freeze.Frozen && d.m.has(freezeBlocksReopening):
-		return Result{}, refuse(CodeRegistryFrozen, "", "", d.r.freeze.Reason)
+		return Result{}, refuseFrozen(d.r.freeze.Reason)
 	case len(d.r.ledger.runs(v.number)) >= MaxRuns:
-		return Result{}, refuse(CodeTooMany, "", "", "").because("reservation %d already has %d runs", v.number, MaxRuns)
+		return Result{}, refuse(CodeTooMany).because("reservation %d already has %d runs", v.number, MaxRuns)
 	case v.state != Open && d.r.holds.open.Len() >= MaxOpen:
-		return Result{}, refuse(CodeTooMany, "", fmt.Sprintf("%d open reservations", MaxOpen), "")
+		return Result{}, refuseLimit(CodeTooMany, fmt.Sprintf("%d open reservations", MaxOpen))
 	}
 	d.begin()
 	d.t.Reserved = intact(v.transaction()).Reserved
@@ -134,7 +134,7 @@ func (op Renew) execute(d *draft) (Result, *Refusal) {
 	}
 	held, ok := d.r.ledger.lease(v.number, op.Run)
 	if !ok {
-		return Result{}, refuse(CodeLeaseLost, "", "", "").
+		return Result{}, refuse(CodeLeaseLost).
 			because("run %s has no lease on reservation %d: join it again", quoteShort(op.Run), v.number)
 	}
 	d.changeLedger(func(l *ledger) { l.grantLease(r, held.Lease) })

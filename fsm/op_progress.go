@@ -128,7 +128,7 @@ func (op Progress) execute(d *draft) (Result, *Refusal) {
 	}
 	treeIsFixed := r.Tree != ""
 	if treeIsFixed && r.Tree != op.Tree {
-		return Result{}, refuse(CodeTreeMismatch, "", "", "").
+		return Result{}, refuse(CodeTreeMismatch).
 			because("reservation %d is released from tree %s of commit %s, not from tree %s", v.number, r.Tree, r.Commit, op.Tree)
 	}
 	entries, refusal := op.resolve(d.r)

@@ -3,7 +3,6 @@ package fsm
 import (
 	"bytes"
 	"fmt"
-	"strconv"
 
 	"github.com/tesd/tesd/fsm/internal/canonical"
 	"github.com/tesd/tesd/fsm/internal/codec"
@@ -224,7 +223,7 @@ func (op Abandon) appendRequest(dst []byte) []byte {
 // execute takes the planned versions, and keeps a copy of the transaction, because a reservation can outlive the history.
 func (op Reserve) execute(d *draft) (Result, *Refusal) {
 	if d.r.holds != nil && d.r.holds.open.Len() >= MaxOpen {
-		return Result{}, refuse(CodeTooMany, "", fmt.Sprintf("%d open reservations", MaxOpen), "")
+		return Result{}, refuseLimit(CodeTooMany, fmt.Sprintf("%d open reservations", MaxOpen))
 	}
 	plan, refusal := op.plan(d.view())
 	if refusal != nil {
@@ -266,7 +265,7 @@ func (op Commit) execute(d *draft) (Result, *Refusal) {
 	case Committed:
 		return d.m.endOf(d.r, v)
 	case Freed:
-		return Result{}, refuse(CodeReservationEnded, "", "", v.name())
+		return Result{}, refuseReservation(CodeReservationEnded, v.number)
 	}
 	release := d.r.ledger.release(v.number)
 	if refusal := release.checkNotSuperseded(); refusal != nil {
@@ -307,11 +306,11 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 	case op.Run != "" && d.r.ledger.release(v.number) == nil:
 		return Result{}, refuseUnclaimed(v.number)
 	case v.state == Committed:
-		return Result{}, refuse(CodeReservationEnded, "", "", v.name())
+		return Result{}, refuseReservation(CodeReservationEnded, v.number)
 	case v.state == Freed, repeated && v.end >= d.r.oldest:
 		return d.m.endOf(d.r, v)
 	case op.Exclusive && !v.exclusive:
-		return Result{}, refuse(CodeReservationShared, "", "", v.name())
+		return Result{}, refuseReservation(CodeReservationShared, v.number)
 	}
 	if op.Run != "" && d.leave(op, outcome) {
 		return Result{Revision: d.r.revision}, nil
@@ -335,9 +334,9 @@ func (m *Machine) reservation(r *registry, number uint64) (*reservation, *Refusa
 	v := r.holds.reservation(number)
 	switch {
 	case v == nil:
-		return nil, refuse(CodeNoReservation, "", "", strconv.FormatUint(number, 10))
+		return nil, refuseReservation(CodeNoReservation, number)
 	case r.holds.stateOf(v) == Reverted:
-		return nil, refuse(CodeReverted, "", "", strconv.FormatUint(v.end, 10))
+		return nil, refuseRevision(CodeReverted, v.end)
 	}
 	return v, nil
 }
@@ -345,7 +344,7 @@ func (m *Machine) reservation(r *registry, number uint64) (*reservation, *Refusa
 // endOf returns the result of the commit or abandon of a reservation again, if the history still has it.
 func (m *Machine) endOf(r *registry, v *reservation) (Result, *Refusal) {
 	if v.end < r.oldest {
-		return Result{}, refuse(CodeReservationEnded, "", "", v.name())
+		return Result{}, refuseReservation(CodeReservationEnded, v.number)
 	}
 	t := intact(Registry{&m.state, r}.Transaction(v.end))
 	return Result{Revision: v.end, Transaction: &t, Entities: r.entitiesAfter(t.Changes), Replayed: true}, nil

@@ -144,7 +144,7 @@ func (op Revert) plan(r Registry) (*Plan, *Refusal) {
 	if len(moved) == 0 || op.Rest && !nothingLeft {
 		return plan.finish(r.registry), nil
 	}
-	refusal = refuse(CodeVersionConflict, moved[0].EntityID, "", "")
+	refusal = refuseEntity(CodeVersionConflict, moved[0].EntityID)
 	refusal.Findings = moved
 	switch {
 	case nothingLeft:
@@ -200,14 +200,13 @@ func (op Revert) execute(d *draft) (Result, *Refusal) {
 
 // target returns the transaction to revert. It refuses one that is gone or reverted already, or whose kind cannot be undone.
 func (op Revert) target(r Registry) (t Transaction, _ *Refusal) {
-	revision := strconv.FormatUint(op.Revision, 10)
 	switch {
 	case op.Revision == 0 || op.Revision > r.registry.revision:
-		return t, refuse(CodeNoRevision, "", "", revision)
+		return t, refuseRevision(CodeNoRevision, op.Revision)
 	case op.Revision < r.registry.oldest:
-		return t, refuse(CodeCompacted, "", "", revision)
+		return t, refuseRevision(CodeCompacted, op.Revision)
 	case r.registry.holds.reverted(op.Revision):
-		return t, refuse(CodeReverted, "", "", revision)
+		return t, refuseRevision(CodeReverted, op.Revision)
 	}
 	t = intact(r.Transaction(op.Revision))
 	switch {

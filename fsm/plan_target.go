@@ -82,10 +82,10 @@ func (c *cascade) aim(b *Bump) *Refusal {
 		}
 		s := c.r.live(t.EntityID)
 		if s == nil {
-			return refuse(CodeEntityNotFound, t.EntityID, "", "")
+			return refuseEntity(CodeEntityNotFound, t.EntityID)
 		}
 		if actual := c.version(s); b.ExpectedVersion != "" && b.ExpectedVersion != actual {
-			return refuse(CodeVersionConflict, t.EntityID, b.ExpectedVersion, actual)
+			return refuseConflict(t.EntityID, b.ExpectedVersion, actual)
 		}
 		if refusal := c.addTarget(c.node(s), t, path); refusal != nil {
 			return refusal
@@ -148,7 +148,7 @@ func (p *planner) countFrom(u *unit, from, path string) *Refusal {
 		low, high := line.Bounds()
 		base = p.highestRelease(u, low, high)
 		if base.IsZero() {
-			return refuse(CodeLineNotFound, s.def.ID, "", from).
+			return refuseVersion(CodeLineNotFound, s.def.ID, from).
 				because("%s has no release in line %s: count from an exact version, or enter earlier releases with \"tesd record\"", u, from)
 		}
 		if u.lines == nil {

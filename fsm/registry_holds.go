@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"iter"
-	"strconv"
 
 	"github.com/tesd/tesd/fsm/internal/codec"
 	"github.com/tesd/tesd/fsm/internal/digest"
@@ -113,8 +112,6 @@ func decodeReservation(d *codec.Decoder) *reservation {
 
 // final reports whether nobody can commit the reservation.
 func (r *reservation) final() bool { return r.state == Committed || r.state == Freed }
-
-func (r *reservation) name() string { return strconv.FormatUint(r.number, 10) }
 
 // stateOf returns the state that callers see. Reverted follows from the mark of the commit, so that reverting the revert
 // need not touch the reservation.

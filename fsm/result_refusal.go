@@ -56,10 +56,14 @@ type Refusal struct {
 	Code     Code
 	Registry string
 	EntityID string
-	Item     int    // index of the refused request of a batch; -1 otherwise
-	Expected string // version or revision that the command expected, or the limit that it reached
-	Actual   string // version or revision that there is; of a revert, how many entities have not moved since
-	Deleted  bool   // the registry was deleted, or the entity was, at version Actual
+	Item     int // index of the refused request of a batch; -1 otherwise
+
+	// Expected and Actual are the values that the message mentions, and their meaning depends on Code. For a conflict, they are the
+	// version or revision that the command expected and the one that it found. result_refuse.go has a constructor for each meaning.
+	Expected string
+	Actual   string
+
+	Deleted  bool // the registry was deleted, or the entity was, at version Actual
 	Findings []Finding
 	Problems []Problem
 }
@@ -173,33 +177,6 @@ func (r *Refusal) forbidden() string {
 		return fmt.Sprintf("%q may not %s registry %q", r.Actual, r.Expected, r.Registry)
 	}
 	return fmt.Sprintf("%q may not %s %q in registry %q", r.Actual, r.Expected, r.EntityID, r.Registry)
-}
-
-// refuse returns a refusal that does not concern one request of a batch.
-func refuse(code Code, entityID, expected, actual string) *Refusal {
-	return &Refusal{Code: code, EntityID: entityID, Item: -1, Expected: expected, Actual: actual}
-}
-
-func refuseShape(problems []Problem) *Refusal {
-	return &Refusal{Code: CodeInvalidRequest, Item: -1, Problems: problems}
-}
-
-// because replaces the general message of the code. It is stored as a finding, so that idempotency keys keep it.
-// Use it only for refusals that cannot occur below [LedgerLevel].
-func (r *Refusal) because(format string, args ...any) *Refusal {
-	r.Findings = []Finding{{string(r.Code), r.EntityID, fmt.Sprintf(format, args...)}}
-	return r
-}
-
-// refuseField refuses a field that does not suit an entity.
-func refuseField(s *slot, path string, err error) *Refusal {
-	refusal := refuse(CodeInvalidRequest, s.def.ID, "", "")
-	refusal.Problems = []Problem{{path, err.Error()}}
-	return refusal
-}
-
-func refuseContent(entityID string, findings []Finding) *Refusal {
-	return &Refusal{Code: CodeRegistryInvalid, EntityID: entityID, Item: -1, Findings: findings}
 }
 
 // versionIsRequired is the validation error of a put that would create an entity without a version.

@@ -80,7 +80,7 @@ func (v View) Plan(c Command) (Plan, *Refusal) {
 	var plan *Plan
 	var refusal *Refusal
 	if err := catchReadFailure(func() { plan, refusal = v.s.plan(&c) }); err != nil {
-		refusal = refuse(CodeNotReady, "", "", "").because("%v", err)
+		refusal = refuse(CodeNotReady).because("%v", err)
 	}
 	if refusal != nil {
 		return Plan{}, refusal.about(&c)

@@ -1,0 +1,11 @@
+package fsm
+
+import "testing"
+
+func TestTableOfKindsIsComplete(t *testing.T) {
+	for k := range maxKind + 1 {
+		if s := k.spec(); s.name != "" && (s.grows == nil || s.decode == nil) {
+			t.Errorf("the row of %s must say whether the command grows the state, and how to decode it", k)
+		}
+	}
+}
