@@ -29,16 +29,20 @@ const lookups = 4
 func (c *call) authorize(r *route) error {
 	c.caller = fsm.Caller{Actor: fsm.Anonymous}
 	verb := r.verb
-	if r.operation == "health" && c.registry != c.s.defaultRegistry { // the response would reveal that the registry exists
+	if r.traits.has(revealsRegistry) && c.registry != c.s.defaultRegistry {
 		verb = fsm.VerbRead
 	}
 	if verb == open {
 		return nil
 	}
-	if err := c.s.learnGrants(c.r.Context()); err != nil && !r.local() && !(verb == fsm.VerbAdmin && r.method != http.MethodGet) {
-		return err // the leader decides about changes of an administrator, and local routes serve no registry
+	// Outdated grants are harmless in two cases: a local route serves no registry, and the leader authorizes an administrator's
+	// change again.
+	isAdminChange := verb == fsm.VerbAdmin && r.method != http.MethodGet
+	needsCurrentGrants := !r.traits.has(local) && !isAdminChange
+	if err := c.s.learnGrants(c.r.Context()); err != nil && needsCurrentGrants {
+		return err
 	}
-	if token := tokenOf(c.r); token != "" && c.s.node.View().AccessChanges() > 0 { // else it is for a proxy
+	if token := tokenOf(c.r); token != "" && c.s.node.View().AccessChanges() > 0 { // until tokens exist, this one is meant for a proxy
 		caller, err := c.s.identify(c.r.Context(), token)
 		if err != nil {
 			return err
@@ -50,10 +54,14 @@ func (c *call) authorize(r *route) error {
 		registry = ""
 	}
 	err := c.may(verb, registry)
-	if err != nil && (verb == fsm.VerbBump || r.operation == "apply") && c.may(fsm.VerbRead, registry) == nil {
-		return nil // it may be a dry run
+	if err == nil {
+		return nil
 	}
-	if err != nil && r.operation == "access" && failureOf(err).code == client.CodeForbidden {
+	mayBeDryRun := verb == fsm.VerbBump || r.traits.has(dryRunForReaders)
+	if mayBeDryRun && c.may(fsm.VerbRead, registry) == nil {
+		return nil
+	}
+	if r.traits.has(anyValidToken) && failureOf(err).code == client.CodeForbidden {
 		return nil
 	}
 	return err

@@ -30,7 +30,7 @@ func (c *call) changeRegistry(cmd command) (*response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !c.replayed() {
+	if !c.replayed {
 		c.s.log.Info("registry_changed", "change", c.operation, "registryId", c.registry, "actor", c.caller.Actor, "requestId", c.id)
 	}
 	c.setRevision(done.Revision)

@@ -54,7 +54,8 @@ func (c *call) bump(cmd command) (*response, error) {
 			_, err = w.Write(part)
 			return err == nil
 		}
-		if last := done.JSON(send); err == nil {
+		last := done.JSON(send)
+		if err == nil {
 			send(last)
 		}
 		return err
@@ -103,7 +104,7 @@ func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 // execute proposes a command and signs its transaction, if it has one. If signing fails, the transaction is still
 // committed: the client can retry with the same key on any node.
 func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
-	if err := c.may(verb, c.registry); err != nil { // or a read-only caller could fill the log
+	if err := c.may(verb, c.registry); err != nil { // otherwise a read-only caller could fill the log
 		return wire.Result{}, err
 	}
 	if err := c.refuseOversized(cmd); err != nil {
@@ -134,13 +135,12 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 // refuseOversized keeps a batch out of the log if it has far too many changes. Every node would take seconds to refuse it,
 // and all other writes would wait.
 func (c *call) refuseOversized(cmd fsm.Command) error {
-	isOversized := func(view fsm.View) bool { return view.Reach(cmd) == 0 }
-	if cmd.Kind() != fsm.KindBatch || !isOversized(c.s.node.View()) {
+	if cmd.Kind() != fsm.KindBatch || !c.s.node.View().Oversized(cmd) {
 		return nil
 	}
 	// This node may not know yet that the registry has shrunk, or that the idempotency key has a result.
 	view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})
-	if err != nil || !isOversized(view) {
+	if err != nil || !view.Oversized(cmd) {
 		return err
 	}
 	if _, refusal := view.Plan(cmd); refusal != nil {
@@ -162,6 +162,7 @@ func (c *call) propose(cmd fsm.Command) (fsm.Result, error) {
 		return fsm.Result{}, err
 	}
 	if result.Replayed {
+		c.replayed = true
 		c.w.Header().Set("Idempotency-Replayed", "true")
 	}
 	if result.Refusal != nil {
@@ -170,14 +171,10 @@ func (c *call) propose(cmd fsm.Command) (fsm.Result, error) {
 	return result, nil
 }
 
-// replayed reports whether propose returned the stored result of an earlier request.
-func (c *call) replayed() bool { return c.w.Header().Get("Idempotency-Replayed") != "" }
-
 // reportBump counts and logs a bump or a batch that was proposed. A repeated response is not logged again.
 func (c *call) reportBump(cmd fsm.Command, bumped int, start time.Time, err error) {
 	duration, outcome := c.s.now().Sub(start), bumpSuccess
-	replayed := c.replayed()
-	if replayed {
+	if c.replayed {
 		outcome = bumpReplayed
 	} else if err != nil {
 		_, o := c.verdict(failureOf(err))
@@ -185,7 +182,7 @@ func (c *call) reportBump(cmd fsm.Command, bumped int, start time.Time, err erro
 	}
 	c.s.metrics.bumps.WithLabelValues(outcome).Inc()
 	c.s.metrics.bumpDuration.Observe(duration.Seconds())
-	if replayed || err == nil && !c.s.log.IsInfo() {
+	if c.replayed || (err == nil && !c.s.log.IsInfo()) {
 		return
 	}
 	scope, hsl := cmd.Kind().String(), wire.SuccessColour

@@ -94,7 +94,7 @@ func (c *call) migrate(cmd command) (*response, error) {
 		RegistryID: c.registry, Revision: done.Revision, Validation: wire.Validation(report),
 		TransactionID: done.TransactionID, Timestamp: done.Timestamp, Signature: done.Signature, KeyID: done.KeyID,
 	}
-	if resp.Migrated && !c.replayed() {
+	if resp.Migrated && !c.replayed {
 		c.s.log.Info("migration_complete", "source", op.Source, "target", c.registry, "entitiesMigrated", len(done.Changes), "requestId", c.id)
 	}
 	c.setRevision(resp.Revision)

@@ -13,8 +13,9 @@ import (
 // A handler serves a route, and carries the part of its OpenAPI description that follows from the code.
 type handler struct {
 	openapi.Operation
-	parse func(*input) // only to discover the parameters and the body
-	serve func(*call) (*response, error)
+	traits traits
+	parse  func(*input) // only to discover the parameters and the body
+	serve  func(*call) (*response, error)
 }
 
 // Error codes that several routes share.
@@ -33,7 +34,7 @@ func handle[Resp, P any](o openapi.Operation, parse func(*input) P, serve func(*
 	if t := reflect.TypeFor[Resp](); t != reflect.TypeFor[none]() {
 		o.Result = t
 	}
-	return handler{o, func(in *input) { parse(in) }, func(c *call) (*response, error) {
+	return handler{Operation: o, parse: func(in *input) { parse(in) }, serve: func(c *call) (*response, error) {
 		in := newInput(c)
 		params := parse(in)
 		if err := in.finish(); err != nil {
@@ -114,23 +115,21 @@ func writeCluster[Resp, P any](parse func(*input) P, serve func(*call, P) (*resp
 
 // readNode handles a request about this node alone, which it serves even while it shuts down.
 func readNode[Resp, P any](parse func(*input) P, serve func(*call, P) (*response, error)) handler {
-	return handle[Resp](openapi.Operation{Tag: "node"}, parse, serve)
+	return handle[Resp](openapi.Operation{Tag: "node"}, parse, serve).with(local)
 }
-
-func (h *handler) local() bool { return h.Tag == "node" }
 
 // watchRegistry handles a request that streams transactions after responding with status.
 func watchRegistry(status int, parse func(*input) watch, serve func(*call, watch) (*response, error)) handler {
 	return handle[none](openapi.Operation{
 		Tag: "registry", Status: status, ErrorHeaders: "Sec-Websocket-Version",
 		Errors: readErrors + " REGISTRY_NOT_FOUND REVISION_COMPACTED REVISION_AHEAD CLUSTER_CHANGED TOO_MANY_CONNECTIONS",
-	}, parse, serve)
+	}, parse, serve).with(ownQuota)
 }
 
 // servePage handles a file of the web page. It ignores the query, to which other sites may add parameters.
 func servePage(media string, parse func(*input)) handler {
 	o := openapi.Operation{Tag: "node", Media: media, Headers: "Content-Encoding Content-Security-Policy Vary X-Content-Type-Options"}
-	return handler{o, parse, func(c *call) (*response, error) { return c.s.page(c) }}
+	return handler{Operation: o, traits: local, parse: parse, serve: func(c *call) (*response, error) { return c.s.page(c) }}
 }
 
 // sending documents a response that is not JSON, and its headers.

@@ -29,7 +29,7 @@ const (
 	requestTimeout = 10 * time.Second // for the cluster to serve a command or a read
 	timePerMiB     = 2 * time.Second  // more for a large command: links between nodes may be slow
 	writeTimeout   = 30 * time.Second // for the client to accept a part of a response
-	deadlineBytes  = 64 << 10         // of a body, for which a client has that time
+	deadlineBytes  = 64 << 10         // the size of such a part
 )
 
 // call is one request on its way through the server.
@@ -39,15 +39,17 @@ type call struct {
 	r         *http.Request
 	id        string // names the request in the log
 	operation string // names the route; "route" if there is none
-	registry  string // that the request is about
+	traits    traits // the traits of that route
+	registry  string // the registry that the request is about
 	caller    fsm.Caller
-	entityID  string // that the request is about; "" for none
+	entityID  string // the entity that the request is about; "" for none
 	variant   string // for the ETag: what the response depends on besides the revision
 	protocol  string // HTTP or WEBSOCKET, for errors
 	level     uint64 // the feature level that reads need
-	size      int    // of the body that was read
+	size      int    // the length of the body that was read
 	received  bool   // the body was read, or the client was too slow
 	proposed  bool   // a command was given to the cluster, so that its outcome may be unknown
+	replayed  bool   // the cluster returned the stored result of an earlier request with the same idempotency key
 	written   func() // called when the response is written, or has failed
 }
 
@@ -100,7 +102,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, routes []route) {
 	if id := s.node.View().Cluster().ClusterID; id != "" {
 		h.Set("Tes-Cluster", id)
 	}
-	resp, err := c.shareResponse(), error(nil)
+	var err error
+	resp := c.shareResponse()
 	if resp == nil {
 		resp, err = c.run(routes)
 	}
@@ -134,35 +137,45 @@ func (c *call) run(routes []route) (resp *response, err error) {
 	if err := c.checkHost(); err != nil {
 		return nil, err
 	}
+	r, err := c.matchMethod(routes)
+	if err != nil {
+		return nil, err
+	}
+	c.operation = r.operation
+	c.traits = r.traits
+	if err := fsm.CheckRegistryID(c.registry); err != nil {
+		return nil, &failure{code: client.CodeRegistryNotFound, message: "there is no such registry: " + err.Error()}
+	}
+	if c.s.draining.Load() && !r.traits.has(local) {
+		return nil, cluster.ErrShuttingDown
+	}
+	if err := c.authorize(r); err != nil {
+		return nil, err
+	}
+	if r.verb != open && !r.traits.has(ownQuota) {
+		leave, err := c.enter()
+		if err != nil {
+			return nil, err
+		}
+		defer leave()
+	}
+	return r.serve(c)
+}
+
+// matchMethod picks the route for the request's method from the routes of its path.
+func (c *call) matchMethod(routes []route) (*route, error) {
 	if len(routes) == 0 {
 		return nil, &failure{code: client.CodeNotFound, message: "there is no such route; /openapi.json lists the routes, and a browser gets the web page at /"}
 	}
 	var methods []string
-	for _, r := range routes {
-		if methods = append(methods, r.method); r.method == http.MethodGet {
+	for i, r := range routes {
+		methods = append(methods, r.method)
+		if r.method == http.MethodGet {
 			methods = append(methods, http.MethodHead)
 		}
-		if !slices.Contains(methods, c.r.Method) {
-			continue
+		if slices.Contains(methods, c.r.Method) {
+			return &routes[i], nil
 		}
-		c.operation = r.operation
-		if err := fsm.CheckRegistryID(c.registry); err != nil {
-			return nil, &failure{code: client.CodeRegistryNotFound, message: "there is no such registry: " + err.Error()}
-		}
-		if c.s.draining.Load() && !r.local() {
-			return nil, cluster.ErrShuttingDown
-		}
-		if err := c.authorize(&r); err != nil {
-			return nil, err
-		}
-		if r.verb != open && r.operation != "watch" && r.operation != "events" { // these two have a limit of their own
-			leave, err := c.enter()
-			if err != nil {
-				return nil, err
-			}
-			defer leave()
-		}
-		return r.serve(c)
 	}
 	allow := strings.Join(methods, ", ")
 	c.w.Header().Set("Allow", allow)
@@ -191,7 +204,8 @@ func (c *call) write(resp *response) (status int) {
 		return status
 	}
 	_, err := w.Write(resp.body) // if it fails, net/http closes the connection
-	if resp.body = nil; resp.stream == nil {
+	resp.body = nil              // a long stream must not keep its first part in memory
+	if resp.stream == nil {
 		return status
 	}
 	if err == nil {
@@ -233,7 +247,7 @@ func inParts(next nextPart) (*response, error) {
 type patientWriter struct {
 	w    http.ResponseWriter
 	pace *http.ResponseController
-	left int // of the current part
+	left int // the bytes that remain of the current part
 }
 
 func (p *patientWriter) extend() {

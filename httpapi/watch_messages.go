@@ -150,7 +150,7 @@ func (n *socket) sendParts(next nextPart) error {
 // bump does the same as a bump over HTTP.
 func (n *socket) bump(m *wire.Message) error {
 	c := &call{
-		s: n.server, w: noResponse{}, r: n.call.r, id: n.server.newRequestID(), operation: "bump", registry: n.call.registry,
+		s: n.server, w: noResponse{}, r: n.call.r, id: n.server.newRequestID(), operation: "bump", traits: failsAsBump, registry: n.call.registry,
 		entityID: m.Bump.EntityID, protocol: "WEBSOCKET", caller: n.call.caller,
 	}
 	cmd := fsm.Command{Registry: c.registry, Actor: c.caller.Actor, Grant: c.caller.Grant, Key: m.Key, Op: m.Bump}

@@ -37,7 +37,7 @@ func accepts(header []string, value string) bool {
 // the page can fail over.
 func (s *Server) page(c *call) (*response, error) {
 	name := c.r.PathValue("file")
-	if c.operation == "page" {
+	if c.r.URL.Path == "/" {
 		name = "index.html"
 	}
 	body, err := web.Files.ReadFile(name)
