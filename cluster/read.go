@@ -206,6 +206,10 @@ type finishedRound struct {
 
 const roundTimeout = time.Second
 
+// detailRemoved stands for errRemoved in a readIndexReply, which has no code for that error. The text is part of the protocol
+// between nodes, so it must not change.
+const detailRemoved = "the node is not ready: it is not a member of the cluster"
+
 var (
 	errNewerTerm = fmt.Errorf("%w: a voter has moved to a newer term", errNotLeader)
 	errNoQuorum  = fmt.Errorf("%w: no majority of the voters answered", errNotLeader)
@@ -244,7 +248,7 @@ func (x *indexFinder) ask(ctx context.Context) (uint64, error) {
 	if err == nil {
 		err = reply.Code.err(reply.Detail)
 	}
-	if reply.Detail == errRemoved.Error() { // it has no code of its own in the wire format
+	if reply.Detail == detailRemoved {
 		err = errRemoved
 	}
 	return reply.Index, err
@@ -256,6 +260,8 @@ func (x *indexFinder) serveForwarded(ctx context.Context, call readIndexCall) re
 	switch {
 	case err == nil:
 		return readIndexReply{Index: index}
+	case errors.Is(err, errRemoved):
+		return readIndexReply{Code: codeNotReady, Detail: detailRemoved}
 	case errors.Is(err, ErrNotReady):
 		return readIndexReply{Code: codeNotReady, Detail: err.Error()}
 	}
