@@ -168,12 +168,12 @@ func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions,
 		if err != nil {
 			return nil, err
 		}
-		if earlier.State == "abandoned" {
+		if earlier.State == StateAbandoned {
 			if err := c.checkNotFrozen(ctx, req); err != nil {
 				return nil, err
 			}
 		}
-		committed = earlier.State == "committed"
+		committed = earlier.State == StateCommitted
 		if !committed {
 			// A conflict means that the version has been released in the meantime, which must not keep this run from finishing.
 			if err := c.setReservedContents(ctx, req, r); err != nil && !errors.Is(err, ErrConflict) {

@@ -72,9 +72,9 @@ func (r *Reservation) Status() ReleaseStatus {
 		return ""
 	case r.Release.Status != "":
 		return r.Release.Status
-	case r.State == "open":
+	case r.State == StateOpen:
 		return StatusRunning
-	case r.State != "abandoned":
+	case r.State != StateAbandoned:
 		return StatusCommitted
 	case r.Release.SupersededBy != 0:
 		return StatusSuperseded
