@@ -2,7 +2,7 @@
 //
 // There is one way to read: [Checkout.ReadProject], and then [Checkout.MakePlan]. There is also one way to write.
 // [Checkout.Edits] computes the new files, and whoever applies them gets the same three steps (write.go): the files are
-// written, "prepare" runs, and the versions in the manifests are checked. A [Journal] can undo these steps after a kill.
+// written, "prepare" runs, and the versions in the manifests are checked. An [UndoLog] can undo these steps after a kill.
 //
 // The package knows nothing of reservations or uploads. It sees the cluster only as a [Registry].
 package checkout

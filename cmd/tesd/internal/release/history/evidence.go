@@ -55,8 +55,8 @@ type Reservation struct {
 
 // The states that only a reservation can have. Its other states are named like those of a [plan.Allocation].
 const (
-	ReservationOpen      = "open"
-	ReservationCommitted = "committed"
+	ReservationOpen      = client.StateOpen
+	ReservationCommitted = client.StateCommitted
 )
 
 // AllocationOf returns the allocation for a row of the cluster's ledger. A version that a failed release has uploaded

@@ -36,7 +36,7 @@ type scenario struct {
 	tagged   string // the packages whose 1.1.0 has its tag
 	settings string
 	mark     *plan.Trace // only the outcome and HasUploads are needed
-	isNoted  bool        // the journal says that the release has had no upload
+	isNoted  bool        // the undo log says that the release has had no upload
 	recorded string      // the packages whose 1.1.0 a person has recorded, without a reservation
 	cluster  *reservation
 

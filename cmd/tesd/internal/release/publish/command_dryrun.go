@@ -26,7 +26,7 @@ func DryRun(ctx context.Context, o Options, runner Runner) (*Rehearsal, error) {
 	if err != nil {
 		return nil, err
 	}
-	unlock, err := c.Journal().Begin(ctx)
+	unlock, err := c.UndoLog().Begin(ctx)
 	if errors.Is(err, checkout.ErrNested) { // as in a pre-push hook, which must not stop the release
 		c.Logf("skipping the dry run, because %v", checkout.ErrNested)
 		return &Rehearsal{Plan: plan.Nothing()}, nil
@@ -161,7 +161,7 @@ func (r *rehearser) build(ctx context.Context, p *plan.Plan, head string, edits 
 	commands := r.unreserved(p)
 	commands.isDryRun = true
 	if edits.Needed {
-		err = r.checkout.Journal().Try(ctx, head, edits, commands.prepare(ctx), func(loan *checkout.Loan) error {
+		err = r.checkout.UndoLog().Try(ctx, head, edits, commands.prepare(ctx), func(loan *checkout.Loan) error {
 			prepared, err := loan.OtherChanges(ctx)
 			if err != nil {
 				return err

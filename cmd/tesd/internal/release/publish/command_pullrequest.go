@@ -97,7 +97,7 @@ func newProposer(ctx context.Context, o Options, runner Runner) (*proposer, erro
 	if err != nil {
 		return nil, err
 	}
-	unlock, err := c.Journal().Begin(ctx)
+	unlock, err := c.UndoLog().Begin(ctx)
 	if err != nil {
 		return nil, err
 	}

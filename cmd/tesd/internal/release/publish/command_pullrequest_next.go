@@ -85,7 +85,7 @@ func (p *proposer) isEdited(ctx context.Context, tip string) bool {
 
 // commitProposal commits the next release on top of HEAD, and then returns to HEAD. The commit is "" if nothing is due.
 func (p *proposer) commitProposal(ctx context.Context) (next *decision, commit string, err error) {
-	unlock, err := p.Journal().Begin(ctx)
+	unlock, err := p.UndoLog().Begin(ctx)
 	if err != nil {
 		return nil, "", err
 	}
@@ -111,7 +111,7 @@ func (p *proposer) commitFiles(ctx context.Context, next *decision, edits checko
 	subject := p.title(next) + "\n\n"
 	body := strings.TrimSpace(skipDirective.ReplaceAllString(p.CommitBody(next.Plan), ""))
 	prepare := newTools(p.Checkout, p.options, p.runner).unreserved(next.Plan).prepare(ctx)
-	err = p.Journal().Commit(ctx, p.head, edits, prepare, func() (err error) {
+	err = p.UndoLog().Commit(ctx, p.head, edits, prepare, func() (err error) {
 		commit, err = p.Repo.CommitAll(ctx, subject+body)
 		return err
 	})

@@ -21,7 +21,7 @@ func PublishSnapshot(ctx context.Context, o Options, name string, runner Runner)
 	if err != nil {
 		return nil, err
 	}
-	unlock, err := c.Journal().Begin(ctx)
+	unlock, err := c.UndoLog().Begin(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func PublishSnapshot(ctx context.Context, o Options, name string, runner Runner)
 	}
 	commands := tools{runner: runner, uploader: m, root: c.Root, buildScript: o.Build}.unreserved(p)
 	use := func(*checkout.Loan) error { return m.uploadSnapshot(ctx, commands, name) }
-	if err := c.Journal().Try(ctx, d.head(), edits, commands.prepare(ctx), use); err != nil {
+	if err := c.UndoLog().Try(ctx, d.head(), edits, commands.prepare(ctx), use); err != nil {
 		return nil, err
 	}
 	return &Result{Plan: p}, nil

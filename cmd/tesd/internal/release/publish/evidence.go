@@ -86,7 +86,7 @@ func (p planner) readHistory(ctx context.Context, remote *git.Remote) (*history.
 	}
 	if head := pr.Ancestry.Head(); head != "" {
 		e.HeadTree = c.Repo.Tree(ctx, head)
-		e.ReleasedWithoutUpload = c.Journal().ReleasedWithoutUpload()
+		e.ReleasedWithoutUpload = c.UndoLog().ReleasedWithoutUpload()
 		if e.Canceled, err = c.CanceledCommit(ctx, pr, tipOf(pr, remote)); err != nil {
 			return nil, err
 		}

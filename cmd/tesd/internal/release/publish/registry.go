@@ -125,7 +125,7 @@ func (reg *registry) Histories(ctx context.Context, s *plan.Facts) (map[string]p
 	}
 	latest := make(map[string]string) // for the ids that no entity has
 	for _, id := range queries {
-		for info, err := range reg.client.Releases(ctx, client.ReleasesOptions{EntityID: id, State: "all"}) {
+		for info, err := range reg.client.Releases(ctx, client.ReleasesOptions{EntityID: id, State: client.StateAll}) {
 			if hasCode(err, client.CodeEntityNotFound) { // a new package
 				break
 			} else if err != nil {
@@ -204,7 +204,7 @@ func (reg *registry) listReservations(ctx context.Context, numbers []uint64) (ma
 		return nil, nil
 	}
 	listed := make(map[uint64]*client.Reservation)
-	for r, err := range reg.client.Reservations(ctx, client.ReservationOptions{After: numbers[0] - 1, State: "all"}) {
+	for r, err := range reg.client.Reservations(ctx, client.ReservationOptions{After: numbers[0] - 1, State: client.StateAll}) {
 		if err != nil {
 			return nil, err
 		}

@@ -170,7 +170,7 @@ func (a *attempt) result(released *plan.Plan) *Result {
 }
 
 func (a *attempt) lock(ctx context.Context) error {
-	unlock, err := a.checkout.Journal().Begin(ctx)
+	unlock, err := a.checkout.UndoLog().Begin(ctx)
 	if err == nil {
 		a.unlock = unlock
 	}

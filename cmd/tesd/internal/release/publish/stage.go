@@ -26,16 +26,16 @@ type stage struct {
 var errHeadMoved = errors.New("HEAD has moved, so tesd has uploaded nothing, and leaves the commits and the files as they are")
 
 // build starts the stage at a commit, which must be HEAD, and builds and packs it. It sets untracked files aside, so
-// that no archive has them, and borrows the work tree from the journal, so that what the build writes can be undone.
+// that no archive has them, and borrows the work tree from the undo log, so that what the build writes can be undone.
 func (s *stage) build(ctx context.Context, c commands, commit string) (archives []upload.Archive, err error) {
 	if s.aside != nil {
 		s.checkout.Logf("these untracked files are set aside while the command runs: %s", phrase.List(s.aside))
 	}
-	journal := s.checkout.Journal()
-	if err := journal.SetAside(s.aside); err != nil {
+	undoLog := s.checkout.UndoLog()
+	if err := undoLog.SetAside(s.aside); err != nil {
 		return nil, err
 	}
-	if s.loan, err = journal.Borrow(commit); err != nil {
+	if s.loan, err = undoLog.Borrow(commit); err != nil {
 		return nil, err
 	}
 	return s.buildOnLoan(ctx, c, nil)
@@ -112,7 +112,7 @@ func (s *stage) leave(ctx context.Context) error {
 	err := s.restorePlaceholders(ctx)
 	if s != nil && s.aside != nil {
 		s.aside = nil
-		err = errors.Join(err, s.checkout.Journal().PutBack())
+		err = errors.Join(err, s.checkout.UndoLog().PutBack())
 	}
 	return err
 }

@@ -104,7 +104,7 @@ func (a *attempt) buildCommit(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	err = a.checkout.Journal().Commit(ctx, d.source(), edits, a.commands().prepare(ctx), func() (err error) {
+	err = a.checkout.UndoLog().Commit(ctx, d.source(), edits, a.commands().prepare(ctx), func() (err error) {
 		if edits.Optional {
 			if changes, err := c.Repo.Status(ctx); err != nil || len(changes) == 0 { // prepare has changed nothing either
 				a.commit = d.source()

@@ -66,12 +66,12 @@ func (a *attempt) commitInsteadOfMark(ctx context.Context, refusal error) (err e
 }
 
 // markEnd says in the mark that the release is finished, and whether this run has had uploads. A new release without
-// uploads may have no mark, so the journal of the clone notes that instead. A failure is only a warning, because the versions
+// uploads may have no mark, so the undo log of the clone notes that instead. A failure is only a warning, because the versions
 // are released by now.
 func (a *attempt) markEnd(ctx context.Context) error {
 	d := a.decision
 	if d.state == history.StateNew && !hasUploads(a.uploader, d.Plan) {
-		a.checkout.Journal().NoteNoUpload(a.commit) // without the note, a later --upload says that it cannot tell
+		a.checkout.UndoLog().NoteNoUpload(a.commit) // without the note, a later --upload says that it cannot tell
 	}
 	if !d.needsEndMark(a.uploader) {
 		return nil

@@ -26,7 +26,7 @@ func (a *attempt) ownTags() []checkout.TaggedVersion {
 
 // tag tags the release commit, even if the run was canceled, because the versions are released by now.
 func (a *attempt) tag(ctx context.Context) error {
-	unlock, err := a.checkout.Journal().Lock() // the upload has unlocked the work tree
+	unlock, err := a.checkout.UndoLog().Lock() // the upload has unlocked the work tree
 	if err != nil {
 		return err
 	}

@@ -216,7 +216,7 @@ func (t *lateTracker) track(ctx context.Context, releases []*plan.Release, send 
 	return nil
 }
 
-// noteLateUpload notes in the result, the journal and the marks that a release has now had its uploads, so that the next
+// noteLateUpload notes in the result, the undo log and the marks that a release has now had its uploads, so that the next
 // run does not upload it again.
 func (a *attempt) noteLateUpload(ctx context.Context, late *lateUpload) {
 	a.hasUploadedLate = true
@@ -227,7 +227,7 @@ func (a *attempt) noteLateUpload(ctx context.Context, late *lateUpload) {
 			}
 		}
 	}
-	errs := []error{a.checkout.Journal().NoteNoUpload("")}
+	errs := []error{a.checkout.UndoLog().NoteNoUpload("")}
 	for _, mark := range late.release.Marks {
 		mark.Outcome = plan.Finished
 		mark.HasUploads = true
