@@ -81,7 +81,7 @@ by default those of "tesd dev".`,
 		cli.Get(a),
 		cli.List(a),
 		cli.Batch(a),
-		cli.Revert(a),
+		releasetool.Revert(a),
 		releasetool.Record(a),
 	)
 	group("Follow the history:",

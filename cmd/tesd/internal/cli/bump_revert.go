@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,14 +11,12 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/contents"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// Revert returns the command that reverts a transaction.
-func Revert(a *App) *cobra.Command {
+// Revert returns the command that reverts a transaction. remainingSteps returns the advice to print after a release was withdrawn,
+// or "" if there is none.
+func Revert(a *App, remainingSteps func(Withdrawal) string) *cobra.Command {
 	var req client.RevertRequest
 	c := &cobra.Command{
 		Use:   "revert <REVISION | ENTITY@VERSION> [flags]",
@@ -64,8 +61,7 @@ nothing (exit code 4).`,
 				skipped = r.describeSkipped(ctx, c, req.Revision, resp)
 			}
 			if !req.DryRun {
-				w := r.withdrawalOf(ctx, c, published, resp, req.Reuse)
-				remaining = w.remainingSteps(r.releaseRemote())
+				remaining = remainingSteps(r.withdrawalOf(ctx, c, published, resp, req.Reuse))
 			}
 			if req.Reuse && !req.DryRun && remaining == "" {
 				remaining = r.describeKept(ctx, c, resp)
@@ -115,7 +111,7 @@ func (r *Remote) describeKept(ctx context.Context, c *client.Client, resp *clien
 	if kept == nil {
 		return ""
 	}
-	return "--reuse has not freed " + listReleases(kept) + ", which a product has pinned, or which may have been published.\n"
+	return "--reuse has not freed " + ListReleases(kept) + ", which a product has pinned, or which may have been published.\n"
 }
 
 // revisionOfRelease returns the transaction that has released a version. It refuses one that has only recorded the version
@@ -126,7 +122,7 @@ func (r *Remote) revisionOfRelease(ctx context.Context, c *client.Client, id, te
 		return 0, err
 	}
 	name := v.EntityID + "@" + v.Version
-	if v.State == "reserved" || v.State == "abandoned" {
+	if v.State == client.StateReserved || v.State == client.StateAbandoned {
 		return 0, &codeError{ExitConflict, fmt.Sprintf(`%s is %s, not released, so there is nothing to revert; see "tesd show %d"`, name, v.State, v.Reservation)}
 	}
 	if v.Revision == 0 {
@@ -136,7 +132,7 @@ func (r *Remote) revisionOfRelease(ctx context.Context, c *client.Client, id, te
 	if err != nil {
 		return 0, err
 	}
-	if others := len(eventVersions(e)) - 1; e.Kind == "record" && others > 0 {
+	if others := len(eventVersions(e)) - 1; e.Kind == client.KindRecord && others > 0 {
 		return 0, &codeError{ExitConflict, fmt.Sprintf("%s was recorded together with %s, which would be reverted too.\n"+
 			`If that is right, run "tesd revert %d". To withdraw only this version, add its tag to ignore-tags in %s.`,
 			name, Count(others, "other version", "other versions"), v.Revision, config.FileName)}
@@ -160,7 +156,7 @@ func (r *Remote) eventAt(ctx context.Context, c *client.Client, revision uint64)
 // advice, and a token may revert without the right to read, so an error ends the list.
 func (r *Remote) publishedIn(ctx context.Context, c *client.Client, revision uint64) (published []client.ReleaseInfo) {
 	e, err := r.eventAt(ctx, c, revision)
-	if err != nil || e.Kind == "revert" {
+	if err != nil || e.Kind == client.KindRevert {
 		return nil
 	}
 	for _, change := range eventVersions(e) {
@@ -173,44 +169,34 @@ func (r *Remote) publishedIn(ctx context.Context, c *client.Client, revision uin
 	return published
 }
 
-// releaseRemote returns the remote that gets the releases of the working directory. It serves only as advice, so a mistake
-// in tesd.yaml gives the default.
-func (r *Remote) releaseRemote() string {
-	file, err := config.Find(cmp.Or(r.Dir, "."))
-	if err != nil {
-		return git.DefaultRemote
-	}
-	return cmp.Or(file.Publish.Remote, git.DefaultRemote)
-}
-
-// A withdrawal is what a revert has done to the versions of a release.
-type withdrawal struct {
-	reverted  []client.ReleaseInfo
-	allocated []client.ReleaseInfo // those of the reverted versions that were not freed
-	skipped   []client.ReleaseInfo // by --rest
-	restored  map[string]string    // the current versions that the revert has changed, by entity
-	reuse     bool
+// A Withdrawal describes what a revert did to the versions that "tesd publish" had released.
+type Withdrawal struct {
+	Reverted  []client.ReleaseInfo
+	Allocated []client.ReleaseInfo // the reverted versions that were not freed
+	Skipped   []client.ReleaseInfo // the versions that --rest left alone
+	Restored  map[string]string    // the versions that became current again, by entity
+	Reuse     bool                 // whether --reuse was given
 }
 
 // withdrawalOf finds out what a revert has done to the versions that its transaction had published.
-func (r *Remote) withdrawalOf(ctx context.Context, c *client.Client, published []client.ReleaseInfo, resp *client.BumpResponse, reuse bool) withdrawal {
-	w := withdrawal{restored: make(map[string]string), reuse: reuse}
+func (r *Remote) withdrawalOf(ctx context.Context, c *client.Client, published []client.ReleaseInfo, resp *client.BumpResponse, reuse bool) Withdrawal {
+	w := Withdrawal{Restored: make(map[string]string), Reuse: reuse}
 	for _, change := range resp.Changes {
-		w.restored[change.EntityID] = optional(change.NewVersion)
+		w.Restored[change.EntityID] = optional(change.NewVersion)
 	}
 	for _, v := range published {
 		latest := r.latestID(ctx, c, v.EntityID)
-		w.restored[v.EntityID] = w.restored[latest]
+		w.Restored[v.EntityID] = w.Restored[latest]
 		isVersion := func(change client.Change) bool {
 			return (change.EntityID == v.EntityID || change.EntityID == latest) && optional(change.OldVersion) == v.Version
 		}
 		if !slices.ContainsFunc(resp.Changes, isVersion) && !slices.ContainsFunc(resp.Allocated, isVersion) {
-			w.skipped = append(w.skipped, v)
+			w.Skipped = append(w.Skipped, v)
 			continue
 		}
-		w.reverted = append(w.reverted, v)
+		w.Reverted = append(w.Reverted, v)
 		if !reuse || r.staysAllocated(ctx, c, v) {
-			w.allocated = append(w.allocated, v)
+			w.Allocated = append(w.Allocated, v)
 		}
 	}
 	return w
@@ -222,119 +208,14 @@ func (r *Remote) staysAllocated(ctx context.Context, c *client.Client, v client.
 	if err != nil {
 		return v.Uploaded
 	}
-	return now.State == "reverted"
+	return now.State == client.StateReverted
 }
 
-// remainingSteps says what a revert leaves to be done in git and in the indexes, or returns "".
-func (w withdrawal) remainingSteps(remote string) string {
-	if w.reverted == nil {
-		return ""
-	}
-	text := "\n"
-	if w.reuse && w.allocated != nil {
-		text += "--reuse has not freed " + listReleases(w.allocated) + ", which may have been published.\n"
-	}
-	text += "Only the registry has changed. In git:\n" + Indented(w.gitSteps(remote))
-	var index []string
-	for _, v := range w.allocated {
-		index = append(index, indexSteps(v, w.restored[v.EntityID])...)
-	}
-	if index != nil {
-		text += "In the package index:\n" + Indented(index)
-	}
-	return text
-}
-
-// gitSteps returns the steps that take the reverted versions out of a repository.
-func (w withdrawal) gitSteps(remote string) []string {
-	steps := []string{w.fileStep()}
-	ignored := tagsOf(w.allocated)
-	inUse := tagsOf(w.skipped) // a group shares its tag
-	var deleted, refs, quoted []string
-	for _, tag := range tagsOf(w.reverted) {
-		switch {
-		case slices.Contains(inUse, tag):
-		case slices.Contains(ignored, tag):
-			quoted = append(quoted, strconv.Quote(tag))
-		default: // the next release needs its name
-			deleted = append(deleted, tag)
-			refs = append(refs, "refs/tags/"+tag) // the short name could delete a branch
-		}
-	}
-	if deleted != nil {
-		steps = append(steps, "git tag --delete "+phrase.ShellCommand(deleted...))
-		steps = append(steps, "git push "+phrase.ShellQuote(remote)+" --delete "+phrase.ShellCommand(refs...))
-	}
-	if quoted != nil {
-		steps = append(steps, "add to "+config.FileName+": ignore-tags: ["+strings.Join(quoted, ", ")+"]")
-	}
-	return append(steps, `correct the changesets or commits, which count again, and check "tesd plan" before you push`)
-}
-
-// fileStep returns the step that takes the reverted versions out of the manifests and the changelogs.
-func (w withdrawal) fileStep() string {
-	first := w.reverted[0]
-	switch {
-	case w.skipped != nil: // "git revert" would also undo their release
-		return "take " + listReleases(w.reverted) + " out of the manifests and changelogs, but keep " + listReleases(w.skipped)
-	case first.Commit == first.Ref:
-		return "if a pull request has written these versions into files, revert it"
-	}
-	return phrase.ShellCommand("git", "revert", first.Commit[:min(len(first.Commit), 12)])
-}
-
-// tagsOf returns the tags of versions, each once.
-func tagsOf(versions []client.ReleaseInfo) (tags []string) {
-	for _, v := range versions {
-		if v.Tag != "" && !slices.Contains(tags, v.Tag) {
-			tags = append(tags, v.Tag)
-		}
-	}
-	return tags
-}
-
-// listReleases names versions in a sentence.
-func listReleases(versions []client.ReleaseInfo) string {
+// ListReleases names versions in a sentence.
+func ListReleases(versions []client.ReleaseInfo) string {
 	var names []string
 	for _, v := range versions {
 		names = append(names, v.EntityID+"@"+v.Version)
 	}
 	return phrase.List(names)
-}
-
-// indexSteps returns the steps that keep users from installing a version. restored is the version that has become current
-// instead, or "".
-func indexSteps(v client.ReleaseInfo, restored string) (steps []string) {
-	if v.Packages == nil {
-		return nil
-	}
-	for _, p := range *v.Packages {
-		switch name := p.Name + "@" + v.Version; p.Ecosystem {
-		case workspace.NPM:
-			steps = append(steps, phrase.ShellCommand("npm", "deprecate", name, "Released by mistake"))
-			if restored != "" {
-				steps = append(steps, distTagStep(p.Name, v.Version, restored))
-			}
-		case workspace.Cargo:
-			steps = append(steps, phrase.ShellCommand("cargo", "yank", name))
-		case workspace.Go:
-			steps = append(steps, `add "retract v`+v.Version+`" to the go.mod of `+p.Name+", and release a higher version")
-		default:
-			steps = append(steps, "yank "+p.Name+" "+v.Version+" on the website of the index")
-		}
-	}
-	return steps
-}
-
-// distTagStep returns the step that takes npm's dist-tag away from a withdrawn version.
-func distTagStep(name, withdrawn, restored string) string {
-	tagOf := func(version string) string { return cmp.Or(upload.DistTag(version, false), upload.LatestTag) }
-	switch tag := tagOf(withdrawn); tag {
-	case tagOf(restored):
-		return phrase.ShellCommand("npm", "dist-tag", "add", name+"@"+restored, tag)
-	case upload.LatestTag:
-		return "move the dist-tag latest of " + name + " to its previous final version"
-	default:
-		return phrase.ShellCommand("npm", "dist-tag", "rm", name, tag)
-	}
 }

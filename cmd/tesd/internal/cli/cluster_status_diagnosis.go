@@ -232,7 +232,9 @@ func (d *diagnosis) explainNoLeader() {
 	}
 }
 
-func leads(n client.NodeStatus) bool { return n.Reachable && n.Role != nil && *n.Role == "leader" }
+func leads(n client.NodeStatus) bool {
+	return n.Reachable && n.Role != nil && *n.Role == client.RoleLeader
+}
 
 // knowledge scores how complete a report is.
 func knowledge(s *client.ClusterStatus) (points int) {

@@ -187,7 +187,7 @@ func (r *renamer) remainingSteps(ctx context.Context, c *client.Client, registry
 			steps = append(steps, fmt.Sprintf("reservation %d is open: its job can finish, but cannot be rerun under the old id", v.Reservation))
 		}
 	}
-	if v, _ := r.findRelease(ctx, c, r.oldID, ""); v.State == "abandoned" && v.Reservation != 0 {
+	if v, _ := r.findRelease(ctx, c, r.oldID, ""); v.State == client.StateAbandoned && v.Reservation != 0 {
 		steps = append(steps, fmt.Sprintf("the failed release of %s cannot be rerun: if it was published, run \"tesd commit %d\"", Printable(v.Version), v.Reservation))
 	}
 	return steps

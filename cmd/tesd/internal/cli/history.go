@@ -134,7 +134,7 @@ func (r *Remote) byRevision(ctx context.Context, c *client.Client, entity string
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	list, _ := r.releases(ctx, c, versionQuery{ReleasesOptions: client.ReleasesOptions{EntityID: entity, State: "all", Limit: maxPage}})
+	list, _ := r.releases(ctx, c, versionQuery{ReleasesOptions: client.ReleasesOptions{EntityID: entity, State: client.StateAll, Limit: maxPage}})
 	found := make(map[uint64]client.ReleaseInfo)
 	for _, v := range list {
 		if _, several := found[v.Revision]; several { // as after a batch or a record

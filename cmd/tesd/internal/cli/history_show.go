@@ -78,11 +78,11 @@ func (r *Remote) explainPoint(ctx context.Context, c *client.Client, point strin
 		event := client.Event{Revision: v.Revision, Timestamp: releaseTime(v).UnixMilli(), Ref: v.Ref, Changes: []client.Change{}}
 		e = &explained{Event: event, Reservation: v.Reservation}
 	}
-	e.Reverted = e.Reverted || v.State == "reverted"
-	if e.Kind == "record" { // each version of a record has its own ref and date
+	e.Reverted = e.Reverted || v.State == client.StateReverted
+	if e.Kind == client.KindRecord { // each version of a record has its own ref and date
 		e.Ref = v.Ref
 	}
-	if hasDetails || e.Kind == "record" {
+	if hasDetails || e.Kind == client.KindRecord {
 		e.Details, e.Release, e.ReleaseTimestamp = v.Details, v.EntityID+"@"+v.Version, v.ReleaseTimestamp
 	}
 	return e, nil
@@ -143,11 +143,11 @@ func (r *Remote) explainTransaction(ctx context.Context, c *client.Client, point
 		return nil, &codeError{ExitNotFound, fmt.Sprintf("the history has no transaction at or before %s", point)}
 	}
 	e := &explained{Event: page.Events[0]}
-	if e.Kind == "describe" {
+	if e.Kind == client.KindDescribe {
 		e.Described, err = r.described(ctx, c, e.Revision)
 		return e, err
 	}
-	if e.Kind == "contents" {
+	if e.Kind == client.KindContents {
 		request, err := requestOf[client.ContentsRequest](ctx, r, c, e.Revision)
 		e.Described = []string{request.EntityID + "@" + request.Version}
 		e.Contents = request.Contents
@@ -166,15 +166,15 @@ func (r *Remote) explainTransaction(ctx context.Context, c *client.Client, point
 		versions = versions[:1]
 	}
 	for i, change := range versions {
-		o := client.ReleasesOptions{EntityID: change.EntityID, Version: optional(change.NewVersion), State: "all"}
+		o := client.ReleasesOptions{EntityID: change.EntityID, Version: optional(change.NewVersion), State: client.StateAll}
 		for v, err := range c.Releases(ctx, o, r.Freshness()...) {
 			if err != nil {
 				return nil, err
 			} else if v.Revision != e.Revision && v.Reservation != e.Revision {
 				continue // the version was reused
 			}
-			versions[i].Cause, e.Reservation, e.Reverted = v.Cause, v.Reservation, e.Reverted || v.State == "reverted"
-			if e.Kind == "commit" {
+			versions[i].Cause, e.Reservation, e.Reverted = v.Cause, v.Reservation, e.Reverted || v.State == client.StateReverted
+			if e.Kind == client.KindCommit {
 				e.Ref, e.Reason = cmp.Or(e.Ref, v.Ref), cmp.Or(e.Reason, v.Reason)
 			}
 		}
@@ -184,7 +184,7 @@ func (r *Remote) explainTransaction(ctx context.Context, c *client.Client, point
 
 func (p *Page) explained(e *explained) {
 	kind := e.Kind
-	if e.Kind == "commit" && e.Reservation != 0 {
+	if e.Kind == client.KindCommit && e.Reservation != 0 {
 		kind += " of reservation " + number(e.Reservation)
 	}
 	if e.Reverted {
@@ -211,7 +211,7 @@ func (p *Page) explained(e *explained) {
 		p.entityVersions(e.Contents)
 		return
 	}
-	if e.Release != "" && (e.Kind == "record" || e.Kind == "apply") {
+	if e.Release != "" && (e.Kind == client.KindRecord || e.Kind == client.KindApply) {
 		return // the other versions of the transaction were not released with this one
 	}
 	if e.Uncommitted != nil {

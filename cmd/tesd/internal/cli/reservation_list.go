@@ -48,9 +48,9 @@ published, and abandon it otherwise.`,
 			if all {
 				return r.listReservations(ctx, c, entity, "all")
 			}
-			list, err := r.listReservations(ctx, c, entity, "unfinished")
+			list, err := r.listReservations(ctx, c, entity, client.StateUnfinished)
 			if errors.Is(err, client.ErrInvalid) { // older nodes lack that filter
-				return r.listReservations(ctx, c, entity, "open")
+				return r.listReservations(ctx, c, entity, client.StateOpen)
 			}
 			return list, err
 		}, func(p *Page, list *client.ReservationsResponse) {
@@ -98,7 +98,7 @@ func (r *Remote) listReservations(ctx context.Context, c *client.Client, entity,
 // stateText returns the state of a reservation. For a release that the API calls abandoned, it returns the more exact
 // status, such as "failed".
 func stateText(v *client.Reservation) string {
-	if v.Release != nil && v.State == "abandoned" {
+	if v.Release != nil && v.State == client.StateAbandoned {
 		return string(v.Status())
 	}
 	return v.State
@@ -118,7 +118,7 @@ func failureText(v *client.Reservation) string {
 	if v.Release.Failure != nil {
 		return v.Release.Failure.String()
 	}
-	if v.State == "abandoned" {
+	if v.State == client.StateAbandoned {
 		return v.Reason
 	}
 	return ""

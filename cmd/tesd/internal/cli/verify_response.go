@@ -126,7 +126,7 @@ func answers(result client.BatchResult, request client.BumpRequest) bool {
 // differing returns the first field in which a response differs from a verified receipt, or "".
 func (resp *signedResponse) differing(receipt *client.Receipt, p *signedPayload) string {
 	var reservation uint64
-	if p.Kind == "reserve" {
+	if p.Kind == client.KindReserve {
 		reservation = receipt.Revision
 	}
 	bumped, changes, allocated := resp.versions()

@@ -54,7 +54,7 @@ func Read(ctx context.Context, c *client.Client, product, path string, raw []byt
 		} else if err != nil {
 			return nil, nil, err
 		}
-		if !repeated && v.State == "reverted" {
+		if !repeated && v.State == client.StateReverted {
 			reverted = append(reverted, p.String())
 		}
 		list[p.id] = v.Version
@@ -133,7 +133,7 @@ func (p pin) resolve(ctx context.Context, c *client.Client, product string) (cli
 	switch v.State {
 	case "":
 		return v, refuse(client.ErrNotFound, `%v: the registry has no such version; if it was released elsewhere, enter it with "tesd record"`, p)
-	case "reserved", "abandoned":
+	case client.StateReserved, client.StateAbandoned:
 		return v, refuse(client.ErrConflict, "%v: the version is %s, not released", p, v.State)
 	}
 	return v, nil

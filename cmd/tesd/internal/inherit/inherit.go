@@ -66,7 +66,7 @@ func NewPlan(ctx context.Context, c *client.Client, id, oldID string) (*Plan, er
 		return nil, err
 	}
 	// The failed versions that a restore has taken from a journal have no revision, but none of them came first.
-	candidates := slices.DeleteFunc(slices.Clone(own), func(v client.ReleaseInfo) bool { return v.Revision == 0 && v.State != "released" })
+	candidates := slices.DeleteFunc(slices.Clone(own), func(v client.ReleaseInfo) bool { return v.Revision == 0 && v.State != client.StateReleased })
 	if len(candidates) == 0 {
 		return nil, fmt.Errorf("the cluster knows no versions of %s", id)
 	}
@@ -90,7 +90,7 @@ func NewPlan(ctx context.Context, c *client.Client, id, oldID string) (*Plan, er
 		}
 		existing := byKey[parsed.Key()]
 		p.add(v, existing, existing.Version == created.Version)
-		if v.State != "released" && existing.Version == resp.Entity.CurrentVersion && !slices.Contains(p.Clashes, v.Version) {
+		if v.State != client.StateReleased && existing.Version == resp.Entity.CurrentVersion && !slices.Contains(p.Clashes, v.Version) {
 			p.Unshipped = existing.Version
 		}
 	}
@@ -163,7 +163,7 @@ func (p *Plan) promoted() []client.RecordedVersion { return p.Released[:len(p.Re
 
 // readLedger returns all versions of an entity, highest first.
 func readLedger(ctx context.Context, c *client.Client, id string) (list []client.ReleaseInfo, _ error) {
-	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: id, State: "all", Details: true}) {
+	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: id, State: client.StateAll, Details: true}) {
 		if err != nil {
 			return nil, err
 		}
@@ -180,10 +180,10 @@ func (p *Plan) add(old, own client.ReleaseInfo, isInitial bool) {
 		p.Clashes = append(p.Clashes, old.Version)
 		return
 	}
-	if isMissing && own.State == "reserved" {
+	if isMissing && own.State == client.StateReserved {
 		p.open = append(p.open, own.Reservation)
 	}
-	if old.State != "released" {
+	if old.State != client.StateReleased {
 		if own.State == "" {
 			p.Unreleased = append(p.Unreleased, old.Version)
 		}
@@ -202,10 +202,10 @@ func (p *Plan) add(old, own client.ReleaseInfo, isInitial bool) {
 
 // isHold reports whether this package has reserved a version. The reason and the actor expire with the history.
 func isHold(v client.ReleaseInfo) bool {
-	if v.State == "abandoned" && v.Actor == "" {
+	if v.State == client.StateAbandoned && v.Actor == "" {
 		return true
 	}
-	return strings.HasPrefix(v.Reason, holdReason) && (v.State == "reserved" || v.State == "abandoned")
+	return strings.HasPrefix(v.Reason, holdReason) && (v.State == client.StateReserved || v.State == client.StateAbandoned)
 }
 
 // isSameRelease reports whether one of two versions may be a copy of the other. A copy keeps the ref and the date.

@@ -197,7 +197,7 @@ func (f *Follower) copyHistory(ctx context.Context, r client.RegistrySummary) er
 		}
 		var lines []*line
 		for _, e := range page.Events {
-			if e.Kind == "put" || e.Kind == "apply" || e.Kind == "migrate" {
+			if e.Kind == client.KindPut || e.Kind == client.KindApply || e.Kind == client.KindMigrate {
 				all, err := definitions()
 				if err != nil {
 					return err
