@@ -19,7 +19,7 @@ type NewestFilter struct {
 
 func (f *NewestFilter) selectsLane(l lane) bool {
 	otherState := f.State != 0 && l.state != f.State
-	otherScheme := f.Schemes != "" && !slices.Contains(strings.Split(f.Schemes, ","), l.scheme)
+	otherScheme := f.Schemes != "" && !slices.Contains(strings.Split(f.Schemes, ","), schemeFamily(l.scheme))
 	return !otherState && !otherScheme
 }
 
@@ -81,7 +81,7 @@ func (f *NewestFilter) find(registries []TimedRegistry, fewRefs int) iter.Seq[*m
 	return func(yield func(*match) bool) {
 		// The index takes over after the last match, and not after the last skipped key. That key may be a stale one, whose
 		// version is still to come at the same position in another lane.
-		lastMatch := cmp.Or(f.After, &Position{Timestamp: math.MaxInt64}).withRevision(registries)
+		lastMatch := cmp.Or(f.After, &Position{Timestamp: math.MaxInt64}).complete(registries)
 		yieldFromIndex := func() {
 			for _, m := range f.sorted(registries, lastMatch) {
 				if !yield(m) {

@@ -70,6 +70,21 @@ func TestNewestAfterPositionWithoutRevision(t *testing.T) {
 	checkNewestQuery(t, timed, fsm.NewestFilter{After: &fsm.Position{Timestamp: all[0].Timestamp, RegistryID: defaultRegistry}}, all)
 }
 
+// TestNewestOrdersByScheme records versions in one transaction that SemVer would order differently.
+func TestNewestOrdersByScheme(t *testing.T) {
+	m := withVersions(fsm.MaxLevel, 1, 0, nil)
+	sdk := plainEntity("sdk", "1.0")
+	mustApply(t, m, defaultRegistry, fsm.Put{Entity: sdk})
+	mustApply(t, m, defaultRegistry, fsm.Record{Versions: []fsm.Recorded{{EntityID: "sdk", Version: "4.0.0-0"}, {EntityID: "sdk", Version: "4.0.0"}}})
+	timelines := make(map[string]fsm.Timeline)
+	checkPages(t, updateTimelines(t, timelines, m.View()), fsm.VersionFilter{})
+
+	sdk.CurrentVersion = ""
+	sdk.Scheme = "pep440" // which reads 4.0.0-0 as a post-release
+	mustApply(t, m, defaultRegistry, fsm.Put{Entity: sdk})
+	checkPages(t, updateTimelines(t, timelines, m.View()), fsm.VersionFilter{})
+}
+
 // mustApply applies an operation to a registry, in a log entry of its own, and returns its revision.
 func mustApply(t *testing.T, m *fsm.Machine, registry string, op fsm.Op) uint64 {
 	t.Helper()

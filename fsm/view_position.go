@@ -5,8 +5,6 @@ import (
 	"encoding/binary"
 	"math"
 	"strings"
-
-	"github.com/tesd/tesd/internal/version"
 )
 
 // A Position is the place of a version among those of all registries, newest first.
@@ -18,47 +16,42 @@ type Position struct {
 	Timestamp                     int64
 	RegistryID, EntityID, Version string
 	Revision                      uint64 // if it is 0, [Newest] looks it up
+
+	key string // of the version in the scheme of its entity; [Newest] looks it up
 }
 
-// withRevision completes a position that has no revision. If the ledger has no such version at that time, the result comes
-// before all versions of its registry and millisecond, so that a query skips none of them.
-func (p Position) withRevision(registries []TimedRegistry) Position {
-	if p.Revision != 0 {
-		return p
-	}
-	p.Revision = math.MaxUint64
+// complete adds the key to a caller's position, and the revision if it has none. If the ledger has no such version at that time,
+// that revision comes before all versions of its registry and millisecond, so that a query skips none of them.
+func (p Position) complete(registries []TimedRegistry) Position {
+	revision := uint64(math.MaxUint64)
 	for _, t := range registries {
 		r := t.Registry.registry
 		if r.id != p.RegistryID || !t.Registry.state.has(ledgerIsComplete) || r.slot(p.EntityID) == nil {
 			continue
 		}
-		if e := r.ledger.find(r.slot(p.EntityID), p.Version); e.timestamp == p.Timestamp {
-			p.Revision = e.revision
+		e := r.ledger.find(r.slot(p.EntityID), p.Version)
+		p.key = e.key
+		if e.timestamp == p.Timestamp {
+			revision = e.revision
 		}
 	}
+	p.Revision = cmp.Or(p.Revision, revision)
 	return p
 }
 
 func (r *registry) positionOf(e *ledgerEntry) Position {
-	return Position{Timestamp: e.timestamp, RegistryID: r.id, Revision: e.revision, EntityID: e.id, Version: e.text}
+	return Position{Timestamp: e.timestamp, RegistryID: r.id, Revision: e.revision, EntityID: e.id, Version: e.text, key: e.key}
 }
 
 func (p Position) compare(q Position) int {
-	order := cmp.Or(
+	return cmp.Or(
 		cmp.Compare(q.Timestamp, p.Timestamp),
 		strings.Compare(p.RegistryID, q.RegistryID),
 		cmp.Compare(q.Revision, p.Revision),
 		strings.Compare(p.EntityID, q.EntityID),
+		strings.Compare(q.key, p.key),
+		strings.Compare(p.Version, q.Version),
 	)
-	if order != 0 {
-		return order
-	}
-	return strings.Compare(highestFirst(p.Version), highestFirst(q.Version))
-}
-
-// highestFirst returns a key that sorts higher versions first. It ignores the entity's scheme, which a position does not know.
-func highestFirst(text string) string {
-	return invert(version.Adopt(version.SemVer{}, text).Key()) + separator + text
 }
 
 // timeKey sorts like the positions in one registry. Both numbers are subtracted from their maximum.
@@ -66,7 +59,7 @@ func highestFirst(text string) string {
 //	| timestamp (8 bytes) | revision (8 bytes) | entity id | separator | inverted version key | separator | version |
 func (p Position) timeKey() string {
 	revision := binary.BigEndian.AppendUint64(nil, math.MaxUint64-p.Revision)
-	return timePrefix(p.Timestamp) + string(revision) + p.EntityID + separator + highestFirst(p.Version)
+	return timePrefix(p.Timestamp) + string(revision) + p.EntityID + separator + invert(p.key) + separator + p.Version
 }
 
 func timePrefix(timestamp int64) string {
@@ -77,7 +70,10 @@ func decodeTimeKey(registryID, key string) Position {
 	p := Position{RegistryID: registryID}
 	p.Timestamp = math.MaxInt64 - int64(binary.BigEndian.Uint64([]byte(key[:8])))
 	p.Revision = math.MaxUint64 - binary.BigEndian.Uint64([]byte(key[8:16]))
-	p.EntityID, _, _ = strings.Cut(key[16:], separator)
-	p.Version = key[strings.LastIndex(key, separator)+1:]
+	id, rest, _ := strings.Cut(key[16:], separator)
+	end := strings.LastIndex(rest, separator)
+	p.EntityID = id
+	p.key = invert(rest[:end])
+	p.Version = rest[end+1:]
 	return p
 }

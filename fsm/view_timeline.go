@@ -40,14 +40,14 @@ func (list *laneList) contains(l lane) bool {
 // selects, so that it finds ten releases among a million build numbers without looking at those. Each version is in two
 // lanes: one for all entities, and one for its own.
 type lane struct {
-	scheme   string // see [SchemeFamilies]
+	scheme   string // with its format, because the keys of versions depend on it
 	state    VersionState
 	entityID string // "" for all
 }
 
 // laneOf returns the lane for all entities in which an entry belongs.
 func (r *registry) laneOf(e *ledgerEntry) lane {
-	return lane{scheme: r.slot(e.id).schemeFamily(), state: e.state}
+	return lane{scheme: r.slot(e.id).scheme.String(), state: e.state}
 }
 
 // only returns the part of a lane with the versions of one entity, or the whole lane if entityID is empty.
@@ -63,8 +63,8 @@ func (l lane) prefix() string {
 // SchemeFamilies returns the names of the schemes, with "calver" for all calendar formats.
 func SchemeFamilies() []string { return []string{"semver", "counter", "numeric", "pep440", "calver"} }
 
-func (s *slot) schemeFamily() string {
-	family, _, _ := strings.Cut(s.scheme.String(), ":")
+func schemeFamily(scheme string) string {
+	family, _, _ := strings.Cut(scheme, ":")
 	return family
 }
 
@@ -129,7 +129,7 @@ func (t Timeline) needsRebuild(r *registry, tx *Transaction) bool {
 
 // hasOtherScheme reports whether the timeline has versions of an entity under a scheme that the entity no longer has.
 func (t Timeline) hasOtherScheme(s *slot) bool {
-	scheme := s.schemeFamily()
+	scheme := s.scheme.String()
 	for _, l := range t.lanes.all() {
 		if l.scheme == scheme {
 			continue
