@@ -76,6 +76,25 @@ func TestLinkedEntities(t *testing.T) {
 	}
 }
 
+// TestCheckerSeesRenameAtTakenVersion falsifies a history, to show that TestLinkedEntities would notice such a bug.
+func TestCheckerSeesRenameAtTakenVersion(t *testing.T) {
+	g := grow.New(t, fsm.New(), 0)
+	renamed := plainEntity("b", "")
+	renamed.Formerly = new("a")
+	var history []*fsm.Transaction
+	for _, op := range []fsm.Op{
+		fsm.Put{Entity: plainEntity("a", "1.0.0")},
+		fsm.Bump{EntityID: "a", Scope: fsm.Minor},
+		fsm.Apply{Entities: []fsm.Entity{renamed}, Delete: []string{"a"}},
+	} {
+		history = append(history, g.Do(defaultRegistry, "", op).Transaction)
+	}
+	history[2].Changes[0].NewVersion = "1.0.0"
+	if found := new(historycheck.Allocations).Check(history); len(found) != 1 {
+		t.Errorf("a rename that starts again at 1.0.0 gave the findings %v, want one", found)
+	}
+}
+
 func plainEntity(id, version string) fsm.Entity {
 	return fsm.Entity{ID: id, CurrentVersion: version, Type: fsm.TypeComponent, UpdateStrategy: fsm.Independent}
 }

@@ -50,15 +50,20 @@ func (a *Allocations) checkOwners(history []*fsm.Transaction) (found []error) {
 				continue
 			}
 			for _, c := range allocatedBy(history[origin-1]) {
-				if owners := books.of(c.EntityID); owners[identity(c)] == origin {
+				if owners := books.of(c.EntityID).owners; owners[identity(c)] == origin {
 					delete(owners, identity(c))
 				}
 			}
 		}
-		for _, c := range allocatedBy(t) {
-			owners := books.of(c.EntityID)
-			// A record takes over a reserved version, so that reuse no longer frees it. A rename continues at the last version.
-			if first, taken := owners[identity(c)]; taken && t.Kind != fsm.KindRecord && !renamed {
+		allocated := allocatedBy(t)
+		if renamed {
+			allocated = books.newStarts(t)
+		}
+		books.noteCurrent(t)
+		for _, c := range allocated {
+			owners := books.of(c.EntityID).owners
+			// A record takes over a reserved version, so that reuse no longer frees it.
+			if first, taken := owners[identity(c)]; taken && t.Kind != fsm.KindRecord {
 				found = append(found, fmt.Errorf("%s: revision %d allocates %s %s again after revision %d: %s",
 					Exclusive, t.Revision, c.EntityID, c.NewVersion, first, t.Request))
 			}
@@ -69,16 +74,35 @@ func (a *Allocations) checkOwners(history []*fsm.Transaction) (found []error) {
 }
 
 // A book has the revision that allocated each version of an entity.
-type book struct{ owners map[string]uint64 }
+type book struct {
+	owners  map[string]uint64
+	current []string // the last current version; right after a link, that of each linked entity
+}
 
 // books has the book of each id. All ids of a renamed entity share one.
 type books map[string]*book
 
-func (b books) of(id string) map[string]uint64 {
+func (b books) of(id string) *book {
 	if b[id] == nil {
-		b[id] = &book{make(map[string]uint64)}
+		b[id] = &book{owners: make(map[string]uint64)}
 	}
-	return b[id].owners
+	return b[id]
+}
+
+// noteCurrent remembers the versions that a transaction makes current.
+func (b books) noteCurrent(t *fsm.Transaction) {
+	for _, c := range t.Changes {
+		if c.NewVersion != "" {
+			b.of(c.EntityID).current = []string{identity(c)}
+		}
+	}
+}
+
+// newStarts returns the versions at which a transaction creates entities, unless they continue at their last current version.
+func (b books) newStarts(t *fsm.Transaction) []fsm.Change {
+	return slices.DeleteFunc(slices.Clone(t.Changes), func(c fsm.Change) bool {
+		return c.OldVersion != "" || slices.Contains(b.of(c.EntityID).current, identity(c))
+	})
 }
 
 // linkAll joins the books of the ids that a transaction links, and reports whether it has any.
@@ -98,8 +122,9 @@ func (b books) linkAll(t *fsm.Transaction, formerly any) bool {
 }
 
 func (b books) link(id, formerID string) {
-	maps.Copy(b.of(id), b.of(formerID))
+	maps.Copy(b.of(id).owners, b.of(formerID).owners)
 	former := b[formerID]
+	b[id].current = append(b[id].current, former.current...)
 	for other := range b {
 		if b[other] == former {
 			b[other] = b[id]
