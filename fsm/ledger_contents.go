@@ -1,12 +1,17 @@
 package fsm
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 )
 
 // Neither the contents of a bump or a reservation nor tableKept raise the level of a backup, so that older releases can still verify
 // and restore it. A state below [ProductLevel] can therefore have both, and every rule that reads them must check for its feature.
+//
+// For example, shop pins auth 1.1.0, which marks that version as kept. Release 0.6.0 restores a backup of that state, and ignores the
+// mark: a revert with Reuse frees 1.1.0, and the next bump gets it again. After an upgrade, this build replays those two commands. If it
+// honored the mark, the bump would get 1.2.0, although its signed receipt says 1.1.0.
 
 // ContentsEcosystem marks a requirement as a pin. The ledger stores the contents of a version as such requirements in its details.
 const ContentsEcosystem = "tesd"
@@ -37,6 +42,28 @@ func (l *ledger) hasContents(e *ledgerEntry) bool {
 	return false
 }
 
+// products returns all ids of the entities that have ever had contents.
+func (l *ledger) products() map[string]bool {
+	ids := make(map[string]bool)
+	for u := range l.usages("") {
+		if u.Ecosystem != ContentsEcosystem {
+			continue
+		}
+		for _, id := range l.family(u.entityID) {
+			ids[id] = true
+		}
+	}
+	return ids
+}
+
+// haveOtherContents reports whether both entries have contents, and those differ.
+func (l *ledger) haveOtherContents(a, b *ledgerEntry) bool {
+	if bytes.Equal(a.details.body().requires, b.details.body().requires) { // as for a copy, whose pins need not be decoded
+		return false
+	}
+	return l.hasContents(a) && l.hasContents(b) && !slices.Equal(l.contents(a), l.contents(b))
+}
+
 // storeContents replaces the contents of a version, and keeps its other details. ref becomes its commit if it has none. The list
 // must come from [Contents.resolve].
 func (r *registry) storeContents(e ledgerEntry, ref string, list Contents) {
@@ -63,9 +90,10 @@ func (r Registry) setReleaseRef(e *ledgerEntry, ref string) {
 
 // forgetContents removes the contents from the versions of a failed reservation. It is for a rerun that brings none: that run may
 // publish other pins, and an older client stores them only after its commit.
-func (d *draft) forgetContents(reserved []Change) {
-	for _, c := range reserved {
-		if e := d.r.ledger.find(d.r.slot(c.EntityID), c.NewVersion); e.pending() && e.details.commit != "" {
+func (d *draft) forgetContents(reserve *Transaction) {
+	for _, c := range reserve.Reserved {
+		e := d.r.ledger.find(d.r.slot(c.EntityID), c.NewVersion)
+		if e.reservation == reserve.Revision && e.pending() && e.details.commit != "" {
 			d.changeLedger(func(l *ledger) {
 				l.remove(e)
 				e.details = storedDetails{}
@@ -93,7 +121,9 @@ func (l *ledger) isKept(e *ledgerEntry) bool { return l.records.Get(keptKey(e)) 
 
 // needsKeeping reports whether a revert with Reuse could free a version.
 func (l *ledger) needsKeeping(e *ledgerEntry) bool {
-	return !e.pending() && !e.initial && !e.recorded && e.upload == "" && !l.isKept(e)
+	isRevertible := !e.pending() && !e.initial
+	isProtected := e.recorded || e.upload != "" || l.isKept(e)
+	return isRevertible && !isProtected
 }
 
 func (l *ledger) keep(e *ledgerEntry) {

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -132,6 +131,10 @@ func originalFirst(a, b ledgerEntry) int {
 
 // sameRelease reports whether two entries for one version stand for at most one release. They do not if two entities released
 // that version independently before they were linked. Hiding one of those would hide a build that has shipped.
+//
+// For example, auth releases 1.1.0, and identity records a copy of it. Then each of them is bumped to 1.2.0, from different commits.
+// Once identity has "formerly: auth", readers see 1.1.0 once and 1.2.0 twice, and the pins auth@1.2.0 and identity@1.2.0 each find
+// their own build. Without two refs to compare, an entry counts as a copy unless tesd allocated both.
 func (l *ledger) sameRelease(a, b *ledgerEntry) bool {
 	_, buildOfA, _ := strings.Cut(a.text, "+")
 	_, buildOfB, _ := strings.Cut(b.text, "+")
@@ -140,7 +143,7 @@ func (l *ledger) sameRelease(a, b *ledgerEntry) bool {
 		return false
 	case a.pending() || b.pending():
 		return true
-	case l.hasContents(a) && l.hasContents(b) && !bytes.Equal(a.details.body().requires, b.details.body().requires):
+	case l.haveOtherContents(a, b):
 		return false
 	case a.ref != "" && b.ref != "":
 		return strings.HasPrefix(a.ref, b.ref) || strings.HasPrefix(b.ref, a.ref) // a hash may be abbreviated

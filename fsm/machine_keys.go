@@ -363,7 +363,7 @@ func (m *Machine) replayReserve(c *Command, name reservationName, request [16]by
 	t := intact(Registry{&m.state, r}.reserveOf(v))
 	if m.has(versionsHaveContents) && v.state == Abandoned && c.Op.(Reserve).Bump.Contents == nil {
 		d := draft{m: m, r: m.registryOrEmpty(r.id).registry} // r is outdated if it was copied above
-		d.forgetContents(t.Reserved)
+		d.forgetContents(&t)
 	}
 	return Result{Revision: name.number, Transaction: &t, Replayed: true}, nil
 }

@@ -27,7 +27,7 @@ type Difference struct {
 	Missing  []VersionInfo // on the line of Old only
 	Later    []string      // between Old and New, but on neither line
 
-	Lacking []string // as ENTITY@VERSION, the side of a nested product that has no contents, if the other side has some
+	Lacking []string // as ENTITY@VERSION, the sides of a nested product that have no contents
 }
 
 // HasContents reports whether a version is in the ledger, and whether it has contents. It needs [LedgerLevel].
@@ -48,9 +48,9 @@ func (c *comparison) mustStop() bool {
 	return c.steps >= maxCompareSteps || c.size >= maxCompareBytes || c.err != nil
 }
 
-// Compare returns the differences between two versions that have contents: first that of the product itself, then those of its
-// components, and then those within nested products. A nested product that changes in the same way in several places is expanded
-// only at the first, which also ends a cycle. complete is false if there was too much to list.
+// Compare returns the differences between two versions: first that of the product itself, then those of its components, and then
+// those within nested products. Unless both versions have contents, there is only the first. complete is false if there was too
+// much to list.
 func (r Registry) Compare(from, to EntityVersion, details bool) (all []Difference, complete bool, _ error) {
 	from.Version = r.registry.findNamed(from).text
 	to.Version = r.registry.findNamed(to).text
@@ -58,31 +58,67 @@ func (r Registry) Compare(from, to EntityVersion, details bool) (all []Differenc
 		return nil, true, nil
 	}
 	c := comparison{annotator: annotator{Registry: r}, details: details}
-	expanded := make(map[[2]EntityVersion]bool)
-	all = []Difference{{Old: from, New: to}}
+	all = c.expand(Difference{Old: from, New: to})
+	removed := r.registry.removedPins(all)
 	for i := 0; i < len(all) && !c.mustStop(); i++ {
 		d := &all[i]
 		old, next := r.registry.findNamed(d.Old), r.registry.findNamed(d.New)
+		if d.Old.EntityID == "" { // it may have moved here from another part of the product
+			old = removed[r.registry.latest(d.New.EntityID)]
+		}
 		c.addVersions(d, &old, &next)
+	}
+	return all, !c.mustStop(), c.err
+}
+
+// expand returns the difference of a product, followed by all differences inside it. A nested product that changes in the same way in
+// several places is expanded only at the first, which also ends a cycle. One that was added or removed is compared with an empty list.
+func (c *comparison) expand(product Difference) []Difference {
+	r := c.registry
+	contentsOf := func(v EntityVersion) Contents { return r.ledger.contents(new(r.findNamed(v))) }
+	all := []Difference{product}
+	before, after := contentsOf(product.Old), contentsOf(product.New)
+	if before == nil || after == nil {
+		return all
+	}
+	all = append(all, r.differences(before, after, nil)...)
+	products := r.ledger.products()
+	expanded := map[[2]EntityVersion]bool{{product.Old, product.New}: true}
+	for i := 1; i < len(all) && !c.mustStop(); i++ {
+		d := &all[i]
 		pair := [2]EntityVersion{d.Old, d.New}
-		if expanded[pair] {
+		if expanded[pair] || !products[d.EntityID()] {
 			continue
 		}
 		expanded[pair] = true
-		before, after := r.registry.ledger.contents(&old), r.registry.ledger.contents(&next)
-		c.steps += len(before) + len(after) + len(d.Via)
-		switch {
-		case before == nil && after != nil && d.Old.EntityID != "":
-			d.Lacking = []string{d.Old.name()}
-		case before != nil && after == nil && d.New.EntityID != "":
-			d.Lacking = []string{d.New.name()}
-		case i == 0:
-			all = append(all, r.registry.differences(before, after, nil)...)
-		default: // a product that was added or removed is compared with an empty list
-			all = append(all, r.registry.differences(before, after, append(slices.Clone(d.Via), d.EntityID()))...)
+		var pins [2]Contents
+		for side, v := range pair {
+			pins[side] = contentsOf(v)
+			if pins[side] == nil && v.EntityID != "" {
+				d.Lacking = append(d.Lacking, v.name())
+			}
+		}
+		c.steps += len(pins[0]) + len(pins[1]) + len(d.Via)
+		if d.Lacking == nil {
+			all = append(all, r.differences(pins[0], pins[1], append(slices.Clone(d.Via), d.EntityID()))...)
 		}
 	}
-	return all, !c.mustStop(), c.err
+	return all
+}
+
+// removedPins returns the highest version of each component that was removed somewhere, by its latest id.
+func (r *registry) removedPins(all []Difference) map[string]ledgerEntry {
+	removed := make(map[string]ledgerEntry)
+	for _, d := range all {
+		if d.New.EntityID != "" {
+			continue
+		}
+		id := r.latest(d.Old.EntityID)
+		if e := r.findNamed(d.Old); e.key > removed[id].key {
+			removed[id] = e
+		}
+	}
+	return removed
 }
 
 // differences pairs the pins of two lists by their id, or else by their family. It returns the pairs that differ, sorted by id.
@@ -115,6 +151,10 @@ func (r *registry) differences(before, after Contents, via []string) (all []Diff
 func (d *Difference) EntityID() string { return cmp.Or(d.New.EntityID, d.Old.EntityID) }
 
 // addVersions walks down from both versions until their lines meet.
+//
+// For example, the order of releases was 1.1.0, 1.1.1, 1.2.0, 1.1.2 and 1.3.0, and a pin moves from 1.1.1 to 1.3.0. The walk finds
+// 1.3.0 and 1.2.0 on the new line. 1.1.2 came after 1.2.0, so it is on neither line, and is listed as later. The lines meet at 1.1.1.
+// If the old pin were 1.1.2, that version would be on the old line only, and so be listed as missing.
 func (c *comparison) addVersions(d *Difference, old, next *ledgerEntry) {
 	r := c.registry
 	if next.state == 0 {

@@ -112,18 +112,11 @@ type pinNode struct {
 }
 
 func (r *registry) newContentsSearch(wanted []Wanted) *contentsSearch {
-	s := &contentsSearch{r: r, products: make(map[string]bool), components: make(map[uint64]*pinnedEntity)}
-	var pinned []usage
+	s := &contentsSearch{r: r, products: r.ledger.products(), components: make(map[uint64]*pinnedEntity)}
 	for u := range r.ledger.usages("") {
-		if u.Ecosystem != ContentsEcosystem {
+		if _, seen := s.components[u.ordinal]; seen || u.Ecosystem != ContentsEcosystem {
 			continue
 		}
-		pinned = append(pinned, u)
-		for _, id := range r.ledger.family(u.entityID) {
-			s.products[id] = true
-		}
-	}
-	for _, u := range slices.CompactFunc(pinned, func(a, b usage) bool { return a.ordinal == b.ordinal }) {
 		entity := &pinnedEntity{id: u.Name, pins: make(map[string]*pinNode)}
 		for _, w := range wanted {
 			if r.latest(w.EntityID) == r.latest(u.Name) {

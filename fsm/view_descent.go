@@ -45,7 +45,9 @@ func (r Registry) continues(older Registry) bool {
 	// The ledger outlives the history. After a rollback, it has versions with an old revision but a new time.
 	if l := r.registry.ledger; l != nil {
 		for e := range l.entries("", "") {
-			if e.revision != 0 && e.revision <= last && e.timestamp > older.LastTimestamp() && !e.recorded && !older.hasEntry(e) {
+			hasOldRevision := e.revision != 0 && e.revision <= last
+			hasNewTime := e.timestamp > older.LastTimestamp() && !e.recorded // a record can have any date
+			if hasOldRevision && hasNewTime && !older.hasEntry(e) {
 				return false
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/fsm"
@@ -182,33 +181,59 @@ func (c *catalog) follow(start fsm.EntityVersion, path []fsm.EntityVersion) *cat
 	return v
 }
 
-// compare adds the releases, the missing and the later versions of a pair of pins and of all pairs inside it.
-func (c *catalog) compare(old, next catalogPin, found map[[2]fsm.EntityVersion][3][]string) {
-	pair := [2]fsm.EntityVersion{old.named(), next.named()}
-	if _, seen := found[pair]; seen || old == next {
+// compare adds a pair of pins and all pairs inside it to a set, if they differ.
+func (c *catalog) compare(old, next catalogPin, found map[[2]catalogPin]bool) {
+	pair := [2]catalogPin{old, next}
+	if found[pair] || old == next {
 		return
 	}
-	if old.catalogRelease == nil || next.catalogRelease == nil {
-		found[pair] = [3][]string{strings.Fields(pair[1].Version)}
-		c.compareInside(old, next, found)
-		return
-	}
-	var lists [3][]string
-	highestFirst := func(a, b *catalogRelease) int { return slices.Compare(numbers(b.Version), numbers(a.Version)) }
-	for _, v := range slices.SortedFunc(slices.Values(c.of(old.entity)), highestFirst) {
-		inOld, inNew := slices.Contains(old.line(), v.Version), slices.Contains(next.line(), v.Version)
-		isBetween := old.isBelow(v) && v.isBelow(next.catalogRelease)
-		if i := slices.Index([]bool{inNew && !inOld, inOld && !inNew, isBetween}, true); i >= 0 {
-			lists[i] = append(lists[i], v.Version)
-		}
-	}
-	found[pair] = lists
-	if old.pins != nil && next.pins != nil {
+	found[pair] = true
+	if old.id == "" || next.id == "" || old.pins != nil && next.pins != nil {
 		c.compareInside(old, next, found)
 	}
 }
 
-func (c *catalog) compareInside(old, next catalogPin, found map[[2]fsm.EntityVersion][3][]string) {
+// notes returns the releases, the missing and the later versions of a pair of pins.
+func (c *catalog) notes(old, next *catalogRelease) (lists [3][]string) {
+	if next == nil {
+		return lists
+	}
+	if old == nil {
+		return [3][]string{{next.Version}}
+	}
+	highestFirst := func(a, b *catalogRelease) int { return slices.Compare(numbers(b.Version), numbers(a.Version)) }
+	for _, v := range slices.SortedFunc(slices.Values(c.of(old.entity)), highestFirst) {
+		inOld, inNew := slices.Contains(old.line(), v.Version), slices.Contains(next.line(), v.Version)
+		isBetween := old.isBelow(v) && v.isBelow(next)
+		if i := slices.Index([]bool{inNew && !inOld, inOld && !inNew, isBetween}, true); i >= 0 {
+			lists[i] = append(lists[i], v.Version)
+		}
+	}
+	return lists
+}
+
+// allNotes returns the notes of each pair in a comparison. An added pin continues the highest one that was removed elsewhere.
+func (c *catalog) allNotes(from, to catalogPin) map[[2]fsm.EntityVersion][3][]string {
+	pairs := make(map[[2]catalogPin]bool)
+	c.compare(from, to, pairs)
+	var removed [len(c.ids)]*catalogRelease
+	for pair := range pairs {
+		if v := pair[0].catalogRelease; pair[1].id == "" && (removed[v.entity] == nil || removed[v.entity].isBelow(v)) {
+			removed[v.entity] = v
+		}
+	}
+	all := make(map[[2]fsm.EntityVersion][3][]string)
+	for pair := range pairs {
+		old, next := pair[0].catalogRelease, pair[1].catalogRelease
+		if old == nil {
+			old = removed[next.entity]
+		}
+		all[[2]fsm.EntityVersion{pair[0].named(), pair[1].named()}] = c.notes(old, next)
+	}
+	return all
+}
+
+func (c *catalog) compareInside(old, next catalogPin, found map[[2]catalogPin]bool) {
 	var inner [len(c.ids)][2]catalogPin
 	for side, product := range []catalogPin{old, next} {
 		for _, pin := range cmp.Or(product.catalogRelease, &catalogRelease{}).pins {
@@ -223,9 +248,8 @@ func (c *catalog) compareInside(old, next catalogPin, found map[[2]fsm.EntityVer
 func (c *catalog) checkCompare(t *testing.T, r fsm.Registry, v *catalogRelease) {
 	old := catalogPin{pick(c.dice, c.ids[v.entity]...), v}
 	next := catalogPin{pick(c.dice, c.ids[v.entity]...), pick(c.dice, c.of(v.entity)...)}
-	want := make(map[[2]fsm.EntityVersion][3][]string)
-	got := maps.Clone(want)
-	c.compare(old, next, want)
+	want := c.allNotes(old, next)
+	got := make(map[[2]fsm.EntityVersion][3][]string)
 	all, complete, err := r.Compare(old.named(), next.named(), true)
 	versions := func(list []fsm.VersionInfo) (texts []string) {
 		for _, v := range list {
