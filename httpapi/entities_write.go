@@ -103,7 +103,11 @@ func (c *call) migrate(cmd command) (*response, error) {
 
 func parseApply(in *input) (fsm.Op, bool) {
 	r := largeBody[wire.ApplyInput](in, wire.MaxMigrateBody)
-	return fsm.Apply{Entities: wire.Values(r.Entities), Prune: r.Prune, Delete: r.Delete}, r.DryRun
+	op := fsm.Apply{Entities: wire.Values(r.Entities), Prune: r.Prune}
+	for _, id := range r.Delete {
+		op.Delete = append(op.Delete, string(id))
+	}
+	return op, r.DryRun
 }
 
 func (c *call) apply(cmd command) (*response, error) {
