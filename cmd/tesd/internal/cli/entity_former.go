@@ -57,6 +57,20 @@ func (r *Remote) joinRenames(ctx context.Context, c *client.Client, changes []cl
 	return joined
 }
 
+// warnOfUnknownFormer warns if a write is about to name a former id that the registry has never had.
+func (r *Remote) warnOfUnknownFormer(ctx context.Context, c *client.Client, e client.Entity) {
+	if e.Formerly == nil || *e.Formerly == "" {
+		return
+	}
+	if _, err := r.findRelease(ctx, c, *e.Formerly, ""); !HasCode(err, client.CodeEntityNotFound) || client.RenamedTo(err) != "" {
+		return
+	}
+	if _, err := r.findRelease(ctx, c, "", ""); err == nil { // an empty registry is probably importing an export
+		r.Tell("tesd: warning: the registry has never had %s, so %s inherits no versions from it. If that id is misspelled, correct \"formerly\".\n",
+			*e.Formerly, e.ID)
+	}
+}
+
 // warnIfBelowFormer warns if an entity is below a release of a former id. That happens if it got the field formerly only after it
 // was created. The write has already succeeded, so a failure to read is ignored.
 func (r *Remote) warnIfBelowFormer(ctx context.Context, c *client.Client, e client.Entity) {

@@ -38,6 +38,7 @@ former id if FILE omits them. Other omitted fields are reset to their defaults.`
 			return err
 		}
 		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.EntityWriteResponse, error) {
+			r.warnOfUnknownFormer(ctx, c, entity)
 			if create {
 				return c.Put(ctx, entity, key, client.CreateOnly())
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/text/glob"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -187,8 +188,14 @@ func (r *renamer) remainingSteps(ctx context.Context, c *client.Client, registry
 			steps = append(steps, fmt.Sprintf("reservation %d is open: its job can finish, but cannot be rerun under the old id", v.Reservation))
 		}
 	}
-	if v, _ := r.findRelease(ctx, c, r.oldID, ""); v.State == client.StateAbandoned && v.Reservation != 0 {
-		steps = append(steps, fmt.Sprintf("the failed release of %s cannot be rerun: if it was published, run \"tesd commit %d\"", Printable(v.Version), v.Reservation))
+	var failed []string
+	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: r.oldID, State: client.StateAbandoned}) {
+		if err == nil && v.Reservation != 0 {
+			failed = append(failed, fmt.Sprintf("%s (reservation %d)", Printable(v.Version), v.Reservation))
+		}
+	}
+	if failed != nil {
+		steps = append(steps, "failed releases cannot be rerun, so use \"tesd commit\" if one was published: "+phrase.List(failed))
 	}
 	return steps
 }

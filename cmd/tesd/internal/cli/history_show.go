@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/contents"
 )
 
 // Show returns the command that explains one transaction.
@@ -53,6 +54,7 @@ type explained struct {
 	client.Details
 	Release          string `json:"release,omitzero"`          // as ENTITY@VERSION
 	ReleaseTimestamp string `json:"releaseTimestamp,omitzero"` // a recorded version is older than its transaction
+	Corrected        string `json:"corrected,omitzero"`        // when, by whom and why its contents were last corrected
 }
 
 func (r *Remote) explainPoint(ctx context.Context, c *client.Client, point string) (*explained, error) {
@@ -85,7 +87,21 @@ func (r *Remote) explainPoint(ctx context.Context, c *client.Client, point strin
 	if hasDetails || e.Kind == client.KindRecord {
 		e.Details, e.Release, e.ReleaseTimestamp = v.Details, v.EntityID+"@"+v.Version, v.ReleaseTimestamp
 	}
+	if len(contents.Of(v.Details)) > 0 {
+		e.Corrected = r.lastCorrection(ctx, c, v)
+	}
 	return e, nil
+}
+
+// lastCorrection describes the last correction of a version's contents, if the recent history of its product has one.
+func (r *Remote) lastCorrection(ctx context.Context, c *client.Client, v client.ReleaseInfo) (text string) {
+	for e, err := range c.Events(ctx, client.HistoryOptions{EntityID: v.EntityID, Last: 1000}, r.Freshness()...) {
+		isCorrection := err == nil && e.Kind == client.KindContents && e.Reason != ""
+		if isCorrection && e.Revision > v.Revision && optional(e.Allocated[0].NewVersion) == v.Version {
+			text = fmt.Sprintf("in revision %d by %s: %s", e.Revision, e.Actor, e.Reason)
+		}
+	}
+	return text
 }
 
 // requestOf returns the request of a transaction, which only its receipt has.
@@ -197,7 +213,8 @@ func (p *Page) explained(e *explained) {
 	p.facts("release", e.Release, "released", released,
 		"revision", number(e.Revision), "kind", kind, "time", timeText(e.Timestamp), "actor", e.Actor,
 		"ref", e.Ref, "reason", e.Reason, "transaction", e.TransactionID,
-		"commit", e.Commit, "tag", e.Tag, "repository", e.Repository, "published by", e.URL, "details of", strings.Join(e.Described, " "))
+		"commit", e.Commit, "tag", e.Tag, "repository", e.Repository, "published by", e.URL, "details of", strings.Join(e.Described, " "),
+		"corrected", e.Corrected)
 	if e.Notes != "" {
 		p.Gap()
 		p.notes(e.Notes, "")

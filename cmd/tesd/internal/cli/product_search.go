@@ -1,16 +1,13 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/version"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -57,11 +54,10 @@ func (r *Remote) containing(ctx context.Context, c *client.Client, q versionQuer
 		hits = append(hits, more...)
 	}
 	if len(components) > wire.MaxComponents {
-		key := func(v client.Containing) string { return version.Adopt(version.SemVer{}, v.Version).Key() + v.Version }
-		slices.SortFunc(hits, func(a, b client.Containing) int { // a match comes before a doubt about the same version
-			return cmp.Or(cmp.Compare(a.EntityID, b.EntityID), cmp.Compare(key(b), key(a)), cmp.Compare(a.Doubt, b.Doubt))
-		})
-		hits = slices.CompactFunc(hits, func(a, b client.Containing) bool { return a.EntityID == b.EntityID && a.Version == b.Version })
+		var err error
+		if hits, err = r.mergeHits(ctx, c, q.ReleasesOptions, hits); err != nil {
+			return nil, err
+		}
 	}
 	found := &client.ContainingResponse{Releases: []client.Containing{}, Unknown: []client.Containing{}}
 	for _, v := range hits {
@@ -72,6 +68,27 @@ func (r *Remote) containing(ctx context.Context, c *client.Client, q versionQuer
 		}
 	}
 	return found, nil
+}
+
+// mergeHits lists each version of several searches once, in the cluster's order. A match wins over a doubt.
+func (r *Remote) mergeHits(ctx context.Context, c *client.Client, o client.ReleasesOptions, hits []client.Containing) (merged []client.Containing, _ error) {
+	byName := make(map[string]client.Containing)
+	for _, hit := range hits {
+		name := hit.EntityID + "@" + hit.Version
+		if other, seen := byName[name]; !seen || other.Doubt != "" {
+			byName[name] = hit
+		}
+	}
+	o.Limit = 0
+	for v, err := range c.Releases(ctx, o, r.Freshness()...) {
+		if err != nil || len(merged) == len(byName) {
+			return merged, err
+		}
+		if hit, ok := byName[v.EntityID+"@"+v.Version]; ok {
+			merged = append(merged, hit)
+		}
+	}
+	return merged, nil
 }
 
 // search returns the matches and the doubts of all pages of one search.
@@ -100,21 +117,33 @@ func (r *Remote) search(ctx context.Context, c *client.Client, q versionQuery, c
 	return hits, nil
 }
 
-// warnOfDoubts names the versions that a search could not judge, with one warning for each product.
+// warnOfDoubts names the versions that a search could not judge, with one warning for each product and cause.
 func (r *Remote) warnOfDoubts(unknown []client.Containing) {
-	versions := make(map[string][]string)
+	type group struct{ product, cause string }
+	var groups []group
+	versions := make(map[group][]string)
 	for _, v := range unknown {
-		text := v.Version
-		if v.Doubt == client.DoubtTooLarge {
-			text += " (too large to search)"
-		} else if v.Doubt == client.DoubtNoContents && len(v.Path) > 0 || len(v.Path) > 1 { // the cause is in a nested product
-			text += " (in " + pathText(v.Path) + ")"
+		g := group{v.EntityID, doubtText(v)}
+		if versions[g] == nil {
+			groups = append(groups, g)
 		}
-		versions[v.EntityID] = append(versions[v.EntityID], text)
+		versions[g] = append(versions[g], v.Version)
 	}
-	for _, id := range slices.Sorted(maps.Keys(versions)) {
-		r.Tell("tesd: warning: check %s %s by hand: no contents, or a pre-release of the component.\n", id, Printable(strings.Join(versions[id], ", ")))
+	for _, g := range groups {
+		r.Tell("tesd: warning: check %s %s by hand: %s.\n", g.product, Printable(strings.Join(versions[g], ", ")), Printable(g.cause))
 	}
+}
+
+func doubtText(v client.Containing) string {
+	switch {
+	case v.Doubt == client.DoubtTooLarge:
+		return "too many components to search"
+	case v.Doubt == client.DoubtPrerelease:
+		return "the pin " + pathText(v.Path) + " is a pre-release, and constraints skip most pre-releases"
+	case len(v.Path) > 0:
+		return "no contents are stored for " + pathText(v.Path)
+	}
+	return "no contents are stored"
 }
 
 // pathText returns the pins that lead from a version to a component.

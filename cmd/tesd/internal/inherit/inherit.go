@@ -37,6 +37,8 @@ type Plan struct {
 	open    []uint64 // reservations that an interrupted run has not abandoned
 	details []client.DescribedVersion
 
+	hasLower bool // add has already seen a released version
+
 	// The last sideCount versions of Released are pre-releases of side branches. sideSource keeps them from becoming current.
 	sideCount  int
 	sideSource *client.Source
@@ -190,8 +192,12 @@ func (p *Plan) add(old, own client.ReleaseInfo, isInitial bool) {
 		return
 	}
 	releasedAt, _ := time.Parse(time.RFC3339, old.ReleaseTimestamp) // zero if it is unknown
-	// The cluster lets an initial version take a ref and a date, but only both together.
-	gainsOrigin := isInitial && own.Ref == "" && old.Ref != "" && !releasedAt.IsZero()
+	ownDate, _ := time.Parse(time.RFC3339, own.ReleaseTimestamp)
+	// An initial version takes a ref only together with a date. A date alone matters only if there are lower versions to order it by.
+	gainsRef := own.Ref == "" && old.Ref != ""
+	gainsDate := releasedAt.Before(ownDate) && own.Ref == old.Ref && p.hasLower
+	gainsOrigin := isInitial && !releasedAt.IsZero() && (gainsRef || gainsDate)
+	p.hasLower = true
 	if isMissing || gainsOrigin {
 		p.Released = append(p.Released, client.RecordedVersion{EntityID: p.id, Version: old.Version, Ref: old.Ref, ReleasedAt: releasedAt})
 	}

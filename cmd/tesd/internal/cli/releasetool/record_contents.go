@@ -23,14 +23,15 @@ func recordContents(ctx context.Context, r *cli.Remote, c *client.Client, req cl
 	if err != nil {
 		return nil, err
 	}
-	if err := list.Check(ctx, c, stored); err != nil {
-		return nil, err
-	}
 	set := client.ContentsRequest{EntityID: v.EntityID, Version: v.Version, Ref: v.Ref, Reservation: stored.Reservation}
-	if stored.Commit != "" && !req.DryRun { // the contents of a failed release can be replaced only before it is recorded
-		if err := list.Store(ctx, c, set); err != nil {
-			return nil, err
-		}
+	storeFirst := stored.Commit != "" // the contents of a failed release can be replaced only before it is recorded
+	if req.DryRun {
+		err = list.Check(ctx, c, stored)
+	} else if storeFirst {
+		err = list.Store(ctx, c, set)
+	}
+	if err != nil {
+		return nil, err
 	}
 	resp, err := c.Record(ctx, req, key)
 	if err != nil {
@@ -41,8 +42,10 @@ func recordContents(ctx context.Context, r *cli.Remote, c *client.Client, req cl
 		r.Tell("tesd: %s %s would contain %s.\n", v.EntityID, v.Version, cli.Count(len(list), "component", "components"))
 		return resp, nil
 	}
-	if err := list.Store(ctx, c, set); err != nil {
-		return nil, err
+	if !storeFirst {
+		if err := list.Store(ctx, c, set); err != nil {
+			return nil, err
+		}
 	}
 	r.TellContents(v.EntityID, v.Version, list)
 	return resp, nil
