@@ -10,7 +10,7 @@ func TestProductRoutes(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
 	for _, step := range [][2]string{
 		{"migrate", `{"source": "test", "entities": [{"id": "suite", "currentVersion": "1.0.0"}, {"id": "shop", "currentVersion": "1.0.0"},
-			{"id": "auth", "currentVersion": "1.0.0", "labels": {"owner": "accounts"}, "formerly": "login"}]}`},
+			{"id": "auth", "currentVersion": "1.0.0", "labels": {"owner": "accounts "}, "formerly": "login"}]}`},
 		{"contents", `{"entityId": "suite", "version": "1.0.0", "ref": "c", "contents": [{"entityId": "shop", "version": "1.0.0"}]}`},
 		{"bump", `{"entityId": "shop", "scope": "minor", "ref": "c", "contents": [{"entityId": "auth", "version": "1.0.0"}]}`},
 		{"bump", `{"entityId": "suite", "scope": "minor", "ref": "c", "contents": [{"entityId": "shop", "version": "1.1.0"}]}`},
@@ -26,12 +26,13 @@ func TestProductRoutes(t *testing.T) {
 		"containing?component=auth@x.y.z":         "INVALID_REQUEST",
 		"containing?component=atuh@1.x":           "ENTITY_NOT_FOUND",
 		"compare?from=suite@1.0.0&to=suite@1.1.0": `"lacking":["shop@1.0.0"]}]`,
-		"compare?from=shop@1.0.0&to=shop@1.1.0":   `{"changes":[],"lacking":["shop@1.0.0"]}`,
+		"compare?from=shop@1.0.0&to=shop@1.1.0":   `{"changes":[],"lacking":["shop@1.0.0"],"own":{"entityId":"shop",`,
 		"compare?from=shop@1.1.0&to=suite@1.1.0":  `"unrelated":true`,
 		"compare?from=shop@1.1.0&to=shop@9.0.0":   "REVISION_NOT_FOUND",
 		"compare?from=shop&to=shop@1.1.0":         "INVALID_REQUEST",
 		"entities/auth":                           `"formerIds":["login"]`,
 		"entities/login":                          `"renamedTo":"auth"`,
+		"registry?label=owner=accounts":           `"id":"auth"`,
 		"registry?q=OWNER=acc":                    `"id":"auth"`,
 		"registry?label=owner&label=tier":         `"entities":[]`,
 	} {
