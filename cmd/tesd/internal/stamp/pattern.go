@@ -137,7 +137,7 @@ func (s *stamper) locate(ctx context.Context, e *entity) (sites []*site) {
 // match applies the pattern of a site. Inside quotes that the pattern does not expect, it accepts only a version that the
 // entity has had, because only then can an earlier run have added them.
 func (s *stamper) match(ctx context.Context, p *site) ([]manifest.Span, error) {
-	found, err := p.file.Match(p.Pattern)
+	found, err := p.file.MatchQuoted(p.Pattern)
 	if found == nil || regexp.MustCompile(p.Pattern).MatchString(p.file.Text) {
 		return found, err
 	}
@@ -238,7 +238,7 @@ func (s *stamper) stampFile(ctx context.Context, edit *manifest.Edit, sites []*s
 		return errors.Join(errs...)
 	}
 	for _, p := range sites {
-		if groups, err := f.Match(p.Pattern); err != nil {
+		if groups, err := f.MatchQuoted(p.Pattern); err != nil {
 			errs = append(errs, p.errorf("%v once version %s is there", err, p.want))
 		} else if found := groups[1].Text; found != p.want && !(p.repeat && found == "v"+p.want) {
 			errs = append(errs, p.errorf("would find %s there, and not the new version %s", version.Quote(groups[1].Text), p.want))
@@ -256,7 +256,7 @@ func (s *stamper) stampFile(ctx context.Context, edit *manifest.Edit, sites []*s
 
 // set returns f with the version of the entity at the site.
 func (s *stamper) set(ctx context.Context, f *manifest.File, p *site) (*manifest.File, error) {
-	groups, err := f.Match(p.Pattern)
+	groups, err := f.MatchQuoted(p.Pattern)
 	if err != nil {
 		return nil, p.errorf("%v once the other versions are there", err)
 	}
@@ -300,7 +300,7 @@ func (s *stamper) set(ctx context.Context, f *manifest.File, p *site) (*manifest
 // quote returns f with quotes around the version at the site, if the file's reader needs them. It is a separate step,
 // because the site's replacement may bring its own quotes, and because a version that is already there may lack them.
 func (s *stamper) quote(f *manifest.File, p *site) (*manifest.File, error) {
-	groups, err := f.Match(p.Pattern)
+	groups, err := f.MatchQuoted(p.Pattern)
 	if err != nil || groups[1].Text != p.want {
 		return f, nil // stampFile reports this
 	}
@@ -314,7 +314,7 @@ func (s *stamper) quote(f *manifest.File, p *site) (*manifest.File, error) {
 	if f, err = f.Apply([]manifest.Replacement{r}); err != nil {
 		return nil, err
 	}
-	if groups, err := f.Match(p.Pattern); err != nil || groups[1].Text != p.want {
+	if groups, err := f.MatchQuoted(p.Pattern); err != nil || groups[1].Text != p.want {
 		return nil, p.errorf("does not allow the quotes that %s needs; add them to the file and to the pattern", r.New)
 	}
 	return f, nil

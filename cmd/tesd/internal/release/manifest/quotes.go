@@ -76,7 +76,8 @@ func (v *Value) hasScalar(at Span) bool {
 
 // FindQuoted returns the offsets of the matches that re would have if its group, the version, allowed the quotes that
 // [Replacement.QuoteIfNeeded] adds. It returns none if the rest of re also fits another value, as in "tag: latest", because
-// the quoted version may then belong to something else.
+// the quoted version may then belong to something else. For the same reason, callers must check that they know the version
+// before they replace it.
 func (f *File) FindQuoted(re *regexp.Regexp, group int) [][]int {
 	if !typedName.MatchString(f.Path) {
 		return nil

@@ -73,7 +73,7 @@ func TestMatchLooksInsideQuotes(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := ""
-		if groups, err := f.Match(c.pattern); err == nil {
+		if groups, err := f.MatchQuoted(c.pattern); err == nil {
 			got = groups[1].Text
 		}
 		if got != c.want {

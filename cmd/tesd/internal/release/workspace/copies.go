@@ -94,6 +94,12 @@ func (r CopyRule) match(f *manifest.File) (places []manifest.Span, err error) {
 	return places, nil
 }
 
+// matchesAsWritten reports whether a valid rule finds its places without looking inside unexpected quotes.
+func (r CopyRule) matchesAsWritten(f *manifest.File) bool {
+	re, _, err := r.compile()
+	return r.Key != "" || err == nil && re.MatchString(f.Text)
+}
+
 // Copies returns the replacements that a rule makes when a package gets the version v.
 func (w *Workspace) Copies(p *Package, r CopyRule, v version.Version) (copies []Copy, err error) {
 	places, err := w.Places(r)
@@ -102,6 +108,11 @@ func (w *Workspace) Copies(p *Package, r CopyRule, v version.Version) (copies []
 	}
 	text := r.Format.Spell(v)
 	for _, at := range places {
+		// An earlier release can have added the quotes only if they enclose a version of this package.
+		isKnown := slices.Contains([]string{text, p.Version, p.Released}, at.Text)
+		if !isKnown && !r.matchesAsWritten(at.File) {
+			return nil, at.Errorf("pattern %#q does not match the quotes around %s", r.Pattern, at.Text)
+		}
 		staysFinal := r.FinalOnly && v.IsPrerelease() && !version.ParseAny(at.Text).IsPrerelease()
 		if text != "" && text != at.Text && !staysFinal {
 			copies = append(copies, Copy{p, at, text})
@@ -127,9 +138,13 @@ func (r CopyRule) checkQuotes(copies []Copy, places int) error {
 		return err
 	}
 	if found, _ := r.match(edited); len(found) != places { // an error means that none is found
-		return quoted[0].Errorf("%s needs quotes here, which pattern %#q does not allow; add them to the file and to the pattern", copies[0].New, r.Pattern)
+		return quotesError(quoted[0].Span, copies[0].New, r.Pattern)
 	}
 	return nil
+}
+
+func quotesError(at manifest.Span, version, pattern string) error {
+	return at.Errorf("%s needs quotes here, which pattern %#q does not allow; add them to the file and to the pattern", version, pattern)
 }
 
 // Read returns a file of the checkout, or nil if it cannot be read or [Options.Exclude] matches it.

@@ -354,8 +354,12 @@ func (e *editor) apply(f *manifest.File) {
 			continue
 		}
 		want := strings.Trim(replacements[i].New, `"`)
-		if groups, err := edited.Match(p.text); err != nil || !strings.HasSuffix(groups[1].Text, want) {
-			e.errs = append(e.errs, p.found.Errorf("pattern %#q of tesd.yaml would not match the new version %s", p.text, replacements[i].New))
+		switch groups, err := edited.Match(p.text); {
+		case err == nil && strings.HasSuffix(groups[1].Text, want):
+		case want != replacements[i].New:
+			e.errs = append(e.errs, quotesError(p.found, want, p.text))
+		default:
+			e.errs = append(e.errs, p.found.Errorf("pattern %#q of tesd.yaml would not match the new version %s", p.text, want))
 		}
 	}
 	e.result.Files = append(e.result.Files, FileEdit{Path: f.Path, Old: f.Raw, New: edited.Raw})
