@@ -22,7 +22,7 @@
 //	command   what all commands share: their table, checks and encoding, and the entries of the log
 //	op        the commands, each from its encoding to its execution; op_upgrade.go has the table of features,
 //	          and op_legacy.go the algorithms that only old log entries need
-//	machine   applying an entry: rights, idempotency keys, the draft of a transaction, and the size of the state;
+//	machine   applying an entry: permissions, idempotency keys, the draft of a transaction, and the size of the state;
 //	          machine_restored.go, machine_undo*.go and machine_legacy_journal.go edit the state of a backup
 //	plan      choosing new versions, without changing anything
 //	result    transactions and refusals
@@ -45,6 +45,21 @@
 //
 // One goroutine applies entries to the [Machine]. Any number of goroutines read a [View], which is immutable. They
 // share memory: maps are copy-on-write B-trees, and histories are append-only.
+//
+// # Glossary
+//
+// docs/reference/concepts.md defines the terms that users know. The code adds these:
+//
+//   - A slot is what a registry knows about one entity id: its definition, current version and revisions. It outlives the entity.
+//   - A draft is a command that is being executed, together with the transaction that it builds.
+//   - A unit is whatever receives one version in a bump: a group, or an entity that is in no group.
+//   - The reach of a command is an estimate of how many entities it changes.
+//   - The holds of a registry are its reservations, its reverts, and the numbers that these keep allocated.
+//   - A series is a set of versions that differ in only one number, and a span is a range of held numbers in a series.
+//   - The ledger lists every version of every entity, even after the history has dropped its transaction.
+//   - A posting writes one transaction to the ledger. The backfill posts the transactions that are older than the ledger.
+//   - The horizon of an entity is the version below which its ledger may have gaps, because history was dropped before the backfill.
+//   - An era is a range of revisions that an earlier cluster made and signed. Each restore ends an era.
 //
 // # Renames and products
 //

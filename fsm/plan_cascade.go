@@ -11,6 +11,14 @@ import (
 // A cascade finds everything that moves with the targets of a bump. A parent passes its scope to its linked children,
 // a dependent gets a patch, and a group moves as one. Each entity moves once, by the highest scope that reaches it:
 // entities are decided by descending scope, then by distance from a target, then by id.
+//
+// For example, sdk is a linked child of api, and app depends on sdk. A request for a major of api and a minor of sdk runs three waves:
+//
+//	major  decides api at distance 0, and sdk at distance 1; sdk offers a patch to app
+//	minor  finds that sdk is already decided, and ends
+//	patch  decides app
+//
+// Had the minor wave run first, sdk would have had to move a second time when the major reached it.
 type cascade struct {
 	*planner
 	spreads bool // to children and dependents

@@ -11,6 +11,9 @@ import (
 // A span is a range of consecutive numbers in one series (see version.Version.Series) that were reserved or reverted.
 // Spans let the planner skip thousands of reservations at once. Below [LedgerLevel] they are also the only record of the
 // allocated numbers above an entity's current version.
+//
+// For example, api is at 1.4.0, and three jobs have reserved 1.4.1, 1.4.2 and 1.4.3. These form one span from 1 to 3, so the next
+// patch goes straight to 1.4.4. If the second job frees its version, the span splits in two, and the next patch is 1.4.2.
 type span struct {
 	series      string // with the entity in front
 	first, last uint64
