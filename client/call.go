@@ -179,7 +179,8 @@ func (c *Client) send(ctx context.Context, call call) (http.Header, error) {
 			limit := min(max(left/2, minAttempt), maxAttempt, left)
 			progress(t.at, nil)
 			var header http.Header
-			if header, failed = c.attempt(ctx, c.endpoints[t.at], &call, limit, n < len(c.endpoints)); failed == nil {
+			header, failed = c.attempt(ctx, c.endpoints[t.at], &call, limit, n < len(c.endpoints))
+			if failed == nil {
 				c.good.Store(int64(t.at))
 				return header, nil
 			}
@@ -307,7 +308,8 @@ func (t *tally) gaveUp(why error) *Error {
 	if told == nil {
 		return t.call.failure("", why.Error(), OutcomeNotApplied, why)
 	}
-	if told.ended = why; t.unknown {
+	told.ended = why
+	if t.unknown {
 		told.Outcome = OutcomeUnknown
 	}
 	named := []string{told.Endpoint}
@@ -456,7 +458,8 @@ type meter struct {
 // Read reads from the body.
 func (m *meter) Read(b []byte) (int, error) {
 	n, err := m.ReadCloser.Read(b)
-	if m.read += n; m.read >= largeBody {
+	m.read += n
+	if m.read >= largeBody {
 		m.read = 0
 		m.moved()
 	}

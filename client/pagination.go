@@ -20,11 +20,13 @@ func pages[Page, Item any, Cursor comparable](
 				return
 			}
 			list, next := contents(page)
-			if seen[after] = true; next != end && seen[next] {
+			seen[after] = true
+			if next != end && seen[next] {
 				yield(nil, fmt.Errorf("tesd: pagination did not advance: %v follows %v", next, after))
 				return
 			}
-			if got += len(list); !yield(page, nil) || next == end || total > 0 && got >= total {
+			got += len(list)
+			if !yield(page, nil) || next == end || total > 0 && got >= total {
 				return
 			}
 			after = next

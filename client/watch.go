@@ -324,7 +324,8 @@ func (w *watcher) dial(ctx context.Context) (_ *websocket.Conn, node string, _ e
 	body := make([]byte, 4<<10) // the library keeps no more than this
 	n, _ := resp.Body.Read(body)
 	refused := call.refusal(w.endpoint(), resp, body[:n])
-	if w.foreign++; !refused.notTesd || resp.StatusCode >= 500 { // which a gateway sends while no node is up
+	w.foreign++
+	if !refused.notTesd || resp.StatusCode >= 500 { // which a gateway sends while no node is up
 		w.foreign = 0
 	}
 	return nil, "", w.refused(refused)

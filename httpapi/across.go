@@ -130,7 +130,8 @@ func parseAllReleases(in *input) (p newestFilter) {
 	if include, given := in.bool("initial", "Include the versions that entities were created with. Default: true."); given {
 		p.SkipInitial = !include
 	}
-	if p.cursor = in.releaseCursor(); p.cursor != (releaseCursor{}) {
+	p.cursor = in.releaseCursor()
+	if p.cursor != (releaseCursor{}) {
 		p.After = new(p.cursor.after)
 	}
 	p.limit = cmp.Or(in.pageSize("limit", "The page size. Default: 100. A page also ends when it exceeds 8 MiB."), newestPage)

@@ -106,7 +106,8 @@ func (l numbered[T]) page(c *call) (*response, error) {
 			if err != nil {
 				return nil, false, fmt.Errorf("encoding an item: %w", err)
 			}
-			if count++; count > 1 {
+			count++
+			if count > 1 {
 				part = append(part, ',')
 			}
 			part = append(part, text...)
@@ -136,7 +137,8 @@ func (p *page) begin(r fsm.Registry) (err error) {
 		if err != nil {
 			return err
 		}
-		if p.after = max(p.after, since); p.after+1 < r.OldestRevision() {
+		p.after = max(p.after, since)
+		if p.after+1 < r.OldestRevision() {
 			return p.since.dropped(r)
 		}
 	}
@@ -170,7 +172,8 @@ func (p *page) skipToLast(r fsm.Registry) {
 		if revision > p.end {
 			break
 		}
-		if newest = append(newest, revision); len(newest) > p.last {
+		newest = append(newest, revision)
+		if len(newest) > p.last {
 			p.after, newest = newest[0], newest[1:]
 		}
 	}

@@ -223,7 +223,8 @@ func (in *input) consistency() (o cluster.ReadOptions) {
 func (in *input) readOptions() cluster.ReadOptions {
 	o := in.consistency()
 	if revision, given := in.uint("min_revision", "revision", "Wait until the node has this revision."); given {
-		if o.MinRevision = revision; !in.query.Has("consistency") {
+		o.MinRevision = revision
+		if !in.query.Has("consistency") {
 			o.Mode = cluster.Stale
 		}
 	}

@@ -58,7 +58,8 @@ func (in *input) decode(v any, limit int64) {
 		in.err = in.c.checkOrigin() // any web page can send this without a CORS preflight
 	default:
 		var text []byte
-		if text, in.err = in.c.readBody(limit); in.err == nil && !in.c.s.reader.Read(text, v, &in.Faults) {
+		text, in.err = in.c.readBody(limit)
+		if in.err == nil && !in.c.s.reader.Read(text, v, &in.Faults) {
 			in.err = invalidRequest(&in.Faults)
 		}
 	}

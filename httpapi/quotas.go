@@ -59,7 +59,8 @@ func (c *call) enter() (leave func(), err error) {
 		return func() {}, nil
 	}
 	own, now := c.s.quotas.of(c.caller), time.Now()
-	if leave, err = c.s.quotas.enter(own, now); !c.s.quotas.crowds(own, c.s.node.Feed(), now.Add(-contention)) {
+	leave, err = c.s.quotas.enter(own, now)
+	if !c.s.quotas.crowds(own, c.s.node.Feed(), now.Add(-contention)) {
 		return leave, err
 	}
 	if err != nil {
@@ -123,7 +124,8 @@ func (q *quotas) enter(own *quota, now time.Time) (leave func(), err error) {
 	case !own.rate.AllowN(now, 1):
 		return nil, tooMany("this token made %d requests in a second", q.perSecond)
 	}
-	if own.atOnce++; own.atOnce >= own.peak || now.Sub(own.peakAt) > contention {
+	own.atOnce++
+	if own.atOnce >= own.peak || now.Sub(own.peakAt) > contention {
 		own.peak, own.peakAt = own.atOnce, now
 	}
 	return func() {

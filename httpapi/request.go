@@ -234,7 +234,8 @@ func inParts(next nextPart) (*response, error) {
 	return &response{body: first, stream: func(w io.Writer) error {
 		for !last && err == nil {
 			var part []byte
-			if part, last, err = next(); err == nil {
+			part, last, err = next()
+			if err == nil {
 				_, err = w.Write(part)
 			}
 		}

@@ -87,7 +87,8 @@ func (c *call) checkReservationID(number uint64, id string) error {
 		if err != nil {
 			return err
 		}
-		if r, ok = view.Registry(c.registry); !ok {
+		r, ok = view.Registry(c.registry)
+		if !ok {
 			return unknownRegistry(c.registry)
 		}
 	}

@@ -36,7 +36,8 @@ func parseWatch(in *input) (w watch) {
 func parseEvents(in *input) watch {
 	w := parseWatch(in)
 	if id, given := in.header("Last-Event-ID", "revision", "Overrides since."); given {
-		if w.since, w.given = parseRevision(id); !w.given {
+		w.since, w.given = parseRevision(id)
+		if !w.given {
 			in.Add("Last-Event-Id", "must be a revision")
 		}
 	}

@@ -66,7 +66,8 @@ func (n *socket) respond(text []byte) error {
 	m := n.server.reader.ReadMessage(text, &f)
 	if err := invalidRequest(&f); err != nil {
 		err = n.sendError(m.RequestID, n.call.errorBody(err))
-		if n.bad++; n.bad >= maxBad {
+		n.bad++
+		if n.bad >= maxBad {
 			return closing{websocket.ClosePolicyViolation, "too many invalid messages"}
 		}
 		return err
@@ -135,7 +136,8 @@ func (n *socket) sendParts(next nextPart) error {
 	}
 	w, err := n.ws.NextWriter(websocket.TextMessage)
 	for err == nil {
-		if _, err = w.Write(part); err == nil && last {
+		_, err = w.Write(part)
+		if err == nil && last {
 			return w.Close()
 		} else if err == nil {
 			err = n.out.flush(n.server.patience)

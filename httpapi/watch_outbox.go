@@ -95,7 +95,8 @@ func (o *outbox) flush(patience time.Duration) error {
 		n, err := o.Conn.Write(frames[written:min(written+partToFlush, len(frames))])
 		written += n
 		if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
-			if err = errSlow; n > 0 {
+			err = errSlow
+			if n > 0 {
 				continue // it accepted a part
 			}
 		}
@@ -116,7 +117,8 @@ func (o *outbox) flush(patience time.Duration) error {
 func (o *outbox) take() (frames []byte, unfinished int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if frames = o.buffer; len(frames) > 0 {
+	frames = o.buffer
+	if len(frames) > 0 {
 		o.buffer, o.spare = o.spare[:0], nil
 	}
 	unfinished, o.unfinished = o.unfinished, 0

@@ -95,7 +95,8 @@ func (n *session) begin() (view fsm.View, err error) {
 		if err := n.checkCluster(view); err != nil { // a new node may have learned its cluster only now
 			return view, err
 		}
-		if r, known = view.Registry(c.registry); !known {
+		r, known = view.Registry(c.registry)
+		if !known {
 			return view, unknownRegistry(c.registry)
 		}
 		if err := n.checkExists(r); err != nil && !n.unconfirmed {
@@ -238,7 +239,8 @@ func (n *session) checkNode(ctx context.Context) error {
 		}
 		stalled = stalled || stalls
 	}
-	if n.stalled = stalled; stalled || !n.unconfirmed {
+	n.stalled = stalled
+	if stalled || !n.unconfirmed {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)

@@ -121,7 +121,8 @@ func (n *node) next(write bool) plan {
 		return plan{}
 	}
 	met := n.plans[i]
-	if n.plans[i].left--; n.plans[i].left == 0 {
+	n.plans[i].left--
+	if n.plans[i].left == 0 {
 		n.plans = slices.Delete(n.plans, i, i+1)
 	}
 	return met

@@ -349,7 +349,8 @@ func Paced(hurry context.Context, to io.Writer) io.Writer {
 // Write writes, and pauses after each piece.
 func (w *pacedWriter) Write(p []byte) (n int, err error) {
 	n, err = w.to.Write(p)
-	if w.piece += n; err != nil || w.piece < pacePiece {
+	w.piece += n
+	if err != nil || w.piece < pacePiece {
 		return n, err
 	}
 	select {

@@ -74,7 +74,8 @@ func (f *frameConn) read() (frame, error) {
 		if err != nil {
 			return frame{}, unexpected(err)
 		}
-		if got += n; got == size {
+		got += n
+		if got == size {
 			break
 		}
 		b = append(b, make([]byte, min(size-got, got))...)

@@ -99,7 +99,8 @@ func (p *Port) connect(ctx context.Context, to Node, hello []byte, secure bool) 
 	if secure {
 		cert, roots := p.config.Credentials()
 		secured := tls.Client(conn, certs.Client(cert, roots, to.ID))
-		if _, err = conn.Write([]byte{protocolTLS}); err == nil {
+		_, err = conn.Write([]byte{protocolTLS})
+		if err == nil {
 			err = secured.HandshakeContext(ctx)
 		}
 		conn = tlsConn{secured}

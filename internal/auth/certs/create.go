@@ -92,7 +92,8 @@ func Authorities(file []byte) (*x509.CertPool, error) {
 	pool, found := x509.NewCertPool(), false
 	for rest := file; ; {
 		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
+		block, rest = pem.Decode(rest)
+		if block == nil {
 			break
 		} else if block.Type != "CERTIFICATE" {
 			return nil, fmt.Errorf("it has a %s, where only certificates should be", block.Type)

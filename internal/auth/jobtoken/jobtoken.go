@@ -41,7 +41,8 @@ func Source(setting, identity string, getenv func(string) string) (func(context.
 	return func(ctx context.Context) (token string, err error) {
 		for wait := 100 * time.Millisecond; ; wait = min(2*wait, time.Second) {
 			var again bool
-			if token, again, err = fetchToken(ctx, u.String(), secret); !again {
+			token, again, err = fetchToken(ctx, u.String(), secret)
+			if !again {
 				return token, err
 			}
 			select {

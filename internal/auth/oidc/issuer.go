@@ -71,7 +71,8 @@ func (k *keySet) VerifySignature(ctx context.Context, token string) (payload []b
 	defer func() { k.err = err }()
 	k.refresh(lifetime)
 	if k.isRecent() {
-		if payload, err = k.check(ctx, token); err == nil {
+		payload, err = k.check(ctx, token)
+		if err == nil {
 			return payload, nil
 		}
 	}

@@ -91,7 +91,8 @@ const portionBytes = 256 << 10
 func portion(items []*Item) []*Item {
 	weight := 0
 	for i, item := range items {
-		if weight += item.weight(); weight > portionBytes && i > 0 {
+		weight += item.weight()
+		if weight > portionBytes && i > 0 {
 			return items[:i]
 		}
 	}
@@ -170,7 +171,8 @@ func (b *blocks) find(r fsm.Registry, start, revision uint64) *block {
 	b.used = append(b.used, found)
 	weight := int64(0)
 	for i, o := range slices.Backward(b.used) {
-		if weight += o.weight.Load(); weight > blocksBytes {
+		weight += o.weight.Load()
+		if weight > blocksBytes {
 			b.used = slices.Delete(b.used, 0, i+1)
 			break
 		}

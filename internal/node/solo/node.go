@@ -90,7 +90,8 @@ func (n *Node) advanceLeases() {
 	}
 	now := n.cfg.Now()
 	due := n.leases.Advance(view, now.Sub(cmp.Or(n.timed, now)))
-	if n.timed = now; len(due) > 0 {
+	n.timed = now
+	if len(due) > 0 {
 		n.apply(fsm.Entry{Stamp: now.UnixMilli(), Commands: due})
 	}
 }
