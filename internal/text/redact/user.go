@@ -27,7 +27,7 @@ func withoutUser(url string) string {
 		// harmless URLs look the same. They lose their beginning, which is better than a password in the history.
 		at = strings.IndexByte(url, '@')
 	}
-	if at >= 0 && endsInSecretValue(url[:at]) { // the whole value is removed later
+	if at >= 0 && isInSecretValue(url[:at], url[at+1:]) { // the whole value is removed later
 		return url
 	}
 	rest := max(at, 0)
@@ -95,10 +95,7 @@ func endOfPassword(url string) int {
 func endsWithPort(authority string) bool {
 	address := authority[strings.LastIndexByte(authority, '@')+1:]
 	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return false
-	}
-	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+	if err != nil || !isPort(port) {
 		return false
 	}
 	if _, err := netip.ParseAddr(host); err == nil {
@@ -218,11 +215,21 @@ func suggestsProse(r rune) bool {
 	return r > unicode.MaxLatin1 && !unicode.Is(unicode.Sc, r) || strings.ContainsRune("\"<>[]`|", r)
 }
 
-// endsInSecretValue reports whether the start of an authority is like "db;password=abc" or "db.example,password=abc".
-// A comma counts only after what is clearly a server, because "bot:1234,key=abc" may be a user and a password.
-func endsInSecretValue(start string) bool {
-	address, _, _ := strings.Cut(start, ",")
-	return isSecret(lastParameter(start, ";")) || isServer(address) && isSecret(lastParameter(start, ","))
+// isInSecretValue reports whether the "@" between two texts is part of a secret parameter, as in "db;password=abc@def".
+//
+// A comma is ambiguous, because "bot:1234,key=abc" could also be a user and a password. It starts a parameter if it follows
+// what is clearly a server. It also does so after a port, as in "cache:6380,password=abc@def", unless a dotted host follows.
+func isInSecretValue(before, after string) bool {
+	address, _, _ := strings.Cut(before, ",")
+	_, port, _ := strings.Cut(address, ":")
+	nextName, _ := cutName(after)
+	commaCounts := isServer(address) || isPort(port) && !isDomain(nextName)
+	return isSecret(lastParameter(before, ";")) || commaCounts && isSecret(lastParameter(before, ","))
+}
+
+func isPort(text string) bool {
+	_, err := strconv.ParseUint(text, 10, 16)
+	return err == nil
 }
 
 // isServer reports whether an address is a dotted name, an IP address or localhost, with a valid port or none.
