@@ -1,17 +1,16 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // All nodes hold the same state, so the kernel would kill them together if it outgrew their memory. The leader therefore
@@ -85,41 +84,62 @@ func (b *stateBound) update(reports map[raft.ServerID]report, isVoter bool) {
 	b.nonvoter.Store(!isVoter)
 }
 
-// room returns the room at the voter that has the least. All nodes name the same voter if several have equally little.
+// Room compares the size of a view with the limits of the voters, as far as this node knows them. It does not block.
+func (n *Node) Room(view fsm.View) Room { return n.bound.room(view) }
+
+// room returns the room of the voter that is closest to its limit. Ties go to the lowest id, so that all nodes name the same
+// voter. The leader calls room for every entry, so it allocates nothing unless a voter is nearly full.
+//
+// The closest voter need not have the lowest limit, because a node also counts the history that it could not write to its
+// disk. Suppose that the state which all nodes share takes 85 MiB:
+//
+//	voter  limit  history  size  left
+//	n1       200        0    85   115
+//	n2       100        0    85    15  nearly full
+//	n3       200      120   205    -5  full
+//
+// The result describes n3, so the cluster refuses new versions, and Tight lists n2 and n3. Once n3 has written its history
+// to its disk, the result describes n2: writes resume, but the status still warns.
+//
+// The other voters report their limits and history only every few seconds. The shared size comes from the view instead, so
+// a write or a deletion counts for all voters at once.
 func (b *stateBound) room(view fsm.View) Room {
-	limits := slices.Clone(*b.others.Load())
-	if !b.nonvoter.Load() {
-		limits = append(limits, b.ownLimit(view))
-	}
-	slices.SortFunc(limits, func(a, b stateLimit) int { return cmp.Compare(a.node, b.node) })
-	least := Room{Size: view.Size()}
-	var tight []string
-	for _, limit := range limits {
+	closest := Room{Size: view.Size()}
+	var tight []Room
+	consider := func(limit stateLimit) {
 		r := limit.roomFor(view)
-		if r.Limit > 0 && (least.Limit == 0 || r.Limit-r.Size < least.Limit-least.Size) {
-			least = r
+		if r.isTighterThan(closest) {
+			closest = r
 		}
 		if r.NearlyFull() {
-			tight = append(tight, r.Node)
+			tight = append(tight, r)
 		}
 	}
-	least.Tight = phrase.AllOf(tight)
-	return least
+	for _, limit := range *b.others.Load() {
+		consider(limit)
+	}
+	if !b.nonvoter.Load() {
+		consider(b.ownLimit(view))
+	}
+	closest.Tight = tight
+	return closest
 }
 
 // admit fails the proposals that would make a full state grow, and returns the others.
 func (b *stateBound) admit(batch []*proposal) []*proposal {
 	view := b.state.view()
-	full := b.room(view).Err(view, Audience{}) // only the node that responds knows which names the caller may learn
-	if full == nil {
+	room := b.room(view)
+	if !room.Full() {
 		return batch
 	}
+	// The refusal has no names, because only the node that responds knows which ones the caller may see.
+	refusal := sync.OnceValue(func() error { return room.Err(view, Audience{}) })
 	return slices.DeleteFunc(batch, func(p *proposal) bool {
 		command, err := fsm.DecodeCommand(p.command)
 		if err != nil || !b.state.grows(command) { // the state machine refuses what cannot be decoded
 			return false
 		}
-		p.finish(fsm.Result{}, full)
+		p.finish(fsm.Result{}, refusal())
 		return true
 	})
 }
@@ -157,17 +177,22 @@ func (b *stateBound) logChange(log hclog.Logger) {
 }
 
 // warnings returns what is wrong with this node's own memory. [Room.Warning] has the consequences for the cluster.
+//
+// The command line looks for two phrases: "tesd node add" prints the lines with "state-limit", and "tesd status" recognizes
+// a full cluster by "new versions are refused" if its report comes from a node of 0.6.0.
 func (b *stateBound) warnings(view fsm.View) []string {
 	var lines []string
 	own := b.ownLimit(view).roomFor(view)
 	switch {
+	case own.Full() && !b.nonvoter.Load():
+		lines = append(lines, "the state has reached its state-limit of "+byteSize(own.Limit)+", so new versions are refused")
 	case own.Full():
 		lines = append(lines, "the state has reached its state-limit of "+byteSize(own.Limit))
 	case own.NearlyFull():
-		lines = append(lines, fmt.Sprintf("the state takes over %d %% of its state-limit of %s", nearlyFullPercent, byteSize(own.Limit)))
+		lines = append(lines, fmt.Sprintf("the state uses more than %d %% of its state-limit of %s", nearlyFullPercent, byteSize(own.Limit)))
 	}
 	if own.History > 0 && b.state.blocks != nil {
-		lines = append(lines, fmt.Sprintf("it keeps %s of old history in memory, because it could not write that history to its disk; "+
+		lines = append(lines, fmt.Sprintf("it keeps %s of old history in memory, because it could not write it to disk; "+
 			"free some disk space, and then restart the node", byteSize(own.History)))
 	}
 	return lines

@@ -12,8 +12,8 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// This file decides whether the state is full, what takes the room, and what would help. The leader's refusal, the status,
-// dry runs and the log all get their answer here.
+// This file decides whether the state is full, what takes up the space, and what would help. The leader's refusal, the
+// status, dry runs and the log all get their answer here.
 
 const (
 	nearlyFullPercent = 80 // of the limit, from which the status warns; the alert TesdMemoryNearlyFull uses the same
@@ -22,15 +22,15 @@ const (
 	maxNamed          = 3  // registries or tokens in one explanation
 )
 
-// Room compares the state with its limit, at the voter that has the least room. Sizes are in bytes.
+// Room compares the state with the limit of the voter that is closest to its limit. Sizes are in bytes.
 type Room struct {
 	Node    string // the id of that voter
 	Size    int64  // of the state at that voter
 	History int64  // the part of Size that is old history which belongs on that voter's disk
 	Limit   int64  // 0 if no voter has one
 
-	// Tight names all voters that are nearly full, as in "n1 and n2". A higher limit at only one of them would not help.
-	Tight string
+	// Tight has the room of every voter that is nearly full, including this one. Helping only one of them may not be enough.
+	Tight []Room
 }
 
 // Full reports whether the cluster refuses the commands that would make the state grow.
@@ -40,6 +40,29 @@ func (r Room) Full() bool { return r.Limit > 0 && r.Size >= r.Limit }
 func (r Room) NearlyFull() bool {
 	return r.Limit > 0 && float64(r.Size)*100 >= float64(r.Limit)*nearlyFullPercent
 }
+
+// isTighterThan orders voters by the bytes that they have left, and then by id. A voter without a limit comes last.
+func (r Room) isTighterThan(other Room) bool {
+	if r.Limit == 0 || other.Limit == 0 {
+		return r.Limit > 0
+	}
+	return cmp.Or(cmp.Compare(r.Limit-r.Size, other.Limit-other.Size), cmp.Compare(r.Node, other.Node)) < 0
+}
+
+// tightNodes returns the sorted ids of the nearly full voters that meet a condition.
+func (r Room) tightNodes(meets func(Room) bool) []string {
+	var ids []string
+	for _, voter := range r.Tight {
+		if meets(voter) {
+			ids = append(ids, voter.Node)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// isTooSmall reports whether the voter would be nearly full even with all its history on disk.
+func (r Room) isTooSmall() bool { return r.without(r.History).NearlyFull() }
 
 // without returns the room that there would be if some bytes were freed.
 func (r Room) without(bytes int64) Room {
@@ -82,42 +105,61 @@ func (r Room) Warning(view fsm.View, to Audience) string {
 	return ""
 }
 
-// explain names the parts of the state that matter, and then the remedies. It offers a remedy only if that alone would let
-// writes resume. Deleting a registry destroys data, so it comes last, and only if such registries are most of the state.
+// explain returns the size of the state, the parts of it that matter, and the remedies.
 func (r Room) explain(view fsm.View, to Audience) string {
 	keys, expiry := keyShares(view, to)
 	registries, deletable := registryShares(view, to)
-	oneDeletionHelps := slices.ContainsFunc(deletable, func(s share) bool { return !r.without(s.bytes).Full() })
-	onlyHistory := !r.without(r.History).NearlyFull() // a higher limit would hide the fault, and risk a kill
+	causes := phrase.AllOf(r.causes(keys, registries))
+	remedies := strings.Join(r.remedies(keys, expiry, deletable), "; or ")
+	return fmt.Sprintf("it uses %s, and the state-limit of node %s is %s; %s. To make room, %s",
+		byteSize(r.Size), r.Node, byteSize(r.Limit), causes, remedies)
+}
 
-	var causes, remedies []string
-	if onlyHistory || r.isNotable(r.History) || r.isWorthFreeing(r.History) {
-		causes = append(causes, fmt.Sprintf("old history that %s could not write to its disk takes %s", r.Node, byteSize(r.History)))
+// causes describes the parts of the state that are large, or that the remedies refer to.
+func (r Room) causes(keys, registries shares) []string {
+	var causes []string
+	if !r.isTooSmall() || r.isNotable(r.History) || r.isWorthFreeing(r.History) {
+		causes = append(causes, fmt.Sprintf("old history that %s could not write to disk takes up %s", r.Node, byteSize(r.History)))
 	}
 	if r.isNotable(keys.total()) || r.isWorthFreeing(keys.total()) {
-		causes = append(causes, "idempotency keys take "+keys.String())
+		causes = append(causes, "idempotency keys take up "+keys.String())
 	}
 	if r.isNotable(registries.total()) {
-		causes = append(causes, "registries take "+registries.String())
+		causes = append(causes, "registries take up "+registries.String())
 	}
 	if rest := r.Size - r.History - keys.total() - registries.total(); r.isNotable(rest) {
-		causes = append(causes, "tokens and the audit log take "+byteSize(rest))
+		causes = append(causes, "tokens and the audit log take up "+byteSize(rest))
+	}
+	return causes
+}
+
+// remedies returns alternatives, each of which is enough to let writes resume. Deleting a registry destroys data, so it comes
+// last, and only if the deletable registries make up most of the state.
+func (r Room) remedies(keys shares, expiry time.Time, deletable shares) []string {
+	withHistory := r.tightNodes(func(voter Room) bool { return voter.History > 0 })
+	freeDisk := "free some disk space on " + phrase.AllOf(withHistory) + ", and then " + restartAdvice(withHistory)
+	if !r.isTooSmall() { // a higher limit for this voter would hide the fault, and could get the node killed
+		if small := r.tightNodes(Room.isTooSmall); len(small) > 0 {
+			return []string{freeDisk + "; also " + limitAdvice(small...)}
+		}
+		return []string{freeDisk}
 	}
 
-	if onlyHistory || r.isWorthFreeing(r.History) {
-		remedies = append(remedies, fmt.Sprintf("free some disk space on %s, and then restart that node", r.Node))
+	var remedies []string
+	staysFull := func(voter Room) bool { return voter.without(voter.History).Full() }
+	if r.isWorthFreeing(r.History) && !slices.ContainsFunc(r.Tight, staysFull) {
+		remedies = append(remedies, freeDisk)
 	}
-	if !onlyHistory {
-		if r.isWorthFreeing(keys.total()) {
-			remedies = append(remedies, "stop any job that floods the cluster, and wait for the keys to expire by "+expiry.UTC().Format(time.RFC3339))
-		}
-		remedies = append(remedies, raiseLimitOf(r.Tight))
-		if oneDeletionHelps && deletable.total() >= r.Size/2 {
-			remedies = append(remedies, r.deletionAdvice())
-		}
+	if r.isWorthFreeing(keys.total()) {
+		remedies = append(remedies, "stop any job that is flooding the cluster, and wait "+
+			"(each key expires 24 hours after its request, the last one at "+expiry.UTC().Format(time.RFC3339)+")")
 	}
-	return fmt.Sprintf("it has %s, and the state-limit of node %s is %s; %s. To make room, %s",
-		byteSize(r.Size), r.Node, byteSize(r.Limit), phrase.AllOf(causes), strings.Join(remedies, "; or "))
+	remedies = append(remedies, limitAdvice(r.tightNodes(Room.NearlyFull)...))
+	oneDeletionHelps := slices.ContainsFunc(deletable, func(s share) bool { return !r.without(s.bytes).Full() })
+	if oneDeletionHelps && deletable.total() >= r.Size/2 {
+		remedies = append(remedies, r.deletionAdvice())
+	}
+	return remedies
 }
 
 // deletionAdvice returns the advice to delete a registry, with the size that it must have for writes to resume.
@@ -126,12 +168,20 @@ func (r Room) deletionAdvice() string {
 	if r.Size <= r.Limit {
 		return advice
 	}
-	return advice + " and that takes more than " + byteSize(r.Size-r.Limit)
+	return advice + " and that is larger than " + byteSize(r.Size-r.Limit)
 }
 
-// raiseLimitOf returns the advice to give some nodes a higher limit. The default limit follows from a node's memory.
-func raiseLimitOf(nodes string) string {
-	return "restart " + nodes + " with more memory, and raise the state-limit if you have set one"
+// limitAdvice returns the advice to give some nodes a higher limit.
+func limitAdvice(ids ...string) string {
+	return "raise the state-limit of " + phrase.AllOf(ids) + " (by adding memory, if you use the default), and " + restartAdvice(ids)
+}
+
+// restartAdvice returns the advice to restart the nodes that the sentence has just named.
+func restartAdvice(ids []string) string {
+	if len(ids) == 1 {
+		return "restart that node"
+	}
+	return "restart those nodes one at a time"
 }
 
 // A share is the part of the state that one registry or token is responsible for.
@@ -149,23 +199,28 @@ func (all shares) total() (bytes int64) {
 	return bytes
 }
 
-// String returns the total and the largest shares, as in `9.0 MiB (6.0 MiB in "shop", 2.0 MiB in "web")`.
+// String returns the total and the largest shares, as in `9.0 MiB (6.0 MiB in "shop", 2.0 MiB in "web")`. There must be
+// at least one share.
 func (all shares) String() string {
 	largest := slices.SortedStableFunc(slices.Values(all), func(a, b share) int { return cmp.Compare(b.bytes, a.bytes) })
+	total := byteSize(all.total())
+	if byteSize(largest[0].bytes) == total {
+		return total + " (" + largest[0].owner + ")"
+	}
 	var named []string
 	for _, s := range largest[:min(len(largest), maxNamed)] {
 		if s.bytes >= largest[0].bytes/10 { // a much smaller one is not to blame
 			named = append(named, byteSize(s.bytes)+" "+s.owner)
 		}
 	}
-	return fmt.Sprintf("%s (%s)", byteSize(all.total()), strings.Join(named, ", "))
+	return fmt.Sprintf("%s (%s)", total, strings.Join(named, ", "))
 }
 
-// keyShares returns the idempotency keys by token, and when those of the largest share will all have expired.
+// keyShares returns the idempotency keys by token, and when the last of them expires.
 func keyShares(view fsm.View, to Audience) (all shares, expiry time.Time) {
-	var largest fsm.KeyUsage
+	var last int64
 	for _, keys := range view.KeyUsage() {
-		owner := "from a token whose name an administrator can see"
+		owner := "from an undisclosed token"
 		switch {
 		case keys.Token == fsm.Anonymous:
 			owner = "from callers without a token"
@@ -175,17 +230,15 @@ func keyShares(view fsm.View, to Audience) (all shares, expiry time.Time) {
 			owner = fmt.Sprintf("from the token %q", keys.Token)
 		}
 		all = append(all, share{keys.Size, owner})
-		if keys.Size > largest.Size {
-			largest = keys
-		}
+		last = max(last, keys.Expires)
 	}
-	return all, time.UnixMilli(largest.Expires)
+	return all, time.UnixMilli(last)
 }
 
 // registryShares returns all registries, and those that can be deleted.
 func registryShares(view fsm.View, to Audience) (all, deletable shares) {
 	for r := range view.Registries() {
-		owner := "in one whose name an administrator can see"
+		owner := "in an undisclosed registry"
 		if to.Registry != nil && to.Registry(r.ID()) {
 			owner = fmt.Sprintf("in %q", r.ID())
 		}

@@ -36,14 +36,50 @@ func stateWith(t *testing.T, entities map[string]int, keys int) fsm.View {
 	return node.View()
 }
 
+// roomOf returns the room of a cluster with the given nearly full voters, of which the first is closest to its limit.
+func roomOf(voters ...cluster.Room) cluster.Room {
+	room := voters[0]
+	room.Tight = voters
+	return room
+}
+
+func TestAdviceNamesEveryNodeThatNeedsHelp(t *testing.T) {
+	view := stateWith(t, map[string]int{"default": 50}, 0)
+	voter := func(id string, historyPercent, limitPercent int64) cluster.Room {
+		history := view.Size() * historyPercent / 100
+		return cluster.Room{Node: id, Size: view.Size() + history, History: history, Limit: view.Size() * limitPercent / 100}
+	}
+	for name, test := range map[string]struct {
+		room cluster.Room
+		want string
+	}{
+		"two short disks": {
+			roomOf(voter("n3", 120, 200), voter("n1", 110, 200)),
+			"free some disk space on n1 and n3, and then restart those nodes one at a time.",
+		},
+		"a short disk and a small node": {
+			roomOf(voter("n3", 120, 200), voter("n2", 0, 100)),
+			"free some disk space on n3, and then restart that node; also raise the state-limit of n2 (",
+		},
+		"freeing the disk leaves another node full": {
+			roomOf(voter("n3", 50, 110), voter("n2", 0, 100)),
+			"raise the state-limit of n2 and n3 (",
+		},
+	} {
+		if got := test.room.Warning(view, cluster.Audience{}); !strings.Contains(got, "To make room, "+test.want) {
+			t.Errorf("%s: the warning is %q, want the advice %q", name, got, test.want)
+		}
+	}
+}
+
 func TestAdviceSaysHowMuchToDelete(t *testing.T) {
 	view := stateWith(t, map[string]int{"shop": 50}, 0)
 	for excess, want := range map[int64]string{
 		-2048: "no longer need.",
 		0:     "no longer need.",
-		2048:  "no longer need and that takes more than 2.0 KiB.",
+		2048:  "no longer need and that is larger than 2.0 KiB.",
 	} {
-		room := cluster.Room{Node: "n3", Tight: "n3", Size: view.Size(), Limit: view.Size() - excess}
+		room := roomOf(cluster.Room{Node: "n3", Size: view.Size(), Limit: view.Size() - excess})
 		if got := room.Warning(view, cluster.Audience{}); !strings.HasSuffix(got, want) {
 			t.Errorf("%d bytes over the limit: the warning is %q, want the ending %q", excess, got, want)
 		}
@@ -52,7 +88,8 @@ func TestAdviceSaysHowMuchToDelete(t *testing.T) {
 
 func TestAdviceFitsTheCause(t *testing.T) {
 	remedies := map[string]string{
-		"disk": "free some disk space on n3", "wait": "expire by 2026-03-02T12:00:00Z", "memory": "more memory", "delete": "delete a registry",
+		"disk": "free some disk space on n3", "wait": "the last one at 2026-03-02T12:00:00Z",
+		"memory": "raise the state-limit of n3 ", "delete": "delete a registry",
 	}
 	for name, test := range map[string]struct {
 		entities       map[string]int
@@ -75,14 +112,14 @@ func TestAdviceFitsTheCause(t *testing.T) {
 		"history tips it over":   {map[string]int{"shop": 50}, 0, 10, 105, "old history that n3", "disk memory delete"},
 		"a single key":           {map[string]int{"shop": 100}, 1, 0, 100, "registries take", "memory delete"},
 		"few keys and some room": {map[string]int{"shop": 100}, 30, 0, 110, "nearly full", "memory delete"},
-		"one deletion is enough": {map[string]int{"api": 5, "shop": 40, "web": 5}, 0, 0, 50, "that takes more than", "memory delete"},
+		"one deletion is enough": {map[string]int{"api": 5, "shop": 40, "web": 5}, 0, 0, 50, "that is larger than", "memory delete"},
 		"no deletion is enough":  {map[string]int{"api": 20, "shop": 20, "web": 20}, 0, 0, 50, "registries take", "memory"},
 	} {
 		view := stateWith(t, test.entities, test.keys)
 		history := view.Size() * test.history / 100
-		room := cluster.Room{Node: "n3", Size: view.Size() + history, History: history, Limit: view.Size() * test.limit / 100}
+		room := roomOf(cluster.Room{Node: "n3", Size: view.Size() + history, History: history, Limit: view.Size() * test.limit / 100})
 		got := room.Warning(view, cluster.Audience{Registry: func(string) bool { return true }})
-		if !strings.Contains(got, test.cause) {
+		if !strings.Contains(got, test.cause) || test.cause == "" && got != "" {
 			t.Errorf("%s: the warning is %q, want the cause %q", name, got, test.cause)
 		}
 		for remedy, text := range remedies {

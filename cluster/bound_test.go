@@ -60,7 +60,7 @@ func TestFullCluster(t *testing.T) {
 		}
 		c.Ready()
 		c.Agree()
-		if warning := small.Status().Warning; !strings.Contains(warning, "has reached its state-limit") {
+		if warning := small.Status().Warning; !strings.Contains(warning, "state-limit of 200 KiB, so new versions are refused") {
 			t.Errorf("n3 warns of %q", warning)
 		}
 
@@ -193,11 +193,11 @@ func TestVoteOfASmallNode(t *testing.T) {
 				t.Fatal(err)
 			}
 			warning := first.Current().Members(t.Context())[1].Status.Warning
-			if strings.Contains(warning, "it gets no vote") == wantsVote {
+			if strings.Contains(warning, "it cannot become a voter") == wantsVote {
 				t.Errorf("beside a limit of %d, the new node has the warning %q", limit, warning)
 			}
 			settle()
-			hasVote, isFull := first.Status().Voters == 2, added.Status().Room.Full()
+			hasVote, isFull := first.Status().Voters == 2, added.Current().Room(added.View()).Full()
 			if hasVote != wantsVote || isFull != wantsVote {
 				t.Errorf("beside a limit of %d, the new node has a vote: %t, and calls the cluster full: %t", limit, hasVote, isFull)
 			}

@@ -35,7 +35,7 @@ func (m *membership) promoteCaughtUp(ctx context.Context, c *consensus) {
 		if obstacle != "" {
 			if obstacle != m.lastObstacle {
 				m.lastObstacle = obstacle
-				m.log.Info("a new node is not promoted yet", "node", nodeIDOf(s.ID), "reason", obstacle)
+				m.log.Info("a new node cannot be promoted yet", "node", nodeIDOf(s.ID), "reason", obstacle)
 			}
 			continue
 		}
@@ -80,7 +80,8 @@ func (m *membership) tooSmall(members []Member, id string) string {
 	if !room.Full() || slices.ContainsFunc(members, isAsSmall) {
 		return ""
 	}
-	return fmt.Sprintf("its state-limit of %s is too low for the state of %s", byteSize(room.Limit), byteSize(room.Size))
+	// "tesd node add" recognizes this warning by the word "state-limit".
+	return fmt.Sprintf("its state-limit is %s, but the state already uses %s", byteSize(room.Limit), byteSize(room.Size))
 }
 
 // explainMissingVotes adds a warning to the status of each member that waits for its vote.
@@ -91,9 +92,9 @@ func (m *membership) explainMissingVotes(members []Member, commit uint64) {
 		}
 		warning := ""
 		if reason := m.tooSmall(members, member.ID); reason != "" {
-			warning = "it gets no vote, because " + reason + "; " + raiseLimitOf("it")
+			warning = "it cannot become a voter, because " + reason + "; " + limitAdvice(member.ID)
 		} else if obstacle := m.notPromotable(members, member.ID, commit); obstacle != "" && member.Problem == "" {
-			warning = "it has no vote yet, because " + obstacle + "; if that lasts, repair or remove that node"
+			warning = "it has no vote yet, because " + obstacle + "; if this persists, repair or remove that node"
 		}
 		member.Status.Warning = joinLines(member.Status.Warning, warning)
 	}

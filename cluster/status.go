@@ -61,8 +61,7 @@ type Status struct {
 
 	SharedBytes int64 // StateBytes without [fsm.View.HistoryInMemory]; zero before 0.7.0
 
-	// These fields are not sent to other nodes.
-	Room       Room       `json:"-"` // of the whole cluster, as far as this node knows
+	// This field is not sent to other nodes.
 	ClockDoubt ClockDoubt `json:"-"`
 }
 
@@ -112,7 +111,6 @@ func (n *Node) Status() Status {
 		StateBytes:      view.Size(),
 		StateLimit:      n.cfg.StateLimit,
 		SharedBytes:     sharedSize(view),
-		Room:            n.bound.room(view),
 		ClockDoubt:      n.clock.doubt(),
 	}
 	s.Problem = s.Fault

@@ -24,11 +24,12 @@ func (c *call) describeCluster(ctx context.Context) (*response, error) {
 	status, view := s.node.Status(), s.node.View()
 	resp := client.ClusterStatus{ClusterID: status.ClusterID, Leader: status.Leader, Term: status.Term, Nodes: []client.NodeStatus{},
 		Node: s.nodeID, Level: view.Level(), Connections: watchers, HistoryKeep: view.Cluster().HistoryKeep}
-	if room := status.Room; room.Size > 0 {
+	room := c.s.room(view)
+	if room.Size > 0 {
 		resp.State = &client.StateStatus{Bytes: room.Size, Limit: room.Limit, Full: room.Full()}
 	}
 	resp.BackupCompleteUntil = backupCompleteUntil(members)
-	if warnings := c.clusterWarnings(members, view, status.Room); len(warnings) > 0 {
+	if warnings := c.clusterWarnings(members, view, room); len(warnings) > 0 {
 		resp.Warnings = warnings
 	}
 	for _, m := range members {

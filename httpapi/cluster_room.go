@@ -10,6 +10,21 @@ import (
 
 // Package cluster decides whether the state is full, and why. This file decides which names the caller learns from that.
 
+// A boundedNode is a [Node] that limits the size of its state, as [cluster.Node] does.
+type boundedNode interface {
+	Room(fsm.View) cluster.Room
+}
+
+var _ boundedNode = (*cluster.Node)(nil)
+
+// room compares a view with the cluster's limit. It returns the zero value if the node does not support limits.
+func (s *Server) room(view fsm.View) cluster.Room {
+	if node, ok := s.node.(boundedNode); ok {
+		return node.Room(view)
+	}
+	return cluster.Room{}
+}
+
 // audience lets a caller learn the registries that it may read, and the name of its own token. An administrator learns all.
 func (c *call) audience() cluster.Audience {
 	own, _, _ := strings.Cut(c.caller.Actor, ":") // the actor of a trust is NAME:SUBJECT
@@ -23,17 +38,18 @@ func (c *call) audience() cluster.Audience {
 // explainFull replaces the leader's refusal of a full cluster, which names no registry or token, with one for this caller.
 // It keeps the leader's if this node does not know yet that the state is full.
 func (c *call) explainFull(refusal error) error {
-	if !c.s.node.Status().Room.Full() { // this node may lack the entry that filled the state
+	if !c.s.room(c.s.node.View()).Full() { // this node may lack the entry that filled the state
 		if _, err := c.s.readNewest(c.r.Context()); err != nil {
 			return refusal
 		}
 	}
-	return cmp.Or(c.s.node.Status().Room.Err(c.s.node.View(), c.audience()), refusal)
+	view := c.s.node.View()
+	return cmp.Or(c.s.room(view).Err(view, c.audience()), refusal)
 }
 
 // dryRunWarning returns a warning if the cluster is too full for a command that was planned on view, or "".
 func (c *call) dryRunWarning(view fsm.View, cmd fsm.Command) string {
-	room := c.s.node.Status().Room
+	room := c.s.room(view)
 	if !room.Full() || !view.Grows(cmd) {
 		return ""
 	}

@@ -7,12 +7,16 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/fsm"
 )
+
+func (n *fakeNode) Room(fsm.View) cluster.Room { return n.room }
 
 // fill makes the node report a full state, and refuse all writes.
 func (h *harness) fill() {
 	size := h.node.View().Size()
-	h.node.status.Room = cluster.Room{Node: "n1", Size: size, Limit: size}
+	h.node.room = cluster.Room{Node: "n1", Size: size, Limit: size}
+	h.node.room.Tight = []cluster.Room{h.node.room}
 	h.node.proposeErr = cluster.ErrStateFull
 }
 

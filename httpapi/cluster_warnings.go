@@ -68,9 +68,9 @@ func tokensWarning(view fsm.View, now time.Time, named bool) string {
 	case len(phrases) == 0:
 		return ""
 	case !named:
-		return "A token expires within a week. An administrator sees its name here, and can replace it."
+		return "A token expires within a week. An administrator can see which one, and replace it."
 	}
-	return "Tokens expire soon: " + strings.Join(phrases, ", ") + ". Replace each of them, and then revoke it."
+	return "Tokens expire soon: " + strings.Join(phrases, ", ") + ". Create replacements, and then revoke the old tokens."
 }
 
 // expiringGrants returns the tokens that will expire and were made for at least tokenNotice, the next one first.

@@ -44,6 +44,7 @@ type fakeNode struct {
 	status    cluster.Status
 	members   []cluster.Member
 	checks    []cluster.Check
+	room      cluster.Room
 	reads     []cluster.ReadOptions
 	proposals int
 	deadline  time.Duration // of the last read or proposal

@@ -101,11 +101,12 @@ type moment struct {
 	connections          int
 	view                 fsm.View
 	registries, entities int
-	ready                bool
+	ready, full          bool
 }
 
 func (s *Server) moment() moment {
 	m := moment{status: s.node.Status(), connections: s.connections.count(), view: s.node.View(), ready: len(failing(s.checks())) == 0}
+	m.full = s.room(m.view).Full()
 	for r := range m.view.Registries() {
 		m.registries++
 		m.entities += r.Len()
@@ -159,7 +160,7 @@ func newCollector(s *Server) collector {
 	add(gauge, "state_bytes", "The counted size of the state in memory.", func(m *moment) float64 { return float64(m.status.StateBytes) })
 	add(gauge, "state_limit_bytes", "This node's state-limit; 0 if it has none.", func(m *moment) float64 { return float64(m.status.StateLimit) })
 	add(gauge, "state_full", "1 if the state has reached the state-limit of a voter, so that new versions are refused, else 0.",
-		func(m *moment) float64 { return flag(m.status.Room.Full()) })
+		func(m *moment) float64 { return flag(m.full) })
 	add(gauge, "backup_complete_timestamp_seconds", "The time up to which a continuous backup was complete when it last asked this node; 0 if none has.",
 		func(m *moment) float64 { return float64(m.status.BackupComplete) / 1000 })
 	add(gauge, "term", "The current Raft term.", func(m *moment) float64 { return float64(m.status.Term) })
