@@ -50,6 +50,17 @@ func (n *Node) Now() time.Time {
 type ClockDoubt struct{ Ahead, Behind bool }
 
 // doubt returns the doubts that remain after the correction that [Node.Now] makes.
+//
+// Suppose that this node's clock says 15:00, and a caller presents a token that expires at 13:00:
+//
+//  1. Two other voters report 12:00. They outvote this node, so Now returns 12:00 and the token is valid. No doubt remains.
+//  2. Only one other voter responds, and reports 12:00. Either clock could be the wrong one. Believing the other voter might
+//     revive an expired token, so Now returns 15:00. But rejecting the token might lock out a valid caller, so Ahead is set,
+//     and the caller is sent to another node. A log entry still gets 12:00, because an early timestamp does no lasting harm.
+//  3. The other voters report 18:00. A node never adopts a later time, so Now returns 15:00. The token has expired by every
+//     clock. But an OIDC token that was issued at 17:59 would seem to come from the future, so Behind is set.
+//
+// Before its first check, the node cannot tell these cases apart, so it has both doubts.
 func (g *clockGuard) doubt() ClockDoubt {
 	last := g.checked.Load()
 	if last == nil {
@@ -133,9 +144,10 @@ func (g *clockGuard) warnings(stamp int64) []string {
 	var lines []string
 	switch ahead := g.ahead().Round(time.Second); {
 	case ahead > clockTolerance:
-		lines = append(lines, fmt.Sprintf("its clock is %v ahead of the other voters, so it uses their time; correct the wrong clock", ahead))
+		lines = append(lines, fmt.Sprintf("its clock is %v ahead of the other voters, so it uses their time for timestamps; "+
+			"correct whichever clock is wrong", ahead))
 	case ahead < -clockTolerance:
-		lines = append(lines, fmt.Sprintf("its clock is %v behind the other voters; correct the wrong clock", -ahead))
+		lines = append(lines, fmt.Sprintf("its clock is %v behind the other voters; correct whichever clock is wrong", -ahead))
 	}
 	if g.stateAhead(stamp) > clockTolerance {
 		lines = append(lines, fmt.Sprintf("the cluster's time is %s, which is ahead of every clock; "+

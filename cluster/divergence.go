@@ -235,12 +235,12 @@ func (p *statePoll) reason(confirmed uint64) string {
 		}
 		others = append(others, fmt.Sprintf("%s%s has %x", nodeIDOf(r.ID), role, r.Hash))
 	}
-	was := "it was not compared before"
+	was := "it had never been compared before"
 	if confirmed > 0 {
 		was = fmt.Sprintf("it last matched at index %d", confirmed)
 	}
-	return fmt.Sprintf("at index %d of the log it has hash %x, but %s; %s. Keep its data directory to examine it, "+
-		"give it an empty one, and add it again with tesd node add --replace",
+	return fmt.Sprintf("at index %d of the log it has hash %x, but %s; %s. Keep its data directory for inspection, "+
+		"start the node with an empty one, and add it again with tesd node add --replace",
 		p.own.index, p.own.hash, strings.Join(others, ", "), was)
 }
 
@@ -248,7 +248,7 @@ func (p *statePoll) reason(confirmed uint64) string {
 func checkDiverged(store raft.StableStore) error {
 	reason, err := store.Get([]byte(disk.DivergedKey))
 	if err != nil {
-		return fmt.Errorf("reading whether the node has diverged: %w", err)
+		return fmt.Errorf("checking whether the node has diverged: %w", err)
 	}
 	if len(reason) > 0 {
 		return fmt.Errorf("%w, as detected before it stopped: %s", ErrDiverged, reason)

@@ -69,7 +69,7 @@ func (n *Node) watchLag(ctx context.Context, c *consensus) {
 func (n *Node) lag(ctx context.Context, c *consensus) string {
 	index, err := c.reads.rounds.do(ctx)
 	if err != nil {
-		return fmt.Sprintf("this node cannot learn from the leader whether it is up to date: %v", err)
+		return fmt.Sprintf("this node cannot confirm with the leader that it is up to date: %v", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, lagEvery)
 	defer cancel()

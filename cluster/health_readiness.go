@@ -93,8 +93,8 @@ func registryProblem(view fsm.View, configured string) string {
 const (
 	removedProblem = "this node was removed from the cluster; stop it, or add it again with an empty data directory"
 
-	lastCopyProblem = "the data directory was removed or replaced, and this node has the last copy of the data in its memory; " +
-		`do not stop it before you have run "tesd backup --stale FILE"`
+	lastCopyProblem = "the data directory was removed or replaced, and this node holds the last copy of the data in memory; " +
+		`do not stop it until you have run "tesd backup --stale FILE"`
 )
 
 // checks returns the readiness checks. The node is ready if all of them pass.

@@ -118,7 +118,7 @@ func (ch *change) transfer(ctx context.Context, id string) error {
 	case to.Suffrage != raft.Voter:
 		return membershipError("node %s is not a voter yet", id)
 	case ch.transferFailed(ch.term, to.ID):
-		return notReady("leadership transfer failed: node %s did not take it in this term", id)
+		return notReady("leadership transfer failed: node %s did not take over in this term", id)
 	}
 	if err := ch.checkCanLead(ctx, to); err != nil {
 		return err

@@ -93,7 +93,7 @@ func (ch *change) add(ctx context.Context, call changeCall) error {
 		return nil
 	case old.ID == server.ID: // it has moved
 	case !call.Replace:
-		return membershipError("node %s is a member with another data directory; if that one is lost, add the node with --replace",
+		return membershipError("node %s is a member with a different data directory; if that directory is lost, add the node with --replace",
 			call.NodeID)
 	case ch.responds(ctx, old):
 		return membershipError("node %s still answers with its old data directory, at %s", call.NodeID, old.Address)
@@ -140,7 +140,7 @@ func (ch *change) newServer(ctx context.Context, call changeCall) (raft.Server, 
 	switch {
 	case err != nil:
 		return raft.Server{}, notReady("node %s does not answer at %s: %s; "+
-			"check that it runs, and that this is its raft port and not its HTTP port",
+			"check that it is running, and that this is its raft port and not its HTTP port",
 			call.NodeID, call.Address, probeError(err))
 	case r.Self.ID != call.NodeID:
 		return raft.Server{}, membershipError("the node at %s is %s, not %s", call.Address, r.Self.ID, call.NodeID)
@@ -209,7 +209,7 @@ func (ch *change) checkRemovable(ctx context.Context, voter *raft.Server) error 
 	case voters == 0:
 		return membershipError("node %s is the only voter", nodeIDOf(voter.ID))
 	case responding <= voters/2:
-		return membershipError("without node %s the cluster would have no majority: of the other %d voters %d answer",
+		return membershipError("without node %s the cluster would have no majority: of the other %d voters, only %d can be reached",
 			nodeIDOf(voter.ID), voters, responding)
 	}
 	return nil

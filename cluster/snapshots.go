@@ -162,7 +162,7 @@ func (s *snapshots) problem() string {
 	}
 	if s.lost.Load() {
 		return "the newest snapshot was removed or damaged, and the node may be unable to start without it; " +
-			"do not stop the node before it has written a new one"
+			"do not stop the node until it has written a new one"
 	}
 	return ""
 }
@@ -175,7 +175,7 @@ func (s *snapshots) startIfDue(ctx context.Context, r *raft.Raft, group *sync.Wa
 	now := time.Now()
 	if s.busy.Load() {
 		if now.Sub(s.began) >= snapshotLong {
-			s.log.Error("a snapshot is not done yet; it is large, or its disk hangs", "snapshotsFailed", s.failures.Load())
+			s.log.Error("a snapshot is taking a long time; either it is large, or the disk has stalled", "snapshotsFailed", s.failures.Load())
 			s.began = now
 		}
 		return
@@ -269,7 +269,7 @@ func (s *snapshots) take(ctx context.Context, r *raft.Raft) error {
 	case err != nil:
 		return err
 	case !inPlace: // raft retains the snapshots of the highest terms, whoever has written them
-		return errors.New("the new snapshot was removed at once; move away the snapshots that this node has not written")
+		return errors.New("the new snapshot was removed immediately; move any snapshots that this node did not write out of its data directory")
 	}
 	s.log.Info("snapshot taken", "index", applied, "bytes", s.size.Load(), "duration", time.Since(began).Milliseconds())
 	return nil

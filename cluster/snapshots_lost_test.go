@@ -116,7 +116,7 @@ func TestLostSnapshotIsDisplaced(t *testing.T) {
 	if err := os.RemoveAll(own[0]); err != nil {
 		t.Fatal(err)
 	}
-	if err := stop(); !errors.Is(err, cluster.ErrDiskFailed) || !strings.Contains(err.Error(), "move away the snapshots") {
+	if err := stop(); !errors.Is(err, cluster.ErrDiskFailed) || !strings.Contains(err.Error(), "move any snapshots") {
 		t.Errorf("the node ended with %v", err)
 	}
 }

@@ -72,7 +72,8 @@ func (s *slowWrites) note(operation fmt.Stringer, took time.Duration) {
 	if now := time.Now(); s.logged.IsZero() || now.Sub(s.logged) >= time.Minute {
 		s.log.Warn("slow_write", "operation", operation.String(), "duration", took.Milliseconds(),
 			"lease", s.lease.Milliseconds(), "slowWrites", s.count,
-			"advice", "a leader steps down when the writes of its followers take longer than its lease: give the node a faster disk, or all nodes a longer --election-timeout")
+			"advice", "a leader steps down when its followers' writes take longer than its lease; "+
+				"give this node a faster disk, or raise --election-timeout on all nodes")
 		s.logged, s.count = now, 0
 	}
 }

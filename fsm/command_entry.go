@@ -177,8 +177,11 @@ func inflate(src []byte, size uint64) ([]byte, error) {
 	if size > maxBody {
 		return nil, codec.ErrMalformed
 	}
+	// A buffer that grows by doubling needs up to three times its final size, so allocate it in advance. The declared size
+	// may be forged, so trust it only up to a compression ratio that real entries rarely exceed.
+	const plausibleRatio = 16
 	var out bytes.Buffer
-	out.Grow(min(int(size), 16*len(src)) + bytes.MinRead) // doubling would take up to three times the size, which may be forged
+	out.Grow(min(int(size), plausibleRatio*len(src)) + bytes.MinRead)
 	if n, err := io.Copy(&out, io.LimitReader(flate.NewReader(bytes.NewReader(src)), int64(size)+1)); err != nil || uint64(n) != size {
 		return nil, codec.ErrMalformed
 	}
