@@ -56,8 +56,8 @@ services:
     environment:
       TESD_ENDPOINTS: https://n1:8001,https://n2:8001,https://n3:8001
       TESD_TOKEN: ${TESD_BACKUP_TOKEN:-}
-    healthcheck: {disable: true} # that of the image is for a node
-    volumes: ["certs:/etc/tesd:ro", "backup:/var/lib/tesd"]
+    healthcheck: {disable: true} # the image's health check expects a node
+    volumes: ["./ca.crt:/etc/tesd/ca.crt:ro", "backup:/var/lib/tesd"] # not "certs", which has the private keys
   # Creates the certificates. Only this service mounts the volume with ca.key.
   cert:
     image: localhost/tesd:0.6.0
