@@ -32,6 +32,9 @@ func RestoreDir(dir, nodeID string, peers []Peer, backup io.Reader, logger hclog
 	return view, nil
 }
 
+// CheckRestoreDir returns an error if [RestoreDir] would refuse dir because it is not empty.
+func CheckRestoreDir(dir string) error { return disk.CheckEmpty(dir) }
+
 // Restore is like [RestoreDir] for open, empty storage. After an error, the storage is unusable.
 func Restore(storage *Storage, nodeID string, peers []Peer, backup io.Reader) (fsm.View, error) {
 	machine, err := fsm.Restore(backup)

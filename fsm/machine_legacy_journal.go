@@ -9,28 +9,36 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tesd/tesd/fsm/internal/canonical"
 	"github.com/tesd/tesd/fsm/internal/revisions"
 )
 
-// A Recovery enters transactions that a backup lacks into its state. See docs/decisions/0034-the-journal.md.
+// A Recovery adds the transactions that a backup lacks to its state. See docs/decisions/0034-the-journal.md.
 //
-// Each lost transaction becomes exactly one new one, and none becomes a reservation. So the number of a lost
-// reservation, which an old job may still hold, never names a reservation again.
+// Each lost transaction becomes exactly one new one, and none becomes a reservation. Suppose that the backup ends at revision 7,
+// which is an open reservation of app 1.1.0:
+//
+//	revision  in the journal        after the recovery
+//	8         commit 7              the same commit, because the backup has that reservation
+//	9         reserve app 1.2.0     an empty record; 1.2.0 is abandoned
+//	10        commit 9              a record of 1.2.0, because there is no reservation 9 to commit
+//	11        reserve app 1.3.0     an empty record; 1.3.0 is abandoned
+//
+// The job of reservation 11 may still be running. Its version stays taken, and it cannot commit another job's release, because
+// the next reservation gets the number 12.
 type Recovery struct {
-	Versions int      // that the backup did not have
+	Versions int      // how many versions the backup lacked
 	Dropped  []string // the contents and labels that the recovery knows of, but does not restore
 
 	m        *Machine
 	entities map[string]map[string]*lostEntity // by registry and id
 }
 
-// A lostEntity says what has happened to an entity after the backup.
+// A lostEntity says what happened to an entity after the backup.
 type lostEntity struct {
 	definition *Entity // the last that was given, or nil; unless defined is set, the backup may have a newer one
 	defined    bool    // it was created or edited, and not deleted afterwards
 	created    bool
-	labelled   bool // a put has given it labels
+	labelled   bool // a put gave it labels
 }
 
 // Recover starts a recovery. Call it after [Machine.Refound], and before the machine applies any log.
@@ -102,8 +110,7 @@ func (r lostRequest) origins(changes []Change, timestamp int64) (versions []Reco
 
 // Enter adds the next lost transaction of a registry. The ids of its registry and entities must be valid.
 func (rec *Recovery) Enter(t Transaction) {
-	before := rec.m.registryOrEmpty(t.RegistryID).registry
-	if before.deleted {
+	if rec.m.registryOrEmpty(t.RegistryID).registry.deleted {
 		return
 	}
 	var request lostRequest
@@ -115,26 +122,37 @@ func (rec *Recovery) Enter(t Transaction) {
 	if request.Labels != nil {
 		rec.entity(t.RegistryID, request.ID).labelled = true
 	}
-	revision := before.revision
-	switch {
-	case t.Kind == KindProgress: // refused unless the backup has the reservation, and so are the commit and the abandon
-		rec.m.runAsSystem(t.RegistryID, Progress{request.Reservation, request.Commit, request.Tree, request.Uploads})
-	case t.Kind == KindCommit:
-		rec.m.runAsSystem(t.RegistryID, Commit{Reservation: request.Reservation, Ref: request.Ref, Reason: reason})
-	case t.Kind == KindAbandon:
-		rec.m.runAsSystem(t.RegistryID, Abandon{Reservation: request.Reservation, Reuse: request.Reuse, Reason: reason})
-	case t.Kind == KindRevert && t.Revision == revision+1: // after a gap, the revisions no longer correspond
-		rec.m.runAsSystem(t.RegistryID, Revert{Revision: request.Revision, Rest: true, Reason: reason})
-	}
+	repeated := rec.repeat(&t, request, reason)
 	r := rec.m.writable(rec.m.registryOrEmpty(t.RegistryID).registry)
 	r.ledger.essential = true // the history will not show all versions
-	if r.revision == revision {
+	if !repeated {
 		rec.record(r, &t, request, reason)
 	}
 	for _, v := range request.origins(t.Reserved, t.Timestamp) {
 		rec.take(r, v, VersionAbandoned, 0)
 	}
 	rec.m.rehash(r)
+}
+
+// repeat runs the command of a transaction that refers to an earlier one, and reports whether that made a new transaction. A refusal
+// is expected if the earlier one was lost too.
+func (rec *Recovery) repeat(t *Transaction, request lostRequest, reason string) bool {
+	next := rec.m.registryOrEmpty(t.RegistryID).Revision() + 1
+	var op Op
+	switch {
+	case t.Kind == KindProgress:
+		op = Progress{request.Reservation, request.Commit, request.Tree, request.Uploads}
+	case t.Kind == KindCommit:
+		op = Commit{Reservation: request.Reservation, Ref: request.Ref, Reason: reason}
+	case t.Kind == KindAbandon:
+		op = Abandon{Reservation: request.Reservation, Reuse: request.Reuse, Reason: reason}
+	case t.Kind == KindRevert && t.Revision == next: // after a gap, the revisions no longer correspond
+		op = Revert{Revision: request.Revision, Rest: true, Reason: reason}
+	default:
+		return false
+	}
+	made := rec.m.runAsSystem(t.RegistryID, op).Transaction
+	return made != nil && made.Revision >= next // a command that has already taken effect returns its old transaction
 }
 
 func (rec *Recovery) drop(format string, args ...any) {
@@ -155,10 +173,7 @@ func (rec *Recovery) record(r *registry, t *Transaction, request lostRequest, re
 		released = changes
 	}
 	versions := request.origins(released, t.Timestamp)
-	o := canonical.Open(nil)
-	o.String("reason", reason)
-	fields := Record{Versions: versions}.appendRequest(nil)[len("{"):]
-	d := &draft{m: rec.m, r: r, c: &Command{Actor: System.Actor, Op: op}, request: slices.Concat(o.Dst, []byte(","), fields)}
+	d := &draft{m: rec.m, r: r, c: &Command{Actor: System.Actor, Op: op}, request: recordRequest(reason, versions)}
 	d.begin()
 	for _, c := range slices.Concat(t.Changes, t.Allocated, t.Reserved) {
 		if r.slot(c.EntityID) == nil { // the ledger needs a slot, and a deleted entity has one
@@ -195,14 +210,15 @@ func (rec *Recovery) record(r *registry, t *Transaction, request lostRequest, re
 	}
 }
 
-// forgetFreed removes the ref and the details from a version that t hands out although an earlier job has had it. The old
+// forgetFreed removes the ref and the details from a version that t hands out although an earlier job had it. The old
 // cluster must have freed that version in between, whereas a recovery frees nothing.
 func (r *registry) forgetFreed(c Change, t *Transaction) {
 	if t.Kind != KindBump && t.Kind != KindBatch && t.Kind != KindReserve && t.Kind != KindRecord {
 		return
 	}
 	e := r.ledger.find(r.slot(c.EntityID), c.NewVersion)
-	if wasFreed := e.state == VersionReverted || e.state == VersionAbandoned && t.Kind != KindRecord; !wasFreed {
+	reusesAbandoned := e.state == VersionAbandoned && t.Kind != KindRecord // a record can release it without freeing it
+	if e.state != VersionReverted && !reusesAbandoned {
 		return
 	}
 	r.ledger.noteFreed(e)
@@ -240,7 +256,8 @@ func (rec *Recovery) makeCurrent(d *draft, c Change) bool {
 	if newest := rec.entity(d.r.id, c.EntityID).definition; newest != nil && newest.Scheme != "semver" {
 		schemes = append(schemes, newest.Scheme)
 	}
-	for _, e.Scheme = range append(schemes, "", "counter", "numeric", "pep440") {
+	for _, scheme := range append(schemes, "", "counter", "numeric", "pep440") {
+		e.Scheme = scheme
 		if _, err := e.scheme().Parse(c.NewVersion); err == nil {
 			e.CurrentVersion = c.NewVersion
 			d.set(newSlot(d.r.id, e, s.revs))
@@ -250,7 +267,7 @@ func (rec *Recovery) makeCurrent(d *draft, c Change) bool {
 	return false
 }
 
-// take enters a version into the ledger. An abandoned one keeps any state that it has.
+// take adds a version to the ledger. VersionAbandoned never replaces the state of a version that is already there.
 func (rec *Recovery) take(r *registry, v Recorded, state VersionState, revision uint64) {
 	s := r.slot(v.EntityID)
 	if s == nil {
@@ -260,11 +277,15 @@ func (rec *Recovery) take(r *registry, v Recorded, state VersionState, revision 
 	if e.text != v.Version { // the two may differ in the entity's next scheme
 		e = s.ledgerEntry(v.Version)
 	}
-	if e.state == 0 {
+	isNew := e.state == 0
+	if isNew {
 		rec.Versions++
 	}
-	if e.state == 0 || e.state != state && state != VersionAbandoned {
-		e.state, e.revision, e.timestamp = state, revision, cmp.Or(v.ReleasedAt, e.timestamp)
+	changesState := state != e.state && state != VersionAbandoned
+	if isNew || changesState {
+		e.state = state
+		e.revision = revision
+		e.timestamp = cmp.Or(v.ReleasedAt, e.timestamp)
 	}
 	e.recorded = e.recorded || !e.initial // so that no reuse frees it
 	r.ledger.setRef(&e, v.Ref)

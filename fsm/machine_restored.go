@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/tesd/tesd/fsm/internal/canonical"
 	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
@@ -27,6 +28,15 @@ func (m *Machine) retireRegistry(id string) {
 		m.writable(r)
 		m.runAsSystem(id, DeleteRegistry{})
 	}
+}
+
+// recordRequest returns the signed request of a record that a restore makes. Unlike that of a [Record], it has a reason.
+func recordRequest(reason string, versions []Recorded) []byte {
+	o := canonical.Open(nil)
+	o.String("reason", reason)
+	o.Name("versions")
+	o.Dst = appendRecorded(o.Dst, versions)
+	return o.Close()
 }
 
 // bareEntity returns a definition that is valid in any registry.

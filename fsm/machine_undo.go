@@ -1,21 +1,30 @@
 package fsm
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/tesd/tesd/fsm/internal/canonical"
 )
 
 // An Undo takes a cluster back to an earlier state, but keeps what must never be taken back: the versions and reservation numbers
 // that were handed out later, and the credentials that were withdrawn. See docs/decisions/0035-the-continuous-backup.md.
 //
-// It first watches a machine go on from that state, through [Undo.Apply] and [Undo.SkipTo]. [Undo.Finish] then compares the two
-// states. That needs no rule for each kind of command, because a ledger has every version, however it was allocated. Only what
+// It first watches a machine go on from that state, through [Undo.Apply] and [Undo.SkipTo]. [Undo.Finish] then compares the kept
+// state with the last one. Suppose that app is at 1.1.0 in revision 2, and the operator goes back to before these commands:
+//
+//	revision 3  bump app to 1.2.0
+//	revision 4  reserve app 1.3.0
+//	            revoke the token "thief"
+//	            delete the registry
+//
+// The kept state alone would hand out 1.2.0 again, let the job of reservation 4 commit somebody else's release, and accept the
+// stolen token. So Finish adds 1.2.0 and 1.3.0 to the ledger as abandoned, fills revisions 3 and 4 with empty records, and removes
+// the token. app is still at 1.1.0, and its next minor version is 1.4.0.
+//
+// The comparison needs no rule for each kind of command, because a ledger has every version, however it was allocated. Only what
 // the last state has forgotten must be noted on the way: deleted registries, freed versions, and earlier grants of [Anonymous].
 type Undo struct {
 	kept       View
+	until      string
 	later      *Machine
 	registries map[string]*laterRegistry
 	anonymous  *Grant // what every grant of Anonymous since the kept state allows; nil for everything
@@ -29,27 +38,13 @@ type laterRegistry struct {
 	versions []EntityVersion // of all later transactions, because the last ledger lacks those that were freed
 }
 
-// Undone says what an [Undo] did.
-type Undone struct {
-	Transactions map[string]uint64 // how many were undone in each registry
-	First        []Transaction     // the first of them, up to maxUndoneListed
-	Audit        []AuditEntry      // the changes of the cluster that were undone
-	Versions     int               // that stay taken although the kept state lacks them
-	Ended        []string          // reservations of the kept state whose versions may have gone to other jobs
-
-	Revoked     []string // tokens and trusts of the kept state that stay revoked, and Anonymous if it stays restricted
-	Placeholder string   // the name of an admin token whose secret nobody has, if no other administrator is left
-	Doubts      []string // why some later versions may not be taken
+// NewUndo returns an undo to the present state of a machine. The audit log will give until as the time of that state.
+func NewUndo(m *Machine, until string) *Undo {
+	return &Undo{kept: m.View(), until: until, later: m, registries: make(map[string]*laterRegistry), anonymous: m.access.named(Anonymous)}
 }
 
-const maxUndoneListed = 20
-
-// NewUndo returns an undo to the present state of a machine.
-func NewUndo(m *Machine) *Undo {
-	u := &Undo{kept: m.View(), later: m, registries: make(map[string]*laterRegistry), anonymous: m.access.named(Anonymous)}
-	u.report.Transactions = make(map[string]uint64)
-	return u
-}
+// Later returns the last state that the undo has seen.
+func (u *Undo) Later() View { return u.later.View() }
 
 func (u *Undo) registry(id string) *laterRegistry {
 	if u.registries[id] == nil {
@@ -106,20 +101,14 @@ func (u *Undo) SkipTo(m *Machine) error {
 	return nil
 }
 
-func (u *Undo) doubt(format string, args ...any) {
-	u.report.Doubts = append(u.report.Doubts, fmt.Sprintf(format, args...))
-}
-
 func (u *Undo) noteTransaction(t *Transaction) {
 	seen := u.registry(t.RegistryID)
 	if t.Revision <= seen.revision { // the result of a repeated request
 		return
 	}
-	u.report.Transactions[t.RegistryID] += t.Revision - seen.revision
+	u.report.Transactions += int(t.Revision - seen.revision)
 	seen.revision = t.Revision
-	if len(u.report.First) < maxUndoneListed {
-		u.report.First = append(u.report.First, *t)
-	}
+	u.listTransaction(t)
 	for _, c := range t.Versions() {
 		if c.NewVersion != "" {
 			seen.versions = append(seen.versions, EntityVersion{c.EntityID, c.NewVersion})
@@ -128,13 +117,15 @@ func (u *Undo) noteTransaction(t *Transaction) {
 }
 
 // Finish edits a machine that [Restore] made from a backup of the kept state. It gives the machine a new cluster id, because
-// the old cluster signed other transactions with the revisions that follow.
-func (u *Undo) Finish(m *Machine, clusterID string) (Undone, error) {
+// the old cluster signed other transactions with the revisions that follow. The edits get the time now, in Unix milliseconds.
+func (u *Undo) Finish(m *Machine, clusterID string, now int64) (Undone, error) {
 	if err := m.Refound(clusterID); err != nil {
 		return Undone{}, err
 	}
 	u.later.upgradeTo(recordsCanBeReverted)
 	m.upgradeTo(feature(u.later.level))
+	m.stamp = max(m.stamp, now)
+	m.audit(&Command{Actor: System.Actor}, Audit{"cluster.undo", u.kept.Cluster().ClusterID, "restored to the state of " + u.until})
 	u.listAudit()
 	u.keepCredentialsWithdrawn(m) // first, because new transactions name the signing key
 	for _, id := range u.later.names {
@@ -152,22 +143,6 @@ func (u *Undo) Finish(m *Machine, clusterID string) (Undone, error) {
 	return u.report, nil
 }
 
-// listAudit reports the later entries of the audit log, except for those whose effect stays or is not part of a backup.
-func (u *Undo) listAudit() {
-	var last uint64
-	if log := u.kept.AuditLog(); len(log) > 0 {
-		last = log[len(log)-1].Number
-	}
-	notUndone := []string{"token.revoke", "trust.remove", "key.rotate", "node.add", "node.remove", "node.remove.request"}
-	for _, entry := range u.later.auditLog {
-		_, existed := u.kept.Registry(entry.Subject)
-		staysDeleted := entry.Action == "registry.delete" && !existed
-		if entry.Number > last && !staysDeleted && !slices.Contains(notUndone, entry.Action) {
-			u.report.Audit = append(u.report.Audit, entry)
-		}
-	}
-}
-
 const undoneReason = "undone by a restore"
 
 // finishRegistry keeps the later revisions and versions of a registry taken.
@@ -178,7 +153,8 @@ func (u *Undo) finishRegistry(m *Machine, later *laterRegistry) {
 	}
 	w := withholding{m: m, r: r, later: later, contested: make(map[uint64]bool)}
 	w.keepAllTaken()
-	u.report.Versions += w.added
+	u.report.Withheld += w.withheld
+	u.compareReleases(r, later.last)
 	for _, v := range w.raisedCounters() {
 		u.doubt(`the counter %[1]s was raised later, and the numbers that it skipped are free again; `+
 			`unless that was the mistake, run "tesd record %[1]s %[2]s --registry %[3]s"`, v.EntityID, v.Version, r.id)
@@ -186,18 +162,14 @@ func (u *Undo) finishRegistry(m *Machine, later *laterRegistry) {
 	for _, number := range slices.Sorted(maps.Keys(w.contested)) {
 		// This ends the reservation for good, and drops its idempotency key. Its versions can no longer be freed.
 		if m.runAsSystem(r.id, Abandon{Reservation: number, Reuse: true, Reason: undoneReason}).Refusal == nil {
-			u.report.Ended = append(u.report.Ended, fmt.Sprintf("reservation %d of registry %s", number, r.id))
+			u.note("Reservation %d of registry %s has ended, because its versions were freed later and may have gone to another job.", number, r.id)
 		}
 	}
 }
 
 // commitEmptyRecord uses up the next revision of a writable registry.
 func (m *Machine) commitEmptyRecord(r *registry) {
-	request := canonical.Open(nil)
-	request.String("reason", undoneReason)
-	request.Name("versions")
-	request.Dst = append(request.Dst, "[]"...)
-	d := &draft{m: m, r: r, c: &Command{Actor: System.Actor, Op: Record{}}, request: request.Close()}
+	d := &draft{m: m, r: r, c: &Command{Actor: System.Actor, Op: Record{}}, request: recordRequest(undoneReason, nil)}
 	d.begin()
 	d.commit()
 }

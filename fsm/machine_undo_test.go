@@ -40,7 +40,7 @@ func machineWithApp(historyKeep uint64, ops ...fsm.Op) *fsm.Machine {
 func undoLater(t *testing.T, m *fsm.Machine, inGap bool, ops ...fsm.Op) (*fsm.Machine, fsm.Undone) {
 	t.Helper()
 	kept := snapshot(t, m.View())
-	u := fsm.NewUndo(m)
+	u := fsm.NewUndo(m, "noon")
 	if inGap {
 		later := restore(t, kept)
 		later.Apply(systemEntry(later, append([]fsm.Op{fsm.Upgrade{Level: fsm.MaxLevel}}, ops...)...))
@@ -51,7 +51,7 @@ func undoLater(t *testing.T, m *fsm.Machine, inGap bool, ops ...fsm.Op) (*fsm.Ma
 		u.Apply(systemEntry(m, ops...))
 	}
 	m = restore(t, kept)
-	undone, err := u.Finish(m, "undone")
+	undone, err := u.Finish(m, "undone", m.View().Stamp()+1000)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,6 +100,39 @@ func TestUndoKeepsVersionsTaken(t *testing.T) {
 			if got != c.want {
 				t.Errorf("%s, in a gap: %t: got %s, want %s", name, inGap, got, c.want)
 			}
+		}
+	}
+}
+
+func TestUndoReport(t *testing.T) {
+	type ops = []fsm.Op
+	minor, free := minorOf("app"), fsm.Revert{Revision: 2, Reuse: true}
+	renamed := entityAtVersion("web", "1.0.0")
+	renamed.Formerly = new("app")
+	rename := fsm.Apply{Entities: []fsm.Entity{renamed}, Delete: []string{"app"}}
+	for name, c := range map[string]struct {
+		kept, undone ops
+		redo         string // the versions to revert, and those to record
+		says         string // is in a change or a note
+	}{
+		"releases":           {nil, ops{minor, minor, fsm.Reserve{Bump: minor}}, "[] [{shop app [1.1.0 1.2.0] }]", "reserve [app@1.3.0]"},
+		"reverts":            {ops{minor, minor}, ops{fsm.Revert{Revision: 3}, free}, "[{shop app [1.2.0] } {shop app [1.1.0] }] []", "app@1.2.0 (back to 1.1.0)"},
+		"a reverted release": {nil, ops{minor, fsm.Revert{Revision: 2}}, "[] []", "bump [app@1.1.0]"},
+		"a reused version":   {ops{minor}, ops{free, minor}, "[] []", "app@1.1.0 in registry shop was freed later"},
+		"a rename":           {nil, ops{rename, minorOf("web")}, "[] [{shop app [1.1.0] }]", "app (renamed to web)"},
+		"a later entity":     {nil, ops{fsm.Put{Entity: entityAtVersion("lib", "2.0.0")}, minorOf("lib")}, "[] [{shop lib [2.1.0] 2.0.0}]", "put [lib@2.0.0]"},
+		"a deleted registry": {ops{minor}, ops{minor, fsm.DeleteRegistry{}}, "[] [{shop app [1.2.0] }]", "registry.delete [shop]"},
+	} {
+		m, undone := undoLater(t, machineWithApp(0, c.kept...), false, c.undone...)
+		if got := fmt.Sprint(undone.Reverted, undone.Released); got != c.redo {
+			t.Errorf("%s: got the versions %s, want %s", name, got, c.redo)
+		}
+		if got := fmt.Sprint(undone.Changes, undone.Notes); !strings.Contains(got, c.says) {
+			t.Errorf("%s: got %s, want %q in it", name, got, c.says)
+		}
+		log := m.View().AuditLog()
+		if last := log[len(log)-1]; last.Detail != "restored to the state of noon" || last.Timestamp <= undone.Changes[0].Timestamp {
+			t.Errorf("%s: the audit log ends with %+v, want the undo with the time of the restore", name, last)
 		}
 	}
 }

@@ -16,7 +16,7 @@ type withholding struct {
 	r     *registry // of the kept state; writable
 	later *laterRegistry
 
-	added int // versions that the kept state lacked
+	withheld int // the number of versions that the kept state lacked
 
 	// contested has the unfinished reservations of the kept state that lost a version later. Another job may have published
 	// that version, so the first job must not get it back.
@@ -69,7 +69,7 @@ func (w *withholding) addDeleted(id string, later *slot) {
 	w.m.sum.Add(s.sum)
 	if first.state != 0 {
 		w.put(ledgerEntry{id: id, key: first.key, text: first.text, state: VersionReleased, initial: true, timestamp: first.timestamp})
-		w.added++
+		w.withheld++
 	}
 }
 
@@ -94,7 +94,7 @@ func (w *withholding) versionBeforeRename(id string, later *slot) string {
 	return later.version
 }
 
-// keepTaken enters a later version as abandoned, under each id of its entity that lacks it. The kept state may not know that
+// keepTaken adds a later version as abandoned, under each id of its entity that lacks it. The kept state may not know that
 // those ids belong together.
 func (w *withholding) keepTaken(later ledgerEntry) {
 	isNew := true
@@ -106,7 +106,7 @@ func (w *withholding) keepTaken(later ledgerEntry) {
 		}
 	}
 	if isNew {
-		w.added++
+		w.withheld++
 	}
 	for _, id := range family {
 		s := w.r.slot(w.r.latest(id))

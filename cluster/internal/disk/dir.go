@@ -129,6 +129,20 @@ func IsDataDir(dir string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
+// CheckEmpty returns an error unless a data directory is empty or missing.
+func CheckEmpty(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("reading the data directory: %w", err)
+	}
+	for _, e := range entries {
+		if name := e.Name(); name != "lost+found" && !strings.HasPrefix(name, ".") { // volumes come with such entries
+			return fmt.Errorf("the data directory %s is not empty: it contains %s", dir, name)
+		}
+	}
+	return nil
+}
+
 // CreateDir creates a data directory with the content that fill writes. The directory must be empty
 // or missing. If CreateDir is interrupted, no node can start from partial content.
 func CreateDir(dir string, logger hclog.Logger, fill func(*Storage) error) error {
@@ -136,16 +150,11 @@ func CreateDir(dir string, logger hclog.Logger, fill func(*Storage) error) error
 	// An existing directory may be a mount point, so it is filled rather than replaced. The log
 	// moves last, because checkDir rejects snapshots without a log.
 	parent, names := dir, []string{snapshotDir, logFile}
-	entries, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		parent, names = filepath.Dir(dir), []string{"."}
-	} else if err != nil {
-		return fmt.Errorf("reading the data directory: %w", err)
 	}
-	for _, e := range entries {
-		if name := e.Name(); name != "lost+found" && !strings.HasPrefix(name, ".") { // volumes come with such entries
-			return fmt.Errorf("the data directory %s is not empty: it contains %s", dir, name)
-		}
+	if err := CheckEmpty(dir); err != nil {
+		return err
 	}
 	if err := makeDir(parent); err != nil {
 		return fmt.Errorf("creating the data directory: %w", err)

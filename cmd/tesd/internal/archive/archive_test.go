@@ -3,6 +3,7 @@ package archive_test
 import (
 	"bytes"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"hash/crc32"
 	"net/http"
@@ -18,6 +19,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/archive"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/clustertest"
 )
 
 // withSite runs a test with a cluster whose follower has stored a base and two bumps.
@@ -192,6 +194,57 @@ func TestPruning(t *testing.T) {
 	})
 }
 
+// TestPruningAtStart lowers Keep while no base is due, as an operator does whose disk has no room for one.
+func TestPruningAtStart(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		s.keep = time.Hour
+		s.takeBases()
+		before := s.generations()
+		s.keep, s.baseEvery = 0, time.Hour
+		s.follow()
+		pass(time.Second)
+		if got := s.generations(); len(before) < 3 || !slices.Equal(got, before[len(before)-2:]) {
+			t.Errorf("got %q, want the last two of %q", got, before)
+		}
+	})
+}
+
+func TestBaseFromClockThatIsBehind(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		s.keep = time.Hour
+		before, want := time.Now().Add(-time.Millisecond), s.Leader().View().Index()
+		s.bump(1)
+		s.takeBases()
+		check(s.stopFollower())
+		s.edit("000002/base", func(text []byte) []byte {
+			head, snapshot, _ := bytes.Cut(text, []byte("\n"))
+			var base client.LogBase
+			check(json.Unmarshal(head, &base))
+			base.Time -= 50_000
+			return resum(slices.Concat(must(json.Marshal(base)), []byte("\n"), snapshot))
+		})
+		if r := must(s.replay(before)); r.Index != want || r.Problems != nil {
+			t.Errorf("got %+v, want index %d and no problem", r, want)
+		}
+	})
+}
+
+func TestEntriesFromTheFuture(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		s.setProxy(s.changePages(func(_ *clustertest.Node, p *client.LogPage) {
+			p.StateHash = ""
+			for i, e := range p.Entries {
+				entry := must(fsm.DecodeEntry(e.Data))
+				entry.Stamp += time.Hour.Milliseconds()
+				p.Entries[i].Data = must(fsm.EncodeEntry(entry))
+			}
+		}))
+		s.bump(1)
+		pass(2 * time.Minute)
+		wantText(t, must(s.replay(time.Now().Add(-10*time.Second))).Problems, "clock seems to have been ahead")
+	})
+}
+
 func TestGap(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
 		check(s.stopFollower())
@@ -202,7 +255,14 @@ func TestGap(t *testing.T) {
 		if len(continued) != 1 || continued[0].Generation != s.path("000001") || !continued[0].NextBase.After(inGap) {
 			t.Errorf("got the continued generations %v, want 000001 with a time after the gap", continued)
 		}
-		wantText(t, must(s.replay(inGap)).Problems, "does not cover")
+		_, err := s.replay(inGap)
+		wantError(t, err, client.ErrGap, "does not cover")
+		_, nearest, _ := strings.Cut(err.Error(), "can restore are ")
+		for text := range strings.SplitSeq(nearest, " and ") {
+			if r, err := s.replay(must(time.Parse(time.RFC3339, text))); err != nil || r.Problems != nil {
+				t.Errorf("the advised time %s gives %+v and %v, want no problem", text, r, err)
+			}
+		}
 		alone := must(archive.Replay(t.Context(), s.path("000001"), inGap.Add(-3*time.Second), quiet))
 		wantText(t, alone.Problems, "restore the whole directory")
 	})
@@ -235,11 +295,12 @@ func TestForks(t *testing.T) {
 
 func TestWrongHashOfOneNode(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
-		s.setProxy(bug{page: func(p *client.LogPage) { p.StateHash = "diverged" }}.inNode)
+		s.setProxy(s.changePages(func(_ *clustertest.Node, p *client.LogPage) { p.StateHash = "diverged" }))
 		s.bump(1)
 		_, err := s.replay(time.Time{})
 		wantError(t, err, client.ErrVerification, "does not match the state hash")
 		_, advice, _ := strings.Cut(err.Error(), "--until ")
+		advice, _, _ = strings.Cut(advice, ";")
 		if r := must(s.replay(must(time.Parse(time.RFC3339, advice)))); !r.Proven {
 			t.Errorf("the advised time gives %+v, want a proven state", r)
 		}
@@ -335,10 +396,10 @@ func FuzzReplay(f *testing.F) {
 		f.Add(read("manifest"), read("base"), read("000002.log"), repair)
 	}
 	original := must(archive.Check(f.Context(), "testdata/format1", quiet))
+	reported := string(read("000001.log")) + string(read("000002.log")) // has the hash of every state in the log
 	f.Fuzz(func(t *testing.T, manifest, base, log []byte, repair bool) {
 		if repair {
-			content := base[:max(0, len(base)-sha256.Size)]
-			base = slices.Concat(content, new(sha256.Sum256(content))[:])
+			base = resum(base)
 			manifest, log = reseal(manifest), reseal(log)
 		}
 		dir := t.TempDir()
@@ -346,15 +407,21 @@ func FuzzReplay(f *testing.F) {
 			check(os.WriteFile(filepath.Join(dir, name), content, 0o600))
 		}
 		r, err := archive.Check(t.Context(), dir, quiet)
-		if err == nil && !repair && r.Index == original.Index && r.StateHash != original.StateHash {
+		if err == nil && !repair && !strings.Contains(reported, r.StateHash) {
 			t.Errorf("damage has changed the state: %+v", r)
 		}
 		if r, err := archive.Replay(t.Context(), dir, time.UnixMilli(original.View.Stamp()-1), quiet); err == nil {
 			m := must(fsm.Restore(backupOf(r.View)))
-			must(r.Undo.Finish(m, "undone"))
+			must(r.Undo.Finish(m, "undone", 0))
 			must(fsm.Restore(backupOf(m.View())))
 		}
 	})
+}
+
+// resum repairs the checksum of a base.
+func resum(base []byte) []byte {
+	content := base[:max(0, len(base)-sha256.Size)]
+	return slices.Concat(content, new(sha256.Sum256(content))[:])
 }
 
 func reseal(lines []byte) (sealed []byte) {

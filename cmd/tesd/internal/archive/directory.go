@@ -56,6 +56,11 @@ func (g *generation) sharesChain(other *generation) bool {
 	return g.manifest.Chain != "" && g.manifest.Chain == other.manifest.Chain
 }
 
+// continues reports whether the log of g goes on without a gap from an index in the previous generation.
+func (g *generation) continues(previous *generation, index uint64) bool {
+	return g.err == nil && g.sharesChain(previous) && g.base.Index <= index
+}
+
 func exists(path string) bool {
 	_, err := os.Lstat(path)
 	return err == nil

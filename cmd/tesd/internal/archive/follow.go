@@ -79,7 +79,11 @@ func (f *Follower) resume() error {
 	f.current = &writer{generation: g}
 	f.Tell("Continuing %s after index %d.", g.path, g.end.Index)
 	// The last follower may have been killed before a sync. A loss of power must not take away what the next lines build on.
-	return errors.Join(syncPath(g.lastLog(), os.O_WRONLY), syncDir(f.Dir))
+	if err := errors.Join(syncPath(g.lastLog(), os.O_WRONLY), syncDir(f.Dir)); err != nil {
+		return err
+	}
+	f.pruneExpired() // if the disk is full, a lower Keep must take effect without a new base
+	return nil
 }
 
 // run repeats step, and reports when an outage begins and ends.

@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	minLogSize = 64 << 20 // of a generation, before the size of its log calls for a new base
+	// A new base is due once the log is larger than both minLogSize and the base.
+	minLogSize = 64 << 20
 
 	// A failed download is repeated sooner if no generation is being continued.
 	baseRetry       = 30 * time.Second
@@ -155,8 +156,12 @@ func (f *Follower) checkDownload(ctx context.Context) error {
 //
 //  1. The current log reaches the next base, so there is no gap.
 //  2. The next log reaches the end of the current one, so the newest generation always has the most.
-//  3. Both end at the same entry, or the cluster still continues the current log. Otherwise a rollback during step 2 could have
-//     replaced the entries that the two logs seem to share.
+//  3. Both end at the same entry, or the cluster still continues the current log.
+//
+// Step 3 is needed because equal indexes do not prove equal entries. Suppose that the next base is at index 100, and the current log
+// ends at 105 after step 1. Now all disks of the cluster are rolled back to 102, and new writes take it to 110. Step 2 succeeds,
+// because the cluster still has entry 100. But the two logs now differ from 103 to 105, and pruning the current generation would
+// delete the only record of those acknowledged writes. In step 3, the cluster refuses the digest of the old entry 105.
 func (f *Follower) overlap(ctx context.Context, next *writer) error {
 	old, pages := f.current, persist(f.pages)
 	if next.base.ClusterID != old.base.ClusterID {
@@ -206,12 +211,17 @@ func (f *Follower) adopt(d *download) error {
 	f.current = next
 	f.refusal = nil
 	f.baseFailed = time.Time{}
-	f.Tell("Began %s at index %d of cluster %s.", path, next.base.Index, next.base.ClusterID)
-	now := min(next.end.completeUntil, time.Now().UnixMilli()) // one clock that is ahead must not make everything old
+	f.Tell("Started generation %s at index %d of cluster %s.", path, next.base.Index, next.base.ClusterID)
+	f.pruneExpired()
+	return nil
+}
+
+// pruneExpired removes the generations that Keep no longer needs. The current generation must have been verified.
+func (f *Follower) pruneExpired() {
+	now := min(f.current.end.completeUntil, time.Now().UnixMilli()) // one clock that is ahead must not make everything old
 	if err := prune(f.Dir, time.UnixMilli(now).Add(-f.Keep)); err != nil {
 		f.Warn("an old generation was not removed: %v", err)
 	}
-	return nil
 }
 
 // endChain says why the current generation, if there is one, is the last of its chain.
@@ -220,7 +230,7 @@ func (f *Follower) endChain() error {
 	if g == nil {
 		return nil
 	}
-	const advice = `It is kept until you remove it; "tesd backup --check" tells you what you may still need it for.`
+	const advice = `It is kept until you remove it. Run "tesd backup --check" to see whether the directory can be restored.`
 	if f.refusal.Code == client.CodeRevisionCompacted {
 		f.Warn("%s ends at index %d, because no node has the entries after it. %s", g.path, g.end.Index, advice)
 		return nil

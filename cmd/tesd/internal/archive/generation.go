@@ -88,7 +88,8 @@ func (e *logEnd) add(l *line, size int) {
 // openGeneration reads the manifest and the first line of the base.
 func openGeneration(path string) *generation {
 	g := &generation{path: path}
-	if g.err = g.readManifest(); g.err == nil {
+	g.err = g.readManifest()
+	if g.err == nil {
 		g.err = g.readHead()
 	}
 	if missing, ok := errors.AsType[*fs.PathError](g.err); ok && errors.Is(g.err, fs.ErrNotExist) {

@@ -62,12 +62,14 @@ func (w *writer) append(l *line) error {
 	return nil
 }
 
-func (w *writer) beginFile() (err error) {
+func (w *writer) beginFile() error {
 	w.close()
 	w.end.lastFile++
-	if w.log, err = createFile(w.lastLog()); err != nil {
+	log, err := createFile(w.lastLog())
+	if err != nil {
 		return err
 	}
+	w.log = log
 	w.logSize = 0
 	w.logBegan = time.Now()
 	return syncDir(w.path)

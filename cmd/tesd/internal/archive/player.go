@@ -26,6 +26,10 @@ type player struct {
 	until time.Time // zero for no cut
 	undo  *fsm.Undo // nil before the cut
 	kept  fsm.View  // the state at the cut
+
+	// cutCopied is the cluster's time when the follower copied the first entry after the cut, or 0. It can be far below until only
+	// if that entry has a time from the future.
+	cutCopied int64
 }
 
 // Progress is told what a replay is doing. It is called very often, so it should only remember its arguments.
@@ -39,7 +43,8 @@ func (p *player) load(g *generation) error {
 		return err
 	}
 	p.machine = m
-	p.proven, p.provenUntil = g.base.Index, g.base.Time
+	p.proven = g.base.Index
+	p.provenUntil = max(g.base.Time, m.View().Stamp())
 	p.mismatch = 0
 	if p.undo != nil {
 		return p.undo.SkipTo(m)
@@ -93,13 +98,16 @@ func (p *player) apply(e client.LogEntry) error {
 func (p *player) cut() {
 	if p.undo == nil {
 		p.kept = p.machine.View()
-		p.undo = fsm.NewUndo(p.machine)
+		p.undo = fsm.NewUndo(p.machine, timeText(p.until.UnixMilli()))
 	}
 }
 
 // confirm notes the time and the hash of a line whose entries have been applied.
 func (p *player) confirm(l *line) {
 	if l.CompleteUntil != 0 {
+		if p.undo != nil && p.cutCopied == 0 {
+			p.cutCopied = max(p.completeUntil, l.CompleteUntil) // a node without a quorum repeats an old time
+		}
 		p.completeUntil = l.CompleteUntil
 	}
 	switch {

@@ -2,20 +2,29 @@ package archive_test
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/clustertest"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// A bug has the effect of a mistake in a node or in the restore. The zero bug has none.
+// A bug has the effect of a mistake in a node, in the follower or in the restore. The zero bug has none.
 type bug struct {
-	page      func(*client.LogPage) // changes each page
-	skipsUndo bool
+	page      func(*clustertest.Node, *client.LogPage) // changes each page that a node sends
+	directory func(generations []string)               // changes the directory before the restore
+	unseen    fsm.Op                                   // the undo overlooks the later commands of this kind
 
 	want string // is in a finding
 }
@@ -24,23 +33,29 @@ type bug struct {
 func TestPlantedBugs(t *testing.T) {
 	testenv.SkipUnlessFull(t)
 	for name, b := range map[string]bug{
-		"the time is ahead": {want: "which was acknowledged", page: func(p *client.LogPage) {
+		"the time is ahead": {want: "which was acknowledged", page: func(_ *clustertest.Node, p *client.LogPage) {
 			if p.CompleteUntil != 0 {
 				p.CompleteUntil += 100
 			}
 		}},
-		"an entry is skipped": {want: "does not match the state hash", page: func(p *client.LogPage) {
+		"an entry is skipped": {want: "does not match the state hash", page: func(_ *clustertest.Node, p *client.LogPage) {
 			p.Entries = p.Entries[max(0, len(p.Entries)-1):]
 		}},
-		"an entry differs from the committed one": {want: "does not match the state hash", page: func(p *client.LogPage) {
-			if len(p.Entries) > 1 {
-				p.Entries[1].Data = p.Entries[0].Data
+		"a node serves an uncommitted entry": {want: "mistook the cluster", page: addUncommitted},
+		"pruning ignores keep": {want: "does not go back to", directory: func(all []string) {
+			for _, path := range all[:len(all)-1] {
+				check(os.RemoveAll(path))
 			}
 		}},
-		"an undo frees versions":            {skipsUndo: true, want: "handed out again"},
-		"an undo frees reservation numbers": {skipsUndo: true, want: "is free again"},
-		"an undo revives tokens":            {skipsUndo: true, want: "} was revived"},
-		"an undo revives a signing key":     {skipsUndo: true, want: "key was revived"},
+		"generations do not overlap": {want: "does not cover", directory: func(all []string) {
+			for i := 1; i < len(all)-1; i += 2 {
+				check(os.RemoveAll(all[i]))
+			}
+		}},
+		"an undo overlooks recorded versions": {unseen: fsm.Record{}, want: "handed out again"},
+		"an undo overlooks reservations":      {unseen: fsm.Reserve{}, want: "is free again"},
+		"an undo overlooks revocations":       {unseen: fsm.RevokeAccess{}, want: "} was revived"},
+		"an undo overlooks a new signing key": {unseen: fsm.RotateKey{}, want: "key was revived"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range 100 {
@@ -54,12 +69,41 @@ func TestPlantedBugs(t *testing.T) {
 	}
 }
 
-func (b bug) inNode(r *http.Request, w *httptest.ResponseRecorder) {
-	if b.page == nil || r.URL.Path != "/cluster/log" || w.Code != http.StatusOK {
+// addUncommitted extends a page with the next entry of the node's log, whether or not that is committed.
+func addUncommitted(n *clustertest.Node, p *client.LogPage) {
+	var l raft.Log
+	if n.Log.GetLog(p.Index+1, &l) != nil || l.Type != raft.LogCommand {
 		return
 	}
-	var page client.LogPage
-	check(json.Unmarshal(w.Body.Bytes(), &page))
-	b.page(&page)
-	w.Body = bytes.NewBuffer(must(json.Marshal(page)))
+	digest := sha256.Sum256(append(binary.BigEndian.AppendUint64(nil, l.Term), l.Data...))
+	p.Entries = append(p.Entries, client.LogEntry{Index: l.Index, Data: l.Data})
+	p.Index = l.Index
+	p.Digest = hex.EncodeToString(digest[:16])
+	p.StateHash = ""
+}
+
+// faultyUndo returns an undo to the first of the truths that has seen all later commands, except for those of one kind.
+func faultyUndo(truths []truth, unseen fsm.Op) *fsm.Undo {
+	u := fsm.NewUndo(machineOf(truths[0].view), "")
+	isUnseen := func(c fsm.Command) bool { return c.Kind() == new(system("", unseen)).Kind() }
+	for _, later := range truths[1:] {
+		entry := later.entry
+		entry.Commands = slices.DeleteFunc(slices.Clone(entry.Commands), isUnseen)
+		u.Apply(later.view.Index(), entry)
+	}
+	return u
+}
+
+// changePages returns a proxy that passes each page to change, with the node that sent it.
+func (s *site) changePages(change func(*clustertest.Node, *client.LogPage)) func(*http.Request, *httptest.ResponseRecorder) {
+	return func(r *http.Request, w *httptest.ResponseRecorder) {
+		if change == nil || r.URL.Path != "/cluster/log" || w.Code != http.StatusOK {
+			return
+		}
+		var page client.LogPage
+		check(json.Unmarshal(w.Body.Bytes(), &page))
+		i := slices.IndexFunc(s.Nodes, func(n *clustertest.Node) bool { return n.ID == r.URL.Host })
+		change(s.Nodes[i], &page)
+		w.Body = bytes.NewBuffer(must(json.Marshal(page)))
+	}
 }

@@ -9,7 +9,9 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -64,6 +66,7 @@ type ack struct {
 
 // A truth is the result of an entry of the true log.
 type truth struct {
+	entry   fsm.Entry
 	view    fsm.View
 	results []fsm.Result
 }
@@ -74,7 +77,7 @@ func play(t *testing.T, seed int, b bug, counts map[string]int) (findings []stri
 		d.historyKeep = uint64(seed % 2 * 5)
 		d.baseEvery = pick(d.random, 2*time.Second, 10*time.Second, time.Hour)
 		d.keep = pick(d.random, 20*time.Second, time.Hour)
-		d.setProxy(b.inNode)
+		d.setProxy(d.changePages(b.page))
 		state := fsm.New().View()
 		for round := 0; round < 2 && d.findings == nil; round++ {
 			d.found(state)
@@ -85,7 +88,7 @@ func play(t *testing.T, seed int, b bug, counts map[string]int) (findings []stri
 		}
 		check(d.stopFollower())
 		counts["gaps"] += strings.Count(d.said, "no node has the entries")
-		counts["bases"] += strings.Count(d.said, "Began")
+		counts["bases"] += strings.Count(d.said, "Started generation")
 		findings = d.findings
 	})
 	return findings
@@ -204,12 +207,10 @@ func (d *disaster) destroy() (truths []truth) {
 		applied = max(applied, n.View().Index())
 	}
 	d.Wait("no running node has the whole log", time.Minute, func() bool { return d.Leader().View().Index() >= applied })
-	var snapshot bytes.Buffer
-	must(d.initial.WriteSnapshot(&snapshot))
-	m := must(fsm.Restore(&snapshot))
+	m := machineOf(d.initial)
 	for _, e := range must(d.logs.Entries(d.Leader().View().Index())) {
 		results := m.Apply(e.Index, e.Entry)
-		truths = append(truths, truth{m.View(), results})
+		truths = append(truths, truth{e.Entry, m.View(), results})
 	}
 	_, received := d.logs.Snapshots()
 	d.counts["received snapshots"] += received
@@ -218,8 +219,29 @@ func (d *disaster) destroy() (truths []truth) {
 	return truths
 }
 
+// machineOf returns a machine that continues from exactly this state.
+func machineOf(view fsm.View) *fsm.Machine {
+	var snapshot bytes.Buffer
+	must(view.WriteSnapshot(&snapshot))
+	return must(fsm.Restore(&snapshot))
+}
+
+// hasGap reports whether the follower warned of a gap that touches a range of indexes.
+func (d *disaster) hasGap(from, to uint64) bool {
+	gaps := regexp.MustCompile(`ends at index (\d+), because no node.*\nStarted generation .* at index (\d+)`)
+	return slices.ContainsFunc(gaps.FindAllStringSubmatch(d.said, -1), func(gap []string) bool {
+		return must(strconv.ParseUint(gap[1], 10, 64)) <= to && from <= must(strconv.ParseUint(gap[2], 10, 64))
+	})
+}
+
 // recover checks a restore and some undos, and returns the state for the next cluster.
 func (d *disaster) recover(truths []truth) fsm.View {
+	if d.bug.directory != nil {
+		d.bug.directory(d.generations())
+	}
+	if strings.Contains(d.said, "rolled back") {
+		d.find("the follower mistook the cluster for one that was rolled back:\n%s", d.said)
+	}
 	last, err := archive.Check(d.t.Context(), d.dir, quiet)
 	if err != nil || !last.Proven || last.Problems != nil || last.Forks != nil {
 		d.find("the check has failed: %+v, %v", last, err)
@@ -228,19 +250,23 @@ func (d *disaster) recover(truths []truth) fsm.View {
 	d.counts["restores"]++
 	end := d.checkExact(last, last.CompleteUntil, truths)
 	for range 4 {
-		until := pick(d.random, d.acks...).at.Add(time.Millisecond)
+		chosen := pick(d.random, d.acks...)
+		until := chosen.at.Add(time.Millisecond)
 		r, err := archive.Replay(d.t.Context(), d.dir, until, quiet)
 		if err == nil && last.EndsInZeros { // killFollower tore the last line, and all promises must still hold
 			r.Problems = slices.DeleteFunc(r.Problems, func(p string) bool { return strings.Contains(p, "ends in zeros") })
 		}
+		isUncovered := errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrGap)
 		switch {
 		case d.findings != nil:
-		case errors.Is(err, client.ErrNotFound) && d.keep < time.Hour:
+		case isUncovered && last.CompleteUntil.Sub(until) > d.keep:
 			d.counts["undos to a pruned time"]++
+		case isUncovered && until.After(last.CompleteUntil):
+			d.counts["undos to a time after the end"]++
+		case isUncovered && d.hasGap(chosen.index, chosen.index):
+			d.counts["undos to a time in a gap"]++
 		case err != nil:
 			d.find("the undo has failed: %v", err)
-		case len(r.Problems) == 1 && strings.Contains(r.Problems[0], "does not cover"):
-			d.counts["undos to a time without a log"]++
 		case len(r.Problems) > 0 || r.View.Stamp() > until.UnixMilli():
 			d.find("the undo to %v gives the state of %d, with the problems %q", until, r.View.Stamp(), r.Problems)
 		default:

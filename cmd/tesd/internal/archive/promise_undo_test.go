@@ -2,6 +2,7 @@ package archive_test
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/archive"
 	"github.com/tesd/tesd/fsm"
@@ -10,9 +11,15 @@ import (
 // checkUndo finishes an undo, and then tries to get back what it must keep. truths begins with the kept state.
 func (d *disaster) checkUndo(r *archive.Replayed, truths []truth) {
 	m := must(fsm.Restore(backupOf(r.View)))
-	if !d.bug.skipsUndo && must(r.Undo.Finish(m, "undone")).Doubts != nil {
+	if d.bug.unseen != nil {
+		r.Undo = faultyUndo(truths, d.bug.unseen)
+	}
+	doubts := strings.Join(must(r.Undo.Finish(m, "undone", 0)).Doubts, "\n")
+	if doubts != "" {
 		d.counts["undos with doubts"]++
-		return
+		if !d.hasGap(r.Index, truths[len(truths)-1].view.Index()) {
+			d.find("the log has no gap, but the undo has doubts: %s", doubts)
+		}
 	}
 	d.counts["undos"]++
 	m = must(fsm.Restore(backupOf(m.View())))
@@ -37,8 +44,14 @@ func (d *disaster) checkUndo(r *archive.Replayed, truths []truth) {
 			if t == nil || result.Replayed || slices.Contains(restored.DeletedRegistries(), t.RegistryID) {
 				continue
 			}
+			if strings.Contains(doubts, "registry "+t.RegistryID+" was deleted during a gap") {
+				continue
+			}
 			if registry, ok := restored.Registry(t.RegistryID); !ok || registry.Revision() < t.Revision {
 				d.find("the number %d of registry %s is free again", t.Revision, t.RegistryID)
+			}
+			if strings.Contains(doubts, "registry "+t.RegistryID+", so versions that they freed") {
+				continue
 			}
 			run(t.RegistryID, fsm.Freeze{})
 			for _, c := range t.Versions() {
@@ -50,7 +63,7 @@ func (d *disaster) checkUndo(r *archive.Replayed, truths []truth) {
 	}
 }
 
-// askAgain tries to get a version by creating its entity there, and by a bump from below.
+// askAgain tries to get a version by creating its entity there, and by a bump from below. It resumes a deleted entity for the bumps.
 func (d *disaster) askAgain(run func(fsm.Op) fsm.Result, id, version string) {
 	scheme, lowest := "", "0.0.0"
 	if id == "build" {
@@ -61,8 +74,15 @@ func (d *disaster) askAgain(run func(fsm.Op) fsm.Result, id, version string) {
 		fsm.Bump{EntityID: id, Version: version},
 		fsm.Bump{EntityID: id, Version: version, From: lowest},
 	} {
-		if run(op).Refusal == nil {
+		refusal := run(op).Refusal
+		if refusal == nil {
 			d.find("%s %s was handed out again by %+v", id, version, op)
+			continue
+		}
+		d.counts["refused with "+string(refusal.Code)]++
+		if refusal.Deleted && run(fsm.Apply{Entities: []fsm.Entity{entity(id, scheme, refusal.Actual)}}).Refusal == nil {
+			d.counts["resumed entities"]++
+			defer run(fsm.Delete{EntityID: id}) // so that the next version is also tried by creating the entity
 		}
 	}
 	d.counts["versions asked for again"]++

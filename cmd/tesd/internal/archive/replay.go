@@ -2,14 +2,20 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
 )
+
+// maxClockSkew is how far the time of an entry may be ahead of the cluster's clock before an undo reports a problem.
+const maxClockSkew = time.Minute
 
 // Replayed is the state that a directory gives.
 type Replayed struct {
@@ -26,6 +32,7 @@ type Replayed struct {
 	// Unless there are problems, the replay has seen every write that was acknowledged before CompleteUntil.
 	CompleteUntil time.Time `json:"completeUntil,omitzero"`
 	Problems      []string  `json:"problems,omitzero"`
+	Damaged       bool      `json:"damaged,omitzero"`      // one of the problems made the replay skip a part of the log
 	TokenRefused  bool      `json:"tokenRefused,omitzero"` // the log ends at a refusal, so it may lack the token's revocation
 	EndsInZeros   bool      `json:"endsInZeros,omitzero"`  // a crash tore the last line, or damage erased the last lines
 
@@ -48,7 +55,7 @@ type replay struct {
 }
 
 // Replay returns the last state in a directory or in one of its generations, or the state at a time unless until is zero. A
-// damaged log is a problem of the result. A damaged base, a wrong hash and a fork are errors.
+// damaged log is a problem of the result. A damaged base, a wrong hash, a fork and a time that the log does not cover are errors.
 func Replay(ctx context.Context, dir string, until time.Time, progress Progress) (*Replayed, error) {
 	r, err := newReplay(ctx, dir, progress)
 	if err != nil {
@@ -92,7 +99,7 @@ func Check(ctx context.Context, dir string, progress Progress) (*Replayed, error
 func newReplay(ctx context.Context, dir string, progress Progress) (*replay, error) {
 	all, err := listGenerations(dir)
 	switch {
-	case err != nil:
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return nil, err
 	case len(all) > 0:
 	case isGeneration(dir):
@@ -106,27 +113,26 @@ func newReplay(ctx context.Context, dir string, progress Progress) (*replay, err
 
 // run replays the generation that has the state, and then all later ones for the undo.
 func (r *replay) run(ctx context.Context) error {
-	first, err := r.firstGeneration()
-	if err != nil {
-		return err
-	}
 	p := &player{progress: r.progress, until: r.Until}
-	if err := p.load(r.all[first]); err != nil {
-		return r.suggestPrevious(first, err)
-	}
-	rest, err := r.playUnbroken(ctx, p, r.all[first:])
+	first, err := r.loadFirst(p)
 	if err != nil {
 		return err
 	}
 	r.Generation = r.all[first].path
-	if err := r.keepState(p); err != nil {
-		return r.suggestPrevious(first, err)
+	rest, err := r.playUnbroken(ctx, p, r.all[first:])
+	if err != nil {
+		return err
 	}
-	for len(rest) > 0 && err == nil {
-		if err = p.load(rest[0]); err == nil {
-			rest, err = r.playUnbroken(ctx, p, rest)
-		} else {
-			rest, err = rest[1:], r.tolerate(err)
+	if err := r.checkCovered(p, rest); err != nil {
+		return err
+	}
+	if err := r.keepState(p); err != nil {
+		return r.suggestOther(first, err)
+	}
+	for len(rest) > 0 {
+		rest, err = r.playAfterGap(ctx, p, rest)
+		if err != nil {
+			return err
 		}
 	}
 	if p.completeUntil != 0 {
@@ -134,22 +140,41 @@ func (r *replay) run(ctx context.Context) error {
 	}
 	r.TokenRefused = r.all[len(r.all)-1].end.refused
 	r.EndsInZeros = r.all[len(r.all)-1].end.zeroed
-	return err
+	return nil
 }
 
-// firstGeneration returns the place in r.all of the newest generation that begins early enough.
-func (r *replay) firstGeneration() (int, error) {
+// loadFirst loads the newest base that is early enough, and returns its place in r.all.
+//
+// The time of a base comes from the clock of one node. If that clock was behind, the base may claim to be older than a mistake that
+// it contains. So the time of its last entry must be early enough too, which only the loaded state shows.
+func (r *replay) loadFirst(p *player) (int, error) {
+	isTooLate := func(ms int64) bool { return !r.Until.IsZero() && ms > r.Until.UnixMilli() }
+	var begins int64
 	for i, g := range slices.Backward(r.all) {
-		if r.Until.IsZero() || g.err == nil && g.base.Time <= r.Until.UnixMilli() {
+		begins = g.base.Time
+		canSkipDamage := i > 0 && !r.Until.IsZero()
+		if isTooLate(begins) || g.err != nil && canSkipDamage {
+			continue
+		}
+		if err := p.load(g); err != nil {
+			return 0, r.suggestOther(i, err)
+		}
+		begins = p.provenUntil
+		if !isTooLate(begins) {
 			return i, nil
 		}
 	}
-	oldest := r.all[0]
-	if oldest.err != nil {
-		return 0, oldest.err
+	return 0, fail(client.ErrNotFound, "the backup does not go back to %s; the earliest time that it can restore is %s",
+		timeText(r.Until.UnixMilli()), timeText(begins))
+}
+
+// playAfterGap is like playUnbroken, but first loads the base. It skips a generation whose base is damaged.
+func (r *replay) playAfterGap(ctx context.Context, p *player, rest []*generation) ([]*generation, error) {
+	if err := p.load(rest[0]); err != nil {
+		r.Damaged = true
+		return rest[1:], r.tolerate(err)
 	}
-	return 0, fail(client.ErrNotFound, "the backup does not go back to %s; its oldest base was taken at %s",
-		timeText(r.Until.UnixMilli()), timeText(oldest.base.Time))
+	return r.playUnbroken(ctx, p, rest)
 }
 
 // playUnbroken plays generations until the log has a gap, and returns the remaining ones. The player has loaded the first base.
@@ -157,24 +182,40 @@ func (r *replay) playUnbroken(ctx context.Context, p *player, rest []*generation
 	for {
 		g := rest[0]
 		rest = rest[1:]
-		if err := r.tolerate(p.play(ctx, g)); err != nil {
+		damage := p.play(ctx, g)
+		if err := r.tolerate(damage); err != nil {
 			return nil, err
 		}
-		if len(rest) == 0 || rest[0].err != nil || !g.sharesChain(rest[0]) || rest[0].base.Index > p.index() {
+		r.Damaged = r.Damaged || damage != nil
+		if len(rest) == 0 || !rest[0].continues(g, p.index()) {
 			return rest, r.tolerate(p.checkHashes())
 		}
 	}
 }
 
-// keepState makes the state at the cut the result, or the last state if the log has ended before the cut.
+// checkCovered returns an error if the unbroken log ended before r.Until. Its last state could be months older than that, so the
+// operator must choose another time. rest has the generations after the gap.
+func (r *replay) checkCovered(p *player, rest []*generation) error {
+	end := max(p.completeUntil, p.provenUntil)
+	if r.Until.IsZero() || p.undo != nil || end >= r.Until.UnixMilli() {
+		return nil
+	}
+	advice := fmt.Sprintf("it ends at %s, so choose an earlier time, or omit --until", timeText(end))
+	if i := slices.IndexFunc(rest, func(g *generation) bool { return g.err == nil }); i >= 0 {
+		advice = fmt.Sprintf("the nearest times that it can restore are %s and %s", timeText(end), timeText(rest[i].base.Time))
+	}
+	return fail(client.ErrGap, "the backup does not cover %s: %s", timeText(r.Until.UnixMilli()), strings.Join(append(r.Problems, advice), "; "))
+}
+
+// keepState makes the state at the cut the result, or the last state if there is no cut.
 func (r *replay) keepState(p *player) error {
 	r.View = p.machine.View()
 	if !r.Until.IsZero() {
-		if p.undo == nil && p.completeUntil < r.Until.UnixMilli() {
-			r.problem("the log does not cover the time of --until, so the state is that of %s", timeText(max(p.completeUntil, r.View.Stamp())))
-		}
 		p.cut()
 		r.View, r.Undo = p.kept, p.undo
+		if p.cutCopied != 0 && r.Until.Sub(time.UnixMilli(p.cutCopied)) > maxClockSkew {
+			r.problem("a node's clock seems to have been ahead, so the restore undoes everything since about %s", timeText(p.cutCopied))
+		}
 	}
 	r.ClusterID = r.View.Cluster().ClusterID
 	r.Index = r.View.Index()
@@ -202,9 +243,13 @@ func (r *replay) doubtEnd(dir string) {
 	}
 }
 
-func (r *replay) suggestPrevious(i int, err error) error {
-	if i == 0 || !isDamage(err) {
+// suggestOther adds a way out to an error that says that r.all[i] is damaged.
+func (r *replay) suggestOther(i int, err error) error {
+	switch {
+	case !isDamage(err):
 		return err
+	case i == 0:
+		return fmt.Errorf("%w; if you have another copy of the backup, try that", err)
 	}
 	return fmt.Errorf("%w; you can restore the older %s instead", err, r.all[i-1].path)
 }

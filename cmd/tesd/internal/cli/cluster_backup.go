@@ -40,11 +40,11 @@ With --follow, tesd copies every write of the cluster to DIR until it is interru
 the cluster. It survives outages, resumes after a kill, and removes what is older than --keep.
 For --follow and for --check of a DIR, these exit codes say what is wrong:
 
-  1  the disk has failed or is full, or DIR is in use for something else
+  1  the disk failed or is full, or DIR is in use for something else
   3  DIR has no base, or it has more than one history
   4  another process is writing DIR
   5  DIR is further behind than --max-age
-  6  the cluster refuses the token
+  6  the cluster refused the token
   8  DIR is damaged`,
 		Example: `  tesd backup --follow /var/backups/tesd
   tesd backup --check /var/backups/tesd --max-age 5m
@@ -62,24 +62,27 @@ For --follow and for --check of a DIR, these exit codes say what is wrong:
 	c.Flags().DurationVar(&keep, "keep", 7*24*time.Hour, "with --follow, how far back a restore can go")
 	c.Flags().DurationVar(&maxAge, "max-age", 0, "with --check, fail if DIR is further behind than this")
 	return a.Command(c, func(ctx context.Context, args []string) error {
+		readsOneNode := r.stale || dataDir != ""
+		wantsFile := readsOneNode || args[0] == "-"
+		mayCheckDir := check && !isFile(args[0])
 		switch err := CheckValue(args[0]); {
 		case err != nil:
 			return Usagef("%q %v", args[0], err)
-		case check && (r.stale || dataDir != ""):
+		case check && readsOneNode:
 			return Usagef("--check reads only FILE, and cannot be combined with --stale or --data-dir")
 		case r.stale && dataDir != "":
 			return Usagef("--stale and --data-dir cannot be combined: the first reads a running node, the second a stopped one")
-		case follow && (check || r.stale || dataDir != "" || args[0] == "-"):
+		case follow && (check || wantsFile):
 			return Usagef("--follow needs a directory, and cannot be combined with --check, --stale or --data-dir")
 		case !follow && (r.Given("keep") || r.Given("base-every")):
 			return Usagef("--keep and --base-every need --follow")
 		case keep < 0 || baseEvery <= 0:
 			return Usagef("--base-every must be above zero, and --keep must not be negative")
-		case r.Given("max-age") && (!check || maxAge <= 0 || isFile(args[0])):
+		case r.Given("max-age") && (!mayCheckDir || maxAge <= 0):
 			return Usagef("--max-age needs --check, a directory, and a duration above zero")
 		case follow:
 			return r.follow(ctx, args[0], baseEvery, keep)
-		case check && isDir(args[0]):
+		case check && isDir(args[0]), r.Given("max-age"):
 			return r.checkArchive(ctx, args[0], maxAge)
 		}
 		var view fsm.View
@@ -139,7 +142,8 @@ func (r *Remote) downloadBackup(ctx context.Context, path string) (fsm.View, err
 			_, err := c.Backup(ctx, w, r.Freshness()...)
 			return err
 		})
-		canRepeat := i+1 < len(endpoints) && path != "-" && !isStream(path) && ctx.Err() == nil
+		canRewind := path != "-" && !isStream(path)
+		canRepeat := canRewind && i+1 < len(endpoints) && ctx.Err() == nil
 		if !canRepeat || !isBadDownload(err) {
 			return view, err
 		}
@@ -147,12 +151,13 @@ func (r *Remote) downloadBackup(ctx context.Context, path string) (fsm.View, err
 	}
 }
 
-// isBadDownload reports whether a backup has failed between a node and the file.
+// isBadDownload reports whether a backup failed between a node and the file.
 func isBadDownload(err error) bool {
 	_, neverBegan := errors.AsType[*client.Error](err) // the client has already asked every endpoint
 	_, inWriting := errors.AsType[*fs.PathError](err)
 	_, inRenaming := errors.AsType[*os.LinkError](err)
-	return err != nil && !neverBegan && !inWriting && !inRenaming && !errors.Is(err, fsm.ErrNewerFormat)
+	isLocal := inWriting || inRenaming || errors.Is(err, fsm.ErrNewerFormat) // another node would not help
+	return err != nil && !neverBegan && !isLocal
 }
 
 // writeBackup writes a backup into the stream at path, or replaces the file at path once the backup is verified.
@@ -200,7 +205,7 @@ func checkBackup(backup io.Reader) (fsm.View, error) {
 		return fsm.View{}, fmt.Errorf("checking the backup: %w", err)
 	}
 	if !m.View().Founded() {
-		return fsm.View{}, fmt.Errorf("checking the backup: %w: it is of a node that had not yet joined a cluster", fsm.ErrBadSnapshot)
+		return fsm.View{}, fmt.Errorf("checking the backup: %w: it was taken from a node that had not yet joined a cluster", fsm.ErrBadSnapshot)
 	}
 	return m.View(), nil
 }
@@ -216,10 +221,10 @@ type backupState struct {
 
 	DefaultRegistry string `json:"defaultRegistry"`
 	KeyID           string `json:"keyId"`
-	KeyIncluded     bool   `json:"keyIncluded"` // the cluster has generated the signing key
+	KeyIncluded     bool   `json:"keyIncluded"` // the cluster generated the signing key
 	HistoryKeep     uint64 `json:"historyKeep"`
 
-	Journal *journal.Replayed `json:"journal,omitzero"` // only of a restore
+	Journal *journal.Replayed `json:"journal,omitzero"` // set only by a restore
 	Log     *restoredLog      `json:"log,omitzero"`     // likewise
 }
 
@@ -251,7 +256,7 @@ func (p *Page) backup(s backupState) {
 	p.Gap()
 	key := s.KeyID + ", which restored nodes need in " + DefaultKeyEnv
 	if s.KeyIncluded {
-		key = s.KeyID + ", which the cluster has generated; it is in the backup"
+		key = s.KeyID + ", which the cluster generated; it is in the backup"
 	}
 	registry := ""
 	if s.DefaultRegistry != client.DefaultRegistry {

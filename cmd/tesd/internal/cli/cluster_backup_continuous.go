@@ -119,7 +119,7 @@ func (p *Page) completeness(r *archive.Replayed) {
 		return
 	}
 	extent := "The backup is complete until"
-	if len(r.Problems) > 0 {
+	if r.Damaged {
 		extent = "The readable part of the backup ends at"
 	}
 	age := time.Since(r.CompleteUntil).Round(time.Second)

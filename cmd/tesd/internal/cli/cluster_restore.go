@@ -45,15 +45,17 @@ old cluster first. Then start this node with "tesd serve", and the other --peers
 directories; they join automatically. The cluster serves once all have the data. Without
 --node-id and --peers, the result is a single-node cluster.
 
-DIR is a directory of "tesd backup --follow". It gives the exact state up to the time that the
-restore prints, and implies --frozen. --until goes back to an earlier time, but keeps later versions
-taken and later revocations in effect.
+DIR is a directory that "tesd backup --follow" wrote. It restores the exact state up to the time
+that the restore prints, and implies --frozen. --until goes back to an earlier time, but later
+versions stay taken, and later revocations stay in effect.
 
 Versions that were allocated after the end of the backup can be allocated again. Before releases
 resume, record them with "tesd record --tags" in each checkout, or with "tesd record ENTITY VERSION",
-and move each counter ahead. With exit code 3, the message says whether the result is usable.
-With --frozen, all registries, including new ones, reject bumps and reservations until
-"tesd registry unfreeze -A".
+and raise each counter. With --frozen, all registries, including new ones, reject bumps and
+reservations until you run "tesd registry unfreeze -A".
+
+Exit code 3 means that the backup lacks something. The message says whether the restore wrote a
+usable data directory.
 
 Revisions, receipts and idempotency keys are preserved; only the cluster id changes. The new nodes
 need the signing key that was in use when the backup was taken. The output names that key.`,
@@ -97,19 +99,27 @@ need the signing key that was in use when the backup was taken. The output names
 		case isContinuous && edits.journal != "":
 			return Usagef("--journal needs a backup file, but %s is a directory", args[0])
 		}
-		edits.freeze = edits.freeze || edits.journal != "" || isContinuous && !c.Flags().Changed("frozen")
+		frozenByDefault := isContinuous && !c.Flags().Changed("frozen")
+		edits.freeze = edits.freeze || frozenByDefault || edits.journal != ""
 		if c.Flags().Changed("history-keep") {
 			edits.historyKeep = &historyKeep
 		}
 		load := func(backup io.Reader) (fsm.View, error) {
 			edited, err := edits.apply(backup)
-			if err = cmp.Or(err, ctx.Err()); err != nil {
+			if err != nil {
+				return fsm.View{}, err
+			}
+			defer edited.Close()
+			if err := ctx.Err(); err != nil {
 				return fsm.View{}, err
 			}
 			return cluster.RestoreDir(dataDir, nodeID, members, edited, nil)
 		}
 		var view fsm.View
 		if isContinuous {
+			if err := cluster.CheckRestoreDir(dataDir); err != nil { // the replay can take minutes
+				return err
+			}
 			view, err = edits.readArchive(ctx, args[0], until, load)
 		} else {
 			view, err = readBackup(a, args[0], load)

@@ -1,14 +1,11 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,14 +17,9 @@ import (
 // restoredLog is what a restore prints about a continuous backup.
 type restoredLog struct {
 	*archive.Replayed
+	Undone *fsm.Undone `json:"undone,omitzero"` // nil without --until
 
-	// These are set only with --until.
-	Transactions int      `json:"undoneTransactions,omitzero"`
-	Withheld     int      `json:"withheldVersions,omitzero"`
-	Undone       []string `json:"undone,omitzero"`
-	Ended        []string `json:"endedReservations,omitzero"`
-	StillRevoked []string `json:"stillRevoked,omitzero"`
-	Placeholder  string   `json:"unusableAdmin,omitzero"`
+	lastChange int64 // the time of the last entry that was kept, in Unix milliseconds
 }
 
 // readArchive replays a continuous backup, and passes the result to load as an ordinary backup. That conversion matters: no
@@ -39,86 +31,49 @@ func (e *backupEdits) readArchive(ctx context.Context, dir string, until time.Ti
 	if err != nil {
 		return fsm.View{}, fmt.Errorf("nothing was restored: %w", err)
 	}
-	e.log = &restoredLog{Replayed: replayed}
+	e.log = &restoredLog{Replayed: replayed, lastChange: replayed.View.Stamp()}
 	progress("Writing and verifying the data directory.")
-	var backup bytes.Buffer
-	if _, err := replayed.View.WriteTo(&backup); err != nil {
-		return fsm.View{}, err
-	}
+	backup := streamBackup(replayed.View)
+	defer backup.Close()
 	replayed.View = fsm.View{} // frees its memory
-	return load(&backup)
+	return load(backup)
 }
 
 // undo finishes a restore with --until on the machine of its backup.
-func (l *restoredLog) undo(m *fsm.Machine) error {
+func (l *restoredLog) undo(m *fsm.Machine, now int64) error {
 	var id [16]byte
 	rand.Read(id[:])
-	undone, err := l.Undo.Finish(m, hex.EncodeToString(id[:]))
+	undone, err := l.Undo.Finish(m, hex.EncodeToString(id[:]), now)
 	if err != nil {
 		return err
 	}
 	l.Undo = nil // frees its memory
+	l.Undone = &undone
 	l.Problems = append(l.Problems, undone.Doubts...)
-	l.Withheld = undone.Versions
-	l.Ended = undone.Ended
-	l.StillRevoked = undone.Revoked
-	l.Placeholder = undone.Placeholder
-	for _, count := range undone.Transactions {
-		l.Transactions += int(count)
-	}
-	l.Undone = listUndone(undone)
 	return nil
-}
-
-// listUndone returns the changes in the order of their times, and then the number of those that are not listed.
-func listUndone(undone fsm.Undone) (lines []string) {
-	for _, a := range undone.Audit {
-		lines = append(lines, fmt.Sprintf("%s %s %s by %s", timeText(a.Timestamp), a.Action, a.Subject, a.Actor))
-	}
-	unlisted := maps.Clone(undone.Transactions)
-	for _, t := range undone.First {
-		var versions []string
-		for _, c := range t.Versions() {
-			versions = append(versions, strings.TrimSuffix(c.EntityID+"@"+c.NewVersion, "@"))
-		}
-		lines = append(lines, fmt.Sprintf("%s %v %s in %s by %s", timeText(t.Timestamp), t.Kind, phrase.List(versions), t.RegistryID, t.Actor))
-		unlisted[t.RegistryID]--
-	}
-	slices.Sort(lines)
-	for _, id := range slices.Sorted(maps.Keys(unlisted)) {
-		if count := int(unlisted[id]); count > 0 {
-			lines = append(lines, Count(count, "more transaction", "more transactions")+" in "+id)
-		}
-	}
-	return lines
 }
 
 func (a *App) warnOfRestoredLog(l *restoredLog) {
 	a.warnOfArchive(l.Replayed)
-	if !l.Until.IsZero() && len(l.Undone) == 0 {
+	if l.Undone == nil {
+		return
+	}
+	if len(l.Undone.Changes) == 0 {
 		a.Tell("tesd: warning: nothing was undone, because the backup has nothing to undo after %s. To undo a change, give a time before it.\n",
 			timeText(l.Until.UnixMilli()))
 	}
-	if l.Placeholder != "" {
+	if l.Undone.Placeholder != "" {
 		a.Tell("tesd: warning: no permanent administrator is left, because later revocations stay in effect. "+
-			"Start the restored node once with --new-admin-token, and then revoke the placeholder %s.\n", l.Placeholder)
+			"Start the restored node once with --new-admin-token, and then revoke the placeholder %s.\n", l.Undone.Placeholder)
 	}
 }
 
 func (p *Page) restoredLog(l *restoredLog, restored fsm.View) {
 	p.replayed(l.Replayed)
-	if !l.Until.IsZero() {
-		p.Line("That is the state of %s. It undoes %s, but keeps %s taken, as abandoned.", timeText(l.Until.UnixMilli()),
-			Count(l.Transactions, "later transaction", "later transactions"), Count(l.Withheld, "version", "versions"))
-	}
-	if len(l.StillRevoked) > 0 {
-		p.Line("Still revoked: %s", strings.Join(l.StillRevoked, ", "))
-	}
-	for _, change := range l.Undone {
-		p.Line("Undone: %s", change)
-	}
-	for _, reservation := range l.Ended {
-		p.Line("Ended: %s, because its versions were freed later and may have gone to another job", reservation)
+	if l.Undone != nil {
+		p.undone(l)
+		p.redoCommands(l.Undone)
+		p.Gap()
 	}
 	for r := range restored.Registries() {
 		if count, _ := r.OpenReservations(); count > 0 {
@@ -127,7 +82,58 @@ func (p *Page) restoredLog(l *restoredLog, restored fsm.View) {
 	}
 	p.completeness(l.Replayed)
 	p.Line(`If a job got a version after that, record it with "tesd record", or it can be handed out again. Repeat any later revocations too.`)
-	if len(l.Undone) > 0 {
-		p.Line(`The new cluster has a different history, so move this backup away before "tesd backup --follow" starts again.`)
+	if l.Undone != nil {
+		p.Line(`An undo starts a new history, so move this backup away before "tesd backup --follow" starts again.`)
+	}
+}
+
+// undone prints what --until undid, and what it kept.
+func (p *Page) undone(l *restoredLog) {
+	u := l.Undone
+	summary := Count(u.Transactions, "later transaction", "later transactions")
+	if u.AuditEntries > 0 {
+		summary += " and " + Count(u.AuditEntries, "other change", "other changes")
+	}
+	if u.Withheld > 0 {
+		summary += ", but keeps " + Count(u.Withheld, "version", "versions") + " taken, as abandoned"
+	}
+	p.Line("That is the state of %s. It undoes %s.", timeText(l.Until.UnixMilli()), summary)
+	if l.lastChange == l.Until.UnixMilli() {
+		p.Line("A change at exactly that time was kept. To undo it too, restore again with --until %s.", timeText(l.lastChange-1))
+	}
+	if len(u.Revoked) > 0 {
+		p.Line("Still revoked: %s", strings.Join(u.Revoked, ", "))
+	}
+	for _, c := range u.Changes {
+		what := strings.TrimSpace(c.Action + " " + phrase.List(c.Subjects))
+		if c.RegistryID != "" {
+			what += " in " + c.RegistryID
+		}
+		p.Line("Undone: %s %s by %s", timeText(c.Timestamp), what, c.Actor)
+	}
+	for _, note := range u.Notes {
+		p.Line("%s", note)
+	}
+}
+
+// redoCommands prints the commands that bring back the releases and reverts that were undone.
+func (p *Page) redoCommands(u *fsm.Undone) {
+	if len(u.Reverted) == 0 && len(u.Released) == 0 {
+		return
+	}
+	p.Gap()
+	p.Line("To bring the later releases and reverts back, run these commands on the new cluster. Leave out any that would repeat the mistake.")
+	for _, v := range u.Reverted {
+		p.Line("  tesd revert %s --registry %s", phrase.ShellQuote(v.EntityID+"@"+v.Versions[0]), v.RegistryID)
+	}
+	for _, v := range u.Released {
+		if v.DeletedAt != "" {
+			p.Line(`  # Before the next command, create %s again at version %s with "tesd apply".`, v.EntityID, v.DeletedAt)
+		}
+		words := []string{phrase.ShellQuote(v.EntityID)}
+		for _, version := range v.Versions {
+			words = append(words, phrase.ShellQuote(version))
+		}
+		p.Line("  tesd record %s --registry %s", strings.Join(words, " "), v.RegistryID)
 	}
 }

@@ -1,10 +1,10 @@
 package cli
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,14 +25,14 @@ type backupEdits struct {
 	// These are set by apply.
 	replayed *journal.Replayed // nil without a journal
 	stamp    int64             // of the backup, in Unix milliseconds
-	frozen   []string          // the registries that were frozen on purpose, whose reasons the restore replaces
+	frozen   []string          // the registries that were frozen on purpose, each with its reason
 }
 
 // apply returns a copy of a backup with the changes.
-func (e *backupEdits) apply(backup io.Reader) (io.Reader, error) {
+func (e *backupEdits) apply(backup io.Reader) (io.ReadCloser, error) {
 	undoes := e.log != nil && e.log.Undo != nil
 	if !undoes && !e.freeze && !e.resetClock && e.historyKeep == nil {
-		return backup, nil
+		return io.NopCloser(backup), nil
 	}
 	m, err := fsm.Restore(backup)
 	if err != nil {
@@ -44,32 +44,52 @@ func (e *backupEdits) apply(backup io.Reader) (io.Reader, error) {
 		m.ResetClock(now)
 	}
 	if undoes {
-		if err := e.log.undo(m); err != nil {
+		e.noteFreezes(e.log.Undo.Later())
+		if err := e.log.undo(m, now); err != nil {
 			return nil, err
 		}
 	}
 	if e.freeze {
-		for r := range m.View().Registries() {
-			if reason, frozen := r.Frozen(); frozen && reason != cluster.RestoredReason {
-				e.frozen = append(e.frozen, r.ID())
-			}
-		}
+		e.noteFreezes(m.View())
 		m.FreezeAll(now, cluster.RestoredReason)
 	}
 	if e.journal != "" {
-		if e.replayed, err = e.replay(m); err != nil {
+		e.replayed, err = e.replay(m)
+		if err != nil {
 			return nil, aboutJournal(e.journal, err)
 		}
-		m.FreezeAll(now, cluster.RestoredReason) // also the registries that the journal has added
+		m.FreezeAll(now, cluster.RestoredReason) // also the registries that the journal added
 	}
 	if e.historyKeep != nil {
 		if err := m.SetHistoryKeep(*e.historyKeep); err != nil {
 			return nil, Usagef("--history-keep: %v", err)
 		}
 	}
-	var edited bytes.Buffer
-	_, err = m.View().WriteTo(&edited)
-	return &edited, err
+	return streamBackup(m.View()), nil
+}
+
+// streamBackup returns a view as a backup, without holding that backup in memory. Once it has been read, nothing refers to the view.
+func streamBackup(view fsm.View) io.ReadCloser {
+	r, w := io.Pipe()
+	go func() {
+		_, err := view.WriteTo(w)
+		w.CloseWithError(err)
+	}()
+	return r
+}
+
+// noteFreezes remembers the registries that somebody froze on purpose.
+func (e *backupEdits) noteFreezes(view fsm.View) {
+	for r := range view.Registries() {
+		reason, frozen := r.Frozen()
+		text := r.ID()
+		if reason != "" {
+			text += fmt.Sprintf(" (%q)", reason)
+		}
+		if frozen && reason != cluster.RestoredReason && !slices.Contains(e.frozen, text) {
+			e.frozen = append(e.frozen, text)
+		}
+	}
 }
 
 func (e *backupEdits) replay(m *fsm.Machine) (*journal.Replayed, error) {
@@ -94,7 +114,7 @@ func (e *backupEdits) checkComplete() error {
 	return nil
 }
 
-// warn says what the restored state may lack, which freezes it has replaced, and what stays wrong after a wrong clock.
+// warn says what the restored state may lack, which freezes it replaced, and what stays wrong after a wrong clock.
 func (e *backupEdits) warn(restored fsm.View) {
 	after := "the backup"
 	if e.replayed != nil && !e.hasGaps() {
@@ -104,7 +124,7 @@ func (e *backupEdits) warn(restored fsm.View) {
 	if e.log != nil { // its output says how far it goes
 		e.warnOfRestoredLog(e.log)
 	} else {
-		e.Tell("tesd: warning: versions allocated after %s can be allocated again; before releases resume, skip them with %q or %q\n",
+		e.Tell("tesd: warning: versions allocated after %s can be allocated again; before releases resume, record them with %q or %q\n",
 			after, "tesd record --tags", "tesd record ENTITY VERSION")
 	}
 	if e.replayed != nil && len(e.replayed.Dropped) > 0 {
@@ -116,7 +136,7 @@ func (e *backupEdits) warn(restored fsm.View) {
 	}
 	switch stamp := restored.Stamp(); {
 	case e.stamp > stamp:
-		e.Tell("tesd: warning: transactions keep their signed times of up to %s, so queries by date are unreliable. "+
+		e.Tell("tesd: warning: transactions and open reservations keep their signed times of up to %s, so queries by date are unreliable. "+
 			"Calendar versions of the future stay current until you undo them with \"tesd revert\".\n", timeText(e.stamp))
 	case time.Until(time.UnixMilli(stamp)) > time.Hour:
 		e.Tell("tesd: warning: the backup has the time %s, which is in the future. "+
@@ -129,12 +149,12 @@ func (e *backupEdits) print(p *Page, restored fsm.View) {
 		p.restoredLog(e.log, restored)
 	}
 	if r := e.replayed; r != nil {
-		added := "The journal has added " + Count(r.Versions, "version", "versions") + "."
+		added := "Restored " + Count(r.Versions, "version", "versions") + " from the journal."
 		switch until := timeText(r.CompleteUntil.UnixMilli()); {
 		case !e.hasGaps():
 			added += " It is complete until " + until + "."
 		case !r.CompleteUntil.IsZero():
-			added += " It has gaps, and its last checkpoint is of " + until + "."
+			added += " It has gaps, and its last checkpoint was at " + until + "."
 		}
 		p.Line("%s", added)
 		for _, gap := range r.Gaps {
@@ -145,6 +165,6 @@ func (e *backupEdits) print(p *Page, restored fsm.View) {
 		}
 	}
 	if e.freeze {
-		p.Line("All registries are frozen. After recording the lost versions, run: tesd registry unfreeze -A")
+		p.Line("All registries are frozen. After recording any missing versions, run: tesd registry unfreeze -A")
 	}
 }

@@ -47,7 +47,7 @@ STATE is a hash of the data. Nodes with the same APPLIED but a different STATE h
 			return err
 		}
 		if d.hasReadyLeader {
-			d.FrozenRegistries = r.frozenRegistries(ctx)
+			r.addFrozen(ctx, d)
 		}
 		if err := a.Print(r.Format, d, func(p *Page) { p.diagnosis(d) }); err != nil {
 			return err
@@ -110,7 +110,7 @@ func (p *Page) diagnosis(d *diagnosis) {
 	default:
 		p.Line("The cluster accepts writes, and all its nodes are ready.")
 	}
-	p.frozen(d.FrozenRegistries)
+	p.frozen(d.FrozenRegistries, d.frozenByRestore)
 	for _, warning := range d.warnings() {
 		p.Line("Warning: %s", warning)
 	}
@@ -119,16 +119,22 @@ func (p *Page) diagnosis(d *diagnosis) {
 }
 
 // frozen says which registries are frozen, if any are.
-func (p *Page) frozen(ids []string) {
+func (p *Page) frozen(ids []string, byRestore bool) {
 	const maxNamed = 5
 	n := len(ids)
 	if n > maxNamed {
 		ids = append(ids[:maxNamed:maxNamed], Count(n-maxNamed, "other", "others"))
 	}
+	advice := "To resume: tesd registry unfreeze -A"
+	if byRestore {
+		advice = `The cluster was restored, so first record any missing versions. Then run "tesd registry unfreeze -A", and restart your backups.`
+	} else if n == 1 {
+		advice = "To resume: tesd registry unfreeze --registry " + ids[0]
+	}
 	if n == 1 {
-		p.Line("Registry %s is frozen and refuses new releases. To resume: tesd registry unfreeze --registry %[1]s", ids[0])
+		p.Line("Registry %s is frozen and refuses new releases. %s", ids[0], advice)
 	} else if n > 1 {
-		p.Line("%d registries are frozen and refuse new releases: %s. To resume: tesd registry unfreeze -A", n, phrase.AllOf(ids))
+		p.Line("%d registries are frozen and refuse new releases: %s. %s", n, phrase.AllOf(ids), advice)
 	}
 }
 

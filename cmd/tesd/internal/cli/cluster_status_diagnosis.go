@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
@@ -20,8 +21,9 @@ type diagnosis struct {
 	Problems              []string `json:"problems"`                  // what is wrong and what to do, the most important first
 	FrozenRegistries      []string `json:"frozenRegistries,omitzero"` // those that the caller may read
 
-	hasReadyLeader bool     // unlike AcceptsWrites, it is also true of a full cluster
-	cutOff         []string // members that answer here, but not to the node that knows most
+	frozenByRestore bool     // some registry still has the freeze of a restore
+	hasReadyLeader  bool     // unlike AcceptsWrites, it is also true of a full cluster
+	cutOff          []string // members that answer here, but not to the node that knows most
 }
 
 // askAll is the timeout for each node. A node that is not hung responds within 500 ms. If it has known no leader since its
@@ -78,25 +80,25 @@ func (r *Remote) diagnose(ctx context.Context) (*diagnosis, error) {
 	return newDiagnosis(reports), nil
 }
 
-// frozenRegistries returns the ids of the frozen registries. It returns none if the cluster does not tell in time, because
+// addFrozen adds the frozen registries to a diagnosis. It adds none if the cluster does not tell in time, because
 // the diagnosis of the nodes matters more.
-func (r *Remote) frozenRegistries(ctx context.Context) (ids []string) {
+func (r *Remote) addFrozen(ctx context.Context, d *diagnosis) {
 	c, err := r.Client()
 	if err != nil {
-		return nil
+		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	resp, err := c.Registries(ctx)
 	if err != nil {
-		return nil
+		return
 	}
 	for _, registry := range resp.Registries {
 		if registry.Frozen {
-			ids = append(ids, registry.RegistryID)
+			d.FrozenRegistries = append(d.FrozenRegistries, registry.RegistryID)
+			d.frozenByRestore = d.frozenByRestore || registry.FrozenReason == cluster.RestoredReason
 		}
 	}
-	return ids
 }
 
 // WarnIfFull is for a dry run that plans new versions without asking the cluster. It stays silent if the cluster does not

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -46,7 +47,11 @@ To set other fields or to change an entity, use "tesd put" or "tesd apply".`,
 			return Usagef("%s", report.Errors[0].Message)
 		}
 		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.EntityWriteResponse, error) {
-			return c.Put(ctx, wire.Entity(&e), key, client.CreateOnly())
+			resp, err := c.Put(ctx, wire.Entity(&e), key, client.CreateOnly())
+			if HasCode(err, client.CodeVersionConflict) {
+				err = fmt.Errorf(`%w; choose a higher version, or use "tesd apply" to resume at the version that it had`, err)
+			}
+			return resp, err
 		}, func(p *Page, resp *client.EntityWriteResponse) {
 			p.findings(*wire.Validation(report))
 			p.entityWrite(e.ID, resp)

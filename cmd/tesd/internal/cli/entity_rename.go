@@ -86,14 +86,19 @@ func (r *renamer) run(ctx context.Context) error {
 
 // checkUnused refuses an id under which another entity has versions. The two would be merged, which cannot be undone.
 func (r *renamer) checkUnused(ctx context.Context, c *client.Client) error {
-	v, err := r.findRelease(ctx, c, r.newID, "")
-	if exitCode(err) == ExitNotFound {
-		return nil
-	} else if err != nil {
-		return err
+	for v, err := range r.detailedReleases(ctx, c, client.ReleasesOptions{EntityID: r.newID, State: "all"}) {
+		if exitCode(err) == ExitNotFound {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if v.State == client.StateAbandoned && v.Revision == 0 { // a restore undid a rename to this id, and keeps the version taken
+			continue
+		}
+		return NewError(ExitConflict, fmt.Sprintf("the id %q belongs to an existing or deleted entity, with versions up to %s; choose another one.\n"+
+			"If that entity is a copy of %s, delete %[3]s and give the copy \"formerly: %[3]s\", which merges them for good.", r.newID, v.Version, r.oldID))
 	}
-	return NewError(ExitConflict, fmt.Sprintf("the id %q belongs to an existing or deleted entity, with versions up to %s; choose another one.\n"+
-		"If that entity is a copy of %s, delete %[3]s and give the copy \"formerly: %[3]s\", which merges them for good.", r.newID, v.Version, r.oldID))
+	return nil
 }
 
 // apply sends the rename. The request repeats the definitions of entities, so it is conditional on the revision at which they were

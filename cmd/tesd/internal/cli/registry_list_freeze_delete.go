@@ -132,16 +132,20 @@ func restoreGuard(ctx context.Context, c *client.Client) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	defaultRegistry, err := c.InRegistry("").Registry(ctx, client.RegistryOptions{Limit: 1})
-	if err != nil {
-		return "", err
-	}
+	restored := make(map[string]bool)
 	for _, r := range all.Registries {
-		if r.RegistryID == defaultRegistry.RegistryID && r.FrozenReason == cluster.RestoredReason {
-			return r.RegistryID, nil
+		if r.FrozenReason == cluster.RestoredReason {
+			restored[r.RegistryID] = true
 		}
 	}
-	return "", nil
+	if len(restored) == 0 {
+		return "", nil
+	}
+	defaultRegistry, err := c.InRegistry("").Registry(ctx, client.RegistryOptions{Limit: 1})
+	if err != nil || !restored[defaultRegistry.RegistryID] {
+		return "", err
+	}
+	return defaultRegistry.RegistryID, nil
 }
 
 // registriesWritten is the result of freezing or unfreezing all registries.

@@ -22,22 +22,17 @@ type file struct {
 }
 
 // openFile creates or opens a journal, and locks it. It changes nothing in an existing file.
-func openFile(path string) (_ *file, err error) {
+func openFile(path string) (*file, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, errors.New("it is not a regular file")
 	}
-	f := new(file)
-	if f.disk, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
+	disk, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
 		return nil, err
 	}
-	if err = lock(f.disk); err == nil {
-		f.progress, f.size, err = load(f.disk)
-	}
-	if err == nil {
-		f.end, err = f.disk.Seek(0, io.SeekCurrent)
-	}
+	f, err := lockAndLoad(disk)
 	if err != nil {
-		f.disk.Close()
+		disk.Close()
 		return nil, err
 	}
 	if dir, err := os.Open(filepath.Dir(path)); err == nil {
@@ -47,11 +42,20 @@ func openFile(path string) (_ *file, err error) {
 	return f, nil
 }
 
-func lock(f *os.File) error {
-	if locked, err := filelock.Try(f); locked || err != nil {
-		return err
+func lockAndLoad(disk *os.File) (*file, error) {
+	locked, err := filelock.Try(disk)
+	if err != nil {
+		return nil, err
 	}
-	return fail(client.ErrConflict, "another process is writing it")
+	if !locked {
+		return nil, fail(client.ErrConflict, "another process is writing it")
+	}
+	progress, size, err := load(disk)
+	if err != nil {
+		return nil, err
+	}
+	end, err := disk.Seek(0, io.SeekCurrent)
+	return &file{progress: progress, disk: disk, size: size, end: end}, err
 }
 
 // append writes lines after the last whole one. It writes none if one of them does not continue the journal.
@@ -61,7 +65,7 @@ func (f *file) append(lines ...*line) error {
 	encoder.SetEscapeHTML(false)
 	for _, l := range lines {
 		if !l.decode() {
-			return fail(client.ErrVerification, "the cluster has sent a damaged receipt or definition")
+			return fail(client.ErrVerification, "the cluster sent a damaged receipt or definition")
 		}
 		if err := f.add(l); err != nil {
 			return errDiscontinued(err)
@@ -95,7 +99,7 @@ func (f *file) checkInPlace() error {
 		return err
 	}
 	if named, err := os.Stat(f.disk.Name()); err != nil || !os.SameFile(opened, named) || opened.Size() != f.end {
-		return fmt.Errorf("another program has removed, replaced, cut or extended it; %s", startAnew)
+		return fmt.Errorf("another program removed, replaced, truncated or extended it; %s", startAnew)
 	}
 	return nil
 }

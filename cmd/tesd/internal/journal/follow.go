@@ -48,7 +48,7 @@ func (f *Follower) Close() error { return f.file.disk.Close() }
 // Status returns how far the journal goes.
 func (f *Follower) Status() Status { return f.file.Status }
 
-// Follow keeps the journal up to date until ctx ends. It outlasts outages, and calls report when one begins and, with
+// Follow keeps the journal up to date until ctx ends. It survives outages, and calls report when one begins and, with
 // nil, when it ends.
 func (f *Follower) Follow(ctx context.Context, interval time.Duration, report func(error)) error {
 	for failing := false; ; {
@@ -86,7 +86,7 @@ func (f *Follower) round(ctx context.Context, idle time.Duration) error {
 		return err
 	}
 	err = f.copyAll(ctx, list)
-	if hasCode(err, client.CodeRegistryNotFound) && list.Deleted != nil { // the next list names it as deleted
+	if hasCode(err, client.CodeRegistryNotFound) && namesDeleted(list) { // the next list names it as deleted
 		return f.round(ctx, idle)
 	}
 	hasNews := f.file.entries != f.confirmed
@@ -100,7 +100,7 @@ func (f *Follower) round(ctx context.Context, idle time.Duration) error {
 		return err
 	case len(f.file.gaps) > 0:
 		return f.file.checkWhole()
-	case list.Deleted == nil:
+	case !namesDeleted(list):
 		return fail(client.ErrUnavailable, "a node of an older release cannot name the deleted registries, so the journal may be incomplete; upgrade all nodes")
 	case !hasNews && began.Sub(f.checkpointed) < idle:
 		return nil
@@ -113,10 +113,14 @@ func (f *Follower) round(ctx context.Context, idle time.Duration) error {
 	return f.file.disk.Sync()
 }
 
+// namesDeleted reports whether a list includes the deleted registries. It does not if the node runs an older release, or if the token
+// may read only some registries.
+func namesDeleted(list *client.RegistriesResponse) bool { return list.Deleted != nil }
+
 // accept returns an error unless the list continues the journal. It writes the header of a new one.
 func (f *Follower) accept(ctx context.Context, list *client.RegistriesResponse) error {
 	clusterID := list.ClusterID
-	if clusterID != "" && list.Deleted == nil {
+	if clusterID != "" && !namesDeleted(list) {
 		return fail(client.ErrNotAllowed, "the token may read only some registries; create one without --registry")
 	}
 	if clusterID == "" {
@@ -133,7 +137,7 @@ func (f *Follower) accept(ctx context.Context, list *client.RegistriesResponse) 
 	if f.file.lines == 0 {
 		header := cmp.Or(f.header, &line{Journal: formatVersion, ClusterID: clusterID, Listed: listed})
 		if header.ClusterID != clusterID {
-			return fail(client.ErrGap, "the backup is of cluster %s, not of %s; take a new one", header.ClusterID, clusterID)
+			return fail(client.ErrGap, "the backup belongs to cluster %s, but the nodes belong to cluster %s; take a new one", header.ClusterID, clusterID)
 		}
 		f.file.beginAt(header)
 		if err := f.file.append(header); err != nil {
@@ -141,11 +145,11 @@ func (f *Follower) accept(ctx context.Context, list *client.RegistriesResponse) 
 		}
 	}
 	if f.file.ClusterID != clusterID {
-		return fail(client.ErrGap, "it is of cluster %s, not of %s; %s", f.file.ClusterID, clusterID, startAnew)
+		return fail(client.ErrGap, "it belongs to cluster %s, but the nodes belong to cluster %s; %s", f.file.ClusterID, clusterID, startAnew)
 	}
 	for id, at := range f.file.heads {
 		_, isDeleted := slices.BinarySearch(list.Deleted, id)
-		mayBeDeleted := isDeleted || list.Deleted == nil && listed[id] == 0
+		mayBeDeleted := isDeleted || !namesDeleted(list) && listed[id] == 0
 		if listed[id] < at.Revision && !mayBeDeleted {
 			return errDiscontinued(fmt.Sprintf("registry %s has lost revision %d", id, at.Revision))
 		}
@@ -167,7 +171,7 @@ func (f *Follower) copyAll(ctx context.Context, list *client.RegistriesResponse)
 		if err := f.copyHistory(ctx, r); err != nil {
 			return err
 		}
-		if r.LastHash == "" { // the registry is empty, or the node is of an older release
+		if r.LastHash == "" { // the registry is empty, or the node runs an older release
 			continue
 		}
 		if err := f.file.reach(r.RegistryID, head{r.Revision, r.LastHash}); err != nil {

@@ -32,6 +32,8 @@ import (
 
 // A line is one line of a journal. Each kind of line has its own group of fields.
 type line struct {
+	damaged bool // the line could not be read, and has no other field
+
 	// A header has After if the journal follows a backup. Otherwise it has Listed, the revisions that the cluster had at
 	// the time, and a registry begins with as much of the history up to there as the cluster has kept.
 	Journal uint              `json:"journal,omitzero"` // the version of the format
@@ -101,7 +103,7 @@ func (l *line) decodeReceipt() bool {
 	return p.Revision == r.Revision && p.Revision > 0 && p.RegistryID == r.RegistryID && fsm.CheckRegistryID(p.RegistryID) == nil
 }
 
-// scan calls visit for each whole line, with nil for a damaged one, and returns the size of those lines. It ignores an
+// scan calls visit for each whole line, even a damaged one, and returns the size of those lines. It ignores an
 // unfinished last line, which a crash can leave behind.
 func scan(r io.Reader, visit func(*line) error) (size int64, _ error) {
 	lines := bufio.NewReaderSize(r, 1<<16)
@@ -121,7 +123,7 @@ func scan(r io.Reader, visit func(*line) error) (size int64, _ error) {
 		}
 		l := new(line)
 		if json.Unmarshal(text, l) != nil || !l.decode() {
-			l = nil
+			l = &line{damaged: true}
 		} else if l.Journal > formatVersion {
 			return 0, errNotJournal()
 		}

@@ -205,7 +205,7 @@ func TestDamagedHeader(t *testing.T) {
 		wantError(t, s.once(nil), client.ErrVerification, "its beginning is damaged")
 		wantVersions(t, wantGaps(t, backup, s.lines(), gap), "shop", "app", "1.2.0 abandoned, 1.1.0 reverted, 1.0.0 released*")
 		_, _, err := restore(newSite(t, "c2", 0).backup(), s.lines())
-		wantError(t, err, client.ErrVerification, "the backup is of cluster c2")
+		wantError(t, err, client.ErrVerification, "the backup belongs to cluster c2")
 	}
 }
 
@@ -239,7 +239,7 @@ func TestOtherHistories(t *testing.T) {
 		bumps              int
 		following, restore string
 	}{
-		{"c2", 3, "it is of cluster c1, not of c2", "the backup is of cluster c2"},
+		{"c2", 3, "it belongs to cluster c1, but the nodes belong to cluster c2", "the backup belongs to cluster c2"},
 		{"c1", 2, "registry shop has lost revision 4", "differ at revision 3"},
 		{"c1", 3, "differ at revision 4", "differ at revision 4"},
 		{"c1", 4, "differ at revision 4", ""},
@@ -348,7 +348,7 @@ func TestAfter(t *testing.T) {
 	s.run("shop", minor)
 	first, newer := s.catchUp(), s.node.View()
 	s.write(nil)
-	wantError(t, s.once(new(newSite(t, "c2", 0).node.View())), client.ErrGap, "the backup is of cluster c2")
+	wantError(t, s.once(new(newSite(t, "c2", 0).node.View())), client.ErrGap, "the backup belongs to cluster c2")
 	wantError(t, s.once(&newer), nil, "")
 	wantGaps(t, older, s.lines(), "registry shop lacks the revisions 2 to 2")
 
@@ -388,8 +388,8 @@ func TestOneWriter(t *testing.T) {
 
 func TestFileThatAnotherProgramChanges(t *testing.T) {
 	for name, change := range map[string]func([]byte) []byte{
-		"extended": func(lines []byte) []byte { return append(lines, "a note\n"...) },
-		"cut":      func(lines []byte) []byte { return lines[:len(lines)-1] },
+		"extended":  func(lines []byte) []byte { return append(lines, "a note\n"...) },
+		"truncated": func(lines []byte) []byte { return lines[:len(lines)-1] },
 	} {
 		s, _ := story(t)
 		f := must(journal.Open(s.path, s.routes.client(), nil))
@@ -580,8 +580,6 @@ func TestEntityThatCameAndWent(t *testing.T) {
 	wantVersions(t, view, "shop", "day", "2001-02-03 released")
 }
 
-// FuzzJournal checks that no file makes a restore panic or write a state that cannot be read. The hashes are repaired, so
-// that changes to a payload get past them.
 func TestRenamesLabelsAndContents(t *testing.T) {
 	rename := func(from, to string) fsm.Op {
 		e, docs := put(to, "", "1.0.0").(fsm.Put).Entity, put("docs", "", "1.0.0").(fsm.Put).Entity
@@ -610,6 +608,8 @@ func TestRenamesLabelsAndContents(t *testing.T) {
 	}
 }
 
+// FuzzJournal checks that no file makes a restore panic or write a state that cannot be read. The hashes are repaired, so
+// that changes to a payload get past them.
 func FuzzJournal(f *testing.F) {
 	s, backup := story(f)
 	s.run("shop", fsm.Commit{Reservation: 3}, put("build", "counter", "7"), fsm.Delete{EntityID: "app"})

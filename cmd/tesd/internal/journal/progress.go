@@ -52,17 +52,18 @@ func headsOf(backup fsm.View) map[string]head {
 	return heads
 }
 
-// add follows the next line, which is nil if it is damaged. The error says that the line contradicts an earlier one.
+// add follows the next line. The error says that the line contradicts an earlier one.
 func (p *progress) add(l *line) error {
 	p.lines++
-	if l != nil && p.lines == 1 && l.Journal == 0 {
+	if !l.damaged && p.lines == 1 && l.Journal == 0 {
 		p.gaps = append(p.gaps, gap{"", "the first line is missing"})
 	}
-	if l != nil && p.ClusterID == "" { // from the header, or else from the first checkpoint
+	if p.ClusterID == "" { // from the header, or else from the first checkpoint
 		p.ClusterID = l.ClusterID
 	}
+	isForeign := l.ClusterID != "" && l.ClusterID != p.ClusterID
 	switch {
-	case l == nil || l.ClusterID != "" && l.ClusterID != p.ClusterID:
+	case l.damaged || isForeign:
 		p.entries++
 		p.gaps = append(p.gaps, gap{"", fmt.Sprintf("line %d is damaged", p.lines)})
 	case l.Journal != 0: // also a later one, so that a restore can read several journals that cat has joined
@@ -135,7 +136,7 @@ func load(r io.Reader) (*progress, int64, error) {
 	p := newProgress()
 	size, err := scan(r, func(l *line) error {
 		if p.lines == 0 {
-			if l == nil || l.Journal == 0 {
+			if l.Journal == 0 {
 				return errNotJournal()
 			}
 			p.beginAt(l)

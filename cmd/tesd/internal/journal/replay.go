@@ -15,7 +15,7 @@ import (
 	"github.com/tesd/tesd/internal/auth/signing"
 )
 
-// Replayed is what a journal has added to a backup. If there are no gaps, the state has every version that was
+// Replayed is what a journal added to a backup. If there are no gaps, the state has every version that was
 // acknowledged before CompleteUntil.
 type Replayed struct {
 	CompleteUntil time.Time `json:"completeUntil,omitzero"` // zero only with a gap
@@ -58,7 +58,7 @@ func Replay(m *fsm.Machine, journal io.Reader, secrets ...[]byte) (*Replayed, er
 	for _, secret := range append(secrets, backup.Cluster().Key) {
 		r.keys[signing.ID(secret)] = signing.New(secret)
 	}
-	// The old cluster has signed other transactions with the revisions that follow.
+	// The old cluster signed other transactions with the revisions that follow.
 	var id [16]byte
 	rand.Read(id[:])
 	if err := m.Refound(hex.EncodeToString(id[:])); err != nil {
@@ -73,7 +73,7 @@ func Replay(m *fsm.Machine, journal io.Reader, secrets ...[]byte) (*Replayed, er
 	})
 	switch {
 	case r.ClusterID != "" && r.ClusterID != r.backupID && !r.related:
-		return nil, fail(client.ErrVerification, "it is of cluster %s, but the backup is of cluster %s", r.ClusterID, r.backupID)
+		return nil, fail(client.ErrVerification, "it belongs to cluster %s, but the backup belongs to cluster %s", r.ClusterID, r.backupID)
 	case err != nil:
 		return nil, err
 	case r.lines == 0:
@@ -108,7 +108,6 @@ func (r *replayer) compareOverlap() error {
 
 func (r *replayer) enter(l *line) error {
 	switch {
-	case l == nil:
 	case l.Receipt != nil:
 		return r.enterReceipt(l)
 	case l.Deleted:
@@ -127,8 +126,9 @@ func (r *replayer) enterReceipt(l *line) error {
 	t, key := &l.payload, r.keys[l.Receipt.KeyID]
 	kinds := fsm.Kinds()
 	kind := slices.IndexFunc(kinds, func(k fsm.Kind) bool { return k.String() == t.Kind })
-	if kind < 0 || key != nil && key.Sign([]byte(l.Receipt.Payload)) != l.Receipt.Signature {
-		return r.add(nil)
+	hasWrongSignature := key != nil && key.Sign([]byte(l.Receipt.Payload)) != l.Receipt.Signature
+	if kind < 0 || hasWrongSignature {
+		return r.add(&line{damaged: true})
 	}
 	r.related = r.related || t.ClusterID == r.backupID
 	if registry, ok := r.backup.Registry(t.RegistryID); ok && t.Revision <= registry.Revision() {
@@ -166,7 +166,7 @@ func (r *replayer) finish() *Replayed {
 			id, strings.Join(undefined[id], ", ")))
 	}
 	if r.ClusterID != "" && r.ClusterID != r.backupID {
-		gaps = append(gaps, "the journal began after an earlier restore, and lacks the unreleased versions that this restore had added")
+		gaps = append(gaps, "the journal began after an earlier restore, and lacks the unreleased versions which that restore added")
 	}
 	if r.CompleteUntil.IsZero() {
 		gaps = append(gaps, "the journal had not yet caught up with the cluster")

@@ -1,0 +1,141 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// Undone tells the operator what an [Undo] did, and what is left to do.
+type Undone struct {
+	Changes      []UndoneChange `json:"changes"`      // oldest first; only a gap in the log can hide some
+	Transactions int            `json:"transactions"` // how many transactions were undone
+	AuditEntries int            `json:"auditEntries"` // how many other changes were undone
+	Withheld     int            `json:"withheld"`     // how many versions stay taken although the kept state lacks them
+
+	// To get the later releases back, revert the first of these lists in its order, and then record the second.
+	Reverted []UndoneVersions `json:"reverted,omitzero"`
+	Released []UndoneVersions `json:"released,omitzero"`
+
+	Revoked     []string `json:"revoked,omitzero"`     // tokens and trusts that stay revoked, and Anonymous if it stays restricted
+	Placeholder string   `json:"placeholder,omitzero"` // an admin token whose secret nobody has, if no other administrator is left
+	Notes       []string `json:"notes,omitzero"`       // sentences about results that may be surprising
+	Doubts      []string `json:"-"`                    // why some later versions may not be taken
+}
+
+// An UndoneChange describes a later transaction or a later entry of the audit log.
+type UndoneChange struct {
+	Timestamp  int64    `json:"timestamp"`
+	Action     string   `json:"action"`
+	Subjects   []string `json:"subjects"`
+	RegistryID string   `json:"registryId,omitzero"` // empty for an entry of the audit log
+	Actor      string   `json:"actor"`
+}
+
+// UndoneVersions are versions of one entity whose release or revert was undone.
+type UndoneVersions struct {
+	RegistryID string   `json:"registryId"`
+	EntityID   string   `json:"entityId"`
+	Versions   []string `json:"versions"`
+	DeletedAt  string   `json:"deletedAt,omitzero"` // the version at which the entity must first be created again, if any
+}
+
+func (u *Undo) note(format string, args ...any) {
+	u.report.Notes = append(u.report.Notes, fmt.Sprintf(format, args...))
+}
+
+func (u *Undo) doubt(format string, args ...any) {
+	u.report.Doubts = append(u.report.Doubts, fmt.Sprintf(format, args...))
+}
+
+func (u *Undo) listTransaction(t *Transaction) {
+	r := u.later.registryOrEmpty(t.RegistryID).registry
+	var subjects []string
+	for _, c := range t.Versions() {
+		switch id := c.EntityID; {
+		case t.Kind == KindRevert:
+			subjects = append(subjects, fmt.Sprintf("%s@%s (back to %s)", id, c.OldVersion, c.NewVersion))
+		case c.NewVersion != "":
+			subjects = append(subjects, id+"@"+c.NewVersion)
+		case t.Kind == KindDelete:
+			subjects = append(subjects, id)
+		case r.latest(id) != id:
+			subjects = append(subjects, fmt.Sprintf("%s (renamed to %s)", id, r.latest(id)))
+		default:
+			subjects = append(subjects, id+" (deleted)")
+		}
+	}
+	u.report.Changes = append(u.report.Changes, UndoneChange{t.Timestamp, t.Kind.String(), subjects, t.RegistryID, t.Actor})
+}
+
+// listAudit merges the later entries of the audit log into the list of changes. It leaves out those whose effect stays or is not
+// part of a backup.
+func (u *Undo) listAudit() {
+	var last uint64
+	if log := u.kept.AuditLog(); len(log) > 0 {
+		last = log[len(log)-1].Number
+	}
+	notUndone := []string{"token.revoke", "trust.remove", "key.rotate", "node.add", "node.remove", "node.remove.request"}
+	for _, entry := range u.later.auditLog {
+		_, existed := u.kept.Registry(entry.Subject)
+		switch {
+		case entry.Number <= last || slices.Contains(notUndone, entry.Action):
+		case entry.Action == "registry.delete" && !existed:
+			u.note("Registry %s was created and deleted later, and stays deleted.", entry.Subject)
+		case entry.Action == "registry.create" && !u.later.registryOrEmpty(entry.Subject).registry.deleted:
+			u.note("Registry %s was created later. It still exists, but has no entities.", entry.Subject)
+		default:
+			u.report.Changes = append(u.report.Changes, UndoneChange{entry.Timestamp, entry.Action, []string{entry.Subject}, "", entry.Actor})
+			u.report.AuditEntries++
+		}
+	}
+	slices.SortStableFunc(u.report.Changes, func(a, b UndoneChange) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
+}
+
+// compareReleases reports the versions that are released in only one of two states of a registry. The kept state r must already
+// have the later versions as abandoned ones.
+func (u *Undo) compareReleases(r, last *registry) {
+	if last.ledger == nil {
+		return
+	}
+	released := make(map[string][]string)       // by entity
+	reverted := make(map[uint64]UndoneVersions) // by revision, because one revert takes back a whole cascade
+	for e := range r.ledger.entries("", "") {
+		id := r.latest(e.id)
+		lastSlot := last.slot(last.latest(id))
+		if lastSlot == nil || !r.standsForFamily(id, last) {
+			continue
+		}
+		switch later := last.find(lastSlot, e.text); {
+		case e.pending() && later.state == VersionReleased:
+			released[id] = append(released[id], e.text)
+		case e.state != VersionReleased || e.initial || e.revision == 0: // it cannot have been reverted
+		case later.state == VersionReverted || later.state == 0:
+			reverted[e.revision] = UndoneVersions{RegistryID: r.id, EntityID: id, Versions: []string{e.text}}
+		case later.revision != e.revision:
+			u.note("%s@%s in registry %s was freed later and went to another job. It now belongs to its first job again.", id, e.text, r.id)
+		}
+	}
+	for _, revision := range slices.Backward(slices.Sorted(maps.Keys(reverted))) {
+		u.report.Reverted = append(u.report.Reverted, reverted[revision])
+	}
+	for _, id := range slices.Sorted(maps.Keys(released)) {
+		v := UndoneVersions{RegistryID: r.id, EntityID: id, Versions: released[id]}
+		slices.Reverse(v.Versions) // the ledger has the highest first
+		if s := r.slot(id); s.gone {
+			v.DeletedAt = s.version
+		}
+		u.report.Released = append(u.report.Released, v)
+	}
+}
+
+// standsForFamily reports whether the operator should use this id of the kept state r for an entity that may have been renamed
+// later. That is the id that exists in the kept state, or else the one that exists in the last state.
+func (r *registry) standsForFamily(id string, last *registry) bool {
+	exists := func(id string) bool { return r.live(id) != nil }
+	if slices.ContainsFunc(last.ledger.family(id), exists) {
+		return exists(id)
+	}
+	return last.live(id) != nil
+}
