@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -132,8 +131,8 @@ func (d disaster) restore(heading, part, replacement string) {
 	if _, code := c.Run("bump", "patch", d.teams[1].requests[0].EntityID, "--registry", d.teams[1].registry); code != 4 {
 		d.t.Errorf("a bump of a frozen registry exited with %d, want 4", code)
 	}
-	if out, _ := c.Run("status"); !strings.Contains(out, "registries are frozen") {
-		d.t.Errorf("the status does not say that the registries are frozen:\n%s", out)
+	if out, _ := c.Run("status"); !strings.Contains(out, "registries are frozen") || !strings.Contains(out, "first record") {
+		d.t.Errorf("the status does not say that the registries are frozen, and what to do first:\n%s", out)
 	}
 }
 
@@ -178,14 +177,9 @@ const continuous = "tesd-backup-follow"
 
 // follow runs the continuous backup until it has caught up.
 func (d disaster) follow() {
-	cmd := exec.Command(binary, "backup", "--follow", filepath.Join(d.dir, continuous), "--endpoints", d.c.Nodes[0].URL)
-	if err := cmd.Start(); err != nil {
-		d.t.Fatal(err)
-	}
-	defer cmd.Wait()
-	defer cmd.Process.Kill()
-	began := time.Now().UnixMilli()
-	d.c.Wait("the backup has not caught up", time.Minute, func() bool { return d.c.Status().BackupCompleteUntil > began })
+	stop := d.c.Follow(binary, filepath.Join(d.dir, continuous))
+	d.c.AwaitBackup()
+	stop()
 }
 
 // TestRunbookDisaster follows each path of the manual. packaging/test runs the steps that need ssh and systemd.
@@ -213,10 +207,17 @@ func TestRunbookDisaster(t *testing.T) {
 		d.follow()
 		before := time.Now().Format(time.RFC3339Nano)
 		d.teams[1].release(nextBuild())
+		rename := "tesd rename app:build build --registry " + d.teams[2].registry
+		d.shell(rename + "; tesd bump next build --registry " + d.teams[2].registry)
 		d.shell("tesd registry delete --yes " + d.teams[1].registry + "\n" + d.block("Undo a mistake", 0))
 		d.follow()
-		d.restore("Go back to that time", "2026-12-29T02:06:19Z", before)
+		const example = "2026-12-29T02:06:19Z"
+		d.shell(strings.NewReplacer("/var/lib/", "", example, before).Replace(d.block("2. Preview the undo", 0)))
+		d.shell("mv " + continuous + " tesd-backup.before-undo")
+		d.restore("4. Restore to that time", example, before)
+		d.shell("grep '^  tesd record' undo.txt > redo; sh -e redo")
 		d.resume()
+		d.shell(rename)
 	})
 	t.Run("with a journal", func(t *testing.T) {
 		testenv.SkipUnlessFull(t)

@@ -1,9 +1,11 @@
 package e2e_test
 
 import (
+	"encoding/base64"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -72,6 +74,60 @@ func TestSwitchToTLS(t *testing.T) {
 	}
 	checkMonitoring(t, c)
 	renew(t, c, dir)
+	followWithToken(t, c, filepath.Join(dir, "ca.crt"))
+}
+
+// followWithToken runs a continuous backup that needs TLS and a token. Its directory must not contain the secret of any token, whether
+// that was created before the base or after it.
+func followWithToken(t *testing.T, c *e2e.Cluster, caFile string) {
+	t.Helper()
+	dir, tokens := t.TempDir(), t.TempDir()
+	var secrets []string
+	create := func(name, permission string, flags ...string) (file string) {
+		secret := run(t, c, append([]string{"token", "create", name, "--allow", permission, "--ca-file", caFile}, flags...)...)
+		secrets = append(secrets, strings.TrimSpace(secret))
+		file = filepath.Join(tokens, name)
+		if err := os.WriteFile(file, []byte(secret), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return file
+	}
+	admin, follower := create("root", "admin"), create("follower", "backup")
+	run(t, c, "token", "create", "anonymous", "--allow", "read", "--ca-file", caFile)
+	stop := c.Follow(binary, dir, "--ca-file", caFile, "--token-file", follower)
+	c.AwaitBackup()
+	create("after-the-base", "bump", "--token-file", admin)
+	c.AwaitBackup()
+	stop()
+	run(t, c, "backup", "--check", dir)
+
+	content := readGenerations(t, dir)
+	if !strings.Contains(content, "follower") || !strings.Contains(content, "after-the-base") {
+		t.Error("the search does not even find the names of the tokens")
+	}
+	for _, secret := range secrets {
+		if strings.Contains(content, secret) {
+			t.Errorf("the backup contains the secret %s", secret)
+		}
+	}
+}
+
+// readGenerations returns all files of a continuous backup, each followed by the decoded entries that it has.
+func readGenerations(t *testing.T, dir string) string {
+	t.Helper()
+	var content []byte
+	paths, _ := filepath.Glob(filepath.Join(dir, "*", "*"))
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		content = append(content, text...)
+		for _, entry := range regexp.MustCompile(`"data":"(.*?)"`).FindAllSubmatch(text, -1) {
+			content, _ = base64.StdEncoding.AppendDecode(content, entry[1])
+		}
+	}
+	return string(content)
 }
 
 // renew replaces the certificate of a running node: first with a broken file, which the node refuses, and then with a

@@ -41,6 +41,7 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 		load.goesOn(c)
 	}
 	restart(c.Nodes[0], b.current)
+	checkBackup := followDuringUpgrade(t, c, b)
 	useCommands(t, c)
 	sharesTags(t, c)
 	checkProducts := storeContentsDuringUpgrade(t, c, b)
@@ -73,7 +74,30 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 	checkData()
 	checkOldClientReadsLevel6(t, c, b)
 	checkProducts()
+	checkBackup()
 	c.Status()
+}
+
+// followDuringUpgrade starts a continuous backup while only the first node is upgraded. The returned function checks that the backup
+// restores the cluster's state, and that it can go back to before the rest of the upgrade.
+func followDuringUpgrade(t *testing.T, c *e2e.Cluster, b *builds) (check func()) {
+	t.Helper()
+	dir := t.TempDir()
+	stop := c.Follow(b.current, dir)
+	c.AwaitBackup()
+	mixed := time.Now().Format(time.RFC3339Nano)
+	c.AwaitBackup()
+	return func() {
+		t.Helper()
+		c.AwaitBackup()
+		stop()
+		for _, flag := range []string{"--frozen=false", "--until=" + mixed} {
+			out, err := output(".", b.current, "restore", dir, flag, "--data-dir", t.TempDir())
+			if err != nil || !strings.Contains(out, "The replay matches the hash") {
+				t.Errorf("the restore with %s gives %v, want a proven state; it printed:\n%.2000s", flag, err, out)
+			}
+		}
+	}
 }
 
 // upgradeNode restarts a node with another binary.
