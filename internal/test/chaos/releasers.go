@@ -120,15 +120,35 @@ func (u *releaser) build() {
 	}
 }
 
-// maintain deletes an entity, or changes its scheme or group.
+// maintain renames or deletes an entity, or changes its scheme or group.
 func (u *releaser) maintain() {
 	e := u.entity()
+	if e.ID == "installer" && oneOf(u.rng, u.Nodes...).View().Level() >= fsm.ProductLevel {
+		u.releaseUnderOtherID(e)
+	}
 	if u.rng.IntN(4) == 0 {
 		u.send("", fsm.Delete{EntityID: e.ID}, fsm.CodeRegistryNotFound, fsm.CodeEntityNotFound, fsm.CodeHasChildren)
 		return
 	}
 	e.CurrentVersion = ""
 	u.send("", fsm.Put{Entity: e}, fsm.CodeInvalidRequest, fsm.CodeRegistryInvalid)
+}
+
+// releaseUnderOtherID renames an entity that has no links, bumps it and renames it back, while other jobs use its usual id.
+func (u *releaser) releaseUnderOtherID(e fsm.Entity) {
+	rename := func(from, to string) bool {
+		e.ID = to
+		e.Formerly = &from
+		op := fsm.Apply{Entities: []fsm.Entity{e}, Delete: []string{from}}
+		_, ok := u.send("", op, fsm.CodeRegistryNotFound, fsm.CodeEntityNotFound, fsm.CodeRegistryInvalid)
+		return ok
+	}
+	usual, other := e.ID, e.ID+"-renamed"
+	if rename(usual, other) {
+		u.count("release: rename", 1)
+		u.allocate(u.name, "", fsm.Bump{EntityID: other, Scope: fsm.Patch})
+	}
+	rename(other, usual) // even after a refusal, which may be that of a retry
 }
 
 // maybeRevert sometimes reverts a transaction, and then perhaps the revert. origin allocated its versions.
