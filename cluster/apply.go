@@ -18,7 +18,7 @@ import (
 type stateMachine struct {
 	mu          sync.Mutex // guards machine and broken, because the proposer calls grows
 	machine     *fsm.Machine
-	blocks      fsm.BlockStore            // of every machine that it has; may be nil
+	blocks      fsm.BlockStore            // stores the sealed history, also for restored machines; may be nil
 	published   atomic.Pointer[published] // never nil; its index never decreases
 	feed        *feed.Feed
 	checkpoints checkpoints // recent state hashes, for divergence checks
@@ -28,7 +28,7 @@ type stateMachine struct {
 	configured atomic.Uint64            // index of the last configuration in the log; 0 if only a snapshot has it
 	start      atomic.Pointer[logStart] // never nil; changes before the view that it describes is published
 
-	life   context.Context                               // of the node
+	life   context.Context                               // ends when the node stops
 	fail   func(error)                                   // tells the node to stop
 	broken error                                         // why an entry could not be applied; permanent
 	alter  func(index uint64, entry fsm.Entry) fsm.Entry // see Config.altered
@@ -120,7 +120,7 @@ func (s *stateMachine) apply(l *raft.Log) any {
 	if err != nil {
 		return s.breakAt(l, err)
 	}
-	if start := s.start.Load(); start.first == 0 && l.Index > start.snapshot {
+	if start := s.start.Load(); start.first == 0 && l.Index > start.snapshot { // ReadLog needs the first command after a snapshot
 		s.start.Store(&logStart{start.snapshot, l.Index})
 	}
 	s.checkpoints.add(checkpoint{l.Index, s.machine.StateHash()})

@@ -151,7 +151,8 @@ func (b *bootstrapper) join(ctx context.Context) ([]instance, error) {
 	return nil, ctx.Err()
 }
 
-// round probes every peer once. It returns this node's identity as a member, or why it has to wait.
+// round probes every peer once. It returns this node's identity as a member, or why it has to wait. Joining an existing
+// cluster takes precedence. Only the coordinator creates a new one, and only if every peer has replied that it is empty.
 func (b *bootstrapper) round(ctx context.Context) (id identity, waiting string) {
 	id = b.currentIdentity()
 	if id.initialised() {
@@ -219,7 +220,7 @@ func (b *bootstrapper) probePeers(ctx context.Context, self instance) (replies [
 	for i, p := range others {
 		if all[i].Self.ID == p.ID || all[i].Joining == p.ID {
 			replies = append(replies, all[i])
-		} else { // or another node has the address
+		} else { // the peer is down, or another node now has its address
 			silent = append(silent, p.ID)
 		}
 	}
@@ -325,7 +326,7 @@ func (id *identity) initialised() bool { return id.Joined || len(id.Founders) > 
 // wasMember reports whether the node has been in a configuration that it has read.
 func (id *identity) wasMember() bool { return id.Member || len(id.Founders) > 0 }
 
-// checkSnapshot returns an error if a node with this identity cannot start from the snapshot that it has found.
+// checkSnapshot returns an error if a node with this identity cannot start from the snapshot that it found on disk.
 func (id *identity) checkSnapshot(s *disk.State) error {
 	if id.Restored && s.Snapshot == 0 { // the node would start an empty cluster
 		return errors.New("the data directory was restored from a backup, but the snapshot with the restored state is missing")

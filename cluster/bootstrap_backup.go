@@ -70,7 +70,7 @@ func Restore(storage *Storage, nodeID string, peers []Peer, backup io.Reader) (f
 	if err := d.BeginWith(view, initialConfiguration(id.Founders)); err != nil {
 		return fsm.View{}, err
 	}
-	return view, id.save(d) // last: a directory without it is refused
+	return view, id.save(d) // the identity is saved last, so that no node starts from a partial restore
 }
 
 func newClusterID() string { return fmt.Sprintf("%x", randomBytes(16)) }
@@ -91,7 +91,8 @@ func (b *bootstrapper) awaited() string {
 	return reason
 }
 
-// invite adds the peers of a restored cluster until all of them are voters.
+// invite adds the missing peers of a restored cluster. Housekeeping calls it repeatedly. Once all peers are voters, it
+// clears the list of invited peers, which lets the node serve.
 func (n *Node) invite(ctx context.Context, c *consensus) error {
 	id := n.bootstrap.currentIdentity()
 	if len(id.Invited) == 0 {

@@ -102,8 +102,8 @@ type Config struct {
 
 	// Test hooks.
 	altered       func(index uint64, entry fsm.Entry) fsm.Entry // changes entries before this node applies them
-	rpcsInFlight  int                                           // messages of raft in flight to one follower, instead of 1
-	followerRetry time.Duration                                 // instead of the constant
+	rpcsInFlight  int                                           // raft messages in flight to one follower, instead of 1
+	followerRetry time.Duration                                 // overrides the constant of the same name
 	aboveDisk     func(raft.LogStore) raft.LogStore             // a log between raft and the disk, whose errors do not stop the node
 }
 
@@ -198,7 +198,8 @@ func CheckNodeID(id string) error {
 // CheckAddress validates a raft address of the form host:port.
 func CheckAddress(address string) error {
 	host, port, err := net.SplitHostPort(address)
-	if n, bad := strconv.ParseUint(port, 10, 16); err != nil || host == "" || bad != nil || n == 0 {
+	number, portErr := strconv.ParseUint(port, 10, 16)
+	if err != nil || host == "" || portErr != nil || number == 0 {
 		return fmt.Errorf("address %q is not host:port, with a port from 1 to 65535", address)
 	}
 	return nil

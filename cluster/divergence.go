@@ -57,7 +57,7 @@ func (d *divergence) summary() Comparison {
 	return d.compared
 }
 
-// hasDiffered reports whether a peer had another state than this node when it last asked.
+// hasDiffered reports whether a peer had a different state from this node's when it last asked.
 func (d *divergence) hasDiffered(id raft.ServerID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -66,7 +66,7 @@ func (d *divergence) hasDiffered(id raft.ServerID) bool {
 
 // run checks the state until ctx is done, and stops this node if it has diverged.
 func (d *divergence) run(ctx context.Context, c *consensus) {
-	ties := 0
+	ties := 0 // consecutive checks in which rule 3 applied
 	for pause(ctx, compareEvery); ctx.Err() == nil; pause(ctx, compareEvery) {
 		poll, ok := d.poll(ctx, c)
 		if !ok {
@@ -119,7 +119,8 @@ func (d *divergence) ask(ctx context.Context, s raft.Server, own checkpoint) *st
 	return &r
 }
 
-// isComparable reports whether a reply is about the same thing as this node's hash. Any other reply would differ without a fault.
+// isComparable reports whether a reply comes from the expected voter, and has a hash of the same index, cluster and
+// format. Any other hash could differ even though both nodes are healthy.
 func isComparable(r stateReply, voter raft.ServerID, index uint64, clusterID string) bool {
 	return r.Known && r.ID == voter && r.Index == index && r.ClusterID == clusterID && r.Format == fsm.StateHashFormat
 }
@@ -219,8 +220,8 @@ func (d *divergence) stop(p statePoll) {
 	d.health.noteDiverged()
 	reason := p.reason(d.summary().Index)
 	err := fmt.Errorf("%w: %s", ErrDiverged, reason)
-	if noted := d.store.Set([]byte(disk.DivergedKey), []byte(reason)); noted != nil {
-		err = errors.Join(fmt.Errorf("marking the data directory as diverged: %w", noted), err)
+	if markErr := d.store.Set([]byte(disk.DivergedKey), []byte(reason)); markErr != nil {
+		err = errors.Join(fmt.Errorf("marking the data directory as diverged: %w", markErr), err)
 	}
 	d.fail(err)
 }

@@ -1,6 +1,6 @@
 // Package cluster replicates the registry with Raft. It hides hashicorp/raft from the rest of tesd.
 //
-// The first three files explain a write, a read and a snapshot. Files whose names start alike belong together.
+// The first three files explain a write, a read and a snapshot. Files with a common prefix belong together.
 //
 //	propose.go                   writes: queuing, forwarding and batching
 //	read.go                      linearizable and stale reads
@@ -13,13 +13,21 @@
 //	bootstrap.go                 creating a cluster from empty nodes or a backup
 //	leader.go                    tracking, assuming and transferring leadership
 //	membership.go                adding, promoting and removing nodes
-//	survey.go                    polling the voters, for the guard of the clock (clock.go) and the bound on the state (bound.go)
+//	survey.go                    polling the voters, for the clock guard (clock.go) and the bound on the state (bound.go)
 //	bound_room.go                whether the state is full, what takes the room, and what would help
 //	level.go                     raising the feature level
 //	divergence.go                comparing state hashes
 //	storage.go                   the data directory and its free space, on top of internal/disk
 //	status.go, metrics.go        what a node reports about itself and its peers
 //	rpc.go, errors.go            messages between nodes, which internal/peer carries, and their errors
+//
+// # Terms
+//
+//   - A view is an immutable state. A node publishes a new one for its readers after each batch of log entries.
+//   - A cluster is founded once it has applied [fsm.Genesis]. Its initial voters are called founders.
+//   - An incarnation is the random id of a data directory. A raft server id has the form node@incarnation.
+//   - The reach of a command is the number of entities that it may change.
+//   - The weight of a log entry estimates the cost of replaying it, and determines when a snapshot is due.
 //
 // # Guarantees
 //

@@ -51,7 +51,8 @@ var errNotLeader = errors.New("not the leader")
 // errBacklog means that raft did not accept a request in time, as happens while a leader replays a long log.
 var errBacklog = fmt.Errorf("%w: the leader is still busy with earlier work", ErrNotReady)
 
-// isTurnedAway reports whether raft has refused a request for a reason that has nothing to do with the request.
+// isTurnedAway reports whether raft rejected a request because this node is not the leader or is busy. The request
+// itself is not at fault.
 func isTurnedAway(err error) bool {
 	return errors.Is(err, errNotLeader) || errors.Is(err, errBacklog)
 }
@@ -97,7 +98,7 @@ var errorCodes = []struct {
 	{ErrUnknownOutcome, codeUnknown},
 	{ErrBusy, codeBusy},
 	{ErrStorageFull, codeFull},
-	{ErrStateFull, codeFull}, // older releases would take a new code for an unknown outcome
+	{ErrStateFull, codeFull}, // older releases would treat a new code as an unknown outcome
 	{errNotLeader, codeNotLeader},
 	{ErrShuttingDown, codeNotLeader},
 	{ErrMembership, codeConflict},
@@ -118,7 +119,7 @@ func codeOf(err error) errorCode {
 	return codeUnknown // the request may have been carried out
 }
 
-// err rebuilds the error that another node has sent, so that errors.Is works on it. Two errors share codeFull, and only the text
+// err rebuilds the error that another node sent, so that errors.Is works on it. Two errors share codeFull, and only the text
 // tells them apart.
 func (c errorCode) err(text string) error {
 	if c == codeNone {

@@ -15,7 +15,7 @@ type health struct {
 
 	// These flags are never cleared.
 	draining atomic.Bool // the node is stopping; set by Node.Run
-	caughtUp atomic.Bool // it has had all committed entries once since its start; set by Node.watchLag
+	caughtUp atomic.Bool // it has caught up with the leader at least once; set by Node.watchLag
 	diverged atomic.Bool // its state differs from its peers'; set by divergence.stop
 	lastCopy atomic.Bool // it is the only member, and has lost its data directory; set by Node.watchDataDir
 

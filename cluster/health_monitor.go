@@ -13,7 +13,8 @@ import (
 func (n *Node) logReadiness(ctx context.Context) {
 	logged, wasReady := "", false
 	for pause(ctx, time.Second); ctx.Err() == nil && !n.health.condition().draining; pause(ctx, time.Second) {
-		switch status := n.Status(); {
+		status := n.Status()
+		switch {
 		case status.Ready() && !wasReady:
 			n.log.Info("ready", "url", n.url())
 			logged, wasReady = "", true
@@ -42,8 +43,8 @@ const (
 // watchLag monitors replication lag until ctx is done. The local commit index cannot show lag, because it
 // arrives with the missing entries.
 //
-// The node changes between behind and up to date only after the checks have contradicted it for lagSteady. Time without
-// a leader does not count, because another readiness check covers that.
+// The reported state switches between "behind" and "up to date" only after the checks have disagreed with it for
+// lagSteady. Time without a leader does not count, because another readiness check covers that.
 func (n *Node) watchLag(ctx context.Context, c *consensus) {
 	settled := time.Now() // when a check last confirmed what the node reports
 	current := settled    // when the node last had everything

@@ -34,7 +34,7 @@ type condition struct {
 	removed     bool
 	diskFull    bool
 	lag         string
-	seedFailure string // cleared once the default registry has a transaction, whoever has written it
+	seedFailure string // cleared once the default registry has a transaction, no matter who wrote it
 
 	standing // from the bootstrapper
 
@@ -71,7 +71,8 @@ func (n *Node) condition() condition {
 	return c
 }
 
-// fullCondition adds what only the readiness checks need, and what would be too costly for every request.
+// fullCondition is like condition, but also sets inConfiguration. Only the readiness checks need that field, and it is
+// too costly to compute for every request.
 func (n *Node) fullCondition() condition {
 	c := n.condition()
 	if consensus := n.started(); consensus != nil {
@@ -155,7 +156,7 @@ func (c condition) servingProblem() string {
 	return cmp.Or(c.incomplete, c.splitBrain, c.wrongSetting)
 }
 
-// leadingProblem returns why the node should leave the leadership to another one, or "".
+// leadingProblem returns why the node should hand leadership over to another node, or "".
 func (c condition) leadingProblem() string {
 	return cmp.Or(c.spaceProblem(), c.servingProblem(), c.seedFailure)
 }

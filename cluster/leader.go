@@ -77,8 +77,8 @@ func (c *consensus) watchLeader(ctx context.Context, log hclog.Logger) {
 	}
 }
 
-// lead prepares this node whenever raft reports on leads that it has become the leader. It retries for as long as the node leads,
-// and logs a reason only when that changes.
+// lead calls becomeReady whenever raft signals on the channel leads that this node was elected. It retries for as long
+// as the node is the leader, and logs an error only if it differs from the previous one.
 func (n *Node) lead(ctx context.Context, c *consensus, leads <-chan bool) {
 	for {
 		logged := ""
@@ -129,7 +129,8 @@ func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 	}
 	if n.condition().servingProblem() == "" { // a node that must not serve must not import its registry file either
 		if err := n.seed(ctx, c); err != nil {
-			if !isTurnedAway(err) && !errors.Is(err, ErrUnknownOutcome) {
+			isTransient := isTurnedAway(err) || errors.Is(err, ErrUnknownOutcome)
+			if !isTransient {
 				n.health.noteSeedError(err)
 			}
 			return err
@@ -149,7 +150,7 @@ func (n *Node) applyOwn(ctx context.Context, c *consensus, op fsm.Op) (fsm.Resul
 	command := fsm.Command{Actor: "system", Op: op}
 	if _, ok := op.(fsm.Migrate); ok {
 		command.Registry, command.Actor = n.cfg.RegistryID, fsm.Anonymous
-		if n.state.view().AccessChanges() > 0 { // callers without a token may have lost their rights
+		if n.state.view().AccessChanges() > 0 { // callers without a token may have lost their permissions
 			command.Actor, command.Grant = fsm.System.Actor, fsm.System.Grant
 		}
 	}

@@ -52,7 +52,7 @@ func (m *membership) transferBeforeStop(c *consensus) {
 }
 
 // promptSuccessor returns the best successor among the voters that promptly report that they are ready, or nil. Raft's own
-// choice depends only on the lengths of the logs, so in an idle cluster it can fall on a dead node.
+// choice depends only on the lengths of the logs, so in an idle cluster it may pick a dead node.
 func (m *membership) promptSuccessor(c *consensus) *raft.Server {
 	ctx, cancel := context.WithTimeout(context.Background(), m.cfg.Timing.Heartbeat/5)
 	defer cancel()
@@ -92,7 +92,7 @@ func (c *consensus) isFarAheadOf(member Member) bool {
 	return member.Status.AppliedIndex+maxLag < c.raft.CommitIndex()
 }
 
-// couldTakeOver reports whether a member is another voter that responds, and that would stay the leader.
+// couldTakeOver reports whether a member is another voter that responds and has no fault that would make it hand over again.
 func (m *membership) couldTakeOver(member Member) bool {
 	return member.Voter && member.ID != m.cfg.NodeID && member.Status != nil && member.Status.Fault == ""
 }
@@ -100,7 +100,7 @@ func (m *membership) couldTakeOver(member Member) bool {
 // transfer transfers leadership to id, or to the best successor, and waits for the new leader.
 func (ch *change) transfer(ctx context.Context, id string) error {
 	if id == ch.cfg.NodeID {
-		return nil // it leads
+		return nil // this node is the leader already
 	}
 	if !slices.ContainsFunc(ch.servers, func(s raft.Server) bool { return s.Suffrage == raft.Voter && s.ID != ch.c.self }) {
 		return membershipError("there is no other voter that could lead")
@@ -167,13 +167,14 @@ func (ch *change) checkCanLead(ctx context.Context, s *raft.Server) error {
 	return nil
 }
 
-// awaitLeader waits until an acceptable server is the leader. Raft also reports success if this node was
-// merely deposed, so it is an error if a different server wins or none does in time.
+// awaitLeader waits until chosen is the leader or, if anyone is set, until any other server is. Raft also reports a successful
+// transfer if this node was merely deposed, so it is an error if a different server wins or none does in time.
 func (ch *change) awaitLeader(ctx context.Context, chosen raft.ServerID, anyone bool) error {
 	limit := time.After(ch.cfg.Timing.LeaderWait)
 	for {
 		l := ch.c.leader.Load()
-		switch self := l.id == ch.c.self; {
+		self := l.id == ch.c.self
+		switch {
 		case l.id == "", self && ch.c.raft.State() != raft.Leader: // not known yet
 		case self:
 			return notReady("leadership transfer failed: this node was elected again")

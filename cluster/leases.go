@@ -17,7 +17,7 @@ const (
 	// maxLeaseTick is the longest time between two ticks that does not count as an outage.
 	maxLeaseTick = time.Second
 
-	// leaseGrace is how long runs have to find the leader after an outage, before their leases start anew.
+	// leaseGrace is how long runs have to find the leader after an outage, before their leases restart.
 	leaseGrace = 3 * time.Second
 
 	expiriesPerEntry = 64
@@ -49,8 +49,8 @@ func (n *Node) expireLeases(ctx context.Context, c *consensus) {
 	}
 }
 
-// leasesToTime returns the state, and whether this node leads a cluster that accepts renewals. If there are leases, a
-// majority must confirm that.
+// leasesToTime returns the state whose leases are to be timed, and whether this node leads a cluster that can accept
+// renewals. If there are leases, a linearizable read confirms that a majority is reachable.
 func (n *Node) leasesToTime(ctx context.Context, c *consensus) (_ fsm.View, available bool) {
 	view := n.state.view()
 	if _, err := c.reads.leading(); err != nil || n.health.isDiskFull() {
@@ -65,7 +65,8 @@ func (n *Node) leasesToTime(ctx context.Context, c *consensus) (_ fsm.View, avai
 	return view, err == nil
 }
 
-// proposeExpiries commits the commands itself. Forwarding them could expire a lease that a new leader has started anew.
+// proposeExpiries commits the commands directly instead of calling Propose. Propose could forward them to a new leader,
+// and thereby expire a lease whose timer that leader has restarted.
 func (n *Node) proposeExpiries(ctx context.Context, c *consensus, due []fsm.Command) {
 	results, err := c.commitOwn(ctx, due...)
 	if err != nil {

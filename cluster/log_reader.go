@@ -55,13 +55,13 @@ type LogPage struct {
 	Entries []LogEntry
 	End     LogPosition
 
-	// A full page has neither of these fields, and a node without a quorum cannot set the second.
+	// These fields are empty if the page was cut off at logPageBytes. CompleteUntil also requires a quorum.
 	StateHash     string    // at End
 	CompleteUntil time.Time // every write that was acknowledged before this time is at or below End
 }
 
-// A logStart says where the entries begin that this process has applied without a gap. The committed log has no command
-// between its two indexes, whatever this node's log has there.
+// A logStart marks the beginning of the entries that this process has applied without a gap. No command was committed
+// between its two indexes, although this node's log may contain uncommitted ones there.
 type logStart struct {
 	snapshot uint64 // the last command in the last snapshot that advanced the state; 0 if there was none
 	first    uint64 // the first command after it; 0 until that is applied
@@ -139,7 +139,8 @@ func (n *Node) logPage(from LogPosition) (LogPage, error) {
 
 // checkPosition returns an error unless this node can vouch for the entries from a position to a view.
 func (n *Node) checkPosition(from LogPosition, view fsm.View, start *logStart) error {
-	switch id := view.Cluster().ClusterID; {
+	id := view.Cluster().ClusterID
+	switch {
 	case id != from.ClusterID:
 		return fmt.Errorf("%w: its id is now %s", ErrOtherHistory, id)
 	case view.Index() < from.Index:
@@ -157,7 +158,7 @@ func (n *Node) checkPosition(from LogPosition, view fsm.View, start *logStart) e
 	return fmt.Errorf("%w: it was rolled back, and has a different entry %d", ErrOtherHistory, from.Index)
 }
 
-// logEntry reads from the disk itself, because the store that raft uses ends the goroutine after a failure.
+// logEntry reads an entry directly from the disk. It bypasses raft's store, which exits the calling goroutine after a disk failure.
 func (n *Node) logEntry(index uint64) (*raft.Log, error) {
 	l := new(raft.Log)
 	err := n.disk.GetLog(index, l)
@@ -167,8 +168,8 @@ func (n *Node) logEntry(index uint64) (*raft.Log, error) {
 	return l, err
 }
 
-// medianTime returns the time of day of a recent moment by the lower median of the voters' clocks, of which this node's
-// shows now. So one clock that is ahead cannot make a backup seem more complete than it is.
+// medianTime converts a recent moment to wall-clock time. It computes what each voter's clock showed at that moment and returns the
+// lower median, so that one fast clock cannot make a backup seem more complete than it is. now is this node's current time.
 func (s *survey) medianTime(now, moment time.Time) time.Time {
 	times := []time.Time{now.Round(0).Add(-time.Since(moment))}
 	s.mu.Lock()
@@ -182,5 +183,5 @@ func (s *survey) medianTime(now, moment time.Time) time.Time {
 	return times[(len(times)-1)/2]
 }
 
-// LogStored notes in the node's status that a continuous backup is complete until a time. A restart forgets that.
+// LogStored records, for the node's status, the time up to which a continuous backup is complete. The time is not persisted.
 func (n *Node) LogStored(until time.Time) { n.backupComplete.Store(until.UnixMilli()) }

@@ -90,7 +90,7 @@ type membership struct {
 	lastObstacle string                // the last reason that was logged for not promoting a node
 }
 
-// request asks the leader that this node knows of for a change, once.
+// request makes one attempt at a change. The leader carries it out itself, and a follower forwards it.
 func (m *membership) request(ctx context.Context, c *consensus, call changeCall) error {
 	leader := c.leader.Load()
 	if c.raft.State() == raft.Leader {

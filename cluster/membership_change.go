@@ -40,7 +40,7 @@ func (ch *change) checkTerm() error {
 	return nil
 }
 
-// commit changes the configuration, provided that it is still the one from which the change has started.
+// commit changes the configuration, provided that it is still the one that the change started from.
 func (ch *change) commit(ctx context.Context, request func(base uint64) raft.IndexFuture) error {
 	if err := ch.checkTerm(); err != nil {
 		return err
@@ -85,8 +85,9 @@ func (ch *change) add(ctx context.Context, call changeCall) error {
 			return membershipError("%s is the address of node %s", call.Address, nodeIDOf(s.ID))
 		}
 	}
-	switch old := ch.find(call.NodeID); {
-	case old == nil:
+	old := ch.find(call.NodeID)
+	switch {
+	case old == nil: // the node is new
 	case old.ID == server.ID && call.Replace:
 		return membershipError("node %s still answers with its original data directory; there is nothing to replace", call.NodeID)
 	case old.ID == server.ID && old.Address == server.Address:
@@ -123,7 +124,8 @@ func (ch *change) checkAddress(call changeCall) error {
 	}
 	if only := ch.servers[0]; len(ch.servers) == 1 && nodeIDOf(only.ID) != call.NodeID {
 		// A single node works with any address in the configuration, but a peer would have to dial it.
-		if self := ch.cfg; string(only.Address) != self.RaftAddress {
+		self := ch.cfg
+		if string(only.Address) != self.RaftAddress {
 			return membershipError("node %s has moved from %s; first run: tesd node add %s",
 				self.NodeID, only.Address, phrase.ShellQuote(self.NodeID+"="+self.RaftAddress))
 		}

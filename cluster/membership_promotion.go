@@ -13,7 +13,7 @@ import (
 // immediately falls behind would weaken the quorum.
 const promotionTicks = 3
 
-// promoteCaughtUp, on the leader, promotes a non-voter that it has found caught up in promotionTicks calls in a row.
+// promoteCaughtUp promotes a non-voter once it has been caught up for promotionTicks consecutive calls. Only the leader promotes.
 func (m *membership) promoteCaughtUp(ctx context.Context, c *consensus) {
 	before := m.caughtUpFor
 	m.caughtUpFor = nil
@@ -65,8 +65,9 @@ func (m *membership) notPromotable(members []Member, id string, commit uint64) s
 	return ""
 }
 
-// tooSmall returns why the limit of a non-voter rules out its promotion, or "". Its vote would make the cluster refuse new
-// versions. But a node that is no smaller than some voter makes nothing worse, so a full cluster can still replace a node.
+// tooSmall returns why a non-voter's state limit rules out its promotion, or "". The smallest limit among the voters
+// applies to the whole cluster, so a new voter that is already full would block new versions. A node whose limit is at
+// least that of some voter makes nothing worse and is accepted, so that a full cluster can still replace a node.
 func (m *membership) tooSmall(members []Member, id string) string {
 	i := slices.IndexFunc(members, func(member Member) bool { return member.ID == id })
 	if i < 0 || members[i].Status == nil {
@@ -84,7 +85,7 @@ func (m *membership) tooSmall(members []Member, id string) string {
 	return fmt.Sprintf("its state-limit is %s, but the state already uses %s", byteSize(room.Limit), byteSize(room.Size))
 }
 
-// explainMissingVotes adds a warning to the status of each member that waits for its vote.
+// explainMissingVotes adds a warning to the status of each non-voter that cannot be promoted yet.
 func (m *membership) explainMissingVotes(members []Member, commit uint64) {
 	for _, member := range members {
 		if member.Voter || member.Status == nil {
@@ -100,7 +101,7 @@ func (m *membership) explainMissingVotes(members []Member, commit uint64) {
 	}
 }
 
-// promote gives a server its vote. A failure is only logged, because the next call of promoteCaughtUp tries again.
+// promote makes a server a voter. A failure is only logged, because the next call of promoteCaughtUp tries again.
 func (ch *change) promote(ctx context.Context, s raft.Server) {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()

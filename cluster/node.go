@@ -135,12 +135,12 @@ func (n *Node) Run(ctx context.Context) error {
 	n.health.noteDraining()
 	n.end()
 	n.port.Close()
-	ended := n.waitForDisk(func() error {
+	waitErr := n.waitForDisk(func() error {
 		group.Wait()
 		return nil
 	})
-	if close := n.cfg.Storage.Close; close != nil && ended == nil && !n.disk.Busy() { // else Close could hang, too
-		err = errors.Join(err, n.waitForDisk(close))
+	if n.cfg.Storage.Close != nil && waitErr == nil && !n.disk.Busy() { // Close would block behind a hung disk operation
+		err = errors.Join(err, n.waitForDisk(n.cfg.Storage.Close))
 	}
 	if n.health.condition().lastCopy {
 		n.log.Error("data_lost", "reason", lastCopyProblem)
@@ -149,7 +149,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if failure := n.disk.Err(); failure != nil {
 		return failure // it caused the other errors
 	}
-	return errors.Join(err, ended)
+	return errors.Join(err, waitErr)
 }
 
 // waitForDisk runs f, which may hang on the disk. After a disk failure, it abandons f at a timeout.

@@ -43,7 +43,7 @@ const (
 // meanwhile is how many commands arrived while it was written.
 func (d *batchDelay) entryApplied(commands, meanwhile int, took time.Duration) {
 	if d.waited {
-		if 4*meanwhile > commands { // more than a quarter as many did not wait for a result
+		if 4*meanwhile > commands { // so many arrivals during the write suggest open-loop clients
 			d.fail()
 		} else {
 			d.succeed(commands)
@@ -60,13 +60,13 @@ func (d *batchDelay) entryApplied(commands, meanwhile int, took time.Duration) {
 	d.deadline = time.Now().Add(min(2*took, maxDelay)) // the slower an entry, the more it costs to miss one
 }
 
-// idleLimit returns how long a number of queued commands waits for another one to arrive. The wait
-// costs each of them time, and saves each missing command about half of an entry.
+// idleLimit returns how long it is worth waiting for the next command, given the number already queued. Waiting delays every queued
+// command, but saves each missing command about half the duration of an entry. The limit is where the two are equal.
 func (d *batchDelay) idleLimit(queued int) time.Duration {
 	return d.took * time.Duration(d.want-queued) / time.Duration(2*queued)
 }
 
-// end notes how many commands were queued when the wait ended. With fewer than three quarters of the wanted ones, it failed.
+// end records the outcome of a wait. The wait failed if fewer than three quarters of the wanted commands were queued.
 func (d *batchDelay) end(queued int) {
 	d.waited = true
 	if 4*queued < 3*d.want {

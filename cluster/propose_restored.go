@@ -8,7 +8,7 @@ import (
 )
 
 // RestoredReason is the reason with which a restore freezes the registries. Earlier releases wrote another text, so a
-// freeze that they have left behind does not affect new registries.
+// freeze that they left behind does not affect new registries.
 const RestoredReason = "restored from a backup; later versions must be recorded first, also in new registries"
 
 // commitRequests is like commitEntry, except that new registries start frozen while a restore has frozen the default

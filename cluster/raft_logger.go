@@ -46,6 +46,7 @@ func describeNodes(details []any) []any {
 	return described
 }
 
+// isNew reports whether a message has not been logged within repeatAfter. If so, it records the message and forgets expired ones.
 func (l *raftLog) isNew(message string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

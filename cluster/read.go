@@ -89,8 +89,8 @@ func (n *Node) Read(ctx context.Context, o ReadOptions) (fsm.View, error) {
 	}
 }
 
-// freshness returns the condition that a view must meet. With MaxStale it also returns a time: the
-// view has everything that was acknowledged before.
+// freshness returns a predicate that reports whether a view is fresh enough for o. For a stale read with MaxStale, such
+// a view contains every write that was acknowledged before asOf.
 func (n *Node) freshness(ctx context.Context, o ReadOptions) (enough func(fsm.View) bool, asOf time.Time, err error) {
 	var index uint64
 	switch {
@@ -234,7 +234,7 @@ func (x *indexFinder) findIndex(ctx context.Context) (uint64, error) {
 	return index, err
 }
 
-// ask asks the leader that this node knows of, which may be itself.
+// ask requests a read index from the presumed leader, which may be this node.
 func (x *indexFinder) ask(ctx context.Context) (uint64, error) {
 	request := readIndexCall{From: x.self, Term: x.raft.CurrentTerm()} // step 2
 	address, leader := x.raft.LeaderWithID()
@@ -326,7 +326,7 @@ func (x *indexFinder) askVoters(ctx context.Context, term uint64, servers []raft
 	return nil
 }
 
-// leading returns the term that this node leads and has applied a command in.
+// leading returns the current term if this node is its leader and is ready to serve; see [Node.becomeReady].
 func (x *indexFinder) leading() (uint64, error) {
 	state, term := x.raft.State(), x.raft.CurrentTerm()
 	switch {
@@ -351,7 +351,8 @@ func (x *indexFinder) lastCommand(commit uint64) (uint64, error) {
 			break
 		}
 		var l raft.Log
-		if err := x.logs.GetLog(i, &l); errors.Is(err, raft.ErrLogNotFound) {
+		err := x.logs.GetLog(i, &l)
+		if errors.Is(err, raft.ErrLogNotFound) {
 			// The entry was compacted into this node's own snapshot. So the node has applied every
 			// command up to i, and there is none after i.
 			return x.view().Index(), nil
@@ -426,7 +427,7 @@ func (s *sharedCalls) do(ctx context.Context) (uint64, error) {
 	}
 }
 
-// run makes one call at a time for those who wait, until ctx is done.
+// run makes one call at a time on behalf of the waiting callers, until ctx is done.
 func (s *sharedCalls) run(ctx context.Context) {
 	defer s.close()
 	for {

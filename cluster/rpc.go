@@ -109,7 +109,7 @@ type (
 	}
 )
 
-// open returns the result or the error that the leader had.
+// open decodes the result or the error that the leader sent.
 func (o *forwardedOutcome) open() (fsm.Result, error) {
 	if err := o.Code.err(o.Detail); err != nil {
 		return fsm.Result{}, err

@@ -37,7 +37,7 @@ func newKeys(cfg *Config) *keys {
 // keyring caches the keys available to a node for one current key.
 type keyring struct {
 	current string         // id of the key that the cluster signs with
-	used    []*signing.Key // by the cluster, the current one first; empty if this node does not have that
+	used    []*signing.Key // the keys that the cluster has used, newest first; empty if this node lacks the current one
 }
 
 // ring returns the keys that this node has for a state. Starting from the current key, each one decrypts its predecessor.

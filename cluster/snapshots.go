@@ -90,7 +90,7 @@ type snapshots struct {
 // unwritten is a snapshot that this node received from the leader and could not write.
 type unwritten struct {
 	err  error
-	last uint64 // index of the log then
+	last uint64 // the last index of the log at the time of the failure
 }
 
 func (s *snapshots) lastSize() int64      { return s.size.Load() }
@@ -167,7 +167,8 @@ func (s *snapshots) problem() string {
 	return ""
 }
 
-// claimFile reports whether a local snapshot waits for the file that raft creates. It returns true once for each snapshot.
+// claimFile reports whether the file that raft is creating is for a local snapshot rather than one from the leader. It
+// returns true only once for each local snapshot.
 func (s *snapshots) claimFile() bool { return s.awaited.Swap(false) }
 
 // startIfDue starts a snapshot in a goroutine of group if one is due.
@@ -207,7 +208,7 @@ func (s *snapshots) beforeStop(ctx context.Context, r *raft.Raft) error {
 	if s.checkNewest() {
 		return nil
 	}
-	s.stopPauses() // of a snapshot that is under way, and that will do as the replacement
+	s.stopPauses() // a snapshot in progress can serve as the replacement, so let it run at full speed
 	ctx, cancel := context.WithTimeout(ctx, snapshotLong)
 	defer cancel()
 	if err := s.takeIfDue(ctx, r); err != nil {
@@ -268,15 +269,15 @@ func (s *snapshots) take(ctx context.Context, r *raft.Raft) error {
 		return nil
 	case err != nil:
 		return err
-	case !inPlace: // raft retains the snapshots of the highest terms, whoever has written them
+	case !inPlace: // raft retains the snapshots of the highest terms, no matter who wrote them
 		return errors.New("the new snapshot was removed immediately; move any snapshots that this node did not write out of its data directory")
 	}
 	s.log.Info("snapshot taken", "index", applied, "bytes", s.size.Load(), "duration", time.Since(began).Milliseconds())
 	return nil
 }
 
-// write has raft write a snapshot. If raft has applied nothing yet, the state is still that of the snapshot from which the
-// node has started, so write can replace that one.
+// write asks raft to write a snapshot. Raft refuses if it has applied nothing since startup. The state then still equals
+// the snapshot that the node started from, so if that snapshot was lost, write recreates it without raft.
 func (s *snapshots) write(r *raft.Raft) error {
 	view := s.view() // before asking raft, which may apply an entry right after its answer
 	err := r.Snapshot().Error()

@@ -23,7 +23,7 @@ func (s *stateMachine) Snapshot() (raft.FSMSnapshot, error) {
 	return s.snapshots.begin(s.machine.View()), nil
 }
 
-// begin returns a snapshot of a view, which takes over the weight of the log.
+// begin returns a snapshot of a view. It resets the accumulated log weight, which Release adds back if the snapshot fails.
 func (s *snapshots) begin(view fsm.View) *snapshot {
 	s.awaited.Store(true)
 	return &snapshot{view: view, owner: s, logged: s.logged.Swap(0), replaced: s.replaced.Load()}
@@ -47,11 +47,11 @@ var errReplaced = errors.New("the node received a snapshot while taking one")
 //     forever, because the log continues only from there.
 //   - It would displace another snapshot that is retained.
 //
-// If the other one arrives while the file is closed, the file stays until the next snapshot, and the error only keeps raft
+// If the other one arrives while the file is being closed, the file stays until the next snapshot, and the error only keeps raft
 // from using it. That is harmless: a node starts from an older snapshot only if the log covers the gap to the newest.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	var to io.Writer = sink
-	if !s.owner.lost.Load() { // pauses leave the disk to the log, but a lost snapshot is urgent
+	if !s.owner.lost.Load() { // throttling keeps log writes fast, but replacing a lost snapshot is urgent
 		to = disk.Paced(s.owner.hurry, sink)
 	}
 	size, err := s.view.WriteSnapshot(to)
@@ -90,7 +90,7 @@ func (s *snapshot) Release() {
 	}
 }
 
-// Restore replaces the state with a snapshot that the leader has sent.
+// Restore replaces the state with a snapshot that the leader sent.
 func (s *stateMachine) Restore(r io.ReadCloser) error {
 	defer r.Close()
 	counter := &io.LimitedReader{R: r, N: math.MaxInt64} // N falls by the size of the snapshot

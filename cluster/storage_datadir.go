@@ -7,9 +7,9 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// A process can write to a deleted file without any error. So a node regularly checks that its log is still in the data
-// directory. Doing that with every write would cost time, and would still miss a deletion right after the write. Only the
-// check that the file still has the last entry of the log also runs before each append, which would otherwise hide the gap.
+// A process can write to a deleted file without any error, so a node periodically checks that its log is still in the data directory.
+// Checking on every write would be slow, and would still miss a deletion right after the write. One check does run before each append:
+// the file must still contain the last entry, because the append would hide its absence.
 
 const dataDirCheckEvery = time.Second
 

@@ -15,12 +15,12 @@ const (
 	// round trips with TLS, which can be longer than the election timeout.
 	surveyTimeout = 2 * time.Second
 
-	// reportLife is how long the report of a voter counts. It outlasts a restart of that voter, and a few lost replies.
+	// reportLife is how long a voter's report stays valid. It is long enough to cover a restart of that voter, or a few lost replies.
 	reportLife = 30 * time.Second
 )
 
 // survey regularly asks the other voters for their statuses. Followers do that too, so that a new leader has the reports
-// before its first entry, and so that each node can warn of its own clock.
+// before its first entry, and so that each node can warn if its own clock is wrong.
 type survey struct {
 	roster          *roster
 	electionTimeout time.Duration
@@ -54,7 +54,8 @@ func (s *survey) beforeLeading(ctx context.Context, c *consensus) {
 	}
 }
 
-// round asks all other voters, and passes their reports on.
+// round polls all other voters, and passes their reports to the state bound and the clock guard. A voter that does not
+// respond keeps its previous report for up to reportLife.
 func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration) {
 	voters := c.voters() // none until a joining node has received the configuration
 	isAlone := len(voters) == 1 && voters[0].ID == c.self
@@ -90,7 +91,7 @@ func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration)
 	}
 }
 
-// tolerance returns how many of the voters may fail before writes stop, provided that this node is one and is ready.
+// tolerance returns how many of the voters may fail before writes stop, assuming that this node is a ready voter.
 func (s *survey) tolerance(voters int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

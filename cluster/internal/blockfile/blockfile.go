@@ -43,7 +43,7 @@ type Block struct {
 	sum  uint32
 }
 
-// New returns an empty File, and removes what an earlier process has left at the path. The caller must have made sure
+// New returns an empty File, and removes what an earlier process left at the path. The caller must have made sure
 // that no other process uses the path. The first Put creates the file.
 func New(path string) *File {
 	os.Remove(path) // if this fails, so does Put

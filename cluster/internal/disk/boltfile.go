@@ -24,7 +24,7 @@ import (
 // checkFile checks the log file for corruption, if it exists.
 func checkFile(path string) error {
 	info, err := os.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 { // bbolt makes it
+	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 { // bbolt will initialize the file
 		return nil
 	} else if err != nil {
 		return err
@@ -179,7 +179,7 @@ func (f *boltFile) meta() (root uint64, err error) {
 	return root, nil
 }
 
-// page checks a page and those below it. It calls each for each element of the leaves.
+// page checks a page and those below it. It passes every leaf element to the function each.
 func (f *boltFile) page(number uint64, within keyRange, each func(element) error) error {
 	if number < 2 || number >= f.end { // 0 and 1 are the meta pages
 		return fmt.Errorf("page %d is referenced, but the last page is %d", number, f.end)
@@ -260,17 +260,20 @@ func parse(b []byte, number uint64) (elements []element, leaf bool, used int, er
 	for i := range elements {
 		start := pageHead + i*elementSize
 		field := func(n int) int { return int(binary.NativeEndian.Uint32(b[start+4*n:])) }
-		e, at, key, value := &elements[i], field(0), field(1), 0
+		e := &elements[i]
+		var offset, keySize, valueSize int
 		if leaf {
-			e.flags, at, key, value = uint32(field(0)), field(1), field(2), field(3)
+			e.flags = uint32(field(0))
+			offset, keySize, valueSize = field(1), field(2), field(3)
 		} else {
+			offset, keySize = field(0), field(1)
 			e.page = binary.NativeEndian.Uint64(b[start+8:])
 		}
-		if start+at != used || key+value > len(b)-used {
+		if start+offset != used || keySize+valueSize > len(b)-used {
 			return nil, false, 0, fmt.Errorf("element %d has an invalid offset", i)
 		}
-		e.key, e.value = b[used:used+key], b[used+key:used+key+value]
-		used += key + value
+		e.key, e.value = b[used:used+keySize], b[used+keySize:used+keySize+valueSize]
+		used += keySize + valueSize
 	}
 	return elements, leaf, used, nil
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // dropCache asks the kernel to forget its copy of a file, so that the next read shows what the disk has. If the kernel
-// refuses, that read is just less telling.
+// refuses, that read may come from memory and miss damage on the disk.
 func dropCache(name string) {
 	f, err := os.Open(name)
 	if err != nil {

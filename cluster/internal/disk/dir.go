@@ -172,9 +172,11 @@ func CreateDir(dir string, logger hclog.Logger, fill func(*Storage) error) error
 		return err
 	}
 	for _, name := range names {
-		if err := os.Rename(filepath.Join(staging, name), filepath.Join(dir, name)); errors.Is(err, fs.ErrExist) {
+		err := os.Rename(filepath.Join(staging, name), filepath.Join(dir, name))
+		if errors.Is(err, fs.ErrExist) {
 			return fmt.Errorf("data directory %s is in use by another process", dir)
-		} else if err = errors.Join(err, syncDir(parent)); err != nil {
+		}
+		if err := errors.Join(err, syncDir(parent)); err != nil {
 			return fmt.Errorf("%w: installing the data directory: %w", ErrFailed, err)
 		}
 	}

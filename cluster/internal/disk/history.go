@@ -21,7 +21,7 @@ const minFree = 32 << 20
 // write a new snapshot before it can delete an old one. Room for a second one is a safety margin.
 func RequiredSpace(snapshot int64) uint64 { return minFree + 2*uint64(snapshot) }
 
-// checkRoomEvery is after how many bytes of blocks the free space is checked again.
+// checkRoomEvery is the number of bytes that may be written between two checks of the free space.
 const checkRoomEvery = 1 << 20
 
 // blockStore implements [fsm.BlockStore] with the history file. Only the goroutine that loads the state or applies the log
@@ -63,8 +63,8 @@ func (s *blockStore) Put(data []byte) (fsm.StoredBlock, bool) {
 	return storedBlock{block, s.disk}, true
 }
 
-// makeRoom returns an error unless the disk can spare size bytes. A block must not bring the node close to rejecting
-// writes. So the file leaves the required space, and also what the next snapshot and the log take from that meanwhile.
+// makeRoom returns an error unless the disk can spare size bytes. Storing a block must not bring the node close to rejecting writes,
+// so the history file leaves [RequiredSpace] free, plus room for one more snapshot and for the log to grow.
 func (s *blockStore) makeRoom(size int) error {
 	if size > s.allowance && s.disk.storage.Free != nil {
 		free, err := s.disk.storage.Free()

@@ -16,7 +16,7 @@ import (
 // Raft reads a snapshot only at startup and for a follower that is far behind. So nothing else tells a running node that
 // its snapshot is gone or damaged, although the log may no longer have the entries before that snapshot.
 
-// expect notes that a snapshot is on the disk.
+// expect records that a snapshot is on the disk. [Disk.LostSnapshot] checks the newest one recorded.
 func (s *fileSnapshots) expect(meta *raft.SnapshotMeta) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -40,7 +40,7 @@ func (s *fileSnapshots) faultOf(id string) error {
 	return s.faults[id]
 }
 
-// lacksDescriptors reports whether a file could not be opened for a reason that says nothing about the file.
+// lacksDescriptors reports whether the process or the system ran out of file descriptors, which says nothing about the file.
 func lacksDescriptors(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
@@ -59,7 +59,7 @@ func (d *Disk) newestSnapshot() (_ *fileSnapshots, id string, ok bool) {
 	return s, s.newest.ID, true
 }
 
-// LostSnapshot returns an error if the newest snapshot was removed, cut or replaced, or has failed a read. It does not read
+// LostSnapshot returns an error if the newest snapshot was removed, truncated or replaced, or has failed a read. It does not read
 // the whole state.
 func (d *Disk) LostSnapshot() error {
 	s, id, ok := d.newestSnapshot()
@@ -100,7 +100,7 @@ func (s *fileSnapshots) checkFiles(id string) error {
 
 var errForeignMeta = errors.New("meta.json cannot be read or belongs to another snapshot")
 
-// RewriteSnapshot writes the snapshot again from which the node has started. view must be the state of that snapshot.
+// RewriteSnapshot recreates the snapshot that the node started from. view must be the state of that snapshot.
 // Raft itself takes no snapshot before it has applied an entry.
 func (d *Disk) RewriteSnapshot(view fsm.View) error {
 	if d.loaded == nil {

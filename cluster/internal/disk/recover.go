@@ -40,7 +40,7 @@ func (d *Disk) Recover(member bool, blocks fsm.BlockStore) (*State, error) {
 	case s.Last == 0 && s.Snapshot == 0 && term > firstTerm && member:
 		return nil, fmt.Errorf("%w: %s: the log is empty and there is no snapshot, but the stored term is %d", ErrFailed, d.name, term)
 	}
-	// raft would begin with the newest snapshot that the store lists.
+	// Raft starts from the newest snapshot that the store lists, so the damaged ones must be moved away.
 	for _, f := range s.damaged {
 		files, ok := d.storage.Snapshots.(*fileSnapshots)
 		if !ok {
@@ -75,7 +75,8 @@ func (d *Disk) recover(blocks fsm.BlockStore) (*State, error) {
 		}
 		newest = max(newest, f.index)
 	}
-	switch log := d.log(); {
+	log := d.log()
+	switch {
 	case s.Damage != nil && !log.covers(s.Snapshot+1, newest):
 		return nil, fmt.Errorf("%w: a snapshot cannot be used, and the log, which has entries %d to %d, cannot replace it: %w",
 			ErrFailed, log.first, log.last, s.Damage)

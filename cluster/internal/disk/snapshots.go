@@ -71,7 +71,7 @@ func (s *fileSnapshots) Create(version raft.SnapshotVersion, index, term uint64,
 	}
 	meta := &raft.SnapshotMeta{Version: version, Index: index, Term: term, Configuration: c, ConfigurationIndex: cIndex}
 	sink, err := s.files.Create(version, index, term, c, cIndex, t)
-	if err != nil { // another snapshot that is being written has another index
+	if err != nil { // the prefix spares any other snapshot in progress, whose index differs
 		return nil, errors.Join(err, s.removeUnfinished(fmt.Sprintf("%d-%d-", term, index)))
 	}
 	dir := filepath.Join(s.dir, sink.ID()+unfinished)
@@ -227,13 +227,15 @@ func (s *fileSnapshots) damaged() (all []damaged, err error) {
 		return nil, err
 	}
 	for _, e := range entries {
-		index, fault := indexOf(e.Name()), error(nil)
+		var fault error
+		index := indexOf(e.Name())
 		at := slices.IndexFunc(listed, func(m *raft.SnapshotMeta) bool { return m.ID == e.Name() })
 		switch {
 		case !e.IsDir():
 		case at >= 0:
 			fault = s.checkMeta(listed[at])
-		case len(listed) < retainedSnapshots || index > listed[len(listed)-1].Index: // raft does not list more, so older ones may be whole
+		case len(listed) < retainedSnapshots || index > listed[len(listed)-1].Index:
+			// Raft lists only the newest retainedSnapshots, and would have included this one if its metadata were intact.
 			fault = errForeignMeta
 		}
 		if fault != nil {
@@ -243,7 +245,7 @@ func (s *fileSnapshots) damaged() (all []damaged, err error) {
 	return all, nil
 }
 
-// indexOf reads the index in the name of a snapshot, which has its term, its index and the time.
+// indexOf returns the log index in a snapshot id of the form term-index-time, or 0 if the id has another form.
 func indexOf(id string) uint64 {
 	if parts := strings.Split(id, "-"); len(parts) == 3 {
 		index, _ := strconv.ParseUint(parts[1], 10, 64)

@@ -78,7 +78,8 @@ func newCaller(dial func(context.Context, Node) (net.Conn, error)) *caller {
 
 func (c *caller) call(ctx context.Context, to Node, m Method, request, response any) error {
 	sized, ok := request.(Sized)
-	conn, err := c.conn(ctx, callee{to, m, ok && sized.Size() > partSize})
+	large := ok && sized.Size() > partSize
+	conn, err := c.conn(ctx, callee{to, m, large})
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNotSent, err)
 	}
@@ -146,7 +147,7 @@ type clientConn struct {
 	caller *caller
 	to     callee
 	frames *frameConn
-	last   uint64 // number of the last call; guarded by the lock for writing
+	last   uint64 // number of the last call; guarded by frames.writing
 
 	// pending has the calls in flight, by number. Each channel has room for one outcome. It is nil
 	// when the connection has ended. The caller's mutex guards it.
@@ -235,7 +236,7 @@ func (c *clientConn) end(err error) {
 		delete(c.caller.conns, c.to)
 	}
 	c.caller.mu.Unlock()
-	c.frames.conn.Close() // after the calls have got err: receive would give them another reason
+	c.frames.conn.Close() // close last, or receive could fail the calls with a different error
 }
 
 // serveCalls serves each call in a goroutine and waits for them. A malformed request closes conn.

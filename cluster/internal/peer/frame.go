@@ -93,7 +93,7 @@ func unexpected(err error) error {
 	return err
 }
 
-// encode returns a frame. The caller holds the lock for writing until it has sent the frame.
+// encode returns a frame. The frame may alias f.buffer, so the caller must hold f.writing until it is sent.
 func (f *frameConn) encode(number uint64, kind byte, message any) ([]byte, error) {
 	b := append(f.buffer[:0], make([]byte, frameHead)...)
 	b = append(binary.AppendUvarint(b, number), kind)

@@ -126,7 +126,9 @@ func untrusted(err error) error {
 	switch {
 	case ok && network.Op == "remote error": // crypto/tls's name for a received alert
 		return fmt.Errorf("%w: it refuses the certificate of this node: %w", ErrUntrusted, network.Err)
-	case ok && network.Op != "local error", isClosed(err), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
+	case ok && network.Op != "local error", isClosed(err): // "local error" is crypto/tls's name for a sent alert
+		return err
+	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return err
 	}
 	return fmt.Errorf("%w: %w", ErrUntrusted, err)
@@ -156,7 +158,7 @@ type strangers struct {
 	conns list.List // of net.Conn, the oldest first
 }
 
-// add adds a connection. The returned function removes it when its caller is known.
+// add tracks a connection. Call the returned function when its handshake has ended.
 func (s *strangers) add(conn net.Conn) (known func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

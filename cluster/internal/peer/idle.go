@@ -25,11 +25,15 @@ type position struct{ term, last, commit uint64 }
 
 const maxSkipped = 8
 
-// appendUnlessIdle sends an append, or repeats the response if it is the same as the last one.
+// appendUnlessIdle sends an append. If the append is empty and identical to the last one that the follower accepted, it
+// returns the cached response instead, up to maxSkipped times in a row.
 func (t *Transport) appendUnlessIdle(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	now, empty := position{args.Term, args.PrevLogEntry, args.LeaderCommitIndex}, len(args.Entries) == 0
+	now := position{args.Term, args.PrevLogEntry, args.LeaderCommitIndex}
+	empty := len(args.Entries) == 0
 	if known, ok := t.idle.Load(id); ok {
-		if last := known.(*idleAppend); empty && last.position == now && last.skipped.Add(1) <= maxSkipped {
+		last := known.(*idleAppend)
+		isRepeat := empty && last.position == now
+		if isRepeat && last.skipped.Add(1) <= maxSkipped {
 			*resp = last.response
 			return nil
 		}

@@ -161,7 +161,7 @@ func (p *Port) serveConn(conn net.Conn) {
 	conn.Close()
 }
 
-// checkExpected reads the server id that the caller expects here.
+// checkExpected reads the server id that the caller meant to reach, and returns an error unless it is this node's.
 func (p *Port) checkExpected(conn net.Conn) error {
 	size, err := readByte(conn)
 	if err != nil {

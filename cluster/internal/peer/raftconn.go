@@ -54,6 +54,7 @@ func (c *raftConn) Write(b []byte) (int, error) {
 	return n, err
 }
 
+// Read sets a deadline if a message has started to arrive or a response is due. Waiting for the next request has no deadline.
 func (c *raftConn) Read(b []byte) (int, error) {
 	var deadline time.Time // none until a request arrives
 	if c.arriving.Load() {
