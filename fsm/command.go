@@ -28,10 +28,10 @@ type Op interface {
 	check(c *checker) // reports validation errors that need no state
 	encode(e *codec.Encoder)
 
-	// appendRequest appends the request as canonical JSON, with defaults filled in. Receipts contain
-	// these bytes, and an idempotency key is compared by their hash. So leave out a field that a later
-	// level added when it is absent: a request from before the upgrade must give the same bytes.
-	// A command that has no fields, or no use for an idempotency key, appends nothing.
+	// appendRequest appends the request as canonical JSON, with defaults filled in. Receipts contain these bytes,
+	// and their hash identifies the request behind an idempotency key. A field that a later level added must
+	// therefore be omitted when it is unset, so that a request from before the upgrade produces the same bytes. A
+	// command that has no fields, or does not use idempotency keys, appends nothing.
 	appendRequest(dst []byte) []byte
 }
 
@@ -115,7 +115,8 @@ func (c *Command) encode(dst []byte) codec.Encoder {
 func DecodeCommand(b []byte) (Command, error) {
 	d := codec.Decoder{Buf: b}
 	kind := Kind(d.Byte())
-	// The strings of a bump share one allocation. The state keeps strings of other commands, and each would pin the whole command.
+	// The strings of a bump share one allocation. Other commands cannot do that: the state retains their strings,
+	// and each string would keep the whole command in memory.
 	if kind == KindBump {
 		d.Text = string(b)
 	}

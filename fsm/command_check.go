@@ -13,11 +13,11 @@ import (
 // [MaxLevel].
 const (
 	MaxEntities   = 100_000   // entities of a registry
-	MaxIDs        = 1_000_000 // ids that a registry knows, with those of deleted entities
+	MaxIDs        = 1_000_000 // ids that a registry knows, including those of deleted entities
 	MaxRegistries = 1_000     // registries of a cluster
 	MaxBatch      = 256       // requests of a batch
 	MaxPlaces     = 10_000    // files of an entity
-	MaxFiles      = 64        // files of an entity in the first release
+	MaxFiles      = 64        // files of an entity in the first release; MaxPlaces replaced it
 	MaxText       = 4 << 10   // bytes of a text field
 	MaxPattern    = 512       // bytes of a file's pattern
 	MaxReason     = 1 << 10   // bytes of a bump's reason
@@ -36,7 +36,7 @@ type Problem struct {
 // checker collects problems.
 type checker struct {
 	problems   []Problem
-	semverOnly bool // the feature level has no other schemes
+	semverOnly bool // the feature level supports only SemVer
 }
 
 func (c *checker) add(path, format string, args ...any) {
@@ -83,8 +83,8 @@ func (c *checker) require(ok bool, path, message string) {
 	}
 }
 
-// version checks a version before its entity, and so its scheme, is known. It accepts what any scheme might read, or only SemVer
-// if semverOnly is set. It reports the error of the SemVer parser.
+// version checks a version whose scheme is not known yet. It accepts anything that some scheme might parse, or
+// only SemVer if semverOnly is set. Either way, the message for a bad version comes from the SemVer parser.
 func (c *checker) version(path, s string) {
 	if _, err := ParseVersion(s); c.semverOnly || !version.Plausible(s) {
 		c.err(path, err)
@@ -103,6 +103,7 @@ func (c *checker) from(s string) {
 	c.text("from", s, MaxText)
 }
 
+// preid checks an optional pre-release name, such as "rc". allowed is whether the scope of the bump takes one.
 func (c *checker) preid(s string, allowed bool) {
 	if s != "" && !allowed {
 		c.add("preid", "applies only to premajor, preminor, prepatch and prerelease")

@@ -32,15 +32,15 @@ const (
 	headerSize  = 6
 
 	compressAbove = 256 << 10      // bytes; a larger body is compressed
-	maxBody       = blocks.MaxSize // bytes of a body; a forged length may say more
+	maxBody       = blocks.MaxSize // bytes of a body; guards against a forged length
 	maxStamp      = canonical.MaxInteger
 )
 
 // MaxCommands is the largest number of commands in an entry.
 const MaxCommands = 4096
 
-// Errors of decoding an entry. The node must stop: if it skipped the entry, its state would differ from
-// that of the other nodes.
+// Errors returned by [DecodeEntry]. A node that gets one must stop, because skipping the entry would make its
+// state diverge from that of the other nodes.
 var (
 	ErrChecksum    = errors.New("entry checksum does not match: the log is damaged")
 	ErrNewerFormat = errors.New("run a newer tesd")
@@ -87,9 +87,8 @@ func JoinEntry(stamp int64, commands [][]byte) ([]byte, error) {
 }
 
 // DecodeEntry reads what [EncodeEntry] wrote. It returns [ErrChecksum], [ErrNewerFormat] or [ErrBadEntry].
-// If the checksum is right but a command or the body is malformed, there is no error: this is the same on
-// every node, and stopping would halt the whole cluster permanently. The entry then has a command that the machine
-// refuses and counts.
+// If the checksum matches but a command or the body is malformed, it returns no error: every node sees the same bytes, so stopping
+// would halt the whole cluster permanently. Instead, the entry contains a placeholder that the machine refuses and counts.
 func DecodeEntry(b []byte) (Entry, error) {
 	if len(b) == 0 {
 		return Entry{}, fmt.Errorf("%w: it is empty", ErrBadEntry)
@@ -166,7 +165,7 @@ func checksum(parts ...[]byte) (sum uint32) {
 // deflate compresses src, at the fastest level.
 func deflate(src []byte) []byte {
 	var out bytes.Buffer
-	w, _ := flate.NewWriter(&out, flate.BestSpeed) // the error is about unknown levels
+	w, _ := flate.NewWriter(&out, flate.BestSpeed) // fails only for an invalid level
 	w.Write(src)                                   // a bytes.Buffer never fails
 	w.Close()
 	return out.Bytes()

@@ -4,7 +4,7 @@ package fsm
 type reachingOp interface{ reach(r *registry) int }
 
 // guessReach is the reach of a command that acts on an earlier transaction. Reading that transaction would cost too much for
-// an estimate, so it assumes a large release.
+// an estimate, so guessReach assumes a large release of up to 256 entities.
 func (r *registry) guessReach() int { return min(r.entities, 256) }
 
 // Oversized reports whether a command is a batch so large that the machine is certain to refuse it. [View.Plan] returns a

@@ -46,7 +46,7 @@ func checkStep(c *checker, from string) {
 
 // dependent is an entity that depends on another one.
 type dependent struct {
-	def  *Entity // of its slot
+	def  *Entity // shared with the entity's slot
 	from Scope   // the smallest step that bumps it
 }
 

@@ -55,7 +55,7 @@ type filler struct {
 	budget int
 }
 
-// history posts the kept transactions. Before the ledger, Reuse needed no right, so it applies to every entity.
+// history posts the kept transactions. Before the ledger, Reuse needed no permission, so it applies to every entity.
 func (f *filler) history() bool {
 	for reader := f.reader(); f.next <= f.registry.revision && f.budget > 0; {
 		t := intact(reader.transaction(f.next))
@@ -108,7 +108,7 @@ func (f *filler) reservations() bool {
 	return true
 }
 
-// enter gives the versions of a reservation a state and a revision. What the history has told the ledger about them stays.
+// enter adds the versions of a reservation to the ledger. It fills in only the fields that the history did not supply.
 func (f *filler) enter(v *reservation, state VersionState, revision uint64) {
 	t := intact(v.transaction())
 	ref := requestOf(&t).Ref
@@ -161,8 +161,8 @@ func (l *ledger) assumeReleased(s *slot, text string) {
 	}
 }
 
-// mayBeLost reports whether v may have been allocated in the history that was dropped before the backfill. Whoever
-// records a version vouches for the rest of its line.
+// mayBeLost reports whether v may have been allocated in the history that was dropped before the backfill. If
+// someone recorded a lower version of the same line, tesd trusts that they recorded the rest of that line too.
 func (l *ledger) mayBeLost(s *slot, v version.Version) bool {
 	if v.Compare(l.horizon(s)) >= 0 {
 		return false

@@ -54,7 +54,7 @@ func leaseKey(number uint64, run string) string {
 	return string(binary.AppendUvarint([]byte(tableLeases), number)) + run
 }
 
-// decodeHeldLease reads a record whose key is without the table.
+// decodeHeldLease decodes a record of tableLeases. The caller must strip the table prefix from key.
 func decodeHeldLease(key string, value []byte) (h HeldLease) {
 	d := codec.Decoder{Buf: []byte(key)}
 	h.Reservation = d.Uint()
@@ -100,9 +100,9 @@ func (l *ledger) grantLease(r *release, lease Lease) {
 	l.set(leaseKey(r.number, lease.Run), e.Buf)
 }
 
-// leave ends the lease that an [Abandon] names and stores the outcome, if other runs keep the release open. It reports
-// whether the release keeps its state: either other runs have a lease, or the command is an expiry that a renewal has
-// overtaken.
+// leave handles an [Abandon] from a single run, and reports whether the release stays in its current state. It stays if
+// the command is a stale expiry, whose lease has since been renewed or has ended. It also stays if other runs hold leases,
+// in which case leave ends this run's lease and stores the outcome. Otherwise the caller must abandon the release.
 func (d *draft) leave(op Abandon, outcome Outcome) (stays bool) {
 	held, ok := d.r.ledger.lease(op.Reservation, op.Run)
 	if op.Serial != 0 && op.Serial != held.Serial {

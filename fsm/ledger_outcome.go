@@ -10,12 +10,12 @@ import (
 	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
-// A Failure says where a run of a release has failed. It has no room for output, because output can contain secrets and
+// A Failure says where a run of a release failed. It includes no output, because output can contain secrets and
 // the history is permanent. The zero value means that no failure was reported.
 type Failure struct {
 	Step       string // such as "build" or "upload"
 	EntityID   string // empty if the step is not about one package
-	ExitStatus uint64 // of the command that has failed; 0 if there is none
+	ExitStatus uint64 // of the command that failed; 0 if there is none
 }
 
 const maxStepLength = 32
@@ -62,10 +62,10 @@ func (f Failure) appendJSON(dst []byte) []byte {
 // Outcomes have a table of their own, in which an empty one has no record. So a backup needs [OutcomeLevel] only while a
 // release has an outcome.
 type Outcome struct {
-	Run       string // that has failed, or else that has joined last; empty for the run that made the reservation
+	Run       string // the run that failed, or else the last to join; empty for the run that made the reservation
 	URL       string // of the CI job of that run
 	Failure   Failure
-	Dismissed bool // a person has abandoned the release, so it no longer asks for attention
+	Dismissed bool // a person abandoned the release, so it no longer needs attention
 }
 
 func outcomeKey(number uint64) string {
@@ -109,11 +109,11 @@ func (d *draft) outcomeAfter(op Abandon) Outcome {
 	if op.Run == "" && !op.Reuse { // an abandon without a run comes from a person
 		o.Dismissed = true
 	}
-	// A run that has lost its lease must not speak for a later run, whether that one is running, has failed or was killed.
+	// A run that lost its lease must not overwrite the outcome of a later run, whether that run is active, failed or was killed.
 	_, hasLease := l.lease(op.Reservation, op.Run)
 	isSameRun := o.Run == "" || o.Run == op.Run
 	isUnexplained := o.Failure == Failure{} && len(l.runs(op.Reservation)) == 0
-	mayReport := hasLease || isSameRun && isUnexplained
+	mayReport := hasLease || (isSameRun && isUnexplained)
 	if op.Failure == nil || !mayReport {
 		return o
 	}
@@ -165,7 +165,7 @@ func (r *registry) status(v *reservation, release *release) ReleaseStatus {
 }
 
 // isOvertaken reports whether a higher version was released after a version was reserved. Earlier releases do not count,
-// because every hotfix has higher ones. Nor does a pre-release replace a final version for anybody.
+// because every hotfix has higher ones. A pre-release never overtakes a final version.
 func (l *ledger) isOvertaken(entity *slot, reserved ledgerEntry) bool {
 	isPrerelease := entity.parse(reserved.text).IsPrerelease()
 	for e := range l.entries(entity.def.ID+separator, "") { // highest first
@@ -187,4 +187,5 @@ func encodeURL(e *codec.Encoder, url string) {
 	}
 }
 
+// decodeURL reads what encodeURL wrote. The URL has no flag: it is present if any input remains.
 func decodeURL(d *codec.Decoder) string { return d.Optional(len(d.Buf) > 0) }

@@ -16,8 +16,8 @@ type Source struct {
 	Commit     string
 	Side       bool // the branch is not the default one, so its pre-releases do not become current
 
-	// Checked is the revision up to which the caller has found the owners to be its own repository. Only a clone can
-	// tell that when the URLs differ.
+	// Checked is the revision up to which the caller verified that the owners are its own repository. When the URLs
+	// differ, only a caller with a clone can verify that.
 	Checked  uint64
 	TakeOver bool // the source replaces other owners
 }
@@ -71,7 +71,7 @@ func (s *Source) appendJSON(dst []byte) []byte {
 }
 
 // promotes reports whether a version that is released from the source becomes current. A pre-release of a side branch does not, or
-// the default branch would count on from it. The source may be nil.
+// the default branch would continue from that version. The source may be nil.
 func (s *Source) promotes(entity *slot, version string) bool {
 	if s != nil && s.Side && entity.parse(version).IsPrerelease() {
 		return false
@@ -85,8 +85,8 @@ type Owner struct {
 	Revision           uint64 // of the transaction that made it the owner
 }
 
-// is reports whether the source is the repository of an owner: it has the same URL or commit, or its caller has checked that. A
-// takeover does not rely on that check, so that it replaces the owner.
+// is reports whether the source and the owner are the same repository: they have the same URL or commit, or the
+// caller verified it (see Checked). A takeover ignores Checked, so that [draft.own] replaces the owner.
 func (s *Source) is(o Owner) bool {
 	sameURL := s.Repository != "" && s.Repository == o.Repository
 	if sameURL || s.Commit == o.Commit {

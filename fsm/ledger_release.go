@@ -69,7 +69,7 @@ type ReleaseState struct {
 type release struct {
 	ReleaseState
 	number uint64
-	serial uint64 // the last one given to a lease; it only grows, so a renewal always outdates an expiry
+	serial uint64 // the last one given to a lease; it only grows, so a renewal invalidates any earlier expiry
 }
 
 func releaseKey(number uint64) string {
@@ -187,7 +187,7 @@ func (d *draft) claim(c *ReleaseClaim) {
 	l.setOutcome(r.number, Outcome{URL: c.URL})
 }
 
-// supersede notes that the current transaction has taken the place of an abandoned release, which can then not continue.
+// supersede notes that the current transaction has taken the place of an abandoned release, which can no longer be resumed.
 func (d *draft) supersede(v *reservation) {
 	l := d.r.ledger
 	if r := l.release(v.number); r != nil {
@@ -215,7 +215,7 @@ func (l *ledger) leaveBranch(r *release, v *reservation) {
 	}
 }
 
-// endRelease ends the leases of a reservation that is about to get another state than Open, and stores its outcome.
+// endRelease ends the leases of a reservation that is being committed, abandoned or freed, and stores its outcome.
 func (d *draft) endRelease(v *reservation, state ReservationState, outcome Outcome) {
 	l := d.r.ledger
 	r := l.release(v.number)
@@ -240,7 +240,7 @@ func (l *ledger) forgetRelease(v *reservation) {
 	if r == nil {
 		return
 	}
-	if !v.final() { // else endRelease has done it
+	if !v.final() { // otherwise endRelease already did this
 		l.leaveBranch(r, v)
 	}
 	l.set(releaseKey(v.number), nil)

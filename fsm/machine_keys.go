@@ -10,8 +10,7 @@ import (
 )
 
 const (
-	// KeyTTL is how long an idempotency key is remembered at least: 24 hours, in milliseconds of the
-	// age clock.
+	// KeyTTL is the minimum time for which an idempotency key is remembered: 24 hours, in milliseconds on the age clock.
 	KeyTTL = 24 * 60 * 60 * 1000
 
 	// MaxKeys is how many idempotency keys are remembered. If all of them are younger than KeyTTL,
@@ -101,7 +100,7 @@ func (m *Machine) noteScopedKey() {
 	}
 }
 
-// A keyEntry says for which request a key was used, and what came of it:
+// A keyEntry records the request that a key was used for, and its result:
 //
 //   - Request is the result of [Command.requestHash], and Born is on the age clock.
 //   - Registry is the ordinal of the registry, or noRegistry if that did not exist.
@@ -128,7 +127,7 @@ func foldGrant(number uint64) keyToken { return keyToken(number%math.MaxUint16 +
 type keyTally struct {
 	count  uint64
 	size   int   // the sum of keySize
-	newest int64 // the birth of the last entry, on the age clock
+	newest int64 // when the last entry was added, on the age clock
 }
 
 const noRegistry = ^uint32(0)
@@ -197,7 +196,7 @@ func (m *Machine) remember(name keyName, isScoped bool, request [16]byte, c *Com
 	case succeeded && c.Kind() == KindReserve:
 		m.keepReservationKey(name, request, c.Registry, result.Revision)
 	case succeeded && result.Replayed: // the reservation or the ledger remembers the result, as for a bump with Once
-	case !succeeded && !refusal.kept(): // the caller is to come back later with the same key
+	case !succeeded && !refusal.kept(): // the caller may retry with the same key
 	case !registryExists && m.has(keysBelongToRegistries):
 		// Only a scoped name can tie the key to a registry that does not exist. It does not raise the level of backups,
 		// or one misspelled registry would do so for good. An older release may then miss the key and execute a repeated
@@ -277,7 +276,7 @@ func (m *Machine) expireKey() bool {
 	return true
 }
 
-// replay builds the result of an earlier command again. number is the place of its key in the log of keys.
+// replay reconstructs the result of an earlier command. number is the position of its key in the log of keys.
 func (m *Machine) replay(c *Command, number uint64, request [16]byte) (Result, *Refusal) {
 	k := m.keys.At(number)
 	if k.Request != request {
@@ -314,7 +313,7 @@ func (m *Machine) replay(c *Command, number uint64, request [16]byte) (Result, *
 }
 
 // entitiesAfter returns the entities with their versions after the changes. Their other fields are
-// those of today, or of the time when the entity was deleted.
+// the current ones or, for a deleted entity, the last ones.
 func (r *registry) entitiesAfter(changes []Change) []Entity {
 	entities := make([]Entity, len(changes))
 	for i, c := range changes {
@@ -330,7 +329,7 @@ type reservationName struct {
 	number   uint64
 }
 
-// keepReservationKey remembers the key of a new reservation as long as the reservation.
+// keepReservationKey remembers the key of a new reservation for as long as the reservation exists.
 func (m *Machine) keepReservationKey(name keyName, request [16]byte, registryID string, number uint64) {
 	r, _ := m.registries.Get(registryID)
 	d := draft{m: m, r: m.writable(r)}

@@ -8,7 +8,7 @@ import (
 	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
-// The methods in this file are for a machine that [Restore] has made, before it applies any log.
+// The methods in this file are for a machine that [Restore] created, before it applies any log.
 
 // upgradeTo raises the level until the state has a feature. It runs all steps of the backfill if that is necessary.
 func (m *Machine) upgradeTo(f feature) {
@@ -25,7 +25,7 @@ func (m *Machine) runAsSystem(registry string, op Op) Result {
 // retireRegistry deletes a registry, or keeps its id from being used if it does not exist.
 func (m *Machine) retireRegistry(id string) {
 	if r := m.registryOrEmpty(id).registry; !r.deleted {
-		m.writable(r)
+		m.writable(r) // inserts the registry if it is new
 		m.runAsSystem(id, DeleteRegistry{})
 	}
 }
@@ -66,7 +66,7 @@ func (m *Machine) SetHistoryKeep(keep uint64) error {
 		d := draft{m: m, r: r}
 		history := d.view().reader()
 		for _, v := range slices.Collect(r.holds.after(0)) {
-			if v.data == nil && keep > 0 { // a finished reservation has relied on the history
+			if v.data == nil && keep > 0 { // the history may now drop the transaction, so the reservation needs a copy
 				var e codec.Encoder
 				new(intact(v.read(history))).encode(&e)
 				whole := *v

@@ -65,7 +65,7 @@ type Grant struct {
 	CreatedBy string // actor
 }
 
-// Trust accepts the tokens of an OIDC issuer that have an audience and whose claims match.
+// A Trust accepts the tokens of an OIDC issuer whose audience and claims match.
 type Trust struct {
 	Issuer   string
 	Audience string
@@ -95,7 +95,7 @@ type Caller struct {
 	Expires int64
 }
 
-// System is the caller of what the nodes do by themselves. It may do everything.
+// System is the caller of the commands that the nodes issue themselves. It may do everything.
 var System = Caller{Actor: "system", Grant: 1<<64 - 1}
 
 // AllowAccess adds a grant. A grant for [Anonymous] replaces the previous one.
@@ -113,7 +113,7 @@ func (RevokeAccess) kind() Kind { return kindRevokeAccess }
 // check requires a secret for each token, and none for a trust or for [Anonymous].
 func (o AllowAccess) check(c *checker) {
 	g := &o.Grant
-	c.err("name", CheckRegistryID(g.Name)) // the same rules
+	c.err("name", CheckRegistryID(g.Name)) // names follow the rules of registry ids
 	c.require(g.Name != System.Actor, "name", "is reserved for the cluster itself")
 	if g.Name == Anonymous && g.Trust != nil {
 		c.add("name", "is that of the token for requests without one")
@@ -232,7 +232,7 @@ func decodeGrant(d *codec.Decoder) (g Grant) {
 	return g
 }
 
-// sameAs reports whether two grants allow the same to the same callers. It compares their encodings, so that it misses no field.
+// sameAs reports whether two grants give the same callers the same access. It compares their encodings, so that it misses no field.
 func (g *Grant) sameAs(other *Grant) bool {
 	bytes := func(g Grant) string {
 		g.Number, g.Created, g.CreatedBy = 0, 0, ""
@@ -245,7 +245,7 @@ func (g *Grant) sameAs(other *Grant) bool {
 
 // access holds the grants of the cluster. It is immutable, and nil until the first change.
 type access struct {
-	changes uint64          // how many there have been; each grant has the count at its creation as its Number
+	changes uint64          // the number of changes so far; a new grant takes it as its Number
 	grants  []*Grant        // sorted by name, which is unique; hasAdmin always holds
 	secrets map[Hash]*Grant // the grants that have a secret
 	sum     Hash            // what it adds to the state hash
@@ -312,7 +312,7 @@ func (m *Machine) changeAccess(c *Command) *Refusal {
 			return refuseGrant(CodeNameTaken, g.Name)
 		case exists:
 			grants[i] = &g
-		case len(grants) >= MaxGrants && c.Caller() != System: // which adds an administrator when the last token was lost
+		case len(grants) >= MaxGrants && c.Caller() != System: // System must be able to replace a lost admin token
 			return refuseLimit(CodeTooLarge, fmt.Sprintf("%d tokens and trusts", MaxGrants))
 		case g.Trust == nil && m.access != nil && m.access.secrets[g.Secret] != nil:
 			return refuseGrant(CodeNameTaken, m.access.secrets[g.Secret].Name)
@@ -326,7 +326,7 @@ func (m *Machine) changeAccess(c *Command) *Refusal {
 		}
 		i, exists := m.access.find(op.Name)
 		switch {
-		case op.Name == Anonymous && !op.Trust: // without any grant, such callers could do everything
+		case op.Name == Anonymous && !op.Trust: // keep a grant without rules, because having no grant allows everything
 			revoked := &Grant{Name: Anonymous, Number: changes, Created: m.stamp, CreatedBy: c.Actor}
 			if exists {
 				grants[i] = revoked
@@ -391,7 +391,7 @@ func (v View) Grants() []*Grant {
 	return v.s.access.grants
 }
 
-// AccessChanges returns how often the grants have changed.
+// AccessChanges returns how many times the grants have changed.
 func (v View) AccessChanges() uint64 {
 	if v.s.access == nil {
 		return 0

@@ -2,7 +2,7 @@ package fsm
 
 import "github.com/tesd/tesd/fsm/internal/codec"
 
-// DeleteRegistry removes a registry with its history. A tombstone keeps its id, and so its versions, from being reused.
+// DeleteRegistry removes a registry with its history. A tombstone keeps its id, and therefore its versions, from being reused.
 type DeleteRegistry struct{}
 
 func (DeleteRegistry) kind() Kind                      { return kindDeleteRegistry }

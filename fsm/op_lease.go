@@ -40,7 +40,7 @@ func decodeLease(d *codec.Decoder) Lease {
 	}
 }
 
-// Join gives one more run a lease on a release. An abandoned release is open again, unless the registry is frozen.
+// Join gives one more run a lease on a release. It reopens an abandoned release, unless the registry is frozen.
 type Join struct {
 	Reservation uint64
 	Lease       Lease

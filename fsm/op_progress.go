@@ -9,19 +9,19 @@ import (
 	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
-// Progress reports how far a release has got. It needs no lease, because what it reports has happened either way. If it
+// Progress reports the progress of a release. It needs no lease, because what it reports has happened either way. If it
 // reports nothing new, it creates no transaction.
 type Progress struct {
 	Reservation uint64
 	Commit      string // the release commit
-	Tree        string // of that commit; the first report fixes it
+	Tree        string // of that commit; the first report sets it permanently
 	Uploads     []Upload
 }
 
 // An Upload says that a reserved version is in its package index.
 type Upload struct {
 	EntityID, Version string
-	Command           string // a digest of the command that has uploaded it
+	Command           string // a digest of the command that uploaded it
 }
 
 func (Progress) kind() Kind                   { return KindProgress }
@@ -31,7 +31,7 @@ func (op Progress) named(r Registry) []string { return r.namedByReservation(op.R
 func (op Progress) check(c *checker) {
 	c.name("commit", op.Commit)
 	c.name("tree", op.Tree)
-	if len(op.Uploads) == 0 { // checkList would refuse it, but a report may fix only the tree
+	if len(op.Uploads) == 0 { // checkList would refuse it, but a report may consist of only the commit and the tree
 		return
 	}
 	checkList(c, "uploads", op.Uploads, MaxTargets, func(u Upload, c *checker) {
@@ -106,7 +106,7 @@ func (op Progress) resolve(r *registry) (entries []ledgerEntry, _ *Refusal) {
 	return entries, nil
 }
 
-// release returns the release that takes the report. A paused run can finish an upload after its release was superseded
+// release returns the release that the report applies to. A paused run can finish an upload after its release was superseded
 // or committed, and the package is then in the index either way. Only a freed release has no versions left to mark.
 func (op Progress) release(d *draft) (*reservation, *release, *Refusal) {
 	if d.m.has(lateUploadsCount) && len(op.Uploads) > 0 {
@@ -119,7 +119,7 @@ func (op Progress) release(d *draft) (*reservation, *release, *Refusal) {
 	return d.resumable(op.Reservation)
 }
 
-// execute fixes the tree of a release at the first report, and refuses later reports about another tree. All packages of
+// execute stores the tree of a release at the first report, and refuses later reports about another tree. All packages of
 // a release must come from the same content.
 func (op Progress) execute(d *draft) (Result, *Refusal) {
 	v, r, refusal := op.release(d)

@@ -36,10 +36,10 @@ type Abandon struct {
 
 	// Run ends only the lease of this run of a release. The release is abandoned if no other run has a lease.
 	Run    string
-	Serial uint64 // unless 0, the command does nothing if the lease has another one; see [HeldLease.Expiry]
+	Serial uint64 // if nonzero, the command applies only to a lease with this serial; see [HeldLease.Expiry]
 
 	Failure *Failure // why the run gives up; may be nil
-	URL     string   // of the CI job that has the failure; if empty, a URL of the same run stays
+	URL     string   // of the failed CI job; if empty, the run keeps the URL that it reported earlier
 }
 
 // MaxOpen is how many reservations of a registry can be open.
@@ -68,7 +68,7 @@ func (op Reserve) named(r Registry) []string { return op.Bump.named(r) }
 func (op Commit) named(r Registry) []string  { return r.namedByReservation(op.Reservation) }
 func (op Abandon) named(r Registry) []string { return r.namedByReservation(op.Reservation) }
 
-// plan is that of the bump, except that it lists hotfixes among the changes too, because no version becomes current yet.
+// plan returns the plan of the bump, but with hotfixes among the changes too, because no version becomes current yet.
 func (op Reserve) plan(r Registry) (*Plan, *Refusal) {
 	plan, refusal := op.Bump.plan(r)
 	if refusal != nil {
@@ -220,7 +220,7 @@ func (op Abandon) appendRequest(dst []byte) []byte {
 	return j.Close()
 }
 
-// execute takes the planned versions, and keeps a copy of the transaction, because a reservation can outlive the history.
+// execute reserves the planned versions, and keeps a copy of the transaction, because a reservation can outlive the history.
 func (op Reserve) execute(d *draft) (Result, *Refusal) {
 	if d.r.holds != nil && d.r.holds.open.Len() >= MaxOpen {
 		return Result{}, refuseLimit(CodeTooMany, fmt.Sprintf("%d open reservations", MaxOpen))
@@ -341,7 +341,7 @@ func (m *Machine) reservation(r *registry, number uint64) (*reservation, *Refusa
 	return v, nil
 }
 
-// endOf returns the result of the commit or abandon of a reservation again, if the history still has it.
+// endOf replays the result of the commit or abandon that ended a reservation, if the history still contains it.
 func (m *Machine) endOf(r *registry, v *reservation) (Result, *Refusal) {
 	if v.end < r.oldest {
 		return Result{}, refuseReservation(CodeReservationEnded, v.number)

@@ -57,18 +57,18 @@ func (op Revert) appendRequest(dst []byte) []byte {
 	return j.Close()
 }
 
-// revertMark says how a transaction takes part in reverts. A revert of a revert brings the original transaction back, so
-// there is one original for a whole chain of reverts. A mark has either the first two fields, or the last two.
+// A revertMark records the role of a transaction in a chain of reverts. Reverting a revert restores the original transaction,
+// so a whole chain has one original. The mark of a revert uses the first two fields, and the mark of an original the last two.
 //
 //	revision 5  bump         last 9, not undone
 //	revision 7  reverts 5    original 5
 //	revision 9  reverts 7    original 5
 type revertMark struct {
-	original uint64 // of a revert: the transaction that it undoes or restores
-	final    bool   // of a revert: it cannot be reverted, because of Reuse
+	original uint64 // the transaction that this revert undoes or restores
+	final    bool   // this revert used Reuse, so it cannot be reverted
 
-	last   uint64 // of an original: the last revert
-	undone bool   // of an original: it is reverted
+	last   uint64 // the latest revert in this transaction's chain
+	undone bool   // this transaction is currently reverted
 }
 
 func (k revertMark) hash(registryID string, revision uint64) Hash {
@@ -141,11 +141,12 @@ func (op Revert) plan(r Registry) (*Plan, *Refusal) {
 		}
 	}
 	nothingLeft := len(plan.Changes) == 0 && len(plan.Allocated) == 0
-	if len(moved) == 0 || op.Rest && !nothingLeft {
+	if len(moved) == 0 || (op.Rest && !nothingLeft) {
 		return plan.finish(r.registry), nil
 	}
 	refusal = refuseEntity(CodeVersionConflict, moved[0].EntityID)
 	refusal.Findings = moved
+	// Actual tells the caller how much a revert with Rest would still cover; see Refusal.Error.
 	switch {
 	case nothingLeft:
 		refusal.Actual = "0"
@@ -243,6 +244,7 @@ func (r *registry) planRevert(changes []Change) (back []Change, moved []Finding)
 			EntityID: change.EntityID, OldVersion: change.NewVersion, NewVersion: change.OldVersion, DisplayName: change.DisplayName, Type: change.Type,
 		})
 	}
+	// A change can be undone only if the entity is still at the version that it received, and its scheme accepts the old one.
 	kept := back[:0]
 	for _, change := range back {
 		s := r.slot(change.EntityID)

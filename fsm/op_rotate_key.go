@@ -60,7 +60,7 @@ func (o RotateKey) administer(m *Machine, c *Command) *Refusal {
 
 // keepReplaced adds a key to those that the cluster signed with before.
 func (m *Machine) keepReplaced(k ReplacedKey) {
-	m.replaced = append(slices.Clip(m.replaced), k) // views have the old list
+	m.replaced = append(slices.Clip(m.replaced), k) // Clip forces a copy, because views share the old list
 	m.sum.Add(digest.New("tesd replaced key").Uint(uint64(len(m.replaced))).String(k.ID).Bytes(k.Key).Hash())
 }
 

@@ -21,7 +21,7 @@ import (
 // Had the minor wave run first, sdk would have had to move a second time when the major reached it.
 type cascade struct {
 	*planner
-	spreads bool // to children and dependents
+	spreads bool // the bump spreads to children and dependents
 
 	// isTree is set if there is one target, and only parent links can move an entity. The first feature level had no other
 	// cascades, and its results must stay: the changes name no causes, and the first refusal in the tree's order is reported.
@@ -40,11 +40,11 @@ type wave struct {
 
 // A node is an entity that the cascade has reached.
 type node struct {
-	request int // the index in its batch of the request that has last used the node
+	request int // the batch index of the request that last used the node
 	slot    *slot
 	unit    *unit
 	named   bool
-	from    string // of its target
+	from    string // the From of the target that names the entity
 
 	follower bool // it moves because of a dependency, directly or not
 

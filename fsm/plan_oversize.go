@@ -1,7 +1,7 @@
 package fsm
 
-// Planning takes seconds to reach maxPlan. The machine has to spend them, because the result of a command in the log names
-// the exact request that exceeds the limit. Outside the log, a lower bound of the weight finds most such batches at once.
+// Planning a batch up to maxPlan takes seconds. The machine cannot avoid that, because its refusal must name the exact request
+// that exceeds the limit. Before a batch reaches the log, though, a lower bound on its weight detects most such cases quickly.
 
 // oversize returns a refusal if a batch is certain to exceed maxPlan, unless something else refuses it first. It returns
 // nil for every batch that the machine accepts.
@@ -14,7 +14,7 @@ func (b Batch) oversize(r *registry) *Refusal {
 	weights := make(map[string]int) // by the entity of a request, which is "" for all
 	for i, request := range b.Requests {
 		if request.EntityID != "" && r.live(request.EntityID) == nil {
-			return nil // planning names the entity
+			return nil // let the planner report the missing entity
 		}
 		if !request.Cascade || request.Scope == Release || request.From != "" || request.Targets != nil {
 			continue // it might not move all linked children, and omitting it keeps the total a lower bound
@@ -53,8 +53,8 @@ func (r *registry) leastWeight(id string) (weight int) {
 	return weight
 }
 
-// isOversized reports whether the machine is certain to refuse a command as too large, or for an error that planning
-// finds. It is not if the idempotency key is in use, because the batch may have been accepted when the registry was smaller.
+// isOversized reports whether the machine is certain to refuse a command, either as too large or for an error that planning finds.
+// It reports false if the idempotency key is in use, because the batch may have been accepted when the registry was smaller.
 func (s *state) isOversized(c *Command) bool {
 	batch, ok := c.Op.(Batch)
 	if !ok {

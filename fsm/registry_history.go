@@ -11,8 +11,8 @@ import (
 	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
-// history holds the transactions of a registry, each as [Transaction.encode] writes it. The rest of a transaction follows
-// from its place: revisions count up, and hashes are computed again from the hash before the first one of its block.
+// history holds the transactions of a registry, each as [Transaction.encode] writes it. The remaining fields are derived
+// from its position: revisions are consecutive, and hashes are recomputed from the hash that precedes the block.
 //
 // The last transaction is always in the open block. The first block may begin below [registry.oldest], because only whole
 // blocks are dropped.
@@ -57,15 +57,15 @@ func (h *history) drop(oldest uint64) {
 	}
 }
 
-// A lineage says what the transactions of a registry belong to.
+// A lineage supplies the registry id and the cluster id of stored transactions, which the history omits.
 type lineage struct {
 	registryID string
 	clusterID  string // of new transactions
 	eras       []era
 }
 
-// era is a time in which the registry belonged to another cluster, from whose backup this one was
-// made. Its transactions keep the id of that cluster, with which they were signed.
+// An era is a range of revisions that an earlier cluster created, before this cluster was restored from its
+// backup. Those transactions keep the id of the earlier cluster, because their signatures cover it.
 type era struct {
 	clusterID string
 	last      uint64 // revision
@@ -73,7 +73,7 @@ type era struct {
 
 func (r *registry) lineage(clusterID string) lineage { return lineage{r.id, clusterID, r.eras} }
 
-// cluster returns the id of the cluster that has made a revision.
+// cluster returns the id of the cluster that created a revision.
 func (l lineage) cluster(revision uint64) string {
 	for _, e := range l.eras {
 		if revision <= e.last {
@@ -83,7 +83,7 @@ func (l lineage) cluster(revision uint64) string {
 	return l.clusterID
 }
 
-// from iterates over the transactions from a revision on.
+// from iterates over the transactions, starting at the given revision.
 func (h *history) from(revision uint64, of lineage) iter.Seq2[Transaction, error] {
 	return func(yield func(Transaction, error) bool) {
 		for i := h.Find(revision); i <= len(h.Full); i++ {
@@ -100,8 +100,8 @@ func (h *history) from(revision uint64, of lineage) iter.Seq2[Transaction, error
 	}
 }
 
-// pick iterates over the transactions of some revisions, which are kept and in order. It reads each
-// block once.
+// pick iterates over the transactions with the given revisions, which must be ascending and still in the
+// history. It reads each block once.
 func (h *history) pick(revisions iter.Seq[uint64], of lineage) iter.Seq2[Transaction, error] {
 	return func(yield func(Transaction, error) bool) {
 		var block []Transaction
@@ -136,7 +136,7 @@ func (h *history) read(i int, of lineage) iter.Seq2[Transaction, error] {
 	}
 }
 
-// prove checks that the hashes of a full block lead to the next block. [Load] has left that to the readers, to start faster.
+// prove checks that the hash chain of a full block connects to the next block. [Load] defers this check to start faster.
 func (h *history) prove(i int, of lineage) error {
 	var last Hash
 	for t, err := range readBlock(&h.Full[i], of, true) {
@@ -151,8 +151,8 @@ func (h *history) prove(i int, of lineage) error {
 	return nil
 }
 
-// readBlock iterates over the transactions of a block. Without hashed, which is four times as fast,
-// they have no ids and hashes.
+// readBlock iterates over the transactions of a block. If hashed is false, it does not compute their ids and
+// hashes, which makes it four times as fast.
 func readBlock(b *block, of lineage, hashed bool) iter.Seq2[Transaction, error] {
 	return func(yield func(Transaction, error) bool) {
 		fail := func(err error) { yield(Transaction{}, fmt.Errorf("history block of revision %d: %w", b.First, err)) }
@@ -203,8 +203,8 @@ type attribution struct {
 // severalReasons stands for the reasons of a batch, which only the transaction can match to its versions.
 const severalReasons = "*"
 
-// indexTransaction adds the next transaction of a block to its attributions. Their size also counts the transaction's places in the
-// revisions of its entities. That is an approximation, because an entity forgets dropped revisions only when it gets new ones.
+// indexTransaction adds the next transaction of a block to its attributions. The size of the attributions also accounts for the
+// transaction's entries in [slot.revs]. That is approximate, because a slot forgets dropped revisions only when it gets new ones.
 func indexTransaction(b *block, t *Transaction) {
 	all := &b.Index
 	reason := t.rawString("reason")

@@ -45,7 +45,7 @@ func (h *historyReader) open(b *block) (*blockReader, error) {
 	if i < 0 {
 		i = len(h.recent) - 1
 		var spare []byte
-		if old := h.recent[i]; old.block != nil && old.block.Compressed { // else data is the history's own memory
+		if old := h.recent[i]; old.block != nil && old.block.Compressed { // an open block's data belongs to the history
 			spare = old.data[:cap(old.data)]
 		}
 		data, err := b.Decompress(spare)

@@ -25,11 +25,11 @@ func (m *Machine) TryApply(index uint64, entry Entry) (results []Result, err err
 	return results, err
 }
 
-// A readFailure is the panic of intact.
+// A readFailure is the value with which [intact] panics.
 type readFailure struct{ error }
 
-// intact returns a transaction that a command has read back from the state, and panics if that has failed. The other nodes
-// can read it, so any result of the command, even a refusal, would make this node diverge.
+// intact returns a transaction that a command read from the state, and panics if the read failed. The other nodes can read the
+// transaction, so any result of the command, even a refusal, would make this node diverge. [Machine.TryApply] recovers the panic.
 func intact(t Transaction, err error) Transaction {
 	if err != nil {
 		panic(readFailure{fmt.Errorf("reading a stored transaction: %w", err)})
@@ -37,7 +37,7 @@ func intact(t Transaction, err error) Transaction {
 	return t
 }
 
-// catchReadFailure runs f, and returns the error for which intact has panicked. Other panics pass.
+// catchReadFailure runs f and converts a panic in [intact] into an error. Other panics propagate.
 func catchReadFailure(f func()) (err error) {
 	defer func() {
 		switch reason := recover().(type) {

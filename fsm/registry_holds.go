@@ -54,14 +54,14 @@ func (h *holds) clone() *holds {
 	return &c
 }
 
-// reservation is immutable. It is forgotten when it has ended and its end leaves the history.
+// A reservation is the immutable record of a [Reserve]. It can expire once the transaction that ended it has left the history.
 type reservation struct {
 	number uint64           // the revision of the reserve
 	state  ReservationState // never Reverted, see holds.stateOf
 
 	// Both are 0 while the reservation is open. Otherwise end is above number.
 	end  uint64 // revision of the last commit or abandon
-	born int64  // when that was, or when a replay has last found it abandoned, on the age clock
+	born int64  // age clock at the end, or at the last replay while abandoned; expiry counts from it
 
 	// Both are zero if the reserve had no idempotency key, and once the reservation is freed.
 	key     keyName
@@ -110,7 +110,7 @@ func decodeReservation(d *codec.Decoder) *reservation {
 	return r
 }
 
-// final reports whether nobody can commit the reservation.
+// final reports whether the reservation has ended permanently. An abandoned one has not, because it can still be committed.
 func (r *reservation) final() bool { return r.state == Committed || r.state == Freed }
 
 // stateOf returns the state that callers see. Reverted follows from the mark of the commit, so that reverting the revert
@@ -122,7 +122,7 @@ func (h *holds) stateOf(v *reservation) ReservationState {
 	return v.state
 }
 
-// transaction decodes data, without the id and the hash.
+// transaction returns the transaction that made the reservation, without its id and hash. r.data must not be nil.
 func (r *reservation) transaction() (Transaction, error) { return decodeTransaction(r.number, r.data) }
 
 // read is like transaction, but falls back on the history.
@@ -172,7 +172,7 @@ func (d *draft) setReservation(v *reservation) {
 	}
 	d.m.sum.Add(v.hash(d.r.id))
 	h.size += v.size()
-	d.m.recount(d.r) // it may be set after the transaction was committed
+	d.m.recount(d.r) // the caller may already have committed the transaction
 	switch v.state {
 	case Open:
 		h.open.Set(v.number, struct{}{})

@@ -15,13 +15,13 @@ import (
 // For example, api is at 1.4.0, and three jobs have reserved 1.4.1, 1.4.2 and 1.4.3. These form one span from 1 to 3, so the next
 // patch goes straight to 1.4.4. If the second job frees its version, the span splits in two, and the next patch is 1.4.2.
 type span struct {
-	series      string // with the entity in front
+	series      string // prefixed with the entity id
 	first, last uint64
 }
 
 func (s span) key() string { return string(binary.BigEndian.AppendUint64([]byte(s.series), s.first)) }
 
-// parseSpan is the inverse of key, which has at least eight bytes.
+// parseSpan is the inverse of [span.key]. The last eight bytes of key are the span's first number.
 func parseSpan(key string, last uint64) span {
 	split := len(key) - 8
 	return span{key[:split], binary.BigEndian.Uint64([]byte(key[split:])), last}
@@ -33,7 +33,7 @@ func seriesOf(id string, v version.Version) (series string, number uint64) {
 	return id + separator + name + separator, number
 }
 
-// spanOf returns the span that has this version.
+// spanOf returns the span that contains a version of an entity.
 func (r *registry) spanOf(id string, v version.Version) (span, bool) {
 	if r.holds == nil {
 		return span{}, false

@@ -7,7 +7,7 @@ type Result struct {
 	Registry    string
 	Revision    uint64       // of the transaction, or of the registry if there was none
 	Transaction *Transaction // nil if nothing changed
-	Entities    []Entity     // of a bump, batch or put: the entities after each change
+	Entities    []Entity     // the entities after each change, as for a bump, a batch or a put
 	Refusal     *Refusal     // nil if the command succeeded
 	Replayed    bool         // the result is that of an earlier command with the same idempotency key
 

@@ -20,7 +20,7 @@ const (
 	CodeRegistryFrozen    Code = "REGISTRY_FROZEN"        // the registry allocates no versions for now
 	CodeEntityNotFound    Code = "ENTITY_NOT_FOUND"       // no entity of that id, or none at all
 	CodeVersionConflict   Code = "VERSION_CONFLICT"       // the version is not the expected one
-	CodeEntityExists      Code = "ENTITY_EXISTS"          // a create-only put of what exists
+	CodeEntityExists      Code = "ENTITY_EXISTS"          // a create-only put of an existing entity
 	CodeHasChildren       Code = "HAS_CHILDREN"           // a delete of a parent
 	CodeRevisionMismatch  Code = "REVISION_MISMATCH"      // the registry is not at the expected revision
 	CodeKeyReused         Code = "IDEMPOTENCY_KEY_REUSED" // the key was used for another request
@@ -41,7 +41,7 @@ const (
 	CodeNoRevision        Code = "REVISION_NOT_FOUND"     // no transaction of that revision
 	CodeCompacted         Code = "REVISION_COMPACTED"     // the transaction is older than the history that is kept
 	CodeTooLarge          Code = "PAYLOAD_TOO_LARGE"      // a limit of the registry or cluster is reached
-	CodeTooMany           Code = "TOO_MANY_REQUESTS"      // the idempotency table is full of young keys
+	CodeTooMany           Code = "TOO_MANY_REQUESTS"      // the idempotency table is full of unexpired keys
 	CodeUnauthenticated   Code = "UNAUTHENTICATED"        // the caller has no valid token
 	CodeForbidden         Code = "FORBIDDEN"              // the token does not allow it
 	CodeNameTaken         Code = "NAME_TAKEN"             // another token or trust has the name
@@ -184,7 +184,7 @@ func versionIsRequired() []Problem {
 	return []Problem{{"currentVersion", "is required to create an entity"}}
 }
 
-// about completes the refusal with what the command names.
+// about fills in the registry from the command, and also the entity unless the refusal already names one.
 func (r *Refusal) about(c *Command) *Refusal {
 	r.Registry = c.Registry
 	if r.EntityID == "" {
@@ -218,7 +218,7 @@ func (r *Refusal) slim(c *Command) *Refusal {
 	return s
 }
 
-// whole returns the refusal from which slim made r.
+// whole is the inverse of [Refusal.slim]: it restores the omitted fields from the repeated command.
 func (r *Refusal) whole(c *Command) *Refusal {
 	w := *r
 	if w.Code == CodeInvalidRequest {

@@ -21,7 +21,7 @@ type Transaction struct {
 	Actor        string
 	Request      []byte // see Op.appendRequest
 	Changes      []Change
-	Items        []int    // of a batch: how many of the changes each request made
+	Items        []int    // for a batch, the number of changes that each request made
 	Reserved     []Change // of a reserve, and of the commit or abandon that ended it
 	KeyID        string
 	PreviousHash Hash // of the registry's previous transaction; zero at revision 1
@@ -66,11 +66,11 @@ type Change struct {
 	NewVersion  string // empty if the transaction deleted the entity
 	DisplayName string
 
-	// Type is the entity's after the transaction, or before it if the entity was deleted. It is not
+	// Type is the entity's type after the transaction, or before it if the entity was deleted. It is not
 	// part of the payload. Watchers use it to select changes.
 	Type EntityType
 
-	// Cause is the entity whose move brought this one along, or empty for an entity that the request named. It is
+	// Cause is the entity whose bump cascaded to this one, or empty for an entity that the request named. It is
 	// stored only if the request had targets, or the registry had dependencies or groups.
 	Cause string
 }
@@ -255,7 +255,7 @@ func encodeItems(e *codec.Encoder, items []int) {
 	}
 }
 
-// decodeItems reads how many changes each request of a batch has made. Together they cannot exceed the changes.
+// decodeItems reads how many changes each request of a batch made. Their sum must not exceed changes.
 func decodeItems(d *codec.Decoder, changes int) []int {
 	return codec.List(d, func() int {
 		n := d.Uint()

@@ -45,7 +45,7 @@ func restore(r io.Reader, store BlockStore, own bool) (*Machine, error) {
 	return s.m, nil
 }
 
-// snapshotReader makes a machine from one section after the other.
+// A snapshotReader builds a machine from a snapshot, section by section.
 type snapshotReader struct {
 	r       *bufio.Reader
 	own     bool // see [Load]
@@ -54,11 +54,11 @@ type snapshotReader struct {
 	m       *Machine
 	held    map[uint32]uint64 // how many keys refer to transactions, by the ordinal of the registry
 
-	current *registry // to which slots and blocks belong
+	current *registry // the registry that is being read
 	next    uint64    // revision with which its next block must start
 	last    Hash      // of the transaction before; zero if it was not computed
 
-	ledgerHash Hash // that its ledger must have
+	ledgerHash Hash // the expected hash of the current registry's ledger
 }
 
 // readFormat reads the first line, and refuses a format that this build does not know.
@@ -247,7 +247,7 @@ func (s *snapshotReader) registry(d *codec.Decoder) error {
 			last:      d.Uint(),
 		}
 	})
-	if s.m.has(registriesCanBeFrozen) { // and deleted
+	if s.m.has(registriesCanBeFrozen) { // registriesCanBeDeleted has the same level
 		r.deleted = d.Bool()
 		r.freeze = decodeFreeze(d).(Freeze)
 	}
@@ -256,7 +256,7 @@ func (s *snapshotReader) registry(d *codec.Decoder) error {
 	s.m.registries.Set(id, r)
 	s.current, s.next, s.last = r, 0, Hash{}
 	if r.revision > 0 && r.oldest == 1 {
-		s.next = 1 // the whole history is there, from the zero hash on
+		s.next = 1 // nothing was dropped, so the chain must start at the zero hash
 	}
 	return d.Err
 }
@@ -303,11 +303,11 @@ func (s *snapshotReader) block(d *codec.Decoder) error {
 	if d.Err != nil {
 		return d.Err
 	}
-	if s.next == 0 && b.First <= r.oldest { // older transactions are not kept
+	if s.next == 0 && b.First <= r.oldest { // the first block of a trimmed history starts the chain
 		s.next, s.last = b.First, b.Previous
 	}
 	h := &r.history
-	continuesChain := s.own || b.Previous == s.last // Load has not computed the last hash of a full block
+	continuesChain := s.own || b.Previous == s.last // Load does not compute the last hash of a full block
 	stored := &h.Open
 	switch {
 	case h.Open.Count > 0:
@@ -401,7 +401,7 @@ func (s *snapshotReader) reservation(d *draft, v *reservation) error {
 	return nil
 }
 
-// ledger begins the ledger of the current registry. endRegistry checks its hash, once the pages have followed.
+// ledger begins the ledger of the current registry. endRegistry checks its hash, after the pages have been read.
 func (s *snapshotReader) ledger(d *codec.Decoder) error {
 	r := s.current
 	if r == nil || r.ledger != nil || s.m.level < backfillLevel {
@@ -492,7 +492,7 @@ func (r *registry) checkContent() error {
 	return nil
 }
 
-// keys adds idempotency keys. It refuses one whose result a replay could not build again.
+// keys adds idempotency keys. It refuses one whose result a replay could not reconstruct.
 func (s *snapshotReader) keys(d *codec.Decoder) error {
 	m := s.m
 	for len(d.Buf) > 0 && d.Err == nil {
@@ -524,7 +524,7 @@ func (s *snapshotReader) keys(d *codec.Decoder) error {
 	return d.Err
 }
 
-// hasResult reports whether the registry and the transaction of a key are there.
+// hasResult reports whether the state contains the registry and the transaction that a replay of the key needs.
 func (m *Machine) hasResult(k *keyEntry) bool {
 	r, ok := m.registries.Get(m.names[k.Registry])
 	if !ok {

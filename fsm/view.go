@@ -9,7 +9,7 @@ import (
 	"github.com/tesd/tesd/fsm/internal/digest"
 )
 
-// Errors of reading the history of a registry.
+// Errors returned when reading the history of a registry.
 var (
 	ErrNoRevision = errors.New("the registry has no such revision")
 	ErrCompacted  = errors.New("the revision is older than the history that is kept")
@@ -45,8 +45,7 @@ func (v View) Keys() uint64 { return v.s.keys.Len() }
 // Hash is a SHA-256 value.
 type Hash [sha256.Size]byte
 
-// StateHashFormat changes when builds hash the same state differently. They must not compare their
-// hashes then.
+// StateHashFormat identifies how the state hash is computed. Builds with different formats must not compare their hashes.
 const StateHashFormat = 1
 
 // StateHash returns a hash of all registries with their histories, the idempotency keys and the signing
@@ -60,7 +59,7 @@ func (v View) StateHash() Hash {
 	return d.Sum(s.sum).Hash()
 }
 
-// WithTime returns the view as a log entry would find it at a time in Unix milliseconds, for planning calendar versions.
+// WithTime returns the view with its clock advanced to now, in Unix milliseconds, for planning calendar versions.
 func (v View) WithTime(now int64) View {
 	s := *v.s
 	s.stamp = max(s.stamp, now)
@@ -88,7 +87,7 @@ func (v View) Plan(c Command) (Plan, *Refusal) {
 	return *plan, nil
 }
 
-// plan makes the checks of [Machine.Apply] that need neither the caller nor the idempotency key, and then plans the command.
+// plan runs the checks of [Machine.Apply] that need neither the caller nor the idempotency key, and then plans the command.
 func (s *state) plan(c *Command) (*Plan, *Refusal) {
 	if refusal := s.check(c); refusal != nil {
 		return nil, refusal

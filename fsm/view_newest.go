@@ -10,8 +10,8 @@ import (
 
 // A NewestFilter selects versions of several registries. Zero fields match everything.
 type NewestFilter struct {
-	VersionFilter           // without its After
-	Schemes       string    // any of these [SchemeFamilies], separated by commas, which the entity has now
+	VersionFilter           // its After field must be empty
+	Schemes       string    // comma-separated [SchemeFamilies], matched against the entity's current scheme
 	Since         int64     // Unix milliseconds, inclusive
 	SkipInitial   bool      // see [VersionInfo.Initial]
 	After         *Position // of the last result of the previous page
@@ -73,10 +73,12 @@ func (m *match) position() Position { return m.view.registry.positionOf(&m.entry
 
 // find iterates over the matches in order.
 //
-// Timelines know no refs. Walking them is fast if many recent versions have the ref, and sorting what the ref index finds is fast
-// if few versions have it. So a query for a ref walks only until it has skipped more than a quarter as many versions as it would
-// have to sort. There can be a key in the index for each version, so it counts them only up to a limit, which starts at fewRefs and
-// doubles each time. A query for an exact version sorts at once, because a walk would skip nearly everything.
+// There are two ways to find a ref. Walking the timelines, which do not index refs, is fast if many recent versions
+// match. Sorting the candidates from the ref index is fast if there are few. find sorts right away if there are
+// fewer than fewRefs candidates, or if the query is for an exact version, where a walk would skip nearly everything.
+//
+// Otherwise it walks, and switches to sorting once it has skipped more than a quarter as many versions as it would have to sort.
+// Counting the candidates is itself expensive, so find repeats that comparison only when the number of skipped versions doubles.
 func (f *NewestFilter) find(registries []TimedRegistry, fewRefs int) iter.Seq[*match] {
 	return func(yield func(*match) bool) {
 		// The index takes over after the last match, and not after the last skipped key. That key may be a stale one, whose

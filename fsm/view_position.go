@@ -20,8 +20,8 @@ type Position struct {
 	key string // of the version in the scheme of its entity; [Newest] looks it up
 }
 
-// complete adds the key to a caller's position, and the revision if it has none. If the ledger has no such version at that time,
-// that revision comes before all versions of its registry and millisecond, so that a query skips none of them.
+// complete fills in the version key of a caller's position, and the revision if it is 0. If the ledger has no such version at that
+// time, complete uses the highest possible revision, which sorts first within its registry and millisecond, so nothing is skipped.
 func (p Position) complete(registries []TimedRegistry) Position {
 	revision := uint64(math.MaxUint64)
 	for _, t := range registries {
@@ -54,7 +54,8 @@ func (p Position) compare(q Position) int {
 	)
 }
 
-// timeKey sorts like the positions in one registry. Both numbers are subtracted from their maximum.
+// timeKey returns a key whose byte order matches [Position.compare] within one registry. Both numbers are
+// subtracted from their maximum, so that the newest version sorts first.
 //
 //	| timestamp (8 bytes) | revision (8 bytes) | entity id | separator | inverted version key | separator | version |
 func (p Position) timeKey() string {

@@ -48,10 +48,10 @@ type Reservation struct {
 	Status  ReleaseStatus // of a release
 	Outcome Outcome       // of a release
 	Uploads []Upload      // of a release, in the order of its versions
-	Runs    []string      // that hold a lease on a release, oldest lease first
+	Runs    []string      // the runs that hold a lease on a release, oldest lease first
 }
 
-// addRelease completes a reservation whose transaction has been read.
+// addRelease fills in the fields of found that describe a release, if v is one. found.Made must already be set.
 func (r Registry) addRelease(found *Reservation, v *reservation) {
 	release := r.registry.ledger.release(v.number)
 	if release == nil {

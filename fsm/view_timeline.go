@@ -8,18 +8,18 @@ import (
 	"github.com/tesd/tesd/fsm/internal/packed"
 )
 
-// A Timeline orders the versions of one registry by time. It is immutable, and no part of the state: a reader derives it
+// A Timeline orders the versions of one registry by time. It is immutable, and not part of the state: a reader derives it
 // when it needs one, so that bumps need not maintain it. The zero value is an empty timeline.
 //
 // A timeline is complete only for the state that [Timeline.Update] was given. It can also have stale keys, of versions that
-// have since been removed or got another position or state, so a query checks each key against the ledger.
+// have since been removed or have changed position or state, so a query checks each key against the ledger.
 type Timeline struct {
-	revision uint64     // for which it is complete
+	revision uint64     // the registry's revision at the last update
 	keys     packed.Map // lane, timeKey → nothing
 	lanes    *laneList  // those that have keys, without the lanes of single entities
 }
 
-// A laneList is an immutable linked list. A slice would keep callers from comparing timelines.
+// A laneList is an immutable linked list. Unlike a slice, it keeps [Timeline] comparable.
 type laneList struct {
 	lane lane
 	next *laneList
@@ -141,10 +141,10 @@ func (t Timeline) hasOtherScheme(s *slot) bool {
 	return false
 }
 
-// touchedBy returns the entries to which a transaction may have given another time or state.
+// touchedBy returns the entries whose time or state a transaction may have changed.
 func (r Registry) touchedBy(tx *Transaction) (entries []ledgerEntry, _ error) {
 	changes := tx.Versions()
-	if tx.Kind == KindRevert { // it changes the state of the versions that the original transaction has released
+	if tx.Kind == KindRevert { // it changes the state of the versions that the original transaction released
 		original, err := r.reader().transaction(r.registry.holds.mark(tx.Revision).original)
 		if err != nil {
 			return nil, err

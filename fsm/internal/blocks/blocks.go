@@ -98,7 +98,7 @@ func (l *Log[I]) Drop(oldest uint64) (dropped []Block[I]) {
 	return dropped
 }
 
-// Find returns the position of the block that has a record, for [Log.At].
+// Find returns the position of the block that contains a record, for [Log.At].
 func (l *Log[I]) Find(number uint64) int {
 	return sort.Search(len(l.Full), func(i int) bool { return l.Full[i].end() > number })
 }
@@ -120,7 +120,7 @@ func (b *Block[I]) compress() {
 	if b.Prose {
 		encode = s2.EncodeBetter
 	}
-	b.Data = bytes.Clone(encode(nil, b.Data)) // it returns more memory than it needs
+	b.Data = bytes.Clone(encode(nil, b.Data)) // drop the encoder's spare capacity
 	b.Compressed = true
 }
 
@@ -132,7 +132,7 @@ func (b *Block[I]) Bytes() ([]byte, error) {
 	return b.Data, nil
 }
 
-// Decompress returns the records of the block, in spare if that is large enough.
+// Decompress returns the records of the block. It uses spare as the buffer if spare is large enough.
 func (b *Block[I]) Decompress(spare []byte) ([]byte, error) {
 	data, err := b.Bytes()
 	if err != nil || !b.Compressed {

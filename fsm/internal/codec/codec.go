@@ -37,8 +37,8 @@ func (e *Encoder) Fixed(b []byte) { e.Buf = append(e.Buf, b...) }
 // Bool writes a byte with one flag.
 func (e *Encoder) Bool(b bool) { e.Flags(Flags(1).If(b)) }
 
-// Flags are up to eight booleans in one byte. Each record names its bits with constants. A record gets an optional field
-// with a new flag, which says that the field follows: records without it keep their bytes.
+// Flags holds up to eight booleans in one byte. Each record names its bits with constants. To give a record an
+// optional field, add a flag that marks its presence, so that records without the field keep their encoding.
 type Flags byte
 
 // If returns f if set is true, and otherwise no flags.
@@ -61,10 +61,10 @@ func (e *Encoder) Flags(flags ...Flags) {
 	e.Byte(byte(union))
 }
 
-// A Feature is a format or a rule that some release has added. Its value is the feature level from which it applies.
+// A Feature is a format or a rule that some release added. Its value is the feature level from which it applies.
 type Feature uint64
 
-// Since notes that a build must have a feature to read the next part, if that part is present. It returns present.
+// Since raises e.Level to f if present is true, and returns present. Encoders call it for each optional part that f introduced.
 func (e *Encoder) Since(f Feature, present bool) bool {
 	if present {
 		e.Level = max(e.Level, uint64(f))
@@ -72,7 +72,7 @@ func (e *Encoder) Since(f Feature, present bool) bool {
 	return present
 }
 
-// ErrMalformed means that no Encoder has written the input.
+// ErrMalformed means that no Encoder could have written the input.
 var ErrMalformed = errors.New("malformed")
 
 // A Decoder reads what an Encoder wrote. Each value has only one encoding; others are malformed. After a
@@ -80,7 +80,7 @@ var ErrMalformed = errors.New("malformed")
 // proportion to the input.
 type Decoder struct {
 	Buf  []byte
-	Text string // optional: text that ends with Buf. Strings are then parts of it and need no memory.
+	Text string // an optional copy of the input; if set, String returns substrings of it instead of allocating
 	Err  error
 }
 
@@ -171,7 +171,7 @@ func (d *Decoder) Optional(present bool) string {
 }
 
 func (d *Decoder) SkipStrings(n int) {
-	// Most strings have a length of one byte. Skipping those in a local slice is much faster than calling Bytes.
+	// The length of most strings fits in one byte. Skipping those in a local slice is much faster than calling Bytes.
 	buf := d.Buf
 	for ; n > 0 && len(buf) > 0 && buf[0] < 0x80 && int(buf[0]) < len(buf); n-- {
 		buf = buf[1+buf[0]:]
@@ -202,7 +202,7 @@ func (d *Decoder) CountTo(limit int) int {
 	return n
 }
 
-// List reads a list. The length may be forged, so memory grows with the elements.
+// List reads a list. The length may be forged, so List allocates memory as it reads the elements.
 func List[T any](d *Decoder, element func() T) []T {
 	n := d.Count()
 	if n == 0 {

@@ -37,7 +37,7 @@ func (r Record) Sum(s Sum) Record { return r.Uint(s[0]).Uint(s[1]).Uint(s[2]).Ui
 // Hash returns the SHA-256 of the record.
 func (r Record) Hash() [sha256.Size]byte { return sha256.Sum256(r) }
 
-// A Sum is the sum of the hashes of records, modulo 2^256. A record that changes is subtracted and added again, so an update
+// A Sum is the sum of the hashes of records, modulo 2^256. When a record changes, its hash is replaced in the sum, so an update
 // costs the same however large the state is, and order does not matter.
 type Sum [4]uint64
 

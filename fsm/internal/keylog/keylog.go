@@ -28,14 +28,14 @@ type Entry[R any] struct {
 // A Log holds entries with results of type R. Entries are appended at the end, and dropped at the front. They keep their
 // numbers, which count from 0. The zero value is empty, and copies share its memory.
 type Log[R any] struct {
-	full [][]Record // runs of runLength records each, so that no growth copies them all
+	full [][]Record // runs of runLength records each, so that growing the log never copies it whole
 	open []Record   // the last run, which is shorter
 
 	// base <= oldest <= End, and oldest is in the first run. A run is dropped when its last entry is.
 	base   uint64 // number of the first record in full or open
 	oldest uint64 // number of the oldest entry
 
-	results []numbered[R] // of exactly those entries that have hasResult, in order
+	results []numbered[R] // the results of the entries that have hasResult, in order
 	popped  int           // results that were removed since the slice was last copied
 }
 

@@ -189,17 +189,17 @@ type place struct {
 	shared int // bytes that the key shares with the key of the record before offset
 }
 
-// seek returns the place of a key. It rebuilds no keys, because the shared length of a record usually tells on which side
-// of the key the record is.
+// seek returns the place of key in page. It need not reconstruct the keys of the records, because the length of
+// a record's shared prefix usually shows whether the record sorts before or after key.
 func seek(page []byte, key string) (at place) {
 	for d := (codec.Decoder{Buf: page}); len(d.Buf) > 0; {
 		shared := int(d.Uint())
 		rest := d.Bytes()
 		d.Bytes() // the value
 		switch {
-		case shared < at.shared: // it exceeds its predecessor in a byte that the key shares, so it is above the key
+		case shared < at.shared: // the record is greater at a byte where its predecessor matched key, so it sorts after key
 			return at
-		case shared > at.shared: // it has the byte that puts its predecessor below the key
+		case shared > at.shared: // the record repeats the byte that made its predecessor sort before key
 		case string(rest) >= key[shared:]:
 			return at
 		default:
@@ -219,7 +219,7 @@ func seek(page []byte, key string) (at place) {
 //	| before … | new record, if any | next record | after … |
 //	           └───────────── middle ─────────────┘
 func splice(page []byte, at place, key string, value []byte) (spliced, old []byte) {
-	// The first at.shared bytes of key are all that matters of the key before the place.
+	// Prefix compression needs only the part of the preceding key that it shares with key.
 	previous := []byte(key[:at.shared])
 	r := pageReader{Decoder: codec.Decoder{Buf: page[at.offset:]}, key: []byte(key)}
 	hasNext := r.next()
@@ -243,7 +243,7 @@ func splice(page []byte, at place, key string, value []byte) (spliced, old []byt
 // New versions arrive at the front of their entity's records, so a page that grew at its front keeps only its first
 // record. That leaves a full page behind, and a short one to copy.
 func (m *Map) split(page []byte, grewAtFront bool) (front []byte) {
-	least := 1 // bytes of the front
+	least := 1 // minimum size of the front, in bytes
 	if !grewAtFront {
 		least = splitPoint(page)
 	}

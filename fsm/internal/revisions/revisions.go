@@ -16,7 +16,7 @@ type List struct {
 	last      uint64     // the highest revision
 }
 
-// A waypoint says that the difference at offset counts from revision.
+// A waypoint is a place where decoding can start: the delta at offset is relative to revision.
 type waypoint struct {
 	revision uint64
 	offset   int
@@ -38,8 +38,8 @@ func (l *List) Append(revision, oldest uint64) {
 	l.count++
 }
 
-// forget drops revisions below oldest when they are half of the list. So the cost of copying the rest
-// is spread over many appends.
+// forget drops the first half of the list once all of that half is below oldest. Waiting that long amortizes the
+// cost of copying the rest.
 func (l *List) forget(oldest uint64) {
 	half := len(l.waypoints) / 2
 	if half == 0 || l.waypoints[half].revision >= oldest {

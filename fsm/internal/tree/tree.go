@@ -35,7 +35,7 @@ type Map[K cmp.Ordered, V any] interface {
 func New[K cmp.Ordered, V any]() Map[K, V] { return NewWithDegree[K, V](0) }
 
 // NewWithDegree returns an empty map whose nodes have up to twice degree children; 0 selects the default. With a lower
-// degree, the first write after a copy is cheaper. It is not inlined, or its callers could reach the struct.
+// degree, the first write after a copy is cheaper. Inlining it would expose the struct to its callers; see [Map].
 //
 //go:noinline
 func NewWithDegree[K cmp.Ordered, V any](degree int) Map[K, V] {
