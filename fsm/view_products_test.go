@@ -285,3 +285,25 @@ func TestProductsAgainstNaiveSearch(t *testing.T) {
 		t.Error("no product contained itself")
 	}
 }
+
+// TestCorrectedDates records one version repeatedly. Only dates from before its first record count, and only from ProductLevel on.
+func TestCorrectedDates(t *testing.T) {
+	const first, earlier, later, afterImport = 5e11, 4e11, 6e11, 9e12
+	for level, want := range map[uint64][]int64{
+		fsm.ProductLevel - 1: {first, first, first, first},
+		fsm.ProductLevel:     {first, earlier, later, later},
+	} {
+		m := fsm.New()
+		m.Apply(1, fsm.Entry{Stamp: 1e12, Commands: []fsm.Command{founding(0), {Op: fsm.Upgrade{Level: level}}}})
+		mustApply(t, m, defaultRegistry, fsm.Put{Entity: plainEntity("db", "1.0.0")})
+		var got []int64
+		for _, date := range []int64{first, earlier, later, afterImport} {
+			mustApply(t, m, defaultRegistry, fsm.Record{Versions: []fsm.Recorded{{EntityID: "db", Version: "2.0.0", ReleasedAt: date}}})
+			r, _ := m.View().Registry(defaultRegistry)
+			got = append(got, listVersions(t, r, fsm.VersionFilter{})[0].Timestamp)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("level %d: got the dates %v, want %v", level, got, want)
+		}
+	}
+}
