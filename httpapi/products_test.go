@@ -1,6 +1,7 @@
 package httpapi_test
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -10,7 +11,7 @@ func TestProductRoutes(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
 	for _, step := range [][2]string{
 		{"migrate", `{"source": "test", "entities": [{"id": "suite", "currentVersion": "1.0.0"}, {"id": "shop", "currentVersion": "1.0.0"},
-			{"id": "auth", "currentVersion": "1.0.0", "labels": {"owner": "accounts "}, "formerly": "login"}]}`},
+			{"id": "auth", "currentVersion": "1.0.0", "labels": {"owner": "accounts\u00a0team "}, "formerly": "login"}]}`},
 		{"contents", `{"entityId": "suite", "version": "1.0.0", "ref": "c", "contents": [{"entityId": "shop", "version": "1.0.0"}]}`},
 		{"bump", `{"entityId": "shop", "scope": "minor", "ref": "c", "contents": [{"entityId": "auth", "version": "1.0.0"}]}`},
 		{"bump", `{"entityId": "suite", "scope": "minor", "ref": "c", "contents": [{"entityId": "shop", "version": "1.1.0"}]}`},
@@ -32,12 +33,26 @@ func TestProductRoutes(t *testing.T) {
 		"compare?from=shop&to=shop@1.1.0":         "INVALID_REQUEST",
 		"entities/auth":                           `"formerIds":["login"]`,
 		"entities/login":                          `"renamedTo":"auth"`,
-		"registry?label=owner=accounts":           `"id":"auth"`,
+		"registry?label=owner=accounts+team":      `"id":"auth"`,
 		"registry?q=OWNER=acc":                    `"id":"auth"`,
 		"registry?label=owner&label=tier":         `"entities":[]`,
 	} {
 		if got := string(h.get("/version/" + path).body); !strings.Contains(got, want) {
 			t.Errorf("GET %s: got %s, want %s in it", path, got, want)
 		}
+	}
+}
+
+func TestApplyDeletesManyIDs(t *testing.T) {
+	h := startEmpty(t, newFakeNode(0))
+	var ids, entities []string
+	for i := range 100 {
+		ids = append(ids, fmt.Sprintf(`"e%d"`, i))
+		entities = append(entities, fmt.Sprintf(`{"id": "e%d", "currentVersion": "1.0.0"}`, i))
+	}
+	h.do("PUT", "/version/registry", `{"entities": [`+strings.Join(entities, ",")+`]}`)
+	r := h.do("PUT", "/version/registry", `{"entities": [`+entities[0]+`], "delete": [`+strings.Join(ids[1:], ",")+`]}`)
+	if r.status != http.StatusOK || !strings.Contains(string(r.body), ids[99]) {
+		t.Errorf("deleting 99 entities: %d %s", r.status, r.body)
 	}
 }
