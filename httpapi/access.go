@@ -18,7 +18,7 @@ import (
 // A request passes two checks. This node authenticates the caller and authorizes the route. The state machine then
 // authorizes each command against the grants at its position in the log.
 
-// tokenProtocol is the beginning of a subprotocol that carries a token, for browsers, which cannot set headers on a
+// tokenProtocol is the prefix of a subprotocol that carries a token, for browsers, which cannot set headers on a
 // WebSocket.
 const tokenProtocol = "tes-token."
 
@@ -42,7 +42,8 @@ func (c *call) authorize(r *route) error {
 	if err := c.s.learnGrants(c.r.Context()); err != nil && needsCurrentGrants {
 		return err
 	}
-	if token := tokenOf(c.r); token != "" && c.s.node.View().AccessChanges() > 0 { // until tokens exist, this one is meant for a proxy
+	// Until access control is configured, a token is ignored, because it is probably meant for a proxy.
+	if token := tokenOf(c.r); token != "" && c.s.node.View().AccessChanges() > 0 {
 		caller, err := c.s.identify(c.r.Context(), token)
 		if err != nil {
 			return err
@@ -51,7 +52,7 @@ func (c *call) authorize(r *route) error {
 	}
 	registry := c.registry
 	if !strings.HasPrefix(r.pattern, "/version/") && !strings.HasSuffix(r.pattern, "{registry}") {
-		registry = ""
+		registry = "" // the route is cluster-wide
 	}
 	err := c.may(verb, registry)
 	if err == nil {
@@ -135,7 +136,8 @@ func tokenOf(r *http.Request) string {
 	return ""
 }
 
-// identify returns the caller who has a token.
+// identify authenticates a token. If the local state does not know the token, identify tries again after a linearizable
+// read. Anyone can trigger such a read, so only a few may run at once.
 func (s *Server) identify(ctx context.Context, token string) (fsm.Caller, error) {
 	caller, err := s.find(ctx, s.node.View(), token)
 	if err == nil || failureOf(err).code != client.CodeUnauthenticated {
@@ -154,7 +156,7 @@ func (s *Server) identify(ctx context.Context, token string) (fsm.Caller, error)
 	return s.find(ctx, view, token)
 }
 
-// find returns the caller who has a token according to a view.
+// find authenticates an API token or an OIDC token against the grants in a view.
 func (s *Server) find(ctx context.Context, view fsm.View, token string) (fsm.Caller, error) {
 	if caller, ok := view.Identify(sha256.Sum256([]byte(token))); ok {
 		return caller, nil

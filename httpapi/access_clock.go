@@ -17,8 +17,8 @@ func clockFailure() error {
 		cluster.ErrNotReady)
 }
 
-// doubtsExpiry reports whether a refusal says that the caller's token has expired, and only a doubtful clock supports that.
-// A token that had expired by the time of the last log entry has expired for every node.
+// doubtsExpiry reports whether the caller's token may only appear expired because this node's clock is ahead. There is
+// no such doubt if the token had already expired at the time of the last log entry.
 func (c *call) doubtsExpiry(view fsm.View, refusal *fsm.Refusal) bool {
 	if refusal.Code != fsm.CodeUnauthenticated || c.caller.Grant == 0 {
 		return false

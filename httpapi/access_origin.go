@@ -19,12 +19,12 @@ import (
 // Pages from this node, the other nodes and the allowed origins may use the API. CORS stops other pages from reading
 // responses and sending JSON. The server rejects what CORS does not cover: WebSockets and writes without a body.
 
-// origins are those whose pages may use the API, besides this node's own.
+// origins tracks the origins, other than this node's own, whose pages may use the API.
 type origins struct {
-	allowed []string // by the configuration
+	allowed []string // see Config.AllowedOrigins
 
 	mu    sync.Mutex
-	nodes map[string]string // of the cluster's nodes by id, as they tell others, also of those that have died since
+	nodes map[string]string // the advertised origin of each member by node id, even if it is now down
 	asked time.Time
 }
 
@@ -34,7 +34,7 @@ const originsKeep = 10 * time.Second
 // checkOrigin prevents cross-site request forgery.
 func (c *call) checkOrigin() error {
 	origin := c.r.Header.Get("Origin")
-	if origin == "" || c.ownPage(origin) || c.s.sharesWith(c.r.Context(), origin) { // without one it is not a browser
+	if origin == "" || c.ownPage(origin) || c.s.sharesWith(c.r.Context(), origin) { // only browsers send an Origin
 		return nil
 	}
 	message := fmt.Sprintf("the web page is from %q, but the request is for the host %q; if a proxy changed the host, "+
@@ -46,7 +46,7 @@ func (c *call) checkOrigin() error {
 // ownPage reports whether a page is from the host that the request is for.
 func (c *call) ownPage(origin string) bool {
 	scheme, host, _ := strings.Cut(origin, "://")
-	port := map[string]string{"http": ":80", "https": ":443"}[scheme] // which may be left out
+	port := map[string]string{"http": ":80", "https": ":443"}[scheme] // the default port is optional
 	return strings.EqualFold(strings.TrimSuffix(host, port), strings.TrimSuffix(c.r.Host, port))
 }
 
@@ -78,7 +78,7 @@ func (s *Server) sharesWith(ctx context.Context, origin string) bool {
 		return slices.Contains(nodes, origin) || slices.Contains(nodes, numeric)
 	}
 	if !known() && time.Since(o.asked) > originsKeep {
-		o.learn(s.node.Members(context.WithoutCancel(ctx))) // others need the result, too
+		o.learn(s.node.Members(context.WithoutCancel(ctx))) // later requests share the result, so this one must not cancel it
 	}
 	return known()
 }
@@ -90,7 +90,7 @@ func (o *origins) learn(members []cluster.Member) {
 	for _, m := range members {
 		if m.Status != nil {
 			o.nodes[m.ID] = originOf(m.Status.HTTPAddress)
-		} else if origin, ok := old[m.ID]; ok { // its page is still open, and needs the other nodes now
+		} else if origin, ok := old[m.ID]; ok { // the node is down, but a page that it served may fail over to this one
 			o.nodes[m.ID] = origin
 		}
 	}
@@ -101,7 +101,7 @@ func (s *Server) originsOfNodes(ctx context.Context) []string {
 	o := &s.origins
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if time.Since(o.asked) > originsKeep { // anybody can ask for the page, again and again
+	if time.Since(o.asked) > originsKeep { // the page needs no token, so not every request may poll the members
 		o.learn(s.node.Members(context.WithoutCancel(ctx)))
 	}
 	return slices.Sorted(maps.Values(o.nodes))
@@ -132,7 +132,7 @@ func (c *call) shareResponse() *response {
 		return nil
 	}
 	h.Set("Access-Control-Allow-Methods", "GET, POST, PUT, DELETE")
-	h.Set("Access-Control-Allow-Headers", "*, Authorization") // * does not mean this one
+	h.Set("Access-Control-Allow-Headers", "*, Authorization") // the wildcard does not cover Authorization
 	h.Set("Access-Control-Max-Age", "600")
 	return &response{}
 }

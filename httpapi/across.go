@@ -78,7 +78,7 @@ type timelines struct {
 // update returns the registries with complete timelines. It forgets the timelines of deleted registries.
 //
 // A result is never older than its argument, but it has the state of currentView if that is newer. Another request may
-// have advanced a timeline since this one has read its view, and taking a timeline back would mean rebuilding it.
+// have advanced a timeline since this one read its view, and rewinding a timeline would mean rebuilding it.
 func (t *timelines) update(currentView func() fsm.View, registries []fsm.Registry) ([]fsm.TimedRegistry, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -177,7 +177,8 @@ func (c *call) allReleases(registries []fsm.Registry, p newestFilter) (*response
 			break
 		}
 		info := page.add(&v.VersionInfo)
-		info.RegistryID, info.Initial, last = v.RegistryID, v.Initial, v.Position()
+		info.RegistryID, info.Initial = v.RegistryID, v.Initial
+		last = v.Position()
 		own, _ := slices.BinarySearchFunc(timed, v.RegistryID, func(t fsm.TimedRegistry, id string) int { return strings.Compare(t.Registry.ID(), id) })
 		addStep(info, timed[own].Registry.StepTo(&v.VersionInfo))
 	}
@@ -195,7 +196,7 @@ func addStep(info *client.ReleaseInfo, step fsm.VersionStep) {
 
 type allReservationsFilter struct {
 	fsm.ReservationFilter
-	afterRegistry string // to which After applies
+	afterRegistry string // the registry in which the previous page ended; After applies only there
 	limit         int
 }
 
@@ -203,7 +204,7 @@ func parseAllReservations(in *input) (p allReservationsFilter) {
 	p.EntityID = in.entityID("entityId", "Only reservations that include this entity.")
 	state := in.choice("state", "open|committed|abandoned|reverted|unfinished|all",
 		"Only reservations in this state. Default: unfinished, which are open, or are failed releases that a run can still finish.")
-	if state != "all" {
+	if state != client.StateAll {
 		p.State = cmp.Or(state, fsm.Unfinished)
 	}
 	if after := in.cursor(2); after != nil {
@@ -237,7 +238,8 @@ func (c *call) allReservations(registries []fsm.Registry, p allReservationsFilte
 			}
 			reservation := reservationOf(&found)
 			reservation.RegistryID = r.ID()
-			resp.Reservations, versions = append(resp.Reservations, reservation), versions+len(reservation.Reserved)
+			resp.Reservations = append(resp.Reservations, reservation)
+			versions += len(reservation.Reserved)
 		}
 	}
 	return jsonResponse(resp)

@@ -13,9 +13,9 @@ import (
 // A releaseCursor tells where a page of the newest versions starts. It points into a tie: the versions that share a registry
 // and a millisecond. Its text is TIME,REGISTRY,ENTITY,VERSION, optionally followed by *REVISION*ENTITY*VERSION.
 //
-// Nodes up to 0.5.0 order a tie by entity and version, as text, and write only the first part. A list can change between them
-// and newer nodes, so both must read the other's cursors. An older node takes the second part for the end of VERSION. It then
-// repeats some versions of the tie, but omits none.
+// Nodes up to 0.5.0 order a tie by entity and version, as text, and write only the first part. A client may get
+// successive pages from older and newer nodes, so each must read the other's cursors. An older node treats the second
+// part as the end of VERSION. It then repeats some versions of the tie, but omits none.
 type releaseCursor struct {
 	// listed is the last version of the tie that an older node has listed. Its entity and version are empty if there is none.
 	listed fsm.Position
@@ -50,7 +50,8 @@ func (c releaseCursor) hasListed(p fsm.Position) bool {
 	return isTie(p, c.listed) && cmp.Or(strings.Compare(p.EntityID, c.listed.EntityID), strings.Compare(p.Version, c.listed.Version)) <= 0
 }
 
-// between returns the cursor for the page that follows the one of c, between two versions.
+// between returns the cursor of the following page. The current page began at c and ends with last; the following one
+// begins with next.
 func (c releaseCursor) between(last, next fsm.Position) string {
 	if !isTie(last, next) {
 		return fmt.Sprintf("%d,%s,,", next.Timestamp, next.RegistryID)

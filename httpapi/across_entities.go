@@ -84,7 +84,8 @@ func (c *call) allEntities(registries []fsm.Registry, p entitySearch) (*response
 		key    matchKey
 		entity client.EntityMatch
 	}
-	// The entities come in the order of the results within a rank, so each rank needs at most a page and one more.
+	// Within a rank, the loop visits the entities in result order. Each rank therefore needs to keep only one page, plus one
+	// match to show that another page follows.
 	var byRank [rankDescription + 1][]match
 	for _, r := range registries {
 		if err := c.r.Context().Err(); err != nil {

@@ -22,7 +22,7 @@ func parseBump(in *input) (fsm.Op, bool) {
 	return wire.Bump(r), r.DryRun
 }
 
-// limitPlainBump refuses a large body unless it has a list of targets or contents.
+// limitPlainBump enforces the ordinary size limit on the body. Only a bump with targets or contents may be larger.
 func (in *input) limitPlainBump(r *client.BumpRequest) {
 	if in.c.size > maxBody && r.Targets == nil && r.Contents == nil {
 		in.err = tooLarge(maxBody)
@@ -39,7 +39,7 @@ func parseRevert(in *input) (fsm.Op, bool) {
 	return fsm.Revert{Revision: r.Revision, Rest: r.Rest, Reuse: r.Reuse, Reason: r.Reason}, r.DryRun
 }
 
-// bump serves every command that allocates or changes versions.
+// bump serves every command that allocates or changes versions. It streams a large result instead of encoding it all at once.
 func (c *call) bump(cmd command) (*response, error) {
 	done, err := c.allocate(cmd)
 	if err != nil {
@@ -62,7 +62,7 @@ func (c *call) bump(cmd command) (*response, error) {
 	}}, nil
 }
 
-// allocate plans a command, or executes it and reports the outcome.
+// allocate plans a dry run, or executes a real command and records its outcome in the metrics and the log.
 func (c *call) allocate(cmd command) (wire.Result, error) {
 	if cmd.dryRun {
 		return c.plan(cmd.Command)
@@ -73,7 +73,7 @@ func (c *call) allocate(cmd command) (wire.Result, error) {
 	return done, err
 }
 
-// plan returns what a command would do.
+// plan performs a dry run: it computes the result of a command from the latest state, without proposing it.
 func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 	err := c.may(fsm.VerbRead, c.registry)
 	if err == nil && cmd.Kind() == fsm.KindBatch {
@@ -186,9 +186,10 @@ func (c *call) reportBump(cmd fsm.Command, bumped int, start time.Time, err erro
 		return
 	}
 	scope, hsl := cmd.Kind().String(), wire.SuccessColour
-	if op, ok := cmd.Op.(fsm.Bump); ok && op.Version != "" {
+	op, isBump := cmd.Op.(fsm.Bump)
+	if isBump && op.Version != "" {
 		scope = op.Version
-	} else if ok && op.Targets == nil {
+	} else if isBump && op.Targets == nil {
 		scope = op.Scope.String()
 	}
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 
 // This file has the warnings about the cluster as a whole. Each node has its own in [cluster.Status].
 
-// tokenNotice is how long before its expiry a token is warned of. A token that was made for less time is meant to expire.
+// tokenNotice is how long before a token expires the status starts to warn. Tokens with a shorter lifetime are meant to
+// expire, and cause no warning.
 const tokenNotice = 7 * 24 * time.Hour
 
 // clusterWarnings returns what endangers a cluster that works. Only an administrator learns the names of tokens.
@@ -26,7 +27,7 @@ func (c *call) clusterWarnings(members []cluster.Member, view fsm.View, room clu
 	return slices.DeleteFunc(warnings, func(warning string) bool { return warning == "" })
 }
 
-// votersWarning warns of two voters. A single voter is a choice, and a voter that is down is a problem of that member.
+// votersWarning warns if there are exactly two voters. A single voter is deliberate, and a voter that is down is reported separately.
 func votersWarning(members []cluster.Member) string {
 	voters := 0
 	for _, m := range members {
@@ -73,7 +74,7 @@ func tokensWarning(view fsm.View, now time.Time, named bool) string {
 	return "Tokens expire soon: " + strings.Join(phrases, ", ") + ". Create replacements, and then revoke the old tokens."
 }
 
-// expiringGrants returns the tokens that will expire and were made for at least tokenNotice, the next one first.
+// expiringGrants returns the unexpired tokens that have a finite lifetime of at least tokenNotice, sorted by expiry.
 func expiringGrants(view fsm.View, now time.Time) []*fsm.Grant {
 	var grants []*fsm.Grant
 	for _, g := range view.Grants() {

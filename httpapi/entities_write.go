@@ -144,8 +144,8 @@ func (c *call) apply(cmd command) (*response, error) {
 	return jsonResponse(resp)
 }
 
-// explainReturns adds to the refusal of an apply all deleted entities that it lists at an impossible version. The state
-// machine reports only the first. That cannot change, because a command in a log must always give the same result.
+// explainReturns extends the refusal of an apply with one detail for each deleted entity that cannot be recreated at the requested
+// version. The state machine reports only the first. That cannot change, because a logged command must always give the same result.
 func (c *call) explainReturns(op fsm.Apply, err error) error {
 	refusal, _ := errors.AsType[*fsm.Refusal](err)
 	if refusal == nil || refusal.Code != fsm.CodeVersionConflict && refusal.Code != fsm.CodeVersionTaken {

@@ -35,8 +35,8 @@ func (s *Server) lifecycle(r fsm.Registry) string {
 	return lifecycleRunning
 }
 
-// health returns the state of this node, without asking others. Before the cluster is bootstrapped the node cannot
-// know which registries exist, so none is unknown.
+// health returns the state of this node, without asking others. Before the cluster is bootstrapped, the node cannot know
+// which registries exist, so it reports none of them as missing.
 func (c *call) health(none) (*response, error) {
 	view, status := c.s.node.View(), c.s.node.Status()
 	resp := client.Health{
@@ -86,7 +86,7 @@ func (c *call) readyz(verbose bool) (*response, error) {
 	return resp, nil
 }
 
-// checks returns the checks of readiness: those of the node, and whether the server shuts down.
+// checks returns the node's readiness checks, plus a failing one while the server is shutting down.
 func (s *Server) checks() []cluster.Check {
 	checks := s.node.Ready()
 	if s.draining.Load() {

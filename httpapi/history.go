@@ -38,7 +38,7 @@ func parsePage(in *input) (p page) {
 	p.entityID = in.entityID("entityId", "Only transactions that changed this entity or allocated a version of it.")
 	p.since = in.point("since", "Only transactions after this point")
 	if p.since != nil && p.since.time != nil {
-		p.since.time = new(p.since.time.Add(-time.Nanosecond)) // a day includes its first millisecond
+		p.since.time = new(p.since.time.Add(-time.Nanosecond)) // include transactions at exactly this time
 	}
 	p.until = in.point("until", "Only transactions up to this point")
 	p.receipts, _ = in.bool("receipts", "Include the payload and hash of each transaction.")
@@ -69,13 +69,13 @@ func (s *Server) readHistory() (release func()) {
 	return func() { <-s.reading }
 }
 
-// numbered is a list of items with rising numbers.
+// numbered is a list of items in ascending order of their numbers, such as transactions or reservations.
 type numbered[T any] struct {
 	after      uint64 // the page begins after this number
-	limit      int    // of items on the page
+	limit      int    // the maximum number of items on the page
 	items      func(after uint64) iter.Seq2[T, error]
 	encode     func(*T) (number uint64, value any, err error)
-	head, tail string // of the response, around the items
+	head, tail string // the JSON before and after the items, without the final "}"
 }
 
 // page returns a page of the list. If more items follow, it has the number after which the next page begins.
@@ -129,7 +129,8 @@ func (p *page) transactions(r fsm.Registry, after uint64) iter.Seq2[fsm.Transact
 	}
 }
 
-// begin computes the revisions between which the page lies.
+// begin resolves the parameters to a range: the page covers the revisions after p.after, up to and including p.end. It
+// fails if the request explicitly asks for revisions that are no longer kept.
 func (p *page) begin(r fsm.Registry) (err error) {
 	p.after, p.end = min(p.after, r.Revision()), r.Revision()
 	if p.since != nil {

@@ -104,7 +104,8 @@ func (in *input) header(name, format, doc string) (value string, given bool) {
 
 // param returns a query parameter. The methods below do so for particular types, and return zero if it is absent.
 func (in *input) param(name, format, doc string) (value string, given bool) {
-	if in.declare("query", name, format, doc); in.query == nil {
+	in.declare("query", name, format, doc)
+	if in.query == nil {
 		return "", false
 	}
 	in.known = append(in.known, name)
@@ -128,6 +129,7 @@ func (in *input) repeated(name, doc string, limit int, check func(string) error)
 	return values
 }
 
+// single returns the value of a header or parameter that may appear only once. Errors have the path prefix+name.
 func (in *input) single(prefix, name string, values []string) (value string, given bool) {
 	switch {
 	case len(values) == 0:
@@ -219,7 +221,7 @@ func (in *input) consistency() (o cluster.ReadOptions) {
 	return o
 }
 
-// readOptions is consistency for a single registry.
+// readOptions is like consistency, but also accepts min_revision, which implies a stale read unless consistency is given.
 func (in *input) readOptions() cluster.ReadOptions {
 	o := in.consistency()
 	if revision, given := in.uint("min_revision", "revision", "Wait until the node has this revision."); given {

@@ -27,7 +27,7 @@ func body[T any](in *input) *T {
 	return v
 }
 
-// largeBody is body with a higher limit, for a request that counts against the quota of large requests.
+// largeBody is like body with a higher limit, for a request that counts against the quota of large requests.
 func largeBody[T any](in *input, limit int64) *T {
 	if in.describing == nil && in.err == nil {
 		in.err = in.c.enterLarge()
@@ -37,7 +37,8 @@ func largeBody[T any](in *input, limit int64) *T {
 	return v
 }
 
-// listBody is body for a request that is usually small, but may declare a length of up to maxListBody.
+// listBody is like body for a request that is usually small. If its Content-Length exceeds maxBody, it counts as a large
+// request and may have up to maxListBody bytes.
 func listBody[T any](in *input) *T {
 	if in.c.r.ContentLength > maxBody {
 		return largeBody[T](in, maxListBody)
@@ -49,8 +50,10 @@ func tooLarge(limit int64) error {
 	return &failure{code: client.CodePayloadTooLarge, message: fmt.Sprintf("the body exceeds the limit of %d bytes", limit)}
 }
 
+// decode reads a JSON body of up to limit bytes into v. While the OpenAPI document is generated, it only records the type of v.
 func (in *input) decode(v any, limit int64) {
-	switch t := reflect.TypeOf(v).Elem(); {
+	t := reflect.TypeOf(v).Elem()
+	switch {
 	case in.describing != nil:
 		in.describing.Body = t
 	case in.err != nil:
@@ -85,7 +88,8 @@ func checkContentType(h http.Header) error {
 		return unsupported("a body must not have a Content-Encoding")
 	}
 	media, params, err := mime.ParseMediaType(values[0])
-	switch charset, given := params["charset"]; {
+	charset, given := params["charset"]
+	switch {
 	case err != nil || media != "application/json":
 		return unsupported("a body needs the Content-Type application/json")
 	case given && !strings.EqualFold(charset, "utf-8"):
@@ -128,7 +132,7 @@ func (c *call) readBody(limit int64) ([]byte, error) {
 type patientReader struct {
 	r    io.ReadCloser
 	pace *http.ResponseController
-	left int // of the current part
+	left int // the bytes that remain of the current part
 }
 
 func (p *patientReader) Read(b []byte) (int, error) {

@@ -59,7 +59,7 @@ func parseVersionFilter(in *input) (p fsm.VersionFilter) {
 	}
 	p.Ref = in.checked("ref", "string", "Only versions whose ref or commit has this prefix, or that have this tag.", notEmpty)
 	state := in.choice("state", "released|reserved|abandoned|reverted|all", "Only versions in this state. Default: released.")
-	p.State, _ = fsm.ParseVersionState(cmp.Or(state, "released")) // zero for all
+	p.State, _ = fsm.ParseVersionState(cmp.Or(state, client.StateReleased)) // zero for all
 	p.Details, _ = in.bool("details", "Include all details, not only the commit and the tag.")
 	return p
 }
@@ -102,7 +102,7 @@ func (c *call) releases(r fsm.Registry, p releaseFilter) (*response, error) {
 type releasePage struct {
 	client.ReleasesResponse
 	limit int
-	size  int // of the details, roughly in bytes
+	size  int // the approximate size of the details so far, in bytes
 }
 
 func (p *releasePage) full() bool { return len(p.Releases) == p.limit || p.size >= maxPageBytes }

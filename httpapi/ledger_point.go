@@ -72,6 +72,7 @@ func (p *point) resolve(r fsm.Registry) (uint64, error) {
 	return p.revision, nil
 }
 
+// resolveRelease returns the revision that released the point's version.
 func (p *point) resolveRelease(r fsm.Registry) (uint64, error) {
 	if !r.Knows(p.entityID) {
 		return 0, unknownEntity(p.entityID, r.ID())

@@ -81,11 +81,13 @@ func (c *call) metrics(none) (*response, error) {
 	for _, family := range families {
 		visible := family.Metric[:0]
 		for _, m := range family.Metric {
-			if l := m.Label; len(l) == 0 || l[0].GetName() != "registry" || c.may(fsm.VerbRead, l[0].GetValue()) == nil {
+			perRegistry := len(m.Label) > 0 && m.Label[0].GetName() == "registry"
+			if !perRegistry || c.may(fsm.VerbRead, m.Label[0].GetValue()) == nil {
 				visible = append(visible, m)
 			}
 		}
-		if family.Metric = visible; len(visible) == 0 {
+		family.Metric = visible
+		if len(visible) == 0 {
 			continue
 		}
 		if err := enc.Encode(family); err != nil {
@@ -197,7 +199,7 @@ func (c collector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- c.tokenExpiry
 }
 
-// Collect implements [prometheus.Collector]. All values are of one moment.
+// Collect implements [prometheus.Collector]. All values come from one sample of the state.
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	m := c.s.moment()
 	for _, r := range c.readings {

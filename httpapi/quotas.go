@@ -33,7 +33,7 @@ type quota struct {
 	atOnce int           // requests that are being served
 	large  chan struct{} // holds one value for each large request, until its response is written
 
-	peak   int // of atOnce; it expires after the period of contention
+	peak   int // the recent maximum of atOnce; it is reset once it is older than contention
 	peakAt time.Time
 }
 
@@ -50,10 +50,11 @@ const (
 	shareBurst = 10
 )
 
-// isUnlimited reports whether the caller has no token and needs none. All others without a token share one quota.
+// isUnlimited reports whether the caller is anonymous and has full access. Anonymous callers with limited access share one quota.
 func (c *call) isUnlimited() bool { return c.caller.Grant == 0 && c.may(fsm.VerbAdmin, "") == nil }
 
-// enter admits a request, which must call leave when it is done.
+// enter admits a request under the caller's quota, and delays it if the token is crowding out another. Unless there is
+// an error, the request must call leave when it is done.
 func (c *call) enter() (leave func(), err error) {
 	if c.isUnlimited() {
 		return func() {}, nil
@@ -71,7 +72,7 @@ func (c *call) enter() (leave func(), err error) {
 	return leave, err
 }
 
-// enterLarge admits a large request.
+// enterLarge takes one of the token's slots for large requests, and holds it until the response is written.
 func (c *call) enterLarge() error {
 	if c.isUnlimited() {
 		return nil
@@ -104,7 +105,7 @@ func (q *quotas) crowds(own *quota, f *feed.Feed, since time.Time) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for name := range f.Writers(since) {
-		theirs := 1 // if it uses another node
+		theirs := 1 // assumed for a token that writes through another node
 		if other := q.byName[name]; other != nil && other.peakAt.After(since.Add(-contention)) {
 			theirs = other.peak
 		}

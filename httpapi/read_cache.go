@@ -7,9 +7,8 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// encodings caches the JSON of small registries, because a registry is read more often than it changes. An
-// encoding is valid for ever, since a registry does not change at one revision. It is removed when nobody
-// has read it for the ttl.
+// encodings caches the JSON of small registries, because a registry is read more often than it changes. An encoding
+// needs no invalidation, since the entities at a given revision never change. It is evicted after going unread for ttl.
 type encodings struct {
 	ttl time.Duration
 
@@ -47,7 +46,7 @@ func (x *encodings) entities(r fsm.Registry) []byte {
 	return all
 }
 
-// keep stores an encoding, unless there is one of a later revision: a stale read may come late.
+// keep caches an encoding, unless a later revision is cached already, as can happen after a slow read.
 func (x *encodings) keep(registry string, e *encoding) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -68,7 +67,7 @@ func (x *encodings) keep(registry string, e *encoding) {
 	x.byRegistry[registry] = e
 }
 
-// close removes everything, for good.
+// close empties the cache and disables it.
 func (x *encodings) close() {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 // A release is a reservation with a claim. This file has the routes of its runs, its details and its owners.
 
 func parseJoin(in *input) (fsm.Op, bool) {
-	number, r := parseEnd(in), body[client.JoinRequest](in)
+	number, r := parseCheckedReservation(in), body[client.JoinRequest](in)
 	lease := fsm.Lease{Run: r.Run, Millis: r.LeaseMillis}
 	return fsm.Join{Reservation: number, Lease: lease, URL: in.jobURL("url", r.URL)}, false
 }
@@ -31,12 +31,12 @@ func (in *input) needOutcomes(path string) {
 }
 
 func parseRenew(in *input) (fsm.Op, bool) {
-	number, r := parseEnd(in), body[client.RenewRequest](in)
+	number, r := parseCheckedReservation(in), body[client.RenewRequest](in)
 	return fsm.Renew{Reservation: number, Run: r.Run}, false
 }
 
 func parseProgress(in *input) (fsm.Op, bool) {
-	number, r := parseEnd(in), listBody[client.ProgressRequest](in)
+	number, r := parseCheckedReservation(in), listBody[client.ProgressRequest](in)
 	op := fsm.Progress{Reservation: number, Commit: r.Commit, Tree: r.Tree}
 	for _, u := range r.Uploads {
 		op.Uploads = append(op.Uploads, fsm.Upload(u))
@@ -62,7 +62,7 @@ func (c *call) continueRelease(cmd command) (*response, error) {
 	return &response{body: done.JSON(nil)}, nil
 }
 
-// releaseOf returns the state of a release as clients see it, or nil for another reservation.
+// releaseOf returns the state of a release as clients see it, or nil if the reservation is not a release.
 func releaseOf(v *fsm.Reservation) *client.ReleaseState {
 	r := v.Release
 	if r == nil {
@@ -92,7 +92,8 @@ func (c *call) owners(view fsm.View) (*response, error) {
 	for id, owner := range r.Owners() {
 		i, listed := positions[owner]
 		if !listed {
-			i, positions[owner] = len(resp.Owners), len(resp.Owners)
+			i = len(resp.Owners)
+			positions[owner] = i
 			resp.Owners = append(resp.Owners, client.Owner{Repository: owner.Repository, Commit: owner.Commit, Revision: owner.Revision})
 		}
 		resp.Owners[i].Entities = append(resp.Owners[i].Entities, id)

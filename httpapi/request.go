@@ -22,12 +22,12 @@ import (
 //
 //	Handler  finds the routes of the path
 //	serve    sets the headers of all responses
-//	run      runs the handler of the route; that of a bump is in bump.go
+//	run      runs the handler of the route; the bump handler is in bump.go
 //	write    writes the response
 
 const (
 	requestTimeout = 10 * time.Second // for the cluster to serve a command or a read
-	timePerMiB     = 2 * time.Second  // more for a large command: links between nodes may be slow
+	timePerMiB     = 2 * time.Second  // extra time for a large command, because links between nodes may be slow
 	writeTimeout   = 30 * time.Second // for the client to accept a part of a response
 	deadlineBytes  = 64 << 10         // the size of such a part
 )
@@ -86,7 +86,7 @@ func (s *Server) Handler() http.Handler {
 	})
 }
 
-// serve responds to a request. routes are those of its path, one for each method.
+// serve responds to a request. routes holds the routes that match its path, one for each method.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, routes []route) {
 	c := &call{
 		s: s, w: w, r: r, id: r.Header.Get("X-Request-Id"), operation: "route", protocol: "HTTP",
@@ -114,7 +114,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, routes []route) {
 	s.metrics.requests.WithLabelValues(c.operation, strconv.Itoa(status)).Inc()
 }
 
-// isRequestID reports whether a client's name for its request can be used in the log.
+// isRequestID reports whether a client-supplied request id is safe to write to the log.
 func isRequestID(id string) bool {
 	ok := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._:/+=-", r)
@@ -221,8 +221,7 @@ func (c *call) write(resp *response) (status int) {
 // they are sent, so that neither their length nor slow clients fill the memory.
 const partBytes = 256 << 10
 
-// nextPart returns the next part of a response, and whether it is the last. The caller must be done with the part
-// before.
+// nextPart returns the next part of a response, and whether it is the last. A part is valid only until the next call.
 type nextPart func() (part []byte, last bool, err error)
 
 // inParts returns a response that is encoded part by part.

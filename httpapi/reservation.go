@@ -35,8 +35,9 @@ func parseReservation(in *input) uint64 {
 	return number
 }
 
-// parseEnd returns the reservation that a write changes.
-func parseEnd(in *input) uint64 {
+// parseCheckedReservation returns the number of the reservation that a write changes. It also verifies the reservation's
+// id, if the request has one.
+func parseCheckedReservation(in *input) uint64 {
 	number := parseReservation(in)
 	id, given := in.header("Tes-Reservation-Id", "string", "The transactionId that the reservation must have. A restored cluster can reuse its number.")
 	if given && in.err == nil {
@@ -46,12 +47,12 @@ func parseEnd(in *input) uint64 {
 }
 
 func parseCommit(in *input) (fsm.Op, bool) {
-	number, r := parseEnd(in), body[client.CommitRequest](in)
+	number, r := parseCheckedReservation(in), body[client.CommitRequest](in)
 	return fsm.Commit{Reservation: number, Ref: r.Ref, Reason: r.Reason}, false
 }
 
 func parseAbandon(in *input) (fsm.Op, bool) {
-	number, r := parseEnd(in), body[client.AbandonRequest](in)
+	number, r := parseCheckedReservation(in), body[client.AbandonRequest](in)
 	op := fsm.Abandon{Reservation: number, Reuse: r.Reuse, Exclusive: r.Exclusive, Reason: r.Reason, Run: r.Run}
 	op.URL = in.jobURL("url", r.URL)
 	if r.Failure != nil {
@@ -92,7 +93,8 @@ func (c *call) checkReservationID(number uint64, id string) error {
 			return unknownRegistry(c.registry)
 		}
 	}
-	switch actual, exists := r.ReservationID(number); {
+	actual, exists := r.ReservationID(number)
+	switch {
 	case !exists:
 		return c.unknownReservation()
 	case actual != id:
@@ -102,7 +104,8 @@ func (c *call) checkReservationID(number uint64, id string) error {
 	return nil
 }
 
-// unknownReservation returns the error for a reservation that the registry does not have. Another one may have it.
+// unknownReservation returns the error for a missing reservation. If another registry that the caller may read has a
+// reservation with that number, the message names it.
 func (c *call) unknownReservation() error {
 	text := c.r.PathValue("n")
 	message := fmt.Sprintf("registry %q has no reservation %s", c.registry, strconv.Quote(text))
@@ -148,8 +151,8 @@ func parseReservations(in *input) (p reservationFilter) {
 	p.limit = cmp.Or(in.limit(), maxPage)
 	p.entityID = in.entityID("entityId", "Only reservations that include this entity.")
 	p.state = cmp.Or(in.choice("state", "open|committed|abandoned|reverted|unfinished|all",
-		"Only reservations in this state. Default: open. The unfinished ones are open, or are releases with the status failed."), "open")
-	if p.state == "all" {
+		"Only reservations in this state. Default: open. The unfinished ones are open, or are releases with the status failed."), client.StateOpen)
+	if p.state == client.StateAll {
 		p.state = ""
 	}
 	return p

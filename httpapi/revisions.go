@@ -11,9 +11,9 @@ import (
 	"github.com/tesd/tesd/cluster"
 )
 
-// entityTag returns the value of the ETag header. It names all that the content of a response depends on. A
-// restored cluster gets a new id, because it can have other content at the same revision. Nodes of the first release
-// accept only a revision in If-Match, so the tag is no more than that until the feature level rules them out.
+// entityTag returns the value of the ETag header: "REVISION-CLUSTER", or "REVISION-CLUSTER-VARIANT". The cluster id is
+// needed because a restored cluster can have different content at the same revision. Nodes of the first release accept
+// only a revision in If-Match, so the tag is just "REVISION" until the feature level rules them out.
 func (c *call) entityTag(revision uint64) string {
 	const clusterInTagLevel = 3
 	tag := strconv.FormatUint(revision, 10)
@@ -32,8 +32,7 @@ func (c *call) setRevision(revision uint64) {
 	c.w.Header().Set("Tes-Revision", strconv.FormatUint(revision, 10))
 }
 
-// isKnown reports whether the client has this response already, by If-None-Match. A tag that cannot be read
-// matches nothing.
+// isKnown reports whether If-None-Match shows that the client already has this response. A malformed tag matches nothing.
 func (c *call) isKnown(revision uint64) bool {
 	for _, list := range c.r.Header["If-None-Match"] {
 		for tag := range strings.SplitSeq(list, ",") {
@@ -75,7 +74,8 @@ func (in *input) ifMatch() *uint64 {
 	if len(revisions) == 0 {
 		return new(uint64(noRevision))
 	}
-	// Of the tags that a client has seen, only the newest can match. The others matter if it has made some up.
+	// A command carries only one revision. Among tags that the client really received, only the newest can still match. But
+	// it may have invented a higher one, so prefer the registry's current revision if that is listed.
 	match := slices.Max(revisions)
 	if len(revisions) > 1 {
 		view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})

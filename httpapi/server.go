@@ -119,7 +119,7 @@ type Server struct {
 	lookups   chan struct{} // limits how many unknown tokens are looked up at once
 	reading   chan struct{} // limits how many requests read transactions at once, which can be large
 	metrics   *metrics
-	document  func() ([]byte, error) // of OpenAPI; made for the first request
+	document  func() ([]byte, error) // returns the OpenAPI document, which is generated on first use
 	draining  atomic.Bool
 
 	knowsGrants atomic.Bool // see learnGrants

@@ -41,7 +41,7 @@ func (c *connections) end() {
 	c.group.Wait()
 }
 
-// guardEvery is how often guard looks. A token that is revoked must stop working within a second.
+// guardEvery is how often guard checks the connections. A token that is revoked must stop working within a second.
 const guardEvery = 400 * time.Millisecond
 
 // guard ends the connections of callers who may no longer watch, until the server stops.
@@ -59,14 +59,14 @@ func (c *connections) guard() {
 			if err := n.checkAccess(); err != nil {
 				select {
 				case n.revoked <- err:
-				default: // it knows already
+				default: // the session has already been notified
 				}
 			}
 		}
 	}
 }
 
-// add admits a connection if there is room for it.
+// add admits a connection if there is room for it. Once access control is configured, one token may use only half of the limit.
 func (c *connections) add(n *session) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -85,7 +85,7 @@ func (c *connections) add(n *session) error {
 	return nil
 }
 
-// of returns how many connections a caller has. The caller must hold the lock.
+// of returns the number of connections that use the same grant as who. c.mu must be held.
 func (c *connections) of(who fsm.Caller) (own int) {
 	for _, n := range c.open {
 		if n.call.caller.Grant == who.Grant {

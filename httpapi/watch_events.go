@@ -18,7 +18,7 @@ import (
 type watch struct {
 	since      uint64 // the events begin after this revision
 	given      bool   // false to begin after the current revision
-	cluster    string // to which since belongs; "" for any
+	cluster    string // the id of the cluster that since refers to; "" for any
 	entity     string // glob of ids; "" for any
 	entityType string // "" for any
 	receipts   bool

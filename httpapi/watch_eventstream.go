@@ -35,7 +35,7 @@ func (c *call) events(w watch) (*response, error) {
 		return nil, n.gap
 	}
 	c.w.Header().Set("Tes-Revision", strconv.FormatUint(n.watch.since, 10))
-	c.w.Header().Set("X-Accel-Buffering", "no") // else nginx keeps events until it has 4 KiB of them
+	c.w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx buffers events until it has 4 KiB of them
 	return &response{contentType: eventStream, stream: func(io.Writer) error {
 		defer n.close()
 		return n.stream()

@@ -60,7 +60,7 @@ type (
 	}
 )
 
-// respond does what a message of the client asks for. An error ends the connection.
+// respond handles one message from the client. An error ends the connection.
 func (n *socket) respond(text []byte) error {
 	var f wire.Faults
 	m := n.server.reader.ReadMessage(text, &f)
@@ -169,7 +169,7 @@ func (n *socket) bump(m *wire.Message) error {
 	return n.send(bumpResponseMessage{"bump_response", m.RequestID, "BUMPED", done.JSON(nil)})
 }
 
-// noResponse takes the headers that a bump sets, where there is no HTTP response.
+// noResponse is a ResponseWriter for a bump over a WebSocket. It absorbs the headers that the handler sets.
 type noResponse http.Header
 
 func (h noResponse) Header() http.Header     { return http.Header(h) }

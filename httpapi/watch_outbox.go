@@ -13,8 +13,8 @@ import (
 // outbox is the connection of a WebSocket with a buffer in front of it. Write only fills the buffer, and
 // flush sends all of it with one system call.
 //
-// A client that is too slow is told so. For that the outbox drops the frames of which nothing was sent yet,
-// and the close message follows the frame that was sent in part.
+// A client that is too slow gets a close message that says so. To deliver it, the outbox drops all unsent frames, and
+// keeps only the rest of a partly sent one.
 type outbox struct {
 	net.Conn
 	filled  chan struct{} // has a token when there is something to flush
@@ -23,7 +23,7 @@ type outbox struct {
 
 	mu         sync.Mutex
 	buffer     []byte
-	unfinished int    // the buffer begins with so many bytes of a frame whose start was sent
+	unfinished int    // the number of leading bytes in buffer that complete a partly sent frame
 	spare      []byte // an empty buffer to use next
 }
 
@@ -38,8 +38,8 @@ const (
 	// write that times out breaks the connection, and the client does not get the close message.
 	partToFlush = 16 << 10
 
-	// closingSocketBuffer is its size at the end, so that the close message fits after data that the client
-	// has not read. The kernel may grant less.
+	// closingSocketBuffer replaces socketBuffer when a slow client is disconnected, so that the close message fits behind
+	// the unread data. The kernel may grant less.
 	closingSocketBuffer = 1 << 20
 )
 
@@ -84,7 +84,7 @@ func (o *outbox) pending() int {
 // errSlow says that the client did not accept data in time.
 var errSlow = errors.New("the caller is too slow")
 
-// flush sends the buffer. If the client accepts nothing for the time of patience, flush returns errSlow, and
+// flush sends the buffer. If the client accepts nothing within patience, flush returns errSlow, and
 // the rest stays in the buffer.
 func (o *outbox) flush(patience time.Duration) error {
 	o.sender.Lock()
@@ -133,7 +133,7 @@ func (o *outbox) putBack(frames []byte, unfinished, written int) {
 	o.buffer = append(append([]byte(nil), frames[written:]...), o.buffer...)
 }
 
-// drop removes all frames from the buffer of which nothing was sent, and makes room for the close message.
+// drop discards all frames except a partly sent one, and makes room for the close message.
 func (o *outbox) drop() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -160,9 +160,9 @@ func endOfFrame(frames []byte, first, place int) int {
 	for end < place && end+2 <= len(frames) {
 		length, header := uint64(frames[end+1]&0x7f), 2
 		switch {
-		case length == 126 && end+4 <= len(frames):
+		case length == 126 && end+4 <= len(frames): // a 16-bit length follows
 			length, header = uint64(binary.BigEndian.Uint16(frames[end+2:])), 4
-		case length == 127 && end+10 <= len(frames):
+		case length == 127 && end+10 <= len(frames): // a 64-bit length follows
 			length, header = binary.BigEndian.Uint64(frames[end+2:]), 10
 		}
 		end += header + int(length)

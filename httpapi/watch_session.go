@@ -42,7 +42,7 @@ type session struct {
 	gap       error        // why it cannot begin, see isGap
 	revoked   chan error   // gets the reason when the caller may no longer watch
 
-	unconfirmed bool // no leader has confirmed yet that the revision exists after which the watch begins
+	unconfirmed bool // no leader has confirmed yet that the revision watch.since exists
 	stalled     bool // the node had no leader or was behind at the last check, and has had no transaction since
 }
 
@@ -73,7 +73,8 @@ func (n *session) close() {
 	n.server.connections.remove(n)
 }
 
-// begin opens the cursor at the place where the watch begins. It returns the state that it found.
+// begin validates the starting revision and opens the cursor there. It returns the view that it used. Resuming from a
+// revision that this node already has needs no leader.
 func (n *session) begin() (view fsm.View, err error) {
 	c, w := n.call, &n.watch
 	view = n.server.node.View()
@@ -113,7 +114,7 @@ func (n *session) begin() (view fsm.View, err error) {
 	return view, nil
 }
 
-// checkCluster returns an error if the watch belongs to another cluster than view does.
+// checkCluster returns an error if the watch and the view belong to different clusters.
 func (n *session) checkCluster(view fsm.View) error {
 	id, wanted := view.Cluster().ClusterID, n.watch.cluster
 	if !view.Founded() || wanted == "" || wanted == id {
@@ -151,8 +152,8 @@ type outlet interface {
 	keepAlive() error // is called after each check that the node has passed
 }
 
-// tell writes events as they come, and heartbeats, until ctx ends or something fails. When pending has a
-// token, it calls writeEvents without events.
+// tell writes events and heartbeats until ctx ends or something fails. A signal on pending makes it call writeEvents
+// even if there are no events, which flushes the responses in a WebSocket's outbox.
 func (n *session) tell(ctx context.Context, pending <-chan struct{}, out outlet) error {
 	heartbeats := time.NewTicker(n.server.heartbeat)
 	defer heartbeats.Stop()
@@ -182,7 +183,8 @@ func (n *session) tell(ctx context.Context, pending <-chan struct{}, out outlet)
 		}
 		n.sent.Store(n.cursor.After())
 		if len(items) > 0 {
-			changed, n.stalled = ready, false
+			changed = ready
+			n.stalled = false
 		}
 		select {
 		case <-changed:
@@ -257,7 +259,7 @@ func (n *session) checkNode(ctx context.Context) error {
 	return n.checkExists(r)
 }
 
-// pace sets the read or the write deadline of a connection, again and again until the connection is ending.
+// pace manages the read or the write deadline of a connection. The deadline can be extended until end is called.
 type pace struct {
 	set    func(time.Time) error // fails only if the connection is closed already
 	mu     sync.Mutex

@@ -34,7 +34,7 @@ const (
 const (
 	maxMessage = 64 << 10 // bytes of a message from a client
 	maxBad     = 10       // invalid messages, after which the connection ends
-	maxPending = 1 << 20  // bytes that wait for a client before its next message is read
+	maxPending = 1 << 20  // unsent bytes above which the server stops handling the client's messages
 )
 
 // socket is a client that watches over a WebSocket. One goroutine writes events and heartbeats, and flushes
@@ -206,7 +206,7 @@ func (n *socket) read(ctx context.Context) (err error) {
 	n.ws.SetPingHandler(func(data string) error {
 		n.heard()
 		if n.out.pending() > maxPending {
-			return nil // the client does not take the responses that it has
+			return nil // skip the pong, because the client is not reading what is already queued
 		}
 		return n.ws.WriteControl(websocket.PongMessage, []byte(data), time.Time{})
 	})
@@ -272,6 +272,7 @@ func (n *socket) end(err error) {
 	n.server.log.Info("ws_close", fields...)
 }
 
+// sayGoodbye sends the close message that corresponds to err, unless the client is gone.
 func (n *socket) sayGoodbye(err error) {
 	code, text := websocket.CloseInternalServerErr, "the server failed"
 	broken, isBroken := errors.AsType[closing](err)
@@ -302,7 +303,7 @@ func (n *socket) sayGoodbye(err error) {
 	default:
 		n.server.log.Error("ws_error", "connectionId", n.id, "registryId", n.call.registry, "error", err)
 	}
-	text = strings.ToValidUTF8(text[:min(len(text), 120)], "") // what fits into the message
+	text = strings.ToValidUTF8(text[:min(len(text), 120)], "") // a close frame holds at most 123 bytes of text
 	n.mu.Lock()
 	n.ws.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(code, text), time.Time{})
 	n.mu.Unlock()

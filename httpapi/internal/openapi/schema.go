@@ -59,8 +59,8 @@ func (d *document) format(name string) object {
 	return enum(strings.Split(name, "|")...)
 }
 
-// closed is the keyword that forbids unknown fields. Only types that no response has get it, because a release can add
-// fields to responses.
+// closed is the keyword that forbids unknown fields. It is set only on types that never appear in a response, because a
+// release can add fields to responses.
 const closed = "additionalProperties"
 
 // schema returns the schema of a type in a request or a response. Structs become components of the document.
@@ -108,9 +108,9 @@ func (d *document) schema(t reflect.Type, request bool) object {
 		}
 		if d.schemas[name] == nil {
 			d.schemas[name] = d.object(t, request)
-		} else if !request && d.schemas[name][closed] != nil { // a request has used the type first
+		} else if !request && d.schemas[name][closed] != nil { // the type was first seen in a request
 			delete(d.schemas[name], closed)
-			d.object(t, request) // opens the types of its fields
+			d.object(t, request) // called only to remove the keyword from the types of its fields
 		}
 		return ref("schemas", name)
 	}
