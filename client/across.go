@@ -30,7 +30,7 @@ type AllEntitiesResponse struct {
 
 // AllEntitiesOptions select the entities that [Client.AllEntities] returns.
 type AllEntitiesOptions struct {
-	Query string // whose id, name or description contains this text, ignoring case
+	Query string // whose id, name, description, labels or former ids contain this text, ignoring case
 	Limit int    // at most this many, unless 0
 }
 
@@ -51,7 +51,7 @@ func (c *Client) AllEntities(ctx context.Context, o AllEntitiesOptions, options 
 type AllReleasesOptions struct {
 	ReleasesOptions
 	Since       time.Time // from this time on, unless zero
-	SkipInitial bool      // without the versions of which nothing is known but that an entity was created with them
+	SkipInitial bool      // omit versions that are known only as an entity's initial version
 
 	// Older nodes refuse these two as invalid.
 	Registry string // in this registry, unless empty

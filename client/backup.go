@@ -33,14 +33,14 @@ func (c *Client) Backup(ctx context.Context, w io.Writer, options ...ReadOption)
 		option(call.query)
 	}
 	b := new(Backup)
-	var cut error
+	var copyErr error
 	call.stream = func(body io.Reader) error {
-		b.Bytes, cut = io.Copy(w, body)
-		return cut
+		b.Bytes, copyErr = io.Copy(w, body)
+		return copyErr
 	}
 	h, err := c.send(ctx, call)
-	if failed, ok := errors.AsType[*Error](err); ok && cut != nil {
-		return nil, fmt.Errorf("receiving the backup from %s: %w", failed.Endpoint, cut)
+	if failed, ok := errors.AsType[*Error](err); ok && copyErr != nil {
+		return nil, fmt.Errorf("receiving the backup from %s: %w", failed.Endpoint, copyErr)
 	} else if err != nil {
 		return nil, err
 	}

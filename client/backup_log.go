@@ -46,7 +46,7 @@ const leaderSearchEvery = time.Minute
 type LogReader struct {
 	c *Client // a copy, so that other calls do not change its endpoint
 
-	searchBegan time.Time // of the last search for the leader; zero once the leader has responded
+	searchBegan time.Time // when the last search for the leader began; zero once the leader has responded
 	untried     int       // endpoints that are left in that search
 }
 
@@ -98,8 +98,8 @@ func (r *LogReader) Next(ctx context.Context, from LogPosition, stored int64) (*
 	return page, err
 }
 
-// preferLeader chooses the endpoint for the page after this one. The search is limited, because the leader may run an older
-// release, or may not be among the endpoints.
+// preferLeader moves on to the next endpoint if a page came from a follower, because the leader has new entries first. It makes only
+// one pass per leaderSearchEvery, since the leader may run an older release, or may not be among the endpoints.
 func (r *LogReader) preferLeader(page *LogPage) {
 	if page.FromLeader {
 		r.searchBegan = time.Time{}

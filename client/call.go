@@ -36,7 +36,7 @@ type call struct {
 	authorized time.Time // when the call got its token
 
 	key        string // the idempotency key of a write to a registry
-	membership bool   // a membership change, which has no key and is not retried if it may have been applied
+	membership bool   // a cluster-wide write, such as a membership change, which has no key; see change
 	once       bool   // asks each endpoint at most once
 
 	decode func(body []byte) error    // reads the body of a success
@@ -47,7 +47,7 @@ type call struct {
 }
 
 // write sends req to a route of the client's registry, without a body if req is nil. It uses an idempotency
-// key unless the write is a dry run, which counts as a read. replayed points to that field of a response.
+// key unless the write is a dry run, which counts as a read. replayed returns the address of a response's Replayed field.
 func write[Resp any](ctx context.Context, c *Client, method, route string, req any, dryRun bool, options []WriteOption, replayed func(*Resp) *bool) (*Resp, error) {
 	call := call{method: method, path: c.path(route), header: http.Header{}}
 	if err := call.encode(req); err != nil {
@@ -107,7 +107,7 @@ func do[Resp any](ctx context.Context, c *Client, call call) (resp *Resp, header
 		if len(body) == 0 {
 			return errors.New("it is empty")
 		}
-		resp = new(Resp) // what an earlier attempt has decoded must not remain
+		resp = new(Resp) // discard whatever an earlier attempt decoded
 		return json.Unmarshal(body, resp)
 	}
 	if header, err = c.send(ctx, call); err != nil {
@@ -116,7 +116,7 @@ func do[Resp any](ctx context.Context, c *Client, call call) (resp *Resp, header
 	return resp, header, nil
 }
 
-// failure returns an error without a response from tesd. The given outcome is that of a write.
+// failure returns the error for an attempt that got no response from tesd. outcome applies to a write; see [call.outcome].
 func (call *call) failure(endpoint, message string, outcome Outcome, err error) *Error {
 	return &Error{Endpoint: endpoint, Message: message, Outcome: call.outcome(outcome), IdempotencyKey: call.key, err: err}
 }
@@ -147,14 +147,17 @@ const (
 )
 
 // send makes attempts until one settles the call or the time is up. It returns the headers of the response.
+//
+// It tries the endpoints in turn, starting with the one that last responded, and backs off after each full round. The section
+// "Retries" of the package documentation lists the rules.
 func (c *Client) send(ctx context.Context, call call) (http.Header, error) {
 	var (
 		end    = time.Now().Add(c.timeout)
 		first  = int(c.good.Load())
 		t      = tally{call: &call, last: make([]*Error, len(c.endpoints)), at: first}
 		write  = call.key != "" || call.membership
-		wait   time.Duration // before the next attempt
-		waited time.Duration // before all attempts
+		wait   time.Duration // the pause before the next attempt
+		waited time.Duration // the sum of all pauses so far
 		asked  time.Duration // the longest wait that a server has asked for in this round
 	)
 	progress, stop := c.watchSlow(&call, first)
@@ -174,7 +177,7 @@ func (c *Client) send(ctx context.Context, call call) (http.Header, error) {
 		waited += wait
 		t.at = (first + n - 1) % len(c.endpoints)
 		failed := t.last[t.at]
-		if failed == nil || !failed.notTesd {
+		if failed == nil || !failed.notTesd { // an endpoint that turned out not to be tesd is not asked again
 			left, start := timeLeft(), time.Now()
 			limit := min(max(left/2, minAttempt), maxAttempt, left)
 			progress(t.at, nil)
@@ -184,11 +187,12 @@ func (c *Client) send(ctx context.Context, call call) (http.Header, error) {
 				c.good.Store(int64(t.at))
 				return header, nil
 			}
-			end = end.Add(max(0, time.Since(start)-limit)) // what a large body took
+			end = end.Add(max(0, time.Since(start)-limit)) // extra time spent on a large body does not count
 			t.add(failed, limit < minAttempt)
 			progress(t.at, failed)
 		}
-		if !failed.retry || failed.Outcome == OutcomeUnknown && call.membership && !failed.absent {
+		unsafeToRepeat := call.membership && failed.Outcome == OutcomeUnknown && !failed.absent
+		if !failed.retry || unsafeToRepeat {
 			if failed.Status != 0 {
 				c.good.Store(int64(t.at))
 			}
@@ -197,12 +201,14 @@ func (c *Client) send(ctx context.Context, call call) (http.Header, error) {
 			}
 			return nil, failed
 		}
-		wait, asked = 0, max(asked, failed.RetryAfter)
+		wait = 0
+		asked = max(asked, failed.RetryAfter)
 		if n%len(c.endpoints) == 0 || failed.Status == http.StatusTooManyRequests {
-			wait, asked = max(backoff(n/len(c.endpoints)), asked), 0
+			wait = max(backoff(n/len(c.endpoints)), asked)
+			asked = 0
 		}
 		switch {
-		case n < len(c.endpoints):
+		case n < len(c.endpoints): // some endpoints have not been tried yet
 		case call.once || t.every(func(e *Error) bool { return e.notTesd }):
 			return nil, t.gaveUp(nil)
 		case !c.reached.Load() && t.every(func(e *Error) bool { return e.absent }):
@@ -211,7 +217,7 @@ func (c *Client) send(ctx context.Context, call call) (http.Header, error) {
 			}
 			wait = min(wait, restartTime-waited)
 		case write && !t.unknown && timeLeft() < minAttempt && !t.every(func(e *Error) bool { return e.Status == 0 }):
-			// Another attempt might be cut off and make the outcome unknown. Now it is known.
+			// So far the write is known not to be applied. Another attempt might be cut off and make its outcome unknown.
 			return nil, t.gaveUp(context.DeadlineExceeded)
 		}
 	}
@@ -272,7 +278,8 @@ type tally struct {
 	unknown bool     // an attempt may have been applied, and no later one has settled it
 }
 
-// add records an attempt. One that was cut short does not replace the endpoint's earlier error.
+// add records a failed attempt. short means that the attempt had less than minAttempt. If such an attempt got no
+// response from tesd, the endpoint's earlier error is more informative and is kept.
 func (t *tally) add(failed *Error, short bool) {
 	if t.last[t.at] == nil || failed.Status != 0 || !short {
 		t.last[t.at] = failed
@@ -282,9 +289,9 @@ func (t *tally) add(failed *Error, short bool) {
 	}
 }
 
-// every reports whether all endpoints have failed in some way.
-func (t *tally) every(way func(*Error) bool) bool {
-	return !slices.ContainsFunc(t.last, func(e *Error) bool { return e == nil || !way(e) })
+// every reports whether every endpoint has failed with an error that satisfies match.
+func (t *tally) every(match func(*Error) bool) bool {
+	return !slices.ContainsFunc(t.last, func(e *Error) bool { return e == nil || !match(e) })
 }
 
 // gaveUp returns the most informative error of an unsettled call: a response from tesd if there is one,
@@ -299,27 +306,28 @@ func (t *tally) gaveUp(why error) *Error {
 		}
 		return 0
 	}
-	var told *Error
+	var best *Error
 	for i := range t.last { // from the latest attempt back
-		if e := t.last[(t.at-i+len(t.last))%len(t.last)]; e != nil && (told == nil || rank(e) > rank(told)) {
-			told = e
+		e := t.last[(t.at-i+len(t.last))%len(t.last)]
+		if e != nil && (best == nil || rank(e) > rank(best)) {
+			best = e
 		}
 	}
-	if told == nil {
+	if best == nil {
 		return t.call.failure("", why.Error(), OutcomeNotApplied, why)
 	}
-	told.ended = why
+	best.ended = why
 	if t.unknown {
-		told.Outcome = OutcomeUnknown
+		best.Outcome = OutcomeUnknown
 	}
-	named := []string{told.Endpoint}
+	named := []string{best.Endpoint}
 	for _, e := range t.last {
 		if e != nil && e.Status == 0 && !slices.Contains(named, e.Endpoint) {
 			named = append(named, e.Endpoint)
-			told.Others = append(told.Others, e)
+			best.Others = append(best.Others, e)
 		}
 	}
-	return told
+	return best
 }
 
 // settles reports whether a refusal also determines the outcome of earlier attempts with the same key.
@@ -396,11 +404,11 @@ func (c *Client) open(ctx context.Context, endpoint string, call *call) (*http.R
 func (c *Client) exchange(ctx context.Context, endpoint string, call *call) (*http.Response, *Error) {
 	// A request that never got a connection was not sent. Only net/http's transport is known to trace
 	// connections; with others, only a failed dial proves it.
-	var wanted, got atomic.Bool
-	wanted.Store(transport.Of(c.http) != nil)
+	var tracesConns, gotConn atomic.Bool
+	tracesConns.Store(transport.Of(c.http) != nil)
 	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn: func(string) { wanted.Store(true) },
-		GotConn: func(httptrace.GotConnInfo) { got.Store(true) },
+		GetConn: func(string) { tracesConns.Store(true) },
+		GotConn: func(httptrace.GotConnInfo) { gotConn.Store(true) },
 	})
 	start := time.Now()
 	if err := c.authorize(ctx, call); err != nil {
@@ -415,17 +423,19 @@ func (c *Client) exchange(ctx context.Context, endpoint string, call *call) (*ht
 	resp, err := c.http.Do(req)
 	if err != nil {
 		dial, ok := errors.AsType[*net.OpError](err)
-		if wanted.Load() && !got.Load() || !wanted.Load() && ok && dial.Op == "dial" {
+		dialFailed := ok && dial.Op == "dial"
+		if (tracesConns.Load() && !gotConn.Load()) || (!tracesConns.Load() && dialFailed) {
 			failed := call.broken(ctx, endpoint, start, err, OutcomeNotApplied)
 			timeout, ok := errors.AsType[net.Error](err)
 			failed.absent = ctx.Err() == nil && !(ok && timeout.Timeout())
 			return nil, failed
 		}
-		c.reached.Store(true) // probably
+		c.reached.Store(true) // something accepted the connection, and it was probably tesd
 		return nil, call.broken(ctx, endpoint, start, err, OutcomeUnknown)
 	}
-	most := int64(4 << 10) // of another server, whose response may never end
-	if resp.Header.Get(mark) != "" {
+	bodyLimit := int64(4 << 10) // the response of a server other than tesd may never end
+	fromTesd := resp.Header.Get(mark) != ""
+	if fromTesd {
 		c.reached.Store(true)
 		if err := c.checkCluster(ctx, endpoint, resp); err != nil {
 			resp.Body.Close()
@@ -434,11 +444,11 @@ func (c *Client) exchange(ctx context.Context, endpoint string, call *call) (*ht
 		if resp.StatusCode/100 == 2 {
 			return resp, nil
 		}
-		most = math.MaxInt64
+		bodyLimit = math.MaxInt64
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, most))
-	if err != nil && most == math.MaxInt64 {
+	body, err := io.ReadAll(io.LimitReader(resp.Body, bodyLimit))
+	if err != nil && fromTesd {
 		return nil, call.broken(ctx, endpoint, start, err, OutcomeUnknown)
 	}
 	failed := call.refusal(endpoint, resp, unzip(body))
@@ -448,7 +458,7 @@ func (c *Client) exchange(ctx context.Context, endpoint string, call *call) (*ht
 	return nil, failed
 }
 
-// A meter reports each 256 KiB of a body.
+// A meter calls moved after each 256 KiB of a body, so that a transfer that makes progress gets more time.
 type meter struct {
 	io.ReadCloser
 	moved func()

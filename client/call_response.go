@@ -27,7 +27,7 @@ const (
 	raftPortMessage  = "this is the raft port of a node; the endpoint must be its HTTP port"
 )
 
-// isRaftPort reports whether a TLS handshake has failed because the server is the raft port of a node.
+// isRaftPort reports whether a TLS handshake failed because the server is the raft port of a node.
 func isRaftPort(err error) bool {
 	record, ok := errors.AsType[tls.RecordHeaderError](err)
 	return ok && string(record.RecordHeader[:]) == raftPortGreeting
@@ -92,7 +92,8 @@ func (call *call) foreignResponse(endpoint string, resp *http.Response, body []b
 		outcome = OutcomeUnknown // a gateway may have passed the request on
 	}
 	message := fmt.Sprintf("%s answered, not tesd: status %d without the header %s", kindOf(resp), resp.StatusCode, mark)
-	if text := excerpt(body); resp.StatusCode == http.StatusBadRequest && strings.Contains(text, "HTTPS") { // as Go and nginx respond
+	text := excerpt(body)
+	if resp.StatusCode == http.StatusBadRequest && strings.Contains(text, "HTTPS") { // how Go and nginx reject plain HTTP on a TLS port
 		message = "the server uses TLS; write the endpoint with https://"
 	} else if strings.HasPrefix(text, raftPortGreeting) {
 		message = raftPortMessage

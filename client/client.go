@@ -123,7 +123,7 @@ func New(endpoints []string, options ...Option) (*Client, error) {
 }
 
 // InRegistry returns a client for a registry that [Client.Registries] has listed. It shares the settings and the
-// connections of c, and starts with the endpoint that has last responded to c. Unlike [WithRegistry], it takes
+// connections of c, and starts with the endpoint that last responded to c. Unlike [WithRegistry], it takes
 // [DefaultRegistry] literally, because a cluster with another default can have a registry of that name too.
 func (c *Client) InRegistry(id string) *Client {
 	other := &Client{

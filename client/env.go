@@ -13,7 +13,7 @@ import (
 	"github.com/tesd/tesd/internal/transport"
 )
 
-// NewFromEnv returns a client that the environment configures, as it does the command line. A program that
+// NewFromEnv returns a client configured by the same environment variables as the command line. A program that
 // "tesd release" or "tesd publish" runs thus reaches the same registry with the same credentials.
 //
 //	TESD_ENDPOINTS       comma-separated URLs of the nodes; required
@@ -34,7 +34,7 @@ func NewFromEnv(options ...Option) (*Client, error) {
 	for endpoint := range strings.SplitSeq(list, ",") {
 		endpoints = append(endpoints, strings.TrimSpace(endpoint))
 	}
-	var explicit Client
+	var explicit Client // shows what the options set, so that overridden variables cause no error
 	for _, option := range options {
 		option(&explicit)
 	}
@@ -42,7 +42,9 @@ func NewFromEnv(options ...Option) (*Client, error) {
 	if insecure, _ := strconv.ParseBool(os.Getenv("TESD_INSECURE_TOKEN")); insecure {
 		defaults = append(defaults, WithInsecure())
 	}
-	switch token, identity := strings.TrimSpace(os.Getenv("TESD_TOKEN")), os.Getenv("TESD_IDENTITY"); {
+	token := strings.TrimSpace(os.Getenv("TESD_TOKEN"))
+	identity := os.Getenv("TESD_IDENTITY")
+	switch {
 	case explicit.token != nil:
 	case token != "":
 		defaults = append(defaults, WithToken(token))

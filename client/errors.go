@@ -220,7 +220,7 @@ func invalid(message string) *Error {
 	return &Error{Code: CodeInvalidRequest, Message: message, Outcome: OutcomeRejected}
 }
 
-// RenamedTo returns the id that an entity has now if a call has failed because it named a former id, and otherwise "".
+// RenamedTo returns the id that an entity has now if a call failed because it named a former id, and otherwise "".
 func RenamedTo(err error) string {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Context.RenamedTo

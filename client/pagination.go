@@ -52,7 +52,7 @@ func items[Page, Item, Cursor any](pages iter.Seq2[*Page, error], contents func(
 	}
 }
 
-// pageLimit returns how many items to request after got of total.
+// pageLimit returns the size of the next page, given that the caller wants total items (0 for all) and already has got.
 func pageLimit(total, got int) int {
 	const pageSize = 1000 // the server's maximum
 	if total > 0 {

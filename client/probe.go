@@ -19,8 +19,7 @@ const (
 	probeGrace = 100 * time.Millisecond // how long a probe may take before it counts as slow
 )
 
-// probe returns the header and the start of the body that a GET of an endpoint's route gets. The header is nil if the
-// request fails.
+// probe sends a GET request, and returns the response's header and up to 4 KiB of its body. The header is nil if the request fails.
 func (c *Client) probe(ctx context.Context, endpoint, route string) (http.Header, string) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+route, nil)
 	if err != nil {
@@ -41,7 +40,7 @@ func (c *Client) isAlive(ctx context.Context, endpoint string) bool {
 	return header.Get(mark) != ""
 }
 
-// stalled reports whether an endpoint ignores a probe that another one answers. A probe that fails is no stall: a node
+// stalled reports whether an endpoint ignores a probe that another one answers. A probe that fails is not a stall: a node
 // that is shutting down refuses connections, but finishes its requests.
 func (c *Client) stalled(ctx context.Context, endpoint string) bool {
 	ctx, cancel := context.WithCancel(ctx)
@@ -87,7 +86,8 @@ func (c *Client) onStall(ctx context.Context, endpoint string, abort func()) (st
 		abort()
 	})
 	return func() {
-		if cancel(); !timer.Stop() {
+		cancel()
+		if !timer.Stop() {
 			<-finished
 		}
 	}
@@ -98,7 +98,10 @@ func (c *Client) onStall(ctx context.Context, endpoint string, abort func()) (st
 func (c *Client) openOrSkip(ctx context.Context, endpoint string, call *call, abort func()) (*http.Response, *Error) {
 	if !call.membership && len(call.body) < largeBody {
 		defer c.onStall(ctx, endpoint, abort)()
-	} else if start := time.Now(); c.stalled(ctx, endpoint) || ctx.Err() != nil {
+		return c.open(ctx, endpoint, call)
+	}
+	start := time.Now()
+	if c.stalled(ctx, endpoint) || ctx.Err() != nil {
 		abort()
 		return nil, call.broken(ctx, endpoint, start, ctx.Err(), OutcomeNotApplied)
 	}
@@ -109,7 +112,7 @@ func (c *Client) openOrSkip(ctx context.Context, endpoint string, call *call, ab
 // slow to tell them apart in time.
 const (
 	pingEvery    = 3 * time.Second
-	silenceLimit = 10 * time.Second // for a connection to bring anything, be it only a pong or a comment
+	silenceLimit = 10 * time.Second // how long a connection may deliver nothing, not even a pong or a comment
 )
 
 // monitor calls ping regularly while the watch is connected to a node, and checks the node's readiness if no message has come.
@@ -135,7 +138,7 @@ func (w *watcher) monitor(ctx context.Context, node string, ping func()) error {
 
 // checkReady returns an error if a node says that it does not get new transactions. Nodes up to 0.4.0 keep their watchers for a
 // minute or longer in that state. A node that is not ready for another reason, such as a full disk, still serves its watchers.
-// Only a response of that very node counts, because a load balancer may send the probe elsewhere.
+// Only a response from that same node counts, because a load balancer may send the probe elsewhere.
 func (c *Client) checkReady(ctx context.Context, endpoint, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, pingEvery)
 	defer cancel()

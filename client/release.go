@@ -148,7 +148,7 @@ type ReleaseOptions struct {
 // abandons the reservation and returns a [*ReleaseError].
 //
 // If r.Replayed is true, an earlier run with the same key had the version and may have published it. If that run also
-// committed it, Release returns its response and does not call publish. If that run has failed and the registry is frozen,
+// committed it, Release returns its response and does not call publish. If that run failed and the registry is frozen,
 // Release fails with [CodeRegistryFrozen].
 //
 // The contents of the request replace those of an earlier run with the same key, unless that run has committed the version. They never
@@ -161,7 +161,7 @@ func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions,
 	if err != nil {
 		return nil, err
 	}
-	r.Replayed = r.Replayed && o.Key != "" // without a key, it was an attempt of this call
+	r.Replayed = r.Replayed && o.Key != "" // with a random key, only a retry within this call can have been replayed
 	committed := false
 	if r.Replayed {
 		earlier, err := c.VerifyReservation(ctx, r.Reservation, r.TransactionID)
@@ -196,7 +196,8 @@ func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions,
 	return done, err
 }
 
-// checkNotFrozen returns the refusal that a frozen registry has for a new reservation. A repeated key never gets it.
+// checkNotFrozen returns an error if the registry is frozen. It asks with a dry run, because a reservation that is
+// replayed by its key succeeds even in a frozen registry.
 func (c *Client) checkNotFrozen(ctx context.Context, req BumpRequest) error {
 	req.DryRun = true
 	_, err := c.Reserve(ctx, req)
@@ -229,7 +230,7 @@ func (c *Client) patient(patience time.Duration) *Client {
 	return p
 }
 
-// finishRelease also ends the lease of a run, unless that is the zero value.
+// finishRelease implements [Client.FinishRelease] and [Run.Finish]. lease identifies the run, and is zero if there is none.
 func (c *Client) finishRelease(ctx context.Context, r *ReserveResponse, lease JoinRequest, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
 	end, cancel := c.outlast(ctx)
 	defer cancel()
@@ -248,7 +249,7 @@ func (c *Client) finishRelease(ctx context.Context, r *ReserveResponse, lease Jo
 			free.Exclusive = o.Key != "" || lease.Run != ""
 			e.Reusable = c.giveUp(end, r, free) == nil
 		}
-		if !e.Reusable { // also if the key is shared, or the cluster is too old to tell
+		if !e.Reusable { // freeing may have been refused, because the key is shared or the cluster is too old to tell
 			e.AbandonErr = c.giveUp(end, r, abandon)
 		}
 		return nil, e

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// A Failure says where a run of a release has failed. It has no output, because output can contain secrets.
+// A Failure says where a run of a release failed. It has no output, because output can contain secrets.
 type Failure struct {
 	Step       string `json:"step" doc:"Such as build or upload: up to 32 characters of a-z, 0-9 and the hyphen."`
 	EntityID   string `json:"entityId,omitzero" doc:"Absent if the step is not about one package."`
@@ -26,9 +26,9 @@ func (f Failure) String() string {
 	return text
 }
 
-// A StepError adds to an error where it has happened, so that [Run.Finish] can report a [Failure]. The exit status comes
-// from an error in the chain that has the method ExitCode() int, such as [os/exec.ExitError]. The text of the error is
-// never sent.
+// A StepError annotates an error with the step in which it occurred, so that [Run.Finish] can report a [Failure]. The
+// exit status comes from an error in the chain that has the method ExitCode() int, such as [os/exec.ExitError]. The text
+// of the error is never sent.
 type StepError struct {
 	Step     string // see [Failure]
 	EntityID string // may be empty
@@ -64,8 +64,8 @@ const (
 	StatusCommitted  ReleaseStatus = "committed"  // even if the commit was reverted later
 )
 
-// Status returns the status of a release, or "" for another reservation. Older nodes send no status. For them, every
-// abandoned release that was not superseded has failed.
+// Status returns the status of a release, or "" if the reservation is not a release. Older nodes send no status, so it
+// is derived from the state: an abandoned release counts as failed unless it was superseded.
 func (r *Reservation) Status() ReleaseStatus {
 	switch {
 	case r.Release == nil:

@@ -110,7 +110,8 @@ func (r *Run) post(ctx context.Context, c *Client, route string, req any) (*Bump
 	return write(ctx, c, http.MethodPost, reservationPath(r.Reserved.Reservation)+route, req, false, options, replayed)
 }
 
-// startRenewing outlives ctx, because a job that is canceled still needs its lease while it stops.
+// startRenewing renews the lease in the background until r.stop is called. It ignores the cancellation of ctx, because a
+// canceled job still needs its lease while it stops.
 func (r *Run) startRenewing(ctx context.Context) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	done := make(chan struct{})
@@ -125,7 +126,7 @@ func (r *Run) startRenewing(ctx context.Context) {
 			case <-time.After(pause):
 			}
 			pause = interval
-			// Only Confirm takes a lost lease again, so a conflict here is no reason to hurry.
+			// Retry early only after an outage. A lost lease is left to Confirm, which joins again.
 			_, err := r.post(ctx, r.client, "/renew", RenewRequest{r.lease.Run})
 			if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknownOutcome) {
 				pause = min(interval, maxRenewalPause)
@@ -171,7 +172,8 @@ func (r *Run) IsFirst(ctx context.Context) (bool, error) {
 // [CodeTreeMismatch] if another run has reported another tree. From feature level 8 on, an upload is also recorded if
 // the release was superseded or committed meanwhile.
 //
-// It is as patient as [Client.FinishRelease], also if ctx is canceled, because an upload that is not reported is repeated.
+// Like [Client.FinishRelease], it keeps retrying, and continues for a while after ctx is canceled, because an unreported
+// upload would be repeated.
 func (r *Run) Report(ctx context.Context, req ProgressRequest) error {
 	end, cancel := r.client.outlast(ctx)
 	defer cancel()
@@ -188,7 +190,7 @@ func (c *Client) ReportUploads(ctx context.Context, reservation *Reservation, re
 // Finish ends the run as [Client.FinishRelease] does. If the run has failed, the release stays open for the other runs
 // that have a lease. [ReleaseOptions.Reuse] frees the versions only if no other run has joined and nothing was reported.
 //
-// If failed wraps a [*StepError], the cluster records where the run has failed.
+// If failed wraps a [*StepError], the cluster records where the run failed.
 func (r *Run) Finish(ctx context.Context, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
 	defer r.stop()
 	return r.client.finishRelease(ctx, &r.Reserved, r.lease, req, o, failed)

@@ -70,6 +70,7 @@ func ReasonOf(request []byte) string { return textOf(request, "reason") }
 // RefOf returns the ref in the request of a signed payload, in the same way as [ReasonOf].
 func RefOf(request []byte) string { return textOf(request, "ref") }
 
+// textOf returns the distinct values of field, which is "reason" or "ref", in a request or in the requests of a batch.
 func textOf(request []byte, field string) string {
 	if !bytes.Contains(request, []byte(`"`+field+`":`)) { // the usual case, fast
 		return ""

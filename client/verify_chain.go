@@ -44,7 +44,7 @@ type chain struct {
 
 	proven   Verified         // up to the last receipt that an available key has signed
 	unproven error            // what is wrong with the first receipt after that; nil if there is none
-	signers  map[string]bool  // ids of the keys that a public key belongs to
+	signers  map[string]bool  // the key ids of receipts that a public key has verified
 	foreign  map[string]error // what is wrong with the first receipt of each other key
 }
 
@@ -58,7 +58,7 @@ func (v Verifier) newChain() *chain {
 	return c
 }
 
-// follow checks an event that comes after those so far.
+// follow verifies the next event and adds it to the chain.
 func (c *chain) follow(e Event) error {
 	if e.Payload == "" {
 		return unverified(e.Revision, "the event came without its receipt; read the history with receipts")
@@ -73,7 +73,7 @@ func (c *chain) follow(e Event) error {
 	return c.link(p, e.Hash)
 }
 
-// end returns what was checked, if an available key proves it.
+// end returns the result of the verification. It fails if the last receipts are unproven, or if the history ends before Seen.
 func (c *chain) end() (Verified, error) {
 	if c.unproven != nil {
 		return c.proven, c.unproven
@@ -84,7 +84,7 @@ func (c *chain) end() (Verified, error) {
 	return c.done, nil
 }
 
-// open checks a receipt without its registry, and returns the payload.
+// open verifies a receipt's hash, signatures and revision, and returns its decoded payload. It does not check the registry.
 func (c *chain) open(r Receipt) (*signed, error) {
 	sum := sha256.Sum256([]byte(r.Payload))
 	if r.Hash != hex.EncodeToString(sum[:]) {
@@ -103,7 +103,11 @@ func (c *chain) open(r Receipt) (*signed, error) {
 	return p, nil
 }
 
-// checkSignatures sets unproven if no available key has signed the receipt. A later receipt may prove it.
+// checkSignatures verifies a receipt with the available keys.
+//
+// A receipt that none of them signed is not an error yet, because it may predate a key rotation. It sets c.unproven, and the next
+// receipt with a valid signature clears that, since the hash chain then covers the earlier ones. The verifier's public keys have
+// no ids, so the chain learns them from valid receipts. A bad signature under such an id is an error, whichever came first.
 func (c *chain) checkSignatures(r Receipt) error {
 	payload := []byte(r.Payload)
 	for _, key := range c.keys {
@@ -124,14 +128,15 @@ func (c *chain) checkSignatures(r Receipt) error {
 	signature, _ := base64.StdEncoding.Strict().DecodeString(r.PublicSignature)
 	for _, key := range c.PublicKeys {
 		if len(key) == ed25519.PublicKeySize && ed25519.Verify(key, payload, signature) {
-			c.unproven, c.signers[r.KeyID] = nil, true
+			c.unproven = nil
+			c.signers[r.KeyID] = true
 			return c.foreign[r.KeyID]
 		}
 	}
 	var fault error
 	switch {
 	case len(c.keys) > 0:
-		fault = unverified(r.Revision, "it names key %q, but the given key is %q%s", r.KeyID, c.keys[0].ID, almost(c.Key, r.KeyID))
+		fault = unverified(r.Revision, "it names key %q, but the given key is %q%s", r.KeyID, c.keys[0].ID, keyHint(c.Key, r.KeyID))
 	case len(c.PublicKeys) == 0:
 		return nil
 	case r.PublicSignature == "":
@@ -151,8 +156,8 @@ func (c *chain) checkSignatures(r Receipt) error {
 	return nil
 }
 
-// almost says how a key differs from the one with this id, if the difference is what an editor or a .env file would add.
-func almost(key []byte, id string) string {
+// keyHint returns a hint if key fails to match id only because of what an editor or a .env file would add, and otherwise "".
+func keyHint(key []byte, id string) string {
 	for _, other := range []struct {
 		key  []byte
 		hint string
@@ -172,7 +177,7 @@ func almost(key []byte, id string) string {
 	return ""
 }
 
-// link checks that a payload with this hash comes after those so far.
+// link checks that a payload continues the chain and agrees with Seen, and then makes it the head of the chain.
 func (c *chain) link(p *signed, hash string) error {
 	done, seen := &c.done, &c.Seen
 	switch {

@@ -98,13 +98,13 @@ type watcher struct {
 	started  bool   // the first revision is known
 	after    uint64 // the last revision that was returned
 	cluster  string // "" until the first hello
-	registry string // that all events must belong to; "" until the first one
+	registry string // the registry that all events must belong to; "" until the first one
 	chain    *chain // the events so far; nil without a Verifier
 	at       int    // the index of the endpoint
-	failed   int    // connections since one brought more than a hello
+	failed   int    // failed connections since the last event, bookmark or ping
 	foreign  int    // endpoints in a row where something other than tesd responded
 
-	heard atomic.Bool // a message has come since the last look; see [watcher.monitor]
+	heard atomic.Bool // a message has arrived since the last check; see [watcher.monitor]
 }
 
 // run uses one connection after the other until something ends the watch.
@@ -171,7 +171,7 @@ var (
 	// errNoUpgrade says that a proxy does not support WebSockets.
 	errNoUpgrade = errors.New("no WebSocket")
 
-	// errIdle says that a stream of an older node was quiet. That is no trouble, but only a new connection can prove it.
+	// errIdle means that an older node's stream was quiet. That is probably harmless, but only reconnecting can show it.
 	errIdle = errors.New("the event stream is idle")
 )
 
@@ -212,7 +212,7 @@ func (w *watcher) read(ctx context.Context, opened func(node string, ping func()
 	}
 }
 
-// stream watches with server-sent events. They bring the same messages, but headers instead of the hello, and comments
+// stream watches with server-sent events. They carry the same messages, but headers instead of the hello, and comments
 // instead of pongs.
 func (w *watcher) stream(ctx context.Context, opened func(node string, ping func()), yield func(Event, error) bool) error {
 	ctx, cancel := context.WithCancel(ctx)
@@ -288,14 +288,14 @@ func (w *watcher) call(route string) call {
 	return call{path: w.c.path(route), query: q}
 }
 
-// dial opens a WebSocket to the current endpoint, and returns the id of the node that has it.
+// dial opens a WebSocket to the current endpoint, and returns the id of the node that accepted it.
 func (w *watcher) dial(ctx context.Context) (_ *websocket.Conn, node string, _ error) {
 	call := w.call("/ws")
 	target := strings.Replace(w.endpoint(), "http", "ws", 1) + call.path + "?" + call.query.Encode()
 	if err := w.c.authorize(ctx, &call); err != nil {
 		return nil, "", w.lost("%w", err)
 	}
-	if w.failed < len(w.c.endpoints)-1 {
+	if w.failed < len(w.c.endpoints)-1 { // there are untried endpoints, so give up on this one if it stalls
 		// The dialer ignores cancellation once it is connected, so a stall also closes the connection.
 		stall, abort := context.WithCancel(ctx)
 		defer abort()
@@ -325,7 +325,7 @@ func (w *watcher) dial(ctx context.Context) (_ *websocket.Conn, node string, _ e
 	n, _ := resp.Body.Read(body)
 	refused := call.refusal(w.endpoint(), resp, body[:n])
 	w.foreign++
-	if !refused.notTesd || resp.StatusCode >= 500 { // which a gateway sends while no node is up
+	if !refused.notTesd || resp.StatusCode >= 500 { // a gateway responds with 5xx while no node is up
 		w.foreign = 0
 	}
 	return nil, "", w.refused(refused)
@@ -367,7 +367,7 @@ func (c *Client) dialer() *websocket.Dialer {
 	return d
 }
 
-// A message has the fields that matter here of all messages but events.
+// A message holds the fields that the watcher needs from any message. An event is decoded a second time, as an [Event].
 type message struct {
 	Type           string     `json:"type"`
 	ClusterID      string     `json:"clusterId"`
@@ -387,7 +387,7 @@ func (w *watcher) hello(clusterID string, revision uint64) {
 	w.started = true
 }
 
-// receive does what a message asks for.
+// receive handles one message from the server.
 func (w *watcher) receive(text []byte, yield func(Event, error) bool) error {
 	w.heard.Store(true)
 	var m message
@@ -400,7 +400,8 @@ func (w *watcher) receive(text []byte, yield func(Event, error) bool) error {
 	case "ping":
 		w.failed = 0
 	case "bookmark":
-		w.after, w.failed = max(w.after, m.Revision), 0
+		w.after = max(w.after, m.Revision)
+		w.failed = 0
 		w.progress()
 	case "event":
 		var e Event
@@ -425,7 +426,8 @@ func (w *watcher) receive(text []byte, yield func(Event, error) bool) error {
 func (w *watcher) event(e Event, yield func(Event, error) bool) error {
 	if e.Revision <= w.after || !w.filtered() && e.Revision != w.after+1 {
 		return w.lost("revision %d came after revision %d", e.Revision, w.after)
-	} else if w.filtered() && w.chain != nil {
+	}
+	if w.filtered() && w.chain != nil { // a filter leaves gaps in the chain, so each event is verified on its own
 		w.chain.done, w.chain.Seen = Verified{}, Verified{}
 	}
 	if w.chain != nil {
@@ -435,12 +437,13 @@ func (w *watcher) event(e Event, yield func(Event, error) bool) error {
 		if w.chain.unproven != nil { // a later event might prove it, but the caller relies on this one now
 			return w.chain.unproven
 		}
-		if registry := w.chain.done.RegistryID; registry != cmp.Or(w.registry, registry) {
+		if registry := w.chain.done.RegistryID; w.registry != "" && registry != w.registry {
 			return unverified(e.Revision, "it belongs to registry %q, not %q", registry, w.registry)
 		}
 		w.registry = w.chain.done.RegistryID
 	}
-	w.after, w.failed = e.Revision, 0
+	w.after = e.Revision
+	w.failed = 0
 	if !yield(e, nil) {
 		return errEnough
 	}
