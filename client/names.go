@@ -4,21 +4,21 @@ package client
 
 // The kinds of transactions, as in [Event].
 const (
-	KindBump     = "bump"
-	KindBatch    = "batch"
-	KindMigrate  = "migrate"
-	KindPut      = "put"
-	KindDelete   = "delete"
-	KindReserve  = "reserve"
-	KindCommit   = "commit"
-	KindAbandon  = "abandon"
-	KindRevert   = "revert"
-	KindApply    = "apply"
-	KindRecord   = "record"
-	KindJoin     = "join"
-	KindProgress = "progress"
-	KindDescribe = "describe"
-	KindContents = "contents"
+	KindBump     = "bump"     // see [Client.Bump]
+	KindBatch    = "batch"    // see [Client.Batch]
+	KindMigrate  = "migrate"  // see [Client.Migrate]
+	KindPut      = "put"      // see [Client.Put]
+	KindDelete   = "delete"   // see [Client.Delete]
+	KindReserve  = "reserve"  // see [Client.Reserve]
+	KindCommit   = "commit"   // see [Client.Commit]
+	KindAbandon  = "abandon"  // see [Client.Abandon]
+	KindRevert   = "revert"   // see [Client.Revert]
+	KindApply    = "apply"    // see [Client.Apply]
+	KindRecord   = "record"   // see [Client.Record]
+	KindJoin     = "join"     // see [Client.JoinRun]
+	KindProgress = "progress" // see [Run.Report]
+	KindDescribe = "describe" // see [Client.Describe]
+	KindContents = "contents" // see [Client.SetContents]
 )
 
 // The states of a version, as in [ReleaseInfo], and of a [Reservation].
@@ -33,14 +33,14 @@ const (
 
 // Values for the State field of list options that select several states.
 const (
-	StateAll        = "all"
+	StateAll        = "all"        // every state
 	StateUnfinished = "unfinished" // reservations that are open, or whose release failed
 )
 
 // The roles of a node, as in [NodeStatus].
 const (
-	RoleLeader    = "leader"
-	RoleFollower  = "follower"
-	RoleCandidate = "candidate"
-	RoleNonvoter  = "nonvoter"
+	RoleLeader    = "leader"    // the voter that orders all writes
+	RoleFollower  = "follower"  // a voter that replicates the leader's log
+	RoleCandidate = "candidate" // a voter that is trying to become the leader
+	RoleNonvoter  = "nonvoter"  // a node that has no vote
 )
