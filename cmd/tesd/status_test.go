@@ -34,7 +34,7 @@ func view(by, clusterID string, nodes ...string) client.ClusterStatus {
 // TestStatusSaysWhatIsWrong checks the first lines of "tesd status" for clusters in trouble, and the exit code
 // of --ready.
 func TestStatusSaysWhatIsWrong(t *testing.T) {
-	const startAgain = " does not answer. Start it before another node fails. If it exits again, the end of its log says why.\n"
+	const startAgain = " does not answer. Start it before another node fails. If it exits again, check the end of its log.\n"
 	const noSpare = "One more failure stops writes.\n\n"
 	for _, c := range []struct {
 		name    string
@@ -55,9 +55,9 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		{"one is down, one has lost its disk", []client.ClusterStatus{view("n1", "c", "candidate", "down:run: x", "down")},
 			"No quorum: only n1 answers. Start n3.\nn2: run: x\n\n", false},
 		{"two have lost their disks", []client.ClusterStatus{view("n1", "c", "candidate", "down:empty", "down:empty")},
-			"No quorum: only n1 answers with its data. Start the others with theirs. If that is lost, see \"When the majority is gone\" in docs/cluster/operations.md.\nn2: empty\nn3: empty\n\n", false},
+			"No quorum: only n1 answers with the cluster's data. Start the other voters with their original data directories. If those are lost, see \"When the majority is gone\" in docs/cluster/operations.md.\nn2: empty\nn3: empty\n\n", false},
 		{"an election", []client.ClusterStatus{view("n2", "c", "down", "follower", "candidate")},
-			"No leader, although n2 and n3 answer. If this lasts longer than a few seconds, check that they reach each other at n2:9001 and n3:9001.\n\n", false},
+			"No leader, although n2 and n3 answer. If this lasts longer than a few seconds, check that they can reach each other at n2:9001 and n3:9001.\n\n", false},
 		{"the only voter has a problem", []client.ClusterStatus{view("n1", "c", "follower:raft.db was removed")}, "n1: raft.db was removed\n\n", false},
 		{"the only voter is starting", []client.ClusterStatus{view("n1", "c", "follower", "nonvoter")},
 			"No leader, although n1 is the only voter. If this lasts longer than a few seconds, read its log.\n\n", false},
@@ -68,7 +68,7 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		{"not founded", []client.ClusterStatus{view("n1", "", "nonvoter:waiting for n2", "down")},
 			"n1 is not part of a cluster yet: waiting for n2\n\n", false},
 		{"a node is cut off", []client.ClusterStatus{view("n1", "c", "candidate", "down", "down"), view("n2", "c", "down", "leader", "follower")},
-			"n1: it answers here, but n2 does not reach it at n1:9001; check the network between the nodes\n" + noSpare, true},
+			"n1: it answers this client, but n2 cannot reach it at n1:9001; check the network between the nodes\n" + noSpare, true},
 		{"all nodes are cut off", []client.ClusterStatus{view("n1", "c", "candidate", "down", "down"), view("n2", "c", "down", "candidate", "down"), view("n3", "c", "down", "down", "candidate")},
 			"No leader, although n1, n2 and n3 answer. ", false},
 		{"a node that is cut off knows why", []client.ClusterStatus{view("n1", "c", "candidate:it has moved", "down", "down"), view("n2", "c", "down", "leader", "follower")},

@@ -23,7 +23,7 @@ func Status(a *App) *cobra.Command {
 best-informed node. It queries all --endpoints and works without a quorum.
 
 With --ready, the exit code is 5 unless the cluster accepts writes. A full cluster passes, because it
-accepts those that make room. With --strict, the exit code is 5 if there is any problem or warning.
+still accepts writes that free up space. With --strict, the exit code is 5 on any problem or warning.
 With --checks, it is 5 unless a node is ready; this needs no token, so it suits container health checks.
 
 STATE is a hash of the data. Nodes with the same APPLIED but a different STATE have diverged.`,
@@ -105,7 +105,7 @@ func (p *Page) diagnosis(d *diagnosis) {
 	}
 	switch {
 	case len(d.Problems) > 0:
-	case len(d.FrozenRegistries) > 0, d.mayBeFull():
+	case len(d.FrozenRegistries) > 0, d.isFull():
 		p.Line("All nodes are ready.")
 	default:
 		p.Line("The cluster accepts writes, and all its nodes are ready.")

@@ -138,7 +138,7 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	} else {
 		d.hasReadyLeader = best.Nodes[leader].Ready == nil || *best.Nodes[leader].Ready
 	}
-	d.AcceptsWrites = d.hasReadyLeader && (best.State == nil || !best.State.Full)
+	d.AcceptsWrites = d.hasReadyLeader && !d.isFull()
 	serves := func(n client.NodeStatus) int { // problems of ready nodes are less urgent
 		if n.Ready != nil && *n.Ready {
 			return 1
@@ -152,7 +152,7 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 			d.say("%s: %s", n.ID, n.Problem)
 		case n.Reachable || !slices.ContainsFunc(best.Nodes, leads): // without a leader, the nodes to start are named already
 		case n.Voter:
-			d.say("%s does not answer. Start it before another node fails. If it exits again, the end of its log says why.", n.ID)
+			d.say("%s does not answer. Start it before another node fails. If it exits again, check the end of its log.", n.ID)
 		default:
 			d.say("%s does not answer, and has no vote yet. Start it, or run: tesd node remove %s", n.ID, n.ID)
 		}
@@ -163,12 +163,14 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	return d
 }
 
-// mayBeFull reports whether the cluster says that it is full. Release 0.6.0 says so only in the text of a node's warning.
-func (d *diagnosis) mayBeFull() bool {
+// isFull reports whether the cluster says that it is full. Release 0.6.0 says so only in the text of a node's warning.
+func (d *diagnosis) isFull() bool {
 	if d.State != nil {
 		return d.State.Full
 	}
-	return slices.ContainsFunc(d.Nodes, func(n client.NodeStatus) bool { return strings.Contains(n.Warning, "state-limit") })
+	return slices.ContainsFunc(d.Nodes, func(n client.NodeStatus) bool {
+		return n.Voter && strings.Contains(n.Warning, "new versions are refused")
+	})
 }
 
 // hasLostSpareVoters reports whether some voters do not answer, and the others are only just a majority.
@@ -221,10 +223,11 @@ func (d *diagnosis) explainNoLeader() {
 	}
 	switch missing := voters/2 + 1 - len(answer); {
 	case missing <= 0:
-		d.say("No leader, although %s answer. If this lasts longer than a few seconds, check that they reach each other at %s.",
+		d.say("No leader, although %s answer. If this lasts longer than a few seconds, check that they can reach each other at %s.",
 			phrase.AllOf(answer), phrase.AllOf(addresses))
 	case missing > len(down): // the others have lost their data, or are other nodes
-		d.say(`No quorum: %s with its data. Start the others with theirs. If that is lost, see "When the majority is gone" in docs/cluster/operations.md.`, only)
+		d.say(`No quorum: %s with the cluster's data. Start the other voters with their original data directories. `+
+			`If those are lost, see "When the majority is gone" in docs/cluster/operations.md.`, only)
 	case missing == len(down):
 		d.say("No quorum: %s. Start %s.", only, phrase.AllOf(down))
 	case missing == 1:
@@ -273,7 +276,7 @@ func (d *diagnosis) add(report *client.ClusterStatus) {
 		d.Nodes[at].Problem = report.Nodes[own].Problem
 	default:
 		d.cutOff = append(d.cutOff, report.Node)
-		unreached := fmt.Sprintf("it answers here, but %s does not reach it at %s; check the network between the nodes", d.Node, d.Nodes[at].Address)
+		unreached := fmt.Sprintf("it answers this client, but %s cannot reach it at %s; check the network between the nodes", d.Node, d.Nodes[at].Address)
 		d.Nodes[at].Problem = cmp.Or(report.Nodes[own].Problem, unreached)
 	}
 }

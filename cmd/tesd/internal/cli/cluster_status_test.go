@@ -8,15 +8,21 @@ import (
 
 func TestDiagnosisOfAFullCluster(t *testing.T) {
 	nodes := []client.NodeStatus{{
-		ID: "n1", Voter: true, Reachable: true, Role: new("leader"), StateBytes: 2, Warning: "the state has reached its state-limit of 1 B",
+		ID: "n1", Voter: true, Reachable: true, Role: new("leader"), StateBytes: 2,
+		Warning: "the state has reached its state-limit of 1 B, so new versions are refused",
 	}}
 	older := &client.ClusterStatus{ClusterID: "c", Node: "n1", Nodes: nodes}
 	newer := &client.ClusterStatus{ClusterID: "c", Node: "n2", Nodes: nodes, State: &client.StateStatus{Bytes: 2, Limit: 1, Full: true}}
 	if d := newDiagnosis([]*client.ClusterStatus{older, newer}); d.AcceptsWrites || !d.hasReadyLeader {
 		t.Errorf("the diagnosis is %+v, want a ready leader that accepts no writes", d)
 	}
-	if d := newDiagnosis([]*client.ClusterStatus{older}); !d.mayBeFull() {
+	if d := newDiagnosis([]*client.ClusterStatus{older}); d.AcceptsWrites {
 		t.Error("the diagnosis ignores the warning of a node of 0.6.0")
+	}
+	older.Nodes = append(older.Nodes, client.NodeStatus{ID: "n2", Reachable: true, Warning: nodes[0].Warning})
+	older.Nodes[0].Warning = "the state uses more than 80 % of its state-limit of 2 B"
+	if d := newDiagnosis([]*client.ClusterStatus{older}); !d.AcceptsWrites {
+		t.Error("the diagnosis calls the cluster full, although only a node without a vote is")
 	}
 }
 
