@@ -116,7 +116,8 @@ spec:
             - {name: TESD_ENDPOINTS, value: "https://tesd-0.tesd:8001,https://tesd-1.tesd:8001,https://tesd-2.tesd:8001"}
             - name: TESD_TOKEN
               valueFrom: {secretKeyRef: {name: tesd-backup, key: token}}
-          resources: # the limit leaves room for "tesd backup --check"
+            - {name: GOMEMLIMIT, value: 800MiB}
+          resources: # the limit leaves room for "tesd backup --check" with 100,000 releases
             requests: {cpu: 50m, memory: 128Mi}
             limits: {memory: 1Gi}
           securityContext:

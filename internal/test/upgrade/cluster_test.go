@@ -62,6 +62,7 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 	teams.checkUpgraded() // after which the released command line cannot verify a backup
 	load.stop()
 	load.check(t, c)
+	checkBackup()
 	for node := range c.Nodes {
 		for i := range requests {
 			if diff := cmp.Diff(first[i], send(t, c, node, i)); diff != "" {
@@ -74,7 +75,6 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 	checkData()
 	checkOldClientReadsLevel6(t, c, b)
 	checkProducts()
-	checkBackup()
 	c.Status()
 }
 

@@ -2,7 +2,7 @@ package cli
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -48,8 +48,8 @@ To set other fields or to change an entity, use "tesd put" or "tesd apply".`,
 		}
 		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.EntityWriteResponse, error) {
 			resp, err := c.Put(ctx, wire.Entity(&e), key, client.CreateOnly())
-			if HasCode(err, client.CodeVersionConflict) {
-				err = fmt.Errorf(`%w; choose a higher version, or use "tesd apply" to resume at the version that it had`, err)
+			if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code == client.CodeVersionConflict {
+				refused.Message += `; choose a higher version, or use "tesd apply" to resume at the version that it had`
 			}
 			return resp, err
 		}, func(p *Page, resp *client.EntityWriteResponse) {
