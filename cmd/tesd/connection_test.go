@@ -45,7 +45,7 @@ func TestRefusingProxyIsNamed(t *testing.T) {
 	cmd := exec.Command(commandName, "list", "--endpoints", endpoint) // a process of its own, because net/http reads these variables once
 	cmd.Env = append(os.Environ(), "HTTPS_PROXY="+proxy.URL, "NO_PROXY=", "no_proxy=")
 	out, _ := cmd.CombinedOutput()
-	for _, want := range []string{"the proxy refused the connection with status 403", "add the hosts of the nodes to NO_PROXY"} {
+	for _, want := range []string{"the proxy refused the connection with status 403", "add the nodes' hosts to NO_PROXY"} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("the output lacks %q:\n%s", want, out)
 		}

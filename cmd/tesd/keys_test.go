@@ -115,7 +115,7 @@ func TestLeakedKey(t *testing.T) {
 	for _, registry := range registries {
 		verify := []string{"verify", "--history", "--registry", registry}
 		withPublicKey := append(verify, "--public-key", publicKey)
-		reason := "revision 2: the registry has had no write since its key " + client.KeyID([]byte(oldKey)) + " was replaced"
+		reason := "revision 2: the registry has had no writes since its key " + client.KeyID([]byte(oldKey)) + " was replaced"
 		wantOutput(t, env, withPublicKey, cli.ExitVerification, reason)
 		wantOutput(t, append(env, "VERSION_SIGNING_KEY="+newKey), verify, cli.ExitVerification, reason)
 

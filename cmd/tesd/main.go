@@ -41,8 +41,8 @@ cluster, so no two jobs get the same one. A bump moves an entity and everything
 linked to it in one signed transaction. "tesd publish" releases a repository
 with these numbers.
 
-To try it, run "tesd dev". The other commands call any node in TESD_ENDPOINTS,
-by default those of "tesd dev".`,
+To try it, run "tesd dev". The other commands connect to any node in
+TESD_ENDPOINTS, or to that local cluster by default.`,
 		Annotations: map[string]string{
 			cli.Explained: "dev serve status bump get list watch verify init plan publish release",
 			"exit codes": `  0 success, 1 failure, 2 usage error, 3 not found, 4 conflict, 5 unavailable,

@@ -11,9 +11,9 @@ import (
 func Audit(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "audit [flags]",
-		Short: "List who changed access, members and registries",
+		Short: "Show who changed access, members and registries",
 		Long: `Lists the latest 10,000 changes to tokens, trusts, signing keys, members and
-registries, oldest first. Needs the right admin.`,
+registries, oldest first. Requires the admin permission.`,
 		Example: `  tesd audit
   tesd audit -o json | jq '.entries[] | select(.action == "token.revoke")'`,
 	}

@@ -32,7 +32,7 @@ is sent only to those endpoints. The most recent login is the default cluster.`,
 	hideFlags(c, "output", "identity")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
 		if r.identity != "" {
-			return Usagef("the tokens of --identity expire within minutes, so they cannot be saved")
+			return Usagef("tokens from --identity expire within minutes, so they cannot be saved")
 		}
 		conn, err := r.settings()
 		if err != nil {
@@ -55,7 +55,7 @@ is sent only to those endpoints. The most recent login is the default cluster.`,
 		}
 		a.Tell("Logged in to %s. The token is saved in %s.\n", where, conn.logins.Path)
 		if a.Getenv("TESD_TOKEN") != "" {
-			a.Tell("TESD_TOKEN is set, and takes precedence over the saved token.\n")
+			a.Tell("TESD_TOKEN is set and takes precedence over the saved token.\n")
 		}
 		return nil
 	})
@@ -109,8 +109,9 @@ func Logout(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "logout [flags]",
 		Short: "Remove a saved token",
-		Long: `Removes what "tesd login" saved for the cluster that other commands would use.
-The token stays valid until "tesd token revoke".`,
+		Long: `Removes the credentials that "tesd login" saved for the cluster that other
+commands would use. The token stays valid until you revoke it with
+"tesd token revoke".`,
 		Example: `  tesd logout
   tesd logout --endpoints https://n1.example`,
 	}

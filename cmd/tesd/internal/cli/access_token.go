@@ -19,8 +19,8 @@ func Token(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "token",
 		Short: "Manage API tokens",
-		Long: `Requests without a token have the rights of "anonymous", which may do everything
-until you revoke it. Create an admin token first.`,
+		Long: `Requests without a token get the permissions of the "anonymous" token, which has
+full access until you revoke it. Create an admin token before you do so.`,
 		Example: `  tesd token create admin --allow admin > admin-token
   export TESD_TOKEN=$(cat admin-token)
   tesd token revoke anonymous`,
@@ -46,9 +46,10 @@ record NAME as the actor. --allow takes VERB or VERB:GLOB:
   backup  only backups
   admin   everything, including membership and tokens
 
-A release also needs read, and write if it creates entities. A GLOB limits the
-entities that bump or write may name, but not the cascade. "create anonymous"
-sets the rights of requests without a token, and prints nothing.`,
+A release also needs the read permission, plus write if it creates entities. A
+GLOB limits which entities a bump or write can target, but does not limit the
+cascade. "tesd token create anonymous" sets the permissions for requests without
+a token, and prints nothing.`,
 		Example: `  tesd token create ci --allow read --allow 'bump:component:*' --expires 720h
   tesd token create anonymous --allow read`,
 	}
@@ -58,7 +59,7 @@ sets the rights of requests without a token, and prints nothing.`,
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		req.Name, req.Registry = args[0], r.registryGlob("token")
 		if len(req.Allow) == 0 {
-			return Usagef("--allow is missing: say what the token allows, such as --allow read --allow bump")
+			return Usagef("--allow is missing: specify the token's permissions, such as --allow read --allow bump")
 		}
 		if expires < 0 {
 			return Usagef("--expires must be positive, not %v", expires)
@@ -105,7 +106,7 @@ func tokenList(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "list [flags]",
 		Short:   "List tokens",
-		Long:    `Lists the names and rights of all tokens, but not their secrets.`,
+		Long:    `Lists the names and permissions of all tokens, but not their secrets.`,
 		Example: `  tesd token list`,
 	}
 	r := a.remoteCluster(c)
@@ -118,8 +119,8 @@ func tokenRevoke(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "revoke <NAME> [flags]",
 		Short: "Revoke a token",
-		Long: `Revokes a token: immediately for writes, and within a second for reads and
-watches. "anonymous" stands for requests without a token.`,
+		Long: `Revokes a token. This takes effect immediately for writes, and within a second
+for reads and watches. "anonymous" stands for requests without a token.`,
 		Example: `  tesd token revoke ci`,
 	}
 	r := a.remoteCluster(c)
@@ -147,7 +148,7 @@ func (p *Page) tokens(list *client.TokensResponse) {
 // registryGlob takes the value of --registry, which limits a token or trust instead of selecting a registry.
 func (r *Remote) registryGlob(what string) (glob string) {
 	if glob, r.registry = r.registry, ""; glob == "" && r.namesRegistry() {
-		r.Tell("This %s is for all registries; TESD_REGISTRY and tesd.yaml do not limit it. To limit one, add --registry %s.\n", what, Printable(r.RegistryID()))
+		r.Tell("This %s applies to all registries; TESD_REGISTRY and tesd.yaml do not limit it. To limit one, add --registry %s.\n", what, Printable(r.RegistryID()))
 	}
 	return glob
 }

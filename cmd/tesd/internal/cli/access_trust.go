@@ -16,8 +16,8 @@ func Trust(a *App) *cobra.Command {
 		Use:   "trust",
 		Short: "Manage OIDC access for CI jobs",
 		Long: `GitHub Actions, GitLab and other OIDC issuers sign a token for each job. A trust
-makes the cluster accept these, so jobs need no secret. Receipts record the job
-as the actor.`,
+makes the cluster accept these tokens, so jobs do not need a stored secret.
+Receipts record the job as the actor.`,
 		Example: `  tesd trust add github --issuer https://token.actions.githubusercontent.com \
     --claim repository_id=4711 --claim ref=refs/heads/main --allow read --allow 'bump:@harbor/ui'
   tesd trust list`,
@@ -31,9 +31,12 @@ func trustAdd(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "add <NAME> [flags]",
 		Short: "Accept tokens from an OIDC issuer",
-		Long: `Accepts an issuer's tokens if all given claims match. Anyone can get a token
-from a public issuer, so require your repository or group. If several trusts
-match, the first by name applies. See "tesd token create --help" for --allow.`,
+		Long: `Accepts an issuer's tokens if all the given claims match. If several trusts
+match, the one whose name sorts first applies. See "tesd token create --help"
+for the syntax of --allow.
+
+Warning: anyone can get a token from a public issuer. Always require a claim
+that identifies your repository or group.`,
 		Example: `  tesd trust add github --issuer https://token.actions.githubusercontent.com \
     --claim repository_id=4711 --claim ref=refs/heads/main --allow read --allow 'bump:@harbor/ui'
   tesd trust add gitlab --issuer https://gitlab.com \
@@ -59,7 +62,7 @@ func trustList(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "list [flags]",
 		Short:   "List the trusts",
-		Long:    "Lists the issuers whose tokens the cluster accepts, and what the jobs may do.",
+		Long:    "Lists the issuers whose tokens the cluster accepts, and the permissions they grant.",
 		Example: "  tesd trust list",
 	}
 	r := a.remoteCluster(c)
@@ -72,8 +75,8 @@ func trustRemove(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "remove <NAME> [flags]",
 		Short: "Remove a trust",
-		Long: `Stops accepting the tokens that match a trust: immediately for writes, and
-within a second for reads and watches.`,
+		Long: `Stops accepting the tokens that match a trust. This takes effect immediately for
+writes, and within a second for reads and watches.`,
 		Example: "  tesd trust remove github",
 	}
 	r := a.remoteCluster(c)

@@ -77,11 +77,11 @@ func (a *App) Getenv(name string) string {
 func CheckValue(s string) error {
 	switch {
 	case strings.ContainsFunc(s, unicode.IsControl):
-		return errors.New("has a control character; check for Windows line endings")
+		return errors.New("contains a control character; check for Windows line endings")
 	case strings.TrimFunc(s, func(r rune) bool { return r == ' ' || textfile.Hidden(r) }) != s:
 		return errors.New("begins or ends with a space or an invisible character")
 	case strings.HasPrefix(s, "~"), strings.HasPrefix(s, "$"):
-		return fmt.Errorf("begins with %[1]c, which only a shell replaces: write the whole path, or ./%[1]c for a file with this name", s[0])
+		return fmt.Errorf("begins with %[1]c, which only a shell expands; use the full path, or ./%[1]c for a file with this name", s[0])
 	case len(s) > 1 && strings.ContainsRune(`"'`, rune(s[0])) && s[0] == s[len(s)-1]:
 		return errors.New("has quotes around it, which only a shell removes")
 	}

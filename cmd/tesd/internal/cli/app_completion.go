@@ -27,7 +27,7 @@ To try it in the current shell:
   fish        tesd completion fish | source
   powershell  tesd completion powershell | Out-String | Invoke-Expression
 
-To install it, save the script as in the examples.`,
+To install it, save the script as shown in the examples.`,
 		Example: `  tesd completion bash > /etc/bash_completion.d/tesd
   tesd completion zsh > "${fpath[1]}/_tesd"
   tesd completion fish > ~/.config/fish/completions/tesd.fish`,

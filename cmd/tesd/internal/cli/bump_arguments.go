@@ -88,11 +88,11 @@ func parseTarget(id, how string) (client.Target, error) {
 	case slices.Contains(scopes, how):
 		t.Scope = client.Scope(how)
 	case slices.Contains(scopes, id) && !looksLikeVersion(how):
-		return t, fmt.Errorf("the arguments are swapped; write \"%s %s\" or \"%[2]s=%[1]s\"", id, how)
+		return t, fmt.Errorf("the arguments are swapped; use \"%s %s\" or \"%[2]s=%[1]s\"", id, how)
 	case looksLikeVersion(how):
 		t.Version = how
 	case id == "" && phrase.DidYouMean(how, scopes) == "":
-		return t, fmt.Errorf("the scope is missing; write \"patch %s\", or another scope or a version", how)
+		return t, fmt.Errorf("the scope is missing; use \"patch %s\", or another scope or a version", how)
 	default:
 		return t, fmt.Errorf("%q is neither a version nor a scope (%s)%s", how, phrase.AnyOf(scopes), phrase.DidYouMean(how, scopes))
 	}

@@ -16,14 +16,14 @@ func Batch(a *App) *cobra.Command {
 		Use:   "batch FILE [flags]",
 		Short: "Run a sequence of bumps in one transaction",
 		Long: `Runs the bumps in FILE in order, atomically. FILE is a JSON or YAML list of bump
-requests, or an object with that list as "requests"; "-" is standard input. A
-request has a "scope" or "version", an "entityId", and options such as "from",
-"cascade", "expectedVersion" and "reason".`,
+requests, or an object with that list under "requests". Use "-" to read standard
+input. Each request contains a "scope" or "version", an "entityId", and options
+such as "from", "cascade", "expectedVersion" and "reason".`,
 		Example: `  tesd batch release.json --dry-run
   echo '[{"scope":"patch","entityId":"@harbor/ui"}]' | tesd batch -`,
 	}
 	r := a.RemoteWrite(c)
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be bumped, and change nothing")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be bumped without changing anything")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		req, err := readFile(a, args[0], "batch", registryfile.ReadBatch)
 		if err != nil {

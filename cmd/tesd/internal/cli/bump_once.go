@@ -21,7 +21,7 @@ func (r *Remote) warnOfSecondNumbers(ctx context.Context, c *client.Client, req 
 			continue
 		}
 		if first := firstOfRef(ctx, c, change.EntityID, req.Ref); first != "" && first != optional(change.NewVersion) {
-			r.Tell("tesd: warning: %s already got %s for this ref, from a bump that --once regards as another one. "+
+			r.Tell("tesd: warning: %s already got %s for this ref, from a bump that --once treats as a different bump. "+
 				"To share one number, run the same bump in all jobs.\n", change.EntityID, first)
 		}
 	}

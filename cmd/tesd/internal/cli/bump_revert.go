@@ -22,22 +22,22 @@ func Revert(a *App, remainingSteps func(Withdrawal) string) *cobra.Command {
 		Use:   "revert <REVISION | ENTITY@VERSION> [flags]",
 		Short: "Revert a bump, or withdraw a release",
 		Long: `Restores the versions from before a bump, batch, commit, record or revert.
-"tesd history" shows the revisions. A version stands for its whole release,
-including the other entities. The reverted versions stay allocated, because
-someone may have seen them.
+"tesd history" shows the revisions. If you specify a version, its whole release
+is reverted, including the other entities in it. The reverted versions stay
+allocated, because someone may have seen them.
 
-The command changes only the registry. For a release of "tesd publish", it
-prints what remains to be done in git and in the package index.
+The command changes only the registry. For a release made with "tesd publish",
+it prints what remains to be done in git and in the package index.
 
-If some of the entities have moved since, the command names them and changes
-nothing (exit code 4).`,
+If some of the entities have moved since then, the command lists them, changes
+nothing, and exits with code 4.`,
 		Example: `  tesd revert @harbor/ui@6.0.0
   tesd revert 17 --rest --reason "wrong entity"`,
 	}
 	r := a.RemoteWrite(c)
-	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be reverted, and change nothing")
-	c.Flags().BoolVar(&req.Rest, "rest", false, "skip the entities that have moved since")
-	c.Flags().BoolVar(&req.Reuse, "reuse", false, "nothing was published: the versions can be allocated again; such a revert is final")
+	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be reverted without changing anything")
+	c.Flags().BoolVar(&req.Rest, "rest", false, "skip the entities that have moved since then, and revert the rest")
+	c.Flags().BoolVar(&req.Reuse, "reuse", false, "assert that nothing was published, so the versions can be allocated again; cannot be undone")
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
 	return a.Command(c, func(ctx context.Context, args []string) (err error) {
 		id, text, isRelease := splitRelease(args[0])
@@ -82,7 +82,7 @@ nothing (exit code 4).`,
 func (r *Remote) describeSkipped(ctx context.Context, c *client.Client, revision uint64, resp *client.BumpResponse) string {
 	e, err := r.eventAt(ctx, c, revision)
 	if err != nil { // a token may revert without the right to read
-		return "--rest leaves out the entities that have moved since, but they cannot be listed: " + err.Error()
+		return "--rest skips the entities that have moved since, but they cannot be listed: " + err.Error()
 	}
 	isReverted := make(map[string]bool)
 	for _, change := range resp.Changes {
@@ -111,7 +111,7 @@ func (r *Remote) describeKept(ctx context.Context, c *client.Client, resp *clien
 	if kept == nil {
 		return ""
 	}
-	return "--reuse has not freed " + ListReleases(kept) + ", which a product has pinned, or which may have been published.\n"
+	return "--reuse did not free " + ListReleases(kept) + ", which a product has pinned, or which may have been published.\n"
 }
 
 // revisionOfRelease returns the transaction that has released a version. It refuses one that has only recorded the version
@@ -126,7 +126,7 @@ func (r *Remote) revisionOfRelease(ctx context.Context, c *client.Client, id, te
 		return 0, &codeError{ExitConflict, fmt.Sprintf(`%s is %s, not released, so there is nothing to revert; see "tesd show %d"`, name, v.State, v.Reservation)}
 	}
 	if v.Revision == 0 {
-		return 0, &codeError{ExitNotFound, "the history no longer has the transaction of " + name}
+		return 0, &codeError{ExitNotFound, "the history no longer contains the transaction for " + name}
 	}
 	e, err := r.eventAt(ctx, c, v.Revision)
 	if err != nil {
@@ -134,7 +134,7 @@ func (r *Remote) revisionOfRelease(ctx context.Context, c *client.Client, id, te
 	}
 	if others := len(eventVersions(e)) - 1; e.Kind == client.KindRecord && others > 0 {
 		return 0, &codeError{ExitConflict, fmt.Sprintf("%s was recorded together with %s, which would be reverted too.\n"+
-			`If that is right, run "tesd revert %d". To withdraw only this version, add its tag to ignore-tags in %s.`,
+			`If that is what you want, run "tesd revert %d". To withdraw only this version, add its tag to ignore-tags in %s.`,
 			name, Count(others, "other version", "other versions"), v.Revision, config.FileName)}
 	}
 	return v.Revision, nil

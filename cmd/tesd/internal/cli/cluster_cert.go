@@ -40,7 +40,7 @@ func Cert(a *App) *cobra.Command {
 }
 
 func (f *certFlags) add(c *cobra.Command) {
-	c.Flags().StringVar(&f.dir, "dir", ".", "`dir` of the certificates; created if it does not exist")
+	c.Flags().StringVar(&f.dir, "dir", ".", "`dir` for the certificates; created if it does not exist")
 	c.Flags().BoolVar(&f.force, "force", false, "replace existing files")
 }
 
@@ -49,8 +49,9 @@ func certCA(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "ca [flags]",
 		Short: "Create a certificate authority (CA)",
-		Long: `Writes a CA certificate to ca.crt and its private key to ca.key. Anyone with the key can join the
-cluster, so store it safely and never copy it to a node.`,
+		Long: `Writes a CA certificate to ca.crt and its private key to ca.key.
+
+Warning: anyone with this key can join the cluster. Store it safely and never copy it to a node.`,
 		Example: `  tesd cert ca --dir certs`,
 	}
 	f.add(c)
@@ -80,8 +81,8 @@ To renew it, rerun the command with --force and copy both files to the node, whi
 		Example: `  tesd cert node n1 --host n1.example --host 10.0.0.1 --host localhost`,
 	}
 	f.add(c)
-	c.Flags().StringVar(&caDir, "ca-dir", "", "`dir` with ca.crt and ca.key, if not --dir; only ca.crt is copied to --dir")
-	c.Flags().StringSliceVar(&hosts, "host", nil, "`name` or IP address by which clients reach the node; may be repeated")
+	c.Flags().StringVar(&caDir, "ca-dir", "", "`dir` containing ca.crt and ca.key, if different from --dir; only ca.crt is copied to --dir")
+	c.Flags().StringSliceVar(&hosts, "host", nil, "`name` or IP address that clients use to reach the node; repeatable")
 	return a.Command(c, func(_ context.Context, args []string) error {
 		id := args[0]
 		if err := cluster.CheckNodeID(id); err != nil {
@@ -110,7 +111,7 @@ To renew it, rerun the command with --force and copy both files to the node, whi
 		return f.write(a, id, node, func(p *Page) {
 			p.Line("Copy both files and ca.crt to a directory on the node, and start it with:")
 			p.Line("  --node-id %s --tls-dir DIR", id)
-			p.Line("Clients need ca.crt, in --ca-file or TESD_CA_FILE.")
+			p.Line("Clients need ca.crt; pass it with --ca-file or TESD_CA_FILE.")
 		})
 	})
 }
@@ -148,7 +149,7 @@ func (f *certFlags) write(a *App, name string, c certs.PEM, next func(*Page)) er
 			return err
 		}
 		if _, err := os.Lstat(path); err == nil && !f.force {
-			return fmt.Errorf("%s already exists; --force replaces it", path)
+			return fmt.Errorf("%s already exists; use --force to replace it", path)
 		}
 	}
 	err := os.MkdirAll(f.dir, 0o755)

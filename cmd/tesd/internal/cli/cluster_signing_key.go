@@ -25,8 +25,9 @@ func keyList(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list [flags]",
 		Short: "Show the public keys of the cluster",
-		Long: `Shows the public keys of the cluster, the current one first. "tesd verify --public-key" checks
-signatures with them. A signing key with fewer than 32 bytes has none.`,
+		Long: `Shows the cluster's public keys, starting with the current one. Pass them to
+"tesd verify --public-key" to check signatures. A signing key shorter than 32 bytes has no public
+key.`,
 		Example: `  tesd key list`,
 	}
 	r := a.remoteCluster(c)
@@ -43,10 +44,11 @@ func keyRotate(a *App) *cobra.Command {
 		Short: "Rotate the signing key",
 		Long: `Switches the cluster to the next signing key. First do a rolling restart with that key in
 VERSION_SIGNING_KEY_NEXT (the --signing-key-env variable plus _NEXT). Old signatures stay valid.
-Earlier backups still need the old key, so take a new backup afterwards.
 
-The command fails if a node lacks the key or is unreachable. With --force, such nodes serve
-nothing until they are restarted with the key.`,
+Warning: earlier backups still need the old key, so take a new backup afterwards.
+
+The command fails if a node lacks the key or is unreachable. With --force, it proceeds anyway, and
+those nodes serve no requests until they are restarted with the key.`,
 		Example: `  tesd key rotate`,
 	}
 	r := a.remoteCluster(c)
@@ -54,7 +56,7 @@ nothing until they are restarted with the key.`,
 	return a.Command(c, func(ctx context.Context, _ []string) error {
 		err := CallAndPrint(r, func(c *client.Client) (*client.KeysResponse, error) { return c.RotateKey(ctx, req) }, (*Page).keys)
 		if err == nil {
-			a.Tell("Earlier backups still need the old key. Take a new backup now, and keep the old key as long as you keep them.\n")
+			a.Tell("Earlier backups still need the old key. Take a new backup now, and keep the old key for as long as you keep those backups.\n")
 		}
 		return err
 	})

@@ -66,7 +66,7 @@ func (r *Remote) warnOfUnknownFormer(ctx context.Context, c *client.Client, e cl
 		return
 	}
 	if _, err := r.findRelease(ctx, c, "", ""); err == nil { // an empty registry is probably importing an export
-		r.Tell("tesd: warning: the registry has never had %s, so %s inherits no versions from it. If that id is misspelled, correct \"formerly\".\n",
+		r.Tell("tesd: warning: the registry has never contained %s, so %s inherits no versions from it. If that id is misspelled, correct \"formerly\".\n",
 			*e.Formerly, e.ID)
 	}
 }
@@ -80,7 +80,7 @@ func (r *Remote) warnIfBelowFormer(ctx context.Context, c *client.Client, e clie
 	}
 	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: e.ID, Range: "*", Limit: 1}) {
 		if err == nil && v.EntityID != e.ID && version.Adopt(scheme, v.Version).Compare(version.Adopt(scheme, e.CurrentVersion)) > 0 {
-			r.Tell("tesd: warning: %s stays at %s, although it released %s as %s. To continue from there, make its next release with --from %[3]s.\n",
+			r.Tell("tesd: warning: %s stays at %s, although it released %s under its former id %s. To continue from there, make its next release with --from %[3]s.\n",
 				e.ID, Printable(e.CurrentVersion), Printable(v.Version), v.EntityID)
 		}
 	}

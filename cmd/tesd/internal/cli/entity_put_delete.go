@@ -16,12 +16,13 @@ func Put(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "put FILE [flags]",
 		Short: "Create or replace an entity",
-		Long: `Creates or replaces the entity in FILE, a JSON or YAML object; "-" is standard
-input. The registry is created if it does not exist.
+		Long: `Creates or replaces the entity in FILE, a JSON or YAML object. Use "-" to read
+standard input. The registry is created if it does not exist.
 
-A new entity needs an id and a currentVersion. An existing one keeps its version
-(a different one fails with exit code 4), and its scheme, group, labels and
-former id if FILE omits them. Other omitted fields are reset to their defaults.`,
+A new entity needs an id and a currentVersion. An existing entity keeps its
+version; if FILE specifies a different one, the command fails with exit code 4.
+The scheme, group, labels and former id are preserved if FILE omits them. All
+other omitted fields are reset to their defaults.`,
 		Example: `  tesd put berth-planner.json
   tesd put berth-planner.json --create
   tesd get component:booking-rules -o json | jq '.entity | .displayInUi = true' | tesd put -`,
@@ -72,8 +73,8 @@ func Delete(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delete ENTITY [flags]",
 		Short: "Delete an entity",
-		Long: `Deletes ENTITY. Fails with exit code 4 while it has children or dependents. Its
-history is kept, and its versions stay allocated if the id is used again.`,
+		Long: `Deletes ENTITY. Fails with exit code 4 if it still has children or dependents.
+Its history is kept, and its versions stay allocated if the id is used again.`,
 		Example: `  tesd delete docs:booking-guide
   tesd delete docs:booking-guide --registry staging -o json`,
 	}

@@ -118,15 +118,15 @@ func refusalText(e *client.Error) string {
 	case untrusted:
 		b.WriteString("If the cluster uses a private CA, pass its certificate with --ca-file or TESD_CA_FILE.\n")
 	case e.Status == 0 && transport.Proxy(http.DefaultClient, e.Endpoint) != "":
-		b.WriteString("HTTPS_PROXY or HTTP_PROXY names that proxy. To connect without it, add the hosts of the nodes to NO_PROXY.\n")
+		b.WriteString("That proxy is set in HTTPS_PROXY or HTTP_PROXY. To bypass it, add the nodes' hosts to NO_PROXY.\n")
 	case e.Status == 0:
-		b.WriteString("No node has responded. \"tesd dev\" starts a local cluster; use --endpoints or TESD_ENDPOINTS for another one.\n")
+		b.WriteString("No node responded. Start a local cluster with \"tesd dev\", or point --endpoints or TESD_ENDPOINTS at an existing one.\n")
 	case e.Code == client.CodeUnauthenticated:
 		b.WriteString("Run \"tesd login\", or pass a token in TESD_TOKEN or --token-file. \"tesd token create\" creates one.\n")
 	case e.Code == client.CodeNoLeader:
-		b.WriteString("\"tesd status\" says which nodes to start. Until then, reads work with --stale at the nodes that have kept running.\n")
+		b.WriteString("Run \"tesd status\" to see which nodes to start. In the meantime, you can read with --stale from the nodes that stayed up.\n")
 	case e.Code == client.CodeNotFound && e.Context.Operation == "route": // no route matched
-		b.WriteString("The node may run an older release of tesd, which lacks this feature.\n")
+		b.WriteString("The node may be running an older release of tesd that does not support this feature.\n")
 	}
 	switch {
 	case e.Outcome != client.OutcomeUnknown:

@@ -16,8 +16,8 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-const fileHelp = `FILE is JSON or YAML: a list of entities, or the output of "tesd export".
-"-" is standard input.`
+const fileHelp = `FILE is JSON or YAML: a list of entities, or the output of "tesd export". Use
+"-" to read standard input.`
 
 // ReadInput reads the bytes of a file, or standard input for "-". kind describes the content in errors.
 func (a *App) ReadInput(path, kind string) (text []byte, err error) {
@@ -77,7 +77,7 @@ func DecodeRegistry(text []byte, source string) (fsm.Migrate, error) {
 func checkSize(registry client.MigrateRequest) error {
 	body, err := json.Marshal(registry)
 	if err == nil && len(body) > wire.MaxMigrateBody {
-		err = fmt.Errorf("the entities take %d MiB, but an import is limited to %d MiB; split them into several registries", len(body)>>20, wire.MaxMigrateBody>>20)
+		err = fmt.Errorf("the entities take up %d MiB, but an import is limited to %d MiB; split them into several registries", len(body)>>20, wire.MaxMigrateBody>>20)
 	}
 	return err
 }

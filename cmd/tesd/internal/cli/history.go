@@ -34,11 +34,11 @@ FILE" checks a history that was saved with --receipts -o json.
 	r := a.Remote(c)
 	r.AddStale(c)
 	c.ValidArgsFunction = completeOne(r.CompleteEntity())
-	c.Flags().IntVar(&o.Last, "last", 0, "only the newest `N`, at most 1000")
-	c.Flags().Uint64Var(&o.After, "after", 0, "only those after this `revision`")
-	c.Flags().StringVar(&o.Since, "since", "", "only those after this `point`")
-	c.Flags().StringVar(&o.Until, "until", "", "only those up to and including this `point`")
-	c.Flags().IntVar(&o.Limit, "limit", 0, "only the first `N`")
+	c.Flags().IntVar(&o.Last, "last", 0, "only the newest `N` transactions (at most 1000)")
+	c.Flags().Uint64Var(&o.After, "after", 0, "only transactions after this `revision`")
+	c.Flags().StringVar(&o.Since, "since", "", "only transactions after this `point`")
+	c.Flags().StringVar(&o.Until, "until", "", "only transactions up to and including this `point`")
+	c.Flags().IntVar(&o.Limit, "limit", 0, "only the first `N` transactions")
 	c.Flags().BoolVar(&o.Receipts, "receipts", false, "include the receipts")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		switch {

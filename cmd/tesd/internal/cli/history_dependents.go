@@ -17,21 +17,22 @@ func Dependents(a *App) *cobra.Command {
 	var behind bool
 	c := &cobra.Command{
 		Use:   "dependents NAME [flags]",
-		Short: "List who uses a package, and who is behind",
+		Short: "List a package's dependents, and show which are behind",
 		Long: `Lists the current versions that require the package NAME, in all registries that
-the token may read. "tesd publish" and "tesd record --tags" store what each
+your token can read. "tesd publish" and "tesd record --tags" store what each
 version requires.
 
-ACCEPTS says whether the range accepts the package's current version. It is "-"
-if no registry has the package, if several other registries have it, or if the
-range is a URL or the like.`,
+The ACCEPTS column shows whether the range accepts the package's current
+version. It is "-" if no registry contains the package, if several other
+registries contain it, or if the requirement is not a version range (a URL, for
+example).`,
 		Example: `  tesd dependents @harbor/ui
   tesd dependents @harbor/ui --behind -o json`,
 	}
 	r := a.remoteCluster(c)
 	r.AddStale(c)
 	c.ValidArgsFunction = completeOne(r.CompleteEntity())
-	c.Flags().BoolVar(&behind, "behind", false, "only those whose range does not accept the current version")
+	c.Flags().BoolVar(&behind, "behind", false, "only dependents whose range does not accept the current version")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		name := args[0]
 		if err := fsm.CheckPackageName(name); err != nil {
@@ -76,7 +77,7 @@ func contestedText(name string, providers []client.Provider) string {
 	for _, p := range providers {
 		texts = append(texts, fmt.Sprintf("%s (%s)", p.RegistryID, p.Version))
 	}
-	return fmt.Sprintf("Several registries provide %s: %s. Dependents in other registries get no verdict.", name, phrase.List(texts))
+	return fmt.Sprintf("Several registries provide %s: %s. Dependents in other registries cannot be checked.", name, phrase.List(texts))
 }
 
 func isBehind(d client.Dependent) bool { return d.Accepts != nil && !*d.Accepts }

@@ -18,11 +18,11 @@ func Show(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "show POINT [flags]",
 		Short: "Show what is in a release, and who made it",
-		Long: `Shows one transaction: its actor, time, ref and reason, and each version below
-the one that caused it. For a time, it shows the last transaction until then.
-For a release, it also shows the tagged commit, the notes and the requirements.
-For the reservation of a release that is running or has failed, it shows the
-state of each package, and the step that failed.
+		Long: `Shows one transaction: its actor, time, ref and reason, and each version, nested
+under the one that caused it. Given a time, it shows the last transaction at or
+before that time. Given a release, it also shows the tagged commit, the notes
+and the requirements. Given the reservation of a running or failed release, it
+shows the state of each package, and the step that failed.
 
 ` + pointHelp,
 		Example: `  tesd show @harbor/ui@5.1.0
@@ -76,7 +76,7 @@ func (r *Remote) explainPoint(ctx context.Context, c *client.Client, point strin
 		return nil, historyErr
 	}
 	if expired { // the details outlive the transaction
-		r.Tell("The history no longer has the transaction of %s.\n", Printable(point))
+		r.Tell("The history no longer contains the transaction for %s.\n", Printable(point))
 		event := client.Event{Revision: v.Revision, Timestamp: releaseTime(v).UnixMilli(), Ref: v.Ref, Changes: []client.Change{}}
 		e = &explained{Event: event, Reservation: v.Reservation}
 	}
@@ -277,6 +277,6 @@ func (p *Page) uncommitted(v *client.Reservation) {
 	if v.Status() == client.StatusFailed {
 		p.Gap()
 		p.Line("To finish the release, run its job again, or push a commit that fixes it.")
-		p.Line(`To give it up, use "tesd abandon". Its versions stay allocated.`)
+		p.Line(`To give up on it, use "tesd abandon". Its versions stay allocated.`)
 	}
 }

@@ -12,8 +12,8 @@ func Export(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export [flags]",
 		Short: "Print a registry as JSON",
-		Long: `Prints all entities at one revision as a registry file. It has neither the
-history nor earlier versions; "tesd backup" saves those.`,
+		Long: `Prints all entities at one revision as a registry file. The export does not
+include the history or earlier versions; use "tesd backup" to save those.`,
 		Example: `  tesd export > registry.json
   tesd export | tesd migrate - --registry copy`,
 	}
@@ -28,7 +28,8 @@ history nor earlier versions; "tesd backup" saves those.`,
 				return nil, err
 			}
 			if resp.Revision > 1 {
-				a.Tell("An export has only current versions, so a copy may allocate earlier, reserved or reverted ones again. \"tesd backup\" keeps them.\n")
+				a.Tell("An export contains only current versions, so a copy may allocate earlier, reserved or reverted versions again. " +
+					"Use \"tesd backup\" to preserve them.\n")
 			}
 			return struct {
 				RegistryID string          `json:"registryId"`

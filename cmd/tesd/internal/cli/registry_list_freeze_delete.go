@@ -20,9 +20,10 @@ func Registries(a *App) *cobra.Command {
 		Use:   "registries [flags]",
 		Short: "List the registries of the cluster",
 		Long: `Lists the registries of the cluster. Other commands select one with --registry.
-The first apply, put or migrate creates a registry.
+A registry is created the first time you run apply, put or migrate on it.
 
-SIZE estimates the memory that a registry takes on each node, which counts against state-limit.`,
+SIZE is an estimate of how much memory a registry uses on each node. This memory
+counts against state-limit.`,
 		Example: `  tesd registries
   tesd registries -o json`,
 	}
@@ -62,9 +63,10 @@ func lifecycleText(lifecycle string) string {
 // Registry returns the command that administers a registry.
 func Registry(a *App) *cobra.Command {
 	c := &cobra.Command{
-		Use:     "registry",
-		Short:   "Freeze, unfreeze or delete a registry",
-		Long:    `These commands need the right admin. "tesd registries" lists the registries.`,
+		Use:   "registry",
+		Short: "Freeze, unfreeze or delete a registry",
+		Long: `These commands require the admin permission. Use "tesd registries" to list the
+registries.`,
 		Example: `  tesd registry freeze --reason "incident 4711"`,
 	}
 	c.AddCommand(registryFreeze(a), registryUnfreeze(a), registryDelete(a))
@@ -76,8 +78,9 @@ func registryFreeze(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "freeze [flags]",
 		Short: "Refuse new bumps and reservations",
-		Long: `Makes new bumps and reservations fail with exit code 4 and the reason. Running
-releases can still commit or abandon, and "tesd record" still works.`,
+		Long: `Makes new bumps and reservations fail with exit code 4 and the reason that you
+give. Releases that are already running can still commit or abandon, and
+"tesd record" still works.`,
 		Example: `  tesd registry freeze --registry ui --reason "no releases until Monday"`,
 	}
 	r := a.RemoteWrite(c)
@@ -98,7 +101,7 @@ func registryUnfreeze(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "unfreeze [flags]",
 		Short:   "Allow bumps and reservations again",
-		Long:    "Ends a freeze. Jobs that were refused can run again with the same idempotency key.",
+		Long:    "Lifts a freeze. Jobs that were refused can be rerun with the same idempotency key.",
 		Example: "  tesd registry unfreeze --registry ui\n  tesd registry unfreeze -A",
 	}
 	r := a.RemoteWrite(c)
@@ -117,8 +120,8 @@ func registryUnfreeze(a *App) *cobra.Command {
 			}
 			resp, err := unfreeze(c, key)
 			if err == nil && resp.RegistryID == guard && !resp.Replayed {
-				r.Tell("tesd: warning: new registries no longer start frozen, because that ends when the default registry is unfrozen. " +
-					"If the backup lacked a registry, create it and record its versions before its pipeline runs.\n")
+				r.Tell("tesd: warning: new registries no longer start frozen, now that the default registry is unfrozen. " +
+					"If a registry was missing from the backup, create it and record its versions before its pipeline runs.\n")
 			}
 			return resp, err
 		}, registryWritten("unfroze"))
@@ -157,7 +160,7 @@ type registriesWritten struct {
 // and reports the registries that it has changed by then.
 func (r *Remote) setAllFrozen(ctx context.Context, frozen bool, send func(*client.Client, client.WriteOption) (*client.RegistryWriteResponse, error)) error {
 	if r.key != "" {
-		return Usagef("--all-registries takes no --idempotency-key; it is safe to repeat")
+		return Usagef("--all-registries cannot be combined with --idempotency-key; the command is safe to repeat without a key")
 	}
 	c, err := r.Client()
 	if err != nil {
@@ -203,8 +206,11 @@ func registryDelete(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delete ID [flags]",
 		Short: "Delete a registry permanently",
-		Long: `Deletes a registry with its entities and history. Its id can never be used
-again, so neither can its versions. The default registry cannot be deleted.`,
+		Long: `Deletes a registry, including its entities and history. The default registry
+cannot be deleted.
+
+Warning: the registry's id can never be used again. This ensures that its
+versions are never handed out twice.`,
 		Example: "  tesd registry delete staging --yes",
 	}
 	r := a.RemoteWrite(c)
@@ -216,9 +222,9 @@ again, so neither can its versions. The default registry cannot be deleted.`,
 		case err != nil:
 			return Usagef("%v", err)
 		case r.registry != "" && r.registry != args[0]:
-			return Usagef("--registry %s contradicts the argument %s", r.registry, args[0])
+			return Usagef("--registry %s conflicts with the argument %s", r.registry, args[0])
 		case !yes:
-			return Usagef("this deletes registry %s with its history, and its id can never be used again; confirm with --yes", args[0])
+			return Usagef("this deletes registry %s and its history, and its id can never be used again; confirm with --yes", args[0])
 		}
 		r.registry = args[0]
 		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {

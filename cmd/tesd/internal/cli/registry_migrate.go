@@ -15,8 +15,9 @@ func Migrate(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "migrate FILE [flags]",
 		Short: "Import a registry file into an empty registry",
-		Long: `Imports FILE into a registry that has no transactions yet. Otherwise it changes
-nothing, says so, and exits with 0.
+		Long: `Imports FILE into a registry that has no transactions yet. If the registry is
+already in use, the command reports this, changes nothing, and exits with code
+0.
 
 ` + fileHelp,
 		Example: `  tesd migrate registry.json

@@ -18,7 +18,8 @@ func Validate(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "validate FILE [flags]",
 		Short: "Check a registry file without a cluster",
-		Long: `Checks FILE as an import would. Exits with 1 on errors, but not on warnings.
+		Long: `Runs the same checks on FILE as an import. Exits with code 1 on errors, but not
+on warnings.
 
 ` + fileHelp,
 		Example: `  tesd validate registry.json
@@ -37,7 +38,7 @@ func Validate(a *App) *cobra.Command {
 		err = a.Print(format, report, func(p *Page) {
 			p.findings(report.Validation())
 			if entities == nil && report.Errors[0].Code == registryfile.Malformed {
-				p.Line("%s in the form of the file. Correct them first; then tesd checks the entities.", Count(len(report.Errors), "error", "errors"))
+				p.Line("%s in the file's structure. The entities cannot be checked until the structure is correct.", Count(len(report.Errors), "error", "errors"))
 				return
 			}
 			verdict := map[bool]string{true: "valid", false: "invalid"}[report.Valid]

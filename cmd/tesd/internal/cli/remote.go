@@ -40,8 +40,8 @@ func (a *App) Remote(c *cobra.Command) *Remote {
 	r := &Remote{App: a, Given: c.Flags().Changed}
 	r.connection = sync.OnceValues(r.resolve)
 	var flags pflag.FlagSet
-	flags.StringVar(&r.endpoints, "endpoints", "", "comma-separated `URLs` of the nodes; also TESD_ENDPOINTS, tesd.yaml or \"tesd login\" (default those of \"tesd dev\")")
-	flags.StringVar(&r.caFile, "ca-file", "", "CA certificate `file`; also TESD_CA_FILE (default the system's CAs)")
+	flags.StringVar(&r.endpoints, "endpoints", "", "comma-separated `URLs` of the nodes; also TESD_ENDPOINTS, tesd.yaml or \"tesd login\" (defaults to the \"tesd dev\" cluster)")
+	flags.StringVar(&r.caFile, "ca-file", "", "CA certificate `file`; also TESD_CA_FILE (defaults to the system's CAs)")
 	flags.StringVar(&r.registry, "registry", "", "registry `id`; also TESD_REGISTRY or tesd.yaml")
 	flags.DurationVar(&r.timeout, "timeout", client.DefaultTimeout, "timeout for each call, including retries")
 	flags.StringVar(&r.tokenFile, "token-file", "", "read the token from this `file` instead of TESD_TOKEN")

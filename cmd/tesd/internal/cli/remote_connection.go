@@ -96,7 +96,7 @@ func (r *Remote) credentials() (token, identity string, err error) {
 			return "", "", err
 		}
 		if token = strings.TrimSpace(string(text)); token == "" {
-			return "", "", Usagef("the file %s has no token", r.tokenFile)
+			return "", "", Usagef("the file %s does not contain a token", r.tokenFile)
 		}
 		return token, "", nil
 	case r.identity != "" || token == "":
@@ -117,7 +117,7 @@ func (r *Remote) resolve() (connection, error) {
 		c.endpoints = covered
 	case c.token != "" || c.identity != "":
 		c.token, c.identity = "", ""
-		r.Tell("tesd: not sending your token to endpoints that only %s names. If you trust them, run \"tesd login\" or set TESD_ENDPOINTS=%s\n",
+		r.Tell("tesd: not sending your token to endpoints that are listed only in %s. If you trust them, run \"tesd login\" or set TESD_ENDPOINTS=%s\n",
 			Printable(c.file), Printable(phrase.ShellQuote(strings.Join(c.endpoints, ","))))
 	}
 	return c, err

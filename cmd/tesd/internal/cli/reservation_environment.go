@@ -136,7 +136,7 @@ func (r *Remote) RefuseNested(ctx context.Context, c *client.Client, entities []
 		}
 		for _, change := range outer.Reserved {
 			if slices.Contains(entities, change.EntityID) {
-				return &codeError{ExitConflict, fmt.Sprintf("this command runs inside the release of %s %s (reservation %d), so nothing was reserved; "+
+				return &codeError{ExitConflict, fmt.Sprintf("this command is running inside the release of %s %s (reservation %d), so nothing was reserved; "+
 					"check whether a publish hook calls the release script again", change.EntityID, optional(change.NewVersion), n)}
 			}
 		}

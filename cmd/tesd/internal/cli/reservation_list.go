@@ -18,21 +18,21 @@ func Reservations(a *App) *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "reservations [flags]",
-		Short: "List the open reservations and the failed releases",
+		Short: "List open reservations and failed releases",
 		Long: `Lists the reservations that are neither committed nor abandoned, oldest first,
-and the failed releases of "tesd publish". "tesd show RESERVATION" has the state
-of each package.
+along with failed "tesd publish" releases. Use "tesd show RESERVATION" to see
+the state of each package.
 
-"tesd publish" finishes a failed release when it runs again. Otherwise, the
-release leaves the list when it gets one of these states, which --all shows:
+To finish a failed release, run "tesd publish" again. Otherwise, the release
+stays on the list until it reaches one of these states, which only --all shows:
 
-  superseded  a later release of its branch has taken its place
-  overtaken   each version was recorded, or a higher one was released since
-  abandoned   somebody has run "tesd abandon"
+  superseded  a later release from the same branch replaced it
+  overtaken   each version was recorded, or a higher one was released later
+  abandoned   someone ran "tesd abandon"
   freed       its versions can be allocated again
 
-If the job of any other open reservation has died, commit it if the version was
-published, and abandon it otherwise.`,
+For any other open reservation whose job has died, run "tesd commit" if the
+version was published, or "tesd abandon" if it was not.`,
 		Example: `  tesd reservations
   tesd reservations -A    # what is running anywhere, and what has failed?
   tesd reservations --all --entity component:booking-service -o json`,
@@ -40,8 +40,8 @@ published, and abandon it otherwise.`,
 	r := a.Remote(c)
 	r.AddStale(c)
 	c.Flags().BoolVar(&all, "all", false, "include reservations that have ended")
-	r.addAllRegistries(c, "list those of all registries that the token may read")
-	c.Flags().StringVar(&entity, "entity", "", "list only those with a version of this `entity`")
+	r.addAllRegistries(c, "list reservations in all registries that your token can read")
+	c.Flags().StringVar(&entity, "entity", "", "only reservations that include a version of this `entity`")
 	completeFlag(c, "entity", r.CompleteEntity())
 	return a.Command(c, func(ctx context.Context, _ []string) error {
 		return CallAndPrint(r, func(c *client.Client) (*client.ReservationsResponse, error) {

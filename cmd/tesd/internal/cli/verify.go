@@ -20,20 +20,21 @@ func Verify(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "verify <FILE | --history> [flags]",
 		Short: "Verify signed receipts",
-		Long: `Verifies that no transaction was altered or removed, and exits with 8 otherwise.
-FILE is the response to a bump, a receipt, or the output of "tesd history
---receipts -o json" or "tesd watch --verify -o json"; "-" is standard input.
+		Long: `Verifies that no transaction was altered or removed. Exits with code 8 if
+verification fails. FILE is the response to a bump, a receipt, or the output of
+"tesd history --receipts -o json" or "tesd watch --verify -o json". Use "-" to
+read standard input.
 
-A response lacks the signed text, so tesd fetches its receipt from the cluster,
-and compares the two. Other files are checked offline.
+A response does not include the signed text, so tesd fetches its receipt from
+the cluster and compares the two. Other files are checked offline.
 
 The signing key is read from VERSION_SIGNING_KEY and VERSION_SIGNING_KEY_NEXT.
---public-key takes a key from "tesd key list" instead. Without a key, a response
-and --history are checked with the public keys that the cluster lists, and other
-files only for corruption.
+Alternatively, pass a key from "tesd key list" to --public-key. If you provide
+no key, responses and --history are checked against the public keys that the
+cluster reports, and other files are checked only for corruption.
 
-Receipts form a hash chain, so the key that signed the last one is enough.
---seen detects a cluster that was rolled back.`,
+Receipts form a hash chain, so you need only the key that signed the last one.
+Use --seen to detect a cluster that was rolled back.`,
 		Example: `  tesd verify --history
   tesd bump patch cli:berthsim -o json | tesd verify -
   tesd history --receipts -o json > history.json && tesd verify history.json
@@ -44,7 +45,7 @@ Receipts form a hash chain, so the key that signed the last one is enough.
 	r.AddStale(c)
 	c.Flags().BoolVar(&history, "history", false, "check the whole history of the registry")
 	c.Flags().BoolVar(&each, "each", false, "verify transactions individually, allowing gaps")
-	c.Flags().StringVar(&seen, "seen", "", "require the transaction saved in this `file`, then save the newest one there")
+	c.Flags().StringVar(&seen, "seen", "", "check that the history contains the transaction saved in this `file`, then save the newest one there")
 	r.addKeyFlags(c)
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		if history == (len(args) == 1) {

@@ -29,9 +29,9 @@ func (v *verifier) hasKeys() bool { return len(v.Key)+len(v.OtherKeys)+len(v.Pub
 
 // addKeyFlags adds the flags that say where the keys are.
 func (r *Remote) addKeyFlags(c *cobra.Command) {
-	c.Flags().StringVar(&r.keyEnv, "signing-key-env", DefaultKeyEnv, "`name` of the environment variable with the signing key")
-	c.Flags().StringVar(&r.keyFile, "key-file", "", "`file` with the signing key")
-	c.Flags().StringArrayVar(&r.publicKeys, "public-key", nil, "a public `key` of the cluster instead of the signing key; repeatable")
+	c.Flags().StringVar(&r.keyEnv, "signing-key-env", DefaultKeyEnv, "`name` of the environment variable that holds the signing key")
+	c.Flags().StringVar(&r.keyFile, "key-file", "", "`file` containing the signing key")
+	c.Flags().StringArrayVar(&r.publicKeys, "public-key", nil, "verify with this public `key` instead of the signing key; repeatable")
 }
 
 // verifier returns a verifier with the keys that the user has given, which may be none.
@@ -57,7 +57,7 @@ func (r *Remote) verifier() (*verifier, error) {
 		for _, text := range r.publicKeys {
 			key, err := base64.StdEncoding.DecodeString(text)
 			if err != nil || len(key) != ed25519.PublicKeySize {
-				return nil, Usagef("--public-key %q is not %d bytes in base64, as \"tesd key list\" shows them", text, ed25519.PublicKeySize)
+				return nil, Usagef("--public-key %q is not %d bytes in base64, as printed by \"tesd key list\"", text, ed25519.PublicKeySize)
 			}
 			v.PublicKeys = append(v.PublicKeys, key)
 		}
@@ -105,7 +105,7 @@ func (r *Remote) completeKeys(ctx context.Context, c *client.Client, v *verifier
 	}
 	r.Tell("No key is given, so tesd trusts the cluster for its public keys. To avoid that, pass --public-key.\n")
 	if signer > 0 {
-		r.Tell("tesd: warning: the key %s of revision %d has been replaced; if that key was stolen, its signatures prove nothing\n",
+		r.Tell("tesd: warning: the key %s that signed revision %d has been replaced; if that key was stolen, its signatures prove nothing\n",
 			Printable(last.KeyID), last.Revision)
 	}
 	return nil
@@ -134,6 +134,6 @@ func (r *Remote) checkReplacedKey(ctx context.Context, c *client.Client, v *veri
 		return nil
 	}
 	return &client.VerificationError{Revision: newest.Revision, Reason: fmt.Sprintf(
-		"the registry has had no write since its key %s was replaced, so the new key has signed none of its history; "+
-			"bump one of its entities and verify again, or give the old key if it has not leaked", resp.Keys[signer].KeyID)}
+		"the registry has had no writes since its key %s was replaced, so the new key has signed none of its history; "+
+			"bump one of its entities and verify again, or pass the old key if it has not leaked", resp.Keys[signer].KeyID)}
 }

@@ -55,7 +55,7 @@ func (r *Remote) verifyHistory(ctx context.Context, v *verifier) (whole client.V
 			Reason: fmt.Sprintf("it belongs to registry %q, not %q", whole.RegistryID, wanted)}
 	case whole.Receipts > 0 && whole.First > max(first.OldestRevision, 1):
 		return whole, &client.VerificationError{Revision: whole.First - 1,
-			Reason: fmt.Sprintf("it is missing: the cluster keeps the history from revision %d on", first.OldestRevision)}
+			Reason: fmt.Sprintf("it is missing: the cluster keeps the history only from revision %d onward", first.OldestRevision)}
 	}
 	return whole, checkEnd(whole, last.Revision)
 }
@@ -76,7 +76,7 @@ func checkEnd(done client.Verified, revision uint64) error {
 		return nil
 	}
 	return &client.VerificationError{Revision: done.Last + 1,
-		Reason: fmt.Sprintf("it is missing: the registry was at revision %d, and the history ends before", revision)}
+		Reason: fmt.Sprintf("it is missing: the registry was at revision %d, but the history ends before that", revision)}
 }
 
 // verifyFile checks the response or the transactions in a file.
@@ -90,7 +90,7 @@ func (r *Remote) verifyFile(ctx context.Context, v *verifier, path string, each 
 		v.lastKeyID = content.lastKeyID()
 		return content.verify(v.Verifier, path, each)
 	case len(content.responses)+len(content.events)+len(content.alone) > 1:
-		return client.Verified{}, fmt.Errorf("%s: a response must be alone in its file", path)
+		return client.Verified{}, fmt.Errorf("%s: a response must be the only item in its file", path)
 	}
 	return r.verifyResponse(ctx, v, content.responses[0])
 }
@@ -113,7 +113,7 @@ func (r receipts) verify(v client.Verifier, path string, each bool) (done client
 	case len(r.alone) == 1 && len(r.events) == 0:
 		return v.VerifyReceipt(r.alone[0])
 	case len(r.alone) > 0:
-		return done, fmt.Errorf("%s: it has several separate receipts, not a history; --each verifies them individually", path)
+		return done, fmt.Errorf("%s: it contains several separate receipts, not a history; --each verifies them individually", path)
 	}
 	done, err = v.VerifyHistory(r.events)
 	if err == nil {
@@ -121,7 +121,7 @@ func (r receipts) verify(v client.Verifier, path string, each bool) (done client
 	}
 	failed, ok := errors.AsType[*client.VerificationError](err)
 	if n := len(r.events); ok && n > 0 && r.events[n-1].Revision-r.events[0].Revision != uint64(n-1) {
-		failed.Reason += "; if transactions were left out on purpose, --each checks each by itself"
+		failed.Reason += "; if transactions were left out on purpose, use --each to verify them individually"
 	}
 	return done, err
 }
@@ -139,7 +139,7 @@ type receipts struct {
 // checkFrame validates the unsigned metadata of a history.
 func (r receipts) checkFrame(done client.Verified) error {
 	if r.end > 0 && done.Receipts > 0 && (r.end < done.Last || r.oldest == 0 || r.oldest > done.First) {
-		return &client.VerificationError{Revision: done.Last, Reason: "the file names another first or last revision than it has"}
+		return &client.VerificationError{Revision: done.Last, Reason: "the first or last revision that the file declares does not match its contents"}
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func decodeResponse(value jsontext.Value) (resp *signedResponse, problem string)
 		{"revision", resp.Revision == 0},
 	} {
 		if field.missing {
-			return nil, "is a response that lacks its " + field.name
+			return nil, "is a response that is missing its " + field.name
 		}
 	}
 	return resp, ""

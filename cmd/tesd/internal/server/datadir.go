@@ -44,8 +44,8 @@ func (o *options) checkLog(log hclog.Logger) error {
 		}
 		return nil
 	}
-	lost := fmt.Sprintf("%s has files of a node, but its log raft.db is missing or empty", o.dataDir)
-	const startOver = "Only if the directory has never stored a version, empty it to start over."
+	lost := fmt.Sprintf("%s contains a node's files, but its log raft.db is missing or empty", o.dataDir)
+	const startOver = "You can empty the directory to start over, but only if it has never stored a version."
 	isOther := func(p cluster.Peer) bool { return p.ID != o.cluster.NodeID }
 	if o.cluster.Join || slices.ContainsFunc(o.cluster.Peers, isOther) {
 		o.cluster.Join = true
@@ -55,8 +55,8 @@ func (o *options) checkLog(log hclog.Logger) error {
 	return fmt.Errorf("%w: %s\n%s", cluster.ErrDiskFailed, lost, startOver)
 }
 
-const lostDataAdvice = `If the node's data is lost, do not start a new cluster, because that would hand out versions again. ` +
-	`In docs/cluster/operations.md, follow "Replace a lost disk" if other nodes have the data, and "Disaster recovery" if none has.`
+const lostDataAdvice = `If the node's data is lost, do not start a new cluster, because that would hand out the same versions again. ` +
+	`In docs/cluster/operations.md, follow "Replace a lost disk" if other nodes have the data, or "Disaster recovery" if none do.`
 
 // withAdvice adds the way out to an error about the data directory.
 func withAdvice(err error) error {

@@ -38,13 +38,13 @@ func Dev(a *cli.App, example []byte) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "dev [flags]",
 		Short: "Run three nodes in one process, to try tesd",
-		Long: `Runs a cluster of three nodes until you press Ctrl-C. Its default registry has example
-entities, and the others have the releases of example repositories. Only this machine can reach
-it. Its data is temporary, unless you give --data-dir.
+		Long: `Runs a three-node cluster until you press Ctrl-C. The default registry contains example entities,
+and the other registries contain releases from example repositories. The cluster is reachable only
+from this machine. Its data is temporary unless you pass --data-dir.
 
-The nodes share one process. To see what happens when one of them dies, run
-"go tool goreman start" in a clone of tesd, and follow docs/registry/cluster-tour.md.
-If the environment variable VERSION_SIGNING_KEY is set, it is the signing key.`,
+The nodes share one process. To see what happens when one of them dies, run "go tool goreman start"
+in a clone of tesd, and follow docs/registry/cluster-tour.md. If the environment variable
+VERSION_SIGNING_KEY is set, it is used as the signing key.`,
 		Example: `  tesd dev
   tesd dev --port-base 18001 --data-dir ./data`,
 	}
@@ -100,7 +100,7 @@ func (f devFlags) nodes(key, nextKey []byte) ([]options, error) {
 func (f devFlags) choosePorts(o *options, i int) error {
 	const distance = 1000 // from a node's HTTP port to its raft port
 	if f.portBase > 65535-distance-devNodes+1 {
-		return cli.Usagef("--port-base %d leaves no room for the raft ports, 1000 above", f.portBase)
+		return cli.Usagef("--port-base %d leaves no room for the raft ports, which are 1000 higher", f.portBase)
 	}
 	if f.portBase != 0 {
 		port := int(f.portBase) + i
@@ -225,16 +225,16 @@ func devText(members []*member, dataDir string) string {
 	if all := strings.Join(urls, ","); all != cli.DefaultEndpoints {
 		export = "  export TESD_ENDPOINTS=" + all + "\n"
 	}
-	kept := "It is gone when you stop it with Ctrl-C."
+	kept := "Stop it with Ctrl-C; its data will be discarded."
 	if dataDir != "" {
 		kept = "Stop it with Ctrl-C; its data stays in " + dataDir + "."
 	}
 	return fmt.Sprintf(`A cluster of three nodes is ready:
   %[1]s
 
-Open any of them in a browser. All their data is an example.
+Open any of them in a browser. They are loaded with example data.
 
-Try, in another terminal:
+Try these in another terminal:
 %[2]s  tesd bump minor component:booking-service --dry-run
   tesd bump minor component:booking-service
   tesd history

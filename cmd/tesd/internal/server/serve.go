@@ -46,7 +46,8 @@ An empty data directory needs one of these flags:
   --init   create a single-node cluster, which can grow later
   --peers  bootstrap a cluster once all the listed nodes are running
   --join   wait to be added to an existing cluster with "tesd node add"
-Later starts can omit what --data-dir remembers: the node's id, addresses and certificate paths.
+The data directory remembers the node's id, addresses and certificate paths, so you can omit them on
+later starts.
 
 Each flag that lists an environment variable can also be a key in the --config file. Flags override
 the environment, which overrides the file. Empty values are ignored.
@@ -54,9 +55,10 @@ the environment, which overrides the file. Empty values are ignored.
 The signing key is read from the variable named by --signing-key-env and must be the same on every
 node. Without one, the cluster generates a key and stores it in the data directories.
 
-Non-loopback addresses require TLS or --insecure; "tesd cert" creates the files for --tls-dir. A cluster
-that is bootstrapped with TLS requires tokens: one node writes the admin token to admin-token in
-its data directory and logs that. Other clusters are open until "tesd token revoke anonymous".
+Non-loopback addresses require TLS or --insecure; "tesd cert" creates the files for --tls-dir. A
+cluster that is bootstrapped with TLS requires tokens: one node writes the admin token to
+admin-token in its data directory and logs that it did so. Any other cluster is open to everyone who
+can reach it until you run "tesd token revoke anonymous".
 
 SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level. SIGHUP is ignored.`,
 		Example: `  tesd serve --data-dir data --init
@@ -179,7 +181,7 @@ func warnings(log hclog.Logger, o options) {
 func addRaftMetrics(to prometheus.Registerer) error {
 	sink, err := raftsink.NewPrometheusSinkFrom(raftsink.PrometheusOpts{Registerer: to})
 	if err != nil {
-		return fmt.Errorf("registering the metrics of raft: %w", err)
+		return fmt.Errorf("registering raft metrics: %w", err)
 	}
 	cfg := &metrics.Config{
 		TimerGranularity: time.Second,
@@ -188,7 +190,7 @@ func addRaftMetrics(to prometheus.Registerer) error {
 		BlockedPrefixes: []string{"raft.boltdb", "raft.fsm.apply", "raft.fsm.enqueue", "raft.net", "raft.rpc", "raft.thread"},
 	}
 	if _, err := metrics.NewGlobal(cfg, sink); err != nil {
-		return fmt.Errorf("collecting the metrics of raft: %w", err)
+		return fmt.Errorf("collecting raft metrics: %w", err)
 	}
 	return nil
 }

@@ -111,7 +111,7 @@ func isLoopback(ctx context.Context, address string, lookup func(ctx context.Con
 		return false, errors.New("not host:port")
 	}
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
-		return false, errors.New("the port is not a number up to 65535")
+		return false, errors.New("the port is not a number from 0 to 65535")
 	}
 	if host == "" {
 		return false, nil

@@ -148,7 +148,7 @@ func (s *security) addMetrics(to prometheus.Registerer) {
 	}
 	if k := s.keepers["raft"]; k != nil {
 		to.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "tesd_ca_expires_timestamp_seconds", Help: "When the CA that has signed this node's certificate expires, as a Unix time.",
+			Name: "tesd_ca_expires_timestamp_seconds", Help: "When the CA that signed this node's certificate expires, as a Unix time.",
 		}, func() float64 { return float64(k.CAUntil().Unix()) }))
 	}
 }
