@@ -36,6 +36,9 @@ export function queryString(parameters) {
   return query && `?${query.replace(/%(3A|2F|40|2C)/g, decodeURIComponent)}`
 }
 
+/** Reports whether an id can be part of a URL's path. A browser resolves "." and "..", and would request another route. @param {string} id */
+export const fitsInPath = (id) => !id.split('/').some((segment) => /^\.{0,2}$/.test(segment))
+
 /** The key in the session storage that is set from the start of a write until its response. */
 const unconfirmedWrite = 'unconfirmed-write'
 

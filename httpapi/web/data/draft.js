@@ -1,6 +1,6 @@
 // The unsaved changes to one entity, and the conditional writes that save or delete it.
 
-import { api, APIError, newKey } from './api.js'
+import { api, APIError, fitsInPath, newKey } from './api.js'
 
 /**
  * What the form edits: an entity with "" for what it lacks. Only a new one has currentVersion. Fields that the form does
@@ -114,10 +114,8 @@ export class Draft {
 
   /** @param {string} id */
   #path(id) {
-    const segments = id.split('/')
-    // The browser would resolve such a path, and so send the request to another route.
-    if (segments.some((segment) => /^\.{0,2}$/.test(segment))) throw new BadID('No part of an id between slashes may be empty, "." or "..".')
-    return this.#entities + segments.map(encodeURIComponent).join('/')
+    if (!fitsInPath(id)) throw new BadID('No part of an id between slashes may be empty, "." or "..".')
+    return this.#entities + id.split('/').map(encodeURIComponent).join('/')
   }
 
   /** @param {string} id */

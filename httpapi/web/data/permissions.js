@@ -25,13 +25,13 @@ export class Permissions {
   }
 
   /**
-   * Reports whether the caller has a permission for all the given entities, or for any entity if none is given.
-   * @param {'bump' | 'write'} verb @param {string[]} ids
+   * Reports whether the caller has a permission for an entity, or for any entity if none is given.
+   * @param {'bump' | 'write'} verb @param {string} [id]
    */
-  allows(verb, ids) {
+  allows(verb, id) {
     const grants = (this.access?.allow ?? []).filter((grant) => grant === 'admin' || grant.startsWith(verb))
     const globs = grants.map((grant) => /:(.+)/.exec(grant)?.[1] ?? '*')
     const patterns = globs.map((glob) => new RegExp(`^${glob.replace(/[^\w*?]/g, '\\$&').replaceAll('?', '.').replace(/\*+/g, '.*')}$`))
-    return patterns.length > 0 && ids.every((id) => patterns.some((pattern) => pattern.test(id)))
+    return patterns.some((pattern) => !id || pattern.test(id))
   }
 }

@@ -65,13 +65,30 @@ export async function compareContents(from, to) {
 }
 
 /**
+ * Returns a constraint that matches only one version. =1.4 would also match 1.4.1, so this is =1.4.0 in semver, and ==1.4 in the
+ * other schemes.
+ * @param {Pin} pin
+ */
+async function exactConstraint({ entityId, version }) {
+  const inSemver = '=' + version.replace(/[\d.]+/, (numbers) => `${numbers}.0.0`.split('.', 3).join('.'))
+  const inOthers = `==${version}`
+  const { entity } = await identify(entityId)
+  if (entity) return entity.scheme ? inOthers : inSemver // responses omit the default scheme
+  try { // no route returns the scheme of a deleted entity, but only semver rejects ==
+    await api.get('releases', { entityId, range: inOthers, limit: 1 })
+    return inOthers
+  } catch (error) {
+    if (!(error instanceof APIError && error.rejected)) throw error
+    return inSemver
+  }
+}
+
+/**
  * Searches for the released versions that contain a version, at any depth. The result has next if the search is incomplete.
  * @param {Pin} component @param {number} pages the most that are read @returns {Promise<Containing>}
  */
 export async function readContaining({ entityId, version }, pages) {
-  const { scheme } = await identify(entityId) // it is absent for semver, and for a deleted entity
-  const isSemver = !scheme && /^v?\d+\.\d+\.\d+([-+]|$)/.test(version)
-  const component = `${entityId}@${isSemver ? '=' : '=='}${version}` // in other schemes, =1.4 also matches 1.4.1
+  const component = `${entityId}@${await exactConstraint({ entityId, version })}`
   /** @type {Containing} */
   const found = { releases: [], unknown: [] }
   for (let read = 0; read < pages; read++) {

@@ -1,18 +1,18 @@
 // Follows renames. Versions, pins and transactions keep the id that their entity had at the time.
 
-import { api, APIError } from './api.js'
-import { store } from './store.js'
+import { api, APIError, fitsInPath } from './api.js'
 
 /**
- * @typedef {{id: string, formerIds: string[], scheme?: string}} Identity id is the entity's latest one
+ * @typedef {{id: string, formerIds: string[], entity?: import('./entities.js').Entity}} Identity id is the entity's latest one
  * @typedef {{entityId: string, oldEntityId?: string, oldVersion: string | null, newVersion: string | null}} Difference
  */
 
 /** Looks up an entity under any of its ids. @param {string} id @returns {Promise<Identity>} */
 export async function identify(id) {
+  if (!fitsInPath(id)) return { id, formerIds: [] }
   try {
     const { entity, formerIds = [] } = await api.get(`entities/${id.split('/').map(encodeURIComponent).join('/')}`)
-    return { id, formerIds, scheme: entity.scheme }
+    return { id, formerIds, entity }
   } catch (error) {
     if (!(error instanceof APIError && error.rejected)) throw error
     return error.renamedTo ? identify(error.renamedTo) : { id, formerIds: [] }
@@ -25,20 +25,55 @@ export async function allIds(id) {
   return [...new Set([id, identity.id, ...identity.formerIds])]
 }
 
-/** Turns the removal and the addition of one entity under two ids into one change. @param {Difference[]} changes @returns {Promise<Difference[]>} */
-export async function joinRenames(changes) {
+/** Caches the current ids of entities for code that cannot wait for a request, such as a view's render. */
+export class LatestIds {
+  /** The value is undefined while its request is under way. @type {Map<string, string | undefined>} */
+  #ids = new Map()
+  /** @type {import('./entities.js').Index | undefined} */
+  #index
+  #onChange
+
+  /** @param {() => void} onChange is called after each id that was fetched */
+  constructor(onChange) {
+    this.#onChange = onChange
+  }
+
+  /** @param {string} id @param {import('./entities.js').Index} index a new one empties the cache, because it may be due to a rename */
+  get(id, index) {
+    if (index !== this.#index) this.#ids = new Map()
+    this.#index = index
+    if (!this.#ids.has(id)) this.#fetch(id, this.#ids)
+    return this.#ids.get(id)
+  }
+
+  /** @param {string} id @param {Map<string, string | undefined>} ids */
+  async #fetch(id, ids) {
+    ids.set(id, undefined)
+    try {
+      ids.set(id, (await identify(id)).id)
+      this.#onChange()
+    } catch {
+      ids.delete(id) // the next call of get tries again
+    }
+  }
+}
+
+/**
+ * Turns the removal and the addition of one entity under two ids into one change.
+ * @param {Difference[]} changes @param {Map<string, unknown>} existing entities whose ids need no lookup @returns {Promise<Difference[]>}
+ */
+export async function joinRenames(changes, existing) {
   const added = changes.filter((c) => !c.oldVersion)
   const removed = changes.filter((c) => !c.newVersion)
   if (added.length === 0 || removed.length === 0) return changes
-  await store.whenComplete()
-  const latestId = async (/** @type {string} */ id) => (store.entities.has(id) ? id : (await identify(id)).id)
+  const latestId = async (/** @type {string} */ id) => (existing.has(id) ? id : (await identify(id)).id)
   /** @type {Map<string, Difference>} */
   const removals = new Map()
-  for (const change of removed) removals.set(await latestId(change.entityId), change)
+  for (const change of removed.toReversed()) removals.set(await latestId(change.entityId), change) // the first wins, as in "tesd diff"
   const joined = new Map(changes.map((c) => [c.entityId, c]))
   for (const change of added) {
     const old = removals.get(await latestId(change.entityId))
-    if (!old) continue
+    if (!old || !joined.has(old.entityId)) continue
     joined.delete(old.entityId)
     joined.set(change.entityId, { ...change, oldEntityId: old.entityId, oldVersion: old.oldVersion })
   }

@@ -9,14 +9,17 @@ import { LastChanges } from './last-changes.js'
 
 const maxCatchUp = 200 // transactions; reading all entities again is faster than more
 
+/** The kinds of transactions that can change the details, the state or the entity of an earlier version. */
+const amendingKinds = ['describe', 'contents', 'record', 'revert', 'put', 'apply']
+
 export class Replica {
   /** @type {Map<string, import('./entities.js').Entity>} */
   entities = new Map()
   lastChanges
   registryId = ''
   revision = 0
-  /** No version has received details after this revision. */
-  described = 0
+  /** No transaction after this revision has changed what is known about earlier versions. */
+  amended = 0
   /** Whether all entities have been read. */
   complete = false
   /** The data includes every write acknowledged before this time. */
@@ -91,7 +94,7 @@ export class Replica {
     this.#index = undefined
     this.lastChanges.reset()
     this.revision = revision
-    this.described = revision
+    this.amended = revision
     if (!api.stale) this.currentAt = at
     this.complete = true
   }
@@ -145,7 +148,7 @@ export class Replica {
     this.lastChanges.apply(transaction)
     if (edited.length > 50) this.complete = false
     else for (const id of edited) await this.#read(id, signal)
-    if (['describe', 'contents'].includes(transaction.kind)) this.described = transaction.revision
+    if (amendingKinds.includes(transaction.kind)) this.amended = transaction.revision
     this.revision = transaction.revision
     if (this.revision >= this.#observed.revision) this.currentAt = Math.max(this.currentAt, this.#observed.at)
     this.#onChange()

@@ -5,6 +5,7 @@ import { api, backoff } from './api.js'
 import { Cluster } from './cluster.js'
 import { Permissions } from './permissions.js'
 import { Pushes } from './push.js'
+import { LatestIds } from './renames.js'
 import { Replica } from './replica.js'
 
 const pollEvery = 2000 // milliseconds between two requests for the revisions of all registries
@@ -15,6 +16,7 @@ class Store extends EventTarget {
   #replica = new Replica(() => this.#announce())
   #cluster = new Cluster(() => this.#startOver())
   #permissions = new Permissions()
+  #latestIds = new LatestIds(() => this.#announce())
   #pushes = new Pushes((push) => this.#receive(push))
 
   /** @type {{registryId: string, revision: number, entities: number, frozen?: boolean, frozenReason?: string}[]} */
@@ -58,8 +60,8 @@ class Store extends EventTarget {
     return this.#replica.revision
   }
 
-  get described() {
-    return this.#replica.described
+  get amended() {
+    return this.#replica.amended
   }
 
   get complete() {
@@ -106,12 +108,14 @@ class Store extends EventTarget {
   mayBump(ids = []) {
     const groups = new Set(ids.flatMap((id) => this.entities.get(id)?.group ?? []))
     const members = groups.size > 0 ? this.index.list.filter((e) => groups.has(e.group ?? '')).map((e) => e.id) : []
-    return this.#permissions.allows('bump', [...ids, ...members])
+    const allows = (/** @type {string} */ id) => this.#permissions.allows('bump', id)
+    // A reservation or a transaction may name a former id. The cluster then also accepts the permission for the current one.
+    return this.#permissions.allows('bump') && [...ids, ...members].every((id) => allows(id) || allows(this.latestId(id) ?? id))
   }
 
   /** Reports whether the caller may create, edit and delete an entity, or any entity if none is given. @param {string} [id] */
   mayWrite(id) {
-    return this.#permissions.allows('write', id ? [id] : [])
+    return this.#permissions.allows('write', id)
   }
 
   /** Waits until all entities have been read. */
@@ -128,6 +132,12 @@ class Store extends EventTarget {
   /** Returns an entity's display name, or its id if it no longer exists. @param {string} id */
   name(id) {
     return this.entities.get(id)?.displayName ?? id
+  }
+
+  /** Returns the id that an entity has now, or starts fetching it. An id that leads to no entity is returned unchanged. @param {string} id */
+  latestId(id) {
+    if (this.entities.has(id)) return id
+    return this.complete ? this.#latestIds.get(id, this.index) : undefined
   }
 
   /** Returns the last transaction that changed an entity, or starts fetching it. @param {string} id */

@@ -17,12 +17,10 @@ export class ContainedIn extends View {
   /** The earliest time at which a transaction may start another search. It keeps an open tab from occupying a node. */
   #restUntil = 0
 
-  /** @param {import('../data/products.js').Pin} component @param {View<any>} parent the view whose URL this one shares */
-  constructor(component, parent) {
+  /** @param {import('../data/products.js').Pin} component */
+  constructor(component) {
     super()
     this.#component = component
-    this.route = parent.route
-    this.query = parent.query
     this.append(el('h3', {}, 'Contained in'), this.status, this.#results)
   }
 
@@ -48,7 +46,7 @@ export class ContainedIn extends View {
     const searchOn = () => {
       this.#pages *= 4
       this.#restUntil = 0
-      this.set({}, { keepData: true })
+      this.reload()
     }
     const isCertain = unknown.length === 0 && !next
     patch(this.#results,

@@ -18,6 +18,7 @@ function summary() {
   const sick = nodes.filter(unhealthy)
   if (nodes.length === 0) return store.problem ? ['Cluster unknown', 'bad'] : []
   if (leaderless) return ['No leader', 'bad']
+  if (store.cluster.state?.full) return ['Cluster full', 'bad']
   if (sick.length > 0) return [`${nodes.length - sick.length} of ${count(nodes.length, 'node')}`, 'warn']
   return ['Cluster healthy', 'good']
 }
@@ -28,7 +29,7 @@ keepCurrent('#health', () => {
   const limited = store.access?.actor && !store.access.allow.includes('admin')
   const signIn = (api.declined || limited) && el('button', { type: 'button', onclick: () => store.signIn() }, 'Sign in')
   return [
-    text && el('a', { class: `dot ${tone}`, href: choice.href('nodes'), title: diagnose()[0] ?? 'All nodes are ready' }, text),
+    text && el('a', { class: `dot ${tone}`, href: choice.href('nodes'), title: diagnose()[0] ?? store.cluster.warnings?.[0] ?? 'All nodes are ready' }, text),
     token ? el('button', { type: 'button', onclick: () => api.signOut() }, 'Sign out') : signIn,
   ]
 })

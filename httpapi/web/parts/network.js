@@ -48,9 +48,9 @@ export async function readRecentUses() {
   return search([...new Set(names)].slice(0, recentPackages))
 }
 
-/** Reads what entities of the open registry require and who requires them. It remembers details, which are written once. */
+/** Reads what entities of the open registry require and who requires them. It caches details until they may have changed. */
 export class Uses {
-  /** @type {Map<string, {release?: import('./releases.js').Release, described: number}>} */
+  /** @type {Map<string, {release?: import('./releases.js').Release, amended: number}>} */
   #details = new Map()
 
   /** @param {string[]} ids @returns {Promise<Dependent[]>} */
@@ -72,12 +72,12 @@ export class Uses {
   async #current(entityId) {
     const version = store.entities.get(entityId)?.currentVersion
     if (!version) return undefined
-    const { described } = store
+    const { amended } = store
     const key = `${keyOf(store.registryId, entityId)} ${version}`
     const known = this.#details.get(key)
-    if (known && (known.release?.commit || known.described === described)) return known.release
+    if (known?.amended === amended) return known.release
     const { releases } = await api.get('releases', { entityId, version, details: true })
-    this.#details.set(key, { release: releases[0], described })
+    this.#details.set(key, { release: releases[0], amended })
     return /** @type {import('./releases.js').Release | undefined} */ (releases[0])
   }
 }

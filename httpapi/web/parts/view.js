@@ -24,6 +24,10 @@ export class View extends HTMLElement {
   #loaded = ''
   /** @type {unknown[]} */
   #rendered = []
+  /** The fragment of the URL that this view shows. */
+  #hash = ''
+  /** Increases whenever a load that is under way becomes obsolete. */
+  #generation = 0
   #loading = false
   #failures = 0
   /** Cuts the wait between two loads short. @type {(value?: unknown) => void} */
@@ -36,23 +40,33 @@ export class View extends HTMLElement {
 
   render() {}
 
-  /** Whether a new transaction can change what load returns. */
-  get live() {
-    return true
+  /** The last revision that may have changed what load returns. The view loads again when this changes. */
+  get revision() {
+    return store.revision
   }
 
-  /** Whether transactions of other registries can, too. */
+  /** Whether transactions of other registries can change what load returns. */
   get across() {
     return false
   }
 
+  /**
+   * Whether the user is still at this view. A click on a link changes the URL at once, but the view is replaced only when the
+   * hashchange event arrives, in a later task. A view that changed the URL in between would undo the click.
+   */
+  get isCurrent() {
+    return this.isConnected && location.hash === this.#hash
+  }
+
   connectedCallback() {
+    this.#hash = location.hash
     store.addEventListener('change', this.#update)
     for (const input of this.querySelectorAll('input')) if (input.name) input.value = this.query[input.name] ?? ''
     this.#update()
   }
 
   disconnectedCallback() {
+    this.#generation++ // the remaining requests of a load may go to another registry
     store.removeEventListener('change', this.#update)
   }
 
@@ -76,10 +90,24 @@ export class View extends HTMLElement {
    * @param {Record<string, string>} parameters @param {{keepData?: boolean}} [options] keepData leaves the data on screen while more loads
    */
   set(parameters, { keepData = false } = {}) {
-    if (!this.isConnected) return // removing an edited input fires its change event
+    if (!this.isCurrent) return // removing an edited input fires its change event
     this.query = { ...this.query, ...parameters }
     history.replaceState(history.state, '', this.href({}))
+    this.#hash = location.hash
     if (!keepData) this.data = undefined
+    this.reload()
+  }
+
+  /** Replaces this view with another one, also in the browser's history. @param {string} url @param {object | null} [state] */
+  redirect(url, state = null) {
+    if (!this.isCurrent) return
+    history.replaceState(state, '', url)
+    queueMicrotask(() => dispatchEvent(new HashChangeEvent('hashchange'))) // this view may be in the middle of a navigation
+  }
+
+  /** Loads the data again without delay. */
+  reload() {
+    this.#generation++
     this.#loaded = ''
     this.#failures = 0
     this.#wake()
@@ -100,7 +128,7 @@ export class View extends HTMLElement {
 
   #inputs() {
     const others = this.across && store.registries.map((r) => r.revision)
-    return JSON.stringify([this.query, api.registry, api.stale, sessionStorage.getItem('token'), this.live && store.revision, others])
+    return JSON.stringify([this.query, api.registry, api.stale, sessionStorage.getItem('token'), this.revision, others])
   }
 
   /** Loads until the data is current: one request at a time, at most twice a second, and less often after failures. */
@@ -109,10 +137,10 @@ export class View extends HTMLElement {
     this.#loading = true
     while (this.isConnected && this.#loaded !== this.#inputs()) {
       const inputs = this.#inputs()
-      const { query } = this
+      const generation = this.#generation
       if (!this.data && this.#failures === 0) patch(this.status, 'Loading…')
       const [result] = await Promise.allSettled([this.load(), this.showsNotes && loadParser()])
-      if (query !== this.query || !this.isConnected) continue
+      if (generation !== this.#generation) continue
       if (result.status === 'fulfilled') {
         this.data = result.value
         this.#loaded = inputs

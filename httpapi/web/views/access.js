@@ -39,8 +39,8 @@ export default class Access extends View {
     super.connectedCallback()
   }
 
-  get live() {
-    return false // changes of access are not transactions
+  get revision() {
+    return 0 // changes of access are not transactions
   }
 
   #refresh() {

@@ -39,8 +39,8 @@ export default class Edit extends View {
     super.connectedCallback()
   }
 
-  get live() {
-    return false
+  get revision() {
+    return 0 // the draft finds conflicts when it is saved
   }
 
   async load() {
@@ -84,7 +84,7 @@ export default class Edit extends View {
     this.render()
     try {
       await draft.save()
-      if (this.isConnected) leaveFor(draft.fields.id)
+      if (this.isCurrent) leaveFor(draft.fields.id)
     } catch (error) {
       this.#report(draft, /** @type {Error} */ (error))
       this.#problem.focus()
@@ -99,7 +99,7 @@ export default class Edit extends View {
     const act = async () => {
       try {
         await draft.delete()
-        if (this.isConnected) leaveFor()
+        if (this.isCurrent) leaveFor()
       } catch (error) {
         if (!(error instanceof Conflict)) throw error
         this.#report(draft, error)

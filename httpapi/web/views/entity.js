@@ -1,6 +1,7 @@
 // One entity: its versions by release line, and its neighbors in the dependency graph.
 
 import { api, APIError } from '../data/api.js'
+import { releaseAt } from '../data/products.js'
 import { identify } from '../data/renames.js'
 import { hasLines, lineOf } from '../data/schemes.js'
 import { store } from '../data/store.js'
@@ -51,15 +52,15 @@ export class EntityView extends View {
    * Loads the requirements and the dependents that manifests and contents declare.
    * @param {Data['identity']} identity @returns {Promise<Packages>}
    */
-  async #loadPackages({ id: entityId, formerIds }) {
+  async #loadPackages({ id: entityId, entity }) {
     /** @type {[{registryId: string}, {releases: Release[]}]} */
     const [{ registryId }, { releases }] = await Promise.all([
       api.get('registry', { limit: 1 }), api.get('releases', { entityId, limit: recentVersions, details: true })])
-    // The current version need not be the highest. The cluster returns only the requirements that it has.
-    const required = releases.flatMap((r) => r.requires ?? []).map((p) => p.name)
+    const current = entity && await releaseAt(`${entityId}@${entity.currentVersion}`) // it need not be among the highest
+    const required = (current?.requires ?? []).map((p) => p.name)
     const provided = releases.flatMap((r) => r.packages ?? []).map((p) => p.name)
     const [requirements, dependents] = await Promise.all([
-      requirementsOf(registryId, entityId, required), dependentsOf(registryId, entityId, [...provided, ...formerIds])])
+      requirementsOf(registryId, entityId, required), dependentsOf(registryId, entityId, provided)])
     return { requirements, dependents }
   }
 

@@ -139,9 +139,7 @@ export class GraphView extends View {
   /** Replaces the empty graph of all registries with that of the default one, if that has entities. The menu keeps its choice. */
   #openHome() {
     const home = store.registries.find((r) => r.registryId === store.homeId)
-    if (!home?.entities || !this.isConnected) return
-    history.replaceState({ choice: all }, '', href('graph', { registry: home.registryId }))
-    queueMicrotask(() => dispatchEvent(new HashChangeEvent('hashchange'))) // this view may be in the middle of a navigation
+    if (home?.entities) this.redirect(href('graph', { registry: home.registryId }), { choice: all })
   }
 
   /** @param {Graph} [graph] */

@@ -44,7 +44,7 @@ const mayHaveDetails = (t) => t.kind === 'commit' || t.kind === 'record' || (t.k
  * @typedef {object} Details
  * @property {Release[]} releases the versions with details that rows may list
  * @property {number} revision of the newest transaction that was looked up
- * @property {number} described store.described at that time
+ * @property {number} amended store.amended at that time
  */
 
 /**
@@ -53,11 +53,11 @@ const mayHaveDetails = (t) => t.kind === 'commit' || t.kind === 'record' || (t.k
  * @returns {Promise<Details>}
  */
 export async function readDetails(transactions, ids, earlier) {
-  const { described } = store
+  const { amended } = store
   const known = earlier?.releases ?? []
   const knownAt = Map.groupBy(known, (r) => r.revision)
-  // Many versions never get details, so asking again is useful only after a describe.
-  const askedUpTo = earlier?.described === described ? earlier.revision : 0
+  // Many versions never get details, so asking again is useful only after a transaction that can add some.
+  const askedUpTo = earlier?.amended === amended ? earlier.revision : 0
   const size = (/** @type {Transaction} */ t) => versionsOf(t, t.request).filter((c) => !ids || ids.includes(c.entityId)).length
   const missing = transactions.filter((t) => t.revision > askedUpTo && mayHaveDetails(t) && knownAt.get(t.revision)?.length !== size(t))
   const releasesOf = Object.groupBy(missing.filter((t) => t.kind === 'commit' && t.request.ref), (t) => (size(t) > 1 ? 'several' : 'one'))
@@ -70,7 +70,7 @@ export async function readDetails(transactions, ids, earlier) {
   const revisions = new Set(transactions.map((t) => t.revision))
   const found = [...pages.flat(), ...known].filter((r) => r.commit && revisions.has(r.revision))
   const releases = Array.from(Map.groupBy(found, (r) => `${r.entityId} ${r.version}`).values(), ([first]) => first)
-  return { releases, revision: transactions[0]?.revision ?? 0, described }
+  return { releases, revision: transactions[0]?.revision ?? 0, amended }
 }
 
 /**
@@ -170,8 +170,8 @@ export class History extends View {
       this.status, this.#results)
   }
 
-  get live() {
-    return !this.query.page
+  get revision() {
+    return this.query.page ? store.amended : store.revision
   }
 
   async load() {
@@ -184,13 +184,14 @@ export class History extends View {
       const { releases, next } = await api.get('releases', { entityId, ref, state: 'all', details: true, limit: pageSize, after: page })
       return { releases: releases.filter((r) => afterStart(r) && !afterEnd(r)), next }
     }
-    // Fetch only what is new, unless a restore has set the registry back.
-    const known = (this.data?.transactions ?? []).filter((t) => t.revision <= store.revision)
+    const ids = entityId ? await allIds(entityId) : undefined
+    // Fetch only what is new, unless the entity has gained the history of another id, or a restore has set the registry back.
+    const earlier = this.data?.ids?.length === ids?.length ? this.data : undefined
+    const known = (earlier?.transactions ?? []).filter((t) => t.revision <= store.revision)
     const fresh = await readHistory({ entityId, until: page || until, ...(known.length > 0 ? { after: known[0].revision } : { since }) })
     const transactions = [...fresh, ...known].slice(0, pageSize)
     const next = transactions.length === pageSize ? transactions[pageSize - 1].revision - 1 : undefined
-    const ids = entityId ? await allIds(entityId) : undefined
-    const [details, steps] = await Promise.all([readDetails(transactions, ids, this.data?.details), readSteps(transactions, entityId)])
+    const [details, steps] = await Promise.all([readDetails(transactions, ids, earlier?.details), readSteps(transactions, entityId)])
     return { ids, transactions, details, steps, next }
   }
 

@@ -4,7 +4,7 @@
 import { api } from '../data/api.js'
 import { readSteps } from '../data/feed.js'
 import { compareContents, hasContents, pointOf, releaseAt } from '../data/products.js'
-import { identify, joinRenames } from '../data/renames.js'
+import { joinRenames } from '../data/renames.js'
 import { store } from '../data/store.js'
 import { byCause, changeList } from '../parts/changes.js'
 import { el, entities, entityLink, field, href, patch } from '../parts/dom.js'
@@ -27,12 +27,11 @@ const stateAt = async (point) => api.get('at', { point: point || String((await a
 const revisionLink = (revision) =>
   (revision > 0 ? el('a', { class: 'link', href: href('transaction', { revision }) }, `revision ${revision}`) : 'the beginning')
 
-/** Explains why the state at a release does not contain that release, if so. @param {string | undefined} point @param {State} state */
-function caveat(point, state) {
-  const [, id, version] = /^(.+)@v?(.+)$/.exec(point ?? '') ?? []
-  const current = state.versions.find((v) => v.entityId === id)?.version
-  return current && current.replace(/^v/, '') !== version &&
-    `When ${point} was added, the current version was ${current}. Hotfixes and versions recorded later do not become current.`
+/** Explains why the state at a release does not contain that release, if so. @param {Release | undefined} release @param {State} state */
+function caveat(release, state) {
+  const current = state.versions.find((v) => v.entityId === release?.entityId)?.version
+  return release && current && current !== release.version &&
+    `When ${pointOf(release)} was added, the current version was ${current}. Hotfixes and versions recorded later do not become current.`
 }
 
 /**
@@ -47,19 +46,25 @@ function contentsNotice(releases) {
     products.map((r, i) => [i > 0 && ' and ', pinLink(r)]), '.')
 }
 
+/** Returns the current version of an id, or else says whether its entity was renamed or deleted. @param {string} id */
+function nowOf(id) {
+  const latest = store.latestId(id)
+  if (!latest) return ''
+  if (latest !== id) return 'renamed'
+  return store.entities.get(id)?.currentVersion ?? 'deleted'
+}
+
 /** @typedef {State & {release?: Release}} StateOfPoint release is the version that the point names */
 
 /** @extends {View<StateOfPoint>} */
 export class Snapshot extends View {
   #title = el('div', { class: 'title' })
   #summary = el('p', { class: 'count' })
-  /** What became of the ids that are no longer in use. @type {Map<string, string>} */
-  #fates = new Map()
   #notice = el('div')
   #search = el('input', { type: 'search', placeholder: 'Name or id', oninput: () => this.render() })
   /** @type {List<State['versions'][number]>} */
   #list = new List('Versions', ['Name', 'Version', 'Now'],
-    ({ entityId, version }) => [entityId, store.name(entityId), version, store.entities.get(entityId)?.currentVersion ?? (store.complete && this.#fate(entityId))],
+    ({ entityId, version }) => [entityId, store.name(entityId), version, nowOf(entityId)],
     ([id, name, version, now]) => el('tr', {}, el('th', { scope: 'row' }, entityLink(id, name)),
       el('td', { class: 'version', title: version }, version), now === version ? el('td', { class: 'now quiet' }, 'same') : el('td', { class: 'now' }, now)))
 
@@ -70,25 +75,13 @@ export class Snapshot extends View {
       this.status, this.#notice, this.#summary, this.#list)
   }
 
-  get live() {
-    return false
+  get revision() {
+    return store.amended
   }
 
   async load() {
     const [state, release] = await Promise.all([stateAt(this.query.point), releaseAt(this.query.point)])
     return { ...state, release }
-  }
-
-  /** Says whether an entity was renamed or deleted, or starts to look that up. @param {string} id */
-  #fate(id) {
-    if (!this.#fates.has(id)) {
-      this.#fates.set(id, '')
-      identify(id).then((latest) => {
-        this.#fates.set(id, latest.id === id ? 'deleted' : 'renamed')
-        this.render()
-      }, () => this.#fates.delete(id))
-    }
-    return this.#fates.get(id)
   }
 
   render() {
@@ -97,7 +90,7 @@ export class Snapshot extends View {
       data && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('compare', { from: point }) }, 'Compare with now')))
     const text = this.#search.value.trim().toLowerCase()
     const versions = data?.versions.filter(({ entityId }) => !text || `${entityId} ${store.name(entityId)}`.toLowerCase().includes(text)) ?? []
-    patch(this.#summary, data && [`${entities(versions.length)} at `, revisionLink(data.revision), el('small', {}, caveat(point, data))])
+    patch(this.#summary, data && [`${entities(versions.length)} at `, revisionLink(data.revision), el('small', {}, caveat(data.release, data))])
     patch(this.#notice, data?.release && contentsNotice([data.release]))
     this.#list.show(versions)
   }
@@ -135,8 +128,8 @@ export class Compare extends View {
       this.status, this.#summary, this.#products, el('div', { class: 'columns' }, this.#list, this.#history))
   }
 
-  get live() {
-    return false
+  get revision() {
+    return store.amended
   }
 
   async load() {
@@ -144,17 +137,18 @@ export class Compare extends View {
     const [from, to] = await Promise.all([releaseAt(this.query.from), releaseAt(this.query.to)])
     const releases = [from, to].filter((r) => r !== undefined)
     const contents = from && to && releases.every(hasContents) && await compareContents(from, to)
-    return contents ? { contents, releases } : { points: await this.#comparePoints(), releases }
+    return contents ? { contents, releases } : { points: await this.#comparePoints(from, to), releases }
   }
 
-  /** @returns {Promise<Comparison>} */
-  async #comparePoints() {
+  /** @param {Release} [oldRelease] @param {Release} [newRelease] @returns {Promise<Comparison>} */
+  async #comparePoints(oldRelease, newRelease) {
     const [from, to] = await Promise.all([stateAt(this.query.from), stateAt(this.query.to)])
     const period = { since: Math.min(from.revision, to.revision), until: Math.max(from.revision, to.revision) }
     const transactions = period.since < period.until ? await readHistory(period) : []
-    const caveats = [caveat(this.query.from, from), caveat(this.query.to, to)]
+    const caveats = [caveat(oldRelease, from), caveat(newRelease, to)]
     const [{ releases: described }, steps] = await Promise.all([readDetails(transactions), readSteps(transactions)])
-    const changes = await joinRenames(difference(from, to))
+    await store.whenComplete()
+    const changes = await joinRenames(difference(from, to), store.entities)
     return { from: from.revision, to: to.revision, changes, period, transactions, described, steps, caveats }
   }
 

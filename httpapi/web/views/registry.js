@@ -13,7 +13,7 @@ import { pointHint } from './points.js'
 export class Registry extends View {
   /**
    * The cached search result and its inputs. hidden counts the matches that have displayInUi: false.
-   * @type {{index?: unknown, query?: unknown, hidden: number, groups: {type: string, title: string, entities: Entity[]}[]}}
+   * @type {{index?: unknown, query?: unknown, named?: string, hidden: number, groups: {type: string, title: string, entities: Entity[]}[]}}
    */
   #found = { hidden: 0, groups: [] }
   #title = el('div', { class: 'title' })
@@ -39,7 +39,8 @@ export class Registry extends View {
 
   /** Searches again if the query or the names have changed. */
   #find() {
-    if (this.#found.index !== store.index || this.#found.query !== this.query) {
+    const named = this.query.q && store.latestId(this.query.q) // the index has only the most recent former id
+    if (this.#found.index !== store.index || this.#found.query !== this.query || this.#found.named !== named) {
       const words = (this.query.q ?? '').toLowerCase().split(/\s+/)
       const { list, names } = store.index
       const all = { type: '', title: 'All', entities: /** @type {Entity[]} */ ([]) }
@@ -49,14 +50,14 @@ export class Registry extends View {
       let hidden = 0
       list.forEach((entity, i) => { // once for all types, because there can be 100,000
         used.add(entity.type)
-        if (!words.every((word) => names[i].includes(word))) return
+        if (entity.id !== named && !words.every((word) => names[i].includes(word))) return
         if (!entity.displayInUi) hidden++
         if (entity.displayInUi || this.query.hidden) {
           all.entities.push(entity)
           groups.get(entity.type)?.entities.push(entity)
         }
       })
-      this.#found = { index: store.index, query: this.query, hidden, groups: [...groups.values()].filter(({ type }) => !type || used.has(type)) }
+      this.#found = { index: store.index, query: this.query, named, hidden, groups: [...groups.values()].filter(({ type }) => !type || used.has(type)) }
     }
     return this.#found
   }

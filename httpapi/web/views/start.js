@@ -10,12 +10,11 @@ import { View } from '../parts/view.js'
 export class Start extends View {
   render() {
     patch(this, el('p', { class: 'empty', role: 'status' }, api.declined ? 'Sign in to see the registries.' : 'Loading…'))
-    if (!store.homeId || !this.isConnected) return
+    if (!store.homeId) return
     // The release tool gives each repository a registry. A cluster that serves only that tool leaves the default one empty.
     const { registries, defaultId } = store
     const inUse = registries.some((r) => r.registryId === defaultId && (r.entities > 0 || registries.length === 1))
-    history.replaceState(null, '', inUse ? href('registry', { registry: defaultId }) : href('releases', { registry: all }))
-    queueMicrotask(() => dispatchEvent(new HashChangeEvent('hashchange'))) // this view may be in the middle of a navigation
+    this.redirect(inUse ? href('registry', { registry: defaultId }) : href('releases', { registry: all }))
   }
 }
 customElements.define('tes-start', Start)

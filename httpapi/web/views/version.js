@@ -42,7 +42,7 @@ export class VersionView extends View {
     patch(this.#facts, r && facts(r))
     patch(this.#details, r ? [contents(r), notes(r), requirements(r)] : this.data && el('p', { class: 'empty' }, 'There is no such version.'))
     if (r && !this.#containedIn) {
-      this.#containedIn = new ContainedIn(r, this)
+      this.#containedIn = new ContainedIn(r)
       this.#details.after(this.#containedIn)
     }
   }

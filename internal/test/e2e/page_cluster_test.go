@@ -16,6 +16,7 @@ func TestPageOfAFullCluster(t *testing.T) {
 	p.click("nav", "Cluster")
 	p.wantPart(".lead p", "The cluster refuses most writes.")
 	p.wantPart(".lead .warn", "The state is full, so new versions are refused")
+	p.want("#health", "Cluster full")
 }
 
 func TestPageWarnsOfTwoVoters(t *testing.T) {

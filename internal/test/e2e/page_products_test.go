@@ -1,6 +1,7 @@
 package e2e_test
 
 import (
+	"encoding/json"
 	"net/http"
 	"os"
 	"path"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/chromedp/chromedp/kb"
+	"github.com/tesd/tesd/client"
 )
 
 // contentsFlag writes a file of contents, and returns the flag that names it.
@@ -53,12 +55,16 @@ func (s site) answersAboutProducts() {
 	p.click(".notice", "identity")
 	p.wantPart(".head", "formerly auth")
 	p.want("td.version", "1.2.0", "1.1.0 as auth", "1.0.1 as auth", "1.0.0 as auth")
+	p.want(".downstream a", "shop") // once, although the cluster finds the pin under both ids
+	p.click(".downstream", "shop")
+	p.want(".upstream a", "cli", "identity")
 
 	for _, c := range []struct{ view, want string }{
 		{"history", "Corrected contents Wrong pin"},
 		{"history?entity=identity", "auth 1.0.0 → 1.1.0"},
 		{"compare?from=auth@1.1.0&to=identity@1.2.0", "1.2.0 formerly auth"},
 		{"at?point=auth@1.1.0", "auth 1.1.0 renamed"},
+		{"at?point=identity@1.0.1", "When auth@1.0.1 was added, the current version was 1.1.0."},
 		{"registry?q=auth", "identity"},
 		{"bump?entity=shop", "a version from this form has none"},
 		{"at?point=shop@1.2.0", "For the contents, see shop 1.2.0."},
@@ -79,6 +85,101 @@ func (s site) answersAboutProducts() {
 	p.wantPart("tes-compare", "cannot search or compare contents")
 	s.visit(p, "version?entity=cli&version=1.0.0")
 	p.wantPart("tes-contained-in", "cannot search or compare contents")
+}
+
+// followsCorrections changes the contents of a version while the page shows them.
+func (s site) followsCorrections() {
+	s.tesd("bump", "minor", "cli", "--ref", "a1", s.contentsFlag("charts@1.0.0"))
+	p := s.open("compare?from=cli@1.0.0&to=cli@1.1.0", nil)
+	p.wantPart("main", "cli@1.0.0 has no stored contents.")
+	s.tesd("record", "cli", "1.0.0", "--ref", "a0", s.contentsFlag("platform@1.0.0"))
+	p.want(".pins tbody th a", "Command Line", "charts", "Platform")
+	s.tesd("record", "cli", "1.0.0", "--ref", "a0", s.contentsFlag("charts@1.0.0"), "--replace", "--reason", "Wrong pin")
+	p.want(".pins tbody th a", "Command Line")
+
+	s.visit(p, "at?point=platform@1.0.0")
+	p.wantPart("main", "4 entities")
+	s.tesd("record", "platform", "1.0.0", "--ref", "b0", s.contentsFlag("charts@1.0.0"))
+	p.wantPart("main", "For the contents, see Platform 1.0.0.")
+}
+
+// followsRenames renames an entity twice, deletes it, and lets another entity continue it.
+func (s site) followsRenames() {
+	s.tesd("create", "auth", "1.0.0")
+	s.tesd("rename", "auth", "identity")
+	s.tesd("rename", "identity", "login")
+	p := s.open("registry?q=auth", nil)
+	p.want("tbody th a", "login")
+
+	s.visit(p, "at?point=2")
+	p.wantPart("main", "auth 1.0.0 renamed")
+	s.tesd("delete", "login")
+	p.wantPart("main", "auth 1.0.0 deleted")
+
+	s.tesd("create", "accounts", "2.0.0")
+	s.visit(p, "history?entity=accounts")
+	p.want(".kind", "Creation")
+	s.apply(client.Entity{ID: "accounts", CurrentVersion: "2.0.0", Formerly: new("login")})
+	p.want(".kind", "Apply", "Creation", "Deletion", "Rename", "Rename", "Creation")
+}
+
+// searchesForOneVersion looks for versions that are also the start of other versions.
+func (s site) searchesForOneVersion() {
+	s.apply(client.Entity{ID: "short", CurrentVersion: "v1.4"}, client.Entity{ID: "driver", Scheme: "numeric", CurrentVersion: "1.4.0"})
+	s.tesd("bump", "patch", "short")
+	s.tesd("record", "driver", "1.4.0.27")
+	s.tesd("bump", "minor", "cli", "--ref", "a1", s.contentsFlag("short@v1.4", "driver@1.4.0"))
+	s.tesd("bump", "minor", "cli", "--ref", "a2", s.contentsFlag("short@1.4.1", "driver@1.4.0.27"))
+	p := s.open("registry", nil)
+	search := func() {
+		for _, view := range []string{"version?entity=short&version=v1.4", "version?entity=driver&version=1.4.0"} {
+			s.visit(p, view)
+			p.want("tes-contained-in tbody th", "Command Line 1.1.0")
+		}
+	}
+	search()
+	s.tesd("delete", "short")
+	s.tesd("delete", "driver")
+	search()
+}
+
+// admitsIncompleteAnswers lets a proxy shrink the pages of a search and mark a comparison as truncated, because a node reaches
+// its own limits only with thousands of versions.
+func (s site) admitsIncompleteAnswers() {
+	for _, ref := range []string{"a1", "a2", "a3"} {
+		s.tesd("bump", "minor", "cli", "--ref", ref, s.contentsFlag("charts@1.0.0"))
+	}
+	p := s.open("version?entity=charts&version=1.0.0", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		switch path.Base(r.URL.Path) {
+		case "containing":
+			query := r.URL.Query()
+			query.Set("limit", "1")
+			r.URL.RawQuery = query.Encode()
+		case "compare":
+			s.serveTruncatedComparison(w, r)
+			return
+		}
+		node.ServeHTTP(w, r)
+	})
+	p.want("tes-contained-in tbody th", "Command Line 1.3.0", "Command Line 1.2.0")
+	p.click("tes-contained-in", "Continue the search")
+	p.want("tes-contained-in tbody th", "Command Line 1.3.0", "Command Line 1.2.0", "Command Line 1.1.0")
+	p.want("tes-contained-in .notice", "1 product version could not be checked. Show why")
+
+	s.visit(p, "compare?from=cli@1.1.0&to=cli@1.3.0")
+	p.wantPart(".count .warn", "The result is incomplete")
+	p.want(".pins tbody th a", "Command Line")
+}
+
+func (s site) serveTruncatedComparison(w http.ResponseWriter, r *http.Request) {
+	resp, err := s.api.Compare(r.Context(), r.FormValue("from"), r.FormValue("to"), true)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadGateway)
+		return
+	}
+	resp.Truncated = true
+	w.Header().Set("Tes-Request-Id", "1")
+	json.NewEncoder(w).Encode(resp)
 }
 
 // editsLabels adds labels, finds the entity by one of them, and removes them all.

@@ -92,6 +92,33 @@ func TestPageGraph(t *testing.T) {
 	p.wantPart(".vertex .name", "Hot")
 }
 
+// TestPageKeepsAnEarlyClick clicks a tab just before the start view redirects. The click changes the URL at once, but its
+// hashchange event comes in a later task, so the start view is still on the page.
+func TestPageKeepsAnEarlyClick(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)
+	held, proceed := context.WithCancel(t.Context())
+	defer proceed()
+	p := newTab(t, browser, newPathProxy(t, c.Nodes[0].URL, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if r.URL.Path == "/version/health" { // the start view redirects after this response
+			<-held.Done()
+		}
+		node.ServeHTTP(w, r)
+	}))
+	p.eval(`import("./web/data/store.js").then(({store}) => {
+		const start = $("tes-start")
+		const render = start.render.bind(start)
+		start.render = () => {
+			if (store.homeId) $("nav [href*=nodes]").click()
+			render()
+			if (store.homeId) start.render = render
+		}
+	})`)
+	proceed()
+	p.want("main h2", "Cluster")
+}
+
 // TestPageViews runs each scenario in a registry of its own, behind a proxy that serves the page under a path.
 func TestPageViews(t *testing.T) {
 	t.Parallel()
@@ -124,6 +151,10 @@ func TestPageViews(t *testing.T) {
 		{"lost-creation", site.createsOnce},
 		{"contents", site.linksContents},
 		{"products", site.answersAboutProducts},
+		{"corrections", site.followsCorrections},
+		{"former-ids", site.followsRenames},
+		{"exact", site.searchesForOneVersion},
+		{"incomplete", site.admitsIncompleteAnswers},
 		{"labels", site.editsLabels},
 		{"rights", site.offersOnlyWhatTheTokenAllows}, // last, because it closes the cluster to anonymous writes
 	} {
@@ -527,6 +558,9 @@ func (s site) offersOnlyWhatTheTokenAllows() {
 	s.tesd("bump", "patch", "cli")
 	s.tesd("reserve", "patch", "cli")
 	s.tesd("reserve", "patch", "@harbor/ui")
+	s.tesd("create", "icons", "1.0.0")
+	s.tesd("reserve", "patch", "icons")
+	s.tesd("rename", "icons", "@harbor/icons")
 	token, _ := s.cluster.Run("token", "create", "ui", "--allow", "read", "--allow", "bump:@harbor/*")
 	otherToken, _ := s.cluster.Run("token", "create", "root", "--allow", "admin")
 	earlier := s.open("registry", nil)
@@ -550,6 +584,8 @@ func (s site) offersOnlyWhatTheTokenAllows() {
 	p.want(".verdict :is(h3, button)", "What to do")
 	p.signIn(s.cluster, token)
 	p.want(".verdict button", "Commit", "Abandon")
+	s.visit(p, "release?reservation=6") // the token matches only the entity's new id
+	p.want(".packages tbody th, .verdict button", "Commit", "Abandon", "icons")
 	s.visit(p, "release?reservation=3")
 	p.want(".packages tbody th, .verdict button", "Command Line cli")
 
