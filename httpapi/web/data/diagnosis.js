@@ -25,8 +25,8 @@ function explainNoLeader(voters) {
   const down = voters.filter((node) => !node.reachable && !node.problem)
   const missing = Math.floor(voters.length / 2) + 1 - up.length
   const alone = voters.length === 1 && up.length === 1 // it has nobody to reach
-  if (alone) return up[0].problem ? '' : `No leader, although ${names(up)} is the only voter. If this lasts, read its log.`
-  if (missing <= 0) return `No leader, although ${names(up)} can be reached. If this lasts, check the network between the nodes.`
+  if (alone) return up[0].problem ? '' : `No leader, although ${names(up)} is the only voter. If this persists, read its log.`
+  if (missing <= 0) return `No leader, although ${names(up)} can be reached. If this persists, check the network between the nodes.`
   const summary = `No quorum: ${up.length > 0 ? `only ${names(up)}` : 'no voter'} can be reached.`
   if (missing > down.length) return `${summary} Start the others with their data, or restore a backup if it is lost.`
   if (missing === down.length) return `${summary} Start ${names(down)}.`

@@ -42,7 +42,7 @@ const requestOf = ({ fields, changes }) => ({
 export class Conflict extends Error {
   /** @param {string[]} changed the names of the fields that they have changed; none if they have deleted the entity */
   constructor(changed) {
-    super(`Somebody has ${changed.length > 0 ? 'changed' : 'deleted'} this entity in the meantime.`)
+    super(`Someone else ${changed.length > 0 ? 'changed' : 'deleted'} this entity in the meantime.`)
     this.changed = changed
   }
 }

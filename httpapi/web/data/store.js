@@ -249,7 +249,7 @@ class Store extends EventTarget {
     this.registries = (await api.json('/registries')).registries
     if (registry === api.registry && this.complete) {
       const listed = this.registries.find((r) => r.registryId === this.registryId)
-      if (registry && !listed) throw new Error(`The registry ${registry} does not exist, or this token may not read it.`)
+      if (registry && !listed) throw new Error(`The registry ${registry} does not exist, or this token is not allowed to read it.`)
       this.#replica.observe(listed?.revision ?? 0, at)
       this.problem = ''
       this.#pushes.follow() // the page may have failed over to another node

@@ -47,8 +47,8 @@ export class EntityForm extends HTMLElement {
   #labelRows = new LabelRows((edited) => this.#onChange({ labels: edited }))
   #ids = el('datalist', { id: 'ids' })
   #onlyNew = el('div', { class: 'form' },
-    this.#field('id', 'Commands name the entity by its id, such as shop or shop/api. To change it later, use tesd rename.'),
-    this.#field('currentVersion', 'The last version that you have used, or 0.0.0. The entity can never go below it.'))
+    this.#field('id', 'Commands refer to the entity by its id, such as shop or shop/api. To change it later, use tesd rename.'),
+    this.#field('currentVersion', 'The last version that you used, or 0.0.0. The entity can never go below it.'))
 
   /** @param {(fields: Partial<Fields>) => void} onChange gets the fields that the user has edited */
   constructor(onChange) {
@@ -57,16 +57,16 @@ export class EntityForm extends HTMLElement {
     this.append(
       el('div', { class: 'form' }, this.#onlyNew, this.#field('displayName'), this.#field('description'),
         el('div', { class: 'field', role: 'group', 'aria-label': labels.labels }, labels.labels, this.#labelRows,
-          el('small', {}, 'Facts such as its owner or the URL of its runbook. Keys are in lower case.')),
+          el('small', {}, 'For example, its owner or the URL of its runbook. Keys must be lowercase.')),
         this.#field('scheme', 'What its versions look like: semver, counter, numeric, pep440 or calver:FORMAT.'),
-        this.#field('type', 'It groups the list of entities, and has no effect on versions. Use global for a whole product.'),
+        this.#field('type', 'The list of entities is grouped by type. The type has no effect on versions. Use global for a whole product.'),
         el('label', { class: 'check' }, this.#listed, labels.displayInUi)),
       el('div', { class: 'form links-to' }, el('h3', {}, 'What moves this entity'),
-        this.#field('parentVersionId', 'It gets the same bump as its parent: a minor for a minor. This does not add it to the contents of a product.'),
+        this.#field('parentVersionId', 'The entity gets the same kind of bump as its parent. Having a parent does not add it to the contents of a product.'),
         this.#linkedLabel,
         el('div', { class: 'field', role: 'group', 'aria-label': labels.dependsOn }, labels.dependsOn, this.#dependencies, this.#add,
-          el('small', {}, 'What it uses, such as a library. It gets only a patch when one of them is bumped, even by a major.')),
-        this.#field('group', 'Entities with the same group share one version.')),
+          el('small', {}, 'What the entity uses, such as libraries. Bumping one of them gives it only a patch bump, even for a major release.')),
+        this.#field('group', 'Entities in the same group share one version.')),
       this.#ids, el('datalist', { id: 'schemes' }, schemes.map((value) => el('option', { value }))))
     for (const type of ['input', 'focusin']) this.addEventListener(type, ({ target }) => this.#update(/** @type {HTMLInputElement} */ (target)))
   }

@@ -35,7 +35,7 @@ keepCurrent('#health', () => {
 })
 
 keepCurrent('#trouble', () => (store.leaderless || store.problem) && el('p', {}, el('strong', {}, diagnose()[0]),
-  store.leaderless && ' Without a leader, nothing can be released, and this page shows what one node knew last.'))
+  store.leaderless && ' Without a leader, nothing can be released, and this page shows the last state known to one node.'))
 
 keepCurrent('footer', () => [sessionStorage.getItem('token') && store.access && ['Signed in as ', el('bdi', {}, store.access.actor), '. '], freshness()])
 

@@ -24,8 +24,8 @@ export class LabelRows extends HTMLElement {
 
   /** Adds a row, and returns the input of its key. @param {string} key @param {string} value */
   #addRow(key, value) {
-    const keyInput = el('input', { ...plainText, value: key, placeholder: 'Key', 'aria-label': 'Key of the label' })
-    const valueInput = el('input', { ...plainText, placeholder: 'Value', 'aria-label': 'Value of the label' })
+    const keyInput = el('input', { ...plainText, value: key, placeholder: 'Key', 'aria-label': 'Label key' })
+    const valueInput = el('input', { ...plainText, placeholder: 'Value', 'aria-label': 'Label value' })
     valueInput.defaultValue = value // el would spell out invisible characters, and saving would store that spelling
     const remove = () => {
       row.remove()

@@ -119,7 +119,7 @@ export class Preview extends HTMLElement {
       store.mayBump(write.entities)
         ? el('button', { type: 'button', class: 'main', 'aria-disabled': String(state === 'sending'), onclick: () => this.#send(attempt) },
           `${this.#verb} ${entities((plan.allocated ?? plan.changes).length)}`)
-        : store.access && el('p', { class: 'quiet' }, 'Preview only: you do not have the right to make this change.'),
+        : store.access && el('p', { class: 'quiet' }, 'Preview only: you do not have permission to make this change.'),
       copyButtons({ ...write, flags: { ...write.flags, 'expected-version': expected ?? undefined } }, { 'If-Match': `"${plan.revision}"` }),
     ]
   }

@@ -15,8 +15,8 @@ const typingPause = 80 // milliseconds
 async function search(text) {
   try {
     const { entities, next } = await api.json('/entities' + queryString({ q: text, limit: maxMatches }))
-    const none = entities.length === 0 ? 'No entity matches in any registry that you may read.' : ''
-    return { matches: entities, note: next ? 'There are more. Type more of the name.' : none }
+    const none = entities.length === 0 ? 'No entity matches in any registry that you can read.' : ''
+    return { matches: entities, note: next ? 'There are more matches. Keep typing to narrow them down.' : none }
   } catch (error) {
     if (!(error instanceof APIError && error.code === 'NOT_FOUND')) throw error
   }

@@ -64,9 +64,9 @@ export default class Access extends View {
     }
     patch(this.#content,
       section('Tokens', [explainRights(), ' To create a token, run ', el('code', {}, 'tesd token create'), '.'],
-        ['Name', 'Rights', 'Expires', 'Created', 'Revoke'], tokens.map((token) => this.#tokenRow(token))),
-      section('Trusts', ['A trust lets CI jobs in without a stored secret. To add one, run ', el('code', {}, 'tesd trust add'), '.'],
-        ['Name', 'Rights', 'Accepts', 'Created'], trusts.map(trustRow)),
+        ['Name', 'Permissions', 'Expires', 'Created', 'Revoke'], tokens.map((token) => this.#tokenRow(token))),
+      section('Trusts', ['A trust lets CI jobs authenticate without a stored secret. To add one, run ', el('code', {}, 'tesd trust add'), '.'],
+        ['Name', 'Permissions', 'Accepts', 'Created'], trusts.map(trustRow)),
       section('Audit log', 'The changes to tokens, trusts, keys, members and registries, newest first.',
         ['Time', 'Actor', 'Action', 'Subject'], entries.slice(-this.#maxEntries).reverse().map(entryRow)),
       entries.length > this.#maxEntries && el('div', { class: 'actions pager' }, el('button', { type: 'button', onclick: showOlder }, 'Show older')))
@@ -78,7 +78,7 @@ export default class Access extends View {
     const revoke = el('button', { type: 'button', class: 'danger', 'aria-label': `Revoke ${name}`, onclick: () => this.#confirmRevocation(name) }, 'Revoke…')
     return el('tr', { id: `token:${name}` },
       el('th', { scope: 'row' }, name, ' ', tag(name === store.access?.actor && 'you', 'busy'), name === anonymous && el('small', {}, 'Requests without a token')),
-      el('td', { 'data-label': 'Rights:' }, rights(token)),
+      el('td', { 'data-label': 'Permissions:' }, rights(token)),
       el('td', { 'data-label': 'Expires:' }, expiresAt ? [utc(expiresAt), ' ', tag(expiresAt <= Date.now() && 'expired', 'bad')] : 'never'),
       created(token),
       el('td', { class: 'revoke' }, allow.length > 0 && revoke))
@@ -95,8 +95,8 @@ export default class Access extends View {
       else this.#refresh()
     }
     const effect = [
-      name === anonymous ? 'Every request will need a token.' : 'Whoever uses this token loses access at once. A revoked token cannot be restored.',
-      own && ' That includes you: this page will sign out.']
+      name === anonymous ? 'Every request will need a token.' : 'Anyone who uses this token loses access immediately. A revoked token cannot be restored.',
+      own && ' That includes you: you will be signed out.']
     confirmRemoval(this, { verb: 'Revoke', subject: name, effect, act })
   }
 }
@@ -107,8 +107,8 @@ const section = (title, hint, titles, rows) => el('section', { 'aria-label': tit
   rows.length > 0 ? el('table', {}, columns(...titles), el('tbody', {}, rows)) : el('p', {}, 'There are none.'))
 
 const explainRights = () => [
-  'Rights: ', Object.entries(meanings).map(([right, meaning]) => [el('strong', {}, right), ` ${meaning}. `]),
-  'A pattern, as in ', el('strong', {}, 'bump:shop/*'), ', limits a right to the entities whose ids match.']
+  'Permissions: ', Object.entries(meanings).map(([right, meaning]) => [el('strong', {}, right), ` ${meaning}. `]),
+  'A pattern, as in ', el('strong', {}, 'bump:shop/*'), ', limits a permission to the entities whose ids match.']
 
 /** @param {Grant} grant */
 const rights = ({ allow = [], registry }) => [allow.join(', ') || 'none', registry && el('small', {}, `in the registries ${registry}`)]
@@ -120,7 +120,7 @@ const created = ({ createdAt, createdBy }) =>
 /** @param {Trust} trust */
 const trustRow = (trust) => el('tr', {},
   el('th', { scope: 'row' }, trust.name),
-  el('td', { 'data-label': 'Rights:' }, rights(trust)),
+  el('td', { 'data-label': 'Permissions:' }, rights(trust)),
   el('td', { 'data-label': 'Accepts:' }, trust.issuer, [`audience ${trust.audience}`, ...trust.claims ?? []].map((claim) => el('small', {}, claim))),
   created(trust))
 

@@ -21,14 +21,14 @@ export class Bump extends View {
   #about = el('small')
   #scopes = el('div', { class: 'choice', role: 'group', 'aria-label': 'Scope' })
   #version = field('Version', this.input('version', {}))
-  #preid = field('Pre-release identifier', this.input('preid', { list: 'preids', placeholder: 'Such as rc' }), this.#preids)
+  #preid = field('Pre-release identifier', this.input('preid', { list: 'preids', placeholder: 'For example, rc' }), this.#preids)
   #from = field('Hotfix from', this.input('from', { list: 'lines', placeholder: 'Optional: an older line, such as 1.4.x' }), this.#lines)
   // These two are not in the URL, so that a link cannot put words into somebody's receipt.
   #reason = el('input', { id: 'reason', maxlength: 1000, placeholder: 'Optional', oninput: () => this.render() })
   #ref = el('input', { id: 'ref', maxlength: 256, placeholder: 'Optional: a commit or digest', oninput: () => this.render() })
   #hint = el('p', { class: 'hint' })
   #productNotice = el('p', { class: 'notice warn', hidden: true },
-    'The current version has contents, but a version from this form has none. To include them, use ', el('code', {}, 'tesd bump --contents'), '.')
+    'The current version has contents, but a version created with this form will have none. To include them, use ', el('code', {}, 'tesd bump --contents'), '.')
   #preview = new Preview('Bump')
 
   constructor() {

@@ -30,7 +30,7 @@ export class Deferred extends View {
   }
 
   render() {
-    if (this.#failed) patch(this, el('p', { class: 'notice' }, 'The node that served this page has not sent this view. ', reloadAdvice(), ' to use it.'))
+    if (this.#failed) patch(this, el('p', { class: 'notice' }, 'The node that served this page did not send the code for this view. ', reloadAdvice(), ' to use it.'))
   }
 }
 customElements.define('tes-deferred', Deferred)

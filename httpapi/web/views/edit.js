@@ -19,7 +19,7 @@ export default class Edit extends View {
     this.data?.change(fields)
     this.render()
   })
-  #restored = el('p', { class: 'notice' }, 'The form has your unsaved changes. Cancel discards them.')
+  #restored = el('p', { class: 'notice' }, 'Your unsaved changes were restored. Cancel discards them.')
   #problem = el('div', { class: 'problem', role: 'alert', tabindex: -1 })
   #actions = el('div', { class: 'actions' })
   #form = el('form', { hidden: true, onsubmit: (/** @type {Event} */ event) => this.#submit(event) },
@@ -53,7 +53,7 @@ export default class Edit extends View {
     const { entity: id } = this.query
     const allowed = store.mayWrite(id)
     patch(this.#title, el('h2', {}, id ? ['Edit ', el('bdi', {}, store.name(id))] : 'New entity'), id !== store.name(id ?? '') && el('small', {}, id))
-    patch(this.#refusal, store.access && !allowed && `You do not have the right to ${id ? 'change this entity' : 'create entities here'}.`)
+    patch(this.#refusal, store.access && !allowed && `You do not have permission to ${id ? 'change this entity' : 'create entities here'}.`)
     this.#form.hidden = !draft || !allowed
     this.#fields.inert = this.#saving // what is typed now would not be saved
     if (!draft) return
@@ -106,7 +106,7 @@ export default class Edit extends View {
         this.render()
       }
     }
-    const effect = 'Its history stays, and its versions stay allocated and in the contents of products. The id can be created again only at a higher version.'
+    const effect = 'Its history is kept. Its versions stay allocated, and products still list them. The id can be recreated only at a higher version.'
     confirmRemoval(this, { verb: 'Delete', subject: draft.base.id, effect, act })
   }
 
@@ -121,7 +121,7 @@ export default class Edit extends View {
     }
     this.#fields.fill(draft.fields, draft.isNew)
     patch(this.#problem,
-      el('p', {}, el('strong', {}, error.message), ' Nothing was applied, and the form still has what you have typed.'),
+      el('p', {}, el('strong', {}, error.message), ' Nothing was applied, and your edits are still in the form.'),
       draft.isNew ? el('p', {}, 'To create it again, enter a version above its last one.')
         : el('ul', {}, error.changed.map((name) => el('li', {}, theirChange(draft, name)))))
   }

@@ -176,7 +176,7 @@ export class GraphView extends View {
   }
 
   #whyEmpty() {
-    if (this.#ofAll) return 'None of the latest releases is a package that another one is known to use.'
+    if (this.#ofAll) return 'None of the recently released packages has any known users.'
     return store.entities.size === 0 ? 'This registry is empty.' : 'The registry has no such entity.'
   }
 
@@ -188,14 +188,14 @@ export class GraphView extends View {
       entity && el('span', { class: 'bad' }, 'This graph has no entity ', el('bdi', {}, entity), '. '),
       this.#hint(vertices),
       behind > 0 && el('span', { class: 'bad' }, ` ${count(behind, 'package is', 'packages are')} behind.`),
-      this.#ofAll && el('small', {}, 'Only versions with details, as ', el('code', {}, 'tesd publish'), ' stores them, say what they use. Other entities are left out.'))
+      this.#ofAll && el('small', {}, 'Dependencies are known only for versions with details, such as those from ', el('code', {}, 'tesd publish'), '. Other entities are left out.'))
   }
 
   /** @param {Vertex[]} vertices */
   #hint(vertices) {
     if (this.#ofAll) {
       const total = this.data?.network.packages ?? 0
-      const part = vertices.length < total ? ` The graph has ${vertices.length} of ${count(total, 'package')}, and the list has all.` : ''
+      const part = vertices.length < total ? ` The graph shows ${vertices.length} of ${count(total, 'package')}, and the list shows all of them.` : ''
       return `Recently released packages that others use, and their users.${part} Select one to follow it.`
     }
     if (this.#whole) return 'Select an entity to see what its bump would move.'
@@ -218,7 +218,7 @@ export class GraphView extends View {
       content: [
         el('p', { role: 'status' }, name, users, '.',
           behind > 0 && el('span', { class: 'bad' }, ` ${count(behind, 'user is', 'users are')} behind.`),
-          vertex.own && el('small', {}, 'In its checkout, ', el('code', {}, 'tesd plan'), ' says what its next release moves. Packages of other repositories never move with it.')),
+          vertex.own && el('small', {}, 'In its checkout, ', el('code', {}, 'tesd plan'), ' shows what its next release would move. Packages in other repositories never move with it.')),
         !vertex.own && el('a', { class: 'button', href: href('graph', target) }, `Continue in ${vertex.registryId}`),
       ],
     }

@@ -204,7 +204,7 @@ export class History extends View {
     if (!this.data) return patch(this.#results)
     const { ids, transactions = [], details, steps = [], releases = [], next } = this.data
     const rows = historyRows(transactions, details?.releases ?? [], steps, ids)
-    const onlySteps = transactions.length > 0 && 'This page has only the steps of releases, such as uploads.'
+    const onlySteps = transactions.length > 0 && 'This page contains only intermediate release steps, such as uploads.'
     patch(this.#results,
       el('ol', { class: 'history' }, rows),
       releases.length > 0 && releaseTable(releases),

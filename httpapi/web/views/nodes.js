@@ -84,9 +84,9 @@ function outlook() {
 /** Says how far the continuous backup goes, or else when a node last sent a backup. @param {Member[]} nodes */
 function lastBackup(nodes) {
   const complete = store.cluster.backupCompleteUntil
-  if (complete) return ['The continuous backup is complete until ', utc(complete), ', ', when(complete), '.']
+  if (complete) return ['The continuous backup is complete up to ', utc(complete), ', ', when(complete), '.']
   const time = Math.max(...nodes.map((node) => node.lastBackup ?? 0))
-  if (time === 0) return ['No backup is known, but a node forgets its last one when it restarts. To take one, run ', el('code', {}, 'tesd backup FILE'), '.']
+  if (time === 0) return ['No backup is known, but nodes forget their last backup when they restart. To take one, run ', el('code', {}, 'tesd backup FILE'), '.']
   return ['The last known backup was taken at ', utc(time), ', ', when(time), '.']
 }
 

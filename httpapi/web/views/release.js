@@ -11,7 +11,7 @@ import { View } from '../parts/view.js'
 /** @typedef {import('../parts/progress.js').Reservation} Reservation */
 
 const maxPackages = 500
-const findTheCause = 'The error message is only in the log of the job. Remove its cause, and run the job again.'
+const findTheCause = 'The error message is only in the job log. Fix the cause, and run the job again.'
 
 /** @type {Record<string, string>} */
 const tones = { released: 'good', uploaded: 'good', failed: 'bad' }
@@ -37,7 +37,7 @@ export class ReleaseView extends View {
   }
 
   render() {
-    if (!this.query.reservation) return patch(this.#content, el('p', { class: 'empty' }, 'This address names no release.'))
+    if (!this.query.reservation) return patch(this.#content, el('p', { class: 'empty' }, 'This URL does not specify a release.'))
     const r = this.data
     const noun = !r || r.release ? 'Release' : 'Reservation'
     patch(this.#content,
@@ -60,7 +60,7 @@ export class ReleaseView extends View {
       isWebAddress(url) && Object.assign(externalLink(url, 'Open the job'), { className: 'button main' }),
       allowed && open && !r.release && el('button', { type: 'button', onclick: () => this.#confirm(r, 'commit') }, 'Commit'),
       mayAbandon && el('button', { type: 'button', onclick: () => this.#confirm(r, 'abandon') }, 'Abandon'),
-      mayAbandon && el('small', {}, 'Abandon it if nobody will finish it. That takes it off the list, and undoes no upload.'),
+      mayAbandon && el('small', {}, 'Abandon it if nobody will finish it. That takes it off the list, but does not undo any uploads.'),
     ]
   }
 
@@ -151,9 +151,9 @@ function verdict(r) {
       return say('These versions are reserved, so no other release can get them.', 'Commit the reservation once they are published, or abandon it.')
     case 'superseded':
       return say([failure, el('a', { class: 'link', href: href('release', { reservation: successor }) }, `Release ${successor}`), ' has taken its place.'],
-        'Nothing. That release includes what this one has not finished.')
+        'Nothing. That release includes whatever this one left unfinished.')
     case 'overtaken':
-      return say([failure, 'Each of its versions has been recorded since, or has been followed by a higher one.'],
+      return say([failure, 'Each of its versions has since been recorded or followed by a higher one.'],
         'Nothing, unless this is a hotfix whose versions are still missing. A release of a higher line does not replace it, so run its job again.')
     case 'freed':
       return say([failure, freed], failure ? findTheCause : 'Nothing.')

@@ -61,7 +61,7 @@ func TestPageAccess(t *testing.T) {
 	p.click("nav", "Entities")
 	p.want("tes-registry .title :is(h2, a)", "Entities")
 	p.eval(`location.hash = "#/edit?entity=@harbor/ui"`)
-	p.wantPart("main", "You do not have the right to change this entity.")
+	p.wantPart("main", "You do not have permission to change this entity.")
 	p.want("main button")
 
 	t.Log("a pattern limits which entities can be edited")

@@ -40,5 +40,5 @@ func TestPageShowsTheContinuousBackup(t *testing.T) {
 	defer follower.Process.Kill()
 	p := newTab(t, browser, c.Nodes[0].URL)
 	p.click("nav", "Cluster")
-	p.wantPart(".backup", "The continuous backup is complete until")
+	p.wantPart(".backup", "The continuous backup is complete up to")
 }

@@ -71,7 +71,7 @@ func TestPageOfAnEmptyNode(t *testing.T) {
 	p.until(`$$("tes-preview a").some((a) => a.textContent === "Show entity" && /^#.entity.*entity=shop$/.test(a.hash))`)
 	p.click("main", "Show transaction")
 	p.click("main", "Revert…")
-	const taken = "The reverted versions stay taken, so later bumps skip them."
+	const taken = "The reverted versions stay allocated, so later bumps skip them."
 	p.want("[aria-label=Revert] > p", taken)
 	p.click("main", "Nothing was published")
 	p.want("[aria-label=Revert] > p")
@@ -136,7 +136,7 @@ func (s site) keepsWhatWasTyped() {
 	p.write("#field-displayName", "Back again")
 	s.tesd("delete", "cli")
 	p.click("main", "Save")
-	p.wantPart(".problem", "Somebody has deleted this entity")
+	p.wantPart(".problem", "Someone else deleted this entity")
 	p.fill("#field-currentVersion", "1.1.0")
 	p.want("tes-entity :is(h2, .current)", "Back again", "1.1.0")
 }

@@ -66,7 +66,7 @@ func (s site) answersAboutProducts() {
 		{"at?point=auth@1.1.0", "auth 1.1.0 renamed"},
 		{"at?point=identity@1.0.1", "When auth@1.0.1 was added, the current version was 1.1.0."},
 		{"registry?q=auth", "identity"},
-		{"bump?entity=shop", "a version from this form has none"},
+		{"bump?entity=shop", "a version created with this form will have none"},
 		{"at?point=shop@1.2.0", "For the contents, see shop 1.2.0."},
 		{"compare?from=shop@1.0.0&to=shop@1.2.0", "shop@1.0.0 has no stored contents."},
 		{"compare?from=shop@1.1.0&to=suite@1.2.0", "For the contents, see shop 1.1.0 and suite 1.2.0."},

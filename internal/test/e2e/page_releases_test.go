@@ -279,7 +279,7 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.click("nav", "Entities")
 	p.want("tbody th", "shop")
 	p.search("ui")
-	p.want(".popup", "No entity matches in any registry that you may read.")
+	p.want(".popup", "No entity matches in any registry that you can read.")
 	p.press(kb.Escape)
 	p.click("nav", "Graph")
 	p.want(".vertex .name", "shop")

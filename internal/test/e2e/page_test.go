@@ -82,7 +82,7 @@ func TestPageGraph(t *testing.T) {
 	p.click("main", "Save")
 	p.wantPart("tes-entity .head", "Saved at another node")
 	p.click("nav", "Access")
-	p.wantPart(".notice", "has not sent this view. Open the page at")
+	p.wantPart(".notice", "did not send the code for this view. Open the page at")
 	p.click("nav", "Graph")
 	p.want("#where", "Registry "+client.DefaultRegistry)
 	p.wantPart(".edges tbody", "Hot")

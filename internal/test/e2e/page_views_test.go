@@ -154,7 +154,7 @@ func (s site) admitsWhatAnOlderNodeCannotDo() {
 	p.wantPart(".notice", "older release")
 	p.want(".feed :is(.kind, .name)", "older-node", "cli")
 	p.click("main", "Build numbers")
-	p.want("main :is(.feed, .notice, .empty:not(:empty))", "This node runs an older release of tesd. It cannot filter by kind, fold build numbers or show previous versions.")
+	p.want("main :is(.feed, .notice, .empty:not(:empty))", "This node runs an older release of tesd. It cannot filter by kind, collapse build numbers or show previous versions.")
 	p.search("charts")
 	p.want(".popup", "charts 1.0.0 in the registry older-node This node runs an older release of tesd, so only the registry older-node was searched.")
 }
