@@ -23,7 +23,12 @@ import { identify } from './renames.js'
  * @property {string[]} [lacking] the sides of a nested product that have no contents
  */
 
-/** @typedef {{changes: PinChange[], truncated?: boolean}} ContentsComparison the first change is that of the product itself */
+/**
+ * @typedef {object} VersionComparison
+ * @property {PinChange[]} changes the first is that of the entity itself
+ * @property {string[]} [lacking] the sides that have no contents; changes then has no components
+ * @property {boolean} [truncated]
+ */
 
 const hitsPerPage = 200
 
@@ -53,15 +58,17 @@ function explainOlderNode(error) {
 }
 
 /**
- * Compares two versions that have contents. It returns undefined unless they belong to one product, under any of its ids.
- * @param {Release} from @param {Release} to @returns {Promise<ContentsComparison | undefined>}
+ * Compares two versions, and their contents if both have some. It returns undefined unless they belong to one entity, under any of its ids.
+ * @param {Release} from @param {Release} to @returns {Promise<VersionComparison | undefined>}
  */
-export async function compareContents(from, to) {
+export async function compareVersions(from, to) {
   const result = await api.get('compare', { from: pointOf(from), to: pointOf(to), details: true }).catch((error) => {
-    if (error.code === 'NOT_FOUND' && from.entityId !== to.entityId) return { unrelated: true } // an older node knows no renames
-    return explainOlderNode(error)
+    // An older node lacks the route. Comparing two points in time instead is wrong only if there are contents to compare.
+    const needsRoute = from.entityId === to.entityId && hasContents(from) && hasContents(to)
+    if (error.code !== 'NOT_FOUND' || needsRoute) explainOlderNode(error)
   })
-  return result.unrelated ? undefined : result
+  if (!result || result.unrelated) return undefined
+  return result.own ? { ...result, changes: [result.own] } : result
 }
 
 /**

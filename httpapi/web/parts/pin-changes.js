@@ -1,26 +1,26 @@
-// The differences between the contents of two versions of a product.
+// The differences between two versions of an entity, including those in the contents of a product.
 
 import { store } from '../data/store.js'
 import { columns, count, el, entityLink, tag } from './dom.js'
 import { summaryOf, versionHref } from './releases.js'
 
 /** @typedef {import('../data/products.js').PinChange} PinChange */
-/** @typedef {import('../data/products.js').ContentsComparison} ContentsComparison */
+/** @typedef {import('../data/products.js').VersionComparison} VersionComparison */
 
-/** Says how many components have changed, and whether any may have lost something. @param {ContentsComparison} comparison */
-export function pinSummary({ changes, truncated }) {
+/** Says how many components have changed, and whether any may have lost something. @param {VersionComparison} comparison */
+export function pinSummary({ changes, lacking, truncated }) {
   const components = changes.slice(1)
   const nested = components.filter((c) => c.via).length
   const missing = changes.filter((c) => c.missing).map((c) => store.name(c.entityId))
   return [
-    `${count(components.length - nested, 'component')} changed in the contents`, nested > 0 && `, and ${nested} inside nested products`,
+    !lacking && `${count(components.length - nested, 'component')} changed in the contents`, nested > 0 && `, and ${nested} inside nested products`,
     missing.length > 0 && el('small', { class: 'warn' }, 'The new version may lack changes that the old one had in ',
       el('bdi', {}, [...new Set(missing)].join(', ')), '. Check that they were merged, or dropped on purpose.'),
     truncated && el('small', { class: 'warn' }, 'The result is incomplete, because there is too much to list. Compare versions that are closer to each other.'),
   ]
 }
 
-/** @param {ContentsComparison} comparison */
+/** @param {VersionComparison} comparison */
 export const pinTable = ({ changes }) =>
   changes.length > 0 && el('table', { class: 'pins' }, columns('Name', 'Versions', 'Changes'), el('tbody', {}, changes.map(row)))
 
@@ -35,7 +35,7 @@ function row({ entityId, oldEntityId, via, oldVersion, newVersion, releases = []
   return el('tr', {},
     el('th', { scope: 'row' }, entityLink(entityId, store.name(entityId)),
       via && el('small', {}, `in ${via.join(' › ')}`),
-      oldEntityId && el('small', {}, `formerly ${oldEntityId}`)),
+      oldEntityId && el('small', {}, `${oldVersion} as ${oldEntityId}`)), // not "formerly": in a rollback, this is the newer id
     el('td', {}, oldVersion ? versionLink(oldEntityId ?? entityId, oldVersion) : tag('added'),
       oldVersion && newVersion ? ' → ' : ' ',
       newVersion ? versionLink(entityId, newVersion) : tag('removed')),

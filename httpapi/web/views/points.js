@@ -3,7 +3,7 @@
 
 import { api } from '../data/api.js'
 import { readSteps } from '../data/feed.js'
-import { compareContents, hasContents, pointOf, releaseAt } from '../data/products.js'
+import { compareVersions, hasContents, pointOf, releaseAt } from '../data/products.js'
 import { joinRenames } from '../data/renames.js'
 import { store } from '../data/store.js'
 import { byCause, changeList } from '../parts/changes.js'
@@ -42,7 +42,7 @@ function contentsNotice(releases) {
   const products = releases.filter(hasContents)
   return products.length > 0 && el('p', { class: 'notice warn' },
     releases.filter((r) => !hasContents(r)).map((r) => `${pointOf(r)} has no stored contents. `),
-    'These are the versions that were current in the registry, not the contents of a product. For the contents, see ',
+    'The versions below are those that were current in the registry, not the contents of a product. For the contents, see ',
     products.map((r, i) => [i > 0 && ' and ', pinLink(r)]), '.')
 }
 
@@ -108,15 +108,16 @@ function difference(from, to) {
  * @typedef {{from: number, to: number, changes: import('../data/renames.js').Difference[], period: {since: number, until: number},
  *   transactions: import('../parts/receipts.js').Transaction[], described: import('../data/feed.js').Release[], steps: import('../data/feed.js').Release[],
  *   caveats: ReturnType<typeof caveat>[]}} Comparison
- * @typedef {{contents?: import('../data/products.js').ContentsComparison, points?: Comparison, releases: Release[]}} Data
- *   It has either contents or points. releases are the versions that the two sides name.
+ * @typedef {{versions?: import('../data/products.js').VersionComparison, points?: Comparison, releases: Release[]}} Data
+ *   points is absent if contents were compared. releases are the versions that the two sides name.
  */
 
 /** @extends {View<Data>} */
 export class Compare extends View {
   showsNotes = true
   #summary = el('p', { class: 'count' })
-  #products = el('div')
+  #versions = el('div')
+  #notice = el('div')
   #list = changeList('Differences')
   #history = el('section', { 'aria-label': 'Transactions' })
 
@@ -125,7 +126,7 @@ export class Compare extends View {
     this.append(el('div', { class: 'title' }, el('h2', {}, 'Compare')),
       el('div', { class: 'tools' }, field('From', this.input('from', { placeholder: pointHint }, 'onchange')),
         field('To', this.input('to', { placeholder: 'Now' }, 'onchange'))),
-      this.status, this.#summary, this.#products, el('div', { class: 'columns' }, this.#list, this.#history))
+      this.status, this.#versions, this.#notice, this.#summary, el('div', { class: 'columns' }, this.#list, this.#history))
   }
 
   get revision() {
@@ -136,8 +137,9 @@ export class Compare extends View {
     if (!this.query.from) return undefined
     const [from, to] = await Promise.all([releaseAt(this.query.from), releaseAt(this.query.to)])
     const releases = [from, to].filter((r) => r !== undefined)
-    const contents = from && to && releases.every(hasContents) && await compareContents(from, to)
-    return contents ? { contents, releases } : { points: await this.#comparePoints(from, to), releases }
+    const versions = from && to && await compareVersions(from, to)
+    if (versions && !versions.lacking) return { versions, releases }
+    return { versions, points: await this.#comparePoints(from, to), releases }
   }
 
   /** @param {Release} [oldRelease] @param {Release} [newRelease] @returns {Promise<Comparison>} */
@@ -153,18 +155,18 @@ export class Compare extends View {
   }
 
   render() {
-    const { points: data, contents, releases = [] } = this.data ?? {}
+    const { points: data, versions, releases = [] } = this.data ?? {}
     patch(this.#summary,
       !this.query.from && 'Enter a release such as platform@4.3.0, a date such as 2026-12-01, or a revision, and press Enter.',
-      contents && pinSummary(contents),
-      data && [`${entities(data.changes.length)} changed from `, revisionLink(data.from), ' to ', revisionLink(data.to),
+      data && [`${entities(data.changes.length)} changed in the registry from `, revisionLink(data.from), ' to ', revisionLink(data.to),
         data.from > data.to && ', going back in time', data.caveats.map((text) => el('small', {}, text))])
     if (!this.dirty()) return
-    patch(this.#products, contents ? pinTable(contents) : contentsNotice(releases))
-    const rows = data?.changes.map((c) => ({ ...c, displayName: store.name(c.entityId), note: c.oldEntityId && `formerly ${c.oldEntityId}` }))
+    patch(this.#versions, versions && [el('p', { class: 'count' }, pinSummary(versions)), pinTable(versions)])
+    patch(this.#notice, data && contentsNotice(releases))
+    const rows = data?.changes.map((c) => ({ ...c, displayName: store.name(c.entityId), note: c.oldEntityId && `${c.oldVersion} as ${c.oldEntityId}` }))
     this.#list.show(byCause(rows ?? []))
     patch(this.#history, data && data.transactions.length > 0 && [
-      el('h3', {}, 'Changes in between'),
+      el('h3', {}, 'All transactions in between'),
       el('ol', { class: 'history' }, historyRows(data.transactions.filter((t) => t.kind !== 'reserve' && t.kind !== 'abandon'), data.described, data.steps)),
       data.transactions.length >= pageSize && el('a', { class: 'link', href: href('history', data.period) }, 'Show all in the history')])
   }

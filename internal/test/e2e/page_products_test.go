@@ -36,7 +36,7 @@ func (s site) answersAboutProducts() {
 
 	p := s.open("entity?entity=suite", nil)
 	p.click(`[id="version-1.2.0"]`, "Compare")
-	p.want(".pins tbody th", "suite", "shop", "identity in shop formerly auth")
+	p.want(".pins tbody th", "suite", "shop", "identity in shop 1.0.1 as auth")
 	p.want(".pins tr:last-child p", "May no longer include 1.0.1 Fix a leak", "1.2.0 Add sessions", "1.1.0 Add passkeys")
 	p.checkOnPhoneAndDesktop()
 
@@ -62,7 +62,9 @@ func (s site) answersAboutProducts() {
 	for _, c := range []struct{ view, want string }{
 		{"history", "Corrected contents Wrong pin"},
 		{"history?entity=identity", "auth 1.0.0 → 1.1.0"},
-		{"compare?from=auth@1.1.0&to=identity@1.2.0", "1.2.0 formerly auth"},
+		{"compare?from=auth@1.1.0&to=identity@1.2.0", "1.2.0 1.1.0 as auth"},
+		{"compare?from=auth@1.0.1&to=identity@1.2.0", "May no longer include 1.0.1 Fix a leak"},
+		{"compare?from=auth@1.0.0&to=identity@1.2.0", "1.2.0 Add sessions 1.1.0 Add passkeys Left out: 1.0.1"},
 		{"at?point=auth@1.1.0", "auth 1.1.0 renamed"},
 		{"at?point=identity@1.0.1", "When auth@1.0.1 was added, the current version was 1.1.0."},
 		{"registry?q=auth", "identity"},
@@ -83,6 +85,8 @@ func (s site) answersAboutProducts() {
 		node.ServeHTTP(w, r)
 	})
 	p.wantPart("tes-compare", "cannot search or compare contents")
+	s.visit(p, "compare?from=cli@1.0.0&to=cli@1.1.0") // these have no contents
+	p.wantPart("tes-compare", "changed in the registry")
 	s.visit(p, "version?entity=cli&version=1.0.0")
 	p.wantPart("tes-contained-in", "cannot search or compare contents")
 }

@@ -485,7 +485,7 @@ func (s site) answersQuestionsAboutThePast() {
 	p.click("main", "Compare")
 	p.until(`$("tes-compare")`)
 	p.do(chromedp.Reload()) // the URL is all that a colleague needs
-	p.want("tbody tr", "@harbor/ui 1.1.0 1.1.1", "charts 1.1.0 1.1.1", "Command Line cli 1.0.0 2.0.0")
+	p.want(".columns tbody tr", "@harbor/ui 1.1.0 1.1.1", "charts 1.1.0 1.1.1", "Command Line cli 1.0.0 2.0.0")
 	p.want(".summary bdi", "contrast", "new flags")
 	p.checkAccessibility()
 
