@@ -33,7 +33,7 @@ func (s site) followsARerun() {
 	p.want(".kind", "Release", "Apply")
 
 	s.visit(p, "graph?entity=cli")
-	p.wantPart(".bar", "In its checkout, tesd plan says")
+	p.wantPart(".bar", "In its checkout, tesd plan shows")
 	p.want(".bar .button")
 }
 
