@@ -166,7 +166,7 @@ export class Compare extends View {
     const rows = data?.changes.map((c) => ({ ...c, displayName: store.name(c.entityId), note: c.oldEntityId && `${c.oldVersion} as ${c.oldEntityId}` }))
     this.#list.show(byCause(rows ?? []))
     patch(this.#history, data && data.transactions.length > 0 && [
-      el('h3', {}, 'All transactions in between'),
+      el('h3', {}, 'Transactions in between'),
       el('ol', { class: 'history' }, historyRows(data.transactions.filter((t) => t.kind !== 'reserve' && t.kind !== 'abandon'), data.described, data.steps)),
       data.transactions.length >= pageSize && el('a', { class: 'link', href: href('history', data.period) }, 'Show all in the history')])
   }
