@@ -37,12 +37,13 @@ func storeContentsDuringUpgrade(t *testing.T, c *e2e.Cluster, b *builds) (check 
 	run(b.current, 1, "create shop 1.0.0")
 	for node := range 2 {
 		run(b.current, node, "record shop 1.0.0 --ref c --contents pins")
-		run(b.current, node, "bump minor shop --ref c --contents pins")
+		run(b.current, node, fmt.Sprintf("bump minor shop --ref c --contents pins --idempotency-key bump-%d", node))
 		run(b.current, node, fmt.Sprintf("release minor shop --ref c --contents pins --idempotency-key product-%d -- true", node))
 	}
 	return func() {
 		t.Helper()
 		run(b.current, 0, "release minor shop --ref c --contents pins --idempotency-key product-0 -- false")
+		run(b.current, 0, "bump minor shop --ref c --contents pins --idempotency-key bump-0")
 		if r, text := do(t, c, 0, "PUT", "/registries/products/version/entities/auth", `{"id": "auth", "labels": {"owner": "accounts"}}`, nil); r.StatusCode != 200 {
 			t.Fatalf("setting a label: %s %s", r.Status, text)
 		}
