@@ -39,6 +39,10 @@ func TestClusterIDChanges(t *testing.T) {
 					t.Errorf("got %v, want refused = %v", err, tc.refused)
 				}
 			}
+			_, err := c.FinishRelease(t.Context(), &client.ReserveResponse{Reservation: 1}, client.CommitRequest{}, client.ReleaseOptions{}, nil)
+			if (err != nil) != tc.refused {
+				t.Errorf("finishing a release: got %v, want refused = %v", err, tc.refused)
+			}
 		})
 	}
 }

@@ -55,7 +55,7 @@
 //   - [Client.Health], [Client.Cluster], [Client.Ready] and [Client.Backup] ask each endpoint at most once and do not
 //     wait. Only its context limits how long a backup takes.
 //   - [Client.AddNode], [Client.RemoveNode] and [Client.TransferLeadership] are not retried once they may have been
-//     applied.
+//     applied. The exception is an error from a gateway, which the client takes to mean that no node was reached.
 //
 // # Exactly once
 //

@@ -227,6 +227,7 @@ func (c *Client) patient(patience time.Duration) *Client {
 	p := &Client{endpoints: c.endpoints, registry: c.registry, http: c.http, token: c.token, timeout: cmp.Or(max(patience, 0), DefaultPatience)}
 	p.good.Store(c.good.Load())
 	p.reached.Store(true)
+	p.clusterID.Store(c.clusterID.Load())
 	return p
 }
 
