@@ -79,7 +79,7 @@ func (n *Node) Read(ctx context.Context, o ReadOptions) (fsm.View, error) {
 			return fsm.View{}, err
 		case err != nil:
 			return fsm.View{}, notReady("the deadline passed before this node caught up")
-		case o.MaxStale == 0 || time.Since(asOf) <= o.MaxStale:
+		case o.Mode == Linearizable || o.MaxStale == 0 || time.Since(asOf) <= o.MaxStale:
 			return view, nil
 		}
 		// The state became too old while the read waited for it.
