@@ -146,7 +146,13 @@ func (d *disaster) step() {
 	}
 }
 
+// propose sends a command, and lets some time pass.
 func (d *disaster) propose(n *clustertest.Node, c fsm.Command) {
+	d.send(n, c)
+	pass(time.Duration(2+d.random.IntN(100)) * time.Millisecond)
+}
+
+func (d *disaster) send(n *clustertest.Node, c fsm.Command) {
 	ctx, cancel := context.WithTimeout(d.t.Context(), 100*time.Millisecond)
 	defer cancel()
 	result, err := n.Propose(ctx, c)
@@ -159,7 +165,6 @@ func (d *disaster) propose(n *clustertest.Node, c fsm.Command) {
 	if result.Transaction != nil && len(result.Transaction.Versions()) > 0 {
 		d.note(result.Transaction)
 	}
-	pass(time.Duration(2+d.random.IntN(100)) * time.Millisecond)
 }
 
 // deposeLeader leaves an uncommitted entry in the leader's log, and keeps that node away until it may need a snapshot. The follower
@@ -167,6 +172,7 @@ func (d *disaster) propose(n *clustertest.Node, c fsm.Command) {
 func (d *disaster) deposeLeader() {
 	d.startAll()
 	old := d.Leader()
+	d.send(old, d.next(old.View())) // so that the node still has a page for the follower once it is cut off
 	d.Net.Isolate(old.ID)
 	d.propose(old, d.next(old.View()))
 	for range d.random.IntN(50) {
