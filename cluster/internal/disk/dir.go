@@ -66,7 +66,8 @@ func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 		Free: func() (uint64, error) { return freeSpace(dir) },
 		Lost: opened.lost,
 
-		history: history,
+		history:    history,
+		pageFaults: majorFaults,
 	}, nil
 }
 
