@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -26,6 +28,7 @@ func TestFullCluster(t *testing.T) {
 			ID: fmt.Sprint("part", i), Type: "component", CurrentVersion: "1.0.0", UpdateStrategy: "independent", DisplayName: "Part",
 		})
 	}
+	entities[1].CurrentVersion = "2.0.0" // so that part2 lacks a version of part1
 	if _, err := c.Client().InRegistry("large").Migrate(t.Context(), client.MigrateRequest{Source: "test", Entities: entities}); err != nil {
 		t.Fatal(err)
 	}
@@ -43,6 +46,18 @@ func TestFullCluster(t *testing.T) {
 		t.Errorf("status --strict exits with %d:\n%s", code, status)
 	}
 
+	if list, _ := c.Run("registries"); !regexp.MustCompile(`(?m)^large .* [5-9]\d\d KiB$`).MatchString(list) {
+		t.Errorf("tesd registries does not show that \"large\" exceeds the limit:\n%s", list)
+	}
+
+	wantWarning(t, c, "state is full", "rename", "part1", "renamed", "--registry", "large", "--dry-run")
+	wantWarning(t, c, "state is full", "record", "part2", "--from-entity", "part1", "--registry", "large", "--dry-run")
+
+	small := c.Add("n4")
+	c.StartWith(small, "serve", "--join", "--state-limit", "100KiB",
+		"--node-id", small.ID, "--data-dir", small.DataDir, "--http", small.HTTP, "--raft", small.Raft)
+	wantWarning(t, c, "n4: it cannot become a voter", "node", "add", "n4="+small.Raft)
+
 	for _, command := range [][]string{
 		{"status", "--ready"},
 		{"get", hot},
@@ -59,4 +74,13 @@ func TestFullCluster(t *testing.T) {
 		_, code := c.Run("bump", "patch", hot)
 		return code == 0
 	})
+}
+
+// wantWarning runs a command, which must succeed and print a warning that contains the given text.
+func wantWarning(t *testing.T, c *e2e.Cluster, text string, args ...string) {
+	t.Helper()
+	out, err := exec.Command(binary, append(args, "--endpoints", c.Nodes[0].URL)...).CombinedOutput()
+	if err != nil || !regexp.MustCompile(`(?m)^tesd: warning: .*`+regexp.QuoteMeta(text)).Match(out) {
+		t.Errorf("tesd %s ended with %v, want a warning with %q:\n%s", strings.Join(args, " "), err, text, out)
+	}
 }
