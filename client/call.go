@@ -536,7 +536,7 @@ func (call *call) broken(ctx context.Context, endpoint string, start time.Time, 
 	case isRaftPort(err):
 		message = raftPortMessage
 	case errors.Is(err, http.ErrSchemeMismatch):
-		message = "the server does not use TLS; write the endpoint with http://"
+		message = "the server does not use TLS; use an http:// endpoint"
 	default:
 		message = cmp.Or(certificateFault(err), message)
 	}

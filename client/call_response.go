@@ -94,7 +94,7 @@ func (call *call) foreignResponse(endpoint string, resp *http.Response, body []b
 	message := fmt.Sprintf("%s answered, not tesd: status %d without the header %s", kindOf(resp), resp.StatusCode, mark)
 	text := excerpt(body)
 	if resp.StatusCode == http.StatusBadRequest && strings.Contains(text, "HTTPS") { // how Go and nginx reject plain HTTP on a TLS port
-		message = "the server uses TLS; write the endpoint with https://"
+		message = "the server uses TLS; use an https:// endpoint"
 	} else if strings.HasPrefix(text, raftPortGreeting) {
 		message = raftPortMessage
 	} else if text != "" {

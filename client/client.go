@@ -107,7 +107,7 @@ func New(endpoints []string, options ...Option) (*Client, error) {
 		errs = append(errs, fmt.Errorf("registry %q: not a registry id", c.registry))
 	}
 	if c.timeout <= 0 {
-		errs = append(errs, fmt.Errorf("timeout %v: not above zero", c.timeout))
+		errs = append(errs, fmt.Errorf("timeout %v: must be positive", c.timeout))
 	}
 	errs = append(errs, c.checkTokens())
 	if c.http != nil && c.tls != nil {

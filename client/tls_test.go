@@ -53,8 +53,8 @@ func TestCertificates(t *testing.T) {
 			"its certificate is valid for 127.0.0.1, not for localhost"},
 		"expired": {"https://" + secure, &tls.Config{RootCAs: trusted, Time: func() time.Time { return time.Now().AddDate(2, 0, 0) }},
 			"its certificate is valid from "},
-		"plain HTTP to TLS": {"http://" + secure, &tls.Config{}, "the server uses TLS; write the endpoint with https://"},
-		"TLS to plain HTTP": {"https://" + plain, &tls.Config{}, "the server does not use TLS; write the endpoint with http://"},
+		"plain HTTP to TLS": {"http://" + secure, &tls.Config{}, "the server uses TLS; use an https:// endpoint"},
+		"TLS to plain HTTP": {"https://" + plain, &tls.Config{}, "the server does not use TLS; use an http:// endpoint"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -79,7 +79,7 @@ func (c *chain) end() (Verified, error) {
 		return c.proven, c.unproven
 	}
 	if c.done.Last < c.Seen.Last {
-		return c.done, unverified(c.done.Last, "the history ends here, and revision %d was seen before: it is an older one", c.Seen.Last)
+		return c.done, unverified(c.done.Last, "the history ends here, but revision %d was seen before: this is an older copy of the history", c.Seen.Last)
 	}
 	return c.done, nil
 }
@@ -88,7 +88,7 @@ func (c *chain) end() (Verified, error) {
 func (c *chain) open(r Receipt) (*signed, error) {
 	sum := sha256.Sum256([]byte(r.Payload))
 	if r.Hash != hex.EncodeToString(sum[:]) {
-		return nil, unverified(r.Revision, "the hash is not that of the payload")
+		return nil, unverified(r.Revision, "the hash does not match the payload")
 	}
 	if err := c.checkSignatures(r); err != nil {
 		return nil, err
@@ -116,7 +116,7 @@ func (c *chain) checkSignatures(r Receipt) error {
 		case key.ID != r.KeyID && !signed:
 			continue
 		case key.ID != r.KeyID:
-			return unverified(r.Revision, "it names key %q, and was signed with key %q", r.KeyID, key.ID)
+			return unverified(r.Revision, "it names key %q, but was signed with key %q", r.KeyID, key.ID)
 		case !signed:
 			return unverified(r.Revision, "the signature does not match the payload")
 		case r.PublicSignature != "" && r.PublicSignature != key.SignPublic(payload):
@@ -168,7 +168,7 @@ func keyHint(key []byte, id string) string {
 		{fmt.Appendf(nil, `"%s"`, key), "with double quotes around it"},
 	} {
 		if KeyID(other.key) == id {
-			return "; it would fit " + other.hint
+			return "; it would match " + other.hint
 		}
 	}
 	if bytes.HasPrefix(key, []byte("\xff\xfe")) {
@@ -196,7 +196,7 @@ func (c *chain) link(p *signed, hash string) error {
 	switch {
 	case seen.Head == "":
 	case p.RegistryID != seen.RegistryID:
-		return unverified(p.Revision, "it belongs to registry %q, and %q was seen before", p.RegistryID, seen.RegistryID)
+		return unverified(p.Revision, "it belongs to registry %q, but %q was seen before", p.RegistryID, seen.RegistryID)
 	case done.Receipts == 0 && p.Revision > seen.Last+1:
 		return unverified(p.Revision, "the history begins here, and not at revision %d, which was seen before", seen.Last)
 	case p.Revision == seen.Last && hash != seen.Head, p.Revision == seen.Last+1 && p.PreviousHash != seen.Head:

@@ -232,7 +232,7 @@ func (w *watcher) stream(ctx context.Context, opened func(node string, ping func
 	}
 	opened(resp.Header.Get("Tes-Node"), func() {})
 	lines := bufio.NewReader(timedReader{resp.Body, func() { silence.Reset(limit) }})
-	timedOut := errors.New("the event stream timed out; the node may hang, or a proxy may be buffering the stream")
+	timedOut := errors.New("the event stream timed out; the node may be hung, or a proxy may be buffering the stream")
 	// Nodes up to 0.4.0 send a heartbeat only every 30 s, and none before the first id. The silence of such a node proves
 	// nothing, so the watch reconnects without reporting trouble. A watch with a filter has to wait for its bookmarks instead.
 	olderNode := true

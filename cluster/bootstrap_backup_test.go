@@ -213,8 +213,8 @@ func TestRestoreRefuses(t *testing.T) {
 		"cut off":         {good[:len(good)-1], "n1", peers, "it ends early"},
 		"empty":           {nil, "n1", peers, "it does not start with"},
 		"flipped":         {flipped, "n1", peers, "checksum does not match"},
-		"with more":       {append(bytes.Clone(good), 0), "n1", peers, "more after its end"},
-		"never founded":   {backup(t, fsm.New().View()), "n1", peers, "never founded"},
+		"with more":       {append(bytes.Clone(good), 0), "n1", peers, "unexpected data after its end"},
+		"never founded":   {backup(t, fsm.New().View()), "n1", peers, "never bootstrapped"},
 		"nobody's node":   {good, "n2", peers, `node "n2" is not among the peers`},
 		"address missing": {good, "n1", []cluster.Peer{{ID: "n1"}}, "address"},
 	} {

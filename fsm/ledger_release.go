@@ -120,7 +120,7 @@ func (r *release) checkNotSuperseded() *Refusal {
 		return nil
 	}
 	return refuseReservation(CodeReservationEnded, r.number).
-		because("reservation %d was superseded by reservation %d: record those of its versions that were published", r.number, r.SupersededBy)
+		because("reservation %d was superseded by reservation %d: record any of its versions that were published", r.number, r.SupersededBy)
 }
 
 func branchKey(id, branch string) string { return tableBranches + id + separator + branch }

@@ -54,7 +54,7 @@ func (m *Machine) ResetClock(now int64) { m.stamp = now }
 func (m *Machine) SetHistoryKeep(keep uint64) error {
 	for r := range m.View().Registries() {
 		if keep == 0 && r.OldestRevision() > 1 {
-			return fmt.Errorf("registry %q has dropped transactions already; to drop no more, give a large number instead of 0", r.ID())
+			return fmt.Errorf("registry %q has already dropped transactions; to stop dropping them, use a large number instead of 0", r.ID())
 		}
 	}
 	if keep > 0 { // a backup may omit the ledgers, and the backfill needs the history that is about to be dropped

@@ -116,7 +116,7 @@ func (o AllowAccess) check(c *checker) {
 	c.err("name", CheckRegistryID(g.Name)) // names follow the rules of registry ids
 	c.require(g.Name != System.Actor, "name", "is reserved for the cluster itself")
 	if g.Name == Anonymous && g.Trust != nil {
-		c.add("name", "is that of the token for requests without one")
+		c.add("name", "is reserved for requests without a token")
 	}
 	c.require(len(g.Rules) > 0, "allow", "is empty")
 	if len(g.Rules) > MaxRules {
@@ -130,7 +130,7 @@ func (o AllowAccess) check(c *checker) {
 	c.text("registry", g.Registries, MaxRegistryID)
 	hasSecret := g.Secret != Hash{}
 	needsSecret := g.Trust == nil && g.Name != Anonymous
-	c.require(hasSecret == needsSecret, "sha256", "belongs to tokens, except to that of requests without a token")
+	c.require(hasSecret == needsSecret, "sha256", "is required for tokens, but not allowed for trusts or the anonymous token")
 	if t := g.Trust; t != nil {
 		t.check(c)
 	}
@@ -141,7 +141,7 @@ func (t *Trust) check(c *checker) {
 	c.text("audience", t.Audience, MaxText)
 	c.require(t.Issuer != "", "issuer", "is required")
 	c.require(t.Audience != "", "audience", "is required")
-	c.require(len(t.Claims) > 0, "claims", "is required: without it, everybody who has an account at the issuer would be trusted")
+	c.require(len(t.Claims) > 0, "claims", "is required: without it, anyone with an account at the issuer would be trusted")
 	if len(t.Claims) > MaxRules {
 		c.add("claims", "has more than %d claims", MaxRules)
 	}

@@ -48,7 +48,7 @@ func (o RotateKey) administer(m *Machine, c *Command) *Refusal {
 	case o.NewID == m.cluster.KeyID:
 		return nil // a repeat
 	case o.OldID != m.cluster.KeyID:
-		return refuseShape([]Problem{{"", "the cluster signs with another key since a moment ago"}})
+		return refuseShape([]Problem{{"", "the cluster has just switched to a different signing key"}})
 	case slices.ContainsFunc(m.replaced, func(k ReplacedKey) bool { return k.ID == o.NewID }):
 		return refuseShape([]Problem{{"", "the cluster has signed with key " + o.NewID + " before: make a new one"}})
 	}

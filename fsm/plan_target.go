@@ -149,7 +149,7 @@ func (p *planner) countFrom(u *unit, from, path string) *Refusal {
 		base = p.highestRelease(u, low, high)
 		if base.IsZero() {
 			return refuseVersion(CodeLineNotFound, s.def.ID, from).
-				because("%s has no release in line %s: count from an exact version, or enter earlier releases with \"tesd record\"", u, from)
+				because("%s has no release in line %s: count from an exact version, or record earlier releases with \"tesd record\"", u, from)
 		}
 		if u.lines == nil {
 			u.lines = make(map[string]bool)

@@ -181,7 +181,7 @@ func readBlock(b *block, of lineage, hashed bool) iter.Seq2[Transaction, error] 
 			}
 		}
 		if d.Finish() != nil {
-			fail(errors.New("it has more transactions than it counts"))
+			fail(errors.New("it contains more transactions than it declares"))
 		}
 	}
 }

@@ -108,7 +108,7 @@ func (r *Refusal) Error() string {
 	case CodeEntityExists:
 		return fmt.Sprintf("entity %q already exists, at version %q", r.EntityID, r.Actual)
 	case CodeHasChildren:
-		return fmt.Sprintf("entity %q is the parent of others or they depend on it, %q among them", r.EntityID, r.Actual)
+		return fmt.Sprintf("entity %q still has children or dependents, including %q", r.EntityID, r.Actual)
 	case CodeRevisionMismatch:
 		return fmt.Sprintf("registry %q is at revision %s, not %s", r.Registry, r.Actual, r.Expected)
 	case CodeKeyReused:
@@ -145,13 +145,13 @@ func (r *Refusal) Error() string {
 		if r.Expected != "" {
 			return fmt.Sprintf("the limit of %s is reached: commit or abandon some", r.Expected)
 		}
-		return "the table of idempotency keys is full; keys leave it after 24 hours"
+		return "the table of idempotency keys is full; keys expire after 24 hours"
 	case CodeUnauthenticated:
 		return r.Actual
 	case CodeForbidden:
 		return r.forbidden()
 	case CodeNameTaken:
-		return fmt.Sprintf("%q already exists, with other rights or another secret: revoke it first, or choose another name", r.Actual)
+		return fmt.Sprintf("%q already exists with different permissions or a different secret: revoke it first, or choose another name", r.Actual)
 	case CodeNoGrant:
 		return fmt.Sprintf("there is no %q", r.Actual)
 	case CodeLastAdmin:

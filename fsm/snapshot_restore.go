@@ -100,7 +100,7 @@ func (s *snapshotReader) read() error {
 			continue
 		}
 		if _, err := s.r.ReadByte(); err != io.EOF {
-			return errors.New("there is more after its end")
+			return errors.New("there is unexpected data after its end")
 		}
 		return nil
 	}
@@ -229,7 +229,7 @@ func (s *snapshotReader) registry(d *codec.Decoder) error {
 	id := d.String()
 	ordinal := d.Uint()
 	if d.Err != nil || ordinal >= uint64(len(s.m.names)) || s.m.names[ordinal] != id {
-		return fmt.Errorf("registry %s is not in its place", quoteShort(id))
+		return fmt.Errorf("registry %s is in the wrong place", quoteShort(id))
 	}
 	if _, ok := s.m.registries.Get(id); ok {
 		return fmt.Errorf("registry %s is duplicated", quoteShort(id))
@@ -318,7 +318,7 @@ func (s *snapshotReader) block(d *codec.Decoder) error {
 		h.Full = append(h.Full, b)
 		stored = &h.Full[len(h.Full)-1]
 	case b.Size != len(b.Data):
-		return fmt.Errorf("history block of revision %d has another size than it says", b.First)
+		return fmt.Errorf("history block of revision %d does not match its declared size", b.First)
 	default:
 		h.Open = b
 	}
@@ -380,7 +380,7 @@ func (s *snapshotReader) holds(d *codec.Decoder) error {
 func (s *snapshotReader) reservation(d *draft, v *reservation) error {
 	switch {
 	case v.number == 0 || v.number > d.r.revision || v.end > d.r.revision:
-		return fmt.Errorf("reservation %d does not fit to the history", v.number)
+		return fmt.Errorf("reservation %d does not match the history", v.number)
 	case v.data == nil && v.number < d.r.oldest:
 		return fmt.Errorf("the transaction of reservation %d is missing", v.number)
 	case v.data != nil:
@@ -514,7 +514,7 @@ func (s *snapshotReader) keys(d *codec.Decoder) error {
 			return errors.New("an idempotency key belongs to an unknown registry")
 		}
 		if !k.Saved.refused() && (!hasRegistry || !m.hasResult(&k)) {
-			return errors.New("an idempotency key refers to something that is not there")
+			return errors.New("an idempotency key refers to something that does not exist")
 		}
 		if k.Saved == nil {
 			s.held[k.Registry]++
@@ -547,7 +547,7 @@ func (s *snapshotReader) end(d *codec.Decoder) error {
 	}
 	for _, id := range s.m.names {
 		if r, _ := s.m.registries.Get(id); s.held[r.ordinal] != r.keys.living {
-			return fmt.Errorf("registry %s counts other idempotency keys than there are", quoteShort(id))
+			return fmt.Errorf("the idempotency keys of registry %s do not match its recorded count", quoteShort(id))
 		}
 	}
 	if s.m.StateHash() != d.Hash() {

@@ -226,7 +226,7 @@ func TestAccessToEntities(t *testing.T) {
 
 	trust := routeRequests["addTrust"]
 	e := h.post(trust.path, strings.Replace(trust.body, "gh", fsm.Anonymous, 1), bearer("root")).wantFailure(400, client.CodeInvalidRequest)
-	if !strings.Contains(e.Message, "for requests without one") { // else everybody would get the rights of the trust
+	if !strings.Contains(e.Message, "for requests without a token") { // else everybody would get the rights of the trust
 		t.Error(e.Message)
 	}
 

@@ -71,7 +71,7 @@ func (c *call) administer(cmd fsm.Command, render func(fsm.View) (*response, err
 	c.s.log.Info(event, append(fields, "actor", c.caller.Actor, "requestId", c.id)...)
 	view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})
 	if err != nil { // the error of the read would say that nothing was applied
-		return nil, &failure{code: client.CodeOutcomeUnknown, message: "the change is made, but its result cannot be read: " + err.Error(), cause: err}
+		return nil, &failure{code: client.CodeOutcomeUnknown, message: "the change was applied, but its result cannot be read: " + err.Error(), cause: err}
 	}
 	return render(view)
 }

@@ -230,7 +230,7 @@ func TestDependencies(t *testing.T) {
 	if got := moved("minor"); !slices.Equal(got, []string{"component:shop by ", "user by component:shop"}) {
 		t.Errorf("a minor step moved %q", got)
 	}
-	if e := h.do("DELETE", "/version/entities/component:shop", "").wantFailure(409, client.CodeHasChildren); !strings.Contains(e.Message, "depend on it") {
+	if e := h.do("DELETE", "/version/entities/component:shop", "").wantFailure(409, client.CodeHasChildren); !strings.Contains(e.Message, "dependents") {
 		t.Error(e.Message)
 	}
 	h.do("PUT", "/version/entities/user", strings.Replace(user, "minor", "premajor", 1)).wantFailure(400, client.CodeInvalidRequest)

@@ -83,7 +83,7 @@ func (c *call) enterLarge() error {
 		c.written = func() { <-large }
 		return nil
 	default:
-		return tooMany("%d large requests of this token are in flight", largeAtOnce)
+		return tooMany("%d large requests from this token are in flight", largeAtOnce)
 	}
 }
 
@@ -121,7 +121,7 @@ func (q *quotas) enter(own *quota, now time.Time) (leave func(), err error) {
 	defer q.mu.Unlock()
 	switch {
 	case own.atOnce >= q.atOnce:
-		return nil, tooMany("%d requests of this token are in flight", q.atOnce)
+		return nil, tooMany("%d requests from this token are in flight", q.atOnce)
 	case !own.rate.AllowN(now, 1):
 		return nil, tooMany("this token made %d requests in a second", q.perSecond)
 	}

@@ -122,7 +122,7 @@ func (n *session) checkCluster(view fsm.View) error {
 	}
 	return &failure{
 		code:    client.CodeClusterChanged,
-		message: fmt.Sprintf("this is cluster %s, not %s: it was restored from a backup, or is another one", id, wanted),
+		message: fmt.Sprintf("this is cluster %s, not %s: it was restored from a backup, or is a different cluster", id, wanted),
 	}
 }
 

@@ -16,8 +16,8 @@ func Migrate(a *App) *cobra.Command {
 		Use:   "migrate FILE [flags]",
 		Short: "Import a registry file into an empty registry",
 		Long: `Imports FILE into a registry that has no transactions yet. If the registry is
-already in use, the command reports this, changes nothing, and exits with code
-0.
+already in use, the command reports this and exits with code 0 without changing
+anything.
 
 ` + fileHelp,
 		Example: `  tesd migrate registry.json

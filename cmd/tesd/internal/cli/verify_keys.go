@@ -76,7 +76,7 @@ func (r *Remote) verifier() (*verifier, error) {
 // warnWithoutKeys tells the user if the signatures will not be checked.
 func (r *Remote) warnWithoutKeys(v *verifier) {
 	if !v.hasKeys() {
-		r.Tell("No key is given: only hashes and the chain are checked, not the signatures. "+
+		r.Tell("No key was given: only hashes and the chain are checked, not the signatures. "+
 			"Pass --public-key with a key from \"tesd key list\", or set %s.\n", r.keyEnv)
 	}
 }
@@ -103,7 +103,7 @@ func (r *Remote) completeKeys(ctx context.Context, c *client.Client, v *verifier
 	for _, key := range keys {
 		v.PublicKeys = append(v.PublicKeys, key.PublicKey)
 	}
-	r.Tell("No key is given, so tesd trusts the cluster for its public keys. To avoid that, pass --public-key.\n")
+	r.Tell("No key was given, so tesd trusts the public keys that the cluster reports. To avoid that, pass --public-key.\n")
 	if signer > 0 {
 		r.Tell("tesd: warning: the key %s that signed revision %d has been replaced; if that key was stolen, its signatures prove nothing\n",
 			Printable(last.KeyID), last.Revision)
