@@ -72,7 +72,7 @@ func (e *entity) finds(at manifest.Span) bool {
 		if path.Clean(f.Path) != at.File.Path || f.From != "" {
 			return false
 		}
-		groups, err := at.File.MatchQuoted(f.Pattern)
+		groups, err := find(at.File, f.Pattern)
 		return err == nil && groups[1] == at
 	})
 }

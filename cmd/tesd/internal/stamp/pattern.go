@@ -134,20 +134,6 @@ func (s *stamper) locate(ctx context.Context, e *entity) (sites []*site) {
 	return sites
 }
 
-// match applies the pattern of a site. Inside quotes that the pattern does not expect, it accepts only a version that the
-// entity has had, because only then can an earlier run have added them.
-func (s *stamper) match(ctx context.Context, p *site) ([]manifest.Span, error) {
-	found, err := p.file.MatchQuoted(p.Pattern)
-	if found == nil || regexp.MustCompile(p.Pattern).MatchString(p.file.Text) {
-		return found, err
-	}
-	known, lookupErr := s.knows(ctx, p.entity, func(v string) bool { return v == found[1].Text })
-	if lookupErr == nil && !known {
-		return nil, errors.New("does not match")
-	}
-	return found, cmp.Or(lookupErr, err)
-}
-
 // looksForeign reports whether a cascaded entity without a package matches only because repositories use the same file
 // names: it finds, instead of its own version, that of a manifest or of another entity.
 func (s *stamper) looksForeign(p *site) bool {
@@ -238,7 +224,7 @@ func (s *stamper) stampFile(ctx context.Context, edit *manifest.Edit, sites []*s
 		return errors.Join(errs...)
 	}
 	for _, p := range sites {
-		if groups, err := f.MatchQuoted(p.Pattern); err != nil {
+		if groups, err := find(f, p.Pattern); err != nil {
 			errs = append(errs, p.errorf("%v once version %s is there", err, p.want))
 		} else if found := groups[1].Text; found != p.want && !(p.repeat && found == "v"+p.want) {
 			errs = append(errs, p.errorf("would find %s there, and not the new version %s", version.Quote(groups[1].Text), p.want))
@@ -256,7 +242,7 @@ func (s *stamper) stampFile(ctx context.Context, edit *manifest.Edit, sites []*s
 
 // set returns f with the version of the entity at the site.
 func (s *stamper) set(ctx context.Context, f *manifest.File, p *site) (*manifest.File, error) {
-	groups, err := f.MatchQuoted(p.Pattern)
+	groups, err := find(f, p.Pattern)
 	if err != nil {
 		return nil, p.errorf("%v once the other versions are there", err)
 	}
@@ -295,35 +281,6 @@ func (s *stamper) set(ctx context.Context, f *manifest.File, p *site) (*manifest
 		s.result.Changes = append(s.result.Changes, workspace.Change{Path: p.Path, Line: old.Line(), EntityID: e.ID, OldVersion: old.Text, NewVersion: p.want})
 	}
 	return f.Apply([]manifest.Replacement{r})
-}
-
-// quote returns f with quotes around the version at the site, if the file's reader needs them. It is a separate step,
-// because the site's replacement may bring its own quotes, and because a version that is already there may lack them.
-func (s *stamper) quote(f *manifest.File, p *site) (*manifest.File, error) {
-	groups, err := f.MatchQuoted(p.Pattern)
-	if err != nil || groups[1].Text != p.want {
-		return f, nil // stampFile reports this
-	}
-	r := manifest.Replacement{Span: groups[1], New: p.want}.QuoteIfNeeded()
-	if r.New == p.want {
-		return f, nil
-	}
-	if p.found[1].Text == p.want {
-		s.result.Changes = append(s.result.Changes, workspace.Change{Path: p.Path, Line: r.Line(), EntityID: p.entity.ID, OldVersion: p.want, NewVersion: p.want})
-	}
-	if f, err = f.Apply([]manifest.Replacement{r}); err != nil {
-		return nil, err
-	}
-	if groups, err := f.MatchQuoted(p.Pattern); err != nil || groups[1].Text != p.want {
-		return nil, p.errorf("does not allow the quotes that %s needs; add them to the file and to the pattern", r.New)
-	}
-	return f, nil
-}
-
-// onlyUnquotes reports whether a replacement would change nothing around the version but remove quotes.
-func onlyUnquotes(replacement string, groups []manifest.Span) bool {
-	match, replaced := groups[0].Text, expand(replacement, groups[1].Text, groups)
-	return len(replaced) < len(match) && strings.ReplaceAll(replaced, `"`, "") == strings.ReplaceAll(match, `"`, "")
 }
 
 // expand returns a replacement with v for $1, and the other groups for $2 and so on.

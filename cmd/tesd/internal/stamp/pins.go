@@ -27,7 +27,7 @@ func (s *stamper) noteStalePins(claims map[*manifest.File][]claim) {
 			if err != nil {
 				continue
 			}
-			found, err := file.MatchQuoted(f.Pattern)
+			found, err := find(file, f.Pattern)
 			if err != nil || slices.ContainsFunc(claims[file], func(c claim) bool { return c.Overlaps(found[1]) }) {
 				continue
 			}

@@ -87,6 +87,10 @@ const (
 
 // patternsFor returns patterns for a place, with more and more of the text around it.
 func patternsFor(at manifest.Span) (patterns []string) {
+	placeholder := workspace.VersionPlaceholder
+	if at.IsNumber() { // a later version, such as 6.10, will need quotes
+		placeholder = `"?` + placeholder + `"?`
+	}
 	text := at.File.Text
 	start := strings.LastIndexByte(text[:at.Start], '\n') + 1
 	before := text[start:at.Start]
@@ -98,13 +102,13 @@ func patternsFor(at manifest.Span) (patterns []string) {
 	}
 	if len(filter([]rune(near), unicode.IsLetter)) >= minContext {
 		_, size := utf8.DecodeRuneInString(after)
-		short := generalize(near) + workspace.VersionPlaceholder
+		short := generalize(near) + placeholder
 		patterns = append(patterns, short+generalize(strings.TrimSpace(after[:size])), short+generalize(strings.TrimRight(after, " ,")))
 	}
 	for range maxContextLines {
-		patterns = append(patterns, "(?m)^"+generalize(text[start:at.Start])+workspace.VersionPlaceholder+generalize(after)+"$")
+		patterns = append(patterns, "(?m)^"+generalize(text[start:at.Start])+placeholder+generalize(after)+"$")
 		if start == 0 {
-			return append(patterns, `\A`+generalize(text[:at.Start])+workspace.VersionPlaceholder)
+			return append(patterns, `\A`+generalize(text[:at.Start])+placeholder)
 		}
 		start = strings.LastIndexByte(text[:start-1], '\n') + 1
 	}

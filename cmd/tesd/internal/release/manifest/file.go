@@ -113,12 +113,7 @@ func (s Span) Errorf(format string, args ...any) error {
 
 // Match returns the only match of a pattern, followed by its groups. The first group, the version, must take part.
 // If the pattern matches in an unusable way, the error comes with the first match.
-func (f *File) Match(pattern string) ([]Span, error) { return f.match(pattern, false) }
-
-// MatchQuoted is like [File.Match], but also looks inside quotes that the pattern does not expect; see [File.FindQuoted].
-func (f *File) MatchQuoted(pattern string) ([]Span, error) { return f.match(pattern, true) }
-
-func (f *File) match(pattern string, insideQuotes bool) ([]Span, error) {
+func (f *File) Match(pattern string) ([]Span, error) {
 	re, err := regexp.Compile(pattern)
 	if err != nil {
 		return nil, fmt.Errorf("is not RE2: %q", err)
@@ -127,12 +122,6 @@ func (f *File) match(pattern string, insideQuotes bool) ([]Span, error) {
 		return nil, errors.New("has no group for the version")
 	}
 	found := re.FindAllStringSubmatchIndex(f.Text, 2)
-	capturesQuotes := found != nil && found[0][2] >= 0 && strings.HasPrefix(f.Text[found[0][2]:found[0][3]], `"`)
-	if insideQuotes && (found == nil || capturesQuotes) {
-		if quoted := f.FindQuoted(re, 1); quoted != nil {
-			found = quoted
-		}
-	}
 	if found == nil {
 		return nil, errors.New("does not match")
 	}

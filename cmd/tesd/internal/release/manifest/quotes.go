@@ -1,9 +1,6 @@
 package manifest
 
 import (
-	"cmp"
-	"regexp"
-	"regexp/syntax"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,7 +9,7 @@ import (
 )
 
 // YAML, JSON and TOML have types, so their readers take an unquoted 6.10 for the number 6.1. This file adds quotes where a
-// version needs them, and lets a pattern that was written for the unquoted version find the quoted one.
+// version needs them.
 
 var (
 	yamlName  = lazyregexp.New(`(?i)\.(ya?ml|cff)(\.\w+)?$`) // including templates, such as values.yaml.gotmpl
@@ -25,11 +22,19 @@ var (
 	zeroField = lazyregexp.New(`^[\s-]*(-|[\w"'./-]+:) +0\s*,?\s*((#|//).*)?$`)
 )
 
+// HasTypes reports whether the file's format distinguishes numbers from strings.
+func (f *File) HasTypes() bool { return typedName.MatchString(f.Path) }
+
+// IsNumber reports whether the file's reader takes the span for a number or a date.
+func (s Span) IsNumber() bool {
+	return s.File.HasTypes() && numberOrDate.MatchString(s.Text) && s.isUnquotedValue()
+}
+
 // QuoteIfNeeded returns a replacement that also puts the value in quotes, if the file's reader would otherwise get a different
 // version or a syntax error. A number that reads back as it is written, such as 42 or 6.9, stays a number.
 func (r Replacement) QuoteIfNeeded() Replacement {
 	f := r.File
-	if r.opaque || !typedName.MatchString(f.Path) {
+	if r.opaque || !f.HasTypes() {
 		return r
 	}
 	// The span may be only a part of the number, such as its minor version.
@@ -72,39 +77,4 @@ func (s Span) isUnquotedValue() bool {
 
 func (v *Value) hasScalar(at Span) bool {
 	return v.Span == at || slices.ContainsFunc(v.children, func(child *Value) bool { return child.hasScalar(at) })
-}
-
-// FindQuoted returns the offsets of the matches that re would have if its group, the version, allowed the quotes that
-// [Replacement.QuoteIfNeeded] adds. It returns none if the rest of re also fits another value, as in "tag: latest", because
-// the quoted version may then belong to something else. For the same reason, callers must check that they know the version
-// before they replace it.
-func (f *File) FindQuoted(re *regexp.Regexp, group int) [][]int {
-	if !typedName.MatchString(f.Path) {
-		return nil
-	}
-	findWith := func(template string) [][]int {
-		tree, _ := syntax.Parse(re.String(), syntax.Perl) // re has compiled
-		changed, err := regexp.Compile(replaceGroup(tree, group, template).String())
-		if err != nil {
-			return nil
-		}
-		return changed.FindAllStringSubmatchIndex(f.Text, -1)
-	}
-	quoted := findWith(`"()"`)
-	if len(quoted) != len(findWith(`.+?`)) {
-		return nil
-	}
-	return quoted
-}
-
-// replaceGroup replaces a group of a regular expression with a template, in which () stands for that group.
-func replaceGroup(re *syntax.Regexp, group int, template string) *syntax.Regexp {
-	if re.Op == syntax.OpCapture && re.Cap == group {
-		replaced, _ := syntax.Parse(strings.Replace(template, "()", re.String(), 1), syntax.Perl)
-		return cmp.Or(replaced, re) // it is nil only if re was at the parser's limits
-	}
-	for i, sub := range re.Sub {
-		re.Sub[i] = replaceGroup(sub, group, template)
-	}
-	return re
 }

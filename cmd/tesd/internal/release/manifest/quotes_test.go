@@ -58,26 +58,3 @@ func TestQuoteIfNeeded(t *testing.T) {
 		}
 	}
 }
-
-func TestMatchLooksInsideQuotes(t *testing.T) {
-	for _, c := range []struct{ text, pattern, want string }{
-		{`v: "6.10"`, `(?m)^v: ([0-9.]+)$`, "6.10"},
-		{`v: "6.10"`, `v: (.+)`, "6.10"},
-		{`v: "6.10"`, `v: "(.+)"`, "6.10"},
-		{"v: \"3.8\"\nv: 6.9", `v: ([0-9.]+)`, "6.9"},
-		{`v: "6.10.0"`, `v: ([0-9.]+)`, "6.10.0"},
-		{"v: latest\ndb:\n  v: \"3.8\"", `v: ([0-9.]+)`, ""},
-	} {
-		f, err := manifest.Decode("a.yaml", []byte(c.text))
-		if err != nil {
-			t.Fatal(err)
-		}
-		got := ""
-		if groups, err := f.MatchQuoted(c.pattern); err == nil {
-			got = groups[1].Text
-		}
-		if got != c.want {
-			t.Errorf("%#q in %q: got %q, want %q", c.pattern, c.text, got, c.want)
-		}
-	}
-}

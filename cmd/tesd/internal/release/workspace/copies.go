@@ -76,11 +76,7 @@ func (r CopyRule) match(f *manifest.File) (places []manifest.Span, err error) {
 	if err != nil {
 		return nil, err
 	}
-	found := re.FindAllStringSubmatchIndex(f.Text, -1)
-	if found == nil { // a group that captures the quotes needs no help, because the whole value is replaced
-		found = f.FindQuoted(re, group)
-	}
-	for _, at := range found {
+	for _, at := range re.FindAllStringSubmatchIndex(f.Text, -1) {
 		if at[2*group] >= 0 {
 			places = append(places, f.Span(at[2*group], at[2*group+1]))
 		}
@@ -94,12 +90,6 @@ func (r CopyRule) match(f *manifest.File) (places []manifest.Span, err error) {
 	return places, nil
 }
 
-// matchesAsWritten reports whether a valid rule finds its places without looking inside unexpected quotes.
-func (r CopyRule) matchesAsWritten(f *manifest.File) bool {
-	re, _, err := r.compile()
-	return r.Key != "" || err == nil && re.MatchString(f.Text)
-}
-
 // Copies returns the replacements that a rule makes when a package gets the version v.
 func (w *Workspace) Copies(p *Package, r CopyRule, v version.Version) (copies []Copy, err error) {
 	places, err := w.Places(r)
@@ -108,13 +98,9 @@ func (w *Workspace) Copies(p *Package, r CopyRule, v version.Version) (copies []
 	}
 	text := r.Format.Spell(v)
 	for _, at := range places {
-		// An earlier release can have added the quotes only if they enclose a version of this package.
-		isKnown := slices.Contains([]string{text, p.Version, p.Released}, at.Text)
-		if !isKnown && !r.matchesAsWritten(at.File) {
-			return nil, at.Errorf("pattern %#q does not match the quotes around %s", r.Pattern, at.Text)
-		}
 		staysFinal := r.FinalOnly && v.IsPrerelease() && !version.ParseAny(at.Text).IsPrerelease()
-		if text != "" && text != at.Text && !staysFinal {
+		isCurrent := manifest.Replacement{Span: at, New: text}.QuoteIfNeeded().New == at.Text
+		if text != "" && !isCurrent && !staysFinal {
 			copies = append(copies, Copy{p, at, text})
 		}
 	}
@@ -144,7 +130,7 @@ func (r CopyRule) checkQuotes(copies []Copy, places int) error {
 }
 
 func quotesError(at manifest.Span, version, pattern string) error {
-	return at.Errorf("%s needs quotes here, which pattern %#q does not allow; add them to the file and to the pattern", version, pattern)
+	return at.Errorf(`%s needs quotes here, which pattern %#q does not allow; write "? before and after the version in the pattern`, version, pattern)
 }
 
 // Read returns a file of the checkout, or nil if it cannot be read or [Options.Exclude] matches it.
