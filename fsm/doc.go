@@ -56,7 +56,7 @@
 //   - The reach of a command is an estimate of how many entities it changes.
 //   - The holds of a registry are its reservations, its reverts, and the numbers that these keep allocated.
 //   - A series is a set of versions that differ in only one number, and a span is a range of held numbers in a series.
-//   - The ledger lists every version of every entity, even after the history has dropped its transaction.
+//   - The ledger lists every known version of every entity, even after the history has dropped its transaction.
 //   - A posting writes one transaction to the ledger. The backfill posts the transactions that are older than the ledger.
 //   - The horizon of an entity is the version below which its ledger may have gaps, because history was dropped before the backfill.
 //   - An era is a range of revisions that an earlier cluster made and signed. Each restore ends an era.

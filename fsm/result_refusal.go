@@ -41,7 +41,7 @@ const (
 	CodeNoRevision        Code = "REVISION_NOT_FOUND"     // no transaction of that revision
 	CodeCompacted         Code = "REVISION_COMPACTED"     // the transaction is older than the history that is kept
 	CodeTooLarge          Code = "PAYLOAD_TOO_LARGE"      // a limit of the registry or cluster is reached
-	CodeTooMany           Code = "TOO_MANY_REQUESTS"      // the idempotency table is full of unexpired keys
+	CodeTooMany           Code = "TOO_MANY_REQUESTS"      // there are too many unexpired idempotency keys, open reservations or runs
 	CodeUnauthenticated   Code = "UNAUTHENTICATED"        // the caller has no valid token
 	CodeForbidden         Code = "FORBIDDEN"              // the token does not allow it
 	CodeNameTaken         Code = "NAME_TAKEN"             // another token or trust has the name
@@ -59,7 +59,8 @@ type Refusal struct {
 	Item     int // index of the refused request of a batch; -1 otherwise
 
 	// Expected and Actual are the values that the message mentions, and their meaning depends on Code. For a conflict, they are the
-	// version or revision that the command expected and the one that it found. result_refuse.go has a constructor for each meaning.
+	// version or revision that the command expected and the one that it found. For a revert, Actual counts the entities
+	// that have not moved. The constructors in result_refuse.go show the other meanings.
 	Expected string
 	Actual   string
 

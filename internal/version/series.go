@@ -11,7 +11,8 @@ func (v Version) Series() (name string, number uint64) {
 	text, _, _ := strings.Cut(v.text, "+")
 	local := v.text[len(text):]
 	if v.scheme == (SemVer{}) {
-		if local = ""; v.IsPrerelease() {
+		local = ""
+		if v.IsPrerelease() {
 			ids := strings.Split(v.semantic().Pre, ".")
 			if i := lastNumber(ids); i >= 0 {
 				number, _ = strconv.ParseUint(ids[i], 10, 64)
