@@ -34,16 +34,17 @@ func (m *Machine) backfill() bool {
 			r.ledger = newLedger()
 			r.ledger.backfill = &backfill{start: r.oldest, next: r.oldest}
 		}
-		f := filler{Registry{&m.state, r}, r.ledger.backfill, budget}
-		done := f.history()
+		f := filler{Registry: Registry{&m.state, r}, backfill: r.ledger.backfill, budget: budget}
+		done := f.postHistory()
 		if done && f.start > 1 { // some history was dropped
-			done = f.entities() && f.reservations()
+			done = f.enterCurrentVersions() && f.enterReservations()
 		}
 		m.rehash(r)
 		if !done {
 			return false
 		}
-		r.ledger.backfill, budget = nil, f.budget
+		r.ledger.backfill = nil
+		budget = f.budget // the next registry gets what is left
 	}
 	return true
 }
@@ -52,21 +53,22 @@ func (m *Machine) backfill() bool {
 type filler struct {
 	Registry
 	*backfill
-	budget int
+	budget int // roughly how many more versions this step may enter
 }
 
-// history posts the kept transactions. Before the ledger, Reuse needed no permission, so it applies to every entity.
-func (f *filler) history() bool {
+// postHistory posts the kept transactions. Before the ledger, Reuse needed no permission, so it applies to every entity.
+func (f *filler) postHistory() bool {
 	for reader := f.reader(); f.next <= f.registry.revision && f.budget > 0; {
 		t := intact(reader.transaction(f.next))
-		posting{f.registry.ledger, f.Registry, &t, func(string) bool { return true }}.post() // advances f.next
+		p := posting{ledger: f.registry.ledger, view: f.Registry, t: &t, mayFree: func(string) bool { return true }}
+		p.post() // advances f.next
 		f.budget -= 1 + len(t.Versions())
 	}
 	return f.next > f.registry.revision
 }
 
-// entities enters the current version of each entity, because the transaction that released it may have been dropped.
-func (f *filler) entities() (done bool) {
+// enterCurrentVersions enters the current version of each entity, because the transaction that released it may have been dropped.
+func (f *filler) enterCurrentVersions() (done bool) {
 	done = true
 	f.registry.slots.Ascend(f.entity, func(id string, s *slot) bool {
 		f.entity = id
@@ -74,19 +76,19 @@ func (f *filler) entities() (done bool) {
 			done = false
 			return false
 		}
-		f.registry.ledger.setHorizon(s, s.version)
+		f.registry.ledger.setHorizonIfUnset(s, s.version)
 		f.registry.ledger.assumeReleased(s, s.version)
 		f.budget--
 		return true
 	})
 	if done {
-		f.entity = "\xff" // above every id
+		f.entity = "\xff" // above every id, so that later steps visit no entity
 	}
 	return done
 }
 
-// reservations enters the versions of the reservations that were made in the dropped history.
-func (f *filler) reservations() bool {
+// enterReservations enters the versions of the reservations that were made in the dropped history.
+func (f *filler) enterReservations() bool {
 	for v := range f.registry.holds.after(f.reservation) {
 		if v.number >= f.start {
 			break
@@ -126,20 +128,20 @@ func (f *filler) enter(v *reservation, state VersionState, revision uint64) {
 	}
 }
 
-// setHorizons notes the version that each entity of a transaction had before it, or was created with. In a truncated history, the
-// first such version is the oldest that is known; see [ledger.horizon].
-func (p posting) setHorizons() {
+// notePriorVersions recovers what a transaction reveals about the dropped history: each version that it replaced must have been
+// released, and is entered as such. The first version that the backfill sees of an entity also becomes its [ledger.horizon].
+func (p posting) notePriorVersions() {
 	for _, c := range p.t.Changes {
 		s := p.view.registry.slot(c.EntityID)
-		p.setHorizon(s, cmp.Or(c.OldVersion, c.NewVersion))
+		p.setHorizonIfUnset(s, cmp.Or(c.OldVersion, c.NewVersion))
 		if c.OldVersion != "" {
 			p.assumeReleased(s, c.OldVersion)
 		}
 	}
 }
 
-// setHorizon sets the horizon of an entity unless it has one. The backfill goes forward in time, so the first is the oldest.
-func (l *ledger) setHorizon(s *slot, text string) {
+// setHorizonIfUnset keeps the first horizon of an entity, which is the oldest because the backfill goes forward in time.
+func (l *ledger) setHorizonIfUnset(s *slot, text string) {
 	if key := tableHorizons + s.def.ID; l.records.Get(key) == nil {
 		l.set(key, []byte(text))
 	}

@@ -20,7 +20,7 @@ const ContentsEcosystem = "tesd"
 func (d *Details) contents() (list Contents) {
 	for _, r := range d.Requires {
 		if r.Ecosystem == ContentsEcosystem {
-			list = append(list, EntityVersion{r.Name, r.Range})
+			list = append(list, EntityVersion{EntityID: r.Name, Version: r.Range})
 		}
 	}
 	list.sort()
@@ -78,12 +78,13 @@ func (r *registry) storeContents(e ledgerEntry, ref string, list Contents) {
 	r.keep(list)
 }
 
-// setReleaseRef is [ledger.setRef] for a version that is about to be released. The contents of a reservation have its ref as their
-// commit, so that changes too.
+// setReleaseRef is [ledger.setRef] for a version that is about to be released. If the version was reserved with
+// contents, the ref of the reservation was stored as the commit in its details, so the new ref replaces that commit too.
 func (r Registry) setReleaseRef(e *ledgerEntry, ref string) {
 	before := e.ref
 	r.registry.ledger.setRef(e, ref)
-	if r.state.has(versionsHaveContents) && e.ref != before && e.pending() && e.details.commit != "" {
+	reservedWithContents := e.pending() && e.details.commit != ""
+	if r.state.has(versionsHaveContents) && reservedWithContents && e.ref != before {
 		e.details.commit = ref
 	}
 }
@@ -95,7 +96,7 @@ func (d *draft) forgetContents(reserve *Transaction) {
 		e := d.r.ledger.find(d.r.slot(c.EntityID), c.NewVersion)
 		if e.reservation == reserve.Revision && e.pending() && e.details.commit != "" {
 			d.changeLedger(func(l *ledger) {
-				l.remove(e)
+				l.remove(e) // also takes the commit out of the ref index
 				e.details = storedDetails{}
 				l.put(e)
 			})

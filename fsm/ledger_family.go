@@ -81,8 +81,8 @@ func (r *registry) find(s *slot, text string) ledgerEntry {
 	return own
 }
 
-// findNamed is find for a version that a caller has named, whose entity may be unknown. A version of an earlier scheme must be
-// spelled exactly.
+// findNamed is find for a version that a caller has named. The entry has no state if the entity or the version is unknown. Text
+// that the current scheme cannot parse, such as a version of an earlier scheme, matches only an entry with exactly that spelling.
 func (r *registry) findNamed(v EntityVersion) ledgerEntry {
 	s := r.slot(v.EntityID)
 	if s == nil {
@@ -113,7 +113,8 @@ func (r *registry) isHidden(e *ledgerEntry) bool {
 	return false
 }
 
-// originalFirst orders the entries of a family for one version by how much they say about it, and then by age.
+// originalFirst orders the entries that a family has for one version, so that the one to show to readers comes first:
+// releases with details, other releases, reserved versions, and then abandoned ones. Among equals, the oldest is first.
 func originalFirst(a, b ledgerEntry) int {
 	rank := func(e ledgerEntry) int {
 		switch {

@@ -14,9 +14,9 @@ type HeldLease struct {
 	Lease
 	Registry    string
 	Reservation uint64
-	Serial      uint64 // changes with each renewal
+	Serial      uint64 // grows with each renewal, so that an expiry can tell whether it is stale
 
-	first uint64 // the serial number with which it began; at most Serial
+	firstSerial uint64 // the Serial with which the lease began; it orders the leases of a release by age
 }
 
 // Expiry returns the command that ends the lease, unless it has been renewed by then.
@@ -50,11 +50,14 @@ func (r Registry) HasLeases() bool {
 	return open > 0 && r.state.has(releasesHaveState) && r.registry.ledger.uses(tableLeases)
 }
 
-func leaseKey(number uint64, run string) string {
-	return string(binary.AppendUvarint([]byte(tableLeases), number)) + run
+func leaseKey(reservation uint64, run string) string {
+	return string(binary.AppendUvarint([]byte(tableLeases), reservation)) + run
 }
 
 // decodeHeldLease decodes a record of tableLeases. The caller must strip the table prefix from key.
+//
+//	key:   | reservation | run |
+//	value: | duration in milliseconds | serial number of the last renewal | serial number of the first grant |
 func decodeHeldLease(key string, value []byte) (h HeldLease) {
 	d := codec.Decoder{Buf: []byte(key)}
 	h.Reservation = d.Uint()
@@ -62,25 +65,25 @@ func decodeHeldLease(key string, value []byte) (h HeldLease) {
 	d = codec.Decoder{Buf: value}
 	h.Millis = d.Uint()
 	h.Serial = d.Uint()
-	h.first = d.Uint()
+	h.firstSerial = d.Uint()
 	return h
 }
 
-func (l *ledger) lease(number uint64, run string) (HeldLease, bool) {
-	key := leaseKey(number, run)
+func (l *ledger) lease(reservation uint64, run string) (HeldLease, bool) {
+	key := leaseKey(reservation, run)
 	value := l.records.Get(key)
 	return decodeHeldLease(key[len(tableLeases):], value), value != nil
 }
 
 // runs returns the runs that hold a lease on a release, oldest lease first.
-func (l *ledger) runs(number uint64) (runs []string) {
-	first := make(map[string]uint64)
-	for run := range l.records.Scan(leaseKey(number, ""), "") {
-		held, _ := l.lease(number, run)
+func (l *ledger) runs(reservation uint64) (runs []string) {
+	firstSerial := make(map[string]uint64)
+	for run := range l.records.Scan(leaseKey(reservation, ""), "") {
+		held, _ := l.lease(reservation, run)
 		runs = append(runs, run)
-		first[run] = held.first
+		firstSerial[run] = held.firstSerial
 	}
-	slices.SortFunc(runs, func(a, b string) int { return cmp.Compare(first[a], first[b]) })
+	slices.SortFunc(runs, func(a, b string) int { return cmp.Compare(firstSerial[a], firstSerial[b]) })
 	return runs
 }
 
@@ -89,14 +92,14 @@ func (l *ledger) runs(number uint64) (runs []string) {
 func (l *ledger) grantLease(r *release, lease Lease) {
 	r.serial++
 	l.putRelease(r)
-	first := r.serial
+	firstSerial := r.serial
 	if held, ok := l.lease(r.number, lease.Run); ok {
-		first = held.first
+		firstSerial = held.firstSerial
 	}
 	e := codec.Encoder{}
 	e.Uint(lease.Millis)
 	e.Uint(r.serial)
-	e.Uint(first)
+	e.Uint(firstSerial)
 	l.set(leaseKey(r.number, lease.Run), e.Buf)
 }
 
@@ -104,12 +107,13 @@ func (l *ledger) grantLease(r *release, lease Lease) {
 // the command is a stale expiry, whose lease has since been renewed or has ended. It also stays if other runs hold leases,
 // in which case leave ends this run's lease and stores the outcome. Otherwise the caller must abandon the release.
 func (d *draft) leave(op Abandon, outcome Outcome) (stays bool) {
-	held, ok := d.r.ledger.lease(op.Reservation, op.Run)
-	if op.Serial != 0 && op.Serial != held.Serial {
+	held, hasLease := d.r.ledger.lease(op.Reservation, op.Run)
+	isExpiry := op.Serial != 0
+	if isExpiry && op.Serial != held.Serial {
 		return true
 	}
 	others := len(d.r.ledger.runs(op.Reservation))
-	if ok {
+	if hasLease {
 		others--
 	}
 	if others > 0 {

@@ -99,7 +99,8 @@ func (l *ledger) setOutcome(number uint64, o Outcome) {
 	l.set(outcomeKey(number), e.Buf)
 }
 
-// outcomeAfter returns the outcome that a reservation has after an abandon.
+// outcomeAfter returns the outcome that a release has after an abandon: the stored one, with the dismissal or
+// the failure that op reports. It is zero for a reservation that is not a release.
 func (d *draft) outcomeAfter(op Abandon) Outcome {
 	l := d.r.ledger
 	if !d.m.has(releasesHaveOutcomes) || l.release(op.Reservation) == nil {
@@ -110,6 +111,7 @@ func (d *draft) outcomeAfter(op Abandon) Outcome {
 		o.Dismissed = true
 	}
 	// A run that lost its lease must not overwrite the outcome of a later run, whether that run is active, failed or was killed.
+	// It may only explain its own end, if no failure was reported and no run is active.
 	_, hasLease := l.lease(op.Reservation, op.Run)
 	isSameRun := o.Run == "" || o.Run == op.Run
 	isUnexplained := o.Failure == Failure{} && len(l.runs(op.Reservation)) == 0

@@ -120,7 +120,8 @@ func (l *ledger) checkOwner(id string, s *Source) *Refusal {
 			id, cmp.Or(owner.Repository, "the one with commit "+owner.Commit))
 }
 
-// own gives an entity to a source that has passed checkOwner.
+// own makes a source that has passed checkOwner the owner of an entity. If it is the owner already, the record
+// keeps its revision, so that what other callers have verified stays valid; see [Source.Checked].
 func (d *draft) own(id string, s *Source) {
 	if owner, owned := d.r.ledger.owner(id); owned && s.is(owner) {
 		return

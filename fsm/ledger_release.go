@@ -125,17 +125,18 @@ func (r *release) checkNotSuperseded() *Refusal {
 
 func branchKey(id, branch string) string { return tableBranches + id + separator + branch }
 
-// unfinished returns the reservation of the open or abandoned release that has an entity on a branch, or nil.
+// unfinished returns the reservation of the open or abandoned release that has an entity on a branch, or nil. After a rename,
+// each id of the family can have one. An open release wins, because it blocks the branch; otherwise that of the latest id does.
 func (r *registry) unfinished(id, branch string) *reservation {
-	var newest *reservation
+	var abandoned *reservation
 	for _, member := range r.ledger.family(id) {
 		v := r.holds.reservation(r.ledger.number(branchKey(member, branch)))
 		if v != nil && v.state == Open {
 			return v
 		}
-		newest = cmp.Or(newest, v)
+		abandoned = cmp.Or(abandoned, v) // family lists the latest id first
 	}
-	return newest
+	return abandoned
 }
 
 // lastChanged returns the revision at which a release last changed an entity under any of its ids, or 0.
@@ -182,8 +183,8 @@ func (d *draft) claim(c *ReleaseClaim) {
 	}
 	d.outdatePlans()
 	r := &release{ReleaseState: ReleaseState{Source: c.Source, Arguments: c.Arguments}, number: d.t.Revision}
-	r.Source.Checked, r.Source.TakeOver = 0, false
-	l.grantLease(r, c.Lease)
+	r.Source.Checked, r.Source.TakeOver = 0, false // they apply only to this request
+	l.grantLease(r, c.Lease)                       // also stores r
 	l.setOutcome(r.number, Outcome{URL: c.URL})
 }
 

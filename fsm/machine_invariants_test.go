@@ -125,7 +125,7 @@ func (v *violations) ledger(m *Machine, r *registry) {
 	}
 	for key, value := range l.records.Scan(tableLeases, "") {
 		held := decodeHeldLease(key, value)
-		v.check(held.first <= held.Serial && held.Serial <= l.release(held.Reservation).serial, "serial numbers grow", held)
+		v.check(held.firstSerial <= held.Serial && held.Serial <= l.release(held.Reservation).serial, "serial numbers grow", held)
 	}
 }
 

@@ -71,11 +71,13 @@ type era struct {
 	last      uint64 // revision
 }
 
-func (r *registry) lineage(clusterID string) lineage { return lineage{r.id, clusterID, r.eras} }
+func (r *registry) lineage(clusterID string) lineage {
+	return lineage{registryID: r.id, clusterID: clusterID, eras: r.eras}
+}
 
 // cluster returns the id of the cluster that created a revision.
 func (l lineage) cluster(revision uint64) string {
-	for _, e := range l.eras {
+	for _, e := range l.eras { // oldest first
 		if revision <= e.last {
 			return e.clusterID
 		}
@@ -86,7 +88,7 @@ func (l lineage) cluster(revision uint64) string {
 // from iterates over the transactions, starting at the given revision.
 func (h *history) from(revision uint64, of lineage) iter.Seq2[Transaction, error] {
 	return func(yield func(Transaction, error) bool) {
-		for i := h.Find(revision); i <= len(h.Full); i++ {
+		for i := h.Find(revision); i <= len(h.Full); i++ { // the last position is the open block
 			for t, err := range h.read(i, of) {
 				if err != nil {
 					yield(t, err)
@@ -132,14 +134,14 @@ func (h *history) read(i int, of lineage) iter.Seq2[Transaction, error] {
 				return
 			}
 		}
-		readBlock(h.At(i), of, true)(yield)
+		readBlock(h.At(i), of, withHashes)(yield)
 	}
 }
 
 // prove checks that the hash chain of a full block connects to the next block. [Load] defers this check to start faster.
 func (h *history) prove(i int, of lineage) error {
 	var last Hash
-	for t, err := range readBlock(&h.Full[i], of, true) {
+	for t, err := range readBlock(&h.Full[i], of, withHashes) {
 		if err != nil {
 			return err
 		}
@@ -150,6 +152,9 @@ func (h *history) prove(i int, of lineage) error {
 	}
 	return nil
 }
+
+// withHashes makes [readBlock] compute the ids and hashes of transactions.
+const withHashes = true
 
 // readBlock iterates over the transactions of a block. If hashed is false, it does not compute their ids and
 // hashes, which makes it four times as fast.
@@ -214,12 +219,12 @@ func indexTransaction(b *block, t *Transaction) {
 	i := slices.IndexFunc(all.distinct, func(a attribution) bool { return a.reason == string(reason) && a.actor == t.Actor })
 	if i < 0 {
 		i = len(all.distinct)
-		all.distinct = append(all.distinct, attribution{strings.Clone(t.Actor), string(reason)})
+		all.distinct = append(all.distinct, attribution{actor: strings.Clone(t.Actor), reason: string(reason)})
 		all.size += attributionOverhead + len(t.Actor) + len(reason)
 	}
 	all.index = append(all.index, uint16(i))
 	all.size += indexItemSize * (1 + len(t.Versions()))
-	b.Prose = b.Prose || t.Kind == KindDescribe
+	b.Prose = b.Prose || t.Kind == KindDescribe // release notes are worth a slower compression
 }
 
 // attribution returns the attribution of a transaction that the history keeps.

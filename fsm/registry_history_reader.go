@@ -24,9 +24,10 @@ type blockReader struct {
 	offsets []int // transaction i is data[offsets[i]:offsets[i+1]]; never empty once block is set
 }
 
-// transaction returns a transaction that the history keeps.
+// transaction returns a transaction that the history keeps. A block stores no offsets, so the reader finds them by skipping
+// transactions, and remembers them. It decodes a copy of the bytes, because the buffer may be reused for another block.
 func (h *historyReader) transaction(revision uint64) (Transaction, error) {
-	b, err := h.open(h.history.At(h.history.Find(revision)))
+	b, err := h.readerFor(h.history.At(h.history.Find(revision)))
 	if err != nil {
 		return Transaction{}, fmt.Errorf("history block of revision %d: %w", revision, err)
 	}
@@ -39,20 +40,23 @@ func (h *historyReader) transaction(revision uint64) (Transaction, error) {
 	return decodeTransaction(revision, bytes.Clone(b.data[b.offsets[i]:b.offsets[i+1]]))
 }
 
-// open returns the reader of a block. A new one replaces the least recently used, and takes over its buffer.
-func (h *historyReader) open(b *block) (*blockReader, error) {
+// readerFor returns the reader of a block, and moves it to the front of h.recent. If the block has none, a new
+// reader replaces the least recently used one and reuses its buffers.
+func (h *historyReader) readerFor(b *block) (*blockReader, error) {
 	i := slices.IndexFunc(h.recent[:], func(r blockReader) bool { return r.block == b })
 	if i < 0 {
 		i = len(h.recent) - 1
+		evicted := h.recent[i]
 		var spare []byte
-		if old := h.recent[i]; old.block != nil && old.block.Compressed { // an open block's data belongs to the history
-			spare = old.data[:cap(old.data)]
+		if evicted.block != nil && evicted.block.Compressed { // otherwise data is the history's own memory, not a copy
+			spare = evicted.data[:cap(evicted.data)]
 		}
 		data, err := b.Decompress(spare)
 		if err != nil {
 			return nil, err
 		}
-		h.recent[i] = blockReader{b, data, append(h.recent[i].offsets[:0], 0)}
+		offsets := append(evicted.offsets[:0], 0) // the first transaction starts at 0
+		h.recent[i] = blockReader{block: b, data: data, offsets: offsets}
 	}
 	found := h.recent[i]
 	copy(h.recent[1:], h.recent[:i])

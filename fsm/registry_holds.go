@@ -161,7 +161,7 @@ func (h *holds) after(number uint64) iter.Seq[*reservation] {
 	}
 }
 
-// setReservation adds or replaces a reservation.
+// setReservation adds or replaces a reservation, moves it to the index for its state, and updates the state's hash and size.
 func (d *draft) setReservation(v *reservation) {
 	h := d.r.holds
 	if old, ok := h.reservations.Set(v.number, v); ok {
@@ -201,7 +201,7 @@ func (m *Machine) expireHolds(r *registry) {
 	}
 	for range expirePerEntry {
 		revision, mark, ok := h.reverts.Min()
-		if !ok || max(revision, mark.last) >= oldest {
+		if !ok || max(revision, mark.last) >= oldest { // a mark is needed as long as the last revert of its chain
 			return
 		}
 		h.reverts.Delete(revision)

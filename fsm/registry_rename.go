@@ -101,8 +101,9 @@ func (r *registry) checkRename(e Entity) *Refusal {
 	return nil
 }
 
-// link makes id the latest id of the family of formerID, unless that is empty, and gives the whole family the scheme of id. Call it
-// for each entity of a request, after the transaction has set all its slots.
+// link records a rename: id becomes the latest id of the family of formerID, and inherits its owner. formerID is
+// empty if there is no rename. In either case, link gives all former ids the scheme of id, so that their
+// versions stay comparable. Call it for each entity of a request, after the transaction has set all its slots.
 func (d *draft) link(id, formerID string) {
 	l := d.r.ledger
 	if formerID != "" && d.r.latest(formerID) != id {
@@ -121,7 +122,8 @@ func (d *draft) link(id, formerID string) {
 		e.Scheme = scheme
 		// The transaction does not name the former id, so it must not join the revisions of that id, as it would with d.set.
 		next := newSlot(d.r.id, &e, s.revs).deleted(d.r.id)
-		d.m.sum.Sub(d.r.set(next))
+		oldSum := d.r.set(next)
+		d.m.sum.Sub(oldSum)
 		d.m.sum.Add(next.sum)
 	}
 }
@@ -161,6 +163,7 @@ func (r *registry) underLatestIDs(changes []Change) (_ []Change, renamed bool) {
 	changes = slices.Clone(changes)
 	for i, c := range changes {
 		family := r.ledger.family(c.EntityID)
+		// A family lists its latest id first, so first is the latest of the ids that the transaction moved.
 		if first := slices.IndexFunc(family, func(id string) bool { return moved[id] }); family[first] == c.EntityID {
 			changes[i].EntityID = family[0]
 		}

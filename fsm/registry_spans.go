@@ -24,7 +24,7 @@ func (s span) key() string { return string(binary.BigEndian.AppendUint64([]byte(
 // parseSpan is the inverse of [span.key]. The last eight bytes of key are the span's first number.
 func parseSpan(key string, last uint64) span {
 	split := len(key) - 8
-	return span{key[:split], binary.BigEndian.Uint64([]byte(key[split:])), last}
+	return span{series: key[:split], first: binary.BigEndian.Uint64([]byte(key[split:])), last: last}
 }
 
 // seriesOf returns the [span.series] of an entity's version, and its number there.
@@ -46,8 +46,8 @@ func (r *registry) spanOf(id string, v version.Version) (span, bool) {
 // spanBefore returns the last span of a series that begins at or below a number.
 func (h *holds) spanBefore(series string, number uint64) (found span, ok bool) {
 	key, last, _ := h.spans.Floor(span{series: series, first: number}.key())
-	if first, same := strings.CutPrefix(key, series); same {
-		return span{series, binary.BigEndian.Uint64([]byte(first)), last}, true
+	if first, inSeries := strings.CutPrefix(key, series); inSeries {
+		return span{series: series, first: binary.BigEndian.Uint64([]byte(first)), last: last}, true
 	}
 	return span{}, false
 }
@@ -59,7 +59,7 @@ func (d *draft) take(c Change) {
 	if hasBefore && before.last >= number {
 		return
 	}
-	taken := span{series, number, number}
+	taken := span{series: series, first: number, last: number}
 	if hasBefore && before.last+1 == number {
 		d.dropSpan(before)
 		taken.first = before.first
@@ -81,10 +81,10 @@ func (d *draft) free(c Change) {
 	_, number := v.Series()
 	d.dropSpan(found)
 	if found.first < number {
-		d.addSpan(span{found.series, found.first, number - 1})
+		d.addSpan(span{series: found.series, first: found.first, last: number - 1})
 	}
 	if number < found.last {
-		d.addSpan(span{found.series, number + 1, found.last})
+		d.addSpan(span{series: found.series, first: number + 1, last: found.last})
 	}
 }
 

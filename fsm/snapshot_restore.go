@@ -25,20 +25,35 @@ var ErrBadSnapshot = errors.New("snapshot is not usable")
 // hash chain of each history, and the state hash. The error is [ErrBadSnapshot]. A forged snapshot, however
 // small, can take as much memory as the largest block of a history, since only the content of a block shows
 // that it is forged.
-func Restore(r io.Reader) (*Machine, error) { return restore(r, nil, false) }
+func Restore(r io.Reader) (*Machine, error) { return restore(r, nil, checkHashesNow) }
 
 // RestoreWith is [Restore] for a machine that keeps its sealed history in a store; see [NewWith].
-func RestoreWith(r io.Reader, store BlockStore) (*Machine, error) { return restore(r, store, false) }
+func RestoreWith(r io.Reader, store BlockStore) (*Machine, error) {
+	return restore(r, store, checkHashesNow)
+}
 
 // Load is Restore for a snapshot that this node wrote. It takes a quarter of the time, because it does not
 // compute the hashes of the full blocks. They are checked before anybody reads a transaction of the block.
-func Load(r io.Reader) (*Machine, error) { return restore(r, nil, true) }
+func Load(r io.Reader) (*Machine, error) { return restore(r, nil, checkHashesLater) }
 
 // LoadWith is [Load] for a machine that keeps its sealed history in a store; see [NewWith].
-func LoadWith(r io.Reader, store BlockStore) (*Machine, error) { return restore(r, store, true) }
+func LoadWith(r io.Reader, store BlockStore) (*Machine, error) {
+	return restore(r, store, checkHashesLater)
+}
 
-func restore(r io.Reader, store BlockStore, own bool) (*Machine, error) {
-	s := snapshotReader{r: bufio.NewReaderSize(r, 128<<10), own: own, m: NewWith(store), held: make(map[uint32]uint64)}
+// These say when restore checks the hash chains of full blocks.
+const (
+	checkHashesNow   = false
+	checkHashesLater = true
+)
+
+func restore(r io.Reader, store BlockStore, defersHashes bool) (*Machine, error) {
+	s := snapshotReader{
+		r:            bufio.NewReaderSize(r, snapshotBufferSize),
+		defersHashes: defersHashes,
+		m:            NewWith(store),
+		livingKeys:   make(map[uint32]uint64),
+	}
 	if err := s.read(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBadSnapshot, err)
 	}
@@ -47,23 +62,23 @@ func restore(r io.Reader, store BlockStore, own bool) (*Machine, error) {
 
 // A snapshotReader builds a machine from a snapshot, section by section.
 type snapshotReader struct {
-	r       *bufio.Reader
-	own     bool // see [Load]
-	format  int
-	payload bytes.Buffer
-	m       *Machine
-	held    map[uint32]uint64 // how many keys refer to transactions, by the ordinal of the registry
+	r            *bufio.Reader
+	defersHashes bool // see [Load]
+	format       int
+	payload      bytes.Buffer
+	m            *Machine
+	livingKeys   map[uint32]uint64 // how many keys refer to transactions, by the ordinal of the registry
 
-	current *registry // the registry that is being read
-	next    uint64    // revision with which its next block must start
-	last    Hash      // of the transaction before; zero if it was not computed
+	current      *registry // the registry that is being read
+	nextRevision uint64    // revision with which its next block must start; 0 if that is not known yet
+	lastHash     Hash      // of the transaction before; zero if it was not computed
 
 	ledgerHash Hash // the expected hash of the current registry's ledger
 }
 
 // readFormat reads the first line, and refuses a format that this build does not know.
 func (s *snapshotReader) readFormat() error {
-	line := make([]byte, len(snapshotMagic)+2)
+	line := make([]byte, len(snapshotMagic)+2) // with the digit of the format and a newline
 	_, err := io.ReadFull(s.r, line)
 	rest, hasMagic := bytes.CutPrefix(line, []byte(snapshotMagic))
 	if err != nil || !hasMagic || rest[1] != '\n' {
@@ -71,7 +86,7 @@ func (s *snapshotReader) readFormat() error {
 	}
 	s.format = int(rest[0]) - '0'
 	switch {
-	case s.format < 3:
+	case s.format < oldestSnapshotFormat:
 		return fmt.Errorf("it has format %d, and this build reads formats 3 and %d", s.format, snapshotFormat)
 	case s.format > snapshotFormat:
 		return fmt.Errorf("it has format %d, and this build reads formats 3 and %d: %w", s.format, snapshotFormat, ErrNewerFormat)
@@ -160,7 +175,7 @@ func (s *snapshotReader) addSection(kind byte, d *codec.Decoder) error {
 
 func (s *snapshotReader) head(d *codec.Decoder) error {
 	m := s.m
-	if s.format >= 4 {
+	if s.format > oldestSnapshotFormat {
 		m.level = featureLevel(d.Uint())
 		if m.level < 2 { // level 1 is written in format 3
 			return codec.ErrMalformed
@@ -184,6 +199,8 @@ func (s *snapshotReader) head(d *codec.Decoder) error {
 	return d.Err
 }
 
+// access adds the tokens and trusts. The section may appear only once. Its grants must be sorted, because
+// lookups rely on that, and must include an admin.
 func (s *snapshotReader) access(d *codec.Decoder) error {
 	changes := d.Uint()
 	grants := codec.List(d, func() *Grant { return new(decodeGrant(d)) })
@@ -254,13 +271,14 @@ func (s *snapshotReader) registry(d *codec.Decoder) error {
 	r.sum = r.hash()
 	s.m.sum.Add(r.sum)
 	s.m.registries.Set(id, r)
-	s.current, s.next, s.last = r, 0, Hash{}
+	s.current, s.nextRevision, s.lastHash = r, 0, Hash{}
 	if r.revision > 0 && r.oldest == 1 {
-		s.next = 1 // nothing was dropped, so the chain must start at the zero hash
+		s.nextRevision = 1 // nothing was dropped, so the chain must start at the zero hash
 	}
 	return d.Err
 }
 
+// slots adds entities to the current registry. Their revisions are not stored; [snapshotReader.block] rebuilds them.
 func (s *snapshotReader) slots(d *codec.Decoder) error {
 	r := s.current
 	if r == nil {
@@ -299,30 +317,32 @@ func (s *snapshotReader) block(d *codec.Decoder) error {
 		Size:       int(d.Uint()),
 		Data:       bytes.Clone(d.Bytes()),
 	}
-	b.Unproven = b.Compressed && s.own
+	b.Unproven = b.Compressed && s.defersHashes
 	if d.Err != nil {
 		return d.Err
 	}
-	if s.next == 0 && b.First <= r.oldest { // the first block of a trimmed history starts the chain
-		s.next, s.last = b.First, b.Previous
+	if s.nextRevision == 0 && b.First <= r.oldest { // the first block of a trimmed history starts the chain
+		s.nextRevision, s.lastHash = b.First, b.Previous
 	}
 	h := &r.history
-	continuesChain := s.own || b.Previous == s.last // Load does not compute the last hash of a full block
-	stored := &h.Open
+	continuesChain := s.defersHashes || b.Previous == s.lastHash // Load does not compute the last hash of a full block
+	var added *block                                             // the history's copy of b
 	switch {
 	case h.Open.Count > 0:
 		return errors.New("history after its open block")
-	case b.Count <= 0 || b.First != s.next || !continuesChain:
+	case b.Count <= 0 || b.First != s.nextRevision || !continuesChain:
 		return fmt.Errorf("history block of revision %d does not follow the one before", b.First)
 	case b.Compressed:
 		h.Full = append(h.Full, b)
-		stored = &h.Full[len(h.Full)-1]
+		added = &h.Full[len(h.Full)-1]
 	case b.Size != len(b.Data):
 		return fmt.Errorf("history block of revision %d does not match its declared size", b.First)
 	default:
 		h.Open = b
+		added = &h.Open
 	}
-	for t, err := range readBlock(&b, r.lineage(s.m.cluster.ClusterID), !b.Unproven) {
+	hashed := !b.Unproven
+	for t, err := range readBlock(&b, r.lineage(s.m.cluster.ClusterID), hashed) {
 		if err != nil {
 			return err
 		}
@@ -333,12 +353,12 @@ func (s *snapshotReader) block(d *codec.Decoder) error {
 			}
 			sl.revs.Append(t.Revision, r.oldest)
 		}
-		indexTransaction(stored, &t)
+		indexTransaction(added, &t)
 		r.causes = r.causes || t.hasCauses()
-		s.next, s.last = t.Revision+1, t.Hash
+		s.nextRevision, s.lastHash = t.Revision+1, t.Hash
 	}
 	if b.Compressed {
-		h.settle(stored, s.m.store)
+		h.settle(added, s.m.store)
 	}
 	return nil
 }
@@ -426,6 +446,7 @@ func (s *snapshotReader) ledger(d *codec.Decoder) error {
 	return d.Err
 }
 
+// pages adds pages to the ledger of the current registry, and rebuilds the fields that are derived from its records.
 func (s *snapshotReader) pages(d *codec.Decoder) (err error) {
 	r := s.current
 	if r == nil || r.ledger == nil {
@@ -458,13 +479,14 @@ func (s *snapshotReader) endRegistry() error {
 	if r.revision == 0 {
 		return nil
 	}
-	if s.next != r.revision+1 || s.last != r.lastHash {
+	if s.nextRevision != r.revision+1 || s.lastHash != r.lastHash {
 		return fmt.Errorf("the history of registry %s does not end at its revision %d", quoteShort(r.id), r.revision)
 	}
 	return r.checkContent()
 }
 
-// checkContent checks the rules on which the machine relies.
+// checkContent checks that the entities of a restored registry are valid, each alone and in relation to the
+// others, because commands assume that they are.
 func (r *registry) checkContent() error {
 	entities := make([]Entity, 0, r.entities)
 	for id, s := range r.slots.Scan {
@@ -516,8 +538,8 @@ func (s *snapshotReader) keys(d *codec.Decoder) error {
 		if !k.Saved.refused() && (!hasRegistry || !m.hasResult(&k)) {
 			return errors.New("an idempotency key refers to something that does not exist")
 		}
-		if k.Saved == nil {
-			s.held[k.Registry]++
+		if k.Saved == nil { // its replay reads a transaction
+			s.livingKeys[k.Registry]++
 		}
 		m.addKey(k)
 	}
@@ -546,7 +568,7 @@ func (s *snapshotReader) end(d *codec.Decoder) error {
 		return errors.New("registries are missing")
 	}
 	for _, id := range s.m.names {
-		if r, _ := s.m.registries.Get(id); s.held[r.ordinal] != r.keys.living {
+		if r, _ := s.m.registries.Get(id); s.livingKeys[r.ordinal] != r.keys.living {
 			return fmt.Errorf("the idempotency keys of registry %s do not match its recorded count", quoteShort(id))
 		}
 	}

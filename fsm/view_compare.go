@@ -81,10 +81,10 @@ func (c *comparison) expand(product Difference) []Difference {
 	if before == nil || after == nil {
 		return all
 	}
-	all = append(all, r.differences(before, after, nil)...)
+	all = append(all, r.differences(before, after, product.Via)...)
 	products := r.ledger.products()
 	expanded := map[[2]EntityVersion]bool{{product.Old, product.New}: true}
-	for i := 1; i < len(all) && !c.mustStop(); i++ {
+	for i := 1; i < len(all) && !c.mustStop(); i++ { // all is also the queue, and grows during the loop
 		d := &all[i]
 		pair := [2]EntityVersion{d.Old, d.New}
 		if expanded[pair] || !products[d.EntityID()] {
@@ -106,7 +106,9 @@ func (c *comparison) expand(product Difference) []Difference {
 	return all
 }
 
-// removedPins returns the highest version of each component that was removed somewhere, by its latest id.
+// removedPins returns the components that were removed from some part of a product, by their latest ids. If such
+// a component was added to another part, it has only moved, and [Registry.Compare] lists its releases since the
+// removed version. Of several removed versions the highest counts, because the product already had that one.
 func (r *registry) removedPins(all []Difference) map[string]ledgerEntry {
 	removed := make(map[string]ledgerEntry)
 	for _, d := range all {
@@ -114,7 +116,7 @@ func (r *registry) removedPins(all []Difference) map[string]ledgerEntry {
 			continue
 		}
 		id := r.latest(d.Old.EntityID)
-		if e := r.findNamed(d.Old); e.key > removed[id].key {
+		if e := r.findNamed(d.Old); e.key > removed[id].key { // keys sort like versions, and above the empty key of a missing entry
 			removed[id] = e
 		}
 	}
@@ -122,6 +124,7 @@ func (r *registry) removedPins(all []Difference) map[string]ledgerEntry {
 }
 
 // differences pairs the pins of two lists by their id, or else by their family. It returns the pairs that differ, sorted by id.
+// via becomes their [Difference.Via].
 func (r *registry) differences(before, after Contents, via []string) (all []Difference) {
 	unpaired := make(map[string]EntityVersion, len(before))
 	for _, pin := range before {
@@ -131,7 +134,7 @@ func (r *registry) differences(before, after Contents, via []string) (all []Diff
 		all = append(all, Difference{Via: via, Old: unpaired[pin.EntityID], New: pin})
 		delete(unpaired, pin.EntityID)
 	}
-	for i := range all {
+	for i := range all { // a pin that is still alone may have been renamed
 		for _, id := range r.ledger.family(all[i].New.EntityID) {
 			if all[i].Old.EntityID == "" {
 				all[i].Old = unpaired[id]
@@ -139,7 +142,7 @@ func (r *registry) differences(before, after Contents, via []string) (all []Diff
 			}
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(unpaired)) {
+	for _, id := range slices.Sorted(maps.Keys(unpaired)) { // the remaining old pins were removed
 		all = append(all, Difference{Via: via, Old: unpaired[id]})
 	}
 	all = slices.DeleteFunc(all, func(d Difference) bool { return d.Old == d.New })
@@ -150,7 +153,7 @@ func (r *registry) differences(before, after Contents, via []string) (all []Diff
 // EntityID returns the id on the new side, or on the old side for a component that was removed.
 func (d *Difference) EntityID() string { return cmp.Or(d.New.EntityID, d.Old.EntityID) }
 
-// addVersions walks down from both versions until their lines meet.
+// addVersions fills in d.Releases, d.Missing and d.Later. It walks down from both versions until their lines of predecessors meet.
 //
 // For example, the order of releases was 1.1.0, 1.1.1, 1.2.0, 1.1.2 and 1.3.0, and a pin moves from 1.1.1 to 1.3.0. The walk finds
 // 1.3.0 and 1.2.0 on the new line. 1.1.2 came after 1.2.0, so it is on neither line, and is listed as later. The lines meet at 1.1.1.
@@ -201,7 +204,7 @@ type releaseLine struct {
 	tip ledgerEntry // the lowest version that is known to be on the line
 }
 
-// extend reports whether an entry is on the line. It must be called for all entries in descending order.
+// extend reports whether an entry is on the line, and if so makes it the tip. It must be called for all entries in descending order.
 func (l *releaseLine) extend(e *ledgerEntry) bool {
 	isOnLine := e.is(&l.tip) || e.key < l.tip.key && e.state == VersionReleased && e.precedes(&l.tip)
 	if isOnLine {

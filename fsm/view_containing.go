@@ -124,7 +124,7 @@ func (r *registry) newContentsSearch(wanted []Wanted) *contentsSearch {
 			}
 		}
 		if entity.wanted == nil && !s.products[u.Name] {
-			entity = nil
+			entity = nil // the search does not follow such pins, but they still show that a version has contents
 		}
 		s.components[u.ordinal] = entity
 	}
@@ -170,7 +170,7 @@ func (s *contentsSearch) judge(e *ledgerEntry) ([]EntityVersion, Doubt) {
 		}
 		for _, pin := range n.pins {
 			s.steps++
-			if pin.root != root {
+			if pin.root != root { // this walk has not reached the pin yet
 				pin.root, pin.parent = root, n
 				queue = append(queue, pin)
 			}
@@ -182,7 +182,7 @@ func (s *contentsSearch) judge(e *ledgerEntry) ([]EntityVersion, Doubt) {
 	return doubtful.path(), doubtful.doubt
 }
 
-// readPins gives a node the pins of its entry.
+// readPins adds to n those pins of its entry e that matter to the search. If e has no pins at all, it marks n as doubtful.
 func (s *contentsSearch) readPins(n *pinNode, e *ledgerEntry) {
 	hasContents := false
 	for ordinal, text := range e.details.requirements() {
@@ -199,7 +199,8 @@ func (s *contentsSearch) readPins(n *pinNode, e *ledgerEntry) {
 	}
 }
 
-// node returns the node of a pin, and creates it if necessary.
+// node returns the node of a pin, and creates it if necessary. A wanted component that is not pinned at a final
+// version is doubtful, because a constraint can miss it for that reason alone.
 func (s *contentsSearch) node(entity *pinnedEntity, text string) *pinNode {
 	if n := entity.pins[text]; n != nil {
 		return n

@@ -3,17 +3,18 @@ package fsm
 import (
 	"errors"
 	"fmt"
+	"slices"
 )
 
-// CheckDescent returns an error that names something that an older state has, and that v would have if it continued that state.
-// A restore of the older state continues it, whereas a wipe or a rollback does not.
+// CheckDescent checks that v continues an older state, as it does after a restore of that state, but not after a
+// wipe or a rollback. The error names a revision, a deletion or an audit entry that v lacks.
 //
 // Only a contradiction counts. Months may lie between the two states, so v may have dropped the evidence.
 func (v View) CheckDescent(older View) error {
 	for id, old := range older.s.registries.Scan {
 		r := v.s.registryOrEmpty(id)
 		switch {
-		case r.registry.deleted:
+		case r.registry.deleted: // no history is left to compare
 		case old.deleted:
 			return fmt.Errorf("it lacks the deletion of registry %s", id)
 		case !r.continues(Registry{older.s, old}):
@@ -24,10 +25,9 @@ func (v View) CheckDescent(older View) error {
 		return nil
 	}
 	last := older.s.auditLog[len(older.s.auditLog)-1]
-	for _, entry := range v.s.auditLog {
-		if entry == last || v.s.auditLog[0].Number > last.Number {
-			return nil
-		}
+	wasDropped := len(v.s.auditLog) > 0 && v.s.auditLog[0].Number > last.Number
+	if wasDropped || slices.Contains(v.s.auditLog, last) {
+		return nil
 	}
 	return fmt.Errorf("it lacks the audit entry \"%s %s\"", last.Action, last.Subject)
 }
@@ -44,20 +44,21 @@ func (r Registry) continues(older Registry) bool {
 	}
 	// The ledger outlives the history. After a rollback, it has versions with an old revision but a new time.
 	if l := r.registry.ledger; l != nil {
-		for e := range l.entries("", "") {
+		for e := range l.entries("", "") { // of all entities
 			hasOldRevision := e.revision != 0 && e.revision <= last
 			hasNewTime := e.timestamp > older.LastTimestamp() && !e.recorded // a record can have any date
-			if hasOldRevision && hasNewTime && !older.hasEntry(e) {
+			if hasOldRevision && hasNewTime && !older.hasEntryAtSameTime(e) {
 				return false
 			}
 		}
 	}
+	// The only evidence left is whether both states attribute the revision to the same cluster.
 	return r.lineage().cluster(last) == older.lineage().cluster(last)
 }
 
-// hasEntry reports whether the ledger has a version with the same time. That time can be later than the last transaction after
-// [Machine.ResetClock].
-func (r Registry) hasEntry(e ledgerEntry) bool {
+// hasEntryAtSameTime reports whether the ledger has the version of e with the timestamp of e. After
+// [Machine.ResetClock], that timestamp can be later than the last transaction.
+func (r Registry) hasEntryAtSameTime(e ledgerEntry) bool {
 	s := r.registry.slot(e.id)
 	return s != nil && r.registry.ledger != nil && r.registry.ledger.find(s, e.text).timestamp == e.timestamp
 }

@@ -11,6 +11,7 @@ func (r *registry) searchFamily(f VersionFilter) iter.Seq[ledgerEntry] {
 	if !r.ledger.isRenamed(f.EntityID) {
 		return r.search(f)
 	}
+	// position is just after the last version of the previous page. Without its trailing separator, it includes that version.
 	lastID, position, _ := strings.Cut(r.keyAfter(f.After), separator)
 	return r.mergeFamily(f, func(id string) string {
 		if id > lastID { // if this id has the last version too, the previous page did not reach it
@@ -47,6 +48,7 @@ func mergeSorted[T any](lists []iter.Seq[T], compare func(a, b T) int) iter.Seq[
 		return lists[0]
 	}
 	return func(yield func(T) bool) {
+		// Merge the first list with the merged remainder. Of two equal values, only that of the first list is yielded.
 		next, stop := iter.Pull(mergeSorted(lists[1:], compare))
 		defer stop()
 		other, ok := next()

@@ -181,8 +181,8 @@ func (f *NewestFilter) walk(registries []TimedRegistry, start Position) iter.Seq
 				if !f.selectsLane(l) {
 					continue
 				}
-				for _, id := range t.Registry.Family(f.EntityID) {
-					advance(&timelineCursor{&registries[i], l.only(id), start})
+				for _, id := range t.Registry.Family(f.EntityID) { // without an entity, the only id is "", which selects the whole lane
+					advance(&timelineCursor{TimedRegistry: &registries[i], lane: l.only(id), at: start})
 				}
 			}
 		}
@@ -205,5 +205,6 @@ func (c *timelineCursor) entry() (ledgerEntry, bool) {
 		return ledgerEntry{}, false
 	}
 	e := r.ledger.find(s, c.at.Version)
-	return e, r.positionOf(&e) == c.at && r.laneOf(&e) == c.lane.only("")
+	wholeLane := lane{scheme: c.lane.scheme, state: c.lane.state}
+	return e, r.positionOf(&e) == c.at && r.laneOf(&e) == wholeLane
 }

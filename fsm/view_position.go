@@ -43,6 +43,7 @@ func (r *registry) positionOf(e *ledgerEntry) Position {
 	return Position{Timestamp: e.timestamp, RegistryID: r.id, Revision: e.revision, EntityID: e.id, Version: e.text, key: e.key}
 }
 
+// compare returns a negative number if p comes before q. Times, revisions and version keys descend; see [Position].
 func (p Position) compare(q Position) int {
 	return cmp.Or(
 		cmp.Compare(q.Timestamp, p.Timestamp),
@@ -67,12 +68,13 @@ func timePrefix(timestamp int64) string {
 	return string(binary.BigEndian.AppendUint64(nil, uint64(math.MaxInt64-timestamp)))
 }
 
+// decodeTimeKey is the inverse of [Position.timeKey], which shows the layout.
 func decodeTimeKey(registryID, key string) Position {
 	p := Position{RegistryID: registryID}
 	p.Timestamp = math.MaxInt64 - int64(binary.BigEndian.Uint64([]byte(key[:8])))
 	p.Revision = math.MaxUint64 - binary.BigEndian.Uint64([]byte(key[8:16]))
 	id, rest, _ := strings.Cut(key[16:], separator)
-	end := strings.LastIndex(rest, separator)
+	end := strings.LastIndex(rest, separator) // the version key may contain the separator, but the version cannot
 	p.EntityID = id
 	p.key = invert(rest[:end])
 	p.Version = rest[end+1:]

@@ -61,6 +61,7 @@ func (r Registry) addRelease(found *Reservation, v *reservation) {
 	found.Status = r.registry.status(v, release)
 	found.Outcome = r.registry.ledger.outcome(v.number)
 	for _, c := range found.Made.Reserved {
+		// A version that was freed may belong to another reservation by now.
 		if e := r.registry.ledger.find(r.registry.slot(c.EntityID), c.NewVersion); e.upload != "" && e.reservation == release.number {
 			found.Uploads = append(found.Uploads, Upload{c.EntityID, c.NewVersion, e.upload})
 		}
@@ -118,7 +119,7 @@ func (r Registry) FindReservations(f ReservationFilter) iter.Seq2[Reservation, e
 				continue
 			}
 			r.identify(&found.Made)
-			if err == nil && v.end >= r.registry.oldest {
+			if err == nil && v.end >= r.registry.oldest { // it has ended, and the history still has that transaction
 				found.End = new(Transaction)
 				*found.End, err = reader.transaction(v.end)
 				r.identify(found.End)
@@ -144,7 +145,8 @@ func (r Registry) candidates(f ReservationFilter) iter.Seq[*reservation] {
 	return func(yield func(*reservation) bool) {
 		visit := func(number uint64) bool {
 			v := h.reservation(number)
-			return v == nil || number == f.After || yield(v)
+			skip := v == nil || number == f.After // not every revision is a reservation, and After is exclusive
+			return skip || yield(v)
 		}
 		if h != nil && f.State == Open.String() {
 			h.open.Ascend(f.After, func(number uint64, _ struct{}) bool { return visit(number) })
@@ -199,7 +201,7 @@ func (r Registry) Reservation(number uint64) (Reservation, error) {
 	made, err := r.reserveOf(v)
 	found := Reservation{State: r.registry.holds.stateOf(v), Made: made}
 	r.addRelease(&found, v)
-	if v.end >= r.registry.oldest && err == nil {
+	if v.end >= r.registry.oldest && err == nil { // it has ended, and the history still has that transaction
 		found.End = new(Transaction)
 		*found.End, err = r.Transaction(v.end)
 	}

@@ -68,7 +68,8 @@ func schemeFamily(scheme string) string {
 	return family
 }
 
-// keysOf returns the keys of the entries whose time is known, and notes their lanes.
+// keysOf returns two keys for each entry whose time is known: one in the lane for all entities, and one in that
+// of its own entity. It also adds new lanes to t.lanes.
 func (t *Timeline) keysOf(r *registry, entries iter.Seq[ledgerEntry]) (keys []string) {
 	for e := range entries {
 		if e.timestamp == 0 {
@@ -76,7 +77,7 @@ func (t *Timeline) keysOf(r *registry, entries iter.Seq[ledgerEntry]) (keys []st
 		}
 		l := r.laneOf(&e)
 		if !t.lanes.contains(l) {
-			t.lanes = &laneList{l, t.lanes}
+			t.lanes = &laneList{lane: l, next: t.lanes}
 		}
 		key := r.positionOf(&e).timeKey()
 		keys = append(keys, l.prefix()+key, l.only(e.id).prefix()+key)
@@ -94,7 +95,7 @@ func (t Timeline) Update(r Registry) (Timeline, error) {
 	case t.revision == 0 || t.revision > r.registry.revision || t.revision+1 < r.registry.oldest:
 		return r.timeline(), nil
 	}
-	next := Timeline{r.registry.revision, t.keys.Clone(), t.lanes}
+	next := Timeline{revision: r.registry.revision, keys: t.keys.Clone(), lanes: t.lanes}
 	reader := r.reader()
 	for revision := t.revision + 1; revision <= next.revision; revision++ {
 		tx, err := reader.transaction(revision)
@@ -152,7 +153,7 @@ func (r Registry) touchedBy(tx *Transaction) (entries []ledgerEntry, _ error) {
 		changes = original.Versions()
 	}
 	for _, c := range changes {
-		if c.NewVersion != "" {
+		if c.NewVersion != "" { // a deletion has none
 			entries = append(entries, r.registry.findAll(c.EntityID, c.NewVersion)...)
 		}
 	}
@@ -180,9 +181,9 @@ func (t *TimedRegistry) next(l lane, p Position) (Position, bool) {
 	start := timePrefix(p.Timestamp)
 	switch id := t.Registry.registry.id; {
 	case id == p.RegistryID:
-		start = p.timeKey() + separator
+		start = p.timeKey() + separator // the lowest key above that of p
 	case id < p.RegistryID:
-		start = timePrefix(p.Timestamp - 1)
+		start = timePrefix(p.Timestamp - 1) // skip p's millisecond; older times come later
 	}
 	for key := range t.Timeline.keys.Scan(l.prefix(), start) {
 		return decodeTimeKey(t.Registry.registry.id, key), true

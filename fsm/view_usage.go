@@ -35,6 +35,7 @@ func (v View) KeyUsage() []KeyUsage {
 	return all
 }
 
+// tokenName returns the name of the grant that holds the keys of token, or "" if that grant was revoked.
 func (v View) tokenName(token keyToken) string {
 	if token == 0 {
 		return Anonymous

@@ -92,7 +92,7 @@ func (l *Log[I]) Drop(oldest uint64) (dropped []Block[I]) {
 	n := l.Find(oldest)
 	dropped, l.Full = l.Full[:n], l.Full[n:]
 	l.dropped += n
-	if l.dropped > len(l.Full) { // the array keeps the removed blocks alive
+	if l.dropped > len(l.Full) { // the array keeps the removed blocks alive, so copy the rest once they are the minority
 		l.Full, l.dropped = slices.Clone(l.Full), 0
 	}
 	return dropped
@@ -114,7 +114,7 @@ func (l *Log[I]) At(i int) *Block[I] {
 // end returns the number after that of the block's last record.
 func (b *Block[I]) end() uint64 { return b.First + uint64(b.Count) }
 
-// compress uses S2, which takes a fifth of the time of DEFLATE.
+// compress replaces the data of a full block with its S2 encoding, which takes a fifth of the time of DEFLATE.
 func (b *Block[I]) compress() {
 	encode := s2.Encode
 	if b.Prose {

@@ -64,7 +64,7 @@ type Object struct {
 }
 
 // Open starts an object at the end of dst.
-func Open(dst []byte) Object { return Object{append(dst, '{'), true} }
+func Open(dst []byte) Object { return Object{Dst: append(dst, '{'), empty: true} }
 
 // Name starts a member. The caller appends its value to Dst.
 func (o *Object) Name(name string) {

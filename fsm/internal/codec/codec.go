@@ -149,6 +149,7 @@ func (d *Decoder) Hash() (h [32]byte) {
 	return h
 }
 
+// String reads a string. If d.Text is set, the result is a substring of it, which saves an allocation.
 func (d *Decoder) String() string {
 	b := d.Bytes()
 	if d.Text == "" {

@@ -11,10 +11,10 @@ import (
 type Record struct {
 	Name     [16]byte // a hash of the key
 	Request  [16]byte // a hash of the request that it was used for
-	Born     int64
-	Revision uint64
-	Registry uint32
-	Token    uint16
+	Born     int64    // when the key was stored, in milliseconds on the machine's age clock
+	Revision uint64   // of the result
+	Registry uint32   // the registry's ordinal
+	Token    uint16   // identifies the token whose quota the key counts toward
 
 	hasResult bool
 }
@@ -84,7 +84,7 @@ func (l *Log[R]) Append(e Entry[R]) {
 	}
 }
 
-// Pop removes the oldest entry.
+// Pop removes the oldest entry. Copies of the log share its arrays, so Pop frees memory by cloning them, never by clearing them.
 func (l *Log[R]) Pop() {
 	if l.At(l.oldest).hasResult {
 		l.results = l.results[1:]

@@ -177,7 +177,8 @@ func (m *Map) Swap(key string, value []byte) (old []byte) {
 	at := seek(page, key)
 	page, old = splice(page, at, key, value)
 	if len(page) > maxPage {
-		page = m.split(page, at.offset == 0)
+		grewAtFront := at.offset == 0
+		page = m.split(page, grewAtFront)
 	}
 	m.setPage(bound, page)
 	return old
@@ -243,20 +244,20 @@ func splice(page []byte, at place, key string, value []byte) (spliced, old []byt
 // New versions arrive at the front of their entity's records, so a page that grew at its front keeps only its first
 // record. That leaves a full page behind, and a short one to copy.
 func (m *Map) split(page []byte, grewAtFront bool) (front []byte) {
-	least := 1 // minimum size of the front, in bytes
+	minFrontBytes := 1
 	if !grewAtFront {
-		least = splitPoint(page)
+		minFrontBytes = splitPoint(page)
 	}
 	r, end := readPage(page), 0
-	for end < least && r.next() {
+	for end < minFrontBytes && r.next() {
 		end = len(page) - len(r.Buf)
 	}
-	shared, _ := binary.Uvarint(r.Buf)
+	shared, _ := binary.Uvarint(r.Buf) // the length of the prefix that the next key shares with the last key of the front
 	if !r.next() {
 		return page
 	}
-	bound := string(r.key[:shared+1]) // the shortest one above the keys of the front
-	first := appendRecord(nil, nil, r.key, r.value)
+	bound := string(r.key[:shared+1])               // the shortest one above the keys of the front
+	first := appendRecord(nil, nil, r.key, r.value) // the first record of a page has its whole key
 	m.setPage(bound, slices.Concat(first, r.Buf))
 	return bytes.Clone(page[:end])
 }

@@ -31,7 +31,7 @@ func (l *List) Append(revision, oldest uint64) {
 	}
 	l.forget(oldest)
 	if l.count%revisionsPerWaypoint == 0 {
-		l.waypoints = append(l.waypoints, waypoint{l.last, len(l.deltas)})
+		l.waypoints = append(l.waypoints, waypoint{revision: l.last, offset: len(l.deltas)})
 	}
 	l.deltas = binary.AppendUvarint(l.deltas, revision-l.last)
 	l.last = revision
