@@ -44,7 +44,7 @@ func newStateMachine(life context.Context, fail func(error), m *metrics, snapsho
 	s := &stateMachine{machine: fsm.NewWith(blocks), blocks: blocks, metrics: m, snapshots: snapshots, life: life, fail: fail}
 	s.start.Store(&logStart{})
 	s.feed = feed.New(s.machine.View())
-	s.published.Store(&published{s.machine.View(), make(chan struct{})})
+	s.published.Store(&published{view: s.machine.View(), newer: make(chan struct{})})
 	return s
 }
 
@@ -53,7 +53,7 @@ func (s *stateMachine) view() fsm.View { return s.published.Load().view }
 // publish lets readers see the state of the machine. That state is never older than the previous one, because
 // [peer.Transport] keeps outdated snapshots from raft.
 func (s *stateMachine) publish() {
-	old := s.published.Swap(&published{s.machine.View(), make(chan struct{})})
+	old := s.published.Swap(&published{view: s.machine.View(), newer: make(chan struct{})})
 	close(old.newer)
 }
 
@@ -103,8 +103,8 @@ func (s *stateMachine) ApplyBatch(logs []*raft.Log) []any {
 	return responses
 }
 
-// apply applies one entry. If it cannot decode the entry, or read the history that a command needs, it stops the node, which
-// would diverge by going on.
+// apply applies one entry, records the state hash after it, and returns its []fsm.Result. If it cannot decode the entry, or read
+// the history that a command needs, it returns an error instead and stops the node, which would diverge by going on.
 func (s *stateMachine) apply(l *raft.Log) any {
 	if s.broken != nil {
 		return s.broken
@@ -121,9 +121,9 @@ func (s *stateMachine) apply(l *raft.Log) any {
 		return s.breakAt(l, err)
 	}
 	if start := s.start.Load(); start.first == 0 && l.Index > start.snapshot { // ReadLog needs the first command after a snapshot
-		s.start.Store(&logStart{start.snapshot, l.Index})
+		s.start.Store(&logStart{snapshot: start.snapshot, first: l.Index})
 	}
-	s.checkpoints.add(checkpoint{l.Index, s.machine.StateHash()})
+	s.checkpoints.add(checkpoint{index: l.Index, hash: s.machine.StateHash()})
 	return results
 }
 

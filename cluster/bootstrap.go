@@ -60,7 +60,7 @@ type bootstrapper struct {
 	waiting         string    // why the node is not a member yet
 	obstacle        string    // why an invited node has not joined the restored cluster
 	added           bool      // a cluster has dialed this incarnation
-	claimed         time.Time // when a cluster last dialed another incarnation of this node
+	claimedAt       time.Time // when a cluster last dialed another incarnation of this node
 }
 
 func newBootstrapper(peers []Peer, address string, store raft.StableStore, id identity) *bootstrapper {
@@ -70,14 +70,20 @@ func newBootstrapper(peers []Peer, address string, store raft.StableStore, id id
 }
 
 func (b *bootstrapper) self() instance {
-	return instance{b.identity.NodeID, b.address, b.identity.Incarnation}
+	return instance{ID: b.identity.NodeID, Address: b.address, Incarnation: b.identity.Incarnation}
 }
+
+// isClaimed reports whether a cluster has dialed another incarnation of this node, and so counts it as a member. b.mu must be held.
+func (b *bootstrapper) isClaimed() bool { return !b.claimedAt.IsZero() }
+
+// coordinatorID returns the id of the only peer that may create a cluster, which is the lowest one. There must be a peer.
+func (b *bootstrapper) coordinatorID() string { return b.peers[0].ID }
 
 // mustJoin reports whether this node refuses to bootstrap a cluster: it was told to join, an existing cluster has dialed it, or it
 // is not among the initial voters. b.mu must be held.
 func (b *bootstrapper) mustJoin() bool {
 	isSelf := func(p Peer) bool { return p.ID == b.identity.NodeID }
-	return b.joinOnly || !b.claimed.IsZero() || !slices.ContainsFunc(b.peers, isSelf)
+	return b.joinOnly || b.isClaimed() || !slices.ContainsFunc(b.peers, isSelf)
 }
 
 // reply returns the part of a probe reply that comes from the identity. An empty node that must join refuses a caller that wants
@@ -85,10 +91,11 @@ func (b *bootstrapper) mustJoin() bool {
 func (b *bootstrapper) reply(call probeCall) probeReply {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.identity.initialised() && call.Decider.ID != "" {
+	wantsToBootstrap := call.Decider.ID != ""
+	if !b.identity.initialised() && wantsToBootstrap {
 		if b.mustJoin() {
 			return probeReply{Joining: b.identity.NodeID} // older releases treat it as no response
-		} else if call.Decider.ID == b.peers[0].ID {
+		} else if call.Decider.ID == b.coordinatorID() {
 			b.lastCoordinator = call.Decider
 		}
 	}
@@ -136,8 +143,10 @@ func (b *bootstrapper) standing() standing {
 
 // join blocks until this node is a member. It returns the initial voters if this node is one of them.
 func (b *bootstrapper) join(ctx context.Context) ([]instance, error) {
-	if id := b.currentIdentity(); !id.initialised() && len(b.peers) == 1 && b.peers[0].ID == id.NodeID {
-		pause(ctx, b.listenFor+probeEvery) // there is no peer to ask whether a cluster exists
+	stored := b.currentIdentity()
+	isOnlyPeer := len(b.peers) == 1 && b.peers[0].ID == stored.NodeID
+	if isOnlyPeer && !stored.initialised() {
+		pause(ctx, b.listenFor+probeEvery) // nobody can be asked whether a cluster exists, so give one time to dial this node
 	}
 	for ; ctx.Err() == nil; pause(ctx, probeEvery) {
 		id, waiting := b.round(ctx)
@@ -166,7 +175,7 @@ func (b *bootstrapper) round(ctx context.Context) (id identity, waiting string) 
 		if !r.Initialised {
 			break
 		}
-		next, why := b.consider(id, self, r)
+		next, why := b.identityInClusterOf(id, self, r)
 		if why == "" {
 			return next, ""
 		}
@@ -176,21 +185,22 @@ func (b *bootstrapper) round(ctx context.Context) (id identity, waiting string) 
 	defer b.mu.Unlock()
 	joining := slices.IndexFunc(replies, func(r probeReply) bool { return r.Joining != "" })
 	switch {
-	case b.mustJoin() && b.added:
+	case b.mustJoin() && b.added: // the cluster dials this incarnation only after it has been added
 		id.Joined = true
 		return id, ""
 	case waiting != "":
 		return id, waiting
 	case b.mustJoin():
-		return id, "this node is waiting to join an existing cluster; " + addCommand(self.ID, self.Address, !b.claimed.IsZero())
+		return id, "this node is waiting to join an existing cluster; " + addCommand(self.ID, self.Address, b.isClaimed())
 	case joining >= 0:
 		return id, fmt.Sprintf("%s expects an existing cluster; to bootstrap a new one, stop the old one and restart %[1]s without --join",
 			replies[joining].Joining)
 	case len(silent) > 0:
 		return id, fmt.Sprintf("waiting for %s to answer; all peers must be running to bootstrap the cluster", strings.Join(silent, ", "))
-	case self.ID != b.peers[0].ID:
-		return id, fmt.Sprintf("waiting for %s to bootstrap the cluster", b.peers[0].ID)
+	case self.ID != b.coordinatorID():
+		return id, fmt.Sprintf("waiting for %s to bootstrap the cluster", b.coordinatorID())
 	}
+	// This node is the coordinator, and all peers are empty.
 	id.Founders = []instance{self}
 	for _, r := range replies {
 		id.Founders = append(id.Founders, r.Self)
@@ -227,28 +237,31 @@ func (b *bootstrapper) probePeers(ctx context.Context, self instance) (replies [
 	return replies, silent
 }
 
-// consider returns this node's identity as a member of a peer's cluster, or why it has to wait.
-func (b *bootstrapper) consider(id identity, self instance, r probeReply) (_ identity, waiting string) {
+// identityInClusterOf returns this node's identity as a member of a peer's cluster, or why it has to wait.
+func (b *bootstrapper) identityInClusterOf(id identity, self instance, r probeReply) (_ identity, waiting string) {
 	b.mu.Lock()
 	lastCoordinator := b.lastCoordinator
 	b.mu.Unlock()
 	if slices.ContainsFunc(r.Founders, func(o instance) bool { return o.serverID() == self.serverID() }) {
+		// Founders are sorted by id, so the first is their coordinator. If another incarnation has probed this node since,
+		// that one may be choosing a second set of founders.
 		if coordinator := r.Founders[0]; lastCoordinator.ID != "" && lastCoordinator != coordinator {
 			return id, fmt.Sprintf("waiting for %s to bootstrap the cluster", coordinator.ID)
 		}
 		id.Founders = r.Founders
 		return id, ""
 	}
-	// If the cluster has another incarnation of this node, the operator must replace that one.
-	known := slices.ContainsFunc(r.Founders, func(o instance) bool { return o.ID == self.ID }) && len(r.Members) == 0
+	// If the cluster has another incarnation of this node, the operator must replace that one. The founders stand
+	// in for the members until the peer has started raft.
+	mustReplace := slices.ContainsFunc(r.Founders, func(o instance) bool { return o.ID == self.ID }) && len(r.Members) == 0
 	for _, m := range r.Members {
 		if m.ID == self.serverID() {
 			id.Joined, id.ClusterID = true, r.ClusterID
 			return id, ""
 		}
-		known = known || nodeIDOf(m.ID) == self.ID
+		mustReplace = mustReplace || nodeIDOf(m.ID) == self.ID
 	}
-	return id, "the cluster already exists and does not know this node's data directory; " + addCommand(self.ID, self.Address, known)
+	return id, "the cluster already exists and does not know this node's data directory; " + addCommand(self.ID, self.Address, mustReplace)
 }
 
 // addCommand tells the operator how to make a node a member.
@@ -271,8 +284,8 @@ func (b *bootstrapper) adopt(next identity) error {
 	return nil
 }
 
-// checkCluster binds the data directory to a cluster, and fails if it belongs to a different one.
-func (b *bootstrapper) checkCluster(clusterID string) error {
+// bindToCluster binds the data directory to a cluster, and fails if it belongs to a different one.
+func (b *bootstrapper) bindToCluster(clusterID string) error {
 	next := b.currentIdentity()
 	if next.ClusterID == clusterID {
 		return nil

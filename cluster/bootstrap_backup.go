@@ -64,7 +64,8 @@ func Restore(storage *Storage, nodeID string, peers []Peer, backup io.Reader) (f
 	if id.initialised() {
 		return fsm.View{}, fmt.Errorf("the data directory already belongs to node %s", id.NodeID)
 	}
-	id.Founders = []instance{{nodeID, cfg.RaftAddress, id.Incarnation}}
+	// This node founds the cluster alone. Node.invite adds the other peers once it runs.
+	id.Founders = []instance{{ID: nodeID, Address: cfg.RaftAddress, Incarnation: id.Incarnation}}
 	id.ClusterID, id.Restored = view.Cluster().ClusterID, true
 	id.Invited = slices.Delete(slices.Clone(peers), at, at+1)
 	if err := d.BeginWith(view, initialConfiguration(id.Founders)); err != nil {

@@ -16,13 +16,15 @@ import (
 const dialedWithinTimeouts = 3
 
 // dialed records that another node opened a raft connection to this one, expecting the given server.
+// Expecting this incarnation means that a cluster has added it. Expecting another one means that a cluster still has a member
+// that ran here on a different data directory.
 func (b *bootstrapper) dialed(expected raft.ServerID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if expected == b.self().serverID() {
 		b.added = true
 	} else if nodeIDOf(expected) == b.identity.NodeID {
-		b.claimed = time.Now()
+		b.claimedAt = time.Now()
 	}
 }
 
@@ -33,11 +35,11 @@ func (b *bootstrapper) dialed(expected raft.ServerID) {
 // again once the old nodes are silent.
 func (b *bootstrapper) splitBrain() string {
 	switch {
-	case b.claimed.IsZero() || len(b.identity.Founders) == 0:
+	case !b.isClaimed() || len(b.identity.Founders) == 0: // only a founder can have created a second cluster
 	case !b.identity.Restored:
 		return "another cluster has a member with this node's id and address, and both could allocate the same versions; " +
 			"if this node lost its disk, start it with an empty data directory and --join; otherwise stop the other cluster and restart this node"
-	case time.Since(b.claimed) < 2*b.listenFor: // a surviving node would dial again within listenFor
+	case time.Since(b.claimedAt) < 2*b.listenFor: // a surviving node would dial again within listenFor
 		return "nodes of the cluster from before the restore are still running; stop them"
 	}
 	return ""

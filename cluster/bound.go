@@ -20,7 +20,7 @@ const (
 	logFullEvery = time.Minute // at most, because a state whose keys are expiring can hover around its limit
 
 	expireKeysEvery = time.Minute
-	expireKeysAgain = 10 * time.Millisecond // if the last entry has removed keys, because it removes only so many
+	expireKeysAgain = 10 * time.Millisecond // if the last entry has removed keys
 )
 
 // stateBound knows the limits of the voters, and enforces them at the leader. It is safe for concurrent use.
@@ -62,6 +62,7 @@ func (b *stateBound) ownLimit(view fsm.View) stateLimit {
 
 // limitOf returns the limit of another node, given its status and the status of this node at about the same time. Releases
 // before 0.6.0 report none.
+// The history of a node of 0.6.0 that is ahead of this one cannot be estimated, and counts as 0.
 func limitOf(other, own Status) stateLimit {
 	limit := stateLimit{node: other.NodeID, bytes: other.StateLimit}
 	switch {
@@ -152,11 +153,11 @@ func (b *stateBound) expireKeys(ctx context.Context, c *consensus) {
 		wait = expireKeysEvery
 		view := b.state.view()
 		keys := view.Keys()
-		if _, err := c.reads.leading(); err != nil || keys == 0 || !b.room(view).NearlyFull() {
+		if !c.isReadyLeader() || keys == 0 || !b.room(view).NearlyFull() {
 			continue
 		}
 		if err := c.commitLead(ctx, c.raft.CurrentTerm()); err == nil && b.state.view().Keys() < keys {
-			wait = expireKeysAgain
+			wait = expireKeysAgain // one entry removes only so many keys, so more may be due
 		}
 	}
 }
@@ -191,7 +192,7 @@ func (b *stateBound) warnings(view fsm.View) []string {
 	case own.NearlyFull():
 		lines = append(lines, fmt.Sprintf("the state uses more than %d %% of its state-limit of %s", nearlyFullPercent, byteSize(own.Limit)))
 	}
-	if own.History > 0 && b.state.blocks != nil {
+	if own.History > 0 && b.state.blocks != nil { // without a block store, all history belongs in memory
 		lines = append(lines, fmt.Sprintf("it keeps %s of old history in memory, because it could not write it to disk; "+
 			"free some disk space, and then restart the node", byteSize(own.History)))
 	}

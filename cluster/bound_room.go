@@ -73,6 +73,7 @@ func (r Room) without(bytes int64) Room {
 func (r Room) isNotable(bytes int64) bool { return bytes*100 >= r.Size*notablePercent }
 
 // isWorthFreeing reports whether to advise freeing a part of the state that can go without a loss of data.
+// If the state is full, even a small part qualifies, but only if freeing it would let writes resume.
 func (r Room) isWorthFreeing(bytes int64) bool {
 	if !r.Full() {
 		return r.isNotable(bytes)
@@ -118,7 +119,8 @@ func (r Room) explain(view fsm.View, to Audience) string {
 // causes describes the parts of the state that are large, or that the remedies refer to.
 func (r Room) causes(keys, registries shares) []string {
 	var causes []string
-	if !r.isTooSmall() || r.isNotable(r.History) || r.isWorthFreeing(r.History) {
+	fitsWithoutHistory := !r.isTooSmall()
+	if fitsWithoutHistory || r.isNotable(r.History) || r.isWorthFreeing(r.History) {
 		causes = append(causes, fmt.Sprintf("old history that %s could not write to disk takes up %s", r.Node, byteSize(r.History)))
 	}
 	if r.isNotable(keys.total()) || r.isWorthFreeing(keys.total()) {
@@ -204,7 +206,7 @@ func (all shares) total() (bytes int64) {
 func (all shares) String() string {
 	largest := slices.SortedStableFunc(slices.Values(all), func(a, b share) int { return cmp.Compare(b.bytes, a.bytes) })
 	total := byteSize(all.total())
-	if byteSize(largest[0].bytes) == total {
+	if byteSize(largest[0].bytes) == total { // the other shares vanish in the rounding
 		return total + " (" + largest[0].owner + ")"
 	}
 	var named []string
@@ -229,22 +231,22 @@ func keyShares(view fsm.View, to Audience) (all shares, expiry time.Time) {
 		case to.Token != nil && to.Token(keys.Token):
 			owner = fmt.Sprintf("from the token %q", keys.Token)
 		}
-		all = append(all, share{keys.Size, owner})
+		all = append(all, share{bytes: keys.Size, owner: owner})
 		last = max(last, keys.Expires)
 	}
 	return all, time.UnixMilli(last)
 }
 
-// registryShares returns all registries, and those that can be deleted.
+// registryShares returns all registries, and those that can be deleted, which are all but the default one.
 func registryShares(view fsm.View, to Audience) (all, deletable shares) {
 	for r := range view.Registries() {
 		owner := "in an undisclosed registry"
 		if to.Registry != nil && to.Registry(r.ID()) {
 			owner = fmt.Sprintf("in %q", r.ID())
 		}
-		all = append(all, share{r.Size(), owner})
+		all = append(all, share{bytes: r.Size(), owner: owner})
 		if r.ID() != view.Cluster().RegistryID {
-			deletable = append(deletable, share{r.Size(), owner})
+			deletable = append(deletable, share{bytes: r.Size(), owner: owner})
 		}
 	}
 	return all, deletable

@@ -19,6 +19,9 @@ import (
 // clockTolerance is how far a clock may differ from those of the other voters.
 const clockTolerance = time.Minute
 
+// witnessesToOutvote is how many other voters it takes to tell that this node's clock is the wrong one.
+const witnessesToOutvote = 2
+
 // clockGuard supplies the time of log entries. It is safe for concurrent use.
 type clockGuard struct {
 	own     func() time.Time           // see [Config.Clock]
@@ -30,7 +33,7 @@ type clockCheck struct {
 	witnesses int // other voters that have reported a time; if there are none, the other fields are zero
 
 	at      time.Time     // when it was made, on the monotonic clock
-	trusted time.Time     // the time of day then
+	trusted time.Time     // the time of day then, by this node's clock unless that was too far ahead
 	latest  time.Time     // the same by the clock that was furthest ahead, which may be this node's
 	ahead   time.Duration // of the latest other clock; negative if behind the earliest, and 0 between the two
 }
@@ -39,7 +42,7 @@ type clockCheck struct {
 // least two other voters have reported a time and its own is far ahead of them all. So one clock that is ahead locks nobody
 // out, and one clock that is behind does not make other nodes accept expired tokens.
 func (n *Node) Now() time.Time {
-	if last := n.clock.checked.Load(); last != nil && last.witnesses >= 2 {
+	if last := n.clock.checked.Load(); last != nil && last.witnesses >= witnessesToOutvote {
 		return n.clock.now()
 	}
 	return n.clock.own()
@@ -67,12 +70,13 @@ func (g *clockGuard) doubt() ClockDoubt {
 		return ClockDoubt{Ahead: true, Behind: true}
 	}
 	excess := g.own().Round(0).Sub(g.now()) // unlike last.ahead, it includes a jump since the check
-	return ClockDoubt{Ahead: last.witnesses < 2 && excess > clockTolerance, Behind: last.ahead < -clockTolerance}
+	return ClockDoubt{Ahead: last.witnesses < witnessesToOutvote && excess > clockTolerance, Behind: last.ahead < -clockTolerance}
 }
 
 func (g *clockGuard) isChecked() bool { return g.checked.Load() != nil }
 
 // check compares the clock with the times that the other voters have reported. Older releases report none.
+// The node goes on trusting its own clock, unless that is more than clockTolerance ahead of the latest other one.
 func (g *clockGuard) check(reports map[raft.ServerID]report) {
 	var theirs []time.Time
 	for _, r := range reports {
@@ -114,7 +118,8 @@ func (g *clockGuard) now() time.Time {
 }
 
 // stamp returns the timestamp of the entry that follows one with the given timestamp, in Unix milliseconds. Time stands
-// still until the first check.
+// still until the first check, because a timestamp from the future could never be taken back. The first entry of a cluster,
+// for which previous is 0, has to use the clock.
 func (g *clockGuard) stamp(previous int64) int64 {
 	if !g.isChecked() && previous > 0 {
 		return previous
@@ -134,7 +139,8 @@ func (g *clockGuard) ahead() time.Duration {
 func (g *clockGuard) stateAhead(stamp int64) time.Duration {
 	ahead := time.UnixMilli(stamp).Sub(g.own())
 	if last := g.checked.Load(); last != nil && last.witnesses > 0 {
-		ahead = min(ahead, time.UnixMilli(stamp).Sub(last.latest.Add(time.Since(last.at))))
+		latestNow := last.latest.Add(time.Since(last.at))
+		ahead = min(ahead, time.UnixMilli(stamp).Sub(latestNow))
 	}
 	return max(ahead, 0)
 }

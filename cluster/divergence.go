@@ -66,7 +66,7 @@ func (d *divergence) hasDiffered(id raft.ServerID) bool {
 
 // run checks the state until ctx is done, and stops this node if it has diverged.
 func (d *divergence) run(ctx context.Context, c *consensus) {
-	ties := 0 // consecutive checks in which rule 3 applied
+	ties := 0 // consecutive checks in which no state had a quorum, and this node differed from the leader
 	for pause(ctx, compareEvery); ctx.Err() == nil; pause(ctx, compareEvery) {
 		poll, ok := d.poll(ctx, c)
 		if !ok {
@@ -133,10 +133,10 @@ func (d *divergence) serve(ctx context.Context, c *consensus, call stateCall) st
 	defer cancel()
 	view, err := d.state.wait(ctx, func(v fsm.View) bool { return v.Index() >= index })
 	if err != nil {
-		view = d.state.view()
+		view = d.state.view() // reply anyway, and let Known tell whether there is a hash
 	}
 	hash, known := d.state.checkpoints.at(index)
-	if known && call.From != "" {
+	if known && call.From != "" { // the first release sends neither From nor Hash
 		d.mu.Lock()
 		d.differed[call.From] = hash != call.Hash
 		d.mu.Unlock()
@@ -169,7 +169,8 @@ const (
 	unlikeLeader         // rule 3
 )
 
-// verdict applies the three rules at the top of this file.
+// verdict compares this node's state with the one that a quorum shares or, failing that, with the leader's. A leader of an
+// earlier term does not count. The top of this file gives the reasons.
 func (p *statePoll) verdict() verdict {
 	count := make(map[fsm.Hash]int)
 	if p.votes {
@@ -227,7 +228,7 @@ func (d *divergence) stop(p statePoll) {
 }
 
 // reason says in one line which node had which state, and what to do.
-func (p *statePoll) reason(confirmed uint64) string {
+func (p *statePoll) reason(lastMatchIndex uint64) string {
 	var others []string
 	for _, r := range p.replies {
 		role := ""
@@ -237,8 +238,8 @@ func (p *statePoll) reason(confirmed uint64) string {
 		others = append(others, fmt.Sprintf("%s%s has %x", nodeIDOf(r.ID), role, r.Hash))
 	}
 	was := "it had never been compared before"
-	if confirmed > 0 {
-		was = fmt.Sprintf("it last matched at index %d", confirmed)
+	if lastMatchIndex > 0 {
+		was = fmt.Sprintf("it last matched at index %d", lastMatchIndex)
 	}
 	return fmt.Sprintf("at index %d of the log it has hash %x, but %s; %s. Keep its data directory for inspection, "+
 		"start the node with an empty one, and add it again with tesd node add --replace",

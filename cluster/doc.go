@@ -26,6 +26,8 @@
 //   - A view is an immutable state. A node publishes a new one for its readers after each batch of log entries.
 //   - A cluster is founded once it has applied [fsm.Genesis]. Its initial voters are called founders.
 //   - An incarnation is the random id of a data directory. A raft server id has the form node@incarnation.
+//   - A leader is ready once it has applied a command of its own term, and has set up the cluster if that is new.
+//   - The feature level determines which commands the log may contain. It rises once all members support a higher one.
 //   - The reach of a command is the number of entities that it may change.
 //   - The weight of a log entry estimates the cost of replaying it, and determines when a snapshot is due.
 //

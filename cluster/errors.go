@@ -135,7 +135,7 @@ func (c errorCode) err(text string) error {
 	if c == codeFull && strings.HasPrefix(text, ErrStateFull.Error()) {
 		sentinel = ErrStateFull
 	}
-	text = strings.TrimPrefix(text, sentinel.Error())
+	text = strings.TrimPrefix(text, sentinel.Error()) // wrapping adds it again
 	if text == "" {
 		return sentinel
 	}
@@ -143,14 +143,14 @@ func (c errorCode) err(text string) error {
 }
 
 // retry bounds how long a request looks for a leader that accepts it.
-type retry struct{ end time.Time }
+type retry struct{ deadline time.Time }
 
-func (n *Node) newRetry() retry { return retry{time.Now().Add(n.cfg.Timing.LeaderWait)} }
+func (n *Node) newRetry() retry { return retry{deadline: time.Now().Add(n.cfg.Timing.LeaderWait)} }
 
 // wait sleeps for a random time before the next attempt, so that waiting requests do not all retry at once. If time is up, it
 // returns the cause if that is useful to the caller, and otherwise [ErrNoLeader].
 func (r retry) wait(ctx context.Context, cause error) error {
-	left := time.Until(r.end)
+	left := time.Until(r.deadline)
 	if left <= 0 {
 		if errors.Is(cause, ErrNotReady) || errors.Is(cause, ErrStorageFull) {
 			return cause

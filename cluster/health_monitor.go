@@ -50,7 +50,7 @@ func (n *Node) watchLag(ctx context.Context, c *consensus) {
 	current := settled    // when the node last had everything
 	for ; ctx.Err() == nil; pause(ctx, lagEvery) {
 		began := time.Now()
-		lag := n.lag(ctx, c)
+		lag := n.checkLag(ctx, c)
 		isBehind, wasBehind := lag != "", n.health.condition().lag != ""
 		if !isBehind {
 			current = began
@@ -66,8 +66,9 @@ func (n *Node) watchLag(ctx context.Context, c *consensus) {
 	}
 }
 
-// lag describes this node's lag, or returns "" if it has everything committed before the call.
-func (n *Node) lag(ctx context.Context, c *consensus) string {
+// checkLag describes this node's lag, or returns "" if it has everything committed before the call. In that case, it
+// also records that the node has caught up, which lets it serve stale reads.
+func (n *Node) checkLag(ctx context.Context, c *consensus) string {
 	index, err := c.reads.rounds.do(ctx)
 	if err != nil {
 		return fmt.Sprintf("this node cannot confirm with the leader that it is up to date: %v", err)

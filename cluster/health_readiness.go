@@ -65,7 +65,7 @@ func (n *Node) condition() condition {
 	if c.founded {
 		c.wrongSetting = cmp.Or(registryProblem(view, n.cfg.RegistryID), n.keys.problem(view, c.restored))
 	}
-	if c.seedFailure != "" && hasRevision(view, n.cfg.RegistryID, 1) {
+	if c.seedFailure != "" && hasRevision(view, n.cfg.RegistryID, 1) { // the registry is no longer empty, so nothing is left to import
 		c.seedFailure = ""
 	}
 	return c
@@ -100,18 +100,18 @@ const (
 
 // checks returns the readiness checks. The node is ready if all of them pass.
 func (c condition) checks() []Check {
-	fails := func(name, problem string) Check { return Check{Name: name, OK: problem == "", Detail: problem} }
+	failsOn := func(name, problem string) Check { return Check{Name: name, OK: problem == "", Detail: problem} }
 	requires := func(name string, ok bool, problem string) Check {
 		if ok {
 			problem = ""
 		}
-		return fails(name, problem)
+		return failsOn(name, problem)
 	}
 	if !c.started {
-		return []Check{fails(readiness.Member, c.servingProblem())}
+		return []Check{failsOn(readiness.Member, c.servingProblem())}
 	}
 	if c.lastCopy { // stale reads work, so that a backup can be made
-		return []Check{{Name: readiness.Reads, OK: true}, fails("storage", lastCopyProblem)}
+		return []Check{{Name: readiness.Reads, OK: true}, failsOn("storage", lastCopyProblem)}
 	}
 	notFounded := "the cluster has not been bootstrapped yet"
 	if c.knowsCluster {
@@ -122,11 +122,11 @@ func (c condition) checks() []Check {
 		requires(readiness.Member, c.inConfiguration && !c.removed, "the node is not in the cluster's configuration"),
 		requires(readiness.Leader, c.knowsLeader, "no leader is known"),
 		requires("founded", c.founded, notFounded),
-		fails(readiness.Applied, c.lag),
+		failsOn(readiness.Applied, c.lag),
 		requires(readiness.Reads, c.caughtUp, "this node has not caught up with the leader since it started"),
-		fails("storage", cmp.Or(c.snapshotFault, c.spaceProblem())),
-		fails("settings", c.servingProblem()),
-		fails("registry-file", c.seedFailure),
+		failsOn("storage", cmp.Or(c.snapshotFault, c.spaceProblem())),
+		failsOn("settings", c.servingProblem()),
+		failsOn("registry-file", c.seedFailure),
 	}
 }
 

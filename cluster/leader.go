@@ -18,6 +18,9 @@ import (
 // silentAfter is how long a node may fail to answer the leader before that is logged.
 const silentAfter = time.Second
 
+// readyRetry is the pause between two attempts of a leader to become ready.
+const readyRetry = 250 * time.Millisecond
+
 // leadership is this node's view of who the leader is. It may be stale.
 type leadership struct {
 	id      raft.ServerID // empty if no leader is known
@@ -39,7 +42,8 @@ func newLeadership(address raft.ServerAddress, id raft.ServerID) *leadership {
 // Raft drops observations only when the channel is full, so a pending one always triggers a refresh.
 func (c *consensus) watchLeader(ctx context.Context, log hclog.Logger) {
 	events := make(chan raft.Observation, 16)
-	observer := raft.NewObserver(events, false, func(o *raft.Observation) bool {
+	const blocking = false
+	observer := raft.NewObserver(events, blocking, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
 		case raft.LeaderObservation, raft.RaftState, raft.FailedHeartbeatObservation, raft.ResumedHeartbeatObservation:
 			return true
@@ -53,7 +57,7 @@ func (c *consensus) watchLeader(ctx context.Context, log hclog.Logger) {
 		address, id := c.raft.LeaderWithID()
 		if known := c.leader.Load(); known.id != id || known.address != string(address) {
 			c.leader.Store(newLeadership(address, id))
-			known.end()
+			known.end() // wakes those who wait for a change of leader
 			clear(silent)
 			log.Info("leader_changed", "leader", nodeIDOf(id), "term", c.raft.CurrentTerm())
 		}
@@ -93,7 +97,7 @@ func (n *Node) lead(ctx context.Context, c *consensus, leads <-chan bool) {
 					logged = err.Error()
 					n.log.Warn("the leader is not ready yet", "reason", err)
 				}
-				pause(ctx, 250*time.Millisecond)
+				pause(ctx, readyRetry)
 			}
 		case <-ctx.Done():
 			return
@@ -122,7 +126,7 @@ func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 		}
 	}
 	if !n.state.view().Begun() {
-		n.membership.raiseLevel(ctx, c) // a new or restored cluster starts with all features
+		n.membership.raiseLevelIfSupported(ctx, c) // a new or restored cluster starts with all features
 	}
 	if err := n.createAdmin(ctx, c); err != nil {
 		return err
@@ -131,12 +135,12 @@ func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 		if err := n.seed(ctx, c); err != nil {
 			isTransient := isTurnedAway(err) || errors.Is(err, ErrUnknownOutcome)
 			if !isTransient {
-				n.health.noteSeedError(err)
+				n.health.noteSeedError(err) // makes this node hand leadership over
 			}
 			return err
 		}
 	}
-	n.health.noteSeedError(nil)
+	n.health.noteSeedError(nil) // clears an earlier failure
 	// If the term is unchanged, everything above was committed in it.
 	if c.raft.CurrentTerm() != term {
 		return errors.New("the term has changed")
@@ -148,14 +152,14 @@ func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 // applyOwn commits a command on the leader's own behalf. It first raises the feature level if the command needs that.
 func (n *Node) applyOwn(ctx context.Context, c *consensus, op fsm.Op) (fsm.Result, error) {
 	command := fsm.Command{Actor: "system", Op: op}
-	if _, ok := op.(fsm.Migrate); ok {
+	if _, ok := op.(fsm.Migrate); ok { // an import is authorized like a request to the default registry
 		command.Registry, command.Actor = n.cfg.RegistryID, fsm.Anonymous
 		if n.state.view().AccessChanges() > 0 { // callers without a token may have lost their permissions
 			command.Actor, command.Grant = fsm.System.Actor, fsm.System.Grant
 		}
 	}
 	if level := command.Level(); level > n.state.view().Level() {
-		n.membership.raiseLevel(ctx, c) // housekeeping does it only when the leader is ready
+		n.membership.raiseLevelIfSupported(ctx, c) // housekeeping does it only when the leader is ready
 		if err := n.awaitLevel(ctx, level); err != nil {
 			return fsm.Result{}, err
 		}

@@ -16,7 +16,18 @@ const maxLag = 64
 
 // Leadership is transferred on request, and when the leader stops, is removed or cannot serve.
 
-// failedTransfer records a failed transfer to a server in a term; an empty server stands for any. Each is
+const (
+	// bestSuccessor takes the place of a node id, and leaves the choice of the next leader to this one.
+	bestSuccessor = ""
+
+	// anyServer takes the place of a server in a failedTransfer, to record that some transfer failed in the term.
+	anyServer raft.ServerID = ""
+
+	// unfitTransferTimeout bounds a transfer by transferIfUnfit, which holds up the node's housekeeping.
+	unfitTransferTimeout = 2 * time.Second
+)
+
+// failedTransfer records a failed transfer to a server in a term. Each is
 // tried only once. In hashicorp/raft v1.7.3, a second transfer to a server that cannot catch up hangs
 // forever if the leader is deposed, and blocks all writes even after it is reelected.
 type failedTransfer struct {
@@ -30,14 +41,15 @@ func (m *membership) transferFailed(term uint64, server raft.ServerID) bool {
 }
 
 // transferBeforeStop transfers leadership at shutdown, to avoid an election timeout.
+// If no voter reports in time that it is ready, raft picks the successor.
 func (m *membership) transferBeforeStop(c *consensus) {
 	if c.raft.State() != raft.Leader || len(c.servers()) == 1 {
 		return
 	}
 	request := c.raft.LeadershipTransfer
-	if to := m.promptSuccessor(c); to != nil {
+	if to := m.readySuccessor(c); to != nil {
 		request = func() raft.Future { return c.raft.LeadershipTransferToServer(to.ID, to.Address) }
-	} else if m.transferFailed(c.raft.CurrentTerm(), "") { // raft chooses the next leader, and may choose the same one
+	} else if m.transferFailed(c.raft.CurrentTerm(), anyServer) { // raft might pick the server that failed, and then hang
 		m.log.Warn("skipping the leadership transfer: one already failed in this term")
 		return
 	}
@@ -51,9 +63,9 @@ func (m *membership) transferBeforeStop(c *consensus) {
 	m.log.Info("leadership handed over")
 }
 
-// promptSuccessor returns the best successor among the voters that promptly report that they are ready, or nil. Raft's own
+// readySuccessor returns the best successor among the voters that promptly report that they are ready, or nil. Raft's own
 // choice depends only on the lengths of the logs, so in an idle cluster it may pick a dead node.
-func (m *membership) promptSuccessor(c *consensus) *raft.Server {
+func (m *membership) readySuccessor(c *consensus) *raft.Server {
 	ctx, cancel := context.WithTimeout(context.Background(), m.cfg.Timing.Heartbeat/5)
 	defer cancel()
 	members := slices.DeleteFunc(m.roster.members(ctx, c), func(member Member) bool {
@@ -79,7 +91,7 @@ func (m *membership) transferIfUnfit(ctx context.Context, c *consensus, own cond
 		if !m.couldTakeOver(member) || c.isFarAheadOf(member) {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+		ctx, cancel := context.WithTimeout(ctx, unfitTransferTimeout)
 		err := change.transfer(ctx, member.ID)
 		cancel()
 		m.log.Warn("transferring leadership", "reason", problem, "to", member.ID, "error", err)
@@ -97,7 +109,7 @@ func (m *membership) couldTakeOver(member Member) bool {
 	return member.Voter && member.ID != m.cfg.NodeID && member.Status != nil && member.Status.Fault == ""
 }
 
-// transfer transfers leadership to id, or to the best successor, and waits for the new leader.
+// transfer transfers leadership to id, which may be bestSuccessor, and waits for the new leader.
 func (ch *change) transfer(ctx context.Context, id string) error {
 	if id == ch.cfg.NodeID {
 		return nil // this node is the leader already
@@ -105,7 +117,7 @@ func (ch *change) transfer(ctx context.Context, id string) error {
 	if !slices.ContainsFunc(ch.servers, func(s raft.Server) bool { return s.Suffrage == raft.Voter && s.ID != ch.c.self }) {
 		return membershipError("there is no other voter that could lead")
 	}
-	anyone := id == ""
+	anyone := id == bestSuccessor
 	if anyone {
 		id = ch.successor(ch.roster.members(ctx, ch.c))
 	}
@@ -135,8 +147,8 @@ func (ch *change) transfer(ctx context.Context, id string) error {
 	case errors.Is(err, ErrShuttingDown), errors.Is(err, raft.ErrRaftShutdown):
 		return ErrShuttingDown
 	default: // a transfer changes no state, so its outcome is not unknown
-		ch.failedTransfers.Store(failedTransfer{ch.term, to.ID}, true)
-		ch.failedTransfers.Store(failedTransfer{ch.term, ""}, true)
+		ch.failedTransfers.Store(failedTransfer{term: ch.term, server: to.ID}, true)
+		ch.failedTransfers.Store(failedTransfer{term: ch.term, server: anyServer}, true)
 		return notReady("leadership transfer failed: %s", strings.TrimPrefix(err.Error(), ErrUnknownOutcome.Error()+": "))
 	}
 }
@@ -175,7 +187,7 @@ func (ch *change) awaitLeader(ctx context.Context, chosen raft.ServerID, anyone 
 		l := ch.c.leader.Load()
 		self := l.id == ch.c.self
 		switch {
-		case l.id == "", self && ch.c.raft.State() != raft.Leader: // not known yet
+		case l.id == "", self && ch.c.raft.State() != raft.Leader: // the election is still running, or l is out of date
 		case self:
 			return notReady("leadership transfer failed: this node was elected again")
 		case anyone, l.id == chosen:
@@ -184,7 +196,7 @@ func (ch *change) awaitLeader(ctx context.Context, chosen raft.ServerID, anyone 
 			return notReady("leadership transfer failed: node %s was elected instead", nodeIDOf(l.id))
 		}
 		select {
-		case <-l.until.Done():
+		case <-l.until.Done(): // the leader has changed
 			continue
 		case <-limit:
 		case <-ctx.Done():

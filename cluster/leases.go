@@ -24,23 +24,24 @@ const (
 )
 
 // expireLeases ends the leases that are due whenever this node leads, until ctx is done.
+// Nobody can renew a lease during an outage, so all timers start over once leaseGrace has passed after one.
 func (n *Node) expireLeases(ctx context.Context, c *consensus) {
 	var (
-		timers            lease.Timers
-		term              uint64
-		previous, resumed time.Time // of the last tick, and of the last outage
+		timers               lease.Timers
+		term                 uint64
+		lastTick, lastOutage time.Time
 	)
 	for ; ctx.Err() == nil; pause(ctx, leaseTick) {
 		view, available := n.leasesToTime(ctx, c)
 		now := time.Now()
 		currentTerm := c.raft.CurrentTerm()
-		elapsed := now.Sub(previous)
+		elapsed := now.Sub(lastTick)
 		interrupted := currentTerm != term || elapsed > maxLeaseTick
-		term, previous = currentTerm, now
+		term, lastTick = currentTerm, now
 		if interrupted || !available {
-			timers, resumed = lease.Timers{}, now
+			timers, lastOutage = lease.Timers{}, now
 		}
-		if now.Sub(resumed) < leaseGrace {
+		if now.Sub(lastOutage) < leaseGrace {
 			continue
 		}
 		if due := timers.Advance(view, elapsed); len(due) > 0 {
@@ -53,7 +54,7 @@ func (n *Node) expireLeases(ctx context.Context, c *consensus) {
 // renewals. If there are leases, a linearizable read confirms that a majority is reachable.
 func (n *Node) leasesToTime(ctx context.Context, c *consensus) (_ fsm.View, available bool) {
 	view := n.state.view()
-	if _, err := c.reads.leading(); err != nil || n.health.isDiskFull() {
+	if !c.isReadyLeader() || n.health.isDiskFull() {
 		return view, false
 	}
 	if !lease.Any(view) {

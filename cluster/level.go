@@ -23,14 +23,14 @@ func supportedLevel(m Member) uint64 {
 	return max(m.Status.MaxLevel, 1)
 }
 
-// upgradeSlice limits how long raiseLevel works at a time, so that a long backfill delays neither
+// upgradeSlice limits how long raiseLevelIfSupported works at a time, so that a long backfill delays neither
 // membership changes nor the rest of the leader's housekeeping.
 const upgradeSlice = time.Second
 
-// raiseLevel raises the feature level if all members support a higher one. Only the leader calls it.
+// raiseLevelIfSupported raises the feature level if all members support a higher one. Only the leader calls it.
 // One [fsm.Upgrade] converts a bounded part of the state, so a large state takes many commands, and
 // possibly several calls.
-func (m *membership) raiseLevel(ctx context.Context, c *consensus) {
+func (m *membership) raiseLevelIfSupported(ctx context.Context, c *consensus) {
 	current := m.state.view().Level()
 	if current >= m.cfg.MaxLevel || !m.changing.TryLock() {
 		return
@@ -93,7 +93,7 @@ func (ch *change) checkLevel(ctx context.Context, s raft.Server) error {
 		return notReady("node %s does not answer at %s", nodeIDOf(s.ID), s.Address)
 	}
 	supported := supportedLevel(Member{Status: status})
-	if supported >= ch.cfg.MaxLevel {
+	if supported >= ch.cfg.MaxLevel { // the cluster's level cannot exceed what its leader supports
 		return nil
 	}
 	// A new leader may not have applied an upgrade from an earlier term yet.

@@ -68,12 +68,13 @@ type logStart struct {
 }
 
 // LogPosition returns the position of a view that this node has published.
+// It fails for a view that came from a snapshot, because the log may have an uncommitted entry at that index.
 func (n *Node) LogPosition(view fsm.View) (LogPosition, error) {
 	var l raft.Log
 	if view.Index() <= n.state.start.Load().snapshot || n.disk.GetLog(view.Index(), &l) != nil {
 		return LogPosition{}, notReady("this node has applied no entry since its snapshot")
 	}
-	return LogPosition{view.Cluster().ClusterID, l.Index, digestOf(&l)}, nil
+	return LogPosition{ClusterID: view.Cluster().ClusterID, Index: l.Index, Digest: digestOf(&l)}, nil
 }
 
 func digestOf(l *raft.Log) string {
@@ -93,6 +94,7 @@ func (n *Node) ReadLog(ctx context.Context, from LogPosition) (LogPage, error) {
 	waiting, cancel := context.WithTimeout(ctx, logWait)
 	defer cancel()
 	if _, err := n.state.wait(waiting, func(v fsm.View) bool { return v.Index() > from.Index }); err == nil {
+		// There are new entries. The read serves only to advance the page's CompleteUntil.
 		proving, cancel := context.WithTimeout(ctx, logProofWait)
 		defer cancel()
 		_, _ = n.Read(proving, ReadOptions{Mode: Linearizable}) // if it fails, the page has an earlier time or none
@@ -100,6 +102,7 @@ func (n *Node) ReadLog(ctx context.Context, from LogPosition) (LogPage, error) {
 			return page, nil
 		}
 	}
+	// There is no new entry, or the position was refused. Either may only mean that this node is behind.
 	if _, err := n.Read(ctx, ReadOptions{Mode: Linearizable}); err != nil {
 		return LogPage{}, err
 	}
@@ -108,7 +111,7 @@ func (n *Node) ReadLog(ctx context.Context, from LogPosition) (LogPage, error) {
 
 // logPage returns the entries from a position to the published state.
 func (n *Node) logPage(from LogPosition) (LogPage, error) {
-	round := n.started().reads.latest.Load()
+	lastRead := n.started().reads.latest.Load()
 	view := n.state.view()
 	start := n.state.start.Load() // after the view, so that it knows of every snapshot in the view
 	if err := n.checkPosition(from, view, start); err != nil {
@@ -116,6 +119,7 @@ func (n *Node) logPage(from LogPosition) (LogPage, error) {
 	}
 	page := LogPage{End: from}
 	size := 0
+	// Any commands between the snapshot and start.first were never committed, so they are skipped.
 	for i := max(from.Index+1, start.first); i <= view.Index(); i++ {
 		if size >= logPageBytes {
 			return page, nil
@@ -125,14 +129,14 @@ func (n *Node) logPage(from LogPosition) (LogPage, error) {
 			return LogPage{}, err
 		}
 		if l.Type == raft.LogCommand {
-			page.Entries = append(page.Entries, LogEntry{i, l.Data})
+			page.Entries = append(page.Entries, LogEntry{Index: i, Data: l.Data})
 			page.End.Index, page.End.Digest = i, digestOf(l)
 			size += len(l.Data)
 		}
 	}
 	page.StateHash = fmt.Sprintf("%x", view.StateHash())
-	if round != nil && round.index <= view.Index() {
-		page.CompleteUntil = n.survey.medianTime(n.Now(), round.began)
+	if lastRead != nil && lastRead.index <= view.Index() { // the view has every write acknowledged before that read began
+		page.CompleteUntil = n.survey.medianTime(n.Now(), lastRead.began)
 	}
 	return page, nil
 }
@@ -152,7 +156,7 @@ func (n *Node) checkPosition(from LogPosition, view fsm.View, start *logStart) e
 	switch {
 	case err != nil || digestOf(l) == from.Digest:
 		return err
-	case from.Index == start.snapshot: // this node's entry may be the uncommitted one
+	case from.Index == start.snapshot: // this node's entry may be an uncommitted leftover, so a mismatch proves no rollback
 		return ErrLogCompacted
 	}
 	return fmt.Errorf("%w: it was rolled back, and has a different entry %d", ErrOtherHistory, from.Index)

@@ -96,7 +96,7 @@ func (m *membership) request(ctx context.Context, c *consensus, call changeCall)
 	if c.raft.State() == raft.Leader {
 		return m.carryOut(ctx, c, call)
 	}
-	if leader.id == "" || leader.id == c.self {
+	if leader.id == "" || leader.id == c.self { // if it names this node, it is out of date
 		return errNotLeader
 	}
 	call.To = leader.id
@@ -133,6 +133,7 @@ func (c *consensus) awaitChange(ctx context.Context, call changeCall) {
 }
 
 // serve carries out a change that another node has requested. c is nil if this node is not a member yet.
+// from is the node id in the caller's certificate. A call that was meant for another server at this address is refused.
 func (m *membership) serve(ctx context.Context, c *consensus, from string, call changeCall) changeReply {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
@@ -141,7 +142,7 @@ func (m *membership) serve(ctx context.Context, c *consensus, from string, call 
 		err = m.carryOut(ctx, c, call)
 	}
 	if err != nil {
-		return changeReply{codeOf(err), err.Error()}
+		return changeReply{Code: codeOf(err), Detail: err.Error()}
 	}
 	return changeReply{}
 }
@@ -173,7 +174,7 @@ func (m *membership) carryOut(ctx context.Context, c *consensus, call changeCall
 // checkAdmin authorizes the caller again, because the forwarding node may have missed a revocation. It
 // commits a no-op first to bring the leader's state up to date.
 func (m *membership) checkAdmin(ctx context.Context, c *consensus, who fsm.Caller) error {
-	if who == (fsm.Caller{}) {
+	if who == (fsm.Caller{}) { // an internal request
 		return nil
 	}
 	if err := c.commitLead(ctx, c.raft.CurrentTerm()); err != nil {
@@ -181,7 +182,8 @@ func (m *membership) checkAdmin(ctx context.Context, c *consensus, who fsm.Calle
 	}
 	view := m.state.view()
 	now := min(time.Now().UnixMilli(), view.Stamp()) // a clock that is ahead must not make the token expire
-	if refusal := view.Authorize(who, now, fsm.VerbAdmin, ""); refusal != nil {
+	const wholeCluster = ""                          // instead of a registry
+	if refusal := view.Authorize(who, now, fsm.VerbAdmin, wholeCluster); refusal != nil {
 		return membershipError("%v", refusal)
 	}
 	return nil
@@ -192,7 +194,7 @@ func membershipError(format string, args ...any) error {
 }
 
 // checkMembership detects that this node was removed. A new node replays configurations that predate it, so
-// it counts as removed only after it has been a member.
+// it counts as removed only after it has been a member, which checkMembership records in the data directory.
 func (n *Node) checkMembership(ctx context.Context, c *consensus) error {
 	member := isMember(c.servers(), c.self)
 	if id := n.bootstrap.currentIdentity(); !id.wasMember() {

@@ -41,6 +41,7 @@ func (ch *change) checkTerm() error {
 }
 
 // commit changes the configuration, provided that it is still the one that the change started from.
+// request must pass base, the index of that configuration, on to raft, which makes the comparison.
 func (ch *change) commit(ctx context.Context, request func(base uint64) raft.IndexFuture) error {
 	if err := ch.checkTerm(); err != nil {
 		return err
@@ -51,7 +52,7 @@ func (ch *change) commit(ctx context.Context, request func(base uint64) raft.Ind
 		return future
 	})
 	if err == nil {
-		ch.index = future.Index()
+		ch.index = future.Index() // replacing a node takes a second commit, which builds on this one
 	} else if strings.Contains(err.Error(), "configuration changed since") { // raft has no sentinel for this error
 		return notReady("the membership has just changed")
 	}
@@ -92,13 +93,13 @@ func (ch *change) add(ctx context.Context, call changeCall) error {
 		return membershipError("node %s still answers with its original data directory; there is nothing to replace", call.NodeID)
 	case old.ID == server.ID && old.Address == server.Address:
 		return nil
-	case old.ID == server.ID: // it has moved
+	case old.ID == server.ID: // it has moved; AddNonvoter then updates the address, and a voter keeps its vote
 	case !call.Replace:
 		return membershipError("node %s is a member with a different data directory; if that directory is lost, add the node with --replace",
 			call.NodeID)
 	case ch.responds(ctx, old):
 		return membershipError("node %s still answers with its old data directory, at %s", call.NodeID, old.Address)
-	default:
+	default: // the old data directory is gone
 		if err := ch.removeServer(ctx, old); err != nil {
 			return err
 		}
@@ -150,7 +151,9 @@ func (ch *change) newServer(ctx context.Context, call changeCall) (raft.Server, 
 		return raft.Server{}, membershipError("node %s says that its raft address is %s, not %s", call.NodeID, r.Self.Address, call.Address)
 	}
 	server := raft.Server{Suffrage: raft.Nonvoter, ID: r.Self.serverID(), Address: raft.ServerAddress(call.Address)}
-	if known := ch.find(call.NodeID); r.Initialised && (known == nil || known.ID != server.ID) {
+	known := ch.find(call.NodeID)
+	isCurrentMember := known != nil && known.ID == server.ID
+	if r.Initialised && !isCurrentMember {
 		whose := "another cluster"
 		if r.ClusterID == ch.state.view().Cluster().ClusterID {
 			whose = "a member that was removed"
@@ -187,7 +190,8 @@ func (ch *change) remove(ctx context.Context, id string) error {
 		}
 	}
 	if s.ID == ch.c.self {
-		if err := ch.transfer(ctx, ""); err != nil && !errors.Is(err, ErrUnknownOutcome) {
+		// An unknown outcome means that this node has stepped down, which is enough.
+		if err := ch.transfer(ctx, bestSuccessor); err != nil && !errors.Is(err, ErrUnknownOutcome) {
 			return err
 		}
 		return errNotLeader // the next leader removes this node

@@ -16,7 +16,7 @@ const promotionTicks = 3
 // promoteCaughtUp promotes a non-voter once it has been caught up for promotionTicks consecutive calls. Only the leader promotes.
 func (m *membership) promoteCaughtUp(ctx context.Context, c *consensus) {
 	before := m.caughtUpFor
-	m.caughtUpFor = nil
+	m.caughtUpFor = nil // a count starts over unless this call renews it
 	if c.raft.State() != raft.Leader || !m.changing.TryLock() {
 		return
 	}
@@ -31,7 +31,7 @@ func (m *membership) promoteCaughtUp(ctx context.Context, c *consensus) {
 		if members == nil {
 			members = m.roster.members(ctx, c)
 		}
-		obstacle := cmp.Or(m.tooSmall(members, nodeIDOf(s.ID)), m.notPromotable(members, nodeIDOf(s.ID), c.raft.CommitIndex()))
+		obstacle := cmp.Or(m.limitObstacle(members, nodeIDOf(s.ID)), m.lagObstacle(members, nodeIDOf(s.ID), c.raft.CommitIndex()))
 		if obstacle != "" {
 			if obstacle != m.lastObstacle {
 				m.lastObstacle = obstacle
@@ -47,9 +47,9 @@ func (m *membership) promoteCaughtUp(ctx context.Context, c *consensus) {
 	}
 }
 
-// notPromotable returns why a non-voter cannot be promoted yet, or "". All voters must be caught up too:
+// lagObstacle returns why a non-voter cannot be promoted yet, or "". All voters must be caught up too:
 // one that misses the promotion would not vote for the new voter.
-func (m *membership) notPromotable(members []Member, id string, commit uint64) string {
+func (m *membership) lagObstacle(members []Member, id string, commit uint64) string {
 	clusterID := m.state.view().Cluster().ClusterID
 	for _, member := range members {
 		switch {
@@ -65,10 +65,10 @@ func (m *membership) notPromotable(members []Member, id string, commit uint64) s
 	return ""
 }
 
-// tooSmall returns why a non-voter's state limit rules out its promotion, or "". The smallest limit among the voters
+// limitObstacle returns why a non-voter's state limit rules out its promotion, or "". The smallest limit among the voters
 // applies to the whole cluster, so a new voter that is already full would block new versions. A node whose limit is at
 // least that of some voter makes nothing worse and is accepted, so that a full cluster can still replace a node.
-func (m *membership) tooSmall(members []Member, id string) string {
+func (m *membership) limitObstacle(members []Member, id string) string {
 	i := slices.IndexFunc(members, func(member Member) bool { return member.ID == id })
 	if i < 0 || members[i].Status == nil {
 		return ""
@@ -92,9 +92,9 @@ func (m *membership) explainMissingVotes(members []Member, commit uint64) {
 			continue
 		}
 		warning := ""
-		if reason := m.tooSmall(members, member.ID); reason != "" {
+		if reason := m.limitObstacle(members, member.ID); reason != "" {
 			warning = "it cannot become a voter, because " + reason + "; " + limitAdvice(member.ID)
-		} else if obstacle := m.notPromotable(members, member.ID, commit); obstacle != "" && member.Problem == "" {
+		} else if obstacle := m.lagObstacle(members, member.ID, commit); obstacle != "" && member.Problem == "" {
 			warning = "it has no vote yet, because " + obstacle + "; if this persists, repair or remove that node"
 		}
 		member.Status.Warning = joinLines(member.Status.Warning, warning)

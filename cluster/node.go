@@ -42,10 +42,10 @@ type Node struct {
 	lastBackup     atomic.Int64              // see BackupSent
 	backupComplete atomic.Int64              // see LogStored
 
-	life   context.Context // ends when the node stops
-	end    context.CancelFunc
-	failed context.Context // ends when the node must stop; its cause is the reason
-	fail   context.CancelCauseFunc
+	life    context.Context // ends when the node stops
+	endLife context.CancelFunc
+	failed  context.Context // ends when the node must stop; its cause is the reason
+	fail    context.CancelCauseFunc
 }
 
 // started returns the consensus, or nil until this node is a member.
@@ -90,11 +90,11 @@ func Open(cfg Config) (*Node, error) {
 
 // assemble creates the parts that need the disk or the port. The port calls none of them before [Node.Run] serves it.
 func (n *Node) assemble() {
-	n.life, n.end = context.WithCancel(context.Background())
+	n.life, n.endLife = context.WithCancel(context.Background())
 	n.failed, n.fail = context.WithCancelCause(context.Background())
 	n.snapshots = &snapshots{log: n.log, disk: n.disk, minWeight: n.cfg.SnapshotBytes, trailingLogs: n.cfg.TrailingLogs}
 	n.snapshots.taking = make(chan struct{}, 1)
-	n.snapshots.hurry, n.snapshots.stopPauses = context.WithCancel(n.life)
+	n.snapshots.hurry, n.snapshots.stopThrottling = context.WithCancel(n.life)
 	n.state = newStateMachine(n.life, n.fail, n.metrics, n.snapshots, n.disk.BlockStore(n.log))
 	n.state.alter = n.cfg.altered
 	n.snapshots.view = n.state.view
@@ -133,7 +133,7 @@ func (n *Node) Run(ctx context.Context) error {
 	group.Go(func() { n.logReadiness(n.life) })
 	err := n.serve(ctx, &group)
 	n.health.noteDraining()
-	n.end()
+	n.endLife()
 	n.port.Close()
 	waitErr := n.waitForDisk(func() error {
 		group.Wait()
@@ -174,7 +174,7 @@ func (n *Node) waitForDisk(f func() error) error {
 func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	joining, stop := context.WithCancel(ctx)
 	defer stop()
-	defer context.AfterFunc(n.failed, stop)()
+	defer context.AfterFunc(n.failed, stop)() // a failure of the node also ends the wait
 	voters, err := n.bootstrap.join(joining)
 	switch {
 	case n.failed.Err() != nil:
@@ -223,24 +223,27 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	return errors.Join(err, n.stopRaft(c))
 }
 
-// housekeeping runs periodic tasks until ctx is done. An error stops the node.
+const housekeepingEvery = 500 * time.Millisecond
+
+// housekeeping runs periodic tasks until ctx is done. An error stops the node. The tasks that only a leader may
+// perform do nothing on a follower.
 func (n *Node) housekeeping(ctx context.Context, c *consensus, group *sync.WaitGroup) error {
 	checkedSettings := false
-	for ; ctx.Err() == nil; pause(ctx, 500*time.Millisecond) {
+	for ; ctx.Err() == nil; pause(ctx, housekeepingEvery) {
 		if err := n.checkMembership(ctx, c); err != nil {
 			return err
 		}
 		n.membership.promoteCaughtUp(ctx, c)
-		if _, err := c.reads.leading(); err == nil {
-			n.membership.raiseLevel(ctx, c)
+		if c.isReadyLeader() {
+			n.membership.raiseLevelIfSupported(ctx, c)
 		}
 		if view := n.state.view(); view.Founded() {
-			if err := n.bootstrap.checkCluster(view.Cluster().ClusterID); err != nil {
+			if err := n.bootstrap.bindToCluster(view.Cluster().ClusterID); err != nil {
 				return err
 			}
 			if !checkedSettings {
 				checkedSettings = true
-				n.checkSettings(view.Cluster())
+				n.warnOfIgnoredSettings(view.Cluster())
 			}
 		}
 		if err := n.invite(ctx, c); err != nil {
@@ -254,8 +257,8 @@ func (n *Node) housekeeping(ctx context.Context, c *consensus, group *sync.WaitG
 	return nil
 }
 
-// checkSettings warns about settings that are ignored because they were fixed at bootstrap.
-func (n *Node) checkSettings(genesis fsm.Genesis) {
+// warnOfIgnoredSettings warns about settings that are ignored because they were fixed at bootstrap.
+func (n *Node) warnOfIgnoredSettings(genesis fsm.Genesis) {
 	if n.cfg.HistoryKeep != genesis.HistoryKeep {
 		n.log.Warn("ignoring a setting that was fixed at bootstrap", "setting", "history-keep",
 			"founded", genesis.HistoryKeep, "configured", n.cfg.HistoryKeep)

@@ -22,10 +22,10 @@ type batchDelay struct {
 	deadline time.Time     // of the wait
 	took     time.Duration // duration of the last entry
 
-	waited  bool // the entry that is being written waited for enough commands
-	skip    int  // remaining entries without a delay
-	skipped int  // length of the last backoff, in entries
-	credit  int  // failures that start no backoff
+	waited      bool // the entry that is being written waited for enough commands
+	skip        int  // remaining entries without a delay
+	lastBackoff int  // length of the last backoff, in entries
+	credit      int  // failures that start no backoff
 }
 
 const (
@@ -41,6 +41,7 @@ const (
 
 // entryApplied plans the wait for the next entry. commands and took describe the last entry;
 // meanwhile is how many commands arrived while it was written.
+// If the leader had delayed that entry, entryApplied first judges whether the delay paid off.
 func (d *batchDelay) entryApplied(commands, meanwhile int, took time.Duration) {
 	if d.waited {
 		if 4*meanwhile > commands { // so many arrivals during the write suggest open-loop clients
@@ -78,7 +79,7 @@ func (d *batchDelay) end(queued int) {
 // succeed notes that the delay has filled an entry with a number of commands. That halves the next backoff, and a large entry earns
 // credit; see [batchDelay].
 func (d *batchDelay) succeed(commands int) {
-	d.skipped /= 2
+	d.lastBackoff /= 2
 	if commands >= largeEntry {
 		d.credit = min(d.credit+2, maxCredit)
 	}
@@ -86,13 +87,13 @@ func (d *batchDelay) succeed(commands int) {
 
 // fail notes that the delay did not pay off. Unless there is credit, it starts a backoff of twice the last length.
 func (d *batchDelay) fail() {
-	d.waited = false
+	d.waited = false // so that entryApplied does not judge the same wait again
 	if d.credit > 0 {
 		d.credit--
 		return
 	}
-	d.skipped = min(max(2*d.skipped, minSkip), maxSkip)
-	d.skip = d.skipped
+	d.lastBackoff = min(max(2*d.lastBackoff, minSkip), maxSkip)
+	d.skip = d.lastBackoff
 }
 
 // waitForCommands waits until enough commands are queued or waiting no longer pays off.
@@ -104,7 +105,7 @@ func (q *proposer) waitForCommands(ctx context.Context) {
 		return
 	}
 	d.waited = false
-	if queued >= d.want || !time.Now().Before(d.deadline) {
+	if queued >= d.want || !time.Now().Before(d.deadline) { // there is no wait, and so no outcome to record
 		d.want = 0
 		return
 	}

@@ -28,6 +28,7 @@ func (c *consensus) commitRequests(ctx context.Context, requests [][]byte) ([]fs
 		if _, exists := view.Registry(request.Registry); exists || err != nil || request.Registry == "" {
 			continue
 		}
+		// The request may create the registry. If it does not, the freeze is refused, which is harmless.
 		freeze := fsm.Command{
 			Registry: request.Registry, Actor: fsm.System.Actor, Grant: fsm.System.Grant,
 			Op: fsm.Freeze{Frozen: true, Reason: RestoredReason},
@@ -36,7 +37,7 @@ func (c *consensus) commitRequests(ctx context.Context, requests [][]byte) ([]fs
 		commands = append(commands, fsm.EncodeCommand(nil, freeze))
 	}
 	results, err := c.commitEntry(ctx, commands)
-	if len(results) == len(commands) {
+	if len(results) == len(commands) { // the caller expects one result for each request
 		for _, i := range slices.Backward(freezes) {
 			results = slices.Delete(results, i, i+1)
 		}

@@ -36,7 +36,7 @@ func (f *futures) add() bool {
 func (f *futures) endWait(future raft.Future) {
 	v := reflect.ValueOf(future)
 	if v.Kind() != reflect.Pointer {
-		return // it is resolved
+		return // raft returns an immediate error as a value, and nobody has to wait for that
 	}
 	end := v.Elem().FieldByName("ShutdownCh")
 	if end.IsValid() && end.CanSet() && end.Type() == reflect.TypeFor[chan struct{}]() {

@@ -30,7 +30,8 @@ func (l *raftLog) Warn(message string, details ...any)  { l.limit(l.Logger.Warn,
 func (l *raftLog) Error(message string, details ...any) { l.limit(l.Logger.Error, message, details) }
 
 func (l *raftLog) limit(log func(string, ...any), message string, details []any) {
-	if l.isNew(fmt.Sprint(message, details[:min(len(details), 2)])) {
+	firstKeyAndValue := details[:min(len(details), 2)]
+	if l.isNew(fmt.Sprint(message, firstKeyAndValue)) {
 		log(message, describeNodes(details)...)
 	}
 }

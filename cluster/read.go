@@ -102,7 +102,7 @@ func (n *Node) freshness(ctx context.Context, o ReadOptions) (enough func(fsm.Vi
 			err = notReady("this node cannot tell that its state is no older than %v: %v", o.MaxStale, err)
 		}
 	case o.MinRevision > 0: // a state with this revision is fresh enough
-	case !n.health.condition().caughtUp:
+	case !n.health.condition().caughtUp: // after a restart, the state may be older than one that the node has served
 		err = notReady("this node has not heard from a leader since it started")
 	}
 	if err != nil {
@@ -156,7 +156,7 @@ func (n *Node) recentIndex(ctx context.Context, maxAge time.Duration) (uint64, t
 	if _, err := n.readIndex(ctx); err != nil {
 		return 0, time.Time{}, err
 	}
-	last := latest.Load()
+	last := latest.Load() // the round that has just succeeded, or a later one
 	return last.index, last.began, nil
 }
 
@@ -229,7 +229,7 @@ func (x *indexFinder) findIndex(ctx context.Context) (uint64, error) {
 	defer cancel()
 	index, err := x.ask(ctx)
 	if err == nil {
-		x.latest.Store(&finishedRound{began, index})
+		x.latest.Store(&finishedRound{began: began, index: index})
 	}
 	return index, err
 }
@@ -268,7 +268,8 @@ func (x *indexFinder) serveForwarded(ctx context.Context, call readIndexCall) re
 	return readIndexReply{Code: codeNotLeader} // a read may always be tried again
 }
 
-// serve runs the leader's side of a round.
+// serve runs the leader's side of a round. It returns a read index once a majority is known to have no newer term, which
+// proves that no other leader was elected before the reads arrived. The steps are those of [indexFinder].
 func (x *indexFinder) serve(ctx context.Context, call readIndexCall) (uint64, error) {
 	term, err := x.leading() // step 3
 	if err != nil {

@@ -128,20 +128,20 @@ func (n *Node) handleCall(from string, m peer.Method, request []byte) (any, erro
 	case methodPropose:
 		return peer.Handle(request, func(call proposeCall) proposeReply { return proposeReply{n.proposeForwarded(from, call)} })
 	case methodStatus:
-		return peer.Handle(request, func(statusCall) statusReply { return statusReply{n.port.ID(), n.Status()} })
+		return peer.Handle(request, func(statusCall) statusReply { return statusReply{ID: n.port.ID(), Status: n.Status()} })
 	case methodProbe:
 		return peer.Handle(request, n.probed)
 	case methodChange:
 		return peer.Handle(request, func(call changeCall) changeReply { return n.membership.serve(n.life, c, from, call) })
 	}
-	if c == nil {
+	if c == nil { // the remaining methods need raft
 		return nil, errNotLeader
 	}
 	switch m {
 	case methodReadIndex:
 		return peer.Handle(request, func(call readIndexCall) readIndexReply { return c.reads.serveForwarded(n.life, call) })
 	case methodTerm:
-		return peer.Handle(request, func(termCall) termReply { return termReply{c.self, c.raft.CurrentTerm()} })
+		return peer.Handle(request, func(termCall) termReply { return termReply{ID: c.self, Term: c.raft.CurrentTerm()} })
 	case methodState:
 		return peer.Handle(request, func(call stateCall) stateReply { return n.divergence.serve(n.life, c, call) })
 	}

@@ -73,7 +73,7 @@ func (n *Node) KeyRotation(ctx context.Context, force bool) (fsm.RotateKey, erro
 	}
 	var next *signing.Key
 	if len(n.cfg.NextSigningKey) > 0 {
-		next = n.keys.own[len(n.keys.own)-1]
+		next = n.keys.own[len(n.keys.own)-1] // newKeys puts the next key last
 	}
 	var missing []string
 	for _, m := range n.Members(ctx) {
@@ -89,6 +89,6 @@ func (n *Node) KeyRotation(ctx context.Context, force bool) (fsm.RotateKey, erro
 	if next == nil || len(missing) > 0 && !force {
 		return fsm.RotateKey{}, membershipError("not all nodes have the next signing key: %s", strings.Join(missing, ", "))
 	}
-	rotation.NewID, rotation.Old = next.ID, next.Seal(used[0])
+	rotation.NewID, rotation.Old = next.ID, next.Seal(used[0]) // with the new key, a node can recover the old one for old receipts
 	return rotation, nil
 }

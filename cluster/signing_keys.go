@@ -48,7 +48,7 @@ func (k *keys) ring(view fsm.View) *keyring {
 	}
 	ring := &keyring{current: cluster.KeyID}
 	key := findKey(k.own, cluster.KeyID)
-	if cluster.Key != nil && k.acceptsGenerated { // the first leader made it
+	if cluster.Key != nil && k.acceptsGenerated { // the first leader generated the key and stored it in the state
 		key = signing.New(cluster.Key)
 	}
 	for _, old := range slices.Backward(view.ReplacedKeys()) {
@@ -82,6 +82,7 @@ func (k *keys) ids() string {
 
 // problem explains why none of this node's keys is the cluster's, or returns "". It recognizes two
 // common mistakes: a trailing newline, and quotes left over from an environment file.
+// restored reports whether the node's data directory was created from a backup.
 func (k *keys) problem(view fsm.View, restored bool) string {
 	if len(k.ring(view).used) > 0 {
 		return ""

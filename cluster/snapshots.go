@@ -66,25 +66,25 @@ type snapshots struct {
 	minWeight    int64           // see [Config.SnapshotBytes]
 	trailingLogs uint64
 
-	hurry      context.Context // canceled at shutdown to disable throttling
-	stopPauses func()
-	taking     chan struct{} // holds a token while takeIfDue runs
+	hurry          context.Context // canceled at shutdown to disable throttling
+	stopThrottling func()
+	taking         chan struct{} // holds a token while takeIfDue runs
 
 	// Raft's goroutines write these fields.
-	logged    atomic.Int64              // weight of the applied log that no snapshot covers, written or under way
-	size      atomic.Int64              // bytes of the last snapshot, taken or received
-	replaced  atomic.Int64              // how often a snapshot has replaced the state
-	givenUp   atomic.Int64              // local snapshots that were given up because replaced had changed
-	awaited   atomic.Bool               // raft has the view for a local snapshot, and has not yet created its file
-	unwritten atomic.Pointer[unwritten] // the last snapshot that the leader sent; nil if it was written
+	logWeight  atomic.Int64              // weight of the applied log that no snapshot covers, written or under way
+	size       atomic.Int64              // bytes of the last snapshot, taken or received
+	replaced   atomic.Int64              // how often a snapshot has replaced the state
+	givenUp    atomic.Int64              // local snapshots that were given up because replaced had changed
+	awaitsFile atomic.Bool               // raft has the view for a local snapshot, and has not yet created its file
+	unwritten  atomic.Pointer[unwritten] // the last snapshot that the leader sent; nil if it was written
 
 	lost     atomic.Bool   // the newest snapshot is gone or damaged; written by checkNewest
 	failures atomic.Uint64 // of local and received snapshots, since the start
 
 	// Only startIfDue and its goroutine use these fields.
-	busy   atomic.Bool               // that goroutine is running
-	failed atomic.Pointer[time.Time] // when a local snapshot last failed; nil if none did
-	began  time.Time                 // when the running one began, or was last logged
+	busy     atomic.Bool               // that goroutine is running
+	failed   atomic.Pointer[time.Time] // when a local snapshot last failed; nil if none did
+	warnFrom time.Time                 // when the running one began, or was last logged
 }
 
 // unwritten is a snapshot that this node received from the leader and could not write.
@@ -97,11 +97,13 @@ func (s *snapshots) lastSize() int64      { return s.size.Load() }
 func (s *snapshots) failureCount() uint64 { return s.failures.Load() }
 
 // noteApplied adds an applied entry to the weight of the log.
-func (s *snapshots) noteApplied(l *raft.Log, results []fsm.Result) { s.logged.Add(weigh(l, results)) }
+func (s *snapshots) noteApplied(l *raft.Log, results []fsm.Result) {
+	s.logWeight.Add(weigh(l, results))
+}
 
 // noteInstalled records that a snapshot of size bytes has replaced the state.
 func (s *snapshots) noteInstalled(size int64) {
-	s.logged.Store(0)
+	s.logWeight.Store(0)
 	s.size.Store(size)
 	s.replaced.Add(1)
 }
@@ -113,7 +115,7 @@ func (s *snapshots) noteReceived(err error) {
 		return
 	}
 	last, _ := s.disk.LastIndex() // it fails only if the node is about to stop
-	s.unwritten.Store(&unwritten{err, last})
+	s.unwritten.Store(&unwritten{err: err, last: last})
 	s.noteFailure(err)
 }
 
@@ -169,15 +171,16 @@ func (s *snapshots) problem() string {
 
 // claimFile reports whether the file that raft is creating is for a local snapshot rather than one from the leader. It
 // returns true only once for each local snapshot.
-func (s *snapshots) claimFile() bool { return s.awaited.Swap(false) }
+func (s *snapshots) claimFile() bool { return s.awaitsFile.Swap(false) }
 
-// startIfDue starts a snapshot in a goroutine of group if one is due.
+// startIfDue starts a snapshot in a goroutine of group if one is due. While one is running, it only logs an error
+// after each snapshotLong.
 func (s *snapshots) startIfDue(ctx context.Context, r *raft.Raft, group *sync.WaitGroup) {
 	now := time.Now()
 	if s.busy.Load() {
-		if now.Sub(s.began) >= snapshotLong {
+		if now.Sub(s.warnFrom) >= snapshotLong {
 			s.log.Error("a snapshot is taking a long time; either it is large, or the disk has stalled", "snapshotsFailed", s.failures.Load())
-			s.began = now
+			s.warnFrom = now
 		}
 		return
 	}
@@ -185,7 +188,7 @@ func (s *snapshots) startIfDue(ctx context.Context, r *raft.Raft, group *sync.Wa
 		return
 	}
 	s.busy.Store(true)
-	s.began = now
+	s.warnFrom = now
 	group.Go(func() {
 		defer s.busy.Store(false)
 		if err := s.takeIfDue(ctx, r); err != nil && ctx.Err() == nil {
@@ -197,7 +200,7 @@ func (s *snapshots) startIfDue(ctx context.Context, r *raft.Raft, group *sync.Wa
 
 // isDue reports whether the node needs a new snapshot. The larger the state, the more log it takes to justify one.
 func (s *snapshots) isDue() bool {
-	return s.lost.Load() || s.logged.Load() > max(s.minWeight, s.size.Load())
+	return s.lost.Load() || s.logWeight.Load() > max(s.minWeight, s.size.Load())
 }
 
 // beforeStop replaces a lost or damaged snapshot while the node still has the state in its memory.
@@ -208,7 +211,7 @@ func (s *snapshots) beforeStop(ctx context.Context, r *raft.Raft) error {
 	if s.checkNewest() {
 		return nil
 	}
-	s.stopPauses() // a snapshot in progress can serve as the replacement, so let it run at full speed
+	s.stopThrottling() // a snapshot in progress can serve as the replacement, so let it run at full speed
 	ctx, cancel := context.WithTimeout(ctx, snapshotLong)
 	defer cancel()
 	if err := s.takeIfDue(ctx, r); err != nil {
@@ -249,7 +252,7 @@ func (s *snapshots) take(ctx context.Context, r *raft.Raft) error {
 		newEntries -= min(taken[0].Index, applied) // the newest snapshot comes first
 	}
 	settings := r.ReloadableConfig()
-	settings.TrailingLogs = trailing(newEntries, s.logged.Load(), s.trailingLogs)
+	settings.TrailingLogs = trailing(newEntries, s.logWeight.Load(), s.trailingLogs)
 	if err := r.ReloadConfig(settings); err != nil {
 		return err
 	}
@@ -263,7 +266,7 @@ func (s *snapshots) take(ctx context.Context, r *raft.Raft) error {
 		return ctx.Err()
 	}
 	inPlace := s.checkNewest()
-	wasReplaced := s.givenUp.Load() != givenUpBefore // raft does not return errReplaced
+	wasReplaced := s.givenUp.Load() != givenUpBefore // by a snapshot from the leader; raft does not wrap errReplaced
 	switch {
 	case errors.Is(err, raft.ErrNothingNewToSnapshot), wasReplaced:
 		return nil
@@ -288,9 +291,9 @@ func (s *snapshots) write(r *raft.Raft) error {
 }
 
 // trailing returns how many entries to retain behind a snapshot: those since the previous one, whose total weight is given, plus
-// a margin for slow followers. The parameter more caps the margin, and so does trailingBytes at the average weight of an entry.
+// a margin for slow followers. maxMargin caps the margin, and so does trailingBytes at the average weight of an entry.
 // The result is at least one, so that raft deletes the log's tail only on a conflict.
-func trailing(entries uint64, weight int64, more uint64) uint64 {
+func trailing(entries uint64, weight int64, maxMargin uint64) uint64 {
 	average := max(uint64(weight)/max(entries, 1), 1)
-	return max(entries+min(more, trailingBytes/average), 1)
+	return max(entries+min(maxMargin, trailingBytes/average), 1)
 }

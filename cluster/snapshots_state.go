@@ -25,17 +25,17 @@ func (s *stateMachine) Snapshot() (raft.FSMSnapshot, error) {
 
 // begin returns a snapshot of a view. It resets the accumulated log weight, which Release adds back if the snapshot fails.
 func (s *snapshots) begin(view fsm.View) *snapshot {
-	s.awaited.Store(true)
-	return &snapshot{view: view, owner: s, logged: s.logged.Swap(0), replaced: s.replaced.Load()}
+	s.awaitsFile.Store(true)
+	return &snapshot{view: view, owner: s, logWeight: s.logWeight.Swap(0), replaced: s.replaced.Load()}
 }
 
 // snapshot is a view that is written to the disk.
 type snapshot struct {
-	view     fsm.View
-	owner    *snapshots
-	logged   int64 // weight of the log that it replaces
-	replaced int64 // owner.replaced when the snapshot began
-	done     bool  // written or obsolete
+	view      fsm.View
+	owner     *snapshots
+	logWeight int64 // weight of the log that it replaces
+	replaced  int64 // owner.replaced when the snapshot began
+	done      bool  // written or obsolete
 }
 
 // errReplaced means that the leader sent a snapshot while this node was writing its own.
@@ -84,9 +84,9 @@ func (s *snapshot) giveUpIfReplaced() bool {
 
 // Release restores the log weight if the snapshot was not written, so that it is retried soon.
 func (s *snapshot) Release() {
-	s.owner.awaited.Store(false) // raft may have given up before it created the file
+	s.owner.awaitsFile.Store(false) // raft may have given up before it created the file
 	if !s.done {
-		s.owner.logged.Add(s.logged)
+		s.owner.logWeight.Add(s.logWeight)
 	}
 }
 
@@ -111,11 +111,11 @@ func (s *stateMachine) become(m *fsm.Machine, size int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.machine = m
-	s.configured.Store(0)
-	if index := m.View().Index(); index > s.view().Index() {
+	s.configured.Store(0)                                    // the index of a snapshot's configuration is unknown
+	if index := m.View().Index(); index > s.view().Index() { // the snapshot skips entries, so ReadLog must start after it
 		s.start.Store(&logStart{snapshot: index})
 	}
-	s.checkpoints.restart(checkpoint{m.View().Index(), m.StateHash()})
+	s.checkpoints.restart(checkpoint{index: m.View().Index(), hash: m.StateHash()})
 	s.snapshots.noteInstalled(size)
 	s.publish()
 	s.feed.Reset(s.view())

@@ -90,7 +90,7 @@ func (n *Node) Status() Status {
 		NodeID:          n.cfg.NodeID,
 		HTTPAddress:     n.cfg.HTTPAddress,
 		ClusterID:       n.clusterID(view),
-		Role:            Nonvoter,
+		Role:            Nonvoter, // until raft has started
 		AppliedIndex:    view.Index(),
 		StateHash:       hex.EncodeToString(hash[:]),
 		StorageFull:     condition.diskFull,
@@ -113,9 +113,9 @@ func (n *Node) Status() Status {
 		SharedBytes:     sharedSize(view),
 		ClockDoubt:      n.clock.doubt(),
 	}
-	s.Problem = s.Fault
 	c := n.started()
 	if c == nil {
+		s.Problem = s.Fault
 		return s
 	}
 	s.Role = c.role(condition.removed)
@@ -128,7 +128,7 @@ func (n *Node) Status() Status {
 	}
 	if s.Leader != "" {
 		s.Problem = cmp.Or(s.Fault, condition.firstProblem())
-	} else { // the checks fail for this reason, which the status shows already
+	} else { // the readiness checks would only repeat that there is no leader
 		s.Problem = cmp.Or(s.Fault, n.addressProblem(c))
 	}
 	if last, err := c.reads.lastCommand(s.CommitIndex); err == nil && view.Index() >= last {

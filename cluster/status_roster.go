@@ -39,7 +39,7 @@ func (r *roster) members(ctx context.Context, c *consensus) []Member {
 		if s.ID == c.self {
 			member.Status = new(r.ownStatus())
 			member.Problem = member.Status.Problem
-			member.Voter = member.Voter && !r.health.condition().removed
+			member.Voter = member.Voter && !r.health.condition().removed // its own configuration may predate its removal
 			return member
 		}
 		reply := r.askStatus(ctx, s)
@@ -66,15 +66,16 @@ func askEach[N, Reply any](nodes []N, ask func(N) Reply) []Reply {
 func (r *roster) problemOf(s raft.Server, reply statusReply) string {
 	id, status := nodeIDOf(s.ID), &reply.Status
 	switch {
-	case reply.ID == "":
+	case reply.ID == "": // nobody responded
 		if r.divergence.hasDiffered(s.ID) {
+			const replace = true
 			return "it stopped because its state differed from that of the others; give it an empty data directory, start it, and " +
-				addCommand(id, string(s.Address), true)
+				addCommand(id, string(s.Address), replace)
 		}
-		return status.Problem
+		return status.Problem // empty unless the TLS handshake failed
 	case nodeIDOf(reply.ID) != id:
 		return fmt.Sprintf("another node, %s, answers at its address %s", nodeIDOf(reply.ID), s.Address)
-	case reply.ID != s.ID:
+	case reply.ID != s.ID: // the same node, but another incarnation
 		return cmp.Or(status.Problem, status.Fault, "its data directory is not the one that the cluster knows")
 	case supportedLevel(Member{Status: status}) < r.cfg.MaxLevel:
 		return cmp.Or(status.Problem, status.Fault, "it runs an older release; upgrade it to enable new features")
@@ -90,7 +91,7 @@ func (r *roster) statusOf(ctx context.Context, s raft.Server) *Status {
 	return nil
 }
 
-// askStatus is askWithin for a caller that must not wait long.
+// askStatus is askWithin for a caller that must not wait long. A node that timed out recently gets even less time.
 func (r *roster) askStatus(ctx context.Context, s raft.Server) statusReply {
 	if since, ok := r.silent.Load(s.ID); ok && time.Since(since.(time.Time)) < shortStatusPeriod {
 		return r.askWithin(ctx, s, shortStatusTimeout)
@@ -99,6 +100,7 @@ func (r *roster) askStatus(ctx context.Context, s raft.Server) statusReply {
 }
 
 // askWithin queries whichever node is at a member's address. On failure, the reply has no ID.
+// It records for askStatus which nodes time out. The short timeout does not count, or a distant node would never get the full one again.
 func (r *roster) askWithin(ctx context.Context, s raft.Server, timeout time.Duration) statusReply {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

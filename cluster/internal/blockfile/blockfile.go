@@ -69,7 +69,7 @@ func (f *File) Put(data []byte) (*Block, error) {
 		f.release(at)
 		return nil, err
 	}
-	b := &Block{f.file, at, checksum(data)}
+	b := &Block{file: f.file, at: at, sum: checksum(data)}
 	runtime.AddCleanup(b, f.reclaim, at)
 	return b, nil
 }

@@ -30,7 +30,8 @@ func checkFile(path string) error {
 		return err
 	}
 	return guarded(func() error {
-		lock, err := openLog(path, true) // so that nobody writes to the file meanwhile
+		const readOnly = true
+		lock, err := openLog(path, readOnly) // so that nobody writes to the file meanwhile
 		if err != nil {
 			return err
 		}
@@ -40,6 +41,7 @@ func checkFile(path string) error {
 }
 
 // checkTree verifies all pages and records, and returns the page size and the reachable pages.
+// The root has two buckets: "logs" with the log entries, and "conf" with the stable store.
 func checkTree(path string) (*boltFile, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -47,13 +49,13 @@ func checkTree(path string) (*boltFile, error) {
 	}
 	defer file.Close()
 	f := &boltFile{file: file}
-	root, err := f.meta()
+	root, err := f.readMeta()
 	if err != nil {
 		return nil, err
 	}
 	f.seen = make([]bool, f.end)
 	records := map[string]func(key, value []byte) error{"logs": (&logReader{}).next, "conf": checkKey}
-	return f, f.page(root, keyRange{}, func(e element) error {
+	return f, f.checkPage(root, keyRange{}, func(e element) error {
 		check := records[string(e.key)]
 		if e.flags != bucketFlag || check == nil || len(e.value) < bucketHead {
 			return fmt.Errorf("unexpected bucket %q", e.key)
@@ -65,9 +67,9 @@ func checkTree(path string) (*boltFile, error) {
 			return check(e.key, e.value)
 		}
 		if root := binary.NativeEndian.Uint64(e.value); root != 0 {
-			return f.page(root, keyRange{}, record)
+			return f.checkPage(root, keyRange{}, record)
 		}
-		_, err := f.content(e.value[bucketHead:], 0, keyRange{}, record) // small buckets are stored inline
+		_, err := f.checkElements(e.value[bucketHead:], 0, keyRange{}, record) // a small bucket is stored inline, as a page with number 0
 		return err
 	})
 }
@@ -87,6 +89,7 @@ type logReader struct {
 	last   raft.Log // its data is only valid until next returns
 }
 
+// next verifies the checksum of a record, and that its index and term follow those of the previous one.
 func (r *logReader) next(key, value []byte) error {
 	if len(key) != 8 { // the index, as a big-endian uint64
 		return fmt.Errorf("invalid log index %q", key)
@@ -138,6 +141,10 @@ type element struct {
 // keyRange is the half-open range of the keys of a page. Nil means unbounded.
 type keyRange struct{ first, end []byte }
 
+func (r keyRange) contains(key []byte) bool {
+	return bytes.Compare(key, r.first) >= 0 && (r.end == nil || bytes.Compare(key, r.end) < 0)
+}
+
 func (f *boltFile) read(size int, at int64) ([]byte, error) {
 	b := make([]byte, size)
 	_, err := f.file.ReadAt(b, at)
@@ -147,12 +154,13 @@ func (f *boltFile) read(size int, at int64) ([]byte, error) {
 	return b, err
 }
 
-// meta reads the two meta pages. Both must be intact, or bbolt could silently roll back the last write. The one with the
-// later transaction counts. These are the offsets of the fields after the head of the page:
+// readMeta reads the two meta pages. Both must be intact, or bbolt could silently roll back the last write. The one with the
+// later transaction counts. readMeta sets f.size and f.end, and returns the number of the root page.
+// These are the offsets of the fields after the head of the page:
 //
 //	0       4         8           12      16          24  40    48            56
 //	| magic | version | page size | flags | root page | … | end | transaction | checksum |
-func (f *boltFile) meta() (root uint64, err error) {
+func (f *boltFile) readMeta() (root uint64, err error) {
 	var last uint64
 	for i := range int64(2) {
 		b, err := f.read(pageHead+metaSize, i*f.size)
@@ -179,8 +187,8 @@ func (f *boltFile) meta() (root uint64, err error) {
 	return root, nil
 }
 
-// page checks a page and those below it. It passes every leaf element to the function each.
-func (f *boltFile) page(number uint64, within keyRange, each func(element) error) error {
+// checkPage checks a page and those below it. It passes every leaf element to the function each.
+func (f *boltFile) checkPage(number uint64, within keyRange, each func(element) error) error {
 	if number < 2 || number >= f.end { // 0 and 1 are the meta pages
 		return fmt.Errorf("page %d is referenced, but the last page is %d", number, f.end)
 	}
@@ -188,22 +196,22 @@ func (f *boltFile) page(number uint64, within keyRange, each func(element) error
 	if err != nil {
 		return fmt.Errorf("page %d: %w", number, err)
 	}
-	more := uint64(binary.NativeEndian.Uint32(head[12:])) // overflow pages
-	if number+more >= f.end {
+	overflow := uint64(binary.NativeEndian.Uint32(head[12:])) // how many further pages the content occupies
+	if number+overflow >= f.end {
 		return fmt.Errorf("page %d extends beyond page %d", number, f.end)
 	}
-	for n := number; n <= number+more; n++ {
+	for n := number; n <= number+overflow; n++ {
 		if f.seen[n] {
 			return fmt.Errorf("page %d is referenced twice", n)
 		}
 		f.seen[n] = true
 	}
-	b, err := f.read(int(int64(more+1)*f.size), int64(number)*f.size)
+	b, err := f.read(int(int64(overflow+1)*f.size), int64(number)*f.size)
 	if err != nil {
 		return fmt.Errorf("page %d: %w", number, err)
 	}
-	used, err := f.content(b, number, within, each)
-	if err == nil && uint64(used-1)/uint64(f.size) != more { // it may fill the last of its pages
+	used, err := f.checkElements(b, number, within, each)
+	if err == nil && uint64(used-1)/uint64(f.size) != overflow { // the last used byte must be on the last page
 		err = errors.New("too many overflow pages")
 	}
 	if err != nil {
@@ -212,25 +220,25 @@ func (f *boltFile) page(number uint64, within keyRange, each func(element) error
 	return nil
 }
 
-// content checks what a page holds, and the pages below. It returns how many bytes are used.
-func (f *boltFile) content(b []byte, number uint64, within keyRange, each func(element) error) (used int, err error) {
+// checkElements checks what a page holds, and the pages below. It returns how many bytes are used.
+func (f *boltFile) checkElements(b []byte, number uint64, within keyRange, each func(element) error) (used int, err error) {
 	elements, leaf, used, err := parse(b, number)
 	if err != nil {
 		return 0, err
 	}
 	for i, e := range elements {
+		ascends := i == 0 || bytes.Compare(elements[i-1].key, e.key) < 0
 		switch {
-		case i > 0 && bytes.Compare(elements[i-1].key, e.key) >= 0, bytes.Compare(e.key, within.first) < 0,
-			within.end != nil && bytes.Compare(e.key, within.end) >= 0:
+		case !ascends || !within.contains(e.key):
 			return 0, fmt.Errorf("element %d is out of order", i)
 		case leaf:
 			err = each(e)
 		default:
-			below := keyRange{e.key, within.end}
+			below := keyRange{first: e.key, end: within.end}
 			if i+1 < len(elements) {
 				below.end = elements[i+1].key
 			}
-			err = f.page(e.page, below, each)
+			err = f.checkPage(e.page, below, each)
 		}
 		if err != nil {
 			return 0, err

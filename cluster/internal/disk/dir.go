@@ -21,7 +21,7 @@ import (
 // logFile holds the log and the stable store of a data directory.
 const logFile = "raft.db"
 
-// OpenDir implements cluster.OpenDir.
+// OpenDir opens and locks a data directory, creating it if needed. It verifies the log file before bbolt may write to it.
 func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 	if logger == nil {
 		logger = hclog.NewNullLogger()
@@ -36,7 +36,11 @@ func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 	var log *raftboltdb.BoltStore
 	err := checkFile(file)
 	if err == nil {
-		err = guarded(func() (err error) { log, err = openLog(file, false); return err })
+		err = guarded(func() (err error) {
+			const readOnly = false
+			log, err = openLog(file, readOnly)
+			return err
+		})
 	}
 	if errors.Is(err, bolterrors.ErrTimeout) {
 		return nil, fmt.Errorf("data directory %s is in use by another process", dir)
@@ -152,7 +156,7 @@ func CreateDir(dir string, logger hclog.Logger, fill func(*Storage) error) error
 	// moves last, because checkDir rejects snapshots without a log.
 	parent, names := dir, []string{snapshotDir, logFile}
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-		parent, names = filepath.Dir(dir), []string{"."}
+		parent, names = filepath.Dir(dir), []string{"."} // the whole staging directory becomes dir
 	}
 	if err := CheckEmpty(dir); err != nil {
 		return err

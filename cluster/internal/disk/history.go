@@ -46,7 +46,7 @@ func (d *Disk) BlockStore(log hclog.Logger) fsm.BlockStore {
 func (s *blockStore) Put(data []byte) (fsm.StoredBlock, bool) {
 	var block *blockfile.Block
 	err := s.disk.call(operation{what: "writing to " + historyFile, ofHistory: true}, func() (err error) {
-		if err := s.makeRoom(len(data)); err != nil {
+		if err := s.reserve(len(data)); err != nil {
 			return err
 		}
 		block, err = s.disk.storage.history.Put(data)
@@ -60,12 +60,13 @@ func (s *blockStore) Put(data []byte) (fsm.StoredBlock, bool) {
 	if err != nil {
 		return nil, false
 	}
-	return storedBlock{block, s.disk}, true
+	return storedBlock{block: block, disk: s.disk}, true
 }
 
-// makeRoom returns an error unless the disk can spare size bytes. Storing a block must not bring the node close to rejecting writes,
+// reserve returns an error unless the disk can spare size bytes. Storing a block must not bring the node close to rejecting writes,
 // so the history file leaves [RequiredSpace] free, plus room for one more snapshot and for the log to grow.
-func (s *blockStore) makeRoom(size int) error {
+// To save system calls, one check of the free space grants an allowance that later blocks use up.
+func (s *blockStore) reserve(size int) error {
 	if size > s.allowance && s.disk.storage.Free != nil {
 		free, err := s.disk.storage.Free()
 		if err != nil {

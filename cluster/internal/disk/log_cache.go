@@ -47,6 +47,7 @@ func (c *logCache) find(index uint64) *raft.Log {
 
 func (c *logCache) StoreLog(entry *raft.Log) error { return c.StoreLogs([]*raft.Log{entry}) }
 
+// StoreLogs stores and caches entries, and evicts the oldest ones. A gap empties the cache, because find needs consecutive indexes.
 func (c *logCache) StoreLogs(entries []*raft.Log) error {
 	if err := c.LogStore.StoreLogs(entries); err != nil {
 		return err

@@ -102,7 +102,7 @@ func (f *openedFile) lost() error {
 	case info.Size() < f.info.Size(): // bbolt never shrinks its file
 		return errReplaced
 	}
-	f.info = info
+	f.info = info // the next call compares with this size
 	return nil
 }
 

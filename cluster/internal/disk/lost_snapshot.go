@@ -16,8 +16,8 @@ import (
 // Raft reads a snapshot only at startup and for a follower that is far behind. So nothing else tells a running node that
 // its snapshot is gone or damaged, although the log may no longer have the entries before that snapshot.
 
-// expect records that a snapshot is on the disk. [Disk.LostSnapshot] checks the newest one recorded.
-func (s *fileSnapshots) expect(meta *raft.SnapshotMeta) {
+// noteStored records that a snapshot is on the disk. [Disk.LostSnapshot] checks the newest one recorded.
+func (s *fileSnapshots) noteStored(meta *raft.SnapshotMeta) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.newest == nil || meta.Index >= s.newest.Index {
@@ -80,7 +80,7 @@ func (d *Disk) ScrubSnapshot() {
 		return
 	}
 	dropCache(filepath.Join(s.dir, id, "state.bin"))
-	if _, r, err := s.Open(id); err == nil {
+	if _, r, err := s.Open(id); err == nil { // Open verifies the checksum and records a failure
 		r.Close()
 	}
 }

@@ -32,12 +32,12 @@ func (d *Disk) Recover(member bool, blocks fsm.BlockStore) (*State, error) {
 		return nil, err
 	}
 	term, err := d.GetUint64([]byte(termKey))
-	switch { // a node that has forgotten its term has forgotten its votes
+	switch {
 	case err != nil:
 		return nil, err
-	case s.lastTerm > term:
+	case s.lastTerm > term: // a node that has forgotten its term has forgotten its votes
 		return nil, fmt.Errorf("%w: %s: the log reaches term %d, but the stored term is %d", ErrFailed, d.name, s.lastTerm, term)
-	case s.Last == 0 && s.Snapshot == 0 && term > firstTerm && member:
+	case s.Last == 0 && s.Snapshot == 0 && term > firstTerm && member: // the node has lost entries that it may have acknowledged
 		return nil, fmt.Errorf("%w: %s: the log is empty and there is no snapshot, but the stored term is %d", ErrFailed, d.name, term)
 	}
 	// Raft starts from the newest snapshot that the store lists, so the damaged ones must be moved away.
@@ -52,7 +52,7 @@ func (d *Disk) Recover(member bool, blocks fsm.BlockStore) (*State, error) {
 	}
 	d.loaded = s.meta
 	if files, ok := d.storage.Snapshots.(*fileSnapshots); ok && s.meta != nil {
-		files.expect(s.meta)
+		files.noteStored(s.meta)
 	}
 	return s, nil
 }
@@ -87,7 +87,7 @@ func (d *Disk) recover(blocks fsm.BlockStore) (*State, error) {
 	return s, nil
 }
 
-// load reads the newest snapshot that can be used.
+// load reads the newest snapshot that can be used into s, and records the damaged ones that it finds.
 func (s *State) load(store raft.SnapshotStore, blocks fsm.BlockStore) (err error) {
 	if files, ok := store.(*fileSnapshots); ok {
 		if s.damaged, err = files.damaged(); err != nil {
@@ -107,7 +107,7 @@ func (s *State) load(store raft.SnapshotStore, blocks fsm.BlockStore) (err error
 		} else if errors.Is(err, fsm.ErrNewerFormat) { // it is not damaged, so it stays
 			return fmt.Errorf("snapshot %s: %w", meta.ID, err)
 		}
-		s.damaged = append(s.damaged, damaged{meta.ID, meta.Index, err})
+		s.damaged = append(s.damaged, damaged{id: meta.ID, index: meta.Index, err: err})
 	}
 	for _, f := range s.damaged {
 		s.Damage = errors.Join(s.Damage, fmt.Errorf("snapshot %s: %w", f.id, f.err))
@@ -124,7 +124,7 @@ func readSnapshot(store raft.SnapshotStore, id string, blocks fsm.BlockStore) (*
 	return machine, meta.Size, errors.Join(err, r.Close())
 }
 
-// Salvage implements cluster.Salvage.
+// Salvage reads the state from a stopped node's data directory. It applies the whole log, including uncommitted entries.
 func Salvage(dir string, logger hclog.Logger) (fsm.View, error) {
 	if _, err := os.Stat(dir); err != nil {
 		return fsm.View{}, fmt.Errorf("reading the data directory: %w", err)
@@ -147,7 +147,7 @@ func SalvageFrom(storage *Storage) (fsm.View, error) {
 	if err != nil {
 		return fsm.View{}, err
 	}
-	s, err := d.recover(nil) // salvaging writes nothing to a disk that may be failing
+	s, err := d.recover(nil) // without a block store, so that no history is written to a disk that may be failing
 	if err != nil {
 		return fsm.View{}, err
 	}

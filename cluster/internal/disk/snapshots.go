@@ -50,7 +50,8 @@ func openSnapshots(dir string, logger hclog.Logger) (*fileSnapshots, error) {
 		return nil, err
 	}
 	s := &fileSnapshots{files: files, dir: filepath.Join(dir, snapshotDir), faults: make(map[string]error)}
-	return s, errors.Join(s.removeUnfinished(""), syncDir(s.dir))
+	const anyPrefix = ""
+	return s, errors.Join(s.removeUnfinished(anyPrefix), syncDir(s.dir))
 }
 
 // removeUnfinished removes what is left of unfinished snapshots whose names begin with prefix.
@@ -132,7 +133,7 @@ func (f *fileSink) Close() error {
 	if err := f.SnapshotSink.Close(); err != nil {
 		return errors.Join(err, os.RemoveAll(f.dir))
 	}
-	f.store.expect(f.meta)
+	f.store.noteStored(f.meta)
 	return nil
 }
 
@@ -166,6 +167,7 @@ func (s *fileSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	return &content, r, nil
 }
 
+// checkMeta checks that a snapshot's file belongs to the metadata and has its full size. It does not read the state.
 func (s *fileSnapshots) checkMeta(m *raft.SnapshotMeta) error {
 	f, err := os.Open(filepath.Join(s.dir, m.ID, "state.bin"))
 	if err != nil {
@@ -239,7 +241,7 @@ func (s *fileSnapshots) damaged() (all []damaged, err error) {
 			fault = errForeignMeta
 		}
 		if fault != nil {
-			all = append(all, damaged{e.Name(), index, fault})
+			all = append(all, damaged{id: e.Name(), index: index, err: fault})
 		}
 	}
 	return all, nil
@@ -276,7 +278,7 @@ func (d *Disk) Snapshots() (all []*raft.SnapshotMeta, err error) {
 // next one. But raft installs a received snapshot on its main goroutine, so those writes run under the
 // watchdog. After an error, the leader resends the snapshot.
 func (d *Disk) RaftSnapshots(isLocal func() bool, received func(error)) raft.SnapshotStore {
-	return raftSnapshots{d.storage.Snapshots, d, isLocal, received}
+	return raftSnapshots{SnapshotStore: d.storage.Snapshots, disk: d, isLocal: isLocal, received: received}
 }
 
 type raftSnapshots struct {
@@ -288,6 +290,7 @@ type raftSnapshots struct {
 
 // Create begins a snapshot. Raft does not say where it comes from, but only a leader can send one beyond the end of the log.
 // A snapshot within the log can be from a leader too, if the log ends with entries that were never committed.
+// One from a leader is written under the watchdog, because a hang would block raft; see [Disk.RaftSnapshots].
 func (s raftSnapshots) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, cIndex uint64, t raft.Transport) (sink raft.SnapshotSink, err error) {
 	last, err := s.disk.LastIndex()
 	if err != nil {
@@ -304,7 +307,7 @@ func (s raftSnapshots) Create(version raft.SnapshotVersion, index, term uint64, 
 		s.received(err)
 		return nil, err
 	}
-	return receivedSink{sink, s}, nil
+	return receivedSink{SnapshotSink: sink, store: s}, nil
 }
 
 // receivedSink is a snapshot from a leader that is being written.

@@ -76,10 +76,11 @@ func newCaller(dial func(context.Context, Node) (net.Conn, error)) *caller {
 	return &caller{dial: dial, conns: make(map[callee]*clientConn)}
 }
 
+// call makes one attempt at an RPC. A malformed response closes the connection, and so fails the other calls on it.
 func (c *caller) call(ctx context.Context, to Node, m Method, request, response any) error {
 	sized, ok := request.(Sized)
 	large := ok && sized.Size() > partSize
-	conn, err := c.conn(ctx, callee{to, m, large})
+	conn, err := c.conn(ctx, callee{node: to, method: m, large: large})
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNotSent, err)
 	}
@@ -91,7 +92,7 @@ func (c *caller) call(ctx context.Context, to Node, m Method, request, response 
 	case o := <-done:
 		err = o.decode(response)
 	case <-ctx.Done():
-		conn.take(number)
+		conn.take(number) // a late response is then dropped
 		return ctx.Err()
 	}
 	if errors.Is(err, ErrMalformed) {
@@ -144,10 +145,10 @@ func (c *caller) close() {
 
 // clientConn is a connection to a node that is called.
 type clientConn struct {
-	caller *caller
-	to     callee
-	frames *frameConn
-	last   uint64 // number of the last call; guarded by frames.writing
+	caller     *caller
+	to         callee
+	frames     *frameConn
+	lastNumber uint64 // number of the last call; guarded by frames.writing
 
 	// pending has the calls in flight, by number. Each channel has room for one outcome. It is nil
 	// when the connection has ended. The caller's mutex guards it.
@@ -181,8 +182,8 @@ func (c *clientConn) send(ctx context.Context, m Method, request any) (number ui
 	case <-ctx.Done():
 		return 0, nil, ctx.Err()
 	}
-	c.last++
-	b, err := c.frames.encode(c.last, byte(m), request)
+	c.lastNumber++
+	b, err := c.frames.encode(c.lastNumber, byte(m), request)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -190,7 +191,7 @@ func (c *clientConn) send(ctx context.Context, m Method, request any) (number ui
 	c.caller.mu.Lock()
 	ended := c.pending == nil
 	if !ended {
-		c.pending[c.last] = done
+		c.pending[c.lastNumber] = done
 	}
 	c.caller.mu.Unlock()
 	if ended {
@@ -199,7 +200,7 @@ func (c *clientConn) send(ctx context.Context, m Method, request any) (number ui
 	if err := c.frames.write(b); err != nil {
 		c.end(err)
 	}
-	return c.last, done, nil
+	return c.lastNumber, done, nil
 }
 
 // take removes a call from those in flight. It returns nil if its caller has given up.
@@ -262,7 +263,7 @@ func serveCalls(conn net.Conn, handle Handler) {
 	}
 }
 
-// respond sends a response, or the text of an error.
+// respond sends a response, or the text of failure if that is not nil. A response that cannot be encoded is a failure too.
 func (f *frameConn) respond(number uint64, response any, failure error) error {
 	f.writing <- struct{}{}
 	defer func() { <-f.writing }()

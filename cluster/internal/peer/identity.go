@@ -78,18 +78,24 @@ func (p *Port) dialCalls(ctx context.Context, to Node) (net.Conn, error) {
 // connection; dial then falls back to plaintext, unless TLS is required.
 func (p *Port) dial(ctx context.Context, to Node, hello []byte) (net.Conn, error) {
 	if p.config.Credentials == nil {
-		return p.connect(ctx, to, hello, false)
+		return p.connect(ctx, to, hello, withoutTLS)
 	}
-	conn, err := p.connect(ctx, to, hello, true)
+	conn, err := p.connect(ctx, to, hello, withTLS)
 	switch {
 	case !isClosed(err):
 		return conn, err
 	case p.config.RequireTLS:
 		return nil, fmt.Errorf("%w: it closed the connection, perhaps because it has no certificate", ErrUntrusted)
 	}
-	return p.connect(ctx, to, hello, false)
+	return p.connect(ctx, to, hello, withoutTLS)
 }
 
+const (
+	withTLS    = true
+	withoutTLS = false
+)
+
+// connect opens one connection and sends hello, the bytes that select the protocol.
 func (p *Port) connect(ctx context.Context, to Node, hello []byte, secure bool) (net.Conn, error) {
 	conn, err := p.config.Network.Dial(ctx, to.Address)
 	if err != nil {
@@ -159,7 +165,7 @@ type strangers struct {
 }
 
 // add tracks a connection. Call the returned function when its handshake has ended.
-func (s *strangers) add(conn net.Conn) (known func()) {
+func (s *strangers) add(conn net.Conn) (remove func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.conns.Len() == maxStrangers {

@@ -28,7 +28,7 @@ const maxSkipped = 8
 // appendUnlessIdle sends an append. If the append is empty and identical to the last one that the follower accepted, it
 // returns the cached response instead, up to maxSkipped times in a row.
 func (t *Transport) appendUnlessIdle(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	now := position{args.Term, args.PrevLogEntry, args.LeaderCommitIndex}
+	now := position{term: args.Term, last: args.PrevLogEntry, commit: args.LeaderCommitIndex}
 	empty := len(args.Entries) == 0
 	if known, ok := t.idle.Load(id); ok {
 		last := known.(*idleAppend)

@@ -66,7 +66,7 @@ func (t *Transport) receiveSnapshot(rpc raft.RPC, snapshot *raft.InstallSnapshot
 		return
 	}
 	go func() {
-		_, err := io.Copy(io.Discard, rpc.Reader)
+		_, err := io.Copy(io.Discard, rpc.Reader) // the leader sends all the data before it reads the response
 		rpc.Respond(&raft.InstallSnapshotResponse{Term: verdict.Term, Success: verdict.Success}, err)
 	}()
 }

@@ -141,11 +141,11 @@ func isTemporary(err error) bool {
 
 // serveConn performs the handshake, and then serves RPCs or hands the connection to raft.
 func (p *Port) serveConn(conn net.Conn) {
-	known := p.strangers.add(conn)
+	handshakeEnded := p.strangers.add(conn)
 	conn.SetDeadline(time.Now().Add(helloTimeout))
 	conn, from, protocol, err := p.identify(conn)
 	conn.SetDeadline(time.Time{})
-	known()
+	handshakeEnded()
 	switch {
 	case err != nil:
 	case protocol == protocolCalls:
@@ -205,8 +205,9 @@ func (p *Port) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn
 	if err != nil {
 		return nil, err
 	}
-	node, _, _ := strings.Cut(string(id), "@") // the rest is the incarnation of its data directory
-	conn, err := p.dial(ctx, Node{node, string(address)}, append([]byte{protocolRaft, byte(len(id))}, id...))
+	node, _, _ := strings.Cut(string(id), "@")                  // the rest is the incarnation of its data directory
+	hello := append([]byte{protocolRaft, byte(len(id))}, id...) // the peer checks that it is this server
+	conn, err := p.dial(ctx, Node{ID: node, Address: string(address)}, hello)
 	if err != nil {
 		return nil, err
 	}
@@ -222,7 +223,7 @@ func (a addr) String() string { return string(a) }
 
 // closeWith returns a connection that is closed when a context ends.
 func closeWith(ctx context.Context, conn net.Conn) net.Conn {
-	return boundConn{conn, context.AfterFunc(ctx, func() { conn.Close() })}
+	return boundConn{Conn: conn, release: context.AfterFunc(ctx, func() { conn.Close() })}
 }
 
 type boundConn struct {

@@ -46,7 +46,7 @@ func (c *raftConn) SetWriteDeadline(time.Time) error { return nil }
 
 // Write counts the bytes of the message that it sends, because Read allows the peer more time after a large one.
 func (c *raftConn) Write(b []byte) (int, error) {
-	if c.arriving.Swap(false) {
+	if c.arriving.Swap(false) { // the first write after a read begins a new message
 		c.sent.Store(0)
 	}
 	n, err := writeParts(c.Conn, b)
