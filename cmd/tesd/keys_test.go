@@ -67,7 +67,7 @@ func TestBackupBeforeRotation(t *testing.T) {
 				t.Errorf("a warning although the key fits:\n%s", out)
 			}
 			after := []string{"VERSION_SIGNING_KEY=" + newKey}
-			warning := "needs the signing key " + keyID + ", but VERSION_SIGNING_KEY has the key " + client.KeyID([]byte(newKey))
+			warning := "needs the signing key " + keyID + ", but VERSION_SIGNING_KEY contains the key " + client.KeyID([]byte(newKey))
 			wantOutput(t, after, check, cli.ExitDone, warning, c.warning)
 			restore := []string{"restore", backup, "--data-dir", data, "--node-id", "n1", "--peers", "n1=" + freeAddress(t)}
 			wantOutput(t, after, restore, cli.ExitDone, c.summary, warning)

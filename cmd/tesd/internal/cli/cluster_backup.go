@@ -29,20 +29,23 @@ func Backup(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "backup FILE|DIR [flags]",
 		Short: "Back up the cluster, once or continuously",
-		Long: `Writes all registries, their history and the idempotency keys to FILE, without blocking writes;
-"-" is standard output. FILE is readable only by its owner, because it may contain the signing key.
-If FILE is a pipe or a device, tesd writes into it. Discard that output unless the exit code is 0.
+		Long: `Writes all registries, their history and the idempotency keys to FILE, without blocking writes. Use
+"-" to write to standard output. FILE is readable only by its owner, because it may contain the
+signing key. If FILE is a pipe or a device, tesd writes to it directly; in that case, discard the
+output unless the exit code is 0.
 
 A normal backup needs a leader and includes every acknowledged write. If the quorum is permanently
 lost, use --stale to back up a running node, or --data-dir for a stopped one.
 
-With --follow, tesd copies every write of the cluster to DIR until it is interrupted. Run it outside
-the cluster. It survives outages, resumes after a kill, and removes what is older than --keep.
-For --follow and for --check of a DIR, these exit codes say what is wrong:
+With --follow, tesd copies every write from the cluster to DIR until you interrupt it. Run it
+outside the cluster. It survives outages, resumes after being killed, and prunes data that is older
+than --keep.
+
+With --follow, or with --check on a DIR, the exit codes are:
 
   1  the disk failed or is full, or DIR is in use for something else
-  3  DIR has no base, or it has more than one history
-  4  another process is writing DIR
+  3  DIR contains no base backup, or contains more than one history
+  4  another process is writing to DIR
   5  DIR is further behind than --max-age
   6  the cluster refused the token
   8  DIR is damaged`,
@@ -77,9 +80,9 @@ For --follow and for --check of a DIR, these exit codes say what is wrong:
 		case !follow && (r.Given("keep") || r.Given("base-every")):
 			return Usagef("--keep and --base-every need --follow")
 		case keep < 0 || baseEvery <= 0:
-			return Usagef("--base-every must be above zero, and --keep must not be negative")
+			return Usagef("--base-every must be positive, and --keep must not be negative")
 		case r.Given("max-age") && (!mayCheckDir || maxAge <= 0):
-			return Usagef("--max-age needs --check, a directory, and a duration above zero")
+			return Usagef("--max-age needs --check, a directory, and a positive duration")
 		case follow:
 			return r.follow(ctx, args[0], baseEvery, keep)
 		case check && isDir(args[0]), r.Given("max-age"):
@@ -288,6 +291,6 @@ func (a *App) warnOfWrongKey(s backupState) {
 	if s.KeyIncluded {
 		advice = "Start the restored nodes without that variable, because the backup contains its key."
 	}
-	a.Tell("tesd: warning: the backup needs the signing key %s, but %s has the key %s. %s\n",
+	a.Tell("tesd: warning: the backup needs the signing key %s, but %s contains the key %s. %s\n",
 		Printable(s.KeyID), variable, client.KeyID([]byte(key)), advice)
 }

@@ -48,7 +48,7 @@ func (r *Remote) checkArchive(ctx context.Context, dir string, maxAge time.Durat
 	err = r.Print(r.Format, replayed, func(p *Page) {
 		p.replayed(replayed)
 		for _, c := range replayed.Continued {
-			p.Line("%s is never pruned. Remove it once you no longer need to restore a time before %s.",
+			p.Line("%s is never pruned. Remove it once you no longer need to restore to a time before %s.",
 				c.Generation, timeText(c.NextBase.UnixMilli()))
 		}
 		p.completeness(replayed)
@@ -97,7 +97,7 @@ func (a *App) warnOfArchive(r *archive.Replayed) {
 		a.Tell("tesd: warning: the backup ends where the cluster refused the follower's token. If that token was revoked, revoke it again after a restore.\n")
 	}
 	if r.EndsInZeros && r.Until.IsZero() {
-		a.Tell("tesd: warning: the log ends in zeros, so it may have lost versions and revocations. If you have another copy of the backup, check that too.\n")
+		a.Tell("tesd: warning: the log ends in zeros, so versions and revocations may be missing. If you have another copy of the backup, check that too.\n")
 	}
 }
 

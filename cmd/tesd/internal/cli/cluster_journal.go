@@ -22,25 +22,26 @@ func Journal(a *App) *cobra.Command {
 		Long: `Prefer "tesd backup --follow", which restores the exact state. A journal restores little more
 than the versions.
 
-Appends the transactions of all registries to FILE until it is interrupted, so that
-"tesd restore --journal FILE" can skip the versions that a backup lacks. Run it outside the
-cluster, with a token that may read all registries. It survives outages, and resumes after a kill.
+Appends the transactions of all registries to FILE until you interrupt it, so that
+"tesd restore --journal FILE" can restore the versions that are missing from a backup. Run it
+outside the cluster, with a token that can read all registries. It survives outages, and resumes
+after being killed.
 
-These exit codes say what is wrong:
+The exit codes are:
 
-  3  the cluster has another id, or its history does not continue FILE
-  4  another process is writing FILE
+  3  the cluster has a different id, or its history does not continue from the end of FILE
+  4  another process is writing to FILE
   5  FILE could not catch up, or is older than --max-age
-  6  the token may not read all registries
+  6  the token is not allowed to read all registries
   8  FILE is damaged`,
 		Example: `  tesd journal tesd.journal
   tesd journal next.journal --after tesd.backup
   tesd journal tesd.journal --check --max-age 5m`,
 	}
 	r := a.remoteCluster(c)
-	c.Flags().DurationVar(&interval, "interval", time.Second, "time between two rounds")
-	c.Flags().BoolVar(&once, "once", false, "exit when FILE has every acknowledged transaction")
-	c.Flags().StringVar(&after, "after", "", "if FILE is new, leave out the transactions that this `backup` has")
+	c.Flags().DurationVar(&interval, "interval", time.Second, "how often to poll the cluster")
+	c.Flags().BoolVar(&once, "once", false, "exit once FILE contains every acknowledged transaction")
+	c.Flags().StringVar(&after, "after", "", "if FILE is new, skip the transactions that this `backup` already contains")
 	c.Flags().BoolVar(&check, "check", false, "verify FILE instead of writing it; needs no cluster")
 	c.Flags().DurationVar(&maxAge, "max-age", 0, "with --check, fail if FILE is further behind than this")
 	return a.Command(c, func(ctx context.Context, args []string) error {
@@ -49,9 +50,9 @@ These exit codes say what is wrong:
 		case check && (once || r.Given("after") || r.Given("interval")):
 			return Usagef("--check only reads FILE, and cannot be combined with --once, --after or --interval")
 		case r.Given("max-age") && (!check || maxAge <= 0):
-			return Usagef("--max-age needs --check, and a duration above zero")
+			return Usagef("--max-age needs --check and a positive duration")
 		case interval <= 0:
-			return Usagef("--interval must be above zero")
+			return Usagef("--interval must be positive")
 		case path == "-":
 			return Usagef("FILE must be the name of a file")
 		case check:
@@ -104,7 +105,7 @@ func (r *Remote) tellOutage(err error) {
 		r.Tell("The journal has caught up.\n")
 		return
 	}
-	r.Tell("tesd: warning: the journal is falling behind, and keeps trying: %s\n", Printable(err.Error()))
+	r.Tell("tesd: warning: the journal is falling behind; still retrying: %s\n", Printable(err.Error()))
 }
 
 func (r *Remote) checkJournal(path string, maxAge time.Duration) error {
@@ -124,7 +125,7 @@ func (r *Remote) checkJournal(path string, maxAge time.Duration) error {
 	r.warnOfFutureCheckpoint(status.CompleteUntil)
 	switch {
 	case maxAge > 0 && began.Sub(status.CompleteUntil) > maxAge:
-		return NewError(ExitUnavailable, fmt.Sprintf("the journal is more than %v behind; see whether \"tesd journal\" runs and reaches the cluster", maxAge))
+		return NewError(ExitUnavailable, fmt.Sprintf("the journal is more than %v behind; check that \"tesd journal\" is running and can reach the cluster", maxAge))
 	case maxAge > 0 && time.Until(status.CompleteUntil) > maxAge:
 		return NewError(ExitUnavailable, "the age of the journal is unknown, because its time is in the future")
 	}
@@ -134,7 +135,7 @@ func (r *Remote) checkJournal(path string, maxAge time.Duration) error {
 func (a *App) warnOfFutureCheckpoint(t time.Time) {
 	if time.Until(t) > time.Minute {
 		a.Tell("tesd: warning: the journal's time %s is in the future, so the journal ends earlier than it says. "+
-			"Compare the clocks of its machine and of this one, and subtract the difference.\n", timeText(t.UnixMilli()))
+			"Compare this machine's clock with the clock of the machine that wrote the journal, and subtract the difference.\n", timeText(t.UnixMilli()))
 	}
 }
 

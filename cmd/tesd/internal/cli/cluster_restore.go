@@ -40,22 +40,24 @@ func Restore(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "restore FILE|DIR [flags]",
 		Short: "Start a new cluster from a backup",
-		Long: `Creates the data directory of one node from the backup in FILE; "-" is standard input. Stop the
-old cluster first. Then start this node with "tesd serve", and the other --peers with empty
-directories; they join automatically. The cluster serves once all have the data. Without
---node-id and --peers, the result is a single-node cluster.
+		Long: `Creates the data directory of one node from the backup in FILE. Use "-" to read standard input.
 
-DIR is a directory that "tesd backup --follow" wrote. It restores the exact state up to the time
-that the restore prints, and implies --frozen. --until goes back to an earlier time, but later
-versions stay taken, and later revocations stay in effect.
+Stop the old cluster before you restore. Afterwards, start this node with "tesd serve", and start
+the other --peers with empty data directories; they join automatically. The cluster begins serving
+requests once every node has the data. Without --node-id and --peers, the result is a single-node
+cluster.
 
-Versions that were allocated after the end of the backup can be allocated again. Before releases
-resume, record them with "tesd record --tags" in each checkout, or with "tesd record ENTITY VERSION",
-and raise each counter. With --frozen, all registries, including new ones, reject bumps and
-reservations until you run "tesd registry unfreeze -A".
+You can also restore from a DIR written by "tesd backup --follow". This recovers the exact state up
+to the time shown in the output, and implies --frozen. Use --until to go back to an earlier time.
+Versions that were allocated after that time stay allocated, and later revocations stay in effect.
 
-Exit code 3 means that the backup lacks something. The message says whether the restore wrote a
-usable data directory.
+Warning: versions that were allocated after the end of the backup can be handed out a second time.
+Before releases resume, record them with "tesd record --tags" in each checkout, or with
+"tesd record ENTITY VERSION", and raise each counter. With --frozen, all registries, including new
+ones, reject bumps and reservations until you run "tesd registry unfreeze -A".
+
+Exit code 3 means that something is missing from the backup. The message says whether the restore
+wrote a usable data directory.
 
 Revisions, receipts and idempotency keys are preserved; only the cluster id changes. The new nodes
 need the signing key that was in use when the backup was taken. The output names that key.`,
@@ -66,13 +68,13 @@ need the signing key that was in use when the backup was taken. The output names
 	}
 	addFormat(c, &format)
 	c.Flags().StringVar(&nodeID, "node-id", "", "`id` of the node to restore")
-	c.Flags().StringVar(&dataDir, "data-dir", "", "data `dir` of the node, which must be empty or missing")
+	c.Flags().StringVar(&dataDir, "data-dir", "", "data `dir` of the node, which must be empty or not exist yet")
 	c.Flags().StringVar(&peers, "peers", "", "all `nodes` of the new cluster and their raft addresses, as for \"tesd serve\"")
 	c.Flags().BoolVar(&edits.freeze, "frozen", false, "freeze all registries, so that you can record lost versions first")
-	c.Flags().StringVar(&edits.journal, "journal", "", "add the versions in this journal `file`, and freeze; prefer \"tesd backup --follow\"")
-	c.Flags().StringVar(&untilText, "until", "", "with DIR, undo what came after this `time`, such as 2026-12-01T09:00:00Z")
-	c.Flags().BoolVar(&edits.resetClock, "reset-clock", false, "set the cluster's time back to now, after a node's clock was ahead")
-	c.Flags().Uint64Var(&historyKeep, "history-keep", 0, "keep this `number` of transactions in each registry, 0 for all (default that of the backup)")
+	c.Flags().StringVar(&edits.journal, "journal", "", "also restore the versions in this journal `file`, and freeze all registries; prefer \"tesd backup --follow\"")
+	c.Flags().StringVar(&untilText, "until", "", "with DIR, undo the changes made after this `time`, such as 2026-12-01T09:00:00Z")
+	c.Flags().BoolVar(&edits.resetClock, "reset-clock", false, "reset the cluster's time to now; use this if a node's clock was running ahead")
+	c.Flags().Uint64Var(&historyKeep, "history-keep", 0, "keep this `number` of transactions in each registry, 0 for all (defaults to the backup's setting)")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		switch {
 		case dataDir == "":
@@ -95,7 +97,7 @@ need the signing key that was in use when the backup was taken. The output names
 		case c.Flags().Changed("until") && (!isTime || until.IsZero()):
 			return Usagef("--until %q is not a time such as 2026-12-01T09:00:00Z", untilText)
 		case isTime && isFile(args[0]):
-			return Usagef(`--until needs a directory of "tesd backup --follow", but %s is a file`, args[0])
+			return Usagef(`--until needs a directory written by "tesd backup --follow", but %s is a file`, args[0])
 		case isContinuous && edits.journal != "":
 			return Usagef("--journal needs a backup file, but %s is a directory", args[0])
 		}
@@ -169,9 +171,9 @@ func notBackup(text []byte) string {
 	first, _, _ := bytes.Cut(text[:min(len(text), 64)], []byte("\n"))
 	switch {
 	case bytes.HasPrefix(text, []byte("\x1f\x8b")):
-		return "it is compressed with gzip; decompress it first, with gunzip"
+		return "it is compressed with gzip; decompress it with gunzip first"
 	case bytes.HasPrefix(text, []byte("\xff\xfe")), bytes.HasSuffix(first, []byte("\r")), bytes.Contains(text, []byte("\uFFFD")):
-		return "it was changed as if it were text; copy the backup again in binary mode"
+		return "it was corrupted by a text conversion; copy the backup again in binary mode"
 	}
 	return ""
 }

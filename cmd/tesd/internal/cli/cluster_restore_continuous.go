@@ -59,7 +59,7 @@ func (a *App) warnOfRestoredLog(l *restoredLog) {
 		return
 	}
 	if len(l.Undone.Changes) == 0 {
-		a.Tell("tesd: warning: nothing was undone, because the backup has nothing to undo after %s. To undo a change, give a time before it.\n",
+		a.Tell("tesd: warning: nothing was undone, because the backup contains nothing to undo after %s. To undo a change, specify a time before it.\n",
 			timeText(l.Until.UnixMilli()))
 	}
 	if l.Undone.Placeholder != "" {
@@ -81,9 +81,9 @@ func (p *Page) restoredLog(l *restoredLog, restored fsm.View) {
 		}
 	}
 	p.completeness(l.Replayed)
-	p.Line(`If a job got a version after that, record it with "tesd record", or it can be handed out again. Repeat any later revocations too.`)
+	p.Line(`If a job got a version after that, record it with "tesd record"; otherwise it can be handed out again. Repeat any later revocations too.`)
 	if l.Undone != nil {
-		p.Line(`An undo starts a new history, so move this backup away before "tesd backup --follow" starts again.`)
+		p.Line(`An undo starts a new history, so move this backup elsewhere before "tesd backup --follow" starts again.`)
 	}
 }
 
@@ -122,7 +122,7 @@ func (p *Page) redoCommands(u *fsm.Undone) {
 		return
 	}
 	p.Gap()
-	p.Line("To bring the later releases and reverts back, run these commands on the new cluster. Leave out any that would repeat the mistake.")
+	p.Line("To reapply the later releases and reverts, run these commands on the new cluster. Leave out any that would repeat the mistake.")
 	for _, v := range u.Reverted {
 		p.Line("  tesd revert %s --registry %s", phrase.ShellQuote(v.EntityID+"@"+v.Versions[0]), v.RegistryID)
 	}

@@ -107,7 +107,7 @@ func (e *backupEdits) hasGaps() bool { return e.replayed != nil && len(e.replaye
 func (e *backupEdits) checkComplete() error {
 	switch {
 	case e.hasGaps():
-		return NewError(ExitNotFound, "the directory is usable, but the journal has gaps; record their versions before you unfreeze")
+		return NewError(ExitNotFound, "the directory is usable, but the journal has gaps; record the missing versions before you unfreeze")
 	case e.log != nil && len(e.log.Problems) > 0:
 		return NewError(ExitNotFound, "the data directory is usable, but the restore had problems; resolve them before you unfreeze")
 	}
@@ -132,14 +132,14 @@ func (e *backupEdits) warn(restored fsm.View) {
 			Printable(strings.Join(e.replayed.Dropped, ", ")))
 	}
 	if len(e.frozen) > 0 {
-		e.Tell("tesd: warning: the backup has frozen registries, which \"tesd registry unfreeze -A\" also opens: %s\n", strings.Join(e.frozen, ", "))
+		e.Tell("tesd: warning: the backup already contains frozen registries, and \"tesd registry unfreeze -A\" will unfreeze them too: %s\n", strings.Join(e.frozen, ", "))
 	}
 	switch stamp := restored.Stamp(); {
 	case e.stamp > stamp:
-		e.Tell("tesd: warning: transactions and open reservations keep their signed times of up to %s, so queries by date are unreliable. "+
-			"Calendar versions of the future stay current until you undo them with \"tesd revert\".\n", timeText(e.stamp))
+		e.Tell("tesd: warning: transactions and open reservations keep their signed timestamps, some as late as %s, so queries by date are unreliable. "+
+			"Future-dated calendar versions stay current until you undo them with \"tesd revert\".\n", timeText(e.stamp))
 	case time.Until(time.UnixMilli(stamp)) > time.Hour:
-		e.Tell("tesd: warning: the backup has the time %s, which is in the future. "+
+		e.Tell("tesd: warning: the backup is dated %s, which is in the future. "+
 			"If this machine's clock is right, restore it again with --reset-clock.\n", timeText(stamp))
 	}
 }
@@ -161,7 +161,7 @@ func (e *backupEdits) print(p *Page, restored fsm.View) {
 			p.Line("Gap: %s", gap)
 		}
 		if r.Unverified > 0 {
-			p.Line("The signatures of %s were not checked, because %s does not have their key.", Count(r.Unverified, "receipt", "receipts"), DefaultKeyEnv)
+			p.Line("The signatures of %s were not checked, because %s does not contain their key.", Count(r.Unverified, "receipt", "receipts"), DefaultKeyEnv)
 		}
 	}
 	if e.freeze {

@@ -22,9 +22,10 @@ func Status(a *App) *cobra.Command {
 		Long: `Diagnoses the cluster and shows each node's role and progress, followed by the watchers of the
 best-informed node. It queries all --endpoints and works without a quorum.
 
-With --ready, the exit code is 5 unless the cluster accepts writes. A full cluster passes, because it
-still accepts writes that free up space. With --strict, the exit code is 5 on any problem or warning.
-With --checks, it is 5 unless a node is ready; this needs no token, so it suits container health checks.
+With --ready, the exit code is 5 unless the cluster accepts writes. A full cluster passes, because
+it still accepts writes that free up space. With --strict, the exit code is 5 on any problem or
+warning. With --checks, it is 5 unless a node is ready; this needs no token, which makes it suitable
+for container health checks.
 
 STATE is a hash of the data. Nodes with the same APPLIED but a different STATE have diverged.`,
 		Example: `  tesd status

@@ -108,7 +108,7 @@ func (a *App) WarnIfFull(ctx context.Context, c *client.Client) {
 	defer cancel()
 	status, err := c.Cluster(ctx)
 	if err == nil && status.State != nil && status.State.Full {
-		a.Tell("tesd: warning: the cluster refuses new versions, because its state is full. \"tesd status\" says how to make room.\n")
+		a.Tell("tesd: warning: the cluster refuses new versions, because its state is full. Run \"tesd status\" to see how to make room.\n")
 	}
 }
 

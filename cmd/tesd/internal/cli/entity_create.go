@@ -18,8 +18,9 @@ func Create(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create ID VERSION [flags]",
 		Short: "Create an entity",
-		Long: `Creates an entity at VERSION, the last version that it has had. Fails with exit
-code 4 if the id exists. The registry is created if it does not exist.
+		Long: `Creates an entity at VERSION, which should be its most recent version. Fails
+with exit code 4 if the id already exists. The registry is created if it does
+not exist.
 
 To set other fields or to change an entity, use "tesd put" or "tesd apply".`,
 		Example: `  tesd create billing 1.4.2 --label owner=payments
@@ -28,10 +29,10 @@ To set other fields or to change an entity, use "tesd put" or "tesd apply".`,
 	r := a.RemoteWrite(c)
 	c.ValidArgsFunction = cobra.NoFileCompletions
 	c.Flags().StringVar(&e.Scheme, "scheme", "", "the version `scheme`: semver (the default), counter, numeric, pep440 or calver:FORMAT")
-	c.Flags().StringVar(&e.DisplayName, "name", "", "a human-readable `name` (default the id)")
+	c.Flags().StringVar(&e.DisplayName, "name", "", "a human-readable `name` (defaults to the id)")
 	c.Flags().StringVar(&e.ParentVersionID, "parent", "", "the `entity` whose bumps also bump this one")
 	completeFlag(c, "parent", r.CompleteEntity())
-	c.Flags().StringArrayVar(&labels, "label", nil, "a `label` as KEY=VALUE; repeat it for several")
+	c.Flags().StringArrayVar(&labels, "label", nil, "a `label` as KEY=VALUE; repeatable")
 	return a.Command(c, func(ctx context.Context, args []string) (err error) {
 		e.ID, e.CurrentVersion = args[0], args[1]
 		e.SetDefaults(func(field string) bool { return field == "displayName" && e.DisplayName != "" })
@@ -49,7 +50,7 @@ To set other fields or to change an entity, use "tesd put" or "tesd apply".`,
 		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.EntityWriteResponse, error) {
 			resp, err := c.Put(ctx, wire.Entity(&e), key, client.CreateOnly())
 			if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code == client.CodeVersionConflict {
-				refused.Message += `; choose a higher version, or use "tesd apply" to resume at the version that it had`
+				refused.Message += `; choose a higher version, or use "tesd apply" to resume at its previous version`
 			}
 			return resp, err
 		}, func(p *Page, resp *client.EntityWriteResponse) {
@@ -71,7 +72,7 @@ func (r *Remote) parseLabels(flags []string) (map[string]string, error) {
 			return nil, Usagef("--label %q is not KEY=VALUE", label)
 		}
 		if _, repeated := labels[key]; repeated {
-			return nil, Usagef("--label has the key %q more than once", key)
+			return nil, Usagef("--label specifies the key %q more than once", key)
 		}
 		r.warnOfJoinedLabels(label)
 		labels[key] = strings.TrimSpace(value)

@@ -23,18 +23,19 @@ func Rename(a *App) *cobra.Command {
 		Use:   "rename OLD NEW [flags]",
 		Short: "Give an entity a new id",
 		Long: `Renames an entity in one transaction, and updates the entities that have it as
-their parent or depend on it. It keeps its versions, and searches and release
-notes follow it. No other entity can ever get the old id, but you can rename
-this one back. Fails with exit code 4 if another entity has or had the id NEW.
+their parent or depend on it. The entity keeps its versions, and searches and
+release notes follow the rename. No other entity can ever get the old id, but
+you can rename this one back. Fails with exit code 4 if another entity has or
+had the id NEW.
 
 The command needs the write permission for both ids and for the entities that it
-updates. It cannot change registry files, pipelines or tokens, and lists what is
-left to do. It is safe to repeat.`,
+updates. It cannot change registry files, pipelines or tokens, so it lists the
+steps that are left for you. It is safe to repeat.`,
 		Example: `  tesd rename auth identity --dry-run
   tesd rename auth identity`,
 	}
 	r := &renamer{Remote: a.Remote(c)}
-	c.Flags().BoolVar(&r.dryRun, "dry-run", false, "show what would change, and change nothing")
+	c.Flags().BoolVar(&r.dryRun, "dry-run", false, "show what would change without changing anything")
 	c.ValidArgsFunction = completeOne(r.CompleteEntity())
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		r.oldID, r.newID = args[0], args[1]
@@ -96,7 +97,7 @@ func (r *renamer) checkUnused(ctx context.Context, c *client.Client) error {
 			continue
 		}
 		return NewError(ExitConflict, fmt.Sprintf("the id %q belongs to an existing or deleted entity, with versions up to %s; choose another one.\n"+
-			"If that entity is a copy of %s, delete %[3]s and give the copy \"formerly: %[3]s\", which merges them for good.", r.newID, v.Version, r.oldID))
+			"If that entity is a copy of %s, delete %[3]s and give the copy \"formerly: %[3]s\", which merges them permanently.", r.newID, v.Version, r.oldID))
 	}
 	return nil
 }

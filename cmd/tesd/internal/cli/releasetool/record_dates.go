@@ -43,7 +43,8 @@ func warnOfIgnoredOrigins(ctx context.Context, r *cli.Remote, c *client.Client, 
 		case !isKnown: // a token may record without the permission to read
 		case hasDate && date.UnixMilli() != v.ReleasedAt.UnixMilli():
 			r.Tell("tesd: warning: %s %s keeps the date %s. "+
-				"A correction needs upgraded nodes, a version that tesd did not allocate, the same ref, and a date before it entered the registry.\n",
+				"To correct a date, the nodes must be upgraded, the version must not have been allocated by tesd, "+
+				"the ref must match, and the new date must be before the version was added to the registry.\n",
 				v.EntityID, cli.Printable(stored.Version), stored.ReleaseTimestamp)
 		case hasRef && stored.Ref == "":
 			r.Tell("tesd: warning: %s %s was already released, so the ref was not stored. If tesd did not allocate it, add a new --date.\n",
