@@ -40,7 +40,7 @@ func (c *Client) checkTokens() error {
 
 // authorize adds a token to a call, unless it has a recent one.
 func (c *Client) authorize(ctx context.Context, call *call) error {
-	if c.token == nil || time.Since(call.authorized) < time.Minute {
+	if c.token == nil || time.Since(call.authorizedAt) < time.Minute {
 		return nil
 	}
 	token, err := c.token(ctx)
@@ -54,7 +54,7 @@ func (c *Client) authorize(ctx context.Context, call *call) error {
 		call.header = http.Header{}
 	}
 	call.header.Set("Authorization", "Bearer "+token)
-	call.authorized = time.Now()
+	call.authorizedAt = time.Now()
 	return nil
 }
 

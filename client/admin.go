@@ -25,12 +25,12 @@ func (r *RegistryWriteResponse) replayed() *bool { return &r.Replayed }
 
 // Freeze makes the registry refuse new bumps and reservations with [CodeRegistryFrozen].
 func (c *Client) Freeze(ctx context.Context, req FreezeRequest, options ...WriteOption) (*RegistryWriteResponse, error) {
-	return write(ctx, c, http.MethodPost, "/freeze", req, false, options, (*RegistryWriteResponse).replayed)
+	return write(ctx, c, http.MethodPost, "/freeze", req, notDryRun, options, (*RegistryWriteResponse).replayed)
 }
 
 // Unfreeze undoes [Client.Freeze].
 func (c *Client) Unfreeze(ctx context.Context, options ...WriteOption) (*RegistryWriteResponse, error) {
-	return write(ctx, c, http.MethodPost, "/unfreeze", nil, false, options, (*RegistryWriteResponse).replayed)
+	return write(ctx, c, http.MethodPost, "/unfreeze", nil, notDryRun, options, (*RegistryWriteResponse).replayed)
 }
 
 // DeleteRegistry deletes a registry with its history. The id can never be used again.
@@ -38,8 +38,9 @@ func (c *Client) DeleteRegistry(ctx context.Context, id string, options ...Write
 	if id == "" {
 		return nil, invalid("the registry id is empty")
 	}
+	// The route is not under the client's registry, so an option replaces the path that write builds.
 	options = append(slices.Clip(options), func(call *call) { call.path = "/cluster/registries/" + url.PathEscape(id) })
-	return write(ctx, c, http.MethodDelete, "", nil, false, options, (*RegistryWriteResponse).replayed)
+	return write(ctx, c, http.MethodDelete, "", nil, notDryRun, options, (*RegistryWriteResponse).replayed)
 }
 
 // An AuditEntry records a change to a token, trust, signing key, member or registry.

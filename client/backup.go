@@ -60,7 +60,7 @@ type stallGuard struct {
 func (g *stallGuard) Read(b []byte) (int, error) {
 	g.abort.Reset(g.limit)
 	n, err := g.body.Read(b)
-	if !g.abort.Stop() {
+	if !g.abort.Stop() { // the timer fired during the read
 		return n, fmt.Errorf("no data has arrived for %v", g.limit)
 	}
 	return n, err

@@ -62,7 +62,7 @@ func (c *Client) LogReader() *LogReader {
 // both. Discard the output on error. Each call begins at another endpoint, so a retry avoids a node that sent a bad copy.
 func (r *LogReader) Base(ctx context.Context, w io.Writer) error {
 	defer r.moveOn()
-	call := call{path: "/cluster/backup", query: url.Values{"base": {"true"}}, once: true, refused: skipOlderNode}
+	call := call{path: "/cluster/backup", query: url.Values{"base": {"true"}}, once: true, onRefusal: skipOlderNode}
 	call.stream = func(body io.Reader) error {
 		_, err := io.Copy(w, body)
 		return err
@@ -81,7 +81,7 @@ func (r *LogReader) Next(ctx context.Context, from LogPosition, stored int64) (*
 		"stored":  {strconv.FormatInt(stored, 10)},
 	}}
 	var gone *Error
-	call.refused = func(e *Error) {
+	call.onRefusal = func(e *Error) {
 		skipOlderNode(e)
 		if e.Status == http.StatusGone {
 			e.retry = e.Code == CodeRevisionCompacted // another node may have kept more
@@ -92,7 +92,7 @@ func (r *LogReader) Next(ctx context.Context, from LogPosition, stored int64) (*
 	switch {
 	case err == nil:
 		r.preferLeader(page)
-	case gone != nil:
+	case gone != nil: // a later failure at another endpoint must not hide that the position is gone
 		return nil, gone
 	}
 	return page, err
@@ -115,7 +115,9 @@ func (r *LogReader) preferLeader(page *LogPage) {
 	}
 }
 
-func (r *LogReader) moveOn() { r.c.good.Store((r.c.good.Load() + 1) % int64(len(r.c.endpoints))) }
+func (r *LogReader) moveOn() {
+	r.c.preferred.Store((r.c.preferred.Load() + 1) % int64(len(r.c.endpoints)))
+}
 
 // skipOlderNode makes a call continue with the next endpoint if a node does not know the route or a parameter.
 func skipOlderNode(e *Error) {

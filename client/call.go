@@ -33,18 +33,21 @@ type call struct {
 	header http.Header
 	body   []byte // nil for none
 
-	authorized time.Time // when the call got its token
+	authorizedAt time.Time // when the call got its token
 
-	key        string // the idempotency key of a write to a registry
-	membership bool   // a cluster-wide write, such as a membership change, which has no key; see change
-	once       bool   // asks each endpoint at most once
+	key         string // the idempotency key of a write to a registry
+	clusterWide bool   // a cluster-wide write, such as a membership change, which has no key; see change
+	once        bool   // asks each endpoint at most once
 
-	decode func(body []byte) error    // reads the body of a success
-	stream func(body io.Reader) error // streams the body instead, which rules out further attempts
-	moved  func()                     // called for each 256 KiB of a body
+	decode     func(body []byte) error    // reads the body of a success
+	stream     func(body io.Reader) error // streams the body instead, which rules out further attempts
+	onProgress func()                     // called for each 256 KiB of a body
 
-	refused func(*Error) // may change a refusal before the call acts on it; may be nil
+	onRefusal func(*Error) // may change a refusal before the call acts on it; may be nil
 }
+
+// notDryRun is the dryRun argument of write for requests that cannot be dry runs.
+const notDryRun = false
 
 // write sends req to a route of the client's registry, without a body if req is nil. It uses an idempotency
 // key unless the write is a dry run, which counts as a read. replayed returns the address of a response's Replayed field.
@@ -88,9 +91,9 @@ func (call *call) encode(req any) (err error) {
 // newKey returns a random UUID.
 func newKey() string {
 	var u [16]byte
-	rand.Read(u[:]) // never fails
-	u[6] = u[6]&0x0f | 0x40
-	u[8] = u[8]&0x3f | 0x80
+	rand.Read(u[:])         // never fails
+	u[6] = u[6]&0x0f | 0x40 // version 4
+	u[8] = u[8]&0x3f | 0x80 // the variant of RFC 9562
 	return fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
 }
 
@@ -123,7 +126,7 @@ func (call *call) failure(endpoint, message string, outcome Outcome, err error) 
 
 // outcome adjusts a write's outcome for this call: the outcome of a read is never unknown.
 func (call *call) outcome(ofWrite Outcome) Outcome {
-	if call.key == "" && !call.membership && ofWrite == OutcomeUnknown {
+	if call.key == "" && !call.clusterWide && ofWrite == OutcomeUnknown {
 		return OutcomeNotApplied
 	}
 	return ofWrite
@@ -152,13 +155,13 @@ const (
 // "Retries" of the package documentation lists the rules.
 func (c *Client) send(ctx context.Context, call call) (http.Header, error) {
 	var (
-		end    = time.Now().Add(c.timeout)
-		first  = int(c.good.Load())
-		t      = tally{call: &call, last: make([]*Error, len(c.endpoints)), at: first}
-		write  = call.key != "" || call.membership
-		wait   time.Duration // the pause before the next attempt
-		waited time.Duration // the sum of all pauses so far
-		asked  time.Duration // the longest wait that a server has asked for in this round
+		end        = time.Now().Add(c.timeout)
+		first      = int(c.preferred.Load())
+		t          = tally{call: &call, last: make([]*Error, len(c.endpoints)), at: first}
+		isWrite    = call.key != "" || call.clusterWide
+		wait       time.Duration // the pause before the next attempt
+		waited     time.Duration // the sum of all pauses so far
+		retryAfter time.Duration // the longest wait that a server has asked for in this round
 	)
 	progress, stop := c.watchSlow(&call, first)
 	defer stop()
@@ -184,17 +187,18 @@ func (c *Client) send(ctx context.Context, call call) (http.Header, error) {
 			var header http.Header
 			header, failed = c.attempt(ctx, c.endpoints[t.at], &call, limit, n < len(c.endpoints))
 			if failed == nil {
-				c.good.Store(int64(t.at))
+				c.preferred.Store(int64(t.at))
 				return header, nil
 			}
 			end = end.Add(max(0, time.Since(start)-limit)) // extra time spent on a large body does not count
 			t.add(failed, limit < minAttempt)
 			progress(t.at, failed)
 		}
-		unsafeToRepeat := call.membership && failed.Outcome == OutcomeUnknown && !failed.absent
+		// A cluster-wide write has no idempotency key, so it is not repeated once it may have reached a node.
+		unsafeToRepeat := call.clusterWide && failed.Outcome == OutcomeUnknown && !failed.absent
 		if !failed.retry || unsafeToRepeat {
-			if failed.Status != 0 {
-				c.good.Store(int64(t.at))
+			if failed.Status != 0 { // tesd responded
+				c.preferred.Store(int64(t.at))
 			}
 			if t.unknown {
 				failed.Outcome = OutcomeUnknown
@@ -202,21 +206,21 @@ func (c *Client) send(ctx context.Context, call call) (http.Header, error) {
 			return nil, failed
 		}
 		wait = 0
-		asked = max(asked, failed.RetryAfter)
+		retryAfter = max(retryAfter, failed.RetryAfter)
 		if n%len(c.endpoints) == 0 || failed.Status == http.StatusTooManyRequests {
-			wait = max(backoff(n/len(c.endpoints)), asked)
-			asked = 0
+			wait = max(backoff(n/len(c.endpoints)), retryAfter)
+			retryAfter = 0
 		}
 		switch {
 		case n < len(c.endpoints): // some endpoints have not been tried yet
 		case call.once || t.every(func(e *Error) bool { return e.notTesd }):
 			return nil, t.gaveUp(nil)
-		case !c.reached.Load() && t.every(func(e *Error) bool { return e.absent }):
+		case !c.reached.Load() && t.every(func(e *Error) bool { return e.absent }): // there is probably no cluster here
 			if waited >= restartTime {
 				return nil, t.gaveUp(nil)
 			}
 			wait = min(wait, restartTime-waited)
-		case write && !t.unknown && timeLeft() < minAttempt && !t.every(func(e *Error) bool { return e.Status == 0 }):
+		case isWrite && !t.unknown && timeLeft() < minAttempt && !t.every(func(e *Error) bool { return e.Status == 0 }):
 			// So far the write is known not to be applied. Another attempt might be cut off and make its outcome unknown.
 			return nil, t.gaveUp(context.DeadlineExceeded)
 		}
@@ -299,9 +303,9 @@ func (t *tally) every(match func(*Error) bool) bool {
 func (t *tally) gaveUp(why error) *Error {
 	rank := func(e *Error) int {
 		switch {
-		case e.Status != 0:
+		case e.Status != 0: // tesd responded
 			return 2
-		case e.err == nil:
+		case e.err == nil: // another server responded
 			return 1
 		}
 		return 0
@@ -313,7 +317,7 @@ func (t *tally) gaveUp(why error) *Error {
 			best = e
 		}
 	}
-	if best == nil {
+	if best == nil { // the call ended before its first attempt
 		return t.call.failure("", why.Error(), OutcomeNotApplied, why)
 	}
 	best.ended = why
@@ -338,7 +342,7 @@ func (e *Error) settles() bool {
 	}
 	switch e.Status {
 	case http.StatusNotFound:
-		return e.Code != CodeNotFound
+		return e.Code != CodeNotFound // an unknown route never reaches the state machine
 	case http.StatusConflict, http.StatusPreconditionFailed, http.StatusUnprocessableEntity:
 		// These refusals are not stored, and their cause can end, so a delayed attempt can still succeed.
 		return !slices.Contains([]Code{CodeRegistryFrozen, CodeBranchBusy, CodeOtherRepository}, e.Code)
@@ -356,7 +360,7 @@ func (c *Client) attempt(ctx context.Context, endpoint string, call *call, limit
 	defer late.Stop()
 	// After a large body the cluster needs time, too: a server takes up to 10 s, and 2 s more for each MiB.
 	patience := c.timeout + time.Duration(len(call.body)>>20)*2*time.Second
-	call.moved = func() { late.Reset(patience) }
+	call.onProgress = func() { late.Reset(patience) }
 	start := time.Now()
 	var resp *http.Response
 	var failed *Error
@@ -371,18 +375,18 @@ func (c *Client) attempt(ctx context.Context, endpoint string, call *call, limit
 	defer resp.Body.Close()
 	if call.stream != nil {
 		late.Stop() // a download may take any time, as long as it makes progress
-		if err := call.stream(&stallGuard{resp.Body, late, max(c.timeout, maxAttempt)}); err != nil {
+		if err := call.stream(&stallGuard{body: resp.Body, abort: late, limit: max(c.timeout, maxAttempt)}); err != nil {
 			return nil, call.failure(endpoint, err.Error(), OutcomeUnknown, err)
 		}
 		return resp.Header, nil
 	}
-	body, err := io.ReadAll(&meter{resp.Body, call.moved, 0})
+	body, err := io.ReadAll(&meter{ReadCloser: resp.Body, onProgress: call.onProgress})
 	if err != nil {
 		return nil, call.broken(ctx, endpoint, start, fmt.Errorf("reading the response: %w", err), OutcomeUnknown)
 	}
 	if err := call.decode(unzip(body)); err != nil {
 		failed := call.failure(endpoint, "reading the response: "+err.Error(), OutcomeUnknown, err)
-		failed.retry, failed.absent, failed.notTesd = true, true, true
+		failed.retry, failed.absent, failed.notTesd = true, true, true // treat it as a response from another server
 		return nil, failed
 	}
 	return resp.Header, nil
@@ -400,7 +404,8 @@ func (c *Client) open(ctx context.Context, endpoint string, call *call) (*http.R
 	return resp, failed
 }
 
-// exchange does the work of open.
+// exchange sends one HTTP request, and returns the response if it is a success from tesd. Otherwise the error says whether the
+// request may have been applied, and whether another attempt may succeed.
 func (c *Client) exchange(ctx context.Context, endpoint string, call *call) (*http.Response, *Error) {
 	// A request that never got a connection was not sent. Only net/http's transport is known to trace
 	// connections; with others, only a failed dial proves it.
@@ -424,17 +429,18 @@ func (c *Client) exchange(ctx context.Context, endpoint string, call *call) (*ht
 	if err != nil {
 		dial, ok := errors.AsType[*net.OpError](err)
 		dialFailed := ok && dial.Op == "dial"
-		if (tracesConns.Load() && !gotConn.Load()) || (!tracesConns.Load() && dialFailed) {
+		neverSent := (tracesConns.Load() && !gotConn.Load()) || (!tracesConns.Load() && dialFailed)
+		if neverSent {
 			failed := call.broken(ctx, endpoint, start, err, OutcomeNotApplied)
 			timeout, ok := errors.AsType[net.Error](err)
-			failed.absent = ctx.Err() == nil && !(ok && timeout.Timeout())
+			failed.absent = ctx.Err() == nil && !(ok && timeout.Timeout()) // a timeout does not prove that no node is there
 			return nil, failed
 		}
 		c.reached.Store(true) // something accepted the connection, and it was probably tesd
 		return nil, call.broken(ctx, endpoint, start, err, OutcomeUnknown)
 	}
 	bodyLimit := int64(4 << 10) // the response of a server other than tesd may never end
-	fromTesd := resp.Header.Get(mark) != ""
+	fromTesd := resp.Header.Get(requestIDHeader) != ""
 	if fromTesd {
 		c.reached.Store(true)
 		if err := c.checkCluster(ctx, endpoint, resp); err != nil {
@@ -452,17 +458,17 @@ func (c *Client) exchange(ctx context.Context, endpoint string, call *call) (*ht
 		return nil, call.broken(ctx, endpoint, start, err, OutcomeUnknown)
 	}
 	failed := call.refusal(endpoint, resp, unzip(body))
-	if call.refused != nil {
-		call.refused(failed)
+	if call.onRefusal != nil {
+		call.onRefusal(failed)
 	}
 	return nil, failed
 }
 
-// A meter calls moved after each 256 KiB of a body, so that a transfer that makes progress gets more time.
+// A meter calls onProgress after each 256 KiB of a body, so that a transfer that makes progress gets more time.
 type meter struct {
 	io.ReadCloser
-	moved func()
-	read  int
+	onProgress func()
+	read       int
 }
 
 // Read reads from the body.
@@ -471,7 +477,7 @@ func (m *meter) Read(b []byte) (int, error) {
 	m.read += n
 	if m.read >= largeBody {
 		m.read = 0
-		m.moved()
+		m.onProgress()
 	}
 	return n, err
 }
@@ -487,10 +493,10 @@ func (call *call) request(ctx context.Context, endpoint string) (*http.Request, 
 		return nil, err
 	}
 	if call.body != nil {
-		moved := call.moved
+		onProgress := call.onProgress // a copy, because the next attempt replaces the field
 		req.ContentLength = int64(len(call.body))
 		req.GetBody = func() (io.ReadCloser, error) {
-			return &meter{io.NopCloser(bytes.NewReader(call.body)), moved, 0}, nil
+			return &meter{ReadCloser: io.NopCloser(bytes.NewReader(call.body)), onProgress: onProgress}, nil
 		}
 		req.Body, _ = req.GetBody()
 	}

@@ -20,7 +20,7 @@ func (c *Client) checkCluster(ctx context.Context, endpoint string, resp *http.R
 	if id == "" || resp.StatusCode == http.StatusServiceUnavailable { // that node serves nothing
 		return nil
 	}
-	c.clusterID.CompareAndSwap(nil, &id)
+	c.clusterID.CompareAndSwap(nil, &id) // the first response sets the id
 	known := *c.clusterID.Load()
 	if id == known {
 		return nil

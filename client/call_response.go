@@ -18,8 +18,8 @@ import (
 	"unicode"
 )
 
-// mark is a header that is in every response of tesd.
-const mark = "Tes-Request-Id"
+// requestIDHeader is in every response of tesd, and so distinguishes tesd from other servers.
+const requestIDHeader = "Tes-Request-Id"
 
 // The raft port of a node greets a client with a text that starts with raftPortGreeting.
 const (
@@ -83,7 +83,7 @@ func (call *call) refusal(endpoint string, resp *http.Response, body []byte) *Er
 // foreignResponse returns an error if the response did not come from tesd, such as a proxy's error page. Its status does
 // not reflect the cluster's state, so the caller must try another endpoint.
 func (call *call) foreignResponse(endpoint string, resp *http.Response, body []byte) *Error {
-	if resp.Header.Get(mark) != "" {
+	if resp.Header.Get(requestIDHeader) != "" {
 		return nil
 	}
 	outcome := OutcomeNotApplied
@@ -91,7 +91,7 @@ func (call *call) foreignResponse(endpoint string, resp *http.Response, body []b
 	case status/100 == 2, status == http.StatusRequestTimeout, status >= 500:
 		outcome = OutcomeUnknown // a gateway may have passed the request on
 	}
-	message := fmt.Sprintf("%s answered, not tesd: status %d without the header %s", kindOf(resp), resp.StatusCode, mark)
+	message := fmt.Sprintf("%s answered, not tesd: status %d without the header %s", kindOf(resp), resp.StatusCode, requestIDHeader)
 	text := excerpt(body)
 	if resp.StatusCode == http.StatusBadRequest && strings.Contains(text, "HTTPS") { // how Go and nginx reject plain HTTP on a TLS port
 		message = "the server uses TLS; use an https:// endpoint"

@@ -41,8 +41,8 @@ type Client struct {
 	slowAfter time.Duration
 	slow      func(endpoint string, last *Error) // see WithSlowCall; may be nil
 
-	// good is the index of the endpoint that last responded. The next call starts there.
-	good atomic.Int64
+	// preferred is the index of the endpoint that last responded. The next call starts there.
+	preferred atomic.Int64
 
 	// reached reports whether tesd has ever responded to this client.
 	reached atomic.Bool
@@ -130,7 +130,7 @@ func (c *Client) InRegistry(id string) *Client {
 		endpoints: c.endpoints, registry: id, timeout: c.timeout, http: c.http,
 		token: c.token, insecure: c.insecure, tls: c.tls, slowAfter: c.slowAfter, slow: c.slow,
 	}
-	other.good.Store(c.good.Load())
+	other.preferred.Store(c.preferred.Load())
 	other.reached.Store(c.reached.Load())
 	other.clusterID.Store(c.clusterID.Load())
 	return other

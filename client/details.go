@@ -50,7 +50,7 @@ func (d Details) Sanitized() Details {
 	if d.Requires != nil {
 		requires := make([]Requirement, len(*d.Requires))
 		for i, r := range *d.Requires {
-			requires[i] = Requirement{r.Package, redact.URLs(r.Range)}
+			requires[i] = Requirement{Package: r.Package, Range: redact.URLs(r.Range)}
 		}
 		d.Requires = &requires
 	}
@@ -86,8 +86,8 @@ type DescribedVersion struct {
 func (c *Client) Describe(ctx context.Context, req DescribeRequest, options ...WriteOption) (*BumpResponse, error) {
 	var sanitized DescribeRequest
 	for _, v := range req.Versions {
-		sanitized.Versions = append(sanitized.Versions, DescribedVersion{v.EntityID, v.Version, v.Sanitized()})
+		sanitized.Versions = append(sanitized.Versions, DescribedVersion{EntityID: v.EntityID, Version: v.Version, Details: v.Sanitized()})
 	}
 	replayed := func(r *BumpResponse) *bool { return &r.Replayed }
-	return write(ctx, c, http.MethodPost, "/describe", sanitized, false, options, replayed)
+	return write(ctx, c, http.MethodPost, "/describe", sanitized, notDryRun, options, replayed)
 }

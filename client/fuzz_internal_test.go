@@ -12,7 +12,7 @@ import (
 type cannedStream string
 
 func (s cannedStream) RoundTrip(r *http.Request) (*http.Response, error) {
-	header := http.Header{mark: {"r1"}, "Content-Type": {"text/event-stream"}, "Tes-Revision": {"0"}}
+	header := http.Header{requestIDHeader: {"r1"}, "Content-Type": {"text/event-stream"}, "Tes-Revision": {"0"}}
 	body := io.NopCloser(strings.NewReader(string(s)))
 	return &http.Response{StatusCode: http.StatusOK, Header: header, Body: body, Request: r}, nil
 }
@@ -70,7 +70,7 @@ func FuzzErrorResponse(f *testing.F) {
 			StatusCode: status, Header: http.Header{"Content-Type": {header}, "Location": {header}, "Retry-After": {header}},
 		}
 		if fromTesd {
-			resp.Header.Set(mark, "r1")
+			resp.Header.Set(requestIDHeader, "r1")
 		}
 		failed := (&call{key: "k"}).refusal("http://127.0.0.1:1", resp, []byte(body))
 		if failed.Outcome == "" || failed.Error() == "" || failed.RetryAfter < 0 {

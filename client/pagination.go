@@ -11,7 +11,7 @@ func pages[Page, Item any, Cursor comparable](
 	start Cursor, total int, fetch func(after Cursor, limit int) (*Page, error), contents func(*Page) ([]Item, Cursor),
 ) iter.Seq2[*Page, error] {
 	return func(yield func(*Page, error) bool) {
-		var end Cursor
+		var noCursor Cursor
 		seen := map[Cursor]bool{}
 		for after, got := start, 0; ; {
 			page, err := fetch(after, pageLimit(total, got))
@@ -21,12 +21,12 @@ func pages[Page, Item any, Cursor comparable](
 			}
 			list, next := contents(page)
 			seen[after] = true
-			if next != end && seen[next] {
+			if next != noCursor && seen[next] {
 				yield(nil, fmt.Errorf("tesd: pagination did not advance: %v follows %v", next, after))
 				return
 			}
 			got += len(list)
-			if !yield(page, nil) || next == end || total > 0 && got >= total {
+			if !yield(page, nil) || next == noCursor || total > 0 && got >= total {
 				return
 			}
 			after = next

@@ -37,7 +37,7 @@ func (c *Client) probe(ctx context.Context, endpoint, route string) (http.Header
 // isAlive reports whether tesd answers at an endpoint.
 func (c *Client) isAlive(ctx context.Context, endpoint string) bool {
 	header, _ := c.probe(ctx, endpoint, "/livez")
-	return header.Get(mark) != ""
+	return header.Get(requestIDHeader) != ""
 }
 
 // stalled reports whether an endpoint ignores a probe that another one answers. A probe that fails is not a stall: a node
@@ -49,7 +49,7 @@ func (c *Client) stalled(ctx context.Context, endpoint string) bool {
 	defer cancel()
 	probes.Go(func() {
 		c.isAlive(ctx, endpoint)
-		cancel()
+		cancel() // any result shows that the endpoint has not stalled
 	})
 	overtaken := make(chan struct{}, len(c.endpoints))
 	for _, other := range c.endpoints {
@@ -96,7 +96,7 @@ func (c *Client) onStall(ctx context.Context, endpoint string, abort func()) (st
 // openOrSkip is like open, but calls abort, which must cancel ctx, if the endpoint has stalled. A request that is unsafe
 // or expensive to repeat is sent only after the probe, and is not aborted.
 func (c *Client) openOrSkip(ctx context.Context, endpoint string, call *call, abort func()) (*http.Response, *Error) {
-	if !call.membership && len(call.body) < largeBody {
+	if !call.clusterWide && len(call.body) < largeBody {
 		defer c.onStall(ctx, endpoint, abort)()
 		return c.open(ctx, endpoint, call)
 	}

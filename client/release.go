@@ -49,17 +49,17 @@ func ReservationID(id string) WriteOption {
 
 // endReservation commits or abandons. Older nodes ignore the ID, so the client checks it too, if its token may read.
 func (c *Client) endReservation(ctx context.Context, number uint64, route string, req any, options []WriteOption) (*BumpResponse, error) {
-	probe := call{header: http.Header{}}
+	configured := call{header: http.Header{}} // never sent; it reveals the id that the options set
 	for _, option := range options {
-		option(&probe)
+		option(&configured)
 	}
-	if id := probe.header.Get(reservationIDHeader); id != "" {
+	if id := configured.header.Get(reservationIDHeader); id != "" {
 		if _, err := c.VerifyReservation(ctx, number, id); err != nil && !errors.Is(err, ErrNotAllowed) {
 			return nil, err
 		}
 	}
 	replayed := func(r *BumpResponse) *bool { return &r.Replayed }
-	return write(ctx, c, http.MethodPost, reservationPath(number)+route, req, false, options, replayed)
+	return write(ctx, c, http.MethodPost, reservationPath(number)+route, req, notDryRun, options, replayed)
 }
 
 // Revert restores the previous version of every entity that a transaction changed.
@@ -190,7 +190,7 @@ func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions,
 	}
 	done, err := c.FinishRelease(ctx, r, CommitRequest{Ref: req.Ref, Reason: req.Reason}, o, failed)
 	if refused, ok := errors.AsType[*Error](err); ok && committed && failed == nil && refused.Code == CodeReservationEnded {
-		// The commit is no longer in the history.
+		// An earlier run committed the version, but the history no longer has that commit to replay.
 		return &BumpResponse{Success: true, RegistryID: r.RegistryID, Reserved: r.Reserved, Replayed: true}, nil
 	}
 	return done, err
@@ -215,25 +215,26 @@ func (c *Client) FinishRelease(ctx context.Context, r *ReserveResponse, req Comm
 	return c.finishRelease(ctx, r, JoinRequest{}, req, o, failed)
 }
 
-// outlast returns a context that ends one timeout after ctx does.
-func (c *Client) outlast(ctx context.Context) (context.Context, context.CancelFunc) {
-	end, cancel := context.WithCancel(context.WithoutCancel(ctx))
+// withGracePeriod returns a context that ends c.timeout after ctx does, so that a canceled job can still report its result.
+func (c *Client) withGracePeriod(ctx context.Context) (context.Context, context.CancelFunc) {
+	graceCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(c.timeout, cancel) })
-	return end, func() { stop(); cancel() }
+	return graceCtx, func() { stop(); cancel() }
 }
 
 // patient returns a client whose calls are retried for as long as [ReleaseOptions.Patience] says.
 func (c *Client) patient(patience time.Duration) *Client {
 	p := &Client{endpoints: c.endpoints, registry: c.registry, http: c.http, token: c.token, timeout: cmp.Or(max(patience, 0), DefaultPatience)}
-	p.good.Store(c.good.Load())
-	p.reached.Store(true)
+	p.preferred.Store(c.preferred.Load())
+	p.reached.Store(true) // the cluster made the reservation, so a refused connection means an outage
 	p.clusterID.Store(c.clusterID.Load())
 	return p
 }
 
-// finishRelease implements [Client.FinishRelease] and [Run.Finish]. lease identifies the run, and is zero if there is none.
+// finishRelease commits r if failed is nil. Otherwise it abandons r, and frees its versions if o.Reuse is set and that is safe.
+// lease identifies the [Run] that is finishing, and is zero if there is none.
 func (c *Client) finishRelease(ctx context.Context, r *ReserveResponse, lease JoinRequest, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
-	end, cancel := c.outlast(ctx)
+	graceCtx, cancel := c.withGracePeriod(ctx)
 	defer cancel()
 	if failed != nil {
 		e := &ReleaseError{Reservation: r.Reservation, Version: r.Version(), Err: failed}
@@ -244,26 +245,29 @@ func (c *Client) finishRelease(ctx context.Context, r *ReserveResponse, lease Jo
 			abandon.URL = lease.URL
 			abandon.Reason = abandon.Failure.String() // for the history, and for clusters that store no failure
 		}
-		if o.Reuse && !r.Replayed && !interrupted && !errors.Is(failed, ErrMaybePublished) {
+		// A version that may have been published must never be allocated again. An earlier run may have published a replayed
+		// reservation, and an interrupted upload may have succeeded.
+		maybePublished := r.Replayed || interrupted || errors.Is(failed, ErrMaybePublished)
+		if o.Reuse && !maybePublished {
 			free := abandon
 			free.Reuse = true
-			free.Exclusive = o.Key != "" || lease.Run != ""
-			e.Reusable = c.giveUp(end, r, free) == nil
+			free.Exclusive = o.Key != "" || lease.Run != "" // another run may share the versions, which only the cluster knows
+			e.Reusable = c.abandonWithFallback(graceCtx, r, free) == nil
 		}
 		if !e.Reusable { // freeing may have been refused, because the key is shared or the cluster is too old to tell
-			e.AbandonErr = c.giveUp(end, r, abandon)
+			e.AbandonErr = c.abandonWithFallback(graceCtx, r, abandon)
 		}
 		return nil, e
 	}
-	done, err := c.patient(o.Patience).Commit(end, r.Reservation, req, ReservationID(r.TransactionID))
+	done, err := c.patient(o.Patience).Commit(graceCtx, r.Reservation, req, ReservationID(r.TransactionID))
 	if err != nil {
 		return nil, &ReleaseError{Reservation: r.Reservation, Version: r.Version(), Published: true, Err: err}
 	}
 	return done, nil
 }
 
-// giveUp abandons a reservation, without the failure or the URL if the cluster cannot store them.
-func (c *Client) giveUp(ctx context.Context, r *ReserveResponse, req AbandonRequest) error {
+// abandonWithFallback abandons a reservation, without the failure or the URL if the cluster cannot store them.
+func (c *Client) abandonWithFallback(ctx context.Context, r *ReserveResponse, req AbandonRequest) error {
 	id := ReservationID(r.TransactionID)
 	_, err := c.Abandon(ctx, r.Reservation, req, id)
 	if rejectsField(err, "failure") {

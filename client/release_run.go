@@ -42,14 +42,14 @@ func (c *Client) StartRun(ctx context.Context, req BumpRequest, claim Claim) (*R
 	if req.DryRun {
 		return nil, invalid("a run cannot be a dry run; use Reserve")
 	}
-	lease := JoinRequest{claim.Run, claim.LeaseMillis, claim.URL}.withDefaults()
+	lease := JoinRequest{Run: claim.Run, LeaseMillis: claim.LeaseMillis, URL: claim.URL}.withDefaults()
 	claim.Run = lease.Run
 	claim.LeaseMillis = lease.LeaseMillis
 	replayed := func(r *ReserveResponse) *bool { return &r.Replayed }
-	reserved, err := write(ctx, c, http.MethodPost, "/reservations", ReserveRequest{req, &claim}, false, nil, replayed)
+	reserved, err := write(ctx, c, http.MethodPost, "/reservations", ReserveRequest{BumpRequest: req, Claim: &claim}, notDryRun, nil, replayed)
 	if rejectsField(err, "claim.url") {
 		claim.URL = ""
-		reserved, err = write(ctx, c, http.MethodPost, "/reservations", ReserveRequest{req, &claim}, false, nil, replayed)
+		reserved, err = write(ctx, c, http.MethodPost, "/reservations", ReserveRequest{BumpRequest: req, Claim: &claim}, notDryRun, nil, replayed)
 	}
 	if err != nil {
 		return nil, err
@@ -94,6 +94,7 @@ func rejectsField(err error, path string) bool {
 	return slices.ContainsFunc(e.Details, func(d Detail) bool { return d.Path == path || strings.HasPrefix(d.Path, path+".") })
 }
 
+// join acquires the run's lease through c. It omits the job's URL if the cluster cannot store it.
 func (r *Run) join(ctx context.Context, c *Client) (*BumpResponse, error) {
 	lease := r.lease
 	joined, err := r.post(ctx, c, "/join", lease)
@@ -107,7 +108,7 @@ func (r *Run) join(ctx context.Context, c *Client) (*BumpResponse, error) {
 func (r *Run) post(ctx context.Context, c *Client, route string, req any) (*BumpResponse, error) {
 	options := []WriteOption{ReservationID(r.Reserved.TransactionID)}
 	replayed := func(r *BumpResponse) *bool { return &r.Replayed }
-	return write(ctx, c, http.MethodPost, reservationPath(r.Reserved.Reservation)+route, req, false, options, replayed)
+	return write(ctx, c, http.MethodPost, reservationPath(r.Reserved.Reservation)+route, req, notDryRun, options, replayed)
 }
 
 // startRenewing renews the lease in the background until r.stop is called. It ignores the cancellation of ctx, because a
@@ -127,7 +128,7 @@ func (r *Run) startRenewing(ctx context.Context) {
 			}
 			pause = interval
 			// Retry early only after an outage. A lost lease is left to Confirm, which joins again.
-			_, err := r.post(ctx, r.client, "/renew", RenewRequest{r.lease.Run})
+			_, err := r.post(ctx, r.client, "/renew", RenewRequest{Run: r.lease.Run})
 			if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknownOutcome) {
 				pause = min(interval, maxRenewalPause)
 			}
@@ -143,7 +144,7 @@ func (r *Run) startRenewing(ctx context.Context) {
 func (r *Run) Confirm(ctx context.Context) error {
 	patient := r.client.patient(DefaultPatience)
 	for {
-		_, err := r.post(ctx, patient, "/renew", RenewRequest{r.lease.Run})
+		_, err := r.post(ctx, patient, "/renew", RenewRequest{Run: r.lease.Run})
 		if e, ok := errors.AsType[*Error](err); !ok || e.Code != CodeLeaseLost {
 			return err
 		}
@@ -175,9 +176,9 @@ func (r *Run) IsFirst(ctx context.Context) (bool, error) {
 // Like [Client.FinishRelease], it keeps retrying, and continues for a while after ctx is canceled, because an unreported
 // upload would be repeated.
 func (r *Run) Report(ctx context.Context, req ProgressRequest) error {
-	end, cancel := r.client.outlast(ctx)
+	graceCtx, cancel := r.client.withGracePeriod(ctx)
 	defer cancel()
-	_, err := r.post(end, r.client.patient(DefaultPatience), "/progress", req)
+	_, err := r.post(graceCtx, r.client.patient(DefaultPatience), "/progress", req)
 	return err
 }
 

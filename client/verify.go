@@ -98,7 +98,7 @@ func textOf(request []byte, field string) string {
 // must be the same as in the payload. Its error is a [*VerificationError].
 func (v Verifier) VerifyReceipt(r Receipt) (Verified, error) {
 	c := v.newChain()
-	p, err := c.open(r)
+	p, err := c.checkReceipt(r)
 	if err == nil && p.RegistryID != r.RegistryID {
 		err = unverified(r.Revision, "it belongs to registry %q, not %q", p.RegistryID, r.RegistryID)
 	}
@@ -108,7 +108,7 @@ func (v Verifier) VerifyReceipt(r Receipt) (Verified, error) {
 	if err != nil {
 		return Verified{}, err
 	}
-	return c.end()
+	return c.result()
 }
 
 // VerifyHistory checks consecutive events with receipts, oldest first. It checks each receipt as VerifyReceipt does,
@@ -133,10 +133,10 @@ func (v Verifier) VerifyEvents(events iter.Seq2[Event, error]) (Verified, error)
 			err = c.follow(e)
 		}
 		if err != nil {
-			return c.done, err
+			return c.verified, err
 		}
 	}
-	return c.end()
+	return c.result()
 }
 
 // unverified returns the error of a revision.

@@ -39,17 +39,17 @@ const successColour = "#9D4EDD"
 // chain checks one receipt after the other.
 type chain struct {
 	Verifier
-	keys []*signing.Key
-	done Verified // the receipts so far
+	keys     []*signing.Key
+	verified Verified // the receipts so far
 
-	proven   Verified         // up to the last receipt that an available key has signed
-	unproven error            // what is wrong with the first receipt after that; nil if there is none
-	signers  map[string]bool  // the key ids of receipts that a public key has verified
-	foreign  map[string]error // what is wrong with the first receipt of each other key
+	proven     Verified         // up to the last receipt that an available key has signed
+	unproven   error            // what is wrong with the first receipt after that; nil if there is none
+	signers    map[string]bool  // the key ids of receipts that a public key has verified
+	faultByKey map[string]error // what is wrong with the first receipt of each other key
 }
 
 func (v Verifier) newChain() *chain {
-	c := &chain{Verifier: v, signers: make(map[string]bool), foreign: make(map[string]error)}
+	c := &chain{Verifier: v, signers: make(map[string]bool), faultByKey: make(map[string]error)}
 	for _, key := range append([][]byte{v.Key}, v.OtherKeys...) {
 		if len(key) > 0 {
 			c.keys = append(c.keys, signing.New(key))
@@ -63,7 +63,7 @@ func (c *chain) follow(e Event) error {
 	if e.Payload == "" {
 		return unverified(e.Revision, "the event came without its receipt; read the history with receipts")
 	}
-	p, err := c.open(e.Receipt(""))
+	p, err := c.checkReceipt(e.Receipt(""))
 	if err != nil {
 		return err
 	}
@@ -73,19 +73,19 @@ func (c *chain) follow(e Event) error {
 	return c.link(p, e.Hash)
 }
 
-// end returns the result of the verification. It fails if the last receipts are unproven, or if the history ends before Seen.
-func (c *chain) end() (Verified, error) {
+// result returns the result of the verification. It fails if the last receipts are unproven, or if the history ends before Seen.
+func (c *chain) result() (Verified, error) {
 	if c.unproven != nil {
 		return c.proven, c.unproven
 	}
-	if c.done.Last < c.Seen.Last {
-		return c.done, unverified(c.done.Last, "the history ends here, but revision %d was seen before: this is an older copy of the history", c.Seen.Last)
+	if c.verified.Last < c.Seen.Last {
+		return c.verified, unverified(c.verified.Last, "the history ends here, but revision %d was seen before: this is an older copy of the history", c.Seen.Last)
 	}
-	return c.done, nil
+	return c.verified, nil
 }
 
-// open verifies a receipt's hash, signatures and revision, and returns its decoded payload. It does not check the registry.
-func (c *chain) open(r Receipt) (*signed, error) {
+// checkReceipt verifies a receipt's hash, signatures and revision, and returns its decoded payload. It does not check the registry.
+func (c *chain) checkReceipt(r Receipt) (*signed, error) {
 	sum := sha256.Sum256([]byte(r.Payload))
 	if r.Hash != hex.EncodeToString(sum[:]) {
 		return nil, unverified(r.Revision, "the hash does not match the payload")
@@ -130,14 +130,14 @@ func (c *chain) checkSignatures(r Receipt) error {
 		if len(key) == ed25519.PublicKeySize && ed25519.Verify(key, payload, signature) {
 			c.unproven = nil
 			c.signers[r.KeyID] = true
-			return c.foreign[r.KeyID]
+			return c.faultByKey[r.KeyID] // nil unless an earlier receipt with this key id had a bad signature
 		}
 	}
 	var fault error
 	switch {
 	case len(c.keys) > 0:
 		fault = unverified(r.Revision, "it names key %q, but the given key is %q%s", r.KeyID, c.keys[0].ID, keyHint(c.Key, r.KeyID))
-	case len(c.PublicKeys) == 0:
+	case len(c.PublicKeys) == 0: // without any key, signatures are not checked
 		return nil
 	case r.PublicSignature == "":
 		fault = unverified(r.Revision, "it has no public signature")
@@ -147,11 +147,11 @@ func (c *chain) checkSignatures(r Receipt) error {
 	if c.signers[r.KeyID] {
 		return fault
 	}
-	if c.foreign[r.KeyID] == nil {
-		c.foreign[r.KeyID] = fault
+	if c.faultByKey[r.KeyID] == nil {
+		c.faultByKey[r.KeyID] = fault
 	}
 	if c.unproven == nil {
-		c.proven, c.unproven = c.done, fault
+		c.proven, c.unproven = c.verified, fault
 	}
 	return nil
 }
@@ -179,35 +179,35 @@ func keyHint(key []byte, id string) string {
 
 // link checks that a payload continues the chain and agrees with Seen, and then makes it the head of the chain.
 func (c *chain) link(p *signed, hash string) error {
-	done, seen := &c.done, &c.Seen
+	verified, seen := &c.verified, &c.Seen
 	switch {
 	case p.Revision == 0:
 		return unverified(0, "there is no such revision")
 	case p.Revision == 1 && p.PreviousHash != noHash:
 		return unverified(1, "the first receipt must not have a previous hash")
-	case done.Receipts == 0:
-	case p.RegistryID != done.RegistryID:
-		return unverified(p.Revision, "it belongs to registry %q, the previous ones to %q", p.RegistryID, done.RegistryID)
-	case p.Revision != done.Last+1:
-		return unverified(p.Revision, "it follows revision %d", done.Last)
-	case p.PreviousHash != done.Head:
-		return unverified(p.Revision, "it does not carry the hash of revision %d", done.Last)
+	case verified.Receipts == 0: // there is no previous receipt to compare with
+	case p.RegistryID != verified.RegistryID:
+		return unverified(p.Revision, "it belongs to registry %q, the previous ones to %q", p.RegistryID, verified.RegistryID)
+	case p.Revision != verified.Last+1:
+		return unverified(p.Revision, "it follows revision %d", verified.Last)
+	case p.PreviousHash != verified.Head:
+		return unverified(p.Revision, "it does not carry the hash of revision %d", verified.Last)
 	}
 	switch {
-	case seen.Head == "":
+	case seen.Head == "": // there was no earlier verification
 	case p.RegistryID != seen.RegistryID:
 		return unverified(p.Revision, "it belongs to registry %q, but %q was seen before", p.RegistryID, seen.RegistryID)
-	case done.Receipts == 0 && p.Revision > seen.Last+1:
+	case verified.Receipts == 0 && p.Revision > seen.Last+1:
 		return unverified(p.Revision, "the history begins here, and not at revision %d, which was seen before", seen.Last)
 	case p.Revision == seen.Last && hash != seen.Head, p.Revision == seen.Last+1 && p.PreviousHash != seen.Head:
 		return unverified(seen.Last, "another transaction was seen before: the history was replaced")
 	}
-	if done.Receipts == 0 {
-		done.RegistryID, done.First, done.Complete = p.RegistryID, p.Revision, p.Revision == 1
+	if verified.Receipts == 0 {
+		verified.RegistryID, verified.First, verified.Complete = p.RegistryID, p.Revision, p.Revision == 1
 	}
-	done.Receipts++
-	done.ClusterID, done.Last, done.Head = p.ClusterID, p.Revision, hash
-	done.Signatures = c.unproven == nil && len(c.keys)+len(c.PublicKeys) > 0
+	verified.Receipts++
+	verified.ClusterID, verified.Last, verified.Head = p.ClusterID, p.Revision, hash
+	verified.Signatures = c.unproven == nil && len(c.keys)+len(c.PublicKeys) > 0
 	return nil
 }
 

@@ -76,20 +76,20 @@ func (e *GapError) Is(target error) bool { return target == ErrGap }
 // server-sent events if a proxy does not support WebSockets.
 func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
-		w := &watcher{c: c, o: o, after: o.Since, cluster: o.ClusterID, registry: c.registry, at: int(c.good.Load())}
+		w := &watcher{c: c, o: o, after: o.Since, cluster: o.ClusterID, registry: c.registry, at: int(c.preferred.Load())}
 		if o.Verifier != nil {
 			w.chain = o.Verifier.newChain()
 		}
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		if err := w.run(ctx, yield); err != nil && !errors.Is(err, errEnough) {
+		if err := w.run(ctx, yield); err != nil && !errors.Is(err, errCallerStopped) {
 			yield(Event{}, err)
 		}
 	}
 }
 
-// errEnough says that the caller has left the loop.
-var errEnough = errors.New("enough")
+// errCallerStopped says that the caller has left the loop.
+var errCallerStopped = errors.New("enough")
 
 // A watcher is the state of one watch.
 type watcher struct {
@@ -101,8 +101,8 @@ type watcher struct {
 	registry string // the registry that all events must belong to; "" until the first one
 	chain    *chain // the events so far; nil without a Verifier
 	at       int    // the index of the endpoint
-	failed   int    // failed connections since the last event, bookmark or ping
-	foreign  int    // endpoints in a row where something other than tesd responded
+	failures int    // failed connections since the last event, bookmark or ping
+	notTesd  int    // endpoints in a row where something other than tesd responded
 
 	heard atomic.Bool // a message has arrived since the last check; see [watcher.monitor]
 }
@@ -119,14 +119,14 @@ func (w *watcher) run(ctx context.Context, yield func(Event, error) bool) error 
 		} else if w.o.Trouble != nil && !errors.Is(failure.err, errIdle) {
 			w.o.Trouble(failure.err)
 		}
-		if !w.started && w.foreign >= len(w.c.endpoints) {
+		if !w.started && w.notTesd >= len(w.c.endpoints) { // the endpoints are wrong, so retrying is pointless
 			return failure.err
 		}
-		w.failed++
+		w.failures++
 		w.at = (w.at + 1) % len(w.c.endpoints)
 		wait := time.Duration(0)
-		if n := len(w.c.endpoints); w.failed%n == 0 {
-			wait = backoff(w.failed / n)
+		if n := len(w.c.endpoints); w.failures%n == 0 { // back off after each full round
+			wait = backoff(w.failures / n)
 		}
 		if err := pause(ctx, wait); err != nil {
 			return err
@@ -147,14 +147,15 @@ func (w *watcher) lost(format string, args ...any) error {
 
 func (w *watcher) endpoint() string { return w.c.endpoints[w.at] }
 
-// connect watches with one connection.
+// connect yields the events of one connection until it ends. It tries a WebSocket first, and then server-sent events. Once the
+// connection is open, a monitor closes it if the node stops receiving transactions.
 func (w *watcher) connect(ctx context.Context, yield func(Event, error) bool) error {
-	ctx, end := context.WithCancelCause(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
 	var monitors sync.WaitGroup
 	defer monitors.Wait()
-	defer end(nil)
+	defer cancel(nil)
 	opened := func(node string, ping func()) {
-		monitors.Go(func() { end(w.monitor(ctx, node, ping)) })
+		monitors.Go(func() { cancel(w.monitor(ctx, node, ping)) })
 	}
 	err := w.read(ctx, opened, yield)
 	if errors.Is(err, errNoUpgrade) {
@@ -295,20 +296,20 @@ func (w *watcher) dial(ctx context.Context) (_ *websocket.Conn, node string, _ e
 	if err := w.c.authorize(ctx, &call); err != nil {
 		return nil, "", w.lost("%w", err)
 	}
-	if w.failed < len(w.c.endpoints)-1 { // there are untried endpoints, so give up on this one if it stalls
+	if w.failures < len(w.c.endpoints)-1 { // there are untried endpoints, so give up on this one if it stalls
 		// The dialer ignores cancellation once it is connected, so a stall also closes the connection.
-		stall, abort := context.WithCancel(ctx)
+		stallCtx, abort := context.WithCancel(ctx)
 		defer abort()
-		keep := func() bool { return true }
-		defer func() { keep() }()
+		keepOpen := func() bool { return true }
+		defer func() { keepOpen() }() // runs before the deferred abort, which would close a good connection
 		defer w.c.onStall(ctx, w.endpoint(), abort)()
-		ctx = httptrace.WithClientTrace(stall, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
-			keep = context.AfterFunc(stall, func() { got.Conn.Close() })
+		ctx = httptrace.WithClientTrace(stallCtx, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
+			keepOpen = context.AfterFunc(stallCtx, func() { got.Conn.Close() })
 		}})
 	}
 	ws, resp, err := w.c.handshake(ctx, target, call.header)
 	if resp == nil {
-		w.foreign = 0
+		w.notTesd = 0
 		switch {
 		case ctx.Err() != nil:
 			return nil, "", w.lost("no response")
@@ -324,9 +325,9 @@ func (w *watcher) dial(ctx context.Context) (_ *websocket.Conn, node string, _ e
 	body := make([]byte, 4<<10) // the library keeps no more than this
 	n, _ := resp.Body.Read(body)
 	refused := call.refusal(w.endpoint(), resp, body[:n])
-	w.foreign++
+	w.notTesd++
 	if !refused.notTesd || resp.StatusCode >= 500 { // a gateway responds with 5xx while no node is up
-		w.foreign = 0
+		w.notTesd = 0
 	}
 	return nil, "", w.refused(refused)
 }
@@ -342,10 +343,10 @@ func (c *Client) handshake(ctx context.Context, target string, header http.Heade
 	return c.dialer().DialContext(ctx, target, header)
 }
 
-// refused returns the error of an endpoint that did not let the watch start.
+// refused classifies a refusal to start the watch: fall back to server-sent events, try another endpoint, or give up.
 func (w *watcher) refused(e *Error) error {
 	switch {
-	case len(e.Details) > 0 && e.Details[0].Path == "Upgrade":
+	case len(e.Details) > 0 && e.Details[0].Path == "Upgrade": // a proxy dropped the Upgrade header
 		return errNoUpgrade
 	case e.retry || e.Status >= 500:
 		return &lostConnection{e}
@@ -376,9 +377,10 @@ type message struct {
 	Error          *ErrorBody `json:"error"`
 }
 
-// hello notes where the events begin.
+// hello handles a node's greeting. The client prefers that endpoint from now on. The first greeting also ties the watch to its
+// cluster and, with [WatchOptions.Now], sets the starting revision.
 func (w *watcher) hello(clusterID string, revision uint64) {
-	w.c.good.Store(int64(w.at))
+	w.c.preferred.Store(int64(w.at))
 	w.cluster = cmp.Or(w.cluster, clusterID)
 	if !w.started && w.o.Now {
 		w.after = revision
@@ -398,10 +400,10 @@ func (w *watcher) receive(text []byte, yield func(Event, error) bool) error {
 	case "hello":
 		w.hello(m.ClusterID, m.Revision)
 	case "ping":
-		w.failed = 0
+		w.failures = 0
 	case "bookmark":
 		w.after = max(w.after, m.Revision)
-		w.failed = 0
+		w.failures = 0
 		w.progress()
 	case "event":
 		var e Event
@@ -428,7 +430,7 @@ func (w *watcher) event(e Event, yield func(Event, error) bool) error {
 		return w.lost("revision %d came after revision %d", e.Revision, w.after)
 	}
 	if w.filtered() && w.chain != nil { // a filter leaves gaps in the chain, so each event is verified on its own
-		w.chain.done, w.chain.Seen = Verified{}, Verified{}
+		w.chain.verified, w.chain.Seen = Verified{}, Verified{}
 	}
 	if w.chain != nil {
 		if err := w.chain.follow(e); err != nil {
@@ -437,15 +439,15 @@ func (w *watcher) event(e Event, yield func(Event, error) bool) error {
 		if w.chain.unproven != nil { // a later event might prove it, but the caller relies on this one now
 			return w.chain.unproven
 		}
-		if registry := w.chain.done.RegistryID; w.registry != "" && registry != w.registry {
+		if registry := w.chain.verified.RegistryID; w.registry != "" && registry != w.registry {
 			return unverified(e.Revision, "it belongs to registry %q, not %q", registry, w.registry)
 		}
-		w.registry = w.chain.done.RegistryID
+		w.registry = w.chain.verified.RegistryID
 	}
 	w.after = e.Revision
-	w.failed = 0
+	w.failures = 0
 	if !yield(e, nil) {
-		return errEnough
+		return errCallerStopped
 	}
 	w.progress()
 	return nil

@@ -112,7 +112,10 @@ func (n *node) resume(plans []plan) {
 	n.plans = slices.Concat(plans, n.plans)
 }
 
-// next returns the failure for the next write or read. Its err is nil if there is none.
+// The arguments of next.
+const forWrite, forRead = true, false
+
+// next consumes and returns the failure for the next write or read. Its err is nil if there is none.
 func (n *node) next(write bool) plan {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -120,31 +123,31 @@ func (n *node) next(write bool) plan {
 	if i < 0 {
 		return plan{}
 	}
-	met := n.plans[i]
+	planned := n.plans[i]
 	n.plans[i].left--
 	if n.plans[i].left == 0 {
 		n.plans = slices.Delete(n.plans, i, i+1)
 	}
-	return met
+	return planned
 }
 
 // Propose applies a command, unless it has to fail.
 func (n *node) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error) {
-	met := n.next(true)
-	if met.err != nil && !met.applied {
-		return fsm.Result{}, met.err
+	planned := n.next(forWrite)
+	if planned.err != nil && !planned.applied {
+		return fsm.Result{}, planned.err
 	}
 	result, err := n.Node.Propose(ctx, c)
-	if met.err != nil {
-		return fsm.Result{}, met.err
+	if planned.err != nil {
+		return fsm.Result{}, planned.err
 	}
 	return result, err
 }
 
 // Read returns the state, unless it has to fail.
 func (n *node) Read(ctx context.Context, o cluster.ReadOptions) (fsm.View, error) {
-	if met := n.next(false); met.err != nil {
-		return fsm.View{}, met.err
+	if planned := n.next(forRead); planned.err != nil {
+		return fsm.View{}, planned.err
 	}
 	return n.Node.Read(ctx, o)
 }
