@@ -22,8 +22,8 @@ import (
 // WebSocket.
 const tokenProtocol = "tes-token."
 
-// lookups limits how many unknown tokens are looked up at the leader at once.
-const lookups = 4
+// maxTokenLookups limits how many unknown tokens are looked up at the leader at once.
+const maxTokenLookups = 4
 
 // authorize authenticates the caller and checks its permission for a route.
 func (c *call) authorize(r *route) error {
@@ -39,7 +39,7 @@ func (c *call) authorize(r *route) error {
 	// change again.
 	isAdminChange := verb == fsm.VerbAdmin && r.method != http.MethodGet
 	needsCurrentGrants := !r.traits.has(local) && !isAdminChange
-	if err := c.s.learnGrants(c.r.Context()); err != nil && needsCurrentGrants {
+	if err := c.s.awaitGrants(c.r.Context()); err != nil && needsCurrentGrants {
 		return err
 	}
 	// Until access control is configured, a token is ignored, because it is probably meant for a proxy.
@@ -52,14 +52,14 @@ func (c *call) authorize(r *route) error {
 	}
 	registry := c.registry
 	if !strings.HasPrefix(r.pattern, "/version/") && !strings.HasSuffix(r.pattern, "{registry}") {
-		registry = "" // the route is cluster-wide
+		registry = wholeCluster
 	}
 	err := c.may(verb, registry)
 	if err == nil {
 		return nil
 	}
 	mayBeDryRun := verb == fsm.VerbBump || r.traits.has(dryRunForReaders)
-	if mayBeDryRun && c.may(fsm.VerbRead, registry) == nil {
+	if mayBeDryRun && c.may(fsm.VerbRead, registry) == nil { // execute checks again if it is a real write
 		return nil
 	}
 	if r.traits.has(anyValidToken) && failureOf(err).code == client.CodeForbidden {
@@ -86,8 +86,8 @@ func (c *call) access(view fsm.View) (*response, error) {
 	return jsonResponse(resp)
 }
 
-// learnGrants waits until this node has caught up for the first time. Until then it cannot tell that tokens are required.
-func (s *Server) learnGrants(ctx context.Context) error {
+// awaitGrants waits until this node has caught up for the first time. Until then it cannot tell that tokens are required.
+func (s *Server) awaitGrants(ctx context.Context) error {
 	if s.knowsGrants.Load() {
 		return nil
 	}
@@ -108,7 +108,10 @@ func (s *Server) readNewest(ctx context.Context) (fsm.View, error) {
 	return s.node.Read(ctx, cluster.ReadOptions{Mode: cluster.Linearizable})
 }
 
-// may returns an error if the caller may not use a verb in a registry, or in the cluster if registry is "".
+// wholeCluster takes the place of a registry id when a permission concerns no particular registry.
+const wholeCluster = ""
+
+// may returns an error if the caller may not use a verb in a registry, which can be wholeCluster.
 func (c *call) may(verb fsm.Verb, registry string) error {
 	view := c.s.node.View()
 	refusal := view.Authorize(c.caller, c.s.now().UnixMilli(), verb, registry)
@@ -144,8 +147,8 @@ func (s *Server) identify(ctx context.Context, token string) (fsm.Caller, error)
 		return caller, err
 	}
 	select { // the token or the trust may be so new that this node does not know it yet
-	case s.lookups <- struct{}{}:
-		defer func() { <-s.lookups }()
+	case s.tokenLookupSlots <- struct{}{}:
+		defer func() { <-s.tokenLookupSlots }()
 	default:
 		return caller, &failure{code: client.CodeTooManyRequests, message: "too many requests with unknown tokens"}
 	}

@@ -20,10 +20,10 @@ func clockFailure() error {
 // doubtsExpiry reports whether the caller's token may only appear expired because this node's clock is ahead. There is
 // no such doubt if the token had already expired at the time of the last log entry.
 func (c *call) doubtsExpiry(view fsm.View, refusal *fsm.Refusal) bool {
-	if refusal.Code != fsm.CodeUnauthenticated || c.caller.Grant == 0 {
+	if refusal.Code != fsm.CodeUnauthenticated || c.caller.Grant == 0 { // an anonymous caller has no token to expire
 		return false
 	}
-	earlier := view.Authorize(c.caller, view.Stamp(), fsm.VerbRead, "")
+	earlier := view.Authorize(c.caller, view.Stamp(), fsm.VerbRead, wholeCluster)
 	wasValid := earlier == nil || earlier.Code != fsm.CodeUnauthenticated
 	return wasValid && c.s.node.Status().ClockDoubt.Ahead
 }

@@ -23,18 +23,18 @@ import (
 type origins struct {
 	allowed []string // see Config.AllowedOrigins
 
-	mu    sync.Mutex
-	nodes map[string]string // the advertised origin of each member by node id, even if it is now down
-	asked time.Time
+	mu        sync.Mutex
+	nodes     map[string]string // the advertised origin of each member by node id, even if it is now down
+	learnedAt time.Time
 }
 
-// originsKeep is how long a node relies on what it knows about the addresses of the others.
-const originsKeep = 10 * time.Second
+// originsTTL is how long a node relies on what it knows about the addresses of the others.
+const originsTTL = 10 * time.Second
 
 // checkOrigin prevents cross-site request forgery.
 func (c *call) checkOrigin() error {
 	origin := c.r.Header.Get("Origin")
-	if origin == "" || c.ownPage(origin) || c.s.sharesWith(c.r.Context(), origin) { // only browsers send an Origin
+	if origin == "" || c.ownPage(origin) || c.s.allowsOrigin(c.r.Context(), origin) { // only browsers send an Origin
 		return nil
 	}
 	message := fmt.Sprintf("the web page is from %q, but the request is for the host %q; if a proxy changed the host, "+
@@ -64,8 +64,9 @@ func (c *call) checkHost() error {
 	return failureAt(client.CodeForbidden, "Host", message)
 }
 
-// sharesWith reports whether the pages of another origin may use this node.
-func (s *Server) sharesWith(ctx context.Context, origin string) bool {
+// allowsOrigin reports whether the pages of another origin may use this node: the origin must be configured, or belong to a
+// member. An unknown origin makes the node poll the members, at most once per originsTTL.
+func (s *Server) allowsOrigin(ctx context.Context, origin string) bool {
 	if slices.Contains(s.origins.allowed, origin) {
 		return true
 	}
@@ -77,7 +78,7 @@ func (s *Server) sharesWith(ctx context.Context, origin string) bool {
 		nodes := slices.Collect(maps.Values(o.nodes))
 		return slices.Contains(nodes, origin) || slices.Contains(nodes, numeric)
 	}
-	if !known() && time.Since(o.asked) > originsKeep {
+	if !known() && time.Since(o.learnedAt) > originsTTL {
 		o.learn(s.node.Members(context.WithoutCancel(ctx))) // later requests share the result, so this one must not cancel it
 	}
 	return known()
@@ -86,7 +87,7 @@ func (s *Server) sharesWith(ctx context.Context, origin string) bool {
 // learn records the addresses of the nodes. The caller must hold mu.
 func (o *origins) learn(members []cluster.Member) {
 	old := o.nodes
-	o.nodes, o.asked = make(map[string]string), time.Now()
+	o.nodes, o.learnedAt = make(map[string]string), time.Now()
 	for _, m := range members {
 		if m.Status != nil {
 			o.nodes[m.ID] = originOf(m.Status.HTTPAddress)
@@ -101,7 +102,7 @@ func (s *Server) originsOfNodes(ctx context.Context) []string {
 	o := &s.origins
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if time.Since(o.asked) > originsKeep { // the page needs no token, so not every request may poll the members
+	if time.Since(o.learnedAt) > originsTTL { // the page needs no token, so not every request may poll the members
 		o.learn(s.node.Members(context.WithoutCancel(ctx)))
 	}
 	return slices.Sorted(maps.Values(o.nodes))
@@ -118,10 +119,10 @@ func originOf(address string) string {
 	return strings.ToLower(strings.TrimSuffix(address, ":80"))
 }
 
-// shareResponse sets the CORS headers for an allowed origin. It returns the response to a preflight request, or nil.
-func (c *call) shareResponse() *response {
+// handleCORS sets the CORS headers for an allowed origin. It returns the response to a preflight request, or nil.
+func (c *call) handleCORS() *response {
 	origin := c.r.Header.Get("Origin")
-	if origin == "" || isUpgrade(c.r) || c.ownPage(origin) || !c.s.sharesWith(c.r.Context(), origin) {
+	if origin == "" || isUpgrade(c.r) || c.ownPage(origin) || !c.s.allowsOrigin(c.r.Context(), origin) {
 		return nil
 	}
 	h := c.w.Header()

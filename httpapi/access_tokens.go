@@ -41,6 +41,7 @@ func parseToken(in *input) fsm.AllowAccess {
 	}
 	if g.Expires != 0 && g.Expires <= in.c.s.now().UnixMilli() {
 		in.Add("expiresAt", "is in the past; the unit is Unix milliseconds")
+		// The log has not reached that time, so it may only seem past because this node's clock is ahead.
 		if in.err == nil && g.Expires > in.c.s.node.View().Stamp() && in.c.s.node.Status().ClockDoubt.Ahead {
 			in.err = clockFailure()
 		}
@@ -99,6 +100,7 @@ func (in *input) rules(allow []string) (rules []fsm.Rule) {
 	return rules
 }
 
+// checkGrant returns the operation that adds g. It validates g only if parsing succeeded, to avoid follow-on errors.
 func (in *input) checkGrant(g fsm.Grant) fsm.AllowAccess {
 	op := fsm.AllowAccess{Grant: g}
 	if len(in.List()) == 0 {

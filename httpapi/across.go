@@ -24,7 +24,7 @@ func readAcross[Resp, P any](parse func(*input) P, render func(*call, []fsm.Regi
 		params  P
 	}
 	return handle[Resp](openapi.Operation{Tag: "cluster", Errors: readErrors}, func(in *input) read {
-		return read{in.consistency(), parse(in)}
+		return read{options: in.consistency(), params: parse(in)}
 	}, func(c *call, p read) (*response, error) {
 		view, err := c.read(p.options)
 		if err != nil {
@@ -36,7 +36,7 @@ func readAcross[Resp, P any](parse func(*input) P, render func(*call, []fsm.Regi
 
 // readable returns the registries that the caller may read, sorted by id.
 func (c *call) readable(view fsm.View) (registries []fsm.Registry) {
-	newest, now := c.s.node.View(), c.s.now().UnixMilli()
+	newest, now := c.s.node.View(), c.s.now().UnixMilli() // the grants may have changed since view was read
 	for r := range view.Registries() {
 		if newest.Authorize(c.caller, now, fsm.VerbRead, r.ID()) == nil {
 			registries = append(registries, r)
@@ -154,6 +154,7 @@ func (in *input) schemes() string {
 	return list
 }
 
+// allReleases returns a page of the versions of the given registries, newest first, each with the step from its predecessor.
 func (c *call) allReleases(registries []fsm.Registry, p newestFilter) (*response, error) {
 	if p.registryID != "" {
 		registries = slices.DeleteFunc(registries, func(r fsm.Registry) bool { return r.ID() != p.registryID })
@@ -162,14 +163,14 @@ func (c *call) allReleases(registries []fsm.Registry, p newestFilter) (*response
 	if err != nil {
 		return nil, err
 	}
-	defer c.s.readHistory()()
+	defer c.s.acquireHistorySlot()()
 	page := releasePage{limit: p.limit}
 	var last fsm.Position
 	for v, err := range fsm.Newest(timed, p.NewestFilter) {
 		if err = cmp.Or(err, c.r.Context().Err()); err != nil {
 			return nil, fmt.Errorf("reading the ledgers: %w", err)
 		}
-		if p.cursor.hasListed(v.Position()) {
+		if p.cursor.hasListed(v.Position()) { // a node of an older release served it on an earlier page
 			continue
 		}
 		if page.full() {
@@ -207,16 +208,17 @@ func parseAllReservations(in *input) (p allReservationsFilter) {
 	if state != client.StateAll {
 		p.State = cmp.Or(state, fsm.Unfinished)
 	}
-	if after := in.cursor(2); after != nil {
+	if after := in.cursor(2); after != nil { // REGISTRY,RESERVATION
 		p.afterRegistry, p.After = after[0], uint64(in.cursorNumber(after[1]))
 	}
 	p.limit = cmp.Or(in.limit(), maxPage)
 	return p
 }
 
+// allReservations returns a page of reservations, ordered by registry and number. The registries must be sorted by id.
 func (c *call) allReservations(registries []fsm.Registry, p allReservationsFilter) (*response, error) {
 	const maxVersions = 50_000 // about maxPageBytes
-	defer c.s.readHistory()()
+	defer c.s.acquireHistorySlot()()
 	var resp client.AllReservationsResponse
 	versions := 0
 	for _, r := range registries {

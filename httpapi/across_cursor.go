@@ -25,10 +25,11 @@ type releaseCursor struct {
 
 // releaseCursor reads the parameter after. It returns the zero value for the first page.
 func (in *input) releaseCursor() (c releaseCursor) {
-	fields := in.cursor(4)
+	fields := in.cursor(4) // TIME,REGISTRY,ENTITY,VERSION[*REVISION*ENTITY*VERSION]
 	if fields == nil {
 		return c
 	}
+	// Revisions descend within a tie, so the highest possible revision stands for its start.
 	c.after = fsm.Position{Timestamp: in.cursorNumber(fields[0]), RegistryID: fields[1], Revision: math.MaxUint64}
 	rest := strings.Split(fields[3], "*")
 	c.listed = c.after
@@ -53,10 +54,10 @@ func (c releaseCursor) hasListed(p fsm.Position) bool {
 // between returns the cursor of the following page. The current page began at c and ends with last; the following one
 // begins with next.
 func (c releaseCursor) between(last, next fsm.Position) string {
-	if !isTie(last, next) {
+	if !isTie(last, next) { // the following page starts a new tie
 		return fmt.Sprintf("%d,%s,,", next.Timestamp, next.RegistryID)
 	}
-	listed := ","
+	listed := "," // an empty entity and version
 	if isTie(last, c.listed) {
 		listed = c.listed.EntityID + "," + c.listed.Version
 	}

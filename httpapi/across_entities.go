@@ -45,7 +45,7 @@ func parseEntitySearch(in *input) (p entitySearch) {
 	text, _ := in.param("q", "string", "Only entities that have this text in their id, name or description, in a former id, or in a label as KEY=VALUE. Case is ignored.")
 	p.text = strings.ToLower(text)
 	if after := in.cursor(3); after != nil {
-		p.after = matchKey{rank(in.cursorNumber(after[0])), after[1], after[2]}
+		p.after = matchKey{rank: rank(in.cursorNumber(after[0])), registryID: after[1], entityID: after[2]}
 	}
 	p.limit = cmp.Or(in.pageSize("limit", "The page size. Default: 100."), searchPage)
 	return p
@@ -92,7 +92,7 @@ func (c *call) allEntities(registries []fsm.Registry, p entitySearch) (*response
 			return nil, fmt.Errorf("searching the entities: %w", err)
 		}
 		for e := range r.Entities("") {
-			key := matchKey{p.rank(r, &e), r.ID(), e.ID}
+			key := matchKey{rank: p.rank(r, &e), registryID: r.ID(), entityID: e.ID}
 			if key.rank == noMatch || len(byRank[key.rank]) > p.limit || key.compare(p.after) <= 0 {
 				continue
 			}

@@ -9,17 +9,17 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-func parseFreeze(in *input) (fsm.Op, bool) {
+func parseFreeze(in *input) (_ fsm.Op, dryRun bool) {
 	return fsm.Freeze{Frozen: true, Reason: body[client.FreezeRequest](in).Reason}, false
 }
 
-func parseUnfreeze(in *input) (fsm.Op, bool) {
+func parseUnfreeze(in *input) (_ fsm.Op, dryRun bool) {
 	body[none](in)
 	return fsm.Freeze{}, false
 }
 
-func parseDeleteRegistry(in *input) (fsm.Op, bool) {
-	in.path("registry", "name", "The registry id.")
+func parseDeleteRegistry(in *input) (_ fsm.Op, dryRun bool) {
+	in.path("registry", "name", "The registry id.") // only documents it; the call already has the id
 	in.rejectBody()
 	return fsm.DeleteRegistry{}, false
 }
@@ -53,7 +53,7 @@ func (c *call) auditLog(view fsm.View) (*response, error) {
 // audit adds a membership change to the audit log, even if the caller has disconnected. A failure is only logged: Raft
 // stores the change separately, and it may be what repairs the cluster.
 func (c *call) audit(entry fsm.Audit) {
-	if c.s.node.View().Level() < fsm.LedgerLevel {
+	if c.s.node.View().Level() < fsm.LedgerLevel { // the cluster has no audit log yet
 		return
 	}
 	c.r = c.r.WithContext(context.WithoutCancel(c.r.Context()))

@@ -15,7 +15,7 @@ import (
 
 // A bump passes through this file from top to bottom. Other writes share plan, execute and propose.
 
-func parseBump(in *input) (fsm.Op, bool) {
+func parseBump(in *input) (_ fsm.Op, dryRun bool) {
 	r := listBody[client.BumpRequest](in)
 	in.limitPlainBump(r)
 	in.needContents(r.Contents)
@@ -24,17 +24,17 @@ func parseBump(in *input) (fsm.Op, bool) {
 
 // limitPlainBump enforces the ordinary size limit on the body. Only a bump with targets or contents may be larger.
 func (in *input) limitPlainBump(r *client.BumpRequest) {
-	if in.c.size > maxBody && r.Targets == nil && r.Contents == nil {
+	if in.c.bodyBytes > maxBody && r.Targets == nil && r.Contents == nil {
 		in.err = tooLarge(maxBody)
 	}
 }
 
-func parseBatch(in *input) (fsm.Op, bool) {
+func parseBatch(in *input) (_ fsm.Op, dryRun bool) {
 	r := body[wire.BatchInput](in)
 	return r.Value(), r.DryRun
 }
 
-func parseRevert(in *input) (fsm.Op, bool) {
+func parseRevert(in *input) (_ fsm.Op, dryRun bool) {
 	r := body[client.RevertRequest](in)
 	return fsm.Revert{Revision: r.Revision, Rest: r.Rest, Reuse: r.Reuse, Reason: r.Reason}, r.DryRun
 }
@@ -54,7 +54,7 @@ func (c *call) bump(cmd command) (*response, error) {
 			_, err = w.Write(part)
 			return err == nil
 		}
-		last := done.JSON(send)
+		last := done.JSON(send) // sends all parts but the last
 		if err == nil {
 			send(last)
 		}
@@ -114,11 +114,14 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 	if err != nil {
 		return wire.Result{}, err
 	}
-	done := wire.Result{Kind: cmd.Kind(), Registry: cmd.Registry, Revision: result.Revision, Entities: result.Entities, Allocated: result.Allocated}
+	done := wire.Result{Kind: cmd.Kind(), Registry: cmd.Registry, Entities: result.Entities}
 	t := result.Transaction
-	if t == nil && cmd.Kind() == fsm.KindBump && len(done.Allocated) == 0 {
-		return wire.Result{}, errors.New("a bump succeeded without a transaction")
-	} else if t == nil {
+	if t == nil {
+		// Nothing changed. For a bump, that happens only if it repeats one with Once; Allocated then holds the earlier version.
+		if cmd.Kind() == fsm.KindBump && len(result.Allocated) == 0 {
+			return wire.Result{}, errors.New("a bump succeeded without a transaction")
+		}
+		done.Revision, done.Allocated = result.Revision, result.Allocated
 		return done, nil
 	}
 	key, err := c.s.node.SigningKey(t.KeyID)
@@ -151,7 +154,7 @@ func (c *call) refuseOversized(cmd fsm.Command) error {
 
 // propose submits a command to the cluster. A refusal by the state machine is returned as an [*fsm.Refusal].
 func (c *call) propose(cmd fsm.Command) (fsm.Result, error) {
-	ctx, cancel := context.WithTimeout(c.r.Context(), requestTimeout+time.Duration(c.size>>20)*timePerMiB)
+	ctx, cancel := context.WithTimeout(c.r.Context(), requestTimeout+time.Duration(c.bodyBytes>>20)*timePerMiB)
 	defer cancel()
 	c.proposed = true
 	result, err := c.s.node.Propose(cluster.WithOrigin(ctx, cluster.Origin{RequestID: c.id}), cmd)
@@ -185,6 +188,7 @@ func (c *call) reportBump(cmd fsm.Command, bumped int, start time.Time, err erro
 	if c.replayed || (err == nil && !c.s.log.IsInfo()) {
 		return
 	}
+	// The logged scope is the exact version or the step of a simple bump, and otherwise the kind of the command.
 	scope, hsl := cmd.Kind().String(), wire.SuccessColour
 	op, isBump := cmd.Op.(fsm.Bump)
 	if isBump && op.Version != "" {

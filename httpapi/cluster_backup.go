@@ -113,8 +113,8 @@ func (s *Server) baseWriter(view fsm.View) (func(io.Writer) (int64, error), erro
 }
 
 type logRequest struct {
-	from   cluster.LogPosition
-	stored uint64
+	from        cluster.LogPosition
+	storedUntil uint64 // the time up to which the caller has saved the log, in Unix milliseconds; 0 if unknown
 }
 
 func readLog() handler {
@@ -129,11 +129,12 @@ func parseLog(in *input) (r logRequest) {
 	in.require(given, "after")
 	r.from.Digest, given = in.param("digest", "string", "The digest of the base or of the previous page.")
 	in.require(given, "digest")
-	r.stored, _ = in.uint("stored", "revision", "The last completeUntil that the caller has on its disk, for the status and the metrics.")
+	r.storedUntil, _ = in.uint("stored", "revision", "The last completeUntil that the caller has on its disk, for the status and the metrics.")
 	return r
 }
 
 // logPage returns a page of the log. It is an ordinary response and not a stream, so a proxy may buffer it.
+// It also records how far the caller's backup is complete, but never a time in the future.
 func (c *call) logPage(r logRequest) (*response, error) {
 	source, err := c.s.logSource()
 	if err != nil {
@@ -145,11 +146,11 @@ func (c *call) logPage(r logRequest) (*response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.may(fsm.VerbBackup, ""); err != nil { // the token may have been revoked during the wait
+	if err := c.may(fsm.VerbBackup, wholeCluster); err != nil { // the token may have been revoked during the wait
 		return nil, err
 	}
-	if r.stored > 0 {
-		stored := time.UnixMilli(int64(min(r.stored, uint64(c.s.now().UnixMilli()))))
+	if r.storedUntil > 0 {
+		stored := time.UnixMilli(int64(min(r.storedUntil, uint64(c.s.now().UnixMilli()))))
 		source.LogStored(stored)
 		c.s.metrics.lastBackup.Set(float64(stored.Unix()))
 	}

@@ -28,7 +28,7 @@ func (s *Server) room(view fsm.View) cluster.Room {
 // audience lets a caller learn the registries that it may read, and the name of its own token. An administrator learns all.
 func (c *call) audience() cluster.Audience {
 	own, _, _ := strings.Cut(c.caller.Actor, ":") // the actor of a trust is NAME:SUBJECT
-	isAdmin := c.may(fsm.VerbAdmin, "") == nil
+	isAdmin := c.may(fsm.VerbAdmin, wholeCluster) == nil
 	return cluster.Audience{
 		Registry: func(id string) bool { return c.may(fsm.VerbRead, id) == nil },
 		Token:    func(name string) bool { return isAdmin || name == own },

@@ -19,7 +19,7 @@ const tokenNotice = 7 * 24 * time.Hour
 
 // clusterWarnings returns what endangers a cluster that works. Only an administrator learns the names of tokens.
 func (c *call) clusterWarnings(members []cluster.Member, view fsm.View, room cluster.Room) []string {
-	isAdmin := c.may(fsm.VerbAdmin, "") == nil
+	isAdmin := c.may(fsm.VerbAdmin, wholeCluster) == nil
 	warnings := []string{
 		room.Warning(view, c.audience()), votersWarning(members), releasesWarning(members), tokensWarning(view, c.s.now(), isAdmin),
 		backupWarning(members, c.s.now()),
@@ -58,7 +58,7 @@ func releasesWarning(members []cluster.Member) string {
 }
 
 // tokensWarning warns of the tokens that expire within tokenNotice.
-func tokensWarning(view fsm.View, now time.Time, named bool) string {
+func tokensWarning(view fsm.View, now time.Time, showNames bool) string {
 	var phrases []string
 	for _, g := range expiringGrants(view, now) {
 		if expiry := time.UnixMilli(g.Expires); expiry.Sub(now) < tokenNotice {
@@ -68,7 +68,7 @@ func tokensWarning(view fsm.View, now time.Time, named bool) string {
 	switch {
 	case len(phrases) == 0:
 		return ""
-	case !named:
+	case !showNames:
 		return "A token expires within a week. An administrator can see which one, and replace it."
 	}
 	return "Tokens expire soon: " + strings.Join(phrases, ", ") + ". Create replacements, and then revoke the old tokens."

@@ -9,6 +9,10 @@
 //   - All errors have the same shape, and the code determines the status. Internal errors are detailed only in the log.
 //   - A path with empty, "." or ".." segments is NOT_FOUND. No path is cleaned by a redirect.
 //
+// A call is one request on its way through the server. A view is an immutable state of the cluster. A grant holds the permissions
+// (verbs) of an API token or of a trust, which is a trusted OIDC issuer. The feature level rises once all nodes run a newer release.
+// A session is one client's watch, and a gap means that the watch cannot resume from its revision.
+//
 // A [Server] reaches the cluster only through [Node]. request.go shows what happens to every request, and bump.go how a
 // bump is served. To add a route, write a function that parses an input and one that serves its result, and add a row to
 // routes.go. The OpenAPI document and docs/reference/routes.md are generated from these functions and the row.

@@ -19,7 +19,7 @@ func parseEntityID(in *input) string {
 	return in.c.entityID
 }
 
-func parsePut(in *input) (fsm.Op, bool) {
+func parsePut(in *input) (_ fsm.Op, dryRun bool) {
 	id, entity := parseEntityID(in), body[wire.EntityInput](in).Value()
 	if entity.ID != id {
 		in.Add("id", "does not match %q in the path", wire.Shorten(id))
@@ -31,12 +31,13 @@ func parsePut(in *input) (fsm.Op, bool) {
 	return fsm.Put{Entity: entity, CreateOnly: given}, false
 }
 
+// putEntity creates or replaces an entity. It reports a version conflict at currentVersion, because a put has no expectedVersion.
 func (c *call) putEntity(cmd command) (*response, error) {
 	op := cmd.Op.(fsm.Put)
 	if err := c.validate(op.Entity); err != nil {
 		return nil, err
 	}
-	if err := c.checkExists(op.Entity.ID); err != nil {
+	if err := c.checkIfMatchAny(op.Entity.ID); err != nil {
 		return nil, err
 	}
 	resp, err := c.writeEntity(cmd)
@@ -48,9 +49,9 @@ func (c *call) putEntity(cmd command) (*response, error) {
 	return resp, err
 }
 
-func parseDelete(in *input) (fsm.Op, bool) {
+func parseDelete(in *input) (_ fsm.Op, dryRun bool) {
 	id := parseEntityID(in)
-	if fsm.CheckEntityID(id) != nil {
+	if fsm.CheckEntityID(id) != nil { // no entity can have a malformed id
 		in.err = unknownEntity(id, in.c.registry)
 	}
 	in.rejectBody()
@@ -74,7 +75,7 @@ func (c *call) writeEntity(cmd command) (*response, error) {
 	return jsonResponse(resp)
 }
 
-func parseMigrate(in *input) (fsm.Op, bool) {
+func parseMigrate(in *input) (_ fsm.Op, dryRun bool) {
 	r := largeBody[wire.MigrateInput](in, wire.MaxMigrateBody)
 	return fsm.Migrate{Source: r.Source, Entities: r.Entities}, false
 }
@@ -101,7 +102,7 @@ func (c *call) migrate(cmd command) (*response, error) {
 	return jsonResponse(resp)
 }
 
-func parseApply(in *input) (fsm.Op, bool) {
+func parseApply(in *input) (_ fsm.Op, dryRun bool) {
 	r := largeBody[wire.ApplyInput](in, wire.MaxMigrateBody)
 	op := fsm.Apply{Entities: wire.Values(r.Entities), Prune: r.Prune}
 	for _, id := range r.Delete {
@@ -123,7 +124,7 @@ func (c *call) apply(cmd command) (*response, error) {
 		done, err = c.execute(cmd.Command, fsm.VerbWrite)
 	}
 	if err != nil {
-		return nil, c.explainReturns(op, err)
+		return nil, c.explainDeleted(op, err)
 	}
 	resp := client.ApplyResponse{
 		Success: true, DryRun: cmd.dryRun, Warning: done.Warning, RegistryID: c.registry, Revision: done.Revision, HSL: wire.SuccessColour,
@@ -144,9 +145,9 @@ func (c *call) apply(cmd command) (*response, error) {
 	return jsonResponse(resp)
 }
 
-// explainReturns extends the refusal of an apply with one detail for each deleted entity that cannot be recreated at the requested
+// explainDeleted extends the refusal of an apply with one detail for each deleted entity that cannot be recreated at the requested
 // version. The state machine reports only the first. That cannot change, because a logged command must always give the same result.
-func (c *call) explainReturns(op fsm.Apply, err error) error {
+func (c *call) explainDeleted(op fsm.Apply, err error) error {
 	refusal, _ := errors.AsType[*fsm.Refusal](err)
 	if refusal == nil || refusal.Code != fsm.CodeVersionConflict && refusal.Code != fsm.CodeVersionTaken {
 		return err

@@ -57,7 +57,7 @@ func writeRegistry[Resp any](parse func(*input) (op fsm.Op, dryRun bool), serve 
 		Errors: writeErrors + " REGISTRY_NOT_FOUND REVISION_MISMATCH IDEMPOTENCY_KEY_REUSED",
 	}
 	return handle[Resp](o, func(in *input) (cmd command) {
-		in.rejectUnknown()
+		in.rejectUnknown() // a write has no query parameters
 		cmd.Command = fsm.Command{Registry: in.c.registry, Actor: in.c.caller.Actor, Grant: in.c.caller.Grant, IfMatch: in.ifMatch()}
 		key, given := in.header("Idempotency-Key", "idempotencyKey", "Requests with the same key are applied once. A key is kept for at least 24 hours.")
 		if given && in.check("Idempotency-Key", fsm.CheckKey(key)) {
@@ -78,7 +78,7 @@ func readRegistry[Resp, P any](parse func(*input) P, render func(*call, fsm.Regi
 	o := openapi.Operation{Tag: "registry", Conditional: true, Headers: "ETag Tes-Revision", Errors: readErrors + " REGISTRY_NOT_FOUND"}
 	return handle[Resp](o, func(in *input) read {
 		in.declare("header", "If-None-Match", "string", "The ETags of the client's copies, or *.")
-		return read{in.readOptions(), parse(in)}
+		return read{options: in.readOptions(), params: parse(in)}
 	}, func(c *call, p read) (*response, error) {
 		view, err := c.read(p.options)
 		if err != nil {

@@ -17,19 +17,19 @@ import (
 
 // page selects transactions of a history.
 type page struct {
-	after    uint64
-	explicit bool // after was given, so the next transaction must still be kept
-	limit    int
-	last     int    // only this many of the newest; 0 for all
-	entityID string // "" for any
-	receipts bool
+	after      uint64
+	afterGiven bool // after was given, so the next transaction must still be kept
+	limit      int
+	last       int    // only this many of the newest; 0 for all
+	entityID   string // "" for any
+	receipts   bool
 
 	since, until *point // or nil
 	end          uint64 // the last revision that the page may contain
 }
 
 func parsePage(in *input) (p page) {
-	p.after, p.explicit = in.uint("after", "revision", "Only transactions after this revision.")
+	p.after, p.afterGiven = in.uint("after", "revision", "Only transactions after this revision.")
 	p.limit, p.last = in.limit(), in.pageSize("last", "Only this many of the newest transactions. Cannot be combined with limit.")
 	if p.last > 0 && p.limit > 0 {
 		in.Add("?last", "cannot be combined with limit")
@@ -46,10 +46,10 @@ func parsePage(in *input) (p page) {
 }
 
 func (c *call) history(r fsm.Registry, p page) (*response, error) {
-	if err := p.begin(r); err != nil {
+	if err := p.resolveRange(r); err != nil {
 		return nil, err
 	}
-	if c.isKnown(r.Revision()) {
+	if c.clientHas(r.Revision()) {
 		return notModified(), nil
 	}
 	return numbered[fsm.Transaction]{
@@ -63,10 +63,13 @@ func (c *call) history(r fsm.Registry, p page) (*response, error) {
 	}.page(c)
 }
 
-// readHistory waits for one of the few slots for decoding transactions, which can be large.
-func (s *Server) readHistory() (release func()) {
-	s.reading <- struct{}{}
-	return func() { <-s.reading }
+// maxHistoryReads is the number of requests that may decode transactions at once.
+const maxHistoryReads = 4
+
+// acquireHistorySlot waits for one of the few slots for decoding transactions, which can be large.
+func (s *Server) acquireHistorySlot() (release func()) {
+	s.historySlots <- struct{}{}
+	return func() { <-s.historySlots }
 }
 
 // numbered is a list of items in ascending order of their numbers, such as transactions or reservations.
@@ -79,10 +82,11 @@ type numbered[T any] struct {
 }
 
 // page returns a page of the list. If more items follow, it has the number after which the next page begins.
+// Each part of the response resumes at l.after and takes a history slot of its own, so a slow client does not hold one.
 func (l numbered[T]) page(c *call) (*response, error) {
 	count, size := 0, 0
 	return inParts(func() (part []byte, last bool, err error) {
-		defer c.s.readHistory()()
+		defer c.s.acquireHistorySlot()()
 		if count == 0 {
 			part = append(part, l.head...)
 		}
@@ -129,9 +133,9 @@ func (p *page) transactions(r fsm.Registry, after uint64) iter.Seq2[fsm.Transact
 	}
 }
 
-// begin resolves the parameters to a range: the page covers the revisions after p.after, up to and including p.end. It
+// resolveRange converts the parameters to a range: the page covers the revisions after p.after, up to and including p.end. It
 // fails if the request explicitly asks for revisions that are no longer kept.
-func (p *page) begin(r fsm.Registry) (err error) {
+func (p *page) resolveRange(r fsm.Registry) (err error) {
 	p.after, p.end = min(p.after, r.Revision()), r.Revision()
 	if p.since != nil {
 		since, err := p.since.resolve(r)
@@ -152,7 +156,7 @@ func (p *page) begin(r fsm.Registry) (err error) {
 		}
 	}
 	switch {
-	case p.explicit && p.after+1 < r.OldestRevision():
+	case p.afterGiven && p.after+1 < r.OldestRevision():
 		return compacted("?after", p.after+1, r)
 	case p.entityID != "" && !r.Knows(p.entityID):
 		return unknownEntity(p.entityID, r.ID())
@@ -168,7 +172,7 @@ func (p *page) skipToLast(r fsm.Registry) {
 		p.after = max(p.after, p.end-min(p.end, uint64(p.last)))
 		return
 	}
-	var newest []uint64
+	var newest []uint64 // a sliding window of the entity's last p.last revisions
 	for revision := range r.EntityRevisions(p.entityID, p.after) {
 		if revision > p.end {
 			break
@@ -180,7 +184,7 @@ func (p *page) skipToLast(r fsm.Registry) {
 	}
 }
 
-// compacted returns the error for a revision that is no longer kept.
+// compacted returns the error for a revision that is no longer kept. path names the parameter that asked for it, if any.
 func compacted(path string, revision uint64, r fsm.Registry) error {
 	message := fmt.Sprintf("revision %d of registry %q is no longer kept; the oldest that is kept is %d", revision, r.ID(), r.OldestRevision())
 	f := &failure{code: client.CodeRevisionCompacted, message: message}
@@ -208,14 +212,15 @@ func (c *call) receipt(r fsm.Registry, text string) (*response, error) {
 	if revision < r.OldestRevision() {
 		return nil, compacted("", revision, r)
 	}
-	if c.isKnown(r.Revision()) {
+	if c.clientHas(r.Revision()) {
 		return notModified(), nil
 	}
 	t, err := r.Transaction(revision)
 	if err != nil {
 		return nil, fmt.Errorf("reading the receipt: %w", err)
 	}
-	e, err := c.s.eventOf(&t, true)
+	const withReceipt = true
+	e, err := c.s.eventOf(&t, withReceipt)
 	if err != nil {
 		return nil, err
 	}

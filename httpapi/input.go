@@ -66,7 +66,7 @@ func (in *input) check(path string, err error) bool {
 	return err == nil
 }
 
-// checkCommand adds the validation errors of a command.
+// checkCommand adds the validation errors of a command. It also notes the command's entity, for errors and the log.
 func (in *input) checkCommand(cmd *fsm.Command) {
 	in.c.entityID = cmp.Or(cmd.EntityID(), in.c.entityID)
 	if in.err == nil && !in.Full() {
@@ -143,6 +143,7 @@ func (in *input) single(prefix, name string, values []string) (value string, giv
 	return "", false
 }
 
+// checked returns a query parameter, which it validates with check if it is present.
 func (in *input) checked(name, format, doc string, check func(string) error) string {
 	value, given := in.param(name, format, doc)
 	if given {

@@ -56,7 +56,7 @@ func (in *input) decode(v any, limit int64) {
 	switch {
 	case in.describing != nil:
 		in.describing.Body = t
-	case in.err != nil:
+	case in.err != nil: // the request has already failed, so the body stays unread
 	case in.c.r.ContentLength == 0 && !wire.HasRequiredFields(t):
 		in.err = in.c.checkOrigin() // any web page can send this without a CORS preflight
 	default:
@@ -106,9 +106,9 @@ func (c *call) readBody(limit int64) ([]byte, error) {
 	if c.r.ContentLength > limit {
 		return nil, tooLarge(limit)
 	}
-	pace := http.NewResponseController(c.w)
-	in := &patientReader{r: c.r.Body, pace: pace}
-	c.received = true
+	controller := http.NewResponseController(c.w)
+	in := &patientReader{r: c.r.Body, controller: controller}
+	c.bodyRead = true
 	var body []byte
 	var err error
 	if n := c.r.ContentLength; n >= 0 && n <= maxBody { // do not allocate more on the client's word alone
@@ -123,22 +123,22 @@ func (c *call) readBody(limit int64) ([]byte, error) {
 		// The deadline stays: net/http reads the rest of the body up to it, and closes the connection.
 		return nil, &failure{code: client.CodeInvalidRequest, message: "the body was truncated or timed out"}
 	}
-	pace.SetReadDeadline(time.Time{})
-	c.size = len(body)
+	controller.SetReadDeadline(time.Time{})
+	c.bodyBytes = len(body)
 	return body, nil
 }
 
 // patientReader reads a body. The client may be slow, but must send the next part within requestTimeout.
 type patientReader struct {
-	r    io.ReadCloser
-	pace *http.ResponseController
-	left int // the bytes that remain of the current part
+	r          io.ReadCloser
+	controller *http.ResponseController
+	left       int // the bytes that remain of the current part
 }
 
 func (p *patientReader) Read(b []byte) (int, error) {
 	if p.left == 0 {
 		p.left = deadlineBytes
-		p.pace.SetReadDeadline(time.Now().Add(requestTimeout)) // fails only in tests without a connection
+		p.controller.SetReadDeadline(time.Now().Add(requestTimeout)) // fails only in tests without a connection
 	}
 	n, err := p.r.Read(b[:min(len(b), p.left)])
 	p.left -= n

@@ -11,7 +11,7 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-func parseRecord(in *input) (fsm.Op, bool) {
+func parseRecord(in *input) (_ fsm.Op, dryRun bool) {
 	r := listBody[client.RecordRequest](in)
 	op := fsm.Record{Versions: make([]fsm.Recorded, len(r.Versions))}
 	if r.Source != nil {
@@ -51,7 +51,7 @@ func parseReleases(in *input) (p releaseFilter) {
 
 // parseVersionFilter reads the parameters that the lists of one registry and of all registries share.
 func parseVersionFilter(in *input) (p fsm.VersionFilter) {
-	in.c.level = fsm.LedgerLevel
+	in.c.minLevel = fsm.LedgerLevel
 	p.EntityID = in.entityID("entityId", "Only versions of this entity, under any id that it has had. It may have been deleted.")
 	p.Version = in.checked("version", "string", "Only this version of entityId.", notEmpty)
 	if p.Version != "" && p.EntityID == "" {
@@ -79,10 +79,10 @@ func (c *call) releases(r fsm.Registry, p releaseFilter) (*response, error) {
 	if p.within != "" {
 		return c.releasesInRange(r, p)
 	}
-	if c.isKnown(r.Revision()) {
+	if c.clientHas(r.Revision()) {
 		return notModified(), nil
 	}
-	defer c.s.readHistory()()
+	defer c.s.acquireHistorySlot()()
 	page := releasePage{limit: p.limit}
 	for v, err := range r.Versions(p.VersionFilter) {
 		if err = cmp.Or(err, c.r.Context().Err()); err != nil {
@@ -141,14 +141,14 @@ func (c *call) at(r fsm.Registry, p *point) (*response, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer c.s.readHistory()()
+	defer c.s.acquireHistorySlot()()
 	versions, err := r.VersionsAt(revision)
 	switch {
 	case errors.Is(err, fsm.ErrCompacted):
 		return nil, p.dropped(r)
 	case err != nil:
 		return nil, fmt.Errorf("reading the history: %w", err)
-	case c.isKnown(r.Revision()):
+	case c.clientHas(r.Revision()):
 		return notModified(), nil
 	}
 	resp := client.AtResponse{Revision: revision, Versions: make([]client.EntityVersion, len(versions))}

@@ -35,7 +35,7 @@ func (in *input) point(name, doc string) *point {
 	} else if t, ok := wire.ParseTime(text); ok {
 		p.time = &t
 	} else if p.entityID, p.version, ok = splitRelease(text); ok {
-		in.c.level = fsm.LedgerLevel
+		in.c.minLevel = fsm.LedgerLevel
 	} else if _, ok := wire.ParseTime(text + "Z"); ok {
 		in.Add(p.param, "%q is ambiguous without a time zone; add Z or an offset", p.text)
 	} else if _, ok := wire.ParseTime(strings.Replace(text, " ", "+", 1)); ok {
@@ -86,7 +86,7 @@ func (p *point) resolveRelease(r fsm.Registry) (uint64, error) {
 			return 0, p.fail(client.CodeInvalidRequest, "%q is ambiguous; give the full version, such as %s@%s", p.text, v.EntityID, v.Version)
 		case v.State == fsm.VersionReserved || v.State == fsm.VersionAbandoned:
 			return 0, p.fail(client.CodeRevisionNotFound, "%q was not released: it is %s (reservation %d)", p.text, v.State, v.Reservation)
-		case v.Revision == 0:
+		case v.Revision == 0: // the ledger does not know which transaction released it
 			return 0, p.dropped(r)
 		}
 		return v.Revision, nil

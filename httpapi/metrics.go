@@ -151,9 +151,9 @@ func newCollector(s *Server) collector {
 		c.readings = append(c.readings, reading{prometheus.NewDesc("tesd_"+name, help, nil, nil), kind, value})
 	}
 	gauge, counter := prometheus.GaugeValue, prometheus.CounterValue
-	add(gauge, "leader", "1 if this node leads, else 0.", func(m *moment) float64 { return flag(m.status.Role == cluster.Leader) })
-	add(gauge, "leader_known", "1 if this node knows of a leader, else 0.", func(m *moment) float64 { return flag(m.status.Leader != "") })
-	add(gauge, "ready", "1 if this node is ready to serve, else 0.", func(m *moment) float64 { return flag(m.ready) })
+	add(gauge, "leader", "1 if this node leads, else 0.", func(m *moment) float64 { return oneIf(m.status.Role == cluster.Leader) })
+	add(gauge, "leader_known", "1 if this node knows of a leader, else 0.", func(m *moment) float64 { return oneIf(m.status.Leader != "") })
+	add(gauge, "ready", "1 if this node is ready to serve, else 0.", func(m *moment) float64 { return oneIf(m.ready) })
 	add(gauge, "voters", "Members that have a vote.", func(m *moment) float64 { return float64(m.status.Voters) })
 	add(gauge, "clock_ahead_seconds", "By how much this node's clock is ahead of all other voters; negative if it is behind all of them.",
 		func(m *moment) float64 { return m.status.ClockAhead.Seconds() })
@@ -162,7 +162,7 @@ func newCollector(s *Server) collector {
 	add(gauge, "state_bytes", "The counted size of the state in memory.", func(m *moment) float64 { return float64(m.status.StateBytes) })
 	add(gauge, "state_limit_bytes", "This node's state-limit; 0 if it has none.", func(m *moment) float64 { return float64(m.status.StateLimit) })
 	add(gauge, "state_full", "1 if the state has reached the state-limit of a voter, so that new versions are refused, else 0.",
-		func(m *moment) float64 { return flag(m.full) })
+		func(m *moment) float64 { return oneIf(m.full) })
 	add(gauge, "backup_complete_timestamp_seconds", "The time up to which a continuous backup was complete when it last asked this node; 0 if none has.",
 		func(m *moment) float64 { return float64(m.status.BackupComplete) / 1000 })
 	add(gauge, "term", "The current Raft term.", func(m *moment) float64 { return float64(m.status.Term) })
@@ -231,7 +231,7 @@ func (c collector) ageOf(t fsm.Transaction, view fsm.View) time.Duration {
 	return max(c.s.now().Sub(time.UnixMilli(t.Timestamp)), 0)
 }
 
-func flag(holds bool) float64 {
+func oneIf(holds bool) float64 {
 	if holds {
 		return 1
 	}

@@ -14,26 +14,26 @@ import (
 
 // quotas limits the load of each token on this node, so that a runaway script cannot starve other callers.
 type quotas struct {
-	perSecond int
-	atOnce    int
+	perSecond   int
+	maxInFlight int
 
 	mu     sync.Mutex
 	quotas map[uint64]*quota // by the number of the grant
 	byName map[string]*quota
 }
 
-func newQuotas(perSecond, atOnce int) *quotas {
-	return &quotas{perSecond: perSecond, atOnce: atOnce, quotas: make(map[uint64]*quota), byName: make(map[string]*quota)}
+func newQuotas(perSecond, maxInFlight int) *quotas {
+	return &quotas{perSecond: perSecond, maxInFlight: maxInFlight, quotas: make(map[uint64]*quota), byName: make(map[string]*quota)}
 }
 
 type quota struct {
-	name   string // of the token or trust
-	rate   *rate.Limiter
-	share  *rate.Limiter // paces requests while the token crowds out another
-	atOnce int           // requests that are being served
-	large  chan struct{} // holds one value for each large request, until its response is written
+	name     string // of the token or trust
+	rate     *rate.Limiter
+	share    *rate.Limiter // paces requests while the token crowds out another
+	inFlight int           // requests that are being served
+	large    chan struct{} // holds one value for each large request, until its response is written
 
-	peak   int // the recent maximum of atOnce; it is reset once it is older than contention
+	peak   int // the recent maximum of inFlight; it is reset once it is older than contentionWindow
 	peakAt time.Time
 }
 
@@ -45,23 +45,25 @@ const largeAtOnce = 2
 // many as another one that is writing would triple that one's latency. It then gets a hundredth of its rate. Excess
 // requests are delayed, not refused, because a client that retries at once would use just as much CPU.
 const (
-	contention = 2 * time.Second // how long a token counts as writing
-	minShare   = 200             // requests per second
-	shareBurst = 10
+	contentionWindow = 2 * time.Second // how long a token counts as writing
+	minShare         = 200             // requests per second
+	shareBurst       = 10
 )
 
 // isUnlimited reports whether the caller is anonymous and has full access. Anonymous callers with limited access share one quota.
-func (c *call) isUnlimited() bool { return c.caller.Grant == 0 && c.may(fsm.VerbAdmin, "") == nil }
+func (c *call) isUnlimited() bool {
+	return c.caller.Grant == 0 && c.may(fsm.VerbAdmin, wholeCluster) == nil
+}
 
-// enter admits a request under the caller's quota, and delays it if the token is crowding out another. Unless there is
+// enterQuota admits a request under the caller's quota, and delays it if the token is crowding out another. Unless there is
 // an error, the request must call leave when it is done.
-func (c *call) enter() (leave func(), err error) {
+func (c *call) enterQuota() (leave func(), err error) {
 	if c.isUnlimited() {
 		return func() {}, nil
 	}
 	own, now := c.s.quotas.of(c.caller), time.Now()
 	leave, err = c.s.quotas.enter(own, now)
-	if !c.s.quotas.crowds(own, c.s.node.Feed(), now.Add(-contention)) {
+	if !c.s.quotas.crowds(own, c.s.node.Feed(), now.Add(-contentionWindow)) {
 		return leave, err
 	}
 	if err != nil {
@@ -80,13 +82,14 @@ func (c *call) enterLarge() error {
 	large := c.s.quotas.of(c.caller).large
 	select {
 	case large <- struct{}{}:
-		c.written = func() { <-large }
+		c.afterWrite = func() { <-large }
 		return nil
 	default:
 		return tooMany("%d large requests from this token are in flight", largeAtOnce)
 	}
 }
 
+// of returns the quota of the caller's token or trust, and creates it on first use.
 func (q *quotas) of(who fsm.Caller) *quota {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -94,7 +97,7 @@ func (q *quotas) of(who fsm.Caller) *quota {
 	if own == nil {
 		own = &quota{rate: rate.NewLimiter(rate.Limit(q.perSecond), q.perSecond), large: make(chan struct{}, largeAtOnce)}
 		own.share = rate.NewLimiter(rate.Limit(max(minShare, q.perSecond/100)), shareBurst)
-		own.name, _, _ = strings.Cut(who.Actor, ":")
+		own.name, _, _ = strings.Cut(who.Actor, ":") // the actor of a trust is NAME:SUBJECT
 		q.quotas[who.Grant], q.byName[own.name] = own, own
 	}
 	return own
@@ -106,32 +109,34 @@ func (q *quotas) crowds(own *quota, f *feed.Feed, since time.Time) bool {
 	defer q.mu.Unlock()
 	for name := range f.Writers(since) {
 		theirs := 1 // assumed for a token that writes through another node
-		if other := q.byName[name]; other != nil && other.peakAt.After(since.Add(-contention)) {
+		if other := q.byName[name]; other != nil && other.peakAt.After(since.Add(-contentionWindow)) {
 			theirs = other.peak
 		}
-		if name != own.name && own.atOnce > 1 && own.peak > 2*theirs {
+		if name != own.name && own.inFlight > 1 && own.peak > 2*theirs {
 			return true
 		}
 	}
 	return false
 }
 
+// enter counts a request as in flight until leave is called, or refuses it if own is at a limit. It also updates the peak that
+// crowds compares.
 func (q *quotas) enter(own *quota, now time.Time) (leave func(), err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch {
-	case own.atOnce >= q.atOnce:
-		return nil, tooMany("%d requests from this token are in flight", q.atOnce)
+	case own.inFlight >= q.maxInFlight:
+		return nil, tooMany("%d requests from this token are in flight", q.maxInFlight)
 	case !own.rate.AllowN(now, 1):
 		return nil, tooMany("this token made %d requests in a second", q.perSecond)
 	}
-	own.atOnce++
-	if own.atOnce >= own.peak || now.Sub(own.peakAt) > contention {
-		own.peak, own.peakAt = own.atOnce, now
+	own.inFlight++
+	if own.inFlight >= own.peak || now.Sub(own.peakAt) > contentionWindow {
+		own.peak, own.peakAt = own.inFlight, now
 	}
 	return func() {
 		q.mu.Lock()
-		own.atOnce--
+		own.inFlight--
 		q.mu.Unlock()
 	}, nil
 }

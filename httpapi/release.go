@@ -8,7 +8,7 @@ import (
 
 // A release is a reservation with a claim. This file has the routes of its runs, its details and its owners.
 
-func parseJoin(in *input) (fsm.Op, bool) {
+func parseJoin(in *input) (_ fsm.Op, dryRun bool) {
 	number, r := parseCheckedReservation(in), body[client.JoinRequest](in)
 	lease := fsm.Lease{Run: r.Run, Millis: r.LeaseMillis}
 	return fsm.Join{Reservation: number, Lease: lease, URL: in.jobURL("url", r.URL)}, false
@@ -17,25 +17,25 @@ func parseJoin(in *input) (fsm.Op, bool) {
 // jobURL returns the URL of a CI job without its credentials.
 func (in *input) jobURL(path, url string) string {
 	if url != "" {
-		in.needOutcomes(path)
+		in.requireOutcomeLevel(path)
 	}
 	return client.Details{URL: url}.Sanitized().URL
 }
 
-// needOutcomes rejects a field that the cluster cannot store yet. It does so as older nodes do, and not with NOT_READY,
+// requireOutcomeLevel rejects a field that the cluster cannot store yet. It does so as older nodes do, and not with NOT_READY,
 // because a job should go on without the field instead of waiting for an upgrade.
-func (in *input) needOutcomes(path string) {
+func (in *input) requireOutcomeLevel(path string) {
 	if in.c.s.node.View().Level() < fsm.OutcomeLevel {
 		in.Add(path, "needs a newer tesd on all nodes")
 	}
 }
 
-func parseRenew(in *input) (fsm.Op, bool) {
+func parseRenew(in *input) (_ fsm.Op, dryRun bool) {
 	number, r := parseCheckedReservation(in), body[client.RenewRequest](in)
 	return fsm.Renew{Reservation: number, Run: r.Run}, false
 }
 
-func parseProgress(in *input) (fsm.Op, bool) {
+func parseProgress(in *input) (_ fsm.Op, dryRun bool) {
 	number, r := parseCheckedReservation(in), listBody[client.ProgressRequest](in)
 	op := fsm.Progress{Reservation: number, Commit: r.Commit, Tree: r.Tree}
 	for _, u := range r.Uploads {
@@ -44,7 +44,7 @@ func parseProgress(in *input) (fsm.Op, bool) {
 	return op, false
 }
 
-func parseDescribe(in *input) (fsm.Op, bool) {
+func parseDescribe(in *input) (_ fsm.Op, dryRun bool) {
 	var op fsm.Describe
 	for _, v := range listBody[client.DescribeRequest](in).Versions {
 		op.Versions = append(op.Versions, wire.Described(v))
@@ -52,11 +52,11 @@ func parseDescribe(in *input) (fsm.Op, bool) {
 	return op, false
 }
 
-// continueRelease serves the writes above. They change no version, so they do not count as bumps.
+// continueRelease serves a join, a renewal, a progress report or a describe. They change no version, so they do not count as bumps.
 func (c *call) continueRelease(cmd command) (*response, error) {
 	done, err := c.execute(cmd.Command, fsm.VerbBump)
 	if err != nil {
-		return nil, c.explainMissing(err)
+		return nil, c.explainMissingReservation(err)
 	}
 	c.setRevision(done.Revision)
 	return &response{body: done.JSON(nil)}, nil
@@ -81,6 +81,7 @@ func releaseOf(v *fsm.Reservation) *client.ReleaseState {
 	return state
 }
 
+// owners lists the entities of a registry, grouped by the repository that owns them. A registry that does not exist has none.
 func (c *call) owners(view fsm.View) (*response, error) {
 	resp := client.OwnersResponse{Available: view.Level() >= fsm.ReleaseLevel}
 	r, ok := view.Registry(c.registry)

@@ -34,23 +34,23 @@ const (
 
 // call is one request on its way through the server.
 type call struct {
-	s         *Server
-	w         http.ResponseWriter // handlers set headers only
-	r         *http.Request
-	id        string // names the request in the log
-	operation string // names the route; "route" if there is none
-	traits    traits // the traits of that route
-	registry  string // the registry that the request is about
-	caller    fsm.Caller
-	entityID  string // the entity that the request is about; "" for none
-	variant   string // for the ETag: what the response depends on besides the revision
-	protocol  string // HTTP or WEBSOCKET, for errors
-	level     uint64 // the feature level that reads need
-	size      int    // the length of the body that was read
-	received  bool   // the body was read, or the client was too slow
-	proposed  bool   // a command was given to the cluster, so that its outcome may be unknown
-	replayed  bool   // the cluster returned the stored result of an earlier request with the same idempotency key
-	written   func() // called when the response is written, or has failed
+	s           *Server
+	w           http.ResponseWriter // handlers set headers only
+	r           *http.Request
+	id          string // names the request in the log
+	operation   string // names the route; "route" if there is none
+	traits      traits // the traits of that route
+	registry    string // the registry that the request is about
+	caller      fsm.Caller
+	entityID    string // the entity that the request is about; "" for none
+	etagVariant string // for the ETag: what the response depends on besides the revision
+	protocol    string // HTTP or WEBSOCKET, for errors
+	minLevel    uint64 // the feature level that reads need
+	bodyBytes   int    // the length of the body that was read
+	bodyRead    bool   // the body was read, or the client was too slow
+	proposed    bool   // a command was given to the cluster, so that its outcome may be unknown
+	replayed    bool   // the cluster returned the stored result of an earlier request with the same idempotency key
+	afterWrite  func() // called when the response is written, or has failed
 }
 
 // response is what a handler returns.
@@ -79,7 +79,7 @@ func (s *Server) Handler() http.Handler {
 			}
 		}
 		if !isClean(r.URL) && !wantsPage(r) { // the mux would redirect
-			s.serve(w, r, nil)
+			s.serve(w, r, nil) // without routes, the response is NOT_FOUND
 			return
 		}
 		s.mux.ServeHTTP(w, r)
@@ -90,9 +90,9 @@ func (s *Server) Handler() http.Handler {
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, routes []route) {
 	c := &call{
 		s: s, w: w, r: r, id: r.Header.Get("X-Request-Id"), operation: "route", protocol: "HTTP",
-		registry: cmp.Or(r.PathValue("registry"), s.defaultRegistry), written: func() {},
+		registry: cmp.Or(r.PathValue("registry"), s.defaultRegistry), afterWrite: func() {},
 	}
-	defer func() { c.written() }()
+	defer func() { c.afterWrite() }() // the handler may replace the function
 	if !isRequestID(c.id) {
 		c.id = s.newRequestID()
 	}
@@ -103,8 +103,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, routes []route) {
 		h.Set("Tes-Cluster", id)
 	}
 	var err error
-	resp := c.shareResponse()
-	if resp == nil {
+	resp := c.handleCORS()
+	if resp == nil { // not a preflight request
 		resp, err = c.run(routes)
 	}
 	if err != nil {
@@ -153,7 +153,7 @@ func (c *call) run(routes []route) (resp *response, err error) {
 		return nil, err
 	}
 	if r.verb != open && !r.traits.has(ownQuota) {
-		leave, err := c.enter()
+		leave, err := c.enterQuota()
 		if err != nil {
 			return nil, err
 		}
@@ -194,10 +194,10 @@ func (c *call) write(resp *response) (status int) {
 			c.w.Header().Set("Content-Length", strconv.Itoa(len(resp.body)))
 		}
 	}
-	w := &patientWriter{w: c.w, pace: http.NewResponseController(c.w)}
+	w := &patientWriter{w: c.w, controller: http.NewResponseController(c.w)}
 	w.extend()
-	if c.r.ContentLength != 0 && !c.received { // net/http reads the rest of the body
-		w.pace.SetReadDeadline(time.Now().Add(requestTimeout))
+	if c.r.ContentLength != 0 && !c.bodyRead { // net/http reads the rest of the body
+		w.controller.SetReadDeadline(time.Now().Add(requestTimeout))
 	}
 	c.w.WriteHeader(status)
 	if c.r.Method == http.MethodHead {
@@ -245,14 +245,14 @@ func inParts(next nextPart) (*response, error) {
 // patientWriter writes the body of a response. The client may be slow, but must accept the next part within
 // writeTimeout.
 type patientWriter struct {
-	w    http.ResponseWriter
-	pace *http.ResponseController
-	left int // the bytes that remain of the current part
+	w          http.ResponseWriter
+	controller *http.ResponseController
+	left       int // the bytes that remain of the current part
 }
 
 func (p *patientWriter) extend() {
 	p.left = deadlineBytes
-	p.pace.SetWriteDeadline(time.Now().Add(writeTimeout)) // fails only in tests without a connection
+	p.controller.SetWriteDeadline(time.Now().Add(writeTimeout)) // fails only in tests without a connection
 }
 
 func (p *patientWriter) Write(b []byte) (written int, err error) {

@@ -13,7 +13,7 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-func parseReserve(in *input) (fsm.Op, bool) {
+func parseReserve(in *input) (_ fsm.Op, dryRun bool) {
 	r := listBody[client.ReserveRequest](in)
 	in.limitPlainBump(&r.BumpRequest)
 	in.needContents(r.Contents)
@@ -46,17 +46,17 @@ func parseCheckedReservation(in *input) uint64 {
 	return number
 }
 
-func parseCommit(in *input) (fsm.Op, bool) {
+func parseCommit(in *input) (_ fsm.Op, dryRun bool) {
 	number, r := parseCheckedReservation(in), body[client.CommitRequest](in)
 	return fsm.Commit{Reservation: number, Ref: r.Ref, Reason: r.Reason}, false
 }
 
-func parseAbandon(in *input) (fsm.Op, bool) {
+func parseAbandon(in *input) (_ fsm.Op, dryRun bool) {
 	number, r := parseCheckedReservation(in), body[client.AbandonRequest](in)
 	op := fsm.Abandon{Reservation: number, Reuse: r.Reuse, Exclusive: r.Exclusive, Reason: r.Reason, Run: r.Run}
 	op.URL = in.jobURL("url", r.URL)
 	if r.Failure != nil {
-		in.needOutcomes("failure")
+		in.requireOutcomeLevel("failure")
 		op.Failure = new(fsm.Failure(*r.Failure))
 	}
 	return op, false
@@ -65,11 +65,11 @@ func parseAbandon(in *input) (fsm.Op, bool) {
 // endReservation serves a commit or an abandon.
 func (c *call) endReservation(cmd command) (*response, error) {
 	resp, err := c.bump(cmd)
-	return resp, c.explainMissing(err)
+	return resp, c.explainMissingReservation(err)
 }
 
-// explainMissing replaces the refusal of an unknown reservation with an error that has a hint.
-func (c *call) explainMissing(err error) error {
+// explainMissingReservation replaces the refusal of an unknown reservation with an error that has a hint.
+func (c *call) explainMissingReservation(err error) error {
 	if refusal, ok := errors.AsType[*fsm.Refusal](err); ok && refusal.Code == fsm.CodeNoReservation {
 		return c.unknownReservation()
 	}
@@ -83,7 +83,7 @@ func (c *call) checkReservationID(number uint64, id string) error {
 		return err
 	}
 	r, ok := c.s.node.View().Registry(c.registry)
-	if !ok || r.Revision() < number { // this node may be lagging
+	if !ok || r.Revision() < number { // a reservation's number is its revision, so this node may be lagging
 		view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})
 		if err != nil {
 			return err
@@ -128,16 +128,16 @@ func (c *call) reservation(r fsm.Registry, number uint64) (*response, error) {
 		return nil, c.unknownReservation()
 	case err != nil:
 		return nil, fmt.Errorf("reading a reservation: %w", err)
-	case c.knowsReservations(r):
+	case c.clientHasReservations(r):
 		return notModified(), nil
 	}
 	return jsonResponse(reservationOf(&found))
 }
 
-// knowsReservations reports whether the client has the current reservations. The revision cannot tell that while there
+// clientHasReservations reports whether the client has the current reservations. The revision cannot tell that while there
 // are leases, because a run can leave a release without a transaction.
-func (c *call) knowsReservations(r fsm.Registry) bool {
-	return c.isKnown(r.Revision()) && !r.HasLeases()
+func (c *call) clientHasReservations(r fsm.Registry) bool {
+	return c.clientHas(r.Revision()) && !r.HasLeases()
 }
 
 type reservationFilter struct {
@@ -162,7 +162,7 @@ func (c *call) reservations(r fsm.Registry, p reservationFilter) (*response, err
 	if p.entityID != "" && !r.Knows(p.entityID) {
 		return nil, unknownEntity(p.entityID, r.ID())
 	}
-	if c.knowsReservations(r) {
+	if c.clientHasReservations(r) {
 		return notModified(), nil
 	}
 	return numbered[fsm.Reservation]{

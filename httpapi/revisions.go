@@ -19,8 +19,8 @@ func (c *call) entityTag(revision uint64) string {
 	tag := strconv.FormatUint(revision, 10)
 	if view := c.s.node.View(); view.Level() >= clusterInTagLevel {
 		tag += "-" + view.Cluster().ClusterID
-		if c.variant != "" {
-			tag += "-" + c.variant
+		if c.etagVariant != "" {
+			tag += "-" + c.etagVariant
 		}
 	}
 	return `"` + tag + `"`
@@ -32,8 +32,8 @@ func (c *call) setRevision(revision uint64) {
 	c.w.Header().Set("Tes-Revision", strconv.FormatUint(revision, 10))
 }
 
-// isKnown reports whether If-None-Match shows that the client already has this response. A malformed tag matches nothing.
-func (c *call) isKnown(revision uint64) bool {
+// clientHas reports whether If-None-Match shows that the client already has this response. A malformed tag matches nothing.
+func (c *call) clientHas(revision uint64) bool {
 	for _, list := range c.r.Header["If-None-Match"] {
 		for tag := range strings.SplitSeq(list, ",") {
 			tag = strings.TrimSpace(tag)
@@ -66,12 +66,12 @@ func (in *input) ifMatch() *uint64 {
 			in.Add("If-Match", `must be * or tags in quotes, such as "12"`)
 			return nil
 		}
-		number, _, _ := strings.Cut(text, "-"+c.s.node.View().Cluster().ClusterID)
+		number, _, _ := strings.Cut(text, "-"+c.s.node.View().Cluster().ClusterID) // a tag of another cluster stays whole and fails to parse
 		if revision, ok := parseRevision(number); ok && !weak {
 			revisions = append(revisions, revision)
 		}
 	}
-	if len(revisions) == 0 {
+	if len(revisions) == 0 { // no tag can match, so make the state machine refuse the write
 		return new(uint64(noRevision))
 	}
 	// A command carries only one revision. Among tags that the client really received, only the newest can still match. But
@@ -92,8 +92,8 @@ func (in *input) ifMatch() *uint64 {
 // matchesAll reports whether the request has If-Match: *, which matches whatever exists.
 func (c *call) matchesAll() bool { return slices.Equal(c.r.Header["If-Match"], []string{"*"}) }
 
-// checkExists refuses to create an entity if the request has If-Match: *.
-func (c *call) checkExists(id string) error {
+// checkIfMatchAny refuses to create an entity if the request has If-Match: *.
+func (c *call) checkIfMatchAny(id string) error {
 	if !c.matchesAll() {
 		return nil
 	}

@@ -92,6 +92,15 @@ type Config struct {
 	NewRequestID func() string    // names requests that come without an id; default 128 random bits
 }
 
+// The defaults of the fields of [Config].
+const (
+	defaultHeartbeat   = 30 * time.Second
+	defaultPatience    = 5 * time.Second
+	defaultCacheTTL    = 60 * time.Second
+	defaultTokenRate   = 20_000
+	defaultTokenAtOnce = 256
+)
+
 // Server serves HTTP requests. It is safe for concurrent use.
 type Server struct {
 	node            Node
@@ -107,22 +116,22 @@ type Server struct {
 	patience    time.Duration
 	connections *connections
 
-	origins   origins
-	onlyLocal bool
-	headers   http.Header // of every response; never changed
-	mux       *http.ServeMux
-	reader    wire.Reader
-	encodings *encodings
-	timelines timelines
-	quotas    *quotas
-	issuers   *oidc.Issuers // may be nil
-	lookups   chan struct{} // limits how many unknown tokens are looked up at once
-	reading   chan struct{} // limits how many requests read transactions at once, which can be large
-	metrics   *metrics
-	document  func() ([]byte, error) // returns the OpenAPI document, which is generated on first use
-	draining  atomic.Bool
+	origins          origins
+	onlyLocal        bool
+	headers          http.Header // of every response; never changed
+	mux              *http.ServeMux
+	reader           wire.Reader
+	encodings        *encodings
+	timelines        timelines
+	quotas           *quotas
+	issuers          *oidc.Issuers // may be nil
+	tokenLookupSlots chan struct{} // limits how many unknown tokens are looked up at once
+	historySlots     chan struct{} // limits how many requests read transactions at once, which can be large
+	metrics          *metrics
+	document         func() ([]byte, error) // returns the OpenAPI document, which is generated on first use
+	draining         atomic.Bool
 
-	knowsGrants atomic.Bool // see learnGrants
+	knowsGrants atomic.Bool // see awaitGrants
 }
 
 // New returns the server of a node. It starts nothing.
@@ -141,15 +150,15 @@ func New(cfg Config) (*Server, error) {
 	s := &Server{
 		node: cfg.Node, nodeID: cfg.Node.Status().NodeID, defaultRegistry: cfg.DefaultRegistry,
 		alarmTimeout: cfg.AlarmTimeout, log: cfg.Log, now: cfg.Now, newRequestID: cfg.NewRequestID, backupSent: cfg.BackupSent,
-		heartbeat:   cmp.Or(cfg.Heartbeat, 30*time.Second),
-		patience:    cmp.Or(cfg.Patience, 5*time.Second),
-		connections: newConnections(cfg.MaxConnections),
-		encodings:   newEncodings(cmp.Or(cfg.CacheTTL, 60*time.Second)),
-		quotas:      newQuotas(cmp.Or(cfg.TokenRate, 20_000), cmp.Or(cfg.TokenAtOnce, 256)),
-		issuers:     cfg.Issuers,
-		onlyLocal:   cfg.OnlyLocal,
-		lookups:     make(chan struct{}, lookups),
-		reading:     make(chan struct{}, 4),
+		heartbeat:        cmp.Or(cfg.Heartbeat, defaultHeartbeat),
+		patience:         cmp.Or(cfg.Patience, defaultPatience),
+		connections:      newConnections(cfg.MaxConnections),
+		encodings:        newEncodings(cmp.Or(cfg.CacheTTL, defaultCacheTTL)),
+		quotas:           newQuotas(cmp.Or(cfg.TokenRate, defaultTokenRate), cmp.Or(cfg.TokenAtOnce, defaultTokenAtOnce)),
+		issuers:          cfg.Issuers,
+		onlyLocal:        cfg.OnlyLocal,
+		tokenLookupSlots: make(chan struct{}, maxTokenLookups),
+		historySlots:     make(chan struct{}, maxHistoryReads),
 	}
 	for _, origin := range cfg.AllowedOrigins {
 		s.origins.allowed = append(s.origins.allowed, originOf(origin))

@@ -13,7 +13,7 @@ func (c *call) keys(fsm.View) (*response, error) {
 	}
 	list := client.KeysResponse{Keys: []client.PublicKey{}}
 	for _, key := range keys {
-		if key.Public != nil {
+		if key.Public != nil { // a short signing key has no public key
 			list.Keys = append(list.Keys, client.PublicKey{KeyID: key.ID, Algorithm: "Ed25519", PublicKey: key.Public})
 		}
 	}

@@ -76,7 +76,7 @@ func (c *connections) add(n *session) error {
 	if len(c.open) >= c.limit {
 		return &failure{code: client.CodeTooManyConnections, message: fmt.Sprintf("the node holds %d connections, which is its limit", len(c.open))}
 	}
-	if own := c.of(n.call.caller); own >= (c.limit+1)/2 && n.server.node.View().AccessChanges() > 0 {
+	if own := c.countOf(n.call.caller); own >= (c.limit+1)/2 && n.server.node.View().AccessChanges() > 0 {
 		return &failure{code: client.CodeTooManyConnections, message: fmt.Sprintf("this token holds %d connections, half of the node's limit", own)}
 	}
 	c.guarding.Do(func() { go c.guard() })
@@ -85,8 +85,8 @@ func (c *connections) add(n *session) error {
 	return nil
 }
 
-// of returns the number of connections that use the same grant as who. c.mu must be held.
-func (c *connections) of(who fsm.Caller) (own int) {
+// countOf returns the number of connections that use the same grant as who. c.mu must be held.
+func (c *connections) countOf(who fsm.Caller) (own int) {
 	for _, n := range c.open {
 		if n.call.caller.Grant == who.Grant {
 			own++
@@ -102,7 +102,6 @@ func (c *connections) remove(n *session) {
 	c.group.Done()
 }
 
-// count returns the number of connections.
 func (c *connections) count() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -117,7 +116,7 @@ func (c *connections) list() []client.Connection {
 	for _, n := range c.open { // in any order: they are sorted below
 		list = append(list, client.Connection{
 			ID: n.id, RegistryID: n.call.registry, RemoteAddress: n.call.r.RemoteAddr,
-			ConnectedAt: n.connected.UnixMilli(), LastActivity: n.active.Load(), Revision: n.sent.Load(),
+			ConnectedAt: n.connected.UnixMilli(), LastActivity: n.lastActive.Load(), Revision: n.sentRevision.Load(),
 		})
 	}
 	slices.SortFunc(list, func(a, b client.Connection) int {

@@ -17,7 +17,7 @@ import (
 // watch says which transactions of a registry a client wants to see.
 type watch struct {
 	since      uint64 // the events begin after this revision
-	given      bool   // false to begin after the current revision
+	sinceGiven bool   // false to begin after the current revision
 	cluster    string // the id of the cluster that since refers to; "" for any
 	entity     string // glob of ids; "" for any
 	entityType string // "" for any
@@ -25,7 +25,7 @@ type watch struct {
 }
 
 func parseWatch(in *input) (w watch) {
-	w.since, w.given = in.uint("since", "revision", "Start after this revision. Default: the current one.")
+	w.since, w.sinceGiven = in.uint("since", "revision", "Start after this revision. Default: the current one.")
 	w.cluster, _ = in.param("cluster", "string", "The id of the cluster that since refers to.")
 	w.entity = in.checked("entity", "string", "Only transactions with an entity that matches this glob of up to 256 bytes.", checkGlob)
 	w.entityType = in.entityType()
@@ -36,8 +36,8 @@ func parseWatch(in *input) (w watch) {
 func parseEvents(in *input) watch {
 	w := parseWatch(in)
 	if id, given := in.header("Last-Event-ID", "revision", "Overrides since."); given {
-		w.since, w.given = parseRevision(id)
-		if !w.given {
+		w.since, w.sinceGiven = parseRevision(id)
+		if !w.sinceGiven {
 			in.Add("Last-Event-Id", "must be a revision")
 		}
 	}
@@ -82,7 +82,7 @@ type eventMessage struct {
 	client.Event
 }
 
-// event returns the event for a transaction.
+// event returns the event for a transaction. Each form, with or without the receipt, is encoded once for all watchers.
 func (s *Server) event(item *feed.Item, receipts bool) (*encodedEvent, error) {
 	shared := item.Share(func(*fsm.Transaction) any { return new(sharedEvent) }).(*sharedEvent)
 	i := 0
@@ -111,7 +111,7 @@ func (s *Server) encodeEvent(t *fsm.Transaction, receipts bool) (*encodedEvent, 
 	if err != nil {
 		return nil, fmt.Errorf("encoding an event: %w", err)
 	}
-	return &encodedEvent{t.Revision, text, frame}, nil
+	return &encodedEvent{revision: t.Revision, text: text, frame: frame}, nil
 }
 
 // encode returns the events for the selected transactions.

@@ -28,7 +28,7 @@ func (c *call) events(w watch) (*response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if n.gap != nil || c.r.Method == http.MethodHead {
+	if n.gap != nil || c.r.Method == http.MethodHead { // the stream below, which would close the session, will not run
 		n.close()
 	}
 	if n.gap != nil {
@@ -47,7 +47,7 @@ func (n *session) stream() error {
 	ctx, cancel := context.WithCancel(n.call.r.Context())
 	defer cancel()
 	rc := http.NewResponseController(n.call.w)
-	out := eventWriter{n, rc, &pace{set: rc.SetWriteDeadline}}
+	out := eventWriter{n: n, rc: rc, pace: &pace{set: rc.SetWriteDeadline}}
 	defer context.AfterFunc(n.server.connections.life, func() {
 		out.pace.end()
 		cancel()
@@ -56,7 +56,7 @@ func (n *session) stream() error {
 	if err := out.write(fmt.Appendf(nil, ": %s\n%sid: %d\n\n", n.id, heartbeatComment, n.watch.since)); err != nil {
 		return err
 	}
-	err := n.tell(ctx, nil, out)
+	err := n.deliver(ctx, nil, out) // a stream has no pending responses to flush
 	switch {
 	case isGap(err):
 		text, err := json.Marshal(n.call.gapMessage(n.call.errorBody(err)))

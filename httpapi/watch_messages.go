@@ -66,14 +66,14 @@ func (n *socket) respond(text []byte) error {
 	m := n.server.reader.ReadMessage(text, &f)
 	if err := invalidRequest(&f); err != nil {
 		err = n.sendError(m.RequestID, n.call.errorBody(err))
-		n.bad++
-		if n.bad >= maxBad {
-			return closing{websocket.ClosePolicyViolation, "too many invalid messages"}
+		n.invalidMessages++
+		if n.invalidMessages >= maxInvalidMessages {
+			return protocolError{code: websocket.ClosePolicyViolation, text: "too many invalid messages"}
 		}
 		return err
 	}
 	if m.Type == "refresh" || m.Type == "bump" {
-		leave, err := n.call.enter()
+		leave, err := n.call.enterQuota()
 		if err != nil {
 			return n.sendError(m.RequestID, n.call.errorBody(err))
 		}
@@ -106,7 +106,7 @@ func (n *socket) send(message any) error {
 }
 
 func (n *socket) sendError(requestID string, body client.ErrorBody) error {
-	return n.send(errorMessage{"error", requestID, "ERROR", body})
+	return n.send(errorMessage{Type: "error", RequestID: requestID, Status: "ERROR", Error: body})
 }
 
 // refresh returns a message with the whole registry. It comes from a linearizable read, so it may be ahead of the
@@ -161,12 +161,12 @@ func (n *socket) bump(m *wire.Message) error {
 	err := in.finish()
 	var done wire.Result
 	if err == nil {
-		done, err = c.allocate(command{cmd, m.DryRun})
+		done, err = c.allocate(command{Command: cmd, dryRun: m.DryRun})
 	}
 	if err != nil {
 		return n.sendError(m.RequestID, c.errorBody(err))
 	}
-	return n.send(bumpResponseMessage{"bump_response", m.RequestID, "BUMPED", done.JSON(nil)})
+	return n.send(bumpResponseMessage{Type: "bump_response", RequestID: m.RequestID, Status: "BUMPED", Data: done.JSON(nil)})
 }
 
 // noResponse is a ResponseWriter for a bump over a WebSocket. It absorbs the headers that the handler sets.

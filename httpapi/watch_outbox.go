@@ -113,7 +113,7 @@ func (o *outbox) flush(patience time.Duration) error {
 	return nil
 }
 
-// take empties the buffer and returns what was in it.
+// take empties the buffer and returns what was in it. The first unfinished bytes of frames complete a partly sent frame.
 func (o *outbox) take() (frames []byte, unfinished int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -30,26 +30,27 @@ const (
 
 // session is a client that watches a registry.
 type session struct {
-	call      *call
-	server    *Server
-	id        string
-	connected time.Time
-	begun     atomic.Bool   // this node has seen the registry
-	active    atomic.Int64  // when the client last sent anything, in Unix milliseconds
-	sent      atomic.Uint64 // all events up to this revision were sent
-	watch     watch
-	cursor    *feed.Cursor // nil if the watch cannot begin
-	gap       error        // why it cannot begin, see isGap
-	revoked   chan error   // gets the reason when the caller may no longer watch
+	call         *call
+	server       *Server
+	id           string
+	connected    time.Time
+	begun        atomic.Bool   // this node has seen the registry
+	lastActive   atomic.Int64  // when the client last sent anything, in Unix milliseconds
+	sentRevision atomic.Uint64 // all events up to this revision were sent
+	watch        watch
+	cursor       *feed.Cursor // nil if the watch cannot begin
+	gap          error        // why it cannot begin, see isGap
+	revoked      chan error   // gets the reason when the caller may no longer watch
 
 	unconfirmed bool // no leader has confirmed yet that the revision watch.since exists
 	stalled     bool // the node had no leader or was behind at the last check, and has had no transaction since
 }
 
 // openSession admits a client that wants to watch. Unless there is an error, the caller must call close.
+// A gap is stored in n.gap instead of being returned, because a WebSocket reports it only after the upgrade.
 func (c *call) openSession(w watch) (n *session, view fsm.View, err error) {
 	n = &session{call: c, server: c.s, id: c.s.newRequestID(), connected: c.s.now(), watch: w, revoked: make(chan error, 1)}
-	n.active.Store(n.connected.UnixMilli())
+	n.lastActive.Store(n.connected.UnixMilli())
 	if err := c.s.connections.add(n); err != nil {
 		return nil, view, err
 	}
@@ -61,7 +62,7 @@ func (c *call) openSession(w watch) (n *session, view fsm.View, err error) {
 		n.close()
 		return nil, view, err
 	}
-	n.sent.Store(n.watch.since)
+	n.sentRevision.Store(n.watch.since)
 	n.begun.Store(true)
 	return n, view, nil
 }
@@ -83,12 +84,12 @@ func (n *session) begin() (view fsm.View, err error) {
 		return view, err
 	}
 	r, known := view.Registry(c.registry)
-	if !w.given || !known || w.since > r.Revision() { // this node may not have the newest state
+	if !w.sinceGiven || !known || w.since > r.Revision() { // this node may not have the newest state
 		fresh, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})
 		switch {
 		case err == nil:
 			view = fresh
-		case !w.given || !known || errors.Is(err, cluster.ErrShuttingDown):
+		case !w.sinceGiven || !known || errors.Is(err, cluster.ErrShuttingDown):
 			return view, err
 		default:
 			n.unconfirmed = true // the revision may exist, so the client waits for it
@@ -100,11 +101,11 @@ func (n *session) begin() (view fsm.View, err error) {
 		if !known {
 			return view, unknownRegistry(c.registry)
 		}
-		if err := n.checkExists(r); err != nil && !n.unconfirmed {
+		if err := n.checkSinceExists(r); err != nil && !n.unconfirmed {
 			return view, err
 		}
 	}
-	if !w.given {
+	if !w.sinceGiven {
 		w.since = r.Revision()
 	}
 	if w.since < r.OldestRevision()-1 {
@@ -126,9 +127,9 @@ func (n *session) checkCluster(view fsm.View) error {
 	}
 }
 
-// checkExists returns an error if the watch begins after a revision that does not exist. r must be from a
+// checkSinceExists returns an error if the watch begins after a revision that does not exist. r must be from a
 // linearizable read.
-func (n *session) checkExists(r fsm.Registry) error {
+func (n *session) checkSinceExists(r fsm.Registry) error {
 	if n.watch.since <= r.Revision() {
 		return nil
 	}
@@ -152,9 +153,9 @@ type outlet interface {
 	keepAlive() error // is called after each check that the node has passed
 }
 
-// tell writes events and heartbeats until ctx ends or something fails. A signal on pending makes it call writeEvents
+// deliver writes events and heartbeats until ctx ends or something fails. A signal on pending makes it call writeEvents
 // even if there are no events, which flushes the responses in a WebSocket's outbox.
-func (n *session) tell(ctx context.Context, pending <-chan struct{}, out outlet) error {
+func (n *session) deliver(ctx context.Context, pending <-chan struct{}, out outlet) error {
 	heartbeats := time.NewTicker(n.server.heartbeat)
 	defer heartbeats.Stop()
 	checks := time.NewTicker(min(checkEvery, n.server.heartbeat))
@@ -181,7 +182,7 @@ func (n *session) tell(ctx context.Context, pending <-chan struct{}, out outlet)
 		if err := out.writeEvents(events); err != nil {
 			return err
 		}
-		n.sent.Store(n.cursor.After())
+		n.sentRevision.Store(n.cursor.After())
 		if len(items) > 0 {
 			changed = ready
 			n.stalled = false
@@ -212,7 +213,7 @@ var errDeleted = errors.New("the registry was deleted")
 
 // checkAccess returns an error if the registry is gone, or the caller may no longer read it.
 func (n *session) checkAccess() error {
-	if n.begun.Load() {
+	if n.begun.Load() { // before that, this node may simply not have the registry yet
 		if _, ok := n.server.node.View().Registry(n.call.registry); !ok {
 			return errDeleted
 		}
@@ -245,6 +246,7 @@ func (n *session) checkNode(ctx context.Context) error {
 	if stalled || !n.unconfirmed {
 		return nil
 	}
+	// The watch began at a revision that no leader could confirm. Now that there is a leader, check that the revision exists.
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	view, err := n.server.node.Read(ctx, cluster.ReadOptions{Mode: cluster.Linearizable, Registry: n.call.registry})
@@ -256,7 +258,7 @@ func (n *session) checkNode(ctx context.Context) error {
 	if !ok {
 		return errDeleted
 	}
-	return n.checkExists(r)
+	return n.checkSinceExists(r)
 }
 
 // pace manages the read or the write deadline of a connection. The deadline can be extended until end is called.

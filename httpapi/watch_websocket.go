@@ -32,18 +32,18 @@ const (
 )
 
 const (
-	maxMessage = 64 << 10 // bytes of a message from a client
-	maxBad     = 10       // invalid messages, after which the connection ends
-	maxPending = 1 << 20  // unsent bytes above which the server stops handling the client's messages
+	maxMessage         = 64 << 10 // bytes of a message from a client
+	maxInvalidMessages = 10       // invalid messages, after which the connection ends
+	maxPending         = 1 << 20  // unsent bytes above which the server stops handling the client's messages
 )
 
 // socket is a client that watches over a WebSocket. One goroutine writes events and heartbeats, and flushes
 // the outbox. A second one reads messages of the client and writes the responses to the outbox.
 type socket struct {
 	*session
-	out     *outbox
-	reading pace
-	bad     int // invalid messages so far
+	out             *outbox
+	reading         pace
+	invalidMessages int
 
 	mu sync.Mutex // for writing to ws
 	ws *websocket.Conn
@@ -67,7 +67,8 @@ func (c *call) openWebSocket(w watch) (*response, error) {
 	defer n.ws.Close()
 	s.log.Info("ws_open", "connectionId", n.id, "registryId", c.registry, "since", n.watch.since, "requestId", c.id)
 	err = n.send(helloMessage{
-		"hello", n.id, view.Cluster().ClusterID, c.registry, n.watch.since, s.nodeID, s.heartbeat.Milliseconds(), threadID, channel,
+		Type: "hello", ConnectionID: n.id, ClusterID: view.Cluster().ClusterID, RegistryID: c.registry, Revision: n.watch.since,
+		Node: s.nodeID, HeartbeatMS: s.heartbeat.Milliseconds(), ThreadID: threadID, Channel: channel,
 	})
 	if err = cmp.Or(err, n.gap); err != nil {
 		n.end(err)
@@ -144,18 +145,19 @@ func (h *outboxHijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return h.out, buffers, nil
 }
 
-// run serves the connection until it ends or the server stops.
-func (n *socket) run(life context.Context) {
-	defer context.AfterFunc(life, func() { n.out.sending.end() })()
-	ctx, done := context.WithCancelCause(life)
+// run serves the connection until it ends or the server stops. It writes events while a second goroutine reads messages, and
+// whichever fails first stops the other. The client then gets a close message, and closingTime to close its side.
+func (n *socket) run(serverCtx context.Context) {
+	defer context.AfterFunc(serverCtx, func() { n.out.sending.end() })() // a slow client must not delay a shutdown
+	ctx, cancel := context.WithCancelCause(serverCtx)
 	var reader sync.WaitGroup
-	reader.Go(func() { done(n.read(ctx)) })
-	err := n.tell(ctx, n.out.filled, n)
+	reader.Go(func() { cancel(n.read(ctx)) })
+	err := n.deliver(ctx, n.out.filled, n)
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
 	n.end(err)
-	done(err)
+	cancel(err)
 	until := n.reading.end()
 	reader.Wait()
 	n.out.linger(until)
@@ -173,13 +175,14 @@ func (n *socket) writeEvents(events []*encodedEvent) error {
 	return n.out.flush(n.server.patience)
 }
 
+// beat sends a heartbeat twice: as a message, which a script in a browser can see, and as a ping frame, which elicits a pong.
 func (n *socket) beat() error {
 	if n.watch.filtered() { // the client can resume from here
-		if err := n.send(bookmarkMessage{"bookmark", n.cursor.After()}); err != nil {
+		if err := n.send(bookmarkMessage{Type: "bookmark", Revision: n.cursor.After()}); err != nil {
 			return err
 		}
 	}
-	if err := n.send(pingMessage{"ping", n.server.now().UnixMilli()}); err != nil {
+	if err := n.send(pingMessage{Type: "ping", Timestamp: n.server.now().UnixMilli()}); err != nil {
 		return err
 	}
 	return n.ws.WriteControl(websocket.PingMessage, nil, time.Time{})
@@ -190,7 +193,7 @@ func (n *socket) keepAlive() error { return nil }
 
 // heard notes that the client sent something. It must do so again within two and a half heartbeats.
 func (n *socket) heard() {
-	n.active.Store(n.server.now().UnixMilli())
+	n.lastActive.Store(n.server.now().UnixMilli())
 	n.reading.extend(2*n.server.heartbeat + n.server.heartbeat/2)
 }
 
@@ -219,9 +222,9 @@ func (n *socket) read(ctx context.Context) (err error) {
 		case ctx.Err() != nil: // run waits only for the end of the connection
 			continue
 		case kind != websocket.TextMessage:
-			return closing{websocket.CloseUnsupportedData, "a message must be text"}
+			return protocolError{code: websocket.CloseUnsupportedData, text: "a message must be text"}
 		case !utf8.Valid(text):
-			return closing{websocket.CloseInvalidFramePayloadData, "a message must be UTF-8"}
+			return protocolError{code: websocket.CloseInvalidFramePayloadData, text: "a message must be UTF-8"}
 		}
 		for n.out.pending() > maxPending { // the client must take its responses before it asks for more
 			select {
@@ -236,13 +239,13 @@ func (n *socket) read(ctx context.Context) (err error) {
 	}
 }
 
-// closing ends a connection because the client broke the protocol.
-type closing struct {
+// A protocolError ends a connection because the client broke the protocol.
+type protocolError struct {
 	code int
 	text string
 }
 
-func (c closing) Error() string { return c.text }
+func (e protocolError) Error() string { return e.text }
 
 // errGone says that the client closed the connection, or fell silent.
 var errGone = errors.New("the caller is gone")
@@ -253,7 +256,7 @@ func readError(err error) error {
 		return fmt.Errorf("%w: it was silent for two heartbeats", errGone)
 	}
 	if errors.Is(err, websocket.ErrReadLimit) {
-		return closing{websocket.CloseMessageTooBig, "a message exceeds 64 KiB"}
+		return protocolError{code: websocket.CloseMessageTooBig, text: "a message exceeds 64 KiB"}
 	}
 	return fmt.Errorf("%w: %w", errGone, err)
 }
@@ -264,8 +267,8 @@ func (n *socket) end(err error) {
 	if err != nil {
 		reason = err.Error()
 	}
-	fields := []any{"connectionId", n.id, "registryId", n.call.registry, "revision", n.sent.Load(), "reason", reason}
-	if _, broken := errors.AsType[closing](err); broken || errors.Is(err, errSlow) {
+	fields := []any{"connectionId", n.id, "registryId", n.call.registry, "revision", n.sentRevision.Load(), "reason", reason}
+	if _, broken := errors.AsType[protocolError](err); broken || errors.Is(err, errSlow) {
 		n.server.log.Warn("ws_error", fields...)
 	}
 	n.sayGoodbye(err)
@@ -275,7 +278,7 @@ func (n *socket) end(err error) {
 // sayGoodbye sends the close message that corresponds to err, unless the client is gone.
 func (n *socket) sayGoodbye(err error) {
 	code, text := websocket.CloseInternalServerErr, "the server failed"
-	broken, isBroken := errors.AsType[closing](err)
+	broken, isBroken := errors.AsType[protocolError](err)
 	patience := n.server.patience
 	switch {
 	case errors.Is(err, errGone):
@@ -284,7 +287,7 @@ func (n *socket) sayGoodbye(err error) {
 	case isBroken:
 		code, text = broken.code, broken.text
 	case errors.Is(err, errSlow):
-		code, text = closeSlow, fmt.Sprintf("too slow; everything was sent up to revision %d", n.sent.Load())
+		code, text = closeSlow, fmt.Sprintf("too slow; everything was sent up to revision %d", n.sentRevision.Load())
 		patience = closingTime
 		n.mu.Lock()
 		n.out.drop()

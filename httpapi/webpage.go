@@ -27,7 +27,7 @@ func accepts(header []string, value string) bool {
 		name, parameters, _ := strings.Cut(item, ";")
 		if strings.EqualFold(strings.TrimSpace(name), value) {
 			weight, err := strconv.ParseFloat(strings.TrimPrefix(strings.TrimSpace(parameters), "q="), 64)
-			return err != nil || weight > 0
+			return err != nil || weight > 0 // a missing weight means 1
 		}
 	}
 	return false

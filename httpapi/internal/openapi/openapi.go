@@ -76,7 +76,7 @@ func Generate(version string, operations []Operation, errors map[client.Code]Err
 		"MethodNotAllowed": d.errorResponse("Allow", client.CodeMethodNotAllowed),
 	}
 	d.addEnums()
-	d.schema(reflect.TypeFor[client.ErrorResponse](), false)
+	d.schema(reflect.TypeFor[client.ErrorResponse](), inResponse)
 	for _, o := range operations {
 		d.add(o)
 	}
@@ -116,7 +116,7 @@ func (d *document) add(o Operation) {
 			"parameters": d.parameters(o.Path, append(more, o.Parameters...)), "responses": responses,
 		}
 		if o.Body != nil {
-			operation["requestBody"] = object{"required": wire.HasRequiredFields(o.Body), "content": jsonContent(d.schema(o.Body, true))}
+			operation["requestBody"] = object{"required": wire.HasRequiredFields(o.Body), "content": jsonContent(d.schema(o.Body, inRequest))}
 		}
 		if d.paths[path] == nil {
 			d.paths[path] = object{}
@@ -129,7 +129,7 @@ func (d *document) add(o Operation) {
 	if strings.HasPrefix(path, "/version/") {
 		describe(o.ID+"OfRegistry", "/registries/{registry}"+path, registry)
 	}
-	if o.Status == http.StatusSwitchingProtocols {
+	if o.Status == http.StatusSwitchingProtocols { // a WebSocket can also be opened at /version/
 		describe(o.ID+"AtRoot", "/version/")
 		describe(o.ID+"OfRegistryAtRoot", "/registries/{registry}/version/", registry)
 	}
@@ -150,7 +150,7 @@ func (d *document) parameters(path string, parameters []Parameter) (list []objec
 func (d *document) responsesOf(o Operation) map[int]object {
 	content, text := object{}, object{"schema": d.format("string")}
 	if o.Result != nil {
-		content = jsonContent(d.schema(o.Result, false))
+		content = jsonContent(d.schema(o.Result, inResponse))
 	}
 	for media := range strings.FieldsSeq(o.Media) {
 		content[media] = text

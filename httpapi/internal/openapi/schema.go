@@ -52,6 +52,7 @@ func enum[T ~string](values ...T) object {
 	return object{"type": "string", "enum": list}
 }
 
+// format returns a copy of the shared schema with that name. Any other name is a list of allowed strings, separated by "|".
 func (d *document) format(name string) object {
 	if schema, ok := d.formats[name]; ok {
 		return maps.Clone(schema)
@@ -62,6 +63,9 @@ func (d *document) format(name string) object {
 // closed is the keyword that forbids unknown fields. It is set only on types that never appear in a response, because a
 // release can add fields to responses.
 const closed = "additionalProperties"
+
+// The values of the request argument of schema.
+const inRequest, inResponse = true, false
 
 // schema returns the schema of a type in a request or a response. Structs become components of the document.
 func (d *document) schema(t reflect.Type, request bool) object {
@@ -81,7 +85,7 @@ func (d *document) schema(t reflect.Type, request bool) object {
 	}
 	switch t.Kind() {
 	case reflect.String:
-		if d.schemas[t.Name()] != nil {
+		if d.schemas[t.Name()] != nil { // an enumeration; see addEnums
 			return ref("schemas", t.Name())
 		}
 		return d.format("string")
