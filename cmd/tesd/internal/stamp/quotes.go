@@ -3,7 +3,6 @@ package stamp
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"regexp/syntax"
 	"strings"
@@ -16,57 +15,66 @@ import (
 // not be allowed to change them, so they must keep matching after a run has added quotes.
 
 // find is like [manifest.File.Match], but looks inside quotes if the pattern matches nothing or would capture the quotes too.
+// It does not if the rest of the pattern also fits another value, as in "tag: latest", because either one could be meant.
 func find(f *manifest.File, pattern string) ([]manifest.Span, error) {
 	found, err := f.Match(pattern)
 	capturesQuotes := err == nil && strings.HasPrefix(found[1].Text, `"`)
 	if found == nil || capturesQuotes {
-		if quoted, err := findQuoted(f, pattern); quoted != nil {
-			return quoted, err
+		if quoted := matchVariant(f, pattern, inQuotes); quoted != nil && matchVariant(f, pattern, anyValue) != nil {
+			return quoted, nil
 		}
 	}
 	return found, err
 }
 
-// findQuoted matches a pattern as if it had quotes around its first group.
-func findQuoted(f *manifest.File, pattern string) ([]manifest.Span, error) {
+// These templates replace the first group of a pattern. () stands for that group.
+const (
+	inQuotes = `"()"`
+	anyValue = `(.+?)`
+)
+
+// matchVariant returns the only match of a pattern whose first group is replaced by a template, or nil.
+func matchVariant(f *manifest.File, pattern, template string) []manifest.Span {
 	re, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil || !f.HasTypes() {
-		return nil, err
+		return nil
 	}
-	return f.Match(quoteFirstGroup(re).String())
+	found, err := f.Match(replaceFirstGroup(re, template).String())
+	if err != nil {
+		return nil
+	}
+	return found
 }
 
-func quoteFirstGroup(re *syntax.Regexp) *syntax.Regexp {
+func replaceFirstGroup(re *syntax.Regexp, template string) *syntax.Regexp {
 	if re.Op == syntax.OpCapture && re.Cap == 1 {
-		quote := &syntax.Regexp{Op: syntax.OpLiteral, Rune: []rune{'"'}}
-		return &syntax.Regexp{Op: syntax.OpConcat, Sub: []*syntax.Regexp{quote, re, quote}}
+		replaced, _ := syntax.Parse(strings.Replace(template, "()", re.String(), 1), syntax.Perl)
+		return cmp.Or(replaced, re) // nil only if re was at the parser's limits
 	}
 	for i, sub := range re.Sub {
-		re.Sub[i] = quoteFirstGroup(sub)
+		re.Sub[i] = replaceFirstGroup(sub, template)
 	}
 	return re
 }
 
-// match applies the pattern of a site, and asks the registry whether a version in unexpected quotes belongs to the entity.
-// If it does not, it is no match. If it does, an unquoted version that the entity never had must not take its place.
+// match applies the pattern of a site. A version in unexpected quotes counts as a match only if an earlier run can have written it:
+// the entity has had that version, and has had one that needs quotes.
 func (s *stamper) match(ctx context.Context, p *site) ([]manifest.Span, error) {
-	plain, _ := p.file.Match(p.Pattern) // find reports the errors
-	quoted, _ := findQuoted(p.file, p.Pattern)
-	var lookupErr error
-	isOwn := func(groups []manifest.Span) bool {
-		known, err := s.knows(ctx, p.entity, func(v string) bool { return v == groups[1].Text })
-		lookupErr = cmp.Or(lookupErr, err)
-		return known
+	plain, err := p.file.Match(p.Pattern)
+	quoted := matchVariant(p.file, p.Pattern, inQuotes)
+	if quoted == nil || plain != nil && plain[1].Overlaps(quoted[1]) {
+		return find(p.file, p.Pattern)
 	}
-	found, err := find(p.file, p.Pattern)
-	switch {
-	case quoted == nil:
-	case plain == nil && !isOwn(quoted):
-		found, err = nil, errors.New("does not match")
-	case plain != nil && !plain[1].Overlaps(quoted[1]) && !isOwn(plain) && isOwn(quoted):
-		err = fmt.Errorf("matches more than once, also in line %d", quoted[1].Line())
+	isQuoted := func(v string) bool { return v == quoted[1].Text }
+	for _, condition := range []func(string) bool{isQuoted, p.file.Misreads} {
+		if known, lookupErr := s.knows(ctx, p.entity, condition); !known {
+			return plain, cmp.Or(lookupErr, err)
+		}
 	}
-	return found, cmp.Or(lookupErr, err)
+	if plain != nil {
+		return plain, fmt.Errorf("matches more than once, also in line %d", quoted[1].Line())
+	}
+	return find(p.file, p.Pattern)
 }
 
 // quote returns f with quotes around the version at the site, if the file's reader needs them. It is a separate step,

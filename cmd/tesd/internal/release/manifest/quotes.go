@@ -42,14 +42,14 @@ func (r Replacement) QuoteIfNeeded() Replacement {
 	after := strings.TrimLeft(f.Text[r.End:], "0123456789.")
 	whole := f.Span(len(before), len(f.Text)-len(after))
 	value := f.Text[whole.Start:r.Start] + r.New + f.Text[r.End:whole.End]
-	if !f.misreads(value) || !whole.isUnquotedValue() {
+	if !f.Misreads(value) || !whole.isUnquotedValue() {
 		return r
 	}
 	return Replacement{Span: whole, New: `"` + value + `"`}
 }
 
-// misreads reports whether value is a version that the file's reader does not get back unless it is quoted.
-func (f *File) misreads(value string) bool {
+// Misreads reports whether value is a version that the file's reader does not get back unless it is quoted.
+func (f *File) Misreads(value string) bool {
 	if !numberOrDate.MatchString(value) { // only YAML has strings without quotes
 		return !yamlName.MatchString(f.Path) && strings.IndexAny(value, "0123456789") == 0 && !strings.Contains(value, ",")
 	}

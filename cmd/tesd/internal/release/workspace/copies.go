@@ -98,6 +98,9 @@ func (w *Workspace) Copies(p *Package, r CopyRule, v version.Version) (copies []
 	}
 	text := r.Format.Spell(v)
 	for _, at := range places {
+		if strings.Count(at.Text, `"`) == 1 {
+			return nil, at.Errorf("pattern %#q captures one of the quotes around the version", r.Pattern)
+		}
 		staysFinal := r.FinalOnly && v.IsPrerelease() && !version.ParseAny(at.Text).IsPrerelease()
 		isCurrent := manifest.Replacement{Span: at, New: text}.QuoteIfNeeded().New == at.Text
 		if text != "" && !isCurrent && !staysFinal {
@@ -130,7 +133,7 @@ func (r CopyRule) checkQuotes(copies []Copy, places int) error {
 }
 
 func quotesError(at manifest.Span, version, pattern string) error {
-	return at.Errorf(`%s needs quotes here, which pattern %#q does not allow; write "? before and after the version in the pattern`, version, pattern)
+	return at.Errorf(`%s needs quotes here, which pattern %#q does not allow; match the version with "?([0-9.]+)"? instead`, version, pattern)
 }
 
 // Read returns a file of the checkout, or nil if it cannot be read or [Options.Exclude] matches it.
