@@ -65,6 +65,7 @@ func (c *Command) EntityID() string {
 func (c *Command) Check() []Problem { return c.checkWith(checker{}) }
 
 // checkWith is Check with a checker that may have the rules of a lower feature level.
+// The registry, the key and the actor are not fields of the request body, so their problems have no path.
 func (c *Command) checkWith(ch checker) []Problem {
 	if c.Kind().spec().target != onCluster {
 		ch.err("", CheckRegistryID(c.Registry))
@@ -159,8 +160,8 @@ func (c *Command) requestHash(request []byte) (hash [16]byte) {
 	if c.IfMatch != nil {
 		d = d.Uint(*c.IfMatch)
 	}
-	put, ok := c.Op.(Put)
-	sum := d.Bool(ok && put.CreateOnly).Bytes(request).Hash()
+	put, isPut := c.Op.(Put)
+	sum := d.Bool(isPut && put.CreateOnly).Bytes(request).Hash()
 	copy(hash[:], sum[:])
 	return hash
 }

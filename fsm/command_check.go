@@ -97,7 +97,7 @@ func (c *checker) from(s string) {
 	if s == "" {
 		return
 	}
-	if _, line := version.ParseLine(s); !line && !version.Plausible(s) {
+	if _, isLine := version.ParseLine(s); !isLine && !version.Plausible(s) {
 		c.add("from", "%s is neither a version such as 1.4.2 nor a line such as 1.4.x", quoteShort(s))
 	}
 	c.text("from", s, MaxText)
@@ -172,7 +172,7 @@ func CheckKey(key string) error {
 		return fmt.Errorf("an idempotency key of %d characters, it must have 1 to %d", len(key), MaxKey)
 	}
 	for i := 0; i < len(key); i++ {
-		if key[i] < 0x20 || key[i] > 0x7e {
+		if key[i] < ' ' || key[i] > '~' {
 			return fmt.Errorf("idempotency key %s has a character that is not printable ASCII", quoteShort(key))
 		}
 	}

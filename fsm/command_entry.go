@@ -29,6 +29,7 @@ type Entry struct {
 const (
 	entryFormat = 1
 	flagDeflate = 1
+	checksumAt  = 2 // the offset of the checksum
 	headerSize  = 6
 
 	compressAbove = 256 << 10      // bytes; a larger body is compressed
@@ -61,7 +62,7 @@ func JoinEntry(stamp int64, commands [][]byte) ([]byte, error) {
 	if len(commands) > MaxCommands {
 		return nil, fmt.Errorf("entry of %d commands, the limit is %d", len(commands), MaxCommands)
 	}
-	size := headerSize + 2*binary.MaxVarintLen64
+	size := headerSize + 2*binary.MaxVarintLen64 // with room for the stamp and the number of commands
 	for _, c := range commands {
 		size += binary.MaxVarintLen32 + len(c)
 	}
@@ -82,7 +83,7 @@ func JoinEntry(stamp int64, commands [][]byte) ([]byte, error) {
 		e.Fixed(deflate(body))
 	}
 	e.Buf[0], e.Buf[1] = entryFormat, flags
-	binary.LittleEndian.PutUint32(e.Buf[2:], checksum(e.Buf[:2], e.Buf[headerSize:]))
+	binary.LittleEndian.PutUint32(e.Buf[checksumAt:], checksum(e.Buf[:checksumAt], e.Buf[headerSize:]))
 	return e.Buf, nil
 }
 
@@ -100,11 +101,11 @@ func DecodeEntry(b []byte) (Entry, error) {
 		return Entry{}, fmt.Errorf("%w: no header", ErrBadEntry)
 	}
 	body := b[headerSize:]
-	if checksum(b[:2], body) != binary.LittleEndian.Uint32(b[2:]) {
+	if checksum(b[:checksumAt], body) != binary.LittleEndian.Uint32(b[checksumAt:]) {
 		return Entry{}, ErrChecksum
 	}
-	switch b[1] {
-	case 0:
+	switch flags := b[1]; flags {
+	case 0: // not compressed
 	case flagDeflate:
 		d := codec.Decoder{Buf: body}
 		size := d.Uint()
@@ -114,7 +115,7 @@ func DecodeEntry(b []byte) (Entry, error) {
 		}
 		body = raw
 	default:
-		return Entry{}, fmt.Errorf("unknown entry flags %#x: %w", b[1], ErrNewerFormat)
+		return Entry{}, fmt.Errorf("unknown entry flags %#x: %w", flags, ErrNewerFormat)
 	}
 	return decodeBody(body)
 }

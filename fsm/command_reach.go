@@ -34,7 +34,7 @@ func (b Batch) reach(r *registry) (sum int) {
 // maxReach entities and assumes the whole registry.
 func (b Bump) reach(r *registry) int {
 	const maxReach = 1024
-	if b.EntityID == "" && b.Targets == nil {
+	if b.EntityID == "" && b.Targets == nil { // a bump of all entities
 		return r.entities
 	}
 	if r.isPlain(&b) {
@@ -42,7 +42,7 @@ func (b Bump) reach(r *registry) int {
 	}
 	var moved []string
 	seen := make(map[string]bool)
-	add := func(id string) bool {
+	add := func(id string) (keepGoing bool) {
 		if s := r.live(id); s != nil && !seen[id] {
 			for _, member := range r.members(s) {
 				moved = append(moved, member.def.ID)
@@ -54,7 +54,7 @@ func (b Bump) reach(r *registry) int {
 	for _, t := range b.targets() {
 		add(t.EntityID)
 	}
-	for i := 0; b.Cascade && i < len(moved); i++ {
+	for i := 0; b.Cascade && i < len(moved); i++ { // moved is also the queue of a breadth-first search
 		childrenOf(r.linked, moved[i])(add)
 		r.dependentsOf(moved[i])(func(d dependent) bool { return add(d.def.ID) })
 		if len(moved) > maxReach {

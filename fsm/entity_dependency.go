@@ -62,7 +62,7 @@ func (r *registry) dependentsOf(id string) iter.Seq[dependent] {
 func (r *registry) setDependent(def *Entity, add bool) {
 	for _, d := range def.DependsOn {
 		if key := childKey(d.ID, def.ID); add {
-			r.dependents.Set(key, dependent{def, d.from()})
+			r.dependents.Set(key, dependent{def: def, from: d.from()})
 		} else {
 			r.dependents.Delete(key)
 		}

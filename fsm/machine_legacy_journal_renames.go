@@ -22,16 +22,16 @@ func (d *draft) rename(lost lostRename) {
 
 // detach removes all references to an entity. The lost cluster has changed them too, so [Recovery.Finish] has their new values.
 func (d *draft) detach(id string) {
-	isIt := func(dependency Dependency) bool { return dependency.ID == id }
+	refersToID := func(dependency Dependency) bool { return dependency.ID == id }
 	for _, s := range d.r.slots.Values() {
 		e := s.entity()
-		if s.gone || e.ParentVersionID != id && !slices.ContainsFunc(e.DependsOn, isIt) {
+		if s.gone || e.ParentVersionID != id && !slices.ContainsFunc(e.DependsOn, refersToID) {
 			continue
 		}
 		if e.ParentVersionID == id {
 			e.ParentVersionID, e.UpdateStrategy = "", Independent
 		}
-		e.DependsOn = slices.DeleteFunc(slices.Clone(e.DependsOn), isIt)
+		e.DependsOn = slices.DeleteFunc(slices.Clone(e.DependsOn), refersToID)
 		d.set(newSlot(d.r.id, &e, s.revs))
 	}
 }

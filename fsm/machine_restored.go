@@ -69,9 +69,9 @@ func (m *Machine) SetHistoryKeep(keep uint64) error {
 			if v.data == nil && keep > 0 { // the history may now drop the transaction, so the reservation needs a copy
 				var e codec.Encoder
 				new(intact(v.read(history))).encode(&e)
-				whole := *v
-				whole.data = e.Buf
-				d.setReservation(&whole)
+				withCopy := *v
+				withCopy.data = e.Buf
+				d.setReservation(&withCopy)
 			}
 		}
 		m.trim(r)

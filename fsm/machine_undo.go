@@ -46,6 +46,7 @@ func NewUndo(m *Machine, until string) *Undo {
 // Later returns the last state that the undo has seen.
 func (u *Undo) Later() View { return u.later.View() }
 
+// registry returns what the undo has seen of a registry, which at first is its kept state.
 func (u *Undo) registry(id string) *laterRegistry {
 	if u.registries[id] == nil {
 		r := u.kept.s.registryOrEmpty(id).registry
@@ -58,9 +59,9 @@ func (u *Undo) registry(id string) *laterRegistry {
 // entry can both bump an entity and delete its registry.
 func (u *Undo) Apply(index uint64, entry Entry) {
 	m := u.later
-	m.Apply(index, Entry{Stamp: entry.Stamp})
+	m.Apply(index, Entry{Stamp: entry.Stamp}) // without commands, this advances the index and the clocks
 	for i := range entry.Commands {
-		before := m.access
+		oldAccess := m.access
 		result := m.apply(&entry.Commands[i])
 		if result.Transaction != nil {
 			u.noteTransaction(result.Transaction)
@@ -68,7 +69,7 @@ func (u *Undo) Apply(index uint64, entry Entry) {
 		if r, ok := m.registries.Get(result.Registry); ok && !r.deleted {
 			u.registry(r.id).last = r
 		}
-		if m.access != before {
+		if m.access != oldAccess {
 			u.restrictAnonymous()
 		}
 	}
@@ -101,12 +102,13 @@ func (u *Undo) SkipTo(m *Machine) error {
 	return nil
 }
 
+// noteTransaction adds a later transaction to the report, and remembers its versions so that Finish keeps them taken.
 func (u *Undo) noteTransaction(t *Transaction) {
 	seen := u.registry(t.RegistryID)
 	if t.Revision <= seen.revision { // the result of a repeated request
 		return
 	}
-	u.report.Transactions += int(t.Revision - seen.revision)
+	u.report.Transactions += int(t.Revision - seen.revision) // including those that a gap has hidden
 	seen.revision = t.Revision
 	u.listTransaction(t)
 	for _, c := range t.Versions() {
@@ -122,10 +124,13 @@ func (u *Undo) Finish(m *Machine, clusterID string, now int64) (Undone, error) {
 	if err := m.Refound(clusterID); err != nil {
 		return Undone{}, err
 	}
+	// The comparison needs ledgers, and m must have every feature that the later state may have used.
 	u.later.upgradeTo(recordsCanBeReverted)
 	m.upgradeTo(feature(u.later.level))
 	m.stamp = max(m.stamp, now)
-	m.audit(&Command{Actor: System.Actor}, Audit{"cluster.undo", u.kept.Cluster().ClusterID, "restored to the state of " + u.until})
+	m.audit(&Command{Actor: System.Actor}, Audit{
+		Action: "cluster.undo", Subject: u.kept.Cluster().ClusterID, Detail: "restored to the state of " + u.until,
+	})
 	u.listAudit()
 	u.keepCredentialsWithdrawn(m) // first, because new transactions name the signing key
 	for _, id := range u.later.names {
@@ -134,9 +139,9 @@ func (u *Undo) Finish(m *Machine, clusterID string, now int64) (Undone, error) {
 		case !last.deleted:
 			u.registry(id).last = last // the upgrade may have given it a ledger
 			u.finishRegistry(m, u.registry(id))
-		case existed:
+		case existed: // its deletion is undone
 			u.finishRegistry(m, u.registry(id))
-		default:
+		default: // it was created and deleted later, and its id must stay unusable
 			m.retireRegistry(id)
 		}
 	}
@@ -148,7 +153,7 @@ const undoneReason = "undone by a restore"
 // finishRegistry keeps the later revisions and versions of a registry taken.
 func (u *Undo) finishRegistry(m *Machine, later *laterRegistry) {
 	r := m.writable(m.registryOrEmpty(later.last.id).registry)
-	for r.revision < later.revision { // the number of a reservation is its revision
+	for r.revision < later.revision { // a reservation is numbered by its revision, so no revision may be used again
 		m.commitEmptyRecord(r)
 	}
 	w := withholding{m: m, r: r, later: later, contested: make(map[uint64]bool)}

@@ -20,13 +20,13 @@ func (a *access) named(name string) *Grant {
 // count as having nothing in common, which errs on the safe side.
 func (u *Undo) restrictAnonymous() {
 	old, next := u.anonymous, u.later.access.named(Anonymous)
-	if old == nil || next == nil || old.sameAs(next) {
+	if old == nil || next == nil || old.sameAs(next) { // nil allows everything, so the other grant is the intersection
 		u.anonymous = cmp.Or(old, next)
 		return
 	}
 	both := *old
 	both.Registries = cmp.Or(old.Registries, next.Registries)
-	both.Expires = min(cmp.Or(old.Expires, next.Expires), cmp.Or(next.Expires, old.Expires))
+	both.Expires = min(cmp.Or(old.Expires, next.Expires), cmp.Or(next.Expires, old.Expires)) // the earlier one, where 0 means never
 	both.Rules = nil
 	shareRegistries := next.Registries == "" || next.Registries == both.Registries
 	for _, rule := range slices.Concat(old.Rules, next.Rules) {
@@ -38,17 +38,17 @@ func (u *Undo) restrictAnonymous() {
 }
 
 func (g *Grant) covers(rule Rule) bool {
-	return g.allows(rule.Verb, "") || slices.Contains(g.Rules, rule)
+	return g.allows(rule.Verb, allEntities) || slices.Contains(g.Rules, rule)
 }
 
 // keepCredentialsWithdrawn gives a machine the last signing key, and leaves it only the grants that the last state has too.
 func (u *Undo) keepCredentialsWithdrawn(m *Machine) {
 	system := &Command{Actor: System.Actor}
-	for _, k := range u.later.replaced[min(len(m.replaced), len(u.later.replaced)):] {
+	for _, k := range u.later.replaced[min(len(m.replaced), len(u.later.replaced)):] { // the signing keys that were replaced later
 		m.keepReplaced(k)
 	}
 	if last := u.later.cluster; last.KeyID != m.cluster.KeyID {
-		m.audit(system, Audit{"key.rotate", last.KeyID, "replaces " + m.cluster.KeyID})
+		m.audit(system, Audit{Action: "key.rotate", Subject: last.KeyID, Detail: "replaces " + m.cluster.KeyID})
 		m.cluster.KeyID, m.cluster.Key = last.KeyID, last.Key
 	}
 	if u.later.access == nil {
@@ -59,14 +59,14 @@ func (u *Undo) keepCredentialsWithdrawn(m *Machine) {
 		if g.Trust != nil {
 			action = "trust.remove"
 		}
-		m.audit(system, Audit{action, g.Name, "repeated by a restore"})
+		m.audit(system, Audit{Action: action, Subject: g.Name, Detail: "repeated by a restore"})
 		u.report.Revoked = append(u.report.Revoked, g.Name)
 	}
 	var grants []*Grant
 	for _, g := range u.kept.Grants() {
 		switch last := u.later.access.named(g.Name); {
-		case g.Name == Anonymous:
-		case last != nil && last.Number == g.Number:
+		case g.Name == Anonymous: // handled below
+		case last != nil && last.Number == g.Number: // the same grant, and not a new one with its name
 			grants = append(grants, g)
 		default:
 			noteRevoked(g)

@@ -23,9 +23,11 @@ type withholding struct {
 	contested map[uint64]bool
 }
 
+// keepAllTaken adds every later version to the ledger of the kept state. It first gives the later entities a slot, which the
+// ledger needs. It then copies the versions of the last ledger, and finally those that are missing there because they were freed.
 func (w *withholding) keepAllTaken() {
 	last := w.later.last
-	if last.ledger == nil { // it was deleted before it was seen with one
+	if last.ledger == nil { // the registry was deleted before an upgrade gave it a ledger
 		return
 	}
 	for id := range last.slots.Scan {
@@ -37,7 +39,7 @@ func (w *withholding) keepAllTaken() {
 		w.keepTaken(e)
 	}
 	for _, v := range w.later.versions {
-		if e := last.find(last.slot(v.EntityID), v.Version); e.state == 0 { // freeing it may be the very mistake
+		if e := last.find(last.slot(v.EntityID), v.Version); e.state == 0 { // freeing it may be the mistake that is being undone
 			e.timestamp = last.stamp
 			w.keepTaken(e)
 		}
@@ -56,7 +58,7 @@ func (w *withholding) addDeleted(id string, later *slot) {
 	first := w.firstVersion(id, later)
 	var revs revisions.List
 	if old := w.r.slot(id); old != nil {
-		if first.state == 0 {
+		if first.state == 0 { // it is deleted in the kept state, and did not return at a new version
 			return
 		}
 		revs = old.revs
@@ -74,6 +76,7 @@ func (w *withholding) addDeleted(id string, later *slot) {
 }
 
 // firstVersion returns the lowest version at which an id was created after the kept state, or an entry without a state.
+// It ignores versions that the scheme of the later slot cannot parse, because addDeleted gives the entity that scheme.
 func (w *withholding) firstVersion(id string, later *slot) (first ledgerEntry) {
 	for e := range w.later.last.ledger.entries(id+separator, "") { // highest first
 		if _, err := later.scheme.Parse(e.text); e.initial && err == nil && w.r.findAll(id, e.text) == nil {
@@ -132,10 +135,10 @@ func (w *withholding) protect(e ledgerEntry) {
 	if isSame && w.r.ledger.isKept(&e) == last.ledger.isKept(&later) {
 		return
 	}
-	if e.pending() && e.reservation != later.reservation {
+	if e.pending() && e.reservation != later.reservation { // its reservation lost the version later
 		w.contested[e.reservation] = true
 	}
-	e.recorded = true
+	e.recorded = true // Reuse never frees a recorded version
 	w.put(e)
 }
 

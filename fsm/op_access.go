@@ -30,7 +30,7 @@ type Rule struct {
 // ParseRule reads VERB or VERB:GLOB.
 func ParseRule(s string) (Rule, error) {
 	verb, entities, limited := strings.Cut(s, ":")
-	r := Rule{Verb(verb), entities}
+	r := Rule{Verb: Verb(verb), Entities: entities}
 	switch {
 	case !slices.Contains([]Verb{VerbRead, VerbBump, VerbWrite, VerbBackup, VerbAdmin}, r.Verb):
 		return r, fmt.Errorf("%s is not read, bump, write, backup or admin, alone or as in bump:component:*", quoteShort(s))
@@ -252,6 +252,7 @@ type access struct {
 	size    int             // what it adds to the size of the state
 }
 
+// newAccess indexes grants, which must be sorted by name, and derives their hash and size from their encoding.
 func newAccess(changes uint64, grants []*Grant) *access {
 	a := &access{changes: changes, grants: grants, secrets: make(map[Hash]*Grant)}
 	e := codec.Encoder{}
@@ -310,17 +311,17 @@ func (m *Machine) changeAccess(c *Command) *Refusal {
 			return nil
 		case exists && g.Name != Anonymous:
 			return refuseGrant(CodeNameTaken, g.Name)
-		case exists:
+		case exists: // only the grant of Anonymous can be replaced
 			grants[i] = &g
 		case len(grants) >= MaxGrants && c.Caller() != System: // System must be able to replace a lost admin token
 			return refuseLimit(CodeTooLarge, fmt.Sprintf("%d tokens and trusts", MaxGrants))
-		case g.Trust == nil && m.access != nil && m.access.secrets[g.Secret] != nil:
+		case g.Trust == nil && m.access != nil && m.access.secrets[g.Secret] != nil: // a secret must identify a single token
 			return refuseGrant(CodeNameTaken, m.access.secrets[g.Secret].Name)
 		default:
 			grants = slices.Insert(grants, i, &g)
 		}
 	case RevokeAccess:
-		what = Audit{"token.revoke", op.Name, ""}
+		what = Audit{Action: "token.revoke", Subject: op.Name}
 		if op.Trust {
 			what.Action = "trust.remove"
 		}
@@ -333,7 +334,7 @@ func (m *Machine) changeAccess(c *Command) *Refusal {
 			} else {
 				grants = slices.Insert(grants, i, revoked)
 			}
-		case !exists || (grants[i].Trust != nil) != op.Trust:
+		case !exists || (grants[i].Trust != nil) != op.Trust: // or it is a token instead of a trust, or the reverse
 			return refuseGrant(CodeNoGrant, op.Name)
 		default:
 			grants = slices.Delete(grants, i, i+1)

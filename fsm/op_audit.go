@@ -62,7 +62,7 @@ func (m *Machine) audit(c *Command, what Audit) {
 	if !m.has(changesAreAudited) {
 		return
 	}
-	entry := AuditEntry{1, m.stamp, c.Actor, what}
+	entry := AuditEntry{Number: 1, Timestamp: m.stamp, Actor: c.Actor, Audit: what}
 	if n := len(m.auditLog); n > 0 {
 		entry.Number += m.auditLog[n-1].Number
 	}
@@ -89,7 +89,7 @@ func (a AuditEntry) hash() Hash {
 
 // audit describes the creation of a grant.
 func (g *Grant) audit() Audit {
-	a := Audit{"token.create", g.Name, "allow"}
+	a := Audit{Action: "token.create", Subject: g.Name, Detail: "allow"}
 	for _, rule := range g.Rules {
 		a.Detail += " " + rule.String()
 	}

@@ -37,11 +37,11 @@ func (DeleteRegistry) execute(d *draft) (Result, *Refusal) {
 	tombstone := newRegistry(r.id, r.ordinal)
 	tombstone.deleted = true
 	tombstone.ledger = newLedger()
-	tombstone.keys = r.keys                                                       // they expire as usual
+	tombstone.keys = r.keys                                                       // its idempotency keys expire as usual
 	tombstone.sum, tombstone.size, tombstone.unstored = r.sum, r.size, r.unstored // for rehash to subtract
 	m.rehash(tombstone)
 	m.registries.Set(r.id, tombstone)
-	m.audit(d.c, Audit{"registry.delete", r.id, ""})
+	m.audit(d.c, Audit{Action: "registry.delete", Subject: r.id})
 	return Result{Revision: r.revision}, nil
 }
 

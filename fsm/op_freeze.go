@@ -48,7 +48,7 @@ func (op Freeze) execute(d *draft) (Result, *Refusal) {
 	if op.Frozen {
 		action = "registry.freeze"
 	}
-	d.m.audit(d.c, Audit{action, r.id, op.Reason})
+	d.m.audit(d.c, Audit{Action: action, Subject: r.id, Detail: op.Reason})
 	return Result{Revision: r.revision}, nil
 }
 
@@ -63,6 +63,6 @@ func (m *Machine) FreezeAll(now int64, reason string) {
 	m.stamp = max(m.stamp, now)
 	m.upgradeTo(registriesCanBeFrozen)
 	for r := range m.View().Registries() {
-		Freeze{true, reason}.execute(&draft{m: m, r: r.registry, c: &Command{Actor: System.Actor}})
+		Freeze{Frozen: true, Reason: reason}.execute(&draft{m: m, r: r.registry, c: &Command{Actor: System.Actor}})
 	}
 }

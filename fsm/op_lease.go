@@ -79,8 +79,10 @@ func (op Join) appendRequest(dst []byte) []byte {
 	return o.Close()
 }
 
+// execute grants the lease, and reopens the release if it was abandoned. Like a new reservation, reopening is subject to a freeze
+// and to MaxOpen. The reservation becomes shared, because the new run may publish its versions.
 func (op Join) execute(d *draft) (Result, *Refusal) {
-	v, r, refusal := d.resumable(op.Reservation)
+	v, release, refusal := d.resumable(op.Reservation)
 	switch {
 	case refusal != nil:
 		return Result{}, refusal
@@ -93,12 +95,12 @@ func (op Join) execute(d *draft) (Result, *Refusal) {
 	}
 	d.begin()
 	d.t.Reserved = intact(v.transaction()).Reserved
-	d.r.ledger.grantLease(r, op.Lease)
+	d.r.ledger.grantLease(release, op.Lease)
 	if d.m.has(releasesHaveOutcomes) {
 		d.r.ledger.setOutcome(v.number, Outcome{Run: op.Lease.Run, URL: op.URL})
 	}
 	reopened := *v
-	reopened.state, reopened.end, reopened.born = Open, 0, 0
+	reopened.state, reopened.end, reopened.born = Open, 0, 0 // an open reservation has no end, and does not expire
 	d.share(&reopened)
 	return d.commitPlan(&Plan{}), nil
 }
@@ -127,8 +129,9 @@ func decodeRenew(d *codec.Decoder) Op {
 	}
 }
 
+// execute grants the same lease again. That gives it a new serial, so an expiry that the leader has already proposed has no effect.
 func (op Renew) execute(d *draft) (Result, *Refusal) {
-	v, r, refusal := d.resumable(op.Reservation)
+	v, release, refusal := d.resumable(op.Reservation)
 	if refusal != nil {
 		return Result{}, refusal
 	}
@@ -137,6 +140,6 @@ func (op Renew) execute(d *draft) (Result, *Refusal) {
 		return Result{}, refuse(CodeLeaseLost).
 			because("run %s has no lease on reservation %d: join it again", quoteShort(op.Run), v.number)
 	}
-	d.changeLedger(func(l *ledger) { l.grantLease(r, held.Lease) })
+	d.changeLedger(func(l *ledger) { l.grantLease(release, held.Lease) })
 	return Result{Revision: d.r.revision}, nil
 }

@@ -122,14 +122,14 @@ func (op Progress) release(d *draft) (*reservation, *release, *Refusal) {
 // execute stores the tree of a release at the first report, and refuses later reports about another tree. All packages of
 // a release must come from the same content.
 func (op Progress) execute(d *draft) (Result, *Refusal) {
-	v, r, refusal := op.release(d)
+	v, release, refusal := op.release(d)
 	if refusal != nil {
 		return Result{}, refusal
 	}
-	treeIsFixed := r.Tree != ""
-	if treeIsFixed && r.Tree != op.Tree {
+	treeIsFixed := release.Tree != ""
+	if treeIsFixed && release.Tree != op.Tree {
 		return Result{}, refuse(CodeTreeMismatch).
-			because("reservation %d is released from tree %s of commit %s, not from tree %s", v.number, r.Tree, r.Commit, op.Tree)
+			because("reservation %d is released from tree %s of commit %s, not from tree %s", v.number, release.Tree, release.Commit, op.Tree)
 	}
 	entries, refusal := op.resolve(d.r)
 	if refusal != nil {
@@ -140,14 +140,14 @@ func (op Progress) execute(d *draft) (Result, *Refusal) {
 	}
 	d.begin()
 	if !treeIsFixed {
-		r.Commit, r.Tree = op.Commit, op.Tree
-		d.r.ledger.putRelease(r)
-		d.share(v) // an upload may follow at any moment
+		release.Commit, release.Tree = op.Commit, op.Tree
+		d.r.ledger.putRelease(release)
+		d.share(v) // an upload may follow at any moment, so no run may free the versions any more
 	}
 	for _, e := range entries {
 		d.r.ledger.put(e)
 		d.t.Reserved = append(d.t.Reserved, d.r.slot(e.id).change(e.text))
 	}
-	d.outdatePlans()
+	d.outdatePlans() // a release that was planned before these uploads must be planned again
 	return d.commitPlan(&Plan{}), nil
 }

@@ -105,7 +105,8 @@ func (op Abandon) check(c *checker) {
 	c.text("reason", op.Reason, MaxReason)
 	c.require(op.Reuse || !op.Exclusive, "exclusive", "needs reuse")
 	c.text("run", op.Run, MaxRef)
-	c.require(op.Run == "" || op.Reuse == op.Exclusive, "reuse", "needs exclusive if it comes from a run") // others may publish
+	// A run may free the versions only if no other run has received them, and so might publish them.
+	c.require(op.Run == "" || op.Reuse == op.Exclusive, "reuse", "needs exclusive if it comes from a run")
 	c.require(op.Run != "" || op.Serial == 0, "run", "is required")
 	if op.Failure != nil {
 		c.require(op.Run != "", "failure", "needs run")
@@ -184,7 +185,7 @@ func decodeAbandon(d *codec.Decoder) Op {
 	if flags.Has(abandonHasRun) {
 		op.Run = d.String()
 		op.Serial = d.Uint()
-		if op.Run == "" && op.Serial == 0 {
+		if op.Run == "" && op.Serial == 0 { // encode would not have set the flag
 			d.Fail()
 		}
 	}
@@ -195,7 +196,9 @@ func decodeAbandon(d *codec.Decoder) Op {
 	return op
 }
 
-func (op Reserve) appendRequest(dst []byte) []byte { return op.Bump.appendJSON(dst, true, op.Claim) }
+func (op Reserve) appendRequest(dst []byte) []byte {
+	return op.Bump.appendJSON(dst, bumpContext{claim: op.Claim})
+}
 
 func (op Commit) appendRequest(dst []byte) []byte {
 	j := canonical.Open(dst)
@@ -238,7 +241,7 @@ func (op Reserve) execute(d *draft) (Result, *Refusal) {
 	if op.Claim != nil {
 		d.claim(op.Claim)
 	}
-	result := d.commitPlan(&Plan{})
+	result := d.commitPlan(&Plan{}) // the plan is empty because no version becomes current
 	if op.Bump.Contents != nil {
 		d.storeContentsOf(op.Bump)
 	}
@@ -263,30 +266,31 @@ func (op Commit) execute(d *draft) (Result, *Refusal) {
 	}
 	switch v.state {
 	case Committed:
-		return d.m.endOf(d.r, v)
+		return d.m.replayEnd(d.r, v)
 	case Freed:
 		return Result{}, refuseReservation(CodeReservationEnded, v.number)
 	}
-	release := d.r.ledger.release(v.number)
+	release := d.r.ledger.release(v.number) // nil for a reservation without a claim
 	if refusal := release.checkNotSuperseded(); refusal != nil {
 		return Result{}, refusal
 	}
 	d.begin()
 	reserve, plan := intact(v.transaction()), &Plan{}
 	d.t.Reserved = reserve.Reserved
-	hotfix := reserve.hasField("from")
+	mayBeHotfix := reserve.hasField("from") // the request chose the version to count from
 	versions, renamed := d.r.underLatestIDs(reserve.Reserved)
 	for _, change := range versions {
 		if s := d.r.slot(change.EntityID); release.source().promotes(s, change.NewVersion) {
 			change.OldVersion, change.DisplayName, change.Type = s.version, s.def.DisplayName, s.def.Type
 			plan.Changes = append(plan.Changes, change)
 		}
-		if hotfix || renamed { // a hotfix might not become current, so the transaction lists all versions
+		if mayBeHotfix || renamed { // a hotfix might not become current, so the transaction lists all versions
 			plan.Allocated = append(plan.Allocated, change)
 		}
 	}
 	plan.finish(d.r)
-	if renamed && plan.Allocated == nil { // Transaction.Versions must include the changes, and Reserved has the former ids
+	// finish drops Allocated if it equals Changes. Transaction.Versions would then fall back to Reserved, which has the former ids.
+	if renamed && plan.Allocated == nil {
 		plan.Allocated = plan.Changes
 	}
 	d.endRelease(v, Committed, Outcome{})
@@ -308,11 +312,11 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 	case v.state == Committed:
 		return Result{}, refuseReservation(CodeReservationEnded, v.number)
 	case v.state == Freed, repeated && v.end >= d.r.oldest:
-		return d.m.endOf(d.r, v)
+		return d.m.replayEnd(d.r, v)
 	case op.Exclusive && !v.exclusive:
 		return Result{}, refuseReservation(CodeReservationShared, v.number)
 	}
-	if op.Run != "" && d.leave(op, outcome) {
+	if op.Run != "" && d.leave(op, outcome) { // other runs continue, or the command is an outdated expiry
 		return Result{Revision: d.r.revision}, nil
 	}
 	d.begin()
@@ -341,8 +345,8 @@ func (m *Machine) reservation(r *registry, number uint64) (*reservation, *Refusa
 	return v, nil
 }
 
-// endOf replays the result of the commit or abandon that ended a reservation, if the history still contains it.
-func (m *Machine) endOf(r *registry, v *reservation) (Result, *Refusal) {
+// replayEnd replays the result of the commit or abandon that ended a reservation, if the history still contains it.
+func (m *Machine) replayEnd(r *registry, v *reservation) (Result, *Refusal) {
 	if v.end < r.oldest {
 		return Result{}, refuseReservation(CodeReservationEnded, v.number)
 	}
@@ -362,15 +366,15 @@ func (d *draft) commitEnd(v *reservation, state ReservationState, plan *Plan) Re
 	return d.commitPlan(plan)
 }
 
-// end notes the last commit or abandon of a reservation.
+// end stores a reservation as committed, abandoned or freed by the current transaction.
 func (d *draft) end(v *reservation, state ReservationState) {
 	ended := *v
 	ended.state = state
 	ended.end = d.t.Revision
-	ended.born = d.m.age
+	ended.born = d.m.age // its expiry counts from now
 	ended.exclusive = ended.exclusive && !ended.final()
 	if ended.final() && d.m.cluster.HistoryKeep == 0 {
-		ended.data = nil // the history has it
+		ended.data = nil // the history keeps the reserve forever, so the copy is not needed
 	}
 	if state == Freed { // a rerun with the same key must get a new reservation
 		delete(d.m.reservationKeys, ended.key)

@@ -98,7 +98,7 @@ func decodeRevertMark(d *codec.Decoder) (k revertMark) {
 	return k
 }
 
-// mark returns the zero mark for a transaction that has no part in reverts.
+// mark returns the role of a transaction in a chain of reverts, or the zero mark if it has none.
 func (h *holds) mark(revision uint64) (mark revertMark) {
 	if h != nil {
 		mark, _ = h.reverts.Get(revision)
@@ -109,14 +109,14 @@ func (h *holds) mark(revision uint64) (mark revertMark) {
 // reverted reports whether a transaction has been reverted. In a chain of reverts, each one but the last has been.
 func (h *holds) reverted(revision uint64) bool {
 	mark := h.mark(revision)
-	if mark.original != 0 {
+	if mark.original != 0 { // the transaction is itself a revert
 		return h.mark(mark.original).last != revision
 	}
 	return mark.undone
 }
 
-// mark sets or replaces the mark of a transaction.
-func (d *draft) mark(revision uint64, mark revertMark) {
+// setMark sets or replaces the mark of a transaction.
+func (d *draft) setMark(revision uint64, mark revertMark) {
 	if old, ok := d.r.holds.reverts.Set(revision, mark); ok {
 		d.m.sum.Sub(old.hash(d.r.id, revision))
 	}
@@ -174,8 +174,10 @@ func (r *registry) countOthers(t *Transaction, back []Change) string {
 	return ""
 }
 
-// execute keeps the reverted versions taken, or frees them with Reuse. It marks both the original transaction and itself;
-// see [revertMark].
+// execute moves the entities back, and keeps the reverted versions taken, or frees them with Reuse.
+//
+// The target may itself be a revert. Reverting that restores the original transaction, so each revert in such a chain toggles
+// whether the original is undone; see [revertMark].
 func (op Revert) execute(d *draft) (Result, *Refusal) {
 	plan, refusal := op.plan(d.view())
 	if refusal != nil {
@@ -193,9 +195,10 @@ func (op Revert) execute(d *draft) (Result, *Refusal) {
 			d.take(change)
 		}
 	}
-	original := cmp.Or(d.r.holds.mark(op.Revision).original, op.Revision)
-	d.mark(original, revertMark{last: d.t.Revision, undone: !d.r.holds.mark(original).undone})
-	d.mark(d.t.Revision, revertMark{original: original, final: op.Reuse})
+	original := cmp.Or(d.r.holds.mark(op.Revision).original, op.Revision) // the target itself, unless it is a revert
+	wasUndone := d.r.holds.mark(original).undone
+	d.setMark(original, revertMark{last: d.t.Revision, undone: !wasUndone})
+	d.setMark(d.t.Revision, revertMark{original: original, final: op.Reuse})
 	return d.commitPlan(plan), nil
 }
 
@@ -245,24 +248,24 @@ func (r *registry) planRevert(changes []Change) (back []Change, moved []Finding)
 		})
 	}
 	// A change can be undone only if the entity is still at the version that it received, and its scheme accepts the old one.
-	kept := back[:0]
+	revertible := back[:0]
 	for _, change := range back {
 		s := r.slot(change.EntityID)
 		_, err := s.scheme.Parse(change.NewVersion)
 		if !s.gone && s.version == change.OldVersion && err == nil {
 			change.DisplayName, change.Type = s.def.DisplayName, s.def.Type
-			kept = append(kept, change)
+			revertible = append(revertible, change)
 			continue
 		}
-		now := "it is at " + s.version + ", not at " + change.OldVersion
+		reason := "it is at " + s.version + ", not at " + change.OldVersion
 		if s.gone {
-			now = "it was deleted, not at " + change.OldVersion
+			reason = "it was deleted, not at " + change.OldVersion
 		} else if err != nil {
-			now = "its scheme has changed: " + err.Error()
+			reason = "its scheme has changed: " + err.Error()
 		}
 		if len(moved) < maxMoved {
-			moved = append(moved, Finding{FindingMoved, s.def.ID, now})
+			moved = append(moved, Finding{FindingMoved, s.def.ID, reason})
 		}
 	}
-	return kept, moved
+	return revertible, moved
 }

@@ -52,9 +52,9 @@ func (o RotateKey) administer(m *Machine, c *Command) *Refusal {
 	case slices.ContainsFunc(m.replaced, func(k ReplacedKey) bool { return k.ID == o.NewID }):
 		return refuseShape([]Problem{{"", "the cluster has signed with key " + o.NewID + " before: make a new one"}})
 	}
-	m.cluster.KeyID, m.cluster.Key = o.NewID, nil
-	m.audit(c, Audit{"key.rotate", o.NewID, "replaces " + o.OldID})
-	m.keepReplaced(ReplacedKey{o.OldID, slices.Clone(o.Old)})
+	m.cluster.KeyID, m.cluster.Key = o.NewID, nil // the nodes are configured with the new key, so the state does not hold it
+	m.audit(c, Audit{Action: "key.rotate", Subject: o.NewID, Detail: "replaces " + o.OldID})
+	m.keepReplaced(ReplacedKey{ID: o.OldID, Key: slices.Clone(o.Old)})
 	return nil
 }
 

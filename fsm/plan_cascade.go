@@ -80,7 +80,7 @@ func (c *cascade) node(s *slot) *node {
 			c.nodes[member] = &node{unit: u}
 		}
 		n = c.nodes[s]
-	} else if n.unit.members[0] != s { // their order decides causes, so it must not depend on an earlier request
+	} else if n.unit.members[0] != s { // the order of the members decides causes, so it must not depend on an earlier request
 		n.unit.members = c.r.members(s)
 	}
 	*n.unit = unit{members: n.unit.members}
@@ -112,23 +112,23 @@ func (w *wave) add(n *node, distance int) {
 	w.fronts[distance] = append(w.fronts[distance], n)
 }
 
-// offerTo returns where a node keeps the offer of a wave. Any wave can make offers for the last one, which bumps the dependents, so
+// storedOffer returns where a node keeps the offer of a wave. Any wave can make offers for the last one, which bumps the dependents, so
 // those need a place that the running wave does not overwrite.
-func (c *cascade) offerTo(n *node, wave int) *offer {
+func (c *cascade) storedOffer(n *node, wave int) *offer {
 	if wave == len(c.waves)-1 {
 		return &n.patchOffer
 	}
 	return &n.offer
 }
 
-// reach queues an undecided entity in a wave. If the wave has reached it before, the first cause stays. A shorter path then
+// enqueue queues an undecided entity in a wave. If the wave has reached it before, the first cause stays. A shorter path then
 // only queues it again for an earlier turn, and [cascade.visit] ignores the later turn of a decided entity.
-func (c *cascade) reach(s *slot, next offer) {
+func (c *cascade) enqueue(s *slot, next offer) {
 	n := c.node(s)
-	switch o := c.offerTo(n, next.wave); {
-	case !n.next.IsZero():
+	switch o := c.storedOffer(n, next.wave); {
+	case !n.next.IsZero(): // already decided
 		return
-	case o.cause == nil || o.wave != next.wave:
+	case o.cause == nil || o.wave != next.wave: // the first offer of this wave
 		*o = next
 	case o.distance > next.distance:
 		o.distance = next.distance
@@ -142,14 +142,14 @@ func (c *cascade) reach(s *slot, next offer) {
 // patch, because that is what they get.
 func (c *cascade) run() *Refusal {
 	if n := len(c.waves); n > 0 && c.waves[n-1].step.Scope != Patch && c.r.dependents.Len() > 0 {
-		c.waves = append(c.waves, wave{step: c.step(Patch, "")})
+		c.waves = append(c.waves, wave{step: c.step(Patch, noPreid)})
 	}
 	for i := range c.waves {
 		w := &c.waves[i]
-		for distance := 0; distance < len(w.fronts); distance++ {
+		for distance := 0; distance < len(w.fronts); distance++ { // visit appends fronts
 			slices.SortFunc(w.fronts[distance], compareNodes)
 			for _, n := range w.fronts[distance] {
-				if refusal := c.visit(n, offer{i, distance, c.offerTo(n, i).cause}); refusal != nil {
+				if refusal := c.visit(n, offer{wave: i, distance: distance, cause: c.storedOffer(n, i).cause}); refusal != nil {
 					return refusal
 				}
 			}
@@ -160,7 +160,7 @@ func (c *cascade) run() *Refusal {
 			if refusal := c.checkExact(n.unit); refusal != nil {
 				return refusal
 			}
-			c.decide(n, nil, n.unit.exact)
+			c.decide(n, nil, n.unit.exact) // a target has no cause
 		}
 	}
 	return c.output()
@@ -170,7 +170,7 @@ func compareNodes(a, b *node) int { return strings.Compare(a.slot.def.ID, b.slot
 
 // visit decides an entity and its group, and passes the wave on. It returns a refusal that ends the whole bump.
 func (c *cascade) visit(n *node, o offer) *Refusal {
-	if !n.next.IsZero() {
+	if !n.next.IsZero() { // already decided
 		return nil
 	}
 	withParent := o.cause != nil && !o.cause.next.IsZero() && o.cause.slot.def.ID == n.slot.def.ParentVersionID
@@ -180,11 +180,11 @@ func (c *cascade) visit(n *node, o offer) *Refusal {
 		c.decide(n, o.cause, next)
 		for _, s := range n.unit.members {
 			c.nodes[s].follower = follower
-			c.spread(c.nodes[s], offer{o.wave, o.distance + 1, c.nodes[s]})
+			c.spread(c.nodes[s], offer{wave: o.wave, distance: o.distance + 1, cause: c.nodes[s]})
 		}
 		return nil
 	}
-	if refusal.Code == CodeNotPrerelease && o.distance > 0 {
+	if refusal.Code == CodeNotPrerelease && o.distance > 0 { // only a target must have a pre-release to finish
 		c.passThrough(n, o)
 		return nil
 	}
@@ -207,7 +207,7 @@ func (c *cascade) passThrough(n *node, o offer) {
 		n.attach(cause)
 		cause = n
 	}
-	c.spread(n, offer{o.wave, o.distance + 1, cause})
+	c.spread(n, offer{wave: o.wave, distance: o.distance + 1, cause: cause})
 }
 
 // follows reports whether a cause reaches the node through a dependency. The cause is nil for a target.
@@ -251,12 +251,12 @@ func (c *cascade) spread(n *node, o offer) {
 			}
 			// A pre-release moves only the dependents that are pre-releases themselves.
 			if s := c.r.live(d.def.ID); !n.next.IsPrerelease() || s.parse(c.version(s)).IsPrerelease() {
-				c.reach(s, offer{len(c.waves) - 1, o.distance, n})
+				c.enqueue(s, offer{wave: len(c.waves) - 1, distance: o.distance, cause: n})
 			}
 		}
 	}
 	for child := range childrenOf(c.r.linked, n.slot.def.ID) {
-		c.reach(c.r.live(child), o)
+		c.enqueue(c.r.live(child), o)
 	}
 }
 
@@ -267,7 +267,7 @@ func (c *cascade) output() *Refusal {
 	slices.Reverse(stack)
 	for len(stack) > 0 {
 		n, cause := stack[len(stack)-1], ""
-		if !c.isTree && n.cause != nil {
+		if !c.isTree && n.cause != nil { // the changes of a tree name no causes; see cascade.isTree
 			cause = n.cause.slot.def.ID
 		}
 		if !n.next.IsZero() {
@@ -276,7 +276,7 @@ func (c *cascade) output() *Refusal {
 		if n.refusal != nil {
 			return n.refusal
 		}
-		slices.SortFunc(n.effects, func(a, b *node) int { return compareNodes(b, a) })
+		slices.SortFunc(n.effects, func(a, b *node) int { return compareNodes(b, a) }) // descending, so that the stack pops them in order
 		stack = append(stack[:len(stack)-1], n.effects...)
 	}
 	return nil

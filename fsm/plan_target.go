@@ -52,17 +52,17 @@ func (b *Bump) targets() []Target {
 	if b.Targets != nil {
 		return *b.Targets
 	}
-	return []Target{{b.EntityID, b.Scope, b.Version, b.Preid, b.From}}
+	return []Target{{EntityID: b.EntityID, Scope: b.Scope, Version: b.Version, Preid: b.Preid, From: b.From}}
 }
 
 func (b Bump) hasFrom() bool {
 	return b.From != "" || slices.ContainsFunc(b.targets(), func(t Target) bool { return t.From != "" })
 }
 
-// aim adds the targets of a bump to the cascade. It sorts them first, so that their order has no effect.
-func (c *cascade) aim(b *Bump) *Refusal {
+// addTargets adds the targets of a bump to the cascade. It sorts them first, so that their order has no effect.
+func (c *cascade) addTargets(b *Bump) *Refusal {
 	targets := b.targets()
-	order := make([]int, len(targets))
+	order := make([]int, len(targets)) // sort indexes, because errors name a target's position in the request
 	for i := range order {
 		order[i] = i
 	}
@@ -99,7 +99,7 @@ func (c *cascade) aim(b *Bump) *Refusal {
 func (c *cascade) addTarget(n *node, t Target, path string) *Refusal {
 	s, u := n.slot, n.unit
 	contradictsEntity := n.named && n.from != t.From
-	contradictsGroup := u.named && u.from.IsZero() != (t.From == "")
+	contradictsGroup := u.named && u.from.IsZero() != (t.From == "") // either all targets in a group have a From, or none
 	if contradictsEntity || contradictsGroup {
 		return refuseField(s, path+"from", fmt.Errorf("the targets for %s count from different versions: use one request for each line", u))
 	}
@@ -120,6 +120,7 @@ func (c *cascade) addTarget(n *node, t Target, path string) *Refusal {
 		} else if err != nil {
 			return refuseField(s, path+"scope", err)
 		}
+		// In SemVer, a From such as 1.4 is accepted only if the entity has had 1.4.0. Otherwise the caller may have meant 1.4.x.
 		if s.def.Scheme == "" && isPartial(t.From) && !c.r.allocated(c.level, s, s.parse(t.From)) {
 			return refuseField(s, path+"from", fmt.Errorf("%s is ambiguous: write %[1]s.x for the line, or %v", t.From, s.parse(t.From)))
 		}
@@ -137,7 +138,8 @@ func (c *cascade) addTarget(n *node, t Target, path string) *Refusal {
 	return nil
 }
 
-// countFrom resolves the From of a target. A group counts from the highest among its targets.
+// countFrom sets u.from to the From of a target, which is either a version or a line such as 1.4.x. A line stands for its highest
+// release. A group counts from the highest version among its targets.
 func (p *planner) countFrom(u *unit, from, path string) *Refusal {
 	s := u.members[0]
 	base, err := s.scheme.Parse(from)

@@ -19,6 +19,9 @@ type Result struct {
 // resultFormat is the first byte of an encoded result.
 const resultFormat = 1
 
+// allocatedHasCauses says whether the encoding of [Result.Allocated] includes the cause of each change.
+const allocatedHasCauses = false
+
 // EncodeResult appends a result in the binary form in which nodes send it to each other. No file
 // contains it.
 func EncodeResult(dst []byte, r *Result) []byte {
@@ -43,7 +46,8 @@ func EncodeResult(dst []byte, r *Result) []byte {
 	}
 	e.Bool(r.Refusal != nil)
 	if r := r.Refusal; r != nil {
-		r.encode(&e, true)
+		const withMessages = true
+		r.encode(&e, withMessages)
 		e.String(r.Registry)
 		e.String(r.Expected)
 		e.Uint(uint64(len(r.Problems)))
@@ -53,7 +57,7 @@ func EncodeResult(dst []byte, r *Result) []byte {
 		}
 	}
 	if r.Allocated != nil {
-		encodeChanges(&e, r.Allocated, false)
+		encodeChanges(&e, r.Allocated, allocatedHasCauses)
 	}
 	return e.Buf
 }
@@ -92,9 +96,9 @@ func DecodeResult(b []byte) (Result, error) {
 			}
 		})
 	}
-	if len(d.Buf) > 0 {
-		r.Allocated = decodeChanges(&d, false)
-		if r.Allocated == nil {
+	if len(d.Buf) > 0 { // Allocated has no flag: it is whatever follows
+		r.Allocated = decodeChanges(&d, allocatedHasCauses)
+		if r.Allocated == nil { // the list is omitted rather than empty
 			d.Fail()
 		}
 	}

@@ -71,7 +71,7 @@ type Refusal struct {
 
 // Error describes the refusal.
 func (r *Refusal) Error() string {
-	if len(r.Findings) == 1 && r.Findings[0].Code == string(r.Code) { // see because
+	if len(r.Findings) == 1 && r.Findings[0].Code == string(r.Code) { // Refusal.because has set a specific message
 		return r.Findings[0].Message
 	}
 	switch r.Code {
@@ -96,7 +96,7 @@ func (r *Refusal) Error() string {
 		if r.Deleted {
 			return fmt.Sprintf("entity %q was deleted at version %q, and cannot be recreated at %q", r.EntityID, r.Actual, r.Expected)
 		}
-		if len(r.Findings) > 0 {
+		if len(r.Findings) > 0 { // a revert; Actual counts the entities that it could still cover
 			if r.Actual == "0" {
 				return "every entity has moved since, so there is nothing to revert"
 			}
@@ -166,6 +166,7 @@ func (r *Refusal) Error() string {
 	return string(r.Code)
 }
 
+// forbidden returns the message for CodeForbidden, where Actual is the name of the grant and Expected is the verb that it lacks.
 func (r *Refusal) forbidden() string {
 	switch {
 	case r.Expected == string(VerbAdmin):
@@ -222,7 +223,7 @@ func (r *Refusal) slim(c *Command) *Refusal {
 // whole is the inverse of [Refusal.slim]: it restores the omitted fields from the repeated command.
 func (r *Refusal) whole(c *Command) *Refusal {
 	w := *r
-	if w.Code == CodeInvalidRequest {
+	if w.Code == CodeInvalidRequest { // keys remember only one such refusal; see Refusal.kept
 		w.Problems = versionIsRequired()
 	}
 	if w.Code == CodeRevisionMismatch {

@@ -81,6 +81,7 @@ func (t *Transaction) Payload() []byte {
 	return t.appendPayload(nil)
 }
 
+// appendPayload appends [Transaction.Payload]. Canonical JSON requires the fields in alphabetical order.
 func (t *Transaction) appendPayload(dst []byte) []byte {
 	dst = slices.Grow(dst, 400+len(t.Request)+128*len(t.Changes)) // a guess, so that most payloads need one allocation
 	dst = canonical.AppendString(append(dst, `{"actor":`...), t.Actor)
@@ -213,6 +214,7 @@ func encodeChanges(e *codec.Encoder, changes []Change, causes bool) {
 	}
 }
 
+// decode reads what [Transaction.encode] wrote. The first byte holds the kind in its low bits, and flags above maxKind.
 func (t *Transaction) decode(d *codec.Decoder) {
 	kind := d.Byte()
 	causes := kind&withCauses != 0

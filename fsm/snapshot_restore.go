@@ -388,7 +388,7 @@ func (s *snapshotReader) holds(d *codec.Decoder) error {
 			}
 		case recordRevert:
 			revision := d.Uint()
-			draft.mark(revision, decodeRevertMark(d))
+			draft.setMark(revision, decodeRevertMark(d))
 		default:
 			return fmt.Errorf("unknown record %d: %w", kind, ErrNewerFormat)
 		}
