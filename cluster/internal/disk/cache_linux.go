@@ -16,10 +16,3 @@ func dropCache(name string) {
 	defer f.Close()
 	_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
 }
-
-// majorFaults returns how many page faults of this process have had to read from a disk.
-func majorFaults() int64 {
-	var usage unix.Rusage
-	_ = unix.Getrusage(unix.RUSAGE_SELF, &usage) // it fails only for invalid arguments
-	return int64(usage.Majflt)
-}

@@ -70,8 +70,7 @@ func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 		Free: func() (uint64, error) { return freeSpace(dir) },
 		Lost: opened.lost,
 
-		history:    history,
-		pageFaults: majorFaults,
+		history: history,
 	}, nil
 }
 
