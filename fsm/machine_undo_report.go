@@ -15,8 +15,8 @@ type Undone struct {
 	Withheld     int            `json:"withheld"`     // how many versions stay taken although the kept state lacks them
 
 	// To get the later releases back, revert the first of these lists in its order, and then record the second.
-	Reverted []UndoneVersions `json:"reverted,omitzero"`
-	Released []UndoneVersions `json:"released,omitzero"`
+	Reverted []UndoneVersion `json:"reverted,omitzero"`
+	Released []UndoneVersion `json:"released,omitzero"`
 
 	Revoked     []string `json:"revoked,omitzero"`     // tokens and trusts that stay revoked, and Anonymous if it stays restricted
 	Placeholder string   `json:"placeholder,omitzero"` // an admin token whose secret nobody has, if no other administrator is left
@@ -33,12 +33,13 @@ type UndoneChange struct {
 	Actor      string   `json:"actor"`
 }
 
-// UndoneVersions are versions of one entity whose release or revert was undone.
-type UndoneVersions struct {
-	RegistryID string   `json:"registryId"`
-	EntityID   string   `json:"entityId"`
-	Versions   []string `json:"versions"`
-	DeletedAt  string   `json:"deletedAt,omitzero"` // the version at which the entity must first be created again, if any
+// An UndoneVersion is a version whose release or revert was undone.
+type UndoneVersion struct {
+	RegistryID string `json:"registryId"`
+	EntityID   string `json:"entityId"`
+	Version    string `json:"version"`
+	ReleasedAt int64  `json:"releasedAt,omitzero"` // the time of an undone release; release notes need it to recognize a hotfix
+	DeletedAt  string `json:"deletedAt,omitzero"`  // the version at which the entity must first be created again, if any
 }
 
 func (u *Undo) note(format string, args ...any) {
@@ -99,20 +100,22 @@ func (u *Undo) compareReleases(r, last *registry) {
 	if last.ledger == nil {
 		return
 	}
-	released := make(map[string][]string)       // by entity
-	reverted := make(map[uint64]UndoneVersions) // by revision, because one revert takes back a whole cascade
+	released := make(map[string][]UndoneVersion) // by entity
+	reverted := make(map[uint64]UndoneVersion)   // by revision, because one revert takes back a whole cascade
 	for e := range r.ledger.entries("", "") {
 		id := r.latest(e.id)
 		lastSlot := last.slot(last.latest(id))
 		if lastSlot == nil || !r.standsForFamily(id, last) {
 			continue
 		}
+		v := UndoneVersion{RegistryID: r.id, EntityID: id, Version: e.text}
 		switch later := last.find(lastSlot, e.text); {
 		case e.pending() && later.state == VersionReleased:
-			released[id] = append(released[id], e.text)
+			v.ReleasedAt = later.timestamp
+			released[id] = append(released[id], v)
 		case e.state != VersionReleased || e.initial || e.revision == 0: // it cannot have been reverted
 		case later.state == VersionReverted || later.state == 0:
-			reverted[e.revision] = UndoneVersions{RegistryID: r.id, EntityID: id, Versions: []string{e.text}}
+			reverted[e.revision] = v
 		case later.revision != e.revision:
 			u.note("%s@%s in registry %s was freed later and went to another job. It now belongs to its first job again.", id, e.text, r.id)
 		}
@@ -121,12 +124,12 @@ func (u *Undo) compareReleases(r, last *registry) {
 		u.report.Reverted = append(u.report.Reverted, reverted[revision])
 	}
 	for _, id := range slices.Sorted(maps.Keys(released)) {
-		v := UndoneVersions{RegistryID: r.id, EntityID: id, Versions: released[id]}
-		slices.Reverse(v.Versions) // the ledger has the highest first
+		versions := released[id]
+		slices.Reverse(versions) // the ledger has the highest first
 		if s := r.slot(id); s.gone {
-			v.DeletedAt = s.version
+			versions[0].DeletedAt = s.version
 		}
-		u.report.Released = append(u.report.Released, v)
+		u.report.Released = append(u.report.Released, versions...)
 	}
 }
 

@@ -104,6 +104,13 @@ func TestUndoKeepsVersionsTaken(t *testing.T) {
 	}
 }
 
+func undoneNames(versions []fsm.UndoneVersion) (names []string) {
+	for _, v := range versions {
+		names = append(names, strings.TrimSpace(fmt.Sprintf("%s/%s@%s %s", v.RegistryID, v.EntityID, v.Version, v.DeletedAt)))
+	}
+	return names
+}
+
 func TestUndoReport(t *testing.T) {
 	type ops = []fsm.Op
 	minor, free := minorOf("app"), fsm.Revert{Revision: 2, Reuse: true}
@@ -115,16 +122,16 @@ func TestUndoReport(t *testing.T) {
 		redo         string // the versions to revert, and those to record
 		says         string // is in a change or a note
 	}{
-		"releases":           {nil, ops{minor, minor, fsm.Reserve{Bump: minor}}, "[] [{shop app [1.1.0 1.2.0] }]", "reserve [app@1.3.0]"},
-		"reverts":            {ops{minor, minor}, ops{fsm.Revert{Revision: 3}, free}, "[{shop app [1.2.0] } {shop app [1.1.0] }] []", "app@1.2.0 (back to 1.1.0)"},
+		"releases":           {nil, ops{minor, minor, fsm.Reserve{Bump: minor}}, "[] [shop/app@1.1.0 shop/app@1.2.0]", "reserve [app@1.3.0]"},
+		"reverts":            {ops{minor, minor}, ops{fsm.Revert{Revision: 3}, free}, "[shop/app@1.2.0 shop/app@1.1.0] []", "app@1.2.0 (back to 1.1.0)"},
 		"a reverted release": {nil, ops{minor, fsm.Revert{Revision: 2}}, "[] []", "bump [app@1.1.0]"},
 		"a reused version":   {ops{minor}, ops{free, minor}, "[] []", "app@1.1.0 in registry shop was freed later"},
-		"a rename":           {nil, ops{rename, minorOf("web")}, "[] [{shop app [1.1.0] }]", "app (renamed to web)"},
-		"a later entity":     {nil, ops{fsm.Put{Entity: entityAtVersion("lib", "2.0.0")}, minorOf("lib")}, "[] [{shop lib [2.1.0] 2.0.0}]", "put [lib@2.0.0]"},
-		"a deleted registry": {ops{minor}, ops{minor, fsm.DeleteRegistry{}}, "[] [{shop app [1.2.0] }]", "registry.delete [shop]"},
+		"a rename":           {nil, ops{rename, minorOf("web")}, "[] [shop/app@1.1.0]", "app (renamed to web)"},
+		"a later entity":     {nil, ops{fsm.Put{Entity: entityAtVersion("lib", "2.0.0")}, minorOf("lib")}, "[] [shop/lib@2.1.0 2.0.0]", "put [lib@2.0.0]"},
+		"a deleted registry": {ops{minor}, ops{minor, fsm.DeleteRegistry{}}, "[] [shop/app@1.2.0]", "registry.delete [shop]"},
 	} {
 		m, undone := undoLater(t, machineWithApp(0, c.kept...), false, c.undone...)
-		if got := fmt.Sprint(undone.Reverted, undone.Released); got != c.redo {
+		if got := fmt.Sprint(undoneNames(undone.Reverted), undoneNames(undone.Released)); got != c.redo {
 			t.Errorf("%s: got the versions %s, want %s", name, got, c.redo)
 		}
 		if got := fmt.Sprint(undone.Changes, undone.Notes); !strings.Contains(got, c.says) {

@@ -124,16 +124,16 @@ func (p *Page) redoCommands(u *fsm.Undone) {
 	p.Gap()
 	p.Line("To reapply the later releases and reverts, run these commands on the new cluster. Leave out any that would repeat the mistake.")
 	for _, v := range u.Reverted {
-		p.Line("  tesd revert %s --registry %s", phrase.ShellQuote(v.EntityID+"@"+v.Versions[0]), v.RegistryID)
+		p.Line("  tesd revert %s --registry %s", phrase.ShellQuote(v.EntityID+"@"+v.Version), v.RegistryID)
 	}
 	for _, v := range u.Released {
 		if v.DeletedAt != "" {
 			p.Line(`  # Before the next command, create %s again at version %s with "tesd apply".`, v.EntityID, v.DeletedAt)
 		}
-		words := []string{phrase.ShellQuote(v.EntityID)}
-		for _, version := range v.Versions {
-			words = append(words, phrase.ShellQuote(version))
+		command := phrase.ShellCommand("tesd", "record", v.EntityID, v.Version, "--registry", v.RegistryID)
+		if v.ReleasedAt != 0 {
+			command += " --date " + timeText(v.ReleasedAt)
 		}
-		p.Line("  tesd record %s --registry %s", strings.Join(words, " "), v.RegistryID)
+		p.Line("  %s", command)
 	}
 }
