@@ -202,12 +202,6 @@ func (rec *Recovery) record(r *registry, t *Transaction, request lostRequest, re
 	d.commitPlan(plan.finish(r))
 	for _, v := range versions {
 		rec.take(r, v, VersionReleased, r.revision)
-		if t.Kind == KindRecord && v.ReleasedAt != t.Timestamp { // it may have corrected the date of a known version
-			e := r.ledger.find(r.slot(v.EntityID), v.Version)
-			e.timestamp = v.ReleasedAt
-			e.recorded = true
-			r.ledger.put(e)
-		}
 	}
 	for _, c := range changes {
 		if s := r.slot(c.EntityID); t.Kind == KindRevert && s.parse(c.OldVersion).Compare(s.parse(c.NewVersion)) > 0 {

@@ -190,8 +190,7 @@ func (r *modelRegistry) once(b fsm.Bump) (o outcome, found bool) {
 	return o, o.Code != ""
 }
 
-func (r *modelRegistry) record(op fsm.Record, oldest uint64) (o outcome) {
-	corrected := make(map[[2]string]bool)
+func (r *modelRegistry) record(op fsm.Record) (o outcome) {
 	added := make(map[string][]string)
 	for _, v := range op.Versions {
 		id := v.EntityID
@@ -215,10 +214,8 @@ func (r *modelRegistry) record(op fsm.Record, oldest uint64) (o outcome) {
 			if r.release(e, v.Ref); e.lost {
 				e.EntityID, e.Version = id, text
 			}
-		case e.initial && !e.vague && e.Ref == "" && v.Ref != "" && v.ReleasedAt != 0:
+		case e.initial && !e.vague && e.Ref == "" && v.ReleasedAt != 0 && (v.Ref != "" || r.level >= fsm.ProductLevel && !e.recorded):
 		case e.State == fsm.VersionReleased && !e.recorded && slices.ContainsFunc(r.ids(id), func(id string) bool { return r.belowHorizon(id, text) }):
-		case r.level >= fsm.ProductLevel && op.Source == nil && r.takesDate(e, v, oldest):
-			corrected[[2]string{id, text}] = true
 		default:
 			e.kept = e.kept || r.level >= fsm.ProductLevel
 			continue
@@ -232,24 +229,12 @@ func (r *modelRegistry) record(op fsm.Record, oldest uint64) (o outcome) {
 			o.Kind, o.Allocated = "record", append(o.Allocated, modelChange(r.entities[id], text))
 		}
 		for _, text := range slices.Backward(added[id]) {
-			if r.compare(id, text, r.entities[id].CurrentVersion) > 0 && !r.hidden(op.Source, id, text) && !corrected[[2]string{id, text}] {
+			if r.compare(id, text, r.entities[id].CurrentVersion) > 0 && !r.hidden(op.Source, id, text) {
 				r.move(&o, modelChange(r.entities[id], text))
 			}
 		}
 	}
 	return o
-}
-
-// takesDate reports whether a record corrects the date of a version that came from elsewhere.
-func (r *modelRegistry) takesDate(e *modelEntry, v fsm.Recorded, oldest uint64) bool {
-	limit := e.Timestamp
-	if e.Revision >= oldest {
-		limit = max(limit, r.log[e.Revision-1].Timestamp)
-	}
-	isFromElsewhere := e.initial && !e.vague || e.recorded && e.Reservation == 0
-	isSameBuild := e.State == fsm.VersionReleased && cmp.Or(v.Ref, e.Ref) == cmp.Or(e.Ref, v.Ref)
-	isNewDate := v.ReleasedAt != 0 && v.ReleasedAt != e.Timestamp
-	return isFromElsewhere && isSameBuild && isNewDate && v.ReleasedAt < limit
 }
 
 // truncate notes that the history began at a later revision than 1 when the ledger was built.

@@ -346,7 +346,7 @@ func (m *model) carryOut(r *modelRegistry, c fsm.Command) outcome {
 	case fsm.Reserve:
 		return r.reserve(op)
 	case fsm.Record:
-		return r.record(op, oldestRevision(m.before, c.Registry))
+		return r.record(op)
 	case fsm.Commit:
 		return m.commit(r, id, op)
 	case fsm.Abandon:

@@ -18,6 +18,8 @@ const (
 // The ledger does not know which commits a version has. It assumes that a version follows the highest lower one that was released
 // before it, which gives each version a line of predecessors. If the order of releases was 1.1.0, 1.2.0, 1.1.1 and 1.3.0, then the
 // line of 1.3.0 is 1.2.0 and 1.1.0, and does not have the hotfix.
+//
+// The contents of a product can disprove that assumption; see [shipment.hasLost].
 type Difference struct {
 	Via      []string      // the nested products that it is in, outermost first
 	Old, New EntityVersion // one is zero if it was added or removed; the ids differ after a rename
@@ -25,7 +27,7 @@ type Difference struct {
 	// These are sorted with the highest version first.
 	Releases []VersionInfo // on the line of New only
 	Missing  []VersionInfo // on the line of Old only
-	Later    []string      // between Old and New, but on neither line
+	Later    []string      // between Old and New, but on neither line; or on the line of New, which has lost their pins
 
 	Lacking []string // as ENTITY@VERSION, the sides of a nested product that have no contents
 }
@@ -172,6 +174,7 @@ func (c *comparison) addVersions(d *Difference, old, next *ledgerEntry) {
 		top = old
 	}
 	oldLine, newLine := releaseLine{tip: *old}, releaseLine{tip: *next}
+	shipped := c.shipmentOf(next)
 	for e := range r.versionsDownFrom(top) {
 		c.steps++
 		if r.isHidden(&e) {
@@ -184,6 +187,8 @@ func (c *comparison) addVersions(d *Difference, old, next *ledgerEntry) {
 			return
 		case onOld:
 			d.Missing = c.appendVersion(d.Missing, &e)
+		case onNew && shipped.hasLost(&e):
+			d.Later = append(d.Later, e.text)
 		case onNew:
 			d.Releases = c.appendVersion(d.Releases, &e)
 		case e.state == VersionReleased && e.key > old.key:

@@ -193,6 +193,21 @@ func (c *catalog) compare(old, next catalogPin, found map[[2]catalogPin]bool) {
 	}
 }
 
+// hasLost reports whether an earlier release introduced a pin that none of v's versions of that component follows.
+func (v *catalogRelease) hasLost(earlier *catalogRelease) bool {
+	inherited := cmp.Or(earlier.follows, &catalogRelease{}).inside(map[*catalogRelease]bool{})
+	var shipped [len(catalog{}.ids)][]string
+	for pin := range v.inside(map[*catalogRelease]bool{}) {
+		shipped[pin.entity] = append(shipped[pin.entity], pin.line()...)
+	}
+	for pin := range earlier.inside(map[*catalogRelease]bool{}) {
+		if !inherited[pin] && shipped[pin.entity] != nil && !slices.Contains(shipped[pin.entity], pin.Version) {
+			return true
+		}
+	}
+	return false
+}
+
 // notes returns the releases, the missing and the later versions of a pair of pins.
 func (c *catalog) notes(old, next *catalogRelease) (lists [3][]string) {
 	if next == nil {
@@ -205,7 +220,8 @@ func (c *catalog) notes(old, next *catalogRelease) (lists [3][]string) {
 	for _, v := range slices.SortedFunc(slices.Values(c.of(old.entity)), highestFirst) {
 		inOld, inNew := slices.Contains(old.line(), v.Version), slices.Contains(next.line(), v.Version)
 		isBetween := old.isBelow(v) && v.isBelow(next)
-		if i := slices.Index([]bool{inNew && !inOld, inOld && !inNew, isBetween}, true); i >= 0 {
+		isGained := inNew && !inOld
+		if i := slices.Index([]bool{isGained && !next.hasLost(v), inOld && !inNew, isGained || isBetween}, true); i >= 0 {
 			lists[i] = append(lists[i], v.Version)
 		}
 	}
@@ -286,24 +302,26 @@ func TestProductsAgainstNaiveSearch(t *testing.T) {
 	}
 }
 
-// TestCorrectedDates records one version repeatedly. Only dates from before its first record count, and only from ProductLevel on.
-func TestCorrectedDates(t *testing.T) {
-	const first, earlier, later, afterImport = 5e11, 4e11, 6e11, 9e12
-	for level, want := range map[uint64][]int64{
-		fsm.ProductLevel - 1: {first, first, first, first},
-		fsm.ProductLevel:     {first, earlier, later, later},
-	} {
+// TestDateOfInitialVersion records an entity's first version twice without a ref. From ProductLevel on, it takes the first date.
+func TestDateOfInitialVersion(t *testing.T) {
+	const first, second = 5e11, 4e11
+	for _, level := range []uint64{fsm.ProductLevel - 1, fsm.ProductLevel} {
 		m := fsm.New()
 		m.Apply(1, fsm.Entry{Stamp: 1e12, Commands: []fsm.Command{founding(0), {Op: fsm.Upgrade{Level: level}}}})
 		mustApply(t, m, defaultRegistry, fsm.Put{Entity: plainEntity("db", "1.0.0")})
-		var got []int64
-		for _, date := range []int64{first, earlier, later, afterImport} {
-			mustApply(t, m, defaultRegistry, fsm.Record{Versions: []fsm.Recorded{{EntityID: "db", Version: "2.0.0", ReleasedAt: date}}})
+		storedDate := func() int64 {
 			r, _ := m.View().Registry(defaultRegistry)
-			got = append(got, listVersions(t, r, fsm.VersionFilter{})[0].Timestamp)
+			return listVersions(t, r, fsm.VersionFilter{})[0].Timestamp
 		}
-		if !slices.Equal(got, want) {
-			t.Errorf("level %d: got the dates %v, want %v", level, got, want)
+		want := storedDate()
+		if level == fsm.ProductLevel {
+			want = first
+		}
+		for _, date := range []int64{first, second} {
+			mustApply(t, m, defaultRegistry, fsm.Record{Versions: []fsm.Recorded{{EntityID: "db", Version: "1.0.0", ReleasedAt: date}}})
+			if got := storedDate(); got != want {
+				t.Errorf("level %d: after a record with the date %d, got %d, want %d", level, date, got, want)
+			}
 		}
 	}
 }

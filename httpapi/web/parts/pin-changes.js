@@ -43,5 +43,5 @@ function row({ entityId, oldEntityId, via, oldVersion, newVersion, releases = []
       missing.map((r) => el('p', { class: 'warn' }, 'May no longer include ', note(r))),
       releases.filter((r) => r.notes || r.reason || r.version !== newVersion).map((r) => el('p', {}, note(r))),
       lacking.map((side) => el('p', { class: 'warn' }, `${side} has no stored contents, so the changes inside it are not listed.`)),
-      later && el('small', {}, `Left out: ${later.join(', ')} (released after a higher version).`)))
+      later && el('small', {}, `Left out: ${later.join(', ')} (may not be included in ${newVersion}).`)))
 }

@@ -23,6 +23,7 @@ type notesWriter struct {
 func (p *Page) releaseNotes(d *pointDiff, points []string, latestID func(id string) string) {
 	p.Line("## Changes from `%s` to `%s`", points[0], points[1])
 	p.Gap()
+	p.notesWarnings(d)
 	if len(d.Changes) == 0 {
 		p.Line("No versions changed.")
 	}
@@ -36,8 +37,41 @@ func (p *Page) releaseNotes(d *pointDiff, points []string, latestID func(id stri
 	w := notesWriter{p, slices.Concat(d.Changes, d.Nested), d.Contents, latestID}
 	slices.SortStableFunc(w.changes, func(a, b client.PinChange) int { return strings.Compare(sortKey(a), sortKey(b)) })
 	for _, c := range w.changes {
-		w.change(c)
+		if !slices.ContainsFunc(w.changes, func(other client.PinChange) bool { return isRelocation(c, other) }) {
+			w.change(c)
+		}
 	}
+}
+
+// notesWarnings writes what a reader must know before trusting the notes, because readers do not see standard error.
+func (p *Page) notesWarnings(d *pointDiff) {
+	warn := func(text string) {
+		p.Line("> **Warning:** %s", text)
+		p.Gap()
+	}
+	if d.isApproximate {
+		warn("Without stored contents, these notes list the versions that were current, which may not be those that were shipped.")
+	}
+	if d.Truncated {
+		warn("These notes are incomplete, because there is too much to list.")
+	}
+	var regressed []string
+	for _, c := range slices.Concat(d.Changes, d.Nested) {
+		for _, side := range c.Lacking {
+			warn("`" + side + "` has no stored contents, so the changes inside it are not listed.")
+		}
+		if len(c.Missing) > 0 {
+			regressed = append(regressed, "`"+pinName(c)+"`")
+		}
+	}
+	if regressed != nil {
+		warn("Earlier changes may have been lost in " + strings.Join(regressed, ", ") + ".")
+	}
+}
+
+// isRelocation reports whether two changes remove a component from one part of a product, and add it to another.
+func isRelocation(removed, added client.PinChange) bool {
+	return removed.EntityID == added.EntityID && removed.NewVersion == nil && added.OldVersion == nil
 }
 
 // item writes plain text, such as a reason, so that it stays in its list item.
@@ -46,7 +80,11 @@ func (w notesWriter) item(indent, text string) {
 }
 
 func (w notesWriter) change(c client.PinChange) {
-	w.item("", "`"+pinName(c)+"` "+w.move(c)+w.rename(c))
+	w.item("", "`"+pinName(c)+"` "+w.move(c)+remark(c)+w.rename(c))
+	for _, v := range c.Missing {
+		text := strings.TrimSuffix("May no longer include "+v.Version+": "+summary(v), ": ")
+		w.Line("  - **Warning:** %s", changelog.EscapeLine(Printable(text)))
+	}
 	var unexplained []string
 	for _, v := range c.Releases {
 		switch reason := w.reason(v); {
@@ -60,9 +98,6 @@ func (w notesWriter) change(c client.PinChange) {
 	}
 	if unexplained != nil {
 		w.item("  ", "Also includes "+phrase.List(unexplained))
-	}
-	for _, v := range c.Missing {
-		w.item("  ", strings.TrimSuffix("May no longer include "+v.Version+": "+summary(v), ": "))
 	}
 }
 
@@ -80,19 +115,32 @@ func (w notesWriter) reason(v client.ReleaseInfo) string {
 
 // move says what happened to the version of an entity.
 func (w notesWriter) move(c client.PinChange) string {
+	var origins []string
+	for _, other := range w.changes {
+		if isRelocation(other, c) {
+			origins = append(origins, "`"+pinName(other)+"` "+*other.OldVersion)
+		}
+	}
 	switch {
+	case origins != nil:
+		return *c.NewVersion + ", moved from " + strings.Join(origins, " and ")
 	case w.contents && c.OldVersion == nil:
 		return "added at " + *c.NewVersion
 	case optional(c.OldVersion) == optional(c.NewVersion):
 		return "stays at " + *c.NewVersion
-	case c.NewVersion == nil:
-		for _, other := range w.changes {
-			if other.EntityID == c.EntityID && other.OldVersion == nil {
-				return "was at " + *c.OldVersion + ", and moved to `" + pinName(other) + "`"
-			}
-		}
 	}
 	return moveText(client.Change{OldVersion: c.OldVersion, NewVersion: c.NewVersion})
+}
+
+// remark points out a new version that precedes the old one, or that has been reverted.
+func remark(c client.PinChange) string {
+	switch {
+	case len(c.Releases) == 0 && len(c.Missing) > 0:
+		return " (downgrade)"
+	case len(c.Releases) > 0 && c.Releases[0].State == client.StateReverted:
+		return " (reverted)"
+	}
+	return ""
 }
 
 // rename names the other id of a renamed entity. In a rollback, the new side has the former id.

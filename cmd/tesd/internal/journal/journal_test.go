@@ -608,20 +608,6 @@ func TestRenamesLabelsAndContents(t *testing.T) {
 	}
 }
 
-func TestCorrectedDate(t *testing.T) {
-	const date = 5e11
-	s := newSite(t, "c1", 0)
-	s.run("shop", app)
-	backup := s.backup()
-	s.run("shop", fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: "1.0.0", ReleasedAt: date}}})
-	shop, _ := wantGaps(t, backup, s.catchUp()).Registry("shop")
-	for v, err := range shop.Versions(fsm.VersionFilter{EntityID: "app"}) {
-		if err != nil || v.Timestamp != date {
-			t.Errorf("got %+v (%v), want the corrected date", v, err)
-		}
-	}
-}
-
 // FuzzJournal checks that no file makes a restore panic or write a state that cannot be read. The hashes are repaired, so
 // that changes to a payload get past them.
 func FuzzJournal(f *testing.F) {

@@ -42,12 +42,10 @@ func warnOfIgnoredOrigins(ctx context.Context, r *cli.Remote, c *client.Client, 
 		switch {
 		case !isKnown: // a token may record without the permission to read
 		case hasDate && date.UnixMilli() != v.ReleasedAt.UnixMilli():
-			r.Tell("tesd: warning: %s %s keeps the date %s. "+
-				"To correct a date, the nodes must be upgraded, the version must not have been allocated by tesd, "+
-				"the ref must match, and the new date must be before the version was added to the registry.\n",
+			r.Tell("tesd: warning: %s %s keeps the date %s, because it was already released.\n",
 				v.EntityID, cli.Printable(stored.Version), stored.ReleaseTimestamp)
 		case hasRef && stored.Ref == "":
-			r.Tell("tesd: warning: %s %s was already released, so the ref was not stored. If tesd did not allocate it, add a new --date.\n",
+			r.Tell("tesd: warning: %s %s was already released, so the ref was not stored. If the entity was created with it, add --date.\n",
 				v.EntityID, cli.Printable(stored.Version))
 		}
 	}
@@ -59,7 +57,7 @@ func tellOfMissingDates(ctx context.Context, r *cli.Remote, c *client.Client, fi
 		return
 	}
 	if first.ReleasedAt.IsZero() {
-		r.Tell("tesd: without a date, release notes treat a version below the current one as a hotfix made today. If it is older, record it again with --date.\n")
+		r.Tell("tesd: without a date, release notes treat a version below the current one as a hotfix made today. Pass --date when you import older versions, because it cannot be added later.\n")
 		return
 	}
 	recent := client.ReleasesOptions{EntityID: first.EntityID, Limit: 100}
