@@ -89,7 +89,7 @@ func (r Registry) setReleaseRef(e *ledgerEntry, ref string) {
 	}
 }
 
-// forgetContents removes the contents from the versions of a failed reservation. It is for a rerun that brings none: that run may
+// forgetContents removes the contents from the pending versions of a reservation. It is for a rerun that brings none: that run may
 // publish other pins, and an older client stores them only after its commit.
 func (d *draft) forgetContents(reserve *Transaction) {
 	for _, c := range reserve.Reserved {

@@ -341,7 +341,7 @@ func (m *Machine) keepReservationKey(name keyName, request [16]byte, registryID 
 }
 
 // replayReserve returns the result of a [Reserve] again. Unlike other replays, it changes the state: an unfinished
-// reservation is now shared with another run, and a failed one may lose its contents.
+// reservation is now shared with another run, and may lose its contents.
 func (m *Machine) replayReserve(c *Command, name reservationName, request [16]byte) (Result, *Refusal) {
 	r, _ := m.registries.Get(m.names[name.registry])
 	v, _ := r.holds.reservations.Get(name.number)
@@ -360,7 +360,7 @@ func (m *Machine) replayReserve(c *Command, name reservationName, request [16]by
 		(&draft{m: m, r: m.writable(r)}).setReservation(&shared)
 	}
 	t := intact(Registry{&m.state, r}.reserveOf(v))
-	if m.has(versionsHaveContents) && v.state == Abandoned && c.Op.(Reserve).Bump.Contents == nil {
+	if m.has(versionsHaveContents) && !v.final() && c.Op.(Reserve).Bump.Contents == nil {
 		d := draft{m: m, r: m.registryOrEmpty(r.id).registry} // r is outdated if it was copied above
 		d.forgetContents(&t)
 	}

@@ -111,7 +111,9 @@ func (r *modelRegistry) setContents(op fsm.SetContents) outcome {
 	if maps.Equal(asSet(details.Requires), asSet(requires)) {
 		return outcome{}
 	}
-	if e.details != nil && !e.pending() && !op.Replace {
+	reserved, exists := r.reservations[op.Reservation]
+	awaitsCommit := exists && reserved.state != fsm.Committed && reserved.state != fsm.Freed
+	if e.details != nil && !e.pending() && !awaitsCommit && !op.Replace {
 		return outcome{Code: fsm.CodeVersionTaken, Actual: e.Version}
 	}
 	details.Requires = append(slices.DeleteFunc(slices.Clone(details.Requires), isPin), requires...)
@@ -121,10 +123,10 @@ func (r *modelRegistry) setContents(op fsm.SetContents) outcome {
 	return outcome{Kind: "contents", Allocated: []fsm.Change{change}}
 }
 
-// forgetContents removes the contents of a failed reservation whose rerun has none.
+// forgetContents removes the contents of an unfinished reservation whose rerun has none.
 func (r *modelRegistry) forgetContents(number uint64, rerun fsm.Reserve) {
 	for i, e := range r.ledger {
-		if e.Reservation == number && e.State == fsm.VersionAbandoned && rerun.Bump.Contents == nil {
+		if e.Reservation == number && e.pending() && rerun.Bump.Contents == nil {
 			r.ledger[i].details = nil
 		}
 	}

@@ -24,8 +24,9 @@ type SetContents struct {
 	Ref               string // becomes the commit of a version without details
 	Contents          Contents
 
-	// Reservation is required for a version that is not released yet, whose contents can then be replaced freely. It keeps a late
-	// run from changing a version that was freed and reserved again.
+	// Reservation is required for a version that is not released yet. Until that reservation is committed, the contents can
+	// be replaced freely, even if a [Record] has released the version, because a rerun may still publish it. The number keeps a
+	// late run from changing a version that was freed and reserved again.
 	Reservation uint64
 
 	// Replace is required for a released version that has details. It needs a reason, and the right to write the entity.
@@ -189,7 +190,9 @@ func (op SetContents) resolve(r *registry) (ledgerEntry, Contents, *Refusal) {
 	if refusal != nil || r.sameContents(stored, list) {
 		return e, nil, refusal
 	}
-	if e.pending() || e.details.commit == "" || op.Replace {
+	reserved := r.holds.reservation(op.Reservation)
+	awaitsCommit := reserved != nil && !reserved.final()
+	if e.pending() || awaitsCommit || e.details.commit == "" || op.Replace {
 		return e, list, nil
 	}
 	has := "other contents"

@@ -31,6 +31,7 @@ type Remote struct {
 	key                 string // the idempotency key of a write
 	keyEnv, keyFile     string // where the signing key is, for commands that check signatures
 	publicKeys          []string
+	replayEffect        string // what a repeated write has changed nevertheless, as a sentence
 
 	connection func() (connection, error) // resolved on first use, because a token file may be a pipe
 }
@@ -161,7 +162,7 @@ func WriteAndPrint[T any](r *Remote, send func(*client.Client, client.WriteOptio
 	}
 	o := outcomeOf(resp)
 	if o.replayed {
-		r.Tell("This request was already applied; showing the original result.\n")
+		r.Tell("%s\n", cmp.Or(r.replayEffect, "This request was already applied; showing the original result."))
 	} else if o.revision == 1 && o.transactionID != "" && r.namesRegistry() { // the id may be a typo
 		r.Tell("Created the new registry %s.\n", Printable(o.registry))
 	} else if o.revision == 0 && r.Given("dry-run") && r.namesRegistry() {

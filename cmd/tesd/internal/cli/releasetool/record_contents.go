@@ -23,7 +23,7 @@ func recordContents(ctx context.Context, r *cli.Remote, c *client.Client, req cl
 	if err != nil {
 		return nil, err
 	}
-	set := client.ContentsRequest{EntityID: v.EntityID, Version: v.Version, Ref: v.Ref, Reservation: stored.Reservation}
+	set := client.ContentsRequest{EntityID: v.EntityID, Version: v.Version, Ref: v.Ref, Reservation: contents.PendingReservation(stored)}
 	storeFirst := stored.Commit != "" // the contents of a failed release can be replaced only before it is recorded
 	if req.DryRun {
 		err = list.Check(ctx, c, stored)
