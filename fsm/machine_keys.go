@@ -42,9 +42,9 @@ func scopedNameOfKey(c *Command) keyName {
 // keysBelongToRegistries, b gets that name too, and its command is refused. With that feature, b gets a scoped name.
 // Plain names stay in use so that a request that is repeated across the upgrade finds its key. They also let older
 // releases read a backup.
-func (m *Machine) keyNameFor(c *Command, request [16]byte) (name keyName, isScoped bool) {
+func (m *Machine) keyNameFor(c *Command, requestHash [16]byte) (name keyName, isScoped bool) {
 	plain := nameOfKey(c.Key)
-	if !m.has(keysBelongToRegistries) || m.keyBelongsTo(plain, c.Registry, request) {
+	if !m.has(keysBelongToRegistries) || m.keyBelongsTo(plain, c.Registry, requestHash) {
 		return plain, false
 	}
 	scoped := scopedNameOfKey(c)
@@ -76,7 +76,7 @@ func (s *state) mayHaveKey(c *Command) bool {
 }
 
 // keyBelongsTo reports whether a plain name is stored, and was used in the given registry.
-func (m *Machine) keyBelongsTo(name keyName, registryID string, request [16]byte) bool {
+func (m *Machine) keyBelongsTo(name keyName, registryID string, requestHash [16]byte) bool {
 	if reservation, ok := m.reservationKeys[name]; ok {
 		return m.names[reservation.registry] == registryID
 	}
@@ -86,7 +86,7 @@ func (m *Machine) keyBelongsTo(name keyName, registryID string, request [16]byte
 	}
 	k := m.keys.At(n)
 	if k.Registry == noRegistry { // stored before keysBelongToRegistries, when its registry did not exist
-		return k.Request == request // the hash of a request includes the id of its registry
+		return k.Request == requestHash // the hash of a request includes the id of its registry
 	}
 	return m.names[k.Registry] == registryID
 }
@@ -167,7 +167,8 @@ func decodeSavedResult(d *codec.Decoder) *savedResult {
 // hashKey returns what an entry adds to the state hash.
 func hashKey(k *keyEntry) Hash {
 	e := codec.Encoder{}
-	k.Saved.encode(&e, false)
+	const withMessages = false // they may differ between builds
+	k.Saved.encode(&e, withMessages)
 	return digest.New("tesd key").Bytes(k.Name[:]).Bytes(k.Request[:]).Uint(uint64(k.Born)).
 		Uint(uint64(k.Registry)).Uint(k.Revision).Bytes(e.Buf).Hash()
 }
@@ -189,32 +190,32 @@ func (m *Machine) makeRoomForKey(c *Command) *Refusal {
 }
 
 // remember decides whether and where to store the result of a command with a new key.
-func (m *Machine) remember(name keyName, isScoped bool, request [16]byte, c *Command, result *Result, refusal *Refusal) {
+func (m *Machine) remember(name keyName, isScoped bool, requestHash [16]byte, c *Command, result *Result, refusal *Refusal) {
 	succeeded := refusal == nil
 	_, registryExists := m.registries.Get(c.Registry)
 	switch {
 	case succeeded && c.Kind() == KindReserve:
-		m.keepReservationKey(name, request, c.Registry, result.Revision)
+		m.keepReservationKey(name, requestHash, c.Registry, result.Revision)
 	case succeeded && result.Replayed: // the reservation or the ledger remembers the result, as for a bump with Once
 	case !succeeded && !refusal.kept(): // the caller may retry with the same key
 	case !registryExists && m.has(keysBelongToRegistries):
 		// Only a scoped name can tie the key to a registry that does not exist. It does not raise the level of backups,
 		// or one misspelled registry would do so for good. An older release may then miss the key and execute a repeated
 		// request. That is safe, because the request has had no effect.
-		m.keepKey(scopedNameOfKey(c), request, c, &Result{}, refusal)
+		m.keepKey(scopedNameOfKey(c), requestHash, c, &Result{}, refusal)
 		return
 	default:
-		m.keepKey(name, request, c, result, refusal)
+		m.keepKey(name, requestHash, c, result, refusal)
 	}
-	if isScoped && m.hasKey(name) {
+	if isScoped && m.hasKey(name) { // some of the cases above store nothing
 		m.noteScopedKey()
 	}
 }
 
-// keepKey adds a key to the log of keys.
-func (m *Machine) keepKey(name keyName, request [16]byte, c *Command, result *Result, refusal *Refusal) {
+// keepKey adds a key to the log of keys. It saves the result with the key only if there is no transaction to rebuild it from.
+func (m *Machine) keepKey(name keyName, requestHash [16]byte, c *Command, result *Result, refusal *Refusal) {
 	k := keyEntry{Record: keylog.Record{
-		Name: name, Request: request, Born: m.age, Registry: noRegistry, Revision: result.Revision, Token: m.tokenOf(c),
+		Name: name, Request: requestHash, Born: m.age, Registry: noRegistry, Revision: result.Revision, Token: m.tokenOf(c),
 	}}
 	switch {
 	case refusal != nil:
@@ -277,9 +278,9 @@ func (m *Machine) expireKey() bool {
 }
 
 // replay reconstructs the result of an earlier command. number is the position of its key in the log of keys.
-func (m *Machine) replay(c *Command, number uint64, request [16]byte) (Result, *Refusal) {
+func (m *Machine) replay(c *Command, number uint64, requestHash [16]byte) (Result, *Refusal) {
 	k := m.keys.At(number)
-	if k.Request != request {
+	if k.Request != requestHash {
 		return Result{}, refuse(CodeKeyReused)
 	}
 	if k.Saved.refused() {
@@ -330,22 +331,22 @@ type reservationName struct {
 }
 
 // keepReservationKey remembers the key of a new reservation for as long as the reservation exists.
-func (m *Machine) keepReservationKey(name keyName, request [16]byte, registryID string, number uint64) {
+func (m *Machine) keepReservationKey(name keyName, requestHash [16]byte, registryID string, number uint64) {
 	r, _ := m.registries.Get(registryID)
 	d := draft{m: m, r: m.writable(r)}
 	v, _ := d.r.holds.reservations.Get(number)
 	named := *v
-	named.key, named.request = name, request
+	named.key, named.request = name, requestHash
 	d.setReservation(&named)
 	m.reservationKeys[name] = reservationName{r.ordinal, number}
 }
 
 // replayReserve returns the result of a [Reserve] again. Unlike other replays, it changes the state: an unfinished
 // reservation is now shared with another run, and may lose its contents.
-func (m *Machine) replayReserve(c *Command, name reservationName, request [16]byte) (Result, *Refusal) {
+func (m *Machine) replayReserve(c *Command, name reservationName, requestHash [16]byte) (Result, *Refusal) {
 	r, _ := m.registries.Get(m.names[name.registry])
 	v, _ := r.holds.reservations.Get(name.number)
-	if v.request != request {
+	if v.request != requestHash {
 		return Result{}, refuse(CodeKeyReused)
 	}
 	if _, refusal := m.reservation(r, name.number); refusal != nil {

@@ -72,6 +72,9 @@ func (rec *Recovery) DeleteRegistry(id string) {
 	delete(rec.entities, id)
 }
 
+// unknownRevision is the revision of a ledger entry that no transaction of the restored cluster accounts for.
+const unknownRevision = 0
+
 // lostRequest holds the fields of [Transaction.Request] that a recovery needs.
 type lostRequest struct {
 	Ref, Commit, Tree     string
@@ -95,7 +98,8 @@ func (r lostRequest) renames() (all []lostRename) {
 	return all
 }
 
-// origins returns the new versions of changes, each with its ref and its time.
+// origins returns the new versions of changes, each with its ref and its time. A record states those per version, and a batch
+// usually states a ref per entity. The defaults are the ref of the whole request, and timestamp.
 func (r lostRequest) origins(changes []Change, timestamp int64) (versions []Recorded) {
 	named := make(map[EntityVersion]Recorded)
 	for _, v := range slices.Concat(r.Versions, r.Requests) {
@@ -103,7 +107,9 @@ func (r lostRequest) origins(changes []Change, timestamp int64) (versions []Reco
 	}
 	for _, c := range changes {
 		v := cmp.Or(named[EntityVersion{c.EntityID, c.NewVersion}], named[EntityVersion{c.EntityID, ""}])
-		versions = append(versions, Recorded{c.EntityID, c.NewVersion, cmp.Or(v.Ref, r.Ref), cmp.Or(v.ReleasedAt, timestamp)})
+		versions = append(versions, Recorded{
+			EntityID: c.EntityID, Version: c.NewVersion, Ref: cmp.Or(v.Ref, r.Ref), ReleasedAt: cmp.Or(v.ReleasedAt, timestamp),
+		})
 	}
 	return versions
 }
@@ -128,8 +134,8 @@ func (rec *Recovery) Enter(t Transaction) {
 	if !repeated {
 		rec.record(r, &t, request, reason)
 	}
-	for _, v := range request.origins(t.Reserved, t.Timestamp) {
-		rec.take(r, v, VersionAbandoned, 0)
+	for _, v := range request.origins(t.Reserved, t.Timestamp) { // they stay taken, because their job may have published them
+		rec.take(r, v, VersionAbandoned, unknownRevision)
 	}
 	rec.m.rehash(r)
 }
@@ -141,7 +147,7 @@ func (rec *Recovery) repeat(t *Transaction, request lostRequest, reason string) 
 	var op Op
 	switch {
 	case t.Kind == KindProgress:
-		op = Progress{request.Reservation, request.Commit, request.Tree, request.Uploads}
+		op = Progress{Reservation: request.Reservation, Commit: request.Commit, Tree: request.Tree, Uploads: request.Uploads}
 	case t.Kind == KindCommit:
 		op = Commit{Reservation: request.Reservation, Ref: request.Ref, Reason: reason}
 	case t.Kind == KindAbandon:
@@ -162,6 +168,7 @@ func (rec *Recovery) drop(format string, args ...any) {
 // record commits a transaction that releases the same versions as t, and makes the same ones current. A [Record] could
 // not do that, because it makes the highest version current.
 func (rec *Recovery) record(r *registry, t *Transaction, request lostRequest, reason string) {
+	// op gives the new transaction its kind, changes become current, and released enter the ledger.
 	op, changes, released := Op(Record{}), t.Changes, t.Versions()
 	switch t.Kind {
 	case KindPut, KindApply, KindMigrate, KindDelete:
@@ -180,7 +187,7 @@ func (rec *Recovery) record(r *registry, t *Transaction, request lostRequest, re
 			d.set(newSlot(r.id, bareEntity(c.EntityID), revisions.List{}).deleted(r.id))
 		}
 	}
-	for _, c := range t.Versions() {
+	for _, c := range t.Versions() { // t replaces earlier uses of its versions, and unfinished releases on its branch
 		r.forgetFreed(c, t)
 		if earlier := r.unfinished(c.EntityID, request.Claim.Source.Branch); earlier != nil {
 			d.supersede(earlier)
@@ -203,9 +210,9 @@ func (rec *Recovery) record(r *registry, t *Transaction, request lostRequest, re
 	for _, v := range versions {
 		rec.take(r, v, VersionReleased, r.revision)
 	}
-	for _, c := range changes {
+	for _, c := range changes { // a revert that lowered a version took the higher one back
 		if s := r.slot(c.EntityID); t.Kind == KindRevert && s.parse(c.OldVersion).Compare(s.parse(c.NewVersion)) > 0 {
-			rec.take(r, Recorded{EntityID: c.EntityID, Version: c.OldVersion}, VersionReverted, 0)
+			rec.take(r, Recorded{EntityID: c.EntityID, Version: c.OldVersion}, VersionReverted, unknownRevision)
 		}
 	}
 }
@@ -256,7 +263,7 @@ func (rec *Recovery) makeCurrent(d *draft, c Change) bool {
 	if newest := rec.entity(d.r.id, c.EntityID).definition; newest != nil && newest.Scheme != "semver" {
 		schemes = append(schemes, newest.Scheme)
 	}
-	for _, scheme := range append(schemes, "", "counter", "numeric", "pep440") {
+	for _, scheme := range append(schemes, "", "counter", "numeric", "pep440") { // "" is SemVer
 		e.Scheme = scheme
 		if _, err := e.scheme().Parse(c.NewVersion); err == nil {
 			e.CurrentVersion = c.NewVersion
@@ -315,7 +322,7 @@ func (rec *Recovery) Finish() (undefined map[string][]string) {
 		if len(definitions) == 0 || rec.m.runAsSystem(registry, Apply{Entities: definitions}).Refusal == nil {
 			continue
 		}
-		for _, e := range definitions {
+		for _, e := range definitions { // one bad definition fails the whole apply, so save the others one by one
 			if rec.m.runAsSystem(registry, Put{Entity: e}).Refusal != nil {
 				undefined[registry] = append(undefined[registry], e.ID)
 			}

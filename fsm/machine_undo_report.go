@@ -50,6 +50,7 @@ func (u *Undo) doubt(format string, args ...any) {
 	u.report.Doubts = append(u.report.Doubts, fmt.Sprintf(format, args...))
 }
 
+// listTransaction adds a later transaction to the report. A change without a new version is a deletion, or the old id of a rename.
 func (u *Undo) listTransaction(t *Transaction) {
 	r := u.later.registryOrEmpty(t.RegistryID).registry
 	var subjects []string
@@ -67,27 +68,31 @@ func (u *Undo) listTransaction(t *Transaction) {
 			subjects = append(subjects, id+" (deleted)")
 		}
 	}
-	u.report.Changes = append(u.report.Changes, UndoneChange{t.Timestamp, t.Kind.String(), subjects, t.RegistryID, t.Actor})
+	u.report.Changes = append(u.report.Changes, UndoneChange{
+		Timestamp: t.Timestamp, Action: t.Kind.String(), Subjects: subjects, RegistryID: t.RegistryID, Actor: t.Actor,
+	})
 }
 
 // listAudit merges the later entries of the audit log into the list of changes. It leaves out those whose effect stays or is not
 // part of a backup.
 func (u *Undo) listAudit() {
-	var last uint64
+	var lastKept uint64
 	if log := u.kept.AuditLog(); len(log) > 0 {
-		last = log[len(log)-1].Number
+		lastKept = log[len(log)-1].Number
 	}
 	notUndone := []string{"token.revoke", "trust.remove", "key.rotate", "node.add", "node.remove", "node.remove.request"}
 	for _, entry := range u.later.auditLog {
 		_, existed := u.kept.Registry(entry.Subject)
 		switch {
-		case entry.Number <= last || slices.Contains(notUndone, entry.Action):
+		case entry.Number <= lastKept || slices.Contains(notUndone, entry.Action):
 		case entry.Action == "registry.delete" && !existed:
 			u.note("Registry %s was created and deleted later, and stays deleted.", entry.Subject)
 		case entry.Action == "registry.create" && !u.later.registryOrEmpty(entry.Subject).registry.deleted:
 			u.note("Registry %s was created later. It still exists, but has no entities.", entry.Subject)
 		default:
-			u.report.Changes = append(u.report.Changes, UndoneChange{entry.Timestamp, entry.Action, []string{entry.Subject}, "", entry.Actor})
+			u.report.Changes = append(u.report.Changes, UndoneChange{
+				Timestamp: entry.Timestamp, Action: entry.Action, Subjects: []string{entry.Subject}, Actor: entry.Actor,
+			})
 			u.report.AuditEntries++
 		}
 	}
@@ -114,7 +119,7 @@ func (u *Undo) compareReleases(r, last *registry) {
 			v.ReleasedAt = later.timestamp
 			released[id] = append(released[id], v)
 		case e.state != VersionReleased || e.initial || e.revision == 0: // it cannot have been reverted
-		case later.state == VersionReverted || later.state == 0:
+		case later.state == VersionReverted || later.state == 0: // a revert with Reuse removes the version from the ledger
 			reverted[e.revision] = v
 		case later.revision != e.revision:
 			u.note("%s@%s in registry %s was freed later and went to another job. It now belongs to its first job again.", id, e.text, r.id)
