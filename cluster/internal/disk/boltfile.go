@@ -21,8 +21,8 @@ import (
 //
 // This cannot detect a page number that is corrupted into a stale copy of the same subtree.
 
-// checkFile checks the log file for corruption, if it exists.
-func checkFile(path string) error {
+// checkFile checks the log file for corruption, if it exists. It calls visit for each entry.
+func checkFile(path string, visit func(*raft.Log)) error {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 { // bbolt will initialize the file
 		return nil
@@ -35,14 +35,14 @@ func checkFile(path string) error {
 		if err != nil {
 			return err
 		}
-		_, err = checkTree(path)
+		_, err = checkTree(path, visit)
 		return errors.Join(err, lock.Close())
 	})
 }
 
 // checkTree verifies all pages and records, and returns the page size and the reachable pages.
 // The root has two buckets: "logs" with the log entries, and "conf" with the stable store.
-func checkTree(path string) (*boltFile, error) {
+func checkTree(path string, visit func(*raft.Log)) (*boltFile, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func checkTree(path string) (*boltFile, error) {
 		return nil, err
 	}
 	f.seen = make([]bool, f.end)
-	records := map[string]func(key, value []byte) error{"logs": (&logReader{}).next, "conf": checkKey}
+	records := map[string]func(key, value []byte) error{"logs": (&logReader{visit: visit}).next, "conf": checkKey}
 	return f, f.checkPage(root, keyRange{}, func(e element) error {
 		check := records[string(e.key)]
 		if e.flags != bucketFlag || check == nil || len(e.value) < bucketHead {
@@ -86,6 +86,7 @@ func checkKey(key, _ []byte) error {
 // the library's handle per entry.
 type logReader struct {
 	handle codec.MsgpackHandle
+	visit  func(*raft.Log)
 	last   raft.Log // its data is only valid until next returns
 }
 
@@ -105,6 +106,7 @@ func (r *logReader) next(key, value []byte) error {
 	if before.Index > 0 && index != before.Index+1 {
 		return fmt.Errorf("entry %d follows entry %d", index, before.Index)
 	}
+	r.visit(&r.last)
 	return checkTerm(before.Term, &r.last)
 }
 

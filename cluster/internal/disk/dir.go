@@ -34,7 +34,8 @@ func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 	}
 	file := filepath.Join(dir, logFile)
 	var log *raftboltdb.BoltStore
-	err := checkFile(file)
+	sized := &sizedLog{}
+	err := checkFile(file, sized.noteSize)
 	if err == nil {
 		err = guarded(func() (err error) {
 			const readOnly = false
@@ -65,8 +66,9 @@ func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 		history.Remove()
 		return log.Close()
 	}
+	sized.LogStore = log
 	return &Storage{
-		Log: log, Stable: log, Snapshots: snapshots, Close: closeAll, Checked: true, Name: file, Retained: retainedSnapshots,
+		Log: sized, Stable: log, Snapshots: snapshots, Close: closeAll, Checked: true, Name: file, Retained: retainedSnapshots,
 		Free: func() (uint64, error) { return freeSpace(dir) },
 		Lost: opened.lost,
 

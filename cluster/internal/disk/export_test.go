@@ -11,7 +11,7 @@ func MakeDir(dir string) error { return makeDir(dir) }
 
 // TreePages returns where the pages begin that the tree of a log's file refers to.
 func TreePages(path string) (all []int64, err error) {
-	f, err := checkTree(path)
+	f, err := checkTree(path, new(sizedLog).noteSize)
 	if err != nil {
 		return nil, err
 	}
