@@ -13,13 +13,18 @@ type shipment struct {
 // A componentVersion identifies a version regardless of renames and spelling.
 type componentVersion struct{ latestID, key string }
 
+func (c *comparison) identify(e *ledgerEntry) componentVersion {
+	return componentVersion{c.registry.latest(e.id), e.key}
+}
+
 func (c *comparison) shipmentOf(product *ledgerEntry) shipment {
-	s := shipment{c, make(map[componentVersion]bool), make(map[string][]ledgerEntry)}
-	for pin, e := range c.allPins(product) {
-		s.has[pin] = true
-		s.tips[pin.latestID] = append(s.tips[pin.latestID], e)
+	pins, has := c.allPins(product)
+	tips := make(map[string][]ledgerEntry)
+	for _, e := range pins {
+		id := c.registry.latest(e.id)
+		tips[id] = append(tips[id], e)
 	}
-	return s
+	return shipment{c, has, tips}
 }
 
 // hasLost reports whether an earlier version of the product introduced a pin that the shipment lacks. The notes of that version may
@@ -31,17 +36,13 @@ func (s shipment) hasLost(earlier *ledgerEntry) bool {
 	if len(s.tips) == 0 {
 		return false
 	}
-	var lacking []componentVersion
-	for pin := range s.c.allPins(earlier) {
-		if s.lacks(pin) {
-			lacking = append(lacking, pin)
-		}
-	}
-	if lacking == nil {
+	pins, _ := s.c.allPins(earlier)
+	lacking := slices.DeleteFunc(pins, func(e ledgerEntry) bool { return !s.lacks(s.c.identify(&e)) })
+	if len(lacking) == 0 {
 		return false
 	}
-	inherited := s.c.allPins(new(s.c.predecessor(earlier)))
-	return slices.ContainsFunc(lacking, func(pin componentVersion) bool { return inherited[pin].state == 0 })
+	_, inherited := s.c.allPins(new(s.c.predecessor(earlier)))
+	return slices.ContainsFunc(lacking, func(e ledgerEntry) bool { return !inherited[s.c.identify(&e)] })
 }
 
 // lacks reports whether the shipment has the component of a pin, but only in versions that do not follow that pin.
@@ -56,20 +57,20 @@ func (s shipment) lacks(pin componentVersion) bool {
 	return len(tips) > 0 && !s.has[pin]
 }
 
-// allPins returns the versions that a product contains, at any depth.
-func (c *comparison) allPins(product *ledgerEntry) map[componentVersion]ledgerEntry {
+// allPins returns the versions that a product contains at any depth, both as a list and as a set.
+func (c *comparison) allPins(product *ledgerEntry) (list []ledgerEntry, set map[componentVersion]bool) {
 	r := c.registry
-	all := make(map[componentVersion]ledgerEntry)
+	set = make(map[componentVersion]bool)
 	for queue := r.ledger.contents(product); len(queue) > 0 && !c.mustStop(); queue = queue[1:] {
 		c.steps++
 		e := r.findNamed(queue[0])
-		pin := componentVersion{r.latest(e.id), e.key}
-		if _, seen := all[pin]; !seen && e.state != 0 {
-			all[pin] = e
+		if pin := c.identify(&e); !set[pin] && e.state != 0 {
+			set[pin] = true
+			list = append(list, e)
 			queue = append(queue, r.ledger.contents(&e)...)
 		}
 	}
-	return all
+	return list, set
 }
 
 // predecessor returns the version that e follows, or the zero entry.
