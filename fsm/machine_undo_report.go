@@ -107,6 +107,7 @@ func (u *Undo) compareReleases(r, last *registry) {
 	}
 	released := make(map[string][]UndoneVersion) // by entity
 	reverted := make(map[uint64]UndoneVersion)   // by revision, because one revert takes back a whole cascade
+	survives := make(map[uint64]bool)            // the revisions of which some version is still released in the last state
 	for e := range r.ledger.entries("", "") {
 		id := r.latest(e.id)
 		lastSlot := last.slot(last.latest(id))
@@ -118,15 +119,25 @@ func (u *Undo) compareReleases(r, last *registry) {
 		case e.pending() && later.state == VersionReleased:
 			v.ReleasedAt = later.timestamp
 			released[id] = append(released[id], v)
+		case e.state == VersionReverted && later.state == VersionReleased:
+			u.note(`%s@%s in registry %s is reverted again. To bring it back, find its revert with "tesd history", and revert that.`, id, e.text, r.id)
 		case e.state != VersionReleased || e.initial || e.revision == 0: // it cannot have been reverted
 		case later.state == VersionReverted || later.state == 0: // a revert with Reuse removes the version from the ledger
 			reverted[e.revision] = v
 		case later.revision != e.revision:
 			u.note("%s@%s in registry %s was freed later and went to another job. It now belongs to its first job again.", id, e.text, r.id)
+		default:
+			survives[e.revision] = true
 		}
 	}
 	for _, revision := range slices.Backward(slices.Sorted(maps.Keys(reverted))) {
-		u.report.Reverted = append(u.report.Reverted, reverted[revision])
+		v := reverted[revision]
+		if survives[revision] { // a plain revert would withdraw the surviving versions too
+			u.note(`%s@%s in registry %s was reverted without the rest of its release. `+
+				`To repeat that, first record the later versions of the other entities, and then run "tesd revert" with --rest.`, v.EntityID, v.Version, r.id)
+			continue
+		}
+		u.report.Reverted = append(u.report.Reverted, v)
 	}
 	for _, id := range slices.Sorted(maps.Keys(released)) {
 		versions := released[id]

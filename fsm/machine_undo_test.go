@@ -125,6 +125,11 @@ func TestUndoReport(t *testing.T) {
 		"releases":           {nil, ops{minor, minor, fsm.Reserve{Bump: minor}}, "[] [shop/app@1.1.0 shop/app@1.2.0]", "reserve [app@1.3.0]"},
 		"reverts":            {ops{minor, minor}, ops{fsm.Revert{Revision: 3}, free}, "[shop/app@1.2.0 shop/app@1.1.0] []", "app@1.2.0 (back to 1.1.0)"},
 		"a reverted release": {nil, ops{minor, fsm.Revert{Revision: 2}}, "[] []", "bump [app@1.1.0]"},
+		"a reverted revert":  {ops{minor, fsm.Revert{Revision: 2}}, ops{fsm.Revert{Revision: 3}}, "[] []", "app@1.1.0 in registry shop is reverted again"},
+		"a partial revert": {
+			ops{fsm.Put{Entity: entityAtVersion("lib", "2.0.0")}, fsm.Batch{Requests: []fsm.Bump{minor, minorOf("lib")}}},
+			ops{minorOf("lib"), fsm.Revert{Revision: 3, Rest: true}}, "[] [shop/lib@2.2.0]", "app@1.1.0 in registry shop was reverted without the rest",
+		},
 		"a reused version":   {ops{minor}, ops{free, minor}, "[] []", "app@1.1.0 in registry shop was freed later"},
 		"a rename":           {nil, ops{rename, minorOf("web")}, "[] [shop/app@1.1.0]", "app (renamed to web)"},
 		"a later entity":     {nil, ops{fsm.Put{Entity: entityAtVersion("lib", "2.0.0")}, minorOf("lib")}, "[] [shop/lib@2.1.0 2.0.0]", "put [lib@2.0.0]"},
