@@ -132,6 +132,15 @@ func TestDamage(t *testing.T) {
 	}
 }
 
+func TestMissingGeneration(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		s.keep = time.Hour
+		s.takeBases()
+		check(os.RemoveAll(s.path("000002")))
+		wantText(t, must(archive.Check(t.Context(), s.dir, quiet)).Problems, "a generation is missing between "+s.path("000001"))
+	})
+}
+
 func TestZeroedEnd(t *testing.T) {
 	for _, ending := range []string{"", "\n"} {
 		withSite(t, 1, func(t *testing.T, s *site) {
@@ -206,6 +215,7 @@ func TestPruningAtStart(t *testing.T) {
 		if got := s.generations(); len(before) < 3 || !slices.Equal(got, before[len(before)-2:]) {
 			t.Errorf("got %q, want the last two of %q", got, before)
 		}
+		wantText(t, s.said, "Removed "+before[0])
 	})
 }
 

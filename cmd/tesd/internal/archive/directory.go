@@ -141,19 +141,23 @@ func temporaryPath(dir string, number int) string {
 	return filepath.Join(dir, fmt.Sprintf(temporaryName, number))
 }
 
-// prune removes the generations that no restore to a time after the horizon needs.
+// prune removes the generations that no restore to a time after the horizon needs, and returns their paths.
 //
 // It spares the last generation of each chain, which may be the only copy of a history: the follower cannot tell a gap in the
 // log from a rollback. It also spares the one before the newest, in case the newest gets damaged.
-func prune(dir string, horizon time.Time) error {
+func prune(dir string, horizon time.Time) (removed []string, err error) {
 	all, err := listGenerations(dir)
 	for i := range len(all) - 2 {
 		g, next := all[i], all[i+1]
 		if g.sharesChain(next) && next.base.Time <= horizon.UnixMilli() {
-			err = errors.Join(err, retire(g, next))
+			if failure := retire(g, next); failure != nil {
+				err = errors.Join(err, failure)
+			} else {
+				removed = append(removed, g.path)
+			}
 		}
 	}
-	return errors.Join(err, removeTemporary(dir))
+	return removed, errors.Join(err, removeTemporary(dir))
 }
 
 // retire gives a generation a temporary name, so that no reader sees half of it. If it or the next one is

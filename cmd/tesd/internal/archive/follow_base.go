@@ -219,7 +219,11 @@ func (f *Follower) adopt(d *download) error {
 // pruneExpired removes the generations that Keep no longer needs. The current generation must have been verified.
 func (f *Follower) pruneExpired() {
 	now := min(f.current.end.completeUntil, time.Now().UnixMilli()) // one clock that is ahead must not make everything old
-	if err := prune(f.Dir, time.UnixMilli(now).Add(-f.Keep)); err != nil {
+	removed, err := prune(f.Dir, time.UnixMilli(now).Add(-f.Keep))
+	for _, path := range removed {
+		f.Tell("Removed %s, which is not needed to go back %v.", path, f.Keep)
+	}
+	if err != nil {
 		f.Warn("an old generation was not removed: %v", err)
 	}
 }

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -87,7 +88,7 @@ func Check(ctx context.Context, dir string, progress Progress) (*Replayed, error
 		progress("Verifying %s.", g.path)
 		err := g.verify()
 		if err == nil {
-			err = g.checkEnd(r.all[i+1])
+			err = cmp.Or(g.checkEnd(r.all[i+1]), g.checkAdjacent(r.all[i+1]))
 		}
 		if err := r.tolerateInOlder(g, err); err != nil {
 			return nil, err
