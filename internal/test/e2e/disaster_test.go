@@ -211,7 +211,7 @@ func TestRunbookDisaster(t *testing.T) {
 		d.shell(rename + "; tesd bump next build --registry " + d.teams[2].registry)
 		d.shell("tesd registry delete --yes " + d.teams[1].registry + "\n" + d.block("Undo a mistake", 0))
 		d.follow()
-		const example = "2026-12-29T02:06:19Z"
+		const example = "2026-12-29T02:06:20.108Z"
 		d.shell(strings.NewReplacer("/var/lib/", "", example, before).Replace(d.block("2. Preview the undo", 0)))
 		d.shell("mv " + continuous + " tesd-backup.before-undo")
 		d.restore("4. Restore to that time", example, before)

@@ -38,7 +38,7 @@ func remainingSteps(w cli.Withdrawal, remote string) string {
 	}
 	text := "\n"
 	if w.Reuse && w.Allocated != nil {
-		text += "--reuse has not freed " + cli.ListReleases(w.Allocated) + ", which may have been published.\n"
+		text += "--reuse did not free " + cli.ListReleases(w.Allocated) + ", which may have been published.\n"
 	}
 	text += "Only the registry has changed. In git:\n" + cli.Indented(gitSteps(w, remote))
 	var index []string
