@@ -135,8 +135,8 @@ func (r Room) causes(keys, registries shares) []string {
 	return causes
 }
 
-// remedies returns alternatives, each of which is enough to let writes resume. Deleting a registry destroys data, so it comes
-// last, and only if the deletable registries make up most of the state.
+// remedies returns alternatives, each of which is enough to let writes resume. Deleting a registry destroys data, so it is
+// offered only if there is nothing harmless to free, and if the deletable registries make up most of the state.
 func (r Room) remedies(keys shares, expiry time.Time, deletable shares) []string {
 	withHistory := r.tightNodes(func(voter Room) bool { return voter.History > 0 })
 	freeDisk := "free some disk space on " + phrase.AllOf(withHistory) + ", and then " + restartAdvice(withHistory)
@@ -156,9 +156,10 @@ func (r Room) remedies(keys shares, expiry time.Time, deletable shares) []string
 		remedies = append(remedies, "stop any job that is flooding the cluster, and wait "+
 			"(each key expires 24 hours after its request, the last one at "+expiry.UTC().Format(time.RFC3339)+")")
 	}
+	canFreeHarmlessly := remedies != nil
 	remedies = append(remedies, limitAdvice(r.tightNodes(Room.NearlyFull)...))
 	oneDeletionHelps := slices.ContainsFunc(deletable, func(s share) bool { return !r.without(s.bytes).Full() })
-	if oneDeletionHelps && deletable.total() >= r.Size/2 {
+	if !canFreeHarmlessly && oneDeletionHelps && deletable.total() >= r.Size/2 {
 		remedies = append(remedies, r.deletionAdvice())
 	}
 	return remedies

@@ -108,8 +108,8 @@ func TestAdviceFitsTheCause(t *testing.T) {
 		"history and a full state": {map[string]int{"default": 50}, 0, 100, 90, "old history that n3", "memory"},
 		"enough room":              {map[string]int{"shop": 50}, 0, 0, 130, "", ""},
 
-		"keys tip it over":       {map[string]int{"shop": 100}, 30, 0, 100, "idempotency keys take", "wait memory delete"},
-		"history tips it over":   {map[string]int{"shop": 50}, 0, 10, 105, "old history that n3", "disk memory delete"},
+		"keys tip it over":       {map[string]int{"shop": 100}, 30, 0, 100, "idempotency keys take", "wait memory"},
+		"history tips it over":   {map[string]int{"shop": 50}, 0, 10, 105, "old history that n3", "disk memory"},
 		"a single key":           {map[string]int{"shop": 100}, 1, 0, 100, "registries take", "memory delete"},
 		"few keys and some room": {map[string]int{"shop": 100}, 30, 0, 110, "nearly full", "memory delete"},
 		"one deletion is enough": {map[string]int{"api": 5, "shop": 40, "web": 5}, 0, 0, 50, "that is larger than", "memory delete"},
