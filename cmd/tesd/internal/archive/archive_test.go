@@ -137,7 +137,7 @@ func TestMissingGeneration(t *testing.T) {
 		s.keep = time.Hour
 		s.takeBases()
 		check(os.RemoveAll(s.path("000002")))
-		wantText(t, must(archive.Check(t.Context(), s.dir, quiet)).Problems, "a generation is missing between "+s.path("000001"))
+		wantText(t, must(archive.Check(t.Context(), s.dir, quiet)).MissingAfter, s.path("000001"))
 	})
 }
 

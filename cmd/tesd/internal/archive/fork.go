@@ -66,14 +66,6 @@ func (g *generation) checkEnd(next *generation) error {
 	return nil
 }
 
-// checkAdjacent returns an error if a generation is missing between g and the next one of its chain.
-func (g *generation) checkAdjacent(next *generation) error {
-	if g.sharesChain(next) && next.manifest.Previous != g.base.LogPosition {
-		return damaged("a generation is missing between %s and %s", g.path, next.path)
-	}
-	return nil
-}
-
 // describeChain names all generations in the chain of g, because they must be moved away together.
 func (r *replay) describeChain(g *generation) string {
 	chain := slices.DeleteFunc(slices.Clone(r.all), func(other *generation) bool { return other != g && !other.sharesChain(g) })

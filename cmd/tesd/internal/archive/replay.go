@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +38,8 @@ type Replayed struct {
 
 	Forks     []string    `json:"forks,omitzero"`
 	Continued []Continued `json:"continued,omitzero"`
+
+	MissingAfter []string `json:"missingAfter,omitzero"` // the generations whose successor is gone; set only by Check
 }
 
 // Continued describes a generation that is never pruned, although the next one descends from it. It may have the only copy of
@@ -86,9 +87,13 @@ func Check(ctx context.Context, dir string, progress Progress) (*Replayed, error
 	}
 	for i, g := range r.all[:len(r.all)-1] {
 		progress("Verifying %s.", g.path)
+		next := r.all[i+1]
+		if g.sharesChain(next) && next.manifest.Previous != g.base.LogPosition {
+			r.MissingAfter = append(r.MissingAfter, g.path)
+		}
 		err := g.verify()
 		if err == nil {
-			err = cmp.Or(g.checkEnd(r.all[i+1]), g.checkAdjacent(r.all[i+1]))
+			err = g.checkEnd(next)
 		}
 		if err := r.tolerateInOlder(g, err); err != nil {
 			return nil, err

@@ -93,6 +93,10 @@ func (a *App) showProgress() (progress archive.Progress, stop func()) {
 }
 
 func (a *App) warnOfArchive(r *archive.Replayed) {
+	for _, path := range r.MissingAfter {
+		a.Tell("tesd: warning: the generation after %s is missing, so --until cannot go back to that period. "+
+			"If you did not remove it, look for it in another copy of the backup.\n", Printable(path))
+	}
 	if r.TokenRefused && r.Until.IsZero() { // otherwise it is among the problems
 		a.Tell("tesd: warning: the backup ends where the cluster refused the follower's token. If that token was revoked, revoke it again after a restore.\n")
 	}
