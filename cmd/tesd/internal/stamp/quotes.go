@@ -3,8 +3,10 @@ package stamp
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"errors"
+	"regexp"
 	"regexp/syntax"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
@@ -20,11 +22,25 @@ func find(f *manifest.File, pattern string) ([]manifest.Span, error) {
 	found, err := f.Match(pattern)
 	capturesQuotes := err == nil && strings.HasPrefix(found[1].Text, `"`)
 	if found == nil || capturesQuotes {
-		if quoted := matchVariant(f, pattern, inQuotes); quoted != nil && matchVariant(f, pattern, anyValue) != nil {
-			return quoted, nil
+		if len(findAll(f, variant(pattern, inQuotes))) == 1 && len(findAll(f, variant(pattern, anyValue))) == 1 {
+			return f.Match(variant(pattern, inQuotes))
 		}
 	}
 	return found, err
+}
+
+// findAll returns the first group of each match of a pattern in a file that has types.
+func findAll(f *manifest.File, pattern string) (groups []manifest.Span) {
+	re, err := regexp.Compile(pattern)
+	if err != nil || re.NumSubexp() == 0 || !f.HasTypes() {
+		return nil
+	}
+	for _, at := range re.FindAllStringSubmatchIndex(f.Text, -1) {
+		if at[2] >= 0 {
+			groups = append(groups, f.Span(at[2], at[3]))
+		}
+	}
+	return groups
 }
 
 // These templates replace the first group of a pattern. () stands for that group.
@@ -33,17 +49,13 @@ const (
 	anyValue = `(.+?)`
 )
 
-// matchVariant returns the only match of a pattern whose first group is replaced by a template, or nil.
-func matchVariant(f *manifest.File, pattern, template string) []manifest.Span {
+// variant returns a pattern whose first group is replaced by a template. It returns an invalid pattern unchanged.
+func variant(pattern, template string) string {
 	re, err := syntax.Parse(pattern, syntax.Perl)
-	if err != nil || !f.HasTypes() {
-		return nil
-	}
-	found, err := f.Match(replaceFirstGroup(re, template).String())
 	if err != nil {
-		return nil
+		return pattern
 	}
-	return found
+	return replaceFirstGroup(re, template).String()
 }
 
 func replaceFirstGroup(re *syntax.Regexp, template string) *syntax.Regexp {
@@ -61,18 +73,23 @@ func replaceFirstGroup(re *syntax.Regexp, template string) *syntax.Regexp {
 // the entity has had that version, and has had one that needs quotes.
 func (s *stamper) match(ctx context.Context, p *site) ([]manifest.Span, error) {
 	plain, err := p.file.Match(p.Pattern)
-	quoted := matchVariant(p.file, p.Pattern, inQuotes)
-	if quoted == nil || plain != nil && plain[1].Overlaps(quoted[1]) {
+	var quoted []string
+	for _, at := range findAll(p.file, variant(p.Pattern, inQuotes)) {
+		if plain == nil || !plain[1].Overlaps(at) {
+			quoted = append(quoted, at.Text)
+		}
+	}
+	if quoted == nil {
 		return find(p.file, p.Pattern)
 	}
-	isQuoted := func(v string) bool { return v == quoted[1].Text }
+	isQuoted := func(v string) bool { return slices.Contains(quoted, v) }
 	for _, condition := range []func(string) bool{isQuoted, p.file.Misreads} {
 		if known, lookupErr := s.knows(ctx, p.entity, condition); !known {
 			return plain, cmp.Or(lookupErr, err)
 		}
 	}
 	if plain != nil {
-		return plain, fmt.Errorf("matches more than once, also in line %d", quoted[1].Line())
+		return plain, cmp.Or(err, errors.New("matches more than once, because the file also has the version in quotes"))
 	}
 	return find(p.file, p.Pattern)
 }

@@ -127,13 +127,14 @@ func (r CopyRule) checkQuotes(copies []Copy, places int) error {
 		return err
 	}
 	if found, _ := r.match(edited); len(found) != places { // an error means that none is found
-		return quotesError(quoted[0].Span, copies[0].New, r.Pattern)
+		return quotesError(quoted[0].Span, copies[0].New, r.Pattern, VersionPlaceholder)
 	}
 	return nil
 }
 
-func quotesError(at manifest.Span, version, pattern string) error {
-	return at.Errorf(`%s needs quotes here, which pattern %#q does not allow; match the version with "?([0-9.]+)"? instead`, version, pattern)
+// quotesError advises a pattern that allows quotes. group is what stands for the version in that kind of pattern.
+func quotesError(at manifest.Span, version, pattern, group string) error {
+	return at.Errorf(`%s needs quotes here, which pattern %#q does not allow; match the version with "?%s"? instead`, version, pattern, group)
 }
 
 // Read returns a file of the checkout, or nil if it cannot be read or [Options.Exclude] matches it.

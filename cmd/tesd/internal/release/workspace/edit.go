@@ -357,7 +357,7 @@ func (e *editor) apply(f *manifest.File) {
 		switch groups, err := edited.Match(p.text); {
 		case err == nil && strings.HasSuffix(groups[1].Text, want):
 		case want != replacements[i].New:
-			e.errs = append(e.errs, quotesError(p.found, want, p.text))
+			e.errs = append(e.errs, quotesError(p.found, want, p.text, `([\w.+-]+)`))
 		default:
 			e.errs = append(e.errs, p.found.Errorf("pattern %#q of tesd.yaml would not match the new version %s", p.text, want))
 		}
