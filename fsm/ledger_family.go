@@ -15,7 +15,7 @@ import (
 //  3. All slots of a family have the same scheme, so the keys of their versions can be compared.
 //
 // A version is allocated if any id of the family has it. Several ids can have the same version if an entity was copied before
-// it was linked. Readers then see only the original; see [registry.isHidden]. A command that continues a reservation or reverts a
+// it was linked. Readers then see only the original; see [registry.isDuplicate]. A command that continues a reservation or reverts a
 // transaction must not use that view, because it acts on the very entry that was allocated.
 
 // family returns all ids that the entity with an id has had, the latest first. The ledger may be nil.
@@ -72,7 +72,7 @@ func (r *registry) findAll(id, text string) (entries []ledgerEntry) {
 // find is [ledger.find] for the whole family of an entity. It prefers the id of s, and never returns a hidden entry.
 func (r *registry) find(s *slot, text string) ledgerEntry {
 	own := r.ledger.find(s, text)
-	if !r.ledger.isRenamed(own.id) || own.state != 0 && !r.isHidden(&own) {
+	if !r.ledger.isRenamed(own.id) || own.state != 0 && !r.isDuplicate(&own) {
 		return own
 	}
 	if all := r.findAll(own.id, text); all != nil {
@@ -100,8 +100,8 @@ func (e *ledgerEntry) is(other *ledgerEntry) bool {
 	return e.state != 0 && e.id == other.id && e.text == other.text
 }
 
-// isHidden reports whether an entry only repeats what another id of its family has.
-func (r *registry) isHidden(e *ledgerEntry) bool {
+// isDuplicate reports whether an entry only repeats what another id of its family has.
+func (r *registry) isDuplicate(e *ledgerEntry) bool {
 	if !r.ledger.isRenamed(e.id) {
 		return false
 	}

@@ -198,7 +198,8 @@ func (d *draft) supersede(v *reservation) {
 	}
 }
 
-// outdatePlans marks the entities of the current transaction as changed, so that admit refuses claims with an older basis.
+// outdatePlans marks the entities of the current transaction's reservation as changed, so that admit refuses any release that was
+// planned at an earlier revision.
 func (d *draft) outdatePlans() {
 	for _, change := range d.t.Reserved {
 		d.r.ledger.outdatePlans(change.EntityID, d.t.Revision)

@@ -168,17 +168,7 @@ func (rec *Recovery) drop(format string, args ...any) {
 // record commits a transaction that releases the same versions as t, and makes the same ones current. A [Record] could
 // not do that, because it makes the highest version current.
 func (rec *Recovery) record(r *registry, t *Transaction, request lostRequest, reason string) {
-	// op gives the new transaction its kind, changes become current, and released enter the ledger.
-	op, changes, released := Op(Record{}), t.Changes, t.Versions()
-	switch t.Kind {
-	case KindPut, KindApply, KindMigrate, KindDelete:
-		changes = rec.creations(r.id, t.Changes)
-		op, released = Apply{}, changes
-	case KindReserve, KindAbandon, KindJoin, KindProgress, KindDescribe, KindContents:
-		changes, released = nil, nil
-	case KindRevert:
-		released = changes
-	}
+	op, changes, released := rec.effects(r, t)
 	versions := request.origins(released, t.Timestamp)
 	d := &draft{m: rec.m, r: r, c: &Command{Actor: System.Actor, Op: op}, request: recordRequest(reason, versions)}
 	d.begin()
@@ -207,7 +197,7 @@ func (rec *Recovery) record(r *registry, t *Transaction, request lostRequest, re
 		d.rename(lost)
 	}
 	d.commitPlan(plan.finish(r))
-	for _, v := range versions {
+	for _, v := range versions { // committing a record does not write its ledger entries; see posting.post
 		rec.take(r, v, VersionReleased, r.revision)
 	}
 	for _, c := range changes { // a revert that lowered a version took the higher one back
@@ -215,6 +205,20 @@ func (rec *Recovery) record(r *registry, t *Transaction, request lostRequest, re
 			rec.take(r, Recorded{EntityID: c.EntityID, Version: c.OldVersion}, VersionReverted, unknownRevision)
 		}
 	}
+}
+
+// effects returns what the replacement of t must do: op gives it its kind, changes become current, and released enter the ledger.
+func (rec *Recovery) effects(r *registry, t *Transaction) (op Op, changes, released []Change) {
+	switch t.Kind {
+	case KindPut, KindApply, KindMigrate, KindDelete: // only a new entity has a new version; edits and deletions wait for Finish
+		created := rec.creations(r.id, t.Changes)
+		return Apply{}, created, created
+	case KindReserve, KindAbandon, KindJoin, KindProgress, KindDescribe, KindContents: // these release nothing
+		return Record{}, nil, nil
+	case KindRevert:
+		return Record{}, t.Changes, t.Changes
+	}
+	return Record{}, t.Changes, t.Versions() // a hotfix is released without becoming current
 }
 
 // forgetFreed removes the ref and the details from a version that t hands out although an earlier job had it. The old

@@ -177,7 +177,7 @@ func (c *comparison) addVersions(d *Difference, old, next *ledgerEntry) {
 	shipped := c.shipmentOf(next)
 	for e := range r.versionsDownFrom(top) {
 		c.steps++
-		if r.isHidden(&e) {
+		if r.isDuplicate(&e) {
 			continue
 		}
 		onOld := oldLine.extend(&e)

@@ -78,7 +78,7 @@ func (c *comparison) predecessor(e *ledgerEntry) ledgerEntry {
 	line := releaseLine{tip: *e}
 	for lower := range c.registry.versionsDownFrom(e) {
 		c.steps++
-		if !lower.is(e) && !c.registry.isHidden(&lower) && line.extend(&lower) {
+		if !lower.is(e) && !c.registry.isDuplicate(&lower) && line.extend(&lower) {
 			return lower
 		}
 	}
