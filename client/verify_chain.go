@@ -105,9 +105,9 @@ func (c *chain) checkReceipt(r Receipt) (*signed, error) {
 
 // checkSignatures verifies a receipt with the available keys.
 //
-// A receipt that none of them signed is not an error yet, because it may predate a key rotation. It sets c.unproven, and the next
-// receipt with a valid signature clears that, since the hash chain then covers the earlier ones. The verifier's public keys have
-// no ids, so the chain learns them from valid receipts. A bad signature under such an id is an error, whichever came first.
+// A receipt from an unknown key is not an error yet, because it may predate a key rotation. It sets c.unproven, and the next
+// receipt with a valid signature clears that, since the hash chain then covers the earlier ones. A bad signature under a known
+// key id is an error. Public keys have no ids, so the chain learns them from valid receipts, even from later ones.
 func (c *chain) checkSignatures(r Receipt) error {
 	payload := []byte(r.Payload)
 	for _, key := range c.keys {

@@ -34,7 +34,7 @@ const originsTTL = 10 * time.Second
 // checkOrigin prevents cross-site request forgery.
 func (c *call) checkOrigin() error {
 	origin := c.r.Header.Get("Origin")
-	if origin == "" || c.ownPage(origin) || c.s.allowsOrigin(c.r.Context(), origin) { // only browsers send an Origin
+	if origin == "" || c.ownPage(origin) || c.s.allowsOrigin(c.r.Context(), origin) { // a browser always sends an Origin with a write or a WebSocket
 		return nil
 	}
 	message := fmt.Sprintf("the web page is from %q, but the request is for the host %q; if a proxy changed the host, "+

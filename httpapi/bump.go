@@ -117,7 +117,7 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 	done := wire.Result{Kind: cmd.Kind(), Registry: cmd.Registry, Entities: result.Entities}
 	t := result.Transaction
 	if t == nil {
-		// Nothing changed. For a bump, that happens only if it repeats one with Once; Allocated then holds the earlier version.
+		// The command made no transaction. A bump makes none only if it repeats one with Once; Allocated then holds the earlier version.
 		if cmd.Kind() == fsm.KindBump && len(result.Allocated) == 0 {
 			return wire.Result{}, errors.New("a bump succeeded without a transaction")
 		}
