@@ -36,6 +36,8 @@ type laterRegistry struct {
 	revision uint64          // of the last transaction
 	last     *registry       // its last known state, even if it was deleted afterwards
 	versions []EntityVersion // of all later transactions, because the last ledger lacks those that were freed
+
+	reservedAt map[uint64]int64 // the times of the later reservations, by number
 }
 
 // NewUndo returns an undo to the present state of a machine. The audit log will give until as the time of that state.
@@ -50,7 +52,7 @@ func (u *Undo) Later() View { return u.later.View() }
 func (u *Undo) registry(id string) *laterRegistry {
 	if u.registries[id] == nil {
 		r := u.kept.s.registryOrEmpty(id).registry
-		u.registries[id] = &laterRegistry{revision: r.revision, last: r}
+		u.registries[id] = &laterRegistry{revision: r.revision, last: r, reservedAt: make(map[uint64]int64)}
 	}
 	return u.registries[id]
 }
@@ -110,6 +112,9 @@ func (u *Undo) noteTransaction(t *Transaction) {
 	}
 	u.report.Transactions += int(t.Revision - seen.revision) // including those that a gap has hidden
 	seen.revision = t.Revision
+	if t.Kind == KindReserve {
+		seen.reservedAt[t.Revision] = t.Timestamp
+	}
 	u.listTransaction(t)
 	for _, c := range t.Versions() {
 		if c.NewVersion != "" {

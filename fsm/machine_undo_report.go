@@ -108,6 +108,7 @@ func (u *Undo) compareReleases(r, last *registry) {
 	released := make(map[string][]UndoneVersion) // by entity
 	reverted := make(map[uint64]UndoneVersion)   // by revision, because one revert takes back a whole cascade
 	survives := make(map[uint64]bool)            // the revisions of which some version is still released in the last state
+	higher := make(map[string][]uint64)          // by entity, the revisions that released the versions above e
 	for e := range r.ledger.entries("", "") {
 		id := r.latest(e.id)
 		lastSlot := last.slot(last.latest(id))
@@ -115,9 +116,10 @@ func (u *Undo) compareReleases(r, last *registry) {
 			continue
 		}
 		v := UndoneVersion{RegistryID: r.id, EntityID: id, Version: e.text}
-		switch later := last.find(lastSlot, e.text); {
+		later := last.find(lastSlot, e.text)
+		switch {
 		case e.pending() && later.state == VersionReleased:
-			v.ReleasedAt = later.timestamp
+			v.ReleasedAt = u.registry(r.id).releaseDate(&e, &later, higher[id])
 			released[id] = append(released[id], v)
 		case e.state == VersionReverted && later.state == VersionReleased:
 			u.note(`%s@%s in registry %s is reverted again. To bring it back, find its revert with "tesd history", and revert that.`, id, e.text, r.id)
@@ -128,6 +130,9 @@ func (u *Undo) compareReleases(r, last *registry) {
 			u.note("%s@%s in registry %s was freed later and went to another job. It now belongs to its first job again.", id, e.text, r.id)
 		default:
 			survives[e.revision] = true
+		}
+		if !later.pending() {
+			higher[id] = append(higher[id], later.revision)
 		}
 	}
 	for _, revision := range slices.Backward(slices.Sorted(maps.Keys(reverted))) {
@@ -148,6 +153,23 @@ func (u *Undo) compareReleases(r, last *registry) {
 		}
 		u.report.Released = append(u.report.Released, versions...)
 	}
+}
+
+// releaseDate returns the date with which to record an undone release, given its kept and its last entry, and the revisions that
+// released higher versions.
+//
+// [ledgerEntry.precedes] considers both the reservation and the commit, but a record has only one date. That is normally the time of
+// the reservation, so that the release still lacks a hotfix that was made while it was being published. If a higher version was
+// released during that time, this one is the hotfix, and only the time of its commit shows that it came too late.
+func (l *laterRegistry) releaseDate(kept, last *ledgerEntry, higher []uint64) int64 {
+	overtook := func(revision uint64) bool { return last.reservation < revision && revision < last.revision }
+	switch {
+	case last.reservation == 0 || slices.ContainsFunc(higher, overtook):
+		return last.timestamp
+	case last.reservation == kept.reservation:
+		return kept.timestamp
+	}
+	return cmp.Or(l.reservedAt[last.reservation], last.timestamp) // a gap in the log can hide the reservation
 }
 
 // standsForFamily reports whether the operator should use this id of the kept state r for an entity that may have been renamed

@@ -243,3 +243,33 @@ func TestCheckDescent(t *testing.T) {
 		}
 	}
 }
+
+// TestUndoDatesOverlappingReleases records two undone releases as the report says. As before the undo, 1.1.0 must lack the hotfix.
+func TestUndoDatesOverlappingReleases(t *testing.T) {
+	minor, hotfix := minorOf("app"), fsm.Bump{EntityID: "app", Scope: fsm.Patch}
+	for name, ops := range map[string][]fsm.Op{
+		"the hotfix began later":    {fsm.Reserve{Bump: minor}, hotfix, fsm.Commit{Reservation: 2}},
+		"the hotfix finished later": {fsm.Reserve{Bump: hotfix}, minor, fsm.Commit{Reservation: 2}},
+	} {
+		for kept := range 2 {
+			later := machineWithApp(0, ops[:kept]...)
+			m := restore(t, snapshot(t, later.View()))
+			u := fsm.NewUndo(later, "noon")
+			for _, op := range ops[kept:] {
+				u.Apply(systemEntry(later, op))
+			}
+			undone, err := u.Finish(m, "undone", m.View().Stamp()+1000)
+			if err != nil || len(undone.Released) != 2 {
+				t.Fatalf("%s: got the releases %v (%v), want two", name, undone.Released, err)
+			}
+			for _, v := range undone.Released {
+				m.Apply(systemEntry(m, fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: v.Version, ReleasedAt: v.ReleasedAt}}}))
+			}
+			r, _ := m.View().Registry("shop")
+			all, _, err := r.Compare(fsm.EntityVersion{EntityID: "app", Version: "1.0.0"}, fsm.EntityVersion{EntityID: "app", Version: "1.1.0"}, false)
+			if err != nil || len(all[0].Later) != 1 {
+				t.Errorf("%s, with %d commands kept: got %+v (%v), want 1.0.1 as a later version", name, kept, all, err)
+			}
+		}
+	}
+}
