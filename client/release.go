@@ -151,8 +151,9 @@ type ReleaseOptions struct {
 // committed it, Release returns its response and does not call publish. If that run failed and the registry is frozen,
 // Release fails with [CodeRegistryFrozen].
 //
-// The contents of the request replace those of an earlier run with the same key, unless that run has committed the version. They never
-// make the commit fail. If runs with one key can overlap, confirm the contents afterwards with [Client.SetContents].
+// The contents of the request replace those of an earlier run with the same key, unless they were committed or corrected. If
+// [Client.Record] has released the version, they do so only after publish has succeeded. They never make the commit fail, so use
+// [Client.SetContents] afterwards to confirm them.
 func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions, publish func(ctx context.Context, r *ReserveResponse) error) (*BumpResponse, error) {
 	if req.DryRun {
 		return nil, invalid("a release cannot be a dry run; use Reserve")
@@ -174,9 +175,8 @@ func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions,
 			}
 		}
 		committed = earlier.State == StateCommitted
-		if !committed {
-			// A conflict means that the version has been released in the meantime, which must not keep this run from finishing.
-			if err := c.setReservedContents(ctx, req, r); err != nil && !errors.Is(err, ErrConflict) {
+		if !committed && req.Contents != nil {
+			if err := c.setUnreleasedContents(ctx, reservedContents(req, r)); err != nil {
 				return nil, err
 			}
 		}
@@ -185,8 +185,8 @@ func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions,
 	if !committed || o.AlwaysRun {
 		failed = publish(ctx, r)
 	}
-	if !committed && failed == nil && o.Key != "" { // another run may have replaced the contents while this one was publishing
-		_ = c.setReservedContents(ctx, req, r)
+	if !committed && failed == nil && o.Key != "" && req.Contents != nil { // the version may have the contents of another run
+		_, _ = c.SetContents(ctx, reservedContents(req, r))
 	}
 	done, err := c.FinishRelease(ctx, r, CommitRequest{Ref: req.Ref, Reason: req.Reason}, o, failed)
 	if refused, ok := errors.AsType[*Error](err); ok && committed && failed == nil && refused.Code == CodeReservationEnded {

@@ -67,7 +67,7 @@ func (g releaseDice) op() fsm.Op {
 		}
 		for range 1 + d(3) {
 			e := g.existing()
-			op.Versions = append(op.Versions, fsm.Recorded{EntityID: e.ID, Version: g.version(e), Ref: d.ref(), ReleasedAt: pick[int64](d, 0, 0, 1e12, 11e11)})
+			op.Versions = append(op.Versions, fsm.Recorded{EntityID: e.ID, Version: g.version(e), Ref: d.ref(), ReleasedAt: pick[int64](d, 0, 0, 1e12, 11e11, 4e12)})
 		}
 		return op
 	case n < 15:

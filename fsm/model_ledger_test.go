@@ -22,6 +22,7 @@ type modelEntry struct {
 
 	details   *fsm.Details
 	described uint64 // the revision that stored them
+	corrected bool   // its contents were replaced after its release
 
 	vague bool // its allocation was dropped from the history before the upgrade
 	lost  bool // it is vague, and the machine does not list it
@@ -214,7 +215,7 @@ func (r *modelRegistry) record(op fsm.Record) (o outcome) {
 			if r.release(e, v.Ref); e.lost {
 				e.EntityID, e.Version = id, text
 			}
-		case e.initial && !e.vague && e.Ref == "" && v.ReleasedAt != 0 && (v.Ref != "" || r.level >= fsm.ProductLevel && !e.recorded):
+		case e.initial && !e.vague && e.Ref == "" && v.ReleasedAt != 0 && (v.Ref != "" || r.level >= fsm.ProductLevel && !e.recorded && v.ReleasedAt < e.Timestamp):
 		case e.State == fsm.VersionReleased && !e.recorded && slices.ContainsFunc(r.ids(id), func(id string) bool { return r.belowHorizon(id, text) }):
 		default:
 			e.kept = e.kept || r.level >= fsm.ProductLevel

@@ -25,8 +25,8 @@ type SetContents struct {
 	Contents          Contents
 
 	// Reservation is required for a version that is not released yet. Until that reservation is committed, the contents can
-	// be replaced freely, even if a [Record] has released the version, because a rerun may still publish it. The number keeps a
-	// late run from changing a version that was freed and reserved again.
+	// be replaced freely, even if a [Record] has released the version, because a rerun may still publish it. A correction
+	// with Replace ends that. The number keeps a late run from changing a version that was freed and reserved again.
 	Reservation uint64
 
 	// Replace is required for a released version that has details. It needs a reason, and the right to write the entity.
@@ -191,8 +191,8 @@ func (op SetContents) resolve(r *registry) (ledgerEntry, Contents, *Refusal) {
 		return e, nil, refusal
 	}
 	reserved := r.holds.reservation(op.Reservation)
-	awaitsCommit := reserved != nil && !reserved.final()
-	if e.pending() || awaitsCommit || e.details.commit == "" || op.Replace {
+	rerunMayReplace := reserved != nil && !reserved.final() && !e.corrected
+	if e.pending() || rerunMayReplace || e.details.commit == "" || op.Replace {
 		return e, list, nil
 	}
 	has := "other contents"
@@ -231,6 +231,9 @@ func (op SetContents) execute(d *draft) (Result, *Refusal) {
 	// A copy under another id gets the contents too, or it would count as a release of its own from now on.
 	for _, entry := range d.r.findAll(e.id, e.text) {
 		if entry.is(&e) || !entry.pending() && d.r.ledger.sameRelease(&entry, &e) {
+			if op.Replace && !entry.pending() {
+				entry.corrected = true
+			}
 			d.r.storeContents(entry, op.Ref, list)
 		}
 	}

@@ -19,7 +19,7 @@ const (
 // before it, which gives each version a line of predecessors. If the order of releases was 1.1.0, 1.2.0, 1.1.1 and 1.3.0, then the
 // line of 1.3.0 is 1.2.0 and 1.1.0, and does not have the hotfix.
 //
-// The contents of a product can disprove that assumption; see [shipment.hasLost].
+// The contents of a product can cast doubt on that assumption; see [shipment.mayHaveLost].
 type Difference struct {
 	Via      []string      // the nested products that it is in, outermost first
 	Old, New EntityVersion // one is zero if it was added or removed; the ids differ after a rename
@@ -27,7 +27,8 @@ type Difference struct {
 	// These are sorted with the highest version first.
 	Releases []VersionInfo // on the line of New only
 	Missing  []VersionInfo // on the line of Old only
-	Later    []string      // between Old and New, but on neither line; or on the line of New, which has lost their pins
+	Later    []string      // between Old and New, but on neither line
+	Partial  []string      // the Releases that New may include only in part
 
 	Lacking []string // as ENTITY@VERSION, the sides of a nested product that have no contents
 }
@@ -41,9 +42,10 @@ func (r Registry) HasContents(v EntityVersion) (exists, hasContents bool) {
 // A comparison is one call of [Registry.Compare].
 type comparison struct {
 	annotator
-	details     bool
-	steps, size int
-	err         error // the first failure to read the history
+	details       bool
+	steps, size   int
+	shipmentSteps int   // see maxShipmentSteps
+	err           error // the first failure to read the history
 }
 
 func (c *comparison) mustStop() bool {
@@ -187,10 +189,11 @@ func (c *comparison) addVersions(d *Difference, old, next *ledgerEntry) {
 			return
 		case onOld:
 			d.Missing = c.appendVersion(d.Missing, &e)
-		case onNew && shipped.hasLost(&e):
-			d.Later = append(d.Later, e.text)
 		case onNew:
 			d.Releases = c.appendVersion(d.Releases, &e)
+			if !e.is(next) && shipped.mayHaveLost(&e) {
+				d.Partial = append(d.Partial, e.text)
+			}
 		case e.state == VersionReleased && e.key > old.key:
 			d.Later = append(d.Later, e.text)
 		}

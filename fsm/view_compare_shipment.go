@@ -2,12 +2,19 @@ package fsm
 
 import "slices"
 
+// maxShipmentSteps bounds the versions and pins that one comparison looks at to find lost pins. It is separate from maxCompareSteps,
+// so that this search never truncates the notes.
+const maxShipmentSteps = 500_000
+
+func (c *comparison) canCheckPins() bool { return c.shipmentSteps < maxShipmentSteps }
+
 // A shipment is what one version of a product has: its pins at any depth, and their lines of predecessors (see [Difference]).
 // The lines can be long, so they are followed only as far down as a question requires.
 type shipment struct {
-	c    *comparison
-	has  map[componentVersion]bool // the pins, and their predecessors down to the tips
-	tips map[string][]ledgerEntry  // by latest id; nested products can pin several versions of one component
+	c           *comparison
+	hasContents bool
+	has         map[componentVersion]bool // the pins, and their predecessors down to the tips
+	tips        map[string][]ledgerEntry  // by latest id; nested products can pin several versions of one component
 }
 
 // A componentVersion identifies a version regardless of renames and spelling.
@@ -24,7 +31,18 @@ func (c *comparison) shipmentOf(product *ledgerEntry) shipment {
 		id := c.registry.latest(e.id)
 		tips[id] = append(tips[id], e)
 	}
-	return shipment{c, has, tips}
+	return shipment{c, c.registry.ledger.hasContents(product), has, tips}
+}
+
+// mayHaveLost is like [shipment.hasLost], but also reports true if there were too many pins to check.
+func (s shipment) mayHaveLost(earlier *ledgerEntry) bool {
+	if !s.hasContents || !s.c.registry.ledger.hasContents(earlier) {
+		return false
+	}
+	if s.c.canCheckPins() && s.hasLost(earlier) {
+		return true
+	}
+	return !s.c.canCheckPins() // hasLost may have reached the limit
 }
 
 // hasLost reports whether an earlier version of the product introduced a pin that the shipment lacks. The notes of that version may
@@ -33,9 +51,6 @@ func (c *comparison) shipmentOf(product *ledgerEntry) shipment {
 // For example, shop 1.0.1 moves auth to the hotfix 1.2.1, shop 1.1.0 keeps that pin, and shop 1.2.0 moves to auth 1.3.0, which is
 // older than the hotfix. Shop 1.2.0 has lost 1.0.1. It has not lost 1.1.0, whose notes are about something else.
 func (s shipment) hasLost(earlier *ledgerEntry) bool {
-	if len(s.tips) == 0 {
-		return false
-	}
 	pins, _ := s.c.allPins(earlier)
 	lacking := slices.DeleteFunc(pins, func(e ledgerEntry) bool { return !s.lacks(s.c.identify(&e)) })
 	if len(lacking) == 0 {
@@ -49,7 +64,7 @@ func (s shipment) hasLost(earlier *ledgerEntry) bool {
 func (s shipment) lacks(pin componentVersion) bool {
 	tips := s.tips[pin.latestID]
 	for i := range tips {
-		for tips[i].key > pin.key && !s.c.mustStop() {
+		for tips[i].key > pin.key && s.c.canCheckPins() {
 			tips[i] = s.c.predecessor(&tips[i])
 			s.has[componentVersion{pin.latestID, tips[i].key}] = true
 		}
@@ -61,8 +76,8 @@ func (s shipment) lacks(pin componentVersion) bool {
 func (c *comparison) allPins(product *ledgerEntry) (list []ledgerEntry, set map[componentVersion]bool) {
 	r := c.registry
 	set = make(map[componentVersion]bool)
-	for queue := r.ledger.contents(product); len(queue) > 0 && !c.mustStop(); queue = queue[1:] {
-		c.steps++
+	for queue := r.ledger.contents(product); len(queue) > 0 && c.canCheckPins(); queue = queue[1:] {
+		c.shipmentSteps++
 		e := r.findNamed(queue[0])
 		if pin := c.identify(&e); !set[pin] && e.state != 0 {
 			set[pin] = true
@@ -77,7 +92,7 @@ func (c *comparison) allPins(product *ledgerEntry) (list []ledgerEntry, set map[
 func (c *comparison) predecessor(e *ledgerEntry) ledgerEntry {
 	line := releaseLine{tip: *e}
 	for lower := range c.registry.versionsDownFrom(e) {
-		c.steps++
+		c.shipmentSteps++
 		if !lower.is(e) && !c.registry.isDuplicate(&lower) && line.extend(&lower) {
 			return lower
 		}

@@ -208,20 +208,23 @@ func (v *catalogRelease) hasLost(earlier *catalogRelease) bool {
 	return false
 }
 
-// notes returns the releases, the missing and the later versions of a pair of pins.
-func (c *catalog) notes(old, next *catalogRelease) (lists [3][]string) {
+// notes returns the releases, and the missing, later and partial versions of a pair of pins.
+func (c *catalog) notes(old, next *catalogRelease) (lists [4][]string) {
 	if next == nil {
 		return lists
 	}
 	if old == nil {
-		return [3][]string{{next.Version}}
+		return [4][]string{{next.Version}}
 	}
 	highestFirst := func(a, b *catalogRelease) int { return slices.Compare(numbers(b.Version), numbers(a.Version)) }
 	for _, v := range slices.SortedFunc(slices.Values(c.of(old.entity)), highestFirst) {
 		inOld, inNew := slices.Contains(old.line(), v.Version), slices.Contains(next.line(), v.Version)
 		isBetween := old.isBelow(v) && v.isBelow(next)
 		isGained := inNew && !inOld
-		if i := slices.Index([]bool{isGained && !next.hasLost(v), inOld && !inNew, isGained || isBetween}, true); i >= 0 {
+		if isGained && next.hasLost(v) {
+			lists[3] = append(lists[3], v.Version)
+		}
+		if i := slices.Index([]bool{isGained, inOld && !inNew, isBetween}, true); i >= 0 {
 			lists[i] = append(lists[i], v.Version)
 		}
 	}
@@ -229,7 +232,7 @@ func (c *catalog) notes(old, next *catalogRelease) (lists [3][]string) {
 }
 
 // allNotes returns the notes of each pair in a comparison. An added pin continues the highest one that was removed elsewhere.
-func (c *catalog) allNotes(from, to catalogPin) map[[2]fsm.EntityVersion][3][]string {
+func (c *catalog) allNotes(from, to catalogPin) map[[2]fsm.EntityVersion][4][]string {
 	pairs := make(map[[2]catalogPin]bool)
 	c.compare(from, to, pairs)
 	var removed [len(c.ids)]*catalogRelease
@@ -238,7 +241,7 @@ func (c *catalog) allNotes(from, to catalogPin) map[[2]fsm.EntityVersion][3][]st
 			removed[v.entity] = v
 		}
 	}
-	all := make(map[[2]fsm.EntityVersion][3][]string)
+	all := make(map[[2]fsm.EntityVersion][4][]string)
 	for pair := range pairs {
 		old, next := pair[0].catalogRelease, pair[1].catalogRelease
 		if old == nil {
@@ -265,7 +268,7 @@ func (c *catalog) checkCompare(t *testing.T, r fsm.Registry, v *catalogRelease) 
 	old := catalogPin{pick(c.dice, c.ids[v.entity]...), v}
 	next := catalogPin{pick(c.dice, c.ids[v.entity]...), pick(c.dice, c.of(v.entity)...)}
 	want := c.allNotes(old, next)
-	got := make(map[[2]fsm.EntityVersion][3][]string)
+	got := make(map[[2]fsm.EntityVersion][4][]string)
 	all, complete, err := r.Compare(old.named(), next.named(), true)
 	versions := func(list []fsm.VersionInfo) (texts []string) {
 		for _, v := range list {
@@ -274,7 +277,7 @@ func (c *catalog) checkCompare(t *testing.T, r fsm.Registry, v *catalogRelease) 
 		return texts
 	}
 	for _, d := range all {
-		got[[2]fsm.EntityVersion{d.Old, d.New}] = [3][]string{versions(d.Releases), versions(d.Missing), d.Later}
+		got[[2]fsm.EntityVersion{d.Old, d.New}] = [4][]string{versions(d.Releases), versions(d.Missing), d.Later, d.Partial}
 	}
 	if fmt.Sprint(want) != fmt.Sprint(got) || !complete || err != nil {
 		t.Fatalf("Compare(%v, %v): complete %v, %v; want (-), got (+):\n%s", old.named(), next.named(), complete, err, diff(want, got))
@@ -302,9 +305,10 @@ func TestProductsAgainstNaiveSearch(t *testing.T) {
 	}
 }
 
-// TestDateOfInitialVersion records an entity's first version twice without a ref. From ProductLevel on, it takes the first date.
+// TestDateOfInitialVersion records an entity's first version repeatedly without a ref. From ProductLevel on, it takes the first date
+// that precedes its creation.
 func TestDateOfInitialVersion(t *testing.T) {
-	const first, second = 5e11, 4e11
+	const tooLate, first, second = 9e12, 5e11, 4e11
 	for _, level := range []uint64{fsm.ProductLevel - 1, fsm.ProductLevel} {
 		m := fsm.New()
 		m.Apply(1, fsm.Entry{Stamp: 1e12, Commands: []fsm.Command{founding(0), {Op: fsm.Upgrade{Level: level}}}})
@@ -314,14 +318,45 @@ func TestDateOfInitialVersion(t *testing.T) {
 			return listVersions(t, r, fsm.VersionFilter{})[0].Timestamp
 		}
 		want := storedDate()
-		if level == fsm.ProductLevel {
-			want = first
-		}
-		for _, date := range []int64{first, second} {
+		for _, date := range []int64{tooLate, first, second} {
+			if level == fsm.ProductLevel && date == first {
+				want = first
+			}
 			mustApply(t, m, defaultRegistry, fsm.Record{Versions: []fsm.Recorded{{EntityID: "db", Version: "1.0.0", ReleasedAt: date}}})
 			if got := storedDate(); got != want {
 				t.Errorf("level %d: after a record with the date %d, got %d, want %d", level, date, got, want)
 			}
 		}
+	}
+}
+
+// TestCompareManyPins checks that the search for lost pins never truncates a comparison. Past its own limit, it doubts the versions
+// that it could not check.
+func TestCompareManyPins(t *testing.T) {
+	m := machineWithApp(0, fsm.Put{Entity: entityAtVersion("base", "1.0.0")}, fsm.Put{Entity: entityAtVersion("web", "1.0.0")}, minorOf("web"))
+	release := func(id string, pins fsm.Contents) {
+		m.Apply(systemEntry(m, fsm.Bump{EntityID: id, Scope: fsm.Minor, Ref: "c", Contents: &pins}))
+	}
+	var many fsm.Contents
+	for i := range 500 {
+		id := fmt.Sprint("c", i)
+		m.Apply(systemEntry(m, fsm.Put{Entity: entityAtVersion(id, "1.0.0")}))
+		many = append(many, fsm.EntityVersion{EntityID: id, Version: "1.0.0"})
+	}
+	release("base", many)
+	for _, web := range append(slices.Repeat([]string{"1.0.0"}, 1099), "1.1.0") {
+		release("app", fsm.Contents{{EntityID: "base", Version: "1.1.0"}, {EntityID: "web", Version: web}})
+	}
+	r, _ := m.View().Registry("shop")
+	all, complete, err := r.Compare(fsm.EntityVersion{EntityID: "app", Version: "1.1.0"}, fsm.EntityVersion{EntityID: "app", Version: "1.1100.0"}, false)
+	if err != nil || !complete || len(all) != 2 {
+		t.Fatalf("got %d differences, complete %t, error %v; want those of app and web", len(all), complete, err)
+	}
+	app, web := all[0], all[1]
+	if len(app.Releases) != 1099 || len(web.Releases) != 1 || web.Partial != nil {
+		t.Errorf("got %d releases of app, and %+v; want 1099, and one of web without doubts", len(app.Releases), web)
+	}
+	if !slices.Contains(app.Partial, "1.2.0") || slices.Contains(app.Partial, "1.200.0") {
+		t.Errorf("got the partial versions %v, want only the oldest ones", app.Partial)
 	}
 }

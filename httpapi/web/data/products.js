@@ -19,6 +19,7 @@ import { identify } from './renames.js'
  * @property {string | null} newVersion
  * @property {Release[]} [releases] the versions that only the new side has
  * @property {Release[]} [missing] the versions that only the old side has, such as a lost hotfix
+ * @property {string[]} [partial] the versions in releases that may be only partly included
  * @property {string[]} [later] the versions in between that neither side has
  * @property {string[]} [lacking] the sides of a nested product that have no contents
  */

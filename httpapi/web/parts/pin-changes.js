@@ -21,8 +21,21 @@ export function pinSummary({ changes, lacking, truncated }) {
 }
 
 /** @param {VersionComparison} comparison */
-export const pinTable = ({ changes }) =>
-  changes.length > 0 && el('table', { class: 'pins' }, columns('Name', 'Versions', 'Changes'), el('tbody', {}, changes.map(row)))
+export function pinTable({ changes }) {
+  const rows = changes
+    .filter((change) => !changes.some((other) => isRelocation(change, other)))
+    .map((change) => row(change, changes.filter((other) => isRelocation(other, change))))
+  return rows.length > 0 && el('table', { class: 'pins' }, columns('Name', 'Versions', 'Changes'), el('tbody', {}, rows))
+}
+
+/**
+ * Reports whether two changes remove a component from one part of a product, and add it to another.
+ * @param {PinChange} removed @param {PinChange} added
+ */
+const isRelocation = (removed, added) => !removed.newVersion && !added.oldVersion && removed.entityId === added.entityId
+
+/** @param {PinChange} removed */
+const movedFrom = ({ entityId, via = [], oldVersion }) => el('small', {}, `moved from ${[...via, entityId].join(' › ')} ${oldVersion}`)
 
 /** @param {string} entityId @param {string} version */
 const versionLink = (entityId, version) => el('a', { class: 'link', href: versionHref({ entityId, version }) }, version)
@@ -30,18 +43,21 @@ const versionLink = (entityId, version) => el('a', { class: 'link', href: versio
 /** @param {import('./releases.js').Release} r */
 const note = (r) => [versionLink(r.entityId, r.version), ' ', summaryOf(r)]
 
-/** @param {PinChange} change */
-function row({ entityId, oldEntityId, via, oldVersion, newVersion, releases = [], missing = [], later, lacking = [] }) {
+/** @param {PinChange} change @param {PinChange[]} origins the places that the component has moved from */
+function row({ entityId, oldEntityId, via, oldVersion, newVersion, releases = [], missing = [], partial = [], later, lacking = [] }, origins) {
   return el('tr', {},
     el('th', { scope: 'row' }, entityLink(entityId, store.name(entityId)),
       via && el('small', {}, `in ${via.join(' › ')}`),
       oldEntityId && el('small', {}, `${oldVersion} as ${oldEntityId}`)), // not "formerly": in a rollback, this is the newer id
-    el('td', {}, oldVersion ? versionLink(oldEntityId ?? entityId, oldVersion) : tag('added'),
+    el('td', {}, oldVersion ? versionLink(oldEntityId ?? entityId, oldVersion) : origins.length === 0 && tag('added'),
       oldVersion && newVersion ? ' → ' : ' ',
-      newVersion ? versionLink(entityId, newVersion) : tag('removed')),
+      newVersion ? versionLink(entityId, newVersion) : tag('removed'),
+      releases[0]?.state === 'reverted' && ' (reverted)',
+      origins.map(movedFrom)),
     el('td', { class: 'reason' },
       missing.map((r) => el('p', { class: 'warn' }, 'May no longer include ', note(r))),
-      releases.filter((r) => r.notes || r.reason || r.version !== newVersion).map((r) => el('p', {}, note(r))),
+      releases.filter((r) => r.notes || r.reason || r.version !== newVersion).map((r) =>
+        partial.includes(r.version) ? el('p', { class: 'warn' }, 'May be only partly included: ', note(r)) : el('p', {}, note(r))),
       lacking.map((side) => el('p', { class: 'warn' }, `${side} has no stored contents, so the changes inside it are not listed.`)),
       later && el('small', {}, `Left out: ${later.join(', ')} (may not be included in ${newVersion}).`)))
 }

@@ -77,6 +77,17 @@ func (s site) answersAboutProducts() {
 		p.wantPart("main", c.want)
 	}
 
+	// A hotfix is lost when its component moves into a nested product, whose version is then reverted.
+	s.tesd("create", "bundle", "1.0.0")
+	s.tesd("bump", "minor", "bundle", "--ref", "c1", s.contentsFlag("identity@1.0.0"))
+	s.tesd("bump", "patch", "bundle", "--ref", "c2", s.contentsFlag("identity@1.0.1"), "--reason", "Security update")
+	s.tesd("bump", "minor", "bundle", "--ref", "c3", s.contentsFlag("suite@1.2.0"))
+	s.tesd("revert", "suite@1.2.0")
+	s.visit(p, "compare?from=bundle@1.1.0&to=bundle@1.2.0")
+	p.want(".pins .warn", "May be only partly included: 1.1.1 Security update")
+	p.wantPart(".pins", "1.2.0 (reverted)")
+	p.wantPart(".pins", "1.2.0 moved from identity 1.0.0")
+
 	// An older node must give neither a comparison of times nor an all-clear.
 	p = s.open("compare?from=shop@1.1.0&to=shop@1.2.0", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 		if route := path.Base(r.URL.Path); route == "compare" || route == "containing" {

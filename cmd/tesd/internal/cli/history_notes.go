@@ -49,8 +49,11 @@ func (p *Page) notesWarnings(d *pointDiff) {
 		p.Line("> **Warning:** %s", text)
 		p.Gap()
 	}
-	if d.isApproximate {
+	if d.lacksContents {
 		warn("Without stored contents, these notes list the versions that were current, which may not be those that were shipped.")
+	} else if d.namesNonCurrent {
+		p.Line("Other entities are shown at the versions that were current at the time.")
+		p.Gap()
 	}
 	if d.Truncated {
 		warn("These notes are incomplete, because there is too much to list.")
@@ -60,7 +63,7 @@ func (p *Page) notesWarnings(d *pointDiff) {
 		for _, side := range c.Lacking {
 			warn("`" + side + "` has no stored contents, so the changes inside it are not listed.")
 		}
-		if len(c.Missing) > 0 {
+		if len(c.Missing) > 0 || len(c.Partial) > 0 {
 			regressed = append(regressed, "`"+pinName(c)+"`")
 		}
 	}
@@ -87,12 +90,16 @@ func (w notesWriter) change(c client.PinChange) {
 	}
 	var unexplained []string
 	for _, v := range c.Releases {
+		isPartial := slices.Contains(c.Partial, v.Version)
+		if isPartial {
+			w.Line("  - **Warning:** %s", changelog.EscapeLine(Printable(v.Version+" may be only partly included")))
+		}
 		switch reason := w.reason(v); {
 		case v.Notes != "":
 			w.notes(changelog.Outline(v.Version, v.Notes), "  ")
 		case reason != "":
 			w.item("  ", v.Version+": "+reason)
-		case v.Version != optional(c.NewVersion):
+		case v.Version != optional(c.NewVersion) && !isPartial:
 			unexplained = append(unexplained, v.Version)
 		}
 	}
