@@ -374,7 +374,7 @@ func ExampleVerifier_VerifyReceipt() {
 
 	// Output:
 	// signed: true
-	// true revision 1: verification failed: the hash does not match the payload
+	// true revision 1: verification failed: the hash is not that of the payload
 }
 
 // Verify that nothing in the history was changed, added or removed.

@@ -88,7 +88,7 @@ func (c *chain) result() (Verified, error) {
 func (c *chain) checkReceipt(r Receipt) (*signed, error) {
 	sum := sha256.Sum256([]byte(r.Payload))
 	if r.Hash != hex.EncodeToString(sum[:]) {
-		return nil, unverified(r.Revision, "the hash does not match the payload")
+		return nil, unverified(r.Revision, "the hash is not that of the payload")
 	}
 	if err := c.checkSignatures(r); err != nil {
 		return nil, err
