@@ -139,7 +139,7 @@ func (u *Undo) compareReleases(r, last *registry) {
 		v := reverted[revision]
 		if survives[revision] { // a plain revert would withdraw the surviving versions too
 			u.note(`%s@%s in registry %s was reverted without the rest of its release. `+
-				`First repeat the later releases and deletions of the other entities, and then try "tesd revert" with --rest and --dry-run. `+
+				`First repeat the later releases and deletions of the other entities, and then run "tesd revert" with --rest, after a check with --dry-run. `+
 				`Revert any older versions of this entity afterwards.`, v.EntityID, v.Version, r.id)
 			continue
 		}

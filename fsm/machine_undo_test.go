@@ -176,6 +176,10 @@ func TestUndoOfRaisedCounter(t *testing.T) {
 		if undone.Doubts != nil {
 			t.Errorf("in a gap: %t: consecutive numbers give the doubts %q, want none", inGap, undone.Doubts)
 		}
+		_, undone = undoLater(t, machineWithApp(0, create), inGap, raise, fsm.Revert{Revision: 3}, fsm.Reserve{Bump: fsm.Bump{EntityID: "build", Version: "99"}})
+		if undone.Doubts != nil {
+			t.Errorf("in a gap: %t: a reverted and a reserved number give the doubts %q, want none", inGap, undone.Doubts)
+		}
 	}
 }
 

@@ -145,13 +145,17 @@ func (w *withholding) protect(e ledgerEntry) {
 // raisedCounters returns the highest later number of each counter that can still hand out a lower one after keepAllTaken.
 // Operators raise a counter to skip numbers that may be in use. The undo cannot repeat that, because it may be the mistake.
 func (w *withholding) raisedCounters() (raised []EntityVersion) {
+	last := w.later.last
 	highest := make(map[string]uint64)
 	for _, v := range w.later.versions {
 		number, err := strconv.ParseUint(v.Version, 10, 64)
-		if err != nil || w.later.last.ledger == nil {
+		if err != nil || last.ledger == nil {
 			continue
 		}
-		for _, id := range w.later.last.ledger.family(v.EntityID) {
+		if last.find(last.slot(v.EntityID), v.Version).state != VersionReleased { // the old cluster could still hand out lower numbers too
+			continue
+		}
+		for _, id := range last.ledger.family(v.EntityID) {
 			highest[id] = max(highest[id], number)
 		}
 	}
