@@ -3,7 +3,7 @@ package stamp
 import (
 	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"regexp"
 	"regexp/syntax"
 	"slices"
@@ -89,7 +89,7 @@ func (s *stamper) match(ctx context.Context, p *site) ([]manifest.Span, error) {
 		}
 	}
 	if plain != nil {
-		return plain, cmp.Or(err, errors.New("matches more than once, because the file also has the version in quotes"))
+		return plain, cmp.Or(err, fmt.Errorf("matches more than once, also in quotes at %q", quoted))
 	}
 	return find(p.file, p.Pattern)
 }
@@ -112,7 +112,7 @@ func (s *stamper) quote(f *manifest.File, p *site) (*manifest.File, error) {
 		return nil, err
 	}
 	if groups, err := find(f, p.Pattern); err != nil || groups[1].Text != p.want {
-		return nil, p.errorf("does not allow the quotes that %s needs; add them to the file and to the pattern", r.New)
+		return nil, p.errorf("does not allow the quotes that %s needs; add them to the file and to the pattern, and make sure that it matches only here", r.New)
 	}
 	return f, nil
 }
