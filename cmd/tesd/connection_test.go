@@ -51,3 +51,28 @@ func TestRefusingProxyIsNamed(t *testing.T) {
 		}
 	}
 }
+
+// TestDiffReportsFailedLookups checks that a failed request does not make a renamed entity look like two entities.
+func TestDiffReportsFailedLookups(t *testing.T) {
+	t.Parallel()
+	node := clienttest.New(t)
+	env := []string{"TESD_ENDPOINTS=" + node.URL}
+	tesd(t, env, "create", "auth", "1.0.0")
+	tesd(t, env, "rename", "auth", "identity")
+	tesd(t, env, "bump", "minor", "identity")
+	target, _ := url.Parse(node.URL)
+	for _, route := range []string{"/version/compare", "/version/entities/"} {
+		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if strings.HasPrefix(r.URL.Path, route) {
+				w.WriteHeader(http.StatusInternalServerError)
+				return
+			}
+			httputil.NewSingleHostReverseProxy(target).ServeHTTP(w, r)
+		}))
+		defer proxy.Close()
+		var out strings.Builder
+		if code := run(t.Context(), []string{"diff", "auth@1.0.0", "identity@1.1.0", "--endpoints", proxy.URL}, nil, nil, &out, &out); code == 0 {
+			t.Errorf("diff exited with 0 although %s failed:\n%s", route, &out)
+		}
+	}
+}

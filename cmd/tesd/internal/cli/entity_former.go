@@ -16,21 +16,26 @@ func (r *Remote) latestID(ctx context.Context, c *client.Client, id string) stri
 }
 
 // indexOfEntity returns the position of an entity among the versions at a point, under whichever id it had then, or -1.
-func (r *Remote) indexOfEntity(ctx context.Context, c *client.Client, versions []client.EntityVersion, id string) int {
+func (r *Remote) indexOfEntity(ctx context.Context, c *client.Client, versions []client.EntityVersion, id string) (int, error) {
 	if i := slices.IndexFunc(versions, func(v client.EntityVersion) bool { return v.EntityID == id }); i >= 0 {
-		return i
+		return i, nil
 	}
-	resp, err := c.Entity(ctx, r.latestID(ctx, c, id), r.Freshness()...)
-	if err != nil {
-		return -1
+	resp, err := c.Entity(ctx, id, r.Freshness()...)
+	if latest := client.RenamedTo(err); latest != "" {
+		resp, err = c.Entity(ctx, latest, r.Freshness()...)
+	}
+	if exitCode(err) == ExitNotFound {
+		return -1, nil
+	} else if err != nil {
+		return -1, err
 	}
 	return slices.IndexFunc(versions, func(v client.EntityVersion) bool {
 		return v.EntityID == resp.Entity.ID || slices.Contains(resp.FormerIDs, v.EntityID)
-	})
+	}), nil
 }
 
 // joinRenames turns the removal of one id and the creation of another into one change, if they name the same entity.
-func (r *Remote) joinRenames(ctx context.Context, c *client.Client, changes []client.PinChange) []client.PinChange {
+func (r *Remote) joinRenames(ctx context.Context, c *client.Client, changes []client.PinChange) ([]client.PinChange, error) {
 	var created []client.EntityVersion
 	for _, change := range changes {
 		if change.OldVersion == nil {
@@ -41,7 +46,11 @@ func (r *Remote) joinRenames(ctx context.Context, c *client.Client, changes []cl
 	joined := []client.PinChange{}
 	for _, change := range changes {
 		if change.NewVersion == nil && len(created) > 0 {
-			if i := r.indexOfEntity(ctx, c, created, change.EntityID); i >= 0 {
+			i, err := r.indexOfEntity(ctx, c, created, change.EntityID)
+			if err != nil {
+				return nil, err
+			}
+			if i >= 0 {
 				removals[created[i].EntityID] = change
 				created = slices.Delete(created, i, i+1)
 				continue
@@ -54,7 +63,7 @@ func (r *Remote) joinRenames(ctx context.Context, c *client.Client, changes []cl
 			joined[i].OldEntityID, joined[i].OldVersion = old.EntityID, old.OldVersion
 		}
 	}
-	return joined
+	return joined, nil
 }
 
 // warnOfUnknownFormer warns if a write is about to name a former id that the registry has never had.

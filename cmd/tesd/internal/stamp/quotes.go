@@ -89,7 +89,7 @@ func (s *stamper) match(ctx context.Context, p *site) ([]manifest.Span, error) {
 		}
 	}
 	if plain != nil {
-		return plain, cmp.Or(err, fmt.Errorf("matches more than once, also in quotes at %q", quoted))
+		return plain, cmp.Or(err, fmt.Errorf("matches more than once, also the quoted %s", strings.Join(quoted, " and ")))
 	}
 	return find(p.file, p.Pattern)
 }
