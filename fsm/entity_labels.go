@@ -14,15 +14,15 @@ import (
 // Limits of the labels of one entity.
 const (
 	MaxLabels     = 32
-	MaxLabelKey   = 63
-	MaxLabelValue = 512
+	maxLabelKey   = 63
+	maxLabelValue = 512
 )
 
 // CheckLabelKey returns an error unless the key has 1 to 63 characters of a-z 0-9 . _ - / and starts with a letter or a digit.
 func CheckLabelKey(key string) error {
 	const allowed = "abcdefghijklmnopqrstuvwxyz0123456789._-/"
-	if key == "" || len(key) > MaxLabelKey || !isAlnum(key[0]) || strings.Trim(key, allowed) != "" {
-		return fmt.Errorf("key %s must have 1 to %d characters of a-z 0-9 . _ - / and start with a letter or a digit", quoteShort(key), MaxLabelKey)
+	if key == "" || len(key) > maxLabelKey || !isAlnum(key[0]) || strings.Trim(key, allowed) != "" {
+		return fmt.Errorf("key %s must have 1 to %d characters of a-z 0-9 . _ - / and start with a letter or a digit", quoteShort(key), maxLabelKey)
 	}
 	return nil
 }
@@ -37,7 +37,7 @@ func checkLabels(c *checker, labels map[string]string) {
 			c.err("labels", err)
 			continue
 		}
-		c.text("labels."+key, labels[key], MaxLabelValue)
+		c.text("labels."+key, labels[key], maxLabelValue)
 		c.require(!strings.ContainsFunc(labels[key], unicode.IsControl), "labels."+key, "contains a line break or another control character")
 	}
 }

@@ -39,7 +39,8 @@ func recordRequest(reason string, versions []Recorded) []byte {
 	return o.Close()
 }
 
-// bareEntity returns a definition that is valid in any registry.
+// bareEntity returns a definition that is valid in any registry. A restore uses it for an id that the backup lacks, because the ledger
+// can hold versions only for a known id. Its version is a placeholder.
 func bareEntity(id string) *Entity {
 	return &Entity{ID: id, Type: TypeComponent, UpdateStrategy: Independent, DisplayName: id, CurrentVersion: "0.0.0"}
 }

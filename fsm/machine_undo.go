@@ -166,8 +166,12 @@ func (u *Undo) finishRegistry(m *Machine, later *laterRegistry) {
 	u.report.Withheld += w.withheld
 	u.compareReleases(r, later.last)
 	for _, v := range w.raisedCounters() {
+		first := ""
+		if r.live(v.EntityID) == nil {
+			first = "create the counter again if you still use this id, and "
+		}
 		u.doubt(`the counter %[1]s was raised later, and the numbers that it skipped are free again; `+
-			`unless that was the mistake, run "tesd record %[1]s %[2]s --registry %[3]s"`, v.EntityID, v.Version, r.id)
+			`unless that was the mistake, %[4]srun "tesd record %[1]s %[2]s --registry %[3]s"`, v.EntityID, v.Version, r.id, first)
 	}
 	for _, number := range slices.Sorted(maps.Keys(w.contested)) {
 		// This ends the reservation for good, and drops its idempotency key. Its versions can no longer be freed.

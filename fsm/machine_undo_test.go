@@ -172,6 +172,10 @@ func TestUndoOfRaisedCounter(t *testing.T) {
 		if len(undone.Doubts) != 1 || !strings.Contains(undone.Doubts[0], "tesd record build 1042 --registry shop") {
 			t.Errorf("in a gap: %t: an undone raise gives the doubts %q, want the advice to record 1042", inGap, undone.Doubts)
 		}
+		_, undone = undoLater(t, machineWithApp(0), inGap, create, raise)
+		if len(undone.Doubts) != 1 || !strings.Contains(undone.Doubts[0], "create the counter again") {
+			t.Errorf("in a gap: %t: a later counter gives the doubts %q, want the advice to create it first", inGap, undone.Doubts)
+		}
 		_, undone = undoLater(t, machineWithApp(0, create, raise), inGap, next, next)
 		if undone.Doubts != nil {
 			t.Errorf("in a gap: %t: consecutive numbers give the doubts %q, want none", inGap, undone.Doubts)

@@ -8,8 +8,8 @@ import (
 
 // This file has the rules by which a put, an apply or a migrate renames an entity. ledger_family.go states their invariants.
 
-// MaxFormerIDs limits the former ids of an entity, because every bump looks at each of them.
-const MaxFormerIDs = 8
+// maxFormerIDs limits the former ids of an entity, because every bump looks at each of them.
+const maxFormerIDs = 8
 
 // former returns the value of Formerly, or "".
 func (e *Entity) former() string {
@@ -77,8 +77,8 @@ func (r *registry) checkRenames(report *Report, requested []Entity, after map[st
 			report.fail(FindingFormerExists, e.ID, "its former id %q would still exist: apply a file without it and prune, or use \"tesd rename\"", e.former())
 		case rival >= 0:
 			report.fail(FindingFormerExists, e.ID, "%q is a former id of %q, and only one entity can continue it", e.former(), family[rival])
-		case len(family) > 1+MaxFormerIDs:
-			report.fail(FindingFormerExists, e.ID, "it would have %d former ids, the limit is %d", len(family)-1, MaxFormerIDs)
+		case len(family) > 1+maxFormerIDs:
+			report.fail(FindingFormerExists, e.ID, "it would have %d former ids, the limit is %d", len(family)-1, maxFormerIDs)
 		default:
 			for _, id := range family {
 				united[id] = family

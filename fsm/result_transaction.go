@@ -269,7 +269,8 @@ func decodeItems(d *codec.Decoder, changes int) []int {
 	})
 }
 
-// decodeTransaction decodes a transaction that shares its memory with data.
+// decodeTransaction decodes the stored fields of a transaction, which do not include its ids and hashes. Its byte slices point into
+// data, and all its strings share one copy of data, to save allocations.
 func decodeTransaction(revision uint64, data []byte) (Transaction, error) {
 	d, t := codec.Decoder{Buf: data, Text: string(data)}, Transaction{Revision: revision}
 	t.decode(&d)
