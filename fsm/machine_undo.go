@@ -64,16 +64,22 @@ func (u *Undo) Apply(index uint64, entry Entry) {
 	m.Apply(index, Entry{Stamp: entry.Stamp}) // without commands, this advances the index and the clocks
 	for i := range entry.Commands {
 		oldAccess := m.access
+		u.noteRegistry(entry.Commands[i].Registry) // an upgrade may have given it a ledger, and this command may delete it
 		result := m.apply(&entry.Commands[i])
 		if result.Transaction != nil {
 			u.noteTransaction(result.Transaction)
 		}
-		if r, ok := m.registries.Get(result.Registry); ok && !r.deleted {
-			u.registry(r.id).last = r
-		}
+		u.noteRegistry(result.Registry)
 		if m.access != oldAccess {
 			u.restrictAnonymous()
 		}
+	}
+}
+
+// noteRegistry remembers the present state of a registry, if it exists.
+func (u *Undo) noteRegistry(id string) {
+	if r, ok := u.later.registries.Get(id); ok && !r.deleted {
+		u.registry(id).last = r
 	}
 }
 

@@ -197,6 +197,22 @@ func TestUndoOfDeletedRegistry(t *testing.T) {
 	}
 }
 
+func TestUndoOfUpgradedAndDeletedRegistry(t *testing.T) {
+	later := smallMachine(0, 0)
+	later.Apply(systemEntry(later, fsm.Upgrade{Level: fsm.LedgerLevel - 1}, fsm.Put{Entity: entityAtVersion("app", "1.0.0")}))
+	m := restore(t, snapshot(t, later.View()))
+	u := fsm.NewUndo(later, "noon")
+	u.Apply(systemEntry(later, minorOf("app")))
+	u.Later() // after a view, the upgrade gives the ledger to a copy of the registry
+	u.Apply(systemEntry(later, fsm.Upgrade{Level: fsm.MaxLevel}, fsm.DeleteRegistry{}))
+	if undone, err := u.Finish(m, "undone", 0); err != nil || undone.Doubts != nil {
+		t.Fatalf("got the doubts %q (%v), want none", undone.Doubts, err)
+	}
+	if got := m.Apply(systemEntry(m, minorOf("app")))[0].Entities[0].CurrentVersion; got != "1.2.0" {
+		t.Errorf("the next version is %s, want 1.2.0", got)
+	}
+}
+
 func TestUndoRevivesNoAccess(t *testing.T) {
 	type ops = []fsm.Op
 	allow := func(name string, rules ...string) fsm.Op {

@@ -27,7 +27,7 @@ type withholding struct {
 // ledger needs. It then copies the versions of the last ledger, and finally those that are missing there because they were freed.
 func (w *withholding) keepAllTaken() {
 	last := w.later.last
-	if last.ledger == nil { // the registry was deleted before an upgrade gave it a ledger
+	if last.ledger == nil { // the registry was deleted during a gap in the log, which SkipTo has reported as a doubt
 		return
 	}
 	for id := range last.slots.Scan {
