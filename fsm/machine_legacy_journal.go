@@ -227,14 +227,15 @@ func (r *registry) forgetFreed(c Change, t *Transaction) {
 	if t.Kind != KindBump && t.Kind != KindBatch && t.Kind != KindReserve && t.Kind != KindRecord {
 		return
 	}
-	e := r.ledger.find(r.slot(c.EntityID), c.NewVersion)
-	reusesAbandoned := e.state == VersionAbandoned && t.Kind != KindRecord // a record can release it without freeing it
-	if e.state != VersionReverted && !reusesAbandoned {
-		return
+	for _, e := range r.findAll(c.EntityID, c.NewVersion) {
+		reusesAbandoned := e.state == VersionAbandoned && t.Kind != KindRecord // a record can release it without freeing it
+		if e.state != VersionReverted && !reusesAbandoned {
+			continue
+		}
+		r.ledger.noteFreed(e)
+		r.ledger.remove(e)
+		r.ledger.put(ledgerEntry{id: e.id, key: e.key, text: e.text, state: VersionAbandoned, timestamp: t.Timestamp})
 	}
-	r.ledger.noteFreed(e)
-	r.ledger.remove(e)
-	r.ledger.put(ledgerEntry{id: e.id, key: e.key, text: e.text, state: VersionAbandoned, timestamp: t.Timestamp})
 }
 
 // creations notes which entities the changes create or delete, and returns those that create one.
@@ -288,10 +289,10 @@ func (rec *Recovery) take(r *registry, v Recorded, state VersionState, revision 
 	if e.text != v.Version { // the two may differ in the entity's next scheme
 		e = s.ledgerEntry(v.Version)
 	}
-	isNew := e.state == 0
-	if isNew {
+	if r.findAll(v.EntityID, v.Version) == nil { // a rename continues at a version that the former id already has
 		rec.Versions++
 	}
+	isNew := e.state == 0
 	changesState := state != e.state && state != VersionAbandoned
 	if isNew || changesState {
 		e.state = state
