@@ -4,7 +4,7 @@ import "slices"
 
 // This file breaks [View.Size] down, so that an operator can learn what takes the room.
 
-// EmptySize is the least [View.Size] of a cluster that has been bootstrapped.
+// EmptySize is the least [View.Size] of a cluster that has been bootstrapped. Its value may change between releases.
 const EmptySize = registryOverhead + blockOverhead
 
 // HistoryInMemory returns the part of [View.Size] that is old history which no [BlockStore] has taken. It is the only
