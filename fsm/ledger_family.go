@@ -101,12 +101,15 @@ func (e *ledgerEntry) is(other *ledgerEntry) bool {
 }
 
 // isDuplicate reports whether an entry only repeats what another id of its family has.
-func (r *registry) isDuplicate(e *ledgerEntry) bool {
+func (r *registry) isDuplicate(e *ledgerEntry) bool { return r.isDuplicateWithRef(e, "") }
+
+// isDuplicateWithRef is isDuplicate among the entries that have a ref. A search for that ref thus finds a copy if the original lacks it.
+func (r *registry) isDuplicateWithRef(e *ledgerEntry, ref string) bool {
 	if !r.ledger.isRenamed(e.id) {
 		return false
 	}
 	for _, other := range r.findAll(e.id, e.text) {
-		if originalFirst(other, *e) < 0 && r.ledger.sameRelease(&other, e) {
+		if other.hasRef(ref) && originalFirst(other, *e) < 0 && r.ledger.sameRelease(&other, e) {
 			return true
 		}
 	}

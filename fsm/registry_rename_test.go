@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/fsm"
@@ -95,6 +96,103 @@ func TestCheckerSeesRenameAtTakenVersion(t *testing.T) {
 	}
 }
 
+func renameOp(from, to string) fsm.Op {
+	e := plainEntity(to, "")
+	e.Formerly = &from
+	return fsm.Apply{Entities: []fsm.Entity{e}, Delete: []string{from}}
+}
+
+func versionNames(versions []fsm.VersionInfo) (names []string) {
+	for _, v := range versions {
+		names = append(names, v.EntityID+"@"+v.Version)
+	}
+	return names
+}
+
+// TestTwoBuildsOfOneVersion links two entities that have both built 1.1.0 and 1.2.0. Each id must lead to its own builds.
+func TestTwoBuildsOfOneVersion(t *testing.T) {
+	for _, ids := range [][2]string{{"app", "web"}, {"web", "app"}} {
+		m := machineWithApp(0, fsm.Put{Entity: plainEntity("web", "1.0.0")},
+			minorOf("app"), minorOf("web"), minorOf("app"), minorOf("web"), renameOp(ids[0], ids[1]))
+		r, _ := m.View().Registry("shop")
+		for _, id := range ids {
+			got := queryLedger(t, r, fsm.VersionFilter{EntityID: id, Version: "1.1.0"})
+			if len(got) != 2 || got[0].EntityID != id {
+				t.Errorf("rename %v: a query for %s@1.1.0 gives %v, want both builds with that one first", ids, id, versionNames(got))
+			}
+		}
+		for _, c := range [][3]string{ // from, to, and the releases followed by the missing versions
+			{"app@1.1.0", "app@1.2.0", "[app@1.2.0] []"},
+			{"web@1.1.0", "web@1.2.0", "[web@1.2.0] []"},
+			{"app@1.2.0", "app@1.1.0", "[] [app@1.2.0]"},
+			{"web@1.2.0", "web@1.1.0", "[] [web@1.2.0]"},
+			{"app@1.2.0", "web@1.2.0", "[web@1.2.0 web@1.1.0] [app@1.2.0 app@1.1.0]"},
+			{"web@1.2.0", "app@1.2.0", "[app@1.2.0 app@1.1.0] [web@1.2.0 web@1.1.0]"},
+		} {
+			var from, to fsm.EntityVersion
+			from.EntityID, from.Version, _ = strings.Cut(c[0], "@")
+			to.EntityID, to.Version, _ = strings.Cut(c[1], "@")
+			all, _, err := r.Compare(from, to, false)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := fmt.Sprint(versionNames(all[0].Releases), versionNames(all[0].Missing)); got != c[2] {
+				t.Errorf("rename %v: from %s to %s: got %s, want %s", ids, c[0], c[1], got, c[2])
+			}
+		}
+		if err := checkFamilies(t, r, r); err != nil {
+			t.Errorf("rename %v: %v", ids, err)
+		}
+	}
+}
+
+func TestTwoBuildsWithDifferentSpellings(t *testing.T) {
+	m := machineWithApp(0, fsm.Put{Entity: plainEntity("a", "1.0.0+1")}, fsm.Put{Entity: plainEntity("b", "1.0.0+2")}, renameOp("a", "b"))
+	r, _ := m.View().Registry("shop")
+	for _, id := range []string{"a", "b"} {
+		got := queryLedger(t, r, fsm.VersionFilter{EntityID: id})
+		if len(got) != 2 || got[0].EntityID != id {
+			t.Fatalf("%s has the versions %v, want both builds with its own first", id, versionNames(got))
+		}
+		if previous := r.StepTo(&got[0]).Previous; previous != "" {
+			t.Errorf("the first version of %s follows %s, want no previous version", id, previous)
+		}
+	}
+	if err := checkFamilies(t, r, r); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestSearchFindsRefOfCopy(t *testing.T) {
+	for originalRef, want := range map[string]string{"": "[web@1.1.0]", "abc": "[app@1.1.0]"} {
+		m := machineWithApp(0, fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: originalRef}, fsm.Put{Entity: plainEntity("web", "1.0.0")},
+			fsm.Record{Versions: []fsm.Recorded{{EntityID: "web", Version: "1.1.0", Ref: "abc"}}}, renameOp("app", "web"))
+		r, _ := m.View().Registry("shop")
+		for _, id := range []string{"", "app", "web"} {
+			if got := fmt.Sprint(versionNames(queryLedger(t, r, fsm.VersionFilter{EntityID: id, Ref: "abc"}))); got != want {
+				t.Errorf("the original has the ref %q: a search of the entity %q finds %s, want %s", originalRef, id, got, want)
+			}
+		}
+	}
+}
+
+// TestRecoveryOfRename restores a version that was freed under one id, and handed out again under the next.
+func TestRecoveryOfRename(t *testing.T) {
+	lost, m := machineWithApp(0), machineWithApp(0)
+	recovery := m.Recover()
+	for _, op := range []fsm.Op{minorOf("app"), fsm.Revert{Revision: 2, Reuse: true}, renameOp("app", "web"), minorOf("web")} {
+		recovery.Enter(*lost.Apply(systemEntry(lost, op))[0].Transaction)
+	}
+	recovery.Finish()
+	r, _ := m.View().Registry("shop")
+	if got := queryLedger(t, r, fsm.VersionFilter{EntityID: "web", Version: "1.1.0"}); len(got) != 1 || got[0].State != fsm.VersionReleased {
+		t.Errorf("1.1.0 is listed as %v, want one release", got)
+	}
+	if recovery.Versions != 1 {
+		t.Errorf("the recovery counts %d versions, want only 1.1.0", recovery.Versions)
+	}
+}
+
 func plainEntity(id, version string) fsm.Entity {
 	return fsm.Entity{ID: id, CurrentVersion: version, Type: fsm.TypeComponent, UpdateStrategy: fsm.Independent}
 }
@@ -113,9 +211,12 @@ func checkFamilies(t *testing.T, before, r fsm.Registry) error {
 		if !slices.ContainsFunc(all, func(v fsm.VersionInfo) bool { return v.Version == e.CurrentVersion }) {
 			return fmt.Errorf("the current version %s of %s is not among %v", e.CurrentVersion, e.ID, all)
 		}
-		for i, v := range all {
-			if rest := queryLedger(t, r, fsm.VersionFilter{EntityID: e.ID, After: v.EntityID + "@" + v.Version}); !slices.Equal(rest, all[i+1:]) {
-				return fmt.Errorf("after %v come %v, want %v", v, rest, all[i+1:])
+		for _, id := range family {
+			all := queryLedger(t, r, fsm.VersionFilter{EntityID: id})
+			for i, v := range all {
+				if rest := queryLedger(t, r, fsm.VersionFilter{EntityID: id, After: v.EntityID + "@" + v.Version}); !slices.Equal(rest, all[i+1:]) {
+					return fmt.Errorf("after %v come %v, want %v", v, rest, all[i+1:])
+				}
 			}
 		}
 	}

@@ -175,7 +175,7 @@ func (c *comparison) addVersions(d *Difference, old, next *ledgerEntry) {
 	if old.key > next.key {
 		top = old
 	}
-	oldLine, newLine := releaseLine{tip: *old}, releaseLine{tip: *next}
+	oldLine, newLine := r.lineFrom(old), r.lineFrom(next)
 	shipped := c.shipmentOf(next)
 	for e := range r.versionsDownFrom(top) {
 		c.steps++
@@ -209,16 +209,35 @@ func (c *comparison) appendVersion(list []VersionInfo, e *ledgerEntry) []Version
 
 // A releaseLine follows the predecessors of a version; see [Difference].
 type releaseLine struct {
+	r   *registry
+	ids []string    // if several of these ids have built a version, the line has the build of the first
 	tip ledgerEntry // the lowest version that is known to be on the line
+}
+
+func (r *registry) lineFrom(e *ledgerEntry) releaseLine {
+	return releaseLine{r: r, ids: r.ledger.familyPreferring(e.id), tip: *e}
 }
 
 // extend reports whether an entry is on the line, and if so makes it the tip. It must be called for all entries in descending order.
 func (l *releaseLine) extend(e *ledgerEntry) bool {
-	isOnLine := e.is(&l.tip) || e.key < l.tip.key && e.state == VersionReleased && e.precedes(&l.tip)
+	isOnLine := e.is(&l.tip) || l.canContinueWith(e) && !l.prefersOtherBuild(e)
 	if isOnLine {
 		l.tip = *e
 	}
 	return isOnLine
+}
+
+func (l *releaseLine) canContinueWith(e *ledgerEntry) bool {
+	return e.key < l.tip.key && e.state == VersionReleased && e.precedes(&l.tip)
+}
+
+// prefersOtherBuild reports whether the line can continue with the same version under an id that comes before that of e.
+// The order of the entries cannot decide this, because the two lines of a comparison may prefer different ids.
+func (l *releaseLine) prefersOtherBuild(e *ledgerEntry) bool {
+	return slices.ContainsFunc(l.ids[:slices.Index(l.ids, e.id)], func(id string) bool {
+		other := l.r.findNamed(EntityVersion{id, e.text})
+		return other.id == id && l.canContinueWith(&other)
+	})
 }
 
 // precedes reports whether a version was released before a higher one.

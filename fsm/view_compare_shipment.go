@@ -90,7 +90,7 @@ func (c *comparison) allPins(product *ledgerEntry) (list []ledgerEntry, set map[
 
 // predecessor returns the version that e follows, or the zero entry.
 func (c *comparison) predecessor(e *ledgerEntry) ledgerEntry {
-	line := releaseLine{tip: *e}
+	line := c.registry.lineFrom(e)
 	for lower := range c.registry.versionsDownFrom(e) {
 		c.shipmentSteps++
 		if !lower.is(e) && !c.registry.isDuplicate(&lower) && line.extend(&lower) {

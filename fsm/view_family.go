@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"iter"
+	"slices"
 	"strings"
 )
 
@@ -11,31 +12,46 @@ func (r *registry) searchFamily(f VersionFilter) iter.Seq[ledgerEntry] {
 	if !r.ledger.isRenamed(f.EntityID) {
 		return r.search(f)
 	}
-	// position is just after the last version of the previous page. Without its trailing separator, it includes that version.
-	lastID, position, _ := strings.Cut(r.keyAfter(f.After), separator)
-	return r.mergeFamily(f, func(id string) string {
-		if id > lastID { // if this id has the last version too, the previous page did not reach it
-			return strings.TrimSuffix(position, separator)
+	ids := r.ledger.familyPreferring(f.EntityID)
+	at := strings.LastIndexByte(f.After, '@')
+	if at <= 0 || r.slot(f.After[:at]) == nil { // there is no previous page
+		return r.mergeFamily(f, ids, func(string) string { return "" })
+	}
+	lastID, lastText := f.After[:at], f.After[at+1:]
+	lastKey := invert(r.slot(lastID).parse(lastText).Key())
+	return r.mergeFamily(f, ids, func(id string) string {
+		switch {
+		case id == lastID:
+			return lastKey + lastText + separator
+		case slices.Index(ids, id) < slices.Index(ids, lastID): // if this id has the last version too, it was on an earlier page
+			return lastKey + "\xff" // above every spelling of that version
 		}
-		return position
+		return lastKey
 	})
+}
+
+// familyPreferring returns the family of an id in the order that decides between equal versions: that id, and then the others,
+// the latest first. If two ids have built the same version (see [ledger.sameRelease]), a reader thus gets the build that it named.
+func (l *ledger) familyPreferring(id string) []string {
+	others := slices.DeleteFunc(l.family(id), func(member string) bool { return member == id })
+	return slices.Insert(others, 0, id)
 }
 
 // versionsDownFrom iterates over the entries of a family whose versions are not above that of top, highest first.
 func (r *registry) versionsDownFrom(top *ledgerEntry) iter.Seq[ledgerEntry] {
-	return r.mergeFamily(VersionFilter{EntityID: top.id}, func(string) string { return invert(top.key) })
+	return r.mergeFamily(VersionFilter{}, r.ledger.familyPreferring(top.id), func(string) string { return invert(top.key) })
 }
 
-// mergeFamily searches each id of a family, and orders the results by descending version, and then by id. start returns where to
-// begin among the keys of an id.
-func (r *registry) mergeFamily(f VersionFilter, start func(id string) string) iter.Seq[ledgerEntry] {
+// mergeFamily searches each id of a family, and orders the results by descending version, and then in the order of ids.
+// start returns where to begin among the keys of an id.
+func (r *registry) mergeFamily(f VersionFilter, ids []string, start func(id string) string) iter.Seq[ledgerEntry] {
 	var lists []iter.Seq[ledgerEntry]
-	for _, id := range r.ledger.family(f.EntityID) {
+	for _, id := range ids {
 		f.EntityID = id
 		lists = append(lists, r.searchFrom(f, id+separator+start(id)))
 	}
 	return mergeSorted(lists, func(a, b ledgerEntry) int {
-		return cmp.Or(strings.Compare(b.key, a.key), strings.Compare(a.text, b.text), strings.Compare(a.id, b.id))
+		return cmp.Or(strings.Compare(b.key, a.key), cmp.Compare(slices.Index(ids, a.id), slices.Index(ids, b.id)))
 	})
 }
 
