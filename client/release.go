@@ -152,8 +152,8 @@ type ReleaseOptions struct {
 // Release fails with [CodeRegistryFrozen].
 //
 // The contents of the request replace those of an earlier run with the same key, unless they were committed or corrected. If
-// [Client.Record] has released the version, they do so only after publish has succeeded. They never make the commit fail, so use
-// [Client.SetContents] afterwards to confirm them.
+// [Client.Record] has released the version, they do so only after publish has succeeded. If the cluster refuses them then, the
+// version is still committed, so use [Client.SetContents] afterwards to confirm them.
 func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions, publish func(ctx context.Context, r *ReserveResponse) error) (*BumpResponse, error) {
 	if req.DryRun {
 		return nil, invalid("a release cannot be a dry run; use Reserve")
@@ -185,11 +185,15 @@ func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions,
 	if !committed || o.AlwaysRun {
 		failed = publish(ctx, r)
 	}
-	if !committed && failed == nil && o.Key != "" && req.Contents != nil { // the version may have the contents of another run
-		_, _ = c.SetContents(ctx, reservedContents(req, r))
+	if failed != nil {
+		return c.FinishRelease(ctx, r, CommitRequest{}, o, failed)
 	}
-	done, err := c.FinishRelease(ctx, r, CommitRequest{Ref: req.Ref, Reason: req.Reason}, o, failed)
-	if refused, ok := errors.AsType[*Error](err); ok && committed && failed == nil && refused.Code == CodeReservationEnded {
+	var contents *ContentsRequest
+	if !committed && o.Key != "" && req.Contents != nil { // the version may have the contents of another run
+		contents = new(reservedContents(req, r))
+	}
+	done, err := c.commitRelease(ctx, r, contents, CommitRequest{Ref: req.Ref, Reason: req.Reason}, o.Patience)
+	if refused, ok := errors.AsType[*Error](err); ok && committed && refused.Code == CodeReservationEnded {
 		// An earlier run committed the version, but the history no longer has that commit to replay.
 		return &BumpResponse{Success: true, RegistryID: r.RegistryID, Reserved: r.Reserved, Replayed: true}, nil
 	}
@@ -234,32 +238,47 @@ func (c *Client) patient(patience time.Duration) *Client {
 // finishRelease commits r if failed is nil. Otherwise it abandons r, and frees its versions if o.Reuse is set and that is safe.
 // lease identifies the [Run] that is finishing, and is zero if there is none.
 func (c *Client) finishRelease(ctx context.Context, r *ReserveResponse, lease JoinRequest, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
+	if failed == nil {
+		return c.commitRelease(ctx, r, nil, req, o.Patience)
+	}
 	graceCtx, cancel := c.withGracePeriod(ctx)
 	defer cancel()
-	if failed != nil {
-		e := &ReleaseError{Reservation: r.Reservation, Version: r.Version(), Err: failed}
-		interrupted := ctx.Err() != nil || errors.Is(failed, context.Canceled) || errors.Is(failed, context.DeadlineExceeded)
-		abandon := AbandonRequest{Run: lease.Run}
-		if step, ok := errors.AsType[*StepError](failed); ok && lease.Run != "" {
-			abandon.Failure = step.failure()
-			abandon.URL = lease.URL
-			abandon.Reason = abandon.Failure.String() // for the history, and for clusters that store no failure
-		}
-		// A version that may have been published must never be allocated again. An earlier run may have published a replayed
-		// reservation, and an interrupted upload may have succeeded.
-		maybePublished := r.Replayed || interrupted || errors.Is(failed, ErrMaybePublished)
-		if o.Reuse && !maybePublished {
-			free := abandon
-			free.Reuse = true
-			free.Exclusive = o.Key != "" || lease.Run != "" // another run may share the versions, which only the cluster knows
-			e.Reusable = c.abandonWithFallback(graceCtx, r, free) == nil
-		}
-		if !e.Reusable { // freeing may have been refused, because the key is shared or the cluster is too old to tell
-			e.AbandonErr = c.abandonWithFallback(graceCtx, r, abandon)
-		}
-		return nil, e
+	e := &ReleaseError{Reservation: r.Reservation, Version: r.Version(), Err: failed}
+	interrupted := ctx.Err() != nil || errors.Is(failed, context.Canceled) || errors.Is(failed, context.DeadlineExceeded)
+	abandon := AbandonRequest{Run: lease.Run}
+	if step, ok := errors.AsType[*StepError](failed); ok && lease.Run != "" {
+		abandon.Failure = step.failure()
+		abandon.URL = lease.URL
+		abandon.Reason = abandon.Failure.String() // for the history, and for clusters that store no failure
 	}
-	done, err := c.patient(o.Patience).Commit(graceCtx, r.Reservation, req, ReservationID(r.TransactionID))
+	// A version that may have been published must never be allocated again. An earlier run may have published a replayed
+	// reservation, and an interrupted upload may have succeeded.
+	maybePublished := r.Replayed || interrupted || errors.Is(failed, ErrMaybePublished)
+	if o.Reuse && !maybePublished {
+		free := abandon
+		free.Reuse = true
+		free.Exclusive = o.Key != "" || lease.Run != "" // another run may share the versions, which only the cluster knows
+		e.Reusable = c.abandonWithFallback(graceCtx, r, free) == nil
+	}
+	if !e.Reusable { // freeing may have been refused, because the key is shared or the cluster is too old to tell
+		e.AbandonErr = c.abandonWithFallback(graceCtx, r, abandon)
+	}
+	return nil, e
+}
+
+// commitRelease stores the contents of a published release, unless they are nil, and commits r. Both steps share one time limit.
+func (c *Client) commitRelease(ctx context.Context, r *ReserveResponse, contents *ContentsRequest, req CommitRequest, patience time.Duration) (done *BumpResponse, err error) {
+	patient := c.patient(patience)
+	ctx, cancelGrace := c.withGracePeriod(ctx)
+	defer cancelGrace()
+	ctx, cancel := context.WithTimeout(ctx, patient.timeout)
+	defer cancel()
+	if contents != nil {
+		err = patient.setPublishedContents(ctx, *contents, r.TransactionID)
+	}
+	if err == nil {
+		done, err = patient.Commit(ctx, r.Reservation, req, ReservationID(r.TransactionID))
+	}
 	if err != nil {
 		return nil, &ReleaseError{Reservation: r.Reservation, Version: r.Version(), Published: true, Err: err}
 	}
