@@ -53,7 +53,7 @@
 //   - A write that all endpoints have temporarily refused is not retried in the last 2.5 s, because its outcome could
 //     become unknown.
 //   - [Client.Health], [Client.Cluster], [Client.Ready] and [Client.Backup] ask each endpoint at most once and do not
-//     wait. Only its context limits how long a backup takes.
+//     wait. A backup may take any time, as long as data keeps arriving.
 //   - [Client.AddNode], [Client.RemoveNode] and [Client.TransferLeadership] are not retried once they may have been
 //     applied. The exception is an error from a gateway, which the client takes to mean that no node was reached.
 //
