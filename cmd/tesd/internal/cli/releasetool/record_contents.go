@@ -84,15 +84,16 @@ func replaceContents(ctx context.Context, r *cli.Remote, file string, req client
 	})
 }
 
-// warnOfOtherRef warns if contents come from another commit than their version. That is not an error, because one of the two refs may
-// be a tag or a digest.
+// warnOfOtherRef warns if a version was released with another ref, which a record does not replace. That is not an error, because
+// one of the two refs may be a tag or a digest.
 func warnOfOtherRef(r *cli.Remote, v client.ReleaseInfo, ref string) {
 	matches := func(stored string) bool {
 		return stored != "" && (strings.HasPrefix(stored, ref) || strings.HasPrefix(ref, stored))
 	}
 	known := cmp.Or(v.Ref, v.Commit)
-	if known != "" && !matches(v.Ref) && !matches(v.Commit) && ref != v.Tag {
-		r.Tell("tesd: warning: %s %s has the ref %s, not %s, and keeps it. Check that the pins belong to this version.\n",
+	wasReleased := v.State == client.StateReleased || v.State == client.StateReverted
+	if wasReleased && known != "" && !matches(v.Ref) && !matches(v.Commit) && ref != v.Tag {
+		r.Tell("tesd: warning: %s %s has the ref %s, not %s, and keeps it. Check that you named the right version.\n",
 			v.EntityID, cli.Printable(v.Version), cli.Printable(known), cli.Printable(ref))
 	}
 }

@@ -38,6 +38,9 @@ func warnOfIgnoredOrigins(ctx context.Context, r *cli.Remote, c *client.Client, 
 			continue
 		}
 		stored, _ := contents.Find(ctx, c, v.EntityID, v.Version)
+		if hasRef {
+			warnOfOtherRef(r, stored, v.Ref)
+		}
 		date, isKnown := wire.ParseTime(stored.ReleaseTimestamp)
 		switch {
 		case !isKnown: // a token may record without the permission to read
