@@ -5,6 +5,7 @@
 //	propose.go                   writes: queuing, forwarding and batching
 //	read.go                      linearizable and stale reads
 //	snapshots.go                 taking, sending and restoring snapshots
+//	log_reader.go                serving committed entries to a continuous backup
 //	apply.go                     applying committed entries and publishing views
 //	health.go                    what a node knows about itself; health_readiness.go has the reasons for not serving
 //	signing.go                   receipt signatures

@@ -55,7 +55,7 @@ type LogPage struct {
 	Entries []LogEntry
 	End     LogPosition
 
-	// These fields are empty if the page was cut off at logPageBytes. CompleteUntil also requires a quorum.
+	// These fields are empty if the page was cut off at logPageBytes. CompleteUntil also requires a quorum and a checked clock.
 	StateHash     string    // at End
 	CompleteUntil time.Time // every write that was acknowledged before this time is at or below End
 }
@@ -174,10 +174,15 @@ func (n *Node) logEntry(index uint64) (*raft.Log, error) {
 
 // medianTime converts a recent moment to wall-clock time. It computes what each voter's clock showed at that moment and returns the
 // lower median, so that one fast clock cannot make a backup seem more complete than it is. now is this node's current time.
+//
+// A node that is cut off cannot check its own clock, so medianTime then returns the zero time.
 func (s *survey) medianTime(now, moment time.Time) time.Time {
 	times := []time.Time{now.Round(0).Add(-time.Since(moment))}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.isCutOff() {
+		return time.Time{}
+	}
 	for _, r := range s.reports {
 		if r.Time != 0 {
 			times = append(times, time.UnixMilli(r.Time).Add(moment.Sub(r.received)))

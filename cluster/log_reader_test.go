@@ -84,6 +84,7 @@ func TestReadLogBelowSnapshot(t *testing.T) {
 func TestReadLogWithClockAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+			seeded(cfg)
 			if cfg.NodeID == "n1" {
 				cfg.Clock = func() time.Time { return time.Now().Add(40 * time.Second) }
 			}
@@ -95,6 +96,18 @@ func TestReadLogWithClockAhead(t *testing.T) {
 			if age := time.Since(page.CompleteUntil); err != nil || age < 0 || age > time.Second {
 				t.Errorf("the page of %s is %v old (%v), want the true time", n.ID, age, err)
 			}
+		}
+
+		fast := c.Nodes[0]
+		from := logPosition(t, fast)
+		mustBump(t, fast, "api:a", "")
+		c.Agree()
+		c.Net.Isolate(fast.ID)
+		cutOff := time.Now()
+		<-time.After(time.Minute) // the reports of the other voters expire
+		page, err := fast.Current().ReadLog(t.Context(), from)
+		if err != nil || page.CompleteUntil.After(cutOff) {
+			t.Errorf("the page of the isolated node is complete until %v (%v), want no time after %v", page.CompleteUntil, err, cutOff)
 		}
 	})
 }

@@ -30,6 +30,7 @@ type survey struct {
 	mu      sync.Mutex
 	reports map[raft.ServerID]report // the last one of each other voter; none was older than reportLife at the last round
 	ready   int                      // other voters that were ready in the last round
+	isAlone bool                     // this node was the only voter in the last round
 }
 
 // A report is the status of another voter.
@@ -58,7 +59,6 @@ func (s *survey) beforeLeading(ctx context.Context, c *consensus) {
 // respond keeps its previous report for up to reportLife.
 func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration) {
 	voters := c.voters() // none until a joining node has received the configuration
-	isAlone := len(voters) == 1 && voters[0].ID == c.self
 	others := except(voters, c.self)
 	replies := askEach(others, func(voter raft.Server) *report {
 		reply := s.roster.askWithin(ctx, voter, timeout)
@@ -74,6 +74,7 @@ func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration)
 	earlier := s.reports
 	s.reports = make(map[raft.ServerID]report)
 	s.ready = 0
+	s.isAlone = len(voters) == 1 && voters[0].ID == c.self
 	for i, voter := range others {
 		if reply := replies[i]; reply != nil {
 			reply.limit = limitOf(reply.Status, own)
@@ -86,10 +87,13 @@ func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration)
 		}
 	}
 	s.bound.update(s.reports, isMember(voters, c.self))
-	if len(s.reports) > 0 || isAlone { // a node that is cut off must not forget that its clock is wrong
+	if !s.isCutOff() { // a node that is cut off must not forget that its clock is wrong
 		s.clock.check(s.reports)
 	}
 }
+
+// isCutOff reports whether the cluster may have other voters, but none has replied recently. The caller must hold s.mu.
+func (s *survey) isCutOff() bool { return len(s.reports) == 0 && !s.isAlone }
 
 // tolerance returns how many of the voters may fail before writes stop, assuming that this node is a ready voter.
 func (s *survey) tolerance(voters int) int {
