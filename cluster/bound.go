@@ -44,7 +44,7 @@ type stateLimit struct {
 
 // roomFor returns the room that the node has once it has applied the same log as a view.
 func (l stateLimit) roomFor(view fsm.View) Room {
-	return Room{Node: l.node, Size: sharedSize(view) + l.history, History: l.history, Limit: l.bytes}
+	return Room{node: l.node, Size: sharedSize(view) + l.history, history: l.history, Limit: l.bytes}
 }
 
 // sharedSize returns the part of the state's size that is the same on every node.
@@ -99,7 +99,7 @@ func (n *Node) Room(view fsm.View) Room { return n.bound.room(view) }
 //	n2       100        0    85    15  nearly full
 //	n3       200      120   205    -5  full
 //
-// The result describes n3, so the cluster refuses new versions, and Tight lists n2 and n3. Once n3 has written its history
+// The result describes n3, so the cluster refuses new versions, and tight lists n2 and n3. Once n3 has written its history
 // to its disk, the result describes n2: writes resume, but the status still warns.
 //
 // The other voters report their limits and history only every few seconds. The shared size comes from the view instead, so
@@ -122,7 +122,7 @@ func (b *stateBound) room(view fsm.View) Room {
 	if !b.nonvoter.Load() {
 		consider(b.ownLimit(view))
 	}
-	closest.Tight = tight
+	closest.tight = tight
 	return closest
 }
 
@@ -192,9 +192,9 @@ func (b *stateBound) warnings(view fsm.View) []string {
 	case own.NearlyFull():
 		lines = append(lines, fmt.Sprintf("the state uses more than %d %% of its state-limit of %s", nearlyFullPercent, byteSize(own.Limit)))
 	}
-	if own.History > 0 && b.state.blocks != nil { // without a block store, all history belongs in memory
+	if own.history > 0 && b.state.blocks != nil { // without a block store, all history belongs in memory
 		lines = append(lines, fmt.Sprintf("it keeps %s of old history in memory, because it could not write it to disk; "+
-			"free some disk space, and then restart the node", byteSize(own.History)))
+			"free some disk space, and then restart the node", byteSize(own.history)))
 	}
 	return lines
 }

@@ -24,13 +24,14 @@ const (
 
 // Room compares the state with the limit of the voter that is closest to its limit. Sizes are in bytes.
 type Room struct {
-	Node    string // the id of that voter
-	Size    int64  // of the state at that voter
-	History int64  // the part of Size that is old history which belongs on that voter's disk
-	Limit   int64  // 0 if no voter has one
+	Size  int64 // of the state at that voter
+	Limit int64 // 0 if no voter has one
 
-	// Tight has the room of every voter that is nearly full, including this one. Helping only one of them may not be enough.
-	Tight []Room
+	node    string // the id of that voter
+	history int64  // the part of Size that is old history which belongs on that voter's disk
+
+	// tight has the room of every voter that is nearly full, including this one. Helping only one of them may not be enough.
+	tight []Room
 }
 
 // Full reports whether the cluster refuses the commands that would make the state grow.
@@ -46,15 +47,15 @@ func (r Room) isTighterThan(other Room) bool {
 	if r.Limit == 0 || other.Limit == 0 {
 		return r.Limit > 0
 	}
-	return cmp.Or(cmp.Compare(r.Limit-r.Size, other.Limit-other.Size), cmp.Compare(r.Node, other.Node)) < 0
+	return cmp.Or(cmp.Compare(r.Limit-r.Size, other.Limit-other.Size), cmp.Compare(r.node, other.node)) < 0
 }
 
 // tightNodes returns the sorted ids of the nearly full voters that meet a condition.
 func (r Room) tightNodes(meets func(Room) bool) []string {
 	var ids []string
-	for _, voter := range r.Tight {
+	for _, voter := range r.tight {
 		if meets(voter) {
-			ids = append(ids, voter.Node)
+			ids = append(ids, voter.node)
 		}
 	}
 	slices.Sort(ids)
@@ -62,7 +63,7 @@ func (r Room) tightNodes(meets func(Room) bool) []string {
 }
 
 // isTooSmall reports whether the voter would be nearly full even with all its history on disk.
-func (r Room) isTooSmall() bool { return r.without(r.History).NearlyFull() }
+func (r Room) isTooSmall() bool { return r.without(r.history).NearlyFull() }
 
 // without returns the room that there would be if some bytes were freed.
 func (r Room) without(bytes int64) Room {
@@ -113,15 +114,15 @@ func (r Room) explain(view fsm.View, to Audience) string {
 	causes := phrase.AllOf(r.causes(keys, registries))
 	remedies := strings.Join(r.remedies(keys, expiry, deletable), "; or ")
 	return fmt.Sprintf("it uses %s, and the state-limit of node %s is %s; %s. To make room, %s",
-		byteSize(r.Size), r.Node, byteSize(r.Limit), causes, remedies)
+		byteSize(r.Size), r.node, byteSize(r.Limit), causes, remedies)
 }
 
 // causes describes the parts of the state that are large, or that the remedies refer to.
 func (r Room) causes(keys, registries shares) []string {
 	var causes []string
 	fitsWithoutHistory := !r.isTooSmall()
-	if fitsWithoutHistory || r.isNotable(r.History) || r.isWorthFreeing(r.History) {
-		causes = append(causes, fmt.Sprintf("old history that %s could not write to disk takes up %s", r.Node, byteSize(r.History)))
+	if fitsWithoutHistory || r.isNotable(r.history) || r.isWorthFreeing(r.history) {
+		causes = append(causes, fmt.Sprintf("old history that %s could not write to disk takes up %s", r.node, byteSize(r.history)))
 	}
 	if r.isNotable(keys.total()) || r.isWorthFreeing(keys.total()) {
 		causes = append(causes, "idempotency keys take up "+keys.String())
@@ -129,7 +130,7 @@ func (r Room) causes(keys, registries shares) []string {
 	if r.isNotable(registries.total()) {
 		causes = append(causes, "registries take up "+registries.String())
 	}
-	if rest := r.Size - r.History - keys.total() - registries.total(); r.isNotable(rest) {
+	if rest := r.Size - r.history - keys.total() - registries.total(); r.isNotable(rest) {
 		causes = append(causes, "tokens and the audit log take up "+byteSize(rest))
 	}
 	return causes
@@ -138,7 +139,7 @@ func (r Room) causes(keys, registries shares) []string {
 // remedies returns alternatives, each of which is enough to let writes resume. Deleting a registry destroys data, so it is
 // offered only if there is nothing harmless to free, and if the deletable registries make up most of the state.
 func (r Room) remedies(keys shares, expiry time.Time, deletable shares) []string {
-	withHistory := r.tightNodes(func(voter Room) bool { return voter.History > 0 })
+	withHistory := r.tightNodes(func(voter Room) bool { return voter.history > 0 })
 	freeDisk := "free some disk space on " + phrase.AllOf(withHistory) + ", and then " + restartAdvice(withHistory)
 	if !r.isTooSmall() { // a higher limit for this voter would hide the fault, and could get the node killed
 		if small := r.tightNodes(Room.isTooSmall); len(small) > 0 {
@@ -148,8 +149,8 @@ func (r Room) remedies(keys shares, expiry time.Time, deletable shares) []string
 	}
 
 	var remedies []string
-	staysFull := func(voter Room) bool { return voter.without(voter.History).Full() }
-	if r.isWorthFreeing(r.History) && !slices.ContainsFunc(r.Tight, staysFull) {
+	staysFull := func(voter Room) bool { return voter.without(voter.history).Full() }
+	if r.isWorthFreeing(r.history) && !slices.ContainsFunc(r.tight, staysFull) {
 		remedies = append(remedies, freeDisk)
 	}
 	if r.isWorthFreeing(keys.total()) {

@@ -36,33 +36,26 @@ func stateWith(t *testing.T, entities map[string]int, keys int) fsm.View {
 	return node.View()
 }
 
-// roomOf returns the room of a cluster with the given nearly full voters, of which the first is closest to its limit.
-func roomOf(voters ...cluster.Room) cluster.Room {
-	room := voters[0]
-	room.Tight = voters
-	return room
-}
-
 func TestAdviceNamesEveryNodeThatNeedsHelp(t *testing.T) {
 	view := stateWith(t, map[string]int{"default": 50}, 0)
 	voter := func(id string, historyPercent, limitPercent int64) cluster.Room {
 		history := view.Size() * historyPercent / 100
-		return cluster.Room{Node: id, Size: view.Size() + history, History: history, Limit: view.Size() * limitPercent / 100}
+		return cluster.VoterRoom(id, view.Size()+history, history, view.Size()*limitPercent/100)
 	}
 	for name, test := range map[string]struct {
 		room cluster.Room
 		want string
 	}{
 		"two short disks": {
-			roomOf(voter("n3", 120, 200), voter("n1", 110, 200)),
+			cluster.RoomOf(voter("n3", 120, 200), voter("n1", 110, 200)),
 			"free some disk space on n1 and n3, and then restart those nodes one at a time.",
 		},
 		"a short disk and a small node": {
-			roomOf(voter("n3", 120, 200), voter("n2", 0, 100)),
+			cluster.RoomOf(voter("n3", 120, 200), voter("n2", 0, 100)),
 			"free some disk space on n3, and then restart that node; also raise the state-limit of n2 (",
 		},
 		"freeing the disk leaves another node full": {
-			roomOf(voter("n3", 50, 110), voter("n2", 0, 100)),
+			cluster.RoomOf(voter("n3", 50, 110), voter("n2", 0, 100)),
 			"raise the state-limit of n2 and n3 (",
 		},
 	} {
@@ -79,7 +72,7 @@ func TestAdviceSaysHowMuchToDelete(t *testing.T) {
 		0:     "no longer need.",
 		2048:  "no longer need and that is larger than 2.0 KiB.",
 	} {
-		room := roomOf(cluster.Room{Node: "n3", Size: view.Size(), Limit: view.Size() - excess})
+		room := cluster.RoomOf(cluster.VoterRoom("n3", view.Size(), 0, view.Size()-excess))
 		if got := room.Warning(view, cluster.Audience{}); !strings.HasSuffix(got, want) {
 			t.Errorf("%d bytes over the limit: the warning is %q, want the ending %q", excess, got, want)
 		}
@@ -117,7 +110,7 @@ func TestAdviceFitsTheCause(t *testing.T) {
 	} {
 		view := stateWith(t, test.entities, test.keys)
 		history := view.Size() * test.history / 100
-		room := roomOf(cluster.Room{Node: "n3", Size: view.Size() + history, History: history, Limit: view.Size() * test.limit / 100})
+		room := cluster.RoomOf(cluster.VoterRoom("n3", view.Size()+history, history, view.Size()*test.limit/100))
 		got := room.Warning(view, cluster.Audience{Registry: func(string) bool { return true }})
 		if !strings.Contains(got, test.cause) || test.cause == "" && got != "" {
 			t.Errorf("%s: the warning is %q, want the cause %q", name, got, test.cause)

@@ -15,8 +15,7 @@ func (n *fakeNode) Room(fsm.View) cluster.Room { return n.room }
 // fill makes the node report a full state, and refuse all writes.
 func (h *harness) fill() {
 	size := h.node.View().Size()
-	h.node.room = cluster.Room{Node: "n1", Size: size, Limit: size}
-	h.node.room.Tight = []cluster.Room{h.node.room}
+	h.node.room = cluster.Room{Size: size, Limit: size}
 	h.node.proposeErr = cluster.ErrStateFull
 }
 
