@@ -37,7 +37,7 @@ func newMetrics(s *Server, version string) *metrics {
 			Name: "tesd_http_requests_total", Help: "HTTP requests that got a response, by operation and status.",
 		}, []string{"operation", "code"}),
 		bumps: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "tesd_bumps_total", Help: "Bumps, batches, reservations, commits, abandons, reverts and records that this node proposed, by outcome.",
+			Name: "tesd_bumps_total", Help: "Bumps, batches, reservations, commits, abandons, reverts, records and changes of contents that this node proposed, by outcome.",
 		}, []string{"outcome"}),
 		lastBackup: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "tesd_last_backup_timestamp_seconds", Help: "The time of the last backup, continuous or not, that this node has served; 0 if none since it started.",
