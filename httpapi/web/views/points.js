@@ -46,6 +46,12 @@ function contentsNotice(releases) {
     products.map((r, i) => [i > 0 && ' and ', pinLink(r)]), '.')
 }
 
+/** Warns if a compared version has not shipped. @param {Release} release */
+function unreleasedNotice(release) {
+  const isUnreleased = release.state === 'reserved' || release.state === 'abandoned'
+  return isUnreleased && el('p', { class: 'notice warn' }, `${pointOf(release)} was not released: it is ${release.state}.`)
+}
+
 /** Returns the current version of an id, or else says whether its entity was renamed or deleted. @param {string} id */
 function nowOf(id) {
   const latest = store.latestId(id)
@@ -162,7 +168,7 @@ export class Compare extends View {
         data.from > data.to && ', going back in time', data.caveats.map((text) => el('small', {}, text))])
     if (!this.dirty()) return
     patch(this.#versions, versions && [el('p', { class: 'count' }, pinSummary(versions)), pinTable(versions)])
-    patch(this.#notice, data && contentsNotice(releases))
+    patch(this.#notice, releases.map(unreleasedNotice), data && contentsNotice(releases))
     const rows = data?.changes.map((c) => ({ ...c, displayName: store.name(c.entityId), note: c.oldEntityId && `${c.oldVersion} as ${c.oldEntityId}` }))
     this.#list.show(byCause(rows ?? []))
     patch(this.#history, data && data.transactions.length > 0 && [

@@ -88,6 +88,10 @@ func (s site) answersAboutProducts() {
 	p.wantPart(".pins", "1.2.0 (reverted)")
 	p.wantPart(".pins", "1.2.0 moved from identity 1.0.0")
 
+	s.tesd("reserve", "minor", "bundle", "--ref", "c4", s.contentsFlag("identity@1.2.0"))
+	s.visit(p, "compare?from=bundle@1.1.0&to=bundle@1.3.0")
+	p.want(".notice", "bundle@1.3.0 was not released: it is reserved.")
+
 	// An older node must give neither a comparison of times nor an all-clear.
 	p = s.open("compare?from=shop@1.1.0&to=shop@1.2.0", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 		if route := path.Base(r.URL.Path); route == "compare" || route == "containing" {
