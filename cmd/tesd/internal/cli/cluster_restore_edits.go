@@ -132,7 +132,8 @@ func (e *backupEdits) warn(restored fsm.View) {
 			Printable(strings.Join(e.replayed.Dropped, ", ")))
 	}
 	if len(e.frozen) > 0 {
-		e.Tell("tesd: warning: the backup already contains frozen registries, and \"tesd registry unfreeze -A\" will unfreeze them too: %s\n", strings.Join(e.frozen, ", "))
+		e.Tell("tesd: warning: the backup already contains frozen registries, so check that they are still frozen when releases resume "+
+			"(\"tesd registry unfreeze -A\" unfreezes them too): %s\n", strings.Join(e.frozen, ", "))
 	}
 	switch stamp := restored.Stamp(); {
 	case e.stamp > stamp:
