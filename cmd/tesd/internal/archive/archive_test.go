@@ -88,12 +88,14 @@ func seal(body []byte) []byte {
 	return fmt.Appendf(nil, "%08x %s\n", crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)), body)
 }
 
+// flip damages a file near its end.
+func flip(text []byte) []byte {
+	text[len(text)-5] ^= 1
+	return text
+}
+
 func TestDamage(t *testing.T) {
 	half := func(text []byte) []byte { return text[:len(text)/2] }
-	flip := func(text []byte) []byte {
-		text[len(text)-5] ^= 1
-		return text
-	}
 	for _, c := range []struct {
 		file   string
 		change func([]byte) []byte // nil removes the file
@@ -132,10 +134,48 @@ func TestDamage(t *testing.T) {
 	}
 }
 
+func TestOlderBaseReplacesDamagedOne(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		s.keep = time.Hour
+		s.takeBases()
+		s.bump(5)
+		check(s.stopFollower())
+		for _, generation := range s.generations()[1:] {
+			s.edit(filepath.Base(generation)+"/base", flip)
+		}
+		r := must(s.replay(time.Time{}))
+		if !r.Proven || r.View.StateHash() != s.Leader().View().StateHash() {
+			t.Errorf("the replay gives %+v, want the state of the cluster", r)
+		}
+		wantText(t, r.Problems, "000002/base is damaged")
+
+		check(os.Remove(s.path("000001/000002.log")))
+		_, err := s.replay(time.Time{})
+		wantError(t, err, client.ErrVerification, "you can restore the older "+s.path("000001"))
+	})
+}
+
+func TestDamagedBaseAfterWipe(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		s.keep = time.Hour
+		s.crash(s.Nodes...)
+		s.prepare(1)
+		s.startAll()
+		s.takeBases()
+		check(s.stopFollower())
+		s.edit("000002/base", flip)
+		wantText(t, must(s.replay(time.Time{})).Problems, "cannot tell whether the cluster was wiped")
+	})
+}
+
 func TestMissingGeneration(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
 		s.keep = time.Hour
 		s.takeBases()
+		check(os.Remove(s.path("000002/base")))
+		if after := must(archive.Check(t.Context(), s.dir, quiet)).MissingAfter; after != nil {
+			t.Errorf("without a base, the check misses the generations after %v, want none", after)
+		}
 		check(os.RemoveAll(s.path("000002")))
 		wantText(t, must(archive.Check(t.Context(), s.dir, quiet)).MissingAfter, s.path("000001"))
 	})
@@ -375,6 +415,14 @@ func TestRefusedToken(t *testing.T) {
 		s.run("", fsm.RevokeAccess{Name: fsm.Anonymous})
 		wantError(t, s.stopFollower(), client.ErrNotAllowed, "needs a token")
 		wantText(t, must(s.replay(before)).Problems, "revoke it again")
+
+		// Another refusal does not bring back lost lines.
+		last := filepath.Base(slices.Max(must(filepath.Glob(s.path("000001/*.log")))))
+		s.edit("000001/"+last, func(text []byte) []byte { return make([]byte, len(text)) })
+		wantError(t, s.follower().Follow(t.Context()), client.ErrNotAllowed, "needs a token")
+		if r := must(s.replay(time.Time{})); !r.TokenRefused || !r.EndsInZeros {
+			t.Errorf("the replay gives %+v, want TokenRefused and EndsInZeros", r)
+		}
 	})
 }
 

@@ -35,9 +35,12 @@ func (r *replay) compareChains(ctx context.Context) error {
 
 // compare compares the end of one generation, as far as it is readable, with the base of the next.
 func (r *replay) compare(ctx context.Context, older, newer *generation) error {
+	undecided := func(cause error) error {
+		return fmt.Errorf("cannot tell whether the cluster was wiped or rolled back between %s and %s: %w", older.path, newer.path, cause)
+	}
 	p := &player{progress: r.progress}
 	if err := p.load(older); err != nil {
-		return r.tolerateInOlder(older, err)
+		return r.tolerateInOlder(older, undecided(err))
 	}
 	damage := p.play(ctx, older)
 	if damage == nil {
@@ -48,7 +51,7 @@ func (r *replay) compare(ctx context.Context, older, newer *generation) error {
 	}
 	end := p.machine.View()
 	if err := p.load(newer); err != nil {
-		return r.tolerate(err)
+		return r.tolerate(undecided(err))
 	}
 	if err := p.machine.View().CheckDescent(end); err != nil {
 		r.Forks = append(r.Forks, fmt.Sprintf("%s does not descend from %s, because %v", r.describeChain(newer), r.describeChain(older), err))

@@ -81,7 +81,7 @@ func (e *logEnd) add(l *line, size int) {
 		e.completeUntil = l.CompleteUntil
 	}
 	e.refused = l.Refused
-	e.zeroed = false
+	e.zeroed = e.zeroed && l.Refused // any other line shows that the follower has fetched the lost lines again
 	e.size += int64(size)
 }
 

@@ -57,7 +57,8 @@ type replay struct {
 }
 
 // Replay returns the last state in a directory or in one of its generations, or the state at a time unless until is zero. A
-// damaged log is a problem of the result. A damaged base, a wrong hash, a fork and a time that the log does not cover are errors.
+// damaged log is a problem of the result, and so is a damaged base if an older base and the logs can replace it. Any other damaged
+// base, a wrong hash, a fork and a time that the log does not cover are errors.
 func Replay(ctx context.Context, dir string, until time.Time, progress Progress) (*Replayed, error) {
 	r, err := newReplay(ctx, dir, progress)
 	if err != nil {
@@ -88,7 +89,7 @@ func Check(ctx context.Context, dir string, progress Progress) (*Replayed, error
 	for i, g := range r.all[:len(r.all)-1] {
 		progress("Verifying %s.", g.path)
 		next := r.all[i+1]
-		if g.sharesChain(next) && next.manifest.Previous != g.base.LogPosition {
+		if g.err == nil && g.sharesChain(next) && next.manifest.Previous != g.base.LogPosition {
 			r.MissingAfter = append(r.MissingAfter, g.path)
 		}
 		err := g.verify()
@@ -129,6 +130,9 @@ func (r *replay) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if r.Until.IsZero() && len(rest) > 0 { // loadFirst skipped a damaged base, but the older log does not reach it
+		return r.suggestOther(len(r.all)-len(rest), damaged("%s", strings.Join(r.Problems, "; ")))
+	}
 	if err := r.checkCovered(p, rest); err != nil {
 		return err
 	}
@@ -149,7 +153,8 @@ func (r *replay) run(ctx context.Context) error {
 	return nil
 }
 
-// loadFirst loads the newest base that is early enough, and returns its place in r.all.
+// loadFirst loads the newest base that is early enough, and returns its place in r.all. It skips a base whose snapshot is damaged
+// if the previous generation belongs to the same chain, because the log of that generation leads to the same state.
 //
 // The time of a base comes from the clock of one node. If that clock was behind, the base may claim to be older than a mistake that
 // it contains. So the time of its last entry must be early enough too, which only the loaded state shows.
@@ -162,7 +167,12 @@ func (r *replay) loadFirst(p *player) (int, error) {
 		if isTooLate(begins) || g.err != nil && canSkipDamage {
 			continue
 		}
-		if err := p.load(g); err != nil {
+		err := p.load(g)
+		if isDamage(err) && i > 0 && g.err == nil && g.sharesChain(r.all[i-1]) {
+			r.problem("%v", err)
+			continue
+		}
+		if err != nil {
 			return 0, r.suggestOther(i, err)
 		}
 		begins = p.provenUntil
@@ -257,7 +267,7 @@ func (r *replay) suggestOther(i int, err error) error {
 	case i == 0:
 		return fmt.Errorf("%w; if you have another copy of the backup, try that", err)
 	}
-	return fmt.Errorf("%w; you can restore the older %s instead", err, r.all[i-1].path)
+	return fmt.Errorf("%w; you can restore the older %s instead, but must then record the later versions", err, r.all[i-1].path)
 }
 
 // tolerate turns damage into a problem of the result, and returns any other error.
