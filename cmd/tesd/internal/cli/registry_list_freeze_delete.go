@@ -93,6 +93,9 @@ give. Releases that are already running can still commit or abandon, and
 		if r.allRegistries {
 			return r.setAllFrozen(ctx, true, freeze)
 		}
+		if req.Reason != cluster.RestoredReason {
+			freeze = r.warnIfGuardEnds(ctx, freeze)
+		}
 		return WriteAndPrint(r, freeze, registryWritten("froze"))
 	})
 }
@@ -113,19 +116,27 @@ func registryUnfreeze(a *App) *cobra.Command {
 		if r.allRegistries {
 			return r.setAllFrozen(ctx, false, unfreeze)
 		}
-		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
-			guard, err := restoreGuard(ctx, c)
-			if errors.Is(err, client.ErrUnavailable) { // the write would wait just as long again
-				return nil, err
-			}
-			resp, err := unfreeze(c, key)
-			if err == nil && resp.RegistryID == guard && !resp.Replayed {
-				r.Tell("tesd: warning: new registries no longer start frozen, now that the default registry is unfrozen. " +
-					"If a registry was missing from the backup, create it and record its versions before its pipeline runs.\n")
-			}
-			return resp, err
-		}, registryWritten("unfroze"))
+		return WriteAndPrint(r, r.warnIfGuardEnds(ctx, unfreeze), registryWritten("unfroze"))
 	})
+}
+
+// A freezeWrite freezes or unfreezes the registry of a client.
+type freezeWrite = func(*client.Client, client.WriteOption) (*client.RegistryWriteResponse, error)
+
+// warnIfGuardEnds wraps a write, so that it warns if it lifts or replaces the freeze that [restoreGuard] looks for.
+func (r *Remote) warnIfGuardEnds(ctx context.Context, send freezeWrite) freezeWrite {
+	return func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
+		guard, err := restoreGuard(ctx, c)
+		if errors.Is(err, client.ErrUnavailable) { // the write would wait just as long again
+			return nil, err
+		}
+		resp, err := send(c, key)
+		if err == nil && resp.RegistryID == guard && !resp.Replayed {
+			r.Tell("tesd: warning: new registries no longer start frozen, because this command ended the restore's freeze of the default registry. " +
+				"If a registry was missing from the backup, create it and record its versions before its pipeline runs.\n")
+		}
+		return resp, err
+	}
 }
 
 // restoreGuard returns the id of the default registry if it still has the freeze of a restore, which also freezes new registries.
@@ -158,7 +169,7 @@ type registriesWritten struct {
 
 // setAllFrozen sends a freeze or an unfreeze to each registry that is not in that state yet. It stops at the first error,
 // and reports the registries that it has changed by then.
-func (r *Remote) setAllFrozen(ctx context.Context, frozen bool, send func(*client.Client, client.WriteOption) (*client.RegistryWriteResponse, error)) error {
+func (r *Remote) setAllFrozen(ctx context.Context, frozen bool, send freezeWrite) error {
 	if r.key != "" {
 		return Usagef("--all-registries cannot be combined with --idempotency-key; the command is safe to repeat without a key")
 	}
