@@ -104,3 +104,21 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		})
 	}
 }
+
+// TestStatusShowsStateOfOlderNodes asks a node of 0.6.0, which reports the size of each node but not that of the cluster.
+func TestStatusShowsStateOfOlderNodes(t *testing.T) {
+	report := view("n1", "c", "leader", "follower", "follower", "nonvoter")
+	for i, limit := range []int64{900, 500, 0, 200} {
+		report.Nodes[i].StateBytes = 100
+		report.Nodes[i].StateLimit = limit
+	}
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Tes-Request-Id", "r1")
+		answer(w, report)
+	}))
+	defer node.Close()
+	const want = "100 B, with a state-limit of 500 B"
+	if got := tesd(t, nil, "status", "--endpoints", node.URL); !strings.Contains(got, want) {
+		t.Errorf("status says\n%s\nwant %q", got, want)
+	}
+}
