@@ -162,7 +162,7 @@ func (p pin) checkComplete(ctx context.Context, c *client.Client, stored string)
 	if !isShort || numbers == strings.TrimPrefix(stored, "v") {
 		return nil
 	}
-	resp, err := c.Entity(ctx, p.id)
+	resp, err := c.Entity(ctx, latestID(ctx, c, p.id))
 	if errors.Is(err, client.ErrNotFound) || err == nil && resp.Entity.Scheme == "" { // a deleted entity does not tell its scheme
 		return refuse(nil, "%v: the version is incomplete; write all three numbers", p)
 	}

@@ -44,7 +44,7 @@ type Plan struct {
 	sideSource *client.Source
 }
 
-// NewPlan compares the versions of an entity with those of an old one, which may have been deleted. It writes nothing, and
+// NewPlan compares the versions of an entity with those of an old one, which may have been renamed or deleted. It writes nothing, and
 // fails if the entity's scheme cannot read one of them.
 func NewPlan(ctx context.Context, c *client.Client, id, oldID string) (*Plan, error) {
 	resp, err := c.Entity(ctx, id)
@@ -55,6 +55,11 @@ func NewPlan(ctx context.Context, c *client.Client, id, oldID string) (*Plan, er
 	if err != nil {
 		return nil, err
 	}
+	_, err = c.Entity(ctx, oldID)
+	if err != nil && !errors.Is(err, client.ErrNotFound) {
+		return nil, err
+	}
+	oldID = cmp.Or(client.RenamedTo(err), oldID)
 	oldCurrent, oldExists, err := lastCurrent(ctx, c, oldID)
 	if err != nil {
 		return nil, err
