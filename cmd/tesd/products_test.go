@@ -60,6 +60,16 @@ func (s productSession) run(lines ...string) (output string) {
 	return output
 }
 
+// describe stores the details of released versions.
+func (s productSession) describe(versions []client.DescribedVersion) {
+	s.Helper()
+	for _, request := range wire.SplitDescribed(versions) {
+		if _, err := s.Client().Describe(s.Context(), request); err != nil {
+			s.Fatal(err)
+		}
+	}
+}
+
 // proxy returns an endpoint that refuses the writes for which refuses returns true.
 func (s productSession) proxy(refuses func(*http.Request) bool) string {
 	return s.failingProxy(client.OutcomeRejected, refuses)
@@ -188,6 +198,76 @@ func TestFromEntityKeepsSideBranchAside(t *testing.T) {
 	}
 }
 
+// TestFromEntityByFormerID splits an entity that has released a version since its rename.
+func TestFromEntityByFormerID(t *testing.T) {
+	t.Parallel()
+	s := newProductSession(t, `[{id: auth, currentVersion: "1.7.0"}, {id: part, currentVersion: "1.7.0"}]`)
+	s.run("bump minor auth")
+	details := client.Details{Commit: "c180", Packages: &[]client.Package{{Ecosystem: "npm", Name: "auth"}}}
+	s.describe([]client.DescribedVersion{{EntityID: "auth", Version: "1.8.0", Details: details}})
+	s.run("rename auth identity")
+	candidate := client.RecordRequest{
+		Versions: []client.RecordedVersion{{EntityID: "identity", Version: "2.0.0-rc.0", Ref: "c200"}},
+		Source:   &client.Source{Commit: "c200"},
+	}
+	if _, err := s.Client().Record(t.Context(), candidate); err != nil {
+		t.Fatal(err)
+	}
+	s.run("record identity --from-entity auth", "record part --from-entity auth")
+	if got := s.Version("part"); got != "2.0.0-rc.0" {
+		t.Errorf("part is at %s, want 2.0.0-rc.0", got)
+	}
+	if got := s.run("show part@1.8.0 -o json"); strings.Contains(got, `"npm"`) || !strings.Contains(got, "c180") {
+		t.Errorf("part should have the commit of identity, but not its package:\n%s", got)
+	}
+}
+
+func TestShortPinOfFormerID(t *testing.T) {
+	t.Parallel()
+	s := newProductSession(t, `[{id: shop, currentVersion: "4.0.0"}, {id: sdk, scheme: pep440, currentVersion: "1.0.0"}]`)
+	s.run("rename sdk kit")
+	if code, _, stderr := s.try(s.URL, "sdk@1.0", "bump minor shop --ref c410 --contents -"); code != cli.ExitDone {
+		t.Errorf("the bump exited with %d:\n%s", code, stderr)
+	}
+}
+
+// TestTruncatedComparison compares versions that have more notes between them than the node returns at once.
+func TestTruncatedComparison(t *testing.T) {
+	t.Parallel()
+	const releases = 540
+	s := newProductSession(t, `[{id: shop, currentVersion: "1.0.0"}, {id: auth, currentVersion: "1.0.0"}]`)
+	var record client.RecordRequest
+	var described []client.DescribedVersion
+	details := client.Details{Commit: "c", Notes: "Fixed " + strings.Repeat("x", 16_000)}
+	for n := range releases {
+		version := fmt.Sprintf("1.%d.0", n+1)
+		record.Versions = append(record.Versions, client.RecordedVersion{EntityID: "auth", Version: version})
+		described = append(described, client.DescribedVersion{EntityID: "auth", Version: version, Details: details})
+	}
+	if _, err := s.Client().Record(t.Context(), record); err != nil {
+		t.Fatal(err)
+	}
+	s.describe(described)
+	latest := "auth@" + s.Version("auth")
+	s.try(s.URL, "auth@1.0.0", "record shop 1.0.0 --ref c100 --contents -")
+	s.try(s.URL, latest, "bump minor shop --ref c110 --contents -")
+	for _, test := range []struct {
+		points, warning string
+		complete        bool
+	}{
+		{"auth@1.0.0 " + latest, "too many versions to check for lost hotfixes", true},
+		{"shop@1.0.0 shop@1.1.0", "incomplete, because there is too much to list", false},
+	} {
+		code, stdout, stderr := s.try(s.URL, "", "diff -o markdown "+test.points)
+		if code != cli.ExitDone || !strings.Contains(stdout, test.warning) || strings.Count(stderr, test.warning) != 1 {
+			t.Errorf("diff %s exited with %d, want 0 and %q in both outputs:\n%.200s\n%s", test.points, code, test.warning, stdout, stderr)
+		}
+		if got := strings.Count(stdout, "Fixed"); (got == releases) != test.complete {
+			t.Errorf("diff %s lists %d of %d releases", test.points, got, releases)
+		}
+	}
+}
+
 // TestReleaseThatCannotStoreContents follows the advice of a rerun that fails to add contents to a committed version.
 func TestReleaseThatCannotStoreContents(t *testing.T) {
 	t.Parallel()
@@ -274,10 +354,6 @@ func newLargeProduct(b *testing.B, versions int) productSession {
 	if _, err := c.Record(b.Context(), record); err != nil {
 		b.Fatal(err)
 	}
-	for _, request := range wire.SplitDescribed(described) {
-		if _, err := c.Describe(b.Context(), request); err != nil {
-			b.Fatal(err)
-		}
-	}
+	s.describe(described)
 	return s
 }

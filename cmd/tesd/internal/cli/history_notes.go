@@ -55,8 +55,10 @@ func (p *Page) notesWarnings(d *pointDiff) {
 		p.Line("Other entities are shown at the versions that were current at the time.")
 		p.Gap()
 	}
-	if d.Truncated {
+	if d.Truncated && d.Contents {
 		warn("These notes are incomplete, because there is too much to list.")
+	} else if d.Truncated {
+		warn("There are too many versions to check for lost hotfixes.")
 	}
 	var regressed []string
 	for _, c := range slices.Concat(d.Changes, d.Nested) {
