@@ -42,7 +42,7 @@ record NAME as the actor. --allow takes VERB or VERB:GLOB:
 
   read    reads, watches and dry runs
   bump    bumps, releases, reservations, reverts and record
-  write   put, delete, apply and migrate
+  write   create, put, rename, delete, apply, migrate and record --replace
   backup  only backups
   admin   everything, including membership and tokens
 
