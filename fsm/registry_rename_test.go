@@ -146,6 +146,21 @@ func TestTwoBuildsOfOneVersion(t *testing.T) {
 	}
 }
 
+// TestLineCrossesToOtherID compares across web 1.2.0, which is a copy of a build of app, and so follows the 1.1.0 of app.
+func TestLineCrossesToOtherID(t *testing.T) {
+	m := machineWithApp(0, fsm.Put{Entity: plainEntity("web", "1.0.0")}, minorOf("app"), minorOf("web"), minorOf("app"),
+		fsm.Record{Versions: []fsm.Recorded{{EntityID: "web", Version: "1.2.0"}}}, renameOp("app", "web"), minorOf("web"))
+	r, _ := m.View().Registry("shop")
+	all, _, err := r.Compare(fsm.EntityVersion{EntityID: "app", Version: "1.1.0"}, fsm.EntityVersion{EntityID: "web", Version: "1.3.0"}, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "[web@1.3.0 app@1.2.0] []"
+	if got := fmt.Sprint(versionNames(all[0].Releases), versionNames(all[0].Missing)); got != want {
+		t.Errorf("the releases and the missing versions are %s, want %s", got, want)
+	}
+}
+
 func TestTwoBuildsWithDifferentSpellings(t *testing.T) {
 	m := machineWithApp(0, fsm.Put{Entity: plainEntity("a", "1.0.0+1")}, fsm.Put{Entity: plainEntity("b", "1.0.0+2")}, renameOp("a", "b"))
 	r, _ := m.View().Registry("shop")

@@ -210,7 +210,7 @@ func (c *comparison) appendVersion(list []VersionInfo, e *ledgerEntry) []Version
 // A releaseLine follows the predecessors of a version; see [Difference].
 type releaseLine struct {
 	r   *registry
-	ids []string    // if several of these ids have built a version, the line has the build of the first
+	ids []string    // the family, starting with the tip's id; of several builds of one version, the line has that of the first id
 	tip ledgerEntry // the lowest version that is known to be on the line
 }
 
@@ -221,10 +221,14 @@ func (r *registry) lineFrom(e *ledgerEntry) releaseLine {
 // extend reports whether an entry is on the line, and if so makes it the tip. It must be called for all entries in descending order.
 func (l *releaseLine) extend(e *ledgerEntry) bool {
 	isOnLine := e.is(&l.tip) || l.canContinueWith(e) && !l.prefersOtherBuild(e)
-	if isOnLine {
-		l.tip = *e
+	if !isOnLine {
+		return false
 	}
-	return isOnLine
+	if e.id != l.tip.id {
+		l.ids = l.r.ledger.familyPreferring(e.id)
+	}
+	l.tip = *e
+	return true
 }
 
 func (l *releaseLine) canContinueWith(e *ledgerEntry) bool {
