@@ -78,9 +78,12 @@ func TestReleaseStoresContentsBeforeCommit(t *testing.T) {
 				var writes []string
 				cl, _ := play(t, 1, answer(200, reserved), func(r *http.Request) (*http.Response, error) {
 					route := path.Base(r.URL.Path)
+					id := r.Header.Get("Tes-Reservation-Id")
 					switch {
 					case r.Method == http.MethodGet:
 						return answer(200, `{"reservation":7,"transactionId":"`+c.id+`"}`)(r)
+					case id != "" && id != c.id:
+						return refuse(404, client.CodeReservationNotFound, client.OutcomeRejected)(r)
 					case route == "contents" && time.Since(start) < c.duration:
 						return c.refusal(r)
 					}

@@ -19,6 +19,8 @@ func TestReservationID(t *testing.T) {
 	right, wrong := "Tes-Reservation-Id: "+made.TransactionID, "Tes-Reservation-Id: 00000000-0000-8000-8000-000000000000"
 	large := "{" + strings.Repeat(" ", 2<<20) + "}"
 	h.post("/version/reservations/2/progress", large, wrong).wantFailure(404, client.CodeReservationNotFound)
+	const contents = `{"entityId":"global:main","version":"1.1.0","ref":"c","reservation":2,"contents":[]}`
+	h.post("/version/contents", contents, wrong).wantFailure(404, client.CodeReservationNotFound)
 	for i, verb := range []string{"abandon", "commit"} {
 		h.post("/version/reservations/2/"+verb, "", wrong).wantFailure(404, client.CodeReservationNotFound)
 		h.post("/version/reservations/9/"+verb, "", right).wantFailure(404, client.CodeReservationNotFound)

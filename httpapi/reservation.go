@@ -39,11 +39,16 @@ func parseReservation(in *input) uint64 {
 // id, if the request has one.
 func parseCheckedReservation(in *input) uint64 {
 	number := parseReservation(in)
+	parseReservationID(in, number)
+	return number
+}
+
+// parseReservationID verifies the id of a reservation, if the request has one.
+func parseReservationID(in *input, number uint64) {
 	id, given := in.header("Tes-Reservation-Id", "string", "The transactionId that the reservation must have. A restored cluster can reuse its number.")
 	if given && in.err == nil {
 		in.err = in.c.checkReservationID(number, id)
 	}
-	return number
 }
 
 func parseCommit(in *input) (_ fsm.Op, dryRun bool) {
@@ -96,7 +101,7 @@ func (c *call) checkReservationID(number uint64, id string) error {
 	actual, exists := r.ReservationID(number)
 	switch {
 	case !exists:
-		return c.unknownReservation()
+		return c.noReservation(strconv.FormatUint(number, 10))
 	case actual != id:
 		message := fmt.Sprintf("reservation %d does not have the id %q: the cluster was restored, or this is another registry", number, wire.Shorten(id))
 		return &failure{code: client.CodeReservationNotFound, message: message}
@@ -104,10 +109,12 @@ func (c *call) checkReservationID(number uint64, id string) error {
 	return nil
 }
 
-// unknownReservation returns the error for a missing reservation. If another registry that the caller may read has a
+// unknownReservation is noReservation for the number in the path of the request.
+func (c *call) unknownReservation() error { return c.noReservation(c.r.PathValue("n")) }
+
+// noReservation returns the error for a missing reservation. If another registry that the caller may read has a
 // reservation with that number, the message names it.
-func (c *call) unknownReservation() error {
-	text := c.r.PathValue("n")
+func (c *call) noReservation(text string) error {
 	message := fmt.Sprintf("registry %q has no reservation %s", c.registry, strconv.Quote(text))
 	hint := ": list the reservations to find yours"
 	if number, ok := parseRevision(text); ok {
