@@ -30,7 +30,10 @@ func BenchmarkBumpsWithFollower(b *testing.B) {
 	c := must(client.New(endpoints, client.WithHTTPClient(&http.Client{Transport: &meter})))
 	f := &archive.Follower{Dir: b.TempDir(), Client: c, BaseEvery: time.Hour, Tell: quiet, Warn: b.Logf}
 	ended := make(chan error)
-	go func() { ended <- f.Follow(b.Context()) }()
+	go func() {
+		defer close(ended)
+		ended <- f.Follow(b.Context())
+	}()
 	b.Cleanup(func() { check(<-ended) })
 
 	var alone, followed float64
@@ -46,7 +49,11 @@ func BenchmarkBumpsWithFollower(b *testing.B) {
 	const rounds = 40
 	for range rounds {
 		for resumed := time.Now(); meter.stored.Load() < resumed.UnixMilli(); {
-			<-time.After(10 * time.Millisecond)
+			select {
+			case <-time.After(10 * time.Millisecond):
+			case err := <-ended:
+				b.Fatalf("the follower stopped: %v", err)
+			}
 		}
 		followed += measure(func() { lags = append(lags, time.Since(time.UnixMilli(meter.stored.Load()))) })
 		meter.paused.Lock()

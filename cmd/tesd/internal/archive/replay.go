@@ -57,8 +57,8 @@ type replay struct {
 }
 
 // Replay returns the last state in a directory or in one of its generations, or the state at a time unless until is zero. A
-// damaged log is a problem of the result, and so is a damaged base if an older base and the logs can replace it. Any other damaged
-// base, a wrong hash, a fork and a time that the log does not cover are errors.
+// damaged log is a problem of the result, and so is a damaged snapshot that an older base and the logs can replace. Any other damage
+// to a base, a wrong hash, a fork and a time that the log does not cover are errors.
 func Replay(ctx context.Context, dir string, until time.Time, progress Progress) (*Replayed, error) {
 	r, err := newReplay(ctx, dir, progress)
 	if err != nil {
@@ -131,7 +131,7 @@ func (r *replay) run(ctx context.Context) error {
 		return err
 	}
 	if r.Until.IsZero() && len(rest) > 0 { // loadFirst skipped a damaged base, but the older log does not reach it
-		return r.suggestOther(len(r.all)-len(rest), damaged("%s", strings.Join(r.Problems, "; ")))
+		return r.suggestOther(first+1, damaged("%s", strings.Join(r.Problems, "; ")))
 	}
 	if err := r.checkCovered(p, rest); err != nil {
 		return err
@@ -217,7 +217,7 @@ func (r *replay) checkCovered(p *player, rest []*generation) error {
 		return nil
 	}
 	advice := fmt.Sprintf("it ends at %s, so choose an earlier time, or omit --until", timeText(end))
-	if i := slices.IndexFunc(rest, func(g *generation) bool { return g.err == nil }); i >= 0 {
+	if i := slices.IndexFunc(rest, func(g *generation) bool { return g.verifyBase() == nil }); i >= 0 {
 		advice = fmt.Sprintf("the nearest times that it can restore are %s and %s", timeText(end), timeText(rest[i].base.Time))
 	}
 	return fail(client.ErrGap, "the backup does not cover %s: %s", timeText(r.Until.UnixMilli()), strings.Join(append(r.Problems, advice), "; "))
