@@ -287,6 +287,12 @@ func TestReleaseThatCannotStoreContents(t *testing.T) {
 	if got := s.run("versions shop --contains auth@1.7.2 --range 4.1 -o version"); got != "4.1.0\n" {
 		t.Errorf("auth is in %q, want 4.1.0", got)
 	}
+
+	endpoint = s.proxy(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/commit") })
+	_, _, stderr = s.try(endpoint, "", "release minor shop --ref c420 --idempotency-key next --contents "+pins+" -- true")
+	if !strings.Contains(stderr, "then store its contents: tesd record shop 4.2.0") {
+		t.Errorf("a release whose commit failed does not advise storing its contents:\n%s", stderr)
+	}
 }
 
 // TestPatternsForPins stamps each row of the table in the guide to products.

@@ -38,7 +38,7 @@ func warnOfIgnoredOrigins(ctx context.Context, r *cli.Remote, c *client.Client, 
 			continue
 		}
 		stored, _ := contents.Find(ctx, c, v.EntityID, v.Version)
-		if hasRef {
+		if hasRef && stored.Ref != "" {
 			warnOfOtherRef(r, stored, v.Ref)
 		}
 		date, isKnown := wire.ParseTime(stored.ReleaseTimestamp)
