@@ -152,6 +152,10 @@ func TestOlderBaseReplacesDamagedOne(t *testing.T) {
 		check(os.Remove(s.path("000001/000002.log")))
 		_, err := s.replay(time.Time{})
 		wantError(t, err, client.ErrVerification, "you can restore the older "+s.path("000001"))
+
+		check(os.Remove(filepath.Join(slices.Max(s.generations()), "manifest")))
+		_, err = s.replay(time.Time{})
+		wantError(t, err, client.ErrVerification, "you can restore the older "+s.path("000001"))
 	})
 }
 

@@ -261,13 +261,15 @@ func (r *replay) doubtEnd(dir string) {
 
 // suggestOther adds a way out to an error that says that r.all[i] is damaged.
 func (r *replay) suggestOther(i int, err error) error {
-	switch {
-	case !isDamage(err):
+	if !isDamage(err) {
 		return err
-	case i == 0:
-		return fmt.Errorf("%w; if you have another copy of the backup, try that", err)
 	}
-	return fmt.Errorf("%w; you can restore the older %s instead, but must then record the later versions", err, r.all[i-1].path)
+	for _, older := range slices.Backward(r.all[:i]) {
+		if older.verifyBase() == nil {
+			return fmt.Errorf("%w; you can restore the older %s instead, but must then record the later versions", err, older.path)
+		}
+	}
+	return fmt.Errorf("%w; if you have another copy of the backup, try that", err)
 }
 
 // tolerate turns damage into a problem of the result, and returns any other error.
