@@ -287,11 +287,29 @@ func TestReleaseThatCannotStoreContents(t *testing.T) {
 	if got := s.run("versions shop --contains auth@1.7.2 --range 4.1 -o version"); got != "4.1.0\n" {
 		t.Errorf("auth is in %q, want 4.1.0", got)
 	}
+}
 
-	endpoint = s.proxy(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/commit") })
-	_, _, stderr = s.try(endpoint, "", "release minor shop --ref c420 --idempotency-key next --contents "+pins+" -- true")
-	if !strings.Contains(stderr, "then store its contents: tesd record shop 4.2.0") {
-		t.Errorf("a release whose commit failed does not advise storing its contents:\n%s", stderr)
+// TestManualCommitKeepsContents follows the advice of a release that could not commit, after another run has replaced its contents.
+func TestManualCommitKeepsContents(t *testing.T) {
+	t.Parallel()
+	s := newProductSession(t, `[{id: shop, currentVersion: "4.0.0"}, {id: auth, currentVersion: "1.7.2"}, {id: web, currentVersion: "2.0.0"}]`)
+	pins := filepath.Join(t.TempDir(), "pins")
+	if err := os.WriteFile(pins, []byte("auth@1.7.2"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const request = " minor shop --ref c410 --idempotency-key k --contents "
+	endpoint := s.proxy(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/commit") })
+	_, _, stderr := s.try(endpoint, "", "release"+request+pins+" -- true")
+	advice := regexp.MustCompile(`To finish the release: tesd (.*)\ntesd: before you commit, .*: tesd (.*)`).FindStringSubmatch(stderr)
+	if advice == nil {
+		t.Fatalf("the release does not advise storing its contents:\n%s", stderr)
+	}
+	if code, _, stderr := s.try(s.URL, "web@2.0.0", "reserve"+request+"-"); code != cli.ExitDone {
+		t.Fatalf("the other run exited with %d:\n%s", code, stderr)
+	}
+	s.run(advice[2], advice[1])
+	if got := s.run("versions shop --contains auth@1.7.2 --range 4.1 -o version"); got != "4.1.0\n" {
+		t.Errorf("auth is in %q, want 4.1.0", got)
 	}
 }
 

@@ -38,7 +38,7 @@ func warnOfIgnoredOrigins(ctx context.Context, r *cli.Remote, c *client.Client, 
 			continue
 		}
 		stored, _ := contents.Find(ctx, c, v.EntityID, v.Version)
-		if hasRef && stored.Ref != "" {
+		if hasRef {
 			warnOfOtherRef(r, stored, v.Ref)
 		}
 		date, isKnown := wire.ParseTime(stored.ReleaseTimestamp)
@@ -47,7 +47,7 @@ func warnOfIgnoredOrigins(ctx context.Context, r *cli.Remote, c *client.Client, 
 		case hasDate && date.UnixMilli() != v.ReleasedAt.UnixMilli():
 			r.Tell("tesd: warning: %s %s keeps the date %s, because it was already released.\n",
 				v.EntityID, cli.Printable(stored.Version), stored.ReleaseTimestamp)
-		case hasRef && stored.Ref == "":
+		case hasRef && stored.Ref == "" && stored.Commit == "":
 			r.Tell("tesd: warning: %s %s was already released, so the ref was not stored. If the entity was created with it, add --date.\n",
 				v.EntityID, cli.Printable(stored.Version))
 		}
