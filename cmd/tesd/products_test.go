@@ -289,8 +289,8 @@ func TestReleaseThatCannotStoreContents(t *testing.T) {
 	}
 }
 
-// TestManualCommitKeepsContents follows the advice of a release that could not commit, after another run has replaced its contents.
-func TestManualCommitKeepsContents(t *testing.T) {
+// TestContentsAfterManualCommit follows the advice of a release that could not commit, after another run has replaced its contents.
+func TestContentsAfterManualCommit(t *testing.T) {
 	t.Parallel()
 	s := newProductSession(t, `[{id: shop, currentVersion: "4.0.0"}, {id: auth, currentVersion: "1.7.2"}, {id: web, currentVersion: "2.0.0"}]`)
 	pins := filepath.Join(t.TempDir(), "pins")
@@ -300,14 +300,19 @@ func TestManualCommitKeepsContents(t *testing.T) {
 	const request = " minor shop --ref c410 --idempotency-key k --contents "
 	endpoint := s.proxy(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/commit") })
 	_, _, stderr := s.try(endpoint, "", "release"+request+pins+" -- true")
-	advice := regexp.MustCompile(`To finish the release: tesd (.*)\ntesd: before you commit, .*: tesd (.*)`).FindStringSubmatch(stderr)
+	advice := regexp.MustCompile(`To finish the release: tesd (.*)\ntesd: then store its contents: tesd (.*)`).FindStringSubmatch(stderr)
 	if advice == nil {
 		t.Fatalf("the release does not advise storing its contents:\n%s", stderr)
 	}
 	if code, _, stderr := s.try(s.URL, "web@2.0.0", "reserve"+request+"-"); code != cli.ExitDone {
 		t.Fatalf("the other run exited with %d:\n%s", code, stderr)
 	}
-	s.run(advice[2], advice[1])
+	commit, record := advice[1], advice[2]
+	s.run(commit)
+	if code, _, stderr := s.try(s.URL, "", record); code == cli.ExitDone || !strings.Contains(stderr, "--replace") {
+		t.Errorf("the record exited with %d, want a refusal that names --replace:\n%s", code, stderr)
+	}
+	s.run(record + " --replace --reason rerun")
 	if got := s.run("versions shop --contains auth@1.7.2 --range 4.1 -o version"); got != "4.1.0\n" {
 		t.Errorf("auth is in %q, want 4.1.0", got)
 	}
