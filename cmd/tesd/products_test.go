@@ -300,7 +300,7 @@ func TestContentsAfterManualCommit(t *testing.T) {
 	const request = " minor shop --ref c410 --idempotency-key k --contents "
 	endpoint := s.proxy(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/commit") })
 	_, _, stderr := s.try(endpoint, "", "release"+request+pins+" -- true")
-	advice := regexp.MustCompile(`To finish the release: tesd (.*)\ntesd: then store its contents: tesd (.*)`).FindStringSubmatch(stderr)
+	advice := regexp.MustCompile(`To finish the release: tesd (.*)\nThen store its contents: tesd (.*)`).FindStringSubmatch(stderr)
 	if advice == nil {
 		t.Fatalf("the release does not advise storing its contents:\n%s", stderr)
 	}
@@ -313,6 +313,25 @@ func TestContentsAfterManualCommit(t *testing.T) {
 		t.Errorf("the record exited with %d, want a refusal that names --replace:\n%s", code, stderr)
 	}
 	s.run(record + " --replace --reason rerun")
+	if got := s.run("versions shop --contains auth@1.7.2 --range 4.1 -o version"); got != "4.1.0\n" {
+		t.Errorf("auth is in %q, want 4.1.0", got)
+	}
+}
+
+// TestContentsAfterFailedCommand follows the advice of a release whose command failed, for a version that was published after all.
+func TestContentsAfterFailedCommand(t *testing.T) {
+	t.Parallel()
+	s := newProductSession(t, `[{id: shop, currentVersion: "4.0.0"}, {id: auth, currentVersion: "1.7.2"}]`)
+	pins := filepath.Join(t.TempDir(), "pins")
+	if err := os.WriteFile(pins, []byte("auth@1.7.2"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	_, _, stderr := s.try(s.URL, "", "release minor shop --ref c410 --idempotency-key k --contents "+pins+" -- false")
+	advice := regexp.MustCompile(`published after all: tesd (.*)\nThen store its contents: tesd (.*)`).FindStringSubmatch(stderr)
+	if advice == nil {
+		t.Fatalf("the release does not advise storing its contents:\n%s", stderr)
+	}
+	s.run(advice[1], advice[2])
 	if got := s.run("versions shop --contains auth@1.7.2 --range 4.1 -o version"); got != "4.1.0\n" {
 		t.Errorf("auth is in %q, want 4.1.0", got)
 	}
