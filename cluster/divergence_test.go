@@ -69,6 +69,8 @@ func (w *wrongs) plant(t *testing.T, c *clustertest.Cluster, wrong ...*clusterte
 	c.Wait("the node does not check its state", time.Minute, func() bool {
 		return len(c.Nodes) == 1 || wrong[0].Status().Compared.Checks > checks
 	})
+	// The checks of other nodes can be due at the same instant. They must not see the wrong state.
+	synctest.Wait()
 	w.mu.Lock()
 	for i, n := range wrong {
 		w.next[n.ID] = []fsm.Scope{fsm.Minor, fsm.Major}[i]
