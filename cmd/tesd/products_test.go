@@ -300,7 +300,7 @@ func TestContentsAfterManualCommit(t *testing.T) {
 	const request = " minor shop --ref c410 --idempotency-key k --contents "
 	endpoint := s.proxy(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/commit") })
 	_, _, stderr := s.try(endpoint, "", "release"+request+pins+" -- true")
-	advice := regexp.MustCompile(`To finish the release: tesd (.*)\nThen store its contents: tesd (.*)`).FindStringSubmatch(stderr)
+	advice := regexp.MustCompile(`To finish the release: tesd (.*)\nAfter that step, store its contents: tesd (.*)`).FindStringSubmatch(stderr)
 	if advice == nil {
 		t.Fatalf("the release does not advise storing its contents:\n%s", stderr)
 	}
@@ -327,7 +327,7 @@ func TestContentsAfterFailedCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, _, stderr := s.try(s.URL, "", "release minor shop --ref c410 --idempotency-key k --contents "+pins+" -- false")
-	advice := regexp.MustCompile(`published after all: tesd (.*)\nThen store its contents: tesd (.*)`).FindStringSubmatch(stderr)
+	advice := regexp.MustCompile(`published after all: tesd (.*)\nAfter that step, store its contents: tesd (.*)`).FindStringSubmatch(stderr)
 	if advice == nil {
 		t.Fatalf("the release does not advise storing its contents:\n%s", stderr)
 	}
