@@ -1,0 +1,45 @@
+package fsm_test
+
+import (
+	"testing"
+
+	"github.com/tesd/tesd/fsm"
+)
+
+// TestPinsAfterUpgrade checks that a version that was pinned below level 9 can be freed until it is recorded.
+func TestPinsAfterUpgrade(t *testing.T) {
+	pin := fsm.Requirement{Package: fsm.Package{Ecosystem: fsm.ContentsEcosystem, Name: "auth"}, Range: "1.1.0"}
+	product := fsm.Described{EntityID: "shop", Version: "1.0.0", Details: fsm.Details{Commit: "c", Requires: []fsm.Requirement{pin}}}
+	for _, c := range []struct {
+		name   string
+		level  uint64
+		record bool
+		want   string
+	}{
+		{"pinned at level 8", 8, false, "1.1.0"},
+		{"pinned at level 8 and recorded", 8, true, "1.2.0"},
+		{"pinned at level 9", 9, false, "1.2.0"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			m := atLevel(c.level, "auth", "shop")
+			run := func(op fsm.Op) *fsm.Transaction {
+				t.Helper()
+				result := apply(m, inDefault(op))[0]
+				if result.Refusal != nil {
+					t.Fatalf("%T was refused: %v", op, result.Refusal)
+				}
+				return result.Transaction
+			}
+			bump := run(minorOf("auth"))
+			run(fsm.Describe{Versions: []fsm.Described{product}})
+			apply(m, fsm.Command{Op: fsm.Upgrade{Level: 9}})
+			if c.record {
+				run(fsm.Record{Versions: []fsm.Recorded{{EntityID: "auth", Version: "1.1.0"}}})
+			}
+			run(fsm.Revert{Revision: bump.Revision, Reuse: true})
+			if got := run(minorOf("auth")).Changes[0].NewVersion; got != c.want {
+				t.Errorf("the next version is %s, want %s", got, c.want)
+			}
+		})
+	}
+}
