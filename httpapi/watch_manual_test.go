@@ -23,18 +23,22 @@ import (
 	"github.com/tesd/tesd/httpapi"
 )
 
-// The tests in this file read docs/registry/api.md, and compare what it says with what a server sends.
+// The tests in this file read the manual's pages about the API, and compare what they say with what a server sends.
 
-// manualAfter returns the page from the end of a text on.
+// manualAfter returns the pages from the end of a text on.
 func manualAfter(t *testing.T, text string) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/registry/api.md")
-	if err != nil {
-		t.Fatal(err)
+	var pages string
+	for _, name := range []string{"registry/api.md", "registry/watching.md", "reference/limits.md"} {
+		page, err := os.ReadFile("../docs/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages += string(page)
 	}
-	_, rest, found := strings.Cut(string(page), text)
+	_, rest, found := strings.Cut(pages, text)
 	if !found {
-		t.Fatalf("docs/registry/api.md lacks %q", text)
+		t.Fatalf("the pages about the API lack %q", text)
 	}
 	return rest
 }
@@ -226,7 +230,7 @@ func TestManualShowsRealMessages(t *testing.T) {
 		}
 		fmt.Fprintf(&got, "%s\n", second)
 	}
-	if example := manualBlock(t, "### Messages"); !matchesExample(example, got.String()) {
+	if example := manualBlock(t, "## Messages"); !matchesExample(example, got.String()) {
 		t.Errorf("the server sent\n%sbut the manual shows\n%s", &got, example)
 	}
 }
@@ -243,7 +247,7 @@ func TestManualShowsRealStream(t *testing.T) {
 		t.Errorf("the headers are %v", resp.Header)
 	}
 	lines := bufio.NewReader(resp.Body)
-	for example := range strings.Lines(manualBlock(t, "### Server-sent events")) {
+	for example := range strings.Lines(manualBlock(t, "## Server-sent events")) {
 		if line, err := lines.ReadString('\n'); !matchesExample(example, line) {
 			t.Fatalf("the server sent %q (%v), but the manual shows %q", line, err, example)
 		}

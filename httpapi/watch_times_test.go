@@ -18,7 +18,7 @@ import (
 	"github.com/tesd/tesd/internal/test/memnet"
 )
 
-// manualTime returns the number of seconds that follows a text in docs/registry/api.md.
+// manualTime returns the number of seconds that follows a text in the manual.
 func manualTime(t *testing.T, text string) time.Duration {
 	t.Helper()
 	d, err := time.ParseDuration(strings.Fields(manualAfter(t, text))[0] + "s")

@@ -15,7 +15,7 @@ func TestLinks(t *testing.T) { checkLinks(t, "../..") }
 // checkLinks does that for the documents of a checkout.
 func checkLinks(t *testing.T, root string) {
 	link, code := regexp.MustCompile(`\]\(([^):]+)\)`), regexp.MustCompile("`[^`\n]*`")
-	for _, pattern := range []string{"*.md", "docs/*/*.md", "packaging/*.md", "internal/bench/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", "packaging/*.md", "internal/bench/*.md"} {
 		pages, _ := filepath.Glob(filepath.Join(root, pattern))
 		if len(pages) == 0 {
 			t.Errorf("no page matches %s", pattern)
@@ -36,7 +36,7 @@ func checkLinks(t *testing.T, root string) {
 					continue
 				}
 				if anchors[target] == nil {
-					anchors[target] = headingAnchors(prose(t, target))
+					anchors[target] = pageAnchors(prose(t, target))
 				}
 				if !slices.Contains(anchors[target], anchor) {
 					t.Errorf("%s links to %s, but there is no such heading", page, m[1])
@@ -44,6 +44,52 @@ func checkLinks(t *testing.T, root string) {
 			}
 		}
 	}
+}
+
+// TestPrintedLinks checks the links that releases have shown to their users, who keep following them after a page has moved.
+func TestPrintedLinks(t *testing.T) {
+	for _, link := range printedLinks(t) {
+		file, anchor, _ := strings.Cut(link, "#")
+		page := filepath.Join("../..", file)
+		if _, err := os.Stat(page); err != nil {
+			t.Errorf("a release links to %s, so keep the page, if only as a pointer: %v", link, err)
+			continue
+		}
+		if anchor != "" && !slices.Contains(pageAnchors(prose(t, page)), anchor) {
+			t.Errorf("a release links to %s, so keep that heading, or an anchor with a pointer", link)
+		}
+	}
+}
+
+// TestPackagedLinksAreListed checks that the list of printed links includes those in the alerts, units and templates of this tree.
+func TestPackagedLinksAreListed(t *testing.T) {
+	listed, link := printedLinks(t), regexp.MustCompile(`docs/[\w/-]+\.md(#[\w-]+)?`)
+	for _, pattern := range []string{"action.yml", "packaging/*.y*ml", "packaging/*.service", "packaging/*.timer", "packaging/monitoring/*.yml"} {
+		files, _ := filepath.Glob(filepath.Join("../..", pattern))
+		if len(files) == 0 {
+			t.Errorf("no file matches %s", pattern)
+		}
+		for _, file := range files {
+			text, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, found := range link.FindAllString(string(text), -1) {
+				if !slices.Contains(listed, found) {
+					t.Errorf("%s links to %s; add that link to testdata/printed-links.txt", file, found)
+				}
+			}
+		}
+	}
+}
+
+// printedLinks returns the links in testdata/printed-links.txt.
+func printedLinks(t *testing.T) []string {
+	text, err := os.ReadFile("testdata/printed-links.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return regexp.MustCompile(`(?m)^[^#\s]\S*`).FindAllString(string(text), -1)
 }
 
 // prose returns a page without its code blocks.
@@ -55,11 +101,14 @@ func prose(t *testing.T, page string) string {
 	return regexp.MustCompile("(?s)```.*?```").ReplaceAllString(string(text), "")
 }
 
-// headingAnchors returns the anchors that forges give to the headings of a page.
-func headingAnchors(text string) (anchors []string) {
+// pageAnchors returns the anchors that forges give to the headings of a page, and those that the page sets itself.
+func pageAnchors(text string) (anchors []string) {
 	punctuation := regexp.MustCompile(`[^\w -]`)
 	for _, m := range regexp.MustCompile(`(?m)^#+ (.*)`).FindAllStringSubmatch(text, -1) {
 		anchors = append(anchors, strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-"))
+	}
+	for _, m := range regexp.MustCompile(`<a id="([^"]+)">`).FindAllStringSubmatch(text, -1) {
+		anchors = append(anchors, m[1])
 	}
 	return anchors
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/tesd/tesd/client/clienttest"
 )
 
-// TestWatcherOfManual runs the script of docs/registry/api.md in a browser, and replaces the cluster by one with a shorter history.
+// TestWatcherOfManual runs the script of docs/registry/watching.md in a browser, and replaces the cluster by one with a shorter history.
 func TestWatcherOfManual(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/registry/api.md")
+	page, err := os.ReadFile("../../../docs/registry/watching.md")
 	if err != nil {
 		t.Fatal(err)
 	}

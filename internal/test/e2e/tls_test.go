@@ -15,7 +15,7 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestSwitchToTLS switches a running cluster to TLS, as docs/cluster/operations.md says, while clients bump. No bump fails.
+// TestSwitchToTLS switches a running cluster to TLS, as docs/cluster/access.md says, while clients bump. No bump fails.
 func TestSwitchToTLS(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

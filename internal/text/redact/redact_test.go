@@ -103,7 +103,7 @@ func TestURLs(t *testing.T) {
 		"jdbc:sqlserver://db,key=a;password=SEC,RET":     "jdbc:sqlserver://db,key=",
 		"jdbc:db2://db/shop:token=a&password=SEC;RET":    "jdbc:db2://db/shop:token=",
 
-		// SECURITY.md lists these limits.
+		// docs/reference/redaction.md lists these limits.
 		"https://ada@example.com:2024/abc@db.example":    "https://example.com:2024/abc@db.example",
 		"https://bot:P@ss.w:12/abc@db.example":           "https://ss.w:12/abc@db.example",
 		"https://h.example:8443/?dsn=bot:abc@db.example": "https://h.example:8443/?dsn=bot:abc@db.example",
