@@ -91,8 +91,8 @@ func (p *point) resolveRelease(r fsm.Registry) (uint64, error) {
 		}
 		return v.Revision, nil
 	}
-	return 0, p.fail(client.CodeRevisionNotFound, "%q has no version %q; list them with: tesd versions %s",
-		p.entityID, wire.Shorten(p.version), phrase.ShellQuote(p.entityID))
+	return 0, p.fail(client.CodeRevisionNotFound, "%q has no version %q; list them with: %s",
+		p.entityID, wire.Shorten(p.version), phrase.Tesd("versions", []string{p.entityID}))
 }
 
 func (p *point) dropped(r fsm.Registry) error {

@@ -94,6 +94,16 @@ func ShellCommand(words ...string) string {
 	return strings.Join(quoted, " ")
 }
 
+// Tesd returns a command line of tesd for users to copy. If an argument starts with a dash, as the id of an entity may, the
+// arguments follow the flags and "--". So nothing may be appended to the result.
+func Tesd(command string, args []string, flags ...string) string {
+	words := slices.Concat(args, flags)
+	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
+		words = slices.Concat(flags, []string{"--"}, args)
+	}
+	return "tesd " + command + " " + ShellCommand(words...)
+}
+
 // distance returns how many insertions, deletions, substitutions and transpositions turn a into b.
 func distance(a, b string) int {
 	older, previous, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)

@@ -20,3 +20,19 @@ func TestShellCommand(t *testing.T) {
 		t.Errorf("%s quotes an ordinary word", line)
 	}
 }
+
+func TestTesd(t *testing.T) {
+	for _, test := range []struct {
+		args, flags []string
+		want        string
+	}{
+		{[]string{"auth", "1.0.0"}, []string{"--ref", "a b"}, "tesd record auth 1.0.0 --ref 'a b'"},
+		{[]string{"auth"}, []string{"--from-entity", "-x"}, "tesd record auth --from-entity -x"},
+		{[]string{"-x", "1.0.0"}, []string{"--registry", "team"}, "tesd record --registry team -- -x 1.0.0"},
+		{[]string{"auth", "-x"}, nil, "tesd record -- auth -x"},
+	} {
+		if got := phrase.Tesd("record", test.args, test.flags...); got != test.want {
+			t.Errorf("the arguments %q and the flags %q give %q, want %q", test.args, test.flags, got, test.want)
+		}
+	}
+}

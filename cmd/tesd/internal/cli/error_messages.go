@@ -171,7 +171,7 @@ func suggestID(ctx context.Context, c *client.Client, registry string, e *client
 			}
 		}
 		if id, _, isRelease := splitRelease(e.Context.EntityID); isRelease && slices.Contains(ids, id) {
-			return "; for a release, run: tesd show " + phrase.ShellQuote(e.Context.EntityID)
+			return "; for a release, run: " + phrase.Tesd("show", []string{e.Context.EntityID})
 		}
 		return cmp.Or(otherRegistry(ctx, c, e.Context.EntityID), phrase.DidYouMean(e.Context.EntityID, ids))
 	case e.Code == client.CodeRegistryNotFound:

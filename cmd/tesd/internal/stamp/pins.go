@@ -35,8 +35,8 @@ func (s *stamper) noteStalePins(claims map[*manifest.File][]claim) {
 			tag, _, _ := strings.Cut(found[1].Text, "@") // the group may include the digest of an image
 			pinned := e.parse(tag)
 			if !pinned.IsZero() && pinned.Compare(e.parse(e.version)) != 0 && !p.keeps(tag) {
-				s.note("%s: %s stays at %v, although %s is current; to move it, run \"tesd stamp %s\" before the release",
-					p.position(), e.ID, pinned, e.version, phrase.ShellQuote(e.ID))
+				s.note("%s: %s stays at %v, although %s is current; to move it, run \"%s\" before the release",
+					p.position(), e.ID, pinned, e.version, phrase.Tesd("stamp", []string{e.ID}))
 			}
 		}
 	}

@@ -66,8 +66,9 @@ func tellOfMissingDates(ctx context.Context, r *cli.Remote, c *client.Client, fi
 	recent := client.ReleasesOptions{EntityID: first.EntityID, Limit: 100}
 	for v, err := range c.AllReleases(ctx, client.AllReleasesOptions{Registry: resp.RegistryID, ReleasesOptions: recent}) {
 		if err == nil && v.Initial && v.PreviousVersion != "" {
-			r.Tell("tesd: %s %s has no release date, so release notes assume that it includes %s. To date it, run \"tesd record %[1]s %[2]s --date DATE\".\n",
-				first.EntityID, cli.Printable(v.Version), cli.Printable(v.PreviousVersion))
+			r.Tell("tesd: %s %s has no release date, so release notes assume that it includes %s. To date it, run %q.\n",
+				first.EntityID, cli.Printable(v.Version), cli.Printable(v.PreviousVersion),
+				r.Suggest("record", []string{first.EntityID, v.Version}, "--date", "DATE"))
 		}
 	}
 }

@@ -172,13 +172,13 @@ func (p *planner) suggestFirstRelease() {
 		if isWaiting && !b.Excluded && !b.Private {
 			unreleased = append(unreleased, b)
 			first := version.Max(b.Declared.Final(), b.Parse("0.0.1"))
-			arguments = append(arguments, phrase.ShellQuote(b.ID+"="+first.String()))
+			arguments = append(arguments, b.ID+"="+first.String())
 		}
 	}
 	if len(arguments) > shown {
 		arguments = append(arguments[:shown], "...")
 	}
-	switch command := "tesd publish " + strings.Join(arguments, " "); {
+	switch command := phrase.Tesd("publish", arguments); {
 	case unreleased == nil:
 	case isNewRepository:
 		p.Warnings.add(`no package has a release yet. To release the versions in the manifests, run "%s"`, command)

@@ -192,7 +192,7 @@ func (p *planner) warnOfUnreverted() {
 	}
 	if newest != nil {
 		p.Warnings.add(`%s ignores the tag of %s, but the registry lists it as released; run "%s"`,
-			config.FileName, name, phrase.ShellCommand("tesd", "revert", name, "--rest"))
+			config.FileName, name, phrase.Tesd("revert", []string{name}, "--rest"))
 	}
 }
 
