@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -17,6 +16,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/journal"
+	"github.com/tesd/tesd/cmd/tesd/internal/restore"
 	"github.com/tesd/tesd/fsm"
 	"golang.org/x/sync/errgroup"
 )
@@ -92,7 +92,7 @@ With --follow, or with --check on a DIR, the exit codes are:
 		var err error
 		switch {
 		case check:
-			view, err = readBackup(a, args[0], checkBackup)
+			view, err = checkBackup(ctx, a, args[0])
 		case dataDir != "":
 			view, err = a.writeBackup(args[0], func(w io.Writer) error { return salvage(w, dataDir) })
 		default:
@@ -191,7 +191,7 @@ func copyBackup(w io.Writer, write func(io.Writer) error) (view fsm.View, err er
 	toCheck, copied := io.Pipe()
 	var checking errgroup.Group
 	checking.Go(func() (err error) {
-		view, err = checkBackup(toCheck)
+		view, err = restore.Check("", toCheck)
 		io.Copy(io.Discard, toCheck) // the check may stop early, and must not block the download
 		return err
 	})
@@ -201,16 +201,23 @@ func copyBackup(w io.Writer, write func(io.Writer) error) (view fsm.View, err er
 	return view, cmp.Or(writeErr, checkErr)
 }
 
-// checkBackup verifies a backup as a restore does, and returns its state.
-func checkBackup(backup io.Reader) (fsm.View, error) {
-	m, err := fsm.Restore(backup)
-	if err != nil {
-		return fsm.View{}, fmt.Errorf("checking the backup: %w", err)
-	}
-	if !m.View().Founded() {
-		return fsm.View{}, fmt.Errorf("checking the backup: %w: it was taken from a node that had not yet joined a cluster", fsm.ErrBadSnapshot)
-	}
-	return m.View(), nil
+// checkBackup verifies the backup file at path, and returns its state.
+func checkBackup(ctx context.Context, a *App, path string) (fsm.View, error) {
+	file := openBackup(ctx, a, path)
+	defer file.Close()
+	return restore.Check(path, file)
+}
+
+// openBackup streams a backup file, or standard input for "-". Opening or reading a pipe can block indefinitely, so another
+// goroutine does both, and reads fail once ctx is done.
+func openBackup(ctx context.Context, a *App, path string) io.ReadCloser {
+	r, w := io.Pipe()
+	go func() {
+		stop := context.AfterFunc(ctx, func() { w.CloseWithError(ctx.Err()) })
+		defer stop()
+		w.CloseWithError(a.copyInput(w, path))
+	}()
+	return r
 }
 
 // backupState is what backup and restore print about the state that they wrote.

@@ -58,7 +58,7 @@ The exit codes are:
 		case check:
 			return r.checkJournal(path, maxAge)
 		}
-		f, err := r.openJournal(path, after)
+		f, err := r.openJournal(ctx, path, after)
 		if err != nil {
 			return err
 		}
@@ -81,7 +81,7 @@ func aboutJournal(path string, err error) error {
 	return fmt.Errorf("the journal %s: %w", path, err)
 }
 
-func (r *Remote) openJournal(path, after string) (*journal.Follower, error) {
+func (r *Remote) openJournal(ctx context.Context, path, after string) (*journal.Follower, error) {
 	c, err := r.Client()
 	if err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ func (r *Remote) openJournal(path, after string) (*journal.Follower, error) {
 	if info, err := os.Stat(path); r.Given("after") && err == nil && info.Size() > 0 { // a service restarts with the same flags
 		r.Tell("Continuing %s. --after applies only to a new file.\n", Printable(path))
 	} else if r.Given("after") {
-		view, err := readBackup(r.App, after, checkBackup)
+		view, err := checkBackup(ctx, r.App, after)
 		if err != nil {
 			return nil, err
 		}

@@ -1,21 +1,19 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/cmd/tesd/internal/restore"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -34,9 +32,9 @@ func SaveSettings(dataDir string, values map[string]string) error {
 
 // Restore returns the command that makes a data directory from a backup.
 func Restore(a *App) *cobra.Command {
-	var format, nodeID, dataDir, peers, untilText string
+	var format, peers, untilText string
 	var historyKeep uint64
-	edits := &backupEdits{App: a}
+	var o restore.Options
 	c := &cobra.Command{
 		Use:   "restore FILE|DIR [flags]",
 		Short: "Start a new cluster from a backup",
@@ -67,115 +65,94 @@ need the signing key that was in use when the backup was taken. The output names
     --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003`,
 	}
 	addFormat(c, &format)
-	c.Flags().StringVar(&nodeID, "node-id", "", "`id` of the node to restore")
-	c.Flags().StringVar(&dataDir, "data-dir", "", "data `dir` of the node, which must be empty or not exist yet")
+	c.Flags().StringVar(&o.NodeID, "node-id", "", "`id` of the node to restore")
+	c.Flags().StringVar(&o.DataDir, "data-dir", "", "data `dir` of the node, which must be empty or not exist yet")
 	c.Flags().StringVar(&peers, "peers", "", "all `nodes` of the new cluster and their raft addresses, as for \"tesd serve\"")
-	c.Flags().BoolVar(&edits.freeze, "frozen", false, "freeze all registries, so that you can record lost versions first")
-	c.Flags().StringVar(&edits.journal, "journal", "", "also restore the versions in this journal `file`, and freeze all registries; prefer \"tesd backup --follow\"")
+	c.Flags().BoolVar(&o.Freeze, "frozen", false, "freeze all registries, so that you can record lost versions first")
+	c.Flags().StringVar(&o.Journal, "journal", "", "also restore the versions in this journal `file`, and freeze all registries; prefer \"tesd backup --follow\"")
 	c.Flags().StringVar(&untilText, "until", "", "with DIR, undo the changes made after this `time`, such as 2026-12-01T09:00:00Z")
-	c.Flags().BoolVar(&edits.resetClock, "reset-clock", false, "reset the cluster's time to now; use this if a node's clock was running ahead")
+	c.Flags().BoolVar(&o.ResetClock, "reset-clock", false, "reset the cluster's time to now; use this if a node's clock was running ahead")
 	c.Flags().Uint64Var(&historyKeep, "history-keep", 0, "keep this `number` of transactions in each registry, 0 for all (defaults to the backup's setting)")
-	return a.Command(c, func(ctx context.Context, args []string) error {
+	return a.Command(c, func(ctx context.Context, args []string) (err error) {
+		o.Backup = args[0]
 		switch {
-		case dataDir == "":
+		case o.DataDir == "":
 			return Usagef("--data-dir is required")
-		case nodeID == "" && peers == "":
-			nodeID, peers = DefaultNodeID, DefaultNodeID+"="+DefaultRaftAddress
-		case nodeID == "" || peers == "":
+		case o.NodeID == "" && peers == "":
+			o.NodeID, peers = DefaultNodeID, DefaultNodeID+"="+DefaultRaftAddress
+		case o.NodeID == "" || peers == "":
 			return Usagef("--node-id and --peers must be given together")
 		}
-		if err := CheckValue(dataDir); err != nil {
-			return Usagef("--data-dir %q: %v", dataDir, err)
+		if err := CheckValue(o.DataDir); err != nil {
+			return Usagef("--data-dir %q: %v", o.DataDir, err)
 		}
-		members, err := ParsePeers(peers)
+		o.Peers, err = ParsePeers(peers)
 		if err != nil {
 			return Usagef("--peers: %v", err)
 		}
 		until, isTime := wire.ParseTime(untilText)
-		isContinuous := isDir(args[0])
+		isContinuous := isDir(o.Backup)
 		switch {
 		case c.Flags().Changed("until") && (!isTime || until.IsZero()):
 			return Usagef("--until %q is not a time such as 2026-12-01T09:00:00Z", untilText)
-		case isTime && isFile(args[0]):
-			return Usagef(`--until needs a directory written by "tesd backup --follow", but %s is a file`, args[0])
-		case isContinuous && edits.journal != "":
-			return Usagef("--journal needs a backup file, but %s is a directory", args[0])
+		case isTime && isFile(o.Backup):
+			return Usagef(`--until needs a directory written by "tesd backup --follow", but %s is a file`, o.Backup)
+		case isContinuous && o.Journal != "":
+			return Usagef("--journal needs a backup file, but %s is a directory", o.Backup)
 		}
+		o.Until = until
 		frozenByDefault := isContinuous && !c.Flags().Changed("frozen")
-		edits.freeze = edits.freeze || frozenByDefault || edits.journal != ""
+		o.Freeze = o.Freeze || frozenByDefault || o.Journal != ""
 		if c.Flags().Changed("history-keep") {
-			edits.historyKeep = &historyKeep
+			o.HistoryKeep = &historyKeep
 		}
-		load := func(backup io.Reader) (fsm.View, error) {
-			edited, err := edits.apply(backup)
-			if err != nil {
-				return fsm.View{}, err
-			}
-			defer edited.Close()
-			if err := ctx.Err(); err != nil {
-				return fsm.View{}, err
-			}
-			return cluster.RestoreDir(dataDir, nodeID, members, edited, nil)
-		}
-		var view fsm.View
-		if isContinuous {
-			if err := cluster.CheckRestoreDir(dataDir); err != nil { // the replay can take minutes
-				return err
-			}
-			view, err = edits.readArchive(ctx, args[0], until, load)
-		} else {
-			view, err = readBackup(a, args[0], load)
-		}
-		if err != nil {
+		o.SigningKeys = [][]byte{[]byte(a.Getenv(DefaultKeyEnv)), []byte(a.Getenv(DefaultKeyEnv + NextKeyEnv))}
+
+		report, err := runRestore(ctx, a, o)
+		if refused, ok := errors.AsType[restore.HistoryKeepError](err); ok {
+			return Usagef("--history-keep: %v", refused)
+		} else if err != nil {
 			return err
 		}
-		self := members[slices.IndexFunc(members, func(p cluster.Peer) bool { return p.ID == nodeID })]
-		settings := map[string]string{"node-id": nodeID, "raft": self.Address, "registry-id": view.Cluster().RegistryID}
-		if keep := view.Cluster().HistoryKeep; keep > 0 {
-			settings["history-keep"] = number(keep)
-		}
-		if err := SaveSettings(dataDir, settings); err != nil {
+		if err := SaveSettings(o.DataDir, restoredSettings(o, report.View.Cluster())); err != nil {
 			return err
 		}
-		edits.warn(view)
-		state := newBackupState(view)
-		state.DataDir, state.Journal, state.Log = dataDir, edits.replayed, edits.log
-		a.warnOfWrongKey(state)
-		err = a.Print(format, state, func(p *Page) {
-			p.backup(state)
-			p.Gap()
-			edits.print(p, view)
-			if len(members) == 1 {
-				p.Line("Restored to %s. Now start node %s there: tesd serve --data-dir %s", dataDir, nodeID, phrase.ShellQuote(dataDir))
-				return
-			}
-			p.Line("Restored to %s. Now start node %s there, and the other peers with empty directories.", dataDir, nodeID)
-		})
-		return cmp.Or(err, edits.checkComplete())
+		return cmp.Or(printRestore(a, format, o, report), checkComplete(report))
 	})
 }
 
-// readBackup passes a backup file to load, and adds the likely cause if it is corrupt.
-func readBackup(a *App, path string, load func(io.Reader) (fsm.View, error)) (fsm.View, error) {
-	return readFile(a, path, "backup", func(backup []byte) (fsm.View, error) {
-		view, err := load(bytes.NewReader(backup))
-		if what := notBackup(backup); errors.Is(err, fsm.ErrBadSnapshot) && what != "" {
-			err = fmt.Errorf("%s: %w", what, err)
-		}
-		return view, err
-	})
-}
-
-// notBackup guesses why a backup is unreadable, or returns "".
-func notBackup(text []byte) string {
-	first, _, _ := bytes.Cut(text[:min(len(text), 64)], []byte("\n"))
-	switch {
-	case bytes.HasPrefix(text, []byte("\x1f\x8b")):
-		return "it is compressed with gzip; decompress it with gunzip first"
-	case bytes.HasPrefix(text, []byte("\xff\xfe")), bytes.HasSuffix(first, []byte("\r")), bytes.Contains(text, []byte("\uFFFD")):
-		return "it was corrupted by a text conversion; copy the backup again in binary mode"
+// runRestore runs a restore with the file or the directory that the options name.
+func runRestore(ctx context.Context, a *App, o restore.Options) (*restore.Report, error) {
+	if !isDir(o.Backup) {
+		file := openBackup(ctx, a, o.Backup)
+		defer file.Close()
+		o.File = file
 	}
-	return ""
+	progress, stop := a.showProgress()
+	defer stop()
+	o.Progress = progress
+	return restore.Run(ctx, o)
+}
+
+// restoredSettings returns the settings that "tesd serve" needs for a restored data directory.
+func restoredSettings(o restore.Options, genesis fsm.Genesis) map[string]string {
+	self := o.Peers[slices.IndexFunc(o.Peers, func(p cluster.Peer) bool { return p.ID == o.NodeID })]
+	settings := map[string]string{"node-id": o.NodeID, "raft": self.Address, "registry-id": genesis.RegistryID}
+	if genesis.HistoryKeep > 0 {
+		settings["history-keep"] = number(genesis.HistoryKeep)
+	}
+	return settings
+}
+
+// checkComplete returns an error if the restored state lacks something that the backup should have had.
+func checkComplete(r *restore.Report) error {
+	switch {
+	case r.Journal != nil && len(r.Journal.Gaps) > 0:
+		return NewError(ExitNotFound, "the directory is usable, but the journal has gaps; record the missing versions before you unfreeze")
+	case r.Log != nil && len(r.Log.Problems) > 0:
+		return NewError(ExitNotFound, "the data directory is usable, but the restore had problems; resolve them before you unfreeze")
+	}
+	return nil
 }
 
 // ParsePeers parses the value of --peers, such as n1=127.0.0.1:9001,n2=127.0.0.1:9002.

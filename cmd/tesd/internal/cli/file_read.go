@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,18 +23,31 @@ const fileHelp = `FILE is JSON or YAML: a list of entities, or the output of "te
 // ReadInput reads the bytes of a file, or standard input for "-". kind describes the content in errors.
 func (a *App) ReadInput(path, kind string) (text []byte, err error) {
 	text, err = a.interruptible(func() ([]byte, error) {
-		if path == "-" {
-			return io.ReadAll(a.Stdin)
-		}
-		return os.ReadFile(path) // may be a named pipe
+		var content bytes.Buffer
+		err := a.copyInput(&content, path)
+		return content.Bytes(), err
 	})
-	if err == nil {
-		return text, nil
+	if err != nil {
+		return nil, fmt.Errorf("reading the %s: %w", kind, err)
 	}
+	return text, nil
+}
+
+// copyInput copies a file to w, or standard input for "-". It may block indefinitely, because the file can be a named pipe.
+func (a *App) copyInput(w io.Writer, path string) error {
+	if path == "-" {
+		_, err := io.Copy(w, a.Stdin)
+		return err
+	}
+	f, err := os.Open(path)
 	if odd := CheckValue(path); odd != nil && errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("%w; the name %w", err, odd)
+		return fmt.Errorf("%w; the name %w", err, odd)
+	} else if err != nil {
+		return err
 	}
-	return nil, fmt.Errorf("reading the %s: %w", kind, err)
+	defer f.Close()
+	_, err = io.Copy(w, f)
+	return err
 }
 
 // readText reads a text in the same way, however an editor has saved it.

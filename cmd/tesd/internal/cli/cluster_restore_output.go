@@ -1,0 +1,196 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/archive"
+	"github.com/tesd/tesd/cmd/tesd/internal/journal"
+	"github.com/tesd/tesd/cmd/tesd/internal/restore"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// restoredLog is what a restore prints about a continuous backup.
+type restoredLog struct {
+	*archive.Replayed
+	Undone *fsm.Undone `json:"undone,omitzero"` // nil without an undo
+}
+
+// printRestore prints the warnings and the result of a restore.
+func printRestore(a *App, format string, o restore.Options, r *restore.Report) error {
+	state := newBackupState(r.View)
+	state.DataDir, state.Journal = o.DataDir, r.Journal
+	if r.Log != nil {
+		state.Log = &restoredLog{r.Log, r.Undone}
+		a.warnOfRestoredLog(state.Log)
+	} else {
+		a.warnOfRestoredFile(r.Journal)
+	}
+	a.warnOfFreezes(r.Freezes)
+	a.warnOfClock(r.BackupStamp, r.View.Stamp())
+	a.warnOfWrongKey(state)
+	return a.Print(format, state, func(p *Page) {
+		p.backup(state)
+		p.Gap()
+		if r.Log != nil {
+			p.restoredLog(r)
+		}
+		if r.Journal != nil {
+			p.restoredJournal(r.Journal)
+		}
+		if o.Freeze {
+			p.Line("All registries are frozen. After recording any missing versions, run: tesd registry unfreeze -A")
+		}
+		if len(o.Peers) == 1 {
+			p.Line("Restored to %s. Now start node %s there: tesd serve --data-dir %s", o.DataDir, o.NodeID, phrase.ShellQuote(o.DataDir))
+			return
+		}
+		p.Line("Restored to %s. Now start node %s there, and the other peers with empty directories.", o.DataDir, o.NodeID)
+	})
+}
+
+// warnOfRestoredFile says what the state of a backup file may lack. replayed is nil without a journal.
+func (a *App) warnOfRestoredFile(replayed *journal.Replayed) {
+	after := "the backup"
+	if replayed != nil && len(replayed.Gaps) == 0 {
+		after = timeText(replayed.CompleteUntil.UnixMilli())
+		a.warnOfFutureCheckpoint(replayed.CompleteUntil)
+	}
+	a.Tell("tesd: warning: versions allocated after %s can be allocated again; before releases resume, record them with %q or %q\n",
+		after, "tesd record --tags", "tesd record ENTITY VERSION")
+	if replayed != nil && len(replayed.Dropped) > 0 {
+		a.Tell("tesd: warning: the journal does not restore %s. Add them again with \"tesd record --contents\" or \"tesd apply\".\n",
+			Printable(strings.Join(replayed.Dropped, ", ")))
+	}
+}
+
+func (a *App) warnOfFreezes(freezes []restore.Freeze) {
+	var list []string
+	for _, f := range freezes {
+		text := f.RegistryID
+		if f.Reason != "" {
+			text += fmt.Sprintf(" (%q)", f.Reason)
+		}
+		list = append(list, text)
+	}
+	if len(list) > 0 {
+		a.Tell("tesd: warning: the backup already contains frozen registries, so check that they are still frozen when releases resume "+
+			"(\"tesd registry unfreeze -A\" unfreezes them too): %s\n", strings.Join(list, ", "))
+	}
+}
+
+// warnOfClock says what stays wrong after a wrong clock, given the times of the state before and after the restore.
+func (a *App) warnOfClock(before, after int64) {
+	switch {
+	case before > after:
+		a.Tell("tesd: warning: transactions and open reservations keep their signed timestamps, some as late as %s, so queries by date are unreliable. "+
+			"Future-dated calendar versions stay current until you undo them with \"tesd revert\".\n", timeText(before))
+	case time.Until(time.UnixMilli(after)) > time.Hour:
+		a.Tell("tesd: warning: the backup is dated %s, which is in the future. "+
+			"If this machine's clock is right, restore it again with --reset-clock.\n", timeText(after))
+	}
+}
+
+func (p *Page) restoredJournal(r *journal.Replayed) {
+	added := "Restored " + Count(r.Versions, "version", "versions") + " from the journal."
+	switch until := timeText(r.CompleteUntil.UnixMilli()); {
+	case len(r.Gaps) == 0:
+		added += " It is complete until " + until + "."
+	case !r.CompleteUntil.IsZero():
+		added += " It has gaps, and its last checkpoint was at " + until + "."
+	}
+	p.Line("%s", added)
+	for _, gap := range r.Gaps {
+		p.Line("Gap: %s", gap)
+	}
+	if r.Unverified > 0 {
+		p.Line("The signatures of %s were not checked, because %s does not contain their key.", Count(r.Unverified, "receipt", "receipts"), DefaultKeyEnv)
+	}
+}
+
+func (a *App) warnOfRestoredLog(l *restoredLog) {
+	a.warnOfArchive(l.Replayed)
+	if l.Undone == nil {
+		return
+	}
+	if len(l.Undone.Changes) == 0 {
+		a.Tell("tesd: warning: nothing was undone, because the backup contains nothing to undo after %s. To undo a change, specify a time before it.\n",
+			timeText(l.Until.UnixMilli()))
+	}
+	if l.Undone.Placeholder != "" {
+		a.Tell("tesd: warning: no permanent administrator is left, because later revocations stay in effect. "+
+			"Start the restored node once with --new-admin-token, and then revoke the placeholder %s.\n", l.Undone.Placeholder)
+	}
+}
+
+func (p *Page) restoredLog(report *restore.Report) {
+	p.replayed(report.Log)
+	if report.Undone != nil {
+		p.undone(report)
+		p.redoCommands(report.Undone)
+		p.Gap()
+	}
+	for r := range report.View.Registries() {
+		if count, _ := r.OpenReservations(); count > 0 {
+			p.Line("Registry %s has %s.", r.ID(), Count(count, "open reservation", "open reservations"))
+		}
+	}
+	p.completeness(report.Log)
+	p.Line(`If a job got a version after that, record it with "tesd record"; otherwise it can be handed out again. Repeat any later revocations too.`)
+	if report.Undone != nil {
+		p.Line(`An undo starts a new history, so move this backup elsewhere before "tesd backup --follow" starts again.`)
+	}
+}
+
+// undone prints what --until undid, and what it kept.
+func (p *Page) undone(r *restore.Report) {
+	l, u := r.Log, r.Undone
+	summary := Count(u.Transactions, "later transaction", "later transactions")
+	if u.AuditEntries > 0 {
+		summary += " and " + Count(u.AuditEntries, "other change", "other changes")
+	}
+	if u.Withheld > 0 {
+		summary += ", but keeps " + Count(u.Withheld, "version", "versions") + " taken, as abandoned"
+	}
+	p.Line("That is the state of %s. It undoes %s.", timeText(l.Until.UnixMilli()), summary)
+	if r.BackupStamp == l.Until.UnixMilli() {
+		p.Line("A change at exactly that time was kept. To undo it too, restore again with --until %s.", timeText(r.BackupStamp-1))
+	}
+	if len(u.Revoked) > 0 {
+		p.Line("Still revoked: %s", strings.Join(u.Revoked, ", "))
+	}
+	for _, c := range u.Changes {
+		what := strings.TrimSpace(c.Action + " " + phrase.List(c.Subjects))
+		if c.RegistryID != "" {
+			what += " in " + c.RegistryID
+		}
+		p.Line("Undone: %s %s by %s", timeText(c.Timestamp), what, c.Actor)
+	}
+	for _, note := range u.Notes {
+		p.Line("%s", note)
+	}
+}
+
+// redoCommands prints the commands that bring back the releases and reverts that were undone.
+func (p *Page) redoCommands(u *fsm.Undone) {
+	if len(u.Reverted) == 0 && len(u.Released) == 0 {
+		return
+	}
+	p.Gap()
+	p.Line("To reapply the later releases and reverts, run these commands on the new cluster. Leave out any that would repeat the mistake.")
+	for _, v := range u.Reverted {
+		p.Line("  tesd revert %s --registry %s", phrase.ShellQuote(v.EntityID+"@"+v.Version), v.RegistryID)
+	}
+	for _, v := range u.Released {
+		if v.DeletedAt != "" {
+			p.Line(`  # Before the next command, create %s again at version %s with "tesd apply".`, v.EntityID, v.DeletedAt)
+		}
+		command := phrase.ShellCommand("tesd", "record", v.EntityID, v.Version, "--registry", v.RegistryID)
+		if v.ReleasedAt != 0 {
+			command += " --date " + timeText(v.ReleasedAt)
+		}
+		p.Line("  %s", command)
+	}
+}
