@@ -11,11 +11,14 @@ import (
 // A historyReader reads transactions by revision, without their ids and hashes. Skipping the hash chain makes it far
 // cheaper than [Registry.Transaction], but its results cannot be signed.
 type historyReader struct {
+	state   *state
 	history *history
 	recent  [4]blockReader // most recently used first
 }
 
-func (r Registry) reader() *historyReader { return &historyReader{history: &r.registry.history} }
+func (r Registry) reader() *historyReader {
+	return &historyReader{state: r.state, history: &r.registry.history}
+}
 
 // A blockReader holds a decompressed block and the offsets of the transactions found so far.
 type blockReader struct {
@@ -27,6 +30,9 @@ type blockReader struct {
 // transaction returns a transaction that the history keeps. A block stores no offsets, so the reader finds them by skipping
 // transactions, and remembers them. It decodes a copy of the bytes, because the buffer may be reused for another block.
 func (h *historyReader) transaction(revision uint64) (Transaction, error) {
+	if err := h.state.interrupted(); err != nil {
+		return Transaction{}, err
+	}
 	b, err := h.readerFor(h.history.At(h.history.Find(revision)))
 	if err != nil {
 		return Transaction{}, fmt.Errorf("history block of revision %d: %w", revision, err)

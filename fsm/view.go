@@ -66,6 +66,22 @@ func (v View) WithTime(now int64) View {
 	return View{&s}
 }
 
+// WithContext returns the view for a caller that may give up. ctx is usually a context.Context. Once ctx has an error, the
+// long queries of the view and of its registries stop, and return that error. [View.Plan] then refuses with [CodeNotReady].
+func (v View) WithContext(ctx interface{ Err() error }) View {
+	s := *v.s
+	s.caller = ctx
+	return View{&s}
+}
+
+// interrupted returns an error if the caller of a query has given up; see [View.WithContext].
+func (s *state) interrupted() error {
+	if s.caller == nil {
+		return nil
+	}
+	return s.caller.Err()
+}
+
 // A planningOp supports dry runs.
 type planningOp interface {
 	plan(r Registry) (*Plan, *Refusal)

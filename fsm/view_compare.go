@@ -9,8 +9,9 @@ import (
 
 // These limits bound one comparison of contents.
 const (
-	maxCompareSteps = 100_000 // versions and pins that it looks at
-	maxCompareBytes = 8 << 20 // of the versions that it returns
+	maxCompareSteps = 100_000    // versions and pins that it looks at
+	maxCompareBytes = 8 << 20    // of the versions that it returns
+	maxViaBytes     = 24_000_000 // of the lists in [Difference.Via], which a response repeats for each difference
 )
 
 // A Difference is a product or a component whose version differs between the two sides of a comparison.
@@ -44,11 +45,13 @@ type comparison struct {
 	annotator
 	details       bool
 	steps, size   int
+	viaSize       int   // above maxViaBytes, the comparison adds no differences, but still finds the versions of those that it has
 	shipmentSteps int   // see maxShipmentSteps
-	err           error // the first failure to read the history
+	err           error // the first failure to read the history, or why the caller has given up
 }
 
 func (c *comparison) mustStop() bool {
+	c.err = cmp.Or(c.err, c.state.interrupted())
 	return c.steps >= maxCompareSteps || c.size >= maxCompareBytes || c.err != nil
 }
 
@@ -72,7 +75,8 @@ func (r Registry) Compare(from, to EntityVersion, details bool) (all []Differenc
 		}
 		c.addVersions(d, &old, &next)
 	}
-	return all, !c.mustStop(), c.err
+	complete = !c.mustStop() && c.viaSize <= maxViaBytes
+	return all, complete, c.err
 }
 
 // expand returns the difference of a product, followed by all differences inside it. A nested product that changes in the same way in
@@ -103,8 +107,17 @@ func (c *comparison) expand(product Difference) []Difference {
 			}
 		}
 		c.steps += len(pins[0]) + len(pins[1]) + len(d.Via)
-		if d.Lacking == nil {
-			all = append(all, r.differences(pins[0], pins[1], append(slices.Clone(d.Via), d.EntityID()))...)
+		if d.Lacking != nil {
+			continue
+		}
+		via := append(slices.Clone(d.Via), d.EntityID())
+		viaSize := textSize(via...) + len(via)*len(`"",`)
+		for _, nested := range r.differences(pins[0], pins[1], via) {
+			c.viaSize += viaSize
+			if c.viaSize > maxViaBytes {
+				return all
+			}
+			all = append(all, nested)
 		}
 	}
 	return all
@@ -176,7 +189,7 @@ func (c *comparison) addVersions(d *Difference, old, next *ledgerEntry) {
 		top = old
 	}
 	oldLine, newLine := r.lineFrom(old), r.lineFrom(next)
-	shipped := c.shipmentOf(next)
+	var shipped *shipment // it has all pins at any depth, so it is read only when it is needed
 	for e := range r.versionsDownFrom(top) {
 		c.steps++
 		if r.isDuplicate(&e) {
@@ -191,7 +204,13 @@ func (c *comparison) addVersions(d *Difference, old, next *ledgerEntry) {
 			d.Missing = c.appendVersion(d.Missing, &e)
 		case onNew:
 			d.Releases = c.appendVersion(d.Releases, &e)
-			if !e.is(next) && shipped.mayHaveLost(&e) {
+			if e.is(next) {
+				continue
+			}
+			if shipped == nil {
+				shipped = new(c.shipmentOf(next))
+			}
+			if shipped.mayHaveLost(&e) {
 				d.Partial = append(d.Partial, e.text)
 			}
 		case e.state == VersionReleased && e.key > old.key:

@@ -6,7 +6,9 @@ import "slices"
 // so that this search never truncates the notes.
 const maxShipmentSteps = 500_000
 
-func (c *comparison) canCheckPins() bool { return c.shipmentSteps < maxShipmentSteps }
+func (c *comparison) canCheckPins() bool {
+	return c.shipmentSteps < maxShipmentSteps && c.state.interrupted() == nil
+}
 
 // A shipment is what one version of a product has: its pins at any depth, and their lines of predecessors (see [Difference]).
 // The lines can be long, so they are followed only as far down as a question requires.

@@ -60,6 +60,12 @@ func newest(registries []TimedRegistry, f NewestFilter, fewRefs int) iter.Seq2[R
 				return
 			}
 		}
+		for _, t := range registries {
+			if err := t.Registry.state.interrupted(); err != nil { // find may have stopped early
+				yield(RegistryVersion{}, err)
+				return
+			}
+		}
 	}
 }
 
@@ -98,6 +104,9 @@ func (f *NewestFilter) find(registries []TimedRegistry, fewRefs int) iter.Seq[*m
 		skipped := 0
 		skipBudget := fewRefs / 2
 		for c := range f.walk(registries, lastMatch) {
+			if c.Registry.state.interrupted() != nil {
+				return
+			}
 			if e, found := c.entry(); found && f.selects(c.Registry.registry, &e) {
 				if !yield(&match{c.Registry, e}) {
 					return
@@ -146,6 +155,9 @@ func (f *NewestFilter) sorted(registries []TimedRegistry, after Position) (match
 		}
 		r := t.Registry.registry
 		for e := range r.searchFamily(f.VersionFilter) {
+			if t.Registry.state.interrupted() != nil {
+				return nil
+			}
 			m := &match{t.Registry, e}
 			inPeriod := e.timestamp != 0 && e.timestamp >= f.Since && m.position().compare(after) > 0
 			if inPeriod && f.selectsLane(r.laneOf(&e)) && f.selects(r, &e) {

@@ -30,7 +30,7 @@ func readAcross[Resp, P any](parse func(*input) P, render func(*call, []fsm.Regi
 		if err != nil {
 			return nil, err
 		}
-		return render(c, c.readable(view), p.params)
+		return render(c, c.readable(view.WithContext(c.r.Context())), p.params)
 	})
 }
 
@@ -159,11 +159,16 @@ func (c *call) allReleases(registries []fsm.Registry, p newestFilter) (*response
 	if p.registryID != "" {
 		registries = slices.DeleteFunc(registries, func(r fsm.Registry) bool { return r.ID() != p.registryID })
 	}
-	timed, err := c.s.timelines.update(c.s.node.View, registries)
+	currentView := func() fsm.View { return c.s.node.View().WithContext(c.r.Context()) }
+	timed, err := c.s.timelines.update(currentView, registries)
 	if err != nil {
 		return nil, err
 	}
-	defer c.s.acquireHistorySlot()()
+	leave, err := c.enterSlow()
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
 	page := releasePage{limit: p.limit}
 	var last fsm.Position
 	for v, err := range fsm.Newest(timed, p.NewestFilter) {
@@ -218,7 +223,11 @@ func parseAllReservations(in *input) (p allReservationsFilter) {
 // allReservations returns a page of reservations, ordered by registry and number. The registries must be sorted by id.
 func (c *call) allReservations(registries []fsm.Registry, p allReservationsFilter) (*response, error) {
 	const maxVersions = 50_000 // about maxPageBytes
-	defer c.s.acquireHistorySlot()()
+	leave, err := c.enterSlow()
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
 	var resp client.AllReservationsResponse
 	versions := 0
 	for _, r := range registries {

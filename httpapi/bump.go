@@ -86,7 +86,7 @@ func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 	if err != nil {
 		return wire.Result{}, err
 	}
-	plan, refusal := view.WithTime(c.s.now().UnixMilli()).Plan(cmd)
+	plan, refusal := view.WithTime(c.s.now().UnixMilli()).WithContext(c.r.Context()).Plan(cmd)
 	if refusal != nil {
 		return wire.Result{}, refusal
 	}

@@ -84,7 +84,7 @@ func readRegistry[Resp, P any](parse func(*input) P, render func(*call, fsm.Regi
 		if err != nil {
 			return nil, err
 		}
-		r, ok := view.Registry(c.registry)
+		r, ok := view.WithContext(c.r.Context()).Registry(c.registry)
 		if !ok {
 			return nil, unknownRegistry(c.registry)
 		}

@@ -63,15 +63,6 @@ func (c *call) history(r fsm.Registry, p page) (*response, error) {
 	}.page(c)
 }
 
-// maxHistoryReads is the number of requests that may decode transactions at once.
-const maxHistoryReads = 4
-
-// acquireHistorySlot waits for one of the few slots for decoding transactions, which can be large.
-func (s *Server) acquireHistorySlot() (release func()) {
-	s.historySlots <- struct{}{}
-	return func() { <-s.historySlots }
-}
-
 // numbered is a list of items in ascending order of their numbers, such as transactions or reservations.
 type numbered[T any] struct {
 	after      uint64 // the page begins after this number
@@ -82,11 +73,15 @@ type numbered[T any] struct {
 }
 
 // page returns a page of the list. If more items follow, it has the number after which the next page begins.
-// Each part of the response resumes at l.after and takes a history slot of its own, so a slow client does not hold one.
+// Each part of the response resumes at l.after and takes its own place among the slow queries, so a slow client holds none.
 func (l numbered[T]) page(c *call) (*response, error) {
 	count, size := 0, 0
 	return inParts(func() (part []byte, last bool, err error) {
-		defer c.s.acquireHistorySlot()()
+		leave, err := c.enterSlow()
+		if err != nil {
+			return nil, false, err
+		}
+		defer leave()
 		if count == 0 {
 			part = append(part, l.head...)
 		}
@@ -215,6 +210,11 @@ func (c *call) receipt(r fsm.Registry, text string) (*response, error) {
 	if c.clientHas(r.Revision()) {
 		return notModified(), nil
 	}
+	leave, err := c.enterSlow()
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
 	t, err := r.Transaction(revision)
 	if err != nil {
 		return nil, fmt.Errorf("reading the receipt: %w", err)

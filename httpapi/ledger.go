@@ -82,7 +82,11 @@ func (c *call) releases(r fsm.Registry, p releaseFilter) (*response, error) {
 	if c.clientHas(r.Revision()) {
 		return notModified(), nil
 	}
-	defer c.s.acquireHistorySlot()()
+	leave, err := c.enterSlow()
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
 	page := releasePage{limit: p.limit}
 	for v, err := range r.Versions(p.VersionFilter) {
 		if err = cmp.Or(err, c.r.Context().Err()); err != nil {
@@ -141,7 +145,11 @@ func (c *call) at(r fsm.Registry, p *point) (*response, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer c.s.acquireHistorySlot()()
+	leave, err := c.enterSlow()
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
 	versions, err := r.VersionsAt(revision)
 	switch {
 	case errors.Is(err, fsm.ErrCompacted):

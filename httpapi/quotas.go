@@ -9,6 +9,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/node/feed"
+	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 )
 
@@ -29,9 +30,10 @@ func newQuotas(perSecond, maxInFlight int) *quotas {
 type quota struct {
 	name     string // of the token or trust
 	rate     *rate.Limiter
-	share    *rate.Limiter // paces requests while the token crowds out another
-	inFlight int           // requests that are being served
-	large    chan struct{} // holds one value for each large request, until its response is written
+	share    *rate.Limiter       // paces requests while the token crowds out another
+	inFlight int                 // requests that are being served
+	large    chan struct{}       // holds one value for each large request, until its response is written
+	slow     *semaphore.Weighted // the token's share of the places for slow queries
 
 	peak   int // the recent maximum of inFlight; it is reset once it is older than contentionWindow
 	peakAt time.Time
@@ -96,6 +98,7 @@ func (q *quotas) of(who fsm.Caller) *quota {
 	own := q.quotas[who.Grant]
 	if own == nil {
 		own = &quota{rate: rate.NewLimiter(rate.Limit(q.perSecond), q.perSecond), large: make(chan struct{}, largeAtOnce)}
+		own.slow = semaphore.NewWeighted(slowQueriesPerToken)
 		own.share = rate.NewLimiter(rate.Limit(max(minShare, q.perSecond/100)), shareBurst)
 		own.name, _, _ = strings.Cut(who.Actor, ":") // the actor of a trust is NAME:SUBJECT
 		q.quotas[who.Grant], q.byName[own.name] = own, own

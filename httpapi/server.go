@@ -18,6 +18,7 @@ import (
 	"github.com/tesd/tesd/internal/auth/signing"
 	"github.com/tesd/tesd/internal/node/feed"
 	"github.com/tesd/tesd/internal/wire"
+	"golang.org/x/sync/semaphore"
 )
 
 // Node is the server's view of the cluster. Its methods may be called concurrently and at any time, even before the
@@ -124,9 +125,9 @@ type Server struct {
 	encodings        *encodings
 	timelines        timelines
 	quotas           *quotas
-	issuers          *oidc.Issuers // may be nil
-	tokenLookupSlots chan struct{} // limits how many unknown tokens are looked up at once
-	historySlots     chan struct{} // limits how many requests read transactions at once, which can be large
+	issuers          *oidc.Issuers       // may be nil
+	tokenLookupSlots chan struct{}       // limits how many unknown tokens are looked up at once
+	slow             *semaphore.Weighted // the places for slow queries
 	metrics          *metrics
 	document         func() ([]byte, error) // returns the OpenAPI document, which is generated on first use
 	draining         atomic.Bool
@@ -158,7 +159,7 @@ func New(cfg Config) (*Server, error) {
 		issuers:          cfg.Issuers,
 		onlyLocal:        cfg.OnlyLocal,
 		tokenLookupSlots: make(chan struct{}, maxTokenLookups),
-		historySlots:     make(chan struct{}, maxHistoryReads),
+		slow:             semaphore.NewWeighted(slowQueries),
 	}
 	for _, origin := range cfg.AllowedOrigins {
 		s.origins.allowed = append(s.origins.allowed, originOf(origin))
