@@ -18,9 +18,9 @@ import (
 type historyTest func(t *testing.T, read func(name string) []byte)
 
 // forEachReleasedHistory runs test on the histories of the releases 8bf4fea (level 5), 7c0d1d6 (level 6),
-// 927ed27 (level 7) and af54249 (level 8).
+// 927ed27 (level 7), af54249 (level 8) and 9be915e3 (level 9).
 func forEachReleasedHistory(t *testing.T, test historyTest) {
-	for _, level := range []string{"level-5", "level-6", "level-7", "level-8"} {
+	for _, level := range []string{"level-5", "level-6", "level-7", "level-8", "level-9"} {
 		t.Run(level, func(t *testing.T) { forEachHistory(t, level, test) })
 	}
 }
@@ -112,16 +112,20 @@ func TestReleasedSnapshots(t *testing.T) {
 
 // TestReleasedBackups checks that a released backup is read completely, and that the same state still gives the same backup.
 func TestReleasedBackups(t *testing.T) {
-	forEachHistory(t, "level-8", func(t *testing.T, read func(string) []byte) {
-		stored := read("backup")
-		for _, source := range []string{"backup", "snapshot"} {
-			var backup bytes.Buffer
-			if _, err := restore(t, read(source)).View().WriteTo(&backup); err != nil {
-				t.Fatal(err)
-			}
-			if !bytes.Equal(backup.Bytes(), stored) {
-				t.Errorf("the state of the %s gives another backup", source)
-			}
+	for _, level := range []string{"level-8", "level-9"} {
+		t.Run(level, func(t *testing.T) { forEachHistory(t, level, testReleasedBackup) })
+	}
+}
+
+func testReleasedBackup(t *testing.T, read func(string) []byte) {
+	stored := read("backup")
+	for _, source := range []string{"backup", "snapshot"} {
+		var backup bytes.Buffer
+		if _, err := restore(t, read(source)).View().WriteTo(&backup); err != nil {
+			t.Fatal(err)
 		}
-	})
+		if !bytes.Equal(backup.Bytes(), stored) {
+			t.Errorf("the state of the %s gives another backup", source)
+		}
+	}
 }
