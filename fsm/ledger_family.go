@@ -69,6 +69,15 @@ func (r *registry) findAll(id, text string) (entries []ledgerEntry) {
 	return entries
 }
 
+// own returns the entry for the id and the version of e, which may come from another state of the registry. It ignores the other
+// ids of the family, and has no state if there is none.
+func (r *registry) own(e *ledgerEntry) ledgerEntry {
+	if s := r.slot(e.id); s != nil {
+		return r.ledger.find(s, e.text)
+	}
+	return ledgerEntry{}
+}
+
 // find is [ledger.find] for the whole family of an entity. It prefers the id of s, and never returns a hidden entry.
 func (r *registry) find(s *slot, text string) ledgerEntry {
 	own := r.ledger.find(s, text)

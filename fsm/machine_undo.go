@@ -1,10 +1,5 @@
 package fsm
 
-import (
-	"maps"
-	"slices"
-)
-
 // An Undo takes a cluster back to an earlier state, but keeps what must never be taken back: the versions and reservation numbers
 // that were handed out later, and the credentials that were withdrawn. See docs/decisions/0035-the-continuous-backup.md.
 //
@@ -29,6 +24,11 @@ type Undo struct {
 	registries map[string]*laterRegistry
 	anonymous  *Grant // what every grant of Anonymous since the kept state allows; nil for everything
 	report     Undone
+
+	closed map[transactionName]bool // the transactions of the kept state that lose their idempotency keys
+
+	// only has the registries that go back, each with the state of the cluster that it comes from. It is nil if the whole cluster goes back.
+	only map[string]View
 }
 
 // A laterRegistry is what an [Undo] has seen of a registry.
@@ -37,12 +37,17 @@ type laterRegistry struct {
 	last     *registry       // its last known state, even if it was deleted afterwards
 	versions []EntityVersion // of all later transactions, because the last ledger lacks those that were freed
 
-	reservedAt map[uint64]int64 // the times of the later reservations, by number
+	allocated  map[EntityVersion]bool // the versions that later bumps and reservations handed out
+	reservedAt map[uint64]int64       // the times of the later reservations, by number
+	revertedTo map[string][]string    // the versions to which later reverts moved each id
 }
 
 // NewUndo returns an undo to the present state of a machine. The audit log will give until as the time of that state.
 func NewUndo(m *Machine, until string) *Undo {
-	return &Undo{kept: m.View(), until: until, later: m, registries: make(map[string]*laterRegistry), anonymous: m.access.named(Anonymous)}
+	return &Undo{
+		kept: m.View(), until: until, later: m, anonymous: m.access.named(Anonymous),
+		registries: make(map[string]*laterRegistry), closed: make(map[transactionName]bool),
+	}
 }
 
 // Later returns the last state that the undo has seen.
@@ -52,7 +57,10 @@ func (u *Undo) Later() View { return u.later.View() }
 func (u *Undo) registry(id string) *laterRegistry {
 	if u.registries[id] == nil {
 		r := u.kept.s.registryOrEmpty(id).registry
-		u.registries[id] = &laterRegistry{revision: r.revision, last: r, reservedAt: make(map[uint64]int64)}
+		u.registries[id] = &laterRegistry{
+			revision: r.revision, last: r,
+			allocated: make(map[EntityVersion]bool), reservedAt: make(map[uint64]int64), revertedTo: make(map[string][]string),
+		}
 	}
 	return u.registries[id]
 }
@@ -65,7 +73,7 @@ func (u *Undo) Apply(index uint64, entry Entry) {
 	for i := range entry.Commands {
 		oldAccess := m.access
 		u.noteRegistry(entry.Commands[i].Registry) // an upgrade may have given it a ledger, and this command may delete it
-		result := m.apply(&entry.Commands[i])
+		result := u.applyCommand(&entry.Commands[i])
 		if result.Transaction != nil {
 			u.noteTransaction(result.Transaction)
 		}
@@ -87,13 +95,18 @@ func (u *Undo) noteRegistry(id string) {
 // that log.
 func (u *Undo) SkipTo(m *Machine) error {
 	for r := range u.kept.Registries() {
-		if id := r.ID(); m.registryOrEmpty(id).registry.deleted && !u.later.registryOrEmpty(id).registry.deleted {
+		id := r.ID()
+		wasDeleted := m.registryOrEmpty(id).registry.deleted && !u.later.registryOrEmpty(id).registry.deleted
+		if wasDeleted && u.undoesTransactionsOf(id) {
 			u.doubt("registry %s was deleted during a gap in the log, so its last versions are unknown", id)
 		}
 	}
 	u.later = m
 	u.restrictAnonymous()
 	for r := range m.View().Registries() {
+		if !u.undoesTransactionsOf(r.ID()) {
+			continue
+		}
 		seen := u.registry(r.ID())
 		seen.last = r.registry
 		if r.OldestRevision() > seen.revision+1 {
@@ -113,7 +126,8 @@ func (u *Undo) SkipTo(m *Machine) error {
 // noteTransaction adds a later transaction to the report, and remembers its versions so that Finish keeps them taken.
 func (u *Undo) noteTransaction(t *Transaction) {
 	seen := u.registry(t.RegistryID)
-	if t.Revision <= seen.revision { // the result of a repeated request
+	isRepeated := t.Revision <= seen.revision
+	if isRepeated || !u.undoesTransactionsOf(t.RegistryID) {
 		return
 	}
 	u.report.Transactions += int(t.Revision - seen.revision) // including those that a gap has hidden
@@ -123,14 +137,26 @@ func (u *Undo) noteTransaction(t *Transaction) {
 	}
 	u.listTransaction(t)
 	for _, c := range t.Versions() {
-		if c.NewVersion != "" {
-			seen.versions = append(seen.versions, EntityVersion{c.EntityID, c.NewVersion})
+		if c.NewVersion == "" {
+			continue
+		}
+		v := EntityVersion{c.EntityID, c.NewVersion}
+		seen.versions = append(seen.versions, v)
+		switch t.Kind {
+		case KindBump, KindBatch, KindReserve:
+			seen.allocated[v] = true
+		}
+	}
+	if t.Kind == KindRevert {
+		for _, c := range t.Changes {
+			seen.revertedTo[c.EntityID] = append(seen.revertedTo[c.EntityID], c.NewVersion)
 		}
 	}
 }
 
-// Finish edits a machine that [Restore] made from a backup of the kept state. It gives the machine a new cluster id, because
-// the old cluster signed other transactions with the revisions that follow. The edits get the time now, in Unix milliseconds.
+// Finish edits a machine that [Restore] made from a backup of the kept state, or of the result of [Undo.Graft]. It gives the machine
+// a new cluster id, because the old cluster signed other transactions with the revisions that follow. The edits get the time now,
+// in Unix milliseconds.
 func (u *Undo) Finish(m *Machine, clusterID string, now int64) (Undone, error) {
 	if err := m.Refound(clusterID); err != nil {
 		return Undone{}, err
@@ -139,10 +165,21 @@ func (u *Undo) Finish(m *Machine, clusterID string, now int64) (Undone, error) {
 	u.later.upgradeTo(recordsCanBeReverted)
 	m.upgradeTo(feature(u.later.level))
 	m.stamp = max(m.stamp, now)
+	u.listAudit()
+	if u.only == nil {
+		u.finishCluster(m)
+	} else if err := u.finishOnly(m); err != nil {
+		return Undone{}, err
+	}
+	u.dropClosedKeys(m)
+	return u.report, nil
+}
+
+// finishCluster is the part of [Undo.Finish] for an undo of the whole cluster.
+func (u *Undo) finishCluster(m *Machine) {
 	m.audit(&Command{Actor: System.Actor}, Audit{
 		Action: "cluster.undo", Subject: u.kept.Cluster().ClusterID, Detail: "restored to the state of " + u.until,
 	})
-	u.listAudit()
 	u.keepCredentialsWithdrawn(m) // first, because new transactions name the signing key
 	for _, id := range u.later.names {
 		_, existed := u.kept.Registry(id)
@@ -156,7 +193,6 @@ func (u *Undo) Finish(m *Machine, clusterID string, now int64) (Undone, error) {
 			m.retireRegistry(id)
 		}
 	}
-	return u.report, nil
 }
 
 const undoneReason = "undone by a restore"
@@ -164,10 +200,8 @@ const undoneReason = "undone by a restore"
 // finishRegistry keeps the later revisions and versions of a registry taken.
 func (u *Undo) finishRegistry(m *Machine, later *laterRegistry) {
 	r := m.writable(m.registryOrEmpty(later.last.id).registry)
-	for r.revision < later.revision { // a reservation is numbered by its revision, so no revision may be used again
-		m.commitEmptyRecord(r)
-	}
-	w := withholding{m: m, r: r, later: later, contested: make(map[uint64]bool)}
+	w := withholding{u: u, m: m, r: r, later: later, keptRevision: r.revision, copiedNotes: make(map[notesLocation]bool)}
+	w.fillRevisions()
 	w.keepAllTaken()
 	u.report.Withheld += w.withheld
 	u.compareReleases(r, later.last)
@@ -179,17 +213,4 @@ func (u *Undo) finishRegistry(m *Machine, later *laterRegistry) {
 		u.doubt(`the counter %[1]s was raised later, and the numbers that it skipped are free again; `+
 			`unless that was the mistake, %[4]srun "tesd record %[1]s %[2]s --registry %[3]s"`, v.EntityID, v.Version, r.id, first)
 	}
-	for _, number := range slices.Sorted(maps.Keys(w.contested)) {
-		// This ends the reservation for good, and drops its idempotency key. Its versions can no longer be freed.
-		if m.runAsSystem(r.id, Abandon{Reservation: number, Reuse: true, Reason: undoneReason}).Refusal == nil {
-			u.note("Reservation %d of registry %s has ended, because its versions were freed later and may have gone to another job.", number, r.id)
-		}
-	}
-}
-
-// commitEmptyRecord uses up the next revision of a writable registry.
-func (m *Machine) commitEmptyRecord(r *registry) {
-	d := &draft{m: m, r: r, c: &Command{Actor: System.Actor, Op: Record{}}, request: recordRequest(undoneReason, nil)}
-	d.begin()
-	d.commit()
 }

@@ -84,8 +84,8 @@ func (u *Undo) listAudit() {
 	for _, entry := range u.later.auditLog {
 		_, existed := u.kept.Registry(entry.Subject)
 		switch {
-		case entry.Number <= lastKept || slices.Contains(notUndone, entry.Action):
-		case entry.Action == "registry.delete" && !existed:
+		case entry.Number <= lastKept || slices.Contains(notUndone, entry.Action) || !u.undoesAudited(entry.Audit):
+		case entry.Action == "registry.delete" && !existed && u.only == nil:
 			u.note("Registry %s was created and deleted later, and stays deleted.", entry.Subject)
 		case entry.Action == "registry.create" && !u.later.registryOrEmpty(entry.Subject).registry.deleted:
 			u.note("Registry %s was created later. It still exists, but has no entities.", entry.Subject)
@@ -127,7 +127,8 @@ func (u *Undo) compareReleases(r, last *registry) {
 		case later.state == VersionReverted || later.state == 0: // a revert with Reuse removes the version from the ledger
 			reverted[e.revision] = v
 		case later.revision != e.revision:
-			u.note("%s@%s in registry %s was freed later and went to another job. It now belongs to its first job again.", id, e.text, r.id)
+			u.note("%s@%s in registry %s was freed later and went to another job. "+
+				"It has the ref and the contents of its first job again, but a rerun of that job does not get it.", id, e.text, r.id)
 		default:
 			survives[e.revision] = true
 		}

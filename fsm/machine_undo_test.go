@@ -83,6 +83,7 @@ func TestUndoKeepsVersionsTaken(t *testing.T) {
 		"a version of another job":    {ops{reserve}, ops{free, minor}, ops{commit}, string(fsm.CodeReservationEnded)},
 		"under the former id":         {nil, ops{rename, minorOf("web")}, ops{minor}, "1.2.0"},
 		"under the later id":          {nil, ops{minor, rename}, ops{create("web", "1.0.0"), minorOf("web")}, "1.2.0"},
+		"a rename moves nothing":      {ops{minor}, ops{fsm.Revert{Revision: 2}, rename}, ops{fsm.Revert{Revision: 2}, rename}, "1.0.0"},
 		"a rename can be repeated":    {nil, ops{rename, minorOf("web")}, ops{rename, minorOf("web")}, "1.2.0"},
 		"given away after a rename":   {ops{reserve}, ops{free, rename, minorOf("web")}, ops{commit}, string(fsm.CodeReservationEnded)},
 		"a later entity":              {nil, ops{create("lib", "2.0.0"), minorOf("lib")}, ops{create("lib", "2.0.0"), minorOf("lib")}, "2.2.0"},

@@ -10,17 +10,22 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// A withholding is the part of an [Undo] that keeps the later versions of one registry from being handed out again.
+// A withholding is the part of an [Undo] that keeps the later versions of one registry from being handed out again. It adds them to
+// the kept state as abandoned, under every id of their entity and in their exact spelling. Three rules decide the rest:
+//
+//  1. A version that the kept state has not released takes its facts from the last state; see machine_undo_facts.go.
+//  2. A later id counts as deleted at its first version. If it came from a rename, that is the lowest version to which the entity
+//     went back. So repeating the creation or the rename moves nothing.
+//  3. A request that has lost a version to another job cannot get it again, and frees nothing; see machine_undo_requests.go.
 type withholding struct {
+	u     *Undo
 	m     *Machine
 	r     *registry // of the kept state; writable
 	later *laterRegistry
 
-	withheld int // the number of versions that the kept state lacked
-
-	// contested has the unfinished reservations of the kept state that lost a version later. Another job may have published
-	// that version, so the first job must not get it back.
-	contested map[uint64]bool
+	keptRevision uint64                 // the revision of r before the undo added any
+	copiedNotes  map[notesLocation]bool // the later notes that the history of r has too
+	withheld     int                    // the number of versions that the kept state lacked
 }
 
 // keepAllTaken adds every later version to the ledger of the kept state. It first gives the later entities a slot, which the
@@ -30,6 +35,7 @@ func (w *withholding) keepAllTaken() {
 	if last.ledger == nil { // the registry was deleted during a gap in the log, which SkipTo has reported as a doubt
 		return
 	}
+	w.closeContested()
 	for id := range last.slots.Scan {
 		for _, member := range last.ledger.family(id) {
 			w.addDeleted(member, last.slot(last.latest(id)))
@@ -52,8 +58,11 @@ func (w *withholding) keepAllTaken() {
 //
 // later is the latest slot of its family. The version of a former id may not fit the family's scheme.
 func (w *withholding) addDeleted(id string, later *slot) {
-	if w.r.live(id) != nil || w.r.ledger.isRenamed(id) { // a family already has a slot, whose scheme must stay
+	if w.r.live(id) != nil || w.r.latest(id) != id {
 		return
+	}
+	if w.r.ledger.isRenamed(id) { // the kept family has a scheme, which all its slots must share
+		later = w.r.slot(id)
 	}
 	first := w.firstVersion(id, later)
 	var revs revisions.List
@@ -70,7 +79,9 @@ func (w *withholding) addDeleted(id string, later *slot) {
 	w.m.sum.Sub(w.r.set(s))
 	w.m.sum.Add(s.sum)
 	if first.state != 0 {
-		w.put(ledgerEntry{id: id, key: first.key, text: first.text, state: VersionReleased, initial: true, timestamp: first.timestamp})
+		initial := s.ledgerEntry(first.text)
+		initial.state, initial.initial, initial.timestamp = VersionReleased, true, first.timestamp
+		w.putWithFacts(initial, first)
 		w.withheld++
 	}
 }
@@ -86,60 +97,72 @@ func (w *withholding) firstVersion(id string, later *slot) (first ledgerEntry) {
 	return first
 }
 
-// versionBeforeRename returns a version for an id that has no first version of its own, because it came from a rename. If possible,
-// that is the kept version of the entity, so that repeating the rename does not move the entity.
+// versionBeforeRename returns a version for an id that has no first version of its own, because it came from a rename. A rename to
+// a deleted id moves the entity up to the version of that id. So this is the lowest version that the entity can have when the
+// rename is repeated: its kept one, or one to which a later revert took it.
 func (w *withholding) versionBeforeRename(id string, later *slot) string {
-	for _, member := range w.later.last.ledger.family(id) {
+	family := w.later.last.ledger.family(id)
+	lowest := later.version
+	for _, member := range family {
 		if s := w.r.live(member); s != nil && s.def.Scheme == later.def.Scheme {
-			return s.version
+			lowest = s.version
+			break
 		}
 	}
-	return later.version
+	for _, member := range family {
+		for _, text := range w.later.revertedTo[member] {
+			v, err := later.scheme.Parse(text)
+			if err == nil && v.Compare(later.parse(lowest)) < 0 {
+				lowest = text
+			}
+		}
+	}
+	return lowest
 }
 
-// keepTaken adds a later version as abandoned, under each id of its entity that lacks it. The kept state may not know that
-// those ids belong together.
+// keepTaken makes sure that each id of an entity has one of its later versions. The kept state may not know that those ids belong
+// together. later has no state if the last ledger lacks the version, because it was freed.
 func (w *withholding) keepTaken(later ledgerEntry) {
-	isNew := true
 	family := w.later.last.ledger.family(later.id)
-	for _, id := range family {
-		for _, e := range w.r.findAll(id, later.text) {
-			w.protect(e)
-			isNew = false
-		}
-	}
-	if isNew {
+	hasVersion := func(id string) bool { return w.r.findAll(id, later.text) != nil }
+	if !slices.ContainsFunc(family, hasVersion) {
 		w.withheld++
 	}
+	if w.isReleased(&later) { // the copies under later ids only keep the version taken, and need no details
+		later = ledgerEntry{id: later.id, text: later.text, timestamp: later.timestamp, ref: later.ref}
+	}
 	for _, id := range family {
-		s := w.r.slot(w.r.latest(id))
-		// Equal versions with different spellings can be different versions in the entity's next scheme.
-		if e := w.r.ledger.find(s, later.text); w.r.findAll(id, later.text) == nil || e.text != later.text {
-			e = s.ledgerEntry(later.text)
-			e.state = VersionAbandoned
-			e.timestamp, e.ref = later.timestamp, later.ref
-			w.put(e)
+		e := w.keptEntry(id, &later)
+		if e.state != 0 && !w.supersedes(&later, &e) {
+			continue
 		}
+		w.r.ledger.remove(e)                                    // also takes its refs out of the index
+		if e.state == 0 || e.reservation != later.reservation { // no reservation of the kept state has the version any longer
+			e = ledgerEntry{id: e.id, key: e.key, text: e.text, state: VersionAbandoned, timestamp: later.timestamp}
+		}
+		w.putWithFacts(e, later)
 	}
 }
 
-// protect keeps Reuse from freeing a version of the kept state if anything happened to it later, because it may have been
-// published then.
-func (w *withholding) protect(e ledgerEntry) {
-	last := w.later.last
-	if e.revision == 0 || e.initial || last.slot(e.id) == nil { // no transaction can free it
-		return
+// keptEntry returns the entry that the kept family of an id has for a later version, or a new one without a state. Only the
+// same spelling counts, because equal versions with different spellings can be different versions in the entity's next scheme.
+func (w *withholding) keptEntry(id string, later *ledgerEntry) ledgerEntry {
+	e := w.r.slot(w.r.latest(id)).ledgerEntry(later.text)
+	for _, kept := range w.r.findAll(id, later.text) {
+		if kept.text == later.text && (e.state == 0 || kept.id == later.id) {
+			e = kept
+		}
 	}
-	later := last.ledger.find(last.slot(e.id), e.text)
-	isSame := e.state == later.state && e.revision == later.revision && e.upload == later.upload && e.recorded == later.recorded
-	if isSame && w.r.ledger.isKept(&e) == last.ledger.isKept(&later) {
-		return
+	return e
+}
+
+// supersedes reports whether an entry of the last ledger has the facts for an entry of the kept one. If merged entities have a
+// version twice, each id takes the facts of its own entry.
+func (w *withholding) supersedes(later, kept *ledgerEntry) bool {
+	if later.state == 0 || !kept.pending() {
+		return false
 	}
-	if e.pending() && e.reservation != later.reservation { // its reservation lost the version later
-		w.contested[e.reservation] = true
-	}
-	e.recorded = true // Reuse never frees a recorded version
-	w.put(e)
+	return kept.id == later.id || w.later.last.own(kept).state == 0
 }
 
 // raisedCounters returns the highest later number of each counter that can still hand out a lower one after keepAllTaken.

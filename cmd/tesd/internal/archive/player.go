@@ -13,6 +13,7 @@ import (
 // A player applies logs to the state of a base, and compares the result with the state hashes that the nodes reported.
 type player struct {
 	machine       *fsm.Machine
+	generation    *generation // the one that was played last
 	completeUntil int64
 	progress      Progress
 
@@ -26,6 +27,7 @@ type player struct {
 	until time.Time // zero for no cut
 	undo  *fsm.Undo // nil before the cut
 	kept  fsm.View  // the state at the cut
+	only  []string  // the registries that go back; nil for the whole cluster
 
 	// cutCopied is the cluster's time when the follower copied the first entry after the cut, or 0. It can be far below until only
 	// if that entry has a time from the future.
@@ -56,6 +58,7 @@ func (p *player) index() uint64 { return p.machine.View().Index() }
 
 // play applies those entries of a generation that the machine lacks.
 func (p *player) play(ctx context.Context, g *generation) error {
+	p.generation = g
 	applied := p.index()
 	return g.scan(func(l *line) error {
 		if l.Index < applied {
@@ -96,9 +99,17 @@ func (p *player) apply(e client.LogEntry) error {
 
 // cut keeps the present state, unless an earlier one has been kept.
 func (p *player) cut() {
-	if p.undo == nil {
-		p.kept = p.machine.View()
-		p.undo = fsm.NewUndo(p.machine, timeText(p.until.UnixMilli()))
+	if p.undo != nil {
+		return
+	}
+	var until string // empty if only deletions are undone
+	if !p.until.IsZero() {
+		until = timeText(p.until.UnixMilli())
+	}
+	p.kept = p.machine.View()
+	p.undo = fsm.NewUndo(p.machine, until)
+	if p.only != nil {
+		p.undo.Only(p.only)
 	}
 }
 

@@ -20,7 +20,7 @@ const maxClockSkew = time.Minute
 // Replayed is the state that a directory gives.
 type Replayed struct {
 	View fsm.View  `json:"-"`
-	Undo *fsm.Undo `json:"-"` // with Until, what a restore must finish on a backup of View; otherwise nil
+	Undo *fsm.Undo `json:"-"` // with Until or Only, what a restore must finish on a backup of View; otherwise nil
 
 	Generation string    `json:"generation"`
 	ClusterID  string    `json:"clusterId"`
@@ -28,6 +28,10 @@ type Replayed struct {
 	StateHash  string    `json:"stateHash"`
 	Proven     bool      `json:"proven"` // the cluster reported the same hash as the replay, at Index or later
 	Until      time.Time `json:"until,omitzero"`
+	LastKept   int64     `json:"-"` // with Until, the time of the last entry that is kept, in Unix milliseconds
+
+	// Only has the registries that go back, if the others do not. The fields before Until then describe the end of the log.
+	Only []string `json:"only,omitzero"`
 
 	// Unless there are problems, the replay has seen every write that was acknowledged before CompleteUntil.
 	CompleteUntil time.Time `json:"completeUntil,omitzero"`
@@ -59,7 +63,9 @@ type replay struct {
 // Replay returns the last state in a directory or in one of its generations, or the state at a time unless until is zero. A
 // damaged log is a problem of the result, and so is a damaged snapshot that an older base and the logs can replace. Any other damage
 // to a base, a wrong hash, a fork and a time that the log does not cover are errors.
-func Replay(ctx context.Context, dir string, until time.Time, progress Progress) (*Replayed, error) {
+//
+// If only names some registries, just those go back to the time. Without a time, each goes back to just before its deletion.
+func Replay(ctx context.Context, dir string, until time.Time, progress Progress, only ...string) (*Replayed, error) {
 	r, err := newReplay(ctx, dir, progress)
 	if err != nil {
 		return nil, err
@@ -67,11 +73,11 @@ func Replay(ctx context.Context, dir string, until time.Time, progress Progress)
 	if err := r.ForkError(); err != nil {
 		return nil, err
 	}
-	r.Until = until
+	r.Until, r.Only = until, only
 	if err := r.run(ctx); err != nil {
 		return nil, err
 	}
-	if !until.IsZero() {
+	if r.undoes() {
 		r.doubtEnd(dir)
 	}
 	return &r.Replayed, nil
@@ -118,19 +124,25 @@ func newReplay(ctx context.Context, dir string, progress Progress) (*replay, err
 	return r, r.compareChains(ctx)
 }
 
+// undoes reports whether the result is something other than the last state.
+func (r *replay) undoes() bool { return !r.Until.IsZero() || r.Only != nil }
+
 // run replays the generation that has the state, and then all later ones for the undo.
 func (r *replay) run(ctx context.Context) error {
-	p := &player{progress: r.progress, until: r.Until}
+	p := &player{progress: r.progress, until: r.Until, only: r.Only}
 	first, err := r.loadFirst(p)
 	if err != nil {
 		return err
 	}
 	r.Generation = r.all[first].path
+	if r.undoes() && r.Until.IsZero() { // the undo finds the deletions by itself
+		p.cut()
+	}
 	rest, err := r.playUnbroken(ctx, p, r.all[first:])
 	if err != nil {
 		return err
 	}
-	if r.Until.IsZero() && len(rest) > 0 { // loadFirst skipped a damaged base, but the older log does not reach it
+	if !r.undoes() && len(rest) > 0 { // loadFirst skipped a damaged base, but the older log does not reach it
 		return r.suggestOther(first+1, damaged("%s", strings.Join(r.Problems, "; ")))
 	}
 	if err := r.checkCovered(p, rest); err != nil {
@@ -150,6 +162,22 @@ func (r *replay) run(ctx context.Context) error {
 	}
 	r.TokenRefused = r.all[len(r.all)-1].end.refused
 	r.EndsInZeros = r.all[len(r.all)-1].end.zeroed
+	if r.Only != nil {
+		return r.graft(p)
+	}
+	return nil
+}
+
+// graft makes the last state the result, but with the earlier states of the registries that go back.
+func (r *replay) graft(p *player) (err error) {
+	r.Generation = p.generation.path
+	if err := r.describe(p, p.machine.View()); err != nil {
+		return err
+	}
+	r.View, err = r.Undo.Graft()
+	if err != nil {
+		return fail(client.ErrNotFound, "%v", err)
+	}
 	return nil
 }
 
@@ -161,9 +189,10 @@ func (r *replay) run(ctx context.Context) error {
 func (r *replay) loadFirst(p *player) (int, error) {
 	isTooLate := func(ms int64) bool { return !r.Until.IsZero() && ms > r.Until.UnixMilli() }
 	var begins int64
+	var deleted string // a registry that must return, but that the last base which was tried already lacks
 	for i, g := range slices.Backward(r.all) {
 		begins = g.base.Time
-		canSkipDamage := i > 0 && !r.Until.IsZero()
+		canSkipDamage := i > 0 && r.undoes()
 		if isTooLate(begins) || g.err != nil && canSkipDamage {
 			continue
 		}
@@ -176,12 +205,27 @@ func (r *replay) loadFirst(p *player) (int, error) {
 			return 0, r.suggestOther(i, err)
 		}
 		begins = p.provenUntil
-		if !isTooLate(begins) {
+		deleted = r.firstDeleted(p.machine.View())
+		if !isTooLate(begins) && deleted == "" {
 			return i, nil
 		}
 	}
+	if deleted != "" {
+		return 0, fail(client.ErrNotFound, "the backup does not go back to the deletion of registry %s; the earliest time that it can restore is %s",
+			deleted, timeText(begins))
+	}
 	return 0, fail(client.ErrNotFound, "the backup does not go back to %s; the earliest time that it can restore is %s",
 		timeText(r.Until.UnixMilli()), timeText(begins))
+}
+
+// firstDeleted returns a registry that a state lacks although its deletion must be undone, or "".
+func (r *replay) firstDeleted(state fsm.View) string {
+	for _, id := range r.Only {
+		if r.Until.IsZero() && slices.Contains(state.DeletedRegistries(), id) {
+			return id
+		}
+	}
+	return ""
 }
 
 // playAfterGap is like playUnbroken, but first loads the base. It skips a generation whose base is damaged.
@@ -226,16 +270,21 @@ func (r *replay) checkCovered(p *player, rest []*generation) error {
 // keepState makes the state at the cut the result, or the last state if there is no cut.
 func (r *replay) keepState(p *player) error {
 	r.View = p.machine.View()
-	if !r.Until.IsZero() {
+	if r.undoes() {
 		p.cut()
-		r.View, r.Undo = p.kept, p.undo
+		r.View, r.Undo, r.LastKept = p.kept, p.undo, p.kept.Stamp()
 		if p.cutCopied != 0 && r.Until.Sub(time.UnixMilli(p.cutCopied)) > maxClockSkew {
 			r.problem("a node's clock seems to have been ahead, so the restore undoes everything since about %s", timeText(p.cutCopied))
 		}
 	}
-	r.ClusterID = r.View.Cluster().ClusterID
-	r.Index = r.View.Index()
-	r.StateHash = fmt.Sprintf("%x", r.View.StateHash())
+	return r.describe(p, r.View)
+}
+
+// describe notes which state the result has. It returns an error if the cluster has reported another hash for that state.
+func (r *replay) describe(p *player, state fsm.View) error {
+	r.ClusterID = state.Cluster().ClusterID
+	r.Index = state.Index()
+	r.StateHash = fmt.Sprintf("%x", state.StateHash())
 	r.Proven = p.proven >= r.Index
 	if r.Proven {
 		return nil

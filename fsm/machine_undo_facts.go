@@ -1,0 +1,104 @@
+package fsm
+
+import "github.com/tesd/tesd/fsm/internal/canonical"
+
+// This file has rule 1 of a [withholding]: a version that the kept state has not released takes its facts from the last state. The
+// facts are its ref and its details, which include the commit, the contents and the notes. A [Record] without them then brings the
+// release back whole.
+//
+// Notes are not in the ledger, but in the transaction that described the version. An undo replaces that transaction with an empty
+// record. So the record gets the notes, in the same order, and the location of the notes stays valid.
+
+// isReleased reports whether the kept state has released a version of the last ledger, and so keeps its own facts for it.
+func (w *withholding) isReleased(later *ledgerEntry) bool {
+	kept := w.r.own(later)
+	return !kept.pending() && kept.text == later.text
+}
+
+// fillRevisions replaces each later transaction with an empty record. A reservation is numbered by its revision, so no revision
+// may be used again.
+func (w *withholding) fillRevisions() {
+	last := w.later.last
+	wanted := w.laterNotes()
+	reader := annotator{Registry: Registry{&w.u.later.state, last}}
+	for w.r.revision < w.later.revision {
+		var notes []string // those that nobody wants stay empty
+		for _, at := range wanted[w.r.revision+1] {
+			text, err := reader.readNotes(at)
+			if err != nil {
+				w.u.doubt("the notes in revision %d of registry %s are lost: %v", at.revision, w.r.id, err)
+				continue
+			}
+			for uint64(len(notes)) <= at.index {
+				notes = append(notes, "")
+			}
+			notes[at.index] = text
+			w.copiedNotes[at] = true
+		}
+		d := &draft{m: w.m, r: w.r, c: &Command{Actor: System.Actor, Op: Record{}}, request: emptyRecordRequest(notes)}
+		d.begin()
+		d.commit()
+	}
+}
+
+// laterNotes returns the locations of the notes that rule 1 keeps, by their revision.
+func (w *withholding) laterNotes() map[uint64][]notesLocation {
+	last := w.later.last
+	found := make(map[uint64][]notesLocation)
+	if last.ledger == nil {
+		return found
+	}
+	for e := range last.ledger.entries("", "") {
+		at := e.details.body().notes
+		if at.revision > w.keptRevision && at.revision >= last.oldest && !w.isReleased(&e) {
+			found[at.revision] = append(found[at.revision], at)
+		}
+	}
+	return found
+}
+
+// emptyRecordRequest returns the signed request of a record that stands in for an undone transaction.
+func emptyRecordRequest(notes []string) []byte {
+	if notes == nil {
+		return recordRequest(undoneReason, nil)
+	}
+	o := canonical.Open(nil)
+	o.Name("described")
+	o.Dst = canonical.AppendArray(o.Dst, len(notes), func(dst []byte, i int) []byte {
+		version := canonical.Open(dst)
+		version.String("notes", notes[i])
+		return version.Close()
+	})
+	o.String("reason", undoneReason)
+	o.Name("versions")
+	o.Dst = appendRecorded(o.Dst, nil)
+	return o.Close()
+}
+
+// putWithFacts adds or replaces an entry, and gives it the facts of an entry in the last ledger.
+//
+// It does not get the signature. Without a revision, [registry.planRepeat] would take that for a sign that no bump with its ref was
+// reverted.
+func (w *withholding) putWithFacts(e, later ledgerEntry) {
+	e.ref, e.details, e.corrected = later.ref, storedDetails{}, later.corrected
+	w.put(e)
+	if later.details.commit == "" {
+		return
+	}
+	last, l := w.later.last, w.r.ledger
+	details, notes := last.ledger.details(&later.details) // the two ledgers number their packages differently
+	if notes.revision > w.keptRevision && !w.copiedNotes[notes] {
+		notes = notesLocation{}
+	}
+	l.describe(e, &details, notes)
+	l.noteDescribe(w.r.revision)
+	if e.corrected {
+		l.noteContentsSet(w.r.revision)
+	}
+	for _, p := range details.Packages {
+		providedLater := last.latest(last.ledger.providerID(p)) == last.latest(later.id)
+		if providedLater && w.r.storedProvider(p) == nil {
+			l.setProvider(p, e.id)
+		}
+	}
+}

@@ -1,0 +1,146 @@
+package fsm_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/fsm"
+)
+
+// finishOnly does what a restore does with an undo of some registries, and checks the invariants of the result.
+func finishOnly(t *testing.T, u *fsm.Undo) (*fsm.Machine, fsm.Undone) {
+	t.Helper()
+	graft, err := u.Graft()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var backup bytes.Buffer
+	if _, err := graft.WriteTo(&backup); err != nil {
+		t.Fatal(err)
+	}
+	m := restore(t, backup.Bytes())
+	undone, err := u.Finish(m, "undone", m.View().Stamp()+1000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := fsm.CheckInvariants(m); err != nil {
+		t.Error(err)
+	}
+	m = restore(t, snapshot(t, m.View()))
+	m.Apply(systemEntry(m, fsm.Upgrade{Level: fsm.MaxLevel}))
+	return m, undone
+}
+
+// TestUndoOnly takes one registry back across an upgrade, the expiry of its keys, and enough transactions to seal blocks.
+func TestUndoOnly(t *testing.T) {
+	for _, c := range []struct {
+		level, historyKeep uint64
+		deletes            bool
+	}{
+		{fsm.LedgerLevel - 1, 0, true},
+		{fsm.LedgerLevel - 1, 3, false},
+		{fsm.MaxLevel, 0, false},
+		{fsm.MaxLevel, 3, true},
+	} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			m := smallMachine(c.historyKeep, 2)
+			m.Apply(systemEntry(m, fsm.Upgrade{Level: c.level}, fsm.Put{Entity: entityAtVersion("app", "1.0.0")}))
+			m.Apply(keyedEntry(m, "early", minorOf("app")))
+			for range 3000 {
+				m.Apply(systemEntry(m, fsm.Bump{EntityID: "app", Scope: fsm.Patch}))
+			}
+			u := fsm.NewUndo(m, "noon")
+			u.Only([]string{"shop"})
+			for range 150 { // more than a day
+				u.Apply(m.View().Index()+1, fsm.Entry{Stamp: m.View().Stamp() + 600_000})
+			}
+			u.Apply(systemEntry(m, fsm.Upgrade{Level: fsm.MaxLevel}, fsm.Upgrade{Level: fsm.MaxLevel}))
+			u.Apply(keyedEntry(m, "late", minorOf("app")))
+			index, other := keyedEntry(m, "other", minorOf("a"))
+			other.Commands[0].Registry = "other"
+			u.Apply(index, other)
+			if c.deletes {
+				u.Apply(systemEntry(m, fsm.DeleteRegistry{}))
+			}
+			end := m.View()
+
+			m, undone := finishOnly(t, u)
+			if got := fmt.Sprint(undoneNames(undone.Released), undone.Doubts); got != "[shop/app@1.2.0] []" {
+				t.Errorf("got the releases and doubts %s, want only shop/app@1.2.0", got)
+			}
+			if got := versionOrCode(m.Apply(keyedEntry(m, "late", minorOf("app")))[0]); got != "1.3.0" {
+				t.Errorf("the undone key gives %s, want 1.3.0", got)
+			}
+			if result := m.Apply(m.View().Index()+1, other)[0]; !result.Replayed || result.Refusal != nil {
+				t.Errorf("the key of another registry gives %+v, want a replay", result)
+			}
+			if m.View().CheckDescent(end) == nil {
+				t.Error("the result descends from the old cluster, want another history")
+			}
+		})
+	}
+}
+
+// TestUndoOnlyDeletion has a bump in the same entry as the deletion, which no time could tell apart.
+func TestUndoOnlyDeletion(t *testing.T) {
+	m := machineWithApp(0)
+	u := fsm.NewUndo(m, "")
+	u.Only([]string{"shop"})
+	u.Apply(systemEntry(m, minorOf("app"), fsm.DeleteRegistry{}, fsm.DeleteRegistry{}))
+	m, undone := finishOnly(t, u)
+	r, _ := m.View().Registry("shop")
+	if e, _ := r.Entity("app"); e.CurrentVersion != "1.1.0" || r.Revision() != 2 {
+		t.Errorf("got %s in revision %d, want 1.1.0 in revision 2", e.CurrentVersion, r.Revision())
+	}
+	if len(undone.Changes) != 1 || undone.Released != nil {
+		t.Errorf("got the report %+v, want only the deletion", undone)
+	}
+}
+
+// TestUndoOnlyNeedsTheDeletion has a refused deletion in the log, and then the real one in a gap.
+func TestUndoOnlyNeedsTheDeletion(t *testing.T) {
+	m := machineWithApp(0)
+	u := fsm.NewUndo(m, "")
+	u.Only([]string{"shop"})
+	index, refused := systemEntry(m, fsm.DeleteRegistry{})
+	refused.Commands[0].IfMatch = new(uint64(99))
+	u.Apply(index, refused)
+	if _, err := u.Graft(); !strings.Contains(fmt.Sprint(err), "has not been deleted") {
+		t.Errorf("before the deletion, got the error %v", err)
+	}
+	if err := u.SkipTo(machineWithApp(0, minorOf("app"), fsm.DeleteRegistry{})); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := u.Graft(); !strings.Contains(fmt.Sprint(err), "deleted during a gap") {
+		t.Errorf("after the gap, got the error %v", err)
+	}
+}
+
+// TestUndoOnlyAcrossHistoryKeep deletes a registry, and then restores the cluster with another setting.
+func TestUndoOnlyAcrossHistoryKeep(t *testing.T) {
+	undo := func(before, after uint64) *fsm.Undo {
+		m := machineWithApp(before, fsm.Reserve{Bump: minorOf("app")}, fsm.Commit{Reservation: 2}, minorOf("app"), minorOf("app"))
+		u := fsm.NewUndo(m, "")
+		u.Only([]string{"shop"})
+		u.Apply(systemEntry(m, fsm.DeleteRegistry{}))
+		later := restore(t, snapshot(t, m.View()))
+		if err := errors.Join(later.Refound("second"), later.SetHistoryKeep(after), u.SkipTo(later)); err != nil {
+			t.Fatal(err)
+		}
+		return u
+	}
+	m, _ := finishOnly(t, undo(0, 2))
+	r, _ := m.View().Registry("shop")
+	if _, err := r.Reservation(2); err != nil || r.OldestRevision() != 4 {
+		t.Errorf("the history begins at revision %d, and reading the reservation gives %v; want 4 and no error", r.OldestRevision(), err)
+	}
+
+	u := undo(2, 0)
+	graft, _ := u.Graft()
+	if _, err := u.Finish(restore(t, snapshot(t, graft)), "undone", 0); !strings.Contains(fmt.Sprint(err), "--history-keep is needed") {
+		t.Errorf("a trimmed registry in a cluster that keeps everything gives the error %v", err)
+	}
+}

@@ -1,0 +1,142 @@
+package fsm_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/fsm"
+)
+
+// keyedEntry is like systemEntry for one command with an idempotency key.
+func keyedEntry(m *fsm.Machine, key string, op fsm.Op) (uint64, fsm.Entry) {
+	index, entry := systemEntry(m, op)
+	entry.Commands[0].Key = key
+	return index, entry
+}
+
+// versionOrCode returns the first version of a result, or the code of its refusal.
+func versionOrCode(result fsm.Result) string {
+	switch {
+	case result.Refusal != nil:
+		return string(result.Refusal.Code)
+	case result.Transaction == nil:
+		return result.Entities[0].CurrentVersion
+	}
+	return result.Transaction.Versions()[0].NewVersion
+}
+
+// releasesIn describes the released versions of the registry "shop" by their facts.
+func releasesIn(t *testing.T, m *fsm.Machine) string {
+	t.Helper()
+	var text strings.Builder
+	r, _ := m.View().Registry("shop")
+	for v, err := range r.Versions(fsm.VersionFilter{State: fsm.VersionReleased, Details: true}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		fmt.Fprintf(&text, "%s@%s %q %+v\n", v.EntityID, v.Version, v.Ref, v.Details)
+	}
+	return text.String()
+}
+
+func notesOfApp(notesByVersion ...string) fsm.Describe {
+	var op fsm.Describe
+	for i := 0; i < len(notesByVersion); i += 2 {
+		version := notesByVersion[i]
+		op.Versions = append(op.Versions, fsm.Described{EntityID: "app", Version: version, Details: fsm.Details{
+			Commit: "c" + version, Tag: "v" + version, Notes: notesByVersion[i+1],
+			Packages: []fsm.Package{{Ecosystem: "npm", Name: "@shop/app"}},
+			Requires: []fsm.Requirement{{Package: fsm.Package{Ecosystem: "npm", Name: "pad"}, Range: "^" + version}},
+		}})
+	}
+	return op
+}
+
+// TestUndoKeepsFacts runs the suggested records, after which the releases must be those of the last state.
+func TestUndoKeepsFacts(t *testing.T) {
+	type ops = []fsm.Op
+	minor := minorOf("app")
+	pins := func(version string) fsm.Contents { return fsm.Contents{{EntityID: "lib", Version: version}} }
+	shipping := func(ref, version string) fsm.Bump {
+		return fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: ref, Contents: new(pins(version))}
+	}
+	libs := ops{fsm.Put{Entity: entityAtVersion("lib", "2.0.0")}, minorOf("lib")} // revisions 2 and 3
+	failedRun := append(libs, fsm.Reserve{Bump: shipping("a1", "2.0.0")})
+	free := fsm.Abandon{Reservation: 4, Reuse: true}
+	for name, c := range map[string]struct{ kept, undone ops }{
+		"notes":                    {nil, ops{minor, minor, notesOfApp("1.1.0", "a \"fix\"\n", "1.2.0", `"notes":"`)}},
+		"the ref of a commit":      {ops{fsm.Reserve{Bump: minor}}, ops{fsm.Commit{Reservation: 2, Ref: "9be03d7"}}},
+		"contents":                 {libs, ops{shipping("a1", "2.1.0")}},
+		"the contents of a rerun":  {failedRun, ops{free, shipping("b2", "2.1.0")}},
+		"a rerun without contents": {failedRun, ops{free, minor}},
+		"corrected contents": {libs, ops{
+			shipping("a1", "2.0.0"),
+			fsm.SetContents{EntityID: "app", Version: "1.1.0", Ref: "a1", Contents: pins("2.1.0"), Replace: true, Reason: "wrong"},
+		}},
+	} {
+		for _, inGap := range []bool{false, true} {
+			last := machineWithApp(0, slices.Concat(c.kept, c.undone)...)
+			m, undone := undoLater(t, machineWithApp(0, c.kept...), inGap, c.undone...)
+			if len(undone.Released) == 0 {
+				t.Errorf("%s: the undo suggests no record", name)
+			}
+			for _, v := range undone.Released {
+				m.Apply(systemEntry(m, fsm.Record{Versions: []fsm.Recorded{{EntityID: v.EntityID, Version: v.Version}}}))
+			}
+			if got, want := releasesIn(t, m), releasesIn(t, last); got != want {
+				t.Errorf("%s, in a gap: %t: got the releases\n%swant\n%s", name, inGap, got, want)
+			}
+		}
+	}
+}
+
+func TestUndoKeepsProviders(t *testing.T) {
+	m, _ := undoLater(t, machineWithApp(0), false, minorOf("app"), notesOfApp("1.1.0", ""))
+	r, _ := m.View().Registry("shop")
+	if got, _ := r.Provider(fsm.Package{Ecosystem: "npm", Name: "@shop/app"}); got.EntityID != "app" {
+		t.Errorf("the provider is %q, want app", got.EntityID)
+	}
+}
+
+// TestUndoErasesLaterNotesOfEarlierRelease has one transaction with notes for a kept release and for a later one.
+func TestUndoErasesLaterNotesOfEarlierRelease(t *testing.T) {
+	m, _ := undoLater(t, machineWithApp(0, minorOf("app")), false, minorOf("app"), notesOfApp("1.1.0", "a secret", "1.2.0", "a feature"))
+	m.Apply(systemEntry(m, fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: "1.2.0"}}}))
+	if got := releasesIn(t, m); !strings.Contains(got, "a feature") || strings.Contains(string(snapshot(t, m.View())), "a secret") {
+		t.Errorf("got the releases\n%swant the notes of 1.2.0, and those of 1.1.0 nowhere in the state", got)
+	}
+}
+
+func TestUndoClosesRequestThatLostItsVersion(t *testing.T) {
+	type ops = []fsm.Op
+	minor, free := minorOf("app"), fsm.Revert{Revision: 2, Reuse: true}
+	once := fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: "a1", Once: true}
+	for name, c := range map[string]struct {
+		key          string
+		request      fsm.Op // runs first, and again after the undo
+		kept, undone ops
+		want         string
+	}{
+		"only freed":                 {"job", minor, nil, ops{free}, "1.1.0"},
+		"given away":                 {"job", minor, nil, ops{free, minor}, "1.2.0"},
+		"given away and freed again": {"job", minor, nil, ops{free, minor, fsm.Revert{Revision: 4, Reuse: true}}, "1.2.0"},
+		"a commit that was given away": {
+			"job", fsm.Reserve{Bump: minor}, ops{fsm.Commit{Reservation: 2}}, ops{fsm.Revert{Revision: 3, Reuse: true}, minor}, "1.2.0",
+		},
+		"once, only freed": {"", once, nil, ops{free}, "1.1.0"},
+		"once, given away": {"", once, nil, ops{free, minor}, string(fsm.CodeReverted)},
+	} {
+		m := machineWithApp(0)
+		m.Apply(keyedEntry(m, c.key, c.request))
+		m.Apply(systemEntry(m, c.kept...))
+		m, _ = undoLater(t, m, false, c.undone...)
+		if err := fsm.CheckInvariants(m); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		if got := versionOrCode(m.Apply(keyedEntry(m, c.key, c.request))[0]); got != c.want {
+			t.Errorf("%s: a rerun gets %s, want %s", name, got, c.want)
+		}
+	}
+}
