@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -213,9 +212,9 @@ func metaChecksum(m *raft.SnapshotMeta) uint32 {
 
 // damaged is a snapshot that cannot be used, and why.
 type damaged struct {
-	id    string
-	index uint64 // 0 if it is not known
-	err   error
+	id      string
+	entryID // of its last entry; zero if that is not known
+	err     error
 }
 
 // damaged returns the snapshots that List leaves out because they are damaged.
@@ -230,30 +229,30 @@ func (s *fileSnapshots) damaged() (all []damaged, err error) {
 	}
 	for _, e := range entries {
 		var fault error
-		index := indexOf(e.Name())
+		last := lastEntryOf(e.Name())
 		at := slices.IndexFunc(listed, func(m *raft.SnapshotMeta) bool { return m.ID == e.Name() })
 		switch {
 		case !e.IsDir():
 		case at >= 0:
 			fault = s.checkMeta(listed[at])
-		case len(listed) < retainedSnapshots || index > listed[len(listed)-1].Index:
+		case len(listed) < retainedSnapshots || last.index > listed[len(listed)-1].Index:
 			// Raft lists only the newest retainedSnapshots, and would have included this one if its metadata were intact.
 			fault = errForeignMeta
 		}
 		if fault != nil {
-			all = append(all, damaged{id: e.Name(), index: index, err: fault})
+			all = append(all, damaged{id: e.Name(), entryID: last, err: fault})
 		}
 	}
 	return all, nil
 }
 
-// indexOf returns the log index in a snapshot id of the form term-index-time, or 0 if the id has another form.
-func indexOf(id string) uint64 {
-	if parts := strings.Split(id, "-"); len(parts) == 3 {
-		index, _ := strconv.ParseUint(parts[1], 10, 64)
-		return index
+// lastEntryOf returns the entry that a snapshot id of the form term-index-time names, or zero if the id has another form.
+func lastEntryOf(id string) entryID {
+	var last entryID
+	if _, err := fmt.Sscanf(id, "%d-%d-", &last.term, &last.index); err != nil || strings.Count(id, "-") != 2 {
+		return entryID{}
 	}
-	return 0
+	return last
 }
 
 // setAside moves a snapshot to damaged-snapshots, so that it does not count as one that is retained.
