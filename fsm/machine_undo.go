@@ -1,5 +1,10 @@
 package fsm
 
+import (
+	"fmt"
+	"strings"
+)
+
 // An Undo takes a cluster back to an earlier state, but keeps what must never be taken back: the versions and reservation numbers
 // that were handed out later, and the credentials that were withdrawn. See docs/decisions/0035-the-continuous-backup.md.
 //
@@ -210,7 +215,11 @@ func (u *Undo) finishRegistry(m *Machine, later *laterRegistry) {
 		if r.live(v.EntityID) == nil {
 			first = "create the counter again if you still use this id, and "
 		}
-		u.doubt(`the counter %[1]s was raised later, and the numbers that it skipped are free again; `+
-			`unless that was the mistake, %[4]srun "tesd record %[1]s %[2]s --registry %[3]s"`, v.EntityID, v.Version, r.id, first)
+		command := fmt.Sprintf("tesd record %s %s --registry %s", v.EntityID, v.Version, r.id)
+		if strings.HasPrefix(v.EntityID, "-") { // it would be taken for a flag
+			command = fmt.Sprintf("tesd record --registry %s -- %s %s", r.id, v.EntityID, v.Version)
+		}
+		u.doubt(`the counter %s was raised later, and the numbers that it skipped are free again; unless that was the mistake, %srun "%s"`,
+			v.EntityID, first, command)
 	}
 }

@@ -27,7 +27,7 @@ type player struct {
 	until time.Time // zero for no cut
 	undo  *fsm.Undo // nil before the cut
 	kept  fsm.View  // the state at the cut
-	only  []string  // the registries that go back; nil for the whole cluster
+	only  []string  // the registries that go back; empty for the whole cluster
 
 	// cutCopied is the cluster's time when the follower copied the first entry after the cut, or 0. It can be far below until only
 	// if that entry has a time from the future.
@@ -108,7 +108,7 @@ func (p *player) cut() {
 	}
 	p.kept = p.machine.View()
 	p.undo = fsm.NewUndo(p.machine, until)
-	if p.only != nil {
+	if len(p.only) > 0 {
 		p.undo.Only(p.only)
 	}
 }

@@ -46,6 +46,9 @@ type Replayed struct {
 	MissingAfter []string `json:"missingAfter,omitzero"` // the generations whose successor is gone; set only by Check
 }
 
+// Undoes reports whether the result is something other than the last state.
+func (r *Replayed) Undoes() bool { return !r.Until.IsZero() || len(r.Only) > 0 }
+
 // Continued describes a generation that is never pruned, although the next one descends from it. It may have the only copy of
 // what was deleted between the two.
 type Continued struct {
@@ -77,7 +80,7 @@ func Replay(ctx context.Context, dir string, until time.Time, progress Progress,
 	if err := r.run(ctx); err != nil {
 		return nil, err
 	}
-	if r.undoes() {
+	if r.Undoes() {
 		r.doubtEnd(dir)
 	}
 	return &r.Replayed, nil
@@ -124,9 +127,6 @@ func newReplay(ctx context.Context, dir string, progress Progress) (*replay, err
 	return r, r.compareChains(ctx)
 }
 
-// undoes reports whether the result is something other than the last state.
-func (r *replay) undoes() bool { return !r.Until.IsZero() || r.Only != nil }
-
 // run replays the generation that has the state, and then all later ones for the undo.
 func (r *replay) run(ctx context.Context) error {
 	p := &player{progress: r.progress, until: r.Until, only: r.Only}
@@ -135,14 +135,14 @@ func (r *replay) run(ctx context.Context) error {
 		return err
 	}
 	r.Generation = r.all[first].path
-	if r.undoes() && r.Until.IsZero() { // the undo finds the deletions by itself
+	if r.Undoes() && r.Until.IsZero() { // the undo finds the deletions by itself
 		p.cut()
 	}
 	rest, err := r.playUnbroken(ctx, p, r.all[first:])
 	if err != nil {
 		return err
 	}
-	if !r.undoes() && len(rest) > 0 { // loadFirst skipped a damaged base, but the older log does not reach it
+	if !r.Undoes() && len(rest) > 0 { // loadFirst skipped a damaged base, but the older log does not reach it
 		return r.suggestOther(first+1, damaged("%s", strings.Join(r.Problems, "; ")))
 	}
 	if err := r.checkCovered(p, rest); err != nil {
@@ -162,7 +162,7 @@ func (r *replay) run(ctx context.Context) error {
 	}
 	r.TokenRefused = r.all[len(r.all)-1].end.refused
 	r.EndsInZeros = r.all[len(r.all)-1].end.zeroed
-	if r.Only != nil {
+	if len(r.Only) > 0 {
 		return r.graft(p)
 	}
 	return nil
@@ -192,7 +192,7 @@ func (r *replay) loadFirst(p *player) (int, error) {
 	var deleted string // a registry that must return, but that the last base which was tried already lacks
 	for i, g := range slices.Backward(r.all) {
 		begins = g.base.Time
-		canSkipDamage := i > 0 && r.undoes()
+		canSkipDamage := i > 0 && r.Undoes()
 		if isTooLate(begins) || g.err != nil && canSkipDamage {
 			continue
 		}
@@ -270,7 +270,7 @@ func (r *replay) checkCovered(p *player, rest []*generation) error {
 // keepState makes the state at the cut the result, or the last state if there is no cut.
 func (r *replay) keepState(p *player) error {
 	r.View = p.machine.View()
-	if r.undoes() {
+	if r.Undoes() {
 		p.cut()
 		r.View, r.Undo, r.LastKept = p.kept, p.undo, p.kept.Stamp()
 		if p.cutCopied != 0 && r.Until.Sub(time.UnixMilli(p.cutCopied)) > maxClockSkew {

@@ -97,10 +97,13 @@ func (a *App) warnOfArchive(r *archive.Replayed) {
 		a.Tell("tesd: warning: the generation after %s is missing, so --until cannot go back to that period. "+
 			"If you did not remove it, look for it in another copy of the backup.\n", Printable(path))
 	}
-	if r.TokenRefused && r.Until.IsZero() { // otherwise it is among the problems
+	if r.Undoes() { // the following are among its problems
+		return
+	}
+	if r.TokenRefused {
 		a.Tell("tesd: warning: the backup ends where the cluster refused the follower's token. If that token was revoked, revoke it again after a restore.\n")
 	}
-	if r.EndsInZeros && r.Until.IsZero() {
+	if r.EndsInZeros {
 		a.Tell("tesd: warning: the log ends in zeros, so versions and revocations may be missing. If you have another copy of the backup, check that too.\n")
 	}
 }

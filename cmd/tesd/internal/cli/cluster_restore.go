@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -49,17 +48,21 @@ You can also restore from a DIR written by "tesd backup --follow". This recovers
 to the time shown in the output, and implies --frozen. Use --until to go back to an earlier time.
 Versions that were allocated after that time stay allocated, and later revocations stay in effect.
 
+With --only, just the named registries go back, and everything else is as it was at the end of the
+backup. To bring back a deleted registry in its last state, use --only without --until.
+
 Warning: versions that were allocated after the end of the backup can be handed out a second time.
 Before releases resume, record them with "tesd record --tags" in each checkout, or with
 "tesd record ENTITY VERSION", and raise each counter. With --frozen, all registries, including new
 ones, reject bumps and reservations until you run "tesd registry unfreeze -A".
 
-Exit code 3 means that something is missing from the backup. The message says whether the restore
-wrote a usable data directory.
+Exit code 3 means that something is missing from the backup. After any failure, the last line says
+whether the restore wrote a usable data directory.
 
 Revisions, receipts and idempotency keys are preserved; only the cluster id changes. The new nodes
 need the signing key that was in use when the backup was taken. The output names that key.`,
 		Example: `  tesd restore /var/backups/tesd --data-dir data
+  tesd restore /var/backups/tesd --only team --data-dir data
   tesd restore /var/backups/tesd --until 2026-12-01T09:00:00Z --data-dir data
   tesd restore tesd.backup --frozen --node-id n1 --data-dir /var/lib/tesd \
     --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003`,
@@ -71,6 +74,7 @@ need the signing key that was in use when the backup was taken. The output names
 	c.Flags().BoolVar(&o.Freeze, "frozen", false, "freeze all registries, so that you can record lost versions first")
 	c.Flags().StringVar(&o.Journal, "journal", "", "also restore the versions in this journal `file`, and freeze all registries; prefer \"tesd backup --follow\"")
 	c.Flags().StringVar(&untilText, "until", "", "with DIR, undo the changes made after this `time`, such as 2026-12-01T09:00:00Z")
+	c.Flags().StringArrayVar(&o.Only, "only", nil, "with DIR, take back only this `registry` (repeatable); without --until, undo its deletion")
 	c.Flags().BoolVar(&o.ResetClock, "reset-clock", false, "reset the cluster's time to now; use this if a node's clock was running ahead")
 	c.Flags().Uint64Var(&historyKeep, "history-keep", 0, "keep this `number` of transactions in each registry, 0 for all (defaults to the backup's setting)")
 	return a.Command(c, func(ctx context.Context, args []string) (err error) {
@@ -97,9 +101,17 @@ need the signing key that was in use when the backup was taken. The output names
 			return Usagef("--until %q is not a time such as 2026-12-01T09:00:00Z", untilText)
 		case isTime && isFile(o.Backup):
 			return Usagef(`--until needs a directory written by "tesd backup --follow", but %s is a file`, o.Backup)
+		case o.Only != nil && isFile(o.Backup):
+			return Usagef(`--only needs a directory written by "tesd backup --follow", but %s is a file`, o.Backup)
 		case isContinuous && o.Journal != "":
 			return Usagef("--journal needs a backup file, but %s is a directory", o.Backup)
 		}
+		for _, id := range o.Only {
+			if err := fsm.CheckRegistryID(id); err != nil {
+				return Usagef("--only %q: %v", id, err)
+			}
+		}
+		o.Only = slices.Compact(slices.Sorted(slices.Values(o.Only)))
 		o.Until = until
 		frozenByDefault := isContinuous && !c.Flags().Changed("frozen")
 		o.Freeze = o.Freeze || frozenByDefault || o.Journal != ""
@@ -109,16 +121,34 @@ need the signing key that was in use when the backup was taken. The output names
 		o.SigningKeys = [][]byte{[]byte(a.Getenv(DefaultKeyEnv)), []byte(a.Getenv(DefaultKeyEnv + NextKeyEnv))}
 
 		report, err := runRestore(ctx, a, o)
-		if refused, ok := errors.AsType[restore.HistoryKeepError](err); ok {
-			return Usagef("--history-keep: %v", refused)
-		} else if err != nil {
-			return err
+		if err != nil {
+			return nothingRestored(err)
 		}
 		if err := SaveSettings(o.DataDir, restoredSettings(o, report.View.Cluster())); err != nil {
-			return err
+			return failedRestore(exitCode(err), `the data directory is usable, but "tesd serve" needs all settings as flags`, err)
 		}
-		return cmp.Or(printRestore(a, format, o, report), checkComplete(report))
+		if err := printRestore(a, format, o, report); err != nil {
+			return failedRestore(exitCode(err), "the data directory is usable, but the report is incomplete", err)
+		}
+		return checkComplete(report)
 	})
+}
+
+// nothingRestored returns the error for a restore that has written no data directory.
+func nothingRestored(cause error) error {
+	code := exitCode(cause)
+	if _, ok := errors.AsType[restore.HistoryKeepError](cause); ok {
+		code, cause = ExitUsage, fmt.Errorf("--history-keep: %w", cause)
+	} else if errors.Is(cause, context.Canceled) {
+		cause = errors.New("interrupted")
+	}
+	return failedRestore(code, "nothing was restored", cause)
+}
+
+// failedRestore returns an error that is printed as one line with nothing after it, so that the last line says what became of the
+// data directory.
+func failedRestore(code int, outcome string, cause error) error {
+	return NewJobError(code, outcome+": "+strings.ReplaceAll(cause.Error(), "\n", "; "))
 }
 
 // runRestore runs a restore with the file or the directory that the options name.

@@ -115,7 +115,7 @@ func (a *App) warnOfRestoredLog(l *restoredLog) {
 	if l.Undone == nil {
 		return
 	}
-	if len(l.Undone.Changes) == 0 {
+	if len(l.Undone.Changes) == 0 && !l.Until.IsZero() {
 		a.Tell("tesd: warning: nothing was undone, because the backup contains nothing to undo after %s. To undo a change, specify a time before it.\n",
 			timeText(l.Until.UnixMilli()))
 	}
@@ -128,7 +128,7 @@ func (a *App) warnOfRestoredLog(l *restoredLog) {
 func (p *Page) restoredLog(report *restore.Report) {
 	p.replayed(report.Log)
 	if report.Undone != nil {
-		p.undone(report)
+		p.undone(report.Log, report.Undone)
 		p.redoCommands(report.Undone)
 		p.Gap()
 	}
@@ -144,9 +144,8 @@ func (p *Page) restoredLog(report *restore.Report) {
 	}
 }
 
-// undone prints what --until undid, and what it kept.
-func (p *Page) undone(r *restore.Report) {
-	l, u := r.Log, r.Undone
+// undone prints what --until or --only undid, and what it kept.
+func (p *Page) undone(l *archive.Replayed, u *fsm.Undone) {
 	summary := Count(u.Transactions, "later transaction", "later transactions")
 	if u.AuditEntries > 0 {
 		summary += " and " + Count(u.AuditEntries, "other change", "other changes")
@@ -154,9 +153,16 @@ func (p *Page) undone(r *restore.Report) {
 	if u.Withheld > 0 {
 		summary += ", but keeps " + Count(u.Withheld, "version", "versions") + " taken, as abandoned"
 	}
-	p.Line("That is the state of %s. It undoes %s.", timeText(l.Until.UnixMilli()), summary)
-	if r.BackupStamp == l.Until.UnixMilli() {
-		p.Line("A change at exactly that time was kept. To undo it too, restore again with --until %s.", timeText(r.BackupStamp-1))
+	switch until, only := timeText(l.Until.UnixMilli()), strings.Join(l.Only, ", "); {
+	case only == "":
+		p.Line("That is the state of %s. It undoes %s.", until, summary)
+	case l.Until.IsZero():
+		p.Line("That is the end of the backup. The restore undoes only the deletion of %s.", only)
+	default:
+		p.Line("That is the end of the backup. The restore takes only %s back to %s. It undoes %s.", only, until, summary)
+	}
+	if l.LastKept == l.Until.UnixMilli() {
+		p.Line("A change at exactly that time was kept. To undo it too, restore again with --until %s.", timeText(l.LastKept-1))
 	}
 	if len(u.Revoked) > 0 {
 		p.Line("Still revoked: %s", strings.Join(u.Revoked, ", "))
@@ -181,16 +187,16 @@ func (p *Page) redoCommands(u *fsm.Undone) {
 	p.Gap()
 	p.Line("To reapply the later releases and reverts, run these commands on the new cluster. Leave out any that would repeat the mistake.")
 	for _, v := range u.Reverted {
-		p.Line("  tesd revert %s --registry %s", phrase.ShellQuote(v.EntityID+"@"+v.Version), v.RegistryID)
+		p.Line("  %s", phrase.Tesd("revert", []string{v.EntityID + "@" + v.Version}, "--registry", v.RegistryID))
 	}
 	for _, v := range u.Released {
 		if v.DeletedAt != "" {
 			p.Line(`  # Before the next command, create %s again at version %s with "tesd apply".`, v.EntityID, v.DeletedAt)
 		}
-		command := phrase.ShellCommand("tesd", "record", v.EntityID, v.Version, "--registry", v.RegistryID)
+		flags := []string{"--registry", v.RegistryID}
 		if v.ReleasedAt != 0 {
-			command += " --date " + timeText(v.ReleasedAt)
+			flags = append(flags, "--date", timeText(v.ReleasedAt))
 		}
-		p.Line("  %s", command)
+		p.Line("  %s", phrase.Tesd("record", []string{v.EntityID, v.Version}, flags...))
 	}
 }

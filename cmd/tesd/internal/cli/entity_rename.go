@@ -26,7 +26,7 @@ func Rename(a *App) *cobra.Command {
 their parent or depend on it. The entity keeps its versions, and searches and
 release notes follow the rename. No other entity can ever get the old id, but
 you can rename this one back. Fails with exit code 4 if another entity has or
-had the id NEW.
+had the id NEW, or if the rename would change the entity's version.
 
 The command needs the write permission for both ids and for the entities that it
 updates. It cannot change registry files, pipelines or tokens, so it lists the
@@ -66,7 +66,7 @@ func (r *renamer) run(ctx context.Context) error {
 		return err
 	}
 	if err == nil && !slices.Contains(old.FormerIDs, r.newID) {
-		if err := r.checkUnused(ctx, c); err != nil {
+		if err := r.checkUnused(ctx, c, old.Entity); err != nil {
 			return err
 		}
 	}
@@ -86,7 +86,8 @@ func (r *renamer) run(ctx context.Context) error {
 }
 
 // checkUnused refuses an id under which another entity has versions. The two would be merged, which cannot be undone.
-func (r *renamer) checkUnused(ctx context.Context, c *client.Client) error {
+func (r *renamer) checkUnused(ctx context.Context, c *client.Client, old client.Entity) error {
+	leftByUndo := false
 	for v, err := range r.detailedReleases(ctx, c, client.ReleasesOptions{EntityID: r.newID, State: "all"}) {
 		if exitCode(err) == ExitNotFound {
 			return nil
@@ -94,10 +95,31 @@ func (r *renamer) checkUnused(ctx context.Context, c *client.Client) error {
 			return err
 		}
 		if v.State == client.StateAbandoned && v.Revision == 0 { // a restore undid a rename to this id, and keeps the version taken
+			leftByUndo = true
 			continue
 		}
 		return NewError(ExitConflict, fmt.Sprintf("the id %q belongs to an existing or deleted entity, with versions up to %s; choose another one.\n"+
 			"If that entity is a copy of %s, delete %[3]s and give the copy \"formerly: %[3]s\", which merges them permanently.", r.newID, v.Version, r.oldID))
+	}
+	if leftByUndo {
+		return r.checkNotMoved(ctx, c, old)
+	}
+	return nil
+}
+
+// checkNotMoved refuses an id that a restore has left deleted at a higher version, because the rename would move the entity there.
+// No route shows that version, but the cluster refuses to create the id below it.
+func (r *renamer) checkNotMoved(ctx context.Context, c *client.Client, old client.Entity) error {
+	probe := client.Entity{
+		ID: r.newID, DisplayName: r.newID, Type: old.Type, UpdateStrategy: "independent", CurrentVersion: old.CurrentVersion, Scheme: old.Scheme,
+	}
+	_, err := c.Apply(ctx, client.ApplyRequest{Entities: []client.Entity{probe}, DryRun: true})
+	if HasCode(err, client.CodeVersionConflict) {
+		return NewError(ExitConflict, fmt.Sprintf("a restore has left the id %q deleted at a version above %s, and the rename would move %s there; "+
+			"choose another id, or first record the later versions of %[3]s", r.newID, old.CurrentVersion, r.oldID))
+	}
+	if exitCode(err) == ExitUnavailable { // any other refusal concerns only the probe
+		return err
 	}
 	return nil
 }
@@ -182,7 +204,7 @@ func (r *renamer) print(p *Page, resp *client.ApplyResponse) {
 func (r *renamer) remainingSteps(ctx context.Context, c *client.Client, registry string) []string {
 	steps := []string{
 		fmt.Sprintf("in registry files, change the id to %s and add \"formerly: %s\"", r.newID, r.oldID),
-		fmt.Sprintf("in pipelines, replace %s with %s", r.oldID, r.newID),
+		fmt.Sprintf("in pipelines and in the filters of watchers, replace %s with %s", r.oldID, r.newID),
 	}
 	if names, err := r.outdatedGrants(ctx, c, registry); err != nil { // only an administrator may list them
 		steps = append(steps, fmt.Sprintf("ask an administrator to replace the tokens and trusts that allow %s but not %s", r.oldID, r.newID))

@@ -8,7 +8,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
-	"fmt"
 	"io"
 	"slices"
 	"time"
@@ -34,6 +33,7 @@ type Options struct {
 
 	// These are for a continuous backup; see [archive.Replay].
 	Until    time.Time
+	Only     []string
 	Progress archive.Progress
 
 	// These are for a file.
@@ -90,9 +90,9 @@ func (r *Report) load(ctx context.Context, o Options) (m *fsm.Machine, err error
 	if o.File != nil {
 		return readFile(o.Backup, o.File, "reading")
 	}
-	r.Log, err = archive.Replay(ctx, o.Backup, o.Until, o.Progress)
+	r.Log, err = archive.Replay(ctx, o.Backup, o.Until, o.Progress, o.Only...)
 	if err != nil {
-		return nil, fmt.Errorf("nothing was restored: %w", err)
+		return nil, err
 	}
 	backup := streamBackup(r.Log.View)
 	defer backup.Close()
