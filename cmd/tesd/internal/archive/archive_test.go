@@ -105,8 +105,8 @@ func TestDamage(t *testing.T) {
 		{"base", half, false, "base is damaged or truncated"},
 		{"base", flip, false, "base is damaged or truncated"},
 		{"base", nil, false, "base is missing"},
-		{"manifest", flip, false, "manifest is damaged"},
-		{"manifest", nil, false, "manifest is missing"},
+		{"manifest", flip, true, "manifest is damaged"},
+		{"manifest", nil, true, "manifest is missing"},
 		{"000002.log", nil, true, "entries are missing before line 1"},
 		{"000002.log", half, true, "entries are missing before line 1"},
 		{"000003.log", flip, true, "000003.log is damaged"},
@@ -156,6 +156,108 @@ func TestOlderBaseReplacesDamagedOne(t *testing.T) {
 		check(os.Remove(filepath.Join(slices.Max(s.generations()), "manifest")))
 		_, err = s.replay(time.Time{})
 		wantError(t, err, client.ErrVerification, "you can restore the older "+s.path("000001"))
+	})
+}
+
+// TestIntactLogsLoseNothing damages the newest generation in each way that leaves its log intact.
+func TestIntactLogsLoseNothing(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		s.keep = time.Hour
+		before := time.Now().Add(-time.Millisecond)
+		s.takeBases()
+		s.baseEvery = time.Hour
+		s.follow()
+		s.bump(2)
+		check(s.stopFollower())
+		newest := filepath.Base(slices.Max(s.generations()))
+		for name, c := range map[string]struct {
+			file   string
+			change func([]byte) []byte // nil removes the file
+		}{
+			"a missing base":       {"base", nil},
+			"an empty base":        {"base", func([]byte) []byte { return nil }},
+			"a damaged first line": {"base", func(text []byte) []byte { return text[3:] }},
+			"a wrong index":        {"base", func(text []byte) []byte { return bytes.Replace(text, []byte(`"index":`), []byte(`"index":1`), 1) }},
+			"a missing manifest":   {"manifest", nil},
+		} {
+			file := newest + "/" + c.file
+			intact := must(os.ReadFile(s.path(file)))
+			if c.change == nil {
+				check(os.Remove(s.path(file)))
+			} else {
+				s.edit(file, c.change)
+			}
+			r, err := s.replay(time.Time{})
+			if err != nil || r.Damaged || r.View.StateHash() != s.Leader().View().StateHash() {
+				t.Fatalf("with %s, the replay gives %+v and %v, want the state of the cluster", name, r, err)
+			}
+			wantText(t, r.Problems, file)
+			if r := must(s.replay(before)); r.Damaged || r.Undo.Later().StateHash() != s.Leader().View().StateHash() {
+				t.Errorf("with %s, an undo gives %+v, and has not seen the last state", name, r)
+			}
+			check(os.WriteFile(s.path(file), intact, 0o600))
+		}
+	})
+}
+
+// TestRestorablePeriods checks that a replay accepts the ends of each period, and no time just outside it.
+func TestRestorablePeriods(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		s.keep = time.Hour
+		check(s.stopFollower())
+		s.bump(60) // a gap
+		s.takeBases()
+		check(s.stopFollower())
+		check(os.Remove(s.path("000003/base")))
+		periods := must(archive.Check(t.Context(), s.dir, quiet)).Restorable
+		if len(periods) != 2 {
+			t.Fatalf("got the periods %v, want one on each side of the gap", periods)
+		}
+		for _, p := range periods {
+			for until, want := range map[time.Time]bool{
+				p.From.Add(-time.Millisecond): false, p.From: true, p.Until: true, p.Until.Add(time.Millisecond): false,
+			} {
+				if _, err := s.replay(until); (err == nil) != want {
+					t.Errorf("with the period %v, a replay to %v gives the error %v", p, until, err)
+				}
+			}
+		}
+	})
+}
+
+// TestOnlyDeletion finds a deletion that is several generations old, and one that a gap hides.
+func TestOnlyDeletion(t *testing.T) {
+	withSite(t, 1, func(t *testing.T, s *site) {
+		only := func(id string) (*archive.Replayed, error) {
+			return archive.Replay(t.Context(), s.dir, time.Time{}, quiet, id)
+		}
+		s.keep = time.Hour
+		s.run("team", fsm.Put{Entity: entity("lib", "", "3.0.0")})
+		s.run("late", fsm.Put{Entity: entity("lib", "", "4.0.0")})
+		s.run("team", fsm.DeleteRegistry{})
+		s.takeBases()
+		check(s.stopFollower())
+		s.run("late", fsm.DeleteRegistry{})
+		s.bump(60) // a gap
+		s.takeBases()
+		check(s.stopFollower())
+
+		r := must(only("team"))
+		team, _ := r.View.Registry("team")
+		shop, _ := r.View.Registry("shop")
+		lib, _ := team.Entity("lib")
+		app, _ := shop.Entity("app")
+		if lib.CurrentVersion != "3.0.0" || app.CurrentVersion != "1.62.0" || !r.Proven || r.Problems != nil {
+			t.Errorf("got lib %s and app %s in %+v, want 3.0.0, 1.62.0 and no problem", lib.CurrentVersion, app.CurrentVersion, r)
+		}
+		_, err := only("late")
+		wantError(t, err, client.ErrNotFound, "deleted during a gap")
+
+		s.edit(filepath.Base(slices.Max(s.generations()))+"/000001.log", flip)
+		wantText(t, must(only("team")).Problems, "000001.log is damaged")
+		check(os.RemoveAll(s.path("000001")))
+		_, err = only("team")
+		wantError(t, err, client.ErrNotFound, "does not go back to the deletion of registry team")
 	})
 }
 

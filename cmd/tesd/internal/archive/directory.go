@@ -58,7 +58,7 @@ func (g *generation) sharesChain(other *generation) bool {
 
 // continues reports whether the log of g goes on without a gap from an index in the previous generation.
 func (g *generation) continues(previous *generation, index uint64) bool {
-	return g.err == nil && g.sharesChain(previous) && g.base.Index <= index
+	return g.sharesChain(previous) && g.logStart() <= index
 }
 
 func exists(path string) bool {

@@ -28,7 +28,8 @@
 //	follow.go             the [Follower], which decodes no snapshot and no entry, and so may be older than the cluster
 //	follow_base.go        how the follower begins a generation
 //	player.go             applying the log, and comparing state hashes
-//	replay.go             [Replay] and [Check]
+//	replay.go             [Replay]
+//	check.go              [Check]
 //	fork.go               comparing chains
 //
 // Errors match the classes of package client, such as [client.ErrVerification] for damage.

@@ -85,7 +85,7 @@ func (w *writer) fill(ctx context.Context, bases, pages *client.LogReader) error
 	} else if err != nil {
 		return err
 	}
-	w.err = w.readHead()
+	w.headErr = w.readHead()
 	err = w.verifyBase()
 	for err == nil && w.end.completeUntil == 0 {
 		err = w.fetch(ctx, persist(pages), 0)

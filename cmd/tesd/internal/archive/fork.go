@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -38,8 +39,12 @@ func (r *replay) compare(ctx context.Context, older, newer *generation) error {
 	undecided := func(cause error) error {
 		return fmt.Errorf("cannot tell whether the cluster was wiped or rolled back between %s and %s: %w", older.path, newer.path, cause)
 	}
+	// Without both manifests, the two may be parts of one chain. Their logs then overlap, which would look like a rollback.
+	if newer.err != nil {
+		return r.tolerate(undecided(newer.err))
+	}
 	p := &player{progress: r.progress}
-	if err := p.load(older); err != nil {
+	if err := cmp.Or(older.err, p.load(older)); err != nil {
 		return r.tolerateInOlder(older, undecided(err))
 	}
 	damage := p.play(ctx, older)

@@ -3,6 +3,7 @@ package archive
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -58,7 +59,8 @@ type generation struct {
 	manifest manifest
 	base     client.LogBase
 	baseSize int64
-	err      error // why the fields above could not be read; nil if they could
+	err      error // why some of the fields above could not be read; nil if all could
+	headErr  error // likewise for base and baseSize, which are still of use if only the manifest is damaged
 
 	end logEnd // of the lines that were scanned or appended
 }
@@ -88,14 +90,20 @@ func (e *logEnd) add(l *line, size int) {
 // openGeneration reads the manifest and the first line of the base.
 func openGeneration(path string) *generation {
 	g := &generation{path: path}
-	g.err = g.readManifest()
-	if g.err == nil {
-		g.err = g.readHead()
+	g.err = missingIsDamage(g.readManifest())
+	g.headErr = g.err
+	if g.err == nil || isDamage(g.err) {
+		g.headErr = missingIsDamage(g.readHead())
 	}
-	if missing, ok := errors.AsType[*fs.PathError](g.err); ok && errors.Is(g.err, fs.ErrNotExist) {
-		g.err = damaged("%s is missing", missing.Path)
-	}
+	g.err = cmp.Or(g.err, g.headErr)
 	return g
+}
+
+func missingIsDamage(err error) error {
+	if missing, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(err, fs.ErrNotExist) {
+		return damaged("%s is missing", missing.Path)
+	}
+	return err
 }
 
 func (g *generation) file(name string) string { return filepath.Join(g.path, name) }
@@ -129,8 +137,8 @@ func (g *generation) readHead() error {
 
 // verifyBase checks the SHA-256 of the base, which works for every feature level.
 func (g *generation) verifyBase() error {
-	if g.err != nil {
-		return g.err
+	if g.headErr != nil {
+		return g.headErr
 	}
 	f, err := os.Open(g.file(baseFile))
 	if err != nil {
@@ -169,15 +177,35 @@ func (g *generation) loadBase() (*fsm.Machine, error) {
 
 // verify checks all checksums, and finds the end of the log.
 func (g *generation) verify() error {
-	if err := g.verifyBase(); err != nil {
+	if err := cmp.Or(g.err, g.verifyBase()); err != nil {
 		return err
 	}
-	return g.scan(func(*line) error { return nil })
+	return g.scan(g.base.Index, skipLine)
 }
 
-// scan passes each line of the log to visit, and stops at the first one that is damaged or missing.
-func (g *generation) scan(visit func(*line) error) error {
+func skipLine(*line) error { return nil }
+
+// logStart returns the index after which the log begins, which is that of the base. It asks the first line of the log, so that
+// the log stays usable however the base is damaged.
+func (g *generation) logStart() uint64 {
+	f, err := os.Open(g.file(fmt.Sprintf(logName, 1)))
+	if err != nil {
+		return g.base.Index // a scan will report the fault
+	}
+	defer f.Close()
+	text, _ := bufio.NewReader(f).ReadBytes('\n')
+	var first line
+	if !unseal(text, &first) {
+		return g.base.Index
+	}
+	return first.After
+}
+
+// scan passes each line of the log to visit, and stops at the first one that is damaged or missing. The log must begin after the
+// index start.
+func (g *generation) scan(start uint64, visit func(*line) error) error {
 	g.end = logEnd{LogPosition: g.base.LogPosition}
+	g.end.Index = start
 	numbers, err := listNumbers(g.path, logName)
 	if err != nil {
 		return err

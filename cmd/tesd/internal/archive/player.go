@@ -13,7 +13,7 @@ import (
 // A player applies logs to the state of a base, and compares the result with the state hashes that the nodes reported.
 type player struct {
 	machine       *fsm.Machine
-	generation    *generation // the one that was played last
+	generation    *generation // the one that was loaded or played last
 	completeUntil int64
 	progress      Progress
 
@@ -44,7 +44,7 @@ func (p *player) load(g *generation) error {
 	if err != nil {
 		return err
 	}
-	p.machine = m
+	p.machine, p.generation = m, g
 	p.proven = g.base.Index
 	p.provenUntil = max(g.base.Time, m.View().Stamp())
 	p.mismatch = 0
@@ -58,9 +58,13 @@ func (p *player) index() uint64 { return p.machine.View().Index() }
 
 // play applies those entries of a generation that the machine lacks.
 func (p *player) play(ctx context.Context, g *generation) error {
+	start := g.base.Index
+	if g != p.generation { // its base was not loaded, and so may be damaged
+		start = g.logStart()
+	}
 	p.generation = g
 	applied := p.index()
-	return g.scan(func(l *line) error {
+	return g.scan(start, func(l *line) error {
 		if l.Index < applied {
 			return nil
 		}

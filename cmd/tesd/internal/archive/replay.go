@@ -43,7 +43,9 @@ type Replayed struct {
 	Forks     []string    `json:"forks,omitzero"`
 	Continued []Continued `json:"continued,omitzero"`
 
-	MissingAfter []string `json:"missingAfter,omitzero"` // the generations whose successor is gone; set only by Check
+	// Only Check sets these.
+	MissingAfter []string `json:"missingAfter,omitzero"` // the generations whose successor is gone
+	Restorable   []Period `json:"restorable,omitzero"`   // oldest first; empty if there is a fork
 }
 
 // Undoes reports whether the result is something other than the last state.
@@ -64,8 +66,8 @@ type replay struct {
 }
 
 // Replay returns the last state in a directory or in one of its generations, or the state at a time unless until is zero. A
-// damaged log is a problem of the result, and so is a damaged snapshot that an older base and the logs can replace. Any other damage
-// to a base, a wrong hash, a fork and a time that the log does not cover are errors.
+// damaged log is a problem of the result, and so is a damaged or missing base that an older one and the logs can replace. Any other
+// damage to a base, a wrong hash, a fork and a time that the log does not cover are errors.
 //
 // If only names some registries, just those go back to the time. Without a time, each goes back to just before its deletion.
 func Replay(ctx context.Context, dir string, until time.Time, progress Progress, only ...string) (*Replayed, error) {
@@ -82,32 +84,6 @@ func Replay(ctx context.Context, dir string, until time.Time, progress Progress,
 	}
 	if r.Undoes() {
 		r.doubtEnd(dir)
-	}
-	return &r.Replayed, nil
-}
-
-// Check replays the newest generation, and verifies the checksums of all others. A fork is part of the result.
-func Check(ctx context.Context, dir string, progress Progress) (*Replayed, error) {
-	r, err := newReplay(ctx, dir, progress)
-	if err != nil {
-		return nil, err
-	}
-	if err := r.run(ctx); err != nil {
-		return nil, err
-	}
-	for i, g := range r.all[:len(r.all)-1] {
-		progress("Verifying %s.", g.path)
-		next := r.all[i+1]
-		if g.err == nil && g.sharesChain(next) && next.manifest.Previous != g.base.LogPosition {
-			r.MissingAfter = append(r.MissingAfter, g.path)
-		}
-		err := g.verify()
-		if err == nil {
-			err = g.checkEnd(next)
-		}
-		if err := r.tolerateInOlder(g, err); err != nil {
-			return nil, err
-		}
 	}
 	return &r.Replayed, nil
 }
@@ -181,7 +157,7 @@ func (r *replay) graft(p *player) (err error) {
 	return nil
 }
 
-// loadFirst loads the newest base that is early enough, and returns its place in r.all. It skips a base whose snapshot is damaged
+// loadFirst loads the newest base that is early enough, and returns its place in r.all. It skips a damaged or missing base
 // if the previous generation belongs to the same chain, because the log of that generation leads to the same state.
 //
 // The time of a base comes from the clock of one node. If that clock was behind, the base may claim to be older than a mistake that
@@ -193,11 +169,11 @@ func (r *replay) loadFirst(p *player) (int, error) {
 	for i, g := range slices.Backward(r.all) {
 		begins = g.base.Time
 		canSkipDamage := i > 0 && r.Undoes()
-		if isTooLate(begins) || g.err != nil && canSkipDamage {
+		if isTooLate(begins) || g.headErr != nil && canSkipDamage {
 			continue
 		}
 		err := p.load(g)
-		if isDamage(err) && i > 0 && g.err == nil && g.sharesChain(r.all[i-1]) {
+		if isDamage(err) && i > 0 && g.sharesChain(r.all[i-1]) {
 			r.problem("%v", err)
 			continue
 		}
@@ -242,6 +218,9 @@ func (r *replay) playUnbroken(ctx context.Context, p *player, rest []*generation
 	for {
 		g := rest[0]
 		rest = rest[1:]
+		if err := r.tolerate(g.err); err != nil {
+			return nil, err
+		}
 		damage := p.play(ctx, g)
 		if err := r.tolerate(damage); err != nil {
 			return nil, err
