@@ -39,7 +39,7 @@ lost, use --stale to back up a running node, or --data-dir for a stopped one.
 
 With --follow, tesd copies every write from the cluster to DIR until you interrupt it. Run it
 outside the cluster. It survives outages, resumes after being killed, and prunes data that is older
-than --keep.
+than --keep. With --check, tesd verifies DIR and prints the times to which you can restore it.
 
 With --follow, or with --check on a DIR, the exit codes are:
 
@@ -61,9 +61,9 @@ With --follow, or with --check on a DIR, the exit codes are:
 	c.Flags().StringVar(&dataDir, "data-dir", "", "read the state from the data `dir` of a stopped node")
 	c.Flags().BoolVar(&check, "check", false, "verify FILE or DIR instead of writing it; needs no cluster")
 	c.Flags().BoolVar(&follow, "follow", false, "keep a continuous backup in DIR")
-	c.Flags().DurationVar(&baseEvery, "base-every", 24*time.Hour, "with --follow, how often to copy the whole state")
-	c.Flags().DurationVar(&keep, "keep", 7*24*time.Hour, "with --follow, how far back a restore can go")
-	c.Flags().DurationVar(&maxAge, "max-age", 0, "with --check, fail if DIR is further behind than this")
+	addLongDuration(c, &baseEvery, "base-every", 24*time.Hour, "with --follow, how often to copy the whole state")
+	addLongDuration(c, &keep, "keep", 7*24*time.Hour, "with --follow, how far back a restore can go, such as 36h or 30d")
+	addLongDuration(c, &maxAge, "max-age", 0, "with --check, fail if DIR is further behind than this")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		readsOneNode := r.stale || dataDir != ""
 		wantsFile := readsOneNode || args[0] == "-"

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/common/model"
+	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cmd/tesd/internal/archive"
 )
 
@@ -21,6 +23,33 @@ func isFile(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && !info.IsDir() || path == "-"
 }
+
+// A longDuration is a flag for a duration that also accepts days, as in 7d or 1d12h.
+type longDuration time.Duration
+
+func addLongDuration(c *cobra.Command, value *time.Duration, name string, fallback time.Duration, usage string) {
+	*value = fallback
+	c.Flags().Var((*longDuration)(value), name, usage)
+}
+
+func (d *longDuration) Set(text string) error {
+	if value, err := time.ParseDuration(text); err == nil { // unlike the other parser, it accepts fractions
+		*d = longDuration(value)
+		return nil
+	}
+	value, err := model.ParseDuration(text)
+	*d = longDuration(value)
+	return err
+}
+
+func (d *longDuration) String() string {
+	if *d == 0 {
+		return "0" // the help omits this default
+	}
+	return model.Duration(*d).String()
+}
+
+func (*longDuration) Type() string { return "duration" }
 
 // follow keeps a continuous backup until ctx is done.
 func (r *Remote) follow(ctx context.Context, dir string, baseEvery, keep time.Duration) error {
@@ -50,6 +79,9 @@ func (r *Remote) checkArchive(ctx context.Context, dir string, maxAge time.Durat
 		for _, c := range replayed.Continued {
 			p.Line("%s is never pruned. Remove it once you no longer need to restore to a time before %s.",
 				c.Generation, timeText(c.NextBase.UnixMilli()))
+		}
+		for _, period := range replayed.Restorable {
+			p.Line("You can restore to any time from %s to %s.", timeText(period.From.UnixMilli()), timeText(period.Until.UnixMilli()))
 		}
 		p.completeness(replayed)
 	})

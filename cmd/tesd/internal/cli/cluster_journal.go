@@ -43,7 +43,7 @@ The exit codes are:
 	c.Flags().BoolVar(&once, "once", false, "exit once FILE contains every acknowledged transaction")
 	c.Flags().StringVar(&after, "after", "", "if FILE is new, skip the transactions that this `backup` already contains")
 	c.Flags().BoolVar(&check, "check", false, "verify FILE instead of writing it; needs no cluster")
-	c.Flags().DurationVar(&maxAge, "max-age", 0, "with --check, fail if FILE is further behind than this")
+	addLongDuration(c, &maxAge, "max-age", 0, "with --check, fail if FILE is further behind than this")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		path := args[0]
 		switch {
