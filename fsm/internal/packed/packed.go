@@ -163,12 +163,16 @@ func (m Map) Scan(prefix, start string) iter.Seq2[string, []byte] {
 // Get returns the value of key, or nil.
 func (m Map) Get(key string) []byte {
 	_, page := m.page(key)
-	for r := readPage(page); r.next(); {
-		if string(r.key) == key {
-			return r.value
-		}
+	at := seek(page, key)
+	if at.offset == len(page) {
+		return nil
 	}
-	return nil
+	d := codec.Decoder{Buf: page[at.offset:]}
+	shared, rest := int(d.Uint()), d.Bytes()
+	if shared != at.shared || string(rest) != key[shared:] {
+		return nil
+	}
+	return d.Bytes()
 }
 
 // Swap sets the value of key and returns the previous one. A nil value means that there is no record.
