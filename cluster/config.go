@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/peer"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/admission"
 )
 
 // Peer is one of the initial voters of a cluster.
@@ -53,6 +54,9 @@ type Config struct {
 
 	// StateLimit bounds [fsm.View.Size], in bytes; 0 for no bound. The smallest limit among the voters counts.
 	StateLimit int64
+
+	// Memory is the budget that commands from followers share with the node's own requests; nil for no limit.
+	Memory *admission.Budget
 
 	// SigningKey signs receipts and must be the same on every node. If it is empty, the first leader
 	// generates and replicates a key.
@@ -91,8 +95,9 @@ type Config struct {
 	Clock func() time.Time
 
 	// A snapshot is taken when the log since the last one outweighs both SnapshotBytes and that snapshot.
-	// An entry weighs its size plus 2 KiB, plus 512 bytes per change. Compaction retains the entries
-	// since the previous snapshot and up to TrailingLogs more. Zero selects the defaults.
+	// An entry weighs its size plus 2 KiB, plus 512 bytes per change and 6 KiB per step of a release.
+	// Compaction retains the entries since the previous snapshot and up to TrailingLogs more, and also older
+	// ones if the steps have made the snapshot due early. Zero selects the defaults.
 	SnapshotBytes int64
 	TrailingLogs  uint64
 
@@ -136,6 +141,7 @@ func (c *Config) setDefaults() {
 	t.Stop = cmp.Or(t.Stop, 2*time.Second)
 	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, snapshotBytes)
 	c.TrailingLogs = cmp.Or(c.TrailingLogs, trailingEntries)
+	c.Memory = cmp.Or(c.Memory, new(admission.Budget))
 	c.MaxLevel = min(cmp.Or(c.MaxLevel, fsm.MaxLevel), fsm.MaxLevel)
 	if c.Network == nil {
 		c.Network = peer.TCP{}

@@ -18,7 +18,7 @@ var (
 	// ErrNotReady means that this node cannot serve the request now. It is wrapped with the reason.
 	ErrNotReady = errors.New("the node is not ready")
 
-	// ErrBusy means that the command queue is full.
+	// ErrBusy means that the command queue is full, or that the leader has no memory for a forwarded command.
 	ErrBusy = errors.New("too many commands are waiting")
 
 	// ErrStorageFull means that the node rejects writes because its disk is nearly full.

@@ -86,6 +86,9 @@ func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 	if err != nil {
 		return wire.Result{}, err
 	}
+	if err := c.holdPlan(view, cmd); err != nil {
+		return wire.Result{}, err
+	}
 	plan, refusal := view.WithTime(c.s.now().UnixMilli()).WithContext(c.r.Context()).Plan(cmd)
 	if refusal != nil {
 		return wire.Result{}, refusal

@@ -111,14 +111,16 @@ func (c *call) readBody(limit int64) ([]byte, error) {
 	c.bodyRead = true
 	var body []byte
 	var err error
-	if n := c.r.ContentLength; n >= 0 && n <= maxBody { // do not allocate more on the client's word alone
+	if n := c.r.ContentLength; n >= 0 && n <= smallBody {
 		body = make([]byte, n)
 		_, err = io.ReadFull(in, body)
 	} else {
-		body, err = io.ReadAll(http.MaxBytesReader(c.w, in, limit))
+		body, err = c.readWithinMemory(http.MaxBytesReader(c.w, in, limit))
 	}
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return nil, tooLarge(limit)
+	} else if refusal, ok := errors.AsType[*failure](err); ok {
+		return nil, refusal
 	} else if err != nil {
 		// The deadline stays: net/http reads the rest of the body up to it, and closes the connection.
 		return nil, &failure{code: client.CodeInvalidRequest, message: "the body was truncated or timed out"}

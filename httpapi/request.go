@@ -16,6 +16,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/admission"
 )
 
 // Every request passes through this file from top to bottom:
@@ -50,7 +51,10 @@ type call struct {
 	bodyRead    bool   // the body was read, or the client was too slow
 	proposed    bool   // a command was given to the cluster, so that its outcome may be unknown
 	replayed    bool   // the cluster returned the stored result of an earlier request with the same idempotency key
+	wasSlow     bool   // the request has had a place for a slow query
 	afterWrite  func() // called when the response is written, or has failed
+
+	claim admission.Claim // the memory that the request holds; see memory.go
 }
 
 // response is what a handler returns.
@@ -93,6 +97,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, routes []route) {
 		registry: cmp.Or(r.PathValue("registry"), s.defaultRegistry), afterWrite: func() {},
 	}
 	defer func() { c.afterWrite() }() // the handler may replace the function
+	defer c.releaseMemory()
 	if !isRequestID(c.id) {
 		c.id = s.newRequestID()
 	}
@@ -107,8 +112,12 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, routes []route) {
 	if resp == nil { // not a preflight request
 		resp, err = c.run(routes)
 	}
+	if err == nil {
+		err = c.holdResponse(resp)
+	}
 	if err != nil {
 		resp = c.errorResponse(err)
+		c.releaseMemory()
 	}
 	status := c.write(resp)
 	s.metrics.requests.WithLabelValues(c.operation, strconv.Itoa(status)).Inc()

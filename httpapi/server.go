@@ -16,6 +16,7 @@ import (
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/auth/oidc"
 	"github.com/tesd/tesd/internal/auth/signing"
+	"github.com/tesd/tesd/internal/node/admission"
 	"github.com/tesd/tesd/internal/node/feed"
 	"github.com/tesd/tesd/internal/wire"
 	"golang.org/x/sync/semaphore"
@@ -81,6 +82,8 @@ type Config struct {
 
 	CacheTTL time.Duration // how long encoded registries that nobody reads stay in memory; default 60 s
 
+	Memory *admission.Budget // the same as [cluster.Config.Memory]; nil for no limit
+
 	TokenRate   int // requests per second that one token may make here; default 20,000
 	TokenAtOnce int // requests of one token that are served concurrently; default 256
 
@@ -125,6 +128,7 @@ type Server struct {
 	encodings        *encodings
 	timelines        timelines
 	quotas           *quotas
+	memory           *admission.Budget
 	issuers          *oidc.Issuers       // may be nil
 	tokenLookupSlots chan struct{}       // limits how many unknown tokens are looked up at once
 	slow             *semaphore.Weighted // the places for slow queries
@@ -156,6 +160,7 @@ func New(cfg Config) (*Server, error) {
 		connections:      newConnections(cfg.MaxConnections),
 		encodings:        newEncodings(cmp.Or(cfg.CacheTTL, defaultCacheTTL)),
 		quotas:           newQuotas(cmp.Or(cfg.TokenRate, defaultTokenRate), cmp.Or(cfg.TokenAtOnce, defaultTokenAtOnce)),
+		memory:           cmp.Or(cfg.Memory, new(admission.Budget)),
 		issuers:          cfg.Issuers,
 		onlyLocal:        cfg.OnlyLocal,
 		tokenLookupSlots: make(chan struct{}, maxTokenLookups),

@@ -19,6 +19,7 @@ func (c *call) enterSlow() (leave func(), err error) {
 		own.Release(1)
 		return nil, err
 	}
+	c.wasSlow = true
 	return func() {
 		all.Release(1)
 		own.Release(1)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/hashicorp/go-hclog"
+	"github.com/tesd/tesd/internal/node/admission"
 )
 
 // A node allocates quickly. While its heap is small, the default of Go's garbage collector takes a tenth of a busy leader's
@@ -35,10 +36,18 @@ func gcPercent(live uint64) int {
 	return max(int(percent)/step*step, minGCPercent)
 }
 
-// softLimit returns GOMEMLIMIT for a live heap in a container with a memory limit.
+// softLimit returns GOMEMLIMIT for a live heap in a container or on a machine with the given memory.
 func softLimit(live, container uint64) int64 {
 	needed := minGrowth*float64(live) + runtimeBytes
 	return int64(min(max(needed, containerShare*float64(container)), maxShare*float64(container)))
+}
+
+// newBudget returns the budget for the state and the requests of a node. The collector keeps the garbage within the same memory.
+func newBudget() *admission.Budget {
+	return &admission.Budget{
+		Memory:    int64(containerShare * float64(memory())),
+		SoftLimit: debug.SetMemoryLimit(-1), // GOMEMLIMIT, which is huge by default
+	}
 }
 
 // A memoryAlarm warns when the live heap takes half of the memory limit, and again with each further tenth. From half on,
@@ -64,11 +73,12 @@ func (a *memoryAlarm) observe(live uint64) {
 // tuneCollector adapts the garbage collector to the live heap until ctx is done, and warns if memory runs low. It leaves
 // alone what the user has set through GOGC or GOMEMLIMIT.
 func tuneCollector(ctx context.Context, getenv func(string) string, log hclog.Logger) {
-	container, err := memlimit.FromCgroup() // which fails if there is no limit
-	setsLimit := err == nil && getenv("GOMEMLIMIT") == ""
+	available := memory()
+	setsLimit := available > 0 && getenv("GOMEMLIMIT") == ""
 	setsPercent := getenv("GOGC") == ""
 
 	alarm := memoryAlarm{log: log, limit: uint64(max(debug.SetMemoryLimit(-1), 1))} // GOMEMLIMIT, which is huge by default
+	container, err := memlimit.FromCgroup() // which fails if there is no limit
 	if err == nil {
 		alarm.limit = min(alarm.limit, container)
 	}
@@ -85,7 +95,7 @@ func tuneCollector(ctx context.Context, getenv func(string) string, log hclog.Lo
 			percent = wanted
 			debug.SetGCPercent(percent)
 		}
-		if wanted := softLimit(live, container); setsLimit && wanted != limit {
+		if wanted := softLimit(live, available); setsLimit && wanted != limit {
 			limit = wanted
 			debug.SetMemoryLimit(limit)
 		}

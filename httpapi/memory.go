@@ -1,0 +1,162 @@
+package httpapi
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+
+	"github.com/dustin/go-humanize"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/admission"
+)
+
+// This file estimates the memory that a request needs, and claims it. Package admission has the rules and their reasons.
+
+// The costs are bytes of memory. The length of a body says little by itself: 4 MB of small entities need as much as 20 MB of text.
+const (
+	costPerByte   = 12
+	costPerValue  = 50   // such as the key or the value of a label
+	costPerItem   = 1536 // an object in a list of the body, such as an entity
+	costPerChange = 512  // that a dry run plans
+
+	// A byte needs this much while the buffer for the body grows. White space needs no more than that.
+	costPerArrivedByte = 3
+
+	// The factors add up to too much if a body is dense in every respect. This cap also keeps the manual's promises: a node of
+	// the recommended size has room for any body of 10 MiB, and 40 times the size of a larger one is enough.
+	maxCostPerByte = 33
+	promisedBody   = 10 << 20
+
+	// A body up to this size is neither measured nor refused, so that a bump pays nothing for all this.
+	smallBody = 64 << 10
+)
+
+// A bodyMeter estimates the cost of a JSON text from its bytes, without keeping them. The decoder reports invalid JSON later.
+type bodyMeter struct {
+	size, sum         int64
+	depth, items      int
+	inString, escaped bool
+}
+
+func (m *bodyMeter) add(text []byte) {
+	const itemDepth = 3 // the body, a list, and the object
+	m.size += int64(len(text))
+	m.sum += costPerByte * int64(len(text))
+	for _, b := range text {
+		switch {
+		case m.escaped:
+			m.escaped = false
+		case b == '"':
+			m.inString = !m.inString
+		case m.inString:
+			m.escaped = b == '\\'
+		case b <= ' ':
+			m.sum -= costPerByte - costPerArrivedByte
+		case b == ',' || b == ':':
+			m.sum += costPerValue
+		case b == '}' || b == ']':
+			m.depth--
+		case b == '{' || b == '[':
+			m.depth++
+			if m.depth == itemDepth && m.items < fsm.MaxEntities { // the decoder stops there
+				m.items++
+				m.sum += costPerItem
+			}
+		}
+	}
+}
+
+func (m *bodyMeter) cost() int64 { return min(m.sum, maxCostPerByte*max(m.size, promisedBody)) }
+
+// An arrivingBody collects a body for as long as the node has memory for it, and measures it to its end.
+// Until then it claims only what it has received, so a slow client cannot reserve the room by announcing a large body.
+type arrivingBody struct {
+	c     *call
+	meter bodyMeter
+	text  *bytes.Buffer // nil once the body has been refused
+}
+
+func (b *arrivingBody) Write(part []byte) (int, error) {
+	b.meter.add(part)
+	if b.text != nil && b.claim(costPerArrivedByte*b.meter.size) {
+		b.text.Write(part)
+	} else {
+		b.text = nil
+	}
+	return len(part), nil
+}
+
+// claim reports whether the request may go on, and holds cost if so.
+func (b *arrivingBody) claim(cost int64) bool {
+	switch {
+	case b.meter.size <= smallBody:
+		return true
+	case b.meter.cost() > b.c.s.freeMemory():
+		b.c.releaseMemory()
+		return false
+	case max(b.meter.size, b.c.r.ContentLength) <= admission.OrdinaryBytes:
+		return b.c.holdMemory(admission.Ordinary, cost)
+	}
+	return b.c.holdMemory(admission.Large, cost)
+}
+
+// readWithinMemory reads a body, and claims the memory for serving it. It also reads a body that it refuses. The size that would fit
+// depends on all of it, and many clients would not see a response while they are still sending.
+func (c *call) readWithinMemory(r io.Reader) ([]byte, error) {
+	b := &arrivingBody{c: c, text: new(bytes.Buffer)}
+	if _, err := io.Copy(b, r); err != nil {
+		return nil, err
+	}
+	if b.text != nil && b.claim(b.meter.cost()) {
+		return b.text.Bytes(), nil
+	}
+	room := c.s.freeMemory()
+	if b.meter.cost() <= room {
+		return nil, memoryInUse()
+	}
+	const margin = 0.9 // the size is rounded, and the parts of a body differ
+	fits := margin * float64(b.meter.size) * float64(room) / float64(b.meter.cost())
+	message := fmt.Sprintf("this node has memory for about %s of such a body: split it, and apply the parts without --prune, "+
+		"or give every node more memory", humanize.Bytes(uint64(fits)))
+	return nil, &failure{code: client.CodePayloadTooLarge, message: message}
+}
+
+// holdPlan makes a dry run take turns with large requests if it may plan many changes, as a short body can ask for.
+// The number is an upper bound, so it is no reason for a 413.
+func (c *call) holdPlan(view fsm.View, cmd fsm.Command) error {
+	const fewChanges = 10_000
+	changes := int64(view.Reach(cmd))
+	cost := max(costPerChange*changes, c.claim.Cost())
+	if changes > fewChanges && !c.holdMemory(admission.Large, cost) {
+		return memoryInUse()
+	}
+	return nil
+}
+
+// holdResponse replaces the claim of a request with one for its response. A slow client keeps a response in memory long after the query
+// has left its place. Only a slow query can be refused here: a write has happened by now, and a backup must stay complete.
+func (c *call) holdResponse(resp *response) error {
+	size := int64(cap(resp.body))
+	switch {
+	case c.wasSlow && size > admission.OrdinaryBytes:
+		if !c.holdMemory(admission.Response, size) {
+			return memoryInUse()
+		}
+	case resp.stream == nil: // a stream still needs the result, which the claim covers
+		c.releaseMemory()
+	}
+	return nil
+}
+
+func (s *Server) freeMemory() int64 { return s.memory.Room(s.node.View().Size()) }
+
+func (c *call) holdMemory(class admission.Class, cost int64) bool {
+	return c.s.memory.Hold(&c.claim, class, cost, c.s.node.View().Size())
+}
+
+func (c *call) releaseMemory() { c.s.memory.Release(&c.claim) }
+
+func memoryInUse() error {
+	return &failure{code: client.CodeTooManyRequests, message: "other large requests are using this node's memory; try again shortly"}
+}

@@ -1,0 +1,114 @@
+package httpapi_test
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/dustin/go-humanize"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/httpapi"
+	"github.com/tesd/tesd/internal/node/admission"
+)
+
+func startWithBudget(t *testing.T, budget *admission.Budget) *harness {
+	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.Memory = budget })
+	h.http.Transport = nil
+	h.migrate("", example())
+	return h
+}
+
+// dryApply returns the body of a dry run that has up to size bytes, and whose entities have the given fields.
+func dryApply(size int, fields string) string {
+	var entities []string
+	for size -= 30; ; {
+		entity := fmt.Sprintf(`{"id":"e%d","currentVersion":"1.0.0"%s}`, len(entities), fields)
+		size -= len(entity) + 1
+		if size < 0 {
+			return `{"dryRun":true,"entities":[` + strings.Join(entities, ",") + `]}`
+		}
+		entities = append(entities, entity)
+	}
+}
+
+func longText() string { return `,"description":"` + strings.Repeat(`{[, \" :`, 400) + `"` }
+
+// occupy claims all memory of a class until release is called.
+func occupy(b *admission.Budget, class admission.Class) (release func()) {
+	var claim admission.Claim
+	b.Hold(&claim, class, b.Memory, 0)
+	return func() { b.Release(&claim) }
+}
+
+func TestBodyThatExceedsTheMemory(t *testing.T) {
+	budget := &admission.Budget{Memory: 8 << 20}
+	h := startWithBudget(t, budget)
+	for shape, fields := range map[string]string{"text": longText(), "entities": "", "labels": `,"labels":{"a":"","b":"","c":"","d":""}`} {
+		release := occupy(budget, admission.Large) // a 429 would make the client retry in vain
+		refusal := h.do("PUT", "/version/registry", dryApply(2<<20, fields)).wantFailure(413, client.CodePayloadTooLarge)
+		release()
+		fits, err := humanize.ParseBytes(regexp.MustCompile(`[\d.]+ [kM]B`).FindString(refusal.Message))
+		if err != nil {
+			t.Fatalf("%s: %q names no size", shape, refusal.Message)
+		}
+		if got := h.do("PUT", "/version/registry", dryApply(int(fits), fields)); got.status != http.StatusOK {
+			t.Errorf("%s: after %q, that size got %s", shape, refusal.Message, got.body)
+		}
+		h.do("PUT", "/version/registry", dryApply(int(fits)*5/4, fields)).wantFailure(413, client.CodePayloadTooLarge)
+	}
+	if got := h.do("PUT", "/version/registry", dryApply(1000, "")+strings.Repeat(" ", 2<<20)); got.status != http.StatusOK {
+		t.Errorf("a body of white space got %s", got.body)
+	}
+}
+
+func TestLargeRequestsTakeTurns(t *testing.T) {
+	budget := &admission.Budget{Memory: 1 << 30, SoftLimit: 1}
+	h := startWithBudget(t, budget)
+	large, ordinary := dryApply(2<<20, longText()), dryApply(200<<10, longText())
+	decodeAs[client.ApplyResponse](h.do("PUT", "/registries/many/version/registry", strings.Replace(dryApply(10_000, ""), "true", "false", 1)))
+	manyChanges := `{"dryRun":true,"requests":[` + strings.Repeat(`,{"scope":"patch"}`, 50)[1:] + `]}`
+
+	// This body has no Content-Length, and stalls before its end.
+	body, sender := io.Pipe()
+	r, first, done := httptest.NewRequest("PUT", "/version/registry", body), httptest.NewRecorder(), make(chan struct{})
+	r.Header.Set("Content-Type", "application/json")
+	go func() {
+		defer close(done)
+		h.server.Handler().ServeHTTP(first, r)
+	}()
+	io.WriteString(sender, large)
+
+	h.do("PUT", "/version/registry", large).wantFailure(429, client.CodeTooManyRequests)
+	h.post("/registries/many/version/batch", manyChanges).wantFailure(429, client.CodeTooManyRequests)
+	decodeAs[client.ApplyResponse](h.do("PUT", "/version/registry", ordinary))
+	decodeAs[client.BumpResponse](h.post("/version/bump", bumpMain))
+
+	sender.Close()
+	<-done
+	if first.Code != http.StatusOK {
+		t.Errorf("the first request got %s", first.Body)
+	}
+	// However a request ends, the next one gets its turn.
+	h.do("PUT", "/version/registry", large+"}").wantFailure(400, client.CodeInvalidRequest)
+	decodeAs[client.BatchResponse](h.post("/registries/many/version/batch", manyChanges))
+	decodeAs[client.ApplyResponse](h.do("PUT", "/version/registry", large))
+}
+
+func TestLargeResponsesShareTheMemory(t *testing.T) {
+	budget := &admission.Budget{Memory: 1 << 30}
+	h := startWithBudget(t, budget)
+	h.migrate("/registries/large", strings.ReplaceAll(components(400), `"Component `, `"`+strings.Repeat("x", 4000)))
+	release := occupy(budget, admission.Response)
+	h.get("/registries/large/version/receipts/1").wantFailure(429, client.CodeTooManyRequests)
+	for _, path := range []string{"/version/receipts/1", "/registries/large/version/registry", "/cluster/backup"} {
+		if got := h.get(path); got.status != http.StatusOK {
+			t.Errorf("GET %s got %s", path, got.body)
+		}
+	}
+	release()
+	decodeAs[client.Receipt](h.get("/registries/large/version/receipts/1"))
+}
