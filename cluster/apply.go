@@ -86,7 +86,6 @@ func (s *stateMachine) ApplyBatch(logs []*raft.Log) []any {
 		if l.Type == raft.LogCommand {
 			responses[i] = s.apply(l)
 			results, _ := responses[i].([]fsm.Result)
-			s.snapshots.noteApplied(l, results)
 			if results != nil {
 				applied = append(applied, results)
 			}
@@ -120,8 +119,9 @@ func (s *stateMachine) apply(l *raft.Log) any {
 	if err != nil {
 		return s.breakAt(l, err)
 	}
+	s.snapshots.noteApplied(l, entry.Commands, results)
 	if start := s.start.Load(); start.first == 0 && l.Index > start.snapshot { // ReadLog needs the first command after a snapshot
-		s.start.Store(&logStart{snapshot: start.snapshot, first: l.Index})
+		s.start.Store(&logStart{snapshot: start.snapshot, term: start.term, first: l.Index})
 	}
 	s.checkpoints.add(checkpoint{index: l.Index, hash: s.machine.StateHash()})
 	return results

@@ -23,6 +23,11 @@ import (
 //     replaced the state, including the one that the node started from.
 //
 // This process has applied every command in between, and raft applies only what is committed.
+//
+// There is one exception to the second rule, so that a restart does not force a backup that is behind to take a new base.
+// A snapshot ends with a committed entry. The leader of that entry's term made all earlier entries of the same term, and they
+// precede it in that leader's log, so they are committed too. A page may therefore include the entries of that term below the
+// snapshot that the node started from.
 
 // Errors of [Node.ReadLog].
 var (
@@ -64,8 +69,12 @@ type LogPage struct {
 // between its two indexes, although this node's log may contain uncommitted ones there.
 type logStart struct {
 	snapshot uint64 // the last command in the last snapshot that advanced the state; 0 if there was none
+	term     uint64 // of that snapshot if the node started from it, or else 0
 	first    uint64 // the first command after it; 0 until that is applied
 }
+
+// mayBeLeftover reports whether an entry is below the snapshot, and may never have been committed.
+func (s *logStart) mayBeLeftover(l *raft.Log) bool { return l.Index <= s.snapshot && l.Term != s.term }
 
 // LogPosition returns the position of a view that this node has published.
 // It fails for a view that came from a snapshot, because the log may have an uncommitted entry at that index.
@@ -119,14 +128,19 @@ func (n *Node) logPage(from LogPosition) (LogPage, error) {
 	}
 	page := LogPage{End: from}
 	size := 0
-	// Any commands between the snapshot and start.first were never committed, so they are skipped.
-	for i := max(from.Index+1, start.first); i <= view.Index(); i++ {
+	for i := from.Index + 1; i <= view.Index(); i++ {
+		if start.snapshot < i && i < start.first { // any commands there were never committed
+			continue
+		}
 		if size >= logPageBytes {
 			return page, nil
 		}
 		l, err := n.logEntry(i)
 		if err != nil {
 			return LogPage{}, err
+		}
+		if start.mayBeLeftover(l) {
+			return LogPage{}, ErrLogCompacted
 		}
 		if l.Type == raft.LogCommand {
 			page.Entries = append(page.Entries, LogEntry{Index: i, Data: l.Data})
@@ -149,14 +163,12 @@ func (n *Node) checkPosition(from LogPosition, view fsm.View, start *logStart) e
 		return fmt.Errorf("%w: its id is now %s", ErrOtherHistory, id)
 	case view.Index() < from.Index:
 		return fmt.Errorf("%w: it was rolled back to index %d", ErrOtherHistory, view.Index())
-	case from.Index < start.snapshot:
-		return ErrLogCompacted
 	}
 	l, err := n.logEntry(from.Index)
 	switch {
 	case err != nil || digestOf(l) == from.Digest:
 		return err
-	case from.Index == start.snapshot: // this node's entry may be an uncommitted leftover, so a mismatch proves no rollback
+	case from.Index <= start.snapshot: // this node's entry may be an uncommitted leftover, so a mismatch proves no rollback
 		return ErrLogCompacted
 	}
 	return fmt.Errorf("%w: it was rolled back, and has a different entry %d", ErrOtherHistory, from.Index)

@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"errors"
+	"reflect"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,8 +51,8 @@ func TestReadLogWithoutQuorum(t *testing.T) {
 	})
 }
 
-// TestReadLogBelowSnapshot restarts a node whose log still has the entries below its snapshot. It can then no longer tell
-// whether they were committed.
+// TestReadLogBelowSnapshot restarts a node whose log still has the entries below its snapshot. It can then tell only
+// of those in the snapshot's term that they were committed.
 func TestReadLogBelowSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, func(cfg *cluster.Config) {
@@ -60,6 +61,11 @@ func TestReadLogBelowSnapshot(t *testing.T) {
 		})
 		c.Ready()
 		n := c.Leader()
+		earlierTerm := logPosition(t, n)
+		mustBump(t, n, "api:a", "")
+		c.Crash(n)
+		c.Start(n)
+		c.Ready()
 		from := logPosition(t, n)
 		for all, _ := n.Snapshots.List(); len(all) == 0; all, _ = n.Snapshots.List() {
 			mustBump(t, n, "api:a", "")
@@ -72,8 +78,12 @@ func TestReadLogBelowSnapshot(t *testing.T) {
 		c.Crash(n)
 		c.Start(n)
 		c.Ready()
-		if _, err := n.Current().ReadLog(t.Context(), from); !errors.Is(err, cluster.ErrLogCompacted) {
-			t.Errorf("a position below the snapshot returned %v", err)
+		if _, err := n.Current().ReadLog(t.Context(), earlierTerm); !errors.Is(err, cluster.ErrLogCompacted) {
+			t.Errorf("a position in an earlier term than the snapshot returned %v", err)
+		}
+		again, err := n.Current().ReadLog(t.Context(), from)
+		if err != nil || len(again.Entries) < len(page.Entries) || !reflect.DeepEqual(again.Entries[:len(page.Entries)], page.Entries) {
+			t.Errorf("a position in the snapshot's term returned %v and %v, want a page that begins with %v", again.Entries, err, page.Entries)
 		}
 		if _, err := n.Current().ReadLog(t.Context(), page.End); err != nil {
 			t.Errorf("the last position before the restart returned %v", err)

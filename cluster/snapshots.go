@@ -39,9 +39,11 @@ const (
 	lastScrubLimit = 10 * time.Second // for reading it once more before the node stops
 
 	// Weights express replay time as bytes at 64 MiB/s. Reading an entry, which raft does three times,
-	// takes about 30 µs; applying a change takes about 8 µs.
+	// takes about 30 µs; applying a change takes about 8 µs. A step of a release takes about 90 µs,
+	// because it reads and writes many records of the ledger.
 	entryWeight  = 2 << 10
 	changeWeight = 512
+	stepWeight   = 6 << 10
 )
 
 // weigh returns the weight of a log entry. Every command counts as at least one change.
@@ -55,6 +57,30 @@ func weigh(l *raft.Log, results []fsm.Result) int64 {
 		}
 	}
 	return int64(len(l.Data)) + entryWeight + changeWeight*int64(changes)
+}
+
+// weighWork returns the weight of the work that neither the size of an entry nor its changes show. Most steps of a release change
+// no current version. An apply checks all of its entities, even if it changes none and its entry is compressed to almost nothing.
+// A bump of a product looks up each of its pins.
+func weighWork(commands []fsm.Command, results []fsm.Result) int64 {
+	weight := 0
+	for _, c := range commands {
+		switch op := c.Op.(type) {
+		case fsm.Apply:
+			weight += changeWeight * len(op.Entities)
+		case fsm.Bump:
+			if op.Contents != nil {
+				weight += changeWeight * len(*op.Contents)
+			}
+		}
+	}
+	for i := range results {
+		t := results[i].Transaction
+		if t != nil && t.Kind != fsm.KindBump && t.Kind != fsm.KindBatch {
+			weight += stepWeight + changeWeight*(len(t.Versions())-len(t.Changes))
+		}
+	}
+	return int64(weight)
 }
 
 // snapshots decides when a node takes a snapshot, takes one at a time, and keeps track of those that fail or get lost.
@@ -72,6 +98,7 @@ type snapshots struct {
 
 	// Raft's goroutines write these fields.
 	logWeight  atomic.Int64              // weight of the applied log that no snapshot covers, written or under way
+	workWeight atomic.Int64              // of the same entries; it brings the next snapshot forward, but does not shorten the log
 	size       atomic.Int64              // bytes of the last snapshot, taken or received
 	replaced   atomic.Int64              // how often a snapshot has replaced the state
 	givenUp    atomic.Int64              // local snapshots that were given up because replaced had changed
@@ -96,14 +123,27 @@ type unwritten struct {
 func (s *snapshots) lastSize() int64      { return s.size.Load() }
 func (s *snapshots) failureCount() uint64 { return s.failures.Load() }
 
+// termOf returns the term of the stored snapshot that ends at an index, or 0 if that is unknown.
+func (s *snapshots) termOf(index uint64) uint64 {
+	all, _ := s.disk.Snapshots() // without the term, ReadLog only serves less
+	for _, meta := range all {
+		if meta.Index == index {
+			return meta.Term
+		}
+	}
+	return 0
+}
+
 // noteApplied adds an applied entry to the weight of the log.
-func (s *snapshots) noteApplied(l *raft.Log, results []fsm.Result) {
+func (s *snapshots) noteApplied(l *raft.Log, commands []fsm.Command, results []fsm.Result) {
 	s.logWeight.Add(weigh(l, results))
+	s.workWeight.Add(weighWork(commands, results))
 }
 
 // noteInstalled records that a snapshot of size bytes has replaced the state.
 func (s *snapshots) noteInstalled(size int64) {
 	s.logWeight.Store(0)
+	s.workWeight.Store(0)
 	s.size.Store(size)
 	s.replaced.Add(1)
 }
@@ -198,10 +238,13 @@ func (s *snapshots) startIfDue(ctx context.Context, r *raft.Raft, group *sync.Wa
 	})
 }
 
-// isDue reports whether the node needs a new snapshot. The larger the state, the more log it takes to justify one.
+// isDue reports whether the node needs a new snapshot.
 func (s *snapshots) isDue() bool {
-	return s.lost.Load() || s.logWeight.Load() > max(s.minWeight, s.size.Load())
+	return s.lost.Load() || s.logWeight.Load()+s.workWeight.Load() > s.maxWeight()
 }
+
+// maxWeight returns the weight at which a snapshot is due. The larger the state, the more log it takes to justify one.
+func (s *snapshots) maxWeight() int64 { return max(s.minWeight, s.size.Load()) }
 
 // beforeStop replaces a lost or damaged snapshot while the node still has the state in its memory.
 func (s *snapshots) beforeStop(ctx context.Context, r *raft.Raft) error {
@@ -240,7 +283,7 @@ func (s *snapshots) takeIfDue(ctx context.Context, r *raft.Raft) error {
 	return s.take(ctx, r)
 }
 
-// take takes a snapshot. It retains the log since the previous one, so that both stay usable.
+// take takes a snapshot. It retains at least the log since the previous one, so that both stay usable.
 func (s *snapshots) take(ctx context.Context, r *raft.Raft) error {
 	taken, err := s.disk.Snapshots()
 	if err != nil {
@@ -251,8 +294,14 @@ func (s *snapshots) take(ctx context.Context, r *raft.Raft) error {
 	if len(taken) > 0 {
 		newEntries -= min(taken[0].Index, applied) // the newest snapshot comes first
 	}
+	first, err := s.disk.FirstIndex()
+	if err != nil {
+		return err
+	}
+	previous := applied - newEntries
+	log := logShape{oldEntries: previous - min(first, previous), newEntries: newEntries, newWeight: s.logWeight.Load()}
 	settings := r.ReloadableConfig()
-	settings.TrailingLogs = trailing(newEntries, s.logWeight.Load(), s.trailingLogs)
+	settings.TrailingLogs = log.trailing(s.maxWeight(), s.trailingLogs)
 	if err := r.ReloadConfig(settings); err != nil {
 		return err
 	}
@@ -290,10 +339,29 @@ func (s *snapshots) write(r *raft.Raft) error {
 	return err
 }
 
-// trailing returns how many entries to retain behind a snapshot: those since the previous one, whose total weight is given, plus
-// a margin for slow followers. maxMargin caps the margin, and so does trailingBytes at the average weight of an entry.
-// The result is at least one, so that raft deletes the log's tail only on a conflict.
-func trailing(entries uint64, weight int64, maxMargin uint64) uint64 {
-	average := max(uint64(weight)/max(entries, 1), 1)
-	return max(entries+min(maxMargin, trailingBytes/average), 1)
+// A logShape describes the log before a snapshot. The old entries precede the previous snapshot, and the new ones follow it.
+type logShape struct {
+	oldEntries, newEntries uint64
+	newWeight              int64 // as weigh counts it
+}
+
+// trailing returns how many entries to retain behind a snapshot. The result is at least one, so that raft deletes the log's tail
+// only on a conflict.
+//
+// The log keeps all new entries, and a margin of old ones for slow followers. maxMargin caps the margin, and so does trailingBytes
+// at the average weight of an entry. If the new entries weigh maxWeight, the log thus grows to twice that by the next snapshot.
+//
+// Releases cause snapshots much earlier (see weighWork), but a follower or a continuous backup must not need a snapshot sooner for
+// that. So the log also keeps the old entries that let it reach the same size: with new entries of 20 MiB and a maxWeight of 64 MiB,
+// it keeps old ones of 88 MiB, and has 128 MiB after the next 20.
+//
+// Nobody knows what the old entries weigh, so there are two estimates, and the one that keeps more counts. Either they are like
+// the new ones, or they weigh what the previous snapshot should have left.
+func (l logShape) trailing(maxWeight int64, maxMargin uint64) uint64 {
+	average := max(uint64(l.newWeight)/max(l.newEntries, 1), 1)
+	margin := min(maxMargin, trailingBytes/average)
+	spare := 2 * uint64(max(maxWeight-l.newWeight, 0))
+	ifLikeNew := spare / average
+	ifFull := l.oldEntries * spare / max(spare+uint64(l.newWeight), 1)
+	return max(l.newEntries+max(margin+ifLikeNew, ifFull), 1)
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 	"unsafe"
+
+	"github.com/tesd/tesd/fsm"
 )
 
 // misread is what time.Now would have returned at t had the time of day been off by so much then: the
@@ -41,17 +43,38 @@ func TestSnapshotRetryByTheMonotonicClock(t *testing.T) {
 
 func TestTrailing(t *testing.T) {
 	for _, c := range []struct {
-		entries uint64
-		bytes   int64
-		want    uint64
+		name string
+		log  logShape
+		want uint64
 	}{
-		{0, 0, trailingEntries},
-		{1_000_000, 64 << 20, 1_000_000 + trailingEntries}, // small entries: by number
-		{256, 64 << 20, 256 + 128},                         // large ones: by size
-		{1, 200 << 20, 1},
+		{"small entries have a margin by number", logShape{1_000_000, 1_000_000, 64 << 20}, 1_000_000 + trailingEntries},
+		{"large entries have a margin by size", logShape{256, 256, 64 << 20}, 256 + 128},
+		{"one huge entry", logShape{1000, 1, 200 << 20}, 1},
+		{"an early snapshot keeps old entries of 96 MiB", logShape{20_000, 4096, 16 << 20}, 4096 + trailingEntries + 24_576},
+		{"a few heavy entries do not displace many light ones", logShape{127_000, 2, 2 << 20}, 2 + 124_984},
 	} {
-		if got := trailing(c.entries, c.bytes, trailingEntries); got != c.want {
-			t.Errorf("after %d entries of %d bytes the log keeps %d, want %d", c.entries, c.bytes, got, c.want)
+		if got := c.log.trailing(snapshotBytes, trailingEntries); got != c.want {
+			t.Errorf("%s: %+v keeps %d entries, want %d", c.name, c.log, got, c.want)
+		}
+	}
+}
+
+func TestWeighWork(t *testing.T) {
+	one := make([]fsm.Change, 1)
+	for _, c := range []struct {
+		name string
+		op   fsm.Op
+		made *fsm.Transaction
+		want int64
+	}{
+		{"a plain bump", fsm.Bump{}, &fsm.Transaction{Kind: fsm.KindBump, Changes: one}, 0},
+		{"a bump with pins", fsm.Bump{Contents: new(make(fsm.Contents, 100))}, &fsm.Transaction{Kind: fsm.KindBump, Changes: one}, 100 * changeWeight},
+		{"a reservation", fsm.Reserve{}, &fsm.Transaction{Kind: fsm.KindReserve, Reserved: one}, stepWeight + changeWeight},
+		{"a commit", fsm.Commit{}, &fsm.Transaction{Kind: fsm.KindCommit, Changes: one}, stepWeight},
+		{"an apply that changes nothing", fsm.Apply{Entities: make([]fsm.Entity, 100)}, nil, 100 * changeWeight},
+	} {
+		if got := weighWork([]fsm.Command{{Op: c.op}}, []fsm.Result{{Transaction: c.made}}); got != c.want {
+			t.Errorf("%s weighs %d, want %d", c.name, got, c.want)
 		}
 	}
 }

@@ -26,16 +26,17 @@ func (s *stateMachine) Snapshot() (raft.FSMSnapshot, error) {
 // begin returns a snapshot of a view. It resets the accumulated log weight, which Release adds back if the snapshot fails.
 func (s *snapshots) begin(view fsm.View) *snapshot {
 	s.awaitsFile.Store(true)
-	return &snapshot{view: view, owner: s, logWeight: s.logWeight.Swap(0), replaced: s.replaced.Load()}
+	return &snapshot{view: view, owner: s, logWeight: s.logWeight.Swap(0), workWeight: s.workWeight.Swap(0), replaced: s.replaced.Load()}
 }
 
 // snapshot is a view that is written to the disk.
 type snapshot struct {
-	view      fsm.View
-	owner     *snapshots
-	logWeight int64 // weight of the log that it replaces
-	replaced  int64 // owner.replaced when the snapshot began
-	done      bool  // written or obsolete
+	view       fsm.View
+	owner      *snapshots
+	logWeight  int64 // weight of the log that it replaces
+	workWeight int64 // of the same log
+	replaced   int64 // owner.replaced when the snapshot began
+	done       bool  // written or obsolete
 }
 
 // errReplaced means that the leader sent a snapshot while this node was writing its own.
@@ -87,6 +88,7 @@ func (s *snapshot) Release() {
 	s.owner.awaitsFile.Store(false) // raft may have given up before it created the file
 	if !s.done {
 		s.owner.logWeight.Add(s.logWeight)
+		s.owner.workWeight.Add(s.workWeight)
 	}
 }
 
@@ -102,18 +104,18 @@ func (s *stateMachine) Restore(r io.ReadCloser) error {
 		}
 		return err
 	}
-	s.become(m, math.MaxInt64-counter.N)
+	s.become(m, math.MaxInt64-counter.N, 0)
 	return nil
 }
 
-// become installs a machine that was loaded from a snapshot of size bytes.
-func (s *stateMachine) become(m *fsm.Machine, size int64) {
+// become installs a machine that was loaded from a snapshot of size bytes. term is that of the snapshot, or 0; see [logStart].
+func (s *stateMachine) become(m *fsm.Machine, size int64, term uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.machine = m
 	s.configured.Store(0)                                    // the index of a snapshot's configuration is unknown
 	if index := m.View().Index(); index > s.view().Index() { // the snapshot skips entries, so ReadLog must start after it
-		s.start.Store(&logStart{snapshot: index})
+		s.start.Store(&logStart{snapshot: index, term: term})
 	}
 	s.checkpoints.restart(checkpoint{index: m.View().Index(), hash: m.StateHash()})
 	s.snapshots.noteInstalled(size)

@@ -57,6 +57,44 @@ func TestSnapshotsTakeTheirTime(t *testing.T) {
 	})
 }
 
+// TestReleasesCauseSnapshotsButKeepTheLog has a follower and a reader of the log miss releases that cause several snapshots.
+func TestReleasesCauseSnapshotsButKeepTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+			seeded(cfg)
+			cfg.SnapshotBytes, cfg.TrailingLogs = 128<<10, 1
+		})
+		c.Ready()
+		leader, away := c.Leader(), c.Follower()
+		from := logPosition(t, leader)
+		c.Stop(away)
+		snapshots := make(map[string]bool)
+		for range 25 { // their entries weigh about SnapshotBytes
+			reserved, err := leader.Propose(t.Context(), clustertest.Command(fsm.Reserve{Bump: fsm.Bump{Scope: fsm.Patch, EntityID: "api:a"}}))
+			if err != nil || reserved.Refusal != nil {
+				t.Fatal(err, reserved.Refusal)
+			}
+			if _, err := leader.Propose(t.Context(), clustertest.Command(fsm.Commit{Reservation: reserved.Transaction.Revision})); err != nil {
+				t.Fatal(err)
+			}
+			<-time.After(time.Second)
+			snapshots[leader.Current().LastSnapshot()] = true
+		}
+		delete(snapshots, "0")
+		if len(snapshots) < 3 {
+			t.Errorf("the leader took %d snapshots, want at least 3", len(snapshots))
+		}
+		if _, err := leader.Current().ReadLog(t.Context(), from); err != nil {
+			t.Errorf("reading the log from before the releases: %v", err)
+		}
+		c.Start(away)
+		c.Agree()
+		if n := away.Current().SnapshotsInstalled(); n != 0 {
+			t.Errorf("the follower needed %d snapshots, want none", n)
+		}
+	})
+}
+
 // TestSnapshotThatCannotBeGiven has a follower need a snapshot for which its disk has no room. It is not ready, and
 // says why, until it has got the snapshot.
 func TestSnapshotThatCannotBeGiven(t *testing.T) {
