@@ -29,6 +29,7 @@ type guide struct {
 	t        *testing.T
 	blocks   map[string]string // the code blocks, concatenated by language
 	url, dir string
+	registry string // the one that the page tells its readers to select, if any
 }
 
 // openGuide reads a page, and saves each code block that starts with a file name in a comment.
@@ -41,7 +42,10 @@ func openGuide(t *testing.T, page string) *guide {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &guide{t, make(map[string]string), clienttest.New(t, clienttest.WithClock(noon)).URL, t.TempDir()}
+	g := &guide{t: t, blocks: make(map[string]string), url: clienttest.New(t, clienttest.WithClock(noon)).URL, dir: t.TempDir()}
+	if m := regexp.MustCompile("`export TESD_REGISTRY=(\\w+)`").FindSubmatch(text); m != nil {
+		g.registry = string(m[1])
+	}
 	for _, m := range regexp.MustCompile("(?s)```(\\w+)\n((?:# (\\S+)\n)?.*?)```").FindAllStringSubmatch(string(text), -1) {
 		if g.blocks[m[1]] += m[2]; m[3] != "" {
 			g.write(m[3], m[2])
@@ -63,6 +67,7 @@ func (g *guide) command(script string) *exec.Cmd {
 	c := exec.CommandContext(g.t.Context(), "bash", "-eo", "pipefail", "-c", script)
 	c.Dir, c.Stderr = g.dir, new(bytes.Buffer)
 	c.Env = []string{"PATH=" + g.dir + ":" + os.Getenv("PATH"), "HOME=" + g.dir, "TESD_ENDPOINTS=" + g.url, "TESD_FORCE_TTY=80", "GORACE=atexit_sleep_ms=0"}
+	c.Env = append(c.Env, "TESD_REGISTRY="+g.registry)
 	return c
 }
 
@@ -101,21 +106,17 @@ func TestGuideToBuildNumbers(t *testing.T) {
 }
 
 func TestGuideToHotfixes(t *testing.T) {
-	g := openGuide(t, "registry/hotfixes.md")
-	g.run(`echo '[{"id":"api","currentVersion":"1.4.2"},{"id":"web","currentVersion":"4.0.0"}]' | tesd apply -
-		tesd bump minor api; tesd bump major api`)
-	g.follow()
+	openGuide(t, "registry/hotfixes.md").follow()
 }
 
 func TestGuideToCalendarVersions(t *testing.T) {
 	openGuide(t, "registry/calendar-versions.md").follow()
 }
 
-const createUI = `echo '{"id":"@harbor/ui","currentVersion":"5.1.0"}' | tesd put -; `
-
 func TestGuideToRenovate(t *testing.T) {
 	g := openGuide(t, "registry/following-releases.md")
-	g.run(createUI + "tesd bump minor @harbor/ui; tesd reserve minor @harbor/ui")
+	g.follow()
+	g.run("tesd bump minor @acme/ui; tesd reserve minor @acme/ui")
 	config := strings.ReplaceAll(g.blocks["json"], "https://tesd.example", g.url)
 	g.write("renovate.json", config)
 	pattern := regexp.MustCompile(g.run("jq -j '.customManagers[0].matchStrings[0]' renovate.json"))
@@ -150,8 +151,9 @@ func TestGuideToChat(t *testing.T) {
 	mux.HandleFunc("/up", func(_ http.ResponseWriter, r *http.Request) { io.Copy(posts, r.Body) })
 	chat := httptest.NewServer(mux)
 	defer chat.Close()
-	g.run(createUI + `eval "$(grep -v ^exec announce.sh)"
-		tesd release minor @harbor/ui -- true; tesd reserve major @harbor/ui`)
+	g.follow()
+	g.run(`eval "$(grep -v ^exec announce.sh)"
+		tesd release minor @acme/ui -- true; tesd reserve major @acme/ui`)
 	if g.command("WEBHOOK="+chat.URL+"/down exec sh announce.sh").Run() == nil {
 		t.Fatal("a failed post went unnoticed")
 	}
@@ -161,6 +163,6 @@ func TestGuideToChat(t *testing.T) {
 	}
 	defer service.Wait()
 	defer service.Process.Signal(syscall.SIGTERM)
-	g.run("tesd bump patch @harbor/ui --from 5.1.x")
-	posts.await(t, `^{"text":"anonymous released @harbor/ui 5.2.0"}{"text":"anonymous released @harbor/ui 5.1.1"}$`)
+	g.run("tesd bump patch @acme/ui --from 5.1.x")
+	posts.await(t, `^{"text":"anonymous released @acme/ui 5.2.0"}{"text":"anonymous released @acme/ui 5.1.1"}$`)
 }
