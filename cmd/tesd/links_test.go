@@ -46,6 +46,21 @@ func checkLinks(t *testing.T, root string) {
 	}
 }
 
+// TestIndex checks that the index of the manual links to each page.
+func TestIndex(t *testing.T) {
+	index := prose(t, "../../docs/README.md")
+	pages, _ := filepath.Glob("../../docs/*/*.md")
+	if len(pages) == 0 {
+		t.Fatal("the manual has no pages")
+	}
+	for _, page := range pages {
+		name := strings.TrimPrefix(filepath.ToSlash(page), "../../docs/")
+		if !strings.Contains(index, "]("+name) {
+			t.Errorf("docs/README.md does not link to %s", name)
+		}
+	}
+}
+
 // TestPrintedLinks checks the links that releases have shown to their users, who keep following them after a page has moved.
 func TestPrintedLinks(t *testing.T) {
 	for _, link := range printedLinks(t) {

@@ -16,6 +16,7 @@ func TestTutorial(t *testing.T) {
 	r := newRunner(t)
 	r.env = append(r.env, "HOME="+r.dir, "XDG_CONFIG_HOME=", "TESD_FORCE_TTY=100")
 	script := "git config --global user.name Ada; git config --global user.email ada@example.com\n"
+	script += "git config --global init.defaultBranch master\n" // the tutorial must not rely on the reader's default
 	script += "cluster=$TESD_ENDPOINTS; TESD_ENDPOINTS=http://127.0.0.1:1\n"
 	// Only the last section may use the cluster.
 	page := strings.Replace(r.source("docs/releasing/tutorial.md"), "## Optional: add a cluster", "```sh\nTESD_ENDPOINTS=$cluster\n```", 1)
@@ -33,6 +34,7 @@ func TestTutorial(t *testing.T) {
 			}
 		}
 	}
+	script += "git clone -q ../origin.git ../fresh; test -e ../fresh/tesd.yaml\n" // it promises that a fresh clone works
 	out, err := r.shell(script).CombinedOutput()
 	if err != nil || !matchesPage(want, out) {
 		t.Errorf("the tutorial printed (%v)\n%s\nwant\n%s", err, out, want)
