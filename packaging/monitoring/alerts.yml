@@ -75,6 +75,16 @@ groups:
           summary: "{{ $labels.job }}: the continuous backup is {{ $value | humanizeDuration }} behind"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdbackupbehind
 
+      # tesd-backup-check.service touches this file after each good check, and the node exporter reports its time. The check
+      # runs every hour, so one failure raises no alert. The range covers a backup's machine that no longer reports.
+      - alert: TesdBackupUnverified
+        expr: time() - max_over_time(node_textfile_mtime_seconds{file=~".*tesd-backup.prom"}[7d]) > 150 * 60
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The continuous backup has not passed its check for {{ $value | humanizeDuration }}"
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdbackupunverified
+
       # tesd-journal-check.service touches this file after each good check, and the node exporter reports its time.
       # The range covers a journal's machine that no longer reports. A cluster that has never had a journal raises no alert.
       - alert: TesdOldJournal

@@ -96,6 +96,19 @@ tests:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 49m, exp_samples: *behind}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 51m}
 
+  - name: checks of continuous backups
+    interval: 5m
+    input_series:
+      - {series: 'node_textfile_mtime_seconds{instance="good", file="tesd-backup.prom"}', values: '0x23 7200x24'} # one check has failed
+      - {series: 'node_textfile_mtime_seconds{instance="damaged", file="/dir/tesd-backup.prom"}', values: '0x35 10800x12'} # repaired at 3h
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 2h30m}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2h40m
+        exp_samples:
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdBackupUnverified", severity="ticket", instance="damaged", file="/dir/tesd-backup.prom"}'}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 3h5m}
+
   - name: journals
     interval: 1m
     input_series:
