@@ -157,7 +157,7 @@ func (d disaster) recordMissing() {
 	for _, m := range d.teams[1:] {
 		d.shell(checkout, "REGISTRY="+m.registry, "FILE="+m.file, "INDEX="+m.index, "TAGS="+m.tags)
 	}
-	d.shell("{\n" + d.block("After a restore of the cluster", 0) + "} > log; ! grep FAILED log")
+	d.shell("{\n" + d.block("Record the versions of the release tool", 0) + "} > log; ! grep FAILED log")
 	for _, m := range d.teams {
 		d.shell(d.block(step, 1), "TESD_REGISTRY="+m.registry)
 	}
@@ -201,24 +201,42 @@ func TestRunbookDisaster(t *testing.T) {
 		d.restore(step3, "", "")
 		d.resume()
 	})
-	t.Run("after a mistake", func(t *testing.T) {
+	t.Run("after a registry was deleted", func(t *testing.T) {
 		t.Parallel()
 		d := newDisaster(t)
 		d.follow()
-		before := time.Now().Format(time.RFC3339Nano)
-		d.teams[1].release(nextBuild())
-		rename := "tesd rename app:build build --registry " + d.teams[2].registry
-		d.shell(rename + "; tesd bump next build --registry " + d.teams[2].registry)
-		d.shell("tesd registry delete --yes " + d.teams[1].registry + "\n" + d.block("Undo a mistake", 0))
+		d.teams[1].work(4)
+		versions := "tesd versions --all -o json --registry "
+		victim, bystander := d.teams[1].registry, d.teams[2].registry
+		d.shell(versions + victim + " > victim; tesd registry delete --yes " + victim)
+		d.teams[2].work(4)
+		d.shell(versions + bystander + " > bystander")
 		d.follow()
-		const example = "2026-12-29T02:06:20.108Z"
-		d.shell(strings.NewReplacer("/var/lib/", "", example, before).Replace(d.block("2. Preview the undo", 0)))
+		d.shell(strings.NewReplacer("/var/lib/", "", "team", victim).Replace(d.block("1. Preview the undo", 0)))
 		d.shell("mv " + continuous + " tesd-backup.before-undo")
-		d.restore("4. Restore to that time", example, before)
-		d.shell("grep '^  tesd record' undo.txt > redo; sh -e redo")
+		d.restore("3. Restore the registry", "team", victim)
+		d.shell(versions + victim + " | diff victim -; " + versions + bystander + " | diff bystander -")
 		d.resume()
-		d.shell(rename)
 	})
+	for name, only := range map[string]string{"one registry goes back": "--only seed2", "the whole cluster goes back": ""} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := newDisaster(t)
+			d.follow()
+			before := time.Now().Format(time.RFC3339Nano)
+			d.teams[1].release(nextBuild())
+			rename := "tesd rename app:build build --registry seed2"
+			d.shell(rename + "; tesd bump next build --registry seed2")
+			d.follow()
+			local := strings.NewReplacer("/var/lib/", "", "--only team", only, "2026-12-29T02:06:20.108Z", before)
+			d.shell(local.Replace(d.block("Take a registry back to an earlier time", 0)))
+			d.shell("mv " + continuous + " tesd-backup.before-undo")
+			d.restore("3. Restore the registry", "--only team", only+" --until "+before)
+			d.shell("grep '^  tesd record' undo.txt > redo; sh -e redo")
+			d.resume()
+			d.shell(rename)
+		})
+	}
 	t.Run("with a journal", func(t *testing.T) {
 		testenv.SkipUnlessFull(t)
 		t.Parallel()

@@ -274,7 +274,7 @@ func (r *replay) describe(p *player, state fsm.View) error {
 // doubtEnd adds a problem for each sign that the cluster went on after the replayed log, which an undo must not ignore.
 func (r *replay) doubtEnd(dir string) {
 	if r.TokenRefused {
-		r.problem("the log ends where the cluster refused the follower's token; if that token was revoked, revoke it again")
+		r.problem("the log ends where the cluster refused the backup's token; if that token was revoked, revoke it again")
 	}
 	if r.EndsInZeros {
 		r.problem("the log ends in zeros, so it may have lost versions and revocations; try another copy of the backup")

@@ -133,7 +133,7 @@ func (a *App) warnOfArchive(r *archive.Replayed) {
 		return
 	}
 	if r.TokenRefused {
-		a.Tell("tesd: warning: the backup ends where the cluster refused the follower's token. If that token was revoked, revoke it again after a restore.\n")
+		a.Tell("tesd: warning: the backup ends where the cluster refused the backup's token. If that token was revoked, revoke it again after a restore.\n")
 	}
 	if r.EndsInZeros {
 		a.Tell("tesd: warning: the log ends in zeros, so versions and revocations may be missing. If you have another copy of the backup, check that too.\n")
