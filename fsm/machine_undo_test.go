@@ -28,6 +28,12 @@ func entityAtVersion(id, version string) fsm.Entity {
 
 func minorOf(id string) fsm.Bump { return fsm.Bump{EntityID: id, Scope: fsm.Minor} }
 
+func renaming(oldID, newID string) fsm.Apply {
+	renamed := entityAtVersion(newID, "1.0.0")
+	renamed.Formerly = &oldID
+	return fsm.Apply{Entities: []fsm.Entity{renamed}, Delete: []string{oldID}}
+}
+
 // machineWithApp returns a machine that has created app 1.0.0 in revision 1, and then run more commands.
 func machineWithApp(historyKeep uint64, ops ...fsm.Op) *fsm.Machine {
 	m := smallMachine(historyKeep, 0)
@@ -67,9 +73,14 @@ func TestUndoKeepsVersionsTaken(t *testing.T) {
 	create := func(id, version string) fsm.Op {
 		return fsm.Apply{Entities: []fsm.Entity{entityAtVersion(id, version)}}
 	}
-	renamed := entityAtVersion("web", "1.0.0")
-	renamed.Formerly = new("app")
-	rename := fsm.Apply{Entities: []fsm.Entity{renamed}, Delete: []string{"app"}}
+	rename := renaming("app", "web")
+	toPEP440 := func(id string) fsm.Op {
+		e := entityAtVersion(id, "")
+		e.Scheme = "pep440"
+		return fsm.Apply{Entities: []fsm.Entity{e}}
+	}
+	local := fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: "1.1.0+cpu"}}}
+	laterLib := ops{create("lib", "2.0.0"), minorOf("lib"), renaming("lib", "kit"), minorOf("kit")}
 	for name, c := range map[string]struct {
 		kept, undone, then ops
 		want               string // the version or the refusal of the last command
@@ -84,6 +95,9 @@ func TestUndoKeepsVersionsTaken(t *testing.T) {
 		"under the former id":         {nil, ops{rename, minorOf("web")}, ops{minor}, "1.2.0"},
 		"under the later id":          {nil, ops{minor, rename}, ops{create("web", "1.0.0"), minorOf("web")}, "1.2.0"},
 		"a rename moves nothing":      {ops{minor}, ops{fsm.Revert{Revision: 2}, rename}, ops{fsm.Revert{Revision: 2}, rename}, "1.0.0"},
+		"nor after a new scheme":      {nil, ops{rename, minorOf("web"), toPEP440("web")}, ops{rename}, "1.0.0"},
+		"nor of a later entity":       {nil, laterLib, ops{create("lib", "2.0.0"), renaming("lib", "kit")}, "2.0.0"},
+		"another spelling came later": {nil, ops{minor, fsm.Revert{Revision: 2, Reuse: true}, local}, ops{toPEP440("app"), minor}, "1.2.0"},
 		"a rename can be repeated":    {nil, ops{rename, minorOf("web")}, ops{rename, minorOf("web")}, "1.2.0"},
 		"given away after a rename":   {ops{reserve}, ops{free, rename, minorOf("web")}, ops{commit}, string(fsm.CodeReservationEnded)},
 		"a later entity":              {nil, ops{create("lib", "2.0.0"), minorOf("lib")}, ops{create("lib", "2.0.0"), minorOf("lib")}, "2.2.0"},
@@ -115,9 +129,7 @@ func undoneNames(versions []fsm.UndoneVersion) (names []string) {
 func TestUndoReport(t *testing.T) {
 	type ops = []fsm.Op
 	minor, free := minorOf("app"), fsm.Revert{Revision: 2, Reuse: true}
-	renamed := entityAtVersion("web", "1.0.0")
-	renamed.Formerly = new("app")
-	rename := fsm.Apply{Entities: []fsm.Entity{renamed}, Delete: []string{"app"}}
+	rename := renaming("app", "web")
 	for name, c := range map[string]struct {
 		kept, undone ops
 		redo         string // the versions to revert, and those to record

@@ -36,16 +36,19 @@ func (w *withholding) keepAllTaken() {
 		return
 	}
 	w.closeContested()
-	for id := range last.slots.Scan {
-		for _, member := range last.ledger.family(id) {
-			w.addDeleted(member, last.slot(last.latest(id)))
+	for _, add := range []func(id string){w.addCreated, w.addRenamed} { // in this order, because a rename can continue a later entity
+		for id := range last.slots.Scan {
+			for _, member := range last.ledger.family(id) {
+				add(member)
+			}
 		}
 	}
 	for e := range last.ledger.entries("", "") {
 		w.keepTaken(e)
 	}
 	for _, v := range w.later.versions {
-		if e := last.find(last.slot(v.EntityID), v.Version); e.state == 0 { // freeing it may be the mistake that is being undone
+		if w.later.wasFreed(v) { // freeing it may be the mistake that is being undone
+			e := last.slot(v.EntityID).ledgerEntry(v.Version)
 			e.timestamp = last.stamp
 			w.keepTaken(e)
 		}
@@ -53,71 +56,94 @@ func (w *withholding) keepAllTaken() {
 	w.m.rehash(w.r)
 }
 
-// addDeleted turns an entity that was created later into one that was deleted at its first version. The registry file that created it
+// wasFreed reports whether the last ledger lacks a later version. An equal one with another spelling may have replaced it.
+func (l *laterRegistry) wasFreed(v EntityVersion) bool {
+	equal := l.last.findAll(v.EntityID, v.Version)
+	if !l.allocated[v] { // the transaction may only have spelled a known version in another way
+		return equal == nil
+	}
+	return !slices.ContainsFunc(equal, func(e ledgerEntry) bool { return e.text == v.Version })
+}
+
+// addCreated turns an entity that was created later into one that was deleted at its first version. The registry file that created it
 // can then be applied again, but the entity cannot start lower and be bumped to that version.
-//
-// later is the latest slot of its family. The version of a former id may not fit the family's scheme.
-func (w *withholding) addDeleted(id string, later *slot) {
+func (w *withholding) addCreated(id string) {
 	if w.r.live(id) != nil || w.r.latest(id) != id {
 		return
 	}
+	last := w.later.last
+	model := last.slot(last.latest(id))
 	if w.r.ledger.isRenamed(id) { // the kept family has a scheme, which all its slots must share
-		later = w.r.slot(id)
+		model = w.r.slot(id)
 	}
-	first := w.firstVersion(id, later)
-	var revs revisions.List
-	if old := w.r.slot(id); old != nil {
-		if first.state == 0 { // it is deleted in the kept state, and did not return at a new version
-			return
-		}
-		revs = old.revs
+	first := w.firstVersion(id, model)
+	if first.state == 0 {
+		return
 	}
-	e := bareEntity(id)
-	e.Scheme = later.def.Scheme
-	e.CurrentVersion = cmp.Or(first.text, w.versionBeforeRename(id, later))
-	s := newSlot(w.r.id, e, revs).deleted(w.r.id)
-	w.m.sum.Sub(w.r.set(s))
-	w.m.sum.Add(s.sum)
-	if first.state != 0 {
-		initial := s.ledgerEntry(first.text)
-		initial.state, initial.initial, initial.timestamp = VersionReleased, true, first.timestamp
-		w.putWithFacts(initial, first)
-		w.withheld++
-	}
+	initial := w.addDeleted(id, model, first.text).ledgerEntry(first.text)
+	initial.state, initial.initial, initial.timestamp = VersionReleased, true, first.timestamp
+	w.putWithFacts(initial, first)
+	w.withheld++
 }
 
-// firstVersion returns the lowest version at which an id was created after the kept state, or an entry without a state.
-// It ignores versions that the scheme of the later slot cannot parse, because addDeleted gives the entity that scheme.
-func (w *withholding) firstVersion(id string, later *slot) (first ledgerEntry) {
-	for e := range w.later.last.ledger.entries(id+separator, "") { // highest first
-		if _, err := later.scheme.Parse(e.text); e.initial && err == nil && w.r.findAll(id, e.text) == nil {
-			first = e
-		}
+// addRenamed gives a slot to an id that has no first version of its own, because it came from a rename. A rename to a deleted id moves
+// the entity up to the version of that id. So the id is deleted at the lowest version that the entity can have when the rename is
+// repeated: its kept one, or one to which a later revert took it.
+func (w *withholding) addRenamed(id string) {
+	if w.r.slot(id) != nil || w.r.ledger.isRenamed(id) {
+		return
 	}
-	return first
-}
-
-// versionBeforeRename returns a version for an id that has no first version of its own, because it came from a rename. A rename to
-// a deleted id moves the entity up to the version of that id. So this is the lowest version that the entity can have when the
-// rename is repeated: its kept one, or one to which a later revert took it.
-func (w *withholding) versionBeforeRename(id string, later *slot) string {
 	family := w.later.last.ledger.family(id)
-	lowest := later.version
-	for _, member := range family {
-		if s := w.r.live(member); s != nil && s.def.Scheme == later.def.Scheme {
-			lowest = s.version
-			break
-		}
-	}
+	model := w.predecessor(family)
+	lowest := model.version
 	for _, member := range family {
 		for _, text := range w.later.revertedTo[member] {
-			v, err := later.scheme.Parse(text)
-			if err == nil && v.Compare(later.parse(lowest)) < 0 {
+			v, err := model.scheme.Parse(text)
+			if err == nil && v.Compare(model.parse(lowest)) < 0 {
 				lowest = text
 			}
 		}
 	}
-	return lowest
+	w.addDeleted(id, model, lowest)
+}
+
+// predecessor returns the slot of the kept state that a later family continues, and prefers one that exists. If the kept state
+// has none, it returns the family's slot in the last state.
+func (w *withholding) predecessor(family []string) *slot {
+	var deleted *slot
+	for _, member := range family {
+		s := w.r.slot(w.r.latest(member))
+		if s != nil && !s.gone {
+			return s
+		}
+		deleted = cmp.Or(deleted, s)
+	}
+	return cmp.Or(deleted, w.later.last.slot(family[0]))
+}
+
+// addDeleted adds or replaces the slot of a deleted entity. It gets the scheme of another slot, which must be able to parse the version.
+func (w *withholding) addDeleted(id string, model *slot, version string) *slot {
+	var revs revisions.List
+	if old := w.r.slot(id); old != nil {
+		revs = old.revs
+	}
+	e := bareEntity(id)
+	e.Scheme, e.CurrentVersion = model.def.Scheme, version
+	s := newSlot(w.r.id, e, revs).deleted(w.r.id)
+	w.m.sum.Sub(w.r.set(s))
+	w.m.sum.Add(s.sum)
+	return s
+}
+
+// firstVersion returns the lowest version at which an id was created after the kept state, or an entry without a state.
+// It ignores versions that the scheme of the model cannot parse, because addCreated gives the entity that scheme.
+func (w *withholding) firstVersion(id string, model *slot) (first ledgerEntry) {
+	for e := range w.later.last.ledger.entries(id+separator, "") { // highest first
+		if _, err := model.scheme.Parse(e.text); e.initial && err == nil && w.r.findAll(id, e.text) == nil {
+			first = e
+		}
+	}
+	return first
 }
 
 // keepTaken makes sure that each id of an entity has one of its later versions. The kept state may not know that those ids belong
