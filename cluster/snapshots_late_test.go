@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"bytes"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -173,6 +174,61 @@ func TestAppendWithinASnapshot(t *testing.T) {
 				provoke(t, c, follower)
 				mustBump(t, c.Leader(), "api:a", "")
 				c.Agree()
+			})
+		})
+	}
+}
+
+// TestAppendArrivesAfterASnapshot delays an append that removes a member. The follower gets that change, and the next one, in a
+// snapshot. The delayed append must not take its members back.
+func TestAppendArrivesAfterASnapshot(t *testing.T) {
+	for name, duringInstall := range map[string]bool{"after the install": false, "during the install": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var g clustertest.Gate
+				c := clustertest.New(t, 5, behind(&g))
+				c.Ready()
+				leader, follower := c.Leader(), c.Follower()
+				first := c.Follower(follower)
+				second := c.Follower(follower, first)
+				<-time.After(time.Second)
+
+				hasMembers := func(r clustertest.Request) bool { return !r.IsSnapshot() && bytes.Contains(r, []byte("Suffrage")) }
+				release := g.HoldFirst(follower, hasMembers)
+				defer release()
+				for _, n := range []*clustertest.Node{first, second} {
+					if err := leader.Current().RemoveLater(t.Context(), n.ID, func() {}); err != nil {
+						t.Fatal(err)
+					}
+					c.Crash(n)
+				}
+				for range 3 {
+					mustBump(t, leader, "api:a", "")
+				}
+				if err := leader.Current().Snapshot(); err != nil {
+					t.Fatal(err)
+				}
+				if duringInstall {
+					resume := follower.Disk.Hang(func(what string) bool { return what == "snapshot" })
+					defer resume()
+					c.Wait("the snapshot does not arrive", time.Minute, func() bool {
+						_, held := follower.Disk.Suffered()
+						return held > 0
+					})
+					release()
+					synctest.Wait()
+					resume()
+				}
+				c.Agree()
+				if got := follower.Current().SnapshotsInstalled(); got != 1 {
+					t.Fatalf("the follower installed %d snapshots, want 1", got)
+				}
+				release()
+				synctest.Wait()
+
+				mustBump(t, leader, "api:a", "")
+				c.Agree()
+				wantSameMembers(t, c)
 			})
 		})
 	}

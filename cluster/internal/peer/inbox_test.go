@@ -1,0 +1,441 @@
+package peer
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+	"github.com/tesd/tesd/cluster/internal/disk"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/memnet"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+var inboxSeeds = flag.Uint64("inbox.seeds", testenv.Scale[uint64](10, 200, 2000), "number of schedules in TestRequestsInAnyOrder")
+
+// TestRequestsInAnyOrder sends a follower whatever a leader and a deposed leader could have sent, in any order: appends,
+// heartbeats and snapshots, also while it installs a snapshot or shuts down. The follower runs the real library on a real data
+// directory, which starts empty. It must never lose a change of members or keep a leftover, and it must catch up in the end.
+func TestRequestsInAnyOrder(t *testing.T) {
+	for seed := range *inboxSeeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSchedule(t, seed)
+				s.fillLogs(1+s.random.IntN(8), s.random.IntN(20), func() bool { return s.random.IntN(3) == 0 })
+				if s.random.IntN(3) > 0 {
+					s.catchUp(s.deposed, 0)
+				}
+				for range 1 + s.random.IntN(12) {
+					s.round()
+					s.check()
+				}
+				s.finish(s.random.Uint64N(lastIndex))
+			})
+		})
+	}
+}
+
+// TestRequestsAroundASnapshot has the schedules that random ones find only rarely. Every entry of the leader changes the members.
+// The deposed leader shares the entries up to 5, and has leftovers up to 15.
+func TestRequestsAroundASnapshot(t *testing.T) {
+	for name, run := range map[string]func(s *schedule){
+		"the first entries arrive late at an empty log": func(s *schedule) {
+			s.sendSnapshot(s.leader, 20)
+			s.sendAppend(s.leader, 0, 3, 3)
+		},
+		"an append arrives during the install": func(s *schedule) {
+			s.sendAppend(s.leader, 0, 3, 3)
+			var install sync.WaitGroup
+			install.Go(func() { s.sendSnapshot(s.leader, 20) })
+			<-time.After(installTime / 2)
+			s.sendAppend(s.leader, 3, 6, 6)
+			install.Wait()
+		},
+		"the follower stops during the install": func(s *schedule) {
+			var install sync.WaitGroup
+			defer install.Wait()
+			install.Go(func() { s.sendSnapshot(s.leader, 20) })
+			<-time.After(installTime / 2)
+			s.restart()
+		},
+		"a late append would overwrite leftovers": func(s *schedule) {
+			s.catchUp(s.deposed, 0)
+			s.sendSnapshot(s.leader, 12)
+			s.sendAppend(s.leader, 5, 8, 8)
+		},
+		"the leftovers end with the snapshot": func(s *schedule) {
+			s.catchUp(s.deposed, 0)
+			s.sendSnapshot(s.leader, 15)
+			s.sendAppend(s.leader, 15, 16, 16)
+		},
+		"the leftovers outlast a restart": func(s *schedule) {
+			s.catchUp(s.deposed, 0)
+			s.sendSnapshot(s.leader, 12)
+			s.restart()
+			s.sendAppend(s.leader, 12, 13, 13)
+		},
+		"the deposed leader continues its leftovers": func(s *schedule) {
+			s.sendSnapshot(s.leader, 12)
+			s.sendAppend(s.deposed, 12, 15, 5)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSchedule(t, 0)
+				s.fillLogs(5, 10, func() bool { return true })
+				run(s)
+				s.check()
+				s.finish(12)
+			})
+		})
+	}
+}
+
+const (
+	lastIndex   = 30 // of the leader's log
+	deposedTerm = 3
+)
+
+// A sender is a node that leads, or has led.
+type sender struct {
+	term   uint64
+	log    []*raft.Log // by index; the first one is a placeholder
+	commit uint64
+}
+
+// membersAt returns the last configuration up to an index, and the index of its entry.
+func (s *sender) membersAt(index uint64) (raft.Configuration, uint64) {
+	for _, entry := range slices.Backward(s.log[:index+1]) {
+		if entry.Type == raft.LogConfiguration {
+			return raft.DecodeConfiguration(entry.Data), entry.Index
+		}
+	}
+	return raft.Configuration{}, 0
+}
+
+// add appends an entry. Each configuration has a member of its own. The follower never has a vote, so it starts no election.
+func (s *sender) add(term uint64, changesMembers bool) {
+	entry := &raft.Log{Index: uint64(len(s.log)), Term: term}
+	if changesMembers {
+		name := fmt.Sprintf("added-%d-in-%d", entry.Index, term)
+		entry.Type = raft.LogConfiguration
+		entry.Data = raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{
+			{ID: "follower", Address: "follower:1", Suffrage: raft.Nonvoter},
+			{ID: raft.ServerID(name), Address: raft.ServerAddress(name + ":1")},
+		}})
+	}
+	s.log = append(s.log, entry)
+}
+
+// A schedule is one random sequence of requests to a follower.
+type schedule struct {
+	t               *testing.T
+	random          *rand.Rand
+	leader, deposed *sender
+	network         *memnet.Network
+	wire            *raft.NetworkTransport // of both senders
+	dir             string
+	state           []byte // the content of every snapshot
+	follower        *follower
+
+	mu           sync.Mutex
+	acknowledged uint64 // the highest index that the follower has acknowledged to the leader
+}
+
+// newSchedule starts an empty follower.
+func newSchedule(t *testing.T, seed uint64) *schedule {
+	s := &schedule{t: t, random: rand.New(rand.NewPCG(seed, seed)), network: memnet.New(), dir: t.TempDir()}
+	var state bytes.Buffer
+	_, err := fsm.New().View().WriteSnapshot(&state)
+	s.must(err)
+	s.state = state.Bytes()
+	s.wire = raft.NewNetworkTransportWithLogger(s.listen("sender"), 0, time.Minute, hclog.NewNullLogger())
+	s.start()
+	t.Cleanup(func() {
+		s.stop()
+		s.wire.Close()
+		s.network.Close()
+	})
+	return s
+}
+
+// fillLogs makes the senders, which share some entries of term 1. The deposed leader's later entries are leftovers. The leader
+// may have entries of an older term in their place, as in figure 8 of the Raft paper, and then has those of its own term.
+func (s *schedule) fillLogs(shared, leftovers int, changesMembers func() bool) {
+	s.leader = &sender{term: deposedTerm + 1, log: []*raft.Log{{}}, commit: lastIndex}
+	for i := range shared {
+		s.leader.add(1, i == 0 || changesMembers())
+	}
+	s.deposed = &sender{term: deposedTerm, log: slices.Clone(s.leader.log), commit: uint64(shared)}
+	changeAt := s.random.IntN(20) // a leader begins no second change before the first is committed
+	for i := range leftovers {
+		s.deposed.add(deposedTerm, i == changeAt)
+	}
+	for range s.random.IntN(12) {
+		s.leader.add(deposedTerm-1, changesMembers())
+	}
+	for len(s.leader.log) <= lastIndex {
+		s.leader.add(s.leader.term, changesMembers())
+	}
+}
+
+func (s *schedule) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// round begins a few requests at about the same time, and waits for their end. Sometimes the follower takes a snapshot
+// beforehand, or restarts in the middle.
+func (s *schedule) round() {
+	if s.random.IntN(6) == 0 {
+		s.t.Logf("the follower takes a snapshot: %v", s.follower.raft.Snapshot().Error())
+	}
+	defer synctest.Wait()
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	for range 1 + s.random.IntN(3) {
+		send := s.randomRequest()
+		delay := s.randomDelay()
+		requests.Go(func() {
+			<-time.After(delay)
+			send()
+		})
+	}
+	if s.random.IntN(5) == 0 {
+		<-time.After(s.randomDelay())
+		s.restart()
+	}
+}
+
+// installTime is how long the follower takes to load a snapshot, so other requests often arrive during an install.
+const installTime = time.Second
+
+func (s *schedule) randomDelay() time.Duration {
+	return time.Duration(s.random.Int64N(int64(2 * installTime)))
+}
+
+func (s *schedule) randomRequest() (send func()) {
+	from := s.leader
+	if s.random.IntN(4) == 0 {
+		from = s.deposed
+	}
+	last := uint64(len(from.log) - 1)
+	held, _ := s.follower.disk.LastIndex()
+	near := []uint64{0, from.commit, s.deposed.commit, held, s.follower.raft.AppliedIndex(), s.random.Uint64N(last + 1)}
+	previous := min(near[s.random.IntN(len(near))], last)
+	end := min(previous+s.random.Uint64N(8), last)
+	commit := s.random.Uint64N(from.commit + 1)
+	switch s.random.IntN(8) {
+	case 0:
+		return func() { s.sendAppend(from, 0, 0, 0) } // a heartbeat
+	case 1, 2:
+		return func() { s.sendSnapshot(from, max(commit, 1)) }
+	}
+	return func() { s.sendAppend(from, previous, end, commit) }
+}
+
+var header = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("sender"), Addr: []byte("sender:1")}
+
+// sendAppend sends the entries after previous up to end.
+func (s *schedule) sendAppend(from *sender, previous, end, commit uint64) (response raft.AppendEntriesResponse) {
+	request := &raft.AppendEntriesRequest{
+		RPCHeader: header, Term: from.term, PrevLogEntry: previous, PrevLogTerm: from.log[previous].Term,
+		Entries: from.log[previous+1 : end+1], LeaderCommitIndex: commit,
+	}
+	limitCommit(request)
+	err := s.wire.AppendEntries("follower", "follower:1", request, &response)
+	s.t.Logf("append of term %d after %d up to %d with commit %d: %t, %v", from.term, previous, end, commit, response.Success, err)
+	s.noteResponse(from, end, response.Success)
+	return response
+}
+
+func (s *schedule) sendSnapshot(from *sender, index uint64) (success bool) {
+	members, membersIndex := from.membersAt(index)
+	request := &raft.InstallSnapshotRequest{
+		RPCHeader: header, SnapshotVersion: 1, Term: from.term, LastLogIndex: index, LastLogTerm: from.log[index].Term,
+		Configuration: raft.EncodeConfiguration(members), ConfigurationIndex: membersIndex, Size: int64(len(s.state)),
+	}
+	var response raft.InstallSnapshotResponse
+	err := s.wire.InstallSnapshot("follower", "follower:1", request, &response, bytes.NewReader(s.state))
+	s.t.Logf("snapshot of term %d up to %d: %t, %v", from.term, index, response.Success, err)
+	s.noteResponse(from, index, response.Success)
+	return response.Success
+}
+
+func (s *schedule) noteResponse(from *sender, index uint64, success bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if success && from == s.leader {
+		s.acknowledged = max(s.acknowledged, index)
+	}
+}
+
+// catchUp replicates a sender's log as the library does. The sender has only a snapshot of the entries up to compacted.
+func (s *schedule) catchUp(from *sender, compacted uint64) {
+	last := uint64(len(from.log) - 1)
+	next := last + 1
+	for range 3 * lastIndex {
+		if next <= compacted {
+			if s.sendSnapshot(from, compacted) {
+				next = compacted + 1
+			}
+			continue
+		}
+		end := min(next+3, last)
+		response := s.sendAppend(from, next-1, end, from.commit)
+		switch {
+		case !response.Success:
+			next = max(min(next-1, response.LastLog+1), 1)
+		case end == last:
+			return
+		default:
+			next = end + 1
+		}
+	}
+	s.t.Fatal("the follower does not catch up")
+}
+
+// finish checks that the leader can bring the follower up to date.
+func (s *schedule) finish(compacted uint64) {
+	s.t.Helper()
+	s.catchUp(s.leader, compacted)
+	s.check()
+	if applied := s.follower.raft.AppliedIndex(); applied != lastIndex {
+		s.t.Errorf("the follower has applied entry %d, want %d", applied, lastIndex)
+	}
+}
+
+// check compares the follower's log and members with those of the senders.
+func (s *schedule) check() {
+	s.t.Helper()
+	applied := s.follower.raft.AppliedIndex()
+	first, _ := s.follower.disk.FirstIndex()
+	last, _ := s.follower.disk.LastIndex()
+	agreed := applied // up to here, the follower has the leader's entries in its state or its log
+	var leftover uint64
+	for index := max(first, 1); index <= last; index++ {
+		var entry raft.Log
+		s.must(s.follower.disk.GetLog(index, &entry))
+		switch {
+		case entry.Term == deposedTerm:
+			leftover = index
+		case leftover != 0:
+			s.t.Fatalf("the log continues after the leftover %d, which the node would send to others as a leader", leftover)
+		default:
+			agreed = max(agreed, index)
+		}
+	}
+	if agreed < s.acknowledged {
+		s.t.Fatalf("the follower has acknowledged entry %d, but has only the entries up to %d", s.acknowledged, agreed)
+	}
+	got := s.follower.raft.GetConfiguration().Configuration()
+	want, _ := s.leader.membersAt(agreed)
+	if uncommitted, index := s.deposed.membersAt(leftover); index > agreed && slices.Equal(got.Servers, uncommitted.Servers) {
+		return // the change counts until its entry is overwritten
+	}
+	if !slices.Equal(got.Servers, want.Servers) {
+		s.t.Fatalf("with the entries up to %d, the follower has the members %v, want %v", agreed, got.Servers, want.Servers)
+	}
+}
+
+// A follower is one life of the node under test.
+type follower struct {
+	storage *disk.Storage
+	disk    *disk.Disk
+	port    *Port
+	raft    *raft.Raft
+}
+
+// start starts the follower as package cluster would.
+func (s *schedule) start() {
+	f := &follower{port: s.listen("follower")}
+	var err error
+	f.storage, err = disk.OpenDir(s.dir, nil)
+	s.must(err)
+	f.disk, err = disk.New(f.storage)
+	s.must(err)
+	_, err = f.disk.Recover(false, nil)
+	s.must(err)
+
+	config := raft.DefaultConfig()
+	config.LocalID = "follower"
+	config.Logger = hclog.NewNullLogger()
+	config.NoSnapshotRestoreOnStart = true
+	config.TrailingLogs = 1 + s.random.Uint64N(lastIndex)
+	transport := NewTransport(f.port, f.disk, time.Minute, 1, config.Logger)
+	log := f.disk.RaftLog(disk.CacheLog(f.disk), transport.GuardsCommit)
+	f.raft, err = raft.NewRaft(config, machine{s}, log, f.disk.RaftStable(), f.storage.Snapshots, transport)
+	s.must(err)
+	transport.SetRaft(f.raft)
+	s.follower = f
+}
+
+func (s *schedule) restart() {
+	s.t.Log("the follower restarts")
+	s.stop()
+	s.start()
+}
+
+func (s *schedule) stop() {
+	stopped := s.follower.raft.Shutdown()
+	s.follower.port.CloseRaft()
+	s.must(errors.Join(stopped.Error(), s.follower.storage.Close()))
+	s.follower.port.Close()
+	synctest.Wait()
+}
+
+func (s *schedule) listen(name string) *Port {
+	port, err := Listen(Config{
+		ID: raft.ServerID(name), Listen: name + ":1", Address: name + ":1", Network: host{s.network, name},
+		MemberAt: func(raft.ServerAddress) (raft.ServerID, error) { return "follower", nil },
+	})
+	s.must(err)
+	go port.Serve()
+	return port
+}
+
+type host struct {
+	*memnet.Network
+	name string
+}
+
+func (h host) Dial(ctx context.Context, address string) (net.Conn, error) {
+	return h.Network.Dial(ctx, h.name, address)
+}
+
+// machine is a state machine without a state, which accepts only committed entries.
+type machine struct{ *schedule }
+
+func (m machine) Apply(entry *raft.Log) any {
+	if entry.Term == deposedTerm {
+		m.t.Errorf("the follower applies the leftover %d", entry.Index)
+	}
+	return nil
+}
+
+func (m machine) Restore(io.ReadCloser) error {
+	<-time.After(installTime)
+	return nil
+}
+
+func (m machine) Snapshot() (raft.FSMSnapshot, error) { return m, nil }
+func (m machine) Release()                            {}
+
+func (m machine) Persist(sink raft.SnapshotSink) error {
+	_, err := sink.Write(m.state)
+	return err
+}
