@@ -6,14 +6,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"github.com/tesd/tesd/cluster/internal/blockfile"
+	"github.com/tesd/tesd/internal/durable"
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 )
@@ -52,7 +51,7 @@ func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 	if err != nil {
 		err = fmt.Errorf("opening the snapshots in %s: %w", dir, err)
 	} else {
-		err = syncDir(dir) // or a power loss could drop the new directory entries
+		err = durable.SyncDirStrictly(dir) // or a power loss could drop the new directory entries
 	}
 	var opened *openedFile
 	if err == nil {
@@ -90,26 +89,17 @@ func openLog(file string, readOnly bool) (*raftboltdb.BoltStore, error) {
 // makeDir durably creates a directory and its parents. Until there is a log, it also syncs existing
 // parents, because a killed process may have created them without syncing.
 func makeDir(dir string) error {
-	dir, err := filepath.Abs(dir)
+	err := os.MkdirAll(dir, 0o700)
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
+	if IsDataDir(dir) {
+		err = durable.SyncDir(filepath.Join(dir, ".."))
+	} else {
+		err = durable.SyncParents(dir)
 	}
-	_, err = os.Lstat(filepath.Join(dir, logFile))
-	fresh := err != nil
-	for at := dir; fresh || at == dir; at = filepath.Dir(at) {
-		parent := filepath.Dir(at)
-		if parent == at {
-			break
-		}
-		switch err := syncDir(parent); {
-		case err == nil, errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS): // tesd cannot have created these
-		case errors.Is(err, syscall.EINVAL), errors.Is(err, errors.ErrUnsupported): // this file system needs no directory sync
-		default:
-			return fmt.Errorf("%w: syncing %s: %w", ErrFailed, parent, err)
-		}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrFailed, err)
 	}
 	return nil
 }
@@ -182,21 +172,9 @@ func CreateDir(dir string, logger hclog.Logger, fill func(*Storage) error) error
 		if errors.Is(err, fs.ErrExist) {
 			return fmt.Errorf("data directory %s is in use by another process", dir)
 		}
-		if err := errors.Join(err, syncDir(parent)); err != nil {
+		if err := errors.Join(err, durable.SyncDirStrictly(parent)); err != nil {
 			return fmt.Errorf("%w: installing the data directory: %w", ErrFailed, err)
 		}
 	}
 	return nil
-}
-
-// syncDir makes the entries of a directory durable. Windows cannot sync directories.
-func syncDir(dir string) error {
-	if runtime.GOOS == "windows" {
-		return nil
-	}
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"github.com/tesd/tesd/internal/durable"
 )
 
 const (
@@ -50,7 +51,7 @@ func openSnapshots(dir string, logger hclog.Logger) (*fileSnapshots, error) {
 	}
 	s := &fileSnapshots{files: files, dir: filepath.Join(dir, snapshotDir), faults: make(map[string]error)}
 	const anyPrefix = ""
-	return s, errors.Join(s.removeUnfinished(anyPrefix), syncDir(s.dir))
+	return s, errors.Join(s.removeUnfinished(anyPrefix), durable.SyncDirStrictly(s.dir))
 }
 
 // removeUnfinished removes what is left of unfinished snapshots whose names begin with prefix.
@@ -78,7 +79,7 @@ func (s *fileSnapshots) Create(version raft.SnapshotVersion, index, term uint64,
 	for _, name := range []string{"meta.json", "state.bin"} { // still empty
 		err = errors.Join(err, os.Chmod(filepath.Join(dir, name), 0o600))
 	}
-	err = errors.Join(err, syncDir(dir)) // raft syncs the files and the directory above, but not this one
+	err = errors.Join(err, durable.SyncDirStrictly(dir)) // raft syncs the files and the directory above, but not this one
 	if err == nil {
 		_, err = sink.Write(binary.LittleEndian.AppendUint32([]byte(snapshotHead), metaChecksum(meta)))
 	}
@@ -97,7 +98,7 @@ func (s *fileSnapshots) ensureDir() error {
 	} else if err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(s.dir))
+	return durable.SyncDirStrictly(filepath.Dir(s.dir))
 }
 
 // fileSink is a snapshot in progress. It is removed on failure.
@@ -261,7 +262,8 @@ func (s *fileSnapshots) setAside(id string) error {
 	if err := os.MkdirAll(aside, 0o700); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(filepath.Join(s.dir, id), filepath.Join(aside, id)), syncDir(s.dir), syncDir(aside))
+	err := os.Rename(filepath.Join(s.dir, id), filepath.Join(aside, id))
+	return errors.Join(err, durable.SyncDirStrictly(s.dir), durable.SyncDirStrictly(aside))
 }
 
 // Snapshots lists the snapshots, the newest first.

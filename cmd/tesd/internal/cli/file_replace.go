@@ -7,9 +7,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/tesd/tesd/internal/durable"
 )
 
-// ReplaceFile is like [os.WriteFile], but atomic. It refuses a stream.
+// ReplaceFile is like [os.WriteFile], but atomic and durable. It refuses a stream.
 func ReplaceFile(path string, data []byte, mode fs.FileMode) error {
 	return fillFile(path, func(f *os.File) error {
 		_, err := f.Write(data)
@@ -17,25 +19,12 @@ func ReplaceFile(path string, data []byte, mode fs.FileMode) error {
 	})
 }
 
-// fillFile passes a temporary file with mode 0600 to fill. If that succeeds, it syncs the file and
-// renames it to path. It refuses a stream.
+// fillFile is like [durable.ReplaceFile], but refuses a stream.
 func fillFile(path string, fill func(*os.File) error) error {
 	if err := CheckReplaceable(path); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".tmp-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // a no-op after the rename
-	defer f.Close()
-	if err := fill(f); err != nil {
-		return err
-	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
+	return durable.ReplaceFile(path, fill)
 }
 
 // CheckReplaceable returns an error if path is a stream, which a command must neither replace nor remove.

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/filelock"
+	"github.com/tesd/tesd/internal/durable"
 )
 
 // A file is a journal that is open for writing. After an error, it must not be used again.
@@ -35,9 +35,9 @@ func openFile(path string) (*file, error) {
 		disk.Close()
 		return nil, err
 	}
-	if dir, err := os.Open(filepath.Dir(path)); err == nil {
-		dir.Sync() // not every system can do that
-		dir.Close()
+	if err := durable.SyncParents(path); err != nil {
+		disk.Close()
+		return nil, err
 	}
 	return f, nil
 }

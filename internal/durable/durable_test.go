@@ -1,0 +1,120 @@
+package durable_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/tesd/tesd/internal/durable"
+	"github.com/tesd/tesd/internal/test/powerloss"
+)
+
+// mount returns a disk that loses what was not synced when the power fails, and its root.
+func mount(t *testing.T) (*powerloss.Disk, string) {
+	t.Helper()
+	root := t.TempDir()
+	disk, err := powerloss.New(root)
+	if errors.Is(err, powerloss.ErrUnavailable) {
+		t.Skip(err)
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { must(t, disk.Close()) })
+	return disk, root
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func replace(path, content string) error {
+	return durable.ReplaceFile(path, func(f *os.File) error {
+		_, err := f.WriteString(content)
+		return err
+	})
+}
+
+func wantContent(t *testing.T, path, want string) {
+	t.Helper()
+	if got, err := os.ReadFile(path); err != nil || string(got) != want {
+		t.Errorf("the file has %q (%v), want %q", got, err, want)
+	}
+}
+
+// TestReplacedFileSurvives creates a file in directories that nobody has synced, and then replaces it.
+func TestReplacedFileSurvives(t *testing.T) {
+	disk, root := mount(t)
+	path := filepath.Join(root, "a", "b", "file")
+	must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+	for _, content := range []string{"old", "new"} {
+		must(t, replace(path, content))
+		_, err := disk.Lose(nil)
+		must(t, err)
+		wantContent(t, path, content)
+	}
+}
+
+func TestSyncedFileSurvives(t *testing.T) {
+	disk, root := mount(t)
+	path := filepath.Join(root, "a", "b", "file")
+	must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+	must(t, os.WriteFile(path, []byte("new"), 0o600))
+	must(t, durable.SyncFile(path))
+	_, err := disk.Lose(nil)
+	must(t, err)
+	wantContent(t, path, "new")
+}
+
+func TestFailingDisk(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind    powerloss.Kind
+		nth     int
+		errno   syscall.Errno
+		message string // a part of the error; empty for none
+		content string
+	}{
+		"the write fails":                   {powerloss.Write, 1, syscall.ENOSPC, "no space", "old"},
+		"the sync of the file fails":        {powerloss.Sync, 1, syscall.EIO, "input/output error", "old"},
+		"the rename fails":                  {powerloss.Rename, 1, syscall.EIO, "input/output error", "old"},
+		"the sync of the directory fails":   {powerloss.Sync, 2, syscall.EIO, "was written, but may not survive", "new"},
+		"directories cannot ever be synced": {powerloss.Sync, 2, syscall.EINVAL, "", "new"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			disk, root := mount(t)
+			path := filepath.Join(root, "file")
+			must(t, replace(path, "old"))
+			disk.Fail(c.kind, c.nth, c.errno, false)
+			err := replace(path, "new")
+			if c.message == "" {
+				must(t, err)
+			} else if err == nil || !strings.Contains(err.Error(), c.message) {
+				t.Errorf("got the error %v, want one with %q", err, c.message)
+			}
+			wantContent(t, path, c.content)
+			if entries, err := os.ReadDir(root); err != nil || len(entries) != 1 {
+				t.Errorf("the directory has %v (%v), want only the file", entries, err)
+			}
+		})
+	}
+}
+
+func TestStrictSyncReportsAnUnfitFileSystem(t *testing.T) {
+	disk, root := mount(t)
+	disk.Fail(powerloss.Sync, 1, syscall.EINVAL, true)
+	if err := durable.SyncDirStrictly(root); !errors.Is(err, syscall.EINVAL) {
+		t.Errorf("got %v, want %v", err, syscall.EINVAL)
+	}
+}
+
+func TestNameWithoutADirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("TMPDIR", "missing") // the temporary file must be beside the real one
+	must(t, replace("file", "new"))
+	wantContent(t, "file", "new")
+}
