@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"github.com/tesd/tesd/cluster/internal/blockfile"
 	"github.com/tesd/tesd/internal/durable"
+	"github.com/tesd/tesd/internal/node/blockfile"
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 )

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 
 	"github.com/hashicorp/go-hclog"
-	"github.com/tesd/tesd/cluster/internal/blockfile"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/blockfile"
 )
 
 // historyFile holds the sealed blocks of the histories while a node runs. Each start fills it again.
