@@ -107,7 +107,6 @@ type Config struct {
 
 	// Test hooks.
 	altered       func(index uint64, entry fsm.Entry) fsm.Entry // changes entries before this node applies them
-	rpcsInFlight  int                                           // raft messages in flight to one follower, instead of 1
 	followerRetry time.Duration                                 // overrides the constant of the same name
 	aboveDisk     func(raft.LogStore) raft.LogStore             // a log between raft and the disk, whose errors do not stop the node
 }

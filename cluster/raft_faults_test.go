@@ -1,7 +1,6 @@
 package cluster_test
 
 import (
-	"fmt"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -175,7 +174,7 @@ func TestFollowerThatComesBack(t *testing.T) {
 }
 
 // TestFollowerRefusesForAMoment: a follower refuses entries in short bursts under load. It must
-// receive entries again. With more than one append in flight the library can leave it behind
+// receive entries again. With its pipeline, the library can leave it behind
 // forever, without an election or an error. The errors come from above the disk, because a disk
 // that fails stops its node.
 func TestFollowerRefusesForAMoment(t *testing.T) {
@@ -183,35 +182,19 @@ func TestFollowerRefusesForAMoment(t *testing.T) {
 	t.Parallel()
 	for range 3 {
 		synctest.Test(t, func(t *testing.T) {
-			if leftBehind(t, 1, 10*time.Second) {
+			if leftBehind(t) {
 				t.Error("the follower was left behind")
 			}
 		})
 	}
 }
 
-// TestPipeliningLeavesAFollowerBehind shows the fault that the setting avoids. If this test fails,
-// the library may have been fixed. It runs in real time, because the goroutines that it leaves
-// behind never end.
-func TestPipeliningLeavesAFollowerBehind(t *testing.T) {
-	testenv.SkipUnlessLong(t)
-	for run := range 8 {
-		behind := false
-		t.Run(fmt.Sprint("run ", run+1), func(t *testing.T) { behind = leftBehind(t, 2, time.Second) })
-		if behind {
-			return
-		}
-	}
-	t.Error("no follower was left behind in 8 runs with two appends under way")
-}
-
-// leftBehind reports whether a follower that refused entries in bursts is still behind after the
-// given time without faults.
-func leftBehind(t *testing.T, inFlight int, after time.Duration) bool {
+// leftBehind reports whether a follower that refused entries in bursts is still behind after ten
+// seconds without faults.
+func leftBehind(t *testing.T) bool {
 	byID := make(map[string]*disk)
 	c := clustertest.New(t, 3, func(cfg *cluster.Config) {
 		seeded(cfg)
-		cluster.SetRPCsInFlight(cfg, inFlight)
 		d := &disk{}
 		byID[cfg.NodeID] = d
 		cluster.SetAboveDisk(cfg, func(log raft.LogStore) raft.LogStore { d.LogStore = log; return d })
@@ -245,7 +228,7 @@ func leftBehind(t *testing.T, inFlight int, after time.Duration) bool {
 	}
 	close(stop)
 	load.Wait()
-	<-time.After(after)
+	<-time.After(10 * time.Second)
 	if follower.Current().LastLogIndex() < leader.Current().LastLogIndex() {
 		return true
 	}

@@ -376,7 +376,7 @@ func (s *schedule) start() {
 	config.Logger = hclog.NewNullLogger()
 	config.NoSnapshotRestoreOnStart = true
 	config.TrailingLogs = 1 + s.random.Uint64N(lastIndex)
-	transport := NewTransport(f.port, f.disk, time.Minute, 1, config.Logger)
+	transport := NewTransport(f.port, f.disk, time.Minute, config.Logger)
 	log := f.disk.RaftLog(disk.CacheLog(f.disk), transport.GuardsCommit)
 	f.raft, err = raft.NewRaft(config, machine{s}, log, f.disk.RaftStable(), f.storage.Snapshots, transport)
 	s.must(err)
