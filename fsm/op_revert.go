@@ -220,7 +220,11 @@ func (op Revert) target(r Registry) (t Transaction, _ *Refusal) {
 		return t, refuseShape([]Problem{{"revision", "is a record, which can be reverted only once all nodes run a newer tesd"}})
 	case t.Kind != KindRevert && t.Kind != KindRecord:
 		const revertible = "only a bump, a batch, a commit, a record and a revert can be reverted"
-		return t, refuseShape([]Problem{{"revision", "is a " + t.Kind.String() + "; " + revertible}})
+		article := "a "
+		if t.Kind == KindApply || t.Kind == KindAbandon {
+			article = "an "
+		}
+		return t, refuseShape([]Problem{{"revision", "is " + article + t.Kind.String() + "; " + revertible}})
 	case r.registry.holds.mark(op.Revision).final:
 		return t, refuseShape([]Problem{{"revision", "is a revert that freed its versions, which is final"}})
 	}
@@ -259,7 +263,7 @@ func (r *registry) planRevert(changes []Change) (back []Change, moved []Finding)
 		}
 		reason := "it is at " + s.version + ", not at " + change.OldVersion
 		if s.gone {
-			reason = "it was deleted, not at " + change.OldVersion
+			reason = "it was deleted"
 		} else if err != nil {
 			reason = "its scheme has changed: " + err.Error()
 		}
