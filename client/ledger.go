@@ -44,6 +44,7 @@ type ReleaseInfo struct {
 	Reason           string `json:"reason,omitzero"`
 	Cause            string `json:"cause,omitzero" doc:"The entity whose bump cascaded to this one."`
 	Uploaded         bool   `json:"uploaded,omitzero" doc:"Whether its release has reported the upload."`
+	Corrected        bool   `json:"corrected,omitzero" doc:"Whether its contents were replaced after its release. Absent for older nodes."`
 	Initial          bool   `json:"initial,omitzero" doc:"Only in a list of all registries: the entity was created with this version."`
 	Scheme           string `json:"scheme,omitzero" format:"semver|counter|numeric|pep440|calver" doc:"Only in a list of all registries: the scheme that the entity has now."`
 	Prerelease       bool   `json:"prerelease,omitzero" doc:"Only in a list of all registries: the version is a pre-release."`

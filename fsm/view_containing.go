@@ -9,14 +9,17 @@ import (
 
 // These limits bound one page of a search in contents.
 const (
-	maxSearchSteps = 500_000 // versions and pins that it looks at
-	maxSearchBytes = 8 << 20 // of the details and paths that it returns
+	maxSearchSteps = 500_000 // versions and pins that it looks at to judge versions, and again to collect paths
+	maxSearchBytes = 8 << 20 // of the details, paths and labels that it returns
 )
 
 // A Wanted says which versions of a component a search looks for, under any id of that component.
 type Wanted struct {
 	EntityID string
 	Matches  func(version string) bool
+
+	// MayMatch reports whether a pre-release that does not match is still in doubt. If it is nil, all of them are.
+	MayMatch func(version string) bool
 }
 
 // A ContainingFilter selects versions by their contents.
@@ -33,7 +36,7 @@ type Doubt string
 // The doubts of a search, with their names in the API.
 const (
 	DoubtNoContents Doubt = "no-contents" // the version, or a product in it, has no contents
-	DoubtPrerelease Doubt = "prerelease"  // the pin is not a final version, and constraints exclude most others
+	DoubtPrerelease Doubt = "prerelease"  // the pin is not a final version, and another reading of the constraint includes it
 	DoubtTooLarge   Doubt = "too-large"   // the version alone takes more steps than a page may
 )
 
@@ -42,6 +45,11 @@ type Hit struct {
 	VersionInfo
 	Path  []EntityVersion // from one of its pins down to the component, or to the cause of the doubt
 	Doubt Doubt           // empty for a match
+
+	Paths     [][]EntityVersion // up to 16 ways in which a match contains a wanted component, starting with Path
+	MorePaths bool              // there are more, or there were too many pins to tell
+
+	Labels map[string]string // of the version's entity, under the id that it has now; read only
 }
 
 // Containing returns a page of the versions that contain a wanted component at any depth, or that cannot be judged. next continues
@@ -52,7 +60,10 @@ func (r Registry) Containing(f ContainingFilter) (hits []Hit, next string, _ err
 	var last EntityVersion
 	size := 0
 	for e := range s.candidates(f.VersionFilter) {
-		if len(hits) == f.Limit || s.steps >= maxSearchSteps || size >= maxSearchBytes {
+		if err := r.state.interrupted(); err != nil {
+			return nil, "", err
+		}
+		if len(hits) == f.Limit || max(s.steps, s.pathSteps) >= maxSearchSteps || size >= maxSearchBytes {
 			return hits, last.name(), nil
 		}
 		last = EntityVersion{e.id, e.text}
@@ -60,7 +71,8 @@ func (r Registry) Containing(f ContainingFilter) (hits []Hit, next string, _ err
 		if !f.matches(r.registry, &e) || f.Within != nil && !f.Within(e.text) {
 			continue
 		}
-		path, doubt := s.judge(&e)
+		root := &pinNode{}
+		path, doubt := s.judge(root, &e)
 		if path == nil && doubt == "" {
 			continue
 		}
@@ -68,10 +80,36 @@ func (r Registry) Containing(f ContainingFilter) (hits []Hit, next string, _ err
 		if err != nil {
 			return nil, "", err
 		}
-		size += info.size() + len(path)*recordWeight
-		hits = append(hits, Hit{info, path, doubt})
+		hit := Hit{VersionInfo: info, Path: path, Doubt: doubt}
+		if doubt == "" {
+			hit.Paths, hit.MorePaths = s.collectPaths(root, last, path)
+		}
+		if entity := r.registry.live(r.registry.latest(e.id)); entity != nil {
+			hit.Labels = entity.def.Labels
+		}
+		size += hit.size()
+		hits = append(hits, hit)
 	}
 	return hits, "", nil
+}
+
+// size estimates the bytes that a hit adds to a response.
+func (h *Hit) size() int {
+	size := h.VersionInfo.size() + pathSize(h.Path)
+	for _, path := range h.Paths {
+		size += pathSize(path)
+	}
+	for key, value := range h.Labels {
+		size += recordWeight + len(key) + len(value)
+	}
+	return size
+}
+
+func pathSize(path []EntityVersion) (size int) {
+	for _, pin := range path {
+		size += recordWeight + len(pin.EntityID) + len(pin.Version)
+	}
+	return size
 }
 
 // size estimates the bytes that a version adds to a response.
@@ -89,7 +127,9 @@ type contentsSearch struct {
 	r          *registry
 	products   map[string]bool          // all ids of the entities that have ever had contents
 	components map[uint64]*pinnedEntity // by the ordinal of the package; the value is nil if the entity does not matter
-	steps      int
+	steps      int                      // that were taken to judge versions
+	pathSteps  int                      // that were taken to collect paths
+	deadEnds   map[*pinNode]bool        // see [pathWalk]
 }
 
 // A pinnedEntity is a wanted component or a product, under one of its ids.
@@ -109,10 +149,12 @@ type pinNode struct {
 
 	// These fields belong to the last walk that reached the node.
 	root, parent *pinNode
+
+	onPath bool // a [pathWalk] is below the node
 }
 
 func (r *registry) newContentsSearch(wanted []Wanted) *contentsSearch {
-	s := &contentsSearch{r: r, products: r.ledger.products(), components: make(map[uint64]*pinnedEntity)}
+	s := &contentsSearch{r: r, products: r.ledger.products(), components: make(map[uint64]*pinnedEntity), deadEnds: make(map[*pinNode]bool)}
 	for u := range r.ledger.usages("") {
 		if _, seen := s.components[u.ordinal]; seen || u.Ecosystem != ContentsEcosystem {
 			continue
@@ -148,10 +190,10 @@ func (s *contentsSearch) candidates(f VersionFilter) iter.Seq[ledgerEntry] {
 }
 
 // judge returns the shortest path from a version to a match, or else to a doubt. It returns neither if the version is known not to
-// contain a wanted component. It visits each pin once, because corrections and describes can make cycles.
-func (s *contentsSearch) judge(e *ledgerEntry) ([]EntityVersion, Doubt) {
+// contain a wanted component. It visits each pin once, because corrections and describes can make cycles. root is an empty node,
+// which gets the pins of the version.
+func (s *contentsSearch) judge(root *pinNode, e *ledgerEntry) ([]EntityVersion, Doubt) {
 	limit := s.steps + maxSearchSteps
-	root := &pinNode{}
 	s.readPins(root, e)
 	var doubtful *pinNode
 	for queue := []*pinNode{root}; len(queue) > 0; queue = queue[1:] {
@@ -200,7 +242,7 @@ func (s *contentsSearch) readPins(n *pinNode, e *ledgerEntry) {
 }
 
 // node returns the node of a pin, and creates it if necessary. A wanted component that is not pinned at a final
-// version is doubtful, because a constraint can miss it for that reason alone.
+// version is doubtful if a constraint may have missed it for that reason alone.
 func (s *contentsSearch) node(entity *pinnedEntity, text string) *pinNode {
 	if n := entity.pins[text]; n != nil {
 		return n
@@ -208,7 +250,9 @@ func (s *contentsSearch) node(entity *pinnedEntity, text string) *pinNode {
 	n := &pinNode{EntityVersion: EntityVersion{entity.id, text}, unread: s.products[entity.id]}
 	n.matches = slices.ContainsFunc(entity.wanted, func(w Wanted) bool { return w.Matches(text) })
 	if component := s.r.slot(s.r.latest(entity.id)); component != nil && entity.wanted != nil {
-		if v, err := component.scheme.Parse(text); err != nil || v.IsPrerelease() {
+		mayMatch := func(w Wanted) bool { return w.MayMatch == nil || w.MayMatch(text) }
+		v, err := component.scheme.Parse(text)
+		if err != nil || v.IsPrerelease() && slices.ContainsFunc(entity.wanted, mayMatch) {
 			n.doubt = DoubtPrerelease
 		}
 	}

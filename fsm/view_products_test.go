@@ -160,11 +160,43 @@ func (c *catalog) checkSearch(t *testing.T, r fsm.Registry, wanted *catalogRelea
 			if !expected || doubt != hit.Doubt || end == nil || doubt == "" && end != wanted || doubt != "" && end.pins != nil {
 				t.Fatalf("the search for %v found %v with the path %v and the doubt %q; still expected: %v", wanted.EntityVersion, name, hit.Path, hit.Doubt, want)
 			}
+			if doubt == "" {
+				c.checkPaths(t, hit, wanted)
+			}
 			delete(want, name)
 		}
 	}
 	if len(want) > 0 {
 		t.Fatalf("the search for %v missed %v", wanted.EntityVersion, want)
+	}
+}
+
+// checkPaths compares the paths of a match with all those that have no pin twice.
+func (c *catalog) checkPaths(t *testing.T, hit fsm.Hit, wanted *catalogRelease) {
+	product := fsm.EntityVersion{EntityID: hit.EntityID, Version: hit.Version}
+	all := map[string]bool{fmt.Sprint(hit.Path): true}
+	var walk func(v *catalogRelease, path []fsm.EntityVersion)
+	walk = func(v *catalogRelease, path []fsm.EntityVersion) {
+		for _, pin := range v.pins {
+			if pin.named() == product || slices.Contains(path, pin.named()) {
+				continue
+			}
+			longer := append(slices.Clone(path), pin.named())
+			if pin.catalogRelease == wanted {
+				all[fmt.Sprint(longer)] = true
+			}
+			walk(pin.catalogRelease, longer)
+		}
+	}
+	walk(c.follow(product, nil), nil)
+	if len(hit.Paths) != min(len(all), 16) || hit.MorePaths != (len(all) > 16) || !slices.Equal(hit.Paths[0], hit.Path) {
+		t.Fatalf("%v has the paths %v (more: %t), want %v", product, hit.Paths, hit.MorePaths, all)
+	}
+	for _, path := range hit.Paths {
+		if !all[fmt.Sprint(path)] {
+			t.Fatalf("%v has the wrong or repeated path %v", product, path)
+		}
+		delete(all, fmt.Sprint(path))
 	}
 }
 

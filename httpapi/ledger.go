@@ -123,7 +123,7 @@ func (p *releasePage) add(v *fsm.VersionInfo) *client.ReleaseInfo {
 func releaseInfo(v *fsm.VersionInfo) client.ReleaseInfo {
 	info := client.ReleaseInfo{
 		EntityID: v.EntityID, Version: v.Version, State: v.State.String(), Revision: v.Revision, Reservation: v.Reservation,
-		Ref: v.Ref, Actor: v.Actor, Reason: v.Reason, Cause: v.Cause, Uploaded: v.Upload != "",
+		Ref: v.Ref, Actor: v.Actor, Reason: v.Reason, Cause: v.Cause, Uploaded: v.Upload != "", Corrected: v.Corrected,
 	}
 	if v.Timestamp != 0 {
 		info.ReleaseTimestamp = time.UnixMilli(v.Timestamp).UTC().Format("2006-01-02T15:04:05.000Z")

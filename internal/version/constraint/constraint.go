@@ -16,7 +16,16 @@ import (
 type predicate func(version.Version) bool
 
 // Parse returns a function that reports whether a version of the named scheme satisfies the constraint.
-func Parse(text, schemeName string) (func(string) bool, error) {
+func Parse(text, schemeName string) (func(string) bool, error) { return parse(text, schemeName, false) }
+
+// ParseLoose is like [Parse], but its function also accepts a pre-release that some reading of the constraint includes. One reading
+// goes only by the order of versions, so that <1.3.0 includes 1.3.0-rc.1. Another takes the suffix for a variant of the final version,
+// so that =15.5.1 includes 15.5.1-debian-12.
+func ParseLoose(text, schemeName string) (func(string) bool, error) {
+	return parse(text, schemeName, true)
+}
+
+func parse(text, schemeName string, loose bool) (func(string) bool, error) {
 	scheme, err := version.ParseScheme(schemeName)
 	if err != nil {
 		return nil, err
@@ -27,19 +36,22 @@ func Parse(text, schemeName string) (func(string) bool, error) {
 		if strings.TrimSpace(text) == "" { // npm accepts any version, but this is more likely an unset variable
 			err = errors.New("an alternative is empty")
 		} else if scheme.String() == "semver" {
-			terms, err = npmTerms(text)
+			terms, err = npmTerms(text, loose)
 		} else {
-			terms, err = otherTerms(text, scheme)
+			terms, err = otherTerms(text, scheme, loose)
 		}
 		if err != nil {
 			return nil, err
 		}
 		alternatives = append(alternatives, terms)
 	}
-	return func(text string) bool {
-		v := version.Adopt(scheme, text)
+	matches := func(v version.Version) bool {
 		fails := func(term predicate) bool { return !term(v) }
 		return slices.ContainsFunc(alternatives, func(terms []predicate) bool { return !slices.ContainsFunc(terms, fails) })
+	}
+	return func(text string) bool {
+		v := version.Adopt(scheme, text)
+		return matches(v) || loose && matches(v.Final())
 	}, nil
 }
 
@@ -52,11 +64,17 @@ func SchemeFor(highest string) string {
 	return "pep440"
 }
 
-func npmTerms(text string) (terms []predicate, err error) {
+func npmTerms(text string, loose bool) (terms []predicate, err error) {
 	add := func(text string, want bool) {
 		c, invalid := semver.NPM.ParseConstraint(text)
 		err = cmp.Or(err, invalid)
-		terms = append(terms, func(v version.Version) bool { return c.Match(v.String()) == want })
+		terms = append(terms, func(v version.Version) bool {
+			if !loose || !want {
+				return c.Match(v.String()) == want
+			}
+			parsed, err := semver.NPM.Parse(v.String())
+			return err != nil || c.MatchVersionPrerelease(parsed)
+		})
 	}
 	not := regexp.MustCompile(`!=\s*(\S*)`)
 	add(not.ReplaceAllString(text, ""), true)
@@ -66,13 +84,14 @@ func npmTerms(text string) (terms []predicate, err error) {
 	return terms, err
 }
 
-// otherTerms applies the same operators to a scheme that npm cannot read. Pre-releases match only if a term names one.
-func otherTerms(text string, scheme version.Scheme) (terms []predicate, err error) {
+// otherTerms applies the same operators to a scheme that npm cannot read. Pre-releases match only if a term names one, or
+// if loose is set.
+func otherTerms(text string, scheme version.Scheme, loose bool) (terms []predicate, err error) {
 	text = regexp.MustCompile(`(\S+)\s+-\s+`).ReplaceAllString(text, ">=$1 <=")
 	if strings.HasPrefix(scheme.String(), "calver:") { // PEP 440 would read 2026-02 as a post-release of 2026
 		text = regexp.MustCompile(`[-_]([\dxX*])`).ReplaceAllString(text, ".$1")
 	}
-	prereleases := false
+	prereleases := loose
 	for _, m := range regexp.MustCompile(`([<>=]=?|!=|\^|~)?\s*(\S+?)((?:\.[xX*])*)(?:\s+|$)`).FindAllStringSubmatch(text, -1) {
 		operator, operand, wildcard := m[1], m[2], m[3] != ""
 		if operator+operand == "*" {

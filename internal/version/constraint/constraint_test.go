@@ -123,3 +123,32 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestParseLoose(t *testing.T) {
+	for _, c := range []struct{ scheme, constraint, included, excluded string }{
+		{"", "1.2.x", "1.2.0-rc.0 1.2.5-debian-12", "1.1.9-rc.0 1.3.0-rc.0 3.0.0-rc.0"},
+		{"", "^1.2", "1.2.0-rc.0 1.9.0-rc.0", "2.0.0-rc.0"},
+		{"", "<1.7.4", "0.0.0-0 0.1.0-rc.0 1.7.4-rc.1", "1.7.5-rc.0"},
+		{"", "<2", "1.9.0-rc.0 2.0.0-rc.0", "2.0.1-rc.0"},
+		{"", "<=1.7.4", "1.7.4-rc.1", "1.7.5-rc.0"},
+		{"", ">1.7.4", "1.7.5-rc.0", "1.7.4-rc.1"},
+		{"", "=15.5.1", "15.5.1-debian-12-r3", "15.5.2-debian-12-r3"},
+		{"", "1.x !=1.4.0", "1.4.0-rc.1 1.5.0-rc.1", "2.1.0-rc.1"},
+		{"", "1.2.x || 3.x", "3.0.0-rc.0", "2.0.0-rc.0"},
+		{"", "*", "3.0.0-rc.0", ""},
+		{"pep440", "1.2", "1.2rc1 1.2.5.dev1", "1.3rc1 3.0a1"},
+		{"pep440", "<1.3", "1.2rc1 1.3rc1", "1.4rc1"},
+	} {
+		mayMatch, err := ParseLoose(c.constraint, c.scheme)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for want, versions := range map[bool]string{true: c.included, false: c.excluded} {
+			for v := range strings.FieldsSeq(versions) {
+				if mayMatch(v) != want {
+					t.Errorf("%s may include %s: got %t, want %t", c.constraint, v, !want, want)
+				}
+			}
+		}
+	}
+}
