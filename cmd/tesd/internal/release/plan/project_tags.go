@@ -8,6 +8,7 @@ import (
 
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // assignTags gives each package the format of its next tag, and the tags that it has in that format or in an earlier
@@ -34,6 +35,7 @@ func (pr *Project) assignTags() error {
 		for _, tag := range pr.Tags.Of(p, prefixes...) {
 			pr.assignTag(p, tag)
 		}
+		pr.warnOfOtherCase(p, prefixes)
 		if !p.Untagged && !p.Excluded && !ValidTag(p.TagFormat.Tag("0")) {
 			pr.Warnings.add("%s gets no tags, because git does not allow them to start with %q. "+
 				"To choose another format, set packages.%[1]s.tag in %[3]s", p, p.TagFormat.Prefix(), config.FileName)
@@ -41,6 +43,30 @@ func (pr *Project) assignTags() error {
 		}
 	}
 	return nil
+}
+
+// warnOfOtherCase reports the tags that would be releases of a package if their v had the other case, such as V1.1.0 beside v1.0.0.
+// They do not count, so their versions could be released again.
+func (pr *Project) warnOfOtherCase(p *Package, prefixes []string) {
+	otherCase := map[string]string{"v": "V", "V": "v"}
+	for _, prefix := range prefixes {
+		last := max(0, len(prefix)-1)
+		other := prefix[:last] + otherCase[prefix[last:]]
+		if p.Excluded || len(other) < len(prefix) || slices.Contains(prefixes, other) {
+			continue
+		}
+		var names []string
+		for _, tag := range slices.Backward(pr.Tags.Of(p, other)) {
+			if !pr.IgnoresTag(tag.Name) {
+				names = append(names, tag.Name)
+			}
+		}
+		warning := fmt.Sprintf("release tags start with %q, so these do not count: %s. If they are releases, add %q to the package's old-tags in %s, "+
+			"and otherwise add them to ignore-tags", prefix, phrase.List(names), other+config.WholeVersion, config.FileName)
+		if names != nil && !slices.Contains(pr.Warnings, warning) { // the members of a group can share tags
+			pr.Warnings = append(pr.Warnings, warning)
+		}
+	}
 }
 
 // assignTag files a tag as a release of a package, or as ignored. A tag is no release if the settings say so, if it
