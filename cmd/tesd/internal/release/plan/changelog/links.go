@@ -1,6 +1,7 @@
 package changelog
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -47,7 +48,7 @@ func NewLinks(repository, forge string) Links {
 type Origin struct {
 	Commit string
 	Pull   string   // the number of the pull request, if known
-	Closes []string // the numbers of issues
+	Closes []string // the numbers of issues, or links such as [#58](URL)
 	URLs   []string // of the issues and pull requests that the commit message links to
 }
 
@@ -64,10 +65,32 @@ var (
 	// commitReference matches the commit of a note, as text or as a link in Markdown or reStructuredText.
 	commitReference = lazyregexp.New(`(?m)\s\((?:([0-9a-f]{7})\)$|\[([0-9a-f]{7})\]\([^\s()]+\)\)|\x60([0-9a-f]{7}) <\S+>\x60__\))`)
 	linkedOrigin    = lazyregexp.New(`(\s\(` + inlineLink.String() + `\))+(, closes( ` + inlineLink.String() + `)+)?`)
+
+	// markdownLink matches a text with its URL or its label, if it has either. [EscapeLine] may have escaped the parenthesis.
+	markdownLink = lazyregexp.New(`\[([^\[\]]*)\](?:\\?\(<?(https?://[^\s()<>\x60]+)>?(?: "[^"\n]*")?\)|\[([^\[\]\n]*)\])?`)
+	labelTarget  = lazyregexp.New(`\[([^\[\]]+)\]: +<?(https?://[^\s()<>\x60]+)`)
 )
+
+// NarrowLinks gives each reference in the text of a Markdown link the target of that link: [resolves #58](URL) becomes
+// resolves [#58](URL). The number is then not mistaken for an issue of this repository. The text keeps its lines.
+func NarrowLinks(text string) string {
+	targets := make(map[string]string) // by label
+	for _, m := range labelTarget.FindAllStringSubmatch(text, -1) {
+		targets[strings.ToLower(m[1])] = m[2]
+	}
+	return markdownLink.ReplaceAllStringFunc(text, func(whole string) string {
+		m := markdownLink.FindStringSubmatch(whole)
+		target := cmp.Or(m[2], targets[strings.ToLower(cmp.Or(m[3], m[1]))])
+		if target == "" || !reference.MatchString(m[1]) {
+			return whole
+		}
+		return reference.ReplaceAllString(m[1], "$1"+link("$2$3", strings.ReplaceAll(target, "$", "$$")))
+	})
+}
 
 // CommitNote returns the note for a change in a commit. title and explanation are in Markdown.
 func (l Links) CommitNote(heading, title, explanation string, o Origin) Note {
+	title = outsideCode(title, NarrowLinks)
 	text := l.linkReferences(title, o) + l.origin(title, o) + "\n\n" + explanation
 	return Note{Heading: heading, Text: strings.TrimSpace(text), Commit: shortID(o.Commit)}
 }
@@ -107,10 +130,15 @@ func (l Links) origin(text string, o Origin) string {
 	}
 	b.WriteString(" (" + link(shortID(o.Commit), l.commit+o.Commit) + ")")
 	separator := ", closes "
-	for _, number := range o.Closes {
-		if !slices.Contains(mentioned, "#"+number) && !l.isForeign(number, o) {
-			b.WriteString(separator + link("#"+number, l.issue+number))
-			mentioned, separator = append(mentioned, "#"+number), " "
+	for _, issue := range o.Closes {
+		name, target := "#"+issue, l.issue+issue
+		if m := inlineLink.FindStringSubmatch(issue); m != nil {
+			name, target = m[1], m[2]
+		}
+		isRepeated := slices.Contains(mentioned, name) && target == l.issue+name[1:] || strings.Contains(text+b.String(), link(name, target))
+		if !isRepeated && !l.isForeign(issue, o) {
+			b.WriteString(separator + link(name, target))
+			separator = " "
 		}
 	}
 	return b.String()

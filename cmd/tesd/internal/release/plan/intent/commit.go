@@ -36,7 +36,7 @@ type Commit struct {
 	Sources      []string // the [Change.Source] of each title in its body, oldest first
 
 	Pull   string   // the number of the pull request that it merges
-	Closes []string // the numbers of issues
+	Closes []string // see [changelog.Origin]
 	URLs   []string // of the issues and pull requests that the message links to
 }
 

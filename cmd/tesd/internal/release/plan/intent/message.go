@@ -36,6 +36,9 @@ type title struct {
 	source      string // see [Change.Source]
 }
 
+// issue matches the number of an issue, or a link from [changelog.NarrowLinks].
+const issue = `(?:#\d+\b|\[#\d+\]\(https?://[^\s()<>]+\))`
+
 var (
 	conventionalTitle = lazyregexp.New(`^([A-Za-z][\w-]*)(?:\((.*?)\))?(!)?:\s+(\S.*)`)
 	revertTitle       = lazyregexp.New(`^(Revert|Reapply) "(.*)"( \([#!]\d+\))*$`) // as git writes it
@@ -49,10 +52,10 @@ var (
 	pullInTitle = lazyregexp.New(`\([#!](\d+)\)(?: from \S+ into \S+)?$|^(?:Merge pull request #|Merged PR |Pull request #)(\d+)|\(pull request #(\d+)\)`)
 	pullInBody  = lazyregexp.New(`^See merge request \S*!(\d+)`)
 
-	closedIssues = lazyregexp.New(`(?i)\b(?:close[sd]?|fix(?:e[sd])?|resolve[sd]?):? +(#\d+\b(?:(?:,? +|,| and )#\d+\b)*)`)
+	closedIssues = lazyregexp.New(`(?i)\b(?:close[sd]?|fix(?:e[sd])?|resolve[sd]?):? +(` + issue + `(?:(?:,? +|,| and )` + issue + `)*)`)
+	closedIssue  = lazyregexp.New(issue)
 	issueURL     = lazyregexp.New(`https?://[\w.:/%~-]+/(?:issues|pulls?|merge_requests|pull-requests)/\d+`)
 	onlyIssues   = lazyregexp.New(`^(?:(?:#\d+|https?://\S+)[\s,.]*)+$`)
-	number       = lazyregexp.New(`\d+`)
 	commitID     = lazyregexp.New(`\b[0-9a-f]{7,64}\b`)
 	revertLine   = lazyregexp.New(`^(?i:This reverts(?: the)? commits?):? (.*)`)
 	copyLine     = lazyregexp.New(`^\(cherry[ -]picked from commit ([0-9a-f]{7,64})\)`)
@@ -83,7 +86,7 @@ func (r *CommitRules) parseMessage(text string, isMerge bool) *message {
 	}
 	if strings.TrimSpace(body) != "" {
 		b := bodyParser{rules: r, message: m, current: m.title, isMerge: isMerge}
-		b.parse(splitBody(body))
+		b.parse(body)
 		if b.logged != "" { // "git log" starts with the newest commit
 			slices.Reverse(m.squashed)
 		}
@@ -170,7 +173,8 @@ type bodyParser struct {
 	logged      string // the id of the current commit in the output of "git log"
 }
 
-func (b *bodyParser) parse(lines []line) {
+func (b *bodyParser) parse(body string) {
+	lines, linked := splitBody(body), strings.Split(changelog.NarrowLinks(body), "\n")
 	startsBlock, afterTitle := true, false
 	for i, l := range lines {
 		isTitle := l.place == inProse && b.readTitle(l.text, startsBlock, afterTitle)
@@ -183,8 +187,10 @@ func (b *bodyParser) parse(lines []line) {
 			b.noteSuspect(l.text, lines[i+1:])
 		}
 		if l.place == inProse && strings.Contains(l.text, "#") {
-			for _, found := range closedIssues.FindAllStringSubmatch(l.text, -1) {
-				b.closes = append(b.closes, number.FindAllString(found[1], -1)...)
+			for _, found := range closedIssues.FindAllStringSubmatch(linked[i], -1) {
+				for _, closed := range closedIssue.FindAllString(found[1], -1) {
+					b.closes = append(b.closes, strings.TrimPrefix(closed, "#"))
+				}
 			}
 		}
 		startsBlock, afterTitle = strings.TrimSpace(l.text) == "" || l.place == inComment, isTitle

@@ -94,8 +94,31 @@ func TestOnlyOwnIssuesAreLinked(t *testing.T) {
 	} {
 		c := rules(t, "").Parse("fix: "+text, 1)
 		note := c.Changes[0].Note(changelog.NewLinks(own, ""), changelog.Origin{Commit: "abc1234", Closes: c.Closes, URLs: c.URLs})
-		if got := strings.Contains(note.Text, own+"/issues/"); got != want {
+		if got := strings.Contains(strings.ToLower(note.Text), own+"/issues/"); got != want {
 			t.Errorf("%q: got the note %q; want a link to an issue of this repository: %t", text, note.Text, want)
+		}
+	}
+}
+
+func TestLinksKeepTheirTargets(t *testing.T) {
+	const own, other = "https://git.example/a/b", "https://tracker.example/parser/58"
+	for text, want := range map[string]string{
+		"a\n\nIt [resolves #58](T) upstream.\n\nCloses #9": "a (C), closes [#58](T) [#9](R/issues/9)",
+		"a\n\nFixes #9, [#58](<T> \"Crash\") and #10":      "a (C), closes [#9](R/issues/9) [#58](T) [#10](R/issues/10)",
+		"a\n\nIt [fixes #58 in the\nparser](T).":           "a (C), closes [#58](T)",
+		"a\n\n[Fixes #58][up]\n\n[Up]: T":                  "a (C), closes [#58](T)",
+		"a\n\nSee [#58](T).\n\nCloses #58":                 "a (C), closes [#58](R/issues/58)",
+		"a #9\n\n[Fixes #9](R/issues/9)":                   "a [#9](R/issues/9) (C)",
+		"a [see #58](T)\n\nFixes [#58](T), #58":            "a see [#58](T) (C), closes [#58](R/issues/58)",
+		"a ([#58](T))":                                     "a ([#58](T)) (C)",
+		"a `[see #58](T)` [text](T)":                       "a `[see #58](T)` [text]\\(T) (C)",
+		"a [#58](javascript:alert)":                        "a [#58]\\(javascript:alert) (C)",
+	} {
+		expand := strings.NewReplacer("T", other, "R/", own+"/", "(C)", "([abc1234]("+own+"/commit/abc1234))").Replace
+		c := rules(t, "").Parse("fix: "+expand(text), 1)
+		note := c.Changes[0].Note(changelog.NewLinks(own, ""), changelog.Origin{Commit: "abc1234", Closes: c.Closes, URLs: c.URLs})
+		if note.Text != expand(want) {
+			t.Errorf("%q: got the note %q, want %q", text, note.Text, expand(want))
 		}
 	}
 }
