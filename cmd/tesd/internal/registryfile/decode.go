@@ -98,7 +98,23 @@ func isNull(n *yaml.Node) bool { return yamlfile.Resolve(n).ShortTag() == "!!nul
 // omits reports whether a member of the object at path counts as absent, because it is an optional field without a value. An
 // unknown key without a value remains an error, since it is often the rest of a text with a comma.
 func (f *file) omits(path []byte, key, value *yaml.Node) bool {
-	return f.hasEntities && isNull(value) && !bytes.HasSuffix(path, []byte("labels")) && wire.IsOptionalInEntity(key.Value)
+	return f.hasEntities && isNull(value) && !f.isLabels(path) && wire.IsOptionalInEntity(key.Value)
+}
+
+// isLabels reports whether the object at path has the labels of an entity.
+func (f *file) isLabels(path []byte) bool {
+	return f.hasEntities && bytes.HasSuffix(path, []byte("labels"))
+}
+
+// asText turns an unquoted value into the text that was written, so that 1.10 does not become a number. A missing value stays
+// null, and a value with an explicit tag keeps it.
+func asText(n *yaml.Node) *yaml.Node {
+	plain := *yamlfile.Resolve(n)
+	if plain.Kind != yaml.ScalarNode || plain.Style != 0 || plain.Value == "" {
+		return n
+	}
+	plain.Tag = "!!str"
+	return &plain
 }
 
 // appendJSON appends the YAML value at path as JSON, and records the positions that f.places asks for. An invalid value
@@ -125,6 +141,9 @@ func (f *file) appendJSON(dst []byte, n *yaml.Node, path []byte) []byte {
 				continue
 			}
 			dst, _ = jsontext.AppendQuote(dst, key.Value) // it is valid UTF-8
+			if f.isLabels(path) {
+				value = asText(value)
+			}
 			dst = append(f.appendJSON(append(dst, ':'), value, wire.AppendName(path, key.Value)), ',')
 		}
 		return append(bytes.TrimSuffix(dst, []byte(",")), '}')
