@@ -93,6 +93,8 @@ func TestWrongArguments(t *testing.T) {
 			refuse("PACKAGE=SCOPE is empty", "x", "x", "")
 		case "record":
 			refuse("name an entity and its versions, or pass --tags", "x")
+		case "label":
+			refuse("KEY=VALUE|KEY- is missing", "x")
 		case "stamp": // takes any number
 			refuse("ENTITY is empty", "x", "x", "")
 		default:

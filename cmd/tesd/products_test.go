@@ -365,6 +365,93 @@ func TestPatternsForPins(t *testing.T) {
 	}
 }
 
+// newDiamonds returns a registry in which top contains a0 and b0, each of those contains a1 and b1, and so on. The last two contain
+// auth, and a0 again. top also contains web.
+func newDiamonds(tb testing.TB, depth int) productSession {
+	entities := []string{"top", "auth", "web"}
+	pins := map[string][]string{"top": {"a0", "b0", "web"}}
+	for i := range depth {
+		below := []string{fmt.Sprint("a", i+1), fmt.Sprint("b", i+1)}
+		if i == depth-1 {
+			below = []string{"auth", "a0"}
+		}
+		for _, id := range []string{fmt.Sprint("a", i), fmt.Sprint("b", i)} {
+			entities = append(entities, id)
+			pins[id] = below
+		}
+	}
+	const version = `, currentVersion: "1.0.0"}`
+	s := newProductSession(tb, "[{id: "+strings.Join(entities, version+", {id: ")+version+"]")
+	var described []client.DescribedVersion
+	for id, components := range pins {
+		var requires []client.Requirement
+		for _, name := range components {
+			requires = append(requires, client.Requirement{Package: client.Package{Ecosystem: wire.ContentsEcosystem, Name: name}, Range: "1.0.0"})
+		}
+		described = append(described, client.DescribedVersion{EntityID: id, Version: "1.0.0", Details: client.Details{Commit: "c", Requires: &requires}})
+	}
+	s.describe(described)
+	return s
+}
+
+// TestSearchInDiamonds searches a billion paths, which either all lead to the component, or none of which does.
+func TestSearchInDiamonds(t *testing.T) {
+	t.Parallel()
+	s := newDiamonds(t, 30)
+	for component, want := range map[string]string{"auth": "16 paths, more: true", "web": "1 paths, more: false"} {
+		var found client.ContainingResponse
+		if err := json.Unmarshal([]byte(s.run("versions top -o json --contains "+component+"@1")), &found); err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprintf("%d paths, more: %t", len(found.Releases[0].Paths), found.Releases[0].MorePaths); got != want {
+			t.Errorf("the search for %s found %s, want %s", component, got, want)
+		}
+	}
+}
+
+// BenchmarkContainsInDiamonds searches all 61 products of diamonds that are 30 deep.
+func BenchmarkContainsInDiamonds(b *testing.B) {
+	s := newDiamonds(b, 30)
+	for b.Loop() {
+		s.run("versions --contains auth@1 -o version")
+	}
+}
+
+// TestLabelAmongOtherWrites lets another write get in between the read and the write of "tesd label".
+func TestLabelAmongOtherWrites(t *testing.T) {
+	t.Parallel()
+	s := newProductSession(t, `[{id: auth, currentVersion: "1.0.0"}]`)
+	node, err := url.Parse(s.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var rivals atomic.Int32 // how many more writes get in between
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut && rivals.Load() > 0 {
+			s.try(s.URL, "", fmt.Sprintf("label auth rival=%d", rivals.Add(-1)))
+		}
+		httputil.NewSingleHostReverseProxy(node).ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+
+	rivals.Store(2)
+	if code, _, stderr := s.try(proxy.URL, "", "label auth owner=accounts"); code != cli.ExitDone {
+		t.Fatalf("the command exited with %d:\n%s", code, stderr)
+	}
+	if got := s.run("list --label owner=accounts --label rival=0"); !strings.Contains(got, "1 entity") {
+		t.Errorf("a change was lost:\n%s", s.run("get auth"))
+	}
+
+	if !testenv.Long() {
+		return
+	}
+	rivals.Store(1 << 20)
+	code, _, stderr := s.try(proxy.URL, "", "label auth owner- --timeout 3s")
+	if got := s.run("get auth"); code != cli.ExitConflict || !strings.Contains(got, "accounts") {
+		t.Errorf("the command exited with %d, want 4 and no change:\n%s%s", code, stderr, got)
+	}
+}
+
 // BenchmarkContains searches 500 and 5,000 versions of a product with twelve components, and reports the ratio of the times.
 func BenchmarkContains(b *testing.B) {
 	sessions := []productSession{newLargeProduct(b, 500), newLargeProduct(b, 5000)}

@@ -6,7 +6,7 @@
 //	access_*       login, logout, token, trust and audit
 //	bump*          bump, batch and revert
 //	cluster_*      status, node, key, cert, backup, journal and restore
-//	entity_*       get, list, put and delete
+//	entity_*       create, get, list, put, label, rename and delete
 //	history*       history, versions, show, dependents, diff and watch
 //	product_*      the contents of a product, for release, record, versions and diff
 //	registry_*     apply, migrate, export, validate, registries and registry
@@ -23,10 +23,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -57,6 +59,7 @@ type App struct {
 
 	interrupted   <-chan struct{} // closed when the command's context is canceled
 	telling       sync.Mutex      // slow calls are reported from other goroutines
+	warned        sync.Map        // the messages of [App.warnOnce]
 	misnamed      sync.Once       // see [App.WarnMisnamed]
 	passesSignals atomic.Bool     // signals are forwarded to a child process, which decides what they mean
 	graceful      atomic.Bool     // see [App.Graceful]
@@ -115,6 +118,29 @@ func checkFlags(flags *pflag.FlagSet) (err error) {
 	return err
 }
 
+// warnOfRepeatedFlags warns of each flag that takes one value, but was given different ones. The flags keep only their last value, so
+// it parses the command line again, which leaves them as they are.
+func (a *App) warnOfRepeatedFlags(flags *pflag.FlagSet) {
+	again := pflag.NewFlagSet("", pflag.ContinueOnError)
+	again.AddFlagSet(flags)
+	values := make(map[string][]string)
+	_ = again.ParseAll(a.args, func(f *pflag.Flag, text string) error { // the same arguments have already been accepted
+		if _, addsUp := f.Value.(pflag.SliceValue); addsUp {
+			return nil
+		}
+		err := f.Value.Set(text) // so that 60s and 1m are the same value
+		values[f.Name] = append(values[f.Name], cmp.Or(f.Value.String(), text))
+		return err
+	})
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		given := values[name]
+		last := given[len(given)-1]
+		if i := slices.IndexFunc(given, func(value string) bool { return value != last }); i >= 0 {
+			a.Tell("tesd: warning: --%s takes one value, so %q replaces %q. Give the flag only once.\n", name, Printable(last), Printable(given[i]))
+		}
+	}
+}
+
 // Command sets the function that a command runs. Errors before that point, such as missing arguments, are usage errors.
 func (a *App) Command(c *cobra.Command, do func(ctx context.Context, args []string) error) *cobra.Command {
 	c.DisableFlagsInUseLine = true
@@ -125,6 +151,7 @@ func (a *App) Command(c *cobra.Command, do func(ctx context.Context, args []stri
 		if err := checkFlags(c.Flags()); err != nil {
 			return err
 		}
+		a.warnOfRepeatedFlags(c.Flags())
 		return do(c.Context(), args)
 	}
 	return c

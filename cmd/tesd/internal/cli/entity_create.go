@@ -22,7 +22,8 @@ func Create(a *App) *cobra.Command {
 with exit code 4 if the id already exists. The registry is created if it does
 not exist.
 
-To set other fields or to change an entity, use "tesd put" or "tesd apply".`,
+To set other fields or to change an entity, use "tesd put" or "tesd apply". To
+change only its labels, use "tesd label".`,
 		Example: `  tesd create billing 1.4.2 --label owner=payments
   tesd create ios-build 41 --scheme counter --name "iOS build number"`,
 	}
@@ -74,16 +75,16 @@ func (r *Remote) parseLabels(flags []string) (map[string]string, error) {
 		if _, repeated := labels[key]; repeated {
 			return nil, Usagef("--label specifies the key %q more than once", key)
 		}
-		r.warnOfJoinedLabels(label)
+		r.warnOfJoinedLabels(label, "repeat --label")
 		labels[key] = strings.TrimSpace(value)
 	}
 	return labels, nil
 }
 
 // warnOfJoinedLabels warns of a value such as "a=1,b=2", which kubectl would read as two labels. Here a value may contain commas.
-func (r *Remote) warnOfJoinedLabels(label string) {
+func (r *Remote) warnOfJoinedLabels(label, remedy string) {
 	_, rest, _ := strings.Cut(label, ",")
 	if key, _, ok := strings.Cut(strings.TrimSpace(rest), "="); ok && fsm.CheckLabelKey(key) == nil {
-		r.Tell("tesd: warning: %q is one label whose value contains a comma. For several labels, repeat --label.\n", label)
+		r.Tell("tesd: warning: %q is one label whose value contains a comma. For several labels, %s.\n", label, remedy)
 	}
 }

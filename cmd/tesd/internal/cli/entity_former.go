@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/text/glob"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -15,18 +16,25 @@ func (r *Remote) latestID(ctx context.Context, c *client.Client, id string) stri
 	return cmp.Or(client.RenamedTo(err), id)
 }
 
-// indexOfEntity returns the position of an entity among the versions at a point, under whichever id it had then, or -1.
-func (r *Remote) indexOfEntity(ctx context.Context, c *client.Client, versions []client.EntityVersion, id string) (int, error) {
-	if i := slices.IndexFunc(versions, func(v client.EntityVersion) bool { return v.EntityID == id }); i >= 0 {
-		return i, nil
-	}
+// latestEntity returns an entity under the id that it has now. If there is no such entity, it returns an empty response.
+func (r *Remote) latestEntity(ctx context.Context, c *client.Client, id string) (*client.EntityResponse, error) {
 	resp, err := c.Entity(ctx, id, r.Freshness()...)
 	if latest := client.RenamedTo(err); latest != "" {
 		resp, err = c.Entity(ctx, latest, r.Freshness()...)
 	}
 	if exitCode(err) == ExitNotFound {
-		return -1, nil
-	} else if err != nil {
+		return &client.EntityResponse{}, nil
+	}
+	return resp, err
+}
+
+// indexOfEntity returns the position of an entity among the versions at a point, under whichever id it had then, or -1.
+func (r *Remote) indexOfEntity(ctx context.Context, c *client.Client, versions []client.EntityVersion, id string) (int, error) {
+	if i := slices.IndexFunc(versions, func(v client.EntityVersion) bool { return v.EntityID == id }); i >= 0 {
+		return i, nil
+	}
+	resp, err := r.latestEntity(ctx, c, id)
+	if err != nil {
 		return -1, err
 	}
 	return slices.IndexFunc(versions, func(v client.EntityVersion) bool {
@@ -64,6 +72,28 @@ func (r *Remote) joinRenames(ctx context.Context, c *client.Client, changes []cl
 		}
 	}
 	return joined, nil
+}
+
+// keepMatching returns the changes of the entities that match a glob under any of their ids. An empty glob matches all.
+func (r *Remote) keepMatching(ctx context.Context, c *client.Client, changes []client.PinChange, filter string) ([]client.PinChange, error) {
+	matches := func(ids ...string) bool {
+		return slices.ContainsFunc(ids, func(id string) bool { return id != "" && glob.Match(filter, id) })
+	}
+	kept := []client.PinChange{}
+	for _, change := range changes {
+		if filter == "" || matches(change.EntityID, change.OldEntityID) {
+			kept = append(kept, change)
+			continue
+		}
+		resp, err := r.latestEntity(ctx, c, change.EntityID)
+		if err != nil {
+			return nil, err
+		}
+		if matches(resp.Entity.ID) || matches(resp.FormerIDs...) {
+			kept = append(kept, change)
+		}
+	}
+	return kept, nil
 }
 
 // warnOfUnknownFormer warns if a write is about to name a former id that the registry has never had.

@@ -85,9 +85,9 @@ func (r *Remote) history(ctx context.Context, o client.HistoryOptions) error {
 		if r.Format == FormatJSON {
 			err = elements(p, page, events, shown)
 		} else if p.isTerminal() && !o.Receipts {
-			p.digest(events, o.EntityID, ledger())
+			p.digest(r.withRenames(ctx, c, events), o.EntityID, ledger())
 		} else {
-			widths = p.transactions(events, o, widths)
+			widths = p.transactions(r.withRenames(ctx, c, events), o, widths)
 		}
 		if err = cmp.Or(err, r.Write(p.out.Bytes())); err != nil {
 			return err
@@ -103,21 +103,28 @@ func (r *Remote) history(ctx context.Context, o client.HistoryOptions) error {
 	return cmp.Or(err, r.Write(p.out.Bytes()))
 }
 
+func (r *Remote) withRenames(ctx context.Context, c *client.Client, events []client.Event) (list []renamingEvent) {
+	for _, e := range events {
+		list = append(list, renamingEvent{e, r.renamesIn(ctx, c, e)})
+	}
+	return list
+}
+
 // transactions writes a part of the table, in columns that are at least as wide as before. It returns their widths.
-func (p *Page) transactions(events []client.Event, o client.HistoryOptions, widths []int) []int {
+func (p *Page) transactions(events []renamingEvent, o client.HistoryOptions, widths []int) []int {
 	var header []string
 	if widths == nil && len(events) > 0 {
 		header = []string{"REVISION", "TIME", "KIND", "ACTOR", "CHANGES", "TRANSACTION"}
 		if o.Receipts {
 			header = append(header, "KEY", "HASH")
 		}
-		if slices.ContainsFunc(events, func(e client.Event) bool { return e.Reason != "" }) {
+		if slices.ContainsFunc(events, func(e renamingEvent) bool { return e.Reason != "" }) {
 			header = append(header, "REASON")
 		}
 	}
 	var rows [][]string
 	for _, e := range events {
-		row := []string{number(e.Revision), timeText(e.Timestamp), e.Kind, e.Actor, eventText(e, o.EntityID), e.TransactionID}
+		row := []string{number(e.Revision), timeText(e.Timestamp), e.Kind, e.Actor, e.text(o.EntityID), e.TransactionID}
 		if o.Receipts {
 			row = append(row, e.KeyID, e.Hash)
 		}
@@ -146,11 +153,11 @@ func (r *Remote) byRevision(ctx context.Context, c *client.Client, entity string
 }
 
 // digest writes transactions for a terminal, with what people look for first. "tesd show" has the rest.
-func (p *Page) digest(events []client.Event, entity string, ledger map[uint64]client.ReleaseInfo) {
+func (p *Page) digest(events []renamingEvent, entity string, ledger map[uint64]client.ReleaseInfo) {
 	refHeading := "REF"
 	var rows [][]string
 	for _, e := range events {
-		shown, more := pick(allVersions(eventVersions(e), []client.Change{{}}), entity)
+		shown, more, renamed := e.pick(entity)
 		name := shown.EntityID + more
 		if entity != "" {
 			name = ""
@@ -161,6 +168,9 @@ func (p *Page) digest(events []client.Event, entity string, ledger map[uint64]cl
 		}
 		ref := cmp.Or(v.Commit, e.Ref, v.Ref)
 		reason := why(cmp.Or(shown.Cause, v.Cause), cmp.Or(e.Reason, v.Reason))
+		if renamed != nil {
+			e.Kind, name = "rename", renamed.FormerID+" → "+renamed.EntityID+more
+		}
 		rows = append(rows, []string{
 			number(e.Revision), p.time(e.Timestamp), e.Kind, name, optional(shown.NewVersion), p.ref(ref), e.Actor, reason,
 		})

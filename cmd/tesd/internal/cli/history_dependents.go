@@ -10,6 +10,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // Dependents returns the command that lists the users of a package.
@@ -20,7 +21,7 @@ func Dependents(a *App) *cobra.Command {
 		Short: "List a package's dependents, and show which are behind",
 		Long: `Lists the current versions that require the package NAME, in all registries that
 your token can read. "tesd publish" and "tesd record --tags" store what each
-version requires.
+version requires. The list includes the products that directly contain NAME.
 
 The ACCEPTS column shows whether the range accepts the package's current
 version. It is "-" if no registry contains the package, if several other
@@ -82,21 +83,46 @@ func contestedText(name string, providers []client.Provider) string {
 
 func isBehind(d client.Dependent) bool { return d.Accepts != nil && !*d.Accepts }
 
+// dependents writes the versions that require a package. A terminal gets the products that contain it in a table of their own.
 func (p *Page) dependents(list []client.Dependent) {
+	var others []client.Dependent
+	var products [][]string
+	for _, d := range list {
+		if p.isTerminal() && d.Ecosystem == wire.ContentsEcosystem {
+			products = append(products, []string{d.RegistryID, d.EntityID, d.Version, d.Name + "@" + d.Range, currentVersion(d)})
+		} else {
+			others = append(others, d)
+		}
+	}
+	if others != nil {
+		p.requirers(others)
+	}
+	if products != nil {
+		p.Gap()
+		p.Table([]string{"REGISTRY", "PRODUCT", "VERSION", "CONTAINS", "CURRENT"}, products)
+	}
+}
+
+// currentVersion returns the version that the package of a dependent has now, or "-".
+func currentVersion(d client.Dependent) string {
+	if d.Provider == nil {
+		return "-"
+	}
+	return d.Provider.Version
+}
+
+func (p *Page) requirers(list []client.Dependent) {
 	header := []string{"REGISTRY", "ENTITY", "VERSION", "RANGE", "CURRENT", "ACCEPTS"}
 	if slices.ContainsFunc(list, func(d client.Dependent) bool { return d.Ecosystem != list[0].Ecosystem }) {
 		header = append(header, "ECOSYSTEM")
 	}
 	var rows [][]string
 	for _, d := range list {
-		current, accepts := "-", "-"
-		if d.Provider != nil {
-			current = d.Provider.Version
-		}
+		accepts := "-"
 		if d.Accepts != nil {
 			accepts = yesNo(*d.Accepts)
 		}
-		row := []string{d.RegistryID, d.EntityID, d.Version, cmp.Or(d.Range, "*"), current, accepts, d.Ecosystem}
+		row := []string{d.RegistryID, d.EntityID, d.Version, cmp.Or(d.Range, "*"), currentVersion(d), accepts, d.Ecosystem}
 		rows = append(rows, row[:len(header)])
 	}
 	p.Table(header, rows)

@@ -60,11 +60,11 @@ func (p *Page) notesWarnings(d *pointDiff) {
 	} else if d.Truncated {
 		warn("There are too many versions to check for lost hotfixes.")
 	}
+	for _, text := range d.warnings {
+		warn(text)
+	}
 	var regressed []string
 	for _, c := range slices.Concat(d.Changes, d.Nested) {
-		for _, side := range c.Lacking {
-			warn("`" + side + "` has no stored contents, so the changes inside it are not listed.")
-		}
 		if len(c.Missing) > 0 || len(c.Partial) > 0 {
 			regressed = append(regressed, "`"+pinName(c)+"`")
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/contents"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // Show returns the command that explains one transaction.
@@ -20,9 +21,9 @@ func Show(a *App) *cobra.Command {
 		Short: "Show what is in a release, and who made it",
 		Long: `Shows one transaction: its actor, time, ref and reason, and each version, nested
 under the one that caused it. Given a time, it shows the last transaction at or
-before that time. Given a release, it also shows the tagged commit, the notes
-and the requirements. Given the reservation of a running or failed release, it
-shows the state of each package, and the step that failed.
+before that time. Given a release, it also shows the tagged commit, the notes,
+the contents and the requirements. Given the reservation of a running or failed
+release, it shows the state of each package, and the step that failed.
 
 ` + pointHelp,
 		Example: `  tesd show @harbor/ui@5.1.0
@@ -40,7 +41,7 @@ shows the state of each package, and the step that failed.
 
 // explained is a transaction with its causes. A commit also has the ref and reason of its reservation.
 type explained struct {
-	client.Event
+	renamingEvent
 	Reservation uint64 `json:"reservation,omitzero"`
 	Reverted    bool   `json:"reverted,omitzero"`
 
@@ -78,7 +79,7 @@ func (r *Remote) explainPoint(ctx context.Context, c *client.Client, point strin
 	if expired { // the details outlive the transaction
 		r.Tell("The history no longer contains the transaction for %s.\n", Printable(point))
 		event := client.Event{Revision: v.Revision, Timestamp: releaseTime(v).UnixMilli(), Ref: v.Ref, Changes: []client.Change{}}
-		e = &explained{Event: event, Reservation: v.Reservation}
+		e = &explained{renamingEvent: renamingEvent{Event: event}, Reservation: v.Reservation}
 	}
 	e.Reverted = e.Reverted || v.State == client.StateReverted
 	if e.Kind == client.KindRecord { // each version of a record has its own ref and date
@@ -89,6 +90,9 @@ func (r *Remote) explainPoint(ctx context.Context, c *client.Client, point strin
 	}
 	if len(contents.Of(v.Details)) > 0 {
 		e.Corrected = r.lastCorrection(ctx, c, v)
+	}
+	if v.Corrected {
+		e.Corrected = cmp.Or(e.Corrected, "in a transaction that the recent history no longer has")
 	}
 	return e, nil
 }
@@ -158,7 +162,7 @@ func (r *Remote) explainTransaction(ctx context.Context, c *client.Client, point
 	} else if len(page.Events) == 0 {
 		return nil, &codeError{ExitNotFound, fmt.Sprintf("the history has no transaction at or before %s", point)}
 	}
-	e := &explained{Event: page.Events[0]}
+	e := &explained{renamingEvent: r.withRenames(ctx, c, page.Events)[0]}
 	if e.Kind == client.KindDescribe {
 		e.Described, err = r.described(ctx, c, e.Revision)
 		return e, err
@@ -210,9 +214,13 @@ func (p *Page) explained(e *explained) {
 	if released == timeText(e.Timestamp) {
 		released = ""
 	}
+	ref := e.Ref
+	if p.isTerminal() && ref == e.Commit {
+		ref = ""
+	}
 	p.facts("release", e.Release, "released", released,
-		"revision", number(e.Revision), "kind", kind, "time", timeText(e.Timestamp), "actor", e.Actor,
-		"ref", e.Ref, "reason", e.Reason, "transaction", e.TransactionID,
+		"revision", number(e.Revision), "kind", kind, "renamed", e.renamesText(), "time", timeText(e.Timestamp), "actor", e.Actor,
+		"ref", ref, "reason", e.Reason, "transaction", e.TransactionID,
 		"commit", e.Commit, "tag", e.Tag, "repository", e.Repository, "published by", e.URL, "details of", strings.Join(e.Described, " "),
 		"corrected", e.Corrected)
 	if e.Notes != "" {
@@ -220,12 +228,15 @@ func (p *Page) explained(e *explained) {
 		p.notes(e.Notes, "")
 	}
 	if e.Requires != nil {
-		p.Gap()
-		p.requirements(*e.Requires)
+		p.requirements(e.Details)
 	}
 	if e.Contents != nil {
 		p.Gap()
-		p.entityVersions(e.Contents)
+		heading := "ENTITY"
+		if p.isTerminal() {
+			heading = "CONTAINS"
+		}
+		p.entityVersions(heading, e.Contents)
 		return
 	}
 	if e.Release != "" && (e.Kind == client.KindRecord || e.Kind == client.KindApply) {
@@ -236,20 +247,31 @@ func (p *Page) explained(e *explained) {
 		p.uncommitted(e.Uncommitted)
 		return
 	}
-	if versions := eventVersions(e.Event); len(versions) > 0 {
+	if versions := e.versions(); len(versions) > 0 {
 		p.Gap()
 		p.tree(nil, versions)
 	}
 	p.notCurrent(e.Allocated, e.Changes)
 }
 
-// requirements writes what a version requires.
-func (p *Page) requirements(list []client.Requirement) {
-	var rows [][]string
-	for _, r := range list {
-		rows = append(rows, []string{r.Name, cmp.Or(r.Range, "*"), r.Ecosystem})
+// requirements writes what a version contains and requires. Scripts rely on finding both in one table.
+func (p *Page) requirements(d client.Details) {
+	pins := contents.Of(d).Pins()
+	separatesPins := p.isTerminal() && len(pins) > 0
+	if separatesPins {
+		p.Gap()
+		p.entityVersions("CONTAINS", pins)
 	}
-	p.Table([]string{"REQUIRES", "RANGE", "ECOSYSTEM"}, rows)
+	var rows [][]string
+	for _, r := range d.Requirements() {
+		if !separatesPins || r.Ecosystem != wire.ContentsEcosystem {
+			rows = append(rows, []string{r.Name, cmp.Or(r.Range, "*"), r.Ecosystem})
+		}
+	}
+	if len(rows) > 0 || !separatesPins {
+		p.Gap()
+		p.Table([]string{"REQUIRES", "RANGE", "ECOSYSTEM"}, rows)
+	}
 }
 
 // uncommitted writes a release that is running or has failed, with the state of each package.

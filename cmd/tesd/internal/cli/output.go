@@ -246,6 +246,14 @@ func (a *App) Tell(format string, args ...any) {
 	fmt.Fprint(a.Stderr, redact.URLs(fmt.Sprintf(format, args...)))
 }
 
+// warnOnce prints a warning, unless this command has already printed the same one.
+func (a *App) warnOnce(format string, args ...any) {
+	warning := fmt.Sprintf(format, args...)
+	if _, repeated := a.warned.LoadOrStore(warning, true); !repeated {
+		a.tellWarning(warning)
+	}
+}
+
 // Indented returns lines as an indented block, or "" if there are none.
 func Indented(lines []string) string {
 	if lines == nil {

@@ -49,8 +49,22 @@ func (p *Page) tablePart(widths []int, header []string, rows [][]string, expenda
 	return widths
 }
 
+// stack appends cells of several lines to a row. It returns that row, and one more for each further line.
+func stack(row []string, cells ...[]string) [][]string {
+	rows := [][]string{slices.Concat(row, make([]string, len(cells)))}
+	for column, lines := range cells {
+		for i, line := range lines {
+			if i == len(rows) {
+				rows = append(rows, make([]string, len(rows[0])))
+			}
+			rows[i][len(row)+column] = line
+		}
+	}
+	return rows
+}
+
 // fit narrows columns until the table fits the terminal: first the expendable ones, then the widest. A dropped column gets
-// width 0. Versions are never cut; if nothing else helps, the terminal wraps the lines.
+// width 0. Versions and labels are never cut; if nothing else helps, the terminal wraps the lines.
 func (p *Page) fit(widths []int, header []string, rows [][]string, expendable []string) {
 	excess := func() int {
 		total := -2
@@ -77,10 +91,13 @@ func (p *Page) fit(widths []int, header []string, rows [][]string, expendable []
 			}
 		}
 	}
+	if slices.Contains(header, "CONTAINS") { // a path can have any length, so cutting the other columns would gain little
+		return
+	}
 	for range excess() {
 		widest, width := -1, minColumn
 		for i, w := range widths {
-			if w > width && (i >= len(header) || !slices.Contains([]string{"VERSION", "NEW", "RESERVED"}, header[i])) {
+			if w > width && (i >= len(header) || !slices.Contains([]string{"VERSION", "NEW", "RESERVED", "LABELS"}, header[i])) {
 				widest, width = i, w
 			}
 		}

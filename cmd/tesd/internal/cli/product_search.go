@@ -31,16 +31,46 @@ func (r *Remote) printContaining(ctx context.Context, q versionQuery, components
 		return err
 	}
 	r.warnOfDoubts(found.Unknown)
+	if r.Format != formatVersion {
+		if err := r.completeOlderResults(ctx, c, found); err != nil {
+			return err
+		}
+	}
 	if r.Format == FormatJSON {
 		return r.Print(r.Format, found, nil)
 	}
+	showsOnePath := r.Format == FormatTable && !r.newPage().isTerminal()
 	var list []client.ReleaseInfo
-	var paths []string
 	for _, v := range found.Releases {
 		list = append(list, v.ReleaseInfo)
-		paths = append(paths, pathText(v.Path))
+		if others := pathLines(v)[1:]; showsOnePath && len(others) > 0 {
+			r.Tell("tesd: %s %s also contains: %s\n", v.EntityID, Printable(v.Version), Printable(strings.Join(others, ", ")))
+		}
 	}
-	return r.printReleases(list, q.ReleasesOptions, paths)
+	return r.printReleases(list, q.ReleasesOptions, found.Releases)
+}
+
+// completeOlderResults exists only for nodes of 0.7.0, which return neither paths nor labels. It looks up the labels.
+func (r *Remote) completeOlderResults(ctx context.Context, c *client.Client, found *client.ContainingResponse) error {
+	if slices.ContainsFunc(found.Releases, func(v client.Containing) bool { return v.Paths == nil }) {
+		r.tellWarning("the node is too old to list more than one path for each version. To see if there are others, upgrade the nodes.")
+	} else if len(found.Releases) > 0 {
+		return nil
+	}
+	entities := make(map[string]*client.EntityResponse)
+	for _, list := range [][]client.Containing{found.Releases, found.Unknown} {
+		for i, v := range list {
+			if entities[v.EntityID] == nil {
+				resp, err := r.latestEntity(ctx, c, v.EntityID)
+				if err != nil {
+					return err
+				}
+				entities[v.EntityID] = resp
+			}
+			list[i].Labels = entities[v.EntityID].Entity.Labels
+		}
+	}
+	return nil
 }
 
 // containing searches for any number of components, although one request takes only a few.
@@ -70,13 +100,16 @@ func (r *Remote) containing(ctx context.Context, c *client.Client, q versionQuer
 	return found, nil
 }
 
-// mergeHits lists each version of several searches once, in the cluster's order. A match wins over a doubt.
+// mergeHits lists each version of several searches once, in the cluster's order. A match wins over a doubt, and has the paths
+// of all searches.
 func (r *Remote) mergeHits(ctx context.Context, c *client.Client, o client.ReleasesOptions, hits []client.Containing) (merged []client.Containing, _ error) {
 	byName := make(map[string]client.Containing)
 	for _, hit := range hits {
 		name := hit.EntityID + "@" + hit.Version
 		if other, seen := byName[name]; !seen || other.Doubt != "" {
 			byName[name] = hit
+		} else {
+			byName[name] = addPaths(other, hit)
 		}
 	}
 	o.Limit = 0
@@ -89,6 +122,22 @@ func (r *Remote) mergeHits(ctx context.Context, c *client.Client, o client.Relea
 		}
 	}
 	return merged, nil
+}
+
+// addPaths returns a match with the paths that another search has found for the same version.
+func addPaths(match, other client.Containing) client.Containing {
+	const maxPaths = 16 // as in a response
+	match.MorePaths = match.MorePaths || other.MorePaths
+	for _, path := range other.Paths {
+		switch {
+		case slices.ContainsFunc(match.Paths, func(known []client.EntityVersion) bool { return slices.Equal(known, path) }):
+		case len(match.Paths) == maxPaths:
+			match.MorePaths = true
+		default:
+			match.Paths = append(match.Paths, path)
+		}
+	}
+	return match
 }
 
 // search returns the matches and the doubts of all pages of one search.
@@ -144,6 +193,20 @@ func doubtText(v client.Containing) string {
 		return "no contents are stored for " + pathText(v.Path)
 	}
 	return "no contents are stored"
+}
+
+// pathLines returns a line for each path of a match, and one that says if there are more.
+func pathLines(v client.Containing) []string {
+	lines := []string{pathText(v.Path)}
+	for _, path := range v.Paths {
+		if !slices.Equal(path, v.Path) {
+			lines = append(lines, pathText(path))
+		}
+	}
+	if v.MorePaths {
+		lines = append(lines, "and more")
+	}
+	return lines
 }
 
 // pathText returns the pins that lead from a version to a component.

@@ -29,9 +29,9 @@ func (p pin) String() string { return p.place + ": " + p.text }
 const maxWrongLines = 100
 
 // Read returns the contents that a file lists for a product, in the registry's spelling. Each version must have been
-// released. reverted has the lines whose versions were reverted afterwards. The error names all wrong lines, and has the
-// class of the first, or none if a line is malformed.
-func Read(ctx context.Context, c *client.Client, product, path string, raw []byte) (list List, reverted []string, _ error) {
+// released. remarks has a message for each line that may not mean what its author expects. The error names all wrong lines,
+// and has the class of the first, or none if a line is malformed.
+func Read(ctx context.Context, c *client.Client, product, path string, raw []byte) (list List, remarks []string, _ error) {
 	pins, err := parse(path, raw)
 	if err != nil {
 		return nil, nil, err
@@ -55,7 +55,14 @@ func Read(ctx context.Context, c *client.Client, product, path string, raw []byt
 			return nil, nil, err
 		}
 		if !repeated && v.State == client.StateReverted {
-			reverted = append(reverted, p.String())
+			remarks = append(remarks, fmt.Sprintf("warning: %v was reverted. Check that %s is meant to contain it.", p, product))
+		}
+		if IsOtherBuild(p.version, v.Version) {
+			remarks = append(remarks, fmt.Sprintf("warning: %v is stored as %s@%s, the only build of that version that the registry knows. "+
+				"To pin another build, release it under a version of its own.", p, p.id, v.Version))
+		}
+		if p.isIncomplete(ctx, c, v.Version) {
+			remarks = append(remarks, fmt.Sprintf("%v is stored as %s@%s.", p, p.id, v.Version))
 		}
 		list[p.id] = v.Version
 	}
@@ -69,7 +76,30 @@ func Read(ctx context.Context, c *client.Client, product, path string, raw []byt
 	if len(list) > fsm.MaxRequirements || new(wire.Described(list.describe(product, long, long))).Size() > fsm.MaxDescribeSize {
 		return nil, nil, fmt.Errorf("%s: a version can contain %d components at most, with %d KiB of text", path, fsm.MaxRequirements, fsm.MaxDescribeSize>>10)
 	}
-	return list, reverted, nil
+	return list, remarks, nil
+}
+
+// Parse returns the contents that a file lists, as they are written. It is for a token that cannot read the registry, and leaves the
+// checks to the cluster.
+func Parse(path string, raw []byte) (list []client.EntityVersion, _ error) {
+	pins, err := parse(path, raw)
+	for _, p := range pins {
+		if p.isMalformed() {
+			return nil, p.refuseMalformed()
+		}
+		if pinned := (client.EntityVersion{EntityID: p.id, Version: p.version}); !slices.Contains(list, pinned) {
+			list = append(list, pinned)
+		}
+	}
+	return list, err
+}
+
+// IsOtherBuild reports whether a user has given build metadata that the known version does not have. The registry ignores
+// it when it looks up a version.
+func IsOtherBuild(given, known string) bool {
+	_, givenBuild, _ := strings.Cut(given, "+")
+	_, knownBuild, _ := strings.Cut(known, "+")
+	return givenBuild != "" && givenBuild != knownBuild
 }
 
 // describeWrong returns one message for all wrong lines of a file.
@@ -113,10 +143,14 @@ func (p pin) isMalformed() bool {
 	return fsm.CheckEntityID(p.id) != nil || !version.Plausible(p.version)
 }
 
+func (p pin) refuseMalformed() error {
+	return refuse(nil, "%s: %s is not ENTITY@VERSION with an exact version, such as auth@1.7.3", p.place, version.Quote(p.text))
+}
+
 // resolve returns the released or reverted version that a pin names. The error is a [*refusal] if the line is at fault.
 func (p pin) resolve(ctx context.Context, c *client.Client, product string) (client.ReleaseInfo, error) {
 	if p.isMalformed() {
-		return client.ReleaseInfo{}, refuse(nil, "%s: %s is not ENTITY@VERSION with an exact version, such as auth@1.7.3", p.place, version.Quote(p.text))
+		return client.ReleaseInfo{}, p.refuseMalformed()
 	}
 	if p.id == product {
 		return client.ReleaseInfo{}, refuse(nil, "%v: a product cannot contain itself", p)
@@ -127,8 +161,8 @@ func (p pin) resolve(ctx context.Context, c *client.Client, product string) (cli
 	} else if err != nil {
 		return v, err
 	}
-	if err := p.checkComplete(ctx, c, v.Version); err != nil {
-		return v, err
+	if v.State == "" && p.isIncomplete(ctx, c, "") {
+		return v, refuse(nil, `%v: the version is incomplete; write all three numbers, or enter it with "tesd record" if it was released like that`, p)
 	}
 	switch v.State {
 	case "":
@@ -154,17 +188,14 @@ func (p pin) checkRenamed(latest string, seen map[string]string) error {
 	return nil
 }
 
-// checkComplete refuses a semantic version such as 1.8, unless the registry spells it so. The cluster reads it as 1.8.0, but
-// for Helm and npm it is a range.
-func (p pin) checkComplete(ctx context.Context, c *client.Client, stored string) error {
+// isIncomplete reports whether a pin has a semantic version such as 1.8 that the registry does not spell so. The cluster reads it
+// as 1.8.0, but for Helm and npm it is a range.
+func (p pin) isIncomplete(ctx context.Context, c *client.Client, stored string) bool {
 	numbers := strings.TrimPrefix(p.version, "v")
 	isShort := strings.Count(numbers, ".") < 2 && strings.Trim(numbers, "0123456789.") == ""
 	if !isShort || numbers == strings.TrimPrefix(stored, "v") {
-		return nil
+		return false
 	}
 	resp, err := c.Entity(ctx, latestID(ctx, c, p.id))
-	if errors.Is(err, client.ErrNotFound) || err == nil && resp.Entity.Scheme == "" { // a deleted entity does not tell its scheme
-		return refuse(nil, "%v: the version is incomplete; write all three numbers", p)
-	}
-	return err
+	return err != nil || resp.Entity.Scheme == "" // a deleted entity does not tell its scheme
 }

@@ -35,9 +35,9 @@ func TestRead(t *testing.T) {
 	both := List{"auth": "1.7.2", "@shop/web": "3.0.0"}
 	const text = "auth@1.7.2\r\n@shop/web@3.0.0\r\n"
 	for name, test := range map[string]struct {
-		text     string
-		want     List
-		reverted string
+		text    string
+		want    List
+		remarks string
 	}{
 		"comments and repeats": {"# pins\n\n  auth@v1.7.2 \n@shop/web@3.0.0\nauth@1.7.2", both, "[]"},
 		"trailing comments":    {"auth@1.7.2  # held back by @ana\r@shop/web@3.0.0#new", both, "[]"},
@@ -46,11 +46,12 @@ func TestRead(t *testing.T) {
 		"UTF-16LE":             {"\xFF\xFE" + strings.Join(strings.Split(text, ""), "\x00") + "\x00", both, "[]"},
 		"UTF-16BE":             {"\xFE\xFF\x00" + strings.Join(strings.Split(text, ""), "\x00"), both, "[]"},
 		"short versions":       {"old@1.4\nsdk@1.0\nbuild@41", List{"old": "v1.4", "sdk": "1.0.0", "build": "41"}, "[]"},
-		"reverted":             {"\nauth@2.0.0\nauth@2.0.0", List{"auth": "2.0.0"}, "[pins:2: auth@2.0.0]"},
+		"reverted":             {"\nauth@2.0.0\nauth@2.0.0", List{"auth": "2.0.0"}, "[warning: pins:2: auth@2.0.0 was reverted. Check that shop is meant to contain it.]"},
+		"completed":            {"auth@1.8", List{"auth": "1.8.0"}, "[pins:1: auth@1.8 is stored as auth@1.8.0.]"},
 	} {
-		got, reverted, err := Read(t.Context(), c, "shop", "pins", []byte(test.text))
-		if err != nil || !maps.Equal(got, test.want) || fmt.Sprint(reverted) != test.reverted {
-			t.Errorf("%s: got %v and %v (%v), want %v and %s", name, got, reverted, err, test.want, test.reverted)
+		got, remarks, err := Read(t.Context(), c, "shop", "pins", []byte(test.text))
+		if err != nil || !maps.Equal(got, test.want) || fmt.Sprint(remarks) != test.remarks {
+			t.Errorf("%s: got %v and %v (%v), want %v and %s", name, got, remarks, err, test.want, test.remarks)
 		}
 	}
 }
@@ -68,8 +69,7 @@ func TestReadRefuses(t *testing.T) {
 		{"auth@^1.7.2", "is not ENTITY@VERSION", nil},
 		{"auth@1.7.x", "is not ENTITY@VERSION", nil},
 		{"auth@1.7.2 old@1.4", "is not ENTITY@VERSION", nil},
-		{"auth@1.8", "pins:1: auth@1.8: the version is incomplete", nil},
-		{"auth@1.7", "the version is incomplete", nil},
+		{"auth@1.7", "pins:1: auth@1.7: the version is incomplete", nil},
 		{"auth@1.7.2\nauth@1.8.0", "pins:2: auth@1.8.0: an earlier line has version 1.7.2", nil},
 		{"shop@4.0.0", "cannot contain itself", nil},
 		{"atuh@1.7.2", `pins:1: atuh@1.7.2: entity "atuh" does not exist`, client.ErrNotFound},

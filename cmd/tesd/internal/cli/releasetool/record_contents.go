@@ -1,11 +1,8 @@
 package releasetool
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
@@ -37,7 +34,7 @@ func recordContents(ctx context.Context, r *cli.Remote, c *client.Client, req cl
 	if err != nil {
 		return nil, err
 	}
-	warnOfOtherRef(r, stored, v.Ref)
+	r.WarnOfOtherRef(stored, v.Ref)
 	if req.DryRun {
 		r.Tell("tesd: %s %s would contain %s.\n", v.EntityID, v.Version, cli.Count(len(list), "component", "components"))
 		return resp, nil
@@ -54,19 +51,9 @@ func recordContents(ctx context.Context, r *cli.Remote, c *client.Client, req cl
 // replaceContents corrects the contents of a released version.
 func replaceContents(ctx context.Context, r *cli.Remote, file string, req client.ContentsRequest) error {
 	return cli.WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
-		list, err := r.ReadContents(ctx, c, req.EntityID, file)
-		if err != nil {
+		if err := r.CompleteCorrection(ctx, c, file, &req); err != nil {
 			return nil, err
 		}
-		stored, err := contents.Find(ctx, c, req.EntityID, req.Version)
-		if err != nil {
-			return nil, err
-		}
-		if stored.Version == "" {
-			return nil, cli.NewError(cli.ExitNotFound, fmt.Sprintf("%q has no version %q to correct", req.EntityID, req.Version))
-		}
-		warnOfOtherRef(r, stored, req.Ref)
-		req.Contents = list.Pins()
 		resp, err := c.SetContents(ctx, req, key)
 		if contents.IsUnsupported(err) {
 			return nil, errors.New("contents can be corrected only once all nodes run a newer tesd")
@@ -82,18 +69,4 @@ func replaceContents(ctx context.Context, r *cli.Remote, file string, req client
 			p.Line("Corrected the contents of %s %s.", req.EntityID, req.Version)
 		}
 	})
-}
-
-// warnOfOtherRef warns if a version was released with another ref, which a record does not replace. That is not an error, because
-// one of the two refs may be a tag or a digest.
-func warnOfOtherRef(r *cli.Remote, v client.ReleaseInfo, ref string) {
-	matches := func(stored string) bool {
-		return stored != "" && (strings.HasPrefix(stored, ref) || strings.HasPrefix(ref, stored))
-	}
-	known := cmp.Or(v.Ref, v.Commit)
-	wasReleased := v.State == client.StateReleased || v.State == client.StateReverted
-	if wasReleased && known != "" && !matches(v.Ref) && !matches(v.Commit) && ref != v.Tag {
-		r.Tell("tesd: warning: %s %s has the ref %s, not %s, and keeps it. Check that you named the right version.\n",
-			v.EntityID, cli.Printable(v.Version), cli.Printable(known), cli.Printable(ref))
-	}
 }

@@ -30,16 +30,17 @@ func parseDate(text string) (time.Time, error) {
 	return t, nil
 }
 
-// warnOfIgnoredOrigins warns of each date that a record did not store, and with checkRefs also of each such ref.
+// warnOfIgnoredOrigins warns of each date and build that a record did not store, and with checkRefs also of each such ref.
 func warnOfIgnoredOrigins(ctx context.Context, r *cli.Remote, c *client.Client, versions []client.RecordedVersion, checkRefs bool) {
 	for _, v := range versions {
 		hasDate, hasRef := !v.ReleasedAt.IsZero(), checkRefs && v.Ref != ""
-		if !hasDate && !hasRef {
+		if !hasDate && !hasRef && !strings.Contains(v.Version, "+") {
 			continue
 		}
 		stored, _ := contents.Find(ctx, c, v.EntityID, v.Version)
+		r.WarnOfOtherBuild(v.Version, stored)
 		if hasRef {
-			warnOfOtherRef(r, stored, v.Ref)
+			r.WarnOfOtherRef(stored, v.Ref)
 		}
 		date, isKnown := wire.ParseTime(stored.ReleaseTimestamp)
 		switch {
