@@ -6,7 +6,8 @@ import { identify } from './renames.js'
 /**
  * @typedef {import('../parts/releases.js').Release} Release
  * @typedef {{entityId: string, version: string}} Pin
- * @typedef {Release & {path?: Pin[], doubt?: string}} Hit path leads from one of its pins to the component, or to the cause of the doubt
+ * @typedef {Release & {path?: Pin[], paths?: Pin[][], morePaths?: boolean, labels?: Record<string, string>, doubt?: string}} Hit
+ *   path leads from one of its pins to the component, or to the cause of the doubt; paths has all ways to the component, up to a limit
  * @typedef {{releases: Hit[], unknown: Hit[], next?: string}} Containing unknown has the versions that the search cannot judge
  */
 
@@ -50,6 +51,17 @@ export async function releaseAt(point = '') {
     if (!(error instanceof APIError && error.rejected)) throw error // else reading the registry at that point reports the error
   })
   return page?.releases[0]
+}
+
+/** @typedef {{revision: number, timestamp: number, actor: string, reason: string}} Correction */
+
+/**
+ * Returns the last correction of a version's contents, if the recent history of its product has it.
+ * @param {Release} release @returns {Promise<Correction | undefined>}
+ */
+export async function lastCorrection({ entityId, version }) {
+  const { events } = await api.get('history', { entityId, last: 1000 })
+  return events.findLast((/** @type {any} */ e) => e.kind === 'contents' && e.reason && e.allocated[0].newVersion === version)
 }
 
 /** Explains the error of a node that lacks a route, and throws it. @param {APIError} error @returns {never} */

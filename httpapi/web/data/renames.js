@@ -79,3 +79,22 @@ export async function joinRenames(changes, existing) {
   }
   return [...joined.values()]
 }
+
+/** @typedef {{entityId: string, formerId: string}} Rename */
+
+/**
+ * Returns the renames of a transaction, which lists each as a creation and a deletion.
+ * @param {Difference[]} changes @param {unknown} formerly of its request; that of an apply lists the former ids in its file
+ * @returns {Promise<Rename[]>}
+ */
+export async function renamesIn(changes, formerly) {
+  const created = new Set(changes.filter((c) => !c.oldVersion).map((c) => c.entityId))
+  const deleted = new Set(changes.filter((c) => !c.newVersion).map((c) => c.entityId))
+  if (!Array.isArray(formerly) || deleted.size === 0) return []
+  const renames = []
+  for (const { entityId, formerId: named } of formerly.filter((link) => created.has(link.entityId))) {
+    const formerId = deleted.has(named) ? named : (await allIds(named)).find((id) => deleted.has(id)) // the file may name an even earlier id
+    if (formerId) renames.push({ entityId, formerId })
+  }
+  return renames
+}

@@ -5,7 +5,8 @@ import { el, entityLink } from './dom.js'
 import { List } from './list.js'
 
 /** @typedef {import('../data/entities.js').Change} Change */
-/** @typedef {Change & {note?: string}} Row */
+/** @typedef {import('../data/renames.js').Rename} Rename */
+/** @typedef {Change & {note?: string, formerId?: string}} Row */
 /** @typedef {{entityId?: string, targets?: Request[], requests?: Request[]} & Record<string, any>} Request */
 
 /** Flattens a request into itself, the bumps of a batch, and all targets. @param {Request} request @returns {Request[]} */
@@ -14,13 +15,25 @@ export const parts = (request) => [request, ...[...(request.requests ?? []), ...
 /** Returns the entities that a request names. @param {Request} request */
 export const named = (request) => parts(request).flatMap((part) => part.entityId ?? [])
 
+/** Replaces the creation and the deletion of each rename with one row, which comes first. @param {Change[]} changes @param {Rename[]} renames */
+function foldRenames(changes, renames) {
+  if (renames.length === 0) return changes
+  const byId = new Map(changes.map((c) => [c.entityId, c]))
+  const renamed = renames.flatMap(({ entityId, formerId }) => {
+    const created = byId.get(entityId)
+    return created ? { ...created, formerId, oldVersion: byId.get(formerId)?.oldVersion ?? null } : []
+  })
+  const ids = new Set(renames.flatMap(({ entityId, formerId }) => [entityId, formerId]))
+  return [...renamed, ...changes.filter((c) => !ids.has(c.entityId))]
+}
+
 /**
  * Returns every version that a write allocated or moved, with its cause.
- * @param {{kind?: string, changes: Change[], allocated?: Change[], reserved?: Change[]}} result @param {Request} request
+ * @param {{kind?: string, changes: Change[], allocated?: Change[], reserved?: Change[], renames?: Rename[]}} result @param {Request} request
  * @returns {Row[]}
  */
-export function versionsOf({ kind = 'bump', changes, allocated, reserved }, request) {
-  const all = allocated ?? reserved ?? changes
+export function versionsOf({ kind = 'bump', changes, allocated, reserved, renames = [] }, request) {
+  const all = allocated ?? reserved ?? foldRenames(changes, renames)
   const current = new Set(changes.map((c) => `${c.entityId} ${c.newVersion}`))
   const moved = new Set(all.map((c) => c.entityId))
   const roots = new Set(named(request))
@@ -30,7 +43,8 @@ export function versionsOf({ kind = 'bump', changes, allocated, reserved }, requ
     if (!cascades || roots.has(id)) return undefined
     const parent = store.entities.get(id)?.parentVersionId
     if (parent && moved.has(parent)) return parent
-    return roots.size === 1 ? [...roots][0] : undefined
+    const [root] = roots
+    return roots.size === 1 && moved.has(root) ? root : undefined // the commit of a reservation can name the root by a newer id
   }
   const pending = ['reserve', 'join', 'progress', 'abandon'].includes(kind)
   return all.map((c) => {
@@ -43,6 +57,9 @@ export function versionsOf({ kind = 'bump', changes, allocated, reserved }, requ
 
 /** Says why an entity has moved. @param {string} name of the cause */
 export const becauseOf = (name) => el('small', {}, 'because of ', el('bdi', {}, name))
+
+/** @param {string} formerId */
+export const renamedFrom = (formerId) => el('small', {}, 'renamed from ', el('bdi', {}, formerId))
 
 /** Orders rows depth first, each below its cause. @param {Row[]} rows */
 export function byCause(rows) {
@@ -71,11 +88,12 @@ export function byCause(rows) {
 /** Returns a table for the result of byCause. @param {string} label @returns {List<{row: Row, key: number, depth: number}>} */
 export const changeList = (label) => new List(label, ['Name', 'Old', 'New'],
   ({ row, key, depth }) => [`${label} ${key}`, row, depth],
-  ([, { entityId, displayName, oldVersion, newVersion, cause, note }, depth]) => {
+  ([, { entityId, displayName, oldVersion, newVersion, cause, note, formerId }, depth]) => {
     const [link, id] = entityLink(entityId, displayName)
+    const remark = cause ? becauseOf(store.name(cause)) : formerId && renamedFrom(formerId)
     return el('tr', {},
       el('th', { scope: 'row' }, el('div', { class: 'tree' }, Array.from({ length: Math.min(depth, 6) }, () => el('i')),
-        el('div', {}, link, cause ? becauseOf(store.name(cause)) : id))),
+        el('div', {}, link, remark || id))),
       el('td', { class: 'old', title: oldVersion ?? undefined }, oldVersion ?? '–'),
       el('td', { class: 'new version', title: newVersion ?? undefined }, newVersion ?? '–', note && el('small', {}, note)))
   })

@@ -1,7 +1,7 @@
 // The products that contain a version. The search can be slow, so it loads independently of the rest of the version's page.
 
 import { readContaining } from '../data/products.js'
-import { columns, count, el, patch } from './dom.js'
+import { columns, count, el, labelList, patch } from './dom.js'
 import { pinLink } from './releases.js'
 import { View } from './view.js'
 
@@ -62,13 +62,15 @@ customElements.define('tes-contained-in', ContainedIn)
 
 /** @param {Hit[]} hits @param {string} title of the second column @param {(hit: Hit) => unknown} explain fills that column */
 const hitTable = (hits, title, explain) => el('table', {}, columns('Product', title),
-  el('tbody', {}, hits.map((hit) => el('tr', {}, el('th', { scope: 'row' }, pinLink(hit)), el('td', {}, explain(hit))))))
+  el('tbody', {}, hits.map((hit) => el('tr', {}, el('th', { scope: 'row' }, pinLink(hit), hit.labels && labelList(hit.labels)), el('td', {}, explain(hit))))))
 
 /** @param {import('../data/products.js').Pin[]} path */
 const pathLinks = (path) => path.map((pin, i) => [i > 0 && ' › ', pinLink(pin)])
 
-/** Names the nested products between a product and the component. @param {Hit} hit */
-const through = ({ path = [] }) => (path.length > 1 ? pathLinks(path.slice(0, -1)) : el('span', { class: 'quiet' }, 'directly'))
+/** Names the nested products between a product and the component, with a line for each path. @param {Hit} hit */
+const through = ({ path = [], paths = [path], morePaths }) => [
+  paths.map((pins) => el('div', {}, pins.length > 1 ? pathLinks(pins.slice(0, -1)) : el('span', { class: 'quiet' }, 'directly'))),
+  morePaths && el('div', { class: 'quiet' }, 'and more')]
 
 /** @param {Hit} hit */
 function doubtOf({ path = [], doubt }) {

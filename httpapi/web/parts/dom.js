@@ -115,6 +115,10 @@ export function externalLink(address, ...children) {
   return el('a', { class: 'link', href: url.href, rel: 'noopener noreferrer nofollow', title: url.href }, children)
 }
 
+/** @param {Record<string, string>} labels */
+export const labelList = (labels) => el('ul', { class: 'labels', 'aria-label': 'Labels' },
+  Object.entries(labels).map(([key, value]) => el('li', {}, el('span', { class: 'quiet' }, key), ' ', externalLink(value, value))))
+
 /** Returns the start of a sentence that advises a reload. If the page has failed over, a reload could lose it, so this is a link. */
 export function reloadAdvice() {
   const url = api.pageElsewhere

@@ -109,7 +109,7 @@ export class Drawing extends HTMLElement {
       svg('g', {}, frames.map(({ group, ...box }) => svg('g', { class: 'frame' }, svg('rect', { ...box, rx: 12 }),
         svg('text', { x: box.x + 10, y: box.y + 15 }, `group ${shorten(group, 16)}`)))),
       svg('g', {}, edges.map((edge, i) => svg('g', { class: `edge ${edge.kind} ${toneOf(edge)}` },
-        svg('path', { d: paths[i].d, 'marker-end': `url(#arrow-${toneOf(edge)})` }, edge.range && svg('title', {}, `requires ${edge.range}`))))),
+        svg('path', { d: paths[i].d, 'marker-end': `url(#arrow-${toneOf(edge)})` }, edge.range && svg('title', {}, `${edge.kind === 'contains' ? 'contains' : 'requires'} ${edge.range}`))))),
       svg('g', { class: 'edge behind' }, // after all paths, so that none crosses a label
         edges.map((edge, i) => edge.behind && svg('text', { x: paths[i].label.x, y: paths[i].label.y + 4 }, labelOf(edge)))),
       svg('g', { class: vertices.some((vertex) => vertex.own) && 'registry' }, vertices.map((vertex, i) => this.#box(vertex, boxes[i], {

@@ -5,6 +5,7 @@
 
 import { api } from '../data/api.js'
 import { readFeed } from '../data/feed.js'
+import { isComponent } from '../data/products.js'
 import { store } from '../data/store.js'
 import { isBehind, providersOf, search } from './dependencies.js'
 
@@ -21,7 +22,8 @@ import { isBehind, providersOf, search } from './dependencies.js'
  * @property {string} [group]
  * @property {number} undrawn the number of its neighbors that the graph leaves out
  *
- * @typedef {{from: string, to: string, kind: 'linked' | 'independent' | 'depends' | 'requires' | 'ambiguous', range?: string, behind?: boolean}} Edge
+ * @typedef {{from: string, to: string, kind: 'linked' | 'independent' | 'depends' | 'requires' | 'contains' | 'ambiguous',
+ *   range?: string, behind?: boolean}} Edge
  * @typedef {{vertices: Vertex[], edges: Edge[]}} Graph
  */
 
@@ -102,8 +104,9 @@ export class Network {
       const from = keyOf(provider.registryId, provider.entityId)
       const to = keyOf(d.registryId, d.entityId)
       if (from === to || uses.has(`${from} ${to}`)) continue
+      const kind = isComponent(d) ? 'contains' : 'requires'
       /** @type {Edge} */
-      const edge = { from, to, kind: d.providers ? 'ambiguous' : 'requires', range: d.range || '*', behind: isBehind(d) }
+      const edge = { from, to, kind: d.providers ? 'ambiguous' : kind, range: d.range || '*', behind: isBehind(d) }
       uses.set(`${from} ${to}`, edge)
       this.#versions.set(from, provider.version).set(to, d.version)
       for (const end of [from, to]) {

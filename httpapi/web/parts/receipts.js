@@ -1,6 +1,7 @@
 // Reads transactions from their signed receipts, so that what the page marks as verified is what was signed.
 
 import { api, APIError } from '../data/api.js'
+import { renamesIn } from '../data/renames.js'
 import { verify } from '../data/verify.js'
 import { parts } from './changes.js'
 import { el } from './dom.js'
@@ -19,6 +20,7 @@ import { statusOf } from './progress.js'
  * @property {Change[]} changes
  * @property {Change[]} [allocated]
  * @property {Change[]} [reserved]
+ * @property {import('../data/renames.js').Rename[]} [renames]
  * @property {string} problem why it is not verified, or ""
  * @property {string} [state] of the reservation, if the transaction opened or abandoned one
  * @property {string} [status] of the same; see statusOf
@@ -32,11 +34,11 @@ const titles = {
 }
 
 /** @param {Transaction} t */
-export function titleOf({ kind, request, changes, allocated, status = '' }) {
+export function titleOf({ kind, request, changes, allocated, renames = [], status = '' }) {
   const failed = request.failure || ['failed', 'superseded', 'overtaken'].includes(status)
   if (kind === 'abandon' && failed) return 'Failed release'
   if (kind === 'contents' && request.replace) return 'Corrected contents'
-  if (kind === 'apply' && request.formerly && request.delete) return 'Rename'
+  if (renames.length > 0) return 'Rename'
   if (kind === 'put' && !changes[0]?.oldVersion) return 'Creation'
   const hotfix = (kind === 'bump' || kind === 'commit') && allocated && changes.length === 0 && parts(request).some((part) => part.from)
   return hotfix ? 'Hotfix' : titles[kind] ?? kind
@@ -61,12 +63,13 @@ async function parse(receipts) {
   return receipts.map(({ payload }, i) => ({ ...JSON.parse(payload), problem: problems[i] }))
 }
 
-/** Parses receipts and completes each with its reservation. @param {import('../data/verify.js').Receipt[]} receipts */
+/** Parses receipts and completes each with its renames and its reservation. @param {import('../data/verify.js').Receipt[]} receipts */
 export async function transactionsOf(receipts) {
   const transactions = await parse(receipts)
   const byRevision = new Map(transactions.map((t) => [t.revision, t]))
   const committed = new Set(transactions.filter((t) => t.kind === 'commit').map((t) => t.request.reservation))
   await Promise.all(transactions.map(async (t) => {
+    t.renames = await renamesIn(t.changes, t.request.formerly)
     const number = reservationOf(t)
     if (!number) return
     if (t.kind !== 'commit') {

@@ -11,7 +11,7 @@ import { commitLink } from './source.js'
 /**
  * @typedef {{entityId: string, version: string, state: string, revision: number, releaseTimestamp?: string, ref?: string,
  *   actor?: string, reason?: string, cause?: string, registryId?: string, commit?: string, tag?: string, repository?: string,
- *   url?: string, notes?: string, packages?: {ecosystem: string, name: string}[], requires?: import('./dependencies.js').Requirement[]}} Release
+ *   corrected?: boolean, url?: string, notes?: string, packages?: {ecosystem: string, name: string}[], requires?: import('./dependencies.js').Requirement[]}} Release
  */
 
 /** Returns the URL of a version's page. @param {{registryId?: string, entityId: string, version: string}} r */
@@ -38,7 +38,7 @@ export function releaseCells(r, previous, id = r.entityId) {
   const time = r.releaseTimestamp && utc(r.releaseTimestamp)
   return [
     el('td', { class: 'version' }, el('a', { href: versionHref(r), class: 'link' }, r.version),
-      tag(!released && r.state), r.entityId !== id && el('small', {}, `as ${r.entityId}`)),
+      tag(!released && r.state), r.corrected && el('small', {}, 'contents corrected'), r.entityId !== id && el('small', {}, `as ${r.entityId}`)),
     el('td', { class: 'date', title: time }, time?.slice(0, 10)),
     el('td', { class: 'ref' }, commitLink(r) || refLink(r.ref)),
     el('td', { class: 'reason' }, summaryOf(r)),

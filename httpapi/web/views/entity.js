@@ -1,12 +1,12 @@
 // One entity: its versions by release line, and its neighbors in the dependency graph.
 
 import { api, APIError } from '../data/api.js'
-import { releaseAt } from '../data/products.js'
+import { isComponent, releaseAt } from '../data/products.js'
 import { identify } from '../data/renames.js'
 import { hasLines, lineOf } from '../data/schemes.js'
 import { store } from '../data/store.js'
 import { dependentBox, dependentsOf, isBehind, requirementBox, requirementsOf } from '../parts/dependencies.js'
-import { columns, el, entityLink, externalLink, href, patch, tag } from '../parts/dom.js'
+import { columns, el, entityLink, href, labelList, patch, tag } from '../parts/dom.js'
 import { releaseCells, releaseColumns } from '../parts/releases.js'
 import { ownerOf, ownerText } from '../parts/source.js'
 import { View } from '../parts/view.js'
@@ -122,7 +122,7 @@ export class EntityView extends View {
     const hotfix = (/** @type {string} */ line, /** @type {Release[]} */ versions) =>
       entity && hasLines(entity) && line !== lineOf(entity.currentVersion, entity) && this.#mayBump(entity) &&
       versions.some((r) => r.state === 'released' && /^v?[\d.]+$/.test(r.version)) &&
-      el('a', { href: href('bump', { entity: entity.id, from: line }), 'aria-label': `Hotfix for ${line}` }, 'Hotfix')
+      el('a', { href: href('bump', { entity: entity.id, from: line }), 'aria-label': `New hotfix for ${line}` }, 'New hotfix…')
     return [
       lines.size === 0 ? el('p', { class: 'empty' }, 'No versions match.')
         : el('table', { class: 'releases' }, columns(...releaseColumns), Array.from(lines, ([line, versions]) => el('tbody', { id: `line-${line}` },
@@ -132,7 +132,7 @@ export class EntityView extends View {
     ]
   }
 
-  /** Draws the entity between what it depends on and what depends on it. @param {Entity} entity */
+  /** Draws the entity between what it depends on and what depends on it, and lists its contents and products. @param {Entity} entity */
   #neighbors(entity) {
     /** @param {Iterable<string | undefined>} ids */
     const known = (ids) => [...new Set(ids)].flatMap((id) => store.entities.get(id ?? '') ?? [])
@@ -149,7 +149,10 @@ export class EntityView extends View {
     const list = (kind, title, boxes) => boxes.length > 0 && el('div', { class: kind }, el('h3', {}, title), el('ul', {},
       boxes.slice(0, this.#maxNeighbors).map((content) => el('li', { class: 'box' }, content())),
       boxes.length > this.#maxNeighbors && el('li', { class: 'box' }, el('button', { onclick: expand }, `${boxes.length - this.#maxNeighbors} more`))))
-    const { requirements = [], dependents = [] } = this.data ?? {}
+    /** @param {Packages['dependents']} [all] */
+    const separatePins = (all = []) => [all.filter((r) => !isComponent(r)), all.filter(isComponent)]
+    const [requirements, components] = separatePins(this.data?.requirements)
+    const [dependents, products] = separatePins(this.data?.dependents)
     const upstream = [
       ...known([entity.parentVersionId, ...(entity.dependsOn ?? []).map((d) => d.id)]).map((e) => () => box(e, edge(entity, e, 'parent'))),
       ...requirements.map((r) => () => requirementBox(r))]
@@ -163,12 +166,10 @@ export class EntityView extends View {
       upstream.length + downstream.length > 0 ? el('div', { class: 'box self' }, box(entity))
         : el('p', { class: 'quiet' }, this.data && store.complete ? 'No dependencies or dependents.' : 'Loading…'),
       list('downstream', behind > 0 ? `Dependents, ${behind} behind` : 'Dependents', downstream),
+      list('components', 'Contains', components.map((r) => () => requirementBox(r))),
+      list('products', 'Contained in', products.map((d) => () => dependentBox(d))),
       list('peers', 'Shares its version with', group.map((e) => () => box(e))),
     ]
   }
 }
 customElements.define('tes-entity', EntityView)
-
-/** @param {Record<string, string>} labels */
-const labelList = (labels) => el('ul', { class: 'labels', 'aria-label': 'Labels' },
-  Object.entries(labels).map(([key, value]) => el('li', {}, el('span', { class: 'quiet' }, key), ' ', externalLink(value, value))))

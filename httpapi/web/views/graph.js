@@ -23,6 +23,7 @@ const kinds = {
   independent: { legend: 'child moves on its own', list: 'independent child of' },
   depends: { legend: 'gets a patch', list: 'depends on' },
   requires: { legend: 'is required by', list: 'requires' },
+  contains: { legend: 'is contained in', list: 'contains' },
   ambiguous: { legend: 'may be required by: several registries provide the package', list: 'may require' },
 }
 
@@ -281,7 +282,7 @@ function legend({ vertices, edges }) {
     el('li', {}, svg('svg', { viewBox: '0 0 28 8', class: `edge ${classes}`, 'aria-hidden': 'true' }, svg('path', { d: 'M0 4H28' })), text)
   return el('ul', { class: 'legend' },
     Object.entries(kinds).map(([kind, texts]) => edges.some((edge) => edge.kind === kind && !edge.behind) && sample(kind, texts.legend)),
-    edges.some((edge) => edge.behind) && sample('behind', 'the range does not accept the current version'),
+    edges.some((edge) => edge.behind) && sample('behind', 'the range or pin does not accept the current version'),
     vertices.some((vertex) => vertex.group) && el('li', {}, 'A group shares one version'),
     vertices.some((vertex) => vertex.undrawn > 0) && el('li', {}, '+N counts the neighbors that are not drawn yet'),
     edges.length === 0 && el('li', {}, 'None of these entities depends on another one'))

@@ -5,7 +5,7 @@ import { abridge, causesFirst, isBreaking } from '../data/causes.js'
 import { readByRef, readSteps } from '../data/feed.js'
 import { allIds } from '../data/renames.js'
 import { store } from '../data/store.js'
-import { becauseOf, versionsOf } from '../parts/changes.js'
+import { becauseOf, renamedFrom, versionsOf } from '../parts/changes.js'
 import { el, field, href, patch, refLink, tag, utc } from '../parts/dom.js'
 import { pageSize, proof, readHistory, reservationOf, titleOf, valuesOf } from '../parts/receipts.js'
 import { releaseTable, summaryOf, versionHref } from '../parts/releases.js'
@@ -33,9 +33,6 @@ function listed(t, described, ids) {
   }
   return [...all.filter((c) => !c.cause), ...all.filter((c) => c.cause)].slice(0, maxLines)
 }
-
-/** Reports whether a transaction gives an entity a new id. @param {Transaction} t @param {string} id the old one */
-const renames = ({ request: { formerly } }, id) => Array.isArray(formerly) && formerly.some((link) => link.formerId === id)
 
 /** Details are added to versions that were released from a commit. @param {Transaction} t */
 const mayHaveDetails = (t) => t.kind === 'commit' || t.kind === 'record' || (t.kind === 'bump' && Boolean(t.request.ref))
@@ -133,9 +130,9 @@ function row(t, described, steps, ids) {
         el('a', { class: 'name', href: href('entity', { entity: c.entityId }) }, c.displayName),
         el('span', { class: 'step' }, c.oldVersion && c.oldVersion !== c.newVersion && el('span', { class: 'old' }, `${c.oldVersion} → `),
           c.details ? el('a', { class: 'version', href: versionHref(c.details) }, c.newVersion)
-            : el('span', { class: 'version' }, c.newVersion ?? (renames(t, c.entityId) ? 'renamed' : 'deleted'))),
+            : el('span', { class: 'version' }, c.newVersion ?? 'deleted')),
         el('div', { class: 'why' }, tag(c.breaking && 'breaking', 'bad'), tag(c.prerelease && 'pre-release', 'warn'), tag(t.kind !== 'record' && c.note), ' ',
-          c.details?.notes ? summaryOf(c.details) : c.cause && becauseOf(store.name(c.cause))))),
+          c.details?.notes ? summaryOf(c.details) : c.cause && becauseOf(store.name(c.cause)), c.formerId && renamedFrom(c.formerId)))),
       all.length > shown.length && el('a', { class: 'quiet', href: link }, `and ${all.length - shown.length} more`)),
     el('div', { class: 'proof' }, el('a', { href: link }, `revision ${t.revision}`), proof(t)))
 }

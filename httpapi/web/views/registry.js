@@ -20,7 +20,8 @@ export class Registry extends View {
   #filters = el('div', { class: 'choice', role: 'group', 'aria-label': 'Filter' })
   #tools = el('div', { class: 'tools' })
   /** A string is a heading. @type {List<Entity | string>} */
-  #list = new List('Entities', ['Name', 'Version', 'Parent', 'Dependents', 'Changed'], (item) => this.#summary(item), (summary) => this.#row(summary))
+  #list = new List('Entities', ['Name', 'Version', 'Labels', 'Parent', 'Dependents', 'Changed'],
+    (item) => this.#summary(item), (summary) => this.#row(summary))
   #count = el('div', { role: 'status' })
 
   constructor() {
@@ -84,6 +85,7 @@ export class Registry extends View {
     patch(this.#count, shown.length > 0 ? entities(shown.reduce((sum, group) => sum + group.entities.length, 0)) : whyEmpty(hidden))
     if (this.dirty()) {
       this.classList.toggle('flat', !store.index.list.some((e) => e.parentVersionId))
+      this.classList.toggle('no-labels', !store.index.list.some((e) => e.labels))
       this.classList.toggle('no-cascades', store.index.dependents.size === 0)
     }
     this.#list.show(shown.flatMap((group) => (mixed ? [group.title, ...group.entities] : group.entities)))
@@ -92,21 +94,22 @@ export class Registry extends View {
   /** What the row of an entity shows. @param {Entity | string} item */
   #summary(item) {
     if (typeof item === 'string') return [`type ${item}`, item]
-    const { id, displayName, currentVersion, parentVersionId, scheme, group } = item
+    const { id, displayName, currentVersion, parentVersionId, scheme, group, labels = {} } = item
     const change = store.lastChange(id)
     const versioning = [scheme?.split(':')[0], group && `group ${group}`].filter(Boolean).join(', ')
     return [id, displayName, currentVersion, versioning, store.entities.get(parentVersionId ?? '')?.displayName,
-      store.index.dependents.get(id)?.length, change?.timestamp, change?.actor]
+      store.index.dependents.get(id)?.length, change?.timestamp, change?.actor, Object.entries(labels).map((label) => label.join('='))]
   }
 
   /** @param {any[]} summary */
-  #row([id, name, version, versioning, parent, dependents, time, actor]) {
+  #row([id, name, version, versioning, parent, dependents, time, actor, labels]) {
     if (!version) return el('tr', { class: 'group' }, el('th', { scope: 'rowgroup' }, name))
     const moved = Date.now() - time < 3000 // starts an animation; the cell's id restarts it for each new version
     return el('tr', {},
       el('th', { scope: 'row' }, entityLink(id, name)),
       el('td', { id: `${id} ${version}`, class: moved ? 'version moved' : 'version', title: version },
         version, versioning && el('small', {}, versioning)),
+      el('td', { class: 'labels' }, el('div', {}, labels.map((/** @type {string} */ label) => [el('bdi', {}, label), ' ']))),
       el('td', { class: 'parent' }, parent), el('td', { class: 'dependents' }, dependents),
       el('td', { class: 'changed' }, time && [when(time), el('small', {}, actor)]))
   }

@@ -113,8 +113,10 @@ export class TransactionView extends View {
     const link = (/** @type {number | undefined} */ revision) =>
       (revision ? [el('a', { class: 'link', href: href('transaction', { revision }) }, `revision ${revision}`)] : [])
     const tagged = t.kind !== 'record' && commitLink(this.data?.details?.releases[0] ?? {}, 12) // a record has versions of many commits
+    const wasCorrected = t.kind === 'bump' && this.data?.details?.releases.find((r) => r.corrected)
     return [
       fact('Reason', valuesOf(t, 'reason')),
+      fact('Renamed', (t.renames ?? []).map(({ formerId, entityId }) => `${formerId} → ${entityId}`)),
       fact('Request', t.kind === 'contents' ? [] : requested(t)),
       fact('Commit', tagged ? [tagged] : []),
       fact('Ref', valuesOf(t, 'ref').map((ref) => el('a', { class: 'ref', href: href('history', { ref }) }, ref))),
@@ -122,6 +124,7 @@ export class TransactionView extends View {
       fact('Contents of', t.kind === 'contents' ? [pinLink({ entityId: t.request.entityId ?? '', version: t.request.version })] : []),
       // The request of a reservation is left out, because a rerun may have replaced its contents.
       fact('Contents', ['bump', 'contents'].includes(t.kind) ? (t.request.contents ?? []).map(pinLink) : []),
+      fact('Corrected', wasCorrected ? [['These contents were replaced later. See ', pinLink(wasCorrected), '.']] : []),
       fact('Actor', [t.actor]),
       fact('Time', [[utc(t.timestamp), ', ', when(t.timestamp)]]),
       fact('Reserved in', link(t.request.reservation)),

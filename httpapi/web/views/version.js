@@ -1,7 +1,7 @@
 // One version: its notes, what it contains and requires, what contains it, and where it comes from.
 
 import { api } from '../data/api.js'
-import { isComponent } from '../data/products.js'
+import { isComponent, lastCorrection } from '../data/products.js'
 import { store } from '../data/store.js'
 import { ContainedIn } from '../parts/contained-in.js'
 import { columns, el, entityLink, externalLink, fact, href, patch, tag, utc, when } from '../parts/dom.js'
@@ -11,7 +11,7 @@ import { View } from '../parts/view.js'
 
 /** @typedef {import('../parts/releases.js').Release} Release */
 
-/** @typedef {{releases: Release[]}} Data */
+/** @typedef {{release?: Release, correction?: import('../data/products.js').Correction}} Data */
 
 /** @extends {View<Data>} */
 export class VersionView extends View {
@@ -27,20 +27,21 @@ export class VersionView extends View {
     this.append(this.#title, this.status, el('div', { class: 'columns' }, this.#facts, el('div', {}, this.#details)))
   }
 
-  load() {
-    return api.get('releases', { entityId: this.query.entity, version: this.query.version, state: 'all', details: true, limit: 1 })
+  async load() {
+    const { releases: [release] } = await api.get('releases', { entityId: this.query.entity, version: this.query.version, state: 'all', details: true, limit: 1 })
+    return { release, correction: release?.corrected ? await lastCorrection(release) : undefined }
   }
 
   render() {
     if (!this.dirty()) return
-    const r = this.data?.releases[0]
+    const r = this.data?.release
     const entity = r?.entityId ?? this.query.entity ?? ''
     const version = r?.version ?? this.query.version // the URL may have only its start
     patch(this.#title, el('h2', {}, el('a', { href: href('entity', { entity }) }, store.name(entity))), el('span', { class: 'current' }, version),
       r && tag(r.state !== 'released' && r.state),
       el('div', { class: 'actions' }, el('a', { class: 'button', href: href('entity', { entity }) }, 'Versions and dependents')))
     patch(this.#facts, r && facts(r))
-    patch(this.#details, r ? [contents(r), notes(r), requirements(r)] : this.data && el('p', { class: 'empty' }, 'There is no such version.'))
+    patch(this.#details, r ? [r.corrected && correctionNotice(this.data?.correction), contents(r), notes(r), requirements(r)] : this.data && el('p', { class: 'empty' }, 'There is no such version.'))
     if (r && !this.#containedIn) {
       this.#containedIn = new ContainedIn(r)
       this.#details.after(this.#containedIn)
@@ -66,6 +67,11 @@ function facts(r) {
 
 /** @param {Release} r */
 const notes = (r) => (r.notes ? markdown(r.notes) : el('p', { class: 'notes quiet' }, 'The cluster has no notes for this version.'))
+
+/** @param {Data['correction']} correction is missing if the recent history no longer has it */
+const correctionNotice = (correction) => el('p', { class: 'notice' }, 'These contents were corrected after the release',
+  correction ? [', in ', el('a', { class: 'link', href: href('transaction', { revision: correction.revision }) }, `revision ${correction.revision}`),
+    ` by ${correction.actor}: `, el('bdi', {}, correction.reason)] : '.')
 
 /** @param {Release} r */
 function contents({ requires = [] }) {

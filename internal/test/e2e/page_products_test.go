@@ -55,12 +55,14 @@ func (s site) answersAboutProducts() {
 	p.click(".notice", "identity")
 	p.wantPart(".head", "formerly auth")
 	p.want("td.version", "1.2.0", "1.1.0 as auth", "1.0.1 as auth", "1.0.0 as auth")
-	p.want(".downstream a", "shop") // once, although the cluster finds the pin under both ids
-	p.click(".downstream", "shop")
-	p.want(".upstream a", "cli", "identity")
+	p.want(".products a", "shop") // once, although the cluster finds the pin under both ids
+	p.click(".products", "shop")
+	p.want(".components a", "cli", "identity")
+	p.want("aside h3", "Contains", "Contained in")
 
 	for _, c := range []struct{ view, want string }{
 		{"history", "Corrected contents Wrong pin"},
+		{"version?entity=shop&version=1.1.0", "These contents were corrected after the release"},
 		{"history?entity=identity", "auth 1.0.0 → 1.1.0"},
 		{"compare?from=auth@1.1.0&to=identity@1.2.0", "1.2.0 1.1.0 as auth"},
 		{"compare?from=auth@1.0.1&to=identity@1.2.0", "May no longer include 1.0.1 Fix a leak"},
@@ -104,6 +106,29 @@ func (s site) answersAboutProducts() {
 	p.wantPart("tes-compare", "changed in the registry")
 	s.visit(p, "version?entity=cli&version=1.0.0")
 	p.wantPart("tes-contained-in", "cannot search or compare contents")
+}
+
+// showsOwnersAndPaths finds a component that a renamed product contains twice.
+func (s site) showsOwnersAndPaths() {
+	s.tesd("bump", "minor", "cli", "--ref", "a1", s.contentsFlag("charts@1.0.0"))
+	s.tesd("create", "suite", "1.0.0", "--label", "owner=platform")
+	s.tesd("record", "suite", "1.0.0", "--ref", "b1", s.contentsFlag("charts@1.0.0", "cli@1.1.0"))
+	s.tesd("reserve", "minor", "suite")
+	s.tesd("rename", "suite", "bundle")
+	s.tesd("commit", "6")
+
+	p := s.open("version?entity=charts&version=1.0.0", nil)
+	p.want("tes-contained-in tbody tr", "Command Line 1.1.0 directly", "suite 1.0.0 owner platform directly Command Line 1.1.0")
+	s.visit(p, "registry?q=bundle")
+	p.want("td.labels", "owner=platform")
+	p.checkOnPhoneAndDesktop()
+
+	s.visit(p, "transaction?revision=7")
+	p.wantPart("dl", "Renamed suite → bundle")
+	p.want("tes-list tbody th", "bundle renamed from suite")
+	s.visit(p, "history?entity=bundle")
+	p.want("#revision-7 .change", "bundle 1.0.0 renamed from suite")
+	p.until(`!$("main").innerText.includes("because of")`) // the commit after the rename is no cascade
 }
 
 // followsCorrections changes the contents of a version while the page shows them.

@@ -153,6 +153,7 @@ func TestPageViews(t *testing.T) {
 		{"products", site.answersAboutProducts},
 		{"corrections", site.followsCorrections},
 		{"former-ids", site.followsRenames},
+		{"owners", site.showsOwnersAndPaths},
 		{"exact", site.searchesForOneVersion},
 		{"incomplete", site.admitsIncompleteAnswers},
 		{"labels", site.editsLabels},
@@ -439,7 +440,7 @@ func (s site) followsSchemes() {
 		{EntityID: "cli", Version: "0.9.2", Ref: "0ld", ReleasedAt: time.Date(2020, 2, 3, 0, 0, 0, 0, time.UTC)}}}))
 	s.visit(p, "entity?entity=cli")
 	p.wantPart("main", "0.9.2 2020-02-03 0ld")
-	p.click("main", "Hotfix")
+	p.click("main", "New hotfix…")
 	p.want("tes-preview tbody tr", "Command Line cli 0.9.2 0.9.3 not current")
 	p.click("main", "Bump 1 entity")
 	p.wantPart("main", "Done: Command Line 0.9.3 is released.")
