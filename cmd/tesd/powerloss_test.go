@@ -28,10 +28,15 @@ func TestWrittenFilesSurviveAPowerLoss(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	const repository = `git init -q -b main && echo '{"name": "app", "version": "1.0.0"}' > package.json && git add . &&
+		git -c user.name=Test -c user.email=test@example.com commit -q -m "feat: begin" && `
 	for _, c := range []struct{ name, script, files string }{
 		{"backup", "tesd backup tesd.backup", "tesd.backup"},
 		{"cert", "tesd cert ca --dir new/certs", "new/certs/ca.crt new/certs/ca.key"},
 		{"restore", `tesd restore "$CONTINUOUS" --data-dir new/data`, "new/data/raft.db new/data/settings.json"},
+		{"stamp", "echo 0.1.0 > VERSION && tesd stamp", "VERSION"},
+		{"init", repository + "tesd init --offline", "tesd.yaml"},
+		{"pipeline", repository + "tesd init --offline --upload --push --ci github --action example/tesd@main", ".github/workflows/tesd.yml"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			root := t.TempDir()

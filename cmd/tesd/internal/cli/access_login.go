@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/logins"
+	"github.com/tesd/tesd/internal/durable"
 	"github.com/tesd/tesd/internal/text/textfile"
 	"golang.org/x/term"
 )
@@ -145,7 +146,7 @@ func saveLogins(f *logins.File) error {
 		return err
 	}
 	if len(f.Logins) == 0 {
-		return os.Remove(f.Path)
+		return errors.Join(os.Remove(f.Path), durable.SyncDir(filepath.Dir(f.Path)))
 	}
 	text, err := encodeJSON(f, "  ")
 	if err = cmp.Or(err, os.MkdirAll(filepath.Dir(f.Path), 0o700)); err != nil {

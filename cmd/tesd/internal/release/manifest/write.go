@@ -6,12 +6,17 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 
+	"github.com/tesd/tesd/internal/durable"
 	"golang.org/x/sync/errgroup"
 )
 
 // TempSuffix ends the name of a new file until it replaces the old one.
 const TempSuffix = ".tesd-stamp"
+
+// Syncs that run at the same time share a flush of the disk.
+const concurrentSyncs = 16
 
 // An Edit replaces the content of a file. If Old is nil it creates the file, and if New is nil it deletes it.
 type Edit struct {
@@ -21,6 +26,7 @@ type Edit struct {
 
 // Write makes all edits or none. It stages every file before it replaces the first, so that what can fail does so while
 // nothing has changed. If the process is killed, the edits up to some point have been made, each of them completely.
+// Once Write has returned nil, the edits also survive a loss of power.
 func (d *Dir) Write(edits []Edit) error {
 	root, err := os.OpenRoot(d.Path)
 	if err != nil {
@@ -30,7 +36,7 @@ func (d *Dir) Write(edits []Edit) error {
 	targets, err := d.targets(root, edits)
 	if err == nil {
 		var g errgroup.Group
-		g.SetLimit(16) // concurrent syncs share a flush
+		g.SetLimit(concurrentSyncs)
 		for _, t := range targets {
 			defer root.Remove(t.Path + TempSuffix)
 			g.Go(func() error { return t.stage(t.New) })
@@ -42,13 +48,27 @@ func (d *Dir) Write(edits []Edit) error {
 	}
 	for i, t := range targets {
 		if err := t.commit(t.New); err != nil {
-			if failed := rollBack(targets[:i]); failed != nil {
-				return errors.Join(err, failed)
-			}
-			return fmt.Errorf("all files were restored\n%w", err)
+			return rollBack(targets[:i], err)
 		}
 	}
+	if err := d.syncFolders(targets); err != nil {
+		return rollBack(targets, err)
+	}
 	return nil
+}
+
+// syncFolders makes the new names of the targets durable.
+func (d *Dir) syncFolders(targets []target) error {
+	folders := make(map[string]bool)
+	for _, t := range targets {
+		folders[filepath.Join(d.Path, filepath.Dir(t.Path))] = true
+	}
+	var g errgroup.Group
+	g.SetLimit(concurrentSyncs)
+	for folder := range folders {
+		g.Go(func() error { return durable.SyncDir(folder) })
+	}
+	return g.Wait()
 }
 
 // A target is an edit with a resolved path.
@@ -126,7 +146,8 @@ func (t target) commit(content []byte) error {
 	return t.root.Rename(t.Path+TempSuffix, t.Path)
 }
 
-func rollBack(targets []target) error {
+// rollBack undoes the edits after a failure, and returns an error that says whether it could.
+func rollBack(targets []target, cause error) error {
 	var errs []error
 	for _, t := range targets {
 		err := t.stage(t.Old)
@@ -137,5 +158,8 @@ func rollBack(targets []target) error {
 			errs = append(errs, fmt.Errorf("%s was changed and cannot be restored: %w", t.Path, err))
 		}
 	}
-	return errors.Join(errs...)
+	if len(errs) > 0 {
+		return errors.Join(cause, errors.Join(errs...))
+	}
+	return fmt.Errorf("all files were restored\n%w", cause)
 }

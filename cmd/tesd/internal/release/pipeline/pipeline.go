@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"text/template"
@@ -20,6 +21,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
+	"github.com/tesd/tesd/internal/durable"
 	"github.com/tesd/tesd/internal/text/textfile"
 )
 
@@ -140,5 +142,8 @@ func (p *Pipeline) Write(root string) (bool, error) {
 	if err := checkout.MkdirAll(path.Dir(p.Path), 0o777); err != nil {
 		return false, err
 	}
-	return true, checkout.WriteFile(p.Path, p.Text, 0o666)
+	if err := checkout.WriteFile(p.Path, p.Text, 0o666); err != nil {
+		return false, err
+	}
+	return true, durable.SyncFile(filepath.Join(root, p.Path))
 }
