@@ -190,6 +190,9 @@ func (c *call) validate(entities ...fsm.Entity) error {
 			all.Errors, all.Warnings = append(all.Errors, report.Errors...), append(all.Warnings, report.Warnings...)
 			all.Info = append(all.Info, report.Info...)
 		}
+		if len(all.Errors) > wire.MaxFindings {
+			break
+		}
 	}
 	if !all.Valid() {
 		return invalidRegistry(all)

@@ -13,6 +13,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/httpapi"
 	"github.com/tesd/tesd/internal/node/admission"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 func startWithBudget(t *testing.T, budget *admission.Budget) *harness {
@@ -96,6 +97,18 @@ func TestLargeRequestsTakeTurns(t *testing.T) {
 	h.do("PUT", "/version/registry", large+"}").wantFailure(400, client.CodeInvalidRequest)
 	decodeAs[client.BatchResponse](h.post("/registries/many/version/batch", manyChanges))
 	decodeAs[client.ApplyResponse](h.do("PUT", "/version/registry", large))
+}
+
+func TestFindingsAreLimited(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	h := startWithBudget(t, nil)
+	files := `,"files":[` + strings.Repeat(`,{"path":"/","pattern":"(","replacement":"x"}`, 1000)[1:] + `]`
+	body := strings.ReplaceAll(dryApply(2<<20, files), `"id":"`, `"id":"`+strings.Repeat("x", 250))
+	got := h.do("PUT", "/version/registry", body)
+	findings := got.wantFailure(422, client.CodeRegistryInvalid).Validation.Errors
+	if last := findings[len(findings)-1]; len(got.body) > 18<<20 || !strings.Contains(last.Message, "more findings") {
+		t.Errorf("the response has %d bytes and ends with %+v, want at most 18 MiB, and a remark that there are more", len(got.body), last)
+	}
 }
 
 func TestLargeResponsesShareTheMemory(t *testing.T) {
