@@ -34,7 +34,7 @@ const (
 
 // A bodyMeter estimates the cost of a JSON text from its bytes, without keeping them. The decoder reports invalid JSON later.
 type bodyMeter struct {
-	size, sum         int64
+	size, sum         int64 // sum is the cost without its cap
 	depth, items      int
 	inString, escaped bool
 }
@@ -115,8 +115,8 @@ func (c *call) readWithinMemory(r io.Reader) ([]byte, error) {
 	if b.meter.cost() <= room {
 		return nil, memoryInUse()
 	}
-	const margin = 0.9 // the size is rounded, and the parts of a body differ
-	fits := margin * float64(b.meter.size) * float64(room) / float64(b.meter.cost())
+	const margin = 0.9                                                            // the size is rounded, and the parts of a body differ
+	fits := margin * float64(b.meter.size) * float64(room) / float64(b.meter.sum) // a smaller body may not reach the cap
 	message := fmt.Sprintf("this node has memory for about %s of such a body: split it, and apply the parts without --prune, "+
 		"or give every node more memory", humanize.Bytes(uint64(fits)))
 	return nil, &failure{code: client.CodePayloadTooLarge, message: message}

@@ -15,7 +15,7 @@
 //  1. A cost above [Budget.Room] can never be served. That depends on the memory and the state, but neither on other requests nor
 //     on the soft limit.
 //  2. The claims of a class fit into its share of the room, unless there is only one. So a request that is alone is always admitted.
-//  3. Classes do not affect each other, so an ordinary request is never refused because of a large one.
+//  3. Ordinary requests have a reserve that large ones cannot take, and responses have a share of their own.
 //  4. Nothing waits. A refused claim is released in the same step, so requests that grow at the same time cannot all be refused.
 package admission
 
@@ -54,19 +54,27 @@ func (b *Budget) Room(state int64) int64 {
 	return max(b.Memory-state, 0)
 }
 
-// share returns how much all claims of a class may hold together. The shares add up to more than the room, because the costs of
-// requests are overestimates, and a node rarely needs all shares at once.
-func (b *Budget) share(class Class, state int64) int64 {
+// maxReserve limits the reserve for ordinary requests, which is otherwise an eighth of the room.
+const maxReserve = 64 << 20
+
+// fits reports whether a new claim fits beside the others. The reserve and the responses come on top of the room, because the
+// costs of requests are overestimates, and a node rarely needs all of them at once.
+func (b *Budget) fits(class Class, cost, state int64) bool {
 	room := b.Room(state)
-	switch {
-	case class == Ordinary:
-		return room / 8
-	case class == Response:
-		return room / 2
-	case b.SoftLimit > 0:
-		return min(room, b.SoftLimit-state)
+	reserve := min(room/8, maxReserve)
+	if b.SoftLimit > 0 {
+		room = min(room, b.SoftLimit-state)
 	}
-	return room
+	var others, share int64
+	switch class {
+	case Ordinary: // it may also use what large requests leave
+		others, share = b.held[Ordinary], max(reserve, room-b.held[Large])
+	case Large:
+		others, share = b.held[Large]+max(b.held[Ordinary]-reserve, 0), room
+	case Response:
+		others, share = b.held[Response], max(reserve, room/2)
+	}
+	return others == 0 || others+cost <= share
 }
 
 // A Claim is the memory that one request holds. The zero value holds nothing. Only one goroutine may use it.
@@ -78,15 +86,14 @@ type Claim struct {
 // Cost returns the bytes that the claim holds.
 func (c *Claim) Cost() int64 { return c.cost }
 
-// Hold replaces a claim with one for cost, and reports whether that fits beside the others of its class. If it does not, the claim
+// Hold replaces a claim with one for cost, and reports whether that fits beside the others. If it does not, the claim
 // holds nothing afterwards. Hold does not compare cost with [Budget.Room], because the owners respond to that in different ways.
 func (b *Budget) Hold(c *Claim, class Class, cost, state int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.held[c.class] -= c.cost
 	*c = Claim{}
-	others := b.held[class]
-	if others > 0 && others+cost > b.share(class, state) {
+	if !b.fits(class, cost, state) {
 		return false
 	}
 	b.held[class] += cost

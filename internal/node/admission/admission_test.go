@@ -24,7 +24,8 @@ func TestHold(t *testing.T) {
 		"a claim replaces itself":       {1000, 0, []step{{0, large, 500, true}, {1, large, 100, true}, {0, large, 700, true}}},
 		"a refusal frees the claim":     {1000, 0, []step{{0, large, 300, true}, {1, large, 300, true}, {0, large, 800, false}, {1, large, 800, true}}},
 		"classes have their own shares": {1000, 0, []step{{0, large, 800, true}, {1, ordinary, 50, true}, {2, ordinary, 51, false}, {2, response, 400, true}}},
-		"a claim changes its class":     {1000, 0, []step{{0, ordinary, 100, true}, {0, large, 100, true}, {1, ordinary, 100, true}}},
+		"a claim changes its class":     {1000, 0, []step{{0, ordinary, 100, true}, {0, large, 800, true}, {1, ordinary, 100, true}}},
+		"ordinary claims borrow":        {1000, 0, []step{{0, ordinary, 300, true}, {1, ordinary, 300, true}, {2, large, 301, false}, {2, large, 300, true}}},
 		"a soft limit makes turns":      {1000, 100, []step{{0, large, 700, true}, {1, large, 1, false}, {1, ordinary, 50, true}, {2, ordinary, 50, true}}},
 	} {
 		b := &admission.Budget{Memory: c.memory, SoftLimit: c.softLimit}
