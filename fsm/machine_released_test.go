@@ -32,6 +32,8 @@ func forEachReleasedHistory(t *testing.T, test historyTest) {
 //	results   a line for each entry with commands, see resultLine
 //	snapshot  the final state, with open reservations, tokens, dependencies and rotated keys
 //	backup    the same state as a backup; from level 8 on
+//
+// The history "kept" of level 9 is not random, because random ones rarely revert a pinned or recorded version with Reuse.
 func forEachHistory(t *testing.T, level string, test historyTest) {
 	archive, err := zip.OpenReader(path.Join("testdata", level, "histories.zip"))
 	if err != nil {
