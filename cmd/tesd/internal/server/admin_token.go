@@ -4,9 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -19,13 +17,7 @@ import (
 // newAdmin generates an admin token and writes it to admin-token in the data directory.
 func newAdmin(dataDir, name string, log hclog.Logger) (fsm.Grant, error) {
 	token, path := "tesd_"+rand.Text(), filepath.Join(dataDir, "admin-token")
-	if err := cli.CheckReplaceable(path); err != nil {
-		return fsm.Grant{}, fmt.Errorf("writing the admin token: %w", err)
-	}
-	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) { // the old file may have a different mode
-		return fsm.Grant{}, fmt.Errorf("replacing the admin token: %w", err)
-	}
-	if err := os.WriteFile(path, []byte(token+"\n"), 0o600); err != nil {
+	if err := cli.ReplaceFile(path, []byte(token+"\n"), 0o600); err != nil {
 		return fsm.Grant{}, fmt.Errorf("writing the admin token: %w", err)
 	}
 	log.Warn("admin_token_written", "file", path, "token", name)
