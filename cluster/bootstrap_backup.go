@@ -21,9 +21,21 @@ import (
 // restored state. dir must be empty or missing; no node starts from a partial result. peers must include
 // nodeID. A corrupt backup returns [fsm.ErrBadSnapshot], and an I/O error [ErrDiskFailed].
 func RestoreDir(dir, nodeID string, peers []Peer, backup io.Reader, logger hclog.Logger) (fsm.View, error) {
+	if err := CheckRestoreDir(dir); err != nil {
+		return fsm.View{}, err
+	}
+	machine, err := fsm.Restore(backup)
+	if err != nil {
+		return fsm.View{}, fmt.Errorf("reading the backup: %w", err)
+	}
+	return RestoreDirFrom(dir, nodeID, peers, machine, logger)
+}
+
+// RestoreDirFrom is like [RestoreDir] for a backup that has been loaded, and perhaps edited. The machine must not be used afterwards.
+func RestoreDirFrom(dir, nodeID string, peers []Peer, machine *fsm.Machine, logger hclog.Logger) (fsm.View, error) {
 	var view fsm.View
 	err := disk.CreateDir(dir, logger, func(storage *disk.Storage) (err error) {
-		view, err = Restore((*Storage)(storage), nodeID, peers, backup)
+		view, err = restoreFrom((*Storage)(storage), nodeID, peers, machine)
 		return err
 	})
 	if err != nil {
@@ -41,6 +53,10 @@ func Restore(storage *Storage, nodeID string, peers []Peer, backup io.Reader) (f
 	if err != nil {
 		return fsm.View{}, fmt.Errorf("reading the backup: %w", err)
 	}
+	return restoreFrom(storage, nodeID, peers, machine)
+}
+
+func restoreFrom(storage *Storage, nodeID string, peers []Peer, machine *fsm.Machine) (fsm.View, error) {
 	if err := machine.Refound(newClusterID()); err != nil {
 		return fsm.View{}, fmt.Errorf("reading the backup: %w", err)
 	}

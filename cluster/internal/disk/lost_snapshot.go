@@ -106,5 +106,5 @@ func (d *Disk) RewriteSnapshot(view fsm.View) error {
 	if d.loaded == nil {
 		return nil
 	}
-	return d.writeSnapshot(d.loaded, view)
+	return d.writeSnapshot(d.loaded, view.WriteSnapshot)
 }

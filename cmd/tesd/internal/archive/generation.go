@@ -16,6 +16,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/blockfile"
 )
 
 const (
@@ -168,7 +169,7 @@ func (g *generation) loadBase() (*fsm.Machine, error) {
 	defer f.Close()
 	content := bufio.NewReader(io.LimitReader(f, g.baseSize-sha256.Size))
 	_, _ = content.ReadSlice('\n') // the head; if it has no end, the snapshot cannot be read either
-	m, err := fsm.Restore(content)
+	m, err := fsm.RestoreWith(content, blockfile.Temporary())
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f.Name(), err)
 	}

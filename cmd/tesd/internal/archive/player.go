@@ -95,10 +95,10 @@ func (p *player) apply(e client.LogEntry) error {
 	}
 	if p.undo != nil {
 		p.undo.Apply(e.Index, entry)
-	} else {
-		p.machine.Apply(e.Index, entry)
+		return nil
 	}
-	return nil
+	_, err = p.machine.TryApply(e.Index, entry)
+	return err
 }
 
 // cut keeps the present state, unless an earlier one has been kept.

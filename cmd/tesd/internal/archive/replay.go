@@ -19,8 +19,11 @@ const maxClockSkew = time.Minute
 
 // Replayed is the state that a directory gives.
 type Replayed struct {
-	View fsm.View  `json:"-"`
-	Undo *fsm.Undo `json:"-"` // with Until or Only, what a restore must finish on a backup of View; otherwise nil
+	View fsm.View `json:"-"`
+
+	// Exactly one of these is set.
+	Machine *fsm.Machine `json:"-"` // has the state of View
+	Undo    *fsm.Undo    `json:"-"` // with Until or Only, what a restore must finish on a backup of View
 
 	Generation string    `json:"generation"`
 	ClusterID  string    `json:"clusterId"`
@@ -248,13 +251,14 @@ func (r *replay) checkCovered(p *player, rest []*generation) error {
 
 // keepState makes the state at the cut the result, or the last state if there is no cut.
 func (r *replay) keepState(p *player) error {
-	r.View = p.machine.View()
-	if r.Undoes() {
-		p.cut()
-		r.View, r.Undo, r.LastKept = p.kept, p.undo, p.kept.Stamp()
-		if p.cutCopied != 0 && r.Until.Sub(time.UnixMilli(p.cutCopied)) > maxClockSkew {
-			r.problem("a node's clock seems to have been ahead, so the restore undoes everything since about %s", timeText(p.cutCopied))
-		}
+	if !r.Undoes() {
+		r.Machine, r.View = p.machine, p.machine.View()
+		return r.describe(p, r.View)
+	}
+	p.cut()
+	r.View, r.Undo, r.LastKept = p.kept, p.undo, p.kept.Stamp()
+	if p.cutCopied != 0 && r.Until.Sub(time.UnixMilli(p.cutCopied)) > maxClockSkew {
+		r.problem("a node's clock seems to have been ahead, so the restore undoes everything since about %s", timeText(p.cutCopied))
 	}
 	return r.describe(p, r.View)
 }

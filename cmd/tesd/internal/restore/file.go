@@ -8,11 +8,13 @@ import (
 	"io"
 
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/blockfile"
 )
 
-// Check verifies a backup file as a restore does, and returns its state. The name is for errors, and may be empty.
+// Check verifies a backup file as a restore does, and returns its state without the sealed history. The name is for
+// errors, and may be empty.
 func Check(name string, file io.Reader) (fsm.View, error) {
-	m, err := readFile(name, file, "checking")
+	m, err := readFile(name, file, "checking", blockfile.Discard{})
 	if err != nil {
 		return fsm.View{}, err
 	}
@@ -24,12 +26,12 @@ func Check(name string, file io.Reader) (fsm.View, error) {
 }
 
 // readFile verifies and loads a backup without holding the file in memory. If the backup is corrupt, the error names the likely cause.
-func readFile(name string, file io.Reader, activity string) (*fsm.Machine, error) {
+func readFile(name string, file io.Reader, activity string, store fsm.BlockStore) (*fsm.Machine, error) {
 	source := &watchedReader{Reader: file}
 	buffered := bufio.NewReaderSize(source, 64<<10)
 	start, _ := buffered.Peek(buffered.Size()) // the source remembers an error
 	cause := guessCorruption(start)
-	m, err := fsm.Restore(buffered)
+	m, err := fsm.RestoreWith(buffered, store)
 	if source.err != nil {
 		return nil, fmt.Errorf("reading the backup: %w", source.err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/archive"
 	"github.com/tesd/tesd/cmd/tesd/internal/journal"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/blockfile"
 )
 
 // Options say what to restore, and where.
@@ -76,9 +77,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		return nil, err
 	}
 	o.Progress("Writing and verifying the data directory.")
-	backup := streamBackup(m.View())
-	defer backup.Close()
-	r.View, err = cluster.RestoreDir(o.DataDir, o.NodeID, o.Peers, backup, nil)
+	r.View, err = cluster.RestoreDirFrom(o.DataDir, o.NodeID, o.Peers, m, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -88,16 +87,20 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 // load returns a machine with the state that the restore edits.
 func (r *Report) load(ctx context.Context, o Options) (m *fsm.Machine, err error) {
 	if o.File != nil {
-		return readFile(o.Backup, o.File, "reading")
+		return readFile(o.Backup, o.File, "reading", blockfile.Temporary())
 	}
 	r.Log, err = archive.Replay(ctx, o.Backup, o.Until, o.Progress, o.Only...)
 	if err != nil {
 		return nil, err
 	}
+	if r.Log.Machine != nil {
+		return r.Log.Machine, nil
+	}
+	// The state of an undo shares its history with the later one, so only a copy can be edited.
 	backup := streamBackup(r.Log.View)
 	defer backup.Close()
 	r.Log.View = fsm.View{} // frees its memory
-	return fsm.Restore(backup)
+	return fsm.RestoreWith(backup, blockfile.Temporary())
 }
 
 // streamBackup returns a view as a backup, without holding that backup in memory.
