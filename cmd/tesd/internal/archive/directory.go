@@ -13,6 +13,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/filelock"
+	"github.com/tesd/tesd/internal/durable"
 )
 
 const lockFile = "lock"
@@ -94,7 +95,9 @@ func lockDir(dir string) (*os.File, error) {
 	if err := checkOwn(dir); err != nil {
 		return nil, err
 	}
-	_ = syncDir(filepath.Join(dir, "..")) // the parent may be unreadable, but then the directory is not new
+	if err := durable.SyncParents(dir); err != nil {
+		return nil, err
+	}
 	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
@@ -170,5 +173,5 @@ func retire(g, next *generation) error {
 	if err := os.Rename(g.path, temporaryPath(dir, g.number())); err != nil {
 		return err
 	}
-	return syncDir(dir)
+	return durable.SyncDir(dir)
 }

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"io/fs"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/durable"
 )
 
 const (
@@ -79,7 +79,7 @@ func (f *Follower) resume() error {
 	f.current = &writer{generation: g}
 	f.Tell("Continuing %s after index %d.", g.path, g.end.Index)
 	// The last follower may have been killed before a sync. A loss of power must not take away what the next lines build on.
-	if err := errors.Join(syncPath(g.lastLog(), os.O_WRONLY), syncDir(f.Dir)); err != nil {
+	if err := durable.SyncFile(g.lastLog()); err != nil {
 		return err
 	}
 	f.pruneExpired() // if the disk is full, a lower Keep must take effect without a new base

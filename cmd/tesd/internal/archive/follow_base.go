@@ -13,6 +13,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/durable"
 )
 
 const (
@@ -204,7 +205,7 @@ func (f *Follower) adopt(d *download) error {
 	old.close()
 	next.close() // Windows cannot rename a directory that has an open file
 	path := filepath.Join(f.Dir, fmt.Sprintf(generationName, d.number))
-	if err := errors.Join(os.Rename(next.path, path), syncDir(f.Dir)); err != nil {
+	if err := errors.Join(os.Rename(next.path, path), durable.SyncDir(f.Dir)); err != nil {
 		return err
 	}
 	next.path = path

@@ -4,11 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime"
-	"syscall"
 	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/durable"
 )
 
 // A new log file begins at either limit. The age is for tools that copy only files that no longer change.
@@ -72,7 +71,7 @@ func (w *writer) beginFile() error {
 	w.log = log
 	w.logSize = 0
 	w.logBegan = time.Now()
-	return syncDir(w.path)
+	return durable.SyncDir(w.path)
 }
 
 // close ends the current log file. The writer may be nil.
@@ -94,22 +93,5 @@ func (g *generation) writeFile(name string, content []byte) error {
 		return err
 	}
 	_, err = f.Write(content)
-	return errors.Join(err, f.Sync(), f.Close(), syncDir(g.path))
-}
-
-func syncPath(path string, flag int) error {
-	f, err := os.OpenFile(path, flag, 0)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
-}
-
-// syncDir makes the names in a directory durable. Windows and some network file systems have no such call.
-func syncDir(path string) error {
-	err := syncPath(path, os.O_RDONLY)
-	if runtime.GOOS == "windows" || errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
-		return nil
-	}
-	return err
+	return errors.Join(err, f.Sync(), f.Close(), durable.SyncDir(g.path))
 }
