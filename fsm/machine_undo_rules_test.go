@@ -92,6 +92,20 @@ func TestUndoKeepsFacts(t *testing.T) {
 	}
 }
 
+// TestSecondUndoKeepsFacts has a release whose version also exists under another id, as a leftover of the first undo.
+func TestSecondUndoKeepsFacts(t *testing.T) {
+	record := func(id string) fsm.Op { return fsm.Record{Versions: []fsm.Recorded{{EntityID: id, Version: "1.1.0"}}} }
+	m, _ := undoLater(t, machineWithApp(0), false, minorOf("app"), renaming("app", "web"))
+	m, _ = undoLater(t, m, false, record("app"), notesOfApp("1.1.0", "a feature"), renaming("app", "web"), renaming("web", "site"))
+	for _, id := range []string{"web", "site"} {
+		redone := restore(t, snapshot(t, m.View()))
+		redone.Apply(systemEntry(redone, fsm.Apply{Entities: []fsm.Entity{entityAtVersion(id, "1.0.0")}}, record(id)))
+		if got := releasesIn(t, redone); !strings.Contains(got, "a feature") {
+			t.Errorf("after a record under %s, got the releases\n%swant the notes of 1.1.0", id, got)
+		}
+	}
+}
+
 func TestUndoKeepsProviders(t *testing.T) {
 	m, _ := undoLater(t, machineWithApp(0), false, minorOf("app"), notesOfApp("1.1.0", ""))
 	r, _ := m.View().Registry("shop")

@@ -154,7 +154,7 @@ func (w *withholding) keepTaken(later ledgerEntry) {
 	if !slices.ContainsFunc(family, hasVersion) {
 		w.withheld++
 	}
-	if w.isReleased(&later) { // the copies under later ids only keep the version taken, and need no details
+	if w.isReleased(&later) || w.later.isMereCopy(&later) { // a copy of it only keeps the version taken, and needs no details
 		later = ledgerEntry{id: later.id, text: later.text, timestamp: later.timestamp, ref: later.ref}
 	}
 	for _, id := range family {
@@ -188,7 +188,13 @@ func (w *withholding) supersedes(later, kept *ledgerEntry) bool {
 	if later.state == 0 || !kept.pending() {
 		return false
 	}
-	return kept.id == later.id || w.later.last.own(kept).state == 0
+	own := w.later.last.own(kept)
+	return kept.id == later.id || own.state == 0 || w.later.isMereCopy(&own)
+}
+
+// isMereCopy reports whether an entry of the last ledger is a leftover of an earlier undo, and another id of its family has the facts.
+func (l *laterRegistry) isMereCopy(e *ledgerEntry) bool {
+	return e.state == VersionAbandoned && e.revision == 0 && l.last.isDuplicate(e)
 }
 
 // raisedCounters returns the highest later number of each counter that can still hand out a lower one after keepAllTaken.
