@@ -57,7 +57,7 @@ func undoLater(t *testing.T, m *fsm.Machine, inGap bool, ops ...fsm.Op) (*fsm.Ma
 		u.Apply(systemEntry(m, ops...))
 	}
 	m = restore(t, kept)
-	undone, err := u.Finish(m, "undone", m.View().Stamp()+1000)
+	undone, err := u.Finish(m, "after-"+m.View().Cluster().ClusterID, m.View().Stamp()+1000)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -295,7 +295,7 @@ func TestUndoDatesOverlappingReleases(t *testing.T) {
 			for _, op := range ops[kept:] {
 				u.Apply(systemEntry(later, op))
 			}
-			undone, err := u.Finish(m, "undone", m.View().Stamp()+1000)
+			undone, err := u.Finish(m, "after-"+m.View().Cluster().ClusterID, m.View().Stamp()+1000)
 			if err != nil || len(undone.Released) != 2 {
 				t.Fatalf("%s: got the releases %v (%v), want two", name, undone.Released, err)
 			}
