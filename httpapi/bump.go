@@ -113,6 +113,9 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 	if err := c.refuseOversized(cmd); err != nil {
 		return wire.Result{}, err
 	}
+	if err := c.refuseCostlyBatch(cmd); err != nil {
+		return wire.Result{}, err
+	}
 	result, err := c.propose(cmd)
 	if err != nil {
 		return wire.Result{}, err

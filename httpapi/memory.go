@@ -18,7 +18,8 @@ const (
 	costPerByte   = 12
 	costPerValue  = 50   // such as the key or the value of a label
 	costPerItem   = 1536 // an object in a list of the body, such as an entity
-	costPerChange = 512  // that a dry run plans
+	costPerChange = 600  // that a command plans or makes
+	costPerName   = 3    // for each byte of the id and the display name in such a change
 
 	// A byte needs this much while the buffer for the body grows. White space needs no more than that.
 	costPerArrivedByte = 3
@@ -122,7 +123,7 @@ func (c *call) readWithinMemory(r io.Reader) ([]byte, error) {
 	return nil, &failure{code: client.CodePayloadTooLarge, message: message}
 }
 
-// holdPlan makes a dry run take turns with large requests if it may plan many changes, as a short body can ask for.
+// holdPlan makes a request take turns with large requests if it may plan many changes, as a short body can ask for.
 // The number is an upper bound, so it is no reason for a 413.
 func (c *call) holdPlan(view fsm.View, cmd fsm.Command) error {
 	const fewChanges = 10_000
@@ -132,6 +133,35 @@ func (c *call) holdPlan(view fsm.View, cmd fsm.Command) error {
 		return memoryInUse()
 	}
 	return nil
+}
+
+// refuseCostlyBatch refuses a batch that would make more changes than the node has memory for. Only its plan can tell, which
+// takes a third of that memory, so it plans only a batch that may be too large.
+func (c *call) refuseCostlyBatch(cmd fsm.Command) error {
+	const maxCostPerChange = costPerChange + costPerName*(fsm.MaxEntityID+fsm.MaxText)
+	if cmd.Kind() != fsm.KindBatch {
+		return nil
+	}
+	view, room := c.s.node.View(), c.s.freeMemory()
+	if maxCostPerChange*int64(view.Reach(cmd)) <= room {
+		return nil
+	}
+	if err := c.holdPlan(view, cmd); err != nil {
+		return err
+	}
+	cmd.IfMatch = nil                                    // the view may be stale
+	plan, _ := view.WithContext(c.r.Context()).Plan(cmd) // a refusal has no changes, and is left to the state machine
+	cost := int64(0)
+	for _, change := range plan.Changes {
+		cost += int64(costPerChange + costPerName*(len(change.EntityID)+len(change.DisplayName)))
+	}
+	if cost <= room {
+		return c.r.Context().Err() // if the caller has gone, the plan was not finished
+	}
+	changes := int64(len(plan.Changes))
+	message := fmt.Sprintf("the batch makes %d changes, but this node has memory for about %d: split it, or give every node more memory",
+		changes, changes*room/cost)
+	return &failure{code: client.CodePayloadTooLarge, message: message}
 }
 
 // holdResponse replaces the claim of a request with one for its response. A slow client keeps a response in memory long after the query

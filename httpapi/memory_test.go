@@ -66,6 +66,20 @@ func TestBodyThatExceedsTheMemory(t *testing.T) {
 	}
 }
 
+func TestBatchThatExceedsTheMemory(t *testing.T) {
+	h := startWithBudget(t, &admission.Budget{Memory: 1 << 20})
+	h.migrate("/registries/many", components(100))
+	batch := func(requests int) *reply {
+		return h.post("/registries/many/version/batch", `{"requests":[`+strings.Repeat(`,{"scope":"patch"}`, requests)[1:]+`]}`)
+	}
+	before := h.node.proposals
+	refusal := batch(20).wantFailure(413, client.CodePayloadTooLarge)
+	if !strings.Contains(refusal.Message, "makes 2000 changes") || h.node.proposals != before {
+		t.Errorf("got %q and %d proposals, want the number of changes, and no proposal", refusal.Message, h.node.proposals-before)
+	}
+	decodeAs[client.BatchResponse](batch(5))
+}
+
 func TestLargeRequestsTakeTurns(t *testing.T) {
 	budget := &admission.Budget{Memory: 1 << 30, SoftLimit: 1}
 	h := startWithBudget(t, budget)
