@@ -58,14 +58,6 @@ func (m *Machine) dropKeys(drop func(*keyEntry) bool) {
 	}
 }
 
-// dropKeyOf removes the idempotency key from a reservation of a writable registry. It does not change m.reservationKeys.
-func (m *Machine) dropKeyOf(r *registry, v *reservation) {
-	bare := *v
-	bare.key, bare.request = keyName{}, [16]byte{}
-	d := draft{m: m, r: r}
-	d.setReservation(&bare)
-}
-
 // runAsSystem executes a command outside the log.
 func (m *Machine) runAsSystem(registry string, op Op) Result {
 	return m.apply(&Command{Registry: registry, Actor: System.Actor, Grant: System.Grant, Op: op})

@@ -97,7 +97,8 @@ func (w *withholding) putWithFacts(e, later ledgerEntry) {
 	}
 	for _, p := range details.Packages {
 		providedLater := last.latest(last.ledger.providerID(p)) == last.latest(later.id)
-		if providedLater && w.r.storedProvider(p) == nil {
+		namesOther := p.Name != e.id && w.r.live(p.Name) != nil // that entity is the provider without any details
+		if providedLater && !namesOther && w.r.storedProvider(p) == nil {
 			l.setProvider(p, e.id)
 		}
 	}

@@ -10,6 +10,9 @@ import (
 // This file has the part of an [Undo] that takes back only some registries. [Undo.Graft] puts their earlier states into the last
 // state of the cluster. [Undo.Finish] then keeps their later versions taken, as it does for a whole cluster.
 
+// registryUndoAction is what the audit log says about a registry that has gone back.
+const registryUndoAction = "registry.undo"
+
 // Only limits the undo to some registries. Call it before the first entry. If the undo was made with an empty until, each registry
 // goes back only to just before its deletion, so that it loses nothing.
 func (u *Undo) Only(ids []string) {
@@ -84,8 +87,11 @@ func (u *Undo) Graft() (View, error) {
 		m.replaceRegistry(r)
 	}
 	m.dropKeys(func(k *keyEntry) bool {
-		born, isEarlier := earlierKeys[k.Name]
-		return k.Registry != noRegistry && u.isNamed(m.names[k.Registry]) && !(isEarlier && born == k.Born)
+		if k.Registry == noRegistry || !u.isNamed(m.names[k.Registry]) {
+			return false
+		}
+		born, wasStored := earlierKeys[k.Name]
+		return !wasStored || born != k.Born // a key can expire, and be used again
 	})
 	for _, id := range ids {
 		u.reclaimKeys(m, id)
@@ -118,7 +124,10 @@ func (u *Undo) reclaimKeys(m *Machine, id string) {
 		switch {
 		case v.key == keyName{}:
 		case m.hasKey(v.key):
-			m.dropKeyOf(r, v)
+			bare := *v
+			bare.key, bare.request = keyName{}, [16]byte{}
+			d := draft{m: m, r: r}
+			d.setReservation(&bare)
 			u.note("Reservation %d of registry %s has lost its idempotency key, because another registry has used that key since. "+
 				"A job that runs again gets a new reservation.", v.number, id)
 		default:
@@ -143,7 +152,7 @@ func (u *Undo) finishOnly(m *Machine) error {
 			u.noteRegistry(id) // the upgrade may have given it a ledger
 			u.finishRegistry(m, u.registry(id))
 		}
-		m.audit(&Command{Actor: System.Actor}, Audit{Action: "registry.undo", Subject: id, Detail: detail})
+		m.audit(&Command{Actor: System.Actor}, Audit{Action: registryUndoAction, Subject: id, Detail: detail})
 	}
 	return nil
 }

@@ -100,6 +100,52 @@ func TestUndoOnlyDeletion(t *testing.T) {
 	}
 }
 
+// TestUndoOnlyKeepsEarlierKeys has three keys, of which another registry takes one after the deletion.
+func TestUndoOnlyKeepsEarlierKeys(t *testing.T) {
+	reserve := fsm.Reserve{Bump: minorOf("app")}
+	m := machineWithApp(0)
+	m.Apply(keyedEntry(m, "bump", minorOf("app")))
+	m.Apply(keyedEntry(m, "kept", reserve))
+	m.Apply(keyedEntry(m, "taken", reserve))
+	u := fsm.NewUndo(m, "")
+	u.Only([]string{"shop"})
+	u.Apply(systemEntry(m, fsm.DeleteRegistry{}))
+	index, other := keyedEntry(m, "taken", fsm.Put{Entity: entityAtVersion("lib", "2.0.0")})
+	other.Commands[0].Registry = "other"
+	u.Apply(index, other)
+
+	m, undone := finishOnly(t, u)
+	got := []string{
+		versionOrCode(m.Apply(keyedEntry(m, "bump", minorOf("app")))[0]),
+		versionOrCode(m.Apply(keyedEntry(m, "kept", reserve))[0]),
+		versionOrCode(m.Apply(keyedEntry(m, "taken", reserve))[0]),
+	}
+	if fmt.Sprint(got) != "[1.1.0 1.2.0 1.4.0]" {
+		t.Errorf("the reruns get %s, want 1.1.0 and 1.2.0 again, and then 1.4.0", got)
+	}
+	if !strings.Contains(fmt.Sprint(undone.Notes), "Reservation 4 of registry shop has lost its idempotency key") {
+		t.Errorf("got the notes %q, want one about the key of reservation 4", undone.Notes)
+	}
+}
+
+// TestUndoOnlyIsAnotherHistory deletes the registry again after it has returned. If that continued the first history, a second
+// restore would bring back the state before the first deletion.
+func TestUndoOnlyIsAnotherHistory(t *testing.T) {
+	old := machineWithApp(0)
+	u := fsm.NewUndo(old, "")
+	u.Only([]string{"shop"})
+	u.Apply(systemEntry(old, fsm.DeleteRegistry{}))
+	m, _ := finishOnly(t, u)
+	restored := m.View()
+	m.Apply(systemEntry(m, minorOf("app"), fsm.DeleteRegistry{}))
+	if err := m.View().CheckDescent(old.View()); !strings.Contains(fmt.Sprint(err), "has taken registry shop back") {
+		t.Errorf("comparing with the old cluster gives the error %v, want the undo", err)
+	}
+	if err := m.View().CheckDescent(restored); err != nil {
+		t.Errorf("comparing with the restored state gives the error %v, want none", err)
+	}
+}
+
 // TestUndoOnlyNeedsTheDeletion has a refused deletion in the log, and then the real one in a gap.
 func TestUndoOnlyNeedsTheDeletion(t *testing.T) {
 	m := machineWithApp(0)

@@ -92,8 +92,7 @@ func (w *withholding) refuseOnce(e ledgerEntry) {
 	w.put(e)
 }
 
-// closeRequest keeps the request of a revision from being repeated with its idempotency key. The revision is a bump, a reserve, or
-// the commit of a reservation, which still has the key of its reserve.
+// closeRequest keeps the request of a revision from being repeated. The revision is a bump, a reserve or a commit.
 func (w *withholding) closeRequest(revision uint64) {
 	w.u.closed[transactionName{w.r.ordinal, revision}] = true
 	holds := w.r.holds
@@ -101,9 +100,7 @@ func (w *withholding) closeRequest(revision uint64) {
 		return
 	}
 	if number, isCommit := holds.ended.Get(revision); isCommit {
-		v := holds.reservation(number)
-		delete(w.m.reservationKeys, v.key)
-		w.m.dropKeyOf(w.r, v)
+		w.m.removeReservation(w.r, holds.reservation(number)) // a repeated commit needs no key to get its first result
 		return
 	}
 	if holds.reservation(revision) == nil {

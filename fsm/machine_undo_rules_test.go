@@ -112,6 +112,13 @@ func TestUndoKeepsProviders(t *testing.T) {
 	if got, _ := r.Provider(fsm.Package{Ecosystem: "npm", Name: "@shop/app"}); got.EntityID != "app" {
 		t.Errorf("the provider is %q, want app", got.EntityID)
 	}
+
+	m = machineWithApp(0, fsm.Put{Entity: entityAtVersion("@shop/app", "2.0.0")})
+	m, _ = undoLater(t, m, false, minorOf("app"), notesOfApp("1.1.0", ""))
+	r, _ = m.View().Registry("shop")
+	if got, _ := r.Provider(fsm.Package{Ecosystem: "npm", Name: "@shop/app"}); got.EntityID != "@shop/app" {
+		t.Errorf("the provider is %q, want the one of the kept state", got.EntityID)
+	}
 }
 
 // TestUndoErasesLaterNotesOfEarlierRelease has one transaction with notes for a kept release and for a later one.

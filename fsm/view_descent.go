@@ -7,7 +7,7 @@ import (
 )
 
 // CheckDescent checks that v continues an older state, as it does after a restore of that state, but not after a
-// wipe or a rollback. The error names a revision, a deletion or an audit entry that v lacks.
+// wipe or a rollback. The error names an undo, or a revision, a deletion or an audit entry that v lacks.
 //
 // Only a contradiction counts. Months may lie between the two states, so v may have dropped the evidence.
 func (v View) CheckDescent(older View) error {
@@ -21,10 +21,19 @@ func (v View) CheckDescent(older View) error {
 			return fmt.Errorf("it lacks revision %d of registry %s", old.revision, id)
 		}
 	}
-	if len(older.s.auditLog) == 0 {
+	var last AuditEntry
+	if log := older.s.auditLog; len(log) > 0 {
+		last = log[len(log)-1]
+	}
+	// The undo of one registry keeps the audit log, and a second deletion of that registry would hide its other traces.
+	for _, entry := range v.s.auditLog {
+		if entry.Number > last.Number && entry.Action == registryUndoAction {
+			return fmt.Errorf("a restore has taken registry %s back", entry.Subject)
+		}
+	}
+	if last.Number == 0 {
 		return nil
 	}
-	last := older.s.auditLog[len(older.s.auditLog)-1]
 	wasDropped := len(v.s.auditLog) > 0 && v.s.auditLog[0].Number > last.Number
 	if wasDropped || slices.Contains(v.s.auditLog, last) {
 		return nil
