@@ -33,7 +33,7 @@ type Replayed struct {
 	Until      time.Time `json:"until,omitzero"`
 	LastKept   int64     `json:"-"` // with Until, the time of the last entry that is kept, in Unix milliseconds
 
-	// Only has the registries that go back, if the others do not. The fields before Until then describe the end of the log.
+	// Only has the registries that go back, if the others do not. Generation, Index and the hash then describe the end of the log.
 	Only []string `json:"only,omitzero"`
 
 	// Unless there are problems, the replay has seen every write that was acknowledged before CompleteUntil.
@@ -53,6 +53,8 @@ type Replayed struct {
 
 // Undoes reports whether the result is something other than the last state.
 func (r *Replayed) Undoes() bool { return !r.Until.IsZero() || len(r.Only) > 0 }
+
+func (r *Replayed) undoesOnlyDeletions() bool { return r.Until.IsZero() && len(r.Only) > 0 }
 
 // Continued describes a generation that is never pruned, although the next one descends from it. It may have the only copy of
 // what was deleted between the two.
@@ -114,7 +116,7 @@ func (r *replay) run(ctx context.Context) error {
 		return err
 	}
 	r.Generation = r.all[first].path
-	if r.Undoes() && r.Until.IsZero() { // the undo finds the deletions by itself
+	if r.undoesOnlyDeletions() { // the undo finds the deletions by itself
 		p.cut()
 	}
 	rest, err := r.playUnbroken(ctx, p, r.all[first:])
@@ -154,7 +156,10 @@ func (r *replay) graft(p *player) (err error) {
 		return err
 	}
 	r.View, err = r.Undo.Graft()
-	if err != nil {
+	switch {
+	case err != nil && r.Damaged: // the unreadable part may have what is missing
+		return fail(client.ErrNotFound, "%s; try another copy of the backup, because its readable part says that %v", strings.Join(r.Problems, "; "), err)
+	case err != nil:
 		return fail(client.ErrNotFound, "%v", err)
 	}
 	return nil
@@ -200,7 +205,7 @@ func (r *replay) loadFirst(p *player) (int, error) {
 // firstDeleted returns a registry that a state lacks although its deletion must be undone, or "".
 func (r *replay) firstDeleted(state fsm.View) string {
 	for _, id := range r.Only {
-		if r.Until.IsZero() && slices.Contains(state.DeletedRegistries(), id) {
+		if r.undoesOnlyDeletions() && slices.Contains(state.DeletedRegistries(), id) {
 			return id
 		}
 	}

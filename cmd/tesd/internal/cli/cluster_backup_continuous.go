@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"sync"
@@ -38,8 +39,11 @@ func (d *longDuration) Set(text string) error {
 		return nil
 	}
 	value, err := model.ParseDuration(text)
+	if err != nil {
+		return errors.New("not a duration such as 5m, 36h or 7d")
+	}
 	*d = longDuration(value)
-	return err
+	return nil
 }
 
 func (d *longDuration) String() string {
@@ -49,7 +53,7 @@ func (d *longDuration) String() string {
 	return model.Duration(*d).String()
 }
 
-func (*longDuration) Type() string { return "duration" }
+func (*longDuration) Type() string { return "period" }
 
 // follow keeps a continuous backup until ctx is done.
 func (r *Remote) follow(ctx context.Context, dir string, baseEvery, keep time.Duration) error {

@@ -178,7 +178,7 @@ func restoredSettings(o restore.Options, genesis fsm.Genesis) map[string]string 
 func checkComplete(r *restore.Report) error {
 	switch {
 	case r.Journal != nil && len(r.Journal.Gaps) > 0:
-		return NewError(ExitNotFound, "the directory is usable, but the journal has gaps; record the missing versions before you unfreeze")
+		return NewError(ExitNotFound, "the data directory is usable, but the journal has gaps; record the missing versions before you unfreeze")
 	case r.Log != nil && len(r.Log.Problems) > 0:
 		return NewError(ExitNotFound, "the data directory is usable, but the restore had problems; resolve them before you unfreeze")
 	}

@@ -153,13 +153,17 @@ func (p *Page) undone(l *archive.Replayed, u *fsm.Undone) {
 	if u.Withheld > 0 {
 		summary += ", but keeps " + Count(u.Withheld, "version", "versions") + " taken, as abandoned"
 	}
+	end := "the end of the backup"
+	if l.Damaged {
+		end = "the end of what could be read"
+	}
 	switch until, only := timeText(l.Until.UnixMilli()), strings.Join(l.Only, ", "); {
 	case only == "":
 		p.Line("That is the state of %s. It undoes %s.", until, summary)
 	case l.Until.IsZero():
-		p.Line("That is the end of the backup. The restore undoes only the deletion of %s.", only)
+		p.Line("That is %s. The restore undoes only the deletion of %s.", end, only)
 	default:
-		p.Line("That is the end of the backup. The restore takes only %s back to %s. It undoes %s.", only, until, summary)
+		p.Line("That is %s. The restore takes only %s back to %s. It undoes %s.", end, only, until, summary)
 	}
 	if l.LastKept == l.Until.UnixMilli() {
 		p.Line("A change at exactly that time was kept. To undo it too, restore again with --until %s.", timeText(l.LastKept-1))

@@ -28,14 +28,15 @@ type Options struct {
 	NodeID  string
 	Peers   []cluster.Peer // must include NodeID
 
+	Progress archive.Progress // must not be nil
+
 	Freeze      bool // must be set with Journal
 	ResetClock  bool
 	HistoryKeep *uint64 // nil to leave it as it is
 
 	// These are for a continuous backup; see [archive.Replay].
-	Until    time.Time
-	Only     []string
-	Progress archive.Progress
+	Until time.Time
+	Only  []string
 
 	// These are for a file.
 	Journal     string   // the path of a journal with later versions, or empty
@@ -99,7 +100,7 @@ func (r *Report) load(ctx context.Context, o Options) (m *fsm.Machine, err error
 	// The state of an undo shares its history with the later one, so only a copy can be edited.
 	backup := streamBackup(r.Log.View)
 	defer backup.Close()
-	r.Log.View = fsm.View{} // frees its memory
+	r.Log.View = fsm.View{} // so that the report does not keep it in memory
 	return fsm.RestoreWith(backup, blockfile.Temporary())
 }
 
