@@ -135,8 +135,8 @@ func (c *call) holdPlan(view fsm.View, cmd fsm.Command) error {
 	return nil
 }
 
-// refuseCostlyBatch refuses a batch that would make more changes than the node has memory for. Only its plan can tell, which
-// takes a third of that memory, so it plans only a batch that may be too large.
+// refuseCostlyBatch refuses a batch that would make more changes than the node has memory for. Only the plan can tell, and
+// planning is expensive, so it first rules out the batches that are certain to fit.
 func (c *call) refuseCostlyBatch(cmd fsm.Command) error {
 	const maxCostPerChange = costPerChange + costPerName*(fsm.MaxEntityID+fsm.MaxText)
 	if cmd.Kind() != fsm.KindBatch {
