@@ -205,7 +205,10 @@ const undoneReason = "undone by a restore"
 // finishRegistry keeps the later revisions and versions of a registry taken.
 func (u *Undo) finishRegistry(m *Machine, later *laterRegistry) {
 	r := m.writable(m.registryOrEmpty(later.last.id).registry)
-	w := withholding{u: u, m: m, r: r, later: later, keptRevision: r.revision, copiedNotes: make(map[notesLocation]bool)}
+	w := withholding{
+		u: u, m: m, r: r, later: later, keptRevision: r.revision,
+		copiedNotes: make(map[notesLocation]bool), created: make(map[EntityVersion]bool),
+	}
 	w.fillRevisions()
 	w.keepAllTaken()
 	u.report.Withheld += w.withheld

@@ -12,7 +12,7 @@ import "github.com/tesd/tesd/fsm/internal/canonical"
 // isReleased reports whether the kept state has released a version of the last ledger, and so keeps its own facts for it.
 func (w *withholding) isReleased(later *ledgerEntry) bool {
 	kept := w.r.own(later)
-	return !kept.pending() && kept.text == later.text
+	return !kept.pending() && kept.text == later.text && !w.created[EntityVersion{kept.id, kept.text}]
 }
 
 // fillRevisions replaces each later transaction with an empty record. A reservation is numbered by its revision, so no revision

@@ -106,6 +106,17 @@ func TestSecondUndoKeepsFacts(t *testing.T) {
 	}
 }
 
+// TestUndoKeepsFactsOfFirstVersion creates an entity, describes its first version, and renames it.
+func TestUndoKeepsFactsOfFirstVersion(t *testing.T) {
+	described := fsm.Describe{Versions: []fsm.Described{{EntityID: "lib", Version: "2.0.0", Details: fsm.Details{Commit: "a1", Notes: "a feature"}}}}
+	m, _ := undoLater(t, machineWithApp(0), false, fsm.Put{Entity: entityAtVersion("lib", "2.0.0")}, described, renaming("lib", "kit"))
+	record := fsm.Record{Versions: []fsm.Recorded{{EntityID: "kit", Version: "2.0.0"}}}
+	m.Apply(systemEntry(m, fsm.Apply{Entities: []fsm.Entity{entityAtVersion("kit", "2.0.0")}}, record))
+	if got := releasesIn(t, m); strings.Count(got, "a feature") != 2 {
+		t.Errorf("got the releases\n%swant the notes under both ids", got)
+	}
+}
+
 func TestUndoKeepsProviders(t *testing.T) {
 	m, _ := undoLater(t, machineWithApp(0), false, minorOf("app"), notesOfApp("1.1.0", ""))
 	r, _ := m.View().Registry("shop")

@@ -25,6 +25,7 @@ type withholding struct {
 
 	keptRevision uint64                 // the revision of r before the undo added any
 	copiedNotes  map[notesLocation]bool // the later notes that the history of r has too
+	created      map[EntityVersion]bool // the first versions of later entities, which r has as released
 	withheld     int                    // the number of versions that the kept state lacked
 }
 
@@ -83,6 +84,7 @@ func (w *withholding) addCreated(id string) {
 	initial := w.addDeleted(id, model, first.text).ledgerEntry(first.text)
 	initial.state, initial.initial, initial.timestamp = VersionReleased, true, first.timestamp
 	w.putWithFacts(initial, first)
+	w.created[EntityVersion{id, first.text}] = true
 	w.withheld++
 }
 
