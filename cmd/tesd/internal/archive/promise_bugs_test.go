@@ -54,12 +54,15 @@ func TestPlantedBugs(t *testing.T) {
 		}},
 		"an undo overlooks recorded versions": {unseen: fsm.Record{}, want: "handed out again"},
 		"an undo overlooks reservations":      {unseen: fsm.Reserve{}, want: "is free again"},
+		"an undo overlooks contents":          {unseen: fsm.SetContents{}, want: "has the facts"},
+		"an undo overlooks reverts":           {unseen: fsm.Revert{}, want: "which had lost it"},
 		"an undo overlooks revocations":       {unseen: fsm.RevokeAccess{}, want: "} was revived"},
 		"an undo overlooks a new signing key": {unseen: fsm.RotateKey{}, want: "key was revived"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range 100 {
-				if strings.Contains(strings.Join(play(t, seed, b, make(map[string]int)), "\n"), b.want) {
+				isWanted := func(f finding) bool { return strings.Contains(f.text, b.want) }
+				if slices.ContainsFunc(play(t, seed, b, make(map[string]int)), isWanted) {
 					t.Logf("seed %d finds it", seed)
 					return
 				}
@@ -80,18 +83,6 @@ func addUncommitted(n *clustertest.Node, p *client.LogPage) {
 	p.Index = l.Index
 	p.Digest = hex.EncodeToString(digest[:16])
 	p.StateHash = ""
-}
-
-// faultyUndo returns an undo to the first of the truths that has seen all later commands, except for those of one kind.
-func faultyUndo(truths []truth, unseen fsm.Op) *fsm.Undo {
-	u := fsm.NewUndo(machineOf(truths[0].view), "")
-	isUnseen := func(c fsm.Command) bool { return c.Kind() == new(system("", unseen)).Kind() }
-	for _, later := range truths[1:] {
-		entry := later.entry
-		entry.Commands = slices.DeleteFunc(slices.Clone(entry.Commands), isUnseen)
-		u.Apply(later.view.Index(), entry)
-	}
-	return u
 }
 
 // changePages returns a proxy that passes each page to change, with the node that sent it.

@@ -28,33 +28,39 @@ import (
 var seeds = flag.Int("seeds", testenv.Scale(2, 4, 100), "number of seeds in TestPromise")
 
 // TestPromise destroys and restores a cluster twice, after faults of its nodes and of its follower. The restored state must equal
-// a replay of the true log up to the printed time or later, and an undo must free nothing. Odd seeds have history-keep.
+// a replay of the true log up to the printed time or later. Each undo must agree with an [oracle], also while the teams go on
+// working in a [game]. Odd seeds have history-keep.
 func TestPromise(t *testing.T) {
 	counts := make(map[string]int)
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			for _, finding := range play(t, seed, bug{}, counts) {
-				t.Error(finding)
+			if findings := play(t, seed, bug{}, counts); findings != nil {
+				t.Errorf("the first of %d findings: %v", len(findings), findings[0])
 			}
 		})
 	}
 	t.Log(counts)
-	if counts["restores"] == 0 || counts["versions asked for again"] == 0 {
-		t.Error("too little has happened")
+	for _, name := range []string{
+		"restores", "refused with VERSION_TAKEN", "renames and merges", "repeated responses", "versions that a token may not free",
+		"versions that their job has lost", "releases that came back", "undos of only one registry",
+	} {
+		if counts[name] == 0 {
+			t.Errorf("too little has happened: no %s", name)
+		}
 	}
 }
 
 // A disaster is the run of one seed.
 type disaster struct {
 	*site
+	*verdict
 	teams
-	bug      bug
-	findings []string
-	counts   map[string]int
+	bug bug
 
 	// These belong to the current cluster.
 	logs    *clustertest.Archive // of all its nodes
 	initial fsm.View
+	oracle  *oracle // of the initial state
 	acks    []ack
 }
 
@@ -66,14 +72,16 @@ type ack struct {
 
 // A truth is the result of an entry of the true log.
 type truth struct {
-	entry   fsm.Entry
-	view    fsm.View
-	results []fsm.Result
+	entry     fsm.Entry
+	view      fsm.View
+	responses []response
 }
 
-func play(t *testing.T, seed int, b bug, counts map[string]int) (findings []string) {
+func play(t *testing.T, seed int, b bug, counts map[string]int) []finding {
+	v := &verdict{counts: counts}
+	random := rand.New(rand.NewPCG(uint64(seed), 0))
 	synctest.Test(t, func(t *testing.T) {
-		d := &disaster{site: newSite(t), teams: teams{random: rand.New(rand.NewPCG(uint64(seed), 0))}, bug: b, counts: counts}
+		d := &disaster{site: newSite(t), verdict: v, teams: teams{random: random}, bug: b, oracle: newOracle(v)}
 		d.historyKeep = uint64(seed % 2 * 5)
 		d.baseEvery = pick(d.random, 2*time.Second, 10*time.Second, time.Hour)
 		d.keep = pick(d.random, 20*time.Second, time.Hour)
@@ -81,7 +89,7 @@ func play(t *testing.T, seed int, b bug, counts map[string]int) (findings []stri
 		state := fsm.New().View()
 		for round := 0; round < 2 && d.findings == nil; round++ {
 			d.found(state)
-			for range 150 {
+			for range 120 {
 				d.step()
 			}
 			state = d.recover(d.destroy())
@@ -89,13 +97,19 @@ func play(t *testing.T, seed int, b bug, counts map[string]int) (findings []stri
 		check(d.stopFollower())
 		counts["gaps"] += strings.Count(d.said, "no node has the entries")
 		counts["bases"] += strings.Count(d.said, "Started generation")
-		findings = d.findings
 	})
-	return findings
+	playGames(v, seed, b)
+	return v.findings
 }
 
-func (d *disaster) find(format string, args ...any) {
-	d.findings = append(d.findings, fmt.Sprintf(format, args...))
+// playGames plays from empty clusters. Unlike a disaster, it does exactly the same whenever it gets the same seed.
+func playGames(v *verdict, seed int, b bug) {
+	random := rand.New(rand.NewPCG(uint64(seed), 1))
+	for _, historyKeep := range []uint64{0, 3, 20} {
+		g := &game{verdict: v, teams: teams{random: random}, bug: b}
+		g.found(historyKeep)
+		g.play(3)
+	}
 }
 
 // found starts a cluster with a state, which may be empty, and waits for its first base.
@@ -162,9 +176,7 @@ func (d *disaster) send(n *clustertest.Node, c fsm.Command) {
 	if err == nil && result.Refusal == nil {
 		d.counts[c.Kind().String()]++
 	}
-	if result.Transaction != nil && len(result.Transaction.Versions()) > 0 {
-		d.note(result.Transaction)
-	}
+	d.remember(result)
 }
 
 // deposeLeader leaves an uncommitted entry in the leader's log, and keeps that node away until it may need a snapshot. The follower
@@ -214,9 +226,15 @@ func (d *disaster) destroy() (truths []truth) {
 	}
 	d.Wait("no running node has the whole log", time.Minute, func() bool { return d.Leader().View().Index() >= applied })
 	m := machineOf(d.initial)
+	single := machineOf(d.initial) // gets an entry for each command, so that there is a view after each
 	for _, e := range must(d.logs.Entries(d.Leader().View().Index())) {
-		results := m.Apply(e.Index, e.Entry)
-		truths = append(truths, truth{e.Entry, m.View(), results})
+		m.Apply(e.Index, e.Entry)
+		t := truth{entry: e.Entry, view: m.View()}
+		for _, c := range e.Entry.Commands {
+			results := single.Apply(single.View().Index()+1, fsm.Entry{Stamp: e.Entry.Stamp, Commands: []fsm.Command{c}})
+			t.responses = append(t.responses, response{c, results[0], single.View()})
+		}
+		truths = append(truths, t)
 	}
 	_, received := d.logs.Snapshots()
 	d.counts["received snapshots"] += received
@@ -255,7 +273,7 @@ func (d *disaster) recover(truths []truth) fsm.View {
 	}
 	d.counts["restores"]++
 	end := d.checkExact(last, last.CompleteUntil, truths)
-	for range 4 {
+	for range 3 {
 		chosen := pick(d.random, d.acks...)
 		until := chosen.at.Add(time.Millisecond)
 		r, err := archive.Replay(d.t.Context(), d.dir, until, quiet)
@@ -276,10 +294,42 @@ func (d *disaster) recover(truths []truth) fsm.View {
 		case len(r.Problems) > 0 || r.View.Stamp() > until.UnixMilli():
 			d.find("the undo to %v gives the state of %d, with the problems %q", until, r.View.Stamp(), r.Problems)
 		default:
-			d.checkUndo(r, truths[d.checkExact(r, until, truths):end+1])
+			d.checkUndo(r, truths[:end+1], d.checkExact(r, until, truths))
 		}
 	}
+	d.checkRevival(truths[:end+1])
+	d.oracle = d.oracle.after(truths[:end+1])
+	d.oracle.checkListings(upgraded(last.View).View())
 	return last.View
+}
+
+// checkUndo checks an undo to the truth at cut.
+func (d *disaster) checkUndo(r *archive.Replayed, truths []truth, cut int) {
+	u := d.undoing(r, truths, cut)
+	if d.bug.unseen != nil {
+		u.Undo = fsm.NewUndo(machineOf(truths[cut].view), "then")
+		watch(u.Undo, u.truths, d.bug.unseen)
+	}
+	d.goOn(u)
+	if d.chance(4) {
+		d.checkOnly(r.Until, truths, cut)
+	}
+}
+
+func (d *disaster) undoing(r *archive.Replayed, truths []truth, cut int) undoing {
+	u := undoing{Undo: r.Undo, view: r.View, truths: truths[cut:], kept: d.oracle.after(truths[:cut+1])}
+	u.hasGap = d.hasGap(truths[cut].view.Index(), u.end().Index())
+	return u
+}
+
+// goOn finishes an undo, and lets the teams work with its result.
+func (d *disaster) goOn(u undoing) {
+	g := &game{verdict: d.verdict, teams: d.teams.clone(), bug: d.bug}
+	g.finish(u)
+	if d.chance(4) { // the games from empty clusters do the same more cheaply
+		g.work()
+		g.rerunAll()
+	}
 }
 
 // checkExact checks that a replay has a true state with all that was acknowledged before a time, and returns its place in truths.

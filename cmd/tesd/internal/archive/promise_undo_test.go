@@ -1,112 +1,123 @@
 package archive_test
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/cmd/tesd/internal/archive"
 	"github.com/tesd/tesd/fsm"
 )
 
-// checkUndo finishes an undo, and then tries to get back what it must keep. truths begins with the kept state.
-func (d *disaster) checkUndo(r *archive.Replayed, truths []truth) {
-	m := must(fsm.Restore(backupOf(r.View)))
-	if d.bug.unseen != nil {
-		r.Undo = faultyUndo(truths, d.bug.unseen)
-	}
-	doubts := strings.Join(must(r.Undo.Finish(m, "undone", 0)).Doubts, "\n")
-	if doubts != "" {
-		d.counts["undos with doubts"]++
-		if !d.hasGap(r.Index, truths[len(truths)-1].view.Index()) {
-			d.find("the log has no gap, but the undo has doubts: %s", doubts)
+// An undoing is an undo that has seen the log.
+type undoing struct {
+	*fsm.Undo
+	view   fsm.View // on whose backup it is finished
+	truths []truth  // from the kept state to the end of the backup
+	kept   *oracle  // of the first truth
+	hasGap bool     // the undo has not seen all truths
+
+	only       []string // the registries that go back; nil for the whole cluster
+	toDeletion bool     // each of them goes back to just before its deletion, and not to the first truth
+}
+
+func (u undoing) end() fsm.View { return u.truths[len(u.truths)-1].view }
+
+// lastState returns a registry as it was at the end of the backup, or just before its deletion.
+func (u undoing) lastState(id string) fsm.Registry {
+	for _, t := range slices.Backward(u.truths) {
+		if r, ok := t.view.Registry(id); ok {
+			return r
 		}
 	}
-	d.counts["undos"]++
-	m = must(fsm.Restore(backupOf(m.View())))
-	run := func(registry string, op fsm.Op) fsm.Result {
-		return m.Apply(m.View().Index()+1, fsm.Entry{Commands: []fsm.Command{system(registry, op)}})[0]
+	panic("registry " + id + " has never existed")
+}
+
+// finish finishes an undo, checks its result, and continues the game there.
+func (g *game) finish(u undoing) {
+	m := must(fsm.Restore(backupOf(u.view)))
+	report := must(u.Finish(m, fmt.Sprint("cluster-", g.random.Uint64()), u.end().Stamp()))
+	m = upgraded(m.View())
+	restored, later := m.View(), u.kept.after(u.truths[1:])
+	if u.only == nil {
+		g.start(m, g.expectAll(u, restored, later, report))
+	} else {
+		g.start(m, g.expectOnly(u, restored, later, report))
 	}
-	for m.View().Level() < fsm.MaxLevel {
-		run("", fsm.Upgrade{Level: fsm.MaxLevel})
+	g.oracle.checkListings(restored)
+	if g.chance(3) { // it is slow, and the listings show most of what it finds
+		g.oracle.askAgain(machineOf(restored))
 	}
-	restored := m.View()
-	d.checkEntities(restored, truths[0].view)
-	d.checkCredentials(restored, truths)
-	last := make(map[string]fsm.Registry)
-	for _, later := range truths {
-		for r := range later.view.Registries() {
-			last[r.ID()] = r
-		}
-	}
-	for _, later := range truths[1:] {
-		for _, result := range later.results {
-			t := result.Transaction
-			if t == nil || result.Replayed || slices.Contains(restored.DeletedRegistries(), t.RegistryID) {
-				continue
-			}
-			if strings.Contains(doubts, "registry "+t.RegistryID+" was deleted during a gap") {
-				continue
-			}
-			if registry, ok := restored.Registry(t.RegistryID); !ok || registry.Revision() < t.Revision {
-				d.find("the number %d of registry %s is free again", t.Revision, t.RegistryID)
-			}
-			if strings.Contains(doubts, "registry "+t.RegistryID+", so versions that they freed") {
-				continue
-			}
-			run(t.RegistryID, fsm.Freeze{})
-			for _, c := range t.Versions() {
-				for _, id := range last[t.RegistryID].Family(c.EntityID) {
-					d.askAgain(func(op fsm.Op) fsm.Result { return run(t.RegistryID, op) }, id, c.NewVersion)
-				}
-			}
-		}
+	if !u.toDeletion && !g.chance(4) {
+		g.redo(u, later, report)
 	}
 }
 
-// askAgain tries to get a version by creating its entity there, and by a bump from below. It resumes a deleted entity for the bumps.
-func (d *disaster) askAgain(run func(fsm.Op) fsm.Result, id, version string) {
-	scheme, lowest := "", "0.0.0"
-	if id == "build" {
-		scheme, lowest = "counter", ""
-	}
-	for _, op := range []fsm.Op{
-		fsm.Put{Entity: entity(id, scheme, version), CreateOnly: true},
-		fsm.Bump{EntityID: id, Version: version},
-		fsm.Bump{EntityID: id, Version: version, From: lowest},
-	} {
-		refusal := run(op).Refusal
-		if refusal == nil {
-			d.find("%s %s was handed out again by %+v", id, version, op)
-			continue
-		}
-		d.counts["refused with "+string(refusal.Code)]++
-		if refusal.Deleted && run(fsm.Apply{Entities: []fsm.Entity{entity(id, scheme, refusal.Actual)}}).Refusal == nil {
-			d.counts["resumed entities"]++
-			defer run(fsm.Delete{EntityID: id}) // so that the next version is also tried by creating the entity
+// expectAll returns the oracle for an undo of the whole cluster, and checks what the oracle does not know.
+func (g *game) expectAll(u undoing, restored fsm.View, later *oracle, report fsm.Undone) *oracle {
+	g.counts["undos"]++
+	g.checkCredentials(restored, u.truths)
+	o := u.kept.after(nil)
+	for _, id := range slices.Sorted(maps.Keys(later.books)) {
+		if _, existed := u.truths[0].view.Registry(id); existed || !later.books[id].deleted {
+			g.takeBack(o.book(id), u, restored, later, report)
+		} else {
+			o.book(id).deleted = true
+			g.checkRetired(restored, id)
 		}
 	}
-	d.counts["versions asked for again"]++
+	return o
 }
 
-func (d *disaster) checkEntities(restored, kept fsm.View) {
-	list := func(view fsm.View) string {
-		var text []byte
-		for r := range view.Registries() {
-			for e := range r.Entities("") {
-				text = e.AppendJSON(append(text, r.ID()...))
-			}
-		}
-		return string(text)
+// takeBack turns the book of a kept registry into that of the restored one, which must have the same entities.
+func (v *verdict) takeBack(b *book, u undoing, restored fsm.View, later *oracle, report fsm.Undone) {
+	end := later.book(b.id)
+	b.undo(end)
+	b.doubted = b.doubted || v.isDoubted(b.id, u, report)
+	if got, want := entitiesOf(restored, b.id), entitiesOf(u.truths[0].view, b.id); got != want {
+		v.find("the undo gives registry %s the entities %s, want %s", b.id, got, want)
 	}
-	if got, want := list(restored), list(kept); got != want {
-		d.find("the undo gives the entities %s, want %s", got, want)
+	if r, ok := restored.Registry(b.id); ok {
+		b.noteExtras(r, end)
+		b.noteDeletedIDs(r, end)
 	}
 }
 
-func (d *disaster) checkCredentials(restored fsm.View, truths []truth) {
+// isDoubted reports whether an undo says that it may have lost versions of a registry, which only a gap can excuse.
+func (v *verdict) isDoubted(id string, u undoing, report fsm.Undone) bool {
+	for _, doubt := range report.Doubts {
+		switch {
+		case strings.Contains(doubt, "was raised later"): // the numbers that a counter has skipped were never handed out
+		case !u.hasGap:
+			v.find("the log has no gap, but the undo has a doubt: %s", doubt)
+		case strings.Contains(doubt, "registry "+id+" was deleted during a gap"), strings.Contains(doubt, "registry "+id+", so versions"):
+			v.counts["registries with doubts"]++
+			return true
+		}
+	}
+	return false
+}
+
+func (v *verdict) checkRetired(restored fsm.View, id string) {
+	if !slices.Contains(restored.DeletedRegistries(), id) {
+		v.find("the id of the deleted registry %s can be used again", id)
+	}
+}
+
+func entitiesOf(view fsm.View, id string) string {
+	var text []byte
+	if r, ok := view.Registry(id); ok {
+		for e := range r.Entities("") {
+			text = e.AppendJSON(text)
+		}
+	}
+	return string(text)
+}
+
+func (v *verdict) checkCredentials(restored fsm.View, truths []truth) {
 	kept, last := truths[0].view, truths[len(truths)-1].view
 	if restored.Cluster().KeyID != last.Cluster().KeyID || len(restored.ReplacedKeys()) != len(last.ReplacedKeys()) {
-		d.find("a signing key was revived")
+		v.find("a signing key was revived")
 	}
 	callers := []fsm.Caller{{}}
 	for _, g := range kept.Grants() {
@@ -119,9 +130,9 @@ func (d *disaster) checkCredentials(restored fsm.View, truths []truth) {
 			may := func(view fsm.View) bool { return view.Authorize(who, 0, verb, "") == nil }
 			wasEverRefused := slices.ContainsFunc(truths, func(t truth) bool { return !may(t.view) })
 			if may(restored) && !(may(kept) && may(last)) {
-				d.find("the permission %s of %+v was revived", verb, who)
+				v.find("the permission %s of %+v was revived", verb, who)
 			} else if !may(restored) && !wasEverRefused {
-				d.find("the permission %s of %+v was lost", verb, who)
+				v.find("the permission %s of %+v was lost", verb, who)
 			}
 		}
 	}
