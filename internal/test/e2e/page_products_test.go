@@ -115,7 +115,7 @@ func (s site) showsOwnersAndPaths() {
 	s.tesd("record", "suite", "1.0.0", "--ref", "b1", s.contentsFlag("charts@1.0.0", "cli@1.1.0"))
 	s.tesd("reserve", "minor", "suite")
 	s.tesd("rename", "suite", "bundle")
-	s.tesd("commit", "6")
+	s.tesd("commit", "5")
 
 	p := s.open("version?entity=charts&version=1.0.0", nil)
 	p.want("tes-contained-in tbody tr", "Command Line 1.1.0 directly", "suite 1.0.0 owner platform directly Command Line 1.1.0")
@@ -123,11 +123,11 @@ func (s site) showsOwnersAndPaths() {
 	p.want("td.labels", "owner=platform")
 	p.checkOnPhoneAndDesktop()
 
-	s.visit(p, "transaction?revision=7")
+	s.visit(p, "transaction?revision=6")
 	p.wantPart("dl", "Renamed suite → bundle")
 	p.want("tes-list tbody th", "bundle renamed from suite")
 	s.visit(p, "history?entity=bundle")
-	p.want("#revision-7 .change", "bundle 1.0.0 renamed from suite")
+	p.want("#revision-6 .change", "bundle 1.0.0 renamed from suite")
 	p.until(`!$("main").innerText.includes("because of")`) // the commit after the rename is no cascade
 }
 
