@@ -99,8 +99,8 @@ func (h *Hit) size() int {
 	for _, path := range h.Paths {
 		size += pathSize(path)
 	}
-	for key, value := range h.Labels {
-		size += recordWeight + len(key) + len(value)
+	for _, key := range slices.Sorted(maps.Keys(h.Labels)) {
+		size += recordWeight + len(key) + len(h.Labels[key])
 	}
 	return size
 }
