@@ -20,8 +20,7 @@ import (
 // it has the new content, even if its directories have only just been created.
 func ReplaceFile(path string, fill func(*os.File) error) error {
 	dir, name := filepath.Split(path)
-	dir = cmp.Or(dir, ".")
-	f, err := os.CreateTemp(dir, name+".tmp-*")
+	f, err := os.CreateTemp(cmp.Or(dir, "."), fmt.Sprintf("%.50s.tmp-*", name)) // a long name may leave no room for the suffix
 	if err != nil {
 		return err
 	}
@@ -36,10 +35,18 @@ func ReplaceFile(path string, fill func(*os.File) error) error {
 	if err := os.Rename(f.Name(), path); err != nil {
 		return err
 	}
-	if err := errors.Join(SyncDir(dir), SyncParents(dir)); err != nil {
+	if err := SyncName(path); err != nil {
 		return fmt.Errorf("%s was written, but may not survive a loss of power: %w", path, err)
 	}
 	return nil
+}
+
+// WriteFile is [ReplaceFile] for content that is in memory. The umask does not apply to mode.
+func WriteFile(path string, data []byte, mode fs.FileMode) error {
+	return ReplaceFile(path, func(f *os.File) error {
+		_, err := f.Write(data)
+		return errors.Join(err, f.Chmod(mode))
+	})
 }
 
 // SyncFile makes a file durable that was written in place, with the whole path to it.
@@ -48,17 +55,25 @@ func SyncFile(path string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(f.Sync(), f.Close(), SyncParents(path))
+	return errors.Join(f.Sync(), f.Close(), SyncName(path))
 }
 
-// SyncDir makes the names in a directory durable. It does nothing where that is impossible: some file systems have no such
-// call, and a user who may write to a directory may not be allowed to open it.
+// SyncName makes the whole path to a file durable, but not its content.
+func SyncName(path string) error {
+	dir, _ := filepath.Split(path) // Dir would resolve ".." as text, which is wrong after a symbolic link
+	dir = cmp.Or(dir, ".")
+	err := SyncDir(dir)
+	if errors.Is(err, fs.ErrPermission) { // a user may be allowed to add files to a directory, but not to open it
+		err = nil
+	}
+	return errors.Join(err, SyncParents(dir))
+}
+
+// SyncDir makes the names in a directory durable. It does nothing on a file system that has no such call.
 func SyncDir(dir string) error {
 	err := SyncDirStrictly(dir)
-	for _, impossible := range []error{syscall.EINVAL, syscall.EBADF, errors.ErrUnsupported, fs.ErrPermission, syscall.EROFS} {
-		if errors.Is(err, impossible) {
-			return nil
-		}
+	if errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
+		return nil
 	}
 	return err
 }
@@ -76,18 +91,34 @@ func SyncDirStrictly(dir string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// SyncParents makes the path to a file or a directory durable, by calling [SyncDir] for each directory above it. That includes
-// those that already existed, because another process may have created them a moment ago.
-func SyncParents(path string) error {
-	dir, err := filepath.Abs(path)
-	if err != nil {
-		return err
+// SyncParent makes the name of a directory durable. It skips a parent that is read-only or closed to this user, because the
+// directory cannot be new then.
+func SyncParent(dir string) error {
+	err := SyncDir(parentOf(dir))
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EBADF) {
+		return nil
 	}
-	for dir != filepath.Dir(dir) {
-		dir = filepath.Dir(dir)
-		if err := SyncDir(dir); err != nil {
+	return err
+}
+
+// SyncParents makes the whole path to a directory durable. That includes the parents that already existed, because another
+// process may have created them a moment ago.
+func SyncParents(dir string) error {
+	for ; hasParent(dir); dir = parentOf(dir) {
+		if err := SyncParent(dir); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// parentOf leaves it to the system to find the parent. The text of a path does not show it if the path, or the one to the
+// working directory, has a symbolic link.
+func parentOf(dir string) string { return dir + string(filepath.Separator) + ".." }
+
+// hasParent reports false for the root, and for a directory whose parent this user cannot reach.
+func hasParent(dir string) bool {
+	own, ownErr := os.Stat(dir)
+	parent, parentErr := os.Stat(parentOf(dir))
+	return ownErr == nil && parentErr == nil && !os.SameFile(own, parent)
 }

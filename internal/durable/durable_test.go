@@ -71,6 +71,37 @@ func TestSyncedFileSurvives(t *testing.T) {
 	wantContent(t, path, "new")
 }
 
+// TestPathWithALink reaches new directories through a link to the disk, once as the working directory.
+func TestPathWithALink(t *testing.T) {
+	for _, relative := range []bool{false, true} {
+		disk, root := mount(t)
+		must(t, os.MkdirAll(filepath.Join(root, "a", "work"), 0o700))
+		must(t, os.MkdirAll(filepath.Join(root, "a", "out", "daily"), 0o700))
+		outside := t.TempDir()
+		link := filepath.Join(outside, "link")
+		must(t, os.Symlink(filepath.Join(root, "a", "work"), link))
+		path := link + "/../out/daily/file"
+		t.Chdir(outside) // restores the working directory in the end
+		if relative {
+			t.Setenv("PWD", link)
+			must(t, os.Chdir(link))
+			path = "../out/daily/file"
+		}
+		err := replace(path, "new")
+		must(t, os.Chdir(outside)) // nobody may use the disk while it loses its power
+		must(t, err)
+		_, err = disk.Lose(nil)
+		must(t, err)
+		wantContent(t, filepath.Join(root, "a", "out", "daily", "file"), "new")
+	}
+}
+
+func TestLongName(t *testing.T) {
+	path := filepath.Join(t.TempDir(), strings.Repeat("n", 255))
+	must(t, durable.WriteFile(path, []byte("new"), 0o600))
+	wantContent(t, path, "new")
+}
+
 func TestFailingDisk(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind    powerloss.Kind
@@ -83,6 +114,7 @@ func TestFailingDisk(t *testing.T) {
 		"the sync of the file fails":        {powerloss.Sync, 1, syscall.EIO, "input/output error", "old"},
 		"the rename fails":                  {powerloss.Rename, 1, syscall.EIO, "input/output error", "old"},
 		"the sync of the directory fails":   {powerloss.Sync, 2, syscall.EIO, "was written, but may not survive", "new"},
+		"the disk has become read-only":     {powerloss.Sync, 2, syscall.EROFS, "was written, but may not survive", "new"},
 		"directories cannot ever be synced": {powerloss.Sync, 2, syscall.EINVAL, "", "new"},
 	} {
 		t.Run(name, func(t *testing.T) {

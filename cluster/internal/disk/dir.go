@@ -94,7 +94,7 @@ func makeDir(dir string) error {
 		return err
 	}
 	if IsDataDir(dir) {
-		err = durable.SyncDir(filepath.Join(dir, ".."))
+		err = durable.SyncParent(dir)
 	} else {
 		err = durable.SyncParents(dir)
 	}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -13,10 +12,10 @@ import (
 
 // ReplaceFile is like [os.WriteFile], but atomic and durable. It refuses a stream.
 func ReplaceFile(path string, data []byte, mode fs.FileMode) error {
-	return fillFile(path, func(f *os.File) error {
-		_, err := f.Write(data)
-		return errors.Join(err, f.Chmod(mode))
-	})
+	if err := CheckReplaceable(path); err != nil {
+		return err
+	}
+	return durable.WriteFile(path, data, mode)
 }
 
 // fillFile is like [durable.ReplaceFile], but refuses a stream.

@@ -35,7 +35,7 @@ func openFile(path string) (*file, error) {
 		disk.Close()
 		return nil, err
 	}
-	if err := durable.SyncParents(path); err != nil {
+	if err := durable.SyncName(path); err != nil {
 		disk.Close()
 		return nil, err
 	}
