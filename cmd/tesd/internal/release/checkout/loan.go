@@ -10,6 +10,7 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/durable"
 )
 
 // A Loan is the use of a clean work tree by a run. The undo log has the files that the run writes meanwhile.
@@ -33,7 +34,7 @@ func (l *Loan) announce(files []workspace.FileEdit) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(l.undoLog.path(editsFile), text, 0o666)
+	return durable.WriteFile(l.undoLog.path(editsFile), text, 0o644)
 }
 
 // Write writes files for the time of the loan.

@@ -21,6 +21,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/durable"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
@@ -227,7 +228,7 @@ func (u UndoLog) keepCopy(name string, content []byte) error {
 	for backup, n := first, 2; ; backup, n = fmt.Sprintf("%s.%d", first, n), n+1 {
 		switch old, err := os.ReadFile(backup); {
 		case errors.Is(err, fs.ErrNotExist):
-			return os.WriteFile(backup, content, 0o600)
+			return durable.WriteFile(backup, content, 0o600) // it may soon be the only copy
 		case err == nil && bytes.Equal(old, content):
 			return nil
 		case err != nil:

@@ -21,6 +21,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/durable"
 	"github.com/tesd/tesd/internal/text/textfile"
 )
@@ -142,8 +143,8 @@ func (p *Pipeline) Write(root string) (bool, error) {
 	if err := checkout.MkdirAll(path.Dir(p.Path), 0o777); err != nil {
 		return false, err
 	}
-	if err := checkout.WriteFile(p.Path, p.Text, 0o666); err != nil {
+	if err := workspace.Write(root, []workspace.FileEdit{{Path: p.Path, New: p.Text}}); err != nil {
 		return false, err
 	}
-	return true, durable.SyncFile(filepath.Join(root, p.Path))
+	return true, durable.SyncName(filepath.Join(root, p.Path)) // its folders may be new
 }
