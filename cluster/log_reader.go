@@ -19,7 +19,7 @@ import (
 //
 //  1. Above the applied index. So a page ends at a view that the node has published.
 //  2. Below a snapshot. Suppose that a deposed leader has the uncommitted entries 101 to 200, and receives a snapshot at
-//     200. Raft appends 201 after them, and never compares them again. So a page begins at or after the last snapshot that
+//     200. Those entries stay in its log until it appends 201. So a page begins at or after the last snapshot that
 //     replaced the state, including the one that the node started from.
 //
 // This process has applied every command in between, and raft applies only what is committed.

@@ -86,6 +86,13 @@ func TestRequestsAroundASnapshot(t *testing.T) {
 			s.restart()
 			s.sendAppend(s.leader, 12, 13, 13)
 		},
+		"the install fails": func(s *schedule) {
+			s.sendAppend(s.leader, 0, 3, 3)
+			s.restoreError = errors.New("the snapshot is unreadable")
+			s.sendSnapshot(s.leader, 20)
+			s.restoreError = nil
+			s.sendAppend(s.leader, 3, 6, 6)
+		},
 		"the deposed leader continues its leftovers": func(s *schedule) {
 			s.sendSnapshot(s.leader, 12)
 			s.sendAppend(s.deposed, 12, 15, 5)
@@ -101,6 +108,29 @@ func TestRequestsAroundASnapshot(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestAppliedEntriesAreCompared lets the other nodes return from copies of their disks that end at entry 5. The follower has
+// applied ten more. It must not acknowledge the new leader's entries while it has others in their place.
+func TestAppliedEntriesAreCompared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSchedule(t, 0)
+		before := &sender{term: 2, log: []*raft.Log{{}}, commit: 15}
+		for i := range 15 {
+			before.add(before.term, i == 0)
+		}
+		after := &sender{term: 4, log: slices.Clone(before.log[:6]), commit: 5}
+		for range 3 {
+			after.add(after.term, false)
+		}
+		s.catchUp(before, 0)
+		response := s.sendAppend(after, 5, 8, 5)
+		var stored raft.Log
+		s.must(s.follower.disk.GetLog(8, &stored))
+		if response.Success && stored.Term != after.term {
+			t.Errorf("the follower acknowledges entry 8 of term %d, but has one of term %d", after.term, stored.Term)
+		}
+	})
 }
 
 const (
@@ -149,6 +179,7 @@ type schedule struct {
 	dir             string
 	state           []byte // the content of every snapshot
 	follower        *follower
+	restoreError    error // of the follower's state machine
 
 	mu           sync.Mutex
 	acknowledged uint64 // the highest index that the follower has acknowledged to the leader
@@ -429,7 +460,7 @@ func (m machine) Apply(entry *raft.Log) any {
 
 func (m machine) Restore(io.ReadCloser) error {
 	<-time.After(installTime)
-	return nil
+	return m.restoreError
 }
 
 func (m machine) Snapshot() (raft.FSMSnapshot, error) { return m, nil }

@@ -35,7 +35,7 @@ Sending (cluster/internal/peer/transport.go, decision 0022; TestLeftoverIsNotCom
 Receiving (cluster/internal/peer/inbox.go, decision 0022; TestRequestsInAnyOrder, TestAppendArrivesAfterASnapshot)
   - The main goroutine handles one request at a time, and responds only when it has finished.
   - An append whose previous entry is 0 is compared with nothing but its term, wherever its entries begin.
-  - AppliedIndex covers only committed entries, and includes a snapshot before its request gets a response.
+  - AppliedIndex covers only committed entries, and an install reports a success only once the state has been replaced.
   - After an install, the old log stays, and the next append removes conflicting entries before it stores any.
 
 Reads (cluster/read.go, decisions 0002 and 0003; TestDeposedLeaderReads, TestHeartbeatsTakeTheirTurn)
