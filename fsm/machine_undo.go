@@ -33,7 +33,9 @@ type Undo struct {
 	closed map[transactionName]bool // the transactions of the kept state that lose their idempotency keys
 
 	// only has the registries that go back, each with the state of the cluster that it comes from. It is nil if the whole cluster goes back.
-	only map[string]View
+	// With onlyDeletions, that state is the zero View until Apply has seen the deletion.
+	only          map[string]View
+	onlyDeletions bool
 }
 
 // A laterRegistry is what an [Undo] has seen of a registry.

@@ -13,19 +13,22 @@ import (
 // registryUndoAction is what the audit log says about a registry that has gone back.
 const registryUndoAction = "registry.undo"
 
-// Only limits the undo to some registries. Call it before the first entry. If the undo was made with an empty until, each registry
-// goes back only to just before its deletion, so that it loses nothing.
+// Only limits the undo to some registries. Call it before the first entry.
 func (u *Undo) Only(ids []string) {
 	u.only = make(map[string]View)
 	for _, id := range ids {
 		u.only[id] = u.kept
-		if u.until == "" {
-			u.only[id] = View{} // until Apply has seen the deletion
-		}
 	}
 }
 
-func (u *Undo) undoesOnlyDeletions() bool { return u.only != nil && u.until == "" }
+// OnlyDeletions is like [Undo.Only], but each registry goes back only to just before its deletion, so that it loses nothing.
+func (u *Undo) OnlyDeletions(ids []string) {
+	u.only = make(map[string]View)
+	u.onlyDeletions = true
+	for _, id := range ids {
+		u.only[id] = View{}
+	}
+}
 
 func (u *Undo) isNamed(id string) bool {
 	_, ok := u.only[id]
@@ -34,7 +37,7 @@ func (u *Undo) isNamed(id string) bool {
 
 // undoesTransactionsOf reports whether the undo takes back what has happened within a registry.
 func (u *Undo) undoesTransactionsOf(id string) bool {
-	return u.only == nil || u.isNamed(id) && !u.undoesOnlyDeletions()
+	return u.only == nil || u.isNamed(id) && !u.onlyDeletions
 }
 
 // undoesAudited reports whether the undo takes back the kind of change that an entry of the audit log describes.
@@ -42,7 +45,7 @@ func (u *Undo) undoesAudited(a Audit) bool {
 	switch {
 	case u.only == nil:
 		return true
-	case u.undoesOnlyDeletions():
+	case u.onlyDeletions:
 		return u.isNamed(a.Subject) && a.Action == "registry.delete"
 	}
 	return u.isNamed(a.Subject) && strings.HasPrefix(a.Action, "registry.")
@@ -50,7 +53,7 @@ func (u *Undo) undoesAudited(a Audit) bool {
 
 // applyCommand executes a later command. If that deletes a registry which must return, it remembers the state before.
 func (u *Undo) applyCommand(c *Command) Result {
-	mayDelete := c.Kind() == kindDeleteRegistry && u.undoesOnlyDeletions() && u.isNamed(c.Registry)
+	mayDelete := c.Kind() == kindDeleteRegistry && u.onlyDeletions && u.isNamed(c.Registry)
 	if !mayDelete {
 		return u.later.apply(c)
 	}
@@ -62,7 +65,7 @@ func (u *Undo) applyCommand(c *Command) Result {
 	return result
 }
 
-// Graft returns the last state, but with the earlier state of each registry that [Undo.Only] has named. The result shares memory
+// Graft returns the last state, but with the earlier state of each registry that the undo is limited to. The result shares memory
 // with both, so it must pass through a backup before [Undo.Finish] edits it. That also verifies it.
 func (u *Undo) Graft() (View, error) {
 	m := u.later.View().fork()
@@ -102,12 +105,13 @@ func (u *Undo) Graft() (View, error) {
 // checkOrigin returns an error if the undo has no earlier state of a named registry.
 func (u *Undo) checkOrigin(id string) error {
 	last, isKnown := u.later.registries.Get(id)
+	lacksDeletion := u.only[id] == View{}
 	switch {
 	case !isKnown:
 		return fmt.Errorf("the backup has no registry %s", id)
-	case u.only[id].s == nil && last.deleted:
+	case lacksDeletion && last.deleted:
 		return fmt.Errorf("registry %s was deleted during a gap in the log, so its last state is unknown; to take it back to a time before the gap, add --until", id)
-	case u.only[id].s == nil:
+	case lacksDeletion:
 		return fmt.Errorf("registry %s has not been deleted; to take it back to a time, add --until", id)
 	}
 	if _, existed := u.only[id].Registry(id); !existed {
@@ -147,7 +151,7 @@ func (u *Undo) finishOnly(m *Machine) error {
 			m.applyHistoryKeep(r.registry)
 		}
 		detail := "restored to its state before the deletion"
-		if !u.undoesOnlyDeletions() {
+		if !u.onlyDeletions {
 			detail = "restored to the state of " + u.until
 			u.noteRegistry(id) // the upgrade may have given it a ledger
 			u.finishRegistry(m, u.registry(id))

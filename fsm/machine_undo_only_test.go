@@ -88,7 +88,7 @@ func TestUndoOnly(t *testing.T) {
 func TestUndoOnlyDeletion(t *testing.T) {
 	m := machineWithApp(0)
 	u := fsm.NewUndo(m, "")
-	u.Only([]string{"shop"})
+	u.OnlyDeletions([]string{"shop"})
 	u.Apply(systemEntry(m, minorOf("app"), fsm.DeleteRegistry{}, fsm.DeleteRegistry{}))
 	m, undone := finishOnly(t, u)
 	r, _ := m.View().Registry("shop")
@@ -108,7 +108,7 @@ func TestUndoOnlyKeepsEarlierKeys(t *testing.T) {
 	m.Apply(keyedEntry(m, "kept", reserve))
 	m.Apply(keyedEntry(m, "taken", reserve))
 	u := fsm.NewUndo(m, "")
-	u.Only([]string{"shop"})
+	u.OnlyDeletions([]string{"shop"})
 	u.Apply(systemEntry(m, fsm.DeleteRegistry{}))
 	index, other := keyedEntry(m, "taken", fsm.Put{Entity: entityAtVersion("lib", "2.0.0")})
 	other.Commands[0].Registry = "other"
@@ -133,7 +133,7 @@ func TestUndoOnlyKeepsEarlierKeys(t *testing.T) {
 func TestUndoOnlyIsAnotherHistory(t *testing.T) {
 	old := machineWithApp(0)
 	u := fsm.NewUndo(old, "")
-	u.Only([]string{"shop"})
+	u.OnlyDeletions([]string{"shop"})
 	u.Apply(systemEntry(old, fsm.DeleteRegistry{}))
 	m, _ := finishOnly(t, u)
 	restored := m.View()
@@ -150,7 +150,7 @@ func TestUndoOnlyIsAnotherHistory(t *testing.T) {
 func TestUndoOnlyNeedsTheDeletion(t *testing.T) {
 	m := machineWithApp(0)
 	u := fsm.NewUndo(m, "")
-	u.Only([]string{"shop"})
+	u.OnlyDeletions([]string{"shop"})
 	index, refused := systemEntry(m, fsm.DeleteRegistry{})
 	refused.Commands[0].IfMatch = new(uint64(99))
 	u.Apply(index, refused)
@@ -170,7 +170,7 @@ func TestUndoOnlyAcrossHistoryKeep(t *testing.T) {
 	undo := func(before, after uint64) *fsm.Undo {
 		m := machineWithApp(before, fsm.Reserve{Bump: minorOf("app")}, fsm.Commit{Reservation: 2}, minorOf("app"), minorOf("app"))
 		u := fsm.NewUndo(m, "")
-		u.Only([]string{"shop"})
+		u.OnlyDeletions([]string{"shop"})
 		u.Apply(systemEntry(m, fsm.DeleteRegistry{}))
 		later := restore(t, snapshot(t, m.View()))
 		if err := errors.Join(later.Refound("second"), later.SetHistoryKeep(after), u.SkipTo(later)); err != nil {

@@ -106,13 +106,13 @@ func (p *player) cut() {
 	if p.undo != nil {
 		return
 	}
-	var until string // empty if only deletions are undone
-	if !p.until.IsZero() {
-		until = timeText(p.until.UnixMilli())
-	}
 	p.kept = p.machine.View()
-	p.undo = fsm.NewUndo(p.machine, until)
-	if len(p.only) > 0 {
+	p.undo = fsm.NewUndo(p.machine, timeText(p.until.UnixMilli()))
+	switch {
+	case len(p.only) == 0:
+	case p.until.IsZero():
+		p.undo.OnlyDeletions(p.only)
+	default:
 		p.undo.Only(p.only)
 	}
 }

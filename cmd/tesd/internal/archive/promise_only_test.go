@@ -39,11 +39,12 @@ func (g *game) undoOnly() {
 	if deleted := deletedIn(g.log); len(deleted) > 0 && !g.chance(3) {
 		u = g.undoing(0, "")
 		u.only, u.toDeletion = g.some(deleted), true
+		u.OnlyDeletions(u.only)
 	} else {
 		u = g.undoing(g.chooseCut(), "then")
 		u.only = g.some(registryIDs(u.view))
+		u.Only(u.only)
 	}
-	u.Only(u.only)
 	watch(u.Undo, u.truths, g.bug.unseen)
 	u.view = must(u.Graft())
 	g.finish(u)
