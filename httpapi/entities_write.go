@@ -86,6 +86,10 @@ func (c *call) migrate(cmd command) (*response, error) {
 	if !report.Valid() {
 		return nil, invalidRegistry(report)
 	}
+	report, err := c.holdReport(report)
+	if err != nil {
+		return nil, err
+	}
 	done, err := c.execute(cmd.Command, fsm.VerbWrite)
 	if err != nil {
 		return nil, err
@@ -190,7 +194,7 @@ func (c *call) validate(entities ...fsm.Entity) error {
 			all.Errors, all.Warnings = append(all.Errors, report.Errors...), append(all.Warnings, report.Warnings...)
 			all.Info = append(all.Info, report.Info...)
 		}
-		if len(all.Errors) > wire.MaxFindings {
+		if len(all.Errors) > maxFindings {
 			break
 		}
 	}
@@ -207,5 +211,5 @@ func invalidRegistry(report fsm.Report) error {
 	if first.EntityID != "" {
 		message = fmt.Sprintf("the registry is invalid: entity %q: %s", first.EntityID, first.Message)
 	}
-	return &failure{code: client.CodeRegistryInvalid, message: message, validation: wire.Validation(report)}
+	return &failure{code: client.CodeRegistryInvalid, message: message, validation: wire.Validation(shortenReport(report))}
 }
