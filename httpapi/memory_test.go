@@ -80,6 +80,15 @@ func TestBatchThatExceedsTheMemory(t *testing.T) {
 	decodeAs[client.BatchResponse](batch(5))
 }
 
+// TestStateThatFillsTheMemory has a state that only a raised state-limit allows.
+func TestStateThatFillsTheMemory(t *testing.T) {
+	h := startWithBudget(t, &admission.Budget{Memory: 32 << 10})
+	h.migrate("/registries/many", components(100))
+	h.migrate("/registries/few", components(2))
+	decodeAs[client.BatchResponse](h.post("/registries/few/version/batch", `{"requests":[{"scope":"patch"}]}`))
+	h.post("/registries/many/version/batch", `{"requests":[{"scope":"patch"}]}`).wantFailure(413, client.CodePayloadTooLarge)
+}
+
 func TestLargeRequestsTakeTurns(t *testing.T) {
 	budget := &admission.Budget{Memory: 1 << 30, SoftLimit: 1}
 	h := startWithBudget(t, budget)
@@ -122,6 +131,26 @@ func TestFindingsAreLimited(t *testing.T) {
 	findings := got.wantFailure(422, client.CodeRegistryInvalid).Validation.Errors
 	if last := findings[len(findings)-1]; len(got.body) > 18<<20 || !strings.Contains(last.Message, "more findings") {
 		t.Errorf("the response has %d bytes and ends with %+v, want at most 18 MiB, and a remark that there are more", len(got.body), last)
+	}
+}
+
+func TestMigrateReportsAllFindingsThatFit(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	const entities, filesEach = 50, 1000
+	var files, list []string
+	for i := range filesEach {
+		files = append(files, fmt.Sprintf(`{"path":"f%d","pattern":"a","replacement":"{{version}}"}`, i))
+	}
+	for i := range entities {
+		list = append(list, fmt.Sprintf(`{"id":"e%0250d","currentVersion":"1.0.0","files":[%s]}`, i, strings.Join(files, ",")))
+	}
+	body := `{"source":"test","entities":[` + strings.Join(list, ",") + `]}`
+	for memory, wantAll := range map[int64]bool{400 << 20: true, 70 << 20: false} {
+		h := startWithBudget(t, &admission.Budget{Memory: memory})
+		info := decodeAs[client.MigrateResponse](h.post("/registries/files/version/migrate", body)).Validation.Info
+		if gotAll := len(info) == entities*filesEach; gotAll != wantAll {
+			t.Errorf("with %d MiB, the response has %d of %d findings", memory>>20, len(info), entities*filesEach)
+		}
 	}
 }
 

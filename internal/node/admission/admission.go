@@ -47,11 +47,14 @@ type Budget struct {
 const unlimited = 1 << 62
 
 // Room returns the highest cost that the node can serve beside a state of the given size.
+//
+// It is at least an eighth of the memory. An operator can raise state-limit until the size of the state, which overstates its heap,
+// exceeds the memory. Such a node still serves bumps, so it must not refuse every batch and every ordinary body.
 func (b *Budget) Room(state int64) int64 {
 	if b.Memory == 0 {
 		return unlimited
 	}
-	return max(b.Memory-state, 0)
+	return max(b.Memory-state, b.Memory/8)
 }
 
 // maxReserve limits the reserve for ordinary requests, which is otherwise an eighth of the room.
