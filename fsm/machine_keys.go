@@ -75,6 +75,24 @@ func (s *state) mayHaveKey(c *Command) bool {
 	return false
 }
 
+// Repeats reports whether the same request is stored under the idempotency key of a command, so that the machine would return
+// the earlier result. It does not look at the keys of reservations. It is slow, because it reads the whole log of keys.
+func (v View) Repeats(c Command) bool {
+	if c.Key == "" {
+		return false
+	}
+	plain, scoped := nameOfKey(c.Key), scopedNameOfKey(&c)
+	request := c.requestHash(c.Op.appendRequest(nil))
+	for n := v.s.keys.Oldest(); n < v.s.keys.End(); n++ {
+		k := v.s.keys.At(n)
+		name := keyName(k.Name)
+		if k.Request == request && (name == plain || name == scoped) {
+			return true
+		}
+	}
+	return false
+}
+
 // keyBelongsTo reports whether a plain name is stored, and was used in the given registry.
 func (m *Machine) keyBelongsTo(name keyName, registryID string, requestHash [16]byte) bool {
 	if reservation, ok := m.reservationKeys[name]; ok {

@@ -149,14 +149,18 @@ func (c *call) refuseCostlyBatch(cmd fsm.Command) error {
 	if err := c.holdPlan(view, cmd); err != nil {
 		return err
 	}
-	cmd.IfMatch = nil                                    // the view may be stale
-	plan, _ := view.WithContext(c.r.Context()).Plan(cmd) // a refusal has no changes, and is left to the state machine
+	unconditional := cmd
+	unconditional.IfMatch = nil                                    // the view may be stale
+	plan, _ := view.WithContext(c.r.Context()).Plan(unconditional) // a refusal has no changes, and is left to the state machine
 	cost := int64(0)
 	for _, change := range plan.Changes {
 		cost += int64(costPerChange + costPerName*(len(change.EntityID)+len(change.DisplayName)))
 	}
 	if cost <= room {
 		return c.r.Context().Err() // if the caller has gone, the plan was not finished
+	}
+	if view.Repeats(cmd) { // the first attempt may have taken the room, and a 413 would say that it was not applied
+		return nil
 	}
 	changes := int64(len(plan.Changes))
 	message := fmt.Sprintf("the batch makes %d changes, but this node has memory for about %d: split it, or give every node more memory",

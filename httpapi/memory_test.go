@@ -80,6 +80,28 @@ func TestBatchThatExceedsTheMemory(t *testing.T) {
 	decodeAs[client.BatchResponse](batch(5))
 }
 
+// TestRetryOfABatchThatNoLongerFits repeats a batch whose own versions have taken the room that it needed.
+func TestRetryOfABatchThatNoLongerFits(t *testing.T) {
+	h := startWithBudget(t, &admission.Budget{Memory: 1 << 20})
+	h.migrate("/registries/many", components(100))
+	batch := func(requests int, key string) *reply {
+		body := `{"requests":[` + strings.Repeat(`,{"scope":"patch"}`, requests)[1:] + `]}`
+		return h.post("/registries/many/version/batch", body, "Idempotency-Key: "+key)
+	}
+	largest := 20
+	first := batch(largest, "k")
+	for first.status == http.StatusRequestEntityTooLarge {
+		largest--
+		first = batch(largest, "k")
+	}
+	want := decodeAs[client.BatchResponse](first).TransactionID
+	batch(largest, "other").wantFailure(413, client.CodePayloadTooLarge)
+	batch(largest+1, "k").wantFailure(413, client.CodePayloadTooLarge)
+	if got := decodeAs[client.BatchResponse](batch(largest, "k")).TransactionID; got != want {
+		t.Errorf("the retry returned transaction %q, want %q", got, want)
+	}
+}
+
 // TestStateThatFillsTheMemory has a state that only a raised state-limit allows.
 func TestStateThatFillsTheMemory(t *testing.T) {
 	h := startWithBudget(t, &admission.Budget{Memory: 32 << 10})
