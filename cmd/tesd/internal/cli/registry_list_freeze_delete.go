@@ -221,7 +221,8 @@ func registryDelete(a *App) *cobra.Command {
 cannot be deleted.
 
 Warning: the registry's id can never be used again. This ensures that its
-versions are never handed out twice.`,
+versions are never handed out twice. If you delete a registry by mistake, only
+"tesd restore --only" can bring it back, from a continuous backup.`,
 		Example: "  tesd registry delete staging --yes",
 	}
 	r := a.RemoteWrite(c)
