@@ -78,6 +78,7 @@ func tuneCollector(ctx context.Context, getenv func(string) string, log hclog.Lo
 	setsPercent := getenv("GOGC") == ""
 
 	alarm := memoryAlarm{log: log, limit: uint64(max(debug.SetMemoryLimit(-1), 1))} // GOMEMLIMIT, which is huge by default
+
 	container, err := memlimit.FromCgroup() // which fails if there is no limit
 	if err == nil {
 		alarm.limit = min(alarm.limit, container)
