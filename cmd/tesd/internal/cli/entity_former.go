@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/text/glob"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -74,22 +75,52 @@ func (r *Remote) joinRenames(ctx context.Context, c *client.Client, changes []cl
 	return joined, nil
 }
 
-// keepMatching returns the changes of the entities that match a glob under any of their ids. An empty glob matches all.
-func (r *Remote) keepMatching(ctx context.Context, c *client.Client, changes []client.PinChange, filter string) ([]client.PinChange, error) {
-	matches := func(ids ...string) bool {
-		return slices.ContainsFunc(ids, func(id string) bool { return id != "" && glob.Match(filter, id) })
+// allIDs returns the ids that an entity has had, and whether it exists. A deleted entity does not tell its other ids, so
+// the result has only those under which it got a version.
+func (r *Remote) allIDs(ctx context.Context, c *client.Client, id string) (ids []string, exists bool, _ error) {
+	resp, err := r.latestEntity(ctx, c, id)
+	if err != nil {
+		return nil, false, err
+	} else if resp.Entity.ID != "" {
+		return append([]string{resp.Entity.ID}, resp.FormerIDs...), true, nil
 	}
-	kept := []client.PinChange{}
-	for _, change := range changes {
-		if filter == "" || matches(change.EntityID, change.OldEntityID) {
-			kept = append(kept, change)
-			continue
+	ids = []string{id}
+	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: id, State: client.StateAll}, r.Freshness()...) {
+		if exitCode(err) == ExitNotFound {
+			break
+		} else if err != nil {
+			return nil, false, err
 		}
-		resp, err := r.latestEntity(ctx, c, change.EntityID)
+		ids = append(ids, v.EntityID)
+	}
+	return slices.Compact(ids), false, nil
+}
+
+// keepMatching returns the changes of the entities that match a glob under any of their ids. An empty glob matches all.
+// If the glob names an entity that exists, one call tells all ids that match. Otherwise each change needs a call.
+func (r *Remote) keepMatching(ctx context.Context, c *client.Client, changes []client.PinChange, filter string) (_ []client.PinChange, err error) {
+	if filter == "" {
+		return changes, nil
+	}
+	var named []string
+	var exists bool
+	if fsm.CheckEntityID(filter) == nil {
+		named, exists, err = r.allIDs(ctx, c, filter)
 		if err != nil {
 			return nil, err
 		}
-		if matches(resp.Entity.ID) || matches(resp.FormerIDs...) {
+	}
+	matches := func(id string) bool { return id != "" && (glob.Match(filter, id) || slices.Contains(named, id)) }
+	kept := []client.PinChange{}
+	for _, change := range changes {
+		ids := []string{change.EntityID, change.OldEntityID}
+		if !exists && !slices.ContainsFunc(ids, matches) {
+			ids, _, err = r.allIDs(ctx, c, change.EntityID)
+			if err != nil {
+				return nil, err
+			}
+		}
+		if slices.ContainsFunc(ids, matches) {
 			kept = append(kept, change)
 		}
 	}

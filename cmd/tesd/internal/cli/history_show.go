@@ -247,7 +247,11 @@ func (p *Page) explained(e *explained) {
 		p.uncommitted(e.Uncommitted)
 		return
 	}
-	if versions := e.versions(); len(versions) > 0 {
+	versions := eventVersions(e.Event) // scripts rely on a row for each id of a rename
+	if p.isTerminal() {
+		versions = e.versions()
+	}
+	if len(versions) > 0 {
 		p.Gap()
 		p.tree(nil, versions)
 	}
