@@ -64,7 +64,7 @@ func stack(row []string, cells ...[]string) [][]string {
 }
 
 // fit narrows columns until the table fits the terminal: first the expendable ones, then the widest. A dropped column gets
-// width 0. Versions and labels are never cut; if nothing else helps, the terminal wraps the lines.
+// width 0. Versions are never cut; if nothing else helps, the terminal wraps the lines.
 func (p *Page) fit(widths []int, header []string, rows [][]string, expendable []string) {
 	excess := func() int {
 		total := -2
@@ -91,13 +91,15 @@ func (p *Page) fit(widths []int, header []string, rows [][]string, expendable []
 			}
 		}
 	}
-	if slices.Contains(header, "CONTAINS") { // a path can have any length, so cutting the other columns would gain little
-		return
+	for i, name := range header {
+		if widths[i] > 0 && (name == "CONTAINS" || name == "LABELS") { // these are wide, and must not push out the ids
+			return
+		}
 	}
 	for range excess() {
 		widest, width := -1, minColumn
 		for i, w := range widths {
-			if w > width && (i >= len(header) || !slices.Contains([]string{"VERSION", "NEW", "RESERVED", "LABELS"}, header[i])) {
+			if w > width && (i >= len(header) || !slices.Contains([]string{"VERSION", "NEW", "RESERVED"}, header[i])) {
 				widest, width = i, w
 			}
 		}
