@@ -22,10 +22,12 @@ func (r *Remote) CompleteCorrection(ctx context.Context, c *client.Client, file 
 	case cannotRead && req.Ref == "":
 		return Usagef("--replace needs --ref here, because the token may not read the commit of %s %s", req.EntityID, req.Version)
 	case cannotRead:
-		r.Tell("tesd: warning: the token may not read, so tesd cannot tell if a pin names another build than the known one. For that check, add the read permission.\n")
 		raw, err := r.ReadInput(file, "contents")
 		if err == nil {
 			req.Contents, err = contents.Parse(file, raw)
+		}
+		if slices.ContainsFunc(req.Contents, func(pin client.EntityVersion) bool { return strings.Contains(pin.Version, "+") }) {
+			r.tellWarning("the token may not read, so tesd cannot check the build metadata of the pins. For that check, add the read permission.")
 		}
 		return err
 	case err != nil:
