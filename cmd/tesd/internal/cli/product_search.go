@@ -52,11 +52,10 @@ func (r *Remote) printContaining(ctx context.Context, q versionQuery, components
 
 // completeOlderResults exists only for nodes of 0.7.0, which return neither paths nor labels. It looks up the labels.
 func (r *Remote) completeOlderResults(ctx context.Context, c *client.Client, found *client.ContainingResponse) error {
-	if slices.ContainsFunc(found.Releases, func(v client.Containing) bool { return v.Paths == nil }) {
-		r.tellWarning("the node is too old to list more than one path for each version. To see if there are others, upgrade the nodes.")
-	} else if len(found.Releases) > 0 {
+	if !slices.ContainsFunc(found.Releases, func(v client.Containing) bool { return v.Paths == nil }) {
 		return nil
 	}
+	r.tellWarning("the node is too old to list more than one path for each version. To see if there are others, upgrade the nodes.")
 	entities := make(map[string]*client.EntityResponse)
 	for _, list := range [][]client.Containing{found.Releases, found.Unknown} {
 		for i, v := range list {
