@@ -36,7 +36,7 @@ func releasesIn(t *testing.T, m *fsm.Machine) string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		fmt.Fprintf(&text, "%s@%s %q %+v\n", v.EntityID, v.Version, v.Ref, v.Details)
+		fmt.Fprintf(&text, "%s@%s %q %+v %t\n", v.EntityID, v.Version, v.Ref, v.Details, v.Corrected)
 	}
 	return text.String()
 }

@@ -113,12 +113,12 @@ func (r *modelRegistry) setContents(op fsm.SetContents) outcome {
 	}
 	reserved, exists := r.reservations[op.Reservation]
 	awaitsCommit := exists && reserved.state != fsm.Committed && reserved.state != fsm.Freed
-	if e.details != nil && !e.pending() && (!awaitsCommit || e.corrected) && !op.Replace {
+	if e.details != nil && !e.pending() && (!awaitsCommit || e.Corrected) && !op.Replace {
 		return outcome{Code: fsm.CodeVersionTaken, Actual: e.Version}
 	}
 	details.Requires = append(slices.DeleteFunc(slices.Clone(details.Requires), isPin), requires...)
 	e.details = &details
-	e.corrected = e.corrected || op.Replace && !e.pending()
+	e.Corrected = e.Corrected || op.Replace && !e.pending()
 	change := modelChange(r.last(r.latest(op.EntityID)), e.Version)
 	change.OldVersion = e.Version
 	return outcome{Kind: "contents", Allocated: []fsm.Change{change}}

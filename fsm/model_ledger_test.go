@@ -22,7 +22,6 @@ type modelEntry struct {
 
 	details   *fsm.Details
 	described uint64 // the revision that stored them
-	corrected bool   // its contents were replaced after its release
 
 	vague bool // its allocation was dropped from the history before the upgrade
 	lost  bool // it is vague, and the machine does not list it
