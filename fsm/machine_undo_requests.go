@@ -100,7 +100,14 @@ func (w *withholding) closeRequest(revision uint64) {
 		return
 	}
 	if number, isCommit := holds.ended.Get(revision); isCommit {
-		w.m.removeReservation(w.r, holds.reservation(number)) // a repeated commit needs no key to get its first result
+		// A repeated commit needs no key to get its first result, but is refused if the reservation is freed. The reservation
+		// must stay, because it decides who may revert the commit.
+		freed := *holds.reservation(number)
+		delete(w.m.reservationKeys, freed.key)
+		freed.state = Freed
+		freed.key, freed.request = keyName{}, [16]byte{}
+		d := draft{m: w.m, r: w.r}
+		d.setReservation(&freed)
 		return
 	}
 	if holds.reservation(revision) == nil {

@@ -141,6 +141,23 @@ func TestUndoErasesLaterNotesOfEarlierRelease(t *testing.T) {
 	}
 }
 
+// TestClosedCommitKeepsItsPermissions reverts a commit that has lost its version, with a token for another entity.
+func TestClosedCommitKeepsItsPermissions(t *testing.T) {
+	root := fsm.Grant{Name: "root", Secret: fsm.Hash{1}, Rules: []fsm.Rule{{Verb: fsm.VerbAdmin}}}
+	team := fsm.Grant{Name: "team", Secret: fsm.Hash{2}, Rules: []fsm.Rule{{Verb: fsm.VerbBump, Entities: "lib"}}}
+	m := machineWithApp(0, fsm.Reserve{Bump: minorOf("app")}, fsm.Commit{Reservation: 2}, fsm.AllowAccess{Grant: root}, fsm.AllowAccess{Grant: team})
+	m, _ = undoLater(t, m, false, fsm.Revert{Revision: 3, Reuse: true}, minorOf("app"))
+	grants := m.View().Grants()
+	index, entry := systemEntry(m, fsm.Revert{Revision: 3})
+	entry.Commands[0].Actor, entry.Commands[0].Grant = "team", grants[len(grants)-1].Number
+	if got := versionOrCode(m.Apply(index, entry)[0]); got != string(fsm.CodeForbidden) {
+		t.Errorf("the other team's revert gives %s, want it to be forbidden", got)
+	}
+	if got := versionOrCode(m.Apply(systemEntry(m, fsm.Revert{Revision: 3}))[0]); got != "1.0.0" {
+		t.Errorf("an administrator's revert gives %s, want 1.0.0", got)
+	}
+}
+
 func TestUndoClosesRequestThatLostItsVersion(t *testing.T) {
 	type ops = []fsm.Op
 	minor, free := minorOf("app"), fsm.Revert{Revision: 2, Reuse: true}

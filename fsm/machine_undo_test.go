@@ -92,7 +92,7 @@ func TestUndoKeepsVersionsTaken(t *testing.T) {
 		"a commit cannot be freed":     {ops{reserve}, ops{commit}, ops{free, minor}, "1.2.0"},
 		"an untouched reservation":     {ops{reserve}, ops{minor}, ops{free, minor}, "1.1.0"},
 		"a version of another job":     {ops{reserve}, ops{free, minor}, ops{commit}, string(fsm.CodeReservationEnded)},
-		"a commit that was given away": {ops{reserve, commit}, ops{fsm.Revert{Revision: 3, Reuse: true}, minor}, ops{commit}, "RESERVATION_NOT_FOUND"},
+		"a commit that was given away": {ops{reserve, commit}, ops{fsm.Revert{Revision: 3, Reuse: true}, minor}, ops{commit}, string(fsm.CodeReservationEnded)},
 		"under the former id":          {nil, ops{rename, minorOf("web")}, ops{minor}, "1.2.0"},
 		"under the later id":           {nil, ops{minor, rename}, ops{create("web", "1.0.0"), minorOf("web")}, "1.2.0"},
 		"a rename moves nothing":       {ops{minor}, ops{fsm.Revert{Revision: 2}, rename}, ops{fsm.Revert{Revision: 2}, rename}, "1.0.0"},

@@ -14,7 +14,7 @@ type holds struct {
 	spans tree.Map[string, uint64]
 
 	// Each reservation is in exactly one of open, abandoned and ended, by its state. The last two are ordered by the
-	// revision of the end, which is the order of expiry. Only setReservation and removeReservation change these four.
+	// revision of the end, which is the order of expiry. Only setReservation and expireReservations change these four.
 	reservations tree.Map[uint64, *reservation] // by number
 	open         tree.Map[uint64, struct{}]     // by number
 	abandoned    tree.Map[uint64, uint64]       // end → number
@@ -218,17 +218,11 @@ func (m *Machine) expireReservations(r *registry, index tree.Map[uint64, uint64]
 		if !ok || end >= r.oldest || m.age-v.born < KeyTTL {
 			return
 		}
-		m.removeReservation(r, v)
+		index.Delete(end)
+		r.ledger.forgetRelease(v)
+		r.holds.reservations.Delete(number)
+		r.holds.size -= v.size()
+		delete(m.reservationKeys, v.key)
+		m.sum.Sub(v.hash(r.id))
 	}
-}
-
-// removeReservation forgets a reservation that is not open, and its idempotency key. The caller must rehash the registry.
-func (m *Machine) removeReservation(r *registry, v *reservation) {
-	r.ledger.forgetRelease(v)
-	r.holds.reservations.Delete(v.number)
-	r.holds.abandoned.Delete(v.end)
-	r.holds.ended.Delete(v.end)
-	r.holds.size -= v.size()
-	delete(m.reservationKeys, v.key)
-	m.sum.Sub(v.hash(r.id))
 }

@@ -91,8 +91,8 @@ func SyncDirStrictly(dir string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// SyncParent makes the name of a directory durable. It skips a parent that is read-only or closed to this user, because the
-// directory cannot be new then.
+// SyncParent makes the name of a directory durable. It skips a parent that is read-only or that this user cannot open, because
+// such a parent cannot be synced.
 func SyncParent(dir string) error {
 	err := SyncDir(parentOf(dir))
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EBADF) {

@@ -50,7 +50,8 @@ func (r *Remote) printContaining(ctx context.Context, q versionQuery, components
 	return r.printReleases(list, q.ReleasesOptions, found.Releases)
 }
 
-// completeOlderResults exists only for nodes of 0.7.0, which return neither paths nor labels. It looks up the labels.
+// completeOlderResults exists only for nodes of 0.7.0, which return neither paths nor labels. It looks up the labels. Only a match
+// shows that the node is old, so a result that has only doubts stays without labels.
 func (r *Remote) completeOlderResults(ctx context.Context, c *client.Client, found *client.ContainingResponse) error {
 	if !slices.ContainsFunc(found.Releases, func(v client.Containing) bool { return v.Paths == nil }) {
 		return nil
