@@ -156,8 +156,8 @@ func (w *withholding) keepTaken(later ledgerEntry) {
 	if !slices.ContainsFunc(family, hasVersion) {
 		w.withheld++
 	}
-	if w.isReleased(&later) || w.later.isMereCopy(&later) { // a copy of it only keeps the version taken, and needs no details
-		later = ledgerEntry{id: later.id, text: later.text, timestamp: later.timestamp, ref: later.ref}
+	if w.isReleased(&later) { // a copy under another id only keeps the version taken, and needs no details
+		later = ledgerEntry{id: later.id, text: later.text, state: later.state, timestamp: later.timestamp, ref: later.ref}
 	}
 	for _, id := range family {
 		e := w.keptEntry(id, &later)
@@ -187,7 +187,7 @@ func (w *withholding) keptEntry(id string, later *ledgerEntry) ledgerEntry {
 // supersedes reports whether an entry of the last ledger has the facts for an entry of the kept one. If merged entities have a
 // version twice, each id takes the facts of its own entry.
 func (w *withholding) supersedes(later, kept *ledgerEntry) bool {
-	if later.state == 0 || !kept.pending() {
+	if later.state == 0 || w.later.isMereCopy(later) || !kept.pending() {
 		return false
 	}
 	own := w.later.last.own(kept)
