@@ -180,5 +180,6 @@ func (r *registry) standsForFamily(id string, last *registry) bool {
 	if slices.ContainsFunc(last.ledger.family(id), exists) {
 		return exists(id)
 	}
-	return last.live(id) != nil
+	lastID := last.latest(id)
+	return last.live(lastID) != nil && r.latest(lastID) == id // the entity may have been renamed back to a former id
 }

@@ -117,6 +117,18 @@ func TestUndoKeepsFactsOfFirstVersion(t *testing.T) {
 	}
 }
 
+// TestUndoOfMergeDropsFailedRun frees a reservation, and then merges its entity with one that has released the same version.
+func TestUndoOfMergeDropsFailedRun(t *testing.T) {
+	m := machineWithApp(0,
+		fsm.Reserve{Bump: fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: "failed"}},
+		fsm.Put{Entity: entityAtVersion("lib", "1.0.0")}, fsm.Bump{EntityID: "lib", Scope: fsm.Minor, Ref: "shipped"})
+	m, _ = undoLater(t, m, false, fsm.Abandon{Reservation: 2, Reuse: true}, renaming("app", "lib"))
+	m.Apply(systemEntry(m, fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: "1.1.0"}}}))
+	if got := releasesIn(t, m); !strings.Contains(got, `app@1.1.0 "shipped"`) {
+		t.Errorf("got the releases\n%swant app@1.1.0 with the ref that has shipped", got)
+	}
+}
+
 func TestUndoKeepsProviders(t *testing.T) {
 	m, _ := undoLater(t, machineWithApp(0), false, minorOf("app"), notesOfApp("1.1.0", ""))
 	r, _ := m.View().Registry("shop")

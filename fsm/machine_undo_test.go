@@ -144,9 +144,13 @@ func TestUndoReport(t *testing.T) {
 			ops{fsm.Put{Entity: entityAtVersion("lib", "2.0.0")}, fsm.Batch{Requests: []fsm.Bump{minor, minorOf("lib")}}},
 			ops{minorOf("lib"), fsm.Revert{Revision: 3, Rest: true}}, "[] [shop/lib@2.2.0]", "app@1.1.0 in registry shop was reverted without the rest",
 		},
-		"a reused version":   {ops{minor}, ops{free, minor}, "[] []", "app@1.1.0 in registry shop was freed later"},
-		"a rename":           {nil, ops{rename, minorOf("web")}, "[] [shop/app@1.1.0]", "app (renamed to web)"},
-		"a later entity":     {nil, ops{fsm.Put{Entity: entityAtVersion("lib", "2.0.0")}, minorOf("lib")}, "[] [shop/lib@2.1.0 2.0.0]", "put [lib@2.0.0]"},
+		"a reused version": {ops{minor}, ops{free, minor}, "[] []", "app@1.1.0 in registry shop was freed later"},
+		"a rename":         {nil, ops{rename, minorOf("web")}, "[] [shop/app@1.1.0]", "app (renamed to web)"},
+		"a later entity":   {nil, ops{fsm.Put{Entity: entityAtVersion("lib", "2.0.0")}, minorOf("lib")}, "[] [shop/lib@2.1.0 2.0.0]", "put [lib@2.0.0]"},
+		"a former id that returned": {
+			ops{rename, fsm.Delete{EntityID: "web"}}, ops{fsm.Put{Entity: entityAtVersion("web", "2.0.0")}, minorOf("web"), renaming("web", "app")},
+			"[] [shop/web@2.1.0 2.0.0]", "bump [web@2.1.0]",
+		},
 		"a deleted registry": {ops{minor}, ops{minor, fsm.DeleteRegistry{}}, "[] [shop/app@1.2.0]", "registry.delete [shop]"},
 	} {
 		m, undone := undoLater(t, machineWithApp(0, c.kept...), false, c.undone...)
