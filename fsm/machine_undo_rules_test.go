@@ -121,11 +121,12 @@ func TestUndoKeepsFactsOfFirstVersion(t *testing.T) {
 func TestUndoOfMergeDropsFailedRun(t *testing.T) {
 	m := machineWithApp(0,
 		fsm.Reserve{Bump: fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: "failed"}},
-		fsm.Put{Entity: entityAtVersion("lib", "1.0.0")}, fsm.Bump{EntityID: "lib", Scope: fsm.Minor, Ref: "shipped"})
+		fsm.Put{Entity: entityAtVersion("lib", "1.0.0")}, fsm.Bump{EntityID: "lib", Scope: fsm.Minor, Ref: "shipped"},
+		fsm.Describe{Versions: []fsm.Described{{EntityID: "lib", Version: "1.1.0", Details: fsm.Details{Commit: "shipped"}}}})
 	m, _ = undoLater(t, m, false, fsm.Abandon{Reservation: 2, Reuse: true}, renaming("app", "lib"))
 	m.Apply(systemEntry(m, fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: "1.1.0"}}}))
-	if got := releasesIn(t, m); !strings.Contains(got, `app@1.1.0 "shipped"`) {
-		t.Errorf("got the releases\n%swant app@1.1.0 with the ref that has shipped", got)
+	if got := releasesIn(t, m); !strings.Contains(got, `app@1.1.0 "shipped" &{Commit:shipped`) {
+		t.Errorf("got the releases\n%swant app@1.1.0 with the ref and the commit that have shipped", got)
 	}
 }
 

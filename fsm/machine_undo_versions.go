@@ -156,19 +156,22 @@ func (w *withholding) keepTaken(later ledgerEntry) {
 	if !slices.ContainsFunc(family, hasVersion) {
 		w.withheld++
 	}
-	if w.isReleased(&later) { // a copy under another id only keeps the version taken, and needs no details
-		later = ledgerEntry{id: later.id, text: later.text, state: later.state, timestamp: later.timestamp, ref: later.ref}
-	}
+	isReleased := w.isReleased(&later)
 	for _, id := range family {
 		e := w.keptEntry(id, &later)
 		if e.state != 0 && !w.supersedes(&later, &e) {
 			continue
 		}
-		w.r.ledger.remove(e)                                    // also takes its refs out of the index
+		facts := later
+		if isReleased && e.reservation == 0 { // a copy under another id only keeps the version taken, and needs no details
+			facts = ledgerEntry{ref: later.ref}
+		}
+		w.r.ledger.remove(e) // also takes its refs out of the index
+
 		if e.state == 0 || e.reservation != later.reservation { // no reservation of the kept state has the version any longer
 			e = ledgerEntry{id: e.id, key: e.key, text: e.text, state: VersionAbandoned, timestamp: later.timestamp}
 		}
-		w.putWithFacts(e, later)
+		w.putWithFacts(e, facts)
 	}
 }
 
