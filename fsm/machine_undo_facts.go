@@ -97,8 +97,8 @@ func (w *withholding) putWithFacts(e, later ledgerEntry) {
 	}
 	for _, p := range details.Packages {
 		providedLater := last.latest(last.ledger.providerID(p)) == last.latest(later.id)
-		provider, hasProvider := Registry{&w.m.state, w.r}.Provider(p)
-		if providedLater && (!hasProvider || provider.EntityID == e.id) { // an entity provides its own name only while it has no details
+		namesOther := p.Name != e.id && w.r.live(p.Name) != nil // only a caller who may bump that entity can take its package
+		if providedLater && !namesOther && w.r.storedProvider(p) == nil {
 			l.setProvider(p, e.id)
 		}
 	}

@@ -143,6 +143,14 @@ func TestUndoKeepsProviders(t *testing.T) {
 	if got, _ := r.Provider(fsm.Package{Ecosystem: "npm", Name: "@shop/app"}); got.EntityID != "@shop/app" {
 		t.Errorf("the provider is %q, want the one of the kept state", got.EntityID)
 	}
+
+	namesake := fsm.Describe{Versions: []fsm.Described{{EntityID: "@shop/app", Version: "2.0.0", Details: fsm.Details{Commit: "a1"}}}}
+	m = machineWithApp(0, fsm.Put{Entity: entityAtVersion("@shop/app", "2.0.0")}, namesake)
+	m, _ = undoLater(t, m, false, fsm.Delete{EntityID: "@shop/app"}, minorOf("app"), notesOfApp("1.1.0", ""))
+	r, _ = m.View().Registry("shop")
+	if got, found := r.Provider(fsm.Package{Ecosystem: "npm", Name: "@shop/app"}); found {
+		t.Errorf("the provider is %q, want none, because the entity with that name exists again", got.EntityID)
+	}
 }
 
 // TestUndoErasesLaterNotesOfEarlierRelease has one transaction with notes for a kept release and for a later one.

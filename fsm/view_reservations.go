@@ -13,7 +13,7 @@ type ReservationState uint8
 const (
 	Open      ReservationState = iota + 1
 	Abandoned                  // its versions stay allocated, and it can be committed
-	Freed                      // abandoned, and its versions can be allocated again
+	Freed                      // abandoned with Reuse, or closed by an [Undo], which frees no version
 	Committed
 	Reverted // committed, and the commit was reverted
 )
