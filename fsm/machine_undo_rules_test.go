@@ -117,6 +117,17 @@ func TestUndoKeepsFactsOfFirstVersion(t *testing.T) {
 	}
 }
 
+// TestUndoKeepsFirstOfTwoCreations creates an entity twice, and then gives it a second id.
+func TestUndoKeepsFirstOfTwoCreations(t *testing.T) {
+	m, _ := undoLater(t, machineWithApp(0), false,
+		fsm.Put{Entity: entityAtVersion("lib", "0.1.0")}, fsm.Delete{EntityID: "lib"},
+		fsm.Put{Entity: entityAtVersion("lib", "1.0.0")}, renaming("lib", "kit"))
+	r, _ := m.View().Registry("shop")
+	if got, _ := r.LastState("lib"); got.CurrentVersion != "0.1.0" {
+		t.Errorf("lib counts as deleted at %s, want its first version, 0.1.0", got.CurrentVersion)
+	}
+}
+
 // TestUndoOfMergeDropsFailedRun frees a reservation, and then merges its entity with one that has released the same version.
 func TestUndoOfMergeDropsFailedRun(t *testing.T) {
 	m := machineWithApp(0,

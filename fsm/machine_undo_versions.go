@@ -37,12 +37,12 @@ func (w *withholding) keepAllTaken() {
 		return
 	}
 	w.closeContested()
-	for _, add := range []func(id string){w.addCreated, w.addRenamed} { // in this order, because a rename can continue a later entity
-		for id := range last.slots.Scan {
-			for _, member := range last.ledger.family(id) {
-				add(member)
-			}
-		}
+	ids := last.allIDs()
+	for _, id := range ids {
+		w.addCreated(id)
+	}
+	for _, id := range ids { // after the creations, because a rename can continue a later entity
+		w.addRenamed(id)
 	}
 	for e := range last.ledger.entries("", "") {
 		w.keepTaken(e)
@@ -55,6 +55,16 @@ func (w *withholding) keepAllTaken() {
 		}
 	}
 	w.m.rehash(w.r)
+}
+
+// allIDs returns each id that an entity has had, once.
+func (r *registry) allIDs() (ids []string) {
+	for id := range r.slots.Scan {
+		if r.latest(id) == id {
+			ids = append(ids, r.ledger.family(id)...)
+		}
+	}
+	return ids
 }
 
 // wasFreed reports whether the last ledger lacks a later version. An equal one with another spelling may have replaced it.
