@@ -24,7 +24,7 @@ func (p *Page) releaseNotes(d *pointDiff, points []string, latestID func(id stri
 	p.Line("## Changes from `%s` to `%s`", points[0], points[1])
 	p.Gap()
 	p.notesWarnings(d)
-	if len(d.Changes) == 0 {
+	if len(d.Changes) == 0 && len(d.Nested) == 0 {
 		p.Line("No versions changed.")
 	}
 	product, _, _ := splitRelease(points[1])

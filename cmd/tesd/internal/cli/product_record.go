@@ -57,7 +57,8 @@ func (r *Remote) WarnOfOtherRef(v client.ReleaseInfo, ref string) {
 	}
 	known := cmp.Or(v.Ref, v.Commit)
 	wasReleased := v.State == client.StateReleased || v.State == client.StateReverted
-	if wasReleased && known != "" && !matches(v.Ref) && !matches(v.Commit) && ref != v.Tag {
+	isSameRef := matches(v.Ref) || matches(v.Commit) || ref == v.Tag
+	if wasReleased && known != "" && !isSameRef {
 		r.Tell("tesd: warning: %s %s has the ref %s, not %s, and keeps it. Check that you named the right version.\n",
 			v.EntityID, Printable(v.Version), Printable(known), Printable(ref))
 	}
