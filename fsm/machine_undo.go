@@ -214,7 +214,7 @@ func (u *Undo) finishRegistry(m *Machine, later *laterRegistry) {
 	w.fillRevisions()
 	w.keepAllTaken()
 	u.report.Withheld += w.withheld
-	u.compareReleases(r, later.last)
+	w.compareReleases()
 	for _, v := range w.raisedCounters() {
 		first := ""
 		if r.live(v.EntityID) == nil {

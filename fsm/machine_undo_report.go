@@ -99,9 +99,10 @@ func (u *Undo) listAudit() {
 	slices.SortStableFunc(u.report.Changes, func(a, b UndoneChange) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
 }
 
-// compareReleases reports the versions that are released in only one of two states of a registry. The kept state r must already
+// compareReleases reports the versions that are released in only one of the kept and the last state. The kept state must already
 // have the later versions as abandoned ones.
-func (u *Undo) compareReleases(r, last *registry) {
+func (w *withholding) compareReleases() {
+	u, r, last := w.u, w.r, w.later.last
 	if last.ledger == nil {
 		return
 	}
@@ -118,17 +119,22 @@ func (u *Undo) compareReleases(r, last *registry) {
 		v := UndoneVersion{RegistryID: r.id, EntityID: id, Version: e.text}
 		later := last.find(lastSlot, e.text)
 		switch {
+		case e.pending() && w.cameWithMerge(id, &later):
 		case e.pending() && later.state == VersionReleased:
-			v.ReleasedAt = u.registry(r.id).releaseDate(&e, &later, higher[id])
+			v.ReleasedAt = w.later.releaseDate(&e, &later, higher[id])
 			released[id] = append(released[id], v)
+		case e.state == VersionAbandoned && later.state == VersionReserved && later.upload != "":
+			u.note(`%s@%s in registry %s was uploaded by a release that had not finished, and no job will tag it. `+
+				`If you keep the upload, tag its commit, and enter it with "tesd record".`, id, e.text, r.id)
 		case e.state == VersionReverted && later.state == VersionReleased:
 			u.note(`%s@%s in registry %s is reverted again. To bring it back, find its revert with "tesd history", and revert that.`, id, e.text, r.id)
 		case e.state != VersionReleased || e.initial || e.revision == 0: // it cannot have been reverted
-		case later.state == VersionReverted || later.state == 0: // a revert with Reuse removes the version from the ledger
+		case later.state != VersionReleased: // a revert with Reuse removes the version from the ledger, and another job may reserve it
 			reverted[e.revision] = v
 		case later.revision != e.revision:
 			u.note("%s@%s in registry %s was freed later and went to another job. "+
-				"It has the ref and the contents of its first job again, but a rerun of that job does not get it.", id, e.text, r.id)
+				"It has the ref and the contents of its first job again, but a rerun of that job does not get it. "+
+				`You can correct the contents with "tesd record --replace", but not the ref.`, id, e.text, r.id)
 		default:
 			survives[e.revision] = true
 		}
@@ -154,6 +160,13 @@ func (u *Undo) compareReleases(r, last *registry) {
 		}
 		u.report.Released = append(u.report.Released, versions...)
 	}
+}
+
+// cameWithMerge reports whether an entity has a version in the last state only because it was merged with another. Either the kept
+// state has released that version under another id, or it was released later by another entity that exists in the kept state.
+func (w *withholding) cameWithMerge(id string, later *ledgerEntry) bool {
+	owner := w.r.latest(later.id)
+	return owner != id && (w.isReleased(later) || w.r.live(owner) != nil)
 }
 
 // releaseDate returns the date with which to record an undone release, given its kept and its last entry, and the revisions that

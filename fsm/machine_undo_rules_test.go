@@ -141,6 +141,40 @@ func TestUndoOfMergeDropsFailedRun(t *testing.T) {
 	}
 }
 
+// TestUndoOfMergeSuggestsOwnReleases merges app with a deleted entity, and lib with one that exists. Each has earlier releases.
+func TestUndoOfMergeSuggestsOwnReleases(t *testing.T) {
+	m := machineWithApp(0,
+		fsm.Put{Entity: entityAtVersion("old", "5.0.0")}, minorOf("old"), fsm.Delete{EntityID: "old"},
+		fsm.Put{Entity: entityAtVersion("kit", "0.1.0")}, minorOf("kit"), fsm.Put{Entity: entityAtVersion("lib", "1.0.0")})
+	continuing := renaming("old", "app")
+	continuing.Delete = nil
+	_, undone := undoLater(t, m, false, minorOf("kit"), continuing, renaming("kit", "lib"), minorOf("lib"))
+	var got []string
+	for _, v := range undone.Released {
+		got = append(got, v.EntityID+"@"+v.Version)
+	}
+	if want := []string{"kit@0.3.0", "lib@1.1.0"}; !slices.Equal(got, want) || undone.Transactions != 4 {
+		t.Errorf("after %d transactions, the undo suggests to record %v, want 4 and %v", undone.Transactions, got, want)
+	}
+}
+
+// TestUndoSuggestsRevertOfReservedVersion frees a release, whose version another job then reserves.
+func TestUndoSuggestsRevertOfReservedVersion(t *testing.T) {
+	_, undone := undoLater(t, machineWithApp(0, minorOf("app")), false, fsm.Revert{Revision: 2, Reuse: true}, fsm.Reserve{Bump: minorOf("app")})
+	if want := []fsm.UndoneVersion{{RegistryID: "shop", EntityID: "app", Version: "1.1.0"}}; !slices.Equal(undone.Reverted, want) {
+		t.Errorf("the undo suggests to revert %v, want %v", undone.Reverted, want)
+	}
+}
+
+func TestUndoNamesUploadOfUnfinishedRelease(t *testing.T) {
+	upload := fsm.Progress{Reservation: 2, Commit: "a1", Tree: "b2", Uploads: []fsm.Upload{{EntityID: "app", Version: "1.1.0", Command: "c3"}}}
+	claim := fsm.ReleaseClaim{Source: fsm.Source{Branch: "main", Commit: "a0"}, Basis: 1, Lease: fsm.Lease{Run: "job", Millis: fsm.MinLease}}
+	_, undone := undoLater(t, machineWithApp(0), false, fsm.Reserve{Bump: minorOf("app"), Claim: &claim}, upload)
+	if len(undone.Notes) != 1 || !strings.HasPrefix(undone.Notes[0], "app@1.1.0 in registry shop was uploaded") {
+		t.Errorf("after %d transactions, got the notes %q, want one about the upload", undone.Transactions, undone.Notes)
+	}
+}
+
 func TestUndoKeepsProviders(t *testing.T) {
 	m, _ := undoLater(t, machineWithApp(0), false, minorOf("app"), notesOfApp("1.1.0", ""))
 	r, _ := m.View().Registry("shop")

@@ -54,18 +54,26 @@ func (g *game) record(v fsm.UndoneVersion, end fsm.Registry) {
 }
 
 // checkReleasesAreBack looks for each later release under the ids that its entity had at the time of the undo. If it did not exist
-// then, its id at the end counts. The listings show afterwards whether the release has its facts.
+// then, its id at the end counts. An entity that it was later merged with must not get the release. The listings show afterwards
+// whether the release has its facts.
 func (b *book) checkReleasesAreBack(kept, later *book) {
 	for _, end := range later.where(func(v *version) bool { return v.state == released && later.isSure(v) }) {
 		ids := kept.living(later.family(end.id))
 		if len(ids) == 0 {
 			ids = later.living(later.family(end.id))
 		}
+		wasNotPending := func(id string) bool {
+			return slices.ContainsFunc(kept.alike(id, end.text), func(v *version) bool { return v.state != pending })
+		}
+		hasOwner := wasNotPending(end.id) || len(kept.living(kept.family(end.id))) > 0
 		for _, id := range ids {
 			v := b.named(id, end.text)
-			wasNotPending := slices.ContainsFunc(kept.alike(id, end.text), func(v *version) bool { return v.state != pending })
 			switch {
-			case v == nil || v.unsure || wasNotPending:
+			case v == nil || v.unsure || wasNotPending(id):
+			case hasOwner && !slices.Contains(kept.family(end.id), id):
+				if v.state == released {
+					b.find(id, "the suggested commands give %s the release %s of %s", id, end.text, end.id)
+				}
 			case v.state == released:
 				b.counts["releases that came back"]++
 			case !strings.ContainsAny(end.text, "r+"): // the present scheme may be unable to read a pre-release or a local version
