@@ -1,7 +1,11 @@
 package httpapi_test
 
 import (
+	"bufio"
+	"encoding/json"
 	"fmt"
+	"net/http"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -49,6 +53,40 @@ func TestLargeResponses(t *testing.T) {
 }
 
 // TestLargeBatches makes batches whose responses do not fit into one part.
+// TestLargeEvent has a transaction that is sent in parts, between two small ones.
+func TestLargeEvent(t *testing.T) {
+	const entities = 4000
+	h := startEmpty(t, newFakeNode(0))
+	h.migrate("", components(entities))
+	const bumpOne = `{"entityId":"component:c7","scope":"patch"}`
+	for _, body := range []string{bumpOne, `{"scope":"patch"}`, bumpOne} {
+		h.post("/version/bump", body)
+	}
+	s, _ := h.dial("?since=1")
+	resp, err := http.Get(h.url + "/version/events?since=1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	stream := bufio.NewScanner(resp.Body)
+	stream.Buffer(nil, 10<<20)
+	for _, want := range []int{1, entities, 1} {
+		event := s.want("event")
+		if got := len(event["changes"].([]any)); got != want {
+			t.Errorf("the WebSocket got %d changes, want %d", got, want)
+		}
+		for stream.Scan() && !strings.HasPrefix(stream.Text(), "data: ") {
+		}
+		var streamed message
+		if err := json.Unmarshal([]byte(strings.TrimPrefix(stream.Text(), "data: ")), &streamed); err != nil || !reflect.DeepEqual(streamed, event) {
+			t.Errorf("the event stream lacks the event with %d changes: %v", want, err)
+		}
+		if want == entities && len(stream.Bytes()) <= 256<<10 {
+			t.Errorf("the large event has only %d bytes, which is one part", len(stream.Bytes()))
+		}
+	}
+}
+
 func TestLargeBatches(t *testing.T) {
 	const entities, bumps = 3_000, 4
 	h := startEmpty(t, newFakeNode(0))

@@ -73,8 +73,11 @@ type sharedEvent struct {
 type encodedEvent struct {
 	revision uint64
 	text     []byte                     // a JSON message
-	frame    *websocket.PreparedMessage // the same for a WebSocket
+	frame    *websocket.PreparedMessage // the same for a WebSocket; nil if the event is large
 }
+
+// isLarge reports whether each client must get the event in parts. A transaction can be as large as its registry.
+func (e *encodedEvent) isLarge() bool { return len(e.text) > partBytes }
 
 // eventMessage is the JSON message for an event.
 type eventMessage struct {
@@ -107,11 +110,15 @@ func (s *Server) encodeEvent(t *fsm.Transaction, receipts bool) (*encodedEvent, 
 	if err != nil {
 		return nil, fmt.Errorf("encoding an event: %w", err)
 	}
-	frame, err := websocket.NewPreparedMessage(websocket.TextMessage, text)
+	e := &encodedEvent{revision: t.Revision, text: text}
+	if e.isLarge() {
+		return e, nil
+	}
+	e.frame, err = websocket.NewPreparedMessage(websocket.TextMessage, text)
 	if err != nil {
 		return nil, fmt.Errorf("encoding an event: %w", err)
 	}
-	return &encodedEvent{revision: t.Revision, text: text, frame: frame}, nil
+	return e, nil
 }
 
 // encode returns the events for the selected transactions.

@@ -105,10 +105,22 @@ func (e eventWriter) write(text []byte) error {
 	return nil
 }
 
+// writeEvents sends the events together. It sends a large one from the text that all clients share, instead of copying it.
 func (e eventWriter) writeEvents(events []*encodedEvent) error {
 	var text []byte
 	for _, event := range events {
-		text = fmt.Appendf(text, "id: %d\nevent: event\ndata: %s\n\n", event.revision, event.text)
+		text = fmt.Appendf(text, "id: %d\nevent: event\ndata: ", event.revision)
+		data := event.text
+		if event.isLarge() {
+			if err := e.write(text); err != nil {
+				return err
+			}
+			if err := e.write(data); err != nil {
+				return err
+			}
+			text, data = nil, nil
+		}
+		text = fmt.Appendf(text, "%s\n\n", data)
 	}
 	return e.write(text)
 }

@@ -164,15 +164,22 @@ func (n *socket) run(serverCtx context.Context) {
 }
 
 func (n *socket) writeEvents(events []*encodedEvent) error {
-	n.mu.Lock()
 	for _, e := range events {
-		if err := n.ws.WritePreparedMessage(e.frame); err != nil {
-			n.mu.Unlock()
+		if err := n.writeEvent(e); err != nil {
 			return err
 		}
 	}
-	n.mu.Unlock()
 	return n.out.flush(n.server.patience)
+}
+
+// writeEvent writes an event to the outbox. A large one goes in parts, because every client's outbox would otherwise hold a copy.
+func (n *socket) writeEvent(e *encodedEvent) error {
+	if e.isLarge() {
+		return n.sendParts(partsOf(e.text))
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.ws.WritePreparedMessage(e.frame)
 }
 
 // beat sends a heartbeat twice: as a message, which a script in a browser can see, and as a ping frame, which elicits a pong.
