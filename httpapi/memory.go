@@ -123,13 +123,19 @@ func (c *call) readWithinMemory(r io.Reader) ([]byte, error) {
 	return nil, &failure{code: client.CodePayloadTooLarge, message: message}
 }
 
-// holdPlan makes a request take turns with large requests if it may plan many changes, as a short body can ask for.
-// The number is an upper bound, so it is no reason for a 413.
+// holdPlan claims the memory for a plan, because a short body can ask for many changes. Their number is an upper bound, so it is
+// no reason for a 413.
 func (c *call) holdPlan(view fsm.View, cmd fsm.Command) error {
-	const fewChanges = 10_000
+	const smallPlan, ordinaryPlan = 100, 10_000 // changes
 	changes := int64(view.Reach(cmd))
-	cost := max(costPerChange*changes, c.claim.Cost())
-	if changes > fewChanges && !c.holdMemory(admission.Large, cost) {
+	if changes <= smallPlan {
+		return nil
+	}
+	class := admission.Ordinary
+	if changes > ordinaryPlan || c.bodyBytes > admission.OrdinaryBytes {
+		class = admission.Large
+	}
+	if !c.holdMemory(class, max(costPerChange*changes, c.claim.Cost())) {
 		return memoryInUse()
 	}
 	return nil

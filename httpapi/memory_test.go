@@ -144,6 +144,22 @@ func TestLargeRequestsTakeTurns(t *testing.T) {
 	decodeAs[client.ApplyResponse](h.do("PUT", "/version/registry", large))
 }
 
+// TestDryRunsShareTheMemory plans a bump of some hundred entities, which is too small to wait for large requests.
+func TestDryRunsShareTheMemory(t *testing.T) {
+	budget := &admission.Budget{Memory: 1 << 30}
+	h := startWithBudget(t, budget)
+	h.migrate("/registries/many", components(500))
+	const bumpAll = `{"scope":"patch","dryRun":true}`
+
+	release := occupy(budget, admission.Large)
+	decodeAs[client.BumpResponse](h.post("/registries/many/version/bump", bumpAll))
+	release()
+
+	defer occupy(budget, admission.Ordinary)()
+	h.post("/registries/many/version/bump", bumpAll).wantFailure(429, client.CodeTooManyRequests)
+	decodeAs[client.BumpResponse](h.post("/version/bump", `{"entityId":"global:main","scope":"patch","dryRun":true}`))
+}
+
 func TestFindingsAreLimited(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	h := startWithBudget(t, nil)

@@ -26,7 +26,7 @@ type Class int
 
 // The classes of claims.
 const (
-	Ordinary Class = iota // a body of up to [OrdinaryBytes]
+	Ordinary Class = iota // a body of up to [OrdinaryBytes], or a dry run of moderate size
 	Large                 // a larger body or command, or a large dry run
 	Response              // a response of more than [OrdinaryBytes] to a query
 	classes
