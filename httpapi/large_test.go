@@ -52,7 +52,6 @@ func TestLargeResponses(t *testing.T) {
 	}
 }
 
-// TestLargeBatches makes batches whose responses do not fit into one part.
 // TestLargeEvent has a transaction that is sent in parts, between two small ones.
 func TestLargeEvent(t *testing.T) {
 	const entities = 4000
@@ -87,6 +86,7 @@ func TestLargeEvent(t *testing.T) {
 	}
 }
 
+// TestLargeBatches makes batches whose responses do not fit into one part.
 func TestLargeBatches(t *testing.T) {
 	const entities, bumps = 3_000, 4
 	h := startEmpty(t, newFakeNode(0))

@@ -160,6 +160,17 @@ func TestDryRunsShareTheMemory(t *testing.T) {
 	decodeAs[client.BumpResponse](h.post("/version/bump", `{"entityId":"global:main","scope":"patch","dryRun":true}`))
 }
 
+// TestDryRunOverWebSocketReleasesItsMemory has a node with room for only one plan at a time.
+func TestDryRunOverWebSocketReleasesItsMemory(t *testing.T) {
+	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.Memory = &admission.Budget{Memory: 1 << 20, SoftLimit: 1} })
+	h.migrate("", components(200))
+	s, _ := h.dial("")
+	for range 3 {
+		s.send(`{"type":"bump","scope":"patch","dryRun":true}`)
+		s.want("bump_response")
+	}
+}
+
 func TestFindingsAreLimited(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	h := startWithBudget(t, nil)

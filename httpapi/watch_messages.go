@@ -155,6 +155,7 @@ func (n *socket) bump(m *wire.Message) error {
 		s: n.server, w: noResponse{}, r: n.call.r, id: n.server.newRequestID(), operation: "bump", traits: failsAsBump, registry: n.call.registry,
 		entityID: m.Bump.EntityID, protocol: "WEBSOCKET", caller: n.call.caller,
 	}
+	defer c.releaseMemory()
 	cmd := fsm.Command{Registry: c.registry, Actor: c.caller.Actor, Grant: c.caller.Grant, Key: m.Key, Op: m.Bump}
 	in := input{c: c}
 	in.checkCommand(&cmd)
