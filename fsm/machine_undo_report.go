@@ -112,20 +112,18 @@ func (w *withholding) compareReleases() {
 	higher := make(map[string][]uint64)          // by entity, the revisions that released the versions above e
 	for e := range r.ledger.entries("", "") {
 		id := r.latest(e.id)
-		lastSlot := last.slot(last.latest(id))
-		if lastSlot == nil || !r.standsForFamily(id, last) {
+		if last.slot(last.latest(id)) == nil || !r.standsForFamily(id, last) {
 			continue
 		}
 		v := UndoneVersion{RegistryID: r.id, EntityID: id, Version: e.text}
-		later := last.find(lastSlot, e.text)
+		later := w.counterpart(&e)
 		switch {
-		case e.pending() && w.cameWithMerge(id, &later):
 		case e.pending() && later.state == VersionReleased:
 			v.ReleasedAt = w.later.releaseDate(&e, &later, higher[id])
 			released[id] = append(released[id], v)
-		case e.state == VersionAbandoned && later.state == VersionReserved && later.upload != "":
-			u.note(`%s@%s in registry %s was uploaded by a release that had not finished, and no job will tag it. `+
-				`If you keep the upload, tag its commit, and enter it with "tesd record".`, id, e.text, r.id)
+		case e.pending() && later.pending() && later.upload != "" && e.upload == "":
+			u.note(`%s@%s in registry %s was uploaded by a release that had not finished, and the undo forgets that upload. `+
+				`Make sure that the version gets its tag, and enter it with "tesd record".`, id, e.text, r.id)
 		case e.state == VersionReverted && later.state == VersionReleased:
 			u.note(`%s@%s in registry %s is reverted again. To bring it back, find its revert with "tesd history", and revert that.`, id, e.text, r.id)
 		case e.state != VersionReleased || e.initial || e.revision == 0: // it cannot have been reverted
@@ -162,11 +160,24 @@ func (w *withholding) compareReleases() {
 	}
 }
 
-// cameWithMerge reports whether an entity has a version in the last state only because it was merged with another. Either the kept
-// state has released that version under another id, or it was released later by another entity that exists in the kept state.
-func (w *withholding) cameWithMerge(id string, later *ledgerEntry) bool {
-	owner := w.r.latest(later.id)
-	return owner != id && (w.isReleased(later) || w.r.live(owner) != nil)
+// counterpart returns what the last state has for an entry of the kept state, or an entry without a state.
+//
+// It ignores the versions that the entity has only because it was later merged with another. Those belong to an entity that exists in
+// the kept state, or that had already released them there.
+func (w *withholding) counterpart(kept *ledgerEntry) ledgerEntry {
+	last := w.later.last
+	if own := last.own(kept); !own.pending() {
+		return own
+	}
+	cameWithMerge := func(later ledgerEntry) bool {
+		owner := w.r.latest(later.id)
+		return owner != w.r.latest(kept.id) && (w.r.live(owner) != nil || w.isReleased(&later))
+	}
+	entries := slices.DeleteFunc(last.findAll(kept.id, kept.text), cameWithMerge)
+	if len(entries) == 0 {
+		return ledgerEntry{}
+	}
+	return slices.MinFunc(entries, originalFirst)
 }
 
 // releaseDate returns the date with which to record an undone release, given its kept and its last entry, and the revisions that

@@ -141,20 +141,32 @@ func TestUndoOfMergeDropsFailedRun(t *testing.T) {
 	}
 }
 
-// TestUndoOfMergeSuggestsOwnReleases merges app with a deleted entity, and lib with one that exists. Each has earlier releases.
 func TestUndoOfMergeSuggestsOwnReleases(t *testing.T) {
-	m := machineWithApp(0,
-		fsm.Put{Entity: entityAtVersion("old", "5.0.0")}, minorOf("old"), fsm.Delete{EntityID: "old"},
-		fsm.Put{Entity: entityAtVersion("kit", "0.1.0")}, minorOf("kit"), fsm.Put{Entity: entityAtVersion("lib", "1.0.0")})
-	continuing := renaming("old", "app")
-	continuing.Delete = nil
-	_, undone := undoLater(t, m, false, minorOf("kit"), continuing, renaming("kit", "lib"), minorOf("lib"))
-	var got []string
-	for _, v := range undone.Released {
-		got = append(got, v.EntityID+"@"+v.Version)
-	}
-	if want := []string{"kit@0.3.0", "lib@1.1.0"}; !slices.Equal(got, want) || undone.Transactions != 4 {
-		t.Errorf("after %d transactions, the undo suggests to record %v, want 4 and %v", undone.Transactions, got, want)
+	type ops = []fsm.Op
+	create := func(id, version string) fsm.Op { return fsm.Put{Entity: entityAtVersion(id, version)} }
+	kit, app, merge := minorOf("kit"), minorOf("app"), renaming("kit", "app")
+	continueDeleted := fsm.Apply{Entities: merge.Entities}
+	for name, c := range map[string]struct {
+		kept, undone ops
+		want         string
+	}{
+		"other numbers":            {ops{create("kit", "0.1.0"), kit}, ops{kit, merge, app}, "app@1.1.0 kit@0.3.0"},
+		"a deleted entity":         {ops{create("kit", "5.0.0"), kit, fsm.Delete{EntityID: "kit"}}, ops{continueDeleted}, ""},
+		"the same number":          {ops{create("kit", "1.0.0")}, ops{kit, app, merge}, "app@1.1.0 kit@1.1.0"},
+		"the same, earlier number": {ops{create("kit", "1.0.0"), app}, ops{kit, merge}, "kit@1.1.0"},
+		"two earlier releases":     {ops{create("kit", "1.0.0"), kit, app}, ops{merge}, ""},
+	} {
+		_, undone := undoLater(t, machineWithApp(0, c.kept...), false, c.undone...)
+		if undone.Transactions != len(c.undone) {
+			t.Fatalf("%s: only %d commands were applied", name, undone.Transactions)
+		}
+		var got []string
+		for _, v := range undone.Released {
+			got = append(got, v.EntityID+"@"+v.Version)
+		}
+		if strings.Join(got, " ") != c.want || undone.Notes != nil {
+			t.Errorf("%s: the undo suggests to record %v with the notes %q, want [%s] without notes", name, got, undone.Notes, c.want)
+		}
 	}
 }
 
@@ -169,9 +181,12 @@ func TestUndoSuggestsRevertOfReservedVersion(t *testing.T) {
 func TestUndoNamesUploadOfUnfinishedRelease(t *testing.T) {
 	upload := fsm.Progress{Reservation: 2, Commit: "a1", Tree: "b2", Uploads: []fsm.Upload{{EntityID: "app", Version: "1.1.0", Command: "c3"}}}
 	claim := fsm.ReleaseClaim{Source: fsm.Source{Branch: "main", Commit: "a0"}, Basis: 1, Lease: fsm.Lease{Run: "job", Millis: fsm.MinLease}}
-	_, undone := undoLater(t, machineWithApp(0), false, fsm.Reserve{Bump: minorOf("app"), Claim: &claim}, upload)
-	if len(undone.Notes) != 1 || !strings.HasPrefix(undone.Notes[0], "app@1.1.0 in registry shop was uploaded") {
-		t.Errorf("after %d transactions, got the notes %q, want one about the upload", undone.Transactions, undone.Notes)
+	ops := []fsm.Op{fsm.Reserve{Bump: minorOf("app"), Claim: &claim}, upload, fsm.Abandon{Reservation: 2}}
+	for _, c := range []struct{ kept, end, want int }{{0, 2, 1}, {0, 3, 1}, {1, 2, 1}, {2, 3, 0}} {
+		_, undone := undoLater(t, machineWithApp(0, ops[:c.kept]...), false, ops[c.kept:c.end]...)
+		if got := strings.Count(strings.Join(undone.Notes, " "), "app@1.1.0 in registry shop was uploaded"); got != c.want {
+			t.Errorf("undoing the commands %d to %d gives the notes %q, want %d about the upload", c.kept+1, c.end, undone.Notes, c.want)
+		}
 	}
 }
 
