@@ -56,8 +56,8 @@ Before releases resume, record them with "tesd record --tags" in each checkout, 
 "tesd record ENTITY VERSION", and raise each counter. With --frozen, all registries, including new
 ones, reject bumps and reservations until you run "tesd registry unfreeze -A".
 
-Exit code 3 means that something is missing from the backup. After any failure, the last line says
-whether the restore wrote a usable data directory.
+Exit code 3 means that something is missing from the backup. If a restore fails, its last line says
+whether it wrote a usable data directory.
 
 Revisions, receipts and idempotency keys are preserved; only the cluster id changes. The new nodes
 need the signing key that was in use when the backup was taken. The output names that key.`,

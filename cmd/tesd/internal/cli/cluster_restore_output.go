@@ -161,9 +161,9 @@ func (p *Page) undone(l *archive.Replayed, u *fsm.Undone) {
 	case only == "":
 		p.Line("That is the state of %s. It undoes %s.", until, summary)
 	case l.Until.IsZero():
-		p.Line("That is %s. The restore undoes only the deletion of %s.", end, only)
+		p.Line("That is the state at %s. The restore undoes only the deletion of %s.", end, only)
 	default:
-		p.Line("That is %s. The restore takes only %s back to %s. It undoes %s.", end, only, until, summary)
+		p.Line("That is the state at %s. The restore takes only %s back to %s. It undoes %s.", end, only, until, summary)
 	}
 	if l.LastKept == l.Until.UnixMilli() {
 		p.Line("A change at exactly that time was kept. To undo it too, restore again with --until %s.", timeText(l.LastKept-1))

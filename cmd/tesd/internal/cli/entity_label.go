@@ -41,7 +41,7 @@ changed nothing.`,
 			return edit.apply(ctx, c, r.timeout)
 		}, func(p *Page, resp *client.EntityWriteResponse) {
 			if len(resp.Changes) == 0 {
-				p.Line("nothing was changed: the labels of %s are like that already", edit.id)
+				p.Line("nothing was changed: the labels of %s are already as requested", edit.id)
 			} else {
 				p.Line("%s labeled", edit.id)
 			}

@@ -92,7 +92,7 @@ func (r *Remote) explainPoint(ctx context.Context, c *client.Client, point strin
 		e.Corrected = r.lastCorrection(ctx, c, v)
 	}
 	if v.Corrected {
-		e.Corrected = cmp.Or(e.Corrected, "in a transaction that the recent history no longer has")
+		e.Corrected = cmp.Or(e.Corrected, "in a transaction that is no longer in the recent history")
 	}
 	return e, nil
 }

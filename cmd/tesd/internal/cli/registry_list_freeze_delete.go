@@ -222,7 +222,7 @@ cannot be deleted.
 
 Warning: the registry's id can never be used again. This ensures that its
 versions are never handed out twice. If you delete a registry by mistake, only
-"tesd restore --only" can bring it back, from a continuous backup.`,
+a restore can bring it back. With a continuous backup, use "tesd restore --only".`,
 		Example: "  tesd registry delete staging --yes",
 	}
 	r := a.RemoteWrite(c)
