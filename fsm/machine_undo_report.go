@@ -131,7 +131,7 @@ func (w *withholding) compareReleases() {
 			reverted[e.revision] = v
 		case later.revision != e.revision:
 			u.note("%s@%s in registry %s was freed later and went to another job. "+
-				"It has the ref and the contents of its first job again, but a rerun of that job does not get it. "+
+				"The version again has the ref and the contents of its first job, but a rerun of that job gets another version. "+
 				`You can correct the contents with "tesd record --replace", but not the ref.`, id, e.text, r.id)
 		default:
 			survives[e.revision] = true

@@ -158,7 +158,7 @@ func (r *replay) graft(p *player) (err error) {
 	r.View, err = r.Undo.Graft()
 	switch {
 	case err != nil && r.Damaged: // the unreadable part may have what is missing
-		return fail(client.ErrNotFound, "%s; try another copy of the backup, because its readable part says that %v", strings.Join(r.Problems, "; "), err)
+		return fail(client.ErrNotFound, "%s; according to the readable part, %v; try another copy of the backup", strings.Join(r.Problems, "; "), err)
 	case err != nil:
 		return fail(client.ErrNotFound, "%v", err)
 	}
