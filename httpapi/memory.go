@@ -25,9 +25,9 @@ const (
 	costPerArrivedByte = 3
 
 	// The factors add up to too much if a body is dense in every respect. This cap also keeps the manual's promises: a node of
-	// the recommended size has room for any body of 10 MiB, and 40 times the size of a larger one is enough.
+	// the recommended size has room for a file of 10 MiB, and 40 times the size of a larger one is enough.
 	maxCostPerByte = 33
-	promisedBody   = 10 << 20
+	promisedFile   = 10 << 20
 
 	// A body up to this size is neither measured nor refused, so that a bump pays nothing for all this.
 	smallBody = 64 << 10
@@ -36,15 +36,22 @@ const (
 // A bodyMeter estimates the cost of a JSON text from its bytes, without keeping them. The decoder reports invalid JSON later.
 type bodyMeter struct {
 	size, sum         int64 // sum is the cost without its cap
+	names             int64 // the bytes in the names of fields
+	sinceDelimiter    int64 // the bytes since the last comma or opening bracket
 	depth, items      int
 	inString, escaped bool
 }
 
 func (m *bodyMeter) add(text []byte) {
-	const itemDepth = 3 // the body, a list, and the object
+	const (
+		itemDepth  = 3 // the body, a list, and the object
+		labelDepth = 4 // the names in such an object are data
+		maxName    = int64(len(`"apiEndpointPrefix":`))
+	)
 	m.size += int64(len(text))
 	m.sum += costPerByte * int64(len(text))
 	for _, b := range text {
+		m.sinceDelimiter++
 		switch {
 		case m.escaped:
 			m.escaped = false
@@ -54,12 +61,19 @@ func (m *bodyMeter) add(text []byte) {
 			m.escaped = b == '\\'
 		case b <= ' ':
 			m.sum -= costPerByte - costPerArrivedByte
-		case b == ',' || b == ':':
+		case b == ',':
 			m.sum += costPerValue
+			m.sinceDelimiter = 0
+		case b == ':':
+			m.sum += costPerValue
+			if m.depth != labelDepth {
+				m.names += min(m.sinceDelimiter, maxName)
+			}
 		case b == '}' || b == ']':
 			m.depth--
 		case b == '{' || b == '[':
 			m.depth++
+			m.sinceDelimiter = 0
 			if m.depth == itemDepth && m.items < fsm.MaxEntities { // the decoder stops there
 				m.items++
 				m.sum += costPerItem
@@ -68,7 +82,14 @@ func (m *bodyMeter) add(text []byte) {
 	}
 }
 
-func (m *bodyMeter) cost() int64 { return min(m.sum, maxCostPerByte*max(m.size, promisedBody)) }
+// cost returns the estimate. Clients send every field of an entity, so a body can be several times as large as its file. What
+// they add is mostly the names of fields, which the decoder does not keep.
+func (m *bodyMeter) cost() int64 {
+	if m.size-m.names <= promisedFile {
+		return min(m.sum, maxCostPerByte*promisedFile)
+	}
+	return min(m.sum, maxCostPerByte*m.size)
+}
 
 // An arrivingBody collects a body for as long as the node has memory for it, and measures it to its end.
 // Until then it claims only what it has received, so a slow client cannot reserve the room by announcing a large body.

@@ -1,11 +1,13 @@
 package httpapi
 
 import (
+	"encoding/json"
 	"fmt"
 	"math"
 	"strings"
 	"testing"
 
+	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
@@ -36,15 +38,26 @@ func TestSizesThatFit(t *testing.T) {
 	}
 }
 
-// TestPromisedBodyFits sends the densest body to the smallest recommended node, whose state is about to raise an alert.
-func TestPromisedBodyFits(t *testing.T) {
+// TestPromisedFileFits sends files of 10 MiB to the smallest recommended node, whose state is about to raise an alert.
+func TestPromisedFileFits(t *testing.T) {
 	const memory, state = 0.85 * (512 << 20), (512<<20 - 200e6) / 2.5 * 0.8
-	var m bodyMeter
-	m.add([]byte(`{"entities":[`))
-	for m.size < 10<<20 {
-		m.add([]byte(`{"id":"e","labels":{"a":"","b":"","c":"","d":"","e":""}},`))
+	const dense = `{"id":"e","labels":{"a":"","b":"","c":"","d":"","e":""}},`
+	withDefaults, err := json.Marshal(client.Entity{
+		ID: "service-12345", Type: "component", CurrentVersion: "1.0.0", UpdateStrategy: "independent", DisplayName: "service-12345",
+		Files: []client.File{{Path: "12345/version", Pattern: "v=(.*)", Replacement: "v=$1"}},
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
-	if room := memory - state; float64(m.cost()) > room {
-		t.Errorf("it costs %d bytes, but the node has only %.0f", m.cost(), room)
+	for inFile, inBody := range map[string]string{
+		dense: dense,
+		"- {id: service-12345, currentVersion: 1.0.0, files: [{path: 12345/version, pattern: v=(.*), replacement: v=$1}]}\n": string(withDefaults) + ",",
+	} {
+		var m bodyMeter
+		m.add([]byte(`{"entities":[`))
+		m.add([]byte(strings.Repeat(inBody, 10<<20/len(inFile))))
+		if room := memory - state; float64(m.cost()) > room {
+			t.Errorf("a file of %q costs %d bytes, but the node has only %.0f", inFile, m.cost(), room)
+		}
 	}
 }
