@@ -156,6 +156,20 @@ func TestQueriesAcrossRegistries(t *testing.T) {
 	}
 }
 
+// TestDependentsOfRenamedPackage has a range that includes the current version, which was published under another name.
+func TestDependentsOfRenamedPackage(t *testing.T) {
+	h := startEmpty(t, newFakeNode(0))
+	h.publish("libs", 1, "npm", "core@1.0.0")
+	h.publish("apps", 2, "npm", "shop@1.0.0", "core@^1.0.0")
+	h.do("PUT", "/registries/libs/version/registry", `{"entities":[{"id":"kit","formerly":"core"}],"delete":["core"]}`)
+	wantPages(h, map[string]string{"/dependents?name=core": "apps shop@1.0.0 ^1.0.0 true"})
+
+	h.post("/registries/libs/version/bump", `{"entityId":"kit","scope":"minor"}`)
+	h.publish("libs", 3, "npm", "kit@1.1.0")
+	h.publish("apps", 4, "npm", "kiosk@1.0.0", "kit@^1.0.0")
+	wantPages(h, map[string]string{"/dependents?name=core,kit": "apps shop@1.0.0 ^1.0.0 false, apps kiosk@1.0.0 ^1.0.0 true"})
+}
+
 func TestEntitySearch(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
 	for _, e := range []struct{ registry, id, name, description string }{
