@@ -86,7 +86,7 @@ func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 	if err != nil {
 		return wire.Result{}, err
 	}
-	if err := c.holdPlan(view, cmd); err != nil {
+	if err := c.holdChanges(view, cmd); err != nil {
 		return wire.Result{}, err
 	}
 	plan, refusal := view.WithTime(c.s.now().UnixMilli()).WithContext(c.r.Context()).Plan(cmd)
@@ -111,6 +111,9 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 		return wire.Result{}, err
 	}
 	if err := c.refuseOversized(cmd); err != nil {
+		return wire.Result{}, err
+	}
+	if err := c.holdChanges(c.s.node.View(), cmd); err != nil {
 		return wire.Result{}, err
 	}
 	if err := c.refuseCostlyBatch(cmd); err != nil {

@@ -144,16 +144,19 @@ func (c *call) readWithinMemory(r io.Reader) ([]byte, error) {
 	return nil, &failure{code: client.CodePayloadTooLarge, message: message}
 }
 
-// holdPlan claims the memory for a plan, because a short body can ask for many changes. Their number is an upper bound, so it is
-// no reason for a 413.
-func (c *call) holdPlan(view fsm.View, cmd fsm.Command) error {
-	const smallPlan, ordinaryPlan = 100, 10_000 // changes
+// holdChanges claims the memory for the changes of a write or a dry run, because a short body can ask for many. Their number is an
+// upper bound, so it is no reason for a 413.
+func (c *call) holdChanges(view fsm.View, cmd fsm.Command) error {
+	const (
+		fewChanges      = 256 // as many as [fsm.View.Reach] assumes for a commit
+		ordinaryChanges = 10_000
+	)
 	changes := int64(view.Reach(cmd))
-	if changes <= smallPlan {
+	if changes <= fewChanges {
 		return nil
 	}
 	class := admission.Ordinary
-	if changes > ordinaryPlan || c.bodyBytes > admission.OrdinaryBytes {
+	if changes > ordinaryChanges || c.bodyBytes > admission.OrdinaryBytes {
 		class = admission.Large
 	}
 	if !c.holdMemory(class, max(costPerChange*changes, c.claim.Cost())) {
@@ -172,9 +175,6 @@ func (c *call) refuseCostlyBatch(cmd fsm.Command) error {
 	view, room := c.s.node.View(), c.s.freeMemory()
 	if maxCostPerChange*int64(view.Reach(cmd)) <= room {
 		return nil
-	}
-	if err := c.holdPlan(view, cmd); err != nil {
-		return err
 	}
 	unconditional := cmd
 	unconditional.IfMatch = nil                                    // the view may be stale

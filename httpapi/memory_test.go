@@ -144,8 +144,8 @@ func TestLargeRequestsTakeTurns(t *testing.T) {
 	decodeAs[client.ApplyResponse](h.do("PUT", "/version/registry", large))
 }
 
-// TestDryRunsShareTheMemory plans a bump of some hundred entities, which is too small to wait for large requests.
-func TestDryRunsShareTheMemory(t *testing.T) {
+// TestManyChangesShareTheMemory bumps some hundred entities, which are too few to wait for large requests.
+func TestManyChangesShareTheMemory(t *testing.T) {
 	budget := &admission.Budget{Memory: 1 << 30}
 	h := startWithBudget(t, budget)
 	h.migrate("/registries/many", components(500))
@@ -157,15 +157,17 @@ func TestDryRunsShareTheMemory(t *testing.T) {
 
 	defer occupy(budget, admission.Ordinary)()
 	h.post("/registries/many/version/bump", bumpAll).wantFailure(429, client.CodeTooManyRequests)
+	h.post("/registries/many/version/bump", `{"scope":"patch"}`).wantFailure(429, client.CodeTooManyRequests)
+	decodeAs[client.BumpResponse](h.post("/version/bump", bumpMain))
 	decodeAs[client.BumpResponse](h.post("/version/bump", `{"entityId":"global:main","scope":"patch","dryRun":true}`))
 }
 
-// TestDryRunOverWebSocketReleasesItsMemory has a node with room for only one plan at a time.
+// TestDryRunOverWebSocketReleasesItsMemory has a node with room for only a few plans at a time.
 func TestDryRunOverWebSocketReleasesItsMemory(t *testing.T) {
-	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.Memory = &admission.Budget{Memory: 1 << 20, SoftLimit: 1} })
-	h.migrate("", components(200))
+	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.Memory = &admission.Budget{Memory: 4 << 20, SoftLimit: 1} })
+	h.migrate("", components(300))
 	s, _ := h.dial("")
-	for range 3 {
+	for range 5 {
 		s.send(`{"type":"bump","scope":"patch","dryRun":true}`)
 		s.want("bump_response")
 	}

@@ -26,8 +26,8 @@ type Class int
 
 // The classes of claims.
 const (
-	Ordinary Class = iota // a body of up to [OrdinaryBytes], or a dry run of moderate size
-	Large                 // a larger body or command, or a large dry run
+	Ordinary Class = iota // a body of up to [OrdinaryBytes], or up to some thousand changes
+	Large                 // a larger body or command, or more changes
 	Response              // a response of more than [OrdinaryBytes] to a query
 	classes
 )
