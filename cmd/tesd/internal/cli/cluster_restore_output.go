@@ -115,7 +115,7 @@ func (a *App) warnOfRestoredLog(l *restoredLog) {
 	if l.Undone == nil {
 		return
 	}
-	if len(l.Undone.Changes) == 0 && !l.Until.IsZero() {
+	if len(l.Undone.Changes) == 0 && !l.Until.IsZero() && !l.Damaged { // the damaged part may have the changes
 		a.Tell("tesd: warning: nothing was undone, because the backup contains nothing to undo after %s. To undo a change, specify a time before it.\n",
 			timeText(l.Until.UnixMilli()))
 	}
