@@ -36,22 +36,26 @@ const (
 // A bodyMeter estimates the cost of a JSON text from its bytes, without keeping them. The decoder reports invalid JSON later.
 type bodyMeter struct {
 	size, sum         int64 // sum is the cost without its cap
-	names             int64 // the bytes in the names of fields
-	sinceDelimiter    int64 // the bytes since the last comma or opening bracket
 	depth, items      int
 	inString, escaped bool
+
+	// These count bytes, for fileSize.
+	names      int64 // in the names of fields
+	itemValues int64 // in the strings and other plain values of items
+	token      int64 // since the last delimiter
 }
 
+// The depths of objects in a body.
+const (
+	itemDepth  = 3 // the body, a list, and the object
+	labelDepth = 4 // the names in such an object are data
+)
+
 func (m *bodyMeter) add(text []byte) {
-	const (
-		itemDepth  = 3 // the body, a list, and the object
-		labelDepth = 4 // the names in such an object are data
-		maxName    = int64(len(`"apiEndpointPrefix":`))
-	)
 	m.size += int64(len(text))
 	m.sum += costPerByte * int64(len(text))
 	for _, b := range text {
-		m.sinceDelimiter++
+		m.token++
 		switch {
 		case m.escaped:
 			m.escaped = false
@@ -61,19 +65,15 @@ func (m *bodyMeter) add(text []byte) {
 			m.escaped = b == '\\'
 		case b <= ' ':
 			m.sum -= costPerByte - costPerArrivedByte
-		case b == ',':
+		case b == ',' || b == ':':
+			m.endToken(b)
 			m.sum += costPerValue
-			m.sinceDelimiter = 0
-		case b == ':':
-			m.sum += costPerValue
-			if m.depth != labelDepth {
-				m.names += min(m.sinceDelimiter, maxName)
-			}
 		case b == '}' || b == ']':
+			m.endToken(b)
 			m.depth--
 		case b == '{' || b == '[':
+			m.token = 0
 			m.depth++
-			m.sinceDelimiter = 0
 			if m.depth == itemDepth && m.items < fsm.MaxEntities { // the decoder stops there
 				m.items++
 				m.sum += costPerItem
@@ -82,10 +82,23 @@ func (m *bodyMeter) add(text []byte) {
 	}
 }
 
-// cost returns the estimate. Clients send every field of an entity, so a body can be several times as large as its file. What
-// they add is mostly the names of fields, which the decoder does not keep.
+func (m *bodyMeter) endToken(delimiter byte) {
+	const maxName = int64(len(`"apiEndpointPrefix":`))
+	switch {
+	case delimiter == ':' && m.depth != labelDepth:
+		m.names += min(m.token, maxName)
+	case m.depth == itemDepth:
+		m.itemValues += m.token
+	}
+	m.token = 0
+}
+
+// fileSize estimates the smallest file from which a client can have made the body. Clients send every field of an entity, and
+// repeat its id as the display name. They thus add names, and up to half of an entity's plain values. Both are cheap to decode.
+func (m *bodyMeter) fileSize() int64 { return m.size - m.names - m.itemValues/2 }
+
 func (m *bodyMeter) cost() int64 {
-	if m.size-m.names <= promisedFile {
+	if m.fileSize() <= promisedFile {
 		return min(m.sum, maxCostPerByte*promisedFile)
 	}
 	return min(m.sum, maxCostPerByte*m.size)
@@ -148,15 +161,15 @@ func (c *call) readWithinMemory(r io.Reader) ([]byte, error) {
 // upper bound, so it is no reason for a 413.
 func (c *call) holdChanges(view fsm.View, cmd fsm.Command) error {
 	const (
-		fewChanges      = 256 // as many as [fsm.View.Reach] assumes for a commit
-		ordinaryChanges = 10_000
+		fewChanges   = 256                                      // as many as [fsm.View.Reach] assumes for a commit
+		ordinaryCost = maxCostPerByte * admission.OrdinaryBytes // about what a dense ordinary body costs
 	)
 	changes := int64(view.Reach(cmd))
 	if changes <= fewChanges {
 		return nil
 	}
 	class := admission.Ordinary
-	if changes > ordinaryChanges || c.bodyBytes > admission.OrdinaryBytes {
+	if costPerChange*changes > ordinaryCost || c.bodyBytes > admission.OrdinaryBytes {
 		class = admission.Large
 	}
 	if !c.holdMemory(class, max(costPerChange*changes, c.claim.Cost())) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
@@ -38,24 +39,23 @@ func TestSizesThatFit(t *testing.T) {
 	}
 }
 
-// TestPromisedFileFits sends files of 10 MiB to the smallest recommended node, whose state is about to raise an alert.
+// TestPromisedFileFits sends files of 10 MB to the smallest recommended node, whose state is about to raise an alert.
 func TestPromisedFileFits(t *testing.T) {
 	const memory, state = 0.85 * (512 << 20), (512<<20 - 200e6) / 2.5 * 0.8
-	const dense = `{"id":"e","labels":{"a":"","b":"","c":"","d":"","e":""}},`
-	withDefaults, err := json.Marshal(client.Entity{
-		ID: "service-12345", Type: "component", CurrentVersion: "1.0.0", UpdateStrategy: "independent", DisplayName: "service-12345",
-		Files: []client.File{{Path: "12345/version", Pattern: "v=(.*)", Replacement: "v=$1"}},
-	})
-	if err != nil {
-		t.Fatal(err)
+	const dense = `{"id":"e","labels":{"a":"","b":"","c":"","d":"","e":"","f":"","g":"","h":"","i":"","j":"","k":"","l":""}},`
+	bodies := map[string]string{dense: dense} // by the text of an entity in the file
+	for _, id := range []string{"service-12345", "payments-service-12345", strings.Repeat("x", 80), strings.Repeat("x", 250)} {
+		e := client.Entity{ID: id, Type: "component", CurrentVersion: "1.0.0", UpdateStrategy: "independent", DisplayName: id, Files: []client.File{}}
+		plain, _ := json.Marshal(e)
+		bodies["- id: "+id+"\n  currentVersion: 1.0.0\n"] = string(plain) + ","
+		e.Files = []client.File{{Path: "12345/version", Pattern: "v=(.*)", Replacement: "v=$1"}}
+		stamped, _ := json.Marshal(e)
+		bodies["- {id: "+id+", currentVersion: 1.0.0, files: [{path: 12345/version, pattern: v=(.*), replacement: v=$1}]}\n"] = string(stamped) + ","
 	}
-	for inFile, inBody := range map[string]string{
-		dense: dense,
-		"- {id: service-12345, currentVersion: 1.0.0, files: [{path: 12345/version, pattern: v=(.*), replacement: v=$1}]}\n": string(withDefaults) + ",",
-	} {
+	for inFile, inBody := range bodies {
 		var m bodyMeter
 		m.add([]byte(`{"entities":[`))
-		m.add([]byte(strings.Repeat(inBody, 10<<20/len(inFile))))
+		m.add([]byte(strings.Repeat(inBody, min(10e6/len(inFile), fsm.MaxEntities))))
 		if room := memory - state; float64(m.cost()) > room {
 			t.Errorf("a file of %q costs %d bytes, but the node has only %.0f", inFile, m.cost(), room)
 		}

@@ -116,7 +116,7 @@ func TestLargeRequestsTakeTurns(t *testing.T) {
 	h := startWithBudget(t, budget)
 	large, ordinary := dryApply(2<<20, longText()), dryApply(200<<10, longText())
 	decodeAs[client.ApplyResponse](h.do("PUT", "/registries/many/version/registry", strings.Replace(dryApply(10_000, ""), "true", "false", 1)))
-	manyChanges := `{"dryRun":true,"requests":[` + strings.Repeat(`,{"scope":"patch"}`, 50)[1:] + `]}`
+	manyChanges := `{"dryRun":true,"requests":[` + strings.Repeat(`,{"scope":"patch"}`, 250)[1:] + `]}`
 
 	// This body has no Content-Length, and stalls before its end.
 	body, sender := io.Pipe()

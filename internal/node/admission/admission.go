@@ -26,7 +26,7 @@ type Class int
 
 // The classes of claims.
 const (
-	Ordinary Class = iota // a body of up to [OrdinaryBytes], or up to some thousand changes
+	Ordinary Class = iota // a body of up to [OrdinaryBytes], or changes that cost no more than that
 	Large                 // a larger body or command, or more changes
 	Response              // a response of more than [OrdinaryBytes] to a query
 	classes

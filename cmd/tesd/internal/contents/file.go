@@ -197,8 +197,8 @@ func (p pin) isIncomplete(ctx context.Context, c *client.Client, stored string) 
 		return false
 	}
 	resp, err := c.Entity(ctx, latestID(ctx, c, p.id))
-	if err != nil {
-		return errors.Is(err, client.ErrNotFound) // a deleted entity does not tell its scheme
+	if err != nil { // a deleted entity does not tell its scheme
+		return stored != "" || errors.Is(err, client.ErrNotFound)
 	}
 	return resp.Entity.Scheme == ""
 }
