@@ -129,9 +129,11 @@ func TestUndoKeepsFirstOfTwoCreations(t *testing.T) {
 }
 
 // TestUndoOfMergeDropsFailedRun frees a reservation, and then merges its entity with one that has released the same version.
+// The entity already has a former id.
 func TestUndoOfMergeDropsFailedRun(t *testing.T) {
 	m := machineWithApp(0,
 		fsm.Reserve{Bump: fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: "failed"}},
+		fsm.Put{Entity: entityAtVersion("old", "0.1.0")}, renaming("old", "app"),
 		fsm.Put{Entity: entityAtVersion("lib", "1.0.0")}, fsm.Bump{EntityID: "lib", Scope: fsm.Minor, Ref: "shipped"},
 		fsm.Describe{Versions: []fsm.Described{{EntityID: "lib", Version: "1.1.0", Details: fsm.Details{Commit: "shipped"}}}})
 	m, _ = undoLater(t, m, false, fsm.Abandon{Reservation: 2, Reuse: true}, renaming("app", "lib"))

@@ -168,6 +168,9 @@ func (w *withholding) keepTaken(later ledgerEntry) {
 	}
 	isReleased := w.isReleased(&later)
 	for _, id := range family {
+		if w.r.latest(id) != id { // the kept state knows that it is a former id, so its entity has a turn of its own
+			continue
+		}
 		e := w.keptEntry(id, &later)
 		if e.state != 0 && !w.supersedes(&later, &e) {
 			continue
@@ -185,10 +188,10 @@ func (w *withholding) keepTaken(later ledgerEntry) {
 	}
 }
 
-// keptEntry returns the entry that the kept family of an id has for a later version, or a new one without a state. Only the
+// keptEntry returns the entry that the kept family of a latest id has for a later version, or a new one without a state. Only the
 // same spelling counts, because equal versions with different spellings can be different versions in the entity's next scheme.
 func (w *withholding) keptEntry(id string, later *ledgerEntry) ledgerEntry {
-	e := w.r.slot(w.r.latest(id)).ledgerEntry(later.text)
+	e := w.r.slot(id).ledgerEntry(later.text)
 	for _, kept := range w.r.findAll(id, later.text) {
 		if kept.text == later.text && (e.state == 0 || kept.id == later.id) {
 			e = kept
