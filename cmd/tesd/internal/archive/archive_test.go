@@ -256,7 +256,7 @@ func TestOnlyDeletion(t *testing.T) {
 		s.edit(filepath.Base(slices.Max(s.generations()))+"/000001.log", flip)
 		wantText(t, must(only("team")).Problems, "000001.log is damaged")
 		_, err = only("late")
-		wantError(t, err, client.ErrNotFound, "000001.log is damaged; try another copy")
+		wantError(t, err, client.ErrNotFound, "try another copy of the backup")
 		check(os.RemoveAll(s.path("000001")))
 		_, err = only("team")
 		wantError(t, err, client.ErrNotFound, "does not go back to the deletion of registry team")
