@@ -29,7 +29,7 @@ const (
 	maxCostPerByte = 33
 	promisedFile   = 10 << 20
 
-	// A body up to this size is neither measured nor refused, so that a bump pays nothing for all this.
+	// A body up to this size is neither measured nor refused for its size, so that a plain bump pays nothing for all this.
 	smallBody = 64 << 10
 )
 

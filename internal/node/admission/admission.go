@@ -3,7 +3,8 @@
 // The room of a node is the memory that its state leaves free. Whatever is about to need much of it first estimates that cost, and
 // holds a [Claim] for it on the node's one [Budget]. There are two owners of claims:
 //
-//   - Package httpapi claims for a body while it arrives and is served, and for a large response while it is sent.
+//   - Package httpapi claims for a body while it arrives and is served, for the changes of a command that may make many, and for
+//     a large response while it is sent.
 //   - Package cluster claims for a large command that a follower has forwarded to the leader, until it is applied.
 //
 // Nothing claims for a replicated entry, because a node must apply it in any case. Instead, the cost of a body includes its entry, and
