@@ -106,6 +106,47 @@ func TestSecondUndoKeepsFacts(t *testing.T) {
 	}
 }
 
+// TestSecondUndoSeparatesMergedFacts undoes the releases of app@1.1.0 and kit@1.1.0, and then a merge of the two entities.
+func TestSecondUndoSeparatesMergedFacts(t *testing.T) {
+	type ops = []fsm.Op
+	record := func(id string) fsm.Op { return fsm.Record{Versions: []fsm.Recorded{{EntityID: id, Version: "1.1.0"}}} }
+	release := func(id string) ops {
+		described := fsm.Described{EntityID: id, Version: "1.1.0", Details: fsm.Details{Commit: "a1", Notes: "a feature of " + id}}
+		return ops{fsm.Bump{EntityID: id, Scope: fsm.Minor, Ref: "a1"}, fsm.Describe{Versions: []fsm.Described{described}}}
+	}
+	kit := ops{fsm.Put{Entity: entityAtVersion("kit", "1.0.0")}}
+	both := slices.Concat(release("kit"), release("app"))
+	merge := renaming("kit", "app")
+	for name, c := range map[string]struct{ kept, first, second ops }{
+		"both are abandoned":      {kit, both, ops{merge}},
+		"one is recorded":         {kit, both, ops{record("kit"), merge}},
+		"the other is recorded":   {kit, both, ops{record("app"), merge}},
+		"one was never undone":    {slices.Concat(kit, release("kit")), release("app"), ops{merge}},
+		"one is released later":   {kit, release("app"), append(release("kit"), merge)},
+		"one was created by then": {nil, slices.Concat(kit, both), ops{fsm.Apply{Entities: merge.Entities}}},
+	} {
+		m, _ := undoLater(t, machineWithApp(0, c.kept...), false, c.first...)
+		m, undone := undoLater(t, m, false, c.second...)
+		if undone.Transactions != len(c.second) {
+			t.Fatalf("%s: only %d commands were applied", name, undone.Transactions)
+		}
+		r, _ := m.View().Registry("shop")
+		var got []string
+		for v, err := range r.Versions(fsm.VersionFilter{Details: true}) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			if v.Details != nil {
+				got = append(got, v.EntityID+": "+v.Details.Notes)
+			}
+		}
+		slices.Sort(got)
+		if want := []string{"app: a feature of app", "kit: a feature of kit"}; !slices.Equal(got, want) {
+			t.Errorf("%s: got the notes %q, want %q", name, got, want)
+		}
+	}
+}
+
 // TestUndoKeepsFactsOfFirstVersion creates an entity, describes its first version, and renames it.
 func TestUndoKeepsFactsOfFirstVersion(t *testing.T) {
 	described := fsm.Describe{Versions: []fsm.Described{{EntityID: "lib", Version: "2.0.0", Details: fsm.Details{Commit: "a1", Notes: "a feature"}}}}

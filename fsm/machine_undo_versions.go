@@ -207,12 +207,26 @@ func (w *withholding) supersedes(later, kept *ledgerEntry) bool {
 		return false
 	}
 	own := w.later.last.own(kept)
-	return kept.id == later.id || own.state == 0 || w.later.isMereCopy(&own)
+	if kept.id == later.id || own.state == 0 {
+		return true
+	}
+	// After a merge, a leftover with facts of its own looks like a copy too. So a copy keeps its facts if it belongs to another
+	// entity, or if the other entry is a leftover as well, and so has nothing new.
+	return w.later.isMereCopy(&own) && !w.areTwoEntities(kept.id, later.id) && !later.isLeftover()
 }
 
-// isMereCopy reports whether an entry of the last ledger is a leftover of an earlier undo, and another id of its family has the facts.
+// areTwoEntities reports whether two ids belong to different entities that both exist in the kept state.
+func (w *withholding) areTwoEntities(a, b string) bool {
+	first, second := w.r.live(w.r.latest(a)), w.r.live(w.r.latest(b))
+	return first != nil && second != nil && first != second
+}
+
+// isLeftover reports whether an earlier undo has added an entry, which nobody has recorded since.
+func (e *ledgerEntry) isLeftover() bool { return e.state == VersionAbandoned && e.revision == 0 }
+
+// isMereCopy reports whether an entry of the last ledger is a leftover, and another id of its family has the version too.
 func (l *laterRegistry) isMereCopy(e *ledgerEntry) bool {
-	return e.state == VersionAbandoned && e.revision == 0 && l.last.isDuplicate(e)
+	return e.isLeftover() && l.last.isDuplicate(e)
 }
 
 // raisedCounters returns the highest later number of each counter that can still hand out a lower one after keepAllTaken.
