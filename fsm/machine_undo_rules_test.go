@@ -233,6 +233,35 @@ func TestUndoNamesUploadOfUnfinishedRelease(t *testing.T) {
 	}
 }
 
+// TestSearchDoubtsPinOfUndoneRename stores contents that name the new id of a nested product, and then undoes the rename.
+func TestSearchDoubtsPinOfUndoneRename(t *testing.T) {
+	create := func(id string) fsm.Op { return fsm.Put{Entity: entityAtVersion(id, "1.0.0")} }
+	pin := func(id string) fsm.Contents { return fsm.Contents{{EntityID: id, Version: "1.0.0"}} }
+	m := machineWithApp(0, create("lib"), create("old"), create("kit"),
+		fsm.SetContents{EntityID: "kit", Version: "1.0.0", Ref: "a1", Contents: pin("lib")},
+		fsm.SetContents{EntityID: "app", Version: "1.0.0", Ref: "a1", Contents: pin("old")}, fsm.Delete{EntityID: "old"})
+	m, _ = undoLater(t, m, false, renaming("kit", "oops"), fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: "b2", Contents: new(pin("oops"))})
+	m.Apply(systemEntry(m, fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: "1.1.0"}}}))
+	expect := func(when, want string) {
+		t.Helper()
+		r, _ := m.View().Registry("shop")
+		for _, id := range []string{"lib", "kit"} {
+			wanted := []fsm.Wanted{{EntityID: id, Matches: func(string) bool { return true }}}
+			hits, _, err := r.Containing(fsm.ContainingFilter{VersionFilter: fsm.VersionFilter{EntityID: "app"}, Components: wanted, Limit: 10})
+			var got []string
+			for _, hit := range hits {
+				got = append(got, fmt.Sprintf("%s %q", hit.Version, hit.Doubt))
+			}
+			if err != nil || strings.Join(got, ", ") != want {
+				t.Errorf("%s, a search for %s finds %v, %v; want [%s]", when, id, got, err, want)
+			}
+		}
+	}
+	expect("after the undo", `1.1.0 "no-contents"`)
+	m.Apply(systemEntry(m, renaming("kit", "oops")))
+	expect("after the rename was repeated", `1.1.0 ""`)
+}
+
 func TestUndoKeepsProviders(t *testing.T) {
 	m, _ := undoLater(t, machineWithApp(0), false, minorOf("app"), notesOfApp("1.1.0", ""))
 	r, _ := m.View().Registry("shop")

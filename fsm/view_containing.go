@@ -121,8 +121,8 @@ func (v *VersionInfo) size() int {
 	return size
 }
 
-// A contentsSearch walks the graph of pins. It builds only the part that matters: the pins of wanted components and of products.
-// Thousands of releases share each pin, so the search reads and matches a pin only once.
+// A contentsSearch walks the graph of pins. It builds only the part that matters: the pins of wanted components, of products and
+// of deleted entities. Thousands of releases share each pin, so the search reads and matches a pin only once.
 type contentsSearch struct {
 	r          *registry
 	products   map[string]bool          // all ids of the entities that have ever had contents
@@ -132,11 +132,12 @@ type contentsSearch struct {
 	deadEnds   map[*pinNode]bool        // see [pathWalk]
 }
 
-// A pinnedEntity is a wanted component or a product, under one of its ids.
+// A pinnedEntity is a wanted component, a product or a deleted entity, under one of its ids.
 type pinnedEntity struct {
-	id     string
-	wanted []Wanted
-	pins   map[string]*pinNode // by version
+	id      string
+	wanted  []Wanted
+	deleted bool
+	pins    map[string]*pinNode // by version
 }
 
 // A pinNode is a version in the graph of a search.
@@ -159,13 +160,13 @@ func (r *registry) newContentsSearch(wanted []Wanted) *contentsSearch {
 		if _, seen := s.components[u.ordinal]; seen || u.Ecosystem != ContentsEcosystem {
 			continue
 		}
-		entity := &pinnedEntity{id: u.Name, pins: make(map[string]*pinNode)}
+		entity := &pinnedEntity{id: u.Name, deleted: r.live(r.latest(u.Name)) == nil, pins: make(map[string]*pinNode)}
 		for _, w := range wanted {
 			if r.latest(w.EntityID) == r.latest(u.Name) {
 				entity.wanted = append(entity.wanted, w)
 			}
 		}
-		if entity.wanted == nil && !s.products[u.Name] {
+		if entity.wanted == nil && !s.products[u.Name] && !entity.deleted {
 			entity = nil // the search does not follow such pins, but they still show that a version has contents
 		}
 		s.components[u.ordinal] = entity
@@ -255,6 +256,11 @@ func (s *contentsSearch) node(entity *pinnedEntity, text string) *pinNode {
 		if err != nil || v.IsPrerelease() && slices.ContainsFunc(entity.wanted, mayMatch) {
 			n.doubt = DoubtPrerelease
 		}
+	}
+	// After an undo of a rename, the new id is a deleted entity of its own, whose versions are leftovers. Nothing tells which entity
+	// a pin of that id stands for.
+	if entity.deleted && new(s.r.findNamed(n.EntityVersion)).isLeftover() {
+		n.doubt = DoubtNoContents
 	}
 	entity.pins[text] = n
 	return n
