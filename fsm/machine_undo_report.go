@@ -112,7 +112,7 @@ func (w *withholding) compareReleases() {
 	higher := make(map[string][]uint64)          // by entity, the revisions that released the versions above e
 	for e := range r.ledger.entries("", "") {
 		id := r.latest(e.id)
-		if last.slot(last.latest(id)) == nil || !r.standsForFamily(id, last) {
+		if last.slot(last.latest(id)) == nil || !r.standsForFamily(id, last) || r.isMereCopy(&e) {
 			continue
 		}
 		v := UndoneVersion{RegistryID: r.id, EntityID: id, Version: e.text}

@@ -106,6 +106,21 @@ func TestSecondUndoKeepsFacts(t *testing.T) {
 	}
 }
 
+// TestSecondUndoSuggestsOnlyItsReleases repeats an undone rename, after which the entity has its older versions under both ids.
+func TestSecondUndoSuggestsOnlyItsReleases(t *testing.T) {
+	m, _ := undoLater(t, machineWithApp(0, minorOf("app")), false, renaming("app", "web"), minorOf("web"))
+	m.Apply(systemEntry(m, renaming("app", "web")))
+	_, undone := undoLater(t, m, false, fsm.Record{Versions: []fsm.Recorded{{EntityID: "web", Version: "1.2.0"}}}, minorOf("web"))
+	var got []string
+	for _, v := range undone.Released {
+		got = append(got, v.EntityID+"@"+v.Version)
+	}
+	slices.Sort(got)
+	if want := []string{"web@1.2.0", "web@1.3.0"}; !slices.Equal(got, want) {
+		t.Errorf("the undo suggests to record %v, want %v", got, want)
+	}
+}
+
 // TestSecondUndoSeparatesMergedFacts undoes the releases of app@1.1.0 and kit@1.1.0, and then a merge of the two entities.
 func TestSecondUndoSeparatesMergedFacts(t *testing.T) {
 	type ops = []fsm.Op

@@ -203,7 +203,7 @@ func (w *withholding) keptEntry(id string, later *ledgerEntry) ledgerEntry {
 // supersedes reports whether an entry of the last ledger has the facts for an entry of the kept one. If merged entities have a
 // version twice, each id takes the facts of its own entry.
 func (w *withholding) supersedes(later, kept *ledgerEntry) bool {
-	if later.state == 0 || w.later.isMereCopy(later) || !kept.pending() {
+	if later.state == 0 || w.later.last.isMereCopy(later) || !kept.pending() {
 		return false
 	}
 	own := w.later.last.own(kept)
@@ -212,7 +212,7 @@ func (w *withholding) supersedes(later, kept *ledgerEntry) bool {
 	}
 	// After a merge, a leftover with facts of its own looks like a copy too. So a copy keeps its facts if it belongs to another
 	// entity, or if the other entry is a leftover as well, and so has nothing new.
-	return w.later.isMereCopy(&own) && !w.areTwoEntities(kept.id, later.id) && !later.isLeftover()
+	return w.later.last.isMereCopy(&own) && !w.areTwoEntities(kept.id, later.id) && !later.isLeftover()
 }
 
 // areTwoEntities reports whether two ids belong to different entities that both exist in the kept state.
@@ -224,10 +224,8 @@ func (w *withholding) areTwoEntities(a, b string) bool {
 // isLeftover reports whether an earlier undo has added an entry, which nobody has recorded since.
 func (e *ledgerEntry) isLeftover() bool { return e.state == VersionAbandoned && e.revision == 0 }
 
-// isMereCopy reports whether an entry of the last ledger is a leftover, and another id of its family has the version too.
-func (l *laterRegistry) isMereCopy(e *ledgerEntry) bool {
-	return e.isLeftover() && l.last.isDuplicate(e)
-}
+// isMereCopy reports whether an entry is a leftover, and another id of its family has the version too.
+func (r *registry) isMereCopy(e *ledgerEntry) bool { return e.isLeftover() && r.isDuplicate(e) }
 
 // raisedCounters returns the highest later number of each counter that can still hand out a lower one after keepAllTaken.
 // Operators raise a counter to skip numbers that may be in use. The undo cannot repeat that, because it may be the mistake.
