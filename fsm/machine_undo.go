@@ -209,7 +209,7 @@ func (u *Undo) finishRegistry(m *Machine, later *laterRegistry) {
 	r := m.writable(m.registryOrEmpty(later.last.id).registry)
 	w := withholding{
 		u: u, m: m, r: r, later: later, keptRevision: r.revision,
-		copiedNotes: make(map[notesLocation]bool), created: make(map[EntityVersion]bool),
+		copiedNotes: make(map[notesLocation]bool), created: make(map[EntityVersion]bool), checkedPins: make(map[string]bool),
 	}
 	w.fillRevisions()
 	w.keepAllTaken()

@@ -95,11 +95,29 @@ func (w *withholding) putWithFacts(e, later ledgerEntry) {
 	if e.corrected {
 		l.noteContentsSet(w.r.revision)
 	}
+	w.noteUnlinkedPins(&details)
 	for _, p := range details.Packages {
 		providedLater := last.latest(last.ledger.providerID(p)) == last.latest(later.id)
 		namesOther := p.Name != e.id && w.r.live(p.Name) != nil // only a caller who may bump that entity can take its package
 		if providedLater && !namesOther && w.r.storedProvider(p) == nil {
 			l.setProvider(p, e.id)
+		}
+	}
+}
+
+// noteUnlinkedPins tells the operator if later contents name an id that the undo separates from an existing entity. A search for that
+// entity no longer finds them.
+func (w *withholding) noteUnlinkedPins(details *Details) {
+	for _, pin := range details.Requires {
+		if pin.Ecosystem != ContentsEcosystem || w.checkedPins[pin.Name] {
+			continue
+		}
+		w.checkedPins[pin.Name] = true
+		for _, id := range w.later.last.ledger.family(pin.Name) {
+			if w.r.live(id) != nil && id != w.r.latest(pin.Name) {
+				w.u.note(`Later contents in registry %s name %s, which is no longer the same entity as %s. Unless you repeat that rename or merge, `+
+					`find them with "tesd versions --contains", and correct any wrong pin with "tesd record --replace".`, w.r.id, pin.Name, id)
+			}
 		}
 	}
 }

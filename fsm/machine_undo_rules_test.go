@@ -255,7 +255,11 @@ func TestSearchDoubtsPinOfUndoneRename(t *testing.T) {
 	m := machineWithApp(0, create("lib"), create("old"), create("kit"),
 		fsm.SetContents{EntityID: "kit", Version: "1.0.0", Ref: "a1", Contents: pin("lib")},
 		fsm.SetContents{EntityID: "app", Version: "1.0.0", Ref: "a1", Contents: pin("old")}, fsm.Delete{EntityID: "old"})
-	m, _ = undoLater(t, m, false, renaming("kit", "oops"), fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: "b2", Contents: new(pin("oops"))})
+	shipping := fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: "b2", Contents: new(pin("oops"))}
+	m, undone := undoLater(t, m, false, renaming("kit", "oops"), shipping)
+	if len(undone.Notes) != 1 || !strings.Contains(undone.Notes[0], "name oops, which is no longer the same entity as kit") {
+		t.Errorf("the undo has the notes %q, want one about the pin of oops", undone.Notes)
+	}
 	m.Apply(systemEntry(m, fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: "1.1.0"}}}))
 	expect := func(when, want string) {
 		t.Helper()

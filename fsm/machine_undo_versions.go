@@ -26,6 +26,7 @@ type withholding struct {
 	keptRevision uint64                 // the revision of r before the undo added any
 	copiedNotes  map[notesLocation]bool // the later notes that the history of r has too
 	created      map[EntityVersion]bool // the first versions of later entities, which r has as released
+	checkedPins  map[string]bool        // the ids that noteUnlinkedPins has seen
 	withheld     int                    // the number of versions that the kept state lacked
 }
 
