@@ -139,7 +139,7 @@ func (r *Remote) diffPoints(ctx context.Context, c *client.Client, points []stri
 			return nil, err
 		}
 		if !isOneEntity { // otherwise, the comparison above has already failed
-			if err := r.leaveOutHotfixes(ctx, c, d, &d.Changes[i]); err != nil {
+			if err := r.leaveOutHotfixes(ctx, c, &d.Changes[i]); err != nil {
 				return nil, err
 			}
 		}
@@ -202,23 +202,35 @@ func (r *Remote) addReleases(ctx context.Context, c *client.Client, change *clie
 	return nil
 }
 
-// leaveOutHotfixes moves the versions that the new version may not include from change.Releases to change.Later. Such a version was
-// released after a higher one, so a list without that inversion needs no comparison.
-func (r *Remote) leaveOutHotfixes(ctx context.Context, c *client.Client, d *pointDiff, change *client.PinChange) error {
-	newestFirst := func(a, b client.ReleaseInfo) int { return cmp.Compare(b.Revision, a.Revision) }
-	if slices.IsSortedFunc(change.Releases, newestFirst) {
+// leaveOutHotfixes moves the versions that came too late for the new version from change.Releases to change.Later.
+func (r *Remote) leaveOutHotfixes(ctx context.Context, c *client.Client, change *client.PinChange) error {
+	if len(change.Releases) < 2 {
 		return nil
 	}
 	from := change.EntityID + "@" + change.Releases[len(change.Releases)-1].Version // for a new entity, its lowest version
 	if change.OldVersion != nil {
 		from = cmp.Or(change.OldEntityID, change.EntityID) + "@" + *change.OldVersion
 	}
-	compared, err := r.compareVersions(ctx, c, d, from, change.EntityID+"@"+*change.NewVersion)
-	if compared == nil {
+	resp, err := c.Compare(ctx, from, change.EntityID+"@"+*change.NewVersion, false, r.Freshness()...)
+	if exitCode(err) == ExitNotFound { // the node is too old to tell, or a version was freed
+		return nil
+	} else if err != nil {
 		return err
 	}
-	change.Later = compared.Later
-	change.Releases = slices.DeleteFunc(change.Releases, func(v client.ReleaseInfo) bool { return slices.Contains(change.Later, v.Version) })
+	own := ownChange(resp)
+	if own == nil {
+		return nil
+	}
+	var included []client.ReleaseInfo
+	for _, v := range change.Releases {
+		if slices.Contains(own.Later, v.Version) {
+			change.Later = append(change.Later, v.Version)
+		} else {
+			included = append(included, v)
+		}
+	}
+	change.Releases = included
+	r.warnOfComparison(&client.CompareResponse{Changes: []client.PinChange{*change}})
 	return nil
 }
 
