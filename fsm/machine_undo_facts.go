@@ -105,8 +105,8 @@ func (w *withholding) putWithFacts(e, later ledgerEntry) {
 	}
 }
 
-// noteUnlinkedPins tells the operator if later contents name an id that the undo separates from an existing entity. A search for that
-// entity no longer finds them.
+// noteUnlinkedPins tells the operator if later contents name an id that the undo separates from an existing entity. The pin may have
+// meant that entity, and then a search for it no longer gives a match.
 func (w *withholding) noteUnlinkedPins(details *Details) {
 	for _, pin := range details.Requires {
 		if pin.Ecosystem != ContentsEcosystem || w.checkedPins[pin.Name] {
@@ -116,7 +116,7 @@ func (w *withholding) noteUnlinkedPins(details *Details) {
 		for _, id := range w.later.last.ledger.family(pin.Name) {
 			if w.r.live(id) != nil && id != w.r.latest(pin.Name) {
 				w.u.note(`Later contents in registry %s name %s, which is no longer the same entity as %s. Unless you repeat that rename or merge, `+
-					`find them with "tesd versions --contains", and correct any wrong pin with "tesd record --replace".`, w.r.id, pin.Name, id)
+					`check them with "tesd versions --all --contains '%[2]s@*'", and correct any wrong pin with "tesd record --replace".`, w.r.id, pin.Name, id)
 			}
 		}
 	}
