@@ -139,7 +139,7 @@ func (r *Remote) diffPoints(ctx context.Context, c *client.Client, points []stri
 			return nil, err
 		}
 		if !isOneEntity { // otherwise, the comparison above has already failed
-			if err := r.leaveOutHotfixes(ctx, c, &d.Changes[i]); err != nil {
+			if err := r.leaveOutHotfixes(ctx, c, d, &d.Changes[i]); err != nil {
 				return nil, err
 			}
 		}
@@ -203,7 +203,7 @@ func (r *Remote) addReleases(ctx context.Context, c *client.Client, change *clie
 }
 
 // leaveOutHotfixes moves the versions that came too late for the new version from change.Releases to change.Later.
-func (r *Remote) leaveOutHotfixes(ctx context.Context, c *client.Client, change *client.PinChange) error {
+func (r *Remote) leaveOutHotfixes(ctx context.Context, c *client.Client, d *pointDiff, change *client.PinChange) error {
 	if len(change.Releases) < 2 {
 		return nil
 	}
@@ -217,11 +217,14 @@ func (r *Remote) leaveOutHotfixes(ctx context.Context, c *client.Client, change 
 	} else if err != nil {
 		return err
 	}
+	if resp.Truncated {
+		r.markTruncated(d)
+	}
 	own := ownChange(resp)
 	if own == nil {
 		return nil
 	}
-	var included []client.ReleaseInfo
+	included := []client.ReleaseInfo{} // not null in JSON
 	for _, v := range change.Releases {
 		if slices.Contains(own.Later, v.Version) {
 			change.Later = append(change.Later, v.Version)
