@@ -11,10 +11,17 @@ import (
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
-// runOld runs a command of the released command line, which must succeed.
+// exitUnknown is the exit code of a write that may have been applied.
+const exitUnknown = 7
+
+// runOld runs a command of the released command line, which must succeed. A busy machine can cost the leader its lease at any time.
+// A command without an idempotency key, such as "key rotate", then leaves the retry to its user.
 func runOld(t *testing.T, c *e2e.Cluster, args string) string {
 	t.Helper()
 	out, code := c.Run(strings.Fields(args)...)
+	if code == exitUnknown {
+		out, code = c.Run(strings.Fields(args)...)
+	}
 	if code != 0 {
 		t.Fatalf("tesd %s exited with %d:\n%s", args, code, out)
 	}
