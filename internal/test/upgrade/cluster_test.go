@@ -341,21 +341,7 @@ func testReleasedBackup(t *testing.T, b *builds) {
 		}
 	}
 	before, _ := c.Run("export")
-	c.Kill(c.Nodes...)
-	for _, n := range c.Nodes {
-		if err := os.RemoveAll(n.DataDir); err != nil {
-			t.Fatal(err)
-		}
-	}
-	first := c.Nodes[0]
-	if _, err := output(".", b.current, "restore", file, "--node-id", first.ID, "--data-dir", first.DataDir, "--peers", c.Peers()); err != nil {
-		t.Fatal(err)
-	}
-	first.Binary = b.current
-	for _, n := range c.Nodes {
-		c.Start(n)
-	}
-	c.Ready()
+	restoreCluster(t, c, b.current, file)
 	after, _ := c.Run("export")
 	if diff := cmp.Diff(before, after); diff != "" {
 		t.Errorf("the restored registry differs (-before +after):\n%s", diff)
@@ -363,4 +349,24 @@ func testReleasedBackup(t *testing.T, b *builds) {
 	useCommands(t, c)
 	checkData()
 	c.Status()
+}
+
+// restoreCluster destroys the cluster, and restores a backup on its first node. That node then runs the binary that has restored it.
+func restoreCluster(t *testing.T, c *e2e.Cluster, binary, backup string) {
+	t.Helper()
+	c.Kill(c.Nodes...)
+	for _, n := range c.Nodes {
+		if err := os.RemoveAll(n.DataDir); err != nil {
+			t.Fatal(err)
+		}
+	}
+	first := c.Nodes[0]
+	if _, err := output(".", binary, "restore", backup, "--node-id", first.ID, "--data-dir", first.DataDir, "--peers", c.Peers()); err != nil {
+		t.Fatal(err)
+	}
+	first.Binary = binary
+	for _, n := range c.Nodes {
+		c.Start(n)
+	}
+	c.Ready()
 }
