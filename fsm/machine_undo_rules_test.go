@@ -281,6 +281,22 @@ func TestSearchDoubtsPinOfUndoneRename(t *testing.T) {
 	expect("after the rename was repeated", `1.1.0 ""`)
 }
 
+// TestSearchTrustsPinOfUndoneRelease deletes a component whose pinned version an undo has abandoned. No rename is involved.
+func TestSearchTrustsPinOfUndoneRelease(t *testing.T) {
+	pins := fsm.Contents{{EntityID: "lib", Version: "1.1.0"}}
+	m := machineWithApp(0, fsm.Put{Entity: entityAtVersion("lib", "1.0.0")})
+	m, _ = undoLater(t, m, false, minorOf("lib"), fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: "a1", Contents: &pins})
+	m.Apply(systemEntry(m, fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: "1.1.0"}}}, fsm.Delete{EntityID: "lib"}))
+	r, _ := m.View().Registry("shop")
+	hits, _, err := r.Containing(fsm.ContainingFilter{
+		Within:     func(version string) bool { return version == "1.1.0" },
+		Components: []fsm.Wanted{{EntityID: "other", Matches: func(string) bool { return true }}}, Limit: 10,
+	})
+	if err != nil || hits != nil {
+		t.Errorf("a search for another component finds %+v, %v; want nothing", hits, err)
+	}
+}
+
 func TestUndoKeepsProviders(t *testing.T) {
 	m, _ := undoLater(t, machineWithApp(0), false, minorOf("app"), notesOfApp("1.1.0", ""))
 	r, _ := m.View().Registry("shop")

@@ -122,7 +122,7 @@ func (v *VersionInfo) size() int {
 }
 
 // A contentsSearch walks the graph of pins. It builds only the part that matters: the pins of wanted components, of products and
-// of deleted entities. Thousands of releases share each pin, so the search reads and matches a pin only once.
+// of stray ids. Thousands of releases share each pin, so the search reads and matches a pin only once.
 type contentsSearch struct {
 	r          *registry
 	products   map[string]bool          // all ids of the entities that have ever had contents
@@ -132,12 +132,12 @@ type contentsSearch struct {
 	deadEnds   map[*pinNode]bool        // see [pathWalk]
 }
 
-// A pinnedEntity is a wanted component, a product or a deleted entity, under one of its ids.
+// A pinnedEntity is a wanted component or a product, under one of its ids, or else a stray id.
 type pinnedEntity struct {
-	id      string
-	wanted  []Wanted
-	deleted bool
-	pins    map[string]*pinNode // by version
+	id     string
+	wanted []Wanted
+	stray  bool                // see [registry.isStray]
+	pins   map[string]*pinNode // by version
 }
 
 // A pinNode is a version in the graph of a search.
@@ -160,18 +160,29 @@ func (r *registry) newContentsSearch(wanted []Wanted) *contentsSearch {
 		if _, seen := s.components[u.ordinal]; seen || u.Ecosystem != ContentsEcosystem {
 			continue
 		}
-		entity := &pinnedEntity{id: u.Name, deleted: r.live(r.latest(u.Name)) == nil, pins: make(map[string]*pinNode)}
+		entity := &pinnedEntity{id: u.Name, stray: r.isStray(u.Name), pins: make(map[string]*pinNode)}
 		for _, w := range wanted {
 			if r.latest(w.EntityID) == r.latest(u.Name) {
 				entity.wanted = append(entity.wanted, w)
 			}
 		}
-		if entity.wanted == nil && !s.products[u.Name] && !entity.deleted {
+		if entity.wanted == nil && !s.products[u.Name] && !entity.stray {
 			entity = nil // the search does not follow such pins, but they still show that a version has contents
 		}
 		s.components[u.ordinal] = entity
 	}
 	return s
+}
+
+// isStray reports whether an id came from a rename that was undone. Nothing then tells which entity a pin of that id stands for.
+// The undo has deleted the id at a version that is only a leftover, whereas any other entity was deleted at a version of its own.
+func (r *registry) isStray(id string) bool {
+	s := r.slot(r.latest(id))
+	if s == nil || !s.gone {
+		return false
+	}
+	last := r.find(s, s.version)
+	return last.isLeftover()
 }
 
 // candidates iterates over the versions of the filter's entity, or else of all products.
@@ -257,9 +268,7 @@ func (s *contentsSearch) node(entity *pinnedEntity, text string) *pinNode {
 			n.doubt = DoubtPrerelease
 		}
 	}
-	// After an undo of a rename, the new id is a deleted entity of its own, whose versions are leftovers. Nothing tells which entity
-	// a pin of that id stands for.
-	if entity.deleted && new(s.r.findNamed(n.EntityVersion)).isLeftover() {
+	if entity.stray {
 		n.doubt = DoubtNoContents
 	}
 	entity.pins[text] = n
