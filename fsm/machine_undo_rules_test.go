@@ -286,7 +286,12 @@ func TestSearchTrustsPinOfUndoneRelease(t *testing.T) {
 	pins := fsm.Contents{{EntityID: "lib", Version: "1.1.0"}}
 	m := machineWithApp(0, fsm.Put{Entity: entityAtVersion("lib", "1.0.0")})
 	m, _ = undoLater(t, m, false, minorOf("lib"), fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: "a1", Contents: &pins})
-	m.Apply(systemEntry(m, fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: "1.1.0"}}}, fsm.Delete{EntityID: "lib"}))
+	record := fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: "1.1.0"}}}
+	for _, result := range m.Apply(systemEntry(m, record, fsm.Delete{EntityID: "lib"})) {
+		if result.Refusal != nil {
+			t.Fatal(result.Refusal)
+		}
+	}
 	r, _ := m.View().Registry("shop")
 	hits, _, err := r.Containing(fsm.ContainingFilter{
 		Within:     func(version string) bool { return version == "1.1.0" },

@@ -222,7 +222,7 @@ func (w *withholding) areTwoEntities(a, b string) bool {
 	return first != nil && second != nil && first != second
 }
 
-// isLeftover reports whether an earlier undo has added an entry, which nobody has recorded since.
+// isLeftover reports whether an entry only keeps a version taken, and no transaction stands behind it. An undo adds such entries.
 func (e *ledgerEntry) isLeftover() bool { return e.state == VersionAbandoned && e.revision == 0 }
 
 // isMereCopy reports whether an entry is a leftover, and another id of its family has the version too.

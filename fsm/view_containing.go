@@ -174,8 +174,9 @@ func (r *registry) newContentsSearch(wanted []Wanted) *contentsSearch {
 	return s
 }
 
-// isStray reports whether an id came from a rename that was undone. Nothing then tells which entity a pin of that id stands for.
-// The undo has deleted the id at a version that is only a leftover, whereas any other entity was deleted at a version of its own.
+// isStray reports whether an id seems to come from a rename that was undone. Nothing then tells which entity a pin of that id stands
+// for. The sign is that the id is deleted at a version that is only a leftover. It is missing if another entity has used the id, and
+// a change of scheme can in rare cases leave it too.
 func (r *registry) isStray(id string) bool {
 	s := r.slot(r.latest(id))
 	if s == nil || !s.gone {
