@@ -2,13 +2,10 @@ package upgrade_test
 
 import (
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/test/e2e"
 )
 
 // TestRollback upgrades every node, and then takes each one back to the release while clients bump. The release also restores both
@@ -26,8 +23,12 @@ func testRollback(t *testing.T, b *builds) {
 	file, dir := filepath.Join(t.TempDir(), "backup"), t.TempDir()
 	stopFollowing := c.Follow(b.current, dir)
 	c.AwaitBackup()
-	runCurrent(t, c, b, "label", busy, "team=port")
-	runCurrent(t, c, b, "backup", file)
+	if _, err := output(".", b.current, "label", busy, "team=port", "--endpoints", c.Nodes[0].URL); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := output(".", b.current, "backup", file, "--endpoints", c.Nodes[0].URL); err != nil {
+		t.Fatal(err)
+	}
 	c.AwaitBackup()
 	stopFollowing()
 	backedUp := runOld(t, c, "export")
@@ -49,18 +50,5 @@ func testRollback(t *testing.T, b *builds) {
 			t.Errorf("the registry from %s differs (-backed up +restored):\n%s", backup, diff)
 		}
 		c.Status()
-	}
-}
-
-// runCurrent runs a command of this build's command line, which must succeed.
-func runCurrent(t *testing.T, c *e2e.Cluster, b *builds, args ...string) {
-	t.Helper()
-	var endpoints []string
-	for _, n := range c.Nodes {
-		endpoints = append(endpoints, n.URL)
-	}
-	command := slices.Concat([]string{b.current}, args, []string{"--endpoints", strings.Join(endpoints, ",")})
-	if _, err := output(".", command...); err != nil {
-		t.Fatal(err)
 	}
 }
