@@ -174,9 +174,10 @@ func (r *registry) newContentsSearch(wanted []Wanted) *contentsSearch {
 	return s
 }
 
-// isStray reports whether an id seems to come from a rename that was undone. Nothing then tells which entity a pin of that id stands
-// for. The sign is that the id is deleted at a version that is only a leftover. It is missing if another entity has used the id, and
-// a change of scheme can in rare cases leave it too.
+// isStray reports whether an id seems to come from a rename that was undone. A search cannot tell which entity its pins stand for.
+//
+// The state does not record undone renames, so isStray guesses: an undo deletes the new id at a version that is only a leftover.
+// The guess misses an id that another entity has used. In rare cases, it also matches a deleted entity whose scheme was changed.
 func (r *registry) isStray(id string) bool {
 	s := r.slot(r.latest(id))
 	if s == nil || !s.gone {
