@@ -222,7 +222,8 @@ func (w *withholding) areTwoEntities(a, b string) bool {
 	return first != nil && second != nil && first != second
 }
 
-// isLeftover reports whether an entry only keeps a version taken, and no transaction stands behind it. An undo adds such entries.
+// isLeftover reports whether an entry only keeps a version taken and belongs to no transaction. An undo adds such entries, and so
+// can a change of scheme or a recovery from a legacy journal.
 func (e *ledgerEntry) isLeftover() bool { return e.state == VersionAbandoned && e.revision == 0 }
 
 // isMereCopy reports whether an entry is a leftover, and another id of its family has the version too.

@@ -174,7 +174,8 @@ func (r *registry) newContentsSearch(wanted []Wanted) *contentsSearch {
 	return s
 }
 
-// isStray reports whether an id seems to come from a rename that was undone. A search cannot tell which entity its pins stand for.
+// isStray reports whether an id seems to come from a rename that was undone. A search cannot tell which entity a pin of such an id
+// refers to.
 //
 // The state does not record undone renames, so isStray guesses: an undo deletes the new id at a version that is only a leftover.
 // The guess misses an id that another entity has used. In rare cases, it also matches a deleted entity whose scheme was changed.
