@@ -209,6 +209,7 @@ func TestLoadedBlocksAreProven(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	//lint:ignore SA1019 S2 is part of the stored format.
 	forged := s2.Encode(nil, bytes.Replace(records, []byte("\x02ci"), []byte("\x02cj"), 1))
 	whole[i].payload = append(binary.AppendUvarint(slices.Clone(s[:head]), uint64(len(forged))), forged...)
 	file := join(snapshotMagic, whole)

@@ -116,8 +116,10 @@ func (b *Block[I]) end() uint64 { return b.First + uint64(b.Count) }
 
 // compress replaces the data of a full block with its S2 encoding, which takes a fifth of the time of DEFLATE.
 func (b *Block[I]) compress() {
+	//lint:ignore SA1019 S2 is part of the stored format.
 	encode := s2.Encode
 	if b.Prose {
+		//lint:ignore SA1019 S2 is part of the stored format.
 		encode = s2.EncodeBetter
 	}
 	b.Data = bytes.Clone(encode(nil, b.Data)) // drop the encoder's spare capacity

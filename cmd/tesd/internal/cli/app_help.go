@@ -106,6 +106,7 @@ func (a *App) usage(c *cobra.Command) error {
 	section(ungrouped, listCommands(c, ""))
 	var own, shared pflag.FlagSet
 	c.Flags().VisitAll(func(f *pflag.Flag) {
+		f = withoutBoolSuffix(f)
 		if _, ok := f.Annotations[connectionFlag]; ok {
 			shared.AddFlag(f)
 		} else {
@@ -120,6 +121,16 @@ func (a *App) usage(c *cobra.Command) error {
 		c.Printf("\nRun \"%s <COMMAND> --help\" for more about a command.\n", c.CommandPath())
 	}
 	return nil
+}
+
+// withoutBoolSuffix returns a flag that pflag lists as --force, and not as --force[=true|false], which would narrow every description.
+func withoutBoolSuffix(f *pflag.Flag) *pflag.Flag {
+	if f.Value.Type() != "bool" {
+		return f
+	}
+	plain := *f
+	plain.Value = struct{ pflag.Value }{f.Value} // hides the method IsBoolFlag
+	return &plain
 }
 
 // listCommands returns the lines of a command's help that list one group of its subcommands.
