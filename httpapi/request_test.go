@@ -47,6 +47,8 @@ func inMemory(t *testing.T, entities string) (dial func() plainConn) {
 		s.Close()
 		web.Close()
 		network.Close()
+		// net/http lingers for half a second before it closes a connection with an unread body, and the bubble must outlast that.
+		time.Sleep(time.Second)
 	})
 	dial = func() plainConn {
 		conn, err := network.Dial(t.Context(), "client", "n1:80")
