@@ -174,7 +174,7 @@ func (c *call) run(routes []route) (resp *response, err error) {
 // matchMethod picks the route for the request's method from the routes of its path.
 func (c *call) matchMethod(routes []route) (*route, error) {
 	if len(routes) == 0 {
-		return nil, &failure{code: client.CodeNotFound, message: "there is no such route; /openapi.json lists the routes, and a browser gets the web page at /"}
+		return nil, noSuchRoute(c.r.URL.Path)
 	}
 	var methods []string
 	for i, r := range routes {

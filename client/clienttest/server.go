@@ -2,8 +2,7 @@
 //
 //	func TestRelease(t *testing.T) {
 //		srv := clienttest.New(t)
-//		srv.Seed(client.Entity{ID: "global:shop", Type: "global", CurrentVersion: "1.4.2",
-//			UpdateStrategy: "independent", DisplayName: "Shop"})
+//		srv.Seed(client.Entity{ID: "global:shop", CurrentVersion: "1.4.2"})
 //
 //		release(srv.Client()) // the code to test
 //
