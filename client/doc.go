@@ -1,23 +1,102 @@
-// Package client bumps and reads versions in a tesd cluster, and verifies offline what the cluster has signed.
-// Its types are those of the HTTP API; the command line uses them too.
+// Package client bumps, releases and watches versions in a tesd cluster, and verifies offline what the cluster has signed.
 //
-//	c, err := client.New([]string{"http://127.0.0.1:8001", "http://127.0.0.1:8002", "http://127.0.0.1:8003"})
+// Its types are those of the HTTP API, and the methods of a [Client] are named after the routes that they call. Package clienttest
+// has a server for your tests. docs/registry/go-client.md in the repository is a guide with complete programs.
+//
+// # Bumping
+//
+// Create a client with the URLs of the nodes, such as "http://127.0.0.1:8001". [Client.BumpEntity] then gives an entity, and
+// everything that is linked to it, its next version:
+//
+//	c, err := client.New(endpoints)
 //	if err != nil {
-//		return err
+//		log.Fatal(err)
 //	}
-//	resp, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Minor, EntityID: "@harbor/ui"})
-//	switch {
-//	case errors.Is(err, client.ErrUnknownOutcome):
-//		// It may have been applied: repeat it with client.IdempotencyKey and the key in the *client.Error.
-//	case err != nil:
-//		return err
+//	resp, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Minor, EntityID: "global:shop"})
+//	if err != nil {
+//		log.Fatal(err)
 //	}
 //	for _, entity := range resp.Bumped {
 //		fmt.Println(entity.ID, entity.CurrentVersion)
 //	}
 //
-// The methods of a [Client] are named after the routes that they call. Package clienttest has a server for the
-// tests of programs that use this package. docs/registry/go-client.md in the repository is a guide with complete programs.
+// Prefer BumpEntity to [Client.Bump], which bumps every entity if the id is empty. [Client.Put] creates an entity, [Client.Entity]
+// reads one, and [Client.Revert] undoes a bump.
+//
+// # Releases
+//
+// A bump makes a version current immediately, even if publishing then fails. [Client.Release] reserves the version, calls
+// a function that publishes it, and then commits it. With the id of your job as the key, a rerun gets the same version:
+//
+//	req := client.BumpRequest{Scope: client.Patch, EntityID: "component:search"}
+//	publish := func(ctx context.Context, r *client.ReserveResponse) error {
+//		return upload(ctx, r.Version())
+//	}
+//	if _, err := c.Release(ctx, req, client.ReleaseOptions{Key: jobID}, publish); err != nil {
+//		log.Fatal(err)
+//	}
+//
+// If the cluster is unreachable at the commit, Release keeps retrying, and its [*ReleaseError] names the reservation to commit
+// manually. [Client.Reserve], [Client.Commit] and [Client.Abandon] are the individual steps. [Client.Releases] and [Client.At]
+// query past versions.
+//
+// # Watching
+//
+// [Client.Watch] yields each transaction once and in order. It resumes at another endpoint if its node fails, hangs or has no
+// leader. To miss nothing when your program restarts, store the revision of each event, and start after the last one:
+//
+//	for event, err := range c.Watch(ctx, client.WatchOptions{Since: lastRevision}) {
+//		if err != nil {
+//			log.Fatal(err)
+//		}
+//		for _, change := range event.Changes {
+//			if change.NewVersion != nil { // it is nil for a deleted entity
+//				fmt.Println(event.Revision, change.EntityID, *change.NewVersion)
+//			}
+//		}
+//		break // remove this line to keep watching
+//	}
+//
+// # Retries
+//
+// The client retries a failed call at the other nodes, and never applies a write twice.
+//
+// Every write to a registry has an idempotency key, which all its attempts share. It is random unless you set it
+// with [IdempotencyKey]. The cluster applies each key once and returns the same response to repeats for at least
+// 24 hours, with Replayed set. So a retry is safe even if an earlier attempt was applied and its response was
+// lost. A dry run is not a write.
+//
+// A random key protects one call. If a write must happen once however often a process starts, derive the key from
+// the job. The cluster refuses the same key with another request to that registry:
+// [CodeIdempotencyKeyReused].
+//
+// [Error.Outcome] reports whether a failed write was applied. [OutcomeRejected] and [OutcomeNotApplied] are certain.
+// After [OutcomeUnknown], send the write again with [Error.IdempotencyKey], from any process: the response tells
+// what happened.
+//
+//	resp, err := c.BumpEntity(ctx, req)
+//	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Outcome == client.OutcomeUnknown {
+//		resp, err = c.BumpEntity(ctx, req, client.IdempotencyKey(failed.IdempotencyKey))
+//	}
+//	if err != nil {
+//		log.Fatal(err)
+//	}
+//	fmt.Println("revision", resp.Revision)
+//
+// [IfMatch], and ExpectedVersion in a [BumpRequest], make a write depend on what was read before it. The cluster looks
+// up the key first, so a repeat gets the first response even if the registry has changed since.
+//
+// # Errors
+//
+// A call that fails returns an [*Error]. Use [errors.Is] with its class:
+// [ErrInvalid], [ErrNotAllowed], [ErrNotFound], [ErrConflict], [ErrUnavailable] or [ErrUnknownOutcome]. Use
+// [Error.Code] for one specific reason. Messages are for people. Details and Validation list validation
+// errors by JSON path and by entity. RequestID identifies the request in the server's log.
+//
+// If no attempt succeeds, the error has what tesd responded last, and Others has the endpoints without a response from
+// tesd. The text says both and what ended the call, for example "tesd at http://n1: NO_LEADER: the cluster has no leader;
+// http://n2: connection refused; gave up: context deadline exceeded". [errors.Is] finds [context.DeadlineExceeded],
+// [context.Canceled] and the error of the connection in it.
 //
 // # Endpoints
 //
@@ -35,7 +114,7 @@
 // A client uses one registry: the default registry of the cluster, unless [WithRegistry] names another. Create
 // one client for each registry. [WithHTTPClient] lets them share connections, and sets TLS and credentials.
 //
-// # Retries
+// # Timeouts
 //
 // A call lasts until its context or the client's timeout ([WithTimeout], 15 s by default) expires. Until then
 // the client retries failed connections and the statuses 429, 502, 503 and 504.
@@ -57,37 +136,6 @@
 //   - [Client.AddNode], [Client.RemoveNode] and [Client.TransferLeadership] are not retried once they may have been
 //     applied. The exception is an error from a gateway, which the client takes to mean that no node was reached.
 //
-// # Exactly once
-//
-// Every write to a registry has an idempotency key, which all its attempts share. It is random unless you set it
-// with [IdempotencyKey]. The cluster applies each key once and returns the same response to repeats for at least
-// 24 hours, with Replayed set. So a retry is safe even if an earlier attempt was applied and its response was
-// lost. A dry run is not a write.
-//
-// A random key protects one call. If a write must happen once however often a process starts, derive the key from
-// the job. The cluster refuses the same key with another request to that registry:
-// [CodeIdempotencyKeyReused].
-//
-// [Error.Outcome] reports whether a failed write was applied. [OutcomeRejected] and [OutcomeNotApplied] are certain.
-// After [OutcomeUnknown], send the write again with [Error.IdempotencyKey], from any process: the response tells
-// what happened.
-//
-// [IfMatch], and ExpectedVersion in a [BumpRequest], make a write depend on what was read before it. The cluster looks
-// up the key first, so a repeat gets the first response even if the registry has changed since.
-//
-// # Releases
-//
-// A bump makes a version current immediately, even if publishing then fails. [Client.Release] reserves the version, calls
-// a function that publishes it, and then commits it. If the cluster is unreachable at that point, Release keeps retrying,
-// and its [*ReleaseError] names the reservation to commit manually. [Client.Reserve], [Client.Commit] and
-// [Client.Abandon] are the individual steps. [Client.Revert] undoes a bump. [Client.Releases] and [Client.At] query past
-// versions.
-//
-// # Watching
-//
-// [Client.Watch] yields each transaction once and in order. It resumes at another endpoint if its node fails, hangs or has no
-// leader.
-//
 // # Consistency
 //
 // Reads are linearizable by default: a read sees every write that was acknowledged before it began, on
@@ -100,18 +148,6 @@
 //
 // Each response has the revision that it describes. Each page of [Client.Entities] and [Client.Events] is a read
 // of its own.
-//
-// # Errors
-//
-// A call that fails returns an [*Error]. Use [errors.Is] with its class:
-// [ErrInvalid], [ErrNotAllowed], [ErrNotFound], [ErrConflict], [ErrUnavailable] or [ErrUnknownOutcome]. Use
-// [Error.Code] for one specific reason. Messages are for people. Details and Validation list validation
-// errors by JSON path and by entity. RequestID identifies the request in the server's log.
-//
-// If no attempt succeeds, the error has what tesd responded last, and Others has the endpoints without a response from
-// tesd. The text says both and what ended the call, for example "tesd at http://n1: NO_LEADER: the cluster has no leader;
-// http://n2: connection refused; gave up: context deadline exceeded". [errors.Is] finds [context.DeadlineExceeded],
-// [context.Canceled] and the error of the connection in it.
 //
 // # Verification
 //

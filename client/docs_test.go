@@ -2,12 +2,41 @@ package client_test
 
 import (
 	"go/ast"
+	"go/doc/comment"
 	"go/parser"
 	"go/token"
 	"os"
 	"strings"
 	"testing"
 )
+
+// Each code block of the package's documentation is part of an example, so that it is compiled and run.
+func TestOverviewQuotesExamples(t *testing.T) {
+	file, err := parser.ParseFile(token.NewFileSet(), "doc.go", nil, parser.ParseComments)
+	if err != nil {
+		t.Fatal(err)
+	}
+	examples, err := os.ReadFile("example_test.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	words := func(code string) string { return strings.Join(strings.Fields(code), " ") }
+
+	blocks := 0
+	for _, block := range new(comment.Parser).Parse(file.Doc.Text()).Content {
+		code, ok := block.(*comment.Code)
+		if !ok {
+			continue
+		}
+		blocks++
+		if !strings.Contains(words(string(examples)), words(code.Text)) {
+			t.Errorf("example_test.go lacks this code of doc.go:\n%s", code.Text)
+		}
+	}
+	if blocks == 0 {
+		t.Error("found no code in doc.go")
+	}
+}
 
 // TestEveryNameHasComment checks that each exported name has a comment of its own, also in a group.
 func TestEveryNameHasComment(t *testing.T) {

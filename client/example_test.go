@@ -40,27 +40,73 @@ func Example() {
 	srv := startShop() // replaces a cluster
 	defer srv.Close()
 
-	c, err := client.New([]string{srv.URL}) // list all nodes, because one may be down
+	endpoints := []string{srv.URL} // list all nodes, because one may be down
+	ctx := context.Background()
+
+	c, err := client.New(endpoints)
 	if err != nil {
 		log.Fatal(err)
 	}
-	resp, err := c.BumpEntity(context.Background(), client.BumpRequest{
-		Scope:    client.Minor,
-		EntityID: "global:shop",
-		Reason:   "the new checkout",
-	})
+	resp, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Minor, EntityID: "global:shop"})
 	if err != nil {
 		log.Fatal(err)
 	}
-	for _, change := range resp.Changes {
-		fmt.Println(change.EntityID, *change.OldVersion, "→", *change.NewVersion)
+	for _, entity := range resp.Bumped {
+		fmt.Println(entity.ID, entity.CurrentVersion)
 	}
-	fmt.Println("revision", resp.Revision)
 
 	// Output:
-	// global:shop 1.4.2 → 1.5.0
-	// component:cart 0.3.0 → 0.4.0
+	// global:shop 1.5.0
+	// component:cart 0.4.0
+}
+
+// Make a version current only after it has been published.
+func ExampleClient_Release() {
+	srv := startShop()
+	defer srv.Close()
+	c, ctx := srv.Client(), context.Background()
+	const jobID = "ci-4711" // the same for each rerun of this job, and different for other jobs
+	upload := func(_ context.Context, version string) error {
+		fmt.Println("uploading", version, "while", srv.Version("component:search"), "is current")
+		return nil
+	}
+
+	req := client.BumpRequest{Scope: client.Patch, EntityID: "component:search"}
+	publish := func(ctx context.Context, r *client.ReserveResponse) error {
+		return upload(ctx, r.Version())
+	}
+	if _, err := c.Release(ctx, req, client.ReleaseOptions{Key: jobID}, publish); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(srv.Version("component:search"), "is current")
+
+	// Output:
+	// uploading 2.0.2 while 2.0.1 is current
+	// 2.0.2 is current
+}
+
+// Find out what happened to a write whose response was lost.
+func ExampleClient_BumpEntity_unknownOutcome() {
+	srv := startShop()
+	defer srv.Close()
+	srv.LoseAnswers(1)
+	srv.FailNext(2, client.CodeNoLeader) // the first call gives up during this outage
+	c, ctx := srv.Client(client.WithTimeout(900*time.Millisecond)), context.Background()
+	req := client.BumpRequest{Scope: client.Minor, EntityID: "global:shop"}
+
+	resp, err := c.BumpEntity(ctx, req)
+	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Outcome == client.OutcomeUnknown {
+		resp, err = c.BumpEntity(ctx, req, client.IdempotencyKey(failed.IdempotencyKey))
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("revision", resp.Revision)
+	fmt.Println("the shop is at", srv.Version("global:shop"))
+
+	// Output:
 	// revision 2
+	// the shop is at 1.5.0
 }
 
 // Show what a bump would do, and do it only if nothing has changed since.
@@ -115,14 +161,18 @@ func ExampleClient_Batch() {
 		{Scope: client.Patch, EntityID: "component:basket"},
 	}})
 	if refused, ok := errors.AsType[*client.Error](err); ok {
-		fmt.Println(refused.Code, "by", refused.Details[0].Path)
+		fmt.Println(refused.Code)
+		for _, detail := range refused.Details {
+			fmt.Println("caused by", detail.Path)
+		}
 	}
 	fmt.Println("the cart is still at", srv.Version("component:cart"))
 
 	// Output:
 	// component:cart 0.3.1
 	// component:search 2.1.0
-	// ENTITY_NOT_FOUND by requests[1]
+	// ENTITY_NOT_FOUND
+	// caused by requests[1]
 	// the cart is still at 0.3.1
 }
 
@@ -201,8 +251,7 @@ func ExampleClient_Put() {
 	defer srv.Close()
 	c, ctx := srv.Client(), context.Background()
 
-	docs := client.Entity{ID: "docs:guide", Type: "documentation", CurrentVersion: "1.0.0", UpdateStrategy: "linked-to-parent",
-		ParentVersionID: "global:shop", DisplayName: "Guide"}
+	docs := client.Entity{ID: "docs:guide", CurrentVersion: "1.0.0", DisplayInUI: true}
 	if _, err := c.Put(ctx, docs, client.CreateOnly()); err != nil {
 		log.Fatal(err) // errors.Is(err, client.ErrConflict): it exists already
 	}
@@ -250,7 +299,7 @@ func ExampleClient_Backup() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer os.Remove(f.Name())
+	defer os.Remove(f.Name()) // remove this line to keep the backup
 	backup, err := srv.Client().Backup(context.Background(), f)
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		log.Fatal(err) // discard what was written
@@ -262,7 +311,7 @@ func ExampleClient_Backup() {
 }
 
 // Watch the registry: first older transactions, then new ones. To miss nothing after a restart of the program, store the
-// last revision and start after it.
+// last revision and start after it. After [client.ErrGap], read the registry again, and watch from its revision on.
 func ExampleClient_Watch() {
 	srv := startShop()
 	defer srv.Close()
@@ -271,19 +320,22 @@ func ExampleClient_Watch() {
 		log.Fatal(err)
 	}
 
-	for event, err := range c.Watch(ctx, client.WatchOptions{Since: 1, Entity: "component:*"}) {
-		switch {
-		case errors.Is(err, client.ErrGap):
-			log.Fatal("read the registry again, and watch from its revision on: ", err)
-		case err != nil:
+	const lastRevision = 1
+
+	for event, err := range c.Watch(ctx, client.WatchOptions{Since: lastRevision}) {
+		if err != nil {
 			log.Fatal(err)
 		}
-		fmt.Println(event.Revision, event.Kind, event.Changes[0].EntityID, *event.Changes[0].NewVersion)
-		break // otherwise the loop waits for more
+		for _, change := range event.Changes {
+			if change.NewVersion != nil { // it is nil for a deleted entity
+				fmt.Println(event.Revision, change.EntityID, *change.NewVersion)
+			}
+		}
+		break // remove this line to keep watching
 	}
 
 	// Output:
-	// 2 bump component:search 2.1.0
+	// 2 component:search 2.1.0
 }
 
 // Use the class of an error, or its code.
@@ -303,13 +355,16 @@ func ExampleError() {
 		}
 		failed, ok := errors.AsType[*client.Error](err)
 		if !ok {
-			log.Fatal(err)
+			continue // the bump has succeeded
 		}
 		switch failed.Code {
 		case client.CodeEntityNotFound, client.CodeVersionConflict:
 			fmt.Println(failed.Message)
 		default:
-			fmt.Println(failed.Code, failed.Details[0].Path)
+			fmt.Println(failed.Code)
+			for _, detail := range failed.Details {
+				fmt.Println("check the field", detail.Path)
+			}
 		}
 	}
 
@@ -317,7 +372,8 @@ func ExampleError() {
 	// entity "component:basket" does not exist in registry "tes-registry-v1"
 	// somebody was faster
 	// version of "global:shop" is "1.4.2", not "1.4.1"
-	// INVALID_REQUEST scope
+	// INVALID_REQUEST
+	// check the field scope
 }
 
 // Bump once, however often the job runs. Its first process gets no response, because the leader fails after it has
@@ -383,7 +439,7 @@ func ExampleVerifier_VerifyHistory() {
 	defer srv.Close()
 	c, ctx := srv.Client(), context.Background()
 	for range 3 {
-		if _, err := c.Bump(ctx, client.BumpRequest{Scope: client.Patch}); err != nil {
+		if _, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Patch, EntityID: "global:shop"}); err != nil {
 			log.Fatal(err)
 		}
 	}

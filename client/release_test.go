@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -13,31 +12,6 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/client/clienttest"
 )
-
-// Release a version: reserve it, publish it, and make it current.
-func ExampleClient_Release() {
-	srv := startShop()
-	defer srv.Close()
-
-	resp, err := srv.Client().Release(context.Background(),
-		client.BumpRequest{Scope: client.Minor, EntityID: "global:shop", Ref: "4e8f8e5"},
-		client.ReleaseOptions{Key: "pipeline-17"}, // a pipeline that runs again gets the same version
-		func(ctx context.Context, r *client.ReserveResponse) error {
-			fmt.Println("publishing", r.Version(), "while the shop is at", srv.Version("global:shop"))
-			return nil
-		})
-	if err != nil {
-		log.Fatal(err)
-	}
-	for _, change := range resp.Changes {
-		fmt.Println(change.EntityID, *change.OldVersion, "→", *change.NewVersion)
-	}
-
-	// Output:
-	// publishing 1.5.0 while the shop is at 1.4.2
-	// global:shop 1.4.2 → 1.5.0
-	// component:cart 0.3.0 → 0.4.0
-}
 
 // job releases a minor version of the entity a, and returns what publish saw.
 type job struct {
