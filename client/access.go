@@ -2,12 +2,13 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/tesd/tesd/internal/transport"
 )
 
 // WithToken sends a token with every request. [New] refuses to send it over plain HTTP to another machine, unless
@@ -48,7 +49,7 @@ func (c *Client) authorize(ctx context.Context, call *call) error {
 		return fmt.Errorf("getting a token: %w", err)
 	}
 	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return errors.New("the token is empty or contains invalid characters, such as spaces")
+		return fmt.Errorf("%w%s", transport.ErrMalformedToken, c.tokenNote)
 	}
 	if call.header == nil {
 		call.header = http.Header{}

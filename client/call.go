@@ -458,6 +458,7 @@ func (c *Client) exchange(ctx context.Context, endpoint string, call *call) (*ht
 		return nil, call.broken(ctx, endpoint, start, err, OutcomeUnknown)
 	}
 	failed := call.refusal(endpoint, resp, unzip(body))
+	c.explainToken(failed)
 	if call.onRefusal != nil {
 		call.onRefusal(failed)
 	}

@@ -35,6 +35,7 @@ type Client struct {
 	timeout   time.Duration
 	http      *http.Client
 	token     func(context.Context) (string, error) // nil for none
+	tokenNote string                                // follows an error about the token, if the program did not pass the token itself
 	insecure  bool                                  // the token may be sent over plain HTTP
 	tls       *tls.Config                           // nil for the default, or if http has its own
 
@@ -128,7 +129,7 @@ func New(endpoints []string, options ...Option) (*Client, error) {
 func (c *Client) InRegistry(id string) *Client {
 	other := &Client{
 		endpoints: c.endpoints, registry: id, timeout: c.timeout, http: c.http,
-		token: c.token, insecure: c.insecure, tls: c.tls, slowAfter: c.slowAfter, slow: c.slow,
+		token: c.token, tokenNote: c.tokenNote, insecure: c.insecure, tls: c.tls, slowAfter: c.slowAfter, slow: c.slow,
 	}
 	other.preferred.Store(c.preferred.Load())
 	other.reached.Store(c.reached.Load())

@@ -47,13 +47,13 @@ func NewFromEnv(options ...Option) (*Client, error) {
 	switch {
 	case explicit.token != nil:
 	case token != "":
-		defaults = append(defaults, WithToken(token))
+		defaults = append(defaults, WithToken(token), withTokenOrigin("TESD_TOKEN"))
 	case identity != "":
 		source, err := jobtoken.Source("TESD_IDENTITY", identity, os.Getenv)
 		if err != nil {
 			return nil, fmt.Errorf("making a tesd client: %w", err)
 		}
-		defaults = append(defaults, WithTokenSource(source))
+		defaults = append(defaults, WithTokenSource(source), withTokenOrigin("the CI job, as TESD_IDENTITY asks"))
 	}
 	hasTransport := explicit.http != nil || explicit.tls != nil
 	if file := os.Getenv("TESD_CA_FILE"); file != "" && !hasTransport {
@@ -64,6 +64,18 @@ func NewFromEnv(options ...Option) (*Client, error) {
 		defaults = append(defaults, WithHTTPClient(transport.NewClientForCAFile(file, pool)))
 	}
 	return New(endpoints, append(defaults, options...)...)
+}
+
+// withTokenOrigin makes errors about the token say where it came from.
+func withTokenOrigin(origin string) Option {
+	return func(c *Client) { c.tokenNote = "; the token came from " + origin }
+}
+
+// explainToken adds the origin of the token to an error that refuses it.
+func (c *Client) explainToken(e *Error) {
+	if e.Code == CodeUnauthenticated || e.Code == CodeForbidden {
+		e.Message += c.tokenNote
+	}
 }
 
 func readAuthorities(file string) (*x509.CertPool, error) {

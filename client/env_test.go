@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/client/clienttest"
 )
 
 // setEnv sets the given variables, and clears the other ones that NewFromEnv reads.
@@ -82,5 +83,26 @@ func TestNewFromEnvErrors(t *testing.T) {
 	setEnv(t, "TESD_ENDPOINTS=http://n1.example", "TESD_TOKEN=abc", "TESD_INSECURE_TOKEN=true")
 	if _, err := client.NewFromEnv(); err != nil {
 		t.Error(err)
+	}
+}
+
+// A program may not know that the environment has a token, so an error about that token names the variable.
+func TestErrorNamesTokenVariable(t *testing.T) {
+	for name, token := range map[string]string{"refused": "tesd_revoked", "malformed": "two words"} {
+		t.Run(name, func(t *testing.T) {
+			srv := clienttest.New(t)
+			srv.FailNext(1, client.CodeUnauthenticated)
+			setEnv(t, "TESD_ENDPOINTS="+srv.URL, "TESD_TOKEN="+token)
+			c, err := client.NewFromEnv()
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			_, err = c.Put(t.Context(), client.Entity{ID: "api", CurrentVersion: "1.0.0"})
+
+			if want := "; the token came from TESD_TOKEN"; err == nil || !strings.HasSuffix(err.Error(), want) {
+				t.Errorf("Put returns %v, want an error that ends in %q", err, want)
+			}
+		})
 	}
 }

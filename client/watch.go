@@ -325,6 +325,7 @@ func (w *watcher) dial(ctx context.Context) (_ *websocket.Conn, node string, _ e
 	body := make([]byte, 4<<10) // the library keeps no more than this
 	n, _ := resp.Body.Read(body)
 	refused := call.refusal(w.endpoint(), resp, body[:n])
+	w.c.explainToken(refused)
 	w.notTesd++
 	if !refused.notTesd || resp.StatusCode >= 500 { // a gateway responds with 5xx while no node is up
 		w.notTesd = 0

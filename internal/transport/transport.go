@@ -4,12 +4,16 @@ package transport
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/url"
 	"time"
 )
+
+// ErrMalformedToken means that a token cannot be sent in a header.
+var ErrMalformedToken = errors.New("the token is empty or contains invalid characters, such as spaces")
 
 // NewClient returns a client with a TLS configuration, which may be nil.
 func NewClient(config *tls.Config) *http.Client {

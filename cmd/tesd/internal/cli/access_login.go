@@ -41,6 +41,7 @@ is sent only to those endpoints. The most recent login is the default cluster.`,
 		}
 		where := Printable(strings.Join(conn.endpoints, ", "))
 		if r.tokenFile == "" {
+			r.tokenFile = "-" // for errors, which say where the token came from
 			if conn.token, err = a.readToken(where); err != nil {
 				return err
 			}

@@ -55,7 +55,8 @@ type App struct {
 
 	suggest func(context.Context, *client.Error) string // see suggestID; nil until there is a client
 
-	namesNoCluster bool // nothing has named endpoints, so the command calls [DefaultEndpoints]
+	tokenOrigin    atomic.Value // the string from [Remote.describeToken], once there is a client
+	namesNoCluster bool         // nothing has named endpoints, so the command calls [DefaultEndpoints]
 
 	interrupted   <-chan struct{} // closed when the command's context is canceled
 	telling       sync.Mutex      // slow calls are reported from other goroutines

@@ -43,6 +43,9 @@ func (a *App) exit(command *cobra.Command, err error) int {
 		a.Tell("tesd: %s\n", Printable(a.escape(err.Error()), '\n', '\t'))
 	}
 	_, fromJob := errors.AsType[*jobError](err)
+	if !fromJob {
+		a.explainToken(err)
+	}
 	if e, ok := errors.AsType[*codeError](err); ok && e.code == ExitUsage && !fromJob {
 		if !command.HasSubCommands() {
 			a.Tell("Usage: %s\n", command.UseLine())
@@ -50,6 +53,18 @@ func (a *App) exit(command *cobra.Command, err error) int {
 		a.Tell("Run '%s --help' for usage.\n", command.CommandPath())
 	}
 	return exitCode(err)
+}
+
+// explainToken follows an error about the token. It says where the token came from, or how to pass one.
+func (a *App) explainToken(err error) {
+	origin, _ := a.tokenOrigin.Load().(string)
+	isAboutToken := exitCode(err) == ExitNotAllowed || errors.Is(err, transport.ErrMalformedToken)
+	switch {
+	case isAboutToken && origin != "":
+		a.Tell("%s\n", Printable(origin))
+	case HasCode(err, client.CodeUnauthenticated):
+		a.Tell("Run \"tesd login\", or pass a token in TESD_TOKEN or --token-file. \"tesd token create\" creates one.\n")
+	}
 }
 
 // mayWantOffline reports whether a command that can work without a cluster has failed because the user may have none. If a
@@ -121,8 +136,6 @@ func refusalText(e *client.Error) string {
 		b.WriteString("That proxy is set in HTTPS_PROXY or HTTP_PROXY. To bypass it, add the nodes' hosts to NO_PROXY.\n")
 	case e.Status == 0:
 		b.WriteString("No node responded. Start a local cluster with \"tesd dev\", or point --endpoints or TESD_ENDPOINTS at an existing one.\n")
-	case e.Code == client.CodeUnauthenticated:
-		b.WriteString("Run \"tesd login\", or pass a token in TESD_TOKEN or --token-file. \"tesd token create\" creates one.\n")
 	case e.Code == client.CodeNoLeader:
 		b.WriteString("Run \"tesd status\" to see which nodes to start. In the meantime, you can read with --stale from the nodes that stayed up.\n")
 	case e.Code == client.CodeNotFound && e.Context.Operation == "route": // no route matched

@@ -146,6 +146,7 @@ func (r *Remote) security() (options []client.Option, err error) {
 	if err != nil {
 		return nil, err
 	}
+	r.tokenOrigin.Store(r.describeToken(c))
 	if c.insecure || c.login.Insecure {
 		options = append(options, client.WithInsecure())
 	}
@@ -169,6 +170,32 @@ func (r *Remote) security() (options []client.Option, err error) {
 		return append(options, client.WithTLS(&tls.Config{RootCAs: pool})), nil
 	}
 	return append(options, client.WithHTTPClient(transport.NewClientForCAFile(c.caFile, pool))), nil
+}
+
+// describeToken says where the token of a connection came from, in complete sentences. It returns "" if there is no token.
+func (r *Remote) describeToken(c connection) string {
+	var origin string
+	switch {
+	case c.identity != "":
+		origin = "the CI job, as --identity or TESD_IDENTITY asks"
+	case c.token == "" && c.login.Token == "":
+		return ""
+	case c.token == "":
+		origin = "the login that is saved in " + c.logins.Path
+	case r.tokenFile == "-":
+		origin = "standard input"
+	case r.tokenFile != "":
+		origin = "the file " + r.tokenFile
+	case c.login.Token != "":
+		origin = "TESD_TOKEN, which takes precedence over your saved login"
+	default:
+		origin = "TESD_TOKEN"
+	}
+	text := "The token came from " + origin + "."
+	if strings.ContainsAny(c.token, `"'`) || strings.Contains(c.token, "TOKEN=") {
+		text += " It contains quotes or the name of a variable, but must stand alone."
+	}
+	return text
 }
 
 // environ returns the variables that give a nested tesd the same connection in any directory. It finds a saved login itself.
