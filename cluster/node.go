@@ -175,6 +175,7 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	joining, stop := context.WithCancel(ctx)
 	defer stop()
 	defer context.AfterFunc(n.failed, stop)() // a failure of the node also ends the wait
+	stored := n.bootstrap.currentIdentity()
 	voters, err := n.bootstrap.join(joining)
 	switch {
 	case n.failed.Err() != nil:
@@ -183,6 +184,9 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 		return nil
 	case err != nil:
 		return fmt.Errorf("bootstrapping the cluster: %w", err)
+	}
+	if !stored.initialised() && len(voters) > 0 {
+		n.log.Info("forming a new cluster, because the data directory is empty", "dataDir", n.disk.Dir(), "voters", len(voters))
 	}
 
 	leads := make(chan bool, 16) // raft blocks when it is full

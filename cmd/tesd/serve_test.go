@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -134,4 +136,29 @@ func TestServe(t *testing.T) {
 		t.Errorf("the exit code is %d:\n%s", code, second.log)
 	}
 	awaitNotice(t, systemd, "STOPPING=1")
+}
+
+// A relative data directory depends on the working directory, so a node that forms a cluster logs where it has found no data.
+func TestNewClusterIsLogged(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	raft := freeAddress(t)
+	serveOnce := func() (log string) {
+		node := start(t, nil, "serve", "--node-id", "n1", "--data-dir", "data", "--http", "127.0.0.1:0", "--raft", raft, "--peers", "n1="+raft)
+		node.log.await(t, `"@message":"ready"`)
+		node.stop()
+		return node.log.String()
+	}
+
+	first := serveOnce()
+	second := serveOnce()
+
+	const message = "forming a new cluster"
+	absolute := strconv.Quote(filepath.Join(dir, "data"))
+	if !regexp.MustCompile(message + ".*" + regexp.QuoteMeta(absolute)).MatchString(first) {
+		t.Errorf("the first start does not log %q with %s:\n%s", message, absolute, first)
+	}
+	if strings.Contains(second, message) {
+		t.Errorf("a restart logs %q:\n%s", message, second)
+	}
 }

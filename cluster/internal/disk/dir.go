@@ -31,10 +31,14 @@ func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 	if err := checkDir(dir); err != nil {
 		return nil, err
 	}
+	absolute, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, fmt.Errorf("finding the data directory: %w", err)
+	}
 	file := filepath.Join(dir, logFile)
 	var log *raftboltdb.BoltStore
 	sized := &sizedLog{}
-	err := checkFile(file, sized.noteSize)
+	err = checkFile(file, sized.noteSize)
 	if err == nil {
 		err = guarded(func() (err error) {
 			const readOnly = false
@@ -71,9 +75,13 @@ func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 		Free: func() (uint64, error) { return freeSpace(dir) },
 		Lost: opened.lost,
 
+		dir:     absolute,
 		history: history,
 	}, nil
 }
+
+// Dir returns the absolute path of the data directory, or "" if the storage does not come from [OpenDir].
+func (d *Disk) Dir() string { return d.storage.dir }
 
 // openLog opens the log file. Syncing the freelist would dominate commits after a burst, so bbolt
 // rebuilds it at startup instead. The timeout applies to the file lock.
