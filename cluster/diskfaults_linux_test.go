@@ -250,7 +250,7 @@ func TestSnapshotNameIsSynced(t *testing.T) {
 func skipWithoutDisk(t *testing.T) {
 	t.Helper()
 	if d, err := powerloss.New(t.TempDir()); errors.Is(err, powerloss.ErrUnavailable) {
-		t.Skip(err)
+		testenv.MissingPrivilege(t, err)
 	} else if err := errors.Join(err, d.Close()); err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // npmIncrements returns 20,000 random versions with a scope, a preid, and the result of semver.inc of npm 7.8.5,
@@ -57,7 +58,7 @@ func TestIncAsNpm(t *testing.T) {
 func TestRecordedIncrements(t *testing.T) {
 	root, err := exec.Command("npm", "root", "-g").Output()
 	if err != nil {
-		t.Skip("npm is not installed")
+		testenv.Missing(t, "npm")
 	}
 	const script = `
 const inc = require(process.argv[1])

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestPublicSignatures checks the newest receipt with the key that the server gives.
@@ -47,11 +48,7 @@ func TestRotateKey(t *testing.T) {
 
 // TestReceiptWithOpenSSL runs the commands in docs/registry/api.md that check a receipt with the public key.
 func TestReceiptWithOpenSSL(t *testing.T) {
-	for _, tool := range []string{"sh", "curl", "jq", "base64", "openssl"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skip(err)
-		}
-	}
+	testenv.Need(t, "sh", "curl", "jq", "base64", "openssl")
 	page, err := os.ReadFile("../docs/registry/api.md")
 	if err != nil {
 		t.Fatal(err)

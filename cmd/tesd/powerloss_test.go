@@ -72,7 +72,7 @@ func mountDisk(t *testing.T, root string) *powerloss.Disk {
 	t.Helper()
 	disk, err := powerloss.New(root)
 	if errors.Is(err, powerloss.ErrUnavailable) {
-		t.Skip(err)
+		testenv.MissingPrivilege(t, err)
 	} else if err != nil {
 		t.Fatal(err)
 	}

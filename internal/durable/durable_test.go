@@ -10,6 +10,7 @@ import (
 
 	"github.com/tesd/tesd/internal/durable"
 	"github.com/tesd/tesd/internal/test/powerloss"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // mount returns a disk that loses what was not synced when the power fails, and its root.
@@ -18,7 +19,7 @@ func mount(t *testing.T) (*powerloss.Disk, string) {
 	root := t.TempDir()
 	disk, err := powerloss.New(root)
 	if errors.Is(err, powerloss.ErrUnavailable) {
-		t.Skip(err)
+		testenv.MissingPrivilege(t, err)
 	} else if err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/tesd/tesd/cluster/internal/disk"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/powerloss"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // mustOpen opens a data directory.
@@ -124,7 +125,7 @@ func mustMount(t *testing.T, dir string) *powerloss.Disk {
 	t.Helper()
 	d, err := powerloss.New(dir)
 	if errors.Is(err, powerloss.ErrUnavailable) {
-		t.Skip(err)
+		testenv.MissingPrivilege(t, err)
 	} else if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestFullDisk fills a small file system. A block that does not fit must leave nothing behind, and the space of a block in
@@ -13,7 +15,7 @@ func TestFullDisk(t *testing.T) {
 	const size = 256 << 10
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=900k"); err != nil {
-		t.Skipf("cannot mount a file system: %v", err)
+		testenv.MissingPrivilege(t, err)
 	}
 	defer syscall.Unmount(dir, syscall.MNT_DETACH)
 	freeSpace := func() int64 {

@@ -22,7 +22,7 @@ func TestFollowerLosesPower(t *testing.T) {
 	root := t.TempDir()
 	disk, err := powerloss.New(root)
 	if errors.Is(err, powerloss.ErrUnavailable) {
-		t.Skip(err)
+		testenv.MissingPrivilege(t, err)
 	} else if err != nil {
 		t.Fatal(err)
 	}

@@ -26,16 +26,14 @@ func TestLeaderCutOff(t *testing.T) {
 		cutOffLeader(t)
 		return
 	}
-	if _, err := exec.LookPath("ip"); err != nil {
-		t.Skip(err)
-	}
+	testenv.Need(t, "ip")
 	t.Parallel()
 	inside := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
 	inside.Env = append(os.Environ(), insideNamespace+"=1", testenv.BinaryVariable+"="+binary)
 	inside.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
 	out, err := inside.CombinedOutput()
 	if errors.Is(err, syscall.EPERM) {
-		t.Skip("this process may not create network namespaces")
+		testenv.MissingPrivilege(t, err)
 	}
 	t.Logf("%s", out)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/internal/test/powerloss"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // disk is a disk that ends with the test.
@@ -27,7 +28,7 @@ func newDisk(t *testing.T) *disk {
 	dir := t.TempDir()
 	d, err := powerloss.New(dir)
 	if errors.Is(err, powerloss.ErrUnavailable) {
-		t.Skip(err)
+		testenv.MissingPrivilege(t, err)
 	} else if err != nil {
 		t.Fatal(err)
 	}

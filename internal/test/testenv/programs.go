@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -19,10 +20,26 @@ func Need(t testing.TB, programs ...string) {
 		if _, err := exec.LookPath(name); err == nil {
 			continue
 		}
-		if slices.Contains(strings.Fields(os.Getenv("TESD_TEST_WITHOUT")), name) {
-			t.Skipf("this run is without %s", name)
-		}
+		skipIfWithout(t, name)
 		Missing(t, name)
+	}
+}
+
+// MissingPrivilege ends a test, as [Missing] does, that could not mount a file system or create a network namespace. It only skips
+// the test on systems other than Linux, and if TESD_TEST_WITHOUT lists "root".
+func MissingPrivilege(t testing.TB, err error) {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip(err)
+	}
+	skipIfWithout(t, "root")
+	Missing(t, "root's privileges, or TESD_TEST_WITHOUT=root to skip it: "+err.Error())
+}
+
+func skipIfWithout(t testing.TB, name string) {
+	t.Helper()
+	if slices.Contains(strings.Fields(os.Getenv("TESD_TEST_WITHOUT")), name) {
+		t.Skipf("this run is without %s", name)
 	}
 }
 

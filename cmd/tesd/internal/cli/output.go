@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -83,7 +84,8 @@ func (a *App) Print(format string, value any, table func(p *Page)) error {
 func (a *App) newPage() *Page {
 	p := &Page{out: new(bytes.Buffer)}
 	if file := terminal(a.Stdout); file != nil {
-		p.colour = a.Getenv("NO_COLOR") == "" && a.Getenv("TERM") != "dumb"
+		isDumb := a.Getenv("TERM") == "dumb" || runtime.GOOS == "windows" // its old console prints escape codes as text
+		p.colour = a.Getenv("NO_COLOR") == "" && !isDumb
 		p.width, _, _ = term.GetSize(int(file.Fd())) // 0 if unknown
 	}
 	if width, err := strconv.Atoi(a.Getenv("TESD_FORCE_TTY")); err == nil {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"runtime"
 	"slices"
 	"strings"
 
@@ -41,7 +40,7 @@ func (p *Page) tablePart(widths []int, header []string, rows [][]string, expenda
 			}
 		}
 		trimmed := strings.TrimRight(line.String(), " ")
-		if p.colour && n == 0 && header != nil && runtime.GOOS != "windows" { // its old console prints escape codes as text
+		if p.colour && n == 0 && header != nil {
 			trimmed = "\x1b[1m" + trimmed + "\x1b[0m"
 		}
 		p.out.WriteString(trimmed + "\n")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/internal/test/powerloss"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestUndoLogSurvivesAPowerLoss cuts the power after a run has recorded its loan, and has saved a file that it is about to discard.
@@ -15,7 +16,7 @@ func TestUndoLogSurvivesAPowerLoss(t *testing.T) {
 	root := t.TempDir()
 	disk, err := powerloss.New(root)
 	if errors.Is(err, powerloss.ErrUnavailable) {
-		t.Skip(err)
+		testenv.MissingPrivilege(t, err)
 	} else if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // A command is a [publish.Runner] whose command ends with err.
@@ -27,9 +28,7 @@ func (command) Check(context.Context, []*plan.Release) error { return nil }
 func (c command) Run(context.Context, *exec.Cmd, publish.Job) error { return c.err }
 
 func TestRerunOnAnotherDayCreatesTheSameCommit(t *testing.T) {
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip(err)
-	}
+	testenv.Need(t, "git")
 	env := append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull, "GIT_CONFIG_NOSYSTEM=1",
 		"GIT_AUTHOR_NAME=Ada", "GIT_AUTHOR_EMAIL=ada@example.com", "GIT_COMMITTER_NAME=Ada", "GIT_COMMITTER_EMAIL=ada@example.com")
 	git := func(dir string, args ...string) string {
