@@ -174,7 +174,7 @@ func (c *call) run(routes []route) (resp *response, err error) {
 // matchMethod picks the route for the request's method from the routes of its path.
 func (c *call) matchMethod(routes []route) (*route, error) {
 	if len(routes) == 0 {
-		return nil, noSuchRoute(c.r.URL.Path)
+		return nil, noSuchRoute(c.r.Method, c.r.URL.Path)
 	}
 	var methods []string
 	for i, r := range routes {

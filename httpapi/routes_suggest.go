@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 
@@ -13,48 +14,65 @@ import (
 const maxSuggestedPath = 512
 
 // noSuchRoute returns the error for a path that no route has. The message names the routes that the caller may have meant.
-func noSuchRoute(path string) error {
+func noSuchRoute(method, path string) error {
 	message := "there is no such route; "
-	if meant := suggestRoutes(path); meant != nil {
+	if meant := suggestRoutes(method, path); meant != nil {
 		message += "did you mean " + phrase.AnyOf(meant) + "? "
 	}
 	return &failure{code: client.CodeNotFound, message: message + "/openapi.json lists the routes, and a browser gets the web page at /"}
 }
 
 // suggestRoutes returns the routes that a path misses only by its slashes, its case, its first segment or a typo.
-func suggestRoutes(path string) []string {
+func suggestRoutes(method, path string) []string {
 	typed := segments(path)
-	lacksRegistry := strings.Contains(path, "/registries//") // the next segment would be mistaken for the registry
-	if len(typed) == 0 || len(path) > maxSuggestedPath || lacksRegistry {
+	if len(typed) == 0 || len(path) > maxSuggestedPath {
 		return nil
 	}
 	// A suggestion keeps the caller's registry, because the same route without it would change the default registry.
 	prefix := ""
-	if len(typed) > 2 && isCloseTo(typed[0], "registries") && fsm.CheckRegistryID(typed[1]) == nil {
+	if len(typed) > 1 && strings.HasPrefix(strings.ToLower(typed[0]), "registr") {
+		if typed[1] == "version" || fsm.CheckRegistryID(typed[1]) != nil { // the registry is missing or invalid
+			return nil
+		}
 		prefix = "/registries/" + typed[1]
 		typed = typed[2:]
 	}
-	meant := routesLike(prefix, typed, strings.EqualFold)
-	if meant == nil {
-		meant = routesLike(prefix, typed, isCloseTo)
+	switch strings.TrimPrefix(strings.ToLower(strings.Join(typed, "/")), "version/") { // these are guesses, and not typos
+	case "", "version", "entities":
+		return []string{"GET " + prefix + "/version/registry"}
+	case "health", "healthz":
+		return []string{"GET /readyz", "GET /livez", "GET " + prefix + "/version/health"}
+	case "watch":
+		return []string{"GET " + prefix + "/version/ws", "GET " + prefix + "/version/events"}
 	}
-	if len(typed) == 1 && slices.Contains(meant, "GET /version/health") { // other servers answer probes at /health or /healthz
-		meant = append([]string{"GET /readyz", "GET /livez"}, meant...)
+	if exact := routesLike(method, prefix, typed, strings.EqualFold); exact != nil {
+		return exact
 	}
-	return meant
+	return routesLike(method, prefix, typed, isCloseTo)
 }
 
 // routesLike returns the routes below prefix whose segments, with or without the first one, resemble the typed ones.
-func routesLike(prefix string, typed []string, resembles func(typed, name string) bool) (like []string) {
-	fits := func(typed, name string) bool { return strings.HasPrefix(name, "{") || resembles(typed, name) }
+func routesLike(method, prefix string, typed []string, resembles func(typed, name string) bool) (like []string) {
+	fits := func(names []string) bool {
+		compared := typed
+		if slices.Contains(names, "{id...}") { // the id of an entity can have slashes
+			compared = typed[:min(len(typed), len(names))]
+		}
+		return slices.EqualFunc(compared, names, func(segment, name string) bool {
+			return strings.HasPrefix(name, "{") || resembles(segment, name)
+		})
+	}
 	for _, r := range routes() {
-		names := segments(strings.TrimSuffix(r.pattern, "{$}"))
 		inRegistry := strings.HasPrefix(r.pattern, "/version/")
 		if prefix != "" && !inRegistry {
 			continue
 		}
+		if r.method == http.MethodDelete && method != http.MethodDelete { // that would be dangerous advice
+			continue
+		}
+		names := segments(strings.TrimSuffix(r.pattern, "{$}"))
 		inGroup := inRegistry || strings.HasPrefix(r.pattern, "/cluster/")
-		if slices.EqualFunc(typed, names, fits) || inGroup && slices.EqualFunc(typed, names[1:], fits) {
+		if fits(names) || inGroup && fits(names[1:]) {
 			like = append(like, r.method+" "+prefix+strings.ReplaceAll(r.pattern, "...", ""))
 		}
 	}
