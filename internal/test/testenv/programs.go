@@ -26,14 +26,14 @@ func Need(t testing.TB, programs ...string) {
 }
 
 // MissingPrivilege ends a test, as [Missing] does, that could not mount a file system or create a network namespace. It only skips
-// the test on systems other than Linux, and if TESD_TEST_WITHOUT lists "root".
+// the test on systems other than Linux, or if TESD_TEST_WITHOUT lists "root".
 func MissingPrivilege(t testing.TB, err error) {
 	t.Helper()
 	if runtime.GOOS != "linux" {
 		t.Skip(err)
 	}
 	skipIfWithout(t, "root")
-	Missing(t, "root's privileges, or TESD_TEST_WITHOUT=root to skip it: "+err.Error())
+	Missing(t, "root and /dev/fuse, or TESD_TEST_WITHOUT=root to skip it: "+err.Error())
 }
 
 func skipIfWithout(t testing.TB, name string) {
