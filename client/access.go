@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/tesd/tesd/internal/transport"
@@ -33,7 +32,7 @@ func (c *Client) checkTokens() error {
 	for _, endpoint := range c.endpoints {
 		u, err := url.Parse(endpoint)
 		if err == nil && u.Scheme == "http" && !isLoopback(u.Hostname()) && c.token != nil && !c.insecure {
-			return fmt.Errorf("endpoint %q: the token would be sent in cleartext; use https://, or allow it with WithInsecure or --insecure", endpoint)
+			return fmt.Errorf("endpoint %q: %w%s", endpoint, transport.ErrCleartextToken, c.tokenNote)
 		}
 	}
 	return nil
@@ -48,8 +47,8 @@ func (c *Client) authorize(ctx context.Context, call *call) error {
 	if err != nil {
 		return fmt.Errorf("getting a token: %w", err)
 	}
-	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return fmt.Errorf("%w%s", transport.ErrMalformedToken, c.tokenNote)
+	if err := transport.CheckToken(token); err != nil {
+		return fmt.Errorf("%w%s", err, c.tokenNote)
 	}
 	if call.header == nil {
 		call.header = http.Header{}

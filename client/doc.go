@@ -26,13 +26,14 @@
 // # Releases
 //
 // A bump makes a version current immediately, even if publishing then fails. [Client.Release] reserves the version, calls
-// a function that publishes it, and then commits it. With the id of your job as the key, a rerun gets the same version:
+// a function that publishes it, and then commits it. A rerun with the same key gets the same version, so build the key from the
+// entity and an id that stays the same across reruns:
 //
 //	req := client.BumpRequest{Scope: client.Patch, EntityID: "component:search"}
 //	publish := func(ctx context.Context, r *client.ReserveResponse) error {
 //		return upload(ctx, r.Version())
 //	}
-//	if _, err := c.Release(ctx, req, client.ReleaseOptions{Key: jobID}, publish); err != nil {
+//	if _, err := c.Release(ctx, req, client.ReleaseOptions{Key: pipelineID + "/search"}, publish); err != nil {
 //		log.Fatal(err)
 //	}
 //
@@ -43,9 +44,10 @@
 // # Watching
 //
 // [Client.Watch] yields each transaction once and in order. It resumes at another endpoint if its node fails, hangs or has no
-// leader. To miss nothing when your program restarts, store the revision of each event, and start after the last one:
+// leader. To miss nothing when your program restarts, store the ClusterID of [Client.Health] and the revision of each event, and
+// start from there. The error [ErrGap] then tells you to read the registry again, for example after a restore:
 //
-//	for event, err := range c.Watch(ctx, client.WatchOptions{Since: lastRevision}) {
+//	for event, err := range c.Watch(ctx, client.WatchOptions{ClusterID: clusterID, Since: lastRevision}) {
 //		if err != nil {
 //			log.Fatal(err)
 //		}

@@ -53,7 +53,7 @@ func NewFromEnv(options ...Option) (*Client, error) {
 		if err != nil {
 			return nil, fmt.Errorf("making a tesd client: %w", err)
 		}
-		defaults = append(defaults, WithTokenSource(source), withTokenOrigin("the CI job, as TESD_IDENTITY asks"))
+		defaults = append(defaults, WithTokenSource(source), withTokenOrigin("the CI job, because TESD_IDENTITY is set"))
 	}
 	hasTransport := explicit.http != nil || explicit.tls != nil
 	if file := os.Getenv("TESD_CA_FILE"); file != "" && !hasTransport {

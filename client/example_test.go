@@ -65,7 +65,7 @@ func ExampleClient_Release() {
 	srv := startShop()
 	defer srv.Close()
 	c, ctx := srv.Client(), context.Background()
-	const jobID = "ci-4711" // the same for each rerun of this job, and different for other jobs
+	const pipelineID = "4711"
 	upload := func(_ context.Context, version string) error {
 		fmt.Println("uploading", version, "while", srv.Version("component:search"), "is current")
 		return nil
@@ -75,7 +75,7 @@ func ExampleClient_Release() {
 	publish := func(ctx context.Context, r *client.ReserveResponse) error {
 		return upload(ctx, r.Version())
 	}
-	if _, err := c.Release(ctx, req, client.ReleaseOptions{Key: jobID}, publish); err != nil {
+	if _, err := c.Release(ctx, req, client.ReleaseOptions{Key: pipelineID + "/search"}, publish); err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println(srv.Version("component:search"), "is current")
@@ -311,7 +311,7 @@ func ExampleClient_Backup() {
 }
 
 // Watch the registry: first older transactions, then new ones. To miss nothing after a restart of the program, store the
-// last revision and start after it. After [client.ErrGap], read the registry again, and watch from its revision on.
+// cluster's id and the last revision. After [client.ErrGap], read the registry again, and watch from its revision on.
 func ExampleClient_Watch() {
 	srv := startShop()
 	defer srv.Close()
@@ -320,9 +320,14 @@ func ExampleClient_Watch() {
 		log.Fatal(err)
 	}
 
+	health, err := c.Health(ctx)
+	if err != nil {
+		log.Fatal(err)
+	}
+	clusterID := health.ClusterID
 	const lastRevision = 1
 
-	for event, err := range c.Watch(ctx, client.WatchOptions{Since: lastRevision}) {
+	for event, err := range c.Watch(ctx, client.WatchOptions{ClusterID: clusterID, Since: lastRevision}) {
 		if err != nil {
 			log.Fatal(err)
 		}

@@ -64,7 +64,7 @@ func TestLogin(t *testing.T) {
 	write("ca.pem", "") // the login has its own copy
 	expect(cli.ExitDone, "registry tes-registry-v1", "", "list")
 	expect(cli.ExitNotAllowed, "FORBIDDEN", "", "token list")
-	expect(cli.ExitNotAllowed, "The token came from the login that is saved in "+saved, "", "token list")
+	expect(cli.ExitNotAllowed, "The token came from the login that is saved in "+saved+`. To replace it, run "tesd login"`, "", "token list")
 	expect(cli.ExitNotAllowed, "TESD_TOKEN, which takes precedence over your saved login", "", "list", "TESD_TOKEN=tesd_revoked")
 	expect(cli.ExitNotAllowed, "The token came from standard input", "tesd_wrong", "login")
 	expect(cli.ExitDone, "reader", "", "token list", "TESD_TOKEN="+admin)

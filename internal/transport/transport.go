@@ -9,11 +9,20 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 )
 
-// ErrMalformedToken means that a token cannot be sent in a header.
-var ErrMalformedToken = errors.New("the token is empty or contains invalid characters, such as spaces")
+// ErrCleartextToken means that a client refuses to send its token over plain HTTP.
+var ErrCleartextToken = errors.New("the token would be sent in cleartext; use https://, or allow it with WithInsecure or --insecure")
+
+// CheckToken returns an error if a token cannot be sent in a header.
+func CheckToken(token string) error {
+	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return errors.New("the token is empty or contains invalid characters, such as spaces")
+	}
+	return nil
+}
 
 // NewClient returns a client with a TLS configuration, which may be nil.
 func NewClient(config *tls.Config) *http.Client {

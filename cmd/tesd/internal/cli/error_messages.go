@@ -43,8 +43,8 @@ func (a *App) exit(command *cobra.Command, err error) int {
 		a.Tell("tesd: %s\n", Printable(a.escape(err.Error()), '\n', '\t'))
 	}
 	_, fromJob := errors.AsType[*jobError](err)
-	if !fromJob {
-		a.explainToken(err)
+	if advice := a.TokenAdvice(err); advice != "" && !fromJob {
+		a.Tell("%s\n", strings.TrimSpace(advice))
 	}
 	if e, ok := errors.AsType[*codeError](err); ok && e.code == ExitUsage && !fromJob {
 		if !command.HasSubCommands() {
@@ -55,16 +55,18 @@ func (a *App) exit(command *cobra.Command, err error) int {
 	return exitCode(err)
 }
 
-// explainToken follows an error about the token. It says where the token came from, or how to pass one.
-func (a *App) explainToken(err error) {
+// TokenAdvice returns a line break and a line to append to an error about the token, and "" for other errors. The line says where
+// the token came from, or how to pass one.
+func (a *App) TokenAdvice(err error) string {
 	origin, _ := a.tokenOrigin.Load().(string)
-	isAboutToken := exitCode(err) == ExitNotAllowed || errors.Is(err, transport.ErrMalformedToken)
+	isAboutToken := exitCode(err) == ExitNotAllowed || errors.Is(err, transport.ErrCleartextToken)
 	switch {
 	case isAboutToken && origin != "":
-		a.Tell("%s\n", Printable(origin))
+		return "\n" + Printable(origin)
 	case HasCode(err, client.CodeUnauthenticated):
-		a.Tell("Run \"tesd login\", or pass a token in TESD_TOKEN or --token-file. \"tesd token create\" creates one.\n")
+		return "\n" + `Run "tesd login", or pass a token in TESD_TOKEN or --token-file. "tesd token create" creates one.`
 	}
+	return ""
 }
 
 // mayWantOffline reports whether a command that can work without a cluster has failed because the user may have none. If a

@@ -108,7 +108,8 @@ func (r *Remote) clientAt(endpoints []string, registry string) (*client.Client, 
 	options = append(options, client.WithRegistry(registry), client.WithTimeout(r.timeout), client.WithSlowCall(slowCall, r.tellWaiting))
 	c, err := client.New(endpoints, options...)
 	if err != nil {
-		return nil, Usagef("%s", strings.ReplaceAll(strings.TrimPrefix(err.Error(), "making a tesd client: "), "\n", "; "))
+		problems := strings.ReplaceAll(strings.TrimPrefix(err.Error(), "making a tesd client: "), "\n", "; ")
+		return nil, Usagef("%s%s", problems, r.TokenAdvice(err))
 	}
 	r.suggest = func(ctx context.Context, e *client.Error) string { return suggestID(ctx, c, registry, e) }
 	return c, nil

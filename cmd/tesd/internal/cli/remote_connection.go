@@ -116,9 +116,10 @@ func (r *Remote) resolve() (connection, error) {
 	case len(covered) > 0:
 		c.endpoints = covered
 	case c.token != "" || c.identity != "":
-		c.token, c.identity = "", ""
 		r.Tell("tesd: not sending your token to endpoints that are listed only in %s. If you trust them, run \"tesd login\" or set TESD_ENDPOINTS=%s\n",
 			Printable(c.file), Printable(phrase.ShellQuote(strings.Join(c.endpoints, ","))))
+		r.Tell("%s\n", Printable(r.describeToken(c)))
+		c.token, c.identity = "", ""
 	}
 	return c, err
 }
@@ -157,6 +158,9 @@ func (r *Remote) security() (options []client.Option, err error) {
 		}
 		options = append(options, client.WithTokenSource(source))
 	} else if token := cmp.Or(c.token, c.login.Token); token != "" {
+		if err := transport.CheckToken(token); err != nil { // a watch would retry forever
+			return nil, NewError(ExitUnavailable, err.Error()+"\n"+r.describeToken(c))
+		}
 		options = append(options, client.WithToken(token))
 	}
 	if c.caFile == "" && c.login.CA == "" {
@@ -177,11 +181,11 @@ func (r *Remote) describeToken(c connection) string {
 	var origin string
 	switch {
 	case c.identity != "":
-		origin = "the CI job, as --identity or TESD_IDENTITY asks"
+		origin = "the CI job, because --identity or TESD_IDENTITY is set"
 	case c.token == "" && c.login.Token == "":
 		return ""
 	case c.token == "":
-		origin = "the login that is saved in " + c.logins.Path
+		origin = "the login that is saved in " + c.logins.Path + `. To replace it, run "tesd login"`
 	case r.tokenFile == "-":
 		origin = "standard input"
 	case r.tokenFile != "":
@@ -193,7 +197,7 @@ func (r *Remote) describeToken(c connection) string {
 	}
 	text := "The token came from " + origin + "."
 	if strings.ContainsAny(c.token, `"'`) || strings.Contains(c.token, "TOKEN=") {
-		text += " It contains quotes or the name of a variable, but must stand alone."
+		text += " It contains quotes or a variable name. Pass only the token itself."
 	}
 	return text
 }

@@ -36,7 +36,7 @@ func (p *publisher) explain(err error) error {
 		return checkoutError(failed.Err)
 	case hadReservation:
 		code := p.exitCodeOf(checkoutError(failed.Err))
-		return cli.NewJobError(code, fmt.Sprintf("%v\n%s", failed.Err, p.retryAdvice(failed)))
+		return cli.NewJobError(code, fmt.Sprintf("%v%s\n%s", failed.Err, p.TokenAdvice(failed.Err), p.retryAdvice(failed)))
 	case programFailed:
 		return cli.NewJobError(p.exitCodeOf(err), err.Error())
 	}
