@@ -86,12 +86,33 @@ func npmTerms(text string, loose bool) (terms []predicate, err error) {
 
 // otherTerms applies the same operators to a scheme that npm cannot read. Pre-releases match only if a term names one, or
 // if loose is set.
-func otherTerms(text string, scheme version.Scheme, loose bool) (terms []predicate, err error) {
+func otherTerms(text string, scheme version.Scheme, loose bool) (predicates []predicate, _ error) {
+	terms, err := parseTerms(text, scheme)
+	if err != nil {
+		return nil, err
+	}
+	prereleases := loose
+	for _, t := range terms {
+		predicates = append(predicates, t.matches)
+		prereleases = prereleases || t.bound.IsPrerelease()
+	}
+	return append(predicates, func(v version.Version) bool { return prereleases || !v.IsPrerelease() }), nil
+}
+
+// A term compares versions with a bound.
+type term struct {
+	operator string
+	bound    version.Version
+	parts    int  // how many numbers of the bound were written
+	isPrefix bool // the bound equals every version that starts with it, as 1.4 does in npm
+}
+
+// parseTerms returns the terms of one alternative.
+func parseTerms(text string, scheme version.Scheme) (terms []term, _ error) {
 	text = regexp.MustCompile(`(\S+)\s+-\s+`).ReplaceAllString(text, ">=$1 <=")
 	if strings.HasPrefix(scheme.String(), "calver:") { // PEP 440 would read 2026-02 as a post-release of 2026
 		text = regexp.MustCompile(`[-_]([\dxX*])`).ReplaceAllString(text, ".$1")
 	}
-	prereleases := loose
 	for _, m := range regexp.MustCompile(`([<>=]=?|!=|\^|~)?\s*(\S+?)((?:\.[xX*])*)(?:\s+|$)`).FindAllStringSubmatch(text, -1) {
 		operator, operand, wildcard := m[1], m[2], m[3] != ""
 		if operator+operand == "*" {
@@ -105,35 +126,40 @@ func otherTerms(text string, scheme version.Scheme, loose bool) (terms []predica
 		}
 		parts := strings.Count(operand, ".") + 1
 		isPrefix := wildcard || operator != "==" && strings.Trim(operand, "v0123456789.") == ""
-		terms = append(terms, term(operator, bound, parts, isPrefix))
-		prereleases = prereleases || bound.IsPrerelease()
+		terms = append(terms, term{operator, bound, parts, isPrefix})
 	}
-	return append(terms, func(v version.Version) bool { return prereleases || !v.IsPrerelease() }), nil
+	return terms, nil
 }
 
-// term compares with a bound of so many parts. A prefix equals every version that starts with it, as 1.4 does in npm.
-func term(operator string, bound version.Version, parts int, isPrefix bool) predicate {
-	return func(v version.Version) bool {
-		shares := func(parts int) bool {
-			low, high := bound.Line(parts).Bounds()
-			return low < v.Key() && v.Key() < high
+// line returns the versions that share the fixed numbers of the bound: 1.x for ^1.4, and 1.4.x for both ~1.4.2 and 1.4.
+func (t term) line() version.Line {
+	fixed := t.parts
+	switch t.operator {
+	case "~":
+		fixed = min(2, t.parts)
+	case "^":
+		fixed = 1
+		for fixed < t.parts && t.bound.Part(fixed-1) == 0 {
+			fixed++
 		}
-		order := v.Compare(bound)
-		if isPrefix && shares(parts) && !v.IsPrerelease() {
-			order = 0
-		}
-		switch operator {
-		case "~":
-			return order >= 0 && shares(min(2, parts))
-		case "^":
-			fixed := 1
-			for fixed < parts && bound.Part(fixed-1) == 0 {
-				fixed++
-			}
-			return order >= 0 && shares(fixed)
-		case "!=":
-			return order != 0
-		}
-		return strings.Contains(cmp.Or(operator, "="), []string{"<", "=", ">"}[order+1])
 	}
+	return t.bound.Line(fixed)
+}
+
+func (t term) matches(v version.Version) bool {
+	isIn := func(line version.Line) bool {
+		low, high := line.Bounds()
+		return low < v.Key() && v.Key() < high
+	}
+	order := v.Compare(t.bound)
+	if t.isPrefix && isIn(t.bound.Line(t.parts)) && !v.IsPrerelease() {
+		order = 0
+	}
+	switch t.operator {
+	case "~", "^":
+		return order >= 0 && isIn(t.line())
+	case "!=":
+		return order != 0
+	}
+	return strings.Contains(cmp.Or(t.operator, "="), []string{"<", "=", ">"}[order+1])
 }

@@ -1,0 +1,63 @@
+package constraint
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/version"
+)
+
+// Contradiction returns an error if the terms of one alternative plainly exclude each other, as in "1.7.2,1.7.3". It compares only
+// their bounds, so it accepts ">1.7.2 <1.7.3". It leaves errors of syntax to [Parse].
+func Contradiction(text, schemeName string) error {
+	scheme, err := version.ParseScheme(schemeName)
+	if err != nil {
+		return nil
+	}
+	for alternative := range strings.SplitSeq(text, "||") {
+		terms, _ := parseTerms(strings.NewReplacer(",", " ", "~>", "~").Replace(alternative), scheme)
+		if excludeEachOther(terms) {
+			return fmt.Errorf(`no version can satisfy %q, because a comma or a space means "and"; separate alternatives with ||`, strings.TrimSpace(alternative))
+		}
+	}
+	return nil
+}
+
+func excludeEachOther(terms []term) bool {
+	if slices.ContainsFunc(terms, func(t term) bool { return t.bound.IsPrerelease() }) {
+		for i, t := range terms { // pre-releases can match now, and excluding a line may leave those in it
+			terms[i].isPrefix = t.isPrefix && t.operator != "!=" && t.operator != ">"
+		}
+	}
+	from, to := "", "\xff" // the terms allow the keys from the first up to, but not including, the second
+	for _, t := range terms {
+		switch start, end := t.keys(); t.operator {
+		case "!=":
+		case "<":
+			to = min(to, start)
+		case "<=":
+			to = min(to, end)
+		case ">":
+			from = max(from, end)
+		case ">=":
+			from = max(from, start)
+		default:
+			from, to = max(from, start), min(to, end)
+		}
+	}
+	return from >= to || slices.ContainsFunc(terms, func(t term) bool {
+		start, end := t.keys()
+		return t.operator == "!=" && start <= from && to <= end
+	})
+}
+
+// keys returns the key of the lowest version that a term names, and a string just above the key of the highest.
+func (t term) keys() (start, end string) {
+	start = t.bound.Key()
+	end = start + "\x00"
+	if t.isPrefix || t.operator == "~" || t.operator == "^" {
+		_, end = t.line().Bounds()
+	}
+	return start, end
+}
