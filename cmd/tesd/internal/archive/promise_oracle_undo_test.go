@@ -3,6 +3,7 @@ package archive_test
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/fsm"
 )
@@ -16,7 +17,7 @@ func (b *book) undo(later *book) {
 	kept := b.clone()
 	for i := range b.versions {
 		if !b.versions[i].freed {
-			b.revisit(&b.versions[i], &later.versions[i], later)
+			b.revisit(&b.versions[i], &later.versions[i], kept, later)
 		}
 	}
 	for i := range later.versions {
@@ -28,7 +29,7 @@ func (b *book) undo(later *book) {
 
 // revisit notes what happened later to a version that was already taken. Only a release keeps its facts, so that a wrong correction
 // can be undone.
-func (b *book) revisit(v, end *version, later *book) {
+func (b *book) revisit(v, end *version, kept, later *book) {
 	wasPublished := v.state == pending && end.state != pending
 	switch {
 	case end.givenAway, end.freed && v.state == pending && !end.unsure: // for a reservation, freeing suffices
@@ -42,7 +43,7 @@ func (b *book) revisit(v, end *version, later *book) {
 	v.protected = v.protected || end.protected || wasPublished || v.lost
 	switch v.state {
 	case pending:
-		v.takeLatestFacts(end, later)
+		v.takeLatestFacts(end, kept, later)
 	case reverted: // it is not released, but it has been
 		v.unsure = v.unsure || end.freed || end.facts != v.facts
 	}
@@ -57,7 +58,7 @@ func (b *book) withhold(end *version, kept, later *book) {
 	for _, id := range family {
 		if b.holders(id, end.text) == nil {
 			v := version{id: id, text: end.text, state: pending, protected: true, unsure: isOld}
-			v.takeLatestFacts(end, later)
+			v.takeLatestFacts(end, kept, later)
 			b.versions = append(b.versions, v)
 			b.counts["withheld versions"]++
 		}
@@ -65,7 +66,7 @@ func (b *book) withhold(end *version, kept, later *book) {
 }
 
 // takeLatestFacts takes the facts of the same version at the end, or of its successor if it was freed.
-func (v *version) takeLatestFacts(end *version, later *book) {
+func (v *version) takeLatestFacts(end *version, kept, later *book) {
 	latest := later.named(v.id, v.text)
 	isOfMergedEntity := latest != end && !end.freed
 	if latest == nil || latest.unsure || isOfMergedEntity || latest.text != v.text { // an undo keeps each spelling apart
@@ -73,6 +74,31 @@ func (v *version) takeLatestFacts(end *version, later *book) {
 		return
 	}
 	v.facts, v.described = latest.facts, latest.described
+	if id, text, ok := strings.Cut(v.contents, "@"); ok && len(later.family(id)) > 1 { // teams store only one pin
+		switch holders := kept.idsWithRelease(later.named(id, text), later); {
+		case len(holders) != 1:
+			v.unsure = true
+		case !slices.Contains(kept.family(id), holders[0]):
+			v.contents = holders[0] + "@" + text
+			kept.counts["pins that got another id"]++
+		}
+	}
+}
+
+// idsWithRelease returns the ids that may have a release of the later book after an undo to this one, and the suggested commands.
+func (b *book) idsWithRelease(release *version, later *book) []string {
+	if release == nil || release.unsure {
+		return nil
+	}
+	for _, v := range b.holders(release.id, release.text) {
+		if v.id == release.id && v.state != pending {
+			return []string{v.id}
+		}
+	}
+	if own := b.living(b.family(release.id)); len(own) > 0 {
+		return own
+	}
+	return b.living(later.family(release.id))
 }
 
 // noteExtras reads which other versions an undo keeps taken. It may keep more than it has to.
