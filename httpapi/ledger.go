@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/tesd/tesd/client"
@@ -40,10 +41,11 @@ func parseReleases(in *input) (p releaseFilter) {
 		in.Add("?range", "requires entityId")
 	}
 	p.After = in.checked("after", "string", "The value of next in the previous page.", func(after string) error {
-		if _, _, ok := splitRelease(after); !ok {
+		_, version, ok := splitRelease(after)
+		if !ok {
 			return errNotCursor
 		}
-		return nil
+		return noSpace(version)
 	})
 	p.limit = cmp.Or(in.limit(), maxPage)
 	return p
@@ -54,6 +56,7 @@ func parseVersionFilter(in *input) (p fsm.VersionFilter) {
 	in.c.minLevel = fsm.LedgerLevel
 	p.EntityID = in.entityID("entityId", "Only versions of this entity, under any id that it has had. It may have been deleted.")
 	p.Version = in.checked("version", "string", "Only this version of entityId.", notEmpty)
+	in.check("?version", noSpace(p.Version))
 	if p.Version != "" && p.EntityID == "" {
 		in.Add("?version", "requires entityId")
 	}
@@ -68,6 +71,14 @@ func parseVersionFilter(in *input) (p fsm.VersionFilter) {
 func notEmpty(value string) error {
 	if value == "" {
 		return errors.New("is empty; give a value or leave it out")
+	}
+	return nil
+}
+
+// noSpace rejects a value with a space, such as the version 2.4.0+57 from a URL that did not escape it.
+func noSpace(value string) error {
+	if strings.Contains(strings.TrimSpace(value), " ") { // PEP 440 ignores spaces around a version
+		return fmt.Errorf("%q contains a space%s", wire.Shorten(value), wire.PlusAdvice)
 	}
 	return nil
 }

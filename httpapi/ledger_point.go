@@ -36,10 +36,11 @@ func (in *input) point(name, doc string) *point {
 		p.time = &t
 	} else if p.entityID, p.version, ok = splitRelease(text); ok {
 		in.c.minLevel = fsm.LedgerLevel
+		in.check(p.param, noSpace(p.version))
 	} else if _, ok := wire.ParseTime(text + "Z"); ok {
 		in.Add(p.param, "%q is ambiguous without a time zone; add Z or an offset", p.text)
 	} else if _, ok := wire.ParseTime(strings.Replace(text, " ", "+", 1)); ok {
-		in.Add(p.param, "%q contains a space; in a URL, write + as %%2B", p.text)
+		in.Add(p.param, "%q contains a space%s", p.text, wire.PlusAdvice)
 	} else {
 		in.Add(p.param, "%q is not %s", p.text, pointForms)
 	}

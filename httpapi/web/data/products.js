@@ -6,9 +6,9 @@ import { identify } from './renames.js'
 /**
  * @typedef {import('../parts/releases.js').Release} Release
  * @typedef {{entityId: string, version: string}} Pin
- * @typedef {Release & {path?: Pin[], paths?: Pin[][], morePaths?: boolean, labels?: Record<string, string>, doubt?: string}} Hit
+ * @typedef {Release & {path?: Pin[], paths?: Pin[][], morePaths?: boolean, labels?: Record<string, string>, current?: boolean, doubt?: string}} Hit
  *   path leads from one of its pins to the component, or to the cause of the doubt; paths has all ways to the component, up to a limit
- * @typedef {{releases: Hit[], unknown: Hit[], next?: string}} Containing unknown has the versions that the search cannot judge
+ * @typedef {{releases: Hit[], unknown: Hit[], next?: string}} Containing unknown has the versions that the search cannot judge, and withdrawn matches
  */
 
 /**

@@ -90,6 +90,9 @@ func (s site) answersAboutProducts() {
 	p.wantPart(".pins", "1.2.0 (reverted)")
 	p.wantPart(".pins", "1.2.0 moved from identity 1.0.0")
 
+	s.visit(p, "version?entity=shop&version=1.2.0")
+	p.want("tes-contained-in tbody tr", "bundle 1.2.0 current suite 1.2.0", "suite 1.2.0 withdrawn directly")
+
 	s.tesd("reserve", "minor", "bundle", "--ref", "c4", s.contentsFlag("identity@1.2.0"))
 	s.visit(p, "compare?from=bundle@1.1.0&to=bundle@1.3.0")
 	p.want(".notice", "bundle@1.3.0 was not released: it is reserved.")
@@ -118,7 +121,7 @@ func (s site) showsOwnersAndPaths() {
 	s.tesd("commit", "5")
 
 	p := s.open("version?entity=charts&version=1.0.0", nil)
-	p.want("tes-contained-in tbody tr", "Command Line 1.1.0 directly", "suite 1.0.0 owner platform directly Command Line 1.1.0")
+	p.want("tes-contained-in tbody tr", "Command Line 1.1.0 current directly", "suite 1.0.0 owner platform directly Command Line 1.1.0")
 	s.visit(p, "registry?q=bundle")
 	p.want("td.labels", "owner=platform")
 	p.checkOnPhoneAndDesktop()
