@@ -72,6 +72,7 @@ func write[Resp any](ctx context.Context, c *Client, method, route string, req a
 	resp, header, err := do[Resp](ctx, c, call)
 	if err == nil {
 		*replayed(resp) = header.Get("Idempotency-Replayed") == "true"
+		readMissingContents(resp, header)
 	}
 	return resp, err
 }

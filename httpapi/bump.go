@@ -46,6 +46,7 @@ func (c *call) bump(cmd command) (*response, error) {
 		return nil, err
 	}
 	c.setRevision(done.Revision)
+	c.noteMissingContents(cmd.Op, &done)
 	if done.Len() <= maxPage {
 		return &response{body: done.JSON(nil)}, nil
 	}

@@ -53,7 +53,7 @@ type command struct {
 // writeRegistry handles a write to a registry, with an idempotency key and If-Match.
 func writeRegistry[Resp any](parse func(*input) (op fsm.Op, dryRun bool), serve func(*call, command) (*response, error)) handler {
 	o := openapi.Operation{
-		Tag: "registry", Headers: "ETag Tes-Revision Tes-Sig Idempotency-Replayed", ErrorHeaders: "Idempotency-Replayed",
+		Tag: "registry", Headers: "ETag Tes-Revision Tes-Sig Tes-Missing-Contents Idempotency-Replayed", ErrorHeaders: "Idempotency-Replayed",
 		Errors: writeErrors + " REGISTRY_NOT_FOUND REVISION_MISMATCH IDEMPOTENCY_KEY_REUSED",
 	}
 	return handle[Resp](o, func(in *input) (cmd command) {

@@ -36,9 +36,38 @@ func TestProductRoutes(t *testing.T) {
 		"registry?label=owner=accounts+team":      `"id":"auth"`,
 		"registry?q=OWNER=acc":                    `"id":"auth"`,
 		"registry?label=owner&label=tier":         `"entities":[]`,
+
+		"containing?component=auth@1.0.0":                     `"current":true`,
+		"containing?component=auth@1.0.0,1.0.1":               `alternatives with ||"`,
+		"containing?component=auth@1&entityId=shop&range=1,2": `alternatives with ||"`,
+		"releases?entityId=shop&range=1,2":                    `"releases":[]`,
+		"containing?component=auth@1.0.0+57":                  "%2B",
+		"releases?entityId=auth&range=1.0.0+b7":               "%2B",
+		"releases?entityId=auth&version=1.0.0+57":             "%2B",
+		"releases?after=auth@1.0.0+57":                        "%2B",
+		"compare?from=shop@1.0.0+57&to=shop@1.1.0":            "%2B",
+		"at?point=shop@1.0.0+57":                              "%2B",
 	} {
 		if got := string(h.get("/version/" + path).body); !strings.Contains(got, want) {
 			t.Errorf("GET %s: got %s, want %s in it", path, got, want)
+		}
+	}
+}
+
+func TestMissingContents(t *testing.T) {
+	h := startEmpty(t, newFakeNode(0))
+	const contents = `"ref": "c", "contents": [{"entityId": "auth", "version": "1.0.0"}]`
+	h.do("PUT", "/version/registry", `{"entities": [{"id": "shop", "currentVersion": "1.0.0"}, {"id": "auth", "currentVersion": "1.0.0"}]}`)
+	h.post("/version/contents", `{"entityId": "shop", "version": "1.0.0", `+contents+`}`)
+	for _, c := range []struct{ route, fields, want string }{
+		{route: "bump", fields: `"scope": "minor"`, want: "shop@1.1.0"},
+		{route: "batch", fields: `"requests": [{"entityId": "shop", "scope": "major"}]`, want: "shop@2.0.0"},
+		{route: "bump", fields: `"entityId": "shop", "scope": "minor", ` + contents},
+		{route: "bump", fields: `"targets": [{"entityId": "shop", "scope": "minor"}], ` + contents},
+	} {
+		r := h.post("/version/"+c.route, `{"dryRun": true, `+c.fields+`}`)
+		if got := r.header.Get("Tes-Missing-Contents"); r.status != http.StatusOK || got != c.want {
+			t.Errorf("%s with %s: got status %d and the header %q, want %q", c.route, c.fields, r.status, got, c.want)
 		}
 	}
 }

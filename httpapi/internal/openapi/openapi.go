@@ -233,6 +233,7 @@ func headers() object {
 		"Tes-Cluster":             header(false, "The cluster id. Absent until the cluster is bootstrapped.", "^[0-9a-f]{32}$"),
 		"Cache-Control":           header(true, "Caches must revalidate the response.", "^no-cache$"),
 		"Tes-Sig":                 header(false, "The signature of the transaction, if there was one.", "^[0-9a-f]{64}$"),
+		"Tes-Missing-Contents":    header(false, "New versions without contents whose previous versions have some, as ENTITY@VERSION with spaces between. A long list is cut.", "^.+$"),
 		"Idempotency-Replayed":    header(false, "This is the stored response to an earlier request with the same key.", "^true$"),
 		"Retry-After":             header(true, "Seconds to wait before retrying.", "^[0-9]+$"),
 		"Allow":                   header(true, "The methods that the route supports.", "^[A-Z]+(, [A-Z]+)*$"),
