@@ -47,6 +47,7 @@ type explained struct {
 
 	Described []string               `json:"described,omitzero"` // the versions that received details or contents, as ENTITY@VERSION
 	Contents  []client.EntityVersion `json:"contents,omitzero"`  // that the transaction has stored or corrected
+	Labels    map[string]string      `json:"labels,omitzero"`    // that a put has given to its entity
 
 	// Uncommitted is the release that the transaction is a part of, as it is now, unless it was committed.
 	Uncommitted *client.Reservation `json:"uncommitted,omitzero"`
@@ -173,6 +174,11 @@ func (r *Remote) explainTransaction(ctx context.Context, c *client.Client, point
 		e.Contents = request.Contents
 		return e, err
 	}
+	if e.Kind == client.KindPut {
+		request, err := requestOf[client.Entity](ctx, r, c, e.Revision)
+		e.Labels = request.Labels
+		return e, err
+	}
 	e.Uncommitted, err = r.uncommittedRelease(ctx, c, e.Event)
 	if err != nil {
 		return nil, err
@@ -222,7 +228,7 @@ func (p *Page) explained(e *explained) {
 		"revision", number(e.Revision), "kind", kind, "renamed", e.renamesText(), "time", timeText(e.Timestamp), "actor", e.Actor,
 		"ref", ref, "reason", e.Reason, "transaction", e.TransactionID,
 		"commit", e.Commit, "tag", e.Tag, "repository", e.Repository, "published by", e.URL, "details of", strings.Join(e.Described, " "),
-		"corrected", e.Corrected)
+		"corrected", e.Corrected, "labels", labelsText(e.Labels))
 	if e.Notes != "" {
 		p.Gap()
 		p.notes(e.Notes, "")

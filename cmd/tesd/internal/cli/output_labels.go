@@ -3,6 +3,7 @@ package cli
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/mattn/go-runewidth"
 )
@@ -17,6 +18,15 @@ func (p *Page) labels(labels map[string]string) {
 		p.Gap()
 		p.Table([]string{"LABEL", "VALUE"}, rows)
 	}
+}
+
+// labelsText returns labels in one line.
+func labelsText(labels map[string]string) string {
+	var texts []string
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		texts = append(texts, key+"="+labels[key])
+	}
+	return strings.Join(texts, ", ")
 }
 
 // labelLines returns labels as the lines of a narrow column in a terminal. Only a long label is cut, so that a URL cannot hide

@@ -32,6 +32,7 @@ type Remote struct {
 	keyEnv, keyFile     string // where the signing key is, for commands that check signatures
 	publicKeys          []string
 	replayEffect        string // what a repeated write has changed nevertheless, as a sentence
+	product             string // the entity for which the command has read contents
 
 	connection func() (connection, error) // resolved on first use, because a token file may be a pipe
 }
@@ -170,6 +171,7 @@ func WriteAndPrint[T any](r *Remote, send func(*client.Client, client.WriteOptio
 		r.Tell("This would create the new registry %s.\n", Printable(o.registry))
 	}
 	r.tellWarning(warningOf(resp))
+	r.warnOfMissingContents(resp)
 	if err := r.Print(r.Format, resp, func(p *Page) { table(p, resp) }); err != nil {
 		return fmt.Errorf("the write succeeded and registry %s is at revision %d, but %w", o.registry, o.revision, err)
 	}
