@@ -40,6 +40,11 @@ func (r Registry) HasContents(v EntityVersion) (exists, hasContents bool) {
 	return e.state != 0, r.registry.ledger.hasContents(&e)
 }
 
+// MayHaveContents is a quick check that reports false only if no version of the registry has contents.
+func (r Registry) MayHaveContents() bool {
+	return r.registry.ledger != nil && r.registry.ledger.number(tableDescribed) != 0
+}
+
 // A comparison is one call of [Registry.Compare].
 type comparison struct {
 	annotator

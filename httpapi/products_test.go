@@ -38,8 +38,8 @@ func TestProductRoutes(t *testing.T) {
 		"registry?label=owner&label=tier":         `"entities":[]`,
 
 		"containing?component=auth@1.0.0":                     `"current":true`,
-		"containing?component=auth@1.0.0,1.0.1":               `alternatives with ||"`,
-		"containing?component=auth@1&entityId=shop&range=1,2": `alternatives with ||"`,
+		"containing?component=auth@1.0.0,1.0.1":               `them with ||"`,
+		"containing?component=auth@1&entityId=shop&range=1,2": `them with ||"`,
 		"releases?entityId=shop&range=1,2":                    `"releases":[]`,
 		"containing?component=auth@1.0.0+57":                  "%2B",
 		"releases?entityId=auth&range=1.0.0+b7":               "%2B",
@@ -63,7 +63,7 @@ func TestMissingContents(t *testing.T) {
 		{route: "bump", fields: `"scope": "minor"`, want: "shop@1.1.0"},
 		{route: "batch", fields: `"requests": [{"entityId": "shop", "scope": "major"}]`, want: "shop@2.0.0"},
 		{route: "bump", fields: `"entityId": "shop", "scope": "minor", ` + contents},
-		{route: "bump", fields: `"targets": [{"entityId": "shop", "scope": "minor"}], ` + contents},
+		{route: "reservations", fields: `"targets": [{"entityId": "shop", "scope": "minor"}], ` + contents},
 	} {
 		r := h.post("/version/"+c.route, `{"dryRun": true, `+c.fields+`}`)
 		if got := r.header.Get("Tes-Missing-Contents"); r.status != http.StatusOK || got != c.want {

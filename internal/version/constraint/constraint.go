@@ -107,8 +107,8 @@ type term struct {
 	isPrefix bool // the bound equals every version that starts with it, as 1.4 does in npm
 }
 
-// parseTerms returns the terms of one alternative.
-func parseTerms(text string, scheme version.Scheme) (terms []term, _ error) {
+// parseTerms returns the terms of one alternative. With an error, it still returns those that it can read.
+func parseTerms(text string, scheme version.Scheme) (terms []term, invalid error) {
 	text = regexp.MustCompile(`(\S+)\s+-\s+`).ReplaceAllString(text, ">=$1 <=")
 	if strings.HasPrefix(scheme.String(), "calver:") { // PEP 440 would read 2026-02 as a post-release of 2026
 		text = regexp.MustCompile(`[-_]([\dxX*])`).ReplaceAllString(text, ".$1")
@@ -121,14 +121,15 @@ func parseTerms(text string, scheme version.Scheme) (terms []term, _ error) {
 		bound, err := scheme.Parse(operand)
 		if err != nil { // it may be a prefix, and PEP 440 reads any number of parts
 			if bound, err = (version.PEP440{}).Parse(operand); err != nil {
-				return nil, err
+				invalid = cmp.Or(invalid, err)
+				continue
 			}
 		}
 		parts := strings.Count(operand, ".") + 1
 		isPrefix := wildcard || operator != "==" && strings.Trim(operand, "v0123456789.") == ""
 		terms = append(terms, term{operator, bound, parts, isPrefix})
 	}
-	return terms, nil
+	return terms, invalid
 }
 
 // line returns the versions that share the fixed numbers of the bound: 1.x for ^1.4, and 1.4.x for both ~1.4.2 and 1.4.

@@ -18,7 +18,7 @@ func Contradiction(text, schemeName string) error {
 	for alternative := range strings.SplitSeq(text, "||") {
 		terms, _ := parseTerms(strings.NewReplacer(",", " ", "~>", "~").Replace(alternative), scheme)
 		if excludeEachOther(terms) {
-			return fmt.Errorf(`no version can satisfy %q, because a comma or a space means "and"; separate alternatives with ||`, strings.TrimSpace(alternative))
+			return fmt.Errorf("no version can satisfy all parts of %q; to accept any of them, separate them with ||", strings.TrimSpace(alternative))
 		}
 	}
 	return nil
