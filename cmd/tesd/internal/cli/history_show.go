@@ -176,8 +176,10 @@ func (r *Remote) explainTransaction(ctx context.Context, c *client.Client, point
 	}
 	if e.Kind == client.KindPut {
 		request, err := requestOf[client.Entity](ctx, r, c, e.Revision)
+		if err != nil {
+			r.warnOnce("the receipt of revision %d cannot be read (%v), so any labels that it set are missing here.", e.Revision, err)
+		}
 		e.Labels = request.Labels
-		return e, err
 	}
 	e.Uncommitted, err = r.uncommittedRelease(ctx, c, e.Event)
 	if err != nil {

@@ -171,7 +171,7 @@ func WriteAndPrint[T any](r *Remote, send func(*client.Client, client.WriteOptio
 		r.Tell("This would create the new registry %s.\n", Printable(o.registry))
 	}
 	r.tellWarning(warningOf(resp))
-	r.warnOfMissingContents(resp)
+	r.warnOfMissingContents(missingContentsOf(resp))
 	if err := r.Print(r.Format, resp, func(p *Page) { table(p, resp) }); err != nil {
 		return fmt.Errorf("the write succeeded and registry %s is at revision %d, but %w", o.registry, o.revision, err)
 	}
