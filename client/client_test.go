@@ -140,12 +140,12 @@ func TestRequests(t *testing.T) {
 		{"migrate sends no null", "", func(c *client.Client) error {
 			_, err := c.Migrate(t.Context(), client.MigrateRequest{Source: "s", Entities: []client.Entity{{ID: "a"}}}, key)
 			return err
-		}, request{"POST /version/migrate", `{"source":"s","entities":[{"id":"a","type":"",` +
-			`"updateStrategy":"","files":[],"displayInUi":false,"displayName":""}]}`, "k", "", jsonType}},
+		}, request{"POST /version/migrate", `{"source":"s","entities":[{"id":"a","type":"component",` +
+			`"updateStrategy":"independent","files":[],"displayInUi":false,"displayName":"a"}]}`, "k", "", jsonType}},
 		{"put", "", func(c *client.Client) error {
-			_, err := c.Put(t.Context(), client.Entity{ID: "@a/b", CurrentVersion: "1.0.0"}, key, client.CreateOnly())
+			_, err := c.Put(t.Context(), client.Entity{ID: "@a/b", Type: "global", CurrentVersion: "1.0.0", UpdateStrategy: "independent"}, key, client.CreateOnly())
 			return err
-		}, request{"PUT /version/entities/@a%2Fb", `{"id":"@a/b","type":"","currentVersion":"1.0.0","updateStrategy":"",` +
+		}, request{"PUT /version/entities/@a%2Fb", `{"id":"@a/b","type":"global","currentVersion":"1.0.0","updateStrategy":"independent",` +
 			`"files":[],"displayInUi":false,"displayName":""}`, "k", "", jsonType}},
 		{"delete", "other", func(c *client.Client) error {
 			_, err := c.Delete(t.Context(), "@a/b", key, client.IfMatch(7))
