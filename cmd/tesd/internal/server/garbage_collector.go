@@ -43,9 +43,9 @@ func softLimit(live, container uint64) int64 {
 }
 
 // newBudget returns the budget for the state and the requests of a node. The collector keeps the garbage within the same memory.
-func newBudget() *admission.Budget {
+func newBudget(memory uint64) *admission.Budget {
 	return &admission.Budget{
-		Memory:    int64(containerShare * float64(memory())),
+		Memory:    int64(containerShare * float64(memory)),
 		SoftLimit: debug.SetMemoryLimit(-1), // GOMEMLIMIT, which is huge by default
 	}
 }
@@ -72,16 +72,15 @@ func (a *memoryAlarm) observe(live uint64) {
 
 // tuneCollector adapts the garbage collector to the live heap until ctx is done, and warns if memory runs low. It leaves
 // alone what the user has set through GOGC or GOMEMLIMIT.
-func tuneCollector(ctx context.Context, getenv func(string) string, log hclog.Logger) {
-	available := memory()
+func tuneCollector(ctx context.Context, available uint64, getenv func(string) string, log hclog.Logger) {
 	setsLimit := available > 0 && getenv("GOMEMLIMIT") == ""
 	setsPercent := getenv("GOGC") == ""
 
 	alarm := memoryAlarm{log: log, limit: uint64(max(debug.SetMemoryLimit(-1), 1))} // GOMEMLIMIT, which is huge by default
 
-	container, err := memlimit.FromCgroup() // which fails if there is no limit
-	if err == nil {
-		alarm.limit = min(alarm.limit, container)
+	machine, _ := memlimit.FromSystem()
+	if available != machine { // a container or the setting memory limits the node
+		alarm.limit = min(alarm.limit, available)
 	}
 
 	ticker := time.NewTicker(tuneEvery)

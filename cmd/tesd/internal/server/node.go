@@ -63,7 +63,7 @@ func openMember(o options, log hclog.Logger) (*member, error) {
 	}
 	o.cluster.Storage, o.cluster.Logger = storage, log
 	o.cluster.Version = cli.ReadBuild().Version
-	o.cluster.Memory = newBudget()
+	o.cluster.Memory = newBudget(o.memory)
 	o.api.Memory = o.cluster.Memory
 	node, err = cluster.Open(o.cluster)
 	if err != nil {

@@ -113,7 +113,7 @@ func serve(ctx context.Context, a *cli.App, o options, remembered map[string]str
 	return withLog(a.Stderr, o.logJSON, o.logLevel, func(log hclog.Logger) error {
 		tuning, stopTuning := context.WithCancel(ctx)
 		defer stopTuning()
-		go tuneCollector(tuning, a.Getenv, log)
+		go tuneCollector(tuning, o.memory, a.Getenv, log)
 		defer watchLogLevel(log, o.logLevel)()
 		if err := o.checkLog(log); err != nil {
 			return err

@@ -24,6 +24,7 @@ type options struct {
 	dataDir       string
 	http          string // the address that the HTTP server listens on
 	httpAdvertise string // the address or URL at which others reach it; empty if it is the same
+	memory        uint64 // the bytes that the node may use; 0 if unknown
 	registryFile  string
 	signingKeyEnv string
 	logJSON       bool
@@ -102,7 +103,9 @@ func (o *options) settings() settings {
 		{name: "history-keep", kind: "N", fallback: "0", remember: true, set: store(&o.cluster.HistoryKeep, wholeNumber[uint64](math.MaxUint64)),
 			help: "number of transactions to keep per registry, in addition to those whose idempotency key is still remembered; " +
 				"0 keeps all; after the first start, only a restore can change it"},
-		{name: "state-limit", kind: "size", fallback: autoLimit, set: store(&o.cluster.StateLimit, stateLimit),
+		{name: "memory", kind: "size", fallback: autoLimit, set: store(&o.memory, memorySize), // before state-limit, which depends on it
+			help: "memory that the node may use, such as 2GiB; auto detects the limit of the container, systemd unit or machine"},
+		{name: "state-limit", kind: "size", fallback: autoLimit, set: store(&o.cluster.StateLimit, o.stateLimit),
 			help: "in-memory state size, such as 2GiB, at which new versions are refused; auto derives it from the node's memory, and 0 means no limit"},
 		{name: "signing-key-env", kind: "name", fallback: cli.DefaultKeyEnv, remember: true, set: store(&o.signingKeyEnv, text),
 			help: "environment variable that holds the signing key; the same name with _NEXT appended holds the next key"},

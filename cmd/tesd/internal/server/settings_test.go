@@ -163,13 +163,36 @@ func TestStateLimit(t *testing.T) {
 		"0": 0, "2GiB": 2 << 30, "500 MB": 500e6, "1.5Gi": 3 << 29, "1KiB": 1024, "500000": 500e3,
 		"1,5GiB": -1, "0.5": -1, "-1": -1, "2 pages": -1, "16EiB": -1, "512": -1, "1024": -1,
 	} {
-		if got, err := stateLimit(text); (err != nil) != (want < 0) || err == nil && got != want {
+		if got, err := new(options).stateLimit(text); (err != nil) != (want < 0) || err == nil && got != want {
 			t.Errorf("%q gives %d and %v", text, got, err)
 		}
 	}
 	for memory, want := range map[uint64]int64{0: 0, 100e6: 20e6, 400e6: 80e6, 4200e6: 1600e6} {
 		if got := limitFor(memory); got != want {
 			t.Errorf("with %d bytes of memory, the limit is %d, want %d", memory, got, want)
+		}
+	}
+}
+
+// TestMemorySetting checks that memory determines the budget for requests and the default of state-limit.
+func TestMemorySetting(t *testing.T) {
+	var o options
+	all := o.settings()
+	all.named("memory").fallback = "700MB"
+	for _, s := range all {
+		if s.fallback == "" {
+			continue
+		}
+		if err := s.set(s.fallback); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if budget := newBudget(o.memory).Memory; budget != 595e6 || o.cluster.StateLimit != 200e6 {
+		t.Errorf("700 MB give a budget of %d bytes and a state limit of %d, want 595 MB and 200 MB", budget, o.cluster.StateLimit)
+	}
+	for _, text := range []string{"0", "512", "63MiB", "1,5GiB", "-1GiB", "9EiB", "half"} {
+		if got, err := memorySize(text); err == nil {
+			t.Errorf("%q gives %d bytes, want an error", text, got)
 		}
 	}
 }

@@ -12,13 +12,13 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// autoLimit is the value of state-limit that derives the limit from the node's memory.
+// autoLimit is the value of memory and state-limit that lets the node choose the size.
 const autoLimit = "auto"
 
 // stateLimit parses the setting state-limit.
-func stateLimit(s string) (int64, error) {
+func (o *options) stateLimit(s string) (int64, error) {
 	if s == autoLimit {
-		return limitFor(memory()), nil
+		return limitFor(o.memory), nil
 	}
 	n, err := humanize.ParseBytes(s)
 	// The parser would take 1,5 for 15, and 0.5 for 0, which turns the limit off.
@@ -32,8 +32,20 @@ func stateLimit(s string) (int64, error) {
 	return int64(n), nil
 }
 
-// memory returns the memory limit of the container or unit, or that of the machine if it is lower. It returns 0 if neither is known.
-func memory() uint64 {
+// memorySize parses the setting memory. Its minimum also catches a forgotten unit.
+func memorySize(s string) (uint64, error) {
+	if s == autoLimit {
+		return detectMemory(), nil
+	}
+	n, err := humanize.ParseBytes(s)
+	if err != nil || strings.Contains(s, ",") || n < 64<<20 || n > math.MaxInt64 {
+		return 0, errors.New("must be auto or a size of at least 64MiB, such as 2GiB")
+	}
+	return n, nil
+}
+
+// detectMemory returns the memory limit of the container or unit, or that of the machine if it is lower. It returns 0 if neither is known.
+func detectMemory() uint64 {
 	machine, _ := memlimit.FromSystem()
 	container, err := memlimit.FromCgroup()
 	if err == nil && (machine == 0 || container < machine) {
