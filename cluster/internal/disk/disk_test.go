@@ -2,6 +2,7 @@ package disk_test
 
 import (
 	"errors"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -60,6 +61,31 @@ func TestCallThatHangs(t *testing.T) {
 			}
 			wantFailed(t, d.SetUint64([]byte("n"), 1), name)
 		})
+	}
+}
+
+// TestCallThatWaitsForAProcessor checks that the watchdog does not blame the disk for a call that is ready to run. The ticks of
+// 20 s follow each other on the only processor, as it seems to a call that waits behind a thousand busy goroutines.
+func TestCallThatWaitsForAProcessor(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	m := newMemory()
+	d := mustNew(t, m.storage())
+	begun := make(chan struct{})
+	m.onList = func() {
+		close(begun)
+		for range 10 {
+			runtime.Gosched() // the call loses its processor
+		}
+	}
+	go d.Snapshots()
+	<-begun
+
+	for range 200 {
+		d.Tick()
+	}
+
+	if err := d.Err(); err != nil {
+		t.Errorf("a healthy disk has failed: %v", err)
 	}
 }
 

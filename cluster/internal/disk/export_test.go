@@ -27,3 +27,6 @@ func TreePages(path string) (all []int64, err error) {
 func OpenSnapshots(dir string) (raft.SnapshotStore, error) {
 	return openSnapshots(dir, hclog.NewNullLogger())
 }
+
+// Tick is one tick of the watchdog.
+func (d *Disk) Tick() { d.tick() }
