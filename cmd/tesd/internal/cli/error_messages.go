@@ -145,6 +145,8 @@ func refusalText(e *client.Error) string {
 	}
 	switch {
 	case e.Outcome != client.OutcomeUnknown:
+	case e.Code == client.CodePayloadTooLarge: // a retry would be refused too
+		b.WriteString("It may have been applied. To find out, run \"tesd history\".\n")
 	case e.IdempotencyKey == "":
 		b.WriteString("It may have been applied. It is safe to retry.\n")
 	default:
