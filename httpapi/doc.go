@@ -16,4 +16,5 @@
 // A [Server] reaches the cluster only through [Node]. request.go shows what happens to every request, and bump.go how a
 // bump is served. To add a route, write a function that parses an input and one that serves its result, and add a row to
 // routes.go. The OpenAPI document and docs/reference/routes.md are generated from these functions and the row.
+// docs/decisions/0038-overload.md lists everything that can refuse a request for lack of room.
 package httpapi

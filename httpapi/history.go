@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/admission"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -70,51 +71,78 @@ type numbered[T any] struct {
 	items      func(after uint64) iter.Seq2[T, error]
 	encode     func(*T) (number uint64, value any, err error)
 	head, tail string // the JSON before and after the items, without the final "}"
+
+	count, size int // the items that have been encoded so far, and their bytes
 }
 
 // page returns a page of the list. If more items follow, it has the number after which the next page begins.
-// Each part of the response resumes at l.after and takes its own place among the slow queries, so a slow client holds none.
 func (l numbered[T]) page(c *call) (*response, error) {
-	count, size := 0, 0
-	return inParts(func() (part []byte, last bool, err error) {
-		leave, err := c.enterSlow()
+	return inParts(func() ([]byte, bool, error) {
+		if l.count == 0 {
+			return l.encodePart(c) // holdResponse claims the memory for the first part
+		}
+		return l.laterPart(c)
+	})
+}
+
+// laterPart returns the next part of a page whose status has been sent, and claims its memory. An error aborts the connection.
+// Ending the page early instead would mislead the clients that ask for the last few items and ignore "next".
+func (l *numbered[T]) laterPart(c *call) (part []byte, last bool, err error) {
+	c.releaseMemory() // the previous part has been sent
+	before := *l
+	part, last, err = l.encodePart(c)
+	size := int64(cap(part))
+	if size <= admission.OrdinaryBytes || c.holdMemory(admission.Response, size) {
+		return part, last, err
+	}
+	// A request that waited with its part would use the very memory that it waits for. So it drops the part, and encodes it again.
+	*l = before
+	if err := c.awaitResponseMemory(size); err != nil {
+		return nil, false, err
+	}
+	return l.encodePart(c)
+}
+
+// encodePart encodes the items after l.after until the part or the page is full. Each part takes its own place among the slow
+// queries, so a slow client holds none.
+func (l *numbered[T]) encodePart(c *call) (part []byte, last bool, err error) {
+	leave, err := c.enterSlow()
+	if err != nil {
+		return nil, false, err
+	}
+	defer leave()
+	if l.count == 0 {
+		part = append(part, l.head...)
+	}
+	next := ""
+	for item, err := range l.items(l.after) {
+		if err = cmp.Or(err, c.r.Context().Err()); err != nil {
+			return nil, false, fmt.Errorf("reading a page: %w", err)
+		}
+		if l.count == l.limit || l.size >= maxPageBytes {
+			next = fmt.Sprintf(`,"next":%d`, l.after)
+			break
+		}
+		if len(part) >= partBytes {
+			return part, false, nil
+		}
+		number, value, err := l.encode(&item)
 		if err != nil {
 			return nil, false, err
 		}
-		defer leave()
-		if count == 0 {
-			part = append(part, l.head...)
+		text, err := json.Marshal(value, jsontext.AllowInvalidUTF8(true))
+		if err != nil {
+			return nil, false, fmt.Errorf("encoding an item: %w", err)
 		}
-		next := ""
-		for item, err := range l.items(l.after) {
-			if err = cmp.Or(err, c.r.Context().Err()); err != nil {
-				return nil, false, fmt.Errorf("reading a page: %w", err)
-			}
-			if count == l.limit || size >= maxPageBytes {
-				next = fmt.Sprintf(`,"next":%d`, l.after)
-				break
-			}
-			if len(part) >= partBytes {
-				return part, false, nil
-			}
-			number, value, err := l.encode(&item)
-			if err != nil {
-				return nil, false, err
-			}
-			text, err := json.Marshal(value, jsontext.AllowInvalidUTF8(true))
-			if err != nil {
-				return nil, false, fmt.Errorf("encoding an item: %w", err)
-			}
-			count++
-			if count > 1 {
-				part = append(part, ',')
-			}
-			part = append(part, text...)
-			size += len(text)
-			l.after = number
+		l.count++
+		if l.count > 1 {
+			part = append(part, ',')
 		}
-		return append(append(append(part, l.tail...), next...), '}'), true, nil
-	})
+		part = append(part, text...)
+		l.size += len(text)
+		l.after = number
+	}
+	return append(append(append(part, l.tail...), next...), '}'), true, nil
 }
 
 // transactions iterates over the selected transactions after a revision.

@@ -130,6 +130,28 @@ func (c *call) readBody(limit int64) ([]byte, error) {
 	return body, nil
 }
 
+// prepareDiscard decides whether to discard the unread body of a refused request. It must precede the response.
+//
+// net/http discards a small body itself, but closes the connection on a large one. A client that sends its whole body before it
+// reads, such as Python's urllib, then sees a broken pipe instead of the status. Only a caller that may use the route is worth the traffic.
+func (c *call) prepareDiscard() {
+	mayBeLarge := c.r.ContentLength < 0 || c.r.ContentLength > smallBody
+	isComing := !c.bodyRead && c.r.Header.Get("Expect") == "" // a client that expects 100 Continue reads first
+	c.discarding = c.authorized && isComing && mayBeLarge && c.r.ProtoMajor == 1
+	if c.discarding {
+		http.NewResponseController(c.w).EnableFullDuplex() // fails only in tests without a connection
+		c.w.Header().Set("Connection", "close")            // the body may exceed the limits of discardBody
+	}
+}
+
+// discardBody sends the response, so that a client that is already reading can stop. It then discards up to the largest body of any
+// route, until the read deadline that [call.write] has set.
+func (c *call) discardBody() {
+	if c.discarding && http.NewResponseController(c.w).Flush() == nil {
+		io.CopyN(io.Discard, c.r.Body, wire.MaxMigrateBody) // the connection is closed whatever the result
+	}
+}
+
 // patientReader reads a body. The client may be slow, but must send the next part within requestTimeout.
 type patientReader struct {
 	r          io.ReadCloser

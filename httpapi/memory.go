@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/node/admission"
 )
@@ -154,7 +156,26 @@ func (c *call) readWithinMemory(r io.Reader) ([]byte, error) {
 	fits := margin * float64(b.meter.size) * float64(room) / float64(b.meter.sum) // a smaller body may not reach the cap
 	message := fmt.Sprintf("this node has memory for about %s of such a body: split it, and apply the parts without --prune, "+
 		"or give every node more memory", humanize.Bytes(uint64(fits)))
-	return nil, &failure{code: client.CodePayloadTooLarge, message: message}
+	return nil, c.exceedsMemory(message)
+}
+
+// exceedsMemory returns the error for a write that needs more memory than the state leaves. If its idempotency key is stored, the
+// write may be a retry whose first attempt has taken that memory, so the client must not conclude that nothing was applied.
+func (c *call) exceedsMemory(message string) error {
+	f := &failure{code: client.CodePayloadTooLarge, message: message}
+	key := c.r.Header.Get("Idempotency-Key")
+	if key == "" {
+		return f
+	}
+	view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable}) // another node may have served the first attempt
+	if err != nil {
+		view = c.s.node.View()
+	}
+	if view.HasKey(c.registry, key) {
+		f.outcome = client.OutcomeUnknown
+		f.message = "an earlier request with this idempotency key may have been applied, so check the registry's history first; " + message
+	}
+	return f
 }
 
 // holdChanges claims the memory for the changes of a write or a dry run, because a short body can ask for many. Their number is an
@@ -205,7 +226,7 @@ func (c *call) refuseCostlyBatch(cmd fsm.Command) error {
 	changes := int64(len(plan.Changes))
 	message := fmt.Sprintf("the batch makes %d changes, but this node has memory for about %d: split it, or give every node more memory",
 		changes, changes*room/cost)
-	return &failure{code: client.CodePayloadTooLarge, message: message}
+	return c.exceedsMemory(message)
 }
 
 // holdResponse replaces the claim of a request with one for its response. A slow client keeps a response in memory long after the query
@@ -219,6 +240,22 @@ func (c *call) holdResponse(resp *response) error {
 		}
 	case resp.stream == nil: // a stream still needs the result, which the claim covers
 		c.releaseMemory()
+	}
+	return nil
+}
+
+// awaitResponseMemory waits briefly until it can claim the memory for a later part of a response.
+func (c *call) awaitResponseMemory(size int64) error {
+	const patience, retryEvery = 5 * time.Second, 50 * time.Millisecond
+	timeout := time.After(patience)
+	for !c.holdMemory(admission.Response, size) {
+		select {
+		case <-time.After(retryEvery):
+		case <-timeout:
+			return memoryInUse()
+		case <-c.r.Context().Done():
+			return c.r.Context().Err()
+		}
 	}
 	return nil
 }

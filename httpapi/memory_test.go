@@ -1,6 +1,7 @@
 package httpapi_test
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -8,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/tesd/tesd/client"
@@ -218,4 +221,88 @@ func TestLargeResponsesShareTheMemory(t *testing.T) {
 	}
 	release()
 	decodeAs[client.Receipt](h.get("/registries/large/version/receipts/1"))
+}
+
+// TestRefusedBodyWithAStoredKey checks that a body that does not fit is called rejected only if it cannot be the retry of a write.
+func TestRefusedBodyWithAStoredKey(t *testing.T) {
+	h := startWithBudget(t, &admission.Budget{Memory: 1 << 20})
+	h.migrate("/registries/other", example())
+	h.post("/version/bump", bumpMain, "Idempotency-Key: write")
+	h.post("/version/reservations", bumpMain, "Idempotency-Key: reservation")
+	h.post("/registries/other/version/bump", bumpMain, "Idempotency-Key: elsewhere")
+	h.post("/registries/other/version/bump", bumpMain, "Idempotency-Key: both")
+	h.post("/version/bump", bumpMain, "Idempotency-Key: both")
+	body := strings.Replace(dryApply(100_000, ""), "true", "false", 1)
+
+	for key, want := range map[string]client.Outcome{
+		"write":       client.OutcomeUnknown,
+		"reservation": client.OutcomeUnknown,
+		"both":        client.OutcomeUnknown,
+		"elsewhere":   client.OutcomeRejected,
+		"unused":      client.OutcomeRejected,
+		"":            client.OutcomeRejected,
+	} {
+		got := h.do("PUT", "/version/registry", body, "Idempotency-Key: "+key).wantFailure(413, client.CodePayloadTooLarge)
+		if got.Outcome != want {
+			t.Errorf("with the key %q, the outcome is %s, want %s", key, got.Outcome, want)
+		}
+	}
+}
+
+// TestMemoryGauges checks that the metrics show the free memory and the claims of all classes.
+func TestMemoryGauges(t *testing.T) {
+	budget := &admission.Budget{Memory: 1 << 30}
+	h := startWithBudget(t, budget)
+	budget.Hold(new(admission.Claim), admission.Ordinary, 1, 0)
+	budget.Hold(new(admission.Claim), admission.Large, 20, 0)
+	budget.Hold(new(admission.Claim), admission.Response, 300, 0)
+
+	got := h.scrape()
+
+	for name, want := range map[string]float64{
+		"tesd_memory_room_bytes":            float64(1<<30 - h.node.View().Size()),
+		"tesd_memory_request_claims_bytes":  21,
+		"tesd_memory_response_claims_bytes": 300,
+	} {
+		if got[name] != want {
+			t.Errorf("%s is %v, want %v", name, got[name], want)
+		}
+	}
+}
+
+// TestLaterPartOfAPage checks that a page whose second part finds no memory arrives complete or not at all.
+func TestLaterPartOfAPage(t *testing.T) {
+	for name, c := range map[string]struct {
+		busyFor time.Duration
+		wantErr error
+	}{
+		"the memory becomes free": {busyFor: 4 * time.Second},
+		"the memory stays in use": {busyFor: 6 * time.Second, wantErr: io.ErrUnexpectedEOF},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				budget := &admission.Budget{Memory: 1 << 30}
+				h := startOnPipes(t, func(cfg *httpapi.Config) { cfg.Memory = budget })
+				h.applyEntities(80, 4000)  // fills the first part
+				h.applyEntities(300, 4001) // needs a claim
+				h.applyEntities(1, 10)
+				want := h.get("/version/history").body
+				time.AfterFunc(c.busyFor, occupy(budget, admission.Response))
+
+				resp, err := h.http.Get(h.url + "/version/history")
+				if err != nil {
+					t.Fatal(err)
+				}
+				got, err := io.ReadAll(resp.Body)
+
+				if !errors.Is(err, c.wantErr) || err == nil && string(got) != want {
+					t.Errorf("got %d of %d bytes and the error %v, want the error %v", len(got), len(want), err, c.wantErr)
+				}
+				<-time.After(c.busyFor)
+				if held := budget.Held(admission.Response); held != 0 {
+					t.Errorf("%d bytes are still claimed", held)
+				}
+			})
+		})
+	}
 }

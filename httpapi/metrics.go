@@ -12,6 +12,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/admission"
 )
 
 // The outcomes of a bump that was proposed, besides those of errors.
@@ -163,6 +164,14 @@ func newCollector(s *Server) collector {
 	add(gauge, "state_limit_bytes", "This node's state-limit; 0 if it has none.", func(m *moment) float64 { return float64(m.status.StateLimit) })
 	add(gauge, "state_full", "1 if the state has reached the state-limit of a voter, so that new versions are refused, else 0.",
 		func(m *moment) float64 { return oneIf(m.full) })
+	add(gauge, "memory_room_bytes", "The memory that the state leaves for requests, including what they have claimed.",
+		func(m *moment) float64 { return float64(s.memory.Room(m.view.Size())) })
+	add(gauge, "memory_request_claims_bytes", "The estimated memory of the bodies and changes that are being served.",
+		func(*moment) float64 {
+			return float64(s.memory.Held(admission.Ordinary) + s.memory.Held(admission.Large))
+		})
+	add(gauge, "memory_response_claims_bytes", "The memory of the large responses that are being sent.",
+		func(*moment) float64 { return float64(s.memory.Held(admission.Response)) })
 	add(gauge, "backup_complete_timestamp_seconds", "The time up to which a continuous backup was complete when it last asked this node; 0 if none has.",
 		func(m *moment) float64 { return float64(m.status.BackupComplete) / 1000 })
 	add(gauge, "term", "The current Raft term.", func(m *moment) float64 { return float64(m.status.Term) })

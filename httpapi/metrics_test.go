@@ -90,6 +90,7 @@ func TestMetrics(t *testing.T) {
 		"tesd_leader": 1, "tesd_leader_known": 1, "tesd_ready": 1, "tesd_term": 2, "tesd_level": float64(fsm.MaxLevel), "tesd_watch_connections": 0, "tesd_commit_index": 5, "tesd_applied_index": 5,
 		"tesd_state_checks_total": 7, "tesd_state_mismatches_total": 2, "tesd_state_checked_index": 4,
 		"tesd_state_bytes": 700, "tesd_state_limit_bytes": 1000, "tesd_state_full": 0,
+		"tesd_memory_room_bytes": 1 << 62, "tesd_memory_request_claims_bytes": 0, "tesd_memory_response_claims_bytes": 0,
 		"tesd_voters": 3, "tesd_failure_tolerance": 1, "tesd_clock_ahead_seconds": -90, "tesd_state_time_ahead_seconds": 120,
 		"tesd_registries": 1, "tesd_last_backup_timestamp_seconds": 0, "tesd_backup_complete_timestamp_seconds": 0,
 		"tesd_entities": 4, "tesd_idempotency_keys": 1, "tesd_malformed_commands_total": 1, "tesd_snapshot_failures_total": 0,

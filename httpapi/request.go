@@ -47,8 +47,10 @@ type call struct {
 	etagVariant string // for the ETag: what the response depends on besides the revision
 	protocol    string // HTTP or WEBSOCKET, for errors
 	minLevel    uint64 // the feature level that reads need
+	authorized  bool   // the route needs a permission, and the caller has it
 	bodyBytes   int    // the length of the body that was read
 	bodyRead    bool   // the body was read, or the client was too slow
+	discarding  bool   // the body is to be discarded after the response
 	proposed    bool   // a command was given to the cluster, so that its outcome may be unknown
 	replayed    bool   // the cluster returned the stored result of an earlier request with the same idempotency key
 	wasSlow     bool   // the request has had a place for a slow query
@@ -96,6 +98,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, routes []route) {
 		s: s, w: w, r: r, id: r.Header.Get("X-Request-Id"), operation: "route", protocol: "HTTP",
 		registry: cmp.Or(r.PathValue("registry"), s.defaultRegistry), afterWrite: func() {},
 	}
+	defer c.discardBody()             // last, when the request holds neither memory nor a quota
 	defer func() { c.afterWrite() }() // the handler may replace the function
 	defer c.releaseMemory()
 	if !isRequestID(c.id) {
@@ -118,6 +121,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, routes []route) {
 	if err != nil {
 		resp = c.errorResponse(err)
 		c.releaseMemory()
+		c.prepareDiscard()
 	}
 	status := c.write(resp)
 	s.metrics.requests.WithLabelValues(c.operation, strconv.Itoa(status)).Inc()
@@ -161,6 +165,7 @@ func (c *call) run(routes []route) (resp *response, err error) {
 	if err := c.authorize(r); err != nil {
 		return nil, err
 	}
+	c.authorized = r.verb != open
 	if r.verb != open && !r.traits.has(ownQuota) {
 		leave, err := c.enterQuota()
 		if err != nil {

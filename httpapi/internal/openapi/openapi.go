@@ -193,7 +193,8 @@ func (d *document) errorResponse(headers string, codes ...client.Code) object {
 // addEnums adds the string types that are components of their own.
 func (d *document) addEnums() {
 	codes := slices.Sorted(maps.Keys(d.errors))
-	doc := "The reason for a failure. The outcome is `not_applied` instead of `unknown` if the node has not proposed the command.\n"
+	doc := "The reason for a failure. The outcome is `not_applied` instead of `unknown` if the node has not proposed the command. " +
+		"It is `unknown` instead of `rejected` if the node lacks the memory for a request whose idempotency key is stored.\n"
 	for _, code := range codes {
 		doc += fmt.Sprintf("\n- `%s`: status %d, outcome `%s`", code, d.errors[code].Status, d.errors[code].Outcome)
 	}

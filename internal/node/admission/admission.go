@@ -17,7 +17,9 @@
 //     on the soft limit.
 //  2. The claims of a class fit into its share of the room, unless there is only one. So a request that is alone is always admitted.
 //  3. Ordinary requests have a reserve that large ones cannot take, and responses have a share of their own.
-//  4. Nothing waits. A refused claim is released in the same step, so requests that grow at the same time cannot all be refused.
+//  4. The budget never blocks. A refused claim is released in the same step, so requests that grow at the same time cannot all be refused.
+//
+// Memory is one of several resources that a node can run out of. docs/decisions/0038-overload.md lists them all.
 package admission
 
 import "sync"
@@ -79,6 +81,13 @@ func (b *Budget) fits(class Class, cost, state int64) bool {
 		others, share = b.held[Response], max(reserve, room/2)
 	}
 	return others == 0 || others+cost <= share
+}
+
+// Held returns the sum of the claims of a class.
+func (b *Budget) Held(class Class) int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.held[class]
 }
 
 // A Claim is the memory that one request holds. The zero value holds nothing. Only one goroutine may use it.

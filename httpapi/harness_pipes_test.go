@@ -1,0 +1,82 @@
+package httpapi_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/httpapi"
+)
+
+// A pipeHarness is a harness for virtual time. Its connections have no buffers, so a client that does not read stalls the server
+// at once, and no data in transit counts toward the heap.
+type pipeHarness struct {
+	*harness
+	listener pipeListener
+}
+
+type pipeListener chan net.Conn
+
+func (l pipeListener) Accept() (net.Conn, error) {
+	conn, ok := <-l
+	if !ok {
+		return nil, net.ErrClosed
+	}
+	return conn, nil
+}
+
+func (l pipeListener) Close() error {
+	close(l)
+	return nil
+}
+
+func (pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
+
+func startOnPipes(t *testing.T, configure func(*httpapi.Config)) pipeHarness {
+	t.Helper()
+	h := pipeHarness{harness: &harness{t: t, node: newFakeNode(0), url: "http://n1"}, listener: make(pipeListener)}
+	cfg := httpapi.Config{Node: h.node, DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &silent{}, MaxConnections: 1000}
+	configure(&cfg)
+	var err error
+	if h.server, err = httpapi.New(cfg); err != nil {
+		t.Fatal(err)
+	}
+	h.http = &http.Client{Transport: &http.Transport{
+		DialContext: func(context.Context, string, string) (net.Conn, error) { return h.connect(), nil },
+	}}
+	web := &http.Server{Handler: h.server.Handler()}
+	go web.Serve(h.listener)
+	t.Cleanup(func() {
+		h.server.Close()
+		web.Close()
+		<-time.After(time.Second) // net/http lingers before it closes a connection with an unread body
+	})
+	return h
+}
+
+func (h pipeHarness) connect() net.Conn {
+	ours, theirs := net.Pipe()
+	h.listener <- theirs
+	return ours
+}
+
+// applyEntities makes one transaction that gives the entities e0, e1 and so on new display names of about the given length.
+func (h *harness) applyEntities(count, nameLength int) {
+	h.t.Helper()
+	name := fmt.Sprintf("%d%s", h.node.View().Index(), strings.Repeat("x", nameLength))
+	entities := make([]fsm.Entity, count)
+	for i := range entities {
+		entities[i] = fsm.Entity{
+			ID: fmt.Sprint("e", i), Type: fsm.TypeGlobal, CurrentVersion: "1.0.0", UpdateStrategy: fsm.Independent, DisplayName: name,
+		}
+	}
+	result, err := h.node.Propose(h.t.Context(), fsm.Command{Registry: defaultRegistry, Op: fsm.Apply{Entities: entities}})
+	if err != nil || result.Transaction == nil {
+		h.t.Fatalf("applying %d entities: %v, %v", count, err, result.Refusal)
+	}
+}

@@ -1,0 +1,67 @@
+package httpapi_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/httpapi"
+)
+
+// TestBodyOfARefusedRequest checks that a caller who may use a route can send its whole body after an early refusal, within limits.
+func TestBodyOfARefusedRequest(t *testing.T) {
+	for name, c := range map[string]struct {
+		token      string
+		overQuota  bool
+		mebibytes  int
+		pause      time.Duration // before each MiB
+		wantStatus int
+		wantSent   int // MiB
+	}{
+		"wrong content type": {token: "writer", mebibytes: 8, wantStatus: 415, wantSent: 8},
+		"exhausted quota":    {token: "writer", overQuota: true, mebibytes: 8, wantStatus: 429, wantSent: 8},
+		"too large":          {token: "writer", mebibytes: 100, wantStatus: 415, wantSent: 64},
+		"too slow":           {token: "writer", mebibytes: 8, pause: 3 * time.Second, wantStatus: 415, wantSent: 3},
+		"unknown token":      {token: "stranger", mebibytes: 8, wantStatus: 401, wantSent: 0},
+		"no permission":      {token: "neighbor", mebibytes: 8, wantStatus: 403, wantSent: 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h := startOnPipes(t, func(cfg *httpapi.Config) { cfg.TokenRate = 1 })
+				h.allow("writer", "", 0, "admin")
+				h.allow("neighbor", "other", 0, "write")
+				h.allow(fsm.Anonymous, "other", 0, "read")
+				if c.overQuota {
+					h.get("/version/registry", "Authorization: Bearer writer")
+				}
+				conn := h.connect()
+				defer conn.Close()
+
+				// The response does not wait for the body.
+				fmt.Fprintf(conn, "PUT /version/registry HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\n\r\n",
+					c.token, c.mebibytes<<20)
+				resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				io.Copy(io.Discard, resp.Body)
+				sent, mebibyte := 0, make([]byte, 1<<20)
+				for ; sent < c.mebibytes; sent++ {
+					<-time.After(c.pause)
+					if _, err := conn.Write(mebibyte); err != nil {
+						break
+					}
+				}
+
+				if resp.StatusCode != c.wantStatus || sent != c.wantSent {
+					t.Errorf("got status %d and could send %d MiB, want %d and %d MiB", resp.StatusCode, sent, c.wantStatus, c.wantSent)
+				}
+			})
+		})
+	}
+}
