@@ -238,15 +238,6 @@ const partBytes = 256 << 10
 // nextPart returns the next part of a response, and whether it is the last. A part is valid only until the next call.
 type nextPart func() (part []byte, last bool, err error)
 
-// partsOf returns the parts of a text that is already encoded.
-func partsOf(text []byte) nextPart {
-	return func() ([]byte, bool, error) {
-		part := text[:min(partBytes, len(text))]
-		text = text[len(part):]
-		return part, len(text) == 0, nil
-	}
-}
-
 // inParts returns a response that is encoded part by part.
 func inParts(next nextPart) (*response, error) {
 	first, last, err := next()

@@ -119,6 +119,7 @@ type Server struct {
 	heartbeat   time.Duration
 	patience    time.Duration
 	connections *connections
+	buffers     writeBuffers
 
 	origins          origins
 	onlyLocal        bool

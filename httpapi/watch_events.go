@@ -70,14 +70,13 @@ type sharedEvent struct {
 	made [2]*encodedEvent // without the receipt, and with it
 }
 
+// An encodedEvent never changes, so all watchers send it from the same bytes. Not even a rotation of the signing key affects it,
+// because a transaction names its key.
 type encodedEvent struct {
 	revision uint64
-	text     []byte                     // a JSON message
-	frame    *websocket.PreparedMessage // the same for a WebSocket; nil if the event is large
+	frame    []byte // for a WebSocket
+	text     []byte // the JSON message, which is the end of frame
 }
-
-// isLarge reports whether each client must get the event in parts. A transaction can be as large as its registry.
-func (e *encodedEvent) isLarge() bool { return len(e.text) > partBytes }
 
 // eventMessage is the JSON message for an event.
 type eventMessage struct {
@@ -110,20 +109,13 @@ func (s *Server) encodeEvent(t *fsm.Transaction, receipts bool) (*encodedEvent, 
 	if err != nil {
 		return nil, fmt.Errorf("encoding an event: %w", err)
 	}
-	e := &encodedEvent{revision: t.Revision, text: text}
-	if e.isLarge() {
-		return e, nil
-	}
-	e.frame, err = websocket.NewPreparedMessage(websocket.TextMessage, text)
-	if err != nil {
-		return nil, fmt.Errorf("encoding an event: %w", err)
-	}
-	return e, nil
+	frame := newFrame(finalFrame|websocket.TextMessage, text)
+	return &encodedEvent{revision: t.Revision, frame: frame, text: frame[len(frame)-len(text):]}, nil
 }
 
 // encode returns the events for the selected transactions.
 func (n *session) encode(items []*feed.Item) ([]*encodedEvent, error) {
-	var events []*encodedEvent
+	events := make([]*encodedEvent, 0, len(items))
 	for _, item := range items {
 		if !n.watch.selects(item.Transaction) {
 			continue

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -105,24 +106,23 @@ func (e eventWriter) write(text []byte) error {
 	return nil
 }
 
-// writeEvents sends the events together. It sends a large one from the text that all clients share, instead of copying it.
-func (e eventWriter) writeEvents(events []*encodedEvent) error {
-	var text []byte
-	for _, event := range events {
-		text = fmt.Appendf(text, "id: %d\nevent: event\ndata: ", event.revision)
-		data := event.text
-		if event.isLarge() {
-			if err := e.write(text); err != nil {
-				return err
-			}
-			if err := e.write(data); err != nil {
-				return err
-			}
-			text, data = nil, nil
-		}
-		text = fmt.Appendf(text, "%s\n\n", data)
+// Write implements [io.Writer].
+func (e eventWriter) Write(text []byte) (int, error) {
+	if err := e.write(text); err != nil {
+		return 0, err
 	}
-	return e.write(text)
+	return len(text), nil
+}
+
+// writeEvents sends the events together.
+func (e eventWriter) writeEvents(events []*encodedEvent) error {
+	return e.n.server.buffers.send(e, func(w *bufio.Writer) {
+		for _, event := range events {
+			fmt.Fprintf(w, "id: %d\nevent: event\ndata: ", event.revision)
+			w.Write(event.text)
+			w.WriteString("\n\n")
+		}
+	})
 }
 
 // keepAlive writes a comment. The client of a stream cannot send a ping, so only silence tells it that the node hangs.

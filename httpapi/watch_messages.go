@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -102,7 +101,8 @@ func (n *socket) send(message any) error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.ws.WriteMessage(websocket.TextMessage, text)
+	n.out.add(newFrame(finalFrame|websocket.TextMessage, text))
+	return nil
 }
 
 func (n *socket) sendError(requestID string, body client.ErrorBody) error {
@@ -125,28 +125,25 @@ func (n *socket) refresh() (nextPart, error) {
 	return n.server.entityParts(r, filter{}, `{"type":"refresh_response","entities":[`, tail), nil
 }
 
-// sendParts writes one message to the outbox. If it has several parts, the client must take each before the next
+// sendParts writes one message to the outbox, with a frame for each part. The client must take each part before the next
 // is encoded. Events wait meanwhile.
 func (n *socket) sendParts(next nextPart) error {
-	part, last, err := next()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if err != nil || last {
-		return cmp.Or(err, n.ws.WriteMessage(websocket.TextMessage, part))
-	}
-	w, err := n.ws.NextWriter(websocket.TextMessage)
-	for err == nil {
-		_, err = w.Write(part)
-		if err == nil && last {
-			return w.Close()
-		} else if err == nil {
-			err = n.out.flush(n.server.patience)
+	for opcode := byte(websocket.TextMessage); ; opcode = continuationFrame {
+		part, last, err := next()
+		if err != nil {
+			return err
 		}
-		if err == nil {
-			part, last, err = next()
+		if last {
+			n.out.add(newFrame(finalFrame|opcode, part))
+			return nil
+		}
+		n.out.add(newFrame(opcode, part))
+		if err := n.out.flush(n.server.patience); err != nil {
+			return err
 		}
 	}
-	return err
 }
 
 // bump does the same as a bump over HTTP.

@@ -1,50 +1,54 @@
 package httpapi
 
 import (
+	"bufio"
+	"bytes"
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"io"
+	"math"
 	"net"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/gorilla/websocket"
 )
 
-// outbox is the connection of a WebSocket with a buffer in front of it. Write only fills the buffer, and
-// flush sends all of it with one system call.
+// outbox is the connection of a WebSocket with a queue of frames in front of it. Adding a frame neither waits nor copies it,
+// so all watchers send an event from the same bytes. The library cannot do that, and writes only the handshake and control frames.
 //
 // A client that is too slow gets a close message that says so. To deliver it, the outbox drops all unsent frames, and
 // keeps only the rest of a partly sent one.
 type outbox struct {
 	net.Conn
-	filled  chan struct{} // has a token when there is something to flush
+	buffers *writeBuffers
+	filled  chan struct{} // has a token when there is something to flush besides events
 	sending pace
-	sender  sync.Mutex // is held by flush
+	sender  sync.Mutex // is held while frames are sent
 
-	mu         sync.Mutex
-	buffer     []byte
-	unfinished int    // the number of leading bytes in buffer that complete a partly sent frame
-	spare      []byte // an empty buffer to use next
+	mu     sync.Mutex
+	frames [][]byte // whole and read only, except that the first may be the rest of a frame if failed is set
+	own    int      // the memory of the frames that are not events
+	failed error    // why frames were dropped; only a close frame may follow, or the client would miss events without noticing
+	closed bool     // a close frame was added, and nothing may follow it
 }
 
 const (
-	maxSpare = 32 << 10 // larger buffers are not used again
-
 	// socketBuffer is the size of the kernel's buffer for data to the client. The kernel would let it grow to
 	// megabytes for a client that reads nothing.
 	socketBuffer = 64 << 10
 
-	// partToFlush is what a slow client must accept within its time. It is the size of a TLS record: with TLS, a
-	// write that times out breaks the connection, and the client does not get the close message.
-	partToFlush = 16 << 10
-
 	// closingSocketBuffer replaces socketBuffer when a slow client is disconnected, so that the close message fits behind
 	// the unread data. The kernel may grant less.
 	closingSocketBuffer = 1 << 20
+
+	frameOverhead = 32 // the memory for a place in the queue
 )
 
-func newOutbox(conn net.Conn) *outbox {
-	o := &outbox{Conn: conn, filled: make(chan struct{}, 1), sending: pace{set: conn.SetWriteDeadline}}
+func newOutbox(conn net.Conn, buffers *writeBuffers) *outbox {
+	o := &outbox{Conn: conn, buffers: buffers, filled: make(chan struct{}, 1), sending: pace{set: conn.SetWriteDeadline}}
 	o.setSocketBuffer(socketBuffer)
 	return o
 }
@@ -59,86 +63,132 @@ func (o *outbox) setSocketBuffer(bytes int) {
 	}
 }
 
-// Write adds frames, or parts of them, to the buffer.
+// Write adds what the library writes, which is either the whole handshake or a whole control frame.
 func (o *outbox) Write(b []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.buffer = append(o.buffer, b...)
-	select {
-	case o.filled <- struct{}{}:
-	default:
-	}
+	o.add(bytes.Clone(b))
 	return len(b), nil
 }
 
 // SetWriteDeadline does nothing, because Write does not wait.
 func (o *outbox) SetWriteDeadline(time.Time) error { return nil }
 
-// pending returns the number of bytes in the buffer.
+// add adds a frame that is only for this client, unless the connection is ending.
+func (o *outbox) add(frame []byte) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	closes := frame[0] == finalFrame|websocket.CloseMessage
+	if o.closed || o.failed != nil && !closes {
+		return
+	}
+	o.frames = append(o.frames, frame)
+	o.own += len(frame) + frameOverhead
+	o.closed = closes
+	select {
+	case o.filled <- struct{}{}:
+	default:
+	}
+}
+
+// addEvents adds the frames of events, unless the connection is ending. The caller must flush them.
+func (o *outbox) addEvents(events []*encodedEvent) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.closed || o.failed != nil {
+		return
+	}
+	o.frames = slices.Grow(o.frames, len(events))
+	for _, e := range events {
+		o.frames = append(o.frames, e.frame)
+	}
+}
+
+// pending returns the memory that the queue takes for this client alone.
 func (o *outbox) pending() int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return len(o.buffer)
+	return o.own
 }
 
 // errSlow says that the client did not accept data in time.
 var errSlow = errors.New("the caller is too slow")
 
-// flush sends the buffer. If the client accepts nothing within patience, flush returns errSlow, and
-// the rest stays in the buffer.
+// flush sends the queue. If the client accepts nothing within patience, flush returns errSlow. After an error, it sends nothing
+// and returns the same error until a close frame is added.
 func (o *outbox) flush(patience time.Duration) error {
 	o.sender.Lock()
 	defer o.sender.Unlock()
-	frames, unfinished := o.take()
-	for written := 0; written < len(frames); {
-		o.sending.extend(patience)
-		n, err := o.Conn.Write(frames[written:min(written+partToFlush, len(frames))])
-		written += n
-		if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
-			err = errSlow
-			if n > 0 {
-				continue // it accepted a part
-			}
-		}
-		if err != nil {
-			o.putBack(frames, unfinished, written)
-			return err
-		}
+	frames, err := o.take()
+	if len(frames) == 0 {
+		return err
 	}
+	w := &socketWriter{out: o, patience: patience}
+	err = o.buffers.send(w, func(buffer *bufio.Writer) {
+		for _, frame := range frames {
+			buffer.Write(frame)
+		}
+	})
+	if err != nil {
+		o.fail(err, restOfFrame(frames, w.sent))
+	}
+	return err
+}
+
+// take empties the queue and returns what was in it.
+func (o *outbox) take() ([][]byte, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if len(frames) > 0 && cap(frames) <= maxSpare {
-		o.spare = frames[:0]
+	if o.failed != nil && !o.closed {
+		return nil, o.failed
+	}
+	frames := o.frames
+	o.frames, o.own = nil, 0
+	return frames, nil
+}
+
+// fail replaces the queue with the rest of a partly sent frame. Unless that is large, it lets the kernel take it, so that the
+// close message does not have to wait for the client.
+func (o *outbox) fail(err error, rest []byte) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.frames, o.own, o.failed = [][]byte{rest}, 0, err
+	if len(rest) < closingSocketBuffer {
+		o.setSocketBuffer(closingSocketBuffer)
+	}
+}
+
+// restOfFrame returns what is missing of the last frame that was begun, after the given number of bytes were sent.
+func restOfFrame(frames [][]byte, sent int) []byte {
+	for _, frame := range frames {
+		if 0 < sent && sent < len(frame) {
+			return frame[sent:]
+		}
+		sent -= len(frame)
 	}
 	return nil
 }
 
-// take empties the buffer and returns what was in it. The first unfinished bytes of frames complete a partly sent frame.
-func (o *outbox) take() (frames []byte, unfinished int) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	frames = o.buffer
-	if len(frames) > 0 {
-		o.buffer, o.spare = o.spare[:0], nil
+// A socketWriter writes to the connection of an outbox for as long as the client accepts something within patience.
+type socketWriter struct {
+	out      *outbox
+	patience time.Duration
+	sent     int // the bytes of all writes
+}
+
+func (w *socketWriter) Write(b []byte) (written int, _ error) {
+	for written < len(b) {
+		w.out.sending.extend(w.patience)
+		n, err := w.out.Conn.Write(b[written:min(written+partToFlush, len(b))])
+		written += n
+		w.sent += n
+		if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
+			if n == 0 {
+				return written, errSlow
+			}
+		} else if err != nil {
+			return written, err
+		}
 	}
-	unfinished, o.unfinished = o.unfinished, 0
-	return frames, unfinished
-}
-
-// putBack returns what flush took but did not send to the front of the buffer.
-func (o *outbox) putBack(frames []byte, unfinished, written int) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.unfinished = endOfFrame(frames, unfinished, written) - written
-	o.buffer = append(append([]byte(nil), frames[written:]...), o.buffer...)
-}
-
-// drop discards all frames except a partly sent one, and makes room for the close message.
-func (o *outbox) drop() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.buffer = o.buffer[:min(o.unfinished, len(o.buffer))]
-	o.setSocketBuffer(closingSocketBuffer)
+	return written, nil
 }
 
 // linger reads until the client closes the connection or the time is over. If the connection was closed with
@@ -152,20 +202,22 @@ func (o *outbox) linger(until time.Time) {
 	}
 }
 
-// endOfFrame returns the end of the frame that contains the byte at place, or place if a frame begins there.
-// The first frame begins at first; the bytes before are the rest of an earlier one. The length is in the
-// header of a frame, and a server does not mask its frames (RFC 6455, section 5.2).
-func endOfFrame(frames []byte, first, place int) int {
-	end := first
-	for end < place && end+2 <= len(frames) {
-		length, header := uint64(frames[end+1]&0x7f), 2
-		switch {
-		case length == 126 && end+4 <= len(frames): // a 16-bit length follows
-			length, header = uint64(binary.BigEndian.Uint16(frames[end+2:])), 4
-		case length == 127 && end+10 <= len(frames): // a 64-bit length follows
-			length, header = binary.BigEndian.Uint64(frames[end+2:]), 10
-		}
-		end += header + int(length)
+// The first byte of a frame is its opcode, plus finalFrame if it ends a message.
+const (
+	continuationFrame = 0x00
+	finalFrame        = 0x80
+)
+
+// newFrame returns a frame with a copy of the payload. A server does not mask its frames (RFC 6455, section 5.2).
+func newFrame(first byte, payload []byte) []byte {
+	var header []byte
+	switch length := len(payload); {
+	case length < 126:
+		header = []byte{first, byte(length)}
+	case length <= math.MaxUint16:
+		header = binary.BigEndian.AppendUint16([]byte{first, 126}, uint16(length))
+	default:
+		header = binary.BigEndian.AppendUint64([]byte{first, 127}, uint64(length))
 	}
-	return max(end, place)
+	return slices.Concat(header, payload)
 }

@@ -35,6 +35,10 @@ const (
 	maxMessage         = 64 << 10 // bytes of a message from a client
 	maxInvalidMessages = 10       // invalid messages, after which the connection ends
 	maxPending         = 1 << 20  // unsent bytes above which the server stops handling the client's messages
+
+	// A close message cannot interrupt a frame. A client that has stalled in a large event gets this many times the usual patience
+	// to read on, and then loses the connection without a close code.
+	slowCloseFactor = 6
 )
 
 // socket is a client that watches over a WebSocket. One goroutine writes events and heartbeats, and flushes
@@ -45,7 +49,7 @@ type socket struct {
 	reading         pace
 	invalidMessages int
 
-	mu sync.Mutex // for writing to ws
+	mu sync.Mutex // is held while a message is added to out, so that no other comes between its frames
 	ws *websocket.Conn
 }
 
@@ -118,7 +122,7 @@ func (n *socket) upgrade() error {
 			refused = &failure{code: client.CodeInvalidRequest, message: reason.Error()}
 		},
 	}
-	hijacker := &outboxHijacker{ResponseWriter: n.call.w}
+	hijacker := &outboxHijacker{ResponseWriter: n.call.w, buffers: &n.server.buffers}
 	ws, err := u.Upgrade(hijacker, n.call.r, n.call.w.Header())
 	if refused != nil {
 		return refused
@@ -133,7 +137,8 @@ func (n *socket) upgrade() error {
 // outboxHijacker puts an outbox between a connection and the library that takes it over.
 type outboxHijacker struct {
 	http.ResponseWriter
-	out *outbox
+	buffers *writeBuffers
+	out     *outbox
 }
 
 func (h *outboxHijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
@@ -141,7 +146,7 @@ func (h *outboxHijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	h.out = newOutbox(conn)
+	h.out = newOutbox(conn, h.buffers)
 	return h.out, buffers, nil
 }
 
@@ -156,30 +161,18 @@ func (n *socket) run(serverCtx context.Context) {
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	n.end(err)
 	cancel(err)
+	n.end(err)
 	until := n.reading.end()
 	reader.Wait()
 	n.out.linger(until)
 }
 
 func (n *socket) writeEvents(events []*encodedEvent) error {
-	for _, e := range events {
-		if err := n.writeEvent(e); err != nil {
-			return err
-		}
-	}
-	return n.out.flush(n.server.patience)
-}
-
-// writeEvent writes an event to the outbox. A large one goes in parts, because every client's outbox would otherwise hold a copy.
-func (n *socket) writeEvent(e *encodedEvent) error {
-	if e.isLarge() {
-		return n.sendParts(partsOf(e.text))
-	}
 	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.ws.WritePreparedMessage(e.frame)
+	n.out.addEvents(events)
+	n.mu.Unlock()
+	return n.out.flush(n.server.patience)
 }
 
 // beat sends a heartbeat twice: as a message, which a script in a browser can see, and as a ping frame, which elicits a pong.
@@ -295,10 +288,7 @@ func (n *socket) sayGoodbye(err error) {
 		code, text = broken.code, broken.text
 	case errors.Is(err, errSlow):
 		code, text = closeSlow, fmt.Sprintf("too slow; everything was sent up to revision %d", n.sentRevision.Load())
-		patience = closingTime
-		n.mu.Lock()
-		n.out.drop()
-		n.mu.Unlock()
+		patience *= slowCloseFactor
 	case errors.Is(err, cluster.ErrShuttingDown):
 		code, text = websocket.CloseServiceRestart, "the node is shutting down; reconnect to another node"
 	case isGap(err):

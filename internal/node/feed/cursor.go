@@ -1,11 +1,10 @@
 package feed
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
-	"sync/atomic"
+	"math/bits"
 
 	"github.com/tesd/tesd/fsm"
 )
@@ -19,7 +18,8 @@ type Cursor struct {
 	topic    *topic
 	registry string
 	after    uint64
-	asked    *news // the last that Changed has returned
+	asked    *news   // the last that Changed has returned
+	taken    []*Item // the last that Take has returned, so that other cursors find them while they are being sent
 }
 
 // Open returns a cursor after a revision of a registry. If this node does not have the revision or the registry yet, the
@@ -34,6 +34,7 @@ func (f *Feed) Open(registry string, after uint64) *Cursor {
 
 // Close releases the cursor.
 func (c *Cursor) Close() {
+	c.taken = nil
 	if c.topic.cursors.Add(-1) == 0 {
 		c.feed.watched.Add(-1)
 		c.topic.window.Store(&window{}) // nobody needs it
@@ -54,27 +55,30 @@ func (c *Cursor) Changed() <-chan struct{} {
 	return news.come
 }
 
-// Take returns the next transactions and moves the cursor: at most the given number, fewer if they are large, and none
-// if there are none yet. The error is [ErrCompacted] or that of reading the history.
-func (c *Cursor) Take(limit int) ([]*Item, error) {
-	items, ok := c.topic.after(c.after)
-	if !ok {
-		var err error
-		if items, err = c.history(limit); err != nil {
-			return nil, err
+// Take returns the next transactions and moves the cursor: at most the given number, possibly fewer, and none only
+// if there are none yet. They stay in memory until the next call, so call Take until it returns none before you wait.
+// The error is [ErrCompacted], that of reading the history, or that of ctx if it ends while the cursor waits for another's read.
+func (c *Cursor) Take(ctx context.Context, limit int) ([]*Item, error) {
+	c.taken = nil
+	p := portion{limit: limit}
+	if recent, ok := c.topic.after(c.after); ok {
+		for i := 0; i < len(recent) && !p.full(); i++ {
+			p.add(recent[i])
 		}
+	} else if err := c.takeOlder(ctx, &p); err != nil {
+		return nil, err
 	}
-	items = portion(items[:min(limit, len(items))])
-	for _, i := range items {
+	for _, i := range p.items {
 		if i.Transaction.Revision != c.after+1 {
 			return nil, fmt.Errorf("revision %d of registry %s follows revision %d", i.Transaction.Revision, c.registry, c.after)
 		}
 		c.after++
 	}
-	return items, nil
+	c.taken = p.items
+	return p.items, nil
 }
 
-// after returns the transactions in memory after a revision. It returns false if some of them are no longer there.
+// after returns the transactions of the window after a revision. It returns false if some of them are no longer there.
 func (t *topic) after(revision uint64) ([]*Item, bool) {
 	w := t.window.Load()
 	if len(w.items) == 0 || revision+1 < w.items[0].Transaction.Revision {
@@ -83,127 +87,90 @@ func (t *topic) after(revision uint64) ([]*Item, bool) {
 	return w.items[min(revision+1-w.items[0].Transaction.Revision, uint64(len(w.items))):], true
 }
 
-// portionBytes limits how much memory the items take that a cursor returns at once. A single transaction can be as large
-// as a registry.
+// portionBytes is the weight at which a portion is full. Its last transaction can be as large as a registry.
 const portionBytes = 256 << 10
 
-// portion returns the first items within portionBytes, at least one.
-func portion(items []*Item) []*Item {
-	weight := 0
-	for i, item := range items {
-		weight += item.weight()
-		if weight > portionBytes && i > 0 {
-			return items[:i]
-		}
-	}
-	return items
+// A portion is what a cursor returns at once. It has its own array, so that a stalled watcher does not keep a whole window alive.
+type portion struct {
+	items  []*Item
+	weight int
+	limit  int // of the number of items
 }
 
-// history returns transactions from the state.
-func (c *Cursor) history(limit int) ([]*Item, error) {
+func (p *portion) add(item *Item) {
+	p.items = append(p.items, item)
+	p.weight += item.weight
+}
+
+func (p *portion) full() bool { return len(p.items) >= p.limit || p.weight >= portionBytes }
+
+// takeOlder fills a portion with transactions that the window lacks.
+func (c *Cursor) takeOlder(ctx context.Context, p *portion) error {
 	r, ok := c.feed.view.Load().Registry(c.registry)
 	if !ok || r.Revision() <= c.after { // a watcher can come from a node that is further ahead
-		return nil, nil
+		return nil
 	}
 	if c.after+1 < r.OldestRevision() {
-		return nil, ErrCompacted
+		return ErrCompacted
 	}
-	if items := c.feed.blocks.after(r, c.after); len(items) > 0 {
-		return items, nil
-	}
-	items, _, err := readHistory(r, c.after, limit, portionBytes)
-	return items, err
-}
-
-// After a node restarts, many watchers reconnect at once and ask for the same older transactions. The feed keeps blocks
-// of them in memory, so that they are read and encoded only once.
-const (
-	blockItems  = 64
-	blockBytes  = 1 << 20 // larger blocks are not shared
-	blocksBytes = 16 << 20
-	leastBytes  = 64 << 10 // what a block counts at least, which limits the number of blocks
-)
-
-// blocks are the blocks in memory. The last one is the most recently used.
-type blocks struct {
-	mu   sync.Mutex
-	used []*block
-}
-
-// A block has consecutive transactions: blockItems of them, or fewer if there were no more when it was created. Neither
-// the history nor a block ever changes.
-type block struct {
-	registry    string
-	after, last uint64  // it has the revisions above the first and up to the last
-	read        func()  // sets items on the first call
-	items       []*Item // nil if they are not shared
-	weight      atomic.Int64
-}
-
-// after returns the transactions of a block after a revision, which it reads from r if necessary. It returns none if the
-// block is too large or cannot be read, or if the history lacks a part of it.
-func (b *blocks) after(r fsm.Registry, revision uint64) []*Item {
-	start := revision - revision%blockItems
-	if start+1 < r.OldestRevision() {
+	if c.takeIndexed(p) {
 		return nil
 	}
-	found := b.find(r, start, revision)
-	if found.read(); found.items == nil {
+	lane := c.topic.lanes.at(r.Revision() - c.after)
+	select {
+	case lane <- struct{}{}:
+		defer func() { <-lane }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if c.takeIndexed(p) { // a cursor ahead in the lane has read them
 		return nil
 	}
-	return found.items[revision-start:]
+	return c.read(r, p)
 }
 
-// find returns the block after start, which has the transaction after a revision.
-func (b *blocks) find(r fsm.Registry, start, revision uint64) *block {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	var found *block
-	if i := slices.IndexFunc(b.used, func(o *block) bool { return o.after == start && o.registry == r.ID() }); i >= 0 {
-		found = b.used[i]
-		b.used = slices.Delete(b.used, i, i+1)
-	}
-	if found == nil || found.last <= revision {
-		found = &block{registry: r.ID(), after: start, last: min(r.Revision(), start+blockItems)}
-		found.weight.Store(leastBytes)
-		found.read = sync.OnceFunc(func() { found.fill(r) })
-	}
-	b.used = append(b.used, found)
-	weight := int64(0)
-	for i, o := range slices.Backward(b.used) {
-		weight += o.weight.Load()
-		if weight > blocksBytes {
-			b.used = slices.Delete(b.used, 0, i+1)
+// takeIndexed fills a portion with the next transactions as far as they are in memory, and reports whether there are any.
+func (c *Cursor) takeIndexed(p *portion) bool {
+	for revision := c.after + 1; !p.full(); revision++ {
+		item := c.topic.index.find(revision)
+		if item == nil {
 			break
 		}
+		p.add(item)
 	}
-	return found
+	return len(p.items) > 0
 }
 
-// fill reads the transactions of a block.
-func (b *block) fill(r fsm.Registry) {
-	count := int(b.last - b.after)
-	items, weight, err := readHistory(r, b.after, count, blockBytes)
-	if err == nil && weight <= blockBytes && len(items) == count {
-		b.items = items
-		b.weight.Store(int64(max(weight, leastBytes)))
-	}
-}
-
-// readHistory reads the transactions after a revision: at most the given number, and no more once their weight exceeds
-// maxWeight.
-func readHistory(r fsm.Registry, after uint64, limit, maxWeight int) (items []*Item, weight int, err error) {
-	for tx, err := range r.History(after) {
+// read fills a portion from the history. It stops before a transaction that is already in memory.
+func (c *Cursor) read(r fsm.Registry, p *portion) error {
+	for tx, err := range r.History(c.after) {
 		if errors.Is(err, fsm.ErrCompacted) {
-			return nil, 0, ErrCompacted
+			return ErrCompacted
 		} else if err != nil {
-			return nil, 0, fmt.Errorf("reading the history of registry %s: %w", r.ID(), err)
+			return fmt.Errorf("reading the history of registry %s: %w", r.ID(), err)
 		}
-		item := &Item{Transaction: &tx}
-		items, weight = append(items, item), weight+item.weight()
-		if len(items) >= limit || weight > maxWeight {
+		p.add(c.topic.index.add(&tx))
+		if p.full() || c.topic.index.find(tx.Revision+1) != nil {
 			break
 		}
 	}
-	return items, weight, nil
+	return nil
 }
+
+// lanes are the queues in which the cursors of a registry take turns to read one portion from the history. Watchers that reconnect
+// together need the same transactions, so the first one reads them for all. A lane holds a value during a read, and never while a
+// watcher encodes or sends. A read that fails leaves nothing behind, and the next cursor tries for itself.
+//
+// Cursors share a lane if they are about equally far behind. So a watcher that has missed a few transactions does not wait for
+// thousands that replay the whole history.
+type lanes [4]chan struct{}
+
+func newLanes() (l lanes) {
+	for i := range l {
+		l[i] = make(chan struct{}, 1)
+	}
+	return l
+}
+
+// at returns the lane for a cursor that is behind by fewer than 8, 128 or 2,048 revisions, or by more.
+func (l *lanes) at(behind uint64) chan struct{} { return l[min(bits.Len64(behind)/4, len(l)-1)] }

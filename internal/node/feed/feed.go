@@ -10,14 +10,21 @@
 // This follows from one rule: a cursor returns only the revision after its own, and takes it from the state that the node
 // has applied. A node that is behind has less to return, and an installed snapshot changes nothing that was returned.
 //
-// Cursors are not queues, so a slow watcher costs the others nothing and takes no memory. All cursors share the newest
-// transactions of a watched registry and their encodings. Older transactions are read from the history in
-// blocks, which reconnecting watchers also share. Applying the log only notes that there is something new,
-// whatever the number of watchers. [Feed.Run] wakes them.
+// Cursors are not queues. They share each transaction and its encodings as an [Item], which stays in memory only while one of these has it:
+//
+//   - the window, which holds the newest transactions of a watched registry;
+//   - a cursor, which holds the portion that it returned last, because its watcher is sending that.
+//
+// An index finds all those items without keeping them alive, and a cursor reads from the history only what the index lacks. So
+// memory grows with the number of different transactions that are being sent, and not with the number of watchers that get them.
+// The garbage collector decides whether a transaction is read again, but never whether a watcher gets it.
+//
+// Applying the log only notes that there is something new, whatever the number of watchers. [Feed.Run] wakes them.
 package feed
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -45,7 +52,6 @@ type Feed struct {
 	topics  sync.Map      // *topic by registry id
 	news    chan struct{} // has a token if there are watchers to wake
 	watched atomic.Int64  // the number of registries with watchers
-	blocks  blocks
 	writers atomic.Pointer[writers]
 }
 
@@ -64,13 +70,16 @@ type topic struct {
 	news    atomic.Pointer[news] // replaced when the watchers are woken
 	dirty   atomic.Bool          // there are transactions that the watchers were not woken for
 	cursors atomic.Int64
+	index   *index
+	lanes   lanes
 }
 
 // A window has consecutive transactions. It shares an array with older windows: the writer only appends beyond what they
 // can see.
 type window struct {
-	items  []*Item
-	weight int
+	items   []*Item
+	weight  int
+	evicted int // the weight of the items before these, which the array may still keep alive
 }
 
 // news is what cursors wait for.
@@ -81,31 +90,11 @@ type news struct {
 
 func newNews() *news { return &news{come: make(chan struct{})} }
 
-// An Item is a transaction that cursors share.
-type Item struct {
-	Transaction *fsm.Transaction // read only
-
-	once   sync.Once
-	shared any
-}
-
-// Share returns the result of encode, which it calls once for all cursors. All callers must pass the same function.
-func (i *Item) Share(encode func(*fsm.Transaction) any) any {
-	i.once.Do(func() { i.shared = encode(i.Transaction) })
-	return i.shared
-}
-
-// weight returns about how much memory an item takes, with what is encoded of it.
-func (i *Item) weight() int {
-	t := i.Transaction
-	return 512 + 2*len(t.Request) + 400*(len(t.Changes)+len(t.Reserved)+len(t.Allocated))
-}
-
 func (f *Feed) topic(registry string) *topic {
 	if t, ok := f.topics.Load(registry); ok {
 		return t.(*topic)
 	}
-	fresh := &topic{}
+	fresh := &topic{index: new(index), lanes: newLanes()}
 	fresh.window.Store(&window{})
 	fresh.news.Store(newNews())
 	t, _ := f.topics.LoadOrStore(strings.Clone(registry), fresh) // the id may be part of a larger text
@@ -144,17 +133,21 @@ func (t *topic) append(tx *fsm.Transaction, budget int) {
 	if n := len(w.items); n > 0 && w.items[n-1].Transaction.Revision+1 != tx.Revision {
 		w = window{} // after a reset
 	}
-	item := &Item{Transaction: tx}
-	w.items, w.weight = append(w.items, item), w.weight+item.weight()
-	for len(w.items) > recentItems || w.weight > budget && len(w.items) > 1 {
-		w.weight -= w.items[0].weight()
+	item := t.index.add(tx)
+	w.items, w.weight = append(w.items, item), w.weight+item.weight
+	for len(w.items) > recentItems || w.weight > budget {
+		w.weight -= w.items[0].weight
+		w.evicted += w.items[0].weight
 		w.items = w.items[1:]
+	}
+	if w.evicted > budget/4 { // readers may be using the array, so it cannot be cleared
+		w.items, w.evicted = slices.Clone(w.items), 0
 	}
 	t.window.Store(&w)
 }
 
-// Reset sets a state that does not follow from the last one by applying the log. Cursors keep their positions, because
-// the history is the same.
+// Reset sets a state that does not follow from the last one by applying the log. Cursors keep their positions and items stay valid,
+// because the history is the same.
 func (f *Feed) Reset(view fsm.View) {
 	f.view.Store(&view)
 	f.topics.Range(func(_, t any) bool {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -27,8 +28,10 @@ type writer struct {
 }
 
 // newWriter founds a cluster whose default registry has one entity, at revision 1.
-func newWriter(t *testing.T, keep uint64) *writer {
-	w := &writer{t: t, machine: fsm.New()}
+func newWriter(t *testing.T, keep uint64) *writer { return newWriterWith(t, keep, nil) }
+
+func newWriterWith(t *testing.T, keep uint64, store fsm.BlockStore) *writer {
+	w := &writer{t: t, machine: fsm.NewWith(store)}
 	w.feed = feed.New(w.machine.View())
 	w.apply(
 		fsm.Command{Op: fsm.Genesis{ClusterID: "c", RegistryID: registry, KeyID: "k", HistoryKeep: keep}},
@@ -83,7 +86,7 @@ func (w *writer) open(after uint64) *feed.Cursor {
 func next(ctx context.Context, c *feed.Cursor, limit int) ([]*feed.Item, error) {
 	for {
 		changed := c.Changed()
-		if items, err := c.Take(limit); len(items) > 0 || err != nil {
+		if items, err := c.Take(ctx, limit); len(items) > 0 || err != nil {
 			return items, err
 		}
 		select {
@@ -121,7 +124,7 @@ func TestCursorsFromAnywhere(t *testing.T) {
 	for after := uint64(0); after < 3001; after += 97 {
 		c, seen := w.open(after), watched{after: after}
 		for {
-			items, err := c.Take(64)
+			items, err := c.Take(t.Context(), 64)
 			if err == nil {
 				err = seen.see(items)
 			}
@@ -147,7 +150,7 @@ func TestShared(t *testing.T) {
 	made := 0
 	for range 3 {
 		c := w.open(0)
-		items, err := c.Take(10)
+		items, err := c.Take(t.Context(), 10)
 		if err != nil || len(items) != 1 {
 			t.Fatalf("%d items, %v", len(items), err)
 		}
@@ -165,12 +168,15 @@ func TestResets(t *testing.T) {
 	var seen watched
 	take := func(want uint64) {
 		t.Helper()
-		items, err := c.Take(1000)
-		if err == nil {
-			err = seen.see(items)
+		for more := true; more; {
+			items, err := c.Take(t.Context(), 1000)
+			if err = errors.Join(err, seen.see(items)); err != nil {
+				t.Fatal(err)
+			}
+			more = len(items) > 0
 		}
-		if err != nil || seen.after != want {
-			t.Fatalf("seen up to %d, %v; want %d", seen.after, err, want)
+		if seen.after != want {
+			t.Fatalf("seen up to %d, want %d", seen.after, want)
 		}
 	}
 	again := func(from, to uint64) { // one entry for each revision
@@ -197,12 +203,12 @@ func TestCompacted(t *testing.T) {
 	c := w.open(1)
 	w.bump(2000)
 	w.reset(w.snapshot()) // otherwise some would still be in memory
-	if _, err := c.Take(1); !errors.Is(err, feed.ErrCompacted) {
+	if _, err := c.Take(t.Context(), 1); !errors.Is(err, feed.ErrCompacted) {
 		t.Errorf("a cursor before the history returned %v", err)
 	}
 	r, _ := w.machine.View().Registry(registry)
 	late := w.open(r.OldestRevision() - 1)
-	if items, err := late.Take(1); err != nil || len(items) != 1 || items[0].Transaction.Revision != r.OldestRevision() {
+	if items, err := late.Take(t.Context(), 1); err != nil || len(items) != 1 || items[0].Transaction.Revision != r.OldestRevision() {
 		t.Errorf("the oldest revision returned %v, %v", items, err)
 	}
 }
@@ -212,12 +218,12 @@ func TestFutureRegistry(t *testing.T) {
 	w := newWriter(t, 0)
 	c := w.feed.Open("late", 0)
 	defer c.Close()
-	if items, err := c.Take(1); len(items) != 0 || err != nil {
+	if items, err := c.Take(t.Context(), 1); len(items) != 0 || err != nil {
 		t.Errorf("before it exists: %v, %v", items, err)
 	}
 	w.apply(fsm.Command{Registry: "late", Op: fsm.Put{Entity: fsm.Entity{
 		ID: "b", Type: fsm.TypeGlobal, CurrentVersion: "1.0.0", UpdateStrategy: fsm.Independent, DisplayName: "B"}}})
-	if items, err := c.Take(1); len(items) != 1 || err != nil {
+	if items, err := c.Take(t.Context(), 1); len(items) != 1 || err != nil {
 		t.Errorf("once it exists: %v, %v", items, err)
 	}
 }
@@ -228,13 +234,14 @@ func TestOldTransactionsAreShared(t *testing.T) {
 	for range 30 {
 		w.bump(100)
 	}
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // what the fastest cursor has passed could be collected
 	var made atomic.Int64
 	var group sync.WaitGroup
 	for i := range 20 {
 		c := w.open(uint64(i))
 		group.Go(func() {
 			for {
-				items, err := c.Take(50)
+				items, err := c.Take(t.Context(), 50)
 				if err != nil {
 					t.Error(err)
 				}
@@ -258,12 +265,12 @@ func TestFirstWatcher(t *testing.T) {
 	w := newWriter(t, 0)
 	w.bump(10)
 	c := w.open(1)
-	if items, err := c.Take(20); len(items) != 10 || err != nil {
+	if items, err := c.Take(t.Context(), 20); len(items) != 10 || err != nil {
 		t.Errorf("got %d older transactions, %v", len(items), err)
 	}
 	w.bump(1)
-	first, err := w.open(11).Take(1)
-	second, err2 := w.open(11).Take(1)
+	first, err := w.open(11).Take(t.Context(), 1)
+	second, err2 := w.open(11).Take(t.Context(), 1)
 	if err != nil || err2 != nil || first[0] != second[0] {
 		t.Errorf("two watchers do not share a transaction; %v, %v", err, err2)
 	}
