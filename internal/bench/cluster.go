@@ -30,9 +30,10 @@ type system struct {
 	// prepare writes what the loads need. It may be nil.
 	prepare func(leader node) error
 	// connect opens a client that all workers share. It may be nil.
-	connect func(nodes []node) (disconnect func() error, err error)
-	loads   []load
-	tls     *tls.Config // of its clients; nil without TLS
+	connect  func(nodes []node) (disconnect func() error, err error)
+	loads    []load
+	watching watchProtocol // nil if the system has no watches
+	tls      *tls.Config   // of its clients; nil without TLS
 }
 
 // A load is what clients do again and again. Loads of the same name are compared.

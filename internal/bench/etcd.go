@@ -16,7 +16,8 @@ func etcd(ctx context.Context, place workplace) (system, error) {
 	binary, err := place.build(ctx, ".", "go.etcd.io/etcd/server/v3")
 	versions := new(knownVersions)
 	return system{
-		name: "etcd",
+		name:     "etcd",
+		watching: etcdWatch{},
 		command: func(n node, dir string, peers []string) []string {
 			return []string{binary, "--name", n.id, "--data-dir", dir, "--listen-client-urls", "http://" + n.api, "--advertise-client-urls", "http://" + n.api,
 				"--listen-peer-urls", "http://" + n.peer, "--initial-advertise-peer-urls", "http://" + n.peer,

@@ -25,7 +25,9 @@ Measures a cluster of three tesd processes on this machine and prints a table.
            compares two builds, and fails if a load keeps less than 0.95 of
            the rate that it has at COMMIT
   releases reservations compared with bumps, also while 9,900 others are open
-  watch    the time from a bump until all watchers have its event
+  watch    the time from a bump until all watchers have its event, and the cost
+           of watchers that all resume at once. Compares tesd with etcd, or
+           with another build if you pass --against COMMIT
   sizing   the memory, disk and restart time that one node needs for many
            releases or build numbers; --against COMMIT compares two builds
 

@@ -9,7 +9,7 @@ import (
 // TestWatchAndSizing runs both against real nodes, with few writes.
 func TestWatchAndSizing(t *testing.T) {
 	for _, test := range []struct{ args, row string }{
-		{"watch --watchers 5 --rate 100 --bumps 50", "| 5 watchers of the leader "},
+		{"watch --alone --watchers 5 --rate 10 --bumps 10 --apply 100", "| 5 watchers of the leader "},
 		{"sizing --releases 200 --build-numbers 200 --rounds 1 --bumps 200", "| 200 releases and 200 build numbers "},
 	} {
 		var out strings.Builder

@@ -38,8 +38,9 @@ func tesdAt(ctx context.Context, place workplace, commit string) (system, error)
 
 func tesdSystem(name, binary string) system {
 	return system{
-		name:   name,
-		binary: binary,
+		name:     name,
+		binary:   binary,
+		watching: tesdWatch{},
 		command: func(n node, dir string, peers []string) []string {
 			return []string{binary, "serve", "--node-id", n.id, "--data-dir", dir, "--http", n.api, "--raft", n.peer,
 				"--peers", fmt.Sprintf("n1=%s,n2=%s,n3=%s", peers[0], peers[1], peers[2]), "--max-websocket-connections", "100000"}

@@ -1,136 +1,247 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"math"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/gorilla/websocket"
 )
 
-// runWatch has watchers of the leader receive the events of bumps that come at a fixed rate.
+// A watchBenchmark measures what the watchers of a leader cost.
+type watchBenchmark struct {
+	watchers, rate, bumps int
+	apply                 int // the entities of a large transaction that resuming watchers have missed
+}
+
+// A watchCase measures a new cluster, which is at the given revision.
+type watchCase func(ctx context.Context, c *cluster, revision int) ([]figure, error)
+
+// A figure is one cell of the table.
+type figure struct {
+	name, format string
+	value        float64
+}
+
 func runWatch(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer) error {
-	watchers := f.Int("watchers", 1000, "how `many` WebSockets to open")
-	rate := f.Int("rate", 200, "how `many` bumps to make per second")
-	bumps := f.Int("bumps", 2000, "how `many` bumps to make")
+	var b watchBenchmark
+	f.IntVar(&b.watchers, "watchers", 1000, "how `many` watchers to connect")
+	f.IntVar(&b.rate, "rate", 10, "how `many` bumps to make per second for live watchers")
+	f.IntVar(&b.bumps, "bumps", 300, "how `many` bumps to make")
+	f.IntVar(&b.apply, "apply", 0, "let resuming watchers also miss an apply of this `many` entities; needs --against or --alone")
+	against := f.String("against", "", "compare with tesd at another `commit` instead of etcd")
+	alone := f.Bool("alone", false, "measure only this checkout")
+	only := f.String("only", "", "run only one `case`: live or resume")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
-	place, c, err := startTesd(ctx)
+	cases := map[string][]watchCase{"": {b.live, b.resume}, "live": {b.live}, "resume": {b.resume}}[*only]
+	switch {
+	case cases == nil:
+		return errors.New("--only must be live or resume")
+	case min(b.watchers, b.rate, b.bumps) < 1:
+		return errors.New("--watchers, --rate and --bumps must be positive")
+	case *alone && *against != "":
+		return errors.New("--alone and --against cannot be combined")
+	case b.apply > 0 && !*alone && *against == "":
+		return errors.New("--apply needs --against or --alone, because etcd has no such transaction")
+	}
+	place, err := newWorkplace()
 	if err != nil {
 		return err
 	}
 	defer place.remove()
-	defer c.stop()
-
-	before, err := metrics(c.leader)
+	systems, err := watchedSystems(ctx, place, *against, *alone)
 	if err != nil {
 		return err
 	}
-	begin := time.Now()
-	received := make(chan arrivals, *watchers)
-	var base int // the revision before the first bump
-	for range *watchers {
-		ws, revision, err := openWatcher(c.leader)
-		if err != nil {
-			return fmt.Errorf("opening a watcher: %w", err)
-		}
-		defer ws.Close()
-		base = revision
-		go func() { received <- receive(ws, revision, *bumps, begin) }()
-	}
-	after, err := metrics(c.leader)
-	if err != nil {
-		return err
-	}
-
-	// Each bump has its time, whether the one before it has its response or not.
-	sent := make([]time.Duration, *bumps) // by revision
-	var next, begun atomic.Int64
-	start := time.Now()
-	_, failed := c.run(ctx, 64, func(w *worker) error {
-		time.Sleep(time.Until(start.Add(time.Duration(next.Add(1)) * time.Second / time.Duration(*rate))))
-		now := time.Since(begin)
-		text, err := bump(w.leader)
-		if err != nil {
-			return err
-		}
-		var response struct{ Revision int }
-		err = json.Unmarshal(text, &response)
-		sent[response.Revision-base-1] = now
-		return err
-	}, func() bool { return begun.Add(1) <= int64(*bumps) })
-	took := time.Since(start)
-	if err := errors.Join(failed.err, ctx.Err()); err != nil {
-		return fmt.Errorf("%d bumps failed: %w", failed.count, err)
-	}
-	var late []time.Duration
-	for range *watchers {
-		r := <-received
-		if r.err != nil {
-			return fmt.Errorf("watching: %w", r.err)
-		}
-		for i, at := range r.at {
-			late = append(late, at-sent[i])
+	columns := make([][]figure, len(systems))
+	for _, measure := range cases {
+		for i, s := range systems {
+			figures, err := measure.run(ctx, s, place.dir)
+			if err != nil {
+				return fmt.Errorf("%s: %w", s.name, err)
+			}
+			columns[i] = append(columns[i], figures...)
 		}
 	}
-	printTable(out, [][]string{
-		{fmt.Sprintf("%d watchers of the leader", *watchers), "tesd"},
-		{"rate of bumps", fmt.Sprintf("%.0f/s", float64(*bumps)/took.Seconds())},
-		{"from sending a bump until a watcher has its event, p50", milliseconds(percentile(late, 50))},
-		{"the same, p99", milliseconds(percentile(late, 99))},
-		{"memory per watcher", fmt.Sprintf("%.0f kB", (after["process_resident_memory_bytes"]-before["process_resident_memory_bytes"])/float64(*watchers)/1000)},
-	})
+	b.print(out, systems, columns)
 	fmt.Fprintf(out, "\n%s\n", place.machine)
 	return nil
 }
 
-// openWatcher returns a WebSocket, and the revision after which its events begin.
-func openWatcher(n node) (*websocket.Conn, int, error) {
-	dialer := websocket.Dialer{Subprotocols: []string{"tes-subproto-v1"}, HandshakeTimeout: 10 * time.Second}
-	ws, _, err := dialer.Dial("ws://"+n.api+"/version/ws", nil)
+// watchedSystems builds tesd, and the system to compare it with.
+func watchedSystems(ctx context.Context, place workplace, against string, alone bool) ([]system, error) {
+	ours, err := tesd(ctx, place)
+	if err != nil || alone {
+		return []system{ours}, err
+	}
+	var other system
+	if against != "" {
+		other, err = tesdAt(ctx, place, against)
+	} else {
+		other, err = etcd(ctx, place)
+	}
+	return []system{ours, other}, err
+}
+
+func (b *watchBenchmark) print(out io.Writer, systems []system, columns [][]figure) {
+	rows := [][]string{{fmt.Sprintf("%d watchers of the leader", b.watchers), systems[0].name}}
+	if len(systems) > 1 {
+		rows[0] = append(rows[0], systems[1].name, "ratio")
+	}
+	for i, ours := range columns[0] {
+		row := []string{ours.name, fmt.Sprintf(ours.format, ours.value)}
+		if len(systems) > 1 {
+			theirs := columns[1][i].value
+			row = append(row, fmt.Sprintf(ours.format, theirs), fmt.Sprintf("%.2f", ours.value/theirs))
+		}
+		rows = append(rows, row)
+	}
+	printTable(out, rows)
+}
+
+// run gives the case a cluster of its own. Ending the context closes the watchers.
+func (measure watchCase) run(ctx context.Context, s system, dir string) ([]figure, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	c, err := s.start(ctx, dir)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	var hello struct{ Revision int }
-	if err := ws.ReadJSON(&hello); err != nil {
-		ws.Close()
-		return nil, 0, err
+	defer c.stop()
+	leader := newConn(c.leader)
+	defer leader.close()
+	revision, err := s.watching.write(leader)
+	if err != nil {
+		return nil, err
 	}
-	return ws, hello.Revision, nil
+	return measure(ctx, c, revision)
 }
 
-// arrivals say when each event came to a watcher, counted from the begin of the benchmark.
-type arrivals struct {
-	at  []time.Duration
-	err error
-}
-
-// receive waits for the given number of events after a revision. It fails if one is missing, repeated or out of order.
-func receive(ws *websocket.Conn, revision, events int, begin time.Time) (r arrivals) {
-	for len(r.at) < events {
-		if r.err = ws.SetReadDeadline(time.Now().Add(30 * time.Second)); r.err != nil {
-			return r
-		}
-		_, text, err := ws.ReadMessage()
+// live has connected watchers receive the events of writes that come at a fixed rate.
+func (b *watchBenchmark) live(ctx context.Context, c *cluster, base int) ([]figure, error) {
+	arrived, errs := make([][]time.Time, b.watchers), make([]error, b.watchers)
+	var watchers sync.WaitGroup
+	for i := range b.watchers {
+		next, err := c.watching.open(ctx, c.leader, base)
 		if err != nil {
-			return arrivals{err: fmt.Errorf("after %d events: %w", len(r.at), err)}
+			return nil, fmt.Errorf("opening a watcher: %w", err)
 		}
-		if bytes.HasPrefix(text, []byte(`{"type":"ping"`)) {
-			continue
-		}
-		// Decoding each event would take CPU time from the servers.
-		expected := fmt.Sprintf(`{"type":"event","revision":%d,`, revision+len(r.at)+1)
-		if !bytes.HasPrefix(text, []byte(expected)) {
-			return arrivals{err: fmt.Errorf("expected %s, got %.100s", expected, text)}
-		}
-		r.at = append(r.at, time.Since(begin))
+		watchers.Go(func() { arrived[i], errs[i] = receive(next, base, b.bumps) })
 	}
-	return r
+	before, err := leaderUsage(c)
+	if err != nil {
+		return nil, err
+	}
+
+	// Each write has its time, whether the one before it has its response or not.
+	sent := make([]time.Time, b.bumps) // by revision
+	var next atomic.Int64
+	start := time.Now()
+	_, failed := c.run(ctx, defaultClients, func(w *worker) error {
+		time.Sleep(time.Until(start.Add(time.Duration(next.Add(1)) * time.Second / time.Duration(b.rate))))
+		now := time.Now()
+		revision, err := c.watching.write(w.leader)
+		if err == nil {
+			sent[revision-base-1] = now
+		}
+		return err
+	}, times(b.bumps))
+	if err := errors.Join(failed.err, ctx.Err()); err != nil {
+		return nil, fmt.Errorf("%d writes failed: %w", failed.count, err)
+	}
+	watchers.Wait()
+	took := time.Since(start)
+	after, err := leaderUsage(c)
+
+	var late []time.Duration
+	for _, events := range arrived {
+		for i, at := range events {
+			late = append(late, at.Sub(sent[i]))
+		}
+	}
+	return []figure{
+		{fmt.Sprintf("live: writes delivered, of %d/s", b.rate), "%.1f/s", float64(b.bumps) / took.Seconds()},
+		{"live: from a write to its event, p50", "%.0f ms", 1000 * percentile(late, 50).Seconds()},
+		{"live: from a write to its event, p99", "%.0f ms", 1000 * percentile(late, 99).Seconds()},
+		{"live: CPU time", "%.2f s", after.cpuSeconds - before.cpuSeconds},
+		{"live: peak memory", "%.0f MB", after.peakBytes / 1e6},
+	}, errors.Join(cmp.Or(errs...), err)
+}
+
+// resume has all watchers connect at once, and catch up with the writes from before a restart.
+func (b *watchBenchmark) resume(ctx context.Context, c *cluster, base int) ([]figure, error) {
+	events := b.bumps
+	if b.apply > 0 {
+		events++
+		if err := applyEntities(c.leader, b.apply); err != nil {
+			return nil, err
+		}
+	}
+	_, failed := c.run(ctx, 1, func(w *worker) error {
+		_, err := c.watching.write(w.leader)
+		return err
+	}, times(b.bumps))
+	if failed.err != nil {
+		return nil, fmt.Errorf("%d writes failed: %w", failed.count, failed.err)
+	}
+	c.kill()
+	if err := c.launch(ctx, leaderTimeout); err != nil {
+		return nil, err
+	}
+	before, err := leaderUsage(c)
+	if err != nil {
+		return nil, err
+	}
+
+	start, errs := time.Now(), make([]error, b.watchers)
+	var watchers sync.WaitGroup
+	for i := range b.watchers {
+		watchers.Go(func() {
+			next, err := c.watching.open(ctx, c.leader, base)
+			if err == nil {
+				_, err = receive(next, base, events)
+			}
+			errs[i] = err
+		})
+	}
+	watchers.Wait()
+	took := time.Since(start)
+	after, err := leaderUsage(c)
+	return []figure{
+		{fmt.Sprintf("resume: until all have %d events", events), "%.2f s", took.Seconds()},
+		{"resume: CPU time", "%.2f s", after.cpuSeconds - before.cpuSeconds},
+		{"resume: peak memory", "%.0f MB", after.peakBytes / 1e6},
+	}, errors.Join(cmp.Or(errs...), err)
+}
+
+// receive returns when each of the events after a revision arrived. It fails if one is missing, repeated or out of order.
+func receive(next nextEvent, after, events int) (arrived []time.Time, _ error) {
+	for want := after + 1; want <= after+events; want++ {
+		got, err := next()
+		if err != nil {
+			return nil, fmt.Errorf("waiting for revision %d: %w", want, err)
+		}
+		if got != want {
+			return nil, fmt.Errorf("a watcher got revision %d instead of %d", got, want)
+		}
+		arrived = append(arrived, time.Now())
+	}
+	return arrived, nil
+}
+
+// resources is what a process has used since it started.
+type resources struct{ cpuSeconds, peakBytes float64 }
+
+func leaderUsage(c *cluster) (resources, error) {
+	m, err := metrics(c.leader)
+	peak, _ := processMemory(c.processes[slices.Index(c.nodes, c.leader)].Process, "VmHWM") // fails except on Linux
+	return resources{cpuSeconds: m["process_cpu_seconds_total"], peakBytes: cmp.Or(peak, math.NaN())}, err
 }
