@@ -24,6 +24,7 @@ func (w *writer) applyLarge() {
 			DisplayName: strings.Repeat("x", 4000),
 		}
 	}
+	w.apply(fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}})
 	w.apply(fsm.Command{Registry: registry, Op: fsm.Apply{Entities: entities}})
 }
 
