@@ -154,9 +154,13 @@ func (c *call) readWithinMemory(r io.Reader) ([]byte, error) {
 	}
 	const margin = 0.9                                                            // the size is rounded, and the parts of a body differ
 	fits := margin * float64(b.meter.size) * float64(room) / float64(b.meter.sum) // a smaller body may not reach the cap
-	message := fmt.Sprintf("this node has memory for about %s of such a body: split it, and apply the parts without --prune, "+
-		"or give every node more memory", humanize.Bytes(uint64(fits)))
-	return nil, c.exceedsMemory(message)
+	advice := "split it"
+	if c.operation == "apply" {
+		advice += ", and apply the parts without --prune"
+	}
+	message := fmt.Sprintf("this node has memory for about %s of such a body: %s, or give every node more memory",
+		humanize.Bytes(uint64(fits)), advice)
+	return nil, failureOf(c.exceedsMemory(message)) // readBody would blame any other error on the connection
 }
 
 // exceedsMemory returns the error for a write that needs more memory than the state leaves. If its idempotency key is stored, the
@@ -167,10 +171,16 @@ func (c *call) exceedsMemory(message string) error {
 	if key == "" {
 		return f
 	}
+	c.releaseMemory()
 	view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable}) // another node may have served the first attempt
 	if err != nil {
-		view = c.s.node.View()
+		return err
 	}
+	leave, err := c.enterSlow()
+	if err != nil {
+		return err
+	}
+	defer leave()
 	if view.HasKey(c.registry, key) {
 		f.outcome = client.OutcomeUnknown
 		f.message = "an earlier request with this idempotency key may have been applied, so check the registry's history first; " + message

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/httpapi"
 	"github.com/tesd/tesd/internal/node/admission"
 	"github.com/tesd/tesd/internal/test/testenv"
@@ -246,6 +247,23 @@ func TestRefusedBodyWithAStoredKey(t *testing.T) {
 		if got.Outcome != want {
 			t.Errorf("with the key %q, the outcome is %s, want %s", key, got.Outcome, want)
 		}
+	}
+
+	// Without a leader, the node cannot know whether the key is stored.
+	h.node.set(func() { h.node.readErr = cluster.ErrNoLeader })
+	h.do("PUT", "/version/registry", body, "Idempotency-Key: unused").wantFailure(503, client.CodeNoLeader)
+}
+
+// TestAdviceForARefusedBody checks that only the route that can prune warns about pruning.
+func TestAdviceForARefusedBody(t *testing.T) {
+	h := startWithBudget(t, &admission.Budget{Memory: 1 << 20})
+	body := dryApply(100_000, "")
+
+	apply := h.do("PUT", "/version/registry", body).wantFailure(413, client.CodePayloadTooLarge).Message
+	migrate := h.post("/version/migrate", body).wantFailure(413, client.CodePayloadTooLarge).Message
+
+	if !strings.Contains(apply, "--prune") || strings.Contains(migrate, "--prune") {
+		t.Errorf("apply got %q and migrate got %q, want --prune only in the first", apply, migrate)
 	}
 }
 

@@ -54,7 +54,7 @@ func (n *session) stream() error {
 		cancel()
 	})()
 	// This has no data, so it is not an event, but the client learns from which revision it can resume.
-	if err := out.write(fmt.Appendf(nil, ": %s\n%sid: %d\n\n", n.id, heartbeatComment, n.watch.since)); err != nil {
+	if _, err := fmt.Fprintf(out, ": %s\n%sid: %d\n\n", n.id, heartbeatComment, n.watch.since); err != nil {
 		return err
 	}
 	err := n.deliver(ctx, nil, out) // a stream has no pending responses to flush
@@ -64,7 +64,8 @@ func (n *session) stream() error {
 		if err != nil {
 			return err
 		}
-		return out.write(fmt.Appendf(nil, "event: error\ndata: %s\n\n", text))
+		_, err = fmt.Fprintf(out, "event: error\ndata: %s\n\n", text)
+		return err
 	case errors.Is(err, cluster.ErrNotReady), errors.Is(err, context.Canceled), errors.Is(err, errDeleted), isRefused(err):
 		return nil // the client comes back, to another node if it knows one
 	}
@@ -92,26 +93,19 @@ type eventWriter struct {
 	pace *pace
 }
 
-// write sends text at once. A client that accepts nothing for too long loses the connection.
-func (e eventWriter) write(text []byte) error {
+// Write sends text at once. A client that accepts nothing for too long loses the connection.
+func (e eventWriter) Write(text []byte) (written int, _ error) {
 	for part := range slices.Chunk(text, partToFlush) {
 		e.pace.extend(e.n.server.patience)
 		if _, err := e.n.call.w.Write(part); err != nil {
-			return err
+			return written, err
 		}
 		if err := e.rc.Flush(); err != nil {
-			return err
+			return written, err
 		}
+		written += len(part)
 	}
-	return nil
-}
-
-// Write implements [io.Writer].
-func (e eventWriter) Write(text []byte) (int, error) {
-	if err := e.write(text); err != nil {
-		return 0, err
-	}
-	return len(text), nil
+	return written, nil
 }
 
 // writeEvents sends the events together.
@@ -126,7 +120,10 @@ func (e eventWriter) writeEvents(events []*encodedEvent) error {
 }
 
 // keepAlive writes a comment. The client of a stream cannot send a ping, so only silence tells it that the node hangs.
-func (e eventWriter) keepAlive() error { return e.write([]byte(heartbeatComment + "\n")) }
+func (e eventWriter) keepAlive() error {
+	_, err := io.WriteString(e, heartbeatComment+"\n")
+	return err
+}
 
 // beat writes the current revision if events are filtered, so that the client can resume from there.
 func (e eventWriter) beat() error {
@@ -134,5 +131,6 @@ func (e eventWriter) beat() error {
 		return nil
 	}
 	after := e.n.cursor.After()
-	return e.write(fmt.Appendf(nil, "id: %d\nevent: bookmark\ndata: {\"type\":\"bookmark\",\"revision\":%d}\n\n", after, after))
+	_, err := fmt.Fprintf(e, "id: %d\nevent: bookmark\ndata: {\"type\":\"bookmark\",\"revision\":%d}\n\n", after, after)
+	return err
 }

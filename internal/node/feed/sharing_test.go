@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"runtime"
 	"strings"
 	"testing"
@@ -81,6 +82,13 @@ func TestItemsDoNotKeepTheirBlock(t *testing.T) {
 		t.Errorf("20 small transactions take %d KiB, want less than 500", grown>>10)
 	}
 	runtime.KeepAlive(w)
+}
+
+// TestItemsKnowAllFields fails when a transaction gains a field, which could keep a block alive unless newItem copies it.
+func TestItemsKnowAllFields(t *testing.T) {
+	if reflect.TypeFor[fsm.Transaction]().NumField() != 16 || reflect.TypeFor[fsm.Change]().NumField() != 6 {
+		t.Error("the fields of fsm.Transaction or fsm.Change have changed; update newItem, and then this test")
+	}
 }
 
 // A gatedStore lets each read of a block wait for its result.

@@ -190,6 +190,9 @@ func TestMemorySetting(t *testing.T) {
 	if budget := newBudget(o.memory).Memory; budget != 595e6 || o.cluster.StateLimit != 200e6 {
 		t.Errorf("700 MB give a budget of %d bytes and a state limit of %d, want 595 MB and 200 MB", budget, o.cluster.StateLimit)
 	}
+	if all.named("memory").remember {
+		t.Error("memory is saved in the data directory, where an older release would not know it")
+	}
 	for _, text := range []string{"0", "512", "63MiB", "1,5GiB", "-1GiB", "9EiB", "half"} {
 		if got, err := memorySize(text); err == nil {
 			t.Errorf("%q gives %d bytes, want an error", text, got)
