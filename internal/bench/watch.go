@@ -32,7 +32,7 @@ type figure struct {
 func runWatch(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer) error {
 	var b watchBenchmark
 	f.IntVar(&b.watchers, "watchers", 1000, "how `many` watchers to connect")
-	f.IntVar(&b.rate, "rate", 10, "how `many` bumps to make per second for live watchers")
+	f.IntVar(&b.rate, "rate", 5, "how `many` bumps to make per second for live watchers")
 	f.IntVar(&b.bumps, "bumps", 300, "how `many` bumps to make")
 	f.IntVar(&b.apply, "apply", 0, "let resuming watchers also miss an apply of this `many` entities; needs --against or --alone")
 	against := f.String("against", "", "compare with tesd at another `commit` instead of etcd")
