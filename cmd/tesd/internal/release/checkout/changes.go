@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/bmatcuk/doublestar/v4"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
@@ -195,6 +196,27 @@ func (c *Checkout) readChangesetFolder(folder string) (sets []*intent.Changeset,
 		}
 	}
 	return sets, others - len(sets), nil
+}
+
+// checkChangesetFolder returns a warning for each file or block that looks like a changeset, but is not read as one.
+func (c *Checkout) checkChangesetFolder(folder string) (warnings []string) {
+	names, _ := doublestar.Glob(os.DirFS(filepath.Join(c.Root, folder)), "**", doublestar.WithNoFollow())
+	for _, name := range names {
+		dir, base := path.Split(name)
+		content, _ := c.readFile(path.Join(folder, name)) // what cannot be read does not look like a changeset
+		s := intent.ParseChangeset(path.Join(folder, name), content)
+		isRead := (dir == "" || dir == "pre/") && intent.MayBeChangeset(base)
+		switch {
+		case s == nil:
+		case !isRead && s.Lines != nil:
+			warnings = append(warnings, fmt.Sprintf("%s looks like a changeset, but its name keeps it from being read. "+
+				"If it should count, give it a name such as %s/my-change.md", s.Path, folder))
+		case isRead && s.SecondBlock != 0:
+			warnings = append(warnings, fmt.Sprintf("%s:%d: a second block of front matter is only read as text. "+
+				"If it should count, move it to a file of its own", s.Path, s.SecondBlock))
+		}
+	}
+	return warnings
 }
 
 // readNews reads the news fragments of a package.

@@ -13,6 +13,9 @@ func (c *Checkout) MakePlan(ctx context.Context, pr *plan.Project, r plan.Reques
 	if err != nil || r.Pinned != nil {
 		return p, err
 	}
+	if pr.Changesets != nil {
+		p.Warnings = append(p.Warnings, c.checkChangesetFolder(pr.Changesets.Dir)...)
+	}
 	warnings, err := c.checkUnreleased(ctx, p)
 	p.Warnings = append(p.Warnings, warnings...)
 	return p, err

@@ -1,6 +1,7 @@
 package intent
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/yamlfile"
 	"github.com/tesd/tesd/internal/text/redact"
@@ -76,6 +78,9 @@ type Changeset struct {
 	Summary string
 	Lines   []ChangesetLine
 	Errors  []error // each names its line; the valid lines are still in Lines
+
+	// SecondBlock is the number of a line in a second block of front matter, which is read as text, or 0.
+	SecondBlock int
 }
 
 // A ChangesetLine gives a level to one package.
@@ -133,10 +138,20 @@ func ParseChangeset(name string, content []byte) *Changeset {
 		return s
 	}
 	start++
-	s.Summary = redact.URLs(strings.TrimSpace(changelog.Printable(strings.Join(lines[start+length+1:], "\n"))))
-	s.readFrontMatter(strings.Join(lines[start:start+length], "\n"), start)
+	end := start + length
+	s.Summary = redact.URLs(strings.TrimSpace(changelog.Printable(strings.Join(lines[end+1:], "\n"))))
+	s.readFrontMatter(strings.Join(lines[start:end], "\n"), start)
+	for i, l := range splitBody(strings.Join(lines[end:], "\n")) {
+		below := lines[end+i+1:]
+		if l.place == inProse && levelLine.MatchString(l.text) && slices.ContainsFunc(below, isFence) {
+			s.SecondBlock = cmp.Or(s.SecondBlock, end+i+1)
+		}
+	}
 	return s
 }
+
+// levelLine matches a line of front matter.
+var levelLine = lazyregexp.New(`^\s*\S+: +["']?(?:major|minor|patch|none)["']?\s*(?:#.*)?$`)
 
 // readFrontMatter reads the levels. offset is the number of lines before the text.
 func (s *Changeset) readFrontMatter(text string, offset int) {
