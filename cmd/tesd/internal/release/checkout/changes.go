@@ -131,7 +131,9 @@ func (c *Checkout) readFiles(ctx context.Context, diffs []plan.Diff, o git.DiffO
 	add := func(d git.Diff, f git.FileChange) {
 		mu.Lock()
 		defer mu.Unlock()
-		files[plan.Diff(d)] = append(files[plan.Diff(d)], plan.FileChange{Path: f.Path, Status: f.Status, OldPath: f.OldPath})
+		files[plan.Diff(d)] = append(files[plan.Diff(d)], plan.FileChange{
+			Path: f.Path, Status: f.Status, OldPath: f.OldPath, Before: plan.FileState(f.Before), After: plan.FileState(f.After),
+		})
 	}
 	for _, half := range [][]plan.Diff{diffs[:len(diffs)/2], diffs[len(diffs)/2:]} {
 		g.Go(func() error { return c.Repo.Files(ctx, gitDiffs(half), o, add) })

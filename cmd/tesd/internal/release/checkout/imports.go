@@ -49,12 +49,12 @@ func placedFiles(foreign, merged []git.FileChange) map[string]string {
 	blobs, placed := make(map[string]string), make(map[string]string)
 	for _, f := range foreign {
 		if f.Status != plan.Deleted {
-			blobs[f.Path] = f.Blob
+			blobs[f.Path] = f.After.Blob
 		}
 	}
 	for _, f := range merged {
 		for old, more := f.Path, true; more; _, old, more = strings.Cut(old, "/") {
-			if blobs[old] == f.Blob {
+			if blobs[old] == f.After.Blob {
 				placed[f.Path] = old
 				break
 			}

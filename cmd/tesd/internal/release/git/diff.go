@@ -14,11 +14,14 @@ type Diff struct{ From, To string }
 
 // A FileChange is one file of a [Diff].
 type FileChange struct {
-	Path    string
-	Status  byte   // as git spells it: A, D, M, R or T
-	OldPath string // of a renamed file
-	Blob    string // the id of the new content
+	Path          string
+	Status        byte   // as git spells it: A, D, M, R or T
+	OldPath       string // of a renamed file
+	Before, After FileState
 }
+
+// A FileState has the mode of a file and the id of its content. Both are all zeros for a missing file.
+type FileState struct{ Mode, Blob string }
 
 // DiffOptions modify [Repo.Files].
 type DiffOptions struct {
@@ -63,8 +66,8 @@ func (r *Repo) Files(ctx context.Context, diffs []Diff, o DiffOptions, visit fun
 			visit(diffs[current], f)
 			f = FileChange{}
 		case strings.HasPrefix(record, ":"): // two modes, two blobs and the status
-			fields := strings.Fields(record)
-			f.Blob, f.Status = fields[3], fields[4][0]
+			fields := strings.Fields(record[1:])
+			f = FileChange{Status: fields[4][0], Before: FileState{fields[0], fields[2]}, After: FileState{fields[1], fields[3]}}
 		default:
 			current++
 		}

@@ -36,7 +36,7 @@ type Ancestry struct {
 
 	byID    map[string]*Commit
 	written map[string]*Commit   // the release commits, by each "ID@VERSION" that they wrote
-	byTitle map[string][]*Commit // see [Ancestry.titled]; nil until a revert needs it
+	byName  map[string][]*Commit // see [Ancestry.named]; nil until a revert needs it
 	merged  *merges              // see [Ancestry.merges]; nil until it is needed
 }
 
@@ -46,7 +46,7 @@ func (a *Ancestry) Add(c *Commit, wrote ...string) {
 	if a.byID == nil {
 		a.byID, a.written = make(map[string]*Commit), make(map[string]*Commit)
 	}
-	a.byTitle, a.merged = nil, nil
+	a.byName, a.merged = nil, nil
 	c.position = int32(len(a.Commits))
 	a.Commits = append(a.Commits, c)
 	a.byID[c.ID] = c

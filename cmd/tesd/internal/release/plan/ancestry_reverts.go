@@ -7,6 +7,9 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 )
 
+// This file believes messages, because a release that may have been reverted must count as reverted. Levels and notes
+// need proof instead; see [pair].
+
 // HasReverted reports whether the ancestry has a commit, and a later commit that reverts it.
 func (a *Ancestry) HasReverted(id string) bool {
 	commit := a.Get(id)
@@ -46,30 +49,38 @@ func (a *Ancestry) originalsOf(c *Commit) (originals []*Commit) {
 	if !titleCanHelp || cmp.Or(originals...) != nil {
 		return originals
 	}
-	for _, other := range a.titled(c.Intent.RevertsTitle) {
-		if !other.Follows(c) {
+	for _, other := range a.named(c.Intent.RevertsTitle) {
+		if !other.Follows(c) && slices.Contains(other.titles(), intent.TitleKey(c.Intent.RevertsTitle)) {
 			return []*Commit{other}
 		}
 	}
 	return originals
 }
 
-// titled returns the commits with a title, newest first. A merge also has the title of its pull request, which a forge
-// puts into the body, and quotes when it reverts that pull request.
-func (a *Ancestry) titled(title string) []*Commit {
-	if a.byTitle == nil {
-		a.byTitle = make(map[string][]*Commit)
+// titles returns the key of a commit's title. A merge also has the conventional title of its pull request, which a
+// forge puts into the body, and quotes when it reverts that pull request.
+func (c *Commit) titles() []string {
+	mergesPull := c.isMerge() && c.Intent.Pull != ""
+	if mergesPull && len(c.Intent.Sources) == 1 {
+		return []string{intent.TitleKey(c.Intent.Title), intent.TitleKey(c.Intent.Sources[0])}
+	}
+	return []string{intent.TitleKey(c.Intent.Title)}
+}
+
+// named returns the commits that have a title, or whose pull request has that title or a number such as "#12", newest first.
+func (a *Ancestry) named(name string) []*Commit {
+	if a.byName == nil {
+		a.byName = make(map[string][]*Commit)
 		for _, c := range a.Commits {
 			if c.Intent == nil {
 				continue
 			}
-			key := intent.TitleKey(c.Intent.Title)
-			a.byTitle[key] = append(a.byTitle[key], c)
-			if mergesPull := c.isMerge() && c.Intent.Pull != ""; mergesPull && len(c.Intent.Sources) == 1 {
-				key = intent.TitleKey(c.Intent.Sources[0])
-				a.byTitle[key] = append(a.byTitle[key], c)
+			for _, key := range slices.Compact(append(c.titles(), intent.TitleKey(c.Intent.PullTitle), "#"+c.Intent.Pull)) {
+				if key != "" && key != "#" {
+					a.byName[key] = append(a.byName[key], c)
+				}
 			}
 		}
 	}
-	return a.byTitle[intent.TitleKey(title)]
+	return a.byName[intent.TitleKey(name)]
 }

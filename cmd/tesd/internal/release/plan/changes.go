@@ -59,10 +59,14 @@ func (c *Commit) Diff() Diff {
 
 // A FileChange is one file of a [Diff].
 type FileChange struct {
-	Path    string
-	Status  byte   // one of the constants below, or another letter
-	OldPath string // of a renamed file
+	Path          string
+	Status        byte   // one of the constants below, or another letter
+	OldPath       string // of a renamed file
+	Before, After FileState
 }
+
+// A FileState has the mode of a file and the id of its content.
+type FileState struct{ Mode, Blob string }
 
 // The states of a [FileChange], as git spells them.
 const (
@@ -107,7 +111,7 @@ func (bs *Bases) RevertDiffs() (diffs []Diff) {
 // OldFiles returns the names, as COMMIT:PATH, of the files from earlier commits that [Make] needs.
 func (bs *Bases) OldFiles(c *Changes) []string {
 	names := slices.Concat(
-		bs.oldChangesets(c), c.changesetsOfCandidates(), bs.manifestsAtJumps(),
+		bs.oldChangesets(c), c.changesetsOfCandidates(), bs.manifestsAtJumps(), c.Work.filesOfPairs(),
 		bs.oldManifestsOfNewMembers(), bs.oldManifestsWithPrivateDependencies())
 	slices.Sort(names)
 	return slices.Compact(names)

@@ -26,6 +26,14 @@ type Work struct {
 	commits  []*workCommit // newest first
 	byCommit map[*Commit]*workCommit
 
+	pairs      map[*Commit][]*pair // by their revert, the likeliest first
+	isOriginal map[*Commit]bool    // a pair has the commit as an original, or a merge that brought it in
+
+	// [Work.Assign] sets these.
+	files      map[Diff][]FileChange
+	renamed    map[string]string                      // the latest path of a file, by an earlier one
+	packagesOf func(*Commit, []FileChange) []*Package // returns the packages of some files of a commit
+
 	// Only these commits can be copies of each other.
 	lateBranches []*lateBranches
 	sameTitles   [][]*Commit // see [Work.findSameTitles]
@@ -44,7 +52,8 @@ type workCommit struct {
 func (bs *Bases) FindWork(forks map[string]Fork) (w *Work, err error) {
 	w = &Work{
 		Layout: NewLayout(bs.Project), bases: bs, ancestry: &bs.Ancestry, merges: bs.Ancestry.merges(),
-		byCommit: make(map[*Commit]*workCommit),
+		byCommit: make(map[*Commit]*workCommit), renamed: make(map[string]string),
+		pairs: make(map[*Commit][]*pair), isOriginal: make(map[*Commit]bool),
 	}
 	for _, b := range bs.List {
 		w.addCutoffs(b, forks)
@@ -53,6 +62,7 @@ func (bs *Bases) FindWork(forks map[string]Fork) (w *Work, err error) {
 		if !c.Truncated {
 			w.byCommit[c] = &workCommit{Commit: c}
 			w.commits = append(w.commits, w.byCommit[c])
+			w.addPairs(c)
 		}
 		if len(c.Parents) == 0 {
 			err = cmp.Or(w.checkRoot(isAfter), err)
@@ -91,8 +101,8 @@ func (c *Commit) isUnderstood() bool { return c.hasChanges() && c.Intent.Underst
 // Diffs returns the diffs whose files [Work.Assign] needs, with renames.
 func (w *Work) Diffs() []Diff {
 	diffs := make([]Diff, 0, len(w.commits))
-	for _, c := range w.commits {
-		if c.hasChanges() {
+	for _, c := range w.ancestry.Commits {
+		if w.byCommit[c] != nil && c.hasChanges() || w.isOriginal[c] && !c.Truncated {
 			diffs = append(diffs, c.Diff())
 		}
 	}
@@ -102,7 +112,11 @@ func (w *Work) Diffs() []Diff {
 // Assign finds the packages that each commit changes, and those of them whose releases lack the commit. It then finds
 // the commits that may be copies of others, for which [Work.Comparisons] asks.
 func (w *Work) Assign(files map[Diff][]FileChange, old OldFiles) error {
+	w.files = files
 	w.findPackages(files, old)
+	for revert := range w.pairs {
+		w.pairs[revert] = w.narrow(revert)
+	}
 	w.ancestry.walk(w.cutoffs, func(commit *Commit, isAfter func(*cutoff) bool) {
 		c := w.byCommit[commit]
 		if c == nil { // it is truncated
@@ -128,6 +142,11 @@ func (w *Work) findPackages(files map[Diff][]FileChange, old OldFiles) {
 	layouts := map[*Import]*Layout{nil: w.Layout}
 	var moves []*Commit
 	for _, c := range w.commits {
+		for _, f := range files[c.Diff()] {
+			if f.OldPath != "" {
+				w.renamed[f.OldPath] = w.latestPath(f)
+			}
+		}
 		if layouts[c.imported] == nil {
 			layouts[c.imported] = importedLayout(w.bases.Project, c.imported)
 		}
@@ -136,6 +155,10 @@ func (w *Work) findPackages(files map[Diff][]FileChange, old OldFiles) {
 		}
 	}
 	contains := w.ancestry.containment(moves)
+	w.packagesOf = func(c *Commit, files []FileChange) []*Package {
+		precedes := func(move *Commit) bool { return !contains(c, move) }
+		return cmp.Or(layouts[c.imported], w.Layout).packages(c.Diff(), files, old, precedes)
+	}
 	whole := w.bases.Whole()
 	for _, c := range w.commits {
 		c.isEmpty = files[c.Diff()] == nil
@@ -145,8 +168,7 @@ func (w *Work) findPackages(files map[Diff][]FileChange, old OldFiles) {
 		if c.isEmpty {
 			c.packages = w.Layout.packagesOfEmpty(w.firstOriginal(c.Commit).Intent, whole)
 		} else {
-			precedes := func(move *Commit) bool { return !contains(c.Commit, move) }
-			c.packages = layouts[c.imported].packages(c.Diff(), files[c.Diff()], old, precedes)
+			c.packages = w.packagesOf(c.Commit, files[c.Diff()])
 		}
 		c.packages = slices.DeleteFunc(c.packages, func(p *Package) bool { return w.bases.isUnrelated(c.ID, p) })
 	}

@@ -121,7 +121,7 @@ func (w *Work) findSameTitles() {
 }
 
 // Comparisons returns the diffs whose fingerprints the plan needs, each once. Reading the content of a diff is slow, so
-// these are only the diffs of possible copies and of doubtful reverts.
+// these are only the diffs of possible copies.
 func (w *Work) Comparisons() (diffs []Diff) {
 	seen := make(map[Diff]bool)
 	add := func(d Diff) {
@@ -142,11 +142,6 @@ func (w *Work) Comparisons() (diffs []Diff) {
 	}
 	for _, c := range slices.Concat(w.sameTitles...) {
 		add(c.Diff())
-	}
-	for _, c := range w.commits {
-		for _, d := range w.doubtfulRevertDiffs(c.Commit) {
-			add(d)
-		}
 	}
 	return diffs
 }
@@ -262,17 +257,26 @@ func (j *judge) unreleasedCopies() map[*Commit]*Commit {
 	}
 	contains := j.ancestry.containment(matched)
 
-	// If one of the two was reverted before the other was merged, the survivor is a change of its own.
+	// If one of the two was reverted before the other was merged, the survivor is a change of its own. So is a commit
+	// that the branch had before a reverted merge, because that merge did not add the change.
 	survives := func(c, other *Commit) bool {
-		if j.revertedBy[c] != nil || j.revertedBy[other] == nil {
-			return false
+		isUndone := func(c *Commit) bool {
+			return slices.ContainsFunc(j.revertedBy[other], func(p *pair) bool {
+				before := j.ancestry.firstParent(p.commits[0])
+				return contains(p.revert(), c) && (before == nil || !contains(before, c))
+			})
 		}
-		return !slices.ContainsFunc(j.revertedBy[other], func(revert *Commit) bool { return contains(revert, c) })
+		return isUndone(c) != isUndone(other)
 	}
 	copyOf := make(map[*Commit]*Commit)
 	for _, m := range matches {
-		areSeparate := contains(m.commit, m.other) || survives(m.commit, m.other) || survives(m.other, m.commit)
-		if !areSeparate {
+		isRepeated := func(older match) bool { // an older copy is its ancestor
+			return older.other == m.other && copyOf[older.commit] != nil && contains(m.commit, older.commit)
+		}
+		restores := contains(m.commit, m.other) || slices.ContainsFunc(matches, isRepeated)
+		areSeparate := restores || survives(m.commit, m.other) || survives(m.other, m.commit)
+		revertSame := slices.Equal(j.ancestry.originalsOf(m.commit), j.ancestry.originalsOf(m.other))
+		if !areSeparate && revertSame { // otherwise each has an original of its own to cancel
 			copyOf[m.commit] = m.other
 		}
 	}

@@ -18,104 +18,138 @@ func (w *Work) firstOriginal(c *Commit) *Commit {
 	return w.firstOriginal(originals[0])
 }
 
-// doubtfulRevertDiffs returns the diffs that show whether a commit does more than revert: its own, and those of its
-// originals. If they cancel out, [judge.addRevert] treats the commit as a mere revert.
+// addRevert compares the files of a commit's pairs, and notes what the commit reverts. It must see children before
+// their parents, because a revert that was reverted itself no longer undoes its originals.
 //
-// Reading diffs is slow, so the result is nil unless the message leaves a doubt that can change a version. That is so
-// if the body says "This reverts commit ID", but the title asks for a release, as "feat: a better parser" does.
-func (w *Work) doubtfulRevertDiffs(c *Commit) []Diff {
-	claimsRevert := c.Intent != nil && c.Intent.Reverts != nil
-	isUnreleased := w.byCommit[c] != nil
-	if !claimsRevert || !isUnreleased {
-		return nil
-	}
-	change := c.Intent.Changes[0]
-	isFromTitle := change.Source == "" // and not from the list of commits in the body of a squash
-	titleAsksForRelease := isFromTitle && change.Type != "" && change.StartsRelease()
-	titleSaysRevert := change.Type == "revert" || c.Intent.RevertsTitle != ""
-	if !titleAsksForRelease || titleSaysRevert {
-		return nil
-	}
-	diffs := []Diff{c.Diff()}
-	for _, original := range w.ancestry.originalsOf(c) {
-		if original != nil {
-			diffs = append(diffs, original.Diff())
+// A doubt counts as reverted here, so that a copy which may bring the work back is released.
+func (j *judge) addRevert(c *Commit, old OldFiles) {
+	var best *pair
+	for _, p := range j.pairs[c] {
+		p.remainder = j.remainderOf(p, old)
+		if best == nil || len(p.remainder) < len(best.remainder) {
+			best = p
 		}
 	}
-	return diffs
-}
-
-// addRevert notes what a commit reverts, if anything. It must see children before their parents, because a revert that
-// was reverted itself no longer undoes its originals.
-func (j *judge) addRevert(c *Commit) {
-	originals := j.ancestry.originalsOf(c)
-	if originals == nil {
-		return
+	if _, isCompared := j.pairs[c]; !isCompared { // nothing unreleased leads to the commit, so only its message tells
+		best = cmp.Or(j.ancestry.pairsOf(c)...)
 	}
-	var remainder uint64 // a mere revert and its originals add up to nothing
-	for _, d := range j.doubtfulRevertDiffs(c) {
-		remainder += j.fingerprints[d].Sum
-	}
-	if remainder != 0 { // the commit does more than revert, so both it and its originals count
-		return
-	}
-	j.originals[c] = originals
-	if j.revertedBy[c] == nil {
-		for _, original := range j.merges.withBrought(originals...) {
-			j.revertedBy[original] = append(j.revertedBy[original], c)
+	if best != nil && j.revertedBy[c] == nil {
+		for _, original := range j.merges.withBrought(best.originals()...) {
+			j.revertedBy[original] = append(j.revertedBy[original], best)
 		}
 	}
 }
 
-// restoredChanges returns the changes that a commit brings back by reverting a revert, each title once, or nil. They
-// come from the first commits, because git repeats only a title and would lose a footer such as BREAKING CHANGE.
-func (j *judge) restoredChanges(c *Commit) (changes []intent.Change) {
-	if len(j.originals[c]) != 1 {
-		return nil
-	}
-	revert := j.originals[c][0]
-	seen := make(map[string]bool)
-	for _, restored := range j.merges.withBrought(j.originals[revert]...) {
-		if restored == nil || !restored.isUnderstood() {
-			continue
+// undoneBy returns the commits that a revert undoes in a package, with those that they have merged. If none of its
+// pairs cancels there, it returns all commits that the revert may have undone in part.
+func (j *judge) undoneBy(revert *Commit, pkg *Package) (undone []*Commit, cancels bool) {
+	for _, p := range j.pairs[revert] {
+		originals := j.merges.withBrought(p.originals()...)
+		if !slices.Contains(p.remainder, pkg) {
+			return originals, true
 		}
-		for _, change := range restored.Intent.Changes {
-			if !seen[change.Key()] {
-				seen[change.Key()] = true
-				changes = append(changes, change)
+		undone = append(undone, originals...)
+	}
+	return undone, false
+}
+
+// restoredChanges returns the changes that a commit brings back to a package by reverting a revert, or nil. They come
+// from the first commits, because git repeats only a title and would lose a footer such as BREAKING CHANGE. If the
+// commit may do more than that, its own changes are added.
+func (j *judge) restoredChanges(c *Commit, pkg *Package) (changes []intent.Change) {
+	if known, ok := j.restored[commitFor{c, pkg}]; ok || j.pairs[c] == nil {
+		return known
+	}
+	reverts, onlyRestores := j.undoneBy(c, pkg)
+	for _, revert := range reverts {
+		firsts, cancels := j.undoneBy(revert, pkg)
+		onlyRestores = onlyRestores && (cancels || revert.isMerge())
+		for _, first := range firsts {
+			if packages := j.packagesOf(first, j.files[first.Diff()]); len(packages) > 0 && !slices.Contains(packages, pkg) {
+				continue
+			}
+			if restored := j.restoredChanges(first, pkg); restored != nil {
+				changes = addChanges(changes, restored)
+			} else if first.isUnderstood() {
+				changes = addChanges(changes, first.Intent.Changes)
 			}
 		}
 	}
+	own := c.Intent.Changes
+	if onlyRestores {
+		own = c.besidesRevert()
+	}
+	if changes != nil {
+		changes = addChanges(changes, own)
+	}
+	j.restored[commitFor{c, pkg}] = changes
 	return changes
+}
+
+// A commitFor is a commit as one package sees it.
+type commitFor struct {
+	commit *Commit
+	pkg    *Package
+}
+
+// addChanges adds changes to a list that has each title once.
+func addChanges(list, changes []intent.Change) []intent.Change {
+	for _, change := range changes {
+		if i := slices.IndexFunc(list, change.HasSameTitle); i < 0 {
+			list = append(list, change)
+		} else if asksForMore(change, list[i]) {
+			list[i] = change
+		}
+	}
+	return list
 }
 
 // cancelRevert drops the unreleased commits that a revert undoes, because users will never see them. It then drops the
 // revert too, unless that still changes something for users.
-func (j *judge) cancelRevert(revert *verdict, set counted) {
+//
+// Reverts come newest first. isSettled has the commits that newer reverts have undone or brought back, which an older
+// revert must therefore not cancel.
+func (j *judge) cancelRevert(revert *verdict, set counted, isSettled map[*Commit]bool) {
 	// If a release has copies of a commit and of its revert, only the revert is known as released. It must still
 	// cancel the commit.
 	if !revert.counts() && j.whyReleased(revert) == "" {
 		return
 	}
-	var cancelled *Commit // the first one
-	undoesReleased := false
-	for _, original := range j.merges.withBrought(j.originals[revert.Commit]...) {
+	undone, cancels := j.undoneBy(revert.Commit, revert.base.Package)
+	var settled []*Commit
+	doesMore := false
+	for _, original := range undone {
 		v := cmp.Or(set[original], set[j.copyOf[original]])
-		if v != nil && v.isInSameRelease(revert) {
+		switch {
+		case isSettled[cmp.Or(j.copyOf[original], original)]:
+			doesMore = true
+		case v == nil || !v.isInSameRelease(revert):
+			doesMore = doesMore || j.wasReleasedBefore(original, revert)
+		case cancels:
 			set.drop(v, fmt.Sprintf("reverted by %.7s", revert.ID))
-			cancelled = cmp.Or(cancelled, original)
-		} else if j.wasReleasedBefore(original, revert) {
-			undoesReleased = true
+			restored, _ := j.undoneBy(original, revert.base.Package)
+			settled = append(append(settled, original), restored...)
+		default:
+			v.remark = fmt.Sprintf("not exactly reverted by %.7s", revert.ID)
+			revert.remark = fmt.Sprintf("not an exact revert of %.7s", undone[0].ID)
 		}
 	}
-	if cancelled == nil || undoesReleased || j.whyReleased(revert) != "" {
+	for _, c := range settled {
+		isSettled[cmp.Or(j.copyOf[c], c)] = true
+	}
+	if settled == nil || doesMore || j.whyReleased(revert) != "" {
 		return
 	}
-	if others := slices.DeleteFunc(slices.Clone(revert.changes), describesRevert); len(others) > 0 {
-		revert.changes = others // a squash lists more than the revert
+	if others := revert.besidesRevert(); len(others) > 0 {
+		revert.changes = others
 		return
 	}
-	set.drop(revert, fmt.Sprintf("reverts %.7s, which was not released", cancelled.ID))
+	set.drop(revert, fmt.Sprintf("reverts %.7s, which was not released", settled[0].ID))
+}
+
+// besidesRevert returns the changes that a squash lists in addition to a revert.
+func (c *Commit) besidesRevert() []intent.Change {
+	return slices.DeleteFunc(slices.Clone(c.Intent.Changes), describesRevert)
 }
 
 // describesRevert reports whether a change of a revert is about the revert itself, as its title is, which has no source.

@@ -165,7 +165,7 @@ func TestReverts(t *testing.T) {
 		{name: "own title", history: since("v1.0.0", "a/x|fix: x", "-1"+ownTitle), explain: cancelled},
 		{
 			name: "own title and more changes", history: since("v1.0.0", "a/x|fix: x", "-1 a/y"+ownTitle),
-			want: "v1.1.0", explain: "2 a: minor; 1 a: patch",
+			want: "v1.1.0", explain: "2 a: minor, not an exact revert of 1; 1 a: patch, not exactly reverted by 2",
 		},
 		{
 			name: "squashed with a fix",
@@ -207,6 +207,106 @@ func TestReverts(t *testing.T) {
 				"on topic", "revert 1", "on main", "merge topic"),
 			explain: "4 a: already released as 3; 1 a: reverted by 4",
 		},
+	})
+}
+
+// A revert and its original are ignored only where their changes cancel.
+func TestRevertsNeedProof(t *testing.T) {
+	const undoFirst = "|chore: undo\n\nThis reverts commit 1111111."
+	run(t, []scenario{
+		{
+			name: "one file stays", history: since("v1.0.0", "a/x a/y|feat!: x", "-1:a/x"+undoFirst),
+			want: "v2.0.0", explain: "2 a: chore starts no release; 1 a: major, not exactly reverted by 2",
+		},
+		{
+			name: "one package stays", packages: []string{"a 1.0.0", "b 1.0.0"},
+			history: since("a@1.0.0 b@1.0.0", "a/x b/x|feat!: x", "-1:a/x"+undoFirst), want: "b@2.0.0",
+		},
+		{name: "the revert is empty", history: since("v1.0.0", "a/x|feat!: x", undoFirst), want: "v2.0.0"},
+		{name: "a second revert takes the rest", history: since("v1.0.0", "a/x a/y|feat!: x", "-1:a/x"+undoFirst, "revert 1")},
+		{name: "the file has changed in between", history: since("v1.0.0", "a/x|feat!: x", "a/x|fix: y", "revert 1"), want: "v1.0.1"},
+		{
+			name: "two originals", want: "v1.0.1",
+			history: since("v1.0.0", "a/x|feat!: x", "a/x|fix: y", "a/x|feat: z", "-1 -3|revert: both\n\nRefs: 3333333, 1111111"),
+		},
+		{
+			name: "the older of two equal titles", history: since("v1.0.0", "a/x|fix: x", "a/x|fix: x", `-1|Revert "fix: x"`),
+			want: "v1.0.1", explain: "3 a: reverts 1, which was not released; 2 a: patch; 1 a: reverted by 3",
+		},
+		{name: "the number of a pull request", history: since("v1.0.0", "a/x|feat!: x (#7)", "-1|fix: undo\n\nReverts o/r#7")},
+		{
+			name: "a number in prose", want: "v1.0.2",
+			history: since("v1.0.0", "a/x|feat!: x", `-1|Revert "feat!: x" (#8)`, "tag v1.0.1", "a/x|fix: y\n\nWe may revert #8."),
+		},
+		{
+			name: "a number of another repository", want: "v1.0.2",
+			history: since("v1.0.0", "a/x|feat!: x", `-1|Revert "feat!: x" (#8)`, "tag v1.0.1", "a/y|fix: y\n\nReverts o/other#8"),
+		},
+		{
+			name: "one of two ids is unknown", want: "v2.0.0",
+			history: since("v1.0.0", "a/y|fix: y", "a/x|feat!: x", "-1 -2|revert: both\n\nRefs: 2222222, 1234567"),
+		},
+		{name: "the number in the title", history: since("v1.0.0", "a/x|feat!: x (#7)", "-1|revert: #7 (#8)")},
+		{
+			name: "the number of a merge request",
+			history: since("v1.0.0", "on topic", "a/x|feat!: x", "on main", "merge topic|Merge it\n\nSee merge request o/r!7",
+				"-2|fix: undo\n\nThis reverts merge request !7"),
+		},
+		{
+			name: "a plain title of a pull request",
+			history: since("v1.0.0", "on topic", "a/x|feat!: x", "on main", "merge topic|Merge pull request #7 from o/topic\n\nUse x",
+				"on undo", `-2|Revert "Use x"`, "on main", `merge undo|Revert "Use x" (#8)`),
+		},
+	})
+}
+
+// Work that survives a revert, or comes back after one, has the level of its first commit.
+func TestRestoredWork(t *testing.T) {
+	const breaking = "a/x|fix: x\n\nBREAKING CHANGE: stricter"
+	topic := func(steps ...string) []string { return append(since("v1.0.0", "on topic", breaking), steps...) }
+	run(t, []scenario{
+		{
+			name: "after four reverts", want: "v2.0.0",
+			history: since("v1.0.0", breaking, "revert 1", "revert 2", "revert 3", "tag v1.0.1", "revert 4"),
+		},
+		{
+			name: "through merges, for each package", packages: []string{"a 1.0.0", "b 1.0.0"}, want: "a@2.0.0 b@1.0.1",
+			history: []string{
+				"on topic", breaking, "b/x|fix: y", "on main", "merge topic|fix: x",
+				"on undo", "revert 3", "on main", "merge undo", "tag a@1.0.0 b@1.0.0", "revert 5",
+			},
+		},
+		{
+			name: "in part", want: "v2.0.0",
+			history: since("v1.0.0", "a/y "+breaking, "revert 1", "tag v1.0.1", `-2:a/x|Reapply "fix: x"`),
+		},
+		{
+			name: "with a new feature", want: "v1.1.0",
+			history: since("v1.0.0", "a/x|fix: x", "revert 1", "tag v1.0.1", "-2 a/y|feat: y\n\nThis reverts commit 2222222."),
+		},
+		{
+			name: "inside a squash", want: "v2.0.0",
+			history: since("v1.0.0", "a/x|Topic\n\n* fix: x\n\nBREAKING CHANGE: stricter\n\n* Revert \"fix: x\"\n\n* Reapply \"fix: x\""),
+		},
+		{
+			name: "after the rest of its merge was reverted", want: "v2.0.0",
+			history: topic("a/y|fix: y", "on main", "merge topic", "revert 1", "revert 3", "revert 4"),
+		},
+		{
+			name: "picked before its merge was reverted", want: "v2.0.0",
+			history: topic("a/y|fix: y", "on main", "pick 1", "merge topic", "revert 4"),
+		},
+		{
+			name: "picked, and reverted only on its branch", want: "v2.0.0",
+			history: topic("on main", "pick 1", "on topic", `-1|Revert "fix: x"`, "on main", "merge topic"),
+		},
+		{name: "picked and restored", history: topic("on main", "pick 1", "revert 2", "revert 3", "merge topic"), want: "v2.0.0"},
+		{
+			name: "picked again after a picked revert", want: "v2.0.0",
+			history: topic("on main", "pick 1", "revert 2", "on topic", "pick 3", "on main", "pick 1", "merge topic"),
+		},
+		{name: "picked together with its revert", history: topic("revert 1", "on main", "pick 1", "pick 2", "merge topic")},
+		{name: "reverted on both branches", history: topic("revert 1", "on main", "pick 1", "revert 3", "merge topic")},
 	})
 }
 

@@ -16,6 +16,7 @@ type verdict struct {
 
 	changes []intent.Change // those that count
 	reason  string          // why the commit does not count; empty if it does
+	remark  string          // why the commit counts in spite of a revert
 }
 
 func (v *verdict) counts() bool { return v.reason == "" }
@@ -39,20 +40,20 @@ type judge struct {
 	*Work
 	fingerprints map[Diff]Fingerprint
 
-	originals  map[*Commit][]*Commit // what each revert undoes; see [Ancestry.originalsOf]
-	revertedBy map[*Commit][]*Commit // the reverts of each commit, except those that were reverted too
-	squashes   map[string][]*Commit  // by the first commit that they list, newest first
+	revertedBy map[*Commit][]*pair           // the reverts of each commit, except those that were reverted too
+	restored   map[commitFor][]intent.Change // the results of [judge.restoredChanges]
+	squashes   map[string][]*Commit          // by the first commit that they list, newest first
 
 	releasedAs map[*Commit]map[*Commit]*Commit // by the commit of a release; see [judge.releasedCopies]
 	copyOf     map[*Commit]*Commit             // see [judge.unreleasedCopies]
 }
 
 // newJudge finds the reverts, squashes and copies, which are the same for all packages.
-func newJudge(w *Work, fingerprints map[Diff]Fingerprint) *judge {
+func newJudge(w *Work, fingerprints map[Diff]Fingerprint, old OldFiles) *judge {
 	j := &judge{
 		Work: w, fingerprints: fingerprints,
-		originals:  make(map[*Commit][]*Commit),
-		revertedBy: make(map[*Commit][]*Commit),
+		revertedBy: make(map[*Commit][]*pair),
+		restored:   make(map[commitFor][]intent.Change),
 		squashes:   make(map[string][]*Commit),
 		releasedAs: make(map[*Commit]map[*Commit]*Commit),
 	}
@@ -61,7 +62,7 @@ func newJudge(w *Work, fingerprints map[Diff]Fingerprint) *judge {
 			first := c.Intent.Sources[0]
 			j.squashes[first] = append(j.squashes[first], c)
 		}
-		j.addRevert(c)
+		j.addRevert(c, old)
 	}
 	j.copyOf = j.unreleasedCopies()
 	for _, late := range w.lateBranches {
@@ -77,7 +78,7 @@ func (j *judge) verdicts() map[*Commit][]*verdict {
 	byPackage := make([][]*verdict, len(j.bases.List))
 	for _, c := range j.commits {
 		for _, v := range c.newTo {
-			v.changes = j.changesOf(c.Commit)
+			v.changes = j.changesOf(c.Commit, v.base.Package)
 			v.reason = j.whyReleased(&v)
 			if len(v.changes) == 0 {
 				v.reason = "lists only what an earlier squash has"
@@ -106,9 +107,10 @@ func (j *judge) cancel(verdicts []*verdict) {
 			set.drop(v, sameChangeAs(original))
 		}
 	}
+	isSettled := make(map[*Commit]bool)
 	for _, v := range verdicts {
-		if j.originals[v.Commit] != nil {
-			j.cancelRevert(v, set)
+		if j.pairs[v.Commit] != nil {
+			j.cancelRevert(v, set, isSettled)
 		}
 	}
 	for _, v := range slices.Backward(verdicts) { // inner merges first
@@ -140,8 +142,8 @@ func (j *judge) whyReleased(v *verdict) string {
 
 // changesOf returns what a commit asks for, which is usually what its message says. The revert of a revert asks for the
 // changes that it brings back. The second squash of a branch asks only for those that the first one lacked.
-func (j *judge) changesOf(c *Commit) []intent.Change {
-	if restored := j.restoredChanges(c); restored != nil {
+func (j *judge) changesOf(c *Commit, pkg *Package) []intent.Change {
+	if restored := j.restoredChanges(c, pkg); restored != nil {
 		return restored
 	}
 	earlier := j.earlierSquash(c)

@@ -20,7 +20,7 @@
 //	commits_cutoffs.go   Which of them does the last release of each package already have?
 //	commits_packages.go  Which packages does a commit change?
 //	commits_copies.go    Has the same work arrived before, on another branch?
-//	commits_reverts.go   Has it been undone?
+//	commits_reverts.go   Has it been undone? Messages propose that (commits_pairs.go), and files decide (commits_trails.go).
 //	commits_verdicts.go  So does the commit count for a package?
 //	commits_intents.go   Which level and which note does it ask for?
 //

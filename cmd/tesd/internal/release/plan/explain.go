@@ -16,6 +16,7 @@ type Explanation struct {
 	Packages  []string `json:"packages"`
 	Scope     string   `json:"scope,omitzero"`  // major, minor, patch or a version
 	Reason    string   `json:"reason,omitzero"` // why it has no scope
+	Remark    string   `json:"remark,omitzero"` // why it has a scope in spite of a revert
 }
 
 // IsAboutExcluded reports whether the explanation is that of a commit to packages which are never released.
@@ -39,7 +40,9 @@ func (p *Plan) Explain() []Explanation {
 // addPackage adds a package to the explanation that has the outcome of next, and appends next if there is none. So a
 // commit that gives a patch to three packages takes one line.
 func addPackage(list []Explanation, next Explanation, id string) []Explanation {
-	i := slices.IndexFunc(list, func(x Explanation) bool { return x.Scope == next.Scope && x.Reason == next.Reason })
+	i := slices.IndexFunc(list, func(x Explanation) bool {
+		return x.Scope == next.Scope && x.Reason == next.Reason && x.Remark == next.Remark
+	})
 	if i < 0 {
 		i = len(list)
 		list = append(list, next)
@@ -83,7 +86,11 @@ func (p *Plan) explainCommit(c *workCommit) (list []Explanation) {
 		x.Title = c.Intent.Title
 	}
 	for _, v := range p.verdicts[c.Commit] {
+		x.Remark = ""
 		x.Scope, x.Reason = p.outcome(v)
+		if x.Scope != "" {
+			x.Remark = v.remark
+		}
 		list = addPackage(list, x, v.base.ID)
 	}
 	if !c.lacksPackage {

@@ -71,6 +71,13 @@ func (t tree) apply(from, to tree) {
 	}
 }
 
+// below returns the lines of the files whose paths have a prefix.
+func (t tree) below(prefix string) tree {
+	part := maps.Clone(t)
+	maps.DeleteFunc(part, func(l line, _ bool) bool { return !strings.HasPrefix(l.file, prefix) })
+	return part
+}
+
 // before returns the tree of the first parent.
 func (c *commit) before() tree {
 	if c.parents == nil {
@@ -103,7 +110,7 @@ func newRepository(t *testing.T, steps []string) *repository {
 //
 // The others make one. They can end in "|MESSAGE", and the usual ones otherwise get the message that git gives them:
 //
-//	FILE...              changes files; -N in place of a file undoes commit N
+//	FILE...              changes files; -N in place of a file undoes commit N, and -N:FILE one of its files
 //	pick [-x] N          is "git cherry-pick"
 //	revert N             is "git revert"
 //	merge BRANCH         is "git merge --no-ff"
@@ -163,8 +170,9 @@ func (r *repository) change(files []string, message string) {
 	c := r.commit(message)
 	for _, file := range files {
 		if number, undoes := strings.CutPrefix(file, "-"); undoes {
+			number, only, _ := strings.Cut(number, ":")
 			original := r.commits[commitNumber(number)]
-			c.tree.apply(original.tree, original.before())
+			c.tree.apply(original.tree.below(only), original.before().below(only))
 		} else {
 			c.tree[line{file, len(r.commits)}] = true
 		}
@@ -281,12 +289,26 @@ func (r *repository) files(diffs []plan.Diff) map[plan.Diff][]plan.FileChange {
 	files := make(map[plan.Diff][]plan.FileChange)
 	for _, d := range diffs {
 		for l := range r.changedLines(d) {
-			if f := (plan.FileChange{Path: l.file, Status: plan.Modified}); !slices.Contains(files[d], f) {
+			f := plan.FileChange{Path: l.file, Status: plan.Modified}
+			f.Before.Blob = r.content(d.From + ":" + l.file)
+			f.After.Blob = r.content(d.To + ":" + l.file)
+			if !slices.Contains(files[d], f) {
 				files[d] = append(files[d], f)
 			}
 		}
 	}
 	return files
+}
+
+// content returns the text of the file COMMIT:PATH, which also serves as its id.
+func (r *repository) content(name string) (text string) {
+	id, file, _ := strings.Cut(name, ":")
+	for author := range maxCommits + 1 {
+		if r.get(id).tree[line{file, author}] {
+			text += fmt.Sprintln(author)
+		}
+	}
+	return text
 }
 
 // fingerprints hashes diffs. The neighbors of a changed line are all other lines of its file.

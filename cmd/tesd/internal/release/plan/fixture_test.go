@@ -85,6 +85,9 @@ func run(t *testing.T, scenarios []scenario) {
 func explain(p *plan.Plan) string {
 	var lines []string
 	for _, x := range p.Explain() {
+		if x.Remark != "" {
+			x.Scope += ", " + x.Remark
+		}
 		if len(x.Packages) > 0 {
 			lines = append(lines, x.Commit+" "+strings.Join(x.Packages, " ")+": "+x.Scope+x.Reason)
 		}
@@ -223,5 +226,10 @@ func (s scenario) changes(bases *plan.Bases, repo *repository) (plan.Changes, er
 		return changes, err
 	}
 	changes.Work, changes.Fingerprints = work, repo.fingerprints(work.Comparisons())
+	for _, name := range bases.OldFiles(&changes) {
+		if content := repo.content(name); content != "" {
+			changes.Old[name] = []byte(content)
+		}
+	}
 	return changes, nil
 }

@@ -31,13 +31,15 @@ type Commit struct {
 
 	Reverts      []string // the ids of the commits that it undoes, possibly abbreviated
 	RevertsTitle string   // the title of such a commit, which survives a rebase
+	RevertsPulls []string // the numbers of the pull requests that it undoes
 	Copies       []string // the ids of the commits that were cherry-picked or squashed into it
 	IsSquash     bool     // its body lists several commits
 	Sources      []string // the [Change.Source] of each title in its body, oldest first
 
-	Pull   string   // the number of the pull request that it merges
-	Closes []string // see [changelog.Origin]
-	URLs   []string // of the issues and pull requests that the message links to
+	Pull      string   // the number of the pull request that it merges
+	PullTitle string   // the first line in the body of a merge, where a forge puts the title of the pull request
+	Closes    []string // see [changelog.Origin]
+	URLs      []string // of the issues and pull requests that the message links to
 }
 
 // A Change is what one title of a commit asks for.
@@ -161,7 +163,7 @@ func (r *CommitRules) Parse(text string, parents int) *Commit {
 	m := r.parseMessage(text, parents > 1)
 	c := &Commit{
 		Title: strings.Clone(m.title.line), Reverts: m.reverts, RevertsTitle: m.title.reverts, Copies: m.copies, IsSquash: m.listed, Sources: m.sources,
-		Pull: m.pull, Closes: m.closes, URLs: m.urls,
+		RevertsPulls: m.revertedPulls, Pull: m.pull, PullTitle: m.pullTitle, Closes: m.closes, URLs: m.urls,
 	}
 	own := r.change(m.title, parents)
 	_, coversAll := r.levels[anyType]

@@ -18,7 +18,8 @@ type message struct {
 
 	reverts, copies []string // ids of commits
 	listed          bool     // the body has a list of squashed commits
-	pull            string
+	pull, pullTitle string
+	revertedPulls   []string
 	closes, urls    []string
 }
 
@@ -52,6 +53,9 @@ var (
 	pullInTitle = lazyregexp.New(`\([#!](\d+)\)(?: from \S+ into \S+)?$|^(?:Merge pull request #|Merged PR |Pull request #)(\d+)|\(pull request #(\d+)\)`)
 	pullInBody  = lazyregexp.New(`^See merge request \S*!(\d+)`)
 
+	// revertedPull matches GitHub's "Reverts acme/kelp#12", GitLab's "This reverts merge request !12", and the like.
+	revertedPull = lazyregexp.New(`^(?i:[*-] |\S+: |this |PR |partially )*[Rr]everts?(?:\(\S*\))?:? (?:(?:pull|merge) request |[PM]R )?\S*(?:[#!]|/pull/|/merge_requests/)(\d+)`)
+
 	closedIssues = lazyregexp.New(`(?i)\b(?:close[sd]?|fix(?:e[sd])?|resolve[sd]?):? +(` + issue + `(?:(?:,? +|,| and )` + issue + `)*)`)
 	closedIssue  = lazyregexp.New(issue)
 	issueURL     = lazyregexp.New(`https?://[\w.:/%~-]+/(?:issues|pulls?|merge_requests|pull-requests)/\d+`)
@@ -84,6 +88,10 @@ func (r *CommitRules) parseMessage(text string, isMerge bool) *message {
 	if mayBeSuspect(first) && (suspectTitle.MatchString(first) || suspectTitle.MatchString(titlePrefix.ReplaceAllString(first, ""))) {
 		m.suspect = m.title.line
 	}
+	if isMerge {
+		m.pullTitle, _, _ = strings.Cut(strings.TrimSpace(body), "\n")
+	}
+	m.addRevertedPull(first)
 	if strings.TrimSpace(body) != "" {
 		b := bodyParser{rules: r, message: m, current: m.title, isMerge: isMerge}
 		b.parse(body)
@@ -99,6 +107,16 @@ func (r *CommitRules) parseMessage(text string, isMerge bool) *message {
 		}
 	}
 	return m
+}
+
+// addRevertedPull adds the pull request that a line claims to revert.
+func (m *message) addRevertedPull(text string) {
+	if !strings.Contains(text, "evert") { // spares most lines the regular expression
+		return
+	}
+	if found := revertedPull.FindStringSubmatch(text); found != nil {
+		m.revertedPulls = append(m.revertedPulls, found[1])
+	}
 }
 
 // mayBeSuspect spares most lines the regular expressions for breaking changes.
@@ -186,6 +204,9 @@ func (b *bodyParser) parse(body string) {
 		case l.place == inProse, l.place == inUnclosed:
 			b.noteSuspect(l.text, lines[i+1:])
 		}
+		if l.place == inProse {
+			b.addRevertedPull(l.text)
+		}
 		if l.place == inProse && strings.Contains(l.text, "#") {
 			for _, found := range closedIssues.FindAllStringSubmatch(linked[i], -1) {
 				for _, closed := range closedIssue.FindAllString(found[1], -1) {
@@ -226,13 +247,14 @@ func (b *bodyParser) readTitle(text string, startsBlock, afterTitle bool) bool {
 	return true
 }
 
-// withoutReverted returns squashed titles, oldest first, without the pairs of a title and its revert.
+// withoutReverted returns squashed titles, oldest first, without the pairs of a title and its revert. It starts
+// with the newest, so that work which comes back keeps its first title, and with it the footers.
 func withoutReverted(titles []*title) (rest []*title) {
-	for _, t := range titles {
-		if i := slices.IndexFunc(rest, func(other *title) bool { return t.reverts == other.line }); i >= 0 {
+	for _, t := range slices.Backward(titles) {
+		if i := slices.IndexFunc(rest, func(other *title) bool { return other.reverts == t.line }); i >= 0 {
 			rest = slices.Delete(rest, i, i+1)
 		} else {
-			rest = append(rest, t)
+			rest = slices.Insert(rest, 0, t)
 		}
 	}
 	return rest

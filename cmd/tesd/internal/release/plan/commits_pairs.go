@@ -1,0 +1,121 @@
+package plan
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// maxPairs limits the candidates whose files are read for one revert. A bot can give one title to thousands of commits.
+const maxPairs = 32
+
+// A pair is a revert with the originals that its message may mean. Only their files show whether they cancel.
+type pair struct {
+	commits   []*Commit        // the originals, oldest first, and then the revert
+	trails    map[string]trail // of the files that are not known to cancel; see [Work.narrow]
+	remainder []*Package       // in which the changes do not cancel; see [Work.remainderOf]
+}
+
+func (p *pair) originals() []*Commit { return p.commits[:len(p.commits)-1] }
+func (p *pair) revert() *Commit      { return p.commits[len(p.commits)-1] }
+func (p *pair) span() Diff           { return Diff{p.commits[0].Diff().From, p.revert().ID} }
+
+// pairsOf returns the pairs that the message of a commit proposes, the likeliest first: by ids, by numbers of pull
+// requests, and by a title. A merge only repeats what its commits say, if any of them is a revert.
+func (a *Ancestry) pairsOf(c *Commit) (pairs []*pair) {
+	if !c.saysRevert() || slices.ContainsFunc(a.merges().brought[c], (*Commit).saysRevert) {
+		return nil
+	}
+	propose := func(originals ...*Commit) {
+		originals = slices.DeleteFunc(originals, func(o *Commit) bool { return o == nil || o.Follows(c) })
+		slices.SortFunc(originals, func(a, b *Commit) int { return newestFirst(b, a) })
+		if len(originals) > 0 {
+			pairs = append(pairs, &pair{commits: append(slices.Compact(originals), c)})
+		}
+	}
+	var byID, byNumber []*Commit
+	for _, id := range c.Intent.Reverts {
+		byID = append(byID, a.find(id))
+	}
+	propose(byID...)
+	if pairs != nil {
+		return pairs
+	}
+	for _, number := range c.Intent.RevertsPulls {
+		byNumber = append(byNumber, cmp.Or(a.named("#"+number)...))
+	}
+	propose(byNumber...)
+	for _, original := range a.named(c.Intent.RevertsTitle) {
+		propose(original)
+	}
+	return pairs
+}
+
+// saysRevert reports whether the message of a commit names something that the commit reverts.
+func (c *Commit) saysRevert() bool {
+	return c.Intent != nil && (c.Intent.Reverts != nil || c.Intent.RevertsPulls != nil || c.Intent.RevertsTitle != "")
+}
+
+// addPairs adds the pairs of a commit. It goes on with the originals, even released ones, which can be reverts too.
+func (w *Work) addPairs(c *Commit) {
+	if w.pairs[c] != nil {
+		return
+	}
+	for _, p := range w.ancestry.pairsOf(c) {
+		w.pairs[c] = append(w.pairs[c], p)
+		for _, original := range w.merges.withBrought(p.originals()...) {
+			w.isOriginal[original] = true
+			w.addPairs(original)
+		}
+	}
+}
+
+// narrow finds the trails of one revert's pairs, and returns the pairs that are worth comparing. If all trails of a pair
+// are closed, no other is needed. Otherwise the commits must share a file, except for the best match of an id or a title.
+func (w *Work) narrow(revert *Commit) (kept []*pair) {
+	for i, p := range w.pairs[revert] {
+		p.trails = w.trails(p.commits)
+		sharesFile := slices.ContainsFunc(w.files[revert.Diff()], func(f FileChange) bool {
+			changes := len(p.trails[w.latestPath(f)]) / 2
+			return changes > 1
+		})
+		maps.DeleteFunc(p.trails, func(_ string, t trail) bool { return t.isClosed() })
+		if len(p.trails) == 0 {
+			return []*pair{p}
+		}
+		isBest := i == 0 && (revert.Intent.Reverts != nil || revert.Intent.RevertsTitle != "")
+		if isBest || sharesFile && len(kept) < maxPairs {
+			kept = append(kept, p)
+		}
+	}
+	return kept
+}
+
+// filesOfPairs returns the names of the [OldFiles] that [Work.remainderOf] needs. w is nil if changesets decide.
+func (w *Work) filesOfPairs() (names []string) {
+	if w == nil {
+		return nil
+	}
+	for _, p := range slices.Concat(slices.Collect(maps.Values(w.pairs))...) {
+		for _, t := range p.trails {
+			for _, f := range t {
+				names = append(names, f.name(), p.span().From+":"+f.path, p.span().To+":"+f.path)
+			}
+		}
+	}
+	return names
+}
+
+// remainderOf removes the trails of a pair that cancel, and returns the packages of the other files.
+func (w *Work) remainderOf(p *pair, old OldFiles) (packages []*Package) {
+	maps.DeleteFunc(p.trails, func(_ string, t trail) bool { return t.isRestored(p.span(), old) || t.cancels(old) })
+	cancels := func(f FileChange) bool { return p.trails[w.latestPath(f)] == nil }
+	commits := p.commits
+	if len(p.revert().besidesRevert()) > 0 { // those changes account for the files that only the revert has
+		commits = p.originals()
+	}
+	for _, c := range commits {
+		packages = append(packages, w.packagesOf(c, slices.DeleteFunc(slices.Clone(w.files[c.Diff()]), cancels))...)
+	}
+	return packages
+}
