@@ -170,6 +170,9 @@ func writeExplanations(r *cli.Remote, page *cli.Page, changes []plan.Explanation
 		if x.Changeset != "" {
 			name = path.Base(x.Changeset)
 		}
+		if x.Remark != "" {
+			x.Scope += ": " + x.Remark
+		}
 		rows = append(rows, []string{name, cmp.Or(phrase.List(x.Packages), "-"), cmp.Or(x.Scope, "none: "+x.Reason), x.Title})
 	}
 	if rows != nil {
