@@ -31,5 +31,8 @@
 //	go test ./internal/test/histories -histories.binary /usr/bin/tesd            # another build of the command
 //	go test ./internal/test/histories -run Script -v -histories.script FILE      # a script, with a cluster and a forge
 //
+// TestReverts takes the same flags, but plays histories of its own, which are rich in reverts and are not reduced. It
+// checks that a release is never lower than the changes that its tree has and the last release's tree lacks.
+//
 // Read history_test.go first, then team_test.go with testdata/team.sh, then properties_test.go.
 package histories
