@@ -108,7 +108,9 @@ func (w *Work) filesOfPairs() (names []string) {
 
 // remainderOf removes the trails of a pair that cancel, and returns the packages of the other files.
 func (w *Work) remainderOf(p *pair, old OldFiles) (packages []*Package) {
-	maps.DeleteFunc(p.trails, func(_ string, t trail) bool { return t.isRestored(p.span(), old) || t.cancels(old) })
+	// A file can also be as it was before some older commit with the same title, so that is no way to pick an original.
+	isLikeliest := p == w.pairs[p.revert()][0]
+	maps.DeleteFunc(p.trails, func(_ string, t trail) bool { return isLikeliest && t.isRestored(p.span(), old) || t.cancels(old) })
 	cancels := func(f FileChange) bool { return p.trails[w.latestPath(f)] == nil }
 	commits := p.commits
 	if len(p.revert().besidesRevert()) > 0 { // those changes account for the files that only the revert has

@@ -281,6 +281,10 @@ func TestRestoredWork(t *testing.T) {
 			history: since("v1.0.0", "a/y "+breaking, "revert 1", "tag v1.0.1", `-2:a/x|Reapply "fix: x"`),
 		},
 		{
+			name: "an older commit has the same title", packages: []string{"a 1.0.0", "b 1.0.0"}, want: "a@2.0.0 b@2.0.0",
+			history: []string{"b/x|fix: x", "b/x a/y " + breaking, `-2:b/x -2:a/x|Revert "fix: x"`, "tag a@1.0.0 b@1.0.0", "revert 3"},
+		},
+		{
 			name: "with a new feature", want: "v1.1.0",
 			history: since("v1.0.0", "a/x|fix: x", "revert 1", "tag v1.0.1", "-2 a/y|feat: y\n\nThis reverts commit 2222222."),
 		},
