@@ -18,6 +18,8 @@ import (
 // ReplaceFile creates or replaces the file at path. It passes a temporary file with mode 0600 to fill, and gives that file its name
 // only if fill succeeds. After a loss of power, path has either the old content or all of the new. Once ReplaceFile has returned nil,
 // it has the new content, even if its directories have only just been created.
+//
+// The file keeps its owner where that is safe. A symbolic link at path is itself replaced; see [FollowLinks].
 func ReplaceFile(path string, fill func(*os.File) error) error {
 	dir, name := filepath.Split(path)
 	f, err := os.CreateTemp(cmp.Or(dir, "."), fmt.Sprintf("%.50s.tmp-*", name)) // a long name may leave no room for the suffix
@@ -29,6 +31,7 @@ func ReplaceFile(path string, fill func(*os.File) error) error {
 	if err := fill(f); err != nil {
 		return err
 	}
+	keepOwner(f, path)
 	if err := errors.Join(f.Sync(), f.Close()); err != nil {
 		return err
 	}

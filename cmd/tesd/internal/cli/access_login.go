@@ -143,11 +143,12 @@ func saveLogins(f *logins.File) error {
 	if f.Path == "" {
 		return errors.New("neither XDG_CONFIG_HOME nor HOME is set to an absolute path")
 	}
-	if err := CheckReplaceable(f.Path); err != nil {
+	path, err := fileToReplace(f.Path)
+	if err != nil {
 		return err
 	}
 	if len(f.Logins) == 0 {
-		return errors.Join(os.Remove(f.Path), durable.SyncDir(filepath.Dir(f.Path)))
+		return errors.Join(os.Remove(path), durable.SyncName(path))
 	}
 	text, err := encodeJSON(f, "  ")
 	if err = cmp.Or(err, os.MkdirAll(filepath.Dir(f.Path), 0o700)); err != nil {

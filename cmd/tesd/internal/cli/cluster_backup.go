@@ -178,7 +178,7 @@ func (a *App) writeBackup(path string, write func(io.Writer) error) (view fsm.Vi
 	if writesTo(a.Stdout, path) { // it may be a socket, or another user's pipe, which cannot be opened again
 		return copyBackup(a.Stdout, write)
 	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
+	f, err := openStream(path)
 	if err != nil {
 		return view, err
 	}

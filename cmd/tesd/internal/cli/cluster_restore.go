@@ -26,7 +26,7 @@ const (
 // SaveSettings stores settings in a data directory, so that "tesd serve" needs only --data-dir.
 func SaveSettings(dataDir string, values map[string]string) error {
 	text, _ := json.MarshalIndent(values, "", "  ") // cannot fail for strings
-	return ReplaceFile(filepath.Join(dataDir, SettingsFile), append(text, '\n'), 0o600)
+	return ReplaceDataFile(filepath.Join(dataDir, SettingsFile), append(text, '\n'))
 }
 
 // Restore returns the command that makes a data directory from a backup.

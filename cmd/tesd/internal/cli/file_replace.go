@@ -10,20 +10,50 @@ import (
 	"github.com/tesd/tesd/internal/durable"
 )
 
-// ReplaceFile is like [os.WriteFile], but atomic and durable. It refuses a stream.
+// ReplaceFile is like [os.WriteFile], but atomic and durable. It is for a path that the user has chosen; see fileToReplace.
 func ReplaceFile(path string, data []byte, mode fs.FileMode) error {
-	if err := CheckReplaceable(path); err != nil {
+	path, err := fileToReplace(path)
+	if err != nil {
 		return err
 	}
 	return durable.WriteFile(path, data, mode)
 }
 
-// fillFile is like [durable.ReplaceFile], but refuses a stream.
-func fillFile(path string, fill func(*os.File) error) error {
+// ReplaceDataFile is like [ReplaceFile] for a private file in a data directory. It follows no link.
+func ReplaceDataFile(path string, data []byte) error {
 	if err := CheckReplaceable(path); err != nil {
 		return err
 	}
+	return durable.WriteFile(path, data, 0o600)
+}
+
+// fillFile is like [ReplaceFile] for content that is not in memory.
+func fillFile(path string, fill func(*os.File) error) error {
+	path, err := fileToReplace(path)
+	if err != nil {
+		return err
+	}
 	return durable.ReplaceFile(path, fill)
+}
+
+// fileToReplace follows the links of the caller and of root. It refuses a stream.
+func fileToReplace(path string) (string, error) {
+	if err := CheckReplaceable(path); err != nil {
+		return "", err
+	}
+	return durable.FollowLinks(path)
+}
+
+// openStream opens a pipe or a device for writing, unless the way there leads through another user's link.
+func openStream(path string) (*os.File, error) {
+	end, err := durable.FollowLinks(path)
+	if err != nil {
+		return nil, err
+	}
+	if durable.IsLink(end) {
+		return nil, fmt.Errorf("%s is another user's link to a pipe or a device; name its target instead", end)
+	}
+	return os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
 }
 
 // CheckReplaceable returns an error if path is a stream, which a command must neither replace nor remove.

@@ -17,7 +17,7 @@ import (
 // newAdmin generates an admin token and writes it to admin-token in the data directory.
 func newAdmin(dataDir, name string, log hclog.Logger) (fsm.Grant, error) {
 	token, path := "tesd_"+rand.Text(), filepath.Join(dataDir, "admin-token")
-	if err := cli.ReplaceFile(path, []byte(token+"\n"), 0o600); err != nil {
+	if err := cli.ReplaceDataFile(path, []byte(token+"\n")); err != nil {
 		return fsm.Grant{}, fmt.Errorf("writing the admin token: %w", err)
 	}
 	log.Warn("admin_token_written", "file", path, "token", name)

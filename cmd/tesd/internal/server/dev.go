@@ -188,7 +188,7 @@ func (f devFlags) checkPorts() error {
 	if errors.Is(err, fs.ErrNotExist) {
 		was = []byte(own)
 		if err = os.MkdirAll(f.dataDir, 0o700); err == nil {
-			err = cli.ReplaceFile(file, was, 0o600)
+			err = cli.ReplaceDataFile(file, was)
 		}
 	}
 	switch {
