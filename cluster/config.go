@@ -95,9 +95,10 @@ type Config struct {
 	Clock func() time.Time
 
 	// A snapshot is taken when the log since the last one outweighs both SnapshotBytes and that snapshot.
+	// SnapshotBytes alone suffices once that snapshot is a second old for every 2 MiB, and at least ten seconds.
 	// An entry weighs its size plus 2 KiB, plus 512 bytes per change and 6 KiB per step of a release.
 	// Compaction retains the entries since the previous snapshot and up to TrailingLogs more, and also older
-	// ones if the steps have made the snapshot due early. Zero selects the defaults.
+	// ones if the snapshot was due early. Zero selects the defaults.
 	SnapshotBytes int64
 	TrailingLogs  uint64
 

@@ -28,6 +28,10 @@ const (
 	// writing more than the log does.
 	snapshotBytes = 64 << 20
 
+	// An early snapshot only shortens the next start, so these limit what a node spends on such snapshots.
+	earlySnapshotRate = 2 << 20 // bytes per second, on average
+	earlySnapshotGap  = 10 * time.Second
+
 	// Entries retained before the older snapshot, up to trailingBytes, so that a slightly lagging
 	// follower needs no snapshot.
 	trailingEntries = 4096
@@ -100,6 +104,7 @@ type snapshots struct {
 	logWeight  atomic.Int64              // weight of the applied log that no snapshot covers, written or under way
 	workWeight atomic.Int64              // of the same entries; it brings the next snapshot forward, but does not shorten the log
 	size       atomic.Int64              // bytes of the last snapshot, taken or received
+	storedAt   atomic.Pointer[time.Time] // when that snapshot was written or loaded; nil for none
 	replaced   atomic.Int64              // how often a snapshot has replaced the state
 	givenUp    atomic.Int64              // local snapshots that were given up because replaced had changed
 	awaitsFile atomic.Bool               // raft has the view for a local snapshot, and has not yet created its file
@@ -144,8 +149,14 @@ func (s *snapshots) noteApplied(l *raft.Log, commands []fsm.Command, results []f
 func (s *snapshots) noteInstalled(size int64) {
 	s.logWeight.Store(0)
 	s.workWeight.Store(0)
-	s.size.Store(size)
+	s.noteStored(size)
 	s.replaced.Add(1)
+}
+
+// noteStored records the size and the time of the newest snapshot.
+func (s *snapshots) noteStored(size int64) {
+	s.size.Store(size)
+	s.storedAt.Store(new(time.Now()))
 }
 
 // noteReceived records whether a snapshot from the leader was written.
@@ -238,9 +249,20 @@ func (s *snapshots) startIfDue(ctx context.Context, r *raft.Raft, group *sync.Wa
 	})
 }
 
-// isDue reports whether the node needs a new snapshot.
+// isDue reports whether the node needs a new snapshot. Only a busy node lets the log to replay grow with the state.
 func (s *snapshots) isDue() bool {
-	return s.lost.Load() || s.logWeight.Load()+s.workWeight.Load() > s.maxWeight()
+	limit := s.maxWeight()
+	if s.mayBeEarly() {
+		limit = s.minWeight
+	}
+	return s.lost.Load() || s.logWeight.Load()+s.workWeight.Load() > limit
+}
+
+// mayBeEarly reports whether the last snapshot is so old that another one stays within earlySnapshotRate.
+func (s *snapshots) mayBeEarly() bool {
+	last := s.storedAt.Load()
+	gap := time.Duration(s.size.Load()/earlySnapshotRate) * time.Second
+	return last != nil && time.Since(*last) > max(gap, earlySnapshotGap)
 }
 
 // maxWeight returns the weight at which a snapshot is due. The larger the state, the more log it takes to justify one.
@@ -351,7 +373,7 @@ type logShape struct {
 // The log keeps all new entries, and a margin of old ones for slow followers. maxMargin caps the margin, and so does trailingBytes
 // at the average weight of an entry. If the new entries weigh maxWeight, the log thus grows to twice that by the next snapshot.
 //
-// Releases cause snapshots much earlier (see weighWork), but a follower or a continuous backup must not need a snapshot sooner for
+// Snapshots often come earlier (see weighWork and isDue), but a follower or a continuous backup must not need a snapshot sooner for
 // that. So the log also keeps the old entries that let it reach the same size: with new entries of 20 MiB and a maxWeight of 64 MiB,
 // it keeps old ones of 88 MiB, and has 128 MiB after the next 20.
 //

@@ -78,3 +78,41 @@ func TestWeighWork(t *testing.T) {
 		}
 	}
 }
+
+// TestQuietNodeTakesAnEarlySnapshot checks that a large state does not mean a long replay, unless snapshots would cost too much.
+func TestQuietNodeTakesAnEarlySnapshot(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		age    time.Duration // of a snapshot of 2 GiB
+		weight int64
+		want   bool
+	}{
+		{name: "a young snapshot", age: 16 * time.Minute, weight: 65 << 20, want: false},
+		{name: "an old snapshot", age: 18 * time.Minute, weight: 65 << 20, want: true},
+		{name: "little to replay", age: time.Hour, weight: 64 << 20, want: false},
+		{name: "a log that outweighs a young snapshot", weight: 3 << 30, want: true},
+	} {
+		s := snapshots{minWeight: snapshotBytes}
+		s.noteInstalled(2 << 30)
+		s.storedAt.Store(new(time.Now().Add(-c.age)))
+		s.workWeight.Store(c.weight)
+		if got := s.isDue(); got != c.want {
+			t.Errorf("%s: isDue() = %t, want %t", c.name, got, c.want)
+		}
+	}
+}
+
+// TestEarlySnapshotsKeepTheLog checks that frequent snapshots leave absent followers at least as many entries as rare ones.
+func TestEarlySnapshotsKeepTheLog(t *testing.T) {
+	const stateSize, weightOfEntry = 1 << 30, 4 << 10
+	keptWithSnapshotsEvery := func(weight int64) (kept uint64) {
+		for range 100 {
+			log := logShape{oldEntries: kept, newEntries: uint64(weight / weightOfEntry), newWeight: weight}
+			kept = min(log.oldEntries+log.newEntries, log.trailing(stateSize, trailingEntries))
+		}
+		return kept
+	}
+	if early, late := keptWithSnapshotsEvery(snapshotBytes), keptWithSnapshotsEvery(stateSize); early < late {
+		t.Errorf("early snapshots keep %d entries, want at least the %d of late ones", early, late)
+	}
+}

@@ -69,7 +69,7 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 		return errReplaced
 	}
 	s.done = true
-	s.owner.size.Store(size)
+	s.owner.noteStored(size)
 	return nil
 }
 

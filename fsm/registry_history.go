@@ -212,7 +212,10 @@ const severalReasons = "*"
 // transaction's entries in [slot.revs]. That is approximate, because a slot forgets dropped revisions only when it gets new ones.
 func indexTransaction(b *block, t *Transaction) {
 	all := &b.Index
-	reason := t.rawString("reason")
+	var reason []byte
+	if t.Kind != KindDescribe && t.Kind != KindProgress { // these have no reason, but most of the bytes to search
+		reason = t.rawString("reason")
+	}
 	if reason != nil && t.Kind == KindBatch {
 		reason = []byte(severalReasons)
 	}

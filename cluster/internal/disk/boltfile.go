@@ -96,7 +96,7 @@ func (r *logReader) next(key, value []byte) error {
 		return fmt.Errorf("invalid log index %q", key)
 	}
 	index, before := binary.BigEndian.Uint64(key), r.last
-	r.last = raft.Log{}
+	r.last = raft.Log{Data: slices.Grow(before.Data[:0], len(value))} // the decoder fills a buffer that is large enough
 	if err := codec.NewDecoderBytes(value, &r.handle).Decode(&r.last); err != nil {
 		return fmt.Errorf("entry %d: %w", index, err)
 	}
@@ -131,6 +131,8 @@ type boltFile struct {
 	size int64  // bytes of a page
 	end  uint64 // number of the first page that was never used
 	seen []bool // pages that the tree refers to
+
+	spare []byte // a buffer that nothing refers to any more, for the next read
 }
 
 // element is a record, or refers to a page below.
@@ -148,7 +150,8 @@ func (r keyRange) contains(key []byte) bool {
 }
 
 func (f *boltFile) read(size int, at int64) ([]byte, error) {
-	b := make([]byte, size)
+	b := slices.Grow(f.spare[:0], size)[:size]
+	f.spare = nil
 	_, err := f.file.ReadAt(b, at)
 	if errors.Is(err, io.EOF) {
 		err = errors.New("the file is truncated")
@@ -208,11 +211,13 @@ func (f *boltFile) checkPage(number uint64, within keyRange, each func(element) 
 		}
 		f.seen[n] = true
 	}
+	f.spare = head
 	b, err := f.read(int(int64(overflow+1)*f.size), int64(number)*f.size)
 	if err != nil {
 		return fmt.Errorf("page %d: %w", number, err)
 	}
 	used, err := f.checkElements(b, number, within, each)
+	f.spare = b
 	if err == nil && uint64(used-1)/uint64(f.size) != overflow { // the last used byte must be on the last page
 		err = errors.New("too many overflow pages")
 	}

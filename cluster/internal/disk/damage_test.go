@@ -144,6 +144,10 @@ func TestDamagedSnapshot(t *testing.T) {
 		"truncated":   {"state.bin", func(path string) error { return os.Truncate(path, 100) }},
 		"empty":       {"state.bin", func(path string) error { return os.Truncate(path, 0) }},
 		"no metadata": {"meta.json", os.Remove},
+		"seemingly newer": {"state.bin", func(path string) error {
+			raw, err := os.ReadFile(path)
+			return errors.Join(err, os.WriteFile(path, bytes.Replace(raw, []byte("tesd snapshot 3"), []byte("tesd snapshot 7"), 1), 0o600))
+		}},
 		"other metadata": {"meta.json", func(path string) error {
 			raw, err := os.ReadFile(path)
 			return errors.Join(err, os.WriteFile(path, bytes.Replace(raw, []byte(`"Term":`), []byte(`"Term":1`), 1), 0o600))

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/durable"
 )
 
@@ -165,6 +166,18 @@ func (s *fileSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	content := *meta
 	content.Size -= int64(snapshotHeadSize) // the head is not sent: another node writes its own
 	return &content, r, nil
+}
+
+// load reads the state of a snapshot without raft's checksum, and returns its size. List has checked the head of the file.
+func (s *fileSnapshots) load(listed *raft.SnapshotMeta, blocks fsm.BlockStore) (*fsm.Machine, int64, error) {
+	f, err := os.Open(filepath.Join(s.dir, listed.ID, "state.bin"))
+	if err != nil {
+		return nil, 0, err
+	}
+	defer f.Close()
+	state := io.NewSectionReader(f, int64(snapshotHeadSize), listed.Size-int64(snapshotHeadSize))
+	machine, err := fsm.LoadWith(state, blocks)
+	return machine, state.Size(), err
 }
 
 // checkMeta checks that a snapshot's file belongs to the metadata and has its full size. It does not read the state.
