@@ -40,7 +40,8 @@ func (b *bootstrapper) splitBrain() string {
 		return "another cluster has a member with this node's id and address, and both could allocate the same versions; " +
 			"if this node lost its disk, start it with an empty data directory and --join; otherwise stop the other cluster and restart this node"
 	case time.Since(b.claimedAt) < 2*b.listenFor: // a surviving node would dial again within listenFor
-		return "nodes of the cluster from before the restore are still running; stop them"
+		return "nodes of the cluster from before the restore are still running; stop them and record any versions that they have allocated since, " +
+			"or stop this node if the restore was a mistake"
 	}
 	return ""
 }

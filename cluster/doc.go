@@ -15,6 +15,7 @@
 //	leader.go                    tracking, assuming and transferring leadership
 //	membership.go                adding, promoting and removing nodes
 //	survey.go                    polling the voters, for the clock guard (clock.go) and the bound on the state (bound.go)
+//	survey_successor.go          not serving beside a cluster that was restored from this one
 //	bound_room.go                whether the state is full, what takes the room, and what would help
 //	level.go                     raising the feature level
 //	divergence.go                comparing state hashes
@@ -28,6 +29,7 @@
 //   - A cluster is founded once it has applied [fsm.Genesis]. Its initial voters are called founders.
 //   - An incarnation is the random id of a data directory. A raft server id has the form node@incarnation.
 //   - A leader is ready once it has applied a command of its own term, and has set up the cluster if that is new.
+//   - A cluster is superseded while a restored copy that has taken over answers at the address of one of its voters.
 //   - The feature level determines which commands the log may contain. It rises once all members support a higher one.
 //   - The reach of a command is the number of entities that it may change.
 //   - The weight of a log entry estimates the cost of replaying it, and determines when a snapshot is due.

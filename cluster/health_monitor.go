@@ -44,7 +44,7 @@ const (
 // arrives with the missing entries.
 //
 // The reported state switches between "behind" and "up to date" only after the checks have disagreed with it for
-// lagSteady. Time without a leader does not count, because another readiness check covers that.
+// lagSteady. Time without a leader or in a superseded cluster does not count, because other readiness checks cover that.
 func (n *Node) watchLag(ctx context.Context, c *consensus) {
 	settled := time.Now() // when a check last confirmed what the node reports
 	current := settled    // when the node last had everything
@@ -56,7 +56,7 @@ func (n *Node) watchLag(ctx context.Context, c *consensus) {
 			current = began
 		}
 		n.metrics.stateAge.Set(time.Since(current).Seconds())
-		if isBehind == wasBehind || !c.knowsLeader() {
+		if isBehind == wasBehind || !c.knowsLeader() || n.sightings.problem() != "" {
 			settled = time.Now()
 		}
 		staysBehind := isBehind && wasBehind // the reason may have changed

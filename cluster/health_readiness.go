@@ -39,6 +39,7 @@ type condition struct {
 	standing // from the bootstrapper
 
 	snapshotFault string // from snapshots
+	superseded    string // from sightings
 
 	// From the replicated state.
 	founded      bool   // the state has the first command of the cluster
@@ -56,6 +57,7 @@ func (n *Node) condition() condition {
 	c := n.health.condition()
 	c.standing = n.bootstrap.standing()
 	c.snapshotFault = n.snapshots.problem()
+	c.superseded = n.sightings.problem()
 	if consensus := n.started(); consensus != nil {
 		c.started = true
 		c.knowsLeader = consensus.knowsLeader()
@@ -153,7 +155,7 @@ func (c condition) servingProblem() string {
 	case c.diverged:
 		return ErrDiverged.Error() + "; it stops"
 	}
-	return cmp.Or(c.incomplete, c.splitBrain, c.wrongSetting)
+	return cmp.Or(c.superseded, c.incomplete, c.splitBrain, c.wrongSetting)
 }
 
 // leadingProblem returns why the node should hand leadership over to another node, or "".

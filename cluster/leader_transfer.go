@@ -76,10 +76,10 @@ func (m *membership) readySuccessor(c *consensus) *raft.Server {
 }
 
 // transferIfUnfit transfers leadership if this leader cannot serve but another voter can. A restored node
-// that is waiting for its peers stays the leader.
+// that is waiting for its peers stays the leader. So does a superseded one, because the next leader might serve.
 func (m *membership) transferIfUnfit(ctx context.Context, c *consensus, own condition) {
 	problem := own.leadingProblem()
-	if c.raft.State() != raft.Leader || problem == "" || own.incomplete != "" {
+	if c.raft.State() != raft.Leader || problem == "" || own.incomplete != "" || own.superseded != "" {
 		return
 	}
 	if !m.changing.TryLock() {

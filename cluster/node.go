@@ -37,6 +37,7 @@ type Node struct {
 	clock      *clockGuard
 	bound      *stateBound
 	survey     *survey
+	sightings  *sightings
 
 	consensus      atomic.Pointer[consensus] // nil until this node is a member; serve sets it once
 	lastBackup     atomic.Int64              // see BackupSent
@@ -107,7 +108,11 @@ func (n *Node) assemble() {
 	n.roster = &roster{cfg: &n.cfg, port: n.port, health: n.health, divergence: n.divergence, ownStatus: n.Status, ownProbe: n.probed}
 	n.membership = &membership{cfg: &n.cfg, log: n.log, port: n.port, state: n.state, roster: n.roster, stopped: n.life.Done()}
 	n.clock = &clockGuard{own: n.cfg.Clock}
-	n.survey = &survey{roster: n.roster, electionTimeout: n.cfg.Timing.Heartbeat, clock: n.clock, bound: n.bound}
+	n.sightings = &sightings{view: n.state.view}
+	n.survey = &survey{
+		roster: n.roster, electionTimeout: n.cfg.Timing.Heartbeat, clock: n.clock, bound: n.bound,
+		sightings: n.sightings, firstRound: make(chan struct{}),
+	}
 	n.bootstrap.probe = n.roster.probe
 }
 

@@ -184,11 +184,12 @@ func (n *Node) recentIndex(ctx context.Context, maxAge time.Duration) (uint64, t
 //  7. L returns the last command at or below its commit index.
 //  8. F waits until its published view has that index, and reads from this view.
 type indexFinder struct {
-	self raft.ServerID
-	raft *raft.Raft
-	logs raft.LogStore
-	view func() fsm.View
-	port *peer.Port
+	self      raft.ServerID
+	raft      *raft.Raft
+	logs      raft.LogStore
+	view      func() fsm.View
+	port      *peer.Port
+	sightings *sightings
 
 	readyTerm atomic.Uint64 // the last term in which this node led and applied a command of its own; written by Node.becomeReady
 	rounds    *sharedCalls  // for the reads at this node
@@ -327,7 +328,8 @@ func (x *indexFinder) askVoters(ctx context.Context, term uint64, servers []raft
 	return nil
 }
 
-// leading returns the current term if this node is its leader and is ready to serve; see [Node.becomeReady].
+// leading returns the current term if this node is its leader and is ready to serve; see [Node.becomeReady]. Every write and
+// every linearizable read passes this check, whichever node has received it.
 func (x *indexFinder) leading() (uint64, error) {
 	state, term := x.raft.State(), x.raft.CurrentTerm()
 	switch {
@@ -335,6 +337,9 @@ func (x *indexFinder) leading() (uint64, error) {
 		return 0, errNotLeader
 	case x.readyTerm.Load() != term:
 		return 0, errUnreadyLeader()
+	}
+	if problem := x.sightings.problem(); problem != "" {
+		return 0, notReady("%s", problem)
 	}
 	return term, nil
 }

@@ -59,10 +59,14 @@ type (
 		Term uint64
 	}
 
-	statusCall  struct{}
+	// statusCall names the server that the caller expects. Releases up to 0.8.0 omit To and Supersedes.
+	statusCall struct {
+		To raft.ServerID `json:",omitempty"`
+	}
 	statusReply struct {
-		ID     raft.ServerID
-		Status Status
+		ID         raft.ServerID
+		Status     Status
+		Supersedes []string `json:",omitempty"` // see [Node.supersededClusters]; only if the caller expects another server
 	}
 
 	// probeCall asks for a node's identity. Decider is the caller if it is trying to bootstrap.
@@ -128,7 +132,7 @@ func (n *Node) handleCall(from string, m peer.Method, request []byte) (any, erro
 	case methodPropose:
 		return peer.Handle(request, func(call proposeCall) proposeReply { return proposeReply{n.proposeForwarded(from, call)} })
 	case methodStatus:
-		return peer.Handle(request, func(statusCall) statusReply { return statusReply{ID: n.port.ID(), Status: n.Status()} })
+		return peer.Handle(request, n.reportStatus)
 	case methodProbe:
 		return peer.Handle(request, n.probed)
 	case methodChange:

@@ -137,6 +137,15 @@ func (n *Node) Status() Status {
 	return s
 }
 
+// reportStatus responds to the status call of another node.
+func (n *Node) reportStatus(call statusCall) statusReply {
+	reply := statusReply{ID: n.port.ID(), Status: n.Status()}
+	if call.To != "" && call.To != reply.ID {
+		reply.Supersedes = n.supersededClusters()
+	}
+	return reply
+}
+
 // warning returns the warnings of the node and of its configuration, one per line.
 func (n *Node) warning(view fsm.View) string {
 	lines := append(n.clock.warnings(view.Stamp()), n.bound.warnings(view)...)

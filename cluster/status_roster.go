@@ -104,7 +104,7 @@ func (r *roster) askStatus(ctx context.Context, s raft.Server) statusReply {
 func (r *roster) askWithin(ctx context.Context, s raft.Server, timeout time.Duration) statusReply {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	reply, err := peer.Call[statusReply](ctx, r.port, nodeAt(s.ID, s.Address), methodStatus, statusCall{})
+	reply, err := peer.Call[statusReply](ctx, r.port, nodeAt(s.ID, s.Address), methodStatus, statusCall{To: s.ID})
 	switch {
 	case err == nil:
 		r.silent.Delete(s.ID)

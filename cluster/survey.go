@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +18,10 @@ const (
 
 	// reportLife is how long a voter's report stays valid. It is long enough to cover a restart of that voter, or a few lost replies.
 	reportLife = 30 * time.Second
+
+	// These bound how long a new leader waits to find out whether its cluster is superseded; see [survey.beforeLeading].
+	firstRoundGrace   = 500 * time.Millisecond
+	secondLookTimeout = 100 * time.Millisecond
 )
 
 // survey regularly asks the other voters for their statuses. Followers do that too, so that a new leader has the reports
@@ -26,9 +31,12 @@ type survey struct {
 	electionTimeout time.Duration
 	clock           *clockGuard
 	bound           *stateBound
+	sightings       *sightings
+	firstRound      chan struct{} // run closes it when its first round has ended
 
 	mu      sync.Mutex
 	reports map[raft.ServerID]report // the last one of each other voter; none was older than reportLife at the last round
+	absent  []raft.ServerID          // voters that did not reply in the last round
 	ready   int                      // other voters that were ready in the last round
 	isAlone bool                     // this node was the only voter in the last round
 }
@@ -42,17 +50,47 @@ type report struct {
 
 // run conducts rounds with a pause of surveyEvery between them, until ctx is done.
 func (s *survey) run(ctx context.Context, c *consensus) {
-	for ; ctx.Err() == nil; pause(ctx, surveyEvery) {
-		s.round(ctx, c, max(s.electionTimeout, surveyTimeout))
+	timeout := max(s.electionTimeout, surveyTimeout)
+	s.round(ctx, c, timeout)
+	close(s.firstRound)
+	for pause(ctx, surveyEvery); ctx.Err() == nil; pause(ctx, surveyEvery) {
+		s.round(ctx, c, timeout)
 	}
 }
 
-// beforeLeading conducts a round unless the clock has been checked already. In a running cluster it returns at once, so the
-// successor of a dead leader does not wait for that leader's reply.
+// beforeLeading makes sure that a new leader has checked its clock, and has looked for a restored cluster in the place of its voters.
+//
+// In a running cluster, it asks only the voters that were absent from the last round, so a failover does not wait for the reply of
+// the dead leader. After a start, it conducts a round, and allows a little more time for a slow reply to the first regular one.
 func (s *survey) beforeLeading(ctx context.Context, c *consensus) {
-	if !s.clock.isChecked() {
-		s.round(ctx, c, s.electionTimeout)
+	if s.clock.isChecked() {
+		s.ask(ctx, s.absentAmong(c.voters()), secondLookTimeout)
+		return
 	}
+	s.round(ctx, c, s.electionTimeout)
+	select {
+	case <-s.firstRound:
+	case <-time.After(firstRoundGrace):
+	}
+}
+
+// absentAmong returns those of the voters that did not reply in the last round. It modifies the list.
+func (s *survey) absentAmong(voters []raft.Server) []raft.Server {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.DeleteFunc(voters, func(voter raft.Server) bool { return !slices.Contains(s.absent, voter.ID) })
+}
+
+// ask returns the reports of voters, with nil for each one that does not reply. It notes at once who replies in their place.
+func (s *survey) ask(ctx context.Context, voters []raft.Server, timeout time.Duration) []*report {
+	return askEach(voters, func(voter raft.Server) *report {
+		reply := s.roster.askWithin(ctx, voter, timeout)
+		if reply.ID != voter.ID {
+			s.sightings.note(voter.Address, reply)
+			return nil
+		}
+		return &report{Status: reply.Status, received: time.Now()}
+	})
 }
 
 // round polls all other voters, and passes their reports to the state bound and the clock guard. A voter that does not
@@ -60,19 +98,14 @@ func (s *survey) beforeLeading(ctx context.Context, c *consensus) {
 func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration) {
 	voters := c.voters() // none until a joining node has received the configuration
 	others := except(voters, c.self)
-	replies := askEach(others, func(voter raft.Server) *report {
-		reply := s.roster.askWithin(ctx, voter, timeout)
-		if reply.ID != voter.ID {
-			return nil
-		}
-		return &report{Status: reply.Status, received: time.Now()}
-	})
+	replies := s.ask(ctx, others, timeout)
 	own := s.roster.ownStatus() // without the lock, because it calls tolerance
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	earlier := s.reports
 	s.reports = make(map[raft.ServerID]report)
+	s.absent = nil
 	s.ready = 0
 	s.isAlone = len(voters) == 1 && voters[0].ID == c.self
 	for i, voter := range others {
@@ -82,7 +115,10 @@ func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration)
 			if reply.Ready() {
 				s.ready++
 			}
-		} else if old, ok := earlier[voter.ID]; ok && time.Since(old.received) < reportLife {
+			continue
+		}
+		s.absent = append(s.absent, voter.ID)
+		if old, ok := earlier[voter.ID]; ok && time.Since(old.received) < reportLife {
 			s.reports[voter.ID] = old
 		}
 	}

@@ -1,0 +1,213 @@
+package cluster_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// A succession is a cluster of n1, n2 and n3 with a backup, and two spare machines.
+type succession struct {
+	*clustertest.Cluster
+	t                  *testing.T
+	n1, n2, n3, n4, n5 *clustertest.Node
+	backup             []byte
+	configure          func(*cluster.Config) // for the nodes that start next
+}
+
+func inSuccession(t *testing.T, test func(*testing.T, *succession)) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &succession{t: t, configure: seeded}
+		s.Cluster = clustertest.New(t, 3, func(cfg *cluster.Config) { s.configure(cfg) })
+		s.n1, s.n2, s.n3, s.n4, s.n5 = s.Nodes[0], s.Nodes[1], s.Nodes[2], s.Add(), s.Add()
+		mustBump(t, s.Leader(), "api:a", "first") // the nodes may not have stored the id of their cluster yet
+		s.backup = backup(t, s.Agree())
+		s.configure = func(cfg *cluster.Config) { cfg.Peers, cfg.Join = nil, true }
+		test(t, s)
+	})
+}
+
+// restore restores the backup on the first of the nodes, and starts the others empty.
+func (s *succession) restore(nodes ...*clustertest.Node) {
+	var peers []cluster.Peer
+	for _, n := range nodes {
+		s.Crash(n)
+		n.Wipe()
+		peers = append(peers, cluster.Peer{ID: n.ID, Address: n.ID + ":9000"})
+	}
+	mustRestore(s.t, nodes[0], peers, s.backup)
+	s.start(nodes...)
+}
+
+func (s *succession) start(nodes ...*clustertest.Node) {
+	for _, n := range nodes {
+		s.Start(n)
+	}
+}
+
+// wantRefusals sends bumps and reads to the nodes for some seconds, and fails if one is served.
+func (s *succession) wantRefusals(nodes ...*clustertest.Node) {
+	s.t.Helper()
+	var last error
+	for end := time.Now().Add(4 * time.Second); time.Now().Before(end); <-time.After(20 * time.Millisecond) {
+		for _, n := range nodes {
+			_, last = n.Propose(s.t.Context(), patch("api:a"))
+			if !errors.Is(last, cluster.ErrNotReady) && !errors.Is(last, cluster.ErrNoLeader) {
+				s.t.Fatalf("a bump at the old node %s returned %v, want a refusal", n.ID, last)
+			}
+			if _, err := n.Read(s.t.Context(), cluster.ReadOptions{}); err == nil {
+				s.t.Fatalf("the old node %s served a read", n.ID)
+			}
+		}
+	}
+	if !strings.Contains(last.Error(), "replaced by the restored cluster") {
+		s.t.Errorf("the last refusal is %q, want it to name the restored cluster", last)
+	}
+}
+
+// TestOldNodesReturn checks that the lost nodes n1 and n2 serve nothing beside a successor at the address of n3, not even a bump
+// that is already waiting when they elect a leader.
+func TestOldNodesReturn(t *testing.T) {
+	for name, recovery := range map[string]func(*succession){
+		"the restored node has the old address": func(s *succession) { s.restore(s.n3, s.n4, s.n5) },
+		"a joined node has the old address":     func(s *succession) { s.restore(s.n4, s.n3, s.n5) },
+		"a single node has made a transaction": func(s *succession) {
+			s.restore(s.n3)
+			mustBump(s.t, s.n3, "api:a", "second")
+		},
+		"the cluster was restored twice": func(s *succession) {
+			s.restore(s.n4)
+			mustBump(s.t, s.n4, "api:a", "second")
+			s.backup = backup(s.t, s.Agree())
+			s.restore(s.n3, s.n4)
+		},
+		"the successor answers slowly": func(s *succession) {
+			s.restore(s.n3, s.n4)
+			for _, old := range []string{"n1", "n2"} {
+				s.Net.Delay("n3", old, func() time.Duration { return 450 * time.Millisecond }) // a first call takes three round trips
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSuccession(t, func(t *testing.T, s *succession) {
+				s.Crash(s.n1, s.n2, s.n3)
+				recovery(s)
+				s.Ready()
+
+				s.start(s.n1, s.n2)
+
+				s.wantRefusals(s.n1, s.n2)
+				if s.n4.Running() {
+					mustBump(t, s.n4, "api:a", "the new cluster works")
+				}
+			})
+		})
+	}
+}
+
+// TestOnlyTheOldLeaderHasSeenItsSuccessor checks that a follower cannot serve in the place of a superseded leader.
+func TestOnlyTheOldLeaderHasSeenItsSuccessor(t *testing.T) {
+	inSuccession(t, func(t *testing.T, s *succession) {
+		s.Crash(s.n3)
+		leader, follower := s.Leader(), s.Follower()
+		s.Net.Cut(follower.ID, "n3")
+		s.restore(s.n4, s.n3)
+		waitsForSetting(t, s.Cluster, leader, "replaced by the restored cluster")
+
+		// The leader stays in office, and refuses what the follower forwards.
+		s.wantRefusals(follower)
+
+		// A follower that takes over looks again first.
+		s.Net.HealAll()
+		if err := leader.Current().TransferLeadership(t.Context(), follower.ID); err != nil && !errors.Is(err, cluster.ErrMembership) {
+			t.Fatal(err)
+		}
+		s.wantRefusals(follower)
+	})
+}
+
+// TestProductionGoesOnBesideACopy checks that n1 and n2 keep serving unless a copy has taken over at the address of a voter.
+func TestProductionGoesOnBesideACopy(t *testing.T) {
+	for name, makeCopy := range map[string]func(*succession){
+		"a drill at other addresses": func(s *succession) {
+			s.restore(s.n4, s.n5)
+			mustBump(s.t, s.n4, "api:a", "drill")
+		},
+		"an unrelated restored cluster": func(s *succession) {
+			other := clustertest.New(s.t, 1, seeded)
+			other.Ready()
+			s.backup = backup(s.t, other.Agree())
+			s.restore(s.n4, s.n3)
+			mustBump(s.t, s.n4, "api:a", "unrelated")
+		},
+		"a mistaken restore with the peers of production": func(s *succession) {
+			mustRestore(s.t, s.n3, threePeers(), s.backup)
+			s.Start(s.n3)
+		},
+		"a mistaken restore that only one peer joins": func(s *succession) {
+			s.restore(s.n4, s.n3, s.n5)
+			s.Crash(s.n5)
+		},
+		"a mistaken restore of a single node": func(s *succession) {
+			s.restore(s.n3)
+			waitsForSetting(s.t, s.Cluster, s.n3, "stop this node if the restore was a mistake")
+			if _, err := s.n3.Propose(s.t.Context(), patch("api:a")); !errors.Is(err, cluster.ErrNotReady) {
+				s.t.Errorf("a bump at the copy returned %v, want ErrNotReady", err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSuccession(t, func(t *testing.T, s *succession) {
+				s.Crash(s.n3)
+				mustBump(t, s.n1, "api:a", "second")
+
+				makeCopy(s)
+
+				for second := range testenv.Pick(11, 40) {
+					<-time.After(time.Second)
+					if _, err := s.Nodes[second%2].Propose(t.Context(), patch("api:a")); err != nil {
+						t.Fatalf("after %d seconds, a bump in production returned %v", second+1, err)
+					}
+				}
+			})
+		})
+	}
+}
+
+// TestProductionResumes writes to a copy that has the address of n3 under another node id. Production stops, but only until
+// 30 seconds after the copy does. Nothing is stored, so a restart ends it too.
+func TestProductionResumes(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		t.Run(fmt.Sprint("restarts=", restarts), func(t *testing.T) {
+			inSuccession(t, func(t *testing.T, s *succession) {
+				s.Crash(s.n3)
+				mustRestore(t, s.n4, []cluster.Peer{{ID: "n4", Address: "n3:9000"}}, s.backup)
+				s.configure = func(cfg *cluster.Config) { cfg.Peers, cfg.RaftAddress = nil, "n3:9000" }
+				s.Start(s.n4)
+				s.configure = seeded
+				mustBump(t, s.n4, "api:a", "mistake")
+				<-time.After(6 * time.Second)
+				s.wantRefusals(s.n1, s.n2)
+
+				s.Stop(s.n4)
+				if restarts {
+					s.Crash(s.n1, s.n2)
+					s.start(s.n1, s.n2)
+				} else {
+					<-time.After(20 * time.Second)
+					s.wantRefusals(s.n1, s.n2)
+				}
+
+				s.Wait("production is not ready", 6*time.Second, func() bool { return new(s.n1.Status()).Ready() })
+				mustBump(t, s.n1, "api:a", "resumed")
+			})
+		})
+	}
+}
