@@ -35,6 +35,9 @@ func (e *VerificationError) Is(target error) bool { return target == ErrVerifica
 // Each receipt contains the hash of the one before it, so the last one proves all others: those may be signed with older
 // keys. Without any key a Verifier checks only hashes, chain and contents. That detects corruption, but not a forger who
 // replaced the whole history.
+//
+// After a cluster has lost its signing key, its older receipts have only zeros as their signature. No Verifier accepts such a receipt
+// unless a signed one follows it.
 type Verifier struct {
 	Key        []byte              // the signing key of the cluster
 	OtherKeys  [][]byte            // more signing keys, such as the next one

@@ -108,6 +108,8 @@ func (c *chain) checkReceipt(r Receipt) (*signed, error) {
 // A receipt from an unknown key is not an error yet, because it may predate a key rotation. It sets c.unproven, and the next
 // receipt with a valid signature clears that, since the hash chain then covers the earlier ones. A bad signature under a known
 // key id is an error. Public keys have no ids, so the chain learns them from valid receipts, even from later ones.
+//
+// A receipt whose key the cluster has lost is unproven in the same way, even for a verifier without keys.
 func (c *chain) checkSignatures(r Receipt) error {
 	payload := []byte(r.Payload)
 	for _, key := range c.keys {
@@ -117,6 +119,9 @@ func (c *chain) checkSignatures(r Receipt) error {
 			continue
 		case key.ID != r.KeyID:
 			return unverified(r.Revision, "it names key %q, but was signed with key %q", r.KeyID, key.ID)
+		case r.Signature == signing.Unsigned:
+			return unverified(r.Revision, "it has no signature, although its key %q was given; if the cluster has lost that key, "+
+				"give it to the nodes as their next key, or verify with the new key alone", r.KeyID)
 		case !signed:
 			return unverified(r.Revision, "the signature does not match the payload")
 		case r.PublicSignature != "" && r.PublicSignature != key.SignPublic(payload):
@@ -135,9 +140,13 @@ func (c *chain) checkSignatures(r Receipt) error {
 	}
 	var fault error
 	switch {
+	case r.Signature == signing.Unsigned:
+		fault = unverified(r.Revision, "it has no signature, as after the loss of its key %q; only a history that ends in a signed receipt "+
+			"can vouch for it, which takes a new write to the registry", r.KeyID)
 	case len(c.keys) > 0:
 		fault = unverified(r.Revision, "it names key %q, but the given key is %q%s", r.KeyID, c.keys[0].ID, keyHint(c.Key, r.KeyID))
 	case len(c.PublicKeys) == 0: // without any key, signatures are not checked
+		c.unproven = nil
 		return nil
 	case r.PublicSignature == "":
 		fault = unverified(r.Revision, "it has no public signature")

@@ -9,7 +9,7 @@ import (
 )
 
 // SigningKeys returns the cluster's signing keys, newest first. It returns [ErrNotReady] if this node
-// lacks the current key or does not yet know which one that is.
+// lacks the current key or does not yet know which one that is. A key that was lost signs with zeros.
 func (n *Node) SigningKeys() ([]*signing.Key, error) {
 	if err := n.condition().checkServing(); err != nil {
 		return nil, err

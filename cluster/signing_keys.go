@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,7 +40,7 @@ type keyring struct {
 	used    []*signing.Key // the keys that the cluster has used, newest first; empty if this node lacks the current one
 }
 
-// ring returns the keys that this node has for a state. Starting from the current key, each one decrypts its predecessor.
+// ring returns the keys that this node has for a state.
 func (k *keys) ring(view fsm.View) *keyring {
 	cluster := view.Cluster()
 	if ring := k.lastRing.Load(); ring != nil && ring.current == cluster.KeyID { // a retired key is never reused
@@ -51,17 +51,30 @@ func (k *keys) ring(view fsm.View) *keyring {
 	if cluster.Key != nil && k.acceptsGenerated { // the first leader generated the key and stored it in the state
 		key = signing.New(cluster.Key)
 	}
-	for _, old := range slices.Backward(view.ReplacedKeys()) {
-		if key != nil {
-			ring.used = append(ring.used, key)
-			key = key.Open(old.ID, old.Key)
-		}
-	}
 	if key != nil {
-		ring.used = append(ring.used, key)
+		ring.used = k.withPredecessors(key, view.ReplacedKeys())
 	}
 	k.lastRing.Store(ring)
 	return ring
+}
+
+// withPredecessors returns a key and those that it has replaced, newest first. Each one decrypts its predecessor. So a key that
+// a restore has declared lost takes the earlier ones with it, back to one that the node is configured with.
+func (k *keys) withPredecessors(key *signing.Key, replaced []fsm.ReplacedKey) []*signing.Key {
+	used := []*signing.Key{key}
+	for _, old := range slices.Backward(replaced) {
+		if key == nil || len(old.Key) == 0 {
+			key = findKey(k.own, old.ID)
+			used = append(used, cmp.Or(key, signing.Lost(old.ID)))
+			continue
+		}
+		key = key.Open(old.ID, old.Key)
+		if key == nil { // damage must not pass for a declared loss
+			break
+		}
+		used = append(used, key)
+	}
+	return used
 }
 
 func findKey(keys []*signing.Key, id string) *signing.Key {
@@ -92,24 +105,15 @@ func (k *keys) problem(view fsm.View, restored bool) string {
 	if view.Cluster().Key != nil {
 		advice = "the cluster has generated and stored its key, so restart the node without a signing key"
 	} else if restored {
-		advice += "; a restored cluster needs the key that was in use when its backup was taken"
+		advice += "; a restored cluster needs the key that was in use when its backup was taken; " +
+			"if that key is lost, restore again with --new-signing-key"
 	}
 	if len(k.own) == 0 {
 		return fmt.Sprintf("the cluster signs with key %s, but this node was started without a key; %s", want, advice)
 	}
 	for _, own := range k.secrets {
-		for _, other := range []struct {
-			key  []byte
-			fits string
-		}{
-			{bytes.TrimRight(own, "\r\n"), "without the line break at its end"},
-			{fmt.Appendf(nil, "%s\n", own), "with a line break at its end"},
-			{bytes.Trim(own, "\"'"), "without the quotes around it"},
-			{fmt.Appendf(nil, `"%s"`, own), "with double quotes around it"},
-		} {
-			if signing.ID(other.key) == want {
-				advice = "it would match " + other.fits + ": correct that and restart the node"
-			}
+		if how := signing.NearMatch(own, want); how != "" {
+			advice = "it would match " + how + ": correct that and restart the node"
 		}
 	}
 	return fmt.Sprintf("the cluster signs with key %s, but this node was started with key %s; %s", want, k.ids(), advice)

@@ -13,7 +13,7 @@ import (
 // registryUndoAction is what the audit log says about a registry that has gone back.
 const registryUndoAction = "registry.undo"
 
-// Only limits the undo to some registries. Call it before the first entry.
+// Only limits the undo to some registries.
 func (u *Undo) Only(ids []string) {
 	u.only = make(map[string]View)
 	for _, id := range ids {
@@ -113,6 +113,10 @@ func (u *Undo) checkOrigin(id string) error {
 		return fmt.Errorf("registry %s was deleted during a gap in the log, so its last state is unknown; to take it back to a time before the gap, add --until", id)
 	case lacksDeletion:
 		return fmt.Errorf("registry %s has not been deleted; to take it back to a time, add --until", id)
+	}
+	if u.only[id].s.registryOrEmpty(id).registry.deleted {
+		return fmt.Errorf("there was no registry %s at %s, because it had been deleted; --until applies to every --only, "+
+			"so choose a time before the first deletion", id, u.until)
 	}
 	if _, existed := u.only[id].Registry(id); !existed {
 		return fmt.Errorf("there was no registry %s at %s", id, u.until)

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/tesd/tesd/fsm/internal/codec"
@@ -16,7 +17,7 @@ type RotateKey struct {
 // ReplacedKey is a key that the cluster signed with before.
 type ReplacedKey struct {
 	ID  string
-	Key []byte // encrypted with the key that replaced it
+	Key []byte // encrypted with the key that replaced it; empty if it was lost
 }
 
 func (RotateKey) kind() Kind { return kindRotateKey }
@@ -49,13 +50,32 @@ func (o RotateKey) administer(m *Machine, c *Command) *Refusal {
 		return nil // a repeat
 	case o.OldID != m.cluster.KeyID:
 		return refuseShape([]Problem{{"", "the cluster has just switched to a different signing key"}})
-	case slices.ContainsFunc(m.replaced, func(k ReplacedKey) bool { return k.ID == o.NewID }):
+	case m.hasReplaced(o.NewID):
 		return refuseShape([]Problem{{"", "the cluster has signed with key " + o.NewID + " before: make a new one"}})
 	}
 	m.cluster.KeyID, m.cluster.Key = o.NewID, nil // the nodes are configured with the new key, so the state does not hold it
 	m.audit(c, Audit{Action: "key.rotate", Subject: o.NewID, Detail: "replaces " + o.OldID})
 	m.keepReplaced(ReplacedKey{ID: o.OldID, Key: slices.Clone(o.Old)})
 	return nil
+}
+
+// ReplaceLostKey is like a [RotateKey] that cannot keep the old key, at a time in Unix milliseconds. Call it on a machine that
+// [Restore] made, before it applies any log.
+func (m *Machine) ReplaceLostKey(now int64, newID string) error {
+	oldID := m.cluster.KeyID
+	if newID == oldID || m.hasReplaced(newID) {
+		return fmt.Errorf("the cluster has signed with key %s before; make a new one", newID)
+	}
+	m.stamp = max(m.stamp, now)
+	m.upgradeTo(max(signingKeyRotates, changesAreAudited))
+	m.cluster.KeyID, m.cluster.Key = newID, nil
+	m.audit(&Command{Actor: System.Actor}, Audit{Action: "key.rotate", Subject: newID, Detail: "replaces " + oldID + ", which was lost"})
+	m.keepReplaced(ReplacedKey{ID: oldID})
+	return nil
+}
+
+func (m *Machine) hasReplaced(keyID string) bool {
+	return slices.ContainsFunc(m.replaced, func(k ReplacedKey) bool { return k.ID == keyID })
 }
 
 // keepReplaced adds a key to those that the cluster signed with before.

@@ -3,6 +3,7 @@
 package signing
 
 import (
+	"bytes"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/ed25519"
@@ -11,6 +12,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
+	"fmt"
 	"hash"
 	"sync"
 )
@@ -23,6 +25,7 @@ type Key struct {
 	ID     string            // does not reveal the key: the first 16 hex digits of an HMAC that is made with it
 	Public ed25519.PublicKey // nil if the key is shorter than MinPublic
 
+	isLost  bool // only ID is known
 	secret  []byte
 	private ed25519.PrivateKey
 	hashes  sync.Pool // of hash.Hash, because preparing one takes longer than signing a receipt
@@ -37,6 +40,31 @@ func New(secret []byte) *Key {
 		k.Public = k.private.Public().(ed25519.PublicKey)
 	}
 	return k
+}
+
+// Unsigned takes the place of a signature whose key was lost. It has the form that the API promises, but no key verifies it.
+const Unsigned = "0000000000000000000000000000000000000000000000000000000000000000"
+
+// Lost returns a key of which only the id is known. It has no public key, and must neither seal nor open another key.
+func Lost(id string) *Key { return &Key{ID: id, isLost: true} }
+
+// NearMatch says how a secret would have the given id, if it differs only in what an editor or an environment file adds. Otherwise
+// it returns "".
+func NearMatch(secret []byte, id string) string {
+	for _, variant := range []struct {
+		secret []byte
+		how    string
+	}{
+		{bytes.TrimRight(secret, "\r\n"), "without the line break at its end"},
+		{fmt.Appendf(nil, "%s\n", secret), "with a line break at its end"},
+		{bytes.Trim(secret, "\"'"), "without the quotes around it"},
+		{fmt.Appendf(nil, `"%s"`, secret), "with double quotes around it"},
+	} {
+		if ID(variant.secret) == id {
+			return variant.how
+		}
+	}
+	return ""
 }
 
 // ID returns the id of the key with these bytes.
@@ -55,8 +83,11 @@ func (k *Key) derive(purpose string) []byte {
 	return b
 }
 
-// Sign returns the hex HMAC-SHA256 of a message.
+// Sign returns the hex HMAC-SHA256 of a message, or [Unsigned] if the key was lost.
 func (k *Key) Sign(message []byte) string {
+	if k.isLost {
+		return Unsigned
+	}
 	mac := k.hashes.Get().(hash.Hash)
 	defer k.hashes.Put(mac)
 	mac.Reset()

@@ -58,6 +58,7 @@ func (r *replay) compare(ctx context.Context, older, newer *generation) error {
 	if err := p.load(newer); err != nil {
 		return r.tolerate(undecided(err))
 	}
+	r.noteGap(end, p.machine.View())
 	if err := p.machine.View().CheckDescent(end); err != nil {
 		r.Forks = append(r.Forks, fmt.Sprintf("%s does not descend from %s, because %v", r.describeChain(newer), r.describeChain(older), err))
 	} else if damage == nil {

@@ -49,6 +49,9 @@ type Replayed struct {
 	// Only Check sets these.
 	MissingAfter []string `json:"missingAfter,omitzero"` // the generations whose successor is gone
 	Restorable   []Period `json:"restorable,omitzero"`   // oldest first; empty if there is a fork
+
+	begins     int64    // the time of the oldest base, in Unix milliseconds; 0 if it is unknown
+	onlyInGaps []string // deleted registries of which the directory has no state
 }
 
 // Undoes reports whether the result is something other than the last state.
@@ -105,6 +108,7 @@ func newReplay(ctx context.Context, dir string, progress Progress) (*replay, err
 		return nil, fail(client.ErrNotFound, `%s has no base; either "tesd backup --follow" has not stored one yet, or it writes another directory`, dir)
 	}
 	r := &replay{progress: progress, all: all}
+	r.begins = all[0].base.Time
 	return r, r.compareChains(ctx)
 }
 

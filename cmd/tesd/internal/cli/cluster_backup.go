@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
-	"github.com/tesd/tesd/cmd/tesd/internal/journal"
 	"github.com/tesd/tesd/cmd/tesd/internal/restore"
 	"github.com/tesd/tesd/fsm"
 	"golang.org/x/sync/errgroup"
@@ -233,9 +232,6 @@ type backupState struct {
 	KeyID           string `json:"keyId"`
 	KeyIncluded     bool   `json:"keyIncluded"` // the cluster generated the signing key
 	HistoryKeep     uint64 `json:"historyKeep"`
-
-	Journal *journal.Replayed `json:"journal,omitzero"` // set only by a restore
-	Log     *restoredLog      `json:"log,omitzero"`     // likewise
 }
 
 type backupRegistry struct {
@@ -294,7 +290,7 @@ func (a *App) warnOfWrongKey(s backupState) {
 	if key == "" {
 		return
 	}
-	advice := "Start the restored nodes with the key that was in use when the backup was taken."
+	advice := "Start the restored nodes with the key that was in use when the backup was taken. If it is lost, restore with --new-signing-key."
 	if s.KeyIncluded {
 		advice = "Start the restored nodes without that variable, because the backup contains its key."
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/restore"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/auth/signing"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -33,16 +34,19 @@ func SaveSettings(dataDir string, values map[string]string) error {
 func Restore(a *App) *cobra.Command {
 	var format, peers, untilText string
 	var historyKeep uint64
+	var hasNewKey bool
 	var o restore.Options
 	c := &cobra.Command{
 		Use:   "restore FILE|DIR [flags]",
 		Short: "Start a new cluster from a backup",
 		Long: `Creates the data directory of one node from the backup in FILE. Use "-" to read standard input.
 
-Stop the old cluster before you restore. Afterwards, start this node with "tesd serve", and start
-the other --peers with empty data directories; they join automatically. The cluster begins serving
-requests once every node has the data. Without --node-id and --peers, the result is a single-node
-cluster.
+Stop the old cluster before you restore, and fence its machines: make sure that no old node can
+start again, even one that is down now. Otherwise both clusters can hand out the same versions.
+
+Afterwards, start this node with "tesd serve", and start the other --peers with empty data
+directories; they join automatically. The cluster begins serving requests once every node has the
+data. Without --node-id and --peers, the result is a single-node cluster.
 
 You can also restore from a DIR written by "tesd backup --follow". This recovers the exact state up
 to the time shown in the output, and implies --frozen. Use --until to go back to an earlier time.
@@ -60,7 +64,8 @@ Exit code 3 means that something is missing from the backup. If a restore fails,
 whether it wrote a usable data directory.
 
 Revisions, receipts and idempotency keys are preserved; only the cluster id changes. The new nodes
-need the signing key that was in use when the backup was taken. The output names that key.`,
+need the signing key that was in use when the backup was taken. The output names that key.
+If it is lost, --new-signing-key keeps everything except the signatures of the existing receipts.`,
 		Example: `  tesd restore /var/backups/tesd --data-dir data
   tesd restore /var/backups/tesd --only team --data-dir data
   tesd restore /var/backups/tesd --until 2026-12-01T09:00:00Z --data-dir data
@@ -76,6 +81,7 @@ need the signing key that was in use when the backup was taken. The output names
 	c.Flags().StringVar(&untilText, "until", "", "with DIR, undo the changes made after this `time`, such as 2026-12-01T09:00:00Z")
 	c.Flags().StringArrayVar(&o.Only, "only", nil, "with DIR, take back only this `registry` (repeatable); without --until, undo its deletion")
 	c.Flags().BoolVar(&o.ResetClock, "reset-clock", false, "reset the cluster's time to now; use this if a node's clock was running ahead")
+	c.Flags().BoolVar(&hasNewKey, "new-signing-key", false, "replace a lost signing key with the one in "+DefaultKeyEnv)
 	c.Flags().Uint64Var(&historyKeep, "history-keep", 0, "keep this `number` of transactions in each registry, 0 for all (defaults to the backup's setting)")
 	return a.Command(c, func(ctx context.Context, args []string) (err error) {
 		o.Backup = args[0]
@@ -119,6 +125,12 @@ need the signing key that was in use when the backup was taken. The output names
 			o.HistoryKeep = &historyKeep
 		}
 		o.SigningKeys = [][]byte{[]byte(a.Getenv(DefaultKeyEnv)), []byte(a.Getenv(DefaultKeyEnv + NextKeyEnv))}
+		if hasNewKey {
+			o.NewKey = o.SigningKeys[0]
+			if len(o.NewKey) < signing.MinPublic {
+				return Usagef("--new-signing-key needs a new key of at least %d bytes in %s", signing.MinPublic, DefaultKeyEnv)
+			}
+		}
 
 		report, err := runRestore(ctx, a, o)
 		if err != nil {
@@ -137,8 +149,8 @@ need the signing key that was in use when the backup was taken. The output names
 // nothingRestored returns the error for a restore that has written no data directory.
 func nothingRestored(cause error) error {
 	code := exitCode(cause)
-	if _, ok := errors.AsType[restore.HistoryKeepError](cause); ok {
-		code, cause = ExitUsage, fmt.Errorf("--history-keep: %w", cause)
+	if _, ok := errors.AsType[restore.OptionError](cause); ok {
+		code = ExitUsage
 	} else if errors.Is(cause, context.Canceled) {
 		cause = errors.New("interrupted")
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/auth/signing"
 )
 
 // DefaultKeyEnv is the environment variable with the signing key, unless a flag names another.
@@ -84,7 +85,7 @@ func (r *Remote) warnWithoutKeys(v *verifier) {
 // completeKeys gives a verifier the public keys of the cluster, unless the user has given it keys. last is the receipt
 // whose signature proves the others.
 func (r *Remote) completeKeys(ctx context.Context, c *client.Client, v *verifier, last client.Receipt) error {
-	if v.hasKeys() {
+	if v.hasKeys() || last.Signature == signing.Unsigned { // no key would make it pass
 		return nil
 	}
 	var keys []client.PublicKey

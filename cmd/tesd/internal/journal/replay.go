@@ -124,6 +124,9 @@ func (r *replayer) enter(l *line) error {
 
 func (r *replayer) enterReceipt(l *line) error {
 	t, key := &l.payload, r.keys[l.Receipt.KeyID]
+	if l.Receipt.Signature == signing.Unsigned { // the cluster had lost the key, so the receipt counts as unverified
+		key = nil
+	}
 	kinds := fsm.Kinds()
 	kind := slices.IndexFunc(kinds, func(k fsm.Kind) bool { return k.String() == t.Kind })
 	hasWrongSignature := key != nil && key.Sign([]byte(l.Receipt.Payload)) != l.Receipt.Signature

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"unicode/utf8"
 
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/node/blockfile"
@@ -67,10 +68,12 @@ func (w *watchedReader) Read(p []byte) (int, error) {
 // guessCorruption guesses from the start of an unreadable backup what has happened to it, or returns "".
 func guessCorruption(start []byte) string {
 	firstLine, _, _ := bytes.Cut(start[:min(len(start), 64)], []byte("\n"))
+	// A description can contain U+FFFD too, but only a conversion leaves no invalid byte. The last character may be cut off.
+	wasDecoded := bytes.Contains(start, []byte("\uFFFD")) && len(start)-len(bytes.ToValidUTF8(start, nil)) < utf8.UTFMax
 	switch {
 	case bytes.HasPrefix(start, []byte("\x1f\x8b")):
 		return "it is compressed with gzip; decompress it with gunzip first"
-	case bytes.HasPrefix(start, []byte("\xff\xfe")), bytes.HasSuffix(firstLine, []byte("\r")), bytes.Contains(start, []byte("\uFFFD")):
+	case bytes.HasPrefix(start, []byte("\xff\xfe")), bytes.HasSuffix(firstLine, []byte("\r")), wasDecoded:
 		return "it was corrupted by a text conversion; copy the backup again in binary mode"
 	}
 	return ""

@@ -9,6 +9,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"io"
+	"runtime"
 	"slices"
 	"time"
 
@@ -19,35 +20,13 @@ import (
 	"github.com/tesd/tesd/internal/node/blockfile"
 )
 
-// Options say what to restore, and where.
-type Options struct {
-	Backup string    // the path of the backup
-	File   io.Reader // its content, or nil if it is a continuous backup
-
-	DataDir string
-	NodeID  string
-	Peers   []cluster.Peer // must include NodeID
-
-	Progress archive.Progress // must not be nil
-
-	Freeze      bool // must be set with Journal
-	ResetClock  bool
-	HistoryKeep *uint64 // nil to leave it as it is
-
-	// These are for a continuous backup; see [archive.Replay].
-	Until time.Time
-	Only  []string
-
-	// These are for a file.
-	Journal     string   // the path of a journal with later versions, or empty
-	SigningKeys [][]byte // verify the receipts in the journal
-}
-
 // A Report says what a restore has written.
 type Report struct {
 	View        fsm.View // the restored state
 	BackupStamp int64    // the time of the state before the edits, in Unix milliseconds
-	Freezes     []Freeze // those that somebody set on purpose, and that the restore has replaced or undone
+	Freezes     []Freeze // those that somebody set on purpose, and that the restore has replaced or undone; the latest come last
+	Deleted     []string // the registries that stay deleted, although the backup could bring them back
+	LostKeyID   string   // of the key that Options.NewKey has replaced
 
 	Log     *archive.Replayed // nil unless the backup is continuous
 	Undone  *fsm.Undone       // nil without an undo
@@ -57,15 +36,16 @@ type Report struct {
 // A Freeze is a frozen registry.
 type Freeze struct{ RegistryID, Reason string }
 
-// A HistoryKeepError says why the state cannot have a setting of history-keep.
-type HistoryKeepError struct{ error }
-
 // Run loads a backup, edits its state, writes the data directory, and verifies what it has written. After an error, there is no
 // usable data directory.
-func Run(ctx context.Context, o Options) (*Report, error) {
-	if err := cluster.CheckRestoreDir(o.DataDir); err != nil { // loading can take minutes
+func Run(ctx context.Context, o Options) (_ *Report, err error) {
+	if err := o.check(); err != nil {
 		return nil, err
 	}
+	if o.Progress == nil {
+		o.Progress = func(string, ...any) {}
+	}
+	defer catchReadFailure(&err)
 	r := &Report{}
 	m, err := r.load(ctx, o)
 	if err != nil {
@@ -82,7 +62,24 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r.Log != nil {
+		r.Deleted = r.Log.Revivable(r.View)
+	}
 	return r, nil
+}
+
+// catchReadFailure turns a panic with an error into the result of the function that defers it. The history is in a temporary
+// file, and any edit of a machine panics if it cannot read that; see [fsm.Machine.TryApply]. A bug still panics.
+func catchReadFailure(result *error) {
+	switch reason := recover().(type) {
+	case nil:
+	case runtime.Error:
+		panic(reason)
+	case error:
+		*result = reason
+	default:
+		panic(reason)
+	}
 }
 
 // load returns a machine with the state that the restore edits.
@@ -118,11 +115,12 @@ func streamBackup(view fsm.View) io.ReadCloser {
 func (r *Report) edit(m *fsm.Machine, o Options) (err error) {
 	now := time.Now().UnixMilli()
 	r.BackupStamp = m.View().Stamp()
+	r.Freezes = freezesOf(m.View())
 	if o.ResetClock {
 		m.ResetClock(now)
 	}
 	if o.Journal != "" {
-		r.freeze(m, now) // also advances the clock, so that the records of the journal get the present time
+		m.FreezeAll(now, cluster.RestoredReason) // also advances the clock, so that the records of the journal get the present time
 		r.Journal, err = replayJournal(m, o.Journal, o.SigningKeys)
 		if err != nil {
 			return err
@@ -130,7 +128,7 @@ func (r *Report) edit(m *fsm.Machine, o Options) (err error) {
 	}
 	if o.HistoryKeep != nil { // before the undo, whose transactions would trim the history by the old setting
 		if err := m.SetHistoryKeep(*o.HistoryKeep); err != nil {
-			return HistoryKeepError{err}
+			return OptionError{"--history-keep", err}
 		}
 	}
 	if r.Log != nil && r.Log.Undo != nil {
@@ -138,15 +136,26 @@ func (r *Report) edit(m *fsm.Machine, o Options) (err error) {
 			return err
 		}
 	}
-	if o.Freeze { // last, because the other edits can add registries
-		r.freeze(m, now)
+	if o.NewKey != nil { // after the undo, which takes over the last key, and after the journal, which the new key must not sign
+		if err := r.replaceKey(m, o, now); err != nil {
+			return OptionError{"--new-signing-key", err}
+		}
 	}
+	if o.Freeze { // last, because the other edits can add registries
+		m.FreezeAll(now, cluster.RestoredReason)
+	}
+	remaining := freezesOf(m.View())
+	r.Freezes = slices.DeleteFunc(r.Freezes, func(f Freeze) bool { return slices.Contains(remaining, f) })
 	return nil
 }
 
 // undo keeps the versions taken that were handed out after the state of the machine, and the credentials withdrawn.
 func (r *Report) undo(m *fsm.Machine, now int64) error {
-	r.noteFreezes(r.Log.Undo.Later())
+	for _, later := range freezesOf(r.Log.Undo.Later()) {
+		if !slices.Contains(r.Freezes, later) {
+			r.Freezes = append(r.Freezes, later)
+		}
+	}
 	var clusterID [16]byte
 	rand.Read(clusterID[:])
 	undone, err := r.Log.Undo.Finish(m, hex.EncodeToString(clusterID[:]), now)
@@ -159,18 +168,12 @@ func (r *Report) undo(m *fsm.Machine, now int64) error {
 	return nil
 }
 
-func (r *Report) freeze(m *fsm.Machine, now int64) {
-	r.noteFreezes(m.View())
-	m.FreezeAll(now, cluster.RestoredReason)
-}
-
-// noteFreezes remembers the registries that somebody froze on purpose.
-func (r *Report) noteFreezes(view fsm.View) {
+// freezesOf returns the registries that somebody froze on purpose.
+func freezesOf(view fsm.View) (freezes []Freeze) {
 	for registry := range view.Registries() {
-		reason, isFrozen := registry.Frozen()
-		freeze := Freeze{registry.ID(), reason}
-		if isFrozen && reason != cluster.RestoredReason && !slices.Contains(r.Freezes, freeze) {
-			r.Freezes = append(r.Freezes, freeze)
+		if reason, isFrozen := registry.Frozen(); isFrozen && reason != cluster.RestoredReason {
+			freezes = append(freezes, Freeze{registry.ID(), reason})
 		}
 	}
+	return freezes
 }
