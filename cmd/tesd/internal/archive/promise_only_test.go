@@ -81,6 +81,9 @@ func (d *disaster) checkRevival(truths []truth) {
 	case err != nil:
 		d.find("the revival of registry %s has failed: %v", id, err)
 	default:
+		if named := r.Revivable(truths[len(truths)-1].view); !slices.Contains(named, id) {
+			d.find("registry %s can be revived, but another restore would name only %q", id, named)
+		}
 		u := d.undoing(r, truths, 0)
 		u.only, u.toDeletion = []string{id}, true
 		d.goOn(u)

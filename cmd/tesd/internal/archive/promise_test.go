@@ -19,7 +19,9 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/archive"
+	"github.com/tesd/tesd/cmd/tesd/internal/restore"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
 	"github.com/tesd/tesd/internal/test/testenv"
@@ -29,7 +31,7 @@ var seeds = flag.Int("seeds", testenv.Scale(2, 4, 100), "number of seeds in Test
 
 // TestPromise destroys and restores a cluster twice, after faults of its nodes and of its follower. The restored state must equal
 // a replay of the true log up to the printed time or later. Each undo must agree with an [oracle], also while the teams go on
-// working in a [game]. Odd seeds have history-keep.
+// working in a [game]. Odd seeds have history-keep. Half of the seeds send the undos of their clusters through [restore.Run].
 func TestPromise(t *testing.T) {
 	counts := make(map[string]int)
 	for seed := range *seeds {
@@ -42,7 +44,7 @@ func TestPromise(t *testing.T) {
 	t.Log(counts)
 	for _, name := range []string{
 		"restores", "refused with VERSION_TAKEN", "renames and merges", "repeated responses", "versions that a token may not free",
-		"versions that their job has lost", "releases that came back", "undos of only one registry",
+		"versions that their job has lost", "releases that came back", "undos of only one registry", "undos by restore.Run",
 	} {
 		if counts[name] == 0 {
 			t.Errorf("too little has happened: no %s", name)
@@ -55,7 +57,8 @@ type disaster struct {
 	*site
 	*verdict
 	teams
-	bug bug
+	bug         bug
+	runsRestore bool
 
 	// These belong to the current cluster.
 	logs    *clustertest.Archive // of all its nodes
@@ -83,6 +86,7 @@ func play(t *testing.T, seed int, b bug, counts map[string]int) []finding {
 	synctest.Test(t, func(t *testing.T) {
 		d := &disaster{site: newSite(t), verdict: v, teams: teams{random: random}, bug: b, oracle: newOracle(v)}
 		d.historyKeep = uint64(seed % 2 * 5)
+		d.runsRestore = (seed%4 == 1 || seed%4 == 2) && b.unseen == nil // that bug is planted in the steps by hand
 		d.baseEvery = pick(d.random, 2*time.Second, 10*time.Second, time.Hour)
 		d.keep = pick(d.random, 20*time.Second, time.Hour)
 		d.setProxy(d.changePages(b.page))
@@ -319,6 +323,13 @@ func (d *disaster) checkUndo(r *archive.Replayed, truths []truth, cut int) {
 func (d *disaster) undoing(r *archive.Replayed, truths []truth, cut int) undoing {
 	u := undoing{Undo: r.Undo, view: r.View, truths: truths[cut:], kept: d.oracle.after(truths[:cut+1])}
 	u.hasGap = d.hasGap(truths[cut].view.Index(), u.end().Index())
+	if d.runsRestore {
+		d.counts["undos by restore.Run"]++
+		u.run = must(restore.Run(d.t.Context(), restore.Options{
+			Backup: d.dir, Until: r.Until, Only: r.Only,
+			DataDir: d.t.TempDir(), NodeID: "n1", Peers: []cluster.Peer{{ID: "n1", Address: "n1:9000"}},
+		}))
+	}
 	return u
 }
 

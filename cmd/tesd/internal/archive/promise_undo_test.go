@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/restore"
 	"github.com/tesd/tesd/fsm"
 )
 
@@ -19,6 +20,18 @@ type undoing struct {
 
 	only       []string // the registries that go back; nil for the whole cluster
 	toDeletion bool     // each of them goes back to just before its deletion, and not to the first truth
+
+	run *restore.Report // the same undo by restore.Run, which is then checked instead; may be nil
+}
+
+// result returns the state and the report of the finished undo.
+func (u undoing) result(clusterID string) (fsm.View, fsm.Undone) {
+	if u.run != nil {
+		return u.run.View, *u.run.Undone
+	}
+	m := must(fsm.Restore(backupOf(u.view)))
+	report := must(u.Finish(m, clusterID, u.end().Stamp()))
+	return m.View(), report
 }
 
 func (u undoing) end() fsm.View { return u.truths[len(u.truths)-1].view }
@@ -35,9 +48,8 @@ func (u undoing) lastState(id string) fsm.Registry {
 
 // finish finishes an undo, checks its result, and continues the game there.
 func (g *game) finish(u undoing) {
-	m := must(fsm.Restore(backupOf(u.view)))
-	report := must(u.Finish(m, fmt.Sprint("cluster-", g.random.Uint64()), u.end().Stamp()))
-	m = upgraded(m.View())
+	view, report := u.result(fmt.Sprint("cluster-", g.random.Uint64()))
+	m := upgraded(view)
 	restored, later := m.View(), u.kept.after(u.truths[1:])
 	if u.only == nil {
 		g.start(m, g.expectAll(u, restored, later, report))
