@@ -2,7 +2,7 @@
 
 import { api } from './api.js'
 
-/** @typedef {{payload: string, hash: string, keyId: string, publicSignature?: string}} Receipt */
+/** @typedef {{payload: string, hash: string, keyId: string, signature: string, publicSignature?: string}} Receipt */
 
 const bytes = (/** @type {string} */ base64) => Uint8Array.from(atob(base64), (c) => c.charCodeAt(0))
 
@@ -22,8 +22,9 @@ export async function verify(receipts) {
   } catch {
     return receipts.map(() => 'not verified: this browser does not support Ed25519')
   }
-  return Promise.all(receipts.map(async ({ payload, keyId, publicSignature }) => {
+  return Promise.all(receipts.map(async ({ payload, keyId, signature, publicSignature }) => {
     const key = known.get(keyId)
+    if (/^0+$/.test(signature)) return 'not verified: the signing key was lost'
     if (!key || !publicSignature) return 'not verified: the signing key is too short for public signatures'
     const valid = await crypto.subtle.verify('Ed25519', key, bytes(publicSignature), new TextEncoder().encode(payload))
     return valid ? '' : 'The signature is invalid'
