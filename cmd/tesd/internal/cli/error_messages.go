@@ -136,6 +136,8 @@ func refusalText(e *client.Error) string {
 		b.WriteString("If the cluster uses a private CA, pass its certificate with --ca-file or TESD_CA_FILE.\n")
 	case e.Status == 0 && transport.Proxy(http.DefaultClient, e.Endpoint) != "":
 		b.WriteString("That proxy is set in HTTPS_PROXY or HTTP_PROXY. To bypass it, add the nodes' hosts to NO_PROXY.\n")
+	case e.Status == 0 && strings.HasPrefix(e.Message, "no response after"): // a node without a leader waits before it refuses
+		b.WriteString("No node responded in time. Run \"tesd status\" to see whether the cluster has a leader, or raise --timeout.\n")
 	case e.Status == 0:
 		b.WriteString("No node responded. Start a local cluster with \"tesd dev\", or point --endpoints or TESD_ENDPOINTS at an existing one.\n")
 	case e.Code == client.CodeNoLeader:
