@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+	"syscall"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/tesd/tesd/cluster"
@@ -58,16 +60,26 @@ func (o *options) checkLog(log hclog.Logger) error {
 const lostDataAdvice = `If the node's data is lost, do not start a new cluster, because that would hand out the same versions again. ` +
 	`In docs/cluster/operations.md, follow "Replace a lost disk" if other nodes have the data, or "Disaster recovery" if none do.`
 
+const fullDiskAdvice = "The disk is full. Free some space without touching the data directory, and start the node again."
+
 // withAdvice adds the way out to an error about the data directory.
 func withAdvice(err error) error {
 	_, isAboutFile := errors.AsType[*fs.PathError](err) // a port can be forbidden too
 	switch {
 	case isAboutFile && errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w; the user who runs tesd must own the data directory and all files in it", err)
+	case isOutOfSpace(err):
+		return fmt.Errorf("%w\n%s", err, fullDiskAdvice)
 	case errors.Is(err, cluster.ErrDiskFailed):
 		return fmt.Errorf("%w\n%s", err, lostDataAdvice)
 	}
 	return err
+}
+
+// isOutOfSpace goes by the text of an error, because raft and bbolt do not wrap all errors of the system.
+func isOutOfSpace(err error) bool {
+	text := fmt.Sprint(err)
+	return strings.Contains(text, syscall.ENOSPC.Error()) || strings.Contains(text, syscall.EDQUOT.Error())
 }
 
 // checkStart validates how the node gets its cluster: from --init, --peers, --join or the data
