@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/disk"
 	"github.com/tesd/tesd/cluster/internal/peer"
+	"github.com/tesd/tesd/internal/node/readiness"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
@@ -266,7 +267,7 @@ func (b *bootstrapper) identityInClusterOf(id identity, self instance, r probeRe
 
 // addCommand tells the operator how to make a node a member.
 func addCommand(id, address string, replace bool) string {
-	command := fmt.Sprintf("to make it a member, run: tesd node add %s", phrase.ShellQuote(id+"="+address))
+	command := readiness.AddAdvice + "tesd node add " + phrase.ShellQuote(id+"="+address)
 	if replace {
 		command += " --replace"
 	}

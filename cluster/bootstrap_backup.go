@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/disk"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/readiness"
 )
 
 // A backup is a snapshot written by [fsm.View.WriteTo]. Restoring it creates a single-node cluster with a
@@ -101,7 +102,7 @@ func (b *bootstrapper) awaited() string {
 	for i, p := range b.identity.Invited {
 		ids[i] = p.ID
 	}
-	reason := fmt.Sprintf("waiting for %s to become voters of the restored cluster", strings.Join(ids, ", "))
+	reason := fmt.Sprintf("waiting for %s %s", strings.Join(ids, ", "), readiness.AwaitsPeers)
 	if b.obstacle != "" {
 		reason += ": " + b.obstacle
 	}

@@ -76,7 +76,7 @@ func (n *Node) checkLag(ctx context.Context, c *consensus) string {
 	ctx, cancel := context.WithTimeout(ctx, lagEvery)
 	defer cancel()
 	if _, err := n.state.wait(ctx, func(v fsm.View) bool { return v.Index() >= index }); err != nil {
-		return "this node is behind the leader; if it does not catch up, its disk or its connection is too slow"
+		return "this node is behind the leader; wait for it, and if it does not catch up, its disk or its connection is too slow"
 	}
 	n.health.noteCaughtUp()
 	return ""

@@ -117,7 +117,7 @@ func (c condition) checks() []Check {
 	}
 	notFounded := "the cluster has not been bootstrapped yet"
 	if c.knowsCluster {
-		notFounded = "this node has not learned the commit index from a leader yet"
+		notFounded = "this node has not learned the commit index from a leader yet; wait for it"
 	}
 	return []Check{
 		requires("running", !c.draining, "the node is shutting down"),
@@ -125,7 +125,7 @@ func (c condition) checks() []Check {
 		requires(readiness.Leader, c.knowsLeader, "no leader is known"),
 		requires("founded", c.founded, notFounded),
 		failsOn(readiness.Applied, c.lag),
-		requires(readiness.Reads, c.caughtUp, "this node has not caught up with the leader since it started"),
+		requires(readiness.Reads, c.caughtUp, "this node has not caught up with the leader since it started; wait for it"),
 		failsOn("storage", cmp.Or(c.snapshotFault, c.spaceProblem())),
 		failsOn("settings", c.servingProblem()),
 		failsOn("registry-file", c.seedFailure),
@@ -147,7 +147,7 @@ func (c condition) firstProblem() string {
 func (c condition) servingProblem() string {
 	switch {
 	case !c.started:
-		return cmp.Or(c.joining, "the node is starting")
+		return cmp.Or(c.joining, readiness.Starting)
 	case c.lastCopy:
 		return lastCopyProblem
 	case c.removed:
@@ -166,7 +166,7 @@ func (c condition) leadingProblem() string {
 // spaceProblem returns why the node refuses writes although it serves reads, or "".
 func (c condition) spaceProblem() string {
 	if c.diskFull {
-		return ErrStorageFull.Error() + ": free some space to resume writes"
+		return ErrStorageFull.Error() + ": free some space, so that this node takes writes again"
 	}
 	return ""
 }

@@ -61,6 +61,8 @@ type Status struct {
 
 	SharedBytes int64 // StateBytes without [fsm.View.HistoryInMemory]; zero before 0.7.0
 
+	RaftAddress string // see [Config.RaftAddress]; empty before 0.9.0
+
 	// This field is not sent to other nodes.
 	ClockDoubt ClockDoubt `json:"-"`
 }
@@ -89,6 +91,7 @@ func (n *Node) Status() Status {
 	s := Status{
 		NodeID:          n.cfg.NodeID,
 		HTTPAddress:     n.cfg.HTTPAddress,
+		RaftAddress:     n.cfg.RaftAddress,
 		ClusterID:       n.clusterID(view),
 		Role:            Nonvoter, // until raft has started
 		AppliedIndex:    view.Index(),

@@ -46,6 +46,9 @@ func (c *call) describeCluster(ctx context.Context) (*response, error) {
 			node.ClockAhead = st.ClockAhead.Milliseconds()
 			node.StateBytes = st.StateBytes
 			node.StateLimit = st.StateLimit
+			if st.RaftAddress != m.RaftAddress {
+				node.MovedTo = st.RaftAddress
+			}
 		}
 		resp.Nodes = append(resp.Nodes, node)
 	}

@@ -29,16 +29,18 @@ func (c *call) clusterWarnings(members []cluster.Member, view fsm.View, room clu
 
 // votersWarning warns if there are exactly two voters. A single voter is deliberate, and a voter that is down is reported separately.
 func votersWarning(members []cluster.Member) string {
-	voters := 0
+	voters, advice := 0, "Add a third voter."
 	for _, m := range members {
 		if m.Voter {
 			voters++
+		} else if m.Status != nil {
+			advice = "Wait until " + m.ID + " has become the third."
 		}
 	}
 	if voters != 2 {
 		return ""
 	}
-	return "One more failure stops writes, because the cluster has only two voters. Add a third voter."
+	return "One more failure stops writes, because the cluster has only two voters. " + advice
 }
 
 // releasesWarning names the release of each node, unless all nodes that respond have the same.

@@ -6,14 +6,17 @@ import (
 )
 
 // keys lists the public keys. The read before it ensures that this node knows the latest rotation.
-func (c *call) keys(fsm.View) (*response, error) {
+func (c *call) keys(fsm.View) (*response, error) { return c.withKeys(client.KeysResponse{}) }
+
+// withKeys adds the public keys to a response.
+func (c *call) withKeys(list client.KeysResponse) (*response, error) {
 	keys, err := c.s.node.SigningKeys()
 	if err != nil {
 		return nil, err
 	}
-	list := client.KeysResponse{Keys: []client.PublicKey{}}
+	list.Keys = []client.PublicKey{}
 	for _, key := range keys {
-		if key.Public != nil { // a short signing key has no public key
+		if key.Public != nil { // a short or lost signing key has no public key
 			list.Keys = append(list.Keys, client.PublicKey{KeyID: key.ID, Algorithm: "Ed25519", PublicKey: key.Public})
 		}
 	}
@@ -25,5 +28,8 @@ func (c *call) rotateKey(r *client.RotateKeyRequest) (*response, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.administer(fsm.Command{Op: rotation}, c.keys, "key_rotated", "keyId", rotation.NewID)
+	render := func(fsm.View) (*response, error) {
+		return c.withKeys(client.KeysResponse{Unchanged: rotation.NewID == rotation.OldID})
+	}
+	return c.administer(fsm.Command{Op: rotation}, render, "key_rotated", "keyId", rotation.NewID)
 }

@@ -36,6 +36,11 @@ func view(by, clusterID string, nodes ...string) client.ClusterStatus {
 func TestStatusSaysWhatIsWrong(t *testing.T) {
 	const startAgain = " does not answer. Start it before another node fails. If it exits again, check the end of its log.\n"
 	const noSpare = "One more failure stops writes.\n\n"
+	const unknown = "it is empty; to make it a member, run: tesd node add n2=n2:9001"
+	const awaited = "waiting for n2 to become voters of the restored cluster"
+	empty := view("n2", "", "down", "nonvoter:"+unknown)
+	moved := view("n1", "c", "leader")
+	moved.Nodes[0].MovedTo = "new:9001"
 	for _, c := range []struct {
 		name    string
 		reports []client.ClusterStatus
@@ -74,6 +79,17 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		{"a node that is cut off knows why", []client.ClusterStatus{view("n1", "c", "candidate:it has moved", "down", "down"), view("n2", "c", "down", "leader", "follower")},
 			"n1: it has moved\n" + noSpare, true},
 		{"an empty node that only it knows of", []client.ClusterStatus{view("n1", "c", "leader", "follower"), view("n3", "", "down", "down", "nonvoter:run: x")}, "n3: run: x\n\n", true},
+		{"no quorum for a replacement", []client.ClusterStatus{view("n1", "c", "candidate", "down:"+unknown, "down")},
+			"No quorum: only n1 answers. Start n3.\nn2: it is empty; it can be added only once the cluster has a leader\n\n", false},
+		{"a node waits to be added", []client.ClusterStatus{view("n1", "c", "leader"), empty}, "n2: " + unknown + "\n\n", true},
+		{"a node has just been added", []client.ClusterStatus{view("n1", "c", "leader", "nonvoter:"+unknown), empty},
+			"n2: it has just been added; wait until it has caught up\n\n", true},
+		{"the only voter has moved", []client.ClusterStatus{moved, empty},
+			"n2: it is empty; to make it a member, run: tesd node add n1=new:9001 && tesd node add n2=n2:9001\n\n", true},
+		{"a restored node is loading", []client.ClusterStatus{view("n1", "c", "nonvoter:the node is starting"), empty},
+			"No leader yet. Wait for the nodes that are starting, and start any that are down.\n", false},
+		{"a restored node adds its peers", []client.ClusterStatus{view("n1", "c", "leader:"+awaited), empty},
+			"n1: " + awaited + "\nn2: it has not joined yet; wait, because the restored node adds its peers by itself\n\n", false},
 		{"two clusters", []client.ClusterStatus{view("n1", "c", "leader"), view("n1", "d", "leader")}, "The endpoints belong to different clusters, ", true},
 		{"nodes of the first release", []client.ClusterStatus{{ClusterID: "c", Leader: "n1", Nodes: []client.NodeStatus{{ID: "n1", Voter: true, Reachable: true, Role: new("leader")}}}},
 			"The cluster accepts writes, and all its nodes are ready.\n\n", true},
@@ -90,6 +106,10 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 			}
 			var out, log bytes.Buffer
 			code := run(t.Context(), []string{"status", "--ready", "--endpoints", strings.Join(endpoints, ",")}, nil, nil, &out, &log)
+			isWell := strings.HasPrefix(c.want, "The cluster accepts writes")
+			if !isWell {
+				c.want = map[bool]string{true: "The cluster accepts writes.\n", false: "The cluster does not accept writes.\n"}[c.ready] + c.want
+			}
 			if !strings.HasPrefix(out.String(), c.want) {
 				t.Errorf("status says\n%s\nwant\n%s\n%s", &out, c.want, &log)
 			}
@@ -97,7 +117,6 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 				t.Errorf("with --ready, the exit code is %d, want %d", code, want)
 			}
 			code = run(t.Context(), []string{"status", "--strict", "--endpoints", strings.Join(endpoints, ",")}, nil, nil, &out, &log)
-			isWell := strings.HasPrefix(c.want, "The cluster accepts writes")
 			if want := map[bool]int{true: cli.ExitDone, false: cli.ExitUnavailable}[isWell]; code != want {
 				t.Errorf("with --strict, the exit code is %d, want %d", code, want)
 			}

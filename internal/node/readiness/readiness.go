@@ -1,4 +1,5 @@
-// Package readiness names the checks of /readyz on which other packages act. Released clients depend on these names.
+// Package readiness names the checks of /readyz, and the problems of nodes, on which other packages act. Released clients depend
+// on these names.
 package readiness
 
 // What each check requires of a node.
@@ -7,4 +8,11 @@ const (
 	Leader  = "leader"  // it knows a leader
 	Applied = "applied" // it is not behind that leader
 	Reads   = "reads"   // it has caught up at least once since it started
+)
+
+// "tesd status" recognizes these parts of a node's problem, also in the reports of older releases.
+const (
+	Starting    = "the node is starting"
+	AwaitsPeers = "to become voters of the restored cluster" // follows the ids of those peers
+	AddAdvice   = "to make it a member, run: "               // precedes the command
 )

@@ -42,8 +42,9 @@ func keyRotate(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rotate [flags]",
 		Short: "Rotate the signing key",
-		Long: `Switches the cluster to the next signing key. First do a rolling restart with that key in
-VERSION_SIGNING_KEY_NEXT (the --signing-key-env variable plus _NEXT). Old signatures stay valid.
+		Long: `Switches the cluster to the next signing key. First save that key outside the cluster, because a
+restore will need it. Then do a rolling restart with the key in VERSION_SIGNING_KEY_NEXT (the
+--signing-key-env variable plus _NEXT). Old signatures stay valid.
 
 Warning: earlier backups still need the old key, so take a new backup afterwards.
 
@@ -54,11 +55,18 @@ those nodes serve no requests until they are restarted with the key.`,
 	r := a.remoteCluster(c)
 	c.Flags().BoolVar(&req.Force, "force", false, "proceed even if some nodes lack the key or are unreachable")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		err := CallAndPrint(r, func(c *client.Client) (*client.KeysResponse, error) { return c.RotateKey(ctx, req) }, (*Page).keys)
-		if err == nil {
-			a.Tell("Earlier backups still need the old key. Take a new backup now, and keep the old key for as long as you keep those backups.\n")
-		}
-		return err
+		return CallAndPrint(r, func(c *client.Client) (*client.KeysResponse, error) {
+			resp, err := c.RotateKey(ctx, req)
+			switch {
+			case err != nil:
+			case resp.Unchanged:
+				a.Tell("Nothing has changed, because the cluster already signs with the key in %s.\n", DefaultKeyEnv+NextKeyEnv)
+			default:
+				a.Tell("Make sure that the new key is saved outside the cluster, because a restore will need it.\n")
+				a.Tell("Earlier backups still need the old key. Take a new backup now, and keep the old key for as long as you keep those backups.\n")
+			}
+			return resp, err
+		}, (*Page).keys)
 	})
 }
 

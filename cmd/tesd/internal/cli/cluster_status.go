@@ -20,8 +20,9 @@ func Status(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status [flags]",
 		Short: "Show the health of the cluster",
-		Long: `Diagnoses the cluster and shows each node's role and progress, followed by the watchers of the
-best-informed node. It queries all --endpoints and works without a quorum.
+		Long: `Says whether the cluster accepts writes, and what is wrong with it. Then it shows each node's role
+and progress, and in a terminal its release, followed by the watchers of the best-informed node. It
+queries all --endpoints and works without a quorum.
 
 With --ready, the exit code is 5 unless the cluster accepts writes. A full cluster passes, because
 it still accepts writes that free up space. With --strict, the exit code is 5 on any problem or
@@ -102,15 +103,9 @@ func failedChecks(report string) string {
 }
 
 func (p *Page) diagnosis(d *diagnosis) {
+	p.Line("%s", d.headline())
 	for _, problem := range d.Problems {
 		p.Line("%s", problem)
-	}
-	switch {
-	case len(d.Problems) > 0:
-	case len(d.FrozenRegistries) > 0, d.isFull():
-		p.Line("All nodes are ready.")
-	default:
-		p.Line("The cluster accepts writes, and all its nodes are ready.")
 	}
 	p.frozen(d.FrozenRegistries, d.frozenByRestore)
 	for _, warning := range d.warnings() {
@@ -118,6 +113,21 @@ func (p *Page) diagnosis(d *diagnosis) {
 	}
 	p.Gap()
 	p.status(d.ClusterStatus)
+}
+
+// headline says whether the cluster accepts writes.
+func (d *diagnosis) headline() string {
+	switch {
+	case !d.hasReadyLeader:
+		return "The cluster does not accept writes."
+	case d.isFull():
+		return "The cluster does not accept writes, except those that free up space."
+	case len(d.FrozenRegistries) > 0:
+		return "The cluster accepts all writes except new releases in frozen registries."
+	case len(d.Problems) > 0:
+		return "The cluster accepts writes."
+	}
+	return "The cluster accepts writes, and all its nodes are ready."
 }
 
 // frozen says which registries are frozen, if any are.
@@ -208,7 +218,14 @@ func (p *Page) status(s *client.ClusterStatus) {
 			optional(n.CommitIndex), optional(n.AppliedIndex), state[:min(len(state), 12)],
 		})
 	}
-	p.Table([]string{"NODE", "ROLE", "VOTER", "RAFT", "HTTP", "REACHABLE", "COMMIT", "APPLIED", "STATE"}, rows)
+	header := []string{"NODE", "ROLE", "VOTER", "RAFT", "HTTP", "REACHABLE", "COMMIT", "APPLIED", "STATE"}
+	if p.isTerminal() { // scripts rely on the columns of a pipe
+		header = append(header, "VERSION")
+		for i, n := range s.Nodes {
+			rows[i] = append(rows[i], cmp.Or(n.Version, "-"))
+		}
+	}
+	p.Table(header, rows, "COMMIT", "HTTP")
 	if len(s.Connections) == 0 {
 		return
 	}

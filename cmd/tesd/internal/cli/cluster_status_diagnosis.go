@@ -24,6 +24,7 @@ type diagnosis struct {
 	frozenByRestore bool     // some registry still has the freeze of a restore
 	hasReadyLeader  bool     // unlike AcceptsWrites, it is also true of a full cluster
 	cutOff          []string // members that answer here, but not to the node that knows most
+	outsiders       []string // nodes that answer here, but are not members according to that node
 }
 
 // askAll is the timeout for each node. A node that is not hung responds within 500 ms. If it has known no leader since its
@@ -124,6 +125,9 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 				d.say("%s is not part of a cluster yet: %s", n.ID, n.Problem)
 			}
 		}
+		if slices.ContainsFunc(best.Nodes, waitsToBeAdded) {
+			d.say("No member of a cluster answers. If a restored node is about to start, wait, because it adds its peers by itself.")
+		}
 		return d
 	}
 	for _, other := range reports {
@@ -149,7 +153,7 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	for _, n := range slices.SortedStableFunc(slices.Values(best.Nodes), byUrgency) {
 		switch {
 		case n.Problem != "":
-			d.say("%s: %s", n.ID, n.Problem)
+			d.say("%s: %s", n.ID, d.problemOf(n))
 		case n.Reachable || !slices.ContainsFunc(best.Nodes, leads): // without a leader, the nodes to start are named already
 		case n.Voter:
 			d.say("%s does not answer. Start it before another node fails. If it exits again, check the end of its log.", n.ID)
@@ -193,6 +197,10 @@ func (d *diagnosis) say(format string, args ...any) {
 
 // explainNoLeader says which nodes to start, or what else keeps the voters from electing a leader.
 func (d *diagnosis) explainNoLeader() {
+	if slices.ContainsFunc(d.Nodes, isStarting) { // such a node does not know the voters yet
+		d.say("No leader yet. Wait for the nodes that are starting, and start any that are down.")
+		return
+	}
 	var answer, addresses, down []string
 	voters := 0
 	explained := false // by a problem of a voter
@@ -271,6 +279,7 @@ func (d *diagnosis) add(report *client.ClusterStatus) {
 	case own < 0:
 	case at < 0:
 		d.Nodes = append(d.Nodes, report.Nodes[own])
+		d.outsiders = append(d.outsiders, report.Node)
 	case d.Nodes[at].Reachable || d.Nodes[at].Problem != "":
 	case report.ClusterID == "":
 		d.Nodes[at].Problem = report.Nodes[own].Problem
