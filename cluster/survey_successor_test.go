@@ -23,6 +23,7 @@ type succession struct {
 }
 
 func inSuccession(t *testing.T, test func(*testing.T, *succession)) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := &succession{t: t, configure: seeded}
 		s.Cluster = clustertest.New(t, 3, func(cfg *cluster.Config) { s.configure(cfg) })
@@ -86,6 +87,13 @@ func TestOldNodesReturn(t *testing.T) {
 			s.restore(s.n4)
 			mustBump(s.t, s.n4, "api:a", "second")
 			s.backup = backup(s.t, s.Agree())
+			s.restore(s.n3, s.n4)
+		},
+		"the backup has no transaction of the old cluster": func(s *succession) {
+			s.restore(s.n1, s.n2, s.n3)
+			s.Ready()
+			s.backup = backup(s.t, s.Agree())
+			s.Crash(s.n1, s.n2)
 			s.restore(s.n3, s.n4)
 		},
 		"the successor answers slowly": func(s *succession) {
