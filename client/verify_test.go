@@ -325,3 +325,34 @@ func FuzzReceipt(f *testing.F) {
 		}
 	})
 }
+
+// TestVerifyAfterALostKey checks that a receipt without a signature passes only if a signed one follows it.
+func TestVerifyAfterALostKey(t *testing.T) {
+	lost, current := []byte("the key that was lost"), signing.New(key)
+	recovered := history(t, 3)
+	for i := range 2 {
+		recovered[i].KeyID, recovered[i].Signature = client.KeyID(lost), strings.Repeat("0", 64)
+	}
+	recovered[2].PublicSignature = current.SignPublic([]byte(recovered[2].Payload))
+	stripped := history(t, 1)
+	stripped[0].Signature = strings.Repeat("0", 64)
+	wantUnsigned := func(what string, v client.Verifier, events []client.Event) {
+		t.Helper()
+		if _, err := v.VerifyHistory(events); !errors.Is(err, client.ErrVerification) || !strings.Contains(err.Error(), "has no signature") {
+			t.Errorf("%s: got %v, want a missing signature", what, err)
+		}
+	}
+
+	for name, v := range map[string]client.Verifier{
+		"no key":         {},
+		"the new key":    {Key: key},
+		"its public key": {PublicKeys: []ed25519.PublicKey{current.Public}},
+	} {
+		if done, err := v.VerifyHistory(recovered); err != nil || done.Signatures != (name != "no key") {
+			t.Errorf("%s, after a new write: verified %+v, %v", name, done, err)
+		}
+		wantUnsigned(name+", before a new write", v, recovered[:2])
+		wantUnsigned(name+", with a stripped signature", v, stripped)
+	}
+	wantUnsigned("the lost key too", client.Verifier{Key: key, OtherKeys: [][]byte{lost}}, recovered)
+}

@@ -129,7 +129,7 @@ func (n *Node) invite(ctx context.Context, c *consensus) error {
 		ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 		err := n.membership.request(ctx, c, changeCall{Kind: addNode, NodeID: p.ID, Address: p.Address})
 		cancel()
-		if err != nil && obstacle == "" {
+		if err != nil && obstacle == "" && !isTurnedAway(err) {
 			obstacle = err.Error()
 		}
 	}

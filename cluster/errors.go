@@ -63,7 +63,7 @@ func notReady(format string, args ...any) error {
 
 // errUnreadyLeader reports that the leader has yet to commit in its term or import the initial registry.
 func errUnreadyLeader() error {
-	return notReady("the leader is not ready yet; if this persists, check its log")
+	return notReady("the leader is not ready yet; wait, and if this persists, check its log")
 }
 
 func unknown(err error) error { return fmt.Errorf("%w: %w", ErrUnknownOutcome, err) }

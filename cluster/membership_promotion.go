@@ -95,7 +95,7 @@ func (m *membership) explainMissingVotes(members []Member, commit uint64) {
 		if reason := m.limitObstacle(members, member.ID); reason != "" {
 			warning = "it cannot become a voter, because " + reason + "; " + limitAdvice(member.ID)
 		} else if obstacle := m.lagObstacle(members, member.ID, commit); obstacle != "" && member.Problem == "" {
-			warning = "it has no vote yet, because " + obstacle + "; if this persists, repair or remove that node"
+			warning = "it has no vote yet, because " + obstacle + "; wait, and if this persists, repair or remove that node"
 		}
 		member.Status.Warning = joinLines(member.Status.Warning, warning)
 	}

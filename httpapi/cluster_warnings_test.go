@@ -13,19 +13,23 @@ import (
 
 func TestClusterWarnings(t *testing.T) {
 	for _, test := range []struct {
-		releases []string // of the voters; "down" for one that does not respond
+		releases []string // of the voters; "down" for one that does not respond, and "joining" for a non-voter
 		want     []string
 	}{
 		{[]string{"0.6.0"}, nil},
 		{[]string{"0.6.0", "0.6.0", "0.6.0"}, nil},
 		{[]string{"0.6.0", "down", "0.6.0"}, nil},
 		{[]string{"0.6.0", "0.6.0"}, []string{"One more failure stops writes, because the cluster has only two voters. Add a third voter."}},
+		{[]string{"0.6.0", "0.6.0", "joining"}, []string{"One more failure stops writes, because the cluster has only two voters. Wait until n3 has become the third."}},
 		{[]string{"0.6.0", "down", "0.5.0"}, []string{"The nodes run different releases: n1 runs 0.6.0, n3 runs 0.5.0. Finish the upgrade."}},
 	} {
 		h := start(t)
 		h.node.members = nil
 		for i, release := range test.releases {
 			member := cluster.Member{ID: fmt.Sprintf("n%d", i+1), Voter: true}
+			if release == "joining" {
+				member.Voter, release = false, "0.6.0"
+			}
 			if release != "down" {
 				member.Status = &cluster.Status{Role: cluster.Follower, Version: release}
 			}

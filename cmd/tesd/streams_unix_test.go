@@ -86,15 +86,26 @@ func TestBackupIntoDescriptor(t *testing.T) {
 	}
 }
 
-func TestBackupReplacesOtherLinks(t *testing.T) {
+// TestBackupFollowsTheCallersLink checks that the target of a link gets the backup, as with cp.
+func TestBackupFollowsTheCallersLink(t *testing.T) {
 	target, link := filepath.Join(t.TempDir(), "target"), filepath.Join(t.TempDir(), "link")
 	mustDo(t, os.WriteFile(target, []byte("older"), 0o600))
 	mustDo(t, os.Symlink(target, link))
 	tesd(t, []string{"TESD_ENDPOINTS=" + newFake(t).URL}, "backup", link)
-	tesd(t, nil, "backup", "--check", link)
-	if text, err := os.ReadFile(target); string(text) != "older" {
-		t.Errorf("the target of the link has %q, %v", text, err)
+	tesd(t, nil, "backup", "--check", target)
+	if got, err := os.Readlink(link); got != target {
+		t.Errorf("the link leads to %q (%v), want %s", got, err, target)
 	}
+}
+
+// TestBackupRefusesAPlantedLinkToADevice checks that another user's link cannot direct a write to a device.
+func TestBackupRefusesAPlantedLinkToADevice(t *testing.T) {
+	link := filepath.Join(t.TempDir(), "link")
+	mustDo(t, os.Symlink(os.DevNull, link))
+	if err := os.Lchown(link, os.Geteuid()+1, -1); err != nil {
+		t.Skip(err)
+	}
+	wantOutput(t, []string{"TESD_ENDPOINTS=" + newFake(t).URL}, []string{"backup", link}, 1, "another user's link")
 }
 
 // TestBackupCutShort has a proxy that ends the download early, without an error of HTTP.

@@ -137,6 +137,7 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 			d.add(other)
 		}
 	}
+	d.Problems = slices.Compact(d.Problems) // several endpoints may belong to the same other cluster
 	if leader := slices.IndexFunc(best.Nodes, leads); leader < 0 {
 		d.explainNoLeader()
 	} else {

@@ -26,12 +26,10 @@ func (d *diagnosis) problemOf(n client.NodeStatus) string {
 	switch {
 	case isStarting(n):
 		return n.Problem + "; wait until it has loaded its data"
-	case mustJoin && isAdded:
-		return "it has just been added; wait until it has caught up"
-	case !n.Voter && isAdded:
-		return n.Problem + "; it is still joining, so wait a moment before you act"
 	case !mustJoin:
 		return n.Problem
+	case isAdded:
+		return "it has just been added; wait until it has caught up"
 	case slices.ContainsFunc(d.Nodes, awaitsPeers):
 		return "it has not joined yet; wait, because the restored node adds its peers by itself"
 	case leader < 0:
