@@ -95,7 +95,7 @@ type Config struct {
 	Clock func() time.Time
 
 	// A snapshot is taken when the log since the last one outweighs both SnapshotBytes and that snapshot.
-	// SnapshotBytes alone suffices once that snapshot is a second old for every 2 MiB, and at least ten seconds.
+	// SnapshotBytes alone suffices once that snapshot is old enough: after 100 seconds if it has 200 MiB, for example.
 	// An entry weighs its size plus 2 KiB, plus 512 bytes per change and 6 KiB per step of a release.
 	// Compaction retains the entries since the previous snapshot and up to TrailingLogs more, and also older
 	// ones if the snapshot was due early. Zero selects the defaults.

@@ -224,7 +224,9 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	select {
 	case <-ctx.Done():
 		n.health.noteDraining()
-		n.membership.transferBeforeStop(c)
+		if n.sightings.problem() == "" { // the next leader would be one that has not seen the restored cluster
+			n.membership.transferBeforeStop(c)
+		}
 		err = n.snapshots.beforeStop(n.failed, c.raft)
 	case <-n.failed.Done():
 		err = context.Cause(n.failed)

@@ -25,8 +25,8 @@ func messages() []any {
 		&readIndexReply{Index: 300, Code: codeNotReady, Detail: "not yet"},
 		&termCall{},
 		&termReply{ID: "n1.a", Term: 1 << 63},
-		&statusCall{},
-		&statusReply{ID: "n1.a", Status: Status{
+		&statusCall{To: "n1@1"},
+		&statusReply{ID: "n1.a", Supersedes: []string{"old"}, Status: Status{
 			NodeID: "n1", HTTPAddress: "10.0.0.1:8001", ClusterID: "c", Role: Leader, Leader: "n1", Term: 1<<53 + 1, CommitIndex: 1<<64 - 1,
 			AppliedIndex: 3, StateHash: "00ff", StorageFull: true, SnapshotsFailed: 4, Fault: "<why>", Diverged: true,
 			Compared: Comparison{Checks: 1, Mismatches: 2, Index: 3},

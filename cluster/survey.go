@@ -61,10 +61,13 @@ func (s *survey) run(ctx context.Context, c *consensus) {
 // beforeLeading makes sure that a new leader has checked its clock, and has looked for a restored cluster in the place of its voters.
 //
 // In a running cluster, it asks only the voters that were absent from the last round, so a failover does not wait for the reply of
-// the dead leader. After a start, it conducts a round, and allows a little more time for a slow reply to the first regular one.
+// the dead leader. After a start, or if all of them were absent, it conducts a whole round. It then allows a little more time for
+// a slow reply to the first regular round.
 func (s *survey) beforeLeading(ctx context.Context, c *consensus) {
-	if s.clock.isChecked() {
-		s.ask(ctx, s.absentAmong(c.voters()), secondLookTimeout)
+	absent := s.absentAmong(c.voters())
+	wasCutOff := len(absent) > 0 && len(absent) == len(c.voters())-1
+	if s.clock.isChecked() && !wasCutOff {
+		s.ask(ctx, absent, secondLookTimeout)
 		return
 	}
 	s.round(ctx, c, s.electionTimeout)

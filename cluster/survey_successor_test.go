@@ -132,12 +132,31 @@ func TestOnlyTheOldLeaderHasSeenItsSuccessor(t *testing.T) {
 		// The leader stays in office, and refuses what the follower forwards.
 		s.wantRefusals(follower)
 
-		// A follower that takes over looks again first.
-		s.Net.HealAll()
-		if err := leader.Current().TransferLeadership(t.Context(), follower.ID); err != nil && !errors.Is(err, cluster.ErrMembership) {
+		// A follower that takes over looks again first. The network heals only now, so no regular round comes earlier.
+		if err := leader.Current().TransferLeadership(t.Context(), follower.ID); err != nil {
 			t.Fatal(err)
 		}
+		s.Net.Delay("n3", follower.ID, func() time.Duration { return 10 * time.Millisecond })
+		s.Net.Heal(follower.ID, "n3")
 		s.wantRefusals(follower)
+	})
+}
+
+// TestOldNodesReturnFromAPartition has old nodes that kept running while they reached nobody, and a distant successor.
+func TestOldNodesReturnFromAPartition(t *testing.T) {
+	inSuccession(t, func(t *testing.T, s *succession) {
+		<-time.After(6 * time.Second) // each node has checked its clock
+		for _, old := range []string{"n1", "n2"} {
+			s.Net.Isolate(old)
+			s.Net.Delay("n3", old, func() time.Duration { return 100 * time.Millisecond })
+		}
+		s.restore(s.n4, s.n3)
+		<-time.After(14 * time.Second)
+
+		s.Net.Rejoin("n1")
+		s.Net.Rejoin("n2")
+
+		s.wantRefusals(s.n1, s.n2)
 	})
 }
 
