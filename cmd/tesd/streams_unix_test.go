@@ -98,14 +98,19 @@ func TestBackupFollowsTheCallersLink(t *testing.T) {
 	}
 }
 
-// TestBackupRefusesAPlantedLinkToADevice checks that another user's link cannot direct a write to a device.
-func TestBackupRefusesAPlantedLinkToADevice(t *testing.T) {
-	link := filepath.Join(t.TempDir(), "link")
+// TestBackupRefusesAPlantedStream checks that another user gains neither the backup nor a write to a device.
+func TestBackupRefusesAPlantedStream(t *testing.T) {
+	public := t.TempDir()
+	link, pipe := filepath.Join(public, "link"), filepath.Join(public, "pipe")
+	mustDo(t, os.Chmod(public, 0o777))
 	mustDo(t, os.Symlink(os.DevNull, link))
-	if err := os.Lchown(link, os.Geteuid()+1, -1); err != nil {
-		t.Skip(err)
+	mustDo(t, syscall.Mkfifo(pipe, 0o666))
+	for _, path := range []string{link, pipe} {
+		if err := os.Lchown(path, os.Geteuid()+1, -1); err != nil {
+			testenv.MissingPrivilege(t, err)
+		}
+		wantOutput(t, []string{"TESD_ENDPOINTS=" + newFake(t).URL}, []string{"backup", path}, 1, "belongs to another user")
 	}
-	wantOutput(t, []string{"TESD_ENDPOINTS=" + newFake(t).URL}, []string{"backup", link}, 1, "another user's link")
 }
 
 // TestBackupCutShort has a proxy that ends the download early, without an error of HTTP.

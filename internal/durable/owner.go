@@ -14,19 +14,27 @@ import (
 
 const rootUser = 0
 
-// keepOwner gives f the owner and the group of the regular file at path, provided that this user owns the directory, or that
-// only root can write to it.
+// belongsAt reports whether a file of a user cannot have been planted at path: that user owns the directory, or only root can
+// write to it.
+func belongsAt(user int, path string) bool {
+	name, _ := filepath.Split(path)
+	dir, err := os.Stat(cmp.Or(name, "."))
+	if err != nil {
+		return false
+	}
+	dirUser, _ := ownerOf(dir)
+	return dirUser == user || dirUser == rootUser && dir.Mode().Perm()&0o022 == 0
+}
+
+func isCallerOrRoot(user int) bool { return user == os.Geteuid() || user == rootUser }
+
+// keepOwner gives f the owner and the group of the regular file at path, unless that file may have been planted.
 func keepOwner(f *os.File, path string) {
-	dirName, _ := filepath.Split(path)
-	dir, dirErr := os.Stat(cmp.Or(dirName, "."))
-	old, oldErr := os.Lstat(path)
-	if dirErr != nil || oldErr != nil || !old.Mode().IsRegular() {
+	old, err := os.Lstat(path)
+	if err != nil || !old.Mode().IsRegular() {
 		return
 	}
-	user, group := ownerOf(old)
-	dirUser, _ := ownerOf(dir)
-	onlyRootWrites := dirUser == rootUser && dir.Mode().Perm()&0o022 == 0
-	if user == dirUser || onlyRootWrites {
+	if user, group := ownerOf(old); belongsAt(user, path) {
 		_ = f.Chown(user, group) // a caller who may not give the file away keeps it
 	}
 }
@@ -36,14 +44,14 @@ func keepOwner(f *os.File, path string) {
 func FollowLinks(path string) (string, error) {
 	const maxLinks = 40
 	for range maxLinks {
-		if !IsLink(path) {
+		if info, err := os.Lstat(path); err != nil || info.Mode()&fs.ModeSymlink == 0 {
 			return path, nil
 		}
 		target, user, err := readLink(path)
 		if err != nil {
 			return "", fmt.Errorf("reading the link %s: %w", path, err)
 		}
-		if user != rootUser && user != os.Geteuid() {
+		if !isCallerOrRoot(user) {
 			return path, nil
 		}
 		if !filepath.IsAbs(target) {
@@ -53,10 +61,4 @@ func FollowLinks(path string) (string, error) {
 		path = target
 	}
 	return "", &fs.PathError{Op: "follow", Path: path, Err: errors.New("too many levels of symbolic links")}
-}
-
-// IsLink reports whether path is a symbolic link.
-func IsLink(path string) bool {
-	info, err := os.Lstat(path)
-	return err == nil && info.Mode()&fs.ModeSymlink != 0
 }

@@ -3,6 +3,7 @@
 package durable_test
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/internal/durable"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 const root, service, stranger = 0, 1001, 1002
@@ -17,7 +19,7 @@ const root, service, stranger = 0, 1001, 1002
 func skipUnlessRoot(t *testing.T) {
 	t.Helper()
 	if os.Geteuid() != root {
-		t.Skip("only root can give files to other users")
+		testenv.MissingPrivilege(t, errors.New("only root can give files to other users"))
 	}
 }
 
@@ -92,7 +94,7 @@ func TestFollowLinks(t *testing.T) {
 			must(t, replace(path, "new"))
 
 			wantContent(t, c.want, "new")
-			if durable.IsLink(c.want) {
+			if _, err := os.Readlink(c.want); err == nil {
 				t.Errorf("%s was followed, want it replaced", c.want)
 			}
 		})

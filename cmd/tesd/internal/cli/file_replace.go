@@ -44,16 +44,16 @@ func fileToReplace(path string) (string, error) {
 	return durable.FollowLinks(path)
 }
 
-// openStream opens a pipe or a device for writing, unless the way there leads through another user's link.
+// openStream opens a pipe or a device for writing, unless another user may have planted it.
 func openStream(path string) (*os.File, error) {
 	end, err := durable.FollowLinks(path)
 	if err != nil {
 		return nil, err
 	}
-	if durable.IsLink(end) {
-		return nil, fmt.Errorf("%s is another user's link to a pipe or a device; name its target instead", end)
+	if end != path && isDescriptor(path) { // the caller has opened it, and only the system can follow its link
+		return os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
 	}
-	return os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
+	return durable.OpenStream(end)
 }
 
 // CheckReplaceable returns an error if path is a stream, which a command must neither replace nor remove.
