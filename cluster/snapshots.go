@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/disk"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/readiness"
 )
 
 // Snapshots bound startup time and allow log compaction. Each node takes its own, in these steps:
@@ -214,7 +215,7 @@ func (s *snapshots) problem() string {
 		}
 	}
 	if s.lost.Load() {
-		return "the newest snapshot was removed or damaged, and the node may be unable to start without it; " +
+		return readiness.LostSnapshot + ", and the node may be unable to start without it; " +
 			"do not stop the node until it has written a new one"
 	}
 	return ""

@@ -12,7 +12,8 @@ const (
 
 // "tesd status" recognizes these parts of a node's problem, also in the reports of older releases.
 const (
-	Starting    = "the node is starting"
-	AwaitsPeers = "to become voters of the restored cluster" // follows the ids of those peers
-	AddAdvice   = "to make it a member, run: "               // precedes the command
+	Starting     = "the node is starting"
+	LostSnapshot = "the newest snapshot was removed or damaged"
+	AwaitsPeers  = "to become voters of the restored cluster" // follows the ids of those peers
+	AddAdvice    = "to make it a member, run: "               // precedes the command
 )

@@ -39,7 +39,7 @@ func TestKilledAndPausedNodes(t *testing.T) {
 	c.Kill(c.Nodes[1:]...)
 	c.Wait("the status does not say which nodes to start", 30*time.Second, func() bool {
 		status, code := c.Run("status", "--ready")
-		return code == 5 && strings.HasPrefix(status, "No quorum: only n1 answers. Start n2 or n3.\n")
+		return code == 5 && strings.HasPrefix(status, "The cluster does not accept writes.\nNo quorum: only n1 answers. Start n2 or n3.\n")
 	})
 	c.Kill(c.Nodes[0])
 	for _, n := range c.Nodes {

@@ -56,6 +56,8 @@ STATE is a hash of the data. Nodes with the same APPLIED but a different STATE h
 			return err
 		}
 		switch problems, warnings := len(d.Problems), len(d.warnings()); {
+		case (ready || strict) && !d.hasReadyLeader && d.AcceptsWrites:
+			return &codeError{ExitUnavailable, "the leader is not ready"}
 		case (ready || strict) && !d.hasReadyLeader:
 			return &codeError{ExitUnavailable, "the cluster does not accept writes"}
 		case strict && problems+warnings > 0:
@@ -118,7 +120,7 @@ func (p *Page) diagnosis(d *diagnosis) {
 // headline says whether the cluster accepts writes.
 func (d *diagnosis) headline() string {
 	switch {
-	case !d.hasReadyLeader:
+	case !d.hasReadyLeader && !d.AcceptsWrites:
 		return "The cluster does not accept writes."
 	case d.isFull():
 		return "The cluster does not accept writes, except those that free up space."

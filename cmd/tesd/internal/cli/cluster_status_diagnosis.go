@@ -11,6 +11,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/internal/node/readiness"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
@@ -143,7 +144,10 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	} else {
 		d.hasReadyLeader = best.Nodes[leader].Ready == nil || *best.Nodes[leader].Ready
 	}
-	d.AcceptsWrites = d.hasReadyLeader && !d.isFull()
+	servesAnyway := func(n client.NodeStatus) bool {
+		return leads(n) && strings.HasPrefix(n.Problem, readiness.LostSnapshot)
+	}
+	d.AcceptsWrites = (d.hasReadyLeader || slices.ContainsFunc(best.Nodes, servesAnyway)) && !d.isFull()
 	serves := func(n client.NodeStatus) int { // problems of ready nodes are less urgent
 		if n.Ready != nil && *n.Ready {
 			return 1

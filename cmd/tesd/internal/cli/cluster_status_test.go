@@ -19,3 +19,12 @@ func TestStatusShowsReleasesOnlyInATerminal(t *testing.T) {
 		}
 	}
 }
+
+// TestLeaderWithoutSnapshotAcceptsWrites has the one leader that is not ready, but serves and stays in office.
+func TestLeaderWithoutSnapshotAcceptsWrites(t *testing.T) {
+	leader := client.NodeStatus{Reachable: true, Role: new("leader"), Ready: new(false), Problem: "the newest snapshot was removed or damaged"}
+	d := newDiagnosis([]*client.ClusterStatus{{ClusterID: "c", Nodes: []client.NodeStatus{leader}}})
+	if got, want := d.headline(), "The cluster accepts writes."; got != want {
+		t.Errorf("the status begins with %q, want %q", got, want)
+	}
+}
