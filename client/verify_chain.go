@@ -141,8 +141,7 @@ func (c *chain) checkSignatures(r Receipt) error {
 	var fault error
 	switch {
 	case r.Signature == signing.Unsigned:
-		fault = unverified(r.Revision, "it has no signature, as after the loss of its key %q; only a history that ends in a signed receipt "+
-			"can vouch for it, which takes a new write to the registry", r.KeyID)
+		fault = unverified(r.Revision, "it has no signature; if the cluster has lost key %q, write to the registry and then verify its history", r.KeyID)
 	case len(c.keys) > 0:
 		fault = unverified(r.Revision, "it names key %q, but the given key is %q%s", r.KeyID, c.keys[0].ID, keyHint(c.Key, r.KeyID))
 	case len(c.PublicKeys) == 0: // without any key, signatures are not checked

@@ -18,7 +18,7 @@ import (
 func TestLoadNoticesDamageInReleasedSnapshots(t *testing.T) {
 	archives, _ := filepath.Glob("testdata/level-*/histories.zip")
 	checkDamageIsNoticed(t, os.DirFS("testdata"), "level-1/snapshot")
-	for _, path := range archives[:testenv.Pick(0, len(archives))] {
+	for _, path := range archives[testenv.Pick(len(archives)-1, 0):] {
 		t.Run(path, func(t *testing.T) {
 			archive, err := zip.OpenReader(path)
 			if err != nil {

@@ -59,6 +59,7 @@ func TestNewSigningKeyIsRefused(t *testing.T) {
 		{name: "the old key", backup: plain, key: oldKey, want: "is not lost"},
 		{name: "the old key as the next one", backup: plain, key: newKey, next: oldKey, want: "is not lost"},
 		{name: "the old key in quotes", backup: plain, key: "'" + oldKey + "'", want: "without the quotes"},
+		{name: "the old key with a space", backup: plain, key: oldKey + " ", want: "is not lost"},
 		{name: "an earlier key", backup: rotated, key: oldKey, want: "before; make a new one"},
 		{name: "a key in the backup", backup: releasedBackup, key: newKey, want: "the backup contains its key"},
 	} {
@@ -146,6 +147,12 @@ func TestRestoreNamesDeletedRegistries(t *testing.T) {
 	if out := tesd(t, nil, restoreCommand(t, releasedBackup, "--only", "team")...); strings.Contains(out, "stays deleted") {
 		t.Errorf("the restore names a registry that it has brought back:\n%s", out)
 	}
+}
+
+// TestUndoNamesTheTimesOfAGap checks that the operator learns from which period versions may be missing.
+func TestUndoNamesTheTimesOfAGap(t *testing.T) {
+	wantOutput(t, nil, restoreCommand(t, releasedBackup, "--until", beforeGap, "-o", "json"), cli.ExitDone,
+		`"from": "2026-12-30T02:35:04.397Z"`, `"until": "2026-12-30T02:35:24.702Z"`)
 }
 
 // TestUndoAcrossARestoreKnowsBothClusters checks that the nodes of the later cluster would recognize their successor too.

@@ -59,6 +59,7 @@ func NearMatch(secret []byte, id string) string {
 		{fmt.Appendf(nil, "%s\n", secret), "with a line break at its end"},
 		{bytes.Trim(secret, "\"'"), "without the quotes around it"},
 		{fmt.Appendf(nil, `"%s"`, secret), "with double quotes around it"},
+		{bytes.Trim(secret, "\uFEFF \r\n\"'"), "without the byte-order mark, spaces or quotes around it"},
 	} {
 		if ID(variant.secret) == id {
 			return variant.how

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A Period is a range of times to which a directory can be restored. It includes both ends.
+// A Period is a range of times. It includes both ends.
 type Period struct {
 	From  time.Time `json:"from"`
 	Until time.Time `json:"until"`

@@ -43,6 +43,7 @@ type Replayed struct {
 	TokenRefused  bool      `json:"tokenRefused,omitzero"` // the log ends at a refusal, so it may lack the token's revocation
 	EndsInZeros   bool      `json:"endsInZeros,omitzero"`  // a crash tore the last line, or damage erased the last lines
 
+	Gaps      []Period    `json:"gaps,omitzero"` // those in the log that an undo has crossed
 	Forks     []string    `json:"forks,omitzero"`
 	Continued []Continued `json:"continued,omitzero"`
 
@@ -218,10 +219,12 @@ func (r *replay) firstDeleted(state fsm.View) string {
 
 // playAfterGap is like playUnbroken, but first loads the base. It skips a generation whose base is damaged.
 func (r *replay) playAfterGap(ctx context.Context, p *player, rest []*generation) ([]*generation, error) {
+	ended := max(p.completeUntil, p.provenUntil)
 	if err := p.load(rest[0]); err != nil {
 		r.Damaged = true
 		return rest[1:], r.tolerate(err)
 	}
+	r.Gaps = append(r.Gaps, Period{From: time.UnixMilli(ended).UTC(), Until: time.UnixMilli(p.provenUntil).UTC()})
 	return r.playUnbroken(ctx, p, rest)
 }
 

@@ -85,7 +85,7 @@ func (r *Remote) warnWithoutKeys(v *verifier) {
 // completeKeys gives a verifier the public keys of the cluster, unless the user has given it keys. last is the receipt
 // whose signature proves the others.
 func (r *Remote) completeKeys(ctx context.Context, c *client.Client, v *verifier, last client.Receipt) error {
-	if v.hasKeys() || last.Signature == signing.Unsigned { // no key would make it pass
+	if v.hasKeys() {
 		return nil
 	}
 	var keys []client.PublicKey
@@ -95,7 +95,8 @@ func (r *Remote) completeKeys(ctx context.Context, c *client.Client, v *verifier
 		return err
 	}
 	signer := slices.IndexFunc(keys, func(k client.PublicKey) bool { return k.KeyID == last.KeyID })
-	if len(keys) == 0 || signer < 0 && last.PublicSignature == "" { // as with a signing key of less than 32 bytes
+	hasOnlyHMAC := last.PublicSignature == "" && last.Signature != signing.Unsigned
+	if len(keys) == 0 || signer < 0 && hasOnlyHMAC { // as with a signing key of less than 32 bytes
 		r.Tell("The cluster has no public key for this receipt: only hashes and the chain are checked, not the signatures. "+
 			"Set %s to the signing key, or use --key-file.\n", r.keyEnv)
 		return nil

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -228,6 +229,18 @@ func TestSignatures(t *testing.T) {
 	}
 	if _, replayed, _ := restore(backup, forged); len(replayed.Gaps) != 0 || replayed.Unverified != 4 {
 		t.Errorf("without the key: %+v", replayed)
+	}
+}
+
+// TestMissingSignatures checks that zeros pass for a lost key only in receipts that the backup already has.
+func TestMissingSignatures(t *testing.T) {
+	s, earlier := story(t)
+	stripped := regexp.MustCompile(`"signature":"\w+`).ReplaceAll(s.lines(), []byte(`"signature":"`+strings.Repeat("0", 64)))
+	if _, replayed, err := restore(earlier, stripped, []byte(signingKey)); err != nil || len(replayed.Gaps) == 0 || replayed.Versions != 0 {
+		t.Errorf("with an earlier backup: %+v, %v; want gaps and no versions", replayed, err)
+	}
+	if _, replayed, err := restore(s.backup(), stripped, []byte(signingKey)); err != nil || len(replayed.Gaps) != 0 {
+		t.Errorf("with a backup that has the receipts: %+v, %v; want no gaps", replayed, err)
 	}
 }
 

@@ -124,7 +124,9 @@ func (r *replayer) enter(l *line) error {
 
 func (r *replayer) enterReceipt(l *line) error {
 	t, key := &l.payload, r.keys[l.Receipt.KeyID]
-	if l.Receipt.Signature == signing.Unsigned { // the cluster had lost the key, so the receipt counts as unverified
+	registry, exists := r.backup.Registry(t.RegistryID)
+	isInBackup := exists && t.Revision <= registry.Revision()
+	if isInBackup && l.Receipt.Signature == signing.Unsigned { // the cluster had lost the key, and this receipt adds nothing
 		key = nil
 	}
 	kinds := fsm.Kinds()
@@ -134,7 +136,7 @@ func (r *replayer) enterReceipt(l *line) error {
 		return r.add(&line{damaged: true})
 	}
 	r.related = r.related || t.ClusterID == r.backupID
-	if registry, ok := r.backup.Registry(t.RegistryID); ok && t.Revision <= registry.Revision() {
+	if isInBackup {
 		r.overlap[t.RegistryID] = head{t.Revision, l.Receipt.Hash}
 	}
 	definitions := r.definitions

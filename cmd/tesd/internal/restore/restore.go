@@ -38,14 +38,13 @@ type Freeze struct{ RegistryID, Reason string }
 
 // Run loads a backup, edits its state, writes the data directory, and verifies what it has written. After an error, there is no
 // usable data directory.
-func Run(ctx context.Context, o Options) (_ *Report, err error) {
+func Run(ctx context.Context, o Options) (*Report, error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}
 	if o.Progress == nil {
 		o.Progress = func(string, ...any) {}
 	}
-	defer catchReadFailure(&err)
 	r := &Report{}
 	m, err := r.load(ctx, o)
 	if err != nil {
@@ -69,7 +68,7 @@ func Run(ctx context.Context, o Options) (_ *Report, err error) {
 }
 
 // catchReadFailure turns a panic with an error into the result of the function that defers it. The history is in a temporary
-// file, and any edit of a machine panics if it cannot read that; see [fsm.Machine.TryApply]. A bug still panics.
+// file, and any edit of a machine panics if it cannot read that; see [fsm.Machine.TryApply]. Runtime errors still panic.
 func catchReadFailure(result *error) {
 	switch reason := recover().(type) {
 	case nil:
@@ -84,6 +83,7 @@ func catchReadFailure(result *error) {
 
 // load returns a machine with the state that the restore edits.
 func (r *Report) load(ctx context.Context, o Options) (m *fsm.Machine, err error) {
+	defer catchReadFailure(&err)
 	if o.File != nil {
 		return readFile(o.Backup, o.File, "reading", blockfile.Temporary())
 	}
@@ -113,6 +113,7 @@ func streamBackup(view fsm.View) io.ReadCloser {
 
 // edit makes the changes that the options ask for.
 func (r *Report) edit(m *fsm.Machine, o Options) (err error) {
+	defer catchReadFailure(&err)
 	now := time.Now().UnixMilli()
 	r.BackupStamp = m.View().Stamp()
 	r.Freezes = freezesOf(m.View())
