@@ -35,7 +35,7 @@ func TestMovedNodes(t *testing.T) {
 	}
 
 	status, _ := c.Run("status")
-	if !strings.HasPrefix(status, "No leader, although n1, n2 and n3 answer.") {
+	if !strings.HasPrefix(status, "The cluster does not accept writes.\nNo leader, although n1, n2 and n3 answer.") {
 		t.Errorf("the status does not see all nodes:\n%s", status)
 	}
 	for i, n := range c.Nodes {
