@@ -13,6 +13,9 @@ import (
 
 // assignTags gives each package the format of its next tag, and the tags that it has in that format or in an earlier
 // one. A package with "tag: false" still finds tags such as ui@1.0.0, because it may once have had them.
+//
+// For example, ui has the format "{name}@{version}", and "ui-v{version}" in old-tags. Its prefixes are then "ui@" and
+// "ui-v", so both ui-v1.0.0 and ui@1.1.0 are its tags. With "tag: false" it has the same two, but gets no new ones.
 func (pr *Project) assignTags() error {
 	owner, err := pr.ownerOfNamelessFormats()
 	if err != nil {
@@ -26,7 +29,7 @@ func (pr *Project) assignTags() error {
 					pr.tagPosition(p), p, config.NamedTag)
 			}
 			p.Untagged = true
-			p.TagFormat = config.NamedTag.For(p.ID, p.Dir)
+			p.TagFormat = config.NamedTag.For(p.ID, p.Dir) // only to find the tags that exist
 		}
 		var prefixes []string
 		for _, format := range slices.Concat([]config.TagFormat{p.TagFormat}, pr.oldFormats(p, owner)) {

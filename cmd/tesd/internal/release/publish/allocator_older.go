@@ -25,6 +25,9 @@ func (*olderAllocator) storeDetails(_ context.Context, _ *decision, _, _ []check
 
 // reserve makes a reservation without a lease. All runs of a release derive the same idempotency key, so a replayed
 // response means that another run was faster.
+//
+// For example, two jobs start on the same commit, and neither finds a reservation. Both send the same key. The first
+// gets the reservation. The second gets a replay and returns errPlanAgain, and its next call joins that reservation.
 func (alloc *olderAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
 	if d.earlier.IsReserved() {
 		return alloc.join(ctx, d)
@@ -50,7 +53,7 @@ func (alloc *olderAllocator) reserve(ctx context.Context, d *decision) (*reserva
 		return nil, errPlanAgain // the next attempt finds the other run's reservation, and joins it
 	}
 	r := alloc.hold(d, legacyLease{alloc.client, *response, key}, *response)
-	r.response.Replayed = isRerun
+	r.response.Replayed = isRerun // from here on, the field tells the upload command whether this is a rerun
 	return r, nil
 }
 

@@ -104,13 +104,20 @@ func tipOf(pr *plan.Project, remote *git.Remote) string {
 
 // hasLostSource reports whether a failed release of this branch has uploaded something from a commit that a force-push
 // has since removed. The next release then skips those versions, so in doubt, as in a shallow clone, it reports false.
+//
+// For example, a release of commit B uploads ui@1.1.0 and fails. Somebody then amends B, and force-pushes the result C:
+//
+//	A ── C    HEAD, and the tip of the remote branch
+//	└─── B    the source of the release
+//
+// B is lost, because neither HEAD nor the tip contains it. If only HEAD lacked B, the clone would merely be behind.
 func hasLostSource(ctx context.Context, repo *git.Repo, pr *plan.Project, remote *git.Remote, found history.Reservation) bool {
 	claim := found.Release
 	if claim == nil || claim.Source.Branch != pr.Branch.Name || len(claim.Uploads) == 0 {
 		return false
 	}
 	if found.State == history.ReservationOpen || found.State == history.ReservationCommitted {
-		return false
+		return false // the release has not failed
 	}
 	ancestry, tip := &pr.Ancestry, tipOf(pr, remote)
 	if tip == "" || ancestry.Head() == "" || ancestry.Shallow || ancestry.Contains(claim.Source.Commit) {

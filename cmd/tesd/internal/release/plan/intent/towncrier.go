@@ -139,11 +139,13 @@ func (t *Towncrier) issueOf(base string, kind fragmentType) (string, bool) {
 	return "", false
 }
 
-// reference returns how a note refers to an issue, or "" for an orphan.
+// reference returns how a note refers to an issue, or "" for an orphan, which is a fragment without an issue. With the
+// default settings, "007" gives "#7", "SEA-7" stays as it is, "abc1234" gives "commit abc1234", and "+tidy" is an orphan.
 func (t *Towncrier) reference(issue string) string {
 	format := "{issue}"
-	if strings.Trim(issue, "0123456789") == "" {
-		issue, format = cmp.Or(strings.TrimLeft(issue, "0"), "0"), "#{issue}"
+	if isNumber := strings.Trim(issue, "0123456789") == ""; isNumber {
+		issue = cmp.Or(strings.TrimLeft(issue, "0"), "0")
+		format = "#{issue}"
 	}
 	text := strings.ReplaceAll(cmp.Or(t.issueFormat, format), "{issue}", issue)
 	switch {
