@@ -53,6 +53,8 @@ func randomEntry(throws dice) fsm.Entry {
 	return entry
 }
 
+// TestEntryRoundTrip checks that a random log entry and each of its commands survive encoding and decoding, and that
+// every way to encode the entry gives the same bytes.
 func TestEntryRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := randomEntry(rapidDice(t))
@@ -105,10 +107,12 @@ func bigEntry() fsm.Entry {
 	return fsm.Entry{Stamp: 1_700_000_000_000, Commands: []fsm.Command{c}}
 }
 
+// TestLargeEntriesAreCompressed checks that an entry of at least 256 KiB shrinks to a fifth or less and reads the same,
+// and that a small one is not compressed.
 func TestLargeEntriesAreCompressed(t *testing.T) {
 	entry := bigEntry()
 	b := encodeEntry(t, entry)
-	plain := throughOwnFrame(entry)
+	plain := throughOwnFrame(entry) // without compression
 	if len(plain) < 256<<10 || len(b) > len(plain)/5 {
 		t.Errorf("an entry of %d bytes takes %d", len(plain), len(b))
 	}
@@ -120,12 +124,13 @@ func TestLargeEntriesAreCompressed(t *testing.T) {
 		t.Error("not compressed, the entry reads differently:", err)
 	}
 	small := encodeEntry(t, fsm.Entry{Stamp: 1, Commands: []fsm.Command{founding(0)}})
-	if small[1] != 0 {
+	if small[1] != 0 { // the byte with the flags
 		t.Error("a small entry is compressed")
 	}
 }
 
-// TestEveryFlippedBitIsDetected flips each bit of several entries.
+// TestEveryFlippedBitIsDetected checks that an entry with a flipped bit is never read as a different entry, and that a
+// truncated one is refused.
 func TestEveryFlippedBitIsDetected(t *testing.T) {
 	entries := []fsm.Entry{{}, {Stamp: 1, Commands: []fsm.Command{founding(0)}}, randomEntry(seededDice(1)), randomEntry(seededDice(2)), bigEntry()}
 	for n, entry := range entries {
@@ -157,8 +162,8 @@ func TestEveryFlippedBitIsDetected(t *testing.T) {
 	}
 }
 
-// TestDecodeEntryFaults checks the error of each fault, since nodes react to it. Faults without an error
-// are refused by the machine.
+// TestDecodeEntryFaults checks the error for each kind of damaged entry, since nodes react to it. Byte 0 is the format,
+// byte 1 has the flags, and bytes 2 to 5 are the checksum, which mendEntry recomputes.
 func TestDecodeEntryFaults(t *testing.T) {
 	good := fsm.EncodeCommand(nil, founding(0))
 	frame := func(change func(b []byte) []byte) []byte { return change(frameEntry(1, good)) }
@@ -194,6 +199,8 @@ func TestDecodeEntryFaults(t *testing.T) {
 		if row.want != nil {
 			continue
 		}
+
+		// An entry that decodes without an error is refused by the machine, and counted as malformed.
 		m := fsm.New()
 		if results := m.Apply(1, entry); len(results) != 1 || results[0].Refusal == nil || m.View().Malformed() != 1 {
 			t.Errorf("%s: refused as %+v, and counted %d times", name, results, m.View().Malformed())
@@ -238,6 +245,7 @@ func TestMalformedCommandIsRefused(t *testing.T) {
 	}
 }
 
+// TestApplyRefusesToGoBack checks that Apply panics for an index that is not above the last one.
 func TestApplyRefusesToGoBack(t *testing.T) {
 	m := fsm.New()
 	m.Apply(5, fsm.Entry{})

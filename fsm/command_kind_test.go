@@ -2,6 +2,7 @@ package fsm
 
 import "testing"
 
+// TestTableOfKindsIsComplete checks that each kind of command has a decoder, and says whether it grows the state.
 func TestTableOfKindsIsComplete(t *testing.T) {
 	for k := range maxKind + 1 {
 		if s := k.spec(); s.name != "" && (s.grows == nil || s.decode == nil) {

@@ -42,8 +42,10 @@ func findings(r fsm.Report) string {
 	return strings.Join(lines, ", ")
 }
 
+// TestValidate checks what Validate finds in a set of entities. A finding is written as "SEVERITY CODE ENTITY", and
+// only an error makes the set invalid.
 func TestValidate(t *testing.T) {
-	root, a, b := valid("root", ""), valid("a", "root"), valid("b", "a")
+	root, a, b := valid("root", ""), valid("a", "root"), valid("b", "a") // each with its id and its parent
 	apiScope := func(e *fsm.Entity) { e.Type = fsm.TypeAPIScope }
 	cliTool := func(e *fsm.Entity) { e.Type = fsm.TypeCLITool }
 	for name, row := range map[string]struct {
@@ -83,10 +85,12 @@ func TestValidate(t *testing.T) {
 		"no command":            {[]fsm.Entity{root, with(a, cliTool)}, "warning NO_COMMAND_NAME a"},
 		"a command":             {[]fsm.Entity{root, with(a, func(e *fsm.Entity) { cliTool(e); e.CLICommandName = "a" })}, ""},
 	} {
-		r := fsm.Validate(row.entities)
-		if got := findings(r); got != row.want || r.Valid() != !strings.Contains(row.want, "error") {
-			t.Errorf("%s: %q, want %q", name, got, row.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			r := fsm.Validate(row.entities)
+			if got := findings(r); got != row.want || r.Valid() != !strings.Contains(row.want, "error") {
+				t.Errorf("%q, want %q", got, row.want)
+			}
+		})
 	}
 }
 
@@ -124,6 +128,8 @@ func TestLongCycle(t *testing.T) {
 	}
 }
 
+// TestShape checks that Entity.Check names the one field that a case has made invalid. An empty path means that the
+// entity is still valid.
 func TestShape(t *testing.T) {
 	long := strings.Repeat("x", fsm.MaxText+1)
 	for name, row := range map[string]struct {
@@ -150,14 +156,18 @@ func TestShape(t *testing.T) {
 		"file description":  {func(e *fsm.Entity) { e.Files = []fsm.File{{Path: "p", Description: "\x80"}} }, "files[0].description"},
 		"default version":   {func(e *fsm.Entity) { e.Files = []fsm.File{{Path: "p", DefaultVersion: long}} }, "files[0].defaultVersion"},
 	} {
-		e := with(valid("a", ""), row.change)
-		problems := e.Check()
-		if row.path == "" && problems != nil || row.path != "" && (len(problems) != 1 || problems[0].Path != row.path || problems[0].Message == "") {
-			t.Errorf("%s: %v, want one at %q", name, problems, row.path)
-		}
+		t.Run(name, func(t *testing.T) {
+			e := with(valid("a", ""), row.change)
+			problems := e.Check()
+			if row.path == "" && problems != nil || row.path != "" && (len(problems) != 1 || problems[0].Path != row.path || problems[0].Message == "") {
+				t.Errorf("%v, want one at %q", problems, row.path)
+			}
+		})
 	}
 }
 
+// TestIDs checks which ids are valid for an entity (up to 256 bytes, with slashes) and for a registry (up to 64,
+// without).
 func TestIDs(t *testing.T) {
 	for id, fine := range map[string]bool{
 		"global:main": true, "api:glossary:v2.1": true, "@babel/core": true, "a": true, "a/b/c": true, "...": true, "a/.b": true, "-": true,
@@ -198,7 +208,8 @@ func TestValidateLongChain(t *testing.T) {
 	}
 }
 
-// TestExampleRegistry imports the registry that tesd dev starts with, and bumps all of it.
+// TestExampleRegistry checks that the registry that tesd dev starts with is valid, and that a bump of everything gives
+// each entity a higher version in strict SemVer.
 func TestExampleRegistry(t *testing.T) {
 	b, err := os.ReadFile("../cmd/tesd/example-registry.json")
 	if err != nil {

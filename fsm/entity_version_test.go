@@ -12,6 +12,7 @@ import (
 // largest is the largest number in a version, 2^63-1.
 const largest = "9223372036854775807"
 
+// TestParseVersionIsLenient checks that a leading v, missing parts and leading zeros are accepted and normalized.
 func TestParseVersionIsLenient(t *testing.T) {
 	for given, want := range map[string]string{
 		"1": "1.0.0", "1.0": "1.0.0", "1.0.0": "1.0.0", "v1.2.3": "1.2.3", "v3": "3.0.0",
@@ -29,6 +30,8 @@ func TestParseVersionIsLenient(t *testing.T) {
 	}
 }
 
+// TestParseVersionNeverGuesses checks that ranges, stray characters and numbers that overflow are refused, with a short
+// error.
 func TestParseVersionNeverGuesses(t *testing.T) {
 	for _, given := range []string{
 		"", "v", "V1.0.0", "vv1", "1.2.x", "1.x", "*", "latest", "-1.0.0", "+1", "1.-2.3", "1.2.3.4", "1..2", ".1", "1.", "1.2.",
@@ -49,6 +52,7 @@ func TestParseVersionNeverGuesses(t *testing.T) {
 	}
 }
 
+// TestIsStrict checks that only the exact form of SemVer counts as strict.
 func TestIsStrict(t *testing.T) {
 	for s, want := range map[string]bool{
 		"1.0.0": true, "0.0.0": true, "1.2.3-rc.1+b.01": true,
@@ -60,29 +64,30 @@ func TestIsStrict(t *testing.T) {
 	}
 }
 
-// TestBump has the cases for major, minor and patch from test/fixtures/increments.js of node-semver, and more.
+// TestBump checks the next major, minor and patch version. A pre-release becomes its final version if that is step
+// enough. The rows include the cases of test/fixtures/increments.js in node-semver.
 func TestBump(t *testing.T) {
 	for _, row := range []struct{ from, major, minor, patch string }{
-		{"1.0", "2.0.0", "1.1.0", "1.0.1"},
-		{"2.1.02", "3.0.0", "2.2.0", "2.1.3"},
-		{"v1.2.3", "2.0.0", "1.3.0", "1.2.4"},
-		{"1.2.3-rc.1", "2.0.0", "1.3.0", "1.2.3"},
-		{"2.0.0-beta.2", "2.0.0", "2.0.0", "2.0.0"},
-		{"1.2.3", "2.0.0", "1.3.0", "1.2.4"},
-		{"1.2.3-tag", "2.0.0", "1.3.0", "1.2.3"},
-		{"1.2.3-4", "2.0.0", "1.3.0", "1.2.3"},
-		{"1.2.3-alpha.0.beta", "2.0.0", "1.3.0", "1.2.3"},
-		{"1.2.0-0", "2.0.0", "1.2.0", "1.2.0"},
-		{"1.3.0-beta", "2.0.0", "1.3.0", "1.3.0"},
-		{"4.0.0-3", "4.0.0", "4.0.0", "4.0.0"},
-		{"1.2.3+build", "2.0.0", "1.3.0", "1.2.4"},
-		{"1.2.3-rc.1+build", "2.0.0", "1.3.0", "1.2.3"},
-		{"0.0.0", "1.0.0", "0.1.0", "0.0.1"},
-		{"3", "4.0.0", "3.1.0", "3.0.1"},
-		{largest, "overflow", largest + ".1.0", largest + ".0.1"},
-		{"1." + largest + "." + largest, "2.0.0", "overflow", "overflow"},
-		{"0.0." + largest + "-rc", "1.0.0", "0.1.0", "0.0." + largest},
-		{largest + ".0.0-rc", largest + ".0.0", largest + ".0.0", largest + ".0.0"},
+		{from: "1.0", major: "2.0.0", minor: "1.1.0", patch: "1.0.1"},
+		{from: "2.1.02", major: "3.0.0", minor: "2.2.0", patch: "2.1.3"},
+		{from: "v1.2.3", major: "2.0.0", minor: "1.3.0", patch: "1.2.4"},
+		{from: "1.2.3-rc.1", major: "2.0.0", minor: "1.3.0", patch: "1.2.3"},
+		{from: "2.0.0-beta.2", major: "2.0.0", minor: "2.0.0", patch: "2.0.0"},
+		{from: "1.2.3", major: "2.0.0", minor: "1.3.0", patch: "1.2.4"},
+		{from: "1.2.3-tag", major: "2.0.0", minor: "1.3.0", patch: "1.2.3"},
+		{from: "1.2.3-4", major: "2.0.0", minor: "1.3.0", patch: "1.2.3"},
+		{from: "1.2.3-alpha.0.beta", major: "2.0.0", minor: "1.3.0", patch: "1.2.3"},
+		{from: "1.2.0-0", major: "2.0.0", minor: "1.2.0", patch: "1.2.0"},
+		{from: "1.3.0-beta", major: "2.0.0", minor: "1.3.0", patch: "1.3.0"},
+		{from: "4.0.0-3", major: "4.0.0", minor: "4.0.0", patch: "4.0.0"},
+		{from: "1.2.3+build", major: "2.0.0", minor: "1.3.0", patch: "1.2.4"},
+		{from: "1.2.3-rc.1+build", major: "2.0.0", minor: "1.3.0", patch: "1.2.3"},
+		{from: "0.0.0", major: "1.0.0", minor: "0.1.0", patch: "0.0.1"},
+		{from: "3", major: "4.0.0", minor: "3.1.0", patch: "3.0.1"},
+		{from: largest, major: "overflow", minor: largest + ".1.0", patch: largest + ".0.1"},
+		{from: "1." + largest + "." + largest, major: "2.0.0", minor: "overflow", patch: "overflow"},
+		{from: "0.0." + largest + "-rc", major: "1.0.0", minor: "0.1.0", patch: "0.0." + largest},
+		{from: largest + ".0.0-rc", major: largest + ".0.0", minor: largest + ".0.0", patch: largest + ".0.0"},
 	} {
 		for scope, want := range map[fsm.Scope]string{fsm.Major: row.major, fsm.Minor: row.minor, fsm.Patch: row.patch} {
 			v, err := fsm.ParseVersion(row.from)
@@ -106,6 +111,7 @@ func TestBump(t *testing.T) {
 	}
 }
 
+// TestScopeNames checks that each scope is parsed from exactly the name that it prints.
 func TestScopeNames(t *testing.T) {
 	for _, name := range []string{"major", "minor", "patch", "premajor", "preminor", "prepatch", "prerelease", "release"} {
 		if s, err := fsm.ParseScope(name); err != nil || s.String() != name {
@@ -151,6 +157,8 @@ func versionText() *rapid.Generator[string] {
 	)
 }
 
+// TestVersionAgainstReference checks that parsing, printing and bumping random versions agree with a second
+// implementation, refParse and refBump.
 func TestVersionAgainstReference(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := versionText().Draw(t, "version")
@@ -182,6 +190,8 @@ func TestVersionAgainstReference(t *testing.T) {
 	})
 }
 
+// TestCompareAgainstReference checks that random pre-releases are ordered consistently, and as the second
+// implementation refLess orders them.
 func TestCompareAgainstReference(t *testing.T) {
 	pre := rapid.StringMatching(`1(\.[01])?(-(a|0|1|2|10|-|a-|A)(\.(a|b|0|1|11)){0,2})?`)
 	rapid.Check(t, func(t *rapid.T) {

@@ -16,9 +16,9 @@ func TestPinsAfterUpgrade(t *testing.T) {
 		record bool
 		want   string
 	}{
-		{"pinned at level 8", 8, false, "1.1.0"},
-		{"pinned at level 8 and recorded", 8, true, "1.2.0"},
-		{"pinned at level 9", 9, false, "1.2.0"},
+		{name: "pinned at level 8", level: 8, want: "1.1.0"},
+		{name: "pinned at level 8 and recorded", level: 8, record: true, want: "1.2.0"},
+		{name: "pinned at level 9", level: 9, want: "1.2.0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := atLevel(c.level, "auth", "shop")
@@ -36,6 +36,8 @@ func TestPinsAfterUpgrade(t *testing.T) {
 			if c.record {
 				run(fsm.Record{Versions: []fsm.Recorded{{EntityID: "auth", Version: "1.1.0"}}})
 			}
+
+			// Try to free auth 1.1.0. The next bump gets it again only if that has worked.
 			run(fsm.Revert{Revision: bump.Revision, Reuse: true})
 			if got := run(minorOf("auth")).Changes[0].NewVersion; got != c.want {
 				t.Errorf("the next version is %s, want %s", got, c.want)

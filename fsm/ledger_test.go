@@ -32,7 +32,8 @@ func listLedgers(t *testing.T, m *fsm.Machine) (all []fsm.VersionInfo) {
 	return all
 }
 
-// TestBackfill upgrades states of release 8bf4fea at once, and in small steps with bumps and restarts in between.
+// TestBackfill checks that the ledger that an upgrade builds from an older state is the same whether it is built at
+// once, or in small steps with bumps and restarts in between. The states are those of release 8bf4fea.
 func TestBackfill(t *testing.T) {
 	forEachHistory(t, "level-5", func(t *testing.T, read func(string) []byte) {
 		atOnce, inSteps := restore(t, read("snapshot")), restore(t, read("snapshot"))
@@ -49,6 +50,8 @@ func TestBackfill(t *testing.T) {
 		if d := diff(listLedgers(t, atOnce), listLedgers(t, inSteps)); d != "" || steps < 2 {
 			t.Errorf("the ledger after %d steps (+):\n%s", steps, d)
 		}
+
+		// It lists each current version as released.
 		for r := range inSteps.View().Registries() {
 			for e := range r.Entities("") {
 				if found := listVersions(t, r, fsm.VersionFilter{EntityID: e.ID, Version: e.CurrentVersion}); len(found) != 1 || found[0].State != fsm.VersionReleased {
@@ -57,6 +60,7 @@ func TestBackfill(t *testing.T) {
 			}
 		}
 
+		// A backup leads to the same ledger.
 		var backup bytes.Buffer
 		if _, err := atOnce.View().WriteTo(&backup); err != nil {
 			t.Fatal(err)
@@ -82,8 +86,13 @@ func withVersions(level uint64, entities, n int, ref func(int) string) *fsm.Mach
 	return m
 }
 
+// TestVersionsByRefAndPage checks that a query by the prefix of a ref finds the same versions as filtering the whole
+// ledger, wherever its page starts.
 func TestVersionsByRefAndPage(t *testing.T) {
 	ref := func(i int) string { return []string{"", "sha256:", "refs/tags/"}[i%3] + commitHash(i/6) }
+
+	// Four components share 3,000 bumps. Freeing the last 300 leaves 675 for each, beside the first versions of five
+	// entities.
 	m := withVersions(fsm.MaxLevel, 4, 3000, ref)
 	for revision := uint64(3001); revision > 2701; revision-- { // empties whole pages
 		apply(m, inDefault(fsm.Revert{Revision: revision, Reuse: true}))
@@ -101,6 +110,8 @@ func TestVersionsByRefAndPage(t *testing.T) {
 			} else if len(want) == 0 {
 				break
 			}
+
+			// Continue after the middle of what is left.
 			last := want[len(want)/2]
 			f.After, want = last.EntityID+"@"+last.Version, want[len(want)/2+1:]
 		}
@@ -111,6 +122,8 @@ func TestVersionsByRefAndPage(t *testing.T) {
 	}
 }
 
+// TestTokenCannotFillTheKeyTable checks that a token gets at most half of the idempotency keys that others leave: 50 of
+// 100 for the first, and 25 for the second. The count survives a restore.
 func TestTokenCannotFillTheKeyTable(t *testing.T) {
 	m := withVersions(fsm.MaxLevel, 1, 0, nil)
 	for i, want := range []int{50, 25} {
@@ -133,6 +146,7 @@ func TestTokenCannotFillTheKeyTable(t *testing.T) {
 
 // TestHoldsExpire checks that with history-keep, failed releases leave little more than their ledger entries.
 func TestHoldsExpire(t *testing.T) {
+	// growth returns the bytes that one abandon and one revert add to a snapshot, once the history is being trimmed.
 	growth := func(level uint64) int {
 		const rounds = 512
 		m := fsm.New()
@@ -156,6 +170,8 @@ func TestHoldsExpire(t *testing.T) {
 	}
 }
 
+// TestReachFollowsDependencies checks that the reach of a bump counts the entity, its children and their dependents.
+// global:main has 2,000 children, and one of them has a dependent.
 func TestReachFollowsDependencies(t *testing.T) {
 	m := withVersions(fsm.MaxLevel, 2000, 0, nil)
 	dependent := valid("dependent", "")

@@ -7,6 +7,8 @@ import (
 	"github.com/tesd/tesd/internal/test/grow"
 )
 
+// TestGrows checks which commands count as growing the state, and are therefore refused by a full cluster: those that
+// add a version.
 func TestGrows(t *testing.T) {
 	g := grow.New(t, fsm.New(), 0)
 	g.Create(grow.Registry, 2, nil)
@@ -22,17 +24,17 @@ func TestGrows(t *testing.T) {
 		op    fsm.Op
 		grows bool
 	}{
-		"a bump":                         {"", grow.Patch(id), true},
-		"a bump with a new key":          {"new", grow.Patch(id), true},
-		"a retry":                        {"known", once, false},
-		"a repeat with once":             {"", once, false},
-		"a reservation":                  {"", fsm.Reserve{Bump: grow.Patch(id)}, true},
-		"a commit":                       {"", fsm.Commit{Reservation: reserved.Revision}, false},
-		"a revert":                       {"", fsm.Revert{Revision: bumped.Revision}, false},
-		"a record of a new version":      {"", record("2.0.0"), true},
-		"a record of a released version": {"", record("1.0.1"), false},
-		"a record of a reserved version": {"", record("1.0.2"), false},
-		"a deletion of the registry":     {"", fsm.DeleteRegistry{}, false},
+		"a bump":                         {op: grow.Patch(id), grows: true},
+		"a bump with a new key":          {key: "new", op: grow.Patch(id), grows: true},
+		"a retry":                        {key: "known", op: once, grows: false},
+		"a repeat with once":             {op: once, grows: false},
+		"a reservation":                  {op: fsm.Reserve{Bump: grow.Patch(id)}, grows: true},
+		"a commit":                       {op: fsm.Commit{Reservation: reserved.Revision}, grows: false},
+		"a revert":                       {op: fsm.Revert{Revision: bumped.Revision}, grows: false},
+		"a record of a new version":      {op: record("2.0.0"), grows: true},
+		"a record of a released version": {op: record("1.0.1"), grows: false},
+		"a record of a reserved version": {op: record("1.0.2"), grows: false},
+		"a deletion of the registry":     {op: fsm.DeleteRegistry{}, grows: false},
 	} {
 		command := fsm.Command{Registry: grow.Registry, Actor: fsm.Anonymous, Key: test.key, Op: test.op}
 		if got := g.Machine.Grows(command); got != test.grows {
@@ -41,7 +43,8 @@ func TestGrows(t *testing.T) {
 	}
 }
 
-// The machine refuses a record before it has ledgers.
+// TestRecordDoesNotGrowWithoutLedgers checks that a record does not count as growing at a feature level without
+// ledgers, where the machine refuses it anyway.
 func TestRecordDoesNotGrowWithoutLedgers(t *testing.T) {
 	const registry = "main"
 	e := fsm.Entity{ID: "app", CurrentVersion: "1.0.0"}

@@ -33,11 +33,15 @@ func TestBackupOfScopedKeys(t *testing.T) {
 	older, newer, shared := bump(defaultRegistry, "old"), bump(defaultRegistry, "new"), bump("other", "new")
 	m := atLevel(7, "a")
 	apply(m, fsm.Command{Registry: "other", Op: fsm.Put{Entity: valid("a", "")}})
+
+	// A key that is repeated in one registry, or tried in one that does not exist, is not shared.
 	apply(m, older, fsm.Command{Op: fsm.Upgrade{Level: 8}}, older, newer)
 	apply(m, bump("misspelled", "new"), bump("misspelled", "retried"), bump(defaultRegistry, "retried"))
 	if level := restored(m).View().Level(); level > 7 {
 		t.Errorf("a backup in which no registries share a key has level %d", level)
 	}
+
+	// Now two registries have used the key "new".
 	apply(m, shared)
 	m = restored(restored(m))
 	if level := m.View().Level(); level != 8 {
@@ -50,6 +54,8 @@ func TestBackupOfScopedKeys(t *testing.T) {
 	}
 }
 
+// TestReplacingProvider checks that from feature level 8, a token can make its entity "mine" the provider of the
+// package lib only if it may also bump the present provider.
 func TestReplacingProvider(t *testing.T) {
 	lib := fsm.Package{Ecosystem: "npm", Name: "lib"}
 	for _, c := range []struct {
@@ -59,10 +65,10 @@ func TestReplacingProvider(t *testing.T) {
 		mayBump   string // a glob
 		want      string
 	}{
-		{"without the right", 8, true, "mine", "lib"},
-		{"without the right for a namesake", 8, false, "mine", "lib"},
-		{"with the right", 8, true, "*", "mine"},
-		{"at an older level", 7, true, "mine", "mine"},
+		{name: "without the right", level: 8, described: true, mayBump: "mine", want: "lib"},
+		{name: "without the right for a namesake", level: 8, mayBump: "mine", want: "lib"},
+		{name: "with the right", level: 8, described: true, mayBump: "*", want: "mine"},
+		{name: "at an older level", level: 7, described: true, mayBump: "mine", want: "mine"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := atLevel(c.level, "lib", "mine")

@@ -13,7 +13,8 @@ func apply(m *fsm.Machine, commands ...fsm.Command) []fsm.Result {
 	return m.Apply(m.View().Index()+1, fsm.Entry{Stamp: max(m.View().Stamp(), 1), Commands: commands})
 }
 
-// TestKeyTellsRequestsApart uses one key for two requests that differ in one part.
+// TestKeyTellsRequestsApart checks that an idempotency key replays only the same request, whoever sends it. Any other
+// pair of the cases is refused as a reuse of the key.
 func TestKeyTellsRequestsApart(t *testing.T) {
 	revision := func(n uint64) *uint64 { return &n }
 	entity := fsm.Entity{ID: "a", Type: fsm.TypeGlobal, UpdateStrategy: fsm.Independent, DisplayName: "A"}
@@ -58,6 +59,8 @@ func TestKeyTellsRequestsApart(t *testing.T) {
 			}
 		}
 	}
+
+	// A nil list and an empty one are the same request.
 	m := fsm.New()
 	apply(m, founding(0), fsm.Command{Registry: "r", Key: "k", Op: fsm.Put{Entity: seed}})
 	seed.Files = empty.Files
@@ -66,7 +69,8 @@ func TestKeyTellsRequestsApart(t *testing.T) {
 	}
 }
 
-// TestReplayedPutReturnsWhatWasPut repeats puts after the entity was changed and deleted.
+// TestReplayedPutReturnsWhatWasPut checks that repeating a put with its key gives the first result, whatever has
+// happened to the entity since.
 func TestReplayedPutReturnsWhatWasPut(t *testing.T) {
 	m := fsm.New()
 	e := fsm.Entity{ID: "a", Type: fsm.TypeCLITool, CurrentVersion: "1.0", UpdateStrategy: fsm.Independent, DisplayName: "First",
@@ -118,6 +122,7 @@ func TestReplayAfterDelete(t *testing.T) {
 	}
 }
 
+// TestKeyShape checks that an idempotency key has 1 to 255 printable ASCII characters.
 func TestKeyShape(t *testing.T) {
 	for key, fine := range map[string]bool{
 		"k": true, " ": true, "~!\"": true, strings.Repeat("k", 255): true,
@@ -129,8 +134,8 @@ func TestKeyShape(t *testing.T) {
 	}
 }
 
-// TestKeysFillRuns uses more keys than a run of the log holds. The first expire, and the others are found, also
-// after a restore.
+// TestKeysFillRuns checks that exactly the idempotency keys of the last 24 hours are replayed, also after a restore. It
+// uses 30 keys every ten minutes, and more in all than one run of the key log holds.
 func TestKeysFillRuns(t *testing.T) {
 	const keys, perStep = 9000, 30
 	m := fsm.New()
@@ -152,6 +157,8 @@ func TestKeysFillRuns(t *testing.T) {
 	if m.View().StateHash() != before {
 		t.Error("the restored table differs")
 	}
+
+	// Repeat a sample. The bump with key i made revision i+2.
 	for i := 0; i < keys; i += 19 {
 		index++
 		c := fsm.Command{Registry: defaultRegistry, Key: fmt.Sprint(i), Op: fsm.Bump{Scope: fsm.Patch, EntityID: "component:0", Cascade: true}}

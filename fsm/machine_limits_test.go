@@ -19,13 +19,15 @@ func refusalCode(result fsm.Result) fsm.Code {
 	return result.Refusal.Code
 }
 
+// TestRegistryLimit checks that a cluster with MaxRegistries refuses another one, but still writes to those it has. The
+// refusal is not stored under its key.
 func TestRegistryLimit(t *testing.T) {
 	m := fsm.New()
 	apply(m, founding(0))
 	put := func(registry, key string) fsm.Result {
 		return apply(m, fsm.Command{Registry: registry, Key: key, Op: fsm.Put{Entity: valid("a", "")}})[0]
 	}
-	for i := 1; i < fsm.MaxRegistries; i++ {
+	for i := 1; i < fsm.MaxRegistries; i++ { // the default registry is the first
 		if code := refusalCode(put(fmt.Sprint("r", i), "")); code != "" {
 			t.Fatalf("registry %d: %s", i, code)
 		}
@@ -39,7 +41,7 @@ func TestRegistryLimit(t *testing.T) {
 	if keys := m.View().Keys(); keys != 0 {
 		t.Error("a limit that is reached is no answer to keep")
 	}
-	restore(t, snapshot(t, m.View()))
+	restore(t, snapshot(t, m.View())) // a state at the limit must be readable
 }
 
 // TestReservationLimit fills a registry with open reservations. One that ends makes room for another.
@@ -57,7 +59,8 @@ func TestReservationLimit(t *testing.T) {
 	}
 }
 
-// TestGrantLimit fills a cluster with tokens. If that of the administrator was lost, the cluster itself can add another one.
+// TestGrantLimit checks that the token beyond the limit is refused, unless the cluster itself adds it, as it does to
+// replace a lost admin token.
 func TestGrantLimit(t *testing.T) {
 	m := fsm.New()
 	apply(m, founding(0), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}})
@@ -70,6 +73,8 @@ func TestGrantLimit(t *testing.T) {
 		commands = append(commands, allow(i, fsm.Caller{Actor: fsm.Anonymous}))
 	}
 	results := apply(m, append(commands, allow(fsm.MaxGrants, fsm.System))...)
+
+	// The last three results are those of the last token that fits, of one more, and of the cluster's own.
 	for i, want := range []fsm.Code{"", fsm.CodeTooLarge, ""} {
 		if code := refusalCode(results[fsm.MaxGrants-1+i]); code != want {
 			t.Errorf("token %d: %q, want %q", fsm.MaxGrants+i, code, want)
@@ -89,11 +94,17 @@ func TestEntityLimit(t *testing.T) {
 	m := fsm.New()
 	last := fmt.Sprint("e", fsm.MaxEntities-1)
 	results := apply(m, founding(0),
+
+		// An import or a put beyond the limit is refused.
 		fsm.Command{Registry: "over", Op: fsm.Migrate{Source: "s", Entities: append(entities, valid("x", ""))}},
 		fsm.Command{Registry: defaultRegistry, Op: fsm.Migrate{Source: "s", Entities: entities}},
 		fsm.Command{Registry: defaultRegistry, Op: fsm.Put{Entity: valid("one-more", "")}},
+
+		// A cascade runs through the whole chain, and closing the chain to a cycle is refused.
 		fsm.Command{Registry: defaultRegistry, Op: fsm.Bump{Scope: fsm.Minor, EntityID: "e0", Cascade: true}},
 		fsm.Command{Registry: defaultRegistry, Op: fsm.Put{Entity: fsm.Entity{ID: "e0", Type: fsm.TypeGlobal, UpdateStrategy: fsm.Independent, ParentVersionID: last}}},
+
+		// After a delete, another entity fits.
 		fsm.Command{Registry: defaultRegistry, Op: fsm.Delete{EntityID: last}},
 		fsm.Command{Registry: defaultRegistry, Op: fsm.Put{Entity: valid("one-more", "")}})
 	want := []fsm.Code{"", fsm.CodeInvalidRequest, "", fsm.CodeTooLarge, "", fsm.CodeRegistryInvalid, "", ""}
@@ -110,7 +121,8 @@ func TestEntityLimit(t *testing.T) {
 	}
 }
 
-// TestCommandLimits reaches and exceeds each limit of a command.
+// TestCommandLimits checks that a command at each limit is applied, and that one just above it is invalid, with or
+// without encoding.
 func TestCommandLimits(t *testing.T) {
 	bump := fsm.Bump{Scope: fsm.Patch, EntityID: "a", Cascade: true}
 	batch := func(n int) fsm.Op {
@@ -152,8 +164,8 @@ func TestCommandLimits(t *testing.T) {
 	}
 }
 
-// TestTransactionLimit has a batch whose changes do not fit into memory and a block of the history, although
-// each of its requests is allowed.
+// TestTransactionLimit checks that a batch whose changes are too large in total is refused as a whole, although each of
+// its requests is allowed.
 func TestTransactionLimit(t *testing.T) {
 	c := manyEntities(999)
 	entities := c.Op.(fsm.Migrate).Entities
@@ -164,6 +176,8 @@ func TestTransactionLimit(t *testing.T) {
 	batch := fsm.Command{Registry: defaultRegistry, Key: "k", Op: fsm.Batch{Requests: slices.Repeat([]fsm.Bump{everything}, fsm.MaxBatch)}}
 	m := fsm.New()
 	apply(m, founding(0), c)
+
+	// The refusal names a request well into the batch, and is not stored under the key.
 	for _, result := range apply(m, batch, batch) {
 		if refusalCode(result) != fsm.CodeTooLarge || result.Replayed || result.Refusal.Item < 50 {
 			t.Errorf("%+v", result.Refusal)
@@ -172,12 +186,15 @@ func TestTransactionLimit(t *testing.T) {
 	if _, refusal := m.View().Plan(batch); refusal == nil || refusal.Code != fsm.CodeTooLarge {
 		t.Error("the plan is not refused:", refusal)
 	}
+
+	// A single request fits, and gets the revision after the import.
 	if result := apply(m, fsm.Command{Registry: defaultRegistry, Op: everything})[0]; result.Revision != 2 {
 		t.Error("after it:", result.Refusal)
 	}
 }
 
-// TestEarlyRefusal checks that a batch is found too large without planning only if the machine refuses it, too.
+// TestEarlyRefusal checks that a batch is found too large without planning only if the machine refuses it, too. With
+// 300 children that have long names, the limit lies at about 205 cascades.
 func TestEarlyRefusal(t *testing.T) {
 	cascade := fsm.Bump{Scope: fsm.Patch, EntityID: "global:main", Cascade: true}
 	for _, c := range []struct {
@@ -224,7 +241,8 @@ func TestEarlyRefusal(t *testing.T) {
 	}
 }
 
-// TestReach compares the estimate of how many entities a command changes with the real number.
+// TestReach checks the estimate of how many entities a command changes. The registry has a root with 390 children, and
+// the ten independent entities e0 to e9.
 func TestReach(t *testing.T) {
 	m := fsm.New()
 	entities := []fsm.Entity{{ID: "root", Type: fsm.TypeGlobal, CurrentVersion: "1.0.0", UpdateStrategy: fsm.Independent}}
@@ -267,7 +285,8 @@ func TestReach(t *testing.T) {
 	}
 }
 
-// TestTooManyKeys refuses new keys while all are young, and accepts them again after a day.
+// TestTooManyKeys checks that a full table of idempotency keys refuses only new keys, and accepts them again after a
+// day.
 func TestTooManyKeys(t *testing.T) {
 	m := fsm.New()
 	fsm.SetMaxKeys(m, 3)

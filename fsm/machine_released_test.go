@@ -63,10 +63,11 @@ func resultLine(m *fsm.Machine, results string) string {
 	return fmt.Sprintf("%d results %x state %x", m.View().Index(), sum[:3], state[:3])
 }
 
-// TestReleasedLogs replays the logs, with and without restarts, and encodes each entry again.
+// TestReleasedLogs checks that the logs of each release still give the recorded results and states, and are encoded to
+// the same bytes.
 func TestReleasedLogs(t *testing.T) {
 	forEachReleasedHistory(t, func(t *testing.T, read func(string) []byte) {
-		for _, restartEvery := range []uint64{1 << 30, 397} {
+		for _, restartEvery := range []uint64{1 << 30, 397} { // never, and now and then
 			m, want := fsm.New(), strings.Split(string(read("results")), "\n")
 			for log := read("log"); len(log) > 0; {
 				size, n := binary.Uvarint(log)

@@ -133,6 +133,8 @@ func TestSizeSurvivesRestore(t *testing.T) {
 	})
 }
 
+// TestSizeFalls checks that the size of the state falls by at least half when most of it is deleted or expires. An
+// earlier view keeps its size, and a restore counts the same.
 func TestSizeFalls(t *testing.T) {
 	for name, c := range map[string]struct {
 		keep         uint64

@@ -66,10 +66,15 @@ func undoLater(t *testing.T, m *fsm.Machine, inGap bool, ops ...fsm.Op) (*fsm.Ma
 	return m, undone
 }
 
+// TestUndoKeepsVersionsTaken checks that an undo never lets a version be handed out twice. Each case starts with app
+// 1.0.0 at revision 1. For example, if a bump to 1.1.0 is undone, app is back at 1.0.0, but its next minor version is
+// 1.2.0.
 func TestUndoKeepsVersionsTaken(t *testing.T) {
 	type ops = []fsm.Op
 	minor := minorOf("app")
-	reserve, commit, free := fsm.Reserve{Bump: minor}, fsm.Commit{Reservation: 2}, fsm.Abandon{Reservation: 2, Reuse: true}
+	reserve := fsm.Reserve{Bump: minor} // as the first command, it holds 1.1.0 in reservation 2
+	commit := fsm.Commit{Reservation: 2}
+	free := fsm.Abandon{Reservation: 2, Reuse: true}
 	create := func(id, version string) fsm.Op {
 		return fsm.Apply{Entities: []fsm.Entity{entityAtVersion(id, version)}}
 	}
@@ -80,42 +85,94 @@ func TestUndoKeepsVersionsTaken(t *testing.T) {
 		return fsm.Apply{Entities: []fsm.Entity{e}}
 	}
 	local := fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: "1.1.0+cpu"}}}
-	laterLib := ops{create("lib", "2.0.0"), minorOf("lib"), renaming("lib", "kit"), minorOf("kit")}
+	laterLib := ops{create("lib", "2.0.0"), minorOf("lib"), renaming("lib", "kit"), minorOf("kit")} // takes 2.0.0 to 2.2.0
 	for name, c := range map[string]struct {
-		kept, undone, then ops
-		want               string // the version or the refusal of the last command
+		kept   ops    // run before the point to which the undo returns
+		undone ops    // run after that point
+		then   ops    // run after the undo
+		want   string // the version or the refusal of the last command
 	}{
-		"a bump":                       {nil, ops{minor}, ops{minor}, "1.2.0"},
-		"freed versions":               {nil, ops{fsm.Batch{Requests: []fsm.Bump{minor, minor}}, fsm.Revert{Revision: 2, Reuse: true}}, ops{minor}, "1.3.0"},
-		"a later reservation":          {nil, ops{reserve}, ops{reserve, commit}, "RESERVATION_NOT_FOUND"},
-		"a commit can be repeated":     {ops{reserve}, ops{commit}, ops{commit}, "1.1.0"},
-		"a commit cannot be freed":     {ops{reserve}, ops{commit}, ops{free, minor}, "1.2.0"},
-		"an untouched reservation":     {ops{reserve}, ops{minor}, ops{free, minor}, "1.1.0"},
-		"a version of another job":     {ops{reserve}, ops{free, minor}, ops{commit}, string(fsm.CodeReservationEnded)},
-		"a commit that was given away": {ops{reserve, commit}, ops{fsm.Revert{Revision: 3, Reuse: true}, minor}, ops{commit}, string(fsm.CodeReservationEnded)},
-		"under the former id":          {nil, ops{rename, minorOf("web")}, ops{minor}, "1.2.0"},
-		"under the later id":           {nil, ops{minor, rename}, ops{create("web", "1.0.0"), minorOf("web")}, "1.2.0"},
-		"a rename moves nothing":       {ops{minor}, ops{fsm.Revert{Revision: 2}, rename}, ops{fsm.Revert{Revision: 2}, rename}, "1.0.0"},
-		"nor after a new scheme":       {nil, ops{rename, minorOf("web"), toPEP440("web")}, ops{rename}, "1.0.0"},
-		"nor of a later entity":        {nil, laterLib, ops{create("lib", "2.0.0"), renaming("lib", "kit")}, "2.0.0"},
-		"another spelling came later":  {nil, ops{minor, fsm.Revert{Revision: 2, Reuse: true}, local}, ops{toPEP440("app"), minor}, "1.2.0"},
-		"a rename can be repeated":     {nil, ops{rename, minorOf("web")}, ops{rename, minorOf("web")}, "1.2.0"},
-		"given away after a rename":    {ops{reserve}, ops{free, rename, minorOf("web")}, ops{commit}, string(fsm.CodeReservationEnded)},
-		"a later entity":               {nil, ops{create("lib", "2.0.0"), minorOf("lib")}, ops{create("lib", "2.0.0"), minorOf("lib")}, "2.2.0"},
-		"below its first version":      {nil, ops{create("lib", "2.0.0")}, ops{create("lib", "1.9.0")}, "VERSION_CONFLICT"},
-		"an entity that had returned":  {ops{fsm.Delete{EntityID: "app"}}, ops{create("app", "2.0.0"), minor}, ops{create("app", "2.0.0"), minor}, "2.2.0"},
+		"a bump": {undone: ops{minor}, then: ops{minor}, want: "1.2.0"},
+		"freed versions": {
+			undone: ops{fsm.Batch{Requests: []fsm.Bump{minor, minor}}, fsm.Revert{Revision: 2, Reuse: true}},
+			then:   ops{minor},
+			want:   "1.3.0",
+		},
+
+		// A reservation that was kept can be committed unless its version went to another job, and can be freed unless
+		// it was committed. A reservation that was undone is gone.
+		"a later reservation":      {undone: ops{reserve}, then: ops{reserve, commit}, want: "RESERVATION_NOT_FOUND"},
+		"a commit can be repeated": {kept: ops{reserve}, undone: ops{commit}, then: ops{commit}, want: "1.1.0"},
+		"a commit cannot be freed": {kept: ops{reserve}, undone: ops{commit}, then: ops{free, minor}, want: "1.2.0"},
+		"an untouched reservation": {kept: ops{reserve}, undone: ops{minor}, then: ops{free, minor}, want: "1.1.0"},
+		"a version of another job": {
+			kept: ops{reserve}, undone: ops{free, minor}, then: ops{commit}, want: string(fsm.CodeReservationEnded),
+		},
+		"a commit that was given away": {
+			kept:   ops{reserve, commit},
+			undone: ops{fsm.Revert{Revision: 3, Reuse: true}, minor},
+			then:   ops{commit},
+			want:   string(fsm.CodeReservationEnded),
+		},
+
+		// A version stays taken under both ids of a renamed entity, but repeating the rename does not make it current.
+		"under the former id": {undone: ops{rename, minorOf("web")}, then: ops{minor}, want: "1.2.0"},
+		"under the later id":  {undone: ops{minor, rename}, then: ops{create("web", "1.0.0"), minorOf("web")}, want: "1.2.0"},
+		"a rename moves nothing": {
+			kept:   ops{minor},
+			undone: ops{fsm.Revert{Revision: 2}, rename},
+			then:   ops{fsm.Revert{Revision: 2}, rename},
+			want:   "1.0.0",
+		},
+		"nor after a new scheme": {undone: ops{rename, minorOf("web"), toPEP440("web")}, then: ops{rename}, want: "1.0.0"},
+		"nor of a later entity":  {undone: laterLib, then: ops{create("lib", "2.0.0"), renaming("lib", "kit")}, want: "2.0.0"},
+		"another spelling came later": {
+			undone: ops{minor, fsm.Revert{Revision: 2, Reuse: true}, local},
+			then:   ops{toPEP440("app"), minor},
+			want:   "1.2.0",
+		},
+		"a rename can be repeated": {undone: ops{rename, minorOf("web")}, then: ops{rename, minorOf("web")}, want: "1.2.0"},
+		"given away after a rename": {
+			kept:   ops{reserve},
+			undone: ops{free, rename, minorOf("web")},
+			then:   ops{commit},
+			want:   string(fsm.CodeReservationEnded),
+		},
+
+		// An entity whose creation was undone can be created again. It skips the versions that it had, and cannot start
+		// lower.
+		"a later entity": {
+			undone: ops{create("lib", "2.0.0"), minorOf("lib")},
+			then:   ops{create("lib", "2.0.0"), minorOf("lib")},
+			want:   "2.2.0",
+		},
+		"below its first version": {
+			undone: ops{create("lib", "2.0.0")}, then: ops{create("lib", "1.9.0")}, want: "VERSION_CONFLICT",
+		},
+		"an entity that had returned": {
+			kept:   ops{fsm.Delete{EntityID: "app"}},
+			undone: ops{create("app", "2.0.0"), minor},
+			then:   ops{create("app", "2.0.0"), minor},
+			want:   "2.2.0",
+		},
 	} {
+		// The result is the same whether the undo reads the commands, or only the state after a gap in the log.
 		for _, inGap := range []bool{false, true} {
-			m, _ := undoLater(t, machineWithApp(0, c.kept...), inGap, c.undone...)
-			var got string
-			if last := m.Apply(systemEntry(m, c.then...))[len(c.then)-1]; last.Refusal != nil {
-				got = string(last.Refusal.Code)
-			} else {
-				got = last.Transaction.Versions()[0].NewVersion
-			}
-			if got != c.want {
-				t.Errorf("%s, in a gap: %t: got %s, want %s", name, inGap, got, c.want)
-			}
+			t.Run(fmt.Sprintf("%s/inGap=%t", name, inGap), func(t *testing.T) {
+				m, _ := undoLater(t, machineWithApp(0, c.kept...), inGap, c.undone...)
+
+				results := m.Apply(systemEntry(m, c.then...))
+
+				var got string
+				if last := results[len(c.then)-1]; last.Refusal != nil {
+					got = string(last.Refusal.Code)
+				} else {
+					got = last.Transaction.Versions()[0].NewVersion
+				}
+				if got != c.want {
+					t.Errorf("the last command after the undo gives %s, want %s", got, c.want)
+				}
+			})
 		}
 	}
 }

@@ -228,11 +228,15 @@ func TestGeneratorReachesEverything(t *testing.T) {
 			}
 		}
 	}
+
+	// Each kind of command must have been applied three times, and replayed once.
 	for _, kind := range fsm.Kinds() {
 		if name := kind.String(); seen[name] < 3 || seen["replayed "+name] < 1 {
 			t.Errorf("%s was seen %d times, and repeated %d times: does dice.op make it?", name, seen[name], seen["replayed "+name])
 		}
 	}
+
+	// Each refusal and special case must have occurred three times.
 	for _, what := range []fsm.Code{
 		"replayed ", "compacted", fsm.CodeInvalidRequest, fsm.CodeRegistryNotFound, fsm.CodeEntityNotFound, fsm.CodeVersionConflict, fsm.CodeEntityExists,
 		fsm.CodeHasChildren, fsm.CodeRevisionMismatch, fsm.CodeKeyReused, fsm.CodeRegistryInvalid, fsm.CodeVersionOverflow, fsm.CodeNotReady,

@@ -81,8 +81,8 @@ func checkFrom(t *testing.T, name string, r fsm.Registry, after uint64, rare []u
 	}
 }
 
-// TestHistoryIsTrimmedOneByOne reads the oldest transaction after each commit. It is the first or the last of
-// a block at times.
+// TestHistoryIsTrimmedOneByOne checks that a history that keeps two revisions drops exactly one with each bump, also at
+// the borders of its blocks.
 func TestHistoryIsTrimmedOneByOne(t *testing.T) {
 	m := fsm.New()
 	apply(m, founding(2), manyEntities(1))
@@ -104,6 +104,8 @@ func TestHistoryIsTrimmedOneByOne(t *testing.T) {
 	}
 }
 
+// TestHistoryOfWhatIsNotThere checks that an empty registry and an unknown entity have an empty history, and that
+// revision 0 and an unknown registry do not exist.
 func TestHistoryOfWhatIsNotThere(t *testing.T) {
 	m := fsm.New()
 	m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{founding(0)}})
@@ -125,10 +127,12 @@ func TestHistoryOfWhatIsNotThere(t *testing.T) {
 	}
 }
 
-// TestLargeTransactions makes transactions that are larger than a block.
+// TestLargeTransactions checks that transactions larger than a block of history survive a snapshot.
 func TestLargeTransactions(t *testing.T) {
 	m := fsm.New()
 	m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{founding(0), manyEntities(4000)}})
+
+	// After the import in revision 1, each even revision bumps all 4,001 entities, and each odd one only component:7.
 	for i := range uint64(4) {
 		m.Apply(i+2, fsm.Entry{Stamp: 1, Commands: []fsm.Command{{Registry: defaultRegistry, Op: fsm.Bump{Scope: fsm.Patch, Cascade: true}},
 			{Registry: defaultRegistry, Op: fsm.Bump{Scope: fsm.Patch, EntityID: "component:7"}}}})
@@ -137,6 +141,8 @@ func TestLargeTransactions(t *testing.T) {
 	if got := slices.Collect(r.EntityRevisions("component:7", 0)); len(got) != 9 {
 		t.Error("component:7 moved in", got)
 	}
+
+	// The root comes first, and then its children in the order of their ids.
 	tx, err := r.Transaction(8)
 	if err != nil || len(tx.Changes) != 4001 || tx.Changes[0].EntityID != "global:main" || tx.Changes[1].EntityID != "component:0" || tx.Changes[2].EntityID != "component:1" ||
 		tx.Changes[3].EntityID != "component:10" {
@@ -144,6 +150,7 @@ func TestLargeTransactions(t *testing.T) {
 	}
 }
 
+// TestEntitiesFromAnywhere checks that a list of entities can continue after any id, even a deleted or unknown one.
 func TestEntitiesFromAnywhere(t *testing.T) {
 	m := fsm.New()
 	m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{founding(0), manyEntities(20), {Registry: defaultRegistry, Op: fsm.Delete{EntityID: "component:5"}}}})
@@ -152,7 +159,7 @@ func TestEntitiesFromAnywhere(t *testing.T) {
 	for e := range r.Entities("") {
 		all = append(all, e.ID)
 	}
-	if len(all) != 20 || r.Len() != 20 || !slices.IsSorted(all) {
+	if len(all) != 20 || r.Len() != 20 || !slices.IsSorted(all) { // the root and 19 components
 		t.Fatalf("%d entities: %q", r.Len(), all)
 	}
 	for _, after := range append(all, "component:5", "a", "component:", "zzz") {

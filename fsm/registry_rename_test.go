@@ -121,7 +121,10 @@ func TestTwoBuildsOfOneVersion(t *testing.T) {
 				t.Errorf("rename %v: a query for %s@1.1.0 gives %v, want both builds with that one first", ids, id, versionNames(got))
 			}
 		}
-		for _, c := range [][3]string{ // from, to, and the releases followed by the missing versions
+		for _, c := range []struct {
+			from, to string
+			want     string // the releases that the comparison gains, and those that it lacks
+		}{
 			{"app@1.1.0", "app@1.2.0", "[app@1.2.0] []"},
 			{"web@1.1.0", "web@1.2.0", "[web@1.2.0] []"},
 			{"app@1.2.0", "app@1.1.0", "[] [app@1.2.0]"},
@@ -130,14 +133,14 @@ func TestTwoBuildsOfOneVersion(t *testing.T) {
 			{"web@1.2.0", "app@1.2.0", "[app@1.2.0 app@1.1.0] [web@1.2.0 web@1.1.0]"},
 		} {
 			var from, to fsm.EntityVersion
-			from.EntityID, from.Version, _ = strings.Cut(c[0], "@")
-			to.EntityID, to.Version, _ = strings.Cut(c[1], "@")
+			from.EntityID, from.Version, _ = strings.Cut(c.from, "@")
+			to.EntityID, to.Version, _ = strings.Cut(c.to, "@")
 			all, _, err := r.Compare(from, to, false)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := fmt.Sprint(versionNames(all[0].Releases), versionNames(all[0].Missing)); got != c[2] {
-				t.Errorf("rename %v: from %s to %s: got %s, want %s", ids, c[0], c[1], got, c[2])
+			if got := fmt.Sprint(versionNames(all[0].Releases), versionNames(all[0].Missing)); got != c.want {
+				t.Errorf("rename %v: from %s to %s: got %s, want %s", ids, c.from, c.to, got, c.want)
 			}
 		}
 		if err := checkFamilies(t, r, r); err != nil {
@@ -161,6 +164,8 @@ func TestLineCrossesToOtherID(t *testing.T) {
 	}
 }
 
+// TestTwoBuildsWithDifferentSpellings checks that after a merge, 1.0.0+1 and 1.0.0+2 are both listed, and that neither
+// counts as the other's predecessor.
 func TestTwoBuildsWithDifferentSpellings(t *testing.T) {
 	m := machineWithApp(0, fsm.Put{Entity: plainEntity("a", "1.0.0+1")}, fsm.Put{Entity: plainEntity("b", "1.0.0+2")}, renameOp("a", "b"))
 	r, _ := m.View().Registry("shop")

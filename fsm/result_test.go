@@ -10,7 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestResultRoundTrip encodes and decodes the results of random commands.
+// TestResultRoundTrip checks that the results of random commands survive encoding and decoding, and that a truncated
+// one is refused.
 func TestResultRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rapidDice(t).runLog(fsm.New(), rapid.IntRange(1, 80).Draw(t, "commands"), func(_ step, _ fsm.View, want fsm.Result) {

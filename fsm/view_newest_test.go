@@ -8,8 +8,8 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// TestNewestByRef uses refs that are frequent enough for the default threshold. A query for such a ref starts with the
-// timeline, and may change to the ref index after some of its results.
+// TestNewestByRef checks that a query by ref lists the same versions as the ledger. The refs are so frequent that the
+// query starts with the timeline, and may change to the ref index midway.
 func TestNewestByRef(t *testing.T) {
 	const versions = 3000
 	m := withVersions(fsm.MaxLevel, 1, versions, func(i int) string {
@@ -53,14 +53,15 @@ func checkPages(t *testing.T, timed []fsm.TimedRegistry, filter fsm.VersionFilte
 	}
 }
 
-// TestNewestAfterPositionWithoutRevision builds positions as a program does that was written before they had a revision.
+// TestNewestAfterPositionWithoutRevision checks that a list continues correctly after a position that lacks its
+// revision, as older programs build it.
 func TestNewestAfterPositionWithoutRevision(t *testing.T) {
 	m := withVersions(fsm.MaxLevel, 2, 0, nil)
 	bump := inDefault(fsm.Bump{Scope: fsm.Patch, Cascade: true})
 	m.Apply(m.View().Index()+1, fsm.Entry{Stamp: m.View().Stamp() + 1, Commands: []fsm.Command{bump, bump}})
 	timed := updateTimelines(t, make(map[string]fsm.Timeline), m.View())
 	all := sortLedgers(t, timed, fsm.VersionFilter{})
-	if len(all) != 9 {
+	if len(all) != 9 { // three entities, each with a first version and two bumps
 		t.Fatalf("got %d versions, want 9", len(all))
 	}
 	for i, v := range all[:len(all)-1] {
@@ -70,7 +71,8 @@ func TestNewestAfterPositionWithoutRevision(t *testing.T) {
 	checkNewestQuery(t, timed, fsm.NewestFilter{After: &fsm.Position{Timestamp: all[0].Timestamp, RegistryID: defaultRegistry}}, all)
 }
 
-// TestNewestOrdersByScheme records versions in one transaction that SemVer would order differently.
+// TestNewestOrdersByScheme checks that the versions of one transaction are ordered by their entity's scheme, also after
+// it changes. checkPages compares the list with the sorted ledgers.
 func TestNewestOrdersByScheme(t *testing.T) {
 	m := withVersions(fsm.MaxLevel, 1, 0, nil)
 	sdk := plainEntity("sdk", "1.0")
@@ -125,7 +127,8 @@ func TestNewestWithStaleKeys(t *testing.T) {
 	}
 }
 
-// TestTimelineOfEarlierState updates a timeline with a state that it has skipped.
+// TestTimelineOfEarlierState checks that a timeline gives the right list when it is updated with an older view than its
+// last. checkPages compares the list with the sorted ledgers.
 func TestTimelineOfEarlierState(t *testing.T) {
 	m := withVersions(fsm.MaxLevel, 1, 0, nil)
 	timelines := make(map[string]fsm.Timeline)

@@ -369,6 +369,8 @@ func TestCompareManyPins(t *testing.T) {
 	release := func(id string, pins fsm.Contents) {
 		m.Apply(systemEntry(m, fsm.Bump{EntityID: id, Scope: fsm.Minor, Ref: "c", Contents: &pins}))
 	}
+
+	// Each of 1,100 releases of app contains base, with its 500 pins. Only the last one changes web.
 	var many fsm.Contents
 	for i := range 500 {
 		id := fmt.Sprint("c", i)

@@ -39,7 +39,8 @@ func TestViewsNeverChange(t *testing.T) {
 	})
 }
 
-// TestReadersBesideTheWriter reads views on several goroutines while the machine applies entries.
+// TestReadersBesideTheWriter checks that a view can be read on other goroutines while the machine applies later
+// entries. It is mainly for the race detector.
 func TestReadersBesideTheWriter(t *testing.T) {
 	const readers, rounds = 3, 4
 	views := make(chan fsm.View)

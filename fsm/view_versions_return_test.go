@@ -2,6 +2,8 @@ package fsm
 
 import "testing"
 
+// TestMayReturnInAnotherScheme checks that a deleted entity may be created again with another scheme only from
+// LedgerLevel on.
 func TestMayReturnInAnotherScheme(t *testing.T) {
 	for level, want := range map[uint64]bool{LedgerLevel - 1: false, LedgerLevel: true} {
 		m, e := New(), *bareEntity("app")

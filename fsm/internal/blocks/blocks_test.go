@@ -15,13 +15,15 @@ func compressed(data []byte) Block[int] {
 	return b
 }
 
-// TestDecompress refuses blocks that are damaged, too large, or of another size than they say.
+// TestDecompress checks that a block is refused if it is damaged, too large, or of another size than it claims.
 func TestDecompress(t *testing.T) {
 	whole := bytes.Repeat([]byte("a record of the history, "), 100)
 	b := compressed(whole)
 	if got, err := b.Decompress(nil); err != nil || !bytes.Equal(got, whole) {
 		t.Fatalf("%d bytes came back as %d, %v", len(whole), len(got), err)
 	}
+
+	// huge only claims 4 GiB. zeros is a valid block of one byte more than the limit.
 	huge := binary.AppendUvarint(nil, 1<<32-1)
 	mega, last := compressed(make([]byte, 1<<20)), compressed([]byte{0})
 	zeros, err := s2.ConcatBlocks(nil, append(slices.Repeat([][]byte{mega.Data}, MaxSize>>20), last.Data)...)
@@ -46,7 +48,8 @@ func TestDecompress(t *testing.T) {
 	}
 }
 
-// TestLog appends records of one byte, drops the oldest, and finds the others again.
+// TestLog checks that Drop removes only whole blocks, and that each remaining record is found in its block. Record n is
+// the byte n, and its predecessor's hash starts with n-1.
 func TestLog(t *testing.T) {
 	const last, oldest = 1000, 600
 	var l Log[int]

@@ -26,6 +26,7 @@ func TestAppendString(t *testing.T) {
 	}
 }
 
+// TestObject checks that an object is appended without white space, and leaves out a false Flag and an empty Optional.
 func TestObject(t *testing.T) {
 	o := canonical.Open([]byte("prefix "))
 	o.Flag("a", false)

@@ -15,13 +15,14 @@ const (
 	third
 )
 
-// TestFormat pins the bytes, which released logs contain.
+// TestFormat checks the exact bytes of a number, a string, flags and a list, because released logs contain them. Only a
+// field that is set raises the feature level.
 func TestFormat(t *testing.T) {
 	var e codec.Encoder
 	e.Uint(300)
 	e.String("ab")
 	e.Flags(first.If(false), second.If(e.Since(7, true)), third.If(e.Since(8, false)))
-	e.Uint(2)
+	e.Uint(2) // the length of the list
 	e.Uint(0)
 	e.Uint(math.MaxUint64)
 	const want = "\xac\x02" + "\x02ab" + "\x02" + "\x02\x00\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"
@@ -37,6 +38,7 @@ func TestFormat(t *testing.T) {
 	}
 }
 
+// TestMalformed checks that input which is cut off, too long or not in canonical form gives ErrMalformed.
 func TestMalformed(t *testing.T) {
 	for name, c := range map[string]struct {
 		input string
@@ -53,10 +55,12 @@ func TestMalformed(t *testing.T) {
 		"forged length":         {"\xff\xff\xff\x7f\x01", func(d *codec.Decoder) { codec.List(d, d.Uint) }},
 		"list above its limit":  {"\x02\x01\x01", func(d *codec.Decoder) { d.Fixed(uint64(d.CountTo(1))) }},
 	} {
-		d := codec.Decoder{Buf: []byte(c.input)}
-		c.read(&d)
-		if err := d.Finish(); !errors.Is(err, codec.ErrMalformed) {
-			t.Errorf("%s: got %v", name, err)
-		}
+		t.Run(name, func(t *testing.T) {
+			d := codec.Decoder{Buf: []byte(c.input)}
+			c.read(&d)
+			if err := d.Finish(); !errors.Is(err, codec.ErrMalformed) {
+				t.Errorf("got %v", err)
+			}
+		})
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"github.com/tesd/tesd/fsm/internal/keylog"
 )
 
-// TestLog lets several runs of records pass through a log. Every third entry has a result.
+// TestLog checks that a log keeps its last 5,000 of about 20,000 entries intact, and that an early copy is not changed
+// by later writes. Every third entry has a saved result.
 func TestLog(t *testing.T) {
 	const first, end, kept = 7, 20_000, 5000
 	log := keylog.StartAt[uint64](first)

@@ -11,7 +11,8 @@ import (
 	"github.com/tesd/tesd/fsm/internal/packed"
 )
 
-// TestFromKeys builds a map of many pages, and then adds keys before, between and after the others.
+// TestFromKeys checks that a map built from 3,000 keys finds and lists all of them in order, along with keys added
+// before, between and after them.
 func TestFromKeys(t *testing.T) {
 	var want []string
 	for i := range 3000 {

@@ -7,7 +7,8 @@ import (
 	"github.com/tesd/tesd/fsm/internal/revisions"
 )
 
-// TestList appends the squares, and lets the list forget all but the last 200 of them.
+// TestList checks that a list keeps at least the last 200 of 1,000 revisions, drops many of the others, and leaves an
+// early copy unchanged. The revisions are squares, so that their distances vary.
 func TestList(t *testing.T) {
 	var list, early revisions.List
 	var all []uint64

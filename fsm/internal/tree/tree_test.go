@@ -7,6 +7,8 @@ import (
 	"github.com/tesd/tesd/fsm/internal/tree"
 )
 
+// TestNeighbors checks that Floor finds the nearest key at or below a limit, and Ceiling the nearest at or above it.
+// Each pair has their values, with "" for none.
 func TestNeighbors(t *testing.T) {
 	m := tree.New[int, string]()
 	m.Set(10, "a")
@@ -20,6 +22,7 @@ func TestNeighbors(t *testing.T) {
 	}
 }
 
+// TestCopy checks that a copy and its original do not see each other's changes.
 func TestCopy(t *testing.T) {
 	original := tree.New[int, string]()
 	original.Set(1, "a")
