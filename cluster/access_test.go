@@ -14,8 +14,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestFirstAdmin bootstraps clusters that are closed to callers without a token. A node stops at some moment on the way,
-// and still the cluster has one administrator, whose token was made.
+// TestFirstAdmin checks that a cluster that requires tokens gets exactly one working admin token, even if a node
+// crashes at any moment of the bootstrap.
 func TestFirstAdmin(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	for at := range 12 {
@@ -40,7 +40,7 @@ func TestFirstAdmin(t *testing.T) {
 				t.Errorf("a caller without a token got %v, %v", result.Refusal, err)
 			}
 			grants := n.View().Grants()
-			if len(grants) != 2 || grants[0].Name != "admin" || !slices.Contains(made, grants[0].Secret) {
+			if len(grants) != 2 || grants[0].Name != "admin" || !slices.Contains(made, grants[0].Secret) { // the other is that of anonymous
 				t.Fatalf("the grants are %v", grants)
 			}
 			command := patch("api:a")

@@ -9,9 +9,8 @@ import (
 	"github.com/tesd/tesd/cluster/internal/peer"
 )
 
-// TestPromiseToTheDecider: the coordinator lost its disk after it had asked, and asked again in
-// its next life. What it decided in the life before must not be taken over any more, or the
-// one that it decides on next would bootstrap a second cluster.
+// TestPromiseToTheDecider checks that a node joins a new cluster only on the decision of the coordinator's incarnation
+// that asked last. If n1 loses its disk and asks again, following its earlier decision could form two clusters.
 func TestPromiseToTheDecider(t *testing.T) {
 	first, again := instance{"n1", "n1:9000", "a"}, instance{"n1", "n1:9000", "b"}
 	id := identity{NodeID: "n2", Incarnation: "c"}
@@ -25,11 +24,16 @@ func TestPromiseToTheDecider(t *testing.T) {
 		reply probeReply
 		joins bool
 	}{
-		{"decided by the one that asked", []instance{first}, decided(first), true},
-		{"decided in the life before the one that asked last", []instance{first, again}, decided(first), false},
-		{"decided in the life that asked last", []instance{first, again}, decided(again), true},
-		{"nobody asked since this node was started", nil, decided(first), true},
-		{"a leader asked, who decides nothing", []instance{first, {}}, decided(first), true},
+		{name: "decided by the one that asked", asked: []instance{first}, reply: decided(first), joins: true},
+		{
+			name:  "decided in the life before the one that asked last",
+			asked: []instance{first, again},
+			reply: decided(first),
+			joins: false,
+		},
+		{name: "decided in the life that asked last", asked: []instance{first, again}, reply: decided(again), joins: true},
+		{name: "nobody asked since this node was started", reply: decided(first), joins: true},
+		{name: "a leader asked, who decides nothing", asked: []instance{first, {}}, reply: decided(first), joins: true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			f := newBootstrapper(peers, "n2:9000", raft.NewInmemStore(), id)

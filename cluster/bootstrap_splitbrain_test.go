@@ -18,7 +18,7 @@ func TestSoleInitialPeerLosesDisk(t *testing.T) {
 	for _, tc := range []struct {
 		name             string
 		othersDown, join bool
-	}{{"others up", false, false}, {"others down", true, false}, {"others down, join", true, true}} {
+	}{{name: "others up"}, {name: "others down", othersDown: true}, {name: "others down, join", othersDown: true, join: true}} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				join := false
@@ -33,6 +33,8 @@ func TestSoleInitialPeerLosesDisk(t *testing.T) {
 					c.Wait(n.ID+" does not become a voter", time.Minute, func() bool { return voters(t, c.Leader()) == want })
 					c.Ready()
 				}
+
+				// Grow the cluster, and bump to 1.0.1.
 				for i, n := range c.Nodes[1:] {
 					c.Start(n)
 					add(n, false, i+2)
@@ -45,6 +47,8 @@ func TestSoleInitialPeerLosesDisk(t *testing.T) {
 					c.Start(n1)
 					<-time.After(10 * time.Second)
 				}
+
+				// n1 loses its disk, and must then accept no write.
 				if tc.othersDown {
 					c.Crash(n2, n3)
 				}
@@ -62,6 +66,8 @@ func TestSoleInitialPeerLosesDisk(t *testing.T) {
 					waitsForSetting(t, c, n1, "another cluster")
 					wipe()
 				}
+
+				// Once it is added again, it continues the original history.
 				waitsFor(t, c, n1, "tesd node add n1=n1:9000 --replace")
 				add(n1, true, 3)
 				mustBump(t, n1, "api:a", "after")
@@ -73,6 +79,8 @@ func TestSoleInitialPeerLosesDisk(t *testing.T) {
 	}
 }
 
+// TestJoiningNodePreventsBootstrap checks that no new cluster forms if one of the peers was started to join an existing
+// one.
 func TestJoiningNodePreventsBootstrap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.Join = cfg.NodeID == "n3" })

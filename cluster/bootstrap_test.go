@@ -23,6 +23,8 @@ func waitsFor(t *testing.T, c *clustertest.Cluster, n *clustertest.Node, text st
 	})
 }
 
+// TestBootstrapWaitsForAll checks that a new cluster forms only when all its peers have started, even if a majority
+// waits for ten minutes.
 func TestBootstrapWaitsForAll(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -47,7 +49,8 @@ func TestBootstrapWaitsForAll(t *testing.T) {
 	})
 }
 
-// TestBootstrapIsRepeatable stops nodes at many moments of the first second.
+// TestBootstrapIsRepeatable checks that a cluster still forms if one node crashes and restarts at any moment of the
+// first second.
 func TestBootstrapIsRepeatable(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	for at := range 20 {
@@ -65,6 +68,8 @@ func TestBootstrapIsRepeatable(t *testing.T) {
 	}
 }
 
+// TestLostDisk checks that nodes that have lost their disks wait to be added again, and never form a new cluster, even
+// if they are the majority.
 func TestLostDisk(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -100,6 +105,7 @@ func TestLostDisk(t *testing.T) {
 	})
 }
 
+// TestOtherPeers checks that nodes with different lists of peers form at most one cluster.
 func TestOtherPeers(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {

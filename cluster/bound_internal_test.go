@@ -6,7 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestLimitOfLargerState gives a follower of 0.6.0 a larger state than the leader has, as if its old history were in memory.
+// TestLimitOfLargerState checks that the cluster is full when a follower's own size reaches its limit. The test gives a
+// follower of 0.6.0 a larger state than the leader has, as if its old history were in memory.
 func TestLimitOfLargerState(t *testing.T) {
 	const limit = 1 << 20
 	for size, isFull := range map[int64]bool{0: false, limit - 1: false, limit: true} {

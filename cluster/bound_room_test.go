@@ -36,8 +36,12 @@ func stateWith(t *testing.T, entities map[string]int, keys int) fsm.View {
 	return node.View()
 }
 
+// TestAdviceNamesEveryNodeThatNeedsHelp checks that the warning of a full cluster gives each full voter its own remedy.
 func TestAdviceNamesEveryNodeThatNeedsHelp(t *testing.T) {
 	view := stateWith(t, map[string]int{"default": 50}, 0)
+
+	// voter returns a node that holds old history in memory because its disk is short. That history and the node's
+	// state limit are in percent of the rest of the state.
 	voter := func(id string, historyPercent, limitPercent int64) cluster.Room {
 		history := view.Size() * historyPercent / 100
 		return cluster.VoterRoom(id, view.Size()+history, history, view.Size()*limitPercent/100)
@@ -65,6 +69,8 @@ func TestAdviceNamesEveryNodeThatNeedsHelp(t *testing.T) {
 	}
 }
 
+// TestAdviceSaysHowMuchToDelete checks that the advice to delete a registry names a size only if the state exceeds its
+// limit.
 func TestAdviceSaysHowMuchToDelete(t *testing.T) {
 	view := stateWith(t, map[string]int{"shop": 50}, 0)
 	for excess, want := range map[int64]string{
@@ -79,46 +85,81 @@ func TestAdviceSaysHowMuchToDelete(t *testing.T) {
 	}
 }
 
+// TestAdviceFitsTheCause checks that the warning of a full cluster names what fills it, and suggests exactly the
+// remedies that would help.
 func TestAdviceFitsTheCause(t *testing.T) {
 	remedies := map[string]string{
 		"disk": "free some disk space on n3", "wait": "the last one at 2026-03-02T12:00:00Z",
 		"memory": "raise the state-limit of n3 ", "delete": "delete a registry",
 	}
 	for name, test := range map[string]struct {
-		entities       map[string]int
-		keys           int
-		history, limit int64 // in percent of the rest of the state
-		cause, want    string
+		entities       map[string]int // the number in each registry
+		keys           int            // the number of idempotency keys
+		history, limit int64          // in percent of the rest of the state
+		cause, want    string         // a part of the warning, and the keys of remedies
 	}{
-		"a registry":               {map[string]int{"shop": 50, "web": 1}, 0, 0, 100, `in "shop")`, "memory delete"},
-		"nearly full":              {map[string]int{"shop": 50}, 0, 0, 110, "nearly full", "memory delete"},
-		"the default registry":     {map[string]int{"default": 50, "web": 1}, 0, 0, 100, `in "default")`, "memory"},
-		"too little can be freed":  {map[string]int{"default": 30, "web": 50}, 0, 0, 20, `in "web", `, "memory"},
-		"keys":                     {map[string]int{"shop": 5}, 500, 0, 100, "from callers without a token", "wait memory"},
-		"too few keys":             {map[string]int{"default": 50}, 150, 0, 20, "idempotency keys take", "memory"},
-		"history":                  {map[string]int{"shop": 50}, 0, 100, 200, "old history that n3", "disk"},
-		"history and little room":  {map[string]int{"default": 50}, 0, 100, 110, "old history that n3", "disk memory"},
-		"history and a full state": {map[string]int{"default": 50}, 0, 100, 90, "old history that n3", "memory"},
-		"enough room":              {map[string]int{"shop": 50}, 0, 0, 130, "", ""},
+		"a registry": {
+			entities: map[string]int{"shop": 50, "web": 1}, limit: 100, cause: `in "shop")`, want: "memory delete",
+		},
+		"nearly full": {entities: map[string]int{"shop": 50}, limit: 110, cause: "nearly full", want: "memory delete"},
+		"the default registry": {
+			entities: map[string]int{"default": 50, "web": 1}, limit: 100, cause: `in "default")`, want: "memory",
+		},
+		"too little can be freed": {entities: map[string]int{"default": 30, "web": 50}, limit: 20, cause: `in "web", `, want: "memory"},
+		"keys": {
+			entities: map[string]int{"shop": 5}, keys: 500, limit: 100, cause: "from callers without a token",
+			want: "wait memory",
+		},
+		"too few keys": {
+			entities: map[string]int{"default": 50}, keys: 150, limit: 20, cause: "idempotency keys take", want: "memory",
+		},
+		"history": {
+			entities: map[string]int{"shop": 50}, history: 100, limit: 200, cause: "old history that n3", want: "disk",
+		},
+		"history and little room": {
+			entities: map[string]int{"default": 50}, history: 100, limit: 110, cause: "old history that n3",
+			want: "disk memory",
+		},
+		"history and a full state": {
+			entities: map[string]int{"default": 50}, history: 100, limit: 90, cause: "old history that n3", want: "memory",
+		},
+		"enough room": {entities: map[string]int{"shop": 50}, limit: 130, want: ""},
 
-		"keys tip it over":       {map[string]int{"shop": 100}, 30, 0, 100, "idempotency keys take", "wait memory"},
-		"history tips it over":   {map[string]int{"shop": 50}, 0, 10, 105, "old history that n3", "disk memory"},
-		"a single key":           {map[string]int{"shop": 100}, 1, 0, 100, "registries take", "memory delete"},
-		"few keys and some room": {map[string]int{"shop": 100}, 30, 0, 110, "nearly full", "memory delete"},
-		"one deletion is enough": {map[string]int{"api": 5, "shop": 40, "web": 5}, 0, 0, 50, "that is larger than", "memory delete"},
-		"no deletion is enough":  {map[string]int{"api": 20, "shop": 20, "web": 20}, 0, 0, 50, "registries take", "memory"},
+		"keys tip it over": {
+			entities: map[string]int{"shop": 100}, keys: 30, limit: 100, cause: "idempotency keys take", want: "wait memory",
+		},
+		"history tips it over": {
+			entities: map[string]int{"shop": 50}, history: 10, limit: 105, cause: "old history that n3", want: "disk memory",
+		},
+		"a single key": {
+			entities: map[string]int{"shop": 100}, keys: 1, limit: 100, cause: "registries take", want: "memory delete",
+		},
+		"few keys and some room": {
+			entities: map[string]int{"shop": 100}, keys: 30, limit: 110, cause: "nearly full", want: "memory delete",
+		},
+		"one deletion is enough": {
+			entities: map[string]int{"api": 5, "shop": 40, "web": 5},
+			limit:    50,
+			cause:    "that is larger than",
+			want:     "memory delete",
+		},
+		"no deletion is enough": {
+			entities: map[string]int{"api": 20, "shop": 20, "web": 20}, limit: 50, cause: "registries take", want: "memory",
+		},
 	} {
-		view := stateWith(t, test.entities, test.keys)
-		history := view.Size() * test.history / 100
-		room := cluster.RoomOf(cluster.VoterRoom("n3", view.Size()+history, history, view.Size()*test.limit/100))
-		got := room.Warning(view, cluster.Audience{Registry: func(string) bool { return true }})
-		if !strings.Contains(got, test.cause) || test.cause == "" && got != "" {
-			t.Errorf("%s: the warning is %q, want the cause %q", name, got, test.cause)
-		}
-		for remedy, text := range remedies {
-			if strings.Contains(got, text) != strings.Contains(test.want, remedy) {
-				t.Errorf("%s: the warning is %q, want exactly the remedies %q", name, got, test.want)
+		t.Run(name, func(t *testing.T) {
+			view := stateWith(t, test.entities, test.keys)
+			history := view.Size() * test.history / 100
+			room := cluster.RoomOf(cluster.VoterRoom("n3", view.Size()+history, history, view.Size()*test.limit/100))
+			got := room.Warning(view, cluster.Audience{Registry: func(string) bool { return true }})
+			if !strings.Contains(got, test.cause) || test.cause == "" && got != "" {
+				t.Errorf("the warning is %q, want the cause %q", got, test.cause)
 			}
-		}
+			for remedy, text := range remedies {
+				if strings.Contains(got, text) != strings.Contains(test.want, remedy) {
+					t.Errorf("the warning is %q, want exactly the remedies %q", got, test.want)
+				}
+			}
+		})
 	}
 }

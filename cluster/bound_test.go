@@ -18,7 +18,8 @@ import (
 	"github.com/tesd/tesd/internal/test/clustertest"
 )
 
-// TestFullCluster gives only n3 a limit, and fills the cluster while n1 leads.
+// TestFullCluster checks that the state limit of one follower stops new versions at every node, until a registry is
+// deleted.
 func TestFullCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
@@ -29,7 +30,7 @@ func TestFullCluster(t *testing.T) {
 		})
 		c.Ready()
 		settle()
-		stampAsLeader(t, c, c.Nodes[0])
+		stampAsLeader(t, c, c.Nodes[0]) // makes n1 the leader
 		follower, small := c.Nodes[1], c.Nodes[2]
 		mustApply := func(command fsm.Command) fsm.Result {
 			t.Helper()
@@ -44,6 +45,7 @@ func TestFullCluster(t *testing.T) {
 		mustApply(keyed)
 		reservation := mustApply(clustertest.Command(fsm.Reserve{Bump: fsm.Bump{Scope: fsm.Minor, EntityID: "component:b"}})).Revision
 
+		// Add entities until the limit of n3 is reached.
 		var full error
 		for i := 0; full == nil && i < 10_000; i++ {
 			entity := clustertest.Entities()[0]
@@ -64,6 +66,7 @@ func TestFullCluster(t *testing.T) {
 			t.Errorf("n3 warns of %q", warning)
 		}
 
+		// A retry and the commit of a reservation still work.
 		if !mustApply(keyed).Replayed {
 			t.Error("a retry is not replayed")
 		}
@@ -115,7 +118,7 @@ func TestFullClusterForgetsKeys(t *testing.T) {
 		}
 
 		fast.Store(true)
-		<-time.After(3 * time.Hour)
+		<-time.After(3 * time.Hour) // 30 hours on the node's clock
 		mustBump(t, n, "api:a", "after")
 		if count := len(events); count != 2 || <-events != "state_full" || <-events != "state_free" {
 			t.Errorf("the log has %d events about the state, want state_full and then state_free", count)

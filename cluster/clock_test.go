@@ -33,19 +33,19 @@ func stampAsLeader(t *testing.T, c *clustertest.Cluster, n *clustertest.Node) ti
 func TestWrongClocks(t *testing.T) {
 	for _, test := range []struct {
 		name     string
-		errors   [3]time.Duration
-		inFuture bool   // the cluster takes a future time
-		warning  string // of n1
+		errors   [3]time.Duration // of the clocks of n1, n2 and n3
+		inFuture bool             // the cluster takes a future time
+		warning  string           // of n1
 	}{
-		{"none", [3]time.Duration{}, false, ""},
-		{"within the tolerance", [3]time.Duration{50 * time.Second}, false, ""},
-		{"one ahead", [3]time.Duration{10 * year}, false, "ahead of the other voters"},
-		{"one behind", [3]time.Duration{-10 * year}, false, "behind the other voters"},
-		{"one ahead and one behind", [3]time.Duration{year, -year}, false, "ahead of the other voters"},
-		{"two behind", [3]time.Duration{0, -year, -year}, false, "ahead of the other voters"},
-		{"three behind", [3]time.Duration{-year, -year, -year}, false, ""},
-		{"two ahead", [3]time.Duration{0, year, year}, true, "behind the other voters"},
-		{"three ahead", [3]time.Duration{year, year, year}, true, ""},
+		{name: "none", errors: [3]time.Duration{}, inFuture: false},
+		{name: "within the tolerance", errors: [3]time.Duration{50 * time.Second}, inFuture: false},
+		{name: "one ahead", errors: [3]time.Duration{10 * year}, inFuture: false, warning: "ahead of the other voters"},
+		{name: "one behind", errors: [3]time.Duration{-10 * year}, inFuture: false, warning: "behind the other voters"},
+		{name: "one ahead and one behind", errors: [3]time.Duration{year, -year}, inFuture: false, warning: "ahead of the other voters"},
+		{name: "two behind", errors: [3]time.Duration{0, -year, -year}, inFuture: false, warning: "ahead of the other voters"},
+		{name: "three behind", errors: [3]time.Duration{-year, -year, -year}, inFuture: false},
+		{name: "two ahead", errors: [3]time.Duration{0, year, year}, inFuture: true, warning: "behind the other voters"},
+		{name: "three ahead", errors: [3]time.Duration{year, year, year}, inFuture: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -112,7 +112,8 @@ func TestWrongClockBesideOlderNodes(t *testing.T) {
 	}
 }
 
-// TestLeadersClockJumps checks the timestamps right after the jump, and after the leader has compared its clock again.
+// TestLeadersClockJumps checks that timestamps stay right when the leader's clock jumps a year ahead, and that its
+// status reports the error.
 func TestLeadersClockJumps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var wrongBy atomic.Int64
@@ -138,7 +139,8 @@ func TestLeadersClockJumps(t *testing.T) {
 	})
 }
 
-// TestWrongClockIsRemembered stops the other voters for longer than their reports count.
+// TestWrongClockIsRemembered checks that a node still knows that its clock is a year ahead after the other voters are
+// gone, and their reports have expired.
 func TestWrongClockIsRemembered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
@@ -156,6 +158,8 @@ func TestWrongClockIsRemembered(t *testing.T) {
 	})
 }
 
+// TestFailureTolerance checks that a cluster of five reports that it can lose two, one and then no voters as they
+// crash.
 func TestFailureTolerance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 5, seeded)
@@ -171,7 +175,8 @@ func TestFailureTolerance(t *testing.T) {
 	})
 }
 
-// TestOneSlowClockRevivesNoToken stops n3, so that only the wrong clock of n2 contradicts that of n1.
+// TestOneSlowClockRevivesNoToken checks that a node does not turn its time back for the only other clock, which would
+// revive expired tokens. Neither node can tell who is right, so each doubts its own.
 func TestOneSlowClockRevivesNoToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
@@ -193,7 +198,8 @@ func TestOneSlowClockRevivesNoToken(t *testing.T) {
 	})
 }
 
-// TestNewNodeWithWrongClock lets a node lead as soon as it has its vote.
+// TestNewNodeWithWrongClock checks that a new node whose clock is a year ahead stamps the right time, even if it leads
+// as soon as it has its vote.
 func TestNewNodeWithWrongClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
@@ -212,7 +218,8 @@ func TestNewNodeWithWrongClock(t *testing.T) {
 	})
 }
 
-// TestTimePassesBetweenDistantNodes restarts a cluster whose nodes need longer than the election timeout for a first call.
+// TestTimePassesBetweenDistantNodes checks that timestamps stay current on a slow network. The test restarts a cluster
+// whose nodes need longer than the election timeout for a first call.
 func TestTimePassesBetweenDistantNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)

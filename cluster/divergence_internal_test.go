@@ -6,6 +6,8 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
+// TestCheckpoints checks that the state hash is known for each index from the oldest kept checkpoint to the newest.
+// Command i is at index 2*i, and leads to hash(i).
 func TestCheckpoints(t *testing.T) {
 	hash := func(n int) fsm.Hash { return fsm.Hash{byte(n), byte(n >> 8)} }
 	var m checkpoints
@@ -38,6 +40,8 @@ func TestCheckpoints(t *testing.T) {
 	wantAt(2*oldest, oldest, true)
 	wantAt(2*oldest+1, oldest, true)
 	wantAt(2*entries, entries, true)
+
+	// A restart forgets all earlier checkpoints.
 	m.restart(checkpoint{40, hash(7)})
 	wantAt(2*entries, 0, false)
 	wantAt(40, 7, true)
@@ -46,29 +50,53 @@ func TestCheckpoints(t *testing.T) {
 	wantAt(43, 8, true)
 }
 
-// TestVerdict checks the rules for each node of a cluster. A letter is a state. That of the leader
-// is a capital, and nodes that do not respond are missing.
+// TestVerdict checks what a node concludes from the states of the other voters. A majority confirms or outvotes it.
+// Without one, it can only find that it differs from the leader. Each letter is a node's state, and the leader's is a
+// capital. Nodes that do not respond are left out.
 func TestVerdict(t *testing.T) {
-	const a, b = confirmed, outvoted
 	for _, c := range []struct {
 		own    byte
 		others string
 		voters int
 		want   verdict
 	}{
-		{'a', "Aa", 3, a}, {'A', "aa", 3, a},
-		{'b', "Aa", 3, b}, {'B', "aa", 3, b}, // the leader, too
-		{'a', "Ab", 3, a}, {'a', "Ba", 3, a}, {'A', "ba", 3, a}, // another differs
-		{'a', "A", 3, a}, {'A', "a", 3, a}, // two of three
-		{'b', "A", 3, unlikeLeader}, {'A', "b", 3, undecided},
-		{'b', "a", 3, undecided}, // nobody leads, as far as they say
-		{'b', "Ac", 3, unlikeLeader}, {'A', "bc", 3, undecided},
-		{'b', "A", 2, unlikeLeader}, {'A', "b", 2, undecided}, {'a', "A", 2, a},
-		{'b', "Aac", 5, unlikeLeader}, {'b', "Aaa", 5, b}, {'b', "Baac", 5, undecided}, {'a', "Bbac", 5, unlikeLeader},
-		{'-', "A", 1, b}, {'+', "Aa", 3, b}, {'+', "A", 3, unlikeLeader}, // without a vote, and another state
-		{'.', "Aa", 3, a}, {'.', "A", 3, undecided}, // without a vote, and the state that a stands for
+		// All three respond, and at least two agree. Even the leader can be outvoted.
+		{own: 'a', others: "Aa", voters: 3, want: confirmed},
+		{own: 'A', others: "aa", voters: 3, want: confirmed},
+		{own: 'b', others: "Aa", voters: 3, want: outvoted},
+		{own: 'B', others: "aa", voters: 3, want: outvoted},
+		{own: 'a', others: "Ab", voters: 3, want: confirmed},
+		{own: 'a', others: "Ba", voters: 3, want: confirmed},
+		{own: 'A', others: "ba", voters: 3, want: confirmed},
+
+		// One of three does not respond.
+		{own: 'a', others: "A", voters: 3, want: confirmed},
+		{own: 'A', others: "a", voters: 3, want: confirmed},
+		{own: 'b', others: "A", voters: 3, want: unlikeLeader},
+		{own: 'A', others: "b", voters: 3, want: undecided},
+		{own: 'b', others: "a", voters: 3, want: undecided}, // neither claims to lead
+
+		// All three differ.
+		{own: 'b', others: "Ac", voters: 3, want: unlikeLeader},
+		{own: 'A', others: "bc", voters: 3, want: undecided},
+
+		// The cluster has two or five voters.
+		{own: 'b', others: "A", voters: 2, want: unlikeLeader},
+		{own: 'A', others: "b", voters: 2, want: undecided},
+		{own: 'a', others: "A", voters: 2, want: confirmed},
+		{own: 'b', others: "Aac", voters: 5, want: unlikeLeader},
+		{own: 'b', others: "Aaa", voters: 5, want: outvoted},
+		{own: 'b', others: "Baac", voters: 5, want: undecided},
+		{own: 'a', others: "Bbac", voters: 5, want: unlikeLeader},
+
+		// The node has no vote. A dot stands for the state a, and the other signs for different states.
+		{own: '-', others: "A", voters: 1, want: outvoted},
+		{own: '+', others: "Aa", voters: 3, want: outvoted},
+		{own: '+', others: "A", voters: 3, want: unlikeLeader},
+		{own: '.', others: "Aa", voters: 3, want: confirmed},
+		{own: '.', others: "A", voters: 3, want: undecided},
 	} {
-		state := func(letter byte) fsm.Hash { return fsm.Hash{letter | 0x20} }
+		state := func(letter byte) fsm.Hash { return fsm.Hash{letter | 0x20} } // ignores the case
 		k := statePoll{own: checkpoint{7, state(c.own)}, voters: c.voters, term: 5, votes: true, leads: c.own < 'a'}
 		if c.own < 'A' {
 			k.votes, k.leads = false, false
@@ -89,7 +117,8 @@ func TestVerdict(t *testing.T) {
 	}
 }
 
-// TestRepliesThatDoNotCount changes one field at a time of a reply that counts.
+// TestRepliesThatDoNotCount checks that a state hash is compared only if it comes from the expected node and cluster,
+// in the same format and for the same index.
 func TestRepliesThatDoNotCount(t *testing.T) {
 	good := stateReply{ID: "n2@1", ClusterID: "c", Format: fsm.StateHashFormat, Index: 7, Known: true}
 	if !isComparable(good, "n2@1", 7, "c") {

@@ -181,7 +181,8 @@ func TestDivergedNodeStops(t *testing.T) {
 	}
 }
 
-// TestTwoThatDiffer: two nodes of three run and differ. Nobody can say which one is right.
+// TestTwoThatDiffer checks what happens if only two of three nodes run, and their states differ. Nobody can say which
+// is right, so the follower waits for the third node and then stops. The leader continues.
 func TestTwoThatDiffer(t *testing.T) {
 	for _, leads := range []bool{false, true} {
 		t.Run(fmt.Sprint("the leader is wrong ", leads), func(t *testing.T) {
@@ -312,7 +313,8 @@ func TestSnapshotHeals(t *testing.T) {
 	})
 }
 
-// TestSnapshotHealsWhileItAsks is the same while the node waits for the states of the others.
+// TestSnapshotHealsWhileItAsks checks that a node with a wrong state does not stop if a snapshot replaces that state
+// while it waits for the hashes of the others.
 func TestSnapshotHealsWhileItAsks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWrongs()
@@ -322,6 +324,8 @@ func TestSnapshotHealsWhileItAsks(t *testing.T) {
 		g := c.Follower(f)
 		w.plant(t, c, f)
 		<-time.After(1800 * time.Millisecond) // it asks in 200 ms
+
+		// Hold back the answers, and let the leader take a snapshot.
 		c.Net.Cut(leader.ID, f.ID)
 		c.Net.Cut(g.ID, f.ID)
 		for i := range 3 {
@@ -335,6 +339,8 @@ func TestSnapshotHealsWhileItAsks(t *testing.T) {
 		if c.Net.Held(g.ID, f.ID) == 0 {
 			t.Fatal("no response to the node is in flight")
 		}
+
+		// The snapshot arrives first, and then the outdated answer.
 		c.Net.Heal(leader.ID, f.ID)
 		c.Wait("it is not given the state", 300*time.Millisecond, func() bool { return f.View().Index() == leader.View().Index() })
 		c.Net.Heal(g.ID, f.ID)
@@ -345,8 +351,8 @@ func TestSnapshotHealsWhileItAsks(t *testing.T) {
 	})
 }
 
-// TestOperationsAreNoDivergence does what operators do to a cluster, and lets all nodes compare
-// their states after each step.
+// TestOperationsAreNoDivergence checks that ordinary operations raise no false alarm. The test does what operators do
+// to a cluster, and lets all nodes compare their states after each step.
 func TestOperationsAreNoDivergence(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -356,6 +362,8 @@ func TestOperationsAreNoDivergence(t *testing.T) {
 		c.Ready()
 		old := backup(t, c.Agree())
 		goOn(t, c)
+
+		// Restart each node.
 		for _, n := range c.Nodes {
 			if err := c.Stop(n); err != nil {
 				t.Fatal(err)
@@ -363,6 +371,8 @@ func TestOperationsAreNoDivergence(t *testing.T) {
 			c.Start(n)
 			goOn(t, c)
 		}
+
+		// Let a follower catch up by a snapshot, and lead.
 		f := c.Follower()
 		c.Net.Isolate(f.ID) // as if it were paused
 		for i := range 2 {
@@ -378,6 +388,8 @@ func TestOperationsAreNoDivergence(t *testing.T) {
 			t.Fatal(err)
 		}
 		goOn(t, c)
+
+		// Add a node, and remove one.
 		more := c.Add()
 		c.Start(more)
 		mustAdd(t, c, f, more, false)
@@ -389,6 +401,8 @@ func TestOperationsAreNoDivergence(t *testing.T) {
 			t.Fatal(err)
 		}
 		goOn(t, c)
+
+		// Restore an old backup.
 		for _, n := range c.Nodes {
 			c.Stop(n)
 		}

@@ -30,8 +30,9 @@ func fillPool(c *clustertest.Cluster, leader, follower *clustertest.Node) {
 	<-time.After(time.Second)
 }
 
-// TestFailoverAfterARestart kills the leader. One survivor is a former leader, which may still have connections to an
-// earlier process of the other. Raft draws its timeouts at random, so the test needs many runs.
+// TestFailoverAfterARestart checks that stale connections do not slow an election. The test kills the leader. One
+// survivor is a former leader, which may still have connections to an earlier process of the other. Raft draws its
+// timeouts at random, so the test needs many runs.
 func TestFailoverAfterARestart(t *testing.T) {
 	testenv.SkipUnlessFull(t)
 	for _, test := range []struct{ restarted, behind, fullPool bool }{
@@ -75,7 +76,8 @@ func TestFailoverAfterARestart(t *testing.T) {
 	}
 }
 
-// TestTransferAfterRestarts hands the leadership back to a former leader whose peers have both restarted since.
+// TestTransferAfterRestarts checks that stale connections do not delay a transfer to a former leader, whose peers have
+// both restarted since it led.
 func TestTransferAfterRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, former := distant(t)
@@ -98,7 +100,8 @@ func TestTransferAfterRestarts(t *testing.T) {
 	})
 }
 
-// TestStopBesideADeadVoter stops the leader of an idle cluster, in which a dead voter's log is as long as any other.
+// TestStopBesideADeadVoter checks that a leader that stops hands over to a live voter, although the log of a dead one
+// is just as long.
 func TestStopBesideADeadVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 5, seeded)

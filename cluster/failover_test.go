@@ -14,6 +14,8 @@ import (
 	"github.com/tesd/tesd/internal/test/clustertest"
 )
 
+// TestLeaderCrashes checks that a bump succeeds within five seconds after the leader crashes, and that no version is
+// lost or skipped. Each of the five rounds makes two bumps.
 func TestLeaderCrashes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -37,6 +39,7 @@ func TestLeaderCrashes(t *testing.T) {
 	})
 }
 
+// TestAllCrashAtOnce checks that the last acknowledged version survives a crash of all nodes.
 func TestAllCrashAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -46,6 +49,8 @@ func TestAllCrashAtOnce(t *testing.T) {
 			for i := range 10 {
 				last = mustBump(t, c.Nodes[i%3], "component:a", fmt.Sprint(round, "/", i))
 			}
+
+			// The network goes first, so that no node sees another one stop.
 			for _, n := range c.Nodes {
 				c.Net.Crash(n.ID)
 			}
@@ -64,6 +69,8 @@ func TestAllCrashAtOnce(t *testing.T) {
 	})
 }
 
+// TestIsolatedLeader checks that a leader that is cut off acknowledges no write and serves only stale reads, while the
+// others carry on.
 func TestIsolatedLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -97,6 +104,7 @@ func TestIsolatedLeader(t *testing.T) {
 			t.Error("a read that may be a second old succeeded without a leader")
 		}
 
+		// The others elect a leader, and the old one catches up when it returns.
 		next := c.Leader(old)
 		mustBump(t, next, "api:a", "meanwhile")
 		c.Net.Rejoin(old.ID)
@@ -105,12 +113,16 @@ func TestIsolatedLeader(t *testing.T) {
 		if got := result.Transaction.Changes[0].NewVersion; got != "1.0.3" {
 			t.Errorf("after the heal the version is %s, want 1.0.3", got)
 		}
+
+		// Of the two failed writes, only the first may have been applied.
 		if got := versionIn(t, c.Agree(), "component:b"); got == "1.0.2" {
 			t.Error("a write that was certain not to be applied was applied")
 		}
 	})
 }
 
+// TestIsolatedFollower checks that a write to a follower that is cut off fails in time, and that the follower catches
+// up when it returns.
 func TestIsolatedFollower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)

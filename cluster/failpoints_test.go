@@ -53,7 +53,7 @@ func (l *lives) act() error {
 // stops and says why; if the write was of a snapshot, it continues. On a disk that works it starts
 // with all that was acknowledged.
 func TestEveryWriteFails(t *testing.T) {
-	for _, landed := range []bool{false, true} {
+	for _, landed := range []bool{false, true} { // whether the failed write still reaches the disk
 		seen := make(map[string]int)
 		for n, hit := 1, true; hit; n++ {
 			synctest.Test(t, func(t *testing.T) {
@@ -80,6 +80,8 @@ func TestEveryWriteFails(t *testing.T) {
 				return
 			}
 		}
+
+		// The test must have hit each kind of write several times.
 		if seen["log"] < 5 || seen["stable"] < 5 || seen["snapshot"] < 3 {
 			t.Errorf("writes that failed: %v", seen)
 		}

@@ -6,6 +6,8 @@ import (
 	"testing"
 )
 
+// TestReadiness checks, for each condition of a node, which readiness checks fail, and whether the node may still serve
+// and lead.
 func TestReadiness(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
@@ -16,30 +18,86 @@ func TestReadiness(t *testing.T) {
 		serves  bool
 		leads   bool
 	}{
-		{"healthy", func(*condition) {}, nil, "", true, true},
-		{"starting", func(c *condition) { *c = condition{} }, []string{"member"}, "the node is starting", false, false},
-		{"waiting for peers", func(c *condition) { *c = condition{standing: standing{joining: "waiting for n2"}} },
-			[]string{"member"}, "waiting for n2", false, false},
-		{"stopping", func(c *condition) { c.draining = true }, []string{"running"}, "shutting down", true, true},
-		{"not added yet", func(c *condition) { c.inConfiguration = false }, []string{"member"}, "configuration", true, true},
-		{"removed", func(c *condition) { c.removed = true }, []string{"member", "settings"}, "configuration", false, false},
-		{"no leader", func(c *condition) { c.knowsLeader = false }, []string{"leader"}, "no leader", true, true},
-		{"new cluster", func(c *condition) { c.founded = false }, []string{"founded"}, "not been bootstrapped", true, true},
-		{"restarted without a leader's word", func(c *condition) { c.founded, c.knowsCluster = false, true },
-			[]string{"founded"}, "commit index", true, true},
-		{"behind", func(c *condition) { c.lag = "too slow" }, []string{"applied"}, "too slow", true, true},
-		{"never caught up", func(c *condition) { c.caughtUp = false }, []string{"reads"}, "not caught up", true, true},
-		{"full disk", func(c *condition) { c.diskFull = true }, []string{"storage"}, "free some space", true, false},
-		{"lost snapshot", func(c *condition) { c.snapshotFault = "lost" }, []string{"storage"}, "lost", true, true},
-		{"lost snapshot on a full disk", func(c *condition) { c.snapshotFault, c.diskFull = "lost", true },
-			[]string{"storage"}, "lost", true, false},
-		{"last copy", func(c *condition) { c.lastCopy = true }, []string{"storage"}, "tesd backup --stale", false, false},
-		{"diverged", func(c *condition) { c.diverged = true }, []string{"settings"}, "differs", false, false},
-		{"restored without its peers", func(c *condition) { c.incomplete = "n3 is missing" },
-			[]string{"settings"}, "n3 is missing", false, false},
-		{"claimed by two clusters", func(c *condition) { c.splitBrain = "two clusters" }, []string{"settings"}, "two clusters", false, false},
-		{"wrong setting", func(c *condition) { c.wrongSetting = "wrong key" }, []string{"settings"}, "wrong key", false, false},
-		{"bad initial registry", func(c *condition) { c.seedFailure = "bad file" }, []string{"registry-file"}, "bad file", true, false},
+		{name: "healthy", change: func(*condition) {}, serves: true, leads: true},
+		{
+			name: "starting", change: func(c *condition) { *c = condition{} }, failing: []string{"member"},
+			problem: "the node is starting", serves: false, leads: false,
+		},
+		{
+			name:    "waiting for peers",
+			change:  func(c *condition) { *c = condition{standing: standing{joining: "waiting for n2"}} },
+			failing: []string{"member"}, problem: "waiting for n2", serves: false, leads: false,
+		},
+		{
+			name: "stopping", change: func(c *condition) { c.draining = true }, failing: []string{"running"},
+			problem: "shutting down", serves: true, leads: true,
+		},
+		{
+			name: "not added yet", change: func(c *condition) { c.inConfiguration = false },
+			failing: []string{"member"}, problem: "configuration", serves: true, leads: true,
+		},
+		{
+			name: "removed", change: func(c *condition) { c.removed = true }, failing: []string{"member", "settings"},
+			problem: "configuration", serves: false, leads: false,
+		},
+		{
+			name: "no leader", change: func(c *condition) { c.knowsLeader = false }, failing: []string{"leader"},
+			problem: "no leader", serves: true, leads: true,
+		},
+		{
+			name: "new cluster", change: func(c *condition) { c.founded = false }, failing: []string{"founded"},
+			problem: "not been bootstrapped", serves: true, leads: true,
+		},
+		{
+			name:   "restarted without a leader's word",
+			change: func(c *condition) { c.founded, c.knowsCluster = false, true }, failing: []string{"founded"},
+			problem: "commit index", serves: true, leads: true,
+		},
+		{
+			name: "behind", change: func(c *condition) { c.lag = "too slow" }, failing: []string{"applied"},
+			problem: "too slow", serves: true, leads: true,
+		},
+		{
+			name: "never caught up", change: func(c *condition) { c.caughtUp = false }, failing: []string{"reads"},
+			problem: "not caught up", serves: true, leads: true,
+		},
+		{
+			name: "full disk", change: func(c *condition) { c.diskFull = true }, failing: []string{"storage"},
+			problem: "free some space", serves: true, leads: false,
+		},
+		{
+			name: "lost snapshot", change: func(c *condition) { c.snapshotFault = "lost" },
+			failing: []string{"storage"}, problem: "lost", serves: true, leads: true,
+		},
+		{
+			name:   "lost snapshot on a full disk",
+			change: func(c *condition) { c.snapshotFault, c.diskFull = "lost", true }, failing: []string{"storage"},
+			problem: "lost", serves: true, leads: false,
+		},
+		{
+			name: "last copy", change: func(c *condition) { c.lastCopy = true }, failing: []string{"storage"},
+			problem: "tesd backup --stale", serves: false, leads: false,
+		},
+		{
+			name: "diverged", change: func(c *condition) { c.diverged = true }, failing: []string{"settings"},
+			problem: "differs", serves: false, leads: false,
+		},
+		{
+			name: "restored without its peers", change: func(c *condition) { c.incomplete = "n3 is missing" },
+			failing: []string{"settings"}, problem: "n3 is missing", serves: false, leads: false,
+		},
+		{
+			name: "claimed by two clusters", change: func(c *condition) { c.splitBrain = "two clusters" },
+			failing: []string{"settings"}, problem: "two clusters", serves: false, leads: false,
+		},
+		{
+			name: "wrong setting", change: func(c *condition) { c.wrongSetting = "wrong key" },
+			failing: []string{"settings"}, problem: "wrong key", serves: false, leads: false,
+		},
+		{
+			name: "bad initial registry", change: func(c *condition) { c.seedFailure = "bad file" },
+			failing: []string{"registry-file"}, problem: "bad file", serves: true, leads: false,
+		},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

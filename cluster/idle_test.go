@@ -7,13 +7,15 @@ import (
 	"time"
 )
 
+// TestIdleLeaderSendsLittle checks that an idle leader sends few messages, and that a follower still learns of a commit
+// promptly.
 func TestIdleLeaderSendsLittle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, leader := distant(t)
 		follower := without(c, leader)[0]
 		var messages atomic.Int32
 		c.Net.Delay(follower.ID, leader.ID, func() time.Duration { return 0 })
-		c.Net.Delay(leader.ID, follower.ID, func() time.Duration { messages.Add(1); return 0 })
+		c.Net.Delay(leader.ID, follower.ID, func() time.Duration { messages.Add(1); return 0 }) // counts the messages
 		<-time.After(time.Second)
 		if n := messages.Load(); n > 60 { // an append after each CommitTimeout would be more than 100
 			t.Errorf("the leader sent %d messages in an idle second", n)

@@ -52,6 +52,9 @@ func (l *leased) after(d time.Duration, want fsm.ReservationState, transactions 
 	}
 }
 
+// TestLeaseExpiresWithoutRenewals checks that a release stays open while its lease is renewed, and is then abandoned
+// without freeing its version. l.after waits, and then checks the reservation's state and the number of revisions since
+// it was made.
 func TestLeaseExpiresWithoutRenewals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := startLeased(t)
@@ -66,6 +69,8 @@ func TestLeaseExpiresWithoutRenewals(t *testing.T) {
 	})
 }
 
+// TestClockJumpExpiresNoLease checks that a lease runs on elapsed time, so that a clock which jumps a year ahead does
+// not end it. l.after waits, and then checks the reservation's state and the number of revisions since it was made.
 func TestClockJumpExpiresNoLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := startLeased(t)
@@ -77,6 +82,9 @@ func TestClockJumpExpiresNoLease(t *testing.T) {
 	})
 }
 
+// TestOutageExpiresNoLease checks that a lease which is about to expire gets its full time again after the cluster has
+// lost its quorum. l.after waits, and then checks the reservation's state and the number of revisions since it was
+// made.
 func TestOutageExpiresNoLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := startLeased(t)

@@ -39,6 +39,7 @@ func atLevel(c *clustertest.Cluster, level uint64) bool {
 	return true
 }
 
+// TestNewClusterHasNewestLevel checks that a new cluster starts at the highest feature level.
 func TestNewClusterHasNewestLevel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -49,7 +50,8 @@ func TestNewClusterHasNewestLevel(t *testing.T) {
 	})
 }
 
-// TestRollingUpgrade upgrades the nodes of a cluster one after the other.
+// TestRollingUpgrade checks that the feature level rises only when the last node is upgraded. Until then, a new command
+// is refused with the name of an old node.
 func TestRollingUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old := releases{"n1": true, "n2": true, "n3": true}
@@ -90,7 +92,8 @@ func TestRollingUpgrade(t *testing.T) {
 	})
 }
 
-// TestSilentMemberIsNotUpgraded has a member that is down when the others are upgraded.
+// TestSilentMemberIsNotUpgraded checks that a member which is down keeps the feature level from rising, until it is
+// removed.
 func TestSilentMemberIsNotUpgraded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old := releases{"n3": true}
@@ -111,8 +114,9 @@ func TestSilentMemberIsNotUpgraded(t *testing.T) {
 	})
 }
 
-// TestSeedNeedsNewLevel has a leader that is not ready, because it has to import a registry that old members
-// cannot read. A command of the newest level stands for the import.
+// TestSeedNeedsNewLevel checks that the feature level can rise while the leader still waits for its first import. The
+// test has a leader that is not ready, because it has to import a registry that old members cannot read. A command of
+// the newest level stands for the import.
 func TestSeedNeedsNewLevel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old := releases{"n3": true}
@@ -134,8 +138,8 @@ func TestSeedNeedsNewLevel(t *testing.T) {
 	})
 }
 
-// TestOldNodeIsNotAdded asks every node, as the leader and as a follower, and a leader that has
-// just been elected.
+// TestOldNodeIsNotAdded checks that a node of an older release cannot join until it is upgraded, whichever node is
+// asked, even a leader that was just elected.
 func TestOldNodeIsNotAdded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old := releases{"n4": true}
@@ -221,8 +225,9 @@ func TestUpgradeWhileOldNodeJoins(t *testing.T) {
 	}
 }
 
-// TestNewLeaderAppliesTheUpgradeFirst crashes the leader when a follower has the upgrade in its log but
-// does not know that it is committed. An old node asks to join as soon as a new leader is elected.
+// TestNewLeaderAppliesTheUpgradeFirst checks that an old node cannot slip in during an upgrade. The test crashes the
+// leader when a follower has the upgrade in its log but does not know that it is committed. An old node asks to join as
+// soon as a new leader is elected.
 func TestNewLeaderAppliesTheUpgradeFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old := releases{"n3": true, "n4": true}
@@ -262,7 +267,8 @@ func TestNewLeaderAppliesTheUpgradeFirst(t *testing.T) {
 	})
 }
 
-// TestRestartBeforeTheUpgrade starts a node from a snapshot of level 1. Its log has the upgrade.
+// TestRestartBeforeTheUpgrade checks that a node which restarts from a snapshot of level 1 reaches the newest level by
+// replaying its log.
 func TestRestartBeforeTheUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old := releases{"n3": true}
@@ -289,7 +295,8 @@ func TestRestartBeforeTheUpgrade(t *testing.T) {
 	})
 }
 
-// TestSnapshotOfNewerRelease starts a node whose snapshot it cannot read.
+// TestSnapshotOfNewerRelease checks that a node refuses to start from a snapshot in a newer format, and does not blame
+// its disk.
 func TestSnapshotOfNewerRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -331,6 +338,8 @@ func TestUpgradeInSteps(t *testing.T) {
 				t.Fatal(err, r.Refusal)
 			}
 		}
+
+		// Restart all nodes with the newest level, and keep bumping until they reach it.
 		level = fsm.MaxLevel
 		c.Crash(c.Nodes...)
 		slow(c, c.Nodes, 20*time.Millisecond)
@@ -344,6 +353,8 @@ func TestUpgradeInSteps(t *testing.T) {
 			want++
 			return atLevel(c, fsm.MaxLevel)
 		})
+
+		// The ledger has the first version, and one for each bump before and during the upgrade.
 		r, _ := c.Agree().Registry(clustertest.Registry)
 		got := 0
 		for range r.Versions(fsm.VersionFilter{EntityID: "api:a"}) {

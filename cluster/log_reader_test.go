@@ -20,6 +20,8 @@ func logPosition(t *testing.T, n *clustertest.Node) cluster.LogPosition {
 	return at
 }
 
+// TestReadLogWithoutQuorum checks that a leader that is cut off returns only committed entries, and does not claim that
+// they are complete after that moment.
 func TestReadLogWithoutQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -36,6 +38,8 @@ func TestReadLogWithoutQuorum(t *testing.T) {
 		if err != nil || page.End != committed || page.CompleteUntil.After(cutOff) {
 			t.Errorf("got %+v and %v, want the entries up to %d, and no time after %v", page, err, committed.Index, cutOff)
 		}
+
+		// Only a node with a quorum can tell that a position belongs to another history.
 		for _, foreign := range []cluster.LogPosition{
 			{ClusterID: "other", Index: from.Index, Digest: from.Digest},
 			{ClusterID: from.ClusterID, Index: from.Index, Digest: "other"},
@@ -51,8 +55,8 @@ func TestReadLogWithoutQuorum(t *testing.T) {
 	})
 }
 
-// TestReadLogBelowSnapshot restarts a node whose log still has the entries below its snapshot. It can then tell only
-// of those in the snapshot's term that they were committed.
+// TestReadLogBelowSnapshot checks that a restarted node serves the entries below its snapshot only if they are in the
+// snapshot's term, since it cannot tell that the others were committed.
 func TestReadLogBelowSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, func(cfg *cluster.Config) {
@@ -63,6 +67,8 @@ func TestReadLogBelowSnapshot(t *testing.T) {
 		n := c.Leader()
 		earlierTerm := logPosition(t, n)
 		mustBump(t, n, "api:a", "")
+
+		// A restart begins a new term. Write in that term until there is a snapshot.
 		c.Crash(n)
 		c.Start(n)
 		c.Ready()
@@ -75,6 +81,8 @@ func TestReadLogBelowSnapshot(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
+		// Restart from the snapshot.
 		c.Crash(n)
 		c.Start(n)
 		c.Ready()
@@ -91,6 +99,8 @@ func TestReadLogBelowSnapshot(t *testing.T) {
 	})
 }
 
+// TestReadLogWithClockAhead checks that a node whose clock is 40 seconds ahead never claims that its log is complete
+// until a future time.
 func TestReadLogWithClockAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
@@ -108,6 +118,7 @@ func TestReadLogWithClockAhead(t *testing.T) {
 			}
 		}
 
+		// That also holds when it can no longer compare its clock with the others.
 		fast := c.Nodes[0]
 		from := logPosition(t, fast)
 		mustBump(t, fast, "api:a", "")

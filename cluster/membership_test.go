@@ -40,6 +40,8 @@ func wantMembershipError(t *testing.T, err, sentinel error, text string) {
 	}
 }
 
+// TestNodesJoin checks that a cluster grows from three voters to five, and that a new node names the command that adds
+// it.
 func TestNodesJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -80,7 +82,7 @@ func TestNodesJoin(t *testing.T) {
 	})
 }
 
-// TestJoinBySnapshot adds a node after the beginning of the log was compacted.
+// TestJoinBySnapshot checks that a node that joins after the log was compacted still gets the whole state.
 func TestJoinBySnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -108,6 +110,7 @@ func TestJoinBySnapshot(t *testing.T) {
 	})
 }
 
+// TestLostDiskIsReplaced checks that a member that has lost its disk comes back as a voter, but only with --replace.
 func TestLostDiskIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -116,8 +119,11 @@ func TestLostDiskIsReplaced(t *testing.T) {
 		by := c.Follower(lost)
 		mustBump(t, lost, "api:a", "before")
 
+		// A healthy member cannot be replaced.
 		err := by.Current().AddNode(t.Context(), lost.ID, lost.ID+":9000", true)
 		wantMembershipError(t, err, cluster.ErrMembership, "nothing to replace")
+
+		// Without its disk, the node and the cluster both name the command that helps.
 		c.Crash(lost)
 		lost.Wipe()
 		c.Start(lost)
@@ -221,6 +227,7 @@ func TestLeaderIsRemoved(t *testing.T) {
 	})
 }
 
+// TestMembershipRefusals checks that each unsafe or mistaken change of the members is refused with its reason.
 func TestMembershipRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -229,6 +236,8 @@ func TestMembershipRefusals(t *testing.T) {
 		ctx := t.Context()
 		members := len(by.Members(ctx))
 		add := func(id, address string, replace bool) error { return by.AddNode(ctx, id, address, replace) }
+
+		// The id and the address must be valid, and that very node must answer there.
 		wantMembershipError(t, add("n 4", "n4:9000", false), cluster.ErrMembership, "node id")
 		wantMembershipError(t, add("n4", "nowhere", false), cluster.ErrMembership, "host:port")
 		wantMembershipError(t, add("n4", "n4:9000", false), cluster.ErrNotReady, "does not answer at n4:9000")
@@ -238,6 +247,7 @@ func TestMembershipRefusals(t *testing.T) {
 			t.Errorf("to add a member again: %v", err)
 		}
 
+		// A node with the data of another cluster cannot replace n1.
 		other := clustertest.New(t, 1, seeded) // on a network of its own
 		other.Ready()
 		stranger := c.Add()
@@ -265,6 +275,8 @@ func TestMembershipRefusals(t *testing.T) {
 		if err := by.RemoveNode(ctx, "n3"); err != nil {
 			t.Errorf("removing the one that is down: %v", err)
 		}
+
+		// With one of the last two voters down, nothing can be changed.
 		c.Crash(c.Follower(c.Nodes[2], stranger))
 		<-time.After(5 * time.Second)
 		short, cancel := context.WithTimeout(ctx, 5*time.Second)
@@ -316,7 +328,8 @@ func TestPromotionWaits(t *testing.T) {
 	})
 }
 
-// TestNodeMoves restarts a node at another address.
+// TestNodeMoves checks that a voter that restarts at another address is ready within two seconds of AddNode naming that
+// address, and can lead.
 func TestNodeMoves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		moved := ""
@@ -436,8 +449,8 @@ func TestRemovalCountsWhoIsThere(t *testing.T) {
 	})
 }
 
-// TestReplaceAfterARestart tries to replace a node that was just restarted. The connection of the
-// leader to it has ended unnoticed.
+// TestReplaceAfterARestart checks that a member that still runs cannot be replaced, even if the leader's connection to
+// it has broken unnoticed in a restart.
 func TestReplaceAfterARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		elsewhere := atomic.Bool{}
@@ -451,10 +464,12 @@ func TestReplaceAfterARestart(t *testing.T) {
 		})
 		c.Ready()
 		leader, old := c.Leader(), c.Follower()
-		leader.Current().Members(t.Context())
+		leader.Current().Members(t.Context()) // opens that connection
 		c.Crash(old)
 		c.Start(old)
 		c.Ready()
+
+		// A second node with the same id starts at another address.
 		elsewhere.Store(true)
 		second := c.Add()
 		second.ID = old.ID
@@ -487,6 +502,8 @@ func TestMembershipChangesMeanwhile(t *testing.T) {
 	})
 }
 
+// TestSingleNodeMovesBeforeItGrows checks that a single node whose address has changed must announce that before it can
+// add a member, and that the error names the command.
 func TestSingleNodeMovesBeforeItGrows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		address := "n1:9000"

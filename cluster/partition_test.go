@@ -12,8 +12,9 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestPartitions splits a cluster under load in every way that leaves a majority, and compares
-// every response with the history.
+// TestPartitions checks that the majority keeps writing during a partition, and that no response turns out to be false.
+// The test splits a cluster under load in every way that leaves a majority, and compares every response with the
+// history.
 func TestPartitions(t *testing.T) {
 	t.Parallel()
 	both := func(c *clustertest.Cluster, a, b *clustertest.Node) {
@@ -25,28 +26,53 @@ func TestPartitions(t *testing.T) {
 		cut  func(c *clustertest.Cluster, leader, f, g *clustertest.Node)
 		off  func(leader, f *clustertest.Node) *clustertest.Node // whom no majority can reach
 	}{
-		{"the leader is isolated", func(c *clustertest.Cluster, leader, f, g *clustertest.Node) { c.Net.Isolate(leader.ID) },
-			func(leader, f *clustertest.Node) *clustertest.Node { return leader }},
-		{"a follower is isolated", func(c *clustertest.Cluster, leader, f, g *clustertest.Node) { c.Net.Isolate(f.ID) },
-			func(leader, f *clustertest.Node) *clustertest.Node { return f }},
-		{"the leader is not heard", func(c *clustertest.Cluster, leader, f, g *clustertest.Node) {
-			c.Net.Cut(leader.ID, f.ID)
-			c.Net.Cut(leader.ID, g.ID)
-		}, func(leader, f *clustertest.Node) *clustertest.Node { return leader }},
-		{"the leader hears nothing", func(c *clustertest.Cluster, leader, f, g *clustertest.Node) {
-			c.Net.Cut(f.ID, leader.ID)
-			c.Net.Cut(g.ID, leader.ID)
-		}, func(leader, f *clustertest.Node) *clustertest.Node { return leader }},
-		{"a follower is not heard", func(c *clustertest.Cluster, leader, f, g *clustertest.Node) {
-			c.Net.Cut(f.ID, leader.ID)
-			c.Net.Cut(f.ID, g.ID)
-		}, func(leader, f *clustertest.Node) *clustertest.Node { return f }},
-		{"a follower hears nothing", func(c *clustertest.Cluster, leader, f, g *clustertest.Node) {
-			c.Net.Cut(leader.ID, f.ID)
-			c.Net.Cut(g.ID, f.ID)
-		}, func(leader, f *clustertest.Node) *clustertest.Node { return f }},
-		{"a follower and the leader are apart", func(c *clustertest.Cluster, leader, f, g *clustertest.Node) { both(c, leader, f) }, nil},
-		{"the followers are apart", func(c *clustertest.Cluster, leader, f, g *clustertest.Node) { both(c, f, g) }, nil},
+		{
+			name: "the leader is isolated",
+			cut:  func(c *clustertest.Cluster, leader, f, g *clustertest.Node) { c.Net.Isolate(leader.ID) },
+			off:  func(leader, f *clustertest.Node) *clustertest.Node { return leader },
+		},
+		{
+			name: "a follower is isolated",
+			cut:  func(c *clustertest.Cluster, leader, f, g *clustertest.Node) { c.Net.Isolate(f.ID) },
+			off:  func(leader, f *clustertest.Node) *clustertest.Node { return f },
+		},
+		{
+			name: "the leader is not heard",
+			cut: func(c *clustertest.Cluster, leader, f, g *clustertest.Node) {
+				c.Net.Cut(leader.ID, f.ID)
+				c.Net.Cut(leader.ID, g.ID)
+			},
+			off: func(leader, f *clustertest.Node) *clustertest.Node { return leader },
+		},
+		{
+			name: "the leader hears nothing",
+			cut: func(c *clustertest.Cluster, leader, f, g *clustertest.Node) {
+				c.Net.Cut(f.ID, leader.ID)
+				c.Net.Cut(g.ID, leader.ID)
+			},
+			off: func(leader, f *clustertest.Node) *clustertest.Node { return leader },
+		},
+		{
+			name: "a follower is not heard",
+			cut: func(c *clustertest.Cluster, leader, f, g *clustertest.Node) {
+				c.Net.Cut(f.ID, leader.ID)
+				c.Net.Cut(f.ID, g.ID)
+			},
+			off: func(leader, f *clustertest.Node) *clustertest.Node { return f },
+		},
+		{
+			name: "a follower hears nothing",
+			cut: func(c *clustertest.Cluster, leader, f, g *clustertest.Node) {
+				c.Net.Cut(leader.ID, f.ID)
+				c.Net.Cut(g.ID, f.ID)
+			},
+			off: func(leader, f *clustertest.Node) *clustertest.Node { return f },
+		},
+		{
+			name: "a follower and the leader are apart",
+			cut:  func(c *clustertest.Cluster, leader, f, g *clustertest.Node) { both(c, leader, f) },
+		},
+		{name: "the followers are apart", cut: func(c *clustertest.Cluster, leader, f, g *clustertest.Node) { both(c, f, g) }},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()

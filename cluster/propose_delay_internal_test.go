@@ -7,14 +7,15 @@ import (
 	"time"
 )
 
-// TestExpectedCommands checks how many commands the next entry waits for, and how long.
+// TestExpectedCommands checks that the next entry waits for as many commands as the last one had, plus those that
+// arrived meanwhile. It waits for twice the time that the last one took. Both have a maximum.
 func TestExpectedCommands(t *testing.T) {
 	for name, tc := range map[string]struct{ commands, meanwhile, want int }{
-		"one client":             {1, 0, 1},
-		"all in the last entry":  {8, 0, 8},
-		"half in the last entry": {4, 4, 8},
-		"more than the maximum":  {120, 130, maxWant},
-		"most arrived meanwhile": {1, 70, maxWant},
+		"one client":             {commands: 1, meanwhile: 0, want: 1},
+		"all in the last entry":  {commands: 8, meanwhile: 0, want: 8},
+		"half in the last entry": {commands: 4, meanwhile: 4, want: 8},
+		"more than the maximum":  {commands: 120, meanwhile: 130, want: maxWant},
+		"most arrived meanwhile": {commands: 1, meanwhile: 70, want: maxWant},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -83,12 +84,17 @@ func TestIdleLimit(t *testing.T) {
 	}
 }
 
-// TestWaitForCommands has one command queued, and one expected.
+// TestWaitForCommands checks that the proposer waits for an expected second command until it arrives, the deadline
+// passes or the node stops, but for at most half the time that the last entry took.
 func TestWaitForCommands(t *testing.T) {
 	const took = 8 * time.Millisecond
 	for name, tc := range map[string]struct {
-		deadline, arrives, stops, waits time.Duration
-		queued                          int
+		deadline time.Duration
+		arrives  time.Duration // when the second command comes: 0 for never, and negative for before the wait
+		stops    time.Duration // when the node stops, or 0 for never
+
+		waits  time.Duration // the expected length of the wait
+		queued int           // the expected number of commands after it
 	}{
 		"it arrives":           {deadline: time.Second, arrives: 3300 * time.Microsecond, waits: 3300 * time.Microsecond, queued: 2},
 		"it never arrives":     {deadline: time.Second, waits: took / 2, queued: 1},

@@ -81,6 +81,9 @@ func TestIndependentCallersDoNotWait(t *testing.T) {
 // the other and for its own.
 func TestSlowCallersDelayNobody(t *testing.T) {
 	testenv.SkipUnlessLong(t)
+
+	// For each pause of the slow caller, the map has the highest mean time of the other's bumps. Both are in
+	// milliseconds, and an entry takes 10.
 	for pause, most := range map[time.Duration]time.Duration{2: 13, 4: 15, 8: 19, 15: 16, 19: 16, 30: 14} {
 		t.Run((pause * time.Millisecond).String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -7,7 +7,8 @@ import (
 	"testing/synctest"
 )
 
-// TestEntryLimits checks how queued commands are divided into entries.
+// TestEntryLimits checks that queued commands are divided into entries by their number, size and reach, which is how
+// many entities they may move. A command above a limit gets an entry of its own.
 func TestEntryLimits(t *testing.T) {
 	type kind struct{ number, bytes, reach int }
 	for _, tc := range []struct {
@@ -15,13 +16,17 @@ func TestEntryLimits(t *testing.T) {
 		queued []kind
 		want   []int // how many commands each entry takes
 	}{
-		{"little", []kind{{10, 100, 1}}, []int{10}},
-		{"many", []kind{{2*entryCommands + 1, 1, 0}}, []int{entryCommands, entryCommands, 1}},
-		{"just as large as may be", []kind{{4, entryBytes / 2, 1}}, []int{2, 2}},
-		{"a byte larger", []kind{{4, entryBytes/2 + 1, 1}}, []int{1, 1, 1, 1}},
-		{"one larger than an entry", []kind{{1, 10, 1}, {1, 4 * entryBytes, 1}, {2, 10, 1}}, []int{1, 1, 2}},
-		{"far reaching", []kind{{3, 10, entryReach / 2}}, []int{2, 1}},
-		{"one that reaches further than an entry", []kind{{1, 10, 1}, {1, 10, math.MaxInt32}, {1, 10, 1}}, []int{1, 1, 1}},
+		{name: "little", queued: []kind{{10, 100, 1}}, want: []int{10}},
+		{name: "many", queued: []kind{{2*entryCommands + 1, 1, 0}}, want: []int{entryCommands, entryCommands, 1}},
+		{name: "just as large as may be", queued: []kind{{4, entryBytes / 2, 1}}, want: []int{2, 2}},
+		{name: "a byte larger", queued: []kind{{4, entryBytes/2 + 1, 1}}, want: []int{1, 1, 1, 1}},
+		{name: "one larger than an entry", queued: []kind{{1, 10, 1}, {1, 4 * entryBytes, 1}, {2, 10, 1}}, want: []int{1, 1, 2}},
+		{name: "far reaching", queued: []kind{{3, 10, entryReach / 2}}, want: []int{2, 1}},
+		{
+			name:   "one that reaches further than an entry",
+			queued: []kind{{1, 10, 1}, {1, 10, math.MaxInt32}, {1, 10, 1}},
+			want:   []int{1, 1, 1},
+		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			q := newProposer(nil, &health{}, nil, nil)

@@ -17,6 +17,7 @@ import (
 	"github.com/tesd/tesd/internal/test/clustertest"
 )
 
+// TestBumpThroughEveryNode checks that each node accepts a bump, and that a read on another node sees it at once.
 func TestBumpThroughEveryNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)

@@ -29,7 +29,8 @@ func (l measuredLog) StoreLogs(entries []*raft.Log) error {
 	return l.LogStore.StoreLogs(entries)
 }
 
-// TestFollowerCatchesUpInBoundedAppends lets a follower miss six entries of 1.5 MB, which raft would send in one message.
+// TestFollowerCatchesUpInBoundedAppends checks that a follower gets at most 4 MiB at once. The test lets a follower
+// miss six entries of 1.5 MB, which raft would send in one message.
 func TestFollowerCatchesUpInBoundedAppends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var stored atomic.Int64

@@ -13,9 +13,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestHeartbeatsTakeTheirTurn: the first message of a new leader to the old one is a heartbeat. The
-// library would handle it beside the main loop of the old leader. Then the term changes during an
-// iteration of the loop, which writes its next entry to the log as one of the new term.
+// TestHeartbeatsTakeTheirTurn checks that a leader which learns from a heartbeat that it is deposed commits no further
+// entry. By default, raft handles heartbeats beside its main loop, which could then write an entry with the new term.
 func TestHeartbeatsTakeTheirTurn(t *testing.T) {
 	for range 5 {
 		synctest.Test(t, func(t *testing.T) {

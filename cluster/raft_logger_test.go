@@ -50,6 +50,8 @@ func TestDeadNodeInTheLog(t *testing.T) {
 	})
 }
 
+// TestJSONLogHasNoEmptyObjects checks that the values that raft logs during an election appear as text in a JSON log,
+// and not as {}.
 func TestJSONLogHasNoEmptyObjects(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -176,8 +176,8 @@ func TestNonvoterAsks(t *testing.T) {
 	})
 }
 
-// TestConfigurationOfNow: two voters were a majority of the three when the leader became ready.
-// They are a minority of the five now.
+// TestConfigurationOfNow checks that a read needs a majority of the present voters. The leader and its friend were a
+// majority of three, but once they are split off from a cluster of five, they must not serve an outdated version.
 func TestConfigurationOfNow(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {

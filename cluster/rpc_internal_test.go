@@ -53,7 +53,7 @@ func mustAppend(t testing.TB, m any) []byte {
 // blank returns a pointer to an empty message of the type of m.
 func blank(m any) any { return reflect.New(reflect.TypeOf(m).Elem()).Interface() }
 
-// TestMessages encodes and decodes each kind of message, with all fields set and with none.
+// TestMessages checks that each kind of message survives encoding and decoding, with all fields set and with none.
 func TestMessages(t *testing.T) {
 	for _, full := range messages() {
 		for _, m := range []any{full, blank(full)} {
@@ -65,6 +65,8 @@ func TestMessages(t *testing.T) {
 				t.Errorf("%T (-sent +received):\n%s", m, diff)
 			}
 		}
+
+		// The example must set every field, so that a new one is not forgotten.
 		v := reflect.ValueOf(full).Elem()
 		for i := range v.NumField() {
 			if v.Field(i).IsZero() {
@@ -74,7 +76,7 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// TestCutMessages cuts each message off at each byte, and appends a byte.
+// TestCutMessages checks that a message is malformed if it is cut off at any byte, or has one byte more.
 func TestCutMessages(t *testing.T) {
 	for _, m := range messages() {
 		whole := mustAppend(t, m)
@@ -92,6 +94,7 @@ func TestCutMessages(t *testing.T) {
 // TestForgedMessages decodes messages with forged lengths. The decoder must not allocate memory for
 // them.
 func TestForgedMessages(t *testing.T) {
+	// numbers returns the prefix, the numbers n as varints, and then more zero bytes.
 	numbers := func(prefix string, more int, n ...uint64) []byte {
 		b := []byte(prefix)
 		for _, n := range n {

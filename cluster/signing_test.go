@@ -14,6 +14,8 @@ import (
 	"github.com/tesd/tesd/internal/test/clustertest"
 )
 
+// TestClusterMakesAKey checks that a cluster without a configured key generates one, which all nodes share and keep
+// across a restart.
 func TestClusterMakesAKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -136,6 +138,9 @@ func TestKeyRotation(t *testing.T) {
 				t.Errorf("the rotation fails with %v, want %q", err, what)
 			}
 		}
+
+		// The first rotation is refused until every node answers and has the next key. give restarts nodes with a
+		// current and a next key, and check compares the signatures with those seen before.
 		mustBump(t, n1, "api:a", "with the key of the cluster's own making")
 		r.check()
 		refuses("n1 has none, n2 has none, n3 has none")
@@ -148,6 +153,7 @@ func TestKeyRotation(t *testing.T) {
 		r.Start(n2)
 		r.Ready()
 
+		// A forced rotation goes ahead, and n3 is not ready until it gets the key.
 		if err := r.rotate(n1, true); err != nil {
 			t.Fatal(err)
 		}
@@ -161,6 +167,7 @@ func TestKeyRotation(t *testing.T) {
 		r.Ready()
 		r.check()
 
+		// The second rotation is forced while n3 is cut off.
 		r.give(first, second, n1)
 		r.give(first, second, n2)
 		r.give(second, first, n3) // it has both, too
@@ -181,6 +188,7 @@ func TestKeyRotation(t *testing.T) {
 		r.Ready()
 		r.check()
 
+		// The third happens during 150 bumps.
 		r.give(second, third, n1)
 		r.give(second, third, n2)
 		r.give(second, third, n3)
@@ -204,6 +212,8 @@ func TestKeyRotation(t *testing.T) {
 		}
 		group.Wait()
 		r.check()
+
+		// A restore with only the last key has all four keys, and the signatures of the import and 153 bumps.
 		from := backup(t, r.Agree())
 		for _, n := range r.Nodes {
 			r.Stop(n)

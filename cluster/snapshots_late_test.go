@@ -65,7 +65,8 @@ func TestSnapshotComesTwice(t *testing.T) {
 	})
 }
 
-// TestSnapshotOvertakesAnother delivers a delayed snapshot while the follower is still writing a newer one.
+// TestSnapshotOvertakesAnother checks that a follower never installs an older snapshot after a newer one. The test
+// delivers a delayed snapshot while the follower is still writing a newer one.
 func TestSnapshotOvertakesAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var g clustertest.Gate
@@ -74,12 +75,16 @@ func TestSnapshotOvertakesAnother(t *testing.T) {
 		leader, follower := c.Leader(), c.Follower()
 		c.Crash(follower)
 		compactAll(t, c)
+
+		// Hold the first snapshot in the network, and stall the follower's disk.
 		release := g.HoldFirst(follower, clustertest.Request.IsSnapshot)
 		defer release()
 		resume := follower.Disk.Hang(func(what string) bool { return what == "snapshot" })
 		defer resume()
 		c.Start(follower)
 		<-time.After(time.Second)
+
+		// The leader takes a newer one, which gets as far as that disk.
 		mustBump(t, leader, "api:a", "")
 		if err := leader.Current().Snapshot(); err != nil {
 			t.Fatal(err)
@@ -88,6 +93,8 @@ func TestSnapshotOvertakesAnother(t *testing.T) {
 			_, held := follower.Disk.Suffered()
 			return held > 0
 		})
+
+		// Now the older one arrives.
 		release()
 		synctest.Wait()
 		resume()
@@ -99,8 +106,9 @@ func TestSnapshotOvertakesAnother(t *testing.T) {
 	})
 }
 
-// TestSnapshotOfUnappliedEntries sends a follower a snapshot that ends within its log, before a change of members. The
-// follower has just restarted, so it has applied none of those entries.
+// TestSnapshotOfUnappliedEntries checks that a snapshot does not make a follower forget a later change of members. The
+// test sends a follower a snapshot that ends within its log, before a change of members. The follower has just
+// restarted, so it has applied none of those entries.
 func TestSnapshotOfUnappliedEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var g clustertest.Gate
@@ -117,6 +125,7 @@ func TestSnapshotOfUnappliedEntries(t *testing.T) {
 		mustAdd(t, c, leader, added, false)
 		wantSameMembers(t, c)
 
+		// Hold back the appends, from which the follower would learn what is committed.
 		c.Crash(follower)
 		release := g.Hold(func(_, to string, request clustertest.Request) bool {
 			return to == follower.ID && !request.IsHeartbeat() && !request.IsSnapshot()
@@ -133,7 +142,8 @@ func TestSnapshotOfUnappliedEntries(t *testing.T) {
 	})
 }
 
-// TestAppendWithinASnapshot makes a leader send an append whose previous entry the follower has only in its snapshot.
+// TestAppendWithinASnapshot checks that replication continues right after a snapshot. The test makes a leader send an
+// append whose previous entry the follower has only in its snapshot.
 func TestAppendWithinASnapshot(t *testing.T) {
 	for name, provoke := range map[string]func(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node){
 		"a response is lost": func(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node) {
@@ -159,6 +169,8 @@ func TestAppendWithinASnapshot(t *testing.T) {
 				c, leader := distant(t)
 				follower := c.Follower()
 				<-time.After(time.Second)
+
+				// The follower catches up by a snapshot of the leader's whole log.
 				c.Crash(follower)
 				compactAll(t, c)
 				for range 5 {

@@ -195,7 +195,8 @@ func TestDamagedSnapshotIsReplaced(t *testing.T) {
 	}
 }
 
-// TestSnapshotIsCheckedHourly changes one bit of the snapshot of a node that nobody reads, stops or calls.
+// TestSnapshotIsCheckedHourly checks that an idle node finds a flipped bit in its snapshot within about an hour, and
+// writes a new one.
 func TestSnapshotIsCheckedHourly(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

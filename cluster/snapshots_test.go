@@ -15,8 +15,8 @@ import (
 	"github.com/tesd/tesd/internal/test/clustertest"
 )
 
-// TestSnapshotsTakeTheirTime has a node write a snapshot, at leisure, and stop while it writes another, which then takes no
-// longer than it must.
+// TestSnapshotsTakeTheirTime checks that a node spends at least half of a snapshot's time in pauses, but finishes one
+// quickly when it has to stop.
 func TestSnapshotsTakeTheirTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
@@ -44,6 +44,8 @@ func TestSnapshotsTakeTheirTime(t *testing.T) {
 			t.Errorf("a snapshot that was written for %v took %v: %v", busy, took, err)
 		}
 		<-slow.begun
+
+		// Stop the node during a second snapshot. It has only 80 ms for that.
 		mustBump(t, f, "api:1", "for another")
 		taken := make(chan error, 1)
 		go func() { taken <- f.Current().Snapshot() }()
@@ -57,7 +59,8 @@ func TestSnapshotsTakeTheirTime(t *testing.T) {
 	})
 }
 
-// TestReleasesCauseSnapshotsButKeepTheLog has a follower and a reader of the log miss releases that cause several snapshots.
+// TestReleasesCauseSnapshotsButKeepTheLog checks that frequent snapshots do not shorten the log, so that a follower and
+// a reader that have missed them can still catch up from it.
 func TestReleasesCauseSnapshotsButKeepTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {

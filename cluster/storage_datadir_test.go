@@ -123,7 +123,7 @@ func TestResultsAreReleased(t *testing.T) {
 	})
 }
 
-// TestClientAtRaftPort uses the raft port of a node as an endpoint.
+// TestClientAtRaftPort checks that a client which is given the raft port as its endpoint is told so.
 func TestClientAtRaftPort(t *testing.T) {
 	t.Parallel()
 	var address string

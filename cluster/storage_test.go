@@ -98,9 +98,13 @@ func ready(n *cluster.Node) bool {
 	return true
 }
 
+// TestDirectoryOutlivesItsNode checks that a data directory keeps the state across restarts, is private to its user,
+// and is refused by another node.
 func TestDirectoryOutlivesItsNode(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
+
+	// Each of three runs makes one bump, and the second also takes a snapshot.
 	for want := range 3 {
 		n, err := alone(t, dir, "n1")
 		if err != nil {
@@ -122,6 +126,8 @@ func TestDirectoryOutlivesItsNode(t *testing.T) {
 			}
 		})
 	}
+
+	// Only the owner can read the files.
 	files := 0
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -213,7 +219,8 @@ func TestNodeWithADamagedSnapshot(t *testing.T) {
 	}
 }
 
-// TestSettingsThatCameTooLate has a node told that a setting has no effect any more.
+// TestSettingsThatCameTooLate checks that a node logs that history-keep is fixed at bootstrap, but only when it
+// restarts with a different value.
 func TestSettingsThatCameTooLate(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -233,7 +240,7 @@ func TestSettingsThatCameTooLate(t *testing.T) {
 	for _, c := range []struct {
 		keep uint64
 		told bool
-	}{{5, false}, {5, false}, {6, true}} {
+	}{{keep: 5, told: false}, {keep: 5, told: false}, {keep: 6, told: true}} {
 		n, err := alone(t, dir, "n1", keep(c.keep))
 		if err != nil {
 			t.Fatal(err)
@@ -256,6 +263,7 @@ type sink struct{ take func(message string) }
 // Accept takes one.
 func (s *sink) Accept(_ string, _ hclog.Level, message string, _ ...any) { s.take(message) }
 
+// TestConfigFaultsAreReportedAtOnce checks that one error names every mistake in a configuration.
 func TestConfigFaultsAreReportedAtOnce(t *testing.T) {
 	err := (&cluster.Config{
 		NodeID: "a b", RegistryID: "-", RaftAddress: "here",

@@ -130,11 +130,11 @@ func TestStrangers(t *testing.T) {
 			}
 			switch i / 3 % 4 {
 			case 0: // says nothing
-			case 1:
+			case 1: // without TLS
 				conn.Write([]byte("D\x00\x00\x00\x04\x01\x04{}")) // asks for the status
-			case 2:
+			case 2: // the start of a handshake
 				conn.Write([]byte("T\x16\x03\x01\xff\xff")) // and nothing more
-			case 3:
+			case 3: // a certificate of another authority
 				conn.Write([]byte("T"))
 				cert, authorities := wrong()
 				secured := tls.Client(conn, certs.Client(cert, authorities, ""))

@@ -11,8 +11,8 @@ import (
 	"github.com/tesd/tesd/cluster/internal/disk"
 )
 
-// TestHealthyFiles stores entries of all sizes and values, and removes entries at both ends of the
-// log. The check never finds damage in the file.
+// TestHealthyFiles checks that opening a healthy file never reports damage, after random writes and deletions at both
+// ends of the log.
 func TestHealthyFiles(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	dir := t.TempDir()
@@ -58,7 +58,8 @@ func TestHealthyFiles(t *testing.T) {
 	must(storage.Close())
 }
 
-// TestFullPages writes pages whose content ends where the page ends, or one byte before or after.
+// TestFullPages checks that a file is not taken for damaged if a value ends exactly at the end of a page, or one byte
+// before or after it.
 func TestFullPages(t *testing.T) {
 	const head = 16 + 16 // of the page and of its element
 	for pages := 1; pages <= 3; pages++ {

@@ -28,6 +28,7 @@ func (l *countedLog) StoreLogs(entries []*raft.Log) error {
 	return l.LogStore.StoreLogs(entries)
 }
 
+// TestLogCacheIsBounded checks that the cache keeps at most 128 entries and 8 MiB, but always one entry.
 func TestLogCacheIsBounded(t *testing.T) {
 	const stored = 200
 	for size, want := range map[int]int{100: 128, 1 << 20: 8, 9 << 20: 1} {
@@ -39,6 +40,8 @@ func TestLogCacheIsBounded(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
+		// Each read that does not reach the store was served by the cache.
 		for index := uint64(1); index <= stored; index++ {
 			if err := cache.GetLog(index, new(raft.Log)); err != nil {
 				t.Fatal(err)
@@ -50,6 +53,8 @@ func TestLogCacheIsBounded(t *testing.T) {
 	}
 }
 
+// TestLogCacheAgreesWithItsStore checks that the cache returns what its store has, after random writes, overwrites,
+// deletions and failed writes.
 func TestLogCacheAgreesWithItsStore(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	store := &countedLog{LogStore: raft.NewInmemStore()}

@@ -9,6 +9,8 @@ import (
 	"github.com/tesd/tesd/cluster/internal/disk"
 )
 
+// TestLargeEntryIsCopiedOnce checks that reading an entry of 8 MiB allocates at most twice its size, also after a
+// restart.
 func TestLargeEntryIsCopiedOnce(t *testing.T) {
 	const size = 8 << 20
 	store := func(d *disk.Disk, data []byte) {
@@ -41,6 +43,8 @@ func TestLargeEntryIsCopiedOnce(t *testing.T) {
 	storage, d = mustOpen(t, dir)
 	defer mustClose(t, storage)
 	read(d, "after a restart", large)
+
+	// A small entry that replaces the large one is read correctly.
 	for _, small := range [][]byte{nil, {}, {2}} {
 		store(d, small)
 		read(d, "with an outdated size", small)

@@ -7,7 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestWhatWaitsForAPendingWrite stalls a write in the background. Raft can read its entries, but nothing that relies on them returns.
+// TestWhatWaitsForAPendingWrite checks that while entry 91 is being written in the background, raft can read it, but
+// each later write waits for it.
 func TestWhatWaitsForAPendingWrite(t *testing.T) {
 	configuration := []*raft.Log{{Index: 92, Term: 1, Type: raft.LogConfiguration}}
 	for name, call := range map[string]func(raft.LogStore, raft.StableStore) error{
@@ -18,7 +19,7 @@ func TestWhatWaitsForAPendingWrite(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				m := newMemory(90, 80)
+				m := newMemory(90, 80) // the indexes of two snapshots
 				d := mustNew(t, m.storage())
 				log := d.RaftLog(d, func() bool { return true })
 				if err := d.StoreLogs(entries(1, 90, 1)); err != nil {

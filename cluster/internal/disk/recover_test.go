@@ -20,10 +20,10 @@ func TestFallbackNeedsTheSameEntries(t *testing.T) {
 		damage  func(path string) error
 		refused bool
 	}{
-		"the same entries and a damaged state": {1, "state.bin", flip, false},
-		"the same entries and no metadata":     {1, "meta.json", os.Remove, false},
-		"leftovers and a damaged state":        {2, "state.bin", flip, true},
-		"leftovers and no metadata":            {2, "meta.json", os.Remove, true},
+		"the same entries and a damaged state": {term: 1, file: "state.bin", damage: flip, refused: false},
+		"the same entries and no metadata":     {term: 1, file: "meta.json", damage: os.Remove, refused: false},
+		"leftovers and a damaged state":        {term: 2, file: "state.bin", damage: flip, refused: true},
+		"leftovers and no metadata":            {term: 2, file: "meta.json", damage: os.Remove, refused: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, state := used(t)

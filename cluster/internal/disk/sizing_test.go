@@ -18,6 +18,8 @@ func measured(t *testing.T, row string) []float64 {
 	return testenv.NumbersIn(t, sizingPage, `\| `+row+` \| (\d+) MB \| (\d+) MB \| (\d+) MB \|`)
 }
 
+// TestRecommendedDiskRaisesNoAlert checks that a disk of the size that the manual recommends never triggers the
+// packaged alert for low space. It reads the numbers from both files. Sizes of backups are in MB.
 func TestRecommendedDiskRaisesNoAlert(t *testing.T) {
 	const mib = 1 << 20
 	rule := testenv.NumbersIn(t, sizingPage, `(\d+) times the size of a backup, plus (\d+) GB`)

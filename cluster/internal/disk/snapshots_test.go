@@ -32,13 +32,14 @@ func writeSnapshot(s raft.SnapshotStore, index uint64, finish bool) error {
 	return sink.Close()
 }
 
-// TestSnapshots writes snapshots, and reads one as raft does to send it: without the head of its file.
+// TestSnapshots checks that the store keeps the two newest complete snapshots, and returns one without the header of
+// its file.
 func TestSnapshots(t *testing.T) {
 	dir := t.TempDir()
 	storage, _ := mustOpen(t, dir)
 	defer storage.Close()
 	for _, index := range []uint64{10, 20, 30, 40} {
-		if err := writeSnapshot(storage.Snapshots, index, index < 40); err != nil {
+		if err := writeSnapshot(storage.Snapshots, index, index < 40); err != nil { // the last one is not completed
 			t.Fatal(err)
 		}
 	}
@@ -76,6 +77,7 @@ func TestSnapshotOperationsFail(t *testing.T) {
 	}
 	failed, index := 0, uint64(10)
 	for _, kind := range []powerloss.Kind{powerloss.Write, powerloss.Sync, powerloss.Rename} {
+		// Fail the nth operation of this kind, until a snapshot needs fewer than n.
 		for n, hit := 1, true; hit; n++ {
 			index++
 			power.Fail(kind, n, syscall.EIO, false)
@@ -132,7 +134,8 @@ func TestLargeSnapshotIsSyncedInParts(t *testing.T) {
 	}
 }
 
-// TestPaced writes 64 pieces in four writes each, slowly, and as many in a hurry.
+// TestPaced checks that a paced writer pauses after each piece of 256 KiB, for three times as long as the piece took,
+// but at most 20 ms. Once its context is canceled, it no longer pauses.
 func TestPaced(t *testing.T) {
 	const pieces, writes, piece = 64, 4, 256 << 10
 	for each, pause := range map[time.Duration]time.Duration{time.Millisecond: 3 * writes * time.Millisecond, time.Second: 20 * time.Millisecond} {
@@ -145,6 +148,8 @@ func TestPaced(t *testing.T) {
 				written += len(p)
 				return len(p), nil
 			}))
+
+			// The first round is paced, and the second is not.
 			for _, want := range []time.Duration{pieces * (writes*each + pause), pieces * writes * each} {
 				began := time.Now()
 				for range pieces * writes {

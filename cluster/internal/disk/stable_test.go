@@ -8,8 +8,8 @@ import (
 	"github.com/tesd/tesd/cluster/internal/disk"
 )
 
-// TestVoteReachesTheDisk lets the library vote. It fails if the library changes the order of a vote's two writes, on which
-// [disk.Disk.RaftStable] relies. The node could then vote twice in one term.
+// TestVoteReachesTheDisk checks that a vote that raft casts is on the disk. It fails if the library changes the order
+// of a vote's two writes, on which [disk.Disk.RaftStable] relies. The node could then vote twice in one term.
 func TestVoteReachesTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := raft.NewInmemStore()

@@ -110,6 +110,8 @@ func wantConns(t *testing.T, s *server, want int) {
 	}
 }
 
+// TestCallsShareAConnection checks that calls of any size reuse one connection for each method, and that an error of
+// the called node does not end it.
 func TestCallsShareAConnection(t *testing.T) {
 	withCaller(t, echo, func(t *testing.T, c *caller, s *server) {
 		for _, size := range []int{0, 1, 4 << 10, firstRead - 20, firstRead, 5<<20 + 1} {
@@ -126,6 +128,8 @@ func TestCallsShareAConnection(t *testing.T) {
 	})
 }
 
+// TestResponsesInAnyOrder checks that a slow call does not hold up a later one. The server answers the first only once
+// it has the second.
 func TestResponsesInAnyOrder(t *testing.T) {
 	withCaller(t, nil, func(t *testing.T, c *caller, s *server) {
 		second := make(chan struct{})
@@ -145,6 +149,8 @@ func TestResponsesInAnyOrder(t *testing.T) {
 	})
 }
 
+// TestResponseAfterTheCallerGaveUp checks that a call which times out is forgotten, and that its late response does not
+// spoil the connection.
 func TestResponseAfterTheCallerGaveUp(t *testing.T) {
 	slow := func(m Method, request []byte) (any, error) {
 		<-time.After(time.Second)
@@ -163,7 +169,8 @@ func TestResponseAfterTheCallerGaveUp(t *testing.T) {
 	})
 }
 
-// TestConnectionEnds distinguishes calls that were sent from calls that were not.
+// TestConnectionEnds checks that when a connection ends, a call that was sent in part fails, and one that was waiting
+// moves to a new connection.
 func TestConnectionEnds(t *testing.T) {
 	withCaller(t, nil, func(t *testing.T, c *caller, s *server) {
 		first := startCall(t.Context(), c)
@@ -177,10 +184,14 @@ func TestConnectionEnds(t *testing.T) {
 		if err := <-second; err != nil {
 			t.Errorf("the waiting call was not sent on another connection: %v", err)
 		}
+
+		// An idle connection that has ended is replaced.
 		s.conns[1].Close()
 		synctest.Wait()
 		mustCall(t, c)
 		wantConns(t, s, 3)
+
+		// After close, nothing is sent.
 		c.close()
 		if _, err := call(t.Context(), c, methodEcho, nil); !errors.Is(err, net.ErrClosed) || !errors.Is(err, ErrNotSent) {
 			t.Errorf("a call after the end failed with %v", err)
@@ -188,6 +199,8 @@ func TestConnectionEnds(t *testing.T) {
 	})
 }
 
+// TestConnectionEndsDuringACall checks that a call which the peer has read fails when either side closes the
+// connection, and counts as sent.
 func TestConnectionEndsDuringACall(t *testing.T) {
 	for name, tc := range map[string]struct {
 		end  func(*caller, *server)
@@ -207,7 +220,8 @@ func TestConnectionEndsDuringACall(t *testing.T) {
 	}
 }
 
-// TestPeerThatReadsNothing holds up neither the call that is being sent nor the one that waits behind it.
+// TestPeerThatReadsNothing checks that a peer which reads nothing blocks calls for at most partTimeout. The call being
+// sent then fails, and one behind it moves to a new connection.
 func TestPeerThatReadsNothing(t *testing.T) {
 	withCaller(t, nil, func(t *testing.T, c *caller, s *server) {
 		start := time.Now()
@@ -230,7 +244,8 @@ func TestPeerThatReadsNothing(t *testing.T) {
 	})
 }
 
-// TestSlowPeer reads a large call part by part. In total this takes longer than a peer may read nothing.
+// TestSlowPeer checks that a large call may take much longer than partTimeout, as long as the peer reads each part in
+// time.
 func TestSlowPeer(t *testing.T) {
 	withCaller(t, nil, func(t *testing.T, c *caller, s *server) {
 		start := time.Now()
@@ -247,7 +262,7 @@ func TestSlowPeer(t *testing.T) {
 				<-time.After(partTimeout * 9 / 10)
 				io.ReadFull(s.conns[0], part[:min(left, partSize)])
 			}
-			s.conns[0].Write([]byte{0, 0, 0, 3, 1, statusOK, 0})
+			s.conns[0].Write([]byte{0, 0, 0, 3, 1, statusOK, 0}) // an empty response to call 1
 		}()
 		if err := <-done; err != nil {
 			t.Error(err)

@@ -47,9 +47,11 @@ func TestRequestsInAnyOrder(t *testing.T) {
 	}
 }
 
-// TestRequestsAroundASnapshot has the schedules that random ones find only rarely. Every entry of the leader changes the members.
-// The deposed leader shares the entries up to 5, and has leftovers up to 15.
+// TestRequestsAroundASnapshot checks that a follower stays consistent with its leader when appends and a snapshot
+// arrive in an awkward order. The test has the schedules that random ones find only rarely. Every entry of the leader
+// changes the members. The deposed leader shares the entries up to 5, and has leftovers up to 15.
 func TestRequestsAroundASnapshot(t *testing.T) {
+	// sendAppend takes the sender, the index before the entries, that of the last one, and the commit index.
 	for name, run := range map[string]func(s *schedule){
 		"the first entries arrive late at an empty log": func(s *schedule) {
 			s.sendSnapshot(s.leader, 20)

@@ -28,6 +28,8 @@ func malformed() map[string][]byte {
 	}
 }
 
+// TestMalformedRequestEndsTheConnection checks that the server closes the connection without a response to each kind of
+// malformed frame.
 func TestMalformedRequestEndsTheConnection(t *testing.T) {
 	for name, b := range malformed() {
 		t.Run(name, func(t *testing.T) {
@@ -43,6 +45,8 @@ func TestMalformedRequestEndsTheConnection(t *testing.T) {
 	}
 }
 
+// TestMalformedResponseEndsTheConnection checks that a malformed response fails its call, which counts as sent, and
+// that the next call works.
 func TestMalformedResponseEndsTheConnection(t *testing.T) {
 	responses := malformed()
 	delete(responses, "a malformed message") // its kind is that of an error, whose text may be anything
@@ -91,7 +95,8 @@ func TestForgedSize(t *testing.T) {
 	}
 }
 
-// TestTooLargeToSend does not send such a request. In place of such a response it sends an error.
+// TestTooLargeToSend checks that a request above the frame limit is not sent, and that such a response is replaced by
+// an error.
 func TestTooLargeToSend(t *testing.T) {
 	conn := scripted(nil)
 	f := newFrameConn(conn)

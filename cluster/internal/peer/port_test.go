@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// TestFirstByte closes connections of nodes that encode calls in another way, and those for another node.
+// TestFirstByte checks that the raft port serves calls in the current encoding, and closes a connection that announces
+// the old one or is meant for another node.
 func TestFirstByte(t *testing.T) {
 	p, err := Listen(Config{ID: "n1", Listen: "127.0.0.1:0", Network: TCP{}, Handle: func(_ string, m Method, request []byte) (any, error) {
 		return echo(m, request)
@@ -21,9 +22,9 @@ func TestFirstByte(t *testing.T) {
 		hello  string
 		served bool
 	}{
-		"calls":                {"D", true},
-		"calls of an old node": {"C", false},
-		"raft of another node": {"R\x02n2", false},
+		"calls":                {hello: "D", served: true},
+		"calls of an old node": {hello: "C", served: false},
+		"raft of another node": {hello: "R\x02n2", served: false},
 	} {
 		conn, err := net.Dial("tcp", p.listener.Addr().String())
 		if err != nil {
@@ -31,7 +32,7 @@ func TestFirstByte(t *testing.T) {
 		}
 		defer conn.Close()
 		conn.SetDeadline(time.Now().Add(10 * time.Second))
-		conn.Write([]byte(tc.hello + "\x00\x00\x00\x04\x01\x01\x01x"))
+		conn.Write([]byte(tc.hello + "\x00\x00\x00\x04\x01\x01\x01x")) // followed by a call that echoes "x"
 		_, err = io.ReadFull(conn, make([]byte, 8))
 		if served := err == nil; served != tc.served {
 			t.Errorf("%s: served: %v (%v)", name, served, err)

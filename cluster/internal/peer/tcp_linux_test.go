@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// TestUnacknowledgedIsLimited reads the limit from the kernel, at both ends of a connection.
+// TestUnacknowledgedIsLimited checks that TCP_USER_TIMEOUT is set at both ends of a connection, so that the kernel
+// gives up on a silent peer.
 func TestUnacknowledgedIsLimited(t *testing.T) {
 	l, err := TCP{}.Listen("127.0.0.1:0")
 	if err != nil {
