@@ -9,6 +9,8 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
+// TestDoubtfulClockRefusesNoValidToken checks that a node that doubts its clock answers 503 where a refusal would rest
+// on that clock alone, so that the client tries another node. The clock is two days ahead of the log.
 func TestDoubtfulClockRefusesNoValidToken(t *testing.T) {
 	logTime := time.UnixMilli(firstStamp)
 	now := logTime.Add(48 * time.Hour)
@@ -24,15 +26,21 @@ func TestDoubtfulClockRefusesNoValidToken(t *testing.T) {
 
 	for _, test := range []struct {
 		name, path, body, token string
-		sure, ahead, behind     int
+		sure, ahead, behind     int // the status if the node trusts its clock, or suspects it of being ahead or behind
 	}{
-		{"expired by this clock", "/version/bump", shopBump, "disputed", 401, 503, 401},
-		{"expired by the log", "/version/bump", shopBump, "expired", 401, 401, 401},
-		{"revoked", "/version/bump", shopBump, "revoked", 401, 401, 401},
-		{"without an expiry", "/version/bump", shopBump, "root", 200, 200, 200},
-		{"old OIDC token", "/version/bump", shopBump, github.sign(ofGitHub(logTime), nil), 401, 503, 401},
-		{"early OIDC token", "/version/bump", shopBump, github.sign(ofGitHub(now.Add(time.Hour)), nil), 401, 401, 503},
-		{"creating a token", "/cluster/tokens", newToken, "root", 400, 503, 400},
+		{name: "expired by this clock", path: "/version/bump", body: shopBump, token: "disputed", sure: 401, ahead: 503, behind: 401},
+		{name: "expired by the log", path: "/version/bump", body: shopBump, token: "expired", sure: 401, ahead: 401, behind: 401},
+		{name: "revoked", path: "/version/bump", body: shopBump, token: "revoked", sure: 401, ahead: 401, behind: 401},
+		{name: "without an expiry", path: "/version/bump", body: shopBump, token: "root", sure: 200, ahead: 200, behind: 200},
+		{
+			name: "old OIDC token", path: "/version/bump", body: shopBump, token: github.sign(ofGitHub(logTime), nil),
+			sure: 401, ahead: 503, behind: 401,
+		},
+		{
+			name: "early OIDC token", path: "/version/bump", body: shopBump,
+			token: github.sign(ofGitHub(now.Add(time.Hour)), nil), sure: 401, ahead: 401, behind: 503,
+		},
+		{name: "creating a token", path: "/cluster/tokens", body: newToken, token: "root", sure: 400, ahead: 503, behind: 400},
 	} {
 		for doubt, want := range map[cluster.ClockDoubt]int{{}: test.sure, {Ahead: true}: test.ahead, {Behind: true}: test.behind} {
 			h.node.status.ClockDoubt = doubt

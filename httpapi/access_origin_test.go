@@ -55,8 +55,8 @@ func TestPagesOfOtherServers(t *testing.T) {
 	}
 }
 
-// TestPublicNamesOfThisMachine asks a node that only this machine uses for other hosts. The owner of such a name can
-// point it to this machine, and a browser then takes his page for one of the node.
+// TestPublicNamesOfThisMachine checks that a node on loopback refuses a public name in the Host header. The owner of
+// such a name could point it to this machine, and read the node from a page (DNS rebinding).
 func TestPublicNamesOfThisMachine(t *testing.T) {
 	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.OnlyLocal = true })
 	h.http = http.DefaultClient // the OpenAPI document leaves out what is between browsers and servers

@@ -123,7 +123,8 @@ func (h *harness) change(op fsm.Op) {
 
 func bearer(token string) string { return "Authorization: Bearer " + token }
 
-// TestAccess sends a valid request to every route with eight kinds of tokens. The statuses are in testdata/access.txt.
+// TestAccess checks that each route admits only the callers that it should. The test sends a valid request to every
+// route with eight kinds of tokens. The statuses are in testdata/access.txt.
 func TestAccess(t *testing.T) {
 	var table bytes.Buffer
 	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
@@ -134,6 +135,8 @@ func TestAccess(t *testing.T) {
 			if !ok {
 				t.Fatalf("routeRequests has no request for %s", operation)
 			}
+
+			// Each route gets a new server, with a bump and a reservation for its request to refer to.
 			h := start(t)
 			h.post("/version/bump", `{"scope":"patch","entityId":"component:shop"}`)
 			h.post("/version/reservations", `{"scope":"patch","entityId":"component:shop","claim":{"source":{"commit":"c"},"basis":0,"run":"a","leaseMillis":86400000}}`)
@@ -141,6 +144,8 @@ func TestAccess(t *testing.T) {
 			if operation == "revokeToken" {
 				h.allow("new", "", 0, "read")
 			}
+
+			// Create the tokens. Each but "right" has one flaw.
 			right, other := verb, "read"
 			if verb == "" {
 				right = "read"
@@ -158,6 +163,8 @@ func TestAccess(t *testing.T) {
 			}
 			h.change(fsm.RevokeAccess{Name: "revoked"})
 			h.change(fsm.RevokeAccess{Name: fsm.Anonymous})
+
+			// Write the route's row of the table.
 			fmt.Fprintf(w, "%s %s", r.method, r.path)
 			for _, token := range []string{"", "wrong", "expired", "revoked", "other-verb", "other-entities", "other-registry", "right"} {
 				if token == "other-entities" && right != "bump" && right != "write" {
@@ -174,6 +181,8 @@ func TestAccess(t *testing.T) {
 		}
 	}
 	w.Flush()
+
+	// The table must have every route of the OpenAPI document.
 	document, _ := described(t)
 	for _, item := range document.Paths.Map() {
 		for _, o := range item.Operations() {
@@ -408,6 +417,8 @@ func TestWatchesOfOneToken(t *testing.T) {
 	}
 }
 
+// TestCallerSeesOnlyItsRegistries checks that /version/access shows a token's rights only in the registries that match
+// its pattern, and that the metrics name no others.
 func TestCallerSeesOnlyItsRegistries(t *testing.T) {
 	h := start(t)
 	h.migrate("/registries/shop", example())
@@ -446,6 +457,8 @@ func TestCallerSeesOnlyItsWatchers(t *testing.T) {
 	}
 }
 
+// TestAdministrationIsLogged checks that revoking a token and taking a backup are logged, and that a refused request is
+// not.
 func TestAdministrationIsLogged(t *testing.T) {
 	h := start(t)
 	h.allow("ci", "", 0, "read")
@@ -457,7 +470,8 @@ func TestAdministrationIsLogged(t *testing.T) {
 	}
 }
 
-// TestAppliedChangeIsNotDenied lets the read fail that follows a change of the tokens.
+// TestAppliedChangeIsNotDenied checks that if a token was revoked but the following read fails, the outcome is unknown.
+// The response must not say that nothing was applied.
 func TestAppliedChangeIsNotDenied(t *testing.T) {
 	h := start(t)
 	h.allow("ci", "", 0, "read")

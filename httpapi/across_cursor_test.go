@@ -49,13 +49,16 @@ func readFrom(h *harness, cursor string) (versions []string) {
 	return versions
 }
 
-// TestOrderWithinOneMillisecond starts from each cursor that a node of 0.5.0 writes, which has the versions in the order of text.
+// TestOrderWithinOneMillisecond checks that releases with the same time have a fixed order, and that a cursor from a
+// node of 0.5.0 neither repeats nor skips any.
 func TestOrderWithinOneMillisecond(t *testing.T) {
 	h := startWithTie(t)
 	want := []string{"b@1.1.0", "a@1.0.10", "a@1.0.10-rc.1", "a@1.0.9", "b@1.0.0", "a@2.0.0"}
 	if got := readFrom(h, fmt.Sprint(tieTime+1, ",libs,,")); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
+
+	// Such a node lists the versions in the order of their text. After each, exactly the rest must follow.
 	for _, listed := range slices.Sorted(slices.Values(want)) {
 		want = slices.DeleteFunc(want, func(v string) bool { return v == listed })
 		cursor := fmt.Sprint(tieTime, ",libs,", strings.Replace(listed, "@", ",", 1))

@@ -117,6 +117,9 @@ func wantPages(h *harness, want map[string]string, headers ...string) (bodies st
 	return bodies
 }
 
+// TestQueriesAcrossRegistries checks the lists of releases, reservations and dependents of the three registries that
+// startWithRepositories fills. A dependent is written as "REGISTRY ENTITY@VERSION RANGE ACCEPTS", where ACCEPTS says
+// whether the range includes the provider's current version.
 func TestQueriesAcrossRegistries(t *testing.T) {
 	h := startWithRepositories(t)
 	wantPages(h, map[string]string{
@@ -146,6 +149,7 @@ func TestQueriesAcrossRegistries(t *testing.T) {
 		"/dependents?name=FPS_Kernels":         "apps notebook@1.0.0 >=1.4,<3 true",
 	})
 
+	// Malformed parameters get a 400.
 	for _, path := range []string{
 		"/releases?since=yesterday", "/releases?after=x", "/releases?after=0,a,b,c", "/releases?after=1,a,,*x*b*c", "/releases?after=1,a,,*1",
 		"/releases?version=1.0.0",
@@ -156,7 +160,9 @@ func TestQueriesAcrossRegistries(t *testing.T) {
 	}
 }
 
-// TestDependentsOfRenamedPackage has a range that includes the current version, which was published under another name.
+// TestDependentsOfRenamedPackage checks that a dependent of core falls behind once the package is published as kit,
+// although its range includes the new version. The last word of a result says whether the dependent accepts the current
+// version.
 func TestDependentsOfRenamedPackage(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
 	h.publish("libs", 1, "npm", "core@1.0.0")
@@ -195,6 +201,7 @@ func TestEntitySearch(t *testing.T) {
 }
 
 // TestReleasesByScheme checks the filter scheme, also after a change of scheme, and the step that led to each version.
+// A release is written as "SCHEME PREVIOUS>VERSION STEP IS_PRERELEASE".
 func TestReleasesByScheme(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
 	for day, version := range []string{"1.4.0", "2.0.0-rc.0", "2.0.0", "1.4.1", "2.1.0"} {
@@ -226,8 +233,9 @@ func TestReleasesByScheme(t *testing.T) {
 		"semver 2.0.0-rc.0>2.0.0 major false", "semver 1.4.0>2.0.0-rc.0 major true", "semver >1.4.0  false")
 }
 
-// TestOvertakenReaderOfReleases gives a request a view that is older than the one of the previous request. This happens
-// when a reader is overtaken between its read and its turn at the timelines.
+// TestOvertakenReaderOfReleases checks that the list of all releases does not go back in time. The test gives a request
+// a view that is older than the one of the previous request. This happens when a reader is overtaken between its read
+// and its turn at the timelines.
 func TestOvertakenReaderOfReleases(t *testing.T) {
 	node := newFakeNode(0)
 	h := startEmpty(t, node)
@@ -281,6 +289,8 @@ func TestQueriesHideOtherRegistries(t *testing.T) {
 	}
 }
 
+// TestDescribe checks that the details of a version are stored once, without credentials, and with the notes cut to 16
+// KiB.
 func TestDescribe(t *testing.T) {
 	h := start(t)
 	c := h.clientOf("")
@@ -301,6 +311,8 @@ func TestDescribe(t *testing.T) {
 			"requires":[{"ecosystem":"npm","name":"ui","range":"git+https://x:s3@cret@git.example/ui"},{"ecosystem":"npm","name":"any","range":""}]}]}`,
 			version, commit, "See https://me:s3cret@docs.example.\n"+strings.Repeat(line, 500)))
 	}
+
+	// The version must exist, and the commit is required. Only the first description counts.
 	describe("1.2.4", "abc").wantFailure(400, client.CodeInvalidRequest)
 	describe("1.2.3", "").wantFailure(400, client.CodeInvalidRequest)
 	if r := decodeAs[client.BumpResponse](describe("1.2.3", "abc")); r.Revision != 2 || r.Signature == "" {
@@ -309,6 +321,8 @@ func TestDescribe(t *testing.T) {
 	if r := decodeAs[client.BumpResponse](describe("1.2.3", "other")); r.Revision != 2 || r.TransactionID != "" {
 		t.Errorf("a second describe made a transaction: %+v", r)
 	}
+
+	// A list has only the commit and the tag, unless it asks for details.
 	want := client.Details{Commit: "abc", Tag: "v1"}
 	if diff := cmp.Diff(want, read(false)); diff != "" {
 		t.Errorf("without details=true (-want +got):\n%s", diff)
@@ -328,6 +342,7 @@ func TestDescribe(t *testing.T) {
 		t.Error("the client and the state machine have different limits for notes")
 	}
 
+	// Seventeen versions with full notes are too much for one request.
 	tooLarge := client.DescribeRequest{}
 	for range 17 {
 		tooLarge.Versions = append(tooLarge.Versions, client.DescribedVersion{EntityID: "component:shop", Version: "1.2.3", Details: want})

@@ -13,10 +13,13 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
+// TestFreeze checks that a frozen registry hands out no new versions and says why, but lets running releases finish.
 func TestFreeze(t *testing.T) {
 	h, c := startSchemes(t, 0)
 	const bump, key = `{"scope":"next","entityId":"build"}`, "Idempotency-Key: k"
-	h.post("/version/reservations", bump)
+	h.post("/version/reservations", bump) // reservation 2
+
+	// Each new reason changes the ETag, so that no cache hides it.
 	for _, reason := range []string{"", `"code" freeze`, "holidays"} {
 		etag := h.get("/version/registry").header.Get("ETag")
 		if _, err := c.Freeze(t.Context(), client.FreezeRequest{Reason: reason}); err != nil {
@@ -29,13 +32,19 @@ func TestFreeze(t *testing.T) {
 	if r := decodeAs[client.RegistriesResponse](h.get("/registries")).Registries[0]; !r.Frozen || r.FrozenReason != "holidays" {
 		t.Errorf("listed as %+v", r)
 	}
+
+	// Requests for new versions are refused.
 	for route, body := range map[string]string{"bump": bump, "reservations": bump, "batch": `{"requests":[` + bump + `]}`} {
 		if e := h.post("/version/"+route, body, key).wantFailure(409, client.CodeRegistryFrozen); !strings.Contains(e.Message, "holidays") {
 			t.Errorf("%s: %s", route, e.Message)
 		}
 	}
+
+	// A commit and a record still succeed.
 	decodeAs[client.BumpResponse](h.post("/version/reservations/2/commit", "", "If-Match: "+h.get("/version/registry").header.Get("ETag")))
 	decodeAs[client.BumpResponse](h.post("/version/record", `{"versions":[{"entityId":"build","version":"50"}]}`))
+
+	// The refusals have not used up their idempotency key.
 	if _, err := c.Unfreeze(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -74,6 +83,8 @@ func TestDeleteRegistry(t *testing.T) {
 	h.do("DELETE", "/cluster/registries/"+defaultRegistry, "").wantFailure(400, client.CodeInvalidRequest)
 }
 
+// TestAudit checks that the audit log has who did what to the cluster. The node's own removal is logged as a request,
+// and a change that fails is not logged.
 func TestAudit(t *testing.T) {
 	h, c := startSchemes(t, 0)
 	h.allow("root", "", 0, "admin")
@@ -100,6 +111,8 @@ func TestAudit(t *testing.T) {
 	}
 }
 
+// TestBackupToken checks that a token for backups cannot read a registry, and that its backup sets the metric of the
+// last backup.
 func TestBackupToken(t *testing.T) {
 	h := start(t)
 	h.allow("nightly", "", 0, "backup")

@@ -19,17 +19,21 @@ func (h *harness) fill() {
 	h.node.proposeErr = cluster.ErrStateFull
 }
 
+// TestFullClusterKeepsNamesFromOtherTeams checks that the messages of a full cluster name its cause to everyone, but
+// name a token or a registry only to callers who may see it.
 func TestFullClusterKeepsNamesFromOtherTeams(t *testing.T) {
 	h := start(t)
 	h.migrate("/registries/hidden", example())
 	h.allow("root", "", 0, "admin")
 	h.allow("flood", defaultRegistry, 0, "read", "bump")
 	h.allow("victim", defaultRegistry, 0, "read", "bump")
+
+	// The token flood fills the state with idempotency keys.
 	for i := range 100 {
 		h.post("/version/bump", `{"scope":"patch","entityId":"typo"}`, bearer("flood"), fmt.Sprint("Idempotency-Key: run-", i))
 	}
 	h.fill()
-	for caller, sees := range map[string]struct{ token, registry bool }{"root": {true, true}, "flood": {true, false}, "victim": {}} {
+	for caller, sees := range map[string]struct{ token, registry bool }{"root": {token: true, registry: true}, "flood": {token: true, registry: false}, "victim": {}} {
 		for _, text := range []string{
 			h.post("/version/bump", shopBump, bearer(caller)).wantFailure(507, client.CodeStateFull).Message,
 			decodeAs[client.BumpResponse](h.post("/version/bump", `{"dryRun":true,`+shopBump[1:], bearer(caller))).Warning,
@@ -43,6 +47,8 @@ func TestFullClusterKeepsNamesFromOtherTeams(t *testing.T) {
 	}
 }
 
+// TestDryRunWarnsOfAFullCluster checks that a dry run succeeds on a full cluster, and warns if the real write would
+// need more space.
 func TestDryRunWarnsOfAFullCluster(t *testing.T) {
 	h := start(t)
 	bumped := decodeAs[client.BumpResponse](h.post("/version/bump", shopBump))
@@ -54,11 +60,11 @@ func TestDryRunWarnsOfAFullCluster(t *testing.T) {
 			method, route, fields string
 			grows                 bool
 		}{
-			{"POST", "bump", `"scope":"patch","entityId":"component:shop"`, true},
-			{"POST", "batch", `"requests":[` + shopBump + `]`, true},
-			{"POST", "reservations", `"scope":"patch","entityId":"component:shop"`, true},
-			{"POST", "revert", fmt.Sprint(`"revision":`, bumped.Revision), false},
-			{"PUT", "registry", `"entities":[{"id":"new","currentVersion":"1.0.0"}]`, true},
+			{method: "POST", route: "bump", fields: `"scope":"patch","entityId":"component:shop"`, grows: true},
+			{method: "POST", route: "batch", fields: `"requests":[` + shopBump + `]`, grows: true},
+			{method: "POST", route: "reservations", fields: `"scope":"patch","entityId":"component:shop"`, grows: true},
+			{method: "POST", route: "revert", fields: fmt.Sprint(`"revision":`, bumped.Revision), grows: false},
+			{method: "PUT", route: "registry", fields: `"entities":[{"id":"new","currentVersion":"1.0.0"}]`, grows: true},
 		} {
 			r := h.do(test.method, "/version/"+test.route, `{"dryRun":true,`+test.fields+`}`)
 			if want := isFull && test.grows; r.status != 200 || strings.Contains(r.body, `"warning"`) != want {

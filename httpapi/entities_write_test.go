@@ -16,9 +16,12 @@ func (h *harness) put(body string, headers ...string) *reply {
 	return h.do("PUT", "/version/entities/x", body, headers...)
 }
 
-// TestPutAndDelete creates, replaces and deletes an entity.
+// TestPutAndDelete checks the response, the receipt and the replay of each write in an entity's life: create, replace,
+// delete, and create again.
 func TestPutAndDelete(t *testing.T) {
 	h := start(t)
+
+	// Creating x gives a signed transaction without an old version.
 	created := h.put(entityJSON(), "If-None-Match: *", `If-Match: "1"`, "Idempotency-Key: k1")
 	got := decodeAs[client.EntityWriteResponse](created)
 	if got.Revision != 2 || len(got.Changes) != 1 || got.Changes[0].OldVersion != nil || *got.Changes[0].NewVersion != "1.0.0" ||
@@ -42,6 +45,8 @@ func TestPutAndDelete(t *testing.T) {
 	if got.Revision != 3 || *got.Changes[0].OldVersion != "1.0.0" || *got.Changes[0].NewVersion != "1.0.0" || got.Entity.CurrentVersion != "1.0.0" {
 		t.Errorf("replaced: %+v", got)
 	}
+
+	// A put that changes nothing makes no transaction.
 	same := h.put(entityJSON(`"X"`, `"Y"`))
 	if got = decodeAs[client.EntityWriteResponse](same); got.Revision != 3 || len(got.Changes) != 0 || got.TransactionID != "" || got.Entity == nil {
 		t.Errorf("unchanged: %+v", got)
@@ -57,6 +62,7 @@ func TestPutAndDelete(t *testing.T) {
 	}
 	h.put(entityJSON(), `If-Match: "1"`, "Idempotency-Key: k1").wantFailure(422, client.CodeIdempotencyKeyReused)
 
+	// A delete has no new version, and is replayed too.
 	deleted := h.do("DELETE", "/version/entities/x", "", "Idempotency-Key: k2", `If-Match: "3"`)
 	got = decodeAs[client.EntityWriteResponse](deleted)
 	if got.Revision != 4 || *got.Changes[0].OldVersion != "1.0.0" || got.Changes[0].NewVersion != nil || got.Entity != nil || got.Signature == "" {
@@ -81,7 +87,8 @@ func TestPutAndDelete(t *testing.T) {
 	}
 }
 
-// TestDefaults leaves out of entities what has a default. The responses have it.
+// TestDefaults checks that a put and an import fill in the fields that an entity leaves out, and keep an explicit "" or
+// false.
 func TestDefaults(t *testing.T) {
 	h := start(t)
 	put := decodeAs[client.EntityWriteResponse](h.put(`{"id":"x","currentVersion":"1.0.0","files":[{"path":"p","pattern":"(x)"}]}`)).Entity
@@ -102,7 +109,8 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-// TestPutMakesRegistry checks which writes create a registry.
+// TestPutMakesRegistry checks that only a successful put creates a registry, and that a bump, a delete or a refused put
+// does not.
 func TestPutMakesRegistry(t *testing.T) {
 	h := start(t)
 	for path, body := range map[string]string{"bump": `{"scope":"patch"}`, "batch": `{"requests":[{"scope":"patch"}]}`} {
@@ -114,6 +122,8 @@ func TestPutMakesRegistry(t *testing.T) {
 	if got := decodeAs[client.RegistriesResponse](h.get("/registries")); len(got.Registries) != 1 {
 		t.Errorf("registries are %+v", got.Registries)
 	}
+
+	// The new registry is then listed beside the default one.
 	got := decodeAs[client.EntityWriteResponse](h.do("PUT", "/registries/new/version/entities/x", entityJSON()))
 	if got.RegistryID != "new" || got.Revision != 1 {
 		t.Errorf("got %+v", got)
@@ -176,18 +186,29 @@ func badEntityWrites() []refusal {
 	}
 }
 
-// TestPutWithoutVersion puts a new entity without a version, which only the state machine can refuse.
+// TestPutWithoutVersion checks that a new entity needs a version, and that the refusal changes nothing. An existing
+// entity may leave its version out, so only the state machine can refuse the request.
 func TestPutWithoutVersion(t *testing.T) {
 	h := start(t)
 	before := h.stateHash()
-	h.node.frozen = true
-	e := h.put(entityJSON(`"currentVersion":"1.0.0",`, "")).wantFailure(400, client.CodeInvalidRequest)
-	if len(e.Details) != 1 || e.Details[0].Path != "currentVersion" || e.Outcome != client.OutcomeRejected || h.stateHash() != before {
-		t.Errorf("error is %+v", e)
+	h.node.frozen = true // stops the clock, whose time is part of the state
+	const withoutVersion = `{"id":"x","type":"component","updateStrategy":"independent","files":[],"displayInUi":true,"displayName":"X"}`
+
+	e := h.put(withoutVersion).wantFailure(400, client.CodeInvalidRequest)
+
+	if len(e.Details) != 1 || e.Details[0].Path != "currentVersion" {
+		t.Errorf("the details are %+v, want one about currentVersion", e.Details)
+	}
+	if e.Outcome != client.OutcomeRejected {
+		t.Errorf("the outcome is %q, want %q", e.Outcome, client.OutcomeRejected)
+	}
+	if h.stateHash() != before {
+		t.Error("the refused request has changed the state")
 	}
 }
 
-// TestIfMatch sends conditions as HTTP clients may write them. The registry is at revision 1.
+// TestIfMatch checks that If-Match accepts the current revision, which is 1, alone or in a list. A weak tag, or that of
+// another cluster, never matches.
 func TestIfMatch(t *testing.T) {
 	h := start(t)
 	registry := h.get("/version/registry").header.Get("ETag")
@@ -201,6 +222,8 @@ func TestIfMatch(t *testing.T) {
 			t.Errorf("If-Match: %s: status %d, want %d: %s", value, r.status, status, r.body)
 		}
 	}
+
+	// For a put, * means that the entity must exist.
 	if e := h.put(entityJSON(), `If-Match: *`).wantFailure(412, client.CodeRevisionMismatch); !strings.Contains(e.Message, `"x"`) {
 		t.Errorf("message is %q", e.Message)
 	}
@@ -210,7 +233,8 @@ func TestIfMatch(t *testing.T) {
 	}
 }
 
-// TestDependencies bumps an entity on which another one depends.
+// TestDependencies checks that a dependent moves only for a step at least as large as its "from", which is patch by
+// default.
 func TestDependencies(t *testing.T) {
 	h := start(t)
 	const user = `{"id":"user","currentVersion":"1.0.0","dependsOn":[{"id":"component:shop","from":"minor"},{"id":"@babel/core"}]}`
@@ -230,6 +254,8 @@ func TestDependencies(t *testing.T) {
 	if got := moved("minor"); !slices.Equal(got, []string{"component:shop by ", "user by component:shop"}) {
 		t.Errorf("a minor step moved %q", got)
 	}
+
+	// An entity with dependents cannot be deleted, and "from" cannot be a pre-release scope.
 	if e := h.do("DELETE", "/version/entities/component:shop", "").wantFailure(409, client.CodeHasChildren); !strings.Contains(e.Message, "dependents") {
 		t.Error(e.Message)
 	}

@@ -71,7 +71,8 @@ func declarations(t *testing.T, dir, prefix string) []declared {
 	return found
 }
 
-// TestEveryCodeIsDescribed compares the table of codes with the packages that use them.
+// TestEveryCodeIsDescribed checks that each error code of client and fsm has a row in codeInfos, whose outcome and
+// Retry-After fit its HTTP status.
 func TestEveryCodeIsDescribed(t *testing.T) {
 	codes := declarations(t, "../client", "Code")
 	for _, d := range append(codes, declarations(t, "../fsm", "Code")...) {

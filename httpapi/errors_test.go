@@ -29,13 +29,22 @@ func TestClusterErrors(t *testing.T) {
 		outcome client.Outcome // of the write
 		scope   string
 	}{
-		{cluster.ErrNoLeader, 503, client.CodeNoLeader, client.OutcomeNotApplied, "CLUSTER"},
-		{cluster.ErrStorageFull, 503, client.CodeStorageFull, client.OutcomeNotApplied, "CLUSTER"},
-		{fmt.Errorf("%w: it lags", cluster.ErrNotReady), 503, client.CodeNotReady, client.OutcomeNotApplied, "CLUSTER"},
-		{cluster.ErrBusy, 429, client.CodeTooManyRequests, client.OutcomeNotApplied, "CLUSTER"},
-		{cluster.ErrShuttingDown, 503, client.CodeShuttingDown, client.OutcomeNotApplied, "CLUSTER"},
-		{fmt.Errorf("%w: %w", cluster.ErrUnknownOutcome, context.DeadlineExceeded), 504, client.CodeOutcomeUnknown, client.OutcomeUnknown, "CLUSTER"},
-		{fmt.Errorf("%w: %w", cluster.ErrUnknownOutcome, cluster.ErrNotReady), 504, client.CodeOutcomeUnknown, client.OutcomeUnknown, "CLUSTER"},
+		{err: cluster.ErrNoLeader, status: 503, code: client.CodeNoLeader, outcome: client.OutcomeNotApplied, scope: "CLUSTER"},
+		{err: cluster.ErrStorageFull, status: 503, code: client.CodeStorageFull, outcome: client.OutcomeNotApplied, scope: "CLUSTER"},
+		{
+			err: fmt.Errorf("%w: it lags", cluster.ErrNotReady), status: 503, code: client.CodeNotReady,
+			outcome: client.OutcomeNotApplied, scope: "CLUSTER",
+		},
+		{err: cluster.ErrBusy, status: 429, code: client.CodeTooManyRequests, outcome: client.OutcomeNotApplied, scope: "CLUSTER"},
+		{err: cluster.ErrShuttingDown, status: 503, code: client.CodeShuttingDown, outcome: client.OutcomeNotApplied, scope: "CLUSTER"},
+		{
+			err: fmt.Errorf("%w: %w", cluster.ErrUnknownOutcome, context.DeadlineExceeded), status: 504,
+			code: client.CodeOutcomeUnknown, outcome: client.OutcomeUnknown, scope: "CLUSTER",
+		},
+		{
+			err: fmt.Errorf("%w: %w", cluster.ErrUnknownOutcome, cluster.ErrNotReady), status: 504,
+			code: client.CodeOutcomeUnknown, outcome: client.OutcomeUnknown, scope: "CLUSTER",
+		},
 	} {
 		h.node.proposeErr, h.node.readErr = c.err, c.err
 		check := func(name string, r *reply, outcome client.Outcome) {
@@ -58,6 +67,8 @@ func TestClusterErrors(t *testing.T) {
 			check(path, h.get(path), client.OutcomeNotApplied)
 		}
 	}
+
+	// Routes about the node itself still work.
 	for _, local := range []string{"/version/health", "/cluster", "/livez", "/readyz"} {
 		if r := h.get(local); r.status != 200 {
 			t.Errorf("%s: %d %s", local, r.status, r.body)
@@ -82,22 +93,54 @@ func TestDefects(t *testing.T) {
 		code    client.Code
 		outcome client.Outcome
 	}{
-		"bump": {func(n *fakeNode) { n.proposeErr = defect },
-			func(h *harness) *reply { return h.post("/version/bump", bumpMain) }, client.CodeBumpFailed, client.OutcomeUnknown},
-		"batch": {func(n *fakeNode) { n.proposeErr = defect },
-			func(h *harness) *reply { return h.post("/version/batch", `{"requests":[`+bumpMain+`]}`) }, client.CodeBumpFailed, client.OutcomeUnknown},
-		"bump without a transaction": {func(n *fakeNode) { n.answer = &fsm.Result{} },
-			func(h *harness) *reply { return h.post("/version/bump", bumpMain) }, client.CodeBumpFailed, client.OutcomeUnknown},
-		"dry run": {func(n *fakeNode) { n.readErr = defect },
-			func(h *harness) *reply { return h.post("/version/bump", `{"dryRun":true,`+bumpMain[1:]) }, client.CodeBumpFailed, client.OutcomeNotApplied},
-		"migrate": {func(n *fakeNode) { n.proposeErr = defect },
-			func(h *harness) *reply { return h.post("/version/migrate", migrating(entityJSON())) }, client.CodeInternal, client.OutcomeUnknown},
-		"read": {func(n *fakeNode) { n.readErr = defect },
-			func(h *harness) *reply { return h.get("/version/registry") }, client.CodeInternal, client.OutcomeNotApplied},
-		"history that cannot be signed": {func(n *fakeNode) { n.signErr = defect },
-			func(h *harness) *reply { return h.get("/version/history") }, client.CodeInternal, client.OutcomeNotApplied},
-		"panic": {func(n *fakeNode) { n.panics = secret },
-			func(h *harness) *reply { return h.get("/version/registry") }, client.CodeInternal, client.OutcomeNotApplied},
+		"bump": {
+			prepare: func(n *fakeNode) { n.proposeErr = defect },
+			request: func(h *harness) *reply { return h.post("/version/bump", bumpMain) },
+			code:    client.CodeBumpFailed,
+			outcome: client.OutcomeUnknown,
+		},
+		"batch": {
+			prepare: func(n *fakeNode) { n.proposeErr = defect },
+			request: func(h *harness) *reply { return h.post("/version/batch", `{"requests":[`+bumpMain+`]}`) },
+			code:    client.CodeBumpFailed,
+			outcome: client.OutcomeUnknown,
+		},
+		"bump without a transaction": {
+			prepare: func(n *fakeNode) { n.answer = &fsm.Result{} },
+			request: func(h *harness) *reply { return h.post("/version/bump", bumpMain) },
+			code:    client.CodeBumpFailed,
+			outcome: client.OutcomeUnknown,
+		},
+		"dry run": {
+			prepare: func(n *fakeNode) { n.readErr = defect },
+			request: func(h *harness) *reply { return h.post("/version/bump", `{"dryRun":true,`+bumpMain[1:]) },
+			code:    client.CodeBumpFailed,
+			outcome: client.OutcomeNotApplied,
+		},
+		"migrate": {
+			prepare: func(n *fakeNode) { n.proposeErr = defect },
+			request: func(h *harness) *reply { return h.post("/version/migrate", migrating(entityJSON())) },
+			code:    client.CodeInternal,
+			outcome: client.OutcomeUnknown,
+		},
+		"read": {
+			prepare: func(n *fakeNode) { n.readErr = defect },
+			request: func(h *harness) *reply { return h.get("/version/registry") },
+			code:    client.CodeInternal,
+			outcome: client.OutcomeNotApplied,
+		},
+		"history that cannot be signed": {
+			prepare: func(n *fakeNode) { n.signErr = defect },
+			request: func(h *harness) *reply { return h.get("/version/history") },
+			code:    client.CodeInternal,
+			outcome: client.OutcomeNotApplied,
+		},
+		"panic": {
+			prepare: func(n *fakeNode) { n.panics = secret },
+			request: func(h *harness) *reply { return h.get("/version/registry") },
+			code:    client.CodeInternal,
+			outcome: client.OutcomeNotApplied,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := start(t)
@@ -148,7 +191,7 @@ func TestUnsignedResponse(t *testing.T) {
 	}
 }
 
-// TestUnfounded sends requests to a node whose cluster has not been founded.
+// TestUnfounded checks that a node without a cluster answers 503 for all data, but still reports on itself.
 func TestUnfounded(t *testing.T) {
 	h := startEmpty(t, newUnfoundedNode())
 	for _, path := range []string{"/version/registry", "/registries/x/version/registry", "/version/history", "/version/receipts/1", "/version/entities/a"} {
@@ -193,7 +236,8 @@ func TestDrain(t *testing.T) {
 	}
 }
 
-// TestReadyz checks the responses of /readyz.
+// TestReadyz checks that /readyz gives JSON, or with ?verbose one line for each check, and a 503 that names the checks
+// that fail.
 func TestReadyz(t *testing.T) {
 	h := start(t)
 	if r := h.get("/readyz"); r.status != 200 || r.body != `{"status":"ok"}` {
@@ -208,6 +252,8 @@ func TestReadyz(t *testing.T) {
 	if r := h.get("/readyz?verbose=false"); r.body != `{"status":"ok"}` {
 		t.Errorf("got %s", r.body)
 	}
+
+	// Two of three checks fail.
 	h.node.checks = []cluster.Check{{Name: "leader", Detail: "none is known"}, {Name: "applied", OK: true, Detail: "ignored"}, {Name: "key", Detail: "differs"}}
 	r := h.get("/readyz")
 	e := r.wantFailure(503, client.CodeNotReady)
@@ -227,7 +273,7 @@ func TestReadyz(t *testing.T) {
 	}
 }
 
-// TestBrokenBody sends a body that is shorter than its Content-Length.
+// TestBrokenBody checks that a body whose reading fails halfway gets a 400.
 func TestBrokenBody(t *testing.T) {
 	h := start(t)
 	req := httptest.NewRequest("POST", "/version/bump", io.MultiReader(strings.NewReader(`{"scope":`), failing{}))
@@ -262,7 +308,8 @@ func TestNew(t *testing.T) {
 	}
 }
 
-// TestClientUnderstands sends requests with the Go client.
+// TestClientUnderstands checks that the server accepts what the Go client sends, and that the client can read the
+// responses.
 func TestClientUnderstands(t *testing.T) {
 	h := start(t)
 	c, err := client.New([]string{h.url}, client.WithHTTPClient(h.http))

@@ -40,6 +40,8 @@ func TestRegistriesStayHidden(t *testing.T) {
 	}
 }
 
+// TestSeveralProviders checks that if two registries provide ui, a dependent is judged against the one in its own
+// registry. A dependent elsewhere gets both, and no verdict.
 func TestSeveralProviders(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
 	h.publish("aaa", 1, "npm", "ui@9.0.0")

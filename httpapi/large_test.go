@@ -86,7 +86,8 @@ func TestLargeEvent(t *testing.T) {
 	}
 }
 
-// TestLargeBatches makes batches whose responses do not fit into one part.
+// TestLargeBatches checks that a large response to a batch is streamed, and is complete. Each of four requests gives
+// all entities their next major version, from 2.0.0 to 5.0.0.
 func TestLargeBatches(t *testing.T) {
 	const entities, bumps = 3_000, 4
 	h := startEmpty(t, newFakeNode(0))
@@ -115,7 +116,8 @@ func TestLargeBatches(t *testing.T) {
 	}
 }
 
-// TestLargeEntities reads a page of entities that ends before its limit.
+// TestLargeEntities checks that a page of very large entities, about 512 KiB each, ends before its limit, and that the
+// next page has the rest.
 func TestLargeEntities(t *testing.T) {
 	const entities = 20
 	file := fmt.Sprintf(`{"path":"f","pattern":"(.*)","replacement":"%s","description":"%[1]s"}`, strings.Repeat("x", 4<<10))
@@ -139,8 +141,11 @@ func TestOversizedBatch(t *testing.T) {
 	batch := func(request string, dryRun bool) string {
 		return fmt.Sprintf(`{"requests":[%s],"dryRun":%t}`, strings.Repeat(","+request, fsm.MaxBatch)[1:], dryRun)
 	}
+
+	// With one entity, the batch is small enough.
 	first := decodeAs[client.BatchResponse](h.post("/version/batch", batch(all, false), "Idempotency-Key: first"))
 
+	// With 300 large children, it is not.
 	children := make([]string, 300)
 	for i := range children {
 		children[i] = fmt.Sprintf(`{"id":"c%d","currentVersion":"1.0.0","parentVersionId":"root","displayName":%q}`, i, strings.Repeat("x", fsm.MaxText))
@@ -156,6 +161,7 @@ func TestOversizedBatch(t *testing.T) {
 		t.Errorf("%d of the batches went into the log", node.proposals-before)
 	}
 
+	// A retry of the first batch still gets its result.
 	again := decodeAs[client.BatchResponse](h.post("/version/batch", batch(all, false), "Idempotency-Key: first"))
 	if again.TransactionID == "" || again.TransactionID != first.TransactionID {
 		t.Errorf("the repeated batch has transaction %q, want %q", again.TransactionID, first.TransactionID)

@@ -39,26 +39,30 @@ func (h *harness) versionPages(query string) (pages []string) {
 	}
 }
 
+// TestRange checks that ?range= lists the matching versions of each scheme, highest first, and works with the other
+// filters. In want, "|" separates pages.
 func TestRange(t *testing.T) {
-	h, _ := startSchemes(t, 0)
+	h, _ := startSchemes(t, 0) // has @harbor/ui 1.4.2, build 41, py 1.0rc1 and cal 2025.01.3
 	h.recordVersions("@harbor/ui", "1.10.0", "1.3.0", "2.0.0", "1.9.0", "1.11.0-rc.1")
 	h.recordVersions("build", "9", "100")
 	h.recordVersions("py", "1.0", "1.0.post1", "2.0.0", "0.9")
 	h.recordVersions("cal", "2025.10.0", "2024.12.1")
+
+	// Reserve 2.1.0, and release the hotfix 1.9.1.
 	decodeAs[client.ReserveResponse](h.post("/version/reservations", `{"scope":"minor","entityId":"@harbor/ui","cascade":false}`))
 	decodeAs[client.BumpResponse](h.post("/version/bump", `{"scope":"patch","entityId":"@harbor/ui","from":"1.9","ref":"abc"}`))
 	for _, test := range []struct{ id, constraint, more, want string }{
-		{"@harbor/ui", "^1.4", "", "1.10.0 1.9.1 1.9.0 1.4.2"},
-		{"@harbor/ui", "^1.4", "&limit=2", "1.10.0 1.9.1|1.9.0 1.4.2"},
-		{"@harbor/ui", ">=1.11.0-0", "", "2.0.0 1.11.0-rc.1"},
-		{"@harbor/ui", "^2", "&state=all", "2.1.0 2.0.0"},
-		{"@harbor/ui", "^2", "&state=reserved", "2.1.0"},
-		{"@harbor/ui", "^1", "&ref=ab&details=true", "1.9.1"},
-		{"@harbor/ui", "^1", "&version=1.9.0", "1.9.0"},
-		{"@harbor/ui", "^2", "&version=1.9.0", ""},
-		{"build", ">9", "", "100 41"},
-		{"py", "==1.0.*", "", "1.0.post1 1.0"},
-		{"cal", "2025", "&limit=1", "2025.10.0|2025.01.3"},
+		{id: "@harbor/ui", constraint: "^1.4", want: "1.10.0 1.9.1 1.9.0 1.4.2"},
+		{id: "@harbor/ui", constraint: "^1.4", more: "&limit=2", want: "1.10.0 1.9.1|1.9.0 1.4.2"},
+		{id: "@harbor/ui", constraint: ">=1.11.0-0", want: "2.0.0 1.11.0-rc.1"},
+		{id: "@harbor/ui", constraint: "^2", more: "&state=all", want: "2.1.0 2.0.0"},
+		{id: "@harbor/ui", constraint: "^2", more: "&state=reserved", want: "2.1.0"},
+		{id: "@harbor/ui", constraint: "^1", more: "&ref=ab&details=true", want: "1.9.1"},
+		{id: "@harbor/ui", constraint: "^1", more: "&version=1.9.0", want: "1.9.0"},
+		{id: "@harbor/ui", constraint: "^2", more: "&version=1.9.0", want: ""},
+		{id: "build", constraint: ">9", want: "100 41"},
+		{id: "py", constraint: "==1.0.*", want: "1.0.post1 1.0"},
+		{id: "cal", constraint: "2025", more: "&limit=1", want: "2025.10.0|2025.01.3"},
 	} {
 		query := url.Values{"entityId": {test.id}, "range": {test.constraint}}.Encode() + test.more
 		if got := strings.Join(h.versionPages(query), "|"); got != test.want {
@@ -66,6 +70,7 @@ func TestRange(t *testing.T) {
 		}
 	}
 
+	// An unchanged list gets a 304, but a bad range gets a 400 even with a matching ETag.
 	tag := h.get("/version/releases?entityId=build&range=*").header.Get("ETag")
 	if r := h.get("/version/releases?entityId=build&range=*", "If-None-Match: "+tag); r.status != 304 {
 		t.Errorf("an unchanged list has status %d", r.status)
@@ -89,6 +94,8 @@ func TestRangeOfDeletedEntity(t *testing.T) {
 	}
 }
 
+// TestRangeBoundsWorkOfPage checks that one page examines only a limited number of versions. The counter has 41 and 100
+// to 5099, which takes two pages even if few or none match.
 func TestRangeBoundsWorkOfPage(t *testing.T) {
 	h, c := startSchemes(t, 0)
 	var versions []string
@@ -106,6 +113,7 @@ func TestRangeBoundsWorkOfPage(t *testing.T) {
 		}
 	}
 
+	// The client continues after an empty page.
 	o := client.ReleasesOptions{EntityID: "build", Range: "<100", Limit: 1}
 	var got []string
 	for v, err := range c.Releases(t.Context(), o) {
@@ -114,6 +122,8 @@ func TestRangeBoundsWorkOfPage(t *testing.T) {
 	if !slices.Equal(got, []string{"41 <nil>"}) {
 		t.Errorf("the client got %q", got)
 	}
+
+	// The list of all registries refuses a range.
 	for v, err := range c.AllReleases(t.Context(), client.AllReleasesOptions{ReleasesOptions: o}) {
 		if err == nil {
 			t.Fatalf("the list of all registries ignored the range, and has %s", v.Version)
@@ -121,6 +131,8 @@ func TestRangeBoundsWorkOfPage(t *testing.T) {
 	}
 }
 
+// TestEntitiesRedirectToList checks that /version/entities leads to the list of entities with its query intact, even
+// behind a proxy that adds a prefix.
 func TestEntitiesRedirectToList(t *testing.T) {
 	h := start(t)
 	h.migrate("/registries/shop", `[{"id":"cart","currentVersion":"1.0.0"},{"id":"checkout","currentVersion":"1.0.0"}]`)

@@ -38,24 +38,36 @@ func newVersions(changes []client.Change) string {
 	return strings.Join(list, " ")
 }
 
-// TestAllocate sends each request as a dry run, for real, and again with the same key. All three must agree.
+// TestAllocate checks which versions each kind of write makes current (changes), and which it lists because not all
+// become current (allocated). The steps build on each other, from @harbor/ui 1.4.2 with its child build 41, cal
+// 2025.01.3, py 1.0rc1, and the group of g1 1.0.0 and g2 1.2.0.
 func TestAllocate(t *testing.T) {
 	h, c := startSchemes(t, 0)
 	for i, step := range []struct{ route, fields, changes, allocated string }{
-		{"bump", `"scope":"major","entityId":"@harbor/ui"`, "@harbor/ui=2.0.0 build=42", ""},
-		{"bump", `"scope":"patch","entityId":"@harbor/ui","from":"1.4.x"`, "", "@harbor/ui=1.4.3"},
-		{"bump", `"version":"2.0.0-pr9.0","entityId":"@harbor/ui","from":"1.4.3"`, "", "@harbor/ui=2.0.0-pr9.0"},
-		{"bump", `"scope":"next","entityId":"cal"`, "cal=2025.11.0", ""},
-		{"revert", `"revision":5`, "cal=2025.01.3", ""},
-		{"bump", `"scope":"next","entityId":"build","ref":"abc","once":true`, "build=43", ""},
-		{"bump", `"scope":"next","entityId":"build"`, "build=44", ""},
-		{"bump", `"scope":"next","entityId":"build","ref":"abc","once":true`, "", "build=43"},
-		{"bump", `"scope":"patch","entityId":"g2","cascade":false`, "g2=1.2.1 g1=1.2.1", ""},
-		{"bump", `"targets":[{"entityId":"py","scope":"prerelease"},{"entityId":"@harbor/ui","scope":"patch","from":"1.x"}]`,
-			"py=1.0.0rc2", "@harbor/ui=1.4.4 py=1.0.0rc2"},
-		{"record", `"versions":[{"entityId":"build","version":"7","ref":"old"},{"entityId":"build","version":"50"}]`, "build=50", "build=7 build=50"},
-		{"record", `"versions":[{"entityId":"build","version":"7"}]`, "", ""},
+		{route: "bump", fields: `"scope":"major","entityId":"@harbor/ui"`, changes: "@harbor/ui=2.0.0 build=42"},
+		{route: "bump", fields: `"scope":"patch","entityId":"@harbor/ui","from":"1.4.x"`, allocated: "@harbor/ui=1.4.3"},
+		{route: "bump", fields: `"version":"2.0.0-pr9.0","entityId":"@harbor/ui","from":"1.4.3"`, allocated: "@harbor/ui=2.0.0-pr9.0"},
+		{route: "bump", fields: `"scope":"next","entityId":"cal"`, changes: "cal=2025.11.0"},
+		{route: "revert", fields: `"revision":5`, changes: "cal=2025.01.3"},
+		{route: "bump", fields: `"scope":"next","entityId":"build","ref":"abc","once":true`, changes: "build=43"},
+		{route: "bump", fields: `"scope":"next","entityId":"build"`, changes: "build=44"},
+		{route: "bump", fields: `"scope":"next","entityId":"build","ref":"abc","once":true`, allocated: "build=43"},
+		{route: "bump", fields: `"scope":"patch","entityId":"g2","cascade":false`, changes: "g2=1.2.1 g1=1.2.1"},
+		{
+			route:     "bump",
+			fields:    `"targets":[{"entityId":"py","scope":"prerelease"},{"entityId":"@harbor/ui","scope":"patch","from":"1.x"}]`,
+			changes:   "py=1.0.0rc2",
+			allocated: "@harbor/ui=1.4.4 py=1.0.0rc2",
+		},
+		{
+			route:     "record",
+			fields:    `"versions":[{"entityId":"build","version":"7","ref":"old"},{"entityId":"build","version":"50"}]`,
+			changes:   "build=50",
+			allocated: "build=7 build=50",
+		},
+		{route: "record", fields: `"versions":[{"entityId":"build","version":"7"}]`},
 	} {
+		// The dry run, the real write and its repetition with the same key must agree.
 		for _, dryRun := range []bool{true, false, false} {
 			body := fmt.Sprintf(`{%s,"dryRun":%v}`, step.fields, dryRun)
 			r := decodeAs[client.BumpResponse](h.post("/version/"+step.route, body, fmt.Sprint("Idempotency-Key: ", i)))
@@ -64,6 +76,8 @@ func TestAllocate(t *testing.T) {
 			}
 		}
 	}
+
+	// A batch lists the allocated versions for each request.
 	batch, err := c.Batch(t.Context(), client.BatchRequest{Requests: []client.BumpRequest{
 		{Scope: client.Next, EntityID: "build"}, {Scope: client.Patch, EntityID: "@harbor/ui", From: "1.4.x"},
 	}})
@@ -71,6 +85,7 @@ func TestAllocate(t *testing.T) {
 		t.Errorf("batch: %+v, %v", batch, err)
 	}
 
+	// The receipts cover the allocated versions too.
 	events := decodeAs[client.HistoryResponse](h.get("/version/history?receipts=true")).Events
 	verifier := client.Verifier{Key: signingKey()}
 	if _, err := verifier.VerifyHistory(events); err != nil {
@@ -103,6 +118,8 @@ func TestWatchSeesHotfixAndItsRevert(t *testing.T) {
 	}
 }
 
+// TestPutKeepsSchemeAndGroup checks that a PUT keeps the scheme and the group that it leaves out, and can reset them by
+// naming them. The entity py has the scheme pep440, and g1 is in a group.
 func TestPutKeepsSchemeAndGroup(t *testing.T) {
 	h, _ := startSchemes(t, 0)
 	put := func(id, fields string) *client.Entity {
@@ -119,6 +136,8 @@ func TestPutKeepsSchemeAndGroup(t *testing.T) {
 	}
 }
 
+// TestTenThousandTargets checks that one request can reserve versions for the largest allowed number of targets, and
+// that all are listed.
 func TestTenThousandTargets(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	h := startEmpty(t, newFakeNode(0))
@@ -160,6 +179,8 @@ func startPast(t *testing.T, keep uint64) (*harness, *client.Client) {
 	return h, c
 }
 
+// TestReleases checks each filter of the list of releases. @harbor/ui has released 1.4.2, then 2.0.0 with build 42 and
+// the ref abc123, and then 1.4.3 with the ref abd456. It has reserved 2.1.0 with build 43. For py, 0.9 was recorded.
 func TestReleases(t *testing.T) {
 	h, _ := startPast(t, 0)
 	for query, want := range map[string]string{
@@ -172,6 +193,7 @@ func TestReleases(t *testing.T) {
 		"ref=abc&entityId=build":             "[42]",
 		"ref=x":                              "[]",
 	} {
+		// Follow the pages, with one release on each.
 		var got []string
 		for after := ""; after != "&after="; {
 			page := decodeAs[client.ReleasesResponse](h.get("/version/releases?limit=1&" + query + after))
@@ -184,6 +206,8 @@ func TestReleases(t *testing.T) {
 			t.Errorf("%s: got %v, want %s", query, got, want)
 		}
 	}
+
+	// A release says when and by whom it was made. A recorded one has the time that was given for it.
 	for query, want := range map[string]string{
 		"entityId=build&version=42": `"revision":2,"releaseTimestamp":"2025-11-23T12:13:23.000Z","ref":"abc123","actor":"anonymous","reason":"redesign","cause":"@harbor/ui"`,
 		"entityId=py&version=0.9.0": `"revision":5,"releaseTimestamp":"2020-02-03T03:05:06.000Z"`,
@@ -194,9 +218,14 @@ func TestReleases(t *testing.T) {
 	}
 }
 
+// TestPoints checks that a revision, a date, a time or a release can name a point in the history. The six revisions are
+// one second apart, from 12:13:22 UTC: the import, @harbor/ui 2.0.0, its hotfix 1.4.3, a reservation, a record of py,
+// and the deletion of py.
 func TestPoints(t *testing.T) {
 	h, c := startPast(t, 0)
 	const rest = "{cal 2025.01.3} {g1 1.0.0} {g2 1.2.0}"
+
+	// The state at a point is written as {REVISION [{ENTITY VERSION}...]}.
 	for point, want := range map[string]string{
 		"0":                         "{0 []}",
 		"2025-11-23":                "{0 []}",
@@ -209,6 +238,8 @@ func TestPoints(t *testing.T) {
 			t.Errorf("at %s: got %v, %v; want %s", point, got, err, want)
 		}
 	}
+
+	// Points also limit the history. The values are the revisions on the page.
 	for query, want := range map[string]string{
 		"since=build@42&until=4":             "[3 4]",
 		"since=2025-11-23T12:13:26Z":         "[5 6]",
@@ -231,8 +262,8 @@ func TestPoints(t *testing.T) {
 
 // TestBadVersionsAndPoints checks that each refusal explains itself and changes nothing.
 func TestBadVersionsAndPoints(t *testing.T) {
-	h, _ := startPast(t, 3)
-	h.node.set(func() { h.node.frozen = true })
+	h, _ := startPast(t, 3)                     // six revisions, of which the history keeps 4 to 6
+	h.node.set(func() { h.node.frozen = true }) // stops the clock, whose time is part of the state
 	before := h.stateHash()
 	for _, c := range []struct {
 		request, body string

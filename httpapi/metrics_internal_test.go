@@ -8,7 +8,8 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// TestReservationFromTheFutureAges has the state of a restore with --reset-clock, whose transactions are a year ahead.
+// TestReservationFromTheFutureAges checks that a reservation whose timestamp is a year ahead, as after a restore with
+// --reset-clock, ages from the start of the node.
 func TestReservationFromTheFutureAges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := fsm.New()

@@ -161,15 +161,20 @@ func (h *harness) trust(name, issuer string, allow string, claims ...string) {
 
 const shopBump = `{"scope":"patch","entityId":"component:shop"}`
 
+// TestTokensOfIssuers checks that an OIDC token gets the rights of the first trust that matches its claims, and that
+// any other gets a 401 with the reason.
 func TestTokensOfIssuers(t *testing.T) {
 	now := time.UnixMilli(firstStamp)
 	h := startTrusting(t, func() time.Time { return now })
 	github, gitlab, other := newIssuer(t), newIssuer(t), newIssuer(t)
+
+	// Each trust has a name, an issuer, a right, and the claims that it requires.
 	h.trust("ui-dev", github.url, "read", "repository=harbor/ui", "ref=refs/heads/dev-?")
 	h.trust("ui-main", github.url, "bump:component:*", "repository=harbor/*", "ref=refs/heads/main", "run_attempt=?")
 	h.trust("ui-too", github.url, "admin", "repository=harbor/*")
 	h.trust("docs", gitlab.url, "bump", "groups_direct=harbor/rel*", "runner_id=1000000000001")
 
+	// The receipt names the trust and the token's subject.
 	for _, c := range []struct {
 		issuer *issuer
 		claims claims
@@ -184,6 +189,8 @@ func TestTokensOfIssuers(t *testing.T) {
 			t.Errorf("the receipt does not name %s: %s", c.actor, receipt.Payload)
 		}
 	}
+
+	// The rights of a later trust that also matches do not count.
 	babel := strings.Replace(shopBump, "component:shop", "@babel/core", 1)
 	h.post("/version/bump", babel, bearer(github.sign(ofGitHub(now), nil))).wantFailure(403, client.CodeForbidden)
 
@@ -337,6 +344,7 @@ func TestWatchEndsWithToken(t *testing.T) {
 	}
 }
 
+// TestTrustNeedsSafeIssuer checks that an issuer must be an HTTPS URL without credentials.
 func TestTrustNeedsSafeIssuer(t *testing.T) {
 	h := start(t)
 	for issuer, message := range map[string]string{

@@ -45,6 +45,8 @@ func TestOpenAPIIsValid(t *testing.T) {
 	}
 }
 
+// TestOpenAPIServerKeepsPathPrefix checks that the document's server URL is relative, so that it works behind a proxy
+// that adds a prefix.
 func TestOpenAPIServerKeepsPathPrefix(t *testing.T) {
 	document, _ := described(t)
 	for _, prefix := range []string{"/", "/tesd/"} {

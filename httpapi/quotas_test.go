@@ -31,6 +31,8 @@ func TestFairShare(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer s.Close()
+
+		// send lets several clients make some requests each, and returns the time that takes, rounded to half a second.
 		send := func(clients, each int, token, route, body string) time.Duration {
 			start := time.Now()
 			var all sync.WaitGroup
@@ -57,12 +59,15 @@ func TestFairShare(t *testing.T) {
 			token         string
 			want          time.Duration
 		}{
-			{10, 20, "noisy", 0},
-			{8, 20, "rival", 0},
-			{10, 20, "noisy", 0},
-			{1, 200, "quiet", 0},
-			{10, 20, "noisy", time.Second},
-			{8, 100, "rival", time.Second}, // until the quiet token has been idle for two seconds
+			// Tokens with similar numbers of clients do not slow each other.
+			{clients: 10, each: 20, token: "noisy", want: 0},
+			{clients: 8, each: 20, token: "rival", want: 0},
+			{clients: 10, each: 20, token: "noisy", want: 0},
+
+			// Once a token with one client has written, the other two are paced.
+			{clients: 1, each: 200, token: "quiet", want: 0},
+			{clients: 10, each: 20, token: "noisy", want: time.Second},
+			{clients: 8, each: 100, token: "rival", want: time.Second}, // until the quiet token has been idle for two seconds
 		} {
 			if got := send(step.clients, step.each, step.token, "bump", bumpMain); got != step.want {
 				t.Errorf("step %d took %v, want %v", i, got, step.want)

@@ -66,7 +66,8 @@ func TestReadModes(t *testing.T) {
 	}
 }
 
-// TestIfNoneMatch reads what the client may have already.
+// TestIfNoneMatch checks that a read gets a 304 without a body if If-None-Match has its ETag, even a weak one or in a
+// list.
 func TestIfNoneMatch(t *testing.T) {
 	h := start(t)
 	for _, path := range []string{"/version/registry", "/version/entities/global:main", "/version/history", "/version/receipts/1"} {
@@ -86,6 +87,8 @@ func TestIfNoneMatch(t *testing.T) {
 			}
 		}
 	}
+
+	// What does not exist is a 404, even for *.
 	h.get("/version/entities/nope", "If-None-Match: *").wantFailure(404, client.CodeEntityNotFound)
 	h.get("/version/receipts/9", `If-None-Match: *`).wantFailure(404, client.CodeRevisionNotFound)
 }
@@ -175,7 +178,8 @@ type page struct {
 	Next string `json:"next"`
 }
 
-// TestRegistryFilters checks which entities each filter selects, and their order.
+// TestRegistryFilters checks which entities each filter selects, and their order. After "|" stands the cursor of the
+// next page.
 func TestRegistryFilters(t *testing.T) {
 	h := start(t)
 	for query, want := range map[string]string{
@@ -215,7 +219,8 @@ func TestRegistryFilters(t *testing.T) {
 	}
 }
 
-// TestLifecycle moves a registry through its lifecycles.
+// TestLifecycle checks that a registry is CREATED until its first write, RUNNING for five minutes after each, and then
+// TERMINATED. It is BLOCKED without a leader, and in ERROR if the node is full or has diverged.
 func TestLifecycle(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
 	check := func(want string) {
@@ -304,7 +309,8 @@ func TestHistoryPages(t *testing.T) {
 	}
 }
 
-// TestHistoryVerifies verifies the receipts of a history in one page, and in many.
+// TestHistoryVerifies checks that ten receipts that are read in pages of four form a complete signed chain, and equal
+// those that are read one by one.
 func TestHistoryVerifies(t *testing.T) {
 	h := startWithHistory(t, 9, 0)
 	var events []client.Event
@@ -327,7 +333,8 @@ func TestHistoryVerifies(t *testing.T) {
 	}
 }
 
-// TestCompaction asks for transactions that are no longer kept.
+// TestCompaction checks that a request for dropped transactions gets a 410, and that other queries start within what is
+// kept.
 func TestCompaction(t *testing.T) {
 	h := startWithHistory(t, 9, 3) // of 1 to 10, it keeps 8, 9 and 10
 	for _, path := range []string{"/version/history?after=0", "/version/history?after=6", "/version/history?after=0&entityId=global:main"} {

@@ -95,7 +95,8 @@ func TestRefusalsNameWhatIs(t *testing.T) {
 	}
 }
 
-// TestEmptyRegistry bumps the default registry before its first transaction.
+// TestEmptyRegistry checks that the default registry exists before its first transaction, and that a bump finds no
+// entity in it.
 func TestEmptyRegistry(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
 	for _, body := range []string{`{"scope":"patch"}`, `{"scope":"patch","dryRun":true}`, `{"scope":"patch","entityId":"a"}`} {
@@ -108,7 +109,7 @@ func TestEmptyRegistry(t *testing.T) {
 	}
 }
 
-// TestManyFaults sends more faults than a response lists.
+// TestManyFaults checks that a response lists 256 mistakes, and then says that there are more.
 func TestManyFaults(t *testing.T) {
 	h := start(t)
 	r := h.post("/registries/new/version/migrate", migrating(strings.TrimSuffix(strings.Repeat(`{},`, 1000), ",")))

@@ -13,9 +13,11 @@ import (
 	"github.com/tesd/tesd/internal/node/solo"
 )
 
+// TestReservationID checks that a request with Tes-Reservation-Id acts only if both the id and the number are those of
+// the reservation.
 func TestReservationID(t *testing.T) {
 	h := start(t)
-	made := decodeAs[client.ReserveResponse](h.post("/version/reservations", `{"scope":"minor","entityId":"global:main"}`))
+	made := decodeAs[client.ReserveResponse](h.post("/version/reservations", `{"scope":"minor","entityId":"global:main"}`)) // number 2
 	right, wrong := "Tes-Reservation-Id: "+made.TransactionID, "Tes-Reservation-Id: 00000000-0000-8000-8000-000000000000"
 	large := "{" + strings.Repeat(" ", 2<<20) + "}"
 	h.post("/version/reservations/2/progress", large, wrong).wantFailure(404, client.CodeReservationNotFound)
@@ -30,15 +32,16 @@ func TestReservationID(t *testing.T) {
 	}
 }
 
-// TestOutcomeOfRelease also checks that a run works on a cluster that cannot store outcomes yet.
+// TestOutcomeOfRelease checks that a failed release stores its step and the URL of its last job, without secrets. Below
+// OutcomeLevel, the run works all the same, and stores only a reason.
 func TestOutcomeOfRelease(t *testing.T) {
 	for _, c := range []struct {
 		level   uint64
 		url     string
 		failure *client.Failure
 	}{
-		{fsm.ReleaseLevel, "", nil},
-		{fsm.OutcomeLevel, "https://ci.example/2", &client.Failure{Step: "build"}},
+		{level: fsm.ReleaseLevel, url: "", failure: nil},
+		{level: fsm.OutcomeLevel, url: "https://ci.example/2", failure: &client.Failure{Step: "build"}},
 	} {
 		node := newFakeNode(0)
 		node.Node = solo.New(solo.Config{Key: signingKey(), Now: node.tick})

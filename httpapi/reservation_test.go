@@ -42,7 +42,8 @@ func TestWatchReservations(t *testing.T) {
 	}
 }
 
-// TestRepeatedReservation repeats a job with its key, before and after the reservation was committed and taken back.
+// TestRepeatedReservation checks that a job can repeat its reservation and its commit with the same results, until the
+// release is reverted.
 func TestRepeatedReservation(t *testing.T) {
 	h := start(t)
 	reserve := func() *reply {
@@ -58,7 +59,11 @@ func TestRepeatedReservation(t *testing.T) {
 			t.Errorf("the commit returned %s", done.body)
 		}
 	}
+
+	// A committed reservation cannot be abandoned.
 	h.post("/version/reservations/2/abandon", "").wantFailure(409, client.CodeReservationEnded)
+
+	// Once one of its entities has moved on, it can be reverted only with "rest".
 	h.post("/version/bump", `{"scope":"patch","entityId":"component:shop"}`)
 	e := h.post("/version/revert", `{"revision":3}`).wantFailure(409, client.CodeVersionConflict)
 	if len(e.Details) != 1 || !strings.Contains(e.Details[0].Message, `"component:shop"`) {
@@ -66,6 +71,8 @@ func TestRepeatedReservation(t *testing.T) {
 	}
 	h.post("/version/revert", `{"revision":3,"rest":true}`)
 	h.post("/version/revert", `{"revision":2}`).wantFailure(400, client.CodeInvalidRequest) // a reserve moved nothing
+
+	// After the revert, the job's requests are refused.
 	reserve().wantFailure(409, client.CodeReverted)
 	h.post("/version/reservations/2/commit", "").wantFailure(409, client.CodeReverted)
 }
@@ -82,7 +89,8 @@ func TestReservationOfAnotherRegistry(t *testing.T) {
 	}
 }
 
-// TestReservationsDuringUpgrade sends requests that some nodes of the cluster cannot read yet.
+// TestReservationsDuringUpgrade checks that at feature level 3, requests that need a later level get a 503 that says
+// why, while a plain bump works.
 func TestReservationsDuringUpgrade(t *testing.T) {
 	node := newUnfoundedNode()
 	node.Node = solo.New(solo.Config{Now: time.Now})
@@ -107,6 +115,8 @@ func TestReservationsDuringUpgrade(t *testing.T) {
 	}
 }
 
+// TestRunThatLeavesIsNotHiddenByETag checks that a cached reservation is outdated when one of its two runs leaves,
+// although it stays open.
 func TestRunThatLeavesIsNotHiddenByETag(t *testing.T) {
 	h := start(t)
 	h.post("/version/reservations", `{"scope":"patch","entityId":"component:shop","claim":{"source":{"commit":"c"},"basis":1,"run":"a","leaseMillis":60000}}`)

@@ -157,12 +157,15 @@ func TestPlanEqualsBump(t *testing.T) {
 	}
 }
 
-// TestIdempotency repeats writes with the same key.
+// TestIdempotency checks that a write that is repeated with its idempotency key gets the first response, and that the
+// key fits no other request.
 func TestIdempotency(t *testing.T) {
 	h := start(t)
 	const bump = `{"scope":"patch","entityId":"global:main"}`
 	first := h.post("/version/bump", bump, "Idempotency-Key: k1", `If-Match: "1"`)
 	h.post("/version/bump", `{"scope":"major","entityId":"component:shop"}`)
+
+	// The same request in another spelling is replayed, although the registry has moved on.
 	again := h.post("/registries/tes-registry-v1/version/bump", ` { "entityId":"global:main", "cascade":true, "scope":"patch" } `,
 		"Idempotency-Key: k1", `If-Match: "1"`)
 	if first.body != again.body || again.status != 200 {
@@ -171,6 +174,8 @@ func TestIdempotency(t *testing.T) {
 	if again.header.Get("Idempotency-Replayed") != "true" || again.header.Get("Tes-Sig") != first.header.Get("Tes-Sig") || again.header.Get("ETag") != tag(2) {
 		t.Errorf("headers are %v", again.header)
 	}
+
+	// A different request with that key is refused.
 	for name, c := range map[string]struct {
 		path, body string
 		headers    []string
@@ -186,23 +191,28 @@ func TestIdempotency(t *testing.T) {
 		}
 	}
 	h.post("/registries/other/version/bump", bump, "Idempotency-Key: k1").wantFailure(404, client.CodeRegistryNotFound)
+
+	// A refusal by the state machine is stored under its key.
 	const refused = `{"scope":"patch","entityId":"late"}`
 	h.post("/version/bump", refused, "Idempotency-Key: k2").wantFailure(404, client.CodeEntityNotFound)
 	r := h.post("/version/bump", refused, "Idempotency-Key: k2")
 	if r.wantFailure(404, client.CodeEntityNotFound); r.header.Get("Idempotency-Replayed") != "true" {
 		t.Error("a refusal was not kept under its key")
 	}
+
+	// A malformed request never reaches the log, so its key stays free.
 	h.post("/version/bump", `{"scope":"huge"}`, "Idempotency-Key: k3").wantFailure(400, client.CodeInvalidRequest)
 	if r := h.post("/version/bump", bump, "Idempotency-Key: k3"); r.status != 200 {
 		t.Errorf("what is refused before the log must not be kept: %s", r.body)
 	}
 }
 
-// TestMigrate imports a registry twice, and into a new registry.
+// TestMigrate checks that an import fills an empty registry once, whether it is the default one or a new one.
 func TestMigrate(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
 	body := `{"source":"file","entities":` + example() + `}`
 	for _, prefix := range []string{"", "/registries/team-a"} {
+		// The first import brings the example's four entities, and two remarks about them.
 		first := decodeAs[client.MigrateResponse](h.post(prefix+"/version/migrate", body, "Idempotency-Key: m"+prefix))
 		if !first.Migrated || first.EntitiesMigrated != 4 || first.Revision != 1 || first.TransactionID == "" || !first.Validation.Valid {
 			t.Errorf("%q: got %+v", prefix, first)
@@ -210,10 +220,14 @@ func TestMigrate(t *testing.T) {
 		if codes := first.Validation.Info; len(codes) != 2 || codes[0].Code != "NOT_STRICT_SEMVER" {
 			t.Errorf("info is %+v", codes)
 		}
+
+		// With the same key, the response is replayed.
 		replayed := h.post(prefix+"/version/migrate", body, "Idempotency-Key: m"+prefix)
 		if diff := cmp.Diff(first, decodeAs[client.MigrateResponse](replayed)); diff != "" {
 			t.Errorf("replay (-first +again):\n%s", diff)
 		}
+
+		// Without the key, nothing is imported or signed.
 		second := h.post(prefix+"/version/migrate", body)
 		if got := decodeAs[client.MigrateResponse](second); got.Migrated || got.EntitiesMigrated != 0 || got.Revision != 1 || got.TransactionID != "" {
 			t.Errorf("second time: %+v", got)
@@ -222,6 +236,8 @@ func TestMigrate(t *testing.T) {
 			t.Error("the second time there was something to sign")
 		}
 	}
+
+	// Only the two real imports are logged.
 	lines := h.log.take()
 	if len(lines) != 2 || lines[0].message != "migration_complete" || lines[1].fields["target"] != "team-a" ||
 		lines[1].fields["source"] != "file" || lines[1].fields["entitiesMigrated"] != 4 {
@@ -236,12 +252,12 @@ func TestMigrate(t *testing.T) {
 func TestTelemetry(t *testing.T) {
 	h := start(t)
 	const bump = `{"scope":"patch","entityId":"global:main"}`
-	h.post("/version/bump", bump, "Idempotency-Key: k")
-	h.post("/version/bump", bump, "Idempotency-Key: k")
-	h.post("/version/bump", `{"scope":"patch","entityId":"global:main","dryRun":true}`)
-	h.post("/version/bump", `{"scope":"x"}`)
-	h.post("/version/bump", `{"scope":"patch","entityId":"nope"}`)
-	h.post("/version/batch", `{"requests":[`+bump+`]}`)
+	h.post("/version/bump", bump, "Idempotency-Key: k")                                 // a success
+	h.post("/version/bump", bump, "Idempotency-Key: k")                                 // a replay, which is not logged
+	h.post("/version/bump", `{"scope":"patch","entityId":"global:main","dryRun":true}`) // not logged
+	h.post("/version/bump", `{"scope":"x"}`)                                            // malformed, and not logged
+	h.post("/version/bump", `{"scope":"patch","entityId":"nope"}`)                      // a failure
+	h.post("/version/batch", `{"requests":[`+bump+`]}`)                                 // a success
 	var got []string
 	for _, line := range h.log.take() {
 		got = append(got, line.message)

@@ -44,6 +44,8 @@ func serveAs(ctx context.Context, s *httpapi.Server, token, method, path, body s
 	return w
 }
 
+// TestPlacesForSlowQueries checks that one token cannot take all the capacity for slow queries. While its own queries
+// hang, its next ones wait and time out, and those of another token are served.
 func TestPlacesForSlowQueries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &harness{t: t, node: newFakeNode(0)}
@@ -57,6 +59,7 @@ func TestPlacesForSlowQueries(t *testing.T) {
 		h.allow("quiet", "", 0, "read", "write")
 		serveAs(t.Context(), s, "quiet", "POST", "/version/migrate", `{"source":"test","entities":`+example()+`}`)
 
+		// Ten queries of the token noisy hang until the test ends.
 		var stalled sync.WaitGroup
 		defer stalled.Wait()
 		defer close(node.resume)
@@ -65,7 +68,7 @@ func TestPlacesForSlowQueries(t *testing.T) {
 			stalled.Go(func() { serveAs(t.Context(), s, "noisy", "GET", "/version/history", "") })
 		}
 		synctest.Wait()
-		node.stalls.Store(0)
+		node.stalls.Store(0) // later queries do not hang
 
 		for _, path := range []string{
 			"/version/history", "/version/receipts/1", "/version/reservations", "/version/at?point=1", "/releases", "/reservations",
@@ -83,7 +86,8 @@ func TestPlacesForSlowQueries(t *testing.T) {
 	})
 }
 
-// TestQueriesStopWithTheirCaller asks the state machine directly, because a request would already end at its place.
+// TestQueriesStopWithTheirCaller checks that each long query stops when its context is canceled. It asks the state
+// machine directly, because a canceled request would end before it reaches the query.
 func TestQueriesStopWithTheirCaller(t *testing.T) {
 	h := start(t)
 	h.post("/version/bump", `{"scope":"minor"}`)
@@ -114,7 +118,9 @@ func TestQueriesStopWithTheirCaller(t *testing.T) {
 	}
 }
 
-// TestComparisonCountsVia nests products with long ids 100 deep, so that each change at the bottom repeats 25 KB.
+// TestComparisonCountsVia checks that the path to a change counts toward the size at which a comparison is truncated,
+// which is about 24 MB. The test nests products with long ids 100 deep, so that each change at the bottom repeats 25
+// KB.
 func TestComparisonCountsVia(t *testing.T) {
 	const depth, parts = 100, 1200
 	testenv.SkipUnlessLong(t)
@@ -131,6 +137,8 @@ func TestComparisonCountsVia(t *testing.T) {
 	}
 	h.migrate("", "["+strings.Join(entities, ",")+"]")
 	h.post("/version/bump", `{"scope":"major"}`)
+
+	// Each product contains the next, and the last contains all the parts.
 	for i, product := range ids[:depth] {
 		components := ids[i+1 : i+2]
 		if i == depth-1 {
@@ -141,11 +149,13 @@ func TestComparisonCountsVia(t *testing.T) {
 			decodeAs[client.BumpResponse](h.post("/version/contents", fmt.Sprintf(`{"entityId":%q,"version":%q,"ref":"c","contents":[%s]}`, product, version, pins)))
 		}
 	}
+
+	// From the top, the response is truncated. From 26 levels further down, it just fits.
 	for _, c := range []struct {
 		top       string
 		truncated bool
 		min, max  int // bytes
-	}{{ids[0], true, 24e6, 25e6}, {ids[26], false, 22e6, 24e6}} {
+	}{{top: ids[0], truncated: true, min: 24e6, max: 25e6}, {top: ids[26], truncated: false, min: 22e6, max: 24e6}} {
 		body := h.get("/version/compare?from=" + c.top + "@1.0.0&to=" + c.top + "@2.0.0").body
 		if truncated := strings.Contains(body, `"truncated":true`); truncated != c.truncated || len(body) < c.min || len(body) > c.max {
 			t.Errorf("%.4s: got %d bytes and truncated %t, want %d to %d and %t", c.top, len(body), truncated, c.min, c.max, c.truncated)

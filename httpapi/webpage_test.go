@@ -14,7 +14,8 @@ import (
 	"github.com/tesd/tesd/httpapi/web"
 )
 
-// TestPage fetches the web page and its files as a browser does, and checks that other clients get a 404.
+// TestPage checks that a browser gets the page and its files, with a policy that lets it connect only to the cluster's
+// nodes.
 func TestPage(t *testing.T) {
 	node := newFakeNode(0)
 	node.members = []cluster.Member{{ID: "n2", Status: &cluster.Status{HTTPAddress: "https://n2.example"}}}
@@ -41,6 +42,8 @@ func TestPage(t *testing.T) {
 	if policy := h.get("/web/data/push-worker.js").header.Get("Content-Security-Policy"); !strings.HasSuffix(policy, " https://n2.example") {
 		t.Errorf("the worker cannot fail over with the policy %q", policy)
 	}
+
+	// Other files, other paths, and clients that do not ask for HTML get a 404.
 	for _, name := range []string{"other.js", "views", "web.go", ""} {
 		h.get("/web/"+name).wantFailure(404, client.CodeNotFound)
 	}
@@ -51,6 +54,7 @@ func TestPage(t *testing.T) {
 	h.get("/version/", browser).wantFailure(404, client.CodeNotFound)
 }
 
+// TestPageIsCompressedOnRequest checks that a file is sent with gzip exactly if Accept-Encoding allows it.
 func TestPageIsCompressedOnRequest(t *testing.T) {
 	h := start(t)
 	want, err := web.Files.ReadFile("app.js")
