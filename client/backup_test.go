@@ -23,17 +23,17 @@ func TestBackup(t *testing.T) {
 		return resp, nil
 	}
 	for name, c := range map[string]struct {
-		nodes []node
+		nodes []node // what each attempt meets; a refusal has the message "why"
 		asked int
 		want  string // what the error says; "" for none
 	}{
-		"at once":             {[]node{whole}, 1, ""},
-		"from the third":      {[]node{dead, noLeader, whole}, 3, ""},
-		"from no node":        {[]node{dead, broken, noLeader}, 3, "why"},
-		"forbidden":           {[]node{forbidden}, 1, "why"},
-		"cut off":             {[]node{cut, whole}, 1, "receiving the backup from http://n1: unexpected EOF"},
-		"from another server": {[]node{stranger(200, "hello"), whole}, 2, ""},
-		"after a proxy error": {[]node{answer(502, "bad gateway"), whole}, 2, ""},
+		"at once":             {nodes: []node{whole}, asked: 1, want: ""},
+		"from the third":      {nodes: []node{dead, noLeader, whole}, asked: 3, want: ""},
+		"from no node":        {nodes: []node{dead, broken, noLeader}, asked: 3, want: "why"},
+		"forbidden":           {nodes: []node{forbidden}, asked: 1, want: "why"},
+		"cut off":             {nodes: []node{cut, whole}, asked: 1, want: "receiving the backup from http://n1: unexpected EOF"},
+		"from another server": {nodes: []node{stranger(200, "hello"), whole}, asked: 2, want: ""},
+		"after a proxy error": {nodes: []node{answer(502, "bad gateway"), whole}, asked: 2, want: ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cl, s := play(t, 3, c.nodes...)
@@ -59,6 +59,7 @@ func TestBackup(t *testing.T) {
 	}
 }
 
+// TestBackupThatStalls checks that a download fails after 30 seconds without data.
 func TestBackupThatStalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := play(t, 1, func(r *http.Request) (*http.Response, error) {
@@ -74,6 +75,8 @@ func TestBackupThatStalls(t *testing.T) {
 	})
 }
 
+// TestLogReaderSkipsNodes checks that the reader passes over a node that lacks the route or has compacted the entries.
+// If no node can serve them, it reports the compaction.
 func TestLogReaderSkipsNodes(t *testing.T) {
 	older := answer(404, `{"error":{"code":"NOT_FOUND","message":"no such route"}}`)
 	compacted := answer(410, `{"error":{"code":"REVISION_COMPACTED","message":"why"}}`)

@@ -13,6 +13,8 @@ type hosts map[string]node
 
 func (h hosts) RoundTrip(r *http.Request) (*http.Response, error) { return h[r.URL.Host](r) }
 
+// TestClusterIDChanges checks that a client that has used cluster a refuses a response from cluster b while another
+// endpoint still serves a. If none does, the cluster was restored, and the client carries on.
 func TestClusterIDChanges(t *testing.T) {
 	a, b := answer(200, `{"success":true}`, "Tes-Cluster: a"), answer(200, `{"success":true}`, "Tes-Cluster: b")
 	unready := answer(503, `{"error":{"code":"NOT_READY","outcome":"not_applied"}}`, "Tes-Cluster: b")
@@ -21,17 +23,20 @@ func TestClusterIDChanges(t *testing.T) {
 		n1, n2, n3 node
 		refused    bool
 	}{
-		{"a node starts a second cluster", b, a, a, true},
-		{"failover to another cluster", dead, b, a, true},
-		{"the other cluster does not serve", unready, a, a, false},
-		{"restored", b, b, dead, false},
+		{name: "a node starts a second cluster", n1: b, n2: a, n3: a, refused: true},
+		{name: "failover to another cluster", n1: dead, n2: b, n3: a, refused: true},
+		{name: "the other cluster does not serve", n1: unready, n2: a, n3: a, refused: false},
+		{name: "restored", n1: b, n2: b, n3: dead, refused: false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
+			// The first bump teaches the client the id a.
 			nodes := hosts{"n1": a}
 			c := newClient(t, []string{"http://n1", "http://n2", "http://n3"}, client.WithHTTPClient(&http.Client{Transport: nodes}))
 			if _, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}); err != nil {
 				t.Fatal(err)
 			}
+
+			// Then the endpoints change.
 			nodes["n1"], nodes["n2"], nodes["n3"] = tc.n1, tc.n2, tc.n3
 			for range 2 {
 				_, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch})

@@ -43,13 +43,29 @@ func TestOtherServers(t *testing.T) {
 		unknown bool // a write may have been applied
 		want    string
 	}{
-		{stranger(200, `{"status":"ok"}`, json), true, `another JSON service answered, not tesd: status 200 without the header Tes-Request-Id: {"status":"ok"}`},
-		{stranger(200, "<html><title>Welcome\n</title>", html), true, "a web page answered, not tesd: status 200 without the header Tes-Request-Id: Welcome"},
-		{stranger(302, "", "Location: https://login.example/in?token=x"), false, "a redirect to https://login.example/in answered"},
-		{stranger(403, "<html>Denied", html), false, "a web page answered, not tesd: status 403"},
-		{stranger(404, `{"error":{"code":"ENTITY_NOT_FOUND","outcome":"rejected"}}`, json), false, "another JSON service answered"},
-		{stranger(409, ""), false, "another server answered, not tesd: status 409"},
-		{stranger(500, "oops"), true, "oops"},
+		{
+			node:    stranger(200, `{"status":"ok"}`, json),
+			unknown: true,
+			want:    `another JSON service answered, not tesd: status 200 without the header Tes-Request-Id: {"status":"ok"}`,
+		},
+		{
+			node:    stranger(200, "<html><title>Welcome\n</title>", html),
+			unknown: true,
+			want:    "a web page answered, not tesd: status 200 without the header Tes-Request-Id: Welcome",
+		},
+		{
+			node:    stranger(302, "", "Location: https://login.example/in?token=x"),
+			unknown: false,
+			want:    "a redirect to https://login.example/in answered",
+		},
+		{node: stranger(403, "<html>Denied", html), unknown: false, want: "a web page answered, not tesd: status 403"},
+		{
+			node:    stranger(404, `{"error":{"code":"ENTITY_NOT_FOUND","outcome":"rejected"}}`, json),
+			unknown: false,
+			want:    "another JSON service answered",
+		},
+		{node: stranger(409, ""), unknown: false, want: "another server answered, not tesd: status 409"},
+		{node: stranger(500, "oops"), unknown: true, want: "oops"},
 	} {
 		for name, call := range calls {
 			synctest.Test(t, func(t *testing.T) {

@@ -23,42 +23,98 @@ func bump(t *testing.T, c *client.Client) (*client.BumpResponse, error) {
 	return c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch})
 }
 
-// TestOutcome checks the outcome, class and code of writes after several attempts.
+// TestOutcome checks what a write reports after several attempts. Once an attempt may have been applied, the outcome is
+// unknown until a success or a stored refusal settles it. All attempts have the same idempotency key.
 func TestOutcome(t *testing.T) {
 	tests := []struct {
 		name     string
-		nodes    []node
+		nodes    []node         // what each attempt meets; the last one repeats
 		want     client.Outcome // empty for success
 		class    error
 		code     client.Code
 		attempts int // 0 if the call used all its time, -1 if it gave up before
 	}{
-		{"success", []node{done}, "", nil, "", 1},
-		{"no leader, then success", []node{noLeader, dead, done}, "", nil, "", 3},
-		{"timeout, then success", []node{outOfTime, done}, "", nil, "", 2},
-		{"broken connection, then success", []node{broken, done}, "", nil, "", 2},
-		{"throttled, then success", []node{throttled, done}, "", nil, "", 2},
-		{"conflict", []node{conflict}, client.OutcomeRejected, client.ErrConflict, client.CodeVersionConflict, 1},
-		{"forbidden", []node{forbidden}, client.OutcomeRejected, client.ErrNotAllowed, client.CodeForbidden, 1},
-		{"never a leader", []node{noLeader}, client.OutcomeNotApplied, client.ErrUnavailable, client.CodeNoLeader, 0},
-		{"never a connection", []node{dead}, client.OutcomeNotApplied, client.ErrUnavailable, "", -1},
-		{"always a timeout", []node{outOfTime}, client.OutcomeUnknown, client.ErrUnknownOutcome, client.CodeOutcomeUnknown, 0},
-		{"broken, then never a connection", []node{broken, dead}, client.OutcomeUnknown, client.ErrUnknownOutcome, "", 0},
-		{"timeout, then never a leader", []node{outOfTime, noLeader}, client.OutcomeUnknown, client.ErrUnknownOutcome, client.CodeNoLeader, 0},
-		{"hanging nodes", []node{hang}, client.OutcomeUnknown, client.ErrUnknownOutcome, "", 0},
-		{"broken, settled by a conflict", []node{broken, conflict}, client.OutcomeRejected, client.ErrConflict, client.CodeVersionConflict, 2},
-		{"broken, settled by the key", []node{broken, keyReused}, client.OutcomeRejected, client.ErrInvalid, client.CodeIdempotencyKeyReused, 2},
-		{"broken, not settled by a refusal before the log", []node{broken, forbidden}, client.OutcomeUnknown, client.ErrUnknownOutcome, client.CodeForbidden, 2},
-		{"broken, not settled by an unknown route", []node{broken, noSuchRoute}, client.OutcomeUnknown, client.ErrUnknownOutcome, client.CodeNotFound, 2},
-		{"broken, not settled by the conflict of another server", []node{broken, answer(409, "?")}, client.OutcomeUnknown, client.ErrUnknownOutcome, "", 2},
-		{"a defect", []node{refuse(500, client.CodeBumpFailed, client.OutcomeNotApplied)}, client.OutcomeNotApplied, nil, client.CodeBumpFailed, 1},
-		{"a defect with an unknown outcome", []node{refuse(500, client.CodeInternal, client.OutcomeUnknown)}, client.OutcomeUnknown, client.ErrUnknownOutcome, client.CodeInternal, 1},
-		{"a gateway's error, then success", []node{stranger(502, "bad gateway"), done}, "", nil, "", 2},
-		{"a gateway's error, then never a leader", []node{stranger(502, "bad gateway"), noLeader}, client.OutcomeUnknown, client.ErrUnknownOutcome, client.CodeNoLeader, 0},
-		{"always a gateway's error", []node{stranger(502, "bad gateway")}, client.OutcomeUnknown, client.ErrUnknownOutcome, "", -1},
-		{"a replaced error", []node{answer(500, "oops")}, client.OutcomeUnknown, client.ErrUnknownOutcome, "", 1},
-		{"a replaced response", []node{answer(200, "<html>")}, client.OutcomeUnknown, client.ErrUnknownOutcome, "", 3},
-		{"a rejection with 503", []node{refuse(503, "ODD", client.OutcomeRejected)}, client.OutcomeRejected, client.ErrUnavailable, "ODD", 1},
+		{name: "success", nodes: []node{done}, want: "", attempts: 1},
+		{name: "no leader, then success", nodes: []node{noLeader, dead, done}, want: "", attempts: 3},
+		{name: "timeout, then success", nodes: []node{outOfTime, done}, want: "", attempts: 2},
+		{name: "broken connection, then success", nodes: []node{broken, done}, want: "", attempts: 2},
+		{name: "throttled, then success", nodes: []node{throttled, done}, want: "", attempts: 2},
+		{
+			name: "conflict", nodes: []node{conflict}, want: client.OutcomeRejected, class: client.ErrConflict,
+			code: client.CodeVersionConflict, attempts: 1,
+		},
+		{
+			name: "forbidden", nodes: []node{forbidden}, want: client.OutcomeRejected, class: client.ErrNotAllowed,
+			code: client.CodeForbidden, attempts: 1,
+		},
+		{
+			name: "never a leader", nodes: []node{noLeader}, want: client.OutcomeNotApplied,
+			class: client.ErrUnavailable, code: client.CodeNoLeader, attempts: 0,
+		},
+		{name: "never a connection", nodes: []node{dead}, want: client.OutcomeNotApplied, class: client.ErrUnavailable, attempts: -1},
+		{
+			name: "always a timeout", nodes: []node{outOfTime}, want: client.OutcomeUnknown,
+			class: client.ErrUnknownOutcome, code: client.CodeOutcomeUnknown, attempts: 0,
+		},
+		{
+			name: "broken, then never a connection", nodes: []node{broken, dead}, want: client.OutcomeUnknown,
+			class: client.ErrUnknownOutcome, attempts: 0,
+		},
+		{
+			name: "timeout, then never a leader", nodes: []node{outOfTime, noLeader}, want: client.OutcomeUnknown,
+			class: client.ErrUnknownOutcome, code: client.CodeNoLeader, attempts: 0,
+		},
+		{name: "hanging nodes", nodes: []node{hang}, want: client.OutcomeUnknown, class: client.ErrUnknownOutcome, attempts: 0},
+		{
+			name: "broken, settled by a conflict", nodes: []node{broken, conflict}, want: client.OutcomeRejected,
+			class: client.ErrConflict, code: client.CodeVersionConflict, attempts: 2,
+		},
+		{
+			name: "broken, settled by the key", nodes: []node{broken, keyReused}, want: client.OutcomeRejected,
+			class: client.ErrInvalid, code: client.CodeIdempotencyKeyReused, attempts: 2,
+		},
+		{
+			name: "broken, not settled by a refusal before the log", nodes: []node{broken, forbidden},
+			want: client.OutcomeUnknown, class: client.ErrUnknownOutcome, code: client.CodeForbidden, attempts: 2,
+		},
+		{
+			name: "broken, not settled by an unknown route", nodes: []node{broken, noSuchRoute},
+			want: client.OutcomeUnknown, class: client.ErrUnknownOutcome, code: client.CodeNotFound, attempts: 2,
+		},
+		{
+			name: "broken, not settled by the conflict of another server", nodes: []node{broken, answer(409, "?")},
+			want: client.OutcomeUnknown, class: client.ErrUnknownOutcome, attempts: 2,
+		},
+		{
+			name: "a defect", nodes: []node{refuse(500, client.CodeBumpFailed, client.OutcomeNotApplied)},
+			want: client.OutcomeNotApplied, code: client.CodeBumpFailed, attempts: 1,
+		},
+		{
+			name:  "a defect with an unknown outcome",
+			nodes: []node{refuse(500, client.CodeInternal, client.OutcomeUnknown)}, want: client.OutcomeUnknown,
+			class: client.ErrUnknownOutcome, code: client.CodeInternal, attempts: 1,
+		},
+		{name: "a gateway's error, then success", nodes: []node{stranger(502, "bad gateway"), done}, want: "", attempts: 2},
+		{
+			name: "a gateway's error, then never a leader", nodes: []node{stranger(502, "bad gateway"), noLeader},
+			want: client.OutcomeUnknown, class: client.ErrUnknownOutcome, code: client.CodeNoLeader, attempts: 0,
+		},
+		{
+			name: "always a gateway's error", nodes: []node{stranger(502, "bad gateway")}, want: client.OutcomeUnknown,
+			class: client.ErrUnknownOutcome, attempts: -1,
+		},
+		{
+			name: "a replaced error", nodes: []node{answer(500, "oops")}, want: client.OutcomeUnknown,
+			class: client.ErrUnknownOutcome, attempts: 1,
+		},
+		{
+			name: "a replaced response", nodes: []node{answer(200, "<html>")}, want: client.OutcomeUnknown,
+			class: client.ErrUnknownOutcome, attempts: 3,
+		},
+		{
+			name: "a rejection with 503", nodes: []node{refuse(503, "ODD", client.OutcomeRejected)},
+			want: client.OutcomeRejected, class: client.ErrUnavailable, code: "ODD", attempts: 1,
+		},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -114,6 +170,7 @@ func checkClass(t *testing.T, err, want error) {
 	}
 }
 
+// TestErrorClasses checks which sentinel error each HTTP status matches.
 func TestErrorClasses(t *testing.T) {
 	classes := map[error][]int{
 		client.ErrInvalid:     {400, 405, 413, 415, 422},
@@ -133,6 +190,8 @@ func TestErrorClasses(t *testing.T) {
 	}
 }
 
+// TestErrorHasAllFields checks that an Error has everything that the refusal said, and also the endpoint and the
+// idempotency key.
 func TestErrorHasAllFields(t *testing.T) {
 	c, _ := play(t, 1, conflict)
 	_, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}, client.IdempotencyKey("mine"))
@@ -151,6 +210,8 @@ func TestErrorHasAllFields(t *testing.T) {
 	if got, want := err.Error(), "tesd at http://n1: VERSION_CONFLICT: why"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
+
+	// If the outcome is unknown, the text names the key for a retry.
 	c, _ = play(t, 1, answer(500, " oops\n"))
 	_, err = c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}, client.IdempotencyKey("mine"))
 	if got, want := err.Error(), `tesd at http://n1: status 500: oops (outcome unknown; idempotency key "mine")`; got != want {
@@ -172,35 +233,41 @@ func TestErrorOfEndedCall(t *testing.T) {
 		attempts int
 	}{
 		{
-			"too little time for the wait", []node{busy}, 2 * time.Second, 0,
-			"tesd at http://n2: NO_LEADER: none; gave up: context deadline exceeded", context.DeadlineExceeded, nil, 2,
+			name: "too little time for the wait", nodes: []node{busy}, timeout: 2 * time.Second,
+			want:  "tesd at http://n2: NO_LEADER: none; gave up: context deadline exceeded",
+			ended: context.DeadlineExceeded, attempts: 2,
 		},
 		{
-			"cancelled in the wait", []node{answer(429, "slow", "Retry-After: 3")}, 4 * time.Second, time.Second,
-			"tesd at http://n1: status 429: slow; gave up: context canceled", context.Canceled, nil, 1,
+			name: "cancelled in the wait", nodes: []node{answer(429, "slow", "Retry-After: 3")},
+			timeout: 4 * time.Second, after: time.Second,
+			want: "tesd at http://n1: status 429: slow; gave up: context canceled", ended: context.Canceled,
+			attempts: 1,
 		},
 		{
-			"cancelled in the wait after no connection", []node{busy, dead}, 4 * time.Second, time.Second,
-			"tesd at http://n1: NO_LEADER: none; http://n2: connection refused; gave up: context canceled", context.Canceled, nil, 2,
+			name: "cancelled in the wait after no connection", nodes: []node{busy, dead}, timeout: 4 * time.Second,
+			after: time.Second,
+			want:  "tesd at http://n1: NO_LEADER: none; http://n2: connection refused; gave up: context canceled",
+			ended: context.Canceled, attempts: 2,
 		},
 		{
-			"of a write that may have been applied", []node{outOfTime, throttled, throttled}, 4 * time.Second, 0,
-			`tesd at http://n1: TOO_MANY_REQUESTS; gave up: context deadline exceeded (outcome unknown; idempotency key "k")`,
-			context.DeadlineExceeded, nil, 3,
+			name: "of a write that may have been applied", nodes: []node{outOfTime, throttled, throttled},
+			timeout: 4 * time.Second,
+			want:    `tesd at http://n1: TOO_MANY_REQUESTS; gave up: context deadline exceeded (outcome unknown; idempotency key "k")`,
+			ended:   context.DeadlineExceeded, attempts: 3,
 		},
 		{
-			"cancelled in an attempt", []node{dead, hang}, 4 * time.Second, time.Second,
-			`tesd at http://n2: no response after 1s; http://n1: connection refused; gave up: context canceled (outcome unknown; idempotency key "k")`,
-			context.Canceled, context.Canceled, 2,
+			name: "cancelled in an attempt", nodes: []node{dead, hang}, timeout: 4 * time.Second, after: time.Second,
+			want:  `tesd at http://n2: no response after 1s; http://n1: connection refused; gave up: context canceled (outcome unknown; idempotency key "k")`,
+			ended: context.Canceled, cause: context.Canceled, attempts: 2,
 		},
 		{
-			"the time is up in an attempt", []node{dead, hang}, 800 * time.Millisecond, 0,
-			`tesd at http://n2: no response after 800ms; http://n1: connection refused; gave up: context deadline exceeded (outcome unknown; idempotency key "k")`,
-			context.DeadlineExceeded, context.DeadlineExceeded, 2,
+			name: "the time is up in an attempt", nodes: []node{dead, hang}, timeout: 800 * time.Millisecond,
+			want:  `tesd at http://n2: no response after 800ms; http://n1: connection refused; gave up: context deadline exceeded (outcome unknown; idempotency key "k")`,
+			ended: context.DeadlineExceeded, cause: context.DeadlineExceeded, attempts: 2,
 		},
 		{
-			"cancelled before", []node{done}, time.Second, -1,
-			"tesd: context canceled", context.Canceled, nil, 0,
+			name: "cancelled before", nodes: []node{done}, timeout: time.Second, after: -1,
+			want: "tesd: context canceled", ended: context.Canceled, attempts: 0,
 		},
 	}
 	for _, test := range tests {
@@ -233,6 +300,8 @@ func TestErrorOfEndedCall(t *testing.T) {
 	}
 }
 
+// TestReadsHaveNoUnknownOutcome checks that a failed read or dry run is merely unavailable, where a write would have an
+// unknown outcome. Neither sends an idempotency key.
 func TestReadsHaveNoUnknownOutcome(t *testing.T) {
 	for i, n := range []node{broken, outOfTime, hang, answer(502, "")} {
 		synctest.Test(t, func(t *testing.T) {
@@ -303,6 +372,8 @@ func TestPace(t *testing.T) {
 	}
 }
 
+// TestBackoffGrowsToItsLimit checks that the pauses between attempts stay below a bound that doubles from 10 ms to one
+// second, and that the client tries until its timeout.
 func TestBackoffGrowsToItsLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, s := play(t, 1, noLeader)
@@ -406,6 +477,7 @@ func (t *trickle) Read(b []byte) (int, error) {
 	return copy(b, strings.Repeat(" ", 1<<20)), nil
 }
 
+// TestContextEndsCall checks that canceling a write ends it at once, with an unknown outcome.
 func TestContextEndsCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, s := play(t, 3, hang)
@@ -417,6 +489,7 @@ func TestContextEndsCall(t *testing.T) {
 		}
 		checkClass(t, err, client.ErrUnknownOutcome)
 
+		// With a context that is already canceled, nothing is sent, so the outcome is certain.
 		_, err = c.Bump(ctx, client.BumpRequest{Scope: client.Patch})
 		if len(s.attempts) != 1 || !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v after %d attempts", err, len(s.attempts))
@@ -425,6 +498,7 @@ func TestContextEndsCall(t *testing.T) {
 	})
 }
 
+// TestNodeLocalReadsAskOnce checks that Health tries each of three dead endpoints once, and does not wait to retry.
 func TestNodeLocalReadsAskOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, s := play(t, 3, dead)
@@ -438,7 +512,8 @@ func TestNodeLocalReadsAskOnce(t *testing.T) {
 
 var uuid = regexp.MustCompile(`^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$`)
 
-// TestFailover uses real connections to two dead endpoints and a live one.
+// TestFailover checks that a write gets past two dead endpoints to a live one over real connections, and that each
+// write has its own UUID as its key.
 func TestFailover(t *testing.T) {
 	keys := make(chan string, 10)
 	live := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -468,8 +543,9 @@ func TestFailover(t *testing.T) {
 	}
 }
 
+// TestNextCallStartsAtLastEndpoint checks that once n1 has failed, the client stays with n2, even after a refusal.
 func TestNextCallStartsAtLastEndpoint(t *testing.T) {
-	c, s := play(t, 3, dead, done, done, conflict, done)
+	c, s := play(t, 3, dead, done, done, conflict, done) // three endpoints, and what each attempt meets
 	for range 4 {
 		bump(t, c)
 	}
@@ -512,6 +588,8 @@ func TestRealConnections(t *testing.T) {
 	}
 }
 
+// TestSlowCall checks that a call that takes over two seconds is reported once, with the endpoint that it waits for and
+// the last error.
 func TestSlowCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var reports []string

@@ -16,6 +16,7 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
+// TestNewNamesAllFaults checks that New reports every invalid endpoint and option in one error.
 func TestNewNamesAllFaults(t *testing.T) {
 	tests := []struct {
 		name      string
@@ -215,6 +216,8 @@ func TestRequests(t *testing.T) {
 	}
 }
 
+// TestReady checks that Ready returns the report of the first endpoint that is ready, or an error together with the
+// report if none is.
 func TestReady(t *testing.T) {
 	lagging := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Tes-Request-Id", "r1")
@@ -238,6 +241,8 @@ func TestReady(t *testing.T) {
 	}
 }
 
+// TestBadKeyIsNotSent checks that the client itself refuses an idempotency key that is too long, or that a header could
+// not carry unchanged.
 func TestBadKeyIsNotSent(t *testing.T) {
 	c := newClient(t, []string{"http://127.0.0.1:1"})
 	for _, key := range []string{" a", "a ", "a\n", "é", strings.Repeat("k", 256)} {

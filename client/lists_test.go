@@ -59,8 +59,10 @@ func pages(t *testing.T, n, most int) (c *client.Client, asked func() []string) 
 	}
 }
 
+// TestLists checks that the iterators over entities and events follow the pages up to their limit, and request no more
+// than they need.
 func TestLists(t *testing.T) {
-	c, asked := pages(t, 2500, 1000)
+	c, asked := pages(t, 2500, 1000) // 2,500 items, in pages of up to 1,000
 	for _, limit := range []int{0, 1, 999, 1000, 1001, 2500, 3000} {
 		want := 2500
 		if limit > 0 {
@@ -90,7 +92,8 @@ func TestLists(t *testing.T) {
 			}
 		}
 	}
-	asked()
+
+	asked() // forgets the requests so far
 	for range c.Entities(t.Context(), client.RegistryOptions{Type: "component"}) {
 		break
 	}
@@ -106,6 +109,8 @@ func TestLists(t *testing.T) {
 	}
 }
 
+// TestListsEndWithError checks that if the second page fails, the iterator yields the 1,000 items of the first and then
+// the error.
 func TestListsEndWithError(t *testing.T) {
 	c, _ := pages(t, 2500, 1000)
 	n, last := 0, error(nil)

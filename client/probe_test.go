@@ -29,6 +29,8 @@ func delayed(probe, request time.Duration) node {
 	}
 }
 
+// TestStalledEndpoint checks that the client soon leaves a first endpoint that hangs, but stays with one that is only
+// slow. It tells them apart by probing /livez, and sends every attempt with the same idempotency key.
 func TestStalledEndpoint(t *testing.T) {
 	small := func(t *testing.T, c *client.Client) error { _, err := bump(t, c); return err }
 	large := func(t *testing.T, c *client.Client) error {
@@ -37,7 +39,8 @@ func TestStalledEndpoint(t *testing.T) {
 	}
 	member := func(t *testing.T, c *client.Client) error { _, err := c.RemoveNode(t.Context(), "n4"); return err }
 	const short, long = 500 * time.Millisecond, 1500 * time.Millisecond
-	busy, far := delayed(0, long), delayed(short, long)
+	busy := delayed(0, long)    // answers a probe at once, and a request late
+	far := delayed(short, long) // answers both late
 	for _, test := range []struct {
 		name       string
 		call       func(*testing.T, *client.Client) error
@@ -46,17 +49,31 @@ func TestStalledEndpoint(t *testing.T) {
 		within     time.Duration
 		want       error
 	}{
-		{"paused", small, hang, done, "n1 n2", short, nil},
-		{"large body", large, hang, done, "n2", short, nil},
-		{"membership change", member, hang, done, "n2", short, nil},
-		{"busy cluster", small, busy, busy, "n1", long, nil},
-		{"slow link", small, far, far, "n1", long, nil},
-		{"the others are down", small, far, dead, "n1", long, nil},
-		{"the others are not tesd", small, far, stranger(200, ""), "n1", long, nil},
-		{"stored refusal", small, hang, conflict, "n1 n2", short, client.ErrConflict},
-		{"busy branch", small, hang, refuse(409, client.CodeBranchBusy, client.OutcomeRejected), "n1 n2", short, client.ErrUnknownOutcome},
-		{"other repository", small, hang, refuse(409, client.CodeOtherRepository, client.OutcomeRejected), "n1 n2", short, client.ErrUnknownOutcome},
-		{"frozen registry", small, hang, refuse(409, client.CodeRegistryFrozen, client.OutcomeRejected), "n1 n2", short, client.ErrUnknownOutcome},
+		{name: "paused", call: small, n1: hang, others: done, sentTo: "n1 n2", within: short, want: nil},
+		{name: "large body", call: large, n1: hang, others: done, sentTo: "n2", within: short, want: nil},
+		{name: "membership change", call: member, n1: hang, others: done, sentTo: "n2", within: short, want: nil},
+		{name: "busy cluster", call: small, n1: busy, others: busy, sentTo: "n1", within: long, want: nil},
+		{name: "slow link", call: small, n1: far, others: far, sentTo: "n1", within: long, want: nil},
+		{name: "the others are down", call: small, n1: far, others: dead, sentTo: "n1", within: long, want: nil},
+		{name: "the others are not tesd", call: small, n1: far, others: stranger(200, ""), sentTo: "n1", within: long, want: nil},
+
+		// n1 may have applied the write. Only a refusal that the cluster stores under the key proves that it has not.
+		{name: "stored refusal", call: small, n1: hang, others: conflict, sentTo: "n1 n2", within: short, want: client.ErrConflict},
+		{
+			name: "busy branch", call: small, n1: hang,
+			others: refuse(409, client.CodeBranchBusy, client.OutcomeRejected), sentTo: "n1 n2", within: short,
+			want: client.ErrUnknownOutcome,
+		},
+		{
+			name: "other repository", call: small, n1: hang,
+			others: refuse(409, client.CodeOtherRepository, client.OutcomeRejected), sentTo: "n1 n2", within: short,
+			want: client.ErrUnknownOutcome,
+		},
+		{
+			name: "frozen registry", call: small, n1: hang,
+			others: refuse(409, client.CodeRegistryFrozen, client.OutcomeRejected), sentTo: "n1 n2", within: short,
+			want: client.ErrUnknownOutcome,
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -22,7 +22,8 @@ func releaseShop(ctx context.Context, c *client.Client, component string, publis
 	return err
 }
 
-// TestReleaseCommitsItsOwnContents lets a second run with the same key replace the contents while the first is publishing.
+// TestReleaseCommitsItsOwnContents checks that a release ends with the contents of the run that commits it. The test
+// lets a second run with the same key replace the contents while the first is publishing.
 func TestReleaseCommitsItsOwnContents(t *testing.T) {
 	s := clienttest.New(t)
 	var entities []client.Entity

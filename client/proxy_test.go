@@ -22,6 +22,8 @@ func clientWithProxy(t *testing.T, endpoint string, proxy *httptest.Server) *cli
 	return newClient(t, []string{endpoint}, client.WithHTTPClient(h))
 }
 
+// TestErrorsNameProxy checks that when a proxy refuses a connection or is down, the errors of a request and of a watch
+// name the proxy, without its password.
 func TestErrorsNameProxy(t *testing.T) {
 	refusing := func(statusLine string) *httptest.Server {
 		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -69,12 +69,17 @@ func (b *branch) wantState(r *client.Run, state string) {
 	}
 }
 
+// TestRunThatLostItsLeaseContinuesUntilItIsSuperseded checks that a run whose lease has expired can take it again, but
+// not once another release has started on the branch.
 func TestRunThatLostItsLeaseContinuesUntilItIsSuperseded(t *testing.T) {
 	b := newBranch(t)
 	paused := b.mustStart("c1")
+
+	// While the lease lasts, commit c2 cannot start a release.
 	_, err := b.start(client.Source{Repository: "origin", Commit: "c2"}, 99)
 	b.want(err, client.CodeBranchBusy)
 
+	// The lease expires, and Confirm opens the reservation again.
 	b.elapsed.Add(int64(client.DefaultLease))
 	b.wantState(paused, "abandoned")
 	b.want(paused.Confirm(t.Context()), "")
@@ -83,6 +88,7 @@ func TestRunThatLostItsLeaseContinuesUntilItIsSuperseded(t *testing.T) {
 		t.Error("the run does not know that it has lost its lease")
 	}
 
+	// It expires again, and this time c2 starts. The first run can do nothing more.
 	b.elapsed.Add(int64(client.DefaultLease))
 	if next := b.mustStart("c2"); next.Reserved.Version() != "1.0.2" || b.reservation(paused).Release.SupersededBy != next.Reserved.Reservation {
 		t.Fatalf("the next release has %s, and the first is %+v", next.Reserved.Version(), b.reservation(paused).Release)
@@ -93,6 +99,8 @@ func TestRunThatLostItsLeaseContinuesUntilItIsSuperseded(t *testing.T) {
 	b.want(err, client.CodeReservationEnded)
 }
 
+// TestFailedRunLeavesTheReleaseToTheOther checks that if one of two runs of a release fails, the reservation stays open
+// for the other, even if the first asks to free its versions.
 func TestFailedRunLeavesTheReleaseToTheOther(t *testing.T) {
 	b := newBranch(t)
 	first := b.mustStart("c1")
@@ -114,6 +122,8 @@ type exitStatus int
 func (s exitStatus) Error() string { return "the token hunter2 was rejected" }
 func (s exitStatus) ExitCode() int { return int(s) }
 
+// TestRunReportsItsUploadAndItsFailureAfterItWasSuperseded checks that the cluster still records what a superseded run
+// has uploaded and where it failed. The text of the error, which has the password hunter2, is not stored.
 func TestRunReportsItsUploadAndItsFailureAfterItWasSuperseded(t *testing.T) {
 	b := newBranch(t)
 	paused := b.mustStart("c1")
@@ -138,6 +148,8 @@ func TestRunReportsItsUploadAndItsFailureAfterItWasSuperseded(t *testing.T) {
 	}
 }
 
+// TestRunWithRejectedURLReportsItsFailure checks that a job's URL that is too long for the cluster keeps the run
+// neither from starting nor from reporting its failure.
 func TestRunWithRejectedURLReportsItsFailure(t *testing.T) {
 	b := newBranch(t)
 	claim := client.Claim{Source: client.Source{Commit: "c1"}, Basis: 99, URL: "https://ci.example/" + strings.Repeat("x", 5000)}
@@ -149,6 +161,8 @@ func TestRunWithRejectedURLReportsItsFailure(t *testing.T) {
 	}
 }
 
+// TestFrozenRegistryRepeatsNoFailedRelease checks that a freeze also stops the rerun of a failed release, whether it
+// joins the reservation or repeats its idempotency key.
 func TestFrozenRegistryRepeatsNoFailedRelease(t *testing.T) {
 	b := newBranch(t)
 	failed := b.mustStart("c1")
@@ -174,6 +188,8 @@ func TestFrozenRegistryRepeatsNoFailedRelease(t *testing.T) {
 	}
 }
 
+// TestOldestLeaseIsFirst checks that among the runs of a release, the one that joined earliest is first, whatever its
+// name. When it ends, the next takes its place.
 func TestOldestLeaseIsFirst(t *testing.T) {
 	b := newBranch(t)
 	runs := []*client.Run{b.mustStart("c1")}
@@ -193,22 +209,29 @@ func TestOldestLeaseIsFirst(t *testing.T) {
 	}
 }
 
+// TestUploadedVersionIsNeverFreed checks that a version stays taken once its upload is reported, even after an abandon
+// or a revert that asks for reuse.
 func TestUploadedVersionIsNeverFreed(t *testing.T) {
 	b := newBranch(t)
 	r := b.mustStart("c1")
 	report := func(tree, entity, version string) error {
 		return r.Report(t.Context(), client.ProgressRequest{Commit: "r", Tree: tree, Uploads: []client.Upload{{EntityID: entity, Version: version, Command: "x"}}})
 	}
+
+	// A report must name the reserved entity and version, and the same tree as earlier reports.
 	b.want(report("t", "other", "1.0.1"), client.CodeInvalidRequest)
 	b.want(report("t", "a", "1.0.0"), client.CodeInvalidRequest)
 	b.want(report("t", "a", "1.0.1"), "")
 	b.want(report("other", "a", "1.0.1"), client.CodeTreeMismatch)
+
+	// An abandon does not free 1.0.1.
 	_, err := b.Abandon(t.Context(), r.Reserved.Reservation, client.AbandonRequest{Reuse: true})
 	b.want(err, "")
 	if r = b.mustStart("c2"); r.Reserved.Version() != "1.0.2" {
 		t.Fatalf("after an abandon, the next release has %s", r.Reserved.Version())
 	}
 
+	// A revert does not free 1.0.2.
 	b.want(report("t", "a", "1.0.2"), "")
 	committed, err := r.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, nil)
 	b.want(err, "")
@@ -219,25 +242,37 @@ func TestUploadedVersionIsNeverFreed(t *testing.T) {
 	}
 }
 
+// TestClaimsThatAreRefused checks each reason for which a release cannot start. The last argument of start is the
+// revision on which the plan is based, and 99 is later than any.
 func TestClaimsThatAreRefused(t *testing.T) {
 	b := newBranch(t)
 	r := b.mustStart("c1")
 	_, err := r.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, nil)
 	b.want(err, "")
+
+	// The plan was made before the last release was committed.
 	_, err = b.start(client.Source{Repository: "origin", Commit: "c2"}, r.Reserved.Revision)
 	b.want(err, client.CodePlanOutdated)
+
+	// The entity belongs to another repository.
 	_, err = b.start(client.Source{Repository: "other", Commit: "c2"}, 99)
 	b.want(err, client.CodeOtherRepository)
+
+	// The lease is too short, or the revision too large.
 	_, err = b.StartRun(t.Context(), client.BumpRequest{Scope: client.Patch, EntityID: "a"}, client.Claim{Source: client.Source{Commit: "c1"}, LeaseMillis: 999})
 	if b.want(err, client.CodeInvalidRequest); !strings.Contains(err.Error(), "claim.leaseMillis") {
 		t.Errorf("the error does not name the field: %v", err)
 	}
 	_, err = b.start(client.Source{Repository: "origin", Commit: "c2"}, 1<<53) // its receipt would not be canonical JSON
 	b.want(err, client.CodeInvalidRequest)
+
+	// Another repository can take the entity over if it says so.
 	_, err = b.start(client.Source{Repository: "other", Commit: "c2", TakeOver: true}, 99)
 	b.want(err, "")
 }
 
+// TestSourceLosesItsCredentials checks that the user and password in a repository's URL are not stored, so that two
+// jobs with different passwords count as one repository.
 func TestSourceLosesItsCredentials(t *testing.T) {
 	b := newBranch(t)
 	const url = "https://git.example/shop"

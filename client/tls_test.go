@@ -22,7 +22,7 @@ import (
 	"github.com/tesd/tesd/internal/auth/certs"
 )
 
-// TestCertificates calls servers with and without TLS, with what people mix up.
+// TestCertificates checks that each common mistake with TLS gets an error in plain words.
 func TestCertificates(t *testing.T) {
 	ca, config := newAuthority(t)
 	trusted, err := certs.Authorities(ca)
@@ -47,14 +47,30 @@ func TestCertificates(t *testing.T) {
 		config   *tls.Config
 		want     string // in the error; none if empty
 	}{
-		"right":                {"https://" + secure, &tls.Config{RootCAs: trusted}, ""},
-		"an unknown authority": {"https://" + secure, &tls.Config{RootCAs: x509.NewCertPool()}, "its certificate is from an authority that this client does not trust"},
-		"another host": {"https://" + strings.Replace(secure, "127.0.0.1", "localhost", 1), &tls.Config{RootCAs: trusted},
-			"its certificate is valid for 127.0.0.1, not for localhost"},
-		"expired": {"https://" + secure, &tls.Config{RootCAs: trusted, Time: func() time.Time { return time.Now().AddDate(2, 0, 0) }},
-			"its certificate is valid from "},
-		"plain HTTP to TLS": {"http://" + secure, &tls.Config{}, "the server uses TLS; use an https:// endpoint"},
-		"TLS to plain HTTP": {"https://" + plain, &tls.Config{}, "the server does not use TLS; use an http:// endpoint"},
+		"right": {endpoint: "https://" + secure, config: &tls.Config{RootCAs: trusted}, want: ""},
+		"an unknown authority": {
+			endpoint: "https://" + secure,
+			config:   &tls.Config{RootCAs: x509.NewCertPool()},
+			want:     "its certificate is from an authority that this client does not trust",
+		},
+		"another host": {
+			endpoint: "https://" + strings.Replace(secure, "127.0.0.1", "localhost", 1),
+			config:   &tls.Config{RootCAs: trusted},
+			want:     "its certificate is valid for 127.0.0.1, not for localhost",
+		},
+		"expired": {
+			endpoint: "https://" + secure,
+			config:   &tls.Config{RootCAs: trusted, Time: func() time.Time { return time.Now().AddDate(2, 0, 0) }},
+			want:     "its certificate is valid from ",
+		},
+		"plain HTTP to TLS": {
+			endpoint: "http://" + secure, config: &tls.Config{}, want: "the server uses TLS; use an https:// endpoint",
+		},
+		"TLS to plain HTTP": {
+			endpoint: "https://" + plain,
+			config:   &tls.Config{},
+			want:     "the server does not use TLS; use an http:// endpoint",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -176,6 +176,7 @@ func TestWire(t *testing.T) {
 	}
 }
 
+// TestValidationHasNoNull checks that empty lists of findings are not encoded as null, with either JSON package.
 func TestValidationHasNoNull(t *testing.T) {
 	for name, marshal := range map[string]func(any) ([]byte, error){
 		"v1": json.Marshal,

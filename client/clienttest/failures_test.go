@@ -78,7 +78,8 @@ func send(t *testing.T, method, url, body string) (status int, failure client.Er
 	return resp.StatusCode, decoded.Error
 }
 
-// TestOtherRequestsDoNotCount sends a malformed request and one about the node, which do not use up a failure.
+// TestOtherRequestsDoNotCount checks that a planned failure is not used up by a malformed request or by one about the
+// node, so that it hits the dry run after them.
 func TestOtherRequestsDoNotCount(t *testing.T) {
 	srv := start(t)
 	srv.FailNext(1, client.CodeForbidden)
@@ -101,15 +102,23 @@ func TestClientRetries(t *testing.T) {
 		fail     func(*clienttest.Server)
 		replayed bool
 	}{
-		{"no leader, twice", func(srv *clienttest.Server) { srv.FailNext(2, client.CodeNoLeader) }, false},
-		{"unknown and not applied", func(srv *clienttest.Server) { srv.FailNext(1, client.CodeOutcomeUnknown) }, false},
-		{"unknown and applied", func(srv *clienttest.Server) { srv.LoseAnswers(1) }, true},
-		{"unknown and applied, twice", func(srv *clienttest.Server) { srv.LoseAnswers(2) }, true},
-		{"applied, then no leader", func(srv *clienttest.Server) {
-			srv.LoseAnswers(1)
-			srv.FailNext(1, client.CodeNoLeader)
-		}, true},
-		{"nothing", func(srv *clienttest.Server) { srv.FailNext(0, client.CodeNoLeader) }, false},
+		{name: "no leader, twice", fail: func(srv *clienttest.Server) { srv.FailNext(2, client.CodeNoLeader) }, replayed: false},
+		{
+			name:     "unknown and not applied",
+			fail:     func(srv *clienttest.Server) { srv.FailNext(1, client.CodeOutcomeUnknown) },
+			replayed: false,
+		},
+		{name: "unknown and applied", fail: func(srv *clienttest.Server) { srv.LoseAnswers(1) }, replayed: true},
+		{name: "unknown and applied, twice", fail: func(srv *clienttest.Server) { srv.LoseAnswers(2) }, replayed: true},
+		{
+			name: "applied, then no leader",
+			fail: func(srv *clienttest.Server) {
+				srv.LoseAnswers(1)
+				srv.FailNext(1, client.CodeNoLeader)
+			},
+			replayed: true,
+		},
+		{name: "nothing", fail: func(srv *clienttest.Server) { srv.FailNext(0, client.CodeNoLeader) }, replayed: false},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -138,7 +147,8 @@ func TestAlways(t *testing.T) {
 	}
 }
 
-// TestUnknownOutcome repeats a write with its key, to learn whether it was applied.
+// TestUnknownOutcome checks that after an unknown outcome, repeating the write with the error's key leads to exactly
+// one bump, whether or not the first was applied.
 func TestUnknownOutcome(t *testing.T) {
 	for _, applied := range []bool{true, false} {
 		srv := start(t)
@@ -147,7 +157,7 @@ func TestUnknownOutcome(t *testing.T) {
 		} else {
 			srv.FailNext(1, client.CodeOutcomeUnknown)
 		}
-		srv.FailNext(clienttest.Always, client.CodeNoLeader)
+		srv.FailNext(clienttest.Always, client.CodeNoLeader) // so that the client's own retries settle nothing
 		_, err := bump(t, srv.Client(client.WithTimeout(shortTimeout)))
 		got, ok := errors.AsType[*client.Error](err)
 		if !ok || !errors.Is(err, client.ErrUnknownOutcome) {

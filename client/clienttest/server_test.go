@@ -41,7 +41,8 @@ func bump(t *testing.T, c *client.Client, options ...client.WriteOption) (*clien
 	return c.Bump(t.Context(), client.BumpRequest{Scope: client.Minor, EntityID: shop}, options...)
 }
 
-// TestLikeCluster checks that writes and reads work as in a cluster.
+// TestLikeCluster checks that the test server cascades, replays, refuses and signs as a cluster does. It starts with
+// shop 1.4.2 and its child cart.
 func TestLikeCluster(t *testing.T) {
 	srv := start(t)
 	c := srv.Client()
@@ -76,7 +77,7 @@ func TestLikeCluster(t *testing.T) {
 	}
 }
 
-// TestNodeRoutes checks the routes about the node and the cluster.
+// TestNodeRoutes checks that the test server presents itself as a healthy cluster of one node, which cannot be removed.
 func TestNodeRoutes(t *testing.T) {
 	srv := start(t)
 	c := srv.Client()
@@ -103,6 +104,7 @@ func TestNodeRoutes(t *testing.T) {
 	}
 }
 
+// TestWithClock checks that the given clock decides the timestamps, and when an idle registry counts as TERMINATED.
 func TestWithClock(t *testing.T) {
 	var now atomic.Int64
 	now.Store(1_000_000)
@@ -118,6 +120,7 @@ func TestWithClock(t *testing.T) {
 	}
 }
 
+// TestClose checks that a closed server refuses connections, can be closed again, and still tells its versions.
 func TestClose(t *testing.T) {
 	srv := start(t)
 	c := srv.Client(client.WithTimeout(50 * time.Millisecond))
