@@ -26,6 +26,8 @@ rank = {v: i for i, v in enumerate(sorted(set(versions) - {None}))}
 json.dump([v and {"Rank": rank[v], "Pre": v.is_prerelease} for v in versions], sys.stdout)
 `
 
+// TestPEP440AgreesWithPython checks that tesd and Python agree on which of 20,000 random versions are valid, which are
+// pre-releases, and how they sort.
 func TestPEP440AgreesWithPython(t *testing.T) {
 	random := rand.New(rand.NewPCG(440, 0))
 	var texts, keys []string
@@ -40,6 +42,7 @@ func TestPEP440AgreesWithPython(t *testing.T) {
 	slices.Sort(keys)
 	keys = slices.Compact(keys)
 
+	// Python returns each text's rank among the distinct versions, or null if it is invalid.
 	command := exec.Command(python(t), "-c", ranks)
 	command.Stdin = bytes.NewReader(must(json.Marshal(texts)))
 	var want []*struct {
@@ -59,6 +62,8 @@ func TestPEP440AgreesWithPython(t *testing.T) {
 		if rank, _ := slices.BinarySearch(keys, v.Key()); rank != want[i].Rank || v.IsPrerelease() != want[i].Pre {
 			t.Fatalf("%q: rank %d, pre-release %t, but Python says %+v", text, rank, v.IsPrerelease(), want[i])
 		}
+
+		// Every bump that applies gives a higher version.
 		for scope := version.Major; scope <= version.Next; scope++ {
 			if next, err := v.Increment(version.Step{Scope: scope}); err != version.ErrNotPrerelease && next.Compare(v) <= 0 {
 				t.Fatalf("%v of %q = %v, %v", scope, text, next, err)

@@ -21,6 +21,8 @@ func parse(scheme, text string) version.Version {
 	return must(must(version.ParseScheme(scheme)).Parse(text))
 }
 
+// TestIncrement checks the next version in each scheme, on 9 February 2026. A request is "SCHEME VERSION SCOPE
+// [PREID]".
 func TestIncrement(t *testing.T) {
 	now := time.Date(2026, 2, 9, 23, 59, 0, 0, time.UTC).UnixMilli()
 	for request, want := range map[string]string{
@@ -60,6 +62,7 @@ func TestIncrement(t *testing.T) {
 	}
 }
 
+// TestInvalid checks that malformed names of schemes are refused, and so are versions that do not fit their scheme.
 func TestInvalid(t *testing.T) {
 	for _, name := range strings.Fields("SemVer calver calver: calver:YYYY. calver:YYYY.QQ calver:0M.YYYY calver:YYYY.DD calver:MICRO calver:YYYYMM calver:YYYY.MICRO.0M") {
 		if _, err := version.ParseScheme(name); err == nil {
@@ -79,6 +82,8 @@ func TestInvalid(t *testing.T) {
 	}
 }
 
+// TestCalendarAgreesWithPackageTime checks that calendar versions have the same dates and ISO weeks as package time, on
+// a sample of days from 1970 to 2409.
 func TestCalendarAgreesWithPackageTime(t *testing.T) {
 	days, weeks := parse("calver:YYYY.0M.0D", "1969.01.01"), parse("calver:YYYY.WW", "1969.1")
 	for day := time.Unix(0, 0).UTC(); day.Year() < 2410; day = day.Add(271 * time.Hour) {
@@ -91,6 +96,8 @@ func TestCalendarAgreesWithPackageTime(t *testing.T) {
 	}
 }
 
+// TestKeysSortLikeSemVer checks that the keys of random versions sort as SemVer does, and that no key is a prefix of a
+// different one.
 func TestKeysSortLikeSemVer(t *testing.T) {
 	texts := rapid.StringMatching(`[01]\.(0|239|240|256)\.[01](-(0|9|10|a|ab|-)(\.(0|9|10|a|ab)){0,2})?(\+b)?`)
 	var all []string
@@ -108,6 +115,7 @@ func TestKeysSortLikeSemVer(t *testing.T) {
 	}
 }
 
+// TestLines checks which of a list of PEP 440 versions lie in a line such as 1.x. A malformed line contains none.
 func TestLines(t *testing.T) {
 	for text, want := range map[string]string{
 		"1.x": "1a1 1 1.0.5 1.1 1.10", "v1.x.x": "1a1 1 1.0.5 1.1 1.10", "1.0.x": "1a1 1 1.0.5", "1.01.x": "1.1", "0.x": "0 0.9", "1!1.x": "1!1",

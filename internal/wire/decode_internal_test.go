@@ -14,7 +14,8 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// TestDecodeFaults checks where faults are found, and that the rest is read.
+// TestDecodeFaults checks that each mistake in the body of a batch is reported with its path. A body is readable if the
+// decoder could go on to its end.
 func TestDecodeFaults(t *testing.T) {
 	const unknown = "is not a known field; the fields are requests, dryRun"
 	for _, c := range []struct {
@@ -22,44 +23,104 @@ func TestDecodeFaults(t *testing.T) {
 		readable   bool
 		want       []fsm.Problem
 	}{
-		{"sound", `{"requests":[{"scope":"patch"}]}`, true, nil},
-		{"null within a text", `{"requests":[{"scope":"patch","reason":"null"}]}`, true, nil},
-		{"byte-order mark", "\uFEFF" + `{"requests":[{"scope":"patch"}]}`, true, nil},
-		{"empty", "", false, []fsm.Problem{{Path: "", Message: "is empty"}}},
-		{"array", "[1]", false, []fsm.Problem{{Path: "", Message: "must be an object, not an array; put the array into the field requests"}}},
-		{"cut off within", `{"requests":[{"scope":"pa`, false, []fsm.Problem{{Path: "requests[0].scope", Message: "is not valid JSON: the text ends too early (line 1, column 26)"}}},
-		{"trailing", `{} {}`, false, []fsm.Problem{{Path: "", Message: "is not valid JSON: another value begins here; put all into one array (line 1, column 4)"}}},
-		{"syntax hides the rest", `{"x":1,"requests":[}`, false, []fsm.Problem{{Path: "requests", Message: "is not valid JSON: invalid character '}' at start of value (line 1, column 20)"}}},
-		{"kinds", `{"requests":[1,"a",true,[],{"scope":{},"reason":[],"cascade":"x","entityId":false}]}`, true, []fsm.Problem{
-			{Path: "requests[0]", Message: `must be an object, not a number; write {"scope": ...}`},
-			{Path: "requests[1]", Message: `must be an object, not a string; write {"scope": ...}`},
-			{Path: "requests[2]", Message: `must be an object, not true or false; write {"scope": ...}`},
-			{Path: "requests[3]", Message: `must be an object, not an array; write {"scope": ...}`},
-			{Path: "requests[4].scope", Message: "must be a string, not an object"},
-			{Path: "requests[4].reason", Message: "must be a string, not an array"},
-			{Path: "requests[4].cascade", Message: "must be true or false, not a string"},
-			{Path: "requests[4].entityId", Message: "must be a string, not true or false; put it in quotes"},
-		}},
-		{"nulls", `{"requests":[null,{"scope":null}],"dryRun":null}`, true, []fsm.Problem{
-			{Path: "requests[0]", Message: "must not be null"},
-			{Path: "requests[1].scope", Message: "must not be null"},
-			{Path: "dryRun", Message: "must not be null"},
-		}},
-		{"names", `{"a.b":1,"":2,"dryRun":true,"dryRun":false,"\u00e4":{"x":[1,{}]},"DryRun":0}`, true, []fsm.Problem{
-			{Path: `["a.b"]`, Message: unknown},
-			{Path: `[""]`, Message: unknown},
-			{Path: "dryRun", Message: "is given more than once"},
-			{Path: `["ä"]`, Message: unknown},
-			{Path: "DryRun", Message: "is not a known field; did you mean dryRun?"},
-			{Path: "requests", Message: "is required"},
-		}},
-		{"long name", `{"` + strings.Repeat(".", 1<<20) + `":1}`, true, []fsm.Problem{{Path: `["` + strings.Repeat(".", 64) + `…"]`, Message: unknown}, {Path: "requests", Message: "is required"}}},
-		{"too many", `{"requests":[` + strings.Repeat(`{"scope":"patch"},`, 256) + `1,"x",{"a":[]}],"a":1}`, false, []fsm.Problem{
-			{Path: "requests", Message: "has more than 256 elements"},
-		}},
-		{"depth 32", `{"x":` + strings.Repeat("[", 31) + strings.Repeat("]", 31) + `}`, true, []fsm.Problem{{Path: "x", Message: unknown}, {Path: "requests", Message: "is required"}}},
-		{"depth 33", `{"x":` + strings.Repeat("[", 32) + strings.Repeat("]", 32) + `}`, true, []fsm.Problem{{Path: "x", Message: "is nested deeper than 32"}, {Path: "requests", Message: "is required"}}},
-		{"depth of an excess", `{"requests":` + strings.Repeat(`[`, 100000), false, []fsm.Problem{{Path: "requests[0]", Message: "is not valid JSON: exceeded max depth (line 1, column 10012)"}}},
+		{name: "sound", body: `{"requests":[{"scope":"patch"}]}`, readable: true, want: nil},
+		{name: "null within a text", body: `{"requests":[{"scope":"patch","reason":"null"}]}`, readable: true, want: nil},
+		{name: "byte-order mark", body: "\uFEFF" + `{"requests":[{"scope":"patch"}]}`, readable: true, want: nil},
+		{name: "empty", readable: false, want: []fsm.Problem{{Path: "", Message: "is empty"}}},
+		{
+			name:     "array",
+			body:     "[1]",
+			readable: false,
+			want:     []fsm.Problem{{Path: "", Message: "must be an object, not an array; put the array into the field requests"}},
+		},
+		{
+			name:     "cut off within",
+			body:     `{"requests":[{"scope":"pa`,
+			readable: false,
+			want:     []fsm.Problem{{Path: "requests[0].scope", Message: "is not valid JSON: the text ends too early (line 1, column 26)"}},
+		},
+		{
+			name:     "trailing",
+			body:     `{} {}`,
+			readable: false,
+			want:     []fsm.Problem{{Path: "", Message: "is not valid JSON: another value begins here; put all into one array (line 1, column 4)"}},
+		},
+		{
+			name:     "syntax hides the rest",
+			body:     `{"x":1,"requests":[}`,
+			readable: false,
+			want:     []fsm.Problem{{Path: "requests", Message: "is not valid JSON: invalid character '}' at start of value (line 1, column 20)"}},
+		},
+		{
+			name:     "kinds",
+			body:     `{"requests":[1,"a",true,[],{"scope":{},"reason":[],"cascade":"x","entityId":false}]}`,
+			readable: true,
+			want: []fsm.Problem{
+				{Path: "requests[0]", Message: `must be an object, not a number; write {"scope": ...}`},
+				{Path: "requests[1]", Message: `must be an object, not a string; write {"scope": ...}`},
+				{Path: "requests[2]", Message: `must be an object, not true or false; write {"scope": ...}`},
+				{Path: "requests[3]", Message: `must be an object, not an array; write {"scope": ...}`},
+				{Path: "requests[4].scope", Message: "must be a string, not an object"},
+				{Path: "requests[4].reason", Message: "must be a string, not an array"},
+				{Path: "requests[4].cascade", Message: "must be true or false, not a string"},
+				{Path: "requests[4].entityId", Message: "must be a string, not true or false; put it in quotes"},
+			},
+		},
+		{
+			name:     "nulls",
+			body:     `{"requests":[null,{"scope":null}],"dryRun":null}`,
+			readable: true,
+			want: []fsm.Problem{
+				{Path: "requests[0]", Message: "must not be null"},
+				{Path: "requests[1].scope", Message: "must not be null"},
+				{Path: "dryRun", Message: "must not be null"},
+			},
+		},
+		{
+			name:     "names",
+			body:     `{"a.b":1,"":2,"dryRun":true,"dryRun":false,"\u00e4":{"x":[1,{}]},"DryRun":0}`,
+			readable: true,
+			want: []fsm.Problem{
+				{Path: `["a.b"]`, Message: unknown},
+				{Path: `[""]`, Message: unknown},
+				{Path: "dryRun", Message: "is given more than once"},
+				{Path: `["ä"]`, Message: unknown},
+				{Path: "DryRun", Message: "is not a known field; did you mean dryRun?"},
+				{Path: "requests", Message: "is required"},
+			},
+		},
+		{
+			name:     "long name",
+			body:     `{"` + strings.Repeat(".", 1<<20) + `":1}`,
+			readable: true,
+			want:     []fsm.Problem{{Path: `["` + strings.Repeat(".", 64) + `…"]`, Message: unknown}, {Path: "requests", Message: "is required"}},
+		},
+		{
+			name:     "too many",
+			body:     `{"requests":[` + strings.Repeat(`{"scope":"patch"},`, 256) + `1,"x",{"a":[]}],"a":1}`,
+			readable: false,
+			want: []fsm.Problem{
+				{Path: "requests", Message: "has more than 256 elements"},
+			},
+		},
+		{
+			name:     "depth 32",
+			body:     `{"x":` + strings.Repeat("[", 31) + strings.Repeat("]", 31) + `}`,
+			readable: true,
+			want:     []fsm.Problem{{Path: "x", Message: unknown}, {Path: "requests", Message: "is required"}},
+		},
+		{
+			name:     "depth 33",
+			body:     `{"x":` + strings.Repeat("[", 32) + strings.Repeat("]", 32) + `}`,
+			readable: true,
+			want:     []fsm.Problem{{Path: "x", Message: "is nested deeper than 32"}, {Path: "requests", Message: "is required"}},
+		},
+		{
+			name:     "depth of an excess",
+			body:     `{"requests":` + strings.Repeat(`[`, 100000),
+			readable: false,
+			want:     []fsm.Problem{{Path: "requests[0]", Message: "is not valid JSON: exceeded max depth (line 1, column 10012)"}},
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var b BatchInput
@@ -84,7 +145,8 @@ func TestDecodeKeepsTheRest(t *testing.T) {
 	}
 }
 
-// TestDecodeStopsEarly uses texts that are cut off. A decoder that read them to the end would report the syntax error.
+// TestDecodeStopsEarly checks that the decoder gives up once it has found too many errors or elements. The test uses
+// texts that are cut off. A decoder that read them to the end would report the syntax error.
 func TestDecodeStopsEarly(t *testing.T) {
 	const more = "has more errors than are listed"
 	const entity = `{"id":"a","currentVersion":"1"`
@@ -98,7 +160,7 @@ func TestDecodeStopsEarly(t *testing.T) {
 		var m MigrateInput
 		var f Faults
 		readable := decode([]byte(c.start+strings.Repeat(c.element, 20_000)), "", &m, &f)
-		f.Add("source", "follows from the missing rest")
+		f.Add("source", "follows from the missing rest") // must not be listed after the decoder has stopped
 		if list := f.List(); readable || list[len(list)-1].Message != c.want {
 			t.Errorf("%s%s: readable is %t, and the last error is %v", c.start, c.element, readable, list[len(list)-1])
 		}

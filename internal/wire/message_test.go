@@ -8,7 +8,7 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-// TestReadMessage reads messages of a WebSocket, sound ones and others.
+// TestReadMessage checks the error for each invalid WebSocket message. An empty text means that the message is valid.
 func TestReadMessage(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"type":"ping","timestamp":1}`:                  "",

@@ -50,7 +50,8 @@ func must[T any](t *testing.T) func(T, error) T {
 	}
 }
 
-// TestLoad loads files that are right, and such as people mix up.
+// TestLoad checks that node n1 loads a matching certificate, key and authority, and that each mix-up of files gets a
+// helpful error.
 func TestLoad(t *testing.T) {
 	made := must[certs.PEM](t)
 	authority, other := made(certs.NewAuthority()), made(certs.NewAuthority())
@@ -59,26 +60,29 @@ func TestLoad(t *testing.T) {
 		cert, key, ca []byte
 		want          string // in the error; none if empty
 	}{
-		"right":                   {n1.Cert, n1.Key, authority.Cert, ""},
-		"two authorities":         {n1.Cert, n1.Key, append(other.Cert, authority.Cert...), ""},
-		"the key of another one":  {n1.Cert, n2.Key, authority.Cert, "private key does not match"},
-		"that of another node":    {n2.Cert, n2.Key, authority.Cert, "names node n2, not n1"},
-		"another authority":       {n1.Cert, n1.Key, other.Cert, "unknown authority"},
-		"the authority's own":     {authority.Cert, authority.Key, authority.Cert, "names node tesd authority"},
-		"a key as the authority":  {n1.Cert, n1.Key, authority.Key, "has a PRIVATE KEY"},
-		"no authority":            {n1.Cert, n1.Key, []byte("x"), "has no certificate in PEM format"},
-		"key and certificate mix": {n1.Key, n1.Cert, authority.Cert, "crt with "},
+		"right":                   {cert: n1.Cert, key: n1.Key, ca: authority.Cert, want: ""},
+		"two authorities":         {cert: n1.Cert, key: n1.Key, ca: append(other.Cert, authority.Cert...), want: ""},
+		"the key of another one":  {cert: n1.Cert, key: n2.Key, ca: authority.Cert, want: "private key does not match"},
+		"that of another node":    {cert: n2.Cert, key: n2.Key, ca: authority.Cert, want: "names node n2, not n1"},
+		"another authority":       {cert: n1.Cert, key: n1.Key, ca: other.Cert, want: "unknown authority"},
+		"the authority's own":     {cert: authority.Cert, key: authority.Key, ca: authority.Cert, want: "names node tesd authority"},
+		"a key as the authority":  {cert: n1.Cert, key: n1.Key, ca: authority.Key, want: "has a PRIVATE KEY"},
+		"no authority":            {cert: n1.Cert, key: n1.Key, ca: []byte("x"), want: "has no certificate in PEM format"},
+		"key and certificate mix": {cert: n1.Key, key: n1.Cert, ca: authority.Cert, want: "crt with "},
 	} {
-		f := newFiles(t, certs.PEM{Cert: c.ca})
-		f.put(certs.PEM{Cert: c.cert, Key: c.key})
-		_, err := certs.Load(f.Files, "n1")
-		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
-			t.Errorf("%s: got %v, want %q", name, err, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			f := newFiles(t, certs.PEM{Cert: c.ca})
+			f.put(certs.PEM{Cert: c.cert, Key: c.key})
+			_, err := certs.Load(f.Files, "n1")
+			if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
+				t.Errorf("got %v, want %q", err, c.want)
+			}
+		})
 	}
 }
 
-// TestReload changes the files of a keeper. It takes what is right, keeps what it has otherwise, and warns.
+// TestReload checks that a keeper picks up a new certificate, keeps its old one if the file is broken, and warns of
+// expiry.
 func TestReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		made := must[certs.PEM](t)
@@ -89,6 +93,8 @@ func TestReload(t *testing.T) {
 		var told []error
 		ctx, stop := context.WithCancel(t.Context())
 		go k.Follow(ctx, func(err error) { told = append(told, err) })
+
+		// shown waits until the keeper has looked at the files, and returns its certificate.
 		shown := func() *tls.Certificate {
 			<-time.After(10 * time.Second)
 			synctest.Wait()
@@ -105,6 +111,8 @@ func TestReload(t *testing.T) {
 		if second == first || len(told) != 2 || told[1] != nil || k.Warning() != "" {
 			t.Errorf("with a new certificate: told %v, warning %q", told, k.Warning())
 		}
+
+		// The certificate expires after about a year.
 		stop()
 		<-time.After(340 * 24 * time.Hour)
 		if !strings.Contains(k.Warning(), "expires on ") {
@@ -114,6 +122,8 @@ func TestReload(t *testing.T) {
 		if !strings.Contains(k.Warning(), "has expired on ") {
 			t.Errorf("after it expired: warning %q", k.Warning())
 		}
+
+		// The authority lasts longer, and has a warning of its own.
 		if k.CAWarning() != "" || !k.CAUntil().After(k.Until()) {
 			t.Errorf("the CA is valid until %v, with the warning %q", k.CAUntil(), k.CAWarning())
 		}
@@ -124,7 +134,8 @@ func TestReload(t *testing.T) {
 	})
 }
 
-// TestDeferTo gives the HTTP port a certificate from another CA, which only the raft port can recognize.
+// TestDeferTo checks that if the HTTP and raft ports share their files, the HTTP port takes a new certificate only when
+// the raft port would. Only the raft port has a CA to check it against.
 func TestDeferTo(t *testing.T) {
 	for name, shared := range map[string]bool{"links to the same files": true, "files of its own": false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -144,11 +155,14 @@ func TestDeferTo(t *testing.T) {
 			told := make(chan error)
 			go http.Follow(t.Context(), func(err error) { told <- err })
 
+			// A certificate from an unknown CA is refused exactly if the files are shared.
 			raftFiles.put(made(other.NewNode("n1", nil)))
 			httpFiles.put(made(other.NewNode("n1", nil)))
 			if err := <-told; (err != nil) != shared {
 				t.Errorf("%s: the result of the change is %v", name, err)
 			}
+
+			// It is accepted once that CA is trusted.
 			raftFiles.write(raftFiles.CA, append(authority.Cert, other.Cert...))
 			if shared {
 				if err := <-told; err != nil {

@@ -76,7 +76,8 @@ func sizeOf(t *testing.T, f *File) int64 {
 	return info.Size()
 }
 
-// TestSpaceIsReused keeps about 50 blocks while 1,000 come and go.
+// TestSpaceIsReused checks that the file stays as small as its live blocks need while 1,000 come and go, of which at
+// most 75 are live at once.
 func TestSpaceIsReused(t *testing.T) {
 	f, random := newFile(t), rand.New(rand.NewPCG(1, 2))
 	const largest = 10_000
@@ -97,6 +98,8 @@ func TestSpaceIsReused(t *testing.T) {
 	if size := sizeOf(t, f); size > 75*largest {
 		t.Errorf("the file has grown to %d bytes", size)
 	}
+
+	// Without blocks, the file shrinks to nothing.
 	clear(all)
 	collect(t, f, nil)
 	if size := sizeOf(t, f); size != 0 {
@@ -104,6 +107,8 @@ func TestSpaceIsReused(t *testing.T) {
 	}
 }
 
+// TestDamageIsFound checks that reading the second block of "aaaabbbb" fails, and names the file, if the file has other
+// content.
 func TestDamageIsFound(t *testing.T) {
 	for name, c := range map[string]struct {
 		content []byte
@@ -114,15 +119,17 @@ func TestDamageIsFound(t *testing.T) {
 		"zeros":          {make([]byte, 8), "the checksum does not match"},
 		"a cut":          {[]byte("aaaabb"), "EOF"},
 	} {
-		f := newFile(t)
-		first, second := put(t, f, 4, 'a'), put(t, f, 4, 'b')
-		if err := os.WriteFile(f.path, c.content, 0); err != nil {
-			t.Fatal(err)
-		}
-		if data, err := second.Read(); err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), f.path) {
-			t.Errorf("%s: %q, %v", name, data, err)
-		}
-		runtime.KeepAlive(first)
+		t.Run(name, func(t *testing.T) {
+			f := newFile(t)
+			first, second := put(t, f, 4, 'a'), put(t, f, 4, 'b')
+			if err := os.WriteFile(f.path, c.content, 0); err != nil {
+				t.Fatal(err)
+			}
+			if data, err := second.Read(); err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), f.path) {
+				t.Errorf("%q, %v", data, err)
+			}
+			runtime.KeepAlive(first)
+		})
 	}
 }
 

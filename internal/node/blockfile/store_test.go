@@ -7,6 +7,7 @@ import (
 	"testing"
 )
 
+// TestTemporary checks that a temporary store works without a visible file, and is nil if it cannot be created.
 func TestTemporary(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("Windows has no files without a name")

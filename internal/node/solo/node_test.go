@@ -68,9 +68,10 @@ func TestReadWaits(t *testing.T) {
 	})
 }
 
+// TestStatus checks that a node without Raft presents itself as the leader and only member of a cluster.
 func TestStatus(t *testing.T) {
 	n := newNode()
-	put(t, n, "a")
+	put(t, n, "a") // the second entry, after the one that founds the cluster
 	got := n.Status()
 	if got.NodeID != "n1" || got.Role != cluster.Leader || got.Leader != "n1" || got.ClusterID != "c" || got.AppliedIndex != 2 || len(got.StateHash) != 64 {
 		t.Errorf("status is %+v", got)
@@ -82,11 +83,15 @@ func TestStatus(t *testing.T) {
 	if keyID := n.View().Cluster().KeyID; keyID != client.KeyID([]byte("k")) {
 		t.Errorf("the key's id is %q", keyID)
 	}
+
+	// Its membership cannot change.
 	for _, err := range []error{n.AddNode(t.Context(), "n2", "a:1", false), n.RemoveNode(t.Context(), "n1"), n.TransferLeadership(t.Context(), "")} {
 		if !errors.Is(err, cluster.ErrMembership) {
 			t.Errorf("a change of the membership returned %v", err)
 		}
 	}
+
+	// It is ready only if it has founded a cluster.
 	if checks := n.Ready(); !checks[0].OK {
 		t.Errorf("checks are %+v", checks)
 	}

@@ -32,22 +32,26 @@ func TestArrowsPointOneWay(t *testing.T) {
 	}
 }
 
+// TestCyclesAreFound checks the detector behind TestArrowsPointOneWay, on the directories below p.
 func TestCyclesAreFound(t *testing.T) {
 	for name, c := range map[string]struct {
 		imports map[string][]string
 		want    string
 	}{
-		"a diamond":              {map[string][]string{"p/a": {"p/b", "p/c"}, "p/b": {"p/d"}, "p/c": {"p/d"}}, ""},
-		"within one directory":   {map[string][]string{"p/a": {"p/a/x"}, "p/a/y": {"p/a"}}, ""},
-		"outside the parent":     {map[string][]string{"p/a": {"q/b/x"}, "q/b": {"p/a/y"}}, ""},
-		"through subdirectories": {map[string][]string{"p/a": {"p/b/x"}, "p/b": {"p/a/y"}}, "a → b → a"},
+		"a diamond":              {imports: map[string][]string{"p/a": {"p/b", "p/c"}, "p/b": {"p/d"}, "p/c": {"p/d"}}, want: ""},
+		"within one directory":   {imports: map[string][]string{"p/a": {"p/a/x"}, "p/a/y": {"p/a"}}, want: ""},
+		"outside the parent":     {imports: map[string][]string{"p/a": {"q/b/x"}, "q/b": {"p/a/y"}}, want: ""},
+		"through subdirectories": {imports: map[string][]string{"p/a": {"p/b/x"}, "p/b": {"p/a/y"}}, want: "a → b → a"},
 		"of three, behind a fourth": {
-			map[string][]string{"p/a": {"p/b"}, "p/b": {"p/c"}, "p/c/x": {"p/d"}, "p/d": {"p/b/y"}}, "b → c → d → b",
+			imports: map[string][]string{"p/a": {"p/b"}, "p/b": {"p/c"}, "p/c/x": {"p/d"}, "p/d": {"p/b/y"}},
+			want:    "b → c → d → b",
 		},
 	} {
-		if got := findCycle(arrowsBelow("p", c.imports)); got != c.want {
-			t.Errorf("%s: found %q, want %q", name, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			if got := findCycle(arrowsBelow("p", c.imports)); got != c.want {
+				t.Errorf("found %q, want %q", got, c.want)
+			}
+		})
 	}
 }
 

@@ -18,6 +18,7 @@ var fsmLayers = []string{"command", "op", "machine", "plan", "result", "entity",
 // fsmTestPrefixes lists the additional prefixes for tests of the whole package.
 var fsmTestPrefixes = []string{"model", "script", "fuzz", "bench", "export"}
 
+// TestStateMachineFilesNameTheirLayer checks that the name of each file in fsm starts with that of a layer.
 func TestStateMachineFilesNameTheirLayer(t *testing.T) {
 	names, err := filepath.Glob(filepath.Join(root, "fsm", "*.go"))
 	if err != nil || len(names) == 0 {
@@ -30,6 +31,8 @@ func TestStateMachineFilesNameTheirLayer(t *testing.T) {
 	}
 }
 
+// TestFilesWithoutLayerAreFound checks the rule behind TestStateMachineFilesNameTheirLayer. Tests may use a few more
+// prefixes, such as model.
 func TestFilesWithoutLayerAreFound(t *testing.T) {
 	for name, want := range map[string]bool{
 		"doc.go": true, "plan.go": true, "op_bump.go": true, "view_test.go": true, "model_bump_test.go": true,
@@ -41,6 +44,8 @@ func TestFilesWithoutLayerAreFound(t *testing.T) {
 	}
 }
 
+// TestStateMachineKeepsItsLayers checks that no file of fsm reaches into another layer. TestLayerViolationsAreFound has
+// examples.
 func TestStateMachineKeepsItsLayers(t *testing.T) {
 	fset, files := sources(t)
 	for _, found := range layerViolations(fset, files["fsm"]) {
@@ -48,6 +53,8 @@ func TestStateMachineKeepsItsLayers(t *testing.T) {
 	}
 }
 
+// TestLayerViolationsAreFound checks the detector behind TestStateMachineKeepsItsLayers. Operations and views must not
+// use the ledger's internals, and plans and views must not use the machine or its draft.
 func TestLayerViolationsAreFound(t *testing.T) {
 	declarations := map[string]string{
 		"machine.go": "type Machine struct{}; type draft struct{}; func (*draft) set() {}",
@@ -57,16 +64,16 @@ func TestLayerViolationsAreFound(t *testing.T) {
 	for _, c := range []struct {
 		file, source string
 		want         int
-	}{
-		{"op_a.go", "var _ = tableRefs", 1},
-		{"view_a.go", "var _ = l.records", 1},
-		{"op_a.go", "func f() { l.set() }", 1},
-		{"op_a.go", "func f(d *draft) { d.set(); l.put() }", 0},
-		{"ledger_a.go", "var _, _ = tableRefs, l.records", 0},
-		{"snapshot.go", "var _ = l.records", 0},
-		{"plan_a.go", "func (d *draft) f() {}", 1},
-		{"view.go", "func f(m *Machine) {}", 1},
-		{"plan.go", "func f(draft int) int { return draft }", 0},
+	}{ // the number of violations
+		{file: "op_a.go", source: "var _ = tableRefs", want: 1},
+		{file: "view_a.go", source: "var _ = l.records", want: 1},
+		{file: "op_a.go", source: "func f() { l.set() }", want: 1},
+		{file: "op_a.go", source: "func f(d *draft) { d.set(); l.put() }", want: 0},
+		{file: "ledger_a.go", source: "var _, _ = tableRefs, l.records", want: 0},
+		{file: "snapshot.go", source: "var _ = l.records", want: 0},
+		{file: "plan_a.go", source: "func (d *draft) f() {}", want: 1},
+		{file: "view.go", source: "func f(m *Machine) {}", want: 1},
+		{file: "plan.go", source: "func f(draft int) int { return draft }", want: 0},
 	} {
 		fset := token.NewFileSet()
 		var files []*ast.File

@@ -22,32 +22,34 @@ func TestRulesNameTheirFeatures(t *testing.T) {
 	}
 }
 
+// TestRawLevelsAreFound checks the detector behind TestRulesNameTheirFeatures. It must find each use of a raw level,
+// except in the files that manage levels.
 func TestRawLevelsAreFound(t *testing.T) {
 	for _, c := range []struct {
 		file, statement string
 		found           bool
 	}{
-		{"op_lease.go", "_ = frozen && d.m.level >= OutcomeLevel", true},
-		{"op_lease.go", "_ = 5 > uint64(level)", true},
-		{"view.go", "_ = v.Level() == 1", true},
-		{"plan.go", "switch p.level {}", true},
-		{"plan.go", "_ = p.has(ReleaseLevel)", true},
-		{"plan.go", "_ = p.has(feature(7))", true},
-		{"entity.go", "e.Since(5, more)", true},
-		{"op_legacy.go", "_ = m.level < 8", true},
-		{"plan.go", "_ = (m.level) >= 6", true},
-		{"plan.go", "_ = int(m.level) >= 6", true},
-		{"plan.go", "_ = m.level-1 >= 5", true},
-		{"plan.go", "_ = feature(m.level) >= bumpsUseLedger", true},
-		{"plan.go", "if n := c.Level(); n > 6 {}", true},
-		{"command_kind.go", `_ = spec{"bump", 9, VerbBump}`, true},
-		{"command_kind.go", `_ = spec{"bump", firstCommands, VerbBump}`, false},
-		{"plan.go", "level := c.Level()", false},
-		{"op_lease.go", "_ = frozen && d.m.has(freezeBlocksReopening)", false},
-		{"entity.go", "e.Since(entitiesHaveManyFiles, len(files) > 64)", false},
-		{"op_put.go", "_ = r.checkPut(d.m.level) != nil", false},
-		{"op_upgrade.go", "_ = s.level == MaxLevel", false},
-		{"snapshot_restore.go", "_ = m.level < 2", false},
+		{file: "op_lease.go", statement: "_ = frozen && d.m.level >= OutcomeLevel", found: true},
+		{file: "op_lease.go", statement: "_ = 5 > uint64(level)", found: true},
+		{file: "view.go", statement: "_ = v.Level() == 1", found: true},
+		{file: "plan.go", statement: "switch p.level {}", found: true},
+		{file: "plan.go", statement: "_ = p.has(ReleaseLevel)", found: true},
+		{file: "plan.go", statement: "_ = p.has(feature(7))", found: true},
+		{file: "entity.go", statement: "e.Since(5, more)", found: true},
+		{file: "op_legacy.go", statement: "_ = m.level < 8", found: true},
+		{file: "plan.go", statement: "_ = (m.level) >= 6", found: true},
+		{file: "plan.go", statement: "_ = int(m.level) >= 6", found: true},
+		{file: "plan.go", statement: "_ = m.level-1 >= 5", found: true},
+		{file: "plan.go", statement: "_ = feature(m.level) >= bumpsUseLedger", found: true},
+		{file: "plan.go", statement: "if n := c.Level(); n > 6 {}", found: true},
+		{file: "command_kind.go", statement: `_ = spec{"bump", 9, VerbBump}`, found: true},
+		{file: "command_kind.go", statement: `_ = spec{"bump", firstCommands, VerbBump}`, found: false},
+		{file: "plan.go", statement: "level := c.Level()", found: false},
+		{file: "op_lease.go", statement: "_ = frozen && d.m.has(freezeBlocksReopening)", found: false},
+		{file: "entity.go", statement: "e.Since(entitiesHaveManyFiles, len(files) > 64)", found: false},
+		{file: "op_put.go", statement: "_ = r.checkPut(d.m.level) != nil", found: false},
+		{file: "op_upgrade.go", statement: "_ = s.level == MaxLevel", found: false},
+		{file: "snapshot_restore.go", statement: "_ = m.level < 2", found: false},
 	} {
 		fset := token.NewFileSet()
 		file, err := parser.ParseFile(fset, c.file, "package fsm\nfunc f() {"+c.statement+"}", 0)

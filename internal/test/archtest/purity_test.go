@@ -24,6 +24,8 @@ func TestStateMachineIsPure(t *testing.T) {
 	}
 }
 
+// TestImpuritiesAreFound checks the detector behind TestStateMachineIsPure. It must find goroutines, and loops in the
+// random order of a map.
 func TestImpuritiesAreFound(t *testing.T) {
 	const head = "package fsm\n\nimport (\"maps\"; \"slices\")\n\nvar m map[int]int\n\nfunc f() {\n"
 	for source, want := range map[string]int{

@@ -37,7 +37,8 @@ func seedRange(first uint64, count int) (seeds []uint64) {
 	return seeds
 }
 
-// TestClusters has users bump, read and watch while faults strike clusters in virtual time.
+// TestClusters checks that the cluster keeps its guarantees, each breach of which is a finding. The test has users
+// bump, read and watch while faults strike clusters in virtual time.
 func TestClusters(t *testing.T) {
 	run := []uint64{2, 12} // with users over HTTP, many releases and an upgrade; with watchers
 	switch {

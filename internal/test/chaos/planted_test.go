@@ -88,7 +88,7 @@ func TestPlantedBugs(t *testing.T) {
 	}
 }
 
-// TestNothingPlanted runs the same without a bug, and finds nothing.
+// TestNothingPlanted is the control for TestPlantedBugs: without a bug, the harness must find nothing.
 func TestNothingPlanted(t *testing.T) {
 	findings := runOnce(t, chaos.Options{Storms: 6, Direct: 32, Releasers: 16, Think: 40 * time.Millisecond}).Findings
 	for _, err := range findings[:min(len(findings), 10)] {

@@ -83,7 +83,8 @@ func TestArchiveFindsLogsThatDoNotMatch(t *testing.T) {
 	}
 }
 
-// TestWriteThatHangsOverAStart does not reach the log that the next process has taken over.
+// TestWriteThatHangsOverAStart checks that in a simulated node, a write that hangs until after a restart does not reach
+// the log of the new process.
 func TestWriteThatHangsOverAStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1, nil)
@@ -112,7 +113,7 @@ func TestWriteThatHangsOverAStart(t *testing.T) {
 	})
 }
 
-// TestSnapshotOfADeadProcess is never finished.
+// TestSnapshotOfADeadProcess checks that a simulated process cannot finish a snapshot after it has ended.
 func TestSnapshotOfADeadProcess(t *testing.T) {
 	n := archivedNode(t, NewArchive())
 	l := newLife(n)

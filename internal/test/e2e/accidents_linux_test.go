@@ -61,7 +61,7 @@ func TestRemovedDataDirectories(t *testing.T) {
 	wantDiskFailure(last, c.Stop(last))
 }
 
-// TestHangups closes the pipe that a node logs to, and sends it SIGHUP.
+// TestHangups checks that a node keeps serving and stops cleanly after its log's pipe is closed and it gets SIGHUP.
 func TestHangups(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -87,7 +87,8 @@ func TestHangups(t *testing.T) {
 	}
 }
 
-// TestUnreadableDataDirectory starts a node as a user who may not read its directory, or one of the files in it.
+// TestUnreadableDataDirectory checks that a node which may not read its directory, or a file in it, says who must own
+// them.
 func TestUnreadableDataDirectory(t *testing.T) {
 	t.Parallel()
 	c := e2e.NewOn(t, []*e2e.Host{nil}, binary)
@@ -112,7 +113,8 @@ func TestUnreadableDataDirectory(t *testing.T) {
 	}
 }
 
-// TestMountPointForSnapshots starts a new node whose data directory already has an empty folder for the snapshots.
+// TestMountPointForSnapshots checks that an empty folder for the snapshots, such as a mount point, does not keep a new
+// node from starting.
 func TestMountPointForSnapshots(t *testing.T) {
 	t.Parallel()
 	c := e2e.NewOn(t, nil, binary)

@@ -17,7 +17,7 @@ import (
 
 var fairness = flag.Duration("fairness", 0, "run TestFairness with phases of this length, on an otherwise idle machine")
 
-// TestFairness measures one token's bumps while another token floods all nodes.
+// TestFairness checks that a token's 99th percentile of latency at most triples while another token floods all nodes.
 func TestFairness(t *testing.T) {
 	if *fairness == 0 {
 		t.Skip("measures latency; set -fairness=10s")

@@ -16,7 +16,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestFullCluster fills a cluster with one large registry, and uses the commands that an operator needs then.
+// TestFullCluster checks that a full cluster refuses bumps and names the cause, that an operator's commands still work,
+// and that deleting the large registry lets writes resume.
 func TestFullCluster(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -50,6 +51,7 @@ func TestFullCluster(t *testing.T) {
 		t.Errorf("tesd registries does not show that \"large\" exceeds the limit:\n%s", list)
 	}
 
+	// Dry runs warn, and so does adding a node whose limit is too low.
 	wantWarning(t, c, "state is full", "rename", "part1", "renamed", "--registry", "large", "--dry-run")
 	wantWarning(t, c, "state is full", "record", "part2", "--from-entity", "part1", "--registry", "large", "--dry-run")
 
@@ -58,6 +60,7 @@ func TestFullCluster(t *testing.T) {
 		"--node-id", small.ID, "--data-dir", small.DataDir, "--http", small.HTTP, "--raft", small.Raft)
 	wantWarning(t, c, "n4: it cannot become a voter", "node", "add", "n4="+small.Raft)
 
+	// Commands that do not grow the state succeed.
 	for _, command := range [][]string{
 		{"status", "--ready"},
 		{"get", hot},

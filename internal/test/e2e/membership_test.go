@@ -52,7 +52,7 @@ func waitForVoter(t *testing.T, c *e2e.Cluster, n *e2e.Node) {
 	})
 }
 
-// TestMembership adds a node, replaces one that lost its disk, and removes one.
+// TestMembership checks that real nodes can be added, replaced and removed without losing a bump.
 func TestMembership(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -63,6 +63,7 @@ func TestMembership(t *testing.T) {
 	join(t, c, n4)
 	l.servedBy(c.Nodes...)
 
+	// n2 can be replaced only once it has lost its disk.
 	n2 := c.Nodes[1]
 	if _, code := c.Run("node", "add", n2.ID+"="+n2.Raft, "--replace"); code != 4 {
 		t.Errorf("replacing a member that kept its data exited with %d, want 4", code)
@@ -78,6 +79,7 @@ func TestMembership(t *testing.T) {
 	c.Ready()
 	l.servedBy(c.Nodes...)
 
+	// A removed node says so, and serves no reads.
 	run(t, c, "node", "remove", "n4")
 	resp, err := c.HTTP().Get(n4.URL + "/version/entities/" + hot)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
-// TestPageAccess protects an open cluster on the page, and then signs in with tokens that have fewer and fewer rights.
+// TestPageAccess checks that the page can close an open cluster, and offers each token only what it may do.
 func TestPageAccess(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -35,6 +35,8 @@ func TestPageAccess(t *testing.T) {
 		p.until(`sessionStorage.length === 0 && !document.body.innerHTML.includes("Harbor")`)
 		p.fill("#token input", token)
 	}
+
+	// Revoking anonymous asks for a token, and the last admin cannot be revoked.
 	p.click("nav", "Access")
 	p.want("[aria-label=Tokens] tbody th", "anonymous you Requests without a token", "reader", "root", "team", "writer")
 	p.wantPart("[aria-label=Trusts]", "repository=<img src=x>")

@@ -7,6 +7,8 @@ import (
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
+// TestPageOfAFullCluster checks that the page says when the state has reached its limit. The example registry exceeds 1
+// KiB.
 func TestPageOfAFullCluster(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -19,6 +21,7 @@ func TestPageOfAFullCluster(t *testing.T) {
 	p.want("#health", "Cluster full")
 }
 
+// TestPageWarnsOfTwoVoters checks that the page advises a third voter.
 func TestPageWarnsOfTwoVoters(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -28,6 +31,7 @@ func TestPageWarnsOfTwoVoters(t *testing.T) {
 	p.want(".lead .warn", "One more failure stops writes, because the cluster has only two voters. Add a third voter.")
 }
 
+// TestPageShowsTheContinuousBackup checks that the page says how far a running "tesd backup --follow" has come.
 func TestPageShowsTheContinuousBackup(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)

@@ -19,7 +19,7 @@ import (
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
-// TestPage bumps on one node's page and watches another node's, while the nodes are killed one by one.
+// TestPage checks that a bump on one node's page appears on another's, and that the page reports each loss of a node.
 func TestPage(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -36,6 +36,7 @@ func TestPage(t *testing.T) {
 	second.want("td.version", "1.0.1")
 	second.checkAccessibility()
 
+	// The second tab loses its node, and fails over.
 	c.Kill(c.Nodes[1])
 	c.Leader()
 	first.click("main", "Bump again")
@@ -49,6 +50,7 @@ func TestPage(t *testing.T) {
 
 	second.want("#health", "2 of 3 nodes")
 
+	// Then the quorum is lost, and finally the last node.
 	leader, survivor := c.Leader(), c.Nodes[0]
 	if leader == survivor {
 		survivor = c.Nodes[2]
@@ -62,7 +64,8 @@ func TestPage(t *testing.T) {
 	second.want("#trouble", "The cluster is unreachable. Retrying.")
 }
 
-// TestPageGraph saves an entity and opens the graph in a cluster without packages, after the node that served the page has died.
+// TestPageGraph checks that the page can still save an entity and draw the graph after the node that served it has
+// died.
 func TestPageGraph(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -74,6 +77,8 @@ func TestPageGraph(t *testing.T) {
 	p.choose("*")
 	p.eval(`location.hash = "#/edit?entity=%s"`, hot)
 	p.write("#field-description", "Saved at another node")
+
+	// Wait until the page has reached the other nodes.
 	for _, other := range c.Nodes[1:] {
 		p.until(`performance.getEntriesByName(%q).some((r) => r.responseStatus === 200)`, other.URL+"/livez")
 	}
@@ -81,6 +86,8 @@ func TestPageGraph(t *testing.T) {
 	c.Leader()
 	p.click("main", "Save")
 	p.wantPart("tes-entity .head", "Saved at another node")
+
+	// A view that is loaded on demand offers the page of another node instead.
 	p.click("nav", "Access")
 	p.wantPart(".notice", "did not send the code for this view. Open the page at")
 	p.click("nav", "Graph")
@@ -92,8 +99,9 @@ func TestPageGraph(t *testing.T) {
 	p.wantPart(".vertex .name", "Hot")
 }
 
-// TestPageKeepsAnEarlyClick clicks a tab just before the start view redirects. The click changes the URL at once, but its
-// hashchange event comes in a later task, so the start view is still on the page.
+// TestPageKeepsAnEarlyClick checks that the redirect of the start view does not undo a click. The test clicks a tab
+// just before the start view redirects. The click changes the URL at once, but its hashchange event comes in a later
+// task, so the start view is still on the page.
 func TestPageKeepsAnEarlyClick(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)

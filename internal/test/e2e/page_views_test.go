@@ -203,7 +203,8 @@ func TestPageInTwentyTabs(t *testing.T) {
 	p.until(shows, 3, "3.0.0")
 }
 
-// TestPageWhenTheLeaderDies watches the leader's own page, and opens another one after the quorum is lost.
+// TestPageWhenTheLeaderDies checks that the leader's own page fails over and shows the new leader, and that a page
+// opened without a quorum still shows the versions.
 func TestPageWhenTheLeaderDies(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)

@@ -14,7 +14,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestReleasesWhileLeadersDie has 200 clients release versions of ten entities through all nodes. A third of the jobs
+// TestReleasesWhileLeadersDie checks that no two jobs get the same version, and no reservation stays open, while three
+// leaders are killed. The test has 200 clients release versions of ten entities through all nodes. A third of the jobs
 // fail at first and run again.
 func TestReleasesWhileLeadersDie(t *testing.T) {
 	testenv.SkipUnlessLong(t)
@@ -34,6 +35,8 @@ func TestReleasesWhileLeadersDie(t *testing.T) {
 		group     sync.WaitGroup
 	)
 	ended := make(chan struct{})
+
+	// release runs one job, and notes the version that it publishes.
 	release := func(cl *client.Client, entity, job string, fails bool) error {
 		_, err := cl.Release(t.Context(), client.BumpRequest{Scope: client.Minor, EntityID: entity}, client.ReleaseOptions{Key: job},
 			func(_ context.Context, r *client.ReserveResponse) error {
@@ -73,6 +76,8 @@ func TestReleasesWhileLeadersDie(t *testing.T) {
 			}
 		})
 	}
+
+	// Kill the leaders while the clients work.
 	for range 3 {
 		leader := c.Leader()
 		c.Kill(leader)

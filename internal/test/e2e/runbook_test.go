@@ -101,6 +101,9 @@ func (r runbook) bump(patch int) {
 	}
 }
 
+// TestRunbookSingleNode checks that the manual's commands start a single node, restart it, and grow it to three,
+// without losing a bump. r.run runs the code block with the given index under a heading, and r.bump(n) makes the nth
+// bump and checks its version.
 func TestRunbookSingleNode(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -113,6 +116,7 @@ func TestRunbookSingleNode(t *testing.T) {
 	seed(t, c)
 	r.bump(1)
 
+	// Restart the node.
 	c.Kill(n1)
 	n1.Env = nil // the directory remembers them
 	r.run("One node", 2, n1)
@@ -137,15 +141,21 @@ func TestRunbookSingleNode(t *testing.T) {
 	r.bump(4)
 }
 
+// TestRunbookThreeNodes checks that the manual's commands for three nodes on one machine form a cluster that can bump a
+// version.
 func TestRunbookThreeNodes(t *testing.T) {
 	t.Parallel()
 	c := e2e.NewOn(t, nil, binary)
 	r := runbook{t, c, c.Dir()}
+
+	// Replace the manual's addresses and folders with those of the test.
 	var pairs []string
 	for _, k := range []string{"1", "2", "3"} {
 		n := c.Add("n" + k)
 		pairs = append(pairs, "127.0.0.1:800"+k, n.HTTP, "127.0.0.1:900"+k, n.Raft, "data/n"+k, n.DataDir)
 	}
+
+	// Start the nodes with the command in the manual's loop, and then run what follows the loop.
 	block := r.block("Three nodes on one machine", 0)
 	serve := regexp.MustCompile(`tesd (serve .*) 2>>`).FindStringSubmatch(block)[1]
 	for _, n := range c.Nodes {
@@ -176,6 +186,8 @@ func TestRunbookRecovery(t *testing.T) {
 	r.shell("tesd backup --check rescue.backup")
 }
 
+// TestRunbookGrowWithTLS checks that the manual's commands turn a single node into three with TLS, which keep its
+// versions and require a token.
 func TestRunbookGrowWithTLS(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -183,6 +195,8 @@ func TestRunbookGrowWithTLS(t *testing.T) {
 	c := e2e.NewOn(t, nil, binary)
 	r, single := runbook{t, c, c.Dir()}, c.Add("single") // n1 at its first addresses
 	single.Env = []string{"TESD_HTTP=" + single.HTTP, "TESD_RAFT=" + single.Raft}
+
+	// Start one node with app at 1.0.1, and create the certificates.
 	r.run("One node", 0, single)
 	c.Ready()
 	r.run("One node", 1, single)
@@ -190,6 +204,7 @@ func TestRunbookGrowWithTLS(t *testing.T) {
 	c.Kill(single)
 	r.shell("mv data n1")
 
+	// Start three nodes with TLS, at the test's addresses in place of the manual's.
 	add := r.block(heading, 2)
 	for _, k := range []string{"1", "2", "3"} {
 		n := c.Add("n" + k)
@@ -201,6 +216,8 @@ func TestRunbookGrowWithTLS(t *testing.T) {
 		})
 		add = local.Replace(add)
 	}
+
+	// Add the members, and bump through the last one.
 	r.shell(add + `test "$(tesd bump patch app -o version --endpoints "${TESD_ENDPOINTS##*,}")" = 1.0.2
 		! TESD_TOKEN= tesd get app`)
 }

@@ -50,6 +50,8 @@ func TestSwitchToTLS(t *testing.T) {
 		c.Start(n)
 		c.Ready()
 	}
+
+	// In the first round, the nodes get certificates but still accept plain connections.
 	for _, n := range c.Nodes {
 		restart(n, "http://", "--insecure")
 	}
@@ -58,6 +60,8 @@ func TestSwitchToTLS(t *testing.T) {
 		!strings.Contains(status, warning+"nodes without certificates are accepted") {
 		t.Errorf("half way, the status is\n%s", status)
 	}
+
+	// In the second, they require TLS.
 	for _, n := range c.Nodes {
 		restart(n, "https://", "--raft-tls-required")
 	}

@@ -85,6 +85,8 @@ func took(t *testing.T, start time.Time, d time.Duration) {
 
 func fixed(d time.Duration) func() time.Duration { return func() time.Duration { return d } }
 
+// TestCutHoldsMessagesUntilHeal checks that a cut delays data and the closing of a connection, and that both arrive in
+// order after it heals.
 func TestCutHoldsMessagesUntilHeal(t *testing.T) {
 	bubble(t, func(t *testing.T, n *memnet.Network) {
 		a, b := pair(t, n)
@@ -107,6 +109,7 @@ func TestCutHoldsMessagesUntilHeal(t *testing.T) {
 	})
 }
 
+// TestCutIsOneWay checks that a cut from b to a holds the response, but not the request.
 func TestCutIsOneWay(t *testing.T) {
 	bubble(t, func(t *testing.T, n *memnet.Network) {
 		a, b := pair(t, n)
@@ -124,6 +127,7 @@ func TestCutIsOneWay(t *testing.T) {
 	})
 }
 
+// TestDialWaitsForHeal checks that a dial blocks while either direction is cut, and succeeds when the network heals.
 func TestDialWaitsForHeal(t *testing.T) {
 	for name, fault := range map[string]func(*memnet.Network){
 		"cut":                 func(n *memnet.Network) { n.Cut("a", "b") },
@@ -146,12 +150,13 @@ func TestDialWaitsForHeal(t *testing.T) {
 				if _, err := n.Dial(t.Context(), "a", "b:1"); err != nil {
 					t.Errorf("dialling until the network heals: %v", err)
 				}
-				took(t, start, 6*time.Second)
+				took(t, start, 6*time.Second) // five for the first dial, and one for the second
 			})
 		})
 	}
 }
 
+// TestDelay checks that a dial takes one round trip, and a message the delay of its direction.
 func TestDelay(t *testing.T) {
 	bubble(t, func(t *testing.T, n *memnet.Network) {
 		n.Delay("a", "b", fixed(30*time.Millisecond))
@@ -167,6 +172,7 @@ func TestDelay(t *testing.T) {
 	})
 }
 
+// TestReset checks that a reset breaks a connection at both ends and drops held data, but allows new connections.
 func TestReset(t *testing.T) {
 	bubble(t, func(t *testing.T, n *memnet.Network) {
 		a, b := pair(t, n)
@@ -184,6 +190,8 @@ func TestReset(t *testing.T) {
 	})
 }
 
+// TestCrash checks that a crash delivers what was sent and then resets the connection. The host is off the network
+// until it listens again.
 func TestCrash(t *testing.T) {
 	bubble(t, func(t *testing.T, n *memnet.Network) {
 		a, b := pair(t, n)
@@ -207,6 +215,8 @@ func TestCrash(t *testing.T) {
 	})
 }
 
+// TestCrashIsUnseenOverCut checks that a peer learns of the crash of an isolated host only when that host rejoins the
+// network.
 func TestCrashIsUnseenOverCut(t *testing.T) {
 	bubble(t, func(t *testing.T, n *memnet.Network) {
 		a, _ := pair(t, n)

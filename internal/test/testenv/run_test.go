@@ -5,6 +5,7 @@ import (
 	"testing"
 )
 
+// TestLeaveCI checks that the variables of a CI job are removed, but not others with similar names.
 func TestLeaveCI(t *testing.T) {
 	isKept := map[string]bool{
 		"CI": false, "GITHUB_BASE_REF": false, "CI_COMMIT_BRANCH": false, "GITLAB_CI": false, "NPM_ID_TOKEN": false,

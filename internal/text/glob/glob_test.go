@@ -10,6 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
+// TestMatch checks that * matches any text, even with slashes and colons, that ? matches one character, and that
+// brackets are literal.
 func TestMatch(t *testing.T) {
 	for _, c := range []struct {
 		pattern, s string

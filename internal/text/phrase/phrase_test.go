@@ -8,7 +8,7 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// TestShellCommand lets a shell split the command again.
+// TestShellCommand checks that a real shell splits a quoted command into the original words.
 func TestShellCommand(t *testing.T) {
 	words := []string{"@harbor/ui=1.0.0+b", "", "a b", "it's", "$(false)", "~", "1!2.0", "*", "[::1]:9001", "é;x"}
 	line := phrase.ShellCommand(append([]string{"printf", `%s\n`}, words...)...)
@@ -21,15 +21,16 @@ func TestShellCommand(t *testing.T) {
 	}
 }
 
+// TestTesd checks that a suggested command puts its arguments after "--" if one of them looks like a flag.
 func TestTesd(t *testing.T) {
 	for _, test := range []struct {
 		args, flags []string
 		want        string
 	}{
-		{[]string{"auth", "1.0.0"}, []string{"--ref", "a b"}, "tesd record auth 1.0.0 --ref 'a b'"},
-		{[]string{"auth"}, []string{"--from-entity", "-x"}, "tesd record auth --from-entity -x"},
-		{[]string{"-x", "1.0.0"}, []string{"--registry", "team"}, "tesd record --registry team -- -x 1.0.0"},
-		{[]string{"auth", "-x"}, nil, "tesd record -- auth -x"},
+		{args: []string{"auth", "1.0.0"}, flags: []string{"--ref", "a b"}, want: "tesd record auth 1.0.0 --ref 'a b'"},
+		{args: []string{"auth"}, flags: []string{"--from-entity", "-x"}, want: "tesd record auth --from-entity -x"},
+		{args: []string{"-x", "1.0.0"}, flags: []string{"--registry", "team"}, want: "tesd record --registry team -- -x 1.0.0"},
+		{args: []string{"auth", "-x"}, want: "tesd record -- auth -x"},
 	} {
 		if got := phrase.Tesd("record", test.args, test.flags...); got != test.want {
 			t.Errorf("the arguments %q and the flags %q give %q, want %q", test.args, test.flags, got, test.want)

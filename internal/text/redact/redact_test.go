@@ -8,6 +8,8 @@ import (
 	"github.com/tesd/tesd/internal/text/redact"
 )
 
+// TestURLs checks that the credentials in a URL are removed: the user and password, and the values of parameters with
+// names such as token. Where a URL is ambiguous, more than the secret may go.
 func TestURLs(t *testing.T) {
 	for text, want := range map[string]string{
 		"fix: fetch from https://bot:SECRET@h.example/x now":      "fix: fetch from https://h.example/x now",
@@ -122,6 +124,8 @@ func TestURLs(t *testing.T) {
 	}
 }
 
+// TestURLsKeepsHarmlessText checks that text without credentials stays unchanged, even if it has an @ or a parameter
+// that resembles a secret.
 func TestURLsKeepsHarmlessText(t *testing.T) {
 	for _, text := range []string{
 		"", "://", "ada@example.com wrote ?token=1",
@@ -169,6 +173,8 @@ func TestURLsKeepsHarmlessText(t *testing.T) {
 	}
 }
 
+// TestURLsKeepsProseAfterALink checks that a link followed without a space by prose and a mention, such as ",@alice",
+// is not taken for a user and password.
 func TestURLsKeepsProseAfterALink(t *testing.T) {
 	links := []string{"https://docs.example.com", "http://localhost:3000", "http://10.0.0.1:8080", "http://[::1]:8080", "https://例え.jp"}
 	mentions := []string{"@alice", "@alice.", "@alice、@bob", "@scope/name", "@アリス"}
@@ -198,7 +204,8 @@ func TestURLsKeepsProseAfterALink(t *testing.T) {
 	}
 }
 
-// TestURLsRemovesAnyPassword puts each unusual character at each position of a password.
+// TestURLsRemovesAnyPassword checks that only the scheme and the host remain, whatever the user and the password look
+// like. The test puts each unusual character at each position of a password.
 func TestURLsRemovesAnyPassword(t *testing.T) {
 	passwords := []string{""}
 	for _, r := range "!\"$%&'()*+,-.:;<=>@[\\]^_`{|}~é§€，密ж🎉" {
@@ -227,6 +234,8 @@ func TestURLsRemovesAnyPassword(t *testing.T) {
 	}
 }
 
+// TestURLsRemovesAnyPasswordBeforeADottedHost checks that a password which begins like a port is removed, even after a
+// user that looks like a host.
 func TestURLsRemovesAnyPasswordBeforeADottedHost(t *testing.T) {
 	for _, r := range "\"<>[]`|@;，č密ж🎉" {
 		for _, user := range []string{"ci.bot", "localhost", "ada@example.com", "auth.id|42"} {
@@ -240,6 +249,7 @@ func TestURLsRemovesAnyPasswordBeforeADottedHost(t *testing.T) {
 	}
 }
 
+// TestURLsIsIdempotent checks that redacting random text a second time changes nothing.
 func TestURLsIsIdempotent(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	pieces := []string{"https://", "git+ssh://", "a", "80", ":", "@", "/", "?", "&", "#", ";", "key=", "=", ")", " ", ",", ".", "，", "を", "git@"}

@@ -25,6 +25,8 @@ var formats = []struct{ name, raw, text, edited string }{ // edited has the line
 	{"binary data", "\x00\x01\x00\x00", "\x00\x01\x00\x00", "\x00\x01\x00\x00é\n"},
 }
 
+// TestAnEditKeepsTheFormat checks that a line added to a decoded file is written back in the file's own encoding and
+// line endings.
 func TestAnEditKeepsTheFormat(t *testing.T) {
 	for _, c := range formats {
 		text, format, err := textfile.Decode([]byte(c.raw))
@@ -37,6 +39,7 @@ func TestAnEditKeepsTheFormat(t *testing.T) {
 	}
 }
 
+// TestReadNamesADamagedFile checks that a file which only begins like UTF-16 gives an error with its name.
 func TestReadNamesADamagedFile(t *testing.T) {
 	for name, raw := range map[string]string{
 		"odd length":     "\xff\xfea\x00b",

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// TestConstraints has results of npm's semver.satisfies, and at the end what only tesd accepts.
+// TestConstraints checks which of a list of versions each constraint accepts. The results are those of npm's
+// semver.satisfies.
 func TestConstraints(t *testing.T) {
 	versions := strings.Fields("0.0.0 0.0.1 0.1.0 0.9.2 1.0.0 1.4.0-rc.1 1.4.0 1.4.9 1.5.0-0 1.5.0 2.0.0-beta.1 2.0.0 10.0.0")
 	for _, c := range []struct{ constraint, want string }{
@@ -34,6 +35,8 @@ func TestConstraints(t *testing.T) {
 		{"1.2 - 1.4", "1.4.0 1.4.9"},
 		{"^1.4 || ^2", "1.4.0 1.4.9 1.5.0 2.0.0"},
 		{"0.9.2||>=10", "0.9.2 10.0.0"},
+
+		// Only tesd accepts commas and !=.
 		{">=1.4, <2", "1.4.0 1.4.9 1.5.0"},
 		{">=1.4 != 1.4.9 <2 || !=1.4.0 1.4", "1.4.0 1.4.9 1.5.0"},
 		{"^1 !=1.4", "1.0.0 1.5.0"},
@@ -53,6 +56,8 @@ func TestConstraints(t *testing.T) {
 			t.Errorf("%s accepts %s, want %s", c.constraint, got, c.want)
 		}
 	}
+
+	// Malformed constraints are refused.
 	for _, constraint := range []string{"", " ", "1 ||", "latest", "1.x.y", ">=", "!=", "^1 !=latest", "2 - 1"} {
 		if _, err := Parse(constraint, ""); err == nil {
 			t.Errorf("%q is accepted", constraint)
@@ -60,6 +65,7 @@ func TestConstraints(t *testing.T) {
 	}
 }
 
+// TestOtherSchemes checks which versions a constraint accepts in the schemes other than SemVer.
 func TestOtherSchemes(t *testing.T) {
 	versions := map[string]string{
 		"counter":              "9 41 100",
@@ -98,6 +104,8 @@ func TestOtherSchemes(t *testing.T) {
 			t.Errorf("in %s, %s accepts %s, want %s", c.scheme, c.constraint, got, c.want)
 		}
 	}
+
+	// Malformed constraints are refused.
 	for _, text := range []string{"latest", ">=", "1.x.y", "~=1.4", "=>1", "1 -"} {
 		if _, err := Parse(text, "pep440"); err == nil {
 			t.Errorf("%q is accepted", text)
@@ -124,20 +132,22 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
+// TestParseLoose checks that a loose constraint also includes the pre-releases in its range, and those of the versions
+// that it accepts.
 func TestParseLoose(t *testing.T) {
 	for _, c := range []struct{ scheme, constraint, included, excluded string }{
-		{"", "1.2.x", "1.2.0-rc.0 1.2.5-debian-12", "1.1.9-rc.0 1.3.0-rc.0 3.0.0-rc.0"},
-		{"", "^1.2", "1.2.0-rc.0 1.9.0-rc.0", "2.0.0-rc.0"},
-		{"", "<1.7.4", "0.0.0-0 0.1.0-rc.0 1.7.4-rc.1", "1.7.5-rc.0"},
-		{"", "<2", "1.9.0-rc.0 2.0.0-rc.0", "2.0.1-rc.0"},
-		{"", "<=1.7.4", "1.7.4-rc.1", "1.7.5-rc.0"},
-		{"", ">1.7.4", "1.7.5-rc.0", "1.7.4-rc.1"},
-		{"", "=15.5.1", "15.5.1-debian-12-r3", "15.5.2-debian-12-r3"},
-		{"", "1.x !=1.4.0", "1.4.0-rc.1 1.5.0-rc.1", "2.1.0-rc.1"},
-		{"", "1.2.x || 3.x", "3.0.0-rc.0", "2.0.0-rc.0"},
-		{"", "*", "3.0.0-rc.0", ""},
-		{"pep440", "1.2", "1.2rc1 1.2.5.dev1", "1.3rc1 3.0a1"},
-		{"pep440", "<1.3", "1.2rc1 1.3rc1", "1.4rc1"},
+		{constraint: "1.2.x", included: "1.2.0-rc.0 1.2.5-debian-12", excluded: "1.1.9-rc.0 1.3.0-rc.0 3.0.0-rc.0"},
+		{constraint: "^1.2", included: "1.2.0-rc.0 1.9.0-rc.0", excluded: "2.0.0-rc.0"},
+		{constraint: "<1.7.4", included: "0.0.0-0 0.1.0-rc.0 1.7.4-rc.1", excluded: "1.7.5-rc.0"},
+		{constraint: "<2", included: "1.9.0-rc.0 2.0.0-rc.0", excluded: "2.0.1-rc.0"},
+		{constraint: "<=1.7.4", included: "1.7.4-rc.1", excluded: "1.7.5-rc.0"},
+		{constraint: ">1.7.4", included: "1.7.5-rc.0", excluded: "1.7.4-rc.1"},
+		{constraint: "=15.5.1", included: "15.5.1-debian-12-r3", excluded: "15.5.2-debian-12-r3"},
+		{constraint: "1.x !=1.4.0", included: "1.4.0-rc.1 1.5.0-rc.1", excluded: "2.1.0-rc.1"},
+		{constraint: "1.2.x || 3.x", included: "3.0.0-rc.0", excluded: "2.0.0-rc.0"},
+		{constraint: "*", included: "3.0.0-rc.0"},
+		{scheme: "pep440", constraint: "1.2", included: "1.2rc1 1.2.5.dev1", excluded: "1.3rc1 3.0a1"},
+		{scheme: "pep440", constraint: "<1.3", included: "1.2rc1 1.3rc1", excluded: "1.4rc1"},
 	} {
 		mayMatch, err := ParseLoose(c.constraint, c.scheme)
 		if err != nil {

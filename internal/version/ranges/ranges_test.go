@@ -49,6 +49,8 @@ var moves = []struct {
 	{Python, ">=1,!=2.*", "1.2.3", "2.0.0", ""},
 }
 
+// TestMove checks how each range in moves is rewritten when its dependency goes from the version old to v. An empty
+// want means that it cannot be.
 func TestMove(t *testing.T) {
 	for _, c := range moves {
 		if !c.syntax.Accepts(c.text, c.old) {
