@@ -33,6 +33,8 @@ func diffSettings(want, got *config.Config, options ...cmp.Option) string {
 	return cmp.Diff(want, got, append(options, cmpopts.IgnoreUnexported(config.Config{}), cmpopts.EquateEmpty())...)
 }
 
+// TestQuotedTrueIsACommand checks that upload: "true" names the program true, whereas upload: true asks for the
+// default.
 func TestQuotedTrueIsACommand(t *testing.T) {
 	c := parse(t, `packages: {a: {upload: "true"}, b: {upload: true}}`)
 	if a, b := c.Packages["a"].Upload, c.Packages["b"].Upload; a != "true" || b != "" {
@@ -40,6 +42,8 @@ func TestQuotedTrueIsACommand(t *testing.T) {
 	}
 }
 
+// TestFind checks that Find reads the tesd.yaml of a parent folder, but does not look beyond the root of a nested
+// repository.
 func TestFind(t *testing.T) {
 	dir := checkout(t, "\ufeffendpoints: [https://n1.example]\r\nregistry: ui\r\ngroups: [[a]]\r\nprepare:\r\nchangelog: false\r\n"+
 		"packages: {a: {dir: ./a/, tag: 'v{version}', release: false, changelog: ./NEWS.md}}\r\n")
@@ -61,6 +65,8 @@ func TestFind(t *testing.T) {
 	}
 }
 
+// TestErrorsNameTheLineAndAWayOut checks that each mistake in line 2 of tesd.yaml gives an error with that line, and
+// with the given advice.
 func TestErrorsNameTheLineAndAWayOut(t *testing.T) {
 	for text, want := range map[string]string{
 		"dependants: never":                                `unknown key "dependants"; did you mean dependents?`,
@@ -119,6 +125,7 @@ func TestErrorsNameTheLineAndAWayOut(t *testing.T) {
 	}
 }
 
+// TestAllErrorsAreListed checks that one error reports both the unknown key and the wrong type.
 func TestAllErrorsAreListed(t *testing.T) {
 	_, err := config.Parse(config.FileName, []byte("tags: x\npackages:\n  a:\n    private: 1\n"))
 	if err == nil || !strings.Contains(err.Error(), "tesd.yaml:1: ") || !strings.Contains(err.Error(), "tesd.yaml:4: ") {
@@ -126,6 +133,8 @@ func TestAllErrorsAreListed(t *testing.T) {
 	}
 }
 
+// TestLinkOutOfTheCheckoutIsNotRead checks that a tesd.yaml that links to a file elsewhere is refused, and that the
+// error shows nothing of that file.
 func TestLinkOutOfTheCheckoutIsNotRead(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Symlink(filepath.Join(checkout(t, "secret: x\n"), config.FileName), filepath.Join(dir, config.FileName)); err != nil {
@@ -137,12 +146,14 @@ func TestLinkOutOfTheCheckoutIsNotRead(t *testing.T) {
 	}
 }
 
+// TestNodeConfigurationIsNotRead checks that a tesd.yaml with the settings of a node is ignored, and is no error.
 func TestNodeConfigurationIsNotRead(t *testing.T) {
 	if c, err := config.Load(checkout(t, "node-id: n1\nlog-level: debug\n")); err != nil || c.Path != "" {
 		t.Errorf("got %+v, %v; want no settings", c, err)
 	}
 }
 
+// TestRepositoryIsAWebAddress checks that the setting repository loses a final slash and ".git".
 func TestRepositoryIsAWebAddress(t *testing.T) {
 	const want = "https://git.example/acme/ui"
 	for _, suffix := range []string{"", "/", ".git", ".git/"} {
@@ -152,6 +163,8 @@ func TestRepositoryIsAWebAddress(t *testing.T) {
 	}
 }
 
+// TestPosition checks that Position gives the line of a key. For a missing key, it gives the line of the nearest
+// parent, or only the file.
 func TestPosition(t *testing.T) {
 	c := parse(t, "groups:\n  - [a]\n  - - b\n    - c\npackages:\n  a:\n    dir: a\n")
 	for want, key := range map[string][]any{
@@ -163,6 +176,7 @@ func TestPosition(t *testing.T) {
 	}
 }
 
+// TestTagFormat checks each placeholder of a tag format, for @acme/ui 1.2.3+7 in the folder libs/web.
 func TestTagFormat(t *testing.T) {
 	for format, want := range map[config.TagFormat]string{
 		"{name}@{version}":            "@acme/ui@1.2.3+7",

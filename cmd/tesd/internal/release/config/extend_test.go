@@ -40,6 +40,8 @@ func extend(t *testing.T, text string, settings ...config.Setting) string {
 	return string(out)
 }
 
+// TestExtend checks that Extend adds settings to a tesd.yaml in any layout, and keeps its values and comments. A weak
+// setting is added as a comment, and one that the user has commented out is declined.
 func TestExtend(t *testing.T) {
 	infer, release := value("infer", new(false)), because("Why.", value("packages a release", new(false)))
 	const added = "  a:\n    # Why.\n    release: false\n"
@@ -48,53 +50,119 @@ func TestExtend(t *testing.T) {
 		settings   []config.Setting
 		want       string
 	}{
-		{"empty file", "", []config.Setting{release, infer}, "infer: false\n\npackages:\n" + added},
-		{"nothing to add", "{tag: false}", nil, "{tag: false}"},
-		{"only comments", "# c1", []config.Setting{infer}, "# c1\n\ninfer: false\n"},
-		{"CRLF and BOM", "\ufefftag: false\r\n", []config.Setting{infer}, "\ufefftag: false\r\n\r\ninfer: false\r\n"},
-		{"document start", "---\ntag: false\n", []config.Setting{infer}, "---\ntag: false\n\ninfer: false\n"},
-		{"indented file", "  tag: false\n", []config.Setting{infer}, "  tag: false\n\n  infer: false\n"},
+		{name: "empty file", settings: []config.Setting{release, infer}, want: "infer: false\n\npackages:\n" + added},
+		{name: "nothing to add", text: "{tag: false}", want: "{tag: false}"},
+		{name: "only comments", text: "# c1", settings: []config.Setting{infer}, want: "# c1\n\ninfer: false\n"},
 		{
-			"block style", "# c1\npackages: # c2\n    b:   {dir: b}  # c3\n# c4\n", []config.Setting{release},
-			"# c1\npackages: # c2\n    a:\n      # Why.\n      release: false\n    b:   {dir: b}  # c3\n# c4\n",
+			name:     "CRLF and BOM",
+			text:     "\ufefftag: false\r\n",
+			settings: []config.Setting{infer},
+			want:     "\ufefftag: false\r\n\r\ninfer: false\r\n",
 		},
 		{
-			"flow style", "packages: {b: {dir: b}} # c1\n\n# c2\ntag:   false\n", []config.Setting{release},
-			"packages:\n" + added + "  # c1\n  b: {dir: b}\n\n# c2\ntag:   false\n",
+			name:     "document start",
+			text:     "---\ntag: false\n",
+			settings: []config.Setting{infer},
+			want:     "---\ntag: false\n\ninfer: false\n",
+		},
+		{name: "indented file", text: "  tag: false\n", settings: []config.Setting{infer}, want: "  tag: false\n\n  infer: false\n"},
+		{
+			name:     "block style",
+			text:     "# c1\npackages: # c2\n    b:   {dir: b}  # c3\n# c4\n",
+			settings: []config.Setting{release},
+			want:     "# c1\npackages: # c2\n    a:\n      # Why.\n      release: false\n    b:   {dir: b}  # c3\n# c4\n",
 		},
 		{
-			"flow style beside a declined setting", "packages:\n  b:\n    # dir: b\n  a: {}\n", []config.Setting{release},
-			"packages:\n  b:\n    # dir: b\n" + added,
-		},
-		{"empty mapping", "packages: {}\n", []config.Setting{release}, "packages:\n" + added},
-		{"null", "packages: ~\n", []config.Setting{release}, "packages:\n" + added},
-		{"JSON", `{"tag": false}`, []config.Setting{infer}, "\"tag\": false\n\ninfer: false\n"},
-		{"JSON with comments", "# c1\n\n# c2\n{tag: false}\n\n# c3\n", []config.Setting{infer}, "# c1\n\n# c2\ntag: false\n\n# c3\n\ninfer: false\n"},
-		{"shorthand", "changelog: A.md\n", []config.Setting{value("changelog label", new(true))}, "changelog:\n  label: true\n  path: A.md\n"},
-		{"shorthand for the default", "changelog: true # c1\n", []config.Setting{value("changelog path", "A.md")}, "changelog: # c1\n  path: A.md\n"},
-		{"unindented list", "exclude:\n- a\n", []config.Setting{item("exclude", "b")}, "exclude:\n- b\n- a\n"},
-		{"document end", "tag: false\n...\n", []config.Setting{infer}, "tag: false\n\ninfer: false\n...\n"},
-		{
-			"alias", "packages:\n  b: &x {private: true}\n  a: *x\n  c: *x\n", []config.Setting{release},
-			"packages:\n  b: &x {private: true}\n" + added + "    private: true\n  c: *x\n",
+			name:     "flow style",
+			text:     "packages: {b: {dir: b}} # c1\n\n# c2\ntag:   false\n",
+			settings: []config.Setting{release},
+			want:     "packages:\n" + added + "  # c1\n  b: {dir: b}\n\n# c2\ntag:   false\n",
 		},
 		{
-			"anchor", "packages:\n  a: &x\n    private: true # c1\n  b: *x # c2\n", []config.Setting{release},
-			"packages:\n  a: &x\n    # Why.\n    release: false\n    private: true # c1\n  b: {private: true} # c2\n",
+			name:     "flow style beside a declined setting",
+			text:     "packages:\n  b:\n    # dir: b\n  a: {}\n",
+			settings: []config.Setting{release},
+			want:     "packages:\n  b:\n    # dir: b\n" + added,
+		},
+		{name: "empty mapping", text: "packages: {}\n", settings: []config.Setting{release}, want: "packages:\n" + added},
+		{name: "null", text: "packages: ~\n", settings: []config.Setting{release}, want: "packages:\n" + added},
+		{name: "JSON", text: `{"tag": false}`, settings: []config.Setting{infer}, want: "\"tag\": false\n\ninfer: false\n"},
+		{
+			name:     "JSON with comments",
+			text:     "# c1\n\n# c2\n{tag: false}\n\n# c3\n",
+			settings: []config.Setting{infer},
+			want:     "# c1\n\n# c2\ntag: false\n\n# c3\n\ninfer: false\n",
 		},
 		{
-			"merged list", "packages:\n  b: &x {paths: [b]}\n  a:\n    <<: *x\n", []config.Setting{item("packages a paths", "a")},
-			"packages:\n  b: &x {paths: [b]}\n  a:\n    paths:\n      - a\n      - b\n    <<: *x\n",
+			name:     "shorthand",
+			text:     "changelog: A.md\n",
+			settings: []config.Setting{value("changelog label", new(true))},
+			want:     "changelog:\n  label: true\n  path: A.md\n",
 		},
-		{"weak", "", []config.Setting{because("Why.", weak(value("prepare", "make")))}, "# Why.\n# prepare: make\n"},
-		{"weak below weak keys", "", []config.Setting{weak(release)}, "# packages:\n#   a:\n#     # Why.\n#     release: false\n"},
-		{"declined", "infer: false\npackages:\n  # a:\n  #   release: false\n", []config.Setting{release}, "infer: false\npackages:\n  # a:\n  #   release: false\n"},
-		{"infer declined", "# infer: false\n# tag: false\n", []config.Setting{infer, value("tag", config.Off)}, "# infer: false\n# tag: false\n"},
-		{"comment from before init", "# tag: false\n", []config.Setting{value("tag", config.Off)}, "# tag: false\n\ntag: false\n"},
-		{"evidence stays a comment", "", []config.Setting{because("a\nprepare: x", infer)}, "# a prepare: x\ninfer: false\n"},
 		{
-			"repeated evidence", "", []config.Setting{because("Why.", item("exclude", "a")), because("Why.", item("exclude", "b"))},
-			"exclude:\n  # Why.\n  - a\n  - b\n",
+			name:     "shorthand for the default",
+			text:     "changelog: true # c1\n",
+			settings: []config.Setting{value("changelog path", "A.md")},
+			want:     "changelog: # c1\n  path: A.md\n",
+		},
+		{
+			name:     "unindented list",
+			text:     "exclude:\n- a\n",
+			settings: []config.Setting{item("exclude", "b")},
+			want:     "exclude:\n- b\n- a\n",
+		},
+		{name: "document end", text: "tag: false\n...\n", settings: []config.Setting{infer}, want: "tag: false\n\ninfer: false\n...\n"},
+		{
+			name:     "alias",
+			text:     "packages:\n  b: &x {private: true}\n  a: *x\n  c: *x\n",
+			settings: []config.Setting{release},
+			want:     "packages:\n  b: &x {private: true}\n" + added + "    private: true\n  c: *x\n",
+		},
+		{
+			name:     "anchor",
+			text:     "packages:\n  a: &x\n    private: true # c1\n  b: *x # c2\n",
+			settings: []config.Setting{release},
+			want:     "packages:\n  a: &x\n    # Why.\n    release: false\n    private: true # c1\n  b: {private: true} # c2\n",
+		},
+		{
+			name:     "merged list",
+			text:     "packages:\n  b: &x {paths: [b]}\n  a:\n    <<: *x\n",
+			settings: []config.Setting{item("packages a paths", "a")},
+			want:     "packages:\n  b: &x {paths: [b]}\n  a:\n    paths:\n      - a\n      - b\n    <<: *x\n",
+		},
+		{name: "weak", settings: []config.Setting{because("Why.", weak(value("prepare", "make")))}, want: "# Why.\n# prepare: make\n"},
+		{
+			name:     "weak below weak keys",
+			settings: []config.Setting{weak(release)},
+			want:     "# packages:\n#   a:\n#     # Why.\n#     release: false\n",
+		},
+		{
+			name:     "declined",
+			text:     "infer: false\npackages:\n  # a:\n  #   release: false\n",
+			settings: []config.Setting{release},
+			want:     "infer: false\npackages:\n  # a:\n  #   release: false\n",
+		},
+		{
+			name:     "infer declined",
+			text:     "# infer: false\n# tag: false\n",
+			settings: []config.Setting{infer, value("tag", config.Off)},
+			want:     "# infer: false\n# tag: false\n",
+		},
+		{
+			name:     "comment from before init",
+			text:     "# tag: false\n",
+			settings: []config.Setting{value("tag", config.Off)},
+			want:     "# tag: false\n\ntag: false\n",
+		},
+		{
+			name:     "evidence stays a comment",
+			settings: []config.Setting{because("a\nprepare: x", infer)},
+			want:     "# a prepare: x\ninfer: false\n",
+		},
+		{
+			name:     "repeated evidence",
+			settings: []config.Setting{because("Why.", item("exclude", "a")), because("Why.", item("exclude", "b"))},
+			want:     "exclude:\n  # Why.\n  - a\n  - b\n",
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -105,13 +173,16 @@ func TestExtend(t *testing.T) {
 	}
 }
 
+// TestExtendQuotesWhatYAMLWouldMisread checks that text with a special meaning in YAML is read back unchanged, as a
+// value and in a list. The helper extend makes the comparison.
 func TestExtendQuotesWhatYAMLWouldMisread(t *testing.T) {
 	for _, text := range []string{"null", "True", "false", "False", "no", "1.0", "0x1", "1e3", "~", "@a/b", "*", "!a", "a: b", "a #b", "a, b", "it's", `\d "x"`, "a\tb\n", "é\u2028", " a", "<<"} {
 		extend(t, "", value("default-branch", text), item("groups", []string{text}), config.Setting{Key: []string{"patch-types"}, Item: true, Value: text})
 	}
 }
 
-// TestExtendKeepsAnchorsApart adds each subset of some settings to files whose values share anchors.
+// TestExtendKeepsAnchorsApart checks that a setting added to one package does not reach another through a YAML anchor.
+// The test adds each subset of some settings to files whose values share anchors.
 func TestExtendKeepsAnchorsApart(t *testing.T) {
 	pool := []config.Setting{
 		value("changelog label", new(true)), value("packages a release", new(false)), item("packages a paths", "new"),
@@ -134,12 +205,16 @@ func TestExtendKeepsAnchorsApart(t *testing.T) {
 	}
 }
 
+// TestExtendFileWithoutSettings checks that a setting can be added to each form of an empty or nearly empty document.
+// The helper extend checks the result.
 func TestExtendFileWithoutSettings(t *testing.T) {
 	for _, text := range []string{"# c1\n{} # c2\n# c3\n", "# c1\n~ # c2\n", "null", "---", "--- # c1\n...\n", "--- {}\n", "--- {tag: false}\n", "{ # c1\n}\n"} {
 		extend(t, text, value("infer", new(false)))
 	}
 }
 
+// TestExtendRefusesWhatItCannotKeep checks that Extend gives advice where it cannot edit safely: with a merge key at
+// the top, a final block that keeps its blank lines, or a second document.
 func TestExtendRefusesWhatItCannotKeep(t *testing.T) {
 	for _, text := range []string{"<<: {packages: {b: {dir: b}}}\n", "prepare: |+\n  make\n", "tag: false\n---\n"} {
 		_, err := parse(t, text).Extend([]config.Setting{value("packages a release", new(false))})
@@ -149,6 +224,8 @@ func TestExtendRefusesWhatItCannotKeep(t *testing.T) {
 	}
 }
 
+// TestExtendAfterScriptWithoutFinalLineBreak checks that a setting added after a script does not become part of its
+// last line.
 func TestExtendAfterScriptWithoutFinalLineBreak(t *testing.T) {
 	got, err := parse(t, "prepare: |\n  make").Extend([]config.Setting{value("infer", new(false))})
 	if want := "prepare: |\n  make\n\ninfer: false\n"; err != nil || string(got) != want {
@@ -156,6 +233,7 @@ func TestExtendAfterScriptWithoutFinalLineBreak(t *testing.T) {
 	}
 }
 
+// TestExtendRefusesUnusualLineBreaks checks that a line break other than LF or CRLF gives an error with its line.
 func TestExtendRefusesUnusualLineBreaks(t *testing.T) {
 	for _, lineBreak := range []string{"\r", "\u0085", "\u2028", "\u2029"} {
 		_, err := parse(t, "\n# a"+lineBreak+"# b\npackages:\n  a:\n    dir: a\n").Extend([]config.Setting{value("packages a release", new(false))})
@@ -165,7 +243,8 @@ func TestExtendRefusesUnusualLineBreaks(t *testing.T) {
 	}
 }
 
-// TestExtendKeepsEverything adds random settings to files in random layouts, in two rounds.
+// TestExtendKeepsEverything checks that Extend loses no value and no comment, which the helper extend verifies. The
+// test adds random settings to files in random layouts, in two rounds.
 func TestExtendKeepsEverything(t *testing.T) {
 	pool := []config.Setting{
 		value("infer", new(false)), value("tag", "v{version}"), value("prepare", "make"), item("exclude", "new/**"), item("paths", "!new"),

@@ -24,6 +24,7 @@ const (
 	referenceMarker = "<!-- The rest is generated: go test ./cmd/tesd/internal/release/config -update -->\n"
 )
 
+// TestReferenceIsCurrent checks that the generated part of the settings' reference matches the code.
 func TestReferenceIsCurrent(t *testing.T) {
 	page, err := os.ReadFile(referencePage)
 	if err != nil {
@@ -93,7 +94,8 @@ func describe(t reflect.Type, tag reflect.StructTag) (string, reflect.Type) {
 	return "text", t
 }
 
-// TestSchemaAgreesWithTheReader lets a JSON Schema validator judge files, including the examples in the manual.
+// TestSchemaAgreesWithTheReader checks that a JSON Schema validator and tesd accept the same files, including the
+// examples in the manual.
 func TestSchemaAgreesWithTheReader(t *testing.T) {
 	compiler := jsonschema.NewCompiler()
 	if err := compiler.AddResource("urn:tesd", asJSON(t, config.Schema())); err != nil {

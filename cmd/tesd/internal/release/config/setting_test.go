@@ -26,6 +26,8 @@ func because(evidence string, s config.Setting) config.Setting {
 	return s
 }
 
+// TestWithKeepsValuesAndTheOriginal checks that With adds settings to a copy. It replaces no value, repeats no item of
+// a list, and ignores weak settings, which are only suggestions.
 func TestWithKeepsValuesAndTheOriginal(t *testing.T) {
 	const text = "tag: 'v{version}'\nexclude: [x]\npackages: {a: {release: true, paths: [p]}}\n"
 	c := parse(t, text)
@@ -42,6 +44,8 @@ func TestWithKeepsValuesAndTheOriginal(t *testing.T) {
 	}
 }
 
+// TestHasAndLacks checks that a file has a setting if it gives the key any value, or lists the item. A setting that is
+// commented out was declined, so the file neither has nor lacks it.
 func TestHasAndLacks(t *testing.T) {
 	release := value("packages a release", new(false))
 	for _, test := range []struct {
@@ -49,22 +53,22 @@ func TestHasAndLacks(t *testing.T) {
 		setting    config.Setting
 		has, lacks bool
 	}{
-		{"", release, false, true},
-		{"packages: {a: {release: true}}", release, true, false},
-		{"packages: {b: {release: false}}", release, false, true},
-		{"packages:\n  a:\n    # release: false\n", release, false, false},
-		{"packages:\n  a:\n#    release: false\n", release, false, false},
-		{"packages:\n  a:\n    #release: false\n", release, false, false},
-		{"# packages:\r\n#   a:\r\n#     release: false\r\n", release, false, false},
-		{"packages: # ours\n  'a': # old\n    # release: false # not yet\n", release, false, false},
-		{"packages:\n# A comment.\n  a:\n    # release: false\n", release, false, false},
-		{"packages:\n  b:\n    # release: false\n", release, false, true},
-		{"# tag: 'r{version}'\n", value("tag", "v{version}"), false, true},
-		{"tag: true", value("tag", "v{version}"), true, false},
-		{"prepare:", value("prepare", "make"), true, false},
-		{"groups: [[a, b]]", item("groups", []string{"a", "b"}), true, false},
-		{"groups: [[a, c]]", item("groups", []string{"a", "b"}), false, true},
-		{"groups:\n- [c, d]\n# - [a, b]\n", item("groups", []string{"a", "b"}), false, false},
+		{setting: release, has: false, lacks: true},
+		{text: "packages: {a: {release: true}}", setting: release, has: true, lacks: false},
+		{text: "packages: {b: {release: false}}", setting: release, has: false, lacks: true},
+		{text: "packages:\n  a:\n    # release: false\n", setting: release, has: false, lacks: false},
+		{text: "packages:\n  a:\n#    release: false\n", setting: release, has: false, lacks: false},
+		{text: "packages:\n  a:\n    #release: false\n", setting: release, has: false, lacks: false},
+		{text: "# packages:\r\n#   a:\r\n#     release: false\r\n", setting: release, has: false, lacks: false},
+		{text: "packages: # ours\n  'a': # old\n    # release: false # not yet\n", setting: release, has: false, lacks: false},
+		{text: "packages:\n# A comment.\n  a:\n    # release: false\n", setting: release, has: false, lacks: false},
+		{text: "packages:\n  b:\n    # release: false\n", setting: release, has: false, lacks: true},
+		{text: "# tag: 'r{version}'\n", setting: value("tag", "v{version}"), has: false, lacks: true},
+		{text: "tag: true", setting: value("tag", "v{version}"), has: true, lacks: false},
+		{text: "prepare:", setting: value("prepare", "make"), has: true, lacks: false},
+		{text: "groups: [[a, b]]", setting: item("groups", []string{"a", "b"}), has: true, lacks: false},
+		{text: "groups: [[a, c]]", setting: item("groups", []string{"a", "b"}), has: false, lacks: true},
+		{text: "groups:\n- [c, d]\n# - [a, b]\n", setting: item("groups", []string{"a", "b"}), has: false, lacks: false},
 	} {
 		c := parse(t, "infer: false\n"+test.text)
 		if has, lacks := c.Has(test.setting), c.Lacks([]config.Setting{test.setting}) != nil; has != test.has || lacks != test.lacks {
@@ -73,6 +77,7 @@ func TestHasAndLacks(t *testing.T) {
 	}
 }
 
+// TestSettingCheck checks that an invalid setting, even a weak one, gets its reason without a position in a file.
 func TestSettingCheck(t *testing.T) {
 	if err := value("tag", "v{version}").Check(); err != nil {
 		t.Error(err)

@@ -116,6 +116,8 @@ func npmToConvert() map[string]string {
 	}
 }
 
+// TestConvertNamesAnInvalidFile checks that a syntax error in another tool's settings is reported with its file and
+// line.
 func TestConvertNamesAnInvalidFile(t *testing.T) {
 	for _, name := range []string{"release-please-config.json", "release-plz.toml", ".release-plz.toml"} {
 		files := npmToConvert()
@@ -126,6 +128,8 @@ func TestConvertNamesAnInvalidFile(t *testing.T) {
 	}
 }
 
+// TestConvertToleratesWrongTypes checks that a value of any JSON type, put in place of each X, causes neither a panic
+// nor settings that cannot be written.
 func TestConvertToleratesWrongTypes(t *testing.T) {
 	for _, value := range []string{"null", "7", `""`, "[]", "[[null]]", `[{}]`, `{"a": {}}`} {
 		files := npmToConvert()

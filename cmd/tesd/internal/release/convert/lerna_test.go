@@ -2,6 +2,8 @@ package convert_test
 
 import "testing"
 
+// TestConvertLerna checks that the settings of Lerna become those of tesd, and that any without an equivalent are
+// reported. The workspace has @acme/core, @acme/ui and the private site, all at 1.2.0.
 func TestConvertLerna(t *testing.T) {
 	runConversions(t, "lerna.json", npmToConvert(), []conversionTest{{
 		name: "defaults",

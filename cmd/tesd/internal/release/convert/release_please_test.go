@@ -2,6 +2,9 @@ package convert_test
 
 import "testing"
 
+// TestConvertReleasePlease checks that the settings of release-please become those of tesd, and that any without an
+// equivalent are reported. The workspace has @acme/core, @acme/ui and the private site, all at 1.2.0. A setting after
+// "# " is only a suggestion.
 func TestConvertReleasePlease(t *testing.T) {
 	const all = `"packages": {"packages/core": {}, "packages/ui": {}, "packages/site": {}}}`
 	runConversions(t, "release-please-config.json", npmToConvert(), []conversionTest{{
@@ -80,6 +83,8 @@ func TestConvertReleasePlease(t *testing.T) {
 	}})
 }
 
+// TestConvertReleasePleaseForOnePackage checks that the tags, title and extra files of release-please are converted for
+// a single package. An extra file becomes an entry of copies if tesd can find the version in it.
 func TestConvertReleasePleaseForOnePackage(t *testing.T) {
 	checkout := map[string]string{
 		"package.json": `{"name": "app", "version": "1.2.0"}`,

@@ -2,6 +2,8 @@ package convert_test
 
 import "testing"
 
+// TestConvertReleasePlz checks that the settings of release-plz become those of tesd, and that any without an
+// equivalent are reported.
 func TestConvertReleasePlz(t *testing.T) {
 	crates := map[string]string{
 		"Cargo.toml":   "[workspace]\nmembers = ['a', 'b', 'c']\n",

@@ -7,6 +7,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/convert"
 )
 
+// TestConvertListsAnInvalidReleaserc checks that a .releaserc that cannot be parsed is reported as unconverted, and is
+// no error.
 func TestConvertListsAnInvalidReleaserc(t *testing.T) {
 	files := map[string]string{"package.json": `{"name": "kelp", "version": "1.0.0"}`, ".releaserc": "{ // comment\n"}
 	settings, unconverted, err := convert.Settings(projectToConvert(t, files, nil))
@@ -15,6 +17,8 @@ func TestConvertListsAnInvalidReleaserc(t *testing.T) {
 	}
 }
 
+// TestConvertSemanticRelease checks that the settings of semantic-release become those of tesd, and that any without an
+// equivalent are reported.
 func TestConvertSemanticRelease(t *testing.T) {
 	const usual = `"@semantic-release/changelog", "@semantic-release/npm", "@semantic-release/git", "@semantic-release/github"`
 	const ranges = "a version outside the range of a branch such as 1.x gets a warning, and is not refused"
@@ -88,6 +92,8 @@ func TestConvertSemanticRelease(t *testing.T) {
 		file:        `{"extends": "@acme/release"}`,
 		unconverted: []string{"extends has no equivalent"},
 	}})
+
+	// The settings can also be in YAML or in package.json. Settings in JavaScript are only reported.
 	for name, text := range map[string]string{
 		".releaserc":     "extends: x\nbranches:\n  - trunk\n",
 		".releaserc.yml": "extends: x\nbranches: [trunk]\n",

@@ -11,14 +11,16 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
+// TestPushTagsAfterFailure checks that four tags are pushed in two batches, and that the second is tried after a
+// refusal, but not if the remote is unreachable. The server's command logs each push.
 func TestPushTagsAfterFailure(t *testing.T) {
 	testenv.Need(t, "git", "sh")
 	for _, c := range []struct {
 		name, server string
 		pushes       int
 	}{
-		{"refused", "git -c receive.hideRefs=refs/tags receive-pack", 2},
-		{"unreachable", "false", 1},
+		{name: "refused", server: "git -c receive.hideRefs=refs/tags receive-pack", pushes: 2},
+		{name: "unreachable", server: "false", pushes: 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -48,7 +48,9 @@ func runRows(t *testing.T, rows []row) {
 	}
 }
 
-// TestWithCluster has the states and the crashes of decision 0028.
+// TestWithCluster checks what a new run makes of an earlier release of a@1.1.0 and b@1.1.0, given what git and the
+// cluster show. Each row expects the states of the two versions, and the state of the run. The rows are the crashes of
+// decision 0028.
 func TestWithCluster(t *testing.T) {
 	const (
 		reserved  = "reserved reserved"
@@ -67,67 +69,201 @@ func TestWithCluster(t *testing.T) {
 	finishedMark := &plan.Trace{Outcome: plan.Finished, HasUploads: true}
 
 	runRows(t, []row{
-		{"killed after reserving", scenario{head: "source", cluster: running}, reserved, history.StateContinued},
-		{"killed after the commit", scenario{cluster: running}, reserved, history.StateContinued},
-		{"lease expired before the commit", scenario{head: "source", cluster: failedEarly}, abandoned, history.StateContinued},
-		{"failed after storing the tree", scenario{cluster: failed}, abandoned, history.StateContinued},
-		{"failed after an upload, in a fresh clone", scenario{head: "source", isPushed: true, cluster: partial}, "unrecorded abandoned", history.StateContinued},
-		{"failed after its command has tagged", scenario{tagged: "a b", cluster: failed}, abandoned, history.StateContinued},
-		{"committed without tags", scenario{cluster: committed}, released, history.StateRestoring},
-		{"committed, in a fresh clone", scenario{head: "source", tagged: "a b", cluster: committed}, released, history.StateRestoring},
-		{"committed and tagged", scenario{tagged: "a b", cluster: committed}, released, history.StateFinished},
-		{"committed, and gets no tags", scenario{settings: noTags, cluster: committed}, released, history.StateFinished},
-		{"later commit after a failure", scenario{head: "later", cluster: partial}, "unrecorded abandoned", history.StateNew},
-		{"later commit after a success", scenario{head: "later", tagged: "a b", cluster: committed}, released, history.StateNew},
-
-		{"superseded with an untagged upload", scenario{head: "source", cluster: superseded}, "unrecorded abandoned", history.StateSuperseded},
-		{"superseded with a tagged upload", scenario{tagged: "a", cluster: superseded}, "unrecorded abandoned", history.StateNew},
-		{"superseded without uploads", scenario{cluster: &reservation{state: "abandoned", versions: abandoned, isSuperseded: true}}, abandoned, history.StateNew},
-
-		{"freed before the commit", scenario{head: "source", cluster: freed}, "- -", history.StateNew},
-		{"freed, so its trace uses up nothing", scenario{head: "later", cluster: freed}, "- -", history.StateNew},
-		{"freed, and repeated on its commit", scenario{cluster: freed}, "- -", history.StateContinued},
 		{
-			"freed in part, on an older cluster",
-			scenario{cluster: &reservation{state: "abandoned", versions: "abandoned -", uploaded: "a", wasRefused: true}},
-			"unrecorded -", history.StateNew,
+			name:     "killed after reserving",
+			scenario: scenario{head: "source", cluster: running},
+			versions: reserved,
+			state:    history.StateContinued,
+		},
+		{name: "killed after the commit", scenario: scenario{cluster: running}, versions: reserved, state: history.StateContinued},
+		{
+			name:     "lease expired before the commit",
+			scenario: scenario{head: "source", cluster: failedEarly},
+			versions: abandoned,
+			state:    history.StateContinued,
+		},
+		{name: "failed after storing the tree", scenario: scenario{cluster: failed}, versions: abandoned, state: history.StateContinued},
+		{
+			name:     "failed after an upload, in a fresh clone",
+			scenario: scenario{head: "source", isPushed: true, cluster: partial},
+			versions: "unrecorded abandoned",
+			state:    history.StateContinued,
+		},
+		{
+			name:     "failed after its command has tagged",
+			scenario: scenario{tagged: "a b", cluster: failed},
+			versions: abandoned,
+			state:    history.StateContinued,
+		},
+		{name: "committed without tags", scenario: scenario{cluster: committed}, versions: released, state: history.StateRestoring},
+		{
+			name:     "committed, in a fresh clone",
+			scenario: scenario{head: "source", tagged: "a b", cluster: committed},
+			versions: released,
+			state:    history.StateRestoring,
+		},
+		{
+			name:     "committed and tagged",
+			scenario: scenario{tagged: "a b", cluster: committed},
+			versions: released,
+			state:    history.StateFinished,
+		},
+		{
+			name:     "committed, and gets no tags",
+			scenario: scenario{settings: noTags, cluster: committed},
+			versions: released,
+			state:    history.StateFinished,
+		},
+		{
+			name:     "later commit after a failure",
+			scenario: scenario{head: "later", cluster: partial},
+			versions: "unrecorded abandoned",
+			state:    history.StateNew,
+		},
+		{
+			name:     "later commit after a success",
+			scenario: scenario{head: "later", tagged: "a b", cluster: committed},
+			versions: released,
+			state:    history.StateNew,
 		},
 
-		{"amended after storing the tree", scenario{head: "amended", cluster: failed}, abandoned, history.StateNew},
-		{"amended before storing the tree", scenario{head: "amended", cluster: failedEarly}, abandoned, history.StateContinued},
 		{
-			"source lost in a force-push",
-			scenario{head: "rewritten", cluster: &reservation{state: "abandoned", versions: abandoned, uploaded: "a", sourceIsLost: true}},
-			"orphaned abandoned", history.StateNew,
+			name:     "superseded with an untagged upload",
+			scenario: scenario{head: "source", cluster: superseded},
+			versions: "unrecorded abandoned",
+			state:    history.StateSuperseded,
+		},
+		{
+			name:     "superseded with a tagged upload",
+			scenario: scenario{tagged: "a", cluster: superseded},
+			versions: "unrecorded abandoned",
+			state:    history.StateNew,
+		},
+		{
+			name:     "superseded without uploads",
+			scenario: scenario{cluster: &reservation{state: "abandoned", versions: abandoned, isSuperseded: true}},
+			versions: abandoned,
+			state:    history.StateNew,
 		},
 
-		{"finished by an offline rerun", scenario{tagged: "a b", mark: finishedMark, cluster: failed}, "unrecorded unrecorded", history.StateFinished},
+		{name: "freed before the commit", scenario: scenario{head: "source", cluster: freed}, versions: "- -", state: history.StateNew},
 		{
-			"trace of an offline run with the same number",
-			scenario{head: "later", cluster: &reservation{state: "committed", versions: "- -", isOfOtherSource: true}},
-			abandoned, history.StateNew,
+			name:     "freed, so its trace uses up nothing",
+			scenario: scenario{head: "later", cluster: freed},
+			versions: "- -",
+			state:    history.StateNew,
+		},
+		{name: "freed, and repeated on its commit", scenario: scenario{cluster: freed}, versions: "- -", state: history.StateContinued},
+		{
+			name:     "freed in part, on an older cluster",
+			scenario: scenario{cluster: &reservation{state: "abandoned", versions: "abandoned -", uploaded: "a", wasRefused: true}},
+			versions: "unrecorded -",
+			state:    history.StateNew,
+		},
+
+		{
+			name:     "amended after storing the tree",
+			scenario: scenario{head: "amended", cluster: failed},
+			versions: abandoned,
+			state:    history.StateNew,
+		},
+		{
+			name:     "amended before storing the tree",
+			scenario: scenario{head: "amended", cluster: failedEarly},
+			versions: abandoned,
+			state:    history.StateContinued,
+		},
+		{
+			name:     "source lost in a force-push",
+			scenario: scenario{head: "rewritten", cluster: &reservation{state: "abandoned", versions: abandoned, uploaded: "a", sourceIsLost: true}},
+			versions: "orphaned abandoned",
+			state:    history.StateNew,
+		},
+
+		{
+			name:     "finished by an offline rerun",
+			scenario: scenario{tagged: "a b", mark: finishedMark, cluster: failed},
+			versions: "unrecorded unrecorded",
+			state:    history.StateFinished,
+		},
+		{
+			name:     "trace of an offline run with the same number",
+			scenario: scenario{head: "later", cluster: &reservation{state: "committed", versions: "- -", isOfOtherSource: true}},
+			versions: abandoned,
+			state:    history.StateNew,
 		},
 
 		// The ledger is read in several requests, and before the reservation.
-		{"committed while it was read", scenario{cluster: &reservation{state: "committed", versions: "reserved released"}}, "reserved released", history.StateContinued},
-		{"reserved while it was read", scenario{head: "source", cluster: &reservation{state: "open", versions: "- reserved"}}, "- reserved", history.StateContinued},
+		{
+			name:     "committed while it was read",
+			scenario: scenario{cluster: &reservation{state: "committed", versions: "reserved released"}},
+			versions: "reserved released",
+			state:    history.StateContinued,
+		},
+		{
+			name:     "reserved while it was read",
+			scenario: scenario{head: "source", cluster: &reservation{state: "open", versions: "- reserved"}},
+			versions: "- reserved",
+			state:    history.StateContinued,
+		},
 
-		{"legacy", scenario{cluster: legacy}, abandoned, history.StateContinued},
-		{"legacy and amended", scenario{head: "amended", cluster: legacy}, abandoned, history.StateNew},
-		{"legacy, and forgotten by the cluster", scenario{head: "source", tagged: "a b", cluster: forgotten}, released, history.StateRestoring},
+		{name: "legacy", scenario: scenario{cluster: legacy}, versions: abandoned, state: history.StateContinued},
+		{name: "legacy and amended", scenario: scenario{head: "amended", cluster: legacy}, versions: abandoned, state: history.StateNew},
+		{
+			name:     "legacy, and forgotten by the cluster",
+			scenario: scenario{head: "source", tagged: "a b", cluster: forgotten},
+			versions: released,
+			state:    history.StateRestoring,
+		},
 
-		{"withdrawn in the cluster", scenario{tagged: "a b", cluster: &reservation{state: "committed", versions: "reverted reverted"}}, "reverted reverted", history.StateNew},
-		{"withdrawn in the settings", scenario{head: "revert", tagged: "a b", settings: ignoringTags, cluster: committed}, "reverted reverted", history.StateNew},
-		{"ignored, but the files still have it", scenario{tagged: "a b", settings: ignoringTags, cluster: committed}, released, history.StateFinished},
-		{"commit reverted after a failure", scenario{head: "revert", cluster: failed}, abandoned, history.StateNew},
+		{
+			name:     "withdrawn in the cluster",
+			scenario: scenario{tagged: "a b", cluster: &reservation{state: "committed", versions: "reverted reverted"}},
+			versions: "reverted reverted",
+			state:    history.StateNew,
+		},
+		{
+			name:     "withdrawn in the settings",
+			scenario: scenario{head: "revert", tagged: "a b", settings: ignoringTags, cluster: committed},
+			versions: "reverted reverted",
+			state:    history.StateNew,
+		},
+		{
+			name:     "ignored, but the files still have it",
+			scenario: scenario{tagged: "a b", settings: ignoringTags, cluster: committed},
+			versions: released,
+			state:    history.StateFinished,
+		},
+		{
+			name:     "commit reverted after a failure",
+			scenario: scenario{head: "revert", cluster: failed},
+			versions: abandoned,
+			state:    history.StateNew,
+		},
 
-		{"reverted at the remote after an upload", scenario{canceled: "release", cluster: partial}, "unrecorded abandoned", history.StateCanceled},
-		{"reverted at the remote while it runs", scenario{canceled: "release", cluster: running}, reserved, history.StateCanceled},
-		{"reverted at the remote after all uploads", scenario{canceled: "release", cluster: committed}, released, history.StateRestoring},
+		{
+			name:     "reverted at the remote after an upload",
+			scenario: scenario{canceled: "release", cluster: partial},
+			versions: "unrecorded abandoned",
+			state:    history.StateCanceled,
+		},
+		{
+			name:     "reverted at the remote while it runs",
+			scenario: scenario{canceled: "release", cluster: running},
+			versions: reserved,
+			state:    history.StateCanceled,
+		},
+		{
+			name:     "reverted at the remote after all uploads",
+			scenario: scenario{canceled: "release", cluster: committed},
+			versions: released,
+			state:    history.StateRestoring,
+		},
 	})
 }
 
-// TestWithoutCluster has what git alone shows. The rows also hold for a cluster that has lost the reservation.
+// TestWithoutCluster checks what a new run makes of an earlier release of a@1.1.0 and b@1.1.0, given only what git
+// shows. Each row expects the states of the two versions, and the state of the run.
 func TestWithoutCluster(t *testing.T) {
 	const (
 		abandoned = "abandoned abandoned"
@@ -138,44 +274,143 @@ func TestWithoutCluster(t *testing.T) {
 	started := &plan.Trace{Outcome: plan.Started, HasUploads: true}
 	finished := &plan.Trace{Outcome: plan.Finished, HasUploads: true}
 	rows := []row{
-		{"killed before the commit", scenario{head: "source"}, "- -", history.StateNew},
-		{"failed after the commit", scenario{}, abandoned, history.StateContinued},
-		{"failed after the push, in a fresh clone", scenario{head: "source", isPushed: true}, abandoned, history.StateContinued},
-		{"failed after one tag", scenario{tagged: "a"}, "released abandoned", history.StateContinued},
-		{"tagged", scenario{tagged: "a b"}, released, history.StateFinished},
-		{"tagged, in a fresh clone", scenario{head: "source", isPushed: true, tagged: "a b"}, released, history.StateRestoring},
-		{"later commit after a failure", scenario{head: "later"}, abandoned, history.StateNew},
-		{"later commit after a success", scenario{head: "later", tagged: "a b"}, released, history.StateNew},
-		{"the missing version was recorded", scenario{tagged: "a", recorded: "b"}, released, history.StateRestoring},
-		{"amended after its mark", scenario{head: "amended", mark: uploading}, abandoned, history.StateNew},
-		{"failed, and lost in a force-push", scenario{head: "rewritten", mark: uploading}, abandoned, history.StateNew},
-		{"tagged on another branch", scenario{head: "rewritten", tagged: "a b", mark: uploading}, "- -", history.StateNew},
+		{name: "killed before the commit", scenario: scenario{head: "source"}, versions: "- -", state: history.StateNew},
+		{name: "failed after the commit", versions: abandoned, state: history.StateContinued},
+		{
+			name:     "failed after the push, in a fresh clone",
+			scenario: scenario{head: "source", isPushed: true},
+			versions: abandoned,
+			state:    history.StateContinued,
+		},
+		{name: "failed after one tag", scenario: scenario{tagged: "a"}, versions: "released abandoned", state: history.StateContinued},
+		{name: "tagged", scenario: scenario{tagged: "a b"}, versions: released, state: history.StateFinished},
+		{
+			name:     "tagged, in a fresh clone",
+			scenario: scenario{head: "source", isPushed: true, tagged: "a b"},
+			versions: released,
+			state:    history.StateRestoring,
+		},
+		{name: "later commit after a failure", scenario: scenario{head: "later"}, versions: abandoned, state: history.StateNew},
+		{
+			name:     "later commit after a success",
+			scenario: scenario{head: "later", tagged: "a b"},
+			versions: released,
+			state:    history.StateNew,
+		},
+		{
+			name:     "the missing version was recorded",
+			scenario: scenario{tagged: "a", recorded: "b"},
+			versions: released,
+			state:    history.StateRestoring,
+		},
+		{
+			name:     "amended after its mark",
+			scenario: scenario{head: "amended", mark: uploading},
+			versions: abandoned,
+			state:    history.StateNew,
+		},
+		{
+			name:     "failed, and lost in a force-push",
+			scenario: scenario{head: "rewritten", mark: uploading},
+			versions: abandoned,
+			state:    history.StateNew,
+		},
+		{
+			name:     "tagged on another branch",
+			scenario: scenario{head: "rewritten", tagged: "a b", mark: uploading},
+			versions: "- -",
+			state:    history.StateNew,
+		},
 
-		{"no tags, and the mark says started", scenario{settings: noTags, mark: started}, abandoned, history.StateContinued},
-		{"no tags, and the mark says finished", scenario{settings: noTags, mark: finished}, released, history.StateFinished},
-		{"no tags and no mark", scenario{settings: noTags}, released, history.StateContinued},
-		{"no tags and no mark, at a later commit", scenario{head: "later", settings: noTags}, released, history.StateNew},
-		{"one package without tags fails with the other", scenario{settings: noTagsForB}, abandoned, history.StateContinued},
-		{"one package without tags ends with the other", scenario{settings: noTagsForB, tagged: "a"}, released, history.StateFinished},
+		{
+			name:     "no tags, and the mark says started",
+			scenario: scenario{settings: noTags, mark: started},
+			versions: abandoned,
+			state:    history.StateContinued,
+		},
+		{
+			name:     "no tags, and the mark says finished",
+			scenario: scenario{settings: noTags, mark: finished},
+			versions: released,
+			state:    history.StateFinished,
+		},
+		{name: "no tags and no mark", scenario: scenario{settings: noTags}, versions: released, state: history.StateContinued},
+		{
+			name:     "no tags and no mark, at a later commit",
+			scenario: scenario{head: "later", settings: noTags},
+			versions: released,
+			state:    history.StateNew,
+		},
+		{
+			name:     "one package without tags fails with the other",
+			scenario: scenario{settings: noTagsForB},
+			versions: abandoned,
+			state:    history.StateContinued,
+		},
+		{
+			name:     "one package without tags ends with the other",
+			scenario: scenario{settings: noTagsForB, tagged: "a"},
+			versions: released,
+			state:    history.StateFinished,
+		},
 
-		{"withdrawn in the settings", scenario{head: "revert", tagged: "a b", settings: ignoringTags}, withdrawn, history.StateNew},
-		{"commit reverted, and no tags exist", scenario{head: "revert"}, withdrawn, history.StateNew},
-		{"commit reverted, but the tags count", scenario{head: "revert", tagged: "a b"}, released, history.StateNew},
-		{"commit reverted, and one version recorded", scenario{head: "revert", recorded: "a"}, "released reverted", history.StateNew},
-		{"one package without tags is withdrawn with the other", scenario{head: "revert", settings: noTagsForB}, withdrawn, history.StateNew},
+		{
+			name:     "withdrawn in the settings",
+			scenario: scenario{head: "revert", tagged: "a b", settings: ignoringTags},
+			versions: withdrawn,
+			state:    history.StateNew,
+		},
+		{name: "commit reverted, and no tags exist", scenario: scenario{head: "revert"}, versions: withdrawn, state: history.StateNew},
+		{
+			name:     "commit reverted, but the tags count",
+			scenario: scenario{head: "revert", tagged: "a b"},
+			versions: released,
+			state:    history.StateNew,
+		},
+		{
+			name:     "commit reverted, and one version recorded",
+			scenario: scenario{head: "revert", recorded: "a"},
+			versions: "released reverted",
+			state:    history.StateNew,
+		},
+		{
+			name:     "one package without tags is withdrawn with the other",
+			scenario: scenario{head: "revert", settings: noTagsForB},
+			versions: withdrawn,
+			state:    history.StateNew,
+		},
 
-		{"reverted at the remote before any run", scenario{head: "source", canceled: "source"}, "- -", history.StateCanceled},
-		{"reverted at the remote after a failure", scenario{head: "source", isPushed: true, canceled: "release"}, abandoned, history.StateCanceled},
-		{"reverted at the remote after its tags", scenario{tagged: "a b", canceled: "release"}, released, history.StateFinished},
+		{
+			name:     "reverted at the remote before any run",
+			scenario: scenario{head: "source", canceled: "source"},
+			versions: "- -",
+			state:    history.StateCanceled,
+		},
+		{
+			name:     "reverted at the remote after a failure",
+			scenario: scenario{head: "source", isPushed: true, canceled: "release"},
+			versions: abandoned,
+			state:    history.StateCanceled,
+		},
+		{
+			name:     "reverted at the remote after its tags",
+			scenario: scenario{tagged: "a b", canceled: "release"},
+			versions: released,
+			state:    history.StateFinished,
+		},
 	}
 	t.Run("offline", func(t *testing.T) { runRows(t, rows) })
 
+	// The rows also hold for a cluster that has lost the reservation.
 	for i := range rows {
 		rows[i].cluster = &reservation{isOfOtherSource: true}
 	}
 	t.Run("restored cluster", func(t *testing.T) { runRows(t, rows) })
 }
 
+// TestKindsOfRun checks that only a run that has the same arguments and uploads something continues an unfinished
+// release. By default, HEAD is the commit of a release that failed before it made its tags. With tags turned off, git
+// does not show how it ended.
 func TestKindsOfRun(t *testing.T) {
 	uploadsNothing := func(*plan.Package, version.Version) bool { return false }
 	for _, c := range []struct {
@@ -184,19 +419,33 @@ func TestKindsOfRun(t *testing.T) {
 		run  history.Run
 		want history.State
 	}{
-		{"other arguments", scenario{}, history.Run{Command: "tesd publish a=major"}, history.StateNew},
-		{"plan after an unknown end", scenario{settings: noTags}, history.Run{}, history.StateFinished},
-		{"no uploads after an unknown end", scenario{settings: noTags}, history.Run{Uploader: uploadsNothing}, history.StateFinished},
-		{"catching up after a failure", scenario{}, history.Run{OnlyCatchesUp: true}, history.StateNew},
-		{"catching up after a success", scenario{tagged: "a b"}, history.Run{OnlyCatchesUp: true}, history.StateFinished},
+		{name: "other arguments", run: history.Run{Command: "tesd publish a=major"}, want: history.StateNew},
+		{name: "plan after an unknown end", scenario: scenario{settings: noTags}, run: history.Run{}, want: history.StateFinished},
+		{
+			name:     "no uploads after an unknown end",
+			scenario: scenario{settings: noTags},
+			run:      history.Run{Uploader: uploadsNothing},
+			want:     history.StateFinished,
+		},
+		{name: "catching up after a failure", run: history.Run{OnlyCatchesUp: true}, want: history.StateNew},
+		{
+			name:     "catching up after a success",
+			scenario: scenario{tagged: "a b"},
+			run:      history.Run{OnlyCatchesUp: true},
+			want:     history.StateFinished,
+		},
 	} {
-		c.run.Command = cmp.Or(c.run.Command, plan.BareCommand)
-		if got, _ := history.Reconcile(c.evidence(t)).Classify(c.run); got != c.want {
-			t.Errorf("%s: the run is %v, want %v", c.name, got, c.want)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			c.run.Command = cmp.Or(c.run.Command, plan.BareCommand)
+			if got, _ := history.Reconcile(c.evidence(t)).Classify(c.run); got != c.want {
+				t.Errorf("the run is %v, want %v", got, c.want)
+			}
+		})
 	}
 }
 
+// TestForgottenUploads checks that a finished release counts as having forgotten its uploads only if the cluster, a
+// mark in git or the clone's own note proves it. Only then may a later run upload the packages a and b.
 func TestForgottenUploads(t *testing.T) {
 	const byRun, byPerson = "tesd publish: a fix", "uploaded by hand"
 	committed := func(r reservation) *reservation {
@@ -209,35 +458,74 @@ func TestForgottenUploads(t *testing.T) {
 		scenario
 		want history.Uploads
 	}{
-		{"all uploads are reported", scenario{cluster: committed(reservation{reason: byRun, uploaded: "a b"})}, history.UploadsDone},
-		{"a run has committed without uploads", scenario{cluster: committed(reservation{reason: byRun})}, history.UploadsForgotten},
-		{"a rerun has dropped the rest", scenario{cluster: committed(reservation{reason: byRun, uploaded: "a"})}, history.UploadsForgotten},
-		{"a person has committed after an upload", scenario{cluster: committed(reservation{reason: byPerson, uploaded: "a"})}, history.UploadsDone},
-		{"a person has committed after a failed upload", scenario{cluster: committed(reservation{reason: byPerson, failedStep: "upload"})}, history.UploadsDone},
-		{"a person has committed after a failed push", scenario{cluster: committed(reservation{reason: byPerson, failedStep: "push"})}, history.UploadsUnknown},
-		{"a legacy reservation", scenario{cluster: committed(reservation{reason: byRun, isLegacy: true})}, history.UploadsUnknown},
 		{
-			"an offline run has uploaded late",
-			scenario{mark: &plan.Trace{Outcome: plan.Finished, HasUploads: true}, cluster: committed(reservation{reason: byRun})},
-			history.UploadsDone,
+			name:     "all uploads are reported",
+			scenario: scenario{cluster: committed(reservation{reason: byRun, uploaded: "a b"})},
+			want:     history.UploadsDone,
 		},
-		{"offline, in a fresh clone", scenario{}, history.UploadsUnknown},
-		{"offline, in the same clone", scenario{isNoted: true}, history.UploadsForgotten},
-		{"offline, with the mark of an upload", scenario{mark: &plan.Trace{HasUploads: true}}, history.UploadsDone},
-		{"offline, with a mark without uploads", scenario{mark: &plan.Trace{}}, history.UploadsForgotten},
-		{"offline, finished by a rerun without uploads", scenario{mark: &plan.Trace{Outcome: plan.Finished}}, history.UploadsForgotten},
+		{
+			name:     "a run has committed without uploads",
+			scenario: scenario{cluster: committed(reservation{reason: byRun})},
+			want:     history.UploadsForgotten,
+		},
+		{
+			name:     "a rerun has dropped the rest",
+			scenario: scenario{cluster: committed(reservation{reason: byRun, uploaded: "a"})},
+			want:     history.UploadsForgotten,
+		},
+		{
+			name:     "a person has committed after an upload",
+			scenario: scenario{cluster: committed(reservation{reason: byPerson, uploaded: "a"})},
+			want:     history.UploadsDone,
+		},
+		{
+			name:     "a person has committed after a failed upload",
+			scenario: scenario{cluster: committed(reservation{reason: byPerson, failedStep: "upload"})},
+			want:     history.UploadsDone,
+		},
+		{
+			name:     "a person has committed after a failed push",
+			scenario: scenario{cluster: committed(reservation{reason: byPerson, failedStep: "push"})},
+			want:     history.UploadsUnknown,
+		},
+		{
+			name:     "a legacy reservation",
+			scenario: scenario{cluster: committed(reservation{reason: byRun, isLegacy: true})},
+			want:     history.UploadsUnknown,
+		},
+		{
+			name:     "an offline run has uploaded late",
+			scenario: scenario{mark: &plan.Trace{Outcome: plan.Finished, HasUploads: true}, cluster: committed(reservation{reason: byRun})},
+			want:     history.UploadsDone,
+		},
+		{name: "offline, in a fresh clone", want: history.UploadsUnknown},
+		{name: "offline, in the same clone", scenario: scenario{isNoted: true}, want: history.UploadsForgotten},
+		{
+			name:     "offline, with the mark of an upload",
+			scenario: scenario{mark: &plan.Trace{HasUploads: true}},
+			want:     history.UploadsDone,
+		},
+		{name: "offline, with a mark without uploads", scenario: scenario{mark: &plan.Trace{}}, want: history.UploadsForgotten},
+		{
+			name:     "offline, finished by a rerun without uploads",
+			scenario: scenario{mark: &plan.Trace{Outcome: plan.Finished}},
+			want:     history.UploadsForgotten,
+		},
 	} {
-		c.tagged = "a b"
-		finished := history.Reconcile(c.evidence(t)).Finished
-		if finished == nil {
-			t.Errorf("%s: HEAD has no finished release", c.name)
-		} else if got := finished.Uploads(uploadsAll); got != c.want {
-			t.Errorf("%s: the uploads are %v, want %v", c.name, got, c.want)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			c.tagged = "a b"
+			finished := history.Reconcile(c.evidence(t)).Finished
+			if finished == nil {
+				t.Error("HEAD has no finished release")
+			} else if got := finished.Uploads(uploadsAll); got != c.want {
+				t.Errorf("the uploads are %v, want %v", got, c.want)
+			}
+		})
 	}
 }
 
-// TestHasPublished takes the source for the merge of a release pull request.
+// TestHasPublished checks that a merged release pull request counts as published once its release has a tag, or is
+// committed and needs none. The commit "source" stands for the merge.
 func TestHasPublished(t *testing.T) {
 	committed := &reservation{state: "committed", versions: "released released"}
 	for _, c := range []struct {
@@ -245,16 +533,22 @@ func TestHasPublished(t *testing.T) {
 		scenario
 		want bool
 	}{
-		{"not started", scenario{head: "source"}, false},
-		{"running", scenario{head: "source", cluster: &reservation{state: "open", versions: "reserved reserved"}}, false},
-		{"failed", scenario{head: "source", mark: &plan.Trace{}}, false},
-		{"committed without tags", scenario{head: "source", cluster: committed}, false},
-		{"committed, and gets no tags", scenario{head: "source", settings: noTags, cluster: committed}, true},
-		{"a later commit has a tag", scenario{tagged: "a"}, true},
+		{name: "not started", scenario: scenario{head: "source"}, want: false},
+		{
+			name:     "running",
+			scenario: scenario{head: "source", cluster: &reservation{state: "open", versions: "reserved reserved"}},
+			want:     false,
+		},
+		{name: "failed", scenario: scenario{head: "source", mark: &plan.Trace{}}, want: false},
+		{name: "committed without tags", scenario: scenario{head: "source", cluster: committed}, want: false},
+		{name: "committed, and gets no tags", scenario: scenario{head: "source", settings: noTags, cluster: committed}, want: true},
+		{name: "a later commit has a tag", scenario: scenario{tagged: "a"}, want: true},
 	} {
-		h := history.Reconcile(c.evidence(t))
-		if got := h.HasPublished(h.Project.Ancestry.Get("source")); got != c.want {
-			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			h := history.Reconcile(c.evidence(t))
+			if got := h.HasPublished(h.Project.Ancestry.Get("source")); got != c.want {
+				t.Errorf("got %v, want %v", got, c.want)
+			}
+		})
 	}
 }

@@ -2,6 +2,7 @@ package manifest
 
 import "testing"
 
+// TestSpelling checks that a file's name takes the case that it has in its folder, if it exists there.
 func TestSpelling(t *testing.T) {
 	names := []string{"Changelog.md", "NEWS", "README.md", "news"}
 	for base, want := range map[string]string{

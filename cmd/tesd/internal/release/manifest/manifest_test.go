@@ -45,6 +45,8 @@ func set(name, key, text, value string) (string, error) {
 	return string(f.Raw), nil
 }
 
+// TestEditKeepsOtherBytes checks that setting a version changes no other byte of a manifest. In each sample, § marks
+// the place of the version.
 func TestEditKeepsOtherBytes(t *testing.T) {
 	for _, s := range samples {
 		got, err := set(s.name, s.key, strings.Replace(s.text, "§", "1.0.0", 1), "10.0.0-rc.1")
@@ -54,12 +56,14 @@ func TestEditKeepsOtherBytes(t *testing.T) {
 	}
 }
 
+// TestEditErrors checks that setting the key v gives a clear error if the file is invalid, or the value cannot be
+// replaced safely.
 func TestEditErrors(t *testing.T) {
-	bomb := "a0: &a0 [x, x]\n"
+	bomb := "a0: &a0 [x, x]\n" // its aliases double in size at each line
 	for i := range 40 {
 		bomb += fmt.Sprintf("a%d: &a%[1]d [*a%d, *a%[2]d]\n", i+1, i)
 	}
-	for _, c := range [][3]string{
+	for _, c := range []struct{ path, text, want string }{
 		{"a.json", `{"w": 1}`, `a.json: has no key "v"`},
 		{"a.json", "{\"v\": \"1\",\n\"v\": \"2\"}", `a.json:1: key "v" is duplicated in line 2`},
 		{"a.json", `{"v": {}}`, "not a string or a number"},
@@ -72,8 +76,8 @@ func TestEditErrors(t *testing.T) {
 		{"a.xml", "<v>\n</w>", "a.xml:2: is not valid XML"},
 		{"build.gradle", "v = 1", "use a pattern"},
 	} {
-		if _, err := set(c[0], "v", c[1], "1.2.3"); err == nil || !strings.Contains(err.Error(), c[2]) {
-			t.Errorf("%q: got %v, want %s", c[1], err, c[2])
+		if _, err := set(c.path, "v", c.text, "1.2.3"); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%q: got %v, want %s", c.text, err, c.want)
 		}
 	}
 }
@@ -100,6 +104,7 @@ func FuzzEdit(f *testing.F) {
 	})
 }
 
+// TestWriteIsAllOrNothing checks that one bad edit keeps Write from making any of the others.
 func TestWriteIsAllOrNothing(t *testing.T) {
 	root := t.TempDir()
 	must := func(err error) {
@@ -115,6 +120,9 @@ func TestWriteIsAllOrNothing(t *testing.T) {
 	for link, target := range map[string]string{"to-file": ".git/config", "to-dir": ".git", "out": t.TempDir(), "same": "edit"} {
 		must(os.Symlink(target, filepath.Join(root, link)))
 	}
+
+	// state returns the contents of the three files that the good edits touch, and of a temporary file, each followed
+	// by a comma.
 	state := func() (all string) {
 		for _, name := range []string{"edit", "delete", "create", "edit" + manifest.TempSuffix} {
 			text, _ := os.ReadFile(filepath.Join(root, name))
@@ -126,6 +134,8 @@ func TestWriteIsAllOrNothing(t *testing.T) {
 	must(err)
 	old, next := []byte("old"), []byte("new")
 	good := []manifest.Edit{{Path: "edit", Old: old, New: next}, {Path: "delete", Old: old}, {Path: "create", New: next}}
+
+	// Add an edit of each of these paths to the good ones, and expect its error.
 	for name, want := range map[string]string{
 		"other": "has changed", "same": "conflicting", "out/x": "out of the root", "../x": "out of the root", "none/x": "none/x",
 		".git/new": "version control", "sub/.GIT/config": "version control", "to-file": "version control",
@@ -136,6 +146,8 @@ func TestWriteIsAllOrNothing(t *testing.T) {
 			t.Errorf("%s: got %v and files %s, want %s", name, err, state(), want)
 		}
 	}
+
+	// On their own, the good edits are made.
 	if must(dir.Write(good)); state() != "new,,new,," {
 		t.Errorf("files: %s", state())
 	}

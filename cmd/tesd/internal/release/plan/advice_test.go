@@ -46,6 +46,9 @@ func followAdvice(t *testing.T, s scenario, follow action, want string) {
 	run(t, []scenario{s, followed})
 }
 
+// TestFollowingAdviceOnVersions checks that the advice in each message about a version works. A scenario first gives
+// its error or warning. followAdvice then does what the message says, and expects the tags in its last argument and no
+// message.
 func TestFollowingAdviceOnVersions(t *testing.T) {
 	fix, feature := since("v1.0.0", "a/x|fix: x"), since("v1.0.0", "a/x|feat: x")
 
@@ -138,6 +141,8 @@ func TestFollowingAdviceOnVersions(t *testing.T) {
 	followAdvice(t, unfit, pass("example.com/m/x=1.1.0"), "x/v1.1.0")
 }
 
+// TestFollowingAdviceOnTags checks that the advice in each message about tags works. A scenario first gives its error
+// or warning. followAdvice then does what the message says, and expects the tags in its last argument and no message.
 func TestFollowingAdviceOnTags(t *testing.T) {
 	two := []string{"a 1.0.0", "b 1.0.0"}
 
@@ -207,6 +212,8 @@ func TestFollowingAdviceOnTags(t *testing.T) {
 	followAdvice(t, invalid, configure(invalid.settings+"\npackages: {a: {tag: 'v{version}'}}"), "v1.0.1")
 }
 
+// TestFollowingAdviceOnChanges checks that the advice in each warning about commits, changesets and patterns works.
+// followAdvice does what the scenario's warning says, and then expects the tags in its last argument and no warning.
 func TestFollowingAdviceOnChanges(t *testing.T) {
 	two := []string{"a 1.0.0", "b 1.0.0"}
 	after := func(commits ...string) []string { return since("a@1.0.0 b@1.0.0", commits...) }
@@ -264,6 +271,8 @@ func TestFollowingAdviceOnChanges(t *testing.T) {
 	followAdvice(t, secondFolder, moveChangesets, "b@1.1.0")
 }
 
+// TestFollowingAdviceOnDependencies checks that the advice in each warning about a dependency works. followAdvice does
+// what the scenario's warning says, and then expects the tags in its last argument and no warning.
 func TestFollowingAdviceOnDependencies(t *testing.T) {
 	candidates := scenario{
 		name: "final version that needs a candidate", packages: []string{"a 1.0.0-rc.1 needs:b:1.0.0-rc.1", "b 1.0.0-rc.1"},
@@ -292,6 +301,8 @@ func TestFollowingAdviceOnDependencies(t *testing.T) {
 	followAdvice(t, pinned, setPackages("a 1.0.0", "b 1.0.0 needs:a:workspace:^1.0.0"), "a@2.0.0 b@1.0.1")
 }
 
+// TestFollowingAdviceOnUninstallableRelease checks that a package cannot be released while it needs an unreleased
+// version of another, and that each of the three remedies in the refusal works.
 func TestFollowingAdviceOnUninstallableRelease(t *testing.T) {
 	needsUnreleased := scenario{
 		packages: []string{"a 1.0.0 needs:b:^1.1.0", "b 1.1.0"}, history: since("a@1.0.0 b@1.0.0", "a/x|feat: x"),
@@ -301,10 +312,13 @@ func TestFollowingAdviceOnUninstallableRelease(t *testing.T) {
 		follow  action
 		refusal string
 	}{
-		"not followed":  {func(*scenario) {}, "Let tesd release it, tag the version if it is published, or remove the dependency"},
-		"released":      {configure(""), ""},
-		"tagged":        {inGit("tag b@1.1.0"), ""},
-		"no dependency": {setPackages("a 1.0.0", "b 1.1.0"), ""},
+		"not followed": {
+			follow:  func(*scenario) {},
+			refusal: "Let tesd release it, tag the version if it is published, or remove the dependency",
+		},
+		"released":      {follow: configure(""), refusal: ""},
+		"tagged":        {follow: inGit("tag b@1.1.0"), refusal: ""},
+		"no dependency": {follow: setPackages("a 1.0.0", "b 1.1.0"), refusal: ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := needsUnreleased
@@ -324,6 +338,8 @@ func TestFollowingAdviceOnUninstallableRelease(t *testing.T) {
 	}
 }
 
+// TestFollowingAdviceOnUnreleasedRequirement checks that a Go module cannot be released while it requires an unreleased
+// version of its sibling, and that the advice in the refusal works.
 func TestFollowingAdviceOnUnreleasedRequirement(t *testing.T) {
 	requiring := func(version string) string {
 		return "module example.com/m/app\nrequire example.com/m/lib " + version + "\nreplace example.com/m/lib => ../lib"
@@ -332,6 +348,8 @@ func TestFollowingAdviceOnUnreleasedRequirement(t *testing.T) {
 		files:   map[string]string{"lib/go.mod": "module example.com/m/lib", "app/go.mod": requiring("v1.1.0")},
 		history: since("a@1.0.0 lib/v1.0.0 app/v1.0.0", "app/x|feat: x"),
 	}
+
+	// check takes an action, expects the releases in want, and returns the plan's refusal.
 	check := func(follow action, want string) error {
 		s := unreleased
 		follow(&s)
@@ -348,6 +366,8 @@ func TestFollowingAdviceOnUnreleasedRequirement(t *testing.T) {
 	if err := check(pass(), app); err == nil || !strings.Contains(err.Error(), advice) {
 		t.Fatalf("got the refusal %v, want %q", err, advice)
 	}
+
+	// Releasing lib, tagging it, or requiring its released version each end the refusal.
 	err := errors.Join(
 		check(pass("example.com/m/lib=1.1.0"), "example.com/m/lib@1.1.0"),
 		check(inGit("tag lib/v1.1.0"), app),

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// TestWalk compares the single pass with a search for each package, on random histories with merges.
+// TestWalk checks that a single walk tells each of 70 packages which commits are new since its release. The judge is a
+// plain search through the parents, on random histories with merges.
 func TestWalk(t *testing.T) {
 	const commits, packages = 40, 70
 	for seed := range uint64(20) {
@@ -20,6 +21,8 @@ func TestWalk(t *testing.T) {
 			}
 			h.Commits, h.byID[c.ID] = slices.Insert(h.Commits, 0, c), c
 		}
+
+		// Each package was released at a random commit. got[c][p] says whether the walk finds c new to package p.
 		var cutoffs []*cutoff
 		got := make(map[*Commit][packages]bool)
 		var released [packages]*Commit
@@ -34,13 +37,15 @@ func TestWalk(t *testing.T) {
 			}
 			got[c] = row
 		})
+
+		// A commit is new exactly if the release does not contain it.
 		var contains func(tip, c *Commit) bool
 		contains = func(tip, c *Commit) bool {
 			return tip == c || slices.ContainsFunc(tip.Parents, func(id string) bool { return contains(h.byID[id], c) })
 		}
 		for p, tip := range released {
 			for _, c := range h.Commits {
-				if got[c][p] == contains(tip, c) {
+				if want := !contains(tip, c); got[c][p] != want {
 					t.Fatalf("seed %d: commit %s is new to a release at %s: %t", seed, c.ID, tip.ID, got[c][p])
 				}
 			}

@@ -27,6 +27,8 @@ func section(notes ...changelog.Note) func(*plan.Bases, *plan.Changes) {
 	}
 }
 
+// TestFailedReleases checks the version that follows a failed release of 1.1.0. That version is used up, but its minor
+// step has been taken, so the next is usually 1.1.1.
 func TestFailedReleases(t *testing.T) {
 	failed := since("v1.0.0", "a/x|feat: x", "release a@1.1.0")
 	after := func(steps ...string) []string { return append(failed[:3:3], steps...) }
@@ -110,6 +112,8 @@ func TestRevertsOfInheritedNotes(t *testing.T) {
 	})
 }
 
+// TestPartlyUploadedReleases checks that after a release that uploaded a but not b, the next one releases b with a new
+// version. In a group, a moves with it.
 func TestPartlyUploadedReleases(t *testing.T) {
 	two := []string{"a 1.0.0", "b 1.0.0"}
 	unpushed := since("a@1.0.0 b@1.0.0", "a/x|feat: x", "README.md|docs: y")
@@ -136,6 +140,8 @@ func TestPartlyUploadedReleases(t *testing.T) {
 	})
 }
 
+// TestFailedReleasesWithoutFiles checks that a failed release of 2.0.0 is made up for as 2.0.1 although no manifest has
+// its version, unless a later release or a revert has ended it. A case without want releases nothing.
 func TestFailedReleasesWithoutFiles(t *testing.T) {
 	const settings = "version-from: tags\nintents: changesets"
 	placeholder := []string{"a 0.0.0-development"}
@@ -167,6 +173,8 @@ func TestFailedReleasesWithoutFiles(t *testing.T) {
 	})
 }
 
+// TestReleasesWithoutTheirTags checks that a release that the ledger has counts as the last one although this branch
+// lacks its tag. The number in a line of the ledger is that of the source commit. A case without want releases nothing.
 func TestReleasesWithoutTheirTags(t *testing.T) {
 	feature := since("v1.0.0", "a/x|feat: x")
 	fixed := since("v1.0.0", "a/x|feat: x", "a/x|fix: y")
@@ -206,6 +214,8 @@ func TestReleasesWithoutTheirTags(t *testing.T) {
 	})
 }
 
+// TestSquashedCandidates checks that the candidates of a branch lead to their final versions after a squash merge. The
+// title of the squash can raise the level, but cannot lower it.
 func TestSquashedCandidates(t *testing.T) {
 	squash := func(title string) []string {
 		return since("a@1.0.0 b@1.0.0", "on next", "a/x|feat: x", "release a@1.1.0-rc.0 b@1.0.1-rc.0",
@@ -224,6 +234,8 @@ func TestSquashedCandidates(t *testing.T) {
 			})
 		})
 	}
+
+	// A development version counts as a candidate only if tesd has released it.
 	development := since("v1.0.0", "on next", "a/x|feat: x", "release a@1.1.0-dev.0", "tag v1.1.0-dev.0", "on main", "squash next|chore: x")
 	nightly := since("v1.0.0", "a/x|chore: start the next cycle", "on nightly", "a/x|chore: build", "tag v1.1.0-dev.0", "on main")
 	packages = []string{"a 1.1.0-dev.0"}
@@ -233,9 +245,11 @@ func TestSquashedCandidates(t *testing.T) {
 	})
 }
 
+// TestPendingVersions checks when a version that the manifest has, but no tag, is released as it stands. A case without
+// want releases nothing.
 func TestPendingVersions(t *testing.T) {
 	patch := []string{"a 1.0.1"}
-	listed := section(changelog.Note{Heading: changelog.HeadingFixes, Text: "x (1111111)"})
+	listed := section(changelog.Note{Heading: changelog.HeadingFixes, Text: "x (1111111)"}) // the changelog already lists the first fix
 	planned := map[string]string{"a": "1.0.0"}
 	const untagged = "packages: {a: {tag: false}}"
 	run(t, []scenario{
@@ -253,6 +267,8 @@ func TestPendingVersions(t *testing.T) {
 	})
 }
 
+// TestMergingHotfixWithoutTag checks that a hotfix without a tag stops the default branch from taking its version, and
+// that the merge which the error suggests leads to 1.0.2.
 func TestMergingHotfixWithoutTag(t *testing.T) {
 	hotfix := scenario{
 		name: "default branch lacks it", settings: "tag: false", history: []string{"on hotfix", "a/x|fix: x", "on main", "a/y|fix: y"},

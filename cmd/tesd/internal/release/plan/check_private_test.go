@@ -8,6 +8,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
+// TestPrivateDependencies checks that a public package is refused if a new dependency on a private one would surely
+// make it uninstallable, and gets a warning if it only might.
 func TestPrivateDependencies(t *testing.T) {
 	const (
 		refusal, warning, nothing = "refusal", "warning", "nothing"
@@ -60,6 +62,8 @@ func TestPrivateDependencies(t *testing.T) {
 	}
 }
 
+// TestWhetherPrivateDependencyIsNew checks that a private Python dependency is refused only if it is known to be new.
+// before gives the manifest of x at its last release.
 func TestWhetherPrivateDependencyIsNew(t *testing.T) {
 	files := map[string]string{
 		"pyproject.toml":   "[tool.uv]\nworkspace.members = ['x', 'y']\n",
@@ -98,6 +102,8 @@ func judgePrivate(t *testing.T, s scenario) string {
 	return "nothing"
 }
 
+// TestStuckGoRequirements checks that a Go module gets a warning if it is released together with a sibling, but its
+// go.mod keeps requiring an older version of that sibling.
 func TestStuckGoRequirements(t *testing.T) {
 	app := func(requirement, sum string) map[string]string {
 		return map[string]string{

@@ -5,6 +5,8 @@ import (
 	"testing"
 )
 
+// TestWithdrawnLines checks that a breaking change skips a major version that was withdrawn: after a withdrawn 2.0.0
+// comes 3.0.0, and not 2.0.1. A version is withdrawn by a revert in the ledger, or by naming its tag in ignore-tags.
 func TestWithdrawnLines(t *testing.T) {
 	breaking := since("v1.0.0", "a/x|feat!: x")
 	candidate := since("v1.0.0", "a/x|feat!: x", "tag v2.0.1-rc.0")
@@ -55,15 +57,21 @@ func TestWithdrawnLines(t *testing.T) {
 			name: "group", settings: "groups: [[a, b]]", packages: []string{"a 1.0.0", "b 1.0.0"},
 			history: since("a@1.0.0 b@1.0.0", "b/x|feat!: x"), ledger: withdrawn, want: "a@3.0.0 b@3.0.0",
 		},
+
+		// No line is skipped for a minor step or an exact version, or if 2.0.0 itself was never released.
 		{name: "minor", history: since("v1.0.0", "a/x|feat: x"), ledger: []string{"a 1.1.0 reverted"}, want: "v1.1.1"},
 		{name: "exact", history: breaking, ledger: withdrawn, args: []string{"2.0.1"}, want: "v2.0.1"},
 		{name: "withdrawn candidate", history: breaking, ledger: []string{"a 2.0.0-rc.0 reverted"}, want: "v2.0.0"},
 		{name: "never released", history: breaking, ledger: []string{"a 2.0.0 abandoned"}, want: "v2.0.1"},
+
+		// A withdrawal that git does not reflect gets a warning.
 		{name: "the files still have it", packages: []string{"a 2.0.0"}, history: since("v1.0.0"), ledger: withdrawn, warning: "revert the commit that wrote it"},
 		{name: "the tag still counts", packages: []string{"a 2.0.0"}, history: since("v2.0.0", "a/x|fix: x"), ledger: withdrawn, want: "v2.0.1", warning: "add v2.0.0 to ignore-tags"},
 	})
 }
 
+// TestMaintenanceBranches checks that a branch such as 1.0.x gets a warning for a final version outside its range, and
+// an error for a version that another branch has released.
 func TestMaintenanceBranches(t *testing.T) {
 	feature := since("v1.0.0", "a/x|feat: x")
 	two := []string{"a 1.0.0", "b 3.0.0"}
@@ -85,6 +93,8 @@ func TestMaintenanceBranches(t *testing.T) {
 	})
 }
 
+// TestHigherMajorTags checks that a Go module whose path has no /v2 gets a warning if a tag x/v2.4.0 follows its last
+// release.
 func TestHigherMajorTags(t *testing.T) {
 	module := map[string]string{"x/go.mod": "module example.com/m/x"}
 	history := since("a@1.0.0 x/v1.6.0", "x/x|chore: x", "tag x/v2.4.0", "x/x|fix: y")
@@ -92,18 +102,27 @@ func TestHigherMajorTags(t *testing.T) {
 		scenario
 		warns bool
 	}{
-		{scenario{name: "after the last release", history: history}, true},
-		{scenario{name: "first release", history: since("a@1.0.0 x/v2.4.0", "x/x|fix: y")}, true},
-		{scenario{name: "past an ignored tag", settings: "ignore-tags: [x/v3.0.0]", history: append(history[:4:4], "tag x/v3.0.0")}, true},
-		{scenario{name: "ignored", settings: "ignore-tags: [x/v2.*]", history: history}, false},
-		{scenario{name: "before the last release", history: since("a@1.0.0 x/v2.4.0", "x/x|chore: x", "tag x/v1.6.0", "x/x|fix: y")}, false},
-		{scenario{name: "on another branch", history: since("a@1.0.0 x/v1.6.0", "x/x|fix: y"), elsewhere: []string{"x/v2.4.0"}}, false},
+		{scenario: scenario{name: "after the last release", history: history}, warns: true},
+		{scenario: scenario{name: "first release", history: since("a@1.0.0 x/v2.4.0", "x/x|fix: y")}, warns: true},
 		{
-			scenario{
+			scenario: scenario{name: "past an ignored tag", settings: "ignore-tags: [x/v3.0.0]", history: append(history[:4:4], "tag x/v3.0.0")},
+			warns:    true,
+		},
+		{scenario: scenario{name: "ignored", settings: "ignore-tags: [x/v2.*]", history: history}, warns: false},
+		{
+			scenario: scenario{name: "before the last release", history: since("a@1.0.0 x/v2.4.0", "x/x|chore: x", "tag x/v1.6.0", "x/x|fix: y")},
+			warns:    false,
+		},
+		{
+			scenario: scenario{name: "on another branch", history: since("a@1.0.0 x/v1.6.0", "x/x|fix: y"), elsewhere: []string{"x/v2.4.0"}},
+			warns:    false,
+		},
+		{
+			scenario: scenario{
 				name: "of another module", history: history,
 				files: map[string]string{"x/go.mod": module["x/go.mod"], "x/v2/go.mod": "module example.com/m/x/v2"},
 			},
-			false,
+			warns: false,
 		},
 	} {
 		if c.files == nil {
@@ -119,32 +138,38 @@ func TestHigherMajorTags(t *testing.T) {
 	}
 }
 
+// TestWarningOfFinalVersion checks that a release candidate gets a warning on a branch whose next job would at once
+// release the final version.
 func TestWarningOfFinalVersion(t *testing.T) {
 	for _, c := range []struct {
 		scenario
 		warns bool
 	}{
-		{scenario{name: "default branch"}, true},
-		{scenario{name: "listed branch", settings: "branches: ['*.x']", branch: "1.x"}, true},
-		{scenario{name: "maintenance branch", branch: "1.x"}, true},
-		{scenario{name: "unlisted maintenance branch", settings: "branches: [main]", branch: "1.x"}, false},
-		{scenario{name: "unlisted default branch", settings: "branches: [stable]"}, false},
-		{scenario{name: "feature branch", branch: "topic"}, false},
-		{scenario{name: "branch of candidates", settings: "publish: {preid: {main: beta}}"}, false},
-		{scenario{name: "pull requests", settings: "publish: {pull-request: true}"}, false},
+		{scenario: scenario{name: "default branch"}, warns: true},
+		{scenario: scenario{name: "listed branch", settings: "branches: ['*.x']", branch: "1.x"}, warns: true},
+		{scenario: scenario{name: "maintenance branch", branch: "1.x"}, warns: true},
+		{scenario: scenario{name: "unlisted maintenance branch", settings: "branches: [main]", branch: "1.x"}, warns: false},
+		{scenario: scenario{name: "unlisted default branch", settings: "branches: [stable]"}, warns: false},
+		{scenario: scenario{name: "feature branch", branch: "topic"}, warns: false},
+		{scenario: scenario{name: "branch of candidates", settings: "publish: {preid: {main: beta}}"}, warns: false},
+		{scenario: scenario{name: "pull requests", settings: "publish: {pull-request: true}"}, warns: false},
 	} {
-		c.history = since("v1.0.0", "a/x|feat: x")
-		c.preid = "rc"
-		p, err := c.plan(t)
-		if err != nil {
-			t.Fatalf("%s: %v", c.name, err)
-		}
-		if got := p.WarnOfFinal(); (got != nil) != c.warns {
-			t.Errorf("%s: got the warnings %q", c.name, got)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			c.history = since("v1.0.0", "a/x|feat: x")
+			c.preid = "rc"
+			p, err := c.plan(t)
+			if err != nil {
+				t.Fatalf("%v", err)
+			}
+			if got := p.WarnOfFinal(); (got != nil) != c.warns {
+				t.Errorf("got the warnings %q", got)
+			}
+		})
 	}
 }
 
+// TestHabits checks that a setting in the syntax of another tool gets a warning with the right spelling. It is an error
+// if the release would create the first tag or changelog with the mistaken name.
 func TestHabits(t *testing.T) {
 	const fix = "a/x|fix: x"
 	run(t, []scenario{
@@ -162,6 +187,8 @@ func TestHabits(t *testing.T) {
 	})
 }
 
+// TestNotices checks that a plan warns of settings and commits that probably do not do what was meant. A case without a
+// warning or an error expects neither.
 func TestNotices(t *testing.T) {
 	two := []string{"a 1.0.0", "b 1.0.0"}
 	released := since("a@1.0.0 b@1.0.0")

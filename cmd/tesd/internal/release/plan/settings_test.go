@@ -6,6 +6,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
+// TestBaselines checks that a baseline stands in for the last release, so that only later commits count. The breaking
+// change is commit 1111111, and the fix 2222222.
 func TestBaselines(t *testing.T) {
 	history := []string{"a/x|feat!: x", "a/x|fix: y"}
 	baseline := func(text string) string { return "packages:\n  a:\n    baseline: " + text }
@@ -24,6 +26,8 @@ func TestBaselines(t *testing.T) {
 	})
 }
 
+// TestTagFormats checks that a package finds its last release and names its next tag by the configured format, and that
+// two packages share a format only in a group. A release without a tag is in parentheses.
 func TestTagFormats(t *testing.T) {
 	const fix = "ui/x|fix: x"
 	one, two := []string{"@acme/ui 1.0.0"}, []string{"@acme/ui 1.0.0", "b 1.0.0"}
@@ -49,6 +53,8 @@ func TestTagFormats(t *testing.T) {
 	})
 }
 
+// TestPaths checks that a commit counts for the packages in whose folders it changes files, and that the setting paths
+// adds and removes files. A case without want releases nothing.
 func TestPaths(t *testing.T) {
 	packages := []string{"a 1.0.0", "b 1.0.0"}
 	fix := func(files string) []string { return since("a@1.0.0 b@1.0.0", files+"|fix: x") }
@@ -67,6 +73,8 @@ func TestPaths(t *testing.T) {
 	})
 }
 
+// TestBranches checks that only the listed branches release final versions, and how a higher tag on another branch
+// affects the next version.
 func TestBranches(t *testing.T) {
 	const branches = "branches: [main, '*.x']"
 	fix := since("v1.0.0", "a/x|fix: x")
@@ -81,6 +89,8 @@ func TestBranches(t *testing.T) {
 	})
 }
 
+// TestIncompleteClones checks that a plan is refused, with the command that helps, if the clone may lack the last
+// release.
 func TestIncompleteClones(t *testing.T) {
 	const fix = "a/x|fix: x"
 	run(t, []scenario{

@@ -12,6 +12,8 @@ func oldFile(number int, name, content string) func(*plan.Bases, *plan.Changes) 
 	return func(_ *plan.Bases, changes *plan.Changes) { changes.Old[commitID(number)+":"+name] = []byte(content) }
 }
 
+// TestHeldBack checks that a Go module gets no version 2 while its path lacks /v2. That is a warning if other packages
+// can be released without it, and otherwise an error.
 func TestHeldBack(t *testing.T) {
 	modules := map[string]string{"x/go.mod": "module example.com/m/x", "y/go.mod": "module example.com/m/y"}
 	after := func(commits ...string) []string { return since("a@1.0.0 x/v1.0.0 y/v1.0.0", commits...) }
@@ -26,6 +28,8 @@ func TestHeldBack(t *testing.T) {
 	})
 }
 
+// TestNewMembers checks that a package that was never released is released along with one that needs it, unless it
+// already existed at that one's last release.
 func TestNewMembers(t *testing.T) {
 	packages := []string{"a 1.0.0 needs:b:^0.2.0", "b 0.2.0"}
 	history := since("a@1.0.0", "a/x|feat: x")
@@ -39,6 +43,7 @@ func TestNewMembers(t *testing.T) {
 		},
 	})
 
+	// If the settings leave b out, a cannot be released.
 	p, err := scenario{settings: "packages: {b: {release: false}}", packages: packages, history: history}.plan(t)
 	if err != nil {
 		t.Fatal(err)
@@ -48,6 +53,8 @@ func TestNewMembers(t *testing.T) {
 	}
 }
 
+// TestTagAboveTheManifest checks that a tag far above the manifest's version counts as the last release, with a warning
+// unless the manifest had that version at the tagged commit.
 func TestTagAboveTheManifest(t *testing.T) {
 	history := since("v1.0.0", "a/x|chore: x", "tag v2024.1.5", "a/x|fix: y")
 	then := func(content string) func(*plan.Bases, *plan.Changes) { return oldFile(1, "a/package.json", content) }
@@ -60,6 +67,8 @@ func TestTagAboveTheManifest(t *testing.T) {
 	})
 }
 
+// TestFurtherCandidates checks what can follow 1.1.0-rc.0 without a new change of its own: another candidate, one with
+// a later name, or the final version.
 func TestFurtherCandidates(t *testing.T) {
 	candidate := []string{"a 1.1.0-rc.0"}
 	history := since("v1.0.0", "a/x|feat: x", "release a@1.1.0-rc.0", "tag v1.1.0-rc.0")
@@ -77,6 +86,8 @@ func TestFurtherCandidates(t *testing.T) {
 	})
 }
 
+// TestExactVersionsInGroups checks that an exact version for b moves the rest of its group only if it is above the
+// group's 1.2.0.
 func TestExactVersionsInGroups(t *testing.T) {
 	packages := []string{"a 1.2.0", "b 1.0.0"}
 	released := since("a@1.2.0 b@1.0.0")
@@ -88,6 +99,8 @@ func TestExactVersionsInGroups(t *testing.T) {
 	})
 }
 
+// TestAdviceForTakenVersions checks that the error for a taken version gives the advice that fits whoever took it, and
+// which version each way out leads to.
 func TestAdviceForTakenVersions(t *testing.T) {
 	feature, fix := since("v1.0.0", "a/x|feat: x"), since("v1.0.0", "a/x|fix: x")
 	released := []string{"a 1.1.0 released"}
@@ -122,6 +135,8 @@ func TestAdviceForTakenVersions(t *testing.T) {
 	})
 }
 
+// TestVersionsOfOtherEcosystems checks that the next version keeps a crate's build metadata, and follows PEP 440 for a
+// Python package.
 func TestVersionsOfOtherEcosystems(t *testing.T) {
 	crate := map[string]string{"x/Cargo.toml": "[package]\nname = \"x\"\nversion = \"1.0.0+zstd.1.5\"\n"}
 	python := func(version string) map[string]string {

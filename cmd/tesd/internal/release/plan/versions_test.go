@@ -10,6 +10,8 @@ func since(tags string, commits ...string) []string {
 	return append([]string{"tag " + tags}, commits...)
 }
 
+// TestScopes checks how commits, changesets, settings and arguments decide the next version of a, which has 1.0.0 by
+// default. A commit is written as "FILES|MESSAGE". A case without want releases nothing.
 func TestScopes(t *testing.T) {
 	young := []string{"a 0.3.0"}
 	run(t, []scenario{
@@ -51,6 +53,8 @@ func TestScopes(t *testing.T) {
 	})
 }
 
+// TestRepeatedSquashes checks that the titles that a second squash of a branch repeats do not count again, unless the
+// first squash was reverted.
 func TestRepeatedSquashes(t *testing.T) {
 	const (
 		first  = "a/x|Develop (#1)\n\n* feat: one\n\n* test: two"
@@ -63,6 +67,8 @@ func TestRepeatedSquashes(t *testing.T) {
 	})
 }
 
+// TestSettingsOfChangesets checks that a plan follows .changeset/config.json. One changeset asks for a minor version of
+// icons, on which the private site depends. A release without a tag is in parentheses.
 func TestSettingsOfChangesets(t *testing.T) {
 	packages := []string{"core 1.0.0", "app 1.0.0 needs:core:^1.0.0", "icons 0.3.0"}
 	released := since("core@1.0.0 app@1.0.0 icons@0.3.0")
@@ -91,6 +97,8 @@ func TestSettingsOfChangesets(t *testing.T) {
 	})
 }
 
+// TestDependents checks that b gets a patch when the new version of z leaves the range that b requires, and how
+// settings change that rule.
 func TestDependents(t *testing.T) {
 	const tags = "a@1.0.0 b@1.0.0 z@1.0.0"
 	minor, major := since(tags, "z/x|feat: x"), since(tags, "z/x|feat!: x")
@@ -113,6 +121,8 @@ func TestDependents(t *testing.T) {
 	})
 }
 
+// TestGroups checks that the members of a group get one version, which is their highest version raised by their highest
+// scope.
 func TestGroups(t *testing.T) {
 	packages := []string{"a 1.0.0", "b 1.2.0", "c 3.0.0"}
 	const tags = "a@1.0.0 b@1.2.0 c@3.0.0"
@@ -133,6 +143,8 @@ func TestGroups(t *testing.T) {
 	})
 }
 
+// TestPrereleases checks how candidates are numbered, and that a plan without a preid turns a candidate into its final
+// version. A case without want releases nothing.
 func TestPrereleases(t *testing.T) {
 	candidate := []string{"a 1.1.0-rc.0"}
 	history := since("v1.0.0", "a/x|feat: x", "tag v1.1.0-rc.0")
@@ -165,6 +177,8 @@ func TestPrereleases(t *testing.T) {
 	})
 }
 
+// TestTakenVersions checks what happens if 1.0.1, which a fix asks for, is taken. A version in use is an error unless
+// nextFree is set, and a failed or withdrawn one is skipped.
 func TestTakenVersions(t *testing.T) {
 	fix := since("v1.0.0", "a/x|fix: x")
 	run(t, []scenario{
@@ -179,6 +193,8 @@ func TestTakenVersions(t *testing.T) {
 	})
 }
 
+// TestNotesFollowTheSections checks that notes are ordered by section, with fixes before the sections that the settings
+// add, and that a type without a section has no note.
 func TestNotesFollowTheSections(t *testing.T) {
 	p, err := scenario{
 		settings: "commits:\n  sections: {docs: Manual, chore: Chores, fix: Repairs}",

@@ -8,7 +8,8 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// TestUnrecordedTags has the tags that a release of b records for a. The cluster already has a@1.0.0.
+// TestUnrecordedTags checks that a release of b records those tags of a that the cluster does not have as released or
+// withdrawn. A tag is written as "NAME=COMMIT", and the commit "side" is on another branch.
 func TestUnrecordedTags(t *testing.T) {
 	const tagged = "a@1.1.0=one"
 	for _, c := range []struct {
@@ -16,21 +17,26 @@ func TestUnrecordedTags(t *testing.T) {
 		scenario
 		want string
 	}{
-		{"in ascending order", scenario{tags: "a@1.10.0=two a@1.9.0=one"}, "a@1.9.0=one a@1.10.0=two"},
-		{"released", scenario{tags: tagged, ledger: []string{"a@1.1.0 released one"}}, ""},
-		{"released offline", scenario{tags: tagged, ledger: []string{"a@1.1.0 released-offline one"}}, tagged},
-		{"abandoned, but tagged", scenario{tags: tagged, ledger: []string{"a@1.1.0 abandoned one"}}, tagged},
-		{"withdrawn", scenario{tags: tagged, ledger: []string{"a@1.1.0 withdrawn one"}}, ""},
-		{"in two formats", scenario{tags: tagged + " a-v1.1.0=one", settings: `old-tags: ["{name}-v{version}"]`}, tagged},
-		{"on another branch", scenario{tags: "a@1.1.0=side"}, ""},
+		{name: "in ascending order", scenario: scenario{tags: "a@1.10.0=two a@1.9.0=one"}, want: "a@1.9.0=one a@1.10.0=two"},
+		{name: "released", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 released one"}}, want: ""},
+		{name: "released offline", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 released-offline one"}}, want: tagged},
+		{name: "abandoned, but tagged", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 abandoned one"}}, want: tagged},
+		{name: "withdrawn", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 withdrawn one"}}, want: ""},
 		{
-			"on another branch, but the manifest has it",
-			scenario{tags: "a@1.1.0=side", files: map[string]string{"a/package.json": `{"name": "a", "version": "1.1.0"}`}},
-			"a@1.1.0=side",
+			name:     "in two formats",
+			scenario: scenario{tags: tagged + " a-v1.1.0=one", settings: `old-tags: ["{name}-v{version}"]`},
+			want:     tagged,
+		},
+		{name: "on another branch", scenario: scenario{tags: "a@1.1.0=side"}, want: ""},
+		{
+			name:     "on another branch, but the manifest has it",
+			scenario: scenario{tags: "a@1.1.0=side", files: map[string]string{"a/package.json": `{"name": "a", "version": "1.1.0"}`}},
+			want:     "a@1.1.0=side",
 		},
 		{
-			"of the release that the run repeats",
-			scenario{tags: "a@1.1.0=head", state: history.StateContinued, repeats: "a@1.1.0 b@1.0.1"}, "",
+			name:     "of the release that the run repeats",
+			scenario: scenario{tags: "a@1.1.0=head", state: history.StateContinued, repeats: "a@1.1.0 b@1.0.1"},
+			want:     "",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -43,20 +49,22 @@ func TestUnrecordedTags(t *testing.T) {
 	}
 }
 
+// TestStartOf checks the version with which a package is registered. That is its old version, or the lowest usual one
+// if the old version is about to be released or has failed offline.
 func TestStartOf(t *testing.T) {
 	for _, c := range []struct {
 		name, scheme, old, new string
 		kind                   string // of the old version, if it is allocated
 		want                   string
 	}{
-		{"the old version", "semver", "1.0.0", "1.1.0", "", "1.0.0"},
-		{"failed in the cluster", "semver", "1.1.0", "1.1.1", "abandoned", "1.1.0"},
-		{"released offline", "semver", "1.1.0", "1.1.1", "released-offline", "1.1.0"},
-		{"failed offline", "semver", "1.1.0", "1.1.1", "abandoned-offline", "0.0.0"},
-		{"first release", "semver", "1.0.0", "1.0.0", "", "0.0.0"},
-		{"first release of zero", "semver", "0.0.0", "0.0.0", "", "0.0.0-0"},
-		{"first release of zero in Python", "pep440", "0.0.0", "0.0.0", "", "0.dev0"},
-		{"nothing is lower", "semver", "0.0.0-0", "0.0.0-0", "", "0.0.0-0"},
+		{name: "the old version", scheme: "semver", old: "1.0.0", new: "1.1.0", want: "1.0.0"},
+		{name: "failed in the cluster", scheme: "semver", old: "1.1.0", new: "1.1.1", kind: "abandoned", want: "1.1.0"},
+		{name: "released offline", scheme: "semver", old: "1.1.0", new: "1.1.1", kind: "released-offline", want: "1.1.0"},
+		{name: "failed offline", scheme: "semver", old: "1.1.0", new: "1.1.1", kind: "abandoned-offline", want: "0.0.0"},
+		{name: "first release", scheme: "semver", old: "1.0.0", new: "1.0.0", want: "0.0.0"},
+		{name: "first release of zero", scheme: "semver", old: "0.0.0", new: "0.0.0", want: "0.0.0-0"},
+		{name: "first release of zero in Python", scheme: "pep440", old: "0.0.0", new: "0.0.0", want: "0.dev0"},
+		{name: "nothing is lower", scheme: "semver", old: "0.0.0-0", new: "0.0.0-0", want: "0.0.0-0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			scheme, err := version.ParseScheme(c.scheme)

@@ -6,7 +6,8 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
-// TestOwners is about a release of a. The owner has become one at revision 5.
+// TestOwners checks that a release of a is refused if another repository owns it. A different URL counts as a move if
+// this clone has the owner's commit, or that of a release since revision 5, when it became the owner.
 func TestOwners(t *testing.T) {
 	const ours, theirs = "https://git.example/ours", "https://git.example/theirs"
 	const refusal = "another repository (" + theirs + ") has released a.\n"

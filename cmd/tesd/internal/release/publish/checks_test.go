@@ -87,6 +87,8 @@ func (m mistake) prepare(t *testing.T, repo repository, state history.State) (*f
 	return f, d
 }
 
+// TestEachCommandReactsToMistakes checks, for each entry of mistakes, which commands refuse the release and which only
+// warn.
 func TestEachCommandReactsToMistakes(t *testing.T) {
 	repo := newRepository(t)
 	commands := map[string]func(check) reaction{
@@ -118,6 +120,8 @@ func TestEachCommandReactsToMistakes(t *testing.T) {
 	}
 }
 
+// TestRerunsPassSomeChecks checks, for each entry of mistakes, which kinds of rerun may finish their release in spite
+// of it.
 func TestRerunsPassSomeChecks(t *testing.T) {
 	repo := newRepository(t)
 	for _, m := range mistakes() {
@@ -136,6 +140,8 @@ func TestRerunsPassSomeChecks(t *testing.T) {
 	}
 }
 
+// TestWarningHidesNoLaterCheck checks that a dry run goes on after a warning. The tag a@2.0.0 causes the warning, and
+// a@1.1.0/docs keeps git from creating a@1.1.0.
 func TestWarningHidesNoLaterCheck(t *testing.T) {
 	f := scenario{args: "a=minor", tags: "a@2.0.0=later a@1.1.0/docs=one"}.open(t)
 	err := runChecks(t.Context(), f.checkout, f.decide(t), forDryRun)
@@ -143,14 +149,16 @@ func TestWarningHidesNoLaterCheck(t *testing.T) {
 	expectError(t, err, "cannot create tag")
 }
 
+// TestCheckMerged checks that the job of a pull request can release a final version only if the target branch contains
+// its commit. HEAD is on main, and not on side.
 func TestCheckMerged(t *testing.T) {
 	repo := newRepository(t)
 	const refusal = "side does not contain its commit"
 	for _, c := range []struct{ name, env, preid, want string }{
-		{"GitLab", "CI_MERGE_REQUEST_TARGET_BRANCH_NAME=side", "", refusal},
-		{"GitLab with an external repository", "CI_EXTERNAL_PULL_REQUEST_TARGET_BRANCH_NAME=side", "", refusal},
-		{"merged", "GITHUB_BASE_REF=main", "", ""},
-		{"pre-release", "GITHUB_BASE_REF=side", "pr7", ""},
+		{name: "GitLab", env: "CI_MERGE_REQUEST_TARGET_BRANCH_NAME=side", want: refusal},
+		{name: "GitLab with an external repository", env: "CI_EXTERNAL_PULL_REQUEST_TARGET_BRANCH_NAME=side", want: refusal},
+		{name: "merged", env: "GITHUB_BASE_REF=main", want: ""},
+		{name: "pre-release", env: "GITHUB_BASE_REF=side", preid: "pr7", want: ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := scenario{args: "a=minor", preid: c.preid}.open(t).decide(t)
@@ -159,6 +167,8 @@ func TestCheckMerged(t *testing.T) {
 	}
 }
 
+// TestCheckNotBehind checks that a release is refused if a later commit of its branch has already tried to release the
+// same package.
 func TestCheckNotBehind(t *testing.T) {
 	repo := newRepository(t).open(t)
 	const refusal = "a later commit of main"
@@ -168,11 +178,14 @@ func TestCheckNotBehind(t *testing.T) {
 		ownIsSuperseded  bool
 		want             string
 	}{
-		{"later commit", "a@1.2.0", "later", false, refusal},
-		{"later commit with other packages", "b@1.2.0", "later", false, ""},
-		{"earlier commit", "a@1.0.1", "one", false, ""},
-		{"commit that a force-push has removed", "a@1.2.0", "lost", false, ""},
-		{"unknown commit that has superseded this release", "a@1.2.0", "lost", true, refusal},
+		{name: "later commit", versions: "a@1.2.0", source: "later", want: refusal},
+		{name: "later commit with other packages", versions: "b@1.2.0", source: "later", want: ""},
+		{name: "earlier commit", versions: "a@1.0.1", source: "one", want: ""},
+		{name: "commit that a force-push has removed", versions: "a@1.2.0", source: "lost", want: ""},
+		{
+			name: "unknown commit that has superseded this release", versions: "a@1.2.0", source: "lost",
+			ownIsSuperseded: true, want: refusal,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := scenario{args: "a=minor"}.open(t)
@@ -190,6 +203,8 @@ func TestCheckNotBehind(t *testing.T) {
 	}
 }
 
+// TestCheckTags checks that a release is refused if git could not create its tag. Git stores tags as paths, so ui/a and
+// ui/a/v1.1.0 cannot both exist.
 func TestCheckTags(t *testing.T) {
 	const inFolder = `packages: {a: {tag: "ui/a/v{version}", old-tags: ["a@{version}"]}}`
 	for _, c := range []struct {
@@ -197,11 +212,11 @@ func TestCheckTags(t *testing.T) {
 		scenario
 		want string
 	}{
-		{"other tags in the folder", scenario{settings: inFolder, tags: "ui/a/docs=one ui/b=one"}, ""},
-		{"tag in place of the folder", scenario{settings: inFolder, tags: "ui/a=one"}, "because tag ui/a exists"},
-		{"tag in place of an outer folder", scenario{settings: inFolder, tags: "ui=one"}, "because tag ui exists"},
-		{"folder in place of the tag", scenario{tags: "a@1.1.0/x/y=one"}, "because tag a@1.1.0/x/y exists"},
-		{"no tags", scenario{settings: "packages: {a: {tag: false}}", tags: "a@1.1.0/x=one"}, ""},
+		{name: "other tags in the folder", scenario: scenario{settings: inFolder, tags: "ui/a/docs=one ui/b=one"}, want: ""},
+		{name: "tag in place of the folder", scenario: scenario{settings: inFolder, tags: "ui/a=one"}, want: "because tag ui/a exists"},
+		{name: "tag in place of an outer folder", scenario: scenario{settings: inFolder, tags: "ui=one"}, want: "because tag ui exists"},
+		{name: "folder in place of the tag", scenario: scenario{tags: "a@1.1.0/x/y=one"}, want: "because tag a@1.1.0/x/y exists"},
+		{name: "no tags", scenario: scenario{settings: "packages: {a: {tag: false}}", tags: "a@1.1.0/x=one"}, want: ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			c.args = "a=minor"

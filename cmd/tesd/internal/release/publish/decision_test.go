@@ -6,6 +6,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
 )
 
+// TestRivals checks that the rivals of a new release are those of its own branch that are neither committed nor
+// superseded.
 func TestRivals(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -14,14 +16,35 @@ func TestRivals(t *testing.T) {
 		other  history.Release
 		want   bool
 	}{
-		{"running", history.StateNew, "main", history.Release{Branch: "main", Status: history.Running}, true},
-		{"failed", history.StateNew, "main", history.Release{Branch: "main", Status: history.Failed}, true},
-		{"freed", history.StateNew, "main", history.Release{Branch: "main", Status: history.Freed}, true},
-		{"superseded", history.StateNew, "main", history.Release{Branch: "main", Status: history.Superseded}, false},
-		{"committed", history.StateNew, "main", history.Release{Branch: "main", Status: history.Committed}, false},
-		{"of another branch", history.StateNew, "main", history.Release{Branch: "1.x", Status: history.Running}, false},
-		{"both branches are unknown", history.StateNew, "", history.Release{Status: history.Running}, false},
-		{"a rerun has none", history.StateContinued, "main", history.Release{Branch: "main", Status: history.Running}, false},
+		{
+			name: "running", state: history.StateNew, branch: "main",
+			other: history.Release{Branch: "main", Status: history.Running}, want: true,
+		},
+		{
+			name: "failed", state: history.StateNew, branch: "main",
+			other: history.Release{Branch: "main", Status: history.Failed}, want: true,
+		},
+		{
+			name: "freed", state: history.StateNew, branch: "main",
+			other: history.Release{Branch: "main", Status: history.Freed}, want: true,
+		},
+		{
+			name: "superseded", state: history.StateNew, branch: "main",
+			other: history.Release{Branch: "main", Status: history.Superseded}, want: false,
+		},
+		{
+			name: "committed", state: history.StateNew, branch: "main",
+			other: history.Release{Branch: "main", Status: history.Committed}, want: false,
+		},
+		{
+			name: "of another branch", state: history.StateNew, branch: "main",
+			other: history.Release{Branch: "1.x", Status: history.Running}, want: false,
+		},
+		{name: "both branches are unknown", state: history.StateNew, other: history.Release{Status: history.Running}, want: false},
+		{
+			name: "a rerun has none", state: history.StateContinued, branch: "main",
+			other: history.Release{Branch: "main", Status: history.Running}, want: false,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := scenario{state: c.state}.open(t)
@@ -32,6 +55,8 @@ func TestRivals(t *testing.T) {
 	}
 }
 
+// TestOnlyUploadsOfSupersededReleaseAreReleased checks that a rerun releases all its versions, unless it was
+// superseded. Then only the uploaded ones count.
 func TestOnlyUploadsOfSupersededReleaseAreReleased(t *testing.T) {
 	for state, want := range map[history.State]string{
 		history.StateContinued:  "a@1.1.0 b@1.1.0",
@@ -40,7 +65,7 @@ func TestOnlyUploadsOfSupersededReleaseAreReleased(t *testing.T) {
 	} {
 		t.Run(state.String(), func(t *testing.T) {
 			f := scenario{args: "a=minor b=minor", state: state, repeats: "a@1.1.0 b@1.1.0"}.open(t)
-			f.earlier.Digests = map[string]string{"b": "digest"}
+			f.earlier.Digests = map[string]string{"b": "digest"} // only b was uploaded
 			expect(t, describeReleases(f.decide(t).released().Releases), want)
 		})
 	}

@@ -2,7 +2,8 @@ package publish
 
 import "testing"
 
-// TestMergeIsPublishedAsItIs uses arguments in place of the changes that have landed since the pull request was updated.
+// TestMergeIsPublishedAsItIs checks that a merged release pull request releases only what needs no further commit. The
+// test uses arguments in place of the changes that have landed since the pull request was updated.
 func TestMergeIsPublishedAsItIs(t *testing.T) {
 	repo := newRepository(t).open(t)
 	const raisedA = `{"name": "a", "version": "1.1.0"}`
@@ -17,28 +18,42 @@ func TestMergeIsPublishedAsItIs(t *testing.T) {
 		want, warning string
 		hasLateNotes  bool
 	}{
-		{"as written", scenario{files: bothRaised}, "a@1.1.0 b@1.0.1", "", true},
-		{"a change of another package", scenario{files: oneRaised, args: "a=1.1.0 b=patch"}, "a@1.1.0", "", true},
+		{name: "as written", scenario: scenario{files: bothRaised}, want: "a@1.1.0 b@1.0.1", hasLateNotes: true},
 		{
-			"a change that needs a higher version", scenario{files: bothRaised, args: "a=2.0.0 b=1.0.1"},
-			"", "a@1.1.0 is not released, because the merged commit needs 2.0.0", false,
+			name:         "a change of another package",
+			scenario:     scenario{files: oneRaised, args: "a=1.1.0 b=patch"},
+			want:         "a@1.1.0",
+			hasLateNotes: true,
 		},
 		{
-			"a package without a file to write",
-			scenario{files: oneRaised, args: "a=1.1.0 b=patch", settings: "packages: {b: {version-from: tags, changelog: false}}"},
-			"a@1.1.0 b@1.0.1", "", true,
+			name:     "a change that needs a higher version",
+			scenario: scenario{files: bothRaised, args: "a=2.0.0 b=1.0.1"}, want: "",
+			warning: "a@1.1.0 is not released, because the merged commit needs 2.0.0", hasLateNotes: false,
 		},
 		{
-			"a package with only a changelog to write",
-			scenario{files: oneRaised, args: "a=1.1.0 b=patch", settings: "packages: {b: {version-from: tags}}"},
-			"a@1.1.0", "", true,
+			name:         "a package without a file to write",
+			scenario:     scenario{files: oneRaised, args: "a=1.1.0 b=patch", settings: "packages: {b: {version-from: tags, changelog: false}}"},
+			want:         "a@1.1.0 b@1.0.1",
+			hasLateNotes: true,
 		},
 		{
-			"a package with only a manifest to write",
-			scenario{files: oneRaised, args: "a=1.1.0 b=patch", settings: "changelog: false"},
-			"a@1.1.0", "", true,
+			name:         "a package with only a changelog to write",
+			scenario:     scenario{files: oneRaised, args: "a=1.1.0 b=patch", settings: "packages: {b: {version-from: tags}}"},
+			want:         "a@1.1.0",
+			hasLateNotes: true,
 		},
-		{"a late changeset waits for the next release", scenario{files: changesets}, "a@1.1.0", "", false},
+		{
+			name:         "a package with only a manifest to write",
+			scenario:     scenario{files: oneRaised, args: "a=1.1.0 b=patch", settings: "changelog: false"},
+			want:         "a@1.1.0",
+			hasLateNotes: true,
+		},
+		{
+			name:         "a late changeset waits for the next release",
+			scenario:     scenario{files: changesets},
+			want:         "a@1.1.0",
+			hasLateNotes: false,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := c.open(t)

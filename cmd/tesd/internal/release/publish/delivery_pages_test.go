@@ -6,6 +6,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
 )
 
+// TestGroupTags checks that the members of a group share one page on the forge if they have the same version.
 func TestGroupTags(t *testing.T) {
 	const group = "groups: [[a, b]]"
 	deeperA := map[string]string{
@@ -20,12 +21,22 @@ func TestGroupTags(t *testing.T) {
 		versions string
 		want     string // the groups, separated by "; "
 	}{
-		{"independent", scenario{}, "b@1.1.0 a@1.1.0", "a@1.1.0; b@1.1.0"},
-		{"group", scenario{settings: group}, "b@1.1.0 a@1.1.0", "a@1.1.0 b@1.1.0"},
-		{"closest to the root first", scenario{settings: group, files: deeperA}, "a@1.1.0 b@1.1.0", "b@1.1.0 a@1.1.0"},
-		{"group with one tag", scenario{settings: group + "\ntag: v{version}"}, "a@1.1.0 b@1.1.0", "v1.1.0"},
-		{"group with two versions", scenario{settings: group}, "a@1.1.0 b@1.2.0", "a@1.1.0; b@1.2.0"},
-		{"linked", scenario{files: linked}, "a@1.1.0 b@1.1.0", "a@1.1.0; b@1.1.0"},
+		{name: "independent", versions: "b@1.1.0 a@1.1.0", want: "a@1.1.0; b@1.1.0"},
+		{name: "group", scenario: scenario{settings: group}, versions: "b@1.1.0 a@1.1.0", want: "a@1.1.0 b@1.1.0"},
+		{
+			name:     "closest to the root first",
+			scenario: scenario{settings: group, files: deeperA},
+			versions: "a@1.1.0 b@1.1.0",
+			want:     "b@1.1.0 a@1.1.0",
+		},
+		{
+			name:     "group with one tag",
+			scenario: scenario{settings: group + "\ntag: v{version}"},
+			versions: "a@1.1.0 b@1.1.0",
+			want:     "v1.1.0",
+		},
+		{name: "group with two versions", scenario: scenario{settings: group}, versions: "a@1.1.0 b@1.2.0", want: "a@1.1.0; b@1.2.0"},
+		{name: "linked", scenario: scenario{files: linked}, versions: "a@1.1.0 b@1.1.0", want: "a@1.1.0; b@1.1.0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			groups := groupTags(c.open(t).taggedVersions(c.versions))
@@ -34,17 +45,19 @@ func TestGroupTags(t *testing.T) {
 	}
 }
 
+// TestForgeRelease checks the notes of a page on the forge, and that the page is marked as a pre-release or a backport
+// where it is one.
 func TestForgeRelease(t *testing.T) {
 	bodies := map[string]string{"a@1.1.0": "- A feature"}
 	for _, c := range []struct {
 		name, tags, group string
 		want              forge.Release // without the tag and the title, which are the first of the group
 	}{
-		{"the highest version", "a@1.1.0=head", "a@1.1.0", forge.Release{Notes: "- A feature"}},
-		{"pre-release", "", "a@1.1.0-rc.0", forge.Release{Prerelease: true}},
-		{"backport", "a@2.0.0=side", "a@1.1.0", forge.Release{Notes: "- A feature", Backport: true}},
-		{"below a pre-release", "a@2.0.0-rc.0=side", "a@1.1.0", forge.Release{Notes: "- A feature"}},
-		{"group", "", "b@1.1.0 a@1.1.0", forge.Release{Notes: "## `b@1.1.0`\n\n## `a@1.1.0`\n\n- A feature"}},
+		{name: "the highest version", tags: "a@1.1.0=head", group: "a@1.1.0", want: forge.Release{Notes: "- A feature"}},
+		{name: "pre-release", group: "a@1.1.0-rc.0", want: forge.Release{Prerelease: true}},
+		{name: "backport", tags: "a@2.0.0=side", group: "a@1.1.0", want: forge.Release{Notes: "- A feature", Backport: true}},
+		{name: "below a pre-release", tags: "a@2.0.0-rc.0=side", group: "a@1.1.0", want: forge.Release{Notes: "- A feature"}},
+		{name: "group", group: "b@1.1.0 a@1.1.0", want: forge.Release{Notes: "## `b@1.1.0`\n\n## `a@1.1.0`\n\n- A feature"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			group := scenario{tags: c.tags}.open(t).taggedVersions(c.group)

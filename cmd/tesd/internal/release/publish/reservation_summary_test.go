@@ -7,6 +7,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
+// TestSummary checks the one-line summary of a release, which has the command and as many notes as fit. Each is cut to
+// 100 characters of plain text.
 func TestSummary(t *testing.T) {
 	// The manifest of b is raised, and that of a is not.
 	s := scenario{args: "a=patch b=patch", files: map[string]string{"b/package.json": `{"name": "b", "version": "1.0.1"}`}}
@@ -31,23 +33,32 @@ func TestSummary(t *testing.T) {
 		releases
 		want string // after the command line
 	}{
-		{"no notes", releases{noted("a")}, ""},
-		{"raised, without notes", releases{noted("b")}, ""},
-		{"one package", releases{noted("a", "one", "two")}, ": one; two"},
-		{"the first notes come first", releases{noted("a", "one", "two"), noted("b", "three")}, ": a: one; b: three; a: two"},
-		{"shared note", releases{noted("a", "one", "one"), noted("b", "one")}, ": a, b: one"},
-		{"dependent", releases{noted("a", "one"), dependent}, ": a: one; b: depends on a"},
-		{"dependent whose range is already rewritten", releases{updated("b")}, ": depends on core"},
-		{"rewritten range beside a note", releases{updated("b", "one")}, ": one"},
-		{"range that is not the cause", releases{updated("a")}, ""},
-		{"only the first line", releases{noted("a", "one\n\nMore text")}, ": one"},
-		{"links and escapes", releases{noted("a", `keep \<b\> ([#3](https://git.example/3))`)}, ": keep <b> (#3)"},
-		{"credentials", releases{noted("a", "use https://bot:secret@git.example/x")}, ": use https://git.example/x"},
-		{"characters that the cluster refuses", releases{noted("a", "one\ttwo\xffthree")}, ": one two three"},
-		{"long note", releases{noted("a", strings.Repeat("é", 101))}, ": " + long("é")},
+		{name: "no notes", releases: releases{noted("a")}, want: ""},
+		{name: "raised, without notes", releases: releases{noted("b")}, want: ""},
+		{name: "one package", releases: releases{noted("a", "one", "two")}, want: ": one; two"},
 		{
-			"as much as fits", releases{noted("a", long("p"), long("q"), long("r"), long("s"), long("t"), "short")},
-			": " + long("p") + "; " + long("q") + "; " + long("r") + "; " + long("s") + "; short",
+			name:     "the first notes come first",
+			releases: releases{noted("a", "one", "two"), noted("b", "three")},
+			want:     ": a: one; b: three; a: two",
+		},
+		{name: "shared note", releases: releases{noted("a", "one", "one"), noted("b", "one")}, want: ": a, b: one"},
+		{name: "dependent", releases: releases{noted("a", "one"), dependent}, want: ": a: one; b: depends on a"},
+		{name: "dependent whose range is already rewritten", releases: releases{updated("b")}, want: ": depends on core"},
+		{name: "rewritten range beside a note", releases: releases{updated("b", "one")}, want: ": one"},
+		{name: "range that is not the cause", releases: releases{updated("a")}, want: ""},
+		{name: "only the first line", releases: releases{noted("a", "one\n\nMore text")}, want: ": one"},
+		{name: "links and escapes", releases: releases{noted("a", `keep \<b\> ([#3](https://git.example/3))`)}, want: ": keep <b> (#3)"},
+		{
+			name:     "credentials",
+			releases: releases{noted("a", "use https://bot:secret@git.example/x")},
+			want:     ": use https://git.example/x",
+		},
+		{name: "characters that the cluster refuses", releases: releases{noted("a", "one\ttwo\xffthree")}, want: ": one two three"},
+		{name: "long note", releases: releases{noted("a", strings.Repeat("é", 101))}, want: ": " + long("é")},
+		{
+			name:     "as much as fits",
+			releases: releases{noted("a", long("p"), long("q"), long("r"), long("s"), long("t"), "short")},
+			want:     ": " + long("p") + "; " + long("q") + "; " + long("r") + "; " + long("s") + "; short",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

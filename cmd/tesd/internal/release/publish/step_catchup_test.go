@@ -13,6 +13,8 @@ func describeRecords(versions []client.RecordedVersion) string {
 	return describe(versions, " ", func(v client.RecordedVersion) string { return v.EntityID + "@" + v.Version + "=" + v.Ref })
 }
 
+// TestUnrecordedUploads checks that a run records the versions that a failed release of its branch has uploaded, unless
+// it continues that release itself. The ledger has "ID@VERSION KIND COMMIT", and the result "ID@VERSION=COMMIT".
 func TestUnrecordedUploads(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -20,21 +22,45 @@ func TestUnrecordedUploads(t *testing.T) {
 		ledger []string
 		want   string
 	}{
-		{"only the upload", history.StateNew, []string{"a@1.1.0 unrecorded one", "b@1.1.0 abandoned one"}, "a@1.1.0=one"},
-		{"already recorded", history.StateNew, []string{"a@1.1.0 released one"}, ""},
-		{"unknown to the cluster", history.StateNew, []string{"a@1.1.0 released-offline one"}, ""},
-		{"of another branch", history.StateNew, []string{"a@1.1.0 unrecorded side"}, ""},
-		{"of a commit that the branch has lost", history.StateNew, []string{"a@1.1.0 orphaned-unrecorded lost"}, "a@1.1.0=lost"},
 		{
-			"not the own of a continued run", history.StateContinued,
-			[]string{"a@1.0.1 unrecorded one", "a@1.1.0 unrecorded head"}, "a@1.0.1=one",
+			name:   "only the upload",
+			state:  history.StateNew,
+			ledger: []string{"a@1.1.0 unrecorded one", "b@1.1.0 abandoned one"},
+			want:   "a@1.1.0=one",
+		},
+		{name: "already recorded", state: history.StateNew, ledger: []string{"a@1.1.0 released one"}, want: ""},
+		{name: "unknown to the cluster", state: history.StateNew, ledger: []string{"a@1.1.0 released-offline one"}, want: ""},
+		{name: "of another branch", state: history.StateNew, ledger: []string{"a@1.1.0 unrecorded side"}, want: ""},
+		{
+			name:   "of a commit that the branch has lost",
+			state:  history.StateNew,
+			ledger: []string{"a@1.1.0 orphaned-unrecorded lost"},
+			want:   "a@1.1.0=lost",
 		},
 		{
-			"the own of a restoring run", history.StateRestoring,
-			[]string{"a@1.1.0 unrecorded head", "b@1.1.0 unrecorded side"}, "a@1.1.0=head",
+			name:   "not the own of a continued run",
+			state:  history.StateContinued,
+			ledger: []string{"a@1.0.1 unrecorded one", "a@1.1.0 unrecorded head"},
+			want:   "a@1.0.1=one",
 		},
-		{"the own of a superseded run", history.StateSuperseded, []string{"a@1.1.0 unrecorded head"}, "a@1.1.0=head"},
-		{"the own of a finished run", history.StateFinished, []string{"a@1.1.0 unrecorded head"}, "a@1.1.0=head"},
+		{
+			name:   "the own of a restoring run",
+			state:  history.StateRestoring,
+			ledger: []string{"a@1.1.0 unrecorded head", "b@1.1.0 unrecorded side"},
+			want:   "a@1.1.0=head",
+		},
+		{
+			name:   "the own of a superseded run",
+			state:  history.StateSuperseded,
+			ledger: []string{"a@1.1.0 unrecorded head"},
+			want:   "a@1.1.0=head",
+		},
+		{
+			name:   "the own of a finished run",
+			state:  history.StateFinished,
+			ledger: []string{"a@1.1.0 unrecorded head"},
+			want:   "a@1.1.0=head",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := scenario{ledger: c.ledger, state: c.state, repeats: "a@1.1.0"}.open(t)
@@ -43,6 +69,8 @@ func TestUnrecordedUploads(t *testing.T) {
 	}
 }
 
+// TestMissingTags checks which tags of an earlier release a run must add: those of versions that tesd has released or
+// uploaded on this branch. The ledger has "ID@VERSION KIND COMMIT".
 func TestMissingTags(t *testing.T) {
 	const versions = "a@1.1.0 b@1.1.0"
 	both := func(rest string) []string { return []string{"a@1.1.0 " + rest, "b@1.1.0 " + rest} }
@@ -52,21 +80,27 @@ func TestMissingTags(t *testing.T) {
 		scenario
 		want string
 	}{
-		{"both", scenario{ledger: released}, versions},
-		{"one exists", scenario{ledger: released, tags: "a@1.1.0=two"}, "b@1.1.0"},
-		{"one gets no tags", scenario{ledger: released, settings: "packages: {b: {tag: false}}"}, "a@1.1.0"},
-		{"one is uploaded", scenario{ledger: []string{"a@1.1.0 unrecorded one", "b@1.1.0 abandoned one"}}, "a@1.1.0"},
-		{"withdrawn", scenario{ledger: both("withdrawn one")}, ""},
-		{"recorded by a person", scenario{ledger: both("recorded one")}, ""},
-		{"of another branch", scenario{ledger: both("released side")}, ""},
-		{"of a commit that the branch has lost", scenario{ledger: both("orphaned lost")}, versions},
+		{name: "both", scenario: scenario{ledger: released}, want: versions},
+		{name: "one exists", scenario: scenario{ledger: released, tags: "a@1.1.0=two"}, want: "b@1.1.0"},
+		{name: "one gets no tags", scenario: scenario{ledger: released, settings: "packages: {b: {tag: false}}"}, want: "a@1.1.0"},
 		{
-			"left to the steps of a restoring run",
-			scenario{ledger: released, state: history.StateRestoring, repeats: versions}, "",
+			name:     "one is uploaded",
+			scenario: scenario{ledger: []string{"a@1.1.0 unrecorded one", "b@1.1.0 abandoned one"}},
+			want:     "a@1.1.0",
+		},
+		{name: "withdrawn", scenario: scenario{ledger: both("withdrawn one")}, want: ""},
+		{name: "recorded by a person", scenario: scenario{ledger: both("recorded one")}, want: ""},
+		{name: "of another branch", scenario: scenario{ledger: both("released side")}, want: ""},
+		{name: "of a commit that the branch has lost", scenario: scenario{ledger: both("orphaned lost")}, want: versions},
+		{
+			name:     "left to the steps of a restoring run",
+			scenario: scenario{ledger: released, state: history.StateRestoring, repeats: versions},
+			want:     "",
 		},
 		{
-			"a finished run takes no further steps",
-			scenario{ledger: released, state: history.StateFinished, repeats: versions}, versions,
+			name:     "a finished run takes no further steps",
+			scenario: scenario{ledger: released, state: history.StateFinished, repeats: versions},
+			want:     versions,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -76,20 +110,21 @@ func TestMissingTags(t *testing.T) {
 	}
 }
 
-// TestIsTagDue is about the missing tag a@1.1.0.
+// TestIsTagDue checks that the missing tag a@1.1.0 is created, unless a later tag of the package suggests that somebody
+// has deleted it on purpose. A tag is written as "NAME=COMMIT", and the commit "side" is on another branch.
 func TestIsTagDue(t *testing.T) {
 	for _, c := range []struct {
 		name, kind, tags string
 		remote           *git.Remote
 		want             bool
 	}{
-		{"the last release", "released", "", nil, true},
-		{"below a later tag", "released", "a@1.2.0=two", nil, false},
-		{"below a tag of another package", "released", "b@1.2.0=two", nil, true},
-		{"below a tag of another branch", "released", "a@1.2.0=side", nil, true},
-		{"below a pushed tag", "released", "a@1.2.0=two", remoteWith("a@1.2.0"), false},
-		{"below an unpushed tag", "released", "a@1.2.0=two", remoteWith(), true},
-		{"an upload that no job has seen", "unrecorded", "a@1.2.0=two", nil, true},
+		{name: "the last release", kind: "released", want: true},
+		{name: "below a later tag", kind: "released", tags: "a@1.2.0=two", want: false},
+		{name: "below a tag of another package", kind: "released", tags: "b@1.2.0=two", want: true},
+		{name: "below a tag of another branch", kind: "released", tags: "a@1.2.0=side", want: true},
+		{name: "below a pushed tag", kind: "released", tags: "a@1.2.0=two", remote: remoteWith("a@1.2.0"), want: false},
+		{name: "below an unpushed tag", kind: "released", tags: "a@1.2.0=two", remote: remoteWith(), want: true},
+		{name: "an upload that no job has seen", kind: "unrecorded", tags: "a@1.2.0=two", want: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := scenario{ledger: []string{"a@1.1.0 " + c.kind + " one"}, tags: c.tags}.open(t)
@@ -98,8 +133,10 @@ func TestIsTagDue(t *testing.T) {
 	}
 }
 
+// TestDeservesWarning checks that the user hears of a missing tag that the run does not create, unless its absence is
+// normal or was already reported.
 func TestDeservesWarning(t *testing.T) {
-	deleted := scenario{tags: "a@1.2.0=two"}
+	deleted := scenario{tags: "a@1.2.0=two"} // a later tag suggests that the missing one was deleted
 	ignored := scenario{tags: "a@1.1.0=one", settings: `ignore-tags: ["a@1.1.*"]`}
 	for _, c := range []struct {
 		name string
@@ -107,14 +144,14 @@ func TestDeservesWarning(t *testing.T) {
 		version, kind   string
 		canCreate, want bool
 	}{
-		{"the run creates it", scenario{}, "a@1.1.0", "released", true, false},
-		{"the clone lacks its commit", scenario{}, "a@1.1.0", "released", false, true},
-		{"the clone lacks the commit of a pre-release", scenario{}, "a@1.1.0-rc.0", "released", false, true},
-		{"deleted", deleted, "a@1.1.0", "released", true, true},
-		{"deleted pre-release", deleted, "a@1.1.0-rc.0", "released", false, false},
-		{"ignored", ignored, "a@1.1.0", "released", false, false},
-		{"orphaned, for the first time", scenario{}, "a@1.1.0", "orphaned-unrecorded", false, true},
-		{"orphaned, for the second time", scenario{}, "a@1.1.0", "orphaned", false, false},
+		{name: "the run creates it", version: "a@1.1.0", kind: "released", canCreate: true, want: false},
+		{name: "the clone lacks its commit", version: "a@1.1.0", kind: "released", canCreate: false, want: true},
+		{name: "the clone lacks the commit of a pre-release", version: "a@1.1.0-rc.0", kind: "released", canCreate: false, want: true},
+		{name: "deleted", scenario: deleted, version: "a@1.1.0", kind: "released", canCreate: true, want: true},
+		{name: "deleted pre-release", scenario: deleted, version: "a@1.1.0-rc.0", kind: "released", canCreate: false, want: false},
+		{name: "ignored", scenario: ignored, version: "a@1.1.0", kind: "released", canCreate: false, want: false},
+		{name: "orphaned, for the first time", version: "a@1.1.0", kind: "orphaned-unrecorded", canCreate: false, want: true},
+		{name: "orphaned, for the second time", version: "a@1.1.0", kind: "orphaned", canCreate: false, want: false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			c.ledger = []string{c.version + " " + c.kind + " one"}
@@ -124,6 +161,9 @@ func TestDeservesWarning(t *testing.T) {
 	}
 }
 
+// TestTagsToSend checks that a run sends the tags of the last release, and of any earlier release with a tag that is
+// new or was never pushed. The result has one list for each commit. A tag below one that the remote has counts as
+// deleted there, and is left out.
 func TestTagsToSend(t *testing.T) {
 	ledger := []string{"a@1.1.0 released one", "b@1.1.0 released one", "a@1.2.0 released two"}
 	const first, all = "a@1.1.0=one b@1.1.0=one", "a@1.1.0=one b@1.1.0=one a@1.2.0=two"
@@ -135,17 +175,29 @@ func TestTagsToSend(t *testing.T) {
 		remote        *git.Remote
 		want          string // the lists, separated by "; "
 	}{
-		{"tags that tesd has not made", history.StateNew, "b@1.3.0=two", "", remoteWith(), ""},
-		{"the last release may lack its pages", history.StateNew, all, "", complete, "a@1.2.0"},
-		{"no remote", history.StateNew, all, "", nil, "a@1.2.0"},
-		{"never pushed", history.StateNew, all, "", remoteWith(), "a@1.1.0 b@1.1.0; a@1.2.0"},
-		{"pushed in part", history.StateNew, all, "", remoteWith("a@1.1.0", "a@1.2.0"), "a@1.1.0 b@1.1.0; a@1.2.0"},
-		{"deleted at the remote", history.StateNew, all, "", remoteWith("b@1.1.0", "a@1.2.0"), "a@1.2.0"},
-		{"one deleted, and one never pushed", history.StateNew, all, "", remoteWith("a@1.2.0"), "b@1.1.0; a@1.2.0"},
-		{"just created", history.StateNew, first, "a@1.2.0=two", remoteWith("a@1.1.0", "b@1.1.0"), "a@1.2.0; a@1.1.0 b@1.1.0"},
-		{"created beside another", history.StateNew, "a@1.1.0=one", "b@1.1.0=one", remoteWith("a@1.1.0"), "a@1.1.0 b@1.1.0"},
-		{"left to the steps of a restoring run", history.StateRestoring, all, "", complete, ""},
-		{"a finished run takes no further steps", history.StateFinished, all, "", complete, "a@1.2.0"},
+		{name: "tags that tesd has not made", state: history.StateNew, tags: "b@1.3.0=two", remote: remoteWith(), want: ""},
+		{name: "the last release may lack its pages", state: history.StateNew, tags: all, remote: complete, want: "a@1.2.0"},
+		{name: "no remote", state: history.StateNew, tags: all, want: "a@1.2.0"},
+		{name: "never pushed", state: history.StateNew, tags: all, remote: remoteWith(), want: "a@1.1.0 b@1.1.0; a@1.2.0"},
+		{
+			name: "pushed in part", state: history.StateNew, tags: all, remote: remoteWith("a@1.1.0", "a@1.2.0"),
+			want: "a@1.1.0 b@1.1.0; a@1.2.0",
+		},
+		{name: "deleted at the remote", state: history.StateNew, tags: all, remote: remoteWith("b@1.1.0", "a@1.2.0"), want: "a@1.2.0"},
+		{
+			name: "one deleted, and one never pushed", state: history.StateNew, tags: all,
+			remote: remoteWith("a@1.2.0"), want: "b@1.1.0; a@1.2.0",
+		},
+		{
+			name: "just created", state: history.StateNew, tags: first, created: "a@1.2.0=two",
+			remote: remoteWith("a@1.1.0", "b@1.1.0"), want: "a@1.2.0; a@1.1.0 b@1.1.0",
+		},
+		{
+			name: "created beside another", state: history.StateNew, tags: "a@1.1.0=one", created: "b@1.1.0=one",
+			remote: remoteWith("a@1.1.0"), want: "a@1.1.0 b@1.1.0",
+		},
+		{name: "left to the steps of a restoring run", state: history.StateRestoring, tags: all, remote: complete, want: ""},
+		{name: "a finished run takes no further steps", state: history.StateFinished, tags: all, remote: complete, want: "a@1.2.0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := scenario{ledger: ledger, tags: c.tags, state: c.state, repeats: "a@1.2.0"}.open(t)
@@ -156,7 +208,8 @@ func TestTagsToSend(t *testing.T) {
 	}
 }
 
-// TestUnpushedTags is about a@1.1.0, which tesd has released unless the row says otherwise.
+// TestUnpushedTags checks that a@1.1.0 counts as unpushed only if tesd has released it, the package still gets tags,
+// and the remote lacks it.
 func TestUnpushedTags(t *testing.T) {
 	released := []string{"a@1.1.0 released one"}
 	for _, c := range []struct {
@@ -165,10 +218,20 @@ func TestUnpushedTags(t *testing.T) {
 		remote *git.Remote
 		want   bool
 	}{
-		{"only in the clone", scenario{ledger: released, tags: "a@1.1.0=one"}, remoteWith(), true},
-		{"pushed, on a commit that HEAD lacks", scenario{ledger: released, tags: "a@1.1.0=side"}, remoteWith("a@1.1.0"), false},
-		{"made by a person", scenario{tags: "a@1.1.0=one"}, remoteWith(), false},
-		{"no longer gets tags", scenario{ledger: released, tags: "a@1.1.0=one", settings: "tag: false"}, remoteWith(), false},
+		{name: "only in the clone", scenario: scenario{ledger: released, tags: "a@1.1.0=one"}, remote: remoteWith(), want: true},
+		{
+			name:     "pushed, on a commit that HEAD lacks",
+			scenario: scenario{ledger: released, tags: "a@1.1.0=side"},
+			remote:   remoteWith("a@1.1.0"),
+			want:     false,
+		},
+		{name: "made by a person", scenario: scenario{tags: "a@1.1.0=one"}, remote: remoteWith(), want: false},
+		{
+			name:     "no longer gets tags",
+			scenario: scenario{ledger: released, tags: "a@1.1.0=one", settings: "tag: false"},
+			remote:   remoteWith(),
+			want:     false,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			expect(t, c.open(t).unpushedTags(c.remote) != nil, c.want)

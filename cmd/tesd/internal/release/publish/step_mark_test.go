@@ -8,8 +8,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
-// TestEndOfUploads checks whether a run of a@1.1.0 and b@1.1.0 drops the uploads of an earlier run, and whether it has to
-// say in a mark how the release has ended.
+// TestEndOfUploads checks whether a run of a@1.1.0 and b@1.1.0 drops the uploads of an earlier run, and whether it has
+// to say in a mark how the release has ended. Usually the tags show that, and no mark is needed.
 func TestEndOfUploads(t *testing.T) {
 	const (
 		tags     = ""
@@ -33,24 +33,69 @@ func TestEndOfUploads(t *testing.T) {
 		settings, command string
 		drops, needsMark  bool
 	}{
-		{"new", history.StateNew, none, tags, "upload", false, false},
-		{"new, with some tags", history.StateNew, none, someTags, "upload", false, false},
-		{"new, without tags", history.StateNew, none, noTags, "upload", false, true},
-		{"new, without tags and uploads", history.StateNew, none, noTags, "", false, false},
+		{name: "new", state: history.StateNew, earlier: none, settings: tags, command: "upload", drops: false, needsMark: false},
+		{
+			name: "new, with some tags", state: history.StateNew, earlier: none, settings: someTags, command: "upload",
+			drops: false, needsMark: false,
+		},
+		{
+			name: "new, without tags", state: history.StateNew, earlier: none, settings: noTags, command: "upload",
+			drops: false, needsMark: true,
+		},
+		{
+			name: "new, without tags and uploads", state: history.StateNew, earlier: none, settings: noTags,
+			drops: false, needsMark: false,
+		},
 
-		{"continued", history.StateContinued, partial, tags, "upload", false, false},
-		{"continued without the reservation", history.StateContinued, onlyInGit, tags, "upload", false, true},
-		{"continued without tags", history.StateContinued, notTried, noTags, "", false, true},
-		{"continued, and no run has had uploads", history.StateContinued, notTried, tags, "", false, false},
-		{"continued without the rest of the uploads", history.StateContinued, partial, tags, "", true, true},
-		{"continued without the uploads of the mark", history.StateContinued, marked, tags, "", true, true},
+		{
+			name: "continued", state: history.StateContinued, earlier: partial, settings: tags, command: "upload",
+			drops: false, needsMark: false,
+		},
+		{
+			name: "continued without the reservation", state: history.StateContinued, earlier: onlyInGit,
+			settings: tags, command: "upload", drops: false, needsMark: true,
+		},
+		{
+			name: "continued without tags", state: history.StateContinued, earlier: notTried, settings: noTags,
+			drops: false, needsMark: true,
+		},
+		{
+			name: "continued, and no run has had uploads", state: history.StateContinued, earlier: notTried,
+			settings: tags, drops: false, needsMark: false,
+		},
+		{
+			name: "continued without the rest of the uploads", state: history.StateContinued, earlier: partial,
+			settings: tags, drops: true, needsMark: true,
+		},
+		{
+			name: "continued without the uploads of the mark", state: history.StateContinued, earlier: marked,
+			settings: tags, drops: true, needsMark: true,
+		},
 
-		{"restoring", history.StateRestoring, complete, tags, "upload", false, false},
-		{"restoring without tags", history.StateRestoring, complete, noTags, "upload", false, true},
-		{"restoring without tags, and an upload is missing", history.StateRestoring, partial, noTags, "upload", false, false},
-		{"restoring without tags and uploads", history.StateRestoring, complete, noTags, "", false, false},
-		{"restoring without tags, and the rest is private", history.StateRestoring, partial, private, "upload", false, true},
-		{"superseded", history.StateSuperseded, complete, noTags, "upload", false, false},
+		{
+			name: "restoring", state: history.StateRestoring, earlier: complete, settings: tags, command: "upload",
+			drops: false, needsMark: false,
+		},
+		{
+			name: "restoring without tags", state: history.StateRestoring, earlier: complete, settings: noTags,
+			command: "upload", drops: false, needsMark: true,
+		},
+		{
+			name: "restoring without tags, and an upload is missing", state: history.StateRestoring, earlier: partial,
+			settings: noTags, command: "upload", drops: false, needsMark: false,
+		},
+		{
+			name: "restoring without tags and uploads", state: history.StateRestoring, earlier: complete,
+			settings: noTags, drops: false, needsMark: false,
+		},
+		{
+			name: "restoring without tags, and the rest is private", state: history.StateRestoring, earlier: partial,
+			settings: private, command: "upload", drops: false, needsMark: true,
+		},
+		{
+			name: "superseded", state: history.StateSuperseded, earlier: complete, settings: noTags, command: "upload",
+			drops: false, needsMark: false,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := scenario{settings: c.settings, args: "a=minor b=minor", state: c.state, repeats: "a@1.1.0 b@1.1.0"}.open(t)

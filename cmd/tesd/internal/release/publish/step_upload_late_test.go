@@ -9,6 +9,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
 
+// TestLateUploadSortsPackages checks which packages of a finished release still need an upload. That depends on the
+// index's listing, on what is known of the release's uploads, and on whether the cluster has a report of this one.
 func TestLateUploadSortsPackages(t *testing.T) {
 	const forgotten, unknown = history.UploadsForgotten, history.UploadsUnknown
 	var (

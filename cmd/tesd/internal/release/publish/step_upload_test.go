@@ -96,14 +96,15 @@ func (r *trackedRun) reported() string {
 	return strings.Join(slices.Sorted(maps.Keys(digests)), " ")
 }
 
-// TestTrack uploads a and b together, as a command without --each does.
+// TestTrack checks whether a run uploads a and b, and whether as a rerun, given what other runs and people have done
+// since its reservation. Both go in one call, as for a command without --each.
 func TestTrack(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		before func(*trackedRun) // what happens between the reservation and the upload
 
 		sent                   string // "first", "rerun", or "" if nothing is uploaded
-		reported, printed, err string
+		reported, printed, err string // the uploads that the cluster then has, a part of the output, and a part of the error
 	}{
 		{name: "first run", before: func(*trackedRun) {}, sent: "first", reported: "a b"},
 		{name: "rerun", before: (*trackedRun).continueRelease, sent: "rerun", reported: "a b"},
@@ -222,6 +223,8 @@ func TestTrack(t *testing.T) {
 	}
 }
 
+// TestFailedUploadIsNotReported checks that a failed upload is not recorded in the cluster, and that its error names
+// the package where possible.
 func TestFailedUploadIsNotReported(t *testing.T) {
 	r := startTrackedRun(t)
 	releases := r.tracker.decision.Releases
@@ -238,6 +241,8 @@ func TestFailedUploadIsNotReported(t *testing.T) {
 	expect(t, r.reported(), "")
 }
 
+// TestUploadSeesHigherVersionReleasedSinceThePlan checks that a@1.1.0 is uploaded as a backport if 2.0.0 was released
+// after the plan was made.
 func TestUploadSeesHigherVersionReleasedSinceThePlan(t *testing.T) {
 	r := startTrackedRun(t)
 	r.record("a", "2.0.0")
@@ -256,6 +261,7 @@ type turnTaker struct{ userCommand }
 
 func (turnTaker) takesTurns() bool { return true }
 
+// TestSecondRunAwaitsItsTurn checks that the second run of a release waits for the first if its uploader takes turns.
 func TestSecondRunAwaitsItsTurn(t *testing.T) {
 	r := startTrackedRun(t)
 	second, err := r.client.JoinRun(t.Context(), r.read(), client.JoinRequest{})
@@ -263,6 +269,7 @@ func TestSecondRunAwaitsItsTurn(t *testing.T) {
 	r.finishAtEnd(second)
 	r.tracker.reservation.lease = second
 
+	// The test cancels the run as soon as it says that it is waiting.
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	r.tracker.reservation.logf = func(format string, _ ...any) {

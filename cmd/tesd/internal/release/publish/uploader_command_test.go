@@ -6,6 +6,8 @@ import (
 	"testing"
 )
 
+// TestCalls checks that an upload command runs once in the root for all releases, or with each set, in the folder of
+// every public package.
 func TestCalls(t *testing.T) {
 	const private = "packages: {a: {private: true}}"
 	for _, c := range []struct {
@@ -14,11 +16,11 @@ func TestCalls(t *testing.T) {
 		want                    string // the folder and the releases of each call
 		uploaded                string // the packages that count as having a command
 	}{
-		{"no command", "", "", false, "", ""},
-		{"once", "", "upload", false, ".: a@1.1.0 b@1.1.0", "ab"},
-		{"once, also for a private package", private, "upload", false, ".: a@1.1.0 b@1.1.0", "ab"},
-		{"each", "", "upload", true, "a: a@1.1.0; b: b@1.1.0", "ab"},
-		{"each public package", private, "upload", true, "b: b@1.1.0", "b"},
+		{name: "no command", want: ""},
+		{name: "once", command: "upload", want: ".: a@1.1.0 b@1.1.0", uploaded: "ab"},
+		{name: "once, also for a private package", settings: private, command: "upload", want: ".: a@1.1.0 b@1.1.0", uploaded: "ab"},
+		{name: "each", command: "upload", each: true, want: "a: a@1.1.0; b: b@1.1.0", uploaded: "ab"},
+		{name: "each public package", settings: private, command: "upload", each: true, want: "b: b@1.1.0", uploaded: "b"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := scenario{settings: c.settings, args: "a=minor b=minor"}.open(t)
@@ -51,6 +53,8 @@ func TestDigestOfCommandIsStable(t *testing.T) {
 	expect(t, commandDigest("id", command), "1362016cf56605607ab9fec388777f223af868e03eb5527d8c99dea3475499a3") // from "openssl dgst -sha256 -hmac id"
 }
 
+// TestDistTagOfCommand checks that an upload command gets npm_config_tag if all public npm packages need the same
+// dist-tag, and the user has not chosen one.
 func TestDistTagOfCommand(t *testing.T) {
 	repo := newRepository(t)
 	crate := map[string]string{"Cargo.toml": "[package]\nname = \"c\"\nversion = \"1.0.0\"\n"}
@@ -59,20 +63,22 @@ func TestDistTagOfCommand(t *testing.T) {
 		scenario
 		env, want string
 	}{
-		{"the highest version", scenario{args: "a=minor"}, "", ""},
-		{"pre-releases", scenario{args: "a=minor b=patch", preid: "rc"}, "", "npm_config_tag=rc"},
-		{"backport", scenario{args: "a=patch", tags: "a@2.0.0=side"}, "", "npm_config_tag=backport"},
+		{name: "the highest version", scenario: scenario{args: "a=minor"}, want: ""},
+		{name: "pre-releases", scenario: scenario{args: "a=minor b=patch", preid: "rc"}, want: "npm_config_tag=rc"},
+		{name: "backport", scenario: scenario{args: "a=patch", tags: "a@2.0.0=side"}, want: "npm_config_tag=backport"},
 		{
-			"below a withdrawn version",
-			scenario{args: "a=minor b=minor", ledger: []string{"b@2.0.0 withdrawn one"}}, "", "npm_config_tag=latest",
+			name:     "below a withdrawn version",
+			scenario: scenario{args: "a=minor b=minor", ledger: []string{"b@2.0.0 withdrawn one"}},
+			want:     "npm_config_tag=latest",
 		},
-		{"the packages differ", scenario{args: "a=1.1.0-rc.0 b=minor"}, "", ""},
+		{name: "the packages differ", scenario: scenario{args: "a=1.1.0-rc.0 b=minor"}, want: ""},
 		{
-			"a private package differs",
-			scenario{args: "a=1.1.0-rc.0 b=minor", settings: "packages: {b: {private: true}}"}, "", "npm_config_tag=rc",
+			name:     "a private package differs",
+			scenario: scenario{args: "a=1.1.0-rc.0 b=minor", settings: "packages: {b: {private: true}}"},
+			want:     "npm_config_tag=rc",
 		},
-		{"another ecosystem differs", scenario{args: "a=1.1.0-rc.0 c=minor", files: crate}, "", "npm_config_tag=rc"},
-		{"the user has chosen", scenario{args: "a=minor", preid: "rc"}, "npm_config_tag=next", ""},
+		{name: "another ecosystem differs", scenario: scenario{args: "a=1.1.0-rc.0 c=minor", files: crate}, want: "npm_config_tag=rc"},
+		{name: "the user has chosen", scenario: scenario{args: "a=minor", preid: "rc"}, env: "npm_config_tag=next", want: ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := c.open(t)

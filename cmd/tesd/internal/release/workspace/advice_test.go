@@ -44,40 +44,53 @@ func TestFollowingAdvice(t *testing.T) {
 		want    string
 	}{
 		"no version": {
-			files{"package.json": members, "a/package.json": a, "b/package.json": `{"name": "b"}`},
-			"to release it by tags", nil, "a 1.0.0\nb 0.0.0, tags",
+			files:  files{"package.json": members, "a/package.json": a, "b/package.json": `{"name": "b"}`},
+			advice: "to release it by tags",
+			want:   "a 1.0.0\nb 0.0.0, tags",
 		},
 		"duplicated name": {
-			files{"package.json": members, "a/package.json": `{"name": "a", "version": "0.1.0"}`, "b/package.json": a},
-			"to leave this one out", nil, "a 1.0.0",
+			files:  files{"package.json": members, "a/package.json": `{"name": "a", "version": "0.1.0"}`, "b/package.json": a},
+			advice: "to leave this one out",
+			want:   "a 1.0.0",
 		},
 		"unread manifest": {
-			files{"package.json": a, "java/pom.xml": "<project><artifactId>lib</artifactId><version>1.2.0</version></project>"},
-			"to release this version", nil, "a 1.0.0\nlib 1.2.0",
+			files:  files{"package.json": a, "java/pom.xml": "<project><artifactId>lib</artifactId><version>1.2.0</version></project>"},
+			advice: "to release this version",
+			want:   "a 1.0.0\nlib 1.2.0",
 		},
-		"broken manifest, excluded": {broken, "fix it, or add", nil, "a 1.0.0"},
+		"broken manifest, excluded": {files: broken, advice: "fix it, or add", want: "a 1.0.0"},
 		"broken manifest, fixed": {
-			broken, "fix it, or add", files{"b/Cargo.toml": crateB + "[dependencies]\na = {path = '../a', version = '1'}"}, "a 1.0.0\nb 1.0.0, follows a",
+			files:   broken,
+			advice:  "fix it, or add",
+			rewrite: files{"b/Cargo.toml": crateB + "[dependencies]\na = {path = '../a', version = '1'}"},
+			want:    "a 1.0.0\nb 1.0.0, follows a",
 		},
-		"JSON5, excluded": {json5, "convert it to package.json, or add", nil, "a 1.0.0"},
+		"JSON5, excluded": {files: json5, advice: "convert it to package.json, or add", want: "a 1.0.0"},
 		"JSON5, converted": {
-			json5, "convert it to package.json", files{"b/package.json5": "", "b/package.json": `{"name": "b", "version": "1.0.0"}`}, "a 1.0.0\nb 1.0.0",
+			files:   json5,
+			advice:  "convert it to package.json",
+			rewrite: files{"b/package.json5": "", "b/package.json": `{"name": "b", "version": "1.0.0"}`},
+			want:    "a 1.0.0\nb 1.0.0",
 		},
 		"development dependency in a cycle": {
-			files{
+			files: files{
 				"Cargo.toml":   crates,
 				"a/Cargo.toml": crateA + "dependencies.b = {path = '../b', version = '1.0.0'}",
 				"b/Cargo.toml": crateB + "dev-dependencies.a = {path = '../a', version = '=1.0.0'}",
 			},
-			"give the dependency only a path", files{"b/Cargo.toml": crateB + "dev-dependencies.a = {path = '../a'}"}, "a 1.0.0, follows b\nb 1.0.0",
+			advice:  "give the dependency only a path",
+			rewrite: files{"b/Cargo.toml": crateB + "dev-dependencies.a = {path = '../a'}"},
+			want:    "a 1.0.0, follows b\nb 1.0.0",
 		},
 		"range that excludes the version": {
-			files{
+			files: files{
 				"pyproject.toml":   "[tool.uv]\nworkspace.members = ['a', 'b']\n",
 				"a/pyproject.toml": "[project]\nname = 'a'\nversion = '1.0.0'\n",
 				"b/pyproject.toml": pythonB + "dependencies = ['a>=1.0.0,!=2.*']",
 			},
-			"edit it by hand", files{"b/pyproject.toml": pythonB + "dependencies = ['a>=2.0.0']"}, "a 1.0.0, pep440\nb 1.0.0, pep440",
+			advice:  "edit it by hand",
+			rewrite: files{"b/pyproject.toml": pythonB + "dependencies = ['a>=2.0.0']"},
+			want:    "a 1.0.0, pep440\nb 1.0.0, pep440",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -16,6 +16,8 @@ func load(t *testing.T, files map[string]string) *workspace.Workspace {
 	return w
 }
 
+// TestAffected checks that a change to a file of the whole workspace affects only the packages that inherit the changed
+// value.
 func TestAffected(t *testing.T) {
 	files := map[string]string{
 		"Cargo.toml":          "[workspace]\nmembers = ['a', 'b']\npackage = {version = '1.0.0', edition = '2021'}\ndependencies.x = {version = '1', optional = true}\n",
@@ -29,51 +31,63 @@ func TestAffected(t *testing.T) {
 	if got := w.SharedFiles(); !slices.Equal(got, []string{"Cargo.toml", "pnpm-workspace.yaml"}) {
 		t.Errorf("SharedFiles() = %v", got)
 	}
-	for _, c := range []struct{ file, old, new, want string }{
-		{"Cargo.toml", "version = '1',", "version = '2',", "a"},
-		{"Cargo.toml", "version = '1', optional = true", "optional = true, version = '1'", ""},
-		{"Cargo.toml", "2021", "2024", "b"},
-		{"Cargo.toml", "1.0.0", "1.1.0", ""},
-		{"Cargo.toml", "[workspace]", "[", ""},
-		{"pnpm-workspace.yaml", "^1.0.0", "^2.0.0", "c"},
-		{"pnpm-workspace.yaml", "^0.5.0", "^0.6.0", "d"},
+	for _, c := range []struct{ name, file, old, new, want string }{
+		{name: "an inherited dependency", file: "Cargo.toml", old: "version = '1',", new: "version = '2',", want: "a"},
+		{
+			name: "only the order of keys", file: "Cargo.toml", old: "version = '1', optional = true",
+			new: "optional = true, version = '1'", want: "",
+		},
+		{name: "an inherited edition", file: "Cargo.toml", old: "2021", new: "2024", want: "b"},
+		{name: "the shared version itself", file: "Cargo.toml", old: "1.0.0", new: "1.1.0", want: ""},
+		{name: "a file that cannot be parsed", file: "Cargo.toml", old: "[workspace]", new: "[", want: ""},
+		{name: "the default catalog", file: "pnpm-workspace.yaml", old: "^1.0.0", new: "^2.0.0", want: "c"},
+		{name: "a named catalog", file: "pnpm-workspace.yaml", old: "^0.5.0", new: "^0.6.0", want: "d"},
 	} {
-		got := ""
-		for _, p := range w.Affected(c.file, []byte(files[c.file]), []byte(strings.Replace(files[c.file], c.old, c.new, 1))) {
-			got += p.ID
-		}
-		if got != c.want {
-			t.Errorf("%s with %q affects %q, want %q", c.file, c.new, got, c.want)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			got := ""
+			for _, p := range w.Affected(c.file, []byte(files[c.file]), []byte(strings.Replace(files[c.file], c.old, c.new, 1))) {
+				got += p.ID
+			}
+			if got != c.want {
+				t.Errorf("%s with %q affects %q, want %q", c.file, c.new, got, c.want)
+			}
+		})
 	}
 }
 
+// TestNeedsUnreleased checks when users could not install b, because no released version of a meets its requirement. In
+// the checkout, a has 1.1.0.
 func TestNeedsUnreleased(t *testing.T) {
 	for _, c := range []struct {
+		name                  string
 		field, text, released string
 		want                  bool
 	}{
-		{"dependencies", "^1.0.0", "", true},
-		{"dependencies", "^1.0.0", "1.0.0", false},
-		{"dependencies", "^1.1.0", "1.0.0", true},
-		{"dependencies", "workspace:^", "1.0.0", true},
-		{"dependencies", "workspace:*", "1.0.0", true},
-		{"dependencies", "workspace:*", "1.0.0 1.1.0", false},
-		{"dependencies", "catalog:", "1.0.0", true},
-		{"dependencies", "0.5.0", "", false},
-		{"devDependencies", "^1.0.0", "", false},
+		{name: "nothing is released", field: "dependencies", text: "^1.0.0", want: true},
+		{name: "a release is in the range", field: "dependencies", text: "^1.0.0", released: "1.0.0", want: false},
+		{name: "the release is too old", field: "dependencies", text: "^1.1.0", released: "1.0.0", want: true},
+		{name: "workspace:^ needs the checkout's version", field: "dependencies", text: "workspace:^", released: "1.0.0", want: true},
+		{name: "workspace:* needs the checkout's version", field: "dependencies", text: "workspace:*", released: "1.0.0", want: true},
+		{name: "the checkout's version is released", field: "dependencies", text: "workspace:*", released: "1.0.0 1.1.0", want: false},
+		{name: "the catalog's range counts", field: "dependencies", text: "catalog:", released: "1.0.0", want: true},
+		{name: "a pin that the checkout does not meet", field: "dependencies", text: "0.5.0", want: false},
+		{name: "only for development", field: "devDependencies", text: "^1.0.0", want: false},
 	} {
-		w := load(t, map[string]string{
-			"pnpm-workspace.yaml": "packages: [a, b]\ncatalog: {a: ^1.1.0}\n",
-			"a/package.json":      `{"name": "a", "version": "1.1.0"}`,
-			"b/package.json":      fmt.Sprintf(`{"name": "b", "version": "1.0.0", %q: {"a": %q}}`, c.field, c.text),
+		t.Run(c.name, func(t *testing.T) {
+			w := load(t, map[string]string{
+				"pnpm-workspace.yaml": "packages: [a, b]\ncatalog: {a: ^1.1.0}\n",
+				"a/package.json":      `{"name": "a", "version": "1.1.0"}`,
+				"b/package.json":      fmt.Sprintf(`{"name": "b", "version": "1.0.0", %q: {"a": %q}}`, c.field, c.text),
+			})
+			if got := w.Package("b").Dependencies[0].NeedsUnreleased(strings.Fields(c.released)); got != c.want {
+				t.Errorf("%+v: got %v", c, got)
+			}
 		})
-		if got := w.Package("b").Dependencies[0].NeedsUnreleased(strings.Fields(c.released)); got != c.want {
-			t.Errorf("%+v: got %v", c, got)
-		}
 	}
 }
 
+// TestPin checks that Pin makes b require exactly the new version of a, however it refers to the checkout's a. A
+// requirement for the older 0.5.0 stays.
 func TestPin(t *testing.T) {
 	for requirement, want := range map[string]string{
 		`"a": "^1.0.0"`:         `"a": "0.0.0-x"`,

@@ -9,6 +9,8 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
+// TestRequirements checks which dependencies are listed for a package in each ecosystem: those that its users need,
+// under their real names and with the workspace's ranges resolved. The files are a txtar archive.
 func TestRequirements(t *testing.T) {
 	for _, test := range []struct{ ecosystem, name, files, want string }{
 		{"npm", "app", `

@@ -116,6 +116,8 @@ func (c testCase) savedOnWindows() testCase {
 	return c
 }
 
+// TestEdit checks, for each case in testdata, what setting the versions reports and writes, and that doing so again
+// changes nothing. Each case also runs as Windows would save its files.
 func TestEdit(t *testing.T) {
 	var cases []testCase
 	for _, c := range readCases(t) {

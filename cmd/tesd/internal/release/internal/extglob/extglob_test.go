@@ -6,6 +6,8 @@ import (
 	"testing"
 )
 
+// TestSelects checks which names a list of extended glob patterns selects. A leading ! removes names, and a malformed
+// pattern matches nothing.
 func TestSelects(t *testing.T) {
 	names := []string{"a", "ab", "abab", "@h/ui", "@h/core", "@x/ui"}
 	for patterns, want := range map[string]string{

@@ -9,6 +9,8 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
+// TestChangelogKeepsWhatIsThere checks that a new section goes to the right place in each style of changelog, changes
+// nothing else, and is not added twice.
 func TestChangelogKeepsWhatIsThere(t *testing.T) {
 	e := Entry{Version: "1.1.0", Notes: []Note{{Heading: HeadingFeatures, Text: "New\n\n## 9.9.9\n- nested"}}}
 	const section = "## 1.1.0\n\n### Features\n\n- New\n\n  ## 9.9.9\n  - nested\n\n"
@@ -45,6 +47,7 @@ func TestChangelogKeepsWhatIsThere(t *testing.T) {
 	}
 }
 
+// TestUnderscoresInTitles checks that an underscore in a package's name is told apart from one that marks emphasis.
 func TestUnderscoresInTitles(t *testing.T) {
 	for title, name := range map[string]string{
 		"_core 1.0.0":                   "_core",
@@ -60,6 +63,8 @@ func TestUnderscoresInTitles(t *testing.T) {
 	}
 }
 
+// TestChangelogKeepsEditsOfAPendingSection checks that a section keeps text written by hand when its version changes.
+// The reworded note is recognized by its commit, and is not added again.
 func TestChangelogKeepsEditsOfAPendingSection(t *testing.T) {
 	const text = "## 2.0.0\n\nRead the guide.\n\n### Features\n\n* Reworded (abc1234)\n"
 	got := Log{text: text}.With(Entry{Version: "2.0.1", Replaces: "2.0.0", Notes: []Note{{Heading: HeadingFeatures, Text: "terse (abc1234)", Commit: "abc1234"}}})
@@ -68,6 +73,8 @@ func TestChangelogKeepsEditsOfAPendingSection(t *testing.T) {
 	}
 }
 
+// TestFinalVersionTakesUnreleasedNotes checks that the notes under Unreleased move to a final version, but not to a
+// candidate.
 func TestFinalVersionTakesUnreleasedNotes(t *testing.T) {
 	const head, notes, old = "# Changelog\n\n## [Unreleased]\n\n", "### Added\n\n* By hand\n\n", "## 1.0.0\n"
 	for v, want := range map[string]string{
@@ -80,6 +87,8 @@ func TestFinalVersionTakesUnreleasedNotes(t *testing.T) {
 	}
 }
 
+// TestUnreleasedTextMovesInAnyForm checks that real content under Unreleased moves to the release (true), and that
+// placeholders and empty headings stay (false).
 func TestUnreleasedTextMovesInAnyForm(t *testing.T) {
 	const head, release, old = "# Changelog\n\n## Unreleased\n\n", "## 1.1.0\n\n", "## 1.0.0\n"
 	for text, moves := range map[string]bool{
@@ -117,6 +126,8 @@ func TestUnreleasedTextMovesInAnyForm(t *testing.T) {
 	}
 }
 
+// TestCombinedPlansKeepTheOrderOfHeadings checks that writing a section in two steps gives the same text as writing it
+// at once, whichever note comes first.
 func TestCombinedPlansKeepTheOrderOfHeadings(t *testing.T) {
 	notes := []Note{
 		{Heading: HeadingMajor, Text: "A"}, {Heading: HeadingMinor, Text: "B"}, {Heading: HeadingPatch, Text: "C"},
@@ -133,6 +144,8 @@ func TestCombinedPlansKeepTheOrderOfHeadings(t *testing.T) {
 	}
 }
 
+// TestPlannedVersionBelowAFutureOne checks that the planned version is found although a section for a future version
+// stands above it.
 func TestPlannedVersionBelowAFutureOne(t *testing.T) {
 	text := Log{text: "## 2.0.0 - TBD\n\n## 1.0.0\n"}.With(Entry{Version: "1.1.0", Planned: true})
 	if got := (Log{text: text}).Planned(); got != "1.1.0" {
@@ -140,6 +153,8 @@ func TestPlannedVersionBelowAFutureOne(t *testing.T) {
 	}
 }
 
+// TestSharedChangelog checks that in a changelog of several packages, b gets its own section although a has the same
+// version.
 func TestSharedChangelog(t *testing.T) {
 	got := Log{text: "## a 1.0.0\n", label: "b "}.With(Entry{Version: "1.0.0"})
 	if want := "## b 1.0.0\n\n## a 1.0.0\n"; got != want {
@@ -147,6 +162,8 @@ func TestSharedChangelog(t *testing.T) {
 	}
 }
 
+// TestChangelogFollowsTheStyleOfTheFile checks that the section for 1.1.0 takes over the file's style of headings,
+// anchors and links. Writing it a second time changes nothing.
 func TestChangelogFollowsTheStyleOfTheFile(t *testing.T) {
 	for text, want := range map[string]string{
 		"# Version 1.0.0\n":               "# Version 1.1.0\n\n# Version 1.0.0\n",
@@ -176,6 +193,8 @@ func TestChangelogFollowsTheStyleOfTheFile(t *testing.T) {
 	}
 }
 
+// TestChangelogInRST checks that a planned section in reStructuredText follows the file's underlines, is written only
+// once, and is found again.
 func TestChangelogInRST(t *testing.T) {
 	const body = "\n\n.. version planned by tesd\n\n**Features**\n\n- Add ``x``\n\n"
 	e := Entry{Version: "1.10.0", Planned: true, Notes: []Note{{Heading: HeadingFeatures, Text: "Add `x`"}}}
@@ -196,6 +215,8 @@ func TestChangelogInRST(t *testing.T) {
 	}
 }
 
+// TestTitleFollowsTheLatestRelease checks that a new title copies the form of the last one, with its own version, date
+// and link.
 func TestTitleFollowsTheLatestRelease(t *testing.T) {
 	e := Entry{Version: "1.1.0", Tag: "v1.1.0", Date: time.Date(2026, time.March, 4, 0, 0, 0, 0, time.UTC)}
 	for old, want := range map[string]string{
@@ -215,6 +236,8 @@ func TestTitleFollowsTheLatestRelease(t *testing.T) {
 			t.Errorf("got %q, want it to start with %q", got, want)
 		}
 	}
+
+	// A title that refers to a link at the end of the file gets such a link too.
 	const link = "[1.0.0]: https://git.example/tag/v1.0.0\n"
 	want := "## [1.1.0]\n\n## [1.0.0]\n\n[1.1.0]: https://git.example/tag/v1.1.0\n" + link
 	if got := Parse("NEWS.md", "## [1.0.0]\n\n"+link).With(e); got != want {
@@ -222,13 +245,18 @@ func TestTitleFollowsTheLatestRelease(t *testing.T) {
 	}
 }
 
+// TestPlainChangelogCanStartWithABlankLine checks that a file whose titles are bare versions is recognized after a
+// leading blank line.
 func TestPlainChangelogCanStartWithABlankLine(t *testing.T) {
 	const old = "1.0.0\n- B\n\n0.9.0\n- A\n"
-	if got, want := Parse("NEWS.md", "\n"+old).With(Entry{Version: "1.1.0"}), "\n\n1.1.0\n\n"+old; got != want {
+	const want = "\n" + "\n1.1.0\n\n" + old // the file's blank line, and then the new title between blank lines
+	if got := Parse("NEWS.md", "\n"+old).With(Entry{Version: "1.1.0"}); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
+// TestNestedModuleLeavesTheLinkOfTheRoot checks that the tag b/v1.2.0 does not move an Unreleased link that follows the
+// root module's tags.
 func TestNestedModuleLeavesTheLinkOfTheRoot(t *testing.T) {
 	const text = "## 1.1.0\n\n[Unreleased]: /r/compare/v1.1.0...HEAD\n"
 	if got := (Log{text: text}).With(Entry{Version: "1.2.0", Tag: "b/v1.2.0"}); !strings.HasSuffix(got, text) {
@@ -236,6 +264,8 @@ func TestNestedModuleLeavesTheLinkOfTheRoot(t *testing.T) {
 	}
 }
 
+// TestHeadingSettingDecidesTheTitle checks that a configured heading replaces the file's form of title but keeps its
+// level, and is recognized on a second run.
 func TestHeadingSettingDecidesTheTitle(t *testing.T) {
 	e := Entry{Version: "1.1.0", Tag: "v1.1.0", Heading: "{tag} ({date})", Date: time.Date(2026, time.March, 4, 0, 0, 0, 0, time.UTC)}
 	const want = "### v1.1.0 (2026-03-04)\n\n### 1.0.0\n"
@@ -247,6 +277,8 @@ func TestHeadingSettingDecidesTheTitle(t *testing.T) {
 	}
 }
 
+// TestTemplateAnnouncesNoVersion checks that an unreleased section announces its version only if it has more than a
+// placeholder.
 func TestTemplateAnnouncesNoVersion(t *testing.T) {
 	for item, want := range map[string]int{"- Tabs are now read": 1, "- TODO add changes here": 0} {
 		log := Parse("CHANGELOG.md", "## 1.3.0 (unreleased)\n\n"+item+"\n\n## 1.2.0\n")

@@ -2,6 +2,8 @@ package changelog
 
 import "testing"
 
+// TestOutline checks that notes are nested below a list item for their version, and that their headings become items
+// too. Code stays as it is.
 func TestOutline(t *testing.T) {
 	for notes, want := range map[string]string{
 		"- a\n- b": "- 1.0\n  - a\n  - b\n",

@@ -17,6 +17,8 @@ func rules(t *testing.T, settings string) *intent.CommitRules {
 	return intent.NewCommitRules(c)
 }
 
+// TestConventionalLevels checks the level that each conventional commit asks for. The settings add docs to the types
+// for a patch.
 func TestConventionalLevels(t *testing.T) {
 	const none, patch, minor, major = intent.None, intent.Patch, intent.Minor, intent.Major
 	for message, want := range map[string]intent.Level{
@@ -34,29 +36,31 @@ func TestConventionalLevels(t *testing.T) {
 	}
 }
 
+// TestCommitSettings checks how the settings under commits change a commit's level and heading. An empty want means
+// that the commit has no heading.
 func TestCommitSettings(t *testing.T) {
 	for _, c := range []struct {
 		settings, message string
 		parents           int
 		want              string // the level, the level below 1.0, and the heading
 	}{
-		{`{}`, "feat!: x", 1, "major minor Breaking Changes"},
-		{`{}`, "Support proxies", 1, "none none Commits"},
-		{`{types: {"*": patch}}`, "Support proxies", 1, "patch patch Other Changes"},
-		{`{types: {"*": patch}}`, "chore: x", 1, "patch patch Other Changes"},
-		{`{types: {"*": patch}}`, "feat: x", 1, "minor minor Features"},
-		{`{types: {"*": patch}}`, "Merge branch 'topic'", 2, ""},
-		{`{types: {"*": patch, ci: none}}`, "ci: x", 1, ""},
-		{`{types: {perf: none}}`, "perf: x", 1, ""},
-		{`{types: {perf: none}}`, "perf!: x", 1, "major minor Breaking Changes"},
-		{`{types: {Docs: minor}}`, "docs: x", 1, "minor minor Other Changes"},
-		{`{below-1.0: {feat: patch}}`, "feat: x", 1, "minor patch Features"},
-		{`{below-1.0: {feat: patch}}`, "feat!: x", 1, "major minor Breaking Changes"},
-		{`{below-1.0: {breaking: major}}`, "fix!: x", 1, "major major Breaking Changes"},
-		{`{prefix: '<\w+>'}`, "<core> fix: x", 1, "patch patch Bug Fixes"},
-		{`{prefix: '\w+'}`, "fix: x", 1, "patch patch Bug Fixes"},
-		{`{sections: {fix: Repairs}}`, "fix: x", 1, "patch patch Repairs"},
-		{`{sections: {docs: Manual}}`, "docs: x", 1, "none none Manual"},
+		{settings: `{}`, message: "feat!: x", parents: 1, want: "major minor Breaking Changes"},
+		{settings: `{}`, message: "Support proxies", parents: 1, want: "none none Commits"},
+		{settings: `{types: {"*": patch}}`, message: "Support proxies", parents: 1, want: "patch patch Other Changes"},
+		{settings: `{types: {"*": patch}}`, message: "chore: x", parents: 1, want: "patch patch Other Changes"},
+		{settings: `{types: {"*": patch}}`, message: "feat: x", parents: 1, want: "minor minor Features"},
+		{settings: `{types: {"*": patch}}`, message: "Merge branch 'topic'", parents: 2, want: ""},
+		{settings: `{types: {"*": patch, ci: none}}`, message: "ci: x", parents: 1, want: ""},
+		{settings: `{types: {perf: none}}`, message: "perf: x", parents: 1, want: ""},
+		{settings: `{types: {perf: none}}`, message: "perf!: x", parents: 1, want: "major minor Breaking Changes"},
+		{settings: `{types: {Docs: minor}}`, message: "docs: x", parents: 1, want: "minor minor Other Changes"},
+		{settings: `{below-1.0: {feat: patch}}`, message: "feat: x", parents: 1, want: "minor patch Features"},
+		{settings: `{below-1.0: {feat: patch}}`, message: "feat!: x", parents: 1, want: "major minor Breaking Changes"},
+		{settings: `{below-1.0: {breaking: major}}`, message: "fix!: x", parents: 1, want: "major major Breaking Changes"},
+		{settings: `{prefix: '<\w+>'}`, message: "<core> fix: x", parents: 1, want: "patch patch Bug Fixes"},
+		{settings: `{prefix: '\w+'}`, message: "fix: x", parents: 1, want: "patch patch Bug Fixes"},
+		{settings: `{sections: {fix: Repairs}}`, message: "fix: x", parents: 1, want: "patch patch Repairs"},
+		{settings: `{sections: {docs: Manual}}`, message: "docs: x", parents: 1, want: "none none Manual"},
 	} {
 		got := ""
 		if change := rules(t, "commits: "+c.settings).Parse(c.message, c.parents).Changes[0]; change.Heading != "" {

@@ -8,6 +8,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 )
 
+// TestWhatAMessageAsksFor checks the level and the description of each change in a commit message, and which lines look
+// like a change but do not count.
 func TestWhatAMessageAsksFor(t *testing.T) {
 	for message, want := range map[string]string{ // the changes, and after ? the line that does not count
 		"Merged PR 12: feat(ui): a":        "minor a",
@@ -17,12 +19,14 @@ func TestWhatAMessageAsksFor(t *testing.T) {
 		`Reapply "feat: a"`:                "minor a",
 		"Topic (#1)\n\n* fix: a\n* fix: a": "patch a",
 
+		// Without a conventional title, the titles in the body of a squash count.
 		"Topic\n\n* fix: a\n\n* feat: b\n\nBREAKING CHANGE: c":     "patch a, major b",
 		"Topic\n\n* feat!: a\n\n* Revert \"feat!: a\"\n\n* fix: b": "patch b",
 		"Topic\n\nTest: ran it":                                    "none Topic",
 		"Topic\n\nNote: a\n\nFix: #12":                             "none Topic",
 		"Squashed commit of the following:\n\ncommit " + strings.Repeat("a", 40) + "\nAuthor: A\n\n    feat: a": "minor a",
 
+		// With a conventional title, only a proper BREAKING CHANGE footer raises the level.
 		"fix: a\n\n* feat: b":                          "patch a ? feat: b",
 		"feat: a\n\n* fix: b":                          "minor a",
 		"fix: a\n\n* feat: b\n\nBREAKING CHANGE: c":    "major a",
@@ -55,6 +59,8 @@ func TestWhatAMessageAsksFor(t *testing.T) {
 	}
 }
 
+// TestMigrationText checks how the text after "BREAKING CHANGE:" reaches the changelog. Code stays, trailers and
+// comments go, and markup that could break the page is escaped.
 func TestMigrationText(t *testing.T) {
 	for text, want := range map[string]string{
 		"a\n```\ndb: failed\n<b>\n```\nRefs: 7":                   "a\n```\ndb: failed\n<b>\n```",
@@ -72,6 +78,8 @@ func TestMigrationText(t *testing.T) {
 	}
 }
 
+// TestOnlyOwnIssuesAreLinked checks that "#4" in a commit becomes a link to this repository's issue, unless the message
+// shows that it means another repository.
 func TestOnlyOwnIssuesAreLinked(t *testing.T) {
 	const own, other = "https://git.example/a/b", "https://git.example/a/c"
 	for text, want := range map[string]bool{
@@ -100,6 +108,8 @@ func TestOnlyOwnIssuesAreLinked(t *testing.T) {
 	}
 }
 
+// TestLinksKeepTheirTargets checks that an issue that a commit message links to keeps that target in the note. T stands
+// for another tracker's URL, R for this repository, and (C) for the link to the commit.
 func TestLinksKeepTheirTargets(t *testing.T) {
 	const own, other = "https://git.example/a/b", "https://tracker.example/parser/58"
 	for text, want := range map[string]string{

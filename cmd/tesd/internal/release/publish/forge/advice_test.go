@@ -27,6 +27,8 @@ func TestFollowingAdviceOnJobToken(t *testing.T) {
 	must(t, findPullRequest())
 }
 
+// TestFollowingAdviceOnMovedRepository checks that a redirect gives the advice to update the remote, and that the new
+// address then works.
 func TestFollowingAdviceOnMovedRepository(t *testing.T) {
 	moved := forgetest.GitHub(t).URL
 	former := httptest.NewServer(http.RedirectHandler(moved, http.StatusMovedPermanently))

@@ -119,10 +119,14 @@ func useDrafts(t *testing.T, f forge.Forge, drafter forge.Drafter) {
 	}
 }
 
+// TestGitHub runs the checks that all forges share, which are in useEverything, against a fake GitHub.
 func TestGitHub(t *testing.T) { useEverything(t, forge.GitHub, forgetest.GitHub(t)) }
 
+// TestGitLab runs the checks that all forges share, which are in useEverything, against a fake GitLab.
 func TestGitLab(t *testing.T) { useEverything(t, forge.GitLab, forgetest.GitLab(t)) }
 
+// TestNotesRunNoQuickActionsOnGitLab checks that a line such as /merge in a description is indented, so that GitLab
+// does not run it as a command.
 func TestNotesRunNoQuickActionsOnGitLab(t *testing.T) {
 	s := forgetest.GitLab(t)
 	_, err := open(t, forge.GitLab, s.URL, forgetest.Token).CreatePullRequest(t.Context(), forge.Branches{Head: "a", Base: "b"}, "title", "A note.\n\n/merge\n\r/close\n")
@@ -131,6 +135,9 @@ func TestNotesRunNoQuickActionsOnGitLab(t *testing.T) {
 	}
 }
 
+// TestFailuresOfTheServer checks which failures of a forge are retried, and after which pauses. The forge gives the
+// case's response the given number of times, and then works. A draft is not retried if the failed request may have
+// created it.
 func TestFailuresOfTheServer(t *testing.T) {
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a redirect was followed") }))
 	defer elsewhere.Close()
@@ -182,6 +189,8 @@ func TestFailuresOfTheServer(t *testing.T) {
 	}
 }
 
+// TestGiteaIsGivenTimeAfterTheFirstPush checks that a 404 for the list of pull requests is retried, since Gitea gives
+// one just after the first push.
 func TestGiteaIsGivenTimeAfterTheFirstPush(t *testing.T) {
 	var requests atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -198,6 +207,8 @@ func TestGiteaIsGivenTimeAfterTheFirstPush(t *testing.T) {
 	}
 }
 
+// TestDraftsAmongManyReleases checks that the search for drafts stops after ten pages of 100 releases, because GitHub
+// refuses the eleventh.
 func TestDraftsAmongManyReleases(t *testing.T) {
 	s := forgetest.GitHub(t)
 	s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {

@@ -14,29 +14,66 @@ func TestOpen(t *testing.T) {
 		onGitLab = "GITLAB_CI=true CI_SERVER_URL=https://code.example/lab CI_API_V4_URL=https://code.example/lab/api/v4 CI_JOB_TOKEN=job "
 	)
 	for _, c := range []struct{ remote, repository, kind, env, want string }{
-		{"git@github.com:acme/ui.git", "", "", own, "https://api.github.com/repos/acme/ui [Bearer own]"},
-		{"https://x:secret@GitHub.com/acme/ui/", "", "", own, "https://api.github.com/repos/acme/ui [Bearer own]"},
-		{"https://code.example/acme/ui", "", "github", own, "https://code.example/api/v3/repos/acme/ui [Bearer own]"},
-		{"https://code.example/acme/ui", "", "", onGitHub, "https://api.code.example/repos/acme/ui [Bearer job]"},
-		{"https://code.example/acme/ui", "", "", onGitHub + own, "https://api.code.example/repos/acme/ui [Bearer own]"},
-		{"https://code.example/acme/ui", "", "", onGitHub + "GITEA_ACTIONS=true", "https://code.example/api/v1/repos/acme/ui [token job]"},
-		{"https://code.example/tea/acme/ui.git", "", "gitea", own, "https://code.example/tea/api/v1/repos/acme/ui [token own]"},
-		{"ssh://git@code.example:2222/acme/ui.git", "https://code.example:3000/tea/acme/ui", "gitea", own, "https://code.example:3000/tea/api/v1/repos/acme/ui [token own]"},
-		{"ssh://git@gitlab.example/acme/web/ui.git", "", "", own, "https://gitlab.example/api/v4/projects/acme%2Fweb%2Fui private [own]"},
-		{"https://code.example/lab/acme/ui.git", "", "", onGitLab, "https://code.example/lab/api/v4/projects/acme%2Fui job [job]"},
-		{"http://127.0.0.1:3000/acme/ui", "", "gitea", own, "http://127.0.0.1:3000/api/v1/repos/acme/ui [token own]"},
+		{remote: "git@github.com:acme/ui.git", env: own, want: "https://api.github.com/repos/acme/ui [Bearer own]"},
+		{remote: "https://x:secret@GitHub.com/acme/ui/", env: own, want: "https://api.github.com/repos/acme/ui [Bearer own]"},
+		{
+			remote: "https://code.example/acme/ui",
+			kind:   "github",
+			env:    own,
+			want:   "https://code.example/api/v3/repos/acme/ui [Bearer own]",
+		},
+		{remote: "https://code.example/acme/ui", env: onGitHub, want: "https://api.code.example/repos/acme/ui [Bearer job]"},
+		{remote: "https://code.example/acme/ui", env: onGitHub + own, want: "https://api.code.example/repos/acme/ui [Bearer own]"},
+		{
+			remote: "https://code.example/acme/ui",
+			env:    onGitHub + "GITEA_ACTIONS=true",
+			want:   "https://code.example/api/v1/repos/acme/ui [token job]",
+		},
+		{
+			remote: "https://code.example/tea/acme/ui.git",
+			kind:   "gitea",
+			env:    own,
+			want:   "https://code.example/tea/api/v1/repos/acme/ui [token own]",
+		},
+		{
+			remote: "ssh://git@code.example:2222/acme/ui.git", repository: "https://code.example:3000/tea/acme/ui",
+			kind: "gitea", env: own, want: "https://code.example:3000/tea/api/v1/repos/acme/ui [token own]",
+		},
+		{
+			remote: "ssh://git@gitlab.example/acme/web/ui.git",
+			env:    own,
+			want:   "https://gitlab.example/api/v4/projects/acme%2Fweb%2Fui private [own]",
+		},
+		{
+			remote: "https://code.example/lab/acme/ui.git",
+			env:    onGitLab,
+			want:   "https://code.example/lab/api/v4/projects/acme%2Fui job [job]",
+		},
+		{
+			remote: "http://127.0.0.1:3000/acme/ui",
+			kind:   "gitea",
+			env:    own,
+			want:   "http://127.0.0.1:3000/api/v1/repos/acme/ui [token own]",
+		},
 
 		// The job runs on another server than the one that hosts the remote.
-		{"https://gitea.example/acme/ui", "", "", onGitHub, "there is no token for gitea.example"},
-		{"https://code.example:8443/acme/ui", "", "github", onGitHub, "there is no token for code.example:8443"},
-		{"https://github.example/acme/ui", "", "", onGitHub + own, "https://github.example/api/v3/repos/acme/ui [Bearer own]"},
+		{remote: "https://gitea.example/acme/ui", env: onGitHub, want: "there is no token for gitea.example"},
+		{remote: "https://code.example:8443/acme/ui", kind: "github", env: onGitHub, want: "there is no token for code.example:8443"},
+		{
+			remote: "https://github.example/acme/ui",
+			env:    onGitHub + own,
+			want:   "https://github.example/api/v3/repos/acme/ui [Bearer own]",
+		},
 		// tesd.yaml cannot redirect the token.
-		{"git@code.example:acme/ui", "https://other.example/acme/ui", "gitea", own, "https://code.example/api/v1/repos/acme/ui [token own]"},
+		{
+			remote: "git@code.example:acme/ui", repository: "https://other.example/acme/ui", kind: "gitea", env: own,
+			want: "https://code.example/api/v1/repos/acme/ui [token own]",
+		},
 
-		{"http://code.example/acme/ui", "", "gitea", own, "only sent over HTTPS"},
-		{"https://code.example/acme/ui", "", "", own, `set "forge" in tesd.yaml`},
-		{"/srv/acme/ui.git", "", "gitea", own, "not on a forge"},
-		{`C:/srv/acme/ui.git`, "", "gitea", own, "not on a forge"},
+		{remote: "http://code.example/acme/ui", kind: "gitea", env: own, want: "only sent over HTTPS"},
+		{remote: "https://code.example/acme/ui", env: own, want: `set "forge" in tesd.yaml`},
+		{remote: "/srv/acme/ui.git", kind: "gitea", env: own, want: "not on a forge"},
+		{remote: `C:/srv/acme/ui.git`, kind: "gitea", env: own, want: "not on a forge"},
 	} {
 		env := make(map[string]string)
 		for pair := range strings.FieldsSeq(c.env) {

@@ -19,6 +19,8 @@ import (
 
 type files = map[string]string
 
+// TestDescribeIndex checks which index tesd derives from the files and variables of each package manager. It warns if
+// the choice may be a mistake, and refuses if the settings conflict or could make a private package public.
 func TestDescribeIndex(t *testing.T) {
 	const (
 		node   = `{"name": "@co/a", "version": "1.0.0"}`
@@ -50,67 +52,154 @@ func TestDescribeIndex(t *testing.T) {
 		environ []string
 		want    string // the index, or a part of the error after "refused: ", or "INDEX; doubt: " and a part of the warning
 	}{
-		"npm's default":                   {files{"package.json": node}, nil, "the default registry"},
-		"a password":                      {files{"package.json": node, ".npmrc": "registry=https://ada:${PW}@own.example/"}, []string{"PW=secret"}, "https://own.example/"},
-		"the user's scope":                {files{"package.json": node, ".npmrc": "registry=general", "home/.npmrc": "@co:registry=scoped"}, nil, "scoped"},
-		"a variable":                      {own, []string{"npm_config_registry=chosen"}, "chosen"},
-		"a script's variable":             {own, []string{script, "npm_config_registry=exported"}, "refused: .npmrc names the registry https://own.example/"},
-		"the user's variable in a script": {own, []string{script, inRoot, "npm_config_registry=chosen"}, "chosen; doubt: .npmrc names the registry"},
-		"a script of Yarn":                {own, []string{script, inRoot, "npm_config_user_agent=yarn/1.22.22", "npm_config_registry=exported"}, "refused: .npmrc names"},
+		"npm's default": {files: files{"package.json": node}, want: "the default registry"},
+		"a password": {
+			files:   files{"package.json": node, ".npmrc": "registry=https://ada:${PW}@own.example/"},
+			environ: []string{"PW=secret"},
+			want:    "https://own.example/",
+		},
+		"the user's scope": {
+			files: files{"package.json": node, ".npmrc": "registry=general", "home/.npmrc": "@co:registry=scoped"},
+			want:  "scoped",
+		},
+		"a variable": {files: own, environ: []string{"npm_config_registry=chosen"}, want: "chosen"},
+		"a script's variable": {
+			files:   own,
+			environ: []string{script, "npm_config_registry=exported"},
+			want:    "refused: .npmrc names the registry https://own.example/",
+		},
+		"the user's variable in a script": {
+			files:   own,
+			environ: []string{script, inRoot, "npm_config_registry=chosen"},
+			want:    "chosen; doubt: .npmrc names the registry",
+		},
+		"a script of Yarn": {
+			files:   own,
+			environ: []string{script, inRoot, "npm_config_user_agent=yarn/1.22.22", "npm_config_registry=exported"},
+			want:    "refused: .npmrc names",
+		},
 		"a script of another folder": {
-			files{"lib/package.json": node, "lib/.npmrc": "registry=own", ".npmrc": "registry=exported"},
-			[]string{script, inRoot, "npm_config_registry=exported"}, "refused: lib/.npmrc names",
+			files:   files{"lib/package.json": node, "lib/.npmrc": "registry=own", ".npmrc": "registry=exported"},
+			environ: []string{script, inRoot, "npm_config_registry=exported"},
+			want:    "refused: lib/.npmrc names",
 		},
 		"a script outside the workspace": {
-			files{"lib/package.json": node, "lib/.npmrc": "registry=own", "home/.npmrc": "registry=exported"},
-			[]string{script, inRoot, "npm_config_registry=exported"}, "refused: lib/.npmrc names",
+			files:   files{"lib/package.json": node, "lib/.npmrc": "registry=own", "home/.npmrc": "registry=exported"},
+			environ: []string{script, inRoot, "npm_config_registry=exported"},
+			want:    "refused: lib/.npmrc names",
 		},
 		"a script that agrees": {
-			own, []string{script, "npm_config_registry=https://own.example"}, "https://own.example",
+			files: own, environ: []string{script, "npm_config_registry=https://own.example"}, want: "https://own.example",
 		},
-		"Yarn's file": {files{"package.json": node, ".yarnrc.yml": "npmRegistryServer: down\nnpmPublishRegistry: up"}, nil, "up"},
-		"pnpm's file": {files{"package.json": node, ".npmrc": "registry=other", "pnpm-workspace.yaml": "registry: own"}, nil, "own"},
-		"Bun's file":  {files{"package.json": node, "bun.lockb": "", "bunfig.toml": "install.registry.url = 'own'"}, nil, "own"},
-		"a crate":     {files{"Cargo.toml": "[package]\nname = 'a'\nversion = '1.0.0'\npublish = ['testing']\n"}, nil, "testing"},
+		"Yarn's file": {
+			files: files{"package.json": node, ".yarnrc.yml": "npmRegistryServer: down\nnpmPublishRegistry: up"}, want: "up",
+		},
+		"pnpm's file": {
+			files: files{"package.json": node, ".npmrc": "registry=other", "pnpm-workspace.yaml": "registry: own"},
+			want:  "own",
+		},
+		"Bun's file": {files: files{"package.json": node, "bun.lockb": "", "bunfig.toml": "install.registry.url = 'own'"}, want: "own"},
+		"a crate": {
+			files: files{"Cargo.toml": "[package]\nname = 'a'\nversion = '1.0.0'\npublish = ['testing']\n"}, want: "testing",
+		},
 
-		"uv's default":                {files{"pyproject.toml": python}, nil, "PyPI"},
-		"the user's uv":               {withUserUV, nil, "own"},
-		"uv with another file":        {withUserUV, []string{"UV_CONFIG_FILE=" + os.DevNull}, "PyPI"},
-		"uv without files":            {withUserUV, []string{"UV_NO_CONFIG=1"}, "PyPI"},
-		"uv with files":               {withUserUV, []string{"UV_NO_CONFIG=0"}, "own"},
-		"uv's file further up":        {files{"lib/pyproject.toml": python, "uv.toml": "publish-url = 'own'"}, nil, "own"},
-		"uv's nearer table":           {files{"lib/pyproject.toml": python + "[tool.uv]\npackage = true", "uv.toml": "publish-url = 'own'"}, nil, "PyPI"},
-		"uv's only index":             {uvIndex("latest", "ada:secret@own.example"), nil, "latest (https://own.example/)"},
-		"a test name":                 {uvIndex("TestPyPI", "own.example"), nil, "TestPyPI (https://own.example/); doubt: UV_PUBLISH_INDEX"},
-		"a test host":                 {uvIndex("trial", "ada:secret@test.example"), nil, "trial (https://test.example/); doubt: trial (https://test.example/)"},
-		"a chosen test index":         {uvIndex("testing", "own.example"), []string{"UV_PUBLISH_INDEX=testing"}, "testing (https://own.example/)"},
-		"an address beside it":        {uvIndex("testing", "own.example"), []string{"UV_PUBLISH_URL=chosen"}, "chosen"},
-		"the project before the user": {withUserAddress, nil, "corp (https://own.example/)"},
+		"uv's default":         {files: files{"pyproject.toml": python}, want: "PyPI"},
+		"the user's uv":        {files: withUserUV, want: "own"},
+		"uv with another file": {files: withUserUV, environ: []string{"UV_CONFIG_FILE=" + os.DevNull}, want: "PyPI"},
+		"uv without files":     {files: withUserUV, environ: []string{"UV_NO_CONFIG=1"}, want: "PyPI"},
+		"uv with files":        {files: withUserUV, environ: []string{"UV_NO_CONFIG=0"}, want: "own"},
+		"uv's file further up": {files: files{"lib/pyproject.toml": python, "uv.toml": "publish-url = 'own'"}, want: "own"},
+		"uv's nearer table": {
+			files: files{"lib/pyproject.toml": python + "[tool.uv]\npackage = true", "uv.toml": "publish-url = 'own'"},
+			want:  "PyPI",
+		},
+		"uv's only index": {files: uvIndex("latest", "ada:secret@own.example"), want: "latest (https://own.example/)"},
+		"a test name": {
+			files: uvIndex("TestPyPI", "own.example"), want: "TestPyPI (https://own.example/); doubt: UV_PUBLISH_INDEX",
+		},
+		"a test host": {
+			files: uvIndex("trial", "ada:secret@test.example"),
+			want:  "trial (https://test.example/); doubt: trial (https://test.example/)",
+		},
+		"a chosen test index": {
+			files:   uvIndex("testing", "own.example"),
+			environ: []string{"UV_PUBLISH_INDEX=testing"},
+			want:    "testing (https://own.example/)",
+		},
+		"an address beside it": {
+			files: uvIndex("testing", "own.example"), environ: []string{"UV_PUBLISH_URL=chosen"}, want: "chosen",
+		},
+		"the project before the user": {files: withUserAddress, want: "corp (https://own.example/)"},
 
-		"a source with a token":   {withSource, []string{"POETRY_PYPI_TOKEN_WHEELS=t"}, "wheels (https://wheels.example/)"},
-		"a source with a login":   {files{"pyproject.toml": source, auth: "pypi-token.wheels = 't'"}, nil, "wheels (https://wheels.example/)"},
-		"a source for look-ups":   {files{"pyproject.toml": source, "poetry.toml": "repositories.wheels.url = 'up'"}, nil, "wheels (up)"},
-		"a test repository":       {files{"pyproject.toml": poetry, "poetry.toml": trial}, nil, "testing (https://trial.example/); doubt: POETRY_REPOSITORIES_NAME_URL"},
-		"a repository beside it":  {files{"pyproject.toml": poetry, "poetry.toml": trial}, []string{"POETRY_REPOSITORIES_OWN_URL=up"}, "own (up)"},
-		"a chosen one for trials": {files{"pyproject.toml": poetry, "poetry.toml": trial}, []string{"POETRY_REPOSITORIES_TESTING_URL=up"}, "testing (up)"},
-		"two repositories":        {twoRepositories, nil, "refused: set POETRY_REPOSITORIES_NAME_URL for only one of them"},
-		"the chosen one of two":   {twoRepositories, []string{"POETRY_REPOSITORIES_OWN_URL=up"}, "own (up)"},
+		"a source with a token": {
+			files: withSource, environ: []string{"POETRY_PYPI_TOKEN_WHEELS=t"}, want: "wheels (https://wheels.example/)",
+		},
+		"a source with a login": {
+			files: files{"pyproject.toml": source, auth: "pypi-token.wheels = 't'"},
+			want:  "wheels (https://wheels.example/)",
+		},
+		"a source for look-ups": {
+			files: files{"pyproject.toml": source, "poetry.toml": "repositories.wheels.url = 'up'"}, want: "wheels (up)",
+		},
+		"a test repository": {
+			files: files{"pyproject.toml": poetry, "poetry.toml": trial},
+			want:  "testing (https://trial.example/); doubt: POETRY_REPOSITORIES_NAME_URL",
+		},
+		"a repository beside it": {
+			files:   files{"pyproject.toml": poetry, "poetry.toml": trial},
+			environ: []string{"POETRY_REPOSITORIES_OWN_URL=up"},
+			want:    "own (up)",
+		},
+		"a chosen one for trials": {
+			files:   files{"pyproject.toml": poetry, "poetry.toml": trial},
+			environ: []string{"POETRY_REPOSITORIES_TESTING_URL=up"},
+			want:    "testing (up)",
+		},
+		"two repositories":      {files: twoRepositories, want: "refused: set POETRY_REPOSITORIES_NAME_URL for only one of them"},
+		"the chosen one of two": {files: twoRepositories, environ: []string{"POETRY_REPOSITORIES_OWN_URL=up"}, want: "own (up)"},
 		"a token among the settings": {
-			files{"pyproject.toml": source, "home/.config/pypoetry/config.toml": "pypi-token.wheels = 't'"}, nil, "wheels (https://wheels.example/)",
+			files: files{"pyproject.toml": source, "home/.config/pypoetry/config.toml": "pypi-token.wheels = 't'"},
+			want:  "wheels (https://wheels.example/)",
 		},
 
-		"a source for downloads":        {withSource, []string{job, "POETRY_PYPI_TOKEN_WHEELS="}, skipped},
-		"a source and a stored token":   {files{"pyproject.toml": source, auth: "pypi-token.pypi = 't'"}, []string{"POETRY_KEYRING_ENABLED=false"}, skipped},
-		"a source and a keyring":        {withSource, nil, mayBePrivate},
-		"a source with a password":      {files{"pyproject.toml": source, auth: "pypi-token.pypi = 't'"}, []string{job, password}, mayBePrivate},
-		"a stored password":             {files{"pyproject.toml": source, auth: "[http-basic.wheels]\nusername = 'ada'"}, []string{job}, onlyLogin},
-		"the only login":                {withSource, []string{job, password}, onlyLogin},
-		"a login and a keyring":         {withSource, []string{password}, mayBePrivate},
-		"two logins":                    {withSource, []string{job, password, "POETRY_HTTP_BASIC_PYPI_PASSWORD=p"}, mayBePrivate},
-		"a password in the address":     {files{"pyproject.toml": strings.Replace(source, "//", "//ada:secret@", 1)}, []string{job}, mayBePrivate},
-		"the public index by name":      {files{"pyproject.toml": source, "poetry.toml": "repositories.pypi.url = 'up'"}, []string{job, password}, mayBePrivate},
-		"a source that is chosen":       {withSource, []string{password, "POETRY_REPOSITORIES_WHEELS_URL=up"}, "wheels (up)"},
-		"a password and a public token": {withSource, []string{job, password, "POETRY_PYPI_TOKEN_PYPI=t"}, mayBePrivate},
+		"a source for downloads": {files: withSource, environ: []string{job, "POETRY_PYPI_TOKEN_WHEELS="}, want: skipped},
+		"a source and a stored token": {
+			files:   files{"pyproject.toml": source, auth: "pypi-token.pypi = 't'"},
+			environ: []string{"POETRY_KEYRING_ENABLED=false"},
+			want:    skipped,
+		},
+		"a source and a keyring": {files: withSource, want: mayBePrivate},
+		"a source with a password": {
+			files:   files{"pyproject.toml": source, auth: "pypi-token.pypi = 't'"},
+			environ: []string{job, password},
+			want:    mayBePrivate,
+		},
+		"a stored password": {
+			files:   files{"pyproject.toml": source, auth: "[http-basic.wheels]\nusername = 'ada'"},
+			environ: []string{job},
+			want:    onlyLogin,
+		},
+		"the only login":        {files: withSource, environ: []string{job, password}, want: onlyLogin},
+		"a login and a keyring": {files: withSource, environ: []string{password}, want: mayBePrivate},
+		"two logins": {
+			files: withSource, environ: []string{job, password, "POETRY_HTTP_BASIC_PYPI_PASSWORD=p"}, want: mayBePrivate,
+		},
+		"a password in the address": {
+			files:   files{"pyproject.toml": strings.Replace(source, "//", "//ada:secret@", 1)},
+			environ: []string{job},
+			want:    mayBePrivate,
+		},
+		"the public index by name": {
+			files:   files{"pyproject.toml": source, "poetry.toml": "repositories.pypi.url = 'up'"},
+			environ: []string{job, password},
+			want:    mayBePrivate,
+		},
+		"a source that is chosen": {
+			files: withSource, environ: []string{password, "POETRY_REPOSITORIES_WHEELS_URL=up"}, want: "wheels (up)",
+		},
+		"a password and a public token": {
+			files: withSource, environ: []string{job, password, "POETRY_PYPI_TOKEN_PYPI=t"}, want: mayBePrivate,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root := t.TempDir()
@@ -132,7 +221,8 @@ func TestDescribeIndex(t *testing.T) {
 	}
 }
 
-// TestPoetryTokenOfAnotherPackage has a job with a token for the public index, and a password for a source of the package b.
+// TestPoetryTokenOfAnotherPackage checks that a token for the public index does not make b public by accident, when the
+// job also has a password for b's private source. Both remedies in the refusal must work.
 func TestPoetryTokenOfAnotherPackage(t *testing.T) {
 	usePackingTool(t)
 	const (
@@ -167,8 +257,9 @@ func TestPoetryTokenOfAnotherPackage(t *testing.T) {
 	}
 }
 
-// TestNamedRegistryGetsTheUpload lets the real tools choose between registries, which are folders of one server. The
-// environment asks for colors and for silence, which must not hide the answers of the registry.
+// TestNamedRegistryGetsTheUpload checks that the registry that tesd names in its log is the one that receives the
+// upload. The test lets the real tools choose between registries, which are folders of one server. The environment asks
+// for colors and for silence, which must not hide the answers of the registry.
 func TestNamedRegistryGetsTheUpload(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -197,6 +288,8 @@ func TestNamedRegistryGetsTheUpload(t *testing.T) {
 					writeFile(t, f.dir+"/repo", name, strings.ReplaceAll(text, "URL", f.index.URL))
 				}
 				f.sh("repo", map[string]string{"pnpm": "echo 'packages: [a]' > pnpm-workspace.yaml", "yarn": "yarn install", "bun": "bun install"}[tool])
+
+				// Note the registry of the first upload, and refuse any later one.
 				var received atomic.Value
 				f.index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
 					if r.Method != http.MethodPut {
@@ -216,6 +309,8 @@ func TestNamedRegistryGetsTheUpload(t *testing.T) {
 				if want := fmt.Sprintf("uploaded @co/a@1.0.0 with %s to %s", tool, received.Load()); strings.TrimRight(b.log, "/\n") != want {
 					t.Errorf("got %q, want %q", b.log, want)
 				}
+
+				// A second upload is recognized as a version that exists.
 				b.wantMissing(true)
 				wantError(t, b.upload(upload.Options{}), upload.ErrExists.Error())
 			})

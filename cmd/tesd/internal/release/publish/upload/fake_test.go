@@ -26,7 +26,9 @@ case $1 in
 esac
 `
 
-// TestUploadsGoToTheConfiguredIndex uses fake package managers, because a real one without settings would call a public index.
+// TestUploadsGoToTheConfiguredIndex checks that each package manager is told to upload to the index in its settings,
+// and that an ambiguous choice uploads nothing. The test uses fake package managers, because a real one without
+// settings would call a public index.
 func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("the fake package managers are shell scripts")
@@ -49,20 +51,39 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 		environ    []string
 		want       string // matches the end of the last call, or of the error
 	}{
-		"Poetry's default":   {"pyproject.toml", poetry, nil, `/upload-\d+`},
-		"Poetry's settings":  {"pyproject.toml", poetry, []string{listed}, "--repository=listed"},
-		"Poetry's variables": {"pyproject.toml", poetry, []string{set}, "--repository=in-house"},
-		"two repositories":   {"pyproject.toml", poetry, []string{set, "POETRY_REPOSITORIES_OTHER_URL=u"}, "an upload command in tesd.yaml"},
-		"a variable first":   {"pyproject.toml", poetry, []string{listed, set}, "--repository=in-house"},
-		"uv's default":       {"pyproject.toml", python, nil, ".tar.gz"},
-		"uv's only index":    {"pyproject.toml", python + index + "name = 'one'\n", nil, "--index=one"},
-		"two indexes":        {"pyproject.toml", python + index + "name = 'one'\n" + index + "name = 'two'\n", nil, "to the one for a"},
-		"the chosen one of two": {
-			"pyproject.toml", python + index + "name = 'one'\n" + index + "name = 'two'\n", []string{"UV_PUBLISH_INDEX=two"}, "--index=two",
+		"Poetry's default":   {file: "pyproject.toml", text: poetry, want: `/upload-\d+`},
+		"Poetry's settings":  {file: "pyproject.toml", text: poetry, environ: []string{listed}, want: "--repository=listed"},
+		"Poetry's variables": {file: "pyproject.toml", text: poetry, environ: []string{set}, want: "--repository=in-house"},
+		"two repositories": {
+			file:    "pyproject.toml",
+			text:    poetry,
+			environ: []string{set, "POETRY_REPOSITORIES_OTHER_URL=u"},
+			want:    "an upload command in tesd.yaml",
 		},
-		"Cargo's default":           {"Cargo.toml", crate, nil, "--registry=crates-io --no-verify --allow-dirty"},
-		"Cargo's variable":          {"Cargo.toml", crate, []string{"CARGO_REGISTRY_DEFAULT=set"}, "--registry=set .*"},
-		"the crate's only registry": {"Cargo.toml", crate + "publish = ['own']\n", []string{"CARGO_REGISTRY_DEFAULT=set"}, "--registry=own .*"},
+		"a variable first": {file: "pyproject.toml", text: poetry, environ: []string{listed, set}, want: "--repository=in-house"},
+		"uv's default":     {file: "pyproject.toml", text: python, want: ".tar.gz"},
+		"uv's only index":  {file: "pyproject.toml", text: python + index + "name = 'one'\n", want: "--index=one"},
+		"two indexes": {
+			file: "pyproject.toml",
+			text: python + index + "name = 'one'\n" + index + "name = 'two'\n",
+			want: "to the one for a",
+		},
+		"the chosen one of two": {
+			file:    "pyproject.toml",
+			text:    python + index + "name = 'one'\n" + index + "name = 'two'\n",
+			environ: []string{"UV_PUBLISH_INDEX=two"},
+			want:    "--index=two",
+		},
+		"Cargo's default": {file: "Cargo.toml", text: crate, want: "--registry=crates-io --no-verify --allow-dirty"},
+		"Cargo's variable": {
+			file: "Cargo.toml", text: crate, environ: []string{"CARGO_REGISTRY_DEFAULT=set"}, want: "--registry=set .*",
+		},
+		"the crate's only registry": {
+			file:    "Cargo.toml",
+			text:    crate + "publish = ['own']\n",
+			environ: []string{"CARGO_REGISTRY_DEFAULT=set"},
+			want:    "--registry=own .*",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root, calls := t.TempDir(), filepath.Join(t.TempDir(), "calls")
@@ -127,10 +148,13 @@ esac
 	}
 }
 
-// TestLookUpsAskTheIndexOfTheUpload guards reruns, which cannot finish if another index is asked, and private names.
+// TestLookUpsAskTheIndexOfTheUpload checks that tesd looks a version up in the index to which it uploads. Asking
+// another would keep a rerun from finishing, and would give private names away.
 func TestLookUpsAskTheIndexOfTheUpload(t *testing.T) {
 	testenv.Need(t, "sh")
 	bin := t.TempDir()
+
+	// Each fake package manager answers questions about its settings, and logs other calls with their folder.
 	for _, name := range []string{"npm", "pnpm", "bun", "yarn", "poetry"} {
 		writeFile(t, bin, name, `#!/bin/sh
 case $* in
@@ -156,22 +180,38 @@ esac
 		scopes string
 		want   string // matches the calls, each with its folder, and then the error
 	}{
-		"a member of npm": {files{"package.json": members}, "", `^repo: whoami.*\nrepo: view`},
-		"npm with Lerna":  {files{"lerna.json": lerna}, "", `^a: whoami.*\na: view`},
-		"Bun with Lerna":  {files{"lerna.json": lerna, "bun.lockb": ""}, "", `^a: pm whoami.*\na: info`},
+		"a member of npm": {files: files{"package.json": members}, want: `^repo: whoami.*\nrepo: view`},
+		"npm with Lerna":  {files: files{"lerna.json": lerna}, want: `^a: whoami.*\na: view`},
+		"Bun with Lerna":  {files: files{"lerna.json": lerna, "bun.lockb": ""}, want: `^a: pm whoami.*\na: info`},
 		"pnpm with a member's settings": {
-			files{"package.json": members, "pnpm-lock.yaml": "", "a/.npmrc": ""}, "", `^a: whoami --prefix=\. \na: view .* --prefix=\.`,
+			files: files{"package.json": members, "pnpm-lock.yaml": "", "a/.npmrc": ""},
+			want:  `^a: whoami --prefix=\. \na: view .* --prefix=\.`,
 		},
 		"pnpm with two registries": {
-			files{"package.json": `{"name": "@co/a", "version": "1.0.0", "publishConfig": {"registry": "own"}}`, "pnpm-lock.yaml": ""}, "scope's", `view .* --registry=own`,
+			files:  files{"package.json": `{"name": "@co/a", "version": "1.0.0", "publishConfig": {"registry": "own"}}`, "pnpm-lock.yaml": ""},
+			scopes: "scope's",
+			want:   `view .* --registry=own`,
 		},
 		"Yarn with a member's settings": {
-			files{"package.json": members, ".yarnrc.yml": "", "a/.yarnrc.yml": ""}, "", `^a: npm whoami.*\na: npm info .* general`,
+			files: files{"package.json": members, ".yarnrc.yml": "", "a/.yarnrc.yml": ""},
+			want:  `^a: npm whoami.*\na: npm info .* general`,
 		},
-		"Yarn with one registry for a scope":   {yarn, `{"co": {"npmRegistryServer": "up/", "npmPublishRegistry": "up"}}`, `npm info .* up\n<nil>`},
-		"Yarn with two registries for a scope": {yarn, `{"co": {"npmRegistryServer": "down", "npmPublishRegistry": "up"}}`, `whoami.*\nthe settings allow no look-up`},
-		"Yarn with a scope for downloads":      {yarn, `{"co": {"npmRegistryServer": "down"}}`, `whoami.*\nthe settings allow no look-up`},
-		"Poetry with a pre-release":            {files{"pyproject.toml": "[tool.poetry]\nname = 'a'\nversion = '1.0.0rc0'\n"}, "", ` a a==1.0.0rc0 `},
+		"Yarn with one registry for a scope": {
+			files:  yarn,
+			scopes: `{"co": {"npmRegistryServer": "up/", "npmPublishRegistry": "up"}}`,
+			want:   `npm info .* up\n<nil>`,
+		},
+		"Yarn with two registries for a scope": {
+			files:  yarn,
+			scopes: `{"co": {"npmRegistryServer": "down", "npmPublishRegistry": "up"}}`,
+			want:   `whoami.*\nthe settings allow no look-up`,
+		},
+		"Yarn with a scope for downloads": {
+			files: yarn, scopes: `{"co": {"npmRegistryServer": "down"}}`, want: `whoami.*\nthe settings allow no look-up`,
+		},
+		"Poetry with a pre-release": {
+			files: files{"pyproject.toml": "[tool.poetry]\nname = 'a'\nversion = '1.0.0rc0'\n"}, want: ` a a==1.0.0rc0 `,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root := filepath.Join(t.TempDir(), "repo")
@@ -226,6 +266,8 @@ func TestFollowingAdviceOnLookUps(t *testing.T) {
 	}
 }
 
+// TestEveryMemberIsPackedDespiteFailures checks that one run reports the mistakes of all packages. The fake npm fails
+// for a and b. It packs c, whose archive then lacks its main file.
 func TestEveryMemberIsPackedDespiteFailures(t *testing.T) {
 	testenv.Need(t, "sh")
 	bin, root := t.TempDir(), t.TempDir()
@@ -242,7 +284,8 @@ func TestEveryMemberIsPackedDespiteFailures(t *testing.T) {
 	}
 }
 
-// TestRefusals covers the mistakes that a package manager would report too late, or not at all.
+// TestRefusals checks that missing credentials and unsupported settings are refused before an upload. A package manager
+// would report them too late, or not at all.
 func TestRefusals(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("the fake package managers are shell scripts")
@@ -265,28 +308,50 @@ func TestRefusals(t *testing.T) {
 		environ []string
 		want    string // in the error; empty for success
 	}{
-		"uv without a token":     {files{"pyproject.toml": python}, nil, "set UV_PUBLISH_TOKEN"},
-		"uv with an empty token": {files{"pyproject.toml": python}, []string{"UV_PUBLISH_TOKEN="}, "set UV_PUBLISH_TOKEN"},
-		"uv with a token":        {files{"pyproject.toml": python}, []string{"UV_PUBLISH_TOKEN=t"}, ""},
-		"uv with an identity":    {files{"pyproject.toml": python}, []string{"ACTIONS_ID_TOKEN_REQUEST_URL=u"}, ""},
-		"uv with a user in URL":  {files{"pyproject.toml": python}, []string{"UV_PUBLISH_URL=http://a:b@127.0.0.1:1/"}, ""},
-		"uv with netrc":          {files{"pyproject.toml": python, "home/.netrc": "default login a password b"}, nil, ""},
-		"uv with a keyring":      {files{"pyproject.toml": python, "home/.config/uv/uv.toml": "keyring-provider = 'subprocess'"}, nil, ""},
-
-		"Poetry with a keyring":     {files{"pyproject.toml": poetry}, nil, ""},
-		"Poetry without a keyring":  {files{"pyproject.toml": poetry}, []string{noKeyring}, "set POETRY_PYPI_TOKEN_PYPI"},
-		"Poetry in a job":           {files{"pyproject.toml": poetry}, []string{"CI=true", "POETRY_PYPI_TOKEN_PYPI="}, "set POETRY_PYPI_TOKEN_PYPI"},
-		"Poetry with a job keyring": {files{"pyproject.toml": poetry}, []string{"CI=true", "POETRY_KEYRING_ENABLED=true"}, ""},
-		"Poetry with a login":       {files{"pyproject.toml": poetry, "home/.config/pypoetry/auth.toml": "[pypi-token]"}, []string{noKeyring}, ""},
-		"Poetry with another token": {
-			files{"pyproject.toml": poetry}, []string{noKeyring, "POETRY_REPOSITORIES_IN_HOUSE_URL=u", "POETRY_PYPI_TOKEN_PYPI=t"}, "set POETRY_PYPI_TOKEN_IN_HOUSE",
+		"uv without a token": {files: files{"pyproject.toml": python}, want: "set UV_PUBLISH_TOKEN"},
+		"uv with an empty token": {
+			files: files{"pyproject.toml": python}, environ: []string{"UV_PUBLISH_TOKEN="}, want: "set UV_PUBLISH_TOKEN",
+		},
+		"uv with a token": {files: files{"pyproject.toml": python}, environ: []string{"UV_PUBLISH_TOKEN=t"}, want: ""},
+		"uv with an identity": {
+			files: files{"pyproject.toml": python}, environ: []string{"ACTIONS_ID_TOKEN_REQUEST_URL=u"}, want: "",
+		},
+		"uv with a user in URL": {
+			files: files{"pyproject.toml": python}, environ: []string{"UV_PUBLISH_URL=http://a:b@127.0.0.1:1/"}, want: "",
+		},
+		"uv with netrc": {files: files{"pyproject.toml": python, "home/.netrc": "default login a password b"}, want: ""},
+		"uv with a keyring": {
+			files: files{"pyproject.toml": python, "home/.config/uv/uv.toml": "keyring-provider = 'subprocess'"}, want: "",
 		},
 
-		"Cargo without a token": {files{"Cargo.toml": crate}, nil, "set CARGO_REGISTRIES_OWN_TOKEN"},
-		"Cargo with a token":    {files{"Cargo.toml": crate}, []string{"CARGO_REGISTRIES_OWN_TOKEN=t"}, ""},
+		"Poetry with a keyring": {files: files{"pyproject.toml": poetry}, want: ""},
+		"Poetry without a keyring": {
+			files: files{"pyproject.toml": poetry}, environ: []string{noKeyring}, want: "set POETRY_PYPI_TOKEN_PYPI",
+		},
+		"Poetry in a job": {
+			files:   files{"pyproject.toml": poetry},
+			environ: []string{"CI=true", "POETRY_PYPI_TOKEN_PYPI="},
+			want:    "set POETRY_PYPI_TOKEN_PYPI",
+		},
+		"Poetry with a job keyring": {
+			files: files{"pyproject.toml": poetry}, environ: []string{"CI=true", "POETRY_KEYRING_ENABLED=true"}, want: "",
+		},
+		"Poetry with a login": {
+			files:   files{"pyproject.toml": poetry, "home/.config/pypoetry/auth.toml": "[pypi-token]"},
+			environ: []string{noKeyring},
+			want:    "",
+		},
+		"Poetry with another token": {
+			files:   files{"pyproject.toml": poetry},
+			environ: []string{noKeyring, "POETRY_REPOSITORIES_IN_HOUSE_URL=u", "POETRY_PYPI_TOKEN_PYPI=t"},
+			want:    "set POETRY_PYPI_TOKEN_IN_HOUSE",
+		},
 
-		"npm with a directory":  {files{"package.json": fromDist}, nil, "only pnpm"},
-		"pnpm with a directory": {files{"package.json": fromDist, "pnpm-lock.yaml": ""}, nil, ""},
+		"Cargo without a token": {files: files{"Cargo.toml": crate}, want: "set CARGO_REGISTRIES_OWN_TOKEN"},
+		"Cargo with a token":    {files: files{"Cargo.toml": crate}, environ: []string{"CARGO_REGISTRIES_OWN_TOKEN=t"}, want: ""},
+
+		"npm with a directory":  {files: files{"package.json": fromDist}, want: "only pnpm"},
+		"pnpm with a directory": {files: files{"package.json": fromDist, "pnpm-lock.yaml": ""}, want: ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root := t.TempDir()

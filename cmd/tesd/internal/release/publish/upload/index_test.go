@@ -24,7 +24,8 @@ func wantError(t *testing.T, err error, text string) {
 	}
 }
 
-// TestCargoRegistryRefuses has the answers of Cargo's public registry to too many uploads, and to a yanked version.
+// TestCargoRegistryRefuses checks how uploads react to the rate limit of Cargo's public registry, and to a yanked
+// version.
 func TestCargoRegistryRefuses(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -44,6 +45,8 @@ func TestCargoRegistryRefuses(t *testing.T) {
 	}
 	b := f.batch(f.index.Environ, f.artifacts[0])
 	b.Wait = 30 * time.Minute
+
+	// A look-up waits for the rate limit to end.
 	limitUntil(http.MethodGet, time.Now())
 	if existing, err := b.Existing(t.Context()); err != nil || len(existing) > 0 || !strings.Contains(b.log, "limits the rate") {
 		t.Fatalf("Existing() = %v, %v after\n%s", existing, err, b.log)
@@ -55,9 +58,12 @@ func TestCargoRegistryRefuses(t *testing.T) {
 	if err := b.pack(); err != nil {
 		t.Fatal(err)
 	}
+
+	// A yanked version is refused as a duplicate, although the index does not list it.
 	refuseOnce(http.MethodPut, http.StatusBadRequest, "crate version `1.0.0` is already uploaded")
 	wantError(t, b.upload(upload.Options{Rerun: true}), "does not list it")
 
+	// An upload waits for a short limit, but not for one beyond --wait.
 	limitUntil(http.MethodPut, time.Now().Add(time.Hour))
 	wantError(t, b.upload(upload.Options{}), "would exceed --wait 30m")
 	limitUntil(http.MethodPut, time.Now())
@@ -75,8 +81,9 @@ func TestCargoRegistryRefuses(t *testing.T) {
 	}
 }
 
-// TestCrateAwaitsScript has a dependency that Cargo can find only after its script has uploaded it. The crates
-// that do not need it are still inspected.
+// TestCrateAwaitsScript checks that crates which need one with an upload script are uploaded without an inspection,
+// because Cargo cannot pack them earlier. Here shoal needs reef, which needs kelp. The independent tide is still
+// inspected.
 func TestCrateAwaitsScript(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -86,8 +93,8 @@ func TestCrateAwaitsScript(t *testing.T) {
 		writeFile(t, f.dir, "repo/p/"+name+"/src/lib.rs", "")
 	}
 	packages := packagesOf(artifactsOf(t, f.dir+"/repo"))
-	packages[0].Script = "cargo publish --allow-dirty --no-verify"
-	packages[3].Needs = nil
+	packages[0].Script = "cargo publish --allow-dirty --no-verify" // kelp
+	packages[3].Needs = nil                                        // tide
 	b := newBatch(t, f.dir+"/repo", f.index.Environ, packages)
 	if err := b.pack(); err != nil || !strings.HasSuffix(b.log, "without an inspection: reef@1.0.0, shoal@1.0.0\n") {
 		t.Fatalf("got %v after\n%s", err, b.log)
@@ -100,6 +107,8 @@ func TestCrateAwaitsScript(t *testing.T) {
 	}
 }
 
+// TestOldCargoUploadsWithoutInspection checks that with Cargo 1.89, a workspace is uploaded without being packed first.
+// The fake cargo logs its arguments, prints $SAYS, and writes nothing.
 func TestOldCargoUploadsWithoutInspection(t *testing.T) {
 	testenv.Need(t, "sh")
 	bin, root := t.TempDir(), t.TempDir()
@@ -113,6 +122,8 @@ func TestOldCargoUploadsWithoutInspection(t *testing.T) {
 	withCargo := func(says string) *batch {
 		return newBatch(t, root, []string{"SAYS=" + says}, packagesOf(artifactsOf(t, root)))
 	}
+
+	// An unreadable version is an error, and a newer Cargo is expected to pack.
 	wantError(t, withCargo("hello").pack(), `cargo --version has printed "hello"`)
 	wantError(t, withCargo("cargo 1.100.0").pack(), "b@1.0.0: cargo has reported success, but has written no archive")
 
@@ -131,7 +142,8 @@ func TestOldCargoUploadsWithoutInspection(t *testing.T) {
 	wantError(t, withCargo("cargo 1.89.0").pack(), "would include the submodule b/vendor/inner,")
 }
 
-// TestLoginOfNPM has the registries whose answer to "npm whoami" does not say whether an upload will succeed.
+// TestLoginOfNPM checks that credentials are judged correctly where "npm whoami" does not tell: if the registry names
+// no user, or the job exchanges an ID token.
 func TestLoginOfNPM(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -172,6 +184,8 @@ func TestLoginOfNPM(t *testing.T) {
 	wantError(t, checkJob("other"), "pnpm has no valid token")
 }
 
+// TestWithoutEmptySecrets checks that the empty tokens of uv, Cargo and Poetry are removed from the environment, and
+// nothing else.
 func TestWithoutEmptySecrets(t *testing.T) {
 	kept := []string{"NPM_TOKEN=", "UV_PUBLISH_PASSWORD=p", "UV_INDEX="}
 	empty := []string{"UV_PUBLISH_TOKEN=", "CARGO_REGISTRY_TOKEN=", "CARGO_REGISTRIES_OWN_TOKEN=", "POETRY_PYPI_TOKEN_PYPI="}
@@ -180,7 +194,8 @@ func TestWithoutEmptySecrets(t *testing.T) {
 	}
 }
 
-// TestPythonIndexThatCannotBeAsked completes a version of which the index has one file, without knowing which.
+// TestPythonIndexThatCannotBeAsked checks that a rerun uploads the missing source archive, with a warning, although it
+// cannot look up which files the index has.
 func TestPythonIndexThatCannotBeAsked(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

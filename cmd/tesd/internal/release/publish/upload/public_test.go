@@ -41,7 +41,7 @@ func usePackingTool(t *testing.T) {
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 }
 
-// TestRulesOfPublicIndexes packs each case for the public index and for another one, in a real run, a rerun and a dry run.
+// TestRulesOfPublicIndexes checks that a package that a public index would reject is caught when it is packed.
 func TestRulesOfPublicIndexes(t *testing.T) {
 	usePackingTool(t)
 	crate := func(fields string) files {
@@ -126,8 +126,11 @@ func TestRulesOfPublicIndexes(t *testing.T) {
 					t.Fatal(err)
 				}
 				isPublic = (isPublic || c.anyAddress) && !c.noAddress
+
+				// A real run fails, but only if it goes to the public index.
 				wantIf(fmt.Sprint("a real run with public=", isPublic), fmt.Sprint(b.pack()), isPublic)
 
+				// A rerun only warns.
 				b.IsSpent = true
 				if err := b.pack(); err != nil {
 					t.Errorf("a rerun: %v", err)
@@ -135,6 +138,7 @@ func TestRulesOfPublicIndexes(t *testing.T) {
 				wantIf(fmt.Sprint("a rerun with public=", isPublic), b.log, isPublic)
 				b.IsSpent, b.log = false, ""
 
+				// A dry run warns for any index.
 				run := func(ctx context.Context, _ *upload.Package, cmd *exec.Cmd) error { return b.run(ctx, cmd) }
 				if _, err := b.Pack(t.Context(), upload.PackOptions{Dir: t.TempDir(), DryRun: true, Run: run}); err != nil {
 					t.Fatal(err)
@@ -145,7 +149,8 @@ func TestRulesOfPublicIndexes(t *testing.T) {
 	}
 }
 
-// TestAdviceAboutArchives follows the advice of the refusals that no other build can repair.
+// TestAdviceAboutArchives checks that the advice works in each refusal that building again cannot repair. A case is
+// named by its advice.
 func TestAdviceAboutArchives(t *testing.T) {
 	usePackingTool(t)
 	const project = "[project]\nname = 'a'\nversion = '1.0.0'\n"

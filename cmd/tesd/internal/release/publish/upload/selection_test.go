@@ -8,6 +8,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
 
+// TestSelectionReachesSubmodule checks whether the files that a package selects for its archive could include those of
+// a git submodule, by the rules of npm, Cargo and Python's build tools.
 func TestSelectionReachesSubmodule(t *testing.T) {
 	const (
 		node   = `{"name": "a", "version": "1.0.0"`
@@ -21,39 +23,63 @@ func TestSelectionReachesSubmodule(t *testing.T) {
 		submodule string
 		want      bool
 	}{
-		{files{"package.json": node + "}"}, "deps/core", true},
-		{files{"package.json": node + "}", ".npmignore": "# tests\ncore/\n"}, "deps/core", false},
-		{files{"package.json": node + "}", ".npmignore": "/core\n*.md\n"}, "deps/core", true},
-		{files{"package.json": node + "}", ".npmignore": "*\n!dist/**\n"}, "deps/core", false},
-		{files{"package.json": node + "}", ".npmignore": "deps/*\n!deps/core/src\n"}, "deps/core", true},
-		{files{"package.json": node + `, "files": ["dist", "*.js"]}`}, "deps/core", false},
-		{files{"package.json": node + `, "files": ["./deps/"]}`}, "deps/core", true},
-		{files{"package.json": node + `, "files": ["deps/*/src/*.c"]}`}, "deps/core", true},
-		{files{"package.json": node + `, "files": ["deps", "!deps/core"]}`}, "deps/core", false},
-		{files{"package.json": node + `, "files": ["deps", "!**/*.md"]}`}, "deps/core", true},
-		{files{"package.json": `{"private": true, "workspaces": ["a"]}`, "a/package.json": node + "}"}, "a-data", false},
-		{files{"package.json": node + "}", ".gitignore": "deps\n"}, "deps/core", false},
-		{files{"package.json": node + "}", ".gitignore": "deps\n", ".npmignore": ""}, "deps/core", true},
-		{files{"package.json": node + `, "files": ["deps"]}`, ".gitignore": "deps\n"}, "deps/core", true},
-		{files{"package.json": node + `, "files": ["deps"]}`, "deps/.npmignore": "/core\n"}, "deps/core", false},
-		{files{"package.json": node + "}", ".npmignore": "core\n", "deps/.npmignore": "!core\n"}, "deps/core", true},
-		{files{"package.json": `{"private": true, "workspaces": ["a"]}`, ".npmignore": "deps\n", "a/package.json": node + "}"}, "a/deps/core", false},
+		{files: files{"package.json": node + "}"}, submodule: "deps/core", want: true},
+		{files: files{"package.json": node + "}", ".npmignore": "# tests\ncore/\n"}, submodule: "deps/core", want: false},
+		{files: files{"package.json": node + "}", ".npmignore": "/core\n*.md\n"}, submodule: "deps/core", want: true},
+		{files: files{"package.json": node + "}", ".npmignore": "*\n!dist/**\n"}, submodule: "deps/core", want: false},
+		{files: files{"package.json": node + "}", ".npmignore": "deps/*\n!deps/core/src\n"}, submodule: "deps/core", want: true},
+		{files: files{"package.json": node + `, "files": ["dist", "*.js"]}`}, submodule: "deps/core", want: false},
+		{files: files{"package.json": node + `, "files": ["./deps/"]}`}, submodule: "deps/core", want: true},
+		{files: files{"package.json": node + `, "files": ["deps/*/src/*.c"]}`}, submodule: "deps/core", want: true},
+		{files: files{"package.json": node + `, "files": ["deps", "!deps/core"]}`}, submodule: "deps/core", want: false},
+		{files: files{"package.json": node + `, "files": ["deps", "!**/*.md"]}`}, submodule: "deps/core", want: true},
+		{
+			files:     files{"package.json": `{"private": true, "workspaces": ["a"]}`, "a/package.json": node + "}"},
+			submodule: "a-data",
+			want:      false,
+		},
+		{files: files{"package.json": node + "}", ".gitignore": "deps\n"}, submodule: "deps/core", want: false},
+		{files: files{"package.json": node + "}", ".gitignore": "deps\n", ".npmignore": ""}, submodule: "deps/core", want: true},
+		{files: files{"package.json": node + `, "files": ["deps"]}`, ".gitignore": "deps\n"}, submodule: "deps/core", want: true},
+		{files: files{"package.json": node + `, "files": ["deps"]}`, "deps/.npmignore": "/core\n"}, submodule: "deps/core", want: false},
+		{
+			files:     files{"package.json": node + "}", ".npmignore": "core\n", "deps/.npmignore": "!core\n"},
+			submodule: "deps/core",
+			want:      true,
+		},
+		{
+			files:     files{"package.json": `{"private": true, "workspaces": ["a"]}`, ".npmignore": "deps\n", "a/package.json": node + "}"},
+			submodule: "a/deps/core",
+			want:      false,
+		},
 
-		{files{"Cargo.toml": crate}, "deps/core", true},
-		{files{"Cargo.toml": crate + "exclude = ['/deps/**']\n"}, "deps/core", false},
-		{files{"Cargo.toml": crate + "include = ['src', 'README.md', 'LICENSE*']\n"}, "deps/core", false},
-		{files{"Cargo.toml": crate + "include = ['/src', '/*.c']\n"}, "deps/core", false},
-		{files{"Cargo.toml": crate + "include = ['/src', '*.c']\n"}, "deps/core", true},
-		{files{"Cargo.toml": crate + "include = ['/src', 'core/']\n"}, "deps/core", true},
+		{files: files{"Cargo.toml": crate}, submodule: "deps/core", want: true},
+		{files: files{"Cargo.toml": crate + "exclude = ['/deps/**']\n"}, submodule: "deps/core", want: false},
+		{files: files{"Cargo.toml": crate + "include = ['src', 'README.md', 'LICENSE*']\n"}, submodule: "deps/core", want: false},
+		{files: files{"Cargo.toml": crate + "include = ['/src', '/*.c']\n"}, submodule: "deps/core", want: false},
+		{files: files{"Cargo.toml": crate + "include = ['/src', '*.c']\n"}, submodule: "deps/core", want: true},
+		{files: files{"Cargo.toml": crate + "include = ['/src', 'core/']\n"}, submodule: "deps/core", want: true},
 
-		{files{"pyproject.toml": python}, "deps/core", false},
-		{files{"pyproject.toml": python}, "src/a/data", true},
-		{files{"pyproject.toml": python, "MANIFEST.in": "recursive-include deps *.c\n"}, "deps/core", true},
-		{files{"pyproject.toml": python + "[tool.poetry]\ninclude = [{path = 'deps'}]\n"}, "deps/core", true},
-		{files{"pyproject.toml": hatch}, "deps/core", true},
-		{files{"pyproject.toml": hatch + "[tool.hatch.build.targets.sdist]\ninclude = ['/src']\n"}, "deps/core", false},
-		{files{"pyproject.toml": hatch + "[tool.hatch.build.targets.sdist]\ninclude = ['*.c']\n"}, "deps/core", true},
-		{files{"pyproject.toml": hatch + "[tool.hatch.build.targets.sdist]\nonly-include = ['core']\n"}, "deps/core", false},
+		{files: files{"pyproject.toml": python}, submodule: "deps/core", want: false},
+		{files: files{"pyproject.toml": python}, submodule: "src/a/data", want: true},
+		{files: files{"pyproject.toml": python, "MANIFEST.in": "recursive-include deps *.c\n"}, submodule: "deps/core", want: true},
+		{files: files{"pyproject.toml": python + "[tool.poetry]\ninclude = [{path = 'deps'}]\n"}, submodule: "deps/core", want: true},
+		{files: files{"pyproject.toml": hatch}, submodule: "deps/core", want: true},
+		{
+			files:     files{"pyproject.toml": hatch + "[tool.hatch.build.targets.sdist]\ninclude = ['/src']\n"},
+			submodule: "deps/core",
+			want:      false,
+		},
+		{
+			files:     files{"pyproject.toml": hatch + "[tool.hatch.build.targets.sdist]\ninclude = ['*.c']\n"},
+			submodule: "deps/core",
+			want:      true,
+		},
+		{
+			files:     files{"pyproject.toml": hatch + "[tool.hatch.build.targets.sdist]\nonly-include = ['core']\n"},
+			submodule: "deps/core",
+			want:      false,
+		},
 	} {
 		root := t.TempDir()
 		for name, text := range c.files {

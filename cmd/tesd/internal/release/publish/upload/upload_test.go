@@ -193,7 +193,8 @@ func TestRealPackageManagers(t *testing.T) {
 	}
 }
 
-// TestCargoIndexThatIsDown guards reruns, which skip the upload of a version that exists.
+// TestCargoIndexThatIsDown checks that an index that drops the connection gives an error, and is not taken to have or
+// to lack the version. A rerun would skip the upload of a version that exists.
 func TestCargoIndexThatIsDown(t *testing.T) {
 	f := newFixture(t, "cargo", indextest.Cargo(t))
 	f.index.Intercept(func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) })
@@ -202,6 +203,8 @@ func TestCargoIndexThatIsDown(t *testing.T) {
 	}
 }
 
+// TestHalfUploadedPythonVersionIsCompleted checks that if the index refuses the second of a version's two files, a
+// rerun uploads only that one.
 func TestHalfUploadedPythonVersionIsCompleted(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -225,9 +228,13 @@ func TestHalfUploadedPythonVersionIsCompleted(t *testing.T) {
 	if err := b.upload(upload.Options{Rerun: true}); err != nil || uploads.Load() != 3 {
 		t.Fatalf("the rerun gives %v, after %d requests in all", err, uploads.Load())
 	}
+
+	// Users can now get both the wheel and the source archive.
 	f.sh("user", "uv pip install --target wheel --only-binary kelp kelp; uv pip compile --no-deps --no-binary kelp - <<EOF\nkelp\nEOF")
 }
 
+// TestWorkspaceChoosesItsPackageManager checks that the field packageManager or else the lock file decides the tool for
+// uploads. Yarn 1 leaves them to npm.
 func TestWorkspaceChoosesItsPackageManager(t *testing.T) {
 	const node, python = `{"name": "a", "version": "1.0.0"}`, "[project]\nname = 'a'\nversion = '1.0.0'\n"
 	for _, c := range []struct {
@@ -254,6 +261,7 @@ func TestWorkspaceChoosesItsPackageManager(t *testing.T) {
 	}
 }
 
+// TestTokenVariable checks that the variable for an upload token is named after the index in the package's settings.
 func TestTokenVariable(t *testing.T) {
 	const crate, poetry = "[package]\nname = 'a'\nversion = '1.0.0'\n", "[tool.poetry]\nname = 'a'\nversion = '1.0.0'\n"
 	for want, files := range map[string]map[string]string{
@@ -272,20 +280,22 @@ func TestTokenVariable(t *testing.T) {
 	}
 }
 
+// TestDistTag checks npm's dist-tag for a version. A pre-release uses its own name, or "next" if that is "latest" or
+// looks like a version.
 func TestDistTag(t *testing.T) {
 	for _, c := range []struct {
 		version  string
 		backport bool
 		want     string
 	}{
-		{"1.0.0", false, ""},
-		{"1.0.0+build-1", false, ""},
-		{"1.0.1", true, "backport"},
-		{"1.0.0-rc.0", false, "rc"},
-		{"1.0.1-beta.2", true, "beta"},
-		{"1.0.0-0", false, "next"},
-		{"1.0.0-v2.0", false, "next"},
-		{"1.0.0-latest.0", false, "next"},
+		{version: "1.0.0", want: ""},
+		{version: "1.0.0+build-1", want: ""},
+		{version: "1.0.1", backport: true, want: "backport"},
+		{version: "1.0.0-rc.0", want: "rc"},
+		{version: "1.0.1-beta.2", backport: true, want: "beta"},
+		{version: "1.0.0-0", want: "next"},
+		{version: "1.0.0-v2.0", want: "next"},
+		{version: "1.0.0-latest.0", want: "next"},
 	} {
 		if got := upload.DistTag(c.version, c.backport); got != c.want {
 			t.Errorf("DistTag(%q, %v) = %q, want %q", c.version, c.backport, got, c.want)

@@ -80,6 +80,8 @@ func wantFindings(t *testing.T, want, name string, files ...string) {
 	}
 }
 
+// TestNodePackages checks the findings for an npm archive of kelp 1.0.0. A case has further fields of package.json, the
+// other files in the archive, and a regular expression for the findings.
 func TestNodePackages(t *testing.T) {
 	const good, noCode, partial = "", "refusal: the archive has no code.*: ", "warning: .*: "
 	for _, c := range []struct{ fields, files, want string }{
@@ -87,6 +89,7 @@ func TestNodePackages(t *testing.T) {
 		{`"name": "reef"`, "", `refusal: .*"reef"`},
 		{`"version": "1.0.0+7"`, "", good},
 
+		// An archive without any of its entry points is refused. It gets a warning if it may still work.
 		{`"main": "dist/a.js"`, "src/a.ts", noCode + "dist/a.js"},
 		{`"main": "./dist/a"`, "dist/a.js", good},
 		{`"main": "dist/"`, "dist/index.json", good},
@@ -111,6 +114,7 @@ func TestNodePackages(t *testing.T) {
 		{`"exports": {"./lib/": "./lib/"}`, "lib/a.js", good},
 		{`"bin": {"a": "./a.js", "b": "b.js"}`, "a.js b.js", good},
 
+		// Users must be able to install each dependency.
 		{`"dependencies": {"a": "^1", "b": "npm:c@1", "d": "ada/d", "e": "git+https://git.example/e", "f": "~1"}`, "", good},
 		{`"devDependencies": {"a": "workspace:*", "b": "file:../b"}`, "", good},
 		{`"dependencies": {"a": "workspace:^"}`, "", "refusal: .* a .*only the workspace"},
@@ -133,11 +137,15 @@ func TestNodePackages(t *testing.T) {
 	}
 }
 
+// TestCrates checks that a crate is refused unless its top-level Cargo.toml has the version of the release, which is
+// kelp 1.0.0.
 func TestCrates(t *testing.T) {
 	wantFindings(t, "", "a.crate", "Cargo.toml", "[package]\nname = 'kelp'\nversion = '1.0.0'\n", "tests/Cargo.toml", "")
 	wantFindings(t, `refusal: .*"1.0.1"`, "a.crate", "Cargo.toml", "[package]\nname = 'kelp'\nversion = '1.0.1'\n")
 }
 
+// TestPythonPackages checks that a wheel or a source archive of kelp 1.0.0 is refused if its metadata has another
+// version, or a dependency on a local path. The values are regular expressions for the findings.
 func TestPythonPackages(t *testing.T) {
 	const identity = "Name: Kelp\nVersion: 1.0\n"
 	for metadata, want := range map[string]string{
@@ -152,30 +160,42 @@ func TestPythonPackages(t *testing.T) {
 	}
 }
 
+// TestWheelsWithoutCode checks that a wheel gets a warning if it declares a program, but has neither code nor a
+// dependency that could provide it.
 func TestWheelsWithoutCode(t *testing.T) {
 	const program, noCode = "[console_scripts]\nkelp = kelp:main\n", "warning: the wheel has no code"
-	for _, c := range []struct{ entryPoints, requirement, file, want string }{
-		{program, "", "kelp/py.typed", noCode},
-		{"[gui_scripts]\r\nkelp=kelp:main", "", "kelp/py.typed", noCode},
-		{program + strings.Repeat("# a long file\n", 100), "", "kelp/py.typed", noCode},
-		{program, "", "kelp/__init__.py", ""},
-		{program, "", "kelp.cpython-313-x86_64-linux-gnu.so", ""},
-		{program, "", "kelp-1.0.0.data/purelib/kelp.py", ""},
-		{program, "Requires-Dist: reef\n", "kelp/py.typed", ""},
-		{"", "", "kelp-1.0.0.data/scripts/kelp", ""},
-		{"[console_scripts]\n\n[gui_scripts]\n", "", "kelp/icon.png", ""},
+	for _, c := range []struct{ name, entryPoints, requirement, file, want string }{
+		{name: "a console program", entryPoints: program, file: "kelp/py.typed", want: noCode},
+		{name: "a graphical program", entryPoints: "[gui_scripts]\r\nkelp=kelp:main", file: "kelp/py.typed", want: noCode},
+		{
+			name:        "a long list of entry points",
+			entryPoints: program + strings.Repeat("# a long file\n", 100),
+			file:        "kelp/py.typed",
+			want:        noCode,
+		},
+		{name: "a package", entryPoints: program, file: "kelp/__init__.py", want: ""},
+		{name: "an extension module", entryPoints: program, file: "kelp.cpython-313-x86_64-linux-gnu.so", want: ""},
+		{name: "code in the data folder", entryPoints: program, file: "kelp-1.0.0.data/purelib/kelp.py", want: ""},
+		{name: "a dependency", entryPoints: program, requirement: "Requires-Dist: reef\n", file: "kelp/py.typed", want: ""},
+		{name: "no entry points", file: "kelp-1.0.0.data/scripts/kelp", want: ""},
+		{name: "empty sections", entryPoints: "[console_scripts]\n\n[gui_scripts]\n", file: "kelp/icon.png", want: ""},
 	} {
-		wantFindings(t, c.want, "a.whl", "kelp-1.0.0.dist-info/METADATA", "Name: kelp\nVersion: 1.0.0\n"+c.requirement,
-			"kelp-1.0.0.dist-info/entry_points.txt", c.entryPoints, c.file, "")
+		t.Run(c.name, func(t *testing.T) {
+			wantFindings(t, c.want, "a.whl", "kelp-1.0.0.dist-info/METADATA", "Name: kelp\nVersion: 1.0.0\n"+c.requirement,
+				"kelp-1.0.0.dist-info/entry_points.txt", c.entryPoints, c.file, "")
+		})
 	}
 }
 
+// TestPointersOfGitLFS checks that an archive is refused if a file is a pointer of Git LFS, but not if a file only
+// quotes one.
 func TestPointersOfGitLFS(t *testing.T) {
 	const metadata = "Name: kelp\nVersion: 1.0.0\n"
 	wantFindings(t, "refusal: .*Git LFS.*: kelp/model.bin", "a.whl", "a.dist-info/METADATA", metadata, "kelp/model.bin", pointer)
 	wantFindings(t, "", "a.tar.gz", "PKG-INFO", metadata, "README", "A pointer looks like this:\n"+pointer)
 }
 
+// TestDamagedArchives checks that an archive that is damaged or lacks its manifest gives an error that names it.
 func TestDamagedArchives(t *testing.T) {
 	for name, manifest := range map[string]string{"a.tgz": "package.json", "a.whl": "a.dist-info/METADATA"} {
 		whole := pack(t, name, "big", strings.Repeat("kelp and reef ", 1000), manifest, "{}")
@@ -192,6 +212,7 @@ func TestDamagedArchives(t *testing.T) {
 	}
 }
 
+// TestLargeFilesAreNotKept checks that reading an archive with a file of 16 MiB allocates at most 1 MiB.
 func TestLargeFilesAreNotKept(t *testing.T) {
 	const size = 16 << 20
 	for name, manifest := range map[string]string{"a.tgz": "package.json", "a.whl": "a.dist-info/METADATA"} {
