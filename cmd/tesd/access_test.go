@@ -14,8 +14,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 )
 
-// TestAccess founds a cluster with TLS, which accepts only callers with a token, and uses it like an administrator who
-// loses his token. The secrets may appear nowhere but where they belong.
+// TestAccess checks that a cluster with TLS accepts only callers with a token, that a lost admin token can be replaced,
+// and that no secret appears in output, logs, metrics or backups.
 func TestAccess(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -48,6 +48,7 @@ func TestAccess(t *testing.T) {
 		}
 	}
 
+	// The first start writes an admin token to a private file.
 	node, env := serve()
 	node.log.await(t, `"admin_appointed"`)
 	file := node.log.await(t, `"admin_token_written".*"file":"([^"]+)"`)[1]
@@ -62,11 +63,15 @@ func TestAccess(t *testing.T) {
 		t.Fatal(err)
 	}
 	told.WriteString(tesd(t, asAdmin, "migrate", at("r.json")))
+
+	// A token for CI can do only what it was given.
 	ci := strings.TrimSpace(tesd(t, asAdmin, "token", "create", "ci", "--allow", "bump:component:*"))
 	asCI := append(env, "TESD_TOKEN="+ci)
 	told.WriteString(tesd(t, asCI, "bump", "patch", "component:booking-service"))
 	refused(asCI, "bump", "patch", "docs:booking-guide")
 	refused(asCI, "token", "list")
+
+	// Collect everything else that the node tells.
 	told.WriteString(tesd(t, asAdmin, "history", "-o", "json") + tesd(t, asAdmin, "status", "-o", "json") + tesd(t, asAdmin, "token", "list", "-o", "json"))
 	authorities := x509.NewCertPool()
 	authorities.AppendCertsFromPEM([]byte(read(at("ca.crt"))))
@@ -101,6 +106,7 @@ func TestAccess(t *testing.T) {
 	node.stop()
 	told.WriteString(node.log.String())
 
+	// Search all of it for the secrets.
 	for what, secret := range map[string]string{
 		"the signing key": key, "the first token": admin, "the second token": second, "the token for CI": ci,
 		"the key of the certificate": strings.Split(read(at("n1.key")), "\n")[1],

@@ -56,6 +56,8 @@ func (r replayReport) check(t *testing.T, stateHash string) {
 	}
 }
 
+// TestReleasedBackupPassesTheCheck checks that a continuous backup that a released tesd wrote still replays to the same
+// state.
 func TestReleasedBackupPassesTheCheck(t *testing.T) {
 	t.Parallel()
 	var report replayReport

@@ -36,6 +36,8 @@ func TestWatchFollowsCAFile(t *testing.T) {
 	watcher.log.await(t, "handled 1")
 }
 
+// TestRefusingProxyIsNamed checks that if HTTPS_PROXY refuses the connection, the command says so and suggests
+// NO_PROXY.
 func TestRefusingProxyIsNamed(t *testing.T) {
 	t.Parallel()
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))

@@ -19,7 +19,8 @@ const bookingGuide = `{"id":"docs:booking-guide","type":"documentation","current
 	"updateStrategy":"linked-to-parent","parentVersionId":"component:booking-service","files":[],
 	"displayInUi":true,"displayName":"Booking Guide"}`
 
-// TestDev runs the commands that the message of dev suggests, and others. Nothing may be left behind.
+// TestDev checks that "tesd dev" starts three nodes with example data on which the common commands work, and that it
+// logs nothing and leaves no files.
 func TestDev(t *testing.T) {
 	temp := t.TempDir()
 	t.Setenv("TMPDIR", temp)
@@ -90,7 +91,8 @@ func checkLongListing(t *testing.T, env []string) {
 	}
 }
 
-// TestDevStopsIfOneNodeFails uses a file where a node needs its directory.
+// TestDevStopsIfOneNodeFails checks that dev exits with the error of the node that cannot start. A file is where n3
+// needs its directory.
 func TestDevStopsIfOneNodeFails(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "n3"), nil, 0o600); err != nil {
@@ -134,7 +136,8 @@ func TestDevNamesOtherPorts(t *testing.T) {
 	}
 }
 
-// TestDevStaysOnLoopback gives dev the variables of an exposed "tesd serve". Unlike that node, dev asks for no token.
+// TestDevStaysOnLoopback checks that dev ignores the variables of an exposed "tesd serve". It asks for no token, so it
+// must listen only on 127.0.0.1.
 func TestDevStaysOnLoopback(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux has the address 127.0.0.2")

@@ -13,6 +13,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
+// TestDraftsOnGitea checks that on a real Gitea, each release gets one page even if publish runs twice, and that notes
+// written by hand are kept.
 func TestDraftsOnGitea(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -23,9 +25,14 @@ func TestDraftsOnGitea(t *testing.T) {
 		printf 'forge: gitea\nforge-releases: draft\n' > tesd.yaml; git add -A; git commit -qm start; git tag v1.0.0; git push -q origin main v1.0.0`)
 	const release = "; echo >> file; git add -A; git commit -qm \"fix: $bug\"; tesd publish --push; tesd publish --push"
 
+	// For v1.0.1, tesd creates the draft.
 	p.sh("bug=crash"+release, "v1.0.1 on the forge, as a draft")
+
+	// For v1.0.2, it fills an empty draft.
 	gitea.Call(t, http.MethodPost, releases, `{"tag_name": "v1.0.2", "name": "Empty", "draft": true}`)
 	p.sh("bug=leak"+release, "added the notes to the draft")
+
+	// For v1.0.3, the settings no longer ask for drafts. tesd publishes the existing one as it is.
 	gitea.Call(t, http.MethodPost, releases, `{"tag_name": "v1.0.3", "name": "Winter", "body": "written by hand", "draft": true}`)
 	p.sh("bug=hang; echo 'forge: gitea' > tesd.yaml" + release)
 

@@ -95,6 +95,8 @@ func (g *guide) follow() {
 	}
 }
 
+// TestGuideToBuildNumbers checks that the guide's commands print what it shows, and that four parallel jobs for one
+// commit all get the next build number, 45.
 func TestGuideToBuildNumbers(t *testing.T) {
 	g := openGuide(t, "registry/build-numbers.md")
 	g.follow()
@@ -105,20 +107,26 @@ func TestGuideToBuildNumbers(t *testing.T) {
 	}
 }
 
+// TestGuideToHotfixes checks that the guide's commands print what it shows.
 func TestGuideToHotfixes(t *testing.T) {
 	openGuide(t, "registry/hotfixes.md").follow()
 }
 
+// TestGuideToCalendarVersions checks that the guide's commands print what it shows.
 func TestGuideToCalendarVersions(t *testing.T) {
 	openGuide(t, "registry/calendar-versions.md").follow()
 }
 
+// TestGuideToRenovate checks that the guide's configuration for Renovate leads to a list with the released versions,
+// and without the reserved 5.3.0.
 func TestGuideToRenovate(t *testing.T) {
 	g := openGuide(t, "registry/following-releases.md")
 	g.follow()
 	g.run("tesd bump minor @acme/ui; tesd reserve minor @acme/ui")
 	config := strings.ReplaceAll(g.blocks["json"], "https://tesd.example", g.url)
 	g.write("renovate.json", config)
+
+	// Do as Renovate does: find the package's name with the pattern, and put it into the URL.
 	pattern := regexp.MustCompile(g.run("jq -j '.customManagers[0].matchStrings[0]' renovate.json"))
 	name := pattern.FindStringSubmatch(g.blocks["yaml"])[pattern.SubexpIndex("depName")]
 	source := strings.Replace(g.run("jq -j .customDatasources.tesd.defaultRegistryUrlTemplate renovate.json"),
@@ -132,6 +140,8 @@ func TestGuideToRenovate(t *testing.T) {
 	if diff := cmp.Diff([]release{{"5.2.0", noon()}, {"5.1.0", noon()}}, got.Releases); err != nil || diff != "" {
 		t.Errorf("the datasource (-want +got): %v\n%s", err, diff)
 	}
+
+	// With the flag -renovate, the real program must find the update too.
 	if *renovate == "" {
 		return
 	}
@@ -144,7 +154,8 @@ func TestGuideToRenovate(t *testing.T) {
 	}
 }
 
-// TestGuideToChat posts a release and a hotfix, but no reservation, although the chat is down at first.
+// TestGuideToChat checks that the guide's script posts a release and a hotfix once each, but no reservation, although
+// the chat is down at first.
 func TestGuideToChat(t *testing.T) {
 	g, posts := openGuide(t, "registry/following-releases.md"), newTranscript()
 	mux := http.NewServeMux()
@@ -152,6 +163,8 @@ func TestGuideToChat(t *testing.T) {
 	chat := httptest.NewServer(mux)
 	defer chat.Close()
 	g.follow()
+
+	// Run only the script's preparation, so that the release happens while nothing is watching.
 	g.run(`eval "$(grep -v ^exec announce.sh)"
 		tesd release minor @acme/ui -- true; tesd reserve major @acme/ui`)
 	if g.command("WEBHOOK="+chat.URL+"/down exec sh announce.sh").Run() == nil {

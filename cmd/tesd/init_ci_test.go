@@ -21,6 +21,8 @@ import (
 
 var runPipelines = flag.Bool("run-pipelines", false, "run the generated pipelines in act and gitlab-ci-local")
 
+// TestGeneratedWorkflowsPassActionlint checks that the workflows for GitHub and Gitea are valid for a repository with
+// four ecosystems, and name the secrets that they need.
 func TestGeneratedWorkflowsPassActionlint(t *testing.T) {
 	testenv.Need(t, "actionlint")
 	p := newProject(t, indextest.Python(t))
@@ -35,7 +37,8 @@ func TestGeneratedWorkflowsPassActionlint(t *testing.T) {
 	p.sh("tesd init --ci gitea --pull-request --offline; actionlint .gitea/workflows/tesd.yml; ! grep TESD_TOKEN .gitea/workflows/tesd.yml")
 }
 
-// TestPipelineBesideDevEngines has a project in which npm refuses its commands, because pnpm is the package manager.
+// TestPipelineBesideDevEngines checks that the generated pipeline finds a scope's registry, and logs in to it. The test
+// has a project in which npm refuses its commands, because pnpm is the package manager.
 func TestPipelineBesideDevEngines(t *testing.T) {
 	t.Parallel()
 	testenv.Need(t, "npm")
@@ -103,7 +106,8 @@ func withEachLogin(t *testing.T, test func(t *testing.T, isTrusted bool)) {
 	t.Run("trusted", func(t *testing.T) { test(t, true) })
 }
 
-// TestGeneratedWorkflowInAct replaces the actions that set up tools with an empty one, because the test has the tools.
+// TestGeneratedWorkflowInAct checks that the generated GitHub workflow releases packages that a user can install, when
+// act runs it. The test replaces the actions that set up tools with an empty one, because the test has the tools.
 func TestGeneratedWorkflowInAct(t *testing.T) {
 	withEachLogin(t, func(t *testing.T, isTrusted bool) {
 		p := newPipelineProject(t, "--ci github --action acme/tesd@main", "act", isTrusted)
@@ -120,7 +124,8 @@ func TestGeneratedWorkflowInAct(t *testing.T) {
 	})
 }
 
-// TestGeneratedPipelineInGitLabCILocal passes the ID token as a variable, because gitlab-ci-local issues none.
+// TestGeneratedPipelineInGitLabCILocal checks that the generated GitLab pipeline releases packages that a user can
+// install. The test passes the ID token as a variable, because gitlab-ci-local issues none.
 func TestGeneratedPipelineInGitLabCILocal(t *testing.T) {
 	withEachLogin(t, func(t *testing.T, isTrusted bool) {
 		p := newPipelineProject(t, "--ci gitlab", "gitlab-ci-local", isTrusted)

@@ -99,7 +99,8 @@ func TestBackupWithoutCluster(t *testing.T) {
 	wantOutput(t, nil, []string{"backup", "--check", backup}, cli.ExitVerification, "had not yet joined a cluster")
 }
 
-// TestLeakedKey follows the manual's steps for a leaked key, in a cluster with two registries.
+// TestLeakedKey checks that after a rotation, the new key alone verifies a registry's history only once that registry
+// has had a new write. These are the manual's steps for a leaked key.
 func TestLeakedKey(t *testing.T) {
 	t.Parallel()
 	keys := []string{"VERSION_SIGNING_KEY=" + oldKey, "VERSION_SIGNING_KEY_NEXT=" + newKey}
@@ -125,7 +126,8 @@ func TestLeakedKey(t *testing.T) {
 	}
 }
 
-// TestRefusedCertificate replaces the files of both ports with a certificate from another CA.
+// TestRefusedCertificate checks that a node keeps serving with its old certificate if its files are replaced by those
+// of another CA.
 func TestRefusedCertificate(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

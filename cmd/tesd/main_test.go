@@ -67,7 +67,8 @@ func TestEveryCommandHasHelp(t *testing.T) {
 	check(commands(&cli.App{}))
 }
 
-// TestWrongArguments gives each command an argument too many, and none if it needs one.
+// TestWrongArguments checks that each command answers a surplus, empty or missing argument with a message that names
+// it, and with its usage.
 func TestWrongArguments(t *testing.T) {
 	environ := []string{"TESD_ENDPOINTS=ftp://nowhere"} // a command that accepts the arguments must not call a real cluster
 	var check func(c *cobra.Command)
@@ -100,6 +101,8 @@ func TestWrongArguments(t *testing.T) {
 		default:
 			refuse(`unexpected argument "x"`, "x", "x", "x")
 		}
+
+		// If the usage line starts with a required argument, leave that out.
 		if needed := regexp.MustCompile(`^\w+ ([A-Z]\S*|<[^ ]*>)`).FindStringSubmatch(c.Use); needed != nil {
 			refuse(needed[1] + " is missing")
 		}
@@ -119,6 +122,8 @@ func TestVersion(t *testing.T) {
 	}
 }
 
+// TestSlowCallsSayWhatTheyWaitFor checks that a command says whether it waits for a node that is silent, or for a
+// cluster that refuses. The names "hang" and "fail.NO_LEADER" tell the fake node how to behave.
 func TestSlowCallsSayWhatTheyWaitFor(t *testing.T) {
 	t.Parallel()
 	url := newFake(t).URL
@@ -133,6 +138,7 @@ type brokenWriter struct{}
 
 func (brokenWriter) Write([]byte) (int, error) { return 0, errors.New("broken pipe") }
 
+// TestOutputThatCannotBeWritten checks that a command fails with a message if it cannot write its output.
 func TestOutputThatCannotBeWritten(t *testing.T) {
 	var stderr bytes.Buffer
 	if got := run(t.Context(), []string{"version"}, nil, nil, brokenWriter{}, &stderr); got != cli.ExitFailed {

@@ -10,8 +10,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestMoveAndRelease moves a copy of this repository, and lets the copy release itself. packaging/test-release also builds
-// such a copy.
+// TestMoveAndRelease checks that scripts/move gives a copy of this repository a new home without a trace of the old
+// one, and that the copy can release itself. packaging/test-release also builds such a copy.
 func TestMoveAndRelease(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -36,6 +36,7 @@ func TestMoveAndRelease(t *testing.T) {
 		git add -A; git commit -qm start
 		grep -qF "baseline: {version: $VERSION}" tesd.yaml || git tag "v$VERSION"`)
 
+	// Invalid names are refused, and change nothing.
 	p.sh(`cd copy; for name in '' harbor harbor/ui/x harbor/ui.git 'har bor/ui' https://github.com/harbor/ui; do
 			if scripts/move "$name"; then exit 1; fi
 		done
@@ -47,10 +48,10 @@ func TestMoveAndRelease(t *testing.T) {
 	// The first owner sorts before the other imports, and the second after them. The third move changes only the image, whose
 	// old name is that of the repository. The brackets in the patterns keep a move from editing this file.
 	for _, c := range []struct{ home, variable, image string }{
-		{"Abyss-Inc/Tesd.Next", "", "abyss-inc/tesd.next"},
-		{"zebra-fish/versions", "", "zebra-fish/versions"},
-		{"zebra-fish/versions", "registry.example:5000/reef/server", "registry.example:5000/reef/server"},
-		{"zebra-fish/numbers", "zebrafish/versions", "zebrafish/versions"},
+		{home: "Abyss-Inc/Tesd.Next", image: "abyss-inc/tesd.next"},
+		{home: "zebra-fish/versions", image: "zebra-fish/versions"},
+		{home: "zebra-fish/versions", variable: "registry.example:5000/reef/server", image: "registry.example:5000/reef/server"},
+		{home: "zebra-fish/numbers", variable: "zebrafish/versions", image: "zebrafish/versions"},
 	} {
 		p.sh(`cd copy; old=$(sed -n 's|^module github.com/||p' go.mod); old_image=$(sed -n 's/^  image: \(.*\):.*/\1/p' packaging/compose.yaml)
 			IMAGE=` + c.variable + ` scripts/move ` + c.home + `

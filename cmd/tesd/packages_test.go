@@ -39,7 +39,8 @@ func (r *runner) installLauncher() {
 		done`), 0, "")
 }
 
-// TestLauncher runs each case without the launcher too, so that the program itself confirms the exit code.
+// TestLauncher checks that the npm launcher passes arguments, input, signals and exit codes through. The test runs each
+// case without the launcher too, so that the program itself confirms the exit code.
 func TestLauncher(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -51,21 +52,33 @@ func TestLauncher(t *testing.T) {
 	for _, tesd := range []string{"tesd", launcher} {
 		release := tesd + " release patch @harbor/ui --reuse -- "
 		r.checkSignals([]signalCase{
-			{release + `sh -c 'echo started; read line; printf "[%s]" "$line" "$@"; exit 5' sh 'a b' '' --help`, 0, "input\n", 5, "[input][a b][][--help]"},
-			{release + "upload", syscall.SIGTERM, "", 143, "Other releases will skip it"},
-			{release + "upload", syscall.SIGINT, "", 130, "Other releases will skip it"},
-			{release + "upload", syscall.SIGHUP, "", 129, "Other releases will skip it"},
-			{`script -qec "exec ` + release + `prompt" /dev/null`, 0, "123456\n", 0, "got 123456"},
-			{`script -qec "exec ` + release + `upload" /dev/null`, 0, "\x03", 130, "Other releases will skip it"},
-			{`bash -c "` + release + `sh -c 'echo started; kill -KILL \$PPID'; exit"`, 0, "", 137, "Killed"},
+			{
+				command: release + `sh -c 'echo started; read line; printf "[%s]" "$line" "$@"; exit 5' sh 'a b' '' --help`,
+				input:   "input\n",
+				code:    5,
+				want:    "[input][a b][][--help]",
+			},
+			{command: release + "upload", signal: syscall.SIGTERM, code: 143, want: "Other releases will skip it"},
+			{command: release + "upload", signal: syscall.SIGINT, code: 130, want: "Other releases will skip it"},
+			{command: release + "upload", signal: syscall.SIGHUP, code: 129, want: "Other releases will skip it"},
+			{command: `script -qec "exec ` + release + `prompt" /dev/null`, input: "123456\n", want: "got 123456"},
+			{
+				command: `script -qec "exec ` + release + `upload" /dev/null`,
+				input:   "\x03",
+				code:    130,
+				want:    "Other releases will skip it",
+			},
+			{command: `bash -c "` + release + `sh -c 'echo started; kill -KILL \$PPID'; exit"`, code: 137, want: "Killed"},
 		})
 	}
 
+	// Without the program for this platform, the launcher says what is wrong.
 	r.want(r.shell("rm -r node_modules/@tesd/linux-*; "+launcher+" version"), 1, "Install again without --omit=optional")
 	r.want(r.shell("sed -i s/linux-/other-/ node_modules/@tesd/cli/package.json; "+launcher+" version"), 1, "has no program for linux")
 }
 
-// TestLauncherWaitsForPlatforms uploads to an index that hides a package for a while, as the public one does during its scan.
+// TestLauncherWaitsForPlatforms checks that the launcher is uploaded only once the packages that it needs can be
+// installed. The test uploads to an index that hides a package for a while, as the public one does during its scan.
 func TestLauncherWaitsForPlatforms(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

@@ -117,7 +117,7 @@ func newPipelineRunner(t *testing.T) *runner {
 	return r
 }
 
-// TestPipelineInputs runs the same jobs with the action and with the GitLab template.
+// TestPipelineInputs checks that each input has the same effect in the GitHub action and in the GitLab template.
 func TestPipelineInputs(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	const run = `, run: 'echo "got $TESD_VERSION"'`
@@ -132,6 +132,9 @@ func TestPipelineInputs(t *testing.T) {
 			t.Parallel()
 			r := newPipelineRunner(t)
 			r.env = append(r.env, "SCOPE=mine")
+
+			// The jobs run in order within one pipeline. So a job that repeats the inputs of a finished one is skipped,
+			// and one that repeats a failed one gets its version.
 			for _, c := range []struct {
 				with string
 				code int
@@ -152,12 +155,15 @@ func TestPipelineInputs(t *testing.T) {
 			} {
 				r.want(job(r, c.with), c.code, c.want)
 			}
+
+			// With publish, the job releases a checkout.
 			r.want(r.shell(`git init -q repo; cd repo; git config user.name CI; git config user.email ci@example.com
 				echo '{"name":"lib","version":"1.0.0"}' > package.json; git add .; git commit -qm start; git tag v1.0.0`), 0, "")
 			publish := job(r, `publish: true, targets: lib=minor, run: cat package.json`)
 			publish.Dir += "/repo"
 			r.want(publish, 0, `"version":"1.1.0"`)
 
+			// With each and push, it releases two packages, pushes their tags, and lists them in its output.
 			r.want(r.shell(`git init -q -b main two; git init -q --bare two.git; cd two; mkdir c d; git remote add origin ../two.git
 				echo '{"private":true,"workspaces":["*"]}' > package.json
 				for p in c d; do echo '{"name":"'$p'","version":"1.0.0"}' > $p/package.json; done
@@ -184,6 +190,8 @@ func TestPipelineInputs(t *testing.T) {
 	}
 }
 
+// TestAction checks that the GitHub action installs tesd, gives all jobs of a workflow run one version, and abandons a
+// canceled release.
 func TestAction(t *testing.T) {
 	t.Parallel()
 	r := newPipelineRunner(t)
@@ -201,10 +209,10 @@ func TestAction(t *testing.T) {
 	// An earlier version of the action failed in this workflow run.
 	r.want(r.shell("tesd release patch a --identity github --idempotency-key 7-a -- false"), 1, "1.0.1 was not released")
 	for _, c := range []struct{ attempt, jobs, want string }{
-		{"1", "1", "got 1.0.1"},
-		{"1", "1", "got 1.0.1"}, // another job of the run
-		{"2", "3", "got 1.0.1"}, // a rerun in a matrix
-		{"2", "1", "::warning::The script was skipped"},
+		{attempt: "1", jobs: "1", want: "got 1.0.1"},
+		{attempt: "1", jobs: "1", want: "got 1.0.1"}, // another job of the run
+		{attempt: "2", jobs: "3", want: "got 1.0.1"}, // a rerun in a matrix
+		{attempt: "2", jobs: "1", want: "::warning::The script was skipped"},
 	} {
 		_, release := r.action(`entity: a, run: 'echo "got $TESD_VERSION"', strategy.job-total: ` + c.jobs)
 		release.Env = append(release.Env, "GITHUB_RUN_ATTEMPT="+c.attempt)
@@ -212,6 +220,7 @@ func TestAction(t *testing.T) {
 		r.want(r.shell("cat output; rm output"), 0, "version=1.0.1\n")
 	}
 
+	// A canceled job abandons its reservation.
 	_, release := r.action(`entity: b, run: "sh -c 'echo started; exec sleep 600'; true"`)
 	finish := r.background(release, "started")
 	release.Process.Signal(syscall.SIGTERM)
@@ -219,7 +228,8 @@ func TestAction(t *testing.T) {
 	r.want(r.shell("tesd reservations --all --entity b --identity github"), 0, "abandoned")
 }
 
-// TestActionChoosesItsSource replaces Go and the installer with programs that only report their use.
+// TestActionChoosesItsSource checks that the action downloads tesd for a release tag or from a named mirror, and
+// otherwise compiles it. The test replaces Go and the installer with programs that only report their use.
 func TestActionChoosesItsSource(t *testing.T) {
 	t.Parallel()
 	r := newRunner(t)
@@ -243,7 +253,8 @@ func TestActionChoosesItsSource(t *testing.T) {
 	}
 }
 
-// TestActionKeepsTokenOnItsServer replaces tesd with a program that prints the token for the forge.
+// TestActionKeepsTokenOnItsServer checks that the job's token is passed on only if the remote is on the job's own
+// server. The test replaces tesd with a program that prints the token for the forge.
 func TestActionKeepsTokenOnItsServer(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -251,10 +262,10 @@ func TestActionKeepsTokenOnItsServer(t *testing.T) {
 	r.want(r.shell(`git init -q; git remote add origin https://here.example/acme/ui; git remote add upstream https://other.example/acme/ui`), 0, "")
 	r.program("tesd", `echo "token=$TESD_FORGE_TOKEN."`)
 	for _, c := range []struct{ settings, with, want string }{
-		{"push: true", "", "token=job."},
-		{"push: true", "remote: upstream", "token=."},
-		{"push: true, remote: upstream", "", "token=."},
-		{"push: true, remote: upstream", "remote: origin", "token=job."},
+		{settings: "push: true", want: "token=job."},
+		{settings: "push: true", with: "remote: upstream", want: "token=."},
+		{settings: "push: true, remote: upstream", want: "token=."},
+		{settings: "push: true, remote: upstream", with: "remote: origin", want: "token=job."},
 	} {
 		r.want(r.shell("echo 'publish: {"+c.settings+"}' > tesd.yaml"), 0, "")
 		_, release := r.action("publish: true, github.token: job, " + c.with)
@@ -263,7 +274,8 @@ func TestActionKeepsTokenOnItsServer(t *testing.T) {
 	}
 }
 
-// TestMatrixRecipe runs the steps of the workflow in docs/registry/releases.md.
+// TestMatrixRecipe checks the workflow in docs/registry/releases.md: each build gets the reserved 5.1.0, which becomes
+// current only with the last job.
 func TestMatrixRecipe(t *testing.T) {
 	t.Parallel()
 	r := newPipelineRunner(t)

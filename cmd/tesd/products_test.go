@@ -111,8 +111,9 @@ func (s productSession) ledger(id string) (lines []string) {
 	return lines
 }
 
-// TestReleaseWithUnknownOutcome fails the writes that follow the command. Repeating the release with the idempotency key
-// of such a write would publish another version.
+// TestReleaseWithUnknownOutcome checks that if a write after the command has an unknown outcome, tesd advises how to
+// finish the release. It must not suggest that write's idempotency key, with which the release would publish another
+// version.
 func TestReleaseWithUnknownOutcome(t *testing.T) {
 	t.Parallel()
 	for route, advice := range map[string]string{
@@ -139,12 +140,15 @@ func TestReleaseWithUnknownOutcome(t *testing.T) {
 	}
 }
 
-// TestFromEntityAfterEveryStep interrupts a rename before each of its writes, and runs it again.
+// TestFromEntityAfterEveryStep checks that "record --from-entity" copies all versions, even if it is interrupted before
+// any of its writes and run again.
 func TestFromEntityAfterEveryStep(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	for steps := int64(0); ; steps++ {
 		s := newProductSession(t, `[{id: auth, currentVersion: "1.7.0"}, {id: identity, currentVersion: "1.7.0"}, {id: db, currentVersion: "1.0.0"}]`)
+
+		// Give auth versions in every state, and delete it.
 		origin := client.RecordedVersion{EntityID: "auth", Version: "1.7.0", Ref: "c170", ReleasedAt: noon()}
 		if _, err := s.Client().Record(t.Context(), client.RecordRequest{Versions: []client.RecordedVersion{origin}}); err != nil {
 			t.Fatal(err)
@@ -154,6 +158,7 @@ func TestFromEntityAfterEveryStep(t *testing.T) {
 		s.try(s.URL, "db@1.0.0", "record auth 1.8.0 --ref c180 --contents -")
 		s.run("delete auth")
 
+		// The proxy lets only the first writes through.
 		var writes atomic.Int64
 		code, _, stderr := s.try(s.proxy(func(*http.Request) bool { return writes.Add(1) > steps }), "", "record identity --from-entity auth")
 		if code != cli.ExitDone && !strings.Contains(stderr, "Run this command again") {
@@ -162,6 +167,8 @@ func TestFromEntityAfterEveryStep(t *testing.T) {
 		if s.Version("identity") == "1.8.0" && len(s.ledger("identity")) != len(s.ledger("auth")) {
 			t.Errorf("after %d steps, identity looks complete, but has only %q", steps, s.ledger("identity"))
 		}
+
+		// A second run completes the copy, and a third writes nothing.
 		s.run("record identity --from-entity auth")
 		if diff := cmp.Diff(s.ledger("auth"), s.ledger("identity")); diff != "" || s.Version("identity") != "1.8.0" {
 			t.Errorf("after %d steps and a rerun, identity is at %s (-auth +identity):\n%s", steps, s.Version("identity"), diff)
@@ -178,7 +185,8 @@ func TestFromEntityAfterEveryStep(t *testing.T) {
 	}
 }
 
-// TestFromEntityKeepsSideBranchAside renames an entity whose highest version is a pre-release of a side branch.
+// TestFromEntityKeepsSideBranchAside checks that copying an entity's versions, before or after its deletion, does not
+// make the pre-release of a side branch current, although it is the highest.
 func TestFromEntityKeepsSideBranchAside(t *testing.T) {
 	t.Parallel()
 	s := newProductSession(t, `[{id: auth, currentVersion: "1.7.0"}, {id: early, currentVersion: "1.7.0"}, {id: late, currentVersion: "1.7.0"}]`)
@@ -198,7 +206,8 @@ func TestFromEntityKeepsSideBranchAside(t *testing.T) {
 	}
 }
 
-// TestFromEntityByFormerID splits an entity that has released a version since its rename.
+// TestFromEntityByFormerID checks that --from-entity with a former id also copies the versions released since the
+// rename. The copy gets their commits, but does not claim their packages.
 func TestFromEntityByFormerID(t *testing.T) {
 	t.Parallel()
 	s := newProductSession(t, `[{id: auth, currentVersion: "1.7.0"}, {id: part, currentVersion: "1.7.0"}]`)
@@ -222,6 +231,8 @@ func TestFromEntityByFormerID(t *testing.T) {
 	}
 }
 
+// TestShortPinOfFormerID checks that contents can name a component by its former id, and by the short version that its
+// scheme allows.
 func TestShortPinOfFormerID(t *testing.T) {
 	t.Parallel()
 	s := newProductSession(t, `[{id: shop, currentVersion: "4.0.0"}, {id: sdk, scheme: pep440, currentVersion: "1.0.0"}]`)
@@ -231,7 +242,8 @@ func TestShortPinOfFormerID(t *testing.T) {
 	}
 }
 
-// TestTruncatedComparison compares versions that have more notes between them than the node returns at once.
+// TestTruncatedComparison checks that diff warns if two versions have more notes between them than the node returns at
+// once. For one entity, it still lists all releases. For a product that contains it, the list is cut.
 func TestTruncatedComparison(t *testing.T) {
 	t.Parallel()
 	const releases = 540
@@ -255,8 +267,8 @@ func TestTruncatedComparison(t *testing.T) {
 		points, warning string
 		complete        bool
 	}{
-		{"auth@1.0.0 " + latest, "too many versions to check for lost hotfixes", true},
-		{"shop@1.0.0 shop@1.1.0", "incomplete, because there is too much to list", false},
+		{points: "auth@1.0.0 " + latest, warning: "too many versions to check for lost hotfixes", complete: true},
+		{points: "shop@1.0.0 shop@1.1.0", warning: "incomplete, because there is too much to list", complete: false},
 	} {
 		code, stdout, stderr := s.try(s.URL, "", "diff -o markdown "+test.points)
 		if code != cli.ExitDone || !strings.Contains(stdout, test.warning) || strings.Count(stderr, test.warning) != 1 {
@@ -268,7 +280,8 @@ func TestTruncatedComparison(t *testing.T) {
 	}
 }
 
-// TestReleaseThatCannotStoreContents follows the advice of a rerun that fails to add contents to a committed version.
+// TestReleaseThatCannotStoreContents checks that a rerun which fails to add contents to a committed version prints a
+// command that stores them.
 func TestReleaseThatCannotStoreContents(t *testing.T) {
 	t.Parallel()
 	s := newProductSession(t, `[{id: shop, currentVersion: "4.0.0"}, {id: auth, currentVersion: "1.7.2"}]`)
@@ -277,7 +290,7 @@ func TestReleaseThatCannotStoreContents(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.try(s.URL, "", "release minor shop --ref c410 --idempotency-key k -- true")
-	endpoint := s.proxy(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/contents") })
+	endpoint := s.proxy(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/contents") }) // refuses those requests
 	code, _, stderr := s.try(endpoint, "", "release minor shop --ref c410 --idempotency-key k --contents "+pins+" -- true")
 	advice := regexp.MustCompile(`To store them: tesd (.*)`).FindStringSubmatch(stderr)
 	if code != cli.ExitNotAllowed || advice == nil {
@@ -289,7 +302,8 @@ func TestReleaseThatCannotStoreContents(t *testing.T) {
 	}
 }
 
-// TestContentsAfterManualCommit follows the advice of a release that could not commit, after another run has replaced its contents.
+// TestContentsAfterManualCommit checks that the advice of a release that could not commit leads to its own contents,
+// even if another run has replaced them.
 func TestContentsAfterManualCommit(t *testing.T) {
 	t.Parallel()
 	s := newProductSession(t, `[{id: shop, currentVersion: "4.0.0"}, {id: auth, currentVersion: "1.7.2"}, {id: web, currentVersion: "2.0.0"}]`)
@@ -298,15 +312,21 @@ func TestContentsAfterManualCommit(t *testing.T) {
 		t.Fatal(err)
 	}
 	const request = " minor shop --ref c410 --idempotency-key k --contents "
+
+	// The proxy refuses the commit.
 	endpoint := s.proxy(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/commit") })
 	_, _, stderr := s.try(endpoint, "", "release"+request+pins+" -- true")
 	advice := regexp.MustCompile(`To finish the release: tesd (.*)\nAfter that step, store its contents: tesd (.*)`).FindStringSubmatch(stderr)
 	if advice == nil {
 		t.Fatalf("the release does not advise storing its contents:\n%s", stderr)
 	}
+
+	// Another run with the same key stores other contents.
 	if code, _, stderr := s.try(s.URL, "web@2.0.0", "reserve"+request+"-"); code != cli.ExitDone {
 		t.Fatalf("the other run exited with %d:\n%s", code, stderr)
 	}
+
+	// The advised record notices the difference, and works with --replace.
 	commit, record := advice[1], advice[2]
 	s.run(commit)
 	if code, _, stderr := s.try(s.URL, "", record); code == cli.ExitDone || !strings.Contains(stderr, "--replace") {
@@ -318,7 +338,8 @@ func TestContentsAfterManualCommit(t *testing.T) {
 	}
 }
 
-// TestContentsAfterFailedCommand follows the advice of a release whose command failed, for a version that was published after all.
+// TestContentsAfterFailedCommand checks that a release whose command failed prints two commands that commit it with its
+// contents, in case it was published after all.
 func TestContentsAfterFailedCommand(t *testing.T) {
 	t.Parallel()
 	s := newProductSession(t, `[{id: shop, currentVersion: "4.0.0"}, {id: auth, currentVersion: "1.7.2"}]`)
@@ -337,7 +358,8 @@ func TestContentsAfterFailedCommand(t *testing.T) {
 	}
 }
 
-// TestPatternsForPins stamps each row of the table in the guide to products.
+// TestPatternsForPins checks that each pattern in the guide to products changes only the version in its example. A row
+// of that table has a file's name, its text and the pattern.
 func TestPatternsForPins(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/registry/products.md")
@@ -417,7 +439,8 @@ func BenchmarkContainsInDiamonds(b *testing.B) {
 	}
 }
 
-// TestLabelAmongOtherWrites lets another write get in between the read and the write of "tesd label".
+// TestLabelAmongOtherWrites checks that "tesd label" loses no change if another write gets in between its read and its
+// write.
 func TestLabelAmongOtherWrites(t *testing.T) {
 	t.Parallel()
 	s := newProductSession(t, `[{id: auth, currentVersion: "1.0.0"}]`)
@@ -434,6 +457,7 @@ func TestLabelAmongOtherWrites(t *testing.T) {
 	}))
 	defer proxy.Close()
 
+	// It tries again after each of two rivals.
 	rivals.Store(2)
 	if code, _, stderr := s.try(proxy.URL, "", "label auth owner=accounts"); code != cli.ExitDone {
 		t.Fatalf("the command exited with %d:\n%s", code, stderr)
@@ -442,6 +466,7 @@ func TestLabelAmongOtherWrites(t *testing.T) {
 		t.Errorf("a change was lost:\n%s", s.run("get auth"))
 	}
 
+	// If the rivals never stop, it gives up with a conflict.
 	if !testenv.Long() {
 		return
 	}

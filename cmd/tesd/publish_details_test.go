@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// TestOversizedDetails publishes more notes and requirements than a version, and than one request, can have.
+// TestOversizedDetails checks that a release succeeds although its details exceed the limits. Notes are cut, and the
+// requirements that are left out are counted.
 func TestOversizedDetails(t *testing.T) {
 	t.Parallel()
 	const packages = 20

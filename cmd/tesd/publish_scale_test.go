@@ -73,6 +73,7 @@ func (m *monorepo) run(stdin string, args ...string) (output []byte, took time.D
 	return output, time.Since(start)
 }
 
+// TestGitProcessesDoNotGrow checks that publishing 60 packages starts no more git processes than publishing two.
 func TestGitProcessesDoNotGrow(t *testing.T) {
 	var counts []int
 	for _, packages := range []int{2, 60} {

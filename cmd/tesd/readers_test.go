@@ -145,7 +145,8 @@ func (r reader) check(t *testing.T, dir string, form savedForm, expand func(stri
 	}
 }
 
-// TestReadersOfNode starts a node whose settings, registry, certificates and key are all saved in one form.
+// TestReadersOfNode checks that a node reads its settings, registry, certificates and key in each form in which an
+// editor may save them.
 func TestReadersOfNode(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

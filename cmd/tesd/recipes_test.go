@@ -46,7 +46,8 @@ func (p *project) refusesMistake(mistake, message string) {
 		test "$before" = "$(git show-ref)"; git diff --exit-code HEAD`, message, "the build script (--build or publish.build) failed")
 }
 
-// TestBuildRecipes lets the real tools refuse each mistake. Once that is repaired, the same version is released.
+// TestBuildRecipes checks that the manual's build recipe for each ecosystem stops a broken package, with the real
+// tools. Once that is repaired, the same version is released.
 func TestBuildRecipes(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -59,18 +60,20 @@ func TestBuildRecipes(t *testing.T) {
 		approval string // what a tool prints for the good packages
 	}{
 		"npm": {
-			indextest.EmptyNPM, []string{"npm", "publint"},
-			`git tag kelp@1.0.0; git tag reef@1.0.0
+			index: indextest.EmptyNPM, tools: []string{"npm", "publint"},
+			prepare: `git tag kelp@1.0.0; git tag reef@1.0.0
 			mkdir -p node_modules/.bin; ln -s "$(command -v publint)" node_modules/.bin`,
-			map[string]string{"typescript-main": "kelp/index.ts", "only-sources": "ERR_MODULE_NOT_FOUND"}, "kelp@1.1.0", "Running publint",
+			mistakes: map[string]string{"typescript-main": "kelp/index.ts", "only-sources": "ERR_MODULE_NOT_FOUND"},
+			tag:      "kelp@1.1.0", approval: "Running publint",
 		},
 		"Python": {
-			indextest.Python, []string{"uv", "twine"}, "git tag kelp@1.0.0; git tag deep-reef@1.0.0",
-			map[string]string{"no-modules": "no code in kelp-1.1.0"}, "kelp@1.1.0", "PASSED",
+			index: indextest.Python, tools: []string{"uv", "twine"},
+			prepare:  "git tag kelp@1.0.0; git tag deep-reef@1.0.0",
+			mistakes: map[string]string{"no-modules": "no code in kelp-1.1.0"}, tag: "kelp@1.1.0", approval: "PASSED",
 		},
 		"Cargo": {
-			indextest.Cargo, []string{"cargo"}, "git tag v1.0.0",
-			map[string]string{"broken-feature": "`missing`"}, "v1.1.0", "Documenting kelp",
+			index: indextest.Cargo, tools: []string{"cargo"}, prepare: "git tag v1.0.0",
+			mistakes: map[string]string{"broken-feature": "`missing`"}, tag: "v1.1.0", approval: "Documenting kelp",
 		},
 	} {
 		t.Run(ecosystem, func(t *testing.T) {

@@ -94,19 +94,25 @@ func (r *runner) background(cmd *exec.Cmd, ready string) (finish func(code int, 
 	}
 }
 
-// TestLatestRecipe has a second release overtake the first just before that writes the tag.
+// TestLatestRecipe checks that the manual's recipe leaves the tag latest at the highest final version.
 func TestLatestRecipe(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	testenv.Need(t, "jq")
 	r := newRunner(t)
 	r.program("job", "tesd release $1 @harbor/ui -- true\n"+r.recipe("Moving a `latest` tag"))
+
+	// The fake npm writes the tag to a file. On its first call, a job for 5.2.0 overtakes the one for 5.1.0.
 	r.program("npm", `if mkdir overtaken; then job minor; fi; echo "$3" > "$4"`)
+
+	// Neither the overtaken job, a pre-release nor a hotfix may leave another version there.
 	for _, scope := range []string{"minor", "premajor", "patch --from 5.1.x"} {
 		r.want(r.shell("job '"+scope+"'; cat latest"), 0, "@harbor/ui@5.2.0\n")
 	}
 }
 
+// TestNestedCommands checks that tesd inside the command of "tesd release" uses the outer call's endpoints, token and
+// registry, and not the stale ones in the environment.
 func TestNestedCommands(t *testing.T) {
 	t.Parallel()
 	r := newRunner(t)
@@ -115,8 +121,14 @@ func TestNestedCommands(t *testing.T) {
 	r.requireTokens()
 	const outer = `TESD_TOKEN=stale TESD_ENDPOINTS=ftp://stale tesd release patch a --idempotency-key job --registry team \
 		--endpoints "$TESD_ENDPOINTS" --token-file <(cat token) -- `
+
+	// Releasing a inside its own release is refused.
 	r.want(r.shell(outer+`tesd release patch b -- tesd release patch a -- true`), 4, "inside the release of a 1.0.1")
+
+	// stamp writes the reserved version.
 	r.want(r.shell(outer+`sh -c 'tesd stamp; cat V; exit 1'`), 1, "v=1.0.1")
+
+	// An inner release has its own version, and is no rerun although the outer one is.
 	r.want(r.shell(outer+`tesd release minor b -- sh -c 'echo "$TESD_VERSION, rerun ${TESD_RERUN-unset}"'`), 0, "2.1.0, rerun unset")
 }
 
@@ -146,6 +158,8 @@ func (r *runner) checkSignals(cases []signalCase) {
 	}
 }
 
+// TestReleaseSignals checks that a signal or Ctrl-C ends a release without freeing its version, despite --reuse. Under
+// nohup, SIGHUP is ignored. In a terminal, which script provides, the command can prompt for input.
 func TestReleaseSignals(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs the Linux versions of script and env")
@@ -156,15 +170,19 @@ func TestReleaseSignals(t *testing.T) {
 	r.program("upload", `sleep 600 & echo started; wait`) // a background process ignores SIGINT
 	const release = "tesd release patch @harbor/ui --reuse -- "
 	r.checkSignals([]signalCase{
-		{"setsid " + release + "upload", syscall.SIGINT, "", 130, "Other releases will skip it"},
-		{release + "upload", syscall.SIGHUP, "", 129, "Other releases will skip it"},
-		{"nohup " + release + "sh -c 'echo started; read line'", syscall.SIGHUP, "\n", 0, "is at 5.0.5"},
-		{"script -qec 'exec " + release + "prompt' /dev/null", 0, "123456\n", 0, "got 123456"},
-		{"script -qec 'exec " + release + "upload' /dev/null", 0, "\x03", 130, "Other releases will skip it"},
+		{command: "setsid " + release + "upload", signal: syscall.SIGINT, code: 130, want: "Other releases will skip it"},
+		{command: release + "upload", signal: syscall.SIGHUP, code: 129, want: "Other releases will skip it"},
+		{
+			command: "nohup " + release + "sh -c 'echo started; read line'", signal: syscall.SIGHUP, input: "\n",
+			code: 0, want: "is at 5.0.5",
+		},
+		{command: "script -qec 'exec " + release + "prompt' /dev/null", input: "123456\n", code: 0, want: "got 123456"},
+		{command: "script -qec 'exec " + release + "upload' /dev/null", input: "\x03", code: 130, want: "Other releases will skip it"},
 	})
 }
 
-// TestCommitOutlastsTokenService takes the token service down after the command, for longer than --timeout.
+// TestCommitOutlastsTokenService checks that a published version is committed even if getting a token takes long. The
+// test takes the token service down after the command, for longer than --timeout.
 func TestCommitOutlastsTokenService(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

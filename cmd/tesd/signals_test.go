@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// TestSignals sends one SIGTERM to commands that are blocked. A SIGINT that was ignored at startup comes first, and must
-// not be what ends them.
+// TestSignals checks that one SIGTERM ends a command that is blocked on its input or output. A SIGINT that was ignored
+// at startup comes first, and must not be what ends it.
 func TestSignals(t *testing.T) {
 	t.Parallel()
 	large := strings.Repeat(`{"id":"a","currentVersion":"1.0.0"},`, 5000) // more than a pipe holds, as is the output for it
@@ -20,9 +20,9 @@ func TestSignals(t *testing.T) {
 		name, args, input string
 		prints            bool
 	}{
-		{"reading", "validate -", large, false},
-		{"reading a configuration", "serve --config -", large, false},
-		{"writing", "validate -", "[" + strings.TrimSuffix(large, ",") + "]", true},
+		{name: "reading", args: "validate -", input: large},
+		{name: "reading a configuration", args: "serve --config -", input: large},
+		{name: "writing", args: "validate -", input: "[" + strings.TrimSuffix(large, ",") + "]", prints: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

@@ -54,12 +54,15 @@ func newGitHub(t *testing.T, files map[string][]byte) (url string, job []string)
 	return github.URL, []string{"ACTIONS_ID_TOKEN_REQUEST_URL=" + github.URL + "/token?api-version=2.0", "ACTIONS_ID_TOKEN_REQUEST_TOKEN=secret-of-the-job"}
 }
 
-// TestTrust releases from a job of GitHub Actions that has no secret of the cluster.
+// TestTrust checks that a job of GitHub Actions can release with its OIDC token alone, and only within the rights of
+// the trust.
 func TestTrust(t *testing.T) {
 	github, job := newGitHub(t, nil)
 	dev := start(t, nil, "dev", "--port-base", "0")
 	urls := strings.Fields(dev.out.await(t, `three nodes is ready:\n(.*)\n`)[1])
 	env := []string{"TESD_ENDPOINTS=" + strings.Join(urls, ",")}
+
+	// Lock the cluster, and trust the repositories of harbor.
 	admin := append(env, "TESD_TOKEN="+strings.TrimSpace(tesd(t, env, "token", "create", "root", "--allow", "admin")))
 	tesd(t, admin, "token", "revoke", "anonymous")
 	got := tesd(t, admin, "trust", "add", "github", "--issuer", github, "--claim", "repository=harbor/*", "--allow", "read", "--allow", "bump:@harbor/*")
@@ -69,6 +72,7 @@ func TestTrust(t *testing.T) {
 		}
 	}
 
+	// The job releases through each node, and the history names it.
 	job = slices.Clip(append(env, job...))
 	for _, url := range urls {
 		tesd(t, job, "release", "patch", "@harbor/ui", "--identity", "github", "--endpoints", url, "--", "true")
@@ -77,6 +81,8 @@ func TestTrust(t *testing.T) {
 		t.Errorf("the history does not name the job:\n%s", got)
 	}
 
+	// Each mistake has its exit code and message. The cases run in order, and the last two remove the trust and try
+	// again.
 	for _, c := range []struct {
 		env  []string
 		code int

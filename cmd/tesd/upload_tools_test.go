@@ -72,8 +72,8 @@ const commonMistakes = `printf 'version https://git-lfs.github.com/spec/v1\noid 
 	git config -f .gitmodules submodule.vendor.path $CODE/vendor
 `
 
-// TestUploadWithRealTools lets each package manager pack the mistakes that it allows. Once they are repaired, it releases
-// the same versions, whose lock files tesd has edited, and installs them.
+// TestUploadWithRealTools checks, with each real package manager, that tesd refuses broken archives before it pushes or
+// uploads anything. Once they are repaired, it releases the same versions, and a user can install them.
 func TestUploadWithRealTools(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -87,13 +87,23 @@ func TestUploadWithRealTools(t *testing.T) {
 		mistakes string
 		refusals []string
 	}{
-		"npm":    {sharedIndex, "p/reef", nodeMistakes, nodeRefusals},
-		"pnpm":   {sharedIndex, "p/reef", nodeMistakes, nodeRefusals},
-		"bun":    {sharedIndex, "p/reef", nodeMistakes, nodeRefusals},
-		"yarn":   {sharedIndex, "p/reef", nodeMistakes + "yarn install --no-immutable\n", nodeRefusals},
-		"cargo":  {indextest.Cargo, "p/reef", "", nil},
-		"uv":     {indextest.Python, "p/reef/src/deep_reef", `edit p/reef/pyproject.toml 's|^dependencies = \[|&"outside @ file:///outside", |'` + "\n", pythonRefusals},
-		"poetry": {indextest.Python, "deep_reef", `printf '[tool.poetry.dependencies]\noutside = {path = "../user"}\n' >> pyproject.toml` + "\n", pythonRefusals},
+		"npm":   {index: sharedIndex, code: "p/reef", mistakes: nodeMistakes, refusals: nodeRefusals},
+		"pnpm":  {index: sharedIndex, code: "p/reef", mistakes: nodeMistakes, refusals: nodeRefusals},
+		"bun":   {index: sharedIndex, code: "p/reef", mistakes: nodeMistakes, refusals: nodeRefusals},
+		"yarn":  {index: sharedIndex, code: "p/reef", mistakes: nodeMistakes + "yarn install --no-immutable\n", refusals: nodeRefusals},
+		"cargo": {index: indextest.Cargo, code: "p/reef"},
+		"uv": {
+			index:    indextest.Python,
+			code:     "p/reef/src/deep_reef",
+			mistakes: `edit p/reef/pyproject.toml 's|^dependencies = \[|&"outside @ file:///outside", |'` + "\n",
+			refusals: pythonRefusals,
+		},
+		"poetry": {
+			index:    indextest.Python,
+			code:     "deep_reef",
+			mistakes: `printf '[tool.poetry.dependencies]\noutside = {path = "../user"}\n' >> pyproject.toml` + "\n",
+			refusals: pythonRefusals,
+		},
 	} {
 		t.Run(tool, func(t *testing.T) {
 			t.Parallel()
@@ -103,6 +113,8 @@ func TestUploadWithRealTools(t *testing.T) {
 			if tool == "cargo" {
 				prepare += "cargo generate-lockfile; git add -A; git commit -q --amend --no-edit; sed -i.old 's/\"1\"/\"2\"/' ../user/Cargo.toml\n"
 			}
+
+			// Commit the mistakes. The release names each of them, and leaves the remote as it was.
 			p.sh(prepare + `edit() { text=$(sed "$2" "$1"); printf '%s\n' "$text" > "$1"; }
 				` + c.mistakes + commonMistakes + `git add -A; git commit -qm 'chore: make mistakes'
 				git init -q --bare ../origin; git remote add origin ../origin; git push -q origin main`)
@@ -123,7 +135,8 @@ func TestUploadWithRealTools(t *testing.T) {
 	}
 }
 
-// TestProtectedBranchOnGitea releases through a pull request with the real Gitea, npm and verdaccio.
+// TestProtectedBranchOnGitea checks that a release works although nobody may push to main. The test releases through a
+// pull request with the real Gitea, npm and verdaccio.
 func TestProtectedBranchOnGitea(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -132,9 +145,12 @@ func TestProtectedBranchOnGitea(t *testing.T) {
 	p.sh(p.unpack("npm") + `echo 'forge: gitea' > tesd.yaml; git add -A; git commit -qm 'chore: name the forge'
 		git remote add origin $ORIGIN; git push -q origin main`)
 	gitea.Call(t, http.MethodPost, "/repos/ada/sea/branch_protections", `{"rule_name": "main"}`)
+
+	// Two runs open one pull request, which is then merged.
 	p.sh("cd repo; tesd publish --upload --pull-request; tesd publish --upload --pull-request", "/ada/sea/pulls/1")
 	gitea.Merge(t, "sea", 1, "squash")
 
+	// The release fails at a protected tag. Once the protection is gone, a rerun in a fresh clone finishes it.
 	gitea.Call(t, http.MethodPost, "/repos/ada/sea/tag_protections", `{"name_pattern": "npm-*", "whitelist_usernames": ["bob"]}`)
 	p.sh("git clone -q $ORIGIN merged; cd merged; ! tesd publish --upload --pull-request", "protected")
 	gitea.Call(t, http.MethodDelete, "/repos/ada/sea/tag_protections/1", "")

@@ -24,7 +24,8 @@ func (r responder) RoundTrip(req *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: status, Header: header, Body: io.NopCloser(strings.NewReader(body)), Request: req}, nil
 }
 
-// TestWaitPauses checks the times at which "tesd get --wait" reads an entity.
+// TestWaitPauses checks that "tesd get --wait" doubles its pauses from 250 ms to two seconds, and says once what it
+// waits for.
 func TestWaitPauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()

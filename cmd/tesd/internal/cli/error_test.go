@@ -13,6 +13,7 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
+// TestExitCodes checks the exit code for each kind of error, also when it is wrapped.
 func TestExitCodes(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -36,12 +37,16 @@ func TestExitCodes(t *testing.T) {
 		{"verification", &client.VerificationError{}, ExitVerification},
 		{"divergence", fmt.Errorf("running the node: %w", cluster.ErrDiverged), ExitDiverged},
 	} {
-		if got := exitCode(c.err); got != c.want {
-			t.Errorf("%s: exit code %d, want %d", c.name, got, c.want)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			if got := exitCode(c.err); got != c.want {
+				t.Errorf("exit code %d, want %d", got, c.want)
+			}
+		})
 	}
 }
 
+// TestUnknownRouteSuggestsOldNode checks that a 404 for an unknown route suggests that the node runs an older release,
+// and that another 404 does not.
 func TestUnknownRouteSuggestsOldNode(t *testing.T) {
 	for operation, want := range map[string]bool{"route": true, "removeNode": false} {
 		e := &client.Error{Status: 404, Code: client.CodeNotFound, Endpoint: "http://127.0.0.1:1", Outcome: client.OutcomeRejected}
@@ -52,7 +57,9 @@ func TestUnknownRouteSuggestsOldNode(t *testing.T) {
 	}
 }
 
-// The commands only pretend to call, because a real cluster may be listening at the default endpoints.
+// TestAdviceToWorkOffline checks that --offline is suggested only if the command has that flag, no cluster is named,
+// and no node has responded. The commands only pretend to call, because a real cluster may be listening at the default
+// endpoints.
 func TestAdviceToWorkOffline(t *testing.T) {
 	for _, c := range []struct {
 		name      string
@@ -61,24 +68,27 @@ func TestAdviceToWorkOffline(t *testing.T) {
 		status    int
 		want      bool
 	}{
-		{"no cluster is named", "offline", "", 0, true},
-		{"the named cluster is down", "offline", "http://127.0.0.1:1", 0, false},
-		{"a default node has no leader", "offline", "", 503, false},
-		{"the command needs a cluster", "dry-run", "", 0, false},
+		{name: "no cluster is named", flag: "offline", want: true},
+		{name: "the named cluster is down", flag: "offline", endpoints: "http://127.0.0.1:1", want: false},
+		{name: "a default node has no leader", flag: "offline", status: 503, want: false},
+		{name: "the command needs a cluster", flag: "dry-run", want: false},
 	} {
-		var stderr strings.Builder
-		a := &App{Dir: t.TempDir(), Environ: []string{"HOME=" + t.TempDir(), "TESD_ENDPOINTS=" + c.endpoints}, Stderr: &stderr}
-		command := &cobra.Command{Use: "plan"}
-		command.Flags().Bool(c.flag, false, "")
-		endpoint := a.Remote(command).endpointList()[0]
-		a.started = true
-		a.exit(command, &client.Error{Status: c.status, Endpoint: endpoint, Outcome: client.OutcomeNotApplied})
-		if strings.Contains(stderr.String(), "pass --offline") != c.want {
-			t.Errorf("%s:\n%s", c.name, &stderr)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			var stderr strings.Builder
+			a := &App{Dir: t.TempDir(), Environ: []string{"HOME=" + t.TempDir(), "TESD_ENDPOINTS=" + c.endpoints}, Stderr: &stderr}
+			command := &cobra.Command{Use: "plan"}
+			command.Flags().Bool(c.flag, false, "")
+			endpoint := a.Remote(command).endpointList()[0]
+			a.started = true
+			a.exit(command, &client.Error{Status: c.status, Endpoint: endpoint, Outcome: client.OutcomeNotApplied})
+			if strings.Contains(stderr.String(), "pass --offline") != c.want {
+				t.Errorf("%s:\n%s", c.name, &stderr)
+			}
+		})
 	}
 }
 
+// TestShellQuote checks that a word is quoted only if a shell would otherwise change it.
 func TestShellQuote(t *testing.T) {
 	for text, want := range map[string]string{"": "''", "a-b_1": "a-b_1", "a b": "'a b'", "it's": `'it'\''s'`, "$x": "'$x'"} {
 		if got := phrase.ShellQuote(text); got != want {

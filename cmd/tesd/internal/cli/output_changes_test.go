@@ -9,6 +9,7 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
+// TestTree checks that the changes of a bump are printed as a tree, with each entity below its parent or its cause.
 func TestTree(t *testing.T) {
 	entity := func(id, parent string) client.Entity { return client.Entity{ID: id, ParentVersionID: parent} }
 	chain := []client.Entity{entity("a", "")}

@@ -5,6 +5,8 @@ import (
 	"testing"
 )
 
+// TestOnlyTheHeaderIsBold checks that a table's header is bold, and that an escape sequence in a cell does not reach
+// the terminal.
 func TestOnlyTheHeaderIsBold(t *testing.T) {
 	var out bytes.Buffer
 	(&Page{out: &out, colour: true}).Table([]string{"A", "B"}, [][]string{{"x\x1b[2J", "y"}})
@@ -13,6 +15,8 @@ func TestOnlyTheHeaderIsBold(t *testing.T) {
 	}
 }
 
+// TestTablesFitTheTerminal checks that long cells are cut to the terminal's width, in which a Japanese character takes
+// two columns. A width of 0 means no limit.
 func TestTablesFitTheTerminal(t *testing.T) {
 	rows := [][]string{{"component:booking-service", "4.2.0", "日本語日本語日本語"}}
 	for _, c := range []struct {

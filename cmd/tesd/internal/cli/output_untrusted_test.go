@@ -7,6 +7,8 @@ import (
 	"testing"
 )
 
+// TestPrintableEscapesRunnerCommands checks that text which a CI runner would take for a command is escaped, and only
+// once.
 func TestPrintableEscapesRunnerCommands(t *testing.T) {
 	for text, want := range map[string]string{
 		"::set-output name=a::b":          `\::set-output name=a::b`,
@@ -25,7 +27,8 @@ func TestPrintableEscapesRunnerCommands(t *testing.T) {
 	}
 }
 
-// TestJSONGuard writes one byte at a time, because an encoder can split its output anywhere.
+// TestJSONGuard checks that JSON output hides the commands of CI runners, but decodes to the same value. The test
+// writes one byte at a time, because an encoder can split its output anywhere.
 func TestJSONGuard(t *testing.T) {
 	const value = "### Fixes\n##[error] ##vso[x]"
 	encoded, _ := json.Marshal([]string{value})
@@ -38,11 +41,12 @@ func TestJSONGuard(t *testing.T) {
 	if err := json.Unmarshal(out.Bytes(), &decoded); err != nil || decoded[0] != value {
 		t.Errorf("%s decodes to %q, %v", &out, decoded, err)
 	}
-	if strings.Count(out.String(), "[") != 1 {
+	if strings.Count(out.String(), "[") != 1 { // only the bracket of the array
 		t.Errorf("%s still has a command", &out)
 	}
 }
 
+// TestPrintableJoinsLines checks that several lines become one, unless the caller allows line breaks.
 func TestPrintableJoinsLines(t *testing.T) {
 	for text, want := range map[string]string{
 		"one\ntwo\r\n\n\tthree\n":  "one; two; three",

@@ -30,6 +30,8 @@ func newRegistry(t *testing.T) *client.Client {
 	return c
 }
 
+// TestRead checks that a file of contents is read in each encoding and layout, and that its versions get the registry's
+// spelling. The registry has auth 1.7.2, 1.8.0 and a reverted 2.0.0, old v1.4, sdk 1.0.0 and build 41.
 func TestRead(t *testing.T) {
 	c := newRegistry(t)
 	both := List{"auth": "1.7.2", "@shop/web": "3.0.0"}
@@ -39,45 +41,60 @@ func TestRead(t *testing.T) {
 		want    List
 		remarks string
 	}{
-		"comments and repeats": {"# pins\n\n  auth@v1.7.2 \n@shop/web@3.0.0\nauth@1.7.2", both, "[]"},
-		"trailing comments":    {"auth@1.7.2  # held back by @ana\r@shop/web@3.0.0#new", both, "[]"},
-		"mixed line endings":   {"auth@1.7.2\r\n@shop/web@3.0.0\n", both, "[]"},
-		"joined files":         {"\uFEFFauth@1.7.2\n\uFEFF@shop/web@3.0.0\n", both, "[]"},
-		"UTF-16LE":             {"\xFF\xFE" + strings.Join(strings.Split(text, ""), "\x00") + "\x00", both, "[]"},
-		"UTF-16BE":             {"\xFE\xFF\x00" + strings.Join(strings.Split(text, ""), "\x00"), both, "[]"},
-		"short versions":       {"old@1.4\nsdk@1.0\nbuild@41", List{"old": "v1.4", "sdk": "1.0.0", "build": "41"}, "[]"},
-		"reverted":             {"\nauth@2.0.0\nauth@2.0.0", List{"auth": "2.0.0"}, "[warning: pins:2: auth@2.0.0 was reverted. Check that shop is meant to contain it.]"},
-		"completed":            {"auth@1.8", List{"auth": "1.8.0"}, "[pins:1: auth@1.8 is stored as auth@1.8.0.]"},
+		"comments and repeats": {text: "# pins\n\n  auth@v1.7.2 \n@shop/web@3.0.0\nauth@1.7.2", want: both, remarks: "[]"},
+		"trailing comments":    {text: "auth@1.7.2  # held back by @ana\r@shop/web@3.0.0#new", want: both, remarks: "[]"},
+		"mixed line endings":   {text: "auth@1.7.2\r\n@shop/web@3.0.0\n", want: both, remarks: "[]"},
+		"joined files":         {text: "\uFEFFauth@1.7.2\n\uFEFF@shop/web@3.0.0\n", want: both, remarks: "[]"},
+		"UTF-16LE":             {text: "\xFF\xFE" + strings.Join(strings.Split(text, ""), "\x00") + "\x00", want: both, remarks: "[]"},
+		"UTF-16BE":             {text: "\xFE\xFF\x00" + strings.Join(strings.Split(text, ""), "\x00"), want: both, remarks: "[]"},
+		"short versions": {
+			text: "old@1.4\nsdk@1.0\nbuild@41", want: List{"old": "v1.4", "sdk": "1.0.0", "build": "41"}, remarks: "[]",
+		},
+		"reverted": {
+			text:    "\nauth@2.0.0\nauth@2.0.0",
+			want:    List{"auth": "2.0.0"},
+			remarks: "[warning: pins:2: auth@2.0.0 was reverted. Check that shop is meant to contain it.]",
+		},
+		"completed": {text: "auth@1.8", want: List{"auth": "1.8.0"}, remarks: "[pins:1: auth@1.8 is stored as auth@1.8.0.]"},
 	} {
-		got, remarks, err := Read(t.Context(), c, "shop", "pins", []byte(test.text))
-		if err != nil || !maps.Equal(got, test.want) || fmt.Sprint(remarks) != test.remarks {
-			t.Errorf("%s: got %v and %v (%v), want %v and %s", name, got, remarks, err, test.want, test.remarks)
-		}
+		t.Run(name, func(t *testing.T) {
+			got, remarks, err := Read(t.Context(), c, "shop", "pins", []byte(test.text))
+			if err != nil || !maps.Equal(got, test.want) || fmt.Sprint(remarks) != test.remarks {
+				t.Errorf("got %v and %v (%v), want %v and %s", got, remarks, err, test.want, test.remarks)
+			}
+		})
 	}
 }
 
+// TestReadRefuses checks that a wrong line in the contents of shop gets an error that names the mistake. Only a line
+// that the registry contradicts has a class of error. In the registry, auth has 1.7.2, 1.8.0 and a reserved 1.8.1, and
+// build has 41.
 func TestReadRefuses(t *testing.T) {
 	c := newRegistry(t)
 	for _, test := range []struct {
 		text, want string
 		class      error
 	}{
-		{"# nothing\n", "pins has no components", nil},
-		{"\xFF\xFEa", "pins has the byte order mark of UTF-16", nil},
-		{"auth@1.7.2\n@shop/web", `pins:2: "@shop/web" is not ENTITY@VERSION`, nil},
-		{"auth@", "is not ENTITY@VERSION", nil},
-		{"auth@^1.7.2", "is not ENTITY@VERSION", nil},
-		{"auth@1.7.x", "is not ENTITY@VERSION", nil},
-		{"auth@1.7.2 old@1.4", "is not ENTITY@VERSION", nil},
-		{"auth@1.7", "pins:1: auth@1.7: the version is incomplete", nil},
-		{"auth@1.7.2\nauth@1.8.0", "pins:2: auth@1.8.0: an earlier line has version 1.7.2", nil},
-		{"shop@4.0.0", "cannot contain itself", nil},
-		{"atuh@1.7.2", `pins:1: atuh@1.7.2: entity "atuh" does not exist`, client.ErrNotFound},
-		{"auth@1.7.9", "no such version", client.ErrNotFound},
-		{"auth@1.8.1\nold@1.4\nredis@7.0.0", "2 wrong lines:\n  pins:1: auth@1.8.1: the version is reserved, not released\n  pins:3: redis", client.ErrConflict},
-		{"redis@7.0.0\nauth", "pins has 2 wrong lines", nil},
-		{"build@42", "no such version", client.ErrNotFound},
-		{"auth@1.8.1", "is reserved, not released", client.ErrConflict},
+		{text: "# nothing\n", want: "pins has no components"},
+		{text: "\xFF\xFEa", want: "pins has the byte order mark of UTF-16"},
+		{text: "auth@1.7.2\n@shop/web", want: `pins:2: "@shop/web" is not ENTITY@VERSION`},
+		{text: "auth@", want: "is not ENTITY@VERSION"},
+		{text: "auth@^1.7.2", want: "is not ENTITY@VERSION"},
+		{text: "auth@1.7.x", want: "is not ENTITY@VERSION"},
+		{text: "auth@1.7.2 old@1.4", want: "is not ENTITY@VERSION"},
+		{text: "auth@1.7", want: "pins:1: auth@1.7: the version is incomplete"},
+		{text: "auth@1.7.2\nauth@1.8.0", want: "pins:2: auth@1.8.0: an earlier line has version 1.7.2"},
+		{text: "shop@4.0.0", want: "cannot contain itself"},
+		{text: "atuh@1.7.2", want: `pins:1: atuh@1.7.2: entity "atuh" does not exist`, class: client.ErrNotFound},
+		{text: "auth@1.7.9", want: "no such version", class: client.ErrNotFound},
+		{
+			text:  "auth@1.8.1\nold@1.4\nredis@7.0.0",
+			want:  "2 wrong lines:\n  pins:1: auth@1.8.1: the version is reserved, not released\n  pins:3: redis",
+			class: client.ErrConflict,
+		},
+		{text: "redis@7.0.0\nauth", want: "pins has 2 wrong lines"},
+		{text: "build@42", want: "no such version", class: client.ErrNotFound},
+		{text: "auth@1.8.1", want: "is reserved, not released", class: client.ErrConflict},
 	} {
 		_, _, err := Read(t.Context(), c, "shop", "pins", []byte(test.text))
 		if err == nil || !strings.Contains(err.Error(), test.want) {

@@ -131,6 +131,8 @@ func story(tb testing.TB) (s *site, backup []byte) {
 	return s, backup
 }
 
+// TestKillAtAnyByte checks that a journal that was cut off at any byte is continued, and then restores everything that
+// story did.
 func TestKillAtAnyByte(t *testing.T) {
 	s, backup := story(t)
 	whole := s.lines()
@@ -147,6 +149,8 @@ func TestKillAtAnyByte(t *testing.T) {
 	}
 }
 
+// TestOtherFilesAreNotWritten checks that a file that is no journal of this format is refused for writing and for
+// restoring, and stays unchanged.
 func TestOtherFilesAreNotWritten(t *testing.T) {
 	s, backup := story(t)
 	for _, text := range []string{"notes", "notes\n", "\n", `{"name":"app"}`, "{}\n", `{"journal":2,"clusterId":"c1"}` + "\n", string(backup), strings.Repeat("\x00", 1<<17)} {
@@ -162,6 +166,9 @@ func TestOtherFilesAreNotWritten(t *testing.T) {
 	wantError(t, err, client.ErrVerification, "empty")
 }
 
+// TestDamage checks that a changed or missing line is reported as a gap by a restore, and keeps the journal from being
+// continued. Line 1 is the header, 2 has definitions, 3 to 6 are receipts, 8 is a deletion, and 7 and 9 are
+// checkpoints.
 func TestDamage(t *testing.T) {
 	s, backup := story(t)
 	whole := strings.SplitAfter(string(s.lines()), "\n")
@@ -170,15 +177,23 @@ func TestDamage(t *testing.T) {
 		old, new string // the whole line if old is empty
 		gaps     []string
 	}{
-		"a version":        {4, "1.1.0", "1.1.1", []string{"line 4 is damaged", "registry shop lacks the revisions 2 to 2"}},
-		"a registry":       {6, `"shop"`, `"ship"`, []string{"line 6 is damaged"}},
-		"zeros":            {8, "", "\x00\x00\n", []string{"line 8 is damaged"}},
-		"no last receipt":  {6, "", "", []string{"lines are missing before line 6"}},
-		"no deletion":      {8, "", "", []string{"lines are missing before line 8"}},
-		"a second cluster": {9, "c1", "c2", []string{"line 9 is damaged"}},
-		"no definitions": {2, "", "", []string{
-			"lines are missing before line 6", `registry shop has the versions of app, but needs "tesd apply" for their definitions`,
-		}},
+		"a version": {
+			line: 4,
+			old:  "1.1.0",
+			new:  "1.1.1",
+			gaps: []string{"line 4 is damaged", "registry shop lacks the revisions 2 to 2"},
+		},
+		"a registry":       {line: 6, old: `"shop"`, new: `"ship"`, gaps: []string{"line 6 is damaged"}},
+		"zeros":            {line: 8, new: "\x00\x00\n", gaps: []string{"line 8 is damaged"}},
+		"no last receipt":  {line: 6, gaps: []string{"lines are missing before line 6"}},
+		"no deletion":      {line: 8, gaps: []string{"lines are missing before line 8"}},
+		"a second cluster": {line: 9, old: "c1", new: "c2", gaps: []string{"line 9 is damaged"}},
+		"no definitions": {
+			line: 2,
+			gaps: []string{
+				"lines are missing before line 6", `registry shop has the versions of app, but needs "tesd apply" for their definitions`,
+			},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			lines := slices.Clone(whole)
@@ -194,6 +209,8 @@ func TestDamage(t *testing.T) {
 			}
 		})
 	}
+
+	// A journal that ends before its first checkpoint is incomplete too.
 	wantGaps(t, backup, []byte(strings.Join(whole[:6], "")), "the journal had not yet caught up with the cluster")
 }
 
@@ -244,30 +261,45 @@ func TestMissingSignatures(t *testing.T) {
 	}
 }
 
+// TestOtherHistories checks that a journal is neither continued from a cluster with another history, nor restored onto
+// its backup. The journal has revisions 1 to 4 of shop in cluster c1.
 func TestOtherHistories(t *testing.T) {
 	s, _ := story(t)
 	lines := s.lines()
 	for _, c := range []struct {
+		name               string
 		clusterID          string
-		bumps              int
-		following, restore string
+		bumps              int    // of the other cluster, after revision 1
+		following, restore string // a part of the error of each; an empty one is not checked
 	}{
-		{"c2", 3, "it belongs to cluster c1, but the nodes belong to cluster c2", "the backup belongs to cluster c2"},
-		{"c1", 2, "registry shop has lost revision 4", "differ at revision 3"},
-		{"c1", 3, "differ at revision 4", "differ at revision 4"},
-		{"c1", 4, "differ at revision 4", ""},
+		{
+			name: "another cluster", clusterID: "c2", bumps: 3,
+			following: "it belongs to cluster c1, but the nodes belong to cluster c2",
+			restore:   "the backup belongs to cluster c2",
+		},
+		{
+			name: "a shorter history", clusterID: "c1", bumps: 2, following: "registry shop has lost revision 4",
+			restore: "differ at revision 3",
+		},
+		{
+			name: "a history of the same length", clusterID: "c1", bumps: 3, following: "differ at revision 4",
+			restore: "differ at revision 4",
+		},
+		{name: "a longer history", clusterID: "c1", bumps: 4, following: "differ at revision 4"},
 	} {
-		other := newSite(t, c.clusterID, 0)
-		other.run("shop", app)
-		other.run("shop", slices.Repeat([]fsm.Op{minor}, c.bumps)...)
-		other.write(lines)
-		wantError(t, other.once(nil), client.ErrGap, c.following)
-		if !bytes.Equal(other.lines(), lines) {
-			t.Errorf("%+v: the file was changed", c)
-		}
-		if _, _, err := restore(other.backup(), lines); c.restore != "" {
-			wantError(t, err, client.ErrVerification, c.restore)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			other := newSite(t, c.clusterID, 0)
+			other.run("shop", app)
+			other.run("shop", slices.Repeat([]fsm.Op{minor}, c.bumps)...)
+			other.write(lines)
+			wantError(t, other.once(nil), client.ErrGap, c.following)
+			if !bytes.Equal(other.lines(), lines) {
+				t.Errorf("%+v: the file was changed", c)
+			}
+			if _, _, err := restore(other.backup(), lines); c.restore != "" {
+				wantError(t, err, client.ErrVerification, c.restore)
+			}
+		})
 	}
 }
 
@@ -295,10 +327,12 @@ func TestJournalsJoinedNewestFirst(t *testing.T) {
 	}
 }
 
+// TestTrimmedHistory checks that a journal reports a lasting gap if the cluster drops revisions before the journal has
+// read them.
 func TestTrimmedHistory(t *testing.T) {
 	for name, isKnown := range map[string]bool{"of a known registry": true, "of a new registry": false} {
 		t.Run(name, func(t *testing.T) {
-			s := newSite(t, "c1", 2)
+			s := newSite(t, "c1", 2) // keeps two revisions
 			gap := "registry shop lacks the revisions 1 to 3"
 			backup := s.backup()
 			if !isKnown {
@@ -308,6 +342,8 @@ func TestTrimmedHistory(t *testing.T) {
 				s.catchUp()
 				gap = "registry shop lacks the revisions 2 to 3"
 			}
+
+			// Of revisions 1 to 5, the cluster now has only 4 and 5. Every run reports the gap, and adds no checkpoint.
 			s.run("shop", minor, minor, minor, minor)
 			for range 2 {
 				wantError(t, s.once(nil), client.ErrGap, gap)
@@ -317,6 +353,8 @@ func TestTrimmedHistory(t *testing.T) {
 			if n := bytes.Count(s.lines(), []byte("completeUntil")); n != 1 {
 				t.Errorf("there are %d checkpoints", n)
 			}
+
+			// A restore reports the gap too, but still reaches the latest version.
 			view, replayed, _ := restore(backup, s.lines())
 			r, _ := view.Registry("shop")
 			if e, _ := r.Entity("app"); replayed.Gaps[0] != gap || e.CurrentVersion != "1.4.0" {
@@ -326,20 +364,23 @@ func TestTrimmedHistory(t *testing.T) {
 	}
 }
 
+// TestNewJournalOfATrimmedHistory checks that a journal can begin when the cluster has already dropped revisions. Those
+// are a gap only for a backup that lacks them.
 func TestNewJournalOfATrimmedHistory(t *testing.T) {
-	s := newSite(t, "c1", 2)
+	s := newSite(t, "c1", 2) // keeps two revisions
 	s.run("shop", app)
-	older := s.backup()
-	s.run("shop", minor, minor, minor, minor)
+	older := s.backup()                       // at revision 1
+	s.run("shop", minor, minor, minor, minor) // revisions 2 to 5, of which 4 and 5 are kept
 	if status := must(journal.Check(bytes.NewReader(s.catchUp()))); status.Trimmed != 1 {
-		t.Errorf("the status is %+v", status)
+		t.Errorf("the status is %+v, want one registry with a trimmed history", status)
 	}
 	wantGaps(t, older, s.lines(), "registry shop lacks the revisions 2 to 3")
 	wantGaps(t, s.backup(), s.lines())
 }
 
-// TestTrimmedBeforeTheFirstCheckpoint stops a journal after its header. A backup from that time would need the revisions
-// that the cluster then drops.
+// TestTrimmedBeforeTheFirstCheckpoint checks that revisions that are dropped after a journal has begun are a gap, even
+// before its first checkpoint. The test stops a journal after its header. A backup from that time would need the
+// revisions that the cluster then drops.
 func TestTrimmedBeforeTheFirstCheckpoint(t *testing.T) {
 	for registry, gap := range map[string]string{"shop": "registry shop lacks the revisions 1 to 3", "young": "registry young lacks"} {
 		s := newSite(t, "c1", 2)
@@ -354,33 +395,53 @@ func TestTrimmedBeforeTheFirstCheckpoint(t *testing.T) {
 	}
 }
 
+// TestAfter checks that a new journal can begin after a backup. It then holds only the later revisions, so it completes
+// that backup, but not an older one.
 func TestAfter(t *testing.T) {
 	s := newSite(t, "c1", 0)
-	s.run("shop", app)
-	older := s.backup()
-	s.run("shop", minor)
-	first, newer := s.catchUp(), s.node.View()
-	s.write(nil)
-	wantError(t, s.once(new(newSite(t, "c2", 0).node.View())), client.ErrGap, "the backup belongs to cluster c2")
-	wantError(t, s.once(&newer), nil, "")
-	wantGaps(t, older, s.lines(), "registry shop lacks the revisions 2 to 2")
+	s.run("shop", app) // revision 1 is app 1.0.0
+	backupAt1 := s.backup()
+	s.run("shop", minor) // revision 2 is app 1.1.0
+	stateAt2 := s.node.View()
+	journalUpTo2 := s.catchUp()
+	s.write(nil) // empties the file, so that the next run begins a new journal
 
-	s.run("shop", minor)
-	wantError(t, s.once(new(s.node.View())), nil, "") // the file keeps its start
+	// The journal cannot begin after the backup of another cluster.
+	otherCluster := newSite(t, "c2", 0).node.View()
+	wantError(t, s.once(&otherCluster), client.ErrGap, "the backup belongs to cluster c2")
+
+	// It begins after revision 2, so a restore of the older backup lacks that revision.
+	wantError(t, s.once(&stateAt2), nil, "")
+	wantGaps(t, backupAt1, s.lines(), "registry shop lacks the revisions 2 to 2")
+
+	// Once the journal has begun, a newer backup does not move its start.
+	s.run("shop", minor) // revision 3 is app 1.2.0
+	stateAt3 := s.node.View()
+	wantError(t, s.once(&stateAt3), nil, "")
 	if n := bytes.Count(s.lines(), []byte(`"receipt"`)); n != 1 {
-		t.Errorf("the file has %d receipts", n)
+		t.Errorf("the file has %d receipts, want only that of revision 3", n)
 	}
-	const all = "1.2.0 released*, 1.1.0 released, 1.0.0 released"
-	wantVersions(t, wantGaps(t, backupOf(newer), s.lines()), "shop", "app", all)
-	wantVersions(t, wantGaps(t, older, append(first, s.lines()...)), "shop", "app", all)
+
+	// The journal completes its own backup. Together with the first journal, it also completes the older one.
+	const all = "1.2.0 released*, 1.1.0 released, 1.0.0 released" // * marks the current version
+	fromNewer := wantGaps(t, backupOf(stateAt2), s.lines())
+	wantVersions(t, fromNewer, "shop", "app", all)
+	fromOlder := wantGaps(t, backupAt1, slices.Concat(journalUpTo2, s.lines()))
+	wantVersions(t, fromOlder, "shop", "app", all)
 }
 
+// TestListWithoutDeletedRegistries checks that a journal writes no checkpoint if the list of registries does not say
+// which were deleted, since it may then be incomplete.
 func TestListWithoutDeletedRegistries(t *testing.T) {
 	s := newSite(t, "c1", 0)
 	s.run("shop", app)
 	node := s.routes
+
+	// A token for only some registries gets such a list.
 	s.routes = bug{list: func(l *client.RegistriesResponse) { l.Deleted = nil }}.inNode(node)
 	wantError(t, s.once(nil), client.ErrNotAllowed, "only some registries")
+
+	// A node of an older release also leaves out the cluster's id.
 	s.routes = bug{list: func(l *client.RegistriesResponse) { l.Deleted, l.ClusterID = nil, "" }}.inNode(node)
 	wantError(t, s.once(nil), client.ErrUnavailable, "older release")
 	if !bytes.Contains(s.lines(), []byte("receipt")) || bytes.Contains(s.lines(), []byte("completeUntil")) {
@@ -388,6 +449,8 @@ func TestListWithoutDeletedRegistries(t *testing.T) {
 	}
 }
 
+// TestOneWriter checks that an open journal cannot be opened again, and that its writer notices when the file is moved
+// away.
 func TestOneWriter(t *testing.T) {
 	s := newSite(t, "c1", 0)
 	f := must(journal.Open(s.path, s.routes.client(), nil))
@@ -399,6 +462,8 @@ func TestOneWriter(t *testing.T) {
 	}
 }
 
+// TestFileThatAnotherProgramChanges checks that the writer of a journal stops, and leaves the file alone, if another
+// program has changed its length.
 func TestFileThatAnotherProgramChanges(t *testing.T) {
 	for name, change := range map[string]func([]byte) []byte{
 		"extended":  func(lines []byte) []byte { return append(lines, "a note\n"...) },
@@ -415,12 +480,14 @@ func TestFileThatAnotherProgramChanges(t *testing.T) {
 	}
 }
 
+// TestFollow checks that following an idle cluster costs one request a second and few checkpoints, and that it outlasts
+// an outage.
 func TestFollow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, "c1", 0)
 		s.run("shop", app)
 		s.catchUp()
-		requests, isDown := make(chan bool, 1000), make(chan bool, 1)
+		requests, isDown := make(chan bool, 1000), make(chan bool, 1) // their lengths serve as a counter and a flag
 		c := transport(func(r *http.Request) (*http.Response, error) {
 			if requests <- true; len(isDown) > 0 {
 				return nil, syscall.ECONNREFUSED
@@ -434,10 +501,13 @@ func TestFollow(t *testing.T) {
 		var reports []error
 		go func() { ended <- f.Follow(ctx, time.Second, func(err error) { reports = append(reports, err) }) }()
 
+		// Rounds run at seconds 0 to 25, and add three checkpoints to the one that the file had.
 		<-time.After(25500 * time.Millisecond)
 		if checkpoints := bytes.Count(s.lines(), []byte("completeUntil")); len(requests) != 26 || checkpoints != 1+3 {
 			t.Errorf("26 idle rounds have made %d requests and %d checkpoints", len(requests), checkpoints-1)
 		}
+
+		// An outage is reported once, and so is its end. The bump that happened meanwhile is fetched.
 		isDown <- true
 		s.run("shop", minor)
 		<-time.After(time.Minute)

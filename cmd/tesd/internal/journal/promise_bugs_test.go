@@ -26,7 +26,8 @@ type bug struct {
 	want string // is in a finding
 }
 
-// TestPlantedBugs shows that TestPromise can fail.
+// TestPlantedBugs shows that TestPromise can fail: for each planted bug, one of 100 seeds must give a finding with the
+// text in want.
 func TestPlantedBugs(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	for name, b := range map[string]bug{

@@ -10,6 +10,8 @@ import (
 	"github.com/tesd/tesd/internal/text/textfile"
 )
 
+// TestFilesAsEditorsSaveThem checks that a registry file in JSON or YAML is read in UTF-8 and UTF-16, with a byte order
+// mark, and with CRLF. Each example is a short text in one such format.
 func TestFilesAsEditorsSaveThem(t *testing.T) {
 	for _, example := range []string{"", "\ufeff", "\r\n", "\xff\xfe\r\x00\n\x00", "\xfe\xff"} {
 		_, format, _ := textfile.Decode([]byte(example))
@@ -28,6 +30,8 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 	}
 }
 
+// TestFilesAsPeopleWriteThem checks that empty fields, document markers and a counter without quotes are accepted, and
+// that ambiguous YAML gets an error.
 func TestFilesAsPeopleWriteThem(t *testing.T) {
 	const counter = "- id: app\n  scheme: counter\n  currentVersion: 41\n"
 	for text, wantError := range map[string]string{
@@ -48,6 +52,8 @@ func TestFilesAsPeopleWriteThem(t *testing.T) {
 	}
 }
 
+// TestMergeFillsEmptyFields checks that Merge fills keys that have no value, and writes 1.10 so that it is not read as
+// a number.
 func TestMergeFillsEmptyFields(t *testing.T) {
 	found := fsm.Entity{ID: "app", CurrentVersion: "1.10", Group: new("g"), Files: []fsm.File{{Path: "VERSION", Pattern: "(.+)"}}}
 	const text = "- id: app\n  currentVersion: 1\n  group:\n  files:\n---\n"

@@ -79,6 +79,8 @@ func finishExamples(t *testing.T, node exampleNode, changed map[string]uint64) {
 	}
 }
 
+// TestExamplesSurviveChangesOfLeader checks that each command of the examples is applied exactly once, although the
+// node fails as it does when the leader changes.
 func TestExamplesSurviveChangesOfLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { finishExamples(t, &unsteadyNode{Node: newExampleNode()}, nil) })
 }
@@ -97,6 +99,8 @@ func (n *stoppingNode) Propose(ctx context.Context, c fsm.Command) (fsm.Result, 
 	return n.Node.Propose(ctx, c)
 }
 
+// TestExamplesAreCompletedAfterEveryStep checks that a second start completes the example registries, after whichever
+// write the first one stopped.
 func TestExamplesAreCompletedAfterEveryStep(t *testing.T) {
 	for steps, done := 0, false; !done; steps++ {
 		node := newExampleNode()
@@ -105,18 +109,19 @@ func TestExamplesAreCompletedAfterEveryStep(t *testing.T) {
 	}
 }
 
+// TestExamplesLeaveChangesOfUsers checks that an unfinished example is not continued once a user has changed it.
 func TestExamplesLeaveChangesOfUsers(t *testing.T) {
 	for name, test := range map[string]struct {
 		op   fsm.Op
-		want uint64
+		want uint64 // the final revision of the registry, or 0 if it is gone
 	}{
-		"bumped":  {fsm.Bump{EntityID: "@seaway/kiosk", Scope: fsm.Patch}, 3},
-		"frozen":  {fsm.Freeze{Frozen: true}, 2},
-		"deleted": {fsm.DeleteRegistry{}, 0},
+		"bumped":  {op: fsm.Bump{EntityID: "@seaway/kiosk", Scope: fsm.Patch}, want: 3},
+		"frozen":  {op: fsm.Freeze{Frozen: true}, want: 2},
+		"deleted": {op: fsm.DeleteRegistry{}, want: 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			node := newExampleNode()
-			addExamples(t.Context(), &stoppingNode{node, 2})
+			addExamples(t.Context(), &stoppingNode{node, 2}) // stops after two writes
 			result, err := node.Propose(t.Context(), fsm.Command{Registry: "example-apps", Actor: "anonymous", Op: test.op})
 			if err != nil || result.Refusal != nil {
 				t.Fatal(err, result.Refusal)
@@ -141,6 +146,8 @@ func (stalledNode) Propose(ctx context.Context, _ fsm.Command) (fsm.Result, erro
 	return fsm.Result{}, cluster.ErrUnknownOutcome
 }
 
+// TestExamplesDoNotWaitForever checks that adding the examples gives up after a minute, or as soon as it is
+// interrupted.
 func TestExamplesDoNotWaitForever(t *testing.T) {
 	for _, test := range []struct {
 		name        string
@@ -149,9 +156,18 @@ func TestExamplesDoNotWaitForever(t *testing.T) {
 		wantWait    time.Duration
 		wantErr     error
 	}{
-		{"no leader", leaderlessNode{newExampleNode()}, time.Hour, time.Minute, cluster.ErrNoLeader},
-		{"stalled", stalledNode{newExampleNode()}, time.Hour, time.Minute, cluster.ErrUnknownOutcome},
-		{"interrupted", leaderlessNode{newExampleNode()}, time.Second, time.Second, cluster.ErrNoLeader},
+		{
+			name: "no leader", node: leaderlessNode{newExampleNode()}, interrupted: time.Hour, wantWait: time.Minute,
+			wantErr: cluster.ErrNoLeader,
+		},
+		{
+			name: "stalled", node: stalledNode{newExampleNode()}, interrupted: time.Hour, wantWait: time.Minute,
+			wantErr: cluster.ErrUnknownOutcome,
+		},
+		{
+			name: "interrupted", node: leaderlessNode{newExampleNode()}, interrupted: time.Second,
+			wantWait: time.Second, wantErr: cluster.ErrNoLeader,
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -8,6 +8,8 @@ import (
 	"time"
 )
 
+// TestLongestIdleConnectionIsClosed checks that a third idle connection closes the one that has been idle longest. That
+// is number 1, because number 0 is active.
 func TestLongestIdleConnectionIsClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		track := limitIdle(2)

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// TestJSONLog compares each line with that of hclog.
+// TestJSONLog checks that the node's own JSON logger writes the same fields as hclog, for usual and unusual arguments.
 func TestJSONLog(t *testing.T) {
 	var ours, theirs bytes.Buffer
 	mine := newJSONLog("tesd", hclog.Info, &ours)
@@ -55,6 +55,8 @@ func TestJSONLog(t *testing.T) {
 			}
 		})
 	}
+
+	// Unlike hclog, it keeps the order of fields, and writes durations in milliseconds.
 	ours.Reset()
 	mine.Named("http").Info("it happened", "z", 1, "a", "2")
 	if want := `"z":1,"a":"2"}`; !strings.Contains(ours.String(), want) {

@@ -27,6 +27,8 @@ func (w *gatedWriter) Write(p []byte) (int, error) {
 	return w.Buffer.Write(p)
 }
 
+// TestLogDoesNotWaitForItsReader checks that logging never blocks. While the output hangs, lines beyond the buffer's 64
+// bytes are dropped, and their number is logged later.
 func TestLogDoesNotWaitForItsReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &gatedWriter{open: make(chan struct{})}
@@ -56,6 +58,8 @@ func TestLogDoesNotWaitForItsReader(t *testing.T) {
 	})
 }
 
+// TestLogIsWrittenSoon checks that a single line is written within logFlushEvery, without waiting for the buffer to
+// fill.
 func TestLogIsWrittenSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &gatedWriter{open: make(chan struct{})}

@@ -2,6 +2,7 @@ package server
 
 import "testing"
 
+// TestAddressWithHost checks that an HTTP address without a specific host takes that of the raft address.
 func TestAddressWithHost(t *testing.T) {
 	for _, c := range []struct{ address, raft, want string }{
 		{"127.0.0.1:8001", "127.0.0.1:9001", "127.0.0.1:8001"},

@@ -2,6 +2,8 @@ package shell
 
 import "testing"
 
+// TestNeedsCmd checks that a script runs in cmd.exe only on Windows without sh, and only if it is one line without a
+// shell variable.
 func TestNeedsCmd(t *testing.T) {
 	for _, c := range []struct {
 		system     string
@@ -9,16 +11,16 @@ func TestNeedsCmd(t *testing.T) {
 		script     string
 		want       bool
 	}{
-		{"windows", false, "npm run build", true},
-		{"windows", false, `echo "a b" && echo %TESD_VERSION%`, true},
-		{"windows", false, "npm run build\n", true}, // a block of YAML ends with a line break
-		{"windows", false, "npm run build\r\n", true},
-		{"windows", false, "npm ci\nnpm run build", false},
-		{"windows", false, "npm ci\rnpm run build", false},
-		{"windows", false, "echo $TESD_VERSION", false},
-		{"windows", true, "npm run build", false},
-		{"linux", false, "npm run build", false},
-		{"darwin", true, "npm run build", false},
+		{system: "windows", script: "npm run build", want: true},
+		{system: "windows", script: `echo "a b" && echo %TESD_VERSION%`, want: true},
+		{system: "windows", script: "npm run build\n", want: true}, // a block of YAML ends with a line break
+		{system: "windows", script: "npm run build\r\n", want: true},
+		{system: "windows", script: "npm ci\nnpm run build", want: false},
+		{system: "windows", script: "npm ci\rnpm run build", want: false},
+		{system: "windows", script: "echo $TESD_VERSION", want: false},
+		{system: "windows", isShInPath: true, script: "npm run build", want: false},
+		{system: "linux", script: "npm run build", want: false},
+		{system: "darwin", isShInPath: true, script: "npm run build", want: false},
 	} {
 		if got := needsCmd(c.system, c.isShInPath, c.script); got != c.want {
 			t.Errorf("needsCmd(%q, %t, %q) = %t", c.system, c.isShInPath, c.script, got)
@@ -26,6 +28,7 @@ func TestNeedsCmd(t *testing.T) {
 	}
 }
 
+// TestShLine checks how quotes and backslashes in a script are escaped in the command line for sh on Windows.
 func TestShLine(t *testing.T) {
 	for script, want := range map[string]string{
 		"cat <<END\na\nEND": "cat <<END\na\nEND",
@@ -39,6 +42,7 @@ func TestShLine(t *testing.T) {
 	}
 }
 
+// TestBatchLine checks that an argument of a batch file is quoted if cmd.exe would split or interpret it.
 func TestBatchLine(t *testing.T) {
 	const npm = `C:\Program Files\nodejs\npm.cmd`
 	for arg, want := range map[string]string{
@@ -57,6 +61,7 @@ func TestBatchLine(t *testing.T) {
 	}
 }
 
+// TestCommandPassesOptions checks that an option reaches the shell: with -e, a script stops at its first failure.
 func TestCommandPassesOptions(t *testing.T) {
 	const script = "echo a\nfalse\necho b"
 	if out, err := Command(script).Output(); err != nil || string(out) != "a\nb\n" {

@@ -7,6 +7,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 )
 
+// TestHasDigest checks that the version 1.7.3 counts as pinned by a digest only if the digest belongs to the same
+// image.
 func TestHasDigest(t *testing.T) {
 	for text, want := range map[string]bool{
 		"image: auth:1.7.3@DIGEST":                                                       true,

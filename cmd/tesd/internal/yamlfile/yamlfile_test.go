@@ -7,7 +7,10 @@ import (
 	"testing"
 )
 
+// TestParseRejectsCheaply checks that invalid YAML is refused with at most 1 MiB of memory, even if its aliases form a
+// loop or expand exponentially.
 func TestParseRejectsCheaply(t *testing.T) {
+	// nested returns twelve levels of anchors, each of which refers nine times to the one before.
 	nested := func(first, next string) string {
 		text := "a0: &a0 " + first + "\n"
 		for i := range 12 {
@@ -35,6 +38,8 @@ func TestParseRejectsCheaply(t *testing.T) {
 	}
 }
 
+// TestParseNamesInvisibleCharacters checks that a syntax error caused by a character that looks like a space names that
+// character and its position.
 func TestParseNamesInvisibleCharacters(t *testing.T) {
 	const invisible = "the file is not valid YAML: the line has an invisible character, "
 	for text, want := range map[string]string{
@@ -52,6 +57,8 @@ func TestParseNamesInvisibleCharacters(t *testing.T) {
 	}
 }
 
+// TestParseDoesNotBlameHarmlessCharacters checks that a no-break space inside quotes is not named as the cause of an
+// unrelated error.
 func TestParseDoesNotBlameHarmlessCharacters(t *testing.T) {
 	_, err := Parse([]byte("a: \"Note\u00a0: x\"\nc: d: e"))
 	if err == nil || strings.Contains(err.Error(), "invisible") {
@@ -59,6 +66,8 @@ func TestParseDoesNotBlameHarmlessCharacters(t *testing.T) {
 	}
 }
 
+// TestMergePrecedence checks that a mapping's own keys win over merged ones, and earlier merged mappings over later
+// ones. Each value names the mapping that it comes from.
 func TestMergePrecedence(t *testing.T) {
 	documents, err := Parse([]byte("- &x {a: x, b: x, <<: {c: inner}}\n- {<<: [*x, {b: y, c: y, d: y}], a: own}"))
 	if err != nil {

@@ -37,6 +37,8 @@ func shell(t *testing.T, script string) *exec.Cmd {
 	return cmd
 }
 
+// TestCancelStopsEveryProcess checks that canceling a job ends all its descendants, and never counts as success.
+// $UPLOAD prints a line, which triggers the cancellation, and then blocks. Code 143 stands for SIGTERM.
 func TestCancelStopsEveryProcess(t *testing.T) {
 	for name, c := range map[string]struct {
 		script, output string
@@ -72,6 +74,8 @@ func TestCancelStopsEveryProcess(t *testing.T) {
 	}
 }
 
+// TestFailure checks that a failed job has its exit code. It is unsettled, so that its effect is uncertain, if a signal
+// ended it or it left a process behind.
 func TestFailure(t *testing.T) {
 	for script, want := range map[string]job.Error{
 		`exit 42`:                  {Code: 42},
