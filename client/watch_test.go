@@ -190,7 +190,7 @@ func TestWatchReconnects(t *testing.T) {
 		}
 	}
 	all := strings.Join(troubles, "\n")
-	for _, want := range []string{"connection refused", "503", strconv.Itoa(websocket.CloseServiceRestart), dead.URL, proxy.URL} {
+	for _, want := range []string{"refused", "503", strconv.Itoa(websocket.CloseServiceRestart), dead.URL, proxy.URL} {
 		if !strings.Contains(all, want) {
 			t.Errorf("the reported failures do not contain %s:\n%s", want, all)
 		}

@@ -238,7 +238,7 @@ func TestRestoreRefuses(t *testing.T) {
 	if _, err := cluster.RestoreDir(dir, "n1", peers, bytes.NewReader(good), nil); err == nil || !strings.Contains(err.Error(), "not empty") {
 		t.Errorf("a directory in use was restored to: %v", err)
 	}
-	if info, err := os.Stat(dir); err != nil || info.Mode().Perm() != 0o700 {
+	if info, err := os.Stat(dir); err != nil || !testenv.HasMode(info, 0o700) {
 		t.Errorf("the directory is %v, %v", info, err)
 	}
 

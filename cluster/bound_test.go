@@ -16,6 +16,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestFullCluster checks that the state limit of one follower stops new versions at every node, until a registry is
@@ -129,6 +130,7 @@ func TestFullClusterForgetsKeys(t *testing.T) {
 // TestLargerFollowerStaysFull gives n3 a larger state than the others have. Its limit must still count after an entry that has
 // no commands, such as a change of the membership.
 func TestLargerFollowerStaysFull(t *testing.T) {
+	testenv.SkipOnWindows(t, "to remove a file that is open")
 	const limit = 1 << 20
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {

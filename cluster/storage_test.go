@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // alone opens a node that is a cluster of its own, on a real directory and port.
@@ -101,6 +102,7 @@ func ready(n *cluster.Node) bool {
 // TestDirectoryOutlivesItsNode checks that a data directory keeps the state across restarts, is private to its user,
 // and is refused by another node.
 func TestDirectoryOutlivesItsNode(t *testing.T) {
+	testenv.SkipOnWindows(t, "permission bits")
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 

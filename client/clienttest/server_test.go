@@ -8,7 +8,6 @@ import (
 	"runtime"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -129,7 +128,7 @@ func TestClose(t *testing.T) {
 	if _, err := bump(t, c); !errors.Is(err, client.ErrUnavailable) {
 		t.Errorf("after Close a bump returned %v", err)
 	}
-	if _, err := http.Get(srv.URL); !errors.Is(err, syscall.ECONNREFUSED) {
+	if _, err := http.Get(srv.URL); err == nil || !strings.Contains(err.Error(), "refused") {
 		t.Errorf("after Close a connection returned %v", err)
 	}
 	if got := srv.Version(shop); got != "1.4.2" {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestAccess checks that a cluster with TLS accepts only callers with a token, that a lost admin token can be replaced,
@@ -52,7 +53,7 @@ func TestAccess(t *testing.T) {
 	node, env := serve()
 	node.log.await(t, `"admin_appointed"`)
 	file := node.log.await(t, `"admin_token_written".*"file":"([^"]+)"`)[1]
-	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
+	if info, err := os.Stat(file); err != nil || !testenv.HasMode(info, 0o600) {
 		t.Errorf("the file with the token: %v, %v", info, err)
 	}
 	admin := strings.TrimSpace(read(file))

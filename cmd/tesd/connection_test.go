@@ -15,9 +15,11 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/client/clienttest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 func TestWatchFollowsCAFile(t *testing.T) {
+	testenv.Need(t, "sh")
 	t.Parallel()
 	node := clienttest.New(t)
 	tesd(t, nil, "migrate", "example-registry.json", "--endpoints", node.URL)

@@ -131,7 +131,7 @@ func TestDevNamesOtherPorts(t *testing.T) {
 	defer l.Close()
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	dev := start(t, nil, "dev", "--port-base", port)
-	if code := <-dev.code; code != cli.ExitFailed || !strings.Contains(dev.log.String(), "address already in use; choose other ports with --port-base\n") {
+	if code := <-dev.code; code != cli.ExitFailed || !strings.Contains(dev.log.String(), "; choose other ports with --port-base\n") {
 		t.Errorf("the exit code is %d and the message %q", code, dev.log)
 	}
 }

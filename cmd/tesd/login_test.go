@@ -14,6 +14,7 @@ import (
 
 	"github.com/tesd/tesd/client/clienttest"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestLogin follows a user through login, checkouts with a tesd.yaml, and logout. A second server, which the user never
@@ -58,7 +59,7 @@ func TestLogin(t *testing.T) {
 	expect(cli.ExitUsage, "expected one token", "", login)
 	expect(cli.ExitNotAllowed, "nothing was saved", "tesd_wrong", login)
 	expect(cli.ExitDone, "Logged in to "+secure.URL, reader, login)
-	if info, err := os.Stat(saved); err != nil || info.Mode().Perm() != 0o600 {
+	if info, err := os.Stat(saved); err != nil || !testenv.HasMode(info, 0o600) {
 		t.Fatalf("the saved file is %v, %v", info, err)
 	}
 	write("ca.pem", "") // the login has its own copy

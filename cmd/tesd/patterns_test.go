@@ -9,11 +9,13 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/rogpeppe/go-internal/txtar"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // runScripts is [testscript.Run] with patterns that do not match a hash, a time or a port by chance; see literalNumbers.
 // The commands stdout, stderr and grep cannot be replaced, so it runs copies of the scripts, with the same line numbers.
 func runScripts(t *testing.T, p testscript.Params) {
+	testenv.SkipOnWindows(t, "the programs, paths and error messages of Unix")
 	if p.UpdateScripts { // the results belong in the originals
 		testscript.RunT(scriptTest{t}, p)
 		return

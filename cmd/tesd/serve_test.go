@@ -17,6 +17,7 @@ import (
 	gometrics "github.com/armon/go-metrics"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // entities returns the number of entities of the node at address, as soon as it has some.
@@ -68,6 +69,7 @@ func awaitNotice(t *testing.T, systemd net.PacketConn, want string) {
 // no file, and reports its status to systemd. The test is not parallel, because raft sends its metrics to the node that
 // started last in the process.
 func TestServe(t *testing.T) {
+	testenv.SkipOnWindows(t, "a datagram socket like that of systemd")
 	dir := t.TempDir()
 	file := filepath.Join(dir, "registry.json")
 	if err := os.WriteFile(file, exampleRegistry, 0o600); err != nil {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc/oidctest"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // newGitHub starts a server that signs tokens for a job of GitHub Actions, and serves the files by their paths. The job
@@ -57,6 +58,7 @@ func newGitHub(t *testing.T, files map[string][]byte) (url string, job []string)
 // TestTrust checks that a job of GitHub Actions can release with its OIDC token alone, and only within the rights of
 // the trust.
 func TestTrust(t *testing.T) {
+	testenv.Need(t, "true")
 	github, job := newGitHub(t, nil)
 	dev := start(t, nil, "dev", "--port-base", "0")
 	urls := strings.Fields(dev.out.await(t, `three nodes is ready:\n(.*)\n`)[1])

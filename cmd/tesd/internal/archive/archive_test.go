@@ -20,6 +20,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/archive"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // withSite runs a test with a cluster whose follower has stored a base and two bumps.
@@ -79,7 +80,7 @@ func (s *site) wantExact() *archive.Replayed {
 
 func wantText(t *testing.T, got any, want string) {
 	t.Helper()
-	if !strings.Contains(fmt.Sprint(got), want) {
+	if !strings.Contains(filepath.ToSlash(fmt.Sprint(got)), filepath.ToSlash(want)) {
 		t.Errorf("got %q, want %q in it", got, want)
 	}
 }
@@ -327,6 +328,7 @@ func TestDirectoriesThatAreRefused(t *testing.T) {
 }
 
 func TestRemovedDirectory(t *testing.T) {
+	testenv.SkipOnWindows(t, "to remove a file that is open")
 	withSite(t, 1, func(t *testing.T, s *site) {
 		check(os.RemoveAll(s.dir))
 		s.bump(1)

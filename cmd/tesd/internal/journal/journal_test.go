@@ -21,6 +21,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/journal"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/node/solo"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 const signingKey = "0123456789abcdef0123456789abcdef"
@@ -452,6 +453,7 @@ func TestListWithoutDeletedRegistries(t *testing.T) {
 // TestOneWriter checks that an open journal cannot be opened again, and that its writer notices when the file is moved
 // away.
 func TestOneWriter(t *testing.T) {
+	testenv.SkipOnWindows(t, "to rename a file that is open")
 	s := newSite(t, "c1", 0)
 	f := must(journal.Open(s.path, s.routes.client(), nil))
 	defer f.Close()

@@ -1,6 +1,10 @@
 package shell
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/tesd/tesd/internal/test/testenv"
+)
 
 // TestNeedsCmd checks that a script runs in cmd.exe only on Windows without sh, and only if it is one line without a
 // shell variable.
@@ -63,6 +67,7 @@ func TestBatchLine(t *testing.T) {
 
 // TestCommandPassesOptions checks that an option reaches the shell: with -e, a script stops at its first failure.
 func TestCommandPassesOptions(t *testing.T) {
+	testenv.Need(t, "sh")
 	const script = "echo a\nfalse\necho b"
 	if out, err := Command(script).Output(); err != nil || string(out) != "a\nb\n" {
 		t.Errorf("the script printed %q, with the error %v", out, err)

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 func checkout(t *testing.T, text string) string {
@@ -136,6 +137,7 @@ func TestAllErrorsAreListed(t *testing.T) {
 // TestLinkOutOfTheCheckoutIsNotRead checks that a tesd.yaml that links to a file elsewhere is refused, and that the
 // error shows nothing of that file.
 func TestLinkOutOfTheCheckoutIsNotRead(t *testing.T) {
+	testenv.SkipOnWindows(t, "symbolic links")
 	dir := t.TempDir()
 	if err := os.Symlink(filepath.Join(checkout(t, "secret: x\n"), config.FileName), filepath.Join(dir, config.FileName)); err != nil {
 		t.Fatal(err)

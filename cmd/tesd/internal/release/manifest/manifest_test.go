@@ -10,6 +10,7 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // samples have § where the value of the key is.
@@ -106,6 +107,7 @@ func FuzzEdit(f *testing.F) {
 
 // TestWriteIsAllOrNothing checks that one bad edit keeps Write from making any of the others.
 func TestWriteIsAllOrNothing(t *testing.T) {
+	testenv.SkipOnWindows(t, "symbolic links")
 	root := t.TempDir()
 	must := func(err error) {
 		t.Helper()
