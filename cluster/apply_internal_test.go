@@ -28,10 +28,11 @@ func (s *countingStore) Put([]byte) (fsm.StoredBlock, bool) {
 	return nil, false
 }
 
-// TestReceivedHistoryGoesToTheStore checks that a node that catches up needs no more memory than the others.
+// TestReceivedHistoryGoesToTheStore checks that a node that catches up needs no more memory than the others. The
+// history in the snapshot that it receives must go to its block store.
 func TestReceivedHistoryGoesToTheStore(t *testing.T) {
 	g := grow.New(t, fsm.New(), 0)
-	g.Repeat(300, func(id string) { g.Do(grow.Registry, "", grow.Patch(id)) })
+	g.Repeat(300, func(id string) { g.Do(grow.Registry, "", grow.Patch(id)) }) // enough to fill one block of history
 	var file bytes.Buffer
 	if _, err := g.Machine.View().WriteSnapshot(&file); err != nil {
 		t.Fatal(err)

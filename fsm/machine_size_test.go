@@ -27,7 +27,8 @@ func measureHeap(t *testing.T, build func() *fsm.Machine) (*fsm.Machine, float64
 	return m, float64(heap()) - float64(before)
 }
 
-// TestSizeFollowsTheHeap grows a state in each way, and compares its size with the live heap, before and after a restart.
+// TestSizeFollowsTheHeap checks that the computed size of a state is 0.8 to 1.35 times its live heap, however it has
+// grown, and also after a restore.
 func TestSizeFollowsTheHeap(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	for name, fill := range map[string]func(g *grow.Grower){

@@ -288,6 +288,7 @@ func TestUndoOfUpgradedAndDeletedRegistry(t *testing.T) {
 	}
 }
 
+// TestUndoRevivesNoAccess checks that an undo neither brings back a revoked right nor keeps one that was granted later.
 func TestUndoRevivesNoAccess(t *testing.T) {
 	type ops = []fsm.Op
 	allow := func(name string, rules ...string) fsm.Op {
@@ -303,23 +304,50 @@ func TestUndoRevivesNoAccess(t *testing.T) {
 	}
 	root, lock := allow("root", "admin"), fsm.RevokeAccess{Name: fsm.Anonymous}
 	for _, c := range []struct {
+		name         string
 		kept, undone ops
 		want         string
 	}{
-		{ops{root, allow("ci", "bump")}, ops{fsm.RevokeAccess{Name: "ci"}, allow("ci", "read")}, "root[admin]"},
-		{ops{root, lock}, ops{allow(fsm.Anonymous, "admin"), allow("thief", "admin")}, "anonymous[] root[admin]"},
-		{ops{root}, ops{lock, allow(fsm.Anonymous, "admin")}, "anonymous[] root[admin]"},
-		{ops{root, allow(fsm.Anonymous, "read", "bump")}, ops{allow(fsm.Anonymous, "bump:a*", "write")}, "anonymous[bump:a*] root[admin]"},
-		{nil, ops{root, lock}, "anonymous[] unusable-admin-3[admin]"},
+		{
+			name:   "a token was revoked and its name used again",
+			kept:   ops{root, allow("ci", "bump")},
+			undone: ops{fsm.RevokeAccess{Name: "ci"}, allow("ci", "read")},
+			want:   "root[admin]",
+		},
+		{
+			name:   "rights were granted later",
+			kept:   ops{root, lock},
+			undone: ops{allow(fsm.Anonymous, "admin"), allow("thief", "admin")},
+			want:   "anonymous[] root[admin]",
+		},
+		{
+			name:   "anonymous was locked out and let in again",
+			kept:   ops{root},
+			undone: ops{lock, allow(fsm.Anonymous, "admin")},
+			want:   "anonymous[] root[admin]",
+		},
+		{
+			name:   "anonymous keeps what both its grants allow",
+			kept:   ops{root, allow(fsm.Anonymous, "read", "bump")},
+			undone: ops{allow(fsm.Anonymous, "bump:a*", "write")},
+			want:   "anonymous[bump:a*] root[admin]",
+		},
+		{
+			name:   "the only admin came later, and leaves a placeholder",
+			undone: ops{root, lock},
+			want:   "anonymous[] unusable-admin-3[admin]",
+		},
 	} {
-		m, _ := undoLater(t, machineWithApp(0, c.kept...), false, c.undone...)
-		var grants []string
-		for _, g := range m.View().Grants() {
-			grants = append(grants, fmt.Sprint(g.Name, g.Rules))
-		}
-		if got := strings.Join(grants, " "); got != c.want {
-			t.Errorf("got the grants %s, want %s", got, c.want)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			m, _ := undoLater(t, machineWithApp(0, c.kept...), false, c.undone...)
+			var grants []string
+			for _, g := range m.View().Grants() {
+				grants = append(grants, fmt.Sprint(g.Name, g.Rules))
+			}
+			if got := strings.Join(grants, " "); got != c.want {
+				t.Errorf("got the grants %s, want %s", got, c.want)
+			}
+		})
 	}
 }
 

@@ -196,7 +196,8 @@ func TestSearchFindsRefOfCopy(t *testing.T) {
 	}
 }
 
-// TestRecoveryOfRename restores a version that was freed under one id, and handed out again under the next.
+// TestRecoveryOfRename checks that a version which was freed under one id, and handed out again after a rename, is
+// recovered as one release.
 func TestRecoveryOfRename(t *testing.T) {
 	lost, m := machineWithApp(0), machineWithApp(0)
 	recovery := m.Recover()

@@ -98,7 +98,8 @@ func mustApply(t *testing.T, m *fsm.Machine, registry string, op fsm.Op) uint64 
 	return result.Revision
 }
 
-// TestNewestWithStaleKeys reverts and restores versions, so that a query changes to the ref index at a stale key. A
+// TestNewestWithStaleKeys checks that a list has each version once, although the timeline still has keys from its
+// earlier states. The test reverts and restores versions, so that a query changes to the ref index at a stale key. A
 // version keeps its time when its state changes, so its valid key has the same position.
 func TestNewestWithStaleKeys(t *testing.T) {
 	type transaction struct {
@@ -140,7 +141,8 @@ func TestTimelineOfEarlierState(t *testing.T) {
 	checkPages(t, updateTimelines(t, timelines, earlier), fsm.VersionFilter{})
 }
 
-// TestTimelineAfterCompactedOriginal restores a bump that the history no longer has.
+// TestTimelineAfterCompactedOriginal checks that a timeline follows a chain of reverts whose original bump the history
+// has dropped. checkPages compares the list with the sorted ledgers.
 func TestTimelineAfterCompactedOriginal(t *testing.T) {
 	m := fsm.New()
 	apply(m, founding(2), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}}, manyEntities(2))

@@ -14,7 +14,7 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// TestBackup takes a backup with the client and restores the same state from it.
+// TestBackup checks that a backup restores the same state, with its idempotency keys.
 func TestBackup(t *testing.T) {
 	h := start(t)
 	h.post("/version/bump", `{"scope":"patch"}`, "Idempotency-Key: once")
@@ -40,6 +40,7 @@ func TestBackup(t *testing.T) {
 		t.Errorf("the restored state has hash %x and %d keys", restored.StateHash(), restored.Keys())
 	}
 
+	// A backup can be stale, and HEAD gives only its headers.
 	if _, err := c.Backup(t.Context(), io.Discard, client.Stale()); err != nil {
 		t.Error(err)
 	}
@@ -49,6 +50,8 @@ func TestBackup(t *testing.T) {
 	if r := h.do("HEAD", "/cluster/backup", ""); r.status != 200 || r.body != "" || r.header.Get("Tes-State-Hash") != hash {
 		t.Errorf("HEAD answers %d %v", r.status, r.header)
 	}
+
+	// Otherwise it needs a leader.
 	h.node.readErr = cluster.ErrNoLeader
 	if _, err := c.Backup(t.Context(), io.Discard); !errors.Is(err, client.ErrUnavailable) {
 		t.Errorf("without a leader: %v", err)

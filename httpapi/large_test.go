@@ -52,7 +52,8 @@ func TestLargeResponses(t *testing.T) {
 	}
 }
 
-// TestLargeEvent has a transaction that is sent in parts, between two small ones.
+// TestLargeEvent checks that an event of over 256 KiB arrives whole and in order between two small ones, over a
+// WebSocket and an event stream.
 func TestLargeEvent(t *testing.T) {
 	const entities = 4000
 	h := startEmpty(t, newFakeNode(0))

@@ -81,10 +81,30 @@ func TestReleasedBackupRestoresTheLastState(t *testing.T) {
 func TestReleasedBackupGoesBack(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, until, stateHash, current string }{
-		{"before the rename", beforeRename, "7678c760d9974df2ec2c8cb7b24b775d23c0be7fc1d4501b0b87eec4f9624bdf", "auth@1.1.0 shop@1.1.0 lib@0.1.0"},
-		{"before the gap", beforeGap, "a1b8ce451283731351fb80d0c517201e045fc6d9be1ed46449d32bde92f49e4b", "identity@1.1.1 shop@1.1.0 lib@0.1.1"},
-		{"before the restore", beforeRestore, "78abf00fca6a7955f268b508ce7e75aa374b9660dbb9e0e1c7211c76cb693b2d", "identity@1.2.0 shop@1.2.0 lib@0.2.0"},
-		{"after the restore", afterRestore, "a5772946fc4ec8a84541b2f0c4a2f2f20874194252e48ff7d6b13a713641fd05", "identity@1.2.0 shop@2.0.0 lib@0.2.1"},
+		{
+			name:      "before the rename",
+			until:     beforeRename,
+			stateHash: "7678c760d9974df2ec2c8cb7b24b775d23c0be7fc1d4501b0b87eec4f9624bdf",
+			current:   "auth@1.1.0 shop@1.1.0 lib@0.1.0",
+		},
+		{
+			name:      "before the gap",
+			until:     beforeGap,
+			stateHash: "a1b8ce451283731351fb80d0c517201e045fc6d9be1ed46449d32bde92f49e4b",
+			current:   "identity@1.1.1 shop@1.1.0 lib@0.1.1",
+		},
+		{
+			name:      "before the restore",
+			until:     beforeRestore,
+			stateHash: "78abf00fca6a7955f268b508ce7e75aa374b9660dbb9e0e1c7211c76cb693b2d",
+			current:   "identity@1.2.0 shop@1.2.0 lib@0.2.0",
+		},
+		{
+			name:      "after the restore",
+			until:     afterRestore,
+			stateHash: "a5772946fc4ec8a84541b2f0c4a2f2f20874194252e48ff7d6b13a713641fd05",
+			current:   "identity@1.2.0 shop@2.0.0 lib@0.2.1",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			report, view := restoreReleasedBackup(t, "--until", c.until)
@@ -107,6 +127,8 @@ func TestReleasedBackupGoesBack(t *testing.T) {
 	}
 }
 
+// TestReleasedBackupHasAGap checks that a restore to a time that the stored backup does not cover fails, and names both
+// ends of the gap.
 func TestReleasedBackupHasAGap(t *testing.T) {
 	t.Parallel()
 	var output bytes.Buffer

@@ -42,13 +42,22 @@ func wantOutput(t *testing.T, env, args []string, wantCode int, texts ...string)
 	return out.String()
 }
 
-// TestBackupBeforeRotation restores a backup with only the key that has since replaced the backup's key.
+// TestBackupBeforeRotation checks that if a backup is restored with only the key that has since replaced its own, each
+// step says which key is needed.
 func TestBackupBeforeRotation(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	for _, c := range []struct{ name, key, summary, warning, problem string }{
-		{"configured", oldKey, "which restored nodes need in VERSION_SIGNING_KEY", "with the key that was in use", "when its backup was taken"},
-		{"generated", "", "it is in the backup", "without that variable", "restart the node without a signing key"},
+		{
+			name: "configured", key: oldKey, summary: "which restored nodes need in VERSION_SIGNING_KEY",
+			warning: "with the key that was in use", problem: "when its backup was taken",
+		},
+		{
+			name:    "generated",
+			summary: "it is in the backup",
+			warning: "without that variable",
+			problem: "restart the node without a signing key",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			backup, data := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "data")
@@ -62,6 +71,7 @@ func TestBackupBeforeRotation(t *testing.T) {
 			tesd(t, env, "backup", backup)
 			node.stop()
 
+			// Checking and restoring warn of the wrong key.
 			check := []string{"backup", "--check", backup}
 			if out := wantOutput(t, before, check, cli.ExitDone, keyID, c.summary); strings.Contains(out, "warning") {
 				t.Errorf("a warning although the key fits:\n%s", out)
@@ -72,6 +82,7 @@ func TestBackupBeforeRotation(t *testing.T) {
 			restore := []string{"restore", backup, "--data-dir", data, "--node-id", "n1", "--peers", "n1=" + freeAddress(t)}
 			wantOutput(t, after, restore, cli.ExitDone, c.summary, warning)
 
+			// The node is not ready with that key.
 			node, env = serveAlone(t, after, "--data-dir", data)
 			node.log.await(t, `"not_ready".*`+c.problem)
 			out := wantOutput(t, env, []string{"status", "--checks"}, cli.ExitUnavailable, "settings: the cluster signs with key "+keyID, c.problem)
@@ -80,6 +91,7 @@ func TestBackupBeforeRotation(t *testing.T) {
 			}
 			node.stop()
 
+			// It works with the keys from the time of the backup.
 			_, env = serveAlone(t, before, "--data-dir", data)
 			wantOutput(t, env, []string{"bump", "patch", "app"}, cli.ExitDone, "1.0.1")
 		})

@@ -44,8 +44,9 @@ func restore(t *testing.T, c *e2e.Cluster, on *e2e.Node, file string) backup {
 	return restored
 }
 
-// TestBackup loses a whole cluster twice. It goes on from a backup that was taken under load, and then from the data
-// directory of one node.
+// TestBackup checks that a restored cluster has the state, the history and the idempotency keys of its backup. The test
+// loses a whole cluster twice. It goes on from a backup that was taken under load, and then from the data directory of
+// one node.
 func TestBackup(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -75,6 +76,7 @@ func TestBackup(t *testing.T) {
 		t.Errorf("the first bump was %+v, and repeated it is %+v, %v", first, again, err)
 	}
 
+	// Without a majority, a backup through the API is refused, but one from a stopped node's directory works.
 	c.Kill(c.Nodes[0], c.Nodes[1])
 	if _, code := c.Run("backup", file+".new", "--endpoints", c.Nodes[2].URL, "--timeout", "1s"); code != 5 {
 		t.Errorf("a backup that may lack writes exited with %d, want 5", code)

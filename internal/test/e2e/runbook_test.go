@@ -168,6 +168,8 @@ func TestRunbookThreeNodes(t *testing.T) {
 	r.shell(`test "$(tesd get app -o version)" = 1.0.1`)
 }
 
+// TestRunbookRecovery checks that the manual's commands for alerts, a lost disk and a lost majority work. r.run runs
+// the code block with the given index under a heading, and r.bump(n) makes the nth bump and checks its version.
 func TestRunbookRecovery(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

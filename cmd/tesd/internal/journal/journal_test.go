@@ -228,6 +228,8 @@ func TestDamagedHeader(t *testing.T) {
 	}
 }
 
+// TestOnlyValuesMatter checks that a journal still restores without gaps after a tool has sorted its keys and changed
+// its white space.
 func TestOnlyValuesMatter(t *testing.T) {
 	s, backup := story(t)
 	var sorted []byte
@@ -239,6 +241,8 @@ func TestOnlyValuesMatter(t *testing.T) {
 	wantGaps(t, backup, sorted)
 }
 
+// TestSignatures checks that a restore with the signing key finds a forged signature in the first receipt, which is
+// line 3. Without the key, it counts all four receipts as unverified.
 func TestSignatures(t *testing.T) {
 	s, backup := story(t)
 	forged := bytes.Replace(s.lines(), []byte(`"signature":"`), []byte(`"signature":"0`), 1)
@@ -304,6 +308,8 @@ func TestOtherHistories(t *testing.T) {
 	}
 }
 
+// TestBackupThatOvertookTheJournal checks that a restore notices a different history even if the backup has more
+// revisions than the journal, and even if the backup's own journal is appended.
 func TestBackupThatOvertookTheJournal(t *testing.T) {
 	s, rolledBack := newSite(t, "c1", 0), newSite(t, "c1", 0)
 	s.run("shop", app, minor)
@@ -315,10 +321,14 @@ func TestBackupThatOvertookTheJournal(t *testing.T) {
 	}
 }
 
+// TestJournalsJoinedNewestFirst checks that the newest definition of an entity wins, even if its journal comes first in
+// the file.
 func TestJournalsJoinedNewestFirst(t *testing.T) {
 	s := newSite(t, "c1", 0)
 	s.run("shop", app)
 	backup, older := s.node.View(), s.catchUp()
+
+	// A second journal begins after the backup, and sees the scheme change.
 	s.write(nil)
 	s.run("shop", put("app", "numeric", "1.0.0"))
 	wantError(t, s.once(&backup), nil, "")
@@ -582,13 +592,15 @@ func TestFreedVersionOfAnotherJob(t *testing.T) {
 			s := newSite(t, "c1", 0)
 			s.run("shop", app)
 			older := s.backup()
-			s.run("shop", once)
+			s.run("shop", once) // the first job gets 1.1.0
 			backup := s.backup()
 			s.run("shop", fsm.Revert{Revision: 2, Reuse: true})
 			s.run("shop", next...)
 			if r := resume(wantGaps(t, backup, s.catchUp()))(once); r.Refusal == nil || r.Refusal.Code != fsm.CodeReverted {
 				t.Errorf("the first job gets %+v", r)
 			}
+
+			// Whichever backup is restored, 1.1.0 no longer has the first job's ref.
 			for _, backup := range [][]byte{older, backup} {
 				view := wantGaps(t, backup, s.lines())
 				wantVersions(t, view, "shop", "app", "1.1.0 released*, 1.0.0 released")
@@ -601,7 +613,8 @@ func TestFreedVersionOfAnotherJob(t *testing.T) {
 	}
 }
 
-// TestJobsOfTheOldCluster lets a job use the number of its reservation after a restore. The backup has release 2 open.
+// TestJobsOfTheOldCluster checks that after a restore, a job of the old cluster can neither join, commit nor free a
+// reservation that has ended. The backup has reservation 2 open, for 1.1.0.
 func TestJobsOfTheOldCluster(t *testing.T) {
 	lease := fsm.Lease{Run: "run", Millis: fsm.MaxLease}
 	release := func(basis uint64) fsm.Op {
@@ -609,13 +622,15 @@ func TestJobsOfTheOldCluster(t *testing.T) {
 		return fsm.Reserve{Bump: minor, Claim: &fsm.ReleaseClaim{Source: source, Basis: basis, Lease: lease}}
 	}
 	for name, c := range map[string]struct {
-		lost   []fsm.Op
-		number uint64
+		lost   []fsm.Op // after the backup, so only the journal has them
+		number uint64   // of the job's reservation
 	}{
-		"superseded":                {[]fsm.Op{fsm.Abandon{Reservation: 2, Run: lease.Run}, release(3)}, 2},
-		"freed":                     {[]fsm.Op{fsm.Abandon{Reservation: 2, Reuse: true}}, 2},
-		"reverted":                  {[]fsm.Op{fsm.Commit{Reservation: 2}, fsm.Revert{Revision: 3}}, 2},
-		"reserved after the backup": {[]fsm.Op{fsm.Abandon{Reservation: 2}, fsm.Abandon{Reservation: 2, Reuse: true}, release(4)}, 5},
+		"superseded": {lost: []fsm.Op{fsm.Abandon{Reservation: 2, Run: lease.Run}, release(3)}, number: 2},
+		"freed":      {lost: []fsm.Op{fsm.Abandon{Reservation: 2, Reuse: true}}, number: 2},
+		"reverted":   {lost: []fsm.Op{fsm.Commit{Reservation: 2}, fsm.Revert{Revision: 3}}, number: 2},
+		"reserved after the backup": {
+			lost: []fsm.Op{fsm.Abandon{Reservation: 2}, fsm.Abandon{Reservation: 2, Reuse: true}, release(4)}, number: 5,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, "c1", 0)
@@ -623,6 +638,8 @@ func TestJobsOfTheOldCluster(t *testing.T) {
 			backup := s.backup()
 			s.run("shop", c.lost...)
 			apply := resume(wantGaps(t, backup, s.catchUp()))
+
+			// New reservations must not get the job's number.
 			for range 5 {
 				apply(fsm.Reserve{Bump: fsm.Bump{EntityID: "app", Scope: fsm.Major}})
 			}
@@ -656,6 +673,8 @@ func TestProgressOfAnOpenRelease(t *testing.T) {
 	}
 }
 
+// TestEntityThatCameAndWent checks that a restore keeps the versions of entities that were created and deleted between
+// two runs of the journal.
 func TestEntityThatCameAndWent(t *testing.T) {
 	s := newSite(t, "c1", 0)
 	backup := s.backup()
@@ -665,7 +684,10 @@ func TestEntityThatCameAndWent(t *testing.T) {
 	wantVersions(t, view, "shop", "day", "2001-02-03 released")
 }
 
+// TestRenamesLabelsAndContents checks that a journal restores renames and labels, and that the restore lists what it
+// cannot bring back.
 func TestRenamesLabelsAndContents(t *testing.T) {
+	// rename also moves the child docs to the new id, and puts that id into its label.
 	rename := func(from, to string) fsm.Op {
 		e, docs := put(to, "", "1.0.0").(fsm.Put).Entity, put("docs", "", "1.0.0").(fsm.Put).Entity
 		e.Formerly, docs.ParentVersionID = &from, to
@@ -675,6 +697,8 @@ func TestRenamesLabelsAndContents(t *testing.T) {
 	s := newSite(t, "c1", 0)
 	s.run("shop", app, minor, rename("app", "web"))
 	backup := s.backup()
+
+	// After the backup, web becomes site and then app again, and two versions get contents.
 	contents := fsm.Contents{{EntityID: "docs", Version: "1.0.0"}}
 	s.run("shop", rename("web", "site"), fsm.Bump{EntityID: "site", Scope: fsm.Minor}, rename("site", "app"),
 		fsm.Reserve{Bump: fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: "c1", Contents: &contents}},
@@ -686,6 +710,8 @@ func TestRenamesLabelsAndContents(t *testing.T) {
 	if docs, _ := shop.Entity("docs"); shop.Len() != 2 || len(shop.Family("app")) != 3 || docs.ParentVersionID != "app" || docs.Labels["follows"] != "app" {
 		t.Errorf("got %d entities, the ids %q and %+v, want docs below app, which has two former ids", shop.Len(), shop.Family("app"), docs)
 	}
+
+	// Contents are always dropped, and labels are if the journal lacks them.
 	_, replayed, _ := restore(backup, bytes.ReplaceAll(s.lines(), []byte(`"labels":`), []byte(`"unknown":`)))
 	want := []string{"the contents of app@1.3.0 in shop", "the contents of app@1.2.0 in shop", "any new labels of docs in shop"}
 	if !slices.Equal(replayed.Dropped, want) {

@@ -8,6 +8,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
+// TestCollectorSettings checks that GOGC falls from 400 to 75 as the live heap grows, and that the soft limit rises
+// from 85% to at most 95% of the container.
 func TestCollectorSettings(t *testing.T) {
 	const mib, container = 1 << 20, 1000 << 20
 	for _, c := range []struct {
@@ -15,12 +17,12 @@ func TestCollectorSettings(t *testing.T) {
 		percent int
 		limit   int64
 	}{
-		{0, 400, 850 * mib},
-		{30 * mib, 400, 850 * mib},
-		{64 * mib, 200, 850 * mib},
-		{500 * mib, 75, 850 * mib},
-		{720 * mib, 75, 932 * mib}, // the collector must still have room to work
-		{800 * mib, 75, 950 * mib},
+		{live: 0, percent: 400, limit: 850 * mib},
+		{live: 30 * mib, percent: 400, limit: 850 * mib},
+		{live: 64 * mib, percent: 200, limit: 850 * mib},
+		{live: 500 * mib, percent: 75, limit: 850 * mib},
+		{live: 720 * mib, percent: 75, limit: 932 * mib}, // the collector must still have room to work
+		{live: 800 * mib, percent: 75, limit: 950 * mib},
 	} {
 		if percent, limit := gcPercent(c.live), softLimit(c.live, container); percent != c.percent || limit != c.limit {
 			t.Errorf("for %d MiB: GOGC is %d and the limit %d MiB, want %d and %d MiB", c.live/mib, percent, limit/mib, c.percent, c.limit/mib)
