@@ -283,6 +283,7 @@ func TestTruncatedComparison(t *testing.T) {
 // TestReleaseThatCannotStoreContents checks that a rerun which fails to add contents to a committed version prints a
 // command that stores them.
 func TestReleaseThatCannotStoreContents(t *testing.T) {
+	testenv.Need(t, "true")
 	t.Parallel()
 	s := newProductSession(t, `[{id: shop, currentVersion: "4.0.0"}, {id: auth, currentVersion: "1.7.2"}]`)
 	pins := filepath.Join(t.TempDir(), "pins")
@@ -305,6 +306,7 @@ func TestReleaseThatCannotStoreContents(t *testing.T) {
 // TestContentsAfterManualCommit checks that the advice of a release that could not commit leads to its own contents,
 // even if another run has replaced them.
 func TestContentsAfterManualCommit(t *testing.T) {
+	testenv.Need(t, "true")
 	t.Parallel()
 	s := newProductSession(t, `[{id: shop, currentVersion: "4.0.0"}, {id: auth, currentVersion: "1.7.2"}, {id: web, currentVersion: "2.0.0"}]`)
 	pins := filepath.Join(t.TempDir(), "pins")
@@ -341,6 +343,7 @@ func TestContentsAfterManualCommit(t *testing.T) {
 // TestContentsAfterFailedCommand checks that a release whose command failed prints two commands that commit it with its
 // contents, in case it was published after all.
 func TestContentsAfterFailedCommand(t *testing.T) {
+	testenv.Need(t, "false")
 	t.Parallel()
 	s := newProductSession(t, `[{id: shop, currentVersion: "4.0.0"}, {id: auth, currentVersion: "1.7.2"}]`)
 	pins := filepath.Join(t.TempDir(), "pins")

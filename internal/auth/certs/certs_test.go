@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/internal/auth/certs"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // files are the certificates of a node in a directory.
@@ -137,6 +138,7 @@ func TestReload(t *testing.T) {
 // TestDeferTo checks that if the HTTP and raft ports share their files, the HTTP port takes a new certificate only when
 // the raft port would. Only the raft port has a CA to check it against.
 func TestDeferTo(t *testing.T) {
+	testenv.SkipOnWindows(t, "symbolic links")
 	for name, shared := range map[string]bool{"links to the same files": true, "files of its own": false} {
 		synctest.Test(t, func(t *testing.T) {
 			made := must[certs.PEM](t)

@@ -30,6 +30,7 @@ func isWanted() bool {
 
 // begin starts a test that plays histories.
 func begin(t *testing.T) {
+	testenv.SkipOnWindows(t, "the programs and paths of Unix")
 	if !isWanted() {
 		testenv.SkipUnlessLong(t)
 	}

@@ -5,11 +5,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tesd/tesd/internal/test/testenv"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // TestShellCommand checks that a real shell splits a quoted command into the original words.
 func TestShellCommand(t *testing.T) {
+	testenv.Need(t, "sh")
 	words := []string{"@harbor/ui=1.0.0+b", "", "a b", "it's", "$(false)", "~", "1!2.0", "*", "[::1]:9001", "é;x"}
 	line := phrase.ShellCommand(append([]string{"printf", `%s\n`}, words...)...)
 	out, err := exec.Command("sh", "-c", line).Output()
