@@ -27,7 +27,7 @@ type runbook struct {
 // block returns the i-th shell block below a heading.
 func (r runbook) block(heading string, i int) string {
 	r.t.Helper()
-	for _, name := range []string{"cluster/install.md", "cluster/operations.md", "cluster/recovery.md"} {
+	for _, name := range []string{"cluster/install.md", "cluster/operations.md", "cluster/backups.md", "cluster/recovery.md", "cluster/undo.md"} {
 		page, err := os.ReadFile("../../../docs/" + name)
 		if err != nil {
 			r.t.Fatal(err)
