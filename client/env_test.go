@@ -25,13 +25,18 @@ func setEnv(t *testing.T, variables ...string) {
 	}
 }
 
+// TestNewFromEnv checks that NewFromEnv takes the endpoints, the CA, the registry and the credentials from the
+// environment. A token wins over an identity, and options win over the environment.
 func TestNewFromEnv(t *testing.T) {
+	// The node echoes the path and the Authorization header as the actor.
 	node := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Tes-Request-Id", "1")
 		w.Header().Set("Content-Type", "application/json")
 		fmt.Fprintf(w, `{"actor": "%s %s", "allow": []}`, r.URL.Path, r.Header.Get("Authorization"))
 	}))
 	defer node.Close()
+
+	// A stand-in for GitHub issues tokens that name their audience.
 	github := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, `{"value": "job-for-%s"}`, r.FormValue("audience"))
 	}))
@@ -67,6 +72,7 @@ func TestNewFromEnv(t *testing.T) {
 	}
 }
 
+// TestNewFromEnvErrors checks that NewFromEnv says what is wrong with an environment that it cannot use.
 func TestNewFromEnvErrors(t *testing.T) {
 	for env, want := range map[string]string{
 		"": "TESD_ENDPOINTS is not set",
@@ -80,6 +86,8 @@ func TestNewFromEnvErrors(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", env, err, want)
 		}
 	}
+
+	// TESD_INSECURE_TOKEN allows a token without TLS.
 	setEnv(t, "TESD_ENDPOINTS=http://n1.example", "TESD_TOKEN=abc", "TESD_INSECURE_TOKEN=true")
 	if _, err := client.NewFromEnv(); err != nil {
 		t.Error(err)

@@ -101,6 +101,8 @@ func TestStalledEndpoint(t *testing.T) {
 	}
 }
 
+// TestWatchLeavesStalledEndpoint checks that a watch moves on from an endpoint that never responds, without waiting for
+// the handshake to time out.
 func TestWatchLeavesStalledEndpoint(t *testing.T) {
 	paused := httptest.NewUnstartedServer(nil) // listens, but never accepts
 	defer paused.Close()

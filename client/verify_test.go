@@ -70,7 +70,10 @@ func history(t testing.TB, n int) []client.Event {
 	return events
 }
 
+// TestVerifyHistory checks that VerifyHistory accepts an intact history or a part of one, and reports how much it has
+// verified.
 func TestVerifyHistory(t *testing.T) {
+	// Revisions 1 to 3 are from the cluster c1, and revision 4 is from its restored successor c2.
 	whole := history(t, 4)
 	tests := []struct {
 		name   string
@@ -190,6 +193,7 @@ func TestTampering(t *testing.T) {
 	}
 }
 
+// TestVerifyReceipt checks that VerifyReceipt accepts an intact receipt, and rejects one in which a field was changed.
 func TestVerifyReceipt(t *testing.T) {
 	e := history(t, 2)[1]
 	good := client.Receipt{
@@ -200,9 +204,13 @@ func TestVerifyReceipt(t *testing.T) {
 	if err != nil || got != want {
 		t.Errorf("got %+v, %v, want %+v", got, err, want)
 	}
+
+	// Without a key, the receipt passes, but its signature does not count as verified.
 	if got, err := (client.Verifier{}).VerifyReceipt(good); err != nil || got.Signatures {
 		t.Errorf("without a key: got %+v, %v", got, err)
 	}
+
+	// Change one field at a time.
 	for name, tamper := range map[string]func(*client.Receipt){
 		"registry":  func(r *client.Receipt) { r.RegistryID = "s" },
 		"revision":  func(r *client.Receipt) { r.Revision = 3 },
@@ -219,6 +227,7 @@ func TestVerifyReceipt(t *testing.T) {
 	}
 }
 
+// TestKeyID checks that the id of a key is the first 16 digits of the HMAC that OpenSSL computes.
 func TestKeyID(t *testing.T) {
 	// printf 'tesd key id v1' | openssl dgst -sha256 -hmac 0123456789abcdef0123456789abcdef
 	if got, want := client.KeyID(key), "1a0200ec3dd906af"; got != want {

@@ -104,6 +104,7 @@ func (s truncatingStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, err
 	return meta, io.NopCloser(io.LimitReader(r, meta.Size-1)), nil
 }
 
+// TestRestoreVerifiesWhatItWrote checks that a restore fails if the store silently truncates its snapshot.
 func TestRestoreVerifiesWhatItWrote(t *testing.T) {
 	m := fsm.New()
 	m.Apply(1, fsm.Entry{Commands: []fsm.Command{{Op: fsm.Genesis{ClusterID: "old", RegistryID: clustertest.Registry}}}})

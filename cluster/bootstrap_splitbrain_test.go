@@ -89,15 +89,21 @@ func TestJoiningNodePreventsBootstrap(t *testing.T) {
 	})
 }
 
+// TestRestoredNodeWaitsForOldClusterToStop checks that a restored node does not serve while the rest of its old cluster is
+// running.
 func TestRestoredNodeWaitsForOldClusterToStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
 		c.Ready()
+
+		// Restore n1 as a cluster of its own, while n2 and n3 keep running.
 		n1, from := c.Nodes[0], backup(t, c.Agree())
 		c.Stop(n1)
 		mustRestore(t, n1, threePeers()[:1], from)
 		c.Start(n1)
 		waitsForSetting(t, c, n1, "still running")
+
+		// Once they are gone, n1 accepts writes.
 		c.Crash(c.Nodes[1:]...)
 		c.Ready()
 		mustBump(t, n1, "api:a", "")

@@ -25,6 +25,8 @@ func largeApply(size int) fsm.Command {
 	return clustertest.Command(op)
 }
 
+// TestLeaderWithoutMemoryIsBusy checks that a leader refuses a forwarded command for which it lacks memory, before the
+// command reaches the log.
 func TestLeaderWithoutMemoryIsBusy(t *testing.T) {
 	const memory = 20 << 20
 	synctest.Test(t, func(t *testing.T) {
@@ -44,8 +46,11 @@ func TestLeaderWithoutMemoryIsBusy(t *testing.T) {
 				t.Errorf("a command of %d bytes returned %v, want ErrBusy with %q, and no new entry", size, err, reason)
 			}
 		}
+
+		// A command costs several times its size, so one of 3 MiB never fits into 20 MiB.
 		wantBusy(3<<20, "too little memory")
 
+		// While other requests hold the memory of every node, a command of 1.5 MiB is refused too, but a bump succeeds.
 		claims := make(map[string]*admission.Claim)
 		for id, budget := range budgets {
 			claims[id] = new(admission.Claim)
@@ -54,6 +59,7 @@ func TestLeaderWithoutMemoryIsBusy(t *testing.T) {
 		wantBusy(3<<19, "other large requests")
 		mustBump(t, follower, "api:a", "")
 
+		// Once the leader has free memory, the same command succeeds repeatedly.
 		budgets[leader.ID].Release(claims[leader.ID]) // the followers stay full, and must apply the entries all the same
 		for range 2 {
 			if result, err := follower.Propose(t.Context(), largeApply(3<<19)); err != nil || result.Refusal != nil {

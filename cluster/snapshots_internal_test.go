@@ -41,16 +41,21 @@ func TestSnapshotRetryByTheMonotonicClock(t *testing.T) {
 	}
 }
 
+// TestTrailing checks that a snapshot leaves all new entries in the log, and enough old ones for slow followers.
 func TestTrailing(t *testing.T) {
+	// A shape has the number of old entries, the number of new ones, and the weight of the new ones.
 	for _, c := range []struct {
 		name string
 		log  logShape
 		want uint64
 	}{
 		{"small entries have a margin by number", logShape{1_000_000, 1_000_000, 64 << 20}, 1_000_000 + trailingEntries},
+		// The margin has room for 128 entries of 256 KiB.
 		{"large entries have a margin by size", logShape{256, 256, 64 << 20}, 256 + 128},
 		{"one huge entry", logShape{1000, 1, 200 << 20}, 1},
+		// The old entries may weigh 2 * (64 - 16) MiB, which is 24,576 entries of 4 KiB.
 		{"an early snapshot keeps old entries of 96 MiB", logShape{20_000, 4096, 16 << 20}, 4096 + trailingEntries + 24_576},
+		// The old entries are assumed to weigh 126 MiB and may weigh 124 MiB, so 124/126 of them stay.
 		{"a few heavy entries do not displace many light ones", logShape{127_000, 2, 2 << 20}, 2 + 124_984},
 	} {
 		if got := c.log.trailing(snapshotBytes, trailingEntries); got != c.want {
@@ -59,6 +64,8 @@ func TestTrailing(t *testing.T) {
 	}
 }
 
+// TestWeighWork checks that pins, the steps of a release and the entities of an apply count toward the next snapshot, even
+// if they change no version. A plain bump has no such extra weight.
 func TestWeighWork(t *testing.T) {
 	one := make([]fsm.Change, 1)
 	for _, c := range []struct {

@@ -33,8 +33,10 @@ func npmIncrements(t *testing.T) []byte {
 	return rows
 }
 
+// TestIncAsNpm checks that Inc agrees with the recorded results of npm's semver.inc.
 func TestIncAsNpm(t *testing.T) {
 	for row := range strings.Lines(string(npmIncrements(t))) {
+		// A row has a version, a scope, a preid and npm's result, which is empty for an error.
 		part := strings.Split(strings.TrimSuffix(row, "\n"), "\t")
 		v, err := fsm.ParseVersion(part[0])
 		if err != nil {

@@ -35,13 +35,19 @@ func applyAt(t *testing.T, m *Machine, stamp int64, ops ...Op) (last Result) {
 	return last
 }
 
+// TestSetHistoryKeep checks that a restored machine can change history-keep without losing the versions of its ended
+// reservations.
 func TestSetHistoryKeep(t *testing.T) {
 	bump := Bump{EntityID: "app", Scope: Minor}
 	for _, c := range []struct{ before, keep uint64 }{{0, 1}, {1, 1_000_000}, {1, 5}} {
 		m, keep := New(), c.keep
+
+		// Make seven revisions, of which 2 and 4 are reservations.
 		applyAt(t, m, 1, Genesis{ClusterID: "c1", RegistryID: "main", HistoryKeep: c.before}, Upgrade{MaxLevel}, Put{Entity: *bareEntity("app")},
 			Reserve{Bump: bump}, Commit{Reservation: 2}, Reserve{Bump: bump}, Abandon{Reservation: 4, Reuse: true}, bump, bump)
 		m = copyOf(t, m)
+
+		// 0 means to keep everything, which is refused once transactions have been dropped.
 		if err := m.SetHistoryKeep(0); (err != nil) != (c.before > 0) {
 			t.Errorf("going from %d to 0: %v", c.before, err)
 		}
@@ -49,6 +55,8 @@ func TestSetHistoryKeep(t *testing.T) {
 			t.Fatal(err)
 		}
 		m = copyOf(t, m)
+
+		// In each case, either the old or the new setting is 1, so only revision 7 is left.
 		r, _ := m.View().Registry("main")
 		if r.OldestRevision() != 7 || m.View().Cluster().HistoryKeep != keep {
 			t.Errorf("with %d, the history begins at %d", keep, r.OldestRevision())
@@ -58,6 +66,8 @@ func TestSetHistoryKeep(t *testing.T) {
 				t.Errorf("with %d, reservation %d has %+v and %v", keep, number, reserve, err)
 			}
 		}
+
+		// The state still survives a snapshot after another bump.
 		applyAt(t, m, 2, bump)
 		copyOf(t, m)
 	}
@@ -95,6 +105,8 @@ func TestSetHistoryKeepKeepsTheLedger(t *testing.T) {
 	}
 }
 
+// TestResetClock checks that ResetClock brings timestamps and calendar versions back to the present after a clock was ten
+// years ahead.
 func TestResetClock(t *testing.T) {
 	const in2026, in2036 = 1_780_000_000_000, 2_100_000_000_000
 	nightly := *bareEntity("nightly")
@@ -103,6 +115,8 @@ func TestResetClock(t *testing.T) {
 	m := New()
 	applyAt(t, m, in2036, Genesis{ClusterID: "c1", RegistryID: "main"}, Upgrade{MaxLevel}, Put{Entity: nightly}, next)
 	m.ResetClock(in2026)
+
+	// Revert the release of 2036, and bump again.
 	got := applyAt(t, copyOf(t, m), in2026+1, Revert{Revision: 2}, next).Transaction
 	if got.Timestamp != in2026+1 || got.Changes[0].NewVersion != "2026.0" {
 		t.Errorf("the next bump is %+v", got)

@@ -184,10 +184,15 @@ func undoneNames(versions []fsm.UndoneVersion) (names []string) {
 	return names
 }
 
+// TestUndoReport checks that an undo reports what it has undone and which reverts and releases to redo, and that it
+// appears in the audit log.
 func TestUndoReport(t *testing.T) {
 	type ops = []fsm.Op
 	minor, free := minorOf("app"), fsm.Revert{Revision: 2, Reuse: true}
 	rename := renaming("app", "web")
+
+	// Revision 1 creates app 1.0.0. In redo, a second version after a release is the one at which its entity counts as
+	// deleted.
 	for name, c := range map[string]struct {
 		kept, undone ops
 		redo         string // the versions to revert, and those to record
@@ -224,11 +229,15 @@ func TestUndoReport(t *testing.T) {
 	}
 }
 
+// TestUndoOfRenamesWithAnotherScheme checks that an undo keeps the versions of a former id taken, even if the entity later
+// changed to a scheme in which they are invalid.
 func TestUndoOfRenamesWithAnotherScheme(t *testing.T) {
 	wheel, renamed := entityAtVersion("a", "1.0rc1"), entityAtVersion("b", "1.0rc1")
 	wheel.Scheme, renamed.Formerly = "pep440", new("a")
 	semantic := entityAtVersion("b", "2.0.0")
 	semantic.Scheme = "semver"
+
+	// Undo all of this: a is created with PEP 440 and deleted, continues as b, and changes to SemVer.
 	m, _ := undoLater(t, machineWithApp(0), false, fsm.Put{Entity: wheel}, fsm.Delete{EntityID: "a"}, fsm.Put{Entity: renamed},
 		fsm.Bump{EntityID: "b", Version: "2.0.0"}, fsm.Put{Entity: semantic})
 	if m.Apply(systemEntry(m, fsm.Put{Entity: wheel}))[0].Refusal == nil {
@@ -236,6 +245,8 @@ func TestUndoOfRenamesWithAnotherScheme(t *testing.T) {
 	}
 }
 
+// TestUndoOfRaisedCounter checks that an undo warns if it frees numbers that a counter had skipped, whether it finds the
+// jump in the log or after a gap.
 func TestUndoOfRaisedCounter(t *testing.T) {
 	counter := entityAtVersion("build", "41")
 	counter.Scheme = "counter"
@@ -243,18 +254,25 @@ func TestUndoOfRaisedCounter(t *testing.T) {
 	next := fsm.Bump{EntityID: "build", Scope: fsm.Next}
 	raise := fsm.Bump{EntityID: "build", Version: "1041"}
 	for _, inGap := range []bool{false, true} {
+		// The counter goes from 41 to 42, 1041 and 1042.
 		_, undone := undoLater(t, machineWithApp(0, create), inGap, next, raise, next)
 		if len(undone.Doubts) != 1 || !strings.Contains(undone.Doubts[0], "tesd record build 1042 --registry shop") {
 			t.Errorf("in a gap: %t: an undone raise gives the doubts %q, want the advice to record 1042", inGap, undone.Doubts)
 		}
+
+		// The creation of the counter is undone too.
 		_, undone = undoLater(t, machineWithApp(0), inGap, create, raise)
 		if len(undone.Doubts) != 1 || !strings.Contains(undone.Doubts[0], "create the counter again") {
 			t.Errorf("in a gap: %t: a later counter gives the doubts %q, want the advice to create it first", inGap, undone.Doubts)
 		}
+
+		// A jump that is kept needs no warning.
 		_, undone = undoLater(t, machineWithApp(0, create, raise), inGap, next, next)
 		if undone.Doubts != nil {
 			t.Errorf("in a gap: %t: consecutive numbers give the doubts %q, want none", inGap, undone.Doubts)
 		}
+
+		// Neither does one that was reverted or only reserved.
 		_, undone = undoLater(t, machineWithApp(0, create), inGap, raise, fsm.Revert{Revision: 3}, fsm.Reserve{Bump: fsm.Bump{EntityID: "build", Version: "99"}})
 		if undone.Doubts != nil {
 			t.Errorf("in a gap: %t: a reverted and a reserved number give the doubts %q, want none", inGap, undone.Doubts)
@@ -262,16 +280,21 @@ func TestUndoOfRaisedCounter(t *testing.T) {
 	}
 }
 
+// TestUndoOfDeletedRegistry checks that an undo brings back a deleted registry, and keeps the undone version 1.1.0 taken.
 func TestUndoOfDeletedRegistry(t *testing.T) {
 	m, _ := undoLater(t, machineWithApp(0), false, minorOf("app"), fsm.DeleteRegistry{})
 	if got := m.Apply(systemEntry(m, minorOf("app")))[0].Entities[0].CurrentVersion; got != "1.2.0" {
 		t.Errorf("the next version is %s, want 1.2.0", got)
 	}
+
+	// If the deletion is in a gap of the log, the undo cannot know the registry's last versions, and warns.
 	if _, undone := undoLater(t, machineWithApp(0), true, fsm.DeleteRegistry{}); len(undone.Doubts) != 1 {
 		t.Errorf("a deletion in a gap gives the doubts %q, want one", undone.Doubts)
 	}
 }
 
+// TestUndoOfUpgradedAndDeletedRegistry checks that the undone version 1.1.0 stays taken if its registry got a ledger only
+// in the entry that also deleted the registry.
 func TestUndoOfUpgradedAndDeletedRegistry(t *testing.T) {
 	later := smallMachine(0, 0)
 	later.Apply(systemEntry(later, fsm.Upgrade{Level: fsm.LedgerLevel - 1}, fsm.Put{Entity: entityAtVersion("app", "1.0.0")}))

@@ -183,6 +183,8 @@ func TestTwoBuildsWithDifferentSpellings(t *testing.T) {
 	}
 }
 
+// TestSearchFindsRefOfCopy checks that a search by ref finds a version that two merged entities share exactly once, under
+// either id. It returns the original of app if that has the ref, and otherwise the copy of web.
 func TestSearchFindsRefOfCopy(t *testing.T) {
 	for originalRef, want := range map[string]string{"": "[web@1.1.0]", "abc": "[app@1.1.0]"} {
 		m := machineWithApp(0, fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: originalRef}, fsm.Put{Entity: plainEntity("web", "1.0.0")},

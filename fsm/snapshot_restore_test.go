@@ -71,7 +71,10 @@ func smallMachine(keep uint64, bumps int) *fsm.Machine {
 	return m
 }
 
+// TestSnapshotRoundTrip checks that Restore and Load both reproduce a machine from its snapshot, and that the result
+// writes the same bytes again.
 func TestSnapshotRoundTrip(t *testing.T) {
+	// The arguments of smallMachine are history-keep and the number of bumps.
 	for _, m := range []*fsm.Machine{fsm.New(), smallMachine(0, 0), smallMachine(0, 700), smallMachine(3, 700), smallMachine(300, 700)} {
 		b := snapshot(t, m.View())
 		again := restore(t, b)
@@ -231,6 +234,7 @@ func TestLoadedBlocksAreProven(t *testing.T) {
 	}
 }
 
+// TestRestoreOfNoSnapshot checks that empty, truncated and malformed input gives ErrBadSnapshot.
 func TestRestoreOfNoSnapshot(t *testing.T) {
 	for _, b := range []string{"", "tesd", "tesd snapshot 1\n", snapshotMagic, snapshotMagic + "\x06\x00\x00\x00\x00\x00", snapshotMagic + "\x01\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"} {
 		if _, err := fsm.Restore(bytes.NewReader([]byte(b))); !errors.Is(err, fsm.ErrBadSnapshot) {
@@ -260,6 +264,8 @@ func (w *brokenPipe) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
+// TestWriteToPassesErrorsOn checks that WriteTo returns the error of its writer, whether that fails early or late in the
+// snapshot.
 func TestWriteToPassesErrorsOn(t *testing.T) {
 	m := smallMachine(0, 6_000) // larger than a buffer
 	size := len(snapshot(t, m.View()))

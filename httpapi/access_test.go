@@ -436,9 +436,13 @@ func TestCallerSeesOnlyItsRegistries(t *testing.T) {
 	}
 }
 
+// TestCallerSeesOnlyItsWatchers checks that the cluster's status lists only the watchers of registries that the caller may
+// read.
 func TestCallerSeesOnlyItsWatchers(t *testing.T) {
 	h := start(t)
 	h.migrate("/registries/shop", example())
+
+	// Each token may read the registry with its name.
 	h.allow("shop", "shop", 0, "read")
 	h.allow("other", "other", 0, "read")
 	d := websocket.Dialer{Subprotocols: []string{"tes-subproto-v1", "tes-token.shop"}}

@@ -176,6 +176,7 @@ func TestDependentsOfRenamedPackage(t *testing.T) {
 	wantPages(h, map[string]string{"/dependents?name=core,kit": "apps shop@1.0.0 ^1.0.0 false, apps kiosk@1.0.0 ^1.0.0 true"})
 }
 
+// TestEntitySearch checks that a search finds entities in all registries, ignores case, and lists the best matches first.
 func TestEntitySearch(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
 	for _, e := range []struct{ registry, id, name, description string }{
@@ -187,6 +188,9 @@ func TestEntitySearch(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
+	// First come whole names (@acme/ui and UI), then the start of a word (guild/ui/charts), then parts of a name (guide
+	// and build), and last the description.
 	wantPages(h, map[string]string{
 		"/entities?q=Ui":      "b @acme/ui@1.0.0, c front@1.0.0, c guild/ui/charts@1.0.0, a guide@1.0.0, c build@1.0.0, a shop@1.0.0",
 		"/entities?q=nothing": "",

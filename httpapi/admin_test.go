@@ -53,6 +53,8 @@ func TestFreeze(t *testing.T) {
 	}
 }
 
+// TestDeleteRegistry checks that deleting a registry ends its watches and event streams, and that a retry with the same
+// key is replayed.
 func TestDeleteRegistry(t *testing.T) {
 	t.Parallel()
 	h := start(t)
@@ -78,8 +80,12 @@ func TestDeleteRegistry(t *testing.T) {
 	if _, err := io.ReadAll(stream.Body); err != nil {
 		t.Errorf("the event stream ended with %v", err)
 	}
+
+	// The registry is gone, and a write does not create it again.
 	h.get("/registries/old/version/releases").wantFailure(404, client.CodeRegistryNotFound)
 	h.do("PUT", "/registries/old/version/entities/a", `{"id":"a","currentVersion":"1.0.0"}`).wantFailure(404, client.CodeRegistryNotFound)
+
+	// The default registry cannot be deleted.
 	h.do("DELETE", "/cluster/registries/"+defaultRegistry, "").wantFailure(400, client.CodeInvalidRequest)
 }
 

@@ -11,6 +11,8 @@ import (
 	"github.com/tesd/tesd/cluster"
 )
 
+// TestClusterWarnings checks that the status warns of a cluster with only two voters, and of nodes that run different
+// releases.
 func TestClusterWarnings(t *testing.T) {
 	for _, test := range []struct {
 		releases []string // of the voters; "down" for one that does not respond, and "joining" for a non-voter
@@ -66,6 +68,7 @@ func TestTokenExpires(t *testing.T) {
 	}
 }
 
+// TestUnknownGrantIsNamed checks that the error for revoking an unknown token or trust gives its kind and its name.
 func TestUnknownGrantIsNamed(t *testing.T) {
 	h := start(t)
 	for _, kind := range []string{"token", "trust"} {

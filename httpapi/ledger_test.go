@@ -97,8 +97,12 @@ func TestAllocate(t *testing.T) {
 	}
 }
 
+// TestWatchSeesHotfixAndItsRevert checks that a watch that filters by entity gets a hotfix and its revert, although
+// neither changes the current version.
 func TestWatchSeesHotfixAndItsRevert(t *testing.T) {
 	h, c := startSchemes(t, 0)
+
+	// These are revisions 2 to 6. The hotfix is 3, its revert is 4, and 5 belongs to another entity.
 	h.post("/version/bump", `{"scope":"major","entityId":"@harbor/ui"}`)
 	h.post("/version/bump", `{"scope":"patch","entityId":"@harbor/ui","from":"1.4.x"}`)
 	h.post("/version/revert", `{"revision":3}`)

@@ -49,10 +49,13 @@ func occupy(b *admission.Budget, class admission.Class) (release func()) {
 	return func() { b.Release(&claim) }
 }
 
+// TestBodyThatExceedsTheMemory checks that a body that can never fit into the node's memory gets a 413, which names a size
+// that does fit.
 func TestBodyThatExceedsTheMemory(t *testing.T) {
 	budget := &admission.Budget{Memory: 8 << 20}
 	h := startWithBudget(t, budget)
 	for shape, fields := range map[string]string{"text": longText(), "entities": "", "labels": `,"labels":{"a":"","b":"","c":"","d":""}`} {
+		// A body of 2 MiB costs more than the node's 8 MiB. It gets the 413 even while the node is busy.
 		release := occupy(budget, admission.Large) // a 429 would make the client retry in vain
 		refusal := h.do("PUT", "/version/registry", dryApply(2<<20, fields)).wantFailure(413, client.CodePayloadTooLarge)
 		release()
@@ -60,16 +63,22 @@ func TestBodyThatExceedsTheMemory(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %q names no size", shape, refusal.Message)
 		}
+
+		// The size in the message is accepted, but a quarter more is not.
 		if got := h.do("PUT", "/version/registry", dryApply(int(fits), fields)); got.status != http.StatusOK {
 			t.Errorf("%s: after %q, that size got %s", shape, refusal.Message, got.body)
 		}
 		h.do("PUT", "/version/registry", dryApply(int(fits)*5/4, fields)).wantFailure(413, client.CodePayloadTooLarge)
 	}
+
+	// White space costs little, so 2 MiB of it fit.
 	if got := h.do("PUT", "/version/registry", dryApply(1000, "")+strings.Repeat(" ", 2<<20)); got.status != http.StatusOK {
 		t.Errorf("a body of white space got %s", got.body)
 	}
 }
 
+// TestBatchThatExceedsTheMemory checks that a small batch that makes too many changes for the node's memory is refused
+// before it is proposed.
 func TestBatchThatExceedsTheMemory(t *testing.T) {
 	h := startWithBudget(t, &admission.Budget{Memory: 1 << 20})
 	h.migrate("/registries/many", components(100))
@@ -77,10 +86,14 @@ func TestBatchThatExceedsTheMemory(t *testing.T) {
 		return h.post("/registries/many/version/batch", `{"requests":[`+strings.Repeat(`,{"scope":"patch"}`, requests)[1:]+`]}`)
 	}
 	before := h.node.proposals
+
+	// Each request bumps all 100 entities, so 20 requests make 2000 changes.
 	refusal := batch(20).wantFailure(413, client.CodePayloadTooLarge)
 	if !strings.Contains(refusal.Message, "makes 2000 changes") || h.node.proposals != before {
 		t.Errorf("got %q and %d proposals, want the number of changes, and no proposal", refusal.Message, h.node.proposals-before)
 	}
+
+	// 500 changes fit.
 	decodeAs[client.BatchResponse](batch(5))
 }
 
@@ -115,6 +128,8 @@ func TestStateThatFillsTheMemory(t *testing.T) {
 	h.post("/registries/many/version/batch", `{"requests":[{"scope":"patch"}]}`).wantFailure(413, client.CodePayloadTooLarge)
 }
 
+// TestLargeRequestsTakeTurns checks that a node above its soft limit serves one large request at a time, and keeps serving
+// ordinary ones.
 func TestLargeRequestsTakeTurns(t *testing.T) {
 	budget := &admission.Budget{Memory: 1 << 30, SoftLimit: 1}
 	h := startWithBudget(t, budget)
@@ -132,11 +147,13 @@ func TestLargeRequestsTakeTurns(t *testing.T) {
 	}()
 	io.WriteString(sender, large)
 
+	// Meanwhile, a large body and a batch with many changes are refused, but smaller requests succeed.
 	h.do("PUT", "/version/registry", large).wantFailure(429, client.CodeTooManyRequests)
 	h.post("/registries/many/version/batch", manyChanges).wantFailure(429, client.CodeTooManyRequests)
 	decodeAs[client.ApplyResponse](h.do("PUT", "/version/registry", ordinary))
 	decodeAs[client.BumpResponse](h.post("/version/bump", bumpMain))
 
+	// Let the first request finish.
 	sender.Close()
 	<-done
 	if first.Code != http.StatusOK {
@@ -177,9 +194,13 @@ func TestDryRunOverWebSocketReleasesItsMemory(t *testing.T) {
 	}
 }
 
+// TestFindingsAreLimited checks that the response to a registry with a huge number of errors has a bounded size, and says
+// that there are more findings.
 func TestFindingsAreLimited(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	h := startWithBudget(t, nil)
+
+	// Each entity has 1000 invalid files, and a long id that makes its findings large.
 	files := `,"files":[` + strings.Repeat(`,{"path":"/","pattern":"(","replacement":"x"}`, 1000)[1:] + `]`
 	body := strings.ReplaceAll(dryApply(2<<20, files), `"id":"`, `"id":"`+strings.Repeat("x", 250))
 	got := h.do("PUT", "/version/registry", body)
@@ -189,8 +210,12 @@ func TestFindingsAreLimited(t *testing.T) {
 	}
 }
 
+// TestMigrateReportsAllFindingsThatFit checks that a migration reports all of its findings if the node has the memory for
+// them, and succeeds with fewer otherwise.
 func TestMigrateReportsAllFindingsThatFit(t *testing.T) {
 	testenv.SkipUnlessLong(t)
+
+	// Each file causes one finding.
 	const entities, filesEach = 50, 1000
 	var files, list []string
 	for i := range filesEach {
@@ -209,9 +234,13 @@ func TestMigrateReportsAllFindingsThatFit(t *testing.T) {
 	}
 }
 
+// TestLargeResponsesShareTheMemory checks that a large response to a query gets a 429 while other responses hold the
+// memory. Small responses, the registry and backups are still served.
 func TestLargeResponsesShareTheMemory(t *testing.T) {
 	budget := &admission.Budget{Memory: 1 << 30}
 	h := startWithBudget(t, budget)
+
+	// 400 names of 4000 bytes take the receipt above 1 MiB, where a response counts as large.
 	h.migrate("/registries/large", strings.ReplaceAll(components(400), `"Component `, `"`+strings.Repeat("x", 4000)))
 	release := occupy(budget, admission.Response)
 	h.get("/registries/large/version/receipts/1").wantFailure(429, client.CodeTooManyRequests)

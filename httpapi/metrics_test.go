@@ -62,22 +62,34 @@ func (h *harness) applyMalformed() {
 	h.node.Apply(entry)
 }
 
+// TestMetrics checks that the metrics count each request by its outcome, and report the node's status.
 func TestMetrics(t *testing.T) {
 	h := start(t)
 	const bump = `{"scope":"patch","entityId":"global:main"}`
+
+	// A bump, its replay and a batch.
 	h.post("/version/bump", bump, "Idempotency-Key: k")
 	h.post("/version/bump", bump, "Idempotency-Key: k")
 	h.post("/version/batch", `{"requests":[`+bump+`]}`)
+
+	// A dry run, an unknown entity and an invalid scope. Of these, only the unknown entity counts as a bump.
 	h.post("/version/bump", `{"dryRun":true,`+bump[1:])
 	h.post("/version/bump", `{"scope":"patch","entityId":"nope"}`)
 	h.post("/version/bump", `{"scope":"x"}`)
+
+	// One bump is not applied, and the outcome of another is unknown.
 	h.node.proposeErr = cluster.ErrNoLeader
 	h.post("/version/bump", bump)
 	h.node.proposeErr = errors.New("a defect")
 	h.post("/version/bump", bump)
 	h.node.proposeErr = nil
+
+	// A reservation is the third success. The fake node's clock is two seconds ahead by then, so a minute later its age is
+	// 58 seconds.
 	h.post("/version/reservations", bump)
 	h.now = h.now.Add(time.Minute)
+
+	// Two requests match no route.
 	h.get("/nope")
 	h.do("BREW", "/version/registry", "")
 	h.applyMalformed()

@@ -7,8 +7,13 @@ import (
 	"testing"
 )
 
+// TestProductRoutes checks that the routes for contents, comparisons, former ids and labels answer valid queries, and
+// refuse invalid ones.
 func TestProductRoutes(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
+
+	// suite 1.1.0 contains shop 1.1.0, which contains auth 1.0.0. suite 1.0.0 contains shop 1.0.0, whose contents are
+	// unknown.
 	for _, step := range [][2]string{
 		{"migrate", `{"source": "test", "entities": [{"id": "suite", "currentVersion": "1.0.0"}, {"id": "shop", "currentVersion": "1.0.0"},
 			{"id": "auth", "currentVersion": "1.0.0", "labels": {"owner": "accounts\u00a0team "}, "formerly": "login"}]}`},
@@ -20,6 +25,8 @@ func TestProductRoutes(t *testing.T) {
 			t.Fatalf("%s: %s", step, r.body)
 		}
 	}
+
+	// Each path maps to a part of its response.
 	for path, want := range map[string]string{
 		"containing?component=auth@1.x":                `"path":[{"entityId":"shop","version":"1.1.0"},{"entityId":"auth","version":"1.0.0"}]`,
 		"containing?component=auth@2.x&entityId=suite": `"path":[{"entityId":"shop","version":"1.0.0"}],"doubt":"no-contents"`,
@@ -54,6 +61,8 @@ func TestProductRoutes(t *testing.T) {
 	}
 }
 
+// TestMissingContents checks that the header Tes-Missing-Contents names a new version that has no contents although its
+// predecessor has them.
 func TestMissingContents(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
 	const contents = `"ref": "c", "contents": [{"entityId": "auth", "version": "1.0.0"}]`
@@ -72,6 +81,7 @@ func TestMissingContents(t *testing.T) {
 	}
 }
 
+// TestApplyDeletesManyIDs checks that one apply can delete a long list of entities.
 func TestApplyDeletesManyIDs(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
 	var ids, entities []string

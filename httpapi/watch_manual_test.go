@@ -145,12 +145,16 @@ func everyMessage(t *testing.T) (all []message) {
 	return all
 }
 
+// TestManualListsFieldsOfMessages checks that the manual lists exactly the fields that the node sends in each type of
+// message.
 func TestManualListsFieldsOfMessages(t *testing.T) {
 	t.Parallel()
 	byType := make(map[string][]message)
 	for _, m := range everyMessage(t) {
 		byType[m.kind()] = append(byType[m.kind()], m)
 	}
+
+	// As in the manual, a question mark follows a field that only some messages of a type have.
 	sent := make(map[string][]string)
 	for kind, messages := range byType {
 		counts := make(map[string]int)
@@ -177,6 +181,7 @@ func TestManualListsFieldsOfMessages(t *testing.T) {
 		t.Errorf("fields (-manual +server):\n%s", diff)
 	}
 
+	// The manual also gives the fixed status of two types.
 	sentence, _, _ := strings.Cut(manualAfter(t, "It is always the text "), ".")
 	spans := codeSpans(sentence) // a status and a type, in turn
 	for pair := range slices.Chunk(spans, 2) {
@@ -191,6 +196,7 @@ func TestManualListsFieldsOfMessages(t *testing.T) {
 	}
 }
 
+// TestManualListsMessagesToNode checks that the node accepts each message that the manual lists, with all of its fields.
 func TestManualListsMessagesToNode(t *testing.T) {
 	h := startWithApp(t, 0)
 	for kind, fields := range manualTable(t, "to the node") {
@@ -204,6 +210,8 @@ func TestManualListsMessagesToNode(t *testing.T) {
 		text, _ := json.Marshal(m)
 		s, _ := h.dial("")
 		s.send(string(text))
+
+		// The error for this invalid message marks the end of the replies.
 		s.send(`{"type":"invalid","requestId":"last"}`)
 		for got := s.next(); got["requestId"] != "last"; got = s.next() {
 			if got.kind() == "error" {
@@ -213,6 +221,7 @@ func TestManualListsMessagesToNode(t *testing.T) {
 	}
 }
 
+// TestManualShowsRealMessages checks that the manual's example of WebSocket messages matches what a node sends.
 func TestManualShowsRealMessages(t *testing.T) {
 	h := startWithApp(t, 0)
 	var got strings.Builder
@@ -225,6 +234,8 @@ func TestManualShowsRealMessages(t *testing.T) {
 		defer conn.Close()
 		_, hello, _ := conn.ReadMessage()
 		_, second, _ := conn.ReadMessage()
+
+		// The example shows the greeting only once.
 		if got.Len() == 0 {
 			fmt.Fprintf(&got, "%s\n", hello)
 		}
@@ -235,6 +246,8 @@ func TestManualShowsRealMessages(t *testing.T) {
 	}
 }
 
+// TestManualShowsRealStream checks that the manual's example of server-sent events matches what a node sends, line by
+// line.
 func TestManualShowsRealStream(t *testing.T) {
 	h := startWith(t, newFakeNode(0), frequentHeartbeats)
 	h.addApp()
@@ -303,6 +316,8 @@ func wantSameKeys[A, B any](t *testing.T, documented map[string]A, tested map[st
 	}
 }
 
+// TestManualListsCloseCodes checks that the node closes a WebSocket with the code that the manual gives for each cause,
+// and that every code in the manual has a test.
 func TestManualListsCloseCodes(t *testing.T) {
 	t.Parallel()
 	failCheck := func(name string) func(*harness, *socket) {
@@ -368,6 +383,8 @@ func TestManualListsCloseCodes(t *testing.T) {
 	wantSameKeys(t, documented, tested)
 }
 
+// TestManualListsRefusedWatches checks that each refusal that the manual lists has the documented status, both for a
+// WebSocket and for an event stream.
 func TestManualListsRefusedWatches(t *testing.T) {
 	failReads := func(err error) func(*harness) { return func(h *harness) { h.node.readErr = err } }
 	causes := map[string]struct {
@@ -400,6 +417,8 @@ func TestManualListsRefusedWatches(t *testing.T) {
 			status, events := statuses[code], c.prefix+"/version/events"+c.query
 			h.get(c.prefix+"/version/ws"+c.query, append(upgradeHeaders(), c.header)...).wantFailure(status, client.Code(code))
 			h.get(events, c.header).wantFailure(status, client.Code(code))
+
+			// A client that asks for text/event-stream gets the temporary errors inside a stream.
 			if status >= 410 {
 				h.wantErrorStream(events, code)
 			} else {
@@ -409,6 +428,8 @@ func TestManualListsRefusedWatches(t *testing.T) {
 	}
 }
 
+// TestManualShowsRealError checks that the manual's example of an error matches the response to a bump with a wrong
+// expected version.
 func TestManualShowsRealError(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
 	h.migrate("", `[{"id":"cli:berthsim","currentVersion":"0.9.1"}]`)

@@ -67,8 +67,12 @@ func TestReleasedBackupPassesTheCheck(t *testing.T) {
 	report.check(t, lastStateHash)
 }
 
+// TestReleasedBackupRestoresTheLastState checks that a backup from an earlier release restores to the state hash that its
+// cluster had.
 func TestReleasedBackupRestoresTheLastState(t *testing.T) {
 	t.Parallel()
+
+	// Freezing the registries would change the hash.
 	report, view := restoreReleasedBackup(t, "--frozen=false")
 	report.check(t, lastStateHash)
 	if got := fmt.Sprintf("%x", view.StateHash()); got != lastStateHash {

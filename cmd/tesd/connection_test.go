@@ -18,6 +18,7 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
+// TestWatchFollowsCAFile checks that a running watch picks up a new CA file without a restart.
 func TestWatchFollowsCAFile(t *testing.T) {
 	testenv.Need(t, "sh")
 	t.Parallel()
@@ -30,8 +31,11 @@ func TestWatchFollowsCAFile(t *testing.T) {
 	tesd(t, nil, "cert", "ca", "--dir", dir)
 	file := filepath.Join(dir, "ca.crt")
 
+	// At first, the file has a CA that did not sign the server's certificate.
 	watcher := start(t, nil, "watch", "--endpoints", secure.URL, "--ca-file", file, "--since", "0", "--exec", "echo handled $TESD_REVISION >&2")
 	watcher.log.await(t, "unknown authority")
+
+	// Once the file has the right certificate, the watch gets revision 1.
 	if err := os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw}), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -48,8 +48,12 @@ func TestSignals(t *testing.T) {
 	}
 }
 
+// TestInterruptedWatchFinishesCommand checks that a watch that gets SIGTERM lets its running command finish, and then
+// exits with code 0.
 func TestInterruptedWatchFinishesCommand(t *testing.T) {
 	t.Parallel()
+
+	// The command signals the watch, and then stays busy for a moment.
 	const script = `kill $PPID; i=0; while [ $i -lt 50000 ]; do i=$((i+1)); done; echo finished`
 	out, err := exec.CommandContext(t.Context(), commandName, "watch", "--since", "0", "--timeout", "30s", "--exec", script, "--endpoints", newWatched(t)).Output()
 	if err != nil || string(out) != "finished\n" {

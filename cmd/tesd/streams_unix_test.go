@@ -33,6 +33,7 @@ func wantType(t *testing.T, path string, want fs.FileMode) {
 	}
 }
 
+// TestBackupIntoPipe checks that a backup to a named pipe, or to a link to one, writes into the pipe and replaces neither.
 func TestBackupIntoPipe(t *testing.T) {
 	env := []string{"TESD_ENDPOINTS=" + newFake(t).URL}
 	want := tesd(t, env, "backup", "-")
@@ -156,6 +157,8 @@ func TestCommandsRefuseStreams(t *testing.T) {
 	}
 }
 
+// TestAdminTokenKeepsPipe checks that --new-admin-token reports a pipe at the path of the token's file, and does not
+// replace it.
 func TestAdminTokenKeepsPipe(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -163,10 +166,13 @@ func TestAdminTokenKeepsPipe(t *testing.T) {
 	tesd(t, nil, "cert", "ca", "--dir", dir)
 	tesd(t, nil, "cert", "node", "n1", "--dir", dir, "--host", "127.0.0.1")
 	args := []string{"serve", "--init", "--data-dir", data, "--http", "127.0.0.1:0", "--raft", freeAddress(t), "--tls-dir", dir}
+
+	// The first start writes the file.
 	node := start(t, nil, args...)
 	node.log.await(t, `"admin_appointed"`)
 	node.stop()
 
+	// Put a pipe in its place, and ask for a new token.
 	file := filepath.Join(data, "admin-token")
 	mustDo(t, os.Remove(file))
 	mustDo(t, syscall.Mkfifo(file, 0o600))

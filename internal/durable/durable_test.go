@@ -61,6 +61,8 @@ func TestReplacedFileSurvives(t *testing.T) {
 	}
 }
 
+// TestSyncedFileSurvives checks that SyncFile makes a file survive a power loss, together with the new directories above
+// it.
 func TestSyncedFileSurvives(t *testing.T) {
 	disk, root := mount(t)
 	path := filepath.Join(root, "a", "b", "file")
@@ -97,12 +99,16 @@ func TestPathWithALink(t *testing.T) {
 	}
 }
 
+// TestLongName checks that WriteFile accepts a name of 255 bytes, the usual maximum, which leaves no room for a temporary
+// suffix.
 func TestLongName(t *testing.T) {
 	path := filepath.Join(t.TempDir(), strings.Repeat("n", 255))
 	must(t, durable.WriteFile(path, []byte("new"), 0o600))
 	wantContent(t, path, "new")
 }
 
+// TestFailingDisk checks that replacing a file on a failing disk leaves either the old or the new content, and no
+// temporary file. Each failure is reported, unless the file system cannot sync directories at all.
 func TestFailingDisk(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind    powerloss.Kind
@@ -137,6 +143,7 @@ func TestFailingDisk(t *testing.T) {
 	}
 }
 
+// TestStrictSyncReportsAnUnfitFileSystem checks that SyncDirStrictly fails on a file system that cannot sync directories.
 func TestStrictSyncReportsAnUnfitFileSystem(t *testing.T) {
 	disk, root := mount(t)
 	disk.Fail(powerloss.Sync, 1, syscall.EINVAL, true)
@@ -145,6 +152,7 @@ func TestStrictSyncReportsAnUnfitFileSystem(t *testing.T) {
 	}
 }
 
+// TestNameWithoutADirectory checks that a file in the working directory can be written by its bare name.
 func TestNameWithoutADirectory(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("TMPDIR", "missing") // the temporary file must be beside the real one

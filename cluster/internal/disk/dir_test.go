@@ -100,6 +100,7 @@ func start(dir string) (fsm.View, error) {
 	return state, errors.Join(err, storage.Close())
 }
 
+// TestDirectoryIsLocked checks that a data directory cannot be opened while it is in use.
 func TestDirectoryIsLocked(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -110,6 +111,7 @@ func TestDirectoryIsLocked(t *testing.T) {
 	}
 }
 
+// TestSalvageOfNothing checks that Salvage fails for a missing directory and for an empty one, and tells them apart.
 func TestSalvageOfNothing(t *testing.T) {
 	dir := t.TempDir()
 	if _, err := disk.Salvage(filepath.Join(dir, "none"), nil); !errors.Is(err, os.ErrNotExist) {

@@ -6,7 +6,10 @@ import (
 	"github.com/tesd/tesd/internal/node/admission"
 )
 
+// TestHold checks that a budget admits a claim only if it fits into the share of its class, or is alone there.
 func TestHold(t *testing.T) {
+	// With a memory of 1000, this state leaves a room of 800. On top of that, ordinary claims have a reserve of 100, and
+	// responses have a share of 400.
 	const state = 200
 	type step struct {
 		claim int

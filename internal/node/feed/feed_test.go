@@ -198,7 +198,9 @@ func TestResets(t *testing.T) {
 	take(21)
 }
 
+// TestCompacted checks that a cursor gets ErrCompacted if the history no longer has its next revision.
 func TestCompacted(t *testing.T) {
+	// The history keeps 10 transactions, and the cursor falls 2000 behind.
 	w := newWriter(t, 10)
 	c := w.open(1)
 	w.bump(2000)
@@ -206,6 +208,8 @@ func TestCompacted(t *testing.T) {
 	if _, err := c.Take(t.Context(), 1); !errors.Is(err, feed.ErrCompacted) {
 		t.Errorf("a cursor before the history returned %v", err)
 	}
+
+	// A cursor just before the oldest revision still works.
 	r, _ := w.machine.View().Registry(registry)
 	late := w.open(r.OldestRevision() - 1)
 	if items, err := late.Take(t.Context(), 1); err != nil || len(items) != 1 || items[0].Transaction.Revision != r.OldestRevision() {

@@ -53,6 +53,7 @@ func TestMain(m *testing.M) {
 	testenv.Run(m)
 }
 
+// TestHistories checks that the release tool violates none of this package's properties in random, seeded histories.
 func TestHistories(t *testing.T) {
 	begin(t)
 	for i := range *count {
@@ -67,6 +68,8 @@ func TestHistories(t *testing.T) {
 			if found == nil {
 				return
 			}
+
+			// Shorten the failing history for as long as it violates the same property.
 			if *reduces {
 				reduce(h, func(shorter history) bool {
 					again, itsTeams := play(t, shorter)

@@ -88,6 +88,8 @@ func (d *disk) holds(name string, want []byte) {
 	}
 }
 
+// TestUnsyncedContentIsLost checks that a simulated power loss keeps what was synced, and discards what was written
+// afterward.
 func TestUnsyncedContentIsLost(t *testing.T) {
 	d := newDisk(t)
 	old, young := bytes.Repeat([]byte("old"), 5000), bytes.Repeat([]byte("new"), 6000)
@@ -96,8 +98,12 @@ func TestUnsyncedContentIsLost(t *testing.T) {
 	if loss := d.lose(nil); loss.Any() {
 		t.Errorf("all was synced: %v", loss)
 	}
+
+	// Overwrite the file without a sync.
 	d.write("file", young, false)
 	d.holds("file", young)
+
+	// The loss counts each sector of 512 bytes, and the file's new size.
 	if loss := d.lose(nil); loss.Lost != (len(young)+511)/512+1 {
 		t.Error(loss)
 	}
@@ -200,6 +206,7 @@ func TestPowerIsLostAtASync(t *testing.T) {
 	d.holds("file", []byte("old\n"))
 }
 
+// TestNthOperationFails checks that Fail makes the chosen operation fail, and that a failed operation changes nothing.
 func TestNthOperationFails(t *testing.T) {
 	d := newDisk(t)
 	f, err := os.Create(d.path("file"))
@@ -211,16 +218,22 @@ func TestNthOperationFails(t *testing.T) {
 			t.Errorf("%q failed with %v, want %v", d.Failed(), err, want)
 		}
 	}
+
+	// Only the second write fails.
 	d.Fail(powerloss.Write, 2, syscall.ENOSPC, false)
 	d.must(write("a"))
 	fails(write("b"), syscall.ENOSPC)
 	d.must(write("c"))
+
+	// A lasting failure also affects truncation, and continues until it is turned off.
 	d.Fail(powerloss.Write, 1, syscall.EIO, true)
 	fails(write("d"), syscall.EIO)
 	fails(f.Truncate(100), syscall.EIO)
 	d.Fail(powerloss.Write, 0, 0, false)
 	d.must(write("e"))
 	d.must(f.Close())
+
+	// After a failed rename, the file has its old name and the three successful writes.
 	d.Fail(powerloss.Rename, 1, syscall.EIO, false)
 	fails(os.Rename(d.path("file"), d.path("other")), syscall.EIO)
 	d.holds("file", []byte("ace"))

@@ -6,6 +6,8 @@ import (
 	"testing"
 )
 
+// TestContradiction checks that a range is refused if the terms of one alternative plainly exclude each other. A range
+// that is empty for a subtler reason, such as >1.7.2 <1.7.3, is accepted.
 func TestContradiction(t *testing.T) {
 	for _, c := range []struct {
 		scheme            string

@@ -95,6 +95,8 @@ func flip(text []byte) []byte {
 	return text
 }
 
+// TestDamage checks that a damaged or missing file of a generation is reported, and that the follower makes the backup
+// usable again.
 func TestDamage(t *testing.T) {
 	half := func(text []byte) []byte { return text[:len(text)/2] }
 	for _, c := range []struct {
@@ -113,6 +115,7 @@ func TestDamage(t *testing.T) {
 		{"000003.log", flip, true, "000003.log is damaged"},
 	} {
 		withSite(t, 1, func(t *testing.T, s *site) {
+			// Restart the follower so that it begins another log file, and then damage one file.
 			s.follow()
 			s.bump(1)
 			check(s.stopFollower())
@@ -121,13 +124,19 @@ func TestDamage(t *testing.T) {
 			} else {
 				s.edit("000001/"+c.file, c.change)
 			}
+
+			// Only a bad base makes the replay fail. Other damage is listed as a problem.
 			if r, err := s.replay(time.Time{}); c.usable {
 				wantText(t, must(r, err).Problems, c.want)
 			} else {
 				wantError(t, err, client.ErrVerification, c.want)
 			}
+
+			// The follower reports the damage too, and starts new generations.
 			s.takeBases()
 			wantText(t, s.said, c.want)
+
+			// The check advises moving the damaged generation away, which leaves an exact backup.
 			wantText(t, must(archive.Check(t.Context(), s.dir, quiet)).Problems, "000001 away")
 			check(os.RemoveAll(s.path("000001")))
 			s.wantExact()
@@ -135,12 +144,16 @@ func TestDamage(t *testing.T) {
 	}
 }
 
+// TestOlderBaseReplacesDamagedOne checks that a replay gets past damaged bases by starting from an older one, as long as
+// the log in between is complete.
 func TestOlderBaseReplacesDamagedOne(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
 		s.keep = time.Hour
 		s.takeBases()
 		s.bump(5)
 		check(s.stopFollower())
+
+		// Damage every base but the first.
 		for _, generation := range s.generations()[1:] {
 			s.edit(filepath.Base(generation)+"/base", flip)
 		}
@@ -150,10 +163,12 @@ func TestOlderBaseReplacesDamagedOne(t *testing.T) {
 		}
 		wantText(t, r.Problems, "000002/base is damaged")
 
+		// With a hole in the log, the replay fails and suggests the older generation.
 		check(os.Remove(s.path("000001/000002.log")))
 		_, err := s.replay(time.Time{})
 		wantError(t, err, client.ErrVerification, "you can restore the older "+s.path("000001"))
 
+		// The advice is the same if the newest generation also lacks its manifest.
 		check(os.Remove(filepath.Join(slices.Max(s.generations()), "manifest")))
 		_, err = s.replay(time.Time{})
 		wantError(t, err, client.ErrVerification, "you can restore the older "+s.path("000001"))
@@ -264,9 +279,12 @@ func TestOnlyDeletion(t *testing.T) {
 	})
 }
 
+// TestDamagedBaseAfterWipe checks that a replay warns of a possible wipe if the base that would show the wipe is damaged.
 func TestDamagedBaseAfterWipe(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
 		s.keep = time.Hour
+
+		// Replace the cluster with an empty one, whose first base is in generation 000002.
 		s.crash(s.Nodes...)
 		s.prepare(1)
 		s.startAll()
@@ -277,6 +295,8 @@ func TestDamagedBaseAfterWipe(t *testing.T) {
 	})
 }
 
+// TestMissingGeneration checks that a check notices a missing generation, and names the one before it. A generation that
+// only lacks its base does not count as missing.
 func TestMissingGeneration(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
 		s.keep = time.Hour
@@ -290,10 +310,14 @@ func TestMissingGeneration(t *testing.T) {
 	})
 }
 
+// TestZeroedEnd checks that a log that ends in zeros, as it may after a power loss, is reported until the follower has
+// fetched the lost lines again.
 func TestZeroedEnd(t *testing.T) {
 	for _, ending := range []string{"", "\n"} {
 		withSite(t, 1, func(t *testing.T, s *site) {
 			before := time.Now().Add(-2 * time.Second)
+
+			// Write two bumps to a new log file, and overwrite that file with zeros.
 			s.follow()
 			s.bump(2)
 			check(s.stopFollower())
@@ -301,7 +325,11 @@ func TestZeroedEnd(t *testing.T) {
 			if r := must(archive.Check(t.Context(), s.dir, quiet)); !r.EndsInZeros || r.Problems != nil {
 				t.Errorf("the check gives %+v, want EndsInZeros and no problem", r)
 			}
+
+			// The zeros are a problem for an undo, which has to know all later versions.
 			wantText(t, must(s.replay(before)).Problems, "ends in zeros")
+
+			// A restarted follower fetches the bumps again.
 			s.follow()
 			s.bump(1)
 			if s.wantExact().EndsInZeros {
@@ -311,13 +339,17 @@ func TestZeroedEnd(t *testing.T) {
 	}
 }
 
+// TestDirectoriesThatAreRefused checks that a follower refuses a directory that is in use, has a newer format, or is not a
+// backup.
 func TestDirectoriesThatAreRefused(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
+		// The site's own follower is still running.
 		wantError(t, s.follower().Follow(t.Context()), client.ErrConflict, "another process")
 		check(s.stopFollower())
 		s.edit("000001/manifest", func([]byte) []byte { return seal([]byte(`{"format":2}`)) })
 		wantError(t, s.follower().Follow(t.Context()), fsm.ErrNewerFormat, "has format 2")
 
+		// A foreign directory stays untouched, even if its subdirectory has six digits like a generation.
 		s.dir = t.TempDir()
 		check(os.Mkdir(s.path("202612"), 0o700))
 		wantError(t, s.follower().Follow(t.Context()), nil, "it contains 202612")
@@ -327,6 +359,7 @@ func TestDirectoriesThatAreRefused(t *testing.T) {
 	})
 }
 
+// TestRemovedDirectory checks that a follower fails if its directory is removed while it runs.
 func TestRemovedDirectory(t *testing.T) {
 	testenv.SkipOnWindows(t, "to remove a file that is open")
 	withSite(t, 1, func(t *testing.T, s *site) {
@@ -336,14 +369,20 @@ func TestRemovedDirectory(t *testing.T) {
 	})
 }
 
+// TestPruning checks that the follower deletes expired generations, except for the last two and any that contains a
+// foreign file.
 func TestPruning(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
 		check(os.WriteFile(s.path("000001/notes.txt"), nil, 0o600))
+
+		// takeBases runs for 40 seconds, so the early generations expire. The last 20 seconds must remain restorable.
 		s.keep = 20 * time.Second
 		s.takeBases()
 		if r := must(s.replay(time.Now().Add(-s.keep))); r.Problems != nil || slices.Contains(s.generations(), s.path("000002")) {
 			t.Errorf("the generations %q have the problems %q, want none, and no 000002", s.generations(), r.Problems)
 		}
+
+		// Now all generations expire at once.
 		s.keep = 0
 		s.takeBases()
 		if all := s.generations(); len(all) != 3 || all[0] != s.path("000001") {
@@ -369,6 +408,8 @@ func TestPruningAtStart(t *testing.T) {
 	})
 }
 
+// TestBaseFromClockThatIsBehind checks that a replay to a time does not start from a later base whose timestamp is too
+// early.
 func TestBaseFromClockThatIsBehind(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
 		s.keep = time.Hour
@@ -376,6 +417,8 @@ func TestBaseFromClockThatIsBehind(t *testing.T) {
 		s.bump(1)
 		s.takeBases()
 		check(s.stopFollower())
+
+		// Date the second base back by 50 seconds, so that it seems to precede the bump that it contains.
 		s.edit("000002/base", func(text []byte) []byte {
 			head, snapshot, _ := bytes.Cut(text, []byte("\n"))
 			var base client.LogBase
@@ -389,8 +432,11 @@ func TestBaseFromClockThatIsBehind(t *testing.T) {
 	})
 }
 
+// TestEntriesFromTheFuture checks that a replay to a time reports a problem if entries were stamped by a clock that was
+// ahead.
 func TestEntriesFromTheFuture(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
+		// The proxy moves each entry an hour ahead, and drops the state hash, which would no longer match.
 		s.setProxy(s.changePages(func(_ *clustertest.Node, p *client.LogPage) {
 			p.StateHash = ""
 			for i, e := range p.Entries {
@@ -405,8 +451,11 @@ func TestEntriesFromTheFuture(t *testing.T) {
 	})
 }
 
+// TestGap checks that a backup continues after the follower has missed a part of the log, and that a replay refuses the
+// times in that gap.
 func TestGap(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
+		// While the follower is stopped, 60 bumps make the cluster drop the entries that the follower needs next.
 		check(s.stopFollower())
 		inGap := time.Now().Add(time.Second)
 		s.bump(60)
@@ -415,6 +464,8 @@ func TestGap(t *testing.T) {
 		if len(continued) != 1 || continued[0].Generation != s.path("000001") || !continued[0].NextBase.After(inGap) {
 			t.Errorf("got the continued generations %v, want 000001 with a time after the gap", continued)
 		}
+
+		// The error for a time in the gap suggests the nearest times, and those work.
 		_, err := s.replay(inGap)
 		wantError(t, err, client.ErrGap, "does not cover")
 		_, nearest, _ := strings.Cut(err.Error(), "can restore are ")
@@ -423,17 +474,23 @@ func TestGap(t *testing.T) {
 				t.Errorf("the advised time %s gives %+v and %v, want no problem", text, r, err)
 			}
 		}
+
+		// The first generation alone does not know the later versions, so an undo from it reports a problem.
 		alone := must(archive.Replay(t.Context(), s.path("000001"), inGap.Add(-3*time.Second), quiet))
 		wantText(t, alone.Problems, "restore the whole directory")
 	})
 }
 
+// TestForks checks that a replay refuses a directory with two histories, which arise when the cluster is wiped or restored
+// to an earlier state. A cluster that is restored from the end of the backup continues the same history.
 func TestForks(t *testing.T) {
 	for _, from := range []string{"nothing", "an earlier state", "the end"} {
 		withSite(t, 1, func(t *testing.T, s *site) {
 			states := map[string]fsm.View{"an earlier state": s.Leader().View()}
 			s.bump(1)
 			states["the end"] = s.Leader().View()
+
+			// Replace the cluster with one that starts from the chosen state.
 			s.crash(s.Nodes...)
 			s.prepare(1)
 			if state, ok := states[from]; ok {
@@ -442,6 +499,8 @@ func TestForks(t *testing.T) {
 			s.startAll()
 			s.takeBases()
 			wantText(t, string(must(os.ReadFile(s.path("000001/ended")))), "its id is now")
+
+			// The remedy for a fork is to remove the old generation.
 			if from != "the end" {
 				_, err := s.replay(time.Time{})
 				wantError(t, err, client.ErrGap, "does not descend from "+s.path("000001"))
@@ -453,6 +512,8 @@ func TestForks(t *testing.T) {
 	}
 }
 
+// TestWrongHashOfOneNode checks that a replay fails if it does not match the last state hash that a node reported, and
+// suggests a time that it can prove.
 func TestWrongHashOfOneNode(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
 		s.setProxy(s.changePages(func(_ *clustertest.Node, p *client.LogPage) { p.StateHash = "diverged" }))
@@ -464,17 +525,23 @@ func TestWrongHashOfOneNode(t *testing.T) {
 		if r := must(s.replay(must(time.Parse(time.RFC3339, advice)))); !r.Proven {
 			t.Errorf("the advised time gives %+v, want a proven state", r)
 		}
+
+		// A later, correct hash makes the whole backup usable again.
 		s.setProxy(nil)
 		pass(2 * time.Second)
 		s.wantExact()
 	})
 }
 
+// TestChoiceOfNodes checks that the backup's follower tries other nodes until it gets an intact base, and reads the log
+// from whichever node is the leader.
 func TestChoiceOfNodes(t *testing.T) {
 	withSite(t, 3, func(t *testing.T, s *site) {
 		var asked string
 		check(s.stopFollower())
 		s.dir = t.TempDir()
+
+		// The proxy notes which node is asked for the log, and truncates every base but that of n3.
 		s.setProxy(func(r *http.Request, w *httptest.ResponseRecorder) {
 			if r.URL.Path == "/cluster/log" {
 				asked = r.URL.Host
@@ -518,9 +585,13 @@ func TestLoadBalancer(t *testing.T) {
 	})
 }
 
+// TestRefusedToken checks that a follower stops when it loses its access, and that a replay then warns that the backup may
+// lack a revocation.
 func TestRefusedToken(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
 		before := time.Now().Add(-time.Second)
+
+		// The follower has no token, so revoking anonymous access locks it out.
 		s.run("", fsm.AllowAccess{Grant: fsm.Grant{Name: "root", Secret: fsm.Hash{1}, Rules: []fsm.Rule{{Verb: fsm.VerbAdmin}}}})
 		s.run("", fsm.RevokeAccess{Name: fsm.Anonymous})
 		wantError(t, s.stopFollower(), client.ErrNotAllowed, "needs a token")
@@ -536,6 +607,8 @@ func TestRefusedToken(t *testing.T) {
 	})
 }
 
+// TestStatus checks that the cluster's status never overstates how far the backup has got, and warns when the backup is
+// more than five minutes behind.
 func TestStatus(t *testing.T) {
 	withSite(t, 1, func(t *testing.T, s *site) {
 		check(s.stopFollower())

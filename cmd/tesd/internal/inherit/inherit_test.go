@@ -41,6 +41,8 @@ func (afterRestore) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
+// TestRepeatAfterRestore checks that a finished inheritance leaves nothing to do and no clash, even after a restore from a
+// journal has dropped the details of abandoned versions.
 func TestRepeatAfterRestore(t *testing.T) {
 	entity := func(id, version string) client.Entity {
 		return client.Entity{ID: id, CurrentVersion: version, Type: "component", UpdateStrategy: "independent", DisplayName: id}
@@ -51,6 +53,8 @@ func TestRepeatAfterRestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
+	// auth gets a release with a number that identity also has, and a reserved version.
 	released := client.RecordedVersion{EntityID: "auth", Version: "1.1.0", ReleasedAt: time.Date(2020, 1, 2, 0, 0, 0, 0, time.UTC)}
 	_, err1 := c.Record(t.Context(), client.RecordRequest{Versions: []client.RecordedVersion{released}})
 	_, err2 := c.Reserve(t.Context(), client.BumpRequest{EntityID: "auth", Scope: client.Major})
@@ -58,6 +62,8 @@ func TestRepeatAfterRestore(t *testing.T) {
 	if err := errors.Join(err1, err2, err3); err != nil {
 		t.Fatal(err)
 	}
+
+	// Let identity inherit from auth, and then plan the same again.
 	if err := plan.Run(t.Context(), c); err != nil {
 		t.Fatal(err)
 	}

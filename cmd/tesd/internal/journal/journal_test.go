@@ -533,6 +533,8 @@ func TestFollow(t *testing.T) {
 	})
 }
 
+// TestRestoredVersions checks that a restore from a backup and a journal gives each version the right state. Revision 1
+// creates app 1.0.0, and * marks the current version.
 func TestRestoredVersions(t *testing.T) {
 	side := &fsm.Source{Repository: "shop", Commit: "abcdef1", Side: true}
 	for name, c := range map[string]struct {

@@ -30,6 +30,8 @@ func TestCollectorSettings(t *testing.T) {
 	}
 }
 
+// TestMemoryAlarm checks that a node warns when its live heap reaches half of the limit, and again whenever it reaches a
+// higher tenth. The warnings start over only after the heap has fallen below 40%.
 func TestMemoryAlarm(t *testing.T) {
 	var log bytes.Buffer
 	alarm := memoryAlarm{log: hclog.New(&hclog.LoggerOptions{Output: &log}), limit: 1000}

@@ -63,6 +63,8 @@ func settingsTable() string {
 	return b.String()
 }
 
+// TestLoopbackAddresses checks that an address counts as local only if its host resolves to loopback addresses and no
+// others. A malformed address or an unknown host is an error.
 func TestLoopbackAddresses(t *testing.T) {
 	names := map[string][]netip.Addr{
 		"localhost": {netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("::1")},
@@ -158,7 +160,10 @@ func aliasBomb() string {
 	return text
 }
 
+// TestStateLimit checks that state-limit accepts sizes and refuses likely mistakes, and that its default follows the
+// memory.
 func TestStateLimit(t *testing.T) {
+	// -1 stands for an error. 512 and 1024 are too small for even an empty state, so they probably lack a unit.
 	for text, want := range map[string]int64{
 		"0": 0, "2GiB": 2 << 30, "500 MB": 500e6, "1.5Gi": 3 << 29, "1KiB": 1024, "500000": 500e3,
 		"1,5GiB": -1, "0.5": -1, "-1": -1, "2 pages": -1, "16EiB": -1, "512": -1, "1024": -1,
@@ -167,6 +172,8 @@ func TestStateLimit(t *testing.T) {
 			t.Errorf("%q gives %d and %v", text, got, err)
 		}
 	}
+
+	// The default sets aside 200 MB, or half of the memory if that is less, and divides the rest by 2.5.
 	for memory, want := range map[uint64]int64{0: 0, 100e6: 20e6, 400e6: 80e6, 4200e6: 1600e6} {
 		if got := limitFor(memory); got != want {
 			t.Errorf("with %d bytes of memory, the limit is %d, want %d", memory, got, want)

@@ -68,6 +68,8 @@ func TestFailedReleases(t *testing.T) {
 	})
 }
 
+// TestRevertsOfInheritedNotes checks that the notes that a release inherits from an unfinished one mention a later revert
+// of its work. Reverts of unrelated commits, and those that cancel out, are not mentioned.
 func TestRevertsOfInheritedNotes(t *testing.T) {
 	const reverted = `Turbo; Revert "feat: x" (3333333)`
 	written := []string{"a 1.1.0"}
@@ -75,6 +77,8 @@ func TestRevertsOfInheritedNotes(t *testing.T) {
 	failed := func(steps ...string) []string {
 		return append(since("v1.0.0", "a/x|feat: x", "release a@1.1.0"), steps...)
 	}
+
+	// The changelog already has a section for 1.1.0, with either an edited note or the generated one.
 	reworded := section(changelog.Note{Heading: changelog.HeadingFeatures, Text: "Turbo"})
 	listed := section(changelog.Note{Heading: changelog.HeadingFeatures, Text: "x (1111111)"})
 	run(t, []scenario{

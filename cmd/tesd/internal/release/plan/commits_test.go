@@ -4,6 +4,7 @@ import "testing"
 
 // In these tables, a number stands for a commit. Commits are numbered from 1 in the order of their steps.
 
+// TestMerges checks that merged work counts once, whether its commits or the title of the merge describe it.
 func TestMerges(t *testing.T) {
 	const pull = "merge topic|Merge pull request #3 from ada/topic\n\n"
 	run(t, []scenario{
@@ -53,6 +54,8 @@ func TestMerges(t *testing.T) {
 	})
 }
 
+// TestSquashes checks that a squash counts by its conventional title, or else by the commits in its body, and that its
+// work is not released a second time.
 func TestSquashes(t *testing.T) {
 	const (
 		first  = "squash topic|Topic (#1)\n\n* feat: x\n\n* fix: y"
@@ -93,6 +96,8 @@ func TestSquashes(t *testing.T) {
 	})
 }
 
+// TestCherryPicks checks that a commit and its cherry-picked copy count as one change. An equal title alone does not make
+// a copy, and a change that was undone counts again.
 func TestCherryPicks(t *testing.T) {
 	topic := func(steps ...string) []string {
 		return append(since("v1.0.0", "on topic", "a/x|feat: x", "on main"), steps...)
@@ -139,6 +144,8 @@ func TestCherryPicks(t *testing.T) {
 	})
 }
 
+// TestReverts checks that an exact revert cancels unreleased work, that a revert of released work is a patch, and that
+// work which comes back has its first level again.
 func TestReverts(t *testing.T) {
 	const (
 		cancelled = "2 a: reverts 1, which was not released; 1 a: reverted by 2"
@@ -314,6 +321,8 @@ func TestRestoredWork(t *testing.T) {
 	})
 }
 
+// TestReleasesOnOtherBranches checks that a change that was released from another branch, or by a release that was never
+// pushed, causes no second release. A backport still counts on its maintenance branch.
 func TestReleasesOnOtherBranches(t *testing.T) {
 	patched := []string{"a 1.0.1"}
 	backport := func(steps ...string) []string {
@@ -358,6 +367,8 @@ func TestReleasesOnOtherBranches(t *testing.T) {
 	})
 }
 
+// TestImportedRepositories checks that the commits and tags of a repository that was imported into the directory b count
+// only for the package b.
 func TestImportedRepositories(t *testing.T) {
 	two := []string{"a 1.0.0", "b 7.0.0"}
 	const oldTags = `packages: {a: {old-tags: ["v{version}"]}, b: {old-tags: ["v{version}"]}}`

@@ -27,6 +27,8 @@ func (command) Check(context.Context, []*plan.Release) error { return nil }
 
 func (c command) Run(context.Context, *exec.Cmd, publish.Job) error { return c.err }
 
+// TestRerunOnAnotherDayCreatesTheSameCommit checks that the rerun of a failed release creates an identical release commit,
+// even in another clone and on another date.
 func TestRerunOnAnotherDayCreatesTheSameCommit(t *testing.T) {
 	testenv.Need(t, "git")
 	env := append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull, "GIT_CONFIG_NOSYSTEM=1",
@@ -51,12 +53,15 @@ func TestRerunOnAnotherDayCreatesTheSameCommit(t *testing.T) {
 		git(first, args...)
 	}
 
+	// The first run creates its commit, but fails to upload.
 	o := publish.Options{Options: checkout.Options{Dir: first, Environ: env, Logf: t.Logf}, Client: clienttest.New(t).Client(), Now: time.Now(), Args: []string{"minor"}}
 	o.Command = []string{"git"} // any program that exists, because the runner does not start it
 	failure := errors.New("the upload failed")
 	if _, err := publish.Publish(t.Context(), o, command{err: failure}); !errors.Is(err, failure) {
 		t.Fatalf("the first run ended with %v, want %v", err, failure)
 	}
+
+	// Two days later, the job runs again in the second clone.
 	o.Dir, o.Now = second, o.Now.AddDate(0, 0, 2)
 	if _, err := publish.Publish(t.Context(), o, command{}); err != nil {
 		t.Fatal(err)
