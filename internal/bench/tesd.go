@@ -123,20 +123,3 @@ func bumpAnywhere(w *worker) error {
 	_, err := bump(w.next())
 	return err
 }
-
-// startTesd runs a cluster in a directory of its own.
-func startTesd(ctx context.Context) (workplace, *cluster, error) {
-	place, err := newWorkplace()
-	if err != nil {
-		return place, nil, err
-	}
-	s, err := tesd(ctx, place)
-	var c *cluster
-	if err == nil {
-		c, err = s.start(ctx, place.dir)
-	}
-	if err != nil {
-		place.remove()
-	}
-	return place, c, err
-}
