@@ -28,3 +28,44 @@ func TestLeaderWithoutSnapshotAcceptsWrites(t *testing.T) {
 		t.Errorf("the status begins with %q, want %q", got, want)
 	}
 }
+
+// A cluster accepts no writes if a voter is full, whichever release reports that.
+func TestDiagnosisOfAFullCluster(t *testing.T) {
+	nodes := []client.NodeStatus{{
+		ID: "n1", Voter: true, Reachable: true, Role: new("leader"), StateBytes: 2,
+		Warning: "the state has reached its state-limit of 1 B, so new versions are refused",
+	}}
+	older := &client.ClusterStatus{ClusterID: "c", Node: "n1", Nodes: nodes}
+	newer := &client.ClusterStatus{ClusterID: "c", Node: "n2", Nodes: nodes, State: &client.StateStatus{Bytes: 2, Limit: 1, Full: true}}
+	if d := newDiagnosis([]*client.ClusterStatus{older, newer}); d.AcceptsWrites || !d.hasReadyLeader {
+		t.Errorf("the diagnosis is %+v, want a ready leader that accepts no writes", d)
+	}
+	const want = "The cluster does not accept writes, except those that free up space."
+	if got := newDiagnosis([]*client.ClusterStatus{newer}).headline(); got != want {
+		t.Errorf("the status begins with %q, want %q", got, want)
+	}
+	if d := newDiagnosis([]*client.ClusterStatus{older}); d.AcceptsWrites {
+		t.Error("the diagnosis ignores the warning of a node of 0.6.0")
+	}
+	older.Nodes = append(older.Nodes, client.NodeStatus{ID: "n2", Reachable: true, Warning: nodes[0].Warning})
+	older.Nodes[0].Warning = "the state uses more than 80 % of its state-limit of 2 B"
+	if d := newDiagnosis([]*client.ClusterStatus{older}); !d.AcceptsWrites {
+		t.Error("the diagnosis calls the cluster full, although only a node without a vote is")
+	}
+}
+
+// TestDiagnosisOfMixedReleases asks a node of 0.5.0, which has no warnings about the cluster, and a node of this release.
+func TestDiagnosisOfMixedReleases(t *testing.T) {
+	report := func(node string, stateBytes int64, warnings ...string) *client.ClusterStatus {
+		return &client.ClusterStatus{ClusterID: "c", Node: node, Leader: "old", Term: 2, Warnings: warnings, Nodes: []client.NodeStatus{
+			{ID: "old", Voter: true, Reachable: true, Role: new("leader")},
+			{ID: "new", Voter: true, Reachable: true, Role: new("follower"), StateBytes: stateBytes},
+		}}
+	}
+	older, newer := report("old", 0), report("new", 100, "The nodes run different releases.")
+	for _, reports := range [][]*client.ClusterStatus{{older, newer}, {newer, older}} {
+		if d := newDiagnosis(reports); len(d.Warnings) != 1 {
+			t.Errorf("if %s is asked first, the warnings are %q, want that of the newer node", reports[0].Node, d.Warnings)
+		}
+	}
+}
