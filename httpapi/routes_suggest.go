@@ -31,14 +31,17 @@ func suggestRoutes(method, path string) []string {
 	// A suggestion keeps the caller's registry, because the same route without it would change the default registry.
 	prefix := ""
 	if len(typed) > 1 && strings.HasPrefix(strings.ToLower(typed[0]), "registr") {
-		if typed[1] == "version" || fsm.CheckRegistryID(typed[1]) != nil { // the registry is missing or invalid
+		lacksRegistry := typed[1] == "version" || strings.Contains(path, typed[0]+"//")
+		if lacksRegistry || fsm.CheckRegistryID(typed[1]) != nil {
 			return nil
 		}
 		prefix = "/registries/" + typed[1]
 		typed = typed[2:]
 	}
 	switch strings.TrimPrefix(strings.ToLower(strings.Join(typed, "/")), "version/") { // these are guesses, and not typos
-	case "", "version", "entities":
+	case "entities":
+		return append(routesLike(method, prefix, typed, strings.EqualFold), "GET "+prefix+"/version/registry")
+	case "", "version":
 		return []string{"GET " + prefix + "/version/registry"}
 	case "health", "healthz":
 		return []string{"GET /readyz", "GET /livez", "GET " + prefix + "/version/health"}

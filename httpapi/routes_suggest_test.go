@@ -25,6 +25,8 @@ func TestNearMissNamesTheRoute(t *testing.T) {
 		{name: "guess", path: "/watch", want: "GET /version/ws or GET /version/events"},
 		{name: "id with a slash", path: "/entities/@harbor/ui", want: "GET /version/entities/{id} or PUT /version/entities/{id}"},
 		{name: "route that deletes", path: "/cluster/nodes/n1/"},
+		{name: "route and guess", path: "/entities/", want: "GET /entities or GET /version/registry"},
+		{name: "empty registry before a short route", path: "/registries//bump"},
 		{name: "invalid registry", path: "/registries/a%20b/bump"},
 		{name: "empty registry", path: "/registries//version/bump"},
 		{name: "nothing similar", path: "/favicon.ico"},
