@@ -77,6 +77,7 @@ func TestLogin(t *testing.T) {
 	expect(cli.ExitNotAllowed, "UNAUTHENTICATED", "", "list")
 	expect(cli.ExitNotAllowed, "not sending your token", "", "list", "TESD_TOKEN="+admin)
 	expect(cli.ExitNotAllowed, "not sending your token", "", "status --token-file "+write("token", admin))
+	expect(cli.ExitNotAllowed, "The token came from TESD_TOKEN.", "", "list", "TESD_TOKEN="+admin)
 	expect(cli.ExitNotAllowed, "not sending your token", "", "list --identity github")
 	expect(cli.ExitDone, "registry ui", "", "list", "TESD_TOKEN="+admin, env[0])
 	expect(cli.ExitDone, "Still logged in to "+secure.URL, "", "logout")

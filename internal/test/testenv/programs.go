@@ -20,7 +20,6 @@ func Need(t testing.TB, programs ...string) {
 		if _, err := exec.LookPath(name); err == nil {
 			continue
 		}
-		skipIfWithout(t, name)
 		Missing(t, name)
 	}
 }

@@ -67,8 +67,9 @@ func CollectLessGarbage() {
 	}
 }
 
-// Missing ends a test that lacks a prerequisite: it is skipped in a quick run, and fails otherwise.
+// Missing ends a test that lacks a prerequisite: it is skipped in a quick run or if TESD_TEST_WITHOUT lists it, and fails otherwise.
 func Missing(t testing.TB, what string) {
 	t.Helper()
+	skipIfWithout(t, what)
 	Pick(t.Skipf, t.Fatalf)("this test needs %s", what)
 }

@@ -50,6 +50,9 @@ func TestPromise(t *testing.T) {
 			t.Errorf("too little has happened: no %s", name)
 		}
 	}
+	if rare := "pins that got another id"; testenv.Full() && counts[rare] == 0 {
+		t.Errorf("too little has happened: no %s", rare)
+	}
 }
 
 // A disaster is the run of one seed.
