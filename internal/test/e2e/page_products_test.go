@@ -208,9 +208,9 @@ func (s site) admitsIncompleteAnswers() {
 		}
 		node.ServeHTTP(w, r)
 	})
-	p.want("tes-contained-in tbody th", "Command Line 1.3.0", "Command Line 1.2.0")
+	p.want("tes-contained-in tbody th", "Command Line 1.3.0 current", "Command Line 1.2.0")
 	p.click("tes-contained-in", "Continue the search")
-	p.want("tes-contained-in tbody th", "Command Line 1.3.0", "Command Line 1.2.0", "Command Line 1.1.0")
+	p.want("tes-contained-in tbody th", "Command Line 1.3.0 current", "Command Line 1.2.0", "Command Line 1.1.0")
 	p.want("tes-contained-in .notice", "1 product version could not be checked. Show why")
 
 	s.visit(p, "compare?from=cli@1.1.0&to=cli@1.3.0")
