@@ -128,7 +128,8 @@ func TestBodyThatNeverComes(t *testing.T) {
 		conn := inMemory(t, example())()
 		io.WriteString(conn, "GET /version/registry HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n")
 		began := time.Now()
-		if _, err := io.ReadAll(conn.r); err != nil || time.Since(began) > 10*time.Second {
+		const limit = 10*time.Second + 500*time.Millisecond // the timeout, and the time for which net/http lingers since Go 1.27
+		if _, err := io.ReadAll(conn.r); err != nil || time.Since(began) > limit {
 			t.Errorf("after %v the connection ended with %v", time.Since(began), err)
 		}
 	})
