@@ -278,3 +278,10 @@ func tesd(t *testing.T, env []string, args ...string) (stdout string) {
 	}
 	return out.String()
 }
+
+func mustDo(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

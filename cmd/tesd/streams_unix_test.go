@@ -18,13 +18,6 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-func mustDo(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // wantType checks that a command has not replaced a pipe or a link.
 func wantType(t *testing.T, path string, want fs.FileMode) {
 	t.Helper()
