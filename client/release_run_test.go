@@ -123,7 +123,7 @@ func (s exitStatus) Error() string { return "the token hunter2 was rejected" }
 func (s exitStatus) ExitCode() int { return int(s) }
 
 // TestRunReportsItsUploadAndItsFailureAfterItWasSuperseded checks that the cluster still records what a superseded run
-// has uploaded and where it failed. The text of the error, which has the password hunter2, is not stored.
+// has uploaded and where it failed. The text of the error, which contains the token hunter2, is not stored.
 func TestRunReportsItsUploadAndItsFailureAfterItWasSuperseded(t *testing.T) {
 	b := newBranch(t)
 	paused := b.mustStart("c1")
@@ -148,8 +148,8 @@ func TestRunReportsItsUploadAndItsFailureAfterItWasSuperseded(t *testing.T) {
 	}
 }
 
-// TestRunWithRejectedURLReportsItsFailure checks that a job's URL that is too long for the cluster keeps the run
-// neither from starting nor from reporting its failure.
+// TestRunWithRejectedURLReportsItsFailure checks that a job's URL that is too long for the cluster does not prevent the
+// run from starting or from reporting its failure.
 func TestRunWithRejectedURLReportsItsFailure(t *testing.T) {
 	b := newBranch(t)
 	claim := client.Claim{Source: client.Source{Commit: "c1"}, Basis: 99, URL: "https://ci.example/" + strings.Repeat("x", 5000)}

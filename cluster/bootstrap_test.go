@@ -49,8 +49,8 @@ func TestBootstrapWaitsForAll(t *testing.T) {
 	})
 }
 
-// TestBootstrapIsRepeatable checks that a cluster still forms if one node crashes and restarts at any moment of the
-// first second.
+// TestBootstrapIsRepeatable checks that a cluster still forms if one node crashes at any moment of the first second,
+// and restarts five seconds later.
 func TestBootstrapIsRepeatable(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	for at := range 20 {

@@ -175,8 +175,8 @@ func TestFailureTolerance(t *testing.T) {
 	})
 }
 
-// TestOneSlowClockRevivesNoToken checks that a node does not turn its time back for the only other clock, which would
-// revive expired tokens. Neither node can tell who is right, so each doubts its own.
+// TestOneSlowClockRevivesNoToken checks that a node does not set its time back to match the only other clock, which
+// would revive expired tokens. Neither node can tell who is right, so each doubts its own.
 func TestOneSlowClockRevivesNoToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {

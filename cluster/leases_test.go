@@ -53,8 +53,7 @@ func (l *leased) after(d time.Duration, want fsm.ReservationState, transactions 
 }
 
 // TestLeaseExpiresWithoutRenewals checks that a release stays open while its lease is renewed, and is then abandoned
-// without freeing its version. l.after waits, and then checks the reservation's state and the number of revisions since
-// it was made.
+// without freeing its version.
 func TestLeaseExpiresWithoutRenewals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := startLeased(t)
@@ -70,7 +69,7 @@ func TestLeaseExpiresWithoutRenewals(t *testing.T) {
 }
 
 // TestClockJumpExpiresNoLease checks that a lease runs on elapsed time, so that a clock which jumps a year ahead does
-// not end it. l.after waits, and then checks the reservation's state and the number of revisions since it was made.
+// not end it.
 func TestClockJumpExpiresNoLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := startLeased(t)
@@ -83,8 +82,7 @@ func TestClockJumpExpiresNoLease(t *testing.T) {
 }
 
 // TestOutageExpiresNoLease checks that a lease which is about to expire gets its full time again after the cluster has
-// lost its quorum. l.after waits, and then checks the reservation's state and the number of revisions since it was
-// made.
+// lost its quorum.
 func TestOutageExpiresNoLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := startLeased(t)

@@ -64,8 +64,8 @@ func TestIsStrict(t *testing.T) {
 	}
 }
 
-// TestBump checks the next major, minor and patch version. A pre-release becomes its final version if that is step
-// enough. The rows include the cases of test/fixtures/increments.js in node-semver.
+// TestBump checks the next major, minor and patch version. A pre-release becomes its final version if that is a large
+// enough step. The rows include the cases of test/fixtures/increments.js in node-semver.
 func TestBump(t *testing.T) {
 	for _, row := range []struct{ from, major, minor, patch string }{
 		{from: "1.0", major: "2.0.0", minor: "1.1.0", patch: "1.0.1"},

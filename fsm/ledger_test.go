@@ -91,7 +91,7 @@ func withVersions(level uint64, entities, n int, ref func(int) string) *fsm.Mach
 func TestVersionsByRefAndPage(t *testing.T) {
 	ref := func(i int) string { return []string{"", "sha256:", "refs/tags/"}[i%3] + commitHash(i/6) }
 
-	// Four components share 3,000 bumps. Freeing the last 300 leaves 675 for each, beside the first versions of five
+	// Four components share 3,000 bumps. Freeing the last 300 leaves 675 for each, plus the first versions of five
 	// entities.
 	m := withVersions(fsm.MaxLevel, 4, 3000, ref)
 	for revision := uint64(3001); revision > 2701; revision-- { // empties whole pages

@@ -14,7 +14,8 @@ func apply(m *fsm.Machine, commands ...fsm.Command) []fsm.Result {
 }
 
 // TestKeyTellsRequestsApart checks that an idempotency key replays only the same request, whoever sends it. Any other
-// pair of the cases is refused as a reuse of the key.
+// pair of the cases is refused as a reuse of the key. The machine is at feature level 1, where all registries share
+// their keys.
 func TestKeyTellsRequestsApart(t *testing.T) {
 	revision := func(n uint64) *uint64 { return &n }
 	entity := fsm.Entity{ID: "a", Type: fsm.TypeGlobal, UpdateStrategy: fsm.Independent, DisplayName: "A"}

@@ -81,8 +81,8 @@ func checkFrom(t *testing.T, name string, r fsm.Registry, after uint64, rare []u
 	}
 }
 
-// TestHistoryIsTrimmedOneByOne checks that a history that keeps two revisions drops exactly one with each bump, also at
-// the borders of its blocks.
+// TestHistoryIsTrimmedOneByOne checks that a history that keeps two revisions drops exactly one with each bump, even at
+// block boundaries.
 func TestHistoryIsTrimmedOneByOne(t *testing.T) {
 	m := fsm.New()
 	apply(m, founding(2), manyEntities(1))

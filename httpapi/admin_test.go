@@ -89,8 +89,8 @@ func TestDeleteRegistry(t *testing.T) {
 	h.do("DELETE", "/cluster/registries/"+defaultRegistry, "").wantFailure(400, client.CodeInvalidRequest)
 }
 
-// TestAudit checks that the audit log has who did what to the cluster. The node's own removal is logged as a request,
-// and a change that fails is not logged.
+// TestAudit checks that the audit log records who did what to the cluster. The node's own removal is logged as a
+// request, and a change that fails is not logged.
 func TestAudit(t *testing.T) {
 	h, c := startSchemes(t, 0)
 	h.allow("root", "", 0, "admin")

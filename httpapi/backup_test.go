@@ -51,7 +51,7 @@ func TestBackup(t *testing.T) {
 		t.Errorf("HEAD answers %d %v", r.status, r.header)
 	}
 
-	// Otherwise it needs a leader.
+	// A backup that must be current needs a leader.
 	h.node.readErr = cluster.ErrNoLeader
 	if _, err := c.Backup(t.Context(), io.Discard); !errors.Is(err, client.ErrUnavailable) {
 		t.Errorf("without a leader: %v", err)

@@ -38,9 +38,9 @@ func newVersions(changes []client.Change) string {
 	return strings.Join(list, " ")
 }
 
-// TestAllocate checks which versions each kind of write makes current (changes), and which it lists because not all
-// become current (allocated). The steps build on each other, from @harbor/ui 1.4.2 with its child build 41, cal
-// 2025.01.3, py 1.0rc1, and the group of g1 1.0.0 and g2 1.2.0.
+// TestAllocate checks which versions each kind of write makes current (changes), and which it hands out (allocated).
+// The latter are listed only if some of them do not become current. The steps build on each other, from @harbor/ui
+// 1.4.2 with its child build 41, cal 2025.01.3, py 1.0rc1, and the group of g1 1.0.0 and g2 1.2.0.
 func TestAllocate(t *testing.T) {
 	h, c := startSchemes(t, 0)
 	for i, step := range []struct{ route, fields, changes, allocated string }{

@@ -84,8 +84,8 @@ func TestMetrics(t *testing.T) {
 	h.post("/version/bump", bump)
 	h.node.proposeErr = nil
 
-	// A reservation is the third success. The fake node's clock is two seconds ahead by then, so a minute later its age is
-	// 58 seconds.
+	// A reservation is the third success. The fake node's clock is two seconds ahead by then, so a minute later the
+	// reservation's age is 58 seconds.
 	h.post("/version/reservations", bump)
 	h.now = h.now.Add(time.Minute)
 

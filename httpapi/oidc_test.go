@@ -344,7 +344,8 @@ func TestWatchEndsWithToken(t *testing.T) {
 	}
 }
 
-// TestTrustNeedsSafeIssuer checks that an issuer must be an HTTPS URL without credentials.
+// TestTrustNeedsSafeIssuer checks that an issuer must be a URL without credentials, and must use HTTPS unless it is on
+// loopback.
 func TestTrustNeedsSafeIssuer(t *testing.T) {
 	h := start(t)
 	for issuer, message := range map[string]string{

@@ -178,8 +178,8 @@ type page struct {
 	Next string `json:"next"`
 }
 
-// TestRegistryFilters checks which entities each filter selects, and their order. After "|" stands the cursor of the
-// next page.
+// TestRegistryFilters checks which entities each filter selects, and their order. The cursor for the next page follows
+// "|".
 func TestRegistryFilters(t *testing.T) {
 	h := start(t)
 	for query, want := range map[string]string{
@@ -220,7 +220,7 @@ func TestRegistryFilters(t *testing.T) {
 }
 
 // TestLifecycle checks that a registry is CREATED until its first write, RUNNING for five minutes after each, and then
-// TERMINATED. It is BLOCKED without a leader, and in ERROR if the node is full or has diverged.
+// TERMINATED. It is BLOCKED without a leader, and in ERROR if the node's disk is full or its state has diverged.
 func TestLifecycle(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
 	check := func(want string) {

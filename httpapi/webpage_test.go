@@ -54,7 +54,7 @@ func TestPage(t *testing.T) {
 	h.get("/version/", browser).wantFailure(404, client.CodeNotFound)
 }
 
-// TestPageIsCompressedOnRequest checks that a file is sent with gzip exactly if Accept-Encoding allows it.
+// TestPageIsCompressedOnRequest checks that a file is sent with gzip if and only if Accept-Encoding allows it.
 func TestPageIsCompressedOnRequest(t *testing.T) {
 	h := start(t)
 	want, err := web.Files.ReadFile("app.js")

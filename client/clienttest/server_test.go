@@ -119,7 +119,7 @@ func TestWithClock(t *testing.T) {
 	}
 }
 
-// TestClose checks that a closed server refuses connections, can be closed again, and still tells its versions.
+// TestClose checks that a closed server refuses connections, can be closed again, and still reports its versions.
 func TestClose(t *testing.T) {
 	srv := start(t)
 	c := srv.Client(client.WithTimeout(50 * time.Millisecond))

@@ -72,7 +72,7 @@ func TestAccess(t *testing.T) {
 	refused(asCI, "bump", "patch", "docs:booking-guide")
 	refused(asCI, "token", "list")
 
-	// Collect everything else that the node tells.
+	// Collect everything else that the node reveals.
 	told.WriteString(tesd(t, asAdmin, "history", "-o", "json") + tesd(t, asAdmin, "status", "-o", "json") + tesd(t, asAdmin, "token", "list", "-o", "json"))
 	authorities := x509.NewCertPool()
 	authorities.AppendCertsFromPEM([]byte(read(at("ca.crt"))))

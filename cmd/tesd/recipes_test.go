@@ -47,7 +47,7 @@ func (p *project) refusesMistake(mistake, message string) {
 }
 
 // TestBuildRecipes checks that the manual's build recipe for each ecosystem stops a broken package, with the real
-// tools. Once that is repaired, the same version is released.
+// tools. Once the package is repaired, the same version is released.
 func TestBuildRecipes(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

@@ -128,7 +128,7 @@ func TestNestedCommands(t *testing.T) {
 	// stamp writes the reserved version.
 	r.want(r.shell(outer+`sh -c 'tesd stamp; cat V; exit 1'`), 1, "v=1.0.1")
 
-	// An inner release has its own version, and is no rerun although the outer one is.
+	// An inner release has its own version, and is not a rerun although the outer one is.
 	r.want(r.shell(outer+`tesd release minor b -- sh -c 'echo "$TESD_VERSION, rerun ${TESD_RERUN-unset}"'`), 0, "2.1.0, rerun unset")
 }
 

@@ -73,7 +73,8 @@ const commonMistakes = `printf 'version https://git-lfs.github.com/spec/v1\noid 
 `
 
 // TestUploadWithRealTools checks, with each real package manager, that tesd refuses broken archives before it pushes or
-// uploads anything. Once they are repaired, it releases the same versions, and a user can install them.
+// uploads anything. Once they are repaired, it releases the same versions, whose lock files it has edited, and a user
+// can install them.
 func TestUploadWithRealTools(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

@@ -111,7 +111,7 @@ func wantConns(t *testing.T, s *server, want int) {
 }
 
 // TestCallsShareAConnection checks that calls of any size reuse one connection for each method, and that an error of
-// the called node does not end it.
+// the called node reaches the caller.
 func TestCallsShareAConnection(t *testing.T) {
 	withCaller(t, echo, func(t *testing.T, c *caller, s *server) {
 		for _, size := range []int{0, 1, 4 << 10, firstRead - 20, firstRead, 5<<20 + 1} {

@@ -28,8 +28,8 @@ func malformed() map[string][]byte {
 	}
 }
 
-// TestMalformedRequestEndsTheConnection checks that the server closes the connection without a response to each kind of
-// malformed frame.
+// TestMalformedRequestEndsTheConnection checks that the server closes the connection, without responding, on each kind
+// of malformed frame.
 func TestMalformedRequestEndsTheConnection(t *testing.T) {
 	for name, b := range malformed() {
 		t.Run(name, func(t *testing.T) {

@@ -157,7 +157,7 @@ func TestDeferTo(t *testing.T) {
 			told := make(chan error)
 			go http.Follow(t.Context(), func(err error) { told <- err })
 
-			// A certificate from an unknown CA is refused exactly if the files are shared.
+			// A certificate from an unknown CA is refused if and only if the files are shared.
 			raftFiles.put(made(other.NewNode("n1", nil)))
 			httpFiles.put(made(other.NewNode("n1", nil)))
 			if err := <-told; (err != nil) != shared {

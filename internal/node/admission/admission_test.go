@@ -6,10 +6,11 @@ import (
 	"github.com/tesd/tesd/internal/node/admission"
 )
 
-// TestHold checks that a budget admits a claim only if it fits into the share of its class, or is alone there.
+// TestHold checks that a budget admits a claim only if it fits into the share of its class, or is alone there. Ordinary
+// claims may also borrow from the share of large ones.
 func TestHold(t *testing.T) {
-	// With a memory of 1000, this state leaves a room of 800. On top of that, ordinary claims have a reserve of 100, and
-	// responses have a share of 400.
+	// With 1000 bytes of memory, this state leaves 800 for large claims. On top of that, ordinary claims have a reserve of
+	// 100, and responses have a share of 400.
 	const state = 200
 	type step struct {
 		claim int

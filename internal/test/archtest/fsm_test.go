@@ -63,8 +63,8 @@ func TestLayerViolationsAreFound(t *testing.T) {
 	}
 	for _, c := range []struct {
 		file, source string
-		want         int
-	}{ // the number of violations
+		want         int // the number of violations
+	}{
 		{file: "op_a.go", source: "var _ = tableRefs", want: 1},
 		{file: "view_a.go", source: "var _ = l.records", want: 1},
 		{file: "op_a.go", source: "func f() { l.set() }", want: 1},

@@ -150,7 +150,7 @@ func TestKillAtAnyByte(t *testing.T) {
 	}
 }
 
-// TestOtherFilesAreNotWritten checks that a file that is no journal of this format is refused for writing and for
+// TestOtherFilesAreNotWritten checks that a file that is not a journal of this format is refused for writing and for
 // restoring, and stays unchanged.
 func TestOtherFilesAreNotWritten(t *testing.T) {
 	s, backup := story(t)
@@ -616,7 +616,7 @@ func TestFreedVersionOfAnotherJob(t *testing.T) {
 }
 
 // TestJobsOfTheOldCluster checks that after a restore, a job of the old cluster can neither join, commit nor free a
-// reservation that has ended. The backup has reservation 2 open, for 1.1.0.
+// reservation that ended or began after the backup. The backup has reservation 2 open, for 1.1.0.
 func TestJobsOfTheOldCluster(t *testing.T) {
 	lease := fsm.Lease{Run: "run", Millis: fsm.MaxLease}
 	release := func(basis uint64) fsm.Op {
@@ -713,7 +713,7 @@ func TestRenamesLabelsAndContents(t *testing.T) {
 		t.Errorf("got %d entities, the ids %q and %+v, want docs below app, which has two former ids", shop.Len(), shop.Family("app"), docs)
 	}
 
-	// Contents are always dropped, and labels are if the journal lacks them.
+	// Contents are always dropped, and so are labels if the journal lacks them.
 	_, replayed, _ := restore(backup, bytes.ReplaceAll(s.lines(), []byte(`"labels":`), []byte(`"unknown":`)))
 	want := []string{"the contents of app@1.3.0 in shop", "the contents of app@1.2.0 in shop", "any new labels of docs in shop"}
 	if !slices.Equal(replayed.Dropped, want) {

@@ -148,7 +148,7 @@ func TestLinkOutOfTheCheckoutIsNotRead(t *testing.T) {
 	}
 }
 
-// TestNodeConfigurationIsNotRead checks that a tesd.yaml with the settings of a node is ignored, and is no error.
+// TestNodeConfigurationIsNotRead checks that a tesd.yaml with the settings of a node is ignored, without an error.
 func TestNodeConfigurationIsNotRead(t *testing.T) {
 	if c, err := config.Load(checkout(t, "node-id: n1\nlog-level: debug\n")); err != nil || c.Path != "" {
 		t.Errorf("got %+v, %v; want no settings", c, err)

@@ -7,8 +7,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/convert"
 )
 
-// TestConvertListsAnInvalidReleaserc checks that a .releaserc that cannot be parsed is reported as unconverted, and is
-// no error.
+// TestConvertListsAnInvalidReleaserc checks that a .releaserc that cannot be parsed is reported as unconverted, without
+// an error.
 func TestConvertListsAnInvalidReleaserc(t *testing.T) {
 	files := map[string]string{"package.json": `{"name": "kelp", "version": "1.0.0"}`, ".releaserc": "{ // comment\n"}
 	settings, unconverted, err := convert.Settings(projectToConvert(t, files, nil))

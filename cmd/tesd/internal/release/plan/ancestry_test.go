@@ -38,7 +38,7 @@ func TestWalk(t *testing.T) {
 			got[c] = row
 		})
 
-		// A commit is new exactly if the release does not contain it.
+		// A commit is new if and only if the release does not contain it.
 		var contains func(tip, c *Commit) bool
 		contains = func(tip, c *Commit) bool {
 			return tip == c || slices.ContainsFunc(tip.Parents, func(id string) bool { return contains(h.byID[id], c) })

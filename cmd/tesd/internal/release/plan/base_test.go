@@ -144,7 +144,7 @@ func TestPartlyUploadedReleases(t *testing.T) {
 	})
 }
 
-// TestFailedReleasesWithoutFiles checks that a failed release of 2.0.0 is made up for as 2.0.1 although no manifest has
+// TestFailedReleasesWithoutFiles checks that a failed release of 2.0.0 is followed by 2.0.1 although no manifest has
 // its version, unless a later release or a revert has ended it. A case without want releases nothing.
 func TestFailedReleasesWithoutFiles(t *testing.T) {
 	const settings = "version-from: tags\nintents: changesets"

@@ -12,8 +12,8 @@ func oldFile(number int, name, content string) func(*plan.Bases, *plan.Changes) 
 	return func(_ *plan.Bases, changes *plan.Changes) { changes.Old[commitID(number)+":"+name] = []byte(content) }
 }
 
-// TestHeldBack checks that a Go module gets no version 2 while its path lacks /v2. That is a warning if other packages
-// can be released without it, and otherwise an error.
+// TestHeldBack checks that a Go module gets no version 2 while its path lacks /v2. That is an error if an argument asks
+// for that version or nothing else can be released, and otherwise a warning.
 func TestHeldBack(t *testing.T) {
 	modules := map[string]string{"x/go.mod": "module example.com/m/x", "y/go.mod": "module example.com/m/y"}
 	after := func(commits ...string) []string { return since("a@1.0.0 x/v1.0.0 y/v1.0.0", commits...) }

@@ -178,7 +178,7 @@ func TestPrereleases(t *testing.T) {
 }
 
 // TestTakenVersions checks what happens if 1.0.1, which a fix asks for, is taken. A version in use is an error unless
-// nextFree is set, and a failed or withdrawn one is skipped.
+// nextFree is set, and a failed or withdrawn one is skipped. Naming a failed one is an error.
 func TestTakenVersions(t *testing.T) {
 	fix := since("v1.0.0", "a/x|fix: x")
 	run(t, []scenario{

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestCalls checks that an upload command runs once in the root for all releases, or with each set, in the folder of
+// TestCalls checks that an upload command runs once in the root for all releases, or, with --each, in the folder of
 // every public package.
 func TestCalls(t *testing.T) {
 	const private = "packages: {a: {private: true}}"

@@ -145,7 +145,7 @@ func TestCombinedPlansKeepTheOrderOfHeadings(t *testing.T) {
 }
 
 // TestPlannedVersionBelowAFutureOne checks that the planned version is found although a section for a future version
-// stands above it.
+// appears above it.
 func TestPlannedVersionBelowAFutureOne(t *testing.T) {
 	text := Log{text: "## 2.0.0 - TBD\n\n## 1.0.0\n"}.With(Entry{Version: "1.1.0", Planned: true})
 	if got := (Log{text: text}).Planned(); got != "1.1.0" {
@@ -162,8 +162,8 @@ func TestSharedChangelog(t *testing.T) {
 	}
 }
 
-// TestChangelogFollowsTheStyleOfTheFile checks that the section for 1.1.0 takes over the file's style of headings,
-// anchors and links. Writing it a second time changes nothing.
+// TestChangelogFollowsTheStyleOfTheFile checks that the section for 1.1.0 adopts the file's style of headings, anchors
+// and links. Writing it a second time changes nothing.
 func TestChangelogFollowsTheStyleOfTheFile(t *testing.T) {
 	for text, want := range map[string]string{
 		"# Version 1.0.0\n":               "# Version 1.1.0\n\n# Version 1.0.0\n",
