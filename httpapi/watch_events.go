@@ -113,9 +113,10 @@ func (s *Server) encodeEvent(t *fsm.Transaction, receipts bool) (*encodedEvent, 
 	return &encodedEvent{revision: t.Revision, frame: frame, text: frame[len(frame)-len(text):]}, nil
 }
 
-// encode returns the events for the selected transactions.
+// encode returns the events for the selected transactions. The next call releases them and overwrites the slice.
 func (n *session) encode(items []*feed.Item) ([]*encodedEvent, error) {
-	events := make([]*encodedEvent, 0, len(items))
+	clear(n.events)
+	n.events = slices.Grow(n.events[:0], len(items))
 	for _, item := range items {
 		if !n.watch.selects(item.Transaction) {
 			continue
@@ -124,7 +125,7 @@ func (n *session) encode(items []*feed.Item) ([]*encodedEvent, error) {
 		if err != nil {
 			return nil, err
 		}
-		events = append(events, e)
+		n.events = append(n.events, e)
 	}
-	return events, nil
+	return n.events, nil
 }

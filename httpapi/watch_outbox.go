@@ -26,7 +26,9 @@ type outbox struct {
 	buffers *writeBuffers
 	filled  chan struct{} // has a token when there is something to flush besides events
 	sending pace
-	sender  sync.Mutex // is held while frames are sent
+
+	sender sync.Mutex // is held while frames are sent
+	writer socketWriter
 
 	mu     sync.Mutex
 	frames [][]byte // whole and read only, except that the first may be the rest of a frame if failed is set
@@ -45,6 +47,7 @@ const (
 	closingSocketBuffer = 1 << 20
 
 	frameOverhead = 32 // the memory for a place in the queue
+	reusedPlaces  = 8  // the most places that an empty queue keeps
 )
 
 func newOutbox(conn net.Conn, buffers *writeBuffers) *outbox {
@@ -118,17 +121,18 @@ func (o *outbox) flush(patience time.Duration) error {
 	o.sender.Lock()
 	defer o.sender.Unlock()
 	frames, err := o.take()
+	defer o.reuse(frames)
 	if len(frames) == 0 {
 		return err
 	}
-	w := &socketWriter{out: o, patience: patience}
-	err = o.buffers.send(w, func(buffer *bufio.Writer) {
+	o.writer = socketWriter{out: o, patience: patience}
+	err = o.buffers.send(&o.writer, func(buffer *bufio.Writer) {
 		for _, frame := range frames {
 			buffer.Write(frame)
 		}
 	})
 	if err != nil {
-		o.fail(err, restOfFrame(frames, w.sent))
+		o.fail(err, restOfFrame(frames, o.writer.sent))
 	}
 	return err
 }
@@ -143,6 +147,16 @@ func (o *outbox) take() ([][]byte, error) {
 	frames := o.frames
 	o.frames, o.own = nil, 0
 	return frames, nil
+}
+
+// reuse gives a small array back to the queue, so that an event causes no garbage for each watcher that is up to date.
+func (o *outbox) reuse(taken [][]byte) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.frames == nil && cap(taken) <= reusedPlaces {
+		clear(taken)
+		o.frames = taken[:0]
+	}
 }
 
 // fail replaces the queue with the rest of a partly sent frame. Unless that is large, it lets the kernel take it, so that the

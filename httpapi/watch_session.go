@@ -42,8 +42,9 @@ type session struct {
 	gap          error        // why it cannot begin, see isGap
 	revoked      chan error   // gets the reason when the caller may no longer watch
 
-	unconfirmed bool // no leader has confirmed yet that the revision watch.since exists
-	stalled     bool // the node had no leader or was behind at the last check, and has had no transaction since
+	events      []*encodedEvent // the last that encode has returned
+	unconfirmed bool            // no leader has confirmed yet that the revision watch.since exists
+	stalled     bool            // the node had no leader or was behind at the last check, and has had no transaction since
 }
 
 // openSession admits a client that wants to watch. Unless there is an error, the caller must call close.

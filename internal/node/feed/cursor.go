@@ -57,10 +57,13 @@ func (c *Cursor) Changed() <-chan struct{} {
 
 // Take returns the next transactions and moves the cursor: at most the given number, possibly fewer, and none only
 // if there are none yet. They stay in memory until the next call, so call Take until it returns none before you wait.
+// The next call also overwrites the slice.
+//
 // The error is [ErrCompacted], that of reading the history, or that of ctx if it ends while the cursor waits for another's read.
 func (c *Cursor) Take(ctx context.Context, limit int) ([]*Item, error) {
+	clear(c.taken)
+	p := portion{items: c.taken[:0], limit: limit}
 	c.taken = nil
-	p := portion{limit: limit}
 	if recent, ok := c.topic.after(c.after); ok {
 		for i := 0; i < len(recent) && !p.full(); i++ {
 			p.add(recent[i])

@@ -143,3 +143,18 @@ func TestWaitingForAnotherRead(t *testing.T) {
 		}
 	})
 }
+
+// TestTakeFromTheWindowAllocatesNothing checks that an event causes no garbage for each cursor. With thousands of watchers, that
+// garbage would set a node's peak memory.
+func TestTakeFromTheWindowAllocatesNothing(t *testing.T) {
+	const runs = 10
+	w := newWriter(t, 0)
+	c := w.open(1)
+	w.bump(runs + 1) // AllocsPerRun warms up with one more call
+
+	allocations := testing.AllocsPerRun(runs, func() { w.takeOne(c) })
+
+	if allocations != 0 {
+		t.Errorf("taking a transaction allocates %v times, want 0", allocations)
+	}
+}
