@@ -35,7 +35,7 @@ STATE is a hash of the data. Nodes with the same APPLIED but a different STATE h
   until tesd status --ready; do sleep 1; done`,
 	}
 	r := a.remoteCluster(c)
-	c.Flags().BoolVar(&ready, "ready", false, "fail unless the cluster accepts writes")
+	c.Flags().BoolVar(&ready, "ready", false, "fail unless the cluster has a ready leader")
 	c.Flags().BoolVar(&strict, "strict", false, "fail if there is any problem or warning")
 	c.Flags().BoolVar(&checks, "checks", false, "only show the checks of one node, and fail unless it is ready")
 	return a.Command(c, func(ctx context.Context, _ []string) error {

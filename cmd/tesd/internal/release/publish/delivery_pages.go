@@ -159,7 +159,7 @@ func (w pageWriter) useDraft(ctx context.Context, draft forge.Draft, r forge.Rel
 }
 
 // groupTags returns one list of tags for each page on the forge. The members of a version group that have the same
-// version share a page. It belongs to the first tag of the list, that of the member closest to the root.
+// version share a page. It belongs to the first tag of the list, that of the member whose directory has the shortest path.
 func groupTags(tags []checkout.TaggedVersion) (groups [][]checkout.TaggedVersion) {
 	sorted := slices.SortedFunc(slices.Values(tags), func(a, b checkout.TaggedVersion) int {
 		return cmp.Or(len(a.Package.Dir)-len(b.Package.Dir), strings.Compare(a.Tag, b.Tag))
