@@ -64,7 +64,7 @@ func BenchmarkBumpsWithJournal(b *testing.B) {
 		f := must(journal.Open(filepath.Join(b.TempDir(), "journal"), c, new(node.View())))
 		round := func() {
 			<-time.After(time.Second) // the default interval
-			wantError(b, f.CatchUp(ctx), nil, "")
+			wantNoError(b, f.CatchUp(ctx))
 		}
 		round() // the next round then has the usual amount to copy
 		journaled.add(&bumps, round)
@@ -167,17 +167,17 @@ func BenchmarkRestoreWithJournal(b *testing.B) {
 // reverts in ten registries.
 func lostTransactions(b *testing.B, count int) (backup []byte, path string) {
 	const registries = 10
-	s := newSite(b, "c1", 0)
+	s := newSite(b, "c1", keepAllRevisions)
 	backup = s.backup()
 	for i := range registries {
 		id := fmt.Sprint("team-", i)
-		s.run(id, app)
+		s.apply(id, createApp)
 		for last := uint64(1); last < uint64(count/registries); last += 5 {
 			withRef := fsm.Bump{EntityID: "app", Scope: fsm.Patch, Ref: fmt.Sprint("commit-", last)}
-			s.run(id, fsm.Reserve{Bump: minor}, fsm.Commit{Reservation: last + 1}, withRef, minor, fsm.Revert{Revision: last + 4})
+			s.apply(id, fsm.Reserve{Bump: bumpMinor}, fsm.Commit{Reservation: last + 1}, withRef, bumpMinor, fsm.Revert{Revision: last + 4})
 		}
 	}
-	wantError(b, s.once(nil), nil, "")
+	wantNoError(b, s.runJournal())
 	return backup, s.path
 }
 

@@ -26,8 +26,13 @@ type bug struct {
 	want string // is in a finding
 }
 
+var noBug bug
+
 // TestPlantedBugs shows that TestPromise can fail: for each planted bug, one of 100 seeds must give a finding with the
 // text in want.
+//
+// "is not taken" means that the restored cluster would hand out a version again. "has failed" means that a version is current
+// although it was reverted, abandoned or only reserved.
 func TestPlantedBugs(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	for name, b := range map[string]bug{
@@ -41,11 +46,12 @@ func TestPlantedBugs(t *testing.T) {
 		"reverts are skipped":                   {want: "has failed", payload: strings.NewReplacer(`"kind":"revert"`, `"kind":"describe"`)},
 		"a reservation is released": {want: "has failed", payload: strings.NewReplacer(
 			`"kind":"reserve"`, `"kind":"bump"`, `"reserved":`, `"changes":`)},
+		// Earlier releases froze with this reason. Only cluster.RestoredReason extends the freeze to new registries.
 		"new registries are not frozen": {want: "not frozen", reason: "restored from a backup; later versions must be recorded first"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range 100 {
-				if strings.Contains(strings.Join(play(t, seed, b).findings, "\n"), b.want) {
+				if strings.Contains(strings.Join(playDisaster(t, seed, b).findings, "\n"), b.want) {
 					t.Logf("seed %d finds it", seed)
 					return
 				}

@@ -26,31 +26,39 @@ import (
 
 var seeds = flag.Int("seeds", testenv.Scale(3, 20, 200), "number of disasters in TestPromise")
 
-// TestPromise destroys a cluster in virtual time, and restores it from a random backup and the journal. No version that
-// was acknowledged before the printed time may be handed out again, and none that has failed may become current.
+// TestPromise destroys a cluster in virtual time, and restores it from a random backup and the journal. The restore reports the
+// time until which the journal is complete. No version that was acknowledged before then may be handed out again, and none that
+// was reverted, abandoned or only reserved may become current.
+//
+// Each seed mixes random requests to three nodes with backups, and with crashes of nodes and of the journal.
 func TestPromise(t *testing.T) {
 	var total outcome
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			o := play(t, seed, bug{})
+			o := playDisaster(t, seed, noBug)
 			for _, finding := range o.findings {
 				t.Error(finding)
 			}
-			total.promised += o.promised
+			total.restores += o.restores
 			total.probed += o.probed
 			total.entered += o.entered
 		})
 	}
-	t.Logf("%d restores without gaps have entered %d versions, and %d versions were asked for again", total.promised, total.entered, total.probed)
-	if total.entered < 10*total.promised || total.promised == 0 {
+	t.Logf("%d restores without gaps have entered %d versions, and %d versions were asked for again",
+		total.restores, total.entered, total.probed)
+
+	// The test proves little unless the journal adds about ten versions or more to the average restore.
+	if total.entered < 10*total.restores || total.restores == 0 {
 		t.Error("too little has happened")
 	}
 }
 
 // The outcome of a disaster is what went wrong, and how much was tested.
 type outcome struct {
-	findings                  []string
-	promised, entered, probed int
+	findings []string
+	restores int // those without gaps; only they are checked
+	entered  int // versions that came from the journal
+	probed   int // versions that were requested again after the restore
 }
 
 // A disaster is one run. One goroutine does everything, and the clients also act between the requests of the journal.
@@ -70,7 +78,7 @@ type disaster struct {
 	follower *journal.Follower // nil while it does not run
 }
 
-func play(t *testing.T, seed int, b bug) (o outcome) {
+func playDisaster(t *testing.T, seed int, b bug) (o outcome) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &disaster{t: t, random: rand.New(rand.NewPCG(uint64(seed), 0)), bug: b, path: filepath.Join(t.TempDir(), "journal")}
 		d.begin(clustertest.Prepare(t, 3, nil))
@@ -225,7 +233,7 @@ func (d *disaster) recover(lost fsm.View, isCaughtUp bool) {
 	if len(replayed.Gaps) > 0 {
 		return
 	}
-	d.promised, d.entered = 1, replayed.Versions
+	d.restores, d.entered = 1, replayed.Versions
 	for r := range restored.Registries() {
 		for e := range r.Entities("") {
 			if failed := d.teams.failed[version{r.ID(), e.ID, e.CurrentVersion}]; isBefore(failed, replayed.CompleteUntil) {
