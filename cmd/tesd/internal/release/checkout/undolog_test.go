@@ -11,7 +11,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestUndoLogSurvivesAPowerLoss cuts the power after a run has recorded its loan, and has saved a file that it is about to discard.
+// TestUndoLogSurvivesAPowerLoss checks that the undo log is on disk when its methods return. After a loss of power, it still has
+// the copy of a file that was about to be discarded, and the id of the commit whose work tree the run was going to edit.
 func TestUndoLogSurvivesAPowerLoss(t *testing.T) {
 	root := t.TempDir()
 	disk, err := powerloss.New(root)

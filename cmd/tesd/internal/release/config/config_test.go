@@ -12,7 +12,7 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-func checkout(t *testing.T, text string) string {
+func dirWithSettings(t *testing.T, text string) string {
 	t.Helper()
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, config.FileName), []byte(text), 0o600); err != nil {
@@ -46,7 +46,7 @@ func TestQuotedTrueIsACommand(t *testing.T) {
 // TestFind checks that Find reads the tesd.yaml of a parent folder, but does not look beyond the root of a nested
 // repository.
 func TestFind(t *testing.T) {
-	dir := checkout(t, "\ufeffendpoints: [https://n1.example]\r\nregistry: ui\r\ngroups: [[a]]\r\nprepare:\r\nchangelog: false\r\n"+
+	dir := dirWithSettings(t, "\ufeffendpoints: [https://n1.example]\r\nregistry: ui\r\ngroups: [[a]]\r\nprepare:\r\nchangelog: false\r\n"+
 		"packages: {a: {dir: ./a/, tag: 'v{version}', release: false, changelog: ./NEWS.md}}\r\n")
 	if err := os.MkdirAll(filepath.Join(dir, "a/nested/.git"), 0o700); err != nil {
 		t.Fatal(err)
@@ -119,7 +119,8 @@ func TestErrorsNameTheLineAndAWayOut(t *testing.T) {
 		"packages: {a: {copies: [{path: x, pattern: '[{version}'}]}}": "missing closing ]",
 		"--- {}": "more than one document",
 	} {
-		_, err := config.Load(checkout(t, "registry: a\n"+text))
+		// Line 1 is always the same, which makes the case "registry: b" a duplicate.
+		_, err := config.Load(dirWithSettings(t, "registry: a\n"+text))
 		if err == nil || !strings.Contains(err.Error(), "tesd.yaml:2: ") || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q at line 2", text, err, want)
 		}
@@ -139,7 +140,8 @@ func TestAllErrorsAreListed(t *testing.T) {
 func TestLinkOutOfTheCheckoutIsNotRead(t *testing.T) {
 	testenv.SkipOnWindows(t, "symbolic links")
 	dir := t.TempDir()
-	if err := os.Symlink(filepath.Join(checkout(t, "secret: x\n"), config.FileName), filepath.Join(dir, config.FileName)); err != nil {
+	outside := filepath.Join(dirWithSettings(t, "secret: x\n"), config.FileName)
+	if err := os.Symlink(outside, filepath.Join(dir, config.FileName)); err != nil {
 		t.Fatal(err)
 	}
 	_, err := config.Load(dir)
@@ -150,7 +152,7 @@ func TestLinkOutOfTheCheckoutIsNotRead(t *testing.T) {
 
 // TestNodeConfigurationIsNotRead checks that a tesd.yaml with the settings of a node is ignored, without an error.
 func TestNodeConfigurationIsNotRead(t *testing.T) {
-	if c, err := config.Load(checkout(t, "node-id: n1\nlog-level: debug\n")); err != nil || c.Path != "" {
+	if c, err := config.Load(dirWithSettings(t, "node-id: n1\nlog-level: debug\n")); err != nil || c.Path != "" {
 		t.Errorf("got %+v, %v; want no settings", c, err)
 	}
 }

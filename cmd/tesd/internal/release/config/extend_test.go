@@ -14,9 +14,9 @@ import (
 
 var numberedComment = regexp.MustCompile(`# c\d+\b`)
 
-// extend adds settings to a text. It checks that the result has their values and the numbered comments of the text, and
+// extendAndVerify adds settings to a text. It checks that the result has their values and the numbered comments of the text, and
 // that a second run adds nothing.
-func extend(t *testing.T, text string, settings ...config.Setting) string {
+func extendAndVerify(t *testing.T, text string, settings ...config.Setting) string {
 	t.Helper()
 	c := parse(t, text)
 	lacking := c.Lacks(settings)
@@ -40,8 +40,9 @@ func extend(t *testing.T, text string, settings ...config.Setting) string {
 	return string(out)
 }
 
-// TestExtend checks that Extend adds settings to a tesd.yaml in any layout, and keeps its values and comments. A weak
-// setting is added as a comment, and one that the user has commented out is declined.
+// TestExtend checks that Extend adds settings to a tesd.yaml in any layout, and keeps its values and comments. The reason for a
+// setting, called its evidence, becomes a comment above it. A weak setting is only a suggestion, so it is added commented out. A
+// setting that the user has commented out counts as declined, and is not added.
 func TestExtend(t *testing.T) {
 	infer, release := value("infer", new(false)), because("Why.", value("packages a release", new(false)))
 	const added = "  a:\n    # Why.\n    release: false\n"
@@ -149,6 +150,7 @@ func TestExtend(t *testing.T) {
 			want:     "# infer: false\n# tag: false\n",
 		},
 		{
+			// Only a file that mentions infer, as those from "tesd init" do, can decline a setting.
 			name:     "comment from before init",
 			text:     "# tag: false\n",
 			settings: []config.Setting{value("tag", config.Off)},
@@ -166,18 +168,19 @@ func TestExtend(t *testing.T) {
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			if diff := cmp.Diff(test.want, extend(t, test.text, test.settings...)); diff != "" {
+			if diff := cmp.Diff(test.want, extendAndVerify(t, test.text, test.settings...)); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)
 			}
 		})
 	}
 }
 
-// TestExtendQuotesWhatYAMLWouldMisread checks that text with a special meaning in YAML is read back unchanged, as a
-// value and in a list. The helper extend makes the comparison.
+// TestExtendQuotesWhatYAMLWouldMisread checks that text with a special meaning in YAML is read back unchanged, as a value and in a
+// list.
 func TestExtendQuotesWhatYAMLWouldMisread(t *testing.T) {
 	for _, text := range []string{"null", "True", "false", "False", "no", "1.0", "0x1", "1e3", "~", "@a/b", "*", "!a", "a: b", "a #b", "a, b", "it's", `\d "x"`, "a\tb\n", "é\u2028", " a", "<<"} {
-		extend(t, "", value("default-branch", text), item("groups", []string{text}), config.Setting{Key: []string{"patch-types"}, Item: true, Value: text})
+		extendAndVerify(t, "", value("default-branch", text), item("groups", []string{text}),
+			config.Setting{Key: []string{"patch-types"}, Item: true, Value: text})
 	}
 }
 
@@ -200,16 +203,16 @@ func TestExtendKeepsAnchorsApart(t *testing.T) {
 					settings = append(settings, s)
 				}
 			}
-			extend(t, text, settings...)
+			extendAndVerify(t, text, settings...)
 		}
 	}
 }
 
-// TestExtendFileWithoutSettings checks that a setting can be added to each form of an empty or nearly empty document.
-// The helper extend checks the result.
+// TestExtendFileWithoutSettings checks that a setting can be added to each form of an empty or nearly empty document, and that no
+// comment is lost.
 func TestExtendFileWithoutSettings(t *testing.T) {
 	for _, text := range []string{"# c1\n{} # c2\n# c3\n", "# c1\n~ # c2\n", "null", "---", "--- # c1\n...\n", "--- {}\n", "--- {tag: false}\n", "{ # c1\n}\n"} {
-		extend(t, text, value("infer", new(false)))
+		extendAndVerify(t, text, value("infer", new(false)))
 	}
 }
 
@@ -243,8 +246,8 @@ func TestExtendRefusesUnusualLineBreaks(t *testing.T) {
 	}
 }
 
-// TestExtendKeepsEverything checks that Extend loses no value and no comment, which the helper extend verifies. The
-// test adds random settings to files in random layouts, in two rounds.
+// TestExtendKeepsEverything checks that Extend loses no value and no comment. The test adds random settings to files in random
+// layouts, in two rounds.
 func TestExtendKeepsEverything(t *testing.T) {
 	pool := []config.Setting{
 		value("infer", new(false)), value("tag", "v{version}"), value("prepare", "make"), item("exclude", "new/**"), item("paths", "!new"),
@@ -274,7 +277,7 @@ func TestExtendKeepsEverything(t *testing.T) {
 				s.Weak = l.IntN(4) == 0
 				settings = append(settings, s)
 			}
-			text = extend(t, text, settings...)
+			text = extendAndVerify(t, text, settings...)
 		}
 	}
 }

@@ -105,7 +105,7 @@ func TestSchemaAgreesWithTheReader(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files := map[string]bool{
+	isValid := map[string]bool{
 		"{}":                              true,
 		"tag: false\nchangelog: false":    true,
 		"changelog: NEWS.md":              true,
@@ -134,9 +134,9 @@ func TestSchemaAgreesWithTheReader(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, example := range regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(page, -1) {
-		files[string(example[1])] = true
+		isValid[string(example[1])] = true
 	}
-	for text, valid := range files {
+	for text, valid := range isValid {
 		var document any
 		if err := yaml.Unmarshal([]byte(text), &document); err != nil {
 			t.Fatal(err)

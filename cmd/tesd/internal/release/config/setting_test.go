@@ -70,6 +70,7 @@ func TestHasAndLacks(t *testing.T) {
 		{text: "groups: [[a, c]]", setting: item("groups", []string{"a", "b"}), has: false, lacks: true},
 		{text: "groups:\n- [c, d]\n# - [a, b]\n", setting: item("groups", []string{"a", "b"}), has: false, lacks: false},
 	} {
+		// Only a file that mentions infer can decline a setting.
 		c := parse(t, "infer: false\n"+test.text)
 		if has, lacks := c.Has(test.setting), c.Lacks([]config.Setting{test.setting}) != nil; has != test.has || lacks != test.lacks {
 			t.Errorf("%q and %s: Has is %t, and Lacks is %t", test.text, test.setting, has, lacks)

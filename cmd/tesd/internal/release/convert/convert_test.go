@@ -20,7 +20,7 @@ const convertedCommit = "0123456789abcdef0123456789abcdef01234567"
 // A conversionTest is a file of another tool, and what it amounts to.
 type conversionTest struct {
 	name, file  string
-	more        map[string]string // other files
+	otherFiles  map[string]string
 	tags        []string
 	want        []string // a weak setting starts with "# "
 	unconverted []string // without the name of the file
@@ -32,7 +32,7 @@ func runConversions(t *testing.T, name string, checkout map[string]string, tests
 		t.Run(test.name, func(t *testing.T) {
 			files := maps.Clone(checkout)
 			files[name] = test.file
-			maps.Copy(files, test.more)
+			maps.Copy(files, test.otherFiles)
 			pr := projectToConvert(t, files, test.tags)
 			settings, unconverted, err := convert.Settings(pr)
 			if err != nil {

@@ -4,6 +4,8 @@ import "testing"
 
 // TestConvertLerna checks that the settings of Lerna become those of tesd, and that any without an equivalent are
 // reported. The workspace has @acme/core, @acme/ui and the private site, all at 1.2.0.
+//
+// A case without want expects no settings, because tesd's defaults fit, or tesd.yaml or Changesets takes precedence.
 func TestConvertLerna(t *testing.T) {
 	runConversions(t, "lerna.json", npmToConvert(), []conversionTest{{
 		name: "defaults",
@@ -41,17 +43,17 @@ func TestConvertLerna(t *testing.T) {
 			"command.version.exact has no equivalent", "command.publish.registry has no equivalent",
 		},
 	}, {
-		name: "tesd.yaml wins",
-		file: `{"version": "independent", "tagVersionSeparator": "__", "allowBranch": "a"}`,
-		more: map[string]string{"tesd.yaml": "tag: '{name}/{version}'\nbranches: [b]\n"},
+		name:       "tesd.yaml wins",
+		file:       `{"version": "independent", "tagVersionSeparator": "__", "allowBranch": "a"}`,
+		otherFiles: map[string]string{"tesd.yaml": "tag: '{name}/{version}'\nbranches: [b]\n"},
 	}, {
-		name: "beside Changesets",
-		file: `{"version": "1.2.0", "allowBranch": "a"}`,
-		more: map[string]string{".changeset/config.json": "{}"},
+		name:       "beside Changesets",
+		file:       `{"version": "1.2.0", "allowBranch": "a"}`,
+		otherFiles: map[string]string{".changeset/config.json": "{}"},
 	}, {
-		name: "uploads beside Changesets",
-		file: `{"command": {"publish": {"registry": "x"}}}`,
-		more: map[string]string{".changeset/config.json": "{}"},
+		name:       "uploads beside Changesets",
+		file:       `{"command": {"publish": {"registry": "x"}}}`,
+		otherFiles: map[string]string{".changeset/config.json": "{}"},
 		unconverted: []string{
 			"command.publish.registry is not converted: tesd does not read the settings of Lerna",
 		},

@@ -34,20 +34,22 @@ func TestConvertReleasePlease(t *testing.T) {
 		file: `{"bump-minor-pre-major": false, "bump-patch-for-minor-pre-major": true, ` + all,
 		want: []string{"commits.below-1.0.breaking: major", "commits.below-1.0.feat: patch"},
 	}, {
-		name: "default below 1.0",
-		file: `{` + all,
-		more: map[string]string{"packages/ui/package.json": `{"name": "@acme/ui", "version": "0.2.0"}`},
-		want: []string{"commits.below-1.0.breaking: major"},
+		// By default, release-please takes a breaking change of 0.2.0 to 1.0.0, whereas tesd does not.
+		name:       "default below 1.0",
+		file:       `{` + all,
+		otherFiles: map[string]string{"packages/ui/package.json": `{"name": "@acme/ui", "version": "0.2.0"}`},
+		want:       []string{"commits.below-1.0.breaking: major"},
 	}, {
+		// Leaving core out is only suggested, because its tag shows that it has been released.
 		name: "unlisted packages",
 		file: `{"packages": {"packages/ui": {}}}`,
 		tags: []string{"@acme/core@1.2.0"},
 		want: []string{"# packages.@acme/core.release: false", "packages.site.release: false"},
 	}, {
-		name: "unlisted member of a group",
-		file: `{"packages": {"packages/ui": {}}}`,
-		more: map[string]string{"tesd.yaml": `groups: [["@acme/*"]]`},
-		want: []string{"packages.site.release: false"},
+		name:       "unlisted member of a group",
+		file:       `{"packages": {"packages/ui": {}}}`,
+		otherFiles: map[string]string{"tesd.yaml": `groups: [["@acme/*"]]`},
+		want:       []string{"packages.site.release: false"},
 	}, {
 		name: "always a patch",
 		file: `{"versioning": "always-bump-patch", "bump-minor-pre-major": false, ` + all,
@@ -60,7 +62,9 @@ func TestConvertReleasePlease(t *testing.T) {
 	}, {
 		name: "baselines",
 		file: `{"bootstrap-sha": "` + convertedCommit + `", ` + all,
-		more: map[string]string{".release-please-manifest.json": `{"packages/core": "1.2.0", "packages/ui": "1.2.0", "packages/site": "0.0.0"}`},
+		otherFiles: map[string]string{
+			".release-please-manifest.json": `{"packages/core": "1.2.0", "packages/ui": "1.2.0", "packages/site": "0.0.0"}`,
+		},
 		tags: []string{"@acme/core@1.1.0"},
 		want: []string{
 			`packages.@acme/ui.baseline: {version: "1.2.0", commit: "` + convertedCommit + `"}`, `packages.site.baseline: {commit: "` + convertedCommit + `"}`,
@@ -123,9 +127,9 @@ func TestConvertReleasePleaseForOnePackage(t *testing.T) {
 			`packages.app.copies: [{path: README.md, pattern: "(?m)^get app@{version}$"}]`,
 		},
 	}, {
-		name: "a copy that tesd.yaml has",
-		file: `{"packages": {".": {"extra-files": ["README.md"]}}}`,
-		more: map[string]string{"tesd.yaml": "packages: {app: {copies: [{path: README.md, pattern: 'app@{version}'}]}}"},
+		name:       "a copy that tesd.yaml has",
+		file:       `{"packages": {".": {"extra-files": ["README.md"]}}}`,
+		otherFiles: map[string]string{"tesd.yaml": "packages: {app: {copies: [{path: README.md, pattern: 'app@{version}'}]}}"},
 	}, {
 		name: "files without an equivalent",
 		file: `{"extra-files": ["gone.txt", "version.txt", "twice.md", {"type": "yaml", "path": "chart.yaml", "jsonpath": "$.name"},

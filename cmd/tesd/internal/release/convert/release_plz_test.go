@@ -4,6 +4,8 @@ import "testing"
 
 // TestConvertReleasePlz checks that the settings of release-plz become those of tesd, and that any without an
 // equivalent are reported.
+//
+// A setting after "# " is only a suggestion.
 func TestConvertReleasePlz(t *testing.T) {
 	crates := map[string]string{
 		"Cargo.toml":   "[workspace]\nmembers = ['a', 'b', 'c']\n",
@@ -34,10 +36,10 @@ func TestConvertReleasePlz(t *testing.T) {
 		unconverted: []string{`workspace.git_tag_name is not converted: a and b would both have the tags "v{version}"; ` +
 			`give one another format, such as "{name}@{version}", or put both into one of the groups`},
 	}, {
-		name: "other ecosystems keep their tags",
-		file: "[workspace]\ngit_tag_name = '{{ package }}/{{ version }}'\n",
-		more: map[string]string{"package.json": `{"name": "js", "version": "1.0.0"}`},
-		want: []string{`packages.a.tag: "{name}/{version}"`, `packages.b.tag: "{name}/{version}"`, `packages.c.tag: "{name}/{version}"`},
+		name:       "other ecosystems keep their tags",
+		file:       "[workspace]\ngit_tag_name = '{{ package }}/{{ version }}'\n",
+		otherFiles: map[string]string{"package.json": `{"name": "js", "version": "1.0.0"}`},
+		want:       []string{`packages.a.tag: "{name}/{version}"`, `packages.b.tag: "{name}/{version}"`, `packages.c.tag: "{name}/{version}"`},
 	}, {
 		name: "only some are released",
 		file: "[workspace]\nrelease = false\n[[package]]\nname = 'a'\nrelease = true\npublish = false\n",
@@ -66,9 +68,10 @@ func TestConvertReleasePlz(t *testing.T) {
 			"commits.types.perf: none", "commits.types.revert: none", "commits.types.deps: none",
 		},
 	}, {
-		name: "default below 1.0",
-		more: map[string]string{"c/Cargo.toml": "[package]\nname = 'c'\nversion = '0.5.0'\n"},
-		want: []string{"commits.below-1.0.feat: patch"},
+		// The file is empty. By default, release-plz makes a feature a patch below 1.0, whereas tesd does not.
+		name:       "default below 1.0",
+		otherFiles: map[string]string{"c/Cargo.toml": "[package]\nname = 'c'\nversion = '0.5.0'\n"},
+		want:       []string{"commits.below-1.0.feat: patch"},
 	}, {
 		name:        "level of one crate",
 		file:        "[[package]]\nname = 'a'\nfeatures_always_increment_minor = false\n",

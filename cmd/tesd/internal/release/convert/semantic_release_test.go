@@ -19,6 +19,9 @@ func TestConvertListsAnInvalidReleaserc(t *testing.T) {
 
 // TestConvertSemanticRelease checks that the settings of semantic-release become those of tesd, and that any without an
 // equivalent are reported.
+//
+// A missing plugin also has a meaning: without the one for changelogs, tesd starts no changelog, and without the one for git, a
+// package that has tags takes its version from them. The default plugins include neither.
 func TestConvertSemanticRelease(t *testing.T) {
 	const usual = `"@semantic-release/changelog", "@semantic-release/npm", "@semantic-release/git", "@semantic-release/github"`
 	const ranges = "a version outside the range of a branch such as 1.x gets a warning, and is not refused"
@@ -72,21 +75,21 @@ func TestConvertSemanticRelease(t *testing.T) {
 		want:        []string{"branches: [main]", "changelog: false", "packages.kelp.upload: false"},
 		unconverted: []string{"plugins lacks the plugin npm, so tesd uploads nothing to npm; if another plugin did, remove upload: false"},
 	}, {
-		name: "below 1.0",
-		file: `{"branches": ["main"], "plugins": [` + usual + `]}`,
-		more: map[string]string{"package.json": `{"name": "kelp", "version": "0.4.0"}`},
-		tags: []string{"v0.4.0"},
-		want: []string{"branches: [main]", "commits.below-1.0.breaking: major"},
+		name:       "below 1.0",
+		file:       `{"branches": ["main"], "plugins": [` + usual + `]}`,
+		otherFiles: map[string]string{"package.json": `{"name": "kelp", "version": "0.4.0"}`},
+		tags:       []string{"v0.4.0"},
+		want:       []string{"branches: [main]", "commits.below-1.0.breaking: major"},
 	}, {
-		name: "maintained changelog",
-		file: `{"branches": ["main"]}`,
-		more: map[string]string{"CHANGELOG.md": "# Changes\n\n## 1.0.0\n\n- First\n"},
-		tags: []string{"v1.0.0"},
-		want: []string{"branches: [main]", "version-from: tags"},
+		name:       "maintained changelog",
+		file:       `{"branches": ["main"]}`,
+		otherFiles: map[string]string{"CHANGELOG.md": "# Changes\n\n## 1.0.0\n\n- First\n"},
+		tags:       []string{"v1.0.0"},
+		want:       []string{"branches: [main]", "version-from: tags"},
 	}, {
-		name: "complete settings",
-		file: `{}`,
-		more: map[string]string{"tesd.yaml": "infer: false\n"},
+		name:       "complete settings",
+		file:       `{}`,
+		otherFiles: map[string]string{"tesd.yaml": "infer: false\n"},
 	}, {
 		name:        "shared settings can replace the defaults",
 		file:        `{"extends": "@acme/release"}`,

@@ -31,14 +31,14 @@ const (
 
 // A scenario says what git and the cluster show of the release.
 type scenario struct {
-	head     string // the name of a commit, or "amended" for a release commit with other files; the default is "release"
-	isPushed bool   // HEAD is the source, and the remote branch has the release commit
-	tagged   string // the packages whose 1.1.0 has its tag
-	settings string
-	mark     *plan.Trace // only the outcome and HasUploads are needed
-	isNoted  bool        // the undo log says that the release has had no upload
-	recorded string      // the packages whose 1.1.0 a person has recorded, without a reservation
-	cluster  *reservation
+	head          string // the name of a commit, or "amended" for a release commit with other files; the default is "release"
+	isPushed      bool   // HEAD is the source, and the remote branch has the release commit
+	tagged        string // the packages whose 1.1.0 has its tag
+	settings      string
+	mark          *plan.Trace // only the outcome and HasUploads are needed
+	notedNoUpload bool        // the undo log says that the release has had no upload
+	recorded      string      // the packages whose 1.1.0 a person has recorded, without a reservation
+	cluster       *reservation
 
 	canceled string // the commit that the remote branch has reverted
 }
@@ -67,7 +67,7 @@ func (s scenario) evidence(t *testing.T) history.Evidence {
 	if s.head == "amended" {
 		e.HeadTree = "other tree"
 	}
-	if s.isNoted {
+	if s.notedNoUpload {
 		e.ReleasedWithoutUpload = "release"
 	}
 	if e.Project, err = plan.Configure(settings, facts); err != nil {

@@ -19,24 +19,24 @@ const (
 type row struct {
 	name string
 	scenario
-	versions string
-	state    history.State
+	wantVersions string
+	wantRun      history.State
 }
 
-func runRows(t *testing.T, rows []row) {
+func checkRows(t *testing.T, rows []row) {
 	for _, r := range rows {
 		t.Run(r.name, func(t *testing.T) {
 			e := r.evidence(t)
 			before := describeVersions(e.Project)
 			h := history.Reconcile(e)
-			if got := describeVersions(h.Project); got != r.versions {
-				t.Errorf("the versions are %q, want %q", got, r.versions)
+			if got := describeVersions(h.Project); got != r.wantVersions {
+				t.Errorf("the versions are %q, want %q", got, r.wantVersions)
 			}
 			state, earlier := h.Classify(history.Run{Command: plan.BareCommand, Uploader: uploadsAll})
-			if state != r.state {
-				t.Errorf("the run is %v, want %v", state, r.state)
+			if state != r.wantRun {
+				t.Errorf("the run is %v, want %v", state, r.wantRun)
 			}
-			if repeats := earlier != nil; repeats != (r.state != history.StateNew && r.state != history.StateCanceled) {
+			if repeats := earlier != nil; repeats != (r.wantRun != history.StateNew && r.wantRun != history.StateCanceled) {
 				t.Errorf("the run repeats %v", earlier)
 			} else if repeats && len(earlier.Versions) != 2 {
 				t.Errorf("the run repeats only %v", earlier.Names())
@@ -48,15 +48,22 @@ func runRows(t *testing.T, rows []row) {
 	}
 }
 
-// TestWithCluster checks what a new run makes of an earlier release of a@1.1.0 and b@1.1.0, given what git and the
-// cluster show. Each row expects the states of the two versions, and the state of the run. The rows are the crashes of
-// decision 0028.
+// TestWithCluster checks that a run repeats an interrupted release of its own commit, and starts anew once the commit has changed
+// or the release has been given up. The earlier release is that of a@1.1.0 and b@1.1.0. Unless a row says otherwise, HEAD is its
+// release commit, and neither version has a tag. The head "source" is the commit before that.
+//
+// A pair such as "unrecorded abandoned" gives the states of a and b. "-" means that the version is free. An "unrecorded" version
+// is published, but the cluster does not list it as released. An "orphaned" one was uploaded from a commit that the branch has
+// lost.
+//
+// A continued run uploads what is missing. A restoring run only brings back the release commit and its tags.
 func TestWithCluster(t *testing.T) {
 	const (
 		reserved  = "reserved reserved"
 		abandoned = "abandoned abandoned"
 		released  = "released released"
 	)
+	// A run stores the tree of its release commit in the reservation, so that a rerun can tell whether the commit was amended.
 	running := &reservation{state: "open", versions: reserved, hasNoTree: true}
 	failedEarly := &reservation{state: "abandoned", versions: abandoned, hasNoTree: true}
 	failed := &reservation{state: "abandoned", versions: abandoned}
@@ -64,206 +71,223 @@ func TestWithCluster(t *testing.T) {
 	committed := &reservation{state: "committed", versions: released, uploaded: "a b"}
 	superseded := &reservation{state: "abandoned", versions: abandoned, uploaded: "a", isSuperseded: true}
 	freed := &reservation{state: "abandoned", versions: "- -"}
+	// A legacy reservation comes from an older tesd, which stored neither the tree nor the uploads.
 	legacy := &reservation{state: "abandoned", versions: abandoned, isLegacy: true}
 	forgotten := &reservation{versions: released, isLegacy: true, isCompacted: true}
 	finishedMark := &plan.Trace{Outcome: plan.Finished, HasUploads: true}
 
-	runRows(t, []row{
+	checkRows(t, []row{
 		{
-			name:     "killed after reserving",
-			scenario: scenario{head: "source", cluster: running},
-			versions: reserved,
-			state:    history.StateContinued,
+			name:         "killed after reserving",
+			scenario:     scenario{head: "source", cluster: running},
+			wantVersions: reserved,
+			wantRun:      history.StateContinued,
 		},
-		{name: "killed after the commit", scenario: scenario{cluster: running}, versions: reserved, state: history.StateContinued},
+		{name: "killed after the commit", scenario: scenario{cluster: running}, wantVersions: reserved, wantRun: history.StateContinued},
 		{
-			name:     "lease expired before the commit",
-			scenario: scenario{head: "source", cluster: failedEarly},
-			versions: abandoned,
-			state:    history.StateContinued,
-		},
-		{name: "failed after storing the tree", scenario: scenario{cluster: failed}, versions: abandoned, state: history.StateContinued},
-		{
-			name:     "failed after an upload, in a fresh clone",
-			scenario: scenario{head: "source", isPushed: true, cluster: partial},
-			versions: "unrecorded abandoned",
-			state:    history.StateContinued,
+			name:         "lease expired before the commit",
+			scenario:     scenario{head: "source", cluster: failedEarly},
+			wantVersions: abandoned,
+			wantRun:      history.StateContinued,
 		},
 		{
-			name:     "failed after its command has tagged",
-			scenario: scenario{tagged: "a b", cluster: failed},
-			versions: abandoned,
-			state:    history.StateContinued,
-		},
-		{name: "committed without tags", scenario: scenario{cluster: committed}, versions: released, state: history.StateRestoring},
-		{
-			name:     "committed, in a fresh clone",
-			scenario: scenario{head: "source", tagged: "a b", cluster: committed},
-			versions: released,
-			state:    history.StateRestoring,
+			name: "failed after storing the tree", scenario: scenario{cluster: failed}, wantVersions: abandoned,
+			wantRun: history.StateContinued,
 		},
 		{
-			name:     "committed and tagged",
-			scenario: scenario{tagged: "a b", cluster: committed},
-			versions: released,
-			state:    history.StateFinished,
+			name:         "failed after an upload, in a fresh clone",
+			scenario:     scenario{head: "source", isPushed: true, cluster: partial},
+			wantVersions: "unrecorded abandoned",
+			wantRun:      history.StateContinued,
 		},
 		{
-			name:     "committed, and gets no tags",
-			scenario: scenario{settings: noTags, cluster: committed},
-			versions: released,
-			state:    history.StateFinished,
+			name:         "failed after its command has tagged",
+			scenario:     scenario{tagged: "a b", cluster: failed},
+			wantVersions: abandoned,
+			wantRun:      history.StateContinued,
+		},
+		{name: "committed without tags", scenario: scenario{cluster: committed}, wantVersions: released, wantRun: history.StateRestoring},
+		{
+			name:         "committed, in a fresh clone",
+			scenario:     scenario{head: "source", tagged: "a b", cluster: committed},
+			wantVersions: released,
+			wantRun:      history.StateRestoring,
 		},
 		{
-			name:     "later commit after a failure",
-			scenario: scenario{head: "later", cluster: partial},
-			versions: "unrecorded abandoned",
-			state:    history.StateNew,
+			name:         "committed and tagged",
+			scenario:     scenario{tagged: "a b", cluster: committed},
+			wantVersions: released,
+			wantRun:      history.StateFinished,
 		},
 		{
-			name:     "later commit after a success",
-			scenario: scenario{head: "later", tagged: "a b", cluster: committed},
-			versions: released,
-			state:    history.StateNew,
-		},
-
-		{
-			name:     "superseded with an untagged upload",
-			scenario: scenario{head: "source", cluster: superseded},
-			versions: "unrecorded abandoned",
-			state:    history.StateSuperseded,
+			name:         "committed, and gets no tags",
+			scenario:     scenario{settings: noTags, cluster: committed},
+			wantVersions: released,
+			wantRun:      history.StateFinished,
 		},
 		{
-			name:     "superseded with a tagged upload",
-			scenario: scenario{tagged: "a", cluster: superseded},
-			versions: "unrecorded abandoned",
-			state:    history.StateNew,
+			name:         "later commit after a failure",
+			scenario:     scenario{head: "later", cluster: partial},
+			wantVersions: "unrecorded abandoned",
+			wantRun:      history.StateNew,
 		},
 		{
-			name:     "superseded without uploads",
-			scenario: scenario{cluster: &reservation{state: "abandoned", versions: abandoned, isSuperseded: true}},
-			versions: abandoned,
-			state:    history.StateNew,
-		},
-
-		{name: "freed before the commit", scenario: scenario{head: "source", cluster: freed}, versions: "- -", state: history.StateNew},
-		{
-			name:     "freed, so its trace uses up nothing",
-			scenario: scenario{head: "later", cluster: freed},
-			versions: "- -",
-			state:    history.StateNew,
-		},
-		{name: "freed, and repeated on its commit", scenario: scenario{cluster: freed}, versions: "- -", state: history.StateContinued},
-		{
-			name:     "freed in part, on an older cluster",
-			scenario: scenario{cluster: &reservation{state: "abandoned", versions: "abandoned -", uploaded: "a", wasRefused: true}},
-			versions: "unrecorded -",
-			state:    history.StateNew,
+			name:         "later commit after a success",
+			scenario:     scenario{head: "later", tagged: "a b", cluster: committed},
+			wantVersions: released,
+			wantRun:      history.StateNew,
 		},
 
 		{
-			name:     "amended after storing the tree",
-			scenario: scenario{head: "amended", cluster: failed},
-			versions: abandoned,
-			state:    history.StateNew,
+			name:         "superseded with an untagged upload",
+			scenario:     scenario{head: "source", cluster: superseded},
+			wantVersions: "unrecorded abandoned",
+			wantRun:      history.StateSuperseded,
 		},
 		{
-			name:     "amended before storing the tree",
-			scenario: scenario{head: "amended", cluster: failedEarly},
-			versions: abandoned,
-			state:    history.StateContinued,
+			name:         "superseded with a tagged upload",
+			scenario:     scenario{tagged: "a", cluster: superseded},
+			wantVersions: "unrecorded abandoned",
+			wantRun:      history.StateNew,
 		},
 		{
-			name:     "source lost in a force-push",
-			scenario: scenario{head: "rewritten", cluster: &reservation{state: "abandoned", versions: abandoned, uploaded: "a", sourceIsLost: true}},
-			versions: "orphaned abandoned",
-			state:    history.StateNew,
+			name:         "superseded without uploads",
+			scenario:     scenario{cluster: &reservation{state: "abandoned", versions: abandoned, isSuperseded: true}},
+			wantVersions: abandoned,
+			wantRun:      history.StateNew,
 		},
 
 		{
-			name:     "finished by an offline rerun",
-			scenario: scenario{tagged: "a b", mark: finishedMark, cluster: failed},
-			versions: "unrecorded unrecorded",
-			state:    history.StateFinished,
+			name: "freed before the commit", scenario: scenario{head: "source", cluster: freed}, wantVersions: "- -",
+			wantRun: history.StateNew,
 		},
 		{
-			name:     "trace of an offline run with the same number",
-			scenario: scenario{head: "later", cluster: &reservation{state: "committed", versions: "- -", isOfOtherSource: true}},
-			versions: abandoned,
-			state:    history.StateNew,
+			name:         "freed, so its trace uses up nothing",
+			scenario:     scenario{head: "later", cluster: freed},
+			wantVersions: "- -",
+			wantRun:      history.StateNew,
+		},
+		{
+			name: "freed, and repeated on its commit", scenario: scenario{cluster: freed}, wantVersions: "- -",
+			wantRun: history.StateContinued,
+		},
+		{
+			name:         "freed in part, on an older cluster",
+			scenario:     scenario{cluster: &reservation{state: "abandoned", versions: "abandoned -", uploaded: "a", wasRefused: true}},
+			wantVersions: "unrecorded -",
+			wantRun:      history.StateNew,
+		},
+
+		{
+			name:         "amended after storing the tree",
+			scenario:     scenario{head: "amended", cluster: failed},
+			wantVersions: abandoned,
+			wantRun:      history.StateNew,
+		},
+		{
+			name:         "amended before storing the tree",
+			scenario:     scenario{head: "amended", cluster: failedEarly},
+			wantVersions: abandoned,
+			wantRun:      history.StateContinued,
+		},
+		{
+			name:         "source lost in a force-push",
+			scenario:     scenario{head: "rewritten", cluster: &reservation{state: "abandoned", versions: abandoned, uploaded: "a", sourceIsLost: true}},
+			wantVersions: "orphaned abandoned",
+			wantRun:      history.StateNew,
+		},
+
+		{
+			name:         "finished by an offline rerun",
+			scenario:     scenario{tagged: "a b", mark: finishedMark, cluster: failed},
+			wantVersions: "unrecorded unrecorded",
+			wantRun:      history.StateFinished,
+		},
+		{
+			name:         "trace of an offline run with the same number",
+			scenario:     scenario{head: "later", cluster: &reservation{state: "committed", versions: "- -", isOfOtherSource: true}},
+			wantVersions: abandoned,
+			wantRun:      history.StateNew,
 		},
 
 		// The ledger is read in several requests, and before the reservation.
 		{
-			name:     "committed while it was read",
-			scenario: scenario{cluster: &reservation{state: "committed", versions: "reserved released"}},
-			versions: "reserved released",
-			state:    history.StateContinued,
+			name:         "committed while it was read",
+			scenario:     scenario{cluster: &reservation{state: "committed", versions: "reserved released"}},
+			wantVersions: "reserved released",
+			wantRun:      history.StateContinued,
 		},
 		{
-			name:     "reserved while it was read",
-			scenario: scenario{head: "source", cluster: &reservation{state: "open", versions: "- reserved"}},
-			versions: "- reserved",
-			state:    history.StateContinued,
-		},
-
-		{name: "legacy", scenario: scenario{cluster: legacy}, versions: abandoned, state: history.StateContinued},
-		{name: "legacy and amended", scenario: scenario{head: "amended", cluster: legacy}, versions: abandoned, state: history.StateNew},
-		{
-			name:     "legacy, and forgotten by the cluster",
-			scenario: scenario{head: "source", tagged: "a b", cluster: forgotten},
-			versions: released,
-			state:    history.StateRestoring,
+			name:         "reserved while it was read",
+			scenario:     scenario{head: "source", cluster: &reservation{state: "open", versions: "- reserved"}},
+			wantVersions: "- reserved",
+			wantRun:      history.StateContinued,
 		},
 
+		{name: "legacy", scenario: scenario{cluster: legacy}, wantVersions: abandoned, wantRun: history.StateContinued},
 		{
-			name:     "withdrawn in the cluster",
-			scenario: scenario{tagged: "a b", cluster: &reservation{state: "committed", versions: "reverted reverted"}},
-			versions: "reverted reverted",
-			state:    history.StateNew,
+			name: "legacy and amended", scenario: scenario{head: "amended", cluster: legacy}, wantVersions: abandoned,
+			wantRun: history.StateNew,
 		},
 		{
-			name:     "withdrawn in the settings",
-			scenario: scenario{head: "revert", tagged: "a b", settings: ignoringTags, cluster: committed},
-			versions: "reverted reverted",
-			state:    history.StateNew,
-		},
-		{
-			name:     "ignored, but the files still have it",
-			scenario: scenario{tagged: "a b", settings: ignoringTags, cluster: committed},
-			versions: released,
-			state:    history.StateFinished,
-		},
-		{
-			name:     "commit reverted after a failure",
-			scenario: scenario{head: "revert", cluster: failed},
-			versions: abandoned,
-			state:    history.StateNew,
+			name:         "legacy, and forgotten by the cluster",
+			scenario:     scenario{head: "source", tagged: "a b", cluster: forgotten},
+			wantVersions: released,
+			wantRun:      history.StateRestoring,
 		},
 
 		{
-			name:     "reverted at the remote after an upload",
-			scenario: scenario{canceled: "release", cluster: partial},
-			versions: "unrecorded abandoned",
-			state:    history.StateCanceled,
+			name:         "withdrawn in the cluster",
+			scenario:     scenario{tagged: "a b", cluster: &reservation{state: "committed", versions: "reverted reverted"}},
+			wantVersions: "reverted reverted",
+			wantRun:      history.StateNew,
 		},
 		{
-			name:     "reverted at the remote while it runs",
-			scenario: scenario{canceled: "release", cluster: running},
-			versions: reserved,
-			state:    history.StateCanceled,
+			name:         "withdrawn in the settings",
+			scenario:     scenario{head: "revert", tagged: "a b", settings: ignoringTags, cluster: committed},
+			wantVersions: "reverted reverted",
+			wantRun:      history.StateNew,
 		},
 		{
-			name:     "reverted at the remote after all uploads",
-			scenario: scenario{canceled: "release", cluster: committed},
-			versions: released,
-			state:    history.StateRestoring,
+			name:         "ignored, but the files still have it",
+			scenario:     scenario{tagged: "a b", settings: ignoringTags, cluster: committed},
+			wantVersions: released,
+			wantRun:      history.StateFinished,
+		},
+		{
+			name:         "commit reverted after a failure",
+			scenario:     scenario{head: "revert", cluster: failed},
+			wantVersions: abandoned,
+			wantRun:      history.StateNew,
+		},
+
+		{
+			name:         "reverted at the remote after an upload",
+			scenario:     scenario{canceled: "release", cluster: partial},
+			wantVersions: "unrecorded abandoned",
+			wantRun:      history.StateCanceled,
+		},
+		{
+			name:         "reverted at the remote while it runs",
+			scenario:     scenario{canceled: "release", cluster: running},
+			wantVersions: reserved,
+			wantRun:      history.StateCanceled,
+		},
+		{
+			name:         "reverted at the remote after all uploads",
+			scenario:     scenario{canceled: "release", cluster: committed},
+			wantVersions: released,
+			wantRun:      history.StateRestoring,
 		},
 	})
 }
 
-// TestWithoutCluster checks what a new run makes of an earlier release of a@1.1.0 and b@1.1.0, given only what git
-// shows. Each row expects the states of the two versions, and the state of the run.
+// TestWithoutCluster checks that git alone shows how an earlier release of a@1.1.0 and b@1.1.0 has ended: a version with its tag
+// is released, and a release commit without its tags has failed, so that a rerun continues it. If tags are turned off, the mark
+// decides, which is a record that the run leaves in git.
+//
+// Unless a row says otherwise, HEAD is the release commit, and neither version has a tag. The head "source" is the commit before
+// that. wantVersions has the states of a and b, with "-" for a version of which this branch knows nothing.
 func TestWithoutCluster(t *testing.T) {
 	const (
 		abandoned = "abandoned abandoned"
@@ -274,143 +298,149 @@ func TestWithoutCluster(t *testing.T) {
 	started := &plan.Trace{Outcome: plan.Started, HasUploads: true}
 	finished := &plan.Trace{Outcome: plan.Finished, HasUploads: true}
 	rows := []row{
-		{name: "killed before the commit", scenario: scenario{head: "source"}, versions: "- -", state: history.StateNew},
-		{name: "failed after the commit", versions: abandoned, state: history.StateContinued},
+		{name: "killed before the commit", scenario: scenario{head: "source"}, wantVersions: "- -", wantRun: history.StateNew},
+		{name: "failed after the commit", wantVersions: abandoned, wantRun: history.StateContinued},
 		{
-			name:     "failed after the push, in a fresh clone",
-			scenario: scenario{head: "source", isPushed: true},
-			versions: abandoned,
-			state:    history.StateContinued,
-		},
-		{name: "failed after one tag", scenario: scenario{tagged: "a"}, versions: "released abandoned", state: history.StateContinued},
-		{name: "tagged", scenario: scenario{tagged: "a b"}, versions: released, state: history.StateFinished},
-		{
-			name:     "tagged, in a fresh clone",
-			scenario: scenario{head: "source", isPushed: true, tagged: "a b"},
-			versions: released,
-			state:    history.StateRestoring,
-		},
-		{name: "later commit after a failure", scenario: scenario{head: "later"}, versions: abandoned, state: history.StateNew},
-		{
-			name:     "later commit after a success",
-			scenario: scenario{head: "later", tagged: "a b"},
-			versions: released,
-			state:    history.StateNew,
+			name:         "failed after the push, in a fresh clone",
+			scenario:     scenario{head: "source", isPushed: true},
+			wantVersions: abandoned,
+			wantRun:      history.StateContinued,
 		},
 		{
-			name:     "the missing version was recorded",
-			scenario: scenario{tagged: "a", recorded: "b"},
-			versions: released,
-			state:    history.StateRestoring,
+			name: "failed after one tag", scenario: scenario{tagged: "a"}, wantVersions: "released abandoned",
+			wantRun: history.StateContinued,
+		},
+		{name: "tagged", scenario: scenario{tagged: "a b"}, wantVersions: released, wantRun: history.StateFinished},
+		{
+			name:         "tagged, in a fresh clone",
+			scenario:     scenario{head: "source", isPushed: true, tagged: "a b"},
+			wantVersions: released,
+			wantRun:      history.StateRestoring,
+		},
+		{name: "later commit after a failure", scenario: scenario{head: "later"}, wantVersions: abandoned, wantRun: history.StateNew},
+		{
+			name:         "later commit after a success",
+			scenario:     scenario{head: "later", tagged: "a b"},
+			wantVersions: released,
+			wantRun:      history.StateNew,
 		},
 		{
-			name:     "amended after its mark",
-			scenario: scenario{head: "amended", mark: uploading},
-			versions: abandoned,
-			state:    history.StateNew,
+			name:         "the missing version was recorded",
+			scenario:     scenario{tagged: "a", recorded: "b"},
+			wantVersions: released,
+			wantRun:      history.StateRestoring,
 		},
 		{
-			name:     "failed, and lost in a force-push",
-			scenario: scenario{head: "rewritten", mark: uploading},
-			versions: abandoned,
-			state:    history.StateNew,
+			name:         "amended after its mark",
+			scenario:     scenario{head: "amended", mark: uploading},
+			wantVersions: abandoned,
+			wantRun:      history.StateNew,
 		},
 		{
-			name:     "tagged on another branch",
-			scenario: scenario{head: "rewritten", tagged: "a b", mark: uploading},
-			versions: "- -",
-			state:    history.StateNew,
-		},
-
-		{
-			name:     "no tags, and the mark says started",
-			scenario: scenario{settings: noTags, mark: started},
-			versions: abandoned,
-			state:    history.StateContinued,
+			name:         "failed, and lost in a force-push",
+			scenario:     scenario{head: "rewritten", mark: uploading},
+			wantVersions: abandoned,
+			wantRun:      history.StateNew,
 		},
 		{
-			name:     "no tags, and the mark says finished",
-			scenario: scenario{settings: noTags, mark: finished},
-			versions: released,
-			state:    history.StateFinished,
-		},
-		{name: "no tags and no mark", scenario: scenario{settings: noTags}, versions: released, state: history.StateContinued},
-		{
-			name:     "no tags and no mark, at a later commit",
-			scenario: scenario{head: "later", settings: noTags},
-			versions: released,
-			state:    history.StateNew,
-		},
-		{
-			name:     "one package without tags fails with the other",
-			scenario: scenario{settings: noTagsForB},
-			versions: abandoned,
-			state:    history.StateContinued,
-		},
-		{
-			name:     "one package without tags ends with the other",
-			scenario: scenario{settings: noTagsForB, tagged: "a"},
-			versions: released,
-			state:    history.StateFinished,
+			name:         "tagged on another branch",
+			scenario:     scenario{head: "rewritten", tagged: "a b", mark: uploading},
+			wantVersions: "- -",
+			wantRun:      history.StateNew,
 		},
 
 		{
-			name:     "withdrawn in the settings",
-			scenario: scenario{head: "revert", tagged: "a b", settings: ignoringTags},
-			versions: withdrawn,
-			state:    history.StateNew,
-		},
-		{name: "commit reverted, and no tags exist", scenario: scenario{head: "revert"}, versions: withdrawn, state: history.StateNew},
-		{
-			name:     "commit reverted, but the tags count",
-			scenario: scenario{head: "revert", tagged: "a b"},
-			versions: released,
-			state:    history.StateNew,
+			name:         "no tags, and the mark says started",
+			scenario:     scenario{settings: noTags, mark: started},
+			wantVersions: abandoned,
+			wantRun:      history.StateContinued,
 		},
 		{
-			name:     "commit reverted, and one version recorded",
-			scenario: scenario{head: "revert", recorded: "a"},
-			versions: "released reverted",
-			state:    history.StateNew,
+			name:         "no tags, and the mark says finished",
+			scenario:     scenario{settings: noTags, mark: finished},
+			wantVersions: released,
+			wantRun:      history.StateFinished,
+		},
+		{name: "no tags and no mark", scenario: scenario{settings: noTags}, wantVersions: released, wantRun: history.StateContinued},
+		{
+			name:         "no tags and no mark, at a later commit",
+			scenario:     scenario{head: "later", settings: noTags},
+			wantVersions: released,
+			wantRun:      history.StateNew,
 		},
 		{
-			name:     "one package without tags is withdrawn with the other",
-			scenario: scenario{head: "revert", settings: noTagsForB},
-			versions: withdrawn,
-			state:    history.StateNew,
+			name:         "one package without tags fails with the other",
+			scenario:     scenario{settings: noTagsForB},
+			wantVersions: abandoned,
+			wantRun:      history.StateContinued,
+		},
+		{
+			name:         "one package without tags ends with the other",
+			scenario:     scenario{settings: noTagsForB, tagged: "a"},
+			wantVersions: released,
+			wantRun:      history.StateFinished,
 		},
 
 		{
-			name:     "reverted at the remote before any run",
-			scenario: scenario{head: "source", canceled: "source"},
-			versions: "- -",
-			state:    history.StateCanceled,
+			name:         "withdrawn in the settings",
+			scenario:     scenario{head: "revert", tagged: "a b", settings: ignoringTags},
+			wantVersions: withdrawn,
+			wantRun:      history.StateNew,
 		},
 		{
-			name:     "reverted at the remote after a failure",
-			scenario: scenario{head: "source", isPushed: true, canceled: "release"},
-			versions: abandoned,
-			state:    history.StateCanceled,
+			name: "commit reverted, and no tags exist", scenario: scenario{head: "revert"}, wantVersions: withdrawn,
+			wantRun: history.StateNew,
 		},
 		{
-			name:     "reverted at the remote after its tags",
-			scenario: scenario{tagged: "a b", canceled: "release"},
-			versions: released,
-			state:    history.StateFinished,
+			name:         "commit reverted, but the tags count",
+			scenario:     scenario{head: "revert", tagged: "a b"},
+			wantVersions: released,
+			wantRun:      history.StateNew,
+		},
+		{
+			name:         "commit reverted, and one version recorded",
+			scenario:     scenario{head: "revert", recorded: "a"},
+			wantVersions: "released reverted",
+			wantRun:      history.StateNew,
+		},
+		{
+			name:         "one package without tags is withdrawn with the other",
+			scenario:     scenario{head: "revert", settings: noTagsForB},
+			wantVersions: withdrawn,
+			wantRun:      history.StateNew,
+		},
+
+		{
+			name:         "reverted at the remote before any run",
+			scenario:     scenario{head: "source", canceled: "source"},
+			wantVersions: "- -",
+			wantRun:      history.StateCanceled,
+		},
+		{
+			name:         "reverted at the remote after a failure",
+			scenario:     scenario{head: "source", isPushed: true, canceled: "release"},
+			wantVersions: abandoned,
+			wantRun:      history.StateCanceled,
+		},
+		{
+			name:         "reverted at the remote after its tags",
+			scenario:     scenario{tagged: "a b", canceled: "release"},
+			wantVersions: released,
+			wantRun:      history.StateFinished,
 		},
 	}
-	t.Run("offline", func(t *testing.T) { runRows(t, rows) })
+	t.Run("offline", func(t *testing.T) { checkRows(t, rows) })
 
 	// The rows also hold for a cluster that has lost the reservation.
 	for i := range rows {
 		rows[i].cluster = &reservation{isOfOtherSource: true}
 	}
-	t.Run("restored cluster", func(t *testing.T) { runRows(t, rows) })
+	t.Run("restored cluster", func(t *testing.T) { checkRows(t, rows) })
 }
 
-// TestKindsOfRun checks that only a run that has the same arguments and uploads something continues an unfinished
-// release. By default, HEAD is the commit of a release that failed before it made its tags. With tags turned off, git
-// does not show how it ended.
+// TestKindsOfRun checks that a run does not continue an unfinished release if it has other arguments or only catches up. HEAD is
+// the release commit, and by default it lacks its tags, so the release has failed. With tags turned off, its end is unknown, and a
+// run that uploads nothing takes it for finished.
 func TestKindsOfRun(t *testing.T) {
 	uploadsNothing := func(*plan.Package, version.Version) bool { return false }
 	for _, c := range []struct {
@@ -444,8 +474,9 @@ func TestKindsOfRun(t *testing.T) {
 	}
 }
 
-// TestForgottenUploads checks that a finished release counts as having forgotten its uploads only if the cluster, a
-// mark in git or the clone's own note proves it. Only then may a later run upload the packages a and b.
+// TestForgottenUploads checks that tesd concludes that a finished release of a and b has left out uploads only if there is proof.
+// The proof can come from the cluster, from the mark that a run leaves in git, or from a note in the clone. A person who commits
+// the reservation after the uploads have begun is trusted to have finished them.
 func TestForgottenUploads(t *testing.T) {
 	const byRun, byPerson = "tesd publish: a fix", "uploaded by hand"
 	committed := func(r reservation) *reservation {
@@ -499,7 +530,7 @@ func TestForgottenUploads(t *testing.T) {
 			want:     history.UploadsDone,
 		},
 		{name: "offline, in a fresh clone", want: history.UploadsUnknown},
-		{name: "offline, in the same clone", scenario: scenario{isNoted: true}, want: history.UploadsForgotten},
+		{name: "offline, in the same clone", scenario: scenario{notedNoUpload: true}, want: history.UploadsForgotten},
 		{
 			name:     "offline, with the mark of an upload",
 			scenario: scenario{mark: &plan.Trace{HasUploads: true}},

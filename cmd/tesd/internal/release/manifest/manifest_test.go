@@ -31,7 +31,7 @@ var samples = []struct{ name, key, text string }{
 	{"setup.cfg", "metadata.version", "[x]\nversion = 1\n[metadata]\nversion = §"},
 }
 
-func set(name, key, text, value string) (string, error) {
+func setKey(name, key, text, value string) (string, error) {
 	f, err := manifest.Decode(name, []byte(text))
 	if err != nil {
 		return "", err
@@ -50,7 +50,7 @@ func set(name, key, text, value string) (string, error) {
 // the place of the version.
 func TestEditKeepsOtherBytes(t *testing.T) {
 	for _, s := range samples {
-		got, err := set(s.name, s.key, strings.Replace(s.text, "§", "1.0.0", 1), "10.0.0-rc.1")
+		got, err := setKey(s.name, s.key, strings.Replace(s.text, "§", "1.0.0", 1), "10.0.0-rc.1")
 		if want := strings.Replace(s.text, "§", "10.0.0-rc.1", 1); got != want {
 			t.Errorf("%s: got %q, %v; want %q", s.key, got, err, want)
 		}
@@ -68,6 +68,7 @@ func TestEditErrors(t *testing.T) {
 		{"a.json", `{"w": 1}`, `a.json: has no key "v"`},
 		{"a.json", "{\"v\": \"1\",\n\"v\": \"2\"}", `a.json:1: key "v" is duplicated in line 2`},
 		{"a.json", `{"v": {}}`, "not a string or a number"},
+		// The new value 1.2.3 would have no quotes, and is not a number.
 		{"a.json", `{"v": 1}`, "the edit would break a.json"},
 		{"a.json", `{"v": "1"} x`, "a.json:1: is not valid JSON"},
 		{"a.toml", "\nv = \"1", "a.toml:2: is not valid TOML"},
@@ -77,7 +78,7 @@ func TestEditErrors(t *testing.T) {
 		{"a.xml", "<v>\n</w>", "a.xml:2: is not valid XML"},
 		{"build.gradle", "v = 1", "use a pattern"},
 	} {
-		if _, err := set(c.path, "v", c.text, "1.2.3"); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := setKey(c.path, "v", c.text, "1.2.3"); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%q: got %v, want %s", c.text, err, c.want)
 		}
 	}
@@ -91,11 +92,11 @@ func FuzzEdit(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, name, key, text string) {
 		const first, second = "71.82.93", "4.5.6-rc.7"
-		edited, err := set(name, key, text, first)
+		edited, err := setKey(name, key, text, first)
 		if err != nil || strings.Count(edited, first) != 1 {
 			return
 		}
-		if again, err := set(name, key, edited, second); again != strings.Replace(edited, first, second, 1) {
+		if again, err := setKey(name, key, edited, second); again != strings.Replace(edited, first, second, 1) {
 			t.Errorf("%q became %q, and then %q, %v", text, edited, again, err)
 		}
 		unmarshal := map[string]func([]byte, any) error{"a.json": json.Unmarshal, "a.toml": toml.Unmarshal}[name]
@@ -132,6 +133,7 @@ func TestWriteIsAllOrNothing(t *testing.T) {
 		}
 		return all
 	}
+	const untouched, written = "old,old,,,", "new,,new,,"
 	dir, err := manifest.Open(root)
 	must(err)
 	old, next := []byte("old"), []byte("new")
@@ -139,18 +141,19 @@ func TestWriteIsAllOrNothing(t *testing.T) {
 
 	// Add an edit of each of these paths to the good ones, and expect its error.
 	for name, want := range map[string]string{
+		// The edit of "other" expects no file there, "same" links to a file that is already edited, and "none" does not exist.
 		"other": "has changed", "same": "conflicting", "out/x": "out of the root", "../x": "out of the root", "none/x": "none/x",
 		".git/new": "version control", "sub/.GIT/config": "version control", "to-file": "version control",
 		"to-dir/config": "version control", "bare/HEAD": "version control",
 	} {
 		err := dir.Write(append(good, manifest.Edit{Path: name, New: next}))
-		if err == nil || !strings.Contains(err.Error(), want) || state() != "old,old,,," {
+		if err == nil || !strings.Contains(err.Error(), want) || state() != untouched {
 			t.Errorf("%s: got %v and files %s, want %s", name, err, state(), want)
 		}
 	}
 
 	// On their own, the good edits are made.
-	if must(dir.Write(good)); state() != "new,,new,," {
+	if must(dir.Write(good)); state() != written {
 		t.Errorf("files: %s", state())
 	}
 }

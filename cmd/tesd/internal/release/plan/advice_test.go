@@ -43,17 +43,17 @@ func followAdvice(t *testing.T, s scenario, follow action, want string) {
 	followed.name += ", followed"
 	followed.warning, followed.err, followed.want = "", "", want
 	follow(&followed)
-	run(t, []scenario{s, followed})
+	checkPlans(t, []scenario{s, followed})
 }
 
 // TestFollowingAdviceOnVersions checks that the advice in each message about a version works. A scenario first gives
 // its error or warning. followAdvice then does what the message says, and expects the tags in its last argument and no
 // message.
 func TestFollowingAdviceOnVersions(t *testing.T) {
-	fix, feature := since("v1.0.0", "a/x|fix: x"), since("v1.0.0", "a/x|feat: x")
+	fix, feature := sinceTags("v1.0.0", "a/x|fix: x"), sinceTags("v1.0.0", "a/x|feat: x")
 
 	ignored := scenario{
-		name: "ignored tag", settings: "ignore-tags: [v1.0.1]", history: fix, elsewhere: []string{"v1.0.1"},
+		name: "ignored tag", settings: "ignore-tags: [v1.0.1]", history: fix, tagsElsewhere: []string{"v1.0.1"},
 		err: "Choose another version with a=VERSION, or else pass --next-free",
 	}
 	followAdvice(t, ignored, pass("a=1.0.5"), "v1.0.5")
@@ -61,7 +61,7 @@ func TestFollowingAdviceOnVersions(t *testing.T) {
 
 	ignoredInFiles := scenario{
 		name: "ignored tag of the declared version", settings: "ignore-tags: [v1.1.0]", packages: []string{"a 1.1.0"},
-		history: since("v1.0.0", "a/x|feat: x", "tag v1.1.0"), err: "although it is ignored.\nChoose another version",
+		history: sinceTags("v1.0.0", "a/x|feat: x", "tag v1.1.0"), err: "although it is ignored.\nChoose another version",
 	}
 	followAdvice(t, ignoredInFiles, pass("a=1.1.1"), "v1.1.1")
 
@@ -72,28 +72,34 @@ func TestFollowingAdviceOnVersions(t *testing.T) {
 	followAdvice(t, withdrawn, passInstead("a=1.0.2"), "v1.0.2")
 
 	detached := scenario{
-		name: "unknown branch", history: feature, elsewhere: []string{"v1.1.0"},
+		name: "unknown branch", history: feature, tagsElsewhere: []string{"v1.1.0"},
 		adjust: func(f *plan.Facts) { f.Branch = plan.Branch{} }, err: "If this branch maintains an older line, release a patch: pass a=patch",
 	}
 	followAdvice(t, detached, pass("a=patch"), "v1.0.1")
 
 	for _, line := range []string{"1.0", "0.3"} {
 		patches := scenario{
-			name: "several patches of " + line, branch: line + ".x", packages: []string{"a " + line + ".0"}, history: since("v"+line+".0", "a/x|fix: x"),
-			elsewhere: []string{"v" + line + ".1", "v" + line + ".2", "v" + line + ".3", "v" + line + ".4-rc.0", "v0.4.0", "v1.1.0"},
-			ledger:    []string{"a " + line + ".3 reverted"}, err: "a branch that starts at v" + line + ".2.",
+			name: "several patches of " + line, branch: line + ".x", packages: []string{"a " + line + ".0"},
+			history:       sinceTags("v"+line+".0", "a/x|fix: x"),
+			tagsElsewhere: []string{"v" + line + ".1", "v" + line + ".2", "v" + line + ".3", "v" + line + ".4-rc.0", "v0.4.0", "v1.1.0"},
+			ledger:        []string{"a " + line + ".3 reverted"}, err: "a branch that starts at v" + line + ".2.",
 		}
 		startThere := func(s *scenario) {
-			s.packages, s.history, s.elsewhere = []string{"a " + line + ".2"}, since("v"+line+".2", "a/x|fix: x"), s.elsewhere[2:]
+			s.packages = []string{"a " + line + ".2"}
+			s.history = sinceTags("v"+line+".2", "a/x|fix: x")
+			s.tagsElsewhere = s.tagsElsewhere[2:]
 		}
+		// Patch 3 was withdrawn, so the branch starts at patch 2, and releases patch 4.
 		followAdvice(t, patches, startThere, "v"+line+".4")
 	}
 
+	// Every version in a scenario's ledger belongs to reservation 7.
 	reserved := scenario{name: "job has died", history: fix, ledger: []string{"a 1.0.1 reserved"}, err: `run "tesd abandon 7" if its job has died`}
 	followAdvice(t, reserved, func(s *scenario) { s.ledger = []string{"a 1.0.1 abandoned"} }, "v1.0.2")
 
 	recorded := scenario{
-		name: "recorded release", history: feature, ledger: []string{"a 1.1.0 released 3"}, err: `Run "git pull --tags" if it has a tag`,
+		name: "recorded release", history: feature, ledger: []string{"a 1.1.0 released from commit 3"},
+		err: `Run "git pull --tags" if it has a tag`,
 		adjust: func(f *plan.Facts) {
 			for _, a := range f.Histories["a"] {
 				a.Reservation, a.Command = 0, ""
@@ -108,7 +114,8 @@ func TestFollowingAdviceOnVersions(t *testing.T) {
 
 	sharedLine := scenario{
 		name: "line of another branch", branch: "stable", settings: "ignore-tags: [v2.0.0]",
-		history: since("v1.0.0", "a/x|feat!: x", "tag v2.0.0"), elsewhere: []string{"v2.1.0"}, err: "name a version for this branch with a=VERSION",
+		history: sinceTags("v1.0.0", "a/x|feat!: x", "tag v2.0.0"), tagsElsewhere: []string{"v2.1.0"},
+		err: "name a version for this branch with a=VERSION",
 	}
 	followAdvice(t, sharedLine, pass("a=1.1.0"), "v1.1.0")
 
@@ -116,14 +123,14 @@ func TestFollowingAdviceOnVersions(t *testing.T) {
 	followAdvice(t, leavesRange, pass("a=patch"), "v1.0.1")
 
 	changeset := scenario{
-		name: "changeset leaves the range", branch: "1.0.x", history: since("v1.0.0"),
+		name: "changeset leaves the range", branch: "1.0.x", history: sinceTags("v1.0.0"),
 		files: map[string]string{".changeset/x.md": "---\na: minor\n---\nx\n"}, want: "v1.1.0", warning: "lower the changesets of a",
 	}
 	followAdvice(t, changeset, writeFile(".changeset/x.md", "---\na: patch\n---\nx\n"), "v1.0.1")
 
 	earlierName := scenario{
 		name: "name that sorts earlier", packages: []string{"a 1.1.0-beta.0"}, preid: "alpha",
-		history: since("v1.0.0", "a/x|feat: x", "release a@1.1.0-beta.0", "tag v1.1.0-beta.0"), err: "Choose a name that sorts later",
+		history: sinceTags("v1.0.0", "a/x|feat: x", "release a@1.1.0-beta.0", "tag v1.1.0-beta.0"), err: "Choose a name that sorts later",
 	}
 	followAdvice(t, earlierName, passPreid("rc"), "v1.1.0-rc.0")
 	followAdvice(t, earlierName, passPreid(""), "v1.1.0")
@@ -136,13 +143,15 @@ func TestFollowingAdviceOnVersions(t *testing.T) {
 
 	unfit := scenario{
 		name: "module path", files: map[string]string{"x/go.mod": "module example.com/m/x"},
-		history: since("a@1.0.0 x/v1.0.0", "x/x|feat!: x"), err: "pass example.com/m/x=VERSION",
+		history: sinceTags("a@1.0.0 x/v1.0.0", "x/x|feat!: x"), err: "pass example.com/m/x=VERSION",
 	}
 	followAdvice(t, unfit, pass("example.com/m/x=1.1.0"), "x/v1.1.0")
 }
 
 // TestFollowingAdviceOnTags checks that the advice in each message about tags works. A scenario first gives its error
 // or warning. followAdvice then does what the message says, and expects the tags in its last argument and no message.
+//
+// A baseline with the commit 1111111 puts the last release at the first commit, so that only the fix after it counts.
 func TestFollowingAdviceOnTags(t *testing.T) {
 	two := []string{"a 1.0.0", "b 1.0.0"}
 
@@ -153,9 +162,11 @@ func TestFollowingAdviceOnTags(t *testing.T) {
 	followAdvice(t, otherFormat, configure("packages: {a: {tag: 'rel-{version}'}}"), "rel-1.0.1")
 	followAdvice(t, otherFormat, configure("packages: {a: {baseline: {version: 1.0.0, commit: '1111111'}}}"), "v1.0.1")
 
-	newPackage := scenario{name: "new package", packages: two, history: since("a@1.0.0", "b/x|chore: add b"), warning: `Run "tesd publish b=1.0.0"`}
+	newPackage := scenario{
+		name: "new package", packages: two, history: sinceTags("a@1.0.0", "b/x|chore: add b"), warning: `Run "tesd publish b=1.0.0"`,
+	}
 	followAdvice(t, newPackage, pass("b=1.0.0"), "b@1.0.0")
-	followAdvice(t, newPackage, configure("tag: '{name}@{version}'\npackages: {b: {release: false}}"), "")
+	followAdvice(t, newPackage, configure("tag: '{name}@{version}'\npackages: {b: {release: false}}"), noRelease)
 
 	baseline := scenario{
 		name: "baseline of another branch", settings: "packages: {a: {baseline: {version: 1.0.0, commit: abcdef0}}}",
@@ -165,49 +176,51 @@ func TestFollowingAdviceOnTags(t *testing.T) {
 
 	library := scenario{
 		name: "tag of a higher major version", files: map[string]string{"x/go.mod": "module example.com/m/x"},
-		history: since("a@1.0.0 x/v1.6.0", "x/x|chore: x", "tag x/v2.4.0", "x/x|fix: y"),
+		history: sinceTags("a@1.0.0 x/v1.6.0", "x/x|chore: x", "tag x/v2.4.0", "x/x|fix: y"),
 		want:    "x/v1.6.1", warning: "Correct go.mod, or add the tag to ignore-tags",
 	}
 	followAdvice(t, library, writeFile("x/go.mod", "module example.com/m/x/v2"), "x/v2.4.1")
 	followAdvice(t, library, configure("ignore-tags: [x/v2.4.0]"), "x/v1.6.1")
 
+	// Ignoring its tag withdraws a@2.0.0, so the breaking change leads to 3.0.0.
 	forgotten := scenario{
 		name: "forgotten tag of a withdrawal", settings: "ignore-tags: [a@2.0.0]", packages: two,
-		history: since("a@1.0.0 b@1.0.0", "a/x|feat!: x", "tag a@2.0.0 b@1.0.1", "b/x|fix: y"),
+		history: sinceTags("a@1.0.0 b@1.0.0", "a/x|feat!: x", "tag a@2.0.0 b@1.0.1", "b/x|fix: y"),
 		want:    "a@3.0.0 b@1.0.2", warning: "the tag b@1.0.1 still counts",
 	}
 	followAdvice(t, forgotten, configure("ignore-tags: [a@2.0.0, b@1.0.1]"), "a@3.0.0 b@1.0.2")
 
 	stillInFiles := scenario{
 		name: "ignored tag that the files have", settings: "ignore-tags: [v1.1.0]", packages: []string{"a 1.1.0"},
-		history: since("v1.0.0", "a/x|feat: x", "tag v1.1.0"), ledger: []string{"a 1.1.0 released"},
+		history: sinceTags("v1.0.0", "a/x|feat: x", "tag v1.1.0"), ledger: []string{"a 1.1.0 released"},
 		warning: "revert the commit that wrote it; otherwise remove the entry",
 	}
 	followAdvice(t, stillInFiles, func(s *scenario) { s.packages, s.ledger = []string{"a 1.0.0"}, nil }, "v1.1.1")
-	followAdvice(t, stillInFiles, configure(""), "")
+	followAdvice(t, stillInFiles, configure(""), noRelease)
 
 	withdrawn := scenario{
-		name: "withdrawn version that the files have", packages: []string{"a 2.0.0"}, history: since("v1.0.0"),
+		name: "withdrawn version that the files have", packages: []string{"a 2.0.0"}, history: sinceTags("v1.0.0"),
 		ledger: []string{"a 2.0.0 reverted"}, warning: "revert the commit that wrote it",
 	}
-	followAdvice(t, withdrawn, setPackages("a 1.0.0"), "")
+	followAdvice(t, withdrawn, setPackages("a 1.0.0"), noRelease)
 
 	shared := scenario{
-		name: "shared format", settings: "infer: false\ntag: 'v{version}'", packages: two, history: since("v1.0.0 b@1.0.0", "a/x|fix: x"),
-		err: `give one another format, such as "{name}@{version}", or put both into one of the groups`,
+		name: "shared format", settings: "infer: false\ntag: 'v{version}'", packages: two,
+		history: sinceTags("v1.0.0 b@1.0.0", "a/x|fix: x"),
+		err:     `give one another format, such as "{name}@{version}", or put both into one of the groups`,
 	}
 	followAdvice(t, shared, configure(shared.settings+"\npackages: {b: {tag: '{name}@{version}'}}"), "v1.0.1")
 	followAdvice(t, shared, configure(shared.settings+"\ngroups: [[a, b]]"), "v1.0.1 v1.0.1")
 
 	needsTags := scenario{
-		name: "version only in tags", settings: "version-from: tags\ntag: false", history: since("a@1.0.0", "a/x|fix: x"),
+		name: "version only in tags", settings: "version-from: tags\ntag: false", history: sinceTags("a@1.0.0", "a/x|fix: x"),
 		err: `needs a tag format such as "{name}@{version}"`,
 	}
 	followAdvice(t, needsTags, configure("version-from: tags\ntag: '{name}@{version}'"), "a@1.0.1")
 
 	invalid := scenario{
 		name: "format that git refuses", settings: "tag: 'a b{version}'", history: []string{"a/x|fix: x"},
-		want: "(a@1.0.1)", warning: "set packages.a.tag",
+		want: "a@1.0.1 (no tag)", warning: "set packages.a.tag",
 	}
 	followAdvice(t, invalid, configure(invalid.settings+"\npackages: {a: {tag: 'v{version}'}}"), "v1.0.1")
 }
@@ -216,7 +229,7 @@ func TestFollowingAdviceOnTags(t *testing.T) {
 // followAdvice does what the scenario's warning says, and then expects the tags in its last argument and no warning.
 func TestFollowingAdviceOnChanges(t *testing.T) {
 	two := []string{"a 1.0.0", "b 1.0.0"}
-	after := func(commits ...string) []string { return since("a@1.0.0 b@1.0.0", commits...) }
+	after := func(commits ...string) []string { return sinceTags("a@1.0.0 b@1.0.0", commits...) }
 
 	squash := scenario{
 		name: "feature in the body", packages: two, history: after("b/x|fix: x (#4)\n\n* fix: x\n\n* feat: y"),
@@ -242,13 +255,14 @@ func TestFollowingAdviceOnChanges(t *testing.T) {
 
 	excluded := scenario{
 		name: "name under exclude", settings: `exclude: ["@x/b"]`, packages: []string{"a 1.0.0", "@x/b 1.0.0"},
-		history: since("a@1.0.0 @x/b@1.0.0", "a/x b/x|fix: x"), want: "@x/b@1.0.1 a@1.0.1", warning: "exclude b, or set packages.@x/b.release to false",
+		history: sinceTags("a@1.0.0 @x/b@1.0.0", "a/x b/x|fix: x"), want: "@x/b@1.0.1 a@1.0.1",
+		warning: "exclude b, or set packages.@x/b.release to false",
 	}
 	followAdvice(t, excluded, configure("tag: '{name}@{version}'\nexclude: [b]"), "a@1.0.1")
 	followAdvice(t, excluded, configure("tag: '{name}@{version}'\npackages: {'@x/b': {release: false}}"), "a@1.0.1")
 
 	pattern := scenario{
-		name: "foreign pattern of branches", settings: `branches: [main, "+([0-9]).x"]`, history: since("v1.0.0", "a/x|fix: x"),
+		name: "foreign pattern of branches", settings: `branches: [main, "+([0-9]).x"]`, history: sinceTags("v1.0.0", "a/x|fix: x"),
 		want: "v1.0.1", warning: `a pattern such as "*.x"`,
 	}
 	followAdvice(t, pattern, func(s *scenario) { s.settings, s.branch = `branches: [main, "*.x"]`, "1.x" }, "v1.0.1")
@@ -276,27 +290,30 @@ func TestFollowingAdviceOnChanges(t *testing.T) {
 func TestFollowingAdviceOnDependencies(t *testing.T) {
 	candidates := scenario{
 		name: "final version that needs a candidate", packages: []string{"a 1.0.0-rc.1 needs:b:1.0.0-rc.1", "b 1.0.0-rc.1"},
-		history: since("a@1.0.0-rc.1 b@1.0.0-rc.1"), args: []string{"a=minor"}, want: "a@1.0.0", warning: "pass b=1.0.0 too",
+		history: sinceTags("a@1.0.0-rc.1 b@1.0.0-rc.1"), args: []string{"a=minor"}, want: "a@1.0.0", warning: "pass b=1.0.0 too",
 	}
 	followAdvice(t, candidates, pass("b=1.0.0"), "b@1.0.0 a@1.0.0")
 
 	untagged := scenario{
-		name: "dependency without a tag", packages: []string{"a 1.0.0 needs:b:^0.2.0", "b 0.2.0"}, history: since("a@1.0.0", "a/x|feat: x"),
-		adjustChanges: oldFile(0, "b/package.json", "{}"), want: "a@1.1.0", warning: "first publish b=0.2.0",
+		name: "dependency without a tag", packages: []string{"a 1.0.0 needs:b:^0.2.0", "b 0.2.0"},
+		history:       sinceTags("a@1.0.0", "a/x|feat: x"),
+		adjustChanges: fileAtCommit(0, "b/package.json", "{}"), want: "a@1.1.0", warning: "first publish b=0.2.0",
 	}
 	followAdvice(t, untagged, pass("b=0.2.0"), "b@0.2.0")
 
 	peer := scenario{
 		name: "new major version of a peer", packages: []string{"a 1.0.0", "b 1.0.0 peer:a:^1.0.0"},
-		history: since("a@1.0.0 b@1.0.0", "a/x|feat!: x"), want: "a@2.0.0 b@1.0.1", warning: "Give b a breaking change too, or widen the range",
+		history: sinceTags("a@1.0.0 b@1.0.0", "a/x|feat!: x"), want: "a@2.0.0 b@1.0.1",
+		warning: "Give b a breaking change too, or widen the range",
 	}
 	followAdvice(t, peer, inGit("|feat(b)!: require a 2"), "a@2.0.0 b@2.0.0")
 	followAdvice(t, peer, setPackages("a 1.0.0", "b 1.0.0 peer:a:^1.0.0||^2.0.0"), "a@2.0.0")
 
 	const lock = "lockfileVersion: '9.0'\nimporters:\n  b:\n    dependencies:\n      a: {specifier: ^1.0.0, version: 1.0.0}\n"
 	pinned := scenario{
-		name: "sibling from the index", packages: []string{"a 1.0.0", "b 1.0.0 needs:a:^1.0.0"}, history: since("a@1.0.0 b@1.0.0", "a/x|feat!: x"),
-		files: map[string]string{"pnpm-workspace.yaml": "packages: ['*']", "pnpm-lock.yaml": lock}, want: "a@2.0.0", warning: `write "workspace:^1.0.0"`,
+		name: "sibling from the index", packages: []string{"a 1.0.0", "b 1.0.0 needs:a:^1.0.0"},
+		history: sinceTags("a@1.0.0 b@1.0.0", "a/x|feat!: x"),
+		files:   map[string]string{"pnpm-workspace.yaml": "packages: ['*']", "pnpm-lock.yaml": lock}, want: "a@2.0.0", warning: `write "workspace:^1.0.0"`,
 	}
 	followAdvice(t, pinned, setPackages("a 1.0.0", "b 1.0.0 needs:a:workspace:^1.0.0"), "a@2.0.0 b@1.0.1")
 }
@@ -305,7 +322,7 @@ func TestFollowingAdviceOnDependencies(t *testing.T) {
 // version of another, and that each of the three remedies in the refusal works.
 func TestFollowingAdviceOnUninstallableRelease(t *testing.T) {
 	needsUnreleased := scenario{
-		packages: []string{"a 1.0.0 needs:b:^1.1.0", "b 1.1.0"}, history: since("a@1.0.0 b@1.0.0", "a/x|feat: x"),
+		packages: []string{"a 1.0.0 needs:b:^1.1.0", "b 1.1.0"}, history: sinceTags("a@1.0.0 b@1.0.0", "a/x|feat: x"),
 		settings: "packages: {b: {release: false}}", ledger: []string{"b 1.1.0 abandoned"},
 	}
 	for name, c := range map[string]struct {
@@ -346,7 +363,7 @@ func TestFollowingAdviceOnUnreleasedRequirement(t *testing.T) {
 	}
 	unreleased := scenario{
 		files:   map[string]string{"lib/go.mod": "module example.com/m/lib", "app/go.mod": requiring("v1.1.0")},
-		history: since("a@1.0.0 lib/v1.0.0 app/v1.0.0", "app/x|feat: x"),
+		history: sinceTags("a@1.0.0 lib/v1.0.0 app/v1.0.0", "app/x|feat: x"),
 	}
 
 	// check takes an action, expects the releases in want, and returns the plan's refusal.

@@ -10,6 +10,8 @@ import (
 
 // TestPrivateDependencies checks that a public package is refused if a new dependency on a private one would surely
 // make it uninstallable, and gets a warning if it only might.
+//
+// The public package a depends on b. A case gives the fields of its package.json now, and before, at its last release.
 func TestPrivateDependencies(t *testing.T) {
 	const (
 		refusal, warning, nothing = "refusal", "warning", "nothing"
@@ -51,9 +53,9 @@ func TestPrivateDependencies(t *testing.T) {
 				c.member = private
 			}
 			got := judgePrivate(t, scenario{
-				settings: "tag: '{name}@{version}'\n" + c.settings, uploads: !c.noUploads, history: since("a@1.0.0", "a/x|feat: x"),
+				settings: "tag: '{name}@{version}'\n" + c.settings, uploads: !c.noUploads, history: sinceTags("a@1.0.0", "a/x|feat: x"),
 				files:         map[string]string{"a/package.json": `{"name": "a", "version": "1.0.0", ` + c.now + "}", "b/package.json": c.member},
-				adjustChanges: oldFile(0, "a/package.json", "{"+c.before+"}"),
+				adjustChanges: fileAtCommit(0, "a/package.json", "{"+c.before+"}"),
 			})
 			if got != c.want {
 				t.Errorf("got %s, want %s", got, c.want)
@@ -70,8 +72,8 @@ func TestWhetherPrivateDependencyIsNew(t *testing.T) {
 		"x/pyproject.toml": "[project]\nname = 'x'\nversion = '1.0.0'\ndependencies = ['my-y']\n",
 		"y/pyproject.toml": "[project]\nname = 'my_y'\nversion = '1.0.0'\nclassifiers = ['Private :: Do Not Upload']\n",
 	}
-	released, never := since("x@1.0.0", "x/x|feat: x"), []string{"x/x|feat: x"}
-	before := func(text string) func(*plan.Bases, *plan.Changes) { return oldFile(0, "x/pyproject.toml", text) }
+	released, never := sinceTags("x@1.0.0", "x/x|feat: x"), []string{"x/x|feat: x"}
+	before := func(text string) func(*plan.Bases, *plan.Changes) { return fileAtCommit(0, "x/pyproject.toml", text) }
 	for _, s := range []scenario{
 		{name: "another name", history: released, adjustChanges: before("dependencies = ['my-yaml']"), want: "refusal"},
 		{name: "another spelling", history: released, adjustChanges: before("dependencies = ['My_Y>=1']"), want: "warning"},
@@ -114,13 +116,19 @@ func TestStuckGoRequirements(t *testing.T) {
 	}
 	const sum, both, stuck = "example.com/m/lib v1.0.0 h1:x", "lib/v1.1.0 app/v1.1.0", "may not compile for their users: app/go.mod:2"
 	const tags, replace = "a@1.0.0 lib/v1.0.0 app/v1.0.0", "\nreplace example.com/m/lib => ../lib"
-	history := since(tags, "lib/x app/x|feat: x")
+	history := sinceTags(tags, "lib/x app/x|feat: x")
 	several := app("v1.0.0", sum)
 	several["cli/go.mod"] = "module example.com/m/cli\nrequire example.com/m/lib v0.9.0"
-	run(t, []scenario{
-		{name: "checksum", files: app("v1.0.0", sum), history: history, want: both, warning: stuck + " (example.com/m/lib v1.0.0). "},
-		{name: "several modules", files: several, history: since(tags+" cli/v1.0.0", "lib/x app/x cli/x|feat: x"), want: both + " cli/v1.1.0",
-			warning: stuck + " (example.com/m/lib v1.0.0), cli/go.mod:2 (example.com/m/lib v0.9.0). "},
+	checkPlans(t, []scenario{
+		{
+			name: "go.sum has a checksum of the old version", files: app("v1.0.0", sum), history: history, want: both,
+			warning: stuck + " (example.com/m/lib v1.0.0). ",
+		},
+		{
+			name: "several modules", files: several, history: sinceTags(tags+" cli/v1.0.0", "lib/x app/x cli/x|feat: x"),
+			want:    both + " cli/v1.1.0",
+			warning: stuck + " (example.com/m/lib v1.0.0), cli/go.mod:2 (example.com/m/lib v0.9.0). ",
+		},
 		{name: "older version", files: app("v0.9.0", ""), history: history, want: both, warning: stuck},
 		{name: "setting", settings: "go-requirements: move", files: app("v1.0.0", sum), history: history, want: both},
 		{name: "older version despite the setting", settings: "go-requirements: move", files: app("v0.9.0", ""), history: history, want: both,
@@ -128,6 +136,6 @@ func TestStuckGoRequirements(t *testing.T) {
 		{name: "replaced", files: app("v1.0.0"+replace, sum), history: history, want: both},
 		{name: "placeholder", files: app("v0.0.0"+replace, ""), history: history, want: both},
 		{name: "raised by hand", files: app("v1.1.0", sum), history: history, want: both},
-		{name: "only the sibling", files: app("v1.0.0", sum), history: since(tags, "lib/x|feat: x"), want: "lib/v1.1.0"},
+		{name: "only the sibling", files: app("v1.0.0", sum), history: sinceTags(tags, "lib/x|feat: x"), want: "lib/v1.1.0"},
 	})
 }

@@ -19,7 +19,9 @@ func textsCancel(texts ...string) bool {
 	return t.cancels(old)
 }
 
-// Changes to a file cancel only if every line is back in its place.
+// TestTrails checks that a commit and its revert cancel only if every line of the file is back in its place, whatever other
+// commits have changed in between. The texts are the file before and after the commit, and then before and after the revert. Each
+// letter is a line.
 func TestTrails(t *testing.T) {
 	many := strings.Repeat("n", maxDistance+1)
 	for _, c := range []struct {
@@ -42,7 +44,9 @@ func TestTrails(t *testing.T) {
 	}
 }
 
-// Whatever other commits do to one half of a file, only an exact revert of the other half cancels. Lines repeat often.
+// TestRandomTrails checks that only an exact revert cancels a commit. The commit rewrites the first half of a file, other commits
+// change the second half, and the revert restores the old lines in a random order. Each character is a line, and lines repeat
+// often.
 func TestRandomTrails(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 	half := func() string {

@@ -110,7 +110,7 @@ func newRepository(t *testing.T, steps []string) *repository {
 //
 // The others make one. They can end in "|MESSAGE", and the usual ones otherwise get the message that git gives them:
 //
-//	FILE...              changes files; -N in place of a file undoes commit N, and -N:FILE one of its files
+//	FILE...              changes files; undo-N in place of a file undoes commit N, and undo-N:FILE one of its files
 //	pick [-x] N          is "git cherry-pick"
 //	revert N             is "git revert"
 //	merge BRANCH         is "git merge --no-ff"
@@ -169,7 +169,7 @@ func (r *repository) commit(message string) *commit {
 func (r *repository) change(files []string, message string) {
 	c := r.commit(message)
 	for _, file := range files {
-		if number, undoes := strings.CutPrefix(file, "-"); undoes {
+		if number, undoes := strings.CutPrefix(file, "undo-"); undoes {
 			number, only, _ := strings.Cut(number, ":")
 			original := r.commits[commitNumber(number)]
 			c.tree.apply(original.tree.below(only), original.before().below(only))

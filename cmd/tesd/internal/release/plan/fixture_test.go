@@ -16,6 +16,9 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
+// noRelease is the want of a scenario in which no package gets a new version.
+const noRelease = ""
+
 // A scenario is the input of a plan, and the result that it must have.
 type scenario struct {
 	name     string
@@ -23,12 +26,12 @@ type scenario struct {
 	packages []string // of an npm workspace, as "NAME VERSION [KIND:NAME:RANGE]..."; the default is a at 1.0.0
 	files    map[string]string
 
-	history   []string // the steps that build the repository, such as "a/x|fix: x"; see [repository.do]
-	elsewhere []string // tags on another branch
-	ledger    []string // as "NAME VERSION STATE", optionally followed by the number of the source commit
-	branch    string   // the default is main
-	shallow   bool     // the first commit lacks its parents
-	clone     plan.Clone
+	history       []string // the steps that build the repository, such as "a/x|fix: x"; see [repository.do]
+	tagsElsewhere []string // tags on another branch
+	ledger        []string // as "NAME VERSION STATE", then "from commit N" unless its source is on another branch
+	branch        string   // the default is main
+	shallow       bool     // the first commit lacks its parents
+	clone         plan.Clone
 
 	args     []string
 	preid    string
@@ -42,14 +45,15 @@ type scenario struct {
 	adjust        func(*plan.Facts)
 	adjustChanges func(*plan.Bases, *plan.Changes)
 
-	want    string // the tags of the releases in their order; a release without a tag is in parentheses
+	want    string // the tags of the releases in their order; a release without one is "NAME@VERSION (no tag)"
 	warning string // a part of the warnings, or "" for none
 	err     string // a part of the error
 	notes   string // if set, the notes of all releases, separated by "; "
-	explain string // if set, what the commits mean for their packages, newest first, as in "2 a: patch; 1 a b: minor"
+	explain string // if set, what each commit means, newest first, as in "commit 2 (a): patch; commit 1 (a b): minor"
 }
 
-func run(t *testing.T, scenarios []scenario) {
+// checkPlans plans each scenario in a subtest, and compares the result with what the scenario expects.
+func checkPlans(t *testing.T, scenarios []scenario) {
 	for _, s := range scenarios {
 		t.Run(s.name, func(t *testing.T) {
 			p, err := s.plan(t)
@@ -61,7 +65,7 @@ func run(t *testing.T, scenarios []scenario) {
 			}
 			var tags, notes []string
 			for _, r := range p.Releases {
-				tags = append(tags, cmp.Or(r.Tag(), "("+r.String()+")"))
+				tags = append(tags, cmp.Or(r.Tag(), r.String()+" (no tag)"))
 				notes = append(notes, r.Notes...)
 			}
 			if got := strings.Join(tags, " "); got != s.want {
@@ -89,7 +93,7 @@ func explain(p *plan.Plan) string {
 			x.Scope += ", " + x.Remark
 		}
 		if len(x.Packages) > 0 {
-			lines = append(lines, x.Commit+" "+strings.Join(x.Packages, " ")+": "+x.Scope+x.Reason)
+			lines = append(lines, "commit "+x.Commit+" ("+strings.Join(x.Packages, " ")+"): "+x.Scope+x.Reason)
 		}
 	}
 	text := strings.Join(lines, "; ")
@@ -113,7 +117,7 @@ func (s scenario) plan(t *testing.T) (*plan.Plan, error) {
 		t.Fatal(err)
 	}
 	repo := newRepository(t, s.history)
-	for _, name := range s.elsewhere {
+	for _, name := range s.tagsElsewhere {
 		repo.tags[name] = plan.Tag{Name: name, Commit: unknownCommit}
 	}
 	repo.addTo(facts, intent.NewCommitRules(c), s.shallow)
@@ -201,8 +205,8 @@ func (s scenario) addLedgers(facts *plan.Facts) {
 			facts.Histories[name] = make(plan.VersionHistory)
 		}
 		source := unknownCommit
-		if len(words) > 3 {
-			source = commitID(commitNumber(words[3]))
+		if _, number, ok := strings.Cut(line, " from commit "); ok {
+			source = commitID(commitNumber(number))
 		}
 		facts.Histories[name][v.Key()] = &plan.Allocation{
 			Version: v, State: words[2], LedgerState: words[2], Reservation: 7, Ref: source, Command: plan.BareCommand,

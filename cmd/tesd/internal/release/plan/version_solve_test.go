@@ -7,17 +7,19 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
-// oldFile returns an adjustment that gives a file a content in the commit with a number.
-func oldFile(number int, name, content string) func(*plan.Bases, *plan.Changes) {
-	return func(_ *plan.Bases, changes *plan.Changes) { changes.Old[commitID(number)+":"+name] = []byte(content) }
+// fileAtCommit returns an adjustment that gives a file a content in the commit with a number.
+func fileAtCommit(number int, name, content string) func(*plan.Bases, *plan.Changes) {
+	return func(_ *plan.Bases, changes *plan.Changes) {
+		changes.Old[commitID(number)+":"+name] = []byte(content)
+	}
 }
 
 // TestHeldBack checks that a Go module gets no version 2 while its path lacks /v2. That is an error if an argument asks
 // for that version or nothing else can be released, and otherwise a warning.
 func TestHeldBack(t *testing.T) {
 	modules := map[string]string{"x/go.mod": "module example.com/m/x", "y/go.mod": "module example.com/m/y"}
-	after := func(commits ...string) []string { return since("a@1.0.0 x/v1.0.0 y/v1.0.0", commits...) }
-	run(t, []scenario{
+	after := func(commits ...string) []string { return sinceTags("a@1.0.0 x/v1.0.0 y/v1.0.0", commits...) }
+	checkPlans(t, []scenario{
 		{name: "alone", files: modules, history: after("x/x|feat!: x"), err: "pass example.com/m/x=VERSION"},
 		{name: "others move", files: modules, history: after("x/x|feat!: x", "y/y|fix: y"), want: "y/v1.0.1", warning: "held back: x/go.mod:1"},
 		{name: "argument", files: modules, history: after(), args: []string{"x=major", "y=patch"}, err: "pass example.com/m/x=VERSION"},
@@ -32,14 +34,15 @@ func TestHeldBack(t *testing.T) {
 // already existed at that one's last release.
 func TestNewMembers(t *testing.T) {
 	packages := []string{"a 1.0.0 needs:b:^0.2.0", "b 0.2.0"}
-	history := since("a@1.0.0", "a/x|feat: x")
-	run(t, []scenario{
+	history := sinceTags("a@1.0.0", "a/x|feat: x")
+	checkPlans(t, []scenario{
 		{name: "needed", packages: packages, history: history, want: "b@0.2.0 a@1.1.0"},
 		{name: "through another", packages: []string{packages[0], "b 0.2.0 needs:c:0.1.0", "c 0.1.0"}, history: history, want: "c@0.1.0 b@0.2.0 a@1.1.0"},
 		{name: "for development", packages: []string{"a 1.0.0 dev:b:^0.2.0", packages[1]}, history: history, want: "a@1.1.0"},
 		{
-			name: "older than the last release", packages: packages, history: history, adjustChanges: oldFile(0, "b/package.json", "{}"),
-			want: "a@1.1.0", warning: "If it is new, first publish b=0.2.0",
+			name: "older than the last release", packages: packages, history: history,
+			adjustChanges: fileAtCommit(0, "b/package.json", "{}"),
+			want:          "a@1.1.0", warning: "If it is new, first publish b=0.2.0",
 		},
 	})
 
@@ -56,9 +59,11 @@ func TestNewMembers(t *testing.T) {
 // TestTagAboveTheManifest checks that a tag far above the manifest's version counts as the last release, with a warning
 // unless the manifest had that version at the tagged commit.
 func TestTagAboveTheManifest(t *testing.T) {
-	history := since("v1.0.0", "a/x|chore: x", "tag v2024.1.5", "a/x|fix: y")
-	then := func(content string) func(*plan.Bases, *plan.Changes) { return oldFile(1, "a/package.json", content) }
-	run(t, []scenario{
+	history := sinceTags("v1.0.0", "a/x|chore: x", "tag v2024.1.5", "a/x|fix: y")
+	then := func(content string) func(*plan.Bases, *plan.Changes) {
+		return fileAtCommit(1, "a/package.json", content)
+	}
+	checkPlans(t, []scenario{
 		{name: "manifest had it", history: history, adjustChanges: then(`{"name": "a", "version": "2024.1.5"}`), want: "v2024.1.6"},
 		{
 			name: "only a dependency had it", history: history, want: "v2024.1.6", warning: "counts from the tag v2024.1.5",
@@ -71,17 +76,22 @@ func TestTagAboveTheManifest(t *testing.T) {
 // a later name, or the final version.
 func TestFurtherCandidates(t *testing.T) {
 	candidate := []string{"a 1.1.0-rc.0"}
-	history := since("v1.0.0", "a/x|feat: x", "release a@1.1.0-rc.0", "tag v1.1.0-rc.0")
+	history := sinceTags("v1.0.0", "a/x|feat: x", "release a@1.1.0-rc.0", "tag v1.1.0-rc.0")
 	two := []string{"a 1.1.0-rc.0", "b 1.0.1-rc.0 needs:a:^1.1.0-rc.0"}
-	together := since("a@1.0.0 b@1.0.0", "a/x|feat: x", "release a@1.1.0-rc.0 b@1.0.1-rc.0", "tag a@1.1.0-rc.0 b@1.0.1-rc.0")
-	run(t, []scenario{
-		{name: "unchanged, but named", packages: candidate, history: history, preid: "rc", args: []string{"patch"}, want: "v1.1.0-rc.1"},
+	together := sinceTags("a@1.0.0 b@1.0.0", "a/x|feat: x", "release a@1.1.0-rc.0 b@1.0.1-rc.0", "tag a@1.1.0-rc.0 b@1.0.1-rc.0")
+	checkPlans(t, []scenario{
+		{
+			name: "unchanged, but an argument asks for it", packages: candidate, history: history, preid: "rc",
+			args: []string{"patch"}, want: "v1.1.0-rc.1",
+		},
 		{name: "unchanged, but another name", packages: candidate, history: history, preid: "test", want: "v1.1.0-test.0"},
 		{name: "name that sorts earlier", packages: candidate, history: history, preid: "beta", err: "sort alphabetically"},
 		{name: "dependent ends with it", packages: two, history: together, args: []string{"a=minor"}, want: "a@1.1.0 b@1.0.1"},
 		{
+			// Merging the release 1.0.1 is enough for a new candidate. 2222222 is the id of the feature.
 			name: "merged final", packages: candidate, preid: "rc", want: "v1.1.0-rc.1", notes: "x (2222222); Includes the changes of 1.0.1",
-			history: since("v1.0.0", "on stable", "a/y|fix: y", "tag v1.0.1", "on main", history[1], history[2], history[3], "merge stable"),
+			history: sinceTags("v1.0.0", "on stable", "a/y|fix: y", "tag v1.0.1",
+				"on main", history[1], history[2], history[3], "merge stable"),
 		},
 	})
 }
@@ -90,8 +100,8 @@ func TestFurtherCandidates(t *testing.T) {
 // group's 1.2.0.
 func TestExactVersionsInGroups(t *testing.T) {
 	packages := []string{"a 1.2.0", "b 1.0.0"}
-	released := since("a@1.2.0 b@1.0.0")
-	run(t, []scenario{
+	released := sinceTags("a@1.2.0 b@1.0.0")
+	checkPlans(t, []scenario{
 		{name: "catches up alone", settings: "groups: [[a, b]]", packages: packages, history: released, args: []string{"b=1.2.0"}, want: "b@1.2.0"},
 		{name: "brings the group along", settings: "groups: [[a, b]]", packages: packages, history: released, args: []string{"b=1.5.0"}, want: "a@1.5.0 b@1.5.0"},
 		{name: "raised below the group", settings: "groups: [[a, b]]", packages: []string{"a 1.2.0", "b 1.1.0"}, history: released, want: "a@1.2.1 b@1.2.1"},
@@ -101,36 +111,57 @@ func TestExactVersionsInGroups(t *testing.T) {
 
 // TestAdviceForTakenVersions checks that the error for a taken version gives the advice that fits whoever took it, and
 // which version each way out leads to.
+//
+// The feature asks for 1.1.0, and the fix for 1.0.1. A version in the ledger comes from reservation 7 of another branch, unless
+// byHand turns it into a manual bump at revision 4.
 func TestAdviceForTakenVersions(t *testing.T) {
-	feature, fix := since("v1.0.0", "a/x|feat: x"), since("v1.0.0", "a/x|fix: x")
+	feature, fix := sinceTags("v1.0.0", "a/x|feat: x"), sinceTags("v1.0.0", "a/x|fix: x")
 	released := []string{"a 1.1.0 released"}
-	byHand := allocation("a", "1.1.0", bumped)
-	run(t, []scenario{
+	byHand := editLedger("a", "1.1.0", bumpedByHand)
+	checkPlans(t, []scenario{
 		{name: "bumped", history: feature, ledger: released, adjust: byHand, err: `without a commit; run "tesd revert 4"`},
 		{name: "bumped, on a maintenance branch", branch: "1.0.x", history: feature, ledger: released, adjust: byHand, err: `run "tesd revert 4"`},
 		{name: "below a bumped one", history: fix, ledger: released, adjust: byHand, err: "a@1.0.1 is below the released version 1.1.0 (revision 4)"},
-		{name: "tag was fetched", history: feature, ledger: released, elsewhere: []string{"v1.1.0"}, err: `(tag v1.1.0, commit`},
-		{name: "tag of another branch", history: feature, elsewhere: []string{"v1.1.0"}, err: `run "git merge v1.1.0". Pass --next-free only if`},
+		{name: "tag was fetched", history: feature, ledger: released, tagsElsewhere: []string{"v1.1.0"}, err: `(tag v1.1.0, commit`},
 		{
-			name: "tag ahead on this branch", history: feature, elsewhere: []string{"v1.1.0"},
+			name: "tag of another branch", history: feature, tagsElsewhere: []string{"v1.1.0"},
+			err: `run "git merge v1.1.0". Pass --next-free only if`,
+		},
+		{
+			name: "tag ahead on this branch", history: feature, tagsElsewhere: []string{"v1.1.0"},
 			adjust: func(f *plan.Facts) { f.Branch.Fetched = unknownCommit }, err: `Run "git pull --tags" to get that release.`,
 		},
 		{name: "recorded, on a maintenance branch", branch: "1.x", history: feature, ledger: released, adjust: byHand, err: "if that was a mistake."},
-		{name: "candidate of another branch", branch: "x", history: feature, preid: "rc", elsewhere: []string{"v1.1.0-rc.0"}, err: "another name to --preid"},
-		{name: "another name for the candidate", branch: "x", history: feature, preid: "x", elsewhere: []string{"v1.1.0-rc.0"}, want: "v1.1.0-x.0"},
-		{name: "patch of another branch", branch: "1.0.x", history: fix, elsewhere: []string{"v1.0.1"}, err: "a branch that starts at v1.0.1"},
-		{name: "branch that starts at that patch", branch: "1.0.x", packages: []string{"a 1.0.1"}, history: since("v1.0.1", "a/x|fix: x"), want: "v1.0.2"},
-		{name: "patch in place of a feature", branch: "1.0.x", history: feature, elsewhere: []string{"v1.1.0"}, args: []string{"a=patch"}, want: "v1.0.1"},
+		{
+			name: "candidate of another branch", branch: "x", history: feature, preid: "rc", tagsElsewhere: []string{"v1.1.0-rc.0"},
+			err: "another name to --preid",
+		},
+		{
+			name: "another name for the candidate", branch: "x", history: feature, preid: "x", tagsElsewhere: []string{"v1.1.0-rc.0"},
+			want: "v1.1.0-x.0",
+		},
+		{
+			name: "patch of another branch", branch: "1.0.x", history: fix, tagsElsewhere: []string{"v1.0.1"},
+			err: "a branch that starts at v1.0.1",
+		},
+		{
+			name: "branch that starts at that patch", branch: "1.0.x", packages: []string{"a 1.0.1"},
+			history: sinceTags("v1.0.1", "a/x|fix: x"), want: "v1.0.2",
+		},
+		{
+			name: "patch in place of a feature", branch: "1.0.x", history: feature, tagsElsewhere: []string{"v1.1.0"},
+			args: []string{"a=patch"}, want: "v1.0.1",
+		},
 		{name: "next free after a failure", history: fix, ledger: []string{"a 1.1.0 abandoned"}, args: []string{"1.1.0"}, nextFree: true, want: "v1.1.1"},
 		{name: "next free after a bump", history: fix, ledger: released, adjust: byHand, nextFree: true, want: "v1.1.1"},
 		{name: "tag was not fetched", history: feature, ledger: released, err: `Run "git pull --tags" to get that release`},
 		{name: "failed in the cluster", history: fix, ledger: []string{"a 1.1.0 abandoned"}, args: []string{"1.1.0"}, err: `"tesd abandon 7 --reuse" frees`},
 		{name: "next free by the whole step", history: feature, ledger: []string{"a 1.1.0 reserved"}, nextFree: true, want: "v1.2.0"},
-		{name: "next free above another branch", history: fix, elsewhere: []string{"v2.0.0"}, nextFree: true, want: "v2.0.1"},
-		{name: "next free for a hotfix", branch: "1.x", history: fix, elsewhere: []string{"v2.0.0"}, nextFree: true, want: "v1.0.1"},
+		{name: "next free above another branch", history: fix, tagsElsewhere: []string{"v2.0.0"}, nextFree: true, want: "v2.0.1"},
+		{name: "next free for a hotfix", branch: "1.x", history: fix, tagsElsewhere: []string{"v2.0.0"}, nextFree: true, want: "v1.0.1"},
 		{
-			name: "line of another branch", settings: "ignore-tags: [v2.0.0]", history: since("v1.0.0", "a/x|feat!: x", "tag v2.0.0"),
-			elsewhere: []string{"v2.1.0"}, err: "a@2.0.0 would enter a line that has a release of another branch",
+			name: "line of another branch", settings: "ignore-tags: [v2.0.0]", history: sinceTags("v1.0.0", "a/x|feat!: x", "tag v2.0.0"),
+			tagsElsewhere: []string{"v2.1.0"}, err: "a@2.0.0 would enter a line that has a release of another branch",
 		},
 	})
 }
@@ -142,9 +173,9 @@ func TestVersionsOfOtherEcosystems(t *testing.T) {
 	python := func(version string) map[string]string {
 		return map[string]string{"x/pyproject.toml": `project = {name = "x", version = "` + version + `"}`}
 	}
-	feature := since("a@1.0.0 x@0.65", "x/x|feat: x")
-	run(t, []scenario{
-		{name: "build metadata", files: crate, history: since("a@1.0.0 x@1.0.0+zstd.1.5", "x/x|fix: x"), want: "x@1.0.1+zstd.1.5"},
+	feature := sinceTags("a@1.0.0 x@0.65", "x/x|feat: x")
+	checkPlans(t, []scenario{
+		{name: "build metadata", files: crate, history: sinceTags("a@1.0.0 x@1.0.0+zstd.1.5", "x/x|fix: x"), want: "x@1.0.1+zstd.1.5"},
 		{name: "development version", files: python("0.66.dev0"), history: feature, want: "x@0.66.0"},
 		{name: "announced pre-release", files: python("0.66b0.dev"), history: feature, want: "x@0.66b0"},
 		{name: "beta in PEP 440", files: python("0.65"), history: feature, preid: "beta", want: "x@0.66.0b0"},

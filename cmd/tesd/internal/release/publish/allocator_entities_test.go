@@ -18,10 +18,10 @@ func TestUnrecordedTags(t *testing.T) {
 		want string
 	}{
 		{name: "in ascending order", scenario: scenario{tags: "a@1.10.0=two a@1.9.0=one"}, want: "a@1.9.0=one a@1.10.0=two"},
-		{name: "released", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 released one"}}, want: ""},
-		{name: "released offline", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 released-offline one"}}, want: tagged},
-		{name: "abandoned, but tagged", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 abandoned one"}}, want: tagged},
-		{name: "withdrawn", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 withdrawn one"}}, want: ""},
+		{name: "released", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 released from one"}}, want: ""},
+		{name: "released offline", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 released-offline from one"}}, want: tagged},
+		{name: "abandoned, but tagged", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 abandoned from one"}}, want: tagged},
+		{name: "withdrawn", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 withdrawn from one"}}, want: ""},
 		{
 			name:     "in two formats",
 			scenario: scenario{tags: tagged + " a-v1.1.0=one", settings: `old-tags: ["{name}-v{version}"]`},
@@ -41,7 +41,7 @@ func TestUnrecordedTags(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			c.args = "b=patch"
-			c.ledger = append(c.ledger, "a@1.0.0 recorded start")
+			c.ledger = append(c.ledger, "a@1.0.0 recorded from start")
 			d := c.open(t).decide(t)
 			packages := []*plan.Package{d.project.Package("a")}
 			expect(t, describeRecords(unrecordedTags(packages, d.isBasedOn)), c.want)

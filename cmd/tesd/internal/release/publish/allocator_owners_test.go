@@ -8,6 +8,8 @@ import (
 
 // TestOwners checks that a release of a is refused if another repository owns it. A different URL counts as a move if
 // this clone has the owner's commit, or that of a release since revision 5, when it became the owner.
+//
+// The clone has the commits "one" and "side", but not "lost". A case without want is allowed.
 func TestOwners(t *testing.T) {
 	const ours, theirs = "https://git.example/ours", "https://git.example/theirs"
 	const refusal = "another repository (" + theirs + ") has released a.\n"
@@ -36,7 +38,7 @@ func TestOwners(t *testing.T) {
 		{name: "a former owner", url: ours, owner: stranger, revision: 4, want: refusal},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			f := scenario{ledger: []string{"a@1.1.0 released lost", "b@1.1.0 released one"}}.open(t)
+			f := scenario{ledger: []string{"a@1.1.0 released from lost", "b@1.1.0 released from one"}}.open(t)
 			f.checkout.Repo = repo
 			for id, revision := range map[string]uint64{"a": 6, "b": c.revision} {
 				p := f.project.Package(id)

@@ -22,12 +22,12 @@ type mistake struct {
 	isPlainError bool // the exit code is 1, and not the 4 of a conflict
 
 	refusedBy, warnedOfBy string // the commands; all others say nothing
-	spares                string // the states in which a release may go on all the same
+	allowedReruns         string // the states in which a release may go on all the same
 }
 
 // mistakes returns one for each check. Each plans a@1.1.0.
 func mistakes() []mistake {
-	needsUnreleased := scenario{settings: "packages: {b: {release: false}}", ledger: []string{"b@1.5.0 abandoned one"}}
+	needsUnreleased := scenario{settings: "packages: {b: {release: false}}", ledger: []string{"b@1.5.0 abandoned from one"}}
 	needsUnreleased.files = map[string]string{
 		"a/package.json": `{"name": "a", "version": "1.0.0", "dependencies": {"b": "^1.5.0"}}`,
 		"b/package.json": `{"name": "b", "version": "1.5.0"}`,
@@ -39,29 +39,29 @@ func mistakes() []mistake {
 		},
 		{
 			name: "wrong branch", scenario: scenario{settings: "branches: [stable]"}, message: "only stable may publish",
-			refusedBy: "proposal publish", spares: "restoring superseded",
+			refusedBy: "proposal publish", allowedReruns: "restoring superseded",
 		},
 		{
 			name: "stale clone", scenario: scenario{tags: "a@2.0.0=later"}, message: "below the released version 2.0.0",
-			refusedBy: "proposal publish write", warnedOfBy: "dry-run plan", spares: "restoring superseded",
+			refusedBy: "proposal publish write", warnedOfBy: "dry-run plan", allowedReruns: "restoring superseded",
 		},
 		{
 			name: "not installable", scenario: needsUnreleased, message: "nobody could install a@1.1.0", isPlainError: true,
-			refusedBy: "dry-run proposal publish write", warnedOfBy: "plan", spares: "continued restoring superseded",
+			refusedBy: "dry-run proposal publish write", warnedOfBy: "plan", allowedReruns: "continued restoring superseded",
 		},
 		{
 			name: "behind", rival: &history.Release{Status: history.Failed, Branch: "main", Source: "later"},
 			message:   "a later commit of main",
-			refusedBy: "publish", warnedOfBy: "dry-run plan write", spares: "continued restoring superseded",
+			refusedBy: "publish", warnedOfBy: "dry-run plan write", allowedReruns: "continued restoring superseded",
 		},
 		{
 			name: "running release", rival: &history.Release{Status: history.Running, Branch: "main", Source: "one"},
 			message:    "another commit of main is releasing",
-			warnedOfBy: "dry-run plan write", spares: "continued restoring superseded",
+			warnedOfBy: "dry-run plan write", allowedReruns: "continued restoring superseded",
 		},
 		{
 			name: "tag in the way", scenario: scenario{tags: "a@1.1.0/docs=one"}, message: "cannot create tag a@1.1.0",
-			refusedBy: "dry-run proposal publish", warnedOfBy: "plan write", spares: "continued restoring superseded",
+			refusedBy: "dry-run proposal publish", warnedOfBy: "plan write", allowedReruns: "continued restoring superseded",
 		},
 		{
 			name: "no identity", env: []string{"GIT_COMMITTER_NAME="}, message: `run "git config user.name NAME"`, isPlainError: true,
@@ -87,8 +87,9 @@ func (m mistake) prepare(t *testing.T, repo repository, state history.State) (*f
 	return f, d
 }
 
-// TestEachCommandReactsToMistakes checks, for each entry of mistakes, which commands refuse the release and which only
-// warn.
+// TestEachCommandReactsToMistakes checks that a mistake, such as a wrong branch or a stale clone, is refused by exactly the
+// commands in its refusedBy, and gets a warning from exactly those in its warnedOfBy. Each run plans a@1.1.0. The cases are in
+// [mistakes].
 func TestEachCommandReactsToMistakes(t *testing.T) {
 	repo := newRepository(t)
 	commands := map[string]func(check) reaction{
@@ -120,8 +121,8 @@ func TestEachCommandReactsToMistakes(t *testing.T) {
 	}
 }
 
-// TestRerunsPassSomeChecks checks, for each entry of mistakes, which kinds of rerun may finish their release in spite
-// of it.
+// TestRerunsPassSomeChecks checks that a mistake which matters only for a new release, such as a tag in the way, does not keep a
+// rerun from finishing a@1.1.0. Each of the [mistakes] lists the kinds of rerun that go on. The others must fail with its message.
 func TestRerunsPassSomeChecks(t *testing.T) {
 	repo := newRepository(t)
 	for _, m := range mistakes() {
@@ -135,7 +136,7 @@ func TestRerunsPassSomeChecks(t *testing.T) {
 					spared = append(spared, state.String())
 				}
 			}
-			expect(t, strings.Join(spared, " "), m.spares)
+			expect(t, strings.Join(spared, " "), m.allowedReruns)
 		})
 	}
 }
@@ -169,6 +170,9 @@ func TestCheckMerged(t *testing.T) {
 
 // TestCheckNotBehind checks that a release is refused if a later commit of its branch has already tried to release the
 // same package.
+//
+// The commit "one" is an ancestor of HEAD, "later" follows HEAD on origin/main, and the clone does not have "lost". HEAD has an
+// earlier attempt of its own, which was freed or superseded.
 func TestCheckNotBehind(t *testing.T) {
 	repo := newRepository(t).open(t)
 	const refusal = "a later commit of main"
@@ -205,6 +209,8 @@ func TestCheckNotBehind(t *testing.T) {
 
 // TestCheckTags checks that a release is refused if git could not create its tag. Git stores tags as paths, so ui/a and
 // ui/a/v1.1.0 cannot both exist.
+//
+// The run releases version 1.1.0 of a. Existing tags are written as "NAME=COMMIT".
 func TestCheckTags(t *testing.T) {
 	const inFolder = `packages: {a: {tag: "ui/a/v{version}", old-tags: ["a@{version}"]}}`
 	for _, c := range []struct {

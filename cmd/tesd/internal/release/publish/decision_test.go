@@ -6,8 +6,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
 )
 
-// TestRivals checks that the rivals of a new release are those of its own branch that are neither committed nor
-// superseded.
+// TestRivals checks which other releases a new one must wait for or supersede: those of its own branch that are neither committed
+// nor already superseded.
 func TestRivals(t *testing.T) {
 	for _, c := range []struct {
 		name   string

@@ -4,6 +4,9 @@ import "testing"
 
 // TestMergeIsPublishedAsItIs checks that a merged release pull request releases only what needs no further commit. The
 // test uses arguments in place of the changes that have landed since the pull request was updated.
+//
+// Both packages were released as 1.0.0, and the pull request has raised the manifests in files. hasLateNotes means that the
+// release can have notes that its changelogs lack, which happens only if notes come from commits.
 func TestMergeIsPublishedAsItIs(t *testing.T) {
 	repo := newRepository(t).open(t)
 	const raisedA = `{"name": "a", "version": "1.1.0"}`

@@ -33,7 +33,7 @@ type scenario struct {
 	files    map[string]string // in addition to the manifests, or in their place
 	branch   string            // the default is main
 	tags     string            // further ones, each as "NAME=COMMIT"
-	ledger   []string          // each as "ID@VERSION KIND SOURCE"; see [allocation] for the kinds
+	ledger   []string          // each as "ID@VERSION KIND from COMMIT"; see [allocation] for the kinds
 
 	args    string
 	preid   string
@@ -109,7 +109,7 @@ func (s scenario) facts(t *testing.T, c *checkout.Checkout) *plan.Facts {
 		id, text, _ := strings.Cut(words[0], "@")
 		a := allocation(t, words[1])
 		a.Version = version.Adopt(version.SemVer{}, text)
-		a.Ref = words[2]
+		a.Ref = words[3]
 		if facts.Histories[id] == nil {
 			facts.Histories[id] = make(plan.VersionHistory)
 		}

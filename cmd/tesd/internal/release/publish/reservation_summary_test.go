@@ -7,8 +7,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
-// TestSummary checks the one-line summary of a release, which has the command and as many notes as fit. Each is cut to
-// 100 characters of plain text.
+// TestSummary checks the one-line summary of a release, which has the command and as many notes as fit into maxSummary bytes. Each
+// note is cut to 100 characters of plain text.
 func TestSummary(t *testing.T) {
 	// The manifest of b is raised, and that of a is not.
 	s := scenario{args: "a=patch b=patch", files: map[string]string{"b/package.json": `{"name": "b", "version": "1.0.1"}`}}
@@ -56,6 +56,7 @@ func TestSummary(t *testing.T) {
 		{name: "characters that the cluster refuses", releases: releases{noted("a", "one\ttwo\xffthree")}, want: ": one two three"},
 		{name: "long note", releases: releases{noted("a", strings.Repeat("é", 101))}, want: ": " + long("é")},
 		{
+			// The fifth long note would exceed the limit, but the short one after it still fits.
 			name:     "as much as fits",
 			releases: releases{noted("a", long("p"), long("q"), long("r"), long("s"), long("t"), "short")},
 			want:     ": " + long("p") + "; " + long("q") + "; " + long("r") + "; " + long("s") + "; short",

@@ -13,8 +13,10 @@ func describeRecords(versions []client.RecordedVersion) string {
 	return describe(versions, " ", func(v client.RecordedVersion) string { return v.EntityID + "@" + v.Version + "=" + v.Ref })
 }
 
-// TestUnrecordedUploads checks that a run records the versions that a failed release of its branch has uploaded, unless
-// it continues that release itself. The ledger has "ID@VERSION KIND COMMIT", and the result "ID@VERSION=COMMIT".
+// TestUnrecordedUploads checks that a run records the versions that a failed release of its branch has uploaded, unless it
+// continues that release itself. Such a version is "unrecorded": it is published, but the cluster has it as abandoned.
+//
+// The commits "one" and "head" are on this branch, "side" is on another, and "lost" is gone. A result is "ID@VERSION=COMMIT".
 func TestUnrecordedUploads(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -23,42 +25,42 @@ func TestUnrecordedUploads(t *testing.T) {
 		want   string
 	}{
 		{
-			name:   "only the upload",
+			name:   "only the uploaded version is recorded",
 			state:  history.StateNew,
-			ledger: []string{"a@1.1.0 unrecorded one", "b@1.1.0 abandoned one"},
+			ledger: []string{"a@1.1.0 unrecorded from one", "b@1.1.0 abandoned from one"},
 			want:   "a@1.1.0=one",
 		},
-		{name: "already recorded", state: history.StateNew, ledger: []string{"a@1.1.0 released one"}, want: ""},
-		{name: "unknown to the cluster", state: history.StateNew, ledger: []string{"a@1.1.0 released-offline one"}, want: ""},
-		{name: "of another branch", state: history.StateNew, ledger: []string{"a@1.1.0 unrecorded side"}, want: ""},
+		{name: "already recorded", state: history.StateNew, ledger: []string{"a@1.1.0 released from one"}, want: ""},
+		{name: "unknown to the cluster", state: history.StateNew, ledger: []string{"a@1.1.0 released-offline from one"}, want: ""},
+		{name: "of another branch", state: history.StateNew, ledger: []string{"a@1.1.0 unrecorded from side"}, want: ""},
 		{
 			name:   "of a commit that the branch has lost",
 			state:  history.StateNew,
-			ledger: []string{"a@1.1.0 orphaned-unrecorded lost"},
+			ledger: []string{"a@1.1.0 orphaned-unrecorded from lost"},
 			want:   "a@1.1.0=lost",
 		},
 		{
-			name:   "not the own of a continued run",
+			name:   "a continued run records only the uploads of other releases",
 			state:  history.StateContinued,
-			ledger: []string{"a@1.0.1 unrecorded one", "a@1.1.0 unrecorded head"},
+			ledger: []string{"a@1.0.1 unrecorded from one", "a@1.1.0 unrecorded from head"},
 			want:   "a@1.0.1=one",
 		},
 		{
-			name:   "the own of a restoring run",
+			name:   "a restoring run records the upload of its own release",
 			state:  history.StateRestoring,
-			ledger: []string{"a@1.1.0 unrecorded head", "b@1.1.0 unrecorded side"},
+			ledger: []string{"a@1.1.0 unrecorded from head", "b@1.1.0 unrecorded from side"},
 			want:   "a@1.1.0=head",
 		},
 		{
-			name:   "the own of a superseded run",
+			name:   "a superseded run records the upload of its own release",
 			state:  history.StateSuperseded,
-			ledger: []string{"a@1.1.0 unrecorded head"},
+			ledger: []string{"a@1.1.0 unrecorded from head"},
 			want:   "a@1.1.0=head",
 		},
 		{
-			name:   "the own of a finished run",
+			name:   "a finished run records the upload of its own release",
 			state:  history.StateFinished,
-			ledger: []string{"a@1.1.0 unrecorded head"},
+			ledger: []string{"a@1.1.0 unrecorded from head"},
 			want:   "a@1.1.0=head",
 		},
 	} {
@@ -69,12 +71,13 @@ func TestUnrecordedUploads(t *testing.T) {
 	}
 }
 
-// TestMissingTags checks which tags of an earlier release a run must add: those of versions that tesd has released or
-// uploaded on this branch. The ledger has "ID@VERSION KIND COMMIT".
+// TestMissingTags checks which tags of an earlier release a run must add: those of versions that tesd has released or uploaded on
+// this branch. Neither tag exists unless a case gives it, as "NAME=COMMIT". The commits "one" and "two" are on this branch, "side"
+// is on another, and "lost" is gone.
 func TestMissingTags(t *testing.T) {
 	const versions = "a@1.1.0 b@1.1.0"
 	both := func(rest string) []string { return []string{"a@1.1.0 " + rest, "b@1.1.0 " + rest} }
-	released := both("released one")
+	released := both("released from one")
 	for _, c := range []struct {
 		name string
 		scenario
@@ -85,20 +88,20 @@ func TestMissingTags(t *testing.T) {
 		{name: "one gets no tags", scenario: scenario{ledger: released, settings: "packages: {b: {tag: false}}"}, want: "a@1.1.0"},
 		{
 			name:     "one is uploaded",
-			scenario: scenario{ledger: []string{"a@1.1.0 unrecorded one", "b@1.1.0 abandoned one"}},
+			scenario: scenario{ledger: []string{"a@1.1.0 unrecorded from one", "b@1.1.0 abandoned from one"}},
 			want:     "a@1.1.0",
 		},
-		{name: "withdrawn", scenario: scenario{ledger: both("withdrawn one")}, want: ""},
-		{name: "recorded by a person", scenario: scenario{ledger: both("recorded one")}, want: ""},
-		{name: "of another branch", scenario: scenario{ledger: both("released side")}, want: ""},
-		{name: "of a commit that the branch has lost", scenario: scenario{ledger: both("orphaned lost")}, want: versions},
+		{name: "withdrawn", scenario: scenario{ledger: both("withdrawn from one")}, want: ""},
+		{name: "recorded by a person", scenario: scenario{ledger: both("recorded from one")}, want: ""},
+		{name: "of another branch", scenario: scenario{ledger: both("released from side")}, want: ""},
+		{name: "of a commit that the branch has lost", scenario: scenario{ledger: both("orphaned from lost")}, want: versions},
 		{
-			name:     "left to the steps of a restoring run",
+			name:     "a restoring run handles its own tags in a later step",
 			scenario: scenario{ledger: released, state: history.StateRestoring, repeats: versions},
 			want:     "",
 		},
 		{
-			name:     "a finished run takes no further steps",
+			name:     "a finished run has no later step for its own tags",
 			scenario: scenario{ledger: released, state: history.StateFinished, repeats: versions},
 			want:     versions,
 		},
@@ -124,10 +127,10 @@ func TestIsTagDue(t *testing.T) {
 		{name: "below a tag of another branch", kind: "released", tags: "a@1.2.0=side", want: true},
 		{name: "below a pushed tag", kind: "released", tags: "a@1.2.0=two", remote: remoteWith("a@1.2.0"), want: false},
 		{name: "below an unpushed tag", kind: "released", tags: "a@1.2.0=two", remote: remoteWith(), want: true},
-		{name: "an upload that no job has seen", kind: "unrecorded", tags: "a@1.2.0=two", want: true},
+		{name: "an unrecorded upload is tagged even below a later tag", kind: "unrecorded", tags: "a@1.2.0=two", want: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			f := scenario{ledger: []string{"a@1.1.0 " + c.kind + " one"}, tags: c.tags}.open(t)
+			f := scenario{ledger: []string{"a@1.1.0 " + c.kind + " from one"}, tags: c.tags}.open(t)
 			expect(t, f.isTagDue(f.taggedVersions("a@1.1.0")[0], c.remote), c.want)
 		})
 	}
@@ -135,6 +138,8 @@ func TestIsTagDue(t *testing.T) {
 
 // TestDeservesWarning checks that the user hears of a missing tag that the run does not create, unless its absence is
 // normal or was already reported.
+//
+// An orphaned version was uploaded from a commit that the branch has lost. Only the run that records it in the cluster warns.
 func TestDeservesWarning(t *testing.T) {
 	deleted := scenario{tags: "a@1.2.0=two"} // a later tag suggests that the missing one was deleted
 	ignored := scenario{tags: "a@1.1.0=one", settings: `ignore-tags: ["a@1.1.*"]`}
@@ -154,7 +159,7 @@ func TestDeservesWarning(t *testing.T) {
 		{name: "orphaned, for the second time", version: "a@1.1.0", kind: "orphaned", canCreate: false, want: false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			c.ledger = []string{c.version + " " + c.kind + " one"}
+			c.ledger = []string{c.version + " " + c.kind + " from one"}
 			f := c.open(t)
 			expect(t, f.deservesWarning(f.taggedVersions(c.version)[0], c.canCreate), c.want)
 		})
@@ -164,8 +169,11 @@ func TestDeservesWarning(t *testing.T) {
 // TestTagsToSend checks that a run sends the tags of the last release, and of any earlier release with a tag that is
 // new or was never pushed. The result has one list for each commit. A tag below one that the remote has counts as
 // deleted there, and is left out.
+//
+// There are two releases: a@1.1.0 and b@1.1.0 at the commit "one", and then a@1.2.0 at "two". The last one is sent even if the
+// remote has its tags, because its pages on the forge may be missing.
 func TestTagsToSend(t *testing.T) {
-	ledger := []string{"a@1.1.0 released one", "b@1.1.0 released one", "a@1.2.0 released two"}
+	ledger := []string{"a@1.1.0 released from one", "b@1.1.0 released from one", "a@1.2.0 released from two"}
 	const first, all = "a@1.1.0=one b@1.1.0=one", "a@1.1.0=one b@1.1.0=one a@1.2.0=two"
 	complete := remoteWith("a@1.1.0", "b@1.1.0", "a@1.2.0")
 	for _, c := range []struct {
@@ -196,8 +204,14 @@ func TestTagsToSend(t *testing.T) {
 			name: "created beside another", state: history.StateNew, tags: "a@1.1.0=one", created: "b@1.1.0=one",
 			remote: remoteWith("a@1.1.0"), want: "a@1.1.0 b@1.1.0",
 		},
-		{name: "left to the steps of a restoring run", state: history.StateRestoring, tags: all, remote: complete, want: ""},
-		{name: "a finished run takes no further steps", state: history.StateFinished, tags: all, remote: complete, want: "a@1.2.0"},
+		{
+			name: "a restoring run handles its own tags in a later step", state: history.StateRestoring, tags: all, remote: complete,
+			want: "",
+		},
+		{
+			name: "a finished run has no later step for its own tags", state: history.StateFinished, tags: all, remote: complete,
+			want: "a@1.2.0",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := scenario{ledger: ledger, tags: c.tags, state: c.state, repeats: "a@1.2.0"}.open(t)
@@ -211,7 +225,7 @@ func TestTagsToSend(t *testing.T) {
 // TestUnpushedTags checks that a@1.1.0 counts as unpushed only if tesd has released it, the package still gets tags,
 // and the remote lacks it.
 func TestUnpushedTags(t *testing.T) {
-	released := []string{"a@1.1.0 released one"}
+	released := []string{"a@1.1.0 released from one"}
 	for _, c := range []struct {
 		name string
 		scenario

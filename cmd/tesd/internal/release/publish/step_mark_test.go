@@ -8,8 +8,11 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
-// TestEndOfUploads checks whether a run of a@1.1.0 and b@1.1.0 drops the uploads of an earlier run, and whether it has
-// to say in a mark how the release has ended. Usually the tags show that, and no mark is needed.
+// TestEndOfUploads checks that a run leaves a mark in git about the end of its release only if later jobs could not learn it from
+// the tags. It also checks when a run drops uploads: if it has no upload command, and continues a release that has begun to
+// upload.
+//
+// The release is that of a@1.1.0 and b@1.1.0. A digest in the earlier release means that the package was uploaded.
 func TestEndOfUploads(t *testing.T) {
 	const (
 		tags     = ""
@@ -52,10 +55,12 @@ func TestEndOfUploads(t *testing.T) {
 			drops: false, needsMark: false,
 		},
 		{
+			// A cluster that this run does not see may still have the release as failed.
 			name: "continued without the reservation", state: history.StateContinued, earlier: onlyInGit,
 			settings: tags, command: "upload", drops: false, needsMark: true,
 		},
 		{
+			// An earlier mark may say that the release has only started.
 			name: "continued without tags", state: history.StateContinued, earlier: notTried, settings: noTags,
 			drops: false, needsMark: true,
 		},
@@ -64,6 +69,7 @@ func TestEndOfUploads(t *testing.T) {
 			settings: tags, drops: false, needsMark: false,
 		},
 		{
+			// An earlier mark may claim uploads, which would keep a later run from making up for them.
 			name: "continued without the rest of the uploads", state: history.StateContinued, earlier: partial,
 			settings: tags, drops: true, needsMark: true,
 		},
@@ -77,6 +83,7 @@ func TestEndOfUploads(t *testing.T) {
 			drops: false, needsMark: false,
 		},
 		{
+			// A restoring run uploads nothing, so it can vouch for the end only if the cluster has all uploads.
 			name: "restoring without tags", state: history.StateRestoring, earlier: complete, settings: noTags,
 			command: "upload", drops: false, needsMark: true,
 		},

@@ -9,8 +9,9 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
 
-// TestLateUploadSortsPackages checks which packages of a finished release still need an upload. That depends on the
-// index's listing, on what is known of the release's uploads, and on whether the cluster has a report of this one.
+// TestLateUploadSortsPackages checks which packages of a finished release still need an upload: those that the index lacks, unless
+// the cluster has a report of their upload. A Python version has several files, so a listed one also needs it if the release is
+// known to have forgotten its uploads. A package with an upload script is listed separately.
 func TestLateUploadSortsPackages(t *testing.T) {
 	const forgotten, unknown = history.UploadsForgotten, history.UploadsUnknown
 	var (

@@ -60,8 +60,8 @@ func (r *trackedRun) read() *client.Reservation {
 	return now
 }
 
-// uploadElsewhere lets another run report that a command has uploaded some packages.
-func (r *trackedRun) uploadElsewhere(command string, ids ...string) {
+// anotherRunUploadsWith lets another run report that a command has uploaded some packages.
+func (r *trackedRun) anotherRunUploadsWith(command string, ids ...string) {
 	other := *r.tracker
 	other.uploader = r.uploader(command)
 	progress := other.reportOf(other.decision.Releases)
@@ -88,16 +88,17 @@ func (r *trackedRun) record(id, version string) {
 	must(r.t, err)
 }
 
-// reported returns the packages that the cluster has as uploaded by the command of the run.
-func (r *trackedRun) reported() string {
+// reportedUploads returns the packages that the cluster has as uploaded by the command of the run.
+func (r *trackedRun) reportedUploads() string {
 	digests := history.DigestsOf(r.read().Release)
 	own := r.tracker.digestOf(r.tracker.decision.Releases[0])
 	maps.DeleteFunc(digests, func(_, digest string) bool { return digest != own })
 	return strings.Join(slices.Sorted(maps.Keys(digests)), " ")
 }
 
-// TestTrack checks whether a run uploads a and b, and whether as a rerun, given what other runs and people have done
-// since its reservation. Both go in one call, as for a command without --each.
+// TestTrack checks that a run which has reserved a@1.1.0 and b@1.1.0 uploads them, unless both are already published or the
+// versions are no longer its own. Another run's upload counts only if it had the same command, which is "upload". After an earlier
+// attempt or a lost lease, the command is told that it is a rerun. Both packages go in one call, as without --each.
 func TestTrack(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -119,7 +120,7 @@ func TestTrack(t *testing.T) {
 		{
 			name: "an earlier run has uploaded all",
 			before: func(r *trackedRun) {
-				r.uploadElsewhere("upload", "a", "b")
+				r.anotherRunUploadsWith("upload", "a", "b")
 				r.continueRelease()
 			},
 			reported: "a b", printed: "which an earlier run has uploaded",
@@ -127,7 +128,7 @@ func TestTrack(t *testing.T) {
 		{
 			name: "an earlier run has uploaded one",
 			before: func(r *trackedRun) {
-				r.uploadElsewhere("upload", "a")
+				r.anotherRunUploadsWith("upload", "a")
 				r.continueRelease()
 			},
 			sent: "rerun", reported: "a b",
@@ -135,19 +136,19 @@ func TestTrack(t *testing.T) {
 		{
 			name: "an earlier run has had another command",
 			before: func(r *trackedRun) {
-				r.uploadElsewhere("other", "a", "b")
+				r.anotherRunUploadsWith("other", "a", "b")
 				r.continueRelease()
 			},
 			sent: "rerun", reported: "a b",
 		},
 		{
 			name:     "a concurrent run has uploaded all",
-			before:   func(r *trackedRun) { r.uploadElsewhere("upload", "a", "b") },
+			before:   func(r *trackedRun) { r.anotherRunUploadsWith("upload", "a", "b") },
 			reported: "a b", printed: "which is already published",
 		},
 		{
 			name:   "a concurrent run has another command",
-			before: func(r *trackedRun) { r.uploadElsewhere("other", "a", "b") },
+			before: func(r *trackedRun) { r.anotherRunUploadsWith("other", "a", "b") },
 			sent:   "first", reported: "a b",
 		},
 		{
@@ -217,7 +218,7 @@ func TestTrack(t *testing.T) {
 			})
 			expectError(t, err, c.err)
 			expect(t, sent, c.sent)
-			expect(t, r.reported(), c.reported)
+			expect(t, r.reportedUploads(), c.reported)
 			expectPart(t, r.output(), c.printed)
 		})
 	}
@@ -227,6 +228,7 @@ func TestTrack(t *testing.T) {
 // the package where possible.
 func TestFailedUploadIsNotReported(t *testing.T) {
 	r := startTrackedRun(t)
+	// The run has reserved a@1.1.0 and b@1.1.0, in that order.
 	releases := r.tracker.decision.Releases
 	failure := errors.New("over quota")
 	fail := func(Job, bool) error { return failure }
@@ -238,7 +240,7 @@ func TestFailedUploadIsNotReported(t *testing.T) {
 		t.Fatal("the error names no step")
 	}
 	expect(t, *step, client.StepError{Step: "upload", EntityID: "b", Err: failure})
-	expect(t, r.reported(), "")
+	expect(t, r.reportedUploads(), "")
 }
 
 // TestUploadSeesHigherVersionReleasedSinceThePlan checks that a@1.1.0 is uploaded as a backport if 2.0.0 was released
@@ -253,7 +255,7 @@ func TestUploadSeesHigherVersionReleasedSinceThePlan(t *testing.T) {
 	}))
 	expect(t, sent.Backport, true)
 	expect(t, sent.Current, "2.0.0")
-	expect(t, r.reported(), "a")
+	expect(t, r.reportedUploads(), "a")
 }
 
 // A turnTaker is a command that takes turns, as the package managers do.

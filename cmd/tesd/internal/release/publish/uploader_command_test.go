@@ -45,11 +45,12 @@ func TestCalls(t *testing.T) {
 	}
 }
 
-// Clusters have the digests that earlier releases of tesd have computed, and a rerun must get the same.
+// TestDigestOfCommandIsStable checks that the digest of an upload command never changes. Clusters have the digests that earlier
+// releases of tesd have computed, and a rerun must get the same.
 func TestDigestOfCommandIsStable(t *testing.T) {
 	f := scenario{args: "a=minor"}.open(t)
 	command := commandOf(f.uploader("npm publish"), f.decide(t).Releases[0])
-	expect(t, command, `false ["npm" "publish"]`)
+	expect(t, command, `false ["npm" "publish"]`)                                                               // false is the value of --each
 	expect(t, commandDigest("id", command), "1362016cf56605607ab9fec388777f223af868e03eb5527d8c99dea3475499a3") // from "openssl dgst -sha256 -hmac id"
 }
 
@@ -67,8 +68,9 @@ func TestDistTagOfCommand(t *testing.T) {
 		{name: "pre-releases", scenario: scenario{args: "a=minor b=patch", preid: "rc"}, want: "npm_config_tag=rc"},
 		{name: "backport", scenario: scenario{args: "a=patch", tags: "a@2.0.0=side"}, want: "npm_config_tag=backport"},
 		{
+			// Below a higher version, npm moves "latest" only if it is told to.
 			name:     "below a withdrawn version",
-			scenario: scenario{args: "a=minor b=minor", ledger: []string{"b@2.0.0 withdrawn one"}},
+			scenario: scenario{args: "a=minor b=minor", ledger: []string{"b@2.0.0 withdrawn from one"}},
 			want:     "npm_config_tag=latest",
 		},
 		{name: "the packages differ", scenario: scenario{args: "a=1.1.0-rc.0 b=minor"}, want: ""},

@@ -23,8 +23,11 @@ func releaseAll(t *testing.T, files map[string]string, o workspace.Options) stri
 	return description
 }
 
-// TestFollowingAdvice takes the settings out of each message, or rewrites the files as the message says. The message must
-// then be gone, and the packages must be the intended ones.
+// TestFollowingAdvice checks that the advice in each message about a workspace works. The test gives every package the version
+// 2.0.0, and then adopts the settings in the message, or rewrites the files as it says. The message must then be gone.
+//
+// want lists the packages with their old versions. "tags" means that the version is only in tags, and "follows a" that the new
+// version of a forces a release of the package.
 func TestFollowingAdvice(t *testing.T) {
 	type files = map[string]string
 	const (

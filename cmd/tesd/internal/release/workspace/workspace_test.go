@@ -118,6 +118,8 @@ func (c testCase) savedOnWindows() testCase {
 
 // TestEdit checks, for each case in testdata, what setting the versions reports and writes, and that doing so again
 // changes nothing. Each case also runs as Windows would save its files.
+//
+// In an archive, the file "case" has the input, "want" has the report, and «old→new» marks each expected edit.
 func TestEdit(t *testing.T) {
 	var cases []testCase
 	for _, c := range readCases(t) {
@@ -144,7 +146,8 @@ func TestEdit(t *testing.T) {
 	}
 }
 
-// A range that missed an interrupted edit must not look like a deliberate pin to the next one.
+// TestInterruptedWrite checks that after an edit has written only some of its three files, the next one writes exactly the rest. A
+// requirement that still has the old version must not look like a deliberate pin.
 func TestInterruptedWrite(t *testing.T) {
 	c := testCase{Versions: map[string]string{"a": "2.0.0", "b": "2.0.0"}}
 	for written := range 3 {

@@ -10,6 +10,9 @@ import (
 
 // TestWhatAMessageAsksFor checks the level and the description of each change in a commit message, and which lines look
 // like a change but do not count.
+//
+// For example, "patch a ? feat: b" expects one patch with the description "a", and the line "feat: b" to be reported as not
+// counted.
 func TestWhatAMessageAsksFor(t *testing.T) {
 	for message, want := range map[string]string{ // the changes, and after ? the line that does not count
 		"Merged PR 12: feat(ui): a":        "minor a",

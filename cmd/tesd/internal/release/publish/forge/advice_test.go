@@ -10,7 +10,8 @@ import (
 	"github.com/tesd/tesd/internal/test/forgetest"
 )
 
-// The advised token must take precedence over the token that every job of GitLab has.
+// TestFollowingAdviceOnJobToken checks that a GitLab job whose own token cannot list merge requests is told to set
+// TESD_FORGE_TOKEN, and that this token then takes precedence.
 func TestFollowingAdviceOnJobToken(t *testing.T) {
 	server := forgetest.GitLab(t).URL
 	environ := map[string]string{"GITLAB_CI": "true", "CI_SERVER_URL": server, "CI_API_V4_URL": server + "/api/v4", "CI_JOB_TOKEN": "job"}

@@ -38,7 +38,7 @@ func TestRequestsMatchGitHubsDescription(t *testing.T) {
 		routes.ServeHTTP(w, r)
 		return false
 	})
-	useEverything(t, forge.GitHub, s)
+	checkReleasesAndPullRequests(t, forge.GitHub, s)
 }
 
 func validate(t *testing.T, operation *openapi3.Operation, r *http.Request) {

@@ -45,8 +45,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// useEverything makes every kind of request, and checks the result in the stand-in.
-func useEverything(t *testing.T, kind string, s *forgetest.StandIn) {
+// checkReleasesAndPullRequests makes every kind of request, and checks the result in the stand-in.
+func checkReleasesAndPullRequests(t *testing.T, kind string, s *forgetest.StandIn) {
 	ctx, f := t.Context(), open(t, kind, s.URL, forgetest.Token)
 	must(t, f.Check(ctx))
 
@@ -68,23 +68,24 @@ func useEverything(t *testing.T, kind string, s *forgetest.StandIn) {
 	}
 
 	b := forge.Branches{Head: "tesd/release/main", Base: "main"}
-	find := func(state forge.State, want int) *forge.PullRequest {
+	const none = 0
+	wantPull := func(state forge.State, want int) *forge.PullRequest {
 		t.Helper()
 		got, err := f.FindPullRequest(ctx, b, state)
-		if must(t, err); got == nil && want != 0 || got != nil && got.Number != want {
+		if must(t, err); got == nil && want != none || got != nil && got.Number != want {
 			t.Fatalf("FindPullRequest(%d) = %v, want number %d", state, got, want)
 		}
 		return got
 	}
-	find(forge.Opened, 0)
+	wantPull(forge.Opened, none)
 	first, err := f.CreatePullRequest(ctx, b, "one", long)
 	must(t, err)
 	must(t, f.UpdatePullRequest(ctx, first.Number, "two", "notes"))
 	if p := s.Pulls()[0]; p.Title != "two" || p.Body != "notes" {
 		t.Errorf("the pull request is %v", p)
 	}
-	find(forge.Opened, 1)
-	find(forge.Merged, 0)
+	wantPull(forge.Opened, 1)
+	wantPull(forge.Merged, none)
 	s.MarkMerged(1, "4e8f8e5")
 
 	// Later pull requests move the merged one to another page.
@@ -95,8 +96,8 @@ func useEverything(t *testing.T, kind string, s *forgetest.StandIn) {
 		s.AddPull(forgetest.Pull{Head: b.Head, Base: b.Base, FromFork: true})
 		s.AddPull(forgetest.Pull{Head: b.Head, Base: b.Base, FromFork: true, Closed: true, MergeCommit: "of a stranger"})
 	}
-	find(forge.Opened, 0)
-	if merged := find(forge.Merged, 1); merged.Commit != "4e8f8e5" {
+	wantPull(forge.Opened, none)
+	if merged := wantPull(forge.Merged, 1); merged.Commit != "4e8f8e5" {
 		t.Errorf("the merge commit is %q", merged.Commit)
 	}
 }
@@ -119,11 +120,13 @@ func useDrafts(t *testing.T, f forge.Forge, drafter forge.Drafter) {
 	}
 }
 
-// TestGitHub runs the checks that all forges share, which are in useEverything, against a fake GitHub.
-func TestGitHub(t *testing.T) { useEverything(t, forge.GitHub, forgetest.GitHub(t)) }
+// TestGitHub checks that tesd can create and find releases, drafts and pull requests on a fake GitHub. Creating a release twice is
+// harmless, long notes are cut, and pull requests from forks are ignored.
+func TestGitHub(t *testing.T) { checkReleasesAndPullRequests(t, forge.GitHub, forgetest.GitHub(t)) }
 
-// TestGitLab runs the checks that all forges share, which are in useEverything, against a fake GitLab.
-func TestGitLab(t *testing.T) { useEverything(t, forge.GitLab, forgetest.GitLab(t)) }
+// TestGitLab checks that tesd can create and find releases and merge requests on a fake GitLab. Creating a release twice is
+// harmless, long notes are cut, and merge requests from forks are ignored.
+func TestGitLab(t *testing.T) { checkReleasesAndPullRequests(t, forge.GitLab, forgetest.GitLab(t)) }
 
 // TestNotesRunNoQuickActionsOnGitLab checks that a line such as /merge in a description is indented, so that GitLab
 // does not run it as a command.
@@ -138,6 +141,9 @@ func TestNotesRunNoQuickActionsOnGitLab(t *testing.T) {
 // TestFailuresOfTheServer checks which failures of a forge are retried, and after which pauses. The forge gives the
 // case's response the given number of times, and then works. A draft is not retried if the failed request may have
 // created it.
+//
+// The pauses for a rate limit may add up to --wait, which is five minutes here. Each is as long as the forge asks, but at least
+// 1s, 2s, 4s and so on. If the forge names no time, they start at a minute and double. A server error gets three retries.
 func TestFailuresOfTheServer(t *testing.T) {
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a redirect was followed") }))
 	defer elsewhere.Close()

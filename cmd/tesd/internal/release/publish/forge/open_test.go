@@ -6,7 +6,9 @@ import (
 	"testing"
 )
 
-// TestOpen checks which token goes to which address. It sends no request.
+// TestOpen checks that the address of the API follows from the git remote, and that a CI job's token goes only to the server that
+// runs the job. TESD_FORGE_TOKEN takes precedence. want has the address with the header's value in brackets, or a part of the
+// error. For GitLab, "private" and "job" name the header. No request is sent.
 func TestOpen(t *testing.T) {
 	const (
 		own      = "TESD_FORGE_TOKEN=own "

@@ -29,6 +29,7 @@ func TestDescribeIndex(t *testing.T) {
 		source = poetry + "[[tool.poetry.source]]\nname = 'wheels'\nurl = 'https://wheels.example/'\n"
 		trial  = "[repositories.testing]\nurl = 'https://trial.example/'\n"
 		inRoot = "npm_package_json=ROOT/package.json"
+		// A package manager sets this variable when it runs a script, and may then export its own registry too.
 		script = "npm_lifecycle_event=release"
 
 		auth         = "home/.config/pypoetry/auth.toml"

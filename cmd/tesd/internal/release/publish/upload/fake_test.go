@@ -37,6 +37,7 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 		python = "[project]\nname = 'a'\nversion = '1.0.0'\n"
 		poetry = python + "[tool.poetry]\n"
 		crate  = "[package]\nname = 'a'\nversion = '1.0.0'\n"
+		// The fake Poetry prints SETTINGS as its configuration.
 		listed = `SETTINGS=repositories.listed.url = "http://127.0.0.1:1/"`
 		set    = "POETRY_REPOSITORIES_IN_HOUSE_URL=http://127.0.0.1:1/"
 		index  = "[[tool.uv.index]]\nurl = 'http://127.0.0.1:1/'\npublish-url = 'http://127.0.0.1:1/'\n"
@@ -51,6 +52,7 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 		environ    []string
 		want       string // matches the end of the last call, or of the error
 	}{
+		// The call ends in the folder of the archives, so it names no repository.
 		"Poetry's default":   {file: "pyproject.toml", text: poetry, want: `/upload-\d+`},
 		"Poetry's settings":  {file: "pyproject.toml", text: poetry, environ: []string{listed}, want: "--repository=listed"},
 		"Poetry's variables": {file: "pyproject.toml", text: poetry, environ: []string{set}, want: "--repository=in-house"},
@@ -61,8 +63,9 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 			want:    "an upload command in tesd.yaml",
 		},
 		"a variable first": {file: "pyproject.toml", text: poetry, environ: []string{listed, set}, want: "--repository=in-house"},
-		"uv's default":     {file: "pyproject.toml", text: python, want: ".tar.gz"},
-		"uv's only index":  {file: "pyproject.toml", text: python + index + "name = 'one'\n", want: "--index=one"},
+		// The call ends in the archive, so it names no index.
+		"uv's default":    {file: "pyproject.toml", text: python, want: ".tar.gz"},
+		"uv's only index": {file: "pyproject.toml", text: python + index + "name = 'one'\n", want: "--index=one"},
 		"two indexes": {
 			file: "pyproject.toml",
 			text: python + index + "name = 'one'\n" + index + "name = 'two'\n",
@@ -106,8 +109,11 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 	}
 }
 
-// TestCallsOfNPM checks where npm uploads an archive, and with which access and dist-tag. npm 10 ignores an archive in
-// the folder of a member.
+// TestCallsOfNPM checks that npm uploads a workspace member from the root, because npm 10 ignores an archive in the folder of a
+// member. With Lerna or pnpm, the upload runs in the package's folder. want has that folder and the flags.
+//
+// Unless a variable overrides them, the access comes from the settings of Changesets, and the dist-tag is an explicit latest
+// because a higher version was withdrawn.
 func TestCallsOfNPM(t *testing.T) {
 	testenv.Need(t, "sh")
 	bin := t.TempDir()
@@ -233,7 +239,8 @@ esac
 	}
 }
 
-// TestFollowingAdviceOnLookUps names an index for look-ups as each error says. That index must then be asked.
+// TestFollowingAdviceOnLookUps checks that a look-up fails with advice if uv or Poetry has only an address for uploads, and that
+// the index which the user then names is asked. The fake tools log what they are given.
 func TestFollowingAdviceOnLookUps(t *testing.T) {
 	testenv.Need(t, "sh")
 	bin := t.TempDir()
@@ -291,9 +298,10 @@ func TestRefusals(t *testing.T) {
 		t.Skip("the fake package managers are shell scripts")
 	}
 	const (
-		python    = "[project]\nname = 'a'\nversion = '1.0.0'\n"
-		poetry    = python + "[tool.poetry]\n"
-		crate     = "[package]\nname = 'a'\nversion = '1.0.0'\npublish = ['own']\n"
+		python = "[project]\nname = 'a'\nversion = '1.0.0'\n"
+		poetry = python + "[tool.poetry]\n"
+		crate  = "[package]\nname = 'a'\nversion = '1.0.0'\npublish = ['own']\n"
+		// The fake Poetry prints SETTINGS as its configuration.
 		noKeyring = "SETTINGS=keyring.enabled = false"
 		fromDist  = `{"name": "a", "version": "1.0.0", "publishConfig": {"directory": "dist"}}`
 	)

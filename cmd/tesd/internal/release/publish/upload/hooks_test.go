@@ -14,7 +14,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestHooks compares the hooks that tesd runs with those of the package manager's own command.
+// TestHooks checks that an upload by tesd runs the same lifecycle scripts, in the same order, as the package manager's own publish
+// command. That command uploads 1.0.0 to give the expected log, and tesd then uploads 1.0.1.
 func TestHooks(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

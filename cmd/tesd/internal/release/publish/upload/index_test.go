@@ -24,8 +24,8 @@ func wantError(t *testing.T, err error, text string) {
 	}
 }
 
-// TestCargoRegistryRefuses checks how uploads react to the rate limit of Cargo's public registry, and to a yanked
-// version.
+// TestCargoRegistryRefuses checks that tesd waits for a Cargo registry's rate limit for up to --wait, and does not take a yanked
+// version for a successful upload. The workspace has the crate kelp, which goes first, and reef, which needs it.
 func TestCargoRegistryRefuses(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -200,6 +200,7 @@ func TestPythonIndexThatCannotBeAsked(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	f := newFixture(t, "uv", indextest.Python(t))
+	// An earlier run has uploaded only the wheel.
 	f.sh("repo", "uv build --package kelp --wheel --out-dir ../built; uv publish ../built/*.whl")
 	b := f.batch(append(slices.Clone(f.index.Environ), "UV_DEFAULT_INDEX=http://127.0.0.1:1/"), f.artifacts[0])
 	if err := b.pack(); err != nil {
@@ -208,5 +209,6 @@ func TestPythonIndexThatCannotBeAsked(t *testing.T) {
 	if err := b.upload(upload.Options{Rerun: true}); err != nil || !strings.Contains(b.log, "cannot confirm") || !strings.Contains(b.log, "warning: ") {
 		t.Fatalf("got %v after\n%s", err, b.log)
 	}
+	// This succeeds only if the index has the source archive.
 	f.sh("user", "echo kelp | uv pip compile --no-deps --no-binary kelp -")
 }

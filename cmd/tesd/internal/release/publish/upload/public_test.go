@@ -42,6 +42,10 @@ func usePackingTool(t *testing.T) {
 }
 
 // TestRulesOfPublicIndexes checks that a package that a public index would reject is caught when it is packed.
+//
+// The package managers are fakes that variables control. PLATFORM and REQUIRES go into the wheel. TRIAL is what npm prints when it
+// tries trusted publishing, TOKEN logs it in, and SIGNS is Yarn's setting for provenance. Provenance needs a repository in the
+// manifest.
 func TestRulesOfPublicIndexes(t *testing.T) {
 	usePackingTool(t)
 	crate := func(fields string) files {
@@ -158,11 +162,13 @@ func TestAdviceAboutArchives(t *testing.T) {
 		file, text, platform string
 		repaired, script     string // the new text of the manifest, or the upload command
 	}{
+		// Without a version in the manifest, the fake uv builds 0.9.0+1.gabcdef instead of 1.0.0.
 		"put the version into the manifest": {file: "pyproject.toml", text: "[project]\nname = 'a'\ndynamic = ['version']\n", repaired: project},
 		"Build one for manylinux, with an upload command": {
 			file: "pyproject.toml", text: project, platform: "linux_x86_64",
 			script: "mkdir dist; PLATFORM=manylinux_2_17_x86_64 uv build --out-dir dist; uv publish dist/*manylinux*.whl",
 		},
+		// The archive lacks its main file, as if the package were built into another folder.
 		"an upload command in tesd.yaml that publishes that folder": {
 			file: "package.json", text: `{"name": "a", "version": "1.0.0", "main": "src/index.js"}`, script: "npm publish ../dist/a",
 		},

@@ -147,8 +147,8 @@ func (b *batch) wantMissing(want bool) {
 	}
 }
 
-// TestRealPackageManagers checks that tesd understands the answers of each package manager that an ordinary release does not
-// get. TestUploadWithRealTools in cmd/tesd has those that it gets: a valid login, and a package that is new to the index.
+// TestRealPackageManagers checks that tesd recognizes, in the output of each real package manager, a missing token, a version that
+// exists, one that does not, and a refused look-up. TestUploadWithRealTools in cmd/tesd covers the ordinary release.
 func TestRealPackageManagers(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -225,6 +225,7 @@ func TestHalfUploadedPythonVersionIsCompleted(t *testing.T) {
 		t.Fatalf("the first upload gives %v", err)
 	}
 	// The ID token of a job is good for one call, so the rerun must not spend it on the file that the index has.
+	// It adds one request to the two of the first run.
 	if err := b.upload(upload.Options{Rerun: true}); err != nil || uploads.Load() != 3 {
 		t.Fatalf("the rerun gives %v, after %d requests in all", err, uploads.Load())
 	}

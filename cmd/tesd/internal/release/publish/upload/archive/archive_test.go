@@ -57,6 +57,8 @@ func read(t *testing.T, name string, data []byte) (*archive.Archive, error) {
 	return archive.Read(t.Context(), file)
 }
 
+const noFindings = ""
+
 // wantFindings inspects an archive of kelp 1.0.0. want matches all findings, each after "refusal: " or "warning: ".
 func wantFindings(t *testing.T, want, name string, files ...string) {
 	t.Helper()
@@ -140,7 +142,7 @@ func TestNodePackages(t *testing.T) {
 // TestCrates checks that a crate is refused unless its top-level Cargo.toml has the version of the release, which is
 // kelp 1.0.0.
 func TestCrates(t *testing.T) {
-	wantFindings(t, "", "a.crate", "Cargo.toml", "[package]\nname = 'kelp'\nversion = '1.0.0'\n", "tests/Cargo.toml", "")
+	wantFindings(t, noFindings, "a.crate", "Cargo.toml", "[package]\nname = 'kelp'\nversion = '1.0.0'\n", "tests/Cargo.toml", "")
 	wantFindings(t, `refusal: .*"1.0.1"`, "a.crate", "Cargo.toml", "[package]\nname = 'kelp'\nversion = '1.0.1'\n")
 }
 
@@ -192,7 +194,7 @@ func TestWheelsWithoutCode(t *testing.T) {
 func TestPointersOfGitLFS(t *testing.T) {
 	const metadata = "Name: kelp\nVersion: 1.0.0\n"
 	wantFindings(t, "refusal: .*Git LFS.*: kelp/model.bin", "a.whl", "a.dist-info/METADATA", metadata, "kelp/model.bin", pointer)
-	wantFindings(t, "", "a.tar.gz", "PKG-INFO", metadata, "README", "A pointer looks like this:\n"+pointer)
+	wantFindings(t, noFindings, "a.tar.gz", "PKG-INFO", metadata, "README", "A pointer looks like this:\n"+pointer)
 }
 
 // TestDamagedArchives checks that an archive that is damaged or lacks its manifest gives an error that names it.
