@@ -14,17 +14,17 @@ import (
 // registryOf returns a machine whose default registry has n entities: a global, a hundred components that
 // are linked to it, and others that are linked to every tenth of those.
 func registryOf(n int) *fsm.Machine {
-	c := manyEntities(n - 1)
+	c := rootWithChildren(n - 1)
 	entities := c.Op.(fsm.Migrate).Entities
 	for i := 101; i < n; i++ {
 		entities[i].ParentVersionID = fmt.Sprintf("component:%d", i%10)
 	}
 	m := fsm.New()
-	m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{founding(0), c, {Op: fsm.Upgrade{Level: fsm.MaxLevel}}}})
+	m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{genesis(), c, {Op: fsm.Upgrade{Level: fsm.MaxLevel}}}})
 	return m
 }
 
-func bumpOf(id string) fsm.Command {
+func patchOf(id string) fsm.Command {
 	return fsm.Command{Registry: defaultRegistry, Actor: "anonymous", Op: fsm.Bump{Scope: fsm.Patch, EntityID: id, Cascade: true}}
 }
 
@@ -45,9 +45,11 @@ func benchApply(b *testing.B, m *fsm.Machine, c fsm.Command) {
 // BenchmarkBump bumps one entity. The time must not grow with the registry.
 func BenchmarkBump(b *testing.B) {
 	for _, n := range []int{41, 1_000, fsm.MaxEntities} {
-		b.Run(fmt.Sprintf("one-of-%d", n), func(b *testing.B) { benchApply(b, registryOf(n), bumpOf(fmt.Sprintf("component:%d", min(n-2, 50)))) })
+		b.Run(fmt.Sprintf("one-of-%d", n), func(b *testing.B) {
+			benchApply(b, registryOf(n), patchOf(fmt.Sprintf("component:%d", min(n-2, 50))))
+		})
 	}
-	b.Run("all-of-41", func(b *testing.B) { benchApply(b, registryOf(41), bumpOf("global:main")) })
+	b.Run("all-of-41", func(b *testing.B) { benchApply(b, registryOf(41), patchOf("global:main")) })
 }
 
 // BenchmarkReserve reserves versions of one entity and commits them, which takes two commands. Open reservations and
@@ -66,7 +68,7 @@ func BenchmarkReserve(b *testing.B) {
 				return result.Revision
 			}
 			apply(fsm.Upgrade{Level: fsm.MaxLevel})
-			bump := bumpOf("component:50").Op.(fsm.Bump)
+			bump := patchOf("component:50").Op.(fsm.Bump)
 			for range open {
 				apply(fsm.Reserve{Bump: bump})
 			}
@@ -76,7 +78,7 @@ func BenchmarkReserve(b *testing.B) {
 					apply(fsm.Commit{Reservation: apply(fsm.Reserve{Bump: bump})})
 				}
 			})
-			b.Run("bump", func(b *testing.B) { benchApply(b, m, bumpOf("component:50")) })
+			b.Run("bump", func(b *testing.B) { benchApply(b, m, patchOf("component:50")) })
 		})
 	}
 }
@@ -85,7 +87,7 @@ func BenchmarkReserve(b *testing.B) {
 // has many bumps of single entities.
 func benchEntries(b *testing.B) (m *fsm.Machine, entries []fsm.Entry) {
 	const components, perEntry = 1_000, 128
-	c := manyEntities(components)
+	c := rootWithChildren(components)
 	entities := c.Op.(fsm.Migrate).Entities
 	for i := 1; i < len(entities); i++ {
 		e := &entities[i]
@@ -95,14 +97,15 @@ func benchEntries(b *testing.B) (m *fsm.Machine, entries []fsm.Entry) {
 		e.Files = []fsm.File{{Path: fmt.Sprintf("src/c%d/version.ts", i), Pattern: `VERSION = "(.*)"`, Replacement: `VERSION = "$1"`, Description: "what it prints"}}
 	}
 	m = fsm.New()
-	if r := m.Apply(1, fsm.Entry{Stamp: 1_700_000_000_000, Commands: []fsm.Command{founding(0), c, {Op: fsm.Upgrade{Level: fsm.MaxLevel}}}})[1]; r.Refusal != nil {
+	commands := []fsm.Command{genesis(), c, {Op: fsm.Upgrade{Level: fsm.MaxLevel}}}
+	if r := m.Apply(1, fsm.Entry{Stamp: 1_700_000_000_000, Commands: commands})[1]; r.Refusal != nil {
 		b.Fatal(r.Refusal)
 	}
 	random := rand.New(rand.NewPCG(1, 2))
 	for i := range 64 {
 		entry := fsm.Entry{Stamp: 1_700_000_000_000 + int64(i)}
 		for range perEntry {
-			entry.Commands = append(entry.Commands, bumpOf(entities[1+random.IntN(components)].ID))
+			entry.Commands = append(entry.Commands, patchOf(entities[1+random.IntN(components)].ID))
 		}
 		entries = append(entries, entry)
 	}
@@ -200,12 +203,12 @@ func BenchmarkAround(b *testing.B) {
 }
 
 func BenchmarkCascade10000(b *testing.B) {
-	benchApply(b, registryOf(10_000), bumpOf("global:main"))
+	benchApply(b, registryOf(10_000), patchOf("global:main"))
 }
 
 func BenchmarkReplay(b *testing.B) {
 	m := registryOf(41)
-	c := bumpOf("component:7")
+	c := patchOf("component:7")
 	c.Key = "key"
 	m.Apply(2, fsm.Entry{Stamp: 2, Commands: []fsm.Command{c}})
 	benchApply(b, m, c)
@@ -218,7 +221,7 @@ func millionTransactions(b *testing.B, keyed bool) *fsm.Machine {
 	for done := 0; done < transactions; {
 		entry := fsm.Entry{Stamp: 1_700_000_000_000 + int64(done)}
 		for range perEntry {
-			c := bumpOf(fmt.Sprintf("component:%d", 100+done*7%899))
+			c := patchOf(fmt.Sprintf("component:%d", 100+done*7%899))
 			if keyed {
 				c.Key = fmt.Sprintf("5f0c1a52-0f6c-4d6e-9d3a-%012d", done)
 			}
@@ -316,7 +319,7 @@ func BenchmarkParseVersion(b *testing.B) {
 
 // BenchmarkDependencies plans a bump that reaches 10,000 entities with 50,000 dependencies.
 func BenchmarkDependencies(b *testing.B) {
-	c := manyEntities(10_000)
+	c := rootWithChildren(10_000)
 	entities := c.Op.(fsm.Migrate).Entities
 	for i := range entities {
 		e := &entities[i]
@@ -326,13 +329,13 @@ func BenchmarkDependencies(b *testing.B) {
 		}
 	}
 	m := fsm.New()
-	results := m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{founding(0), {Op: fsm.Upgrade{Level: fsm.MaxLevel}}, c}})
+	results := m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{genesis(), {Op: fsm.Upgrade{Level: fsm.MaxLevel}}, c}})
 	if results[2].Refusal != nil {
 		b.Fatal(results[2].Refusal)
 	}
 	view := m.View()
 	for b.Loop() {
-		plan, refusal := view.Plan(bumpOf(entities[0].ID))
+		plan, refusal := view.Plan(patchOf(entities[0].ID))
 		if refusal != nil || len(plan.Changes) != len(entities) {
 			b.Fatal(refusal, len(plan.Changes))
 		}

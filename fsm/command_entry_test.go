@@ -23,11 +23,11 @@ func frameEntry(stamp uint64, bodies ...[]byte) []byte {
 	for _, b := range bodies {
 		body = append(binary.AppendUvarint(body, uint64(len(b))), b...)
 	}
-	return mendEntry(append([]byte{1, 0, 0, 0, 0, 0}, body...))
+	return fixChecksum(append([]byte{1, 0, 0, 0, 0, 0}, body...))
 }
 
-// mendEntry corrects the checksum.
-func mendEntry(b []byte) []byte {
+// fixChecksum corrects the checksum.
+func fixChecksum(b []byte) []byte {
 	sum := crc32.Checksum(b[:2], crc32.MakeTable(crc32.Castagnoli))
 	binary.LittleEndian.PutUint32(b[2:], crc32.Update(sum, crc32.MakeTable(crc32.Castagnoli), b[6:]))
 	return b
@@ -70,13 +70,13 @@ func TestEntryRoundTrip(t *testing.T) {
 			t.Fatal("encoded again, the entry is other bytes")
 		}
 		for _, c := range want.Commands {
-			body := fsm.EncodeCommand([]byte("before"), c)
+			body := fsm.EncodeCommand([]byte("before"), c) // appends to the buffer
 			again, err := fsm.DecodeCommand(body[len("before"):])
 			if d := cmp.Diff(c, again, cmpopts.EquateEmpty()); err != nil || d != "" {
 				t.Fatal(err, d)
 			}
 		}
-		if throughOwnFrame(want) != string(b) {
+		if documentedLayout(want) != string(b) {
 			t.Fatal("the layout is not the documented one")
 		}
 		if joined, err := fsm.JoinEntry(want.Stamp, bodies(want)); err != nil || !bytes.Equal(b, joined) {
@@ -93,13 +93,13 @@ func bodies(entry fsm.Entry) (all [][]byte) {
 	return all
 }
 
-func throughOwnFrame(entry fsm.Entry) string {
+func documentedLayout(entry fsm.Entry) string {
 	return string(frameEntry(uint64(entry.Stamp), bodies(entry)...))
 }
 
 // bigEntry returns an entry that is large enough to be compressed.
 func bigEntry() fsm.Entry {
-	c := manyEntities(3000)
+	c := rootWithChildren(3000)
 	m := c.Op.(fsm.Migrate)
 	for i := range m.Entities {
 		m.Entities[i].Description = strings.Repeat("text ", 20)
@@ -112,7 +112,7 @@ func bigEntry() fsm.Entry {
 func TestLargeEntriesAreCompressed(t *testing.T) {
 	entry := bigEntry()
 	b := encodeEntry(t, entry)
-	plain := throughOwnFrame(entry) // without compression
+	plain := documentedLayout(entry) // without compression
 	if len(plain) < 256<<10 || len(b) > len(plain)/5 {
 		t.Errorf("an entry of %d bytes takes %d", len(plain), len(b))
 	}
@@ -123,7 +123,7 @@ func TestLargeEntriesAreCompressed(t *testing.T) {
 	if again, err := fsm.DecodeEntry([]byte(plain)); err != nil || cmp.Diff(got, again) != "" {
 		t.Error("not compressed, the entry reads differently:", err)
 	}
-	small := encodeEntry(t, fsm.Entry{Stamp: 1, Commands: []fsm.Command{founding(0)}})
+	small := encodeEntry(t, fsm.Entry{Stamp: 1, Commands: []fsm.Command{genesis()}})
 	if small[1] != 0 { // the byte with the flags
 		t.Error("a small entry is compressed")
 	}
@@ -132,7 +132,9 @@ func TestLargeEntriesAreCompressed(t *testing.T) {
 // TestEveryFlippedBitIsDetected checks that an entry with a flipped bit is never read as a different entry, and that a
 // truncated one is refused.
 func TestEveryFlippedBitIsDetected(t *testing.T) {
-	entries := []fsm.Entry{{}, {Stamp: 1, Commands: []fsm.Command{founding(0)}}, randomEntry(seededDice(1)), randomEntry(seededDice(2)), bigEntry()}
+	entries := []fsm.Entry{
+		{}, {Stamp: 1, Commands: []fsm.Command{genesis()}}, randomEntry(seededDice(1)), randomEntry(seededDice(2)), bigEntry(),
+	}
 	for n, entry := range entries {
 		b := encodeEntry(t, entry)
 		want, err := fsm.DecodeEntry(b)
@@ -162,10 +164,13 @@ func TestEveryFlippedBitIsDetected(t *testing.T) {
 	}
 }
 
-// TestDecodeEntryFaults checks the error for each kind of damaged entry, since nodes react to it. Byte 0 is the format,
-// byte 1 has the flags, and bytes 2 to 5 are the checksum, which mendEntry recomputes.
+// TestDecodeEntryFaults checks the error for each kind of damaged entry, since nodes react to it. Byte 0 is the format, byte 1 has
+// the flags, and bytes 2 to 5 are the checksum, which fixChecksum recomputes. Flag 1 means compression. Byte 6 is the stamp, and
+// byte 7 the number of commands.
+//
+// A case that wants no error has a correct checksum but a malformed body. It decodes, and the machine then refuses it.
 func TestDecodeEntryFaults(t *testing.T) {
-	good := fsm.EncodeCommand(nil, founding(0))
+	good := fsm.EncodeCommand(nil, genesis())
 	frame := func(change func(b []byte) []byte) []byte { return change(frameEntry(1, good)) }
 	for name, row := range map[string]struct {
 		entry []byte
@@ -176,21 +181,21 @@ func TestDecodeEntryFaults(t *testing.T) {
 		"format 0":            {frame(func(b []byte) []byte { b[0] = 0; return b }), fsm.ErrBadEntry},
 		"format 2":            {frame(func(b []byte) []byte { b[0] = 2; return b }), fsm.ErrNewerFormat},
 		"format 2, one byte":  {[]byte{2}, fsm.ErrNewerFormat},
-		"a newer flag":        {frame(func(b []byte) []byte { b[1] = 2; return mendEntry(b) }), fsm.ErrNewerFormat},
-		"all flags":           {frame(func(b []byte) []byte { b[1] = 0xff; return mendEntry(b) }), fsm.ErrNewerFormat},
-		"not compressed":      {frame(func(b []byte) []byte { b[1] = 1; return mendEntry(b) }), nil},
+		"a newer flag":        {frame(func(b []byte) []byte { b[1] = 2; return fixChecksum(b) }), fsm.ErrNewerFormat},
+		"all flags":           {frame(func(b []byte) []byte { b[1] = 0xff; return fixChecksum(b) }), fsm.ErrNewerFormat},
+		"not compressed":      {frame(func(b []byte) []byte { b[1] = 1; return fixChecksum(b) }), nil},
 		"checksum":            {frame(func(b []byte) []byte { b[5]++; return b }), fsm.ErrChecksum},
 		"body":                {frame(func(b []byte) []byte { b[len(b)-1]++; return b }), fsm.ErrChecksum},
-		"trailing byte":       {frame(func(b []byte) []byte { return mendEntry(append(b, 0)) }), nil},
-		"count too large":     {frame(func(b []byte) []byte { b[7] = 2; return mendEntry(b) }), nil},
-		"count forged":        {mendEntry([]byte{1, 0, 0, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}), nil},
-		"long varint":         {mendEntry([]byte{1, 0, 0, 0, 0, 0, 0x81, 0, 0}), nil},
+		"trailing byte":       {frame(func(b []byte) []byte { return fixChecksum(append(b, 0)) }), nil},
+		"count too large":     {frame(func(b []byte) []byte { b[7] = 2; return fixChecksum(b) }), nil},
+		"count forged":        {fixChecksum([]byte{1, 0, 0, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}), nil},
+		"long varint":         {fixChecksum([]byte{1, 0, 0, 0, 0, 0, 0x81, 0, 0}), nil},
 		"a newer command":     {frameEntry(1, []byte{200, 1, 2, 3}), fsm.ErrNewerFormat},
 		"a newer one besides": {frameEntry(1, good, []byte{199, 0, 0, 0, 0}, good), fsm.ErrNewerFormat},
 		"an unused kind":      {frameEntry(1, []byte{15}), fsm.ErrNewerFormat},
 		"a newer level":       {frameEntry(1, fsm.EncodeCommand(nil, fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel + 1}})), fsm.ErrNewerFormat},
-		"compressed, forged":  {mendEntry([]byte{1, 1, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}), nil},
-		"compressed, shorter": {mendEntry([]byte{1, 1, 0, 0, 0, 0, 9, 1, 0, 0, 0xff, 0xff}), nil},
+		"compressed, forged":  {fixChecksum([]byte{1, 1, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}), nil},
+		"compressed, shorter": {fixChecksum([]byte{1, 1, 0, 0, 0, 0, 9, 1, 0, 0, 0xff, 0xff}), nil},
 	} {
 		entry, err := fsm.DecodeEntry(row.entry)
 		if !errors.Is(err, row.want) {
@@ -208,17 +213,17 @@ func TestDecodeEntryFaults(t *testing.T) {
 	}
 }
 
-// TestMalformedCommandIsRefused has malformed commands in an intact entry: the machine refuses and counts them,
-// and carries out the others.
+// TestMalformedCommandIsRefused checks that the machine refuses and counts the malformed commands of an intact entry, and carries
+// out the others.
 func TestMalformedCommandIsRefused(t *testing.T) {
-	good := fsm.EncodeCommand(nil, manyEntities(2))
+	good := fsm.EncodeCommand(nil, rootWithChildren(2))
 	tooMany := fsm.EncodeCommand(nil, fsm.Command{Registry: "r", Op: fsm.Batch{Requests: make([]fsm.Bump, fsm.MaxBatch+1)}})
 	faults := [][]byte{
 		{}, {1}, {byte(fsm.KindPut)}, good[:len(good)-1], append(bytes.Clone(good), 0), tooMany,
 		append(append([]byte{byte(fsm.KindDelete)}, "\x01r\x00\x00"...), 2, 0), // a boolean of 2
 		append([]byte{byte(fsm.KindMigrate)}, "\x01r\x00\x00\x00\x01s\xff\xff\xff\xff\x0f"...),
 	}
-	bodies := [][]byte{fsm.EncodeCommand(nil, founding(0)), good}
+	bodies := [][]byte{fsm.EncodeCommand(nil, genesis()), good}
 	bodies = append(append(bodies, faults...), fsm.EncodeCommand(nil, fsm.Command{Registry: defaultRegistry, Op: fsm.Bump{Scope: fsm.Patch, Cascade: true}}))
 	entry, err := fsm.DecodeEntry(frameEntry(1, bodies...))
 	if err != nil {
@@ -226,6 +231,8 @@ func TestMalformedCommandIsRefused(t *testing.T) {
 	}
 	m := fsm.New()
 	results := m.Apply(1, entry)
+
+	// The first two results are those of the genesis and the import. Item is -1 unless a request of a batch is at fault.
 	for i, result := range results[2 : 2+len(faults)] {
 		if r := result.Refusal; r == nil || r.Code != fsm.CodeInvalidRequest || r.Item != -1 || result.Transaction != nil {
 			t.Errorf("fault %d: %+v", i, result)
@@ -234,6 +241,8 @@ func TestMalformedCommandIsRefused(t *testing.T) {
 			t.Errorf("fault %d has no message", i)
 		}
 	}
+
+	// The bump gets the revision after the import, and raises the root and its two children.
 	if last := results[len(results)-1]; last.Revision != 2 || len(last.Transaction.Changes) != 3 {
 		t.Errorf("the command after them: %+v", last)
 	}

@@ -10,7 +10,10 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// valid returns an entity without findings.
+// validRoot returns a global entity at 1.0.0 without findings.
+func validRoot(id string) fsm.Entity { return valid(id, "") }
+
+// valid returns an entity at 1.0.0 without findings of its own. It is linked to its parent, if it has one.
 func valid(id, parent string) fsm.Entity {
 	e := fsm.Entity{ID: id, Type: fsm.TypeGlobal, CurrentVersion: "1.0.0", UpdateStrategy: fsm.Independent, DisplayName: id,
 		Files: []fsm.File{{Path: "package.json", Pattern: `"version": "(.*)"`}}}
@@ -21,7 +24,7 @@ func valid(id, parent string) fsm.Entity {
 }
 
 func withFile(path, pattern string) fsm.Entity {
-	e := valid("a", "")
+	e := validRoot("a")
 	e.Files = append(e.Files, fsm.File{Path: path, Pattern: pattern})
 	return e
 }
@@ -42,10 +45,10 @@ func findings(r fsm.Report) string {
 	return strings.Join(lines, ", ")
 }
 
-// TestValidate checks what Validate finds in a set of entities. A finding is written as "SEVERITY CODE ENTITY", and
-// only an error makes the set invalid.
+// TestValidate checks what Validate finds in a set of entities. A finding is written as "SEVERITY CODE ENTITY", and only an error
+// makes the set invalid. withFile returns the entity a, with a file that has the given path and pattern.
 func TestValidate(t *testing.T) {
-	root, a, b := valid("root", ""), valid("a", "root"), valid("b", "a") // each with its id and its parent
+	root, a, b := validRoot("root"), valid("a", "root"), valid("b", "a") // each with its id and its parent
 	apiScope := func(e *fsm.Entity) { e.Type = fsm.TypeAPIScope }
 	cliTool := func(e *fsm.Entity) { e.Type = fsm.TypeCLITool }
 	for name, row := range map[string]struct {
@@ -94,12 +97,13 @@ func TestValidate(t *testing.T) {
 	}
 }
 
-// TestValidateEntityLooksAtOneOnly checks that ValidateEntity makes the checks that the machine does not make, and
-// leaves those that need other entities to the machine.
+// TestValidateEntityLooksAtOneOnly checks that ValidateEntity makes the checks that the machine does not make, and leaves those
+// that need other entities to the machine. The key of a case is the expected finding, so a missing parent gives none. A trailing
+// space only keeps two keys apart.
 func TestValidateEntityLooksAtOneOnly(t *testing.T) {
 	for want, e := range map[string]fsm.Entity{
 		"":                     valid("a", "nobody"),
-		"error BAD_VERSION a":  with(valid("a", ""), func(e *fsm.Entity) { e.CurrentVersion = "x" }),
+		"error BAD_VERSION a":  with(validRoot("a"), func(e *fsm.Entity) { e.CurrentVersion = "x" }),
 		"error BAD_PATTERN a":  withFile("a", "("),
 		"error BAD_PATH a":     withFile("..", "(a)"),
 		"info NO_GROUP a":      withFile("a", "a"),
@@ -110,13 +114,13 @@ func TestValidateEntityLooksAtOneOnly(t *testing.T) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
-	absent := with(valid("a", ""), func(e *fsm.Entity) { e.CurrentVersion = "" })
+	absent := with(validRoot("a"), func(e *fsm.Entity) { e.CurrentVersion = "" })
 	if r := fsm.ValidateEntity(&absent); !r.Valid() {
 		t.Error("a put may leave the version out:", r.Errors)
 	}
 }
 
-// TestLongCycle checks that the message stays short.
+// TestLongCycle checks that a cycle of 10,000 parents gives a single error with a short message.
 func TestLongCycle(t *testing.T) {
 	var entities []fsm.Entity
 	for i := range 10_000 {
@@ -157,7 +161,7 @@ func TestShape(t *testing.T) {
 		"default version":   {func(e *fsm.Entity) { e.Files = []fsm.File{{Path: "p", DefaultVersion: long}} }, "files[0].defaultVersion"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := with(valid("a", ""), row.change)
+			e := with(validRoot("a"), row.change)
 			problems := e.Check()
 			if row.path == "" && problems != nil || row.path != "" && (len(problems) != 1 || problems[0].Path != row.path || problems[0].Message == "") {
 				t.Errorf("%v, want one at %q", problems, row.path)
@@ -189,7 +193,8 @@ func TestIDs(t *testing.T) {
 	}
 }
 
-// TestValidateLongChain validates the deepest possible registry. It must not take longer than a broad one.
+// TestValidateLongChain checks that Validate copes with the deepest possible registry, in which each entity is the child of the
+// next. The test measures no time, so a quadratic walk shows only as a very slow run.
 func TestValidateLongChain(t *testing.T) {
 	entities := make([]fsm.Entity, fsm.MaxEntities)
 	for i := range entities {
@@ -198,9 +203,13 @@ func TestValidateLongChain(t *testing.T) {
 	}
 	last := &entities[len(entities)-1]
 	last.ParentVersionID, last.UpdateStrategy = "", fsm.Independent
+
+	// The chain ends in a component, so every entity with a parent is warned that it has no global ancestor.
 	if r := fsm.Validate(entities); !r.Valid() || len(r.Warnings) != len(entities)-1 {
 		t.Errorf("%d errors, %d warnings", len(r.Errors), len(r.Warnings))
 	}
+
+	// Add three errors: a missing parent at the end of the chain, and an absolute path and a bad pattern in e0.
 	last.ParentVersionID = "nobody" // a chain that does not end gives no warning
 	entities[0].Files = []fsm.File{{Path: "/a", Pattern: "("}}
 	if r := fsm.Validate(entities); len(r.Errors) != 3 || r.Errors[0].EntityID != "e0" || len(r.Warnings) != 0 {
@@ -222,7 +231,8 @@ func TestExampleRegistry(t *testing.T) {
 	if report := fsm.Validate(example.Entities); !report.Valid() {
 		t.Fatal(report.Errors)
 	}
-	results := apply(fsm.New(), founding(0), fsm.Command{Registry: defaultRegistry, Op: fsm.Migrate{Source: "test", Entities: example.Entities}}, bumpOf(""))
+	results := apply(fsm.New(), genesis(),
+		fsm.Command{Registry: defaultRegistry, Op: fsm.Migrate{Source: "test", Entities: example.Entities}}, patchOf(""))
 	if len(results[2].Entities) != len(example.Entities) {
 		t.Errorf("%d of %d entities are raised", len(results[2].Entities), len(example.Entities))
 	}

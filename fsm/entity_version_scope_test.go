@@ -56,7 +56,7 @@ func TestIncAsNpm(t *testing.T) {
 	}
 }
 
-// TestRecordedIncrements computes the recorded results again with the npm of this machine.
+// TestRecordedIncrements checks that the npm of this machine still gives the recorded results on which TestIncAsNpm relies.
 func TestRecordedIncrements(t *testing.T) {
 	root, err := exec.Command("npm", "root", "-g").Output()
 	if err != nil {

@@ -125,7 +125,8 @@ func TestScopeNames(t *testing.T) {
 	}
 }
 
-// TestCompareFollowsTheSpecification has the examples of item 11 of SemVer 2.0.0, the smallest first.
+// TestCompareFollowsTheSpecification checks that Compare orders versions by item 11 of SemVer 2.0.0, and ignores build metadata.
+// The list is in ascending order.
 func TestCompareFollowsTheSpecification(t *testing.T) {
 	order := []string{"0.0.0-0", "0.0.0", "1.0.0-1", "1.0.0-2", "1.0.0-11", "1.0.0-100000000000000000000", "1.0.0--", "1.0.0-A", "1.0.0-alpha",
 		"1.0.0-alpha.1", "1.0.0-alpha.beta", "1.0.0-beta", "1.0.0-beta.2", "1.0.0-beta.11", "1.0.0-rc.1", "1.0.0", "1.0.1", "1.2.0", "1.10.0", "2.0.0"}
@@ -220,6 +221,8 @@ func checkOrder(t interface{ Fatalf(string, ...any) }, a, b, c string) {
 	}
 }
 
+// FuzzParseVersion checks that ParseVersion accepts the same texts as the second implementation refParse, that Compare is a total
+// order, and that a parsed version survives printing.
 func FuzzParseVersion(f *testing.F) {
 	for _, s := range []string{"1", "v1.2.3-rc.1+b", "2.1.02", "1.2.x", "-1.0.0", largest, "1.0.0-0a.--.9"} {
 		f.Add(s, "1.0.0", "1.0.0-a")

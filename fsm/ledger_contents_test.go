@@ -6,7 +6,8 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// TestPinsAfterUpgrade checks that a version that was pinned below level 9 can be freed until it is recorded.
+// TestPinsAfterUpgrade checks that a revert cannot free a version that a product contains. Contents that were stored below feature
+// level 9 give no such protection until the version is recorded. Here auth goes from 1.0.0 to 1.1.0, which shop then contains.
 func TestPinsAfterUpgrade(t *testing.T) {
 	pin := fsm.Requirement{Package: fsm.Package{Ecosystem: fsm.ContentsEcosystem, Name: "auth"}, Range: "1.1.0"}
 	product := fsm.Described{EntityID: "shop", Version: "1.0.0", Details: fsm.Details{Commit: "c", Requires: []fsm.Requirement{pin}}}

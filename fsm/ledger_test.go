@@ -75,10 +75,13 @@ func TestBackfill(t *testing.T) {
 
 func commitHash(i int) string { return fmt.Sprintf("%x", sha1.Sum(fmt.Append(nil, i))) }
 
+// machineWithComponents returns a machine at the highest feature level that has imported a root with n children.
+func machineWithComponents(n int) *fsm.Machine { return withVersions(fsm.MaxLevel, n, 0, nil) }
+
 // withVersions returns a machine at a feature level that has made n bumps, spread over some entities.
 func withVersions(level uint64, entities, n int, ref func(int) string) *fsm.Machine {
 	m := fsm.New()
-	apply(m, founding(0), fsm.Command{Op: fsm.Upgrade{Level: level}}, manyEntities(entities))
+	apply(m, genesis(), fsm.Command{Op: fsm.Upgrade{Level: level}}, rootWithChildren(entities))
 	for i := range n {
 		bump := fsm.Bump{Scope: fsm.Patch, EntityID: fmt.Sprint("component:", i%entities), Ref: ref(i)}
 		m.Apply(uint64(i+2), fsm.Entry{Stamp: scriptStart + int64(i), Commands: []fsm.Command{inDefault(bump)}})
@@ -116,6 +119,8 @@ func TestVersionsByRefAndPage(t *testing.T) {
 			f.After, want = last.EntityID+"@"+last.Version, want[len(want)/2+1:]
 		}
 	}
+
+	// A hotfix of 1.0.0 skips the 675 patches that are still taken.
 	far := apply(m, inDefault(fsm.Bump{Scope: fsm.Patch, EntityID: "component:0", From: "1.0.0"}))[0]
 	if got := far.Entities[0].CurrentVersion; got != "1.0.676" {
 		t.Errorf("the next free patch after 675 others is %s", got)
@@ -125,9 +130,9 @@ func TestVersionsByRefAndPage(t *testing.T) {
 // TestTokenCannotFillTheKeyTable checks that a token gets at most half of the idempotency keys that others leave: 50 of
 // 100 for the first, and 25 for the second. The count survives a restore.
 func TestTokenCannotFillTheKeyTable(t *testing.T) {
-	m := withVersions(fsm.MaxLevel, 1, 0, nil)
+	m := machineWithComponents(1)
 	for i, want := range []int{50, 25} {
-		c := bumpOf("component:0")
+		c := patchOf("component:0")
 		c.Actor, c.Grant = fmt.Sprint("team", i), uint64(i+1)
 		apply(m, fsm.Command{Op: fsm.AllowAccess{Grant: fsm.Grant{Name: c.Actor, Secret: fsm.Hash{1, byte(i)}, Rules: []fsm.Rule{{Verb: fsm.VerbBump}}}}})
 		accepted := 0
@@ -150,12 +155,14 @@ func TestHoldsExpire(t *testing.T) {
 	growth := func(level uint64) int {
 		const rounds = 512
 		m := fsm.New()
-		apply(m, founding(10), fsm.Command{Op: fsm.Upgrade{Level: level}}, manyEntities(1))
-		bump, before := bumpOf("component:0"), 0
+		apply(m, genesisKeeping(10), fsm.Command{Op: fsm.Upgrade{Level: level}}, rootWithChildren(1))
+		bump, before := patchOf("component:0"), 0
 		for i := range uint64(2 * rounds) {
 			if i == rounds {
 				before = len(snapshot(t, m.View()))
 			}
+
+			// Each round takes ten minutes and four revisions, which follow the import in revision 1.
 			m.Apply(i+2, fsm.Entry{Stamp: int64(i) * 600_000, Commands: []fsm.Command{
 				inDefault(fsm.Reserve{Bump: bump.Op.(fsm.Bump)}), inDefault(fsm.Abandon{Reservation: 4*i + 2}),
 				bump, inDefault(fsm.Revert{Revision: 4*i + 4}),
@@ -165,7 +172,8 @@ func TestHoldsExpire(t *testing.T) {
 	}
 	old, now := growth(5), growth(fsm.MaxLevel)
 	t.Logf("snapshot bytes for an abandon and a revert: %d at level 5, %d now", old, now)
-	if now > 2*40 {
+	const ledgerEntryBytes = 40 // the allowance for each of the two versions
+	if now > 2*ledgerEntryBytes {
 		t.Error("the state grows by more than two ledger entries")
 	}
 }
@@ -173,12 +181,12 @@ func TestHoldsExpire(t *testing.T) {
 // TestReachFollowsDependencies checks that the reach of a bump counts the entity, its children and their dependents.
 // global:main has 2,000 children, and one of them has a dependent.
 func TestReachFollowsDependencies(t *testing.T) {
-	m := withVersions(fsm.MaxLevel, 2000, 0, nil)
-	dependent := valid("dependent", "")
+	m := machineWithComponents(2000)
+	dependent := validRoot("dependent")
 	dependent.DependsOn = []fsm.Dependency{{ID: "component:0", From: "patch"}}
 	apply(m, inDefault(fsm.Put{Entity: dependent}))
 	for id, want := range map[string]int{"component:0": 2, "component:1": 1, "global:main": 2002} {
-		if got := m.View().Reach(bumpOf(id)); got != want {
+		if got := m.View().Reach(patchOf(id)); got != want {
 			t.Errorf("%s reaches %d entities, want %d", id, got, want)
 		}
 	}

@@ -10,12 +10,12 @@ import (
 // TestGrows checks which commands count as growing the state, and are therefore refused by a full cluster: those that
 // add a version.
 func TestGrows(t *testing.T) {
-	g := grow.New(t, fsm.New(), 0)
+	g := grow.New(t, fsm.New(), keepAll)
 	g.Create(grow.Registry, 2, nil)
 	id := grow.Package(0)
 	once := fsm.Bump{EntityID: id, Scope: fsm.Patch, Ref: "abcdef1", Once: true}
-	bumped := g.Do(grow.Registry, "known", once)                           // 1.0.1
-	reserved := g.Do(grow.Registry, "", fsm.Reserve{Bump: grow.Patch(id)}) // 1.0.2
+	bumped := g.Do(grow.Registry, "known", once)                              // 1.0.1
+	reserved := g.Do(grow.Registry, noKey, fsm.Reserve{Bump: grow.Patch(id)}) // 1.0.2
 	record := func(version string) fsm.Record {
 		return fsm.Record{Versions: []fsm.Recorded{{EntityID: id, Version: version}}}
 	}

@@ -11,14 +11,15 @@ import (
 // atLevel returns a machine of a feature level, with entities that have version 1.0.0.
 func atLevel(level uint64, ids ...string) *fsm.Machine {
 	m := fsm.New()
-	apply(m, founding(0), fsm.Command{Op: fsm.Upgrade{Level: level}})
+	apply(m, genesis(), fsm.Command{Op: fsm.Upgrade{Level: level}})
 	for _, id := range ids {
-		apply(m, fsm.Command{Registry: defaultRegistry, Op: fsm.Put{Entity: valid(id, "")}})
+		apply(m, fsm.Command{Registry: defaultRegistry, Op: fsm.Put{Entity: validRoot(id)}})
 	}
 	return m
 }
 
-// TestBackupOfScopedKeys checks that older releases can read a backup until two registries have used the same key.
+// TestBackupOfScopedKeys checks that a backup needs feature level 8 only once two registries have used the same idempotency key.
+// Until then, older releases can read it.
 func TestBackupOfScopedKeys(t *testing.T) {
 	bump := func(registry, key string) fsm.Command {
 		return fsm.Command{Registry: registry, Key: key, Op: fsm.Bump{EntityID: "a", Scope: fsm.Patch}}
@@ -32,7 +33,7 @@ func TestBackupOfScopedKeys(t *testing.T) {
 	}
 	older, newer, shared := bump(defaultRegistry, "old"), bump(defaultRegistry, "new"), bump("other", "new")
 	m := atLevel(7, "a")
-	apply(m, fsm.Command{Registry: "other", Op: fsm.Put{Entity: valid("a", "")}})
+	apply(m, fsm.Command{Registry: "other", Op: fsm.Put{Entity: validRoot("a")}})
 
 	// A key that is repeated in one registry, or tried in one that does not exist, is not shared.
 	apply(m, older, fsm.Command{Op: fsm.Upgrade{Level: 8}}, older, newer)
@@ -54,8 +55,9 @@ func TestBackupOfScopedKeys(t *testing.T) {
 	}
 }
 
-// TestReplacingProvider checks that from feature level 8, a token can make its entity "mine" the provider of the
-// package lib only if it may also bump the present provider.
+// TestReplacingProvider checks that from feature level 8, a token can make its entity "mine" the provider of the package lib only
+// if it may also bump the present provider. An entity becomes the provider by naming the package in its details. Until one does,
+// the provider is the entity whose id is the package's name.
 func TestReplacingProvider(t *testing.T) {
 	lib := fsm.Package{Ecosystem: "npm", Name: "lib"}
 	for _, c := range []struct {

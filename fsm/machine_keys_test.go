@@ -52,7 +52,8 @@ func TestKeyTellsRequestsApart(t *testing.T) {
 		for j, second := range cases {
 			m := fsm.New()
 			first.Key, second.Key, second.Actor = "key", "key", "somebody else"
-			apply(m, founding(0), fsm.Command{Registry: "r", Op: fsm.Put{Entity: seed}}, fsm.Command{Registry: "s", Op: fsm.Put{Entity: seed}})
+			apply(m, genesis(),
+				fsm.Command{Registry: "r", Op: fsm.Put{Entity: seed}}, fsm.Command{Registry: "s", Op: fsm.Put{Entity: seed}})
 			results := apply(m, first, second)
 			reused := results[1].Refusal != nil && results[1].Refusal.Code == fsm.CodeKeyReused
 			if i == j && !results[1].Replayed || i != j && !reused {
@@ -63,7 +64,7 @@ func TestKeyTellsRequestsApart(t *testing.T) {
 
 	// A nil list and an empty one are the same request.
 	m := fsm.New()
-	apply(m, founding(0), fsm.Command{Registry: "r", Key: "k", Op: fsm.Put{Entity: seed}})
+	apply(m, genesis(), fsm.Command{Registry: "r", Key: "k", Op: fsm.Put{Entity: seed}})
 	seed.Files = empty.Files
 	if again := apply(m, fsm.Command{Registry: "r", Key: "k", Op: fsm.Put{Entity: seed}}); !again[0].Replayed {
 		t.Error("no files and an empty list of files are two requests")
@@ -86,7 +87,7 @@ func TestReplayedPutReturnsWhatWasPut(t *testing.T) {
 		{Registry: "r", Key: "nothing, without a version", Op: fsm.Put{Entity: same}},
 		{Registry: "r", Key: "replace", Op: fsm.Put{Entity: renamed}},
 	}
-	apply(m, founding(0))
+	apply(m, genesis())
 	first := apply(m, puts...)
 	check := func(when string) {
 		for i, again := range apply(m, puts...) {
@@ -105,12 +106,12 @@ func TestReplayedPutReturnsWhatWasPut(t *testing.T) {
 	check("after a delete")
 }
 
-// TestReplayAfterDelete repeats a bump of an entity that was deleted. The result has the version after the
-// bump, and the other fields from the time of the delete.
+// TestReplayAfterDelete checks that a bump is still replayed under its idempotency key after its entity was deleted. The result
+// has the version after the bump, and the other fields from the time of the delete.
 func TestReplayAfterDelete(t *testing.T) {
 	m := fsm.New()
 	bump := fsm.Command{Registry: defaultRegistry, Key: "k", Op: fsm.Bump{Scope: fsm.Minor, EntityID: "component:0", Cascade: true}}
-	first := apply(m, founding(0), manyEntities(1), bump)[2]
+	first := apply(m, genesis(), rootWithChildren(1), bump)[2]
 	apply(m, fsm.Command{Registry: defaultRegistry, Op: fsm.Delete{EntityID: "component:0"}})
 	m = restore(t, snapshot(t, m.View()))
 	again := apply(m, bump)[0]
@@ -140,7 +141,7 @@ func TestKeyShape(t *testing.T) {
 func TestKeysFillRuns(t *testing.T) {
 	const keys, perStep = 9000, 30
 	m := fsm.New()
-	apply(m, founding(0), manyEntities(1))
+	apply(m, genesis(), rootWithChildren(1))
 	stamp, index := int64(1), m.View().Index()
 	for i := range keys {
 		if i%perStep == 0 {

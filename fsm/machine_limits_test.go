@@ -23,9 +23,9 @@ func refusalCode(result fsm.Result) fsm.Code {
 // refusal is not stored under its key.
 func TestRegistryLimit(t *testing.T) {
 	m := fsm.New()
-	apply(m, founding(0))
+	apply(m, genesis())
 	put := func(registry, key string) fsm.Result {
-		return apply(m, fsm.Command{Registry: registry, Key: key, Op: fsm.Put{Entity: valid("a", "")}})[0]
+		return apply(m, fsm.Command{Registry: registry, Key: key, Op: fsm.Put{Entity: validRoot("a")}})[0]
 	}
 	for i := 1; i < fsm.MaxRegistries; i++ { // the default registry is the first
 		if code := refusalCode(put(fmt.Sprint("r", i), "")); code != "" {
@@ -44,11 +44,12 @@ func TestRegistryLimit(t *testing.T) {
 	restore(t, snapshot(t, m.View())) // a state at the limit must be readable
 }
 
-// TestReservationLimit fills a registry with open reservations. One that ends makes room for another.
+// TestReservationLimit checks that a registry with MaxOpen open reservations refuses another, and accepts exactly one more after
+// an abandon.
 func TestReservationLimit(t *testing.T) {
 	m := fsm.New()
-	apply(m, founding(0), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}},
-		fsm.Command{Registry: defaultRegistry, Op: fsm.Put{Entity: valid("a", "")}})
+	apply(m, genesis(), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}},
+		fsm.Command{Registry: defaultRegistry, Op: fsm.Put{Entity: validRoot("a")}})
 	reserve := fsm.Command{Registry: defaultRegistry, Op: fsm.Reserve{Bump: fsm.Bump{Scope: fsm.Minor, EntityID: "a"}}}
 	first := apply(m, slices.Repeat([]fsm.Command{reserve}, fsm.MaxOpen)...)[0]
 	results := apply(m, reserve, fsm.Command{Registry: defaultRegistry, Op: fsm.Abandon{Reservation: first.Revision}}, reserve, reserve)
@@ -63,7 +64,7 @@ func TestReservationLimit(t *testing.T) {
 // replace a lost admin token.
 func TestGrantLimit(t *testing.T) {
 	m := fsm.New()
-	apply(m, founding(0), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}})
+	apply(m, genesis(), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}})
 	allow := func(i int, who fsm.Caller) fsm.Command {
 		grant := fsm.Grant{Name: fmt.Sprint("t", i), Secret: fsm.Hash{1, byte(i), byte(i >> 8)}, Rules: []fsm.Rule{{Verb: fsm.VerbAdmin}}}
 		return fsm.Command{Actor: who.Actor, Grant: who.Grant, Op: fsm.AllowAccess{Grant: grant}}
@@ -82,8 +83,8 @@ func TestGrantLimit(t *testing.T) {
 	}
 }
 
-// TestEntityLimit has the largest and deepest registry: a chain of 100,000 linked entities. Nothing may recurse
-// through it.
+// TestEntityLimit checks that a registry takes MaxEntities entities and no more. They form one chain of 100,000 linked entities,
+// through which nothing may recurse.
 func TestEntityLimit(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	entities := []fsm.Entity{{ID: "e0", Type: fsm.TypeGlobal, CurrentVersion: "1", UpdateStrategy: fsm.Independent}}
@@ -93,12 +94,12 @@ func TestEntityLimit(t *testing.T) {
 	}
 	m := fsm.New()
 	last := fmt.Sprint("e", fsm.MaxEntities-1)
-	results := apply(m, founding(0),
+	results := apply(m, genesis(),
 
 		// An import or a put beyond the limit is refused.
-		fsm.Command{Registry: "over", Op: fsm.Migrate{Source: "s", Entities: append(entities, valid("x", ""))}},
+		fsm.Command{Registry: "over", Op: fsm.Migrate{Source: "s", Entities: append(entities, validRoot("x"))}},
 		fsm.Command{Registry: defaultRegistry, Op: fsm.Migrate{Source: "s", Entities: entities}},
-		fsm.Command{Registry: defaultRegistry, Op: fsm.Put{Entity: valid("one-more", "")}},
+		fsm.Command{Registry: defaultRegistry, Op: fsm.Put{Entity: validRoot("one-more")}},
 
 		// A cascade runs through the whole chain, and closing the chain to a cycle is refused.
 		fsm.Command{Registry: defaultRegistry, Op: fsm.Bump{Scope: fsm.Minor, EntityID: "e0", Cascade: true}},
@@ -106,7 +107,7 @@ func TestEntityLimit(t *testing.T) {
 
 		// After a delete, another entity fits.
 		fsm.Command{Registry: defaultRegistry, Op: fsm.Delete{EntityID: last}},
-		fsm.Command{Registry: defaultRegistry, Op: fsm.Put{Entity: valid("one-more", "")}})
+		fsm.Command{Registry: defaultRegistry, Op: fsm.Put{Entity: validRoot("one-more")}})
 	want := []fsm.Code{"", fsm.CodeInvalidRequest, "", fsm.CodeTooLarge, "", fsm.CodeRegistryInvalid, "", ""}
 	for i, result := range results {
 		if refusalCode(result) != want[i] {
@@ -133,7 +134,7 @@ func TestCommandLimits(t *testing.T) {
 		return b
 	}
 	files := func(n int) fsm.Op {
-		e := valid("b", "")
+		e := validRoot("b")
 		e.Files = make([]fsm.File, n)
 		for i := range e.Files {
 			e.Files[i].Path = "p"
@@ -151,7 +152,8 @@ func TestCommandLimits(t *testing.T) {
 		"reason":   {reason(fsm.MaxReason), reason(fsm.MaxReason + 1)},
 	} {
 		m := fsm.New()
-		apply(m, founding(0), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}}, fsm.Command{Registry: defaultRegistry, Op: fsm.Put{Entity: valid("a", "")}})
+		apply(m, genesis(), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}},
+			fsm.Command{Registry: defaultRegistry, Op: fsm.Put{Entity: validRoot("a")}})
 		for i, op := range ops {
 			c := fsm.Command{Registry: defaultRegistry, Op: op}
 			for how, entry := range map[string]fsm.Entry{"as it is": {Commands: []fsm.Command{c}}, "from the log": throughCodec(t, fsm.Entry{Commands: []fsm.Command{c}})} {
@@ -167,7 +169,7 @@ func TestCommandLimits(t *testing.T) {
 // TestTransactionLimit checks that a batch whose changes are too large in total is refused as a whole, although each of
 // its requests is allowed.
 func TestTransactionLimit(t *testing.T) {
-	c := manyEntities(999)
+	c := rootWithChildren(999)
 	entities := c.Op.(fsm.Migrate).Entities
 	for i := range entities {
 		entities[i].DisplayName = strings.Repeat("x", fsm.MaxText)
@@ -175,7 +177,7 @@ func TestTransactionLimit(t *testing.T) {
 	everything := fsm.Bump{Scope: fsm.Patch, Cascade: true}
 	batch := fsm.Command{Registry: defaultRegistry, Key: "k", Op: fsm.Batch{Requests: slices.Repeat([]fsm.Bump{everything}, fsm.MaxBatch)}}
 	m := fsm.New()
-	apply(m, founding(0), c)
+	apply(m, genesis(), c)
 
 	// The refusal names a request well into the batch, and is not stored under the key.
 	for _, result := range apply(m, batch, batch) {
@@ -220,7 +222,7 @@ func TestEarlyRefusal(t *testing.T) {
 			if c.isSlow {
 				testenv.SkipUnlessLong(t)
 			}
-			migrate := manyEntities(300)
+			migrate := rootWithChildren(300)
 			children := migrate.Op.(fsm.Migrate).Entities[1:]
 			for i := range children {
 				children[i].DisplayName = strings.Repeat("x", fsm.MaxText)
@@ -229,7 +231,7 @@ func TestEarlyRefusal(t *testing.T) {
 				}
 			}
 			m := fsm.New()
-			apply(m, founding(0), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}}, migrate)
+			apply(m, genesis(), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}}, migrate)
 			batch := fsm.Command{Registry: defaultRegistry, Op: fsm.Batch{Requests: slices.Repeat([]fsm.Bump{c.bump}, c.requests)}}
 			if early := m.View().Oversized(batch); early != (c.want != "") {
 				t.Errorf("refused early: %t", early)
@@ -290,7 +292,7 @@ func TestReach(t *testing.T) {
 func TestTooManyKeys(t *testing.T) {
 	m := fsm.New()
 	fsm.SetMaxKeys(m, 3)
-	apply(m, founding(0), manyEntities(1))
+	apply(m, genesis(), rootWithChildren(1))
 	bump := func(key string) fsm.Command {
 		return fsm.Command{Registry: defaultRegistry, Key: key, Op: fsm.Bump{Scope: fsm.Patch, EntityID: "component:0"}}
 	}
@@ -313,8 +315,8 @@ func TestTooManyKeys(t *testing.T) {
 	}
 }
 
-// TestManyIndependentChildren bumps an entity with many children that keep their versions. They must not cost
-// time.
+// TestManyIndependentChildren checks that the cost of planning a bump does not grow with children that keep their versions. It
+// counts allocations instead of time.
 func TestManyIndependentChildren(t *testing.T) {
 	entities := []fsm.Entity{{ID: "root", Type: fsm.TypeGlobal, CurrentVersion: "1.0.0", UpdateStrategy: fsm.Independent}}
 	for i := range 50_000 {
@@ -322,7 +324,7 @@ func TestManyIndependentChildren(t *testing.T) {
 			UpdateStrategy: fsm.Independent, ParentVersionID: "root"})
 	}
 	m := fsm.New()
-	apply(m, founding(0), fsm.Command{Registry: defaultRegistry, Op: fsm.Migrate{Source: "test", Entities: entities}})
+	apply(m, genesis(), fsm.Command{Registry: defaultRegistry, Op: fsm.Migrate{Source: "test", Entities: entities}})
 	bump := fsm.Command{Registry: defaultRegistry, Op: fsm.Bump{Scope: fsm.Patch, EntityID: "root", Cascade: true}}
 	view := m.View()
 	if reach := view.Reach(bump); reach != 1 {
@@ -338,11 +340,12 @@ func TestManyIndependentChildren(t *testing.T) {
 	}
 }
 
-// TestMemoryOfBatch plans a batch that raises a registry many times. It may take three times the memory of its result.
+// TestMemoryOfBatch checks that planning a large batch allocates at most three times the size of its result. Each request raises
+// every entity by one patch, starting from 1.0.0.
 func TestMemoryOfBatch(t *testing.T) {
 	const entities, bumps = 2000, 50
 	m := fsm.New()
-	apply(m, founding(0), manyEntities(entities-1))
+	apply(m, genesis(), rootWithChildren(entities-1))
 	everything := fsm.Bump{Scope: fsm.Patch, Cascade: true}
 	batch := fsm.Command{Registry: defaultRegistry, Op: fsm.Batch{Requests: slices.Repeat([]fsm.Bump{everything}, bumps)}}
 	var before, after runtime.MemStats

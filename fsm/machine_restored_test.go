@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// copyOf writes the state of a machine, and restores it.
-func copyOf(t *testing.T, m *Machine) *Machine {
+// backUpAndRestore writes the state of a machine, and restores it.
+func backUpAndRestore(t *testing.T, m *Machine) *Machine {
 	t.Helper()
 	var backup bytes.Buffer
 	if _, err := m.View().WriteTo(&backup); err != nil {
@@ -45,7 +45,7 @@ func TestSetHistoryKeep(t *testing.T) {
 		// Make seven revisions, of which 2 and 4 are reservations.
 		applyAt(t, m, 1, Genesis{ClusterID: "c1", RegistryID: "main", HistoryKeep: c.before}, Upgrade{MaxLevel}, Put{Entity: *bareEntity("app")},
 			Reserve{Bump: bump}, Commit{Reservation: 2}, Reserve{Bump: bump}, Abandon{Reservation: 4, Reuse: true}, bump, bump)
-		m = copyOf(t, m)
+		m = backUpAndRestore(t, m)
 
 		// 0 means to keep everything, which is refused once transactions have been dropped.
 		if err := m.SetHistoryKeep(0); (err != nil) != (c.before > 0) {
@@ -54,7 +54,7 @@ func TestSetHistoryKeep(t *testing.T) {
 		if err := m.SetHistoryKeep(keep); err != nil {
 			t.Fatal(err)
 		}
-		m = copyOf(t, m)
+		m = backUpAndRestore(t, m)
 
 		// In each case, either the old or the new setting is 1, so only revision 7 is left.
 		r, _ := m.View().Registry("main")
@@ -69,11 +69,12 @@ func TestSetHistoryKeep(t *testing.T) {
 
 		// The state still survives a snapshot after another bump.
 		applyAt(t, m, 2, bump)
-		copyOf(t, m)
+		backUpAndRestore(t, m)
 	}
 }
 
-// A backup of plain bumps has no ledger, so the history is the only record of their versions.
+// TestSetHistoryKeepKeepsTheLedger checks that trimming the history of a restored machine loses no version and no ref. A backup of
+// plain bumps has no ledger, so the history is the only record of their versions.
 func TestSetHistoryKeepKeepsTheLedger(t *testing.T) {
 	const bumps = 20
 	m := New()
@@ -93,12 +94,12 @@ func TestSetHistoryKeepKeepsTheLedger(t *testing.T) {
 	}
 	want := versions(m)
 
-	m = copyOf(t, m)
+	m = backUpAndRestore(t, m)
 	m.backfillStep = 5 // so that the backfill takes several steps
 	if err := m.SetHistoryKeep(2); err != nil {
 		t.Fatal(err)
 	}
-	m = copyOf(t, m)
+	m = backUpAndRestore(t, m)
 	applyAt(t, m, 2, Upgrade{MaxLevel})
 	if got := versions(m); len(want) != bumps+1 || !slices.Equal(got, want) {
 		t.Errorf("the ledger has %q, want %q", got, want)
@@ -117,7 +118,7 @@ func TestResetClock(t *testing.T) {
 	m.ResetClock(in2026)
 
 	// Revert the release of 2036, and bump again.
-	got := applyAt(t, copyOf(t, m), in2026+1, Revert{Revision: 2}, next).Transaction
+	got := applyAt(t, backUpAndRestore(t, m), in2026+1, Revert{Revision: 2}, next).Transaction
 	if got.Timestamp != in2026+1 || got.Changes[0].NewVersion != "2026.0" {
 		t.Errorf("the next bump is %+v", got)
 	}

@@ -33,17 +33,17 @@ func TestSizeFollowsTheHeap(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	for name, fill := range map[string]func(g *grow.Grower){
 		"bumps": func(g *grow.Grower) {
-			g.Repeat(8000, func(id string) { g.Do(grow.Registry, "", grow.Patch(id)) })
+			g.Repeat(8000, func(id string) { g.Do(grow.Registry, noKey, grow.Patch(id)) })
 		},
 		"bumps with reasons and refs": func(g *grow.Grower) {
 			g.Repeat(2000, func(id string) {
-				g.Do(grow.Registry, "", fsm.Bump{EntityID: id, Scope: fsm.Patch, Reason: g.Text(200), Ref: g.Digest()})
+				g.Do(grow.Registry, noKey, fsm.Bump{EntityID: id, Scope: fsm.Patch, Reason: g.Text(200), Ref: g.Digest()})
 			})
 		},
 		"cascades": func(g *grow.Grower) {
 			g.Create(grow.Registry, 100, nil)
 			for range 100 {
-				g.Do(grow.Registry, "", fsm.Bump{Scope: fsm.Patch, Cascade: true})
+				g.Do(grow.Registry, noKey, fsm.Bump{Scope: fsm.Patch, Cascade: true})
 			}
 		},
 		"releases": func(g *grow.Grower) {
@@ -75,7 +75,7 @@ func TestSizeFollowsTheHeap(t *testing.T) {
 		"deleted registries": func(g *grow.Grower) {
 			for i := range 1000 {
 				g.Create(fmt.Sprint("team-", i), 5, nil)
-				g.Do(fmt.Sprint("team-", i), "", fsm.DeleteRegistry{})
+				g.Do(fmt.Sprint("team-", i), noKey, fsm.DeleteRegistry{})
 			}
 		},
 		"idempotency keys": func(g *grow.Grower) {
@@ -91,19 +91,19 @@ func TestSizeFollowsTheHeap(t *testing.T) {
 		},
 		"reverts": func(g *grow.Grower) {
 			g.Repeat(1000, func(id string) {
-				bumped := g.Do(grow.Registry, "", fsm.Bump{EntityID: id, Scope: fsm.Minor})
-				g.Do(grow.Registry, "", fsm.Revert{Revision: bumped.Revision})
+				bumped := g.Do(grow.Registry, noKey, fsm.Bump{EntityID: id, Scope: fsm.Minor})
+				g.Do(grow.Registry, noKey, fsm.Revert{Revision: bumped.Revision})
 			})
 		},
 		"audit log": func(g *grow.Grower) {
 			for range 5000 {
-				g.Do("", "", fsm.Audit{Action: "member.add", Subject: g.Digest(), Detail: g.Text(100)})
+				g.Do("", noKey, fsm.Audit{Action: "member.add", Subject: g.Digest(), Detail: g.Text(100)})
 			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			grown, grownHeap := measureHeap(t, func() *fsm.Machine {
-				g := grow.New(t, fsm.New(), 0)
+				g := grow.New(t, fsm.New(), keepAll)
 				fill(g)
 				return g.Machine
 			})
@@ -123,7 +123,8 @@ func TestSizeFollowsTheHeap(t *testing.T) {
 	}
 }
 
-// TestSizeSurvivesRestore compares the running count with that of a restore, which starts from nothing.
+// TestSizeSurvivesRestore checks that the size which a machine keeps up to date during random commands equals the size that a
+// restore counts from scratch.
 func TestSizeSurvivesRestore(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := fsm.New()
@@ -143,7 +144,7 @@ func TestSizeFalls(t *testing.T) {
 	}{
 		"a registry is deleted": {
 			grow:   func(g *grow.Grower) { g.Create("team", 100, nil); g.Release("team", grow.Package(0)) },
-			shrink: func(g *grow.Grower) { g.Do("team", "", fsm.DeleteRegistry{}) },
+			shrink: func(g *grow.Grower) { g.Do("team", noKey, fsm.DeleteRegistry{}) },
 		},
 		"an entity is deleted": {
 			grow: func(g *grow.Grower) {
@@ -153,7 +154,7 @@ func TestSizeFalls(t *testing.T) {
 					}
 				})
 			},
-			shrink: func(g *grow.Grower) { g.Do(grow.Registry, "", fsm.Delete{EntityID: grow.Package(0)}) },
+			shrink: func(g *grow.Grower) { g.Do(grow.Registry, noKey, fsm.Delete{EntityID: grow.Package(0)}) },
 		},
 		"idempotency keys expire": {
 			grow:   func(g *grow.Grower) { g.Repeat(200, func(string) { g.Do(grow.Registry, g.Digest(), fsm.Freeze{}) }) },
@@ -168,7 +169,7 @@ func TestSizeFalls(t *testing.T) {
 					g.Do(grow.Registry, g.Digest(), fsm.Commit{Reservation: reserved.Revision})
 				})
 			},
-			shrink: func(g *grow.Grower) { g.WaitADay(); g.Do(grow.Registry, "", grow.Patch(grow.Package(0))) },
+			shrink: func(g *grow.Grower) { g.WaitADay(); g.Do(grow.Registry, noKey, grow.Patch(grow.Package(0))) },
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -34,24 +34,30 @@ func finishOnly(t *testing.T, u *fsm.Undo) (*fsm.Machine, fsm.Undone) {
 	return m, undone
 }
 
-// TestUndoOnly takes one registry back across an upgrade, the expiry of its keys, and enough transactions to seal blocks.
+// TestUndoOnly checks that an undo of the registry shop alone keeps its undone version taken, forgets the idempotency key of that
+// bump, and leaves the keys of other registries alone. The undone period includes an upgrade and the expiry of an earlier key.
 func TestUndoOnly(t *testing.T) {
 	for _, c := range []struct {
 		level, historyKeep uint64
 		deletes            bool
 	}{
-		{fsm.LedgerLevel - 1, 0, true},
-		{fsm.LedgerLevel - 1, 3, false},
-		{fsm.MaxLevel, 0, false},
-		{fsm.MaxLevel, 3, true},
+		{level: fsm.LedgerLevel - 1, historyKeep: 0, deletes: true},
+		{level: fsm.LedgerLevel - 1, historyKeep: 3},
+		{level: fsm.MaxLevel, historyKeep: 0},
+		{level: fsm.MaxLevel, historyKeep: 3, deletes: true},
 	} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
-			m := smallMachine(c.historyKeep, 2)
+			m := smallMachine(setup{historyKeep: c.historyKeep, bumps: 2})
 			m.Apply(systemEntry(m, fsm.Upgrade{Level: c.level}, fsm.Put{Entity: entityAtVersion("app", "1.0.0")}))
+
+			// This is kept: app goes to 1.1.0, and then gets enough patches to fill several blocks of history.
 			m.Apply(keyedEntry(m, "early", minorOf("app")))
 			for range 3000 {
 				m.Apply(systemEntry(m, fsm.Bump{EntityID: "app", Scope: fsm.Patch}))
 			}
+
+			// The rest is undone in shop, where the key "late" releases 1.2.0. smallMachine has made the registry "other", with the
+			// entity a.
 			u := fsm.NewUndo(m, "noon")
 			u.Only([]string{"shop"})
 			for range 150 { // more than a day
@@ -84,9 +90,11 @@ func TestUndoOnly(t *testing.T) {
 	}
 }
 
-// TestUndoOnlyDeletion has a bump in the same entry as the deletion, which no time could tell apart.
+// TestUndoOnlyDeletion checks that undoing the deletion of a registry keeps everything before it, even a bump in the same log
+// entry, which has the same time. That bump takes app from 1.0.0 to 1.1.0 in revision 2. The second deletion is refused, and does
+// not count.
 func TestUndoOnlyDeletion(t *testing.T) {
-	m := machineWithApp(0)
+	m := machineWithApp()
 	u := fsm.NewUndo(m, "")
 	u.OnlyDeletions([]string{"shop"})
 	u.Apply(systemEntry(m, minorOf("app"), fsm.DeleteRegistry{}, fsm.DeleteRegistry{}))
@@ -100,10 +108,13 @@ func TestUndoOnlyDeletion(t *testing.T) {
 	}
 }
 
-// TestUndoOnlyKeepsEarlierKeys has three keys, of which another registry takes one after the deletion.
+// TestUndoOnlyKeepsEarlierKeys checks that a deleted registry returns with its idempotency keys, except for one that another
+// registry has used since. A rerun with that key gets a new version, and the report says so.
 func TestUndoOnlyKeepsEarlierKeys(t *testing.T) {
 	reserve := fsm.Reserve{Bump: minorOf("app")}
-	m := machineWithApp(0)
+	m := machineWithApp()
+
+	// The three keys get 1.1.0, 1.2.0 and 1.3.0, in the revisions 2 to 4.
 	m.Apply(keyedEntry(m, "bump", minorOf("app")))
 	m.Apply(keyedEntry(m, "kept", reserve))
 	m.Apply(keyedEntry(m, "taken", reserve))
@@ -128,10 +139,11 @@ func TestUndoOnlyKeepsEarlierKeys(t *testing.T) {
 	}
 }
 
-// TestUndoOnlyIsAnotherHistory deletes the registry again after it has returned. If that continued the first history, a second
-// restore would bring back the state before the first deletion.
+// TestUndoOnlyIsAnotherHistory checks that a cluster in which a deleted registry has returned does not count as a continuation of
+// the old cluster, even after the registry is deleted again. Otherwise, a second restore would bring back the state before the
+// first deletion.
 func TestUndoOnlyIsAnotherHistory(t *testing.T) {
-	old := machineWithApp(0)
+	old := machineWithApp()
 	u := fsm.NewUndo(old, "")
 	u.OnlyDeletions([]string{"shop"})
 	u.Apply(systemEntry(old, fsm.DeleteRegistry{}))
@@ -146,18 +158,19 @@ func TestUndoOnlyIsAnotherHistory(t *testing.T) {
 	}
 }
 
-// TestUndoOnlyNeedsTheDeletion has a refused deletion in the log, and then the real one in a gap.
+// TestUndoOnlyNeedsTheDeletion checks that the deletion of a registry can be undone only if the log has it. Neither a refused
+// deletion nor one in a gap of the log will do.
 func TestUndoOnlyNeedsTheDeletion(t *testing.T) {
-	m := machineWithApp(0)
+	m := machineWithApp()
 	u := fsm.NewUndo(m, "")
 	u.OnlyDeletions([]string{"shop"})
 	index, refused := systemEntry(m, fsm.DeleteRegistry{})
-	refused.Commands[0].IfMatch = new(uint64(99))
+	refused.Commands[0].IfMatch = new(uint64(99)) // not the registry's revision
 	u.Apply(index, refused)
 	if _, err := u.Graft(); !strings.Contains(fmt.Sprint(err), "has not been deleted") {
 		t.Errorf("before the deletion, got the error %v", err)
 	}
-	if err := u.SkipTo(machineWithApp(0, minorOf("app"), fsm.DeleteRegistry{})); err != nil {
+	if err := u.SkipTo(machineWithApp(minorOf("app"), fsm.DeleteRegistry{})); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := u.Graft(); !strings.Contains(fmt.Sprint(err), "deleted during a gap") {
@@ -165,10 +178,11 @@ func TestUndoOnlyNeedsTheDeletion(t *testing.T) {
 	}
 }
 
-// TestUndoOnlyAcrossHistoryKeep deletes a registry, and then restores the cluster with another setting.
+// TestUndoOnlyAcrossHistoryKeep checks that a deleted registry returns with the cluster's present history-keep, if a restore has
+// changed the setting since. A registry that was trimmed cannot return to a cluster that keeps everything.
 func TestUndoOnlyAcrossHistoryKeep(t *testing.T) {
 	undo := func(before, after uint64) *fsm.Undo {
-		m := machineWithApp(before, fsm.Reserve{Bump: minorOf("app")}, fsm.Commit{Reservation: 2}, minorOf("app"), minorOf("app"))
+		m := machineWithAppKeeping(before, fsm.Reserve{Bump: minorOf("app")}, fsm.Commit{Reservation: 2}, minorOf("app"), minorOf("app"))
 		u := fsm.NewUndo(m, "")
 		u.OnlyDeletions([]string{"shop"})
 		u.Apply(systemEntry(m, fsm.DeleteRegistry{}))
@@ -178,13 +192,15 @@ func TestUndoOnlyAcrossHistoryKeep(t *testing.T) {
 		}
 		return u
 	}
-	m, _ := finishOnly(t, undo(0, 2))
+
+	// The registry has five revisions. Keeping two leaves 4 and 5, but the reservation of revision 2 stays readable.
+	m, _ := finishOnly(t, undo(keepAll, 2))
 	r, _ := m.View().Registry("shop")
 	if _, err := r.Reservation(2); err != nil || r.OldestRevision() != 4 {
 		t.Errorf("the history begins at revision %d, and reading the reservation gives %v; want 4 and no error", r.OldestRevision(), err)
 	}
 
-	u := undo(2, 0)
+	u := undo(2, keepAll)
 	graft, _ := u.Graft()
 	if _, err := u.Finish(restore(t, snapshot(t, graft)), "undone", 0); !strings.Contains(fmt.Sprint(err), "--history-keep is needed") {
 		t.Errorf("a trimmed registry in a cluster that keeps everything gives the error %v", err)

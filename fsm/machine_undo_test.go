@@ -28,22 +28,33 @@ func entityAtVersion(id, version string) fsm.Entity {
 
 func minorOf(id string) fsm.Bump { return fsm.Bump{EntityID: id, Scope: fsm.Minor} }
 
+// renaming returns a command that continues an entity under another id. If that id exists, the two entities merge.
 func renaming(oldID, newID string) fsm.Apply {
 	renamed := entityAtVersion(newID, "1.0.0")
 	renamed.Formerly = &oldID
 	return fsm.Apply{Entities: []fsm.Entity{renamed}, Delete: []string{oldID}}
 }
 
-// machineWithApp returns a machine that has created app 1.0.0 in revision 1, and then run more commands.
-func machineWithApp(historyKeep uint64, ops ...fsm.Op) *fsm.Machine {
-	m := smallMachine(historyKeep, 0)
+// machineWithApp returns a machine whose registry "shop" has created app 1.0.0 in revision 1, and then run more commands.
+func machineWithApp(ops ...fsm.Op) *fsm.Machine { return machineWithAppKeeping(keepAll, ops...) }
+
+// machineWithAppKeeping is machineWithApp with a history-keep.
+func machineWithAppKeeping(historyKeep uint64, ops ...fsm.Op) *fsm.Machine {
+	m := smallMachine(setup{historyKeep: historyKeep})
 	m.Apply(systemEntry(m, fsm.Upgrade{Level: fsm.MaxLevel}, fsm.Put{Entity: entityAtVersion("app", "1.0.0")}))
 	m.Apply(systemEntry(m, ops...))
 	return m
 }
 
-// undoLater undoes commands, which are in one entry or in a gap of the log.
-func undoLater(t *testing.T, m *fsm.Machine, inGap bool, ops ...fsm.Op) (*fsm.Machine, fsm.Undone) {
+// applyAndUndo applies commands in one log entry, and undoes them. It returns the restored machine and the report.
+func applyAndUndo(t *testing.T, m *fsm.Machine, ops ...fsm.Op) (*fsm.Machine, fsm.Undone) {
+	t.Helper()
+	return applyAndUndoMaybeInGap(t, m, false, ops...)
+}
+
+// applyAndUndoMaybeInGap is applyAndUndo, except that with inGap the commands fall into a gap of the log. The undo then sees only the state
+// after them.
+func applyAndUndoMaybeInGap(t *testing.T, m *fsm.Machine, inGap bool, ops ...fsm.Op) (*fsm.Machine, fsm.Undone) {
 	t.Helper()
 	kept := snapshot(t, m.View())
 	u := fsm.NewUndo(m, "noon")
@@ -159,7 +170,7 @@ func TestUndoKeepsVersionsTaken(t *testing.T) {
 		// The result is the same whether the undo reads the commands, or only the state after a gap in the log.
 		for _, inGap := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/inGap=%t", name, inGap), func(t *testing.T) {
-				m, _ := undoLater(t, machineWithApp(0, c.kept...), inGap, c.undone...)
+				m, _ := applyAndUndoMaybeInGap(t, machineWithApp(c.kept...), inGap, c.undone...)
 
 				results := m.Apply(systemEntry(m, c.then...))
 
@@ -184,8 +195,9 @@ func undoneNames(versions []fsm.UndoneVersion) (names []string) {
 	return names
 }
 
-// TestUndoReport checks that an undo reports what it has undone and which reverts and releases to redo, and that it
-// appears in the audit log.
+// TestUndoReport checks that an undo reports what it has undone and which reverts and releases to redo, and that it appears in the
+// audit log. In redo, the first pair of brackets has the versions to revert and the second those to record, each as
+// REGISTRY/ENTITY@VERSION.
 func TestUndoReport(t *testing.T) {
 	type ops = []fsm.Op
 	minor, free := minorOf("app"), fsm.Revert{Revision: 2, Reuse: true}
@@ -198,30 +210,56 @@ func TestUndoReport(t *testing.T) {
 		redo         string // the versions to revert, and those to record
 		says         string // is in a change or a note
 	}{
-		"releases":           {nil, ops{minor, minor, fsm.Reserve{Bump: minor}}, "[] [shop/app@1.1.0 shop/app@1.2.0]", "reserve [app@1.3.0]"},
-		"reverts":            {ops{minor, minor}, ops{fsm.Revert{Revision: 3}, free}, "[shop/app@1.2.0 shop/app@1.1.0] []", "app@1.2.0 (back to 1.1.0)"},
-		"a reverted release": {nil, ops{minor, fsm.Revert{Revision: 2}}, "[] []", "bump [app@1.1.0]"},
-		"a reverted revert":  {ops{minor, fsm.Revert{Revision: 2}}, ops{fsm.Revert{Revision: 3}}, "[] []", "app@1.1.0 in registry shop is reverted again"},
+		"releases": {
+			undone: ops{minor, minor, fsm.Reserve{Bump: minor}}, redo: "[] [shop/app@1.1.0 shop/app@1.2.0]", says: "reserve [app@1.3.0]",
+		},
+		"reverts": {
+			kept:   ops{minor, minor},
+			undone: ops{fsm.Revert{Revision: 3}, free},
+			redo:   "[shop/app@1.2.0 shop/app@1.1.0] []",
+			says:   "app@1.2.0 (back to 1.1.0)",
+		},
+		"a reverted release": {undone: ops{minor, fsm.Revert{Revision: 2}}, redo: "[] []", says: "bump [app@1.1.0]"},
+		"a reverted revert": {
+			kept:   ops{minor, fsm.Revert{Revision: 2}},
+			undone: ops{fsm.Revert{Revision: 3}},
+			redo:   "[] []",
+			says:   "app@1.1.0 in registry shop is reverted again",
+		},
 		"a partial revert": {
-			ops{fsm.Put{Entity: entityAtVersion("lib", "2.0.0")}, fsm.Batch{Requests: []fsm.Bump{minor, minorOf("lib")}}},
-			ops{minorOf("lib"), fsm.Revert{Revision: 3, Rest: true}}, "[] [shop/lib@2.2.0]", "app@1.1.0 in registry shop was reverted without the rest",
+			kept:   ops{fsm.Put{Entity: entityAtVersion("lib", "2.0.0")}, fsm.Batch{Requests: []fsm.Bump{minor, minorOf("lib")}}},
+			undone: ops{minorOf("lib"), fsm.Revert{Revision: 3, Rest: true}},
+			redo:   "[] [shop/lib@2.2.0]",
+			says:   "app@1.1.0 in registry shop was reverted without the rest",
 		},
-		"a reused version": {ops{minor}, ops{free, minor}, "[] []", "app@1.1.0 in registry shop was freed later"},
-		"a rename":         {nil, ops{rename, minorOf("web")}, "[] [shop/app@1.1.0]", "app (renamed to web)"},
-		"a later entity":   {nil, ops{fsm.Put{Entity: entityAtVersion("lib", "2.0.0")}, minorOf("lib")}, "[] [shop/lib@2.1.0 2.0.0]", "put [lib@2.0.0]"},
+		"a reused version": {
+			kept: ops{minor}, undone: ops{free, minor}, redo: "[] []", says: "app@1.1.0 in registry shop was freed later",
+		},
+		"a rename": {undone: ops{rename, minorOf("web")}, redo: "[] [shop/app@1.1.0]", says: "app (renamed to web)"},
+		"a later entity": {
+			undone: ops{fsm.Put{Entity: entityAtVersion("lib", "2.0.0")}, minorOf("lib")},
+			redo:   "[] [shop/lib@2.1.0 2.0.0]",
+			says:   "put [lib@2.0.0]",
+		},
 		"a former id that returned": {
-			ops{rename, fsm.Delete{EntityID: "web"}}, ops{fsm.Put{Entity: entityAtVersion("web", "2.0.0")}, minorOf("web"), renaming("web", "app")},
-			"[] [shop/web@2.1.0 2.0.0]", "bump [web@2.1.0]",
+			kept:   ops{rename, fsm.Delete{EntityID: "web"}},
+			undone: ops{fsm.Put{Entity: entityAtVersion("web", "2.0.0")}, minorOf("web"), renaming("web", "app")},
+			redo:   "[] [shop/web@2.1.0 2.0.0]",
+			says:   "bump [web@2.1.0]",
 		},
-		"a deleted registry": {ops{minor}, ops{minor, fsm.DeleteRegistry{}}, "[] [shop/app@1.2.0]", "registry.delete [shop]"},
+		"a deleted registry": {
+			kept: ops{minor}, undone: ops{minor, fsm.DeleteRegistry{}}, redo: "[] [shop/app@1.2.0]", says: "registry.delete [shop]",
+		},
 	} {
-		m, undone := undoLater(t, machineWithApp(0, c.kept...), false, c.undone...)
+		m, undone := applyAndUndo(t, machineWithApp(c.kept...), c.undone...)
 		if got := fmt.Sprint(undoneNames(undone.Reverted), undoneNames(undone.Released)); got != c.redo {
 			t.Errorf("%s: got the versions %s, want %s", name, got, c.redo)
 		}
 		if got := fmt.Sprint(undone.Changes, undone.Notes); !strings.Contains(got, c.says) {
 			t.Errorf("%s: got %s, want %q in it", name, got, c.says)
 		}
+
+		// applyAndUndo calls the time to which it returns "noon".
 		log := m.View().AuditLog()
 		if last := log[len(log)-1]; last.Detail != "restored to the state of noon" || last.Timestamp <= undone.Changes[0].Timestamp {
 			t.Errorf("%s: the audit log ends with %+v, want the undo with the time of the restore", name, last)
@@ -238,7 +276,7 @@ func TestUndoOfRenamesWithAnotherScheme(t *testing.T) {
 	semantic.Scheme = "semver"
 
 	// Undo all of this: a is created with PEP 440 and deleted, continues as b, and changes to SemVer.
-	m, _ := undoLater(t, machineWithApp(0), false, fsm.Put{Entity: wheel}, fsm.Delete{EntityID: "a"}, fsm.Put{Entity: renamed},
+	m, _ := applyAndUndo(t, machineWithApp(), fsm.Put{Entity: wheel}, fsm.Delete{EntityID: "a"}, fsm.Put{Entity: renamed},
 		fsm.Bump{EntityID: "b", Version: "2.0.0"}, fsm.Put{Entity: semantic})
 	if m.Apply(systemEntry(m, fsm.Put{Entity: wheel}))[0].Refusal == nil {
 		t.Error("the first version of the former id was handed out again")
@@ -255,25 +293,26 @@ func TestUndoOfRaisedCounter(t *testing.T) {
 	raise := fsm.Bump{EntityID: "build", Version: "1041"}
 	for _, inGap := range []bool{false, true} {
 		// The counter goes from 41 to 42, 1041 and 1042.
-		_, undone := undoLater(t, machineWithApp(0, create), inGap, next, raise, next)
+		_, undone := applyAndUndoMaybeInGap(t, machineWithApp(create), inGap, next, raise, next)
 		if len(undone.Doubts) != 1 || !strings.Contains(undone.Doubts[0], "tesd record build 1042 --registry shop") {
 			t.Errorf("in a gap: %t: an undone raise gives the doubts %q, want the advice to record 1042", inGap, undone.Doubts)
 		}
 
 		// The creation of the counter is undone too.
-		_, undone = undoLater(t, machineWithApp(0), inGap, create, raise)
+		_, undone = applyAndUndoMaybeInGap(t, machineWithApp(), inGap, create, raise)
 		if len(undone.Doubts) != 1 || !strings.Contains(undone.Doubts[0], "create the counter again") {
 			t.Errorf("in a gap: %t: a later counter gives the doubts %q, want the advice to create it first", inGap, undone.Doubts)
 		}
 
 		// A jump that is kept needs no warning.
-		_, undone = undoLater(t, machineWithApp(0, create, raise), inGap, next, next)
+		_, undone = applyAndUndoMaybeInGap(t, machineWithApp(create, raise), inGap, next, next)
 		if undone.Doubts != nil {
 			t.Errorf("in a gap: %t: consecutive numbers give the doubts %q, want none", inGap, undone.Doubts)
 		}
 
 		// Neither does one that was reverted or only reserved.
-		_, undone = undoLater(t, machineWithApp(0, create), inGap, raise, fsm.Revert{Revision: 3}, fsm.Reserve{Bump: fsm.Bump{EntityID: "build", Version: "99"}})
+		_, undone = applyAndUndoMaybeInGap(t, machineWithApp(create), inGap,
+			raise, fsm.Revert{Revision: 3}, fsm.Reserve{Bump: fsm.Bump{EntityID: "build", Version: "99"}})
 		if undone.Doubts != nil {
 			t.Errorf("in a gap: %t: a reverted and a reserved number give the doubts %q, want none", inGap, undone.Doubts)
 		}
@@ -282,13 +321,14 @@ func TestUndoOfRaisedCounter(t *testing.T) {
 
 // TestUndoOfDeletedRegistry checks that an undo brings back a deleted registry, and keeps the undone version 1.1.0 taken.
 func TestUndoOfDeletedRegistry(t *testing.T) {
-	m, _ := undoLater(t, machineWithApp(0), false, minorOf("app"), fsm.DeleteRegistry{})
+	m, _ := applyAndUndo(t, machineWithApp(), minorOf("app"), fsm.DeleteRegistry{})
 	if got := m.Apply(systemEntry(m, minorOf("app")))[0].Entities[0].CurrentVersion; got != "1.2.0" {
 		t.Errorf("the next version is %s, want 1.2.0", got)
 	}
 
 	// If the deletion is in a gap of the log, the undo cannot know the registry's last versions, and warns.
-	if _, undone := undoLater(t, machineWithApp(0), true, fsm.DeleteRegistry{}); len(undone.Doubts) != 1 {
+	const inGap = true
+	if _, undone := applyAndUndoMaybeInGap(t, machineWithApp(), inGap, fsm.DeleteRegistry{}); len(undone.Doubts) != 1 {
 		t.Errorf("a deletion in a gap gives the doubts %q, want one", undone.Doubts)
 	}
 }
@@ -296,7 +336,7 @@ func TestUndoOfDeletedRegistry(t *testing.T) {
 // TestUndoOfUpgradedAndDeletedRegistry checks that the undone version 1.1.0 stays taken if its registry got a ledger only
 // in the entry that also deleted the registry.
 func TestUndoOfUpgradedAndDeletedRegistry(t *testing.T) {
-	later := smallMachine(0, 0)
+	later := smallMachine(setup{})
 	later.Apply(systemEntry(later, fsm.Upgrade{Level: fsm.LedgerLevel - 1}, fsm.Put{Entity: entityAtVersion("app", "1.0.0")}))
 	m := restore(t, snapshot(t, later.View()))
 	u := fsm.NewUndo(later, "noon")
@@ -311,7 +351,8 @@ func TestUndoOfUpgradedAndDeletedRegistry(t *testing.T) {
 	}
 }
 
-// TestUndoRevivesNoAccess checks that an undo neither brings back a revoked right nor keeps one that was granted later.
+// TestUndoRevivesNoAccess checks that an undo neither brings back a revoked right nor keeps one that was granted later. The
+// remaining grants are written as NAME[RULES].
 func TestUndoRevivesNoAccess(t *testing.T) {
 	type ops = []fsm.Op
 	allow := func(name string, rules ...string) fsm.Op {
@@ -358,11 +399,11 @@ func TestUndoRevivesNoAccess(t *testing.T) {
 		{
 			name:   "the only admin came later, and leaves a placeholder",
 			undone: ops{root, lock},
-			want:   "anonymous[] unusable-admin-3[admin]",
+			want:   "anonymous[] unusable-admin-3[admin]", // the undo is the third change of access
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			m, _ := undoLater(t, machineWithApp(0, c.kept...), false, c.undone...)
+			m, _ := applyAndUndo(t, machineWithApp(c.kept...), c.undone...)
 			var grants []string
 			for _, g := range m.View().Grants() {
 				grants = append(grants, fmt.Sprint(g.Name, g.Rules))
@@ -374,11 +415,12 @@ func TestUndoRevivesNoAccess(t *testing.T) {
 	}
 }
 
-// TestCheckDescent rolls a cluster back, and lets it overtake the lost state with the same versions.
+// TestCheckDescent checks that a cluster that continued from a state counts as its descendant, and that one which lost the state's
+// last command in a rollback does not. Ten more bumps must not hide the loss, even if they hand out the same versions.
 func TestCheckDescent(t *testing.T) {
 	for _, historyKeep := range []uint64{0, 2} {
 		for _, lost := range []fsm.Op{minorOf("app"), fsm.Freeze{Frozen: true}, fsm.DeleteRegistry{}} {
-			continued, rolledBack := machineWithApp(historyKeep, lost), machineWithApp(historyKeep)
+			continued, rolledBack := machineWithAppKeeping(historyKeep, lost), machineWithAppKeeping(historyKeep)
 			older := continued.View()
 			for range 10 {
 				continued.Apply(systemEntry(continued, minorOf("app")))
@@ -394,15 +436,17 @@ func TestCheckDescent(t *testing.T) {
 	}
 }
 
-// TestUndoDatesOverlappingReleases records two undone releases as the report says. As before the undo, 1.1.0 must lack the hotfix.
+// TestUndoDatesOverlappingReleases checks that an undo reports release times which keep a hotfix apart from a release that
+// overlapped it. app 1.1.0 and the hotfix 1.0.1 are undone, and recorded with those times. A comparison of 1.0.0 with 1.1.0 must
+// then list 1.0.1 as Later, which means that 1.1.0 does not include it.
 func TestUndoDatesOverlappingReleases(t *testing.T) {
 	minor, hotfix := minorOf("app"), fsm.Bump{EntityID: "app", Scope: fsm.Patch}
 	for name, ops := range map[string][]fsm.Op{
 		"the hotfix began later":    {fsm.Reserve{Bump: minor}, hotfix, fsm.Commit{Reservation: 2}},
 		"the hotfix finished later": {fsm.Reserve{Bump: hotfix}, minor, fsm.Commit{Reservation: 2}},
 	} {
-		for kept := range 2 {
-			later := machineWithApp(0, ops[:kept]...)
+		for kept := range 2 { // the reservation is undone too, or kept
+			later := machineWithApp(ops[:kept]...)
 			m := restore(t, snapshot(t, later.View()))
 			u := fsm.NewUndo(later, "noon")
 			for _, op := range ops[kept:] {
@@ -416,7 +460,8 @@ func TestUndoDatesOverlappingReleases(t *testing.T) {
 				m.Apply(systemEntry(m, fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: v.Version, ReleasedAt: v.ReleasedAt}}}))
 			}
 			r, _ := m.View().Registry("shop")
-			all, _, err := r.Compare(fsm.EntityVersion{EntityID: "app", Version: "1.0.0"}, fsm.EntityVersion{EntityID: "app", Version: "1.1.0"}, false)
+			from, to := fsm.EntityVersion{EntityID: "app", Version: "1.0.0"}, fsm.EntityVersion{EntityID: "app", Version: "1.1.0"}
+			all, _, err := r.Compare(from, to, withoutDetails)
 			if err != nil || len(all[0].Later) != 1 {
 				t.Errorf("%s, with %d commands kept: got %+v (%v), want 1.0.1 as a later version", name, kept, all, err)
 			}

@@ -14,7 +14,7 @@ import (
 // longHistory bumps two entities, one of them rarely. It returns the revisions of the rare one.
 func longHistory(keep uint64, bumps int) (m *fsm.Machine, rare []uint64) {
 	m = fsm.New()
-	m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{founding(keep), manyEntities(2)}})
+	m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{genesisKeeping(keep), rootWithChildren(2)}})
 	rare = append(rare, 1)
 	for i := range bumps {
 		b := fsm.Bump{Scope: fsm.Patch, EntityID: "component:0"}
@@ -28,8 +28,9 @@ func longHistory(keep uint64, bumps int) (m *fsm.Machine, rare []uint64) {
 	return m, rare
 }
 
-// TestHistoryFromAnywhere reads histories of many blocks from many revisions on: complete and trimmed ones,
-// before and after a restore.
+// TestHistoryFromAnywhere checks that the history of a registry, and that of a rarely bumped entity, can be read without gaps
+// after any revision. It covers complete and trimmed histories of many blocks, before and after a restore. A block has at most 256
+// revisions.
 func TestHistoryFromAnywhere(t *testing.T) {
 	const bumps = 1800
 	for _, keep := range []uint64{0, 1, 300} {
@@ -38,20 +39,20 @@ func TestHistoryFromAnywhere(t *testing.T) {
 			r, _ := m.View().Registry(defaultRegistry)
 			oldest := uint64(1)
 			if keep > 0 {
-				oldest = bumps + 2 - keep
+				oldest = bumps + 2 - keep // revision 1 is the import, so the last is bumps+1
 			}
 			if r.OldestRevision() != oldest {
 				t.Fatalf("keep %d, %s: oldest is %d, want %d", keep, name, r.OldestRevision(), oldest)
 			}
 			rare := slices.DeleteFunc(slices.Clone(rare), func(revision uint64) bool { return revision < oldest })
 			for _, after := range []uint64{0, 1, 2, oldest - 1, oldest, 255, 256, 257, 511, 1400, 1700, bumps, bumps + 1, bumps + 2, math.MaxUint64 - 1, math.MaxUint64} {
-				checkFrom(t, fmt.Sprintf("keep %d, %s, after %d", keep, name, after), r, after, rare)
+				checkHistoryAfter(t, fmt.Sprintf("keep %d, %s, after %d", keep, name, after), r, after, rare)
 			}
 		}
 	}
 }
 
-func checkFrom(t *testing.T, name string, r fsm.Registry, after uint64, rare []uint64) {
+func checkHistoryAfter(t *testing.T, name string, r fsm.Registry, after uint64, rare []uint64) {
 	next := max(r.OldestRevision(), min(after, r.Revision())+1)
 	for tx, err := range r.History(after) {
 		if err != nil || tx.Revision != next {
@@ -85,9 +86,9 @@ func checkFrom(t *testing.T, name string, r fsm.Registry, after uint64, rare []u
 // block boundaries.
 func TestHistoryIsTrimmedOneByOne(t *testing.T) {
 	m := fsm.New()
-	apply(m, founding(2), manyEntities(1))
+	apply(m, genesisKeeping(2), rootWithChildren(1))
 	for revision := uint64(2); revision < 600; revision++ {
-		apply(m, bumpOf("component:0"))
+		apply(m, patchOf("component:0"))
 		r, _ := m.View().Registry(defaultRegistry)
 		if r.OldestRevision() != revision-1 {
 			t.Fatalf("at revision %d the oldest is %d", revision, r.OldestRevision())
@@ -108,7 +109,7 @@ func TestHistoryIsTrimmedOneByOne(t *testing.T) {
 // revision 0 and an unknown registry do not exist.
 func TestHistoryOfWhatIsNotThere(t *testing.T) {
 	m := fsm.New()
-	m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{founding(0)}})
+	m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{genesis()}})
 	r, ok := m.View().Registry(defaultRegistry)
 	if !ok || r.Revision() != 0 || r.OldestRevision() != 1 || r.LastTimestamp() != 0 || r.Len() != 0 {
 		t.Errorf("a fresh registry: %v, %d, %d", ok, r.Revision(), r.OldestRevision())
@@ -130,7 +131,7 @@ func TestHistoryOfWhatIsNotThere(t *testing.T) {
 // TestLargeTransactions checks that transactions larger than a block of history survive a snapshot.
 func TestLargeTransactions(t *testing.T) {
 	m := fsm.New()
-	m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{founding(0), manyEntities(4000)}})
+	m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{genesis(), rootWithChildren(4000)}})
 
 	// After the import in revision 1, each even revision bumps all 4,001 entities, and each odd one only component:7.
 	for i := range uint64(4) {
@@ -153,7 +154,9 @@ func TestLargeTransactions(t *testing.T) {
 // TestEntitiesFromAnywhere checks that a list of entities can continue after any id, even a deleted or unknown one.
 func TestEntitiesFromAnywhere(t *testing.T) {
 	m := fsm.New()
-	m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{founding(0), manyEntities(20), {Registry: defaultRegistry, Op: fsm.Delete{EntityID: "component:5"}}}})
+	m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{
+		genesis(), rootWithChildren(20), {Registry: defaultRegistry, Op: fsm.Delete{EntityID: "component:5"}},
+	}})
 	r, _ := m.View().Registry(defaultRegistry)
 	var all []string
 	for e := range r.Entities("") {

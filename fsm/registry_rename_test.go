@@ -50,7 +50,7 @@ func TestLinkedEntities(t *testing.T) {
 		d := seededDice(seed)
 		g := grow.New(t, fsm.New(), pick[uint64](d, 0, 8))
 		allocations := historycheck.Allocations{Waived: make(map[uint64]bool)}
-		history := []*fsm.Transaction{g.Do(defaultRegistry, "", fsm.Put{Entity: plainEntity("a", "1.0.0")}).Transaction}
+		history := []*fsm.Transaction{g.Do(defaultRegistry, noKey, fsm.Put{Entity: plainEntity("a", "1.0.0")}).Transaction}
 		for step := range 150 {
 			before, _ := g.Machine.View().Registry(defaultRegistry)
 			tx := g.Try(fsm.Command{Registry: defaultRegistry, Op: d.linkingOp(g.Machine.View())}).Transaction
@@ -77,9 +77,10 @@ func TestLinkedEntities(t *testing.T) {
 	}
 }
 
-// TestCheckerSeesRenameAtTakenVersion falsifies a history, to show that TestLinkedEntities would notice such a bug.
+// TestCheckerSeesRenameAtTakenVersion checks that the checker of TestLinkedEntities reports a rename that goes back to a taken
+// version. The machine makes no such history, so the test edits the rename's transaction.
 func TestCheckerSeesRenameAtTakenVersion(t *testing.T) {
-	g := grow.New(t, fsm.New(), 0)
+	g := grow.New(t, fsm.New(), keepAll)
 	renamed := plainEntity("b", "")
 	renamed.Formerly = new("a")
 	var history []*fsm.Transaction
@@ -88,7 +89,7 @@ func TestCheckerSeesRenameAtTakenVersion(t *testing.T) {
 		fsm.Bump{EntityID: "a", Scope: fsm.Minor},
 		fsm.Apply{Entities: []fsm.Entity{renamed}, Delete: []string{"a"}},
 	} {
-		history = append(history, g.Do(defaultRegistry, "", op).Transaction)
+		history = append(history, g.Do(defaultRegistry, noKey, op).Transaction)
 	}
 	history[2].Changes[0].NewVersion = "1.0.0"
 	if found := new(historycheck.Allocations).Check(history); len(found) != 1 {
@@ -109,10 +110,11 @@ func versionNames(versions []fsm.VersionInfo) (names []string) {
 	return names
 }
 
-// TestTwoBuildsOfOneVersion links two entities that have both built 1.1.0 and 1.2.0. Each id must lead to its own builds.
+// TestTwoBuildsOfOneVersion checks that after a merge of two entities that have both released 1.1.0 and 1.2.0, each id still leads
+// to its own builds in queries and comparisons. The direction of the merge does not matter.
 func TestTwoBuildsOfOneVersion(t *testing.T) {
 	for _, ids := range [][2]string{{"app", "web"}, {"web", "app"}} {
-		m := machineWithApp(0, fsm.Put{Entity: plainEntity("web", "1.0.0")},
+		m := machineWithApp(fsm.Put{Entity: plainEntity("web", "1.0.0")},
 			minorOf("app"), minorOf("web"), minorOf("app"), minorOf("web"), renameOp(ids[0], ids[1]))
 		r, _ := m.View().Registry("shop")
 		for _, id := range ids {
@@ -135,7 +137,7 @@ func TestTwoBuildsOfOneVersion(t *testing.T) {
 			var from, to fsm.EntityVersion
 			from.EntityID, from.Version, _ = strings.Cut(c.from, "@")
 			to.EntityID, to.Version, _ = strings.Cut(c.to, "@")
-			all, _, err := r.Compare(from, to, false)
+			all, _, err := r.Compare(from, to, withoutDetails)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -149,12 +151,15 @@ func TestTwoBuildsOfOneVersion(t *testing.T) {
 	}
 }
 
-// TestLineCrossesToOtherID compares across web 1.2.0, which is a copy of a build of app, and so follows the 1.1.0 of app.
+// TestLineCrossesToOtherID checks that a comparison follows a version's predecessors from one id of a merged entity to the other.
+// app and web each build a 1.1.0. Only app builds 1.2.0, which web merely records before the merge. So web 1.3.0 follows app 1.2.0
+// and app 1.1.0: the comparison gains two releases, and misses none.
 func TestLineCrossesToOtherID(t *testing.T) {
-	m := machineWithApp(0, fsm.Put{Entity: plainEntity("web", "1.0.0")}, minorOf("app"), minorOf("web"), minorOf("app"),
+	m := machineWithApp(fsm.Put{Entity: plainEntity("web", "1.0.0")}, minorOf("app"), minorOf("web"), minorOf("app"),
 		fsm.Record{Versions: []fsm.Recorded{{EntityID: "web", Version: "1.2.0"}}}, renameOp("app", "web"), minorOf("web"))
 	r, _ := m.View().Registry("shop")
-	all, _, err := r.Compare(fsm.EntityVersion{EntityID: "app", Version: "1.1.0"}, fsm.EntityVersion{EntityID: "web", Version: "1.3.0"}, false)
+	from, to := fsm.EntityVersion{EntityID: "app", Version: "1.1.0"}, fsm.EntityVersion{EntityID: "web", Version: "1.3.0"}
+	all, _, err := r.Compare(from, to, withoutDetails)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -167,7 +172,7 @@ func TestLineCrossesToOtherID(t *testing.T) {
 // TestTwoBuildsWithDifferentSpellings checks that after a merge, 1.0.0+1 and 1.0.0+2 are both listed, and that neither
 // counts as the other's predecessor.
 func TestTwoBuildsWithDifferentSpellings(t *testing.T) {
-	m := machineWithApp(0, fsm.Put{Entity: plainEntity("a", "1.0.0+1")}, fsm.Put{Entity: plainEntity("b", "1.0.0+2")}, renameOp("a", "b"))
+	m := machineWithApp(fsm.Put{Entity: plainEntity("a", "1.0.0+1")}, fsm.Put{Entity: plainEntity("b", "1.0.0+2")}, renameOp("a", "b"))
 	r, _ := m.View().Registry("shop")
 	for _, id := range []string{"a", "b"} {
 		got := queryLedger(t, r, fsm.VersionFilter{EntityID: id})
@@ -187,7 +192,7 @@ func TestTwoBuildsWithDifferentSpellings(t *testing.T) {
 // either id. It returns the original of app if that has the ref, and otherwise the copy of web.
 func TestSearchFindsRefOfCopy(t *testing.T) {
 	for originalRef, want := range map[string]string{"": "[web@1.1.0]", "abc": "[app@1.1.0]"} {
-		m := machineWithApp(0, fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: originalRef}, fsm.Put{Entity: plainEntity("web", "1.0.0")},
+		m := machineWithApp(fsm.Bump{EntityID: "app", Scope: fsm.Minor, Ref: originalRef}, fsm.Put{Entity: plainEntity("web", "1.0.0")},
 			fsm.Record{Versions: []fsm.Recorded{{EntityID: "web", Version: "1.1.0", Ref: "abc"}}}, renameOp("app", "web"))
 		r, _ := m.View().Registry("shop")
 		for _, id := range []string{"", "app", "web"} {
@@ -201,7 +206,7 @@ func TestSearchFindsRefOfCopy(t *testing.T) {
 // TestRecoveryOfRename checks that a version which was freed under one id, and handed out again after a rename, is
 // recovered as one release.
 func TestRecoveryOfRename(t *testing.T) {
-	lost, m := machineWithApp(0), machineWithApp(0)
+	lost, m := machineWithApp(), machineWithApp()
 	recovery := m.Recover()
 	for _, op := range []fsm.Op{minorOf("app"), fsm.Revert{Revision: 2, Reuse: true}, renameOp("app", "web"), minorOf("web")} {
 		recovery.Enter(*lost.Apply(systemEntry(lost, op))[0].Transaction)

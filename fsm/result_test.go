@@ -30,13 +30,14 @@ func TestResultRoundTrip(t *testing.T) {
 	})
 }
 
-// TestResultsShareNothing checks that later commands do not change the results of earlier ones.
+// TestResultsShareNothing checks that later commands do not change the results of earlier ones. Each of 50 components is bumped
+// from 1.0.0 to 1.0.1, and then once more.
 func TestResultsShareNothing(t *testing.T) {
 	m := fsm.New()
-	apply(m, founding(0), manyEntities(50))
+	apply(m, genesis(), rootWithChildren(50))
 	var commands []fsm.Command
 	for i := range 50 {
-		commands = append(commands, bumpOf(fmt.Sprintf("component:%d", i)))
+		commands = append(commands, patchOf(fmt.Sprintf("component:%d", i)))
 	}
 	first := apply(m, commands...)
 	apply(m, commands...)

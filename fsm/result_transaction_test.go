@@ -12,7 +12,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestPayload checks the exact bytes of one receipt, and that they are canonical JSON.
+// TestPayload checks the exact bytes of one receipt, and that they are canonical JSON. The bump follows the import of a root and
+// its linked child, both at 1.0.0. The cluster id is the constant clusterID, and the previous hash is that of the import.
 func TestPayload(t *testing.T) {
 	const want = `{"actor":"ci","changes":[` +
 		`{"displayName":"Main","entityId":"global:main","newVersion":"1.1.0","oldVersion":"1.0.0"},` +
@@ -22,7 +23,7 @@ func TestPayload(t *testing.T) {
 		`"request":{"cascade":true,"dryRun":false,"entityId":"global:main","expectedVersion":"1.0.0","reason":"<a> & \"b\"","scope":"minor"},` +
 		`"revision":2,"timestamp":1700000000123,"transactionId":"7a77ae35-9e5c-8dcd-868e-834f244e69c0"}`
 	m := fsm.New()
-	results := m.Apply(1, fsm.Entry{Stamp: 1_700_000_000_123, Commands: []fsm.Command{founding(0), manyEntities(1),
+	results := m.Apply(1, fsm.Entry{Stamp: 1_700_000_000_123, Commands: []fsm.Command{genesis(), rootWithChildren(1),
 		{Registry: defaultRegistry, Actor: "ci", Op: fsm.Bump{Scope: fsm.Minor, EntityID: "global:main", Cascade: true, ExpectedVersion: "1.0.0", Reason: `<a> & "b"`}}}})
 	tx := results[2].Transaction
 	got := string(tx.Payload())
@@ -52,7 +53,8 @@ func canonical(t interface{ Fatal(...any) }, text string) string {
 	return modelJSON(v)
 }
 
-// TestEscapes checks the rules of RFC 8785, section 3.2.2.2, with the example from there.
+// TestEscapes checks that the JSON of an entity escapes exactly the characters that RFC 8785, section 3.2.2.2, requires. The last
+// case is the example from there.
 func TestEscapes(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                     `""`,
@@ -74,7 +76,8 @@ func TestEscapes(t *testing.T) {
 	}
 }
 
-// TestEntityJSON compares the JSON of random entities with that of encoding/json.
+// TestEntityJSON checks that AppendJSON writes canonical JSON: the exact text for one entity, and for random ones the same as
+// modelJSON, which uses encoding/json.
 func TestEntityJSON(t *testing.T) {
 	full := fsm.Entity{ID: "a", Type: fsm.TypeComponent, CurrentVersion: "1", UpdateStrategy: fsm.LinkedToParent, ParentVersionID: "b", DisplayInUI: true,
 		DisplayName: "A", Description: "d", APIEndpointPrefix: "/", CLICommandName: "c",

@@ -13,8 +13,9 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestLoadNoticesDamageInReleasedSnapshots checks that a starting node needs no checksum of the whole file. The checksums of the
-// sections cover neither their types nor the digit of the format, so those get every value that means something.
+// TestLoadNoticesDamageInReleasedSnapshots checks that Load returns ErrBadSnapshot if one byte of a released snapshot is changed,
+// so that a starting node needs no checksum of the whole file. The checksums of the sections cover neither their types nor the
+// digit of the format, so those get every value that means something.
 func TestLoadNoticesDamageInReleasedSnapshots(t *testing.T) {
 	archives, _ := filepath.Glob("testdata/level-*/histories.zip")
 	checkDamageIsNoticed(t, os.DirFS("testdata"), "level-1/snapshot")

@@ -50,12 +50,18 @@ func join(magic string, all []section) []byte {
 	return b
 }
 
+// A setup says how much history smallMachine keeps and makes.
+type setup struct {
+	historyKeep uint64
+	bumps       int // of global:main, by the actor "ci"
+}
+
 // smallMachine returns a machine that has some of everything: registries, a deleted entity, all kinds of keys,
 // a full block and an open one, and a trimmed history.
-func smallMachine(keep uint64, bumps int) *fsm.Machine {
+func smallMachine(s setup) *fsm.Machine {
 	m := fsm.New()
 	commands := []fsm.Command{
-		founding(keep), manyEntities(2),
+		genesisKeeping(s.historyKeep), rootWithChildren(2),
 		{Registry: defaultRegistry, Op: fsm.Delete{EntityID: "component:1"}},
 		{Registry: "other", Key: "k1", Op: fsm.Put{Entity: fsm.Entity{ID: "a", Type: fsm.TypeGlobal, CurrentVersion: "1.0",
 			UpdateStrategy: fsm.Independent, DisplayName: "A", Files: []fsm.File{{Path: "a", Pattern: "(.*)", Required: true}}}}},
@@ -64,7 +70,7 @@ func smallMachine(keep uint64, bumps int) *fsm.Machine {
 		{Registry: "other", Key: "k4", Op: fsm.Put{Entity: fsm.Entity{ID: "b", Type: fsm.TypeGlobal, CurrentVersion: "x",
 			UpdateStrategy: fsm.LinkedToParent, DisplayName: "B"}}},
 	}
-	for i := range bumps {
+	for i := range s.bumps {
 		commands = append(commands, fsm.Command{Registry: defaultRegistry, Actor: "ci", Op: fsm.Bump{Scope: fsm.Scope(1 + i%3), EntityID: "global:main", Cascade: true}})
 	}
 	m.Apply(1, fsm.Entry{Stamp: 1_700_000_000_000, Commands: commands})
@@ -74,8 +80,13 @@ func smallMachine(keep uint64, bumps int) *fsm.Machine {
 // TestSnapshotRoundTrip checks that Restore and Load both reproduce a machine from its snapshot, and that the result
 // writes the same bytes again.
 func TestSnapshotRoundTrip(t *testing.T) {
-	// The arguments of smallMachine are history-keep and the number of bumps.
-	for _, m := range []*fsm.Machine{fsm.New(), smallMachine(0, 0), smallMachine(0, 700), smallMachine(3, 700), smallMachine(300, 700)} {
+	for _, m := range []*fsm.Machine{
+		fsm.New(),
+		smallMachine(setup{}),
+		smallMachine(setup{bumps: 700}),
+		smallMachine(setup{historyKeep: 3, bumps: 700}),
+		smallMachine(setup{historyKeep: 300, bumps: 700}),
+	} {
 		b := snapshot(t, m.View())
 		again := restore(t, b)
 		if !bytes.Equal(b, snapshot(t, again.View())) {
@@ -94,10 +105,11 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	}
 }
 
-// TestRestoreRejectsDamage flips a bit in every byte of a snapshot, and cuts it at every length.
+// TestRestoreRejectsDamage checks that Restore and Load return ErrBadSnapshot if any byte of a snapshot has a flipped bit, or if
+// it is cut off anywhere.
 func TestRestoreRejectsDamage(t *testing.T) {
 	m := fsm.New()
-	apply(m, founding(0), fsm.Command{Registry: defaultRegistry, Key: "k", Op: fsm.Put{Entity: valid("a", "")}},
+	apply(m, genesis(), fsm.Command{Registry: defaultRegistry, Key: "k", Op: fsm.Put{Entity: validRoot("a")}},
 		fsm.Command{Registry: defaultRegistry, Key: "l", Op: fsm.Delete{EntityID: "b"}})
 	b := snapshot(t, m.View())
 	t.Logf("a snapshot of %d bytes", len(b))
@@ -139,17 +151,21 @@ func signed(v fsm.View) (string, error) {
 	return b.String(), nil
 }
 
-// TestRestoreRejectsLies changes the content of sections and corrects their checksums. The structure, the hash
-// chain and the state hash show the change, unless it concerns the index, the clocks, or what receipts do not
-// sign: the id of the key and the items of a batch. After Load, some changes show only when the history is read.
+// TestRestoreRejectsLies checks that a forged snapshot with correct checksums never yields other entities or receipts. The test
+// changes, drops and repeats sections. Restore must refuse the result, unless the change concerns only the index, the clocks, or
+// what receipts do not sign: the id of the key and the items of a batch. Load trusts more, and may instead fail when the history
+// is read. That must happen at least once.
 func TestRestoreRejectsLies(t *testing.T) {
-	late := 0
+	failedOnRead := 0
 	defer func() {
-		if late == 0 {
+		if failedOnRead == 0 {
 			t.Error("no lie was left to those who read the history")
 		}
 	}()
-	for name, m := range map[string]*fsm.Machine{"small": smallMachine(0, 2), "limited": smallMachine(300, 600)} {
+	for name, m := range map[string]*fsm.Machine{
+		"small":   smallMachine(setup{bumps: 2}),
+		"limited": smallMachine(setup{historyKeep: 300, bumps: 600}),
+	} {
 		truth, err := signed(m.View())
 		if err != nil {
 			t.Fatal(err)
@@ -167,7 +183,7 @@ func TestRestoreRejectsLies(t *testing.T) {
 				}
 				told, err := signed(again.View())
 				if trusting && err != nil {
-					late++
+					failedOnRead++
 				} else if err != nil || told != truth {
 					t.Errorf("%s: section %d of type %d %s, trusting %t: %v", name, i, forged[i].kind, what, trusting, err)
 				}
@@ -193,11 +209,14 @@ func TestRestoreRejectsLies(t *testing.T) {
 // TestLoadedBlocksAreProven changes a full block and corrects its checksum, as failing memory could do. Restore
 // refuses the snapshot. Load accepts it, but no transaction of the block can be read.
 func TestLoadedBlocksAreProven(t *testing.T) {
-	whole, _ := sections(snapshot(t, smallMachine(0, 700).View()))
-	i := slices.IndexFunc(whole, func(s section) bool { return s.kind == 4 && s.payload[0] == 1 }) // the first full block
+	whole, _ := sections(snapshot(t, smallMachine(setup{bumps: 700}).View()))
+	const historyBlock = 4                                                                                    // a kind of section
+	i := slices.IndexFunc(whole, func(s section) bool { return s.kind == historyBlock && s.payload[0] == 1 }) // the first full block
 	if i < 0 {
 		t.Fatal("there is no full block")
 	}
+
+	// Skip the block's header, and change the actor of one transaction from "ci" to "cj".
 	s := whole[i].payload
 	head := 1
 	for range 2 { // its first revision, and how many it has
@@ -223,6 +242,8 @@ func TestLoadedBlocksAreProven(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
+	// The forged block has the revisions 1 to 256.
 	r, _ := m.View().Registry(defaultRegistry)
 	for _, revision := range []uint64{2, 100, 255, 256} {
 		if _, err := r.Transaction(revision); err == nil || !strings.Contains(err.Error(), "does not lead to the one after it") {
@@ -243,7 +264,7 @@ func TestRestoreOfNoSnapshot(t *testing.T) {
 	}
 }
 
-// TestRestoreOfAnotherFormat names the format of a snapshot that is too old.
+// TestRestoreOfAnotherFormat checks that the error for a snapshot that is too old names its format, and those that can be read.
 func TestRestoreOfAnotherFormat(t *testing.T) {
 	_, err := fsm.Restore(strings.NewReader("tesd snapshot 2\n\x01\x02"))
 	if err == nil || !strings.Contains(err.Error(), "it has format 2, and this build reads formats 3 and 4") {
@@ -267,7 +288,7 @@ func (w *brokenPipe) Write(b []byte) (int, error) {
 // TestWriteToPassesErrorsOn checks that WriteTo returns the error of its writer, whether that fails early or late in the
 // snapshot.
 func TestWriteToPassesErrorsOn(t *testing.T) {
-	m := smallMachine(0, 6_000) // larger than a buffer
+	m := smallMachine(setup{bumps: 6_000}) // larger than a buffer
 	size := len(snapshot(t, m.View()))
 	for left := 0; left < size; left += size / 5 {
 		if _, err := m.View().WriteTo(&brokenPipe{left}); !errors.Is(err, io.ErrClosedPipe) {
@@ -278,7 +299,7 @@ func TestWriteToPassesErrorsOn(t *testing.T) {
 
 func ExampleView_WriteTo() {
 	var file bytes.Buffer
-	m := smallMachine(0, 3)
+	m := smallMachine(setup{bumps: 3})
 	if _, err := m.View().WriteTo(&file); err != nil {
 		fmt.Println(err)
 	}

@@ -119,10 +119,12 @@ func TestSplitOfManyExpiringKeys(t *testing.T) {
 			index++
 			m.Apply(index, fsm.Entry{Stamp: stamp, Commands: commands})
 		}
-		apply(1, founding(0))
+		apply(1, genesis())
 		for i := range 3000 {
 			apply(1, fsm.Command{Registry: defaultRegistry, Key: fmt.Sprint(i), Op: fsm.Delete{EntityID: "none"}})
 		}
+
+		// Keys live for a day. Go to ten minutes before its end, in the largest steps that the age clock takes.
 		stamp := int64(1)
 		for range 6*24 - 1 {
 			stamp += 10 * 60 * 1000

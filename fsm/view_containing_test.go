@@ -10,14 +10,17 @@ import (
 	"github.com/tesd/tesd/internal/test/grow"
 )
 
-// TestSearchGivesNoFalseAllClear checks that a search lists every released or withdrawn version whose contents reach the component.
-// Without merges, its answer must be exact, so it has no needless doubt either.
+// TestSearchGivesNoFalseAllClear checks that a search lists every released or withdrawn version whose contents reach the
+// component. Without merges, its answer must be exact, so it has no needless doubt either.
+//
+// A company makes random releases, reverts and renames, and keeps its own record of what each build contains. checkSearch compares
+// a search for a random build with that record.
 func TestSearchGivesNoFalseAllClear(t *testing.T) {
 	for name, merges := range map[string]bool{"ordinary history": false, "with merges": true} {
 		t.Run(name, func(t *testing.T) {
 			seen := make(map[verdict]int)
 			for seed := range uint64(30) {
-				c := &company{Grower: grow.New(t, fsm.New(), 0), dice: seededDice(seed), t: t, merges: merges, seen: seen}
+				c := &company{Grower: grow.New(t, fsm.New(), keepAll), dice: seededDice(seed), t: t, merges: merges, seen: seen}
 				for range 30 {
 					for range 4 {
 						c.step()
@@ -74,7 +77,7 @@ const (
 
 func (c *company) do(op fsm.Op) fsm.Result {
 	c.story = append(c.story, op)
-	return c.Do(grow.Registry, "", op)
+	return c.Do(grow.Registry, noKey, op)
 }
 
 // unique returns a name that no earlier command has used.
@@ -264,17 +267,17 @@ func (c *company) checkSearch() {
 
 // BenchmarkSearch searches 1,500 versions of a product with 20 components, under its first id and after a rename.
 func BenchmarkSearch(b *testing.B) {
-	g := grow.New(b, fsm.New(), 0)
-	g.Do(grow.Registry, "", fsm.Put{Entity: plainEntity("shop", "1.0.0")})
+	g := grow.New(b, fsm.New(), keepAll)
+	g.Do(grow.Registry, noKey, fsm.Put{Entity: plainEntity("shop", "1.0.0")})
 	pins := make(fsm.Contents, 20)
 	for i := range pins {
 		pins[i] = fsm.EntityVersion{EntityID: fmt.Sprint("part", i), Version: "1.0.0"}
-		g.Do(grow.Registry, "", fsm.Put{Entity: plainEntity(pins[i].EntityID, "1.0.0")})
+		g.Do(grow.Registry, noKey, fsm.Put{Entity: plainEntity(pins[i].EntityID, "1.0.0")})
 	}
 	for i := range 1500 {
 		pin := &pins[i%len(pins)]
-		pin.Version = g.Do(grow.Registry, "", minorOf(pin.EntityID)).Transaction.Changes[0].NewVersion
-		g.Do(grow.Registry, "", fsm.Bump{EntityID: "shop", Scope: fsm.Minor, Ref: fmt.Sprint(i), Contents: new(slices.Clone(pins))})
+		pin.Version = g.Do(grow.Registry, noKey, minorOf(pin.EntityID)).Transaction.Changes[0].NewVersion
+		g.Do(grow.Registry, noKey, fsm.Bump{EntityID: "shop", Scope: fsm.Minor, Ref: fmt.Sprint(i), Contents: new(slices.Clone(pins))})
 	}
 	search := func(b *testing.B) {
 		r, _ := g.Machine.View().Registry(grow.Registry)
@@ -286,6 +289,6 @@ func BenchmarkSearch(b *testing.B) {
 		}
 	}
 	b.Run("plain", search)
-	g.Do(grow.Registry, "", renaming("shop", "store"))
+	g.Do(grow.Registry, noKey, renaming("shop", "store"))
 	b.Run("renamed", search)
 }

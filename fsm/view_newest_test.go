@@ -19,6 +19,8 @@ func TestNewestByRef(t *testing.T) {
 		return "main"
 	})
 	timed := updateTimelines(t, make(map[string]fsm.Timeline), m.View())
+
+	// A ref matches by its prefix, so "old" finds the first 600 versions and the last 10.
 	for ref, count := range map[string]int{"main": versions - 610, "old": 610, "other": 0} {
 		var want []string // the highest version is also the newest
 		for _, v := range listVersions(t, timed[0].Registry, fsm.VersionFilter{Ref: ref}) {
@@ -37,8 +39,8 @@ func TestNewestByRef(t *testing.T) {
 	}
 }
 
-// checkPages compares the results of Newest with sorting all ledgers, from the start and after several positions.
-func checkPages(t *testing.T, timed []fsm.TimedRegistry, filter fsm.VersionFilter) {
+// checkNewestAgainstLedgers compares the results of Newest with sorting all ledgers, from the start and after several positions.
+func checkNewestAgainstLedgers(t *testing.T, timed []fsm.TimedRegistry, filter fsm.VersionFilter) {
 	t.Helper()
 	all := sortLedgers(t, timed, filter)
 	if len(all) == 0 {
@@ -56,7 +58,7 @@ func checkPages(t *testing.T, timed []fsm.TimedRegistry, filter fsm.VersionFilte
 // TestNewestAfterPositionWithoutRevision checks that a list continues correctly after a position that lacks its
 // revision, as older programs build it.
 func TestNewestAfterPositionWithoutRevision(t *testing.T) {
-	m := withVersions(fsm.MaxLevel, 2, 0, nil)
+	m := machineWithComponents(2)
 	bump := inDefault(fsm.Bump{Scope: fsm.Patch, Cascade: true})
 	m.Apply(m.View().Index()+1, fsm.Entry{Stamp: m.View().Stamp() + 1, Commands: []fsm.Command{bump, bump}})
 	timed := updateTimelines(t, make(map[string]fsm.Timeline), m.View())
@@ -72,19 +74,19 @@ func TestNewestAfterPositionWithoutRevision(t *testing.T) {
 }
 
 // TestNewestOrdersByScheme checks that the versions of one transaction are ordered by their entity's scheme, also after
-// it changes. checkPages compares the list with the sorted ledgers.
+// it changes.
 func TestNewestOrdersByScheme(t *testing.T) {
-	m := withVersions(fsm.MaxLevel, 1, 0, nil)
+	m := machineWithComponents(1)
 	sdk := plainEntity("sdk", "1.0")
 	mustApply(t, m, defaultRegistry, fsm.Put{Entity: sdk})
 	mustApply(t, m, defaultRegistry, fsm.Record{Versions: []fsm.Recorded{{EntityID: "sdk", Version: "4.0.0-0"}, {EntityID: "sdk", Version: "4.0.0"}}})
 	timelines := make(map[string]fsm.Timeline)
-	checkPages(t, updateTimelines(t, timelines, m.View()), fsm.VersionFilter{})
+	checkNewestAgainstLedgers(t, updateTimelines(t, timelines, m.View()), fsm.VersionFilter{})
 
 	sdk.CurrentVersion = ""
 	sdk.Scheme = "pep440" // which reads 4.0.0-0 as a post-release
 	mustApply(t, m, defaultRegistry, fsm.Put{Entity: sdk})
-	checkPages(t, updateTimelines(t, timelines, m.View()), fsm.VersionFilter{})
+	checkNewestAgainstLedgers(t, updateTimelines(t, timelines, m.View()), fsm.VersionFilter{})
 }
 
 // mustApply applies an operation to a registry, in a log entry of its own, and returns its revision.
@@ -106,8 +108,8 @@ func TestNewestWithStaleKeys(t *testing.T) {
 		registry string
 		revision uint64
 	}
-	m := withVersions(fsm.MaxLevel, 2, 0, nil)
-	mustApply(t, m, "other", manyEntities(2).Op)
+	m := machineWithComponents(2)
+	mustApply(t, m, "other", rootWithChildren(2).Op)
 	var transactions []transaction
 	for i := range 24 {
 		registry := []string{defaultRegistry, "other"}[i%2]
@@ -122,30 +124,30 @@ func TestNewestWithStaleKeys(t *testing.T) {
 			transactions[i].revision = mustApply(t, m, tx.registry, fsm.Revert{Revision: tx.revision})
 		}
 		timed := updateTimelines(t, timelines, m.View())
-		checkPages(t, timed, fsm.VersionFilter{Ref: "main"})
-		checkPages(t, timed, fsm.VersionFilter{Ref: "main", EntityID: "component:1"})
-		checkPages(t, timed, fsm.VersionFilter{Ref: "main", State: state})
+		checkNewestAgainstLedgers(t, timed, fsm.VersionFilter{Ref: "main"})
+		checkNewestAgainstLedgers(t, timed, fsm.VersionFilter{Ref: "main", EntityID: "component:1"})
+		checkNewestAgainstLedgers(t, timed, fsm.VersionFilter{Ref: "main", State: state})
 	}
 }
 
 // TestTimelineOfEarlierState checks that a timeline gives the right list when it is updated with an older view than its
-// last. checkPages compares the list with the sorted ledgers.
+// last.
 func TestTimelineOfEarlierState(t *testing.T) {
-	m := withVersions(fsm.MaxLevel, 1, 0, nil)
+	m := machineWithComponents(1)
 	timelines := make(map[string]fsm.Timeline)
 	updateTimelines(t, timelines, m.View())
 	reservation := mustApply(t, m, defaultRegistry, fsm.Reserve{Bump: fsm.Bump{Scope: fsm.Patch, EntityID: "component:0"}})
 	earlier := m.View()
 	mustApply(t, m, defaultRegistry, fsm.Commit{Reservation: reservation})
-	checkPages(t, updateTimelines(t, timelines, m.View()), fsm.VersionFilter{})
-	checkPages(t, updateTimelines(t, timelines, earlier), fsm.VersionFilter{})
+	checkNewestAgainstLedgers(t, updateTimelines(t, timelines, m.View()), fsm.VersionFilter{})
+	checkNewestAgainstLedgers(t, updateTimelines(t, timelines, earlier), fsm.VersionFilter{})
 }
 
 // TestTimelineAfterCompactedOriginal checks that a timeline follows a chain of reverts whose original bump the history
-// has dropped. checkPages compares the list with the sorted ledgers.
+// has dropped.
 func TestTimelineAfterCompactedOriginal(t *testing.T) {
 	m := fsm.New()
-	apply(m, founding(2), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}}, manyEntities(2))
+	apply(m, genesisKeeping(2), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}}, rootWithChildren(2))
 	oldest := func() uint64 {
 		r, _ := m.View().Registry(defaultRegistry)
 		return r.OldestRevision()
@@ -158,5 +160,5 @@ func TestTimelineAfterCompactedOriginal(t *testing.T) {
 	timelines := make(map[string]fsm.Timeline)
 	updateTimelines(t, timelines, m.View())
 	mustApply(t, m, defaultRegistry, fsm.Revert{Revision: last})
-	checkPages(t, updateTimelines(t, timelines, m.View()), fsm.VersionFilter{})
+	checkNewestAgainstLedgers(t, updateTimelines(t, timelines, m.View()), fsm.VersionFilter{})
 }

@@ -67,7 +67,7 @@ func (c *catalog) of(entity int) []*catalogRelease {
 }
 
 func (c *catalog) add(entity int, op fsm.Op) *catalogRelease {
-	change := c.Do(grow.Registry, "", op).Transaction.Versions()[0]
+	change := c.Do(grow.Registry, noKey, op).Transaction.Versions()[0]
 	v := &catalogRelease{EntityVersion: fsm.EntityVersion{EntityID: change.EntityID, Version: change.NewVersion}, entity: entity}
 	for _, earlier := range c.of(entity) {
 		if earlier.isBelow(v) && (v.follows == nil || v.follows.isBelow(earlier)) {
@@ -95,11 +95,11 @@ func (c *catalog) step() {
 	case d.rarely(12):
 		e := plainEntity(fmt.Sprint(n, "-", len(c.ids[n])), "")
 		e.Formerly = &id
-		c.Do(grow.Registry, "", fsm.Apply{Entities: []fsm.Entity{e}, Delete: []string{id}})
+		c.Do(grow.Registry, noKey, fsm.Apply{Entities: []fsm.Entity{e}, Delete: []string{id}})
 		c.ids[n] = append(c.ids[n], e.ID)
 	case pins != nil && d.rarely(2):
 		op := fsm.SetContents{EntityID: id, Version: earlier.Version, Ref: "c", Contents: contents, Replace: true, Reason: "wrong"}
-		if c.Do(grow.Registry, "", op).Transaction != nil {
+		if c.Do(grow.Registry, noKey, op).Transaction != nil {
 			earlier.pins = pins
 		}
 	default:
@@ -316,7 +316,8 @@ func (c *catalog) checkCompare(t *testing.T, r fsm.Registry, v *catalogRelease) 
 	}
 }
 
-// TestProductsAgainstNaiveSearch covers products that nest, form cycles, and are renamed and corrected.
+// TestProductsAgainstNaiveSearch checks that Containing and Compare agree with a naive walk through the test's own catalog of
+// releases. The products are random. They nest, form cycles, and are renamed and corrected.
 func TestProductsAgainstNaiveSearch(t *testing.T) {
 	cycles := 0
 	for seed := range *modelSeeds {
@@ -337,13 +338,13 @@ func TestProductsAgainstNaiveSearch(t *testing.T) {
 	}
 }
 
-// TestDateOfInitialVersion records an entity's first version repeatedly without a ref. From ProductLevel on, it takes the first date
-// that precedes its creation.
+// TestDateOfInitialVersion checks that from ProductLevel on, a record without a ref can backdate an entity's first version once. A
+// date after the entity's creation is ignored, and so is every date below that level.
 func TestDateOfInitialVersion(t *testing.T) {
-	const tooLate, first, second = 9e12, 5e11, 4e11
+	const created, tooLate, first, second = 1e12, 9e12, 5e11, 4e11
 	for _, level := range []uint64{fsm.ProductLevel - 1, fsm.ProductLevel} {
 		m := fsm.New()
-		m.Apply(1, fsm.Entry{Stamp: 1e12, Commands: []fsm.Command{founding(0), {Op: fsm.Upgrade{Level: level}}}})
+		m.Apply(1, fsm.Entry{Stamp: created, Commands: []fsm.Command{genesis(), {Op: fsm.Upgrade{Level: level}}}})
 		mustApply(t, m, defaultRegistry, fsm.Put{Entity: plainEntity("db", "1.0.0")})
 		storedDate := func() int64 {
 			r, _ := m.View().Registry(defaultRegistry)
@@ -362,10 +363,10 @@ func TestDateOfInitialVersion(t *testing.T) {
 	}
 }
 
-// TestCompareManyPins checks that the search for lost pins never truncates a comparison. Past its own limit, it doubts the versions
-// that it could not check.
+// TestCompareManyPins checks that a comparison lists every release, even if there are too many pins to check whether the new
+// version still includes what each release introduced. The releases that it could not check are listed as Partial.
 func TestCompareManyPins(t *testing.T) {
-	m := machineWithApp(0, fsm.Put{Entity: entityAtVersion("base", "1.0.0")}, fsm.Put{Entity: entityAtVersion("web", "1.0.0")}, minorOf("web"))
+	m := machineWithApp(fsm.Put{Entity: entityAtVersion("base", "1.0.0")}, fsm.Put{Entity: entityAtVersion("web", "1.0.0")}, minorOf("web"))
 	release := func(id string, pins fsm.Contents) {
 		m.Apply(systemEntry(m, fsm.Bump{EntityID: id, Scope: fsm.Minor, Ref: "c", Contents: &pins}))
 	}
@@ -382,7 +383,8 @@ func TestCompareManyPins(t *testing.T) {
 		release("app", fsm.Contents{{EntityID: "base", Version: "1.1.0"}, {EntityID: "web", Version: web}})
 	}
 	r, _ := m.View().Registry("shop")
-	all, complete, err := r.Compare(fsm.EntityVersion{EntityID: "app", Version: "1.1.0"}, fsm.EntityVersion{EntityID: "app", Version: "1.1100.0"}, false)
+	from, to := fsm.EntityVersion{EntityID: "app", Version: "1.1.0"}, fsm.EntityVersion{EntityID: "app", Version: "1.1100.0"}
+	all, complete, err := r.Compare(from, to, withoutDetails)
 	if err != nil || !complete || len(all) != 2 {
 		t.Fatalf("got %d differences, complete %t, error %v; want those of app and web", len(all), complete, err)
 	}
@@ -390,6 +392,8 @@ func TestCompareManyPins(t *testing.T) {
 	if len(app.Releases) != 1099 || len(web.Releases) != 1 || web.Partial != nil {
 		t.Errorf("got %d releases of app, and %+v; want 1099, and one of web without doubts", len(app.Releases), web)
 	}
+
+	// The limit of 500,000 steps (maxShipmentSteps) is enough for almost 1,000 releases with 502 pins, the newest first.
 	if !slices.Contains(app.Partial, "1.2.0") || slices.Contains(app.Partial, "1.200.0") {
 		t.Errorf("got the partial versions %v, want only the oldest ones", app.Partial)
 	}

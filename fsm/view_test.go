@@ -11,11 +11,22 @@ import (
 	"pgregory.net/rapid"
 )
 
-func founding(keep uint64) fsm.Command {
+const (
+	keepAll        = 0     // the history-keep that drops nothing
+	noKey          = ""    // a command without an idempotency key
+	withoutDetails = false // the last argument of Compare
+)
+
+// genesis returns the first command of a cluster that keeps all history. The cluster starts at feature level 1.
+func genesis() fsm.Command { return genesisKeeping(keepAll) }
+
+// genesisKeeping returns the first command of a cluster with the given history-keep.
+func genesisKeeping(keep uint64) fsm.Command {
 	return fsm.Command{Op: fsm.Genesis{ClusterID: clusterID, RegistryID: defaultRegistry, KeyID: "0123456789abcdef", HistoryKeep: keep}}
 }
 
-// TestViewsNeverChange takes a view after each command, and compares all of them at the end.
+// TestViewsNeverChange checks that later commands do not change a view. It takes one after each random command, and reads them all
+// again at the end.
 func TestViewsNeverChange(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type picture struct {
@@ -55,7 +66,7 @@ func TestReadersBesideTheWriter(t *testing.T) {
 		})
 	}
 	m := fsm.New()
-	for _, result := range m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{founding(300), manyEntities(50)}}) {
+	for _, result := range m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{genesisKeeping(300), rootWithChildren(50)}}) {
 		if result.Refusal != nil {
 			t.Fatal(result.Refusal)
 		}
@@ -77,8 +88,8 @@ func TestReadersBesideTheWriter(t *testing.T) {
 	wg.Wait()
 }
 
-// manyEntities returns a migrate of a global and components that are linked to it.
-func manyEntities(components int) fsm.Command {
+// rootWithChildren returns the import of global:main and its linked children component:0, component:1 and so on. All are at 1.0.0.
+func rootWithChildren(components int) fsm.Command {
 	entities := []fsm.Entity{{ID: "global:main", Type: fsm.TypeGlobal, CurrentVersion: "1.0.0", UpdateStrategy: fsm.Independent, DisplayName: "Main"}}
 	for i := range components {
 		entities = append(entities, fsm.Entity{ID: fmt.Sprintf("component:%d", i), Type: fsm.TypeComponent, CurrentVersion: "1.0.0",

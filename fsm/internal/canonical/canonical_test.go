@@ -8,8 +8,8 @@ import (
 	"github.com/tesd/tesd/fsm/internal/canonical"
 )
 
-// TestAppendString compares with another implementation of RFC 8785. It puts each character at each position of the
-// eight bytes that are tested together.
+// TestAppendString checks that strings are quoted as another implementation of RFC 8785 quotes them. AppendString looks at eight
+// bytes at a time, so the test puts each character at each position.
 func TestAppendString(t *testing.T) {
 	characters := []rune{'é', '\u2028', '😀'}
 	for r := range rune(0x80) {

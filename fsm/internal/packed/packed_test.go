@@ -36,7 +36,8 @@ func TestFromKeys(t *testing.T) {
 	}
 }
 
-// TestAgainstMap makes random writes to a packed map and to a Go map. Earlier clones must not change.
+// TestAgainstMap checks that a packed map has the same content as a Go map after the same random writes, and after it is rebuilt
+// from its pages. Earlier clones must not change. Writing nil deletes a key.
 func TestAgainstMap(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	m, want := packed.New(), make(map[string]string)
