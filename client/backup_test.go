@@ -13,7 +13,8 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
-// TestBackup checks which responses are accepted as a backup, and how many nodes are asked.
+// TestBackup checks that Backup moves on to the next node until tesd starts to send a backup. It stops at a final refusal, and at
+// a download that breaks off, because a part has already been written.
 func TestBackup(t *testing.T) {
 	headers := []string{"Tes-Node: n2", "Tes-Cluster: c1", "Tes-Applied-Index: 7", "Tes-State-Hash: ab"}
 	whole := answer(200, "state", headers...)
@@ -32,11 +33,11 @@ func TestBackup(t *testing.T) {
 		"from no node":        {nodes: []node{dead, broken, noLeader}, asked: 3, want: "why"},
 		"forbidden":           {nodes: []node{forbidden}, asked: 1, want: "why"},
 		"cut off":             {nodes: []node{cut, whole}, asked: 1, want: "receiving the backup from http://n1: unexpected EOF"},
-		"from another server": {nodes: []node{stranger(200, "hello"), whole}, asked: 2, want: ""},
+		"from another server": {nodes: []node{notTesd(200, "hello"), whole}, asked: 2, want: ""},
 		"after a proxy error": {nodes: []node{answer(502, "bad gateway"), whole}, asked: 2, want: ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cl, s := play(t, 3, c.nodes...)
+			cl, s := scriptedClient(t, threeEndpoints, c.nodes...)
 			var w bytes.Buffer
 			b, err := cl.Backup(t.Context(), &w)
 			if len(s.attempts) != c.asked {
@@ -53,7 +54,7 @@ func TestBackup(t *testing.T) {
 			}
 		})
 	}
-	c, _ := play(t, 1, noLeader)
+	c, _ := scriptedClient(t, oneEndpoint, noLeader)
 	if _, err := c.Backup(t.Context(), io.Discard); !errors.Is(err, client.ErrUnavailable) {
 		t.Errorf("without a leader: %v", err)
 	}
@@ -62,7 +63,7 @@ func TestBackup(t *testing.T) {
 // TestBackupThatStalls checks that a download fails after 30 seconds without data.
 func TestBackupThatStalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := play(t, 1, func(r *http.Request) (*http.Response, error) {
+		c, _ := scriptedClient(t, oneEndpoint, func(r *http.Request) (*http.Response, error) {
 			resp, _ := answer(200, "")(r)
 			body, sender := io.Pipe()
 			context.AfterFunc(r.Context(), func() { sender.Close() })
@@ -80,11 +81,11 @@ func TestBackupThatStalls(t *testing.T) {
 func TestLogReaderSkipsNodes(t *testing.T) {
 	older := answer(404, `{"error":{"code":"NOT_FOUND","message":"no such route"}}`)
 	compacted := answer(410, `{"error":{"code":"REVISION_COMPACTED","message":"why"}}`)
-	c, _ := play(t, 3, older, compacted, answer(200, `{"index":7}`))
+	c, _ := scriptedClient(t, threeEndpoints, older, compacted, answer(200, `{"index":7}`))
 	if page, err := c.LogReader().Next(t.Context(), client.LogPosition{}, 0); err != nil || page.Index != 7 {
 		t.Errorf("got %+v and %v, want the page of the third node", page, err)
 	}
-	c, _ = play(t, 3, compacted, older, noLeader)
+	c, _ = scriptedClient(t, threeEndpoints, compacted, older, noLeader)
 	if _, err := c.LogReader().Next(t.Context(), client.LogPosition{}, 0); err == nil || !strings.Contains(err.Error(), "REVISION_COMPACTED") {
 		t.Errorf("got %v, want the refusal of the first node", err)
 	}

@@ -44,36 +44,36 @@ func TestOtherServers(t *testing.T) {
 		want    string
 	}{
 		{
-			node:    stranger(200, `{"status":"ok"}`, json),
+			node:    notTesd(200, `{"status":"ok"}`, json),
 			unknown: true,
 			want:    `another JSON service answered, not tesd: status 200 without the header Tes-Request-Id: {"status":"ok"}`,
 		},
 		{
-			node:    stranger(200, "<html><title>Welcome\n</title>", html),
+			node:    notTesd(200, "<html><title>Welcome\n</title>", html),
 			unknown: true,
 			want:    "a web page answered, not tesd: status 200 without the header Tes-Request-Id: Welcome",
 		},
 		{
-			node:    stranger(302, "", "Location: https://login.example/in?token=x"),
+			node:    notTesd(302, "", "Location: https://login.example/in?token=x"),
 			unknown: false,
 			want:    "a redirect to https://login.example/in answered",
 		},
-		{node: stranger(403, "<html>Denied", html), unknown: false, want: "a web page answered, not tesd: status 403"},
+		{node: notTesd(403, "<html>Denied", html), unknown: false, want: "a web page answered, not tesd: status 403"},
 		{
-			node:    stranger(404, `{"error":{"code":"ENTITY_NOT_FOUND","outcome":"rejected"}}`, json),
+			node:    notTesd(404, `{"error":{"code":"ENTITY_NOT_FOUND","outcome":"rejected"}}`, json),
 			unknown: false,
 			want:    "another JSON service answered",
 		},
-		{node: stranger(409, ""), unknown: false, want: "another server answered, not tesd: status 409"},
-		{node: stranger(500, "oops"), unknown: true, want: "oops"},
+		{node: notTesd(409, ""), unknown: false, want: "another server answered, not tesd: status 409"},
+		{node: notTesd(500, "oops"), unknown: true, want: "oops"},
 	} {
 		for name, call := range calls {
 			synctest.Test(t, func(t *testing.T) {
-				c, s := play(t, 2, test.node, ours)
+				c, s := scriptedClient(t, twoEndpoints, test.node, ours)
 				if err := call(t.Context(), c); err != nil || len(s.attempts) != 2 {
 					t.Errorf("%s: got %v after %d attempts, want the response of the second endpoint", name, err, len(s.attempts))
 				}
-				c, s = play(t, 1, test.node)
+				c, s = scriptedClient(t, oneEndpoint, test.node)
 				err := call(t.Context(), c)
 				if got, ok := errors.AsType[*client.Error](err); !ok || !strings.Contains(err.Error(), test.want) ||
 					got.Endpoint != "http://n1" || len(s.attempts) != 1 {
@@ -89,22 +89,24 @@ func TestOtherServers(t *testing.T) {
 	}
 }
 
-// TestDamagedResponses checks responses that something between tesd and the client has changed.
+// TestDamagedResponses checks that the client copes with a body that something on the way has changed. It reads one that is
+// compressed without a header that says so. After an unreadable one it asks the next endpoint, and if all are unreadable, the
+// outcome of a write is unknown.
 func TestDamagedResponses(t *testing.T) {
 	var zipped bytes.Buffer
 	w := gzip.NewWriter(&zipped)
 	io.WriteString(w, `{"revision":5}`)
 	w.Close()
-	c, _ := play(t, 2, answer(200, zipped.String()))
+	c, _ := scriptedClient(t, twoEndpoints, answer(200, zipped.String()))
 	if resp, err := c.Registry(t.Context(), client.RegistryOptions{}); err != nil || resp.Revision != 5 {
 		t.Errorf("compressed: got %+v, %v", resp, err)
 	}
 	for _, body := range []string{"", `{"revision":7,"registr`, zipped.String()[:20], "<html>"} {
-		c, s := play(t, 2, answer(200, body), done)
+		c, s := scriptedClient(t, twoEndpoints, answer(200, body), done) // done has revision 5
 		if resp, err := bump(t, c); err != nil || resp.Revision != 5 || len(s.attempts) != 2 {
 			t.Errorf("%q: got %+v, %v; want the response of the second endpoint", body, resp, err)
 		}
-		c, _ = play(t, 2, answer(200, body))
+		c, _ = scriptedClient(t, twoEndpoints, answer(200, body))
 		_, err := bump(t, c)
 		checkClass(t, err, client.ErrUnknownOutcome)
 	}

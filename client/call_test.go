@@ -23,16 +23,20 @@ func bump(t *testing.T, c *client.Client) (*client.BumpResponse, error) {
 	return c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch})
 }
 
-// TestOutcome checks what a write reports after several attempts. Once an attempt may have been applied, the outcome is
-// unknown until a success or a stored refusal settles it. All attempts have the same idempotency key.
+// TestOutcome checks what a write reports after several attempts. Once an attempt may have been applied, the outcome is unknown
+// until a success or a stored refusal settles it. All attempts have the same idempotency key.
+//
+// A stored refusal, such as a conflict, comes after the cluster has looked up the key, and so proves that no earlier attempt was
+// applied.
 func TestOutcome(t *testing.T) {
+	const untilTimeout, givesUpEarly = 0, -1
 	tests := []struct {
 		name     string
 		nodes    []node         // what each attempt meets; the last one repeats
 		want     client.Outcome // empty for success
 		class    error
 		code     client.Code
-		attempts int // 0 if the call used all its time, -1 if it gave up before
+		attempts int // a count, untilTimeout or givesUpEarly
 	}{
 		{name: "success", nodes: []node{done}, want: "", attempts: 1},
 		{name: "no leader, then success", nodes: []node{noLeader, dead, done}, want: "", attempts: 3},
@@ -49,22 +53,25 @@ func TestOutcome(t *testing.T) {
 		},
 		{
 			name: "never a leader", nodes: []node{noLeader}, want: client.OutcomeNotApplied,
-			class: client.ErrUnavailable, code: client.CodeNoLeader, attempts: 0,
+			class: client.ErrUnavailable, code: client.CodeNoLeader, attempts: untilTimeout,
 		},
-		{name: "never a connection", nodes: []node{dead}, want: client.OutcomeNotApplied, class: client.ErrUnavailable, attempts: -1},
+		{
+			name: "never a connection", nodes: []node{dead}, want: client.OutcomeNotApplied,
+			class: client.ErrUnavailable, attempts: givesUpEarly,
+		},
 		{
 			name: "always a timeout", nodes: []node{outOfTime}, want: client.OutcomeUnknown,
-			class: client.ErrUnknownOutcome, code: client.CodeOutcomeUnknown, attempts: 0,
+			class: client.ErrUnknownOutcome, code: client.CodeOutcomeUnknown, attempts: untilTimeout,
 		},
 		{
 			name: "broken, then never a connection", nodes: []node{broken, dead}, want: client.OutcomeUnknown,
-			class: client.ErrUnknownOutcome, attempts: 0,
+			class: client.ErrUnknownOutcome, attempts: untilTimeout,
 		},
 		{
 			name: "timeout, then never a leader", nodes: []node{outOfTime, noLeader}, want: client.OutcomeUnknown,
-			class: client.ErrUnknownOutcome, code: client.CodeNoLeader, attempts: 0,
+			class: client.ErrUnknownOutcome, code: client.CodeNoLeader, attempts: untilTimeout,
 		},
-		{name: "hanging nodes", nodes: []node{hang}, want: client.OutcomeUnknown, class: client.ErrUnknownOutcome, attempts: 0},
+		{name: "hanging nodes", nodes: []node{hang}, want: client.OutcomeUnknown, class: client.ErrUnknownOutcome, attempts: untilTimeout},
 		{
 			name: "broken, settled by a conflict", nodes: []node{broken, conflict}, want: client.OutcomeRejected,
 			class: client.ErrConflict, code: client.CodeVersionConflict, attempts: 2,
@@ -94,14 +101,14 @@ func TestOutcome(t *testing.T) {
 			nodes: []node{refuse(500, client.CodeInternal, client.OutcomeUnknown)}, want: client.OutcomeUnknown,
 			class: client.ErrUnknownOutcome, code: client.CodeInternal, attempts: 1,
 		},
-		{name: "a gateway's error, then success", nodes: []node{stranger(502, "bad gateway"), done}, want: "", attempts: 2},
+		{name: "a gateway's error, then success", nodes: []node{notTesd(502, "bad gateway"), done}, want: "", attempts: 2},
 		{
-			name: "a gateway's error, then never a leader", nodes: []node{stranger(502, "bad gateway"), noLeader},
-			want: client.OutcomeUnknown, class: client.ErrUnknownOutcome, code: client.CodeNoLeader, attempts: 0,
+			name: "a gateway's error, then never a leader", nodes: []node{notTesd(502, "bad gateway"), noLeader},
+			want: client.OutcomeUnknown, class: client.ErrUnknownOutcome, code: client.CodeNoLeader, attempts: untilTimeout,
 		},
 		{
-			name: "always a gateway's error", nodes: []node{stranger(502, "bad gateway")}, want: client.OutcomeUnknown,
-			class: client.ErrUnknownOutcome, attempts: -1,
+			name: "always a gateway's error", nodes: []node{notTesd(502, "bad gateway")}, want: client.OutcomeUnknown,
+			class: client.ErrUnknownOutcome, attempts: givesUpEarly,
 		},
 		{
 			name: "a replaced error", nodes: []node{answer(500, "oops")}, want: client.OutcomeUnknown,
@@ -119,7 +126,7 @@ func TestOutcome(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, s := play(t, 3, test.nodes...)
+				c, s := scriptedClient(t, threeEndpoints, test.nodes...)
 				_, err := bump(t, c)
 				if took := time.Since(s.start); took > client.DefaultTimeout {
 					t.Errorf("took %v, longer than %v", took, client.DefaultTimeout)
@@ -149,7 +156,7 @@ func TestOutcome(t *testing.T) {
 					t.Errorf("error has key %q, attempts had %q", got.IdempotencyKey, s.attempts[0].Key)
 				}
 				checkClass(t, err, test.class)
-				if ended := errors.Is(err, context.DeadlineExceeded); ended != (test.attempts == 0) {
+				if ended := errors.Is(err, context.DeadlineExceeded); ended != (test.attempts == untilTimeout) {
 					t.Errorf("the error contains an exceeded deadline: %t", ended)
 				}
 			})
@@ -182,7 +189,7 @@ func TestErrorClasses(t *testing.T) {
 	for class, statuses := range classes {
 		for _, status := range statuses {
 			synctest.Test(t, func(t *testing.T) {
-				c, _ := play(t, 1, refuse(status, "SOME", client.OutcomeRejected))
+				c, _ := scriptedClient(t, oneEndpoint, refuse(status, "SOME", client.OutcomeRejected))
 				_, err := bump(t, c)
 				checkClass(t, err, class)
 			})
@@ -193,7 +200,8 @@ func TestErrorClasses(t *testing.T) {
 // TestErrorHasAllFields checks that an Error has everything that the refusal said, and also the endpoint and the
 // idempotency key.
 func TestErrorHasAllFields(t *testing.T) {
-	c, _ := play(t, 1, conflict)
+	// Each scripted refusal has the message "why", the request id r1, and one detail with the path p and the message m.
+	c, _ := scriptedClient(t, oneEndpoint, conflict)
 	_, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}, client.IdempotencyKey("mine"))
 	got, ok := errors.AsType[*client.Error](err)
 	if !ok {
@@ -212,21 +220,22 @@ func TestErrorHasAllFields(t *testing.T) {
 	}
 
 	// If the outcome is unknown, the text names the key for a retry.
-	c, _ = play(t, 1, answer(500, " oops\n"))
+	c, _ = scriptedClient(t, oneEndpoint, answer(500, " oops\n"))
 	_, err = c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}, client.IdempotencyKey("mine"))
 	if got, want := err.Error(), `tesd at http://n1: status 500: oops (outcome unknown; idempotency key "mine")`; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
-// TestErrorOfEndedCall checks what the errors of cancelled calls and of calls without time left contain.
+// TestErrorOfEndedCall checks that the error of a call that is canceled or runs out of time says what tesd responded last, which
+// endpoints did not respond, and why the call ended. Both busy and throttled ask the client to wait for three seconds.
 func TestErrorOfEndedCall(t *testing.T) {
 	busy := answer(503, `{"error":{"code":"NO_LEADER","message":"none","outcome":"not_applied"}}`, "Retry-After: 3")
 	tests := []struct {
 		name     string
 		nodes    []node
 		timeout  time.Duration
-		after    time.Duration // when the caller cancels; 0 for never
+		after    time.Duration // when the caller cancels; 0 for never, -1 for before the call
 		want     string
 		ended    error
 		cause    error // of the last attempt; nil if it got a response
@@ -273,7 +282,7 @@ func TestErrorOfEndedCall(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, s := play(t, 2, test.nodes...)
+				c, s := scriptedClient(t, twoEndpoints, test.nodes...)
 				ctx, cancel := context.WithTimeout(t.Context(), test.timeout)
 				defer cancel()
 				if test.after < 0 {
@@ -305,7 +314,7 @@ func TestErrorOfEndedCall(t *testing.T) {
 func TestReadsHaveNoUnknownOutcome(t *testing.T) {
 	for i, n := range []node{broken, outOfTime, hang, answer(502, "")} {
 		synctest.Test(t, func(t *testing.T) {
-			c, s := play(t, 2, n)
+			c, s := scriptedClient(t, twoEndpoints, n)
 			_, err := c.Entity(t.Context(), "a")
 			checkClass(t, err, client.ErrUnavailable)
 			_, err = c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch, DryRun: true})
@@ -326,7 +335,8 @@ func (j cancellingJar) Cookies(*url.URL) []*http.Cookie { j.cancel(); return nil
 
 func (cancellingJar) SetCookies(*url.URL, []*http.Cookie) {}
 
-// TestCancelledBeforeConnection checks that the outcome of a write is known if it never had a connection.
+// TestCancelledBeforeConnection checks that the outcome of a write is known if it never had a connection. The cookie jar cancels
+// the call when the request is ready, just before it would connect.
 func TestCancelledBeforeConnection(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	c, err := client.New([]string{"http://127.0.0.1:1"}, client.WithHTTPClient(&http.Client{Jar: cancellingJar{cancel}}))
@@ -337,7 +347,9 @@ func TestCancelledBeforeConnection(t *testing.T) {
 	checkClass(t, err, client.ErrUnavailable)
 }
 
-// TestPace checks that attempts go to the nodes and at the times that the package documentation says.
+// TestPace checks when and where a call makes its attempts. It tries the next node at once, but obeys Retry-After: immediately for
+// a 429, and after trying all nodes for a 503. A call has 15 seconds, and an attempt gets half of what is left. throttled is a 429
+// that asks for three seconds.
 func TestPace(t *testing.T) {
 	tests := []struct {
 		name  string
@@ -359,7 +371,7 @@ func TestPace(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, s := play(t, 3, test.nodes...)
+				c, s := scriptedClient(t, threeEndpoints, test.nodes...)
 				bump(t, c)
 				for i := range s.attempts {
 					s.attempts[i].Key = ""
@@ -376,7 +388,7 @@ func TestPace(t *testing.T) {
 // second, and that the client tries until its timeout.
 func TestBackoffGrowsToItsLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, s := play(t, 1, noLeader)
+		c, s := scriptedClient(t, oneEndpoint, noLeader)
 		c.Entity(t.Context(), "a")
 		for i := 1; i < len(s.attempts); i++ {
 			wait, limit := s.attempts[i].At-s.attempts[i-1].At, min(10*time.Millisecond<<min(i-1, 10), time.Second)
@@ -390,10 +402,12 @@ func TestBackoffGrowsToItsLimit(t *testing.T) {
 	})
 }
 
-// TestNobodyListens checks how long a call lasts if all endpoints refuse the connection, and that its error names them.
+// TestNobodyListens checks that a new client gives up after 1.5 seconds if all endpoints refuse the connection, and names each
+// once in its error. It survives a shorter outage. A client that has reached the cluster before assumes a restart, and waits
+// longer.
 func TestNobodyListens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, s := play(t, 3, dead)
+		c, s := scriptedClient(t, threeEndpoints, dead)
 		_, err := c.Entity(t.Context(), "a")
 		checkClass(t, err, client.ErrUnavailable)
 		if took := time.Since(s.start); took < 1500*time.Millisecond || took > 1600*time.Millisecond {
@@ -415,13 +429,13 @@ func TestNobodyListens(t *testing.T) {
 		}
 	}
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := play(t, 3, restart(1400*time.Millisecond))
+		c, _ := scriptedClient(t, threeEndpoints, restart(1400*time.Millisecond))
 		if _, err := bump(t, c); err != nil {
 			t.Errorf("a new client does not survive a restart: %v", err)
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		c, s := play(t, 3, done, restart(10*time.Second))
+		c, s := scriptedClient(t, threeEndpoints, done, restart(10*time.Second))
 		for range 2 {
 			if _, err := bump(t, c); err != nil {
 				t.Errorf("after %v: a client that knows the cluster does not survive a longer one: %v", time.Since(s.start), err)
@@ -430,7 +444,8 @@ func TestNobodyListens(t *testing.T) {
 	})
 }
 
-// TestLargeBody checks that a call lasts as long as a large body is on its way, and that it is sent once.
+// TestLargeBody checks that a call outlasts its timeout of 15 seconds, without a second attempt, as long as a large request or
+// response keeps moving.
 func TestLargeBody(t *testing.T) {
 	slow := func(r *http.Request) (*http.Response, error) {
 		for part := make([]byte, 1<<20); ; { // 1 MiB/s
@@ -447,14 +462,14 @@ func TestLargeBody(t *testing.T) {
 		}
 	}
 	synctest.Test(t, func(t *testing.T) {
-		c, s := play(t, 3, slow)
+		c, s := scriptedClient(t, threeEndpoints, slow)
 		entities := []client.Entity{{ID: "a", Description: strings.Repeat("x", 20<<20)}}
 		if _, err := c.Migrate(t.Context(), client.MigrateRequest{Source: "s", Entities: entities}); err != nil || len(s.attempts) != 1 {
 			t.Errorf("got %v after %d attempts and %v", err, len(s.attempts), time.Since(s.start))
 		}
 	})
 	synctest.Test(t, func(t *testing.T) { // a response takes time, too
-		c, s := play(t, 3, func(r *http.Request) (*http.Response, error) {
+		c, s := scriptedClient(t, threeEndpoints, func(r *http.Request) (*http.Response, error) {
 			resp, err := done(r)
 			resp.Body = io.NopCloser(io.MultiReader(&trickle{parts: 30}, resp.Body))
 			return resp, err
@@ -480,7 +495,7 @@ func (t *trickle) Read(b []byte) (int, error) {
 // TestContextEndsCall checks that canceling a write ends it at once, with an unknown outcome.
 func TestContextEndsCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, s := play(t, 3, hang)
+		c, s := scriptedClient(t, threeEndpoints, hang)
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(3*time.Second, cancel)
 		_, err := c.Bump(ctx, client.BumpRequest{Scope: client.Patch})
@@ -501,7 +516,7 @@ func TestContextEndsCall(t *testing.T) {
 // TestNodeLocalReadsAskOnce checks that Health tries each of three dead endpoints once, and does not wait to retry.
 func TestNodeLocalReadsAskOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, s := play(t, 3, dead)
+		c, s := scriptedClient(t, threeEndpoints, dead)
 		_, err := c.Health(t.Context())
 		checkClass(t, err, client.ErrUnavailable)
 		if len(s.attempts) != 3 || time.Since(s.start) != 0 {
@@ -545,7 +560,7 @@ func TestFailover(t *testing.T) {
 
 // TestNextCallStartsAtLastEndpoint checks that once n1 has failed, the client stays with n2, even after a refusal.
 func TestNextCallStartsAtLastEndpoint(t *testing.T) {
-	c, s := play(t, 3, dead, done, done, conflict, done) // three endpoints, and what each attempt meets
+	c, s := scriptedClient(t, threeEndpoints, dead, done, done, conflict, done) // what each attempt meets
 	for range 4 {
 		bump(t, c)
 	}
@@ -558,7 +573,8 @@ func TestNextCallStartsAtLastEndpoint(t *testing.T) {
 	}
 }
 
-// TestRealConnections tells apart, on real connections, what was never sent from what may have been.
+// TestRealConnections checks that the outcome of a write is unknown if a real connection breaks after the request was sent. If the
+// TLS handshake fails, nothing was sent, so the cluster is merely unavailable.
 func TestRealConnections(t *testing.T) {
 	plain := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		io.Copy(io.Discard, r.Body)
@@ -593,6 +609,8 @@ func TestRealConnections(t *testing.T) {
 func TestSlowCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var reports []string
+
+		// n2 answers probes at once, so the client keeps waiting for its response, which would take an hour.
 		nodes := hosts{"n1": noLeader, "n2": delayed(0, time.Hour), "n3": done}
 		c := newClient(t, []string{"http://n1", "http://n2", "http://n3"}, client.WithHTTPClient(&http.Client{Transport: nodes}),
 			client.WithSlowCall(2*time.Second, func(endpoint string, last *client.Error) {

@@ -77,7 +77,8 @@ func TestEndpointsWithoutScheme(t *testing.T) {
 	}
 }
 
-// TestWrongCallsAreNotSent checks calls that the client refuses itself, because a server could misunderstand them.
+// TestWrongCallsAreNotSent checks that the client itself refuses calls that a server could misunderstand. The key of a case is a
+// part of the expected error. Nothing listens at the endpoint, so a call that was sent would give ErrUnavailable.
 func TestWrongCallsAreNotSent(t *testing.T) {
 	c, err := client.New([]string{"http://127.0.0.1:1"})
 	if err != nil {
@@ -101,7 +102,7 @@ func TestWrongCallsAreNotSent(t *testing.T) {
 	}
 }
 
-// TestRequests checks the request of every method.
+// TestRequests checks the HTTP request that each call sends: its method, URL and body, and the headers for keys and conditions.
 func TestRequests(t *testing.T) {
 	type request struct {
 		Line, Body, Key, IfMatch, ContentType string
@@ -129,29 +130,44 @@ func TestRequests(t *testing.T) {
 		{"bump", "", func(c *client.Client) error {
 			_, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}, key, client.IfMatch(7))
 			return err
-		}, request{"POST /version/bump", `{"scope":"patch"}`, "k", `"7"`, jsonType}},
+		}, request{Line: "POST /version/bump", Body: `{"scope":"patch"}`, Key: "k", IfMatch: `"7"`, ContentType: jsonType}},
 		{"dry run has no key", "", func(c *client.Client) error {
 			_, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Major, EntityID: "a", DryRun: true}, key)
 			return err
-		}, request{"POST /version/bump", `{"scope":"major","entityId":"a","dryRun":true}`, "", "", jsonType}},
+		}, request{Line: "POST /version/bump", Body: `{"scope":"major","entityId":"a","dryRun":true}`, ContentType: jsonType}},
 		{"batch", "other", func(c *client.Client) error {
 			_, err := c.Batch(t.Context(), client.BatchRequest{Requests: []client.BumpRequest{{Scope: client.Minor, EntityID: "a"}}}, key)
 			return err
-		}, request{"POST /registries/other/version/batch", `{"requests":[{"scope":"minor","entityId":"a"}]}`, "k", "", jsonType}},
+		}, request{
+			Line:        "POST /registries/other/version/batch",
+			Body:        `{"requests":[{"scope":"minor","entityId":"a"}]}`,
+			Key:         "k",
+			ContentType: jsonType,
+		}},
 		{"migrate sends no null", "", func(c *client.Client) error {
 			_, err := c.Migrate(t.Context(), client.MigrateRequest{Source: "s", Entities: []client.Entity{{ID: "a"}}}, key)
 			return err
-		}, request{"POST /version/migrate", `{"source":"s","entities":[{"id":"a","type":"component",` +
-			`"updateStrategy":"independent","files":[],"displayInUi":false,"displayName":"a"}]}`, "k", "", jsonType}},
+		}, request{
+			Line: "POST /version/migrate",
+			Body: `{"source":"s","entities":[{"id":"a","type":"component",` +
+				`"updateStrategy":"independent","files":[],"displayInUi":false,"displayName":"a"}]}`,
+			Key:         "k",
+			ContentType: jsonType,
+		}},
 		{"put", "", func(c *client.Client) error {
 			_, err := c.Put(t.Context(), client.Entity{ID: "@a/b", Type: "global", CurrentVersion: "1.0.0", UpdateStrategy: "independent"}, key, client.CreateOnly())
 			return err
-		}, request{"PUT /version/entities/@a%2Fb", `{"id":"@a/b","type":"global","currentVersion":"1.0.0","updateStrategy":"independent",` +
-			`"files":[],"displayInUi":false,"displayName":""}`, "k", "", jsonType}},
+		}, request{
+			Line: "PUT /version/entities/@a%2Fb",
+			Body: `{"id":"@a/b","type":"global","currentVersion":"1.0.0","updateStrategy":"independent",` +
+				`"files":[],"displayInUi":false,"displayName":""}`,
+			Key:         "k",
+			ContentType: jsonType,
+		}},
 		{"delete", "other", func(c *client.Client) error {
 			_, err := c.Delete(t.Context(), "@a/b", key, client.IfMatch(7))
 			return err
-		}, request{"DELETE /registries/other/version/entities/@a%2Fb", "", "k", `"7"`, ""}},
+		}, request{Line: "DELETE /registries/other/version/entities/@a%2Fb", Key: "k", IfMatch: `"7"`}},
 		{"registries", "other", func(c *client.Client) error {
 			_, err := c.Registries(t.Context(), client.Stale())
 			return err
@@ -296,7 +312,8 @@ func TestConcurrentUse(t *testing.T) {
 	callers.Wait()
 }
 
-// TestInRegistryTakesTheIDLiterally checks that the commit, which has a more patient client, stays in the reservation's registry.
+// TestInRegistryTakesTheIDLiterally checks that InRegistry puts even the id DefaultRegistry into the path, where WithRegistry
+// leaves it out. That must also hold for the commit of a release, which uses a copy of the client with a longer timeout.
 func TestInRegistryTakesTheIDLiterally(t *testing.T) {
 	var paths []string
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

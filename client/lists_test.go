@@ -112,7 +112,7 @@ func TestLists(t *testing.T) {
 // TestListsEndWithError checks that if the second page fails, the iterator yields the 1,000 items of the first and then
 // the error.
 func TestListsEndWithError(t *testing.T) {
-	c, _ := pages(t, 2500, 1000)
+	c, _ := pages(t, 2500, 1000) // this server answers the query "broken" with 404 from its second page on
 	n, last := 0, error(nil)
 	for _, err := range c.Entities(t.Context(), client.RegistryOptions{Query: "broken"}) {
 		n, last = n+1, err
@@ -122,7 +122,8 @@ func TestListsEndWithError(t *testing.T) {
 	}
 }
 
-// TestRepeatedPage checks lists of a server whose next page is always the same page.
+// TestRepeatedPage checks that a list ends if the server's cursor does not advance. The iterator yields twice: the only item of
+// the first page, and then an error.
 func TestRepeatedPage(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Tes-Request-Id", "r1")

@@ -50,12 +50,13 @@ func TestStalledEndpoint(t *testing.T) {
 		want       error
 	}{
 		{name: "paused", call: small, n1: hang, others: done, sentTo: "n1 n2", within: short, want: nil},
+		// These two are sent only after a probe, so n1 never gets them.
 		{name: "large body", call: large, n1: hang, others: done, sentTo: "n2", within: short, want: nil},
 		{name: "membership change", call: member, n1: hang, others: done, sentTo: "n2", within: short, want: nil},
 		{name: "busy cluster", call: small, n1: busy, others: busy, sentTo: "n1", within: long, want: nil},
 		{name: "slow link", call: small, n1: far, others: far, sentTo: "n1", within: long, want: nil},
 		{name: "the others are down", call: small, n1: far, others: dead, sentTo: "n1", within: long, want: nil},
-		{name: "the others are not tesd", call: small, n1: far, others: stranger(200, ""), sentTo: "n1", within: long, want: nil},
+		{name: "the others are not tesd", call: small, n1: far, others: notTesd(200, ""), sentTo: "n1", within: long, want: nil},
 
 		// n1 may have applied the write. Only a refusal that the cluster stores under the key proves that it has not.
 		{name: "stored refusal", call: small, n1: hang, others: conflict, sentTo: "n1 n2", within: short, want: client.ErrConflict},

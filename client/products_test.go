@@ -22,8 +22,9 @@ func releaseShop(ctx context.Context, c *client.Client, component string, publis
 	return err
 }
 
-// TestReleaseCommitsItsOwnContents checks that a release ends with the contents of the run that commits it. The test
-// lets a second run with the same key replace the contents while the first is publishing.
+// TestReleaseCommitsItsOwnContents checks that a release ends with the contents of the run that commits it. The test lets a second
+// run with the same key replace the contents while the first is publishing. The first run releases shop with the component auth,
+// and the second with web.
 func TestReleaseCommitsItsOwnContents(t *testing.T) {
 	s := clienttest.New(t)
 	var entities []client.Entity
@@ -56,7 +57,9 @@ func TestReleaseCommitsItsOwnContents(t *testing.T) {
 	wantContained("auth", "released")
 }
 
-// TestReleaseStoresContentsBeforeCommit checks which writes follow a successful publish function.
+// TestReleaseStoresContentsBeforeCommit checks that a published release stores its contents and then commits. It waits out an
+// outage of up to ten minutes (DefaultPatience), and still commits if the cluster refuses the contents for good. It writes nothing
+// to another job's reservation that has the same number.
 func TestReleaseStoresContentsBeforeCommit(t *testing.T) {
 	const reserved = `{"success":true,"reservation":7,"transactionId":"ours","reserved":[{"entityId":"shop","newVersion":"1.1.0"}]}`
 	full := refuse(507, client.CodeStateFull, client.OutcomeNotApplied)
@@ -77,7 +80,7 @@ func TestReleaseStoresContentsBeforeCommit(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				start := time.Now()
 				var writes []string
-				cl, _ := play(t, 1, answer(200, reserved), func(r *http.Request) (*http.Response, error) {
+				cl, _ := scriptedClient(t, oneEndpoint, answer(200, reserved), func(r *http.Request) (*http.Response, error) {
 					route := path.Base(r.URL.Path)
 					id := r.Header.Get("Tes-Reservation-Id")
 					switch {

@@ -63,9 +63,10 @@ func TestErrorsNameProxy(t *testing.T) {
 	}
 }
 
-// TestWatchThroughProxyWithoutTunnels uses a proxy that passes requests on but refuses CONNECT, as many do for ports other than 443.
+// TestWatchThroughProxyWithoutTunnels checks that a watch works, and reports no trouble, through a proxy that passes requests on
+// but refuses CONNECT. Many do so for ports other than 443.
 func TestWatchThroughProxyWithoutTunnels(t *testing.T) {
-	srv, _ := shop(t)
+	srv, _ := serverAtRevision1(t)
 	target, err := url.Parse(srv.URL)
 	if err != nil {
 		t.Fatal(err)

@@ -20,6 +20,9 @@ type branch struct {
 	elapsed atomic.Int64
 }
 
+// upToDate is a basis above every revision in these tests, so that the plan is never outdated.
+const upToDate = 99
+
 func newBranch(t *testing.T) *branch {
 	b := &branch{t: t}
 	srv := clienttest.New(t, clienttest.WithClock(func() time.Time { return time.Unix(1_700_000_000, b.elapsed.Load()) }))
@@ -39,23 +42,30 @@ func (b *branch) start(source client.Source, basis uint64) (*client.Run, error) 
 	return r, err
 }
 
+func (b *branch) expireLeases() { b.elapsed.Add(int64(client.DefaultLease)) }
+
 func (b *branch) mustStart(commit string) *client.Run {
 	b.t.Helper()
 	owners, err := b.Owners(b.t.Context())
-	b.want(err, "")
+	b.wantOK(err)
 	r, err := b.start(client.Source{Repository: "origin", Commit: commit}, owners.Revision)
-	b.want(err, "")
+	b.wantOK(err)
 	return r
 }
 
 func (b *branch) reservation(r *client.Run) *client.Reservation {
 	b.t.Helper()
 	v, err := b.Reservation(b.t.Context(), r.Reserved.Reservation)
-	b.want(err, "")
+	b.wantOK(err)
 	return v
 }
 
-func (b *branch) want(err error, code client.Code) {
+func (b *branch) wantOK(err error) {
+	b.t.Helper()
+	b.wantCode(err, "")
+}
+
+func (b *branch) wantCode(err error, code client.Code) {
 	b.t.Helper()
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Code != code || !ok && (err != nil || code != "") {
 		b.t.Fatalf("got %v, want the code %q", err, code)
@@ -69,34 +79,34 @@ func (b *branch) wantState(r *client.Run, state string) {
 	}
 }
 
-// TestRunThatLostItsLeaseContinuesUntilItIsSuperseded checks that a run whose lease has expired can take it again, but
-// not once another release has started on the branch.
+// TestRunThatLostItsLeaseContinuesUntilItIsSuperseded checks that a run whose lease has expired can take it again, but not once
+// another release has started on the branch. The first run holds 1.0.1, so the next release gets 1.0.2.
 func TestRunThatLostItsLeaseContinuesUntilItIsSuperseded(t *testing.T) {
 	b := newBranch(t)
 	paused := b.mustStart("c1")
 
 	// While the lease lasts, commit c2 cannot start a release.
-	_, err := b.start(client.Source{Repository: "origin", Commit: "c2"}, 99)
-	b.want(err, client.CodeBranchBusy)
+	_, err := b.start(client.Source{Repository: "origin", Commit: "c2"}, upToDate)
+	b.wantCode(err, client.CodeBranchBusy)
 
 	// The lease expires, and Confirm opens the reservation again.
-	b.elapsed.Add(int64(client.DefaultLease))
+	b.expireLeases()
 	b.wantState(paused, "abandoned")
-	b.want(paused.Confirm(t.Context()), "")
+	b.wantOK(paused.Confirm(t.Context()))
 	b.wantState(paused, "open")
 	if !paused.Rejoined() {
 		t.Error("the run does not know that it has lost its lease")
 	}
 
 	// It expires again, and this time c2 starts. The first run can do nothing more.
-	b.elapsed.Add(int64(client.DefaultLease))
+	b.expireLeases()
 	if next := b.mustStart("c2"); next.Reserved.Version() != "1.0.2" || b.reservation(paused).Release.SupersededBy != next.Reserved.Reservation {
 		t.Fatalf("the next release has %s, and the first is %+v", next.Reserved.Version(), b.reservation(paused).Release)
 	}
-	b.want(paused.Confirm(t.Context()), client.CodeReservationEnded)
-	b.want(paused.Report(t.Context(), client.ProgressRequest{Commit: "r", Tree: "t"}), client.CodeReservationEnded)
+	b.wantCode(paused.Confirm(t.Context()), client.CodeReservationEnded)
+	b.wantCode(paused.Report(t.Context(), client.ProgressRequest{Commit: "r", Tree: "t"}), client.CodeReservationEnded)
 	_, err = paused.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, nil)
-	b.want(err, client.CodeReservationEnded)
+	b.wantCode(err, client.CodeReservationEnded)
 }
 
 // TestFailedRunLeavesTheReleaseToTheOther checks that if one of two runs of a release fails, the reservation stays open
@@ -105,14 +115,14 @@ func TestFailedRunLeavesTheReleaseToTheOther(t *testing.T) {
 	b := newBranch(t)
 	first := b.mustStart("c1")
 	second, err := b.JoinRun(t.Context(), b.reservation(first), client.JoinRequest{})
-	b.want(err, "")
+	b.wantOK(err)
 	_, err = first.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{Reuse: true}, errors.New("prepare has failed"))
 	if e, ok := errors.AsType[*client.ReleaseError](err); !ok || e.Reusable || e.AbandonErr != nil {
 		t.Fatalf("got %+v, want versions that stay allocated", err)
 	}
 	b.wantState(second, "open")
 	_, err = second.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, nil)
-	b.want(err, "")
+	b.wantOK(err)
 	b.wantState(second, "committed")
 }
 
@@ -127,12 +137,12 @@ func (s exitStatus) ExitCode() int { return int(s) }
 func TestRunReportsItsUploadAndItsFailureAfterItWasSuperseded(t *testing.T) {
 	b := newBranch(t)
 	paused := b.mustStart("c1")
-	b.elapsed.Add(int64(client.DefaultLease))
+	b.expireLeases()
 	b.wantState(paused, "abandoned")
 	b.mustStart("c2")
 
 	upload := client.Upload{EntityID: "a", Version: "1.0.1", Command: "x"}
-	b.want(paused.Report(t.Context(), client.ProgressRequest{Commit: "r", Tree: "t", Uploads: []client.Upload{upload}}), "")
+	b.wantOK(paused.Report(t.Context(), client.ProgressRequest{Commit: "r", Tree: "t", Uploads: []client.Upload{upload}}))
 	failed := fmt.Errorf("publishing: %w", &client.StepError{Step: "upload", EntityID: "a", Err: exitStatus(3)})
 	paused.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, failed)
 
@@ -142,7 +152,7 @@ func TestRunReportsItsUploadAndItsFailureAfterItWasSuperseded(t *testing.T) {
 		t.Errorf("the release is %+v", v.Release)
 	}
 	for e, err := range b.Events(t.Context(), client.HistoryOptions{Receipts: true}) {
-		if b.want(err, ""); strings.Contains(e.Payload, "hunter2") {
+		if b.wantOK(err); strings.Contains(e.Payload, "hunter2") {
 			t.Errorf("the history has the text of the error: %s", e.Payload)
 		}
 	}
@@ -152,9 +162,9 @@ func TestRunReportsItsUploadAndItsFailureAfterItWasSuperseded(t *testing.T) {
 // run from starting or from reporting its failure.
 func TestRunWithRejectedURLReportsItsFailure(t *testing.T) {
 	b := newBranch(t)
-	claim := client.Claim{Source: client.Source{Commit: "c1"}, Basis: 99, URL: "https://ci.example/" + strings.Repeat("x", 5000)}
+	claim := client.Claim{Source: client.Source{Commit: "c1"}, Basis: upToDate, URL: "https://ci.example/" + strings.Repeat("x", 5000)}
 	r, err := b.StartRun(t.Context(), client.BumpRequest{Scope: client.Patch, EntityID: "a"}, claim)
-	b.want(err, "")
+	b.wantOK(err)
 	r.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, &client.StepError{Step: "build", Err: exitStatus(1)})
 	if v := b.reservation(r); v.Status() != client.StatusFailed || v.Release.Failure == nil {
 		t.Errorf("the release is %+v", v.Release)
@@ -178,11 +188,11 @@ func TestFrozenRegistryRepeatsNoFailedRelease(t *testing.T) {
 	}
 	releaseWithKey()
 	_, err := b.Freeze(t.Context(), client.FreezeRequest{})
-	b.want(err, "")
+	b.wantOK(err)
 
 	_, err = b.JoinRun(t.Context(), b.reservation(failed), client.JoinRequest{})
-	b.want(err, client.CodeRegistryFrozen)
-	b.want(releaseWithKey(), client.CodeRegistryFrozen)
+	b.wantCode(err, client.CodeRegistryFrozen)
+	b.wantCode(releaseWithKey(), client.CodeRegistryFrozen)
 	if calls != 1 {
 		t.Errorf("the function was called %d times, want only the call before the freeze", calls)
 	}
@@ -195,11 +205,11 @@ func TestOldestLeaseIsFirst(t *testing.T) {
 	runs := []*client.Run{b.mustStart("c1")}
 	for _, name := range []string{"z", "a"} {
 		r, err := b.JoinRun(t.Context(), b.reservation(runs[0]), client.JoinRequest{Run: name})
-		b.want(err, "")
+		b.wantOK(err)
 		runs = append(runs, r)
 	}
 	for ; len(runs) > 0; runs = runs[1:] {
-		b.want(runs[0].Confirm(t.Context()), "") // a renewal keeps the order
+		b.wantOK(runs[0].Confirm(t.Context())) // a renewal keeps the order
 		for i, r := range runs {
 			if first, err := r.IsFirst(t.Context()); err != nil || first != (i == 0) {
 				t.Errorf("run %d of %d: IsFirst() = %v, %v", i, len(runs), first, err)
@@ -209,8 +219,8 @@ func TestOldestLeaseIsFirst(t *testing.T) {
 	}
 }
 
-// TestUploadedVersionIsNeverFreed checks that a version stays taken once its upload is reported, even after an abandon
-// or a revert that asks for reuse.
+// TestUploadedVersionIsNeverFreed checks that a version stays taken once its upload is reported, even after an abandon or a revert
+// that asks for reuse. Each release reserves the next patch of the entity a, which starts at 1.0.0.
 func TestUploadedVersionIsNeverFreed(t *testing.T) {
 	b := newBranch(t)
 	r := b.mustStart("c1")
@@ -219,56 +229,56 @@ func TestUploadedVersionIsNeverFreed(t *testing.T) {
 	}
 
 	// A report must name the reserved entity and version, and the same tree as earlier reports.
-	b.want(report("t", "other", "1.0.1"), client.CodeInvalidRequest)
-	b.want(report("t", "a", "1.0.0"), client.CodeInvalidRequest)
-	b.want(report("t", "a", "1.0.1"), "")
-	b.want(report("other", "a", "1.0.1"), client.CodeTreeMismatch)
+	b.wantCode(report("t", "other", "1.0.1"), client.CodeInvalidRequest)
+	b.wantCode(report("t", "a", "1.0.0"), client.CodeInvalidRequest)
+	b.wantOK(report("t", "a", "1.0.1"))
+	b.wantCode(report("other", "a", "1.0.1"), client.CodeTreeMismatch)
 
 	// An abandon does not free 1.0.1.
 	_, err := b.Abandon(t.Context(), r.Reserved.Reservation, client.AbandonRequest{Reuse: true})
-	b.want(err, "")
+	b.wantOK(err)
 	if r = b.mustStart("c2"); r.Reserved.Version() != "1.0.2" {
 		t.Fatalf("after an abandon, the next release has %s", r.Reserved.Version())
 	}
 
 	// A revert does not free 1.0.2.
-	b.want(report("t", "a", "1.0.2"), "")
+	b.wantOK(report("t", "a", "1.0.2"))
 	committed, err := r.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, nil)
-	b.want(err, "")
+	b.wantOK(err)
 	_, err = b.Revert(t.Context(), client.RevertRequest{Revision: committed.Revision, Reuse: true})
-	b.want(err, "")
+	b.wantOK(err)
 	if next := b.mustStart("c3").Reserved.Version(); next != "1.0.3" {
 		t.Errorf("after a revert, the next release has %s", next)
 	}
 }
 
-// TestClaimsThatAreRefused checks each reason for which a release cannot start. The last argument of start is the
-// revision on which the plan is based, and 99 is later than any.
+// TestClaimsThatAreRefused checks each reason for which a release cannot start. The last argument of start is the revision on
+// which the plan is based.
 func TestClaimsThatAreRefused(t *testing.T) {
 	b := newBranch(t)
-	r := b.mustStart("c1")
+	r := b.mustStart("c1") // from the repository "origin", which then owns the entity
 	_, err := r.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, nil)
-	b.want(err, "")
+	b.wantOK(err)
 
 	// The plan was made before the last release was committed.
 	_, err = b.start(client.Source{Repository: "origin", Commit: "c2"}, r.Reserved.Revision)
-	b.want(err, client.CodePlanOutdated)
+	b.wantCode(err, client.CodePlanOutdated)
 
 	// The entity belongs to another repository.
-	_, err = b.start(client.Source{Repository: "other", Commit: "c2"}, 99)
-	b.want(err, client.CodeOtherRepository)
+	_, err = b.start(client.Source{Repository: "other", Commit: "c2"}, upToDate)
+	b.wantCode(err, client.CodeOtherRepository)
 
 	// The lease is too short, or the revision too large.
 	_, err = b.StartRun(t.Context(), client.BumpRequest{Scope: client.Patch, EntityID: "a"}, client.Claim{Source: client.Source{Commit: "c1"}, LeaseMillis: 999})
-	if b.want(err, client.CodeInvalidRequest); !strings.Contains(err.Error(), "claim.leaseMillis") {
+	if b.wantCode(err, client.CodeInvalidRequest); !strings.Contains(err.Error(), "claim.leaseMillis") {
 		t.Errorf("the error does not name the field: %v", err)
 	}
 	_, err = b.start(client.Source{Repository: "origin", Commit: "c2"}, 1<<53) // its receipt would not be canonical JSON
-	b.want(err, client.CodeInvalidRequest)
+	b.wantCode(err, client.CodeInvalidRequest)
 
 	// Another repository can take the entity over if it says so.
-	_, err = b.start(client.Source{Repository: "other", Commit: "c2", TakeOver: true}, 99)
-	b.want(err, "")
+	_, err = b.start(client.Source{Repository: "other", Commit: "c2", TakeOver: true}, upToDate)
+	b.wantOK(err)
 }
 
 // TestSourceLosesItsCredentials checks that the user and password in a repository's URL are not stored, so that two
@@ -280,11 +290,11 @@ func TestSourceLosesItsCredentials(t *testing.T) {
 		Versions: []client.RecordedVersion{{EntityID: "a", Version: "1.1.0"}},
 		Source:   &client.Source{Repository: "https://job:first@git.example/shop", Commit: "c1"},
 	})
-	b.want(err, "")
-	r, err := b.start(client.Source{Repository: "https://job:second@git.example/shop", Commit: "c2"}, 99)
-	b.want(err, "")
+	b.wantOK(err)
+	r, err := b.start(client.Source{Repository: "https://job:second@git.example/shop", Commit: "c2"}, upToDate)
+	b.wantOK(err)
 	owners, err := b.Owners(t.Context())
-	b.want(err, "")
+	b.wantOK(err)
 	if owner, source := owners.Owners[0].Repository, b.reservation(r).Release.Source.Repository; owner != url || source != url {
 		t.Errorf("the owner is %s and the source is %s, want %s", owner, source, url)
 	}

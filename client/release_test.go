@@ -21,16 +21,16 @@ type job struct {
 	seen    []string
 }
 
-func (j *job) run(publish error) (*client.BumpResponse, error) {
+func (j *job) releaseWithResult(publish error) (*client.BumpResponse, error) {
 	j.t.Helper()
 	return j.c.Release(j.t.Context(), client.BumpRequest{Scope: client.Minor, EntityID: "a"}, j.options,
 		func(_ context.Context, r *client.ReserveResponse) error {
-			j.seen = append(j.seen, fmt.Sprint(r.Version(), " ", r.Replayed))
+			j.seen = append(j.seen, fmt.Sprint(r.Version(), " replayed=", r.Replayed))
 			return publish
 		})
 }
 
-func (j *job) want(seen ...string) {
+func (j *job) wantPublishCalls(seen ...string) {
 	j.t.Helper()
 	if !slices.Equal(j.seen, seen) {
 		j.t.Errorf("publish saw %q, want %q", j.seen, seen)
@@ -51,33 +51,37 @@ func childOfA(id, version string) client.Entity {
 	return client.Entity{ID: id, Type: "component", CurrentVersion: version, ParentVersionID: "a", UpdateStrategy: "linked-to-parent", DisplayName: id}
 }
 
-// TestReleaseAgain runs two jobs at the same time. One fails, runs again with its key, and succeeds.
+// TestReleaseAgain checks that a job that is rerun with its key keeps its version, even after another job has released a higher
+// one. Committing it does not take the entity back, and a rerun after the commit publishes nothing.
 func TestReleaseAgain(t *testing.T) {
 	srv := startA(t)
 	c := srv.Client()
 	first := &job{t: t, c: c, options: client.ReleaseOptions{Key: "1", Reuse: true}}
 	second := &job{t: t, c: c}
+
+	// The first job reserves 1.1.0 in revision 2, and is killed. The second job then releases 1.2.0.
 	if _, err := c.Reserve(t.Context(), client.BumpRequest{Scope: client.Minor, EntityID: "a"}, client.IdempotencyKey("1")); err != nil {
-		t.Fatal(err) // this run was killed
-	}
-	if _, err := second.run(nil); err != nil {
 		t.Fatal(err)
 	}
-	second.want("1.2.0 false")
+	if _, err := second.releaseWithResult(nil); err != nil {
+		t.Fatal(err)
+	}
+	second.wantPublishCalls("1.2.0 replayed=false")
 
+	// The first job runs three more times. It fails, succeeds, and then has nothing left to publish.
 	full := errors.New("the disk is full")
-	_, err := first.run(full)
+	_, err := first.releaseWithResult(full)
 	failed, ok := errors.AsType[*client.ReleaseError](err)
 	if !errors.Is(err, full) || !ok || failed.Reservation != 2 || failed.Reusable || failed.AbandonErr != nil {
 		t.Errorf("the release failed with %+v", err) // the killed run may have published, so the version stays taken
 	}
 	for range 2 { // the second time, it is committed already
-		resp, err := first.run(nil)
+		resp, err := first.releaseWithResult(nil)
 		if err != nil || len(resp.Reserved) != 1 || len(resp.Changes) != 0 { // 1.2.0 is above
 			t.Errorf("the release returned %+v, %v", resp, err)
 		}
 	}
-	first.want("1.1.0 true", "1.1.0 true")
+	first.wantPublishCalls("1.1.0 replayed=true", "1.1.0 replayed=true")
 	if got := srv.Version("a"); got != "1.2.0" {
 		t.Errorf("a is at %s", got)
 	}
@@ -86,6 +90,8 @@ func TestReleaseAgain(t *testing.T) {
 			t.Errorf("got %+v, %v", r, err)
 		}
 	}
+
+	// The history can be verified, and that covers the reserved versions too.
 	page, err := c.History(t.Context(), client.HistoryOptions{Receipts: true})
 	if err != nil {
 		t.Fatal(err)
@@ -100,17 +106,18 @@ func TestReleaseAgain(t *testing.T) {
 	}
 }
 
-// TestReleaseReuse lets a build fail before it publishes anything. The next build gets the same version.
+// TestReleaseReuse checks that with Reuse, a release whose function fails frees its version, so that the next one gets 1.1.0
+// again.
 func TestReleaseReuse(t *testing.T) {
 	j := &job{t: t, c: startA(t).Client(), options: client.ReleaseOptions{Reuse: true}}
-	_, err := j.run(errors.New("no compiler"))
+	_, err := j.releaseWithResult(errors.New("no compiler"))
 	if failed, ok := errors.AsType[*client.ReleaseError](err); !ok || !failed.Reusable {
 		t.Errorf("the release failed with %+v", err)
 	}
-	if _, err := j.run(nil); err != nil {
+	if _, err := j.releaseWithResult(nil); err != nil {
 		t.Error(err)
 	}
-	j.want("1.1.0 false", "1.1.0 false")
+	j.wantPublishCalls("1.1.0 replayed=false", "1.1.0 replayed=false")
 }
 
 // TestReleaseKeepsVersionInDoubt checks that Reuse frees nothing that may have been published.
@@ -120,7 +127,7 @@ func TestReleaseKeepsVersionInDoubt(t *testing.T) {
 		"canceled":  func() error { return context.Canceled },
 		"timed out": func() error { return fmt.Errorf("uploading: %w", context.DeadlineExceeded) },
 		"in doubt":  func() error { return client.ErrMaybePublished },
-		"shared": func() error {
+		"shared": func() error { // another run gets the version with the same key
 			_, err := c.Reserve(t.Context(), req, client.IdempotencyKey("shared"))
 			return errors.Join(err, errors.New("no compiler"))
 		},
@@ -137,18 +144,21 @@ func TestReleaseKeepsVersionInDoubt(t *testing.T) {
 	}
 }
 
-// TestReservationIDWithOlderNode uses a node that neither checks nor returns the id of a reservation.
+// TestReservationIDWithOlderNode checks that the client itself refuses to commit a reservation with another id, if the node
+// neither checks nor returns ids. It reads the reservation, then finds the id "ours" in the history, and commits only if that
+// matches.
 func TestReservationIDWithOlderNode(t *testing.T) {
 	for id, want := range map[string]error{"ours": nil, "lost": client.ErrNotFound} {
-		c, _ := play(t, 1, answer(200, `{"reservation":7}`), answer(200, `{"events":[{"revision":7,"transactionId":"ours"}]}`), done)
+		c, _ := scriptedClient(t, oneEndpoint,
+			answer(200, `{"reservation":7}`), answer(200, `{"events":[{"revision":7,"transactionId":"ours"}]}`), done)
 		if _, err := c.Commit(t.Context(), 7, client.CommitRequest{}, client.ReservationID(id)); !errors.Is(err, want) {
 			t.Errorf("the commit of %q returned %v, want %v", id, err, want)
 		}
 	}
 }
 
-// TestReleaseOfFamily gives a family two release candidates and the final release. One child is deleted after the first, and
-// another one is a final version.
+// TestReleaseOfFamily checks that linked children follow their parent a from 1.0.0 through two release candidates to the final
+// release. A deleted child drops out, and a new child that already has a final version keeps it.
 func TestReleaseOfFamily(t *testing.T) {
 	srv := startA(t, childOfA("b", "2.1.0"), childOfA("c", "0.3.0"))
 	release := func(scope client.Scope, preid string, want ...string) {
@@ -177,8 +187,9 @@ func TestReleaseOfFamily(t *testing.T) {
 	release(client.Release, "", "a 1.1.0", "b 2.2.0")
 }
 
-// TestRevertOfMistake bumps a root with 40 children by a major version by mistake. Ten children have moved since, and they
-// stay when the bump is taken back.
+// TestRevertOfMistake checks that a revert is refused if some of its entities have been bumped since, and that with Rest it takes
+// back the others. The mistake raises the root a from 1.0.0 to 2.0.0, along with 40 children. Ten of them move on, which leaves
+// the root and 30 children to revert.
 func TestRevertOfMistake(t *testing.T) {
 	var children []client.Entity
 	for i := range 40 {
@@ -210,8 +221,9 @@ func TestRevertOfMistake(t *testing.T) {
 	}
 }
 
-// TestReleaseIsPatient loses the cluster while a job publishes. The commit is tried for the time that the options give,
-// and no longer than one call after the end of the context.
+// TestReleaseIsPatient checks that a release retries its commit for as long as Patience says, well beyond the 15 seconds of an
+// ordinary call. Once the context has ended, it gets only those 15 seconds. If it gives up, the error names the published
+// reservation.
 func TestReleaseIsPatient(t *testing.T) {
 	const reserved = `{"success":true,"reservation":7,"reserved":[{"entityId":"a","newVersion":"1.1.0"}]}`
 	for name, c := range map[string]struct {
@@ -221,13 +233,15 @@ func TestReleaseIsPatient(t *testing.T) {
 		most     time.Duration
 		ok       bool
 	}{
-		"the cluster comes back": {false, append(slices.Repeat([]node{noLeader}, 300), done), 16 * time.Second, 5 * time.Minute, true},
-		"it does not":            {false, []node{dead}, 4 * time.Minute, 5 * time.Minute, false},
-		"the context ended":      {true, []node{dead}, 14 * time.Second, 15 * time.Second, false},
+		"the cluster comes back": {
+			downtime: append(slices.Repeat([]node{noLeader}, 300), done), least: 16 * time.Second, most: 5 * time.Minute, ok: true,
+		},
+		"it does not":       {downtime: []node{dead}, least: 4 * time.Minute, most: 5 * time.Minute},
+		"the context ended": {cancel: true, downtime: []node{dead}, least: 14 * time.Second, most: 15 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cl, _ := play(t, 3, append([]node{answer(200, reserved)}, c.downtime...)...)
+				cl, _ := scriptedClient(t, threeEndpoints, append([]node{answer(200, reserved)}, c.downtime...)...)
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 				start := time.Now()

@@ -24,11 +24,11 @@ func refuse(status int, code client.Code, outcome client.Outcome) node {
 
 // answer responds like tesd, with a body and with headers of the form "name: value".
 func answer(status int, body string, headers ...string) node {
-	return stranger(status, body, append(headers, "Tes-Request-Id: r1")...)
+	return notTesd(status, body, append(headers, "Tes-Request-Id: r1")...)
 }
 
-// stranger responds like another server.
-func stranger(status int, body string, headers ...string) node {
+// notTesd responds like another server.
+func notTesd(status int, body string, headers ...string) node {
 	return func(r *http.Request) (*http.Response, error) {
 		h := http.Header{}
 		for _, header := range headers {
@@ -88,8 +88,12 @@ func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
 	return next(r)
 }
 
-// play returns a client whose attempts reach the given nodes, one after the other.
-func play(t *testing.T, endpoints int, nodes ...node) (*client.Client, *script) {
+// The numbers of endpoints that a scriptedClient can have.
+const oneEndpoint, twoEndpoints, threeEndpoints = 1, 2, 3
+
+// scriptedClient returns a client for the endpoints http://n1, http://n2 and so on. Its attempts meet the given nodes one after the other,
+// whichever endpoint they go to, and the last node repeats.
+func scriptedClient(t *testing.T, endpoints int, nodes ...node) (*client.Client, *script) {
 	t.Helper()
 	s := &script{nodes: nodes, start: time.Now()}
 	h := &http.Client{Transport: s, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}

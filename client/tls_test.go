@@ -89,9 +89,11 @@ func TestCertificates(t *testing.T) {
 	}
 }
 
-// TestWatchFollowsCAFile gives a server a certificate of a new CA while a watch runs. The CA file follows a little later.
+// TestWatchFollowsCAFile checks that a running watch picks up a changed CA file, and that the client then distrusts the old CA.
+// After the first event, the server switches to a certificate of a new CA and disconnects. The file is emptied at the first failed
+// handshake, and gets the new CA at the second.
 func TestWatchFollowsCAFile(t *testing.T) {
-	srv, bump := shop(t)
+	srv, bumpTimes := serverAtRevision1(t)
 	target, err := url.Parse(srv.URL)
 	if err != nil {
 		t.Fatal(err)
@@ -142,7 +144,7 @@ func TestWatchFollowsCAFile(t *testing.T) {
 			write(nil) // as in the middle of a copy
 		case 2:
 			write(newCA)
-			bump(1)
+			bumpTimes(1)
 		default:
 			t.Fatal("the watch keeps the old CA")
 		}

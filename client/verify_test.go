@@ -105,8 +105,10 @@ func TestVerifyHistory(t *testing.T) {
 	}
 }
 
-// TestTampering changes one detail of a history at a time. resigned signs the change with the key.
+// TestTampering checks that VerifyHistory notices each change to a history of four revisions, and names the revision and the
+// reason. Only a forged signature or key id needs the key to be noticed.
 func TestTampering(t *testing.T) {
+	// edit changes the payload of events[i], which is revision i+1. resigned also gives it a matching hash and signature.
 	edit := func(i int, old, new string) func([]client.Event) []client.Event {
 		return func(events []client.Event) []client.Event {
 			if !strings.Contains(events[i].Payload, old) {
@@ -123,54 +125,155 @@ func TestTampering(t *testing.T) {
 			return events
 		}
 	}
-	set := func(change func(*client.Event)) func([]client.Event) []client.Event {
+	setSecond := func(change func(*client.Event)) func([]client.Event) []client.Event {
 		return func(events []client.Event) []client.Event {
 			change(&events[1])
 			return events
 		}
 	}
 	tests := []struct {
-		name     string
-		tamper   func([]client.Event) []client.Event
-		revision uint64
-		reason   string
-		unkeyed  bool // also detected without the key
+		name       string
+		tamper     func([]client.Event) []client.Event
+		revision   uint64
+		reason     string
+		withoutKey bool // also detected without the key
 	}{
-		{"payload", edit(1, "1.0.10", "1.0.99"), 2, "hash", true},
-		{"payload and hash", func(events []client.Event) []client.Event {
-			events = edit(3, `"scope":"patch"`, `"scope":"major"`)(events)
-			events[3].Hash = sum(events[3].Payload)
-			return events
-		}, 4, "signature", false},
-		{"hash", set(func(e *client.Event) { e.Hash = strings.ToUpper(e.Hash) }), 2, "hash", true},
-		{"signature", set(func(e *client.Event) { e.Signature = mac([]byte("another"), e.Payload) }), 2, "signature", false},
-		{"no signature", set(func(e *client.Event) { e.Signature = "" }), 2, "signature", false},
-		{"key id", set(func(e *client.Event) { e.KeyID = "0011223344556677" }), 2, "names key", false},
-		{"no payload", set(func(e *client.Event) { e.Payload = "" }), 2, "without its receipt", true},
-		{"not JSON", resigned(1, edit(1, "{", "[")), 2, "cannot be read", true},
-		{"revision", set(func(e *client.Event) { e.Revision = 9 }), 9, "has revision 2", true},
-		{"kind", set(func(e *client.Event) { e.Kind = "put" }), 2, "kind", true},
-		{"transaction id", set(func(e *client.Event) { e.TransactionID = "t9" }), 2, "transactionId", true},
-		{"timestamp", set(func(e *client.Event) { e.Timestamp++ }), 2, "timestamp", true},
-		{"actor", set(func(e *client.Event) { e.Actor = "root" }), 2, "actor", true},
-		{"reason", set(func(e *client.Event) { e.Reason = "forged" }), 2, "reason", true},
-		{"changed version", set(func(e *client.Event) { e.Changes[0].NewVersion = new("9.9.9") }), 2, "changes", true},
-		{"lost version", set(func(e *client.Event) { e.Changes[0].OldVersion = nil }), 2, "changes", true},
-		{"lost change", set(func(e *client.Event) { e.Changes = nil }), 2, "changes", true},
-		{"renamed", set(func(e *client.Event) { e.Changes[0].DisplayName = "B" }), 2, "changes", true},
-		{"left out", func(events []client.Event) []client.Event { return slices.Delete(events, 1, 2) }, 3, "follows revision 1", true},
-		{"twice", func(events []client.Event) []client.Event { return slices.Insert(events, 1, events[0]) }, 1, "follows revision 1", true},
-		{"swapped", func(events []client.Event) []client.Event {
-			events[1], events[2] = events[2], events[1]
-			return events
-		}, 3, "follows revision 1", true},
-		{"replaced", resigned(1, edit(1, `"scope":"patch"`, `"scope":"major"`)), 3, "hash of revision 2", true},
-		{"another registry", resigned(3, edit(3, `"registryId":"r"`, `"registryId":"s"`)), 4, `registry "s"`, true},
-		{"a first with a predecessor", resigned(0, edit(0, "00000000", "00000001")), 1, "first", true},
-		{"revision 0", func(events []client.Event) []client.Event {
-			events[0].Revision = 0
-			return resigned(0, edit(0, `"revision":1`, `"revision":0`))(events)
-		}, 0, "no such revision", true},
+		// Revision 2 has the new version 1.0.10.
+		{name: "payload", tamper: edit(1, "1.0.10", "1.0.99"), revision: 2, reason: "hash", withoutKey: true},
+		{
+			name: "payload and hash",
+			tamper: func(events []client.Event) []client.Event {
+				events = edit(3, `"scope":"patch"`, `"scope":"major"`)(events)
+				events[3].Hash = sum(events[3].Payload)
+				return events
+			},
+			revision: 4,
+			reason:   "signature",
+		},
+		{
+			name:       "hash",
+			tamper:     setSecond(func(e *client.Event) { e.Hash = strings.ToUpper(e.Hash) }),
+			revision:   2,
+			reason:     "hash",
+			withoutKey: true,
+		},
+		{
+			name:     "signature",
+			tamper:   setSecond(func(e *client.Event) { e.Signature = mac([]byte("another"), e.Payload) }),
+			revision: 2,
+			reason:   "signature",
+		},
+		{name: "no signature", tamper: setSecond(func(e *client.Event) { e.Signature = "" }), revision: 2, reason: "signature"},
+		{name: "key id", tamper: setSecond(func(e *client.Event) { e.KeyID = "0011223344556677" }), revision: 2, reason: "names key"},
+		{
+			name:       "no payload",
+			tamper:     setSecond(func(e *client.Event) { e.Payload = "" }),
+			revision:   2,
+			reason:     "without its receipt",
+			withoutKey: true,
+		},
+		{name: "not JSON", tamper: resigned(1, edit(1, "{", "[")), revision: 2, reason: "cannot be read", withoutKey: true},
+		{
+			name:       "revision",
+			tamper:     setSecond(func(e *client.Event) { e.Revision = 9 }),
+			revision:   9,
+			reason:     "has revision 2",
+			withoutKey: true,
+		},
+		{name: "kind", tamper: setSecond(func(e *client.Event) { e.Kind = "put" }), revision: 2, reason: "kind", withoutKey: true},
+		{
+			name:       "transaction id",
+			tamper:     setSecond(func(e *client.Event) { e.TransactionID = "t9" }),
+			revision:   2,
+			reason:     "transactionId",
+			withoutKey: true,
+		},
+		{name: "timestamp", tamper: setSecond(func(e *client.Event) { e.Timestamp++ }), revision: 2, reason: "timestamp", withoutKey: true},
+		{name: "actor", tamper: setSecond(func(e *client.Event) { e.Actor = "root" }), revision: 2, reason: "actor", withoutKey: true},
+		{name: "reason", tamper: setSecond(func(e *client.Event) { e.Reason = "forged" }), revision: 2, reason: "reason", withoutKey: true},
+		{
+			name:       "changed version",
+			tamper:     setSecond(func(e *client.Event) { e.Changes[0].NewVersion = new("9.9.9") }),
+			revision:   2,
+			reason:     "changes",
+			withoutKey: true,
+		},
+		{
+			name:       "lost version",
+			tamper:     setSecond(func(e *client.Event) { e.Changes[0].OldVersion = nil }),
+			revision:   2,
+			reason:     "changes",
+			withoutKey: true,
+		},
+		{
+			name:       "lost change",
+			tamper:     setSecond(func(e *client.Event) { e.Changes = nil }),
+			revision:   2,
+			reason:     "changes",
+			withoutKey: true,
+		},
+		{
+			name:       "renamed",
+			tamper:     setSecond(func(e *client.Event) { e.Changes[0].DisplayName = "B" }),
+			revision:   2,
+			reason:     "changes",
+			withoutKey: true,
+		},
+		{
+			name:       "left out",
+			tamper:     func(events []client.Event) []client.Event { return slices.Delete(events, 1, 2) },
+			revision:   3,
+			reason:     "follows revision 1",
+			withoutKey: true,
+		},
+		{
+			name:       "twice",
+			tamper:     func(events []client.Event) []client.Event { return slices.Insert(events, 1, events[0]) },
+			revision:   1,
+			reason:     "follows revision 1",
+			withoutKey: true,
+		},
+		{
+			name: "swapped",
+			tamper: func(events []client.Event) []client.Event {
+				events[1], events[2] = events[2], events[1]
+				return events
+			},
+			revision:   3,
+			reason:     "follows revision 1",
+			withoutKey: true,
+		},
+		{
+			name:       "replaced",
+			tamper:     resigned(1, edit(1, `"scope":"patch"`, `"scope":"major"`)),
+			revision:   3,
+			reason:     "hash of revision 2",
+			withoutKey: true,
+		},
+		{
+			name:       "another registry",
+			tamper:     resigned(3, edit(3, `"registryId":"r"`, `"registryId":"s"`)),
+			revision:   4,
+			reason:     `registry "s"`,
+			withoutKey: true,
+		},
+		{
+			name:       "a first with a predecessor",
+			tamper:     resigned(0, edit(0, "00000000", "00000001")),
+			revision:   1,
+			reason:     "first",
+			withoutKey: true,
+		},
+		{
+			name: "revision 0",
+			tamper: func(events []client.Event) []client.Event {
+				events[0].Revision = 0
+				return resigned(0, edit(0, `"revision":1`, `"revision":0`))(events)
+			},
+			revision:   0,
+			reason:     "no such revision",
+			withoutKey: true,
+		},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -186,8 +289,8 @@ func TestTampering(t *testing.T) {
 			if done.Receipts > 0 && done.Head != events[done.Receipts-1].Hash {
 				t.Errorf("verified up to %+v", done)
 			}
-			if _, err := (client.Verifier{}).VerifyHistory(events); (err != nil) != test.unkeyed {
-				t.Errorf("without a key: got %v, want an error: %t", err, test.unkeyed)
+			if _, err := (client.Verifier{}).VerifyHistory(events); (err != nil) != test.withoutKey {
+				t.Errorf("without a key: got %v, want an error: %t", err, test.withoutKey)
 			}
 		})
 	}
@@ -195,7 +298,7 @@ func TestTampering(t *testing.T) {
 
 // TestVerifyReceipt checks that VerifyReceipt accepts an intact receipt, and rejects one in which a field was changed.
 func TestVerifyReceipt(t *testing.T) {
-	e := history(t, 2)[1]
+	e := history(t, 2)[1] // revision 2 of the registry r, from the cluster c2
 	good := client.Receipt{
 		RegistryID: "r", Revision: 2, Payload: e.Payload, Hash: e.Hash, Signature: e.Signature, KeyID: e.KeyID,
 	}
@@ -235,7 +338,8 @@ func TestKeyID(t *testing.T) {
 	}
 }
 
-// TestVerifyAfterRotation checks a history whose last two transactions were signed with another key.
+// TestVerifyAfterRotation checks that the newest key is enough to verify a history, because the hash chain covers the earlier
+// transactions. The old key alone is not. It has signed the revisions 1 and 2, and its successor 3 and 4.
 func TestVerifyAfterRotation(t *testing.T) {
 	old, next := signing.New(key), signing.New([]byte("another signing key that is long enough"))
 	events := history(t, 4)
@@ -257,16 +361,27 @@ func TestVerifyAfterRotation(t *testing.T) {
 		revision uint64 // of the fault; 0 for none
 		reason   string
 	}{
-		{"the last key", withNext, events, 0, ""},
-		{"both keys", client.Verifier{Key: key, OtherKeys: [][]byte{withNext.Key}}, events, 0, ""},
-		{"the old key", client.Verifier{Key: key}, events, 3, "names key"},
-		{"the last key, for older transactions", withNext, events[:2], 1, "names key"},
-		{"the last public key", withPublic, events, 0, ""},
-		{"the old public key", client.Verifier{PublicKeys: []ed25519.PublicKey{old.Public}}, events, 3, "different key"},
-		{"both public keys", client.Verifier{PublicKeys: []ed25519.PublicKey{old.Public, next.Public}}, events, 0, ""},
-		{"a public signature of the old key", withNext, tampered, 3, "public signature"},
-		{"the same with the public key", withPublic, tampered, 3, "public signature"},
-		{"no public signature", withPublic, history(t, 4), 1, "no public signature"},
+		{name: "the last key", verifier: withNext, events: events},
+		{name: "both keys", verifier: client.Verifier{Key: key, OtherKeys: [][]byte{withNext.Key}}, events: events},
+		{name: "the old key", verifier: client.Verifier{Key: key}, events: events, revision: 3, reason: "names key"},
+		{name: "the last key, for older transactions", verifier: withNext, events: events[:2], revision: 1, reason: "names key"},
+		{name: "the last public key", verifier: withPublic, events: events},
+		{
+			name:     "the old public key",
+			verifier: client.Verifier{PublicKeys: []ed25519.PublicKey{old.Public}},
+			events:   events,
+			revision: 3,
+			reason:   "different key",
+		},
+		{
+			name:     "both public keys",
+			verifier: client.Verifier{PublicKeys: []ed25519.PublicKey{old.Public, next.Public}},
+			events:   events,
+			revision: 0,
+		},
+		{name: "a public signature of the old key", verifier: withNext, events: tampered, revision: 3, reason: "public signature"},
+		{name: "the same with the public key", verifier: withPublic, events: tampered, revision: 3, reason: "public signature"},
+		{name: "no public signature", verifier: withPublic, events: history(t, 4), revision: 1, reason: "no public signature"},
 	} {
 		done, err := test.verifier.VerifyHistory(test.events)
 		failed, _ := errors.AsType[*client.VerificationError](err)
@@ -279,7 +394,8 @@ func TestVerifyAfterRotation(t *testing.T) {
 	}
 }
 
-// TestVerifySeen checks histories after the first two transactions of one were seen.
+// TestVerifySeen checks that a verifier that has seen the revisions 1 and 2 accepts only a history that includes or directly
+// continues them. It rejects one that ends earlier, leaves a gap, or has another revision 2.
 func TestVerifySeen(t *testing.T) {
 	whole := history(t, 4)
 	seen, err := client.Verifier{Key: key}.VerifyHistory(whole[:2])
@@ -335,7 +451,8 @@ func FuzzReceipt(f *testing.F) {
 	})
 }
 
-// TestVerifyAfterALostKey checks that a receipt without a signature passes only if a signed one follows it.
+// TestVerifyAfterALostKey checks that a receipt without a signature passes only if a signed one follows it. A missing signature is
+// written as 64 zeros. A verifier that has the lost key insists on that key's signatures.
 func TestVerifyAfterALostKey(t *testing.T) {
 	lost, current := []byte("the key that was lost"), signing.New(key)
 	recovered := history(t, 3)

@@ -73,8 +73,12 @@ func notReady(node, checks string) http.HandlerFunc {
 	}
 }
 
-// TestWatchLeavesUselessNode watches through a load balancer. The first connection reaches n1, which has only revision 1.
-// Unless a test says otherwise, probes reach a healthy node.
+// TestWatchLeavesUselessNode checks that a watch reconnects within 15 seconds if its node hangs, has no leader or falls behind,
+// and stays if it is only idle or slow. The watch goes through a load balancer and reaches n1, which has only revision 1. Probes
+// can reach another node, whose problems must not count.
+//
+// An older node starts its stream without a heartbeat, so its silence proves nothing. The watch then leaves quietly, without
+// calling Trouble. With a filter, it waits for 75 seconds, which is longer than the test.
 func TestWatchLeavesUselessNode(t *testing.T) {
 	const never, heartbeat = time.Hour, ": heartbeat\n"
 	for _, test := range []struct {

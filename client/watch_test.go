@@ -23,8 +23,8 @@ import (
 	"github.com/tesd/tesd/internal/test/memnet"
 )
 
-// shop returns a server with one entity, and a function that bumps it n times.
-func shop(t *testing.T) (*clienttest.Server, func(int)) {
+// serverAtRevision1 returns a server with one entity, and a function that bumps it n times.
+func serverAtRevision1(t *testing.T) (*clienttest.Server, func(int)) {
 	t.Helper()
 	srv := clienttest.New(t)
 	srv.Seed(client.Entity{ID: "global:shop", Type: "global", CurrentVersion: "1.0.0", UpdateStrategy: "independent", DisplayName: "Shop"})
@@ -39,10 +39,13 @@ func shop(t *testing.T) (*clienttest.Server, func(int)) {
 	}
 }
 
-// TestWatch watches old and new transactions, with verification, and leaves the loop.
+// TestWatch checks that a watch yields past and then new transactions in order, and reports its progress. With Now, it yields only
+// new ones.
 func TestWatch(t *testing.T) {
-	srv, bump := shop(t)
-	bump(2)
+	srv, bumpTimes := serverAtRevision1(t)
+	bumpTimes(2)
+
+	// The registry is at revision 3. Revisions 4 and 5 are made during the watch.
 	var progress atomic.Uint64
 	next := uint64(1)
 	for e, err := range srv.Client().Watch(t.Context(), client.WatchOptions{
@@ -52,7 +55,7 @@ func TestWatch(t *testing.T) {
 			t.Fatalf("got %+v, %v; want revision %d", e, err, next)
 		}
 		if next == 3 {
-			bump(2)
+			bumpTimes(2)
 		}
 		if next++; next > 5 {
 			break
@@ -85,9 +88,9 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// TestWatchEnds checks the errors that end a watch.
+// TestWatchEnds checks that a watch ends with the matching error if retrying cannot help. The registry has only revision 1.
 func TestWatchEnds(t *testing.T) {
-	srv, _ := shop(t)
+	srv, _ := serverAtRevision1(t)
 	end := func(c *client.Client, o client.WatchOptions) error {
 		for _, err := range c.Watch(t.Context(), o) {
 			return err
@@ -112,9 +115,10 @@ func TestWatchEnds(t *testing.T) {
 	}
 }
 
-// TestWatchOfAnotherRegistry watches a node that sends correctly signed events of another registry.
+// TestWatchOfAnotherRegistry checks that a watch with a verifier rejects correctly signed events of another registry. The client
+// asks for "other", and a proxy sends it to the default registry.
 func TestWatchOfAnotherRegistry(t *testing.T) {
-	srv, _ := shop(t)
+	srv, _ := serverAtRevision1(t)
 	target, err := url.Parse(srv.URL)
 	if err != nil {
 		t.Fatal(err)
@@ -136,10 +140,11 @@ func TestWatchOfAnotherRegistry(t *testing.T) {
 	}
 }
 
-// TestWatchReconnects loses connections in several ways, and checks that no event is missing.
+// TestWatchReconnects checks that a watch yields all 20 revisions in order although its connections are refused, cut and closed,
+// and that it reports each kind of failure to Trouble.
 func TestWatchReconnects(t *testing.T) {
-	srv, bump := shop(t)
-	bump(19)
+	srv, bumpTimes := serverAtRevision1(t)
+	bumpTimes(19)
 	// A proxy forwards a few messages and then ends the connection.
 	var connections atomic.Int64
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -237,10 +242,11 @@ func TestWatchBacksOff(t *testing.T) {
 	})
 }
 
-// TestWatchWithoutWebSockets watches through a proxy that does not pass WebSockets on, as nginx does by default.
+// TestWatchWithoutWebSockets checks that a watch falls back to server-sent events behind a proxy that does not pass WebSockets on,
+// as nginx does by default. Past and new events, Now and ErrGap all still work.
 func TestWatchWithoutWebSockets(t *testing.T) {
-	srv, bump := shop(t)
-	bump(2)
+	srv, bumpTimes := serverAtRevision1(t)
+	bumpTimes(2)
 	target, err := url.Parse(srv.URL)
 	if err != nil {
 		t.Fatal(err)
@@ -255,13 +261,15 @@ func TestWatchWithoutWebSockets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
+	// The registry is at revision 3. Revision 4 is made during this watch, and 5 during the next.
 	next := uint64(1)
 	for e, err := range c.Watch(t.Context(), client.WatchOptions{Verifier: &client.Verifier{}, Trouble: func(err error) { t.Error(err) }}) {
 		if err != nil || e.Revision != next {
 			t.Fatalf("got %+v, %v; want revision %d", e, err, next)
 		}
 		if next == 3 {
-			bump(1)
+			bumpTimes(1)
 		}
 		if next++; next > 4 {
 			break
@@ -271,7 +279,7 @@ func TestWatchWithoutWebSockets(t *testing.T) {
 	for e, err := range c.Watch(t.Context(), client.WatchOptions{Now: true, Progress: func(revision uint64) {
 		if !started {
 			started = true
-			bump(1)
+			bumpTimes(1)
 		}
 	}}) {
 		if err != nil || e.Revision != 5 {
@@ -287,7 +295,8 @@ func TestWatchWithoutWebSockets(t *testing.T) {
 	}
 }
 
-// TestWatchOfOtherServers watches where no endpoint is one of tesd. At first it looks as if no node were up.
+// TestWatchOfOtherServers checks that a watch gives up once every endpoint has turned out not to be tesd, and quotes the page's
+// title. A 502 does not show that, since a gateway sends it while no node is up. So each of the two endpoints is asked twice.
 func TestWatchOfOtherServers(t *testing.T) {
 	var requests atomic.Int64
 	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -16,9 +16,11 @@ import (
 // shortTimeout is less than a server without a leader asks clients to wait, but enough for all requests.
 const shortTimeout = 900 * time.Millisecond
 
-// TestFailNext checks the responses for each code.
+// TestFailNext checks that FailNext gives a write and a read the status, code and outcome that a cluster would. The failed bump is
+// never applied, so the one after Heal takes the shop from 1.4.2 to 1.5.0.
 func TestFailNext(t *testing.T) {
 	const bumping = `{"scope":"minor","entityId":"` + shop + `"}`
+	const succeeds = "none" // the failure concerns only writes
 	tests := []struct {
 		code    client.Code
 		status  int
@@ -29,25 +31,26 @@ func TestFailNext(t *testing.T) {
 		{code: client.CodeNoLeader, status: 503, outcome: client.OutcomeNotApplied},
 		{code: client.CodeNotReady, status: 503, outcome: client.OutcomeNotApplied},
 		{code: client.CodeShuttingDown, status: 503, outcome: client.OutcomeNotApplied},
-		{code: client.CodeStorageFull, status: 503, outcome: client.OutcomeNotApplied, read: "none"},
-		{code: client.CodeStateFull, status: 507, outcome: client.OutcomeNotApplied, read: "none"},
+		{code: client.CodeStorageFull, status: 503, outcome: client.OutcomeNotApplied, read: succeeds},
+		{code: client.CodeStateFull, status: 507, outcome: client.OutcomeNotApplied, read: succeeds},
 		{code: client.CodeTooManyRequests, status: 429, outcome: client.OutcomeNotApplied},
 		{code: client.CodeUnauthenticated, status: 401, outcome: client.OutcomeRejected},
 		{code: client.CodeForbidden, status: 403, outcome: client.OutcomeRejected},
-		{code: client.CodeOutcomeUnknown, status: 504, outcome: client.OutcomeUnknown, read: "none"},
+		{code: client.CodeOutcomeUnknown, status: 504, outcome: client.OutcomeUnknown, read: succeeds},
 		{code: client.CodeInternal, status: 500, write: client.CodeBumpFailed, outcome: client.OutcomeUnknown},
 		{code: client.CodeBumpFailed, status: 500, outcome: client.OutcomeUnknown, read: client.CodeInternal},
 	}
 	for _, test := range tests {
 		t.Run(string(test.code), func(t *testing.T) {
-			srv := start(t)
+			srv := startShop(t)
 			srv.FailNext(2, test.code)
 			status, body := send(t, "POST", srv.URL+"/version/bump", bumping)
 			if status != test.status || body.Code != cmp.Or(test.write, test.code) || body.Outcome != test.outcome {
 				t.Errorf("the bump returned %d %+v", status, body)
 			}
 			status, body = send(t, "GET", srv.URL+"/version/registry", "")
-			if want := cmp.Or(test.read, test.code); want == "none" && status != 200 || want != "none" && (status != test.status || body.Code != want) {
+			want := cmp.Or(test.read, test.code)
+			if want == succeeds && status != 200 || want != succeeds && (status != test.status || body.Code != want) {
 				t.Errorf("the read returned %d %+v", status, body)
 			}
 			srv.Heal()
@@ -81,7 +84,7 @@ func send(t *testing.T, method, url, body string) (status int, failure client.Er
 // TestOtherRequestsDoNotCount checks that a planned failure is not used up by a malformed request or by one about the
 // node, so that it hits the dry run after them.
 func TestOtherRequestsDoNotCount(t *testing.T) {
-	srv := start(t)
+	srv := startShop(t)
 	srv.FailNext(1, client.CodeForbidden)
 	c := srv.Client()
 	if _, err := c.Bump(t.Context(), client.BumpRequest{Scope: "huge"}); !errors.Is(err, client.ErrInvalid) {
@@ -95,7 +98,8 @@ func TestOtherRequestsDoNotCount(t *testing.T) {
 	}
 }
 
-// TestClientRetries checks that a client gets past one or two failures, and that the write is applied once.
+// TestClientRetries checks that a client gets past one or two failures, and that the write is applied once. The server starts at
+// revision 1, so the bump must make revision 2, and the next one 3.
 func TestClientRetries(t *testing.T) {
 	tests := []struct {
 		name     string
@@ -122,24 +126,24 @@ func TestClientRetries(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			srv := start(t)
+			srv := startShop(t)
 			test.fail(srv)
-			resp, err := bump(t, srv.Client(client.WithTimeout(shortTimeout)))
+			resp, err := bumpShopMinor(t, srv.Client(client.WithTimeout(shortTimeout)))
 			if err != nil || resp.Revision != 2 || resp.Replayed != test.replayed {
 				t.Errorf("the bump returned %+v, %v", resp, err)
 			}
-			if resp, err := bump(t, srv.Client()); err != nil || resp.Revision != 3 {
+			if resp, err := bumpShopMinor(t, srv.Client()); err != nil || resp.Revision != 3 {
 				t.Errorf("the next one returned %+v, %v", resp, err)
 			}
 		})
 	}
 }
 
-// TestAlways checks a call that every node refuses.
+// TestAlways checks that a failure that is planned with Always outlasts the client's retries, so that the shop stays at 1.4.2.
 func TestAlways(t *testing.T) {
-	srv := start(t)
+	srv := startShop(t)
 	srv.FailNext(clienttest.Always, client.CodeNoLeader)
-	if _, err := bump(t, srv.Client(client.WithTimeout(shortTimeout))); !errors.Is(err, client.ErrUnavailable) {
+	if _, err := bumpShopMinor(t, srv.Client(client.WithTimeout(shortTimeout))); !errors.Is(err, client.ErrUnavailable) {
 		t.Errorf("the bump returned %v", err)
 	}
 	if got := srv.Version(shop); got != "1.4.2" {
@@ -147,18 +151,18 @@ func TestAlways(t *testing.T) {
 	}
 }
 
-// TestUnknownOutcome checks that after an unknown outcome, repeating the write with the error's key leads to exactly
-// one bump, whether or not the first was applied.
+// TestUnknownOutcome checks that after an unknown outcome, repeating the write with the error's key leads to exactly one bump,
+// whether or not the first was applied. That bump takes the shop from 1.4.2 to 1.5.0.
 func TestUnknownOutcome(t *testing.T) {
 	for _, applied := range []bool{true, false} {
-		srv := start(t)
+		srv := startShop(t)
 		if applied {
 			srv.LoseAnswers(1)
 		} else {
 			srv.FailNext(1, client.CodeOutcomeUnknown)
 		}
 		srv.FailNext(clienttest.Always, client.CodeNoLeader) // so that the client's own retries settle nothing
-		_, err := bump(t, srv.Client(client.WithTimeout(shortTimeout)))
+		_, err := bumpShopMinor(t, srv.Client(client.WithTimeout(shortTimeout)))
 		got, ok := errors.AsType[*client.Error](err)
 		if !ok || !errors.Is(err, client.ErrUnknownOutcome) {
 			t.Fatalf("applied %t: the bump returned %v", applied, err)
@@ -167,16 +171,17 @@ func TestUnknownOutcome(t *testing.T) {
 			t.Errorf("applied %t: the shop is at %s", applied, srv.Version(shop))
 		}
 		srv.Heal()
-		resp, err := bump(t, srv.Client(), client.IdempotencyKey(got.IdempotencyKey))
+		resp, err := bumpShopMinor(t, srv.Client(), client.IdempotencyKey(got.IdempotencyKey))
 		if err != nil || resp.Replayed != applied || srv.Version(shop) != "1.5.0" {
 			t.Errorf("applied %t: the repeat returned %+v, %v", applied, resp, err)
 		}
 	}
 }
 
-// TestFailuresComeInOrder also checks that reads skip failures of writes.
+// TestFailuresComeInOrder checks that planned failures occur in the order in which they were planned. A read skips those that
+// concern only writes, so the first read gets FORBIDDEN and leaves the lost answer to the bump.
 func TestFailuresComeInOrder(t *testing.T) {
-	srv := start(t)
+	srv := startShop(t)
 	srv.LoseAnswers(1)
 	srv.FailNext(1, client.CodeForbidden)
 	srv.FailNext(1, client.CodeUnauthenticated)
@@ -189,7 +194,7 @@ func TestFailuresComeInOrder(t *testing.T) {
 	}
 	_, err := c.Entity(t.Context(), shop)
 	check(client.CodeForbidden, err)
-	_, err = bump(t, c) // the first response is lost, and the second attempt is refused
+	_, err = bumpShopMinor(t, c) // the first response is lost, and the second attempt is refused
 	check(client.CodeUnauthenticated, err)
 	if !errors.Is(err, client.ErrUnknownOutcome) {
 		t.Errorf("the outcome is known: %v", err)
@@ -205,10 +210,10 @@ func TestSeedDoesNotFail(t *testing.T) {
 	srv.FailNext(1, client.CodeForbidden)
 	srv.Seed(entities()...)
 	c := srv.Client()
-	if _, err := bump(t, c); !errors.Is(err, client.ErrNotAllowed) {
+	if _, err := bumpShopMinor(t, c); !errors.Is(err, client.ErrNotAllowed) {
 		t.Errorf("the first bump returned %v", err)
 	}
-	if _, err := bump(t, c); err != nil {
+	if _, err := bumpShopMinor(t, c); err != nil {
 		t.Error(err)
 	}
 }

@@ -28,31 +28,32 @@ func entities() []client.Entity {
 	}
 }
 
-func start(t *testing.T, options ...clienttest.Option) *clienttest.Server {
+func startShop(t *testing.T, options ...clienttest.Option) *clienttest.Server {
 	t.Helper()
 	srv := clienttest.New(t, options...)
 	srv.Seed(entities()...)
 	return srv
 }
 
-func bump(t *testing.T, c *client.Client, options ...client.WriteOption) (*client.BumpResponse, error) {
+func bumpShopMinor(t *testing.T, c *client.Client, options ...client.WriteOption) (*client.BumpResponse, error) {
 	t.Helper()
 	return c.Bump(t.Context(), client.BumpRequest{Scope: client.Minor, EntityID: shop}, options...)
 }
 
-// TestLikeCluster checks that the test server cascades, replays, refuses and signs as a cluster does. It starts with
-// shop 1.4.2 and its child cart.
+// TestLikeCluster checks that the test server cascades, replays, refuses and signs as a cluster does. It starts at revision 1,
+// with shop 1.4.2 and its linked child cart 0.3.0.
 func TestLikeCluster(t *testing.T) {
-	srv := start(t)
+	srv := startShop(t)
 	c := srv.Client()
-	resp, err := bump(t, c, client.IdempotencyKey("k"))
+	resp, err := bumpShopMinor(t, c, client.IdempotencyKey("k"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if resp.Revision != 2 || len(resp.Changes) != 2 || srv.Version(shop) != "1.5.0" || srv.Version(cart) != "0.4.0" {
 		t.Errorf("the response is %+v, the shop at %s and the cart at %s", resp, srv.Version(shop), srv.Version(cart))
 	}
-	if again, err := bump(t, c, client.IdempotencyKey("k")); err != nil || !again.Replayed || again.TransactionID != resp.TransactionID {
+	again, err := bumpShopMinor(t, c, client.IdempotencyKey("k"))
+	if err != nil || !again.Replayed || again.TransactionID != resp.TransactionID {
 		t.Errorf("the repeat returned %+v, %v", again, err)
 	}
 	_, err = c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch, EntityID: shop, ExpectedVersion: "1.4.2"})
@@ -78,7 +79,7 @@ func TestLikeCluster(t *testing.T) {
 
 // TestNodeRoutes checks that the test server presents itself as a healthy cluster of one node, which cannot be removed.
 func TestNodeRoutes(t *testing.T) {
-	srv := start(t)
+	srv := startShop(t)
 	c := srv.Client()
 	if _, err := c.Ready(t.Context()); err != nil {
 		t.Error(err)
@@ -107,10 +108,10 @@ func TestNodeRoutes(t *testing.T) {
 func TestWithClock(t *testing.T) {
 	var now atomic.Int64
 	now.Store(1_000_000)
-	srv := start(t, clienttest.WithClock(func() time.Time { return time.UnixMilli(now.Load()) }))
+	srv := startShop(t, clienttest.WithClock(func() time.Time { return time.UnixMilli(now.Load()) }))
 	c := srv.Client()
 	now.Add(60_000)
-	if resp, err := bump(t, c); err != nil || resp.Timestamp != 1_060_000 {
+	if resp, err := bumpShopMinor(t, c); err != nil || resp.Timestamp != 1_060_000 {
 		t.Errorf("got %+v, %v", resp, err)
 	}
 	now.Add(time.Hour.Milliseconds())
@@ -121,23 +122,24 @@ func TestWithClock(t *testing.T) {
 
 // TestClose checks that a closed server refuses connections, can be closed again, and still reports its versions.
 func TestClose(t *testing.T) {
-	srv := start(t)
+	srv := startShop(t)
 	c := srv.Client(client.WithTimeout(50 * time.Millisecond))
 	srv.Close()
 	srv.Close()
-	if _, err := bump(t, c); !errors.Is(err, client.ErrUnavailable) {
+	if _, err := bumpShopMinor(t, c); !errors.Is(err, client.ErrUnavailable) {
 		t.Errorf("after Close a bump returned %v", err)
 	}
 	if _, err := http.Get(srv.URL); err == nil || !strings.Contains(err.Error(), "refused") {
 		t.Errorf("after Close a connection returned %v", err)
 	}
-	if got := srv.Version(shop); got != "1.4.2" {
+	if got := srv.Version(shop); got != "1.4.2" { // as it was seeded
 		t.Errorf("the shop is at %s", got)
 	}
 }
 
-// TestFatal checks what ends a test, and the message.
+// TestFatal checks that misusing the server fails the test at once, with a message that names the mistake.
 func TestFatal(t *testing.T) {
+	const seeded, empty = true, false // how the server starts
 	tests := map[string]struct {
 		use  func(*clienttest.Server)
 		want []string
@@ -150,22 +152,23 @@ func TestFatal(t *testing.T) {
 		"a client with a wrong registry": {func(srv *clienttest.Server) { srv.Client(client.WithRegistry("-")) }, []string{`registry "-"`}},
 	}
 	for name, test := range tests {
-		t.Run(name, func(t *testing.T) { checkEnds(t, true, test.use, test.want) })
+		t.Run(name, func(t *testing.T) { checkFatal(t, seeded, test.use, test.want) })
 	}
 	t.Run("seeded with faults", func(t *testing.T) {
-		checkEnds(t, false, func(srv *clienttest.Server) {
+		checkFatal(t, empty, func(srv *clienttest.Server) {
 			broken := entities()
 			broken[0].Type = "cart"
 			srv.Seed(broken...)
 		}, []string{"seeding", "entities[0].type"})
 	})
 	t.Run("seeded with an invalid registry", func(t *testing.T) {
-		checkEnds(t, false, func(srv *clienttest.Server) { srv.Seed(entities()[0]) }, []string{"seeding", cart, shop})
+		// The cart comes without its parent, the shop.
+		checkFatal(t, empty, func(srv *clienttest.Server) { srv.Seed(entities()[0]) }, []string{"seeding", cart, shop})
 	})
 }
 
-// checkEnds checks that use ends the test of its server with a message that contains all of want.
-func checkEnds(t *testing.T, seeded bool, use func(*clienttest.Server), want []string) {
+// checkFatal checks that use ends the test of its server with a message that contains all of want.
+func checkFatal(t *testing.T, seeded bool, use func(*clienttest.Server), want []string) {
 	t.Helper()
 	tb := &ended{TB: t}
 	done := make(chan struct{})
