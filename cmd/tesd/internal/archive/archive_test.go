@@ -23,16 +23,26 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// withSite runs a test with a cluster whose follower has stored a base and two bumps.
-func withSite(t *testing.T, size int, test func(*testing.T, *site)) {
+// Sizes of a cluster.
+const (
+	oneNode    = 1
+	threeNodes = 3
+)
+
+// toTheEnd is the time that makes a replay return the last state.
+var toTheEnd time.Time
+
+// withRunningBackup runs a test in virtual time, with a cluster whose follower has stored generation 000001. Its base has app
+// 1.0.0 in the registry shop, and its file 000002.log has the bumps to 1.1.0 and 1.2.0.
+func withRunningBackup(t *testing.T, size int, test func(*testing.T, *site)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.prepare(size)
+		s.prepareCluster(size)
 		s.startAll()
 		s.run("shop", fsm.Put{Entity: entity("app", "", "1.0.0")})
-		s.follow()
-		pass(3 * time.Second)
-		s.bump(2)
+		s.restartFollower()
+		advanceTime(3 * time.Second)
+		s.bumpEverySecond(2)
 		test(t, s)
 	})
 }
@@ -42,20 +52,20 @@ func (s *site) run(registry string, op fsm.Op) {
 	if r := must(s.Leader().Propose(s.t.Context(), system(registry, op))); r.Refusal != nil {
 		s.t.Fatalf("%+v: %v", op, r.Refusal)
 	}
-	pass(time.Second)
+	advanceTime(time.Second)
 }
 
-func (s *site) bump(times int) {
+func (s *site) bumpEverySecond(times int) {
 	for range times {
 		s.run("shop", fsm.Bump{EntityID: "app", Scope: fsm.Minor})
 	}
 }
 
-// takeBases lets the follower take several bases.
-func (s *site) takeBases() {
+// followForSeveralGenerations restarts the follower with a new base every three seconds, and returns after 40 seconds.
+func (s *site) followForSeveralGenerations() {
 	s.baseEvery = 3 * time.Second
-	s.follow()
-	pass(40 * time.Second)
+	s.restartFollower()
+	advanceTime(40 * time.Second)
 }
 
 func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
@@ -69,11 +79,11 @@ func (s *site) edit(name string, change func([]byte) []byte) {
 	check(os.WriteFile(s.path(name), change(must(os.ReadFile(s.path(name)))), 0o600))
 }
 
-func (s *site) wantExact() *archive.Replayed {
+func (s *site) wantReplayEqualsCluster() *archive.Replayed {
 	s.t.Helper()
-	r, err := s.replay(time.Time{})
+	r, err := s.replay(toTheEnd)
 	if err != nil || !r.Proven || r.Problems != nil || r.View.StateHash() != s.Leader().View().StateHash() {
-		s.t.Fatalf("the replay gives %+v and %v, want the state of the cluster; the follower said:\n%s", r, err, s.said)
+		s.t.Fatalf("the replay gives %+v and %v, want the state of the cluster; the follower said:\n%s", r, err, s.followerLog)
 	}
 	return r
 }
@@ -89,35 +99,37 @@ func seal(body []byte) []byte {
 	return fmt.Appendf(nil, "%08x %s\n", crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)), body)
 }
 
-// flip damages a file near its end.
-func flip(text []byte) []byte {
+// flipBit damages a file near its end.
+func flipBit(text []byte) []byte {
 	text[len(text)-5] ^= 1
 	return text
 }
 
 // TestDamage checks that a damaged or missing file of a generation is reported, and that the follower makes the backup
 // usable again.
+//
+// The generation has three log files. If 000002.log loses entries, the replay notices that at line 1 of 000003.log.
 func TestDamage(t *testing.T) {
-	half := func(text []byte) []byte { return text[:len(text)/2] }
+	cutInHalf := func(text []byte) []byte { return text[:len(text)/2] }
 	for _, c := range []struct {
 		file   string
 		change func([]byte) []byte // nil removes the file
 		usable bool
 		want   string
 	}{
-		{"base", half, false, "base is damaged or truncated"},
-		{"base", flip, false, "base is damaged or truncated"},
-		{"base", nil, false, "base is missing"},
-		{"manifest", flip, true, "manifest is damaged"},
-		{"manifest", nil, true, "manifest is missing"},
-		{"000002.log", nil, true, "entries are missing before line 1"},
-		{"000002.log", half, true, "entries are missing before line 1"},
-		{"000003.log", flip, true, "000003.log is damaged"},
+		{file: "base", change: cutInHalf, usable: false, want: "base is damaged or truncated"},
+		{file: "base", change: flipBit, usable: false, want: "base is damaged or truncated"},
+		{file: "base", change: nil, usable: false, want: "base is missing"},
+		{file: "manifest", change: flipBit, usable: true, want: "manifest is damaged"},
+		{file: "manifest", change: nil, usable: true, want: "manifest is missing"},
+		{file: "000002.log", change: nil, usable: true, want: "entries are missing before line 1"},
+		{file: "000002.log", change: cutInHalf, usable: true, want: "entries are missing before line 1"},
+		{file: "000003.log", change: flipBit, usable: true, want: "000003.log is damaged"},
 	} {
-		withSite(t, 1, func(t *testing.T, s *site) {
-			// Restart the follower so that it begins another log file, and then damage one file.
-			s.follow()
-			s.bump(1)
+		withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
+			// Restart the follower so that it begins 000003.log, and then damage one file.
+			s.restartFollower()
+			s.bumpEverySecond(1)
 			check(s.stopFollower())
 			if c.change == nil {
 				check(os.Remove(s.path("000001/" + c.file)))
@@ -126,20 +138,20 @@ func TestDamage(t *testing.T) {
 			}
 
 			// Only a bad base makes the replay fail. Other damage is listed as a problem.
-			if r, err := s.replay(time.Time{}); c.usable {
+			if r, err := s.replay(toTheEnd); c.usable {
 				wantText(t, must(r, err).Problems, c.want)
 			} else {
 				wantError(t, err, client.ErrVerification, c.want)
 			}
 
 			// The follower reports the damage too, and starts new generations.
-			s.takeBases()
-			wantText(t, s.said, c.want)
+			s.followForSeveralGenerations()
+			wantText(t, s.followerLog, c.want)
 
 			// The check advises moving the damaged generation away, which leaves an exact backup.
 			wantText(t, must(archive.Check(t.Context(), s.dir, quiet)).Problems, "000001 away")
 			check(os.RemoveAll(s.path("000001")))
-			s.wantExact()
+			s.wantReplayEqualsCluster()
 		})
 	}
 }
@@ -147,17 +159,17 @@ func TestDamage(t *testing.T) {
 // TestOlderBaseReplacesDamagedOne checks that a replay gets past damaged bases by starting from an older one, as long as
 // the log in between is complete.
 func TestOlderBaseReplacesDamagedOne(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		s.keep = time.Hour
-		s.takeBases()
-		s.bump(5)
+		s.followForSeveralGenerations()
+		s.bumpEverySecond(5)
 		check(s.stopFollower())
 
 		// Damage every base but the first.
 		for _, generation := range s.generations()[1:] {
-			s.edit(filepath.Base(generation)+"/base", flip)
+			s.edit(filepath.Base(generation)+"/base", flipBit)
 		}
-		r := must(s.replay(time.Time{}))
+		r := must(s.replay(toTheEnd))
 		if !r.Proven || r.View.StateHash() != s.Leader().View().StateHash() {
 			t.Errorf("the replay gives %+v, want the state of the cluster", r)
 		}
@@ -165,25 +177,26 @@ func TestOlderBaseReplacesDamagedOne(t *testing.T) {
 
 		// With a hole in the log, the replay fails and suggests the older generation.
 		check(os.Remove(s.path("000001/000002.log")))
-		_, err := s.replay(time.Time{})
+		_, err := s.replay(toTheEnd)
 		wantError(t, err, client.ErrVerification, "you can restore the older "+s.path("000001"))
 
 		// The advice is the same if the newest generation also lacks its manifest.
 		check(os.Remove(filepath.Join(slices.Max(s.generations()), "manifest")))
-		_, err = s.replay(time.Time{})
+		_, err = s.replay(toTheEnd)
 		wantError(t, err, client.ErrVerification, "you can restore the older "+s.path("000001"))
 	})
 }
 
-// TestIntactLogsLoseNothing damages the newest generation in each way that leaves its log intact.
+// TestIntactLogsLoseNothing checks that damage to the base or the manifest of the newest generation loses no write, as long as
+// the logs and an older generation are intact. The replay names the bad file, but still reaches the state of the cluster.
 func TestIntactLogsLoseNothing(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		s.keep = time.Hour
 		before := time.Now().Add(-time.Millisecond)
-		s.takeBases()
-		s.baseEvery = time.Hour
-		s.follow()
-		s.bump(2)
+		s.followForSeveralGenerations()
+		s.baseEvery = time.Hour // so that only the newest log has the next two bumps
+		s.restartFollower()
+		s.bumpEverySecond(2)
 		check(s.stopFollower())
 		newest := filepath.Base(slices.Max(s.generations()))
 		for name, c := range map[string]struct {
@@ -203,11 +216,13 @@ func TestIntactLogsLoseNothing(t *testing.T) {
 			} else {
 				s.edit(file, c.change)
 			}
-			r, err := s.replay(time.Time{})
+			r, err := s.replay(toTheEnd)
 			if err != nil || r.Damaged || r.View.StateHash() != s.Leader().View().StateHash() {
 				t.Fatalf("with %s, the replay gives %+v and %v, want the state of the cluster", name, r, err)
 			}
 			wantText(t, r.Problems, file)
+
+			// An undo must read to the end too, so that the later versions stay taken.
 			if r := must(s.replay(before)); r.Damaged || r.Undo.Later().StateHash() != s.Leader().View().StateHash() {
 				t.Errorf("with %s, an undo gives %+v, and has not seen the last state", name, r)
 			}
@@ -216,13 +231,14 @@ func TestIntactLogsLoseNothing(t *testing.T) {
 	})
 }
 
-// TestRestorablePeriods checks that a replay accepts the ends of each period, and no time just outside it.
+// TestRestorablePeriods checks that the periods which Check calls restorable are exact: a replay accepts both ends of each, and
+// no time just outside it. A gap in the log splits a period, but a missing base does not, because an older base can replace it.
 func TestRestorablePeriods(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		s.keep = time.Hour
 		check(s.stopFollower())
-		s.bump(60) // a gap
-		s.takeBases()
+		s.bumpEverySecond(60) // so many that the cluster drops entries which the backup lacks
+		s.followForSeveralGenerations()
 		check(s.stopFollower())
 		check(os.Remove(s.path("000003/base")))
 		periods := must(archive.Check(t.Context(), s.dir, quiet)).Restorable
@@ -241,24 +257,28 @@ func TestRestorablePeriods(t *testing.T) {
 	})
 }
 
-// TestOnlyDeletion finds a deletion that is several generations old, and one that a gap hides.
+// TestOnlyDeletion checks that a replay can bring back one deleted registry and leave the others as they are, even if the
+// deletion is several generations old. If the log lacks the deletion, the error says why.
 func TestOnlyDeletion(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
-		only := func(id string) (*archive.Replayed, error) {
-			return archive.Replay(t.Context(), s.dir, time.Time{}, quiet, id)
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
+		bringBack := func(id string) (*archive.Replayed, error) {
+			return archive.Replay(t.Context(), s.dir, toTheEnd, quiet, id)
 		}
 		s.keep = time.Hour
+
+		// The registry team is deleted in generation 000001, and late during a gap in the backup.
 		s.run("team", fsm.Put{Entity: entity("lib", "", "3.0.0")})
 		s.run("late", fsm.Put{Entity: entity("lib", "", "4.0.0")})
 		s.run("team", fsm.DeleteRegistry{})
-		s.takeBases()
+		s.followForSeveralGenerations()
 		check(s.stopFollower())
 		s.run("late", fsm.DeleteRegistry{})
-		s.bump(60) // a gap
-		s.takeBases()
+		s.bumpEverySecond(60) // so many that the cluster drops entries which the backup lacks
+		s.followForSeveralGenerations()
 		check(s.stopFollower())
 
-		r := must(only("team"))
+		// The registry shop keeps all its 62 minor bumps: two from the setup, and 60 from the gap.
+		r := must(bringBack("team"))
 		team, _ := r.View.Registry("team")
 		shop, _ := r.View.Registry("shop")
 		lib, _ := team.Entity("lib")
@@ -266,41 +286,44 @@ func TestOnlyDeletion(t *testing.T) {
 		if lib.CurrentVersion != "3.0.0" || app.CurrentVersion != "1.62.0" || !r.Proven || r.Problems != nil {
 			t.Errorf("got lib %s and app %s in %+v, want 3.0.0, 1.62.0 and no problem", lib.CurrentVersion, app.CurrentVersion, r)
 		}
-		_, err := only("late")
+		_, err := bringBack("late")
 		wantError(t, err, client.ErrNotFound, "deleted during a gap")
 
-		s.edit(filepath.Base(slices.Max(s.generations()))+"/000001.log", flip)
-		wantText(t, must(only("team")).Problems, "000001.log is damaged")
-		_, err = only("late")
+		// Once a log is damaged, the deletion of late could also be in the unreadable part.
+		s.edit(filepath.Base(slices.Max(s.generations()))+"/000001.log", flipBit)
+		wantText(t, must(bringBack("team")).Problems, "000001.log is damaged")
+		_, err = bringBack("late")
 		wantError(t, err, client.ErrNotFound, "try another copy of the backup")
+
+		// Without the first generation, the backup begins after the deletion of team.
 		check(os.RemoveAll(s.path("000001")))
-		_, err = only("team")
+		_, err = bringBack("team")
 		wantError(t, err, client.ErrNotFound, "does not go back to the deletion of registry team")
 	})
 }
 
 // TestDamagedBaseAfterWipe checks that a replay warns of a possible wipe if the base that would show the wipe is damaged.
 func TestDamagedBaseAfterWipe(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		s.keep = time.Hour
 
 		// Replace the cluster with an empty one, whose first base is in generation 000002.
 		s.crash(s.Nodes...)
-		s.prepare(1)
+		s.prepareCluster(oneNode)
 		s.startAll()
-		s.takeBases()
+		s.followForSeveralGenerations()
 		check(s.stopFollower())
-		s.edit("000002/base", flip)
-		wantText(t, must(s.replay(time.Time{})).Problems, "cannot tell whether the cluster was wiped")
+		s.edit("000002/base", flipBit)
+		wantText(t, must(s.replay(toTheEnd)).Problems, "cannot tell whether the cluster was wiped")
 	})
 }
 
 // TestMissingGeneration checks that a check notices a missing generation, and names the one before it. A generation that
 // only lacks its base does not count as missing.
 func TestMissingGeneration(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		s.keep = time.Hour
-		s.takeBases()
+		s.followForSeveralGenerations()
 		check(os.Remove(s.path("000002/base")))
 		if after := must(archive.Check(t.Context(), s.dir, quiet)).MissingAfter; after != nil {
 			t.Errorf("without a base, the check misses the generations after %v, want none", after)
@@ -314,12 +337,12 @@ func TestMissingGeneration(t *testing.T) {
 // fetched the lost lines again.
 func TestZeroedEnd(t *testing.T) {
 	for _, ending := range []string{"", "\n"} {
-		withSite(t, 1, func(t *testing.T, s *site) {
+		withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 			before := time.Now().Add(-2 * time.Second)
 
 			// Write two bumps to a new log file, and overwrite that file with zeros.
-			s.follow()
-			s.bump(2)
+			s.restartFollower()
+			s.bumpEverySecond(2)
 			check(s.stopFollower())
 			s.edit("000001/000003.log", func(text []byte) []byte { return append(make([]byte, len(text)), ending...) })
 			if r := must(archive.Check(t.Context(), s.dir, quiet)); !r.EndsInZeros || r.Problems != nil {
@@ -330,9 +353,9 @@ func TestZeroedEnd(t *testing.T) {
 			wantText(t, must(s.replay(before)).Problems, "ends in zeros")
 
 			// A restarted follower fetches the bumps again.
-			s.follow()
-			s.bump(1)
-			if s.wantExact().EndsInZeros {
+			s.restartFollower()
+			s.bumpEverySecond(1)
+			if s.wantReplayEqualsCluster().EndsInZeros {
 				t.Error("the zeros are still reported after the follower has repeated the lost lines")
 			}
 		})
@@ -342,7 +365,7 @@ func TestZeroedEnd(t *testing.T) {
 // TestDirectoriesThatAreRefused checks that a follower refuses a directory that is in use, has a newer format, or is not a
 // backup.
 func TestDirectoriesThatAreRefused(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		// The site's own follower is still running.
 		wantError(t, s.follower().Follow(t.Context()), client.ErrConflict, "another process")
 		check(s.stopFollower())
@@ -362,9 +385,9 @@ func TestDirectoriesThatAreRefused(t *testing.T) {
 // TestRemovedDirectory checks that a follower fails if its directory is removed while it runs.
 func TestRemovedDirectory(t *testing.T) {
 	testenv.SkipOnWindows(t, "to remove a file that is open")
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		check(os.RemoveAll(s.dir))
-		s.bump(1)
+		s.bumpEverySecond(1)
 		wantError(t, s.stopFollower(), os.ErrNotExist, "moved or removed")
 	})
 }
@@ -372,50 +395,51 @@ func TestRemovedDirectory(t *testing.T) {
 // TestPruning checks that the follower deletes expired generations, except for the last two and any that contains a
 // foreign file.
 func TestPruning(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		check(os.WriteFile(s.path("000001/notes.txt"), nil, 0o600))
 
-		// takeBases runs for 40 seconds, so the early generations expire. The last 20 seconds must remain restorable.
+		// The follower runs for 40 seconds, so the early generations expire. The last 20 seconds must remain restorable.
 		s.keep = 20 * time.Second
-		s.takeBases()
+		s.followForSeveralGenerations()
 		if r := must(s.replay(time.Now().Add(-s.keep))); r.Problems != nil || slices.Contains(s.generations(), s.path("000002")) {
 			t.Errorf("the generations %q have the problems %q, want none, and no 000002", s.generations(), r.Problems)
 		}
 
 		// Now all generations expire at once.
 		s.keep = 0
-		s.takeBases()
+		s.followForSeveralGenerations()
 		if all := s.generations(); len(all) != 3 || all[0] != s.path("000001") {
 			t.Errorf("got %q, want the last two generations and the one with a foreign file", all)
 		}
-		s.wantExact()
+		s.wantReplayEqualsCluster()
 	})
 }
 
-// TestPruningAtStart lowers Keep while no base is due, as an operator does whose disk has no room for one.
+// TestPruningAtStart checks that a follower that restarts with a lower Keep removes the expired generations at once, except for
+// the last two. It must not wait for the next base, because the disk may be too full for one.
 func TestPruningAtStart(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		s.keep = time.Hour
-		s.takeBases()
+		s.followForSeveralGenerations()
 		before := s.generations()
 		s.keep, s.baseEvery = 0, time.Hour
-		s.follow()
-		pass(time.Second)
+		s.restartFollower()
+		advanceTime(time.Second)
 		if got := s.generations(); len(before) < 3 || !slices.Equal(got, before[len(before)-2:]) {
 			t.Errorf("got %q, want the last two of %q", got, before)
 		}
-		wantText(t, s.said, "Removed "+before[0])
+		wantText(t, s.followerLog, "Removed "+before[0])
 	})
 }
 
 // TestBaseFromClockThatIsBehind checks that a replay to a time does not start from a later base whose timestamp is too
 // early.
 func TestBaseFromClockThatIsBehind(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		s.keep = time.Hour
 		before, want := time.Now().Add(-time.Millisecond), s.Leader().View().Index()
-		s.bump(1)
-		s.takeBases()
+		s.bumpEverySecond(1)
+		s.followForSeveralGenerations()
 		check(s.stopFollower())
 
 		// Date the second base back by 50 seconds, so that it seems to precede the bump that it contains.
@@ -424,7 +448,7 @@ func TestBaseFromClockThatIsBehind(t *testing.T) {
 			var base client.LogBase
 			check(json.Unmarshal(head, &base))
 			base.Time -= 50_000
-			return resum(slices.Concat(must(json.Marshal(base)), []byte("\n"), snapshot))
+			return repairChecksum(slices.Concat(must(json.Marshal(base)), []byte("\n"), snapshot))
 		})
 		if r := must(s.replay(before)); r.Index != want || r.Problems != nil {
 			t.Errorf("got %+v, want index %d and no problem", r, want)
@@ -435,7 +459,7 @@ func TestBaseFromClockThatIsBehind(t *testing.T) {
 // TestEntriesFromTheFuture checks that a replay to a time reports a problem if entries were stamped by a clock that was
 // ahead.
 func TestEntriesFromTheFuture(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		// The proxy moves each entry an hour ahead, and drops the state hash, which would no longer match.
 		s.setProxy(s.changePages(func(_ *clustertest.Node, p *client.LogPage) {
 			p.StateHash = ""
@@ -445,8 +469,8 @@ func TestEntriesFromTheFuture(t *testing.T) {
 				p.Entries[i].Data = must(fsm.EncodeEntry(entry))
 			}
 		}))
-		s.bump(1)
-		pass(2 * time.Minute)
+		s.bumpEverySecond(1)
+		advanceTime(2 * time.Minute)
 		wantText(t, must(s.replay(time.Now().Add(-10*time.Second))).Problems, "clock seems to have been ahead")
 	})
 }
@@ -454,13 +478,13 @@ func TestEntriesFromTheFuture(t *testing.T) {
 // TestGap checks that a backup continues after the follower has missed a part of the log, and that a replay refuses the
 // times in that gap.
 func TestGap(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		// While the follower is stopped, 60 bumps make the cluster drop the entries that the follower needs next.
 		check(s.stopFollower())
 		inGap := time.Now().Add(time.Second)
-		s.bump(60)
-		s.takeBases()
-		continued := s.wantExact().Continued
+		s.bumpEverySecond(60)
+		s.followForSeveralGenerations()
+		continued := s.wantReplayEqualsCluster().Continued
 		if len(continued) != 1 || continued[0].Generation != s.path("000001") || !continued[0].NextBase.After(inGap) {
 			t.Errorf("got the continued generations %v, want 000001 with a time after the gap", continued)
 		}
@@ -485,29 +509,29 @@ func TestGap(t *testing.T) {
 // to an earlier state. A cluster that is restored from the end of the backup continues the same history.
 func TestForks(t *testing.T) {
 	for _, from := range []string{"nothing", "an earlier state", "the end"} {
-		withSite(t, 1, func(t *testing.T, s *site) {
+		withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 			states := map[string]fsm.View{"an earlier state": s.Leader().View()}
-			s.bump(1)
+			s.bumpEverySecond(1)
 			states["the end"] = s.Leader().View()
 
 			// Replace the cluster with one that starts from the chosen state.
 			s.crash(s.Nodes...)
-			s.prepare(1)
+			s.prepareCluster(oneNode)
 			if state, ok := states[from]; ok {
 				s.restore(state)
 			}
 			s.startAll()
-			s.takeBases()
+			s.followForSeveralGenerations()
 			wantText(t, string(must(os.ReadFile(s.path("000001/ended")))), "its id is now")
 
 			// The remedy for a fork is to remove the old generation.
 			if from != "the end" {
-				_, err := s.replay(time.Time{})
+				_, err := s.replay(toTheEnd)
 				wantError(t, err, client.ErrGap, "does not descend from "+s.path("000001"))
 				wantText(t, must(archive.Check(t.Context(), s.dir, quiet)).Forks, slices.Max(s.generations()))
 				check(os.RemoveAll(s.path("000001")))
 			}
-			s.wantExact()
+			s.wantReplayEqualsCluster()
 		})
 	}
 }
@@ -515,10 +539,10 @@ func TestForks(t *testing.T) {
 // TestWrongHashOfOneNode checks that a replay fails if it does not match the last state hash that a node reported, and
 // suggests a time that it can prove.
 func TestWrongHashOfOneNode(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		s.setProxy(s.changePages(func(_ *clustertest.Node, p *client.LogPage) { p.StateHash = "diverged" }))
-		s.bump(1)
-		_, err := s.replay(time.Time{})
+		s.bumpEverySecond(1)
+		_, err := s.replay(toTheEnd)
 		wantError(t, err, client.ErrVerification, "does not match the state hash")
 		_, advice, _ := strings.Cut(err.Error(), "--until ")
 		advice, _, _ = strings.Cut(advice, ";")
@@ -528,15 +552,15 @@ func TestWrongHashOfOneNode(t *testing.T) {
 
 		// A later, correct hash makes the whole backup usable again.
 		s.setProxy(nil)
-		pass(2 * time.Second)
-		s.wantExact()
+		advanceTime(2 * time.Second)
+		s.wantReplayEqualsCluster()
 	})
 }
 
 // TestChoiceOfNodes checks that the backup's follower tries other nodes until it gets an intact base, and reads the log
 // from whichever node is the leader.
 func TestChoiceOfNodes(t *testing.T) {
-	withSite(t, 3, func(t *testing.T, s *site) {
+	withRunningBackup(t, threeNodes, func(t *testing.T, s *site) {
 		var asked string
 		check(s.stopFollower())
 		s.dir = t.TempDir()
@@ -549,11 +573,11 @@ func TestChoiceOfNodes(t *testing.T) {
 				w.Body.Truncate(w.Body.Len() - 1)
 			}
 		})
-		s.follow()
+		s.restartFollower()
 		for range 3 {
 			check(s.Leader().Current().TransferLeadership(t.Context(), s.Follower().ID))
-			pass(12 * time.Second)
-			s.wantExact()
+			advanceTime(12 * time.Second)
+			s.wantReplayEqualsCluster()
 			if leader := s.Leader().ID; asked != leader {
 				t.Errorf("the follower asks %s, want the leader %s", asked, leader)
 			}
@@ -561,9 +585,11 @@ func TestChoiceOfNodes(t *testing.T) {
 	})
 }
 
-// TestLoadBalancer has a proxy behind which only every third request reaches a node that has the log.
+// TestLoadBalancer checks that the follower continues its generation as long as some node behind a load balancer has the log.
+// Two of every three requests are told that the entries were dropped. A follower that believed them would start a second
+// generation.
 func TestLoadBalancer(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		check(s.stopFollower())
 		s.dir = t.TempDir()
 		requests := 0
@@ -576,10 +602,11 @@ func TestLoadBalancer(t *testing.T) {
 				w.Body = bytes.NewBufferString(`{"error":{"code":"REVISION_COMPACTED","message":"why"}}`)
 			}
 		})
-		s.follow()
-		s.bump(15)
-		pass(5 * time.Second)
-		if s.wantExact(); len(s.generations()) != 1 {
+		s.restartFollower()
+		s.bumpEverySecond(15)
+		advanceTime(5 * time.Second)
+		s.wantReplayEqualsCluster()
+		if len(s.generations()) != 1 {
 			t.Errorf("got the generations %q, want one", s.generations())
 		}
 	})
@@ -588,7 +615,7 @@ func TestLoadBalancer(t *testing.T) {
 // TestRefusedToken checks that a follower stops when it loses its access, and that a replay then warns that the backup may
 // lack a revocation.
 func TestRefusedToken(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		before := time.Now().Add(-time.Second)
 
 		// The follower has no token, so revoking anonymous access locks it out.
@@ -597,11 +624,11 @@ func TestRefusedToken(t *testing.T) {
 		wantError(t, s.stopFollower(), client.ErrNotAllowed, "needs a token")
 		wantText(t, must(s.replay(before)).Problems, "revoke it again")
 
-		// Another refusal does not bring back lost lines.
+		// Zero the last log file. The next follower is refused too and cannot fetch those lines again, so both warnings remain.
 		last := filepath.Base(slices.Max(must(filepath.Glob(s.path("000001/*.log")))))
 		s.edit("000001/"+last, func(text []byte) []byte { return make([]byte, len(text)) })
 		wantError(t, s.follower().Follow(t.Context()), client.ErrNotAllowed, "needs a token")
-		if r := must(s.replay(time.Time{})); !r.TokenRefused || !r.EndsInZeros {
+		if r := must(s.replay(toTheEnd)); !r.TokenRefused || !r.EndsInZeros {
 			t.Errorf("the replay gives %+v, want TokenRefused and EndsInZeros", r)
 		}
 	})
@@ -610,18 +637,20 @@ func TestRefusedToken(t *testing.T) {
 // TestStatus checks that the cluster's status never overstates how far the backup has got, and warns when the backup is
 // more than five minutes behind.
 func TestStatus(t *testing.T) {
-	withSite(t, 1, func(t *testing.T, s *site) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		check(s.stopFollower())
 		status := must(s.client().Cluster(t.Context()))
-		if until := status.BackupCompleteUntil; until == 0 || until > s.wantExact().CompleteUntil.UnixMilli() || status.Warnings != nil {
+		until := status.BackupCompleteUntil
+		if until == 0 || until > s.wantReplayEqualsCluster().CompleteUntil.UnixMilli() || status.Warnings != nil {
 			t.Errorf("got the status %+v, want a time that the backup has reached, and no warning", status)
 		}
-		pass(6 * time.Minute)
+		advanceTime(6 * time.Minute)
 		wantText(t, must(s.client().Cluster(t.Context())).Warnings, "The continuous backup is 6m")
 	})
 }
 
-// TestFormat1 reads a directory that release 0.7.0 wrote. Never write its files again.
+// TestFormat1 checks that a directory that release 0.7.0 wrote still replays to the state hash that its cluster reported. In
+// that state, app is at 1.2.0. Never write its files again.
 func TestFormat1(t *testing.T) {
 	r := must(archive.Check(t.Context(), "testdata/format1", quiet))
 	registry, _ := r.View.Registry(client.DefaultRegistry)
@@ -630,7 +659,9 @@ func TestFormat1(t *testing.T) {
 	}
 }
 
-// FuzzReplay changes the files of a generation. With repair, their checksums are right, so that the content gets read.
+// FuzzReplay checks that no content of a generation makes a check or an undo panic, and that damage never yields a state that
+// the cluster did not have. With repair, the checksums are made to match, so that the content gets read; any state is then
+// allowed.
 func FuzzReplay(f *testing.F) {
 	read := func(name string) []byte { return must(os.ReadFile("testdata/format1/000001/" + name)) }
 	for _, repair := range []bool{false, true} {
@@ -640,7 +671,7 @@ func FuzzReplay(f *testing.F) {
 	reported := string(read("000001.log")) + string(read("000002.log")) // has the hash of every state in the log
 	f.Fuzz(func(t *testing.T, manifest, base, log []byte, repair bool) {
 		if repair {
-			base = resum(base)
+			base = repairChecksum(base)
 			manifest, log = reseal(manifest), reseal(log)
 		}
 		dir := t.TempDir()
@@ -659,8 +690,8 @@ func FuzzReplay(f *testing.F) {
 	})
 }
 
-// resum repairs the checksum of a base.
-func resum(base []byte) []byte {
+// repairChecksum repairs the checksum of a base.
+func repairChecksum(base []byte) []byte {
 	content := base[:max(0, len(base)-sha256.Size)]
 	return slices.Concat(content, new(sha256.Sum256(content))[:])
 }

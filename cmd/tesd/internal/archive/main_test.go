@@ -82,10 +82,10 @@ type site struct {
 	baseEvery, keep time.Duration
 	stopFollower    func() error
 
-	mu     sync.Mutex
-	routes map[string]http.Handler                         // of the nodes that respond
-	proxy  func(*http.Request, *httptest.ResponseRecorder) // may change a response; may be nil
-	said   string
+	mu          sync.Mutex
+	routes      map[string]http.Handler                         // of the nodes that respond
+	proxy       func(*http.Request, *httptest.ResponseRecorder) // may change a response; may be nil
+	followerLog string
 }
 
 func newSite(t *testing.T) *site {
@@ -95,8 +95,8 @@ func newSite(t *testing.T) *site {
 	return s
 }
 
-// prepare makes a cluster that takes a snapshot after a few entries, and keeps little of its log.
-func (s *site) prepare(size int) {
+// prepareCluster makes a cluster that takes a snapshot after a few entries, and keeps little of its log.
+func (s *site) prepareCluster(size int) {
 	s.Cluster = clustertest.Prepare(s.t, size, func(c *cluster.Config) {
 		c.HistoryKeep, c.SnapshotBytes, c.TrailingLogs = s.historyKeep, 32<<10, 4
 		c.SigningKey, c.NextSigningKey = bytes.Repeat([]byte("a"), 32), bytes.Repeat([]byte("b"), 32)
@@ -175,13 +175,13 @@ func (s *site) follower() *archive.Follower {
 	tell := func(format string, args ...any) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.said += fmt.Sprintf(format+"\n", args...)
+		s.followerLog += fmt.Sprintf(format+"\n", args...)
 	}
 	return &archive.Follower{Dir: s.dir, Client: s.client(), BaseEvery: s.baseEvery, Keep: s.keep, Tell: tell, Warn: tell}
 }
 
-// follow starts or restarts the follower.
-func (s *site) follow() {
+// restartFollower stops the follower if it runs, and starts a new one.
+func (s *site) restartFollower() {
 	check(s.stopFollower())
 	ctx, cancel := context.WithCancel(s.t.Context())
 	ended, f := make(chan error, 1), s.follower()
@@ -192,8 +192,8 @@ func (s *site) follow() {
 	})
 }
 
-// pass lets time pass, and returns while the follower waits.
-func pass(d time.Duration) {
+// advanceTime lets time pass, and returns while the follower waits.
+func advanceTime(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()
 }

@@ -29,7 +29,10 @@ type bug struct {
 	want string // is in a finding
 }
 
-// TestPlantedBugs shows that TestPromise can fail.
+var noBug bug
+
+// TestPlantedBugs shows that TestPromise can fail: for each planted bug, one of 100 seeds must report a broken promise with the
+// text in want. In those texts, the facts of a version are its ref, commit, contents and notes.
 func TestPlantedBugs(t *testing.T) {
 	testenv.SkipUnlessFull(t)
 	for name, b := range map[string]bug{
@@ -62,7 +65,7 @@ func TestPlantedBugs(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for seed := range 100 {
 				isWanted := func(f finding) bool { return strings.Contains(f.text, b.want) }
-				if slices.ContainsFunc(play(t, seed, b, make(map[string]int)), isWanted) {
+				if slices.ContainsFunc(playSeed(t, seed, b, make(map[string]int)), isWanted) {
 					t.Logf("seed %d finds it", seed)
 					return
 				}

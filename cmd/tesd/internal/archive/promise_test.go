@@ -29,18 +29,25 @@ import (
 
 var seeds = flag.Int("seeds", testenv.Scale(2, 4, 100), "number of seeds in TestPromise")
 
-// TestPromise destroys and restores a cluster twice, after faults of its nodes and of its follower. The restored state must equal
-// a replay of the true log up to the printed time or later. Each undo must agree with an [oracle], also while the teams go on
-// working in a [game]. Odd seeds have history-keep. Half of the seeds send the undos of their clusters through [restore.Run].
+// TestPromise checks that a restore from a continuous backup loses no write that was acknowledged before the time that it
+// reports, and that an undo to an earlier time never lets a version be handed out twice.
+//
+// Each seed sends random commands to three nodes while nodes and the follower crash. It then destroys and restores the cluster,
+// and does all that a second time. A restored state must equal a replay of the nodes' own Raft log. An undo must agree with an
+// [oracle], which knows what the clients were told, also while the clients go on working in a [game].
+//
+// Odd seeds have history-keep. Half of the seeds send the undos of their clusters through [restore.Run].
 func TestPromise(t *testing.T) {
 	counts := make(map[string]int)
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			if findings := play(t, seed, bug{}, counts); findings != nil {
+			if findings := playSeed(t, seed, noBug, counts); findings != nil {
 				t.Errorf("the first of %d findings: %v", len(findings), findings[0])
 			}
 		})
 	}
+
+	// The seeds prove little unless they have reached each of these situations.
 	t.Log(counts)
 	for _, name := range []string{
 		"restores", "refused with VERSION_TAKEN", "renames and merges", "repeated responses", "versions that a token may not free",
@@ -83,7 +90,7 @@ type truth struct {
 	responses []response
 }
 
-func play(t *testing.T, seed int, b bug, counts map[string]int) []finding {
+func playSeed(t *testing.T, seed int, b bug, counts map[string]int) []finding {
 	v := &verdict{counts: counts}
 	random := rand.New(rand.NewPCG(uint64(seed), 0))
 	synctest.Test(t, func(t *testing.T) {
@@ -102,8 +109,8 @@ func play(t *testing.T, seed int, b bug, counts map[string]int) []finding {
 			state = d.recover(d.destroy())
 		}
 		check(d.stopFollower())
-		counts["gaps"] += strings.Count(d.said, "no node has the entries")
-		counts["bases"] += strings.Count(d.said, "Started generation")
+		counts["gaps"] += strings.Count(d.followerLog, "no node has the entries")
+		counts["bases"] += strings.Count(d.followerLog, "Started generation")
 	})
 	playGames(v, seed, b)
 	return v.findings
@@ -121,7 +128,7 @@ func playGames(v *verdict, seed int, b bug) {
 
 // found starts a cluster with a state, which may be empty, and waits for its first base.
 func (d *disaster) found(state fsm.View) {
-	d.prepare(3)
+	d.prepareCluster(3)
 	d.logs, d.initial, d.acks = clustertest.NewArchive(), state, nil
 	for _, n := range d.Nodes {
 		d.logs.Keep(n)
@@ -136,8 +143,8 @@ func (d *disaster) found(state fsm.View) {
 		}
 	}
 	d.startAll()
-	d.follow()
-	pass(8 * time.Second)
+	d.restartFollower()
+	advanceTime(8 * time.Second)
 }
 
 func (d *disaster) step() {
@@ -148,10 +155,10 @@ func (d *disaster) step() {
 	case n < 92:
 		d.killFollower()
 		if !d.chance(3) {
-			d.follow()
+			d.restartFollower()
 		}
 	case n < 95:
-		d.follow()
+		d.restartFollower()
 	case n < 97:
 		d.startAll()
 		d.crash(pick(d.random, d.Nodes...))
@@ -170,7 +177,7 @@ func (d *disaster) step() {
 // propose sends a command, and lets some time pass.
 func (d *disaster) propose(n *clustertest.Node, c fsm.Command) {
 	d.send(n, c)
-	pass(time.Duration(2+d.random.IntN(100)) * time.Millisecond)
+	advanceTime(time.Duration(2+d.random.IntN(100)) * time.Millisecond)
 }
 
 func (d *disaster) send(n *clustertest.Node, c fsm.Command) {
@@ -195,7 +202,7 @@ func (d *disaster) deposeLeader() {
 	d.Net.Isolate(old.ID)
 	d.propose(old, d.next(old.View()))
 	for range d.random.IntN(50) {
-		leader := d.Leader(old)
+		leader := d.Leader(old) // a leader other than old
 		d.propose(leader, d.next(leader.View()))
 	}
 	d.Net.Rejoin(old.ID)
@@ -219,8 +226,8 @@ func (d *disaster) killFollower() {
 // destroy ends the cluster without a warning, and returns the results of its true log.
 func (d *disaster) destroy() (truths []truth) {
 	if d.chance(2) {
-		d.follow()
-		pass(12 * time.Second)
+		d.restartFollower()
+		advanceTime(12 * time.Second)
 		if behind := time.Since(time.UnixMilli(d.Leader().Status().BackupComplete)); behind > 10*time.Second {
 			d.find("the follower stays %v behind", behind)
 		}
@@ -260,7 +267,7 @@ func machineOf(view fsm.View) *fsm.Machine {
 // hasGap reports whether the follower warned of a gap that touches a range of indexes.
 func (d *disaster) hasGap(from, to uint64) bool {
 	gaps := regexp.MustCompile(`ends at index (\d+), because no node.*\nStarted generation .* at index (\d+)`)
-	return slices.ContainsFunc(gaps.FindAllStringSubmatch(d.said, -1), func(gap []string) bool {
+	return slices.ContainsFunc(gaps.FindAllStringSubmatch(d.followerLog, -1), func(gap []string) bool {
 		return must(strconv.ParseUint(gap[1], 10, 64)) <= to && from <= must(strconv.ParseUint(gap[2], 10, 64))
 	})
 }
@@ -270,8 +277,8 @@ func (d *disaster) recover(truths []truth) fsm.View {
 	if d.bug.directory != nil {
 		d.bug.directory(d.generations())
 	}
-	if strings.Contains(d.said, "rolled back") {
-		d.find("the follower mistook the cluster for one that was rolled back:\n%s", d.said)
+	if strings.Contains(d.followerLog, "rolled back") {
+		d.find("the follower mistook the cluster for one that was rolled back:\n%s", d.followerLog)
 	}
 	last, err := archive.Check(d.t.Context(), d.dir, quiet)
 	if err != nil || !last.Proven || last.Problems != nil || last.Forks != nil {
