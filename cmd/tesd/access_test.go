@@ -42,7 +42,7 @@ func TestAccess(t *testing.T) {
 		return node, []string{"TESD_ENDPOINTS=https://" + address, "TESD_CA_FILE=" + at("ca.crt")}
 	}
 	var told bytes.Buffer // all that should be free of secrets
-	refused := func(env []string, args ...string) {
+	wantNotAllowed := func(env []string, args ...string) {
 		t.Helper()
 		if code := run(t.Context(), args, env, strings.NewReader(""), &told, &told); code != cli.ExitNotAllowed {
 			t.Errorf("%v exited with %d:\n%s", args, code, &told)
@@ -57,8 +57,8 @@ func TestAccess(t *testing.T) {
 		t.Errorf("the file with the token: %v, %v", info, err)
 	}
 	admin := strings.TrimSpace(read(file))
-	refused(env, "list")
-	refused(append(env, "TESD_TOKEN=tesd_wrong"), "list")
+	wantNotAllowed(env, "list")
+	wantNotAllowed(append(env, "TESD_TOKEN=tesd_wrong"), "list")
 	asAdmin := append(env, "TESD_TOKEN="+admin)
 	if err := os.WriteFile(at("r.json"), exampleRegistry, 0o600); err != nil {
 		t.Fatal(err)
@@ -69,8 +69,8 @@ func TestAccess(t *testing.T) {
 	ci := strings.TrimSpace(tesd(t, asAdmin, "token", "create", "ci", "--allow", "bump:component:*"))
 	asCI := append(env, "TESD_TOKEN="+ci)
 	told.WriteString(tesd(t, asCI, "bump", "patch", "component:booking-service"))
-	refused(asCI, "bump", "patch", "docs:booking-guide")
-	refused(asCI, "token", "list")
+	wantNotAllowed(asCI, "bump", "patch", "docs:booking-guide")
+	wantNotAllowed(asCI, "token", "list")
 
 	// Collect everything else that the node reveals.
 	told.WriteString(tesd(t, asAdmin, "history", "-o", "json") + tesd(t, asAdmin, "status", "-o", "json") + tesd(t, asAdmin, "token", "list", "-o", "json"))
@@ -103,7 +103,7 @@ func TestAccess(t *testing.T) {
 	second := strings.TrimSpace(read(file))
 	asSecond := append(env, "TESD_TOKEN="+second)
 	tesd(t, asSecond, "token", "revoke", "admin")
-	refused(append(env, "TESD_TOKEN="+admin), "list")
+	wantNotAllowed(append(env, "TESD_TOKEN="+admin), "list")
 	node.stop()
 	told.WriteString(node.log.String())
 

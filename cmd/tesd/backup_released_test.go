@@ -42,8 +42,8 @@ type replayReport struct {
 	Forks         []string
 }
 
-// check reports an error unless the replay is sound, and has reached the state with a hash.
-func (r replayReport) check(t *testing.T, stateHash string) {
+// wantProvenState reports an error unless the replay is sound, and has reached the state with a hash.
+func (r replayReport) wantProvenState(t *testing.T, stateHash string) {
 	t.Helper()
 	if r.StateHash != stateHash || !r.Proven {
 		t.Errorf("the replay has the state hash %s (proven: %t), but the cluster had %s", r.StateHash, r.Proven, stateHash)
@@ -64,7 +64,7 @@ func TestReleasedBackupPassesTheCheck(t *testing.T) {
 	if err := json.Unmarshal([]byte(tesd(t, nil, "backup", "--check", releasedBackup, "-o", "json")), &report); err != nil {
 		t.Fatal(err)
 	}
-	report.check(t, lastStateHash)
+	report.wantProvenState(t, lastStateHash)
 }
 
 // TestReleasedBackupRestoresTheLastState checks that a backup from an earlier release restores to the state hash that its
@@ -74,14 +74,15 @@ func TestReleasedBackupRestoresTheLastState(t *testing.T) {
 
 	// Freezing the registries would change the hash.
 	report, view := restoreReleasedBackup(t, "--frozen=false")
-	report.check(t, lastStateHash)
+	report.wantProvenState(t, lastStateHash)
 	if got := fmt.Sprintf("%x", view.StateHash()); got != lastStateHash {
 		t.Errorf("the data directory has the state hash %s, but the cluster had %s", got, lastStateHash)
 	}
 }
 
-// TestReleasedBackupGoesBack restores a time in each generation. Later versions must stay taken and the later revocation must
-// stay in effect, also across the gap and the restore.
+// TestReleasedBackupGoesBack checks that a backup of release 0.7.0 can be restored to a time in each of its generations. The
+// hashes and current versions are those that its cluster reported at those times. Later versions must stay taken, and the token
+// ci, which was revoked, must not return. That also holds across a gap in the backup and an earlier restore of its cluster.
 func TestReleasedBackupGoesBack(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, until, stateHash, current string }{
@@ -112,11 +113,13 @@ func TestReleasedBackupGoesBack(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			report, view := restoreReleasedBackup(t, "--until", c.until)
-			report.check(t, c.stateHash)
+			report.wantProvenState(t, c.stateHash)
 			current, taken := versionsIn(t, view)
 			if got := strings.Join(current, " "); got != c.current {
 				t.Errorf("the current versions are %s, want %s", got, c.current)
 			}
+
+			// The cluster handed these out after the earliest time. It renamed auth to identity, so either id may have them.
 			for _, version := range strings.Fields("auth@1.1.1 auth@1.2.0 auth@1.2.1 shop@1.2.0 shop@2.0.0 lib@0.1.1 lib@0.2.0 lib@0.2.1") {
 				if !slices.Contains(taken, strings.Replace(version, "auth", "identity", 1)) && !slices.Contains(taken, version) {
 					t.Errorf("%s could be handed out again, because only these versions are taken: %s", version, taken)

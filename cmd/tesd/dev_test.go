@@ -21,6 +21,10 @@ const bookingGuide = `{"id":"docs:booking-guide","type":"documentation","current
 
 // TestDev checks that "tesd dev" starts three nodes with example data on which the common commands work, and that it
 // logs nothing and leaves no files.
+//
+// The example registry starts at revision 1 with 24 entities. Its component:booking-service is at 4.2.0, and a bump of it moves
+// four more entities. The @seaway packages and the half-uploaded release are in the other example registries. The commands run
+// in order.
 func TestDev(t *testing.T) {
 	temp := t.TempDir()
 	t.Setenv("TMPDIR", temp)

@@ -102,6 +102,8 @@ for p in projects.values():
 
 // TestTenReleases takes random workspaces through pre-releases, 1.0, a hotfix and edits of their manifests. After each
 // release, the package manager must accept the checkout offline without changing its lock file.
+//
+// A workspace has the packages p0 to p4. Only p0 has a fixed version at the start, 0.3.2.
 func TestTenReleases(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	for tool := range strings.SplitSeq(*workspaceTools, ",") {
@@ -110,28 +112,30 @@ func TestTenReleases(t *testing.T) {
 				testenv.Need(t, tool)
 				t.Parallel()
 				w := newRandomWorkspace(t, tool, seed)
-				w.release("p0=minor")
-				w.release(w.intent())
-				w.sh("git branch maintenance")
-				w.addDependency(1 + w.IntN(4))
+				w.releaseAndCheck("p0=minor")
+				w.releaseAndCheck(w.randomBump())
+				w.sh("git branch maintenance") // with p0 at 0.4.0
+				w.addDependencyToPackage(1 + w.IntN(4))
 				w.commit()
-				w.release("p0=major", "--preid", "rc")
+				w.releaseAndCheck("p0=major", "--preid", "rc")
 				w.sh("git commit --allow-empty -m 'Fix the candidate'")
-				w.release("p0=major", "--preid", "rc")
-				if w.release("p0=major"); w.versions["p0"] != "1.0.0" {
+				w.releaseAndCheck("p0=major", "--preid", "rc")
+				w.releaseAndCheck("p0=major")
+				if w.versions["p0"] != "1.0.0" {
 					t.Errorf("p0 is at %s, want 1.0.0", w.versions["p0"])
 				}
-				w.addDependency(4)
+				w.addDependencyToPackage(4)
 				w.commit()
-				w.release(w.intent())
+				w.releaseAndCheck(w.randomBump())
 				w.sh("git checkout maintenance && git commit --allow-empty -m Hotfix")
-				if w.release("p0=patch", "--next-free"); w.versions["p0"] != "0.4.1" {
+				w.releaseAndCheck("p0=patch", "--next-free")
+				if w.versions["p0"] != "0.4.1" {
 					t.Errorf("the hotfix of p0 is %s, want 0.4.1", w.versions["p0"])
 				}
 				w.sh("git checkout main")
-				w.release("p0=minor", w.intent(), "--next-free")
-				w.release(w.intent(), "--next-free")
-				w.release("p0=patch", "--next-free")
+				w.releaseAndCheck("p0=minor", w.randomBump(), "--next-free")
+				w.releaseAndCheck(w.randomBump(), "--next-free")
+				w.releaseAndCheck("p0=patch", "--next-free")
 			})
 		}
 	}
@@ -178,7 +182,7 @@ func newRandomWorkspace(t *testing.T, tool string, seed uint64) *randomWorkspace
 			w.write(name+"/"+w.source[0], w.source[1])
 		}
 		for range min(i, 2) {
-			w.addDependency(i)
+			w.addDependencyToPackage(i)
 		}
 	}
 	w.sh("git init -b main")
@@ -220,8 +224,8 @@ func (w *randomWorkspace) commit() {
 	w.sh(w.lock + "; git add -A; git commit --allow-empty -m 'Edit manifests'")
 }
 
-// addDependency makes a package depend on one more, if there is one left.
-func (w *randomWorkspace) addDependency(i int) {
+// addDependencyToPackage makes a package depend on one more, if there is one left.
+func (w *randomWorkspace) addDependencyToPackage(i int) {
 	for _, j := range w.Perm(i) {
 		from, on := fmt.Sprint("p", i), fmt.Sprint("p", j)
 		if w.seen[from+on] {
@@ -237,7 +241,7 @@ func (w *randomWorkspace) addDependency(i int) {
 	}
 }
 
-func (w *randomWorkspace) intent() string {
+func (w *randomWorkspace) randomBump() string {
 	scopes := []string{"patch", "minor", "major"}
 	if w.idPrefix != "" { // v2 needs another module path
 		scopes = scopes[:2]
@@ -245,7 +249,7 @@ func (w *randomWorkspace) intent() string {
 	return fmt.Sprintf("p%d=%s", 1+w.IntN(4), scopes[w.IntN(len(scopes))])
 }
 
-func (w *randomWorkspace) release(args ...string) {
+func (w *randomWorkspace) releaseAndCheck(args ...string) {
 	w.t.Helper()
 	line := strings.ReplaceAll(" "+strings.Join(args, " "), " p", " "+w.idPrefix+"p")
 	var plan struct {

@@ -10,7 +10,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestGuideToGoClient saves the files of the guide in a module of their own, and runs its commands against "tesd dev".
+// TestGuideToGoClient checks that the programs in the guide compile, and print what it shows. It saves them in a module of their
+// own, and runs the commands of the guide against "tesd dev".
 func TestGuideToGoClient(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -23,7 +24,7 @@ func TestGuideToGoClient(t *testing.T) {
 	r.follow(page)
 }
 
-// TestGuideToProducts runs the commands of the guide and its lines of Go.
+// TestGuideToProducts checks that the commands of the guide and its lines of Go print what it shows.
 func TestGuideToProducts(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -33,6 +34,8 @@ func TestGuideToProducts(t *testing.T) {
 	page := r.page("docs/registry/products.md")
 	r.write("shop.yaml", codeBlocks(page, "yaml")[0])
 	r.follow(page)
+
+	// "tesd dev" also brings an example product, whose versions 4.1.0 and 4.2.0 differ in three components.
 	r.want(r.shell("tesd diff shop@4.1.0 shop@4.2.0 --registry example-shop"), 0, "3 entities differ in the recorded contents")
 	r.checkGoExample(page)
 }

@@ -96,7 +96,7 @@ func (g *guide) follow() {
 }
 
 // TestGuideToBuildNumbers checks that the guide's commands print what it shows, and that four parallel jobs for one
-// commit all get the next build number, 45.
+// commit all get the next build number. That is 45, because the guide leaves the counter at 44.
 func TestGuideToBuildNumbers(t *testing.T) {
 	g := openGuide(t, "registry/build-numbers.md")
 	g.follow()
@@ -122,7 +122,7 @@ func TestGuideToCalendarVersions(t *testing.T) {
 func TestGuideToRenovate(t *testing.T) {
 	g := openGuide(t, "registry/following-releases.md")
 	g.follow()
-	g.run("tesd bump minor @acme/ui; tesd reserve minor @acme/ui")
+	g.run("tesd bump minor @acme/ui; tesd reserve minor @acme/ui") // the guide has created it at 5.1.0
 	config := strings.ReplaceAll(g.blocks["json"], "https://tesd.example", g.url)
 	g.write("renovate.json", config)
 
@@ -155,7 +155,7 @@ func TestGuideToRenovate(t *testing.T) {
 }
 
 // TestGuideToChat checks that the guide's script posts a release and a hotfix once each, but no reservation, although
-// the chat is down at first.
+// the chat is down at first. The guide creates @acme/ui at 5.1.0, and the chat answers every path but /up with 404.
 func TestGuideToChat(t *testing.T) {
 	g, posts := openGuide(t, "registry/following-releases.md"), newTranscript()
 	mux := http.NewServeMux()

@@ -108,6 +108,9 @@ func withEachLogin(t *testing.T, test func(t *testing.T, isTrusted bool)) {
 
 // TestGeneratedWorkflowInAct checks that the generated GitHub workflow releases packages that a user can install, when
 // act runs it. The test replaces the actions that set up tools with an empty one, because the test has the tools.
+//
+// The workspace has npm-kelp and @npm/reef at 1.0.0, and a breaking change. judge.sh installs and runs reef, which prints "reef
+// with kelp".
 func TestGeneratedWorkflowInAct(t *testing.T) {
 	withEachLogin(t, func(t *testing.T, isTrusted bool) {
 		p := newPipelineProject(t, "--ci github --action acme/tesd@main", "act", isTrusted)
@@ -126,6 +129,9 @@ func TestGeneratedWorkflowInAct(t *testing.T) {
 
 // TestGeneratedPipelineInGitLabCILocal checks that the generated GitLab pipeline releases packages that a user can
 // install. The test passes the ID token as a variable, because gitlab-ci-local issues none.
+//
+// The workspace has npm-kelp and @npm/reef at 1.0.0, and a breaking change. judge.sh installs and runs reef, which prints "reef
+// with kelp".
 func TestGeneratedPipelineInGitLabCILocal(t *testing.T) {
 	withEachLogin(t, func(t *testing.T, isTrusted bool) {
 		p := newPipelineProject(t, "--ci gitlab", "gitlab-ci-local", isTrusted)

@@ -26,7 +26,8 @@ func serveAlone(t *testing.T, keys []string, args ...string) (*running, []string
 	return node, []string{"TESD_ENDPOINTS=" + address}
 }
 
-// wantOutput runs a command, checks its exit code and that it prints each text, and returns all that it has printed.
+// wantOutput runs a command, checks its exit code and that it prints each text, and returns all that it has printed. The
+// standard input has the entity app at 1.0.0, for "put -".
 func wantOutput(t *testing.T, env, args []string, wantCode int, texts ...string) string {
 	t.Helper()
 	var out bytes.Buffer
@@ -66,7 +67,7 @@ func TestBackupBeforeRotation(t *testing.T) {
 				before = nil // a new cluster would sign with the next key
 			}
 			node, env := serveAlone(t, before, "--init", "--data-dir", t.TempDir(), "--raft", freeAddress(t))
-			wantOutput(t, env, []string{"put", "-"}, cli.ExitDone)
+			wantOutput(t, env, []string{"put", "-"}, cli.ExitDone) // creates app 1.0.0
 			keyID := strings.Fields(strings.Split(tesd(t, env, "key", "list"), "\n")[1])[0]
 			tesd(t, env, "backup", backup)
 			node.stop()
@@ -98,7 +99,8 @@ func TestBackupBeforeRotation(t *testing.T) {
 	}
 }
 
-// TestBackupWithoutCluster checks the state of a node that has not joined a cluster, which cannot be restored.
+// TestBackupWithoutCluster checks that "backup --check" refuses the state of a node that has not joined a cluster, because that
+// state cannot be restored.
 func TestBackupWithoutCluster(t *testing.T) {
 	var empty bytes.Buffer
 	if _, err := fsm.New().View().WriteTo(&empty); err != nil {
@@ -119,11 +121,11 @@ func TestLeakedKey(t *testing.T) {
 	_, env := serveAlone(t, keys, "--init", "--data-dir", t.TempDir(), "--raft", freeAddress(t))
 	registries := []string{"shop", "docs"}
 	for _, registry := range registries {
-		wantOutput(t, env, []string{"put", "-", "--registry", registry}, cli.ExitDone)
+		wantOutput(t, env, []string{"put", "-", "--registry", registry}, cli.ExitDone) // revision 1 creates app
 		tesd(t, env, "bump", "patch", "app", "--registry", registry)
 	}
 	wantOutput(t, env, []string{"key", "rotate"}, cli.ExitDone, "Earlier backups still need the old key")
-	publicKey := strings.Fields(strings.Split(tesd(t, env, "key", "list"), "\n")[1])[2]
+	publicKey := strings.Fields(strings.Split(tesd(t, env, "key", "list"), "\n")[1])[2] // of the new key, which is listed first
 
 	for _, registry := range registries {
 		verify := []string{"verify", "--history", "--registry", registry}

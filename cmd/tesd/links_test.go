@@ -61,7 +61,8 @@ func TestIndex(t *testing.T) {
 	}
 }
 
-// TestPrintedLinks checks the links that releases have shown to their users, who keep following them after a page has moved.
+// TestPrintedLinks checks that each link in testdata/printed-links.txt still leads to a page and a heading. Releases have shown
+// those links to their users, who keep following them after a page has moved.
 func TestPrintedLinks(t *testing.T) {
 	for _, link := range printedLinks(t) {
 		file, anchor, _ := strings.Cut(link, "#")

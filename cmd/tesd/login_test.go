@@ -17,8 +17,9 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestLogin follows a user through login, checkouts with a tesd.yaml, and logout. A second server, which the user never
-// vouches for, must not see a token.
+// TestLogin checks that a saved login is used until logout, and that a token goes only to endpoints that the user has chosen. A
+// checkout's tesd.yaml alone must not attract it. Both servers lead to the same node, but the user logs in only to secure, and
+// stranger fails the test if it sees a token.
 func TestLogin(t *testing.T) {
 	node := clienttest.New(t)
 	target, _ := url.Parse(node.URL)
@@ -40,6 +41,7 @@ func TestLogin(t *testing.T) {
 		}
 		return path
 	}
+	const noInput = ""
 	expect := func(code int, want, stdin, command string, env ...string) {
 		t.Helper()
 		var out bytes.Buffer
@@ -56,41 +58,52 @@ func TestLogin(t *testing.T) {
 	ca := write("ca.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw})))
 	login, saved := "login --ca-file "+ca+" --endpoints "+secure.URL, filepath.Join(home, ".config", "tesd", "logins.json")
 
-	expect(cli.ExitUsage, "expected one token", "", login)
+	// Only a valid token is saved, in a private file.
+	expect(cli.ExitUsage, "expected one token", noInput, login)
 	expect(cli.ExitNotAllowed, "nothing was saved", "tesd_wrong", login)
 	expect(cli.ExitDone, "Logged in to "+secure.URL, reader, login)
 	if info, err := os.Stat(saved); err != nil || !testenv.HasMode(info, 0o600) {
 		t.Fatalf("the saved file is %v, %v", info, err)
 	}
 	write("ca.pem", "") // the login has its own copy
-	expect(cli.ExitDone, "registry tes-registry-v1", "", "list")
-	expect(cli.ExitNotAllowed, "FORBIDDEN", "", "token list")
-	expect(cli.ExitNotAllowed, "The token came from the login that is saved in "+saved+`. To replace it, run "tesd login"`, "", "token list")
-	expect(cli.ExitNotAllowed, "TESD_TOKEN, which takes precedence over your saved login", "", "list", "TESD_TOKEN=tesd_revoked")
+
+	// The saved token may only read. A refusal says where its token came from, and TESD_TOKEN takes precedence.
+	expect(cli.ExitDone, "registry tes-registry-v1", noInput, "list")
+	expect(cli.ExitNotAllowed, "FORBIDDEN", noInput, "token list")
+	expect(cli.ExitNotAllowed, "The token came from the login that is saved in "+saved+`. To replace it, run "tesd login"`,
+		noInput, "token list")
+	expect(cli.ExitNotAllowed, "TESD_TOKEN, which takes precedence over your saved login", noInput, "list", "TESD_TOKEN=tesd_revoked")
 	expect(cli.ExitNotAllowed, "The token came from standard input", "tesd_wrong", "login")
-	expect(cli.ExitDone, "reader", "", "token list", "TESD_TOKEN="+admin)
+	expect(cli.ExitDone, "reader", noInput, "token list", "TESD_TOKEN="+admin)
+
+	// A second login replaces the token.
 	expect(cli.ExitDone, "Logged in", admin, "login")
-	expect(cli.ExitDone, "reader", "", "token list")
-	expect(cli.ExitNotAllowed, "UNAUTHENTICATED", "", "list --endpoints "+stranger.URL+","+secure.URL)
+	expect(cli.ExitDone, "reader", noInput, "token list")
 
+	// The login is not used if --endpoints includes a server that it does not cover.
+	expect(cli.ExitNotAllowed, "UNAUTHENTICATED", noInput, "list --endpoints "+stranger.URL+","+secure.URL)
+
+	// An endpoint that only tesd.yaml names gets no token from any source. TESD_ENDPOINTS, which is env[0], overrides the file.
 	write("tesd.yaml", "registry: ui\nendpoints: ["+stranger.URL+"]")
-	expect(cli.ExitNotAllowed, "UNAUTHENTICATED", "", "list")
-	expect(cli.ExitNotAllowed, "not sending your token", "", "list", "TESD_TOKEN="+admin)
-	expect(cli.ExitNotAllowed, "not sending your token", "", "status --token-file "+write("token", admin))
-	expect(cli.ExitNotAllowed, "The token came from TESD_TOKEN.", "", "list", "TESD_TOKEN="+admin)
-	expect(cli.ExitNotAllowed, "not sending your token", "", "list --identity github")
-	expect(cli.ExitDone, "registry ui", "", "list", "TESD_TOKEN="+admin, env[0])
-	expect(cli.ExitDone, "Still logged in to "+secure.URL, "", "logout")
+	expect(cli.ExitNotAllowed, "UNAUTHENTICATED", noInput, "list")
+	expect(cli.ExitNotAllowed, "not sending your token", noInput, "list", "TESD_TOKEN="+admin)
+	expect(cli.ExitNotAllowed, "not sending your token", noInput, "status --token-file "+write("token", admin))
+	expect(cli.ExitNotAllowed, "The token came from TESD_TOKEN.", noInput, "list", "TESD_TOKEN="+admin)
+	expect(cli.ExitNotAllowed, "not sending your token", noInput, "list --identity github")
+	expect(cli.ExitDone, "registry ui", noInput, "list", "TESD_TOKEN="+admin, env[0])
+	expect(cli.ExitDone, "Still logged in to "+secure.URL, noInput, "logout")
 
+	// If tesd.yaml also names the endpoint of the login, only that one is used.
 	write("tesd.yaml", "registry: ui\nendpoints: ["+stranger.URL+", "+secure.URL+"/]")
-	expect(cli.ExitDone, "registry ui", "", "list")
-	expect(cli.ExitDone, "registry ui", "", "list", "TESD_TOKEN="+admin)
-	expect(cli.ExitNotFound, "other", "", "list", "TESD_REGISTRY=other")
-	expect(cli.ExitDone, "Logged out", "", "logout")
+	expect(cli.ExitDone, "registry ui", noInput, "list")
+	expect(cli.ExitDone, "registry ui", noInput, "list", "TESD_TOKEN="+admin)
+	expect(cli.ExitNotFound, "other", noInput, "list", "TESD_REGISTRY=other")
+	expect(cli.ExitDone, "Logged out", noInput, "logout")
 	if _, err := os.Stat(saved); !os.IsNotExist(err) {
 		t.Errorf("the file remains after logout: %v", err)
 	}
 
+	// A misspelled setting is an error, even if the endpoints come from the environment.
 	write("tesd.yaml", "registy: ui")
-	expect(cli.ExitFailed, "tesd.yaml:1", "", "list", env...)
+	expect(cli.ExitFailed, "tesd.yaml:1", noInput, "list", env...)
 }

@@ -149,8 +149,9 @@ func TestOutputThatCannotBeWritten(t *testing.T) {
 	}
 }
 
-// TestManyFindingsInOneLine checks where the findings of a long line are. The test takes minutes if the line is read
-// again for each.
+// TestManyFindingsInOneLine checks that "tesd validate" gives each warning in a very long line the right column, counted in
+// characters. Each entity is a cli-tool without a cliCommandName, which causes a warning at its id. The test takes minutes if
+// the line is read again for each warning.
 func TestManyFindingsInOneLine(t *testing.T) {
 	const entities = 30_000
 	registry, column := []byte("\n["), 2

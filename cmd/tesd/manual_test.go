@@ -15,8 +15,8 @@ import (
 
 var manualDir = flag.String("manual-dir", "", "write the manual pages to this `directory`, as scripts/package does")
 
-// TestManualPages generates a manual page from the help of each command. A test does that, so that the command itself
-// needs no Markdown converter.
+// TestManualPages checks that the help of each command converts to a manual page, and that text which Markdown would interpret
+// survives. With -manual-dir, it also generates the pages for a release, so that the command itself needs no Markdown converter.
 func TestManualPages(t *testing.T) {
 	dir := cmp.Or(*manualDir, t.TempDir())
 	root := commands(&cli.App{})

@@ -41,6 +41,8 @@ func (r *runner) installLauncher() {
 
 // TestLauncher checks that the npm launcher passes arguments, input, signals and exit codes through. The test runs each
 // case without the launcher too, so that the program itself confirms the exit code.
+//
+// A signal gives the exit code 128 plus its number. The program script provides a terminal, in which \x03 is Ctrl-C.
 func TestLauncher(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -108,7 +110,8 @@ func TestLauncherWaitsForPlatforms(t *testing.T) {
 	p.sh(`"$SCRIPTS/upload" npm dist; npm view @tesd/cli bin`, "tesd: 'tesd.js'")
 }
 
-// TestPackages uploads the packages as release.yml does, and installs them with each package manager.
+// TestPackages checks that each package manager can install and start tesd from the packages of a release. It uploads them to a
+// local index as release.yml does, and checks that an interrupted upload can be repeated.
 func TestPackages(t *testing.T) {
 	if *packagesDir == "" {
 		t.Skip("-packages is not set")
@@ -150,7 +153,11 @@ func uploadPackages(t *testing.T, index *indextest.Index, kind string) {
 		http.Error(w, "not now", http.StatusForbidden)
 		return true
 	})
-	for _, want := range []struct{ code, skipped int }{{1, 0}, {0, len(files) - 1}, {0, len(files)}} {
+	for _, want := range []struct{ code, skipped int }{
+		{code: 1, skipped: 0},
+		{code: 0, skipped: len(files) - 1},
+		{code: 0, skipped: len(files)},
+	} {
 		cmd := exec.Command("../../scripts/upload", kind, *packagesDir)
 		cmd.Env = index.Environ
 		output, err := cmd.CombinedOutput()
@@ -196,7 +203,7 @@ func startFromIndex(t *testing.T, index *indextest.Index, command string) {
 	defer syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 	nodes := strings.Fields(out.awaitWithin(t, `three nodes is ready:\n(.*)\n`, 2*time.Minute)[1])
 	version := tesd(t, []string{"TESD_ENDPOINTS=" + strings.Join(nodes, ",")}, "bump", "patch", "@harbor/ui", "-o", "version")
-	if len(nodes) != 3 || version != "5.0.3\n" {
+	if len(nodes) != 3 || version != "5.0.3\n" { // the example registry has 5.0.2
 		t.Fatalf("the nodes %v have given the version %q", nodes, version)
 	}
 	t.Logf("%s dev: first bump after %.1f s", command, time.Since(started).Seconds())

@@ -118,6 +118,8 @@ func newPipelineRunner(t *testing.T) *runner {
 }
 
 // TestPipelineInputs checks that each input has the same effect in the GitHub action and in the GitLab template.
+//
+// The entities a and b start at 1.0.0, and the default scope is patch.
 func TestPipelineInputs(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	const run = `, run: 'echo "got $TESD_VERSION"'`
@@ -131,7 +133,7 @@ func TestPipelineInputs(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := newPipelineRunner(t)
-			r.env = append(r.env, "SCOPE=mine")
+			r.env = append(r.env, "SCOPE=mine") // a variable of the user, which the job must not overwrite
 
 			// The jobs run in order within one pipeline. So a job that repeats the inputs of a finished one is skipped,
 			// and one that repeats a failed one gets its version.
@@ -146,7 +148,7 @@ func TestPipelineInputs(t *testing.T) {
 				{`entity: a, run: false | cat`, 1, "1.1.1 was not released"},
 				{`entity: a, run: 'tesd stamp --reservation $TESD_RESERVATION && echo "$SCOPE $TESD_VERSION"'`, 0, "mine 1.1.1\n"},
 				{`entity: a, run: exit 1`, 0, "was skipped"},
-				{`entity: a, key: second, name: second`, 0, "nothing is published"},
+				{`entity: a, key: second, name: second`, 0, "nothing is published"}, // takes 1.1.2, although it has no script
 				{`entity: a, from: 1.0.x` + run, 0, "got 1.0.1\n"},
 				{`targets: b=major a=patch` + run, 0, "got 2.0.0\ntesd: b is at 2.0.0.\ntesd: a is at 1.1.3."},
 				{`entity: b, once: true` + run, 0, "got 2.0.1\n"},
@@ -192,6 +194,8 @@ func TestPipelineInputs(t *testing.T) {
 
 // TestAction checks that the GitHub action installs tesd, gives all jobs of a workflow run one version, and abandons a
 // canceled release.
+//
+// The workflow run has the id 7, and the entities a and b start at 1.0.0.
 func TestAction(t *testing.T) {
 	t.Parallel()
 	r := newPipelineRunner(t)
@@ -206,13 +210,13 @@ func TestAction(t *testing.T) {
 		r.want(r.shell(`"$(cat path)/tesd" version; rm -r "$(cat path)" path`), 0, "")
 	}
 
-	// An earlier version of the action failed in this workflow run.
+	// An earlier version of the action failed in this workflow run. Its key consists of the ids of the run and the entity.
 	r.want(r.shell("tesd release patch a --identity github --idempotency-key 7-a -- false"), 1, "1.0.1 was not released")
 	for _, c := range []struct{ attempt, jobs, want string }{
 		{attempt: "1", jobs: "1", want: "got 1.0.1"},
-		{attempt: "1", jobs: "1", want: "got 1.0.1"}, // another job of the run
-		{attempt: "2", jobs: "3", want: "got 1.0.1"}, // a rerun in a matrix
-		{attempt: "2", jobs: "1", want: "::warning::The script was skipped"},
+		{attempt: "1", jobs: "1", want: "got 1.0.1"},                         // another job of the run
+		{attempt: "2", jobs: "3", want: "got 1.0.1"},                         // a rerun in a matrix
+		{attempt: "2", jobs: "1", want: "::warning::The script was skipped"}, // a rerun of a single job, whose version is released
 	} {
 		_, release := r.action(`entity: a, run: 'echo "got $TESD_VERSION"', strategy.job-total: ` + c.jobs)
 		release.Env = append(release.Env, "GITHUB_RUN_ATTEMPT="+c.attempt)
@@ -275,7 +279,7 @@ func TestActionKeepsTokenOnItsServer(t *testing.T) {
 }
 
 // TestMatrixRecipe checks the workflow in docs/registry/releases.md: each build gets the reserved 5.1.0, which becomes
-// current only with the last job.
+// current only with the last job. Until then, @harbor/ui stays at the 5.0.2 of the example registry.
 func TestMatrixRecipe(t *testing.T) {
 	t.Parallel()
 	r := newPipelineRunner(t)

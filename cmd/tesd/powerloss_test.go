@@ -15,7 +15,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestWrittenFilesSurviveAPowerLoss cuts the power right after a command has succeeded.
+// TestWrittenFilesSurviveAPowerLoss checks that a command has synced its files by the time it succeeds. Right after the command,
+// a simulated disk loses everything that was not synced.
 func TestWrittenFilesSurviveAPowerLoss(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

@@ -70,8 +70,8 @@ func (s productSession) describe(versions []client.DescribedVersion) {
 	}
 }
 
-// proxy returns an endpoint that refuses the writes for which refuses returns true.
-func (s productSession) proxy(refuses func(*http.Request) bool) string {
+// proxyThatRefusesWrites returns an endpoint that responds with FORBIDDEN to the writes for which refuses returns true.
+func (s productSession) proxyThatRefusesWrites(refuses func(*http.Request) bool) string {
 	return s.failingProxy(client.OutcomeRejected, refuses)
 }
 
@@ -148,7 +148,7 @@ func TestFromEntityAfterEveryStep(t *testing.T) {
 	for steps := int64(0); ; steps++ {
 		s := newProductSession(t, `[{id: auth, currentVersion: "1.7.0"}, {id: identity, currentVersion: "1.7.0"}, {id: db, currentVersion: "1.0.0"}]`)
 
-		// Give auth versions in every state, and delete it.
+		// Give auth versions in every state, and delete it. Reservation 6 is that of 1.9.0, and 1.8.0 ends up current.
 		origin := client.RecordedVersion{EntityID: "auth", Version: "1.7.0", Ref: "c170", ReleasedAt: noon()}
 		if _, err := s.Client().Record(t.Context(), client.RecordRequest{Versions: []client.RecordedVersion{origin}}); err != nil {
 			t.Fatal(err)
@@ -160,7 +160,8 @@ func TestFromEntityAfterEveryStep(t *testing.T) {
 
 		// The proxy lets only the first writes through.
 		var writes atomic.Int64
-		code, _, stderr := s.try(s.proxy(func(*http.Request) bool { return writes.Add(1) > steps }), "", "record identity --from-entity auth")
+		interrupting := s.proxyThatRefusesWrites(func(*http.Request) bool { return writes.Add(1) > steps })
+		code, _, stderr := s.try(interrupting, "", "record identity --from-entity auth")
 		if code != cli.ExitDone && !strings.Contains(stderr, "Run this command again") {
 			t.Fatalf("after %d steps, the command gives no advice:\n%s", steps, stderr)
 		}
@@ -176,7 +177,8 @@ func TestFromEntityAfterEveryStep(t *testing.T) {
 		for r, err := range s.Client().Reservations(t.Context(), client.ReservationOptions{EntityID: "identity"}) {
 			t.Errorf("after %d steps and a rerun, reservation %d is open (%v)", steps, r.Reservation, err)
 		}
-		if code, _, stderr := s.try(s.proxy(func(*http.Request) bool { return true }), "", "record identity --from-entity auth"); code != cli.ExitDone {
+		readOnly := s.proxyThatRefusesWrites(func(*http.Request) bool { return true })
+		if code, _, stderr := s.try(readOnly, "", "record identity --from-entity auth"); code != cli.ExitDone {
 			t.Errorf("a third run writes:\n%s", stderr)
 		}
 		if code == cli.ExitDone {
@@ -246,7 +248,7 @@ func TestShortPinOfFormerID(t *testing.T) {
 // once. For one entity, it still lists all releases. For a product that contains it, the list is cut.
 func TestTruncatedComparison(t *testing.T) {
 	t.Parallel()
-	const releases = 540
+	const releases = 540 // with 16,000 bytes of notes each, they exceed the 8 MiB of one comparison
 	s := newProductSession(t, `[{id: shop, currentVersion: "1.0.0"}, {id: auth, currentVersion: "1.0.0"}]`)
 	var record client.RecordRequest
 	var described []client.DescribedVersion
@@ -291,7 +293,7 @@ func TestReleaseThatCannotStoreContents(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.try(s.URL, "", "release minor shop --ref c410 --idempotency-key k -- true")
-	endpoint := s.proxy(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/contents") }) // refuses those requests
+	endpoint := s.proxyThatRefusesWrites(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/contents") })
 	code, _, stderr := s.try(endpoint, "", "release minor shop --ref c410 --idempotency-key k --contents "+pins+" -- true")
 	advice := regexp.MustCompile(`To store them: tesd (.*)`).FindStringSubmatch(stderr)
 	if code != cli.ExitNotAllowed || advice == nil {
@@ -316,7 +318,7 @@ func TestContentsAfterManualCommit(t *testing.T) {
 	const request = " minor shop --ref c410 --idempotency-key k --contents "
 
 	// The proxy refuses the commit.
-	endpoint := s.proxy(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/commit") })
+	endpoint := s.proxyThatRefusesWrites(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/commit") })
 	_, _, stderr := s.try(endpoint, "", "release"+request+pins+" -- true")
 	advice := regexp.MustCompile(`To finish the release: tesd (.*)\nAfter that step, store its contents: tesd (.*)`).FindStringSubmatch(stderr)
 	if advice == nil {
@@ -419,7 +421,9 @@ func newDiamonds(tb testing.TB, depth int) productSession {
 	return s
 }
 
-// TestSearchInDiamonds searches a billion paths, which either all lead to the component, or none of which does.
+// TestSearchInDiamonds checks that a search for a component ends although a product has a billion paths. The product top has 30
+// levels of two components, each of which contains both of the next level. All those paths lead to auth, and a response lists at
+// most 16. None of them leads to web, which top contains directly.
 func TestSearchInDiamonds(t *testing.T) {
 	t.Parallel()
 	s := newDiamonds(t, 30)
@@ -460,7 +464,7 @@ func TestLabelAmongOtherWrites(t *testing.T) {
 	}))
 	defer proxy.Close()
 
-	// It tries again after each of two rivals.
+	// It tries again after each of two rivals. They set the label rival to 1 and then to 0.
 	rivals.Store(2)
 	if code, _, stderr := s.try(proxy.URL, "", "label auth owner=accounts"); code != cli.ExitDone {
 		t.Fatalf("the command exited with %d:\n%s", code, stderr)

@@ -23,9 +23,11 @@ type monorepo struct {
 	env []string
 }
 
+type monorepoSize struct{ packages, fixes, changesets int }
+
 // newMonorepo generates tagged packages that depend on each other as a tree, followed by fixes and changesets that take
 // turns among them. The packages are in folders of 50.
-func newMonorepo(tb testing.TB, packages, fixes, changesets int) *monorepo {
+func newMonorepo(tb testing.TB, size monorepoSize) *monorepo {
 	testenv.Need(tb, "git")
 	var script strings.Builder
 	clock := 1700000000
@@ -39,30 +41,34 @@ func newMonorepo(tb testing.TB, packages, fixes, changesets int) *monorepo {
 	file("package.json", `{"name": "root", "private": true, "workspaces": ["p/*/*"]}`)
 	file("package-lock.json", "{}")
 	file(folder(0)+"/package.json", `{"name": "p0", "version": "1.0.0"}`)
-	for i := 1; i < packages; i++ {
+	for i := 1; i < size.packages; i++ {
 		file(folder(i)+"/package.json", fmt.Sprintf(`{"name": "p%d", "version": "1.0.0", "dependencies": {"p%d": "~1.0.0"}}`, i, i/2))
 	}
-	for i := range changesets {
+	for i := range size.changesets {
 		file(".changeset/config.json", `{"baseBranch": "main"}`)
 		file(fmt.Sprintf(".changeset/c%d.md", i), fmt.Sprintf("---\np%d: minor\n---\n\nChange %[1]d\n", i))
 	}
-	for i := range packages {
+	for i := range size.packages {
 		fmt.Fprintf(&script, "reset refs/tags/p%d@1.0.0\nfrom refs/heads/main\n", i)
 	}
-	for i := range fixes {
+	for i := range size.fixes {
 		commit(fmt.Sprint("fix: bug ", i))
-		file(folder(i%packages)+"/index.js", fmt.Sprint(i))
+		file(folder(i%size.packages)+"/index.js", fmt.Sprint(i))
 	}
 	m := &monorepo{tb, tb.TempDir(), append(gitEnviron(), "PATH="+os.Getenv("PATH"), "TESD_ENDPOINTS="+clienttest.New(tb).URL)}
 	m.env = append(m.env, "GOGC=100") // Go's default; otherwise the test binary trades memory for time
-	m.run("", "git", "init", "-q", "-b", "main")
-	m.run(script.String(), "git", "fast-import", "--quiet")
-	m.run("", "git", "pack-refs", "--all")
-	m.run("", "git", "reset", "-q", "--hard")
+	m.run("git", "init", "-q", "-b", "main")
+	m.runWithInput(script.String(), "git", "fast-import", "--quiet")
+	m.run("git", "pack-refs", "--all")
+	m.run("git", "reset", "-q", "--hard")
 	return m
 }
 
-func (m *monorepo) run(stdin string, args ...string) (output []byte, took time.Duration) {
+func (m *monorepo) run(args ...string) (output []byte, took time.Duration) {
+	return m.runWithInput("", args...)
+}
+
+func (m *monorepo) runWithInput(stdin string, args ...string) (output []byte, took time.Duration) {
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Env, cmd.Stdin = m.dir, m.env, strings.NewReader(stdin)
 	start := time.Now()
@@ -77,15 +83,15 @@ func (m *monorepo) run(stdin string, args ...string) (output []byte, took time.D
 func TestGitProcessesDoNotGrow(t *testing.T) {
 	var counts []int
 	for _, packages := range []int{2, 60} {
-		m, trace := newMonorepo(t, packages, packages, 0), filepath.Join(t.TempDir(), "trace")
+		m, trace := newMonorepo(t, monorepoSize{packages: packages, fixes: packages}), filepath.Join(t.TempDir(), "trace")
 		m.env = append(m.env, "GIT_TRACE="+trace)
-		m.run("", commandName, "publish")
+		m.run(commandName, "publish")
 		text, err := os.ReadFile(trace)
 		if err != nil {
 			t.Fatal(err)
 		}
 		counts = append(counts, bytes.Count(text, []byte("built-in: git")))
-		if tags, _ := m.run("", "git", "tag", "--points-at", "HEAD"); bytes.Count(tags, []byte("@1.0.1\n")) != packages {
+		if tags, _ := m.run("git", "tag", "--points-at", "HEAD"); bytes.Count(tags, []byte("@1.0.1\n")) != packages {
 			t.Errorf("%d packages have the tags\n%s", packages, tags)
 		}
 	}
@@ -99,12 +105,12 @@ func BenchmarkPlanAgainstChangesets(b *testing.B) {
 	if _, err := exec.LookPath("changeset"); err != nil {
 		b.Skip(err)
 	}
-	m := newMonorepo(b, 500, 0, 50)
-	m.run("", commandName, "record", "--tags")
+	m := newMonorepo(b, monorepoSize{packages: 500, changesets: 50})
+	m.run(commandName, "record", "--tags")
 	var ours, theirs []time.Duration
 	for b.Loop() {
-		plan, tookPlan := m.run("", commandName, "plan")
-		status, tookStatus := m.run("", "changeset", "status")
+		plan, tookPlan := m.run(commandName, "plan")
+		status, tookStatus := m.run("changeset", "status")
 		for _, output := range [][]byte{plan, status} {
 			if !bytes.Contains(output, []byte("p99")) || bytes.Contains(output, []byte("p100")) {
 				b.Fatalf("want the packages p0 to p99, got\n%s", output)
@@ -121,10 +127,11 @@ func BenchmarkPlanAgainstChangesets(b *testing.B) {
 func BenchmarkLongNote(b *testing.B) {
 	for _, lines := range []int{10_000, 100_000} {
 		b.Run(fmt.Sprint(lines), func(b *testing.B) {
-			m := newMonorepo(b, 1, 0, 0)
+			m := newMonorepo(b, monorepoSize{packages: 1})
 			for b.Loop() {
-				m.run("fix: one\n\nBREAKING CHANGE: "+strings.Repeat("a line of the note with some words in it\n", lines), "git", "commit", "-q", "--allow-empty", "-F", "-")
-				m.run("", commandName, "publish")
+				message := "fix: one\n\nBREAKING CHANGE: " + strings.Repeat("a line of the note with some words in it\n", lines)
+				m.runWithInput(message, "git", "commit", "-q", "--allow-empty", "-F", "-")
+				m.run(commandName, "publish")
 			}
 			b.ReportMetric(float64(b.Elapsed())/float64(b.N*lines), "ns/line")
 		})
@@ -135,17 +142,17 @@ func BenchmarkLongNote(b *testing.B) {
 func BenchmarkPlanScale(b *testing.B) {
 	for _, packages := range []int{500, 5000} {
 		b.Run(fmt.Sprint(packages), func(b *testing.B) {
-			m := newMonorepo(b, packages, 10*packages, 0)
-			m.run("", commandName, "record", "--tags")
+			m := newMonorepo(b, monorepoSize{packages: packages, fixes: 10 * packages})
+			m.run(commandName, "record", "--tags")
 			for b.Loop() {
-				if plan, _ := m.run("", commandName, "plan", "-o", "json"); bytes.Count(plan, []byte(`"bug `)) != 10*packages {
+				if plan, _ := m.run(commandName, "plan", "-o", "json"); bytes.Count(plan, []byte(`"bug `)) != 10*packages {
 					b.Fatal("the plan lacks notes")
 				}
 			}
 			b.ReportMetric(float64(b.Elapsed())/float64(b.N*10*packages), "ns/commit")
 			// The rusage of a direct child would include the memory of this process.
 			if _, err := exec.LookPath("time"); err == nil && runtime.GOOS == "linux" {
-				output, _ := m.run("", "time", "-f", "%M", "sh", "-c", commandName+" plan -o json >/dev/null 2>&1")
+				output, _ := m.run("time", "-f", "%M", "sh", "-c", commandName+" plan -o json >/dev/null 2>&1")
 				var kilobytes float64
 				if _, err := fmt.Sscan(string(output), &kilobytes); err != nil {
 					b.Fatal(err)

@@ -112,7 +112,8 @@ func checkoutReaders() []reader {
 	}
 }
 
-// TestReaders gives each command its files in each form in which people save them. An edited file must keep its form.
+// TestReaders checks that each command reads its files with a byte order mark, with CRLF, without a final newline, and in
+// UTF-16. A file that the command edits must keep its encoding and its line endings.
 func TestReaders(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -146,7 +147,7 @@ func (r reader) check(t *testing.T, dir string, form savedForm, expand func(stri
 }
 
 // TestReadersOfNode checks that a node reads its settings, registry, certificates and key in each form in which an
-// editor may save them.
+// editor may save them. The settings name the registry "saved", and the registry file gives app the display name Café.
 func TestReadersOfNode(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

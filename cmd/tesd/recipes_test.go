@@ -47,7 +47,8 @@ func (p *project) refusesMistake(mistake, message string) {
 }
 
 // TestBuildRecipes checks that the manual's build recipe for each ecosystem stops a broken package, with the real
-// tools. Once the package is repaired, the same version is released.
+// tools. Once the package is repaired, the same version is released. That is 1.1.0, because each mistake is
+// committed as a feature.
 func TestBuildRecipes(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -55,7 +56,7 @@ func TestBuildRecipes(t *testing.T) {
 		index    func(testing.TB) *indextest.Index
 		tools    []string
 		prepare  string
-		mistakes map[string]string // the message for each
+		mistakes map[string]string // a part of the error, by the script in testdata/recipes.txtar that breaks the package
 		tag      string
 		approval string // what a tool prints for the good packages
 	}{
@@ -90,8 +91,10 @@ func TestBuildRecipes(t *testing.T) {
 	}
 }
 
-// TestGoModuleThatNeedsItsWorkspace follows the recipe for Go, and both ways in which the manual lets a module require the new
-// code of its sibling. The go command gets the tags of the repository from a folder that serves as its proxy.
+// TestGoModuleThatNeedsItsWorkspace checks that the recipe for Go stops a module that compiles only inside its workspace: app
+// uses the new lib.New, but still requires lib v1.0.0. After either repair in the manual, a user must be able to build app.
+//
+// The shell function serve copies a tag into the folder that the go command uses as its proxy.
 func TestGoModuleThatNeedsItsWorkspace(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	testenv.Need(t, "go")

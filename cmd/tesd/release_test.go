@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
@@ -95,6 +96,7 @@ func (r *runner) background(cmd *exec.Cmd, ready string) (finish func(code int, 
 }
 
 // TestLatestRecipe checks that the manual's recipe leaves the tag latest at the highest final version.
+// @harbor/ui starts at 5.0.2.
 func TestLatestRecipe(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -123,7 +125,7 @@ func TestNestedCommands(t *testing.T) {
 		--endpoints "$TESD_ENDPOINTS" --token-file <(cat token) -- `
 
 	// Releasing a inside its own release is refused.
-	r.want(r.shell(outer+`tesd release patch b -- tesd release patch a -- true`), 4, "inside the release of a 1.0.1")
+	r.want(r.shell(outer+`tesd release patch b -- tesd release patch a -- true`), cli.ExitConflict, "inside the release of a 1.0.1")
 
 	// stamp writes the reserved version.
 	r.want(r.shell(outer+`sh -c 'tesd stamp; cat V; exit 1'`), 1, "v=1.0.1")
@@ -160,6 +162,8 @@ func (r *runner) checkSignals(cases []signalCase) {
 
 // TestReleaseSignals checks that a signal or Ctrl-C ends a release without freeing its version, despite --reuse. Under
 // nohup, SIGHUP is ignored. In a terminal, which script provides, the command can prompt for input.
+//
+// A signal gives the exit code 128 plus its number. @harbor/ui starts at 5.0.2, and the first two cases use up 5.0.3 and 5.0.4.
 func TestReleaseSignals(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs the Linux versions of script and env")
@@ -182,7 +186,7 @@ func TestReleaseSignals(t *testing.T) {
 }
 
 // TestCommitOutlastsTokenService checks that a published version is committed even if getting a token takes long. The
-// test takes the token service down after the command, for longer than --timeout.
+// test takes the token service down after the command, for longer than --timeout. @harbor/ui starts at 5.0.2.
 func TestCommitOutlastsTokenService(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

@@ -49,7 +49,10 @@ func keyVariables(current, next string) []string {
 	return []string{"VERSION_SIGNING_KEY=" + current, "VERSION_SIGNING_KEY_NEXT=" + next}
 }
 
-// TestNewSigningKeyIsRefused checks that a restore gives up no signatures by mistake.
+// TestNewSigningKeyIsRefused checks that "restore --new-signing-key", which gives up the old signatures, is refused unless the
+// key of the backup is really lost and the new one is valid and unused.
+//
+// The backup plain is signed with oldKey. In rotated, a lost key has replaced oldKey. releasedBackup contains its own key.
 func TestNewSigningKeyIsRefused(t *testing.T) {
 	plain := backupAfter(t)
 	rotated := backupAfter(t, fsm.RotateKey{OldID: client.KeyID([]byte(oldKey)), NewID: "lost", Old: []byte("sealed")})
@@ -124,7 +127,9 @@ func TestLostSigningKey(t *testing.T) {
 	}
 }
 
-// TestRestoreNamesReplacedFreezes checks that the command for a freeze follows the advice to unfreeze, and only if it is needed.
+// TestRestoreNamesReplacedFreezes checks that an operator's freeze is not silently lost. With --frozen, a restore replaces it
+// with its own freeze, so the advice to unfreeze must be followed by the command that brings it back. Without that flag, the
+// freeze is kept, and no command is needed.
 func TestRestoreNamesReplacedFreezes(t *testing.T) {
 	backup := backupAfter(t, fsm.Freeze{Frozen: true, Reason: "moved away"})
 	const command = "tesd registry freeze --registry tes-registry-v1 --reason 'moved away'"
@@ -139,7 +144,9 @@ func TestRestoreNamesReplacedFreezes(t *testing.T) {
 	}
 }
 
-// TestRestoreNamesDeletedRegistries checks that an undo of one registry does not silently end the chance of another.
+// TestRestoreNamesDeletedRegistries checks that a restore names the deleted registries that its backup could still bring back.
+// Once the new cluster has taken writes, that would lose those writes. The backup has the registries shop and team, and ends
+// with the deletion of team.
 func TestRestoreNamesDeletedRegistries(t *testing.T) {
 	undo := []string{"--only", "shop", "--until", afterRestore}
 	wantOutput(t, nil, restoreCommand(t, releasedBackup, undo...), cli.ExitDone, "Registry team stays deleted", "Decide that now")
@@ -150,12 +157,16 @@ func TestRestoreNamesDeletedRegistries(t *testing.T) {
 }
 
 // TestUndoNamesTheTimesOfAGap checks that the operator learns from which period versions may be missing.
+//
+// The stored backup lacks the log between the two expected times, and the undo goes back across that gap.
 func TestUndoNamesTheTimesOfAGap(t *testing.T) {
 	wantOutput(t, nil, restoreCommand(t, releasedBackup, "--until", beforeGap, "-o", "json"), cli.ExitDone,
 		`"from": "2026-12-30T02:35:04.397Z"`, `"until": "2026-12-30T02:35:24.702Z"`)
 }
 
-// TestUndoAcrossARestoreKnowsBothClusters checks that the nodes of the later cluster would recognize their successor too.
+// TestUndoAcrossARestoreKnowsBothClusters checks an undo in a backup that spans two clusters, of which the second was restored
+// from the first. Although the undo goes back to the first, its state must list the second as an earlier cluster too, so that
+// the second cluster's nodes recognize their successor.
 func TestUndoAcrossARestoreKnowsBothClusters(t *testing.T) {
 	var last struct{ ClusterID string }
 	mustDo(t, json.Unmarshal([]byte(tesd(t, nil, "backup", "--check", releasedBackup, "-o", "json")), &last))
@@ -165,7 +176,8 @@ func TestUndoAcrossARestoreKnowsBothClusters(t *testing.T) {
 	}
 }
 
-// TestTruncatedBackupIsNotCalledConverted has a replacement character that is part of the state.
+// TestTruncatedBackupIsNotCalledConverted checks that a restore blames a text conversion only if there was one. A conversion
+// replaces invalid UTF-8 with U+FFFD, but that character alone proves nothing: here, it is part of the reason for a freeze.
 func TestTruncatedBackupIsNotCalledConverted(t *testing.T) {
 	path := backupAfter(t, fsm.Freeze{Frozen: true, Reason: "caf\uFFFD"})
 	whole, err := os.ReadFile(path)

@@ -20,8 +20,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// entities returns the number of entities of the node at address, as soon as it has some.
-func entities(t *testing.T, address string) int {
+// countEntities returns the number of entities of the node at address, as soon as it has some.
+func countEntities(t *testing.T, address string) int {
 	t.Helper()
 	c, err := client.New([]string{"http://" + address})
 	if err != nil {
@@ -65,9 +65,10 @@ func awaitNotice(t *testing.T, systemd net.PacketConn, want string) {
 	}
 }
 
-// TestServe runs a cluster of one node. The first start imports a registry file; the second needs
-// no file, and reports its status to systemd. The test is not parallel, because raft sends its metrics to the node that
-// started last in the process.
+// TestServe checks that a single node imports a registry file at its first start, serves metrics, and keeps its entities across
+// a restart. The file is the example registry, which has 24 entities.
+//
+// The test is not parallel, because raft sends its metrics to the node that started last in the process.
 func TestServe(t *testing.T) {
 	testenv.SkipOnWindows(t, "a datagram socket like that of systemd")
 	dir := t.TempDir()
@@ -81,6 +82,7 @@ func TestServe(t *testing.T) {
 			"--raft", raft, "--peers", "n1=" + raft, "--registry-file", file}
 	}
 
+	// The first start warns of anonymous access, a short key and a misspelled variable.
 	const key = "VERSION_SIGNING_KEY= 00ff\n" // it is used as it is, neither trimmed nor decoded
 	others := []string{"TESD_HISTORY_KEPT=9", "TESD_PORT=tcp://127.0.0.1:1", "TESD_RAFT_PORT=1", "TESD_REGISTRY=a", "TESD_TOKEN=t"}
 	first := start(t, append(others, key), args("data", "127.0.0.1:0")...)
@@ -91,10 +93,11 @@ func TestServe(t *testing.T) {
 	if n := strings.Count(first.log.String(), "is ignored"); n != 1 {
 		t.Errorf("%d variables get a warning, want only the misspelled one:\n%s", n, first.log)
 	}
-	if got := entities(t, address); got != 24 {
+	if got := countEntities(t, address); got != 24 {
 		t.Errorf("the cluster has %d entities, want 24", got)
 	}
 
+	// The metrics include those of raft, except for what it measures for each log entry.
 	gometrics.AddSample([]string{"raft", "net", "rpcDecode"}, 1) // raft measures this only if there are other nodes
 	metrics := fetch(t, "http://"+address+"/metrics")
 	for _, want := range []string{"tesd_leader 1", `tesd_build_info{go_version="go`, `raft_commitTime{quantile="0.5"} `, "raft_state_leader "} {
@@ -106,6 +109,7 @@ func TestServe(t *testing.T) {
 		t.Errorf("there are metrics that raft measures for each log entry:\n%s", metrics)
 	}
 
+	// A second node cannot start on the same HTTP port.
 	var log bytes.Buffer
 	code := run(t.Context(), args("other", address), nil, strings.NewReader(""), io.Discard, &log)
 	lines := strings.Split(strings.TrimSpace(log.String()), "\n")
@@ -116,6 +120,7 @@ func TestServe(t *testing.T) {
 		t.Errorf("the exit code is %d:\n%s", code, first.log)
 	}
 
+	// A restart needs no registry file, and reports its status to systemd.
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +132,7 @@ func TestServe(t *testing.T) {
 	defer systemd.Close()
 	second := start(t, []string{key, "NOTIFY_SOCKET=" + socket}, args("data", "127.0.0.1:0")...)
 	address = second.log.await(t, `"@message":"serving".*"http":"([^"]+)"`)[1]
-	if got := entities(t, address); got != 24 {
+	if got := countEntities(t, address); got != 24 {
 		t.Errorf("after a restart there are %d entities, want 24", got)
 	}
 	awaitNotice(t, systemd, "WATCHDOG=1\nREADY=1")

@@ -11,16 +11,23 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 )
 
-// view returns what node n1, n2 or n3 says about the cluster. nodes has a word for each of them: its role,
-// "down", or one of these with a problem behind a colon. A node with ! serves although it has a problem.
-func view(by, clusterID string, nodes ...string) client.ClusterStatus {
+// The cluster ids that a node can report.
+const (
+	ourCluster   = "c"
+	otherCluster = "d"
+	noCluster    = ""
+)
+
+// reportBy returns what node n1, n2 or n3 says about the cluster. nodes has a word for each of them: its role,
+// "down", or one of these with a problem behind a colon. A "ready follower" serves although it has a problem.
+func reportBy(by, clusterID string, nodes ...string) client.ClusterStatus {
 	s := client.ClusterStatus{ClusterID: clusterID, Term: 3, Node: by}
 	for i, text := range nodes {
 		role, problem, _ := strings.Cut(text, ":")
 		id := "n" + string(rune('1'+i))
 		n := client.NodeStatus{ID: id, Address: id + ":9001", Voter: role != "nonvoter", Reachable: role != "down", Problem: problem}
 		if n.Reachable {
-			role, serves := strings.CutSuffix(role, "!")
+			role, serves := strings.CutPrefix(role, "ready ")
 			n.Role, n.Ready = &role, new(serves || problem == "")
 		}
 		if role == "leader" {
@@ -31,68 +38,205 @@ func view(by, clusterID string, nodes ...string) client.ClusterStatus {
 	return s
 }
 
-// TestStatusSaysWhatIsWrong checks the first lines of "tesd status" for clusters in trouble, and the exit code
-// of --ready.
+// TestStatusSaysWhatIsWrong checks that "tesd status" begins with what is wrong and what to do. With --ready, it succeeds if the
+// cluster accepts writes, and with --strict only if nothing is wrong.
+//
+// Each report is the response of one endpoint. It lists how that node sees n1, n2 and so on: as "down" or with a role, followed
+// by any problem after a colon.
 func TestStatusSaysWhatIsWrong(t *testing.T) {
 	const startAgain = " does not answer. Start it before another node fails. If it exits again, check the end of its log.\n"
 	const noSpare = "One more failure stops writes.\n\n"
 	const unknown = "it is empty; to make it a member, run: tesd node add n2=n2:9001"
 	const awaited = "waiting for n2 to become voters of the restored cluster"
-	empty := view("n2", "", "down", "nonvoter:"+unknown)
-	moved := view("n1", "c", "leader")
+	empty := reportBy("n2", noCluster, "down", "nonvoter:"+unknown)
+	moved := reportBy("n1", ourCluster, "leader")
 	moved.Nodes[0].MovedTo = "new:9001"
 	for _, c := range []struct {
 		name    string
 		reports []client.ClusterStatus
-		want    string
-		ready   bool
+		want    string // follows the line on whether writes are accepted, unless all is well
+		ready   bool   // the cluster accepts writes
 	}{
-		{"all is well", []client.ClusterStatus{view("n1", "c", "leader", "follower", "follower")},
-			"The cluster accepts writes, and all its nodes are ready.\n\n", true},
-		{"one is down", []client.ClusterStatus{view("n1", "c", "leader", "follower", "down")}, "n3" + startAgain + noSpare, true},
-		{"one of five is down", []client.ClusterStatus{view("n1", "c", "leader", "follower", "down", "follower", "follower")}, "n3" + startAgain + "\n", true},
-		{"two are down", []client.ClusterStatus{view("n1", "c", "candidate", "down", "down")},
-			"No quorum: only n1 answers. Start n2 or n3.\n\n", false},
-		{"three of five are down", []client.ClusterStatus{view("n1", "c", "candidate", "down", "follower", "down", "down")},
-			"No quorum: only n1 and n3 answer. Start n2, n4 or n5.\n\n", false},
-		{"four of five are down", []client.ClusterStatus{view("n1", "c", "candidate", "down", "down", "down", "down")},
-			"No quorum: only n1 answers. Start 2 of n2, n3, n4 and n5.\n\n", false},
-		{"one is down, one has lost its disk", []client.ClusterStatus{view("n1", "c", "candidate", "down:run: x", "down")},
-			"No quorum: only n1 answers. Start n3.\nn2: run: x\n\n", false},
-		{"two have lost their disks", []client.ClusterStatus{view("n1", "c", "candidate", "down:empty", "down:empty")},
-			"No quorum: only n1 answers with the cluster's data. Start the other voters with their original data directories. If those are lost, see \"When the majority is gone\" in docs/cluster/operations.md.\nn2: empty\nn3: empty\n\n", false},
-		{"an election", []client.ClusterStatus{view("n2", "c", "down", "follower", "candidate")},
-			"No leader, although n2 and n3 answer. If this lasts longer than a few seconds, check that they can reach each other at n2:9001 and n3:9001.\n\n", false},
-		{"the only voter has a problem", []client.ClusterStatus{view("n1", "c", "follower:raft.db was removed")}, "n1: raft.db was removed\n\n", false},
-		{"the only voter is starting", []client.ClusterStatus{view("n1", "c", "follower", "nonvoter")},
-			"No leader, although n1 is the only voter. If this lasts longer than a few seconds, read its log.\n\n", false},
-		{"a node has a problem", []client.ClusterStatus{view("n1", "c", "leader", "follower:another key", "follower")}, "n2: another key\n\n", true},
-		{"one node is old, another one down", []client.ClusterStatus{view("n1", "c", "leader", "follower!:upgrade it", "down")},
-			"n3" + startAgain + "n2: upgrade it\n" + noSpare, true},
-		{"the leader has a problem", []client.ClusterStatus{view("n1", "c", "leader:no space", "follower", "follower")}, "n1: no space\n\n", false},
-		{"not founded", []client.ClusterStatus{view("n1", "", "nonvoter:waiting for n2", "down")},
-			"n1 is not part of a cluster yet: waiting for n2\n\n", false},
-		{"a node is cut off", []client.ClusterStatus{view("n1", "c", "candidate", "down", "down"), view("n2", "c", "down", "leader", "follower")},
-			"n1: it answers this client, but n2 cannot reach it at n1:9001; check the network between the nodes\n" + noSpare, true},
-		{"all nodes are cut off", []client.ClusterStatus{view("n1", "c", "candidate", "down", "down"), view("n2", "c", "down", "candidate", "down"), view("n3", "c", "down", "down", "candidate")},
-			"No leader, although n1, n2 and n3 answer. ", false},
-		{"a node that is cut off knows why", []client.ClusterStatus{view("n1", "c", "candidate:it has moved", "down", "down"), view("n2", "c", "down", "leader", "follower")},
-			"n1: it has moved\n" + noSpare, true},
-		{"an empty node that only it knows of", []client.ClusterStatus{view("n1", "c", "leader", "follower"), view("n3", "", "down", "down", "nonvoter:run: x")}, "n3: run: x\n\n", true},
-		{"no quorum for a replacement", []client.ClusterStatus{view("n1", "c", "candidate", "down:"+unknown, "down")},
-			"No quorum: only n1 answers. Start n3.\nn2: it is empty; it can be added only once the cluster has a leader\n\n", false},
-		{"a node waits to be added", []client.ClusterStatus{view("n1", "c", "leader"), empty}, "n2: " + unknown + "\n\n", true},
-		{"a node has just been added", []client.ClusterStatus{view("n1", "c", "leader", "nonvoter:"+unknown), empty},
-			"n2: it has just been added; wait until it has caught up\n\n", true},
-		{"the only voter has moved", []client.ClusterStatus{moved, empty},
-			"n2: it is empty; to make it a member, run: tesd node add n1=new:9001 && tesd node add n2=n2:9001\n\n", true},
-		{"a restored node is loading", []client.ClusterStatus{view("n1", "c", "nonvoter:the node is starting"), empty},
-			"No leader yet. Wait for the nodes that are starting, and start any that are down.\n", false},
-		{"a restored node adds its peers", []client.ClusterStatus{view("n1", "c", "leader:"+awaited), empty},
-			"n1: " + awaited + "\nn2: it has not joined yet; wait, because the restored node adds its peers by itself\n\n", false},
-		{"two clusters", []client.ClusterStatus{view("n1", "c", "leader"), view("n1", "d", "leader")}, "The endpoints belong to different clusters, ", true},
-		{"nodes of the first release", []client.ClusterStatus{{ClusterID: "c", Leader: "n1", Nodes: []client.NodeStatus{{ID: "n1", Voter: true, Reachable: true, Role: new("leader")}}}},
-			"The cluster accepts writes, and all its nodes are ready.\n\n", true},
+		{
+			name:    "all is well",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader", "follower", "follower")},
+			want:    "The cluster accepts writes, and all its nodes are ready.\n\n",
+			ready:   true,
+		},
+		{
+			name:    "one is down",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader", "follower", "down")},
+			want:    "n3" + startAgain + noSpare,
+			ready:   true,
+		},
+		{
+			name:    "one of five is down",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader", "follower", "down", "follower", "follower")},
+			want:    "n3" + startAgain + "\n",
+			ready:   true,
+		},
+		{
+			name:    "two are down",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "candidate", "down", "down")},
+			want:    "No quorum: only n1 answers. Start n2 or n3.\n\n",
+			ready:   false,
+		},
+		{
+			name:    "three of five are down",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "candidate", "down", "follower", "down", "down")},
+			want:    "No quorum: only n1 and n3 answer. Start n2, n4 or n5.\n\n",
+			ready:   false,
+		},
+		{
+			name:    "four of five are down",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "candidate", "down", "down", "down", "down")},
+			want:    "No quorum: only n1 answers. Start 2 of n2, n3, n4 and n5.\n\n",
+			ready:   false,
+		},
+		{
+			name:    "one is down, one has lost its disk",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "candidate", "down:run: x", "down")},
+			want:    "No quorum: only n1 answers. Start n3.\nn2: run: x\n\n",
+			ready:   false,
+		},
+		{
+			name:    "two have lost their disks",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "candidate", "down:empty", "down:empty")},
+			want: "No quorum: only n1 answers with the cluster's data. Start the other voters with their original data directories. " +
+				"If those are lost, see \"When the majority is gone\" in docs/cluster/operations.md.\nn2: empty\nn3: empty\n\n",
+			ready: false,
+		},
+		{
+			name:    "an election",
+			reports: []client.ClusterStatus{reportBy("n2", ourCluster, "down", "follower", "candidate")},
+			want: "No leader, although n2 and n3 answer. " +
+				"If this lasts longer than a few seconds, check that they can reach each other at n2:9001 and n3:9001.\n\n",
+			ready: false,
+		},
+		{
+			name:    "the only voter has a problem",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "follower:raft.db was removed")},
+			want:    "n1: raft.db was removed\n\n",
+			ready:   false,
+		},
+		{
+			name:    "the only voter is starting",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "follower", "nonvoter")},
+			want:    "No leader, although n1 is the only voter. If this lasts longer than a few seconds, read its log.\n\n",
+			ready:   false,
+		},
+		{
+			name:    "a node has a problem",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader", "follower:another key", "follower")},
+			want:    "n2: another key\n\n",
+			ready:   true,
+		},
+		{
+			name:    "one node is old, another one down",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader", "ready follower:upgrade it", "down")},
+			want:    "n3" + startAgain + "n2: upgrade it\n" + noSpare,
+			ready:   true,
+		},
+		{
+			name:    "the leader has a problem",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader:no space", "follower", "follower")},
+			want:    "n1: no space\n\n",
+			ready:   false,
+		},
+		{
+			name:    "not founded",
+			reports: []client.ClusterStatus{reportBy("n1", noCluster, "nonvoter:waiting for n2", "down")},
+			want:    "n1 is not part of a cluster yet: waiting for n2\n\n",
+			ready:   false,
+		},
+		{
+			name: "a node is cut off",
+			reports: []client.ClusterStatus{
+				reportBy("n1", ourCluster, "candidate", "down", "down"),
+				reportBy("n2", ourCluster, "down", "leader", "follower"),
+			},
+			want:  "n1: it answers this client, but n2 cannot reach it at n1:9001; check the network between the nodes\n" + noSpare,
+			ready: true,
+		},
+		{
+			name: "all nodes are cut off",
+			reports: []client.ClusterStatus{
+				reportBy("n1", ourCluster, "candidate", "down", "down"),
+				reportBy("n2", ourCluster, "down", "candidate", "down"),
+				reportBy("n3", ourCluster, "down", "down", "candidate"),
+			},
+			want:  "No leader, although n1, n2 and n3 answer. ",
+			ready: false,
+		},
+		{
+			name: "a node that is cut off knows why",
+			reports: []client.ClusterStatus{
+				reportBy("n1", ourCluster, "candidate:it has moved", "down", "down"),
+				reportBy("n2", ourCluster, "down", "leader", "follower"),
+			},
+			want:  "n1: it has moved\n" + noSpare,
+			ready: true,
+		},
+		{
+			name: "an empty node that only it knows of",
+			reports: []client.ClusterStatus{
+				reportBy("n1", ourCluster, "leader", "follower"),
+				reportBy("n3", noCluster, "down", "down", "nonvoter:run: x"),
+			},
+			want:  "n3: run: x\n\n",
+			ready: true,
+		},
+		{
+			name:    "no quorum for a replacement",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "candidate", "down:"+unknown, "down")},
+			want:    "No quorum: only n1 answers. Start n3.\nn2: it is empty; it can be added only once the cluster has a leader\n\n",
+			ready:   false,
+		},
+		{
+			name:    "a node waits to be added",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader"), empty},
+			want:    "n2: " + unknown + "\n\n",
+			ready:   true,
+		},
+		{
+			name:    "a node has just been added",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader", "nonvoter:"+unknown), empty},
+			want:    "n2: it has just been added; wait until it has caught up\n\n",
+			ready:   true,
+		},
+		{
+			name:    "the only voter has moved",
+			reports: []client.ClusterStatus{moved, empty},
+			want:    "n2: it is empty; to make it a member, run: tesd node add n1=new:9001 && tesd node add n2=n2:9001\n\n",
+			ready:   true,
+		},
+		{
+			name:    "a restored node is loading",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "nonvoter:the node is starting"), empty},
+			want:    "No leader yet. Wait for the nodes that are starting, and start any that are down.\n",
+			ready:   false,
+		},
+		{
+			name:    "a restored node adds its peers",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader:"+awaited), empty},
+			want:    "n1: " + awaited + "\nn2: it has not joined yet; wait, because the restored node adds its peers by itself\n\n",
+			ready:   false,
+		},
+		{
+			name:    "two clusters",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader"), reportBy("n1", otherCluster, "leader")},
+			want:    "The endpoints belong to different clusters, ",
+			ready:   true,
+		},
+		{
+			name: "nodes of the first release",
+			reports: []client.ClusterStatus{{
+				ClusterID: "c", Leader: "n1",
+				Nodes: []client.NodeStatus{{ID: "n1", Voter: true, Reachable: true, Role: new("leader")}},
+			}},
+			want:  "The cluster accepts writes, and all its nodes are ready.\n\n",
+			ready: true,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var endpoints []string
@@ -124,9 +268,10 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 	}
 }
 
-// TestStatusShowsStateOfOlderNodes asks a node of 0.6.0, which reports the size of each node but not that of the cluster.
+// TestStatusShowsStateOfOlderNodes checks that the status shows the size and the limit of the fullest voter if a node of 0.6.0
+// reports them only for each node. That voter is n2, because n3 has no limit and n4 has no vote.
 func TestStatusShowsStateOfOlderNodes(t *testing.T) {
-	report := view("n1", "c", "leader", "follower", "follower", "nonvoter")
+	report := reportBy("n1", ourCluster, "leader", "follower", "follower", "nonvoter")
 	for i, limit := range []int64{900, 500, 0, 200} {
 		report.Nodes[i].StateBytes = 100
 		report.Nodes[i].StateLimit = limit

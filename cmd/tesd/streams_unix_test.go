@@ -47,15 +47,17 @@ func TestBackupIntoPipe(t *testing.T) {
 	}
 }
 
-// TestBackupIntoDescriptor uses a link like /dev/stdout, whose descriptor is redirected to a regular file.
+// TestBackupIntoDescriptor checks that a backup to a link like /dev/stdout reaches the file behind that descriptor, and that the
+// summary never gets mixed into it. The link leads to the file "saved". Each case says to which file the two outputs are
+// redirected, and which file gets the summary, if any.
 func TestBackupIntoDescriptor(t *testing.T) {
 	env := []string{"TESD_ENDPOINTS=" + newFake(t).URL}
 	want := tesd(t, env, "backup", "-")
 	for _, c := range []struct{ stdout, stderr, summary string }{
-		{"saved", "other", "other"},
-		{"other", "saved", "other"},
-		{"other", "other", "other"},
-		{"saved", "saved", ""},
+		{stdout: "saved", stderr: "other", summary: "other"},
+		{stdout: "other", stderr: "saved", summary: "other"},
+		{stdout: "other", stderr: "other", summary: "other"},
+		{stdout: "saved", stderr: "saved", summary: ""},
 	} {
 		dir := t.TempDir()
 		files := make(map[string]*os.File)
@@ -92,7 +94,8 @@ func TestBackupFollowsTheCallersLink(t *testing.T) {
 	}
 }
 
-// TestBackupRefusesAPlantedStream checks that another user gains neither the backup nor a write to a device.
+// TestBackupRefusesAPlantedStream checks that a backup is not written to a pipe or a link that another user has put into a
+// shared directory. That user could otherwise read the backup, or direct it to a device.
 func TestBackupRefusesAPlantedStream(t *testing.T) {
 	public := t.TempDir()
 	link, pipe := filepath.Join(public, "link"), filepath.Join(public, "pipe")
@@ -103,11 +106,12 @@ func TestBackupRefusesAPlantedStream(t *testing.T) {
 		if err := os.Lchown(path, os.Geteuid()+1, -1); err != nil {
 			testenv.MissingPrivilege(t, err)
 		}
-		wantOutput(t, []string{"TESD_ENDPOINTS=" + newFake(t).URL}, []string{"backup", path}, 1, "belongs to another user")
+		wantOutput(t, []string{"TESD_ENDPOINTS=" + newFake(t).URL}, []string{"backup", path}, cli.ExitFailed, "belongs to another user")
 	}
 }
 
-// TestBackupCutShort has a proxy that ends the download early, without an error of HTTP.
+// TestBackupCutShort checks that a download that ends early without an HTTP error fails verification, even if it goes to
+// standard output or a device. A backup to a regular file tries the next node instead.
 func TestBackupCutShort(t *testing.T) {
 	whole := tesd(t, []string{"TESD_ENDPOINTS=" + newFake(t).URL}, "backup", "-")
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -130,7 +134,8 @@ func TestBackupCutShort(t *testing.T) {
 	}
 }
 
-// TestCommandsRefuseStreams puts a link to a device where a command keeps a file.
+// TestCommandsRefuseStreams checks that a command that needs a regular file fails if it finds a link to a device there, and
+// leaves the link alone.
 func TestCommandsRefuseStreams(t *testing.T) {
 	dir := t.TempDir()
 	env := []string{"TESD_ENDPOINTS=" + newFake(t).URL}

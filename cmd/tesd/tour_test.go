@@ -18,13 +18,13 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestTour follows the tour of the cluster with the real goreman. A copy of the Procfile has free ports, and keeps its files
-// in a temporary directory.
+// TestTour checks that the commands and the WebSocket client in the tour of the cluster print what the page shows. The real
+// goreman runs a copy of the Procfile, which has free ports and keeps its files in a temporary directory.
 func TestTour(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	testenv.Need(t, "bash", "curl", "jq", "node")
 	t.Parallel()
-	ports, err := loopback.Claim(7)
+	ports, err := loopback.Claim(7) // HTTP and raft for three nodes, and one for goreman
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestTour(t *testing.T) {
 	shell := r.shell(strings.Join(commands, ""))
 	shell.Dir = "../.."
 	out, err := shell.CombinedOutput()
-	if err != nil || !matchesPage(essence(strings.Join(want, "")), []byte(essence(string(out)))) {
+	if err != nil || !matchesPage(normalizeOutput(strings.Join(want, "")), []byte(normalizeOutput(string(out)))) {
 		t.Errorf("the tour printed (%v)\n%s\nwant\n%s\ngoreman printed\n%s", err, out, strings.Join(want, ""), log)
 	}
 
@@ -87,8 +87,8 @@ func startGoreman(t *testing.T, r *runner) *transcript {
 	return log
 }
 
-// essence removes what depends on the machine from the output of commands: the width of columns, and notes about slow calls.
-func essence(output string) string {
+// normalizeOutput removes what depends on the machine from the output of commands: the width of columns, and notes about slow calls.
+func normalizeOutput(output string) string {
 	output = regexp.MustCompile(`(?m)^Waiting for .*\n`).ReplaceAllString(output, "")
 	return regexp.MustCompile(` +`).ReplaceAllString(output, " ")
 }

@@ -66,8 +66,8 @@ const nodeMistakes = `mkdir outside; echo '{"name": "outside", "version": "1.0.0
 	edit p/kelp/package.json "s|}|, \"scripts\": {\"prepublishOnly\": $hook, \"prepublish\": $hook}}|"
 `
 
-// commonMistakes puts a pointer of Git LFS and a submodule that is not checked out into the folder $CODE.
-const commonMistakes = `printf 'version https://git-lfs.github.com/spec/v1\noid sha256:%064d\nsize 9\n' 0 > $CODE/model.bin
+// lfsAndSubmoduleMistakes puts a pointer of Git LFS and a submodule that is not checked out into the folder $CODE.
+const lfsAndSubmoduleMistakes = `printf 'version https://git-lfs.github.com/spec/v1\noid sha256:%064d\nsize 9\n' 0 > $CODE/model.bin
 	mkdir $CODE/vendor; git update-index --add --cacheinfo 160000,$(git rev-parse HEAD),$CODE/vendor
 	git config -f .gitmodules submodule.vendor.path $CODE/vendor
 `
@@ -75,12 +75,20 @@ const commonMistakes = `printf 'version https://git-lfs.github.com/spec/v1\noid 
 // TestUploadWithRealTools checks, with each real package manager, that tesd refuses broken archives before it pushes or
 // uploads anything. Once they are repaired, it releases the same versions, whose lock files it has edited, and a user
 // can install them.
+//
+// Each workspace has a breaking change after 1.0.0, so it releases 2.0.0. judge.sh installs and runs the package reef, which
+// prints "reef with kelp".
 func TestUploadWithRealTools(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	npmIndex := indextest.NPM(t) // it is slow to start, and each workspace has its own names
 	sharedIndex := func(testing.TB) *indextest.Index { return npmIndex }
-	nodeRefusals := []string{`the version "1.9.0"`, "has no code", `"link:../../outside", which only the workspace`, `outside", which is outside the archive`}
+	nodeRefusals := []string{
+		`the version "1.9.0"`, // a hook of kelp lowers its version
+		"has no code",         // the main file of reef does not exist
+		`"link:../../outside", which only the workspace`, // reef has a link: dependency
+		`outside", which is outside the archive`,         // and a file: dependency
+	}
 	pythonRefusals := []string{"needs outside from"}
 	for tool, c := range map[string]struct {
 		index    func(testing.TB) *indextest.Index
@@ -117,7 +125,7 @@ func TestUploadWithRealTools(t *testing.T) {
 
 			// Commit the mistakes. The release names each of them, and leaves the remote as it was.
 			p.sh(prepare + `edit() { text=$(sed "$2" "$1"); printf '%s\n' "$text" > "$1"; }
-				` + c.mistakes + commonMistakes + `git add -A; git commit -qm 'chore: make mistakes'
+				` + c.mistakes + lfsAndSubmoduleMistakes + `git add -A; git commit -qm 'chore: make mistakes'
 				git init -q --bare ../origin; git remote add origin ../origin; git push -q origin main`)
 			refusals := append([]string{"pointers of Git LFS", "the submodule " + c.code + "/vendor"}, c.refusals...)
 			p.sh(`cd repo; before=$(git ls-remote origin)
@@ -138,6 +146,9 @@ func TestUploadWithRealTools(t *testing.T) {
 
 // TestProtectedBranchOnGitea checks that a release works although nobody may push to main. The test releases through a
 // pull request with the real Gitea, npm and verdaccio.
+//
+// The workspace has npm-kelp and @npm/reef at 1.0.0, and a breaking change. judge.sh installs and runs reef, which prints "reef
+// with kelp".
 func TestProtectedBranchOnGitea(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

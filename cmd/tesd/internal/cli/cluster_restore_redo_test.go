@@ -8,7 +8,8 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// TestRedoOfContents checks that the command for undone contents brings its pins along.
+// TestRedoOfContents checks that if a restore has undone the contents of a version, it prints a complete command to store them
+// again. That command must include the pinned components.
 func TestRedoOfContents(t *testing.T) {
 	p := &Page{out: new(bytes.Buffer)}
 	shop := fsm.UndoneVersion{RegistryID: "team", EntityID: "shop", Version: "1.0.0"}

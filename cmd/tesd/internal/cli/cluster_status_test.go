@@ -8,7 +8,8 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
-// TestStatusShowsReleasesOnlyInATerminal checks that a pipe keeps its columns.
+// TestStatusShowsReleasesOnlyInATerminal checks that "tesd status" shows the release of each node only in a terminal, so that
+// scripts keep getting the same columns. A width of 0 means that the output is not a terminal.
 func TestStatusShowsReleasesOnlyInATerminal(t *testing.T) {
 	status := &client.ClusterStatus{Nodes: []client.NodeStatus{{ID: "n1", Version: "0.8.0"}}}
 	for width, want := range map[int]bool{0: false, 80: true} {
@@ -20,7 +21,8 @@ func TestStatusShowsReleasesOnlyInATerminal(t *testing.T) {
 	}
 }
 
-// TestLeaderWithoutSnapshotAcceptsWrites has the one leader that is not ready, but serves and stays in office.
+// TestLeaderWithoutSnapshotAcceptsWrites checks that the status says that writes are accepted if the leader has lost its
+// snapshot. That is the only problem with which a leader is not ready, but still serves.
 func TestLeaderWithoutSnapshotAcceptsWrites(t *testing.T) {
 	leader := client.NodeStatus{Reachable: true, Role: new("leader"), Ready: new(false), Problem: "the newest snapshot was removed or damaged"}
 	d := newDiagnosis([]*client.ClusterStatus{{ClusterID: "c", Nodes: []client.NodeStatus{leader}}})
@@ -29,7 +31,8 @@ func TestLeaderWithoutSnapshotAcceptsWrites(t *testing.T) {
 	}
 }
 
-// A cluster accepts no writes if a voter is full, whichever release reports that.
+// TestDiagnosisOfAFullCluster checks that the status says that writes are refused if a voter has reached its state-limit.
+// Release 0.6.0 reports that only in the text of a warning (older), and later releases also in State (newer).
 func TestDiagnosisOfAFullCluster(t *testing.T) {
 	nodes := []client.NodeStatus{{
 		ID: "n1", Voter: true, Reachable: true, Role: new("leader"), StateBytes: 2,
@@ -47,14 +50,20 @@ func TestDiagnosisOfAFullCluster(t *testing.T) {
 	if d := newDiagnosis([]*client.ClusterStatus{older}); d.AcceptsWrites {
 		t.Error("the diagnosis ignores the warning of a node of 0.6.0")
 	}
-	older.Nodes = append(older.Nodes, client.NodeStatus{ID: "n2", Reachable: true, Warning: nodes[0].Warning})
+
+	// Now only n2 is full. It has no vote, so it does not stop writes.
+	older.Nodes = append(older.Nodes, client.NodeStatus{ID: "n2", Voter: false, Reachable: true, Warning: nodes[0].Warning})
 	older.Nodes[0].Warning = "the state uses more than 80 % of its state-limit of 2 B"
 	if d := newDiagnosis([]*client.ClusterStatus{older}); !d.AcceptsWrites {
 		t.Error("the diagnosis calls the cluster full, although only a node without a vote is")
 	}
 }
 
-// TestDiagnosisOfMixedReleases asks a node of 0.5.0, which has no warnings about the cluster, and a node of this release.
+// TestDiagnosisOfMixedReleases checks that the status prefers the report of the newer release, in whichever order the nodes are
+// asked. Otherwise it would lose the warnings about the cluster, which 0.5.0 does not send.
+//
+// The release is inferred from the fields of a report. One without StateBytes counts as 0.5.0 or older, and one with StateBytes
+// but without State as 0.6.0.
 func TestDiagnosisOfMixedReleases(t *testing.T) {
 	report := func(node string, stateBytes int64, warnings ...string) *client.ClusterStatus {
 		return &client.ClusterStatus{ClusterID: "c", Node: node, Leader: "old", Term: 2, Warnings: warnings, Nodes: []client.NodeStatus{

@@ -27,6 +27,7 @@ func TestExitCodes(t *testing.T) {
 		{"interrupted before it was sent", errors.Join(client.ErrUnavailable, context.Canceled), ExitFailed},
 		{"interrupted in flight", errors.Join(client.ErrUnknownOutcome, context.Canceled), ExitUnknown},
 		{"waited in vain", &codeError{ExitUnavailable, "x"}, ExitUnavailable},
+		// "tesd diff" uses ExitUsage instead of ExitFailed, because its code 1 means that there is a difference.
 		{"not compared", &diffError{errors.New("x")}, ExitUsage},
 		{"interrupted while it compared", &diffError{context.Canceled}, ExitUsage},
 		{"nothing to compare with", &diffError{&client.Error{Status: 404, Outcome: client.OutcomeRejected}}, ExitNotFound},
@@ -65,7 +66,7 @@ func TestAdviceToWorkOffline(t *testing.T) {
 		name      string
 		flag      string // that the command has
 		endpoints string
-		status    int
+		status    int // of the response; 0 if no node has responded
 		want      bool
 	}{
 		{name: "no cluster is named", flag: "offline", want: true},

@@ -7,7 +7,8 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
-// TestEveryFieldIsCompared compares an entity that has all fields with one that has only an id.
+// TestEveryFieldIsCompared checks that a diff lists each field in which two entities differ, by its name in JSON. One entity has
+// a value in each of the expected fields, and the other has only an id.
 func TestEveryFieldIsCompared(t *testing.T) {
 	full := client.Entity{
 		ID: "a", Type: "t", CurrentVersion: "v", UpdateStrategy: "u", ParentVersionID: "p",

@@ -10,11 +10,14 @@ import (
 )
 
 // TestTree checks that the changes of a bump are printed as a tree, with each entity below its parent or its cause.
+//
+// Every entity moves from version 1 to 2. The description "because of X" makes X the cause of its change.
 func TestTree(t *testing.T) {
-	entity := func(id, parent string) client.Entity { return client.Entity{ID: id, ParentVersionID: parent} }
-	chain := []client.Entity{entity("a", "")}
+	root := func(id string) client.Entity { return client.Entity{ID: id} }
+	child := func(id, parent string) client.Entity { return client.Entity{ID: id, ParentVersionID: parent} }
+	chain := []client.Entity{root("a")}
 	for id := 'b'; id <= 'm'; id++ {
-		chain = append(chain, entity(string(id), string(id-1)))
+		chain = append(chain, child(string(id), string(id-1)))
 	}
 	for _, c := range []struct {
 		name   string
@@ -22,9 +25,9 @@ func TestTree(t *testing.T) {
 		want   string
 	}{
 		{"nothing", nil, ""},
-		{"one, whose parent stays", []client.Entity{entity("a", "elsewhere")}, "a  1  →  2\n"},
+		{"one, whose parent stays", []client.Entity{child("a", "elsewhere")}, "a  1  →  2\n"},
 		{
-			"two roots", []client.Entity{entity("a", ""), entity("a1", "a"), entity("b", ""), entity("b1", "b")}, "" +
+			"two roots", []client.Entity{root("a"), child("a1", "a"), root("b"), child("b1", "b")}, "" +
 				"a      1  →  2\n" +
 				"└─ a1  1  →  2\n" +
 				"b      1  →  2\n" +
@@ -32,7 +35,7 @@ func TestTree(t *testing.T) {
 		},
 		{
 			"branches go on beside what is deeper",
-			[]client.Entity{entity("a", ""), entity("b", "a"), entity("c", "b"), entity("d", "b"), entity("e", "a"), entity("f", "e")}, "" +
+			[]client.Entity{root("a"), child("b", "a"), child("c", "b"), child("d", "b"), child("e", "a"), child("f", "e")}, "" +
 				"a        1  →  2\n" +
 				"├─ b     1  →  2\n" +
 				"│  ├─ c  1  →  2\n" +
@@ -40,11 +43,11 @@ func TestTree(t *testing.T) {
 				"└─ e     1  →  2\n" +
 				"   └─ f  1  →  2\n",
 		},
-		{"an entity that moves twice", []client.Entity{entity("a", ""), entity("b", "a"), entity("b", "a")}, "" +
+		{"an entity that moves twice", []client.Entity{root("a"), child("b", "a"), child("b", "a")}, "" +
 			"a     1  →  2\n" +
 			"├─ b  1  →  2\n" +
 			"└─ b  1  →  2\n"},
-		{"a loop below no root", []client.Entity{entity("r", ""), entity("a", "b"), entity("b", "a")}, "r  1  →  2\n"},
+		{"a loop below no root", []client.Entity{root("r"), child("a", "b"), child("b", "a")}, "r  1  →  2\n"},
 		{"a chain, which is not indented for ever", chain, "" +
 			"a                                     1  →  2\n" +
 			"└─ b                                  1  →  2\n" +
@@ -59,7 +62,7 @@ func TestTree(t *testing.T) {
 			"                           └─ k       1  →  2\n" +
 			"                              (11) l  1  →  2\n" +
 			"                              (12) m  1  →  2\n"},
-		{"a library, and its parent, which uses it", []client.Entity{entity("lib", "app"), {ID: "app", Description: "because of lib"}}, "" +
+		{"a library, and its parent, which uses it", []client.Entity{child("lib", "app"), {ID: "app", Description: "because of lib"}}, "" +
 			"lib     1  →  2\n" +
 			"└─ app  1  →  2\n"},
 	} {

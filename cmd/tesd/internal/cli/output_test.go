@@ -26,7 +26,7 @@ func TestTablesFitTheTerminal(t *testing.T) {
 		{0, "component:booking-service  4.2.0  日本語日本語日本語\n"},
 		{52, "component:booking-service  4.2.0  日本語日本語日本語\n"},
 		{40, "component:book…  4.2.0  日本語日本語日…\n"},
-		{10, "component:b…  4.2.0  日本語日本…\n"}, // 12 columns at least; the wide characters take 10
+		{10, "component:b…  4.2.0  日本語日本…\n"}, // too narrow: a cell is allowed at least 12 columns
 	} {
 		var out bytes.Buffer
 		(&Page{out: &out, width: c.width}).Table(nil, rows)

@@ -10,8 +10,8 @@ import (
 	"github.com/tesd/tesd/client/clienttest"
 )
 
-// TestEveryByte changes each byte of a receipt and of a saved history. Verify must find every change. Only who has the
-// secret can check the signature and the key id that are made with it.
+// TestEveryByte checks that verification notices a change to any byte of a receipt or of a saved history. The fields signature
+// and keyId are made with the secret key, so a verifier with only the public key need not notice a change in them.
 func TestEveryByte(t *testing.T) {
 	srv := clienttest.New(t)
 	srv.Seed(client.Entity{ID: "a", CurrentVersion: "1.0.0", DisplayName: "A", Type: "component", UpdateStrategy: "independent"})

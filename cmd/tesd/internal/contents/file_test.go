@@ -31,7 +31,8 @@ func newRegistry(t *testing.T) *client.Client {
 }
 
 // TestRead checks that a file of contents is read in each encoding and layout, and that its versions get the registry's
-// spelling. The registry has auth 1.7.2, 1.8.0 and a reverted 2.0.0, old v1.4, sdk 1.0.0 and build 41.
+// spelling. The registry has auth 1.7.2, 1.8.0 and a reverted 2.0.0, @shop/web 3.0.0, old v1.4, sdk 1.0.0 (PEP 440)
+// and build 41 (a counter). The file is named pins, and belongs to the product shop.
 func TestRead(t *testing.T) {
 	c := newRegistry(t)
 	both := List{"auth": "1.7.2", "@shop/web": "3.0.0"}
@@ -82,7 +83,7 @@ func TestReadRefuses(t *testing.T) {
 		{text: "auth@^1.7.2", want: "is not ENTITY@VERSION"},
 		{text: "auth@1.7.x", want: "is not ENTITY@VERSION"},
 		{text: "auth@1.7.2 old@1.4", want: "is not ENTITY@VERSION"},
-		{text: "auth@1.7", want: "pins:1: auth@1.7: the version is incomplete"},
+		{text: "auth@1.7", want: "pins:1: auth@1.7: the version is incomplete"}, // there is no 1.7.0 to complete it to
 		{text: "auth@1.7.2\nauth@1.8.0", want: "pins:2: auth@1.8.0: an earlier line has version 1.7.2"},
 		{text: "shop@4.0.0", want: "cannot contain itself"},
 		{text: "atuh@1.7.2", want: `pins:1: atuh@1.7.2: entity "atuh" does not exist`, class: client.ErrNotFound},
@@ -92,7 +93,7 @@ func TestReadRefuses(t *testing.T) {
 			want:  "2 wrong lines:\n  pins:1: auth@1.8.1: the version is reserved, not released\n  pins:3: redis",
 			class: client.ErrConflict,
 		},
-		{text: "redis@7.0.0\nauth", want: "pins has 2 wrong lines"},
+		{text: "redis@7.0.0\nauth", want: "pins has 2 wrong lines"}, // no class, because one line is malformed
 		{text: "build@42", want: "no such version", class: client.ErrNotFound},
 		{text: "auth@1.8.1", want: "is reserved, not released", class: client.ErrConflict},
 	} {

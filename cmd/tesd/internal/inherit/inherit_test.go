@@ -18,10 +18,10 @@ import (
 
 func TestMain(m *testing.M) { testenv.Run(m) }
 
-// afterRestore lists abandoned versions as a cluster does that has taken them from a journal.
-type afterRestore struct{}
+// withoutAbandonedDetails lists abandoned versions as a cluster does that has taken them from a journal.
+type withoutAbandonedDetails struct{}
 
-func (afterRestore) RoundTrip(r *http.Request) (*http.Response, error) {
+func (withoutAbandonedDetails) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := http.DefaultTransport.RoundTrip(r)
 	if err != nil || !strings.HasSuffix(r.URL.Path, "/releases") {
 		return resp, err
@@ -49,7 +49,7 @@ func TestRepeatAfterRestore(t *testing.T) {
 	}
 	s := clienttest.New(t)
 	s.Seed(entity("auth", "1.0.0"), entity("identity", "1.1.0"))
-	c, err := client.New([]string{s.URL}, client.WithHTTPClient(&http.Client{Transport: afterRestore{}}))
+	c, err := client.New([]string{s.URL}, client.WithHTTPClient(&http.Client{Transport: withoutAbandonedDetails{}}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +63,7 @@ func TestRepeatAfterRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// Let identity inherit from auth, and then plan the same again.
+	// Let identity inherit from auth, which copies the reserved version as an abandoned one. Then plan the same again.
 	if err := plan.Run(t.Context(), c); err != nil {
 		t.Fatal(err)
 	}

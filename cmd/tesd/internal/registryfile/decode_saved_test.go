@@ -13,7 +13,13 @@ import (
 // TestFilesAsEditorsSaveThem checks that a registry file in JSON or YAML is read in UTF-8 and UTF-16, with a byte order
 // mark, and with CRLF. Each example is a short text in one such format.
 func TestFilesAsEditorsSaveThem(t *testing.T) {
-	for _, example := range []string{"", "\ufeff", "\r\n", "\xff\xfe\r\x00\n\x00", "\xfe\xff"} {
+	for _, example := range []string{
+		"",                     // UTF-8
+		"\ufeff",               // UTF-8 with a byte order mark
+		"\r\n",                 // UTF-8 with CRLF
+		"\xff\xfe\r\x00\n\x00", // UTF-16LE with CRLF
+		"\xfe\xff",             // UTF-16BE
+	} {
 		_, format, _ := textfile.Decode([]byte(example))
 		for _, text := range []string{
 			"[\n{\"id\": \"app\", \"currentVersion\": \"1.0.0\"}]",

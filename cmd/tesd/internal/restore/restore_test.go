@@ -11,11 +11,12 @@ import (
 
 func TestMain(m *testing.M) { testenv.Run(m) }
 
-// TestUnreadableHistoryIsAnError edits a state whose store has lost the history. The freeze needs that history to build the ledger.
+// TestUnreadableHistoryIsAnError checks that a restore returns the error of the store if it cannot read the history that it
+// needs. Here, freezing a registry needs the history to build the ledger.
 func TestUnreadableHistoryIsAnError(t *testing.T) {
 	app := fsm.Entity{ID: "app", DisplayName: "app", Type: fsm.TypeComponent, UpdateStrategy: fsm.Independent, CurrentVersion: "1.0.0"}
 	commands := []fsm.Command{{Op: fsm.Genesis{ClusterID: "old", RegistryID: "team"}}, {Registry: "team", Op: fsm.Put{Entity: app}}}
-	for range 1000 {
+	for range 1000 { // enough to move a block of the history into the store, which discards it
 		commands = append(commands, fsm.Command{Registry: "team", Op: fsm.Bump{Scope: fsm.Patch, EntityID: "app"}})
 	}
 	m := fsm.NewWith(blockfile.Discard{})

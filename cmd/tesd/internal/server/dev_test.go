@@ -57,9 +57,9 @@ func newExampleNode() *solo.Node {
 	return solo.New(solo.Config{NodeID: "n1", Now: time.Now, ClusterID: "example", Registry: "default", Key: []byte("key")})
 }
 
-// finishExamples adds the examples, and checks that each registry has had all its commands. changed has the revisions of the
-// registries that a user has changed, and 0 for a deleted one.
-func finishExamples(t *testing.T, node exampleNode, changed map[string]uint64) {
+// addExamplesAndWantComplete adds the examples, and checks that each registry has had all its commands. changed has the
+// revisions of the registries that a user has changed, and 0 for a deleted one.
+func addExamplesAndWantComplete(t *testing.T, node exampleNode, changed map[string]uint64) {
 	t.Helper()
 	if err := addExamples(t.Context(), node); err != nil {
 		t.Fatal(err)
@@ -82,20 +82,20 @@ func finishExamples(t *testing.T, node exampleNode, changed map[string]uint64) {
 // TestExamplesSurviveChangesOfLeader checks that each command of the examples is applied exactly once, although the
 // node fails as it does when the leader changes.
 func TestExamplesSurviveChangesOfLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { finishExamples(t, &unsteadyNode{Node: newExampleNode()}, nil) })
+	synctest.Test(t, func(t *testing.T) { addExamplesAndWantComplete(t, &unsteadyNode{Node: newExampleNode()}, nil) })
 }
 
 // A stoppingNode is stopped after some commands.
 type stoppingNode struct {
 	*solo.Node
-	left int
+	writesLeft int
 }
 
 func (n *stoppingNode) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error) {
-	if n.left == 0 {
+	if n.writesLeft == 0 {
 		return fsm.Result{}, cluster.ErrShuttingDown
 	}
-	n.left--
+	n.writesLeft--
 	return n.Node.Propose(ctx, c)
 }
 
@@ -104,12 +104,14 @@ func (n *stoppingNode) Propose(ctx context.Context, c fsm.Command) (fsm.Result, 
 func TestExamplesAreCompletedAfterEveryStep(t *testing.T) {
 	for steps, done := 0, false; !done; steps++ {
 		node := newExampleNode()
-		done = addExamples(t.Context(), &stoppingNode{node, steps}) == nil
-		finishExamples(t, node, nil)
+		done = addExamples(t.Context(), &stoppingNode{Node: node, writesLeft: steps}) == nil
+		addExamplesAndWantComplete(t, node, nil)
 	}
 }
 
 // TestExamplesLeaveChangesOfUsers checks that an unfinished example is not continued once a user has changed it.
+//
+// The first start stops when example-apps is at revision 2. The user's bump adds a revision, and a freeze does not.
 func TestExamplesLeaveChangesOfUsers(t *testing.T) {
 	for name, test := range map[string]struct {
 		op   fsm.Op
@@ -121,12 +123,12 @@ func TestExamplesLeaveChangesOfUsers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			node := newExampleNode()
-			addExamples(t.Context(), &stoppingNode{node, 2}) // stops after two writes
+			addExamples(t.Context(), &stoppingNode{Node: node, writesLeft: 2})
 			result, err := node.Propose(t.Context(), fsm.Command{Registry: "example-apps", Actor: "anonymous", Op: test.op})
 			if err != nil || result.Refusal != nil {
 				t.Fatal(err, result.Refusal)
 			}
-			finishExamples(t, node, map[string]uint64{"apps": test.want})
+			addExamplesAndWantComplete(t, node, map[string]uint64{"apps": test.want})
 		})
 	}
 }

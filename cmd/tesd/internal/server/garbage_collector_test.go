@@ -10,6 +10,8 @@ import (
 
 // TestCollectorSettings checks that GOGC falls from 400 to 75 as the live heap grows, and that the soft limit rises
 // from 85% to at most 95% of the container.
+//
+// Within those bounds, GOGC allows 128 MiB of garbage, and the limit is 1.25 times the live heap plus 32 MiB.
 func TestCollectorSettings(t *testing.T) {
 	const mib, container = 1 << 20, 1000 << 20
 	for _, c := range []struct {
@@ -40,7 +42,7 @@ func TestMemoryAlarm(t *testing.T) {
 		warns bool
 	}{
 		{0, false}, {499, false}, {500, true}, {590, false},
-		{450, false}, {510, false}, // hovering
+		{450, false}, {510, false}, // the heap has not fallen below 40%, so half is not reported again
 		{600, true}, {950, true}, {700, false},
 		{300, false}, {500, true},
 	} {

@@ -182,6 +182,8 @@ func TestStateLimit(t *testing.T) {
 }
 
 // TestMemorySetting checks that memory determines the budget for requests and the default of state-limit.
+//
+// The budget is 85% of the memory. The state limit is what remains after 200 MB, divided by 2.5.
 func TestMemorySetting(t *testing.T) {
 	var o options
 	all := o.settings()
@@ -200,6 +202,8 @@ func TestMemorySetting(t *testing.T) {
 	if all.named("memory").remember {
 		t.Error("memory is saved in the data directory, where an older release would not know it")
 	}
+
+	// The setting must be a size of at least 64 MiB that fits into an int64.
 	for _, text := range []string{"0", "512", "63MiB", "1,5GiB", "-1GiB", "9EiB", "half"} {
 		if got, err := memorySize(text); err == nil {
 			t.Errorf("%q gives %d bytes, want an error", text, got)

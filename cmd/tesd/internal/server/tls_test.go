@@ -16,6 +16,8 @@ func TestOpenWarning(t *testing.T) {
 	if public.openWarning(n.View()) == "" || local.openWarning(n.View()) != "" {
 		t.Error("an open cluster: want a warning if other machines reach it, and only then")
 	}
+
+	// Close the cluster, so that every caller needs a token.
 	for _, op := range []fsm.Op{
 		fsm.AllowAccess{Grant: fsm.Grant{Name: "root", Secret: fsm.Hash{1}, Rules: []fsm.Rule{{Verb: fsm.VerbAdmin}}}},
 		fsm.RevokeAccess{Name: fsm.Anonymous},
@@ -30,6 +32,8 @@ func TestOpenWarning(t *testing.T) {
 }
 
 // TestPublicAddresses checks that a node knows whether other machines reach its HTTP port, also through a proxy.
+//
+// The node listens on loopback, which is the default, so only http-advertise can make it public.
 func TestPublicAddresses(t *testing.T) {
 	for advertised, public := range map[string]bool{"": false, "http://localhost:8001": false, "https://n1.example": true} {
 		given := map[string]string{"node-id": "n1", "data-dir": "data", "peers": "n1=127.0.0.1:9001", "http-advertise": advertised}
