@@ -58,6 +58,9 @@ func (s *server) dial(context.Context, Node) (net.Conn, error) {
 	return ours, nil
 }
 
+// noHandler leaves the server's end of each connection to the test, until it calls serve.
+func noHandler() Handler { return nil }
+
 // withCaller runs a test in virtual time.
 func withCaller(t *testing.T, handle Handler, test func(t *testing.T, c *caller, s *server)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -96,7 +99,7 @@ func startCall(ctx context.Context, c *caller) <-chan error {
 	return failed
 }
 
-func wantSent(t *testing.T, got, want error) {
+func wantFailedAfterSending(t *testing.T, got, want error) {
 	t.Helper()
 	if !errors.Is(got, want) || errors.Is(got, ErrNotSent) {
 		t.Errorf("a call that was sent failed with %v, want %v", got, want)
@@ -110,8 +113,8 @@ func wantConns(t *testing.T, s *server, want int) {
 	}
 }
 
-// TestCallsShareAConnection checks that calls of any size reuse one connection for each method, and that an error of
-// the called node reaches the caller.
+// TestCallsShareAConnection checks that calls of any size reuse one connection for each method. An error of the called node
+// reaches the caller, and leaves the connection open.
 func TestCallsShareAConnection(t *testing.T) {
 	withCaller(t, echo, func(t *testing.T, c *caller, s *server) {
 		for _, size := range []int{0, 1, 4 << 10, firstRead - 20, firstRead, 5<<20 + 1} {
@@ -120,8 +123,10 @@ func TestCallsShareAConnection(t *testing.T) {
 				t.Fatalf("%d bytes came back differently: %v", size, err)
 			}
 		}
-		if _, err := call(t.Context(), c, methodFail, nil); err == nil || err.Error() != "refused" || errors.Is(err, ErrNotSent) {
-			t.Errorf("the error of the called node came as %v", err)
+		for range 2 { // the second call would need a new connection if the error had closed the first
+			if _, err := call(t.Context(), c, methodFail, nil); err == nil || err.Error() != "refused" || errors.Is(err, ErrNotSent) {
+				t.Errorf("the error of the called node came as %v", err)
+			}
 		}
 		mustCall(t, c)
 		wantConns(t, s, 2) // one for each method
@@ -131,7 +136,7 @@ func TestCallsShareAConnection(t *testing.T) {
 // TestResponsesInAnyOrder checks that a slow call does not hold up a later one. The server answers the first only once
 // it has the second.
 func TestResponsesInAnyOrder(t *testing.T) {
-	withCaller(t, nil, func(t *testing.T, c *caller, s *server) {
+	withCaller(t, noHandler(), func(t *testing.T, c *caller, s *server) {
 		second := make(chan struct{})
 		s.serve(func(m Method, request []byte) (any, error) {
 			if m == methodFail {
@@ -160,7 +165,7 @@ func TestResponseAfterTheCallerGaveUp(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 900*time.Millisecond)
 		defer cancel()
 		_, err := call(ctx, c, methodEcho, nil)
-		wantSent(t, err, context.DeadlineExceeded)
+		wantFailedAfterSending(t, err, context.DeadlineExceeded)
 		if pending := c.conns[callee{Node{"n2", "peer"}, methodEcho, false}].pending; len(pending) > 0 {
 			t.Errorf("%d calls are pending", len(pending))
 		}
@@ -172,7 +177,7 @@ func TestResponseAfterTheCallerGaveUp(t *testing.T) {
 // TestConnectionEnds checks that when a connection ends, a call that was sent in part fails, and one that was waiting
 // moves to a new connection.
 func TestConnectionEnds(t *testing.T) {
-	withCaller(t, nil, func(t *testing.T, c *caller, s *server) {
+	withCaller(t, noHandler(), func(t *testing.T, c *caller, s *server) {
 		first := startCall(t.Context(), c)
 		io.ReadFull(s.conns[0], make([]byte, 5)) // part of the request has arrived
 		second := startCall(t.Context(), c)      // waits until the first one is sent
@@ -210,11 +215,11 @@ func TestConnectionEndsDuringACall(t *testing.T) {
 		"the caller closes it": {func(c *caller, _ *server) { c.close() }, net.ErrClosed},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withCaller(t, nil, func(t *testing.T, c *caller, s *server) {
+			withCaller(t, noHandler(), func(t *testing.T, c *caller, s *server) {
 				failed := startCall(t.Context(), c)
 				newFrameConn(s.conns[0]).read()
 				tc.end(c, s)
-				wantSent(t, <-failed, tc.want)
+				wantFailedAfterSending(t, <-failed, tc.want)
 			})
 		})
 	}
@@ -223,7 +228,7 @@ func TestConnectionEndsDuringACall(t *testing.T) {
 // TestPeerThatReadsNothing checks that a peer which reads nothing blocks calls for at most partTimeout. The call being
 // sent then fails, and one behind it moves to a new connection.
 func TestPeerThatReadsNothing(t *testing.T) {
-	withCaller(t, nil, func(t *testing.T, c *caller, s *server) {
+	withCaller(t, noHandler(), func(t *testing.T, c *caller, s *server) {
 		start := time.Now()
 		sending := startCall(t.Context(), c)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -233,7 +238,7 @@ func TestPeerThatReadsNothing(t *testing.T) {
 		}
 		waiting := startCall(t.Context(), c)
 		s.serve(echo)
-		wantSent(t, <-sending, os.ErrDeadlineExceeded)
+		wantFailedAfterSending(t, <-sending, os.ErrDeadlineExceeded)
 		if err := <-waiting; err != nil {
 			t.Errorf("the waiting call was not sent on another connection: %v", err)
 		}
@@ -247,7 +252,7 @@ func TestPeerThatReadsNothing(t *testing.T) {
 // TestSlowPeer checks that a large call may take much longer than partTimeout, as long as the peer reads each part in
 // time.
 func TestSlowPeer(t *testing.T) {
-	withCaller(t, nil, func(t *testing.T, c *caller, s *server) {
+	withCaller(t, noHandler(), func(t *testing.T, c *caller, s *server) {
 		start := time.Now()
 		done := make(chan error, 1)
 		go func() {

@@ -26,8 +26,9 @@ import (
 var inboxSeeds = flag.Uint64("inbox.seeds", testenv.Scale[uint64](10, 200, 2000), "number of schedules in TestRequestsInAnyOrder")
 
 // TestRequestsInAnyOrder sends a follower whatever a leader and a deposed leader could have sent, in any order: appends,
-// heartbeats and snapshots, also while it installs a snapshot or shuts down. The follower runs the real library on a real data
-// directory, which starts empty. It must never lose a change of members or keep a leftover, and it must catch up in the end.
+// heartbeats and snapshots, also while it installs a snapshot or shuts down. The follower runs the real library on a real
+// data directory, which starts empty. It must never lose a change of members or keep a leftover, and it must catch up in the
+// end. A leftover is an entry of the deposed leader that was never committed.
 func TestRequestsInAnyOrder(t *testing.T) {
 	for seed := range *inboxSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -35,21 +36,21 @@ func TestRequestsInAnyOrder(t *testing.T) {
 				s := newSchedule(t, seed)
 				s.fillLogs(1+s.random.IntN(8), s.random.IntN(20), func() bool { return s.random.IntN(3) == 0 })
 				if s.random.IntN(3) > 0 {
-					s.catchUp(s.deposed, 0)
+					s.catchUp(s.deposed, uncompacted)
 				}
 				for range 1 + s.random.IntN(12) {
-					s.round()
-					s.check()
+					s.sendRandomRequests()
+					s.wantConsistent()
 				}
-				s.finish(s.random.Uint64N(lastIndex))
+				s.wantCatchUp(s.random.Uint64N(lastIndex))
 			})
 		})
 	}
 }
 
-// TestRequestsAroundASnapshot checks that a follower stays consistent with its leader when appends and a snapshot
-// arrive in an awkward order. The test has the schedules that random ones find only rarely. Every entry of the leader
-// changes the members. The deposed leader shares the entries up to 5, and has leftovers up to 15.
+// TestRequestsAroundASnapshot checks that a follower stays consistent with its leader when appends and a snapshot arrive in
+// an awkward order, which random schedules find only rarely. Every entry of the leader changes the members. The deposed
+// leader shares the entries up to 5. Its entries 6 to 15 were never committed, and are called leftovers.
 func TestRequestsAroundASnapshot(t *testing.T) {
 	// sendAppend takes the sender, the index before the entries, that of the last one, and the commit index.
 	for name, run := range map[string]func(s *schedule){
@@ -73,17 +74,17 @@ func TestRequestsAroundASnapshot(t *testing.T) {
 			s.restart()
 		},
 		"a late append would overwrite leftovers": func(s *schedule) {
-			s.catchUp(s.deposed, 0)
+			s.catchUp(s.deposed, uncompacted)
 			s.sendSnapshot(s.leader, 12)
 			s.sendAppend(s.leader, 5, 8, 8)
 		},
 		"the leftovers end with the snapshot": func(s *schedule) {
-			s.catchUp(s.deposed, 0)
+			s.catchUp(s.deposed, uncompacted)
 			s.sendSnapshot(s.leader, 15)
 			s.sendAppend(s.leader, 15, 16, 16)
 		},
 		"the leftovers outlast a restart": func(s *schedule) {
-			s.catchUp(s.deposed, 0)
+			s.catchUp(s.deposed, uncompacted)
 			s.sendSnapshot(s.leader, 12)
 			s.restart()
 			s.sendAppend(s.leader, 12, 13, 13)
@@ -105,8 +106,8 @@ func TestRequestsAroundASnapshot(t *testing.T) {
 				s := newSchedule(t, 0)
 				s.fillLogs(5, 10, func() bool { return true })
 				run(s)
-				s.check()
-				s.finish(12)
+				s.wantConsistent()
+				s.wantCatchUp(12) // with a leader that has compacted its log up to entry 12
 			})
 		})
 	}
@@ -119,14 +120,14 @@ func TestAppliedEntriesAreCompared(t *testing.T) {
 		s := newSchedule(t, 0)
 		before := &sender{term: 2, log: []*raft.Log{{}}, commit: 15}
 		for i := range 15 {
-			before.add(before.term, i == 0)
+			before.add(before.term, i == 0) // only the first entry sets the members
 		}
 		after := &sender{term: 4, log: slices.Clone(before.log[:6]), commit: 5}
 		for range 3 {
 			after.add(after.term, false)
 		}
-		s.catchUp(before, 0)
-		response := s.sendAppend(after, 5, 8, 5)
+		s.catchUp(before, uncompacted)
+		response := s.sendAppend(after, 5, 8, 5) // entries 6 to 8, with the commit index 5
 		var stored raft.Log
 		s.must(s.follower.disk.GetLog(8, &stored))
 		if response.Success && stored.Term != after.term {
@@ -138,6 +139,7 @@ func TestAppliedEntriesAreCompared(t *testing.T) {
 const (
 	lastIndex   = 30 // of the leader's log
 	deposedTerm = 3
+	uncompacted = 0 // tells catchUp that the sender still has its whole log
 )
 
 // A sender is a node that leads, or has led.
@@ -231,9 +233,9 @@ func (s *schedule) must(err error) {
 	}
 }
 
-// round begins a few requests at about the same time, and waits for their end. Sometimes the follower takes a snapshot
+// sendRandomRequests begins a few requests at about the same time, and waits for their end. Sometimes the follower takes a snapshot
 // beforehand, or restarts in the middle.
-func (s *schedule) round() {
+func (s *schedule) sendRandomRequests() {
 	if s.random.IntN(6) == 0 {
 		s.t.Logf("the follower takes a snapshot: %v", s.follower.raft.Snapshot().Error())
 	}
@@ -342,18 +344,18 @@ func (s *schedule) catchUp(from *sender, compacted uint64) {
 	s.t.Fatal("the follower does not catch up")
 }
 
-// finish checks that the leader can bring the follower up to date.
-func (s *schedule) finish(compacted uint64) {
+// wantCatchUp checks that the leader can bring the follower up to date.
+func (s *schedule) wantCatchUp(compacted uint64) {
 	s.t.Helper()
 	s.catchUp(s.leader, compacted)
-	s.check()
+	s.wantConsistent()
 	if applied := s.follower.raft.AppliedIndex(); applied != lastIndex {
 		s.t.Errorf("the follower has applied entry %d, want %d", applied, lastIndex)
 	}
 }
 
-// check compares the follower's log and members with those of the senders.
-func (s *schedule) check() {
+// wantConsistent compares the follower's log and members with those of the senders.
+func (s *schedule) wantConsistent() {
 	s.t.Helper()
 	applied := s.follower.raft.AppliedIndex()
 	first, _ := s.follower.disk.FirstIndex()

@@ -55,11 +55,11 @@ func TestMalformedResponseEndsTheConnection(t *testing.T) {
 	responses["a malformed result"] = []byte{0, 0, 0, 3, 1, statusOK, 255}
 	for name, b := range responses {
 		t.Run(name, func(t *testing.T) {
-			withCaller(t, nil, func(t *testing.T, c *caller, s *server) {
+			withCaller(t, noHandler(), func(t *testing.T, c *caller, s *server) {
 				failed := startCall(t.Context(), c)
 				newFrameConn(s.conns[0]).read()
 				s.conns[0].Write(b)
-				wantSent(t, <-failed, ErrMalformed)
+				wantFailedAfterSending(t, <-failed, ErrMalformed)
 				s.serve(echo)
 				mustCall(t, c)
 			})
@@ -114,7 +114,7 @@ func TestTooLargeToSend(t *testing.T) {
 	}
 }
 
-// FuzzConnections gives anything to both ends of a connection.
+// FuzzConnections checks that no input makes either end of a connection panic or hang.
 func FuzzConnections(f *testing.F) {
 	for _, b := range malformed() {
 		f.Add(b)
