@@ -67,11 +67,12 @@ func TestMembershipNeedsAdmin(t *testing.T) {
 		as := func(who fsm.Caller) context.Context {
 			return cluster.WithOrigin(t.Context(), cluster.Origin{Caller: who})
 		}
+		// There is no node n9, so ErrNoNode means that the caller was allowed to try.
 		for _, n := range c.Nodes {
-			wantMembershipError(t, n.Current().RemoveNode(as(fsm.Caller{Actor: fsm.Anonymous}), "n9"), cluster.ErrMembership, "needs a token")
+			wantError(t, n.Current().RemoveNode(as(fsm.Caller{Actor: fsm.Anonymous}), "n9"), cluster.ErrMembership, "needs a token")
 			admin, _ := n.View().Identify(fsm.Hash{1})
-			wantMembershipError(t, n.Current().RemoveNode(as(admin), "n9"), cluster.ErrNoNode, "n9")
-			wantMembershipError(t, n.Current().RemoveNode(t.Context(), "n9"), cluster.ErrNoNode, "n9") // the program itself
+			wantError(t, n.Current().RemoveNode(as(admin), "n9"), cluster.ErrNoNode, "n9")
+			wantError(t, n.Current().RemoveNode(t.Context(), "n9"), cluster.ErrNoNode, "n9") // the program itself
 		}
 	})
 }

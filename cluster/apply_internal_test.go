@@ -11,7 +11,8 @@ import (
 	"github.com/tesd/tesd/internal/test/grow"
 )
 
-// TestNewerSnapshotStopsTheNode: the leader would send it again and again.
+// TestNewerSnapshotStopsTheNode checks that a node stops when it receives a snapshot in a newer format, here 9. If it only
+// refused the snapshot, the leader would send it again and again.
 func TestNewerSnapshotStopsTheNode(t *testing.T) {
 	var reason error
 	a := newStateMachine(t.Context(), func(err error) { reason = err }, newMetrics(), &snapshots{}, nil)

@@ -43,8 +43,8 @@ func mustRestore(t *testing.T, n *clustertest.Node, peers []cluster.Peer, from [
 	}
 }
 
-// TestRestore loses a whole cluster and makes a new one of its backup, on one node at a
-// time of three.
+// TestRestore checks that a lost cluster can be rebuilt from its backup on any one of its three nodes. The new cluster
+// accepts no write until the two empty nodes have joined. It then has the old state under a new cluster id.
 func TestRestore(t *testing.T) {
 	t.Parallel()
 	for at := range testenv.Pick(1, 3) {
@@ -60,7 +60,7 @@ func TestRestore(t *testing.T) {
 			}
 			mustRestore(t, c.Nodes[at], threePeers(), from)
 			c.Start(c.Nodes[at])
-			waitsForSetting(t, c, c.Nodes[at], "of the restored cluster")
+			awaitNotServing(t, c, c.Nodes[at], "of the restored cluster")
 			if _, err := c.Nodes[at].Propose(t.Context(), patch("api:a")); !errors.Is(err, cluster.ErrNotReady) {
 				t.Errorf("a restored cluster that is not complete took a command: %v", err)
 			}
@@ -80,6 +80,7 @@ func TestRestore(t *testing.T) {
 				t.Errorf("the restored state has hash %x and cluster %s, the old one had %x and %s",
 					after.StateHash(), after.Cluster().ClusterID, before.StateHash(), before.Cluster().ClusterID)
 			}
+			// The idempotency key "first" has survived, so this bump gets its original result.
 			if again := mustBump(t, c.Nodes[2], "global:main", "first"); !again.Replayed || string(again.Transaction.Payload()) != string(first.Transaction.Payload()) {
 				t.Errorf("the repeated bump answers %+v", again)
 			}
@@ -126,8 +127,8 @@ func voters(t *testing.T, n *clustertest.Node) (voters int) {
 	return voters
 }
 
-// waitsForSetting waits until the node says that it must not serve, and text is why.
-func waitsForSetting(t *testing.T, c *clustertest.Cluster, n *clustertest.Node, text string) {
+// awaitNotServing waits until the node says that it must not serve, and text is why.
+func awaitNotServing(t *testing.T, c *clustertest.Cluster, n *clustertest.Node, text string) {
 	t.Helper()
 	detail := ""
 	c.Wait(n.ID+" does not say "+text, time.Minute, func() bool {
@@ -153,13 +154,13 @@ func TestRestoreBesideTheLiving(t *testing.T) {
 		c.Stop(n1)
 		mustRestore(t, n1, threePeers(), from)
 		c.Start(n1)
-		waitsForSetting(t, c, n1, "n2 has the data of another cluster")
+		awaitNotServing(t, c, n1, "n2 has the data of another cluster")
 		old, restored := n2.View().Cluster().ClusterID, n1.View().Cluster().ClusterID
 		for range 20 {
 			mustBump(t, n2, "global:main", "")
 			mustBump(t, n3, "global:main", "")
 		}
-		c.Crash(c.Leader(n1)) // an election in which n1 could be asked for its vote
+		c.Crash(leaderExcept(c, n1)) // an election in which n1 could be asked for its vote
 		<-time.After(time.Minute)
 		if n1.View().Cluster().ClusterID != restored || old == restored {
 			t.Fatal("the restored cluster was taken over by the old one")
@@ -172,13 +173,13 @@ func TestRestoreBesideTheLiving(t *testing.T) {
 		c.Wait("the cluster is not complete", time.Minute, func() bool { return voters(t, n1) == 3 })
 		c.Ready()
 		mustBump(t, n3, "global:main", "second")
-		if r, _ := c.Agree().Registry(clustertest.Registry); r.Revision() != 3 {
+		if r, _ := c.Agree().Registry(clustertest.Registry); r.Revision() != 3 { // the import, and the bumps "first" and "second"
 			t.Errorf("the restored registry is at revision %d, want 3", r.Revision())
 		}
 	})
 }
 
-// TestRestoreAlone makes a cluster of one.
+// TestRestoreAlone checks that the backup of three nodes can be restored as a cluster of only n2, which then accepts writes.
 func TestRestoreAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -194,7 +195,8 @@ func TestRestoreAlone(t *testing.T) {
 	})
 }
 
-// TestRestoreRefuses holds what must not be restored, and that nothing is left of it.
+// TestRestoreRefuses checks that a restore refuses a damaged backup or unsuitable peers, says why, and leaves no files
+// behind.
 func TestRestoreRefuses(t *testing.T) {
 	var good []byte
 	synctest.Test(t, func(t *testing.T) {
@@ -231,6 +233,7 @@ func TestRestoreRefuses(t *testing.T) {
 		})
 	}
 
+	// A good backup is restored, but not a second time into the same directory or storage.
 	dir := filepath.Join(t.TempDir(), "data")
 	view, err := cluster.RestoreDir(dir, "n1", peers, bytes.NewReader(good), nil)
 	if err != nil || !view.Founded() {
@@ -251,8 +254,8 @@ func TestRestoreRefuses(t *testing.T) {
 	}
 }
 
-// TestSalvage reads the state off stores whose node does not run: with a snapshot and a log
-// after it, with a log alone, and with a log that has lost its beginning.
+// TestSalvage checks that the whole state can be read from the stores of a crashed node, whether it has only a log or also a
+// snapshot.
 func TestSalvage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -285,6 +288,7 @@ func TestSalvage(t *testing.T) {
 			c.Ready()
 		}
 
+		// Without a snapshot, a log that has lost its beginning is refused.
 		n := c.Nodes[0]
 		c.Crash(n)
 		storage := &cluster.Storage{Log: n.Log, Stable: n.Store, Snapshots: raft.NewInmemSnapshotStore()}

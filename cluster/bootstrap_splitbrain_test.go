@@ -25,19 +25,19 @@ func TestSoleInitialPeerLosesDisk(t *testing.T) {
 				c := clustertest.New(t, 1, func(cfg *cluster.Config) { seeded(cfg); cfg.Join = join })
 				c.Ready()
 				n1, n2, n3 := c.Nodes[0], c.Add(), c.Add()
-				add := func(n *clustertest.Node, replace bool, want int) {
+				add := func(n *clustertest.Node, replace bool, wantVoters int) {
 					t.Helper()
-					if err := c.Leader(n).Current().AddNode(t.Context(), n.ID, n.ID+":9000", replace); err != nil {
+					if err := leaderExcept(c, n).Current().AddNode(t.Context(), n.ID, n.ID+":9000", replace); err != nil {
 						t.Fatal(err)
 					}
-					c.Wait(n.ID+" does not become a voter", time.Minute, func() bool { return voters(t, c.Leader()) == want })
+					c.Wait(n.ID+" does not become a voter", time.Minute, func() bool { return voters(t, c.Leader()) == wantVoters })
 					c.Ready()
 				}
 
 				// Grow the cluster, and bump to 1.0.1.
 				for i, n := range c.Nodes[1:] {
 					c.Start(n)
-					add(n, false, i+2)
+					add(n, noReplace, i+2)
 				}
 				mustBump(t, n1, "api:a", "")
 				c.Agree()
@@ -63,13 +63,13 @@ func TestSoleInitialPeerLosesDisk(t *testing.T) {
 					t.Fatalf("a bump on the wiped node: %v", err)
 				}
 				if tc.othersDown && !tc.join { // it had no way to know, and bootstrapped
-					waitsForSetting(t, c, n1, "another cluster")
+					awaitNotServing(t, c, n1, "another cluster")
 					wipe()
 				}
 
 				// Once it is added again, it continues the original history.
-				waitsFor(t, c, n1, "tesd node add n1=n1:9000 --replace")
-				add(n1, true, 3)
+				awaitNotMember(t, c, n1, "tesd node add n1=n1:9000 --replace")
+				add(n1, withReplace, 3)
 				mustBump(t, n1, "api:a", "after")
 				if got := versionIn(t, c.Agree(), "api:a"); got != "1.0.2" {
 					t.Errorf("got %s, want 1.0.2", got)
@@ -85,7 +85,7 @@ func TestJoiningNodePreventsBootstrap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.Join = cfg.NodeID == "n3" })
 		<-time.After(10 * time.Second)
-		waitsFor(t, c, c.Nodes[0], "n3 expects an existing cluster")
+		awaitNotMember(t, c, c.Nodes[0], "n3 expects an existing cluster")
 	})
 }
 
@@ -101,7 +101,7 @@ func TestRestoredNodeWaitsForOldClusterToStop(t *testing.T) {
 		c.Stop(n1)
 		mustRestore(t, n1, threePeers()[:1], from)
 		c.Start(n1)
-		waitsForSetting(t, c, n1, "still running")
+		awaitNotServing(t, c, n1, "still running")
 
 		// Once they are gone, n1 accepts writes.
 		c.Crash(c.Nodes[1:]...)

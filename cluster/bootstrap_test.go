@@ -14,8 +14,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// waitsFor waits until the node says that it is no member, with this text as the reason.
-func waitsFor(t *testing.T, c *clustertest.Cluster, n *clustertest.Node, text string) {
+// awaitNotMember waits until the node says that it is no member, with this text as the reason.
+func awaitNotMember(t *testing.T, c *clustertest.Cluster, n *clustertest.Node, text string) {
 	t.Helper()
 	c.Wait(n.ID+" does not say "+text, time.Minute, func() bool {
 		check, unready := n.Check()
@@ -30,9 +30,9 @@ func TestBootstrapWaitsForAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Prepare(t, 3, seeded)
 		c.Start(c.Nodes[1])
-		waitsFor(t, c, c.Nodes[1], "waiting for n1, n3 to answer")
+		awaitNotMember(t, c, c.Nodes[1], "waiting for n1, n3 to answer")
 		c.Start(c.Nodes[0])
-		waitsFor(t, c, c.Nodes[0], "waiting for n3 to answer")
+		awaitNotMember(t, c, c.Nodes[0], "waiting for n3 to answer")
 		<-time.After(10 * time.Minute)
 		for _, n := range c.Nodes[:2] {
 			if n.View().Founded() {
@@ -76,20 +76,22 @@ func TestLostDisk(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
 		c.Ready()
 		mustBump(t, c.Nodes[0], "api:a", "before")
+
+		// One follower loses its disk. It asks to be added again, and the other two carry on.
 		lost := c.Follower()
 		c.Crash(lost)
 		lost.Wipe()
 		c.Start(lost)
-		waitsFor(t, c, lost, "tesd node add "+lost.ID+"="+lost.ID+":9000 --replace")
-		mustBump(t, c.Leader(lost), "api:a", "meanwhile")
+		awaitNotMember(t, c, lost, "tesd node add "+lost.ID+"="+lost.ID+":9000 --replace")
+		mustBump(t, leaderExcept(c, lost), "api:a", "meanwhile")
 
 		// A second one loses its disk: what is left is no majority, and must stay none.
-		second := c.Follower(lost)
-		survivor := c.Leader(lost)
+		second := followerExcept(c, lost)
+		survivor := leaderExcept(c, lost)
 		c.Crash(second)
 		second.Wipe()
 		c.Start(second)
-		waitsFor(t, c, second, "tesd node add")
+		awaitNotMember(t, c, second, "tesd node add")
 		<-time.After(2 * time.Minute)
 		for _, n := range []*clustertest.Node{lost, second} {
 			if n.View().Founded() {
@@ -99,7 +101,7 @@ func TestLostDisk(t *testing.T) {
 		if role := survivor.Status().Role; role == cluster.Leader {
 			t.Error("the survivor leads without a majority")
 		}
-		if got := versionIn(t, survivor.View(), "api:a"); got != "1.0.2" {
+		if got := versionIn(t, survivor.View(), "api:a"); got != "1.0.2" { // 1.0.0 after the bumps "before" and "meanwhile"
 			t.Errorf("the survivor has %s, want 1.0.2", got)
 		}
 	})
@@ -159,6 +161,8 @@ func TestNothingBeforeTheRegistry(t *testing.T) {
 				t.Errorf("a read at %s: %v", n.ID, err)
 			}
 		}
+
+		// Once the file is there, the import of its four entities is the only transaction.
 		missing.Store(false)
 		c.Ready()
 		if r, _ := c.Agree().Registry(clustertest.Registry); r.Revision() != 1 || r.Len() != 4 {
@@ -194,19 +198,19 @@ func TestIncompleteClusterServesNobody(t *testing.T) {
 	})
 }
 
-// TestTooManyFiles: a node cannot accept a connection for a moment, and continues.
+// TestTooManyFiles checks that a node keeps serving after one accept, its third, fails because too many files are open.
 func TestTooManyFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var left atomic.Int32
-		left.Store(3)
+		var acceptsUntilFailure atomic.Int32
+		acceptsUntilFailure.Store(3)
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
 			seeded(cfg)
 			if cfg.NodeID == "n2" {
-				cfg.Network = scarce{cfg.Network, &left}
+				cfg.Network = scarce{cfg.Network, &acceptsUntilFailure}
 			}
 		})
 		c.Ready()
-		if left.Load() >= 0 {
+		if acceptsUntilFailure.Load() >= 0 {
 			t.Fatal("no accept has failed")
 		}
 		mustBump(t, c.Nodes[1], "api:a", "")

@@ -30,8 +30,8 @@ func TestFullCluster(t *testing.T) {
 			}
 		})
 		c.Ready()
-		settle()
-		stampAsLeader(t, c, c.Nodes[0]) // makes n1 the leader
+		awaitSurvey()
+		leadAndBump(t, c, c.Nodes[0])
 		follower, small := c.Nodes[1], c.Nodes[2]
 		mustApply := func(command fsm.Command) fsm.Result {
 			t.Helper()
@@ -74,11 +74,11 @@ func TestFullCluster(t *testing.T) {
 		mustApply(clustertest.Command(fsm.Commit{Reservation: reservation}))
 
 		// The last report of n3 has the size from before the deletion, which must not count against the new state.
-		settle()
+		awaitSurvey()
 		c.Crash(small)
 		mustApply(fsm.Command{Registry: "filler", Actor: fsm.Anonymous, Op: fsm.DeleteRegistry{}})
 		mustApply(patch("api:a"))
-		settle()
+		awaitSurvey()
 		mustApply(patch("api:a"))
 	})
 }
@@ -142,7 +142,7 @@ func TestLargerFollowerStaysFull(t *testing.T) {
 		})
 		c.Ready()
 		leader := c.Nodes[0]
-		stampAsLeader(t, c, leader)
+		leadAndBump(t, c, leader)
 		random, noise := rand.NewChaCha8([32]byte{}), make([]byte, fsm.MaxReason/2) // which does not compress
 		for c.Nodes[2].View().Size() < limit {
 			var batch fsm.Batch
@@ -155,7 +155,7 @@ func TestLargerFollowerStaysFull(t *testing.T) {
 			}
 			c.Agree()
 		}
-		settle()
+		awaitSurvey()
 		_, full := leader.Propose(t.Context(), patch("api:a"))
 		if s := leader.Status(); !errors.Is(full, cluster.ErrStateFull) || s.StateBytes >= limit {
 			t.Fatalf("a bump ends with %v, and the leader has %d bytes", full, s.StateBytes)
@@ -168,7 +168,7 @@ func TestLargerFollowerStaysFull(t *testing.T) {
 		if err := leader.Current().RemoveNode(t.Context(), "n2"); err != nil {
 			t.Fatal(err)
 		}
-		settle()
+		awaitSurvey()
 		if _, err := leader.Propose(t.Context(), patch("api:a")); !errors.Is(err, cluster.ErrStateFull) {
 			t.Errorf("after the removal, a bump ends with %v", err)
 		}
@@ -176,6 +176,7 @@ func TestLargerFollowerStaysFull(t *testing.T) {
 }
 
 // TestVoteOfASmallNode adds n2, whose limit is below the state. It gets a vote only if the limit of n1 is no higher.
+// Otherwise, its vote would make a working cluster full. A limit of 0 means none.
 func TestVoteOfASmallNode(t *testing.T) {
 	const small = 2 << 10
 	for limit, wantsVote := range map[int64]bool{0: false, 1 << 20: false, small: true} {
@@ -194,14 +195,14 @@ func TestVoteOfASmallNode(t *testing.T) {
 			current.Store(small)
 			added := c.Add()
 			c.Start(added)
-			if err := first.Current().AddNode(t.Context(), added.ID, added.ID+":9000", false); err != nil {
+			if err := first.Current().AddNode(t.Context(), added.ID, added.ID+":9000", noReplace); err != nil {
 				t.Fatal(err)
 			}
 			warning := first.Current().Members(t.Context())[1].Status.Warning
 			if strings.Contains(warning, "it cannot become a voter") == wantsVote {
 				t.Errorf("beside a limit of %d, the new node has the warning %q", limit, warning)
 			}
-			settle()
+			awaitSurvey()
 			hasVote, isFull := first.Status().Voters == 2, added.Current().Room(added.View()).Full()
 			if hasVote != wantsVote || isFull != wantsVote {
 				t.Errorf("beside a limit of %d, the new node has a vote: %t, and calls the cluster full: %t", limit, hasVote, isFull)

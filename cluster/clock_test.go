@@ -13,11 +13,11 @@ import (
 
 const year = 365 * 24 * time.Hour
 
-// settle lets every node compare itself with the others again, even if one of them does not respond.
-func settle() { <-time.After(8 * time.Second) }
+// awaitSurvey lets every node compare itself with the others again, even if one of them does not respond.
+func awaitSurvey() { <-time.After(8 * time.Second) }
 
-// stampAsLeader makes a node the leader, and returns by how much the timestamp of its bump is ahead of the right time.
-func stampAsLeader(t *testing.T, c *clustertest.Cluster, n *clustertest.Node) time.Duration {
+// leadAndBump makes a node the leader, and returns by how much the timestamp of its bump is ahead of the right time.
+func leadAndBump(t *testing.T, c *clustertest.Cluster, n *clustertest.Node) time.Duration {
 	t.Helper()
 	if err := c.Leader().Current().TransferLeadership(t.Context(), n.ID); err != nil {
 		t.Fatal(err)
@@ -29,7 +29,8 @@ func stampAsLeader(t *testing.T, c *clustertest.Cluster, n *clustertest.Node) ti
 	return time.Until(time.UnixMilli(result.Transaction.Timestamp))
 }
 
-// TestWrongClocks starts a cluster with wrong clocks, and lets each node lead. Writes must never fail.
+// TestWrongClocks checks that wrong clocks never make a write fail, and that timestamps lie more than a minute in the future
+// only if most clocks do. Each node leads in turn. A node warns if its clock is far from the others.
 func TestWrongClocks(t *testing.T) {
 	for _, test := range []struct {
 		name     string
@@ -63,12 +64,12 @@ func TestWrongClocks(t *testing.T) {
 				c.Ready()
 				var ahead time.Duration
 				for _, n := range c.Nodes {
-					ahead = stampAsLeader(t, c, n)
+					ahead = leadAndBump(t, c, n)
 				}
 				if inFuture := ahead > time.Minute; inFuture != test.inFuture {
 					t.Errorf("the last bump is %v ahead of the right time", ahead)
 				}
-				settle()
+				awaitSurvey()
 				if ahead := time.Until(c.Nodes[0].Current().Now()); ahead > time.Minute && !test.inFuture {
 					t.Errorf("n1 lets tokens expire %v too early", ahead)
 				}
@@ -77,7 +78,7 @@ func TestWrongClocks(t *testing.T) {
 				}
 
 				corrected.Store(true)
-				settle()
+				awaitSurvey()
 				got := c.Nodes[0].Status().Warning
 				if strings.Contains(got, "ahead of every clock") != test.inFuture || !test.inFuture && got != "" {
 					t.Errorf("after all clocks are corrected, n1 warns of %q", got)
@@ -103,8 +104,8 @@ func TestWrongClockBesideOlderNodes(t *testing.T) {
 					}
 				})
 				c.Ready()
-				settle()
-				if ahead := stampAsLeader(t, c, c.Nodes[0]); (ahead > time.Minute) != inFuture || ahead < -time.Second {
+				awaitSurvey()
+				if ahead := leadAndBump(t, c, c.Nodes[0]); (ahead > time.Minute) != inFuture || ahead < -time.Second {
 					t.Errorf("a bump is %v ahead of the right time", ahead)
 				}
 			})
@@ -125,13 +126,13 @@ func TestLeadersClockJumps(t *testing.T) {
 		})
 		c.Ready()
 		leader := c.Nodes[0]
-		stampAsLeader(t, c, leader)
+		leadAndBump(t, c, leader)
 		wrongBy.Store(int64(year))
 		for range 3 {
-			if ahead := stampAsLeader(t, c, leader); ahead.Abs() > time.Second {
+			if ahead := leadAndBump(t, c, leader); ahead.Abs() > time.Second {
 				t.Errorf("a bump is %v ahead of the right time", ahead)
 			}
-			settle()
+			awaitSurvey()
 		}
 		if ahead := leader.Status().ClockAhead; (ahead - year).Abs() > time.Second {
 			t.Errorf("the status says that the clock is %v ahead", ahead)
@@ -149,7 +150,7 @@ func TestWrongClockIsRemembered(t *testing.T) {
 			}
 		})
 		c.Ready()
-		settle()
+		awaitSurvey()
 		c.Crash(c.Nodes[1:]...)
 		<-time.After(time.Minute)
 		if ahead := c.Nodes[0].Status().ClockAhead; (ahead - year).Abs() > time.Second {
@@ -165,8 +166,8 @@ func TestFailureTolerance(t *testing.T) {
 		c := clustertest.New(t, 5, seeded)
 		c.Ready()
 		leader := c.Leader()
-		for stopped, follower := range without(c, leader)[:3] {
-			settle()
+		for stopped, follower := range nodesExcept(c, leader)[:3] {
+			awaitSurvey()
 			if s := leader.Status(); s.Voters != 5 || s.FailureTolerance != 2-stopped {
 				t.Errorf("with %d nodes down, %d of %d voters may fail", stopped, s.FailureTolerance, s.Voters)
 			}
@@ -211,8 +212,8 @@ func TestNewNodeWithWrongClock(t *testing.T) {
 		c.Ready()
 		n := c.Add()
 		c.Start(n)
-		mustAdd(t, c, c.Nodes[0], n, false)
-		if ahead := stampAsLeader(t, c, n); ahead > time.Minute {
+		mustAdd(t, c, c.Nodes[0], n, noReplace)
+		if ahead := leadAndBump(t, c, n); ahead > time.Minute {
 			t.Errorf("a bump is %v ahead of the right time", ahead)
 		}
 	})
@@ -226,13 +227,13 @@ func TestTimePassesBetweenDistantNodes(t *testing.T) {
 		c.Ready()
 		c.Crash(c.Nodes...)
 		for _, n := range c.Nodes {
-			for _, other := range without(c, n) {
+			for _, other := range nodesExcept(c, n) {
 				c.Net.Delay(n.ID, other.ID, func() time.Duration { return 140 * time.Millisecond })
 			}
 			c.Start(n)
 		}
 		<-time.After(time.Minute)
-		if ahead := stampAsLeader(t, c, c.Leader()); ahead.Abs() > time.Second {
+		if ahead := leadAndBump(t, c, c.Leader()); ahead.Abs() > time.Second {
 			t.Errorf("a bump is %v ahead of the right time", ahead)
 		}
 	})

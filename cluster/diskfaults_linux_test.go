@@ -90,7 +90,7 @@ func operations(t *testing.T, s scenario) map[powerloss.Kind]int {
 	for kind := powerloss.Write; kind <= powerloss.Rename; kind++ {
 		counts[kind] = -d.Count(kind)
 	}
-	d.mustLive(4, never)
+	d.mustRunBumps(4, noPowerLoss)
 	for kind := range counts {
 		counts[kind] += d.Count(kind)
 	}
@@ -153,7 +153,7 @@ func failOnce(t *testing.T, s scenario, f fault) (failed, stopped bool) {
 	d := mount(t, s)
 	d.Fail(f.kind, f.nth, f.errno, f.lasting)
 	d.life.StaysBroken = f.lasting
-	code, output := d.live(4, never)
+	code, output := d.runBumps(4, noPowerLoss)
 	d.life.StaysBroken = false
 	path := d.Failed()
 	d.Fail(f.kind, 0, 0, false)
@@ -166,13 +166,13 @@ func failOnce(t *testing.T, s scenario, f fault) (failed, stopped bool) {
 		}
 	}
 	rng := rand.New(rand.NewPCG(uint64(f.nth), uint64(f.kind)))
-	powerLoss := never
+	powerLoss := noPowerLoss
 	if rng.IntN(3) == 0 {
 		powerLoss = rng.IntN(10)
 	}
-	d.mustLive(2, powerLoss)
-	d.lose(rng, rng.IntN(2) == 0)
-	d.mustLive(2, never)
+	d.mustRunBumps(2, powerLoss)
+	d.losePower(rng, rng.IntN(2) == 0)
+	d.mustRunBumps(2, noPowerLoss)
 	return path != "", code != 0
 }
 
@@ -187,11 +187,13 @@ func TestPowerLostAtEverySync(t *testing.T) {
 			t.Run(fmt.Sprintf("sync %d, partly=%t", n, partly), func(t *testing.T) {
 				rng := rand.New(rand.NewPCG(uint64(n), 12))
 				d := mount(t, scenario{})
-				over = d.mustLive(6, n)
-				losses += d.lose(rng, partly)
-				d.mustLive(6, rng.IntN(n+5))
-				losses += d.lose(rng, partly)
-				d.mustLive(6, never)
+				// Each run tries six bumps, and fails the test if an acknowledged one is missing. The loop ends once the
+				// first run finishes before sync n.
+				over = d.mustRunBumps(6, n)
+				losses += d.losePower(rng, partly)
+				d.mustRunBumps(6, rng.IntN(n+5))
+				losses += d.losePower(rng, partly)
+				d.mustRunBumps(6, noPowerLoss)
 			})
 		}
 		if losses == 0 {
@@ -207,11 +209,11 @@ func TestLeaderLosesPower(t *testing.T) {
 	skipWithoutDisk(t)
 	d := mount(t, scenario{})
 	d.life.Voters = t.TempDir()
-	d.mustLive(1, never)
+	d.mustRunBumps(1, noPowerLoss)
 	rng := rand.New(rand.NewPCG(1, 2))
 	for sync := 30; sync < 42; sync++ { // the first syncs belong to the start and the election
-		d.mustLive(100, sync)
-		d.lose(rng, sync%3 == 0)
+		d.mustRunBumps(100, sync)     // makes up to 100 bumps, until the power fails at this sync
+		d.losePower(rng, sync%3 == 0) // every third time, some unsynced writes survive
 		survived := filepath.Join(t.TempDir(), "data")
 		if err := os.CopyFS(survived, os.DirFS(d.life.Data)); err != nil {
 			t.Fatal(err)
@@ -227,7 +229,7 @@ func TestLeaderLosesPower(t *testing.T) {
 	if d.seen.bumps == 1 {
 		t.Error("the power was always lost before the first bump")
 	}
-	d.mustLive(1, never)
+	d.mustRunBumps(1, noPowerLoss)
 }
 
 // TestSnapshotNameIsSynced starts a node after a process was killed that had renamed a snapshot,
@@ -240,8 +242,9 @@ func TestSnapshotNameIsSynced(t *testing.T) {
 	if err := errors.Join(os.Rename(name, name+".tmp"), syncAll(d.root), os.Rename(name+".tmp", name)); err != nil {
 		t.Fatal(err)
 	}
-	d.mustLive(0, never)
-	d.lose(nil, false)
+	// After a run without any bump, the name must survive the loss of everything that was not synced.
+	d.mustRunBumps(0, noPowerLoss)
+	d.losePower(nil, false)
 	if _, err := os.Stat(name); err != nil {
 		t.Error(err)
 	}
@@ -306,11 +309,11 @@ func syncAll(dir string) error {
 	})
 }
 
-const never = 1 << 30 // a life has fewer syncs
+const noPowerLoss = 1 << 30 // a life has fewer syncs
 
-// live runs the node until it has bumped so many times, or until the power is lost at the sync that
+// runBumps runs the node until it has bumped so many times, or until the power is lost at the sync that
 // comes after so many. The exit code is -1 if the power was lost.
-func (d *nodeDisk) live(bumps, powerLoss int) (code int, output string) {
+func (d *nodeDisk) runBumps(bumps, powerLoss int) (code int, output string) {
 	d.t.Helper()
 	l := d.life
 	l.Bumps, l.Index = bumps, d.seen.index
@@ -323,20 +326,20 @@ func (d *nodeDisk) live(bumps, powerLoss int) (code int, output string) {
 	return cmd.ProcessState.ExitCode(), output
 }
 
-// mustLive runs the node on a disk that works. It reports whether the node came to its end before
+// mustRunBumps runs the node on a disk that works. It reports whether the node came to its end before
 // the power was lost.
-func (d *nodeDisk) mustLive(bumps, powerLoss int) bool {
+func (d *nodeDisk) mustRunBumps(bumps, powerLoss int) bool {
 	d.t.Helper()
-	code, output := d.live(bumps, powerLoss)
-	if code > 0 || code < 0 && powerLoss == never {
+	code, output := d.runBumps(bumps, powerLoss)
+	if code > 0 || code < 0 && powerLoss == noPowerLoss {
 		d.t.Fatalf("the node ended with exit code %d and %q", code, output)
 	}
 	return code == 0
 }
 
-// lose loses the power. If partly, a random part of what was not synced survives. It returns how
+// losePower loses the power. If partly, a random part of what was not synced survives. It returns how
 // much is lost.
-func (d *nodeDisk) lose(rng *rand.Rand, partly bool) int {
+func (d *nodeDisk) losePower(rng *rand.Rand, partly bool) int {
 	d.t.Helper()
 	if !partly {
 		rng = nil

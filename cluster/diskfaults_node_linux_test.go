@@ -73,7 +73,7 @@ func (l life) run(t *testing.T) error {
 		defer leader.stop()
 		id = "n2"
 		go func() {
-			for t.Context().Err() == nil && leader.AddNode(t.Context(), id, id+":9000", false) != nil {
+			for t.Context().Err() == nil && leader.AddNode(t.Context(), id, id+":9000", noReplace) != nil {
 				<-time.After(5 * time.Millisecond)
 			}
 		}()

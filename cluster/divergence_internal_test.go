@@ -20,34 +20,36 @@ func TestCheckpoints(t *testing.T) {
 			t.Errorf("at %d is %x, %v", index, got[:2], ok)
 		}
 	}
-	wantAt(0, 0, false)
+	wantHashAt := func(index uint64, command int) { t.Helper(); wantAt(index, command, true) }
+	wantUnknownAt := func(index uint64) { t.Helper(); wantAt(index, 0, false) }
+	wantUnknownAt(0)
 	const entries = 2*keptCheckpoints + 7
 	for i := 1; i <= entries; i++ {
 		m.add(checkpoint{uint64(2 * i), hash(i)}) // what is not a command lies between
 		if i == 3 {
-			wantAt(1, 0, false)
-			wantAt(2, 1, true)
-			wantAt(5, 2, true) // as after the command below it
-			wantAt(6, 3, true)
-			wantAt(7, 0, false) // an entry that is not applied yet may be a command
+			wantUnknownAt(1)
+			wantHashAt(2, 1)
+			wantHashAt(5, 2) // as after the command below it
+			wantHashAt(6, 3)
+			wantUnknownAt(7) // an entry that is not applied yet may be a command
 		}
 	}
 	if k, ok := m.newest(); !ok || k.index != 2*entries || k.hash != hash(entries) {
 		t.Errorf("the newest is %v, %v", k, ok)
 	}
 	const oldest = keptCheckpoints + 1 // older ones were forgotten when the list was full
-	wantAt(2*oldest-1, 0, false)
-	wantAt(2*oldest, oldest, true)
-	wantAt(2*oldest+1, oldest, true)
-	wantAt(2*entries, entries, true)
+	wantUnknownAt(2*oldest - 1)
+	wantHashAt(2*oldest, oldest)
+	wantHashAt(2*oldest+1, oldest)
+	wantHashAt(2*entries, entries)
 
 	// A restart forgets all earlier checkpoints.
 	m.restart(checkpoint{40, hash(7)})
-	wantAt(2*entries, 0, false)
-	wantAt(40, 7, true)
+	wantUnknownAt(2 * entries)
+	wantHashAt(40, 7)
 	m.add(checkpoint{43, hash(8)})
-	wantAt(42, 7, true)
-	wantAt(43, 8, true)
+	wantHashAt(42, 7)
+	wantHashAt(43, 8)
 }
 
 // TestVerdict checks what a node concludes from the states of the other voters. A majority confirms or outvotes it.

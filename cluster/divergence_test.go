@@ -20,21 +20,21 @@ import (
 
 // How long it takes at most until a wrong node stops.
 const (
-	found = 4 * time.Second  // if a majority differs from it
-	tied  = 15 * time.Second // if only the leader does
+	stopsIfOutvoted = 4 * time.Second  // if a majority differs from it
+	stopsIfTied     = 15 * time.Second // if only the leader does
 )
 
-// wrongs makes single nodes apply something else than the log has, and keeps what the nodes log
+// corrupter makes single nodes apply something else than the log has, and keeps what the nodes log
 // about it.
-type wrongs struct {
+type corrupter struct {
 	mu      sync.Mutex
 	next    map[string]fsm.Scope // by node: the wrong scope of its next bump
 	differs atomic.Int64         // how often a node has logged that another one differs
 }
 
-func newWrongs() *wrongs { return &wrongs{next: make(map[string]fsm.Scope)} }
+func newCorrupter() *corrupter { return &corrupter{next: make(map[string]fsm.Scope)} }
 
-func (w *wrongs) configure(cfg *cluster.Config) {
+func (w *corrupter) configure(cfg *cluster.Config) {
 	seeded(cfg)
 	id, log := cfg.NodeID, hclog.NewInterceptLogger(&hclog.LoggerOptions{Level: hclog.Off})
 	log.RegisterSink(&sink{func(message string) {
@@ -56,9 +56,9 @@ func (w *wrongs) configure(cfg *cluster.Config) {
 	})
 }
 
-// plant makes nodes apply a wrong bump, each another one, right after they have compared their
+// applyWrongBump makes nodes apply a wrong bump, each another one, right after they have compared their
 // states.
-func (w *wrongs) plant(t *testing.T, c *clustertest.Cluster, wrong ...*clustertest.Node) {
+func (w *corrupter) applyWrongBump(t *testing.T, c *clustertest.Cluster, wrong ...*clustertest.Node) {
 	t.Helper()
 	for _, n := range c.Nodes {
 		c.Wait(n.ID+" finds nobody with its state", time.Minute, func() bool {
@@ -83,8 +83,8 @@ func (w *wrongs) plant(t *testing.T, c *clustertest.Cluster, wrong ...*clusterte
 	}
 }
 
-// goOn checks that the running nodes serve, agree, and continue to compare their states.
-func goOn(t *testing.T, c *clustertest.Cluster) {
+// wantHealthy checks that the running nodes serve, agree, and continue to compare their states.
+func wantHealthy(t *testing.T, c *clustertest.Cluster) {
 	t.Helper()
 	c.Ready()
 	<-time.After(time.Second) // for comparisons in flight when a node stopped
@@ -132,13 +132,13 @@ func wantDiverged(t *testing.T, c *clustertest.Cluster, n *clustertest.Node, lim
 	}
 }
 
-// TestDivergedNodeStops: one node of three is wrong, whatever its role. It stops, and returns with
-// an empty directory.
+// TestDivergedNodeStops checks that a node whose state differs from the majority stops, whatever its role. The others carry
+// on, and a voter can return with an empty directory.
 func TestDivergedNodeStops(t *testing.T) {
 	for _, role := range []cluster.Role{cluster.Leader, cluster.Follower, cluster.Nonvoter} {
 		t.Run(string(role), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWrongs()
+				w := newCorrupter()
 				c := clustertest.New(t, 3, w.configure)
 				c.Ready()
 				n := c.Leader()
@@ -148,34 +148,34 @@ func TestDivergedNodeStops(t *testing.T) {
 				case cluster.Nonvoter:
 					n = c.Add()
 					c.Start(n)
-					waitsFor(t, c, n, "tesd node add")
-					c.Crash(c.Follower(n)) // nobody is promoted
-					if err := c.Leader().Current().AddNode(t.Context(), n.ID, n.ID+":9000", false); err != nil {
+					awaitNotMember(t, c, n, "tesd node add")
+					c.Crash(followerExcept(c, n)) // nobody is promoted
+					if err := c.Leader().Current().AddNode(t.Context(), n.ID, n.ID+":9000", noReplace); err != nil {
 						t.Fatal(err)
 					}
 				}
 				c.Ready()
-				w.plant(t, c, n)
-				others := without(c, n)
+				w.applyWrongBump(t, c, n)
+				others := nodesExcept(c, n)
 				for i, m := range others {
 					if !m.Running() {
 						others = append(others[:i], others[i+1:]...)
 						break
 					}
 				}
-				wantDiverged(t, c, n, found, others...)
-				goOn(t, c)
+				wantDiverged(t, c, n, stopsIfOutvoted, others...)
+				wantHealthy(t, c)
 				if role != cluster.Nonvoter {
-					wantProblem(t, c.Leader(n), n, "its state differed")
+					wantProblem(t, leaderExcept(c, n), n, "its state differed")
 				}
 				n.Wipe()
 				c.Start(n)
-				waitsFor(t, c, n, "--replace")
+				awaitNotMember(t, c, n, "--replace")
 				if role == cluster.Nonvoter {
 					return
 				}
-				mustAdd(t, c, c.Leader(n), n, true)
-				goOn(t, c)
+				mustAdd(t, c, leaderExcept(c, n), n, withReplace)
+				wantHealthy(t, c)
 			})
 		})
 	}
@@ -187,21 +187,21 @@ func TestTwoThatDiffer(t *testing.T) {
 	for _, leads := range []bool{false, true} {
 		t.Run(fmt.Sprint("the leader is wrong ", leads), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWrongs()
+				w := newCorrupter()
 				c := clustertest.New(t, 3, w.configure)
 				c.Ready()
 				leader, f := c.Leader(), c.Follower()
-				c.Crash(c.Follower(f))
+				c.Crash(followerExcept(c, f))
 				wrong := f
 				if leads {
 					wrong = leader
 				}
-				w.plant(t, c, wrong)
-				if _, ended := c.Ended(f, found); ended {
+				w.applyWrongBump(t, c, wrong)
+				if _, ended := c.Ended(f, stopsIfOutvoted); ended {
 					t.Fatal("the follower did not wait for the third node")
 				}
-				wantDiverged(t, c, f, tied, leader)
-				if _, ended := c.Ended(leader, tied); ended {
+				wantDiverged(t, c, f, stopsIfTied, leader)
+				if _, ended := c.Ended(leader, stopsIfTied); ended {
 					t.Error("the leader stopped, too")
 				}
 				if status := leader.Status().Compared; status.Mismatches == 0 {
@@ -212,64 +212,65 @@ func TestTwoThatDiffer(t *testing.T) {
 	}
 }
 
-// TestThirdNodeDecides: two nodes of three differ, and the leader is the wrong one. The third node
-// returns in time.
+// TestThirdNodeDecides checks that a third node settles a dispute between the other two, if it returns in time. The leader
+// has the wrong state, so it stops, and the followers carry on.
 func TestThirdNodeDecides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWrongs()
+		w := newCorrupter()
 		c := clustertest.New(t, 3, w.configure)
 		c.Ready()
 		leader, f := c.Leader(), c.Follower()
-		third := c.Follower(f)
+		third := followerExcept(c, f)
 		c.Crash(third)
-		w.plant(t, c, leader)
+		w.applyWrongBump(t, c, leader)
 		c.Start(third)
-		wantDiverged(t, c, leader, tied)
-		goOn(t, c)
+		wantDiverged(t, c, leader, stopsIfTied)
+		wantHealthy(t, c)
 	})
 }
 
 // TestAllDiffer: three nodes have three states. The followers stop.
 func TestAllDiffer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWrongs()
+		w := newCorrupter()
 		c := clustertest.New(t, 3, w.configure)
 		c.Ready()
 		leader, f := c.Leader(), c.Follower()
-		g := c.Follower(f)
-		w.plant(t, c, f, g)
-		wantDiverged(t, c, f, tied, leader)
-		wantDiverged(t, c, g, tied, leader)
-		if _, ended := c.Ended(leader, tied); ended {
+		g := followerExcept(c, f)
+		w.applyWrongBump(t, c, f, g)
+		wantDiverged(t, c, f, stopsIfTied, leader)
+		wantDiverged(t, c, g, stopsIfTied, leader)
+		if _, ended := c.Ended(leader, stopsIfTied); ended {
 			t.Error("the leader stopped, too")
 		}
 	})
 }
 
-// TestAloneNobodyDiffers: a cluster of one node has nothing to compare.
+// TestAloneNobodyDiffers checks that the only node of a cluster compares nothing, and so keeps running even with a wrong
+// state.
 func TestAloneNobodyDiffers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWrongs()
+		w := newCorrupter()
 		c := clustertest.New(t, 1, w.configure)
 		c.Ready()
-		w.plant(t, c, c.Nodes[0])
+		w.applyWrongBump(t, c, c.Nodes[0])
 		if err, ended := c.Ended(c.Nodes[0], time.Minute); ended || c.Nodes[0].Status().Compared != (cluster.Comparison{}) {
 			t.Errorf("ended %v with %v, compared %+v", ended, err, c.Nodes[0].Status().Compared)
 		}
 	})
 }
 
-// TestRestartOfADivergedNode crashes a wrong node before it notices. If only its memory was wrong,
-// it is right after the restart. If its snapshot is wrong, it is not.
+// TestRestartOfADivergedNode checks that a restart repairs a wrong state that was only in memory. If the node has written
+// that state to a snapshot, it must stop after the restart.
 func TestRestartOfADivergedNode(t *testing.T) {
 	for _, snapshot := range []bool{false, true} {
 		t.Run(fmt.Sprint("with a snapshot ", snapshot), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWrongs()
+				w := newCorrupter()
 				c := clustertest.New(t, 3, w.configure)
 				c.Ready()
 				f := c.Follower()
-				w.plant(t, c, f)
+				w.applyWrongBump(t, c, f)
 				if snapshot {
 					if err := f.Current().Snapshot(); err != nil {
 						t.Fatal(err)
@@ -278,8 +279,8 @@ func TestRestartOfADivergedNode(t *testing.T) {
 				c.Crash(f)
 				c.Start(f)
 				if !snapshot {
-					goOn(t, c)
-				} else if err, ended := c.Ended(f, found); !ended || !errors.Is(err, cluster.ErrDiverged) {
+					wantHealthy(t, c)
+				} else if err, ended := c.Ended(f, stopsIfOutvoted); !ended || !errors.Is(err, cluster.ErrDiverged) {
 					t.Fatalf("ended %v, with %v", ended, err)
 				}
 			})
@@ -291,11 +292,11 @@ func TestRestartOfADivergedNode(t *testing.T) {
 // stop.
 func TestSnapshotHeals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWrongs()
+		w := newCorrupter()
 		c := clustertest.New(t, 3, w.configure)
 		c.Ready()
 		leader, f := c.Leader(), c.Follower()
-		w.plant(t, c, f)
+		w.applyWrongBump(t, c, f)
 		c.Net.Isolate(f.ID)
 		for i := range 10 {
 			mustBump(t, leader, "api:a", fmt.Sprint("meanwhile ", i))
@@ -306,7 +307,7 @@ func TestSnapshotHeals(t *testing.T) {
 		mustBump(t, leader, "api:a", "after")
 		c.Net.Rejoin(f.ID)
 		c.Wait("it is not given the state", time.Second, func() bool { return f.View().Index() == leader.View().Index() })
-		goOn(t, c)
+		wantHealthy(t, c)
 		if w.differs.Load() != 0 {
 			t.Error("a state that is gone was found to differ")
 		}
@@ -317,13 +318,13 @@ func TestSnapshotHeals(t *testing.T) {
 // while it waits for the hashes of the others.
 func TestSnapshotHealsWhileItAsks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWrongs()
+		w := newCorrupter()
 		c := clustertest.New(t, 3, w.configure)
 		c.Ready()
 		leader, f := c.Leader(), c.Follower()
-		g := c.Follower(f)
-		w.plant(t, c, f)
-		<-time.After(1800 * time.Millisecond) // it asks in 200 ms
+		g := followerExcept(c, f)
+		w.applyWrongBump(t, c, f)
+		<-time.After(1800 * time.Millisecond) // it has just compared its state, and does so every 2 s, so it asks in 200 ms
 
 		// Hold back the answers, and let the leader take a snapshot.
 		c.Net.Cut(leader.ID, f.ID)
@@ -344,7 +345,7 @@ func TestSnapshotHealsWhileItAsks(t *testing.T) {
 		c.Net.Heal(leader.ID, f.ID)
 		c.Wait("it is not given the state", 300*time.Millisecond, func() bool { return f.View().Index() == leader.View().Index() })
 		c.Net.Heal(g.ID, f.ID)
-		goOn(t, c)
+		wantHealthy(t, c)
 		if is := f.Status().Compared; is.Mismatches != 0 {
 			t.Errorf("it has compared what it was: %+v", is)
 		}
@@ -357,11 +358,11 @@ func TestOperationsAreNoDivergence(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWrongs()
+		w := newCorrupter()
 		c := clustertest.New(t, 3, w.configure)
 		c.Ready()
 		old := backup(t, c.Agree())
-		goOn(t, c)
+		wantHealthy(t, c)
 
 		// Restart each node.
 		for _, n := range c.Nodes {
@@ -369,38 +370,38 @@ func TestOperationsAreNoDivergence(t *testing.T) {
 				t.Fatal(err)
 			}
 			c.Start(n)
-			goOn(t, c)
+			wantHealthy(t, c)
 		}
 
 		// Let a follower catch up by a snapshot, and lead.
 		f := c.Follower()
 		c.Net.Isolate(f.ID) // as if it were paused
 		for i := range 2 {
-			mustBump(t, c.Leader(f), "api:a", fmt.Sprint("meanwhile ", i))
-			if err := c.Leader(f).Current().Snapshot(); err != nil {
+			mustBump(t, leaderExcept(c, f), "api:a", fmt.Sprint("meanwhile ", i))
+			if err := leaderExcept(c, f).Current().Snapshot(); err != nil {
 				t.Fatal(err)
 			}
 		}
 		<-time.After(time.Minute)
 		c.Net.Rejoin(f.ID) // and is given a snapshot
-		goOn(t, c)
+		wantHealthy(t, c)
 		if err := f.Current().TransferLeadership(t.Context(), f.ID); err != nil {
 			t.Fatal(err)
 		}
-		goOn(t, c)
+		wantHealthy(t, c)
 
 		// Add a node, and remove one.
 		more := c.Add()
 		c.Start(more)
-		mustAdd(t, c, f, more, false)
-		goOn(t, c)
+		mustAdd(t, c, f, more, noReplace)
+		wantHealthy(t, c)
 		if err := f.Current().RemoveNode(t.Context(), f.ID); err != nil {
 			t.Fatal(err)
 		}
 		if err := c.Stop(f); err != nil {
 			t.Fatal(err)
 		}
-		goOn(t, c)
+		wantHealthy(t, c)
 
 		// Restore an old backup.
 		for _, n := range c.Nodes {
@@ -408,31 +409,32 @@ func TestOperationsAreNoDivergence(t *testing.T) {
 		}
 		mustRestore(t, f, threePeers(), old)
 		c.Start(f)
-		for _, n := range without(c, f, more) {
+		for _, n := range nodesExcept(c, f, more) {
 			n.Wipe()
 			c.Start(n)
 		}
 		c.Wait("the cluster is not complete", time.Minute, func() bool { return voters(t, f) == 3 })
-		goOn(t, c)
+		wantHealthy(t, c)
 		if w.differs.Load() > 0 {
 			t.Errorf("%d states were found to differ", w.differs.Load())
 		}
 	})
 }
 
-// TestFaultsAreNoDivergence: no node stops because of faults of links, nodes and operators.
+// TestFaultsAreNoDivergence checks that 20 seconds of random network faults, crashes, hung disks and membership changes
+// under load never make a node report a different state, or stop.
 func TestFaultsAreNoDivergence(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	for seed := range uint64(2) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { sufferRightly(t, seed) })
+			synctest.Test(t, func(t *testing.T) { wantNoDivergenceUnderFaults(t, seed) })
 		})
 	}
 }
 
-func sufferRightly(t *testing.T, seed uint64) {
-	w, byID := newWrongs(), make(map[string]*disk)
+func wantNoDivergenceUnderFaults(t *testing.T, seed uint64) {
+	w, byID := newCorrupter(), make(map[string]*disk)
 	withDisk := disks(byID)
 	c := clustertest.Prepare(t, 3, func(cfg *cluster.Config) {
 		w.configure(cfg)
@@ -444,7 +446,7 @@ func sufferRightly(t *testing.T, seed uint64) {
 		c.Start(n)
 	}
 	c.Wait("there is no cluster", time.Minute, func() bool { return c.Leader().View().Founded() })
-	mustAdd(t, c, c.Leader(), more, false)
+	mustAdd(t, c, c.Leader(), more, noReplace)
 	s := &faultInjector{t: t, c: c, disks: byID, end: time.Now().Add(20 * time.Second)}
 	s.everywhere(rand.New(rand.NewPCG(seed, 300)))
 	stop := newLedger().load(t, c, 1)

@@ -22,8 +22,8 @@ func handOver(t *testing.T, c *clustertest.Cluster, to *clustertest.Node) {
 	c.Ready()
 }
 
-// fillPool delays the heartbeats to a follower for a moment, so that the leader opens all the connections that it may keep.
-func fillPool(c *clustertest.Cluster, leader, follower *clustertest.Node) {
+// fillConnectionPool delays the heartbeats to a follower for a moment, so that the leader opens all the connections that it may keep.
+func fillConnectionPool(c *clustertest.Cluster, leader, follower *clustertest.Node) {
 	c.Net.Cut(leader.ID, follower.ID)
 	<-time.After(450 * time.Millisecond)
 	c.Net.Heal(leader.ID, follower.ID)
@@ -44,11 +44,11 @@ func TestFailoverAfterARestart(t *testing.T) {
 		var pauses []time.Duration
 		for range 101 {
 			synctest.Test(t, func(t *testing.T) {
-				c, former := distant(t)
+				c, former := clusterWith10msRoundTrip(t)
 				leader := c.Follower()
-				third := c.Follower(leader)
+				third := followerExcept(c, leader)
 				if test.fullPool {
-					fillPool(c, former, third)
+					fillConnectionPool(c, former, third)
 				}
 				<-time.After(time.Second)
 				handOver(t, c, leader)
@@ -80,10 +80,10 @@ func TestFailoverAfterARestart(t *testing.T) {
 // both restarted since it led.
 func TestTransferAfterRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, former := distant(t)
-		peers := without(c, former)
+		c, former := clusterWith10msRoundTrip(t)
+		peers := nodesExcept(c, former)
 		for _, peer := range peers {
-			fillPool(c, former, peer)
+			fillConnectionPool(c, former, peer)
 		}
 		for i, peer := range peers {
 			handOver(t, c, peers[1-i])
@@ -107,7 +107,7 @@ func TestStopBesideADeadVoter(t *testing.T) {
 		c := clustertest.New(t, 5, seeded)
 		c.Ready()
 		leader, dead := c.Leader(), c.Follower()
-		other := c.Follower(dead)
+		other := followerExcept(c, dead)
 		<-time.After(time.Second)
 		c.Net.Isolate(dead.ID)
 		<-time.After(time.Second)
@@ -127,13 +127,13 @@ func TestCrashDuringAVote(t *testing.T) {
 		t.Run(fmt.Sprint("write ", write), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var g clustertest.Gate
-				c := clustertest.New(t, 3, behind(&g))
+				c := clustertest.New(t, 3, behindGate(&g))
 				c.Ready()
 				stale := c.Follower()
 				handOver(t, c, stale)
 				<-time.After(time.Second)
 				leader := c.Follower()
-				voter := c.Follower(leader)
+				voter := followerExcept(c, leader)
 				release := g.HoldFirst(voter, clustertest.Request.IsVote)
 				defer release()
 				handOver(t, c, leader) // the last vote of voter is still for stale
@@ -141,7 +141,7 @@ func TestCrashDuringAVote(t *testing.T) {
 
 				c.Net.Cut(leader.ID, stale.ID)
 				mustBump(t, leader, "api:a", "")
-				voter.Disk.FailAt(write, false, syscall.EIO)
+				voter.Disk.FailAt(write, writeIsLost, syscall.EIO)
 				if err := leader.Current().Campaign(); err != nil {
 					t.Fatal(err)
 				}

@@ -76,7 +76,7 @@ func TestIsolatedLeader(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
 		c.Ready()
 		old := c.Leader()
-		mustBump(t, old, "api:a", "before")
+		mustBump(t, old, "api:a", "before") // to 1.0.1
 		c.Net.Isolate(old.ID)
 
 		// A write under way when the leader was cut off: its outcome cannot be known.
@@ -93,7 +93,7 @@ func TestIsolatedLeader(t *testing.T) {
 		if _, err := old.Read(t.Context(), cluster.ReadOptions{}); !errors.Is(err, cluster.ErrNoLeader) {
 			t.Errorf("a linearizable read there: %v, want that there is no leader", err)
 		}
-		if took := time.Since(began); took < 2*time.Second || took > 4*time.Second {
+		if took := time.Since(began); took < 2*time.Second || took > 4*time.Second { // Timing.LeaderWait is 2 s by default
 			t.Errorf("the read waited %v for a leader, want about 2 s", took)
 		}
 		view, err := old.Read(t.Context(), cluster.ReadOptions{Mode: cluster.Stale})
@@ -105,7 +105,7 @@ func TestIsolatedLeader(t *testing.T) {
 		}
 
 		// The others elect a leader, and the old one catches up when it returns.
-		next := c.Leader(old)
+		next := leaderExcept(c, old)
 		mustBump(t, next, "api:a", "meanwhile")
 		c.Net.Rejoin(old.ID)
 		c.Ready()
@@ -138,7 +138,7 @@ func TestIsolatedFollower(t *testing.T) {
 		if took := time.Since(began); took > 10*time.Second {
 			t.Errorf("it took %v to fail", took)
 		}
-		mustBump(t, c.Leader(f), "api:a", "meanwhile")
+		mustBump(t, leaderExcept(c, f), "api:a", "meanwhile")
 		c.Net.Rejoin(f.ID)
 		c.Ready()
 		c.Agree()

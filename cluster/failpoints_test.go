@@ -21,8 +21,8 @@ type lives struct {
 	acked int // bumps that were acknowledged
 }
 
-// act starts the node, bumps, takes a snapshot and bumps again. If the node ends, act returns why.
-func (l *lives) act() error {
+// startAndWrite starts the node, bumps, takes a snapshot and bumps again. If the node ends, it returns why.
+func (l *lives) startAndWrite() error {
 	if err := l.TryStart(l.n); err != nil {
 		return err
 	}
@@ -61,7 +61,8 @@ func TestEveryWriteFails(t *testing.T) {
 				l := &lives{Cluster: c, t: t, n: c.Nodes[0]}
 				l.n.Disk.FailAt(n, landed, syscall.EIO)
 				what := ""
-				if err := l.act(); err != nil {
+				// The loop ends with the first run that needs fewer than n writes, for which Disk.Failed returns "".
+				if err := l.startAndWrite(); err != nil {
 					what = l.n.Disk.Failed()
 					if !errors.Is(err, cluster.ErrDiskFailed) || !errors.Is(err, syscall.EIO) {
 						t.Errorf("write %d, of the %s: the node ended with %v", n, what, err)
@@ -71,8 +72,8 @@ func TestEveryWriteFails(t *testing.T) {
 				}
 				seen[what]++
 				hit = what != ""
-				l.n.Disk.FailAt(0, false, nil)
-				if err := l.again(); err != nil {
+				l.n.Disk.FailAt(0, false, nil) // no further write fails
+				if err := l.restartAndVerify(); err != nil {
 					t.Errorf("after write %d, of the %s, failed, the node does not start: %v", n, what, err)
 				}
 			})
@@ -88,11 +89,11 @@ func TestEveryWriteFails(t *testing.T) {
 	}
 }
 
-// again restarts the node, and checks that all that was acknowledged is there.
-func (l *lives) again() error {
+// restartAndVerify restarts the node, and checks that all that was acknowledged is there.
+func (l *lives) restartAndVerify() error {
 	l.Stop(l.n)
 	acked := l.acked
-	if err := l.act(); err != nil {
+	if err := l.startAndWrite(); err != nil {
 		return err
 	}
 	if got, want := versionIn(l.t, l.n.View(), "api:a"), fmt.Sprintf("1.0.%d", l.acked); got != want || l.acked < acked+3 {
@@ -117,14 +118,14 @@ func TestEveryWriteOfARestoreFails(t *testing.T) {
 			node := c.Nodes[0]
 			node.Wipe()
 			disk := node.Disk
-			disk.FailAt(n, false, syscall.EIO)
+			disk.FailAt(n, writeIsLost, syscall.EIO)
 			storage := &cluster.Storage{Log: node.Log, Stable: node.Stable, Snapshots: node.Snapshots}
 			_, err := cluster.Restore(storage, "n1", []cluster.Peer{{ID: "n1", Address: "n1:9000"}}, bytes.NewReader(backup.Bytes()))
 			if disk.Failed() == "" {
 				if err != nil {
 					t.Fatal(err)
 				}
-				disk.FailAt(0, false, nil)
+				disk.FailAt(0, false, nil) // no further write fails
 				break
 			}
 			writes++

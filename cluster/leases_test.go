@@ -42,8 +42,8 @@ func (l *leased) send(op fsm.Op) fsm.Result {
 	return result
 }
 
-// after waits, and checks the state of the release and how many transactions have followed its reserve.
-func (l *leased) after(d time.Duration, want fsm.ReservationState, transactions uint64) {
+// wantAfter waits, and checks the state of the release and how many transactions have followed its reserve.
+func (l *leased) wantAfter(d time.Duration, want fsm.ReservationState, transactions uint64) {
 	l.t.Helper()
 	<-time.After(d)
 	r, _ := l.Agree().Registry(clustertest.Registry)
@@ -56,12 +56,12 @@ func (l *leased) after(d time.Duration, want fsm.ReservationState, transactions 
 // without freeing its version.
 func TestLeaseExpiresWithoutRenewals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startLeased(t)
+		l := startLeased(t) // reserves api:a 1.0.1
 		for range 3 {
-			l.after(testLease-time.Second, fsm.Open, 0)
+			l.wantAfter(testLease-time.Second, fsm.Open, 0) // a renewal adds no transaction
 			l.send(fsm.Renew{Reservation: l.number, Run: "run"})
 		}
-		l.after(testLease+time.Second, fsm.Abandoned, 1)
+		l.wantAfter(testLease+time.Second, fsm.Abandoned, 1) // the expiry adds one
 		if next := l.send(fsm.Bump{Scope: fsm.Patch, EntityID: "api:a"}).Entities[0].CurrentVersion; next != "1.0.2" {
 			t.Errorf("the next version is %s, want the one after that of the release", next)
 		}
@@ -75,9 +75,9 @@ func TestClockJumpExpiresNoLease(t *testing.T) {
 		l := startLeased(t)
 		l.ahead.Store(int64(365 * 24 * time.Hour))
 		l.send(fsm.Bump{Scope: fsm.Patch, EntityID: "api:a"})
-		l.after(time.Second, fsm.Open, 1)
+		l.wantAfter(time.Second, fsm.Open, 1) // one transaction since the reservation: the bump
 		l.ahead.Store(0)
-		l.after(testLease, fsm.Abandoned, 2)
+		l.wantAfter(testLease, fsm.Abandoned, 2) // the expiry is the second
 	})
 }
 
@@ -86,15 +86,15 @@ func TestClockJumpExpiresNoLease(t *testing.T) {
 func TestOutageExpiresNoLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := startLeased(t)
-		l.after(testLease-400*time.Millisecond, fsm.Open, 0)
-		followers := without(l.Cluster, l.Leader())
+		l.wantAfter(testLease-400*time.Millisecond, fsm.Open, 0) // no transaction since the reservation
+		followers := nodesExcept(l.Cluster, l.Leader())
 		l.Crash(followers...)
 		<-time.After(2 * testLease)
 		for _, n := range followers {
 			l.Start(n)
 		}
 		l.Ready()
-		l.after(testLease-time.Second, fsm.Open, 0)
-		l.after(testLease, fsm.Abandoned, 1)
+		l.wantAfter(testLease-time.Second, fsm.Open, 0)
+		l.wantAfter(testLease, fsm.Abandoned, 1) // the expiry is a transaction
 	})
 }

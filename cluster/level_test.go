@@ -17,18 +17,18 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// releases says which nodes of a cluster run the first release. The others run this build.
-type releases map[string]bool
+// nodesAtLevel1 says which nodes of a cluster run the first release. The others run this build.
+type nodesAtLevel1 map[string]bool
 
-func (old releases) configure(cfg *cluster.Config) {
+func (old nodesAtLevel1) configure(cfg *cluster.Config) {
 	seeded(cfg)
 	if old[cfg.NodeID] {
 		cfg.MaxLevel = 1
 	}
 }
 
-// newCommand stands for any command that needs the newest level. It changes nothing at that level.
-func newCommand() fsm.Command { return clustertest.Command(fsm.Upgrade{Level: fsm.MaxLevel}) }
+// newestLevelCommand stands for any command that needs the newest level. It changes nothing at that level.
+func newestLevelCommand() fsm.Command { return clustertest.Command(fsm.Upgrade{Level: fsm.MaxLevel}) }
 
 func atLevel(c *clustertest.Cluster, level uint64) bool {
 	for _, n := range c.Nodes {
@@ -54,7 +54,7 @@ func TestNewClusterHasNewestLevel(t *testing.T) {
 // is refused with the name of an old node.
 func TestRollingUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		old := releases{"n1": true, "n2": true, "n3": true}
+		old := nodesAtLevel1{"n1": true, "n2": true, "n3": true}
 		c := clustertest.New(t, 3, old.configure)
 		c.Ready()
 		first := mustBump(t, c.Nodes[0], "api:a", "key")
@@ -71,15 +71,15 @@ func TestRollingUpgrade(t *testing.T) {
 				t.Fatalf("the level rose while only %d nodes were upgraded", i+1)
 			}
 			_, planned := n.Read(t.Context(), cluster.ReadOptions{Level: fsm.MaxLevel})
-			wantMembershipError(t, planned, cluster.ErrNotReady, "node n3 (n3:9000) runs an older release")
-			_, err := n.Propose(t.Context(), newCommand())
-			wantMembershipError(t, err, cluster.ErrNotReady, "node n3 (n3:9000) runs an older release")
+			wantError(t, planned, cluster.ErrNotReady, "node n3 (n3:9000) runs an older release")
+			_, err := n.Propose(t.Context(), newestLevelCommand())
+			wantError(t, err, cluster.ErrNotReady, "node n3 (n3:9000) runs an older release")
 			if named := strings.Contains(err.Error(), n.ID+" "); named {
 				t.Errorf("the error names a node that was upgraded: %v", err)
 			}
 		}
 		for _, n := range c.Nodes { // at once: the command waits for the new level
-			if result, err := n.Propose(t.Context(), newCommand()); err != nil || result.Refusal != nil {
+			if result, err := n.Propose(t.Context(), newestLevelCommand()); err != nil || result.Refusal != nil {
 				t.Errorf("through %s: %v, %v", n.ID, err, result.Refusal)
 			}
 		}
@@ -96,13 +96,13 @@ func TestRollingUpgrade(t *testing.T) {
 // removed.
 func TestSilentMemberIsNotUpgraded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		old := releases{"n3": true}
+		old := nodesAtLevel1{"n3": true}
 		c := clustertest.New(t, 3, old.configure)
 		c.Ready()
 		down := c.Nodes[2]
 		c.Crash(down)
-		_, err := c.Leader().Propose(t.Context(), newCommand())
-		wantMembershipError(t, err, cluster.ErrNotReady, "node n3 (n3:9000) does not answer")
+		_, err := c.Leader().Propose(t.Context(), newestLevelCommand())
+		wantError(t, err, cluster.ErrNotReady, "node n3 (n3:9000) does not answer")
 		<-time.After(time.Minute)
 		if !atLevel(c, 1) {
 			t.Fatal("the level rose without n3")
@@ -119,14 +119,14 @@ func TestSilentMemberIsNotUpgraded(t *testing.T) {
 // the newest level stands for the import.
 func TestSeedNeedsNewLevel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		old := releases{"n3": true}
+		old := nodesAtLevel1{"n3": true}
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
 			old.configure(cfg)
 			cfg.Seed = func() (fsm.Migrate, error) { return fsm.Migrate{}, errors.New("not yet") }
 		})
-		seed := func() error { return c.Leader().Current().ApplyOwn(newCommand().Op) }
+		seed := func() error { return c.Leader().Current().ApplyOwn(newestLevelCommand().Op) }
 		c.Wait("the cluster is not founded", time.Minute, func() bool { return c.Leader().View().Founded() })
-		wantMembershipError(t, seed(), cluster.ErrNotReady, "node n3 (n3:9000) runs an older release")
+		wantError(t, seed(), cluster.ErrNotReady, "node n3 (n3:9000) runs an older release")
 		last := c.Nodes[2]
 		delete(old, last.ID)
 		c.Stop(last)
@@ -142,30 +142,30 @@ func TestSeedNeedsNewLevel(t *testing.T) {
 // asked, even a leader that was just elected.
 func TestOldNodeIsNotAdded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		old := releases{"n4": true}
+		old := nodesAtLevel1{"n4": true}
 		c := clustertest.New(t, 3, old.configure)
 		c.Ready()
 		n := c.Add()
 		c.Start(n)
 		add := func(by *clustertest.Node) error {
-			return by.Current().AddNode(t.Context(), n.ID, n.ID+":9000", false)
+			return by.Current().AddNode(t.Context(), n.ID, n.ID+":9000", noReplace)
 		}
 		for _, by := range c.Nodes[:3] {
-			wantMembershipError(t, add(by), cluster.ErrMembership, "node n4 runs a release that cannot read the state of this cluster")
+			wantError(t, add(by), cluster.ErrMembership, "node n4 runs a release that cannot read the state of this cluster")
 		}
-		before := c.Leader(n)
+		before := leaderExcept(c, n)
 		c.Crash(before)
-		wantMembershipError(t, add(c.Leader(n, before)), cluster.ErrMembership, "upgrade it first")
+		wantError(t, add(leaderExcept(c, n, before)), cluster.ErrMembership, "upgrade it first")
 		c.Start(before)
 		c.Stop(n)
 		delete(old, n.ID)
 		c.Start(n)
-		mustAdd(t, c, before, n, false)
+		mustAdd(t, c, before, n, noReplace)
 	})
 }
 
-// slow delays everything that the nodes send each other.
-func slow(c *clustertest.Cluster, nodes []*clustertest.Node, delay time.Duration) {
+// delayLinks delays everything that the nodes send each other.
+func delayLinks(c *clustertest.Cluster, nodes []*clustertest.Node, delay time.Duration) {
 	for _, from := range nodes {
 		for _, to := range nodes {
 			c.Net.Delay(from.ID, to.ID, func() time.Duration { return delay })
@@ -181,17 +181,17 @@ func TestUpgradeWhileOldNodeJoins(t *testing.T) {
 	risen, joined := 0, 0
 	for i := range 40 {
 		synctest.Test(t, func(t *testing.T) {
-			old := releases{"n3": true, "n4": true}
+			old := nodesAtLevel1{"n3": true, "n4": true}
 			c := clustertest.New(t, 3, old.configure)
 			c.Ready()
 			joiner := c.Add()
 			c.Start(joiner)
-			slow(c, c.Nodes, 20*time.Millisecond)
+			delayLinks(c, c.Nodes, 20*time.Millisecond)
 			last := c.Nodes[2]
 			delete(old, last.ID)
 			c.Stop(last)
 			c.Start(last)
-			leader, by := c.Leader(joiner), c.Follower(joiner)
+			leader, by := leaderExcept(c, joiner), followerExcept(c, joiner)
 			<-time.After(time.Duration(i) * 20 * time.Millisecond)
 			crashed := make(chan struct{})
 			if i%2 == 0 {
@@ -201,7 +201,7 @@ func TestUpgradeWhileOldNodeJoins(t *testing.T) {
 			}
 			err := cluster.ErrNotReady
 			for err != nil && !errors.Is(err, cluster.ErrMembership) {
-				err = by.Current().AddNode(t.Context(), joiner.ID, joiner.ID+":9000", false)
+				err = by.Current().AddNode(t.Context(), joiner.ID, joiner.ID+":9000", noReplace)
 			}
 			<-crashed
 			if !leader.Running() {
@@ -230,7 +230,7 @@ func TestUpgradeWhileOldNodeJoins(t *testing.T) {
 // soon as a new leader is elected.
 func TestNewLeaderAppliesTheUpgradeFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		old := releases{"n3": true, "n4": true}
+		old := nodesAtLevel1{"n3": true, "n4": true}
 		c := clustertest.New(t, 3, old.configure)
 		c.Ready()
 		members := c.Nodes[:3]
@@ -239,14 +239,14 @@ func TestNewLeaderAppliesTheUpgradeFirst(t *testing.T) {
 		c.Stop(last)
 		leader, by := c.Leader(), c.Follower()
 		// One follower gets the upgrade before the other can acknowledge it.
-		slow(c, members, 20*time.Millisecond)
-		slow(c, []*clustertest.Node{leader, by}, 2*time.Millisecond)
+		delayLinks(c, members, 20*time.Millisecond)
+		delayLinks(c, []*clustertest.Node{leader, by}, 2*time.Millisecond)
 		joiner := c.Add()
 		c.Start(joiner)
 		c.Start(last)
 		c.Wait("the level does not rise", 10*time.Second, by.Current().HasUpgradeInLog)
 		c.Crash(leader)
-		slow(c, members, 100*time.Millisecond) // the next leader needs longer to learn what is committed
+		delayLinks(c, members, 100*time.Millisecond) // the next leader needs longer to learn what is committed
 		if level := by.View().Level(); level != 1 {
 			t.Fatalf("the follower is at level %d already", level)
 		}
@@ -258,9 +258,9 @@ func TestNewLeaderAppliesTheUpgradeFirst(t *testing.T) {
 			asked.Go(func() {
 				err := cluster.ErrNoLeader
 				for err != nil && !errors.Is(err, cluster.ErrMembership) {
-					err = n.Current().AddNode(t.Context(), joiner.ID, joiner.ID+":9000", false)
+					err = n.Current().AddNode(t.Context(), joiner.ID, joiner.ID+":9000", noReplace)
 				}
-				wantMembershipError(t, err, cluster.ErrMembership, "upgrade it first")
+				wantError(t, err, cluster.ErrMembership, "upgrade it first")
 			})
 		}
 		asked.Wait()
@@ -271,7 +271,7 @@ func TestNewLeaderAppliesTheUpgradeFirst(t *testing.T) {
 // replaying its log.
 func TestRestartBeforeTheUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		old := releases{"n3": true}
+		old := nodesAtLevel1{"n3": true}
 		c := clustertest.New(t, 3, old.configure)
 		c.Ready()
 		mustBump(t, c.Nodes[0], "api:a", "key")
@@ -331,6 +331,7 @@ func TestUpgradeInSteps(t *testing.T) {
 		level := uint64(fsm.LedgerLevel - 1)
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) { seeded(cfg); cfg.MaxLevel = level })
 		c.Ready()
+		// Each bump of global:main cascades to api:a.
 		const batches, size = 100, 100
 		batch := fsm.Batch{Requests: slices.Repeat([]fsm.Bump{patch("global:main").Op.(fsm.Bump)}, size)}
 		for range batches {
@@ -342,7 +343,7 @@ func TestUpgradeInSteps(t *testing.T) {
 		// Restart all nodes with the newest level, and keep bumping until they reach it.
 		level = fsm.MaxLevel
 		c.Crash(c.Nodes...)
-		slow(c, c.Nodes, 20*time.Millisecond)
+		delayLinks(c, c.Nodes, 20*time.Millisecond)
 		for _, n := range c.Nodes {
 			c.Start(n)
 		}

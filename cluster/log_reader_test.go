@@ -48,7 +48,7 @@ func TestReadLogWithoutQuorum(t *testing.T) {
 			if _, err := n.Current().ReadLog(t.Context(), foreign); !errors.Is(err, cluster.ErrNoLeader) {
 				t.Errorf("without a quorum, %+v returned %v", foreign, err)
 			}
-			if _, err := c.Leader(n).Current().ReadLog(t.Context(), foreign); !errors.Is(err, cluster.ErrOtherHistory) {
+			if _, err := leaderExcept(c, n).Current().ReadLog(t.Context(), foreign); !errors.Is(err, cluster.ErrOtherHistory) {
 				t.Errorf("with a quorum, %+v returned %v", foreign, err)
 			}
 		}

@@ -32,8 +32,8 @@ func mustAdd(t *testing.T, c *clustertest.Cluster, by, n *clustertest.Node, repl
 	})
 }
 
-// wantMembershipError checks the error of a change that was refused.
-func wantMembershipError(t *testing.T, err, sentinel error, text string) {
+// wantError checks that err wraps sentinel and contains text.
+func wantError(t *testing.T, err, sentinel error, text string) {
 	t.Helper()
 	if !errors.Is(err, sentinel) || !strings.Contains(err.Error(), text) {
 		t.Errorf("error is %v, want %q with %q", err, sentinel, text)
@@ -50,18 +50,18 @@ func TestNodesJoin(t *testing.T) {
 		for range 2 {
 			n := c.Add()
 			c.Start(n)
-			waitsFor(t, c, n, "tesd node add "+n.ID+"="+n.ID+":9000")
+			awaitNotMember(t, c, n, "tesd node add "+n.ID+"="+n.ID+":9000")
 			if check, _ := n.Check(); strings.Contains(check.Detail, "--replace") {
 				t.Errorf("a new node replaces nobody: %s", check.Detail)
 			}
-			if err := c.Follower(n).Current().AddNode(t.Context(), n.ID, n.ID+":9000", false); err != nil {
+			if err := followerExcept(c, n).Current().AddNode(t.Context(), n.ID, n.ID+":9000", noReplace); err != nil {
 				t.Fatal(err)
 			}
 			c.Ready() // as a non-voter, too
 			if _, err := n.Read(t.Context(), cluster.ReadOptions{}); err != nil {
 				t.Errorf("a non-voter's linearizable read: %v", err)
 			}
-			mustAdd(t, c, n, n, false) // to repeat changes nothing
+			mustAdd(t, c, n, n, noReplace) // to repeat changes nothing
 			mustBump(t, n, "api:a", "through "+n.ID)
 		}
 		c.Agree()
@@ -102,7 +102,7 @@ func TestJoinBySnapshot(t *testing.T) {
 		}
 		n := c.Add()
 		c.Start(n)
-		mustAdd(t, c, leader, n, false)
+		mustAdd(t, c, leader, n, noReplace)
 		c.Ready()
 		if got, want := versionIn(t, c.Agree(), "api:a"), versionIn(t, n.View(), "api:a"); got != want {
 			t.Errorf("the new node has %s, want %s", got, want)
@@ -116,26 +116,26 @@ func TestLostDiskIsReplaced(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
 		c.Ready()
 		lost := c.Follower()
-		by := c.Follower(lost)
+		by := followerExcept(c, lost)
 		mustBump(t, lost, "api:a", "before")
 
 		// A healthy member cannot be replaced.
-		err := by.Current().AddNode(t.Context(), lost.ID, lost.ID+":9000", true)
-		wantMembershipError(t, err, cluster.ErrMembership, "nothing to replace")
+		err := by.Current().AddNode(t.Context(), lost.ID, lost.ID+":9000", withReplace)
+		wantError(t, err, cluster.ErrMembership, "nothing to replace")
 
 		// Without its disk, the node and the cluster both name the command that helps.
 		c.Crash(lost)
 		lost.Wipe()
 		c.Start(lost)
-		waitsFor(t, c, lost, "--replace")
+		awaitNotMember(t, c, lost, "--replace")
 		wantProblem(t, by, lost, "tesd node add "+lost.ID+"="+lost.ID+":9000 --replace")
-		wantMembershipError(t, by.Current().AddNode(t.Context(), lost.ID, lost.ID+":9000", false), cluster.ErrMembership, "--replace")
-		mustAdd(t, c, by, lost, true)
+		wantError(t, by.Current().AddNode(t.Context(), lost.ID, lost.ID+":9000", noReplace), cluster.ErrMembership, "--replace")
+		mustAdd(t, c, by, lost, withReplace)
 		c.Ready()
 		if got := len(by.Current().Members(t.Context())); got != 3 {
 			t.Errorf("the cluster has %d members, want 3", got)
 		}
-		c.Crash(c.Leader(lost, by)) // a majority needs the one that is back
+		c.Crash(leaderExcept(c, lost, by)) // a majority needs the one that is back
 		mustBump(t, lost, "api:a", "after")
 		c.Agree()
 	})
@@ -151,7 +151,7 @@ func TestRemovedNode(t *testing.T) {
 				c := clustertest.New(t, 3, seeded)
 				c.Ready()
 				gone := c.Follower()
-				by := c.Follower(gone)
+				by := followerExcept(c, gone)
 				if cut {
 					c.Net.Isolate(gone.ID)
 				}
@@ -184,7 +184,7 @@ func TestRemovedNode(t *testing.T) {
 				if now := by.Status().Term; now != term {
 					t.Errorf("the removed node disturbs the cluster: its term went from %d to %d", term, now)
 				}
-				wantMembershipError(t, by.Current().RemoveNode(t.Context(), gone.ID), cluster.ErrNoNode, gone.ID)
+				wantError(t, by.Current().RemoveNode(t.Context(), gone.ID), cluster.ErrNoNode, gone.ID)
 			})
 		})
 	}
@@ -206,10 +206,10 @@ func TestLeaderIsRemoved(t *testing.T) {
 				t.Error("the old leader still counts itself among the members")
 			}
 		}
-		if took := sinceNow(func() { c.Leader(leader) }); took > 100*time.Millisecond {
+		if took := timeOf(func() { leaderExcept(c, leader) }); took > 100*time.Millisecond {
 			t.Errorf("the next leader took %v", took)
 		}
-		next := c.Leader(leader)
+		next := leaderExcept(c, leader)
 		var removal raft.Log
 		for i := next.Current().LastLogIndex(); removal.Type != raft.LogConfiguration; i-- {
 			if err := next.Store.GetLog(i, &removal); err != nil {
@@ -238,12 +238,12 @@ func TestMembershipRefusals(t *testing.T) {
 		add := func(id, address string, replace bool) error { return by.AddNode(ctx, id, address, replace) }
 
 		// The id and the address must be valid, and that very node must answer there.
-		wantMembershipError(t, add("n 4", "n4:9000", false), cluster.ErrMembership, "node id")
-		wantMembershipError(t, add("n4", "nowhere", false), cluster.ErrMembership, "host:port")
-		wantMembershipError(t, add("n4", "n4:9000", false), cluster.ErrNotReady, "does not answer at n4:9000")
-		wantMembershipError(t, add("n4", "n2:9000", false), cluster.ErrMembership, "the node at n2:9000 is n2")
-		wantMembershipError(t, add("n4", "n4:99999", false), cluster.ErrMembership, "host:port")
-		if err := add("n2", "n2:9000", false); err != nil {
+		wantError(t, add("n 4", "n4:9000", noReplace), cluster.ErrMembership, "node id")
+		wantError(t, add("n4", "nowhere", noReplace), cluster.ErrMembership, "host:port")
+		wantError(t, add("n4", "n4:9000", noReplace), cluster.ErrNotReady, "does not answer at n4:9000")
+		wantError(t, add("n4", "n2:9000", noReplace), cluster.ErrMembership, "the node at n2:9000 is n2")
+		wantError(t, add("n4", "n4:99999", noReplace), cluster.ErrMembership, "host:port")
+		if err := add("n2", "n2:9000", noReplace); err != nil {
 			t.Errorf("to add a member again: %v", err)
 		}
 
@@ -257,18 +257,18 @@ func TestMembershipRefusals(t *testing.T) {
 		stranger.ID = other.Nodes[0].ID // it is n1, too
 		c.Stop(c.Nodes[0])
 		c.Start(stranger)
-		by = c.Leader(c.Nodes[0], stranger).Current()
+		by = leaderExcept(c, c.Nodes[0], stranger).Current()
 		<-time.After(time.Second)
-		wantMembershipError(t, by.AddNode(ctx, "n1", "n1:9000", true), cluster.ErrMembership, "another cluster")
+		wantError(t, by.AddNode(ctx, "n1", "n1:9000", withReplace), cluster.ErrMembership, "another cluster")
 		c.Stop(stranger)
 		c.Start(c.Nodes[0])
 		c.Ready()
 
 		// Of three voters of which one is down, neither of the others is dispensable.
 		c.Crash(c.Nodes[2])
-		by = c.Leader(c.Nodes[2]).Current()
-		wantMembershipError(t, by.RemoveNode(ctx, "n1"), cluster.ErrMembership, "no majority")
-		wantMembershipError(t, by.RemoveNode(ctx, "n2"), cluster.ErrMembership, "no majority")
+		by = leaderExcept(c, c.Nodes[2]).Current()
+		wantError(t, by.RemoveNode(ctx, "n1"), cluster.ErrMembership, "no majority")
+		wantError(t, by.RemoveNode(ctx, "n2"), cluster.ErrMembership, "no majority")
 		if got := len(by.Members(ctx)); got != members {
 			t.Errorf("refused changes left %d members, want %d", got, members)
 		}
@@ -277,11 +277,11 @@ func TestMembershipRefusals(t *testing.T) {
 		}
 
 		// With one of the last two voters down, nothing can be changed.
-		c.Crash(c.Follower(c.Nodes[2], stranger))
+		c.Crash(followerExcept(c, c.Nodes[2], stranger))
 		<-time.After(5 * time.Second)
 		short, cancel := context.WithTimeout(ctx, 5*time.Second)
 		defer cancel()
-		wantMembershipError(t, by.RemoveNode(short, "n3"), cluster.ErrNoLeader, "")
+		wantError(t, by.RemoveNode(short, "n3"), cluster.ErrNoLeader, "")
 	})
 }
 
@@ -290,15 +290,15 @@ func TestLastVoterStays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, seeded)
 		c.Ready()
-		wantMembershipError(t, c.Nodes[0].Current().RemoveNode(t.Context(), "n1"), cluster.ErrMembership, "only voter")
+		wantError(t, c.Nodes[0].Current().RemoveNode(t.Context(), "n1"), cluster.ErrMembership, "only voter")
 		n := c.Add()
 		c.Start(n)
-		mustAdd(t, c, c.Nodes[0], n, false)
+		mustAdd(t, c, c.Nodes[0], n, noReplace)
 		if err := n.Current().RemoveNode(t.Context(), "n1"); err != nil {
 			t.Fatal(err)
 		}
 		mustBump(t, n, "api:a", "alone")
-		wantMembershipError(t, n.Current().RemoveNode(t.Context(), "n2"), cluster.ErrMembership, "only voter")
+		wantError(t, n.Current().RemoveNode(t.Context(), "n2"), cluster.ErrMembership, "only voter")
 	})
 }
 
@@ -312,7 +312,7 @@ func TestPromotionWaits(t *testing.T) {
 		c.Crash(away)
 		n := c.Add()
 		c.Start(n)
-		if err := c.Leader(away, n).Current().AddNode(t.Context(), n.ID, n.ID+":9000", false); err != nil {
+		if err := leaderExcept(c, away, n).Current().AddNode(t.Context(), n.ID, n.ID+":9000", noReplace); err != nil {
 			t.Fatal(err)
 		}
 		<-time.After(time.Minute)
@@ -322,7 +322,7 @@ func TestPromotionWaits(t *testing.T) {
 			t.Errorf("the new node warns of %q, want %q", m.Status.Warning, want)
 		}
 		c.Start(away)
-		mustAdd(t, c, away, n, false)
+		mustAdd(t, c, away, n, noReplace)
 		mustBump(t, n, "api:a", "after")
 		c.Agree()
 	})
@@ -346,13 +346,13 @@ func TestNodeMoves(t *testing.T) {
 		})
 		c.Ready()
 		n := c.Follower()
-		by := c.Follower(n)
+		by := followerExcept(c, n)
 		c.Stop(n)
 		moved = n.ID
 		c.Start(n)
 		<-time.After(30 * time.Second) // the leader calls it where it was
 		mustBump(t, by, "api:a", "meanwhile")
-		if err := by.Current().AddNode(t.Context(), n.ID, n.ID+":9999", false); err != nil {
+		if err := by.Current().AddNode(t.Context(), n.ID, n.ID+":9999", noReplace); err != nil {
 			t.Fatal(err)
 		}
 		began := time.Now()
@@ -374,15 +374,15 @@ func TestNodeMoves(t *testing.T) {
 	})
 }
 
-// TestMembersBesideAHungNode asks for the members while one of them does not respond. Only the
-// first request waits for the full time.
+// TestMembersBesideAHungNode checks that a member which does not respond slows only the first listing of the members. That
+// one waits 400 ms for it, and the next one only 50 ms. Both have the status of the other two nodes.
 func TestMembersBesideAHungNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
 		c.Ready()
 		leader, hung := c.Leader(), c.Follower()
 		answers := func() (n int, took time.Duration) {
-			took = sinceNow(func() {
+			took = timeOf(func() {
 				for _, m := range leader.Current().Members(t.Context()) {
 					if m.Status != nil {
 						n++
@@ -401,8 +401,8 @@ func TestMembersBesideAHungNode(t *testing.T) {
 	})
 }
 
-// TestJoinBesideARemovedNode: the first peer that a new node asks was removed, and does not know
-// the new node.
+// TestJoinBesideARemovedNode checks that a node can join and vote although the first peer that it asks, n1, was removed and
+// never hears of it.
 func TestJoinBesideARemovedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -413,8 +413,8 @@ func TestJoinBesideARemovedNode(t *testing.T) {
 		}
 		n4 := c.Add()
 		c.Start(n4)
-		waitsFor(t, c, n4, "tesd node add n4=n4:9000")
-		mustAdd(t, c, n2, n4, false)
+		awaitNotMember(t, c, n4, "tesd node add n4=n4:9000")
+		mustAdd(t, c, n2, n4, noReplace)
 		c.Wait("n4 is not ready", time.Minute, func() bool { _, unready := n4.Check(); return !unready })
 		c.Crash(c.Nodes[2])
 		mustBump(t, n2, "api:a", "with n2 and n4 of three")
@@ -437,15 +437,15 @@ func TestRemovalCountsWhoIsThere(t *testing.T) {
 		c.Crash(lost)
 		lost.Wipe()
 		c.Start(lost)
-		waitsFor(t, c, lost, "--replace")
-		wantMembershipError(t, leader.Current().RemoveNode(t.Context(), other.ID), cluster.ErrMembership, "no majority")
+		awaitNotMember(t, c, lost, "--replace")
+		wantError(t, leader.Current().RemoveNode(t.Context(), other.ID), cluster.ErrMembership, "no majority")
 		for _, m := range leader.Current().Members(t.Context()) {
 			if m.ID == lost.ID && m.Status != nil {
 				t.Error("the lost node counts as reachable")
 			}
 		}
 		mustBump(t, other, "api:a", "")
-		mustAdd(t, c, other, lost, true)
+		mustAdd(t, c, other, lost, withReplace)
 	})
 }
 
@@ -475,19 +475,20 @@ func TestReplaceAfterARestart(t *testing.T) {
 		second.ID = old.ID
 		c.Start(second)
 		<-time.After(time.Second)
-		wantMembershipError(t, leader.Current().AddNode(t.Context(), old.ID, "x:9999", true), cluster.ErrMembership, "still answers")
+		wantError(t, leader.Current().AddNode(t.Context(), old.ID, "x:9999", withReplace), cluster.ErrMembership, "still answers")
 	})
 }
 
-// TestMembershipChangesMeanwhile: a change is decided for one configuration, and must not apply to
-// another one.
+// TestMembershipChangesMeanwhile checks that a removal is refused if the members have changed since the leader began it, and
+// that a retry succeeds.
 func TestMembershipChangesMeanwhile(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 5, seeded)
 		c.Ready()
 		leader, first := c.Leader().Current(), c.Follower()
-		second := c.Follower(first)
+		second := followerExcept(c, first)
+		// The callback runs after the leader has read the members, and before it removes the second node.
 		err := leader.RemoveLater(t.Context(), second.ID, func() {
 			if err := leader.RemoveNode(t.Context(), first.ID); err != nil {
 				t.Fatal(err)
@@ -519,7 +520,7 @@ func TestSingleNodeMovesBeforeItGrows(t *testing.T) {
 		c.Start(n1)
 		c.Ready()
 		c.Start(n2)
-		add := func(id, address string) error { return n1.Current().AddNode(t.Context(), id, address, false) }
+		add := func(id, address string) error { return n1.Current().AddNode(t.Context(), id, address, noReplace) }
 		if err := add("n2", "n2:9000"); err == nil || !strings.HasSuffix(err.Error(), "tesd node add n1=n1:9001") {
 			t.Fatalf("adding a node that could not reach n1: %v", err)
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/tesd/tesd/internal/test/clustertest"
 )
 
-// behind puts every node of a cluster behind a gate, and seeds the cluster.
-func behind(g *clustertest.Gate) func(*cluster.Config) {
+// behindGate puts every node of a cluster behind a gate, and seeds the cluster.
+func behindGate(g *clustertest.Gate) func(*cluster.Config) {
 	return func(cfg *cluster.Config) {
 		seeded(cfg)
 		g.Install(cfg)

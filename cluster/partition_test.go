@@ -84,7 +84,7 @@ func TestPartitions(t *testing.T) {
 				c.Ready()
 				leader := c.Leader()
 				f := c.Follower()
-				g := c.Follower(f)
+				g := followerExcept(c, f)
 				if g == leader {
 					t.Fatal("the leader is its own follower")
 				}
@@ -94,7 +94,7 @@ func TestPartitions(t *testing.T) {
 				tc.cut(c, leader, f, g)
 				<-time.After(5 * time.Second)
 				if tc.off != nil {
-					offIsHonest(t, tc.off(leader, f))
+					wantOnlyStaleReads(t, tc.off(leader, f))
 				}
 				l.mu.Lock()
 				before := len(l.acked)
@@ -118,8 +118,8 @@ func TestPartitions(t *testing.T) {
 	}
 }
 
-// offIsHonest holds a node that reaches no majority to what it may still serve.
-func offIsHonest(t *testing.T, n *clustertest.Node) {
+// wantOnlyStaleReads holds a node that reaches no majority to what it may still serve.
+func wantOnlyStaleReads(t *testing.T, n *clustertest.Node) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()

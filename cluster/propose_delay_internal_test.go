@@ -33,27 +33,29 @@ func TestExpectedCommands(t *testing.T) {
 	}
 }
 
-// TestNoDelayAfterFailures: if the expected commands do not arrive, more and more entries do not wait, but never all.
+// TestNoDelayAfterFailures checks that the proposer backs off when waiting for more commands does not pay. After each failed
+// wait, twice as many entries are written without one, from minSkip (8) up to maxSkip (256). Successful waits reset that.
 func TestNoDelayAfterFailures(t *testing.T) {
-	for name, try := range map[string]func(*batchDelay){
+	// Each wait expects 8 commands. end takes the number that came, and entryApplied also those that came during the write.
+	for name, failWait := range map[string]func(*batchDelay){
 		"too few arrive":          func(d *batchDelay) { d.end(5) },
 		"none arrives":            func(d *batchDelay) { d.end(1) },
 		"others arrive meanwhile": func(d *batchDelay) { d.end(8); d.entryApplied(8, 3, time.Millisecond) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			var d batchDelay
-			next := func() (entries int) {
+			entriesUntilWait := func() (entries int) {
 				for d.want == 0 {
 					d.entryApplied(8, 0, time.Millisecond)
 					entries++
 				}
 				return entries
 			}
-			next()
+			entriesUntilWait()
 			for _, want := range []int{8, 16, 32, 64, 128, 256, 256} {
-				try(&d)
+				failWait(&d)
 				// A failure that shows only while the entry is written counts from the entry after it.
-				if skipped := next() - 1; skipped != want && skipped != want-1 {
+				if skipped := entriesUntilWait() - 1; skipped != want && skipped != want-1 {
 					t.Fatalf("%d entries did not wait; want %d", skipped, want)
 				}
 			}
@@ -61,21 +63,25 @@ func TestNoDelayAfterFailures(t *testing.T) {
 				d.end(8)
 				d.entryApplied(8, 0, time.Millisecond)
 			}
-			try(&d)
-			if skipped := next() - 1; skipped > minSkip {
+			failWait(&d)
+			if skipped := entriesUntilWait() - 1; skipped > minSkip {
 				t.Errorf("after waits that succeeded %d entries did not wait; want at most %d", skipped, minSkip)
 			}
 		})
 	}
 }
 
-// TestIdleLimit: the fewer commands are queued and the more are missing, the longer the wait.
+// TestIdleLimit checks how long an entry waits for its next command. The last entry took 4 ms. The limit is half of that,
+// multiplied by the number of missing commands and divided by the number of queued ones.
 func TestIdleLimit(t *testing.T) {
 	for _, tc := range []struct {
 		want, queued int
 		limit        time.Duration
 	}{
-		{2, 1, 2 * time.Millisecond}, {8, 6, 4 * time.Millisecond / 6}, {64, 1, 126 * time.Millisecond}, {64, 63, 4 * time.Millisecond / 126},
+		{want: 2, queued: 1, limit: 2 * time.Millisecond},
+		{want: 8, queued: 6, limit: 4 * time.Millisecond / 6},
+		{want: 64, queued: 1, limit: 126 * time.Millisecond},
+		{want: 64, queued: 63, limit: 4 * time.Millisecond / 126},
 	} {
 		d := batchDelay{want: tc.want, took: 4 * time.Millisecond}
 		if got := d.idleLimit(tc.queued); got != tc.limit {

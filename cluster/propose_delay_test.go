@@ -19,7 +19,7 @@ import (
 // entry, although they begin one after the other.
 func TestReturningCallersShareEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, leader := distant(t)
+		_, leader := clusterWith10msRoundTrip(t)
 		const callers, rounds = 8, 50
 		before := leader.View().Index()
 		var all sync.WaitGroup
@@ -39,14 +39,14 @@ func TestReturningCallersShareEntries(t *testing.T) {
 	})
 }
 
-// TestIndependentCallersDoNotWait: callers that bump once wait for the entry that is being written
-// and for their own, and not for each other. Some of the first ones do, because the leader tries
-// more often then.
+// TestIndependentCallersDoNotWait checks that callers who arrive at random and bump once are not held back to fill an entry.
+// An entry takes 10 ms, and a bump waits for the current one and its own: about 15 ms on average, and 20 ms at most. The
+// first quarter may take longer, while the leader learns that waiting does not pay.
 func TestIndependentCallersDoNotWait(t *testing.T) {
 	for _, perSecond := range testenv.Pick([]int{300}, []int{30, 100, 300, 1000}) {
 		t.Run(fmt.Sprint(perSecond), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				_, leader := distant(t)
+				_, leader := clusterWith10msRoundTrip(t)
 				callers := max(1000, 4*perSecond)
 				rng := rand.New(rand.NewPCG(1, 1))
 				took := make([]time.Duration, callers)
@@ -87,7 +87,7 @@ func TestSlowCallersDelayNobody(t *testing.T) {
 	for pause, most := range map[time.Duration]time.Duration{2: 13, 4: 15, 8: 19, 15: 16, 19: 16, 30: 14} {
 		t.Run((pause * time.Millisecond).String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				_, leader := distant(t)
+				_, leader := clusterWith10msRoundTrip(t)
 				ctx, cancel := context.WithCancel(t.Context())
 				var slow sync.WaitGroup
 				slow.Go(func() {
@@ -115,7 +115,7 @@ func TestSlowCallersDelayNobody(t *testing.T) {
 // If the node stops during such a wait, the caller learns what became of its command.
 func TestLastCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, leader := distant(t)
+		c, leader := clusterWith10msRoundTrip(t)
 		crowd := func() {
 			var all sync.WaitGroup
 			for range 8 {
@@ -132,7 +132,7 @@ func TestLastCaller(t *testing.T) {
 		for range 10 {
 			mustBump(t, leader, "api:a", "")
 		}
-		if late := time.Since(began) - 10*10*time.Millisecond; late > 25*time.Millisecond {
+		if late := time.Since(began) - 10*10*time.Millisecond; late > 25*time.Millisecond { // ten entries of 10 ms each
 			t.Errorf("the last caller waited %v for callers that had left", late)
 		}
 		crowd()
@@ -146,8 +146,9 @@ func TestLastCaller(t *testing.T) {
 		<-time.After(2 * time.Millisecond)
 		go c.Stop(leader)
 		err := <-failed
-		next := c.Leader(leader)
+		next := leaderExcept(c, leader)
 		mustBump(t, next, "api:a", "")
+		// Either both bumps were applied, or the first was refused and only the second was.
 		switch after := revision(next); {
 		case err == nil && after == before+2, errors.Is(err, cluster.ErrShuttingDown) && after == before+1:
 		default:

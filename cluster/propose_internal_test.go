@@ -16,7 +16,7 @@ func TestEntryLimits(t *testing.T) {
 		queued []kind
 		want   []int // how many commands each entry takes
 	}{
-		{name: "little", queued: []kind{{10, 100, 1}}, want: []int{10}},
+		{name: "little", queued: []kind{{number: 10, bytes: 100, reach: 1}}, want: []int{10}},
 		{name: "many", queued: []kind{{2*entryCommands + 1, 1, 0}}, want: []int{entryCommands, entryCommands, 1}},
 		{name: "just as large as may be", queued: []kind{{4, entryBytes / 2, 1}}, want: []int{2, 2}},
 		{name: "a byte larger", queued: []kind{{4, entryBytes/2 + 1, 1}}, want: []int{1, 1, 1, 1}},
@@ -57,7 +57,7 @@ func TestEntryLimits(t *testing.T) {
 func TestLeaderChangesWhileBatchesAreInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q, c := newProposer(nil, &health{}, nil, nil), &consensus{}
-		for range forwardBatches {
+		for range forwardBatches { // take every slot for a batch in flight
 			q.sending <- struct{}{}
 		}
 		leader := newLeadership("a", "n1")

@@ -71,6 +71,7 @@ func TestLeaderWithoutMemoryIsBusy(t *testing.T) {
 }
 
 // TestLargeEntriesKeepTheirDistance checks that the 16 entries which raft reads for a follower include only one large one.
+// The second large command comes two entries after the first, so the leader puts 14 filler entries before it.
 func TestLargeEntriesKeepTheirDistance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, seeded)

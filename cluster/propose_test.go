@@ -17,7 +17,8 @@ import (
 	"github.com/tesd/tesd/internal/test/clustertest"
 )
 
-// TestBumpThroughEveryNode checks that each node accepts a bump, and that a read on another node sees it at once.
+// TestBumpThroughEveryNode checks that each node accepts a bump, and that a read on another node sees it at once. Each bump
+// changes two entities, because it cascades from component:a to api:a.
 func TestBumpThroughEveryNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -61,7 +62,7 @@ func TestCallerWhoGoes(t *testing.T) {
 // testCallerWhoGoes proposes with a context that stands for a caller.
 func testCallerWhoGoes(t *testing.T, as func(caller context.Context) context.Context) {
 	synctest.Test(t, func(t *testing.T) {
-		c, leader := distant(t)
+		c, leader := clusterWith10msRoundTrip(t)
 		follower := c.Follower()
 		proposed := func(n *clustertest.Node, caller context.Context) chan error {
 			failed := make(chan error, 1)
@@ -82,6 +83,8 @@ func testCallerWhoGoes(t *testing.T, as func(caller context.Context) context.Con
 				t.Errorf("what nobody waits for was given up after %v", took)
 			}
 		}
+
+		// At the leader, one command is in flight, and a second is queued behind it. Both callers leave.
 		before := revision(leader)
 		other, goes := context.WithCancel(t.Context())
 		underWay := proposed(leader, other)
@@ -92,6 +95,8 @@ func testCallerWhoGoes(t *testing.T, as func(caller context.Context) context.Con
 		goes()
 		told(underWay, cluster.ErrUnknownOutcome)
 		c.Wait("what was under way is not carried out", time.Minute, func() bool { return revision(leader) == before+1 })
+
+		// A third caller leaves while its command waits for a leader.
 		for _, n := range c.Nodes {
 			if n != follower {
 				c.Stop(n)
@@ -120,9 +125,10 @@ func testCallerWhoGoes(t *testing.T, as func(caller context.Context) context.Con
 // although other batches are in flight, but it has at most eight in flight.
 func TestBatchesFollowEachOther(t *testing.T) {
 	const distance = 10 * time.Millisecond
-	each := func(n int, apart, late time.Duration) (all []time.Duration) {
+	// each returns n moments at equal intervals, of which the first is at start.
+	each := func(n int, interval, start time.Duration) (all []time.Duration) {
 		for i := range n {
-			all = append(all, time.Duration(i)*apart+late)
+			all = append(all, time.Duration(i)*interval+start)
 		}
 		return all
 	}
@@ -164,8 +170,9 @@ func TestBatchesFollowEachOther(t *testing.T) {
 	}
 }
 
-// TestStopDecidesBatches: when a node stops, the outcome of what it has sent is unknown. What it
-// has not sent is not applied.
+// TestStopDecidesBatches: when a node stops, the outcome of what it has sent is unknown. What it has not sent is not
+// applied. A follower has at most eight batches in flight. Each bump here is a batch of its own, so three of the eleven are
+// never sent.
 func TestStopDecidesBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -248,7 +255,7 @@ func TestClockJumps(t *testing.T) {
 		last := int64(0)
 		for _, jump := range []time.Duration{0, year, 0, -year} {
 			ahead.Store(int64(jump))
-			settle() // all clocks agree, so the jump counts after the next check
+			awaitSurvey() // all clocks agree, so the jump counts after the next check
 			stamp := mustBump(t, c.Leader(), "api:a", "").Transaction.Timestamp
 			if stamp < last {
 				t.Errorf("with the clock %v ahead a bump is stamped %d, after %d", jump, stamp, last)

@@ -47,7 +47,7 @@ func TestFollowerCatchesUpInBoundedAppends(t *testing.T) {
 			}
 		})
 		c.Ready()
-		stampAsLeader(t, c, c.Nodes[0])
+		leadAndBump(t, c, c.Nodes[0])
 		c.Crash(c.Nodes[2])
 
 		var apply fsm.Apply

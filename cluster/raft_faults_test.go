@@ -19,12 +19,14 @@ func TestHeartbeatsTakeTheirTurn(t *testing.T) {
 	for range 5 {
 		synctest.Test(t, func(t *testing.T) {
 			var g clustertest.Gate
-			c := clustertest.New(t, 3, behind(&g))
+			c := clustertest.New(t, 3, behindGate(&g))
 			c.Ready()
 			old := c.Leader()
-			next := without(c, old)[0]
+			next := nodesExcept(c, old)[0]
 			mustBump(t, old, "api:a", "first")
 			<-time.After(100 * time.Millisecond)
+
+			// The old leader reaches nobody, and receives only heartbeats.
 			release := g.Hold(func(from, to string, request clustertest.Request) bool {
 				return from == old.ID || to == old.ID && !request.IsHeartbeat()
 			})
@@ -59,7 +61,7 @@ func TestHeartbeatsTakeTheirTurn(t *testing.T) {
 func TestLeftoverIsNotCommitted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.New(t, 3, patient)
+		c := clustertest.New(t, 3, withoutLeaderRetries)
 		c.Ready()
 		deposed := c.Leader()
 		last := deposed.Current().LastLogIndex()
@@ -75,6 +77,7 @@ func TestLeftoverIsNotCommitted(t *testing.T) {
 		}
 		c.Net.Rejoin(deposed.ID)
 
+		// The next leader prepares its append while it cannot write an entry of its own.
 		var resume []func()
 		for _, n := range c.Nodes {
 			resume = append(resume, n.Disk.Stall()) // of the log: votes are written
@@ -111,10 +114,10 @@ func TestFormerLeaderSendsNothing(t *testing.T) {
 	t.Parallel()
 	for range 8 { // each time it is a toss-up what the former leader does next
 		synctest.Test(t, func(t *testing.T) {
-			c := clustertest.New(t, 3, patient)
+			c := clustertest.New(t, 3, withoutLeaderRetries)
 			c.Ready()
 			former, down := c.Leader(), c.Follower()
-			next := c.Follower(down)
+			next := followerExcept(c, down)
 			c.Crash(down)
 			<-time.After(6 * time.Second) // the longer it calls in vain, the longer it waits until it calls again
 			mustBump(t, former, "api:a", "")
@@ -127,6 +130,8 @@ func TestFormerLeaderSendsNothing(t *testing.T) {
 			c.Net.Cut(down.ID, next.ID)
 			c.Start(down)
 			<-time.After(10 * time.Second)
+
+			// This restart fails if the node has stored such entries.
 			c.Net.HealAll()
 			c.Stop(down)
 			c.Start(down)
@@ -172,10 +177,8 @@ func TestFollowerThatComesBack(t *testing.T) {
 	}
 }
 
-// TestFollowerRefusesForAMoment: a follower refuses entries in short bursts under load. It must
-// receive entries again. With its pipeline, the library can leave it behind
-// forever, without an election or an error. The errors come from above the disk, because a disk
-// that fails stops its node.
+// TestFollowerRefusesForAMoment checks that a follower catches up after it has refused entries in short bursts under load.
+// With pipelining, the library can leave it behind forever, without an election or an error.
 func TestFollowerRefusesForAMoment(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -188,8 +191,8 @@ func TestFollowerRefusesForAMoment(t *testing.T) {
 	}
 }
 
-// leftBehind reports whether a follower that refused entries in bursts is still behind after ten
-// seconds without faults.
+// leftBehind reports whether a follower that refused entries in bursts is still behind after ten seconds without faults. The
+// errors come from above the disk, because a disk that fails stops its node.
 func leftBehind(t *testing.T) bool {
 	byID := make(map[string]*disk)
 	c := clustertest.New(t, 3, func(cfg *cluster.Config) {

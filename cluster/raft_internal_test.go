@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestFuturesCanBeAbandoned: endWait sets a field of the library's futures, and does nothing without it.
-// If this test fails after an upgrade, a node may hang when it stops.
+// TestFuturesCanBeAbandoned checks that each kind of raft future has the field ShutdownCh, which endWait sets by reflection.
+// If this test fails after an upgrade of the library, a node may hang when it stops.
 func TestFuturesCanBeAbandoned(t *testing.T) {
 	cfg := raft.DefaultConfig()
 	cfg.LocalID = "n1"
@@ -43,7 +43,8 @@ type failedFuture struct{ err error }
 
 func (f failedFuture) Error() error { return f.err }
 
-// TestRequestsThatRaftTurnsAway checks that they are retried, and what a caller is told in the end, also by another node.
+// TestRequestsThatRaftTurnsAway checks that a request which raft did not accept is retried, and which error the caller gets
+// when no time is left. The same must hold after the error was encoded and sent to another node.
 func TestRequestsThatRaftTurnsAway(t *testing.T) {
 	for cause, want := range map[error]error{
 		raft.ErrNotLeader:      ErrNoLeader,

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 )
 
-// TestNobodyJoinsARunningRound: the result of a round may be older than a call that arrives while
-// it runs.
+// TestNobodyJoinsARunningRound checks that callers who arrive during a round of the read index share the next round. The
+// result of the running one may be older than their calls. Here, each round returns its own number.
 func TestNobodyJoinsARunningRound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())

@@ -117,14 +117,14 @@ func TestLinearizable(t *testing.T) {
 		shape := shapes[seed%3]
 		t.Run(fmt.Sprintf("%d, %s", seed, shape.name), func(t *testing.T) {
 			var r record
-			synctest.Test(t, func(t *testing.T) { suffer(t, &r, seed, shape.voters, shape.others) })
+			synctest.Test(t, func(t *testing.T) { recordUnderFaults(t, &r, seed, shape.voters, shape.others) })
 			r.check(t)
 		})
 	}
 }
 
-// suffer fills a record while the cluster has faults.
-func suffer(t *testing.T, r *record, seed uint64, voters, others int) {
+// recordUnderFaults fills a record while the cluster has faults.
+func recordUnderFaults(t *testing.T, r *record, seed uint64, voters, others int) {
 	byID := make(map[string]*disk)
 	c := clustertest.New(t, voters, disks(byID))
 	c.Ready()

@@ -14,20 +14,20 @@ import (
 // Each test here drives a cluster into a state in which only one step of the read index prevents a
 // stale read. Random faults hardly ever lead there. See decision 0003.
 
-// splitOff hangs the leader, which is the first of side, and separates the side from the other
+// deposeUnnoticed hangs the leader, which is the first of side, and separates the side from the other
 // nodes. They elect another leader, which acknowledges a bump of api:a. The side still follows the
 // old leader, which still believes that it leads.
-func splitOff(t *testing.T, c *clustertest.Cluster, d *disk, side ...*clustertest.Node) (resume func()) {
+func deposeUnnoticed(t *testing.T, c *clustertest.Cluster, d *disk, side ...*clustertest.Node) (resume func()) {
 	t.Helper()
 	leader := side[0]
-	resume = hang(t, leader, d)
-	for _, n := range without(c, side...) {
+	resume = hangRaft(t, leader, d)
+	for _, n := range nodesExcept(c, side...) {
 		for _, m := range side {
 			c.Net.Cut(n.ID, m.ID)
 			c.Net.Cut(m.ID, n.ID)
 		}
 	}
-	mustBump(t, c.Leader(side...), "api:a", "after the split")
+	mustBump(t, leaderExcept(c, side...), "api:a", "after the split")
 	for _, n := range side {
 		if leader.Status().Role != cluster.Leader || n.Status().Leader != leader.ID {
 			resume()
@@ -37,9 +37,9 @@ func splitOff(t *testing.T, c *clustertest.Cluster, d *disk, side ...*clustertes
 	return resume
 }
 
-// readsNot fails the test if a node serves a linearizable read from before api:a had the version.
+// readsOrRefuses makes a linearizable read, which must either fail or show api:a at the wanted version.
 // It reports whether the node served the read.
-func readsNot(t *testing.T, n *clustertest.Node, before string, limit time.Duration) (served bool) {
+func readsOrRefuses(t *testing.T, n *clustertest.Node, want string, limit time.Duration) (served bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
@@ -47,21 +47,21 @@ func readsNot(t *testing.T, n *clustertest.Node, before string, limit time.Durat
 	if err != nil {
 		return false
 	}
-	if got := versionIn(t, view, "api:a"); got != before {
-		t.Errorf("a read at %s saw %s after %s had been acknowledged", n.ID, got, before)
+	if got := versionIn(t, view, "api:a"); got != want {
+		t.Errorf("a read at %s saw %s after %s had been acknowledged", n.ID, got, want)
 	}
 	return true
 }
 
-// TestUnreadyLeaderServesNothing: a new leader has a write that its predecessor acknowledged, but
-// does not know yet that it is committed.
+// TestUnreadyLeaderServesNothing checks that a new leader serves no read until it has committed an entry of its own term. It
+// has a write that its predecessor acknowledged, but does not know yet that this write is committed.
 func TestUnreadyLeaderServesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		byID := make(map[string]*disk)
 		c := clustertest.New(t, 3, disks(byID))
 		c.Ready()
 		old := c.Leader()
-		for _, n := range without(c, old) { // so that it is sent to both before one responds
+		for _, n := range nodesExcept(c, old) { // so that it is sent to both before one responds
 			c.Net.Delay(old.ID, n.ID, func() time.Duration { return time.Millisecond })
 		}
 		want := ""
@@ -70,19 +70,21 @@ func TestUnreadyLeaderServesNothing(t *testing.T) {
 			synctest.Wait()
 			return onlyKnownTo(t, c, old, want)
 		})
+
+		// Stall the disks of both followers, so that the next leader cannot commit.
 		resume := func() {}
 		defer func() { resume() }()
-		for _, n := range without(c, old) {
+		for _, n := range nodesExcept(c, old) {
 			next, before := byID[n.ID].stall(), resume
 			resume = func() { before(); next() }
 		}
 		c.Crash(old)
-		next := c.Leader(old) // its first entry does not get to the disk
-		if readsNot(t, next, want, time.Second) {
+		next := leaderExcept(c, old) // its first entry does not get to the disk
+		if readsOrRefuses(t, next, want, time.Second) {
 			t.Error("a leader that has committed nothing in its term served a read")
 		}
 		time.AfterFunc(100*time.Millisecond, resume)
-		if !readsNot(t, next, want, 10*time.Second) {
+		if !readsOrRefuses(t, next, want, 10*time.Second) {
 			t.Error("no read was served once the disk had come back")
 		}
 	})
@@ -91,7 +93,7 @@ func TestUnreadyLeaderServesNothing(t *testing.T) {
 // onlyKnownTo reports whether the version of api:a is in the logs of all nodes, and only the leader
 // knows that it is committed.
 func onlyKnownTo(t *testing.T, c *clustertest.Cluster, leader *clustertest.Node, version string) bool {
-	for _, n := range without(c, leader) {
+	for _, n := range nodesExcept(c, leader) {
 		if n.Current().LastLogIndex() != leader.Current().LastLogIndex() || versionIn(t, n.View(), "api:a") == version {
 			return false
 		}
@@ -99,9 +101,9 @@ func onlyKnownTo(t *testing.T, c *clustertest.Cluster, leader *clustertest.Node,
 	return true
 }
 
-// TestLeaderWithoutAVote: a leader with its own removal or demotion in its log leads until that is
-// committed. Together with one other node it is half of the four old voters, but the other node is
-// only one of three new ones.
+// TestLeaderWithoutAVote checks that a leader does not count itself toward the quorum of a read once its own removal or
+// demotion is in its log. It still leads until that is committed. It and its friend are half of the four old voters, but the
+// friend is only one of the three new ones.
 func TestLeaderWithoutAVote(t *testing.T) {
 	for name, change := range map[string]func(*cluster.Node){
 		"removal": (*cluster.Node).BeginRemoval, "demotion": (*cluster.Node).BeginDemotion,
@@ -114,7 +116,7 @@ func TestLeaderWithoutAVote(t *testing.T) {
 				leader, friend := c.Leader(), c.Follower()
 				mustBump(t, leader, "api:a", "before")
 				<-time.After(100 * time.Millisecond)
-				for _, n := range without(c, leader) {
+				for _, n := range nodesExcept(c, leader) {
 					c.Net.Cut(n.ID, leader.ID) // the entry reaches them; the leader does not hear that it did
 				}
 				change(leader.Current())
@@ -125,11 +127,12 @@ func TestLeaderWithoutAVote(t *testing.T) {
 					}
 				}
 				c.Net.Heal(friend.ID, leader.ID)
-				defer splitOff(t, c, byID[leader.ID], leader, friend)()
+				// The other two elect a leader, and bump api:a to 1.0.2.
+				defer deposeUnnoticed(t, c, byID[leader.ID], leader, friend)()
 				if m := leader.Member(); m != nil && m.Voter {
 					t.Fatal("the schedule was not reached: the leader is a voter")
 				}
-				readsNot(t, friend, "1.0.2", 2*time.Second)
+				readsOrRefuses(t, friend, "1.0.2", 2*time.Second)
 				if _, err := leader.Current().ServeReadIndex(t.Context(), friend.Current(), friend.Status().Term); err == nil {
 					t.Error("the leader counted itself")
 				}
@@ -138,7 +141,8 @@ func TestLeaderWithoutAVote(t *testing.T) {
 	}
 }
 
-// TestNonvoterAsks: the terms of non-voters prove nothing, however many they are.
+// TestNonvoterAsks checks that non-voters do not count toward the quorum of a read. A deposed leader and two non-voters are
+// three of five members, but must not serve an outdated version.
 func TestNonvoterAsks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		byID := make(map[string]*disk)
@@ -150,11 +154,11 @@ func TestNonvoterAsks(t *testing.T) {
 		for range 2 {
 			n := c.Add()
 			c.Start(n)
-			waitsFor(t, c, n, "tesd node add")
+			awaitNotMember(t, c, n, "tesd node add")
 			side = append(side, n)
 		}
 		for _, n := range side[1:] { // at once: they are promoted before long
-			if err := leader.Current().AddNode(t.Context(), n.ID, n.ID+":9000", false); err != nil {
+			if err := leader.Current().AddNode(t.Context(), n.ID, n.ID+":9000", noReplace); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -166,12 +170,13 @@ func TestNonvoterAsks(t *testing.T) {
 			}
 			return true
 		})
-		defer splitOff(t, c, byID[leader.ID], side...)()
+		// The other two voters elect a leader, and bump api:a to 1.0.2.
+		defer deposeUnnoticed(t, c, byID[leader.ID], side...)()
 		for _, n := range side[1:] {
 			if m := n.Member(); m == nil || m.Voter {
 				t.Fatalf("the schedule was not reached: %s is %+v, want a non-voter", n.ID, m)
 			}
-			readsNot(t, n, "1.0.2", 2*time.Second)
+			readsOrRefuses(t, n, "1.0.2", 2*time.Second)
 		}
 	})
 }
@@ -190,34 +195,35 @@ func TestConfigurationOfNow(t *testing.T) {
 		for range 2 {
 			n := c.Add()
 			c.Start(n)
-			waitsFor(t, c, n, "tesd node add")
-			mustAdd(t, c, leader, n, false)
+			awaitNotMember(t, c, n, "tesd node add")
+			mustAdd(t, c, leader, n, noReplace)
 		}
 		c.Ready()
 		if now := leader.Status().Term; now != term {
 			t.Fatalf("the schedule was not reached: the term went from %d to %d", term, now)
 		}
-		defer splitOff(t, c, byID[leader.ID], leader, friend)()
-		readsNot(t, friend, "1.0.2", 2*time.Second)
+		// The other three elect a leader, and bump api:a to 1.0.2.
+		defer deposeUnnoticed(t, c, byID[leader.ID], leader, friend)()
+		readsOrRefuses(t, friend, "1.0.2", 2*time.Second)
 	})
 }
 
-// TestTermAndLeaderOfNow: a follower has just voted for another leader, while the old one hangs and
-// has not noticed. If the follower used a term and a leader that it knew before the read arrived,
-// it would be a majority with the old leader.
+// TestTermAndLeaderOfNow checks that a follower serves no outdated read after it has voted for a new leader, while the old
+// one hangs and has not noticed. If it used the term and the leader that it knew before the read arrived, it would form a
+// majority with the old leader.
 func TestTermAndLeaderOfNow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		byID := make(map[string]*disk)
 		c := clustertest.New(t, 3, disks(byID))
 		c.Ready()
 		leader := c.Leader()
-		next, friend := without(c, leader)[0], without(c, leader)[1]
+		next, friend := nodesExcept(c, leader)[0], nodesExcept(c, leader)[1]
 		mustBump(t, leader, "api:a", "before")
-		if !readsNot(t, friend, "1.0.1", time.Second) {
+		if !readsOrRefuses(t, friend, "1.0.1", time.Second) {
 			t.Fatal("no read is served")
 		}
 		term := friend.Status().Term
-		defer hang(t, leader, byID[leader.ID])()
+		defer hangRaft(t, leader, byID[leader.ID])()
 		if err := next.Current().Campaign(); err != nil {
 			t.Fatal(err)
 		}
@@ -226,7 +232,7 @@ func TestTermAndLeaderOfNow(t *testing.T) {
 		if leader.Status().Role != cluster.Leader || friend.Status().Term <= term {
 			t.Fatal("the schedule was not reached: the old leader knows, or the follower does not")
 		}
-		readsNot(t, friend, "1.0.2", 400*time.Millisecond)
+		readsOrRefuses(t, friend, "1.0.2", 400*time.Millisecond)
 
 		// What the term is for: with an older one the old leader would have responded.
 		ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
@@ -240,8 +246,8 @@ func TestTermAndLeaderOfNow(t *testing.T) {
 	})
 }
 
-// TestStrangerIsNoVoter: a node of another cluster has the address of a voter. Its term says
-// nothing about that voter.
+// TestStrangerIsNoVoter checks that a node of another cluster does not count toward the quorum of a read, although it has
+// the name and address of a voter. A leader that reaches only this stranger must serve no read.
 func TestStrangerIsNoVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		other := clustertest.New(t, 1, seeded) // on a network of its own
@@ -265,7 +271,7 @@ func TestStrangerIsNoVoter(t *testing.T) {
 		stranger.Snapshots = other.Nodes[0].Snapshots
 		other.Stop(other.Nodes[0])
 		mine := byID[leader.ID]
-		defer hang(t, leader, mine)() // or its lease would end
+		defer hangRaft(t, leader, mine)() // or its lease would end
 		c.Start(stranger)
 		c.Wait("the stranger does not lead its own cluster", 10*time.Second, func() bool {
 			return stranger.Status().Role == cluster.Leader
@@ -274,14 +280,14 @@ func TestStrangerIsNoVoter(t *testing.T) {
 		if leader.Status().Role != cluster.Leader || stranger.Status().Term > leader.Status().Term {
 			t.Fatal("the schedule was not reached: the leader has been given up, or the stranger's term is above")
 		}
-		if readsNot(t, leader, "1.0.0", 2*time.Second) {
+		if readsOrRefuses(t, leader, "1.0.0", 2*time.Second) {
 			t.Error("a leader that no other voter answers served a read")
 		}
 	})
 }
 
-// TestReadIndexIsNotTheMachines: another node may already have served what is committed, even if
-// the leader has not applied it.
+// TestReadIndexIsNotTheMachines checks that the read index is that of the last committed command, even if the leader's state
+// machine has not applied it yet. Another node may already have served it.
 func TestReadIndexIsNotTheMachines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -289,7 +295,7 @@ func TestReadIndexIsNotTheMachines(t *testing.T) {
 		leader := c.Leader()
 		before := leader.View()
 		mustBump(t, leader, "api:a", "committed")
-		index, err := leader.Current().ReadIndexOver(before)
+		index, err := leader.Current().ReadIndexOver(before) // as if the state machine still lacked the bump
 		if want := leader.View().Index(); err != nil || index != want {
 			t.Errorf("over a machine at %d the read index is %d, %v, want %d", before.Index(), index, err, want)
 		}

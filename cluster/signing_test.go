@@ -74,8 +74,8 @@ func newRotating(t *testing.T, key string) *rotating {
 	return r
 }
 
-// give restarts nodes with keys.
-func (r *rotating) give(key, next string, nodes ...*clustertest.Node) {
+// restartWithKeys restarts nodes with keys.
+func (r *rotating) restartWithKeys(key, next string, nodes ...*clustertest.Node) {
 	for _, n := range nodes {
 		r.keys[n.ID] = [2]string{key, next}
 		r.Stop(n)
@@ -98,8 +98,8 @@ func (r *rotating) rotate(n *clustertest.Node, force bool) error {
 	return err
 }
 
-// check compares the signatures of all transactions with those that were seen before, on every running node.
-func (r *rotating) check() {
+// wantSameSignatures compares the signatures of all transactions with those that were seen before, on every running node.
+func (r *rotating) wantSameSignatures() {
 	r.t.Helper()
 	view := r.Agree()
 	registry, _ := view.Registry(clustertest.Registry)
@@ -128,24 +128,26 @@ func (r *rotating) check() {
 // start with, and in a cluster that is restored from a backup.
 func TestKeyRotation(t *testing.T) {
 	const first, second, third = "the first key has at least 32 bytes", "the second key is as long as that, too", "short"
+	const forced, unforced = true, false
 	synctest.Test(t, func(t *testing.T) {
 		r := newRotating(t, "")
 		r.Ready()
 		n1, n2, n3 := r.Nodes[0], r.Nodes[1], r.Nodes[2]
+		// refuses checks that a rotation without force fails for this reason.
 		refuses := func(what string) {
 			t.Helper()
-			if err := r.rotate(n1, false); !errors.Is(err, cluster.ErrMembership) || !strings.Contains(err.Error(), what) {
+			if err := r.rotate(n1, unforced); !errors.Is(err, cluster.ErrMembership) || !strings.Contains(err.Error(), what) {
 				t.Errorf("the rotation fails with %v, want %q", err, what)
 			}
 		}
 
-		// The first rotation is refused until every node answers and has the next key. give restarts nodes with a
-		// current and a next key, and check compares the signatures with those seen before.
+		// The first rotation is refused until every node answers and has the next key. Each restart gives the nodes a
+		// current key and a next one, in that order.
 		mustBump(t, n1, "api:a", "with the key of the cluster's own making")
-		r.check()
+		r.wantSameSignatures()
 		refuses("n1 has none, n2 has none, n3 has none")
-		r.give("", first, n1)
-		r.give("", first, n2)
+		r.restartWithKeys("", first, n1)
+		r.restartWithKeys("", first, n2)
 		r.Ready()
 		refuses("n3 lacks " + signing.ID([]byte(first)))
 		r.Stop(n2)
@@ -154,7 +156,7 @@ func TestKeyRotation(t *testing.T) {
 		r.Ready()
 
 		// A forced rotation goes ahead, and n3 is not ready until it gets the key.
-		if err := r.rotate(n1, true); err != nil {
+		if err := r.rotate(n1, forced); err != nil {
 			t.Fatal(err)
 		}
 		r.Wait("the node without the key is ready", time.Minute, func() bool {
@@ -162,36 +164,36 @@ func TestKeyRotation(t *testing.T) {
 			return unready && strings.Contains(check.Detail, "without a key")
 		})
 		mustBump(t, n2, "api:a", "with the first key")
-		r.check()
-		r.give(first, "", n3)
+		r.wantSameSignatures()
+		r.restartWithKeys(first, "", n3)
 		r.Ready()
-		r.check()
+		r.wantSameSignatures()
 
 		// The second rotation is forced while n3 is cut off.
-		r.give(first, second, n1)
-		r.give(first, second, n2)
-		r.give(second, first, n3) // it has both, too
+		r.restartWithKeys(first, second, n1)
+		r.restartWithKeys(first, second, n2)
+		r.restartWithKeys(second, first, n3) // it has both, too
 		r.Ready()
 		r.Net.Isolate(n3.ID) // a follower that lags behind
 		refuses("n3 does not answer")
-		if err := r.rotate(n1, true); err != nil {
+		if err := r.rotate(n1, forced); err != nil {
 			t.Fatal(err)
 		}
-		if err := r.rotate(n1, true); err != nil {
+		if err := r.rotate(n1, forced); err != nil {
 			t.Error("a repeat fails:", err)
 		}
-		mustBump(t, r.Leader(n3), "api:a", "with the second key")
+		mustBump(t, leaderExcept(r.Cluster, n3), "api:a", "with the second key")
 		r.Net.Rejoin(n3.ID)
 		r.Ready()
-		r.check()
-		r.give("", second, r.Nodes...) // all at once: until there is a leader, no node knows that the key has changed
+		r.wantSameSignatures()
+		r.restartWithKeys("", second, r.Nodes...) // all at once: until there is a leader, no node knows that the key has changed
 		r.Ready()
-		r.check()
+		r.wantSameSignatures()
 
 		// The third happens during 150 bumps.
-		r.give(second, third, n1)
-		r.give(second, third, n2)
-		r.give(second, third, n3)
+		r.restartWithKeys(second, third, n1)
+		r.restartWithKeys(second, third, n2)
+		r.restartWithKeys(second, third, n3)
 		r.Ready()
 		var group sync.WaitGroup
 		for _, n := range r.Nodes {
@@ -207,11 +209,11 @@ func TestKeyRotation(t *testing.T) {
 				}
 			})
 		}
-		if err := r.rotate(n2, false); err != nil {
+		if err := r.rotate(n2, unforced); err != nil {
 			t.Fatal(err)
 		}
 		group.Wait()
-		r.check()
+		r.wantSameSignatures()
 
 		// A restore with only the last key has all four keys, and the signatures of the import and 153 bumps.
 		from := backup(t, r.Agree())
@@ -220,10 +222,10 @@ func TestKeyRotation(t *testing.T) {
 			n.Wipe()
 		}
 		mustRestore(t, n1, threePeers(), from)
-		r.give(third, "", r.Nodes...)
+		r.restartWithKeys(third, "", r.Nodes...)
 		r.Wait("the cluster is not complete", time.Minute, func() bool { return voters(t, n1) == 3 })
 		r.Ready()
-		r.check()
+		r.wantSameSignatures()
 		if keys, err := n3.Current().SigningKeys(); err != nil || len(keys) != 4 || len(r.seen) != 154 {
 			t.Errorf("there are %d keys and %d signatures, %v", len(keys), len(r.seen), err)
 		}

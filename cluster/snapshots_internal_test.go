@@ -8,22 +8,23 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// misread is what time.Now would have returned at t had the time of day been off by so much then: the
+// withWallClockOff is what time.Now would have returned at t had the time of day been off by so much then: the
 // monotonic clock, which is right, is not changed. Of package time it knows where a time that has a
 // monotonic part keeps its seconds, in the same bits since Go 1.9.
-func misread(t time.Time, off time.Duration) time.Time {
+func withWallClockOff(t time.Time, off time.Duration) time.Time {
 	const secondsAt = 30
 	wall := (*uint64)(unsafe.Pointer(&t))
 	*wall += uint64(off/time.Second) << secondsAt
 	return t
 }
 
-// TestSnapshotRetryByTheMonotonicClock has a snapshot fail while the time of day is wrong.
+// TestSnapshotRetryByTheMonotonicClock checks that a failed snapshot is retried after exactly snapshotRetry, even if the
+// wall clock was a year off when it failed.
 func TestSnapshotRetryByTheMonotonicClock(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	began := time.Now()
 	for _, off := range []time.Duration{0, year, -year} {
-		failed := misread(began, off)
+		failed := withWallClockOff(began, off)
 		if told := failed.Round(0).Sub(began.Round(0)); told != off || failed.Sub(began) != 0 {
 			t.Fatalf("a time that should be off by %v is by %v", off, told)
 		}
@@ -41,7 +42,9 @@ func TestSnapshotRetryByTheMonotonicClock(t *testing.T) {
 	}
 }
 
-// TestTrailing checks that a snapshot leaves all new entries in the log, and enough old ones for slow followers.
+// TestTrailing checks that a snapshot leaves all new entries in the log, and enough old ones for slow followers. New entries
+// are those since the previous snapshot. The margin of old ones is limited by trailingEntries and by trailingBytes (32 MiB).
+// A snapshot that comes before the new entries weigh snapshotBytes (64 MiB) keeps more.
 func TestTrailing(t *testing.T) {
 	// A shape has the number of old entries, the number of new ones, and the weight of the new ones.
 	for _, c := range []struct {
@@ -86,7 +89,9 @@ func TestWeighWork(t *testing.T) {
 	}
 }
 
-// TestQuietNodeTakesAnEarlySnapshot checks that a large state does not mean a long replay, unless snapshots would cost too much.
+// TestQuietNodeTakesAnEarlySnapshot checks that a large state does not mean a long replay, unless snapshots would cost too
+// much. An early snapshot needs a log that weighs more than snapshotBytes (64 MiB). At earlySnapshotRate (2 MiB/s), a node
+// may write one of 2 GiB about every 17 minutes.
 func TestQuietNodeTakesAnEarlySnapshot(t *testing.T) {
 	for _, c := range []struct {
 		name   string

@@ -9,8 +9,8 @@ import (
 	"github.com/tesd/tesd/internal/test/clustertest"
 )
 
-// compactAll bumps, and makes the running nodes drop their logs.
-func compactAll(t *testing.T, c *clustertest.Cluster) {
+// bumpAndCompact bumps, and makes the running nodes drop their logs.
+func bumpAndCompact(t *testing.T, c *clustertest.Cluster) {
 	t.Helper()
 	for range 5 {
 		mustBump(t, c.Leader(), "api:a", "")
@@ -38,18 +38,18 @@ func wantSameMembers(t *testing.T, c *clustertest.Cluster) {
 func TestSnapshotComesTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var g clustertest.Gate
-		c := clustertest.New(t, 3, behind(&g))
+		c := clustertest.New(t, 3, behindGate(&g))
 		c.Ready()
 		leader, follower := c.Leader(), c.Follower()
 		c.Crash(follower)
-		compactAll(t, c)
+		bumpAndCompact(t, c) // api:a is then at 1.0.5
 		release := g.HoldFirst(follower, clustertest.Request.IsSnapshot)
 		defer release()
 		c.Start(follower)
 		c.Ready()
 		added := c.Add()
 		c.Start(added)
-		mustAdd(t, c, leader, added, false)
+		mustAdd(t, c, leader, added, noReplace)
 		mustBump(t, leader, "api:a", "")
 		c.Agree()
 
@@ -70,11 +70,11 @@ func TestSnapshotComesTwice(t *testing.T) {
 func TestSnapshotOvertakesAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var g clustertest.Gate
-		c := clustertest.New(t, 3, behind(&g))
+		c := clustertest.New(t, 3, behindGate(&g))
 		c.Ready()
 		leader, follower := c.Leader(), c.Follower()
 		c.Crash(follower)
-		compactAll(t, c)
+		bumpAndCompact(t, c)
 
 		// Hold the first snapshot in the network, and stall the follower's disk.
 		release := g.HoldFirst(follower, clustertest.Request.IsSnapshot)
@@ -112,7 +112,7 @@ func TestSnapshotOvertakesAnother(t *testing.T) {
 func TestSnapshotOfUnappliedEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var g clustertest.Gate
-		c := clustertest.New(t, 3, behind(&g))
+		c := clustertest.New(t, 3, behindGate(&g))
 		c.Ready()
 		leader, follower := c.Leader(), c.Follower()
 		mustBump(t, leader, "api:a", "")
@@ -122,7 +122,7 @@ func TestSnapshotOfUnappliedEntries(t *testing.T) {
 		}
 		added := c.Add()
 		c.Start(added)
-		mustAdd(t, c, leader, added, false)
+		mustAdd(t, c, leader, added, noReplace)
 		wantSameMembers(t, c)
 
 		// Hold back the appends, from which the follower would learn what is committed.
@@ -155,7 +155,7 @@ func TestAppendWithinASnapshot(t *testing.T) {
 		},
 		"a leader with an older snapshot is rejected": func(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node) {
 			mend := follower.Disk.Fail()
-			if err := c.Leader().Current().TransferLeadership(t.Context(), c.Follower(follower).ID); err != nil {
+			if err := c.Leader().Current().TransferLeadership(t.Context(), followerExcept(c, follower).ID); err != nil {
 				t.Fatal(err)
 			}
 			<-time.After(2 * time.Second)
@@ -166,13 +166,13 @@ func TestAppendWithinASnapshot(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, leader := distant(t)
+				c, leader := clusterWith10msRoundTrip(t)
 				follower := c.Follower()
 				<-time.After(time.Second)
 
 				// The follower catches up by a snapshot of the leader's whole log.
 				c.Crash(follower)
-				compactAll(t, c)
+				bumpAndCompact(t, c)
 				for range 5 {
 					mustBump(t, leader, "api:a", "")
 				}
@@ -198,13 +198,14 @@ func TestAppendArrivesAfterASnapshot(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var g clustertest.Gate
-				c := clustertest.New(t, 5, behind(&g))
+				c := clustertest.New(t, 5, behindGate(&g))
 				c.Ready()
 				leader, follower := c.Leader(), c.Follower()
-				first := c.Follower(follower)
-				second := c.Follower(follower, first)
+				first := followerExcept(c, follower)
+				second := followerExcept(c, follower, first)
 				<-time.After(time.Second)
 
+				// "Suffrage" is the name of a field in an encoded list of members.
 				hasMembers := func(r clustertest.Request) bool { return !r.IsSnapshot() && bytes.Contains(r, []byte("Suffrage")) }
 				release := g.HoldFirst(follower, hasMembers)
 				defer release()

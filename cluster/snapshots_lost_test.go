@@ -36,7 +36,8 @@ func restoredDir(t *testing.T) string {
 	return dir
 }
 
-// TestLostSnapshotIsReplaced removes the snapshots of a running node, which must be able to start again.
+// TestLostSnapshotIsReplaced checks that a running node whose snapshots are removed writes a new one, so that it can start
+// again with its state.
 func TestLostSnapshotIsReplaced(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -48,9 +49,9 @@ func TestLostSnapshotIsReplaced(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := restoredDir(t)
+			dir := restoredDir(t) // only its snapshot has the state, with api:a at 1.0.1
 			snapshots := filepath.Join(dir, "snapshots")
-			n, err := alone(t, dir, "n1", func(cfg *cluster.Config) { cfg.Timing.Heartbeat = test.electionTimeout })
+			n, err := openAlone(t, dir, "n1", func(cfg *cluster.Config) { cfg.Timing.Heartbeat = test.electionTimeout })
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -76,10 +77,11 @@ func TestLostSnapshotIsReplaced(t *testing.T) {
 	}
 }
 
-// TestLostSnapshotCannotBeReplaced puts a file where the snapshots belong. The node must not claim that all is well.
+// TestLostSnapshotCannotBeReplaced checks that a node which cannot replace its lost snapshot warns against stopping it,
+// still serves reads, and ends with ErrDiskFailed. The test puts a file where the directory of snapshots belongs.
 func TestLostSnapshotCannotBeReplaced(t *testing.T) {
 	t.Parallel()
-	dir := restoredDir(t)
+	dir := restoredDir(t) // only its snapshot has the state, with api:a at 1.0.1
 	n, stop := startAlone(t, dir)
 
 	blocker, snapshots := filepath.Join(dir, "file"), filepath.Join(dir, "snapshots")
@@ -136,7 +138,7 @@ func TestRestoredNodeNeedsItsSnapshot(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			n, err := alone(t, dir, "n1")
+			n, err := openAlone(t, dir, "n1")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -162,7 +164,7 @@ func TestDamagedSnapshotIsReplaced(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := restoredDir(t)
+			dir := restoredDir(t) // only its snapshot has the state, with api:a at 1.0.1
 			files := func() []string {
 				names, _ := filepath.Glob(filepath.Join(dir, "snapshots", "*[0-9]", "state.bin"))
 				return names

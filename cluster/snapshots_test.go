@@ -39,7 +39,7 @@ func TestSnapshotsTakeTheirTime(t *testing.T) {
 		c.Start(f)
 		c.Ready()
 		var err error
-		took := sinceNow(func() { err = f.Current().Snapshot() })
+		took := timeOf(func() { err = f.Current().Snapshot() })
 		if busy := time.Duration(slow.busy.Load()); err != nil || busy == 0 || took < 2*busy {
 			t.Errorf("a snapshot that was written for %v took %v: %v", busy, took, err)
 		}
@@ -83,7 +83,7 @@ func TestReleasesCauseSnapshotsButKeepTheLog(t *testing.T) {
 			<-time.After(time.Second)
 			snapshots[leader.Current().LastSnapshot()] = true
 		}
-		delete(snapshots, "0")
+		delete(snapshots, "0") // the index before the first snapshot
 		if len(snapshots) < 3 {
 			t.Errorf("the leader took %d snapshots, want at least 3", len(snapshots))
 		}
@@ -107,8 +107,8 @@ func TestSnapshotThatCannotBeGiven(t *testing.T) {
 		f := c.Follower()
 		c.Stop(f)
 		for i := range 2 {
-			mustBump(t, c.Leader(f), "api:a", fmt.Sprint("meanwhile ", i))
-			if err := c.Leader(f).Current().Snapshot(); err != nil {
+			mustBump(t, leaderExcept(c, f), "api:a", fmt.Sprint("meanwhile ", i))
+			if err := leaderExcept(c, f).Current().Snapshot(); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -60,20 +60,21 @@ func TestUnfitNode(t *testing.T) {
 					t.Errorf("a signature there: %v, want not ready", err)
 				}
 				// Its vote makes a majority, and a fit node leads.
-				fit := c.Follower(odd)
+				fit := followerExcept(c, odd)
 				c.Crash(fit)
 				c.Wait("no fit node leads", time.Minute, func() bool {
 					leader := c.Leader()
 					return leader != odd
 				})
-				mustBump(t, c.Leader(odd), "api:a", "with its vote")
+				mustBump(t, leaderExcept(c, odd), "api:a", "with its vote")
 				c.Agree()
 			})
 		})
 	}
 }
 
-// TestDistantNodeReturns: a node that did not run is seen as soon as it runs again, although it is far away.
+// TestDistantNodeReturns: a node that did not run is seen as soon as it runs again, although it is far away. Its delay of 80 ms
+// exceeds shortStatusTimeout (50 ms), which must not apply to a node that was merely stopped.
 func TestDistantNodeReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
@@ -106,8 +107,8 @@ func wantProblem(t *testing.T, by, about *clustertest.Node, text string) {
 	}
 }
 
-// TestNodeBehind stops the disk of a follower for some time. The node must say that it is behind, but
-// not after each short delay, and only once in its log.
+// TestNodeBehind checks that a follower whose disk stalls reports that it is behind, but only once that has lasted for three
+// seconds (lagSteady). It logs this once, and becomes ready again when it has caught up.
 func TestNodeBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disks := make(map[string]*disk)
@@ -125,6 +126,8 @@ func TestNodeBehind(t *testing.T) {
 		c.Ready()
 		leader, slow := c.Leader(), c.Follower()
 		ready := func() bool { _, unready := slow.Check(); return !unready }
+
+		// Stalls of 2 s are too short, however often they happen. The node stays ready throughout the second after each.
 		for range 10 {
 			resume := disks[slow.ID].stall()
 			mustBump(t, leader, "api:a", "")
@@ -136,6 +139,8 @@ func TestNodeBehind(t *testing.T) {
 				}
 			}
 		}
+
+		// A lasting stall shows in the node's own checks, and in what the leader says about it.
 		log.take()
 		resume := disks[slow.ID].stall()
 		mustBump(t, leader, "api:a", "")
@@ -153,6 +158,6 @@ func TestNodeBehind(t *testing.T) {
 		}
 		resume()
 		c.Wait("the node does not become ready again", 5*time.Second, ready)
-		wantProblem(t, leader, slow, "")
+		wantProblem(t, leader, slow, "") // no problem any more
 	})
 }

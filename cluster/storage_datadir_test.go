@@ -36,7 +36,7 @@ func TestOnlyMemberLosesItsData(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			file := filepath.Join(t.TempDir(), "data", "raft.db")
-			n, err := alone(t, filepath.Dir(file), "n1")
+			n, err := openAlone(t, filepath.Dir(file), "n1")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -100,7 +100,7 @@ func overwrite(file string, data []byte) error {
 // TestResultsAreReleased checks that raft's cache of log entries does not keep their results in memory.
 func TestResultsAreReleased(t *testing.T) {
 	t.Parallel()
-	n, err := alone(t, t.TempDir(), "n1")
+	n, err := openAlone(t, t.TempDir(), "n1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +127,7 @@ func TestResultsAreReleased(t *testing.T) {
 func TestClientAtRaftPort(t *testing.T) {
 	t.Parallel()
 	var address string
-	n, err := alone(t, t.TempDir(), "n1", func(cfg *cluster.Config) { address = cfg.RaftAddress })
+	n, err := openAlone(t, t.TempDir(), "n1", func(cfg *cluster.Config) { address = cfg.RaftAddress })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,7 +35,7 @@ func startHistoryNode(t *testing.T, dir string, settings ...func(*cluster.Config
 	if runtime.GOOS == "windows" {
 		t.Skip("an open file cannot be removed")
 	}
-	n, err := alone(t, dir, "n1", settings...)
+	n, err := openAlone(t, dir, "n1", settings...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,16 +64,16 @@ func (n *historyNode) do(op fsm.Op) fsm.Result {
 	return result
 }
 
-// seal makes a transaction that fills a block of the history, and one more that seals that block.
-func (n *historyNode) seal() {
+// sealBlock makes a transaction that fills a block of the history, and one more that seals that block.
+func (n *historyNode) sealBlock() {
 	n.t.Helper()
 	bump := fsm.Bump{EntityID: "api:a", Scope: fsm.Patch, Reason: strings.Repeat("r", fsm.MaxReason)}
 	n.do(fsm.Batch{Requests: slices.Repeat([]fsm.Bump{bump}, 200)})
 	n.do(bump)
 }
 
-// backup reads the whole history.
-func (n *historyNode) backup() []byte {
+// mustBackUp reads the whole history.
+func (n *historyNode) mustBackUp() []byte {
 	n.t.Helper()
 	var file bytes.Buffer
 	if _, err := n.View().WriteTo(&file); err != nil {
@@ -89,7 +89,7 @@ func (n *historyNode) backup() []byte {
 func TestHistoryFileIsACache(t *testing.T) {
 	t.Parallel()
 	n := startHistoryNode(t, t.TempDir())
-	n.seal()
+	n.sealBlock()
 	if info, err := os.Stat(n.file()); err != nil || info.Size() == 0 || info.Mode().Perm() != 0o600 {
 		t.Fatalf("the file is %v: %v", info, err)
 	}
@@ -100,14 +100,14 @@ func TestHistoryFileIsACache(t *testing.T) {
 	if err := n.ended(); err != nil || n.hasFile() {
 		t.Errorf("the node ends with %v, and leaves its file: %t", err, n.hasFile())
 	}
-	n.backup() // views stay readable
+	n.mustBackUp() // views stay readable
 
 	const stale = "what a killed process has left"
 	if err := os.WriteFile(n.file(), []byte(stale), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	again := startHistoryNode(t, n.dir)
-	again.backup()
+	again.mustBackUp()
 	if content, err := os.ReadFile(again.file()); err != nil || len(content) == 0 || bytes.Contains(content, []byte(stale)) {
 		t.Errorf("after a restart, the file has %d bytes: %v", len(content), err)
 	}
@@ -120,12 +120,12 @@ func TestHistoryFileIsACache(t *testing.T) {
 func TestHistoryFileIsRemoved(t *testing.T) {
 	t.Parallel()
 	n := startHistoryNode(t, filepath.Join(t.TempDir(), "data"))
-	n.seal()
+	n.sealBlock()
 	if err := os.Remove(n.file()); err != nil {
 		t.Fatal(err)
 	}
-	n.seal()
-	want := n.backup()
+	n.sealBlock()
+	want := n.mustBackUp()
 
 	if err := os.RemoveAll(n.dir); err != nil {
 		t.Fatal(err)
@@ -134,7 +134,7 @@ func TestHistoryFileIsRemoved(t *testing.T) {
 		_, err := n.Read(t.Context(), cluster.ReadOptions{})
 		return err != nil && strings.Contains(err.Error(), "tesd backup --stale")
 	})
-	if !bytes.Equal(n.backup(), want) {
+	if !bytes.Equal(n.mustBackUp(), want) {
 		t.Error("the last copy gives another backup")
 	}
 }
@@ -157,21 +157,21 @@ func TestHistoryStaysInMemory(t *testing.T) {
 				cfg.Storage.Free = func() (uint64, error) { return free.Load(), nil }
 			})
 			if cause == "little space" {
-				free.Store(40 << 20) // just enough for writes
+				free.Store(40 << 20) // just above the 32 MiB that writes need
 			} else if err := os.Mkdir(n.file(), 0o700); err != nil {
 				t.Fatal(err)
 			}
-			n.seal()
-			n.seal()
-			n.backup()
+			n.sealBlock()
+			n.sealBlock()
+			n.mustBackUp()
 			if content, _ := os.ReadFile(n.file()); len(content) > 0 || warnings.Load() != 1 || !ready(n.Node) {
 				t.Errorf("the file has %d bytes, the log %d warnings, and the checks are %v", len(content), warnings.Load(), n.Ready())
 			}
 
 			free.Store(1 << 30)
 			os.Remove(n.file())
-			n.seal()
-			n.backup()
+			n.sealBlock()
+			n.mustBackUp()
 			if !n.hasFile() {
 				t.Error("the file takes no blocks although there is room again")
 			}
@@ -186,7 +186,7 @@ func TestHistoryStaysInMemory(t *testing.T) {
 // without giving a result, and have everything after a restart.
 func TestDamagedHistoryStopsTheNode(t *testing.T) {
 	t.Parallel()
-	const reservation = 2
+	const reservation = 2 // the revision of the Reserve below, which follows the import
 	commit := clustertest.Command(fsm.Commit{Reservation: reservation})
 	commit.Key = "a repeated commit"
 	for name, read := range map[string]func(n *historyNode) error{
@@ -210,7 +210,7 @@ func TestDamagedHistoryStopsTheNode(t *testing.T) {
 				t.Fatal(err)
 			}
 			snapshots, _ := filepath.Glob(filepath.Join(n.dir, "snapshots", "*"))
-			n.seal()
+			n.sealBlock()
 			version := versionIn(t, n.View(), "api:a")
 			content, err := os.ReadFile(n.file())
 			if err != nil {
@@ -232,7 +232,7 @@ func TestDamagedHistoryStopsTheNode(t *testing.T) {
 			}
 
 			again := startHistoryNode(t, n.dir)
-			again.backup()
+			again.mustBackUp()
 			result, err := again.Propose(t.Context(), commit)
 			if err != nil || result.Refusal != nil || result.Revision != committed.Revision {
 				t.Errorf("after a restart, the repeated commit returns %+v, %v", result, err)

@@ -74,8 +74,8 @@ func TestStorageFull(t *testing.T) {
 	})
 }
 
-// TestLargeCommandNeedsRoom checks that a command is refused if it fits on the disk once, but not with the copies that
-// bbolt makes of it. Small commands still work.
+// TestLargeCommandNeedsRoom checks that a command is refused if it fits on the disk once, but not with the copies that bbolt
+// makes of it. Small commands still work. They need 32 MiB of free space.
 func TestLargeCommandNeedsRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, func(cfg *cluster.Config) {

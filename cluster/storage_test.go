@@ -20,8 +20,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// alone opens a node that is a cluster of its own, on a real directory and port.
-func alone(t *testing.T, dir, id string, settings ...func(*cluster.Config)) (*cluster.Node, error) {
+// openAlone opens a node that is a cluster of its own, on a real directory and port.
+func openAlone(t *testing.T, dir, id string, settings ...func(*cluster.Config)) (*cluster.Node, error) {
 	t.Helper()
 	storage, err := cluster.OpenDir(dir, nil)
 	if err != nil {
@@ -64,7 +64,7 @@ func serve(t *testing.T, n *cluster.Node, do func()) {
 // startAlone starts the node n1 in a data directory and waits until it is ready. stop returns the error of its run.
 func startAlone(t *testing.T, dir string) (n *cluster.Node, stop func() error) {
 	t.Helper()
-	n, err := alone(t, dir, "n1")
+	n, err := openAlone(t, dir, "n1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,14 +108,14 @@ func TestDirectoryOutlivesItsNode(t *testing.T) {
 
 	// Each of three runs makes one bump, and the second also takes a snapshot.
 	for want := range 3 {
-		n, err := alone(t, dir, "n1")
+		n, err := openAlone(t, dir, "n1")
 		if err != nil {
 			t.Fatal(err)
 		}
 		serve(t, n, func() {
 			waitFor(t, "the node is not ready", func() bool { return ready(n) })
 			r, _ := n.View().Registry(clustertest.Registry)
-			if got := r.Revision(); got != uint64(want+1) {
+			if got := r.Revision(); got != uint64(want+1) { // the import, and one bump for each earlier run
 				t.Errorf("the registry is at revision %d, want %d", got, want+1)
 			}
 			if result, err := n.Propose(t.Context(), patch("api:a")); err != nil || result.Refusal != nil {
@@ -150,7 +150,7 @@ func TestDirectoryOutlivesItsNode(t *testing.T) {
 	if info, _ := os.Stat(dir); err != nil || info.Mode().Perm() != 0o700 {
 		t.Errorf("the directory has mode %v, %v", info.Mode(), err)
 	}
-	if _, err := alone(t, dir, "n2"); err == nil || !strings.Contains(err.Error(), `belongs to node "n1"`) {
+	if _, err := openAlone(t, dir, "n2"); err == nil || !strings.Contains(err.Error(), `belongs to node "n1"`) {
 		t.Errorf("another node's directory: %v", err)
 	}
 }
@@ -169,15 +169,15 @@ func snapshotsIn(t *testing.T, dir string) []string {
 	return []string{all[0].ID, all[1].ID}
 }
 
-// TestNodeWithADamagedSnapshot damages the snapshots of a node that is down: it comes back from the older one
-// and says so, and does not run without both.
+// TestNodeWithADamagedSnapshot checks that a node whose newest snapshot is damaged starts from the older one, loses nothing,
+// and logs a warning. If both are damaged, it refuses to run.
 func TestNodeWithADamagedSnapshot(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	run := func(do func(n *cluster.Node)) (warned bool) {
 		log := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard})
 		log.RegisterSink(&sink{func(message string) { warned = warned || strings.Contains(message, "a snapshot is damaged") }})
-		n, err := alone(t, dir, "n1", func(cfg *cluster.Config) { cfg.Logger = log })
+		n, err := openAlone(t, dir, "n1", func(cfg *cluster.Config) { cfg.Logger = log })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -197,7 +197,7 @@ func TestNodeWithADamagedSnapshot(t *testing.T) {
 			}
 		}
 	})
-	snapshots := snapshotsIn(t, dir)
+	snapshots := snapshotsIn(t, dir) // the two that are kept, the newest first
 	damage := func(id string) {
 		if err := os.Truncate(filepath.Join(dir, "snapshots", id, "state.bin"), 100); err != nil {
 			t.Fatal(err)
@@ -205,6 +205,7 @@ func TestNodeWithADamagedSnapshot(t *testing.T) {
 	}
 	damage(snapshots[0])
 	if !run(func(n *cluster.Node) {
+		// The size must be that of the intact snapshot, and not the 100 bytes of the damaged one.
 		if got := versionIn(t, n.View(), "api:a"); got != "1.0.4" || n.SnapshotSize() < 500 {
 			t.Errorf("api:a came back at %s, from a snapshot of %d bytes", got, n.SnapshotSize())
 		}
@@ -212,7 +213,7 @@ func TestNodeWithADamagedSnapshot(t *testing.T) {
 		t.Error("the node does not say that a snapshot is damaged")
 	}
 	damage(snapshots[1])
-	n, err := alone(t, dir, "n1")
+	n, err := openAlone(t, dir, "n1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -243,7 +244,7 @@ func TestSettingsThatCameTooLate(t *testing.T) {
 		keep uint64
 		told bool
 	}{{keep: 5, told: false}, {keep: 5, told: false}, {keep: 6, told: true}} {
-		n, err := alone(t, dir, "n1", keep(c.keep))
+		n, err := openAlone(t, dir, "n1", keep(c.keep))
 		if err != nil {
 			t.Fatal(err)
 		}

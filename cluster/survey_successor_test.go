@@ -35,8 +35,8 @@ func inSuccession(t *testing.T, test func(*testing.T, *succession)) {
 	})
 }
 
-// restore restores the backup on the first of the nodes, and starts the others empty.
-func (s *succession) restore(nodes ...*clustertest.Node) {
+// restoreAsCluster restores the backup on the first of the nodes, and starts the others empty.
+func (s *succession) restoreAsCluster(nodes ...*clustertest.Node) {
 	var peers []cluster.Peer
 	for _, n := range nodes {
 		s.Crash(n)
@@ -73,31 +73,32 @@ func (s *succession) wantRefusals(nodes ...*clustertest.Node) {
 	}
 }
 
-// TestOldNodesReturn checks that the lost nodes n1 and n2 serve nothing beside a successor at the address of n3, not even a bump
-// that is already waiting when they elect a leader.
+// TestOldNodesReturn checks that the lost nodes n1 and n2 serve nothing beside a successor at the address of n3, not even a
+// bump that is already waiting when they elect a leader. A successor is a cluster that was restored from a backup of the old
+// one, which had n1, n2 and n3.
 func TestOldNodesReturn(t *testing.T) {
 	for name, recovery := range map[string]func(*succession){
-		"the restored node has the old address": func(s *succession) { s.restore(s.n3, s.n4, s.n5) },
-		"a joined node has the old address":     func(s *succession) { s.restore(s.n4, s.n3, s.n5) },
+		"the restored node has the old address": func(s *succession) { s.restoreAsCluster(s.n3, s.n4, s.n5) },
+		"a joined node has the old address":     func(s *succession) { s.restoreAsCluster(s.n4, s.n3, s.n5) },
 		"a single node has made a transaction": func(s *succession) {
-			s.restore(s.n3)
+			s.restoreAsCluster(s.n3)
 			mustBump(s.t, s.n3, "api:a", "second")
 		},
 		"the cluster was restored twice": func(s *succession) {
-			s.restore(s.n4)
+			s.restoreAsCluster(s.n4)
 			mustBump(s.t, s.n4, "api:a", "second")
 			s.backup = backup(s.t, s.Agree())
-			s.restore(s.n3, s.n4)
+			s.restoreAsCluster(s.n3, s.n4)
 		},
 		"the backup has no transaction of the old cluster": func(s *succession) {
-			s.restore(s.n1, s.n2, s.n3)
+			s.restoreAsCluster(s.n1, s.n2, s.n3)
 			s.Ready()
 			s.backup = backup(s.t, s.Agree())
 			s.Crash(s.n1, s.n2)
-			s.restore(s.n3, s.n4)
+			s.restoreAsCluster(s.n3, s.n4)
 		},
 		"the successor answers slowly": func(s *succession) {
-			s.restore(s.n3, s.n4)
+			s.restoreAsCluster(s.n3, s.n4)
 			for _, old := range []string{"n1", "n2"} {
 				s.Net.Delay("n3", old, func() time.Duration { return 450 * time.Millisecond }) // a first call takes three round trips
 			}
@@ -120,14 +121,15 @@ func TestOldNodesReturn(t *testing.T) {
 	}
 }
 
-// TestOnlyTheOldLeaderHasSeenItsSuccessor checks that a follower cannot serve in the place of a superseded leader.
+// TestOnlyTheOldLeaderHasSeenItsSuccessor checks that a follower cannot serve in the place of a superseded leader. The
+// cluster is restored on n4 and n3 while n1 and n2 still run, and only their leader can reach n3.
 func TestOnlyTheOldLeaderHasSeenItsSuccessor(t *testing.T) {
 	inSuccession(t, func(t *testing.T, s *succession) {
 		s.Crash(s.n3)
 		leader, follower := s.Leader(), s.Follower()
 		s.Net.Cut(follower.ID, "n3")
-		s.restore(s.n4, s.n3)
-		waitsForSetting(t, s.Cluster, leader, "replaced by the restored cluster")
+		s.restoreAsCluster(s.n4, s.n3)
+		awaitNotServing(t, s.Cluster, leader, "replaced by the restored cluster")
 
 		// The leader stays in office, and refuses what the follower forwards.
 		s.wantRefusals(follower)
@@ -142,7 +144,8 @@ func TestOnlyTheOldLeaderHasSeenItsSuccessor(t *testing.T) {
 	})
 }
 
-// TestOldNodesReturnFromAPartition has old nodes that kept running while they reached nobody, and a distant successor.
+// TestOldNodesReturnFromAPartition checks that n1 and n2 serve nothing when they return from a partition during which their
+// cluster was restored on n4 and n3. They have not restarted, and they hear from each other sooner than from n3.
 func TestOldNodesReturnFromAPartition(t *testing.T) {
 	inSuccession(t, func(t *testing.T, s *succession) {
 		<-time.After(6 * time.Second) // each node has checked its clock
@@ -150,7 +153,7 @@ func TestOldNodesReturnFromAPartition(t *testing.T) {
 			s.Net.Isolate(old)
 			s.Net.Delay("n3", old, func() time.Duration { return 100 * time.Millisecond })
 		}
-		s.restore(s.n4, s.n3)
+		s.restoreAsCluster(s.n4, s.n3)
 		<-time.After(14 * time.Second)
 
 		s.Net.Rejoin("n1")
@@ -164,14 +167,14 @@ func TestOldNodesReturnFromAPartition(t *testing.T) {
 func TestProductionGoesOnBesideACopy(t *testing.T) {
 	for name, makeCopy := range map[string]func(*succession){
 		"a drill at other addresses": func(s *succession) {
-			s.restore(s.n4, s.n5)
+			s.restoreAsCluster(s.n4, s.n5)
 			mustBump(s.t, s.n4, "api:a", "drill")
 		},
 		"an unrelated restored cluster": func(s *succession) {
 			other := clustertest.New(s.t, 1, seeded)
 			other.Ready()
 			s.backup = backup(s.t, other.Agree())
-			s.restore(s.n4, s.n3)
+			s.restoreAsCluster(s.n4, s.n3)
 			mustBump(s.t, s.n4, "api:a", "unrelated")
 		},
 		"a mistaken restore with the peers of production": func(s *succession) {
@@ -179,12 +182,12 @@ func TestProductionGoesOnBesideACopy(t *testing.T) {
 			s.Start(s.n3)
 		},
 		"a mistaken restore that only one peer joins": func(s *succession) {
-			s.restore(s.n4, s.n3, s.n5)
+			s.restoreAsCluster(s.n4, s.n3, s.n5)
 			s.Crash(s.n5)
 		},
 		"a mistaken restore of a single node": func(s *succession) {
-			s.restore(s.n3)
-			waitsForSetting(s.t, s.Cluster, s.n3, "stop this node if the restore was a mistake")
+			s.restoreAsCluster(s.n3)
+			awaitNotServing(s.t, s.Cluster, s.n3, "stop this node if the restore was a mistake")
 			if _, err := s.n3.Propose(s.t.Context(), patch("api:a")); !errors.Is(err, cluster.ErrNotReady) {
 				s.t.Errorf("a bump at the copy returned %v, want ErrNotReady", err)
 			}
@@ -220,7 +223,7 @@ func TestProductionResumes(t *testing.T) {
 				s.Start(s.n4)
 				s.configure = seeded
 				mustBump(t, s.n4, "api:a", "mistake")
-				<-time.After(6 * time.Second)
+				<-time.After(6 * time.Second) // the nodes poll the voters every 5 s
 				s.wantRefusals(s.n1, s.n2)
 
 				s.Stop(s.n4)
@@ -228,6 +231,7 @@ func TestProductionResumes(t *testing.T) {
 					s.Crash(s.n1, s.n2)
 					s.start(s.n1, s.n2)
 				} else {
+					// These 20 s, the 4 s for which wantRefusals keeps trying and the 6 s below add up to the 30 s.
 					<-time.After(20 * time.Second)
 					s.wantRefusals(s.n1, s.n2)
 				}

@@ -53,6 +53,7 @@ func (i *identities) of(node string) func() (*tls.Certificate, *x509.CertPool) {
 // that, nodes without the right certificate are no longer part of the cluster.
 func TestSwitchToTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		const requireTLS = true
 		ids := newIdentities(t)
 		type security struct {
 			credentials func() (*tls.Certificate, *x509.CertPool)
@@ -89,8 +90,8 @@ func TestSwitchToTLS(t *testing.T) {
 			problem string // that another node sees
 		}{
 			"no certificate":         {security{}, "perhaps because it has no certificate"},
-			"that of another node":   {security{ids.of("n2"), true}, "the certificate names node n2, not n3"},
-			"from another authority": {security{newIdentities(t).of("n3"), true}, "signed by unknown authority"},
+			"that of another node":   {security{ids.of("n2"), requireTLS}, "the certificate names node n2, not n3"},
+			"from another authority": {security{newIdentities(t).of("n3"), requireTLS}, "signed by unknown authority"},
 		} {
 			restart(last, s.security)
 			mustBump(t, first, "api:a", "")
@@ -104,7 +105,7 @@ func TestSwitchToTLS(t *testing.T) {
 				}
 			}
 		}
-		restart(last, security{ids.of("n3"), true})
+		restart(last, security{ids.of("n3"), requireTLS})
 		c.Ready()
 		c.Agree()
 	})

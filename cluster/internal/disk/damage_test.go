@@ -35,9 +35,9 @@ func flip(path string) error {
 	return os.WriteFile(path, raw, 0o600)
 }
 
-// refuses starts with a copy of dir in which a file has other content. It reports whether that is
+// refusesOrRecovers starts with a copy of dir in which a file has other content. It reports whether that is
 // refused. If not, the whole state must be there.
-func refuses(t *testing.T, dir, file string, content []byte, what string, want fsm.View) bool {
+func refusesOrRecovers(t *testing.T, dir, file string, content []byte, what string, want fsm.View) bool {
 	t.Helper()
 	harmed := duplicate(t, dir)
 	defer os.RemoveAll(harmed)
@@ -58,7 +58,7 @@ func refuses(t *testing.T, dir, file string, content []byte, what string, want f
 // TestDamagedFiles changes a byte in a file of each kind, or truncates the file. The node starts with
 // the whole state or not at all.
 func TestDamagedFiles(t *testing.T) {
-	dir, want := used(t)
+	dir, want := usedDataDir(t)
 	if got, err := start(dir); err != nil || got.StateHash() != want.StateHash() {
 		t.Fatalf("without damage: %v", err)
 	}
@@ -82,7 +82,7 @@ func TestDamagedFiles(t *testing.T) {
 			} else {
 				raw[at] ^= mask
 			}
-			if refuses(t, dir, strings.TrimPrefix(path, dir), raw, what, want) {
+			if refusesOrRecovers(t, dir, strings.TrimPrefix(path, dir), raw, what, want) {
 				refused++
 			}
 		}
@@ -90,10 +90,11 @@ func TestDamagedFiles(t *testing.T) {
 	}
 }
 
-// TestDamagedPages changes numbers by which bbolt finds its pages. Without the check of the file, bbolt
-// would leave out entries, return to an earlier write, or end the process.
+// TestDamagedPages checks that a node refuses to start if a number by which bbolt finds its pages is damaged. Otherwise,
+// bbolt would leave out entries, return to an earlier write, or end the process. Damage to an element may pass if the state
+// stays intact.
 func TestDamagedPages(t *testing.T) {
-	dir, want := used(t)
+	dir, want := usedDataDir(t)
 	path := filepath.Join(dir, "raft.db")
 	raw, err := os.ReadFile(path)
 	if err != nil {
@@ -103,26 +104,27 @@ func TestDamagedPages(t *testing.T) {
 	if err != nil || len(tree) < 3 {
 		t.Fatalf("the pages of the tree: %v, %v", tree, err)
 	}
-	harm := func(at int64, mask byte, mustRefuse bool) {
+	const mustRefuse, mayStart = true, false
+	harm := func(at int64, mask byte, wantRefusal bool) {
 		content := bytes.Clone(raw)
 		content[at] ^= mask
 		what := fmt.Sprintf("byte %d changed by %02x", at, mask)
-		if !refuses(t, dir, "raft.db", content, what, want) && mustRefuse {
+		if !refusesOrRecovers(t, dir, "raft.db", content, what, want) && wantRefusal {
 			t.Errorf("%s: nothing noticed it", what)
 		}
 	}
 	for _, meta := range []int64{0, int64(os.Getpagesize())} {
 		for _, at := range []int64{16, 20, 24, 32, 56, 64, 72} { // magic, version, page size, root, end, transaction, checksum
-			harm(meta+at, 1, true)
+			harm(meta+at, 1, mustRefuse)
 		}
 	}
 	for _, page := range tree {
 		for at := range int64(16) { // number, flags, count, overflow
-			harm(page+at, 1, true)
-			harm(page+at, 128, true)
+			harm(page+at, 1, mustRefuse)
+			harm(page+at, 128, mustRefuse)
 		}
 		for _, at := range []int64{16, 20, 24, 28} { // of the first element
-			harm(page+at, 2, false)
+			harm(page+at, 2, mayStart)
 		}
 	}
 }
@@ -130,7 +132,7 @@ func TestDamagedPages(t *testing.T) {
 // TestDamagedSnapshot damages the newest snapshot. The node starts with the older one and the log, and
 // moves the damaged one aside. If it cannot move it, or if both are damaged, it does not start.
 func TestDamagedSnapshot(t *testing.T) {
-	dir, want := used(t)
+	dir, want := usedDataDir(t) // the log ends at entry 90, and the snapshots are at 20 and 50
 	snapshots, err := filepath.Glob(filepath.Join(dir, "snapshots", "*"))
 	if err != nil || len(snapshots) != 2 {
 		t.Fatalf("snapshots: %v, %v", snapshots, err)
@@ -193,10 +195,10 @@ func TestDamagedSnapshot(t *testing.T) {
 	})
 }
 
-// TestMissingFiles starts without the log, without snapshots, and with an unfinished snapshot that a
-// crash has left.
+// TestMissingFiles checks that a node refuses to start without its log, or without the snapshots that its compacted log
+// needs. An unfinished snapshot, as a crash leaves it, is simply removed.
 func TestMissingFiles(t *testing.T) {
-	dir, want := used(t)
+	dir, want := usedDataDir(t)
 	for want, harm := range map[string]func(dir string) error{
 		"no log":                  func(dir string) error { return os.Remove(filepath.Join(dir, "raft.db")) },
 		"but no log":              func(dir string) error { return os.Truncate(filepath.Join(dir, "raft.db"), 0) },

@@ -47,9 +47,9 @@ func members(ids ...string) (c raft.Configuration) {
 	return c
 }
 
-// used makes the data directory of a node with 90 log entries and snapshots at the 20th and the 50th.
+// usedDataDir makes the data directory of a node with 90 log entries and snapshots at the 20th and the 50th.
 // It returns the state.
-func used(t testing.TB) (dir string, state fsm.View) {
+func usedDataDir(t testing.TB) (dir string, state fsm.View) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "data")
 	storage, d := mustOpen(t, dir)

@@ -80,7 +80,7 @@ func TestCallThatWaitsForAProcessor(t *testing.T) {
 	go d.Snapshots()
 	<-begun
 
-	for range 200 {
+	for range 200 { // a tick stands for 100 ms, and a call counts as hung after 80
 		d.Tick()
 	}
 
@@ -89,7 +89,8 @@ func TestCallThatWaitsForAProcessor(t *testing.T) {
 	}
 }
 
-// TestValues writes and reads values, and damages one.
+// TestValues checks that a value of the stable store reads as zero until it is written, and that a damaged one fails its
+// checksum.
 func TestValues(t *testing.T) {
 	m := newMemory()
 	d := mustNew(t, m.storage())

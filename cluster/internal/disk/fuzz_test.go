@@ -9,7 +9,7 @@ import (
 
 // FuzzDataDirectory overwrites a part of a file in a data directory. The node starts with the whole state or not at all.
 func FuzzDataDirectory(f *testing.F) {
-	dir, want := used(f)
+	dir, want := usedDataDir(f)
 	snapshots, err := filepath.Glob(filepath.Join(dir, "snapshots", "*", "*"))
 	if err != nil {
 		f.Fatal(err)
@@ -34,6 +34,6 @@ func FuzzDataDirectory(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		refuses(t, dir, name, content, fmt.Sprintf("%x at %d", patch, at), want)
+		refusesOrRecovers(t, dir, name, content, fmt.Sprintf("%x at %d", patch, at), want)
 	})
 }

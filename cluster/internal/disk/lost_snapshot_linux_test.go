@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-// TestSnapshotIsNotLostWithoutDescriptors checks a snapshot while the process cannot open any file. The limit holds for
-// the whole process, so the test must not run in parallel.
+// TestSnapshotIsNotLostWithoutDescriptors checks that a snapshot does not count as lost just because the process cannot open
+// any more files. The limit holds for the whole process, so the test must not run in parallel.
 func TestSnapshotIsNotLostWithoutDescriptors(t *testing.T) {
-	dir, _ := used(t)
+	dir, _ := usedDataDir(t)
 	storage, d := mustOpen(t, dir)
 	defer storage.Close()
 	if _, err := d.Recover(true, nil); err != nil {
@@ -18,7 +18,7 @@ func TestSnapshotIsNotLostWithoutDescriptors(t *testing.T) {
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		t.Fatal(err)
 	}
-	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Max: limit.Max}); err != nil {
+	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Max: limit.Max}); err != nil { // a soft limit of 0
 		t.Fatal(err)
 	}
 	lost := d.LostSnapshot()

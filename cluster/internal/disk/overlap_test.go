@@ -21,7 +21,7 @@ func TestWhatWaitsForAPendingWrite(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := newMemory(90, 80) // the indexes of two snapshots
 				d := mustNew(t, m.storage())
-				log := d.RaftLog(d, func() bool { return true })
+				log := d.RaftLog(d, func() bool { return true }) // commands are written in the background
 				if err := d.StoreLogs(entries(1, 90, 1)); err != nil {
 					t.Fatal(err)
 				}

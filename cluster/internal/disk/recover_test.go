@@ -26,7 +26,7 @@ func TestFallbackNeedsTheSameEntries(t *testing.T) {
 		"leftovers and no metadata":            {term: 2, file: "meta.json", damage: os.Remove, refused: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir, state := used(t)
+			dir, state := usedDataDir(t) // the log and the state end at entry 90
 			storage, _ := mustOpen(t, dir)
 			_, addresses := raft.NewInmemTransport("")
 			sink, err := storage.Snapshots.Create(1, state.Index(), c.term, members("n1"), 1, addresses)

@@ -95,6 +95,7 @@ func TestSnapshotOperationsFail(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, name := range left {
+				// The directory /snapshots is synced after the rename, so only that failure may leave the snapshot.
 				if strings.HasSuffix(name, ".tmp") || path != "/snapshots" && strings.Contains(name, fmt.Sprintf("-%d-", index)) {
 					t.Errorf("%v %d, of %q, failed, and %s is there", kind, n, path, name)
 				}
@@ -109,7 +110,8 @@ func TestSnapshotOperationsFail(t *testing.T) {
 	}
 }
 
-// TestLargeSnapshotIsSyncedInParts checks that no single sync has to write a whole snapshot, which could outlast the watchdog.
+// TestLargeSnapshotIsSyncedInParts checks that no single sync has to write a whole snapshot, which could outlast the
+// watchdog. The file is synced every 8 MiB (syncEvery). The test makes the second sync fail, to see when it happens.
 func TestLargeSnapshotIsSyncedInParts(t *testing.T) {
 	dir := t.TempDir()
 	power := mustMount(t, dir)
