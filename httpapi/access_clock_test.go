@@ -18,9 +18,11 @@ func TestDoubtfulClockRefusesNoValidToken(t *testing.T) {
 	h := startTrusting(t, func() time.Time { return now })
 	github := newIssuer(t)
 	h.trust("ui", github.url, "bump", "repository=harbor/ui")
-	h.allow("disputed", "", between, "bump")
-	h.allow("expired", "", h.node.View().Stamp()+1500, "bump")
-	h.allow("revoked", "", between, "bump")
+	h.grantUntil("disputed", between, "bump")
+	// Each command advances the log's time by a second, so this token is valid when created, and expires with the next
+	// command.
+	h.grantUntil("expired", h.node.View().Stamp()+1500, "bump")
+	h.grantUntil("revoked", between, "bump")
 	h.change(fsm.RevokeAccess{Name: "revoked"})
 	newToken := fmt.Sprintf(`{"name":"new","sha256":"%064x","allow":["read"],"expiresAt":%d}`, 1, between)
 
@@ -33,12 +35,12 @@ func TestDoubtfulClockRefusesNoValidToken(t *testing.T) {
 		{name: "revoked", path: "/version/bump", body: shopBump, token: "revoked", sure: 401, ahead: 401, behind: 401},
 		{name: "without an expiry", path: "/version/bump", body: shopBump, token: "root", sure: 200, ahead: 200, behind: 200},
 		{
-			name: "old OIDC token", path: "/version/bump", body: shopBump, token: github.sign(ofGitHub(logTime), nil),
+			name: "old OIDC token", path: "/version/bump", body: shopBump, token: github.sign(gitHubClaims(logTime), nil),
 			sure: 401, ahead: 503, behind: 401,
 		},
 		{
 			name: "early OIDC token", path: "/version/bump", body: shopBump,
-			token: github.sign(ofGitHub(now.Add(time.Hour)), nil), sure: 401, ahead: 401, behind: 503,
+			token: github.sign(gitHubClaims(now.Add(time.Hour)), nil), sure: 401, ahead: 401, behind: 503,
 		},
 		{name: "creating a token", path: "/cluster/tokens", body: newToken, token: "root", sure: 400, ahead: 503, behind: 400},
 	} {

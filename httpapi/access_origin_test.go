@@ -9,10 +9,10 @@ import (
 	"github.com/tesd/tesd/httpapi"
 )
 
-// TestPagesOfOtherServers sends requests as browsers do for web pages: of the cluster's nodes, of allowed origins, and
-// of strangers.
+// TestPagesOfOtherServers checks that a web page may read and write only if it comes from a node of the cluster or from an
+// allowed origin. The scheme and the port must match, and localhost counts as 127.0.0.1.
 func TestPagesOfOtherServers(t *testing.T) {
-	node := newFakeNode(0)
+	node := newFakeNode(keepAll)
 	node.members = []cluster.Member{
 		{ID: "n1", Status: &cluster.Status{HTTPAddress: "10.0.0.1:8001"}},
 		{ID: "n2", Status: &cluster.Status{HTTPAddress: "https://n2.example"}},
@@ -58,7 +58,7 @@ func TestPagesOfOtherServers(t *testing.T) {
 // TestPublicNamesOfThisMachine checks that a node on loopback refuses a public name in the Host header. The owner of
 // such a name could point it to this machine, and read the node from a page (DNS rebinding).
 func TestPublicNamesOfThisMachine(t *testing.T) {
-	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.OnlyLocal = true })
+	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.OnlyLocal = true })
 	h.http = http.DefaultClient // the OpenAPI document leaves out what is between browsers and servers
 	for host, allowed := range map[string]bool{
 		"localhost:8001": true, "LOCALHOST": true, "tesd.localhost:8001": true, "127.0.0.1:8001": true, "[::1]:8001": true,

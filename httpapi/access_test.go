@@ -96,12 +96,28 @@ var verbs = map[string][]string{
 	"":       {"health", "livez", "readyz", "openapi", "page", "pageFile"},
 }
 
-// allow creates a token whose secret is its name.
-func (h *harness) allow(name, registries string, expires int64, rules ...string) {
+// grant creates a token for all registries that never expires. Its secret is its name.
+func (h *harness) grant(name string, rules ...string) {
 	h.t.Helper()
-	g := fsm.Grant{Name: name, Registries: registries, Expires: expires}
-	if name != fsm.Anonymous {
-		g.Secret = sha256.Sum256([]byte(name))
+	h.addGrant(fsm.Grant{Name: name}, rules)
+}
+
+// grantInRegistries is like grant, but only for the registries that match a pattern.
+func (h *harness) grantInRegistries(name, pattern string, rules ...string) {
+	h.t.Helper()
+	h.addGrant(fsm.Grant{Name: name, Registries: pattern}, rules)
+}
+
+// grantUntil is like grant, but the token expires at a time in Unix milliseconds.
+func (h *harness) grantUntil(name string, expires int64, rules ...string) {
+	h.t.Helper()
+	h.addGrant(fsm.Grant{Name: name, Expires: expires}, rules)
+}
+
+func (h *harness) addGrant(g fsm.Grant, rules []string) {
+	h.t.Helper()
+	if g.Name != fsm.Anonymous {
+		g.Secret = sha256.Sum256([]byte(g.Name))
 	}
 	for _, text := range rules {
 		rule, err := fsm.ParseRule(text)
@@ -140,9 +156,9 @@ func TestAccess(t *testing.T) {
 			h := start(t)
 			h.post("/version/bump", `{"scope":"patch","entityId":"component:shop"}`)
 			h.post("/version/reservations", `{"scope":"patch","entityId":"component:shop","claim":{"source":{"commit":"c"},"basis":0,"run":"a","leaseMillis":86400000}}`)
-			h.allow("root", "", 0, "admin")
+			h.grant("root", "admin")
 			if operation == "revokeToken" {
-				h.allow("new", "", 0, "read")
+				h.grant("new", "read")
 			}
 
 			// Create the tokens. Each but "right" has one flaw.
@@ -153,13 +169,13 @@ func TestAccess(t *testing.T) {
 			if right == "read" {
 				other = "write"
 			}
-			h.allow("right", "", 0, right)
-			h.allow("revoked", "", 0, right)
-			h.allow("expired", "", h.now.UnixMilli(), right)
-			h.allow("other-verb", "", 0, other)
-			h.allow("other-registry", "other-*", 0, right)
+			h.grant("right", right)
+			h.grant("revoked", right)
+			h.grantUntil("expired", h.now.UnixMilli(), right)
+			h.grant("other-verb", other)
+			h.grantInRegistries("other-registry", "other-*", right)
 			if right == "bump" || right == "write" {
-				h.allow("other-entities", "", 0, right+":docs:*")
+				h.grant("other-entities", right+":docs:*")
 			}
 			h.change(fsm.RevokeAccess{Name: "revoked"})
 			h.change(fsm.RevokeAccess{Name: fsm.Anonymous})
@@ -183,7 +199,7 @@ func TestAccess(t *testing.T) {
 	w.Flush()
 
 	// The table must have every route of the OpenAPI document.
-	document, _ := described(t)
+	document, _ := openAPIDocument(t)
 	for _, item := range document.Paths.Map() {
 		for _, o := range item.Operations() {
 			name := strings.TrimSuffix(strings.TrimSuffix(o.OperationID, "AtRoot"), "OfRegistry")
@@ -207,16 +223,19 @@ func TestAccess(t *testing.T) {
 	}
 }
 
-// TestAccessToEntities checks what depends on the content of a request.
+// TestAccessToEntities checks the rights that depend on the content of a request: which entities it bumps, whether it is a
+// dry run, and which registries it lists.
 func TestAccessToEntities(t *testing.T) {
 	h := start(t)
-	h.allow("root", "", 0, "admin")
-	h.allow("shop", "", 0, "bump:component:shop")
-	h.allow("reader", "tes-*", 0, "read")
+	h.grant("root", "admin")
+	h.grant("shop", "bump:component:shop")
+	h.grantInRegistries("reader", "tes-*", "read") // matches the default registry
 	h.change(fsm.RevokeAccess{Name: fsm.Anonymous})
 
 	bump := func(token, body string) *reply { return h.post("/version/bump", body, bearer(token)) }
 	const shop, babel = `{"scope":"patch","entityId":"component:shop"}`, `{"scope":"patch","entityId":"@babel/core"}`
+
+	// The token shop may bump its entity, but neither another one nor all of them.
 	got := decodeAs[client.BumpResponse](bump("shop", shop))
 	receipt := decodeAs[client.Receipt](h.get(fmt.Sprintf("/version/receipts/%d", got.Revision), bearer("reader")))
 	if !strings.Contains(receipt.Payload, `"actor":"shop"`) {
@@ -226,6 +245,8 @@ func TestAccessToEntities(t *testing.T) {
 		t.Error(e.Message)
 	}
 	bump("shop", `{"scope":"patch"}`).wantFailure(403, client.CodeForbidden)
+
+	// A reader's writes are refused before they reach the log.
 	proposals := h.node.proposals
 	bump("reader", shop).wantFailure(403, client.CodeForbidden)
 	h.do("PUT", "/version/registry", `{"entities":[]}`, bearer("reader")).wantFailure(403, client.CodeForbidden)
@@ -233,12 +254,14 @@ func TestAccessToEntities(t *testing.T) {
 		t.Error("what a reader may not do went into the log")
 	}
 
+	// A trust cannot have the name anonymous. The valid request names it gh.
 	trust := routeRequests["addTrust"]
 	e := h.post(trust.path, strings.Replace(trust.body, "gh", fsm.Anonymous, 1), bearer("root")).wantFailure(400, client.CodeInvalidRequest)
 	if !strings.Contains(e.Message, "for requests without a token") { // else everybody would get the rights of the trust
 		t.Error(e.Message)
 	}
 
+	// A dry run needs the right to read, which shop lacks.
 	dry := strings.Replace(shop, "{", `{"dryRun":true,`, 1)
 	decodeAs[client.BumpResponse](bump("reader", dry))
 	bump("shop", dry).wantFailure(403, client.CodeForbidden)
@@ -246,6 +269,8 @@ func TestAccessToEntities(t *testing.T) {
 	if e := bump("", shop).wantFailure(401, client.CodeUnauthenticated); e.Message != "the request needs a token" {
 		t.Error(e.Message)
 	}
+
+	// The list of registries omits those that the token may not read.
 	h.post("/registries/other/version/migrate", `{"source":"x","entities":`+example()+`}`, bearer("root"))
 	if all := decodeAs[client.RegistriesResponse](h.get("/registries", bearer("reader"))); len(all.Registries) != 1 {
 		t.Errorf("a token for one registry sees %v", all.Registries)
@@ -256,7 +281,9 @@ func TestAccessToEntities(t *testing.T) {
 func TestTokensForProxies(t *testing.T) {
 	h := start(t)
 	decodeAs[client.RegistryResponse](h.get("/version/registry", bearer("unknown")))
-	h.allow("root", "", 0, "admin")
+
+	// Once the cluster has a token, an unknown one is refused. Basic credentials are still ignored.
+	h.grant("root", "admin")
 	h.get("/version/registry", bearer("unknown")).wantFailure(401, client.CodeUnauthenticated)
 	decodeAs[client.RegistryResponse](h.get("/version/registry", "Authorization: Basic dXNlcjpwYXNz"))
 }
@@ -272,9 +299,10 @@ func TestAccessAtTheStart(t *testing.T) {
 			h := startEmpty(t, start(t).node)
 			caughtUp := h.node.checks
 			h.node.checks = []cluster.Check{{Name: check, Detail: "for this test"}}
+			// The node learns that tokens are required only if the request makes it read from the leader.
 			h.node.reading = func() {
 				h.node.reading, h.node.checks = nil, caughtUp
-				h.allow("root", "", 0, "admin")
+				h.grant("root", "admin")
 				h.change(fsm.RevokeAccess{Name: fsm.Anonymous})
 			}
 			if got := h.do(r.method, r.path, r.body).status; got != 401 {
@@ -287,9 +315,9 @@ func TestAccessAtTheStart(t *testing.T) {
 // TestRevokedWatches checks that the watches of a token end soon after the token.
 func TestRevokedWatches(t *testing.T) {
 	h := start(t)
-	h.allow("root", "", 0, "admin")
-	h.allow("watcher", "", 0, "read")
-	h.allow("browser", "", 0, "read")
+	h.grant("root", "admin")
+	h.grant("watcher", "read")
+	h.grant("browser", "read")
 	h.change(fsm.RevokeAccess{Name: fsm.Anonymous})
 	d := websocket.Dialer{Subprotocols: []string{"tes-subproto-v1", "tes-token.browser"}}
 	conn, _, err := d.Dial(strings.Replace(h.url, "http", "ws", 1)+"/version/ws", nil)
@@ -309,6 +337,7 @@ func TestRevokedWatches(t *testing.T) {
 	}
 	for event, err := range c.Watch(t.Context(), client.WatchOptions{}) {
 		if err == nil {
+			// The only event is the import. Revoke both tokens once it has arrived.
 			if event.Revision != 1 {
 				t.Errorf("got revision %d", event.Revision)
 			}
@@ -320,25 +349,26 @@ func TestRevokedWatches(t *testing.T) {
 			t.Errorf("the watch ended with %v", err)
 		}
 	}
-	if reason := s.wantClose(4401); reason != "the token was revoked" {
+	if reason := s.wantClose(closeAuth); reason != "the token was revoked" {
 		t.Error(reason)
 	}
 }
 
-// TestQuotas checks that one token cannot take a node away from the others.
+// TestQuotas checks that a token which exceeds its quota gets a 429, while other tokens are served. Here, each may send
+// three requests per second, and one at a time.
 func TestQuotas(t *testing.T) {
-	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.TokenRate, cfg.TokenAtOnce = 3, 1 })
+	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.TokenRate, cfg.TokenAtOnce = 3, 1 })
 	h.migrate("", example())
 	for _, name := range []string{"busy", "slow", "other", "watcher"} {
-		h.allow(name, "", 0, "read", "bump")
+		h.grant(name, "read", "bump")
 	}
 	for range 3 {
 		decodeAs[client.RegistryResponse](h.get("/version/registry", bearer("busy")))
 	}
 	h.get("/version/registry", bearer("busy")).wantFailure(429, client.CodeTooManyRequests)
 
-	h.allow("root", "", 0, "admin")
-	h.allow(fsm.Anonymous, "", 0, "read")
+	h.grant("root", "admin")
+	h.grant(fsm.Anonymous, "read")
 	for h.get("/version/registry").status != 429 { // callers without a token have a limit, too
 	}
 	decodeAs[client.Health](h.get("/version/health"))
@@ -356,6 +386,7 @@ func TestQuotas(t *testing.T) {
 		kind = s.next().kind()
 	}
 
+	// While a bump of the token slow hangs, its second request is refused.
 	began, end := make(chan struct{}), make(chan struct{})
 	h.node.proposing = func(context.Context) { close(began); <-end }
 	done := make(chan *reply)
@@ -370,14 +401,17 @@ func TestQuotas(t *testing.T) {
 	decodeAs[client.RegistryResponse](h.get("/version/registry", bearer("slow")))
 }
 
-// TestLargeRequests checks that callers who may only read cannot fill the memory of a node with large dry runs.
+// TestLargeRequests checks that callers who may only read cannot fill the memory of a node with large dry runs. Each caller
+// may have two large requests at once (largeAtOnce). Any apply, and any dry run of a batch, counts as large.
 func TestLargeRequests(t *testing.T) {
 	h := start(t)
-	h.allow("root", "", 0, "admin")
-	h.allow(fsm.Anonymous, "", 0, "read")
+	h.grant("root", "admin")
+	h.grant(fsm.Anonymous, "read")
 	apply := func(headers ...string) *reply {
 		return h.do("PUT", "/version/registry", `{"dryRun":true,"entities":[{"id":"component:new","currentVersion":"1.0.0"}]}`, headers...)
 	}
+
+	// Two anonymous requests and one of root hang in their reads, so a third anonymous one is refused.
 	began, end := make(chan struct{}, 3), make(chan struct{})
 	h.node.reading = func() { began <- struct{}{}; <-end }
 	var others sync.WaitGroup
@@ -396,12 +430,12 @@ func TestLargeRequests(t *testing.T) {
 	}
 }
 
-// TestWatchesOfOneToken checks that one token cannot hold all connections of a node.
+// TestWatchesOfOneToken checks that one token can hold only half of a node's connections, here two of four.
 func TestWatchesOfOneToken(t *testing.T) {
-	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.MaxConnections = 4 })
+	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.MaxConnections = 4 })
 	h.migrate("", example())
-	h.allow("one", "", 0, "read")
-	h.allow("other", "", 0, "read")
+	h.grant("one", "read")
+	h.grant("other", "read")
 	for _, c := range []struct {
 		token string
 		want  int
@@ -425,7 +459,7 @@ func TestCallerSeesOnlyItsRegistries(t *testing.T) {
 	if got := h.get("/version/access").body; got != `{"actor":"anonymous","allow":["admin"]}` {
 		t.Errorf("open cluster: %s", got)
 	}
-	h.allow("ci", "shop*", 0, "read", "bump:component:*")
+	h.grantInRegistries("ci", "shop*", "read", "bump:component:*")
 	for registry, want := range map[string]string{"shop": `["read","bump:component:*"]`, "shop-new": `["read","bump:component:*"]`, "other": `[]`} {
 		if got := h.get("/registries/"+registry+"/version/access", bearer("ci")).body; got != `{"actor":"ci","allow":`+want+`}` {
 			t.Errorf("%s: got %s, want %s", registry, got, want)
@@ -443,8 +477,8 @@ func TestCallerSeesOnlyItsWatchers(t *testing.T) {
 	h.migrate("/registries/shop", example())
 
 	// Each token may read the registry with its name.
-	h.allow("shop", "shop", 0, "read")
-	h.allow("other", "other", 0, "read")
+	h.grantInRegistries("shop", "shop", "read")
+	h.grantInRegistries("other", "other", "read")
 	d := websocket.Dialer{Subprotocols: []string{"tes-subproto-v1", "tes-token.shop"}}
 	conn, _, err := d.Dial(strings.Replace(h.url, "http", "ws", 1)+"/registries/shop/version/ws", nil)
 	if err != nil {
@@ -465,7 +499,7 @@ func TestCallerSeesOnlyItsWatchers(t *testing.T) {
 // not.
 func TestAdministrationIsLogged(t *testing.T) {
 	h := start(t)
-	h.allow("ci", "", 0, "read")
+	h.grant("ci", "read")
 	h.do("DELETE", "/cluster/tokens/ci?dryRun=true", "").wantFailure(400, client.CodeInvalidRequest)
 	decodeAs[client.TokensResponse](h.do("DELETE", "/cluster/tokens/ci", ""))
 	h.get("/cluster/backup")
@@ -478,7 +512,7 @@ func TestAdministrationIsLogged(t *testing.T) {
 // The response must not say that nothing was applied.
 func TestAppliedChangeIsNotDenied(t *testing.T) {
 	h := start(t)
-	h.allow("ci", "", 0, "read")
+	h.grant("ci", "read")
 	h.node.proposing = func(context.Context) { h.node.readErr = cluster.ErrNoLeader }
 	if body := h.do("DELETE", "/cluster/tokens/ci", "").wantFailure(504, client.CodeOutcomeUnknown); body.Outcome != client.OutcomeUnknown {
 		t.Errorf("the outcome is %q", body.Outcome)

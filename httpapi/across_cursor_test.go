@@ -16,7 +16,7 @@ const tieTime = 1607083200000
 
 // startWithTie starts a server with three transactions whose versions have the same time.
 func startWithTie(t *testing.T) *harness {
-	h := startEmpty(t, newFakeNode(0))
+	h := startEmpty(t, newFakeNode(keepAll))
 	c := h.clientOf("libs")
 	for _, id := range []string{"a", "b"} {
 		entity := client.Entity{ID: id, DisplayName: id, CurrentVersion: "9.0.0", Type: "component", UpdateStrategy: "independent"}
@@ -53,6 +53,10 @@ func readFrom(h *harness, cursor string) (versions []string) {
 // node of 0.5.0 neither repeats nor skips any.
 func TestOrderWithinOneMillisecond(t *testing.T) {
 	h := startWithTie(t)
+
+	// Three transactions have recorded a@2.0.0, then the four versions in the middle, and then b@1.1.0. The newest
+	// transaction comes first. Within one, the order is by entity, with the highest version first. A cursor is
+	// TIME,REGISTRY,ENTITY,VERSION.
 	want := []string{"b@1.1.0", "a@1.0.10", "a@1.0.10-rc.1", "a@1.0.9", "b@1.0.0", "a@2.0.0"}
 	if got := readFrom(h, fmt.Sprint(tieTime+1, ",libs,,")); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)

@@ -21,8 +21,8 @@ func (h *harness) clientOf(registry string) *client.Client {
 	return c
 }
 
-// publish records ID@VERSION on a day of December 2020, as a package that requires ECOSYSTEM/NAME@RANGE.
-func (h *harness) publish(registry string, day int, ecosystem, release string, requires ...string) {
+// publishOnDay records ID@VERSION on a day of December 2020, as a package that requires ECOSYSTEM/NAME@RANGE.
+func (h *harness) publishOnDay(registry string, day int, ecosystem, release string, requires ...string) {
 	h.t.Helper()
 	id, version, _ := strings.Cut(release, "@")
 	c, ctx := h.clientOf(registry), h.t.Context()
@@ -51,14 +51,14 @@ func (h *harness) publish(registry string, day int, ecosystem, release string, r
 
 // startWithRepositories starts a server with three registries. The one named hidden sorts between the others.
 func startWithRepositories(t *testing.T) *harness {
-	h := startEmpty(t, newFakeNode(0))
-	h.publish("apps", 1, "npm", "shop@1.0.0", "ui@^1.0.0", "gone@1")
-	h.publish("hidden", 2, "npm", "vault@7.0.0", "ui@^2.0.0")
-	h.publish("libs", 3, "npm", "ui@1.0.0")
-	h.publish("apps", 4, "npm", "shop@1.1.0", "ui@^1.0.0", "vault@^6.0.0", "react@^19")
-	h.publish("libs", 4, "npm", "ui@2.0.0")
-	h.publish("libs", 4, "npm", "charts@1.0.0", "ui@^2.0.0", "ui@github:acme/ui")
-	h.publish("hidden", 5, "npm", "vault@7.1.0", "ui@^2.0.0")
+	h := startEmpty(t, newFakeNode(keepAll))
+	h.publishOnDay("apps", 1, "npm", "shop@1.0.0", "ui@^1.0.0", "gone@1")
+	h.publishOnDay("hidden", 2, "npm", "vault@7.0.0", "ui@^2.0.0")
+	h.publishOnDay("libs", 3, "npm", "ui@1.0.0")
+	h.publishOnDay("apps", 4, "npm", "shop@1.1.0", "ui@^1.0.0", "vault@^6.0.0", "react@^19")
+	h.publishOnDay("libs", 4, "npm", "ui@2.0.0")
+	h.publishOnDay("libs", 4, "npm", "charts@1.0.0", "ui@^2.0.0", "ui@github:acme/ui")
+	h.publishOnDay("hidden", 5, "npm", "vault@7.1.0", "ui@^2.0.0")
 	for _, name := range []string{"apps/shop", "hidden/vault", "libs/ui", "libs/ui"} {
 		registry, id, _ := strings.Cut(name, "/")
 		h.post("/registries/"+registry+"/version/reservations", `{"scope":"patch","entityId":"`+id+`"}`)
@@ -121,6 +121,18 @@ func wantPages(h *harness, want map[string]string, headers ...string) (bodies st
 // startWithRepositories fills. A dependent is written as "REGISTRY ENTITY@VERSION RANGE ACCEPTS", where ACCEPTS says
 // whether the range includes the provider's current version.
 func TestQueriesAcrossRegistries(t *testing.T) {
+	// These versions were released in December 2020, each with the commit c0ffeeDD, where DD is its day:
+	//
+	//	day  registry  release       requires
+	//	01   apps      shop@1.0.0    ui ^1.0.0, gone 1
+	//	02   hidden    vault@7.0.0   ui ^2.0.0
+	//	03   libs      ui@1.0.0
+	//	04   apps      shop@1.1.0    ui ^1.0.0, vault ^6.0.0, react ^19
+	//	04   libs      ui@2.0.0
+	//	04   libs      charts@1.0.0  ui ^2.0.0, ui github:acme/ui
+	//	05   hidden    vault@7.1.0   ui ^2.0.0
+	//
+	// One patch each is reserved for shop and vault, and two for ui.
 	h := startWithRepositories(t)
 	wantPages(h, map[string]string{
 		"/releases?since=2020-12-04":              "hidden vault@7.1.0, apps shop@1.1.0, libs charts@1.0.0, libs ui@2.0.0",
@@ -140,9 +152,9 @@ func TestQueriesAcrossRegistries(t *testing.T) {
 
 	// A later bump is listed, and a revert makes the requirements of the earlier version current again.
 	h.post("/registries/hidden/version/bump", `{"scope":"major","entityId":"vault"}`)
-	h.post("/registries/apps/version/revert", `{"revision":4}`)
-	h.publish("libs", 6, "python", "fps-kernels@2.0.0")
-	h.publish("apps", 6, "python", "notebook@1.0.0", "fps-kernels@>=1.4,<3")
+	h.post("/registries/apps/version/revert", `{"revision":4}`) // the release of shop@1.1.0
+	h.publishOnDay("libs", 6, "python", "fps-kernels@2.0.0")
+	h.publishOnDay("apps", 6, "python", "notebook@1.0.0", "fps-kernels@>=1.4,<3")
 	wantPages(h, map[string]string{
 		"/releases?since=2020-12-06T12:00:01Z": "hidden vault@8.0.0",
 		"/dependents?name=gone,vault":          "apps shop@1.0.0 1 unknown",
@@ -164,21 +176,21 @@ func TestQueriesAcrossRegistries(t *testing.T) {
 // although its range includes the new version. The last word of a result says whether the dependent accepts the current
 // version.
 func TestDependentsOfRenamedPackage(t *testing.T) {
-	h := startEmpty(t, newFakeNode(0))
-	h.publish("libs", 1, "npm", "core@1.0.0")
-	h.publish("apps", 2, "npm", "shop@1.0.0", "core@^1.0.0")
+	h := startEmpty(t, newFakeNode(keepAll))
+	h.publishOnDay("libs", 1, "npm", "core@1.0.0")
+	h.publishOnDay("apps", 2, "npm", "shop@1.0.0", "core@^1.0.0")
 	h.do("PUT", "/registries/libs/version/registry", `{"entities":[{"id":"kit","formerly":"core"}],"delete":["core"]}`)
 	wantPages(h, map[string]string{"/dependents?name=core": "apps shop@1.0.0 ^1.0.0 true"})
 
 	h.post("/registries/libs/version/bump", `{"entityId":"kit","scope":"minor"}`)
-	h.publish("libs", 3, "npm", "kit@1.1.0")
-	h.publish("apps", 4, "npm", "kiosk@1.0.0", "kit@^1.0.0")
+	h.publishOnDay("libs", 3, "npm", "kit@1.1.0")
+	h.publishOnDay("apps", 4, "npm", "kiosk@1.0.0", "kit@^1.0.0")
 	wantPages(h, map[string]string{"/dependents?name=core,kit": "apps shop@1.0.0 ^1.0.0 false, apps kiosk@1.0.0 ^1.0.0 true"})
 }
 
 // TestEntitySearch checks that a search finds entities in all registries, ignores case, and lists the best matches first.
 func TestEntitySearch(t *testing.T) {
-	h := startEmpty(t, newFakeNode(0))
+	h := startEmpty(t, newFakeNode(keepAll))
 	for _, e := range []struct{ registry, id, name, description string }{
 		{"a", "guide", "Manual", ""}, {"a", "shop", "Shop", "Uses the UI kit"}, {"b", "@acme/ui", "Kit", ""}, {"b", "other", "Other", ""},
 		{"c", "build", "Build", ""}, {"c", "front", "UI", ""}, {"c", "guild/ui/charts", "Charts", ""},
@@ -207,12 +219,12 @@ func TestEntitySearch(t *testing.T) {
 // TestReleasesByScheme checks the filter scheme, also after a change of scheme, and the step that led to each version.
 // A release is written as "SCHEME PREVIOUS>VERSION STEP IS_PRERELEASE".
 func TestReleasesByScheme(t *testing.T) {
-	h := startEmpty(t, newFakeNode(0))
+	h := startEmpty(t, newFakeNode(keepAll))
 	for day, version := range []string{"1.4.0", "2.0.0-rc.0", "2.0.0", "1.4.1", "2.1.0"} {
-		h.publish("libs", day+1, "npm", "ui@"+version)
+		h.publishOnDay("libs", day+1, "npm", "ui@"+version)
 	}
-	h.publish("apps", 6, "npm", "build@1.0.41")
-	h.publish("apps", 7, "npm", "build@1.0.42")
+	h.publishOnDay("apps", 6, "npm", "build@1.0.41")
+	h.publishOnDay("apps", 7, "npm", "build@1.0.42")
 	want := func(o client.AllReleasesOptions, want ...string) {
 		t.Helper()
 		var got []string
@@ -241,9 +253,9 @@ func TestReleasesByScheme(t *testing.T) {
 // a view that is older than the one of the previous request. This happens when a reader is overtaken between its read
 // and its turn at the timelines.
 func TestOvertakenReaderOfReleases(t *testing.T) {
-	node := newFakeNode(0)
+	node := newFakeNode(keepAll)
 	h := startEmpty(t, node)
-	h.publish("libs", 1, "npm", "ui@1.0.0")
+	h.publishOnDay("libs", 1, "npm", "ui@1.0.0")
 	h.get("/releases")
 	c := h.clientOf("libs")
 	reserved, err := c.Reserve(t.Context(), client.BumpRequest{EntityID: "ui", Scope: client.Patch})
@@ -261,10 +273,12 @@ func TestOvertakenReaderOfReleases(t *testing.T) {
 }
 
 // TestQueriesHideOtherRegistries checks that nothing of an unreadable registry is sent, not even in a cursor or a verdict.
+// The data and the notation are those of TestQueriesAcrossRegistries. The registry hidden has vault 7.0.0, with the commit
+// c0ffee02, and vault 7.1.0, which depends on ui.
 func TestQueriesHideOtherRegistries(t *testing.T) {
 	h := startWithRepositories(t)
-	h.get("/releases") // an administrator has made the node order all registries
-	h.allow("team", "???s", 0, "read")
+	h.get("/releases")                          // an administrator has made the node order all registries
+	h.grantInRegistries("team", "???s", "read") // matches apps and libs
 	sent := wantPages(h, map[string]string{
 		"/releases?details=true":                "apps shop@1.1.0, libs charts@1.0.0, libs ui@2.0.0, libs ui@1.0.0, apps shop@1.0.0",
 		"/releases?entityId=vault":              "",
@@ -296,7 +310,7 @@ func TestQueriesHideOtherRegistries(t *testing.T) {
 // TestDescribe checks that the details of a version are stored once, without credentials, and with the notes cut to 16
 // KiB.
 func TestDescribe(t *testing.T) {
-	h := start(t)
+	h := start(t) // at revision 1, with component:shop 1.2.3
 	c := h.clientOf("")
 	read := func(all bool) client.Details {
 		t.Helper()
@@ -332,6 +346,7 @@ func TestDescribe(t *testing.T) {
 		t.Errorf("without details=true (-want +got):\n%s", diff)
 	}
 	want.Repository, want.URL = "https://git.example/shop", "https://ci.example/1?by=a@b&job_token="
+	// Of the 500 lines, 408 fit.
 	want.Notes = "See https://docs.example.\n" + strings.Repeat(line, 408) + "\n… (cut at 16 KiB)\n"
 	want.Requires = &[]client.Requirement{
 		{Package: client.Package{Ecosystem: "npm", Name: "ui"}, Range: "git+https://git.example/ui"}, {Package: client.Package{Ecosystem: "npm", Name: "any"}},

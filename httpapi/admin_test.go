@@ -15,7 +15,7 @@ import (
 
 // TestFreeze checks that a frozen registry hands out no new versions and says why, but lets running releases finish.
 func TestFreeze(t *testing.T) {
-	h, c := startSchemes(t, 0)
+	h, c := startSchemes(t, keepAll) // build is a counter at 41
 	const bump, key = `{"scope":"next","entityId":"build"}`, "Idempotency-Key: k"
 	h.post("/version/reservations", bump) // reservation 2
 
@@ -59,7 +59,7 @@ func TestDeleteRegistry(t *testing.T) {
 	t.Parallel()
 	h := start(t)
 	h.migrate("/registries/old", example())
-	h.allow("team", "old", 0, "admin")
+	h.grantInRegistries("team", "old", "admin")
 	c, err := client.New([]string{h.url}, client.WithRegistry("old"), client.WithToken("team"))
 	if err != nil {
 		t.Fatal(err)
@@ -92,11 +92,11 @@ func TestDeleteRegistry(t *testing.T) {
 // TestAudit checks that the audit log records who did what to the cluster. The node's own removal is logged as a
 // request, and a change that fails is not logged.
 func TestAudit(t *testing.T) {
-	h, c := startSchemes(t, 0)
-	h.allow("root", "", 0, "admin")
+	h, c := startSchemes(t, keepAll)
+	h.grant("root", "admin")
 	h.post("/cluster/nodes", `{"id":"n4","address":"127.0.0.1:9004"}`, bearer("root"))
 	h.do("DELETE", "/cluster/nodes/n2", "")
-	h.do("DELETE", "/cluster/nodes/n1", "")
+	h.do("DELETE", "/cluster/nodes/n1", "") // the node that serves the request
 	h.post("/version/freeze", "")
 	h.node.set(func() { h.node.changeErr = cluster.ErrMembership })
 	h.do("DELETE", "/cluster/nodes/n3", "")
@@ -121,7 +121,7 @@ func TestAudit(t *testing.T) {
 // last backup.
 func TestBackupToken(t *testing.T) {
 	h := start(t)
-	h.allow("nightly", "", 0, "backup")
+	h.grant("nightly", "backup")
 	h.get("/version/registry", bearer("nightly")).wantFailure(403, client.CodeForbidden)
 	h.get("/cluster/backup", bearer("nightly"))
 	if got := h.scrape()["tesd_last_backup_timestamp_seconds"]; got != float64(h.now.Unix()) {

@@ -58,7 +58,8 @@ func TestBackup(t *testing.T) {
 	}
 }
 
-// TestBackupThatBreaks checks that a client can tell a part of a backup from the whole.
+// TestBackupThatBreaks checks that the handler aborts the connection if writing a backup fails, so that a client cannot take
+// a part for the whole.
 func TestBackupThatBreaks(t *testing.T) {
 	h := start(t)
 	defer func() {

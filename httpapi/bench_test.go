@@ -56,7 +56,7 @@ func BenchmarkRegistry(b *testing.B) {
 // benchServer makes a server with these entities. It returns a function that sends a request.
 func benchServer(b *testing.B, entities string) (send func(method, path, body string)) {
 	s, err := httpapi.New(httpapi.Config{
-		Node: newFakeNode(0), DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &silent{},
+		Node: newFakeNode(keepAll), DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &silent{},
 	})
 	if err != nil {
 		b.Fatal(err)
@@ -80,7 +80,7 @@ func benchServer(b *testing.B, entities string) (send func(method, path, body st
 func BenchmarkNew(b *testing.B) {
 	for b.Loop() {
 		if _, err := httpapi.New(httpapi.Config{
-			Node: newFakeNode(0), DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &silent{},
+			Node: newFakeNode(keepAll), DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &silent{},
 		}); err != nil {
 			b.Fatal(err)
 		}

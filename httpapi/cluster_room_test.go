@@ -12,8 +12,8 @@ import (
 
 func (n *fakeNode) Room(fsm.View) cluster.Room { return n.room }
 
-// fill makes the node report a full state, and refuse all writes.
-func (h *harness) fill() {
+// reportFullState makes the node report a full state, and refuse all writes.
+func (h *harness) reportFullState() {
 	size := h.node.View().Size()
 	h.node.room = cluster.Room{Size: size, Limit: size}
 	h.node.proposeErr = cluster.ErrStateFull
@@ -24,15 +24,15 @@ func (h *harness) fill() {
 func TestFullClusterKeepsNamesFromOtherTeams(t *testing.T) {
 	h := start(t)
 	h.migrate("/registries/hidden", example())
-	h.allow("root", "", 0, "admin")
-	h.allow("flood", defaultRegistry, 0, "read", "bump")
-	h.allow("victim", defaultRegistry, 0, "read", "bump")
+	h.grant("root", "admin")
+	h.grantInRegistries("flood", defaultRegistry, "read", "bump")
+	h.grantInRegistries("victim", defaultRegistry, "read", "bump")
 
 	// The token flood fills the state with idempotency keys.
 	for i := range 100 {
 		h.post("/version/bump", `{"scope":"patch","entityId":"typo"}`, bearer("flood"), fmt.Sprint("Idempotency-Key: run-", i))
 	}
-	h.fill()
+	h.reportFullState()
 	for caller, sees := range map[string]struct{ token, registry bool }{"root": {token: true, registry: true}, "flood": {token: true, registry: false}, "victim": {}} {
 		for _, text := range []string{
 			h.post("/version/bump", shopBump, bearer(caller)).wantFailure(507, client.CodeStateFull).Message,
@@ -54,7 +54,7 @@ func TestDryRunWarnsOfAFullCluster(t *testing.T) {
 	bumped := decodeAs[client.BumpResponse](h.post("/version/bump", shopBump))
 	for _, isFull := range []bool{false, true} {
 		if isFull {
-			h.fill()
+			h.reportFullState()
 		}
 		for _, test := range []struct {
 			method, route, fields string

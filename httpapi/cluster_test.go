@@ -25,6 +25,7 @@ func TestMembershipRoutes(t *testing.T) {
 			t.Errorf("got %+v", got)
 		}
 	}
+	// The fake node records each call with its arguments. The last one of an add is replace.
 	want := []string{"add n4=127.0.0.1:9004 false", "add n4=127.0.0.1:9004 true", "remove n4", "transfer n2", "transfer ", "transfer "}
 	if !slices.Equal(h.node.changes, want) {
 		t.Errorf("the node was asked for %q, want %q", h.node.changes, want)

@@ -43,7 +43,8 @@ func TestClusterWarnings(t *testing.T) {
 	}
 }
 
-// TestTokenExpires has a token for three days, which is meant to expire, and one for thirty.
+// TestTokenExpires checks that a token's expiry shows in a metric, and in a warning during its last week (tokenNotice). A
+// token that lives for less than a week, like job, is meant to expire and shows in neither.
 func TestTokenExpires(t *testing.T) {
 	const day = 24 * time.Hour
 	const metric = "tesd_token_expires_timestamp_seconds"

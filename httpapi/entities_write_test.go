@@ -17,7 +17,8 @@ func (h *harness) put(body string, headers ...string) *reply {
 }
 
 // TestPutAndDelete checks the response, the receipt and the replay of each write in an entity's life: create, replace,
-// delete, and create again.
+// delete, and create again. The registry starts at revision 1. The body is the entity x at 1.0.0 with the name X, and the
+// arguments of entityJSON are pairs of old and new text.
 func TestPutAndDelete(t *testing.T) {
 	h := start(t)
 
@@ -60,6 +61,7 @@ func TestPutAndDelete(t *testing.T) {
 	if again.body != created.body || again.header.Get("Idempotency-Replayed") != "true" || again.header.Get("ETag") != tag(2) {
 		t.Errorf("the repeat answers\n%s %v, want\n%s", again.body, again.header, created.body)
 	}
+	// Without If-None-Match, it is a different request.
 	h.put(entityJSON(), `If-Match: "1"`, "Idempotency-Key: k1").wantFailure(422, client.CodeIdempotencyKeyReused)
 
 	// A delete has no new version, and is replayed too.
@@ -112,7 +114,7 @@ func TestDefaults(t *testing.T) {
 // TestPutMakesRegistry checks that only a successful put creates a registry, and that a bump, a delete or a refused put
 // does not.
 func TestPutMakesRegistry(t *testing.T) {
-	h := start(t)
+	h := start(t) // the default registry has four entities at revision 1
 	for path, body := range map[string]string{"bump": `{"scope":"patch"}`, "batch": `{"requests":[{"scope":"patch"}]}`} {
 		h.post("/registries/new/version/"+path, body).wantFailure(404, client.CodeRegistryNotFound)
 	}
@@ -241,6 +243,7 @@ func TestDependencies(t *testing.T) {
 	if r := h.do("PUT", "/version/entities/user", user); r.status != 200 || !strings.Contains(r.body, `"dependsOn":[{"id":"component:shop","from":"minor"},{"id":"@babel/core","from":"patch"}]`) {
 		t.Fatal(r.body)
 	}
+	// moved bumps the shop, and returns each change as "ENTITY by CAUSE". The shop's own change has no cause.
 	moved := func(scope string) (causes []string) {
 		got := decodeAs[client.BumpResponse](h.post("/version/bump", `{"scope":"`+scope+`","entityId":"component:shop"}`))
 		for _, change := range got.Changes {

@@ -100,8 +100,8 @@ func TestEveryCodeIsDescribed(t *testing.T) {
 	}
 }
 
-// TestEverySentinelHasACode compares the table of errors with the packages that return them. An error that no
-// request can cause needs no row: it would be a defect, as every unknown error is.
+// TestEverySentinelHasACode checks that each exported error of fsm and cluster maps to an error code. Those that no request
+// can cause need none: like any unknown error, they count as defects.
 func TestEverySentinelHasACode(t *testing.T) {
 	defects := []string{"ErrDiverged", "ErrChecksum", "ErrNewerFormat", "ErrBadEntry", "ErrBadSnapshot"}
 	for _, dir := range []string{"../fsm", "../cluster"} {

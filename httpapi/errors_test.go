@@ -19,7 +19,8 @@ import (
 
 const bumpMain = `{"scope":"patch","entityId":"global:main"}`
 
-// TestClusterErrors checks the responses to a write and a read for each error of the cluster.
+// TestClusterErrors checks that each error of the cluster gets its status, code and outcome on every kind of route. Reads
+// and dry runs always count as not applied, and each response but a 504 has a Retry-After.
 func TestClusterErrors(t *testing.T) {
 	h := start(t)
 	for _, c := range []struct {
@@ -58,7 +59,7 @@ func TestClusterErrors(t *testing.T) {
 		}
 		check("bump", h.post("/version/bump", bumpMain), c.outcome)
 		check("batch", h.post("/version/batch", `{"requests":[`+bumpMain+`]}`), c.outcome)
-		check("migrate", h.post("/registries/x/version/migrate", migrating(entityJSON())), c.outcome)
+		check("migrate", h.post("/registries/x/version/migrate", migrateBody(entityJSON())), c.outcome)
 		check("dry run", h.post("/version/bump", `{"dryRun":true,`+bumpMain[1:]), client.OutcomeNotApplied)
 		if c.code == client.CodeOutcomeUnknown || c.code == client.CodeStorageFull {
 			continue // no read fails like that
@@ -119,7 +120,7 @@ func TestDefects(t *testing.T) {
 		},
 		"migrate": {
 			prepare: func(n *fakeNode) { n.proposeErr = defect },
-			request: func(h *harness) *reply { return h.post("/version/migrate", migrating(entityJSON())) },
+			request: func(h *harness) *reply { return h.post("/version/migrate", migrateBody(entityJSON())) },
 			code:    client.CodeInternal,
 			outcome: client.OutcomeUnknown,
 		},
@@ -178,9 +179,10 @@ func TestAbort(t *testing.T) {
 	h.server.Handler().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/version/registry", nil))
 }
 
-// TestUnsignedResponse checks the response to a bump that was applied, but cannot be signed.
+// TestUnsignedResponse checks that a bump which was applied but cannot be signed has an unknown outcome, and that a retry
+// with its key gets the result without bumping again.
 func TestUnsignedResponse(t *testing.T) {
-	h := start(t)
+	h := start(t) // at revision 1
 	h.node.signErr = cluster.ErrNotReady
 	h.post("/version/bump", bumpMain, "Idempotency-Key: k").wantFailure(504, client.CodeOutcomeUnknown)
 	h.get("/version/receipts/1").wantFailure(503, client.CodeNotReady)
@@ -202,7 +204,7 @@ func TestUnfounded(t *testing.T) {
 	}
 	h.post("/version/bump", bumpMain).wantFailure(503, client.CodeNotReady)
 	h.post("/version/bump", `{"scope":"patch","dryRun":true}`).wantFailure(503, client.CodeNotReady)
-	h.post("/version/migrate", migrating(entityJSON())).wantFailure(503, client.CodeNotReady)
+	h.post("/version/migrate", migrateBody(entityJSON())).wantFailure(503, client.CodeNotReady)
 	for _, path := range []string{"/version/health", "/registries/x/version/health"} {
 		if got := decodeAs[client.Health](h.get(path)); got.Lifecycle != "BLOCKED" || got.Role != "nonvoter" || got.ClusterID != "" || got.Revision != 0 {
 			t.Errorf("health is %+v", got)
@@ -239,7 +241,7 @@ func TestDrain(t *testing.T) {
 // TestReadyz checks that /readyz gives JSON, or with ?verbose one line for each check, and a 503 that names the checks
 // that fail.
 func TestReadyz(t *testing.T) {
-	h := start(t)
+	h := start(t) // the fake node passes its two checks, leader and reads
 	if r := h.get("/readyz"); r.status != 200 || r.body != `{"status":"ok"}` {
 		t.Errorf("got %d %s", r.status, r.body)
 	}
@@ -287,9 +289,9 @@ type failing struct{}
 
 func (failing) Read([]byte) (int, error) { return 0, io.ErrUnexpectedEOF }
 
-// TestNew checks which configurations are refused.
+// TestNew checks that a server needs a node, a log, a valid default registry and an alarm timeout.
 func TestNew(t *testing.T) {
-	good := httpapi.Config{Node: newFakeNode(0), DefaultRegistry: "r", AlarmTimeout: time.Minute, Log: &recorder{}}
+	good := httpapi.Config{Node: newFakeNode(keepAll), DefaultRegistry: "r", AlarmTimeout: time.Minute, Log: &recorder{}}
 	if s, err := httpapi.New(good); err != nil || s == nil {
 		t.Fatal(err)
 	}
@@ -333,7 +335,7 @@ func TestClientUnderstands(t *testing.T) {
 		t.Fatal(err)
 	}
 	again, err := c.Migrate(ctx, client.MigrateRequest{Source: "s", Entities: all.Entities})
-	if err != nil || again.Migrated {
+	if err != nil || again.Migrated { // the registry is not empty, so nothing is imported
 		t.Errorf("migrate: %+v, %v", again, err)
 	}
 	if _, err := c.Entity(ctx, "@babel/core"); err != nil {
@@ -380,7 +382,7 @@ func FuzzHandler(f *testing.F) {
 		f.Add("GET", "/version/registry", "", "", header)
 	}
 	s, err := httpapi.New(httpapi.Config{
-		Node: newFakeNode(2), DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, MaxConnections: 1, Log: &recorder{},
+		Node: newFakeNode(keepLast(2)), DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, MaxConnections: 1, Log: &recorder{},
 	})
 	if err != nil {
 		f.Fatal(err)

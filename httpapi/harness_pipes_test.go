@@ -39,7 +39,7 @@ func (pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
 
 func startOnPipes(t *testing.T, configure func(*httpapi.Config)) pipeHarness {
 	t.Helper()
-	h := pipeHarness{harness: &harness{t: t, node: newFakeNode(0), url: "http://n1"}, listener: make(pipeListener)}
+	h := pipeHarness{harness: &harness{t: t, node: newFakeNode(keepAll), url: "http://n1"}, listener: make(pipeListener)}
 	cfg := httpapi.Config{Node: h.node, DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &silent{}, MaxConnections: 1000}
 	configure(&cfg)
 	var err error

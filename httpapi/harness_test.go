@@ -59,7 +59,12 @@ type fakeNode struct {
 	panics                                  any                   // what Read panics with
 }
 
-func newFakeNode(keep uint64) *fakeNode {
+// keepLast is how many transactions the history of each registry retains.
+type keepLast uint64
+
+const keepAll keepLast = 0
+
+func newFakeNode(keep keepLast) *fakeNode {
 	n := &fakeNode{
 		stamp: firstStamp,
 		status: cluster.Status{
@@ -69,7 +74,7 @@ func newFakeNode(keep uint64) *fakeNode {
 		checks: []cluster.Check{{Name: "leader", OK: true}, {Name: "reads", OK: true}},
 	}
 	n.Node = solo.New(solo.Config{
-		ClusterID: clusterID, Registry: defaultRegistry, HistoryKeep: keep, Key: signingKey(), Now: n.tick,
+		ClusterID: clusterID, Registry: defaultRegistry, HistoryKeep: uint64(keep), Key: signingKey(), Now: n.tick,
 	})
 	return n
 }
@@ -223,7 +228,7 @@ type harness struct {
 // start starts a server whose registry has the entities of [example].
 func start(t *testing.T) *harness {
 	t.Helper()
-	h := startEmpty(t, newFakeNode(0))
+	h := startEmpty(t, newFakeNode(keepAll))
 	h.migrate("", example())
 	h.log.take()
 	return h
@@ -266,12 +271,15 @@ func startWith(t *testing.T, node *fakeNode, configure func(*httpapi.Config)) *h
 	return h
 }
 
+// skipSchemaChecks stops comparing responses with the OpenAPI document, which takes long for large ones.
+func (h *harness) skipSchemaChecks() { h.http.Transport = nil }
+
 // document is what a server says of itself. It is read once: the schemas take a while.
 //
 // immutable: nothing writes to it.
 var document = sync.OnceValues(func() (*apicheck.Document, error) {
 	s, err := httpapi.New(httpapi.Config{
-		Node: newFakeNode(0), DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &recorder{},
+		Node: newFakeNode(keepAll), DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &recorder{},
 	})
 	if err != nil {
 		return nil, err

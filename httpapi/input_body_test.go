@@ -13,7 +13,9 @@ import (
 	"github.com/tesd/tesd/httpapi"
 )
 
-// TestBodyOfARefusedRequest checks that a caller who may use a route can send its whole body after an early refusal, within limits.
+// TestBodyOfARefusedRequest checks that the server keeps reading a body after an early refusal, so that a client which sends
+// before it reads sees the status instead of a broken pipe. It does so only for a caller who may use the route, for up to 64 MiB
+// (wire.MaxMigrateBody) and 10 seconds (requestTimeout). With pauses of 3 seconds, 3 MiB arrive in time.
 func TestBodyOfARefusedRequest(t *testing.T) {
 	for name, c := range map[string]struct {
 		token      string
@@ -33,15 +35,16 @@ func TestBodyOfARefusedRequest(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := startOnPipes(t, func(cfg *httpapi.Config) { cfg.TokenRate = 1 })
-				h.allow("writer", "", 0, "admin")
-				h.allow("neighbor", "other", 0, "write")
-				h.allow(fsm.Anonymous, "other", 0, "read")
+				h.grant("writer", "admin")
+				h.grantInRegistries("neighbor", "other", "write")
+				h.grantInRegistries(fsm.Anonymous, "other", "read")
 				if c.overQuota {
-					h.get("/version/registry", "Authorization: Bearer writer")
+					h.get("/version/registry", "Authorization: Bearer writer") // uses up the one request of this second
 				}
 				conn := h.connect()
 				defer conn.Close()
 
+				// The request has no Content-Type, so it gets a 415 unless its caller is refused first.
 				// The response does not wait for the body.
 				fmt.Fprintf(conn, "PUT /version/registry HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\n\r\n",
 					c.token, c.mebibytes<<20)

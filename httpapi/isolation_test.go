@@ -12,10 +12,10 @@ import (
 // TestRegistriesStayHidden sends each request to a registry that exists and to one that does not. A caller who may read
 // neither must get the same response.
 func TestRegistriesStayHidden(t *testing.T) {
-	h := startEmpty(t, newFakeNode(0))
-	h.publish("present", 1, "npm", "ui@1.0.0")
-	h.allow("root", "", 0, "admin")
-	h.allow("other-team", "other-*", 0, "read", "bump", "write")
+	h := startEmpty(t, newFakeNode(keepAll))
+	h.publishOnDay("present", 1, "npm", "ui@1.0.0")
+	h.grant("root", "admin")
+	h.grantInRegistries("other-team", "other-*", "read", "bump", "write")
 	h.change(fsm.RevokeAccess{Name: fsm.Anonymous})
 	for operation, r := range routeRequests {
 		if !strings.HasPrefix(r.path, "/version/") {
@@ -43,11 +43,11 @@ func TestRegistriesStayHidden(t *testing.T) {
 // TestSeveralProviders checks that if two registries provide ui, a dependent is judged against the one in its own
 // registry. A dependent elsewhere gets both, and no verdict.
 func TestSeveralProviders(t *testing.T) {
-	h := startEmpty(t, newFakeNode(0))
-	h.publish("aaa", 1, "npm", "ui@9.0.0")
-	h.publish("apps", 2, "npm", "shop@1.0.0", "ui@^1.0.0")
-	h.publish("libs", 3, "npm", "ui@1.0.0")
-	h.publish("libs", 4, "npm", "charts@1.0.0", "ui@^1.0.0")
+	h := startEmpty(t, newFakeNode(keepAll))
+	h.publishOnDay("aaa", 1, "npm", "ui@9.0.0")
+	h.publishOnDay("apps", 2, "npm", "shop@1.0.0", "ui@^1.0.0")
+	h.publishOnDay("libs", 3, "npm", "ui@1.0.0")
+	h.publishOnDay("libs", 4, "npm", "charts@1.0.0", "ui@^1.0.0")
 	got := decodeAs[client.DependentsResponse](h.get("/dependents?name=ui")).Dependents
 	if len(got) != 2 {
 		t.Fatalf("got %+v, want shop and charts", got)

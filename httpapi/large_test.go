@@ -14,13 +14,13 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestLargeResponses reads a registry and transactions that do not fit into one part of a response, and pages that
-// end before their limit. Clients that know only "next" must get everything.
+// TestLargeResponses checks that a registry of 10,000 entities arrives whole, over HTTP and a WebSocket. Its history exceeds
+// maxPageBytes, so a page ends before its limit, and a client that follows "next" must still get everything.
 func TestLargeResponses(t *testing.T) {
 	const entities, bumps = 10_000, 5
 	testenv.SkipUnlessLong(t)
-	h := startEmpty(t, newFakeNode(0))
-	h.http.Transport = nil // to compare so much with the schemas takes long
+	h := startEmpty(t, newFakeNode(keepAll))
+	h.skipSchemaChecks()
 	h.migrate("", components(entities))
 	for range bumps {
 		h.post("/version/bump", `{"scope":"patch"}`)
@@ -35,6 +35,7 @@ func TestLargeResponses(t *testing.T) {
 		t.Errorf("a refresh has %d entities of revision %v", len(got["entities"].([]any)), got["revision"])
 	}
 	s.want("pong")
+	// Each bump moves all entities, so c7 is in every bump and in the import.
 	for query, want := range map[string]int{"last=5": 5, "entityId=component:c7": bumps + 1} {
 		pages, after := 0, ""
 		var events []client.Event
@@ -56,7 +57,7 @@ func TestLargeResponses(t *testing.T) {
 // WebSocket and an event stream.
 func TestLargeEvent(t *testing.T) {
 	const entities = 4000
-	h := startEmpty(t, newFakeNode(0))
+	h := startEmpty(t, newFakeNode(keepAll))
 	h.migrate("", components(entities))
 	const bumpOne = `{"entityId":"component:c7","scope":"patch"}`
 	for _, body := range []string{bumpOne, `{"scope":"patch"}`, bumpOne} {
@@ -91,8 +92,8 @@ func TestLargeEvent(t *testing.T) {
 // all entities their next major version, from 2.0.0 to 5.0.0.
 func TestLargeBatches(t *testing.T) {
 	const entities, bumps = 3_000, 4
-	h := startEmpty(t, newFakeNode(0))
-	h.http.Transport = nil
+	h := startEmpty(t, newFakeNode(keepAll))
+	h.skipSchemaChecks()
 	h.migrate("", components(entities))
 	requests := strings.Repeat(`,{"scope":"major"}`, bumps)[1:]
 	for _, dryRun := range []bool{true, false} {
@@ -123,7 +124,7 @@ func TestLargeEntities(t *testing.T) {
 	const entities = 20
 	file := fmt.Sprintf(`{"path":"f","pattern":"(.*)","replacement":"%s","description":"%[1]s"}`, strings.Repeat("x", 4<<10))
 	files := strings.Repeat(file+",", 63)
-	h := startEmpty(t, newFakeNode(0))
+	h := startEmpty(t, newFakeNode(keepAll))
 	h.migrate("", strings.ReplaceAll(components(entities), `"files":[`, `"files":[`+files))
 	first := decodeAs[client.RegistryResponse](h.get("/version/registry?limit=20"))
 	rest := decodeAs[client.RegistryResponse](h.get("/version/registry?limit=20&after=" + first.Next))
@@ -134,9 +135,9 @@ func TestLargeEntities(t *testing.T) {
 
 // TestOversizedBatch checks that a batch with far too many changes stays out of the log, unless its key has a result.
 func TestOversizedBatch(t *testing.T) {
-	node := newFakeNode(0)
+	node := newFakeNode(keepAll)
 	h := startEmpty(t, node)
-	h.http.Transport = nil
+	h.skipSchemaChecks()
 	h.migrate("", `[{"id":"root","currentVersion":"1.0.0"}]`)
 	const cascade, all = `{"scope":"patch","entityId":"root"}`, `{"scope":"patch"}`
 	batch := func(request string, dryRun bool) string {

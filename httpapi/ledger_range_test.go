@@ -42,7 +42,7 @@ func (h *harness) versionPages(query string) (pages []string) {
 // TestRange checks that ?range= lists the matching versions of each scheme, highest first, and works with the other
 // filters. In want, "|" separates pages.
 func TestRange(t *testing.T) {
-	h, _ := startSchemes(t, 0) // has @harbor/ui 1.4.2, build 41, py 1.0rc1 and cal 2025.01.3
+	h, _ := startSchemes(t, keepAll) // has @harbor/ui 1.4.2, build 41, py 1.0rc1 and cal 2025.01.3
 	h.recordVersions("@harbor/ui", "1.10.0", "1.3.0", "2.0.0", "1.9.0", "1.11.0-rc.1")
 	h.recordVersions("build", "9", "100")
 	h.recordVersions("py", "1.0", "1.0.post1", "2.0.0", "0.9")
@@ -84,9 +84,10 @@ func TestRange(t *testing.T) {
 	h.get("/version/releases?entityId=missing&range=1").wantFailure(404, client.CodeEntityNotFound)
 }
 
-// TestRangeOfDeletedEntity checks that an entity keeps its scheme, although its highest version is strict SemVer.
+// TestRangeOfDeletedEntity checks that the versions of a deleted entity are still compared by its scheme, here PEP 440,
+// although its highest version is also strict SemVer. The range is >=1.0.post1.
 func TestRangeOfDeletedEntity(t *testing.T) {
-	h, _ := startSchemes(t, 0)
+	h, _ := startSchemes(t, keepAll)
 	h.recordVersions("py", "3.0.0", "2.0", "1.0.post1")
 	decodeAs[client.EntityWriteResponse](h.do("DELETE", "/version/entities/py", ""))
 	if got, want := h.versionPages("entityId=py&limit=1&range=%3E%3D1.0.post1"), []string{"3.0.0", "2.0", "1.0.post1"}; !slices.Equal(got, want) {
@@ -94,10 +95,10 @@ func TestRangeOfDeletedEntity(t *testing.T) {
 	}
 }
 
-// TestRangeBoundsWorkOfPage checks that one page examines only a limited number of versions. The counter has 41 and 100
-// to 5099, which takes two pages even if few or none match.
+// TestRangeBoundsWorkOfPage checks that one page examines at most 5000 versions (maxExamined). The counter build has 41 and
+// 100 to 5099, which is one more. So a list takes two pages even if few or none match.
 func TestRangeBoundsWorkOfPage(t *testing.T) {
-	h, c := startSchemes(t, 0)
+	h, c := startSchemes(t, keepAll)
 	var versions []string
 	for n := range 5000 {
 		versions = append(versions, fmt.Sprint(100+n))

@@ -13,7 +13,7 @@ import (
 )
 
 // startSchemes starts a server with an entity of each scheme and a group. Its client is checked against the OpenAPI document.
-func startSchemes(t *testing.T, keep uint64) (*harness, *client.Client) {
+func startSchemes(t *testing.T, keep keepLast) (*harness, *client.Client) {
 	t.Helper()
 	h := startEmpty(t, newFakeNode(keep))
 	h.migrate("", `[
@@ -42,12 +42,12 @@ func newVersions(changes []client.Change) string {
 // The latter are listed only if some of them do not become current. The steps build on each other, from @harbor/ui
 // 1.4.2 with its child build 41, cal 2025.01.3, py 1.0rc1, and the group of g1 1.0.0 and g2 1.2.0.
 func TestAllocate(t *testing.T) {
-	h, c := startSchemes(t, 0)
+	h, c := startSchemes(t, keepAll)
 	for i, step := range []struct{ route, fields, changes, allocated string }{
 		{route: "bump", fields: `"scope":"major","entityId":"@harbor/ui"`, changes: "@harbor/ui=2.0.0 build=42"},
 		{route: "bump", fields: `"scope":"patch","entityId":"@harbor/ui","from":"1.4.x"`, allocated: "@harbor/ui=1.4.3"},
 		{route: "bump", fields: `"version":"2.0.0-pr9.0","entityId":"@harbor/ui","from":"1.4.3"`, allocated: "@harbor/ui=2.0.0-pr9.0"},
-		{route: "bump", fields: `"scope":"next","entityId":"cal"`, changes: "cal=2025.11.0"},
+		{route: "bump", fields: `"scope":"next","entityId":"cal"`, changes: "cal=2025.11.0"}, // revision 5, in November 2025
 		{route: "revert", fields: `"revision":5`, changes: "cal=2025.01.3"},
 		{route: "bump", fields: `"scope":"next","entityId":"build","ref":"abc","once":true`, changes: "build=43"},
 		{route: "bump", fields: `"scope":"next","entityId":"build"`, changes: "build=44"},
@@ -91,7 +91,7 @@ func TestAllocate(t *testing.T) {
 	if _, err := verifier.VerifyHistory(events); err != nil {
 		t.Error(err)
 	}
-	events[2].Allocated[0].NewVersion = new("1.4.9")
+	events[2].Allocated[0].NewVersion = new("1.4.9") // the hotfix 1.4.3
 	if _, err := verifier.VerifyHistory(events); !errors.Is(err, client.ErrVerification) {
 		t.Errorf("a changed hotfix version was not detected: %v", err)
 	}
@@ -100,7 +100,7 @@ func TestAllocate(t *testing.T) {
 // TestWatchSeesHotfixAndItsRevert checks that a watch that filters by entity gets a hotfix and its revert, although
 // neither changes the current version.
 func TestWatchSeesHotfixAndItsRevert(t *testing.T) {
-	h, c := startSchemes(t, 0)
+	h, c := startSchemes(t, keepAll)
 
 	// These are revisions 2 to 6. The hotfix is 3, its revert is 4, and 5 belongs to another entity.
 	h.post("/version/bump", `{"scope":"major","entityId":"@harbor/ui"}`)
@@ -125,7 +125,7 @@ func TestWatchSeesHotfixAndItsRevert(t *testing.T) {
 // TestPutKeepsSchemeAndGroup checks that a PUT keeps the scheme and the group that it leaves out, and can reset them by
 // naming them. The entity py has the scheme pep440, and g1 is in a group.
 func TestPutKeepsSchemeAndGroup(t *testing.T) {
-	h, _ := startSchemes(t, 0)
+	h, _ := startSchemes(t, keepAll)
 	put := func(id, fields string) *client.Entity {
 		return decodeAs[client.EntityWriteResponse](h.do("PUT", "/version/entities/"+id, `{"id":"`+id+`",`+fields+`}`)).Entity
 	}
@@ -144,7 +144,7 @@ func TestPutKeepsSchemeAndGroup(t *testing.T) {
 // that all are listed.
 func TestTenThousandTargets(t *testing.T) {
 	testenv.SkipUnlessLong(t)
-	h := startEmpty(t, newFakeNode(0))
+	h := startEmpty(t, newFakeNode(keepAll))
 	var apply fsm.Apply
 	var targets []client.Target
 	for i := range fsm.MaxTargets {
@@ -173,7 +173,7 @@ func TestTenThousandTargets(t *testing.T) {
 }
 
 // startPast starts a server with six revisions, one per second from 12:13:22 on.
-func startPast(t *testing.T, keep uint64) (*harness, *client.Client) {
+func startPast(t *testing.T, keep keepLast) (*harness, *client.Client) {
 	h, c := startSchemes(t, keep)
 	h.post("/version/bump", `{"scope":"major","entityId":"@harbor/ui","ref":"abc123","reason":"redesign"}`)
 	h.post("/version/bump", `{"scope":"patch","entityId":"@harbor/ui","from":"1.4.x","ref":"abd456"}`)
@@ -186,7 +186,7 @@ func startPast(t *testing.T, keep uint64) (*harness, *client.Client) {
 // TestReleases checks each filter of the list of releases. @harbor/ui has released 1.4.2, then 2.0.0 with build 42 and
 // the ref abc123, and then 1.4.3 with the ref abd456. It has reserved 2.1.0 with build 43. For py, 0.9 was recorded.
 func TestReleases(t *testing.T) {
-	h, _ := startPast(t, 0)
+	h, _ := startPast(t, keepAll)
 	for query, want := range map[string]string{
 		"entityId=@harbor/ui":                "[2.0.0 1.4.3 1.4.2]",
 		"entityId=@harbor/ui&state=all":      "[2.1.0 2.0.0 1.4.3 1.4.2]",
@@ -226,7 +226,7 @@ func TestReleases(t *testing.T) {
 // one second apart, from 12:13:22 UTC: the import, @harbor/ui 2.0.0, its hotfix 1.4.3, a reservation, a record of py,
 // and the deletion of py.
 func TestPoints(t *testing.T) {
-	h, c := startPast(t, 0)
+	h, c := startPast(t, keepAll)
 	const rest = "{cal 2025.01.3} {g1 1.0.0} {g2 1.2.0}"
 
 	// The state at a point is written as {REVISION [{ENTITY VERSION}...]}.
@@ -264,9 +264,11 @@ func TestPoints(t *testing.T) {
 	}
 }
 
-// TestBadVersionsAndPoints checks that each refusal explains itself and changes nothing.
+// TestBadVersionsAndPoints checks that each refusal explains itself and changes nothing. The registry has the counter build,
+// cal at 2025.01.3, and the SemVer group g of g1 and g2. Revision 2 released @harbor/ui 2.0.0 with build 42, revision 3 the
+// hotfix 1.4.3, and revision 4 reserved 2.1.0.
 func TestBadVersionsAndPoints(t *testing.T) {
-	h, _ := startPast(t, 3)                     // six revisions, of which the history keeps 4 to 6
+	h, _ := startPast(t, keepLast(3))           // six revisions, of which the history keeps 4 to 6
 	h.node.set(func() { h.node.frozen = true }) // stops the clock, whose time is part of the state
 	before := h.stateHash()
 	for _, c := range []struct {

@@ -12,7 +12,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestSizesThatFit checks the manual's table for a node with 512 MiB, of which 85% are for the state and the requests.
+// TestSizesThatFit checks that the manual gives the largest body of each shape that a node with 512 MiB accepts, beside an
+// empty state and one of 100 MB. The state and the requests share 85% of the memory.
 func TestSizesThatFit(t *testing.T) {
 	const page, memory = "../docs/cluster/sizing.md", 512 << 20 * 85 / 100
 	var labels []string
@@ -39,8 +40,11 @@ func TestSizesThatFit(t *testing.T) {
 	}
 }
 
-// TestPromisedFileFits sends files of 10 MB to the smallest recommended node, whose state is about to raise an alert.
+// TestPromisedFileFits checks that any file of 10 MB fits into the smallest recommended node, even if its state is about to
+// raise an alert. What counts is the JSON that a client makes of the file, which can be much larger.
 func TestPromisedFileFits(t *testing.T) {
+	// The state and the requests share 85% of 512 MiB. The state has 80% of its default limit, whose formula is in
+	// sizing.md.
 	const memory, state = 0.85 * (512 << 20), (512<<20 - 200e6) / 2.5 * 0.8
 	const dense = `{"id":"e","labels":{"a":"","b":"","c":"","d":"","e":"","f":"","g":"","h":"","i":"","j":"","k":"","l":""}},`
 	bodies := map[string]string{dense: dense} // by the text of an entity in the file

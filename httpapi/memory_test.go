@@ -21,8 +21,8 @@ import (
 )
 
 func startWithBudget(t *testing.T, budget *admission.Budget) *harness {
-	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.Memory = budget })
-	h.http.Transport = nil
+	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.Memory = budget })
+	h.skipSchemaChecks()
 	h.migrate("", example())
 	return h
 }
@@ -97,7 +97,8 @@ func TestBatchThatExceedsTheMemory(t *testing.T) {
 	decodeAs[client.BatchResponse](batch(5))
 }
 
-// TestRetryOfABatchThatNoLongerFits repeats a batch whose own versions have taken the room that it needed.
+// TestRetryOfABatchThatNoLongerFits checks that the retry of a batch gets its stored result, even if the versions from the
+// first attempt have taken the memory that it needed.
 func TestRetryOfABatchThatNoLongerFits(t *testing.T) {
 	h := startWithBudget(t, &admission.Budget{Memory: 1 << 20})
 	h.migrate("/registries/many", components(100))
@@ -105,6 +106,8 @@ func TestRetryOfABatchThatNoLongerFits(t *testing.T) {
 		body := `{"requests":[` + strings.Repeat(`,{"scope":"patch"}`, requests)[1:] + `]}`
 		return h.post("/registries/many/version/batch", body, "Idempotency-Key: "+key)
 	}
+
+	// Find and apply the largest batch that fits.
 	largest := 20
 	first := batch(largest, "k")
 	for first.status == http.StatusRequestEntityTooLarge {
@@ -112,6 +115,8 @@ func TestRetryOfABatchThatNoLongerFits(t *testing.T) {
 		first = batch(largest, "k")
 	}
 	want := decodeAs[client.BatchResponse](first).TransactionID
+
+	// With another key or another body, it is no retry, and does not fit.
 	batch(largest, "other").wantFailure(413, client.CodePayloadTooLarge)
 	batch(largest+1, "k").wantFailure(413, client.CodePayloadTooLarge)
 	if got := decodeAs[client.BatchResponse](batch(largest, "k")).TransactionID; got != want {
@@ -119,7 +124,8 @@ func TestRetryOfABatchThatNoLongerFits(t *testing.T) {
 	}
 }
 
-// TestStateThatFillsTheMemory has a state that only a raised state-limit allows.
+// TestStateThatFillsTheMemory checks that a node still serves small batches when its state exceeds its memory, as a raised
+// state-limit allows. Requests always get an eighth of the memory. Here that is 4 KiB, enough for 2 changes but not for 100.
 func TestStateThatFillsTheMemory(t *testing.T) {
 	h := startWithBudget(t, &admission.Budget{Memory: 32 << 10})
 	h.migrate("/registries/many", components(100))
@@ -129,11 +135,12 @@ func TestStateThatFillsTheMemory(t *testing.T) {
 }
 
 // TestLargeRequestsTakeTurns checks that a node above its soft limit serves one large request at a time, and keeps serving
-// ordinary ones.
+// ordinary ones. A body is large above 1 MiB.
 func TestLargeRequestsTakeTurns(t *testing.T) {
 	budget := &admission.Budget{Memory: 1 << 30, SoftLimit: 1}
 	h := startWithBudget(t, budget)
 	large, ordinary := dryApply(2<<20, longText()), dryApply(200<<10, longText())
+	// Create over 200 entities, which manyChanges bumps 250 times.
 	decodeAs[client.ApplyResponse](h.do("PUT", "/registries/many/version/registry", strings.Replace(dryApply(10_000, ""), "true", "false", 1)))
 	manyChanges := `{"dryRun":true,"requests":[` + strings.Repeat(`,{"scope":"patch"}`, 250)[1:] + `]}`
 
@@ -165,7 +172,8 @@ func TestLargeRequestsTakeTurns(t *testing.T) {
 	decodeAs[client.ApplyResponse](h.do("PUT", "/version/registry", large))
 }
 
-// TestManyChangesShareTheMemory bumps some hundred entities, which are too few to wait for large requests.
+// TestManyChangesShareTheMemory checks that a bump of 500 entities needs memory as an ordinary request. It succeeds while
+// large requests hold theirs, and gets a 429 while ordinary ones do. A bump of up to 256 entities claims no memory.
 func TestManyChangesShareTheMemory(t *testing.T) {
 	budget := &admission.Budget{Memory: 1 << 30}
 	h := startWithBudget(t, budget)
@@ -183,9 +191,10 @@ func TestManyChangesShareTheMemory(t *testing.T) {
 	decodeAs[client.BumpResponse](h.post("/version/bump", `{"entityId":"global:main","scope":"patch","dryRun":true}`))
 }
 
-// TestDryRunOverWebSocketReleasesItsMemory has a node with room for only a few plans at a time.
+// TestDryRunOverWebSocketReleasesItsMemory checks that each dry run gives its memory back although the connection stays
+// open. The node has memory for only a few plans of 300 changes at a time.
 func TestDryRunOverWebSocketReleasesItsMemory(t *testing.T) {
-	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.Memory = &admission.Budget{Memory: 4 << 20, SoftLimit: 1} })
+	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.Memory = &admission.Budget{Memory: 4 << 20, SoftLimit: 1} })
 	h.migrate("", components(300))
 	s, _ := h.dial("")
 	for range 5 {
@@ -253,7 +262,8 @@ func TestLargeResponsesShareTheMemory(t *testing.T) {
 	decodeAs[client.Receipt](h.get("/registries/large/version/receipts/1"))
 }
 
-// TestRefusedBodyWithAStoredKey checks that a body that does not fit is called rejected only if it cannot be the retry of a write.
+// TestRefusedBodyWithAStoredKey checks that a body that does not fit is called rejected only if it cannot be the retry of a
+// write. It may be one if its idempotency key is stored for the same registry.
 func TestRefusedBodyWithAStoredKey(t *testing.T) {
 	h := startWithBudget(t, &admission.Budget{Memory: 1 << 20})
 	h.migrate("/registries/other", example())
@@ -262,7 +272,7 @@ func TestRefusedBodyWithAStoredKey(t *testing.T) {
 	h.post("/registries/other/version/bump", bumpMain, "Idempotency-Key: elsewhere")
 	h.post("/registries/other/version/bump", bumpMain, "Idempotency-Key: both")
 	h.post("/version/bump", bumpMain, "Idempotency-Key: both")
-	body := strings.Replace(dryApply(100_000, ""), "true", "false", 1)
+	body := strings.Replace(dryApply(100_000, ""), "true", "false", 1) // a real apply, which costs more than 1 MiB
 
 	for key, want := range map[string]client.Outcome{
 		"write":       client.OutcomeUnknown,
@@ -317,7 +327,8 @@ func TestMemoryGauges(t *testing.T) {
 	}
 }
 
-// TestLaterPartOfAPage checks that a page whose second part finds no memory arrives complete or not at all.
+// TestLaterPartOfAPage checks that a page whose second part finds no memory arrives complete or not at all. The server waits
+// up to five seconds for that memory, and then breaks the connection.
 func TestLaterPartOfAPage(t *testing.T) {
 	for name, c := range map[string]struct {
 		busyFor time.Duration

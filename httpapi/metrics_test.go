@@ -64,7 +64,7 @@ func (h *harness) applyMalformed() {
 
 // TestMetrics checks that the metrics count each request by its outcome, and report the node's status.
 func TestMetrics(t *testing.T) {
-	h := start(t)
+	h := start(t) // has imported four entities; the fake node leads term 2, at index 5
 	const bump = `{"scope":"patch","entityId":"global:main"}`
 
 	// A bump, its replay and a batch.
@@ -102,13 +102,14 @@ func TestMetrics(t *testing.T) {
 		"tesd_leader": 1, "tesd_leader_known": 1, "tesd_ready": 1, "tesd_term": 2, "tesd_level": float64(fsm.MaxLevel), "tesd_watch_connections": 0, "tesd_commit_index": 5, "tesd_applied_index": 5,
 		"tesd_state_checks_total": 7, "tesd_state_mismatches_total": 2, "tesd_state_checked_index": 4,
 		"tesd_state_bytes": 700, "tesd_state_limit_bytes": 1000, "tesd_state_full": 0,
+		// The server has no memory limit, which shows as 1 << 62.
 		"tesd_memory_room_bytes": 1 << 62, "tesd_memory_request_claims_bytes": 0, "tesd_memory_response_claims_bytes": 0,
 		"tesd_voters": 3, "tesd_failure_tolerance": 1, "tesd_clock_ahead_seconds": -90, "tesd_state_time_ahead_seconds": 120,
 		"tesd_registries": 1, "tesd_last_backup_timestamp_seconds": 0, "tesd_backup_complete_timestamp_seconds": 0,
 		"tesd_entities": 4, "tesd_idempotency_keys": 1, "tesd_malformed_commands_total": 1, "tesd_snapshot_failures_total": 0,
 		`tesd_bumps_total{outcome="success"}`: 3, `tesd_bumps_total{outcome="replayed"}`: 1, `tesd_bumps_total{outcome="rejected"}`: 1,
 		`tesd_bumps_total{outcome="not_applied"}`: 1, `tesd_bumps_total{outcome="unknown"}`: 1,
-		"tesd_bump_duration_seconds":                         7,
+		"tesd_bump_duration_seconds":                         7, // the number of samples: one for each bump above
 		`tesd_open_reservations{registry="tes-registry-v1"}`: 1, `tesd_oldest_open_reservation_age_seconds{registry="tes-registry-v1"}`: 58,
 		`tesd_http_requests_total{code="200", operation="reserve"}`: 1,
 		`tesd_http_requests_total{code="200", operation="migrate"}`: 1,
@@ -132,7 +133,8 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-// TestMetricsOfANodeThatCannotServe reads the metrics of a node that shuts down and knows no leader.
+// TestMetricsOfANodeThatCannotServe checks that a node still serves its metrics while it shuts down without a leader, and
+// before its cluster is founded.
 func TestMetricsOfANodeThatCannotServe(t *testing.T) {
 	h := start(t)
 	h.node.status.Leader, h.node.status.Role = "", cluster.Follower
@@ -150,7 +152,7 @@ func TestMetricsOfANodeThatCannotServe(t *testing.T) {
 	h.get("/metrics?x=1").wantFailure(400, "INVALID_REQUEST")
 }
 
-// TestMetricsAreWellNamed runs the linter of Prometheus.
+// TestMetricsAreWellNamed checks that the metrics pass the linter of Prometheus.
 func TestMetricsAreWellNamed(t *testing.T) {
 	h := start(t)
 	h.post("/version/bump", bumpMain)

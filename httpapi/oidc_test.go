@@ -105,8 +105,8 @@ func (i *issuer) signWith(key crypto.PrivateKey, algorithm string, all, changes 
 	return oidctest.SignIDToken(key, "k1", algorithm, string(text))
 }
 
-// ofGitHub has the claims that the documents of GitHub Actions list, for a push to the branch main.
-func ofGitHub(now time.Time) claims {
+// gitHubClaims has the claims that the documents of GitHub Actions list, for a push to the branch main.
+func gitHubClaims(now time.Time) claims {
 	return claims{
 		"jti": "c2b1e1e0-0000-4000-8000-000000000001", "sub": "repo:harbor/ui:ref:refs/heads/main", "aud": "tesd",
 		"ref": "refs/heads/main", "ref_type": "branch", "ref_protected": "true", "sha": "5f1c0c5d2d3e4f5061728394a5b6c7d8e9f00112",
@@ -119,8 +119,8 @@ func ofGitHub(now time.Time) claims {
 	}
 }
 
-// ofGitLab has the claims that the documents of GitLab list, for a job of a protected branch.
-func ofGitLab(now time.Time) claims {
+// gitLabClaims has the claims that the documents of GitLab list, for a job of a protected branch.
+func gitLabClaims(now time.Time) claims {
 	return claims{
 		"jti": "c2b1e1e0-0000-4000-8000-000000000002", "sub": "project_path:harbor/docs:ref_type:branch:ref:main", "aud": "tesd",
 		"namespace_id": "72", "namespace_path": "harbor", "project_id": "20", "project_path": "harbor/docs",
@@ -137,13 +137,13 @@ func ofGitLab(now time.Time) claims {
 
 // startTrusting starts a server that checks the tokens of issuers. Only root may do anything else.
 func startTrusting(t *testing.T, now func() time.Time) *harness {
-	node := newFakeNode(0)
+	node := newFakeNode(keepAll)
 	h := startWith(t, node, func(cfg *httpapi.Config) {
 		cfg.Now = now
 		cfg.Issuers = oidc.New(cfg.Log.(*recorder), now)
 	})
 	h.migrate("", example())
-	h.allow("root", "", 0, "admin")
+	h.grant("root", "admin")
 	h.change(fsm.RevokeAccess{Name: fsm.Anonymous})
 	return h
 }
@@ -161,8 +161,9 @@ func (h *harness) trust(name, issuer string, allow string, claims ...string) {
 
 const shopBump = `{"scope":"patch","entityId":"component:shop"}`
 
-// TestTokensOfIssuers checks that an OIDC token gets the rights of the first trust that matches its claims, and that
-// any other gets a 401 with the reason.
+// TestTokensOfIssuers checks that an OIDC token gets the rights of the first trust that matches its claims, and that any
+// other gets a 401 with the reason. GitHub's token is for the branch main of harbor/ui, and GitLab's is for a member of
+// harbor/releasers. The time is 12:13:20, and GitHub's token is valid for five minutes.
 func TestTokensOfIssuers(t *testing.T) {
 	now := time.UnixMilli(firstStamp)
 	h := startTrusting(t, func() time.Time { return now })
@@ -180,8 +181,8 @@ func TestTokensOfIssuers(t *testing.T) {
 		claims claims
 		actor  string
 	}{
-		{github, ofGitHub(now), "ui-main:repo:harbor/ui:ref:refs/heads/main"}, // and not ui-too, which is later
-		{gitlab, ofGitLab(now), "docs:project_path:harbor/docs:ref_type:branch:ref:main"},
+		{github, gitHubClaims(now), "ui-main:repo:harbor/ui:ref:refs/heads/main"}, // and not ui-too, which is later
+		{gitlab, gitLabClaims(now), "docs:project_path:harbor/docs:ref_type:branch:ref:main"},
 	} {
 		got := decodeAs[client.BumpResponse](h.post("/version/bump", shopBump, bearer(c.issuer.sign(c.claims, nil))))
 		receipt := decodeAs[client.Receipt](h.get(fmt.Sprintf("/version/receipts/%d", got.Revision), bearer("root")))
@@ -192,20 +193,39 @@ func TestTokensOfIssuers(t *testing.T) {
 
 	// The rights of a later trust that also matches do not count.
 	babel := strings.Replace(shopBump, "component:shop", "@babel/core", 1)
-	h.post("/version/bump", babel, bearer(github.sign(ofGitHub(now), nil))).wantFailure(403, client.CodeForbidden)
+	h.post("/version/bump", babel, bearer(github.sign(gitHubClaims(now), nil))).wantFailure(403, client.CodeForbidden)
 
 	for name, c := range map[string]struct{ token, message string }{
-		"issuer":           {other.sign(ofGitHub(now), nil), `the cluster does not trust the issuer of the token, "` + other.url + `"`},
-		"audience":         {github.sign(ofGitHub(now), claims{"aud": []string{"https://github.com/harbor", "tesd2"}}), `the claim "aud" of the token is "https://github.com/harbor, tesd2", which the trust "ui-dev" does not accept`},
-		"claim":            {gitlab.sign(ofGitLab(now), claims{"runner_id": 7}), `the claim "runner_id" of the token is "7", which the trust "docs" does not accept`},
-		"missing claim":    {gitlab.sign(ofGitLab(now), claims{"groups_direct": nil}), `the token has no claim "groups_direct", which the trust "docs" needs`},
-		"subject":          {github.sign(ofGitHub(now), claims{"sub": nil}), "the subject of the token is empty, too long, or has control characters"},
-		"signature":        {github.signWith(other.key, "ES256", ofGitHub(now), nil), "no key of " + github.url + " has signed the token"},
-		"HS256":            {github.signWith([]byte("a secret of at least 32 characters"), "HS256", ofGitHub(now), nil), `the token has the signature algorithm "HS256"; the cluster accepts [RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA]`},
+		"issuer": {other.sign(gitHubClaims(now), nil), `the cluster does not trust the issuer of the token, "` + other.url + `"`},
+		"audience": {
+			github.sign(gitHubClaims(now), claims{"aud": []string{"https://github.com/harbor", "tesd2"}}),
+			`the claim "aud" of the token is "https://github.com/harbor, tesd2", which the trust "ui-dev" does not accept`,
+		},
+		"claim": {
+			gitlab.sign(gitLabClaims(now), claims{"runner_id": 7}),
+			`the claim "runner_id" of the token is "7", which the trust "docs" does not accept`,
+		},
+		"missing claim": {
+			gitlab.sign(gitLabClaims(now), claims{"groups_direct": nil}),
+			`the token has no claim "groups_direct", which the trust "docs" needs`,
+		},
+		"subject": {
+			github.sign(gitHubClaims(now), claims{"sub": nil}),
+			"the subject of the token is empty, too long, or has control characters",
+		},
+		"signature": {
+			github.signWith(other.key, "ES256", gitHubClaims(now), nil),
+			"no key of " + github.url + " has signed the token",
+		},
+		"HS256": {
+			github.signWith([]byte("a secret of at least 32 characters"),
+				"HS256", gitHubClaims(now), nil), `the token has the signature algorithm "HS256"; ` +
+				`the cluster accepts [RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA]`,
+		},
 		"none":             {"eyJhbGciOiJub25lIn0.e30.", `the token has the signature algorithm "none"; the cluster accepts [RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA]`},
-		"expired":          {github.sign(ofGitHub(now.Add(-time.Hour)), nil), "the token expired at 2025-11-23T11:18:20Z"},
-		"never expires":    {github.sign(ofGitHub(now), claims{"exp": nil}), "the token has no expiry"},
-		"not yet valid":    {github.sign(ofGitHub(now.Add(time.Hour)), nil), "the token is not valid: "},
+		"expired":          {github.sign(gitHubClaims(now.Add(-time.Hour)), nil), "the token expired at 2025-11-23T11:18:20Z"},
+		"never expires":    {github.sign(gitHubClaims(now), claims{"exp": nil}), "the token has no expiry"},
+		"not yet valid":    {github.sign(gitHubClaims(now.Add(time.Hour)), nil), "the token is not valid: "},
 		"not really a JWT": {"a.b.c", "the cluster does not know this token, and it is not an OIDC token either"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -223,7 +243,8 @@ func TestTokensOfIssuers(t *testing.T) {
 	}
 }
 
-// TestKeysOfIssuers checks when a node fetches the keys of an issuer, and what it does without them.
+// TestKeysOfIssuers checks that a node fetches an issuer's keys when it has none, when they are an hour old, or when a
+// signature is unknown, but at most once in ten seconds. If a fetch fails, the keys that it has stay in use.
 func TestKeysOfIssuers(t *testing.T) {
 	var clock atomic.Int64
 	clock.Store(firstStamp)
@@ -232,15 +253,16 @@ func TestKeysOfIssuers(t *testing.T) {
 	i := newIssuer(t)
 	h.trust("gh", i.url, "bump", "repository=harbor/ui")
 	bump := func(key *ecdsa.PrivateKey) *reply {
-		return h.post("/version/bump", shopBump, bearer(i.signWith(key, "ES256", ofGitHub(now()), nil)))
+		return h.post("/version/bump", shopBump, bearer(i.signWith(key, "ES256", gitHubClaims(now()), nil)))
 	}
-	wantAsks := func(n int64) {
+	wantTotalFetches := func(n int64) {
 		t.Helper()
 		if got := i.asks.Load(); got != n {
 			t.Errorf("the issuer was asked %d times, not %d", got, n)
 		}
 	}
 
+	// Each of five bad responses leaves the node without keys. Two bumps then cause one fetch and one line in the log.
 	endless := func(w http.ResponseWriter, _ *http.Request) {
 		for block := make([]byte, 64<<10); ; {
 			if _, err := w.Write(block); err != nil {
@@ -273,7 +295,7 @@ func TestKeysOfIssuers(t *testing.T) {
 				t.Error(e.Message)
 			}
 		}
-		wantAsks(int64(n + 1))
+		wantTotalFetches(int64(n + 1))
 		if lines := h.log.take(); len(lines) != 1 {
 			t.Errorf("the log has %v", lines)
 		} else if !strings.Contains(fmt.Sprint(lines[0].fields["error"]), c.logged) {
@@ -282,43 +304,47 @@ func TestKeysOfIssuers(t *testing.T) {
 		clock.Add(10_000)
 	}
 
+	// The issuer recovers. Unknown signatures right after that fetch cause no other.
 	i.respond(nil)
 	decodeAs[client.BumpResponse](bump(i.key))
-	wantAsks(6)
+	wantTotalFetches(6)
 	for range 5 { // tokens of strangers cause few requests
 		bump(newKey(t)).wantFailure(401, client.CodeUnauthenticated)
 	}
-	wantAsks(6)
+	wantTotalFetches(6)
 	clock.Add(10_000)
+
+	// Ten seconds later, a new key is fetched, and replaces the old one.
 	old := i.key
 	i.rotate()
 	decodeAs[client.BumpResponse](bump(i.key))
-	wantAsks(7)
+	wantTotalFetches(7)
 	bump(old).wantFailure(401, client.CodeUnauthenticated)
 
+	// The issuer is down when the keys are due again.
 	i.respond(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) })
 	clock.Add(time.Hour.Milliseconds())
 	decodeAs[client.BumpResponse](bump(i.key))
 	bump(newKey(t)).wantFailure(503, client.CodeNotReady) // it may be a new key of the issuer
 	decodeAs[client.BumpResponse](bump(i.key))
-	wantAsks(8)
+	wantTotalFetches(8)
 
 	i.respond(nil)
 	i.rotate()
 	clock.Add(-30 * time.Minute.Milliseconds()) // the node must not wait until its clock has caught up with the last fetch
 	decodeAs[client.BumpResponse](bump(i.key))
-	wantAsks(9)
+	wantTotalFetches(9)
 
 	withdrawn := i.key
 	i.rotate()
 	clock.Add(2 * time.Hour.Milliseconds()) // an idle node checks its keys before it uses them again
 	bump(withdrawn).wantFailure(401, client.CodeUnauthenticated)
-	wantAsks(10)
+	wantTotalFetches(10)
 
 	i.respond(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) })
 	clock.Add(2 * time.Hour.Milliseconds())
 	decodeAs[client.BumpResponse](bump(i.key))
-	wantAsks(11)
+	wantTotalFetches(11)
 }
 
 // TestWatchEndsWithToken checks that a watch ends when its token expires.
@@ -329,13 +355,13 @@ func TestWatchEndsWithToken(t *testing.T) {
 	h := startTrusting(t, now)
 	i := newIssuer(t)
 	h.trust("gh", i.url, "read", "repository=harbor/ui")
-	c, err := client.New([]string{h.url}, client.WithToken(i.sign(ofGitHub(now()), nil)))
+	c, err := client.New([]string{h.url}, client.WithToken(i.sign(gitHubClaims(now()), nil)))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, err := range c.Watch(t.Context(), client.WatchOptions{}) {
 		if err == nil {
-			clock.Add((5 * time.Minute).Milliseconds())
+			clock.Add((5 * time.Minute).Milliseconds()) // the lifetime of the token
 			continue
 		}
 		if failed, ok := errors.AsType[*client.Error](err); !ok || failed.Code != client.CodeUnauthenticated {

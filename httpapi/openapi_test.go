@@ -20,8 +20,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// described returns the OpenAPI document of a server, and the same as plain values.
-func described(t *testing.T) (document *openapi3.T, plain map[string]any) {
+// openAPIDocument returns the OpenAPI document of a server, and the same as plain values.
+func openAPIDocument(t *testing.T) (document *openapi3.T, plain map[string]any) {
 	t.Helper()
 	body := start(t).get("/openapi.json").body
 	document, err := openapi3.NewLoader().LoadFromData([]byte(body))
@@ -36,7 +36,7 @@ func described(t *testing.T) (document *openapi3.T, plain map[string]any) {
 
 // TestOpenAPIIsValid checks the document with a library for OpenAPI 3.1.
 func TestOpenAPIIsValid(t *testing.T) {
-	document, _ := described(t)
+	document, _ := openAPIDocument(t)
 	if err := document.Validate(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -48,7 +48,7 @@ func TestOpenAPIIsValid(t *testing.T) {
 // TestOpenAPIServerKeepsPathPrefix checks that the document's server URL is relative, so that it works behind a proxy
 // that adds a prefix.
 func TestOpenAPIServerKeepsPathPrefix(t *testing.T) {
-	document, _ := described(t)
+	document, _ := openAPIDocument(t)
 	for _, prefix := range []string{"/", "/tesd/"} {
 		location := url.URL{Path: prefix + "openapi.json"}
 		server, err := location.Parse(document.Servers[0].URL)
@@ -61,7 +61,7 @@ func TestOpenAPIServerKeepsPathPrefix(t *testing.T) {
 // TestOpenAPIStyle checks that operations and parameters are described, that every operation has its own name
 // and one tag, and that every component is used.
 func TestOpenAPIStyle(t *testing.T) {
-	document, plain := described(t)
+	document, plain := openAPIDocument(t)
 	names, tags := make(map[string]string), make(map[string]bool)
 	for _, tag := range document.Tags {
 		tags[tag.Name] = tag.Description != ""
@@ -124,7 +124,7 @@ func collectRefs(v any, refs map[string]bool) {
 // TestOpenAPIAllowsNewFields checks that a client which validates responses accepts the fields of later releases, and that
 // the types which only requests have still forbid unknown fields.
 func TestOpenAPIAllowsNewFields(t *testing.T) {
-	_, plain := described(t)
+	_, plain := openAPIDocument(t)
 	components := plain["components"].(map[string]any)
 	schemas := components["schemas"].(map[string]any)
 	inResponses := make(map[string]bool)
@@ -146,9 +146,10 @@ func TestOpenAPIAllowsNewFields(t *testing.T) {
 	}
 }
 
-// TestOpenAPIKeepsEnums checks the enums of responses, from which generators make the constants that programs use.
+// TestOpenAPIKeepsEnums checks that error codes and release states stay enums in the document, because generators make
+// constants from them.
 func TestOpenAPIKeepsEnums(t *testing.T) {
-	document, _ := described(t)
+	document, _ := openAPIDocument(t)
 	schemas := document.Components.Schemas
 	for want, schema := range map[string]*openapi3.SchemaRef{
 		"VERSION_CONFLICT": schemas["Code"],
@@ -162,7 +163,7 @@ func TestOpenAPIKeepsEnums(t *testing.T) {
 
 // TestOpenAPIHasEveryCode checks that some response has each code.
 func TestOpenAPIHasEveryCode(t *testing.T) {
-	document, _ := described(t)
+	document, _ := openAPIDocument(t)
 	told := make(map[string]bool)
 	for _, response := range document.Components.Responses {
 		for _, media := range response.Value.Content {
@@ -182,8 +183,8 @@ func TestOpenAPIHasEveryCode(t *testing.T) {
 	}
 }
 
-// TestOpenAPIFinds checks that responses which differ from the document are found. All other tests rely on
-// it.
+// TestOpenAPIFinds checks that apicheck reports each way in which a response can differ from the OpenAPI document. The other
+// tests rely on it to check their responses.
 func TestOpenAPIFinds(t *testing.T) {
 	h := start(t)
 	document, err := document()
@@ -245,7 +246,8 @@ func (e edited) RoundTrip(req *http.Request) (*http.Response, error) {
 // TestClientKnowsEveryRoute checks that the Go client has a method for each operation on registries and the
 // cluster.
 func TestClientKnowsEveryRoute(t *testing.T) {
-	document, _ := described(t)
+	document, _ := openAPIDocument(t)
+	// A method has the name of its operation, with these exceptions. "" means that the client needs none.
 	known := map[string]string{
 		"put": "Put", "delete": "Delete", "livez": "", "readyz": "Ready", "metrics": "", "openapi": "", "page": "", "pageFile": "", "events": "", "watchAtRoot": "", "watchOfRegistryAtRoot": "", "transfer": "TransferLeadership",
 		"join": "JoinRun", "renew": "", "progress": "", // a client.Run sends the latter two

@@ -10,7 +10,7 @@ import (
 // TestProductRoutes checks that the routes for contents, comparisons, former ids and labels answer valid queries, and
 // refuse invalid ones.
 func TestProductRoutes(t *testing.T) {
-	h := startEmpty(t, newFakeNode(0))
+	h := startEmpty(t, newFakeNode(keepAll))
 
 	// suite 1.1.0 contains shop 1.1.0, which contains auth 1.0.0. suite 1.0.0 contains shop 1.0.0, whose contents are
 	// unknown.
@@ -48,12 +48,13 @@ func TestProductRoutes(t *testing.T) {
 		"containing?component=auth@1.0.0,1.0.1":               `them with ||"`,
 		"containing?component=auth@1&entityId=shop&range=1,2": `them with ||"`,
 		"releases?entityId=shop&range=1,2":                    `"releases":[]`,
-		"containing?component=auth@1.0.0+57":                  "%2B",
-		"releases?entityId=auth&range=1.0.0+b7":               "%2B",
-		"releases?entityId=auth&version=1.0.0+57":             "%2B",
-		"releases?after=auth@1.0.0+57":                        "%2B",
-		"compare?from=shop@1.0.0+57&to=shop@1.1.0":            "%2B",
-		"at?point=shop@1.0.0+57":                              "%2B",
+		// A + in a query arrives as a space, so the error advises writing %2B.
+		"containing?component=auth@1.0.0+57":       "%2B",
+		"releases?entityId=auth&range=1.0.0+b7":    "%2B",
+		"releases?entityId=auth&version=1.0.0+57":  "%2B",
+		"releases?after=auth@1.0.0+57":             "%2B",
+		"compare?from=shop@1.0.0+57&to=shop@1.1.0": "%2B",
+		"at?point=shop@1.0.0+57":                   "%2B",
 	} {
 		if got := string(h.get("/version/" + path).body); !strings.Contains(got, want) {
 			t.Errorf("GET %s: got %s, want %s in it", path, got, want)
@@ -64,7 +65,7 @@ func TestProductRoutes(t *testing.T) {
 // TestMissingContents checks that the header Tes-Missing-Contents names a new version that has no contents although its
 // predecessor has them.
 func TestMissingContents(t *testing.T) {
-	h := startEmpty(t, newFakeNode(0))
+	h := startEmpty(t, newFakeNode(keepAll))
 	const contents = `"ref": "c", "contents": [{"entityId": "auth", "version": "1.0.0"}]`
 	h.do("PUT", "/version/registry", `{"entities": [{"id": "shop", "currentVersion": "1.0.0"}, {"id": "auth", "currentVersion": "1.0.0"}]}`)
 	h.post("/version/contents", `{"entityId": "shop", "version": "1.0.0", `+contents+`}`)
@@ -83,7 +84,7 @@ func TestMissingContents(t *testing.T) {
 
 // TestApplyDeletesManyIDs checks that one apply can delete a long list of entities.
 func TestApplyDeletesManyIDs(t *testing.T) {
-	h := startEmpty(t, newFakeNode(0))
+	h := startEmpty(t, newFakeNode(keepAll))
 	var ids, entities []string
 	for i := range 100 {
 		ids = append(ids, fmt.Sprintf(`"e%d"`, i))

@@ -22,10 +22,11 @@ func (n slowNode) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error
 	return n.Node.Propose(ctx, c)
 }
 
-// TestFairShare checks in virtual time that a token is paced only while one with far fewer clients is writing.
+// TestFairShare checks in virtual time that a token is paced only while one with far fewer clients is writing. A paced token
+// gets 200 requests per second (minShare).
 func TestFairShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &harness{t: t, node: newFakeNode(0)}
+		h := &harness{t: t, node: newFakeNode(keepAll)}
 		s, err := httpapi.New(httpapi.Config{Node: slowNode{h.node}, DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &silent{}})
 		if err != nil {
 			t.Fatal(err)
@@ -50,9 +51,9 @@ func TestFairShare(t *testing.T) {
 			all.Wait()
 			return time.Since(start).Round(500 * time.Millisecond)
 		}
-		h.allow("rival", "", 0, "bump")
-		h.allow("noisy", "", 0, "bump")
-		h.allow("quiet", "", 0, "bump", "write")
+		h.grant("rival", "bump")
+		h.grant("noisy", "bump")
+		h.grant("quiet", "bump", "write")
 		send(1, 1, "quiet", "migrate", `{"source":"test","entities":`+example()+`}`)
 		for i, step := range []struct {
 			clients, each int

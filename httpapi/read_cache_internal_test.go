@@ -29,7 +29,7 @@ func TestEncodingsExpire(t *testing.T) {
 		second := apply(fsm.Bump{Scope: fsm.Patch, EntityID: "a"})
 
 		x := newEncodings(time.Minute)
-		same := func(a, b []byte) bool { return &a[0] == &b[0] }
+		same := func(a, b []byte) bool { return &a[0] == &b[0] } // the same memory, so it came from the cache
 		kept := x.entities(first)
 		if !bytes.Contains(kept, []byte(`"1.0.0"`)) {
 			t.Fatalf("got %s", kept)

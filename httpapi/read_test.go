@@ -18,9 +18,10 @@ import (
 	"github.com/tesd/tesd/internal/node/solo"
 )
 
-// TestReadModes checks which options the node gets for each query.
+// TestReadModes checks that a read is linearizable by default, and that max_stale or min_revision makes it stale unless the
+// query says otherwise. Routes about the node itself make no read at all.
 func TestReadModes(t *testing.T) {
-	h := start(t)
+	h := start(t) // at revision 1
 	read := func(mode cluster.ReadMode, age time.Duration, revision uint64) cluster.ReadOptions {
 		return cluster.ReadOptions{Mode: mode, MaxStale: age, MinRevision: revision, Registry: defaultRegistry}
 	}
@@ -97,13 +98,14 @@ func TestIfNoneMatch(t *testing.T) {
 func TestTagNamesContent(t *testing.T) {
 	h := start(t)
 	known := h.get("/version/registry").header.Get("ETag")
-	h.now = h.now.Add(time.Hour)
+	h.now = h.now.Add(time.Hour) // after five idle minutes, the registry is TERMINATED
 	if r := h.get("/version/registry", "If-None-Match: "+known); r.status != 200 || !strings.Contains(r.body, "TERMINATED") {
 		t.Errorf("another lifecycle: status %d: %s", r.status, r.body)
 	}
 
+	// Another cluster has the same entities at the same revision.
 	known = h.get("/version/entities/@babel/core").header.Get("ETag")
-	restored := newFakeNode(0)
+	restored := newFakeNode(keepAll)
 	restored.Node = solo.New(solo.Config{ClusterID: strings.Repeat("f", 32), Registry: defaultRegistry, Key: signingKey(), Now: restored.tick})
 	h = startEmpty(t, restored)
 	h.migrate("", example())
@@ -116,9 +118,10 @@ func TestTagNamesContent(t *testing.T) {
 	}
 }
 
-// TestTagDuringUpgrade checks that nodes of the first release, which take only a revision, can read the tags.
+// TestTagDuringUpgrade checks that at feature level 1, an ETag is only the revision, because nodes of the first release
+// accept nothing else. The cluster is at that level because it has applied no Upgrade.
 func TestTagDuringUpgrade(t *testing.T) {
-	node := newFakeNode(0)
+	node := newFakeNode(keepAll)
 	node.Node = solo.New(solo.Config{Key: signingKey(), Now: node.tick})
 	node.Apply(fsm.Entry{Stamp: firstStamp, Commands: []fsm.Command{
 		{Op: fsm.Genesis{ClusterID: clusterID, RegistryID: defaultRegistry, KeyID: client.KeyID(signingKey())}},
@@ -135,7 +138,7 @@ func TestTagDuringUpgrade(t *testing.T) {
 	}
 }
 
-// TestHead gets the headers of a GET, without its body.
+// TestHead checks that HEAD gets the status and headers of GET, without the body.
 func TestHead(t *testing.T) {
 	h := start(t)
 	for _, path := range []string{"/version/registry", "/version/health", "/cluster", "/livez", "/readyz", "/nope", "/version/receipts/7"} {
@@ -159,7 +162,7 @@ func TestBodyOfGet(t *testing.T) {
 	}
 }
 
-// TestEntityPaths reads an entity with a slash in its id, escaped and not.
+// TestEntityPaths checks that an entity with a slash in its id is found, whether or not the path escapes it.
 func TestEntityPaths(t *testing.T) {
 	h := start(t)
 	for _, path := range []string{
@@ -181,6 +184,8 @@ type page struct {
 // TestRegistryFilters checks which entities each filter selects, and their order. The cursor for the next page follows
 // "|".
 func TestRegistryFilters(t *testing.T) {
+	// global:main is the only entity that is displayed, and the parent of api:full and component:shop.
+	// The description of the shop is "Where things are Sold".
 	h := start(t)
 	for query, want := range map[string]string{
 		"":                                  "@babel/core api:full component:shop global:main",
@@ -222,7 +227,7 @@ func TestRegistryFilters(t *testing.T) {
 // TestLifecycle checks that a registry is CREATED until its first write, RUNNING for five minutes after each, and then
 // TERMINATED. It is BLOCKED without a leader, and in ERROR if the node's disk is full or its state has diverged.
 func TestLifecycle(t *testing.T) {
-	h := startEmpty(t, newFakeNode(0))
+	h := startEmpty(t, newFakeNode(keepAll))
 	check := func(want string) {
 		t.Helper()
 		for _, prefix := range []string{"", "/registries/" + defaultRegistry} {
@@ -255,7 +260,7 @@ func TestLifecycle(t *testing.T) {
 }
 
 // startWithHistory makes n bumps after the migrate. Each third one raises the shop.
-func startWithHistory(t *testing.T, n int, keep uint64) *harness {
+func startWithHistory(t *testing.T, n int, keep keepLast) *harness {
 	h := startEmpty(t, newFakeNode(keep))
 	h.migrate("", example())
 	for i := range n {
@@ -268,9 +273,10 @@ func startWithHistory(t *testing.T, n int, keep uint64) *harness {
 	return h
 }
 
-// TestHistoryPages checks which transactions each query returns.
+// TestHistoryPages checks that after, limit, last and entityId select the right revisions of the history. The cursor for the
+// next page follows "|".
 func TestHistoryPages(t *testing.T) {
-	h := startWithHistory(t, 9, 0) // revisions 1 to 10; the shop moves at 1, 4, 7 and 10
+	h := startWithHistory(t, 9, keepAll) // revisions 1 to 10; the shop moves at 1, 4, 7 and 10
 	for query, want := range map[string]string{
 		"":                                "1 2 3 4 5 6 7 8 9 10",
 		"after=0&limit=3":                 "1 2 3 | 3",
@@ -312,7 +318,7 @@ func TestHistoryPages(t *testing.T) {
 // TestHistoryVerifies checks that ten receipts that are read in pages of four form a complete signed chain, and equal
 // those that are read one by one.
 func TestHistoryVerifies(t *testing.T) {
-	h := startWithHistory(t, 9, 0)
+	h := startWithHistory(t, 9, keepAll)
 	var events []client.Event
 	for after := uint64(0); ; {
 		got := decodeAs[client.HistoryResponse](h.get(fmt.Sprintf("/version/history?receipts=true&limit=4&after=%d", after)))
@@ -336,7 +342,7 @@ func TestHistoryVerifies(t *testing.T) {
 // TestCompaction checks that a request for dropped transactions gets a 410, and that other queries start within what is
 // kept.
 func TestCompaction(t *testing.T) {
-	h := startWithHistory(t, 9, 3) // of 1 to 10, it keeps 8, 9 and 10
+	h := startWithHistory(t, 9, keepLast(3)) // of revisions 1 to 10, it keeps 8 to 10; only 10 moves the shop
 	for _, path := range []string{"/version/history?after=0", "/version/history?after=6", "/version/history?after=0&entityId=global:main"} {
 		e := h.get(path).wantFailure(410, client.CodeRevisionCompacted)
 		if len(e.Details) != 1 || e.Details[0].Path != "?after" || !strings.Contains(e.Message, "8") {
@@ -356,7 +362,8 @@ func TestCompaction(t *testing.T) {
 	}
 }
 
-// TestLargeBodies checks the limit for the body of each write.
+// TestLargeBodies checks that a write reads a body of exactly its limit, and answers one byte more with a 413. The bodies
+// consist of spaces, so one that is read gets a 400 for being empty.
 func TestLargeBodies(t *testing.T) {
 	h := start(t)
 	send := func(path string, size int64) *reply {

@@ -29,7 +29,7 @@ const sharedParameterUses = 8
 // TestRouteReference checks that docs/reference/routes.md matches the OpenAPI document.
 func TestRouteReference(t *testing.T) {
 	const page = "../docs/reference/routes.md"
-	document, _ := described(t)
+	document, _ := openAPIDocument(t)
 	want := routeReference(document)
 	if *update {
 		if err := os.WriteFile(page, []byte(want), 0o644); err != nil {

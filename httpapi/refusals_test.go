@@ -12,8 +12,8 @@ import (
 // TestRefusals sends every kind of wrong request. Each response has the one form of errors, and nothing
 // changes.
 func TestRefusals(t *testing.T) {
-	h := start(t)
-	h.node.frozen = true
+	h := start(t)        // at revision 1; global:main is at 1.0, and api:full has the highest possible patch number
+	h.node.frozen = true // stops the clock, whose time is part of the state
 	for _, c := range slices.Concat(malformedBodies(), badBumps(), badBatches(), badReservations(), badMigrates(), badHeaders(), badPaths(), badReads(), badEntityWrites(), badMembership()) {
 		if c.method == "" {
 			c.method = http.MethodPost
@@ -80,7 +80,7 @@ func (h *harness) checkRefusal(c refusal) {
 
 // TestRefusalsNameWhatIs checks that a refusal contains the current version or revision.
 func TestRefusalsNameWhatIs(t *testing.T) {
-	h := start(t)
+	h := start(t) // at revision 1, with global:main at 1.0
 	e := h.post("/version/bump", `{"scope":"patch","entityId":"global:main","expectedVersion":"9.9"}`).wantFailure(409, client.CodeVersionConflict)
 	if !strings.Contains(e.Message, `"1.0"`) || e.Context.EntityID != "global:main" || e.Details[0].Message != e.Message {
 		t.Errorf("error is %+v", e)
@@ -98,7 +98,7 @@ func TestRefusalsNameWhatIs(t *testing.T) {
 // TestEmptyRegistry checks that the default registry exists before its first transaction, and that a bump finds no
 // entity in it.
 func TestEmptyRegistry(t *testing.T) {
-	h := startEmpty(t, newFakeNode(0))
+	h := startEmpty(t, newFakeNode(keepAll))
 	for _, body := range []string{`{"scope":"patch"}`, `{"scope":"patch","dryRun":true}`, `{"scope":"patch","entityId":"a"}`} {
 		h.post("/version/bump", body).wantFailure(404, client.CodeEntityNotFound)
 	}
@@ -112,7 +112,7 @@ func TestEmptyRegistry(t *testing.T) {
 // TestManyFaults checks that a response lists 256 mistakes, and then says that there are more.
 func TestManyFaults(t *testing.T) {
 	h := start(t)
-	r := h.post("/registries/new/version/migrate", migrating(strings.TrimSuffix(strings.Repeat(`{},`, 1000), ",")))
+	r := h.post("/registries/new/version/migrate", migrateBody(strings.TrimSuffix(strings.Repeat(`{},`, 1000), ",")))
 	e := r.wantFailure(400, client.CodeInvalidRequest)
 	last := e.Details[len(e.Details)-1]
 	if len(e.Details) != 257 || last.Message != "has more errors than are listed" {

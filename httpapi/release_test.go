@@ -23,6 +23,7 @@ func TestReservationID(t *testing.T) {
 	h.post("/version/reservations/2/progress", large, wrong).wantFailure(404, client.CodeReservationNotFound)
 	const contents = `{"entityId":"global:main","version":"1.1.0","ref":"c","reservation":2,"contents":[]}`
 	h.post("/version/contents", contents, wrong).wantFailure(404, client.CodeReservationNotFound)
+	// With the right id and number, the abandon makes revision 3, and the late commit revision 4.
 	for i, verb := range []string{"abandon", "commit"} {
 		h.post("/version/reservations/2/"+verb, "", wrong).wantFailure(404, client.CodeReservationNotFound)
 		h.post("/version/reservations/9/"+verb, "", right).wantFailure(404, client.CodeReservationNotFound)
@@ -43,7 +44,7 @@ func TestOutcomeOfRelease(t *testing.T) {
 		{level: fsm.ReleaseLevel, url: "", failure: nil},
 		{level: fsm.OutcomeLevel, url: "https://ci.example/2", failure: &client.Failure{Step: "build"}},
 	} {
-		node := newFakeNode(0)
+		node := newFakeNode(keepAll)
 		node.Node = solo.New(solo.Config{Key: signingKey(), Now: node.tick})
 		node.Apply(fsm.Entry{Commands: []fsm.Command{
 			{Op: fsm.Genesis{ClusterID: clusterID, RegistryID: defaultRegistry, KeyID: client.KeyID(signingKey())}},

@@ -26,12 +26,12 @@ type plainConn struct {
 	r *bufio.Reader
 }
 
-// inMemory starts a server on a network in memory, for a test in a synctest bubble. What it returns opens a
+// serveInMemory starts a server on a network in memory, for a test in a synctest bubble. What it returns opens a
 // connection.
-func inMemory(t *testing.T, entities string) (dial func() plainConn) {
+func serveInMemory(t *testing.T, entities string) (dial func() plainConn) {
 	t.Helper()
 	s, err := httpapi.New(httpapi.Config{
-		Node: newFakeNode(0), DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &recorder{}, MaxConnections: 10,
+		Node: newFakeNode(keepAll), DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &recorder{}, MaxConnections: 10,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -75,19 +75,19 @@ func exchange(t *testing.T, conn plainConn, method, path, headers, body string) 
 	return resp
 }
 
-// TestSlowBody sends the first byte of a body and later the rest. After 10 seconds the request is refused.
+// TestSlowBody checks that a client may pause within a body, but gets a 400 after 10 seconds (requestTimeout).
 func TestSlowBody(t *testing.T) {
 	for name, c := range map[string]struct {
 		rest   time.Duration // when the rest is sent
 		status int
-		after  time.Duration
+		after  time.Duration // when the response must arrive
 	}{
 		"in time":  {9 * time.Second, 200, 9 * time.Second},
 		"too late": {time.Hour, 400, 10 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				conn := inMemory(t, example())()
+				conn := serveInMemory(t, example())()
 				body := entityJSON()
 				began := time.Now()
 				fmt.Fprintf(conn, "PUT /version/entities/x HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n{", len(body))
@@ -106,10 +106,11 @@ func TestSlowBody(t *testing.T) {
 	}
 }
 
-// TestSlowLine sends a large body at 20 kB/s.
+// TestSlowLine checks that a body may take longer than requestTimeout (10 s), as long as it keeps arriving. The test sends
+// about 300 kB at 20 kB/s.
 func TestSlowLine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn := inMemory(t, example())()
+		conn := serveInMemory(t, example())()
 		body := `{"source":"test","entities":` + components(1000) + `}`
 		fmt.Fprintf(conn, "POST /registries/slow/version/migrate HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n", len(body))
 		for part := range slices.Chunk([]byte(body), 20_000) {
@@ -122,10 +123,11 @@ func TestSlowLine(t *testing.T) {
 	})
 }
 
-// TestBodyThatNeverComes announces a body that the route does not read, and sends none.
+// TestBodyThatNeverComes checks that the server closes the connection after requestTimeout if a client announces a body and
+// never sends it, even on a route that reads none.
 func TestBodyThatNeverComes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn := inMemory(t, example())()
+		conn := serveInMemory(t, example())()
 		io.WriteString(conn, "GET /version/registry HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n")
 		began := time.Now()
 		const limit = 10*time.Second + 500*time.Millisecond // the timeout, and the time for which net/http lingers since Go 1.27
@@ -138,7 +140,7 @@ func TestBodyThatNeverComes(t *testing.T) {
 // TestClientThatReadsNothing asks for more than the connection holds. The server closes it after 30 seconds.
 func TestClientThatReadsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn := inMemory(t, components(1000))()
+		conn := serveInMemory(t, components(1000))()
 		began := time.Now()
 		io.WriteString(conn, strings.Repeat("GET /version/registry HTTP/1.1\r\nHost: x\r\n\r\n", 200))
 		time.Sleep(29 * time.Second)
@@ -158,7 +160,7 @@ func TestClientThatReadsNothing(t *testing.T) {
 // client should send the body.
 func TestContinueAfterIdleTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn := inMemory(t, example())()
+		conn := serveInMemory(t, example())()
 		io.Copy(io.Discard, exchange(t, conn, "GET", "/livez", "", "").Body)
 		time.Sleep(time.Minute)
 		body := `{"scope":"patch","entityId":"global:main"}`
@@ -171,11 +173,11 @@ func TestContinueAfterIdleTime(t *testing.T) {
 	})
 }
 
-// TestSilentWatcher drops a client that sends nothing for two heartbeats and a half, and keeps one that
-// answers pings.
+// TestSilentWatcher checks that the server drops a client that sends nothing for two and a half heartbeats of 30 seconds,
+// and keeps one that answers pings.
 func TestSilentWatcher(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dial := inMemory(t, example())
+		dial := serveInMemory(t, example())
 		watch := func() *websocket.Conn {
 			d := websocket.Dialer{
 				Subprotocols:   []string{"tes-subproto-v1"},
@@ -211,7 +213,8 @@ func TestSilentWatcher(t *testing.T) {
 	})
 }
 
-// TestClientThatLeaves ends the context of the command, which may still be withdrawn.
+// TestClientThatLeaves checks that the context of a command is canceled when its client disconnects, so that the node can
+// still withdraw it.
 func TestClientThatLeaves(t *testing.T) {
 	h := start(t)
 	proposing, told := make(chan struct{}), make(chan struct{})

@@ -10,11 +10,14 @@ import (
 	"github.com/tesd/tesd/internal/node/solo"
 )
 
-// TestWatchReservations checks that a watcher with a filter sees the reservation of an entity and its end, and that a
-// WebSocket takes the new fields of a bump.
+// TestWatchReservations checks that a watcher with a filter sees the reservation of an entity and its commit, and that a
+// bump over a WebSocket may have a version and a ref.
 func TestWatchReservations(t *testing.T) {
 	h := start(t)
 	s, _ := h.dial("?entity=component:*&type=component")
+
+	// The filter omits the first reservation. The second is number 3, and cascades from global:main to component:shop, so it
+	// has two entities. The major bump overtakes it, so its commit changes no current version.
 	h.post("/version/reservations", `{"scope":"minor","entityId":"@babel/core"}`)
 	h.post("/version/reservations", `{"scope":"minor","entityId":"global:main","ref":"4e8f8e5"}`)
 	h.post("/version/bump", `{"scope":"major","entityId":"global:main"}`)
@@ -49,7 +52,7 @@ func TestRepeatedReservation(t *testing.T) {
 	reserve := func() *reply {
 		return h.post("/version/reservations", `{"scope":"minor","entityId":"global:main"}`, "Idempotency-Key: job")
 	}
-	first := reserve()
+	first := reserve() // number 2, for global:main and its linked child component:shop
 	for range 2 {
 		if again := reserve(); again.body != first.body || again.header.Get("Idempotency-Replayed") != "true" {
 			t.Errorf("the repeat returned %s, want %s", again.body, first.body)
@@ -81,7 +84,7 @@ func TestRepeatedReservation(t *testing.T) {
 func TestReservationOfAnotherRegistry(t *testing.T) {
 	h := start(t)
 	h.migrate("/registries/team-a", example())
-	h.post("/registries/team-a/version/reservations", `{"scope":"minor","entityId":"global:main"}`)
+	h.post("/registries/team-a/version/reservations", `{"scope":"minor","entityId":"global:main"}`) // number 2
 	for _, r := range []*reply{h.post("/version/reservations/2/commit", ""), h.get("/version/reservations/2")} {
 		if e := r.wantFailure(404, client.CodeReservationNotFound); !strings.Contains(e.Message, `registry "team-a" has one`) {
 			t.Errorf("message is %q", e.Message)
@@ -118,7 +121,7 @@ func TestReservationsDuringUpgrade(t *testing.T) {
 // TestRunThatLeavesIsNotHiddenByETag checks that a cached reservation is outdated when one of its two runs leaves,
 // although it stays open.
 func TestRunThatLeavesIsNotHiddenByETag(t *testing.T) {
-	h := start(t)
+	h := start(t) // at revision 1, so the reservation gets number 2
 	h.post("/version/reservations", `{"scope":"patch","entityId":"component:shop","claim":{"source":{"commit":"c"},"basis":1,"run":"a","leaseMillis":60000}}`)
 	h.post("/version/reservations/2/join", `{"run":"b","leaseMillis":60000}`)
 	tag := h.get("/version/reservations").header.Get("ETag")

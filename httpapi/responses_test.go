@@ -48,14 +48,14 @@ func (r *reply) golden(name string) {
 // TestResponses compares the body of every kind of success, and of errors, with a file. The cluster's id,
 // key and clock are fixed, so ids and signatures are, too.
 func TestResponses(t *testing.T) {
-	h := startEmpty(t, newFakeNode(0))
+	h := startEmpty(t, newFakeNode(keepAll))
 	h.node.members = []cluster.Member{
 		{ID: "n2", RaftAddress: "127.0.0.1:9002", Voter: true},
 		{ID: "n1", RaftAddress: "127.0.0.1:9001", Voter: true, Status: &h.node.status},
 	}
 	for _, c := range []struct{ name, method, path, body string }{
 		{"migrate", "POST", "/version/migrate", `{"source":"test","entities":` + example() + `}`},
-		{"migrate-again", "POST", "/version/migrate", migrating(entityJSON())},
+		{"migrate-again", "POST", "/version/migrate", migrateBody(entityJSON())},
 		{"bump-dry-run", "POST", "/version/bump", `{"scope":"minor","entityId":"global:main","dryRun":true}`},
 		{"bump", "POST", "/version/bump", `{"scope":"minor","entityId":"global:main","reason":"why not"}`},
 		{"batch-dry-run", "POST", "/version/batch", `{"dryRun":true,"requests":[{"scope":"patch","entityId":"@babel/core"}]}`},
@@ -75,7 +75,7 @@ func TestResponses(t *testing.T) {
 		{"livez", "GET", "/livez", ""},
 		{"readyz", "GET", "/readyz", ""},
 		{"error", "POST", "/version/batch", `{"requests":[{"scope":"patch","entityId":"a b"}]}`},
-		{"error-invalid", "POST", "/registries/new/version/migrate", migrating(entityJSON(`1.0.0`, `latest`))},
+		{"error-invalid", "POST", "/registries/new/version/migrate", migrateBody(entityJSON(`1.0.0`, `latest`))},
 		{"reserve-dry-run", "POST", "/version/reservations", `{"scope":"preminor","preid":"rc","entityId":"global:main","dryRun":true}`},
 		{"reserve", "POST", "/version/reservations", `{"scope":"preminor","preid":"rc","entityId":"global:main","ref":"4e8f8e5","reason":"why not"}`},
 		{"commit", "POST", "/version/reservations/6/commit", `{"ref":"sha256:1"}`},
@@ -91,9 +91,9 @@ func TestResponses(t *testing.T) {
 	}
 }
 
-// TestBump checks the headers of a bump, and its receipt.
+// TestBump checks that the headers, the body and the receipt of a bump agree, and that the receipt verifies.
 func TestBump(t *testing.T) {
-	h := start(t)
+	h := start(t) // at revision 1; global:main is at 1.0, and component:shop is linked to it
 	r := h.post("/version/bump", `{"scope":"patch","entityId":"global:main"}`, `If-Match: "1"`)
 	got := decodeAs[client.BumpResponse](r)
 	for name, want := range map[string]string{
@@ -209,7 +209,7 @@ func TestIdempotency(t *testing.T) {
 
 // TestMigrate checks that an import fills an empty registry once, whether it is the default one or a new one.
 func TestMigrate(t *testing.T) {
-	h := startEmpty(t, newFakeNode(0))
+	h := startEmpty(t, newFakeNode(keepAll))
 	body := `{"source":"file","entities":` + example() + `}`
 	for _, prefix := range []string{"", "/registries/team-a"} {
 		// The first import brings the example's four entities, and two remarks about them.
@@ -279,10 +279,10 @@ func TestTelemetry(t *testing.T) {
 // TestTelemetryOfRefusedCallers checks that a bump is logged unless its caller may neither read nor bump.
 func TestTelemetryOfRefusedCallers(t *testing.T) {
 	h := start(t)
-	h.allow("root", "", 0, "admin")
-	h.allow("reader", "", 0, "read")
-	h.allow("bumper", "", 0, "bump")
-	h.allow("stranger", "other", 0, "read", "bump")
+	h.grant("root", "admin")
+	h.grant("reader", "read")
+	h.grant("bumper", "bump")
+	h.grantInRegistries("stranger", "other", "read", "bump")
 	h.change(fsm.RevokeAccess{Name: fsm.Anonymous})
 	for token, want := range map[string][]string{
 		"reader":   {"version_bump_failed"},
@@ -303,7 +303,8 @@ func TestTelemetryOfRefusedCallers(t *testing.T) {
 	}
 }
 
-// TestRequestID checks which names for requests the server accepts from clients.
+// TestRequestID checks that the server keeps a client's request id if it has up to 128 ASCII letters, digits and characters
+// of "._:/+=-", and replaces any other.
 func TestRequestID(t *testing.T) {
 	h := start(t)
 	for id, keep := range map[string]bool{

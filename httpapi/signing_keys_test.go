@@ -14,7 +14,7 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestPublicSignatures checks the newest receipt with the key that the server gives.
+// TestPublicSignatures checks that the newest receipt can be verified with only the public key that the server publishes.
 func TestPublicSignatures(t *testing.T) {
 	h := start(t)
 	h.get("/version/receipts/none").wantFailure(404, client.CodeRevisionNotFound)
@@ -30,7 +30,8 @@ func TestPublicSignatures(t *testing.T) {
 	}
 }
 
-// TestRotateKey checks what the route asks of the node, and that it returns the keys.
+// TestRotateKey checks that the route passes force on to the node and returns the keys, or a 409 if the node refuses. The
+// fake node records each call as "rotate FORCE", and keeps its one key.
 func TestRotateKey(t *testing.T) {
 	h := start(t)
 	for _, body := range []string{"", `{"force":true}`} {

@@ -44,19 +44,20 @@ func serveAs(ctx context.Context, s *httpapi.Server, token, method, path, body s
 	return w
 }
 
-// TestPlacesForSlowQueries checks that one token cannot take all the capacity for slow queries. While its own queries
-// hang, its next ones wait and time out, and those of another token are served.
+// TestPlacesForSlowQueries checks that one token cannot take all the capacity for slow queries. While its own queries hang,
+// its next ones wait and time out, and those of another token are served. A node runs four slow queries at once, and at most
+// three of one token.
 func TestPlacesForSlowQueries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &harness{t: t, node: newFakeNode(0)}
+		h := &harness{t: t, node: newFakeNode(keepAll)}
 		node := stallingNode{Node: h.node, stalls: new(atomic.Int64), resume: make(chan struct{})}
 		s, err := httpapi.New(httpapi.Config{Node: node, DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &silent{}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer s.Close()
-		h.allow("noisy", "", 0, "read")
-		h.allow("quiet", "", 0, "read", "write")
+		h.grant("noisy", "read")
+		h.grant("quiet", "read", "write")
 		serveAs(t.Context(), s, "quiet", "POST", "/version/migrate", `{"source":"test","entities":`+example()+`}`)
 
 		// Ten queries of the token noisy hang until the test ends.
@@ -124,8 +125,8 @@ func TestQueriesStopWithTheirCaller(t *testing.T) {
 func TestComparisonCountsVia(t *testing.T) {
 	const depth, parts = 100, 1200
 	testenv.SkipUnlessLong(t)
-	h := startEmpty(t, newFakeNode(0))
-	h.http.Transport = nil
+	h := startEmpty(t, newFakeNode(keepAll))
+	h.skipSchemaChecks()
 	var ids, entities []string
 	for i := range depth + parts {
 		id := fmt.Sprint("c", i)

@@ -12,7 +12,8 @@ import (
 	"github.com/tesd/tesd/cluster"
 )
 
-// TestOrigins opens WebSockets as web pages do, with and without a proxy that changes the host.
+// TestOrigins checks that a page may open a WebSocket if its origin matches the Host header, apart from case and a default
+// port. A refusal names both, because a proxy may have changed the host.
 func TestOrigins(t *testing.T) {
 	h := start(t)
 	for _, c := range []struct {
@@ -46,8 +47,8 @@ func TestOrigins(t *testing.T) {
 	}
 }
 
-// TestBrowserComesBack starts event streams that cannot start, as EventSource does. It gives up for good unless the
-// status is 200.
+// TestBrowserComesBack checks that a client which accepts an event stream gets a gap or a temporary error as an event, with
+// status 200. After any other status, EventSource never reconnects. A mistake in the request keeps its status.
 func TestBrowserComesBack(t *testing.T) {
 	h := start(t)
 	const accept = "Accept: text/event-stream"
@@ -59,12 +60,13 @@ func TestBrowserComesBack(t *testing.T) {
 			t.Errorf("%s: status %d: %s", what, r.status, r.body)
 		}
 	}
+	// The id makes the browser resume from the current revision, which is 1.
 	check("a revision that is gone", "", "retry: 1000\nid: 1\nevent: error\ndata: {\"type\":\"error\",\"status\":\"ERROR\",\"code\":\"REVISION_AHEAD\"", "Last-Event-ID: 7")
 	h.get("/version/events?since=x", accept).wantFailure(400, client.CodeInvalidRequest)
 	h.get("/registries/nope/version/events", accept).wantFailure(404, client.CodeRegistryNotFound)
 	h.node.readErr = cluster.ErrNoLeader
 	check("no leader", "", "retry: 1000\nevent: error\ndata: {")
-	h.get("/version/events").wantFailure(503, client.CodeNoLeader)
+	h.get("/version/events").wantFailure(503, client.CodeNoLeader) // without the Accept header
 	h.server.Drain()
 	check("a node that stops", "", "retry: 1000\nevent: error\ndata: {")
 }

@@ -20,9 +20,9 @@ import (
 	"github.com/tesd/tesd/httpapi"
 )
 
-// rawWatch opens a watch on its own connection and reads only the head of the response. The system's buffer
+// mustOpenRawWatch opens a watch on its own connection and reads only the head of the response. The system's buffer
 // for the client is small.
-func (h *harness) rawWatch(path string, headers ...string) net.Conn {
+func (h *harness) mustOpenRawWatch(path string, headers ...string) net.Conn {
 	h.t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(h.url, "http://"))
 	if err != nil {
@@ -44,8 +44,8 @@ func upgradeHeaders() []string {
 		"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==", "Sec-WebSocket-Protocol: tes-subproto-v1"}
 }
 
-// clog makes more events than the connections can hold.
-func (h *harness) clog() {
+// overfillConnections makes more events than the connections can hold.
+func (h *harness) overfillConnections() {
 	h.t.Helper()
 	reason := strings.Repeat("x", 1000)
 	for range 6000 {
@@ -60,13 +60,13 @@ func (h *harness) connections() int {
 
 // TestStuckWatchersDoNotHoldTheShutdown checks that the server stops although clients read nothing.
 func TestStuckWatchersDoNotHoldTheShutdown(t *testing.T) {
-	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.Patience = time.Minute })
+	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.Patience = time.Minute })
 	h.migrate("", example())
 	for range 5 {
-		h.rawWatch("/version/ws?since=0&receipts=true", upgradeHeaders()...)
-		h.rawWatch("/version/events?since=0&receipts=true")
+		h.mustOpenRawWatch("/version/ws?since=0&receipts=true", upgradeHeaders()...)
+		h.mustOpenRawWatch("/version/events?since=0&receipts=true")
 	}
-	h.clog()
+	h.overfillConnections()
 	wait(t, "not all are there", func() bool { return h.connections() == 10 })
 	h.server.Drain()
 	closed := make(chan struct{})
@@ -80,12 +80,12 @@ func TestStuckWatchersDoNotHoldTheShutdown(t *testing.T) {
 
 // TestPingFlood sends many pings and reads hardly any pongs. The pongs must not fill the memory.
 func TestPingFlood(t *testing.T) {
-	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.Patience = time.Minute })
+	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.Patience = time.Minute })
 	h.migrate("", example())
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
-	conn := h.rawWatch("/version/ws", upgradeHeaders()...)
+	conn := h.mustOpenRawWatch("/version/ws", upgradeHeaders()...)
 	go func() { // if it took none at all, its own system might stop to hear that what it sends arrives
 		for {
 			if _, err := io.CopyN(io.Discard, conn, 1<<10); err != nil {
@@ -126,7 +126,7 @@ func TestTooLargeMessageIsTold(t *testing.T) {
 func TestWatchesLeaveANodeThatCannotServe(t *testing.T) {
 	for _, name := range []string{"member", "leader"} {
 		t.Run(name, func(t *testing.T) {
-			h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.Heartbeat = 50 * time.Millisecond })
+			h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.Heartbeat = 50 * time.Millisecond })
 			h.migrate("", example())
 			s, _ := h.dial("")
 			stream, err := http.Get(h.url + "/version/events")
@@ -146,7 +146,7 @@ func TestWatchesLeaveANodeThatCannotServe(t *testing.T) {
 // TestWatchAheadIsTold watches from a revision that does not exist, while there is no leader. The client
 // learns it once there is one.
 func TestWatchAheadIsTold(t *testing.T) {
-	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.Heartbeat = 50 * time.Millisecond })
+	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.Heartbeat = 50 * time.Millisecond })
 	h.migrate("", example())
 	h.node.set(func() { h.node.readErr = cluster.ErrNoLeader })
 	s, hello := h.dial("?since=1000")
@@ -162,7 +162,7 @@ func TestWatchAheadIsTold(t *testing.T) {
 	if m := s.want("error"); m["code"] != "REVISION_AHEAD" {
 		t.Errorf("got %v", m)
 	}
-	s.wantClose(4410)
+	s.wantClose(closeGap)
 	if text, err := io.ReadAll(stream.Body); err != nil || !strings.Contains(string(text), "event: error\ndata: {\"type\":\"error\"") {
 		t.Errorf("the stream was %s, and ended with %v", text, err)
 	}
@@ -181,12 +181,12 @@ func TestFiltersGoByTheTypeAtTheTime(t *testing.T) {
 			t.Fatal(r.body)
 		}
 	}
-	put("x", "component", `"currentVersion":"1.0.0",`) // 2
-	put("y", "component", `"currentVersion":"1.0.0",`) // 3
+	put("x", "component", `"currentVersion":"1.0.0",`) // revision 2
+	put("y", "component", `"currentVersion":"1.0.0",`) // revision 3
 	h.post("/version/bump", `{"scope":"patch","entityId":"x"}`)
-	put("x", "documentation", "") // 5
+	put("x", "documentation", "") // revision 5
 	h.post("/version/bump", `{"scope":"patch","entityId":"x"}`)
-	if r := h.do("DELETE", "/version/entities/y", ""); r.status != 200 { // 7
+	if r := h.do("DELETE", "/version/entities/y", ""); r.status != 200 { // revision 7
 		t.Fatal(r.body)
 	}
 	h.node.Reset() // so that all comes from the history
@@ -200,11 +200,13 @@ func TestFiltersGoByTheTypeAtTheTime(t *testing.T) {
 	}
 }
 
-// TestOffersOfSubprotocols offers the subprotocol in each way that RFC 6455 allows.
+// TestOffersOfSubprotocols checks that the server finds its subprotocol in a list and in repeated headers, as RFC 6455
+// allows, and refuses an upgrade over HTTP/1.0.
 func TestOffersOfSubprotocols(t *testing.T) {
 	h := start(t)
 	for _, offer := range []string{"a, tes-subproto-v1", "a\r\nSec-WebSocket-Protocol: tes-subproto-v1", "tes-subproto-v1\r\nSec-WebSocket-Protocol: b,c"} {
-		h.rawWatch("/version/ws", append(upgradeHeaders()[:4], "Sec-WebSocket-Protocol: "+offer)...)
+		// The offer replaces the fifth of the usual headers.
+		h.mustOpenRawWatch("/version/ws", append(upgradeHeaders()[:4], "Sec-WebSocket-Protocol: "+offer)...)
 	}
 	conn, err := net.Dial("tcp", strings.TrimPrefix(h.url, "http://"))
 	if err != nil {
@@ -221,7 +223,7 @@ func TestOffersOfSubprotocols(t *testing.T) {
 // leader, or disturb the five.
 func TestCrowd(t *testing.T) {
 	const most, crowd, workers = 5, 10_000, 20
-	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.MaxConnections = most })
+	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.MaxConnections = most })
 	h.migrate("", example())
 	var inside []*socket
 	for range most {
@@ -254,7 +256,7 @@ func TestCrowd(t *testing.T) {
 		})
 	}
 	const bumps = 20
-	h.bump(bumps)
+	h.bumpMainTimes(bumps)
 	for _, s := range inside {
 		for i := range bumps {
 			if e := s.want("event"); e["revision"] != float64(2+i) {

@@ -77,7 +77,7 @@ func matchesExample(example, text string) bool {
 }
 
 // startWithApp starts a server that has the entity app, which was bumped in revision 2.
-func startWithApp(t *testing.T, keep uint64) *harness {
+func startWithApp(t *testing.T, keep keepLast) *harness {
 	t.Helper()
 	h := startEmpty(t, newFakeNode(keep))
 	h.addApp()
@@ -100,8 +100,8 @@ func (h *harness) bumpApp() {
 	}})
 }
 
-// compact makes so many transactions that the history loses the first ones.
-func (h *harness) compact() {
+// bumpUntilCompacted makes so many transactions that the history loses the first ones.
+func (h *harness) bumpUntilCompacted() {
 	for range 600 {
 		h.bumpApp()
 	}
@@ -110,7 +110,7 @@ func (h *harness) compact() {
 
 // everyMessage makes a server send each type of message, with and without its optional fields.
 func everyMessage(t *testing.T) (all []message) {
-	h := startWithApp(t, 0)
+	h := startWithApp(t, keepAll)
 	until := func(s *socket, kind string) {
 		for {
 			m := s.next()
@@ -138,8 +138,8 @@ func everyMessage(t *testing.T) (all []message) {
 		until(s, "ping")
 	}
 
-	h = startWithApp(t, 3)
-	h.compact()
+	h = startWithApp(t, keepLast(3))
+	h.bumpUntilCompacted()
 	s, _ = h.dial("?since=0")
 	until(s, "error")
 	return all
@@ -198,7 +198,7 @@ func TestManualListsFieldsOfMessages(t *testing.T) {
 
 // TestManualListsMessagesToNode checks that the node accepts each message that the manual lists, with all of its fields.
 func TestManualListsMessagesToNode(t *testing.T) {
-	h := startWithApp(t, 0)
+	h := startWithApp(t, keepAll)
 	for kind, fields := range manualTable(t, "to the node") {
 		m := message{"type": kind}
 		for _, field := range codeSpans(fields) {
@@ -223,7 +223,7 @@ func TestManualListsMessagesToNode(t *testing.T) {
 
 // TestManualShowsRealMessages checks that the manual's example of WebSocket messages matches what a node sends.
 func TestManualShowsRealMessages(t *testing.T) {
-	h := startWithApp(t, 0)
+	h := startWithApp(t, keepAll)
 	var got strings.Builder
 	for _, query := range []string{"?since=1", "?since=1&cluster=another"} {
 		d := websocket.Dialer{Subprotocols: []string{"tes-subproto-v1"}}
@@ -249,7 +249,7 @@ func TestManualShowsRealMessages(t *testing.T) {
 // TestManualShowsRealStream checks that the manual's example of server-sent events matches what a node sends, line by
 // line.
 func TestManualShowsRealStream(t *testing.T) {
-	h := startWith(t, newFakeNode(0), frequentHeartbeats)
+	h := startWith(t, newFakeNode(keepAll), frequentHeartbeats)
 	h.addApp()
 	resp, err := http.Get(h.url + "/version/events?since=1")
 	if err != nil {
@@ -267,10 +267,11 @@ func TestManualShowsRealStream(t *testing.T) {
 	}
 }
 
-// TestManualListsGaps follows the manual's procedure after each gap, in each form in which a watcher can learn of the gap.
+// TestManualListsGaps checks that the manual lists exactly the reasons why a watch cannot resume, and that each is reported
+// over a WebSocket, as an HTTP status and in an event stream.
 func TestManualListsGaps(t *testing.T) {
-	h := startWithApp(t, 3)
-	h.compact()
+	h := startWithApp(t, keepLast(3))
+	h.bumpUntilCompacted() // the registry is then at revision 602
 	queries := map[string][]string{
 		"CLUSTER_CHANGED":    {"?cluster=old", "?cluster=old&since=0", "?cluster=old&since=602", "?cluster=old&since=9999"},
 		"REVISION_COMPACTED": {"?since=0&cluster=" + clusterID},
@@ -283,13 +284,14 @@ func TestManualListsGaps(t *testing.T) {
 			if m := s.want("error"); m["code"] != code || hello["clusterId"] != clusterID {
 				t.Errorf("%s: got %v and %v, want %s", query, hello, m, code)
 			}
-			s.wantClose(4410)
+			s.wantClose(closeGap)
 			h.get("/version/events"+query).wantFailure(410, client.Code(code))
 			h.wantErrorStream("/version/events"+query, code)
 		}
 	}
 	h.get("/registries/lost/version/events?since=1&cluster=old").wantFailure(410, client.CodeClusterChanged)
 
+	// The manual's remedy works: read the registry, and watch from its revision.
 	r := h.get("/version/registry")
 	revision := decodeAs[client.RegistryResponse](r).Revision
 	h.bumpApp()
@@ -332,7 +334,7 @@ func TestManualListsCloseCodes(t *testing.T) {
 	causes := []cause{
 		{"4404", "registry was deleted", func(h *harness, _ *socket) { h.do("DELETE", "/cluster/registries/shop", "") }},
 		{"4401", "revoked", func(h *harness, _ *socket) {
-			h.allow("root", "", 0, "admin")
+			h.grant("root", "admin")
 			h.change(fsm.RevokeAccess{Name: fsm.Anonymous})
 		}},
 		{"1012", "stopping", func(h *harness, _ *socket) { go h.server.Close() }},
@@ -361,7 +363,7 @@ func TestManualListsCloseCodes(t *testing.T) {
 			if !strings.Contains(documented[c.code], c.words) {
 				t.Errorf("the manual gives %s the reason %q", c.code, documented[c.code])
 			}
-			h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) {
+			h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) {
 				if c.code == "1013" {
 					frequentHeartbeats(cfg)
 				}
@@ -391,9 +393,12 @@ func TestManualListsRefusedWatches(t *testing.T) {
 		prefix, query, header string
 		prepare               func(*harness)
 	}{
-		"INVALID_REQUEST":      {query: "?since=x"},
-		"UNAUTHENTICATED":      {header: "Authorization: Bearer wrong", prepare: func(h *harness) { h.allow("root", "", 0, "admin") }},
-		"FORBIDDEN":            {header: "Authorization: Bearer other", prepare: func(h *harness) { h.allow("other", "shop", 0, "read") }},
+		"INVALID_REQUEST": {query: "?since=x"},
+		"UNAUTHENTICATED": {header: "Authorization: Bearer wrong", prepare: func(h *harness) { h.grant("root", "admin") }},
+		"FORBIDDEN": {
+			header:  "Authorization: Bearer other",
+			prepare: func(h *harness) { h.grantInRegistries("other", "shop", "read") },
+		},
 		"REGISTRY_NOT_FOUND":   {prefix: "/registries/missing"},
 		"NO_LEADER":            {prepare: failReads(cluster.ErrNoLeader)},
 		"NOT_READY":            {prepare: failReads(cluster.ErrNotReady)},
@@ -409,7 +414,7 @@ func TestManualListsRefusedWatches(t *testing.T) {
 	wantSameKeys(t, statuses, causes)
 	for code, c := range causes {
 		t.Run(code, func(t *testing.T) {
-			h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.MaxConnections = 3 })
+			h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.MaxConnections = 3 })
 			h.addApp()
 			if c.prepare != nil {
 				c.prepare(h)
@@ -431,7 +436,7 @@ func TestManualListsRefusedWatches(t *testing.T) {
 // TestManualShowsRealError checks that the manual's example of an error matches the response to a bump with a wrong
 // expected version.
 func TestManualShowsRealError(t *testing.T) {
-	h := startEmpty(t, newFakeNode(0))
+	h := startEmpty(t, newFakeNode(keepAll))
 	h.migrate("", `[{"id":"cli:berthsim","currentVersion":"0.9.1"}]`)
 	r := h.post("/version/bump", `{"scope":"patch","entityId":"cli:berthsim","expectedVersion":"9.9.9"}`, "X-Request-Id: 2073")
 	if example := strings.NewReplacer("\n ", "", "\n", "").Replace(manualBlock(t, "\n## Errors")); !matchesExample(example, r.body) {

@@ -51,7 +51,7 @@ func mixWatchers(t *testing.T, seed uint64) {
 		m.writeSmall(1)
 		resuming := m.connectWatchers(30, m.large[m.random.IntN(len(m.large)-2)]-1)
 		watchers := slices.Concat(live, stalled, resuming)
-		m.checkHeap(fmt.Sprintf("round %d, while watchers are stalled", round), len(watchers), 2)
+		m.checkHeap(fmt.Sprintf("round %d, while watchers are stalled", round), len(watchers), 2) // they are stalled at two revisions
 		m.checkEvents(live)
 
 		// Most of the resuming watchers give up, and the others catch up.

@@ -14,11 +14,13 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestWatcherOfAnotherMake watches with the WebSocket client of Node.js, which shares no code with tesd.
+// TestWatcherOfAnotherMake checks that the protocol works with the WebSocket client of Node.js, which shares no code with
+// tesd. The script watches from revision 0, and sends a ping, a refresh, an empty object, a bump and a binary message. It
+// then connects twice without the right subprotocol, and once more to close the connection itself.
 func TestWatcherOfAnotherMake(t *testing.T) {
 	command := nodeWithWebSocket(t)
 	h := start(t)
-	h.bump(1)
+	h.bumpMainTimes(1)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	watcher := exec.CommandContext(ctx, command[0], append(command[1:], "testdata/watcher.mjs", h.url)...)
@@ -53,7 +55,7 @@ func TestWatcherOfAnotherMake(t *testing.T) {
 		{"closed": 1000.0, "reason": ""},
 	}
 	// Answers and events are two streams, each in order: they are compared one after the other.
-	if diff := cmp.Diff(parted(want), parted(got)); diff != "" {
+	if diff := cmp.Diff(answersAndEvents(want), answersAndEvents(got)); diff != "" {
 		t.Errorf("what the watcher saw (-want +got):\n%s\n%s", diff, out)
 	}
 }
@@ -75,7 +77,7 @@ func (m message) brief() message {
 	return b
 }
 
-func parted(all []message) (parts [2][]message) {
+func answersAndEvents(all []message) (parts [2][]message) {
 	for _, m := range all {
 		i := 0
 		if m.kind() == "event" {

@@ -17,6 +17,8 @@ import (
 )
 
 // TestFramesAroundALargeEvent checks that an event is one frame, which nothing interrupts, even if the client pauses in it.
+// After 5 seconds (defaultPatience), the client counts as too slow. It then has 30 more to take the rest of the event and
+// the close message.
 func TestFramesAroundALargeEvent(t *testing.T) {
 	for name, c := range map[string]struct {
 		pause time.Duration
@@ -29,8 +31,8 @@ func TestFramesAroundALargeEvent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := startOnPipes(t, func(*httpapi.Config) {})
-				h.applyEntities(300, 4000)
-				h.applyEntities(1, 10)
+				h.applyEntities(300, 4000) // event 1, of over a megabyte
+				h.applyEntities(1, 10)     // event 2, which is small
 				conn, r := h.openWatch("/version/ws?since=0", upgradeHeaders()...)
 				defer conn.Close()
 
@@ -75,7 +77,7 @@ func TestShutdownDuringAStall(t *testing.T) {
 		h := startOnPipes(t, func(*httpapi.Config) {})
 		h.applyEntities(10, 4000)
 		h.openWatch("/version/ws?since=0", upgradeHeaders()...)
-		<-time.After(15 * time.Second)
+		<-time.After(15 * time.Second) // the client reads nothing, so it is too slow after 5 s, and has 30 s more for the close
 
 		began := time.Now()
 		h.server.Close()
@@ -86,7 +88,8 @@ func TestShutdownDuringAStall(t *testing.T) {
 	})
 }
 
-// TestEventWhoseKeyArrivesLate checks that watchers do not share a failure to sign, as on a node that lags behind a rotation.
+// TestEventWhoseKeyArrivesLate checks that a failure to sign an event is not cached for later watchers. A node that lags
+// behind a key rotation closes the watch with 1013 (try again later), and serves the event once it has the key.
 func TestEventWhoseKeyArrivesLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startOnPipes(t, func(*httpapi.Config) {})

@@ -19,6 +19,13 @@ import (
 	"github.com/tesd/tesd/httpapi"
 )
 
+// These close codes are specific to tesd.
+const (
+	closeAuth = 4401 // the token was revoked or has expired
+	closeSlow = 4408 // the client reads too slowly
+	closeGap  = 4410 // the watch cannot resume from its revision
+)
+
 // message is any message of a server.
 type message map[string]any
 
@@ -98,7 +105,7 @@ func (s *socket) wantClose(code int) string {
 	}
 }
 
-func (h *harness) bump(n int) {
+func (h *harness) bumpMainTimes(n int) {
 	h.t.Helper()
 	for range n {
 		if r := h.post("/version/bump", `{"scope":"patch","entityId":"global:main","cascade":false}`); r.status != 200 {
@@ -107,10 +114,11 @@ func (h *harness) bump(n int) {
 	}
 }
 
-// TestWatch watches a registry from its first revision, and from now on.
+// TestWatch checks that a watch with since=0 gets every event, here with receipts that verify, and that one without since
+// gets only later events.
 func TestWatch(t *testing.T) {
 	h := start(t)
-	h.bump(2)
+	h.bumpMainTimes(2) // revisions 2 and 3, after the import
 	old, hello := h.dial("?since=0&receipts=true")
 	want := message{
 		"type": "hello", "connectionId": hello["connectionId"], "clusterId": clusterID, "registryId": defaultRegistry, "revision": 0.0,
@@ -123,7 +131,7 @@ func TestWatch(t *testing.T) {
 	if hello["revision"] != 3.0 {
 		t.Errorf("hello is %v, want revision 3", hello)
 	}
-	h.bump(2)
+	h.bumpMainTimes(2)
 	var events []client.Event
 	for i := range 5 {
 		raw, _ := json.Marshal(old.want("event"))
@@ -143,7 +151,7 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// TestUpgradeWithoutWS opens a WebSocket at /version/.
+// TestUpgradeWithoutWS checks that a WebSocket can also be opened at /version/, which is a 404 for other requests.
 func TestUpgradeWithoutWS(t *testing.T) {
 	h := start(t)
 	d := websocket.Dialer{Subprotocols: []string{"other", "tes-subproto-v1"}}
@@ -160,11 +168,13 @@ func TestUpgradeWithoutWS(t *testing.T) {
 	}
 }
 
-// TestWatchFilters checks which events a filter selects, and that bookmarks have the other revisions.
+// TestWatchFilters checks that a watch gets only the events in which one entity matches all its filters, and that a bookmark
+// still tells it the latest revision.
 func TestWatchFilters(t *testing.T) {
-	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.Heartbeat = 20 * time.Millisecond })
+	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.Heartbeat = 20 * time.Millisecond })
 	h.migrate("", example())
-	h.bump(1)
+	// Revision 2 moves global:main, revision 3 component:shop, and revision 4 both, by a cascade.
+	h.bumpMainTimes(1)
 	h.post("/version/bump", `{"scope":"patch","entityId":"component:shop","cascade":false}`)
 	h.post("/version/bump", `{"scope":"minor","entityId":"global:main"}`)
 	for query, want := range map[string][]float64{
@@ -191,12 +201,13 @@ func TestWatchFilters(t *testing.T) {
 	}
 }
 
-// TestWatchGaps begins watches at revisions where they cannot begin.
+// TestWatchGaps checks that a watch is refused with the reason if its revision is no longer kept, does not exist yet, or
+// belongs to another cluster.
 func TestWatchGaps(t *testing.T) {
-	h := startEmpty(t, newFakeNode(3))
+	h := startEmpty(t, newFakeNode(keepLast(3)))
 	h.migrate("", example())
-	h.bump(600)
-	h.node.Reset() // what is in memory is not history
+	h.bumpMainTimes(600) // up to revision 601, of which the history keeps the last three
+	h.node.Reset()       // clears the feed, which could still serve older events from memory
 	for query, want := range map[string]client.Code{
 		"?since=0":                  client.CodeRevisionCompacted,
 		"?since=602":                client.CodeRevisionAhead,
@@ -210,15 +221,15 @@ func TestWatchGaps(t *testing.T) {
 		if oldest, _ := m["oldestRevision"].(float64); (oldest > 1) != (want == client.CodeRevisionCompacted) {
 			t.Errorf("%s: the oldest revision is %v", query, oldest)
 		}
-		s.wantClose(4410)
+		s.wantClose(closeGap)
 		if r := h.get("/version/events" + query); r.status != 410 {
 			t.Errorf("events%s answers %d %s", query, r.status, r.body)
 		}
 	}
 }
 
-// TestWatchWaits begins watches behind revisions that the node does not have, without a leader that knows
-// better. They wait.
+// TestWatchWaits checks that a watch from a revision that the node lacks stays open while there is no leader. The node
+// cannot tell whether it is just behind.
 func TestWatchWaits(t *testing.T) {
 	h := start(t)
 	h.node.readErr = cluster.ErrNoLeader
@@ -229,9 +240,10 @@ func TestWatchWaits(t *testing.T) {
 	}
 }
 
-// TestMessages checks the response to each kind of message.
+// TestMessages checks that a WebSocket answers a ping, a refresh and a bump, shares idempotency keys with HTTP, and stays
+// open after an error.
 func TestMessages(t *testing.T) {
-	h := start(t)
+	h := start(t) // four entities at revision 1; api:full has the highest possible patch number
 	s, _ := h.dial("")
 	s.send(`{"type":"ping"}`)
 	s.want("pong")
@@ -269,6 +281,8 @@ func TestMessages(t *testing.T) {
 	if dry := s.want("bump_response"); dry["data"].(map[string]any)["dryRun"] != true || dry["requestId"] != nil {
 		t.Errorf("the dry run is answered %v", dry)
 	}
+
+	// Each message maps to its error code, followed by the path of the field at fault, if any.
 	for text, want := range map[string]string{
 		`{"type":"bump","scope":"minor","entityId":"nope","requestId":"q"}`:              "ENTITY_NOT_FOUND",
 		`{"type":"bump","scope":"huge","requestId":"q"}`:                                 "INVALID_REQUEST scope",
@@ -298,7 +312,8 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// TestTooManyBadMessages checks which messages end the connection.
+// TestTooManyBadMessages checks that ten invalid messages end a connection, as does a single one that is binary, not UTF-8
+// or above 64 KiB. Each cause has its close code, and another watcher is not disturbed.
 func TestTooManyBadMessages(t *testing.T) {
 	h := start(t)
 	bystander, _ := h.dial("")
@@ -328,13 +343,13 @@ func TestTooManyBadMessages(t *testing.T) {
 			s.wantClose(c.code)
 		})
 	}
-	h.bump(1)
+	h.bumpMainTimes(1)
 	if e := bystander.want("event"); e["revision"] != 2.0 {
 		t.Errorf("another watcher got %v", e)
 	}
 }
 
-// TestBadUpgrades checks the responses to upgrades that are refused.
+// TestBadUpgrades checks that an upgrade with a wrong header, query or registry gets an ordinary error response.
 func TestBadUpgrades(t *testing.T) {
 	h := start(t)
 	good := []string{"Connection: Upgrade", "Upgrade: websocket", "Sec-WebSocket-Version: 13", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==", "Sec-WebSocket-Protocol: tes-subproto-v1"}
@@ -373,9 +388,9 @@ func TestBadUpgrades(t *testing.T) {
 	}
 }
 
-// TestConnectionLimit opens as many connections as the node admits, and one more.
+// TestConnectionLimit checks that a watch beyond MaxConnections gets a 503, and that a closed connection frees its place.
 func TestConnectionLimit(t *testing.T) {
-	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.MaxConnections = 2 })
+	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.MaxConnections = 2 })
 	h.migrate("", example())
 	s, _ := h.dial("")
 	h.dial("")
@@ -409,15 +424,15 @@ func wait(t *testing.T, what string, holds func() bool) {
 	}
 }
 
-// TestSlowWatcher has a client that reads nothing. The others are not disturbed, and it learns up to which
-// revision it got everything.
+// TestSlowWatcher checks that a client which reads nothing is dropped without disturbing another one. Its close message says
+// up to which revision it got everything.
 func TestSlowWatcher(t *testing.T) {
-	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.Patience = time.Second })
+	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.Patience = time.Second })
 	h.migrate("", example())
 	slow, _ := h.dial("")
 	other, _ := h.dial("")
 	reason := strings.Repeat("x", 1000)
-	given := func() bool {
+	serverGaveUp := func() bool {
 		for _, line := range h.log.take() {
 			if line.message == "ws_error" {
 				return true
@@ -425,7 +440,7 @@ func TestSlowWatcher(t *testing.T) {
 		}
 		return false
 	}
-	for !given() {
+	for !serverGaveUp() {
 		for range 500 {
 			h.node.Apply(fsm.Entry{Stamp: firstStamp + 60_000, Commands: []fsm.Command{{Registry: defaultRegistry, Op: fsm.Bump{
 				Scope: fsm.Patch, EntityID: "global:main", Reason: reason}}}})
@@ -441,7 +456,7 @@ func TestSlowWatcher(t *testing.T) {
 		if closed, ok := errors.AsType[*websocket.CloseError](err); ok {
 			var sent float64
 			fmt.Sscanf(closed.Text, "too slow; everything was sent up to revision %g", &sent)
-			if closed.Code != 4408 || sent == 0 || sent > last {
+			if closed.Code != closeSlow || sent == 0 || sent > last {
 				t.Errorf("after revision %v the connection ended with %v", last, err)
 			}
 			break
@@ -484,16 +499,17 @@ func TestDrainOfWatchers(t *testing.T) {
 	}
 }
 
-// TestEventStream watches a registry as server-sent events.
+// TestEventStream checks that server-sent events have their revision as their id, that Last-Event-ID overrides since, and
+// that a filtered stream gets bookmarks.
 func TestEventStream(t *testing.T) {
-	h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.Heartbeat = 20 * time.Millisecond })
+	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.Heartbeat = 20 * time.Millisecond })
 	h.migrate("", example())
-	h.bump(2)
-	read := func(query string, header string, events int) string {
+	h.bumpMainTimes(2) // revisions 2 and 3
+	read := func(query, lastEventID string, events int) string {
 		t.Helper()
 		req, _ := http.NewRequestWithContext(t.Context(), "GET", h.url+"/version/events"+query, nil)
-		if header != "" {
-			req.Header.Set("Last-Event-ID", header)
+		if lastEventID != "" {
+			req.Header.Set("Last-Event-ID", lastEventID)
 		}
 		resp, err := http.DefaultClient.Do(req)
 		if err != nil {

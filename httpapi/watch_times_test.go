@@ -28,10 +28,11 @@ func manualTime(t *testing.T, text string) time.Duration {
 	return d
 }
 
-// TestManualStatesTimes watches a server with the default settings in virtual time.
+// TestManualStatesTimes checks that the manual gives the real default times for pings, bookmarks and heartbeats, for
+// dropping a silent client, and for ending watches without a leader.
 func TestManualStatesTimes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		node := newFakeNode(0)
+		node := newFakeNode(keepAll)
 		server, err := httpapi.New(httpapi.Config{
 			Node: node, DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &recorder{}, MaxConnections: 10,
 		})
@@ -69,6 +70,7 @@ func TestManualStatesTimes(t *testing.T) {
 				first[m.kind()] = time.Since(start)
 			}
 		}
+		// wantTime compares a duration with the number of seconds that follows text in the manual.
 		wantTime := func(got time.Duration, text string) {
 			t.Helper()
 			if want := manualTime(t, text); got.Round(time.Second) != want {

@@ -17,7 +17,7 @@ import (
 // TestPage checks that a browser gets the page and its files, with a policy that lets it connect only to the cluster's
 // nodes.
 func TestPage(t *testing.T) {
-	node := newFakeNode(0)
+	node := newFakeNode(keepAll)
 	node.members = []cluster.Member{{ID: "n2", Status: &cluster.Status{HTTPAddress: "https://n2.example"}}}
 	h := startWith(t, node, func(*httpapi.Config) {})
 	const browser = "Accept: application/xhtml+xml, Text/HTML;q=0.9, */*;q=0.8"
