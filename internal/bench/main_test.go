@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// TestWatchAndSizing runs both against real nodes, with few writes.
+// TestWatchAndSizing checks that the benchmarks watch and sizing run to their end against real nodes, and print their table row.
 func TestWatchAndSizing(t *testing.T) {
 	for _, test := range []struct{ args, row string }{
 		{"watch --alone --watchers 5 --rate 10 --bumps 10 --apply 100", "| 5 watchers of the leader "},
@@ -22,7 +22,8 @@ func TestWatchAndSizing(t *testing.T) {
 	}
 }
 
-// TestVerdict compares reads at 950 per second with those of another system, in three rounds.
+// TestVerdict checks that a comparison fails only if tesd's median rate is below 0.95 of that of a baseline. tesd makes 950 reads
+// per second in each of three rounds, and a case has the rates of the other system. A ratio is printed as "MEDIAN (MIN to MAX)".
 func TestVerdict(t *testing.T) {
 	rates := func(all ...float64) (results []result) {
 		for _, rate := range all {
@@ -38,10 +39,16 @@ func TestVerdict(t *testing.T) {
 		ratio    string
 		failure  string
 	}{
-		{"exactly at the limit", true, rates(1000, 1000, 1000), "0.95 (0.95 to 0.95)", ""},
-		{"one slow round", true, rates(950, 1900, 950), "1.00 (0.50 to 1.00)", ""},
-		{"just below the limit", true, rates(1002, 475, 1002), "0.95 (0.95 to 2.00)", "reads: 0.948 of the rate of other is below 0.95"},
-		{"slower than a system that is no baseline", false, rates(1900, 1900, 1900), "0.50 (0.50 to 0.50)", ""},
+		{name: "exactly at the limit", baseline: true, theirs: rates(1000, 1000, 1000), ratio: "0.95 (0.95 to 0.95)", failure: ""},
+		{name: "one slow round", baseline: true, theirs: rates(950, 1900, 950), ratio: "1.00 (0.50 to 1.00)", failure: ""},
+		{
+			name: "just below the limit", baseline: true, theirs: rates(1002, 475, 1002), ratio: "0.95 (0.95 to 2.00)",
+			failure: "reads: 0.948 of the rate of other is below 0.95",
+		},
+		{
+			name: "slower than a system that is no baseline", baseline: false, theirs: rates(1900, 1900, 1900),
+			ratio: "0.50 (0.50 to 0.50)", failure: "",
+		},
 	} {
 		c := comparison{
 			systems: []system{{name: "tesd", loads: loads}, {name: "other", baseline: test.baseline, loads: loads}},

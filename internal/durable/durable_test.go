@@ -13,6 +13,9 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
+// Whether only the chosen operation of a disk fails, or all later ones of its kind too.
+const once, fromThenOn = false, true
+
 // mount returns a disk that loses what was not synced when the power fails, and its root.
 func mount(t *testing.T) (*powerloss.Disk, string) {
 	t.Helper()
@@ -48,7 +51,8 @@ func wantContent(t *testing.T, path, want string) {
 	}
 }
 
-// TestReplacedFileSurvives creates a file in directories that nobody has synced, and then replaces it.
+// TestReplacedFileSurvives checks that ReplaceFile makes a file survive a power loss, both when it creates the file in directories
+// that nobody has synced, and when it replaces it.
 func TestReplacedFileSurvives(t *testing.T) {
 	disk, root := mount(t)
 	path := filepath.Join(root, "a", "b", "file")
@@ -74,7 +78,9 @@ func TestSyncedFileSurvives(t *testing.T) {
 	wantContent(t, path, "new")
 }
 
-// TestPathWithALink reaches new directories through a link to the disk, once as the working directory.
+// TestPathWithALink checks that a file survives a power loss even if its path has ".." after a symbolic link. The directories to
+// sync are then those above the link's target, and not those above the link. In the second round, the link is the working
+// directory.
 func TestPathWithALink(t *testing.T) {
 	for _, relative := range []bool{false, true} {
 		disk, root := mount(t)
@@ -112,7 +118,7 @@ func TestLongName(t *testing.T) {
 func TestFailingDisk(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind    powerloss.Kind
-		nth     int
+		nth     int // which operation of that kind fails; the file is synced first, and then its directory
 		errno   syscall.Errno
 		message string // a part of the error; empty for none
 		content string
@@ -128,7 +134,7 @@ func TestFailingDisk(t *testing.T) {
 			disk, root := mount(t)
 			path := filepath.Join(root, "file")
 			must(t, replace(path, "old"))
-			disk.Fail(c.kind, c.nth, c.errno, false)
+			disk.Fail(c.kind, c.nth, c.errno, once)
 			err := replace(path, "new")
 			if c.message == "" {
 				must(t, err)
@@ -146,7 +152,7 @@ func TestFailingDisk(t *testing.T) {
 // TestStrictSyncReportsAnUnfitFileSystem checks that SyncDirStrictly fails on a file system that cannot sync directories.
 func TestStrictSyncReportsAnUnfitFileSystem(t *testing.T) {
 	disk, root := mount(t)
-	disk.Fail(powerloss.Sync, 1, syscall.EINVAL, true)
+	disk.Fail(powerloss.Sync, 1, syscall.EINVAL, fromThenOn)
 	if err := durable.SyncDirStrictly(root); !errors.Is(err, syscall.EINVAL) {
 		t.Errorf("got %v, want %v", err, syscall.EINVAL)
 	}

@@ -23,7 +23,8 @@ func skipUnlessRoot(t *testing.T) {
 	}
 }
 
-// TestReplacedFileKeepsItsOwner checks that a secret stays with its user, but does not go to somebody who may have planted the file.
+// TestReplacedFileKeepsItsOwner checks that a file which root replaces stays with its owner, the user service. It goes to root
+// instead if others can write to the directory, because somebody may then have planted the file to get the new secret.
 func TestReplacedFileKeepsItsOwner(t *testing.T) {
 	skipUnlessRoot(t)
 	for _, c := range []struct {
@@ -57,7 +58,8 @@ func TestReplacedFileKeepsItsOwner(t *testing.T) {
 	}
 }
 
-// TestFollowLinks checks which file is replaced when the user names "link".
+// TestFollowLinks checks that replacing "link" replaces the file at the end of its links. A link that belongs to another user is
+// not followed, but is replaced itself.
 func TestFollowLinks(t *testing.T) {
 	for _, c := range []struct {
 		name    string

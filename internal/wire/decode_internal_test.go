@@ -23,10 +23,10 @@ func TestDecodeFaults(t *testing.T) {
 		readable   bool
 		want       []fsm.Problem
 	}{
-		{name: "sound", body: `{"requests":[{"scope":"patch"}]}`, readable: true, want: nil},
+		{name: "valid", body: `{"requests":[{"scope":"patch"}]}`, readable: true, want: nil},
 		{name: "null within a text", body: `{"requests":[{"scope":"patch","reason":"null"}]}`, readable: true, want: nil},
 		{name: "byte-order mark", body: "\uFEFF" + `{"requests":[{"scope":"patch"}]}`, readable: true, want: nil},
-		{name: "empty", readable: false, want: []fsm.Problem{{Path: "", Message: "is empty"}}},
+		{name: "empty", body: "", readable: false, want: []fsm.Problem{{Path: "", Message: "is empty"}}},
 		{
 			name:     "array",
 			body:     "[1]",
@@ -52,7 +52,7 @@ func TestDecodeFaults(t *testing.T) {
 			want:     []fsm.Problem{{Path: "requests", Message: "is not valid JSON: invalid character '}' at start of value (line 1, column 20)"}},
 		},
 		{
-			name:     "kinds",
+			name:     "values of the wrong type",
 			body:     `{"requests":[1,"a",true,[],{"scope":{},"reason":[],"cascade":"x","entityId":false}]}`,
 			readable: true,
 			want: []fsm.Problem{
@@ -77,7 +77,7 @@ func TestDecodeFaults(t *testing.T) {
 			},
 		},
 		{
-			name:     "names",
+			name:     "unknown and repeated names",
 			body:     `{"a.b":1,"":2,"dryRun":true,"dryRun":false,"\u00e4":{"x":[1,{}]},"DryRun":0}`,
 			readable: true,
 			want: []fsm.Problem{
@@ -90,13 +90,13 @@ func TestDecodeFaults(t *testing.T) {
 			},
 		},
 		{
-			name:     "long name",
+			name:     "a long name is cut to 64 characters",
 			body:     `{"` + strings.Repeat(".", 1<<20) + `":1}`,
 			readable: true,
 			want:     []fsm.Problem{{Path: `["` + strings.Repeat(".", 64) + `…"]`, Message: unknown}, {Path: "requests", Message: "is required"}},
 		},
 		{
-			name:     "too many",
+			name:     "more than 256 requests",
 			body:     `{"requests":[` + strings.Repeat(`{"scope":"patch"},`, 256) + `1,"x",{"a":[]}],"a":1}`,
 			readable: false,
 			want: []fsm.Problem{
@@ -104,19 +104,19 @@ func TestDecodeFaults(t *testing.T) {
 			},
 		},
 		{
-			name:     "depth 32",
+			name:     "at the depth limit of 32, counting the outer object",
 			body:     `{"x":` + strings.Repeat("[", 31) + strings.Repeat("]", 31) + `}`,
 			readable: true,
 			want:     []fsm.Problem{{Path: "x", Message: unknown}, {Path: "requests", Message: "is required"}},
 		},
 		{
-			name:     "depth 33",
+			name:     "one level beyond that limit",
 			body:     `{"x":` + strings.Repeat("[", 32) + strings.Repeat("]", 32) + `}`,
 			readable: true,
 			want:     []fsm.Problem{{Path: "x", Message: "is nested deeper than 32"}, {Path: "requests", Message: "is required"}},
 		},
 		{
-			name:     "depth of an excess",
+			name:     "beyond the JSON parser's own limit of 10,000 levels",
 			body:     `{"requests":` + strings.Repeat(`[`, 100000),
 			readable: false,
 			want:     []fsm.Problem{{Path: "requests[0]", Message: "is not valid JSON: exceeded max depth (line 1, column 10012)"}},
@@ -135,7 +135,8 @@ func TestDecodeFaults(t *testing.T) {
 	}
 }
 
-// TestDecodeKeepsTheRest checks that one fault does not hide what is beside it.
+// TestDecodeKeepsTheRest checks that the valid parts of a batch are still decoded after mistakes, here the unknown field x and the
+// 7 in place of a request.
 func TestDecodeKeepsTheRest(t *testing.T) {
 	var b BatchInput
 	var f Faults

@@ -61,14 +61,15 @@ func TestLoad(t *testing.T) {
 		cert, key, ca []byte
 		want          string // in the error; none if empty
 	}{
-		"right":                   {cert: n1.Cert, key: n1.Key, ca: authority.Cert, want: ""},
-		"two authorities":         {cert: n1.Cert, key: n1.Key, ca: append(other.Cert, authority.Cert...), want: ""},
-		"the key of another one":  {cert: n1.Cert, key: n2.Key, ca: authority.Cert, want: "private key does not match"},
-		"that of another node":    {cert: n2.Cert, key: n2.Key, ca: authority.Cert, want: "names node n2, not n1"},
-		"another authority":       {cert: n1.Cert, key: n1.Key, ca: other.Cert, want: "unknown authority"},
-		"the authority's own":     {cert: authority.Cert, key: authority.Key, ca: authority.Cert, want: "names node tesd authority"},
-		"a key as the authority":  {cert: n1.Cert, key: n1.Key, ca: authority.Key, want: "has a PRIVATE KEY"},
-		"no authority":            {cert: n1.Cert, key: n1.Key, ca: []byte("x"), want: "has no certificate in PEM format"},
+		"right":                  {cert: n1.Cert, key: n1.Key, ca: authority.Cert, want: ""},
+		"two authorities":        {cert: n1.Cert, key: n1.Key, ca: append(other.Cert, authority.Cert...), want: ""},
+		"the key of another one": {cert: n1.Cert, key: n2.Key, ca: authority.Cert, want: "private key does not match"},
+		"that of another node":   {cert: n2.Cert, key: n2.Key, ca: authority.Cert, want: "names node n2, not n1"},
+		"another authority":      {cert: n1.Cert, key: n1.Key, ca: other.Cert, want: "unknown authority"},
+		"the authority's own":    {cert: authority.Cert, key: authority.Key, ca: authority.Cert, want: "names node tesd authority"},
+		"a key as the authority": {cert: n1.Cert, key: n1.Key, ca: authority.Key, want: "has a PRIVATE KEY"},
+		"no authority":           {cert: n1.Cert, key: n1.Key, ca: []byte("x"), want: "has no certificate in PEM format"},
+		// The error names the two files, of which the first is called crt.
 		"key and certificate mix": {cert: n1.Key, key: n1.Cert, ca: authority.Cert, want: "crt with "},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -91,9 +92,9 @@ func TestReload(t *testing.T) {
 		f := newFiles(t, authority)
 		f.put(made(authority.NewNode("n1", nil)))
 		k := must[*certs.Keeper](t)(certs.Load(f.Files, "n1"))
-		var told []error
+		var reloads []error // the result of each attempt to load changed files
 		ctx, stop := context.WithCancel(t.Context())
-		go k.Follow(ctx, func(err error) { told = append(told, err) })
+		go k.Follow(ctx, func(err error) { reloads = append(reloads, err) })
 
 		// shown waits until the keeper has looked at the files, and returns its certificate.
 		shown := func() *tls.Certificate {
@@ -104,13 +105,13 @@ func TestReload(t *testing.T) {
 		}
 		first := shown()
 		f.write(f.Cert, []byte("broken"))
-		if shown() != first || len(told) != 1 || told[0] == nil || !strings.Contains(k.Warning(), "keeps its old certificate") {
-			t.Errorf("with a broken file: told %v, warning %q", told, k.Warning())
+		if shown() != first || len(reloads) != 1 || reloads[0] == nil || !strings.Contains(k.Warning(), "keeps its old certificate") {
+			t.Errorf("with a broken file: reloads %v, warning %q", reloads, k.Warning())
 		}
 		f.put(made(authority.NewNode("n1", nil)))
 		second := shown()
-		if second == first || len(told) != 2 || told[1] != nil || k.Warning() != "" {
-			t.Errorf("with a new certificate: told %v, warning %q", told, k.Warning())
+		if second == first || len(reloads) != 2 || reloads[1] != nil || k.Warning() != "" {
+			t.Errorf("with a new certificate: reloads %v, warning %q", reloads, k.Warning())
 		}
 
 		// The certificate expires after about a year.
@@ -124,7 +125,7 @@ func TestReload(t *testing.T) {
 			t.Errorf("after it expired: warning %q", k.Warning())
 		}
 
-		// The authority lasts longer, and has a warning of its own.
+		// The authority lasts longer, and has a warning of its own in its last 30 days.
 		if k.CAWarning() != "" || !k.CAUntil().After(k.Until()) {
 			t.Errorf("the CA is valid until %v, with the warning %q", k.CAUntil(), k.CAWarning())
 		}

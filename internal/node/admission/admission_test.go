@@ -13,7 +13,7 @@ func TestHold(t *testing.T) {
 	// 100, and responses have a share of 400.
 	const state = 200
 	type step struct {
-		claim int
+		claim int // which of three; holding it again replaces its cost
 		class admission.Class
 		cost  int64
 		want  bool
@@ -23,14 +23,49 @@ func TestHold(t *testing.T) {
 		memory, softLimit int64
 		steps             []step
 	}{
-		"no limit":                      {0, 0, []step{{0, large, 1 << 40, true}, {1, large, 1 << 40, true}}},
-		"claims share the room":         {1000, 0, []step{{0, large, 500, true}, {1, large, 300, true}, {2, large, 1, false}}},
-		"a claim replaces itself":       {1000, 0, []step{{0, large, 500, true}, {1, large, 100, true}, {0, large, 700, true}}},
-		"a refusal frees the claim":     {1000, 0, []step{{0, large, 300, true}, {1, large, 300, true}, {0, large, 800, false}, {1, large, 800, true}}},
-		"classes have their own shares": {1000, 0, []step{{0, large, 800, true}, {1, ordinary, 50, true}, {2, ordinary, 51, false}, {2, response, 400, true}}},
-		"a claim changes its class":     {1000, 0, []step{{0, ordinary, 100, true}, {0, large, 800, true}, {1, ordinary, 100, true}}},
-		"ordinary claims borrow":        {1000, 0, []step{{0, ordinary, 300, true}, {1, ordinary, 300, true}, {2, large, 301, false}, {2, large, 300, true}}},
-		"a soft limit makes turns":      {1000, 100, []step{{0, large, 700, true}, {1, large, 1, false}, {1, ordinary, 50, true}, {2, ordinary, 50, true}}},
+		"no limit": {memory: 0, steps: []step{
+			{claim: 0, class: large, cost: 1 << 40, want: true},
+			{claim: 1, class: large, cost: 1 << 40, want: true},
+		}},
+		"claims share the room": {memory: 1000, steps: []step{
+			{claim: 0, class: large, cost: 500, want: true},
+			{claim: 1, class: large, cost: 300, want: true},
+			{claim: 2, class: large, cost: 1, want: false},
+		}},
+		"a claim replaces itself": {memory: 1000, steps: []step{
+			{claim: 0, class: large, cost: 500, want: true},
+			{claim: 1, class: large, cost: 100, want: true},
+			{claim: 0, class: large, cost: 700, want: true},
+		}},
+		"a refusal frees the claim": {memory: 1000, steps: []step{
+			{claim: 0, class: large, cost: 300, want: true},
+			{claim: 1, class: large, cost: 300, want: true},
+			{claim: 0, class: large, cost: 800, want: false},
+			{claim: 1, class: large, cost: 800, want: true},
+		}},
+		"classes have their own shares": {memory: 1000, steps: []step{
+			{claim: 0, class: large, cost: 800, want: true},
+			{claim: 1, class: ordinary, cost: 50, want: true},
+			{claim: 2, class: ordinary, cost: 51, want: false},
+			{claim: 2, class: response, cost: 400, want: true},
+		}},
+		"a claim changes its class": {memory: 1000, steps: []step{
+			{claim: 0, class: ordinary, cost: 100, want: true},
+			{claim: 0, class: large, cost: 800, want: true},
+			{claim: 1, class: ordinary, cost: 100, want: true},
+		}},
+		"ordinary claims borrow": {memory: 1000, steps: []step{
+			{claim: 0, class: ordinary, cost: 300, want: true},
+			{claim: 1, class: ordinary, cost: 300, want: true},
+			{claim: 2, class: large, cost: 301, want: false},
+			{claim: 2, class: large, cost: 300, want: true},
+		}},
+		"above the soft limit, large claims take turns": {memory: 1000, softLimit: 100, steps: []step{
+			{claim: 0, class: large, cost: 700, want: true},
+			{claim: 1, class: large, cost: 1, want: false},
+			{claim: 1, class: ordinary, cost: 50, want: true},
+			{claim: 2, class: ordinary, cost: 50, want: true},
+		}},
 	} {
 		b := &admission.Budget{Memory: c.memory, SoftLimit: c.softLimit}
 		var claims [3]admission.Claim

@@ -44,8 +44,8 @@ func (k kept) check(t *testing.T) {
 	}
 }
 
-// collect waits until the blocks that are still reachable take all the space that is in use.
-func collect(t *testing.T, f *File, reachable []kept) {
+// awaitFreeingAllBut waits until the blocks that are still reachable take all the space that is in use.
+func awaitFreeingAllBut(t *testing.T, f *File, reachable []kept) {
 	t.Helper()
 	var want int64
 	for _, k := range reachable {
@@ -90,7 +90,7 @@ func TestSpaceIsReused(t *testing.T) {
 			i := random.IntN(len(all))
 			all = slices.Delete(all, i, i+1)
 		}
-		collect(t, f, all)
+		awaitFreeingAllBut(t, f, all)
 		for _, k := range all {
 			k.check(t)
 		}
@@ -101,7 +101,7 @@ func TestSpaceIsReused(t *testing.T) {
 
 	// Without blocks, the file shrinks to nothing.
 	clear(all)
-	collect(t, f, nil)
+	awaitFreeingAllBut(t, f, nil)
 	if size := sizeOf(t, f); size != 0 {
 		t.Errorf("the file has %d bytes without any block", size)
 	}
@@ -133,7 +133,8 @@ func TestDamageIsFound(t *testing.T) {
 	}
 }
 
-// TestBlocksOutliveThePath takes the path away from a file in each way. Its blocks must stay readable.
+// TestBlocksOutliveThePath checks that blocks stay readable after their file has lost its path: because somebody has deleted it,
+// because a new File has taken the path, or through Remove. After Remove, the file accepts no more blocks.
 func TestBlocksOutliveThePath(t *testing.T) {
 	f := newFile(t)
 	first := put(t, f, 100, 'a')

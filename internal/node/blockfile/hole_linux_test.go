@@ -27,13 +27,15 @@ func TestFullDisk(t *testing.T) {
 	}
 
 	f := New(filepath.Join(dir, "blocks"))
+	// Three blocks of 256 KiB fit into the 900 KiB, but a fourth does not.
 	all := []kept{put(t, f, size, 'a'), put(t, f, size, 'b'), put(t, f, size, 'c')}
 	before := freeSpace()
 	if _, err := f.Put(make([]byte, size)); !errors.Is(err, syscall.ENOSPC) || freeSpace() != before {
 		t.Errorf("a fourth block returns %v, and changes the free space by %d bytes", err, freeSpace()-before)
 	}
+	// Drop the middle block. Its space is freed once the garbage collector finds it unreachable.
 	all[1] = put(t, f, 1, 'd')
-	collect(t, f, all)
+	awaitFreeingAllBut(t, f, all)
 	if gained := freeSpace() - before; gained < size/2 {
 		t.Errorf("dropping a block of %d bytes has freed %d", size, gained)
 	}

@@ -19,6 +19,9 @@ import (
 
 const registry = "r"
 
+// keepAllHistory is the history-keep that drops no transaction.
+const keepAllHistory = 0
+
 // A writer applies commands to a state machine and publishes the results, like a node.
 type writer struct {
 	t       *testing.T
@@ -27,8 +30,8 @@ type writer struct {
 	index   uint64
 }
 
-// newWriter founds a cluster whose default registry has one entity, at revision 1.
-func newWriter(t *testing.T, keep uint64) *writer { return newWriterWith(t, keep, nil) }
+// newWriterAtRevision1 founds a cluster whose default registry has one entity, at revision 1.
+func newWriterAtRevision1(t *testing.T, keep uint64) *writer { return newWriterWith(t, keep, nil) }
 
 func newWriterWith(t *testing.T, keep uint64, store fsm.BlockStore) *writer {
 	w := &writer{t: t, machine: fsm.NewWith(store)}
@@ -48,8 +51,8 @@ func (w *writer) apply(commands ...fsm.Command) {
 	w.feed.Publish(w.machine.View(), results)
 }
 
-// bump commits n transactions in one entry.
-func (w *writer) bump(n int) {
+// bumpTimes commits n transactions in one entry.
+func (w *writer) bumpTimes(n int) {
 	commands := make([]fsm.Command, n)
 	for i := range commands {
 		commands[i] = fsm.Command{Registry: registry, Op: fsm.Bump{Scope: fsm.Patch, EntityID: "a"}}
@@ -57,8 +60,8 @@ func (w *writer) bump(n int) {
 	w.apply(commands...)
 }
 
-// reset installs a snapshot of the current or an older state.
-func (w *writer) reset(snapshot []byte) {
+// installSnapshot installs a snapshot of the current or an older state.
+func (w *writer) installSnapshot(snapshot []byte) {
 	m, err := fsm.Restore(bytes.NewReader(snapshot))
 	if err != nil {
 		w.t.Fatal(err)
@@ -75,7 +78,7 @@ func (w *writer) snapshot() []byte {
 	return b.Bytes()
 }
 
-func (w *writer) open(after uint64) *feed.Cursor {
+func (w *writer) openAfter(after uint64) *feed.Cursor {
 	w.t.Helper()
 	c := w.feed.Open(registry, after)
 	w.t.Cleanup(c.Close)
@@ -103,8 +106,8 @@ type watched struct {
 	last  fsm.Hash
 }
 
-// see checks that items are complete and in order: each contains the hash of the one before.
-func (s *watched) see(items []*feed.Item) error {
+// checkOrder checks that items are complete and in order: each contains the hash of the one before.
+func (s *watched) checkOrder(items []*feed.Item) error {
 	for _, i := range items {
 		tx := i.Transaction
 		if tx.Revision != s.after+1 || s.after > 0 && s.last != (fsm.Hash{}) && tx.PreviousHash != s.last {
@@ -115,18 +118,19 @@ func (s *watched) see(items []*feed.Item) error {
 	return nil
 }
 
-// TestCursorsFromAnywhere opens cursors at many revisions, in memory and older, and checks that each returns the rest.
+// TestCursorsFromAnywhere checks that a cursor returns all later transactions in order, up to the last revision, 3001. That holds
+// whether it starts among those that the feed has in memory, or among older ones.
 func TestCursorsFromAnywhere(t *testing.T) {
-	w := newWriter(t, 0)
+	w := newWriterAtRevision1(t, keepAllHistory)
 	for range 30 {
-		w.bump(100)
+		w.bumpTimes(100)
 	}
 	for after := uint64(0); after < 3001; after += 97 {
-		c, seen := w.open(after), watched{after: after}
+		c, seen := w.openAfter(after), watched{after: after}
 		for {
 			items, err := c.Take(t.Context(), 64)
 			if err == nil {
-				err = seen.see(items)
+				err = seen.checkOrder(items)
 			}
 			if err != nil {
 				t.Fatal(err)
@@ -146,10 +150,10 @@ func TestCursorsFromAnywhere(t *testing.T) {
 
 // TestShared checks that a transaction is encoded once for all watchers.
 func TestShared(t *testing.T) {
-	w := newWriter(t, 0)
+	w := newWriterAtRevision1(t, keepAllHistory)
 	made := 0
 	for range 3 {
-		c := w.open(0)
+		c := w.openAfter(0)
 		items, err := c.Take(t.Context(), 10)
 		if err != nil || len(items) != 1 {
 			t.Fatalf("%d items, %v", len(items), err)
@@ -163,14 +167,14 @@ func TestShared(t *testing.T) {
 
 // TestResets checks that no watcher misses a revision or sees one twice after a snapshot, even an older one.
 func TestResets(t *testing.T) {
-	w := newWriter(t, 0)
-	early, c := w.snapshot(), w.open(0)
+	w := newWriterAtRevision1(t, keepAllHistory)
+	early, c := w.snapshot(), w.openAfter(0)
 	var seen watched
-	take := func(want uint64) {
+	wantSeenUpTo := func(want uint64) {
 		t.Helper()
 		for more := true; more; {
 			items, err := c.Take(t.Context(), 1000)
-			if err = errors.Join(err, seen.see(items)); err != nil {
+			if err = errors.Join(err, seen.checkOrder(items)); err != nil {
 				t.Fatal(err)
 			}
 			more = len(items) > 0
@@ -179,47 +183,48 @@ func TestResets(t *testing.T) {
 			t.Fatalf("seen up to %d, want %d", seen.after, want)
 		}
 	}
-	again := func(from, to uint64) { // one entry for each revision
+	commitRevisions := func(from, to uint64) { // one entry for each revision
 		for r := from; r <= to; r++ {
-			w.bump(1)
+			w.bumpTimes(1)
 		}
 	}
-	again(2, 11)
-	take(11)
-	w.reset(early) // this node is at revision 1 again
-	take(11)
-	again(2, 6) // nothing new for the cursor
-	take(11)
-	again(7, 16)
-	take(16)
-	w.bump(3)
-	w.reset(w.snapshot())
-	w.bump(2)
-	take(21)
+	commitRevisions(2, 11)
+	wantSeenUpTo(11)
+	w.installSnapshot(early) // this node is at revision 1 again
+	wantSeenUpTo(11)
+	commitRevisions(2, 6) // nothing new for the cursor
+	wantSeenUpTo(11)
+	commitRevisions(7, 16)
+	wantSeenUpTo(16)
+	w.bumpTimes(3)
+	w.installSnapshot(w.snapshot())
+	w.bumpTimes(2)
+	wantSeenUpTo(21)
 }
 
 // TestCompacted checks that a cursor gets ErrCompacted if the history no longer has its next revision.
 func TestCompacted(t *testing.T) {
 	// The history keeps 10 transactions, and the cursor falls 2000 behind.
-	w := newWriter(t, 10)
-	c := w.open(1)
-	w.bump(2000)
-	w.reset(w.snapshot()) // otherwise some would still be in memory
+	w := newWriterAtRevision1(t, 10)
+	c := w.openAfter(1)
+	w.bumpTimes(2000)
+	w.installSnapshot(w.snapshot()) // otherwise some would still be in memory
 	if _, err := c.Take(t.Context(), 1); !errors.Is(err, feed.ErrCompacted) {
 		t.Errorf("a cursor before the history returned %v", err)
 	}
 
 	// A cursor just before the oldest revision still works.
 	r, _ := w.machine.View().Registry(registry)
-	late := w.open(r.OldestRevision() - 1)
+	late := w.openAfter(r.OldestRevision() - 1)
 	if items, err := late.Take(t.Context(), 1); err != nil || len(items) != 1 || items[0].Transaction.Revision != r.OldestRevision() {
 		t.Errorf("the oldest revision returned %v, %v", items, err)
 	}
 }
 
-// TestFutureRegistry opens a cursor on a node that does not have the registry yet.
+// TestFutureRegistry checks that a cursor on a registry that the node does not have yet gets no error, and later gets the
+// transaction that creates the registry.
 func TestFutureRegistry(t *testing.T) {
-	w := newWriter(t, 0)
+	w := newWriterAtRevision1(t, keepAllHistory)
 	c := w.feed.Open("late", 0)
 	defer c.Close()
 	if items, err := c.Take(t.Context(), 1); len(items) != 0 || err != nil {
@@ -234,15 +239,15 @@ func TestFutureRegistry(t *testing.T) {
 
 // TestOldTransactionsAreShared checks that old transactions are encoded once if many watchers return together.
 func TestOldTransactionsAreShared(t *testing.T) {
-	w := newWriter(t, 0)
+	w := newWriterAtRevision1(t, keepAllHistory)
 	for range 30 {
-		w.bump(100)
+		w.bumpTimes(100)
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // what the fastest cursor has passed could be collected
 	var made atomic.Int64
 	var group sync.WaitGroup
 	for i := range 20 {
-		c := w.open(uint64(i))
+		c := w.openAfter(uint64(i))
 		group.Go(func() {
 			for {
 				items, err := c.Take(t.Context(), 50)
@@ -264,17 +269,18 @@ func TestOldTransactionsAreShared(t *testing.T) {
 	}
 }
 
-// TestFirstWatcher checks that the first watcher gets the transactions from before it came.
+// TestFirstWatcher checks that the first watcher gets the transactions from before it came, and that later
+// watchers share one copy of a new transaction.
 func TestFirstWatcher(t *testing.T) {
-	w := newWriter(t, 0)
-	w.bump(10)
-	c := w.open(1)
+	w := newWriterAtRevision1(t, keepAllHistory)
+	w.bumpTimes(10)
+	c := w.openAfter(1)
 	if items, err := c.Take(t.Context(), 20); len(items) != 10 || err != nil {
 		t.Errorf("got %d older transactions, %v", len(items), err)
 	}
-	w.bump(1)
-	first, err := w.open(11).Take(t.Context(), 1)
-	second, err2 := w.open(11).Take(t.Context(), 1)
+	w.bumpTimes(1)
+	first, err := w.openAfter(11).Take(t.Context(), 1)
+	second, err2 := w.openAfter(11).Take(t.Context(), 1)
 	if err != nil || err2 != nil || first[0] != second[0] {
 		t.Errorf("two watchers do not share a transaction; %v, %v", err, err2)
 	}
@@ -284,7 +290,7 @@ func TestFirstWatcher(t *testing.T) {
 // the wait.
 func TestWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWriter(t, 0)
+		w := newWriterAtRevision1(t, keepAllHistory)
 		w.apply(fsm.Command{Registry: "other", Op: fsm.Put{Entity: fsm.Entity{
 			ID: "b", Type: fsm.TypeGlobal, CurrentVersion: "1.0.0", UpdateStrategy: fsm.Independent, DisplayName: "B"}}})
 		ctx, cancel := context.WithCancel(t.Context())
@@ -295,13 +301,13 @@ func TestWaiting(t *testing.T) {
 		quiet := other.Changed()
 		got := make(chan int)
 		for range 10 {
-			c := w.open(1)
+			c := w.openAfter(1)
 			go func() {
 				items, _ := next(ctx, c, 100)
 				got <- len(items)
 			}()
 		}
-		future := w.open(100)
+		future := w.openAfter(100)
 		go func() {
 			items, err := next(ctx, future, 1)
 			if len(items) != 0 || !errors.Is(err, context.Canceled) {
@@ -310,7 +316,7 @@ func TestWaiting(t *testing.T) {
 			got <- 0
 		}()
 		synctest.Wait()
-		w.bump(3)
+		w.bumpTimes(3)
 		for range 10 {
 			if n := <-got; n != 3 {
 				t.Errorf("a waiting cursor returned %d transactions", n)
@@ -330,13 +336,13 @@ func TestWaiting(t *testing.T) {
 func TestPace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const watchers, bumps = 1000, 200
-		w := newWriter(t, 0)
+		w := newWriterAtRevision1(t, keepAllHistory)
 		ctx, cancel := context.WithCancel(t.Context())
 		var group, watching sync.WaitGroup
 		group.Go(func() { w.feed.Run(ctx) })
 		rounds := make([]int, watchers)
 		for i := range watchers {
-			c := w.open(1)
+			c := w.openAfter(1)
 			watching.Go(func() {
 				for c.After() < 1+bumps {
 					if _, err := next(ctx, c, 1000); err != nil {
@@ -348,7 +354,7 @@ func TestPace(t *testing.T) {
 			})
 		}
 		for range bumps {
-			w.bump(1)
+			w.bumpTimes(1)
 			<-time.After(time.Millisecond)
 		}
 		watching.Wait()
@@ -364,29 +370,33 @@ func TestPace(t *testing.T) {
 
 // TestBusyWatchersDoNotCount checks that watchers that do not wait, because their clients are stuck, do not slow the
 // others down.
+//
+// The feed paces itself by the number of waiting watchers, which Tell returns. A cursor waits once it has called Changed, and only
+// one of these six does.
 func TestBusyWatchersDoNotCount(t *testing.T) {
-	w := newWriter(t, 0)
+	w := newWriterAtRevision1(t, keepAllHistory)
 	for range 5 {
-		w.open(1)
+		w.openAfter(1)
 	}
-	waiting := w.open(1)
+	waiting := w.openAfter(1)
 	for round := range 3 {
 		waiting.Changed()
 		waiting.Changed() // counts once
-		w.bump(1)
+		w.bumpTimes(1)
 		if n := w.feed.Tell(); n != 1 {
 			t.Errorf("round %d: %d were woken, want 1", round, n)
 		}
 	}
-	w.bump(1)
+	w.bumpTimes(1)
 	if n := w.feed.Tell(); n != 0 {
 		t.Errorf("%d were woken, want 0", n)
 	}
 }
 
-// TestHammer is for the race detector: watchers come and go during transactions and snapshots.
+// TestHammer checks that watchers get every transaction once and in order while they reconnect at random, and snapshots are
+// installed. It is most useful with the race detector.
 func TestHammer(t *testing.T) {
-	w := newWriter(t, 0)
+	w := newWriterAtRevision1(t, keepAllHistory)
 	ctx, cancel := context.WithCancel(t.Context())
 	var group sync.WaitGroup
 	group.Go(func() { w.feed.Run(ctx) })
@@ -404,7 +414,7 @@ func TestHammer(t *testing.T) {
 					}
 					items, err := next(ctx, c, 1+random.IntN(50))
 					if err == nil {
-						err = seen.see(items)
+						err = seen.checkOrder(items)
 					}
 					if err != nil {
 						t.Error(err)
@@ -418,10 +428,10 @@ func TestHammer(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 99))
 	for left := last - 1; left > 0; {
 		n := min(1+random.IntN(40), left)
-		w.bump(n)
+		w.bumpTimes(n)
 		left -= n
 		if random.IntN(20) == 0 {
-			w.reset(w.snapshot())
+			w.installSnapshot(w.snapshot())
 		}
 	}
 	watchers.Wait()

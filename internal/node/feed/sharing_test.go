@@ -41,13 +41,13 @@ func (w *writer) takeOne(c *feed.Cursor) *feed.Item {
 // TestLifeOfALargeItem checks that a transaction is shared for as long as a cursor has it, even across a snapshot, and no longer.
 func TestLifeOfALargeItem(t *testing.T) {
 	const historyKeep = 1
-	w := newWriter(t, historyKeep)
-	first, second := w.open(1), w.open(1)
+	w := newWriterAtRevision1(t, historyKeep)
+	first, second := w.openAfter(1), w.openAfter(1)
 	w.applyLarge()
 	runtime.GC()
 	item := weak.Make(w.takeOne(first))
 
-	w.reset(w.snapshot())
+	w.installSnapshot(w.snapshot())
 	runtime.GC()
 	if w.takeOne(second) != item.Value() {
 		t.Error("the second cursor got a copy of its own")
@@ -63,8 +63,8 @@ func TestLifeOfALargeItem(t *testing.T) {
 
 // TestItemsDoNotKeepTheirBlock checks that small transactions cost little even if they are stored beside a large one.
 func TestItemsDoNotKeepTheirBlock(t *testing.T) {
-	w := newWriter(t, 0)
-	w.bump(20)
+	w := newWriterAtRevision1(t, keepAllHistory)
+	w.bumpTimes(20)
 	w.applyLarge()
 	heap := func() int64 {
 		var stats runtime.MemStats
@@ -75,9 +75,10 @@ func TestItemsDoNotKeepTheirBlock(t *testing.T) {
 	before := heap()
 
 	for after := range uint64(20) {
-		w.takeOne(w.open(after))
+		w.takeOne(w.openAfter(after))
 	}
 
+	// The large transaction has more than 1 MiB, so even one retained block would exceed this bound.
 	if grown := heap() - before; grown > 500<<10 {
 		t.Errorf("20 small transactions take %d KiB, want less than 500", grown>>10)
 	}
@@ -105,14 +106,16 @@ func (s gatedStore) Put(data []byte) (fsm.StoredBlock, bool) {
 
 func (b gatedBlock) Read() ([]byte, error) { return b.data, <-b.gate }
 
-// TestWaitingForAnotherRead checks who waits for a read of the history that is slow and then fails.
+// TestWaitingForAnotherRead checks that cursors which need the same old transactions wait for one read from the disk. A waiting
+// cursor can give up, and a failed read is an error only for the cursor that made it. Each read blocks until the test sends its
+// result.
 func TestWaitingForAnotherRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := make(gatedStore)
-		w := newWriterWith(t, 0, disk)
-		w.bump(300)
+		w := newWriterWith(t, keepAllHistory, disk)
+		w.bumpTimes(300)
 		take := func(ctx context.Context) <-chan error {
-			c, done := w.open(0), make(chan error, 1)
+			c, done := w.openAfter(0), make(chan error, 1)
 			go func() {
 				_, err := c.Take(ctx, 1)
 				done <- err
@@ -124,7 +127,7 @@ func TestWaitingForAnotherRead(t *testing.T) {
 		reader, leaver, second, third := take(t.Context()), take(impatient), take(t.Context()), take(t.Context())
 
 		// A cursor that is nearly up to date does not wait. Otherwise, the test would deadlock here.
-		w.takeOne(w.open(300))
+		w.takeOne(w.openAfter(300))
 
 		giveUp()
 		if err := <-leaver; !errors.Is(err, context.Canceled) {
@@ -148,9 +151,9 @@ func TestWaitingForAnotherRead(t *testing.T) {
 // garbage would set a node's peak memory.
 func TestTakeFromTheWindowAllocatesNothing(t *testing.T) {
 	const runs = 10
-	w := newWriter(t, 0)
-	c := w.open(1)
-	w.bump(runs + 1) // AllocsPerRun warms up with one more call
+	w := newWriterAtRevision1(t, keepAllHistory)
+	c := w.openAfter(1)
+	w.bumpTimes(runs + 1) // AllocsPerRun warms up with one more call
 
 	allocations := testing.AllocsPerRun(runs, func() { w.takeOne(c) })
 

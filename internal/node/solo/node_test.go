@@ -45,6 +45,7 @@ func TestReadWaits(t *testing.T) {
 			r, _ := view.Registry(registry)
 			read <- r.Revision()
 		}()
+		// Each put adds one revision, so the read must return only after the second.
 		for _, id := range []string{"a", "b"} {
 			synctest.Wait()
 			select {
@@ -73,6 +74,7 @@ func TestStatus(t *testing.T) {
 	n := newNode()
 	put(t, n, "a") // the second entry, after the one that founds the cluster
 	got := n.Status()
+	// newNode configures the node n1 of the cluster c, with the signing key "k". The hash has 64 hex digits.
 	if got.NodeID != "n1" || got.Role != cluster.Leader || got.Leader != "n1" || got.ClusterID != "c" || got.AppliedIndex != 2 || len(got.StateHash) != 64 {
 		t.Errorf("status is %+v", got)
 	}

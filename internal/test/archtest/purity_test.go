@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestStateMachineIsPure finds what could bring two nodes to different states after the same log. What the state
-// machine imports is checked by [TestImports].
+// TestStateMachineIsPure checks that the state machine starts no goroutine and loops over no map in its random order. Either could
+// bring two nodes to different states after the same log. What it imports is checked by [TestImports].
 func TestStateMachineIsPure(t *testing.T) {
 	fset, files := sources(t)
 	for dir := range files {

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// TestPackagesPrepareTheirProcess finds the tests that would inherit the variables of a CI job, or crash the race detector.
+// TestPackagesPrepareTheirProcess checks that a package calls testenv.Run if its tests start processes, pass on the environment or
+// use synctest. Otherwise they would inherit the variables of a CI job, or crash the race detector.
 func TestPackagesPrepareTheirProcess(t *testing.T) {
 	_, packages := parse(t, isTest)
 	for dir, files := range packages {

@@ -73,7 +73,9 @@ func TestClusters(t *testing.T) {
 	checkEnough(t, total, len(run))
 }
 
-// TestFaultsOfConsensus lets each fault that needs a precise sequence strike by itself, so that no other fault spoils it.
+// TestFaultsOfConsensus checks that the cluster keeps its guarantees under each fault that needs a precise sequence of events.
+// Each is injected alone, so that no other fault spoils the sequence, and must take effect at least once. A finding is a broken
+// guarantee.
 func TestFaultsOfConsensus(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	for fault, o := range map[string]chaos.Options{

@@ -10,8 +10,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestPlantedBugs plants bugs that nodes, stores and servers could have. The harness must find each of them, by what
-// it breaks, with a few seeds.
+// TestPlantedBugs checks the chaos harness itself. Each case plants a bug in the nodes, stores or servers, and the harness must
+// report it within eight seeds. A text such as "kept: " is the name of the guarantee that the report must call broken.
 func TestPlantedBugs(t *testing.T) {
 	testenv.SkipUnlessFull(t)
 	quorum := []string{"leader deposed while paused", "paused", "isolated from everyone", "split in two"}

@@ -14,6 +14,7 @@ func TestWatcherBehindAfterAGap(t *testing.T) {
 	w := &watcher{watchers: ws, name: "library"}
 	ws.all = []*watcher{w}
 
+	// The watcher asks for revision 420, is told that it does not exist yet, and reconnects at the current revision, 404.
 	w.keep(historycheck.Step{Kind: historycheck.Connect, Since: 420})
 	w.keep(historycheck.Step{Kind: historycheck.Gap, Code: client.CodeRevisionAhead})
 	w.keep(historycheck.Step{Kind: historycheck.Connect, Now: true})

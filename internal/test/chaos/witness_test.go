@@ -14,8 +14,9 @@ import (
 	"github.com/tesd/tesd/internal/test/chaos"
 )
 
-// TestEveryRouteThatReads checks that no route misses an acknowledged write. It fails for a new route until the witness
-// asks that route too.
+// TestEveryRouteThatReads checks that no route misses an acknowledged write. The harness's witness makes a write, and then asks a
+// random node for it. The routes come from the OpenAPI document, so the test fails for a new one until the witness asks that route
+// too.
 func TestEveryRouteThatReads(t *testing.T) {
 	t.Parallel()
 	report := runOnce(t, chaos.Options{Storms: 6, Direct: 2, Web: 2})

@@ -12,68 +12,73 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// archivedNode returns a node that does not run, with entries 1 to 3 of term 1 in its log.
-func archivedNode(t *testing.T, a *Archive) *Node {
+// nodeWithThreeEntries returns a node that does not run, with entries 1 to 3 of term 1 in its log.
+func nodeWithThreeEntries(t *testing.T, a *Archive) *Node {
 	t.Helper()
 	n := &Node{ID: "n1"}
 	n.Wipe()
 	a.Keep(n)
 	for i := range uint64(3) {
-		write(t, n, i+1, 1)
+		writeEntry(t, n, position{index: i + 1, term: 1})
 	}
 	return n
 }
 
-func write(t *testing.T, n *Node, index, term uint64) {
+// A position identifies an entry of the log.
+type position struct{ index, term uint64 }
+
+func writeEntry(t *testing.T, n *Node, at position) {
 	t.Helper()
-	if err := n.Log.StoreLogs([]*raft.Log{{Index: index, Term: term}}); err != nil {
+	if err := n.Log.StoreLogs([]*raft.Log{{Index: at.index, Term: at.term}}); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// begin begins a snapshot as a leader sends it.
-func begin(t *testing.T, s raft.SnapshotStore, index, term uint64) raft.SnapshotSink {
+// beginSnapshot begins a snapshot as a leader sends it.
+func beginSnapshot(t *testing.T, s raft.SnapshotStore, at position) raft.SnapshotSink {
 	t.Helper()
 	_, transport := raft.NewInmemTransport("")
-	sink, err := s.Create(raft.SnapshotVersionMax, index, term, raft.Configuration{}, 1, transport)
+	sink, err := s.Create(raft.SnapshotVersionMax, at.index, at.term, raft.Configuration{}, 1, transport)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return sink
 }
 
-// TestArchiveFollowsSnapshots: behind a snapshot that a leader sent, the log begins anew. One that breaks off changes
-// nothing.
+// TestArchiveFollowsSnapshots checks that the archive, which audits the logs of a test cluster, expects a log to continue after a
+// snapshot from the leader. A canceled snapshot changes nothing, and one that is closed twice counts once.
 func TestArchiveFollowsSnapshots(t *testing.T) {
 	a := NewArchive()
-	n := archivedNode(t, a)
-	if err := begin(t, n.Snapshots, 9, 2).Cancel(); err != nil {
+	n := nodeWithThreeEntries(t, a)
+	if err := beginSnapshot(t, n.Snapshots, position{index: 9, term: 2}).Cancel(); err != nil {
 		t.Fatal(err)
 	}
-	write(t, n, 4, 2)
-	sink := begin(t, n.Snapshots, 9, 2)
+	writeEntry(t, n, position{index: 4, term: 2})
+	sink := beginSnapshot(t, n.Snapshots, position{index: 9, term: 2})
 	for range 2 {
 		if err := sink.Close(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	write(t, n, 10, 2)
+	writeEntry(t, n, position{index: 10, term: 2})
 	if taken, given := a.Snapshots(); taken != 0 || given != 1 || len(a.faults) > 0 {
 		t.Errorf("%d snapshots taken and %d given, want 0 and 1; faults %v", taken, given, a.faults)
 	}
-	write(t, n, 5, 2)
+	// The snapshot has replaced entry 4, so entry 5 has no predecessor.
+	writeEntry(t, n, position{index: 5, term: 2})
 	if len(a.faults) != 1 || !strings.Contains(a.faults[0].Error(), "n1 wrote log entry 5 of term 2 behind none") {
 		t.Errorf("the archive finds %v", a.faults)
 	}
 }
 
-// TestArchiveFindsLogsThatDoNotMatch: an entry of one index and term has one content and one predecessor.
+// TestArchiveFindsLogsThatDoNotMatch checks that the archive reports two entries with the same index and term if they differ in
+// their predecessor or their content. Both nodes start with the entries 1 to 3 of term 1.
 func TestArchiveFindsLogsThatDoNotMatch(t *testing.T) {
 	a := NewArchive()
-	n, other := archivedNode(t, a), archivedNode(t, a)
-	write(t, n, 4, 3)
-	write(t, other, 3, 2)
-	write(t, other, 4, 3)
+	n, other := nodeWithThreeEntries(t, a), nodeWithThreeEntries(t, a)
+	writeEntry(t, n, position{index: 4, term: 3})
+	writeEntry(t, other, position{index: 3, term: 2})
+	writeEntry(t, other, position{index: 4, term: 3})
 	if err := n.Log.StoreLogs([]*raft.Log{{Index: 4, Term: 3, Data: []byte("x")}}); err != nil {
 		t.Fatal(err)
 	}
@@ -115,9 +120,9 @@ func TestWriteThatHangsOverAStart(t *testing.T) {
 
 // TestSnapshotOfADeadProcess checks that a simulated process cannot finish a snapshot after it has ended.
 func TestSnapshotOfADeadProcess(t *testing.T) {
-	n := archivedNode(t, NewArchive())
+	n := nodeWithThreeEntries(t, NewArchive())
 	l := newLife(n)
-	sink := begin(t, l, 9, 2)
+	sink := beginSnapshot(t, l, position{index: 9, term: 2})
 	l.end()
 	if err := sink.Close(); !errors.Is(err, errDead) {
 		t.Errorf("finishing it: %v", err)

@@ -66,7 +66,7 @@ func TestHangups(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := e2e.NewOn(t, []*e2e.Host{nil}, binary)
-	seed(t, c)
+	createHotEntity(t, c)
 	n := c.Nodes[0]
 	c.Kill(n)
 	reader, writer, err := os.Pipe()

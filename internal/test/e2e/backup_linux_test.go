@@ -15,8 +15,9 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestFollowerLosesPower cuts the power of a follower that takes and prunes bases all the time, and then fills its disk. The
-// directory must stay intact, and have all that the follower has reported as stored.
+// TestFollowerLosesPower checks that a continuous backup stays intact after a power loss or a full disk, and has everything that
+// "tesd backup --follow" has reported as stored. That process takes and prunes full copies all the time. It loses its power at
+// another sync in each round, and then runs out of space at another write.
 func TestFollowerLosesPower(t *testing.T) {
 	testenv.SkipUnlessFull(t)
 	root := t.TempDir()
@@ -49,7 +50,8 @@ func TestFollowerLosesPower(t *testing.T) {
 		check()
 	}
 	for writes := 1; writes < 12; writes++ {
-		disk.Fail(powerloss.Write, writes, syscall.ENOSPC, true)
+		const fromThenOn = true
+		disk.Fail(powerloss.Write, writes, syscall.ENOSPC, fromThenOn)
 		cmd := follower()
 		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 1 || !strings.Contains(string(out), "no space left") {
 			t.Fatalf("on a full disk, the follower ended with %v, want exit code 1:\n%s", cmd.ProcessState, out)

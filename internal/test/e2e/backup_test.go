@@ -27,8 +27,8 @@ func decode(t *testing.T, out string) (b backup) {
 	return b
 }
 
-// restore kills and wipes all nodes, restores a backup on one of them and starts them.
-func restore(t *testing.T, c *e2e.Cluster, on *e2e.Node, file string) backup {
+// wipeAndRestore kills and wipes all nodes, restores a backup on one of them and starts them.
+func wipeAndRestore(t *testing.T, c *e2e.Cluster, on *e2e.Node, file string) backup {
 	t.Helper()
 	c.Kill(c.Nodes...)
 	for _, n := range c.Nodes {
@@ -56,14 +56,14 @@ func TestBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := startLoad(t, c, 4)
-	l.servedBy(c.Nodes...)
+	l.wantBumpThrough(c.Nodes...)
 	file := filepath.Join(t.TempDir(), "tesd.backup")
 	taken := decode(t, run(t, c, "backup", file, "-o", "json"))
-	l.servedBy(c.Nodes...)
+	l.wantBumpThrough(c.Nodes...)
 	l.stop()
 	before := history(t, c.Client())[:taken.Registries[0].Revision]
 
-	restored := restore(t, c, c.Nodes[1], file)
+	restored := wipeAndRestore(t, c, c.Nodes[1], file)
 	status := c.Status()
 	if restored.StateHash != taken.StateHash || *status.Nodes[0].StateHash != taken.StateHash || restored.ClusterID == taken.ClusterID {
 		t.Errorf("the backup is %+v, was restored as %+v, and the cluster is %+v", taken, restored, status)
@@ -78,7 +78,7 @@ func TestBackup(t *testing.T) {
 
 	// Without a majority, a backup through the API is refused, but one from a stopped node's directory works.
 	c.Kill(c.Nodes[0], c.Nodes[1])
-	if _, code := c.Run("backup", file+".new", "--endpoints", c.Nodes[2].URL, "--timeout", "1s"); code != 5 {
+	if _, code := c.Run("backup", file+".new", "--endpoints", c.Nodes[2].URL, "--timeout", "1s"); code != exitUnavailable {
 		t.Errorf("a backup that may lack writes exited with %d, want 5", code)
 	}
 	c.Kill(c.Nodes[2])
@@ -86,7 +86,7 @@ func TestBackup(t *testing.T) {
 	for _, n := range c.Nodes {
 		c.Start(n)
 	}
-	if restored := restore(t, c, c.Nodes[0], file+".offline"); restored.StateHash != taken.StateHash {
+	if restored := wipeAndRestore(t, c, c.Nodes[0], file+".offline"); restored.StateHash != taken.StateHash {
 		t.Errorf("the state was %s, and is %s", taken.StateHash, restored.StateHash)
 	}
 }

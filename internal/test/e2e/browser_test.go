@@ -111,6 +111,12 @@ func (p tab) want(selector string, texts ...string) {
 	p.until("text(%q) === %q", selector, strings.Join(texts, " | "))
 }
 
+// wantNone waits until no visible element that matches a selector has any text.
+func (p tab) wantNone(selector string) {
+	p.t.Helper()
+	p.want(selector)
+}
+
 // wantPart waits until an element that matches a selector contains a text.
 func (p tab) wantPart(selector, text string) {
 	p.t.Helper()

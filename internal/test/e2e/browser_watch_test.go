@@ -15,7 +15,8 @@ import (
 	"github.com/tesd/tesd/client/clienttest"
 )
 
-// TestWatcherOfManual runs the script of docs/registry/watching.md in a browser, and replaces the cluster by one with a shorter history.
+// TestWatcherOfManual checks that the script in docs/registry/watching.md logs the current version and each bump in a browser, and
+// that it starts over when the cluster is replaced by one with a shorter history.
 func TestWatcherOfManual(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/registry/watching.md")
 	if err != nil {

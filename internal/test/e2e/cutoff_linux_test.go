@@ -18,8 +18,11 @@ import (
 // insideNamespace names the variable that tells a test process that it runs in a network namespace of its own.
 const insideNamespace = "TESD_TEST_INSIDE_NAMESPACE"
 
-// TestLeaderCutOff loses all packets from and to the leader for a while. It runs this test again in a new network
-// namespace, where each node has a namespace, too, and a link to a bridge. All of that ends with the processes.
+// TestLeaderCutOff checks that the other nodes accept writes while all packets from and to the leader are lost, and that no
+// acknowledged bump is lost or repeated once it is back.
+//
+// The test runs itself again in a new network namespace, where each node has a namespace too, and a link to a bridge. All of that
+// ends with the processes.
 func TestLeaderCutOff(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	if os.Getenv(insideNamespace) != "" {
@@ -51,16 +54,16 @@ func cutOffLeader(t *testing.T) {
 		hosts = append(hosts, namespace(t, i+1))
 	}
 	c := e2e.NewOn(t, hosts, binary, "--insecure")
-	seed(t, c)
+	createHotEntity(t, c)
 	l := startLoad(t, c, 12)
 	leader := c.Leader()
 	link := "n" + strconv.Itoa(slices.Index(c.Nodes, leader)+1)
 	ip(t, "link set "+link+" down")
-	l.servedBy(others(c, leader)...)
+	l.wantBumpThrough(allExcept(c, leader)...)
 	ip(t, "link set "+link+" up")
 	c.Ready()
-	l.servedBy(c.Nodes...)
-	l.check()
+	l.wantBumpThrough(c.Nodes...)
+	l.stopAndCheckHistory()
 }
 
 // namespace returns a host with a network namespace of its own. Its link to the bridge is called n1, n2 and so on.

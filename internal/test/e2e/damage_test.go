@@ -106,8 +106,8 @@ func TestAllLogsLost(t *testing.T) {
 	t.Parallel()
 	c := e2e.New(t, binary, "--election-timeout", "200ms")
 	d := &damageTrial{Cluster: c, t: t}
-	seed(t, c)
-	d.bump()
+	createHotEntity(t, c)
+	d.wantNextVersion()
 	backup := filepath.Join(c.Dir(), "backup")
 	d.mustRun("backup", backup)
 	c.Kill(c.Nodes...)
@@ -136,7 +136,7 @@ func TestAllLogsLost(t *testing.T) {
 			c.Start(n)
 		}
 		c.Ready()
-		d.bump()
+		d.wantNextVersion()
 		c.Kill(c.Nodes...)
 	}
 }
@@ -154,7 +154,7 @@ type damageTrial struct {
 func newDamageTrial(t *testing.T, file nodeFile) *damageTrial {
 	c := e2e.New(t, binary, "--election-timeout", "200ms")
 	d := &damageTrial{Cluster: c, t: t, file: file, partner: c.Nodes[0], absent: c.Nodes[1], victim: c.Nodes[2]}
-	seed(t, c)
+	createHotEntity(t, c)
 	backup := filepath.Join(c.Dir(), "backup")
 	d.mustRun("backup", backup)
 	c.Kill(c.Nodes...)
@@ -172,11 +172,11 @@ func newDamageTrial(t *testing.T, file nodeFile) *damageTrial {
 // run inflicts one damage, and brings the cluster back to health. It describes what the victim did.
 func (d *damageTrial) run(damage damage, running bool) (result string) {
 	if d.file.isSnapshot() { // else the partner could have the very same snapshot as the victim
-		d.bump()
+		d.wantNextVersion()
 		d.awaitSnapshot(d.partner, func() { d.must(os.RemoveAll(filepath.Join(d.partner.DataDir, "snapshots"))) })
 	}
 	d.Kill(d.absent)
-	d.bump()
+	d.wantNextVersion()
 	d.Kill(d.partner)
 
 	inflict := func() { d.must(damage.do(d.path(d.victim), d.path(d.partner))) }
@@ -203,7 +203,7 @@ func (d *damageTrial) run(damage damage, running bool) (result string) {
 	refusal := d.restartVictim()
 	switch {
 	case refusal == "":
-		d.bump()
+		d.wantNextVersion()
 		d.Start(d.partner)
 		result += "keeps every write"
 	case running && d.file.isSnapshot():
@@ -213,7 +213,7 @@ func (d *damageTrial) run(damage damage, running bool) (result string) {
 		result += "refuses: " + strings.ReplaceAll(refusal, d.Dir(), "")
 	}
 	d.Ready()
-	d.bump()
+	d.wantNextVersion()
 	return result
 }
 
@@ -247,11 +247,11 @@ func (d *damageTrial) followAdvice(refusal string) {
 	switch {
 	case d.file.pattern == "settings.json" && regexp.MustCompile(`all its flags|correct --node-id`).MatchString(refusal):
 		d.Start(d.victim)
-		d.bump()
+		d.wantNextVersion()
 		d.Start(d.partner)
 	case strings.Contains(refusal, `"Replace a lost disk"`):
 		d.Start(d.partner)
-		d.bump()
+		d.wantNextVersion()
 		d.must(os.RemoveAll(d.victim.DataDir))
 		d.victim.Args = []string{"--join"}
 		d.Start(d.victim)
@@ -272,8 +272,8 @@ func (d *damageTrial) awaitSnapshot(n *e2e.Node, destroy func()) {
 	d.Wait(n.ID+" writes no new snapshot", 30*time.Second, func() bool { return strings.Contains(d.Log(n)[before:], "snapshot taken") })
 }
 
-// bump checks that the cluster hands out the version after the last one.
-func (d *damageTrial) bump() {
+// wantNextVersion bumps, and checks that the cluster hands out the version after the last one.
+func (d *damageTrial) wantNextVersion() {
 	d.t.Helper()
 	d.patch++
 	resp, err := d.Client().Bump(d.t.Context(), patch())

@@ -128,7 +128,7 @@ func (d disaster) restore(heading, part, replacement string) {
 		c.Start(n)
 	}
 	c.Ready()
-	if _, code := c.Run("bump", "patch", d.teams[1].requests[0].EntityID, "--registry", d.teams[1].registry); code != 4 {
+	if _, code := c.Run("bump", "patch", d.teams[1].requests[0].EntityID, "--registry", d.teams[1].registry); code != exitConflict {
 		d.t.Errorf("a bump of a frozen registry exited with %d, want 4", code)
 	}
 	if out, _ := c.Run("status"); !strings.Contains(out, "registries are frozen") || !strings.Contains(out, "first record") {
@@ -163,8 +163,8 @@ func (d disaster) recordMissing() {
 	}
 }
 
-// resume unfreezes the registries, and repeats every request.
-func (d disaster) resume() {
+// resumeWithoutDuplicates unfreezes the registries, and repeats every request. None may get a version that was published before.
+func (d disaster) resumeWithoutDuplicates() {
 	d.shell(d.block("6. Resume", 0))
 	for _, m := range d.teams {
 		for _, req := range append(m.requests, nextBuild()) {
@@ -175,14 +175,18 @@ func (d disaster) resume() {
 
 const continuous = "tesd-backup-follow"
 
-// follow runs the continuous backup until it has caught up.
-func (d disaster) follow() {
+// catchUpBackup runs the continuous backup until it has caught up.
+func (d disaster) catchUpBackup() {
 	stop := d.c.Follow(binary, filepath.Join(d.dir, continuous))
 	d.c.AwaitBackup()
 	stop()
 }
 
-// TestRunbookDisaster follows each path of the manual. packaging/test runs the steps that need ssh and systemd.
+// TestRunbookDisaster checks that no published version is handed out again after any of the manual's ways to recover.
+// packaging/test runs the steps that need ssh and systemd.
+//
+// Each team releases in a registry of its own, so d.teams[2] has the registry seed2. The file tesd.backup was taken before their
+// last releases. d.restore loses all nodes, and runs the manual's block under a heading with one text replaced by another.
 func TestRunbookDisaster(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -190,50 +194,50 @@ func TestRunbookDisaster(t *testing.T) {
 	t.Run("with a continuous backup", func(t *testing.T) {
 		t.Parallel()
 		d := newDisaster(t)
-		d.follow()
+		d.catchUpBackup()
 		d.teams[1].work(8)
-		d.follow()
+		d.catchUpBackup()
 		spare := d.c.Nodes[2] // the rehearsal takes its ports
 		d.run("1. Save what is left", 0, spare)
 		local := strings.NewReplacer("/var/lib/", "", "127.0.0.1:9101", spare.Raft, "127.0.0.1:8101", spare.HTTP)
 		d.shell(local.Replace(d.block("Rehearse a recovery", 0)))
 		d.c.Start(spare)
 		d.restore(step3, "", "")
-		d.resume()
+		d.resumeWithoutDuplicates()
 	})
 	t.Run("after a registry was deleted", func(t *testing.T) {
 		t.Parallel()
 		d := newDisaster(t)
-		d.follow()
+		d.catchUpBackup()
 		d.teams[1].work(4)
 		versions := "tesd versions --all -o json --registry "
 		victim, bystander := d.teams[1].registry, d.teams[2].registry
 		d.shell(versions + victim + " > victim; tesd registry delete --yes " + victim)
 		d.teams[2].work(4)
 		d.shell(versions + bystander + " > bystander")
-		d.follow()
+		d.catchUpBackup()
 		d.shell(strings.NewReplacer("/var/lib/", "", "team", victim).Replace(d.block("1. Preview the undo", 0)))
 		d.shell("mv " + continuous + " tesd-backup.before-undo")
 		d.restore("3. Restore the registry", "team", victim)
 		d.shell(versions + victim + " | diff victim -; " + versions + bystander + " | diff bystander -")
-		d.resume()
+		d.resumeWithoutDuplicates()
 	})
 	for name, only := range map[string]string{"one registry goes back": "--only seed2", "the whole cluster goes back": ""} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := newDisaster(t)
-			d.follow()
+			d.catchUpBackup()
 			before := time.Now().Format(time.RFC3339Nano)
 			d.teams[1].release(nextBuild())
 			rename := "tesd rename app:build build --registry seed2"
 			d.shell(rename + "; tesd bump next build --registry seed2")
-			d.follow()
+			d.catchUpBackup()
 			local := strings.NewReplacer("/var/lib/", "", "--only team", only, "2026-12-29T02:06:20.108Z", before)
 			d.shell(local.Replace(d.block("Take a registry back to an earlier time", 0)))
 			d.shell("mv " + continuous + " tesd-backup.before-undo")
 			d.restore("3. Restore the registry", "--only team", only+" --until "+before)
 			d.shell("grep '^  tesd record' undo.txt > redo; sh -e redo")
-			d.resume()
+			d.resumeWithoutDuplicates()
 			d.shell(rename)
 		})
 	}
@@ -243,13 +247,13 @@ func TestRunbookDisaster(t *testing.T) {
 		d := newDisaster(t)
 		d.shell("tesd journal tesd.journal --once")
 		d.restore(step3, continuous, "tesd.backup --journal tesd.journal")
-		d.resume()
+		d.resumeWithoutDuplicates()
 	})
 	t.Run("with only a file", func(t *testing.T) {
 		t.Parallel()
 		d := newDisaster(t)
 		d.restore(step3, continuous, "tesd.backup --frozen")
 		d.recordMissing()
-		d.resume()
+		d.resumeWithoutDuplicates()
 	})
 }

@@ -22,7 +22,7 @@ func TestFullCluster(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := e2e.New(t, binary, "--state-limit", "500KiB")
-	seed(t, c)
+	createHotEntity(t, c)
 	var entities []client.Entity
 	for i := range 1000 {
 		entities = append(entities, client.Entity{
@@ -43,7 +43,7 @@ func TestFullCluster(t *testing.T) {
 	}
 	c.Ready()
 	status, code := c.Run("status", "--strict")
-	if code != 5 || !strings.Contains(status, "with a state-limit of 500 KiB") || !strings.Contains(status, `in "large"`) {
+	if code != exitUnavailable || !strings.Contains(status, "with a state-limit of 500 KiB") || !strings.Contains(status, `in "large"`) {
 		t.Errorf("status --strict exits with %d:\n%s", code, status)
 	}
 

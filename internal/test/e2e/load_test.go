@@ -27,6 +27,13 @@ func TestMain(m *testing.M) {
 	testenv.Run(m)
 }
 
+// The exit codes of tesd that the tests expect.
+const (
+	exitNotFound    = 3
+	exitConflict    = 4
+	exitUnavailable = 5
+)
+
 // hot is the entity that the tests bump.
 const hot = "global:hot"
 
@@ -37,11 +44,11 @@ func patch() client.BumpRequest { return client.BumpRequest{Scope: client.Patch,
 func newCluster(t *testing.T) *e2e.Cluster {
 	t.Helper()
 	c := e2e.New(t, binary)
-	seed(t, c)
+	createHotEntity(t, c)
 	return c
 }
 
-func seed(t *testing.T, c *e2e.Cluster) {
+func createHotEntity(t *testing.T, c *e2e.Cluster) {
 	t.Helper()
 	_, err := c.Client().Migrate(t.Context(), client.MigrateRequest{Source: "test", Entities: []client.Entity{{
 		ID: hot, Type: "global", CurrentVersion: "1.0.0", UpdateStrategy: "independent", DisplayName: "Hot",
@@ -50,6 +57,9 @@ func seed(t *testing.T, c *e2e.Cluster) {
 		t.Fatal(err)
 	}
 }
+
+// noClients starts a load that has only the bumps that the test adds itself.
+const noClients = 0
 
 // load is clients that bump and read through all nodes until they are stopped.
 type load struct {
@@ -118,8 +128,8 @@ func (l *load) bump(cl, other *client.Client) {
 	}
 }
 
-// servedBy checks that each of some nodes soon carries out a bump. Clients that wait for another node do not count.
-func (l *load) servedBy(nodes ...*e2e.Node) {
+// wantBumpThrough checks that each of some nodes soon carries out a bump. Clients that wait for another node do not count.
+func (l *load) wantBumpThrough(nodes ...*e2e.Node) {
 	l.t.Helper()
 	began := time.Now()
 	for _, n := range nodes {
@@ -139,9 +149,9 @@ func (l *load) stop() {
 	l.group.Wait()
 }
 
-// check stops the load and compares what clients got with the history, which must be the same at each node. No
+// stopAndCheckHistory stops the load and compares what clients got with the history, which must be the same at each node. No
 // version is missing, skipped or there twice, and only bumps with an unknown outcome may be there besides.
-func (l *load) check() {
+func (l *load) stopAndCheckHistory() {
 	l.t.Helper()
 	l.stop()
 	l.c.Status()

@@ -22,8 +22,8 @@ func run(t *testing.T, c *e2e.Cluster, args ...string) string {
 	return out
 }
 
-// join runs the command that "tesd status" names to make a node a member, and waits until it votes.
-func join(t *testing.T, c *e2e.Cluster, n *e2e.Node) (command string) {
+// joinAsStatusAdvises runs the command that "tesd status" names to make a node a member, and waits until it votes.
+func joinAsStatusAdvises(t *testing.T, c *e2e.Cluster, n *e2e.Node) (command string) {
 	t.Helper()
 	c.Wait("the status does not say how to make "+n.ID+" a member", 30*time.Second, func() bool {
 		status, _ := c.Run("status")
@@ -57,15 +57,15 @@ func TestMembership(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := newCluster(t)
-	l := startLoad(t, c, 0)
+	l := startLoad(t, c, noClients)
 	n4 := c.Add("n4")
 	c.Start(n4)
-	join(t, c, n4)
-	l.servedBy(c.Nodes...)
+	joinAsStatusAdvises(t, c, n4)
+	l.wantBumpThrough(c.Nodes...)
 
 	// n2 can be replaced only once it has lost its disk.
 	n2 := c.Nodes[1]
-	if _, code := c.Run("node", "add", n2.ID+"="+n2.Raft, "--replace"); code != 4 {
+	if _, code := c.Run("node", "add", n2.ID+"="+n2.Raft, "--replace"); code != exitConflict {
 		t.Errorf("replacing a member that kept its data exited with %d, want 4", code)
 	}
 	c.Kill(n2)
@@ -73,11 +73,11 @@ func TestMembership(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Start(n2)
-	if command := join(t, c, n2); !strings.HasSuffix(command, " --replace") {
+	if command := joinAsStatusAdvises(t, c, n2); !strings.HasSuffix(command, " --replace") {
 		t.Errorf("the node that lost its disk says to run %q", command)
 	}
 	c.Ready()
-	l.servedBy(c.Nodes...)
+	l.wantBumpThrough(c.Nodes...)
 
 	// A removed node says so, and serves no reads.
 	run(t, c, "node", "remove", "n4")
@@ -93,5 +93,5 @@ func TestMembership(t *testing.T) {
 		t.Errorf("the removed node ended with %v", err)
 	}
 	c.Nodes = c.Nodes[:3]
-	l.check()
+	l.stopAndCheckHistory()
 }

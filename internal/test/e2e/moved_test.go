@@ -16,7 +16,7 @@ func TestMovedNodes(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := newCluster(t)
-	c.Status()
+	c.Status() // waits until all nodes have the same state
 	for _, n := range c.Nodes {
 		if err := c.Stop(n); err != nil {
 			t.Fatal(err)

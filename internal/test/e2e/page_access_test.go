@@ -64,7 +64,7 @@ func TestPageAccess(t *testing.T) {
 	p.want("tes-registry .title :is(h2, a)", "Entities")
 	p.eval(`location.hash = "#/edit?entity=@harbor/ui"`)
 	p.wantPart("main", "You do not have permission to change this entity.")
-	p.want("main button")
+	p.wantNone("main button")
 
 	t.Log("a pattern limits which entities can be edited")
 	switchTo(writer, "#/entity?entity=component:booking-service")

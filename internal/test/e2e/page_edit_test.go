@@ -14,7 +14,8 @@ import (
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
-// TestPageOfAnEmptyNode follows a newcomer who uses only the page, while a second tab watches.
+// TestPageOfAnEmptyNode checks that a newcomer can create, bump, revert and edit entities with only the page, and that a second
+// tab shows each change without a reload.
 func TestPageOfAnEmptyNode(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -23,7 +24,7 @@ func TestPageOfAnEmptyNode(t *testing.T) {
 	p := newTab(t, browser, c.Nodes[0].URL)
 	p.wantPart("main", "Create the first entity")
 	p.wantPart("footer", "Current as of") // the page has compared its revision with the cluster's
-	p.want("#trouble p")
+	p.wantNone("#trouble p")
 
 	t.Log("the first view is small, and has none of the views that are loaded on demand")
 	const files = `performance.getEntriesByType("resource").filter((r) => r.name.includes("/web/"))`
@@ -65,6 +66,7 @@ func TestPageOfAnEmptyNode(t *testing.T) {
 	p.click("main", "major")
 	p.wantPart("tes-preview", "Shop would get 2.0.0, and 2 other entities would move too. Bump 3 entities")
 	p.click("main", "Bump 3 entities")
+	// The two children are linked to Shop, so each gets a major step too.
 	watcher.want("td.version", "2.0.0", "1.0.0", "3.0.0")
 
 	t.Log("the bump and a name were mistakes")
@@ -74,7 +76,7 @@ func TestPageOfAnEmptyNode(t *testing.T) {
 	const taken = "The reverted versions stay allocated, so later bumps skip them."
 	p.want("[aria-label=Revert] > p", taken)
 	p.click("main", "Nothing was published")
-	p.want("[aria-label=Revert] > p")
+	p.wantNone("[aria-label=Revert] > p")
 	p.click("main", "Nothing was published")
 	p.click("main", "Revert 3 entities")
 	p.want(".title .tag", "reverted")
@@ -97,6 +99,8 @@ func (s site) entity(id string) client.Entity {
 	return r.Entity
 }
 
+// keepsWhatWasTyped checks that an unsaved edit survives another user's edit, a reload, a bump and even the entity's deletion. A
+// conflict is shown before anything is overwritten. Only Cancel discards the edit.
 func (s site) keepsWhatWasTyped() {
 	theirs := s.entity("cli")
 	theirs.Files = []client.File{{Path: "VERSION", Pattern: "(.+)"}}
@@ -141,6 +145,8 @@ func (s site) keepsWhatWasTyped() {
 	p.want("tes-entity :is(h2, .current)", "Back again", "1.1.0")
 }
 
+// deletesOnlyWhatItShowed checks that the page does not delete an entity that has a child, as platform has, or that has changed
+// since the page showed it.
 func (s site) deletesOnlyWhatItShowed() {
 	p := s.open("edit?entity=platform", nil)
 	p.click("main", "Delete…")
@@ -161,6 +167,8 @@ func (s site) deletesOnlyWhatItShowed() {
 	p.want("tes-registry tbody a", "@harbor/ui", "Command Line", "Platform")
 }
 
+// createsOnce checks that the form explains a taken or invalid id, and that creating again after a lost response succeeds instead
+// of finding the id taken. The entity cli exists from the start.
 func (s site) createsOnce() {
 	var losing atomic.Bool
 	p := s.open("edit", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
@@ -186,6 +194,8 @@ func (s site) createsOnce() {
 	p.want("tes-entity .head :is(h2, .current, .tag)", "build", "41", "counter")
 }
 
+// linksContents checks that a version lists the entities that it contains apart from the packages that it requires. Each link
+// leads to the contained version, which revision 1 has created, even if the entity has since been bumped or deleted.
 func (s site) linksContents() {
 	s.tesd("bump", "minor", "@harbor/ui")
 	details := client.Details{Commit: "abc123", Requires: &[]client.Requirement{

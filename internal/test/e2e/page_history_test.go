@@ -9,7 +9,9 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
-// followsARerun starts the first release of an entity, which has an owner from then on but no details yet.
+// followsARerun checks that the history shows a release as one entry, whose kind changes as it fails, is rerun and succeeds. The
+// "Apply" below it has created the entities. The release gives cli an owner, so the graph then points to its checkout and offers
+// no bump.
 func (s site) followsARerun() {
 	ctx := s.t.Context()
 	source := client.Source{Repository: "https://git.example/cli", Branch: "main", Commit: "abc123"}
@@ -34,10 +36,11 @@ func (s site) followsARerun() {
 
 	s.visit(p, "graph?entity=cli")
 	p.wantPart(".bar", "In its checkout, tesd plan shows")
-	p.want(".bar .button")
+	p.wantNone(".bar .button")
 }
 
-// findsDetailsOnce shows the details of reverted versions that are not among the highest of their entity.
+// findsDetailsOnce checks that the history shows the notes of a reverted version although 100 higher ones exist, and that the page
+// asks for details again only when some were added.
 func (s site) findsDetailsOnce() {
 	ctx := s.t.Context()
 	describe := func(id, version, notes string) {

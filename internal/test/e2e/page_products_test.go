@@ -19,7 +19,9 @@ func (s site) contentsFlag(pins ...string) string {
 	return "--contents=" + name
 }
 
-// answersAboutProducts follows a hotfix of a component, which a nested product ships and then loses during a rename.
+// answersAboutProducts checks that the page shows which products contain a version, and warns if a later product may have lost a
+// hotfix. suite contains shop, which contains auth. Their 1.1.0 has the hotfix auth@1.0.1. Their 1.2.0 has auth under its new id,
+// identity, at 1.2.0, which does not descend from the hotfix.
 func (s site) answersAboutProducts() {
 	for _, id := range []string{"auth", "shop", "suite"} {
 		s.tesd("create", id, "1.0.0")
@@ -111,7 +113,8 @@ func (s site) answersAboutProducts() {
 	p.wantPart("tes-contained-in", "cannot search or compare contents")
 }
 
-// showsOwnersAndPaths finds a component that a renamed product contains twice.
+// showsOwnersAndPaths checks that a product which contains a version twice, directly and through cli, is listed once with its
+// owner and both paths. The product is renamed at revision 6, while its reservation 5 is open.
 func (s site) showsOwnersAndPaths() {
 	s.tesd("bump", "minor", "cli", "--ref", "a1", s.contentsFlag("charts@1.0.0"))
 	s.tesd("create", "suite", "1.0.0", "--label", "owner=platform")
@@ -134,7 +137,7 @@ func (s site) showsOwnersAndPaths() {
 	p.until(`!$("main").innerText.includes("because of")`) // the commit after the rename is no cascade
 }
 
-// followsCorrections changes the contents of a version while the page shows them.
+// followsCorrections checks that open views are updated when the contents of a version are recorded or replaced.
 func (s site) followsCorrections() {
 	s.tesd("bump", "minor", "cli", "--ref", "a1", s.contentsFlag("charts@1.0.0"))
 	p := s.open("compare?from=cli@1.0.0&to=cli@1.1.0", nil)
@@ -150,7 +153,8 @@ func (s site) followsCorrections() {
 	p.wantPart("main", "For the contents, see Platform 1.0.0.")
 }
 
-// followsRenames renames an entity twice, deletes it, and lets another entity continue it.
+// followsRenames checks that a former id still finds an entity after two renames, and that an entity which names a deleted one as
+// its former id inherits that history.
 func (s site) followsRenames() {
 	s.tesd("create", "auth", "1.0.0")
 	s.tesd("rename", "auth", "identity")
@@ -170,7 +174,8 @@ func (s site) followsRenames() {
 	p.want(".kind", "Apply", "Creation", "Deletion", "Rename", "Rename", "Creation")
 }
 
-// searchesForOneVersion looks for versions that are also the start of other versions.
+// searchesForOneVersion checks that the products which contain v1.4 or 1.4.0 do not include those with 1.4.1 or 1.4.0.27, even
+// after the components are deleted. Only the first bump of cli, to 1.1.0, contains the former two.
 func (s site) searchesForOneVersion() {
 	s.apply(client.Entity{ID: "short", CurrentVersion: "v1.4"}, client.Entity{ID: "driver", Scheme: "numeric", CurrentVersion: "1.4.0"})
 	s.tesd("bump", "patch", "short")
@@ -190,8 +195,8 @@ func (s site) searchesForOneVersion() {
 	search()
 }
 
-// admitsIncompleteAnswers lets a proxy shrink the pages of a search and mark a comparison as truncated, because a node reaches
-// its own limits only with thousands of versions.
+// admitsIncompleteAnswers checks that the page says when a search or a comparison is incomplete. A proxy shrinks the pages of the
+// search and marks the comparison as truncated, because a node reaches its own limits only with thousands of versions.
 func (s site) admitsIncompleteAnswers() {
 	for _, ref := range []string{"a1", "a2", "a3"} {
 		s.tesd("bump", "minor", "cli", "--ref", ref, s.contentsFlag("charts@1.0.0"))
@@ -229,7 +234,8 @@ func (s site) serveTruncatedComparison(w http.ResponseWriter, r *http.Request) {
 	json.NewEncoder(w).Encode(resp)
 }
 
-// editsLabels adds labels, finds the entity by one of them, and removes them all.
+// editsLabels checks that labels can be added, searched for and removed. A duplicate or uppercase key is refused, and only a web
+// address becomes a link.
 func (s site) editsLabels() {
 	p := s.open("edit?entity=cli", nil)
 	for _, label := range [][2]string{{"owner", "accounts"}, {"docs", "https://docs.example/cli"}, {"owner", "javascript:alert(1)"}} {

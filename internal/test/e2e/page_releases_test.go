@@ -53,7 +53,9 @@ func (p publisher) publish(id, version string, details client.Details) {
 	p.must(p.api.Describe(ctx, client.DescribeRequest{Versions: []client.DescribedVersion{{EntityID: id, Version: version, Details: details}}}))
 }
 
-// TestPageOfAllRepositories follows releases of two repositories from the start page.
+// TestPageOfAllRepositories checks that the start page shows the releases of all registries, and leads to their notes, failures
+// and dependents. The package shop in the registry apps requires ui ^1.0.0 from the registry libs, so it is behind once ui has
+// 2.0.0. Each t.Log states what the next part checks.
 func TestPageOfAllRepositories(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -149,7 +151,7 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.want(".upstream li", "ui 2.0.0 in libs ^1.0.0 behind", "icons ^1.0.0")
 	p.eval(`location.hash = "#/bump?registry=apps&entity=shop"`)
 	p.wantPart(".hint", "Belongs to git.example/apps.")
-	p.want("tes-preview button")
+	p.wantNone("tes-preview button")
 
 	t.Log("the history shows the notes and the tagged commit instead of the reason and the ref")
 	reserved, err := libs.api.Reserve(t.Context(), client.BumpRequest{EntityID: "ui", Scope: client.Minor, Ref: "aaaa", Reason: "**raw**"})
@@ -248,6 +250,7 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.want(".title .tag", "abandoned")
 
 	t.Log("the page does not call a release harmless if it has uploads, or if it may be a hotfix")
+	const afterUpload, beforeUpload = true, false
 	failPatch := func(uploaded bool) uint64 {
 		owners, err := libs.api.Owners(t.Context())
 		libs.must(owners, err)
@@ -262,9 +265,9 @@ func TestPageOfAllRepositories(t *testing.T) {
 		p.eval(`location.hash = "#/release?registry=libs&reservation=%d"`, run.Reserved.Reservation)
 		return run.Reserved.Reservation
 	}
-	libs.must(libs.api.Abandon(t.Context(), failPatch(true), client.AbandonRequest{Reuse: true}))
+	libs.must(libs.api.Abandon(t.Context(), failPatch(afterUpload), client.AbandonRequest{Reuse: true}))
 	p.wantPart(".happened", "Its uploaded versions stay allocated.")
-	failPatch(false)
+	failPatch(beforeUpload)
 	libs.must(libs.api.Bump(t.Context(), client.BumpRequest{EntityID: "e", Scope: client.Major}))
 	p.wantPart(".next", "unless this is a hotfix")
 
@@ -283,7 +286,7 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.press(kb.Escape)
 	p.click("nav", "Graph")
 	p.want(".vertex .name", "shop")
-	p.want(".bad, #trouble p")
+	p.wantNone(".bad, #trouble p")
 	p.until(`!document.body.innerHTML.includes("libs")`)
 
 	t.Log("another token sees nothing of what the first one has read")

@@ -24,6 +24,7 @@ func TestPage(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	c := newCluster(t)
+	// The only entity, Hot, has 1.0.0 at revision 1. The form previews a patch.
 	first := newTab(t, browser, c.Nodes[0].URL+"/#/bump?entity="+hot)
 	second := newTab(t, browser, c.Nodes[1].URL+"/#/registry?hidden=true")
 	first.want("td.new", "1.0.1")
@@ -127,7 +128,9 @@ func TestPageKeepsAnEarlyClick(t *testing.T) {
 	p.want("main h2", "Cluster")
 }
 
-// TestPageViews runs each scenario in a registry of its own, behind a proxy that serves the page under a path.
+// TestPageViews checks the page's views, each scenario in a registry that is named after it, behind a proxy that serves the page
+// under /tesd/. Revision 1 creates four entities at 1.0.0: the independent cli ("Command Line"), and platform with its child
+// @harbor/ui and its grandchild charts, which move with their parents.
 func TestPageViews(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -248,6 +251,8 @@ func (s site) wantVersion(id, want string) {
 
 func isPageWrite(r *http.Request) bool { return r.Header.Get("Idempotency-Key") != "" }
 
+// sendsOnlyWhatItPreviewed checks that a bump is applied only as its preview shows it. Editing the form withdraws the button at
+// once. If somebody else changes the result, the bump is refused and previewed again, but an unrelated bump does not matter.
 func (s site) sendsOnlyWhatItPreviewed() {
 	var writes atomic.Int32
 	p := s.open("bump?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
@@ -284,6 +289,8 @@ func (s site) sendsOnlyWhatItPreviewed() {
 	p.until(`document.activeElement.closest("tes-preview")`)
 }
 
+// retriesWithoutBumpingTwice checks that a second click after a lost response gets the result of the first, so cli moves only from
+// 1.0.0 to 1.0.1. The proxy passes the first write on, but answers with 502.
 func (s site) retriesWithoutBumpingTwice() {
 	var repaired atomic.Bool
 	p := s.open("bump?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
@@ -301,7 +308,9 @@ func (s site) retriesWithoutBumpingTwice() {
 	s.wantVersion("cli", "1.0.1")
 }
 
-// backsOff checks only lower bounds of pauses, which a slow machine cannot violate.
+// backsOff checks that the page retries failed requests after growing pauses, and then recovers. The history fails until its
+// entity exists, and the proxy refuses the first two requests for events and for reservations. The test checks only lower bounds
+// of pauses, which a slow machine cannot violate.
 func (s site) backsOff() {
 	var mu sync.Mutex
 	requests := map[string][]time.Time{}
@@ -338,6 +347,8 @@ func (s site) backsOff() {
 	}
 }
 
+// staysBehindTheProxy checks that all requests of the page, and the commands that it offers to copy, use the proxy's path /tesd.
+// The scenario's registry is called proxy.
 func (s site) staysBehindTheProxy() {
 	p := s.open("bump?entity=cli", nil)
 	p.want("td.new", "1.0.1")
@@ -355,6 +366,8 @@ func (s site) staysBehindTheProxy() {
 	p.until(`performance.getEntriesByType("resource").some((r) => r.name.includes("/registries/a%%2Fversion%%2Fregistry%%23/version/"))`)
 }
 
+// isolatesText checks that names and reasons cannot reorder the text around them. Right-to-left text stays in its place, and each
+// view shows bidirectional control characters as their code points.
 func (s site) isolatesText() {
 	s.apply(client.Entity{ID: "odd", DisplayName: "name\u2069\u202e"}, client.Entity{ID: "hebrew", DisplayName: "שלום"})
 	s.tesd("bump", "patch", "odd", "--reason", "<b>fix\u202e", "--ref", "abc123")
@@ -372,6 +385,8 @@ func (s site) isolatesText() {
 	}
 }
 
+// keepsScrollAndFocus checks that Back restores the scroll position and the focus in a long list, and that long ids fit a phone.
+// The list has the four initial entities, 90 more, and a hidden one.
 func (s site) keepsScrollAndFocus() {
 	const prefix = "example.com/telemetry/exporters/protocol/transport-"
 	var entities []client.Entity
@@ -399,6 +414,8 @@ func (s site) keepsScrollAndFocus() {
 	}
 }
 
+// showsEachReleaseOnce checks that the page can commit and abandon reservations, and that the history then has one entry for each
+// release. The reservation of platform has three versions, because its child and grandchild move with it.
 func (s site) showsEachReleaseOnce() {
 	s.tesd("reserve", "minor", "platform", "--reason", "dark mode", "--ref", "abc123")
 	s.tesd("reserve", "patch", "cli")
@@ -420,6 +437,8 @@ func (s site) showsEachReleaseOnce() {
 	p.checkAccessibility()
 }
 
+// followsSchemes checks that the bump form offers the scopes and versions of each entity's scheme, and that the views explain
+// groups, recorded versions and hotfixes.
 func (s site) followsSchemes() {
 	s.apply(client.Entity{ID: "build", Scheme: "counter", CurrentVersion: "41"}, client.Entity{ID: "py", Scheme: "pep440"},
 		client.Entity{ID: "core", Group: new("sdk")}, client.Entity{ID: "plugin", Group: new("sdk")})
@@ -462,6 +481,9 @@ func (s site) followsSchemes() {
 	p.want("tr[id] .links", "Snapshot", "Compare Snapshot", "Snapshot") // 1.0.0 is older than the versions below it
 }
 
+// answersQuestionsAboutThePast checks that links lead from a version to its commit, its transaction, a snapshot of the registry
+// and a comparison, and that the history can be limited to a period. All entities start at 1.0.0, and a bump of platform or
+// @harbor/ui also moves the entities below it.
 func (s site) answersQuestionsAboutThePast() {
 	s.tesd("release", "minor", "platform", "--reason", "dark mode", "--ref", "abc123", "--", "true")
 	s.tesd("bump", "major", "cli", "--reason", "new flags")
@@ -482,7 +504,7 @@ func (s site) answersQuestionsAboutThePast() {
 	p.want("tbody tr", "@harbor/ui 1.1.0 1.1.1", "charts 1.1.0 1.1.1", "Command Line cli 1.0.0 2.0.0", "Platform platform 1.1.0 same")
 	p.fill("#point", "cli@9.9.9")
 	p.wantPart("main .bad", "9.9.9")
-	p.want("tbody tr")
+	p.wantNone("tbody tr")
 	back()
 	p.click("main", "1.1.0")
 	p.click("tes-version", "revision 3")
@@ -514,6 +536,8 @@ func (s site) answersQuestionsAboutThePast() {
 	p.want(".kind", "Bump", "Bump", "Release", "Apply")
 }
 
+// pages checks that long lists continue under "Older", and that a release appears once even if its reservation is on another page.
+// Revision 2 is the reservation, 3 to 207 are bumps, and 208 is the commit. A page has 100 revisions, or 200 versions.
 func (s site) pages() {
 	s.tesd("reserve", "minor", "platform", "--reason", "slow")
 	for range 205 {
@@ -533,6 +557,7 @@ func (s site) pages() {
 	p.want("td.version", "1.0.3")
 }
 
+// showsAFreeze checks that a frozen registry has a banner with the reason, as plain text.
 func (s site) showsAFreeze() {
 	s.must(s.api.Freeze(s.t.Context(), client.FreezeRequest{Reason: "until <Monday>"}))
 	p := s.open("registry", nil)
@@ -540,6 +565,9 @@ func (s site) showsAFreeze() {
 	p.checkAccessibility()
 }
 
+// reverts checks that a revert is refused if one of its entities has moved on, unless the user skips that entity, and that
+// reverting a hotfix leaves the current version alone. The three bumps are the revisions 2 to 4. The first also takes @harbor/ui
+// and charts to 1.1.0.
 func (s site) reverts() {
 	s.tesd("bump", "minor", "platform")
 	s.tesd("bump", "patch", "charts")
@@ -563,6 +591,8 @@ func (s site) reverts() {
 	s.wantVersion("charts", "1.1.1")
 }
 
+// offersOnlyWhatTheTokenAllows checks that the page has buttons only for what the user may do. Anonymous users may read, and the
+// token may also bump @harbor/*. Reservation 3 is that of cli, 4 that of @harbor/ui, and 6 that of icons.
 func (s site) offersOnlyWhatTheTokenAllows() {
 	s.tesd("bump", "patch", "cli")
 	s.tesd("reserve", "patch", "cli")

@@ -58,7 +58,8 @@ func (s site) foldsBuildNumbers() {
 	p.want(".builds .name", "build")
 }
 
-// drawsALargeGraph previews a bump with the keyboard, and expands a graph that is too large to draw at once.
+// drawsALargeGraph checks that the graph previews a bump through the keyboard without making it, and shows names as plain text. A
+// graph that is too large starts with a part, and expands on a click.
 func (s site) drawsALargeGraph() {
 	const hostile = `<img src=x onerror=alert(1)>`
 	s.apply(client.Entity{ID: "__proto__", DisplayName: hostile, Group: new("sdk"), DependsOn: []client.Dependency{{ID: "charts"}}},
@@ -92,6 +93,7 @@ func (s site) drawsALargeGraph() {
 	}
 	s.apply(children...)
 	s.visit(p, "graph")
+	// The graph starts with cli and 12 of its 70 children, and a click adds 12 more.
 	p.wantPart(".bar", "13 of 76 entities.")
 	p.want(".badge text", "+58")
 	p.clickVertex("Command Line")
@@ -103,7 +105,8 @@ func (s site) drawsALargeGraph() {
 	p.want(".vertex .name", "Platform", "@harbor/ui", "charts")
 }
 
-// claimsNothingWhileLoading holds back the second page of the entities, which has the children of the first.
+// claimsNothingWhileLoading checks that views say "Loading…" instead of showing an incomplete answer. The proxy holds back the
+// second page of the entities, which has the children of the first.
 func (s site) claimsNothingWhileLoading() {
 	entities := []client.Entity{{ID: "a-root"}, {ID: "z-child", ParentVersionID: "a-root"}, {ID: "z-build", Scheme: "counter", CurrentVersion: "4106"}}
 	for i := range 60 {
@@ -123,7 +126,7 @@ func (s site) claimsNothingWhileLoading() {
 	s.visit(p, "graph")
 	p.want("main .empty", "Loading…")
 	s.visit(p, "entity?entity=z-build")
-	p.want("main :is(.empty, .line)")
+	p.wantNone("main :is(.empty, .line)")
 	release()
 	p.want("td.version, .line", "4106")
 
@@ -139,7 +142,8 @@ func (s site) claimsNothingWhileLoading() {
 	p.want(".vertex .name", "a-root", "z-child")
 }
 
-// admitsWhatAnOlderNodeCannotDo lets the node refuse the route and the parameters that its previous release lacks.
+// admitsWhatAnOlderNodeCannotDo checks that the page still lists releases and searches its own registry on an older node, and says
+// what is missing. The proxy makes the node refuse the route and the parameters that an older release lacks.
 func (s site) admitsWhatAnOlderNodeCannotDo() {
 	s.tesd("bump", "patch", "cli")
 	p := s.open("releases", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
@@ -192,7 +196,7 @@ func TestPageInTwentyTabs(t *testing.T) {
 	}
 	p.click("nav", "History")
 	p.wantPart(".history", "2.0.0")
-	p.want("#trouble p")
+	p.wantNone("#trouble p")
 
 	t.Log("the tabs of the registry that was used last get pushes, and need no polling")
 	p.eval(`tabs[2].dispatchEvent(new Event("focus"))`)

@@ -39,7 +39,7 @@ func TestPromise(t *testing.T) {
 	jobs := *promiseJobs
 	p := &promise{t: t, binary: cmp.Or(*promiseBinary, binary), uploads: make(map[string]string)}
 	p.cluster = e2e.New(t, p.binary)
-	seed(t, p.cluster)
+	createHotEntity(t, p.cluster)
 	index := httptest.NewServer(p)
 	defer index.Close()
 	p.env = []string{"TMPDIR=" + t.TempDir(), "INDEX=/dev/tcp/" + strings.Replace(index.Listener.Addr().String(), ":", "/", 1)}

@@ -33,8 +33,10 @@ const (
 	concurrentProjects = 4
 )
 
-// TestPublishUnderFaults has real publish processes release git repositories to a stand-in package index while leaders are
-// killed. It checks what docs/releasing/failures.md promises. A fifth of the projects publish without --push.
+// TestPublishUnderFaults checks what docs/releasing/failures.md promises while real publish processes are killed, paused or made
+// to fail, and leaders are killed. No version may be uploaded with two contents, and one ordinary job on each branch must then
+// finish everything. With --push, the ledger, the stand-in package index, the tags and the changelogs must agree in the end. About
+// a fifth of the projects publish without --push.
 func TestPublishUnderFaults(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -76,6 +78,7 @@ func TestPublishUnderFaults(t *testing.T) {
 			return
 		case <-progress:
 		}
+		// The first leader is killed after six jobs, so that even a short run has an election.
 		if due := int(s.pushing.Load()+jobsPerLeader-6) / jobsPerLeader; kills < due {
 			s.cluster.Ready()
 			leader := s.cluster.Leader()
@@ -90,12 +93,12 @@ func TestPublishUnderFaults(t *testing.T) {
 // A project is a repository with three packages, a main and a hotfix branch, its own registry and its own package index.
 type project struct {
 	*stage
-	name, dir string
-	push      bool
-	odd       bool // it uses changesets instead of commits
-	rng       *rand.Rand
-	notes     []note
-	clones    atomic.Int64
+	name, dir      string
+	push           bool
+	usesChangesets bool // instead of commits
+	rng            *rand.Rand
+	notes          []note
+	clones         atomic.Int64
 
 	mu        sync.Mutex
 	trees     map[string]string        // of the index, by PACKAGE@VERSION
@@ -113,7 +116,7 @@ func packages() map[string]string {
 
 func newProject(s *stage, i int, push bool) *project {
 	p := &project{
-		stage: s, name: fmt.Sprint("project-", i), dir: s.t.TempDir(), push: push, odd: i%2 == 1,
+		stage: s, name: fmt.Sprint("project-", i), dir: s.t.TempDir(), push: push, usesChangesets: i%2 == 1,
 		rng: rand.New(rand.NewPCG(*publishSeed, uint64(i))), trees: make(map[string]string), latest: make(map[string]string),
 		uploaders: make(map[string][]*publishJob),
 	}
@@ -127,7 +130,7 @@ func newProject(s *stage, i int, push bool) *project {
 	}
 	p.write("dev/prepare.sh", prepare)
 	p.write("dev/tesd.yaml", "prepare: bash -e prepare.sh\n")
-	if p.odd {
+	if p.usesChangesets {
 		p.write("dev/.changeset/config.json", "{}")
 	}
 	for name, dependencies := range packages() {
@@ -160,7 +163,7 @@ func (p *project) change(branch, pkg, scope string) {
 	n := note{fmt.Sprintf("note%03d", len(p.notes)), branch, pkg}
 	p.notes = append(p.notes, n)
 	script := fmt.Sprintf("git fetch -q origin && git checkout -q -B %s origin/%[1]s && touch p/%s/%s", branch, pkg, n.text)
-	if p.odd {
+	if p.usesChangesets {
 		script += fmt.Sprintf(` && printf -- '---\n"%s": %s\n---\n\n%s\n' > .changeset/%[3]s.md`, pkg, scope, n.text)
 	}
 	title := map[string]string{"patch": "fix", "minor": "feat", "major": "feat!"}[scope] + ": " + n.text

@@ -36,6 +36,7 @@ func TestReleasesWhileLeadersDie(t *testing.T) {
 	)
 	ended := make(chan struct{})
 
+	const failing, succeeding = true, false
 	// release runs one job, and notes the version that it publishes.
 	release := func(cl *client.Client, entity, job string, fails bool) error {
 		_, err := cl.Release(t.Context(), client.BumpRequest{Scope: client.Minor, EntityID: entity}, client.ReleaseOptions{Key: job},
@@ -66,11 +67,11 @@ func TestReleasesWhileLeadersDie(t *testing.T) {
 				}
 				entity, job := fmt.Sprintf("component:r%d", (i+n)%entities), fmt.Sprintf("job-%d/%d", i, n)
 				if n%3 == 0 {
-					if err := release(cl, entity, job, true); !errors.Is(err, errPublishing) {
+					if err := release(cl, entity, job, failing); !errors.Is(err, errPublishing) {
 						t.Errorf("%s failed with %v", job, err)
 					}
 				}
-				if err := release(cl, entity, job, false); err != nil {
+				if err := release(cl, entity, job, succeeding); err != nil {
 					t.Errorf("%s: %v", job, err)
 				}
 			}
@@ -107,11 +108,12 @@ func TestReleaseAcrossRestore(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := newCluster(t)
+	// Each job is a "tesd release patch" that waits for its step below. They reserve 1.0.1, 1.0.2 and 1.0.3.
 	kept := startRelease(t, c, binary, "kept", nil)
 	file := filepath.Join(t.TempDir(), "tesd.backup")
 	run(t, c, "backup", file)
 	succeeds, fails := startRelease(t, c, binary, "succeeds", nil), startRelease(t, c, binary, "fails", nil, "--reuse")
-	restore(t, c, c.Nodes[0], file)
+	wipeAndRestore(t, c, c.Nodes[0], file)
 	run(t, c, "reserve", "major", hot)
 	run(t, c, "reserve", "major", hot)
 
@@ -121,8 +123,8 @@ func TestReleaseAcrossRestore(t *testing.T) {
 		code       int
 	}{
 		{kept, "exit 0", "is at 1.0.1", 0},
-		{succeeds, "exit 0", "tesd record global:hot 1.0.2", 3},
-		{fails, `"$BINARY" stamp --check || "$BINARY" commit "$TESD_RESERVATION"; exit`, "1.0.3 has lost its reservation", 3},
+		{succeeds, "exit 0", "tesd record global:hot 1.0.2", exitNotFound},
+		{fails, `"$BINARY" stamp --check || "$BINARY" commit "$TESD_RESERVATION"; exit`, "1.0.3 has lost its reservation", exitNotFound},
 	} {
 		job.run.do(job.step)
 		if code, output := job.run.wait(); code != job.code || !strings.Contains(output, job.want) {

@@ -1,7 +1,6 @@
 package e2e_test
 
 import (
-	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -92,18 +91,17 @@ func (r runbook) run(heading string, i int, on *e2e.Node) {
 	}
 }
 
-// bump waits for the running nodes and expects the next version to be 1.0.patch.
-func (r runbook) bump(patch int) {
+// bumpTo waits for the running nodes, bumps a patch, and expects the given version.
+func (r runbook) bumpTo(version string) {
 	r.t.Helper()
 	r.c.Ready()
-	if got, want := run(r.t, r.c, "bump", "patch", hot, "-o", "version"), fmt.Sprintf("1.0.%d\n", patch); got != want {
+	if got, want := run(r.t, r.c, "bump", "patch", hot, "-o", "version"), version+"\n"; got != want {
 		r.t.Fatalf("got version %q, want %q", got, want)
 	}
 }
 
-// TestRunbookSingleNode checks that the manual's commands start a single node, restart it, and grow it to three,
-// without losing a bump. r.run runs the code block with the given index under a heading, and r.bump(n) makes the nth
-// bump and checks its version.
+// TestRunbookSingleNode checks that the manual's commands start a single node, restart it, and grow it to three, without losing a
+// bump. r.run runs the code block with the given index under a heading.
 func TestRunbookSingleNode(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -113,14 +111,14 @@ func TestRunbookSingleNode(t *testing.T) {
 	n1.Env = addresses
 	r.run("One node", 0, n1)
 	c.Ready()
-	seed(t, c)
-	r.bump(1)
+	createHotEntity(t, c)
+	r.bumpTo("1.0.1")
 
 	// Restart the node.
 	c.Kill(n1)
 	n1.Env = nil // the directory remembers them
 	r.run("One node", 2, n1)
-	r.bump(2)
+	r.bumpTo("1.0.2")
 
 	for _, id := range []string{"n2", "n3"} { // the first row of "Change members"
 		n := c.Add(id)
@@ -128,7 +126,7 @@ func TestRunbookSingleNode(t *testing.T) {
 		run(t, c, "node", "add", id+"="+n.Raft)
 		waitForVoter(t, c, n)
 	}
-	r.bump(3)
+	r.bumpTo("1.0.3")
 
 	// Even --init starts no second cluster while the first one is running.
 	c.Kill(n1)
@@ -137,8 +135,8 @@ func TestRunbookSingleNode(t *testing.T) {
 	}
 	n1.Env = addresses
 	r.run("One node", 0, n1)
-	join(t, c, n1)
-	r.bump(4)
+	joinAsStatusAdvises(t, c, n1)
+	r.bumpTo("1.0.4")
 }
 
 // TestRunbookThreeNodes checks that the manual's commands for three nodes on one machine form a cluster that can bump a
@@ -164,23 +162,24 @@ func TestRunbookThreeNodes(t *testing.T) {
 	}
 	c.Ready()
 	_, afterLoop, _ := strings.Cut(block, "\ndone\n")
+	// The block from "One node" creates app, and bumps it to 1.0.1.
 	r.shell(afterLoop + r.block("One node", 1))
 	r.shell(`test "$(tesd get app -o version)" = 1.0.1`)
 }
 
-// TestRunbookRecovery checks that the manual's commands for alerts, a lost disk and a lost majority work. r.run runs
-// the code block with the given index under a heading, and r.bump(n) makes the nth bump and checks its version.
+// TestRunbookRecovery checks that the manual's commands for alerts, a lost disk and a lost majority work. r.run runs the code
+// block with the given index under a heading.
 func TestRunbookRecovery(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	r, n1, n2, n3 := runbook{t, c, c.Dir()}, c.Nodes[0], c.Nodes[1], c.Nodes[2]
-	r.bump(1)
+	r.bumpTo("1.0.1")
 	run(t, c, "cert", "ca", "--dir", r.dir)
 	for _, alert := range []string{"TesdNodeNotReady", "TesdSlowWrites", "TesdOldReservation", "TesdOldBackup", "TesdCertificateExpires"} {
 		r.run(alert, 0, n1)
 	}
 	r.run("Replace a lost disk", 0, n2)
-	r.bump(2)
+	r.bumpTo("1.0.2")
 
 	c.Kill(n1, n3)
 	r.run("When the majority is gone", 0, n2)

@@ -16,8 +16,9 @@ import (
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
-// TestSignals changes the log level of a node, and ends it while a request is in flight. The first SIGTERM makes it
-// wait for the request, and the second ends it at once.
+// TestSignals checks that SIGUSR1 changes a node's log level, and SIGUSR2 takes it back to info. With a request in flight, the
+// first SIGTERM makes the node wait for it, and the second ends the node at once. It also checks the node's timer slack, and that
+// Ctrl-C ends a shell loop around "tesd watch".
 func TestSignals(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -38,6 +39,7 @@ func TestSignals(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+	// The request stays in flight, because it sends only one of its 40 bytes.
 	fmt.Fprintf(conn, "POST /version/bump HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: 40\r\n\r\n{", n.HTTP)
 	if _, err := c.Client(n).Ready(t.Context()); err != nil { // by now the node has the request
 		t.Fatal(err)

@@ -26,7 +26,7 @@ func TestSwitchToTLS(t *testing.T) {
 	if err != nil || !c.Trusted.AppendCertsFromPEM(authority) {
 		t.Fatalf("reading the authority: %v", err)
 	}
-	l := startLoad(t, c, 0)
+	l := startLoad(t, c, noClients)
 	var both []string // the clients know each node with and without TLS
 	for _, n := range c.Nodes {
 		run(t, c, "cert", "node", n.ID, "--dir", dir, "--host", "127.0.0.1")
@@ -65,7 +65,7 @@ func TestSwitchToTLS(t *testing.T) {
 	for _, n := range c.Nodes {
 		restart(n, "https://", "--raft-tls-required")
 	}
-	l.check()
+	l.stopAndCheckHistory()
 	if l.unknown > 0 {
 		t.Errorf("%d bumps have an unknown outcome", l.unknown)
 	}
@@ -77,13 +77,13 @@ func TestSwitchToTLS(t *testing.T) {
 		t.Errorf("a plain request gets %v, %v", resp, err)
 	}
 	checkMonitoring(t, c)
-	renew(t, c, dir)
-	followWithToken(t, c, filepath.Join(dir, "ca.crt"))
+	checkCertificateRenewal(t, c, dir)
+	checkBackupHasNoSecrets(t, c, filepath.Join(dir, "ca.crt"))
 }
 
-// followWithToken runs a continuous backup that needs TLS and a token. Its directory must not contain the secret of any token, whether
-// that was created before the base or after it.
-func followWithToken(t *testing.T, c *e2e.Cluster, caFile string) {
+// checkBackupHasNoSecrets runs a continuous backup that needs TLS and a token. Its directory must not contain the secret of any
+// token, whether that was created before the base or after it.
+func checkBackupHasNoSecrets(t *testing.T, c *e2e.Cluster, caFile string) {
 	t.Helper()
 	dir, tokens := t.TempDir(), t.TempDir()
 	var secrets []string
@@ -134,9 +134,9 @@ func readGenerations(t *testing.T, dir string) string {
 	return string(content)
 }
 
-// renew replaces the certificate of a running node: first with a broken file, which the node refuses, and then with a
+// checkCertificateRenewal replaces the certificate of a running node: first with a broken file, which the node refuses, and then with a
 // new certificate.
-func renew(t *testing.T, c *e2e.Cluster, dir string) {
+func checkCertificateRenewal(t *testing.T, c *e2e.Cluster, dir string) {
 	t.Helper()
 	n, file := c.Nodes[0], filepath.Join(dir, "n1.crt")
 	shown := func() string {

@@ -53,7 +53,9 @@ func TestMain(m *testing.M) {
 	testenv.Run(m)
 }
 
-// TestHistories checks that the release tool violates none of this package's properties in random, seeded histories.
+// TestHistories checks that releases stay correct in random, seeded histories of commits, jobs and faults. For example, "tesd
+// plan" predicts "tesd publish", and no version gets two contents. A failure names one of the properties that doc.go lists, and
+// prints a script that reproduces it.
 func TestHistories(t *testing.T) {
 	begin(t)
 	for i := range *count {
@@ -87,11 +89,11 @@ func TestHistories(t *testing.T) {
 
 // play plays a history until it breaks a property. It returns the violation, if any, and the teams that show it.
 func play(t *testing.T, h history) (*violation, []*team) {
-	first := newTeam(newWorld(t, *binary), h.repository, false)
+	first := newTeam(newWorld(t, *binary), h.repository, asWritten)
 	if found := first.play(h.events); found != nil || h.hasFaults() {
 		return found, []*team{first}
 	}
-	twin := newTeam(newWorld(t, *binary), h.repository, true)
+	twin := newTeam(newWorld(t, *binary), h.repository, asTwin)
 	if found := twin.play(h.events); found != nil {
 		return found, []*team{twin}
 	}
@@ -125,7 +127,8 @@ func report(t *testing.T, found *violation, teams []*team) {
 	}
 }
 
-// TestScript checks that the script of a history does the same again. With a flag, it runs a given script instead.
+// TestScript checks that the shell script that is printed for a history reproduces its uploads and its pages on the forge. With
+// -histories.script, it runs the given script instead.
 func TestScript(t *testing.T) {
 	begin(t)
 	again := newWorld(t, *binary)
@@ -135,7 +138,7 @@ func TestScript(t *testing.T) {
 	}
 	testenv.SkipUnlessLong(t)
 
-	first := newTeam(newWorld(t, *binary), repository{forge: true}, false)
+	first := newTeam(newWorld(t, *binary), repository{forge: true}, asWritten)
 	events := []event{
 		change{core, "major"},
 		release{bySquashedPullRequest, conditions{fault: uploadFails, victim: ui}},
@@ -145,6 +148,7 @@ func TestScript(t *testing.T) {
 		report(t, found, []*team{first})
 	}
 	output := again.shell(first.script("A test."))
+	// Both start at 1.0.0. ui requires core ^1.0.0, so the major change of core gives it a patch.
 	want := []string{"core@2.0.0", "ui@1.0.1"}
 	var got []string
 	for _, u := range again.index() {

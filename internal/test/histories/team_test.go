@@ -59,6 +59,9 @@ type job struct {
 	candidatesLeft    []string // the manifests of its branch that name a candidate when it ends
 }
 
+// A twin plays the same history, but swaps the jobs that use the cluster with those that run offline.
+const asWritten, asTwin = false, true
+
 func newTeam(w *world, r repository, isTwin bool) *team {
 	t := &team{world: w, repository: r, isTwin: isTwin}
 	t.do("write package.json %s", `'{"private": true, "workspaces": ["p/*"]}'`)

@@ -167,8 +167,8 @@ func TestDelay(t *testing.T) {
 		send(t, a, "slow")
 		n.Delay("a", "b", nil)
 		send(t, a, "fast")
-		receive(t, b, "slowfast") // a message never overtakes another of its connection
-		took(t, start, 65*time.Millisecond)
+		receive(t, b, "slowfast")           // a message never overtakes another of its connection
+		took(t, start, 65*time.Millisecond) // 35 for the dial, and 30 for the slow message
 	})
 }
 

@@ -16,6 +16,12 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
+// Whether only the chosen operation of a disk fails, or all later ones of its kind too.
+const once, fromThenOn = false, true
+
+// Whether a write is followed by a sync of its file.
+const synced, unsynced = true, false
+
 // disk is a disk that ends with the test.
 type disk struct {
 	*powerloss.Disk
@@ -61,23 +67,23 @@ func (d *disk) write(name string, content []byte, sync bool) {
 	d.must(errors.Join(err, f.Close()))
 }
 
-// sync makes the names in a directory durable.
-func (d *disk) sync(dir string) {
+// syncDir makes the names in a directory durable.
+func (d *disk) syncDir(dir string) {
 	d.t.Helper()
 	f, err := os.Open(d.path(dir))
 	d.must(err)
 	d.must(errors.Join(f.Sync(), f.Close()))
 }
 
-func (d *disk) lose(rng *rand.Rand) powerloss.Loss {
+func (d *disk) losePower(rng *rand.Rand) powerloss.Loss {
 	d.t.Helper()
 	loss, err := d.Lose(rng)
 	d.must(err)
 	return loss
 }
 
-// holds fails the test unless a file has this content; nil if the file must not exist.
-func (d *disk) holds(name string, want []byte) {
+// wantContent fails the test unless a file has this content; nil if the file must not exist.
+func (d *disk) wantContent(name string, want []byte) {
 	d.t.Helper()
 	got, err := os.ReadFile(d.path(name))
 	if want == nil && errors.Is(err, fs.ErrNotExist) {
@@ -93,52 +99,54 @@ func (d *disk) holds(name string, want []byte) {
 func TestUnsyncedContentIsLost(t *testing.T) {
 	d := newDisk(t)
 	old, young := bytes.Repeat([]byte("old"), 5000), bytes.Repeat([]byte("new"), 6000)
-	d.write("file", old, true)
-	d.sync(".")
-	if loss := d.lose(nil); loss.Any() {
+	d.write("file", old, synced)
+	d.syncDir(".")
+	if loss := d.losePower(nil); loss.Any() {
 		t.Errorf("all was synced: %v", loss)
 	}
 
 	// Overwrite the file without a sync.
-	d.write("file", young, false)
-	d.holds("file", young)
+	d.write("file", young, unsynced)
+	d.wantContent("file", young)
 
 	// The loss counts each sector of 512 bytes, and the file's new size.
-	if loss := d.lose(nil); loss.Lost != (len(young)+511)/512+1 {
+	if loss := d.losePower(nil); loss.Lost != (len(young)+511)/512+1 {
 		t.Error(loss)
 	}
-	d.holds("file", old)
+	d.wantContent("file", old)
 }
 
-// TestUnsyncedNamesAreLost syncs files, but not all directories that they are in.
+// TestUnsyncedNamesAreLost checks that a synced file survives a power loss only if each directory on its path was synced after it
+// gained the next name. kept/other was created after the sync of kept, and lost after that of the root.
 func TestUnsyncedNamesAreLost(t *testing.T) {
 	d := newDisk(t)
 	d.must(os.Mkdir(d.path("kept"), 0o700))
-	d.sync(".")
+	d.syncDir(".")
 	d.must(os.Mkdir(d.path("lost"), 0o700))
-	d.write("kept/file", []byte("a"), true)
-	d.sync("kept")
-	d.write("lost/file", []byte("b"), true)
-	d.sync("lost")
-	d.write("kept/other", []byte("c"), true)
-	d.lose(nil)
-	d.holds("kept/file", []byte("a"))
-	d.holds("kept/other", nil)
-	d.holds("lost/file", nil)
+	d.write("kept/file", []byte("a"), synced)
+	d.syncDir("kept")
+	d.write("lost/file", []byte("b"), synced)
+	d.syncDir("lost")
+	d.write("kept/other", []byte("c"), synced)
+	d.losePower(nil)
+	d.wantContent("kept/file", []byte("a"))
+	d.wantContent("kept/other", nil)
+	d.wantContent("lost/file", nil)
 }
 
-// TestRenamesAreAtomic loses renames between two directories at random: the file is always in one of them.
+// TestRenamesAreAtomic checks that a power loss keeps or undoes an unsynced rename as a whole, so the file is in exactly one of
+// the two directories. Both outcomes must occur in 30 random losses.
 func TestRenamesAreAtomic(t *testing.T) {
 	d := newDisk(t)
 	d.must(errors.Join(os.Mkdir(d.path("a"), 0o700), os.Mkdir(d.path("b"), 0o700)))
-	d.write("b/1", []byte("x"), true)
-	d.sync("b")
-	d.sync(".")
+	d.write("b/1", []byte("x"), synced)
+	d.syncDir("b")
+	d.syncDir(".")
 	rng := rand.New(rand.NewPCG(1, 1))
 	in := map[string]int{}
 	for range 30 {
 		d.must(os.Rename(d.path("b/1"), d.path("a/0")))
-		d.lose(rng)
+		d.losePower(rng)
 		a, errA := os.ReadFile(d.path("a/0"))
 		b, errB := os.ReadFile(d.path("b/1"))
 		if string(a)+string(b) != "x" {
@@ -148,27 +156,28 @@ func TestRenamesAreAtomic(t *testing.T) {
 		if errB != nil {
 			d.must(os.Rename(d.path("a/0"), d.path("b/1")))
 		}
-		d.sync("a") // which makes both ends of the rename durable
+		d.syncDir("a") // which makes both ends of the rename durable
 	}
 	if in["x-"] == 0 || in["-x"] == 0 {
 		t.Errorf("the file was always in the same directory: %v", in)
 	}
 }
 
-// TestSectorsAreWhole finds sectors of both contents, and none that is torn.
+// TestSectorsAreWhole checks that a power loss can leave a file with a mix of old and new sectors of 512 bytes, but never splits a
+// sector. The reported loss must match the file.
 func TestSectorsAreWhole(t *testing.T) {
 	d := newDisk(t)
 	const size = 64 << 10
 	rng := rand.New(rand.NewPCG(2, 2))
 	torn := 0
 	for range 10 {
-		d.write("file", bytes.Repeat([]byte{'o'}, size), true)
-		d.sync(".")
+		d.write("file", bytes.Repeat([]byte{'o'}, size), synced)
+		d.syncDir(".")
 		f, err := os.OpenFile(d.path("file"), os.O_WRONLY, 0)
 		d.must(err)
 		_, err = f.Write(bytes.Repeat([]byte{'n'}, size))
 		d.must(errors.Join(err, f.Close()))
-		loss := d.lose(rng)
+		loss := d.losePower(rng)
 		got, err := os.ReadFile(d.path("file"))
 		d.must(err)
 		kept := 0
@@ -191,7 +200,8 @@ func TestSectorsAreWhole(t *testing.T) {
 	}
 }
 
-// TestPowerIsLostAtASync runs a process that is killed in its fourth sync.
+// TestPowerIsLostAtASync checks that Live lets a process finish three syncs, and kills it in the fourth. That is the sync of
+// "new", so the file keeps "old", and "late" is never printed.
 func TestPowerIsLostAtASync(t *testing.T) {
 	d := newDisk(t)
 	cmd := exec.Command("sh", "-c", `cd "$0"; echo old > file; sync file; sync .; echo ready; sync .; echo new > file; sync file; echo late`, d.dir)
@@ -200,10 +210,10 @@ func TestPowerIsLostAtASync(t *testing.T) {
 	if err == nil || !slices.Equal(said, []string{"ready"}) {
 		t.Errorf("it said %q and ended with %v", said, err)
 	}
-	if loss := d.lose(nil); !loss.Any() {
+	if loss := d.losePower(nil); !loss.Any() {
 		t.Error("nothing was lost")
 	}
-	d.holds("file", []byte("old\n"))
+	d.wantContent("file", []byte("old\n"))
 }
 
 // TestNthOperationFails checks that Fail makes the chosen operation fail, and that a failed operation changes nothing.
@@ -220,47 +230,48 @@ func TestNthOperationFails(t *testing.T) {
 	}
 
 	// Only the second write fails.
-	d.Fail(powerloss.Write, 2, syscall.ENOSPC, false)
+	d.Fail(powerloss.Write, 2, syscall.ENOSPC, once)
 	d.must(write("a"))
 	fails(write("b"), syscall.ENOSPC)
 	d.must(write("c"))
 
 	// A lasting failure also affects truncation, and continues until it is turned off.
-	d.Fail(powerloss.Write, 1, syscall.EIO, true)
+	d.Fail(powerloss.Write, 1, syscall.EIO, fromThenOn)
 	fails(write("d"), syscall.EIO)
 	fails(f.Truncate(100), syscall.EIO)
-	d.Fail(powerloss.Write, 0, 0, false)
+	d.Fail(powerloss.Write, 0, 0, once)
 	d.must(write("e"))
 	d.must(f.Close())
 
 	// After a failed rename, the file has its old name and the three successful writes.
-	d.Fail(powerloss.Rename, 1, syscall.EIO, false)
+	d.Fail(powerloss.Rename, 1, syscall.EIO, once)
 	fails(os.Rename(d.path("file"), d.path("other")), syscall.EIO)
-	d.holds("file", []byte("ace"))
+	d.wantContent("file", []byte("ace"))
 }
 
-// TestFailedSyncIsForgotten writes three pages. After a failed sync, only what is written again becomes durable.
+// TestFailedSyncIsForgotten checks that data whose sync has failed stays readable, but becomes durable only if it is written
+// again, as on Linux. The first of three pages is not written again, so it has its old content after a power loss.
 func TestFailedSyncIsForgotten(t *testing.T) {
 	d := newDisk(t)
 	page := func(b byte) []byte { return append(make([]byte, 4095), b) }
-	d.write("file", slices.Concat(page(1), page(2), page(3)), true)
-	d.sync(".")
+	d.write("file", slices.Concat(page(1), page(2), page(3)), synced)
+	d.syncDir(".")
 	f, err := os.OpenFile(d.path("file"), os.O_RDWR, 0)
 	d.must(err)
-	at := func(i int64, b byte) {
+	writePage := func(i int64, b byte) {
 		_, err := f.WriteAt(page(b), i*4096)
 		d.must(err)
 	}
-	at(0, 11)
-	at(1, 12)
-	d.Fail(powerloss.Sync, 1, syscall.EIO, false)
+	writePage(0, 11)
+	writePage(1, 12)
+	d.Fail(powerloss.Sync, 1, syscall.EIO, once)
 	if err := f.Sync(); !errors.Is(err, syscall.EIO) {
 		t.Error(err)
 	}
-	at(1, 12)
-	at(2, 13)
+	writePage(1, 12)
+	writePage(2, 13)
 	d.must(errors.Join(f.Sync(), f.Close()))
-	d.holds("file", slices.Concat(page(11), page(12), page(13)))
-	d.lose(nil)
-	d.holds("file", slices.Concat(page(1), page(12), page(13)))
+	d.wantContent("file", slices.Concat(page(11), page(12), page(13)))
+	d.losePower(nil)
+	d.wantContent("file", slices.Concat(page(1), page(12), page(13)))
 }

@@ -36,28 +36,28 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 	teams := newTeams(t, c, b.level >= isolationLevel)
 	restart := func(n *e2e.Node, binary string) {
 		t.Helper()
-		teams.round()
-		upgradeNode(t, c, n, binary)
-		load.goesOn(c)
+		teams.bumpWithSameKey()
+		restartWith(t, c, n, binary)
+		load.awaitMoreBumps(c)
 	}
 	restart(c.Nodes[0], b.current)
 	checkBackup := followDuringUpgrade(t, c, b)
-	useCommands(t, c)
-	sharesTags(t, c)
+	checkOldCommandLine(t, c)
+	checkETagsWorkOnAllNodes(t, c)
 	checkProducts := storeContentsDuringUpgrade(t, c, b)
 	leader := c.Leader()
 	c.Kill(leader)
-	teams.round()
+	teams.bumpWithSameKey()
 	c.Start(leader)
 	c.Ready()
-	restart(c.Nodes[0], b.old)              // until all nodes are upgraded there is a way back
-	certificates(t, b.current, c.Nodes[1:]) // which the other nodes do without
+	restart(c.Nodes[0], b.old)                  // until all nodes are upgraded there is a way back
+	giveCertificates(t, b.current, c.Nodes[1:]) // which the other nodes do without
 	for _, n := range c.Nodes {
 		restart(n, b.current)
 	}
 	awaitMaxLevel(t, c)
 	if b.level < fsm.MaxLevel {
-		refusesData(t, c, c.Nodes[0], b)
+		checkOldBuildRefusesData(t, c, c.Nodes[0], b)
 	}
 	teams.checkUpgraded() // after which the released command line cannot verify a backup
 	load.stop()
@@ -71,11 +71,11 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 		}
 	}
 	checkLedger(t, c, b, load)
-	keepsPreReleases(t, c)
+	checkCascadeKeepsPreRelease(t, c)
 	checkData()
 	checkOldClientReadsLevel6(t, c, b)
 	checkProducts()
-	c.Status()
+	c.Status() // fails unless all nodes reach the same state
 }
 
 // followDuringUpgrade starts a continuous backup while only the first node is upgraded. The returned function checks that the backup
@@ -100,8 +100,8 @@ func followDuringUpgrade(t *testing.T, c *e2e.Cluster, b *builds) (check func())
 	}
 }
 
-// upgradeNode restarts a node with another binary.
-func upgradeNode(t *testing.T, c *e2e.Cluster, n *e2e.Node, binary string) {
+// restartWith restarts a node with another binary.
+func restartWith(t *testing.T, c *e2e.Cluster, n *e2e.Node, binary string) {
 	t.Helper()
 	if err := c.Stop(n); err != nil {
 		t.Errorf("%s stopped with %v", n.ID, err)
@@ -120,8 +120,8 @@ func awaitMaxLevel(t *testing.T, c *e2e.Cluster) {
 	})
 }
 
-// certificates gives nodes certificates for their next start.
-func certificates(t *testing.T, binary string, nodes []*e2e.Node) {
+// giveCertificates gives nodes certificates for their next start.
+func giveCertificates(t *testing.T, binary string, nodes []*e2e.Node) {
 	t.Helper()
 	dir := t.TempDir()
 	commands := [][]string{{binary, "cert", "ca", "--dir", dir}}
@@ -137,9 +137,9 @@ func certificates(t *testing.T, binary string, nodes []*e2e.Node) {
 	}
 }
 
-// keepsPreReleases bumps the parent of a pre-release. The repeated requests show that bumps from before the
+// checkCascadeKeepsPreRelease bumps the parent of a pre-release. The repeated requests show that bumps from before the
 // upgrade still finish them.
-func keepsPreReleases(t *testing.T, c *e2e.Cluster) {
+func checkCascadeKeepsPreRelease(t *testing.T, c *e2e.Cluster) {
 	t.Helper()
 	const parent = "global:public-api"
 	beta := client.Entity{ID: "docs:beta", Type: "documentation", CurrentVersion: "1.0.0-beta.0", UpdateStrategy: "linked-to-parent", ParentVersionID: parent}
@@ -157,8 +157,8 @@ func keepsPreReleases(t *testing.T, c *e2e.Cluster) {
 	}
 }
 
-// sharesTags reads an entity at each node, and uses the ETag in a write at each.
-func sharesTags(t *testing.T, c *e2e.Cluster) {
+// checkETagsWorkOnAllNodes reads an entity at each node, and uses the ETag in a write at each.
+func checkETagsWorkOnAllNodes(t *testing.T, c *e2e.Cluster) {
 	t.Helper()
 	const path = "/registries/quiet/version"
 	put := `{"id":"x","type":"component","currentVersion":"1.0.0","updateStrategy":"independent","files":[],"displayInUi":true,"displayName":"X"}`
@@ -176,9 +176,9 @@ func sharesTags(t *testing.T, c *e2e.Cluster) {
 	}
 }
 
-// refusesData starts the released version on data that the upgraded cluster has written in its new
+// checkOldBuildRefusesData starts the released version on data that the upgraded cluster has written in its new
 // format. The process must say what to do, and leave the data as they are.
-func refusesData(t *testing.T, c *e2e.Cluster, n *e2e.Node, b *builds) {
+func checkOldBuildRefusesData(t *testing.T, c *e2e.Cluster, n *e2e.Node, b *builds) {
 	t.Helper()
 	if err := c.Stop(n); err != nil {
 		t.Error(err)
@@ -191,7 +191,7 @@ func refusesData(t *testing.T, c *e2e.Cluster, n *e2e.Node, b *builds) {
 	n.Binary = b.current
 	c.Start(n)
 	c.Ready()
-	useCommands(t, c)
+	checkOldCommandLine(t, c)
 }
 
 // requests are of every kind that has an idempotency key. The last one is refused.
@@ -241,8 +241,8 @@ func do(t *testing.T, c *e2e.Cluster, node int, method, path, body string, heade
 	return resp, string(got)
 }
 
-// useCommands uses the released command line as a pipeline and its engineers do.
-func useCommands(t *testing.T, c *e2e.Cluster) {
+// checkOldCommandLine uses the released command line as a pipeline and its engineers do.
+func checkOldCommandLine(t *testing.T, c *e2e.Cluster) {
 	t.Helper()
 	for _, args := range []string{
 		"status", "registries", "get " + busy, "list", "history --limit 3", "export", "verify --history",
@@ -302,8 +302,8 @@ func (b *bumps) count() int {
 	return len(b.versions)
 }
 
-// goesOn waits until clients got more versions.
-func (b *bumps) goesOn(c *e2e.Cluster) {
+// awaitMoreBumps waits until clients got more versions.
+func (b *bumps) awaitMoreBumps(c *e2e.Cluster) {
 	before := b.count()
 	c.Wait("no bump succeeds", 30*time.Second, func() bool { return b.count() > before+20 })
 }
@@ -346,9 +346,9 @@ func testReleasedBackup(t *testing.T, b *builds) {
 	if diff := cmp.Diff(before, after); diff != "" {
 		t.Errorf("the restored registry differs (-before +after):\n%s", diff)
 	}
-	useCommands(t, c)
+	checkOldCommandLine(t, c)
 	checkData()
-	c.Status()
+	c.Status() // fails unless all nodes reach the same state
 }
 
 // restoreCluster destroys the cluster, and restores a backup on its first node. That node then runs the binary that has restored it.

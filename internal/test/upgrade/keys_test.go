@@ -45,8 +45,8 @@ func (all *teams) bump(team int, key string) (*client.BumpResponse, error) {
 	return all.clients[team].Bump(all.t.Context(), client.BumpRequest{Scope: client.Patch, EntityID: "ui"}, client.IdempotencyKey(key))
 }
 
-// round lets both teams use a new key. Until they are isolated, the second one is refused.
-func (all *teams) round() {
+// bumpWithSameKey lets both teams use a new key. Until they are isolated, the second one is refused.
+func (all *teams) bumpWithSameKey() {
 	all.t.Helper()
 	all.rounds++
 	key := fmt.Sprint("run-", all.rounds)
@@ -88,5 +88,5 @@ func (all *teams) checkUpgraded() {
 		all.applied[refusedTeam] = append(all.applied[refusedTeam], oldKey)
 	}
 	all.isolated = true
-	all.round()
+	all.bumpWithSameKey()
 }

@@ -17,7 +17,8 @@ import (
 // public are the packages that other programs can import.
 var public = []string{"client", "client/clienttest", "cluster", "fsm", "httpapi"}
 
-// TestExportedNamesStay compares what the packages export with what they exported in the release.
+// TestExportedNamesStay checks that the public packages have no incompatible change since a release, apart from a list of harmless
+// ones.
 func TestExportedNamesStay(t *testing.T) { forEachRelease(t, testExportedNamesStay) }
 
 func testExportedNamesStay(t *testing.T, b *builds) {
@@ -87,7 +88,8 @@ func load(t *testing.T, dir string, buildFlags ...string) map[string]*packages.P
 	return all
 }
 
-// TestReleasedProgram runs a program that was written for the release. It embeds a node.
+// TestReleasedProgram checks that testdata/program, which was written for a release and embeds a node, still compiles and prints
+// the same with the packages of this checkout.
 func TestReleasedProgram(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

@@ -15,8 +15,9 @@ import (
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
-// TestPublishAcrossUpgrade interrupts "tesd publish" of the release, and finishes it with this build: first while the
-// cluster has nodes of both, and then after all nodes were upgraded.
+// TestPublishAcrossUpgrade checks that this build finishes a "tesd publish" that the released build has left unfinished, with the
+// same version and without a second release commit. It does so while the cluster has nodes of both builds, and after the upgrade.
+// Each repository starts at 1.0.0 with an unreleased fix, so that version is 1.0.1.
 func TestPublishAcrossUpgrade(t *testing.T) { forEachRelease(t, testPublishAcrossUpgrade) }
 
 func testPublishAcrossUpgrade(t *testing.T, b *builds) {
@@ -29,10 +30,10 @@ func testPublishAcrossUpgrade(t *testing.T, b *builds) {
 			name, script string
 			freshClone   bool
 		}{
-			{"failed", "exit 1", false},
-			{"failed-clone", "exit 1", true},
-			{"killed", "kill -KILL $PPID; exit 1", false},
-			{"killed-clone", "kill -KILL $PPID; exit 1", true},
+			{name: "failed", script: "exit 1", freshClone: false},
+			{name: "failed-clone", script: "exit 1", freshClone: true},
+			{name: "killed", script: "kill -KILL $PPID; exit 1", freshClone: false},
+			{name: "killed-clone", script: "kill -KILL $PPID; exit 1", freshClone: true},
 		} {
 			r := newRepository(t, c, name+"-"+how.name)
 			if out, err := r.publish(b.old, how.script); err == nil {
@@ -47,16 +48,16 @@ func testPublishAcrossUpgrade(t *testing.T, b *builds) {
 	}
 	duringUpgrade, afterUpgrade := interrupt("mixed"), interrupt("upgraded")
 
-	upgradeNode(t, c, c.Nodes[0], b.current)
+	restartWith(t, c, c.Nodes[0], b.current)
 	for _, r := range duringUpgrade {
 		r.release(b.current, "1.0.1")
 	}
 	duringUpgrade[0].fix()
 	duringUpgrade[0].release(b.current, "1.0.2")
-	c.Status()
+	c.Status() // fails unless all nodes reach the same state
 
 	for _, n := range c.Nodes[1:] {
-		upgradeNode(t, c, n, b.current)
+		restartWith(t, c, n, b.current)
 	}
 	awaitMaxLevel(t, c)
 	for _, r := range afterUpgrade {
@@ -73,7 +74,7 @@ func testPublishAcrossUpgrade(t *testing.T, b *builds) {
 	r.release(b.current, "1.0.4")
 	runOld(t, c, "verify --history --registry "+r.registry)
 	runOld(t, c, "history --registry "+r.registry)
-	c.Status()
+	c.Status() // fails unless all nodes reach the same state
 }
 
 // A repository is an npm workspace with a remote and a registry of its own. Its package app pins its package lib.

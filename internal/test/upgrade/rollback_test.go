@@ -8,8 +8,8 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// TestRollback upgrades every node, and then takes each one back to the release while clients bump. The release also restores both
-// kinds of backup of the upgraded cluster.
+// TestRollback checks that an upgraded cluster can go back to a release of the same feature level, node by node, without losing a
+// bump. The release must also restore both a backup file and a continuous backup of the upgraded cluster.
 func TestRollback(t *testing.T) { forEachRelease(t, testRollback) }
 
 func testRollback(t *testing.T, b *builds) {
@@ -18,7 +18,7 @@ func testRollback(t *testing.T, b *builds) {
 	}
 	c, checkData := newReleasedCluster(t, b)
 	for _, n := range c.Nodes {
-		upgradeNode(t, c, n, b.current)
+		restartWith(t, c, n, b.current)
 	}
 	file, dir := filepath.Join(t.TempDir(), "backup"), t.TempDir()
 	stopFollowing := c.Follow(b.current, dir)
@@ -34,21 +34,21 @@ func testRollback(t *testing.T, b *builds) {
 	backedUp := runOld(t, c, "export")
 
 	load := startBumps(t, c)
-	load.goesOn(c)
+	load.awaitMoreBumps(c)
 	for _, n := range c.Nodes {
-		upgradeNode(t, c, n, b.old)
-		load.goesOn(c)
+		restartWith(t, c, n, b.old)
+		load.awaitMoreBumps(c)
 	}
 	load.stop()
 	load.check(t, c)
 	checkData()
-	c.Status()
+	c.Status() // fails unless all nodes reach the same state
 
 	for _, backup := range []string{file, dir} {
 		restoreCluster(t, c, b.old, backup)
 		if diff := cmp.Diff(backedUp, runOld(t, c, "export")); diff != "" {
 			t.Errorf("the registry from %s differs (-backed up +restored):\n%s", backup, diff)
 		}
-		c.Status()
+		c.Status() // fails unless all nodes reach the same state
 	}
 }

@@ -29,7 +29,8 @@ func TestMatch(t *testing.T) {
 	}
 }
 
-// TestMatchIsThatOfExpressions compares it with regular expressions.
+// TestMatchIsThatOfExpressions checks that a random pattern matches the same texts as the regular expression with .* for * and a
+// dot for ?.
 func TestMatchIsThatOfExpressions(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		pattern := rapid.StringMatching(`[ab/*?]{0,8}`).Draw(t, "pattern")

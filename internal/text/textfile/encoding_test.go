@@ -56,6 +56,7 @@ func TestReadNamesADamagedFile(t *testing.T) {
 	}
 }
 
+// FuzzEncodeRestoresTheFile checks that any file that can be decoded is encoded to the same bytes again.
 func FuzzEncodeRestoresTheFile(f *testing.F) {
 	for _, c := range formats {
 		f.Add([]byte(c.raw))

@@ -49,8 +49,8 @@ var moves = []struct {
 	{Python, ">=1,!=2.*", "1.2.3", "2.0.0", ""},
 }
 
-// TestMove checks how each range in moves is rewritten when its dependency goes from the version old to v. An empty
-// want means that it cannot be.
+// TestMove checks that a range is rewritten to accept the new version v of a dependency that had the version old, and keeps its
+// style as far as it can. An empty want means that no such rewrite exists.
 func TestMove(t *testing.T) {
 	for _, c := range moves {
 		if !c.syntax.Accepts(c.text, c.old) {
@@ -62,6 +62,7 @@ func TestMove(t *testing.T) {
 	}
 }
 
+// FuzzMove checks that a moved range accepts the new version, and gains no character that a manifest would have to escape.
 func FuzzMove(f *testing.F) {
 	for _, c := range moves {
 		f.Add(uint(c.syntax), c.text, c.old, c.v)

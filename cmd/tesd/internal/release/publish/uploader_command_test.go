@@ -50,7 +50,8 @@ func TestCalls(t *testing.T) {
 func TestDigestOfCommandIsStable(t *testing.T) {
 	f := scenario{args: "a=minor"}.open(t)
 	command := commandOf(f.uploader("npm publish"), f.decide(t).Releases[0])
-	expect(t, command, `false ["npm" "publish"]`)                                                               // false is the value of --each
+	// The text starts with the value of --each.
+	expect(t, command, `false ["npm" "publish"]`)
 	expect(t, commandDigest("id", command), "1362016cf56605607ab9fec388777f223af868e03eb5527d8c99dea3475499a3") // from "openssl dgst -sha256 -hmac id"
 }
 
