@@ -98,20 +98,49 @@ func (r lostRequest) renames() (all []lostRename) {
 	return all
 }
 
-// origins returns the new versions of changes, each with its ref and its time. A record states those per version, and a batch
-// usually states a ref per entity. The defaults are the ref of the whole request, and timestamp.
+// origins returns the new versions of changes, each with its ref and its time. A record states those per version, and so does
+// a batch for an exact version. The defaults are the ref of the bump or of the whole request, and timestamp.
 func (r lostRequest) origins(changes []Change, timestamp int64) (versions []Recorded) {
 	named := make(map[EntityVersion]Recorded)
 	for _, v := range slices.Concat(r.Versions, r.Requests) {
 		named[EntityVersion{v.EntityID, v.Version}] = v
 	}
-	for _, c := range changes {
-		v := cmp.Or(named[EntityVersion{c.EntityID, c.NewVersion}], named[EntityVersion{c.EntityID, ""}])
+	refs := r.batchRefs(changes)
+	for i, c := range changes {
+		v := named[EntityVersion{c.EntityID, c.NewVersion}]
 		versions = append(versions, Recorded{
-			EntityID: c.EntityID, Version: c.NewVersion, Ref: cmp.Or(v.Ref, r.Ref), ReleasedAt: cmp.Or(v.ReleasedAt, timestamp),
+			EntityID: c.EntityID, Version: c.NewVersion, Ref: cmp.Or(v.Ref, refs[i], r.Ref), ReleasedAt: cmp.Or(v.ReleasedAt, timestamp),
 		})
 	}
 	return versions
+}
+
+// batchRefs returns the ref of the bump that made each change of a batch, or "" if that is unknown. A receipt does not say which
+// bump made which change. So the ref is known only if all bumps agree, or if each change of the entity has a bump that names it.
+func (r lostRequest) batchRefs(changes []Change) []string {
+	named := make(map[string][]string) // the refs of the bumps that name an entity, in order
+	agree := len(r.Requests) > 0
+	for _, bump := range r.Requests {
+		named[bump.EntityID] = append(named[bump.EntityID], bump.Ref)
+		agree = agree && bump.Ref == r.Requests[0].Ref
+	}
+	if agree {
+		return slices.Repeat([]string{r.Requests[0].Ref}, len(changes))
+	}
+	positions := make(map[string][]int) // of an entity's changes
+	for i, c := range changes {
+		positions[c.EntityID] = append(positions[c.EntityID], i)
+	}
+	refs := make([]string, len(changes))
+	for id, own := range named {
+		if len(own) != len(positions[id]) {
+			continue
+		}
+		for n, i := range positions[id] {
+			refs[i] = own[n]
+		}
+	}
+	return refs
 }
 
 // Enter adds the next lost transaction of a registry. The ids of its registry and entities must be valid.
@@ -143,7 +172,8 @@ func (rec *Recovery) Enter(t Transaction) {
 // repeat runs the command of a transaction that refers to an earlier one, and reports whether that made a new transaction. A refusal
 // is expected if the earlier one was lost too.
 func (rec *Recovery) repeat(t *Transaction, request lostRequest, reason string) bool {
-	next := rec.m.registryOrEmpty(t.RegistryID).Revision() + 1
+	r := rec.m.registryOrEmpty(t.RegistryID)
+	next := r.Revision() + 1
 	var op Op
 	switch {
 	case t.Kind == KindProgress:
@@ -153,7 +183,12 @@ func (rec *Recovery) repeat(t *Transaction, request lostRequest, reason string) 
 	case t.Kind == KindAbandon:
 		op = Abandon{Reservation: request.Reservation, Reuse: request.Reuse, Reason: reason}
 	case t.Kind == KindRevert && t.Revision == next: // after a gap, the revisions no longer correspond
-		op = Revert{Revision: request.Revision, Rest: true, Reason: reason}
+		revert := Revert{Revision: request.Revision, Rest: true, Reason: reason}
+		// Edits and deletions wait for Finish, so the revert could now move an entity that it left out in the old cluster.
+		if plan, _ := revert.plan(r); plan == nil || len(plan.Changes) != len(t.Changes) {
+			return false
+		}
+		op = revert
 	default:
 		return false
 	}

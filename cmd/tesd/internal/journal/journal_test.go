@@ -611,6 +611,12 @@ func TestRestoredVersions(t *testing.T) {
 			afterBackup: []fsm.Op{bumpMinor, fsm.Revert{Revision: 2}, fsm.Revert{Revision: 3}},
 			want:        "1.1.0 released (current), 1.0.0 released",
 		},
+		// Revision 3 bumps app and lib. Its revert leaves out app, because app was deleted in between.
+		"a revert that left an entity out": {
+			beforeBackup: []fsm.Op{put("lib", "", "1.0.0"), fsm.Bump{Scope: fsm.Minor, Cascade: true}},
+			afterBackup:  []fsm.Op{fsm.Delete{EntityID: "app"}, fsm.Revert{Revision: 3, Rest: true}},
+			want:         "1.1.0 released (current), 1.0.0 released",
+		},
 		"a commit of an open reservation": {
 			beforeBackup: []fsm.Op{fsm.Reserve{Bump: bumpMinor}},
 			afterBackup:  []fsm.Op{fsm.Commit{Reservation: 2}},
@@ -638,6 +644,38 @@ func TestRestoredVersions(t *testing.T) {
 			backup := s.backup()
 			s.apply("shop", c.afterBackup...)
 			wantVersions(t, restoreWithoutGaps(t, backup, s.updatedJournal()), "shop", "app", c.want)
+		})
+	}
+}
+
+// TestRefsOfABatch checks that a restore never gives a version the ref of another bump in the same batch. The entity app starts at
+// 1.0.0, and a bump without an entity moves it too.
+func TestRefsOfABatch(t *testing.T) {
+	bump := func(entity, ref string) fsm.Bump {
+		return fsm.Bump{EntityID: entity, Scope: fsm.Minor, Cascade: true, Ref: ref}
+	}
+	for name, c := range map[string]struct {
+		bumps []fsm.Bump
+		want  []string // the refs of 1.2.0, 1.1.0 and 1.0.0
+	}{
+		"both bumps name the entity": {bumps: []fsm.Bump{bump("app", "a"), bump("app", "b")}, want: []string{"b", "a", ""}},
+		"both have the same ref":     {bumps: []fsm.Bump{bump("app", "a"), bump("", "a")}, want: []string{"a", "a", ""}},
+		"the receipt does not tell":  {bumps: []fsm.Bump{bump("app", "a"), bump("", "b")}, want: []string{"", "", ""}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, "c1", keepAllRevisions)
+			backup := s.backup()
+			s.apply("shop", createApp, fsm.Batch{Requests: c.bumps})
+
+			shop, _ := restoreWithoutGaps(t, backup, s.updatedJournal()).Registry("shop")
+
+			var got []string
+			for v := range shop.Versions(fsm.VersionFilter{EntityID: "app"}) {
+				got = append(got, v.Ref)
+			}
+			if !slices.Equal(got, c.want) {
+				t.Errorf("the refs are %q, want %q", got, c.want)
+			}
 		})
 	}
 }
