@@ -154,11 +154,11 @@ func (ch *change) newServer(ctx context.Context, call changeCall) (raft.Server, 
 	known := ch.find(call.NodeID)
 	isCurrentMember := known != nil && known.ID == server.ID
 	if r.Initialised && !isCurrentMember {
-		whose := "another cluster"
 		if r.ClusterID == ch.state.view().Cluster().ClusterID {
-			whose = "a member that was removed"
+			return raft.Server{}, membershipError("node %s has the data of a member that was removed; give it an empty data directory", call.NodeID)
 		}
-		return raft.Server{}, membershipError("node %s has the data of %s; give it an empty data directory", call.NodeID, whose)
+		return raft.Server{}, membershipError("node %s has the data of another cluster; give it an empty data directory, "+
+			"but first back it up, because that cluster may have handed out versions that this one lacks", call.NodeID)
 	}
 	return server, nil
 }

@@ -104,7 +104,7 @@ func TestJoinBySnapshot(t *testing.T) {
 		c.Start(n)
 		mustAdd(t, c, leader, n, noReplace)
 		c.Ready()
-		if got, want := versionIn(t, c.Agree(), "api:a"), versionIn(t, n.View(), "api:a"); got != want {
+		if got, want := versionIn(t, c.Agree(), "api:a"), "1.0.50"; got != want { // 1.0.0 and 50 patches
 			t.Errorf("the new node has %s, want %s", got, want)
 		}
 	})

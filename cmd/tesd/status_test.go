@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -52,10 +53,11 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 	moved := reportBy("n1", ourCluster, "leader")
 	moved.Nodes[0].MovedTo = "new:9001"
 	for _, c := range []struct {
-		name    string
-		reports []client.ClusterStatus
-		want    string // follows the line on whether writes are accepted, unless all is well
-		ready   bool   // the cluster accepts writes
+		name     string
+		reports  []client.ClusterStatus
+		want     string // follows the line on whether writes are accepted, unless all is well
+		ready    bool   // the cluster accepts writes
+		headline string // the first line, if it does not follow from ready
 	}{
 		{
 			name:    "all is well",
@@ -223,10 +225,11 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 			ready:   false,
 		},
 		{
-			name:    "two clusters",
-			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader"), reportBy("n1", otherCluster, "leader")},
-			want:    "The endpoints belong to different clusters, ",
-			ready:   true,
+			name:     "two clusters",
+			reports:  []client.ClusterStatus{reportBy("n1", ourCluster, "leader"), reportBy("n1", otherCluster, "leader")},
+			want:     "The endpoints belong to different clusters, ",
+			ready:    false,
+			headline: "Do not write through these endpoints.\n",
 		},
 		{
 			name: "nodes of the first release",
@@ -252,7 +255,8 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 			code := run(t.Context(), []string{"status", "--ready", "--endpoints", strings.Join(endpoints, ",")}, nil, nil, &out, &log)
 			isWell := strings.HasPrefix(c.want, "The cluster accepts writes")
 			if !isWell {
-				c.want = map[bool]string{true: "The cluster accepts writes.\n", false: "The cluster does not accept writes.\n"}[c.ready] + c.want
+				usual := map[bool]string{true: "The cluster accepts writes.\n", false: "The cluster does not accept writes.\n"}[c.ready]
+				c.want = cmp.Or(c.headline, usual) + c.want
 			}
 			if !strings.HasPrefix(out.String(), c.want) {
 				t.Errorf("status says\n%s\nwant\n%s\n%s", &out, c.want, &log)

@@ -5,11 +5,13 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"slices"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -125,6 +127,9 @@ func (a *App) printingBeside(path string) *App {
 // salvage writes the state in a data directory to w.
 func salvage(w io.Writer, dataDir string) error {
 	view, err := cluster.Salvage(dataDir, nil)
+	if errors.Is(err, syscall.EROFS) {
+		return fmt.Errorf("%w; the data may be intact, so copy %s to a writable disk, and back up the copy", err, dataDir)
+	}
 	if err == nil {
 		_, err = view.WriteTo(w)
 	}

@@ -24,10 +24,10 @@ func Status(a *App) *cobra.Command {
 and progress, and in a terminal its release, followed by the watchers of the best-informed node. It
 queries all --endpoints and works without a quorum.
 
-With --ready, the exit code is 5 unless the cluster has a ready leader. A full cluster passes, because
-it still accepts writes that free up space. With --strict, the exit code is 5 on any problem or
-warning. With --checks, it is 5 unless a node is ready; this needs no token, which makes it suitable
-for container health checks.
+With --ready, the exit code is 5 unless the endpoints belong to one cluster, and it has a ready
+leader. A full cluster passes, because it still accepts writes that free up space. With --strict, the
+exit code is 5 on any problem or warning. With --checks, it is 5 unless a node is ready; this needs
+no token, which makes it suitable for container health checks.
 
 STATE is a hash of the data. Nodes with the same APPLIED but a different STATE have diverged.`,
 		Example: `  tesd status
@@ -56,6 +56,8 @@ STATE is a hash of the data. Nodes with the same APPLIED but a different STATE h
 			return err
 		}
 		switch problems, warnings := len(d.Problems), len(d.warnings()); {
+		case ready && d.mixesClusters: // after a restore, the ready leader may be that of the old cluster
+			return &codeError{ExitUnavailable, "the endpoints belong to different clusters"}
 		case (ready || strict) && !d.hasReadyLeader && d.AcceptsWrites:
 			return &codeError{ExitUnavailable, "the leader is not ready"}
 		case (ready || strict) && !d.hasReadyLeader:
@@ -120,6 +122,8 @@ func (p *Page) diagnosis(d *diagnosis) {
 // headline says whether the cluster accepts writes.
 func (d *diagnosis) headline() string {
 	switch {
+	case d.mixesClusters:
+		return "Do not write through these endpoints."
 	case !d.hasReadyLeader && !d.AcceptsWrites:
 		return "The cluster does not accept writes."
 	case d.isFull():

@@ -24,6 +24,7 @@ type diagnosis struct {
 
 	frozenByRestore bool     // some registry still has the freeze of a restore
 	hasReadyLeader  bool     // unlike AcceptsWrites, it is also true of a full cluster
+	mixesClusters   bool     // the endpoints belong to different clusters
 	cutOff          []string // members that answer here, but not to the node that knows most
 	outsiders       []string // nodes that answer here, but are not members according to that node
 }
@@ -133,6 +134,7 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	}
 	for _, other := range reports {
 		if other.ClusterID != "" && other.ClusterID != best.ClusterID {
+			d.mixesClusters = true
 			d.say("The endpoints belong to different clusters, %s and %s. Use the endpoints of one cluster.", best.ClusterID, other.ClusterID)
 		} else {
 			d.add(other)
