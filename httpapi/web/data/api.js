@@ -5,14 +5,17 @@ export class APIError extends Error {
   /**
    * @param {{code: string, message: string, outcome: string, details?: {path: string, message: string}[],
    *   context?: {renamedTo?: string}, validation?: {errors: {code: string, message: string}[]}}} error
+   * @param {number} status
    */
-  constructor(error) {
+  constructor(error, status) {
     super(sentence(error.message.replace(/^\?\w+: /, ''))) // the names of query parameters mean nothing on the page
     this.code = error.code
     /** The entity's current id, if the request named a former one. */
     this.renamedTo = error.context?.renamedTo
     /** Whether the same request would fail again. */
     this.rejected = error.outcome === 'rejected'
+    /** Whether earlier attempts with the same idempotency key have failed too. Only the state machine's stored refusals prove that. */
+    this.settles = this.rejected && [404, 409, 412, 422].includes(status) && !['REGISTRY_FROZEN', 'IDEMPOTENCY_KEY_REUSED'].includes(error.code)
     /** What is wrong with an entity. Each finding is about a field of the request, or else has the code of a validation. */
     this.findings = [...error.details ?? [], ...error.validation?.errors ?? []]
       .map((problem) => ({ about: 'path' in problem ? problem.path : problem.code, text: sentence(problem.message) }))
@@ -42,6 +45,12 @@ export const fitsInPath = (id) => !id.split('/').some((segment) => /^\.{0,2}$/.t
 /** The key in the session storage that is set from the start of a write until its response. */
 const unconfirmedWrite = 'unconfirmed-write'
 
+/** Reloads the page. The result never settles, so the caller does not continue. @returns {Promise<never>} */
+function reload() {
+  location.reload()
+  return new Promise(() => {})
+}
+
 class API {
   #base = new URL('.', location.origin + location.pathname).href.slice(0, -1)
   /** The origins that the nodes advertised when the page was loaded. The content security policy allows no others. */
@@ -61,6 +70,8 @@ class API {
   declined = false
   /** Whether reads accept what one node knows, because the cluster has no leader. */
   stale = false
+  /** The cluster that everything on the page comes from, or "" before its first response. */
+  clusterId = ''
 
   /** Returns the path of a route in the selected registry. @param {string} route */
   path(route) {
@@ -106,15 +117,24 @@ class API {
       try {
         const headers = { ...options.headers, ...this.#authorization() }
         const response = await fetch(node + (options.method ? path : this.#withConsistency(path)), { signal: AbortSignal.timeout(5000), ...options, headers })
+        if (this.#isOtherCluster(response)) return reload()
         // Retrying after a 504 is safe, because every write has an idempotency key.
         if (response.headers.has('Tes-Request-Id') && response.status < 503) return response
-        if (response.headers.has('Tes-Request-Id')) problem = new APIError((await response.json()).error)
+        if (response.headers.has('Tes-Request-Id')) problem = new APIError((await response.json()).error, response.status)
       } catch {
         // The next node gets the request.
       }
       if (this.nodes[0] === node) this.nodes.push(/** @type {string} */ (this.nodes.shift()))
     }
     throw problem
+  }
+
+  /** Reports whether the cluster was restored since the first response. Its revisions then mean something else. @param {Response} response */
+  #isOtherCluster(response) {
+    const id = response.headers.get('Tes-Cluster')
+    if (!id) return false
+    this.clusterId ||= id
+    return id !== this.clusterId
   }
 
   /**
@@ -134,10 +154,13 @@ class API {
   async request(method, path, body, headers = {}) {
     const options = { method, body: JSON.stringify(body), headers: { ...(body && { 'Content-Type': 'application/json' }), ...headers } }
     const writes = 'Idempotency-Key' in headers
-    if (writes) sessionStorage.setItem(unconfirmedWrite, 'true')
-    const { ok, content } = await this.#authorized(path, options)
+    if (writes) {
+      await this.send('/livez', { method: 'HEAD' }) // notices a restore, which If-Match cannot
+      sessionStorage.setItem(unconfirmedWrite, 'true')
+    }
+    const { ok, status, content } = await this.#authorized(path, options)
     if (writes) sessionStorage.removeItem(unconfirmedWrite)
-    if (!ok) throw new APIError(content.error)
+    if (!ok) throw new APIError(content.error, status)
     return content
   }
 
@@ -150,21 +173,18 @@ class API {
 
   /**
    * Sends a request, and repeats it once the user has signed in. If the user replaces a rejected token, the page reloads instead.
-   * @param {string} path @param {RequestInit} options @returns {Promise<{ok: boolean, content: any}>}
+   * @param {string} path @param {RequestInit} options @returns {Promise<{ok: boolean, status: number, content: any}>}
    */
   async #authorized(path, options) {
     for (;;) {
       const token = sessionStorage.getItem('token')
       const response = await this.send(path, options)
-      const result = { ok: response.ok, content: await response.json() }
+      const result = { ok: response.ok, status: response.status, content: await response.json() }
       const wanted = response.status === 401 || (response.status === 403 && !token)
       if (!wanted || (this.declined && !options.method)) return result
       const problem = token ? `${sentence(result.content.error.message)} A new token reloads the page.` : ''
       if (!(await this.newToken(token, problem))) return result
-      if (token) { // the page holds what the rejected token could read
-        location.reload()
-        return new Promise(() => {})
-      }
+      if (token) return reload() // the page holds what the rejected token could read
     }
   }
 

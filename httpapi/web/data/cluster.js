@@ -16,15 +16,9 @@ export const leads = (node) => node.reachable && node.role === 'leader'
 export class Cluster {
   /** The cluster's members, or none while no node responds. @type {Member[]} */
   nodes = []
-  /** @type {{clusterId?: string, term?: number, level?: number, warnings?: string[], state?: {full: boolean}, backupCompleteUntil?: number}} */
+  /** @type {{term?: number, level?: number, warnings?: string[], state?: {full: boolean}, backupCompleteUntil?: number}} */
   status = {}
   #greetedAt = 0
-  #onRestore
-
-  /** @param {() => void} onRestore is called when the cluster has a new id */
-  constructor(onRestore) {
-    this.#onRestore = onRestore
-  }
 
   /** Whether nodes respond, but none of them leads. */
   get leaderless() {
@@ -37,7 +31,6 @@ export class Cluster {
       this.nodes = []
       throw error
     })
-    if (this.status.clusterId && this.status.clusterId !== status.clusterId) this.#onRestore()
     this.nodes = nodes
     this.status = status
     api.stale = this.leaderless

@@ -56,6 +56,8 @@ export class Draft {
   base = blank
   /** The revision of the registry at that time, or 0 if the entity does not exist. */
   revision = 0
+  /** The cluster that the revision belongs to. */
+  clusterId = ''
   /** The fields that the user has set to other values than those of base. @type {Partial<Fields>} */
   changes = {}
   /** The page may show another registry by the time that a write is repeated. */
@@ -121,7 +123,7 @@ export class Draft {
   /** @param {string} id */
   async #read(id) {
     const { entity, revision } = await api.json(this.#path(id))
-    return { base: fieldsOf(entity), revision }
+    return { base: fieldsOf(entity), revision, clusterId: api.clusterId }
   }
 
   /**
@@ -130,6 +132,7 @@ export class Draft {
    * @param {string} method @param {object} [body]
    */
   async #sendIfUnchanged(method, body) {
+    if (this.clusterId !== api.clusterId) await this.#catchUp() // the draft has outlasted a restore
     for (let tries = 0; tries < maxTries; tries++) {
       try {
         return await this.#send(method, body, { 'If-Match': `"${this.revision}"` })
@@ -165,7 +168,7 @@ export class Draft {
       if (!(error instanceof APIError && error.rejected)) {
         throw new Error(`${/** @type {Error} */ (error).message} The change may have been applied. Sending it again is safe.`, { cause: error })
       }
-      this.#pending = undefined
+      if (error.settles) this.#pending = undefined
       throw error
     }
   }

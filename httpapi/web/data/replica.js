@@ -48,15 +48,10 @@ export class Replica {
     return this.#index
   }
 
-  /** Marks the entities as out of date. They stay visible until they have been loaded again. */
-  invalidate() {
-    this.complete = false
-    this.#pushed = []
-  }
-
   /** Empties the replica for another registry. */
   clear() {
-    this.invalidate()
+    this.complete = false
+    this.#pushed = []
     this.entities = new Map()
     this.#index = undefined
     this.lastChanges.clearWanted()

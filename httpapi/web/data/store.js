@@ -14,7 +14,7 @@ const checkEvery = 10_000 // milliseconds between two checks of a healthy cluste
 /** Dispatches "change" events, at most five times a second. */
 class Store extends EventTarget {
   #replica = new Replica(() => this.#announce())
-  #cluster = new Cluster(() => this.#startOver())
+  #cluster = new Cluster()
   #permissions = new Permissions()
   #latestIds = new LatestIds(() => this.#announce())
   #pushes = new Pushes((push) => this.#receive(push))
@@ -38,7 +38,7 @@ class Store extends EventTarget {
   #watchesNodes = false
   /** The checks that are under way. @type {Set<string>} */
   #checking = new Set()
-  /** Ends when the page switches registry, or the cluster was restored. */
+  /** Ends when the page switches registry. */
   #session = new AbortController()
   /** Whether a "change" event is scheduled. */
   #waiting = false
@@ -195,12 +195,6 @@ class Store extends EventTarget {
     await this.#replica.load(signal, () => this.dispatchEvent(new Event('change')))
     this.problem = ''
     this.#announce()
-  }
-
-  /** Loads the registry again after a restore, because its revisions mean something else now. */
-  #startOver() {
-    this.#replica.invalidate()
-    this.#session.abort()
   }
 
   /** @param {import('./push-worker.js').Push} push */

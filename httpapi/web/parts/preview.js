@@ -16,7 +16,8 @@ import { count, el, entities, href, patch } from './dom.js'
  * @property {string} path
  * @property {Write} write
  * @property {Plan} [plan]
- * @property {string} [key] the idempotency key, kept while the outcome is unknown
+ * @property {string} [key] the idempotency key, kept until a refusal proves that the write was not applied
+ * @property {object} [unconfirmed] the body that may have been applied under that key, which a retry must repeat exactly
  * @property {'previewing' | 'ready' | 'sending' | 'done'} state
  * @property {string} [problem]
  */
@@ -106,7 +107,9 @@ export class Preview extends HTMLElement {
   /** @param {Attempt} attempt */
   #buttons(attempt) {
     const { plan, state, write } = attempt
-    const again = (/** @type {string} */ label) => el('button', { type: 'button', onclick: () => this.#preview(write) }, label)
+    /** The second half of a double click on "Bump" can land on this button, and must not erase the result. @param {MouseEvent} click */
+    const onclick = (click) => click.detail > 1 || this.#preview(write)
+    const again = (/** @type {string} */ label) => el('button', { type: 'button', onclick }, label)
     if (state === 'done') {
       const link = el('a', { class: 'button', href: href('transaction', { revision: this.#revision }) }, 'Show transaction')
       const entity = write.body.entityId
@@ -139,7 +142,7 @@ export class Preview extends HTMLElement {
       Object.assign(attempt, { state: 'done', plan: undefined })
       this.dispatchEvent(new Event('done'))
     } catch (error) {
-      const advice = attempt.key && ' The change may have been applied. Sending it again is safe.'
+      const advice = attempt.unconfirmed && ' The change may have been applied. Sending it again is safe, and keeps its original reason and ref.'
       patch(this.#result, el('span', { class: 'bad' }, /** @type {Error} */ (error).message, advice))
       attempt.state = 'ready'
     }
@@ -152,14 +155,18 @@ export class Preview extends HTMLElement {
    * @param {Attempt} attempt @param {Plan} confirmed @returns {Promise<Plan>}
    */
   async #commit(attempt, confirmed) {
-    const { path, write: { body } } = attempt
+    const { path } = attempt
+    const body = attempt.unconfirmed ?? attempt.write.body
     for (let plan = confirmed, tries = 0; outcome(plan) === outcome(confirmed) && tries < 10; tries++) {
       try {
         attempt.key ??= newKey()
         return await api.json(path, body, { 'Idempotency-Key': attempt.key, 'If-Match': `"${plan.revision}"` })
       } catch (error) {
-        if (!(error instanceof APIError && error.rejected)) throw error
-        attempt.key = undefined
+        if (!(error instanceof APIError && error.rejected)) {
+          attempt.unconfirmed = body
+          throw error
+        }
+        if (error.settles) Object.assign(attempt, { key: undefined, unconfirmed: undefined })
         if (error.code !== 'REVISION_MISMATCH') throw error
       }
       plan = attempt.plan = await api.json(path, { ...body, dryRun: true })

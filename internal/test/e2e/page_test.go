@@ -292,8 +292,13 @@ func (s site) sendsOnlyWhatItPreviewed() {
 // retriesWithoutBumpingTwice checks that a second click after a lost response gets the result of the first, so cli moves only from
 // 1.0.0 to 1.0.1. The proxy passes the first write on, but answers with 502.
 func (s site) retriesWithoutBumpingTwice() {
-	var repaired atomic.Bool
+	var repaired, overQuota atomic.Bool
 	p := s.open("bump?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if isPageWrite(r) && overQuota.Load() {
+			w.Header().Set("Tes-Request-Id", "r1")
+			http.Error(w, `{"error": {"message": "slow down", "outcome": "rejected"}}`, http.StatusTooManyRequests)
+			return
+		}
 		if isPageWrite(r) && !repaired.Load() {
 			w.WriteHeader(http.StatusBadGateway)
 			w = httptest.NewRecorder()
@@ -303,9 +308,22 @@ func (s site) retriesWithoutBumpingTwice() {
 	p.click("main", "Bump 1 entity")
 	p.wantPart("main", "may have been applied")
 	repaired.Store(true)
+
+	// A refusal for lack of quota says nothing about the first attempt.
+	overQuota.Store(true)
+	p.click("main", "Bump 1 entity")
+	p.wantPart("main", "Slow down. The change may have been applied.")
+	overQuota.Store(false)
+
+	// A reason that is typed now does not turn the retry into another request.
+	p.write("#reason", "second try")
 	p.click("main", "Bump 1 entity")
 	p.wantPart("main", "Done: Command Line is at 1.0.1. This is revision 2.")
 	s.wantVersion("cli", "1.0.1")
+
+	// The second half of a double click lands on "Bump again", and leaves the result on the page.
+	p.eval(`$("tes-preview .actions button").dispatchEvent(new MouseEvent("click", {detail: 2}))`)
+	p.wantPart("main", "Done: Command Line is at 1.0.1.")
 }
 
 // backsOff checks that the page retries failed requests after growing pauses, and then recovers. The history fails until its
@@ -631,9 +649,11 @@ func (s site) offersOnlyWhatTheTokenAllows() {
 	// The token is replaced while a write is under way, so its rejection causes a reload without a prompt.
 	s.visit(p, "release?reservation=4")
 	p.click("main", "Commit")
-	p.reloadsAfter(s.cluster, func() {
-		p.eval(`$("dialog[open] .main").click(), sessionStorage.setItem("token", %q)`, strings.TrimSpace(otherToken))
-	})
+	p.eval(`window.fetch = ((send) => (url, options) => {
+		if (options?.method === "POST") sessionStorage.setItem("token", %q)
+		return send(url, options)
+	})(fetch)`, strings.TrimSpace(otherToken))
+	p.reloadsAfter(s.cluster, func() { p.eval(`$("dialog[open] .main").click()`) })
 	p.wantPart("#unconfirmed", "Your last change may not have been applied.")
 	p.want(".title .tag", "reserved")
 }
