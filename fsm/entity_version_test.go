@@ -47,7 +47,10 @@ func TestParseVersionNeverGuesses(t *testing.T) {
 		}
 	}
 	_, err := fsm.ParseVersion(strings.Repeat("x", 100_000))
-	if err == nil || len(err.Error()) > 400 {
+	if err == nil {
+		t.Fatal("a text of 100,000 bytes is accepted")
+	}
+	if len(err.Error()) > 400 {
 		t.Errorf("the error for a text of 100,000 bytes has %d", len(err.Error()))
 	}
 }

@@ -22,7 +22,7 @@ func TestStatusShowsReleasesOnlyInATerminal(t *testing.T) {
 }
 
 // TestLeaderWithoutSnapshotAcceptsWrites checks that the status says that writes are accepted if the leader has lost its
-// snapshot. That is the only problem with which a leader is not ready, but still serves.
+// snapshot. Such a leader is not ready, but it keeps leading and serving.
 func TestLeaderWithoutSnapshotAcceptsWrites(t *testing.T) {
 	leader := client.NodeStatus{Reachable: true, Role: new("leader"), Ready: new(false), Problem: "the newest snapshot was removed or damaged"}
 	d := newDiagnosis([]*client.ClusterStatus{{ClusterID: "c", Nodes: []client.NodeStatus{leader}}})
