@@ -58,6 +58,8 @@ func (r replayReport) wantProvenState(t *testing.T, stateHash string) {
 
 // TestReleasedBackupPassesTheCheck checks that a continuous backup that a released tesd wrote still replays to the same
 // state.
+//
+// lastStateHash is the hash that the cluster had at the end of the stored backup. The check must reach it, and report no problem or fork.
 func TestReleasedBackupPassesTheCheck(t *testing.T) {
 	t.Parallel()
 	var report replayReport

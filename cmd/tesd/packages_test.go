@@ -43,6 +43,9 @@ func (r *runner) installLauncher() {
 // case without the launcher too, so that the program itself confirms the exit code.
 //
 // A signal gives the exit code 128 plus its number. The program script provides a terminal, in which \x03 is Ctrl-C.
+//
+// Each case gets its signal and input once it has printed "started". An interrupted release keeps its version taken despite --reuse,
+// and says "Other releases will skip it". The program prompt reads a line from the terminal, and prints it after "got".
 func TestLauncher(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -70,6 +73,7 @@ func TestLauncher(t *testing.T) {
 				code:    130,
 				want:    "Other releases will skip it",
 			},
+			// The command kills tesd itself. bash prints "Killed" only if its own child died of that signal.
 			{command: `bash -c "` + release + `sh -c 'echo started; kill -KILL \$PPID'; exit"`, code: 137, want: "Killed"},
 		})
 	}
@@ -112,6 +116,9 @@ func TestLauncherWaitsForPlatforms(t *testing.T) {
 
 // TestPackages checks that each package manager can install and start tesd from the packages of a release. It uploads them to a
 // local index as release.yml does, and checks that an interrupted upload can be repeated.
+//
+// Each command must start the three nodes of "tesd dev" without Go, and they must accept a bump. With npm, the manual's workflow must
+// also release a project that has tesd as a development dependency, and uploading an older release must not move the tag latest.
 func TestPackages(t *testing.T) {
 	if *packagesDir == "" {
 		t.Skip("-packages is not set")

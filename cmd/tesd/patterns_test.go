@@ -69,7 +69,7 @@ func literalNumbers(script string) string {
 }
 
 // TestLiteralNumbers checks that the patterns of scripts are rewritten so that a dot in a version matches only a dot,
-// and a bare number only a whole one.
+// and a bare number only a whole one. Only the pattern of stdout, stderr or grep changes, not a file name or an argument of exec.
 func TestLiteralNumbers(t *testing.T) {
 	for line, want := range map[string]string{
 		`! stdout 1.1.0`:                       `! stdout 1\.1\.0`,

@@ -119,7 +119,8 @@ func newPipelineRunner(t *testing.T) *runner {
 
 // TestPipelineInputs checks that each input has the same effect in the GitHub action and in the GitLab template.
 //
-// The entities a and b start at 1.0.0, and the default scope is patch.
+// The entities a and b start at 1.0.0, and the default scope is patch. A row has the inputs of a job, its exit code, and a part of
+// its output.
 func TestPipelineInputs(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	const run = `, run: 'echo "got $TESD_VERSION"'`
@@ -145,12 +146,13 @@ func TestPipelineInputs(t *testing.T) {
 				{`entity: a, scope: preminor, preid: rc` + run, 0, "got 1.1.0-rc.0\n"},
 				{`entity: a, scope: release` + run, 0, "got 1.1.0\n"},
 				{`entity: a, scope: release, run: exit 1`, 0, "was skipped"},
-				{`entity: a, run: false | cat`, 1, "1.1.1 was not released"},
+				{`entity: a, run: false | cat`, 1, "1.1.1 was not released"}, // the script runs with pipefail
 				{`entity: a, run: 'tesd stamp --reservation $TESD_RESERVATION && echo "$SCOPE $TESD_VERSION"'`, 0, "mine 1.1.1\n"},
 				{`entity: a, run: exit 1`, 0, "was skipped"},
 				{`entity: a, key: second, name: second`, 0, "nothing is published"}, // takes 1.1.2, although it has no script
 				{`entity: a, from: 1.0.x` + run, 0, "got 1.0.1\n"},
 				{`targets: b=major a=patch` + run, 0, "got 2.0.0\ntesd: b is at 2.0.0.\ntesd: a is at 1.1.3."},
+				// With once, all jobs of a commit get the same version, and none is skipped.
 				{`entity: b, once: true` + run, 0, "got 2.0.1\n"},
 				{`entity: b, once: true` + run, 0, "got 2.0.1\n"},
 				{`entity: b, once: true, publish: true`, 2, "not both"},
@@ -245,6 +247,7 @@ func TestActionChoosesItsSource(t *testing.T) {
 	for _, c := range []struct{ ref, install, variable, want string }{
 		{ref: "v1.2.3", want: "release 1.2.3 from https://forge.example/harbor/tools/releases/download."},
 		{ref: "v1.2.3", variable: "TESD_DOWNLOADS=https://mirror.example", want: "release 1.2.3 from https://mirror.example."},
+		// Gitea also takes actions from other servers, so harbor/tools on its own server could be a stranger's.
 		{ref: "v1.2.3", variable: "GITEA_ACTIONS=true", want: "release 1.2.3 from the default."},
 		{ref: "v1.2.3", install: "source", want: "compiled"},
 		{ref: "v1.2.x", want: "compiled"},

@@ -38,12 +38,12 @@ func savedForms() map[string]savedForm {
 	}
 }
 
-// A reader is a command that reads text files. $DIR is its directory.
-type reader struct {
+// A readingCommand is a tesd command with the text files that it reads. $DIR is its directory.
+type readingCommand struct {
 	name    string
 	files   string // in the format of txtar; the file "stdin" is also the standard input
 	command string
-	prints  string
+	prints  string            // a part of its output
 	writes  map[string]string // a part of each file that the command edits
 }
 
@@ -53,10 +53,10 @@ const (
 	savedPackage  = "-- package.json --\n{\n  \"name\": \"app\",\n  \"version\": \"1.0.0\"\n}\n"
 )
 
-// clusterReaders returns the readers of the client's commands. Each has a new registry with the entities app and lib.
-func clusterReaders() []reader {
+// clusterReaders returns the commands that need no checkout. Each has a new registry with the entities app and lib.
+func clusterReaders() []readingCommand {
 	const renamed = "-- r.yaml --\n- id: app\n  type: component\n  currentVersion: 1.0.0\n  displayName: Thé\n"
-	return []reader{
+	return []readingCommand{
 		{name: "token", files: "-- token --\n$TOKEN", command: "token list --token-file $DIR/token", prints: "admin"},
 		{name: "login", files: "-- stdin --\n$TOKEN", command: "login", prints: "Logged in"},
 		{name: "saved login", files: "-- .config/tesd/logins.json --\n$LOGINS", command: "token list", prints: "admin"},
@@ -74,10 +74,10 @@ func clusterReaders() []reader {
 	}
 }
 
-// checkoutReaders returns the readers of the commands that work on a checkout.
-func checkoutReaders() []reader {
+// checkoutReaders returns the commands that work on a checkout.
+func checkoutReaders() []readingCommand {
 	const write = "plan --write --offline patch"
-	return []reader{
+	return []readingCommand{
 		{name: "settings", files: savedPackage + "-- tesd.yaml --\nchangelog: {path: Café.md}\n", command: write, prints: "Café.md"},
 		{name: "init", files: savedPackage + "-- tesd.yaml --\n# Café\nranges: keep\n", command: "init", writes: map[string]string{"tesd.yaml": "ranges: keep\n\n"}},
 		{
@@ -114,34 +114,37 @@ func checkoutReaders() []reader {
 
 // TestReaders checks that each command reads its files with a byte order mark, with CRLF, without a final newline, and in
 // UTF-16. A file that the command edits must keep its encoding and its line endings.
+//
+// A case has a command line, the files that it reads, and text that it must print or write. It runs once for each of the four forms,
+// and must exit with 0. Placeholders such as $TOKEN stand for values that are known only once the test's node is running.
 func TestReaders(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
-	env, variables := newReaderCluster(t)
+	clusterEnv, placeholders := newReaderCluster(t)
 	count := 0
 	for _, r := range append(clusterReaders(), checkoutReaders()...) {
 		for name, form := range savedForms() {
 			count++
 			t.Run(r.name+"/"+name, func(t *testing.T) {
 				dir, registry := t.TempDir(), "r"+strconv.Itoa(count)
-				expand := strings.NewReplacer(append([]string{"$DIR", dir, "$REGISTRY", registry}, variables...)...).Replace
-				r.check(t, dir, form, expand, append([]string{"HOME=" + dir, "TESD_REGISTRY=" + registry}, env...))
-			})
-		}
-	}
-}
+				expand := strings.NewReplacer(append([]string{"$DIR", dir, "$REGISTRY", registry}, placeholders...)...).Replace
+				env := append([]string{"HOME=" + dir, "TESD_REGISTRY=" + registry}, clusterEnv...)
+				saved := saveFiles(t, dir, expand(r.files), form)
+				runIn(t, t.TempDir(), env, []byte(savedRegistry), "migrate -") // creates app 1.0.0 and lib 2.0.0
 
-func (r reader) check(t *testing.T, dir string, form savedForm, expand func(string) string, env []string) {
-	saved := saveFiles(t, dir, expand(r.files), form)
-	runIn(t, t.TempDir(), env, []byte(savedRegistry), "migrate -")
-	if output := runIn(t, dir, env, saved["stdin"], expand(r.command)); !strings.Contains(output, r.prints) {
-		t.Errorf("the output lacks %q:\n%s", r.prints, output)
-	}
-	for name, want := range r.writes {
-		_, before, _ := textfile.Decode(saved[name])
-		text, after, err := textfile.Decode([]byte(readText(t, filepath.Join(dir, name))))
-		if err != nil || after != before || !strings.Contains(string(text), want) {
-			t.Errorf("%s has the format %v and the error %v, want %v and %q:\n%s", name, after, err, before, want, text)
+				output := runIn(t, dir, env, saved["stdin"], expand(r.command))
+
+				if !strings.Contains(output, r.prints) {
+					t.Errorf("the output lacks %q:\n%s", r.prints, output)
+				}
+				for name, want := range r.writes {
+					_, before, _ := textfile.Decode(saved[name])
+					text, after, err := textfile.Decode([]byte(readText(t, filepath.Join(dir, name))))
+					if err != nil || after != before || !strings.Contains(string(text), want) {
+						t.Errorf("%s has the format %v and the error %v, want %v and %q:\n%s", name, after, err, before, want, text)
+					}
+				}
+			})
 		}
 	}
 }
@@ -173,8 +176,9 @@ func TestReadersOfNode(t *testing.T) {
 	}
 }
 
-// newReaderCluster starts a node. It returns the environment of its clients, and each variable of a [reader] with its value.
-func newReaderCluster(t *testing.T) (env, variables []string) {
+// newReaderCluster starts a node. It returns the environment of its clients, and the placeholders of a [readingCommand],
+// each followed by its value.
+func newReaderCluster(t *testing.T) (env, placeholders []string) {
 	node := clienttest.New(t)
 	target, _ := url.Parse(node.URL)
 	proxy := httptest.NewTLSServer(httputil.NewSingleHostReverseProxy(target))

@@ -43,13 +43,17 @@ func reportBy(by, clusterID string, nodes ...string) client.ClusterStatus {
 // cluster accepts writes, and with --strict only if nothing is wrong.
 //
 // Each report is the response of one endpoint. It lists how that node sees n1, n2 and so on: as "down" or with a role, followed
-// by any problem after a colon.
+// by any problem after a colon. A problem makes a node unready, except for a "ready follower". "run: x" stands for any advice.
+//
+// The cluster accepts writes if its leader has no problem. Status starts from a report that has a leader, if there is one, and adds
+// what the other endpoints say about themselves. It asks to start a node that is down only if no problem explains its absence.
 func TestStatusSaysWhatIsWrong(t *testing.T) {
 	const startAgain = " does not answer. Start it before another node fails. If it exits again, check the end of its log.\n"
+	// Status adds this if a voter is down, and the others are only just a majority.
 	const noSpare = "One more failure stops writes.\n\n"
-	const unknown = "it is empty; to make it a member, run: tesd node add n2=n2:9001"
+	const askToBeAdded = "it is empty; to make it a member, run: tesd node add n2=n2:9001"
 	const awaited = "waiting for n2 to become voters of the restored cluster"
-	empty := reportBy("n2", noCluster, "down", "nonvoter:"+unknown)
+	empty := reportBy("n2", noCluster, "down", "nonvoter:"+askToBeAdded)
 	moved := reportBy("n1", ourCluster, "leader")
 	moved.Nodes[0].MovedTo = "new:9001"
 	for _, c := range []struct {
@@ -190,19 +194,19 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		},
 		{
 			name:    "no quorum for a replacement",
-			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "candidate", "down:"+unknown, "down")},
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "candidate", "down:"+askToBeAdded, "down")},
 			want:    "No quorum: only n1 answers. Start n3.\nn2: it is empty; it can be added only once the cluster has a leader\n\n",
 			ready:   false,
 		},
 		{
 			name:    "a node waits to be added",
 			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader"), empty},
-			want:    "n2: " + unknown + "\n\n",
+			want:    "n2: " + askToBeAdded + "\n\n",
 			ready:   true,
 		},
 		{
 			name:    "a node has just been added",
-			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader", "nonvoter:"+unknown), empty},
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader", "nonvoter:"+askToBeAdded), empty},
 			want:    "n2: it has just been added; wait until it has caught up\n\n",
 			ready:   true,
 		},
@@ -232,7 +236,7 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 			headline: "Do not write through these endpoints.\n",
 		},
 		{
-			name: "nodes of the first release",
+			name: "nodes of the first release do not report readiness, and count as ready",
 			reports: []client.ClusterStatus{{
 				ClusterID: "c", Leader: "n1",
 				Nodes: []client.NodeStatus{{ID: "n1", Voter: true, Reachable: true, Role: new("leader")}},

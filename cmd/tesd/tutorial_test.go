@@ -41,7 +41,9 @@ func TestTutorial(t *testing.T) {
 	}
 }
 
-// TestSessionsWithExampleData runs the console sessions of the pages that start from "tesd dev".
+// TestSessionsWithExampleData checks that each command in the console blocks of these pages prints what the page shows. Each page
+// starts with the example data of "tesd dev". In the README, the saved response must also verify, and the Go example must print what
+// its comment says.
 func TestSessionsWithExampleData(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{

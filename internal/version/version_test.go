@@ -26,33 +26,50 @@ func parse(scheme, text string) version.Version {
 func TestIncrement(t *testing.T) {
 	now := time.Date(2026, 2, 9, 23, 59, 0, 0, time.UTC).UnixMilli()
 	for request, want := range map[string]string{
-		"semver v1.2 next":                     "1.2.1",
-		"semver 1.2.0-rc.1+b7 prerelease":      "1.2.0-rc.2",
-		"counter 41 major":                     "42",
-		"counter 9007199254740991 next":        "error: exceed",
-		"counter 41 prerelease":                "error: has no pre-releases",
-		"numeric 1.4.0.27 next":                "1.4.0.28",
-		"numeric 1.4.0.27 patch":               "1.4.1.0",
-		"numeric 1.4.0.27 major":               "2.0.0.0",
-		"numeric 1.4 patch":                    "1.5",
-		"pep440 1.0.0 preminor":                "1.1.0rc0",
-		"pep440 1.0 prepatch dev":              "1.0.1.dev0",
-		"pep440 1.1-ALPHA_3 prerelease":        "1.1.0a4",
-		"pep440 1.1a3 prerelease b":            "1.1.0b0",
-		"pep440 1.1rc1.dev2 prerelease rc":     "1.1.0rc1",
-		"pep440 1.1.dev2 minor":                "1.1.0",
-		"pep440 2!1.1.post1+x patch":           "2!1.1.1",
-		"pep440 1.0.post1.dev0 release":        "1.0.0.post1",
-		"pep440 1.0.0.1rc1 patch":              "1.0.0.1",
-		"pep440 1.0.0.1rc1 major":              "2.0.0",
-		"pep440 1.0 release":                   "error: not a pre-release",
-		"pep440 1.0 preminor beta":             "error: use a, b, rc or dev",
+		// In SemVer, next means patch, and build metadata is dropped.
+		"semver v1.2 next":                "1.2.1",
+		"semver 1.2.0-rc.1+b7 prerelease": "1.2.0-rc.2",
+
+		// A counter grows by one, even for major, up to 2^53-1.
+		"counter 41 major":              "42",
+		"counter 9007199254740991 next": "error: exceed",
+		"counter 41 prerelease":         "error: has no pre-releases",
+
+		// In a numeric version, next raises the last part. So does a scope whose part is missing.
+		"numeric 1.4.0.27 next":  "1.4.0.28",
+		"numeric 1.4.0.27 patch": "1.4.1.0",
+		"numeric 1.4.0.27 major": "2.0.0.0",
+		"numeric 1.4 patch":      "1.5",
+
+		// PEP 440 gives normalized versions with at least three parts. A pre-release starts at 0, and its default label is rc.
+		"pep440 1.0.0 preminor":         "1.1.0rc0",
+		"pep440 1.0 prepatch dev":       "1.0.1.dev0",
+		"pep440 1.1-ALPHA_3 prerelease": "1.1.0a4",
+		"pep440 1.1a3 prerelease b":     "1.1.0b0",
+		"pep440 1.0 release":            "error: not a pre-release",
+		"pep440 1.0 preminor beta":      "error: use a, b, rc or dev",
+
+		// A pre-release or development release becomes the version that it leads to, if that satisfies the scope.
+		"pep440 1.1rc1.dev2 prerelease rc": "1.1.0rc1",
+		"pep440 1.1.dev2 minor":            "1.1.0",
+		"pep440 1.0.post1.dev0 release":    "1.0.0.post1",
+		"pep440 1.0.0.1rc1 patch":          "1.0.0.1",
+
+		// 1.0.0.1 is not a major version.
+		"pep440 1.0.0.1rc1 major": "2.0.0",
+
+		// The epoch 2! stays, but the post-release and the local part go.
+		"pep440 2!1.1.post1+x patch": "2!1.1.1",
+
+		// A calendar version moves to the current period, whatever the scope. 91231 is 31 December 2009.
 		"calver:YYYY.0M.MICRO 2025.12.7 patch": "2026.02.0",
+		"calver:YY.MM 24.1 next":               "26.2",
+		"calver:YY0M0D-MICRO 91231-4 next":     "260209-0",
+
+		// If it is already in that period or a later one, only MICRO can grow.
 		"calver:YYYY.0M.MICRO 2026.02.0 major": "2026.02.1",
 		"calver:YYYY.0M.MICRO 2027.01.0 next":  "2027.01.1",
-		"calver:YY.MM 24.1 next":               "26.2",
 		"calver:YY.MM 26.2 next":               "error: one version per period",
-		"calver:YY0M0D-MICRO 91231-4 next":     "260209-0",
 	} {
 		f := append(strings.Fields(request), "")
 		got, err := parse(f[0], f[1]).Increment(version.Step{Scope: must(version.ParseScope(f[2])), Preid: f[3], Time: now})
@@ -116,6 +133,9 @@ func TestKeysSortLikeSemVer(t *testing.T) {
 }
 
 // TestLines checks which of a list of PEP 440 versions lie in a line such as 1.x. A malformed line contains none.
+//
+// A line has the versions that start with its numbers, including pre-releases such as 1a1. A missing part counts as 0. The epoch must
+// match too, so 1!1 is not in 1.x.
 func TestLines(t *testing.T) {
 	for text, want := range map[string]string{
 		"1.x": "1a1 1 1.0.5 1.1 1.10", "v1.x.x": "1a1 1 1.0.5 1.1 1.10", "1.0.x": "1a1 1 1.0.5", "1.01.x": "1.1", "0.x": "0 0.9", "1!1.x": "1!1",

@@ -10,7 +10,7 @@ import (
 // claims may also borrow from the share of large ones.
 func TestHold(t *testing.T) {
 	// With 1000 bytes of memory, this state leaves 800 for large claims. On top of that, ordinary claims have a reserve of
-	// 100, and responses have a share of 400.
+	// an eighth of it, 100, and responses have a share of half, 400.
 	const state = 200
 	type step struct {
 		claim int // which of three; holding it again replaces its cost
@@ -57,9 +57,10 @@ func TestHold(t *testing.T) {
 		"ordinary claims borrow": {memory: 1000, steps: []step{
 			{claim: 0, class: ordinary, cost: 300, want: true},
 			{claim: 1, class: ordinary, cost: 300, want: true},
-			{claim: 2, class: large, cost: 301, want: false},
+			{claim: 2, class: large, cost: 301, want: false}, // the ordinary 600 exceed their reserve by 500, which leaves 300
 			{claim: 2, class: large, cost: 300, want: true},
 		}},
+		// The state alone exceeds this soft limit, so a large claim is admitted only if it is alone. The reserve stays 100.
 		"above the soft limit, large claims take turns": {memory: 1000, softLimit: 100, steps: []step{
 			{claim: 0, class: large, cost: 700, want: true},
 			{claim: 1, class: large, cost: 1, want: false},

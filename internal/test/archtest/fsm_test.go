@@ -31,8 +31,8 @@ func TestStateMachineFilesNameTheirLayer(t *testing.T) {
 	}
 }
 
-// TestFilesWithoutLayerAreFound checks the rule behind TestStateMachineFilesNameTheirLayer. Tests may use a few more
-// prefixes, such as model.
+// TestFilesWithoutLayerAreFound checks the rule behind TestStateMachineFilesNameTheirLayer: the whole first word of a file's name must
+// be a layer, such as plan, op or view. doc.go is exempt, and tests may use a few more words, such as model.
 func TestFilesWithoutLayerAreFound(t *testing.T) {
 	for name, want := range map[string]bool{
 		"doc.go": true, "plan.go": true, "op_bump.go": true, "view_test.go": true, "model_bump_test.go": true,
@@ -55,6 +55,9 @@ func TestStateMachineKeepsItsLayers(t *testing.T) {
 
 // TestLayerViolationsAreFound checks the detector behind TestStateMachineKeepsItsLayers. Operations and views must not
 // use the ledger's internals, and plans and views must not use the machine or its draft.
+//
+// The first word of a file's name is its layer. The internals are the ledger's tables, its records, and the methods that take the key
+// of a record, such as set but not put. Only the layers ledger and snapshot may use them.
 func TestLayerViolationsAreFound(t *testing.T) {
 	declarations := map[string]string{
 		"machine.go": "type Machine struct{}; type draft struct{}; func (*draft) set() {}",
@@ -73,7 +76,7 @@ func TestLayerViolationsAreFound(t *testing.T) {
 		{file: "snapshot.go", source: "var _ = l.records", want: 0},
 		{file: "plan_a.go", source: "func (d *draft) f() {}", want: 1},
 		{file: "view.go", source: "func f(m *Machine) {}", want: 1},
-		{file: "plan.go", source: "func f(draft int) int { return draft }", want: 0},
+		{file: "plan.go", source: "func f(draft int) int { return draft }", want: 0}, // a variable, not the type
 	} {
 		fset := token.NewFileSet()
 		var files []*ast.File

@@ -23,7 +23,10 @@ func TestRulesNameTheirFeatures(t *testing.T) {
 }
 
 // TestRawLevelsAreFound checks the detector behind TestRulesNameTheirFeatures. It must find each use of a raw level,
-// except in the files that manage levels.
+// except in the files that manage levels: op_upgrade.go and snapshot*.go.
+//
+// A level is a name that ends in "level" or "Level". Its use is raw if it is compared, switched on, or assigned to a name that hides it.
+// has, Since and the second field of a spec need the name of a feature, so a level or a number is raw there too.
 func TestRawLevelsAreFound(t *testing.T) {
 	for _, c := range []struct {
 		file, statement string
@@ -47,7 +50,7 @@ func TestRawLevelsAreFound(t *testing.T) {
 		{file: "plan.go", statement: "level := c.Level()", found: false},
 		{file: "op_lease.go", statement: "_ = frozen && d.m.has(freezeBlocksReopening)", found: false},
 		{file: "entity.go", statement: "e.Since(entitiesHaveManyFiles, len(files) > 64)", found: false},
-		{file: "op_put.go", statement: "_ = r.checkPut(d.m.level) != nil", found: false},
+		{file: "op_put.go", statement: "_ = r.checkPut(d.m.level) != nil", found: false}, // only passes the level on
 		{file: "op_upgrade.go", statement: "_ = s.level == MaxLevel", found: false},
 		{file: "snapshot_restore.go", statement: "_ = m.level < 2", found: false},
 	} {

@@ -12,6 +12,9 @@ import (
 
 // TestPlantedBugs checks the chaos harness itself. Each case plants a bug in the nodes, stores or servers, and the harness must
 // report it within eight seeds. A text such as "kept: " is the name of the guarantee that the report must call broken.
+//
+// The constants of historycheck.Property define the guarantees. Most bugs show only when something fails, so each case also names the
+// faults to inject. The fault "planted" is one that the case brings itself. Each further seed has more bursts of faults.
 func TestPlantedBugs(t *testing.T) {
 	testenv.SkipUnlessFull(t)
 	quorum := []string{"leader deposed while paused", "paused", "isolated from everyone", "split in two"}
@@ -19,7 +22,7 @@ func TestPlantedBugs(t *testing.T) {
 	watched := []string{"cut off from the other nodes alone", "leader crashed"}
 	tests := []struct {
 		name   string
-		finds  string // what a finding must say: one of these, between bars
+		finds  string // a finding must contain one of these texts, which | separates
 		faults []string
 		plant  func(*chaos.Options)
 	}{

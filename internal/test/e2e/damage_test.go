@@ -74,6 +74,9 @@ func moments(file nodeFile, n int) (running []bool) {
 // TestDamagedFiles damages each file of one node of three, while the node runs and before it starts. The last write is
 // only on that node and on one that is down. The node must either serve that write, or refuse to start and say why.
 // After following the node's advice, the cluster must continue with the next version.
+//
+// A file is removed, emptied, cut to a quarter, or replaced with that of another node. The folder of the snapshots is only removed.
+// cause is a pattern for what the node must say if it refuses to start. trial.run does the damage, and checks the outcome.
 func TestDamagedFiles(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

@@ -131,6 +131,8 @@ func TestPageKeepsAnEarlyClick(t *testing.T) {
 // TestPageViews checks the page's views, each scenario in a registry that is named after it, behind a proxy that serves the page
 // under /tesd/. Revision 1 creates four entities at 1.0.0: the independent cli ("Command Line"), and platform with its child
 // @harbor/ui and its grandchild charts, which move with their parents.
+//
+// Each scenario is a test of its own in a real browser. The comment of its method states what it checks.
 func TestPageViews(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)

@@ -43,7 +43,8 @@ func testExportedNamesStay(t *testing.T, b *builds) {
 	}
 }
 
-// TestAliasedTypes pins the released shape of the types that fsm now aliases.
+// TestAliasedTypes checks that fsm.Version and fsm.Scope keep their released fields, methods and numbers. They are aliases, which
+// TestExportedNamesStay cannot follow. The declarations only have to compile, and the scopes must count from 1 in this order.
 func TestAliasedTypes(t *testing.T) {
 	var (
 		_ func(string) (fsm.Scope, error)   = fsm.ParseScope

@@ -27,6 +27,10 @@ var formats = []struct{ name, raw, text, edited string }{ // edited has the line
 
 // TestAnEditKeepsTheFormat checks that a line added to a decoded file is written back in the file's own encoding and
 // line endings.
+//
+// A case has the bytes of a file, the text that they decode to, and the bytes after "é\n" is appended. Decoding drops a byte order mark,
+// converts UTF-16, and turns CRLF into LF if all lines have it. Other bytes pass through, so Latin-1 and binary data get é in UTF-8.
+// In UTF-16LE, the mark is \xff\xfe and é is \xe9\x00. UTF-16BE swaps each pair.
 func TestAnEditKeepsTheFormat(t *testing.T) {
 	for _, c := range formats {
 		text, format, err := textfile.Decode([]byte(c.raw))
@@ -42,9 +46,9 @@ func TestAnEditKeepsTheFormat(t *testing.T) {
 // TestReadNamesADamagedFile checks that a file which only begins like UTF-16 gives an error with its name.
 func TestReadNamesADamagedFile(t *testing.T) {
 	for name, raw := range map[string]string{
-		"odd length":     "\xff\xfea\x00b",
-		"half of a pair": "\xff\xfe\x3d\xd8",
-		"UTF-32":         "\xff\xfe\x00\x00a\x00\x00\x00",
+		"odd length":                         "\xff\xfea\x00b",
+		"half of a surrogate pair":           "\xff\xfe\x3d\xd8",
+		"UTF-32, whose mark starts the same": "\xff\xfe\x00\x00a\x00\x00\x00",
 	} {
 		path := filepath.Join(t.TempDir(), "notes.txt")
 		if err := os.WriteFile(path, []byte(raw), 0o600); err != nil {

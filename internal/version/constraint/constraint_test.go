@@ -8,6 +8,9 @@ import (
 
 // TestConstraints checks which of a list of versions each constraint accepts. The results are those of npm's
 // semver.satisfies.
+//
+// A partial version such as 1.4 stands for all of 1.4.x. ~ keeps the minor version if one is given, and ^ keeps the first part that is
+// not 0. A pre-release matches only if the constraint names a pre-release of the same version.
 func TestConstraints(t *testing.T) {
 	versions := strings.Fields("0.0.0 0.0.1 0.1.0 0.9.2 1.0.0 1.4.0-rc.1 1.4.0 1.4.9 1.5.0-0 1.5.0 2.0.0-beta.1 2.0.0 10.0.0")
 	for _, c := range []struct{ constraint, want string }{
@@ -66,6 +69,9 @@ func TestConstraints(t *testing.T) {
 }
 
 // TestOtherSchemes checks which versions a constraint accepts in the schemes other than SemVer.
+//
+// A partial version such as 2026-02 stands for all that start with it, but == is exact. In these rows, ~ keeps the first two parts, and
+// ^ the first. A pre-release such as 1.0rc1 matches only if the constraint names a pre-release.
 func TestOtherSchemes(t *testing.T) {
 	versions := map[string]string{
 		"counter":              "9 41 100",
@@ -134,6 +140,9 @@ func FuzzParse(f *testing.F) {
 
 // TestParseLoose checks that a loose constraint also includes the pre-releases in its range, and those of the versions
 // that it accepts.
+//
+// Either reading is enough. By order, 1.7.4-rc.1 is below 1.7.4, so <1.7.4 includes it. As a variant of its final version,
+// 15.5.1-debian-12-r3 counts as 15.5.1, so =15.5.1 includes it.
 func TestParseLoose(t *testing.T) {
 	for _, c := range []struct{ scheme, constraint, included, excluded string }{
 		{constraint: "1.2.x", included: "1.2.0-rc.0 1.2.5-debian-12", excluded: "1.1.9-rc.0 1.3.0-rc.0 3.0.0-rc.0"},

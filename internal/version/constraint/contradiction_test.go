@@ -8,6 +8,9 @@ import (
 
 // TestContradiction checks that a range is refused if the terms of one alternative plainly exclude each other. A range
 // that is empty for a subtler reason, such as >1.7.2 <1.7.3, is accepted.
+//
+// A comma or a space means "and", and || separates alternatives. Only the bounds of the terms are compared. A bare version stands for
+// all that start with it, so "1.7 1.7.3" and "1.0,1.0.post1" can be satisfied, whereas == is exact.
 func TestContradiction(t *testing.T) {
 	for _, c := range []struct {
 		scheme            string

@@ -33,10 +33,13 @@ var noBug bug
 
 // TestPlantedBugs shows that TestPromise can fail: for each planted bug, one of 100 seeds must report a broken promise with the
 // text in want. In those texts, the facts of a version are its ref, commit, contents and notes.
+//
+// A bug changes each page of the log that a node sends (page), removes generations before the restore (directory), or hides one kind
+// of command from an undo (unseen).
 func TestPlantedBugs(t *testing.T) {
 	testenv.SkipUnlessFull(t)
 	for name, b := range map[string]bug{
-		"the time is ahead": {want: "which was acknowledged", page: func(_ *clustertest.Node, p *client.LogPage) {
+		"a page claims too late a time": {want: "which was acknowledged", page: func(_ *clustertest.Node, p *client.LogPage) {
 			if p.CompleteUntil != 0 {
 				p.CompleteUntil += 100
 			}

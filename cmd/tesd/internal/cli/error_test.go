@@ -14,6 +14,8 @@ import (
 )
 
 // TestExitCodes checks the exit code for each kind of error, also when it is wrapped.
+//
+// An interruption says nothing about the cluster, so it is a plain failure, unless it leaves the outcome of a write unknown.
 func TestExitCodes(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -22,17 +24,17 @@ func TestExitCodes(t *testing.T) {
 	}{
 		{"none", nil, ExitDone},
 		{"usage", Usagef("x"), ExitUsage},
-		{"any", errors.New("x"), ExitFailed},
+		{"an error of no known kind", errors.New("x"), ExitFailed},
 		{"interrupted", context.Canceled, ExitFailed},
 		{"interrupted before it was sent", errors.Join(client.ErrUnavailable, context.Canceled), ExitFailed},
 		{"interrupted in flight", errors.Join(client.ErrUnknownOutcome, context.Canceled), ExitUnknown},
-		{"waited in vain", &codeError{ExitUnavailable, "x"}, ExitUnavailable},
+		{"an error with its own code", &codeError{ExitUnavailable, "x"}, ExitUnavailable},
 		// "tesd diff" uses ExitUsage instead of ExitFailed, because its code 1 means that there is a difference.
-		{"not compared", &diffError{errors.New("x")}, ExitUsage},
-		{"interrupted while it compared", &diffError{context.Canceled}, ExitUsage},
+		{"diff failed", &diffError{errors.New("x")}, ExitUsage},
+		{"diff was interrupted", &diffError{context.Canceled}, ExitUsage},
 		{"nothing to compare with", &diffError{&client.Error{Status: 404, Outcome: client.OutcomeRejected}}, ExitNotFound},
-		{"too late", fmt.Errorf("x: %w", client.ErrUnavailable), ExitUnavailable},
-		{"a gap", fmt.Errorf("x: %w", &client.GapError{}), ExitNotFound},
+		{"the cluster is unavailable", fmt.Errorf("x: %w", client.ErrUnavailable), ExitUnavailable},
+		{"a gap in the history counts as not found", fmt.Errorf("x: %w", &client.GapError{}), ExitNotFound},
 		{"key reused", &client.Error{Status: 422, Code: client.CodeIdempotencyKeyReused, Outcome: client.OutcomeRejected}, ExitConflict},
 		{"not allowed", client.ErrNotAllowed, ExitNotAllowed},
 		{"verification", &client.VerificationError{}, ExitVerification},

@@ -47,8 +47,8 @@ func TestTree(t *testing.T) {
 			"a     1  →  2\n" +
 			"├─ b  1  →  2\n" +
 			"└─ b  1  →  2\n"},
-		{"a loop below no root", []client.Entity{root("r"), child("a", "b"), child("b", "a")}, "r  1  →  2\n"},
-		{"a chain, which is not indented for ever", chain, "" +
+		{"a loop has no root, so it is left out", []client.Entity{root("r"), child("a", "b"), child("b", "a")}, "r  1  →  2\n"},
+		{"beyond ten levels, the depth is a number", chain, "" +
 			"a                                     1  →  2\n" +
 			"└─ b                                  1  →  2\n" +
 			"   └─ c                               1  →  2\n" +
@@ -62,7 +62,7 @@ func TestTree(t *testing.T) {
 			"                           └─ k       1  →  2\n" +
 			"                              (11) l  1  →  2\n" +
 			"                              (12) m  1  →  2\n"},
-		{"a library, and its parent, which uses it", []client.Entity{child("lib", "app"), {ID: "app", Description: "because of lib"}}, "" +
+		{"a cause takes precedence over a parent", []client.Entity{child("lib", "app"), {ID: "app", Description: "because of lib"}}, "" +
 			"lib     1  →  2\n" +
 			"└─ app  1  →  2\n"},
 	} {

@@ -6,7 +6,7 @@ import (
 )
 
 // TestOnlyTheHeaderIsBold checks that a table's header is bold, and that an escape sequence in a cell does not reach
-// the terminal.
+// the terminal. \x1b[1m starts bold text, \x1b[0m ends it, and \x1b[2J would clear the screen.
 func TestOnlyTheHeaderIsBold(t *testing.T) {
 	var out bytes.Buffer
 	(&Page{out: &out, colour: true}).Table([]string{"A", "B"}, [][]string{{"x\x1b[2J", "y"}})

@@ -9,12 +9,14 @@ import (
 
 // TestPrintableEscapesRunnerCommands checks that text which a CI runner would take for a command is escaped, and only
 // once.
+//
+// A command is "::" at the start of a line, even after invisible characters, or a "[" anywhere that follows "##" and optional letters.
 func TestPrintableEscapesRunnerCommands(t *testing.T) {
 	for text, want := range map[string]string{
 		"::set-output name=a::b":          `\::set-output name=a::b`,
 		"one\n \t::error::two\n":          "one\n \t\\::error::two\n",
 		"\u200b::error::x":                "\u200b\\::error::x",
-		"a\r::error::x":                   "a\ufffd::error::x",
+		"a\r::error::x":                   "a\ufffd::error::x", // with the CR replaced, no line starts here
 		"fix: ##[error]x":                 `fix: ##\[error]x`,
 		"###vso[task.complete] ##a[":      `###vso\[task.complete] ##a\[`,
 		"##teamcity[buildStop]":           `##teamcity\[buildStop]`,

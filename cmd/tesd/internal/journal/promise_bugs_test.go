@@ -33,10 +33,13 @@ var noBug bug
 //
 // "is not taken" means that the restored cluster would hand out a version again. "has failed" means that a version is current
 // although it was reverted, abandoned or only reserved.
+//
+// A bug adds time to each checkpoint (late), changes the list of registries (list), edits the transactions that the backup lacks
+// (payload), or replaces the reason for the freeze after the restore (reason).
 func TestPlantedBugs(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	for name, b := range map[string]bug{
-		"a checkpoint has the end of its round": {late: 20 * time.Millisecond, want: "is not taken"},
+		"a checkpoint claims too late a time": {late: 20 * time.Millisecond, want: "is not taken"},
 		"the list has only the default registry": {want: "is not taken", list: func(l *client.RegistriesResponse) {
 			l.Registries = l.Registries[len(l.Registries)-1:]
 		}},

@@ -46,9 +46,11 @@ func TestFilesAsPeopleWriteThem(t *testing.T) {
 		`[{"id": "app", "scheme": "counter", "currentVersion": 41}]`:     "",
 		counter + "---\n" + counter:                                      "second YAML document",
 		counter + "  labels:\n    group:\n":                              "labels.group: has no value",
-		"- {id: app, currentVersion: 41, description: fast, small}":      "small: is not a known field",
-		"- {id: app, currentVersion: 1.10}":                              "put it in quotes",
-		"- {id: app, currentVersion: }":                                  "currentVersion: is required",
+		// Inside braces, a comma ends the description, so "small" becomes a key.
+		"- {id: app, currentVersion: 41, description: fast, small}": "small: is not a known field",
+		// As a number, 1.10 is the same as 1.1.
+		"- {id: app, currentVersion: 1.10}": "put it in quotes",
+		"- {id: app, currentVersion: }":     "currentVersion: is required",
 	} {
 		entities, report := registryfile.Read([]byte(text))
 		err := report.Err()

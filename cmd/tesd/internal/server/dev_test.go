@@ -81,6 +81,9 @@ func addExamplesAndWantComplete(t *testing.T, node exampleNode, changed map[stri
 
 // TestExamplesSurviveChangesOfLeader checks that each command of the examples is applied exactly once, although the
 // node fails as it does when the leader changes.
+//
+// The node applies each command but loses the result, and turns the next two attempts away. In the end, the revision of each example
+// registry must equal the number of its commands.
 func TestExamplesSurviveChangesOfLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { addExamplesAndWantComplete(t, &unsteadyNode{Node: newExampleNode()}, nil) })
 }

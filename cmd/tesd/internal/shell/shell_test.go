@@ -47,6 +47,8 @@ func TestShLine(t *testing.T) {
 }
 
 // TestBatchLine checks that an argument of a batch file is quoted if cmd.exe would split or interpret it.
+//
+// Inside the quotes, a quote is doubled. So is a backslash before any quote, because it would otherwise escape that quote.
 func TestBatchLine(t *testing.T) {
 	const npm = `C:\Program Files\nodejs\npm.cmd`
 	for arg, want := range map[string]string{

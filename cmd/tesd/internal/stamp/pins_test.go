@@ -8,7 +8,7 @@ import (
 )
 
 // TestHasDigest checks that the version 1.7.3 counts as pinned by a digest only if the digest belongs to the same
-// image.
+// image: it follows the tag, or is another field of the same YAML mapping. A "-" starts a new mapping.
 func TestHasDigest(t *testing.T) {
 	for text, want := range map[string]bool{
 		"image: auth:1.7.3@DIGEST":                                                       true,

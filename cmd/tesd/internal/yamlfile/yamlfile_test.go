@@ -43,12 +43,13 @@ func TestParseRejectsCheaply(t *testing.T) {
 func TestParseNamesInvisibleCharacters(t *testing.T) {
 	const invisible = "the file is not valid YAML: the line has an invisible character, "
 	for text, want := range map[string]string{
-		"id:\u00a0a\nb: 1":                    "line 1, column 4: " + invisible + "U+00A0",
-		"\ufeffid:\u3000a\nb: 1":              "line 1, column 4: " + invisible + "U+3000",
-		"id:\u200ba\n\n\nb: 1":                "line 1, column 4: " + invisible + "U+200B",
-		"a: 1\nb:\u00a0\n  - x\n  - y\nc: 1":  "line 2, column 3: " + invisible + "U+00A0",
-		"- a: 1\n-\u00a0b: 1":                 "line 2, column 2: " + invisible + "U+00A0",
-		"a: \"1\"\u202f\nb: 1":                "line 1, column 7: " + invisible + "U+202F",
+		"id:\u00a0a\nb: 1":                   "line 1, column 4: " + invisible + "U+00A0",
+		"\ufeffid:\u3000a\nb: 1":             "line 1, column 4: " + invisible + "U+3000",
+		"id:\u200ba\n\n\nb: 1":               "line 1, column 4: " + invisible + "U+200B",
+		"a: 1\nb:\u00a0\n  - x\n  - y\nc: 1": "line 2, column 3: " + invisible + "U+00A0",
+		"- a: 1\n-\u00a0b: 1":                "line 2, column 2: " + invisible + "U+00A0",
+		"a: \"1\"\u202f\nb: 1":               "line 1, column 7: " + invisible + "U+202F",
+		// Inside quotes, the character is harmless, so it is not blamed for the mistake in line 3.
 		"a: \"Note\u00a0: x\"\nb: 1\nc: d: e": "line 3, column 5: the file is not valid YAML: unexpected colon",
 	} {
 		if _, err := Parse([]byte(text)); err == nil || !strings.HasPrefix(err.Error(), want) {
