@@ -164,38 +164,53 @@ func TestEveryFlippedBitIsDetected(t *testing.T) {
 	}
 }
 
-// TestDecodeEntryFaults checks the error for each kind of damaged entry, since nodes react to it. Byte 0 is the format, byte 1 has
-// the flags, and bytes 2 to 5 are the checksum, which fixChecksum recomputes. Flag 1 means compression. Byte 6 is the stamp, and
-// byte 7 the number of commands.
+// TestDecodeEntryFaults checks which faulty entries give an error, and which one. An error stops the node, which is right if its
+// copy is damaged or its release is too old. But a malformed body with a correct checksum is the same on every node, so an error
+// would stop the whole cluster for good. Such an entry must decode, and the machine then refuses it.
 //
-// A case that wants no error has a correct checksum but a malformed body. It decodes, and the machine then refuses it.
+// Byte 0 is the format, which is 1. Byte 1 has the flags, of which only 1, compression, is known. Bytes 2 to 5 are the checksum.
+// The body starts with two varints, the timestamp and the number of commands. A compressed body starts with its original size.
 func TestDecodeEntryFaults(t *testing.T) {
 	good := fsm.EncodeCommand(nil, genesis())
 	frame := func(change func(b []byte) []byte) []byte { return change(frameEntry(1, good)) }
+	plain := func(body string) []byte { return fixChecksum([]byte("\x01\x00\x00\x00\x00\x00" + body)) }
+	compressed := func(body string) []byte { return fixChecksum([]byte("\x01\x01\x00\x00\x00\x00" + body)) }
+	const (
+		maxVarint    = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01" // 2^64 - 1
+		paddedOne    = "\x81\x00"                                 // 1 in two bytes; only the shortest form is valid
+		emptyDeflate = "\x01\x00\x00\xff\xff"                     // decompresses to no bytes
+	)
+	upgradeTooFar := fsm.EncodeCommand(nil, fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel + 1}})
 	for name, row := range map[string]struct {
 		entry []byte
 		want  error
 	}{
-		"empty":               {nil, fsm.ErrBadEntry},
-		"a header's part":     {[]byte{1, 0, 0}, fsm.ErrBadEntry},
-		"format 0":            {frame(func(b []byte) []byte { b[0] = 0; return b }), fsm.ErrBadEntry},
-		"format 2":            {frame(func(b []byte) []byte { b[0] = 2; return b }), fsm.ErrNewerFormat},
-		"format 2, one byte":  {[]byte{2}, fsm.ErrNewerFormat},
-		"a newer flag":        {frame(func(b []byte) []byte { b[1] = 2; return fixChecksum(b) }), fsm.ErrNewerFormat},
-		"all flags":           {frame(func(b []byte) []byte { b[1] = 0xff; return fixChecksum(b) }), fsm.ErrNewerFormat},
-		"not compressed":      {frame(func(b []byte) []byte { b[1] = 1; return fixChecksum(b) }), nil},
-		"checksum":            {frame(func(b []byte) []byte { b[5]++; return b }), fsm.ErrChecksum},
-		"body":                {frame(func(b []byte) []byte { b[len(b)-1]++; return b }), fsm.ErrChecksum},
-		"trailing byte":       {frame(func(b []byte) []byte { return fixChecksum(append(b, 0)) }), nil},
-		"count too large":     {frame(func(b []byte) []byte { b[7] = 2; return fixChecksum(b) }), nil},
-		"count forged":        {fixChecksum([]byte{1, 0, 0, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}), nil},
-		"long varint":         {fixChecksum([]byte{1, 0, 0, 0, 0, 0, 0x81, 0, 0}), nil},
-		"a newer command":     {frameEntry(1, []byte{200, 1, 2, 3}), fsm.ErrNewerFormat},
-		"a newer one besides": {frameEntry(1, good, []byte{199, 0, 0, 0, 0}, good), fsm.ErrNewerFormat},
-		"an unused kind":      {frameEntry(1, []byte{15}), fsm.ErrNewerFormat},
-		"a newer level":       {frameEntry(1, fsm.EncodeCommand(nil, fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel + 1}})), fsm.ErrNewerFormat},
-		"compressed, forged":  {fixChecksum([]byte{1, 1, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}), nil},
-		"compressed, shorter": {fixChecksum([]byte{1, 1, 0, 0, 0, 0, 9, 1, 0, 0, 0xff, 0xff}), nil},
+		// This node's copy is damaged.
+		"empty":            {nil, fsm.ErrBadEntry},
+		"half a header":    {[]byte{1, 0, 0}, fsm.ErrBadEntry},
+		"format 0":         {frame(func(b []byte) []byte { b[0] = 0; return b }), fsm.ErrBadEntry},
+		"changed checksum": {frame(func(b []byte) []byte { b[5]++; return b }), fsm.ErrChecksum},
+		"changed body":     {frame(func(b []byte) []byte { b[len(b)-1]++; return b }), fsm.ErrChecksum},
+
+		// A newer release may have written these. A newer format may have another header, so only its first byte is read.
+		// A command starts with its kind, and no command has the kind 15, 199 or 200.
+		"format 2":                 {frame(func(b []byte) []byte { b[0] = 2; return b }), fsm.ErrNewerFormat},
+		"format 2, one byte":       {[]byte{2}, fsm.ErrNewerFormat},
+		"a newer flag":             {frame(func(b []byte) []byte { b[1] = 2; return fixChecksum(b) }), fsm.ErrNewerFormat},
+		"all flags":                {frame(func(b []byte) []byte { b[1] = 0xff; return fixChecksum(b) }), fsm.ErrNewerFormat},
+		"a newer command":          {frameEntry(1, []byte{200, 1, 2, 3}), fsm.ErrNewerFormat},
+		"a newer one among others": {frameEntry(1, good, []byte{199, 0, 0, 0, 0}, good), fsm.ErrNewerFormat},
+		"an unused kind":           {frameEntry(1, []byte{15}), fsm.ErrNewerFormat},
+		"a newer level":            {frameEntry(1, upgradeTooFar), fsm.ErrNewerFormat},
+
+		// The checksum is correct, but the body is malformed.
+		"trailing byte":                  {frame(func(b []byte) []byte { return fixChecksum(append(b, 0)) }), nil},
+		"claims two commands, has one":   {frame(func(b []byte) []byte { b[7] = 2; return fixChecksum(b) }), nil},
+		"claims 2^64-1 commands":         {plain("\x01" + maxVarint), nil},
+		"timestamp is padded":            {plain(paddedOne + "\x00"), nil},
+		"claims compression, is plain":   {frame(func(b []byte) []byte { b[1] = 1; return fixChecksum(b) }), nil},
+		"claims 2^64-1 original bytes":   {compressed(maxVarint), nil},
+		"claims 9 original bytes, has 0": {compressed("\x09" + emptyDeflate), nil},
 	} {
 		entry, err := fsm.DecodeEntry(row.entry)
 		if !errors.Is(err, row.want) {
@@ -218,10 +233,17 @@ func TestDecodeEntryFaults(t *testing.T) {
 func TestMalformedCommandIsRefused(t *testing.T) {
 	good := fsm.EncodeCommand(nil, rootWithChildren(2))
 	tooMany := fsm.EncodeCommand(nil, fsm.Command{Registry: "r", Op: fsm.Batch{Requests: make([]fsm.Bump, fsm.MaxBatch+1)}})
+
+	// A command has its kind, three strings, a byte of flags, and then the fields of its operation.
+	const threeStrings = "\x01r\x00\x00" // the registry r, no actor and no idempotency key
 	faults := [][]byte{
-		{}, {1}, {byte(fsm.KindPut)}, good[:len(good)-1], append(bytes.Clone(good), 0), tooMany,
-		append(append([]byte{byte(fsm.KindDelete)}, "\x01r\x00\x00"...), 2, 0), // a boolean of 2
-		append([]byte{byte(fsm.KindMigrate)}, "\x01r\x00\x00\x00\x01s\xff\xff\xff\xff\x0f"...),
+		{}, {1}, {byte(fsm.KindPut)}, good[:len(good)-1], // these end too early
+		append(bytes.Clone(good), 0), // a trailing byte
+		tooMany,
+		// Flag 2 announces the number of a grant, which is 0. The id of the entity is missing.
+		append(append([]byte{byte(fsm.KindDelete)}, threeStrings...), 2, 0),
+		// An import from the source s claims 2^32-1 entities, and has none.
+		append([]byte{byte(fsm.KindMigrate)}, threeStrings+"\x00\x01s\xff\xff\xff\xff\x0f"...),
 	}
 	bodies := [][]byte{fsm.EncodeCommand(nil, genesis()), good}
 	bodies = append(append(bodies, faults...), fsm.EncodeCommand(nil, fsm.Command{Registry: defaultRegistry, Op: fsm.Bump{Scope: fsm.Patch, Cascade: true}}))

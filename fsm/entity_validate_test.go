@@ -47,6 +47,12 @@ func findings(r fsm.Report) string {
 
 // TestValidate checks what Validate finds in a set of entities. A finding is written as "SEVERITY CODE ENTITY", and only an error
 // makes the set invalid. withFile returns the entity a, with a file that has the given path and pattern.
+//
+// The rules behind the less obvious cases are:
+//   - A cycle is reported once, at its smallest id.
+//   - A path must be relative and never leave its directory, on Unix and on Windows.
+//   - A chain of parents should end at an entity of the type global, which root has.
+//   - An API scope should have an endpoint prefix, and a CLI tool a command name.
 func TestValidate(t *testing.T) {
 	root, a, b := validRoot("root"), valid("a", "root"), valid("b", "a") // each with its id and its parent
 	apiScope := func(e *fsm.Entity) { e.Type = fsm.TypeAPIScope }
@@ -73,12 +79,12 @@ func TestValidate(t *testing.T) {
 		"a pattern, no group":   {[]fsm.Entity{withFile("a", `\d+`)}, "info NO_GROUP a"},
 		"a group not capturing": {[]fsm.Entity{withFile("a", `(?:\d+)`)}, "info NO_GROUP a"},
 		"absolute":              {[]fsm.Entity{withFile("/etc/passwd", "(a)")}, "error BAD_PATH a"},
-		"absolute elsewhere":    {[]fsm.Entity{withFile(`C:\a`, "(a)")}, "error BAD_PATH a"},
-		"a drive's own place":   {[]fsm.Entity{withFile(`c:a`, "(a)")}, "error BAD_PATH a"},
-		"a share":               {[]fsm.Entity{withFile(`\\host\a`, "(a)")}, "error BAD_PATH a"},
+		"absolute on Windows":   {[]fsm.Entity{withFile(`C:\a`, "(a)")}, "error BAD_PATH a"},
+		"relative to a drive":   {[]fsm.Entity{withFile(`c:a`, "(a)")}, "error BAD_PATH a"},
+		"a network share":       {[]fsm.Entity{withFile(`\\host\a`, "(a)")}, "error BAD_PATH a"},
 		"out of the root":       {[]fsm.Entity{withFile("../a", "(a)")}, "error BAD_PATH a"},
 		"out and in again":      {[]fsm.Entity{withFile("a/../../root/b", "(a)")}, "error BAD_PATH a"},
-		"out, the other way":    {[]fsm.Entity{withFile(`a\..\..\b`, "(a)")}, "error BAD_PATH a"},
+		"out, with backslashes": {[]fsm.Entity{withFile(`a\..\..\b`, "(a)")}, "error BAD_PATH a"},
 		"a path with a NUL":     {[]fsm.Entity{withFile("a\x00b", "(a)")}, "error BAD_PATH a"},
 		"dots that stay inside": {[]fsm.Entity{withFile("./a/../b/...", "(a)")}, ""},
 		"a chain to no global":  {[]fsm.Entity{with(root, func(e *fsm.Entity) { e.Type = fsm.TypeDocumentation }), a}, "warning NO_GLOBAL_ANCESTOR a"},
@@ -134,6 +140,9 @@ func TestLongCycle(t *testing.T) {
 
 // TestShape checks that Entity.Check names the one field that a case has made invalid. An empty path means that the
 // entity is still valid.
+//
+// A text must be valid UTF-8, which \xff, \xc3 and \x80 alone are not. Types are in lower case, an id has neither a space nor a
+// trailing slash, and every file needs a path.
 func TestShape(t *testing.T) {
 	long := strings.Repeat("x", fsm.MaxText+1)
 	for name, row := range map[string]struct {
@@ -170,8 +179,9 @@ func TestShape(t *testing.T) {
 	}
 }
 
-// TestIDs checks which ids are valid for an entity (up to 256 bytes, with slashes) and for a registry (up to 64,
-// without).
+// TestIDs checks which ids are valid. That of an entity has 1 to 256 ASCII letters, digits and characters of @:._~+-/, and no part
+// between slashes is empty, "." or "..". That of a registry has 1 to 64 ASCII letters, digits and characters of ._-, and starts
+// with a letter or digit.
 func TestIDs(t *testing.T) {
 	for id, fine := range map[string]bool{
 		"global:main": true, "api:glossary:v2.1": true, "@babel/core": true, "a": true, "a/b/c": true, "...": true, "a/.b": true, "-": true,

@@ -195,21 +195,24 @@ func TestTransactionLimit(t *testing.T) {
 	}
 }
 
-// TestEarlyRefusal checks that a batch is found too large without planning only if the machine refuses it, too. With
-// 300 children that have long names, the limit lies at about 205 cascades.
+// TestEarlyRefusal checks that View.Oversized, which does not plan a batch, calls it too large only if the machine refuses it, too.
+// A plan may take 256 MiB. A cascade to 300 children with names of 4 KiB takes about 1.25 MiB, so the limit lies at about 205
+// cascades.
 func TestEarlyRefusal(t *testing.T) {
 	cascade := fsm.Bump{Scope: fsm.Patch, EntityID: "global:main", Cascade: true}
 	for _, c := range []struct {
 		name     string
 		bump     fsm.Bump
 		requests int
-		change   func(e *fsm.Entity)
+		change   func(e *fsm.Entity) // to each child
 		want     fsm.Code
 		isSlow   bool
 	}{
 		{name: "all entities", bump: fsm.Bump{Scope: fsm.Patch, Cascade: true}, requests: 206, want: fsm.CodeTooLarge},
 		{name: "cascade", bump: cascade, requests: 206, want: fsm.CodeTooLarge},
 		{name: "just below the limit", bump: cascade, requests: 204, isSlow: true},
+
+		// These bumps move no child, so even 256 of them fit.
 		{name: "no cascade", bump: fsm.Bump{Scope: fsm.Patch, EntityID: "global:main"}, requests: 256},
 		{name: "hotfix", bump: fsm.Bump{Scope: fsm.Patch, EntityID: "global:main", Cascade: true, From: "1.0.0"}, requests: 256},
 		{name: "independent children", bump: cascade, requests: 256, change: func(e *fsm.Entity) { e.UpdateStrategy = fsm.Independent }},
@@ -273,12 +276,12 @@ func TestReach(t *testing.T) {
 		op   fsm.Op
 		want int
 	}{
-		{bump("", true), 401},
+		{bump("", true), 401}, // without an id, all entities are bumped
 		{bump("root", true), 391},
 		{bump("root", false), 1},
 		{bump("e5", true), 1},
-		{bump("none", true), 1},
-		{fsm.Batch{Requests: []fsm.Bump{bump("e5", true), bump("", true)}}, 402},
+		{bump("none", true), 1}, // there is no such entity, but the estimate is at least 1
+		{fsm.Batch{Requests: []fsm.Bump{bump("e5", true), bump("", true)}}, 402}, // the sum, so e5 counts twice
 		{fsm.Delete{EntityID: "e5"}, 1},
 	} {
 		if got := m.View().Reach(command(row.op)); got != row.want {

@@ -114,6 +114,9 @@ func TestReleasedSnapshots(t *testing.T) {
 }
 
 // TestReleasedBackups checks that a released backup is read completely, and that the same state still gives the same backup.
+//
+// A case is a directory in testdata/LEVEL/histories.zip, with a backup and a snapshot that an earlier release wrote of one state.
+// Each of the two is restored and written as a backup, which must equal the stored one byte for byte.
 func TestReleasedBackups(t *testing.T) {
 	for _, level := range []string{"level-8", "level-9"} {
 		t.Run(level, func(t *testing.T) { forEachHistory(t, level, testReleasedBackup) })

@@ -198,6 +198,10 @@ func undoneNames(versions []fsm.UndoneVersion) (names []string) {
 // TestUndoReport checks that an undo reports what it has undone and which reverts and releases to redo, and that it appears in the
 // audit log. In redo, the first pair of brackets has the versions to revert and the second those to record, each as
 // REGISTRY/ENTITY@VERSION.
+//
+// Only a version that is released on one side of the undo and not on the other needs redoing, so a reservation or a release that
+// was reverted again is not listed. Reverts are listed newest first. If a plain revert or record would not redo a change, the
+// report has a note instead.
 func TestUndoReport(t *testing.T) {
 	type ops = []fsm.Op
 	minor, free := minorOf("app"), fsm.Revert{Revision: 2, Reuse: true}

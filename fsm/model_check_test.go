@@ -42,6 +42,9 @@ func diff(want, got any) string {
 
 // TestAgainstModel runs random commands on the machine and on the model. All results, states, histories and
 // receipts must be equal.
+//
+// The model, in model_test.go, is a second implementation of the rules, so a change to a rule must be made there too. A case is a
+// sequence of up to 80 commands. Each must also agree with its dry run, and the final state must survive a backup.
 func TestAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { compareWithModel(t, rapidDice(t), rapid.IntRange(1, 80).Draw(t, "commands")) })
 }

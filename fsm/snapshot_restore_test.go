@@ -257,7 +257,14 @@ func TestLoadedBlocksAreProven(t *testing.T) {
 
 // TestRestoreOfNoSnapshot checks that empty, truncated and malformed input gives ErrBadSnapshot.
 func TestRestoreOfNoSnapshot(t *testing.T) {
-	for _, b := range []string{"", "tesd", "tesd snapshot 1\n", snapshotMagic, snapshotMagic + "\x06\x00\x00\x00\x00\x00", snapshotMagic + "\x01\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"} {
+	// A snapshot is the line snapshotMagic, followed by sections. Each has a kind, a length, a payload and four bytes of checksum.
+	for _, b := range []string{
+		"", "tesd",
+		"tesd snapshot 1\n", // a format that is too old
+		snapshotMagic,       // no sections
+		snapshotMagic + "\x06\x00\x00\x00\x00\x00",                     // only the last section, which is empty
+		snapshotMagic + "\x01\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01", // the first section claims 2^64-1 bytes
+	} {
 		if _, err := fsm.Restore(bytes.NewReader([]byte(b))); !errors.Is(err, fsm.ErrBadSnapshot) {
 			t.Errorf("%q: %v", b, err)
 		}

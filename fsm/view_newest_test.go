@@ -75,6 +75,9 @@ func TestNewestAfterPositionWithoutRevision(t *testing.T) {
 
 // TestNewestOrdersByScheme checks that the versions of one transaction are ordered by their entity's scheme, also after
 // it changes.
+//
+// Newest reads an index by time, the timeline, and must give the same list as sorting the ledger. That has 4.0.0 before 4.0.0-0 in
+// SemVer, and after it in PEP 440.
 func TestNewestOrdersByScheme(t *testing.T) {
 	m := machineWithComponents(1)
 	sdk := plainEntity("sdk", "1.0")
@@ -130,8 +133,8 @@ func TestNewestWithStaleKeys(t *testing.T) {
 	}
 }
 
-// TestTimelineOfEarlierState checks that a timeline gives the right list when it is updated with an older view than its
-// last.
+// TestTimelineOfEarlierState checks that a timeline, the index that Newest reads, can go back to an older view. It first sees a
+// version as released, and then as still reserved. Both times, Newest must give the same list as sorting the ledger of that view.
 func TestTimelineOfEarlierState(t *testing.T) {
 	m := machineWithComponents(1)
 	timelines := make(map[string]fsm.Timeline)
@@ -145,6 +148,9 @@ func TestTimelineOfEarlierState(t *testing.T) {
 
 // TestTimelineAfterCompactedOriginal checks that a timeline follows a chain of reverts whose original bump the history
 // has dropped.
+//
+// The history keeps two revisions. The test reverts the bump, then that revert, and so on until the bump is gone. After one more
+// revert, Newest, which reads the timeline, must give the same list as sorting the ledger.
 func TestTimelineAfterCompactedOriginal(t *testing.T) {
 	m := fsm.New()
 	apply(m, genesisKeeping(2), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}}, rootWithChildren(2))

@@ -16,6 +16,8 @@ func compressed(data []byte) Block[int] {
 }
 
 // TestDecompress checks that a block is refused if it is damaged, too large, or of another size than it claims.
+//
+// Compressed data starts with its original size as a varint, which must equal Size.
 func TestDecompress(t *testing.T) {
 	whole := bytes.Repeat([]byte("a record of the history, "), 100)
 	b := compressed(whole)
@@ -31,15 +33,15 @@ func TestDecompress(t *testing.T) {
 		t.Fatalf("a block that is too large has %d bytes, %v, %v", n, err, lenErr)
 	}
 	for name, forged := range map[string]Block[int]{
-		"one byte less":    {Data: b.Data, Size: len(whole) - 1},
-		"one byte more":    {Data: b.Data, Size: len(whole) + 1},
-		"nothing":          {},
-		"a length alone":   {Data: binary.AppendUvarint(nil, 9), Size: 9},
-		"too large":        {Data: huge, Size: 1<<32 - 1},
-		"above the limit":  {Data: zeros, Size: MaxSize + 1},
-		"cut":              {Data: b.Data[:len(b.Data)-1], Size: len(whole)},
-		"more at the end":  {Data: append(slices.Clone(b.Data), 0), Size: len(whole)},
-		"damaged in front": {Data: append([]byte{b.Data[0] ^ 1}, b.Data[1:]...), Size: len(whole)},
+		"one byte less":   {Data: b.Data, Size: len(whole) - 1},
+		"one byte more":   {Data: b.Data, Size: len(whole) + 1},
+		"nothing":         {},
+		"a length alone":  {Data: binary.AppendUvarint(nil, 9), Size: 9},
+		"claims 4 GiB":    {Data: huge, Size: 1<<32 - 1},
+		"above the limit": {Data: zeros, Size: MaxSize + 1},
+		"cut":             {Data: b.Data[:len(b.Data)-1], Size: len(whole)},
+		"more at the end": {Data: append(slices.Clone(b.Data), 0), Size: len(whole)},
+		"damaged size":    {Data: append([]byte{b.Data[0] ^ 1}, b.Data[1:]...), Size: len(whole)},
 	} {
 		forged.Compressed = true
 		if got, err := forged.Decompress(nil); err == nil {
