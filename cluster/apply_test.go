@@ -22,7 +22,7 @@ func TestPoisonStops(t *testing.T) {
 		entry []byte
 		want  error
 	}{
-		"a newer format": {[]byte{99, 1, 2, 3}, fsm.ErrNewerFormat},
+		"a newer format": {[]byte{99, 1, 2, 3}, fsm.ErrNewerFormat}, // the first byte is the format
 		"damage":         {damaged, fsm.ErrChecksum},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -66,7 +66,7 @@ func TestMalformedCommandGoesOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
 		c.Ready()
-		entry, err := fsm.JoinEntry(1, [][]byte{{byte(fsm.KindBump), 0xff, 0xff}})
+		entry, err := fsm.JoinEntry(1, [][]byte{{byte(fsm.KindBump), 0xff, 0xff}}) // ends within the length of its first string
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -87,6 +87,13 @@ func TestAdviceSaysHowMuchToDelete(t *testing.T) {
 
 // TestAdviceFitsTheCause checks that the warning of a full cluster names what fills it, and suggests exactly the
 // remedies that would help.
+//
+// A state is nearly full from 80% of its limit. It includes old history that the node could not write to disk. The remedies are:
+//   - "disk" alone, if the state without that history would be below 80%. Otherwise, "memory" is always suggested.
+//   - "disk" for history and "wait" for keys, if that part is at least 2% of a full state, and freeing it would let writes resume.
+//     If the state is only nearly full, the part must be at least 20%.
+//   - "delete", if neither of those helps, one deletion would be enough, and deletable registries are at least half of the state.
+//     The default registry cannot be deleted.
 func TestAdviceFitsTheCause(t *testing.T) {
 	remedies := map[string]string{
 		"disk": "free some disk space on n3", "wait": "the last one at 2026-03-02T12:00:00Z",
@@ -95,7 +102,7 @@ func TestAdviceFitsTheCause(t *testing.T) {
 	for name, test := range map[string]struct {
 		entities       map[string]int // the number in each registry
 		keys           int            // the number of idempotency keys
-		history, limit int64          // in percent of the rest of the state
+		history, limit int64          // in percent of the state without the history
 		cause, want    string         // a part of the warning, and the keys of remedies
 	}{
 		"a registry": {
@@ -110,17 +117,17 @@ func TestAdviceFitsTheCause(t *testing.T) {
 			entities: map[string]int{"shop": 5}, keys: 500, limit: 100, cause: "from callers without a token",
 			want: "wait memory",
 		},
-		"too few keys": {
+		"still full without the keys": {
 			entities: map[string]int{"default": 50}, keys: 150, limit: 20, cause: "idempotency keys take", want: "memory",
 		},
-		"history": {
+		"below 80% without the history": {
 			entities: map[string]int{"shop": 50}, history: 100, limit: 200, cause: "old history that n3", want: "disk",
 		},
-		"history and little room": {
+		"nearly full without the history": {
 			entities: map[string]int{"default": 50}, history: 100, limit: 110, cause: "old history that n3",
 			want: "disk memory",
 		},
-		"history and a full state": {
+		"still full without the history": {
 			entities: map[string]int{"default": 50}, history: 100, limit: 90, cause: "old history that n3", want: "memory",
 		},
 		"enough room": {entities: map[string]int{"shop": 50}, limit: 130, want: ""},
@@ -131,10 +138,10 @@ func TestAdviceFitsTheCause(t *testing.T) {
 		"history tips it over": {
 			entities: map[string]int{"shop": 50}, history: 10, limit: 105, cause: "old history that n3", want: "disk memory",
 		},
-		"a single key": {
+		"keys are below 2% of a full state": {
 			entities: map[string]int{"shop": 100}, keys: 1, limit: 100, cause: "registries take", want: "memory delete",
 		},
-		"few keys and some room": {
+		"keys are below 20% of a nearly full state": {
 			entities: map[string]int{"shop": 100}, keys: 30, limit: 110, cause: "nearly full", want: "memory delete",
 		},
 		"one deletion is enough": {

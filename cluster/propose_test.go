@@ -48,6 +48,10 @@ func TestBumpThroughEveryNode(t *testing.T) {
 
 // TestCallerWhoGoes: if the caller leaves before its command is proposed, the command is never
 // applied. If it leaves later, the outcome is unknown.
+//
+// A case is a way to signal that the caller has left. Three callers leave in each. The one whose bump is being replicated gets
+// ErrUnknownOutcome, and the bump is applied. The two whose bumps are queued or wait for a leader get ErrNotReady, and theirs are
+// not. All three calls must return within 50 ms.
 func TestCallerWhoGoes(t *testing.T) {
 	for name, as := range map[string]func(caller context.Context) context.Context{
 		"the context ends": func(caller context.Context) context.Context { return caller },

@@ -91,16 +91,22 @@ func TestCutMessages(t *testing.T) {
 	}
 }
 
-// TestForgedMessages decodes messages with forged lengths. The decoder must not allocate memory for
-// them.
+// TestForgedMessages checks that a message with a forged length or invalid JSON gives ErrMalformed, and that decoding it allocates
+// at most 4 MiB beyond its size. The numbers of a case fill these fields in order, where a string starts with its length:
+//
+//	proposeCall    to | from | count | count × (command | reach, below 2^31 | request id)
+//	proposeReply   count | count × (code | detail | result)
+//	readIndexCall  from | term
+//
+// An empty command or outcome is three zero bytes. The other messages are JSON.
 func TestForgedMessages(t *testing.T) {
-	// numbers returns the prefix, the numbers n as varints, and then more zero bytes.
-	numbers := func(prefix string, more int, n ...uint64) []byte {
+	// numbers returns the prefix, the numbers n as varints, and then the given count of zero bytes.
+	numbers := func(prefix string, zeros int, n ...uint64) []byte {
 		b := []byte(prefix)
 		for _, n := range n {
 			b = binary.AppendUvarint(b, n)
 		}
-		return append(b, make([]byte, more)...)
+		return append(b, make([]byte, zeros)...)
 	}
 	const nobody = "\x00\x00" // from whom and to whom
 	for _, c := range []struct {
@@ -110,17 +116,17 @@ func TestForgedMessages(t *testing.T) {
 	}{
 		{"more commands than an entry holds", numbers(nobody, 3*(fsm.MaxCommands+1), fsm.MaxCommands+1), &proposeCall{}},
 		{"more commands than bytes", numbers(nobody, 10, 1000), &proposeCall{}},
-		{"commands without number", numbers(nobody, 10, 1<<63), &proposeCall{}},
-		{"a command longer than all", numbers(nobody, 20, 1, 21), &proposeCall{}},
-		{"a command without end", numbers(nobody, 20, 1, 1<<64-1), &proposeCall{}},
-		{"a command that reaches too far", numbers(nobody, 1, 1, 0, 1<<31), &proposeCall{}},
+		{"2^63 commands", numbers(nobody, 10, 1<<63), &proposeCall{}},
+		{"a command longer than the message", numbers(nobody, 20, 1, 21), &proposeCall{}},
+		{"a command of 2^64-1 bytes", numbers(nobody, 20, 1, 1<<64-1), &proposeCall{}},
+		{"a reach of 2^31", numbers(nobody, 1, 1, 0, 1<<31), &proposeCall{}},
 		{"a number of more than 64 bits", append([]byte(nobody), bytes.Repeat([]byte{255}, 12)...), &proposeCall{}},
-		{"more outcomes than commands", numbers("", 3*(fsm.MaxCommands+1), fsm.MaxCommands+1), &proposeReply{}},
+		{"more outcomes than an entry has commands", numbers("", 3*(fsm.MaxCommands+1), fsm.MaxCommands+1), &proposeReply{}},
 		{"more outcomes than bytes", numbers("", 10, 1000), &proposeReply{}},
-		{"a result longer than all", numbers("", 20, 1, 0, 0, 21), &proposeReply{}},
-		{"a name longer than all", numbers("", 3, 4), &readIndexCall{}},
-		{"what is no JSON", []byte("\x01\x02"), &statusReply{}},
-		{"other JSON", []byte(`{"Index":-1}`), &stateCall{}},
+		{"a result longer than the message", numbers("", 20, 1, 0, 0, 21), &proposeReply{}},
+		{"a name longer than the message", numbers("", 3, 4), &readIndexCall{}},
+		{"not JSON", []byte("\x01\x02"), &statusReply{}},
+		{"a negative index", []byte(`{"Index":-1}`), &stateCall{}},
 		{"deep JSON", bytes.Repeat([]byte("["), 1<<20), &stateReply{}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -51,6 +51,9 @@ func TestRequestsInAnyOrder(t *testing.T) {
 // TestRequestsAroundASnapshot checks that a follower stays consistent with its leader when appends and a snapshot arrive in
 // an awkward order, which random schedules find only rarely. Every entry of the leader changes the members. The deposed
 // leader shares the entries up to 5. Its entries 6 to 15 were never committed, and are called leftovers.
+//
+// After each case, the follower must still have every entry that it acknowledged, have none of the leader's entries after a
+// leftover, and use the members that its entries name. The leader must then be able to bring it up to date.
 func TestRequestsAroundASnapshot(t *testing.T) {
 	// sendAppend takes the sender, the index before the entries, that of the last one, and the commit index.
 	for name, run := range map[string]func(s *schedule){

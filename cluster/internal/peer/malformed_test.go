@@ -47,12 +47,18 @@ func TestMalformedRequestEndsTheConnection(t *testing.T) {
 
 // TestMalformedResponseEndsTheConnection checks that a malformed response fails its call, which counts as sent, and
 // that the next call works.
+//
+// A response has four bytes of length, the number of its call, a status and a result. The cases are the malformed frames that are
+// also tried as requests, such as an empty or oversized one, and two that only a response can be.
 func TestMalformedResponseEndsTheConnection(t *testing.T) {
 	responses := malformed()
-	delete(responses, "a malformed message") // its kind is that of an error, whose text may be anything
+
+	// These two are valid as responses: their method reads as statusError, and the text of an error may be anything.
+	delete(responses, "a malformed message")
 	delete(responses, "more than the message")
+
 	responses["a bad status"] = []byte{0, 0, 0, 2, 1, statusError + 1}
-	responses["a malformed result"] = []byte{0, 0, 0, 3, 1, statusOK, 255}
+	responses["a malformed result"] = []byte{0, 0, 0, 3, 1, statusOK, 255} // 255 starts a varint that is cut off
 	for name, b := range responses {
 		t.Run(name, func(t *testing.T) {
 			withCaller(t, noHandler(), func(t *testing.T, c *caller, s *server) {
@@ -119,8 +125,8 @@ func FuzzConnections(f *testing.F) {
 	for _, b := range malformed() {
 		f.Add(b)
 	}
-	f.Add([]byte{0, 0, 0, 4, 1, byte(methodEcho), 1, 'x'})
-	f.Add([]byte{0, 0, 0, 4, 1, statusOK, 1, 'x'})
+	f.Add([]byte{0, 0, 0, 4, 1, byte(methodEcho), 1, 'x'}) // a valid call that echoes "x"
+	f.Add([]byte{0, 0, 0, 4, 1, statusOK, 1, 'x'})         // its response
 	f.Fuzz(func(t *testing.T, b []byte) {
 		serveCalls(scripted(b), echo)
 		c := &clientConn{caller: newCaller(nil), frames: newFrameConn(scripted(b)), pending: make(map[uint64]chan outcome)}
@@ -134,6 +140,9 @@ func FuzzConnections(f *testing.F) {
 }
 
 // FuzzHandshake gives anything to a port as the start of a connection. Raft must get only connections that name this node.
+//
+// The first byte is D for calls, T for TLS, or R for raft, which is followed by the length and the id of the node that is meant. A
+// TLS handshake starts with \x16\x03. No input can complete one, so none may pass if TLS is required.
 func FuzzHandshake(f *testing.F) {
 	for _, hello := range []string{"D", "R\x02n1", "R\x02n2", "R\xffn1", "R", "T\x16\x03\x01", "\x16\x03", "GET / HTTP/1.1\r\n", ""} {
 		f.Add([]byte(hello), false)

@@ -9,6 +9,8 @@ import (
 
 // TestFirstByte checks that the raft port serves calls in the current encoding, and closes a connection that announces
 // the old one or is meant for another node.
+//
+// D announces the current encoding of calls, and C the old one. R announces raft, followed by the length and the id of a node.
 func TestFirstByte(t *testing.T) {
 	p, err := Listen(Config{ID: "n1", Listen: "127.0.0.1:0", Network: TCP{}, Handle: func(_ string, m Method, request []byte) (any, error) {
 		return echo(m, request)
