@@ -85,6 +85,9 @@ func TestDeadlineOfARead(t *testing.T) {
 }
 
 // TestDefects checks that the cause of an internal error is only in the log.
+//
+// The response is a 500, with BUMP_FAILED on the routes that bump and the general code elsewhere. A write may have been applied, so
+// its outcome is unknown, unlike that of a read or a dry run. The log line has the id of the request.
 func TestDefects(t *testing.T) {
 	const secret = "disk sector 7"
 	defect := errors.New(secret)

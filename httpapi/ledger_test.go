@@ -41,6 +41,9 @@ func newVersions(changes []client.Change) string {
 // TestAllocate checks which versions each kind of write makes current (changes), and which it hands out (allocated).
 // The latter are listed only if some of them do not become current. The steps build on each other, from @harbor/ui
 // 1.4.2 with its child build 41, cal 2025.01.3, py 1.0rc1, and the group of g1 1.0.0 and g2 1.2.0.
+//
+// A bump with "from" continues an older version, and leaves the current one alone. A bump with "once" returns the version that its
+// ref already has. A recorded version becomes current only if it is higher, and recording it again does nothing.
 func TestAllocate(t *testing.T) {
 	h, c := startSchemes(t, keepAll)
 	for i, step := range []struct{ route, fields, changes, allocated string }{
@@ -225,6 +228,9 @@ func TestReleases(t *testing.T) {
 // TestPoints checks that a revision, a date, a time or a release can name a point in the history. The six revisions are
 // one second apart, from 12:13:22 UTC: the import, @harbor/ui 2.0.0, its hotfix 1.4.3, a reservation, a record of py,
 // and the deletion of py.
+//
+// They were made on 2025-11-23, and a date means the start of its day. "until" includes its point. "since" starts after a release,
+// but includes a revision made at exactly the given time.
 func TestPoints(t *testing.T) {
 	h, c := startPast(t, keepAll)
 	const rest = "{cal 2025.01.3} {g1 1.0.0} {g2 1.2.0}"
@@ -274,48 +280,66 @@ func TestBadVersionsAndPoints(t *testing.T) {
 	for _, c := range []struct {
 		request, body string
 		status        int
-		says          string
+		says          string // a part of the message
 	}{
+		// An unknown scheme gets a 400. A version or a group that does not fit the scheme, by default SemVer, gets a 422.
 		{"PUT entities/x", `{"id":"x","currentVersion":"1","scheme":"romver"}`, 400, "pep440"},
 		{"PUT entities/x", `{"id":"x","currentVersion":"2026.1","scheme":"calver:YYYY.QQ"}`, 400, "QQ"},
 		{"PUT entities/x", `{"id":"x","currentVersion":"1.2","scheme":"counter"}`, 422, "integer"},
 		{"PUT entities/x", `{"id":"x","currentVersion":"1.0rc1"}`, 422, "1.0rc1"},
 		{"PUT entities/cal", `{"id":"cal","scheme":"counter"}`, 422, "2025.01.3"},
 		{"PUT entities/x", `{"id":"x","currentVersion":"1","scheme":"counter","group":"g"}`, 422, "scheme"},
+
+		// A counter has only integers and no pre-releases, and "once" needs a ref.
 		{"POST bump", `{"entityId":"build","version":"50.1"}`, 400, "integer"},
 		{"POST bump", `{"entityId":"build","scope":"prerelease"}`, 400, "next"},
 		{"POST bump", `{"entityId":"build","scope":"next","once":true}`, 400, "ref"},
+
+		// "from" must name an existing line of one entity, and must not lead to a version that is taken. A version below the
+		// current one needs "from".
 		{"POST bump", `{"entityId":"@harbor/ui","scope":"patch","from":"1.9.x"}`, 404, "1.9.x"},
 		{"POST bump", `{"entityId":"@harbor/ui","scope":"patch","from":"latest"}`, 400, "from"},
 		{"POST bump", `{"entityId":"@harbor/ui","scope":"major","from":"1.4.x"}`, 409, "2.0.0"},
 		{"POST bump", `{"entityId":"@harbor/ui","version":"1.4.9"}`, 409, "--from"},
 		{"POST bump", `{"scope":"patch","from":"1.4.x"}`, 400, "entityId"},
+
+		// Each target needs its own scope or version, and the members of a group share one version.
 		{"POST bump", `{"targets":[]}`, 400, "targets"},
 		{"POST bump", `{"targets":[{"entityId":"g1"}]}`, 400, "targets[0].scope"},
 		{"POST bump", `{"targets":[{"entityId":"nope","scope":"patch"}]}`, 404, "nope"},
 		{"POST bump", `{"scope":"major","targets":[{"entityId":"g1","scope":"patch"}]}`, 400, "targets"},
 		{"POST bump", `{"targets":[{"entityId":"g1","version":"2.0.0"},{"entityId":"g2","version":"3.0.0"}]}`, 400, "group"},
+
+		// A reservation cannot have "once". A record needs valid versions of known entities, with times in milliseconds.
 		{"POST reservations", `{"entityId":"build","scope":"next","ref":"a","once":true}`, 400, "once"},
 		{"POST record", `{"versions":[]}`, 400, "versions"},
 		{"POST record", `{"versions":[{"entityId":"build","version":"60"},{"entityId":"build","version":"1.2"}]}`, 400, "versions[1].version"},
 		{"POST record", `{"versions":[{"entityId":"build","version":"60","releasedAt":1763900000}]}`, 400, "milliseconds"},
 		{"POST record", `{"versions":[{"entityId":"nope","version":"1.0.0"}]}`, 404, "nope"},
+
+		// The message says what would work: a valid state, an entity for the version, or the cursor from "next".
 		{"GET releases?entityId=nope", "", 404, "nope"},
 		{"GET releases?ref=", "", 400, "empty"},
 		{"GET releases?state=open", "", 400, "reserved"},
 		{"GET releases?version=1", "", 400, "entityId"},
 		{"GET releases?after=7", "", 400, "next"},
+
+		// These are not points. platform@4.3.0 is the example in the message, and a + in a query arrives as a space.
 		{"GET at", "", 400, "required"},
 		{"GET at?point=@harbor/ui", "", 400, "platform@4.3.0"},
 		{"GET at?point=2026-02-30", "", 400, "a date"},
 		{"GET at?point=2026-02-03T10:00:00", "", 400, "time zone"},
 		{"GET at?point=2026-02-03T10:00:00+01:00", "", 400, "%2B"},
 		{"GET at?point=@harbor/ui@2", "", 400, "@harbor/ui@2.0.0"},
+
+		// These points do not exist. A version that is only reserved is not a point yet.
 		{"GET at?point=7", "", 404, "latest is 6"},
 		{"GET at?point=nope@1.0.0", "", 404, "nope"},
 		{"GET at?point=@harbor/ui@9.0.0", "", 404, "tesd versions"},
 		{"GET at?point=@harbor/ui@latest", "", 404, "tesd versions"},
 		{"GET at?point=@harbor/ui@2.1.0", "", 404, "reservation 4"},
+
+		// These points lie before the oldest revision that is kept.
 		{"GET at?point=1", "", 410, "revision 4"},
 		{"GET at?point=@harbor/ui@2.0.0", "", 410, "revision 4"},
 		{"GET at?point=2025-11-23", "", 410, "revision 4"},

@@ -9,6 +9,10 @@ import (
 
 // TestProductRoutes checks that the routes for contents, comparisons, former ids and labels answer valid queries, and
 // refuse invalid ones.
+//
+// Unknown contents are reported, as "doubt" in a search and as "lacking" in a comparison. A comma in a range means "and", so no
+// version satisfies 1,2. A list of releases is then empty, but a search refuses the range and suggests ||, because an empty result
+// would be taken for an all-clear.
 func TestProductRoutes(t *testing.T) {
 	h := startEmpty(t, newFakeNode(keepAll))
 

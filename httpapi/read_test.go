@@ -183,6 +183,8 @@ type page struct {
 
 // TestRegistryFilters checks which entities each filter selects, and their order. The cursor for the next page follows
 // "|".
+//
+// Ids are sorted by their bytes, so B lies between @ and a. The search q ignores case, and also looks at the description.
 func TestRegistryFilters(t *testing.T) {
 	// global:main is the only entity that is displayed, and the parent of api:full and component:shop.
 	// The description of the shop is "Where things are Sold".

@@ -47,6 +47,9 @@ func (r *reply) golden(name string) {
 
 // TestResponses compares the body of every kind of success, and of errors, with a file. The cluster's id,
 // key and clock are fixed, so ids and signatures are, too.
+//
+// The requests run in order on one node, and each body must equal testdata/responses/NAME.json. A reservation has the number of the
+// revision that made it, here 6 and 10. After an intended change, rewrite the files with -update.
 func TestResponses(t *testing.T) {
 	h := startEmpty(t, newFakeNode(keepAll))
 	h.node.members = []cluster.Member{

@@ -8,6 +8,9 @@ import (
 )
 
 // A 404 for a near miss names the route that was meant, and never one in another registry.
+//
+// A case without want must get no suggestion. Besides typos, the server knows a few paths that people often guess, such as
+// /healthz, /watch and /entities.
 func TestNearMissNamesTheRoute(t *testing.T) {
 	h := start(t)
 	for _, test := range []struct{ name, path, want string }{
@@ -24,7 +27,7 @@ func TestNearMissNamesTheRoute(t *testing.T) {
 		{name: "registry alone", path: "/registries/shop", want: "GET /registries/shop/version/registry"},
 		{name: "guess", path: "/watch", want: "GET /version/ws or GET /version/events"},
 		{name: "id with a slash", path: "/entities/@harbor/ui", want: "GET /version/entities/{id} or PUT /version/entities/{id}"},
-		{name: "route that deletes", path: "/cluster/nodes/n1/"},
+		{name: "DELETE is never suggested for a GET", path: "/cluster/nodes/n1/"},
 		{name: "route and guess", path: "/entities/", want: "GET /entities or GET /version/registry"},
 		{name: "empty registry before a short route", path: "/registries//bump"},
 		{name: "invalid registry", path: "/registries/a%20b/bump"},

@@ -94,7 +94,7 @@ func TestPingFlood(t *testing.T) {
 			<-time.After(time.Millisecond)
 		}
 	}()
-	ping := append([]byte{0x89, 0x80 | 125, 0, 0, 0, 0}, make([]byte, 125)...) // masked with zeros
+	ping := append([]byte{0x89, 0x80 | 125, 0, 0, 0, 0}, make([]byte, 125)...) // a ping frame of 125 bytes, masked with zeros
 	flood := []byte(strings.Repeat(string(ping), 500))
 	const total = 64 << 20
 	for sent := 0; sent < total; sent += len(flood) {

@@ -23,6 +23,10 @@ import (
 )
 
 // TestMemoryOfWatchers checks that any mix of watchers gets its events within the memory that sizing.md states.
+//
+// A case is a seed for a mix of small and large transactions, and of watchers that keep reading, stall, or resume in the past. The
+// heap is measured while watchers are stalled and after they have caught up, and must stay within the formula that the test reads
+// from docs/cluster/sizing.md. Each watcher that stays must get exactly the events of the history that it asked for.
 func TestMemoryOfWatchers(t *testing.T) {
 	for seed := range testenv.Scale[uint64](1, 2, 20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -372,7 +372,7 @@ func TestBadUpgrades(t *testing.T) {
 		"another origin":       {"/version/ws", append(with(0, good[0]), "Origin: http://evil.example"), 403, client.CodeForbidden},
 		"since no number":      {"/version/ws?since=x", good, 400, client.CodeInvalidRequest},
 		"since negative":       {"/version/ws?since=-1", good, 400, client.CodeInvalidRequest},
-		"a long glob":          {"/version/ws?entity=" + strings.Repeat("*a", 129), good, 400, client.CodeInvalidRequest},
+		"glob above 256 bytes": {"/version/ws?entity=" + strings.Repeat("*a", 129), good, 400, client.CodeInvalidRequest},
 		"no such type":         {"/version/ws?type=car", good, 400, client.CodeInvalidRequest},
 		"unknown parameter":    {"/version/ws?from=1", good, 400, client.CodeInvalidRequest},
 		"no such registry":     {"/registries/nope/version/ws", good, 404, client.CodeRegistryNotFound},
