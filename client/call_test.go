@@ -28,6 +28,12 @@ func bump(t *testing.T, c *client.Client) (*client.BumpResponse, error) {
 //
 // A stored refusal, such as a conflict, comes after the cluster has looked up the key, and so proves that no earlier attempt was
 // applied.
+//
+// A dead node refuses the connection, so nothing was sent. An attempt may have been applied if the connection is broken after
+// sending, if the node hangs or answers 504 (outOfTime), or if a proxy has replaced the response with a 5xx or a 200.
+//
+// The client retries after no response, and after a 429, 502, 503 or 504 that is not a rejection. It gives up early if it has never
+// reached tesd, since there is then probably no cluster at its three endpoints.
 func TestOutcome(t *testing.T) {
 	const untilTimeout, givesUpEarly = 0, -1
 	tests := []struct {
@@ -93,11 +99,11 @@ func TestOutcome(t *testing.T) {
 			want: client.OutcomeUnknown, class: client.ErrUnknownOutcome, attempts: 2,
 		},
 		{
-			name: "a defect", nodes: []node{refuse(500, client.CodeBumpFailed, client.OutcomeNotApplied)},
+			name: "a 500 is not retried", nodes: []node{refuse(500, client.CodeBumpFailed, client.OutcomeNotApplied)},
 			want: client.OutcomeNotApplied, code: client.CodeBumpFailed, attempts: 1,
 		},
 		{
-			name:  "a defect with an unknown outcome",
+			name:  "a 500 with an unknown outcome is not retried",
 			nodes: []node{refuse(500, client.CodeInternal, client.OutcomeUnknown)}, want: client.OutcomeUnknown,
 			class: client.ErrUnknownOutcome, code: client.CodeInternal, attempts: 1,
 		},
@@ -111,11 +117,12 @@ func TestOutcome(t *testing.T) {
 			class: client.ErrUnknownOutcome, attempts: givesUpEarly,
 		},
 		{
-			name: "a replaced error", nodes: []node{answer(500, "oops")}, want: client.OutcomeUnknown,
+			name: "a 500 whose body a proxy replaced", nodes: []node{answer(500, "oops")}, want: client.OutcomeUnknown,
 			class: client.ErrUnknownOutcome, attempts: 1,
 		},
 		{
-			name: "a replaced response", nodes: []node{answer(200, "<html>")}, want: client.OutcomeUnknown,
+			name:  "an unreadable 200 rules out each endpoint in turn",
+			nodes: []node{answer(200, "<html>")}, want: client.OutcomeUnknown,
 			class: client.ErrUnknownOutcome, attempts: 3,
 		},
 		{
@@ -229,6 +236,9 @@ func TestErrorHasAllFields(t *testing.T) {
 
 // TestErrorOfEndedCall checks that the error of a call that is canceled or runs out of time says what tesd responded last, which
 // endpoints did not respond, and why the call ended. Both busy and throttled ask the client to wait for three seconds.
+//
+// The attempts alternate between n1 and n2, and each meets the next of nodes, of which the last repeats. After a 503, the client
+// waits only once it has tried both, but after a 429 it waits at once. It gives up if a wait would outlast the timeout.
 func TestErrorOfEndedCall(t *testing.T) {
 	busy := answer(503, `{"error":{"code":"NO_LEADER","message":"none","outcome":"not_applied"}}`, "Retry-After: 3")
 	tests := []struct {

@@ -103,6 +103,8 @@ func TestWrongCallsAreNotSent(t *testing.T) {
 }
 
 // TestRequests checks the HTTP request that each call sends: its method, URL and body, and the headers for keys and conditions.
+//
+// The client's registry becomes a prefix of the path, unless it is the default one or the route concerns the whole cluster.
 func TestRequests(t *testing.T) {
 	type request struct {
 		Line, Body, Key, IfMatch, ContentType string

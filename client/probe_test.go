@@ -59,6 +59,7 @@ func TestStalledEndpoint(t *testing.T) {
 		{name: "the others are not tesd", call: small, n1: far, others: notTesd(200, ""), sentTo: "n1", within: long, want: nil},
 
 		// n1 may have applied the write. Only a refusal that the cluster stores under the key proves that it has not.
+		// A version conflict is stored. The other three are not, because their cause can end.
 		{name: "stored refusal", call: small, n1: hang, others: conflict, sentTo: "n1 n2", within: short, want: client.ErrConflict},
 		{
 			name: "busy branch", call: small, n1: hang,

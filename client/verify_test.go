@@ -107,6 +107,10 @@ func TestVerifyHistory(t *testing.T) {
 
 // TestTampering checks that VerifyHistory notices each change to a history of four revisions, and names the revision and the
 // reason. Only a forged signature or key id needs the key to be noticed.
+//
+// The hash and the signature cover the payload. The other fields of an event must repeat what the payload says. Each payload has
+// the hash of the one before, or zeros in revision 1, so changing one and signing it again breaks the chain at the next
+// revision.
 func TestTampering(t *testing.T) {
 	// edit changes the payload of events[i], which is revision i+1. resigned also gives it a matching hash and signature.
 	edit := func(i int, old, new string) func([]client.Event) []client.Event {
