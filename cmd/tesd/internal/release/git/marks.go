@@ -42,7 +42,11 @@ func (r *Repo) Mark(ctx context.Context, commit, message string) error {
 	return err
 }
 
-// PushMark copies the mark of a commit to the remote.
+// PushMark copies the mark of a commit to the remote. It tries twice, because a release may go on without its mark.
 func (r *Repo) PushMark(ctx context.Context, commit string) error {
-	return r.push(ctx, "+"+markRefs+commit)
+	refspec := "+" + markRefs + commit
+	if err := r.push(ctx, refspec); err == nil {
+		return nil
+	}
+	return r.push(ctx, refspec)
 }

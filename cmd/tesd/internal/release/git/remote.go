@@ -143,6 +143,13 @@ func (r *Repo) push(ctx context.Context, refspecs ...string) error {
 	return err
 }
 
+// outage matches what curl and ssh print if a server is failing, overloaded or out of reach.
+var outage = lazyregexp.New(`(?i)(HTTP|returned error:) (5\d\d|408|429)\b|internal server error|empty reply|timed out|` +
+	`could not resolve|failed to connect|ssh: connect to|connection (was )?reset|closed by remote host`)
+
+// IsOutage reports whether a push has failed for a reason that may pass. git has the same exit codes for a refusal.
+func IsOutage(err error) bool { return outage.MatchString(err.Error()) }
+
 // ReplaceBranch sets a branch of the remote to a commit, unless the branch is no longer at old. For a new branch, old is
 // empty. If commit contains old, this is an ordinary fast-forward.
 func (r *Repo) ReplaceBranch(ctx context.Context, branch, old, commit string) error {

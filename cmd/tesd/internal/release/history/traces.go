@@ -38,7 +38,8 @@ func (tr traceReader) add(t plan.Trace) *Release {
 	r := tracedRelease(tr.project, t)
 	unexplained := r.unexplained(tr.lastTags)
 	if r.Status == Committed && !tr.isOnBranch(t) {
-		// The tags of another branch say enough, unless a squash has brought a pre-release into the manifests here.
+		tr.addElsewhere(t, r)
+		// Another branch adds nothing to the history, unless a squash has brought a pre-release into the manifests here.
 		// That pre-release must end, even if its package gets no tags.
 		unexplained = slices.DeleteFunc(unexplained, func(p *plan.Package) bool {
 			v := r.Versions[p]
@@ -72,6 +73,19 @@ func (tr traceReader) add(t plan.Trace) *Release {
 		return r
 	}
 	return nil
+}
+
+// addElsewhere lets the mark of another branch's release stand in for the tags that its uploads do not get. It leaves out
+// private packages, which are in no index, and the releases of this cluster, which may have freed their versions.
+func (tr traceReader) addElsewhere(t plan.Trace, r *Release) {
+	if !t.HasUploads || tr.stateInCluster(t) != "" {
+		return
+	}
+	for p, v := range r.Versions {
+		if p.Untagged && !p.Private {
+			p.Elsewhere[v.Key()] = &plan.Allocation{Version: v, State: plan.Released, Ref: t.Commit, Command: r.Command}
+		}
+	}
 }
 
 // isOnBranch reports whether HEAD contains the commit of a trace, or is the source of a release commit.

@@ -237,7 +237,7 @@ func (l *locator) isPrereleaseElsewhere(a *Allocation) bool {
 }
 
 // addDeclared adds the declared version to the past releases if only git shows that it was released. It would otherwise
-// look pending, and be released again. The proof is a tag on another branch, as after a squash merge.
+// look pending, and be released again. The proof is a tag or a mark on another branch, as after a squash merge.
 //
 // For a package that gets no tags, its release commit is the proof, unless the cluster knows the package. That cluster
 // lacks the version, so the release may have failed, and somebody may have freed the version for another try.
@@ -251,7 +251,7 @@ func (l *locator) addDeclared() {
 	}
 	written := l.releaseCommit(b.Declared)
 	commitIsProof := b.Untagged && !b.Registered && written != nil
-	isReleased := b.Tags.Has(b.Declared) || commitIsProof
+	isReleased := b.Tags.Has(b.Declared) || b.Elsewhere.Get(b.Declared) != nil || commitIsProof
 	if a := b.History.Get(b.Declared); a != nil {
 		isReleased = b.Declared.IsPrerelease() && b.isRelease(a) && !a.Orphaned
 	}

@@ -59,6 +59,7 @@ func (pr *Project) WithHistories(histories map[string]VersionHistory) *Project {
 	for i, original := range pr.Packages {
 		p := *original
 		p.History = histories[p.ID]
+		p.Elsewhere = make(VersionHistory)
 		project.Packages[i] = &p
 		project.byID[p.ID] = &p
 	}
@@ -74,6 +75,11 @@ func (pr *Project) WithHistories(histories map[string]VersionHistory) *Project {
 		p.VersionGroup = groups[p.VersionGroup]
 	}
 	return &project
+}
+
+// Allocation returns the allocation of a version on any branch, or nil if there is none.
+func (p *Package) Allocation(v version.Version) *Allocation {
+	return cmp.Or(p.History.Get(v), p.Elsewhere.Get(v))
 }
 
 // LacksTag reports whether the releases of the package get tags, but a version has none that counts.

@@ -45,6 +45,10 @@ type Package struct {
 	LacksScheme bool // that entity has no scheme, although the package needs another one than the default
 	History     VersionHistory
 
+	// Elsewhere has the versions that other branches have uploaded without a tag, as far as marks show them. The Ref of
+	// each is the commit that would have the tag. They are not in History, because this branch must not count from them.
+	Elsewhere VersionHistory
+
 	// Naming a tag in "ignore-tags" in full, without a pattern, withdraws its release.
 	disowned       ReleaseTags // the tags that are named like that, unless the manifest still has their version
 	disownedInHead ReleaseTags // those of disowned that HEAD contains

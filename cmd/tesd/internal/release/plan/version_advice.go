@@ -36,7 +36,7 @@ func (s *solver) releasedAdvice(b *Base, v version.Version, step version.Step) s
 			"A dependent that is left out keeps the unfixed version that it pins; to fix %s too, repeat the fix on %s", config.FileName, b, start)
 	case step.Scope == version.Minor, step.Scope == version.Major:
 		return fmt.Sprintf("If this branch maintains an older line, release a patch: %s. Otherwise merge the default branch", s.patchAdvice(b))
-	case isTagged:
+	case isTagged, b.Elsewhere.Get(v) != nil:
 		return "Pull that release if it comes from this branch. Otherwise make the fix on " + start
 	}
 	return pullAdvice
@@ -68,7 +68,7 @@ func (bs *Bases) needsPull(b *Base, v version.Version) bool {
 func (bs *Bases) catchUpAdvice(b *Base, v version.Version) string {
 	tag, _ := b.Tags.Find(v)
 	release := tag.Name
-	if a := b.History.Get(v); a != nil && b.Untagged {
+	if a := b.Allocation(v); a != nil && b.Untagged {
 		release = cmp.Or(release, a.Ref)
 	}
 	if release == "" || bs.needsPull(b, v) {

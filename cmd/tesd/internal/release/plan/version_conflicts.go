@@ -54,7 +54,7 @@ func (s *solver) checkFree(b *Base, v version.Version, step version.Step) (usedU
 		return Conflictf("%s@%s %s (%s).\n%s.", b, v, what, origin, advice)
 	}
 	chooseAnother := s.orNextFree("Choose another version with " + phrase.ShellQuote(b.ID+"=VERSION"))
-	a := b.History.Get(v)
+	a := b.Allocation(v)
 	if tag, ok := b.IgnoredTags.Find(v); ok && (a == nil || a.IsRecorded()) {
 		err := Conflictf("%s@%s is taken: tag %s exists, although it is ignored.\n%s.", b, v, tag.Name, chooseAnother)
 		return b.disownedInHead.Has(v), err

@@ -198,7 +198,7 @@ func (p *proposer) takenVersions(ctx context.Context, pr *plan.Project, merge *p
 	for pkg, v := range written {
 		tag, _ := pkg.Tags.Find(v)
 		releasedFrom := tag.Commit
-		if a := pkg.History.Get(v); a.Is(plan.Released) {
+		if a := pkg.Allocation(v); a.Is(plan.Released) {
 			releasedFrom = cmp.Or(releasedFrom, a.Ref)
 		}
 		if releasedFrom != "" && !v.IsPrerelease() && isOfOtherBranch(releasedFrom) {

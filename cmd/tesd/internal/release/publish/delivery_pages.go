@@ -12,6 +12,7 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
@@ -62,7 +63,7 @@ func (p *pushDelivery) keepDrafts(ctx context.Context, pushed []string) error {
 }
 
 // createPages creates the releases that the forge lacks for the tags of one commit. The remote must have the tags, because
-// a forge would create them on its default branch.
+// a forge would create them on its default branch. It leaves the page of a withdrawn version as it is, or missing.
 func (p *pushDelivery) createPages(ctx context.Context, tags []checkout.TaggedVersion) (created bool, err error) {
 	if p.forge == nil || !p.wantsPages() || len(tags) == 0 {
 		return false, nil
@@ -75,6 +76,10 @@ func (p *pushDelivery) createPages(ctx context.Context, tags []checkout.TaggedVe
 	if err != nil {
 		return false, err
 	}
+	ignored, err := p.checkout.IgnoredTagsAt(ctx, cmp.Or(p.branch.remote.Tip, head)) // HEAD can be older than a withdrawal
+	if err != nil {
+		return false, err
+	}
 	w := pageWriter{forge: p.forge, logf: p.checkout.Logf, warnf: p.checkout.Warnf, isOwn: head == tags[0].Commit}
 	if drafter, ok := p.forge.(forge.Drafter); ok {
 		w.drafter = drafter
@@ -82,6 +87,9 @@ func (p *pushDelivery) createPages(ctx context.Context, tags []checkout.TaggedVe
 	}
 	var refusals []error
 	for _, group := range groupTags(tags) {
+		if t := group[0]; slices.Contains(ignored, t.Tag) || t.Package.History.Get(t.Package.Parse(t.Version)).Is(plan.Reverted) {
+			continue
+		}
 		r := forgeRelease(group, bodies)
 		r.Draft = w.drafter != nil && p.checkout.Config.ForgeReleases == config.Draft
 		if written, err := w.write(ctx, r); err != nil {

@@ -2,8 +2,10 @@ package publish
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
@@ -24,7 +26,8 @@ import (
 // release commit is such a trace too, but a force-push can remove it.
 //
 // A remote may refuse refs that it does not know. That is only a warning, unless nothing else would show that the versions
-// are used.
+// are used. The release then gets an empty commit. If it cannot have one, the run goes on after a refusal, which a rerun
+// would meet too, but ends after an outage.
 func (a *attempt) markStart(ctx context.Context) error {
 	d := a.decision
 	hasCommit := a.commit != d.source()
@@ -44,9 +47,12 @@ func (a *attempt) markStart(ctx context.Context) error {
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	markReplacesCommit := !hasCommit && a.work.edits.Optional
-	if markReplacesCommit && uploads && !a.allocator.isDurable() {
+	isOnlyRecord := !hasCommit && uploads && !a.allocator.isDurable()
+	if isOnlyRecord && a.work.edits.Optional {
 		return a.commitInsteadOfMark(ctx, err)
+	}
+	if isOnlyRecord && git.IsOutage(err) {
+		return fmt.Errorf("cannot mark this release, so this run uploads nothing: %w", err)
 	}
 	a.checkout.Warnf("cannot mark this release, so a job without the cluster may not know that its versions are used: %v", err)
 	return nil
