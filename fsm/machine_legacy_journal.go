@@ -127,18 +127,17 @@ func (r lostRequest) batchRefs(changes []Change) []string {
 	if agree {
 		return slices.Repeat([]string{r.Requests[0].Ref}, len(changes))
 	}
-	positions := make(map[string][]int) // of an entity's changes
-	for i, c := range changes {
-		positions[c.EntityID] = append(positions[c.EntityID], i)
+	total := make(map[string]int) // the number of an entity's changes
+	for _, c := range changes {
+		total[c.EntityID]++
 	}
 	refs := make([]string, len(changes))
-	for id, own := range named {
-		if len(own) != len(positions[id]) {
-			continue
+	seen := make(map[string]int)
+	for i, c := range changes {
+		if own := named[c.EntityID]; len(own) == total[c.EntityID] {
+			refs[i] = own[seen[c.EntityID]]
 		}
-		for n, i := range positions[id] {
-			refs[i] = own[n]
-		}
+		seen[c.EntityID]++
 	}
 	return refs
 }
