@@ -106,7 +106,7 @@ func TestVerifyHistory(t *testing.T) {
 }
 
 // TestTampering checks that VerifyHistory notices each change to a history of four revisions, and names the revision and the
-// reason. Only a forged signature or key id needs the key to be noticed.
+// reason. The key is needed only to notice a wrong signature or key id, or a last payload that was changed together with its hash.
 //
 // The hash and the signature cover the payload. The other fields of an event must repeat what the payload says. Each payload has
 // the hash of the one before, or zeros in revision 1, so changing one and signing it again breaks the chain at the next

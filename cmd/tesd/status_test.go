@@ -40,7 +40,7 @@ func reportBy(by, clusterID string, nodes ...string) client.ClusterStatus {
 }
 
 // TestStatusSaysWhatIsWrong checks that "tesd status" begins with what is wrong and what to do. With --ready, it succeeds if the
-// cluster accepts writes, and with --strict only if nothing is wrong.
+// endpoints belong to one cluster that accepts writes, and with --strict only if nothing is wrong.
 //
 // Each report is the response of one endpoint. It lists how that node sees n1, n2 and so on: as "down" or with a role, followed
 // by any problem after a colon. A problem makes a node unready, except for a "ready follower". "run: x" stands for any advice.
@@ -60,7 +60,7 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		name     string
 		reports  []client.ClusterStatus
 		want     string // follows the line on whether writes are accepted, unless all is well
-		ready    bool   // the cluster accepts writes
+		ready    bool   // --ready succeeds
 		headline string // the first line, if it does not follow from ready
 	}{
 		{

@@ -52,7 +52,7 @@ func TestPageShowsTheContinuousBackup(t *testing.T) {
 }
 
 // TestPageAfterARestore checks that a write which was prepared for one cluster does not change the cluster that replaces it. Both
-// clusters are at revision 1, so If-Match cannot tell them apart.
+// clusters are at revision 1, so the revision alone cannot tell them apart.
 func TestPageAfterARestore(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)

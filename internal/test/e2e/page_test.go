@@ -311,7 +311,7 @@ func (s site) retriesWithoutBumpingTwice() {
 	p.wantPart("main", "may have been applied")
 	repaired.Store(true)
 
-	// A refusal for lack of quota says nothing about the first attempt.
+	// A rejection that is not stored under the key says nothing about the first attempt. The proxy makes one up.
 	overQuota.Store(true)
 	p.click("main", "Bump 1 entity")
 	p.wantPart("main", "Slow down. The change may have been applied.")
