@@ -14,6 +14,8 @@ export class APIError extends Error {
     this.renamedTo = error.context?.renamedTo
     /** Whether the same request would fail again. */
     this.rejected = error.outcome === 'rejected'
+    /** Whether this attempt may have been applied. */
+    this.uncertain = error.outcome === 'unknown'
     /** Whether earlier attempts with the same idempotency key have failed too. Only the state machine's stored refusals prove that. */
     this.settles = this.rejected && [404, 409, 412, 422].includes(status) && !['REGISTRY_FROZEN', 'IDEMPOTENCY_KEY_REUSED'].includes(error.code)
     /** What is wrong with an entity. Each finding is about a field of the request, or else has the code of a validation. */
@@ -72,6 +74,15 @@ class API {
   stale = false
   /** The cluster that everything on the page comes from, or "" before its first response. */
   clusterId = ''
+  /** Whether its entity tags include that id. They do not while it has nodes of the first release. */
+  #tagsNameCluster = false
+  /** The idempotency keys of the writes that may have been applied by a node that gave no result. @type {Set<string>} */
+  unanswered = new Set()
+
+  /** Returns the header that makes a write depend on a revision of this cluster, and not of a restored one. @param {number} revision */
+  ifMatch(revision) {
+    return { 'If-Match': this.#tagsNameCluster ? `"${revision}-${this.clusterId}"` : `"${revision}"` }
+  }
 
   /** Returns the path of a route in the selected registry. @param {string} route */
   path(route) {
@@ -112,18 +123,23 @@ class API {
   /** Sends a request to the first node that responds within 5 s. @param {string} path @param {RequestInit} options */
   async send(path, options = {}) {
     let problem = new Error('The cluster is unreachable.')
+    const key = new Headers(options.headers).get('Idempotency-Key')
     for (let tries = 0; tries <= this.nodes.length; tries++) {
       const node = this.nodes[0]
+      /** @type {APIError | undefined} */
+      let refusal
       try {
         const headers = { ...options.headers, ...this.#authorization() }
         const response = await fetch(node + (options.method ? path : this.#withConsistency(path)), { signal: AbortSignal.timeout(5000), ...options, headers })
         if (this.#isOtherCluster(response)) return reload()
         // Retrying after a 504 is safe, because every write has an idempotency key.
         if (response.headers.has('Tes-Request-Id') && response.status < 503) return response
-        if (response.headers.has('Tes-Request-Id')) problem = new APIError((await response.json()).error, response.status)
+        if (response.headers.has('Tes-Request-Id')) refusal = new APIError((await response.json()).error, response.status)
       } catch {
         // The next node gets the request.
       }
+      problem = refusal ?? problem
+      if (key && (!refusal || refusal.uncertain)) this.unanswered.add(key)
       if (this.nodes[0] === node) this.nodes.push(/** @type {string} */ (this.nodes.shift()))
     }
     throw problem
@@ -134,6 +150,7 @@ class API {
     const id = response.headers.get('Tes-Cluster')
     if (!id) return false
     this.clusterId ||= id
+    if (response.headers.get('ETag')?.includes(id)) this.#tagsNameCluster = true
     return id !== this.clusterId
   }
 
@@ -154,17 +171,14 @@ class API {
   async request(method, path, body, headers = {}) {
     const options = { method, body: JSON.stringify(body), headers: { ...(body && { 'Content-Type': 'application/json' }), ...headers } }
     const writes = 'Idempotency-Key' in headers
-    if (writes) {
-      await this.send('/livez', { method: 'HEAD' }) // notices a restore, which If-Match cannot
-      sessionStorage.setItem(unconfirmedWrite, 'true')
-    }
+    if (writes) sessionStorage.setItem(unconfirmedWrite, 'true')
     const { ok, status, content } = await this.#authorized(path, options)
     if (writes) sessionStorage.removeItem(unconfirmedWrite)
     if (!ok) throw new APIError(content.error, status)
     return content
   }
 
-  /** Reports, once, whether the page was reloaded before it got the response to a write. A new token causes such a reload. */
+  /** Reports, once, whether the page was reloaded before it got the response to a write. A new token or a restore causes such a reload. */
   takeUnconfirmedWrite() {
     const found = sessionStorage.getItem(unconfirmedWrite) !== null
     sessionStorage.removeItem(unconfirmedWrite)

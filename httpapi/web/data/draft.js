@@ -135,7 +135,7 @@ export class Draft {
     if (this.clusterId !== api.clusterId) await this.#catchUp() // the draft has outlasted a restore
     for (let tries = 0; tries < maxTries; tries++) {
       try {
-        return await this.#send(method, body, { 'If-Match': `"${this.revision}"` })
+        return await this.#send(method, body, api.ifMatch(this.revision))
       } catch (error) {
         if (!(error instanceof APIError && error.code === 'REVISION_MISMATCH')) throw error
       }

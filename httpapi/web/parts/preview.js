@@ -158,15 +158,14 @@ export class Preview extends HTMLElement {
     const { path } = attempt
     const body = attempt.unconfirmed ?? attempt.write.body
     for (let plan = confirmed, tries = 0; outcome(plan) === outcome(confirmed) && tries < 10; tries++) {
+      attempt.key ??= newKey()
       try {
-        attempt.key ??= newKey()
-        return await api.json(path, body, { 'Idempotency-Key': attempt.key, 'If-Match': `"${plan.revision}"` })
+        return await api.json(path, body, { 'Idempotency-Key': attempt.key, ...api.ifMatch(plan.revision) })
       } catch (error) {
-        if (!(error instanceof APIError && error.rejected)) {
-          attempt.unconfirmed = body
-          throw error
-        }
-        if (error.settles) Object.assign(attempt, { key: undefined, unconfirmed: undefined })
+        const isRefusal = error instanceof APIError && !error.uncertain
+        if (!isRefusal || api.unanswered.has(attempt.key)) attempt.unconfirmed = body
+        if (!isRefusal || !error.settles) throw error
+        Object.assign(attempt, { key: undefined, unconfirmed: undefined })
         if (error.code !== 'REVISION_MISMATCH') throw error
       }
       plan = attempt.plan = await api.json(path, { ...body, dryRun: true })
