@@ -53,8 +53,7 @@ func TestFirstAdmin(t *testing.T) {
 	}
 }
 
-// TestMembershipNeedsAdmin checks that the leader decides who may change the membership, and not the node that was asked:
-// that one may not have heard yet that a token was revoked.
+// TestMembershipNeedsAdmin checks that only an admin may remove a node, whichever node is asked.
 func TestMembershipNeedsAdmin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {

@@ -129,14 +129,16 @@ func TestUndoKeepsVersionsTaken(t *testing.T) {
 		// A version stays taken under both ids of a renamed entity, but repeating the rename does not make it current.
 		"under the former id": {undone: ops{rename, minorOf("web")}, then: ops{minor}, want: "1.2.0"},
 		"under the later id":  {undone: ops{minor, rename}, then: ops{create("web", "1.0.0"), minorOf("web")}, want: "1.2.0"},
+		// The revert took app back to 1.0.0 before the rename, so repeating both leaves it there.
 		"a rename moves nothing": {
 			kept:   ops{minor},
 			undone: ops{fsm.Revert{Revision: 2}, rename},
 			then:   ops{fsm.Revert{Revision: 2}, rename},
 			want:   "1.0.0",
 		},
-		"nor after a new scheme": {undone: ops{rename, minorOf("web"), toPEP440("web")}, then: ops{rename}, want: "1.0.0"},
-		"nor of a later entity":  {undone: laterLib, then: ops{create("lib", "2.0.0"), renaming("lib", "kit")}, want: "2.0.0"},
+		"a rename ignores an undone scheme":   {undone: ops{rename, minorOf("web"), toPEP440("web")}, then: ops{rename}, want: "1.0.0"},
+		"a rename ignores an undone namesake": {undone: laterLib, then: ops{create("lib", "2.0.0"), renaming("lib", "kit")}, want: "2.0.0"},
+		// 1.1.0+cpu equals 1.1.0 in SemVer but not in PEP 440, so both must stay taken.
 		"another spelling came later": {
 			undone: ops{minor, fsm.Revert{Revision: 2, Reuse: true}, local},
 			then:   ops{toPEP440("app"), minor},

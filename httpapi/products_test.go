@@ -74,6 +74,7 @@ func TestMissingContents(t *testing.T) {
 	h.do("PUT", "/version/registry", `{"entities": [{"id": "shop", "currentVersion": "1.0.0"}, {"id": "auth", "currentVersion": "1.0.0"}]}`)
 	h.post("/version/contents", `{"entityId": "shop", "version": "1.0.0", `+contents+`}`)
 	for _, c := range []struct{ route, fields, want string }{
+		// Without an entityId, both entities are bumped. Only shop is named, because auth has never had contents.
 		{route: "bump", fields: `"scope": "minor"`, want: "shop@1.1.0"},
 		{route: "batch", fields: `"requests": [{"entityId": "shop", "scope": "major"}]`, want: "shop@2.0.0"},
 		{route: "bump", fields: `"entityId": "shop", "scope": "minor", ` + contents},

@@ -26,7 +26,8 @@ func TestMoveAndRelease(t *testing.T) {
 	environ := append(gitEnviron(), "PATH="+os.Getenv("PATH"), "HOME="+t.TempDir(), "GOTOOLCHAIN=local", "ROOT="+root, "VERSION="+cli.ReadBuild().Version)
 	p := &project{t, t.TempDir(), environ}
 
-	// To save time, the copy lacks the test data, and most of its Go files are empty.
+	// To save time, the copy lacks the test data, and most of its Go files are empty. The exceptions are those with the release
+	// version or the name of the action, and one whose imports the move must sort again.
 	p.sh(`git init -qb main copy; git init -q --bare origin; cd copy; git remote add origin ../origin
 		git -C "$ROOT" ls-files '*.go' > ../files; sed -n 's|/[^/]*$||p' ../files | sort -u | xargs mkdir -p; xargs touch < ../files
 		{
@@ -53,6 +54,7 @@ func TestMoveAndRelease(t *testing.T) {
 		{home: "zebra-fish/versions", variable: "registry.example:5000/reef/server", image: "registry.example:5000/reef/server"},
 		{home: "zebra-fish/numbers", variable: "zebrafish/versions", image: "zebrafish/versions"},
 	} {
+		// Neither the old home, the old image nor a placeholder is left, and the Go files are still formatted.
 		p.sh(`cd copy; old=$(sed -n 's|^module github.com/||p' go.mod); old_image=$(sed -n 's/^  image: \(.*\):.*/\1/p' packaging/compose.yaml)
 			IMAGE=` + c.variable + ` scripts/move ` + c.home + `
 			if test "$old" != ` + c.home + ` && git grep -inE "github\.com/$old\b|$old@(v|main)" ':!scripts/move'; then exit 1; fi
@@ -63,7 +65,7 @@ func TestMoveAndRelease(t *testing.T) {
 		for _, text := range []string{
 			"module github.com/" + c.home, "uses: " + c.home + "@v", "IMAGE: " + c.image, "image: " + c.image + ":", "docker pull " + c.image,
 			"${TESD_DOWNLOADS:-https://github.com/" + c.home + "/releases/download}", "go install github.com/" + c.home + "/cmd/tesd@latest",
-			"--config /etc/tesd/tesd.json",
+			"--config /etc/tesd/tesd.json", // contains the first owner and name, but must not change
 		} {
 			p.sh("git -C copy grep -qF -e '" + text + "'")
 		}
@@ -72,7 +74,8 @@ func TestMoveAndRelease(t *testing.T) {
 	checkLinks(t, filepath.Join(p.dir, "copy"))
 
 	p.sh(`cd copy; git push -qu --tags origin main`)
-	// A release has one heading in the changelog, even if its edits were committed in advance.
+	// A release has one heading in the changelog, even if its edits were committed in advance. The old version is gone from
+	// the action and the image, which the last move has named "numbers" and "versions".
 	const prepare = `tesd plan --write; git commit -qam 'all: prepare the release'; git push -q`
 	const addNotes = `perl -0777 -pi -e 's/^(?=## \[)/## [Unreleased]\n\nMore notes.\n\n/m' CHANGELOG.md; git commit -qam 'docs: add notes'; git push -q`
 	for _, before := range []string{"", prepare, prepare + "\n" + addNotes} {

@@ -12,7 +12,9 @@ import (
 // the tags. It also checks when a run drops uploads: if it has no upload command, and continues a release that has begun to
 // upload.
 //
-// The release is that of a@1.1.0 and b@1.1.0. A digest in the earlier release means that the package was uploaded.
+// The release is that of a@1.1.0 and b@1.1.0. A digest in the earlier release means that the package was uploaded. A continued run
+// takes over a release whose uploads have not ended. A restoring run only adds the commit and the tags of a committed release, and a
+// superseded run does the same for a failed release that a later one has replaced.
 func TestEndOfUploads(t *testing.T) {
 	const (
 		tags     = ""
@@ -22,8 +24,8 @@ func TestEndOfUploads(t *testing.T) {
 	)
 	reserved := &client.Reservation{}
 	var (
-		none      = history.Release{}
-		onlyInGit = history.Release{}
+		none      = history.Release{} // a new run has no earlier release
+		onlyInGit = history.Release{} // it has no reservation
 		notTried  = history.Release{Reservation: reserved}
 		marked    = history.Release{Reservation: reserved, Marks: []plan.Trace{{HasUploads: true}}}
 		partial   = history.Release{Reservation: reserved, Digests: map[string]string{"a": "digest"}}
@@ -106,13 +108,13 @@ func TestEndOfUploads(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := scenario{settings: c.settings, args: "a=minor b=minor", state: c.state, repeats: "a@1.1.0 b@1.1.0"}.open(t)
-			if f.earlier != nil {
+			if f.earlier != nil { // keep the scenario's versions, and take the rest from the case
 				c.earlier.Versions = f.earlier.Versions
 				f.earlier = &c.earlier
 			}
 			d := f.decide(t)
 			u := f.uploader(c.command)
-			u.each = true
+			u.each = true // one command per package, which skips private ones
 			expect(t, d.dropsUploads(u), c.drops)
 			expect(t, d.needsEndMark(u), c.needsMark)
 		})
