@@ -61,12 +61,12 @@ func TestPageAfterARestore(t *testing.T) {
 	restored := e2e.NewOn(t, make([]*e2e.Host, 1), binary)
 	restored.Run("create", "app", "1.0.0", "--name", "Restored name")
 
-	// The proxy switches clusters at the first request of a write, which is a HEAD, so the page gets no earlier hint.
+	// The proxy switches clusters at the write itself, so the page gets no earlier hint.
 	toRestored := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: restored.Nodes[0].HTTP})
 	open := func(view string) tab {
 		var switched atomic.Bool
 		return newTab(t, browser, newPathProxy(t, old.Nodes[0].URL, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-			if switched.Load() || r.Method == http.MethodHead || isPageWrite(r) {
+			if switched.Load() || isPageWrite(r) {
 				switched.Store(true)
 				node = toRestored
 			}

@@ -294,11 +294,11 @@ func (s site) sendsOnlyWhatItPreviewed() {
 // retriesWithoutBumpingTwice checks that a second click after a lost response gets the result of the first, so cli moves only from
 // 1.0.0 to 1.0.1. The proxy passes the first write on, but answers with 502.
 func (s site) retriesWithoutBumpingTwice() {
-	var repaired, overQuota atomic.Bool
+	var repaired, frozen atomic.Bool
 	p := s.open("bump?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		if isPageWrite(r) && overQuota.Load() {
+		if isPageWrite(r) && frozen.Load() {
 			w.Header().Set("Tes-Request-Id", "r1")
-			http.Error(w, `{"error": {"message": "slow down", "outcome": "rejected"}}`, http.StatusTooManyRequests)
+			http.Error(w, `{"error": {"code": "REGISTRY_FROZEN", "message": "it is frozen", "outcome": "rejected"}}`, http.StatusConflict)
 			return
 		}
 		if isPageWrite(r) && !repaired.Load() {
@@ -312,10 +312,10 @@ func (s site) retriesWithoutBumpingTwice() {
 	repaired.Store(true)
 
 	// A rejection that is not stored under the key says nothing about the first attempt. The proxy makes one up.
-	overQuota.Store(true)
+	frozen.Store(true)
 	p.click("main", "Bump 1 entity")
-	p.wantPart("main", "Slow down. The change may have been applied.")
-	overQuota.Store(false)
+	p.wantPart("main", "It is frozen. The change may have been applied.")
+	frozen.Store(false)
 
 	// A reason that is typed now does not turn the retry into another request.
 	p.write("#reason", "second try")
