@@ -157,8 +157,8 @@ func (ch *change) newServer(ctx context.Context, call changeCall) (raft.Server, 
 		if r.ClusterID == ch.state.view().Cluster().ClusterID {
 			return raft.Server{}, membershipError("node %s has the data of a member that was removed; give it an empty data directory", call.NodeID)
 		}
-		return raft.Server{}, membershipError("node %s has the data of another cluster; give it an empty data directory, "+
-			"but first back it up, because that cluster may have handed out versions that this one lacks", call.NodeID)
+		return raft.Server{}, membershipError("node %s has the data of another cluster; back up that data, because it may hold "+
+			"versions that this cluster lacks, and then give the node an empty data directory", call.NodeID)
 	}
 	return server, nil
 }

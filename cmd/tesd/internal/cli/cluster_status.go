@@ -24,7 +24,7 @@ func Status(a *App) *cobra.Command {
 and progress, and in a terminal its release, followed by the watchers of the best-informed node. It
 queries all --endpoints and works without a quorum.
 
-With --ready, the exit code is 5 unless the endpoints belong to one cluster, and it has a ready
+With --ready, the exit code is 5 unless all endpoints belong to one cluster that has a ready
 leader. A full cluster passes, because it still accepts writes that free up space. With --strict, the
 exit code is 5 on any problem or warning. With --checks, it is 5 unless a node is ready; this needs
 no token, which makes it suitable for container health checks.

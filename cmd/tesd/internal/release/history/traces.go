@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -76,13 +77,15 @@ func (tr traceReader) add(t plan.Trace) *Release {
 }
 
 // addElsewhere lets the mark of another branch's release stand in for the tags that its uploads do not get. It leaves out
-// private packages, which are in no index, and the releases of this cluster, which may have freed their versions.
+// packages that are not uploaded, and the releases of this cluster, which may have freed their versions.
 func (tr traceReader) addElsewhere(t plan.Trace, r *Release) {
 	if !t.HasUploads || tr.stateInCluster(t) != "" {
 		return
 	}
 	for p, v := range r.Versions {
-		if p.Untagged && !p.Private {
+		script := tr.project.Config.Packages[p.ID].Upload
+		isUploaded := script != config.Off && (script != "" || !p.Private)
+		if p.Untagged && isUploaded {
 			p.Elsewhere[v.Key()] = &plan.Allocation{Version: v, State: plan.Released, Ref: t.Commit, Command: r.Command}
 		}
 	}

@@ -85,9 +85,13 @@ func (p *pushDelivery) createPages(ctx context.Context, tags []checkout.TaggedVe
 		w.drafter = drafter
 		w.drafts = sync.OnceValues(func() (map[string]forge.Draft, error) { return drafter.Drafts(ctx) })
 	}
+	stands := func(t checkout.TaggedVersion) bool {
+		return !slices.Contains(ignored, t.Tag) && !t.Package.History.Get(t.Package.Parse(t.Version)).Is(plan.Reverted)
+	}
 	var refusals []error
 	for _, group := range groupTags(tags) {
-		if t := group[0]; slices.Contains(ignored, t.Tag) || t.Package.History.Get(t.Package.Parse(t.Version)).Is(plan.Reverted) {
+		if !slices.ContainsFunc(group, stands) {
+			p.checkout.Logf("skipped the release page of %s, which is withdrawn or ignored", group[0].Tag)
 			continue
 		}
 		r := forgeRelease(group, bodies)
