@@ -162,13 +162,16 @@ export class Draft {
     const path = this.#path(this.fields.id)
     const write = JSON.stringify([method, body, condition])
     if (this.#pending?.write !== write) this.#pending = { write, key: newKey() }
+    const { key } = this.#pending
     try {
-      await api.request(method, path, body, { ...condition, 'Idempotency-Key': this.#pending.key })
+      await api.request(method, path, body, { ...condition, 'Idempotency-Key': key })
     } catch (error) {
-      if (!(error instanceof APIError && error.rejected)) {
+      const isRefusal = error instanceof APIError && !error.uncertain
+      if (isRefusal && error.settles) {
+        this.#pending = undefined
+      } else if (!isRefusal || api.unanswered.has(key)) {
         throw new Error(`${/** @type {Error} */ (error).message} The change may have been applied. Sending it again is safe.`, { cause: error })
       }
-      if (error.settles) this.#pending = undefined
       throw error
     }
   }

@@ -123,7 +123,7 @@ export class Preview extends HTMLElement {
         ? el('button', { type: 'button', class: 'main', 'aria-disabled': String(state === 'sending'), onclick: () => this.#send(attempt) },
           `${this.#verb} ${entities((plan.allocated ?? plan.changes).length)}`)
         : store.access && el('p', { class: 'quiet' }, 'Preview only: you do not have permission to make this change.'),
-      copyButtons({ ...write, flags: { ...write.flags, 'expected-version': expected ?? undefined } }, { 'If-Match': `"${plan.revision}"` }),
+      copyButtons({ ...write, flags: { ...write.flags, 'expected-version': expected ?? undefined } }, api.ifMatch(plan.revision)),
     ]
   }
 
