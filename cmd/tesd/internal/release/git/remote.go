@@ -146,7 +146,7 @@ func (r *Repo) push(ctx context.Context, refspecs ...string) error {
 // outage matches what curl and ssh print if a server is failing, overloaded or out of reach.
 var outage = lazyregexp.New(`(?i)(HTTP|returned error:) (5\d\d|408|429)\b|internal server error|empty reply|timed out|` +
 	`could not resolve|failed to connect|ssh: connect to|connection (was )?reset|closed by remote host|connection closed by|` +
-	`gnutls|SSL_ERROR_SYSCALL|HTTP/2 stream`)
+	`gnutls_handshake|gnutls recv error|SSL_ERROR_SYSCALL|HTTP/2 stream`)
 
 // IsOutage reports whether a push has failed for a reason that may pass. git has the same exit codes for a refusal.
 func IsOutage(err error) bool { return outage.MatchString(err.Error()) }

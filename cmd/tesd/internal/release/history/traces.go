@@ -77,7 +77,7 @@ func (tr traceReader) add(t plan.Trace) *Release {
 }
 
 // addElsewhere lets the mark of another branch's release stand in for the tags that its uploads do not get. It leaves out
-// packages that are not uploaded, and the releases of this cluster, which may have freed their versions.
+// the packages that --upload would skip, and the releases of this cluster, which may have freed their versions.
 func (tr traceReader) addElsewhere(t plan.Trace, r *Release) {
 	if !t.HasUploads || tr.stateInCluster(t) != "" {
 		return

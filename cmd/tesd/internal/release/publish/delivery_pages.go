@@ -90,7 +90,7 @@ func (p *pushDelivery) createPages(ctx context.Context, tags []checkout.TaggedVe
 	}
 	var refusals []error
 	for _, group := range groupTags(tags) {
-		if !slices.ContainsFunc(group, stands) {
+		if !stands(group[0]) { // the page has the tag and the title of this member
 			p.checkout.Logf("skipped the release page of %s, which is withdrawn or ignored", group[0].Tag)
 			continue
 		}

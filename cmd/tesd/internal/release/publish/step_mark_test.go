@@ -14,7 +14,7 @@ import (
 //
 // The release is that of a@1.1.0 and b@1.1.0. A digest in the earlier release means that the package was uploaded. A continued run
 // takes over a release whose uploads have not ended. A restoring run only adds the commit and the tags of a committed release, and a
-// superseded run does the same for a failed release that a later one has replaced.
+// superseded run tags the uploads of a failed release that a later one has replaced.
 func TestEndOfUploads(t *testing.T) {
 	const (
 		tags     = ""
