@@ -145,7 +145,11 @@ class API {
     throw problem
   }
 
-  /** Reports whether the cluster was restored since the first response. Its revisions then mean something else. @param {Response} response */
+  /**
+   * Reports whether the cluster was restored since the first response. Its revisions then mean something else.
+   * It also remembers the first cluster's id, and whether entity tags include it.
+   * @param {Response} response
+   */
   #isOtherCluster(response) {
     const id = response.headers.get('Tes-Cluster')
     if (!id) return false

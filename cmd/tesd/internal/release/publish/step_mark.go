@@ -26,8 +26,8 @@ import (
 // release commit is such a trace too, but a force-push can remove it.
 //
 // A remote may refuse refs that it does not know. That is only a warning, unless nothing else would show that the versions
-// are used. The release then gets an empty commit. If it cannot have one, the run goes on after a refusal, which a rerun
-// would meet too, but ends after an outage.
+// are used. The release then gets an empty commit. If it cannot have one, an outage ends the run, because a rerun may succeed.
+// A refusal does not, because a rerun would be refused too.
 func (a *attempt) markStart(ctx context.Context) error {
 	d := a.decision
 	hasCommit := a.commit != d.source()
