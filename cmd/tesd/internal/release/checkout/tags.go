@@ -65,17 +65,14 @@ func OwnTags(pr *plan.Project, commit string) (own []TaggedVersion) {
 	return own
 }
 
-// IgnoredTagsAt returns the setting "ignore-tags" of a commit. Invalid settings ignore none; their own job reports them.
+// IgnoredTagsAt returns the setting "ignore-tags" of a commit.
 func (c *Checkout) IgnoredTagsAt(ctx context.Context, commit string) ([]string, error) {
 	name := commit + ":" + config.FileName
 	files, err := c.Repo.Blobs(ctx, []string{name})
 	if err != nil {
 		return nil, err
 	}
-	if settings, err := config.Parse(name, files[name]); err == nil {
-		return settings.IgnoreTags, nil
-	}
-	return nil, nil
+	return config.IgnoredTagsIn(files[name]), nil
 }
 
 // CreateTags tags versions of one commit. The tags have the given date and the notes of the changelogs in that commit,

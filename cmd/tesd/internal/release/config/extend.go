@@ -206,10 +206,10 @@ func (a *addition) write(b *strings.Builder, margin, previousEvidence string) (e
 	return ""
 }
 
-// rootOf returns the mapping of a valid file, or an empty node if the file has no settings.
+// rootOf returns the top-level node of a file, or an empty node if the file is empty or not valid YAML.
 func rootOf(text string) *yaml.Node {
-	documents, _ := yamlfile.Parse([]byte(text)) // Parse has accepted it
-	if len(documents) == 0 {
+	documents, err := yamlfile.Parse([]byte(text))
+	if err != nil || len(documents) == 0 {
 		return &yaml.Node{}
 	}
 	return documents[0].Content[0]

@@ -90,12 +90,34 @@ func Parse(name string, raw []byte) (*Config, error) {
 // RegistryIn returns the registry that the content of a file names, or "". The other settings need not be valid, because the
 // file may come from another branch, and be written for a newer tesd.
 func RegistryIn(raw []byte) string {
-	text, _, _ := textfile.Decode(raw)
-	_, value := member(rootOf(string(text)), "registry")
-	if value == nil || isNull(value) {
-		return ""
+	return settingIn(raw, "registry").Value
+}
+
+// IgnoredTagsIn returns the setting "ignore-tags" in the content of a file. As with [RegistryIn], the other settings need not
+// be valid.
+func IgnoredTagsIn(raw []byte) []string {
+	list := settingIn(raw, "ignore-tags")
+	if list.Kind != yaml.SequenceNode {
+		return nil
 	}
-	return yamlfile.Resolve(value).Value
+	var tags []string
+	for _, item := range list.Content {
+		tags = append(tags, yamlfile.Resolve(item).Value)
+	}
+	return tags
+}
+
+// settingIn returns the value of a top-level key in the content of a file, or an empty node if it is not set.
+func settingIn(raw []byte, name string) *yaml.Node {
+	text, _, _ := textfile.Decode(raw)
+	if root := rootOf(string(text)); root.Kind == yaml.MappingNode {
+		for key, value := range yamlfile.Members(root) {
+			if value = yamlfile.Resolve(value); key.Value == name && !isNull(value) {
+				return value
+			}
+		}
+	}
+	return &yaml.Node{}
 }
 
 // Text returns the content of the file, or nil if there is none.

@@ -1,0 +1,33 @@
+package config_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+)
+
+// TestSettingsOfAnotherCommit checks that "registry" and "ignore-tags" are found even in a file that this release would reject.
+func TestSettingsOfAnotherCommit(t *testing.T) {
+	for _, c := range []struct {
+		name, file   string
+		wantRegistry string
+		wantTags     []string
+	}{
+		{"unknown key", "future: true\nregistry: shop\nignore-tags: [v1, v2]", "shop", []string{"v1", "v2"}},
+		{"aliases", "future: &list [&name v1, *name]\nregistry: *name\nignore-tags: *list", "v1", []string{"v1", "v1"}},
+		{"merge key", "<<: {registry: shop, ignore-tags: [v1]}", "shop", []string{"v1"}},
+		{"null", "registry: null\nignore-tags:", "", nil},
+		{"wrong types", "registry: [shop]\nignore-tags: {v1: v2}", "", nil},
+		{"not a mapping", "[registry, shop, ignore-tags]", "", nil},
+		{"not YAML", "ignore-tags: [v1", "", nil},
+		{"no file", "", "", nil},
+	} {
+		if got := config.RegistryIn([]byte(c.file)); got != c.wantRegistry {
+			t.Errorf("%s: the registry is %q, want %q", c.name, got, c.wantRegistry)
+		}
+		if got := config.IgnoredTagsIn([]byte(c.file)); !slices.Equal(got, c.wantTags) {
+			t.Errorf("%s: the ignored tags are %q, want %q", c.name, got, c.wantTags)
+		}
+	}
+}
