@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -271,6 +272,11 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 			code = run(t.Context(), []string{"status", "--strict", "--endpoints", strings.Join(endpoints, ",")}, nil, nil, &out, &log)
 			if want := map[bool]int{true: cli.ExitDone, false: cli.ExitUnavailable}[isWell]; code != want {
 				t.Errorf("with --strict, the exit code is %d, want %d", code, want)
+			}
+			out.Reset()
+			run(t.Context(), []string{"status", "-o", "json", "--endpoints", strings.Join(endpoints, ",")}, nil, nil, &out, &log)
+			if want := fmt.Sprintf(`"acceptsWrites": %t`, c.ready); !strings.Contains(out.String(), want) {
+				t.Errorf("the JSON lacks %s:\n%s", want, &out)
 			}
 		})
 	}

@@ -23,7 +23,7 @@ type diagnosis struct {
 	FrozenRegistries      []string `json:"frozenRegistries,omitzero"` // those that the caller may read
 
 	frozenByRestore bool     // some registry still has the freeze of a restore
-	hasReadyLeader  bool     // unlike AcceptsWrites, it is also true of a full cluster
+	hasReadyLeader  bool     // unlike AcceptsWrites, it is also true of a full cluster, and of endpoints of different clusters
 	mixesClusters   bool     // the endpoints belong to different clusters
 	cutOff          []string // members that answer here, but not to the node that knows most
 	outsiders       []string // nodes that answer here, but are not members according to that node
@@ -149,7 +149,8 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	servesAnyway := func(n client.NodeStatus) bool {
 		return leads(n) && strings.HasPrefix(n.Problem, readiness.LostSnapshot)
 	}
-	d.AcceptsWrites = (d.hasReadyLeader || slices.ContainsFunc(best.Nodes, servesAnyway)) && !d.isFull()
+	hasServingLeader := d.hasReadyLeader || slices.ContainsFunc(best.Nodes, servesAnyway)
+	d.AcceptsWrites = hasServingLeader && !d.isFull() && !d.mixesClusters
 	serves := func(n client.NodeStatus) int { // problems of ready nodes are less urgent
 		if n.Ready != nil && *n.Ready {
 			return 1
