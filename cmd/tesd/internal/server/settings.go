@@ -167,6 +167,7 @@ func (o *options) parse(ctx context.Context, all settings, getenv func(string) s
 		case err != nil:
 			report(s, err)
 		case local:
+		case all.named("tls-dir").text != "" && o.cluster.NodeID == "": // the fault is the missing id, which names the certificate
 		case o.security.keepers[s.name] == nil && !o.insecure:
 			report(s, errors.New("not a loopback address: it would be open to the network without TLS; configure a certificate, or allow this with --insecure"))
 		case o.security.keepers[s.name] == nil:
