@@ -77,7 +77,12 @@ class API {
   /** Whether its entity tags include that id. They do not while it has nodes of the first release. */
   #tagsNameCluster = false
   /** The idempotency keys of the writes that may have been applied by a node that gave no result. @type {Set<string>} */
-  unanswered = new Set()
+  #unanswered = new Set()
+
+  /** Reports whether any attempt of a write may have been applied. @param {string} key its idempotency key @param {unknown} error of its last attempt */
+  mayHaveApplied(key, error) {
+    return this.#unanswered.has(key) && !(error instanceof APIError && error.settles)
+  }
 
   /** Returns the header that makes a write depend on a revision of this cluster, and not of a restored one. @param {number} revision */
   ifMatch(revision) {
@@ -139,7 +144,7 @@ class API {
         // The next node gets the request.
       }
       problem = refusal ?? problem
-      if (key && (!refusal || refusal.uncertain)) this.unanswered.add(key)
+      this.#noteFailure(key, refusal)
       if (this.nodes[0] === node) this.nodes.push(/** @type {string} */ (this.nodes.shift()))
     }
     throw problem
@@ -174,12 +179,23 @@ class API {
    */
   async request(method, path, body, headers = {}) {
     const options = { method, body: JSON.stringify(body), headers: { ...(body && { 'Content-Type': 'application/json' }), ...headers } }
-    const writes = 'Idempotency-Key' in headers
-    if (writes) sessionStorage.setItem(unconfirmedWrite, 'true')
-    const { ok, status, content } = await this.#authorized(path, options)
-    if (writes) sessionStorage.removeItem(unconfirmedWrite)
-    if (!ok) throw new APIError(content.error, status)
-    return content
+    const key = headers['Idempotency-Key']
+    if (key) sessionStorage.setItem(unconfirmedWrite, 'true')
+    try {
+      const { ok, status, content } = await this.#authorized(path, options)
+      if (key) sessionStorage.removeItem(unconfirmedWrite)
+      if (!ok) throw new APIError(content.error, status)
+      return content
+    } catch (error) {
+      this.#noteFailure(key, error)
+      throw error
+    }
+  }
+
+  /** Remembers a write unless a node has refused this attempt. @param {string | null | undefined} key none for a read @param {unknown} error */
+  #noteFailure(key, error) {
+    const isRefusal = error instanceof APIError && !error.uncertain
+    if (key && !isRefusal) this.#unanswered.add(key)
   }
 
   /** Reports, once, whether the page was reloaded before it got the response to a write. A new token or a restore causes such a reload. */
@@ -197,7 +213,10 @@ class API {
     for (;;) {
       const token = sessionStorage.getItem('token')
       const response = await this.send(path, options)
-      const result = { ok: response.ok, status: response.status, content: await response.json() }
+      const content = await response.json().catch((cause) => {
+        throw new Error('The response was incomplete.', { cause })
+      })
+      const result = { ok: response.ok, status: response.status, content }
       const wanted = response.status === 401 || (response.status === 403 && !token)
       if (!wanted || (this.declined && !options.method)) return result
       const problem = token ? `${sentence(result.content.error.message)} A new token reloads the page.` : ''

@@ -166,10 +166,8 @@ export class Draft {
     try {
       await api.request(method, path, body, { ...condition, 'Idempotency-Key': key })
     } catch (error) {
-      const isRefusal = error instanceof APIError && !error.uncertain
-      if (isRefusal && error.settles) {
-        this.#pending = undefined
-      } else if (!isRefusal || api.unanswered.has(key)) {
+      if (error instanceof APIError && error.settles) this.#pending = undefined
+      if (api.mayHaveApplied(key, error)) {
         throw new Error(`${/** @type {Error} */ (error).message} The change may have been applied. Sending it again is safe.`, { cause: error })
       }
       throw error

@@ -162,9 +162,8 @@ export class Preview extends HTMLElement {
       try {
         return await api.json(path, body, { 'Idempotency-Key': attempt.key, ...api.ifMatch(plan.revision) })
       } catch (error) {
-        const isRefusal = error instanceof APIError && !error.uncertain
-        if (!isRefusal || api.unanswered.has(attempt.key)) attempt.unconfirmed = body
-        if (!isRefusal || !error.settles) throw error
+        if (api.mayHaveApplied(attempt.key, error)) attempt.unconfirmed = body
+        if (!(error instanceof APIError && error.settles)) throw error
         Object.assign(attempt, { key: undefined, unconfirmed: undefined })
         if (error.code !== 'REVISION_MISMATCH') throw error
       }

@@ -170,10 +170,15 @@ func (s site) deletesOnlyWhatItShowed() {
 // createsOnce checks that the form explains a taken or invalid id, and that creating again after a lost response succeeds instead
 // of finding the id taken. The entity cli exists from the start.
 func (s site) createsOnce() {
-	var losing atomic.Bool
+	var losing, frozen atomic.Bool
 	p := s.open("edit", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		if isPageWrite(r) && losing.Load() {
-			w.WriteHeader(http.StatusBadGateway)
+		if isPageWrite(r) && frozen.Load() {
+			refuseAsFrozen(w)
+			return
+		}
+		if isPageWrite(r) && losing.Load() { // the browser gets the headers of a response, but no body
+			w.Header().Set("Tes-Request-Id", "r1")
+			w.WriteHeader(http.StatusOK)
 			w = httptest.NewRecorder()
 		}
 		node.ServeHTTP(w, r)
@@ -187,9 +192,16 @@ func (s site) createsOnce() {
 	}
 	losing.Store(true)
 	p.fill("#field-id", "build")
-	p.wantPart(".problem", "may have been applied")
+	p.wantPart(".problem", "The response was incomplete. The change may have been applied.")
 	p.until(`document.activeElement === $(".problem") && !$("[aria-invalid]")`)
 	losing.Store(false)
+
+	// The refusal of a second attempt does not prove that the first one failed.
+	frozen.Store(true)
+	p.click("main", "Create")
+	p.wantPart(".problem", "It is frozen. The change may have been applied.")
+	frozen.Store(false)
+
 	p.click("main", "Create")
 	p.want("tes-entity .head :is(h2, .current, .tag)", "build", "41", "counter")
 }

@@ -297,8 +297,7 @@ func (s site) retriesWithoutBumpingTwice() {
 	var repaired, frozen atomic.Bool
 	p := s.open("bump?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 		if isPageWrite(r) && frozen.Load() {
-			w.Header().Set("Tes-Request-Id", "r1")
-			http.Error(w, `{"error": {"code": "REGISTRY_FROZEN", "message": "it is frozen", "outcome": "rejected"}}`, http.StatusConflict)
+			refuseAsFrozen(w)
 			return
 		}
 		if isPageWrite(r) && !repaired.Load() {
@@ -326,6 +325,12 @@ func (s site) retriesWithoutBumpingTwice() {
 	// The second half of a double click lands on "Bump again", and leaves the result on the page.
 	p.eval(`$("tes-preview .actions button").dispatchEvent(new MouseEvent("click", {detail: 2}))`)
 	p.wantPart("main", "Done: Command Line is at 1.0.1.")
+}
+
+// refuseAsFrozen responds like a node whose registry is frozen. A cluster does not store this refusal under the idempotency key.
+func refuseAsFrozen(w http.ResponseWriter) {
+	w.Header().Set("Tes-Request-Id", "r1")
+	http.Error(w, `{"error": {"code": "REGISTRY_FROZEN", "message": "it is frozen", "outcome": "rejected"}}`, http.StatusConflict)
 }
 
 // backsOff checks that the page retries failed requests after growing pauses, and then recovers. The history fails until its
