@@ -66,10 +66,19 @@ func TestMembershipNeedsAdmin(t *testing.T) {
 		as := func(who fsm.Caller) context.Context {
 			return cluster.WithOrigin(t.Context(), cluster.Origin{Caller: who})
 		}
+		admin, _ := c.Nodes[0].View().Identify(fsm.Hash{1})
+		grant := fsm.Grant{Name: "writer", Secret: fsm.Hash{2}, Rules: []fsm.Rule{{Verb: fsm.VerbWrite}}}
+		result, err := c.Nodes[0].Propose(t.Context(), fsm.Command{Actor: admin.Actor, Grant: admin.Grant, Op: fsm.AllowAccess{Grant: grant}})
+		if err != nil || result.Refusal != nil {
+			t.Fatalf("creating a token: %v, %v", result.Refusal, err)
+		}
+		c.Agree()
+		writer, _ := c.Nodes[0].View().Identify(grant.Secret)
+
 		// There is no node n9, so ErrNoNode means that the caller was allowed to try.
 		for _, n := range c.Nodes {
 			wantError(t, n.Current().RemoveNode(as(fsm.Caller{Actor: fsm.Anonymous}), "n9"), cluster.ErrMembership, "needs a token")
-			admin, _ := n.View().Identify(fsm.Hash{1})
+			wantError(t, n.Current().RemoveNode(as(writer), "n9"), cluster.ErrMembership, "writer")
 			wantError(t, n.Current().RemoveNode(as(admin), "n9"), cluster.ErrNoNode, "n9")
 			wantError(t, n.Current().RemoveNode(t.Context(), "n9"), cluster.ErrNoNode, "n9") // the program itself
 		}

@@ -134,20 +134,21 @@ func TestCallsShareAConnection(t *testing.T) {
 }
 
 // TestResponsesInAnyOrder checks that a slow call does not hold up a later one. The server answers the first only once
-// it has the second.
+// the caller has the response to the second.
 func TestResponsesInAnyOrder(t *testing.T) {
 	withCaller(t, noHandler(), func(t *testing.T, c *caller, s *server) {
-		second := make(chan struct{})
+		secondReturned := make(chan struct{})
 		s.serve(func(m Method, request []byte) (any, error) {
-			if m == methodFail {
-				close(second)
-			} else {
-				<-second
+			if !bytes.Contains(request, []byte("second")) {
+				<-secondReturned
 			}
 			return echo(m, request)
 		})
 		first := startCall(t.Context(), c)
-		call(t.Context(), c, methodFail, nil)
+		if got, err := call(t.Context(), c, methodEcho, blob("second")); err != nil || string(got) != "second" {
+			t.Errorf("the second call returned %q, %v; want its own request", got, err)
+		}
+		close(secondReturned)
 		if err := <-first; err != nil {
 			t.Errorf("the first call failed: %v", err)
 		}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
 
@@ -73,7 +74,7 @@ func TestDiagnosisOfMixedReleases(t *testing.T) {
 	}
 	older, newer := report("old", 0), report("new", 100, "The nodes run different releases.")
 	for _, reports := range [][]*client.ClusterStatus{{older, newer}, {newer, older}} {
-		if d := newDiagnosis(reports); len(d.Warnings) != 1 {
+		if d := newDiagnosis(reports); !slices.Equal(d.Warnings, newer.Warnings) {
 			t.Errorf("if %s is asked first, the warnings are %q, want that of the newer node", reports[0].Node, d.Warnings)
 		}
 	}
