@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/tesd/tesd/fsm"
@@ -44,5 +45,28 @@ func TestPinsAfterUpgrade(t *testing.T) {
 				t.Errorf("the next version is %s, want %s", got, c.want)
 			}
 		})
+	}
+}
+
+// TestMayHaveContents checks that a registry has contents only if a requirement is a pin, and that a node which starts from a
+// snapshot gives the same answer.
+func TestMayHaveContents(t *testing.T) {
+	for ecosystem, want := range map[string]bool{fsm.ContentsEcosystem: true, "npm": false} {
+		original := atLevel(9, "auth", "shop")
+		requires := []fsm.Requirement{{Package: fsm.Package{Ecosystem: ecosystem, Name: "auth"}, Range: "1.0.0"}}
+		shop := fsm.Described{EntityID: "shop", Version: "1.0.0", Details: fsm.Details{Commit: "c", Requires: requires}}
+		if result := apply(original, inDefault(fsm.Describe{Versions: []fsm.Described{shop}}))[0]; result.Refusal != nil {
+			t.Fatal(result.Refusal)
+		}
+		var snapshot bytes.Buffer
+		if _, err := original.View().WriteTo(&snapshot); err != nil {
+			t.Fatal(err)
+		}
+		for name, m := range map[string]*fsm.Machine{"original": original, "restored": restore(t, snapshot.Bytes())} {
+			r, _ := m.View().Registry(defaultRegistry)
+			if got := r.MayHaveContents(); got != want {
+				t.Errorf("with a requirement in %s, the %s registry reports %t, want %t", ecosystem, name, got, want)
+			}
+		}
 	}
 }

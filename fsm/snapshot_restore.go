@@ -459,6 +459,7 @@ func (s *snapshotReader) pages(d *codec.Decoder) (err error) {
 			r.ledger.sum.Add(hashRecord(key, value))
 			r.ledger.timelineSize += timelineShare(key)
 			r.ledger.hasFamilies = r.ledger.hasFamilies || strings.HasPrefix(key, tableFamilies)
+			r.ledger.hasPins = r.ledger.hasPins || isPinUsage(key)
 		})
 	}
 	return err

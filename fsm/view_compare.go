@@ -42,7 +42,7 @@ func (r Registry) HasContents(v EntityVersion) (exists, hasContents bool) {
 
 // MayHaveContents is a quick check that reports false only if no version of the registry has contents.
 func (r Registry) MayHaveContents() bool {
-	return r.registry.ledger != nil && r.registry.ledger.wasDescribed()
+	return r.registry.ledger != nil && r.registry.ledger.hasPins
 }
 
 // A comparison is one call of [Registry.Compare].
