@@ -170,8 +170,8 @@ func newCollector(s *Server) collector {
 		func(*moment) float64 {
 			return float64(s.memory.Held(admission.Ordinary) + s.memory.Held(admission.Large))
 		})
-	add(gauge, "memory_response_claims_bytes", "The memory of the large responses that are being sent.",
-		func(*moment) float64 { return float64(s.memory.Held(admission.Response)) })
+	add(gauge, "memory_response_claims_bytes", "The memory of the large responses and events that are being sent.",
+		func(*moment) float64 { return float64(s.memory.Held(admission.Response) + s.watchBudget.Held()) })
 	add(gauge, "backup_complete_timestamp_seconds", "The time up to which a continuous backup was complete when it last asked this node; 0 if none has.",
 		func(m *moment) float64 { return float64(m.status.BackupComplete) / 1000 })
 	add(gauge, "term", "The current Raft term.", func(m *moment) float64 { return float64(m.status.Term) })

@@ -120,6 +120,7 @@ type Server struct {
 	patience    time.Duration
 	connections *connections
 	buffers     writeBuffers
+	watchBudget *feed.Budget
 
 	origins          origins
 	onlyLocal        bool
@@ -171,6 +172,7 @@ func New(cfg Config) (*Server, error) {
 		s.origins.allowed = append(s.origins.allowed, originOf(origin))
 	}
 	s.headers = http.Header{"Tes-Node": {s.nodeID}, "Cache-Control": {"no-cache"}}
+	s.watchBudget = feed.NewBudget(func() int64 { return s.memory.SoftRoom(s.node.View().Size()) })
 	s.mux = newMux(s.serve)
 	if s.now == nil {
 		s.now = time.Now

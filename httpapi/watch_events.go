@@ -113,9 +113,8 @@ func (s *Server) encodeEvent(t *fsm.Transaction, receipts bool) (*encodedEvent, 
 	return &encodedEvent{revision: t.Revision, frame: frame, text: frame[len(frame)-len(text):]}, nil
 }
 
-// encode returns the events for the selected transactions. The next call releases them and overwrites the slice.
+// encode returns the events for the selected transactions. The next call overwrites the slice.
 func (n *session) encode(items []*feed.Item) ([]*encodedEvent, error) {
-	clear(n.events)
 	n.events = slices.Grow(n.events[:0], len(items))
 	for _, item := range items {
 		if !n.watch.selects(item.Transaction) {

@@ -134,3 +134,5 @@ func (e eventWriter) beat() error {
 	_, err := fmt.Fprintf(e, "id: %d\nevent: bookmark\ndata: {\"type\":\"bookmark\",\"revision\":%d}\n\n", after, after)
 	return err
 }
+
+func (e eventWriter) evict() { e.pace.end() }

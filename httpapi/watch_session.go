@@ -152,6 +152,7 @@ type outlet interface {
 	writeEvents([]*encodedEvent) error
 	beat() error      // writes the heartbeat
 	keepAlive() error // is called after each check that the node has passed
+	evict()           // makes all writes fail soon; is called from other goroutines
 }
 
 // deliver writes events and heartbeats until ctx ends or something fails. A signal on pending makes it call writeEvents
@@ -163,6 +164,7 @@ func (n *session) deliver(ctx context.Context, pending <-chan struct{}, out outl
 	defer checks.Stop()
 	ready := make(chan struct{}) // always closed; used when more events are ready
 	close(ready)
+	n.cursor.Limit(n.server.watchBudget, out.evict)
 	for {
 		changed := n.cursor.Changed()
 		items, err := n.cursor.Take(ctx, eventsAtOnce)
@@ -183,10 +185,13 @@ func (n *session) deliver(ctx context.Context, pending <-chan struct{}, out outl
 		if err := out.writeEvents(events); err != nil {
 			return err
 		}
+		clear(events) // the next Take gives their memory back to the budget
 		n.sentRevision.Store(n.cursor.After())
 		if len(items) > 0 {
 			changed = ready
 			n.stalled = false
+		} else if blocked := n.cursor.Blocked(); blocked != nil {
+			changed = blocked
 		}
 		select {
 		case <-changed:

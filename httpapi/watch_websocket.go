@@ -37,7 +37,7 @@ const (
 	maxPending         = 1 << 20  // unsent bytes above which the server stops handling the client's messages
 
 	// A close message cannot interrupt a frame. A client that has stalled in a large event gets this many times the usual patience
-	// to read on, and then loses the connection without a close code.
+	// to read on, and then loses the connection without a close code. That happens sooner if other watchers wait for its memory.
 	slowCloseFactor = 6
 )
 
@@ -191,6 +191,8 @@ func (n *socket) beat() error {
 // keepAlive sends nothing, because the client of a WebSocket can test its connection with a ping.
 func (n *socket) keepAlive() error { return nil }
 
+func (n *socket) evict() { n.out.sending.end() }
+
 // heard notes that the client sent something. It must do so again within two and a half heartbeats.
 func (n *socket) heard() {
 	n.lastActive.Store(n.server.now().UnixMilli())
@@ -289,6 +291,7 @@ func (n *socket) sayGoodbye(err error) {
 	case errors.Is(err, errSlow):
 		code, text = closeSlow, fmt.Sprintf("too slow; everything was sent up to revision %d", n.sentRevision.Load())
 		patience *= slowCloseFactor
+		n.cursor.Stall()
 	case errors.Is(err, cluster.ErrShuttingDown):
 		code, text = websocket.CloseServiceRestart, "the node is shutting down; reconnect to another node"
 	case isGap(err):

@@ -60,6 +60,12 @@ func (b *Budget) Room(state int64) int64 {
 	return max(b.Memory-state, b.Memory/8)
 }
 
+// SoftRoom is like [Budget.Room], but also respects the soft limit. It is for work that can wait, such as that of watchers.
+func (b *Budget) SoftRoom(state int64) int64 {
+	soft := Budget{Memory: b.SoftLimit}
+	return min(b.Room(state), soft.Room(state))
+}
+
 // maxReserve limits the reserve for ordinary requests, which is otherwise an eighth of the room.
 const maxReserve = 64 << 20
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+	"time"
 
 	"github.com/tesd/tesd/fsm"
 )
@@ -20,20 +21,35 @@ type Cursor struct {
 	after    uint64
 	asked    *news   // the last that Changed has returned
 	taken    []*Item // the last that Take has returned, so that other cursors find them while they are being sent
+	class    class
+	claim    claim
+	blocked  <-chan struct{} // see Blocked
 }
 
 // Open returns a cursor after a revision of a registry. If this node does not have the revision or the registry yet, the
 // cursor waits for them.
 func (f *Feed) Open(registry string, after uint64) *Cursor {
 	c := &Cursor{feed: f, topic: f.topic(registry), registry: registry, after: after}
+	if r, ok := f.view.Load().Registry(registry); !ok || r.Revision() <= after {
+		c.class = live
+	}
 	if c.topic.cursors.Add(1) == 1 {
 		f.watched.Add(1)
 	}
 	return c
 }
 
+// Limit makes the cursor stay within a budget. Call it before [Cursor.Take], and use one budget for all cursors of a feed.
+// The budget calls evict to end the watch. That function must neither block nor use the cursor.
+func (c *Cursor) Limit(b *Budget, evict func()) { c.claim = claim{budget: b, evict: evict} }
+
+// Stall reports that the watcher has stopped reading, so that it can be evicted if others wait for its memory.
+func (c *Cursor) Stall() { c.claim.stall() }
+
 // Close releases the cursor.
 func (c *Cursor) Close() {
+	c.claim.release()
+	c.claim.returnTicket()
 	c.taken = nil
 	if c.topic.cursors.Add(-1) == 0 {
 		c.feed.watched.Add(-1)
@@ -55,22 +71,32 @@ func (c *Cursor) Changed() <-chan struct{} {
 	return news.come
 }
 
+// Blocked returns nil unless the last call of [Cursor.Take] has returned nothing because the cursor must wait for others.
+// The channel is closed when it is time to call Take again. Meanwhile, the caller can keep its connection alive.
+func (c *Cursor) Blocked() <-chan struct{} { return c.blocked }
+
 // Take returns the next transactions and moves the cursor: at most the given number, possibly fewer, and none only
-// if there are none yet. They stay in memory until the next call, so call Take until it returns none before you wait.
-// The next call also overwrites the slice.
+// if there are none yet or the cursor is [Cursor.Blocked]. They stay in memory until the next call, so call Take until it returns
+// none before you wait. The next call also overwrites the slice.
 //
 // The error is [ErrCompacted], that of reading the history, or that of ctx if it ends while the cursor waits for another's read.
 func (c *Cursor) Take(ctx context.Context, limit int) ([]*Item, error) {
+	if c.claim.isQueued() {
+		return nil, nil
+	}
+	c.claim.release()
 	clear(c.taken)
 	p := portion{items: c.taken[:0], limit: limit}
-	c.taken = nil
+	c.taken, c.blocked = nil, nil
 	if recent, ok := c.topic.after(c.after); ok {
+		c.class = live
 		for i := 0; i < len(recent) && !p.full(); i++ {
 			p.add(recent[i])
 		}
-	} else if err := c.takeOlder(ctx, &p); err != nil {
+	} else if err := c.takeOlder(ctx, &p); err != nil || c.blocked != nil {
 		return nil, err
 	}
+	c.admit(&p)
 	for _, i := range p.items {
 		if i.Transaction.Revision != c.after+1 {
 			return nil, fmt.Errorf("revision %d of registry %s follows revision %d", i.Transaction.Revision, c.registry, c.after)
@@ -79,6 +105,21 @@ func (c *Cursor) Take(ctx context.Context, limit int) ([]*Item, error) {
 	}
 	c.taken = p.items
 	return p.items, nil
+}
+
+// admit claims the memory for a portion. If there is none, it shortens the portion to what needs no claim. If that leaves nothing,
+// the cursor joins the queue.
+func (c *Cursor) admit(p *portion) {
+	held, weight := c.claim.hold(p, c.class), p.weight
+	c.claim.returnTicket()
+	if held {
+		return
+	}
+	p.shorten(freeWeight)
+	if len(p.items) == 0 {
+		c.claim.joinQueue(position{c.topic, c.after}, weight)
+		c.blocked = c.claim.ticket.admitted
+	}
 }
 
 // after returns the transactions of the window after a revision. It returns false if some of them are no longer there.
@@ -105,31 +146,73 @@ func (p *portion) add(item *Item) {
 	p.weight += item.weight
 }
 
+// shorten drops items from the end until the portion has at most the given weight.
+func (p *portion) shorten(weight int) {
+	for p.weight > weight {
+		last := len(p.items) - 1
+		p.weight -= p.items[last].weight
+		p.items[last] = nil
+		p.items = p.items[:last]
+	}
+}
+
 func (p *portion) full() bool { return len(p.items) >= p.limit || p.weight >= portionBytes }
 
 // takeOlder fills a portion with transactions that the window lacks.
 func (c *Cursor) takeOlder(ctx context.Context, p *portion) error {
 	r, ok := c.feed.view.Load().Registry(c.registry)
 	if !ok || r.Revision() <= c.after { // a watcher can come from a node that is further ahead
+		c.class = live
 		return nil
 	}
 	if c.after+1 < r.OldestRevision() {
 		return ErrCompacted
 	}
+	behind := r.Revision() - c.after
+	if behind > maxLiveDistance {
+		c.class = catchingUp
+	}
 	if c.takeIndexed(p) {
 		return nil
 	}
-	lane := c.topic.lanes.at(r.Revision() - c.after)
-	select {
-	case lane <- struct{}{}:
-		defer func() { <-lane }()
-	case <-ctx.Done():
+	lane := c.topic.liveLane
+	if c.class == catchingUp {
+		lane = c.topic.lanes.at(behind)
+	}
+	if !c.enter(ctx, lane) {
 		return ctx.Err()
 	}
+	defer func() { <-lane }()
 	if c.takeIndexed(p) { // a cursor ahead in the lane has read them
 		return nil
 	}
+	if b := c.claim.budget; b != nil && c.class == catchingUp {
+		if !c.enter(ctx, b.reads) {
+			return ctx.Err()
+		}
+		defer func() { <-b.reads }()
+	}
 	return c.read(r, p)
+}
+
+const (
+	maxLiveDistance = 2 * recentItems        // a live cursor that falls further behind is catching up again
+	lanePatience    = 500 * time.Millisecond // how long a watcher's handshake or pong may wait for other reads
+)
+
+// enter waits for a place in a lane, and reports whether it got one. If that takes long, it blocks the cursor just until
+// the caller is ready to try again.
+func (c *Cursor) enter(ctx context.Context, lane chan struct{}) bool {
+	select {
+	case lane <- struct{}{}:
+		return true
+	case <-time.After(lanePatience):
+		now := make(chan struct{})
+		close(now)
+		c.blocked = now
+	case <-ctx.Done():
+	}
+	return false
 }
 
 // takeIndexed fills a portion with the next transactions as far as they are in memory, and reports whether there are any.

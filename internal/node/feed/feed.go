@@ -17,7 +17,8 @@
 //
 // An index finds all those items without keeping them alive, and a cursor reads from the history only what the index lacks. So
 // memory grows with the number of different transactions that are being sent, and not with the number of watchers that get them.
-// The garbage collector decides whether a transaction is read again, but never whether a watcher gets it.
+// A [Budget] bounds that memory. The garbage collector decides whether a transaction is read again, but never whether a watcher
+// gets it.
 //
 // Applying the log only notes that there is something new, whatever the number of watchers. [Feed.Run] wakes them.
 package feed
@@ -71,7 +72,9 @@ type topic struct {
 	dirty   atomic.Bool          // there are transactions that the watchers were not woken for
 	cursors atomic.Int64
 	index   *index
-	lanes   lanes
+
+	lanes    lanes         // for the cursors that are catching up
+	liveLane chan struct{} // for the live ones, which read what is too large for the window
 }
 
 // A window has consecutive transactions. It shares an array with older windows: the writer only appends beyond what they
@@ -94,7 +97,7 @@ func (f *Feed) topic(registry string) *topic {
 	if t, ok := f.topics.Load(registry); ok {
 		return t.(*topic)
 	}
-	fresh := &topic{index: new(index), lanes: newLanes()}
+	fresh := &topic{index: new(index), lanes: newLanes(), liveLane: make(chan struct{}, 1)}
 	fresh.window.Store(&window{})
 	fresh.news.Store(newNews())
 	t, _ := f.topics.LoadOrStore(strings.Clone(registry), fresh) // the id may be part of a larger text

@@ -14,9 +14,10 @@ import (
 type Item struct {
 	Transaction *fsm.Transaction // read only
 
-	weight int // about how much memory the item takes, with its encodings
-	once   sync.Once
-	shared any
+	weight  int            // about how much memory the item takes, with its encodings
+	holders [classes]int32 // the claims that hold the item; guarded by the mutex of their budget
+	once    sync.Once
+	shared  any
 }
 
 // The weight of an item, in bytes.

@@ -161,3 +161,24 @@ func TestTakeFromTheWindowAllocatesNothing(t *testing.T) {
 		t.Errorf("taking a transaction allocates %v times, want 0", allocations)
 	}
 }
+
+// TestLongWaitForAnotherRead checks that Take returns to its caller, which has pongs to send, while another cursor's read hangs.
+func TestLongWaitForAnotherRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := make(gatedStore)
+		w := newWriterWith(t, keepAllHistory, disk)
+		w.bumpTimes(300)
+		reader, waiter := w.openAfter(0), w.openAfter(0)
+		go reader.Take(t.Context(), 1)
+		synctest.Wait()
+
+		items, err := waiter.Take(t.Context(), 1)
+
+		if len(items) != 0 || err != nil || waiter.Blocked() == nil {
+			t.Errorf("got %d transactions and the error %v, want a blocked cursor", len(items), err)
+		}
+		disk <- nil
+		<-waiter.Blocked()
+		w.takeOne(waiter)
+	})
+}
