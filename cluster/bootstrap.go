@@ -56,18 +56,24 @@ type bootstrapper struct {
 	listenFor time.Duration // how long it takes an existing cluster to dial this node
 
 	mu              sync.Mutex
-	identity        identity  // equals the stored one: only adopt changes it
-	lastCoordinator instance  // the last coordinator that found this node uninitialised
-	waiting         string    // why the node is not a member yet
-	obstacle        string    // why an invited node has not joined the restored cluster
-	added           bool      // a cluster has dialed this incarnation
-	claimedAt       time.Time // when a cluster last dialed another incarnation of this node
+	identity        identity // equals the stored one: only adopt changes it
+	lastCoordinator instance // the last coordinator that found this node uninitialised
+	waiting         string   // why the node is not a member yet
+	obstacle        string   // why an invited node has not joined the restored cluster
+	added           bool     // a cluster has dialed this incarnation
+
+	// Both maps are keyed by other incarnations of this node, and only grow. See bootstrap_splitbrain.go.
+	claims       map[raft.ServerID]time.Time // when a cluster last dialed the incarnation
+	restoredFrom map[raft.ServerID][]string  // the clusters from which the incarnation's cluster was restored
 }
 
 func newBootstrapper(peers []Peer, address string, store raft.StableStore, id identity) *bootstrapper {
 	peers = slices.Clone(peers)
 	slices.SortFunc(peers, func(a, b Peer) int { return strings.Compare(a.ID, b.ID) })
-	return &bootstrapper{peers: peers, address: address, store: store, identity: id}
+	return &bootstrapper{
+		peers: peers, address: address, store: store, identity: id,
+		claims: make(map[raft.ServerID]time.Time), restoredFrom: make(map[raft.ServerID][]string),
+	}
 }
 
 func (b *bootstrapper) self() instance {
@@ -75,7 +81,7 @@ func (b *bootstrapper) self() instance {
 }
 
 // isClaimed reports whether a cluster has dialed another incarnation of this node, and so counts it as a member. b.mu must be held.
-func (b *bootstrapper) isClaimed() bool { return !b.claimedAt.IsZero() }
+func (b *bootstrapper) isClaimed() bool { return len(b.claims) > 0 }
 
 // coordinatorID returns the id of the only peer that may create a cluster, which is the lowest one. There must be a peer.
 func (b *bootstrapper) coordinatorID() string { return b.peers[0].ID }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/raft"
@@ -154,13 +155,26 @@ func (ch *change) newServer(ctx context.Context, call changeCall) (raft.Server, 
 	known := ch.find(call.NodeID)
 	isCurrentMember := known != nil && known.ID == server.ID
 	if r.Initialised && !isCurrentMember {
-		if r.ClusterID == ch.state.view().Cluster().ClusterID {
-			return raft.Server{}, membershipError("node %s has the data of a member that was removed; give it an empty data directory", call.NodeID)
-		}
-		return raft.Server{}, membershipError("node %s has the data of another cluster; back up that data, because it may hold "+
-			"versions that this cluster lacks, and then give the node an empty data directory", call.NodeID)
+		return raft.Server{}, ch.refuseData(r)
 	}
 	return server, nil
+}
+
+// refuseData returns the error for a node that cannot be added because it already has data.
+func (ch *change) refuseData(r probeReply) error {
+	const empty = "back up that data, because it may hold versions that this cluster lacks, and then give the node an empty data directory"
+	view, id := ch.state.view(), r.Self.ID
+	switch {
+	case r.ClusterID == view.Cluster().ClusterID:
+		return membershipError("node %s has the data of a member that was removed; give it an empty data directory", id)
+	case !slices.Contains(view.EarlierClusters(), r.ClusterID):
+		return membershipError("node %s has the data of another cluster; %s", id, empty)
+	case r.KnowsLeader:
+		return membershipError("node %s has the data of another cluster, the one from before the restore, which is still running; "+
+			"if the restore was a mistake, stop the restored nodes, and otherwise the old ones", id)
+	}
+	return membershipError("node %s has the data of another cluster, the one from before the restore; "+
+		"if the restore was a mistake, stop the restored nodes; otherwise %s", id, empty)
 }
 
 // probeError describes a failed probe, omitting the decoding errors caused by an unrelated server.

@@ -111,7 +111,7 @@ func (n *Node) assemble() {
 	n.sightings = &sightings{view: n.state.view}
 	n.survey = &survey{
 		roster: n.roster, electionTimeout: n.cfg.Timing.Heartbeat, clock: n.clock, bound: n.bound,
-		sightings: n.sightings, firstRound: make(chan struct{}),
+		sightings: n.sightings, bootstrap: n.bootstrap, firstRound: make(chan struct{}),
 	}
 	n.bootstrap.probe = n.roster.probe
 }

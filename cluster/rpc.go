@@ -67,6 +67,7 @@ type (
 		ID         raft.ServerID
 		Status     Status
 		Supersedes []string `json:",omitempty"` // see [Node.supersededClusters]; only if the caller expects another server
+		Lineage    lineage  `json:",omitzero"`  // likewise; releases up to 0.9.0 omit it
 	}
 
 	// probeCall asks for a node's identity. Decider is the caller if it is trying to bootstrap.

@@ -30,7 +30,7 @@ func messages() []any {
 			NodeID: "n1", HTTPAddress: "10.0.0.1:8001", ClusterID: "c", Role: Leader, Leader: "n1", Term: 1<<53 + 1, CommitIndex: 1<<64 - 1,
 			AppliedIndex: 3, StateHash: "00ff", StorageFull: true, SnapshotsFailed: 4, Fault: "<why>", Diverged: true,
 			Compared: Comparison{Checks: 1, Mismatches: 2, Index: 3},
-		}},
+		}, Lineage: lineage{Members: []raft.ServerID{"n1.a"}, RestoredFrom: []string{"old"}}},
 		&probeCall{Decider: n1},
 		&probeReply{Self: n1, Joining: "n1", Initialised: true, Founders: []instance{n1, n1}, ClusterID: "c", KnowsLeader: true,
 			Members: []raft.Server{{Suffrage: raft.Nonvoter, ID: "n3.c", Address: "10.0.0.3:9001"}}},

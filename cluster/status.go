@@ -145,6 +145,7 @@ func (n *Node) reportStatus(call statusCall) statusReply {
 	reply := statusReply{ID: n.port.ID(), Status: n.Status()}
 	if call.To != "" && call.To != reply.ID {
 		reply.Supersedes = n.supersededClusters()
+		reply.Lineage = n.lineage()
 	}
 	return reply
 }

@@ -32,6 +32,7 @@ type survey struct {
 	clock           *clockGuard
 	bound           *stateBound
 	sightings       *sightings
+	bootstrap       *bootstrapper
 	firstRound      chan struct{} // run closes it when its first round has ended
 
 	mu      sync.Mutex
@@ -90,6 +91,7 @@ func (s *survey) ask(ctx context.Context, voters []raft.Server, timeout time.Dur
 		reply := s.roster.askWithin(ctx, voter, timeout)
 		if reply.ID != voter.ID {
 			s.sightings.note(voter.Address, reply)
+			s.bootstrap.noteLineage(reply.Lineage)
 			return nil
 		}
 		return &report{Status: reply.Status, received: time.Now()}

@@ -78,7 +78,8 @@ func (s *sightings) problem() string {
 	for _, seen := range s.last {
 		if time.Since(seen.at) < sightingLife && slices.Contains(seen.supersedes, s.view().Cluster().ClusterID) {
 			return fmt.Sprintf("this cluster was replaced by the restored cluster %s at %s, and both could allocate the same versions; "+
-				"stop this node, or if the restore was a mistake, stop that cluster and record its versions here", seen.clusterID, seen.address)
+				"stop this node, or if the restore was a mistake, stop that cluster, wait 30 seconds and record its versions here",
+				seen.clusterID, seen.address)
 		}
 	}
 	return ""

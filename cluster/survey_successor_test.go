@@ -180,6 +180,10 @@ func TestProductionGoesOnBesideACopy(t *testing.T) {
 		"a mistaken restore with the peers of production": func(s *succession) {
 			mustRestore(s.t, s.n3, threePeers(), s.backup)
 			s.Start(s.n3)
+			awaitNotServing(s.t, s.Cluster, s.n3, "still running; if the restore was a mistake, stop the restored nodes")
+			if problem := s.n3.Status().Problem; strings.Contains(problem, "empty") {
+				s.t.Errorf("the copy advises emptying a healthy node: %s", problem)
+			}
 		},
 		"a mistaken restore that only one peer joins": func(s *succession) {
 			s.restoreAsCluster(s.n4, s.n3, s.n5)
@@ -241,4 +245,82 @@ func TestProductionResumes(t *testing.T) {
 			})
 		})
 	}
+}
+
+// setDataAside stops the nodes and wipes them. It returns a function that restarts one of them on its old data.
+func (s *succession) setDataAside(nodes ...*clustertest.Node) (goBack func(*clustertest.Node)) {
+	s.Crash(nodes...)
+	putBack := make(map[*clustertest.Node]func())
+	for _, n := range nodes {
+		putBack[n] = n.SetDataAside()
+	}
+	return func(n *clustertest.Node) {
+		s.Crash(n)
+		putBack[n]()
+		s.Start(n)
+		<-time.After(3 * time.Second) // the other cluster dials it
+	}
+}
+
+// TestGoingBack checks that the old cluster becomes ready by itself if the operator abandons a restore at the same addresses, and
+// puts the old data back on one machine after another.
+func TestGoingBack(t *testing.T) {
+	for name, c := range map[string]struct {
+		order      []int
+		incomplete bool
+	}{
+		"the restored node first":               {order: []int{0, 1, 2}},
+		"the restored node last":                {order: []int{2, 1, 0}},
+		"the restored cluster has never formed": {order: []int{1, 2, 0}, incomplete: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSuccession(t, func(t *testing.T, s *succession) {
+				goBack := s.setDataAside(s.n1, s.n2, s.n3)
+				s.restoreAsCluster(s.n1, s.n2, s.n3)
+				if c.incomplete {
+					s.Crash(s.n3)
+				}
+				<-time.After(5 * time.Second)
+
+				for _, i := range c.order {
+					goBack(s.Nodes[i])
+				}
+				<-time.After(30 * time.Second)
+
+				for _, n := range s.Nodes[:3] {
+					if status := n.Status(); !status.Ready() {
+						t.Errorf("after 30 seconds, %s is not ready: %s", n.ID, status.Problem)
+					}
+				}
+			})
+		})
+	}
+}
+
+// TestSeparateClustersStayStopped checks that the claim of a cluster that was founded separately never expires, not even on a node
+// that has also met its successor.
+func TestSeparateClustersStayStopped(t *testing.T) {
+	inSuccession(t, func(t *testing.T, s *succession) {
+		backToFirst := s.setDataAside(s.n1, s.n2, s.n3)
+		joining := s.configure
+		s.configure = seeded
+		s.start(s.n1, s.n2, s.n3)
+		s.Ready()
+		backToSecond := s.setDataAside(s.n1, s.n2, s.n3)
+		s.configure = joining
+		s.restoreAsCluster(s.n1, s.n2, s.n3)
+		s.Ready()
+
+		// n3 of the first cluster is dialed by its successor, and then by the second cluster. Then both are gone.
+		backToFirst(s.n3)
+		backToSecond(s.n1)
+		backToSecond(s.n2)
+		s.Crash(s.n1, s.n2)
+		backToFirst(s.n1)
+		backToFirst(s.n2)
+		<-time.After(40 * time.Second)
+
+		_, err := s.n3.Propose(t.Context(), patch("api:a"))
+		wantError(t, err, cluster.ErrNotReady, "another cluster has a member")
+	})
 }

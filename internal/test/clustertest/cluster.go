@@ -138,6 +138,17 @@ func (c *Cluster) Add() *Node {
 	return n
 }
 
+// SetDataAside wipes a node that does not run, and returns a function that gives it its stores back.
+func (n *Node) SetDataAside() (putBack func()) {
+	store, disk, memory := n.Store, n.Disk, n.memory
+	log, stable, snapshots := n.Log, n.Stable, n.Snapshots
+	n.Wipe()
+	return func() {
+		n.Store, n.Disk, n.memory = store, disk, memory
+		n.Log, n.Stable, n.Snapshots = log, stable, snapshots
+	}
+}
+
 // Wipe gives a node that does not run empty stores, as if it had lost its disk.
 func (n *Node) Wipe() {
 	n.Store, n.Disk, n.memory = raft.NewInmemStore(), &Disk{}, &snapshots{}
