@@ -55,6 +55,40 @@ func TestSignals(t *testing.T) {
 	}
 }
 
+// TestCleanStop checks that the leader logs no error when all nodes are stopped together, even if it outlives its followers.
+func TestCleanStop(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	leader := c.Leader()
+
+	// A request in flight keeps the leader running.
+	conn, err := net.Dial("tcp", leader.HTTP)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	fmt.Fprintf(conn, "POST /version/bump HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\n"+
+		"Content-Length: 40\r\nExpect: 100-continue\r\n\r\n", leader.HTTP)
+	if _, err := bufio.NewReader(conn).ReadString('\n'); err != nil { // the leader now waits for the body
+		t.Fatal(err)
+	}
+	before := len(c.Log(leader))
+	for _, n := range c.Nodes {
+		c.Signal(n, syscall.SIGTERM)
+	}
+	c.Wait("the leader does not miss its followers", 10*time.Second, func() bool { return strings.Contains(c.Log(leader)[before:], "failed to ") })
+	conn.Close()
+
+	for _, n := range c.Nodes {
+		if err := c.Exited(n); err != nil {
+			t.Errorf("%s ended with %v", n.ID, err)
+		}
+	}
+	if log := c.Log(leader)[before:]; strings.Contains(log, `"@level":"error"`) {
+		t.Errorf("the leader has logged an error:\n%s", log)
+	}
+}
+
 // checkInterrupt presses Ctrl-C in a shell that runs tesd in a loop. The shell ends only if tesd dies from the signal.
 func checkInterrupt(t *testing.T, n *e2e.Node) {
 	t.Helper()

@@ -6,6 +6,7 @@ import (
 	"log"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -101,4 +102,24 @@ func (l httpLog) Write(line []byte) (int, error) {
 		l.log.Debug(text)
 	}
 	return len(line), nil
+}
+
+// stoppingLog logs the errors of raft as information once its node is stopping. Peers that stop at the same time break their
+// connections, which needs nobody's attention. A real failure still makes the node exit with an error.
+type stoppingLog struct {
+	hclog.Logger
+	stopping *atomic.Bool
+	isRaft   bool
+}
+
+func (l stoppingLog) Named(name string) hclog.Logger {
+	return stoppingLog{Logger: l.Logger.Named(name), stopping: l.stopping, isRaft: strings.HasPrefix(name, "raft")}
+}
+
+func (l stoppingLog) Error(msg string, args ...any) {
+	if l.isRaft && l.stopping.Load() {
+		l.Logger.Info(msg, args...)
+		return
+	}
+	l.Logger.Error(msg, args...)
 }

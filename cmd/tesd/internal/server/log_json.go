@@ -27,22 +27,45 @@ func newJSONLog(name string, level hclog.Level, out io.Writer) hclog.Logger {
 // Named returns a logger that adds a part to the name.
 func (l *jsonLog) Named(name string) hclog.Logger { return &jsonLog{l.Logger.Named(name), l.out} }
 
+func (l *jsonLog) Trace(msg string, args ...any) {
+	if l.IsTrace() {
+		l.Logger.Trace(msg, inMilliseconds(args)...)
+	}
+}
+
+func (l *jsonLog) Debug(msg string, args ...any) {
+	if l.IsDebug() {
+		l.Logger.Debug(msg, inMilliseconds(args)...)
+	}
+}
+
 func (l *jsonLog) Info(msg string, args ...any) {
 	if l.IsInfo() && !l.write("info", msg, args) {
-		l.Logger.Info(msg, args...)
+		l.Logger.Info(msg, inMilliseconds(args)...)
 	}
 }
 
 func (l *jsonLog) Warn(msg string, args ...any) {
 	if l.IsWarn() && !l.write("warn", msg, args) {
-		l.Logger.Warn(msg, args...)
+		l.Logger.Warn(msg, inMilliseconds(args)...)
 	}
 }
 
 func (l *jsonLog) Error(msg string, args ...any) {
 	if l.IsError() && !l.write("error", msg, args) {
-		l.Logger.Error(msg, args...)
+		l.Logger.Error(msg, inMilliseconds(args)...)
 	}
+}
+
+// inMilliseconds returns a copy of args with each duration as a number of milliseconds. hclog would write nanoseconds.
+func inMilliseconds(args []any) []any {
+	converted := slices.Clone(args)
+	for i, arg := range args {
+		if d, ok := arg.(time.Duration); ok {
+			converted[i] = d.Milliseconds()
+		}
+	}
+	return converted
 }
 
 // write writes a line. It returns false for an unsupported value type or a possibly duplicate key.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // TestJSONLog checks that the node's own JSON logger writes the same fields as hclog, for usual and unusual arguments.
@@ -66,6 +67,16 @@ func TestJSONLog(t *testing.T) {
 	mine.Error("a peer is silent", "backoff time", 1500*time.Millisecond, "error", errors.New("it failed"))
 	if want := `"backoff time":1500,"error":"it failed"}`; !strings.Contains(ours.String(), want) {
 		t.Errorf("a duration is not in milliseconds: %s", &ours)
+	}
+
+	// That also holds for the lines that hclog writes: those with raft's own types, and those below info.
+	mine.SetLevel(hclog.Trace)
+	for _, log := range []func(string, ...any){mine.Trace, mine.Debug, mine.Info, mine.Warn, mine.Error} {
+		ours.Reset()
+		log("failed to heartbeat to", "peer", raft.ServerAddress("n2:9001"), "backoff time", 10*time.Millisecond)
+		if !strings.Contains(ours.String(), `"backoff time":10,`) {
+			t.Errorf("raft's duration is not in milliseconds: %s", &ours)
+		}
 	}
 	ours.Reset()
 	mine.SetLevel(hclog.Off)

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -34,6 +35,7 @@ type member struct {
 	listener net.Listener
 	security *security
 	log      hclog.Logger
+	stopping *atomic.Bool // the node was told to stop
 
 	newAdminIn string // where to write a new admin token; "" for none
 	notifyAt   string // systemd's notification socket; "" for none
@@ -61,7 +63,9 @@ func openMember(o options, log hclog.Logger) (*member, error) {
 	o.cluster.Warning = func() string {
 		return strings.Trim(o.warning()+"\n"+o.security.openWarning(node.View()), "\n")
 	}
-	o.cluster.Storage, o.cluster.Logger = storage, log
+	stopping := new(atomic.Bool)
+	o.cluster.Storage = storage
+	o.cluster.Logger = stoppingLog{Logger: log, stopping: stopping}
 	o.cluster.Version = cli.ReadBuild().Version
 	o.cluster.Memory = newBudget(o.memory)
 	o.api.Memory = o.cluster.Memory
@@ -80,7 +84,7 @@ func openMember(o options, log hclog.Logger) (*member, error) {
 	}
 	o.security.addMetrics(api.Metrics())
 	api.Metrics().MustRegister(node.Metrics()...)
-	m := &member{node: node, api: api, listener: o.security.listener(listener, o.insecure), security: &o.security, log: log}
+	m := &member{node: node, api: api, listener: o.security.listener(listener, o.insecure), security: &o.security, log: log, stopping: stopping}
 	if o.newAdminToken {
 		m.newAdminIn = o.dataDir
 	}
@@ -130,6 +134,7 @@ func (m *member) run(ctx context.Context) error {
 	}
 	group.Go(func() error {
 		<-ctx.Done()
+		m.stopping.Store(true)
 		m.api.Drain()
 		time.Sleep(drainTime)
 		m.api.Close()
