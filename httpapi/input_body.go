@@ -118,6 +118,7 @@ func (c *call) readBody(limit int64) ([]byte, error) {
 		body, err = c.readWithinMemory(http.MaxBytesReader(c.w, in, limit))
 	}
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		c.bodyRead = false // the rest is still coming
 		return nil, tooLarge(limit)
 	} else if refusal, ok := errors.AsType[*failure](err); ok {
 		return nil, refusal

@@ -4,7 +4,9 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -66,5 +68,26 @@ func TestBodyOfARefusedRequest(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// TestChunkedBodyOverTheLimit checks that a client can also finish sending if only its body shows that it is too large.
+func TestChunkedBodyOverTheLimit(t *testing.T) {
+	h := start(t)
+	conn, err := net.Dial("tcp", strings.TrimPrefix(h.url, "http://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+
+	const size = 12 << 20
+	_, err = fmt.Fprintf(conn, "POST /version/bump HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n"+
+		"%x\r\n%s\r\n0\r\n\r\n", size, strings.Repeat(" ", size))
+	if err != nil {
+		t.Fatalf("sending the body: %v", err)
+	}
+	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil || resp.StatusCode != 413 {
+		t.Errorf("got %v, %v, want status 413", resp, err)
 	}
 }
