@@ -59,6 +59,7 @@ func write[Resp any](ctx context.Context, c *Client, method, route string, req a
 	for _, option := range options {
 		option(&call)
 	}
+	ignoresKey := dryRun && call.key != ""
 	switch {
 	case call.header.Get("If-None-Match") != "" && method != http.MethodPut:
 		return nil, invalid("CreateOnly applies only to Put")
@@ -70,11 +71,36 @@ func write[Resp any](ctx context.Context, c *Client, method, route string, req a
 		return nil, invalid(fmt.Sprintf("idempotency key %q is not 1 to 255 printable ASCII characters", call.key))
 	}
 	resp, header, err := do[Resp](ctx, c, call)
-	if err == nil {
-		*replayed(resp) = header.Get("Idempotency-Replayed") == "true"
-		readMissingContents(resp, header)
+	if err != nil {
+		return nil, err
 	}
-	return resp, err
+	*replayed(resp) = header.Get("Idempotency-Replayed") == "true"
+	readMissingContents(resp, header)
+	if ignoresKey {
+		warnOfIgnoredKey(resp)
+	}
+	return resp, nil
+}
+
+// warnOfIgnoredKey extends the warning in the response to a dry run. The server cannot, because it has not seen the key.
+func warnOfIgnoredKey(resp any) {
+	var warning *string
+	switch r := resp.(type) {
+	case *BumpResponse:
+		warning = &r.Warning
+	case *ReserveResponse:
+		warning = &r.Warning
+	case *BatchResponse:
+		warning = &r.Warning
+	case *ApplyResponse:
+		warning = &r.Warning
+	default:
+		return
+	}
+	if *warning != "" {
+		*warning += "; "
+	}
+	*warning += "a dry run ignores the idempotency key, and a rerun may return earlier versions, so take them from the real run"
 }
 
 // encode makes req the body of the call, unless it is nil.
@@ -289,7 +315,7 @@ func (t *tally) add(failed *Error, short bool) {
 	if t.last[t.at] == nil || failed.Status != 0 || !short {
 		t.last[t.at] = failed
 	}
-	if failed.Outcome == OutcomeUnknown || failed.settles() {
+	if failed.Outcome == OutcomeUnknown || t.call.isSettledBy(failed) {
 		t.unknown = failed.Outcome == OutcomeUnknown
 	}
 }
@@ -335,20 +361,21 @@ func (t *tally) gaveUp(why error) *Error {
 	return best
 }
 
-// settles reports whether a refusal also determines the outcome of earlier attempts with the same key.
-// Only the state machine's refusals do, because it replays the first result of each key.
-func (e *Error) settles() bool {
-	if e.Outcome != OutcomeRejected || e.Code == "" {
+// isSettledBy reports whether a refusal also determines the outcome of the call's earlier attempts. That takes a refusal which
+// the cluster gives only after it has looked up the key, and at a time when the key's result could still be there.
+func (call *call) isSettledBy(e *Error) bool {
+	if e.Outcome != OutcomeRejected {
 		return false
 	}
-	switch e.Status {
-	case http.StatusNotFound:
-		return e.Code != CodeNotFound // an unknown route never reaches the state machine
-	case http.StatusConflict, http.StatusPreconditionFailed, http.StatusUnprocessableEntity:
-		// These refusals are not stored, and their cause can end, so a delayed attempt can still succeed.
-		return !slices.Contains([]Code{CodeRegistryFrozen, CodeBranchBusy, CodeOtherRepository}, e.Code)
+	switch e.Code {
+	case CodeEntityNotFound, CodeRevisionNotFound, CodeLineNotFound, CodeVersionConflict, CodeVersionTaken, CodeVersionOverflow,
+		CodeNotPrerelease, CodeHasChildren, CodeEntityExists, CodeReverted, CodeReservationEnded, CodeReservationShared,
+		CodePlanOutdated, CodeLeaseLost, CodeTreeMismatch, CodeRevisionMismatch, CodeIdempotencyKeyReused:
+		return call.key != ""
+	case CodeRegistryNotFound: // the key of a reservation is deleted with its registry, and can then store a later refusal
+		return e.Replayed && !strings.HasSuffix(call.path, "/reservations")
 	}
-	return false
+	return e.Replayed
 }
 
 // attempt makes one request and reads the response. limit is extended while a large body makes progress.
@@ -542,7 +569,7 @@ func (call *call) broken(ctx context.Context, endpoint string, start time.Time, 
 	case ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))):
 		message, err = fmt.Sprintf("no response after %v", time.Since(start).Round(time.Millisecond)), context.Cause(ctx)
 	case isRaftPort(err):
-		message = raftPortMessage
+		message = transport.IsRaftPort
 	case errors.Is(err, http.ErrSchemeMismatch):
 		message = "the server does not use TLS; use an http:// endpoint"
 	default:

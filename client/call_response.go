@@ -16,16 +16,15 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/tesd/tesd/internal/transport"
 )
 
 // requestIDHeader is in every response of tesd, and so distinguishes tesd from other servers.
 const requestIDHeader = "Tes-Request-Id"
 
 // The raft port of a node greets a client with a text that starts with raftPortGreeting.
-const (
-	raftPortGreeting = "tesd:"
-	raftPortMessage  = "this is the raft port of a node; the endpoint must be its HTTP port"
-)
+const raftPortGreeting = "tesd:"
 
 // isRaftPort reports whether a TLS handshake failed because the server is the raft port of a node.
 func isRaftPort(err error) bool {
@@ -94,9 +93,9 @@ func (call *call) foreignResponse(endpoint string, resp *http.Response, body []b
 	message := fmt.Sprintf("%s answered, not tesd: status %d without the header %s", kindOf(resp), resp.StatusCode, requestIDHeader)
 	text := excerpt(body)
 	if resp.StatusCode == http.StatusBadRequest && strings.Contains(text, "HTTPS") { // how Go and nginx reject plain HTTP on a TLS port
-		message = "the server uses TLS; use an https:// endpoint"
+		message = transport.NeedsTLS
 	} else if strings.HasPrefix(text, raftPortGreeting) {
-		message = raftPortMessage
+		message = transport.IsRaftPort
 	} else if text != "" {
 		message += ": " + text
 	}

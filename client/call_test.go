@@ -91,6 +91,25 @@ func TestOutcome(t *testing.T) {
 			want: client.OutcomeUnknown, class: client.ErrUnknownOutcome, code: client.CodeForbidden, attempts: 2,
 		},
 		{
+			name:  "broken, not settled by a registry that may have been deleted",
+			nodes: []node{broken, refuse(404, client.CodeRegistryNotFound, client.OutcomeRejected)},
+			want:  client.OutcomeUnknown, class: client.ErrUnknownOutcome, code: client.CodeRegistryNotFound, attempts: 2,
+		},
+		{
+			name:  "broken, not settled by a validation that precedes the lookup",
+			nodes: []node{broken, refuse(422, client.CodeRegistryInvalid, client.OutcomeRejected)},
+			want:  client.OutcomeUnknown, class: client.ErrUnknownOutcome, code: client.CodeRegistryInvalid, attempts: 2,
+		},
+		{
+			name: "broken, not settled by an unknown code", nodes: []node{broken, refuse(409, "NEW", client.OutcomeRejected)},
+			want: client.OutcomeUnknown, class: client.ErrUnknownOutcome, code: "NEW", attempts: 2,
+		},
+		{
+			name:  "broken, settled by the stored refusal",
+			nodes: []node{broken, answer(404, `{"error":{"code":"REGISTRY_NOT_FOUND","outcome":"rejected"}}`, "Idempotency-Replayed: true")},
+			want:  client.OutcomeRejected, class: client.ErrNotFound, code: client.CodeRegistryNotFound, attempts: 2,
+		},
+		{
 			name: "broken, not settled by an unknown route", nodes: []node{broken, noSuchRoute},
 			want: client.OutcomeUnknown, class: client.ErrUnknownOutcome, code: client.CodeNotFound, attempts: 2,
 		},

@@ -27,8 +27,10 @@ const (
 	DefaultTimeout = 15 * time.Second
 )
 
-// A Client accesses one registry of one cluster. It is safe for concurrent use and need not be closed. A
-// call fails if it reveals that the endpoints belong to different clusters.
+// A Client accesses one registry of one cluster. A call fails if it reveals that the endpoints belong to different clusters.
+//
+// Create one client and reuse it. It is safe for concurrent use and need not be closed, but each client keeps its own
+// connections open for 90 seconds after their last use.
 type Client struct {
 	endpoints []string // base URLs without a trailing slash
 	registry  string   // "" for the cluster's default, whatever its id

@@ -66,7 +66,7 @@
 // Every write to a registry has an idempotency key, which all its attempts share. It is random unless you set it
 // with [IdempotencyKey]. The cluster applies each key once and returns the same response to repeats for at least
 // 24 hours, with Replayed set. So a retry is safe even if an earlier attempt was applied and its response was
-// lost. A dry run is not a write.
+// lost. A dry run is not a write, and ignores the key.
 //
 // A random key protects one call. If a write must happen once however often a process starts, derive the key from
 // the job. The cluster refuses the same key with another request to that registry:
@@ -74,7 +74,7 @@
 //
 // [Error.Outcome] reports whether a failed write was applied. [OutcomeRejected] and [OutcomeNotApplied] are certain.
 // After [OutcomeUnknown], send the write again with [Error.IdempotencyKey], from any process: the response tells
-// what happened.
+// what happened. If the cluster can no longer return the first result, as in a deleted registry, the outcome stays unknown.
 //
 //	resp, err := c.BumpEntity(ctx, req)
 //	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Outcome == client.OutcomeUnknown {

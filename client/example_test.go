@@ -464,3 +464,11 @@ func ExampleVerifier_VerifyHistory() {
 
 	// Output: revisions 1 to 4 - whole: true
 }
+
+func ExampleChange_String() {
+	fmt.Println([]client.Change{
+		{EntityID: "app", OldVersion: new("1.0.0"), NewVersion: new("1.1.0")},
+		{EntityID: "lib", NewVersion: new("0.1.0")},
+	})
+	// Output: [app 1.0.0 -> 1.1.0 lib (none) -> 0.1.0]
+}

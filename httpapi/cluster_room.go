@@ -47,11 +47,14 @@ func (c *call) explainFull(refusal error) error {
 	return cmp.Or(c.s.room(view).Err(view, c.audience()), refusal)
 }
 
-// dryRunWarning returns a warning if the cluster is too full for a command that was planned on view, or "".
+// dryRunWarning says why the real run of a command that was planned on view may differ, or returns "".
 func (c *call) dryRunWarning(view fsm.View, cmd fsm.Command) string {
-	room := c.s.room(view)
-	if !room.Full() || !view.Grows(cmd) {
-		return ""
+	var reasons []string
+	if room := c.s.room(view); room.Full() && view.Grows(cmd) {
+		reasons = append(reasons, "a real run would be refused, because "+room.Err(view, c.audience()).Error())
 	}
-	return "a real run would be refused, because " + room.Err(view, c.audience()).Error()
+	if cmd.Key != "" { // looking it up would let any reader make the node scan millions of keys
+		reasons = append(reasons, "a dry run ignores the idempotency key, and a rerun may return earlier versions, so take them from the real run")
+	}
+	return strings.Join(reasons, "; ")
 }

@@ -59,12 +59,14 @@ func writeRegistry[Resp any](parse func(*input) (op fsm.Op, dryRun bool), serve 
 	return handle[Resp](o, func(in *input) (cmd command) {
 		in.rejectUnknown() // a write has no query parameters
 		cmd.Command = fsm.Command{Registry: in.c.registry, Actor: in.c.caller.Actor, Grant: in.c.caller.Grant, IfMatch: in.ifMatch()}
-		key, given := in.header("Idempotency-Key", "idempotencyKey", "Requests with the same key are applied once. A key is kept for at least 24 hours.")
+		key, given := in.header("Idempotency-Key", "idempotencyKey",
+			"Requests with the same key are applied once. A key is kept for at least 24 hours. A dry run ignores it.")
 		if given && in.check("Idempotency-Key", fsm.CheckKey(key)) {
 			cmd.Key = key
 		}
 		cmd.Op, cmd.dryRun = parse(in)
 		in.checkCommand(&cmd.Command)
+		in.noteWrite(cmd)
 		return cmd
 	}, serve)
 }

@@ -33,6 +33,9 @@ type releaseFilter struct {
 	limit  int
 }
 
+// onlyReleased reports whether the filter selects only released versions, which cannot change without a new revision.
+func (p *releaseFilter) onlyReleased() bool { return p.State == fsm.VersionReleased }
+
 func parseReleases(in *input) (p releaseFilter) {
 	p.VersionFilter = parseVersionFilter(in)
 	p.within = in.checked("range", "string", "Only versions of entityId that satisfy this constraint of up to 512 bytes, such as ^1.4. "+
@@ -90,7 +93,7 @@ func (c *call) releases(r fsm.Registry, p releaseFilter) (*response, error) {
 	if p.within != "" {
 		return c.releasesInRange(r, p)
 	}
-	if c.clientHas(r.Revision()) {
+	if p.onlyReleased() && c.clientHas(r.Revision()) {
 		return notModified(), nil
 	}
 	leave, err := c.enterSlow()
@@ -110,7 +113,14 @@ func (c *call) releases(r fsm.Registry, p releaseFilter) (*response, error) {
 		}
 		page.add(&v)
 	}
-	return jsonResponse(page.ReleasesResponse)
+	return c.releasesResponse(r, p, &page)
+}
+
+func (c *call) releasesResponse(r fsm.Registry, p releaseFilter, page *releasePage) (*response, error) {
+	if p.onlyReleased() {
+		return jsonResponse(page.ReleasesResponse)
+	}
+	return c.taggedByBody(r.Revision(), page.ReleasesResponse)
 }
 
 // A releasePage collects a page of versions.

@@ -182,8 +182,7 @@ func (c *call) exceedsMemory(message string) error {
 	}
 	defer leave()
 	if view.HasKey(c.registry, key) {
-		f.outcome = client.OutcomeUnknown
-		f.message = "an earlier request with this idempotency key may have been applied, so check the registry's history first; " + message
+		return f.afterEarlierAttempt()
 	}
 	return f
 }

@@ -56,6 +56,10 @@ type call struct {
 	wasSlow     bool   // the request has had a place for a slow query
 	afterWrite  func() // called when the response is written, or has failed
 
+	// These describe a write to a registry; see retries.go.
+	command       fsm.Command // zero for a dry run; Op is nil if the body was not read
+	ifMatchVaries bool        // the same If-Match may have stood for another revision earlier
+
 	claim admission.Claim // the memory that the request holds; see memory.go
 }
 
@@ -173,7 +177,11 @@ func (c *call) run(routes []route) (resp *response, err error) {
 		}
 		defer leave()
 	}
-	return r.serve(c)
+	resp, err = r.serve(c)
+	if err != nil {
+		return nil, c.reviewRefusal(err)
+	}
+	return resp, nil
 }
 
 // matchMethod picks the route for the request's method from the routes of its path.

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"math"
 	"slices"
@@ -45,6 +46,20 @@ func (c *call) clientHas(revision uint64) bool {
 	return false
 }
 
+// taggedByBody returns the response to a read that can show the contents of unreleased versions. The rerun of a reservation
+// removes those without a new revision, so the ETag also has a hash of the body.
+func (c *call) taggedByBody(revision uint64, v any) (*response, error) {
+	resp, err := jsonResponse(v)
+	if err != nil {
+		return nil, err
+	}
+	c.etagVariant = fmt.Sprintf("%.8x", sha256.Sum256(resp.body))
+	if c.clientHas(revision) {
+		return notModified(), nil
+	}
+	return resp, nil
+}
+
 // noRevision is a revision that no registry reaches.
 const noRevision = math.MaxUint64
 
@@ -69,6 +84,8 @@ func (in *input) ifMatch() *uint64 {
 		number, _, _ := strings.Cut(text, "-"+c.s.node.View().Cluster().ClusterID) // a tag of another cluster stays whole and fails to parse
 		if revision, ok := parseRevision(number); ok && !weak {
 			revisions = append(revisions, revision)
+		} else if !weak {
+			c.ifMatchVaries = true // the tag may have matched before a restore
 		}
 	}
 	if len(revisions) == 0 { // no tag can match, so make the state machine refuse the write
@@ -78,6 +95,7 @@ func (in *input) ifMatch() *uint64 {
 	// it may have invented a higher one, so prefer the registry's current revision if that is listed.
 	match := slices.Max(revisions)
 	if len(revisions) > 1 {
+		c.ifMatchVaries = true
 		view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})
 		if err != nil {
 			return &match // the write will fail, too

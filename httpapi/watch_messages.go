@@ -153,16 +153,20 @@ func (n *socket) bump(m *wire.Message) error {
 		entityID: m.Bump.EntityID, protocol: "WEBSOCKET", caller: n.call.caller,
 	}
 	defer c.releaseMemory()
-	cmd := fsm.Command{Registry: c.registry, Actor: c.caller.Actor, Grant: c.caller.Grant, Key: m.Key, Op: m.Bump}
+	cmd := command{
+		Command: fsm.Command{Registry: c.registry, Actor: c.caller.Actor, Grant: c.caller.Grant, Key: m.Key, Op: m.Bump},
+		dryRun:  m.DryRun,
+	}
 	in := input{c: c}
-	in.checkCommand(&cmd)
+	in.checkCommand(&cmd.Command)
+	in.noteWrite(cmd)
 	err := in.finish()
 	var done wire.Result
 	if err == nil {
-		done, err = c.allocate(command{Command: cmd, dryRun: m.DryRun})
+		done, err = c.allocate(cmd)
 	}
 	if err != nil {
-		return n.sendError(m.RequestID, c.errorBody(err))
+		return n.sendError(m.RequestID, c.errorBody(c.reviewRefusal(err)))
 	}
 	return n.send(bumpResponseMessage{Type: "bump_response", RequestID: m.RequestID, Status: "BUMPED", Data: done.JSON(nil)})
 }

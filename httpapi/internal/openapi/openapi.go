@@ -194,7 +194,7 @@ func (d *document) errorResponse(headers string, codes ...client.Code) object {
 func (d *document) addEnums() {
 	codes := slices.Sorted(maps.Keys(d.errors))
 	doc := "The reason for a failure. The outcome is `not_applied` instead of `unknown` if the node has not proposed the command. " +
-		"It is `unknown` instead of `rejected` if the node lacks the memory for a request whose idempotency key is stored.\n"
+		"It is `unknown` instead of `rejected` if the request's idempotency key is stored, but the node cannot return its result.\n"
 	for _, code := range codes {
 		doc += fmt.Sprintf("\n- `%s`: status %d, outcome `%s`", code, d.errors[code].Status, d.errors[code].Outcome)
 	}

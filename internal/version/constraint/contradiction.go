@@ -11,13 +11,34 @@ import (
 // Contradiction returns an error if the terms of one alternative plainly exclude each other, as in "1.7.2,1.7.3". It compares only
 // their bounds, so it accepts ">1.7.2 <1.7.3". It leaves errors of syntax to [Parse].
 func Contradiction(text, schemeName string) error {
+	return findContradiction(text, schemeName, excludeEachOther)
+}
+
+// WindowContradiction is like [Contradiction], but accepts a lower and an upper bound that meet, as in ">4.1.0 <=4.1.0". A job
+// that asks for the versions since its last run makes such a window whenever nothing is new.
+func WindowContradiction(text, schemeName string) error {
+	return findContradiction(text, schemeName, func(terms []term) bool { return !boundsMeet(terms) && excludeEachOther(terms) })
+}
+
+// boundsMeet reports whether terms are a lower and an upper bound at the same version. It ignores excluded versions.
+func boundsMeet(terms []term) bool {
+	terms = slices.DeleteFunc(slices.Clone(terms), func(t term) bool { return t.operator == "!=" })
+	if len(terms) != 2 {
+		return false
+	}
+	isLower := func(t term) bool { return t.operator == ">" || t.operator == ">=" }
+	isUpper := func(t term) bool { return t.operator == "<" || t.operator == "<=" }
+	return slices.ContainsFunc(terms, isLower) && slices.ContainsFunc(terms, isUpper) && terms[0].bound.Compare(terms[1].bound) == 0
+}
+
+func findContradiction(text, schemeName string, contradict func([]term) bool) error {
 	scheme, err := version.ParseScheme(schemeName)
 	if err != nil {
 		return nil
 	}
 	for alternative := range strings.SplitSeq(text, "||") {
 		terms, _ := parseTerms(strings.NewReplacer(",", " ", "~>", "~").Replace(alternative), scheme)
-		if excludeEachOther(terms) {
+		if contradict(terms) {
 			return fmt.Errorf("no version can satisfy all parts of %q; to accept any of them, separate them with ||", strings.TrimSpace(alternative))
 		}
 	}

@@ -65,3 +65,14 @@ func TestContradictionMatchesNothing(t *testing.T) {
 		}
 	}
 }
+
+// TestWindowContradiction checks that only a lower and an upper bound that meet are excused.
+func TestWindowContradiction(t *testing.T) {
+	accepted := []string{">4.1.0 <=4.1.0", "<4.1.0, >=v4.1.0", ">4.1 <4.1", ">4.1.0 <=4.1.0 !=3.0.0", ">=1.7.0 <1.7.0 || 1.7.2"}
+	refused := []string{">4.2.0 <=4.1.0", "1.7.2,1.7.3", "4.1.0 <4.1.0", "1.7.2 !=1.7.2", ">1.0.0 <=1.0.0 || 1.7.2,1.7.3", ">=1 <2, >=2 <3"}
+	for _, text := range slices.Concat(accepted, refused) {
+		if err, want := WindowContradiction(text, "semver"), slices.Contains(refused, text); (err != nil) != want {
+			t.Errorf("%s: got %v, want an error: %t", text, err, want)
+		}
+	}
+}

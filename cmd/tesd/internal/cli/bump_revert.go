@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -118,6 +119,9 @@ func (r *Remote) describeKept(ctx context.Context, c *client.Client, resp *clien
 // among others, because "tesd record --tags" puts the whole past of a repository into one transaction.
 func (r *Remote) revisionOfRelease(ctx context.Context, c *client.Client, id, text string) (uint64, error) {
 	v, err := r.findRelease(ctx, c, id, text)
+	if missing, ok := errors.AsType[*codeError](err); ok && missing.code == ExitNotFound {
+		return 0, fmt.Errorf("%w. An earlier revert with --reuse may already have freed it; see \"tesd history\"", err)
+	}
 	if err != nil {
 		return 0, err
 	}

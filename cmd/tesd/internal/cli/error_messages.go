@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -126,14 +127,18 @@ func refusalText(e *client.Error) string {
 	for _, other := range e.Others {
 		fmt.Fprintf(&b, "  %s\n", Printable(reasonOf(other)))
 	}
-	if e.Replayed {
+	if e.Replayed && e.Outcome != client.OutcomeUnknown {
 		fmt.Fprintf(&b, "This is the stored response to an earlier request with the idempotency key %s. To try again, use a new key.\n", phrase.ShellQuote(e.IdempotencyKey))
 	}
 	_, untrusted := errors.AsType[x509.UnknownAuthorityError](e)
+	_, badCertificate := errors.AsType[*tls.CertificateVerificationError](e)
+	wrongProtocol := errors.Is(e, http.ErrSchemeMismatch) ||
+		strings.HasPrefix(e.Message, transport.NeedsTLS) || strings.HasPrefix(e.Message, transport.IsRaftPort)
 	switch {
 	case e.Endpoint == "" || errors.Is(e, context.Canceled):
 	case untrusted:
 		b.WriteString("If the cluster uses a private CA, pass its certificate with --ca-file or TESD_CA_FILE.\n")
+	case badCertificate, wrongProtocol: // a server has responded, and the reason says what to correct
 	case e.Status == 0 && transport.Proxy(http.DefaultClient, e.Endpoint) != "":
 		b.WriteString("That proxy is set in HTTPS_PROXY or HTTP_PROXY. To bypass it, add the nodes' hosts to NO_PROXY.\n")
 	case e.Status == 0 && strings.HasPrefix(e.Message, "no response after"): // a node without a leader waits before it refuses
@@ -147,8 +152,10 @@ func refusalText(e *client.Error) string {
 	}
 	switch {
 	case e.Outcome != client.OutcomeUnknown:
-	case e.Code == client.CodePayloadTooLarge: // a retry would be refused too
-		b.WriteString("It may have been applied. To find out, run \"tesd history\".\n")
+	case e.Code == client.CodeRegistryNotFound:
+		b.WriteString("It may have been applied, if the registry has been deleted since.\n")
+	case e.Code == client.CodePayloadTooLarge, e.Code == client.CodeRegistryInvalid, e.Code == client.CodeReservationNotFound:
+		b.WriteString("It may have been applied. To find out, run \"tesd history\".\n") // a retry would be refused too
 	case e.IdempotencyKey == "":
 		b.WriteString("It may have been applied. It is safe to retry.\n")
 	default:

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"log"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -97,5 +100,35 @@ func TestShellQuote(t *testing.T) {
 		if got := phrase.ShellQuote(text); got != want {
 			t.Errorf("%q is quoted as %s, want %s", text, got, want)
 		}
+	}
+}
+
+// TestNoAdviceToStartARunningCluster checks that a node which responds with another protocol or certificate does not count as absent.
+func TestNoAdviceToStartARunningCluster(t *testing.T) {
+	plain, secure := httptest.NewServer(nil), httptest.NewUnstartedServer(nil)
+	secure.Config.ErrorLog = log.New(io.Discard, "", 0)
+	secure.StartTLS()
+	t.Cleanup(plain.Close)
+	t.Cleanup(secure.Close)
+	for want, endpoint := range map[string]string{
+		"the server uses TLS":         strings.Replace(secure.URL, "https:", "http:", 1),
+		"the server does not use TLS": strings.Replace(plain.URL, "http:", "https:", 1),
+		"not for localhost":           strings.Replace(secure.URL, "127.0.0.1", "localhost", 1),
+	} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			c, err := client.New([]string{endpoint}, client.WithHTTPClient(secure.Client()))
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, err = c.Ready(t.Context())
+			failed, ok := errors.AsType[*client.Error](err)
+			if !ok {
+				t.Fatalf("got %v, want an error of the client", err)
+			}
+			if text := refusalText(failed); !strings.Contains(text, want) || strings.Contains(text, "No node responded") {
+				t.Errorf("got %q, want %q without further advice", text, want)
+			}
+		})
 	}
 }
