@@ -59,6 +59,7 @@ func unknownCommand(c *cobra.Command, args []string) error {
 	for _, synonyms := range [][]string{
 		{"revert", "undo", "rollback"}, {"history", "log", "logs"}, {"list", "ls"}, {"versions", "releases", "tags"},
 		{"delete", "remove", "revoke", "rm"}, {"put", "create", "add", "new"}, {"migrate", "import"}, {"abandon", "cancel"},
+		{"bump", "set"},
 	} {
 		for _, name := range names {
 			if slices.Contains(synonyms, args[0]) && slices.Contains(synonyms, name) {

@@ -173,6 +173,7 @@ func (a *App) writeBackup(path string, write func(io.Writer) error) (view fsm.Vi
 		return copyBackup(a.Stdout, write)
 	}
 	if !isStream(path) {
+		a.tellOfLink(path)
 		err = fillFile(path, func(f *os.File) (err error) {
 			view, err = copyBackup(f, write)
 			return err

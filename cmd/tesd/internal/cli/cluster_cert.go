@@ -152,6 +152,8 @@ func (f *certFlags) write(a *App, name string, c certs.PEM, next func(*Page)) er
 			return fmt.Errorf("%s already exists; use --force to replace it", path)
 		}
 	}
+	a.tellOfLink(key)
+	a.tellOfLink(cert)
 	err := os.MkdirAll(f.dir, 0o755)
 	if err == nil {
 		err = ReplaceFile(key, c.Key, 0o600)

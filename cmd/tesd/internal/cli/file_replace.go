@@ -44,6 +44,17 @@ func fileToReplace(path string) (string, error) {
 	return durable.FollowLinks(path)
 }
 
+// tellOfLink names the file that replacing path will overwrite, if path is a link to it.
+func (a *App) tellOfLink(path string) {
+	target, err := fileToReplace(path)
+	if err != nil || target == path { // the replacement reports the error
+		return
+	}
+	if target, err = filepath.EvalSymlinks(target); err == nil { // otherwise there is nothing to overwrite
+		a.Tell("Overwriting %s, because %s is a link to it.\n", Printable(target), Printable(path))
+	}
+}
+
 // openStream opens a pipe or a device for writing, unless another user may have planted it.
 func openStream(path string) (*os.File, error) {
 	end, err := durable.FollowLinks(path)
