@@ -24,6 +24,7 @@ type release struct {
 // releases returns the releases, newest first.
 func releases() []release {
 	return []release{
+		{"09b3227ffafd46ce22f25ff48072129b0475fe3b", 9},
 		{"d54ce6ee36357efd5ec7b576340855dfae4a8143", 9},
 		{"9be915e3af6df7de6c109c6e3e99fb6c2c3e2194", 9},
 		{"6e9705684eaf3beba4b77bafd78dbefa6a75f3ff", 8},
