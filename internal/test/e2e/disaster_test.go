@@ -155,7 +155,8 @@ func (d disaster) recordMissing() {
 		printf %s "$TAGS" | git update-ref --stdin
 	`
 	for _, m := range d.teams[1:] {
-		d.shell(checkout, "REGISTRY="+m.registry, "FILE="+m.file, "INDEX="+m.index, "TAGS="+m.tags)
+		savedOnWindows := "\ufeff" + strings.ReplaceAll(m.index, "\n", " \r\n")
+		d.shell(checkout, "REGISTRY="+m.registry, "FILE="+m.file, "INDEX="+savedOnWindows, "TAGS="+m.tags)
 	}
 	d.shell("{\n" + d.block("Record the versions of the release tool", 0) + "} > log; ! grep FAILED log")
 	for _, m := range d.teams {
