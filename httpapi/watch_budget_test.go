@@ -41,6 +41,13 @@ func (m *watcherMix) writeCrowded() {
 	m.large = append(m.large, m.revision())
 }
 
+// writeHuge makes an event that is too large for the window of recent events.
+func (m *watcherMix) writeHuge() {
+	m.applyEntities(300, 4000)
+	m.readHistory()
+	m.large = append(m.large, m.revision())
+}
+
 // connectCrowd makes a history of large events, and returns a watcher before each of them. None of them reads yet.
 func (m *watcherMix) connectCrowd() (crowd []*mixedWatcher) {
 	for range crowdPositions {
@@ -90,9 +97,7 @@ func TestMemoryOfWatchersAtManyPositions(t *testing.T) {
 		live := m.connectWatchers(2, m.revision()-100)
 		m.read(live)
 		m.checkEvents(live)
-		m.applyEntities(300, 4000) // too large for the window of recent events
-		m.readHistory()
-		m.large = append(m.large, m.revision())
+		m.writeHuge()
 		m.checkEvents(live)
 
 		// Some of the waiting watchers give up. The others begin to read, and get everything.
@@ -142,5 +147,22 @@ func TestMemoryOfWatchersThatWereLive(t *testing.T) {
 		}
 
 		m.wantHeapBelow(crowdMemory)
+	})
+}
+
+// TestOneHugeEventEvictsNobody checks that a live watcher may take its time over an event that fills the share of live watchers alone.
+func TestOneHugeEventEvictsNobody(t *testing.T) {
+	inCrowdedNode(t, 5*time.Second, func(t *testing.T, m *watcherMix) {
+		watchers := m.connectWatchers(2, m.revision())
+		fast, slow := watchers[:1], watchers[1:]
+		m.read(fast)
+
+		m.writeHuge()
+		<-time.After(2 * time.Second)
+		m.writeCrowded()
+		<-time.After(2 * time.Second)
+		m.read(slow)
+
+		m.checkEvents(watchers)
 	})
 }

@@ -29,8 +29,14 @@ type Budget struct {
 	queue   list.List            // the tickets that have not been admitted, oldest first
 	tickets map[position]*ticket // those in the queue
 	newest  bool                 // which end of the queue is admitted next
-	sending map[*claim]time.Time // the live claims that hold a portion, and since when
+	sending map[*claim]send      // the live claims that hold a portion
 	stalled map[*claim]struct{}  // the claims to evict as soon as a cursor has to wait
+}
+
+// A send is a portion that a live watcher is sending.
+type send struct {
+	began  time.Time
+	weight int64
 }
 
 // A class is a kind of cursor that has its own share.
@@ -60,7 +66,7 @@ const (
 func NewBudget(room func() int64) *Budget {
 	return &Budget{
 		room: room, reads: make(chan struct{}, readsAtOnce),
-		tickets: make(map[position]*ticket), sending: make(map[*claim]time.Time), stalled: make(map[*claim]struct{}),
+		tickets: make(map[position]*ticket), sending: make(map[*claim]send), stalled: make(map[*claim]struct{}),
 	}
 }
 
@@ -124,10 +130,10 @@ func (c *claim) hold(p *portion, class class) bool {
 		}
 	}
 	if class == live {
-		if added > 0 && b.held[live] >= b.room()/liveDivisor {
+		if added > 0 && b.isLiveShareFull() {
 			b.evictSlow()
 		}
-		b.sending[c] = time.Now()
+		b.sending[c] = send{began: time.Now(), weight: int64(p.weight)}
 	} else if added > 0 && !c.takeTurn() {
 		return false
 	}
@@ -151,10 +157,21 @@ func (c *claim) takeTurn() bool {
 	return now.Before(c.turnEnd) && held <= room/queueDivisor+room/turnDivisor
 }
 
+// isLiveShareFull leaves out the heaviest portion, so that one huge event evicts nobody. b.mu must be held.
+func (b *Budget) isLiveShareFull() bool {
+	excess := b.held[live] - b.room()/liveDivisor
+	for _, s := range b.sending {
+		if s.weight >= excess {
+			return false
+		}
+	}
+	return excess > 0
+}
+
 // evictSlow evicts the live watchers that have been sending one portion for too long. b.mu must be held.
 func (b *Budget) evictSlow() {
-	for c, since := range b.sending {
-		if time.Since(since) >= slowSend {
+	for c, s := range b.sending {
+		if time.Since(s.began) >= slowSend {
 			delete(b.sending, c)
 			c.evict()
 		}
