@@ -75,6 +75,7 @@
 // [Error.Outcome] reports whether a failed write was applied. [OutcomeRejected] and [OutcomeNotApplied] are certain.
 // After [OutcomeUnknown], send the write again with [Error.IdempotencyKey], from any process: the response tells
 // what happened. If the cluster can no longer return the first result, as in a deleted registry, the outcome stays unknown.
+// The exception is [Client.Reserve], whose key is deleted with its registry, so that a new call is rejected.
 //
 //	resp, err := c.BumpEntity(ctx, req)
 //	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Outcome == client.OutcomeUnknown {

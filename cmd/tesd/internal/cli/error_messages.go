@@ -35,6 +35,9 @@ func (a *App) exit(command *cobra.Command, err error) int {
 	}
 	if refused, ok := errors.AsType[*client.Error](err); ok {
 		a.Tell("%s", refusalText(withFlagNames(refused, command.Flags())))
+		if a.mayBeRerunAfterDeletion(command, refused) {
+			a.Tell("If the registry has been deleted, an earlier run with this idempotency key may have been applied before that.\n")
+		}
 		if a.mayWantOffline(command, refused) {
 			a.Tell("If this repository releases without a cluster, pass --offline.\n")
 		}
@@ -68,6 +71,14 @@ func (a *App) TokenAdvice(err error) string {
 		return "\n" + `Run "tesd login", or pass a token in TESD_TOKEN or --token-file. "tesd token create" creates one.`
 	}
 	return ""
+}
+
+// mayBeRerunAfterDeletion reports whether a write with the user's idempotency key was rejected for lack of its registry. That says
+// nothing about earlier runs if a read before the write has failed, or if the key was that of a reservation.
+func (a *App) mayBeRerunAfterDeletion(command *cobra.Command, e *client.Error) bool {
+	flag := command.Flags().Lookup("idempotency-key")
+	hasKey := flag != nil && (flag.Changed || a.Getenv("TESD_IDEMPOTENCY_KEY") != "")
+	return hasKey && e.Code == client.CodeRegistryNotFound && e.Outcome == client.OutcomeRejected
 }
 
 // mayWantOffline reports whether a command that can work without a cluster has failed because the user may have none. If a
