@@ -3,6 +3,7 @@ package httpapi
 import (
 	"net/http"
 	"reflect"
+	"strings"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
@@ -154,12 +155,15 @@ func (s *Server) describe(version string) ([]byte, error) {
 		in := &input{c: &call{s: s, r: &http.Request{}}, describing: &o}
 		r.parse(in)
 		in.declare("header", "X-Request-Id", "string", "Identifies the request in the log. Replaced if it has unusual characters.")
-		o.Errors += " INVALID_REQUEST INTERNAL " + r.errors
+		o.Errors += " INVALID_REQUEST FORBIDDEN INTERNAL " + r.errors // any request can have a forbidden Host
+		if strings.HasPrefix(r.pattern, "/version/") {
+			o.Errors += " REGISTRY_NOT_FOUND" // below /registries, the id can be malformed
+		}
 		if o.Body != nil {
 			o.Errors += " PAYLOAD_TOO_LARGE UNSUPPORTED_MEDIA_TYPE"
 		}
 		if r.verb != open {
-			o.Errors += " UNAUTHENTICATED FORBIDDEN TOO_MANY_REQUESTS NO_LEADER NOT_READY"
+			o.Errors += " UNAUTHENTICATED TOO_MANY_REQUESTS NO_LEADER NOT_READY"
 		}
 		operations = append(operations, o)
 	}

@@ -218,7 +218,12 @@ func (p *promiseRun) retry(w appliedWrite) {
 	if p.maker.revision != before {
 		p.t.Fatalf("the retry of %v has written again", w.request)
 	}
-	if e := got.failure(); e.Outcome == client.OutcomeUnknown || e.Code == client.CodeReverted && p.reverted[w.revision] {
+	e, isDeleted := got.failure(), before == 0
+	mayMissResult := isDeleted || w.headers != nil || e.Code == client.CodeRegistryInvalid // see TestRetryThatMissesItsResult
+	if mayMissResult && e.Outcome == client.OutcomeUnknown && got.status < 500 {
+		return
+	}
+	if e.Code == client.CodeReverted && p.reverted[w.revision] {
 		return
 	}
 	const ofToday = "bumped entity" // these have the current names

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
@@ -74,6 +75,9 @@ func (c *call) mayHaveSucceeded() (_ bool, err error) {
 		if err != nil {
 			return false, err
 		}
+	}
+	if _, exists := view.Registry(c.registry); !exists && !slices.Contains(view.DeletedRegistries(), c.registry) {
+		return false, nil // a misspelled registry need not wait for slow queries
 	}
 	leave, err := c.enterSlow()
 	if err != nil {
