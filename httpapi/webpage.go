@@ -3,7 +3,13 @@ package httpapi
 import (
 	"bytes"
 	"compress/gzip"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
 	"html"
+	"io/fs"
 	"net/http"
 	"path"
 	"strconv"
@@ -44,7 +50,18 @@ func (s *Server) page(c *call) (*response, error) {
 	if err != nil {
 		return nil, &failure{code: client.CodeNotFound, message: "there is no such route"}
 	}
-	policy := "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; " +
+	scripts := "'self'"
+	if name == "index.html" {
+		modules, err := importMap()
+		if err != nil {
+			return nil, err
+		}
+		nonce := rand.Text()
+		scripts += " 'nonce-" + nonce + "'"
+		body = bytes.ReplaceAll(body, []byte("{nonce}"), []byte(nonce))
+		body = bytes.Replace(body, []byte("{importMap}"), modules, 1)
+	}
+	policy := "default-src 'none'; script-src " + scripts + "; style-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; " +
 		"frame-ancestors 'none'; connect-src 'self'"
 	if name == "index.html" || name == "data/push-worker.js" { // a worker has a policy of its own
 		nodes := strings.Join(s.originsOfNodes(c.r.Context()), " ")
@@ -60,6 +77,28 @@ func (s *Server) page(c *call) (*response, error) {
 	}
 	media := map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript"}[path.Ext(name)]
 	return &response{contentType: media + "; charset=utf-8", body: body}, nil
+}
+
+// importMap returns an import map with the hash of each module of the page. During an upgrade, a proxy can send the requests of
+// one page to nodes of two releases. The browser then refuses the modules that differ, so it never runs a mixture.
+func importMap() ([]byte, error) {
+	integrity := make(map[string]string)
+	err := fs.WalkDir(web.Files, ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || path.Ext(name) != ".js" {
+			return err
+		}
+		module, err := web.Files.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		hash := sha256.Sum256(module)
+		integrity["./web/"+name] = "sha256-" + base64.StdEncoding.EncodeToString(hash[:])
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("hashing the modules of the page: %w", err)
+	}
+	return json.Marshal(map[string]any{"integrity": integrity})
 }
 
 // compress returns data in the format of gzip.

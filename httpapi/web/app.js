@@ -4,8 +4,9 @@ import { api, newKey } from './data/api.js'
 import { store } from './data/store.js'
 import { all, choice, clusterTabs } from './parts/choice.js'
 import { el, href, patch, updateTimes } from './parts/dom.js'
+import Access from './views/access.js'
 import { Bump } from './views/bump.js'
-import { Deferred } from './views/deferred.js'
+import Edit from './views/edit.js'
 import { EntityView } from './views/entity.js'
 import { GraphView } from './views/graph.js'
 import { History } from './views/history.js'
@@ -29,12 +30,11 @@ const tabs = { registry: 'Entities', releases: 'Releases', graph: 'Graph', histo
 
 /**
  * The views by route, and the tab that each belongs to. unnamed is the registry of a URL that names none: the default one,
- * unless it says otherwise. A view that needs one registry shows a list of them instead of all. A route with importView
- * fetches its view when it is opened. The other views come with the page, so that they outlive the node that has served it.
- * @type {Record<string, {view?: new () => View, importView?: import('./views/deferred.js').Importer,
- *   tab: string, unnamed?: string, showsAll?: boolean}>}
+ * unless it says otherwise. A view that needs one registry shows a list of them instead of all. All views come with
+ * the page, so that they still work after its node has stopped or has been upgraded.
+ * @type {Record<string, {view: new () => View, tab: string, unnamed?: string, showsAll?: boolean}>}
  */
-const routes = {
+export const routes = {
   start: { view: Start, tab: '', unnamed: all, showsAll: true },
   releases: { view: Overview, tab: 'releases', unnamed: all, showsAll: true },
   reservations: { view: Reservations, tab: 'releases', unnamed: all, showsAll: true },
@@ -44,13 +44,13 @@ const routes = {
   version: { view: VersionView, tab: 'registry' },
   at: { view: Snapshot, tab: 'registry' },
   bump: { view: Bump, tab: 'registry' },
-  edit: { importView: () => import('./views/edit.js'), tab: 'registry' },
+  edit: { view: Edit, tab: 'registry' },
   graph: { view: GraphView, tab: 'graph', showsAll: true },
   history: { view: History, tab: 'history' },
   transaction: { view: TransactionView, tab: 'history' },
   compare: { view: Compare, tab: 'history' },
   nodes: { view: Nodes, tab: 'nodes', unnamed: all, showsAll: true },
-  access: { importView: () => import('./views/access.js'), tab: 'access', unnamed: all, showsAll: true },
+  access: { view: Access, tab: 'access', unnamed: all, showsAll: true },
 }
 
 /** A URL with one of these parameters is about one thing in a registry, so following it chooses no registry. */
@@ -108,9 +108,8 @@ function navigate() {
 
 /** Creates the view of the current route. @returns {View} */
 function newView() {
-  const { view = Registries, importView, showsAll } = routes[route]
-  if (!showsOneRegistry && !showsAll) return new Registries()
-  return importView ? new Deferred(importView) : new view()
+  const { view, showsAll } = routes[route]
+  return showsOneRegistry || showsAll ? new view() : new Registries()
 }
 
 /** Shows what surrounds a view: the tabs, the menu, the registry that the view is about, and whether that is frozen. */

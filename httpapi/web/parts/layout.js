@@ -1,4 +1,4 @@
-// Places the boxes and edges of a graph, from left to right. Only the graph view loads this file, and with it dagre.
+// Places the boxes and edges of a graph, from left to right.
 
 import { Graph, layout } from '../libraries/dagre.min.js'
 

@@ -5,14 +5,15 @@ import { keyOf, maxWhole, Network, readRecentUses, splitKey, Uses } from '../par
 import { scopesOf } from '../data/schemes.js'
 import { store } from '../data/store.js'
 import { all } from '../parts/choice.js'
-import { columns, count, el, entities, href, patch, reloadAdvice, svg, tag } from '../parts/dom.js'
+import { columns, count, el, entities, href, patch, svg, tag } from '../parts/dom.js'
+import { Drawing } from '../parts/drawing.js'
 import { readOwners } from '../parts/source.js'
 import { View } from '../parts/view.js'
 import { registryCards } from './registries.js'
 
 /** @typedef {import('../parts/network.js').Graph} Graph */
 /** @typedef {import('../parts/network.js').Vertex} Vertex */
-/** @typedef {{network: Network, owned: Set<string>, drawable: boolean}} Data owned has the ids of the entities that belong to a repository */
+/** @typedef {{network: Network, owned: Set<string>}} Data owned has the ids of the entities that belong to a repository */
 /** @typedef {{request: string, revision: number, changes?: import('../data/entities.js').Change[], problem?: string, retryAt?: number}} DryRun */
 
 const retryAfter = 2000 // milliseconds after a dry run that got no answer
@@ -34,11 +35,9 @@ export class GraphView extends View {
   #starts = el('datalist', { id: 'starts' })
   #start = el('input', { id: 'start', list: 'starts', placeholder: 'Start at another entity', 'aria-label': 'Start at', autocomplete: 'off' })
   #bar = el('section', { class: 'bar', 'aria-label': 'Selection' })
-  #canvas = el('div')
+  #drawing = new Drawing((vertex) => this.#select(vertex))
   #below = el('div')
   #registries = el('div')
-  /** @type {import('../parts/drawing.js').Drawing | undefined} */
-  #drawing
   #uses = new Uses()
   /** The latest dry run that has ended. @type {DryRun | undefined} */
   #dryRun
@@ -55,7 +54,7 @@ export class GraphView extends View {
     }
     // The input stays in place, because moving it would take the focus from a user who is typing.
     const title = el('div', { class: 'title' }, this.#heading, el('div', { class: 'actions' }, this.#start, this.#showAs))
-    this.append(title, this.status, this.#bar, this.#canvas, this.#below, this.#registries, this.#starts)
+    this.append(title, this.status, this.#bar, this.#drawing, this.#below, this.#registries, this.#starts)
   }
 
   get across() {
@@ -67,7 +66,7 @@ export class GraphView extends View {
   }
 
   get #asList() {
-    return this.query.as === 'list' || this.data?.drawable === false
+    return this.query.as === 'list'
   }
 
   get #whole() {
@@ -89,10 +88,8 @@ export class GraphView extends View {
   }
 
   async load() {
-    const [network, owners, library] = await Promise.all([
-      this.#loadNetwork(), this.#ofAll ? [] : readOwners(), import('../parts/drawing.js').catch(() => {})])
-    if (library) this.#drawing ??= this.#canvas.appendChild(new library.Drawing((vertex) => this.#select(vertex)))
-    return { network, owned: new Set(owners.flatMap((owner) => owner.entities)), drawable: Boolean(library) }
+    const [network, owners] = await Promise.all([this.#loadNetwork(), this.#ofAll ? [] : readOwners()])
+    return { network, owned: new Set(owners.flatMap((owner) => owner.entities)) }
   }
 
   async #loadNetwork() {
@@ -155,7 +152,7 @@ export class GraphView extends View {
   /** Shows a message in place of the graph. @param {HTMLElement} [message] */
   #renderMessage(message) {
     this.#bar.hidden = true
-    this.#canvas.hidden = true
+    this.#drawing.hidden = true
     patch(this.#below, message)
   }
 
@@ -164,14 +161,12 @@ export class GraphView extends View {
     const selected = graph.vertices.find(({ key }) => key === this.#selected)
     const { reached, content } = selected ? this.#explain(selected, graph) : { reached: undefined, content: this.#introduce(graph) }
     this.#bar.hidden = false
-    this.#canvas.hidden = this.#asList
+    this.#drawing.hidden = this.#asList
     patch(this.#bar, content)
     if (this.#asList) {
-      patch(this.#below,
-        !this.data?.drawable && el('p', { class: 'notice' }, 'The node that served this page did not send the code for drawing. ', reloadAdvice(), ' to try again.'),
-        table(graph, reached, (vertex) => this.#select(vertex)))
+      patch(this.#below, table(graph, reached, (vertex) => this.#select(vertex)))
     } else {
-      this.#drawing?.show(graph, { selected: selected?.key, reached })
+      this.#drawing.show(graph, { selected: selected?.key, reached })
       patch(this.#below, legend(graph))
     }
   }

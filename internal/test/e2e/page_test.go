@@ -88,16 +88,14 @@ func TestPageGraph(t *testing.T) {
 	p.click("main", "Save")
 	p.wantPart("tes-entity .head", "Saved at another node")
 
-	// A view that is loaded on demand offers the page of another node instead.
+	// The page has the code of views that it has not shown yet.
 	p.click("nav", "Access")
-	p.wantPart(".notice", "did not send the code for this view. Open the page at")
+	p.wantPart("[aria-label=Tokens]", "anonymous")
 	p.click("nav", "Graph")
 	p.want("#where", "Registry "+client.DefaultRegistry)
-	p.wantPart(".edges tbody", "Hot")
+	p.wantPart(".vertex .name", "Hot")
 	p.until(`$("#registries").value === "*"`)
 	p.checkAccessibility()
-	p.reloadsAfter(c, func() { p.click(".notice", "Open the page at") })
-	p.wantPart(".vertex .name", "Hot")
 }
 
 // TestPageKeepsAnEarlyClick checks that the redirect of the start view does not undo a click. The test clicks a tab
