@@ -4,6 +4,27 @@ import { api, APIError } from './api.js'
 
 /** @typedef {import('./entities.js').Update} Update */
 
+/**
+ * Returns the last transaction that changed an entity. Its history also has reservations and hotfixes, which leave the current
+ * version alone, so this reads backwards in growing steps.
+ * @param {string} entityId @param {number} [after] the revision at which to stop @returns {Promise<Update | undefined>}
+ */
+async function findChange(entityId, after) {
+  let until
+  for (let last = 1; ; last = Math.min(10 * last, 100)) {
+    /** @type {{events: Update[], next?: number}} */
+    let page = await api.get('history', { entityId, last, after, until })
+    const { events } = page
+    while (page.next) { // a response ends early if it gets too large
+      page = await api.get('history', { entityId, last, after: page.next, until })
+      events.push(...page.events)
+    }
+    const change = events.findLast((event) => event.changes.some((c) => c.entityId === entityId))
+    if (change || events.length < last) return change
+    until = String(events[0].revision - 1)
+  }
+}
+
 export class LastChanges {
   /** The last known transaction that changed an entity. @type {Map<string, Update>} */
   #changed = new Map()
@@ -50,9 +71,8 @@ export class LastChanges {
       const certain = this.#certain
       const known = this.#changed.get(id) // most entities are as old as the registry, whose first transaction is long
       try {
-        // Several, because reservations and hotfixes leave the current version alone.
-        const { events } = await api.get('history', { entityId: id, last: 5, after: known?.revision })
-        if (certain === this.#certain) events.forEach((/** @type {Update} */ event) => this.#note(event))
+        const change = await findChange(id, known?.revision)
+        if (change && certain === this.#certain) this.#note(change)
       } catch (error) {
         if (!(error instanceof APIError && error.rejected)) break
       }

@@ -9,8 +9,11 @@ import { LastChanges } from './last-changes.js'
 
 const maxCatchUp = 200 // transactions; reading all entities again is faster than more
 
-/** The kinds of transactions that can change the details, the state or the entity of an earlier version. */
-const amendingKinds = ['describe', 'contents', 'record', 'revert', 'put', 'apply']
+/** The kinds of transactions that leave alone what the page has read about earlier versions and reservations. */
+const appendingKinds = ['bump', 'batch', 'progress']
+
+/** The kinds of transactions that change nothing of an entity but its version. */
+const movingKinds = ['bump', 'batch', 'commit', 'record', 'revert']
 
 export class Replica {
   /** @type {Map<string, import('./entities.js').Entity>} */
@@ -18,7 +21,7 @@ export class Replica {
   lastChanges
   registryId = ''
   revision = 0
-  /** No transaction after this revision has changed what is known about earlier versions. */
+  /** No transaction after this revision has changed what is known about earlier versions and reservations. */
   amended = 0
   /** Whether all entities have been read. */
   complete = false
@@ -57,6 +60,7 @@ export class Replica {
     this.lastChanges.clearWanted()
     this.currentAt = 0
     this.revision = 0
+    this.amended = 0
     this.#latest = 0
   }
 
@@ -134,16 +138,16 @@ export class Replica {
   /** @param {Update} transaction @param {AbortSignal} signal */
   async #apply(transaction, signal) {
     const edited = []
-    for (const { entityId, oldVersion, newVersion } of transaction.changes) {
+    for (const { entityId, newVersion } of transaction.changes) {
       const entity = this.entities.get(entityId)
-      if (entity && newVersion && newVersion !== oldVersion) entity.currentVersion = newVersion
+      if (entity && newVersion && movingKinds.includes(transaction.kind)) entity.currentVersion = newVersion
       else if (newVersion) edited.push(entityId)
       else this.#remove(entityId)
     }
     this.lastChanges.apply(transaction)
     if (edited.length > 50) this.complete = false
     else for (const id of edited) await this.#read(id, signal)
-    if (amendingKinds.includes(transaction.kind)) this.amended = transaction.revision
+    if (!appendingKinds.includes(transaction.kind)) this.amended = transaction.revision
     this.revision = transaction.revision
     if (this.revision >= this.#observed.revision) this.currentAt = Math.max(this.currentAt, this.#observed.at)
     this.#onChange()

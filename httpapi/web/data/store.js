@@ -60,6 +60,12 @@ class Store extends EventTarget {
     return this.#replica.revision
   }
 
+  /** A text that changes whenever the open registry does. A freeze is not a transaction, so the revision is not enough. */
+  get stamp() {
+    const { frozen, frozenReason } = this.registries.find((r) => r.registryId === this.registryId) ?? {}
+    return JSON.stringify([this.revision, frozen, frozenReason])
+  }
+
   get amended() {
     return this.#replica.amended
   }

@@ -1,6 +1,6 @@
 // A write in two steps: a dry run, and then exactly the request that it previewed.
 
-import { api, APIError, newKey } from '../data/api.js'
+import { api, APIError, backoff, newKey } from '../data/api.js'
 import { store } from '../data/store.js'
 import { byCause, changeList, versionsOf } from './changes.js'
 import { copyButtons } from './command.js'
@@ -15,7 +15,9 @@ import { count, el, entities, href, patch } from './dom.js'
  * @typedef {object} Attempt
  * @property {string} path
  * @property {Write} write
- * @property {Plan} [plan]
+ * @property {Plan} [plan] the latest one, which is on the screen
+ * @property {Plan} [reviewed] the plan that a click confirms. It does not follow the registry, since the user may miss a change.
+ * @property {string} [stamp] store.stamp when the latest plan was requested
  * @property {string} [key] the idempotency key, kept until a refusal proves that the write was not applied
  * @property {object} [unconfirmed] the body that may have been applied under that key, which a retry must repeat exactly
  * @property {'previewing' | 'ready' | 'sending' | 'done'} state
@@ -42,6 +44,19 @@ function summaryOf([first, ...others], verb) {
     others.length > 0 && `, and ${count(others.length, 'other entity', 'other entities')} would move too`, '.']
 }
 
+/** Returns the plan of an attempt, or why there is none. @param {Attempt} attempt */
+async function dryRun({ path, write }) {
+  const { stamp } = store
+  try {
+    return { stamp, plan: await api.json(path, { ...write.body, dryRun: true }), problem: undefined }
+  } catch (error) {
+    return { stamp, plan: undefined, problem: /** @type {Error} */ (error).message }
+  }
+}
+
+/** Reports whether an attempt's plan may be replaced. The retry of an unconfirmed write needs the same plan. @param {Attempt} attempt */
+const isIdle = (attempt) => attempt.state === 'ready' && !attempt.unconfirmed
+
 export class Preview extends HTMLElement {
   #verb
   /** @type {Attempt | undefined} */
@@ -55,6 +70,7 @@ export class Preview extends HTMLElement {
   #actions = el('div', { class: 'actions' })
   #tree = changeList('Preview')
   #revision = 0
+  #following = false
 
   /** @param {'Bump' | 'Revert'} verb */
   constructor(verb) {
@@ -81,16 +97,28 @@ export class Preview extends HTMLElement {
     this.#render()
     await new Promise((resolve) => setTimeout(resolve, 100)) // the user may still be typing
     if (!attempt || attempt !== this.#attempt) return
-    try {
-      attempt.plan = await api.json(attempt.path, { ...attempt.write.body, dryRun: true })
-    } catch (error) {
-      attempt.problem = /** @type {Error} */ (error).message
-    }
+    Object.assign(attempt, await dryRun(attempt))
+    attempt.reviewed = attempt.plan
     attempt.state = 'ready'
     this.#render()
   }
 
+  /** Plans again if the registry has changed, at most twice a second. */
+  async #follow() {
+    const attempt = this.#attempt
+    if (this.#following || !this.isConnected || !attempt || !isIdle(attempt) || attempt.stamp === store.stamp) return
+    this.#following = true
+    const result = await dryRun(attempt)
+    if (isIdle(attempt)) Object.assign(attempt, result)
+    attempt.reviewed ??= attempt.plan
+    this.#render()
+    await backoff(0)
+    this.#following = false
+    this.#follow()
+  }
+
   #render() {
+    this.#follow()
     const attempt = this.#attempt
     const plan = attempt?.plan
     if (plan !== this.#shown) {
@@ -152,24 +180,27 @@ export class Preview extends HTMLElement {
   /**
    * Sends the write on condition that the registry is still at the plan's revision. Otherwise it plans again, and
    * proceeds only if the outcome is the same.
-   * @param {Attempt} attempt @param {Plan} confirmed @returns {Promise<Plan>}
+   * @param {Attempt} attempt @param {Plan} plan @returns {Promise<Plan>}
    */
-  async #commit(attempt, confirmed) {
-    const { path } = attempt
+  async #commit(attempt, plan) {
+    const { path, reviewed = plan } = attempt
     const body = attempt.unconfirmed ?? attempt.write.body
-    for (let plan = confirmed, tries = 0; outcome(plan) === outcome(confirmed) && tries < 10; tries++) {
+    for (let tries = 0; outcome(plan) === outcome(reviewed) && tries < 10; tries++) {
       attempt.key ??= newKey()
       try {
         return await api.json(path, body, { 'Idempotency-Key': attempt.key, ...api.ifMatch(plan.revision) })
       } catch (error) {
-        if (api.mayHaveApplied(attempt.key, error)) attempt.unconfirmed = body
-        if (!(error instanceof APIError && error.settles)) throw error
+        if (api.mayHaveApplied(attempt.key, error)) {
+          attempt.unconfirmed = body
+          throw error
+        }
         Object.assign(attempt, { key: undefined, unconfirmed: undefined })
-        if (error.code !== 'REVISION_MISMATCH') throw error
+        if (!(error instanceof APIError && error.code === 'REVISION_MISMATCH')) throw error
       }
       plan = attempt.plan = await api.json(path, { ...body, dryRun: true })
     }
-    throw new Error('Not applied: the registry changed after the preview. Review the new preview.')
+    attempt.reviewed = plan
+    throw new Error('Not applied: the registry changed, and so did the preview. Review it, and confirm again.')
   }
 }
 customElements.define('tes-preview', Preview)

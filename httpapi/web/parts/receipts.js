@@ -90,14 +90,37 @@ export const reservationOf = (t) => (t.kind === 'reserve' ? t.revision : t.reque
 
 export const pageSize = 100
 
-/** Returns the newest page of transactions that match a filter, newest first. @param {Record<string, any>} filter */
+/**
+ * @typedef {object} HistoryPage
+ * @property {Transaction[]} transactions
+ * @property {number} revision of the registry when the oldest part of the page was read
+ * @property {number} oldestRevision that the registry kept at that time
+ */
+
+/**
+ * Returns the newest page of transactions that match a filter, newest first.
+ * @param {Record<string, any>} filter @returns {Promise<HistoryPage>}
+ */
 export async function readHistory(filter) {
-  const receipts = []
-  let { after } = filter
-  do { // a response ends early if it gets too large
-    const { events, next } = await api.get('history', { ...filter, after, receipts: true, last: pageSize })
-    receipts.push(...events)
-    after = next
-  } while (after && receipts.length < pageSize)
-  return (await transactionsOf(receipts)).reverse()
+  const read = (/** @type {number | undefined} */ after) => api.get('history', { ...filter, after, receipts: true, last: pageSize })
+  let response = await read(filter.after)
+  const { events: receipts, revision, oldestRevision } = response
+  while (response.next && receipts.length < pageSize) { // a response ends early if it gets too large
+    response = await read(response.next)
+    receipts.push(...response.events)
+  }
+  return { transactions: (await transactionsOf(receipts)).reverse(), revision, oldestRevision }
+}
+
+/**
+ * Brings a page up to date by reading only the transactions that are new. If history-keep has dropped some of the earlier
+ * ones, it reads the whole page again.
+ * @param {HistoryPage} earlier @param {Record<string, any>} filter @returns {Promise<HistoryPage>}
+ */
+export async function extendHistory(earlier, filter) {
+  const known = earlier.transactions
+  if (known.length === 0) return readHistory(filter)
+  const added = await readHistory({ ...filter, after: known[0].revision }).catch(expired)
+  if (!added || added.oldestRevision > known[known.length - 1].revision) return readHistory(filter)
+  return { ...earlier, transactions: [...added.transactions, ...known].slice(0, pageSize) }
 }

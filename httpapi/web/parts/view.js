@@ -7,7 +7,7 @@ import { loadParser } from './markdown.js'
 
 /**
  * A View shows one route. Its state lives in the URL, so every view can be shared as a link. Subclasses implement
- * render, and load if they need more than the store has.
+ * render, and load if they need more than the store has. A view loads again after every transaction and freeze.
  * @template T the result of load
  */
 export class View extends HTMLElement {
@@ -39,11 +39,6 @@ export class View extends HTMLElement {
   }
 
   render() {}
-
-  /** The last revision that may have changed what load returns. The view loads again when this changes. */
-  get revision() {
-    return store.revision
-  }
 
   /** Whether transactions of other registries can change what load returns. */
   get across() {
@@ -127,8 +122,8 @@ export class View extends HTMLElement {
   }
 
   #inputs() {
-    const others = this.across && store.registries.map((r) => r.revision)
-    return JSON.stringify([this.query, api.registry, api.stale, sessionStorage.getItem('token'), this.revision, others])
+    const others = this.across && store.registries.map((r) => [r.registryId, r.revision, r.frozen, r.frozenReason])
+    return JSON.stringify([this.query, api.registry, api.stale, sessionStorage.getItem('token'), store.stamp, others])
   }
 
   /** Loads until the data is current: one request at a time, at most twice a second, and less often after failures. */
@@ -147,7 +142,10 @@ export class View extends HTMLElement {
         this.#failures = 0
         patch(this.status)
       } else {
-        if (result.reason instanceof APIError && result.reason.rejected) this.#loaded = inputs
+        if (result.reason instanceof APIError && result.reason.rejected) {
+          this.data = undefined // what it showed may no longer exist
+          this.#loaded = inputs
+        }
         this.#failures++
         patch(this.status, el('span', { class: 'bad' }, result.reason.message))
       }

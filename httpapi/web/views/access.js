@@ -39,8 +39,8 @@ export default class Access extends View {
     super.connectedCallback()
   }
 
-  get revision() {
-    return 0 // changes of access are not transactions
+  get across() {
+    return true // the audit log lists freezes and deletions of all registries
   }
 
   #refresh() {

@@ -39,12 +39,9 @@ export default class Edit extends View {
     super.connectedCallback()
   }
 
-  get revision() {
-    return 0 // the draft finds conflicts when it is saved
-  }
-
   async load() {
     await store.whenComplete() // until then, the page may not know its registry
+    // An open draft stays as it is, and finds conflicts when it is saved.
     return this.data ?? Draft.open(this.query.entity ?? '', this.query.parent ?? '')
   }
 

@@ -1,6 +1,6 @@
 // What moves with what: the graph of a registry with a preview of a bump, or that of the packages of all registries.
 
-import { api, APIError } from '../data/api.js'
+import { api, APIError, backoff } from '../data/api.js'
 import { keyOf, maxWhole, Network, readRecentUses, splitKey, Uses } from '../parts/network.js'
 import { scopesOf } from '../data/schemes.js'
 import { store } from '../data/store.js'
@@ -14,7 +14,7 @@ import { registryCards } from './registries.js'
 /** @typedef {import('../parts/network.js').Graph} Graph */
 /** @typedef {import('../parts/network.js').Vertex} Vertex */
 /** @typedef {{network: Network, owned: Set<string>}} Data owned has the ids of the entities that belong to a repository */
-/** @typedef {{request: string, revision: number, changes?: import('../data/entities.js').Change[], problem?: string, retryAt?: number}} DryRun */
+/** @typedef {{request: string, stamp: string, changes?: import('../data/entities.js').Change[], problem?: string, retryAt?: number}} DryRun */
 
 const retryAfter = 2000 // milliseconds after a dry run that got no answer
 
@@ -243,18 +243,20 @@ export class GraphView extends View {
   /** Returns the latest dry run of a bump, and starts another if that is missing or outdated. @param {{entityId: string, scope: string}} bump */
   #preview(bump) {
     const request = JSON.stringify(bump)
-    const { revision } = store
+    const { stamp } = store
     const known = this.#dryRun?.request === request ? this.#dryRun : undefined
-    const isCurrent = known?.revision === revision && Date.now() < (known.retryAt ?? Infinity)
+    const isCurrent = known?.stamp === stamp && Date.now() < (known.retryAt ?? Infinity)
     if (isCurrent || this.#previewing) return known
     this.#previewing = true
-    api.json(api.path('bump'), { ...bump, dryRun: true })
+    const path = api.path('bump')
+    const pause = known ? backoff(0) : Promise.resolve() // limits the requests while the registry is busy
+    pause.then(() => api.json(path, { ...bump, dryRun: true }))
       .then((plan) => ({ changes: plan.allocated ?? plan.changes }), (error) => {
         const isFinal = error instanceof APIError && error.rejected
         return { problem: error.message, retryAt: isFinal ? undefined : Date.now() + retryAfter }
       })
       .then((result) => {
-        this.#dryRun = { request, revision, ...result }
+        this.#dryRun = { request, stamp, ...result }
         this.#previewing = false
         if (this.isConnected) this.render()
       })

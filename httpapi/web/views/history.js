@@ -7,7 +7,7 @@ import { allIds } from '../data/renames.js'
 import { store } from '../data/store.js'
 import { becauseOf, renamedFrom, versionsOf } from '../parts/changes.js'
 import { el, field, href, patch, refLink, tag, utc } from '../parts/dom.js'
-import { pageSize, proof, readHistory, reservationOf, titleOf, valuesOf } from '../parts/receipts.js'
+import { extendHistory, pageSize, proof, readHistory, reservationOf, titleOf, valuesOf } from '../parts/receipts.js'
 import { releaseTable, summaryOf, versionHref } from '../parts/releases.js'
 import { commitLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
@@ -51,12 +51,10 @@ const mayHaveDetails = (t) => t.kind === 'commit' || t.kind === 'record' || (t.k
  */
 export async function readDetails(transactions, ids, earlier) {
   const { amended } = store
-  const known = earlier?.releases ?? []
-  const knownAt = Map.groupBy(known, (r) => r.revision)
-  // Many versions never get details, so asking again is useful only after a transaction that can add some.
-  const askedUpTo = earlier?.amended === amended ? earlier.revision : 0
+  // Many versions never get details, so asking again is useful only after a transaction that can add or change some.
+  const { releases: known = [], revision: askedUpTo = 0 } = earlier?.amended === amended ? earlier : {}
   const size = (/** @type {Transaction} */ t) => versionsOf(t, t.request).filter((c) => !ids || ids.includes(c.entityId)).length
-  const missing = transactions.filter((t) => t.revision > askedUpTo && mayHaveDetails(t) && knownAt.get(t.revision)?.length !== size(t))
+  const missing = transactions.filter((t) => t.revision > askedUpTo && mayHaveDetails(t))
   const releasesOf = Object.groupBy(missing.filter((t) => t.kind === 'commit' && t.request.ref), (t) => (size(t) > 1 ? 'several' : 'one'))
   const whole = [...releasesOf.several ?? [], ...releasesOf.one ?? []].slice(0, maxDescribed) // a single version can be read by its entity
   const others = Map.groupBy(missing.filter((t) => !whole.includes(t)).flatMap((t) => listed(t, [], ids)), (c) => c.entityId)
@@ -149,7 +147,10 @@ async function after(point) {
   return (r) => r.revision > (events[0]?.revision ?? 0)
 }
 
-/** @typedef {{ids?: string[], transactions?: Transaction[], details?: Details, steps?: Release[], releases?: Release[], next?: string | number}} Data */
+/**
+ * @typedef {{ids?: string[], history?: import('../parts/receipts.js').HistoryPage, details?: Details, steps?: Release[],
+ *   releases?: Release[], next?: string | number}} Data
+ */
 
 /** @extends {View<Data>} */
 export class History extends View {
@@ -167,10 +168,6 @@ export class History extends View {
       this.status, this.#results)
   }
 
-  get revision() {
-    return this.query.page ? store.amended : store.revision
-  }
-
   async load() {
     const { entity: entityId, ref, since, page } = this.query
     const until = this.query.until?.replace(/^\d{4}-\d\d-\d\d$/, '$&T23:59:59.999Z') // include that day
@@ -182,14 +179,14 @@ export class History extends View {
       return { releases: releases.filter((r) => afterStart(r) && !afterEnd(r)), next }
     }
     const ids = entityId ? await allIds(entityId) : undefined
-    // Fetch only what is new, unless the entity has gained the history of another id, or a restore has set the registry back.
-    const earlier = this.data?.ids?.length === ids?.length ? this.data : undefined
-    const known = (earlier?.transactions ?? []).filter((t) => t.revision <= store.revision)
-    const fresh = await readHistory({ entityId, until: page || until, ...(known.length > 0 ? { after: known[0].revision } : { since }) })
-    const transactions = [...fresh, ...known].slice(0, pageSize)
+    const filter = { entityId, since, until: page || until }
+    const earlier = this.data?.history
+    const isValid = earlier && store.amended <= earlier.revision
+    const history = await (isValid ? extendHistory(earlier, filter) : readHistory(filter))
+    const { transactions } = history
     const next = transactions.length === pageSize ? transactions[pageSize - 1].revision - 1 : undefined
-    const [details, steps] = await Promise.all([readDetails(transactions, ids, earlier?.details), readSteps(transactions, entityId)])
-    return { ids, transactions, details, steps, next }
+    const [details, steps] = await Promise.all([readDetails(transactions, ids, this.data?.details), readSteps(transactions, entityId)])
+    return { ids, history, details, steps, next }
   }
 
   render() {
@@ -199,7 +196,8 @@ export class History extends View {
       !entity && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('compare') }, 'Compare two points')))
     if (!this.dirty()) return
     if (!this.data) return patch(this.#results)
-    const { ids, transactions = [], details, steps = [], releases = [], next } = this.data
+    const { ids, history, details, steps = [], releases = [], next } = this.data
+    const transactions = history?.transactions ?? []
     const rows = historyRows(transactions, details?.releases ?? [], steps, ids)
     const onlySteps = transactions.length > 0 && 'This page contains only intermediate release steps, such as uploads.'
     patch(this.#results,

@@ -81,10 +81,6 @@ export class Snapshot extends View {
       this.status, this.#notice, this.#summary, this.#list)
   }
 
-  get revision() {
-    return store.amended
-  }
-
   async load() {
     const [state, release] = await Promise.all([stateAt(this.query.point), releaseAt(this.query.point)])
     return { ...state, release }
@@ -135,10 +131,6 @@ export class Compare extends View {
       this.status, this.#versions, this.#notice, this.#summary, el('div', { class: 'columns' }, this.#list, this.#history))
   }
 
-  get revision() {
-    return store.amended
-  }
-
   async load() {
     if (!this.query.from) return undefined
     const [from, to] = await Promise.all([releaseAt(this.query.from), releaseAt(this.query.to)])
@@ -152,7 +144,7 @@ export class Compare extends View {
   async #comparePoints(oldRelease, newRelease) {
     const [from, to] = await Promise.all([stateAt(this.query.from), stateAt(this.query.to)])
     const period = { since: Math.min(from.revision, to.revision), until: Math.max(from.revision, to.revision) }
-    const transactions = period.since < period.until ? await readHistory(period) : []
+    const { transactions } = period.since < period.until ? await readHistory(period) : { transactions: [] }
     const caveats = [caveat(oldRelease, from), caveat(newRelease, to)]
     const [{ releases: described }, steps] = await Promise.all([readDetails(transactions), readSteps(transactions)])
     await store.whenComplete()

@@ -60,7 +60,7 @@ export class Reservations extends View {
   }
 
   render() {
-    if (!this.data) return
+    if (!this.data) return patch(this.#list)
     const { reservations, next } = this.data
     patch(this.#list,
       reservations.length === 0 ? el('p', { class: 'empty' }, 'No release is running, and none has failed.') : unfinishedCards(reservations),

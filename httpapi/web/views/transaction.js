@@ -1,6 +1,6 @@
 // One transaction: who made it and why, its tree of causes, and a form to revert it.
 
-import { api } from '../data/api.js'
+import { api, APIError } from '../data/api.js'
 import { causesFirst, isBreaking } from '../data/causes.js'
 import { store } from '../data/store.js'
 import { byCause, changeList, named, parts, versionsOf } from '../parts/changes.js'
@@ -16,6 +16,7 @@ import { readDetails } from './history.js'
 /** @typedef {import('../parts/receipts.js').Transaction} Transaction */
 
 const maxFacts = 10 // values under one heading
+const revertibleKinds = ['bump', 'batch', 'commit', 'record', 'revert']
 
 /**
  * Describes what a request asked for, one line for each target. Targets with exact versions, as those of "tesd publish",
@@ -30,6 +31,27 @@ const requested = (t) => parts(t.request).filter((part) => part.scope || (part.v
 /** Links to the versions that a describe names. @param {Transaction} t */
 const described = (t) => (t.request.versions ?? []).map((/** @type {{entityId: string, version: string}} */ { entityId, version }) =>
   el('a', { class: 'link', href: href('version', { entity: entityId, version }) }, `${entityId} ${version}`))
+
+/**
+ * Reports whether a transaction is reverted, by asking the cluster for a dry run of its revert. The states of its versions cannot
+ * always tell, because a revert may skip some, or free them for another bump. They serve only while no dry run is possible.
+ * @param {Transaction} t
+ */
+async function isReverted(t) {
+  if (!api.stale) {
+    try {
+      await api.json(api.path('revert'), { revision: t.revision, dryRun: true })
+      return false
+    } catch (error) {
+      if (error instanceof APIError && error.rejected) return error.code === 'REVERTED'
+    }
+  }
+  const [first] = t.allocated ?? t.changes
+  if (!first || t.kind === 'revert') return false
+  const filter = { entityId: first.entityId, version: first.newVersion, state: 'reverted' }
+  const ledger = await api.get('releases', filter).catch(() => {}) // the receipt is worth showing without it
+  return ledger?.releases.length > 0
+}
 
 /** @typedef {{t: Transaction, reverted: boolean, details?: import('./history.js').Details}} Data */
 
@@ -67,14 +89,20 @@ export class TransactionView extends View {
   }
 
   async load() {
-    const known = this.data?.t.state ? undefined : this.data?.t // only the state of a reservation can change
-    const t = known ?? (await transactionsOf([await api.get(`receipts/${encodeURIComponent(this.query.revision ?? 'last')}`)]))[0]
-    const [first] = t.allocated ?? t.changes
-    if (!first || !['bump', 'batch', 'commit', 'record'].includes(t.kind)) return { t, reverted: false }
-    const filter = { entityId: first.entityId, version: first.newVersion, state: 'reverted' }
-    const ledger = await api.get('releases', filter).catch(() => {}) // the receipt is worth showing without it
-    const details = await readDetails([t], undefined, this.data?.details).catch(() => undefined)
-    return { t, reverted: ledger?.releases.length > 0, details }
+    const t = await this.#read()
+    if (!revertibleKinds.includes(t.kind)) return { t, reverted: false }
+    const [reverted, details] = await Promise.all([isReverted(t), readDetails([t], undefined, this.data?.details).catch(() => undefined)])
+    return { t, reverted, details }
+  }
+
+  /** Reads the transaction, unless it is known. A receipt never changes, but the state of its reservation can. */
+  async #read() {
+    const { revision = 'last' } = this.query
+    const known = this.data?.t
+    const isReverting = !this.#revert.hidden // the form must not move on to a later transaction
+    if (known && !known.state && (revision !== 'last' || isReverting)) return known
+    const [t] = await transactionsOf([await api.get(`receipts/${encodeURIComponent(revision)}`)])
+    return t
   }
 
   render() {
@@ -82,10 +110,12 @@ export class TransactionView extends View {
     const t = this.data?.t
     if (this.dirty()) this.#tree.show(this.data ? rowsOf(this.data) : [])
     this.#tree.hidden = !t || reverting || t.kind === 'describe' || t.kind === 'contents'
+    this.#title.hidden = !t
+    this.#facts.hidden = !t
     if (!t) return
     const { revision, kind, request } = t
     const entities = named(request)
-    const revertible = ['bump', 'batch', 'commit', 'record', 'revert'].includes(kind) && !request.reuse && !this.data?.reverted && store.mayBump(entities)
+    const revertible = revertibleKinds.includes(kind) && !request.reuse && !this.data?.reverted && store.mayBump(entities)
     const toggle = () => {
       this.#revert.hidden = reverting
       this.#options.hidden = false

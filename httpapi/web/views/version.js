@@ -1,7 +1,7 @@
 // One version: its notes, what it contains and requires, what contains it, and where it comes from.
 
 import { api } from '../data/api.js'
-import { isComponent, lastCorrection } from '../data/products.js'
+import { isComponent, lastCorrection, pointOf } from '../data/products.js'
 import { store } from '../data/store.js'
 import { ContainedIn } from '../parts/contained-in.js'
 import { columns, el, entityLink, externalLink, fact, href, patch, tag, utc, when } from '../parts/dom.js'
@@ -19,12 +19,13 @@ export class VersionView extends View {
   #title = el('div', { class: 'title' })
   #facts = el('dl')
   #details = el('div')
-  /** @type {ContainedIn | undefined} */
-  #containedIn
+  #products = el('div')
+  /** The version that #products is about. @type {string | undefined} */
+  #searched
 
   constructor() {
     super()
-    this.append(this.#title, this.status, el('div', { class: 'columns' }, this.#facts, el('div', {}, this.#details)))
+    this.append(this.#title, this.status, el('div', { class: 'columns' }, this.#facts, el('div', {}, this.#details, this.#products)))
   }
 
   async load() {
@@ -42,10 +43,15 @@ export class VersionView extends View {
       el('div', { class: 'actions' }, el('a', { class: 'button', href: href('entity', { entity }) }, 'Versions and dependents')))
     patch(this.#facts, r && facts(r))
     patch(this.#details, r ? [r.corrected && correctionNotice(this.data?.correction), contents(r), notes(r), requirements(r)] : this.data && el('p', { class: 'empty' }, 'There is no such version.'))
-    if (r && !this.#containedIn) {
-      this.#containedIn = new ContainedIn(r)
-      this.#details.after(this.#containedIn)
-    }
+    this.#showProducts(r)
+  }
+
+  /** Starts another search for products if the URL has come to mean another version, or none. @param {Release} [release] */
+  #showProducts(release) {
+    const point = release && pointOf(release)
+    if (point === this.#searched) return
+    this.#searched = point
+    this.#products.replaceChildren(release ? new ContainedIn(release) : '')
   }
 }
 customElements.define('tes-version', VersionView)
