@@ -1,5 +1,8 @@
 // The HTTP client. Any node can serve any request, so requests fail over to the next node.
 
+/** The refusals that have the status of a stored one, but say nothing about an earlier attempt with the same key. */
+const unstoredRefusals = ['NOT_FOUND', 'REGISTRY_NOT_FOUND', 'REGISTRY_FROZEN', 'IDEMPOTENCY_KEY_REUSED']
+
 /** An error response from the cluster. */
 export class APIError extends Error {
   /**
@@ -17,7 +20,7 @@ export class APIError extends Error {
     /** Whether this attempt may have been applied. */
     this.uncertain = error.outcome === 'unknown'
     /** Whether earlier attempts with the same idempotency key have failed too. Only the state machine's stored refusals prove that. */
-    this.settles = this.rejected && [404, 409, 412, 422].includes(status) && !['REGISTRY_FROZEN', 'IDEMPOTENCY_KEY_REUSED'].includes(error.code)
+    this.settles = this.rejected && [404, 409, 412, 422].includes(status) && !unstoredRefusals.includes(error.code)
     /** What is wrong with an entity. Each finding is about a field of the request, or else has the code of a validation. */
     this.findings = [...error.details ?? [], ...error.validation?.errors ?? []]
       .map((problem) => ({ about: 'path' in problem ? problem.path : problem.code, text: sentence(problem.message) }))

@@ -1,6 +1,7 @@
 // The unsaved changes to one entity, and the conditional writes that save or delete it.
 
-import { api, APIError, fitsInPath, newKey } from './api.js'
+import { api, APIError, fitsInPath } from './api.js'
+import { Writer } from './writer.js'
 
 /**
  * What the form edits: an entity with "" for what it lacks. Only a new one has currentVersion. Fields that the form does
@@ -63,8 +64,7 @@ export class Draft {
   /** The page may show another registry by the time that a write is repeated. */
   #entities = api.path('entities/')
   #storageKey = ''
-  /** The last write and its idempotency key, while its outcome is unknown. @type {{write: string, key: string} | undefined} */
-  #pending
+  #writer = new Writer()
 
   /** Returns the draft of an entity, or of a new one if id is "". @param {string} id @param {string} parent of a new entity */
   static async open(id, parent) {
@@ -79,6 +79,11 @@ export class Draft {
 
   get isNew() {
     return this.revision === 0
+  }
+
+  /** Says whether a failed write may have been applied; see Writer. */
+  get doubt() {
+    return this.#writer.doubt
   }
 
   get hasChanges() {
@@ -158,19 +163,7 @@ export class Draft {
   }
 
   /** @param {string} method @param {object | undefined} body @param {Record<string, string>} condition */
-  async #send(method, body, condition) {
-    const path = this.#path(this.fields.id)
-    const write = JSON.stringify([method, body, condition])
-    if (this.#pending?.write !== write) this.#pending = { write, key: newKey() }
-    const { key } = this.#pending
-    try {
-      await api.request(method, path, body, { ...condition, 'Idempotency-Key': key })
-    } catch (error) {
-      if (error instanceof APIError && error.settles) this.#pending = undefined
-      if (api.mayHaveApplied(key, error)) {
-        throw new Error(`${/** @type {Error} */ (error).message} The change may have been applied. Sending it again is safe.`, { cause: error })
-      }
-      throw error
-    }
+  #send(method, body, condition) {
+    return this.#writer.send(method, this.#path(this.fields.id), body, condition)
   }
 }

@@ -5,9 +5,10 @@ import { el, patch } from './dom.js'
 /**
  * Opens the dialog in a view. It stays open, and shows the error, if the action fails.
  * @param {HTMLElement} view
- * @param {{verb: string, subject: string, effect: any, act: () => Promise<unknown>}} action
+ * @param {{verb: string, subject: string, effect: any, act: () => Promise<unknown>, writer: {doubt: string}}} action
+ *   writer is what act sends its request with
  */
-export function confirmRemoval(view, { verb, subject, effect, act }) {
+export function confirmRemoval(view, { verb, subject, effect, act, writer }) {
   const problem = el('p', { class: 'bad', role: 'alert' })
   const run = async () => {
     if (button.ariaDisabled) return
@@ -17,7 +18,7 @@ export function confirmRemoval(view, { verb, subject, effect, act }) {
       dialog.close()
       view.closest('main')?.focus({ preventScroll: true }) // the button that opened the dialog disappears
     } catch (error) {
-      patch(problem, /** @type {Error} */ (error).message)
+      patch(problem, /** @type {Error} */ (error).message, ' ', writer.doubt)
       button.ariaDisabled = null
     }
   }

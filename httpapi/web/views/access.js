@@ -2,6 +2,7 @@
 
 import { api } from '../data/api.js'
 import { store } from '../data/store.js'
+import { Writer } from '../data/writer.js'
 import { confirmRemoval } from '../parts/confirm.js'
 import { columns, el, patch, tag, utc } from '../parts/dom.js'
 import { View } from '../parts/view.js'
@@ -87,8 +88,9 @@ export default class Access extends View {
   /** @param {string} name */
   #confirmRevocation(name) {
     const own = name === store.access?.actor
+    const writer = new Writer()
     const act = async () => {
-      await api.request('DELETE', `/cluster/tokens/${encodeURIComponent(name)}`).catch((error) => {
+      await writer.send('DELETE', `/cluster/tokens/${encodeURIComponent(name)}`).catch((error) => {
         if (error.code !== 'NOT_FOUND') throw error // else somebody was faster, or the response to an earlier try was lost
       })
       if (own) api.signOut()
@@ -97,7 +99,7 @@ export default class Access extends View {
     const effect = [
       name === anonymous ? 'Every request will need a token.' : 'Anyone who uses this token loses access immediately. A revoked token cannot be restored.',
       own && ' That includes you: you will be signed out.']
-    confirmRemoval(this, { verb: 'Revoke', subject: name, effect, act })
+    confirmRemoval(this, { verb: 'Revoke', subject: name, effect, act, writer })
   }
 }
 customElements.define('tes-access', Access)

@@ -104,7 +104,7 @@ export default class Edit extends View {
       }
     }
     const effect = 'Its history is kept. Its versions stay allocated, and products still list them. The id can be recreated only at a higher version.'
-    confirmRemoval(this, { verb: 'Delete', subject: draft.base.id, effect, act })
+    confirmRemoval(this, { verb: 'Delete', subject: draft.base.id, effect, act, writer: draft })
   }
 
   /** @param {Draft} draft @param {Error} error */
@@ -114,11 +114,12 @@ export default class Edit extends View {
       for (const { about, text } of findingsOf(error)) {
         if (!this.#fields.showError(fieldOfCode[about] ?? about, text)) others.push(el('p', { class: 'bad' }, about.startsWith('labels') && `${about}: `, text))
       }
-      return patch(this.#problem, others)
+      return patch(this.#problem, others, draft.doubt && el('p', { class: 'bad' }, draft.doubt))
     }
     this.#fields.fill(draft.fields, draft.isNew)
     patch(this.#problem,
-      el('p', {}, el('strong', {}, error.message), ' Nothing was applied, and your edits are still in the form.'),
+      draft.doubt ? el('p', {}, el('strong', {}, 'This entity has changed in the meantime.'), ` ${draft.doubt} Your edits are still in the form.`)
+        : el('p', {}, el('strong', {}, error.message), ' Nothing was applied, and your edits are still in the form.'),
       draft.isNew ? el('p', {}, 'To create it again, enter a version above its last one.')
         : el('ul', {}, error.changed.map((name) => el('li', {}, theirChange(draft, name)))))
   }

@@ -1,7 +1,8 @@
 // One reservation: the state of each package, why it has failed, and what to do next.
 
-import { api, newKey } from '../data/api.js'
+import { api } from '../data/api.js'
 import { store } from '../data/store.js'
+import { Writer } from '../data/writer.js'
 import { copyButtons } from '../parts/command.js'
 import { columns, el, entities, entityLink, externalLink, fact, href, isWebAddress, patch, refLink, tag, utc, when } from '../parts/dom.js'
 import { failureText, packagesOf, statusOf, statusTag } from '../parts/progress.js'
@@ -20,6 +21,7 @@ const tones = { released: 'good', uploaded: 'good', failed: 'bad' }
 export class ReleaseView extends View {
   #content = el('div')
   #dialog = el('dialog', { 'aria-labelledby': 'end-title' })
+  #writer = new Writer()
 
   constructor() {
     super()
@@ -79,11 +81,11 @@ export class ReleaseView extends View {
     const identity = r.transactionId ? { 'Tes-Reservation-Id': r.transactionId } : {}
     const send = async () => {
       try {
-        await api.json(api.path(route), flags(), { 'Idempotency-Key': newKey(), ...identity })
+        await this.#writer.send('POST', api.path(route), flags(), identity)
         this.#dialog.close()
         this.closest('main')?.focus() // the button that opened the dialog disappears
       } catch (error) {
-        patch(problem, /** @type {Error} */ (error).message)
+        patch(problem, /** @type {Error} */ (error).message, ' ', this.#writer.doubt)
       }
     }
     const effect = el('p', { 'aria-live': 'polite' })
