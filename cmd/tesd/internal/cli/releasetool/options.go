@@ -71,9 +71,9 @@ func checkRegistry(ctx context.Context, r *cli.Remote, o checkout.Options) error
 	if r.RegistryID() != "" {
 		return nil
 	}
-	branch, registry := checkout.RegistryOfDefaultBranch(ctx, o)
-	if registry == "" {
-		return nil
+	branch, registry, err := checkout.RegistryOfDefaultBranch(ctx, o)
+	if err != nil || registry == "" {
+		return err
 	}
 	return plan.Conflictf("this branch names no registry, but %s on %s names %s.\nAdd \"registry: %[3]s\" to %[1]s on this branch, or pass --registry %[4]s.",
 		config.FileName, branch, registry, phrase.ShellQuote(registry))

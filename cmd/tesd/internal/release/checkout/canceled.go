@@ -13,8 +13,11 @@ import (
 // Otherwise it returns "". That commit is HEAD, or the release commit that an earlier run has pushed on top of HEAD.
 func (c *Checkout) CanceledCommit(ctx context.Context, pr *plan.Project, tip string) (string, error) {
 	commit := pr.Ancestry.Head()
-	if isBehind := tip != "" && tip != commit && c.Repo.Contains(ctx, tip, commit); !isBehind {
+	if tip == "" || tip == commit {
 		return "", nil
+	}
+	if isBehind, err := c.Repo.Contains(ctx, tip, commit); err != nil || !isBehind {
+		return "", err
 	}
 	var remote plan.Ancestry
 	if err := c.addCommits(ctx, &remote, tip); err != nil {

@@ -2,6 +2,7 @@ package checkout
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
@@ -72,7 +73,11 @@ func (c *Checkout) IgnoredTagsAt(ctx context.Context, commit string) ([]string, 
 	if err != nil {
 		return nil, err
 	}
-	return config.IgnoredTagsIn(files[name]), nil
+	tags, err := config.IgnoredTagsIn(files[name])
+	if err != nil {
+		return nil, fmt.Errorf("cannot tell which versions commit %.7s withdraws: %w.\nPush a repair of that file", commit, err)
+	}
+	return tags, nil
 }
 
 // CreateTags tags versions of one commit. The tags have the given date and the notes of the changelogs in that commit,

@@ -162,7 +162,11 @@ func (u UndoLog) recover(ctx context.Context) error {
 	if json.Unmarshal(text, &record) != nil { // killed before its first edit
 		return u.clear()
 	}
-	if repo := u.checkout.Repo; repo.Tree(ctx, record.Source) != repo.Tree(ctx, head) { // killed after the commit
+	isAtSource, err := u.checkout.Repo.SameTree(ctx, record.Source, head)
+	if err != nil {
+		return err
+	}
+	if !isAtSource { // killed after the commit
 		return u.clear()
 	}
 	alive, err := os.Stat(u.path(heartbeatFile))

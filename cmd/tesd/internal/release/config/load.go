@@ -89,35 +89,47 @@ func Parse(name string, raw []byte) (*Config, error) {
 
 // RegistryIn returns the registry that the content of a file names, or "". The other settings need not be valid, because the
 // file may come from another branch, and be written for a newer tesd.
-func RegistryIn(raw []byte) string {
-	return settingIn(raw, "registry").Value
+func RegistryIn(raw []byte) (string, error) {
+	registry, err := settingIn(raw, "registry")
+	if err != nil {
+		return "", err
+	}
+	return registry.Value, nil
 }
 
 // IgnoredTagsIn returns the setting "ignore-tags" in the content of a file. As with [RegistryIn], the other settings need not
 // be valid.
-func IgnoredTagsIn(raw []byte) []string {
-	list := settingIn(raw, "ignore-tags")
-	if list.Kind != yaml.SequenceNode {
-		return nil
+func IgnoredTagsIn(raw []byte) ([]string, error) {
+	list, err := settingIn(raw, "ignore-tags")
+	if err != nil || list.Kind != yaml.SequenceNode {
+		return nil, err
 	}
 	var tags []string
 	for _, item := range list.Content {
 		tags = append(tags, yamlfile.Resolve(item).Value)
 	}
-	return tags
+	return tags, nil
 }
 
 // settingIn returns the value of a top-level key in the content of a file, or an empty node if it is not set.
-func settingIn(raw []byte, name string) *yaml.Node {
-	text, _, _ := textfile.Decode(raw)
+// Invalid YAML is an error, unless the file does not even mention the key.
+func settingIn(raw []byte, name string) (*yaml.Node, error) {
+	text, _, err := textfile.Decode(raw)
+	if err != nil {
+		return nil, fmt.Errorf("%s:1: the file %w", FileName, err)
+	}
+	_, err = yamlfile.Parse(text)
+	if e, ok := errors.AsType[*yamlfile.Error](err); ok && strings.Contains(string(text), name) {
+		return nil, fmt.Errorf("%s:%d: the file %s", FileName, e.Line, e.Message)
+	}
 	if root := rootOf(string(text)); root.Kind == yaml.MappingNode {
 		for key, value := range yamlfile.Members(root) {
 			if value = yamlfile.Resolve(value); key.Value == name && !isNull(value) {
-				return value
+				return value, nil
 			}
 		}
 	}
-	return &yaml.Node{}
+	return &yaml.Node{}, nil
 }
 
 // Text returns the content of the file, or nil if there is none.

@@ -20,14 +20,25 @@ func TestSettingsOfAnotherCommit(t *testing.T) {
 		{"null", "registry: null\nignore-tags:", "", nil},
 		{"wrong types", "registry: [shop]\nignore-tags: {v1: v2}", "", nil},
 		{"not a mapping", "[registry, shop, ignore-tags]", "", nil},
-		{"not YAML", "ignore-tags: [v1", "", nil},
+		{"not YAML, but without these settings", "exclude: [docs", "", nil},
 		{"no file", "", "", nil},
 	} {
-		if got := config.RegistryIn([]byte(c.file)); got != c.wantRegistry {
-			t.Errorf("%s: the registry is %q, want %q", c.name, got, c.wantRegistry)
+		if got, err := config.RegistryIn([]byte(c.file)); err != nil || got != c.wantRegistry {
+			t.Errorf("%s: the registry is %q (%v), want %q", c.name, got, err, c.wantRegistry)
 		}
-		if got := config.IgnoredTagsIn([]byte(c.file)); !slices.Equal(got, c.wantTags) {
-			t.Errorf("%s: the ignored tags are %q, want %q", c.name, got, c.wantTags)
+		if got, err := config.IgnoredTagsIn([]byte(c.file)); err != nil || !slices.Equal(got, c.wantTags) {
+			t.Errorf("%s: the ignored tags are %q (%v), want %q", c.name, got, err, c.wantTags)
 		}
+	}
+}
+
+// TestSettingInBrokenFile checks that a setting of another commit does not count as absent because its file is invalid.
+func TestSettingInBrokenFile(t *testing.T) {
+	file := []byte("registry: shop\nignore-tags: [v1")
+	if got, err := config.RegistryIn(file); err == nil {
+		t.Errorf("the registry is %q, want an error", got)
+	}
+	if got, err := config.IgnoredTagsIn(file); err == nil {
+		t.Errorf("the ignored tags are %q, want an error", got)
 	}
 }

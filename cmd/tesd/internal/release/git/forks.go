@@ -75,20 +75,17 @@ func (a authorship) isCopyOf(b authorship) bool {
 	return a.time == b.time || a.squashed && b.squashed && max(a.time-b.time, b.time-a.time) < day
 }
 
-// CopyInHead returns the commit of HEAD that is a rebased copy of a commit, or "". It tries to fetch a commit that the clone
-// lacks, and ok is false if that fails.
-func (r *Repo) CopyInHead(ctx context.Context, commit string) (copied string, ok bool) {
-	if r.Tree(ctx, commit) == "" {
-		r.run(ctx, "", "fetch", "--quiet", "--no-tags", "--no-recurse-submodules", "--end-of-options", r.remote, commit) // the log fails if this does
-	}
+// CopyInHead returns the commit of HEAD that is a rebased copy of a commit, or "".
+func (r *Repo) CopyInHead(ctx context.Context, commit string) (copied string, err error) {
 	var original authorship
-	if r.revList(ctx, "", "%T %s", func(c Commit) { original, _ = parseAuthorship(c) }, "-1", "--end-of-options", commit, "--") != nil {
-		return "", false
+	err = r.revList(ctx, "", "%T %s", func(c Commit) { original, _ = parseAuthorship(c) }, "-1", "--end-of-options", commit, "--")
+	if err != nil {
+		return "", err
 	}
-	err := r.revList(ctx, "", "%T %s", func(c Commit) {
+	err = r.revList(ctx, "", "%T %s", func(c Commit) {
 		if a, _ := parseAuthorship(c); copied == "" && a.subject == original.subject && a.time == original.time {
 			copied = c.ID
 		}
 	}, "HEAD", "^"+commit, "--")
-	return copied, err == nil
+	return copied, err
 }

@@ -2,6 +2,8 @@
 //
 // Lists of paths, commits and tags go through standard input, so the number of processes does not depend on their length,
 // and no name is ever read as an option or by a shell.
+//
+// A question returns an error beside its answer. The answer is "no" or "absent" only if git has said so.
 package git
 
 import (
@@ -25,6 +27,12 @@ import (
 // ErrNoRepository means that a directory is not in a git work tree.
 var ErrNoRepository = errors.New("not a git repository")
 
+// ErrOtherOwner means that git refuses to read a repository, because it belongs to another user.
+var ErrOtherOwner = errors.New("the repository belongs to another user")
+
+// ErrFailed matches the error of every call in which git has failed, or could not be started.
+var ErrFailed = errors.New("git has failed")
+
 // A Repo is a work tree. All paths are relative to its root, with slashes.
 type Repo struct {
 	Root   string
@@ -45,6 +53,9 @@ func Open(ctx context.Context, dir string, env []string) (*Repo, error) {
 		if strings.Contains(err.Error(), "not a git repository") {
 			return nil, ErrNoRepository
 		}
+		if strings.Contains(err.Error(), "safe.directory") {
+			return nil, fmt.Errorf("%w: %w", ErrOtherOwner, err)
+		}
 		return nil, err
 	}
 	paths := strings.Split(out, "\n")
@@ -64,6 +75,9 @@ func (r Repo) with(env ...string) *Repo {
 	return &r
 }
 
+// inEnglish returns the repository with untranslated messages. Unlike LC_ALL, the variable leaves the encoding of hooks alone.
+func (r *Repo) inEnglish() *Repo { return r.with("LANGUAGE=en") }
+
 // A failure is an unsuccessful exit of git.
 type failure struct {
 	command, message string
@@ -71,6 +85,8 @@ type failure struct {
 }
 
 func (f *failure) Error() string { return "git " + f.command + ": " + f.message }
+
+func (f *failure) Unwrap() error { return ErrFailed }
 
 func exitedWith(err error, code int) bool {
 	f, ok := errors.AsType[*failure](err)
@@ -88,11 +104,11 @@ func (r *Repo) stream(ctx context.Context, stdin string, args []string, read fun
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // lets git remove its lock files
 	cmd.WaitDelay = 2 * time.Second
 	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		return err
+	if err == nil {
+		err = cmd.Start()
 	}
-	if err := cmd.Start(); err != nil {
-		return err
+	if err != nil {
+		return cmp.Or(ctx.Err(), fmt.Errorf("%w: %w", ErrFailed, err))
 	}
 	readErr := read(bufio.NewReaderSize(stdout, 64<<10))
 	stdout.Close()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -65,7 +66,18 @@ func (r *Repo) Shallow() ([]string, error) {
 
 // Resolve returns the commit that a name such as origin/main stands for, or "" if there is none.
 func (r *Repo) Resolve(ctx context.Context, name string) (string, error) {
-	id, err := r.run(ctx, "", "rev-parse", "--quiet", "--verify", "--end-of-options", name+"^{commit}")
+	return r.objectID(ctx, name+"^{commit}")
+}
+
+// Has reports whether the clone has a commit.
+func (r *Repo) Has(ctx context.Context, commit string) (bool, error) {
+	id, err := r.Resolve(ctx, commit)
+	return id != "", err
+}
+
+// objectID returns the id of the object with a name, or "" if git says that there is none.
+func (r *Repo) objectID(ctx context.Context, name string) (string, error) {
+	id, err := r.run(ctx, "", "rev-parse", "--quiet", "--verify", "--end-of-options", name)
 	if exitedWith(err, 1) {
 		return "", nil
 	}
@@ -78,16 +90,25 @@ var ErrNoMergeBase = errors.New("no common ancestor")
 // MergeBases returns the newest common ancestors of HEAD and a commit. Usually there is one.
 func (r *Repo) MergeBases(ctx context.Context, commit string) ([]string, error) {
 	out, err := r.run(ctx, "", "merge-base", "--all", "--end-of-options", "HEAD", commit)
-	if exitedWith(err, 1) {
+	if r.meansUnrelated(ctx, err, commit) {
 		return nil, ErrNoMergeBase
 	}
 	return strings.Fields(out), err
 }
 
 // Tree returns the tree of a commit, or "" if the clone lacks that commit.
-func (r *Repo) Tree(ctx context.Context, commit string) string {
-	tree, _ := r.run(ctx, "", "rev-parse", "--quiet", "--verify", "--end-of-options", commit+"^{tree}")
-	return tree
+func (r *Repo) Tree(ctx context.Context, commit string) (string, error) {
+	return r.objectID(ctx, commit+"^{tree}")
+}
+
+// SameTree reports whether two commits have the same files. They do not if the clone lacks either.
+func (r *Repo) SameTree(ctx context.Context, a, b string) (bool, error) {
+	first, err := r.Tree(ctx, a)
+	if err != nil || first == "" {
+		return false, err
+	}
+	second, err := r.Tree(ctx, b)
+	return first == second, err
 }
 
 // CommitWithTree returns the oldest commit of HEAD that has a tree, or "".
@@ -101,7 +122,23 @@ func (r *Repo) CommitWithTree(ctx context.Context, tree string) (commit string, 
 }
 
 // Contains reports whether commit is tip or one of its ancestors. It is not if the clone lacks either.
-func (r *Repo) Contains(ctx context.Context, tip, commit string) bool {
+func (r *Repo) Contains(ctx context.Context, tip, commit string) (bool, error) {
 	_, err := r.run(ctx, "", "merge-base", "--is-ancestor", "--end-of-options", commit, tip)
-	return err == nil
+	if r.meansUnrelated(ctx, err, tip, commit) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// meansUnrelated reports whether an error of "git merge-base" is the answer "no". That answer has the exit code 1. A commit
+// that the clone lacks is unrelated too, but gives the same exit code as any failure, so git must confirm that it is missing.
+func (r *Repo) meansUnrelated(ctx context.Context, err error, commits ...string) bool {
+	if err == nil {
+		return false
+	}
+	isMissing := func(commit string) bool {
+		has, err := r.Has(ctx, commit)
+		return err == nil && !has
+	}
+	return exitedWith(err, 1) || slices.ContainsFunc(commits, isMissing)
 }

@@ -43,10 +43,11 @@ func (r *Repo) Mark(ctx context.Context, commit, message string) error {
 }
 
 // PushMark copies the mark of a commit to the remote. It tries twice, because a release may go on without its mark.
+// The error can match [ErrRefused].
 func (r *Repo) PushMark(ctx context.Context, commit string) error {
 	refspec := "+" + markRefs + commit
 	if err := r.push(ctx, refspec); err == nil {
 		return nil
 	}
-	return r.push(ctx, refspec)
+	return r.pushAndClassify(ctx, refspec)
 }

@@ -95,8 +95,14 @@ func (r *Repo) ReadRemote(ctx context.Context, branch string) (*Remote, error) {
 			}
 		}
 	}
-	if remote.Tip != "" && r.Tree(ctx, remote.Tip) == "" {
-		fmt.Fprintf(&refspecs, "+%s:%s%s\n", head, r.trackingRefs(), branch)
+	if remote.Tip != "" {
+		hasTip, err := r.Has(ctx, remote.Tip)
+		if err != nil {
+			return nil, err
+		}
+		if !hasTip {
+			fmt.Fprintf(&refspecs, "+%s:%s%s\n", head, r.trackingRefs(), branch)
+		}
 	}
 	if refspecs.Len() > 0 {
 		_, err = r.run(ctx, refspecs.String(), "fetch", "--quiet", "--no-tags", "--no-prune", "--no-recurse-submodules", "--stdin", r.remote)
@@ -104,8 +110,24 @@ func (r *Repo) ReadRemote(ctx context.Context, branch string) (*Remote, error) {
 	return remote, err
 }
 
+// notServed matches the answers of a remote that lacks a commit, or that serves only the commits of its refs.
+var notServed = lazyregexp.New(`not our ref|unadvertised object|(couldn't find|no such) remote ref`)
+
+// FetchCommit fetches a commit unless the clone has it. It reports false if the remote says that it does not serve the commit.
+func (r *Repo) FetchCommit(ctx context.Context, commit string) (bool, error) {
+	if has, err := r.Has(ctx, commit); has || err != nil {
+		return has, err
+	}
+	// With --quiet, git would not say that the remote serves only its refs.
+	_, err := r.inEnglish().run(ctx, "", "fetch", "--no-tags", "--no-recurse-submodules", "--end-of-options", r.remote, commit)
+	if err != nil && !notServed.MatchString(err.Error()) {
+		return false, err
+	}
+	return r.Has(ctx, commit)
+}
+
 // OriginContains reports whether a branch of the remote contained a commit when it was last fetched.
-func (r *Repo) OriginContains(ctx context.Context, branch, commit string) bool {
+func (r *Repo) OriginContains(ctx context.Context, branch, commit string) (bool, error) {
 	return r.Contains(ctx, r.trackingRefs()+branch, commit)
 }
 
@@ -142,14 +164,6 @@ func (r *Repo) push(ctx context.Context, refspecs ...string) error {
 	}
 	return err
 }
-
-// outage matches what curl and ssh print if a server is failing, overloaded or out of reach.
-var outage = lazyregexp.New(`(?i)(HTTP|returned error:) (5\d\d|408|429)\b|internal server error|empty reply|timed out|` +
-	`could not resolve|failed to connect|ssh: connect to|connection (was )?reset|closed by remote host|connection closed by|` +
-	`gnutls_handshake|gnutls recv error|SSL_ERROR_SYSCALL|HTTP/2 stream`)
-
-// IsOutage reports whether a push has failed for a reason that may pass. git has the same exit codes for a refusal.
-func IsOutage(err error) bool { return outage.MatchString(err.Error()) }
 
 // ReplaceBranch sets a branch of the remote to a commit, unless the branch is no longer at old. For a new branch, old is
 // empty. If commit contains old, this is an ordinary fast-forward.

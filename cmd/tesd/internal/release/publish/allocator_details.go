@@ -48,8 +48,11 @@ func (alloc *clusterAllocator) storeEarlierDetails(ctx context.Context, pr *plan
 	if err != nil {
 		return err
 	}
-	if alloc.owners.check(ctx, pr, packageIDsOf(versions)) != nil {
+	err = alloc.owners.check(ctx, pr, packageIDsOf(versions))
+	if _, ok := errors.AsType[*plan.ConflictError](err); ok {
 		return nil // another repository owns packages with these ids, so this one's tags do not describe their versions
+	} else if err != nil {
+		return err
 	}
 	err = details.Store(ctx, alloc.client, alloc.checkout, pr, versions)
 	if errors.Is(err, client.ErrNotAllowed) { // a token may be limited to the packages that it releases

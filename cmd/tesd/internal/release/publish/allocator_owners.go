@@ -61,7 +61,14 @@ func (o *owners) check(ctx context.Context, pr *plan.Project, ids []string) erro
 	}
 	for _, owner := range o.Owners {
 		taken := slices.DeleteFunc(slices.Clone(owner.Entities), func(id string) bool { return !wanted[id] })
-		if len(taken) == 0 || o.isThisRepository(ctx, pr, owner) {
+		if len(taken) == 0 {
+			continue
+		}
+		isOwn, err := o.isThisRepository(ctx, pr, owner)
+		if err != nil {
+			return err
+		}
+		if isOwn {
 			continue
 		}
 		return plan.Conflictf("in this registry, another repository (%s) has released %s.\n"+
@@ -73,10 +80,10 @@ func (o *owners) check(ctx context.Context, pr *plan.Project, ids []string) erro
 
 // isThisRepository reports whether the clone has the URL of an owner, or a commit that the owner has released. A repository
 // can move to another URL, but it keeps its commits.
-func (o *owners) isThisRepository(ctx context.Context, pr *plan.Project, owner client.Owner) bool {
+func (o *owners) isThisRepository(ctx context.Context, pr *plan.Project, owner client.Owner) (bool, error) {
 	hasSameURL := o.repository != "" && o.repository == owner.Repository
 	if hasSameURL || pr.Ancestry.Contains(owner.Commit) {
-		return true
+		return true, nil
 	}
 	for _, id := range owner.Entities {
 		p := pr.Package(id)
@@ -86,9 +93,9 @@ func (o *owners) isThisRepository(ctx context.Context, pr *plan.Project, owner c
 		for _, a := range p.History {
 			isByOwner := a.Revision >= owner.Revision // older versions can come from a former owner
 			if isByOwner && pr.Ancestry.Contains(a.Ref) {
-				return true
+				return true, nil
 			}
 		}
 	}
-	return o.checkout.Repo.Tree(ctx, owner.Commit) != "" // the clone may have the commit on another branch
+	return o.checkout.Repo.Has(ctx, owner.Commit) // the clone may have the commit on another branch
 }

@@ -83,8 +83,11 @@ func checkMerged(ctx context.Context, repo *git.Repo, d *decision) error {
 		repo.Getenv("CI_EXTERNAL_PULL_REQUEST_TARGET_BRANCH_NAME"),
 	)
 	final := slices.IndexFunc(d.Releases, func(r *plan.Release) bool { return !r.New.IsPrerelease() })
-	if target == "" || final < 0 || repo.OriginContains(ctx, target, d.source()) {
+	if target == "" || final < 0 {
 		return nil
+	}
+	if isMerged, err := repo.OriginContains(ctx, target, d.source()); isMerged || err != nil {
+		return err
 	}
 	return plan.Conflictf("this is the job of a pull request, and %s does not contain its commit, so it cannot publish the final version %s.\n"+
 		"Pass --snapshot or --preid, or publish from %[1]s after the merge.", target, d.Releases[final])
@@ -129,7 +132,11 @@ func checkNotBehind(ctx context.Context, repo *git.Repo, d *decision) error {
 		}
 		// HEAD lacks the source of the rival. That is fine if a force-push has removed it. It is a later commit
 		// if the remote branch has it, or if the release of HEAD was already superseded.
-		if ownIsSuperseded || repo.OriginContains(ctx, rival.Branch, rival.Source) {
+		isOnBranch, err := repo.OriginContains(ctx, rival.Branch, rival.Source)
+		if err != nil {
+			return err
+		}
+		if ownIsSuperseded || isOnBranch {
 			return plan.Conflictf("a later commit of %s, %.7s, has started to release these packages (%s).\nPull it, and run the command there.",
 				rival.Branch, rival.Source, rival)
 		}

@@ -135,10 +135,12 @@ func (p *proposer) findMerge(ctx context.Context, ancestry *plan.Ancestry, merge
 		return merge, nil
 	case ancestry.Shallow:
 		return nil, plan.ShallowError("the merge of the last release pull request")
-	case p.branch.contains(ctx, merged.Commit): // the merge is merely newer than HEAD
-		return nil, nil
 	}
-	return ancestry.Get(p.rebasedMerge(ctx, merged.Commit)), nil
+	if isNewerThanHead, err := p.branch.contains(ctx, merged.Commit); isNewerThanHead || err != nil {
+		return nil, err
+	}
+	rebased, err := p.rebasedMerge(ctx, merged.Commit)
+	return ancestry.Get(rebased), err
 }
 
 // unpublishedMerge returns the commit that has merged a release pull request, if HEAD contains that commit and its
@@ -186,10 +188,6 @@ func (p *proposer) takenVersions(ctx context.Context, pr *plan.Project, merge *p
 	if !pr.Branch.IsDefault {
 		return nil, nil
 	}
-	// A release of other files, from a commit that lacks the merge, cannot be that of the merge or of its rebased copy.
-	isOfOtherBranch := func(commit string) bool {
-		return commit != merge.ID && !p.Repo.Contains(ctx, commit, merge.ID) && p.Repo.Tree(ctx, commit) != p.Repo.Tree(ctx, merge.ID)
-	}
 	written, err := p.RaisedVersions(ctx, pr, merge.ID)
 	if err != nil {
 		return nil, err
@@ -201,26 +199,52 @@ func (p *proposer) takenVersions(ctx context.Context, pr *plan.Project, merge *p
 		if a := pkg.Allocation(v); a.Is(plan.Released) {
 			releasedFrom = cmp.Or(releasedFrom, a.Ref)
 		}
-		if releasedFrom != "" && !v.IsPrerelease() && isOfOtherBranch(releasedFrom) {
+		if releasedFrom == "" || v.IsPrerelease() {
+			continue
+		}
+		isOwn, err := p.mayReleaseMerge(ctx, releasedFrom, merge.ID)
+		if err != nil {
+			return nil, err
+		}
+		if !isOwn {
 			taken[pkg.ID] = v
 		}
 	}
 	return taken, nil
 }
 
-// rebasedMerge returns the rebased copy of a merged commit that HEAD contains, or "". If GitLab rebases a merge request
-// while it merges, it still names the old commit. If that commit cannot be fetched for a comparison, the result is the
-// newest commit that tesd has written for a pull request; see [treeTrailer].
-func (p *proposer) rebasedMerge(ctx context.Context, commit string) (found string) {
-	if copied, ok := p.Repo.CopyInHead(ctx, commit); ok {
-		return copied
+// mayReleaseMerge reports whether the release of a commit can be that of a merge or of its rebased copy. The commit must
+// contain the merge, or have the same files.
+func (p *proposer) mayReleaseMerge(ctx context.Context, commit, merge string) (bool, error) {
+	if commit == merge {
+		return true, nil
 	}
-	p.Repo.Log(ctx, "HEAD", -1, func(g git.Commit) { // reading this log has just succeeded for the project
+	if contains, err := p.Repo.Contains(ctx, commit, merge); contains || err != nil {
+		return contains, err
+	}
+	return p.Repo.SameTree(ctx, commit, merge)
+}
+
+// rebasedMerge returns the rebased copy of a merged commit that HEAD contains, or "". If GitLab rebases a merge request
+// while it merges, it still names the old commit.
+//
+// If the remote says that it no longer serves that commit, the result is the newest commit that tesd has written for a pull
+// request; see [treeTrailer]. That is safe, because somebody has merged that commit into the branch, and the caller still
+// checks whether its release is done or canceled.
+func (p *proposer) rebasedMerge(ctx context.Context, commit string) (found string, err error) {
+	isFetched, err := p.Repo.FetchCommit(ctx, commit)
+	if err != nil {
+		return "", fmt.Errorf("fetching commit %.7s, which has merged the release pull request: %w", commit, err)
+	}
+	if isFetched {
+		return p.Repo.CopyInHead(ctx, commit)
+	}
+	err = p.Repo.Log(ctx, "HEAD", -1, func(g git.Commit) {
 		if found == "" && strings.Contains(g.Message, treeTrailer) {
 			found = g.ID
 		}
 	})
-	return found
+	return found, err
 }
 
 // publishMerge publishes the versions in the files of a merge. Without a merge, it only finishes earlier releases.

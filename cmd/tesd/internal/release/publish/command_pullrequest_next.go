@@ -33,7 +33,11 @@ func (p *proposer) propose(ctx context.Context) (url string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if open != nil && p.isEdited(ctx, old.Tip) {
+	isEdited, err := p.isEdited(ctx, old.Tip)
+	if err != nil {
+		return "", err
+	}
+	if open != nil && isEdited {
 		p.Logf("the release pull request has been edited, so it is not updated. Merge it, or close it to get a new one")
 		return open.URL, nil
 	}
@@ -47,14 +51,29 @@ func (p *proposer) propose(ctx context.Context) (url string, err error) {
 		p.Logf("closing the release pull request, because there is nothing to release: %s", open.URL)
 		return "", p.forge.ClosePullRequest(ctx, open.Number)
 	}
-	// Another push of the same files would only dismiss the reviews.
-	isCurrent := p.Repo.Tree(ctx, old.Tip) == p.Repo.Tree(ctx, commit) && p.Repo.Contains(ctx, old.Tip, p.head)
-	if !isCurrent {
-		if err := p.Repo.ReplaceBranch(ctx, p.branches.Head, old.Tip, commit); err != nil {
-			return "", err
+	isEmpty, err := p.Repo.SameTree(ctx, commit, p.head)
+	if err != nil {
+		return "", err
+	}
+	if err := p.pushProposal(ctx, old.Tip, commit); err != nil {
+		return "", err
+	}
+	return p.savePullRequest(ctx, open, next, isEmpty)
+}
+
+// pushProposal replaces the tip of the release branch with a commit, unless that tip has the same files and contains HEAD.
+// Another push would then only dismiss the reviews.
+func (p *proposer) pushProposal(ctx context.Context, tip, commit string) error {
+	hasSameFiles, err := p.Repo.SameTree(ctx, tip, commit)
+	if err != nil {
+		return err
+	}
+	if hasSameFiles {
+		if isCurrent, err := p.Repo.Contains(ctx, tip, p.head); isCurrent || err != nil {
+			return err
 		}
 	}
-	return p.savePullRequest(ctx, open, next, p.Repo.Tree(ctx, commit) == p.Repo.Tree(ctx, p.head))
+	return p.Repo.ReplaceBranch(ctx, p.branches.Head, tip, commit)
 }
 
 // leaveProposalToTip returns an error unless the job of the branch's tip will propose what this run was asked to.
@@ -73,14 +92,17 @@ func (p *proposer) leaveProposalToTip(ctx context.Context) error {
 
 // isEdited reports whether the tip of the release branch has other files than tesd has written. An update would
 // then destroy the work of a person.
-func (p *proposer) isEdited(ctx context.Context, tip string) bool {
+func (p *proposer) isEdited(ctx context.Context, tip string) (bool, error) {
 	if tip == "" {
-		return false
+		return false, nil
 	}
-	tree := p.Repo.Tree(ctx, tip)
-	isEdited := true // also if the commit cannot be read
-	p.Repo.Log(ctx, tip, 1, func(g git.Commit) { isEdited = !strings.Contains(g.Message, treeTrailer+tree) })
-	return isEdited
+	tree, err := p.Repo.Tree(ctx, tip)
+	if err != nil {
+		return false, err
+	}
+	isEdited := true // also if the clone lacks the commit, because somebody has just replaced it
+	err = p.Repo.Log(ctx, tip, 1, func(g git.Commit) { isEdited = tree == "" || !strings.Contains(g.Message, treeTrailer+tree) })
+	return isEdited, err
 }
 
 // commitProposal commits the next release on top of HEAD, and then returns to HEAD. The commit is "" if nothing is due.
@@ -118,7 +140,10 @@ func (p *proposer) commitFiles(ctx context.Context, next *decision, edits checko
 	if err != nil {
 		return "", err
 	}
-	tree := p.Repo.Tree(ctx, commit) // hooks may have changed it
+	tree, err := p.Repo.Tree(ctx, commit) // hooks may have changed it
+	if err != nil {
+		return "", err
+	}
 	return p.Repo.Reword(ctx, subject+checkout.AddTrailers(body, treeTrailer+tree))
 }
 

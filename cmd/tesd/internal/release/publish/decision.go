@@ -134,7 +134,9 @@ func (p planner) decide(ctx context.Context, s *situation) (*decision, error) {
 		return nil, err
 	}
 	p.checkout.Warn(made.Warnings)
-	warnOfMissingTags(ctx, p.checkout, s)
+	if err := warnOfMissingTags(ctx, p.checkout, s); err != nil {
+		return nil, err
+	}
 	return &decision{situation: s, Plan: made}, nil
 }
 

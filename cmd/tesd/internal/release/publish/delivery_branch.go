@@ -2,6 +2,7 @@ package publish
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -53,15 +54,23 @@ func (b *remoteBranch) fetch(ctx context.Context) (*git.Remote, error) {
 	return remote, nil
 }
 
-func (b *remoteBranch) contains(ctx context.Context, commit string) bool {
-	tip := b.remote.Tip
-	return tip == commit || tip != "" && b.repo.Contains(ctx, tip, commit)
+func (b *remoteBranch) contains(ctx context.Context, commit string) (bool, error) {
+	switch b.remote.Tip {
+	case commit:
+		return true, nil
+	case "":
+		return false, nil
+	}
+	return b.repo.Contains(ctx, b.remote.Tip, commit)
 }
 
 // canFastForwardTo reports whether a commit can be pushed without force.
-func (b *remoteBranch) canFastForwardTo(ctx context.Context, commit string) bool {
+func (b *remoteBranch) canFastForwardTo(ctx context.Context, commit string) (bool, error) {
 	tip := b.remote.Tip
-	return tip == "" || tip == commit || b.repo.Contains(ctx, commit, tip)
+	if tip == "" || tip == commit {
+		return true, nil
+	}
+	return b.repo.Contains(ctx, commit, tip)
 }
 
 // push fast-forwards the branch to a commit, unless the branch has changed since the last fetch.
@@ -71,27 +80,40 @@ func (b *remoteBranch) push(ctx context.Context, commit string) error {
 
 // lostCommit returns a commit of HEAD that the branch once had, and that a force-push or a deletion has removed. It
 // returns "" if there is none. A push would bring such a commit back.
-func (b *remoteBranch) lostCommit(ctx context.Context) string {
+func (b *remoteBranch) lostCommit(ctx context.Context) (string, error) {
 	for _, old := range b.seen {
 		if old == "" || old == b.remote.Tip {
 			continue
 		}
-		shared, _ := b.repo.MergeBases(ctx, old) // none if the clone lacks that commit
-		if i := slices.IndexFunc(shared, func(commit string) bool { return !b.contains(ctx, commit) }); i >= 0 {
-			return shared[i]
+		shared, err := b.repo.MergeBases(ctx, old)
+		if err != nil && !errors.Is(err, git.ErrNoMergeBase) {
+			return "", err
+		}
+		for _, commit := range shared {
+			isKept, err := b.contains(ctx, commit)
+			if err != nil {
+				return "", err
+			}
+			if !isKept {
+				return commit, nil
+			}
 		}
 	}
-	return ""
+	return "", nil
 }
 
 // checkNotLost ends the run if the remote branch has lost a commit of HEAD, because what has left the branch must not
 // be released. It returns nil otherwise. For namesPackages, see [remoteBranch.endRun].
 func (b *remoteBranch) checkNotLost(ctx context.Context, namesPackages bool) error {
-	lost := b.lostCommit(ctx)
-	switch {
-	case lost == "":
-		return nil
-	case !b.canFastForwardTo(ctx, lost): // the branch was rewritten, and its new tip has a job of its own
+	lost, err := b.lostCommit(ctx)
+	if err != nil || lost == "" {
+		return err
+	}
+	wasReset, err := b.canFastForwardTo(ctx, lost)
+	if err != nil {
+		return err
+	}
+	if !wasReset { // the branch was rewritten, and its new tip has a job of its own
 		rewritten := fmt.Sprintf("%s was rewritten at %s, and has commit %.7s instead of %.7s, so this run has uploaded nothing", b.name, b.repo.RemoteName(), b.remote.Tip, lost)
 		return b.endRun(ctx, rewritten, "the job of the new commit will release what the branch has now", namesPackages)
 	}

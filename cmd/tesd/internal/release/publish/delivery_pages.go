@@ -80,7 +80,7 @@ func (p *pushDelivery) createPages(ctx context.Context, tags []checkout.TaggedVe
 	if err != nil {
 		return false, err
 	}
-	w := pageWriter{forge: p.forge, logf: p.checkout.Logf, warnf: p.checkout.Warnf, isOwn: head == tags[0].Commit}
+	w := pageWriter{forge: p.forge, logf: p.checkout.Logf, isOwn: head == tags[0].Commit}
 	if drafter, ok := p.forge.(forge.Drafter); ok {
 		w.drafter = drafter
 		w.drafts = sync.OnceValues(func() (map[string]forge.Draft, error) { return drafter.Drafts(ctx) })
@@ -114,7 +114,6 @@ type pageWriter struct {
 	drafter forge.Drafter                          // nil if the forge has no drafts
 	drafts  func() (map[string]forge.Draft, error) // asks the forge only once
 	logf    func(format string, args ...any)
-	warnf   func(format string, args ...any)
 	isOwn   bool // the commit is the one that this run releases
 }
 
@@ -125,10 +124,8 @@ func (w pageWriter) write(ctx context.Context, r forge.Release) (bool, error) {
 	}
 	if w.drafter != nil {
 		drafts, err := w.drafts()
-		if err != nil && r.Draft { // without the list, each run would add another draft
+		if err != nil { // a new page could double a draft, or show a release that somebody has hidden
 			return false, err
-		} else if err != nil { // the settings ask for no drafts, so their list must not stop the release
-			w.warnf("cannot tell whether the forge has a draft for %s: %v", r.Tag, err)
 		}
 		if draft, ok := drafts[r.Tag]; ok {
 			return w.useDraft(ctx, draft, r)

@@ -40,14 +40,22 @@ func (p *pushDelivery) decide(ctx context.Context, planner planner, s *situation
 			return nil, &finalError{err}
 		}
 	}
+	canPush, err := p.branch.canFastForwardTo(ctx, s.head())
+	if err != nil {
+		return nil, err
+	}
 	// A release that is over can still get its tags and a late upload, wherever the branch is.
-	if s.state.IsOver() || p.branch.canFastForwardTo(ctx, s.head()) {
+	if s.state.IsOver() || canPush {
 		return planner.decide(ctx, s)
 	}
 	// A finished release of HEAD with other arguments can be completed too, if this run plans nothing further.
-	// Anything else, even an error in the plan, is a matter for the job of the tip.
+	// Anything else, even a mistake that prevents a plan, is a matter for the job of the tip.
 	if s.history.Finished != nil {
-		if d, err := planner.decide(ctx, s); err == nil && d.onlyCompletesHead() {
+		d, err := planner.decide(ctx, s)
+		if errors.Is(err, git.ErrFailed) {
+			return nil, err
+		}
+		if err == nil && d.onlyCompletesHead() {
 			return d, nil
 		}
 	}
@@ -81,8 +89,14 @@ func (p *pushDelivery) checkTipIsNotOwn(ctx context.Context, s *situation) error
 
 // pushedCommit returns the commit of a release with the given versions if the remote branch contains one, and otherwise "".
 func (p *pushDelivery) pushedCommit(ctx context.Context, s *situation, versions []string) (string, error) {
-	if s.releasesSource() && p.branch.contains(ctx, s.source()) {
-		return s.source(), nil
+	if s.releasesSource() {
+		isPushed, err := p.branch.contains(ctx, s.source())
+		if err != nil {
+			return "", err
+		}
+		if isPushed {
+			return s.source(), nil
+		}
 	}
 	return findReleaseCommit(ctx, p.checkout, s.source(), p.branch.remote.Tip, versions)
 }
@@ -161,12 +175,16 @@ func (p *pushDelivery) settledCommit(ctx context.Context, d *decision, r *reserv
 	if b.remote.Tip == commit {
 		return commit, nil
 	}
-	if b.canFastForwardTo(ctx, commit) {
-		return "", nil
+	if canPush, err := b.canFastForwardTo(ctx, commit); canPush || err != nil {
+		return "", err
+	}
+	isPushed, err := b.contains(ctx, commit)
+	if err != nil {
+		return "", err
 	}
 	// The branch has moved on, so the job of its tip takes over, with three exceptions.
 	hasStarted := commit != d.source() || d.state != history.StateNew // the source alone does not show a release
-	if hasStarted && b.contains(ctx, commit) {                        // the branch has the commit of this release
+	if hasStarted && isPushed {                                       // the branch has the commit of this release
 		return commit, nil
 	}
 	if other, err := p.pushedCommit(ctx, d.situation, d.Names()); other != "" || err != nil { // it has that of another run
@@ -181,13 +199,17 @@ func (p *pushDelivery) settledCommit(ctx context.Context, d *decision, r *reserv
 
 // sendFinished pushes a commit that a run without --push has left in this clone.
 func (p *pushDelivery) sendFinished(ctx context.Context, commit string) error {
-	switch {
-	case p.branch.contains(ctx, commit):
-	case p.branch.canFastForwardTo(ctx, commit):
-		return p.branch.push(ctx, commit)
-	default:
-		p.warnOfLeftCommit()
+	if isPushed, err := p.branch.contains(ctx, commit); isPushed || err != nil {
+		return err
 	}
+	canPush, err := p.branch.canFastForwardTo(ctx, commit)
+	if err != nil {
+		return err
+	}
+	if canPush {
+		return p.branch.push(ctx, commit)
+	}
+	p.warnOfLeftCommit()
 	return nil
 }
 

@@ -76,7 +76,9 @@ func (p planner) readHistory(ctx context.Context, remote *git.Remote) (*history.
 		return nil, err
 	}
 	for number, found := range e.Reservations {
-		found.SourceIsLost = hasLostSource(ctx, c.Repo, pr, remote, found)
+		if found.SourceIsLost, err = hasLostSource(ctx, c.Repo, pr, remote, found); err != nil {
+			return nil, err
+		}
 		if found.SourceIsLost {
 			if found.Copy, err = c.Repo.CommitWithTree(ctx, found.Release.Tree); err != nil {
 				return nil, err
@@ -85,7 +87,9 @@ func (p planner) readHistory(ctx context.Context, remote *git.Remote) (*history.
 		e.Reservations[number] = found
 	}
 	if head := pr.Ancestry.Head(); head != "" {
-		e.HeadTree = c.Repo.Tree(ctx, head)
+		if e.HeadTree, err = c.Repo.Tree(ctx, head); err != nil {
+			return nil, err
+		}
 		e.ReleasedWithoutUpload = c.UndoLog().ReleasedWithoutUpload()
 		if e.Canceled, err = c.CanceledCommit(ctx, pr, tipOf(pr, remote)); err != nil {
 			return nil, err
@@ -111,22 +115,23 @@ func tipOf(pr *plan.Project, remote *git.Remote) string {
 //	└─── B    the source of the release
 //
 // B is lost, because neither HEAD nor the tip contains it. If only HEAD lacked B, the clone would merely be behind.
-func hasLostSource(ctx context.Context, repo *git.Repo, pr *plan.Project, remote *git.Remote, found history.Reservation) bool {
+func hasLostSource(ctx context.Context, repo *git.Repo, pr *plan.Project, remote *git.Remote, found history.Reservation) (bool, error) {
 	claim := found.Release
 	if claim == nil || claim.Source.Branch != pr.Branch.Name || len(claim.Uploads) == 0 {
-		return false
+		return false, nil
 	}
 	if found.State == history.ReservationOpen || found.State == history.ReservationCommitted {
-		return false // the release has not failed
+		return false, nil // the release has not failed
 	}
 	ancestry, tip := &pr.Ancestry, tipOf(pr, remote)
 	if tip == "" || ancestry.Head() == "" || ancestry.Shallow || ancestry.Contains(claim.Source.Commit) {
-		return false
+		return false, nil
 	}
 	// A clone that has not fetched since the release started lacks its source too.
 	headIsOlder := ancestry.Get(ancestry.Head()).Time < time.UnixMilli(found.Since).Unix()
 	if remote == nil && headIsOlder {
-		return false
+		return false, nil
 	}
-	return !repo.Contains(ctx, tip, claim.Source.Commit)
+	isKept, err := repo.Contains(ctx, tip, claim.Source.Commit)
+	return !isKept, err
 }

@@ -53,8 +53,10 @@ func (s *stage) buildOnLoan(ctx context.Context, c commands, prepared []string) 
 	if err != nil {
 		return nil, err
 	}
-	if s.hasHeadMoved(ctx) {
+	if err := s.checkHead(ctx); errors.Is(err, errHeadMoved) {
 		return nil, errors.New("another commit or branch was checked out during the build, which may have used other files than the release has")
+	} else if err != nil {
+		return nil, err
 	}
 	return archives, s.warnOfChanges(ctx, c, prepared)
 }
@@ -74,12 +76,16 @@ func (s *stage) warnOfChanges(ctx context.Context, c commands, prepared []string
 
 func (s *stage) isOpen() bool { return s != nil && s.loan != nil }
 
-func (s *stage) hasHeadMoved(ctx context.Context) bool {
+// checkHead returns [errHeadMoved] if HEAD is not where the run has left it.
+func (s *stage) checkHead(ctx context.Context) error {
 	now, err := s.checkout.Repo.Position(context.WithoutCancel(ctx))
-	return err != nil || now != s.position
+	if err == nil && now != s.position {
+		return errHeadMoved
+	}
+	return err
 }
 
-// followHead notes where the run itself has put HEAD, so that hasHeadMoved notices only what others do.
+// followHead notes where the run itself has put HEAD, so that checkHead notices only what others do.
 func (s *stage) followHead(ctx context.Context) (err error) {
 	if s.isOpen() {
 		s.position, err = s.checkout.Repo.Position(ctx)
@@ -118,12 +124,12 @@ func (s *stage) leave(ctx context.Context) error {
 }
 
 // undo is like leave, but also removes what was built, unless git ignores it. The next run then finds a clean work tree.
-func (s *stage) undo(ctx context.Context) (err error) {
-	switch {
-	case !s.isOpen():
-	case s.hasHeadMoved(ctx):
-		err = errHeadMoved
-	default:
+func (s *stage) undo(ctx context.Context) error {
+	if !s.isOpen() {
+		return s.leave(ctx)
+	}
+	err := s.checkHead(ctx)
+	if err == nil {
 		err = s.loan.Undo(ctx)
 		s.loan = nil
 	}

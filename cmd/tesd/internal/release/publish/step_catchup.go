@@ -24,7 +24,10 @@ func (a *attempt) catchUp(ctx context.Context) error {
 	if err != nil && !errors.Is(err, client.ErrNotAllowed) { // a token may be limited to the packages that it releases
 		return err
 	}
-	created := createMissingTags(ctx, a.checkout, d.situation, a.remote)
+	created, err := createMissingTags(ctx, a.checkout, d.situation, a.remote)
+	if err != nil {
+		return err
+	}
 	a.tagged = append(a.tagged, created...)
 	if d.onlyCompletesHead() {
 		if err := a.delivery.sendFinished(ctx, d.head()); err != nil {

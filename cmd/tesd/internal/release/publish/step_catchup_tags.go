@@ -15,8 +15,8 @@ import (
 // A job can die between its uploads and its tags. This file lets a later job create those tags, or warn that it cannot.
 
 // createMissingTags tags the versions of earlier releases, if the clone has a commit with the tree that was uploaded. A
-// failure is only a warning, so that an old release never blocks a new one.
-func createMissingTags(ctx context.Context, c *checkout.Checkout, s *situation, remote *git.Remote) (created []checkout.TaggedVersion) {
+// tag that cannot be created is only a warning, so that an old release never blocks a new one.
+func createMissingTags(ctx context.Context, c *checkout.Checkout, s *situation, remote *git.Remote) (created []checkout.TaggedVersion, _ error) {
 	for _, r := range s.history.Releases {
 		due := slices.DeleteFunc(s.missingTags(r), func(t checkout.TaggedVersion) bool {
 			_, isNameTaken := s.project.Tags.ByName[t.Tag] // by a tag that the settings ignore
@@ -25,7 +25,10 @@ func createMissingTags(ctx context.Context, c *checkout.Checkout, s *situation, 
 		if len(due) == 0 {
 			continue
 		}
-		commit := uploadedCommit(ctx, c.Repo, s.project, r)
+		commit, err := uploadedCommit(ctx, c.Repo, s.project, r)
+		if err != nil {
+			return nil, err
+		}
 		if commit == "" {
 			continue
 		}
@@ -41,7 +44,7 @@ func createMissingTags(ctx context.Context, c *checkout.Checkout, s *situation, 
 		c.Logf("created the missing tags of %s: %s", r, phrase.List(slices.Compact(names)))
 		created = append(created, due...)
 	}
-	return created
+	return created, nil
 }
 
 // missingTags returns the released versions of an earlier release that lack their tags, sorted by package.
@@ -65,37 +68,46 @@ func (s *situation) isTagDue(t checkout.TaggedVersion, remote *git.Remote) bool 
 
 // uploadedCommit returns a commit that has the tree from which a release has uploaded, or "" if the clone has none. Only
 // such a commit may get the tags.
-func uploadedCommit(ctx context.Context, repo *git.Repo, pr *plan.Project, r *history.Release) string {
+func uploadedCommit(ctx context.Context, repo *git.Repo, pr *plan.Project, r *history.Release) (string, error) {
 	if r.Tree == "" || !r.IsReserved() { // only the cluster knows what was uploaded
-		return ""
+		return "", nil
 	}
 	// The release commit on this branch can come from another run than the one that the cluster knows.
-	if written := r.CommitIn(&pr.Ancestry); written != nil && repo.Tree(ctx, written.ID) == r.Tree {
-		return written.ID
+	if written := r.CommitIn(&pr.Ancestry); written != nil {
+		tree, err := repo.Tree(ctx, written.ID)
+		if err != nil {
+			return "", err
+		}
+		if tree == r.Tree {
+			return written.ID, nil
+		}
 	}
 	// If the branch has lost the source, only a commit of the branch will do. A tag would bring back what somebody has removed.
 	if !pr.Ancestry.Contains(r.Source) {
-		commit, _ := repo.CommitWithTree(ctx, r.Tree) // after an error, the versions are named in a warning
-		return commit
+		return repo.CommitWithTree(ctx, r.Tree)
 	}
-	if repo.Tree(ctx, r.Commit) == r.Tree {
-		return r.Commit
+	if tree, err := repo.Tree(ctx, r.Commit); err != nil || tree != r.Tree {
+		return "", err
 	}
-	return ""
+	return r.Commit, nil
 }
 
 // warnOfMissingTags names the versions of earlier releases that lack tags, unless [createMissingTags] can create those.
-func warnOfMissingTags(ctx context.Context, c *checkout.Checkout, s *situation) {
+func warnOfMissingTags(ctx context.Context, c *checkout.Checkout, s *situation) error {
 	ancestry := &s.project.Ancestry
 	if ancestry.Shallow { // it may hide the tags
-		return
+		return nil
 	}
 	for _, r := range s.history.Releases {
 		missing := s.missingTags(r)
 		if len(missing) == 0 || r.Command == "" { // without a command, "tesd publish" has not made the release
 			continue
 		}
-		canCreate := uploadedCommit(ctx, c.Repo, s.project, r) != ""
+		commit, err := uploadedCommit(ctx, c.Repo, s.project, r)
+		if err != nil {
+			return err
+		}
+		canCreate := commit != ""
 		var names []string
 		for _, t := range missing {
 			if s.deservesWarning(t, canCreate) {
@@ -112,6 +124,7 @@ func warnOfMissingTags(ctx context.Context, c *checkout.Checkout, s *situation) 
 				strings.Join(names, ", "), r.Commit, r.Branch) // in full, because this warning comes only once
 		}
 	}
+	return nil
 }
 
 // commitToRepeat returns the commit on which the user should rerun a release. That is the release commit if it is still

@@ -55,10 +55,10 @@ func (a *attempt) existingCommit(ctx context.Context) (string, error) {
 			return findReleaseCommit(ctx, a.checkout, d.source(), tag.Commit, d.earlier.Names())
 		}
 	}
-	if commit := d.earlier.Commit; commit != "" && a.checkout.Repo.Tree(ctx, commit) != "" {
-		return commit, nil
+	if d.earlier.Commit == "" {
+		return "", nil
 	}
-	return "", nil
+	return a.checkout.Repo.Resolve(ctx, d.earlier.Commit)
 }
 
 // findReleaseCommit returns the commit on top of source that has written the given versions, if tip contains one.
@@ -152,10 +152,14 @@ func (a *attempt) sendCommit(ctx context.Context) error {
 		return errors.Join(err, a.dropCommit(ctx))
 	}
 	a.reservation.keepsVersions = true // somebody may have seen the commit
-	switch repo := a.checkout.Repo; {
-	case sent == a.commit:
+	if sent == a.commit {
 		return nil
-	case repo.Tree(ctx, sent) == repo.Tree(ctx, a.commit):
+	}
+	hasSameFiles, err := a.checkout.Repo.SameTree(ctx, sent, a.commit)
+	if err != nil {
+		return err
+	}
+	if hasSameFiles {
 		return a.moveTo(ctx, sent)
 	}
 	if err := a.stage.undo(ctx); err != nil {
@@ -168,15 +172,20 @@ func (a *attempt) sendCommit(ctx context.Context) error {
 }
 
 // progress returns the report that says from which commit and tree this run uploads.
-func (a *attempt) progress(ctx context.Context) client.ProgressRequest {
-	return client.ProgressRequest{Commit: a.commit, Tree: a.checkout.Repo.Tree(context.WithoutCancel(ctx), a.commit)}
+func (a *attempt) progress(ctx context.Context) (client.ProgressRequest, error) {
+	tree, err := a.checkout.Repo.Tree(context.WithoutCancel(ctx), a.commit)
+	return client.ProgressRequest{Commit: a.commit, Tree: tree}, err
 }
 
 // fixTree makes the tree of the release commit the only one that the release can upload. The cluster keeps the first tree
 // that a run reports. If another run was first, this run can go on only with the same tree, or a version would get two contents.
 func (a *attempt) fixTree(ctx context.Context) error {
 	r := a.reservation
-	err := r.report(ctx, a.progress(ctx))
+	own, err := a.progress(ctx)
+	if err != nil {
+		return err
+	}
+	err = r.report(ctx, own)
 	otherRunWasFirst := hasCode(err, client.CodeTreeMismatch) || r.committedByOther.Load()
 	if !otherRunWasFirst {
 		return err
@@ -191,8 +200,11 @@ func (a *attempt) fixTree(ctx context.Context) error {
 // checkTree takes back this run's commit and returns an error if its files differ from the tree that another run has
 // fixed, because a version would then get two contents. tree is empty if no run has fixed one.
 func (a *attempt) checkTree(ctx context.Context, commit, tree string) error {
-	if tree == "" || tree == a.progress(ctx).Tree {
+	if tree == "" {
 		return nil
+	}
+	if own, err := a.progress(ctx); err != nil || own.Tree == tree {
+		return err
 	}
 	mismatch := plan.Conflictf("reservation %d is published from commit %.7s, but this run has built other files, probably in prepare.\n"+
 		"Run the command in a clone that has that commit, or add a commit to release the next versions. With --push, every rerun finds the commit.",

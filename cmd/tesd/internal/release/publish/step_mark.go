@@ -2,6 +2,7 @@ package publish
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -26,8 +27,8 @@ import (
 // release commit is such a trace too, but a force-push can remove it.
 //
 // A remote may refuse refs that it does not know. That is only a warning, unless nothing else would show that the versions
-// are used. The release then gets an empty commit. If it cannot have one, an outage ends the run, because a rerun may succeed.
-// A refusal does not, because a rerun would be refused too.
+// are used. The release then gets an empty commit. If it cannot have one, it goes on only after a known kind of refusal,
+// because a rerun would be refused too. Any other failure ends the run, because a rerun may succeed.
 func (a *attempt) markStart(ctx context.Context) error {
 	d := a.decision
 	hasCommit := a.commit != d.source()
@@ -51,7 +52,7 @@ func (a *attempt) markStart(ctx context.Context) error {
 	if isOnlyRecord && a.work.edits.Optional {
 		return a.commitInsteadOfMark(ctx, err)
 	}
-	if isOnlyRecord && git.IsOutage(err) {
+	if isOnlyRecord && !errors.Is(err, git.ErrRefused) {
 		return fmt.Errorf("cannot mark this release, so this run uploads nothing: %w", err)
 	}
 	a.checkout.Warnf("cannot mark this release, so a job without the cluster may not know that its versions are used: %v", err)

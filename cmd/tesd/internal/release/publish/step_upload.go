@@ -20,7 +20,11 @@ func (a *attempt) upload(ctx context.Context) error {
 	if a.reservation.committedByOther.Load() {
 		return a.stage.leave(ctx)
 	}
-	t := &reservationTracker{decision: a.decision, reservation: a.reservation, uploader: a.uploader, progress: a.progress(ctx)}
+	progress, err := a.progress(ctx)
+	if err != nil {
+		return err
+	}
+	t := &reservationTracker{decision: a.decision, reservation: a.reservation, uploader: a.uploader, progress: progress}
 	u := uploads{releases: a.decision.Releases, tracker: t, uncommitted: a.stage.hasEdits()}
 
 	// The command may call tesd, which needs the lock. But if the work tree has edits, it stays locked, because another run
@@ -58,7 +62,10 @@ func (t *reservationTracker) track(ctx context.Context, releases []*plan.Release
 	if err := renew(ctx); err != nil || r.committedByOther.Load() {
 		return err
 	}
-	current, isPublished := t.refresh(ctx, releases)
+	current, isPublished, err := t.refresh(ctx, releases)
+	if err != nil {
+		return err
+	}
 	if isPublished {
 		r.logf("skipping %s, which is already published", phrase.List(releases))
 		return nil
@@ -68,7 +75,7 @@ func (t *reservationTracker) track(ctx context.Context, releases []*plan.Release
 	hasRejoined := r.lease.Rejoined()
 	reserved := r.response
 	reserved.Replayed = reserved.Replayed || hasRejoined
-	err := send(Job{Reserved: &reserved, Releases: current}, t.decision.mayHaveUploaded() || hasRejoined)
+	err = send(Job{Reserved: &reserved, Releases: current}, t.decision.mayHaveUploaded() || hasRejoined)
 	if err != nil && len(releases) == 1 { // the record of the failure can name the package
 		return inStep("upload", releases[0].EntityID, err)
 	} else if err != nil {
@@ -107,12 +114,12 @@ func (t *reservationTracker) hasUploaded(digests map[string]string, releases []*
 }
 
 // refresh reads the cluster again, because earlier uploads can have taken long. It returns copies of the releases whose
-// fields Current and Backport are up to date, and reports whether others have published all of them since the plan. If
-// the cluster is unavailable, the plan's view stays.
-func (t *reservationTracker) refresh(ctx context.Context, releases []*plan.Release) (current []*plan.Release, isPublished bool) {
+// fields Current and Backport are up to date, and reports whether others have published all of them since the plan.
+// The plan's view is no substitute, because an outdated Backport would move "latest" back.
+func (t *reservationTracker) refresh(ctx context.Context, releases []*plan.Release) (current []*plan.Release, isPublished bool, _ error) {
 	now, err := t.reservation.registry.readAgain(ctx, releases)
 	if err != nil {
-		return releases, false
+		return nil, false, err
 	}
 	allReleased, allUploaded := true, true
 	for _, r := range releases {
@@ -122,11 +129,14 @@ func (t *reservationTracker) refresh(ctx context.Context, releases []*plan.Relea
 		allUploaded = allUploaded && a != nil && a.Uploaded
 	}
 	if allReleased || !allUploaded { // a released version counts as published, whoever has uploaded it
-		return current, allReleased
+		return current, allReleased, nil
 	}
 	// A concurrent run has uploaded them, which counts only if it has the same command.
 	progress, err := t.reservation.progress(ctx)
-	return current, err == nil && t.hasUploaded(history.DigestsOf(progress), releases)
+	if err != nil {
+		return nil, false, err
+	}
+	return current, t.hasUploaded(history.DigestsOf(progress), releases), nil
 }
 
 // checkCommand returns an error if another run has committed the release without running this run's command. The user

@@ -45,11 +45,7 @@ func (g gitea) KeepDrafts(ctx context.Context, tags []string) error {
 	if len(tags) == 0 {
 		return nil
 	}
-	for pause := firstBackoff; pause <= giteaLastPause && !g.hasSeenTag(ctx, tags[len(tags)-1]); pause *= 2 {
-		if err := g.sleep(ctx, pause); err != nil {
-			return err
-		}
-	}
+	waitErr := g.awaitTag(ctx, tags[len(tags)-1]) // even after an error, hide what is public by now
 	if err := g.sleep(ctx, giteaTaskEnd); err != nil {
 		return err
 	}
@@ -62,18 +58,30 @@ func (g gitea) KeepDrafts(ctx context.Context, tags []string) error {
 			return err
 		}
 	}
-	return nil
+	return waitErr
 }
 
-// hasSeenTag reports whether the latest activities of the repository mention a tag. They are the only sign in the API that
-// Gitea processes a push. Not every token may read them, so an error only means no.
-func (g gitea) hasSeenTag(ctx context.Context, tag string) bool {
+// awaitTag waits until the latest activities of the repository mention a tag. They are the only sign in the API that Gitea
+// processes a push. Not every token may read them, and other activities can crowd the tag out. The full wait, which is many
+// times what the task needs, must then do, because no rerun would learn more. Any other failure is an error if it lasts.
+func (g gitea) awaitTag(ctx context.Context, tag string) (err error) {
 	type activity struct {
 		Ref string `json:"ref_name"`
 	}
-	var activities []activity
-	err := g.call(ctx, http.MethodGet, g.repo+"/activities/feeds?limit=50", nil, &activities)
-	return err == nil && slices.Contains(activities, activity{"refs/tags/" + tag})
+	for pause := firstBackoff; pause <= giteaLastPause; pause *= 2 {
+		var activities []activity
+		err = g.call(ctx, http.MethodGet, g.repo+"/activities/feeds?limit=50", nil, &activities)
+		if slices.Contains(activities, activity{"refs/tags/" + tag}) {
+			return nil
+		}
+		if err := g.sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+	if hasStatus(err, http.StatusUnauthorized) || hasStatus(err, http.StatusForbidden) || hasStatus(err, http.StatusNotFound) {
+		return nil
+	}
+	return err
 }
 
 func (g gitea) UpdateDraft(ctx context.Context, id int64, r Release) error {

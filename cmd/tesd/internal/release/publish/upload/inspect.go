@@ -118,8 +118,12 @@ func (c *Checkout) emptySubmodulesIn(ctx context.Context, dir string, warnf func
 			empty = append(empty, submodule)
 		} else if c.has(submodule, ".git") {
 			nested, err := c.emptySubmodulesIn(ctx, submodule, warnf)
-			if err != nil { // git may refuse a submodule that belongs to another user
+			// Git never reads a submodule of another user, or a copy without its repository, as containers often have.
+			// Such a checkout could not be released at all, although nothing suggests that it lacks a file.
+			if errors.Is(err, git.ErrOtherOwner) || errors.Is(err, git.ErrNoRepository) {
 				warnf("cannot check the submodules within %s: %v", submodule, err)
+			} else if err != nil {
+				return nil, fmt.Errorf("checking the submodules within %s: %w", submodule, err)
 			}
 			empty = append(empty, nested...)
 		}

@@ -1,0 +1,85 @@
+package git
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+)
+
+// ErrRefused means that a push is not allowed, so that a rerun would fail too. The remote has rejected the ref, the hook
+// pre-push has vetoed the push, or the credentials are missing or denied. Any other failure may be an outage.
+var ErrRefused = errors.New("the push was refused")
+
+var (
+	// rejectedRef matches the line of "git push --porcelain" for a ref that the remote has seen and declined.
+	rejectedRef = lazyregexp.New(`(?m)^!\t\S+\t\[(remote )?rejected\]`)
+
+	// deniedCredentials matches what git, curl, ssh and the forges say to a user who may not push. No exit code shows that.
+	deniedCredentials = lazyregexp.New(`(?i)(HTTP|returned error:) 40[13]\b|authentication failed|could not read (username|password)|` +
+		`unable to get password|permission denied( \(|, please| for writing)|permission to \S+ denied|access denied|` +
+		`not (allowed|authorized) to (push|upload|write)|marked as read only|not have write access|write access .* not granted`)
+
+	// serverError matches the words with which a rejection or a hook blames a failure of the server, and not a rule.
+	serverError = lazyregexp.New(`(?i)(HTTP|status|error):? \(?(5\d\d|408|429)\b|internal (server |API )?(error|unreachable)|bad gateway|` +
+		`(service|temporarily) unavailable|gateway time|timed out|rate limit|too many requests|try again later|` +
+		`could not resolve|failed to connect|connection (was )?(reset|refused)|empty reply|no space left|` +
+		`unpacker error|unable to migrate|missing necessary objects|cannot lock|failed to (lock|write|update ref)|\(fail(ed|ure)\)`)
+)
+
+// pushAndClassify is like push, but its error matches [ErrRefused] if the failure is a known kind of refusal.
+func (r *Repo) pushAndClassify(ctx context.Context, refspec string) error {
+	trace, err := os.CreateTemp(r.GitDir, "tesd-push-trace-")
+	if err != nil {
+		return err
+	}
+	trace.Close()
+	defer os.Remove(trace.Name())
+
+	traced := r.inEnglish().with("GIT_TRACE2_EVENT=" + trace.Name())
+	out, err := traced.run(ctx, "", "push", "--quiet", "--porcelain", "--no-follow-tags", r.remote, refspec)
+	if err == nil {
+		return nil
+	}
+	if out = plainText(strings.TrimSuffix(out, "Done")); out != "" {
+		err = fmt.Errorf("%w\n%s", err, out)
+	}
+	events, _ := os.ReadFile(trace.Name()) // without them, a veto counts as an outage
+	isDenied := rejectedRef.MatchString(out) || deniedCredentials.MatchString(err.Error()) || showsVeto(string(events))
+	if isDenied && !serverError.MatchString(err.Error()) {
+		return fmt.Errorf("%w: %w", ErrRefused, err)
+	}
+	return err
+}
+
+// showsVeto reports whether git's trace of a push shows that the hook pre-push has failed. Nothing else tells a veto from
+// a connection that breaks after the hook, because both can have the same exit code and message.
+func showsVeto(events string) bool {
+	type child struct {
+		Parent string `json:"sid"` // the hook may run git too
+		Number int    `json:"child_id"`
+	}
+	isHook := make(map[child]bool)
+	for line := range strings.Lines(events) {
+		var event struct {
+			child
+			Kind string `json:"event"`
+			Hook string `json:"hook_name"`
+			Code int    `json:"code"`
+		}
+		if json.Unmarshal([]byte(line), &event) != nil {
+			continue
+		}
+		if event.Hook == "pre-push" {
+			isHook[event.child] = true
+		}
+		if event.Kind == "child_exit" && isHook[event.child] && event.Code != 0 {
+			return true
+		}
+	}
+	return false
+}
