@@ -164,8 +164,7 @@ func describeProposal(p *checkout.Proposal, destinations []string) string {
 		return b.String()
 	}
 	unconverted := cli.Indented(p.Unconverted)
-	mayAffectUploads := func(line string) bool { return !strings.Contains(line, "release-please") } // that tool uploads nothing
-	if slices.ContainsFunc(p.Unconverted, mayAffectUploads) {
+	if p.MayIgnoreUploadSettings() {
 		unconverted += unconvertedAdvice
 	}
 	for _, part := range [][2]string{

@@ -128,9 +128,11 @@ func (f semanticReleaseFile) convertBranches() {
 	}
 }
 
+const rangesNote = "a version outside the range of a branch such as 1.x gets a warning, and is not refused"
+
 // listRanges says that tesd does not enforce the range of a maintenance branch.
 func (f semanticReleaseFile) listRanges() {
-	f.unconverted = append(f.unconverted, f.root.file+": a version outside the range of a branch such as 1.x gets a warning, and is not refused")
+	f.unconverted = append(f.unconverted, f.root.file+": "+rangesNote)
 }
 
 // convertPrerelease converts a branch of pre-releases. In tesd, their name is also their dist-tag.
