@@ -216,6 +216,9 @@ func (c *Checkout) checkChangesetFolder(folder string) (warnings []string) {
 		case isRead && s.SecondBlock != 0:
 			warnings = append(warnings, fmt.Sprintf("%s:%d: a second block of front matter is only read as text. "+
 				"If it should count, move it to a file of its own", s.Path, s.SecondBlock))
+		case isRead && s.StrayLine != 0:
+			warnings = append(warnings, fmt.Sprintf("%s:%d: an entry below the front matter is only read as text. "+
+				"If it should count, move it between the two lines of ---", s.Path, s.StrayLine))
 		}
 	}
 	return warnings

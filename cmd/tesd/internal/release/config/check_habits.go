@@ -41,6 +41,11 @@ func habitAdvice(text string, t reflect.Type, tag reflect.StructTag) string {
 	if tag.Get("or") == Off && slices.Contains(offWords, strings.ToLower(text)) {
 		return fmt.Sprintf("%s is taken as a name; to turn the setting off, write false", text)
 	}
+	if tag.Get("key") == "patch-types" {
+		if err := checkCommitType(text); err != nil {
+			return fmt.Sprintf("this entry of patch-types never matches, because %v", err)
+		}
+	}
 	test := tag.Get("check")
 	if test == "changelog" && strings.HasSuffix(text, "/") {
 		return fmt.Sprintf("%s is taken as a file, not as a folder; write %[1]sCHANGELOG.md", text)

@@ -81,6 +81,9 @@ type Changeset struct {
 
 	// SecondBlock is the number of a line in a second block of front matter, which is read as text, or 0.
 	SecondBlock int
+
+	// StrayLine is the number of the first line of the summary that has the form of front matter, or 0.
+	StrayLine int
 }
 
 // A ChangesetLine gives a level to one package.
@@ -142,8 +145,13 @@ func ParseChangeset(name string, content []byte) *Changeset {
 	s.Summary = redact.URLs(strings.TrimSpace(changelog.Printable(strings.Join(lines[end+1:], "\n"))))
 	s.readFrontMatter(strings.Join(lines[start:end], "\n"), start)
 	for i, l := range splitBody(strings.Join(lines[end:], "\n")) {
-		below := lines[end+i+1:]
-		if l.place == inProse && levelLine.MatchString(l.text) && slices.ContainsFunc(below, isFence) {
+		if l.place != inProse || !levelLine.MatchString(l.text) {
+			continue
+		}
+		if !proseLabel.MatchString(l.text) { // such as "Impact: none"
+			s.StrayLine = cmp.Or(s.StrayLine, end+i+1)
+		}
+		if below := lines[end+i+1:]; slices.ContainsFunc(below, isFence) {
 			s.SecondBlock = cmp.Or(s.SecondBlock, end+i+1)
 		}
 	}

@@ -301,10 +301,17 @@ func (b *bodyParser) addReverts(text string) {
 	}
 }
 
-// noteSuspect remembers a line that resembles the footer of a breaking change, unless it or the text below says that
+// noteSuspect remembers a line that resembles the footer or the title of a breaking change, unless it or the text below says that
 // there is none, as in the template of a pull request.
 func (b *bodyParser) noteSuspect(text string, below []line) {
-	if b.suspect != "" || !mayBeSuspect(text) || !suspectLine.MatchString(text) || noBreaking.MatchString(text) {
+	if b.suspect != "" || !mayBeSuspect(text) {
+		return
+	}
+	if t := b.rules.parseTitle(strings.TrimSpace(text)); t.breaking && b.rules.knows(t.kind) {
+		b.suspect = t.line
+		return
+	}
+	if !suspectLine.MatchString(text) || noBreaking.MatchString(text) {
 		return
 	}
 	i := slices.IndexFunc(below, func(l line) bool { return l.place != inComment && strings.TrimSpace(l.text) != "" })
