@@ -88,6 +88,9 @@ func (c *Checkout) readCommits(ctx context.Context, bases *plan.Bases, changes *
 	if err := work.Assign(files, old); err != nil {
 		return err
 	}
+	if changes.Spans, err = c.readFiles(ctx, work.Spans(), git.DiffOptions{}); err != nil {
+		return err
+	}
 	diffs := work.Comparisons()
 	prints, err := c.Repo.Fingerprints(ctx, gitDiffs(diffs))
 	if err != nil {

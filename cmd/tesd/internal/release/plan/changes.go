@@ -13,6 +13,9 @@ type Changes struct {
 	Work         *Work
 	Fingerprints map[Diff]Fingerprint
 
+	// Spans has the files of the diffs that [Work.Spans] returns, without renames.
+	Spans map[Diff][]FileChange
+
 	// Changesets has all changesets if [Bases.NeedChangesets] holds. OtherFiles counts what else their folder has.
 	Changesets []*intent.Changeset
 	OtherFiles int
@@ -111,7 +114,7 @@ func (bs *Bases) RevertDiffs() (diffs []Diff) {
 // OldFiles returns the names, as COMMIT:PATH, of the files from earlier commits that [Make] needs.
 func (bs *Bases) OldFiles(c *Changes) []string {
 	names := slices.Concat(
-		bs.oldChangesets(c), c.changesetsOfCandidates(), bs.manifestsAtJumps(), c.Work.filesOfPairs(),
+		bs.oldChangesets(c), c.changesetsOfCandidates(), bs.manifestsAtJumps(), c.Work.filesOfPairs(c),
 		bs.oldManifestsOfNewMembers(), bs.oldManifestsWithPrivateDependencies())
 	slices.Sort(names)
 	return slices.Compact(names)

@@ -14,6 +14,7 @@ import (
 //	Layout.OldSharedFiles     says which old files to read
 //	Assign                    finds the packages of each commit
 //	Comparisons               says which fingerprints to read for [Changes]
+//	Spans                     says whose files to read for [Changes]
 type Work struct {
 	Layout *Layout
 
@@ -31,7 +32,8 @@ type Work struct {
 
 	// [Work.Assign] sets these.
 	files      map[Diff][]FileChange
-	renamed    map[string]string                      // the latest path of a file, by an earlier one
+	renames    []rename                               // newest first
+	hasRename  func(c, renaming *Commit) bool         // reports whether c contains the commit of a rename
 	packagesOf func(*Commit, []FileChange) []*Package // returns the packages of some files of a commit
 
 	// Only these commits can be copies of each other.
@@ -52,8 +54,8 @@ type workCommit struct {
 func (bs *Bases) FindWork(forks map[string]Fork) (w *Work, err error) {
 	w = &Work{
 		Layout: NewLayout(bs.Project), bases: bs, ancestry: &bs.Ancestry, merges: bs.Ancestry.merges(),
-		byCommit: make(map[*Commit]*workCommit), renamed: make(map[string]string),
-		pairs: make(map[*Commit][]*pair), isOriginal: make(map[*Commit]bool),
+		byCommit: make(map[*Commit]*workCommit),
+		pairs:    make(map[*Commit][]*pair), isOriginal: make(map[*Commit]bool),
 	}
 	for _, b := range bs.List {
 		w.addCutoffs(b, forks)
@@ -114,6 +116,7 @@ func (w *Work) Diffs() []Diff {
 func (w *Work) Assign(files map[Diff][]FileChange, old OldFiles) error {
 	w.files = files
 	w.findPackages(files, old)
+	w.findRenames()
 	for revert := range w.pairs {
 		w.pairs[revert] = w.narrow(revert)
 	}
@@ -142,11 +145,6 @@ func (w *Work) findPackages(files map[Diff][]FileChange, old OldFiles) {
 	layouts := map[*Import]*Layout{nil: w.Layout}
 	var moves []*Commit
 	for _, c := range w.commits {
-		for _, f := range files[c.Diff()] {
-			if f.OldPath != "" {
-				w.renamed[f.OldPath] = w.latestPath(f)
-			}
-		}
 		if layouts[c.imported] == nil {
 			layouts[c.imported] = importedLayout(w.bases.Project, c.imported)
 		}

@@ -8,7 +8,7 @@ import (
 // readCommits decides which commits count for each package, and collects their intents, newest first.
 func (p *planner) readCommits() {
 	w := p.changes.Work
-	p.verdicts = newJudge(w, p.changes.Fingerprints, p.changes.Old).verdicts()
+	p.verdicts = newJudge(w, &p.changes).verdicts()
 	for _, c := range w.commits {
 		origin := w.merges.origin(c.Commit)
 		for _, v := range p.verdicts[c.Commit] {

@@ -74,9 +74,9 @@ func (w *Work) addPairs(c *Commit) {
 // are closed, no other is needed. Otherwise the commits must share a file, except for the best match of an id or a title.
 func (w *Work) narrow(revert *Commit) (kept []*pair) {
 	for i, p := range w.pairs[revert] {
-		p.trails = w.trails(p.commits)
+		p.trails = w.trails(p)
 		sharesFile := slices.ContainsFunc(w.files[revert.Diff()], func(f FileChange) bool {
-			changes := len(p.trails[w.latestPath(f)]) / 2
+			changes := len(p.trails[f.Path]) / 2
 			return changes > 1
 		})
 		maps.DeleteFunc(p.trails, func(_ string, t trail) bool { return t.isClosed() })
@@ -91,15 +91,52 @@ func (w *Work) narrow(revert *Commit) (kept []*pair) {
 	return kept
 }
 
-// filesOfPairs returns the names of the [OldFiles] that [Work.remainderOf] needs. w is nil if changesets decide.
-func (w *Work) filesOfPairs() (names []string) {
+// comparesSpan reports whether a file cancels if it is the same before and after a pair, whichever commit has restored it. A
+// file can also be as it was before some older commit with the same title, so that only holds for the likeliest pair.
+func (w *Work) comparesSpan(p *pair) bool {
+	return p == w.pairs[p.revert()][0] && p.span().From != ""
+}
+
+// Spans returns the diffs from before an original to after its revert, for the pairs that may not cancel.
+func (w *Work) Spans() (diffs []Diff) {
+	for _, p := range w.allPairs() {
+		if len(p.trails) > 0 && w.comparesSpan(p) {
+			diffs = append(diffs, p.span())
+		}
+	}
+	return diffs
+}
+
+func (w *Work) allPairs() []*pair { return slices.Concat(slices.Collect(maps.Values(w.pairs))...) }
+
+// unrestored returns the trails of a pair, without those that cancel by [Work.comparesSpan].
+func (w *Work) unrestored(p *pair, changes *Changes) map[string]trail {
+	trails := maps.Clone(p.trails)
+	if !w.comparesSpan(p) {
+		return trails
+	}
+	differs := make(map[string]bool)
+	for _, f := range changes.Spans[p.span()] {
+		differs[f.Path] = true
+	}
+	maps.DeleteFunc(trails, func(_ string, t trail) bool {
+		return !slices.ContainsFunc(t, func(f fileAt) bool { return differs[f.path] })
+	})
+	return trails
+}
+
+// filesOfPairs returns the names of the [OldFiles] that [Work.remainderOf] needs. A partial clone fetches each of them
+// separately. w is nil if changesets decide.
+func (w *Work) filesOfPairs(changes *Changes) (names []string) {
 	if w == nil {
 		return nil
 	}
-	for _, p := range slices.Concat(slices.Collect(maps.Values(w.pairs))...) {
-		for _, t := range p.trails {
+	for _, p := range w.allPairs() {
+		for _, t := range w.unrestored(p, changes) {
 			for _, f := range t {
-				names = append(names, f.name(), p.span().From+":"+f.path, p.span().To+":"+f.path)
+				if t.mayCancel() && f.Mode != submoduleMode {
+					names = append(names, f.name())
+				}
 			}
 		}
 	}
@@ -107,16 +144,15 @@ func (w *Work) filesOfPairs() (names []string) {
 }
 
 // remainderOf removes the trails of a pair that cancel, and returns the packages of the other files.
-func (w *Work) remainderOf(p *pair, old OldFiles) (packages []*Package) {
-	// A file can also be as it was before some older commit with the same title, so that is no way to pick an original.
-	isLikeliest := p == w.pairs[p.revert()][0]
-	maps.DeleteFunc(p.trails, func(_ string, t trail) bool { return isLikeliest && t.isRestored(p.span(), old) || t.cancels(old) })
-	cancels := func(f FileChange) bool { return p.trails[w.latestPath(f)] == nil }
+func (w *Work) remainderOf(p *pair, changes *Changes) (packages []*Package) {
+	p.trails = w.unrestored(p, changes)
+	maps.DeleteFunc(p.trails, func(_ string, t trail) bool { return t.mayCancel() && t.cancels(changes.Old) })
 	commits := p.commits
 	if len(p.revert().besidesRevert()) > 0 { // those changes account for the files that only the revert has
 		commits = p.originals()
 	}
 	for _, c := range commits {
+		cancels := func(f FileChange) bool { return p.trails[w.pathAtRevert(p, c, f.Path)] == nil }
 		packages = append(packages, w.packagesOf(c, slices.DeleteFunc(slices.Clone(w.files[c.Diff()]), cancels))...)
 	}
 	return packages

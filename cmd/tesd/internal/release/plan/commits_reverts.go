@@ -22,10 +22,10 @@ func (w *Work) firstOriginal(c *Commit) *Commit {
 // their parents, because a revert that was reverted itself no longer undoes its originals.
 //
 // A doubt counts as reverted here, so that a copy which may bring the work back is released.
-func (j *judge) addRevert(c *Commit, old OldFiles) {
+func (j *judge) addRevert(c *Commit, changes *Changes) {
 	var best *pair
 	for _, p := range j.pairs[c] {
-		p.remainder = j.remainderOf(p, old)
+		p.remainder = j.remainderOf(p, changes)
 		if best == nil || len(p.remainder) < len(best.remainder) {
 			best = p
 		}

@@ -15,6 +15,9 @@ type fileAt struct {
 	FileState
 }
 
+// submoduleMode is the mode of a submodule, whose content is in another repository.
+const submoduleMode = "160000"
+
 // name returns the key of the file in [OldFiles].
 func (f fileAt) name() string { return f.commit + ":" + f.path }
 
@@ -27,21 +30,54 @@ func (f fileAt) lines(old OldFiles) []string {
 	return append(strings.Split(string(content), "\n"), f.Mode+" "+f.path)
 }
 
-// trails returns the trails of the files that some commits change, by [Work.latestPath].
-func (w *Work) trails(commits []*Commit) map[string]trail {
+// trails returns the trails of the files that the commits of a pair change, by [Work.pathAtRevert].
+func (w *Work) trails(p *pair) map[string]trail {
 	trails := make(map[string]trail)
-	for _, c := range commits {
+	for _, c := range p.commits {
 		d := c.Diff()
 		for _, f := range w.files[d] {
-			key := w.latestPath(f)
+			key := w.pathAtRevert(p, c, f.Path)
 			trails[key] = append(trails[key], fileAt{d.From, cmp.Or(f.OldPath, f.Path), f.Before}, fileAt{d.To, f.Path, f.After})
 		}
 	}
 	return trails
 }
 
-// latestPath returns the path that a file has after all renames, since git follows a renamed file when it reverts.
-func (w *Work) latestPath(f FileChange) string { return cmp.Or(w.renamed[f.Path], f.Path) }
+// A rename is a commit that moves files.
+type rename struct {
+	commit *Commit
+	paths  map[string]string // the new ones, by the old ones
+}
+
+// findRenames finds the commits that [Work.pathAtRevert] follows.
+func (w *Work) findRenames() {
+	var commits []*Commit
+	for _, c := range w.commits {
+		paths := make(map[string]string)
+		for _, f := range w.files[c.Diff()] {
+			if f.OldPath != "" {
+				paths[f.OldPath] = f.Path
+			}
+		}
+		if len(paths) > 0 {
+			w.renames = append(w.renames, rename{c.Commit, paths})
+			commits = append(commits, c.Commit)
+		}
+	}
+	w.hasRename = w.ancestry.containment(commits)
+}
+
+// pathAtRevert returns the path that a file of the commit c has after the revert of a pair, since git follows a renamed file
+// when it reverts. Only the renames in between count. If index.js had moved before c, then the index.js of c is another file.
+func (w *Work) pathAtRevert(p *pair, c *Commit, path string) string {
+	for _, r := range slices.Backward(w.renames) {
+		moved, ok := r.paths[path]
+		if ok && w.hasRename(p.revert(), r.commit) && !w.hasRename(c, r.commit) {
+			path = moved
+		}
+	}
+	return path
+}
 
 // isClosed reports whether a file ends as it began. That is the usual case, and it needs no contents.
 func (t trail) isClosed() bool {
@@ -49,21 +85,15 @@ func (t trail) isClosed() bool {
 	return first.path == last.path && first.FileState == last.FileState
 }
 
-// isRestored reports whether a file is the same at both ends of a diff, whichever commit has restored it. Contents
-// cannot show that for a submodule, or for a file whose mode has changed.
-func (t trail) isRestored(d Diff, old OldFiles) bool {
-	var modes []string
-	for _, f := range t {
-		before, existed := old[d.From+":"+f.path]
-		after, exists := old[d.To+":"+f.path]
-		if existed != exists || !slices.Equal(before, after) {
-			return false
-		}
-		if old[f.name()] != nil {
-			modes = append(modes, f.Mode)
+// mayCancel reports whether the contents of a trail that is not closed are worth reading. They are if another commit has
+// changed the file between two commits of the pair, because nothing else can explain why it ends differently.
+func (t trail) mayCancel() bool {
+	for gap := range slices.Chunk(t[1:len(t)-1], 2) {
+		if !gap.isClosed() {
+			return true
 		}
 	}
-	return len(slices.Compact(modes)) == 1
+	return false
 }
 
 // cancels reports whether the changes to a file undo each other, although other commits have changed it in between.

@@ -49,9 +49,9 @@ type judge struct {
 }
 
 // newJudge finds the reverts, squashes and copies, which are the same for all packages.
-func newJudge(w *Work, fingerprints map[Diff]Fingerprint, old OldFiles) *judge {
+func newJudge(w *Work, changes *Changes) *judge {
 	j := &judge{
-		Work: w, fingerprints: fingerprints,
+		Work: w, fingerprints: changes.Fingerprints,
 		revertedBy: make(map[*Commit][]*pair),
 		restored:   make(map[commitFor][]intent.Change),
 		squashes:   make(map[string][]*Commit),
@@ -62,7 +62,7 @@ func newJudge(w *Work, fingerprints map[Diff]Fingerprint, old OldFiles) *judge {
 			first := c.Intent.Sources[0]
 			j.squashes[first] = append(j.squashes[first], c)
 		}
-		j.addRevert(c, old)
+		j.addRevert(c, changes)
 	}
 	j.copyOf = j.unreleasedCopies()
 	for _, late := range w.lateBranches {

@@ -230,6 +230,7 @@ func (s scenario) changes(bases *plan.Bases, repo *repository) (plan.Changes, er
 		return changes, err
 	}
 	changes.Work, changes.Fingerprints = work, repo.fingerprints(work.Comparisons())
+	changes.Spans = repo.files(work.Spans())
 	for _, name := range bases.OldFiles(&changes) {
 		if content := repo.content(name); content != "" {
 			changes.Old[name] = []byte(content)
