@@ -58,7 +58,22 @@ func Suggestions(ctx context.Context, repo *git.Repo, bases *plan.Bases, propose
 			settings = append(settings, s)
 		}
 	}
-	return settings, caveats, nil
+	return settings, append(caveats, prereleaseCaveats(bases)...), nil
+}
+
+// prereleaseCaveats names the pre-releases that their next release makes final, which other tools may not have done.
+func prereleaseCaveats(bases *plan.Bases) []string {
+	var names []string
+	for _, b := range bases.List {
+		if b.HasForeignPrerelease() {
+			names = append(names, b.ID+"@"+b.Last.String())
+		}
+	}
+	if names == nil || bases.Config.PreidOf(bases.Branch.Name) != "" {
+		return nil
+	}
+	return []string{"the next change to a pre-release (" + phrase.List(names) + `) makes it final, and "tesd publish" stops ` +
+		"if only a dependency would do that. To keep such a package as it is, set packages.ID.release to false"}
 }
 
 // mentionsKey reports whether the file has the key of a single value at the top level, if only in a comment. A person may

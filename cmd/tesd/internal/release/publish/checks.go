@@ -47,6 +47,7 @@ func checks() []check {
 		{run: checkBranch, proposal: refuse, publish: refuse},
 		{run: checkFresh, plan: warn, write: refuse, proposal: refuse, dryRun: warn, publish: refuse}, // see also attempt.decide
 		{run: checkRefusals, plan: warn, write: refuse, proposal: refuse, dryRun: refuse, publish: refuse},
+		{run: checkPromotions, plan: warn, write: warn, proposal: refuse, dryRun: refuse, publish: refuse},
 		{run: checkNotBehind, plan: warn, write: warn, dryRun: warn, publish: refuse},
 		{run: checkNoneRunning, plan: warn, write: warn, dryRun: warn}, // a release waits in attempt.decide
 		{run: checkTags, plan: warn, write: warn, proposal: refuse, dryRun: refuse, publish: refuse},
@@ -118,6 +119,14 @@ func checkRefusals(_ context.Context, _ *git.Repo, d *decision) error {
 		return nil
 	}
 	return d.Refusals()
+}
+
+// checkPromotions returns an error if a new release would end a pre-release unasked. A rerun already has its versions.
+func checkPromotions(_ context.Context, _ *git.Repo, d *decision) error {
+	if d.state != history.StateNew {
+		return nil
+	}
+	return d.CheckPromotions()
 }
 
 // checkNotBehind returns an error if the plan would supersede the release of a later commit of the branch. That happens
