@@ -1,6 +1,7 @@
 package releasetool
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -8,6 +9,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
 )
 
 // checkoutError gives the errors of the release tool their exit codes.
@@ -30,17 +33,33 @@ func checkoutError(err error) error {
 func (p *publisher) explain(err error) error {
 	failed, hadReservation := errors.AsType[*client.ReleaseError](err)
 	_, programFailed := errors.AsType[*job.Error](err)
+	remedy := p.remedyOf(err)
 	switch {
 	case hadReservation && failed.Published:
 		p.tellHowToCommit(failed)
 		return checkoutError(failed.Err)
 	case hadReservation:
 		code := p.exitCodeOf(checkoutError(failed.Err))
-		return cli.NewJobError(code, fmt.Sprintf("%v%s\n%s", failed.Err, p.TokenAdvice(failed.Err), p.retryAdvice(failed)))
+		return cli.NewJobError(code, fmt.Sprintf("%v%s\n%s", failed.Err, p.TokenAdvice(failed.Err), cmp.Or(remedy, p.retryAdvice(failed))))
+	case remedy != "":
+		return cli.NewError(cli.ExitConflict, err.Error()+"\n"+remedy)
 	case programFailed:
 		return cli.NewJobError(p.exitCodeOf(err), err.Error())
 	}
 	return checkoutError(err)
+}
+
+// remedyOf returns the way out of a failure that running this job again cannot cure, or "".
+func (p *publisher) remedyOf(err error) string {
+	switch {
+	case errors.Is(err, publish.ErrLaterDependencies):
+		return "Rerun the job of the merge itself, which installs the dependencies of that commit."
+	case errors.Is(err, upload.ErrTaken) && p.pullRequest: // the job of any later commit would retry the merge
+		return "To release the next version instead, revert the merge, and then merge the next release pull request."
+	case errors.Is(err, upload.ErrTaken):
+		return "To release the next version instead, add another commit, which may be empty, and publish that one."
+	}
+	return ""
 }
 
 // tellHowToCommit says how to finish a release that has failed after its last upload. COMMAND must not run again,

@@ -249,7 +249,11 @@ func (p *proposer) rebasedMerge(ctx context.Context, commit string) (found strin
 
 // publishMerge publishes the versions in the files of a merge. Without a merge, it only finishes earlier releases.
 func (p *proposer) publishMerge(ctx context.Context, merge string) (_ *Result, err error) {
+	var installed []installation
 	if merge != "" && merge != p.head {
+		if installed, err = findLaterInstallations(ctx, p.Repo, merge, p.head); err != nil {
+			return nil, err
+		}
 		advice := "; ignored files stay as they are, so build with --build"
 		if p.options.HasBuild {
 			advice = ""
@@ -271,5 +275,6 @@ func (p *proposer) publishMerge(ctx context.Context, merge string) (_ *Result, e
 	push := &pushDelivery{localDelivery: localDelivery{c}, branch: p.branch, forge: p.forge}
 	r := newRun(c, o, p.allocator, mergedDelivery{push}, p.runner)
 	r.onlyCatchesUp = merge == ""
+	r.laterInstallations = installed
 	return r.publish(ctx)
 }

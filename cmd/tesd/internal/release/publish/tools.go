@@ -18,6 +18,8 @@ type tools struct {
 	root        string
 	buildScript string // empty for none
 
+	laterInstallations []installation // nil unless the job has checked out an earlier merge
+
 	// lateUploader makes a late upload. It is the uploader, or nil if the user has not asked for that.
 	lateUploader *packageManagers
 }
@@ -80,7 +82,11 @@ func (c commands) buildAndPack(ctx context.Context, loan *checkout.Loan) ([]uplo
 	if err := c.build(ctx); err != nil {
 		return nil, err
 	}
-	return c.uploader.pack(ctx, c, loan.HasEdits())
+	archives, err := c.uploader.pack(ctx, c, loan.HasEdits())
+	if err != nil {
+		return archives, err
+	}
+	return archives, c.checkInstallations(ctx)
 }
 
 func (c commands) build(ctx context.Context) error {

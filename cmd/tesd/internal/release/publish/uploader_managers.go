@@ -4,14 +4,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
@@ -77,7 +80,7 @@ func (m *packageManagers) openBatch(packages []*upload.Package) (err error) {
 	return nil
 }
 
-// checkIndexes checks the credentials, and asks the indexes for the planned versions. A rerun does not ask, because its
+// checkIndexes checks the credentials, and asks the indexes for the planned versions. A rerun returns none, because its
 // earlier runs may have uploaded them.
 func (m *packageManagers) checkIndexes(ctx context.Context, d *decision) ([]*upload.Package, error) {
 	if err := m.openBatch(mapSlice(d.Releases, m.uploadOf)); err != nil {
@@ -86,11 +89,32 @@ func (m *packageManagers) checkIndexes(ctx context.Context, d *decision) ([]*upl
 	m.batch.IsSpent = d.mayHaveUploaded()
 	err := m.batch.Check(ctx)
 	canAsk := err == nil || errors.Is(err, upload.ErrCredentials) // a dry run goes on without credentials
-	if !canAsk || d.mayHaveUploaded() {
+	if !canAsk {
 		return nil, err
+	}
+	if d.mayHaveUploaded() {
+		return nil, cmp.Or(err, m.checkTaken(ctx, d))
 	}
 	existing, askErr := m.batch.Existing(ctx)
 	return existing, cmp.Or(err, askErr)
+}
+
+// checkTaken returns an error if an index has refused the first upload of a version as a duplicate, and cannot be asked for
+// it. The rerun must stop before it joins the reservation, because the cluster then forgets the failure.
+func (m *packageManagers) checkTaken(ctx context.Context, d *decision) error {
+	for _, p := range m.batch.Packages {
+		p.IsTaken = d.earlier.MayBeTaken(d.project.Package(p.ID))
+	}
+	if !slices.ContainsFunc(m.batch.Packages, func(p *upload.Package) bool { return p.IsTaken }) {
+		return nil
+	}
+	for _, l := range m.batch.LookUp(ctx) {
+		if l.Package.IsTaken && l.Err != nil {
+			return fmt.Errorf("the index has refused a version of this release as a duplicate, although %w, and %s cannot be looked up: %v",
+				upload.ErrTaken, l.Package, l.Err)
+		}
+	}
+	return nil
 }
 
 // pack replaces the archives of an earlier attempt. Its error names the package that has failed, for the record of the release.
@@ -138,7 +162,8 @@ func (m *packageManagers) upload(ctx context.Context, u uploads) error {
 	// If the tracker fails, as when the cluster is unavailable, nothing more is started, but the running uploads go on.
 	starting, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	return m.batch.Each(starting, func(p *upload.Package) error {
+	taken := make(chan string, len(m.batch.Packages))
+	err := m.batch.Each(starting, func(p *upload.Package) error {
 		var sendErr error
 		err := u.tracker.track(ctx, []*plan.Release{releases[p.ID]}, func(j Job, isRerun bool) error {
 			r := j.Releases[0]
@@ -150,9 +175,20 @@ func (m *packageManagers) upload(ctx context.Context, u uploads) error {
 			})
 			return sendErr
 		})
+		if errors.Is(sendErr, upload.ErrTaken) {
+			taken <- p.ID
+		}
 		if err != nil && sendErr == nil {
 			stop(err)
 		}
 		return errors.Join(err, inStep("postpublish", p.ID, m.batch.Finish(ctx, p)))
 	})
+	// The cluster keeps one failure, and a rerun must know of a duplicate, whatever else has failed.
+	switch len(taken) {
+	case 0:
+		return err
+	case 1:
+		return &client.StepError{Step: history.StepDuplicate, EntityID: <-taken, Err: err}
+	}
+	return &client.StepError{Step: history.StepDuplicate, Err: err}
 }

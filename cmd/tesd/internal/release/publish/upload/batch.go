@@ -26,6 +26,7 @@ type Package struct {
 	Script           string               // a shell command that replaces the package managers
 	Needs            []string             // the IDs of its dependencies
 	MustNotNeed      []string             // the names of private members, which users cannot download
+	IsTaken          bool                 // an earlier run has failed with [ErrTaken], so a refusal is no sign of success
 
 	artifacts []*artifact // nil if the package has a script
 	awaits    []*Package  // its dependencies that the batch uploads first
@@ -146,6 +147,7 @@ func (b *Batch) Existing(ctx context.Context) ([]*Package, error) {
 		if !errors.Is(err, ErrNoIndex) {
 			return fmt.Errorf("asking the index for %s: %w", a.pkg, err)
 		}
+		// Going on is safe, because the index refuses a duplicate, and a first run then fails with ErrTaken.
 		b.warnf("cannot tell whether %s is already published: %v", a.pkg, err)
 		return nil
 	})
@@ -175,6 +177,9 @@ type Listing struct {
 
 	found bool // an index has it; a package in several ecosystems can be both found and missing
 }
+
+// IsComplete reports whether every index of the package has said that it has the version.
+func (l Listing) IsComplete() bool { return l.found && !l.Missing && l.Err == nil }
 
 // LookUp returns a listing for each package of the batch. That of a package with a script says nothing.
 func (b *Batch) LookUp(ctx context.Context) []Listing {

@@ -28,18 +28,27 @@ const cargoPacksWorkspaces = "1.90"
 // cargoDefaultRegistry is Cargo's name for the registry that it uses without any setting.
 const cargoDefaultRegistry = "crates-io"
 
-type cargo struct{ target }
+type cargo struct {
+	target
+	registry    string // the name of the one that "cargo publish" chooses; empty if registryErr is set
+	registryErr error
+}
+
+func newCargo(t target) cargo {
+	c := cargo{target: t}
+	c.registry, c.registryErr = c.findRegistry()
+	return c
+}
 
 func (cargo) tool() string { return "cargo" }
 
 func (c cargo) index(context.Context) (index, error) {
-	name := c.registry()
-	return index{name: name, public: name == cargoDefaultRegistry}, nil
+	return index{name: c.registry, public: c.registry == cargoDefaultRegistry}, c.registryErr
 }
 
 // check lists the owners of the crate, because Cargo has no other harmless command that needs the token.
 func (c cargo) check(ctx context.Context, _ *index) error {
-	_, err := c.query(ctx, command{dir: c.Dir, args: []string{"cargo", "owner", "--list", "--registry=" + c.registry(), c.Name}})
+	_, err := c.query(ctx, command{dir: c.Dir, args: []string{"cargo", "owner", "--list", "--registry=" + c.registry, c.Name}})
 	if failedWith(err, cargoLoggedOut) {
 		return noCredentials("cargo has no token for the registry of %s; set %s: %w", c.Name, c.tokenVariable(), err)
 	}
@@ -49,7 +58,10 @@ func (c cargo) check(ctx context.Context, _ *index) error {
 // exists always names the registry. Otherwise Cargo would describe the crate in the checkout. Without --locked,
 // Cargo would create or update the lock file; with it, a missing or outdated one is no error.
 func (c cargo) exists(ctx context.Context) (bool, error) {
-	args := []string{"cargo", "info", "--locked", "--registry=" + c.registry(), c.Name + "@" + c.Version}
+	if c.registryErr != nil {
+		return false, c.registryErr
+	}
+	args := []string{"cargo", "info", "--locked", "--registry=" + c.registry, c.Name + "@" + c.Version}
 	_, err := c.query(ctx, command{dir: c.Dir, args: args})
 	if failedWith(err, cargoAbsent) {
 		return false, nil
@@ -57,7 +69,7 @@ func (c cargo) exists(ctx context.Context) (bool, error) {
 	return err == nil, err
 }
 
-func (c cargo) group() string { return fmt.Sprintf("cargo %q %q", c.Root, c.registry()) }
+func (c cargo) group() string { return fmt.Sprintf("cargo %q %q", c.Root, c.registry) }
 
 // packGroup also compiles each crate from its archive, against the archives of the others.
 func (c cargo) packGroup(ctx context.Context, members []*artifact, dir string, o packing) error {
@@ -66,7 +78,7 @@ func (c cargo) packGroup(ctx context.Context, members []*artifact, dir string, o
 			return err
 		}
 	}
-	args := []string{"cargo", "package", "--color=never", "--registry=" + c.registry(), "--target-dir=" + dir}
+	args := []string{"cargo", "package", "--color=never", "--registry=" + c.registry, "--target-dir=" + dir}
 	for _, a := range members {
 		args = append(args, "--package="+a.Name)
 	}
@@ -144,7 +156,7 @@ func (c cargo) selection([]string) selection {
 
 // upload packs again, because Cargo cannot upload an archive. It does not compile a crate that packGroup has compiled.
 func (c cargo) upload(ctx context.Context, files []string, o Options) error {
-	args := []string{"cargo", "publish", "--package=" + c.Name, "--registry=" + c.registry()}
+	args := []string{"cargo", "publish", "--package=" + c.Name, "--registry=" + c.registry}
 	if files != nil {
 		args = append(args, "--no-verify")
 	}
@@ -163,35 +175,9 @@ func (c cargo) packageField(name string) *manifest.Value {
 	return v
 }
 
-// registry returns the name of the registry that "cargo publish" chooses.
-func (c cargo) registry() string {
-	if names := c.packageField("publish").All(); len(names) == 1 {
-		return names[0].Text
-	}
-	return cmp.Or(c.getenv("CARGO_REGISTRY_DEFAULT"), c.configuredRegistry(), cargoDefaultRegistry)
-}
-
 func (c cargo) tokenVariable() string {
-	if registry := c.registry(); registry != cargoDefaultRegistry {
-		return "CARGO_REGISTRIES_" + inVariable(registry) + "_TOKEN"
+	if c.registry != "" && c.registry != cargoDefaultRegistry {
+		return "CARGO_REGISTRIES_" + inVariable(c.registry) + "_TOKEN"
 	}
 	return "CARGO_REGISTRY_TOKEN"
-}
-
-// configuredRegistry returns the setting registry.default, which stable versions of Cargo cannot print.
-func (c cargo) configuredRegistry() string {
-	var folders []string
-	for dir := c.path(c.Dir); ; dir = filepath.Dir(dir) {
-		if folders = append(folders, filepath.Join(dir, ".cargo")); dir == filepath.Dir(dir) {
-			break
-		}
-	}
-	for _, folder := range append(folders, cmp.Or(c.getenv("CARGO_HOME"), filepath.Join(c.home(), ".cargo"))) {
-		for _, base := range []string{"config", "config.toml"} {
-			if name := readSettings(filepath.Join(folder, base), "config.toml").Str("registry", "default"); name != "" {
-				return name
-			}
-		}
-	}
-	return ""
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path"
@@ -14,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
@@ -170,17 +172,31 @@ func (c *Checkout) settings(dir, base string) *manifest.Value {
 // PackageJSON returns the manifest of npm in a folder, or nil if it is missing or invalid.
 func (c *Checkout) PackageJSON(dir string) *manifest.Value { return c.settings(dir, "package.json") }
 
-// readSettings parses a file in the format that the name like implies.
+// readSettings is like [parseSettings], but returns nil for a broken file. It must not decide that an index is the public one.
 func readSettings(name, like string) *manifest.Value {
+	settings, _ := parseSettings(name, like)
+	return settings
+}
+
+// parseSettings parses a file in the format that the name like implies. It returns nil if there is no such file. As for the
+// package managers, there is none in a folder that the user cannot enter, such as the home of another user.
+func parseSettings(name, like string) (*manifest.Value, error) {
+	_, err := os.Stat(name)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
+		return nil, nil
+	}
 	raw, err := os.ReadFile(name)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	f, err := manifest.Decode(like, raw)
-	if err != nil || f.Parse() != nil {
-		return nil
+	if err == nil {
+		err = f.Parse()
 	}
-	return f.Root
+	if err != nil {
+		return nil, fmt.Errorf("%s:%s", name, strings.TrimPrefix(err.Error(), like+":"))
+	}
+	return f.Root, nil
 }
 
 func (c *Checkout) getenv(name string) string {

@@ -195,6 +195,11 @@ func TestDescribeIndex(t *testing.T) {
 			environ: []string{job, password},
 			want:    mayBePrivate,
 		},
+		"broken settings of uv": {files: files{"pyproject.toml": python, "uv.toml": "[[index"}, want: "refused: set UV_PUBLISH_URL"},
+		"broken settings and a variable": {
+			files: files{"pyproject.toml": python, "uv.toml": "[[index"}, environ: []string{"UV_PUBLISH_URL=own"}, want: "own",
+		},
+		"broken settings of Poetry": {files: files{"pyproject.toml": poetry, "poetry.toml": "[repositories"}, want: "refused: poetry.toml:1"},
 		"a source that is chosen": {
 			files: withSource, environ: []string{password, "POETRY_REPOSITORIES_WHEELS_URL=up"}, want: "wheels (up)",
 		},

@@ -375,6 +375,29 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
+// TestUnknownAnswersStopALookUp checks that a version does not count as absent if pnpm may have asked another registry, or has
+// printed something that is no answer.
+func TestUnknownAnswersStopALookUp(t *testing.T) {
+	testenv.Need(t, "sh")
+	bin, root := t.TempDir(), t.TempDir()
+	writeFile(t, bin, "npm", "#!/bin/sh\necho out of memory; exit 1\n")
+	writeFile(t, bin, "pnpm", "#!/bin/sh\ncase $1 in --version) echo $VERSION ;; view) echo $ANSWER; esac\n")
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	writeFile(t, root, "package.json", `{"private": true, "workspaces": ["a"], "packageManager": "pnpm@10.0.0"}`)
+	writeFile(t, root, "a/package.json", `{"name": "a", "version": "1.0.0"}`)
+	writeFile(t, root, "a/.npmrc", "")
+	lookUp := func(environ ...string) error {
+		_, err := newBatch(t, root, environ, packagesOf(artifactsOf(t, root))).Existing(t.Context())
+		return err
+	}
+
+	wantError(t, lookUp("VERSION=10.0.0"), "cannot find the global settings of npm")
+	wantError(t, lookUp("VERSION=11.0.0", "ANSWER=hello"), `pnpm has printed "hello"`)
+	if err := lookUp("VERSION=11.0.0"); err != nil {
+		t.Errorf("a pnpm that does not need npm: %v", err)
+	}
+}
+
 func writeFile(t *testing.T, dir, name, text string) {
 	name = filepath.Join(dir, name)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o777), os.WriteFile(name, []byte(text), 0o777)); err != nil {

@@ -30,6 +30,21 @@ func (x index) String() string {
 	return cmp.Or(x.description, x.name+address)
 }
 
+// checkReadable returns an error if one of some TOML files exists but cannot be read, because it may name a private index.
+func (t target) checkReadable(variable string, files ...string) error {
+	for _, file := range files {
+		if _, err := parseSettings(file, "settings.toml"); err != nil {
+			return t.unknownIndexError(err, variable)
+		}
+	}
+	return nil
+}
+
+// unknownIndexError says that the settings cannot be read, and which variable would choose an index without them.
+func (t target) unknownIndexError(cause error, variable string) error {
+	return fmt.Errorf("cannot tell to which index %s goes: %w.\nRepair that file, or set %s", t.Name, cause, variable)
+}
+
 // DescribeIndex names the index of an artifact, as far as the files and the variables show it. It runs no program, because
 // a package manager may download itself when it starts. doubt is the warning that a release would print, and the
 // error says why it would be refused.

@@ -3,6 +3,7 @@ package upload
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"path"
 	"regexp"
@@ -105,7 +106,18 @@ func (p nodePackage) lookUp(ctx context.Context, c command) (bool, error) {
 		p.isNew.Store(!failedWith(err, nodeOtherVersions))
 		return false, nil
 	}
-	return err == nil && strings.Contains(output, `"`+p.listedVersion()+`"`), err
+	if err != nil {
+		return false, err
+	}
+	if strings.Contains(output, `"`+p.listedVersion()+`"`) {
+		return true, nil
+	}
+	// For a missing version, older versions of npm print nothing. Yarn lists the other versions, after a warning.
+	lastLine := output[strings.LastIndexByte(output, '\n')+1:]
+	if output == "" || json.Valid([]byte(output)) || json.Valid([]byte(lastLine)) {
+		return false, nil
+	}
+	return false, fmt.Errorf("%s has printed %.200q, which is not a list of versions", c.args[0], output)
 }
 
 // checkLogin runs a "whoami" command. Many registries lack that route, so only a clear refusal is an error.

@@ -89,6 +89,9 @@ func (p nodePackage) askIndex(ctx context.Context, tool, dir string) (index, err
 
 // askSetting returns a setting of npm or pnpm in a folder. It reads the files if the tool gives no answer. For example, npm
 // refuses to print an address that has a password.
+//
+// That cannot send a package elsewhere, because the look-up and the upload are never told this answer, and read the settings
+// themselves. A wrong answer only weakens the checks that save a version.
 func (p nodePackage) askSetting(ctx context.Context, tool, dir, key string, flags ...string) string {
 	answer, err := p.sharedQuery(ctx, command{dir: dir, args: append([]string{tool, "config", "get", key}, flags...)})
 	if err == nil && answer != "" {

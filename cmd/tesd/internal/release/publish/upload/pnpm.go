@@ -3,6 +3,9 @@ package upload
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"os/exec"
 
 	"golang.org/x/mod/semver"
 )
@@ -15,17 +18,30 @@ func (pnpm) tool() string { return "pnpm" }
 // manifest to that of the scope.
 func (p pnpm) index(ctx context.Context) (index, error) {
 	if own := cmp.Or(p.ownScopeRegistry(), p.ownRegistry()); own != "" {
-		version, _ := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "--version"}}) // packing reports a broken pnpm
-		if semver.Compare("v"+version, "v11") >= 0 {
+		usesNPM, err := p.usesNPM(ctx)
+		if err != nil {
+			return index{}, err
+		}
+		if !usesNPM {
 			return p.indexAt(ctx, own), nil
 		}
 	}
 	return p.askIndex(ctx, "pnpm", p.settingsDir())
 }
 
+// usesNPM reports whether pnpm leaves the registry to npm, as it does up to version 10.
+func (p pnpm) usesNPM(ctx context.Context) (bool, error) {
+	version, err := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "--version"}})
+	return semver.Compare("v"+version, "v11") < 0, err
+}
+
 // check lets npm try trusted publishing, because a dry run of pnpm does not.
 func (p pnpm) check(ctx context.Context, to *index) error {
-	return p.checkLoginOrTrust(ctx, p.registryCommand(ctx, "whoami"), p.Root, to)
+	whoami, err := p.registryCommand(ctx, "whoami")
+	if err != nil {
+		return err
+	}
+	return p.checkLoginOrTrust(ctx, whoami, p.Root, to)
 }
 
 func (p pnpm) asksForProvenance(ctx context.Context) bool {
@@ -36,7 +52,11 @@ func (p pnpm) asksForProvenance(ctx context.Context) bool {
 // pnpm, which decides for --registry as it does for the upload.
 func (p pnpm) exists(ctx context.Context) (bool, error) {
 	args := append([]string{"view", p.spec(), "version", "--json"}, flag("registry", cmp.Or(p.ownScopeRegistry(), p.ownRegistry()))...)
-	return p.lookUp(ctx, p.registryCommand(ctx, args...))
+	view, err := p.registryCommand(ctx, args...)
+	if err != nil {
+		return false, err
+	}
+	return p.lookUp(ctx, view)
 }
 
 // settingsDir returns the folder whose .npmrc applies to the package. Up to version 10, pnpm leaves the registry to npm,
@@ -49,13 +69,13 @@ func (p pnpm) settingsDir() string {
 }
 
 // registryCommand returns a call of pnpm that talks to the registry of the package.
-func (p pnpm) registryCommand(ctx context.Context, args ...string) command {
-	c := command{dir: p.settingsDir(), args: append([]string{"pnpm"}, args...)}
+func (p pnpm) registryCommand(ctx context.Context, args ...string) (c command, err error) {
+	c = command{dir: p.settingsDir(), args: append([]string{"pnpm"}, args...)}
 	if c.dir == p.Dir && p.isMember() { // npm would ignore the .npmrc of a member, and npm 10 an archive too
 		c.args = append(c.args, "--prefix=.")
-		c.env = p.keepGlobalConfig(ctx)
+		c.env, err = p.keepGlobalConfig(ctx)
 	}
-	return c
+	return c, err
 }
 
 // hooks keeps "pnpm run" from installing the workspace first, which would run prepare once more.
@@ -80,7 +100,10 @@ func (p pnpm) pack(ctx context.Context, dir string, o packing) error {
 
 // upload turns off pnpm's checks of the branch, which fail on a detached HEAD.
 func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
-	c := p.registryCommand(ctx, "publish", files[0], "--no-git-checks")
+	c, err := p.registryCommand(ctx, "publish", files[0], "--no-git-checks")
+	if err != nil {
+		return err
+	}
 	// pnpm 12 does not apply every setting in the manifest of an archive.
 	if p.Manifest.Str("publishConfig", "provenance") == "true" {
 		c.args = append(c.args, "--provenance")
@@ -90,12 +113,19 @@ func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
 
 // keepGlobalConfig returns the variable that names the global settings of npm, which --prefix would hide. They may choose
 // the registry.
-func (p pnpm) keepGlobalConfig(ctx context.Context) []string {
+func (p pnpm) keepGlobalConfig(ctx context.Context) ([]string, error) {
 	file, err := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"npm", "config", "get", "globalconfig"}})
-	if err != nil || file == "" { // a pnpm that works without npm does not read that file
-		return nil
+	if err == nil && file != "" {
+		return []string{"npm_config_globalconfig=" + file}, nil
 	}
-	return []string{"npm_config_globalconfig=" + file}
+	if err == nil || errors.Is(err, exec.ErrNotFound) {
+		return nil, nil
+	}
+	// A pnpm that works without npm does not read that file, and npm may refuse to run in its workspace.
+	if usesNPM, err := p.usesNPM(ctx); err != nil || !usesNPM {
+		return nil, err
+	}
+	return nil, fmt.Errorf("cannot find the global settings of npm, which may name the registry of %s: %w", p.Name, err)
 }
 
 func (p pnpm) finish(ctx context.Context, o Options) error {

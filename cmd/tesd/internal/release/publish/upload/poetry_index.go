@@ -32,6 +32,9 @@ func (p poetry) index(ctx context.Context) (index, error) {
 	if err = cmp.Or(settingsErr, err); err != nil || !mayBePublic {
 		return p.doubtInferred(x, "POETRY_REPOSITORIES_NAME_URL"), err
 	}
+	if err := p.checkReadable("POETRY_REPOSITORIES_NAME_URL", p.settingsFiles()...); err != nil {
+		return index{}, err
+	}
 	if source, ok := p.onlyUsableSource(ctx); ok && x.public {
 		return source, nil
 	}

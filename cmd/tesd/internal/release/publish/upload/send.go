@@ -70,7 +70,9 @@ func (b *Batch) Upload(ctx context.Context, p *Package, o Options) error {
 	uploaded := false
 	for _, a := range p.artifacts {
 		sent, err := b.sendPatiently(ctx, a, o)
-		if err != nil {
+		if errors.Is(err, ErrExists) && (!o.Rerun || p.IsTaken) {
+			return fmt.Errorf("uploading %s: %w, but %w", p, ErrTaken, err)
+		} else if err != nil {
 			return fmt.Errorf("uploading %s: %w", p, err)
 		}
 		if sent {
@@ -144,10 +146,15 @@ func (b *Batch) send(ctx context.Context, a *artifact, o Options) (sent bool, er
 
 // confirmDuplicate returns an error unless the index lists what it has refused as a duplicate. An index also refuses a
 // version that was unpublished or yanked, which nobody can install.
+//
+// If the index cannot be asked, the refusal counts as the upload of an earlier run, unless that run is known to have been
+// refused too. Otherwise no rerun could ever finish a release to such an index.
 func (b *Batch) confirmDuplicate(ctx context.Context, a *artifact, files []string, refusal error) error {
 	switch listed, err := a.isListed(ctx, files); {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
+	case a.pkg.IsTaken && (err != nil || !listed):
+		return errors.Join(refusal, err)
 	case err != nil:
 		b.warnf("the index refuses %s as a duplicate, which counts as uploaded, although tesd cannot confirm that the index lists it: %v", a.pkg, err)
 	case !listed:

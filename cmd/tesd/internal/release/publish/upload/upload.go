@@ -21,6 +21,9 @@ var (
 	// ErrExists means that an upload failed because the index has, or once had, the version.
 	ErrExists = errors.New("the index already has this version")
 
+	// ErrTaken means that the index has refused the first upload of a version as a duplicate, so that somebody else has used it.
+	ErrTaken = errors.New("no earlier run has uploaded it")
+
 	// ErrNoIndex means that the settings say where to upload a package, but do not let its package manager look it up there.
 	ErrNoIndex = errors.New("the settings allow no look-up")
 
@@ -86,7 +89,7 @@ func (c *Checkout) manager(a workspace.Artifact) manager {
 	t := target{c, a}
 	switch a.Ecosystem {
 	case workspace.Cargo:
-		return cargo{t}
+		return newCargo(t)
 	case workspace.Python:
 		return t.pythonManager()
 	}

@@ -36,7 +36,11 @@ func (u uv) index(context.Context) (index, error) {
 	}
 	chosen := u.getenv("UV_PUBLISH_INDEX")
 	if entry == nil {
-		return pythonIndex(chosen, u.setting("UV_PUBLISH_URL", "publish-url")), nil
+		x := pythonIndex(chosen, u.setting("UV_PUBLISH_URL", "publish-url"))
+		if x.public {
+			err = u.checkReadable("UV_PUBLISH_URL", u.settingsFiles()...)
+		}
+		return x, err
 	}
 	x := pythonIndex(entry.Str("name"), entry.Str("publish-url"))
 	if chosen != "" {
@@ -137,7 +141,7 @@ func (u uv) setting(variable, key string) string {
 	if file := u.getenv("UV_CONFIG_FILE"); file != "" {
 		return cmp.Or(value, readSettings(file, "uv.toml").Str(key))
 	}
-	if slices.Contains([]string{"1", "true", "t", "yes", "y", "on"}, strings.ToLower(u.getenv("UV_NO_CONFIG"))) {
+	if u.ignoresFiles() {
 		return value
 	}
 	value = cmp.Or(value, nearestUVSettings(u.path(u.Root)).Str(key))
@@ -145,6 +149,21 @@ func (u uv) setting(variable, key string) string {
 		value = cmp.Or(value, readSettings(file, "uv.toml").Str(key))
 	}
 	return value
+}
+
+func (u uv) ignoresFiles() bool {
+	return slices.Contains([]string{"1", "true", "t", "yes", "y", "on"}, strings.ToLower(u.getenv("UV_NO_CONFIG")))
+}
+
+// settingsFiles returns the files of the workspace and of the user in which an index can be named.
+func (u uv) settingsFiles() []string {
+	if file := u.getenv("UV_CONFIG_FILE"); file != "" {
+		return []string{file}
+	}
+	if u.ignoresFiles() {
+		return nil
+	}
+	return append(u.userFiles("uv/uv.toml"), u.path(path.Join(u.Root, "uv.toml")), u.path(path.Join(u.Root, "pyproject.toml")))
 }
 
 // nearestUVSettings returns the settings in a folder, or else those of the nearest folder above it that has some, as uv does.

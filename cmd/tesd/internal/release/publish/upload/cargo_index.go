@@ -1,0 +1,100 @@
+package upload
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+)
+
+// findRegistry returns the name of the registry that "cargo publish" chooses. Stable versions of Cargo cannot print their
+// settings, so it reads them as Cargo does.
+func (c cargo) findRegistry() (string, error) {
+	const variable = "CARGO_REGISTRY_DEFAULT"
+	if names := c.packageField("publish").All(); len(names) == 1 {
+		return names[0].Text, nil
+	}
+	if name := c.getenv(variable); name != "" {
+		return name, nil
+	}
+	for _, folder := range c.settingsFolders() {
+		for _, base := range []string{"config", "config.toml"} {
+			name, err := cargoFile{path: filepath.Join(folder, base), isOptional: true}.defaultRegistry()
+			if err != nil {
+				return "", c.unknownIndexError(err, variable)
+			}
+			if name != "" {
+				return name, nil
+			}
+		}
+	}
+	return cargoDefaultRegistry, nil
+}
+
+// settingsFolders returns the folders in which Cargo looks for the settings of the crate. An earlier one wins.
+func (c cargo) settingsFolders() (folders []string) {
+	for dir := c.path(c.Dir); ; dir = filepath.Dir(dir) {
+		folders = append(folders, filepath.Join(dir, ".cargo"))
+		if dir == filepath.Dir(dir) {
+			break
+		}
+	}
+	home := cmp.Or(c.getenv("CARGO_HOME"), filepath.Join(c.home(), ".cargo"))
+	return append(folders, resolvePath(c.path(c.Dir), home))
+}
+
+// resolvePath returns the path that a name has when it is read in a folder. It keeps "..", which may follow a link.
+func resolvePath(dir, name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return strings.TrimSuffix(dir, string(filepath.Separator)) + string(filepath.Separator) + name
+}
+
+// maxIncludeDepth ends a cycle of files that include each other, whichever way they spell their paths.
+const maxIncludeDepth = 32
+
+// A cargoFile is a file with settings of Cargo.
+type cargoFile struct {
+	path       string
+	isOptional bool
+	depth      int // how many includes have led to it
+}
+
+// defaultRegistry returns the setting registry.default, or "". The file's own value wins, and then that of its last include.
+func (f cargoFile) defaultRegistry() (string, error) {
+	settings, err := parseSettings(f.path, "config.toml")
+	switch {
+	case err != nil:
+		return "", err
+	case settings == nil && !f.isOptional:
+		return "", fmt.Errorf("%s is included, but does not exist", f.path)
+	case f.depth > maxIncludeDepth:
+		return "", fmt.Errorf("%s is in a cycle of includes", filepath.Clean(f.path))
+	}
+	if name := settings.Get("registry", "default"); name != nil {
+		if name.Str() == "" {
+			return "", fmt.Errorf("%s:%d: registry.default is not a name", f.path, name.Line())
+		}
+		return name.Str(), nil
+	}
+	includes := settings.All("include")
+	if single := settings.Get("include"); single != nil && single.Kind != manifest.Array { // as in older nightly builds
+		includes = []*manifest.Value{single}
+	}
+	dir, _ := filepath.Split(f.path)
+	for _, entry := range slices.Backward(includes) {
+		path := cmp.Or(entry.Str("path"), entry.Str())
+		if path == "" {
+			return "", fmt.Errorf("%s:%d: an include has no path", f.path, entry.Line())
+		}
+		included := cargoFile{path: resolvePath(dir, path), isOptional: entry.Str("optional") == "true", depth: f.depth + 1}
+		if name, err := included.defaultRegistry(); name != "" || err != nil {
+			return name, err
+		}
+	}
+	return "", nil
+}
