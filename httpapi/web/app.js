@@ -42,7 +42,7 @@ export const routes = {
   registry: { view: Registry, tab: 'registry' },
   entity: { view: EntityView, tab: 'registry' },
   version: { view: VersionView, tab: 'registry' },
-  at: { view: Snapshot, tab: 'registry' },
+  at: { view: Snapshot, tab: 'history' },
   bump: { view: Bump, tab: 'registry' },
   edit: { view: Edit, tab: 'registry' },
   graph: { view: GraphView, tab: 'graph', showsAll: true },
@@ -53,7 +53,7 @@ export const routes = {
   access: { view: Access, tab: 'access', unnamed: all, showsAll: true },
 }
 
-/** A URL with one of these parameters is about one thing in a registry, so following it chooses no registry. */
+/** A URL with one of these parameters is about one thing in a registry, so following it keeps "All registries" chosen. */
 const subjects = ['entity', 'reservation', 'revision', 'point', 'ref', 'from', 'parent']
 
 /**
@@ -86,10 +86,11 @@ function navigate() {
   showsOneRegistry = query.registry !== all
   store.open(showsOneRegistry ? query.registry : '')
 
-  // A link that stays within a registry does not choose it, except for the link to the registry itself.
+  // The menu names the registry of the view, or else keeps "All registries" while the user follows links from there.
   const staysWithin = showsOneRegistry && api.registry === wasOpen && route !== 'registry'
   const keepsChoice = previous && (staysWithin || subjects.some((name) => query[name]))
-  choice.value = history.state?.choice ?? (keepsChoice ? choice.value : query.registry)
+  const chosen = history.state?.choice ?? (keepsChoice && choice.value)
+  choice.value = chosen === all ? all : query.registry
   current = history.state?.key ?? newKey()
   history.replaceState({ key: current, choice: choice.value }, '')
   const visit = visits.get(current) ?? { view: newView(), scroll: 0 }

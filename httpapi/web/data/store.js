@@ -1,7 +1,7 @@
 // The store is where views find what the page knows. It chooses the registry, decides when its parts are refreshed, and
 // announces their changes. The parts are in replica.js, cluster.js and permissions.js, which also describe the fields.
 
-import { api, backoff } from './api.js'
+import { api, APIError, backoff } from './api.js'
 import { Cluster } from './cluster.js'
 import { Permissions } from './permissions.js'
 import { Pushes } from './push.js'
@@ -34,6 +34,8 @@ class Store extends EventTarget {
 
   /** Why the data could not be refreshed, or "". */
   problem = ''
+  /** Whether that problem is a refusal to serve a caller without a token. */
+  #wasAnonymous = false
   #checkedAt = 0
   #watchesNodes = false
   /** The checks that are under way. @type {Set<string>} */
@@ -92,6 +94,11 @@ class Store extends EventTarget {
 
   get access() {
     return this.#permissions.access
+  }
+
+  /** Whether the page cannot show anything until the user signs in. */
+  get needsToken() {
+    return this.problem !== '' && this.#wasAnonymous
   }
 
   get administers() {
@@ -259,6 +266,7 @@ class Store extends EventTarget {
   /** @param {unknown} error */
   #fail(error) {
     this.problem = /** @type {Error} */ (error).message
+    this.#wasAnonymous = error instanceof APIError && error.code === 'UNAUTHENTICATED' && !sessionStorage.getItem('token')
   }
 
   #announce() {

@@ -1,5 +1,4 @@
-// The registry that the user has chosen in the menu. It decides what the tabs show. A link to an entity or a release of
-// another registry leaves the choice alone.
+// What the menu names: the registry of the view, or all registries. It decides what the tabs show.
 
 import { store } from '../data/store.js'
 import { href } from './dom.js'

@@ -45,16 +45,20 @@ export class Drawing extends HTMLElement {
   constructor(select) {
     super()
     this.append(this.#sheet)
+    const choose = (/** @type {Vertex} */ vertex) => {
+      this.#revealed = '' // selecting a box again adds neighbors, which can move it
+      select(vertex)
+    }
     this.onclick = (/** @type {Event} */ event) => {
       const vertex = this.#vertexOf(event)
-      if (vertex) select(vertex)
+      if (vertex) choose(vertex)
     }
     this.onkeydown = (/** @type {KeyboardEvent} */ event) => {
       const vertex = this.#vertexOf(event)
       const pressed = event.key === 'Enter' || event.key === ' '
       if (!vertex || !(pressed || event.key.startsWith('Arrow')) || event.altKey || event.metaKey) return
       event.preventDefault()
-      if (pressed) select(vertex)
+      if (pressed) choose(vertex)
       else this.#move(vertex, event.key)
     }
   }
@@ -83,6 +87,7 @@ export class Drawing extends HTMLElement {
 
   /** @param {Graph} graph @param {Highlight} highlight */
   show(graph, { selected, reached }) {
+    this.hidden = false
     this.#graph = graph
     const { vertices, edges } = graph
     const index = new Map(vertices.map(({ key }, i) => [key, i]))
@@ -128,8 +133,8 @@ export class Drawing extends HTMLElement {
       svg('rect', { width, height, rx: 8 }),
       svg('text', { class: 'name', x: padding, y: 19 }, shorten(vertex.name, maxName)),
       svg('text', { class: 'caption', x: padding, y: 35 }, caption(vertex, reached?.version)),
-      behind && this.#badge('behind', 'badge bad', width - 6, -9),
-      more && this.#badge(more, 'badge', width + 6, height - 16))
+      behind && this.#badge('behind', 'badge bad', width - 44, -9),
+      more && this.#badge(more, 'badge', width + 6, height - 5))
   }
 
   /** @param {string} text @param {string} classes @param {number} right @param {number} top */
@@ -139,13 +144,24 @@ export class Drawing extends HTMLElement {
       svg('rect', { width, height: 16, rx: 8 }), svg('text', { x: 6, y: 12 }, text))
   }
 
-  /** Scrolls sideways to a box that has just been selected, so that what follows it is in sight. @param {string} key */
+  /** Hides the drawing until the next call of show, which scrolls to the selection again. */
+  hide() {
+    this.hidden = true
+    this.#revealed = ''
+  }
+
+  /** Scrolls to a box that has just been selected, so that it and what follows it are in sight. @param {string} key */
   #reveal(key) {
     if (key === this.#revealed) return
     this.#revealed = key
-    const box = document.getElementById(`vertex:${key}`)?.getBoundingClientRect()
+    const vertex = document.getElementById(`vertex:${key}`)
+    if (!vertex) return
+    const box = vertex.getBoundingClientRect()
     const frame = this.getBoundingClientRect()
-    if (box && (box.left < frame.left || box.right > frame.left + frame.width / 2)) this.scrollLeft += box.left - frame.left - padding
+    if (box.left < frame.left || box.right > frame.left + frame.width / 2) this.scrollLeft += box.left - frame.left - padding
+    // A box that the user has clicked should stay under the pointer. Any other needs space around it for its neighbors.
+    const isCentral = box.top > innerHeight / 4 && box.bottom < innerHeight * 3 / 4
+    if (!isCentral) vertex.scrollIntoView({ block: vertex === document.activeElement ? 'nearest' : 'center' })
   }
 
   /** Moves the focus: left and right along an edge if there is one, and else to the nearest box. @param {Vertex} from @param {string} key */

@@ -16,7 +16,7 @@ function keepCurrent(selector, content) {
 function summary() {
   const { nodes, leaderless } = store
   const sick = nodes.filter(unhealthy)
-  if (nodes.length === 0) return store.problem ? ['Cluster unknown', 'bad'] : []
+  if (nodes.length === 0) return store.problem && !store.needsToken ? ['Cluster unknown', 'bad'] : []
   if (leaderless) return ['No leader', 'bad']
   if (store.cluster.state?.full) return ['Cluster full', 'bad']
   if (sick.length > 0) return [`${nodes.length - sick.length} of ${count(nodes.length, 'node')}`, 'warn']
@@ -34,8 +34,11 @@ keepCurrent('#health', () => {
   ]
 })
 
-keepCurrent('#trouble', () => (store.leaderless || store.problem) && el('p', {}, el('strong', {}, diagnose()[0]),
-  store.leaderless && ' Without a leader, nothing can be released, and this page shows the last state known to one node.'))
+keepCurrent('#trouble', () => {
+  if (store.needsToken) return el('p', { class: 'calm' }, 'Sign in to use this page. The cluster requires a token.')
+  return (store.leaderless || store.problem) && el('p', {}, el('strong', {}, diagnose()[0]),
+    store.leaderless && ' Without a leader, nothing can be released, and this page shows the last state known to one node.')
+})
 
 keepCurrent('footer', () => [sessionStorage.getItem('token') && store.access && ['Signed in as ', el('bdi', {}, store.access.actor), '. '], freshness()])
 

@@ -33,10 +33,14 @@ const titles = {
   join: 'Continued release', progress: 'Progress', describe: 'Details', contents: 'Contents',
 }
 
+/** Reports whether a transaction has ended a release that failed. @param {Transaction} t */
+export const isFailure = ({ kind, request, status = '' }) =>
+  kind === 'abandon' && (Boolean(request.failure) || ['failed', 'superseded', 'overtaken'].includes(status))
+
 /** @param {Transaction} t */
-export function titleOf({ kind, request, changes, allocated, renames = [], status = '' }) {
-  const failed = request.failure || ['failed', 'superseded', 'overtaken'].includes(status)
-  if (kind === 'abandon' && failed) return 'Failed release'
+export function titleOf(t) {
+  const { kind, request, changes, allocated, renames = [] } = t
+  if (isFailure(t)) return 'Failed release'
   if (kind === 'contents' && request.replace) return 'Corrected contents'
   if (renames.length > 0) return 'Rename'
   if (kind === 'put' && !changes[0]?.oldVersion) return 'Creation'

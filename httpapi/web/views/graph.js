@@ -152,7 +152,7 @@ export class GraphView extends View {
   /** Shows a message in place of the graph. @param {HTMLElement} [message] */
   #renderMessage(message) {
     this.#bar.hidden = true
-    this.#drawing.hidden = true
+    this.#drawing.hide()
     patch(this.#below, message)
   }
 
@@ -161,9 +161,9 @@ export class GraphView extends View {
     const selected = graph.vertices.find(({ key }) => key === this.#selected)
     const { reached, content } = selected ? this.#explain(selected, graph) : { reached: undefined, content: this.#introduce(graph) }
     this.#bar.hidden = false
-    this.#drawing.hidden = this.#asList
     patch(this.#bar, content)
     if (this.#asList) {
+      this.#drawing.hide()
       patch(this.#below, table(graph, reached, (vertex) => this.#select(vertex)))
     } else {
       this.#drawing.show(graph, { selected: selected?.key, reached })

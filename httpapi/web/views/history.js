@@ -7,7 +7,7 @@ import { allIds } from '../data/renames.js'
 import { store } from '../data/store.js'
 import { becauseOf, renamedFrom, versionsOf } from '../parts/changes.js'
 import { el, field, href, patch, refLink, tag, utc } from '../parts/dom.js'
-import { extendHistory, pageSize, proof, readHistory, reservationOf, titleOf, valuesOf } from '../parts/receipts.js'
+import { extendHistory, isFailure, pageSize, proof, readHistory, reservationOf, titleOf, valuesOf } from '../parts/receipts.js'
 import { releaseTable, summaryOf, versionHref } from '../parts/releases.js'
 import { commitLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
@@ -122,7 +122,7 @@ function row(t, described, steps, ids) {
   return el('li', { id: `revision-${t.revision}` },
     el('div', { class: 'who' }, utc(t.timestamp), el('small', {}, t.actor)),
     el('div', { class: 'what' },
-      el('p', { class: 'summary' }, el('a', { class: 'kind', href: unfinished || link }, titleOf(t), t.kind === 'revert' && ` of revision ${t.request.revision}`),
+      el('p', { class: 'summary' }, el('a', { class: isFailure(t) ? 'kind bad' : 'kind', href: unfinished || link }, titleOf(t), t.kind === 'revert' && ` of revision ${t.request.revision}`),
         reasons.map((reason) => el('bdi', {}, reason)), first ? commitLink(first) : valuesOf(t, 'ref').slice(0, maxLines).map((ref) => refLink(ref))),
       shown.map((c) => el('div', { class: 'change' },
         el('a', { class: 'name', href: href('entity', { entity: c.entityId }) }, c.displayName),
@@ -132,7 +132,8 @@ function row(t, described, steps, ids) {
         el('div', { class: 'why' }, tag(c.breaking && 'breaking', 'bad'), tag(c.prerelease && 'pre-release', 'warn'), tag(t.kind !== 'record' && c.note), ' ',
           c.details?.notes ? summaryOf(c.details) : c.cause && becauseOf(store.name(c.cause)), c.formerId && renamedFrom(c.formerId)))),
       all.length > shown.length && el('a', { class: 'quiet', href: link }, `and ${all.length - shown.length} more`)),
-    el('div', { class: 'proof' }, el('a', { href: link }, `revision ${t.revision}`), proof(t)))
+    el('div', { class: 'proof' }, el('a', { href: link }, `revision ${t.revision}`),
+      t.request.reservation && el('small', {}, `reserved in ${t.request.reservation}`), proof(t)))
 }
 
 /**
@@ -160,11 +161,18 @@ export class History extends View {
 
   constructor() {
     super()
+    const point = el('input', { id: 'point', placeholder: 'YYYY-MM-DD, revision or id@1.2.3' })
+    point.addEventListener('keydown', (event) => {
+      if (event.key !== 'Enter') return
+      location.hash = href('at', { point: point.value.trim() })
+      point.value = ''
+    })
     this.append(this.#title,
       el('div', { class: 'tools' },
         field('Ref', this.input('ref', { type: 'search', placeholder: 'Start of a commit or digest' })),
         field('Since', this.input('since', { placeholder: 'YYYY-MM-DD' }, 'onchange')),
-        field('Until', this.input('until', { placeholder: 'YYYY-MM-DD' }, 'onchange'))),
+        field('Until', this.input('until', { placeholder: 'YYYY-MM-DD' }, 'onchange')),
+        field('Show all versions as of', point)),
       this.status, this.#results)
   }
 
@@ -201,6 +209,8 @@ export class History extends View {
     const rows = historyRows(transactions, details?.releases ?? [], steps, ids)
     const onlySteps = transactions.length > 0 && 'This page contains only intermediate release steps, such as uploads.'
     patch(this.#results,
+      rows.length > 0 && rows.length < transactions.length && el('p', { class: 'count quiet' },
+        'Each release has one row. The revisions that are not listed are its other steps, such as its reservation and its uploads.'),
       el('ol', { class: 'history' }, rows),
       releases.length > 0 && releaseTable(releases),
       rows.length + releases.length === 0 && el('p', { class: 'empty' }, ref ? 'No matching version has this ref.' : onlySteps || 'No changes in this period.'),

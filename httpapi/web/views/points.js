@@ -18,7 +18,7 @@ import { historyRows, readDetails } from './history.js'
 /** @typedef {{revision: number, versions: {entityId: string, version: string}[]}} State */
 /** @typedef {import('../parts/releases.js').Release} Release */
 
-export const pointHint = 'id@1.2.3, date or revision'
+const pointHint = 'id@1.2.3, date or revision'
 
 /** @param {string} [point] defaults to now @returns {Promise<State>} */
 const stateAt = async (point) => api.get('at', { point: point || String((await api.get('registry', { limit: 1 })).revision) })

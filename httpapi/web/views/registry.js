@@ -1,11 +1,10 @@
 // The entities by type, with a search.
 
-import { types } from '../data/entities.js'
+import { filterTest, types } from '../data/entities.js'
 import { store } from '../data/store.js'
 import { el, entities, entityLink, href, patch, when } from '../parts/dom.js'
 import { List } from '../parts/list.js'
 import { View } from '../parts/view.js'
-import { pointHint } from './points.js'
 
 /** @typedef {import('../data/entities.js').Entity} Entity */
 
@@ -22,36 +21,30 @@ export class Registry extends View {
   /** A string is a heading. @type {List<Entity | string>} */
   #list = new List('Entities', ['Name', 'Version', 'Labels', 'Parent', 'Dependents', 'Changed'],
     (item) => this.#summary(item), (summary) => this.#row(summary))
-  #count = el('div', { role: 'status' })
+  #count = el('p', { class: 'quiet', role: 'status' })
+  #whyEmpty = el('div', { class: 'empty' })
 
   constructor() {
     super()
     const search = this.input('q', { type: 'search', placeholder: 'Filter by name, id or label', 'aria-label': 'Filter by name, id or label' })
     search.addEventListener('keydown', (event) => event.key === 'ArrowDown' && this.#list.enter())
-    const point = el('input', { id: 'point', placeholder: `As of ${pointHint}`, 'aria-label': 'As of' })
-    point.addEventListener('keydown', (event) => {
-      if (event.key !== 'Enter') return
-      location.hash = href('at', { point: point.value.trim() })
-      point.value = ''
-    })
-    this.#tools.append(search, point, this.#filters)
-    this.append(this.#title, this.#tools, this.#count, this.#list)
+    this.#tools.append(search, this.#count, this.#filters)
+    this.append(this.#title, this.#tools, this.#whyEmpty, this.#list)
   }
 
   /** Searches again if the query or the names have changed. */
   #find() {
     const named = this.query.q && store.latestId(this.query.q) // the index has only the most recent former id
     if (this.#found.index !== store.index || this.#found.query !== this.query || this.#found.named !== named) {
-      const words = (this.query.q ?? '').toLowerCase().split(/\s+/)
-      const { list, names } = store.index
+      const matches = filterTest(this.query.q ?? '', store.index)
       const all = { type: '', title: 'All', entities: /** @type {Entity[]} */ ([]) }
       const groups = new Map([['', all]])
       for (const [type, title] of Object.entries(types)) groups.set(type, { type, title, entities: [] })
       const used = new Set()
       let hidden = 0
-      list.forEach((entity, i) => { // once for all types, because there can be 100,000
+      store.index.list.forEach((entity, i) => { // once for all types, because there can be 100,000
         used.add(entity.type)
-        if (entity.id !== named && !words.every((word) => names[i].includes(word))) return
+        if (entity.id !== named && !matches(i)) return
         if (!entity.displayInUi) hidden++
         if (entity.displayInUi || this.query.hidden) {
           all.entities.push(entity)
@@ -81,8 +74,8 @@ export class Registry extends View {
     patch(this.#filters, mixed && groups.map((group) =>
       el('button', { 'aria-pressed': String(group.type === type), onclick: () => this.set({ type: group.type }) },
         group.title, el('span', {}, group.entities.length))))
-    this.#count.className = shown.length > 0 ? 'unseen' : 'empty'
-    patch(this.#count, shown.length > 0 ? entities(shown.reduce((sum, group) => sum + group.entities.length, 0)) : whyEmpty(hidden))
+    patch(this.#count, store.complete && entities(shown.reduce((sum, group) => sum + group.entities.length, 0)))
+    patch(this.#whyEmpty, shown.length === 0 && whyEmpty(hidden, this.query.q))
     if (this.dirty()) {
       this.classList.toggle('flat', !store.index.list.some((e) => e.parentVersionId))
       this.classList.toggle('no-labels', !store.index.list.some((e) => e.labels))
@@ -117,9 +110,10 @@ export class Registry extends View {
 customElements.define('tes-registry', Registry)
 
 /** Says why the list has no rows. @param {number} hidden the number of hidden entities that match */
-function whyEmpty(hidden) {
+function whyEmpty(hidden, filter = '') {
   if (!store.complete) return store.problem || 'Loading…'
-  if (store.entities.size > 0) return ['Nothing ', hidden > 0 && 'but hidden entities ', 'matches in this registry. The search at the top covers all registries.']
+  const hint = filter.includes('=') ? 'A label needs its whole value.' : 'The search at the top covers all registries.'
+  if (store.entities.size > 0) return ['Nothing ', hidden > 0 && 'but hidden entities ', 'matches in this registry. ', hint]
   return el('div', { class: 'welcome' },
     el('p', {}, el('strong', {}, 'This registry is empty.'), ' An entity is anything that has a version: a product, a service, a library.'),
     store.mayWrite() && [

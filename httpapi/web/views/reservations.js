@@ -30,7 +30,7 @@ export function unfinishedCards(reservations, max = limit) {
 function card(r) {
   const packages = packagesOf(r)
   const failedFirst = packages.toSorted((a, b) => Number(b.state === 'failed') - Number(a.state === 'failed'))
-  const names = failedFirst.slice(0, maxNames).map((p, i) => [i > 0 && ', ', el('span', {}, `${p.entityId} ${p.newVersion}`)])
+  const names = failedFirst.slice(0, maxNames).map((p, i) => [i > 0 && ', ', el('span', {}, `${p.displayName} ${p.newVersion}`)])
   const uploaded = packages.filter((p) => p.state === 'uploaded').length
   const status = statusOf(r)
   return el('li', { id: `reservation-${r.registryId}-${r.reservation}` },

@@ -142,14 +142,16 @@ export class TransactionView extends View {
       values.length > maxFacts && el('dd', { class: 'quiet' }, `and ${values.length - maxFacts} more`)]
     const link = (/** @type {number | undefined} */ revision) =>
       (revision ? [el('a', { class: 'link', href: href('transaction', { revision }) }, `revision ${revision}`)] : [])
-    const tagged = t.kind !== 'record' && commitLink(this.data?.details?.releases[0] ?? {}, 12) // a record has versions of many commits
+    const release = t.kind === 'record' ? undefined : this.data?.details?.releases[0] // a record has versions of many commits
+    const tagged = release && commitLink(release, 12)
+    const refs = valuesOf(t, 'ref').filter((ref) => ref !== release?.commit)
     const wasCorrected = t.kind === 'bump' && this.data?.details?.releases.find((r) => r.corrected)
     return [
       fact('Reason', valuesOf(t, 'reason')),
       fact('Renamed', (t.renames ?? []).map(({ formerId, entityId }) => `${formerId} → ${entityId}`)),
       fact('Request', t.kind === 'contents' ? [] : requested(t)),
       fact('Commit', tagged ? [tagged] : []),
-      fact('Ref', valuesOf(t, 'ref').map((ref) => el('a', { class: 'ref', href: href('history', { ref }) }, ref))),
+      fact('Ref', refs.map((ref) => el('a', { class: 'ref', href: href('history', { ref }) }, ref))),
       fact('Details of', t.kind === 'describe' ? described(t) : []),
       fact('Contents of', t.kind === 'contents' ? [pinLink({ entityId: t.request.entityId ?? '', version: t.request.version })] : []),
       // The request of a reservation is left out, because a rerun may have replaced its contents.

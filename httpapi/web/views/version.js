@@ -58,11 +58,14 @@ customElements.define('tes-version', VersionView)
 
 /** @param {Release} r */
 function facts(r) {
+  // If the ref is the commit, it appears once: as a link to the repository if there is one, and else to the history.
+  const showsCommit = r.repository || r.commit !== r.ref
+  const showsRef = !r.repository || r.commit !== r.ref
   return [
     fact('Released', r.releaseTimestamp && [utc(r.releaseTimestamp), ', ', when(Date.parse(r.releaseTimestamp))]),
     fact('Repository', r.repository && repositoryLink(r.repository)),
-    fact('Commit', (r.repository || r.commit !== r.ref) && commitLink(r, 12)), // otherwise it would only repeat the ref
-    fact('Ref', r.ref && el('a', { class: 'ref', href: href('history', { ref: r.ref }) }, r.ref)),
+    fact('Commit', showsCommit && commitLink(r, 12)),
+    fact('Ref', showsRef && r.ref && el('a', { class: 'ref', href: href('history', { ref: r.ref }) }, r.ref)),
     fact('Reason', r.reason && el('bdi', {}, r.reason)),
     fact('Tag', r.tag),
     fact('CI run', r.url && externalLink(r.url, r.url.replace(/^https?:\/\//, ''))),

@@ -34,7 +34,7 @@ func newBrowser(t *testing.T) context.Context {
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU, chromedp.WindowSize(1280, 800),
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("no-sandbox", os.Geteuid() == 0),
-		chromedp.Flag("force-prefers-reduced-motion", true), chromedp.StartTimeout(time.Minute))
+		chromedp.Flag("screen-info", "{1600x1200}"), chromedp.Flag("force-prefers-reduced-motion", true), chromedp.StartTimeout(time.Minute))
 	allocator, cancel := chromedp.NewExecAllocator(t.Context(), options...)
 	t.Cleanup(cancel)
 	browser, cancel := chromedp.NewContext(allocator)
@@ -61,7 +61,8 @@ func newTab(t *testing.T, browser context.Context, url string) tab {
 			// Tests provoke failed API requests, and a node rejects the origin of a peer that it has yet to reach.
 			isProbe := strings.Contains(e.Entry.Text, "/livez") || strings.Contains(e.Entry.Text, "/readyz")
 			isNodeDown := strings.Contains(e.Entry.Text, "ERR_CONNECTION_REFUSED")
-			expected := e.Entry.Source == "network" && !strings.Contains(e.Entry.URL, "/web/") || isProbe || isNodeDown
+			isOtherBuild := strings.Contains(e.Entry.Text, "valid digest") && strings.HasSuffix(t.Name(), "/upgrade")
+			expected := e.Entry.Source == "network" && !strings.Contains(e.Entry.URL, "/web/") || isProbe || isNodeDown || isOtherBuild
 			if !expected {
 				t.Errorf("console: %s (%s)", e.Entry.Text, e.Entry.URL)
 			}

@@ -26,14 +26,14 @@ func TestPageOfAnEmptyNode(t *testing.T) {
 	p.wantPart("footer", "Current as of") // the page has compared its revision with the cluster's
 	p.wantNone("#trouble p")
 
-	t.Log("the first view is small, and has none of the views that are loaded on demand")
+	t.Log("the first view is small, and lacks the parser of Markdown")
 	const files = `performance.getEntriesByType("resource").filter((r) => r.name.includes("/web/"))`
-	size, err := strconv.Atoi(p.eval(files + `.reduce((sum, r) => sum + r.transferSize, 0)`))
+	size, err := strconv.Atoi(p.eval(files + `.reduce((sum, r) => sum + r.encodedBodySize, 0)`))
 	t.Logf("the first view takes %d bytes", size)
-	if err != nil || size == 0 || size > 140_000 {
-		t.Errorf("want 1 to 140,000 bytes; error: %v", err)
+	if err != nil || size == 0 || size > 160_000 {
+		t.Errorf("want 1 to 160,000 bytes; error: %v", err)
 	}
-	p.until(`!` + files + `.some((r) => /edit|draft|access|libraries/.test(r.name))`)
+	p.until(`!` + files + `.some((r) => /markdown-it/.test(r.name))`)
 	p.checkOnPhoneAndDesktop()
 
 	t.Log("a product with two linked parts")

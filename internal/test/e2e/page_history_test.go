@@ -23,6 +23,7 @@ func (s site) followsARerun() {
 	}
 	p := s.open("history", nil)
 	p.want(".kind", "Failed release", "Apply")
+	p.want(".kind.bad", "Failed release")
 
 	failed, err := s.api.Reservation(ctx, run.Reserved.Reservation)
 	s.must(failed, err)

@@ -168,6 +168,13 @@ func TestPageViews(t *testing.T) {
 		{"exact", site.searchesForOneVersion},
 		{"incomplete", site.admitsIncompleteAnswers},
 		{"labels", site.editsLabels},
+		{"label-filter", site.filtersByWholeLabels},
+		{"upgrade", site.survivesAnUpgrade},
+		{"lost-responses", site.admitsLostResponses},
+		{"reverted", site.marksRevertedTransactions},
+		{"last-change", site.findsTheLastChange},
+		{"selection", site.revealsTheSelection},
+		{"names", site.namesReleases},
 		{"rights", site.offersOnlyWhatTheTokenAllows}, // last, because it closes the cluster to anonymous writes
 	} {
 		t.Run(scenario.name, func(t *testing.T) {
@@ -252,7 +259,7 @@ func (s site) wantVersion(id, want string) {
 func isPageWrite(r *http.Request) bool { return r.Header.Get("Idempotency-Key") != "" }
 
 // sendsOnlyWhatItPreviewed checks that a bump is applied only as its preview shows it. Editing the form withdraws the button at
-// once. If somebody else changes the result, the bump is refused and previewed again, but an unrelated bump does not matter.
+// once. If somebody else changes the result, the preview follows and the first click is refused. An unrelated bump does not matter.
 func (s site) sendsOnlyWhatItPreviewed() {
 	var writes atomic.Int32
 	p := s.open("bump?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
@@ -278,9 +285,9 @@ func (s site) sendsOnlyWhatItPreviewed() {
 	}
 
 	s.tesd("bump", "major", "cli")
+	p.want("td.new", "3.0.0-rc.0")
 	p.click("main", "Bump 1 entity")
 	p.wantPart("main", "Not applied: the registry changed")
-	p.want("td.new", "3.0.0-rc.0")
 	s.wantVersion("cli", "2.0.0")
 
 	s.tesd("bump", "patch", "platform") // does not affect the plan
@@ -456,6 +463,8 @@ func (s site) showsEachReleaseOnce() {
 	p.until(`document.activeElement === $("main")`)
 	p.click("nav", "History")
 	p.want(".summary", "Abandoned release", "Release dark mode abc123", "Apply")
+	p.want("#revision-4 .proof", "revision 4 reserved in 2 verified")
+	p.wantPart("main", "The revisions that are not listed are its other steps")
 	p.want("#revision-4 .change", "Platform 1.0.0 → 1.1.0", "@harbor/ui 1.0.0 → 1.1.0 because of Platform", "charts 1.0.0 → 1.1.0 because of @harbor/ui")
 	p.checkAccessibility()
 }
@@ -545,6 +554,7 @@ func (s site) answersQuestionsAboutThePast() {
 
 	p.click("nav", "Entities")
 	p.until(`$$("td.changed time").length === 4`)
+	p.click("nav", "History")
 	p.fill("#point", "1")
 	p.want("tes-snapshot td.version", "1.0.0", "1.0.0", "1.0.0", "1.0.0")
 

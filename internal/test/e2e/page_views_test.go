@@ -28,8 +28,8 @@ func (s site) foldsBuildNumbers() {
 	p.wantPart(".builds", "120 builds since")
 	p.checkAccessibility()
 	p.click("main", "Versions")
-	p.want(".released :is(.name, .why)", "cli", "pre-release", "platform", "breaking new model",
-		"@harbor/ui", "breaking because of platform", "charts", "breaking because of @harbor/ui")
+	p.want(".released :is(.name, .why)", "Command Line", "pre-release", "Platform", "breaking new model",
+		"@harbor/ui", "breaking because of Platform", "charts", "breaking because of @harbor/ui")
 	p.click("main", "Build numbers")
 	p.want(".released .name", "build")
 	s.visit(p, "history?until=4")
@@ -53,7 +53,7 @@ func (s site) foldsBuildNumbers() {
 	targets := []client.Target{{EntityID: "cli", Scope: client.Patch}, {EntityID: "zz-build", Scope: client.Next}}
 	s.must(s.api.Bump(s.t.Context(), client.BumpRequest{Targets: &targets}))
 	s.visit(p, "releases")
-	p.want(".feed .name", "cli", "zz-build")
+	p.want(".feed .name", "Command Line", "zz-build")
 	p.click("main", "Older")
 	p.want(".builds .name", "build")
 }
@@ -156,7 +156,7 @@ func (s site) admitsWhatAnOlderNodeCannotDo() {
 		node.ServeHTTP(w, r)
 	})
 	p.wantPart(".notice", "older release")
-	p.want(".feed :is(.kind, .name)", "older-node", "cli")
+	p.want(".feed :is(.kind, .name)", "older-node", "Command Line")
 	p.click("main", "Build numbers")
 	p.want("main :is(.feed, .notice, .empty:not(:empty))", "This node runs an older release of tesd. It cannot filter by kind, collapse build numbers or show previous versions.")
 	p.search("charts")

@@ -1,0 +1,199 @@
+package e2e_test
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/test/e2e"
+)
+
+var (
+	pageSeed   = flag.Uint64("page.seed", 1, "the seed of TestPageConverges")
+	pageRounds = flag.Int("page.rounds", 1, "how often TestPageConverges makes each kind of change")
+)
+
+// TestPageConverges checks that after any change, each open view comes to show the same as a newly loaded page. The test finds
+// the views in the page's table of routes and by following links, so a new view needs no entry here.
+func TestPageConverges(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)
+	api, err := client.New([]string{c.Nodes[0].URL}, client.WithRegistry(t.Name()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := site{t, browser, c, api}
+	s.apply(client.Entity{ID: "api"}, client.Entity{ID: "kid", ParentVersionID: "api"}, client.Entity{ID: "web"}, client.Entity{ID: "shop"})
+	s.tesd("bump", "minor", "shop", "--ref", "abc123", s.contentsFlag("api@1.0.0", "web@1.0.0"))
+	s.tesd("reserve", "minor", "web")
+	s.tesd("bump", "minor", "api")
+
+	fresh := newTab(t, browser, c.Nodes[0].URL+"/"+s.url("registry"))
+	views := findViews(s, fresh)
+	t.Logf("seed %d, views:\n%s", *pageSeed, strings.Join(views, "\n"))
+
+	// The tabs are opened by one page, so that they share its process, which is much cheaper.
+	opener := newTab(t, browser, c.Nodes[0].URL)
+	opener.eval(`window.tabs = []`)
+	for i, view := range views {
+		opener.eval(`tabs.push(open(%q, "_blank", "width=1280,height=800"))`, view)
+		opener.until(`tabs[%d].document.querySelector("footer")?.textContent.includes("Current")`, i)
+	}
+	// The size of the window decides which rows and columns a list has.
+	var width, height int64
+	s.must(fmt.Sscan(opener.eval(`tabs[0].innerWidth + " " + tabs[0].innerHeight`), &width, &height))
+	fresh.do(chromedp.EmulateViewport(width, height))
+	compare := func() {
+		fresh.do(chromedp.Reload())
+		for i, view := range views {
+			showView(fresh, view)
+			wantAgreement(fresh, opener, i)
+		}
+	}
+	compare()
+
+	changer := pageChanger{site: s, random: rand.New(rand.NewPCG(*pageSeed, 0)), after: compare, reservation: "3"}
+	for range *pageRounds {
+		changer.round()
+	}
+}
+
+// viewText is a JavaScript function that returns the text of a window's view, or "" while that is loading. It leaves out what
+// changes with time, and the editor's form, which is a draft and stays as it was opened.
+const viewText = `((w) => {
+	const selector = w.document.querySelector("tes-edit") ? "#trouble, #frozen, main .title" : "#trouble, #frozen, main"
+	const shown = [...w.document.querySelectorAll(selector)].map((e) => e.innerText).join("\n")
+	const isLoading = /Loading…|Previewing…/.test(shown) || !w.document.querySelector("footer").innerText.includes("Current")
+	return isLoading ? "" : shown.replace(/just now|\d+ \w+ ago|[\d.,]+ [GM]B/g, "~")
+})`
+
+// showView opens a new instance of a view, and waits until it has loaded.
+func showView(p tab, view string) {
+	p.t.Helper()
+	p.eval(`history.replaceState(null, "", %q), dispatchEvent(new HashChangeEvent("hashchange"))`, view)
+	p.until(`%s(window)`, viewText)
+}
+
+// findViews returns a URL for each route, and one for each combination of parameters with which the page links to a route.
+func findViews(s site, p tab) (views []string) {
+	queue := []string{"#/releases?registry=*&kind=versions", "#/registry?registry=*&q="}
+	for route := range strings.FieldsSeq(p.eval(`import("./web/app.js").then(({routes}) => Object.keys(routes).join(" "))`)) {
+		queue = append(queue, s.url(route))
+	}
+	seen := make(map[string]bool)
+	for ; len(queue) > 0; queue = queue[1:] {
+		view := queue[0]
+		route, query, _ := strings.Cut(view, "?")
+		parameters, err := url.ParseQuery(query)
+		s.must(parameters, err)
+		shape := fmt.Sprint(route, slices.Sorted(maps.Keys(parameters)))
+		if seen[shape] {
+			continue
+		}
+		seen[shape] = true
+		views = append(views, view)
+		showView(p, view)
+		links := p.eval(`$$("main a[href^='#/']").map((a) => a.hash).join(" ")`)
+		queue = append(queue, strings.Fields(links)...)
+	}
+	return views
+}
+
+// wantAgreement waits until one of the opener's tabs shows the same as a newly loaded page.
+func wantAgreement(fresh, opener tab, i int) {
+	fresh.t.Helper()
+	var got, want string
+	deadline := time.After(30 * time.Second)
+	for got == "" || got != want {
+		select {
+		case <-deadline:
+			fresh.t.Fatalf("%s is stale. The open tab shows:\n%s\n\nA new page shows:\n%s", fresh.eval("location.hash"), got, want)
+		case <-time.After(10 * time.Millisecond):
+		}
+		got = opener.eval(`%s(tabs[%d])`, viewText, i)
+		want = fresh.eval(`%s(window)`, viewText)
+	}
+}
+
+// A pageChanger makes random changes to the registry of TestPageConverges.
+type pageChanger struct {
+	site
+	random *rand.Rand
+	after  func() // is called after each change
+	step   int    // makes ids, names and versions unique
+
+	reservation string // the open one
+}
+
+// round makes each kind of change once, in a random order. Each leaves the registry ready for any other.
+func (c *pageChanger) round() {
+	changes := []func(id string){
+		func(id string) {
+			c.run("bump", c.pick("patch", "minor", "major", "preminor"), id)
+			c.run("revert", c.revision(), c.pick("--rest", "--reuse"))
+		},
+		func(id string) {
+			c.run("reserve", "minor", id)
+			older := c.reservation
+			c.reservation = c.revision()
+			c.run(c.pick("commit", "abandon"), older)
+		},
+		func(id string) {
+			c.run("rename", id, id+"2")
+			c.tesd("rename", id+"2", id)
+		},
+		func(id string) {
+			c.run("delete", "kid")
+			c.tesd("create", "kid", fmt.Sprintf("%d.0.0", 100*c.step), "--parent", id)
+		},
+		func(string) {
+			c.run("registry", "freeze", "--reason", "incident")
+			c.run("registry", "unfreeze")
+		},
+		func(id string) { c.run("bump", "patch", id, "--from", "1.0.x") },
+		func(id string) { c.run("label", id, fmt.Sprint("owner=team-", c.step)) },
+		func(id string) { c.run("record", id, fmt.Sprintf("%s.%d.0", c.pick("0", "50"), 100*c.step)) },
+		func(id string) {
+			c.run("record", "shop", "1.1.0", c.contentsFlag(id+"@1.0.0"), "--replace", "--reason", "Wrong pin")
+		},
+		c.joinGroup,
+	}
+	for _, i := range c.random.Perm(len(changes)) {
+		c.step++
+		changes[i](c.pick("api", "web"))
+	}
+}
+
+// joinGroup changes an entity's name, and lets a new group raise its version in the same transaction.
+func (c *pageChanger) joinGroup(id string) {
+	c.t.Logf("%s joins a group", id)
+	e := c.entity(id)
+	e.DisplayName = fmt.Sprint("Name ", c.step)
+	e.Group = new(fmt.Sprint("group-", c.step))
+	c.apply(e, client.Entity{ID: fmt.Sprint("peer-", c.step), Group: e.Group, CurrentVersion: fmt.Sprintf("%d.0.0", 100*c.step)})
+	c.after()
+}
+
+func (c *pageChanger) run(command string, args ...string) {
+	c.t.Helper()
+	c.t.Log("tesd", command, strings.Join(args, " "))
+	c.tesd(command, args...)
+	c.after()
+}
+
+func (c *pageChanger) pick(options ...string) string { return options[c.random.IntN(len(options))] }
+
+func (c *pageChanger) revision() string {
+	r, err := c.api.Entity(c.t.Context(), "shop")
+	c.must(r, err)
+	return fmt.Sprint(r.Revision)
+}

@@ -1,0 +1,187 @@
+package e2e_test
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+
+	"github.com/chromedp/chromedp"
+	"github.com/tesd/tesd/client"
+)
+
+// survivesAnUpgrade checks that an open tab keeps working when its node begins to serve other modules, and that a page which gets
+// a module of another build asks for a reload. The proxy plays the other build by adding a comment to modules.
+func (s site) survivesAnUpgrade() {
+	var replaced atomic.Value // the suffix of the paths that come from the other build
+	replaced.Store("none")
+	p := s.open("registry", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if !strings.HasSuffix(r.URL.Path, replaced.Load().(string)) {
+			node.ServeHTTP(w, r)
+			return
+		}
+		module := httptest.NewRecorder()
+		r.Header.Del("Accept-Encoding")
+		node.ServeHTTP(module, r)
+		w.Header().Set("Content-Type", "text/javascript")
+		io.WriteString(w, module.Body.String()+"// another build\n")
+	})
+	p.wantPart("main", "4 entities")
+	replaced.Store(".js")
+	s.visit(p, "edit?entity=cli")
+	p.fill("#field-displayName", "Saved")
+	p.click("tes-entity", "What moves with it")
+	p.want(".vertex[aria-pressed=true] .name", "Saved")
+
+	for _, module := range []string{"/app.js", "/data/api.js"} {
+		replaced.Store(module)
+		p.do(chromedp.Reload())
+		p.want("main :is(strong, h2)", "Reload the page.")
+	}
+	replaced.Store("none")
+	p.do(chromedp.Reload())
+	p.want("#not-loaded, main h2", "What moves with what")
+}
+
+// admitsLostResponses checks that the dialogs and the editor say when a write may have been applied, and that a second click
+// finishes it. The proxy passes the writes on, but answers with 502.
+func (s site) admitsLostResponses() {
+	s.tesd("reserve", "minor", "cli")
+	s.tesd("reserve", "major", "cli")
+	s.cluster.Run("token", "create", "spare", "--allow", "read")
+	var losing atomic.Bool
+	p := s.open("registry", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if r.Method != http.MethodGet && losing.Load() {
+			w.WriteHeader(http.StatusBadGateway)
+			w = httptest.NewRecorder()
+		}
+		node.ServeHTTP(w, r)
+	})
+	for _, form := range []struct{ view, within, verb string }{
+		{view: "release?reservation=2", within: "main", verb: "Commit"},
+		{view: "release?reservation=3", within: "main", verb: "Abandon"},
+		{view: "edit?entity=charts", within: "main", verb: "Delete"},
+		{view: "access", within: "[id='token:spare']", verb: "Revoke"},
+	} {
+		s.visit(p, form.view)
+		losing.Store(true)
+		p.click(form.within, form.verb)
+		p.click("dialog[open]", form.verb)
+		p.want("dialog[open] .bad", "The cluster is unreachable. The change may have been applied. Sending it again is safe.")
+		losing.Store(false)
+		p.click("dialog[open]", form.verb)
+		p.wantNone("dialog[open]")
+	}
+
+	// A changed retry conflicts with the user's own first attempt.
+	s.visit(p, "edit?entity=cli")
+	losing.Store(true)
+	p.fill("#field-displayName", "First")
+	p.wantPart(".problem", "The change may have been applied.")
+	losing.Store(false)
+	p.fill("#field-displayName", "Second")
+	p.wantPart(".problem", "This entity has changed in the meantime. Your earlier attempt may have been applied.")
+}
+
+// marksRevertedTransactions checks that a transaction counts as reverted whatever has become of its versions.
+func (s site) marksRevertedTransactions() {
+	s.tesd("bump", "minor", "cli")        // revision 2
+	s.tesd("revert", "2", "--reuse")      // 3 frees 1.1.0
+	s.tesd("bump", "minor", "cli")        // 4 takes it again
+	s.tesd("revert", "4")                 // 5
+	s.tesd("revert", "5")                 // 6 restores 4
+	s.tesd("bump", "minor", "platform")   // 7
+	s.tesd("bump", "patch", "@harbor/ui") // 8
+	s.tesd("revert", "7", "--rest")       // 9 skips the first entity of 7
+	p := s.open("registry", nil)
+	for revision, want := range map[int]string{2: "reverted", 4: "Revert…", 5: "reverted", 7: "reverted", 8: "Revert…"} {
+		s.visit(p, fmt.Sprint("transaction?revision=", revision))
+		p.want(".title .tag, #revert", want)
+	}
+}
+
+// findsTheLastChange checks that the list says when an entity changed, although many hotfixes have followed.
+func (s site) findsTheLastChange() {
+	s.tesd("bump", "major", "cli")
+	for range 15 {
+		s.must(s.api.Bump(s.t.Context(), client.BumpRequest{EntityID: "cli", Scope: client.Patch, From: "1.0.x"}))
+	}
+	p := s.open("registry?q=cli", nil)
+	p.want("td.changed small", "anonymous")
+}
+
+// filtersByWholeLabels checks that KEY=VALUE selects the same entities as "tesd list --label", and that the list counts them.
+func (s site) filtersByWholeLabels() {
+	s.tesd("label", "cli", "owner=team-1", "tier=1")
+	s.tesd("label", "platform", "owner=team-1")
+	s.tesd("label", "charts", "owner=team-10", "co-owner=team-1")
+	s.tesd("label", "@harbor/ui", "owner=Web  Team")
+	p := s.open("registry", nil)
+	for _, test := range []struct {
+		filter string
+		want   []string
+	}{
+		{filter: "owner=team-1", want: []string{"2 entities", "Command Line", "Platform"}},
+		{filter: "owner=team-1 tier=1", want: []string{"1 entity", "Command Line"}},
+		{filter: "owner=team", want: []string{"0 entities"}},
+		{filter: "owner=team-1 plat", want: []string{"1 entity", "Platform"}},
+		{filter: "owner=Web Team", want: []string{"1 entity", "@harbor/ui"}},
+		{filter: "owner=web team", want: []string{"0 entities"}},
+		{filter: "team-1", want: []string{"3 entities", "charts", "Command Line", "Platform"}},
+	} {
+		p.write("#q", test.filter)
+		p.want(".tools p, tbody a", test.want...)
+	}
+}
+
+// revealsTheSelection checks that a tall graph opens with its selection uncovered and in the window, and that no badge covers a version.
+func (s site) revealsTheSelection() {
+	var entities []client.Entity
+	for i := range 25 {
+		parent := fmt.Sprint("p", i)
+		entities = append(entities, client.Entity{ID: parent}, client.Entity{ID: fmt.Sprint("c", i), ParentVersionID: parent})
+	}
+	s.apply(entities...)
+	const isInSight = `$$(".vertex[aria-pressed=true]").some((vertex) => {
+		const box = vertex.getBoundingClientRect()
+		return [box.top + 2, box.bottom - 2].every((y) => vertex.contains(document.elementFromPoint(box.left + 20, y)))
+	})`
+	p := s.open("registry", nil)
+	for _, width := range []int64{375, 1280} {
+		p.do(chromedp.EmulateViewport(width, 700))
+		for _, id := range []string{"p0", "c9", "cli"} {
+			s.visit(p, "graph?entity="+id)
+			p.wantPart(".bar", "would")
+			p.until(isInSight)
+		}
+	}
+	p.click("main", "List")
+	p.click("main", "Graph")
+	p.until(isInSight)
+
+	entities = nil
+	for i := range 70 {
+		entities = append(entities, client.Entity{ID: fmt.Sprint("d", i), ParentVersionID: "p0"})
+	}
+	s.apply(entities...)
+	s.visit(p, "graph?entity=p0")
+	p.want("[aria-pressed=true] :is(.caption, .badge)", "1.0.0 → 2.0.0", "+59")
+	p.until(`$(".badge").getBoundingClientRect().top >= $("[aria-pressed=true] .caption").getBoundingClientRect().bottom`)
+}
+
+// namesReleases checks that the releases of all registries have the names of their entities, in a small registry and in a large one.
+func (s site) namesReleases() {
+	s.tesd("bump", "minor", "cli")
+	p := s.open("releases", nil)
+	p.choose("*")
+	const newest = "ol:first-of-type li:first-child .name"
+	p.want(newest, "Command Line")
+	entities := []client.Entity{{ID: "cli", DisplayName: "Terminal", CurrentVersion: "1.1.0"}}
+	for i := range 200 {
+		entities = append(entities, client.Entity{ID: fmt.Sprint("filler-", i)})
+	}
+	s.apply(entities...)
+	p.want(newest, "Terminal")
+}
