@@ -10,7 +10,7 @@ type scenario struct {
 	uploads string // that the index has after the clean run, sorted
 
 	needsMark bool   // nothing else shows that the versions are used
-	mayLack   string // matches the facts that the manual leaves to the job of an earlier release
+	mayDiffer string // matches the page of an earlier release, which may be missing, or come too late to be the latest
 }
 
 func scenarios() []scenario {
@@ -44,7 +44,7 @@ func scenarios() []scenario {
 		},
 		{name: "rerun", args: push, before: failHalfway + "clone; git -C ../job reset -q --hard HEAD~", uploads: both},
 		{
-			name: "commit after a failure", args: push, uploads: "core@1.1.0 core@1.1.1 ui@1.1.1", mayLack: `^page .*"core@1\.1\.0"`,
+			name: "commit after a failure", args: push, uploads: "core@1.1.0 core@1.1.1 ui@1.1.1", mayDiffer: `^page .*"core@1\.1\.0"`,
 			before: failHalfway + "git pull -q origin main; change 'fix: more'; clone",
 		},
 		{name: "outdated pull request", args: pullOffline, before: "job; change 'fix: more'; clone"},

@@ -176,8 +176,10 @@ func (j *judge) check(w *world, got outcome) error {
 func (j *judge) compare(got outcome) error {
 	extra := without(got.facts, slices.Concat(j.initial, j.clean.facts))
 	missing := without(j.clean.facts, got.facts)
-	if j.mayLack != "" {
-		missing = slices.DeleteFunc(missing, regexp.MustCompile(j.mayLack).MatchString)
+	if j.mayDiffer != "" {
+		isExcused := regexp.MustCompile(j.mayDiffer).MatchString
+		extra = slices.DeleteFunc(extra, isExcused)
+		missing = slices.DeleteFunc(missing, isExcused)
 	}
 	switch {
 	case strings.Contains(got.output, "\ngoroutine "):
