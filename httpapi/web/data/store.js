@@ -62,10 +62,10 @@ class Store extends EventTarget {
     return this.#replica.revision
   }
 
-  /** A text that changes whenever the open registry does. A freeze is not a transaction, so the revision is not enough. */
-  get stamp() {
-    const { frozen, frozenReason } = this.registries.find((r) => r.registryId === this.registryId) ?? {}
-    return JSON.stringify([this.revision, frozen, frozenReason])
+  /** Why the open registry is frozen, or undefined if it is not. A freeze is not a transaction, so the revision does not show it. */
+  get freeze() {
+    const { frozen, frozenReason = '' } = this.registries.find((r) => r.registryId === this.registryId) ?? {}
+    return frozen ? frozenReason : undefined
   }
 
   get amended() {

@@ -17,7 +17,7 @@ import { count, el, entities, href, patch } from './dom.js'
  * @property {Write} write
  * @property {Plan} [plan] the latest one, which is on the screen
  * @property {Plan} [reviewed] the plan that a click confirms. It does not follow the registry, since the user may miss a change.
- * @property {string} [stamp] store.stamp when the latest plan was requested
+ * @property {{revision: number, freeze?: string}} [basis] the state of the registry in the latest dry run
  * @property {string} [key] the idempotency key, kept until a refusal proves that the write was not applied
  * @property {object} [unconfirmed] the body that may have been applied under that key, which a retry must repeat exactly
  * @property {'previewing' | 'ready' | 'sending' | 'done'} state
@@ -46,16 +46,20 @@ function summaryOf([first, ...others], verb) {
 
 /** Returns the plan of an attempt, or why there is none. @param {Attempt} attempt */
 async function dryRun({ path, write }) {
-  const { stamp } = store
+  const { revision, freeze } = store
   try {
-    return { stamp, plan: await api.json(path, { ...write.body, dryRun: true }), problem: undefined }
+    const plan = await api.json(path, { ...write.body, dryRun: true })
+    return { basis: { revision: plan.revision, freeze }, plan, problem: undefined }
   } catch (error) {
-    return { stamp, plan: undefined, problem: /** @type {Error} */ (error).message }
+    return { basis: { revision, freeze }, plan: undefined, problem: /** @type {Error} */ (error).message }
   }
 }
 
 /** Reports whether an attempt's plan may be replaced. The retry of an unconfirmed write needs the same plan. @param {Attempt} attempt */
 const isIdle = (attempt) => attempt.state === 'ready' && !attempt.unconfirmed
+
+/** @param {Attempt} attempt */
+const isOutdated = ({ basis }) => !basis || basis.revision < store.revision || basis.freeze !== store.freeze
 
 export class Preview extends HTMLElement {
   #verb
@@ -106,7 +110,7 @@ export class Preview extends HTMLElement {
   /** Plans again if the registry has changed, at most twice a second. */
   async #follow() {
     const attempt = this.#attempt
-    if (this.#following || !this.isConnected || !attempt || !isIdle(attempt) || attempt.stamp === store.stamp) return
+    if (this.#following || !this.isConnected || !attempt || !isIdle(attempt) || !isOutdated(attempt)) return
     this.#following = true
     const result = await dryRun(attempt)
     if (isIdle(attempt)) Object.assign(attempt, result)

@@ -14,7 +14,7 @@ import { registryCards } from './registries.js'
 /** @typedef {import('../parts/network.js').Graph} Graph */
 /** @typedef {import('../parts/network.js').Vertex} Vertex */
 /** @typedef {{network: Network, owned: Set<string>}} Data owned has the ids of the entities that belong to a repository */
-/** @typedef {{request: string, stamp: string, changes?: import('../data/entities.js').Change[], problem?: string, retryAt?: number}} DryRun */
+/** @typedef {{request: string, revision: number, freeze?: string, changes?: import('../data/entities.js').Change[], problem?: string, retryAt?: number}} DryRun */
 
 const retryAfter = 2000 // milliseconds after a dry run that got no answer
 
@@ -243,9 +243,9 @@ export class GraphView extends View {
   /** Returns the latest dry run of a bump, and starts another if that is missing or outdated. @param {{entityId: string, scope: string}} bump */
   #preview(bump) {
     const request = JSON.stringify(bump)
-    const { stamp } = store
+    const { revision, freeze } = store
     const known = this.#dryRun?.request === request ? this.#dryRun : undefined
-    const isCurrent = known?.stamp === stamp && Date.now() < (known.retryAt ?? Infinity)
+    const isCurrent = known?.revision === revision && known.freeze === freeze && Date.now() < (known.retryAt ?? Infinity)
     if (isCurrent || this.#previewing) return known
     this.#previewing = true
     const path = api.path('bump')
@@ -256,7 +256,7 @@ export class GraphView extends View {
         return { problem: error.message, retryAt: isFinal ? undefined : Date.now() + retryAfter }
       })
       .then((result) => {
-        this.#dryRun = { request, stamp, ...result }
+        this.#dryRun = { request, revision, freeze, ...result }
         this.#previewing = false
         if (this.isConnected) this.render()
       })

@@ -161,7 +161,7 @@ export class History extends View {
 
   constructor() {
     super()
-    const point = el('input', { id: 'point', placeholder: 'YYYY-MM-DD, revision or id@1.2.3' })
+    const point = el('input', { id: 'point', placeholder: 'Date, revision or id@1.2.3' })
     point.addEventListener('keydown', (event) => {
       if (event.key !== 'Enter') return
       location.hash = href('at', { point: point.value.trim() })

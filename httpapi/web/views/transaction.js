@@ -32,28 +32,31 @@ const requested = (t) => parts(t.request).filter((part) => part.scope || (part.v
 const described = (t) => (t.request.versions ?? []).map((/** @type {{entityId: string, version: string}} */ { entityId, version }) =>
   el('a', { class: 'link', href: href('version', { entity: entityId, version }) }, `${entityId} ${version}`))
 
+/** @typedef {{reverted: boolean, plannedAt?: number}} RevertState plannedAt is the revision at which a dry run has succeeded */
+
 /**
- * Reports whether a transaction is reverted, by asking the cluster for a dry run of its revert. The states of its versions cannot
+ * Finds out whether a transaction is reverted, by asking the cluster for a dry run of its revert. The states of its versions cannot
  * always tell, because a revert may skip some, or free them for another bump. They serve only while no dry run is possible.
- * @param {Transaction} t
+ * @param {Transaction} t @param {number} [plannedAt] of the previous result @returns {Promise<RevertState>}
  */
-async function isReverted(t) {
+async function readRevertState(t, plannedAt) {
+  if (plannedAt && plannedAt >= Math.max(t.revision, store.amended)) return { reverted: false, plannedAt } // a plan can be large
   if (!api.stale) {
     try {
-      await api.json(api.path('revert'), { revision: t.revision, dryRun: true })
-      return false
+      const plan = await api.json(api.path('revert'), { revision: t.revision, dryRun: true })
+      return { reverted: false, plannedAt: plan.revision }
     } catch (error) {
-      if (error instanceof APIError && error.rejected) return error.code === 'REVERTED'
+      if (error instanceof APIError && error.rejected) return { reverted: error.code === 'REVERTED' }
     }
   }
   const [first] = t.allocated ?? t.changes
-  if (!first || t.kind === 'revert') return false
+  if (!first || t.kind === 'revert') return { reverted: false }
   const filter = { entityId: first.entityId, version: first.newVersion, state: 'reverted' }
   const ledger = await api.get('releases', filter).catch(() => {}) // the receipt is worth showing without it
-  return ledger?.releases.length > 0
+  return { reverted: ledger?.releases.length > 0 }
 }
 
-/** @typedef {{t: Transaction, reverted: boolean, details?: import('./history.js').Details}} Data */
+/** @typedef {RevertState & {t: Transaction, details?: import('./history.js').Details}} Data */
 
 /** Returns the versions of a transaction. If all have details, those tell which are causes and which are breaking. @param {Data} data */
 function rowsOf({ t, details }) {
@@ -91,8 +94,9 @@ export class TransactionView extends View {
   async load() {
     const t = await this.#read()
     if (!revertibleKinds.includes(t.kind)) return { t, reverted: false }
-    const [reverted, details] = await Promise.all([isReverted(t), readDetails([t], undefined, this.data?.details).catch(() => undefined)])
-    return { t, reverted, details }
+    const [state, details] = await Promise.all([
+      readRevertState(t, this.data?.plannedAt), readDetails([t], undefined, this.data?.details).catch(() => undefined)])
+    return { t, ...state, details }
   }
 
   /** Reads the transaction, unless it is known. A receipt never changes, but the state of its reservation can. */
