@@ -1,16 +1,20 @@
 // The HTTP client. Any node can serve any request, so requests fail over to the next node.
 
-/** The refusals that have the status of a stored one, but say nothing about an earlier attempt with the same key. */
-const unstoredRefusals = ['NOT_FOUND', 'REGISTRY_NOT_FOUND', 'REGISTRY_FROZEN', 'IDEMPOTENCY_KEY_REUSED']
+/** The refusals that the cluster gives only after it has looked for the result of an idempotency key. */
+const settlingCodes = [
+  'ENTITY_NOT_FOUND', 'ENTITY_EXISTS', 'HAS_CHILDREN', 'LINE_NOT_FOUND', 'REVISION_NOT_FOUND', 'REVISION_MISMATCH',
+  'VERSION_CONFLICT', 'VERSION_TAKEN', 'VERSION_OVERFLOW', 'NOT_A_PRERELEASE', 'REVERTED', 'RESERVATION_ENDED',
+  'RESERVATION_SHARED', 'PLAN_OUTDATED', 'LEASE_LOST', 'TREE_MISMATCH', 'IDEMPOTENCY_KEY_REUSED',
+]
 
 /** An error response from the cluster. */
 export class APIError extends Error {
   /**
    * @param {{code: string, message: string, outcome: string, details?: {path: string, message: string}[],
    *   context?: {renamedTo?: string}, validation?: {errors: {code: string, message: string}[]}}} error
-   * @param {number} status
+   * @param {Response} response
    */
-  constructor(error, status) {
+  constructor(error, { status, headers }) {
     super(sentence(error.message.replace(/^\?\w+: /, ''))) // the names of query parameters mean nothing on the page
     this.code = error.code
     /** The entity's current id, if the request named a former one. */
@@ -19,8 +23,10 @@ export class APIError extends Error {
     this.rejected = error.outcome === 'rejected'
     /** Whether this attempt may have been applied. */
     this.uncertain = error.outcome === 'unknown'
+    /** Whether a retry would not learn the outcome either. */
+    this.staysUncertain = this.uncertain && status < 500
     /** Whether earlier attempts with the same idempotency key have failed too. Only the state machine's stored refusals prove that. */
-    this.settles = this.rejected && [404, 409, 412, 422].includes(status) && !unstoredRefusals.includes(error.code)
+    this.settles = this.rejected && (headers.has('Idempotency-Replayed') || settlingCodes.includes(error.code))
     /** What is wrong with an entity. Each finding is about a field of the request, or else has the code of a validation. */
     this.findings = [...error.details ?? [], ...error.validation?.errors ?? []]
       .map((problem) => ({ about: 'path' in problem ? problem.path : problem.code, text: sentence(problem.message) }))
@@ -142,7 +148,7 @@ class API {
         if (this.#isOtherCluster(response)) return reload()
         // Retrying after a 504 is safe, because every write has an idempotency key.
         if (response.headers.has('Tes-Request-Id') && response.status < 503) return response
-        if (response.headers.has('Tes-Request-Id')) refusal = new APIError((await response.json()).error, response.status)
+        if (response.headers.has('Tes-Request-Id')) refusal = new APIError((await response.json()).error, response)
       } catch {
         // The next node gets the request.
       }
@@ -185,9 +191,9 @@ class API {
     const key = headers['Idempotency-Key']
     if (key) sessionStorage.setItem(unconfirmedWrite, 'true')
     try {
-      const { ok, status, content } = await this.#authorized(path, options)
+      const { response, content } = await this.#authorized(path, options)
       if (key) sessionStorage.removeItem(unconfirmedWrite)
-      if (!ok) throw new APIError(content.error, status)
+      if (!response.ok) throw new APIError(content.error, response)
       return content
     } catch (error) {
       this.#noteFailure(key, error)
@@ -210,7 +216,7 @@ class API {
 
   /**
    * Sends a request, and repeats it once the user has signed in. If the user replaces a rejected token, the page reloads instead.
-   * @param {string} path @param {RequestInit} options @returns {Promise<{ok: boolean, status: number, content: any}>}
+   * @param {string} path @param {RequestInit} options @returns {Promise<{response: Response, content: any}>}
    */
   async #authorized(path, options) {
     for (;;) {
@@ -219,7 +225,7 @@ class API {
       const content = await response.json().catch((cause) => {
         throw new Error('The response was incomplete.', { cause })
       })
-      const result = { ok: response.ok, status: response.status, content }
+      const result = { response, content }
       const wanted = response.status === 401 || (response.status === 403 && !token)
       if (!wanted || (this.declined && !options.method)) return result
       const problem = token ? `${sentence(result.content.error.message)} A new token reloads the page.` : ''

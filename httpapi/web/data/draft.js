@@ -142,7 +142,7 @@ export class Draft {
       try {
         return await this.#send(method, body, api.ifMatch(this.revision))
       } catch (error) {
-        if (!(error instanceof APIError && error.code === 'REVISION_MISMATCH')) throw error
+        if (!(error instanceof APIError && error.settles && error.code === 'REVISION_MISMATCH')) throw error
       }
       await this.#catchUp()
     }

@@ -2,6 +2,7 @@
 
 import { api, APIError, backoff, newKey } from '../data/api.js'
 import { store } from '../data/store.js'
+import { doubtAfter, earlierDoubt } from '../data/writer.js'
 import { byCause, changeList, versionsOf } from './changes.js'
 import { copyButtons } from './command.js'
 import { count, el, entities, href, patch } from './dom.js'
@@ -17,7 +18,7 @@ import { count, el, entities, href, patch } from './dom.js'
  * @property {Write} write
  * @property {Plan} [plan] the latest one, which is on the screen
  * @property {Plan} [reviewed] the plan that a click confirms. It does not follow the registry, since the user may miss a change.
- * @property {{revision: number, freeze?: string}} [basis] the state of the registry in the latest dry run
+ * @property {{revision: number, freeze?: string}} [basis] the state of the registry in the latest dry run, if that got an answer
  * @property {string} [key] the idempotency key, kept until a refusal proves that the write was not applied
  * @property {object} [unconfirmed] the body that may have been applied under that key, which a retry must repeat exactly
  * @property {'previewing' | 'ready' | 'sending' | 'done'} state
@@ -51,7 +52,8 @@ async function dryRun({ path, write }) {
     const plan = await api.json(path, { ...write.body, dryRun: true })
     return { basis: { revision: plan.revision, freeze }, plan, problem: undefined }
   } catch (error) {
-    return { basis: { revision, freeze }, plan: undefined, problem: /** @type {Error} */ (error).message }
+    const isAnswer = error instanceof APIError && error.rejected
+    return { basis: isAnswer ? { revision, freeze } : undefined, plan: undefined, problem: /** @type {Error} */ (error).message }
   }
 }
 
@@ -61,6 +63,12 @@ const isIdle = (attempt) => attempt.state === 'ready' && !attempt.unconfirmed
 /** @param {Attempt} attempt */
 const isOutdated = ({ basis }) => !basis || basis.revision < store.revision || basis.freeze !== store.freeze
 
+/**
+ * Returns a listener that ignores the second half of a double click, which would erase a result or confirm a changed preview.
+ * @param {() => void} act
+ */
+const onSingleClick = (act) => (/** @type {MouseEvent} */ click) => click.detail > 1 || act()
+
 export class Preview extends HTMLElement {
   #verb
   /** @type {Attempt | undefined} */
@@ -69,12 +77,15 @@ export class Preview extends HTMLElement {
   #shown
   /** The result of the last write. It is reported even if the form was edited meanwhile. */
   #result = el('p', { role: 'status' })
+  #doubt = el('p', { class: 'bad', 'aria-live': 'polite' })
   #summary = el('p', { 'aria-live': 'polite' })
   #message = el('p', { 'aria-live': 'polite' })
   #actions = el('div', { class: 'actions' })
   #tree = changeList('Preview')
   #revision = 0
   #following = false
+  /** The attempts that have failed since the last successful write. @type {Set<Attempt>} */
+  #failed = new Set()
 
   /** @param {'Bump' | 'Revert'} verb */
   constructor(verb) {
@@ -82,7 +93,7 @@ export class Preview extends HTMLElement {
     this.#verb = verb
     this.tabIndex = -1
     this.#tree.hidden = true
-    this.append(this.#result, this.#summary, this.#message, this.#actions, this.#tree)
+    this.append(this.#result, this.#doubt, this.#summary, this.#message, this.#actions, this.#tree)
   }
 
   /** Previews a write. The previous plan is withdrawn before this returns, unless it still applies. @param {Write} [write] */
@@ -107,16 +118,16 @@ export class Preview extends HTMLElement {
     this.#render()
   }
 
-  /** Plans again if the registry has changed, at most twice a second. */
+  /** Plans again if the registry has changed, at most twice a second. It also repeats a dry run that got no answer. */
   async #follow() {
     const attempt = this.#attempt
     if (this.#following || !this.isConnected || !attempt || !isIdle(attempt) || !isOutdated(attempt)) return
     this.#following = true
     const result = await dryRun(attempt)
-    if (isIdle(attempt)) Object.assign(attempt, result)
+    if (result.basis && isIdle(attempt)) Object.assign(attempt, result)
     attempt.reviewed ??= attempt.plan
     this.#render()
-    await backoff(0)
+    await backoff(result.basis ? 0 : 2)
     this.#following = false
     this.#follow()
   }
@@ -131,6 +142,7 @@ export class Preview extends HTMLElement {
       patch(this.#summary, rows.length > 0 && summaryOf(rows.map((node) => node.row), this.#verb))
     }
     this.#shown = plan
+    patch(this.#doubt, [...this.#failed].some((other) => other !== attempt && other.unconfirmed) && earlierDoubt)
     patch(this.#message, attempt?.state === 'previewing' && 'Previewing…', attempt?.problem && el('span', { class: 'bad' }, attempt.problem),
       plan?.warning && el('span', { class: 'warn' }, `Warning: ${plan.warning}.`))
     patch(this.#actions, attempt && attempt.state !== 'previewing' && this.#buttons(attempt))
@@ -139,8 +151,7 @@ export class Preview extends HTMLElement {
   /** @param {Attempt} attempt */
   #buttons(attempt) {
     const { plan, state, write } = attempt
-    /** The second half of a double click on "Bump" can land on this button, and must not erase the result. @param {MouseEvent} click */
-    const onclick = (click) => click.detail > 1 || this.#preview(write)
+    const onclick = onSingleClick(() => this.#preview(write))
     const again = (/** @type {string} */ label) => el('button', { type: 'button', onclick }, label)
     if (state === 'done') {
       const link = el('a', { class: 'button', href: href('transaction', { revision: this.#revision }) }, 'Show transaction')
@@ -152,7 +163,7 @@ export class Preview extends HTMLElement {
     const expected = !write.body.from && plan.changes.find((c) => c.entityId === write.body.entityId)?.oldVersion
     return [
       store.mayBump(write.entities)
-        ? el('button', { type: 'button', class: 'main', 'aria-disabled': String(state === 'sending'), onclick: () => this.#send(attempt) },
+        ? el('button', { type: 'button', class: 'main', 'aria-disabled': String(state === 'sending'), onclick: onSingleClick(() => this.#send(attempt)) },
           `${this.#verb} ${entities((plan.allocated ?? plan.changes).length)}`)
         : store.access && el('p', { class: 'quiet' }, 'Preview only: you do not have permission to make this change.'),
       copyButtons({ ...write, flags: { ...write.flags, 'expected-version': expected ?? undefined } }, api.ifMatch(plan.revision)),
@@ -171,11 +182,14 @@ export class Preview extends HTMLElement {
       patch(this.#result, first && ['Done: ', el('bdi', {}, first.displayName), first.note ? ` ${hotfix}. ` : ` is at ${first.newVersion}. `],
         `This is revision ${done.revision}.`)
       this.#revision = done.revision
+      this.#failed.clear()
       Object.assign(attempt, { state: 'done', plan: undefined })
       this.dispatchEvent(new Event('done'))
     } catch (error) {
-      const advice = attempt.unconfirmed && ' The change may have been applied. Sending it again is safe, and keeps its original reason and ref.'
-      patch(this.#result, el('span', { class: 'bad' }, /** @type {Error} */ (error).message, advice))
+      this.#failed.add(attempt)
+      const advice = attempt === this.#attempt && attempt.unconfirmed &&
+        doubtAfter(error, 'Sending it again is safe, and keeps its original reason and ref.')
+      patch(this.#result, el('span', { class: 'bad' }, /** @type {Error} */ (error).message, ' ', advice))
       attempt.state = 'ready'
     }
     this.#render()

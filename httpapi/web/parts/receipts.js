@@ -54,7 +54,7 @@ export const valuesOf = (t, name) => [...new Set(parts(t.request).map((part) => 
 /** Shows the result of verifying a transaction. @param {Transaction} t */
 export const proof = ({ problem }) => (problem
   ? el('small', { class: !problem.startsWith('not verified') && 'bad' }, problem)
-  : el('small', { class: 'verified', title: 'This browser verified the signature of the receipt' }, 'verified'))
+  : el('small', { class: 'verified', title: 'This browser verified the signature of the receipt' }, 'receipt verified'))
 
 /** Swallows the error for something that history-keep has dropped. @param {unknown} error */
 function expired(error) {

@@ -132,7 +132,7 @@ function row(t, described, steps, ids) {
         el('div', { class: 'why' }, tag(c.breaking && 'breaking', 'bad'), tag(c.prerelease && 'pre-release', 'warn'), tag(t.kind !== 'record' && c.note), ' ',
           c.details?.notes ? summaryOf(c.details) : c.cause && becauseOf(store.name(c.cause)), c.formerId && renamedFrom(c.formerId)))),
       all.length > shown.length && el('a', { class: 'quiet', href: link }, `and ${all.length - shown.length} more`)),
-    el('div', { class: 'proof' }, el('a', { href: link }, `revision ${t.revision}`),
+    el('div', { class: 'proof' }, el('a', { class: 'link', href: link }, `revision ${t.revision}`),
       t.request.reservation && el('small', {}, `reserved in ${t.request.reservation}`), proof(t)))
 }
 

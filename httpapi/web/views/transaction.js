@@ -32,21 +32,23 @@ const requested = (t) => parts(t.request).filter((part) => part.scope || (part.v
 const described = (t) => (t.request.versions ?? []).map((/** @type {{entityId: string, version: string}} */ { entityId, version }) =>
   el('a', { class: 'link', href: href('version', { entity: entityId, version }) }, `${entityId} ${version}`))
 
-/** @typedef {{reverted: boolean, plannedAt?: number}} RevertState plannedAt is the revision at which a dry run has succeeded */
+/** @typedef {{reverted: boolean, plannedAt?: number}} RevertState plannedAt is the revision at which a dry run has told */
 
 /**
  * Finds out whether a transaction is reverted, by asking the cluster for a dry run of its revert. The states of its versions cannot
  * always tell, because a revert may skip some, or free them for another bump. They serve only while no dry run is possible.
- * @param {Transaction} t @param {number} [plannedAt] of the previous result @returns {Promise<RevertState>}
+ * @param {Transaction} t @param {RevertState} [earlier] the previous result @returns {Promise<RevertState>}
  */
-async function readRevertState(t, plannedAt) {
-  if (plannedAt && plannedAt >= Math.max(t.revision, store.amended)) return { reverted: false, plannedAt } // a plan can be large
+async function readRevertState(t, earlier) {
+  const { revision, amended } = store
+  if (earlier?.plannedAt && earlier.plannedAt >= Math.max(t.revision, amended)) return earlier
   if (!api.stale) {
     try {
       const plan = await api.json(api.path('revert'), { revision: t.revision, dryRun: true })
       return { reverted: false, plannedAt: plan.revision }
     } catch (error) {
-      if (error instanceof APIError && error.rejected) return { reverted: error.code === 'REVERTED' }
+      const code = error instanceof APIError && error.code
+      if (code === 'REVERTED' || code === 'VERSION_CONFLICT') return { reverted: code === 'REVERTED', plannedAt: revision }
     }
   }
   const [first] = t.allocated ?? t.changes
@@ -95,8 +97,8 @@ export class TransactionView extends View {
     const t = await this.#read()
     if (!revertibleKinds.includes(t.kind)) return { t, reverted: false }
     const [state, details] = await Promise.all([
-      readRevertState(t, this.data?.plannedAt), readDetails([t], undefined, this.data?.details).catch(() => undefined)])
-    return { t, ...state, details }
+      readRevertState(t, this.data), readDetails([t], undefined, this.data?.details).catch(() => undefined)])
+    return { ...state, t, details }
   }
 
   /** Reads the transaction, unless it is known. A receipt never changes, but the state of its reservation can. */

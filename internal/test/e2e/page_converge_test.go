@@ -23,8 +23,9 @@ var (
 
 // TestPageConverges checks that after any change, each open view comes to show the same as a newly loaded page. The test finds
 // the views in the page's table of routes and by following links, so a new view needs no entry here.
+//
+// It does not run in parallel, because its many tabs would starve those of other tests.
 func TestPageConverges(t *testing.T) {
-	t.Parallel()
 	browser := newBrowser(t)
 	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)
 	api, err := client.New([]string{c.Nodes[0].URL}, client.WithRegistry(t.Name()))
@@ -38,6 +39,7 @@ func TestPageConverges(t *testing.T) {
 	s.tesd("bump", "minor", "api")
 
 	fresh := newTab(t, browser, c.Nodes[0].URL+"/"+s.url("registry"))
+	fresh.eval(countRequests)
 	views := findViews(s, fresh)
 	t.Logf("seed %d, views:\n%s", *pageSeed, strings.Join(views, "\n"))
 
@@ -54,6 +56,7 @@ func TestPageConverges(t *testing.T) {
 	fresh.do(chromedp.EmulateViewport(width, height))
 	compare := func() {
 		fresh.do(chromedp.Reload())
+		fresh.eval(countRequests)
 		for i, view := range views {
 			showView(fresh, view)
 			wantAgreement(fresh, opener, i)
@@ -72,9 +75,16 @@ func TestPageConverges(t *testing.T) {
 const viewText = `((w) => {
 	const selector = w.document.querySelector("tes-edit") ? "#trouble, #frozen, main .title" : "#trouble, #frozen, main"
 	const shown = [...w.document.querySelectorAll(selector)].map((e) => e.innerText).join("\n")
-	const isLoading = /Loading…|Previewing…/.test(shown) || !w.document.querySelector("footer").innerText.includes("Current")
+	const isLoading = w.requests > 0 || /Loading…|Previewing…/.test(shown) ||
+		!w.document.querySelector("footer").innerText.includes("Current")
 	return isLoading ? "" : shown.replace(/just now|\d+ \w+ ago|[\d.,]+ [GM]B/g, "~")
 })`
+
+// countRequests makes viewText also wait for the parts of a view that arrive without a message.
+const countRequests = `window.requests = 0, window.fetch = ((send) => (...args) => {
+	window.requests++
+	return send(...args).finally(() => window.requests--)
+})(fetch)`
 
 // showView opens a new instance of a view, and waits until it has loaded.
 func showView(p tab, view string) {
@@ -166,6 +176,7 @@ func (c *pageChanger) round() {
 			c.run("record", "shop", "1.1.0", c.contentsFlag(id+"@1.0.0"), "--replace", "--reason", "Wrong pin")
 		},
 		c.joinGroup,
+		c.publish,
 	}
 	for _, i := range c.random.Perm(len(changes)) {
 		c.step++
@@ -180,6 +191,30 @@ func (c *pageChanger) joinGroup(id string) {
 	e.DisplayName = fmt.Sprint("Name ", c.step)
 	e.Group = new(fmt.Sprint("group-", c.step))
 	c.apply(e, client.Entity{ID: fmt.Sprint("peer-", c.step), Group: e.Group, CurrentVersion: fmt.Sprintf("%d.0.0", 100*c.step)})
+	c.after()
+}
+
+// publish takes the steps of "tesd publish" for a new package that requires an entity.
+func (c *pageChanger) publish(required string) {
+	ctx := c.t.Context()
+	id := fmt.Sprint("package-", c.step)
+	c.t.Logf("%s is uploaded", id)
+	c.apply(client.Entity{ID: id})
+	owners, err := c.api.Owners(ctx)
+	c.must(owners, err)
+	claim := client.Claim{Source: client.Source{Branch: "main", Commit: "abc123"}, Basis: owners.Revision}
+	run, err := c.api.StartRun(ctx, client.BumpRequest{EntityID: id, Scope: client.Minor}, claim)
+	c.must(run, err)
+	c.after()
+	uploads := []client.Upload{{EntityID: id, Version: "1.1.0", Command: "x"}}
+	c.must(nil, run.Report(ctx, client.ProgressRequest{Commit: "c", Tree: "t", Uploads: uploads}))
+	c.after()
+
+	c.t.Logf("%s is released and described", id)
+	c.must(run.Finish(ctx, client.CommitRequest{}, client.ReleaseOptions{}, nil))
+	requires := []client.Requirement{{Package: client.Package{Ecosystem: "npm", Name: required}, Range: "^1.0.0"}}
+	details := client.Details{Commit: "c", Notes: "- Start", Requires: &requires}
+	c.must(c.api.Describe(ctx, client.DescribeRequest{Versions: []client.DescribedVersion{{EntityID: id, Version: "1.1.0", Details: details}}}))
 	c.after()
 }
 

@@ -45,7 +45,7 @@ func TestPage(t *testing.T) {
 	first.want("tes-preview [role=status]", "Done: Hot is at 1.0.2. This is revision 3.")
 	second.want("td.version", "1.0.2")
 	second.click("nav", "History")
-	second.want(".verified", "verified", "verified", "verified")
+	second.want(".verified", "receipt verified", "receipt verified", "receipt verified")
 	second.click("nav", "Cluster")
 	second.wantPart("main", "n2 is unreachable. Start it before another node fails.")
 
@@ -171,6 +171,8 @@ func TestPageViews(t *testing.T) {
 		{"label-filter", site.filtersByWholeLabels},
 		{"upgrade", site.survivesAnUpgrade},
 		{"lost-responses", site.admitsLostResponses},
+		{"doubt", site.keepsItsDoubt},
+		{"burst", site.limitsReloads},
 		{"reverted", site.marksRevertedTransactions},
 		{"last-change", site.findsTheLastChange},
 		{"selection", site.revealsTheSelection},
@@ -463,7 +465,7 @@ func (s site) showsEachReleaseOnce() {
 	p.until(`document.activeElement === $("main")`)
 	p.click("nav", "History")
 	p.want(".summary", "Abandoned release", "Release dark mode abc123", "Apply")
-	p.want("#revision-4 .proof", "revision 4 reserved in 2 verified")
+	p.want("#revision-4 .proof", "revision 4 reserved in 2 receipt verified")
 	p.wantPart("main", "The revisions that are not listed are its other steps")
 	p.want("#revision-4 .change", "Platform 1.0.0 → 1.1.0", "@harbor/ui 1.0.0 → 1.1.0 because of Platform", "charts 1.0.0 → 1.1.0 because of @harbor/ui")
 	p.checkAccessibility()

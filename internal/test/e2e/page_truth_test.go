@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/tesd/tesd/client"
@@ -83,6 +84,67 @@ func (s site) admitsLostResponses() {
 	losing.Store(false)
 	p.fill("#field-displayName", "Second")
 	p.wantPart(".problem", "This entity has changed in the meantime. Your earlier attempt may have been applied.")
+}
+
+// keepsItsDoubt checks that the bump form warns of a lost write until a refusal proves that it was not applied. The proxy answers
+// all writes itself.
+func (s site) keepsItsDoubt() {
+	type refusal struct {
+		outcome  string
+		replayed bool
+	}
+	var next atomic.Pointer[refusal] // nil loses the response
+	p := s.open("bump?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		switch answer := next.Load(); {
+		case !isPageWrite(r):
+			node.ServeHTTP(w, r)
+		case answer == nil:
+			w.WriteHeader(http.StatusBadGateway)
+		default:
+			w.Header().Set("Tes-Request-Id", "r1")
+			if answer.replayed {
+				w.Header().Set("Idempotency-Replayed", "true")
+			}
+			http.Error(w, fmt.Sprintf(`{"error": {"code": "NEW_CODE", "message": "No", "outcome": %q}}`, answer.outcome), http.StatusConflict)
+		}
+	})
+	const doubt = "The change may have been applied. Sending it again is safe, and keeps its original reason and ref."
+	for _, step := range []struct {
+		answer *refusal
+		want   string
+	}{
+		{want: "The cluster is unreachable. " + doubt},
+		{answer: &refusal{outcome: "rejected"}, want: "No. " + doubt},
+		{answer: &refusal{outcome: "rejected", replayed: true}, want: "No."},
+		{answer: &refusal{outcome: "unknown"}, want: "No. The change may have been applied. Look for it in the history."},
+	} {
+		next.Store(step.answer)
+		p.click("main", "Bump 1 entity")
+		p.want("tes-preview [role=status]", step.want)
+	}
+	p.click("main", "minor")
+	p.want("tes-preview :is(.bad, td.new)", "Your earlier attempt may have been applied.", "1.1.0")
+}
+
+// limitsReloads checks that a view loads at most twice a second during a burst of bumps, and ends with the last. A slow machine
+// only raises the limit.
+func (s site) limitsReloads() {
+	var loads atomic.Int64
+	start := time.Now()
+	p := s.open("at", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if strings.HasSuffix(r.URL.Path, "/at") {
+			loads.Add(1)
+		}
+		node.ServeHTTP(w, r)
+	})
+	p.wantPart(".count", "at revision 1")
+	for range 300 {
+		s.must(s.api.Bump(s.t.Context(), client.BumpRequest{EntityID: "cli", Scope: client.Patch}))
+	}
+	p.wantPart(".count", "at revision 301")
+	if got, limit := loads.Load(), 1+time.Since(start).Milliseconds()/500; got > limit {
+		s.t.Errorf("the view loaded %d times, want at most %d", got, limit)
+	}
 }
 
 // marksRevertedTransactions checks that a transaction counts as reverted whatever has become of its versions.
