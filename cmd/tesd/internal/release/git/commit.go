@@ -2,10 +2,10 @@ package git
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 )
 
@@ -15,7 +15,8 @@ func (r *Repo) CheckWritable(ctx context.Context) error {
 		if _, err := r.run(ctx, "", "var", role); ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {
-			return errors.New(`git has no identity to commit and tag with; run "git config user.name NAME" and "git config user.email ADDRESS"`)
+			cause := err.Error()[strings.LastIndexByte(err.Error(), '\n')+1:] // without the long advice of git
+			return fmt.Errorf(`git has no identity to commit and tag with; run "git config user.name NAME" and "git config user.email ADDRESS"`+"\n%s", cause)
 		}
 	}
 	for _, name := range []string{"index.lock", "MERGE_HEAD", "CHERRY_PICK_HEAD", "rebase-merge", "rebase-apply"} {

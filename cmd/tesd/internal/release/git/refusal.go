@@ -24,7 +24,10 @@ var (
 		`unable to get password|permission denied( \(|, please| for writing)|permission to \S+ denied|access denied|` +
 		`not (allowed|authorized) to (push|upload|write)|marked as read only|not have write access|write access .* not granted`)
 
-	// serverError matches the words with which a rejection or a hook blames a failure of the server, and not a rule.
+	// reportLine matches the lines in which git reports on a push after it has connected.
+	reportLine = lazyregexp.New(`(?m)^(!\t|remote: |fatal: |error: RPC ).*`)
+
+	// serverError matches the words with which a rejection blames a failure of the server, and not a rule.
 	serverError = lazyregexp.New(`(?i)(HTTP|status|error):? \(?(5\d\d|408|429)\b|internal (server |API )?(error|unreachable)|bad gateway|` +
 		`(service|temporarily) unavailable|gateway time|timed out|rate limit|too many requests|try again later|` +
 		`could not resolve|failed to connect|connection (was )?(reset|refused)|empty reply|no space left|` +
@@ -45,20 +48,29 @@ func (r *Repo) pushAndClassify(ctx context.Context, refspec string) error {
 	if err == nil {
 		return nil
 	}
+	isRejected := rejectedRef.MatchString(out)
 	if out = plainText(strings.TrimSuffix(out, "Done")); out != "" {
 		err = fmt.Errorf("%w\n%s", err, out)
 	}
 	events, _ := os.ReadFile(trace.Name()) // without them, a veto counts as an outage
-	isDenied := rejectedRef.MatchString(out) || deniedCredentials.MatchString(err.Error()) || showsVeto(string(events))
-	if isDenied && !serverError.MatchString(err.Error()) {
+	hookCode, hasHook := prePushExit(string(events))
+	if hookCode != 0 {
+		return fmt.Errorf("%w by the hook pre-push: %w", ErrRefused, err)
+	}
+	report := strings.TrimPrefix(err.Error(), "git push: ")
+	if hasHook { // it may print anything, such as the names of tests
+		report = strings.Join(reportLine.FindAllString(report, -1), "\n")
+	}
+	isDenied := isRejected || deniedCredentials.MatchString(report)
+	if isDenied && !serverError.MatchString(report) {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	return err
 }
 
-// showsVeto reports whether git's trace of a push shows that the hook pre-push has failed. Nothing else tells a veto from
-// a connection that breaks after the hook, because both can have the same exit code and message.
-func showsVeto(events string) bool {
+// prePushExit returns the exit code of the hook pre-push in git's trace of a push. Nothing else tells a veto from a connection
+// that breaks after the hook, because git can end both with the same exit code and message.
+func prePushExit(events string) (code int, hasRun bool) {
 	type child struct {
 		Parent string `json:"sid"` // the hook may run git too
 		Number int    `json:"child_id"`
@@ -77,9 +89,9 @@ func showsVeto(events string) bool {
 		if event.Hook == "pre-push" {
 			isHook[event.child] = true
 		}
-		if event.Kind == "child_exit" && isHook[event.child] && event.Code != 0 {
-			return true
+		if event.Kind == "child_exit" && isHook[event.child] {
+			return event.Code, true
 		}
 	}
-	return false
+	return 0, false
 }

@@ -60,6 +60,8 @@ func TestRefusedMark(t *testing.T) {
 		{name: "hidden ref", setup: "git -C origin.git config receive.hideRefs refs/tesd", isRefusal: true},
 		{name: "hook of the remote", setup: "hook origin.git pre-receive 'exit 1'", isRefusal: true},
 		{name: "silent veto", setup: "hook .git pre-push 'git status > /dev/null; exit 1'", isRefusal: true},
+		{name: "talkative veto", setup: "hook .git pre-push 'echo ok - waits after a rate limit; exit 1'", isRefusal: true},
+		{name: "rejection after a talkative hook", setup: "hook .git pre-push 'echo ok - HTTP 502'; hook origin.git update false", isRefusal: true},
 		{name: "no password", setup: answers("", 401), isRefusal: true},
 		{name: "wrong password", setup: answers("ada:wrong@", 401), isRefusal: true},
 		{name: "forbidden", setup: answers("", 403), isRefusal: true},
@@ -70,7 +72,7 @@ func TestRefusedMark(t *testing.T) {
 		{name: "unknown message", setup: sshSays("out of kilter")},
 		{name: "rejection with a server error", setup: "hook origin.git pre-receive 'echo Internal Server Error; exit 1'"},
 		{name: "remote that cannot write the ref", setup: "touch origin.git/refs/tesd"},
-		{name: "remote that dies after the local hook", setup: "hook .git pre-push true; hook origin.git pre-receive 'kill -9 $PPID'"},
+		{name: "remote that dies after the local hook", setup: "hook .git pre-push 'echo ok - HTTP 403'; hook origin.git pre-receive 'kill -9 $PPID'"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			repo := newClone(t, c.setup)
