@@ -10,7 +10,7 @@ type scenario struct {
 	uploads string // that the index has after the clean run, sorted
 
 	needsMark bool   // nothing else shows that the versions are used
-	mayDiffer string // matches the page of an earlier release, which may be missing, or come too late to be the latest
+	mayDiffer string // matches the facts that a fault may rightly change
 }
 
 func scenarios() []scenario {
@@ -44,6 +44,7 @@ func scenarios() []scenario {
 		},
 		{name: "rerun", args: push, before: failHalfway + "clone; git -C ../job reset -q --hard HEAD~", uploads: both},
 		{
+			// The page of the earlier release may be missing, or come too late to be the latest.
 			name: "commit after a failure", args: push, uploads: "core@1.1.0 core@1.1.1 ui@1.1.1", mayDiffer: `^page .*"core@1\.1\.0"`,
 			before: failHalfway + "git pull -q origin main; change 'fix: more'; clone",
 		},
@@ -54,6 +55,13 @@ func scenarios() []scenario {
 				git commit -qa --amend --no-edit; git push -qf; git switch -q main; change 'fix: more'; clone`,
 		},
 		{name: "merged pull request", args: pullOffline, before: "job; merge; clone", uploads: both, needsMark: true},
+		{
+			// The forge names a commit that was rebased, and a later commit follows. If the release fails, the job proposes a new one.
+			name: "earlier merge", args: "publish --pull-request --upload", uploads: both, mayDiffer: `^pull 2 |^refs/heads/tesd/release/`,
+			before: `job; git fetch -q origin tesd/release/main; git rev-parse FETCH_HEAD > ../merged
+				echo a > README; save 'docs: before'; git cherry-pick FETCH_HEAD
+				git push -q origin FETCH_HEAD:refs/merge-requests/1/head :tesd/release/main; change 'fix: later'; clone`,
+		},
 		{name: "reverted pull request", args: pullOffline, before: "job; merge; clone; git revert --no-edit -m1 HEAD; git push -q origin main"},
 	}
 }

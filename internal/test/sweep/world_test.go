@@ -15,10 +15,12 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// uploadCommand logs the version, the dist-tag and the code of a package. It fails for the package $REFUSED.
+// uploadCommand logs the version, the dist-tag and the code of a package. It fails for the package $REFUSED. A rerun may
+// repeat it, which changes nothing if the code is the same.
 const uploadCommand = `#!/bin/sh
 [ "$TESD_ENTITY" != "$REFUSED" ] || exit 1
-echo "upload $TESD_ENTITY@$TESD_VERSION $npm_config_tag" $(cat index.js) >> "$WORLD/uploads"
+line=$(echo upload $TESD_ENTITY@$TESD_VERSION $npm_config_tag $(cat index.js))
+[ "$TESD_RERUN" = 1 ] && grep -qxF "$line" "$WORLD/uploads" || echo "$line" >> "$WORLD/uploads"
 `
 
 // fakeNPM keeps its index in the same log. It accepts duplicates, so that only tesd can prevent them.
@@ -106,7 +108,7 @@ func newWorld(t *testing.T, bin string, s scenario) *world {
 		"BIN=" + bin, "WORLD=" + w.dir, "ORIGIN=" + origin, "ARGS=" + s.args,
 		"TESD_ENDPOINTS=" + cluster, "TESD_FORGE_TOKEN=" + forgetest.Token,
 	}
-	must(t, os.WriteFile(w.path(".gitconfig"), fmt.Appendf(nil, gitSettings, w.path("remote"), origin), 0o666))
+	must(t, os.WriteFile(w.path(".gitconfig"), fmt.Appendf(nil, gitSettings, "file://"+w.path("remote"), origin), 0o666))
 	must(t, os.Mkdir(w.path("dev"), 0o777))
 	w.sh(start + s.before + "\ngit -C ../job rev-parse HEAD > ../source")
 	if merge, err := os.ReadFile(w.path("merged")); err == nil {
@@ -175,6 +177,9 @@ func (w *world) facts() []string {
 	varying := regexp.MustCompile(`\b[0-9a-f]{7,}\b|\d{4}-\d\d-\d\d|127\.0\.0\.1:\d+`)
 	for i, fact := range facts {
 		facts[i] = varying.ReplaceAllString(fact, "*")
+		if slices.Contains(facts[:i], facts[i]) {
+			facts[i] = "a second " + facts[i]
+		}
 	}
 	return facts
 }
