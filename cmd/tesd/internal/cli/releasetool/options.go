@@ -3,6 +3,7 @@ package releasetool
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -59,10 +60,12 @@ func connectForPlan(ctx context.Context, r *cli.Remote, o *publish.Options) (err
 	if o.Client, err = r.Client(); err != nil {
 		return err
 	}
-	if err := checkRegistry(ctx, r, o.Options); err != nil {
+	err = checkRegistry(ctx, r, o.Options)
+	if _, isDoubt := errors.AsType[*plan.ConflictError](err); isDoubt {
 		o.Logf("warning: %v", err)
+		return nil
 	}
-	return nil
+	return checkoutError(err)
 }
 
 // checkRegistry returns an error if nothing names a registry, although the settings of the default branch do. That happens

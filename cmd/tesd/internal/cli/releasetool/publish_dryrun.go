@@ -20,7 +20,10 @@ type packedArchive struct {
 // dryRun rehearses the release, and prints the plan and the archives.
 func (p *publisher) dryRun(ctx context.Context) error {
 	if !p.options.Offline {
-		if err := connectForPlan(ctx, p.Remote, &p.options); err != nil {
+		err := connectForPlan(ctx, p.Remote, &p.options)
+		if err != nil && p.options.Client != nil { // the checkout is at fault
+			return err
+		} else if err != nil {
 			p.Tell("tesd: warning: planning offline, because the cluster cannot be used: %s\n", cli.Printable(err.Error()))
 		}
 	}

@@ -2,10 +2,10 @@ package checkout
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
 // RegistryOfDefaultBranch returns the name of the default branch, and the registry that its settings name. The registry is
@@ -19,15 +19,16 @@ func RegistryOfDefaultBranch(ctx context.Context, o Options) (branch, registry s
 	if err != nil || b.IsDefault {
 		return "", "", err
 	}
-	for _, tip := range slices.Backward(b.DefaultTips) { // that of the remote first
+	for i, tip := range slices.Backward(b.DefaultTips) { // that of the remote first
 		name := tip + ":" + config.FileName
 		files, err := c.Repo.Blobs(ctx, []string{name})
 		if err != nil {
 			return "", "", err
 		}
 		registry, err = config.RegistryIn(files[name])
-		if err != nil {
-			return "", "", fmt.Errorf("cannot tell which registry %s names: %w.\nRepair that file, or pass --registry", b.Default, err)
+		isFirst := i == len(b.DefaultTips)-1 // a local branch may have a mistake that the remote has repaired
+		if err != nil && isFirst {
+			return "", "", plan.Conflictf("cannot tell which registry %s names: %v.\nRepair that file, or pass --registry.", b.Default, err)
 		}
 		if registry != "" {
 			break

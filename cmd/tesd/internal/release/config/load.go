@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -90,7 +91,7 @@ func Parse(name string, raw []byte) (*Config, error) {
 // RegistryIn returns the registry that the content of a file names, or "". The other settings need not be valid, because the
 // file may come from another branch, and be written for a newer tesd.
 func RegistryIn(raw []byte) (string, error) {
-	registry, err := settingIn(raw, "registry")
+	registry, err := settingIn(raw, "registry", yaml.ScalarNode)
 	if err != nil {
 		return "", err
 	}
@@ -100,8 +101,8 @@ func RegistryIn(raw []byte) (string, error) {
 // IgnoredTagsIn returns the setting "ignore-tags" in the content of a file. As with [RegistryIn], the other settings need not
 // be valid.
 func IgnoredTagsIn(raw []byte) ([]string, error) {
-	list, err := settingIn(raw, "ignore-tags")
-	if err != nil || list.Kind != yaml.SequenceNode {
+	list, err := settingIn(raw, "ignore-tags", yaml.SequenceNode)
+	if err != nil {
 		return nil, err
 	}
 	var tags []string
@@ -112,21 +113,27 @@ func IgnoredTagsIn(raw []byte) ([]string, error) {
 }
 
 // settingIn returns the value of a top-level key in the content of a file, or an empty node if it is not set.
-// Invalid YAML is an error, unless the file does not even mention the key.
-func settingIn(raw []byte, name string) (*yaml.Node, error) {
+// A value of another kind is an error. So is invalid YAML, unless no line of the file looks as if it had the key.
+func settingIn(raw []byte, name string, kind yaml.Kind) (*yaml.Node, error) {
 	text, _, err := textfile.Decode(raw)
 	if err != nil {
 		return nil, fmt.Errorf("%s:1: the file %w", FileName, err)
 	}
+	mayHaveKey := regexp.MustCompile(`(?m)^([^#\n]*[{,])?[ \t"']*` + name + `\b`).Match(text)
 	_, err = yamlfile.Parse(text)
-	if e, ok := errors.AsType[*yamlfile.Error](err); ok && strings.Contains(string(text), name) {
+	if e, ok := errors.AsType[*yamlfile.Error](err); ok && mayHaveKey {
 		return nil, fmt.Errorf("%s:%d: the file %s", FileName, e.Line, e.Message)
 	}
 	if root := rootOf(string(text)); root.Kind == yaml.MappingNode {
 		for key, value := range yamlfile.Members(root) {
-			if value = yamlfile.Resolve(value); key.Value == name && !isNull(value) {
-				return value, nil
+			value = yamlfile.Resolve(value)
+			if key.Value != name || isNull(value) {
+				continue
 			}
+			if value.Kind != kind {
+				return nil, fmt.Errorf("%s:%d: %s has a value of the wrong type", FileName, key.Line, name)
+			}
+			return value, nil
 		}
 	}
 	return &yaml.Node{}, nil

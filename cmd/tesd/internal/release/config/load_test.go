@@ -18,9 +18,8 @@ func TestSettingsOfAnotherCommit(t *testing.T) {
 		{"aliases", "future: &list [&name v1, *name]\nregistry: *name\nignore-tags: *list", "v1", []string{"v1", "v1"}},
 		{"merge key", "<<: {registry: shop, ignore-tags: [v1]}", "shop", []string{"v1"}},
 		{"null", "registry: null\nignore-tags:", "", nil},
-		{"wrong types", "registry: [shop]\nignore-tags: {v1: v2}", "", nil},
 		{"not a mapping", "[registry, shop, ignore-tags]", "", nil},
-		{"not YAML, but without these settings", "exclude: [docs", "", nil},
+		{"not YAML, but without these settings", "# registry: shop\nexclude: [docs", "", nil},
 		{"no file", "", "", nil},
 	} {
 		if got, err := config.RegistryIn([]byte(c.file)); err != nil || got != c.wantRegistry {
@@ -34,11 +33,12 @@ func TestSettingsOfAnotherCommit(t *testing.T) {
 
 // TestSettingInBrokenFile checks that a setting of another commit does not count as absent because its file is invalid.
 func TestSettingInBrokenFile(t *testing.T) {
-	file := []byte("registry: shop\nignore-tags: [v1")
-	if got, err := config.RegistryIn(file); err == nil {
-		t.Errorf("the registry is %q, want an error", got)
-	}
-	if got, err := config.IgnoredTagsIn(file); err == nil {
-		t.Errorf("the ignored tags are %q, want an error", got)
+	for _, file := range []string{"registry: shop\nignore-tags: [v1", "registry: [shop]\nignore-tags: v1"} {
+		if got, err := config.RegistryIn([]byte(file)); err == nil {
+			t.Errorf("%q: the registry is %q, want an error", file, got)
+		}
+		if got, err := config.IgnoredTagsIn([]byte(file)); err == nil {
+			t.Errorf("%q: the ignored tags are %q, want an error", file, got)
+		}
 	}
 }

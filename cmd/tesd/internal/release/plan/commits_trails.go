@@ -51,6 +51,9 @@ type rename struct {
 
 // findRenames finds the commits that [Work.pathAtRevert] follows.
 func (w *Work) findRenames() {
+	if len(w.pairs) == 0 {
+		return
+	}
 	var commits []*Commit
 	for _, c := range w.commits {
 		paths := make(map[string]string)

@@ -100,8 +100,11 @@ func (p *proposer) isEdited(ctx context.Context, tip string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	isEdited := true // also if the clone lacks the commit, because somebody has just replaced it
-	err = p.Repo.Log(ctx, tip, 1, func(g git.Commit) { isEdited = tree == "" || !strings.Contains(g.Message, treeTrailer+tree) })
+	if tree == "" { // somebody has replaced the commit before it was fetched
+		return true, nil
+	}
+	isEdited := true
+	err = p.Repo.Log(ctx, tip, 1, func(g git.Commit) { isEdited = !strings.Contains(g.Message, treeTrailer+tree) })
 	return isEdited, err
 }
 

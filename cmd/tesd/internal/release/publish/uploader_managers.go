@@ -109,9 +109,9 @@ func (m *packageManagers) checkTaken(ctx context.Context, d *decision) error {
 		return nil
 	}
 	for _, l := range m.batch.LookUp(ctx) {
+		// The error of the look-up is left out, because its advice would lead to a rerun that accepts the other upload.
 		if l.Package.IsTaken && l.Err != nil {
-			return fmt.Errorf("the index has refused a version of this release as a duplicate, although %w, and %s cannot be looked up: %v",
-				upload.ErrTaken, l.Package, l.Err)
+			return fmt.Errorf("%w: the index has refused its first upload as a duplicate, and %s cannot be looked up", upload.ErrTaken, l.Package)
 		}
 	}
 	return nil

@@ -231,3 +231,22 @@ func TestDraftsAmongManyReleases(t *testing.T) {
 		t.Errorf("Drafts() = %v, %v; want one draft from each of ten pages", drafts, err)
 	}
 }
+
+// TestGiteaWithoutActivities checks that drafts count as kept if the token may not read the activities, but not if Gitea fails
+// to list them.
+func TestGiteaWithoutActivities(t *testing.T) {
+	for status, wantErr := range map[int]bool{http.StatusForbidden: false, http.StatusBadGateway: true} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if strings.Contains(r.URL.Path, "/activities/") {
+				w.WriteHeader(status)
+			} else {
+				http.NotFound(w, r)
+			}
+		}))
+		t.Cleanup(server.Close)
+		keeper := open(t, "gitea", server.URL, forgetest.Token).(forge.DraftKeeper)
+		if err := keeper.KeepDrafts(t.Context(), []string{"v1.0.0"}); (err != nil) != wantErr {
+			t.Errorf("with the status %d, KeepDrafts() = %v; want an error: %v", status, err, wantErr)
+		}
+	}
+}

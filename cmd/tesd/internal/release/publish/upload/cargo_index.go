@@ -3,6 +3,7 @@ package upload
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,14 +22,16 @@ func (c cargo) findRegistry() (string, error) {
 		return name, nil
 	}
 	for _, folder := range c.settingsFolders() {
-		for _, base := range []string{"config", "config.toml"} {
-			name, err := cargoFile{path: filepath.Join(folder, base), isOptional: true}.defaultRegistry()
-			if err != nil {
-				return "", c.unknownIndexError(err, variable)
-			}
-			if name != "" {
-				return name, nil
-			}
+		file := filepath.Join(folder, "config") // the older name hides the newer one
+		if _, err := os.Stat(file); err != nil {
+			file += ".toml"
+		}
+		name, err := cargoFile{path: file, isOptional: true}.defaultRegistry()
+		if err != nil {
+			return "", c.unknownIndexError(err, variable)
+		}
+		if name != "" {
+			return name, nil
 		}
 	}
 	return cargoDefaultRegistry, nil

@@ -140,6 +140,10 @@ func TestOldCargoUploadsWithoutInspection(t *testing.T) {
 	f.sh(".", `submodule() { mkdir $1; touch .gitmodules; git update-index --add --cacheinfo 160000,$(printf %040d 1),$1; }
 		submodule b/vendor; cd b/vendor; git init -q; submodule inner`)
 	wantError(t, withCargo("cargo 1.89.0").pack(), "would include the submodule b/vendor/inner,")
+
+	// If git fails there, tesd cannot know what is missing.
+	writeFile(t, root, "b/vendor/.git/index", "damaged")
+	wantError(t, withCargo("cargo 1.89.0").pack(), "checking the submodules within b/vendor")
 }
 
 // TestLoginOfNPM checks that credentials are judged correctly where "npm whoami" does not tell: if the registry names

@@ -106,6 +106,8 @@ func (p poetry) exists(ctx context.Context) (bool, error) {
 	if err == nil && regexp.MustCompile(poetryUnanswered).MatchString(table) {
 		return false, fmt.Errorf("%w; the source %q wants other credentials for reading, or has no list of its projects", ErrNoIndex, x.name)
 	}
+	// Any other successful search counts as "absent", because its wording differs between versions of Poetry. If that is wrong,
+	// the index refuses the upload as a duplicate, and no rerun accepts a refusal of something that it cannot find.
 	return false, err
 }
 

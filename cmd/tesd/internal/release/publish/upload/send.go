@@ -71,7 +71,7 @@ func (b *Batch) Upload(ctx context.Context, p *Package, o Options) error {
 	for _, a := range p.artifacts {
 		sent, err := b.sendPatiently(ctx, a, o)
 		if errors.Is(err, ErrExists) && (!o.Rerun || p.IsTaken) {
-			return fmt.Errorf("uploading %s: %w, but %w", p, ErrTaken, err)
+			return fmt.Errorf("%w: uploading %s: %w", ErrTaken, p, err)
 		} else if err != nil {
 			return fmt.Errorf("uploading %s: %w", p, err)
 		}
@@ -84,6 +84,10 @@ func (b *Batch) Upload(ctx context.Context, p *Package, o Options) error {
 		b.logf("uploaded %s %s", p, p.Route())
 	} else {
 		b.logf("%s is already in the index", p)
+	}
+	if p.IsTaken && !uploaded { // a package manager that retries after a lost response is refused too
+		b.warnf("%s counts as uploaded, although the index has refused a first upload of this release as a duplicate. "+
+			"If the index has other contents than the tag, release the next version", p)
 	}
 	return nil
 }
@@ -154,7 +158,7 @@ func (b *Batch) confirmDuplicate(ctx context.Context, a *artifact, files []strin
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case a.pkg.IsTaken && (err != nil || !listed):
-		return errors.Join(refusal, err)
+		return refusal
 	case err != nil:
 		b.warnf("the index refuses %s as a duplicate, which counts as uploaded, although tesd cannot confirm that the index lists it: %v", a.pkg, err)
 	case !listed:

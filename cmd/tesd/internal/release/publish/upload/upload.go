@@ -22,7 +22,7 @@ var (
 	ErrExists = errors.New("the index already has this version")
 
 	// ErrTaken means that the index has refused the first upload of a version as a duplicate, so that somebody else has used it.
-	ErrTaken = errors.New("no earlier run has uploaded it")
+	ErrTaken = errors.New("somebody else has used a version of this release")
 
 	// ErrNoIndex means that the settings say where to upload a package, but do not let its package manager look it up there.
 	ErrNoIndex = errors.New("the settings allow no look-up")

@@ -163,7 +163,13 @@ func (u uv) settingsFiles() []string {
 	if u.ignoresFiles() {
 		return nil
 	}
-	return append(u.userFiles("uv/uv.toml"), u.path(path.Join(u.Root, "uv.toml")), u.path(path.Join(u.Root, "pyproject.toml")))
+	files := append(u.userFiles("uv/uv.toml"), u.path(path.Join(u.Root, "pyproject.toml")))
+	for dir := u.path(u.Root); ; dir = filepath.Dir(dir) { // uv skips a broken pyproject.toml above the workspace
+		files = append(files, filepath.Join(dir, "uv.toml"))
+		if uvSettingsIn(dir) != nil || dir == filepath.Dir(dir) {
+			return files
+		}
+	}
 }
 
 // nearestUVSettings returns the settings in a folder, or else those of the nearest folder above it that has some, as uv does.
