@@ -16,6 +16,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/httpapi"
 	"github.com/tesd/tesd/internal/test/apicheck"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
@@ -290,6 +291,30 @@ func TestTypeScriptClient(t *testing.T) {
 		cmd.Dir = dir
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("npm %s: %v\n%s", args, err, out)
+		}
+	}
+}
+
+// TestOpenAPIHasEarlyRefusals sends each route a request that is refused before its handler runs. The harness checks that the
+// document lists the code.
+func TestOpenAPIHasEarlyRefusals(t *testing.T) {
+	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.OnlyLocal = true })
+	document, err := document()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for pattern, item := range document.Paths.Map() {
+		if strings.HasSuffix(pattern, "/version/") { // it exists only for WebSockets
+			continue
+		}
+		path := strings.NewReplacer("{registry}", "not%20an%20id", "{", "", "}", "").Replace(pattern)
+		for method := range item.Operations() {
+			req, _ := http.NewRequest(method, h.url+path, nil)
+			req.Host = "tesd.example"
+			h.send(req, nil).wantFailure(403, client.CodeForbidden)
+			if strings.Contains(pattern, "{registry}") {
+				h.do(method, path, "").wantFailure(404, client.CodeRegistryNotFound)
+			}
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 //     They reconnect, and then catch up.
 //
 // A portion is admitted while the share is not yet full, so any transaction can be sent, and a share is exceeded by one portion.
+// The live share is exceeded by two, and by what arrives until slow watchers are gone.
 type Budget struct {
 	room  func() int64  // the memory that the node's state leaves free
 	reads chan struct{} // has a value for each read of the history by a cursor that is catching up

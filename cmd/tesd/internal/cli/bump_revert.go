@@ -56,7 +56,8 @@ nothing, and exits with code 4.`,
 			}
 			published := r.publishedIn(ctx, c, req.Revision) // before --reuse removes them
 			resp, err = c.Revert(ctx, req, key)
-			if isRelease && HasCode(err, client.CodeIdempotencyKeyReused) { // the usual advice, a new key, would revert the new release
+			isKeyReused := HasCode(err, client.CodeIdempotencyKeyReused) && !errors.Is(err, client.ErrUnknownOutcome)
+			if isRelease && isKeyReused { // the usual advice, a new key, would revert the new release
 				return nil, NewError(ExitConflict, fmt.Sprintf("the idempotency key has been used, perhaps to revert an earlier release of %s. "+
 					`Check "tesd history" before you use a new key (%s)`, args[0], client.CodeIdempotencyKeyReused))
 			}
