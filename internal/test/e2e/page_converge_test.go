@@ -14,11 +14,12 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 var (
-	pageSeed   = flag.Uint64("page.seed", 1, "the seed of TestPageConverges")
-	pageRounds = flag.Int("page.rounds", 1, "how often TestPageConverges makes each kind of change")
+	pageSeed  = flag.Uint64("page.seed", 1, "the seed of TestPageConverges")
+	pageSteps = flag.Int("page.steps", testenv.Scale(3, 3, 22), "the number of changes that each view of TestPageConverges sees")
 )
 
 // TestPageConverges checks that after any change, each open view comes to show the same as a newly loaded page. The test finds
@@ -45,6 +46,20 @@ func TestPageConverges(t *testing.T) {
 
 	// The tabs are opened by one page, so that they share its process, which is much cheaper.
 	opener := newTab(t, browser, c.Nodes[0].URL)
+	changer := pageChanger{site: s, random: rand.New(rand.NewPCG(*pageSeed, 0)), reservation: "3"}
+	for some := range slices.Chunk(views, maxOpenTabs) {
+		changer.after = openViews(s, fresh, opener, some)
+		changer.after()
+		changer.play(*pageSteps)
+		opener.eval(`tabs.forEach((tab) => tab.close())`)
+	}
+}
+
+// maxOpenTabs keeps the tabs from running into the page's timeouts on a busy machine.
+const maxOpenTabs = 8
+
+// openViews opens a tab for each view, and returns a function that compares them all with a newly loaded page.
+func openViews(s site, fresh, opener tab, views []string) (compare func()) {
 	opener.eval(`window.tabs = []`)
 	for i, view := range views {
 		opener.eval(`tabs.push(open(%q, "_blank", "width=1280,height=800"))`, view)
@@ -54,19 +69,13 @@ func TestPageConverges(t *testing.T) {
 	var width, height int64
 	s.must(fmt.Sscan(opener.eval(`tabs[0].innerWidth + " " + tabs[0].innerHeight`), &width, &height))
 	fresh.do(chromedp.EmulateViewport(width, height))
-	compare := func() {
+	return func() {
 		fresh.do(chromedp.Reload())
 		fresh.eval(countRequests)
 		for i, view := range views {
 			showView(fresh, view)
 			wantAgreement(fresh, opener, i)
 		}
-	}
-	compare()
-
-	changer := pageChanger{site: s, random: rand.New(rand.NewPCG(*pageSeed, 0)), after: compare, reservation: "3"}
-	for range *pageRounds {
-		changer.round()
 	}
 }
 
@@ -144,8 +153,8 @@ type pageChanger struct {
 	reservation string // the open one
 }
 
-// round makes each kind of change once, in a random order. Each leaves the registry ready for any other.
-func (c *pageChanger) round() {
+// play makes changes in a random order, and repeats a kind only after all others. Each leaves the registry ready for any other.
+func (c *pageChanger) play(steps int) {
 	changes := []func(id string){
 		func(id string) {
 			c.run("bump", c.pick("patch", "minor", "major", "preminor"), id)
@@ -178,9 +187,11 @@ func (c *pageChanger) round() {
 		c.joinGroup,
 		c.publish,
 	}
-	for _, i := range c.random.Perm(len(changes)) {
+	order := c.random.Perm(len(changes))
+	for i := range steps {
 		c.step++
-		changes[i](c.pick("api", "web"))
+		change := changes[order[i%len(order)]]
+		change(c.pick("api", "web"))
 	}
 }
 
