@@ -57,7 +57,7 @@ func TestPlantedBugs(t *testing.T) {
 		{
 			name: "a failed merge-base means no",
 			file: "git/log.go", right: "return err == nil, err", wrong: "return err == nil, nil",
-			scenario: "reverted pull request", kind: "git merge-base --is-ancestor", verdict: "upload core@1.1.0",
+			scenario: "push with npm", kind: "git merge-base --is-ancestor", verdict: "it lacks:\nupload core@1.1.0",
 		},
 		{
 			name: "a failed push is a refusal",
