@@ -65,7 +65,9 @@ spec:
       description: The script that publishes $TESD_VERSION.
       default: ""
     name:
-      description: The start of the job's name. Change it to release one entity twice in a pipeline.
+      description: >-
+        The start of the job's name, which continues with a space and the entity or the targets. Without those, the job is
+        called "release ", with the space. Change this input to release one entity twice in a pipeline.
       default: release
     rules:
       description: When the job runs.
