@@ -107,6 +107,7 @@ func (v values) forgeSteps() Section {
 
 func (v values) addActionsSteps(s *Section) {
 	if v.Kind == forge.Gitea {
+		s.add("Use Gitea 1.26 or later, which queues jobs. An older one cancels a running release at the next push.")
 		s.add("Enable Actions, and register a runner with the label ubuntu-latest.")
 	}
 	if !v.Publish.PullRequest {
@@ -119,7 +120,7 @@ func (v values) addActionsSteps(s *Section) {
 			"To avoid that step, add the secret %s: a token that may push and open pull requests.", forge.TokenVariable)
 		return
 	}
-	s.add("If pull requests have required checks, add the secret %s: a token that may push and open them.\nA pull request of the job's own token starts no checks.", forge.TokenVariable)
+	s.add("Add the secret %s: a personal token with the scope write:repository.\nGitea may refuse a pull request from the job's own token, and starts no checks for it.", forge.TokenVariable)
 }
 
 func (v values) addGitLabSteps(s *Section) {
@@ -130,6 +131,9 @@ func (v values) addGitLabSteps(s *Section) {
 	s.add("Add the secret %s: a token with the scopes api and write_repository, and the role %s.\n"+
 		"Use a project access token, or a personal one if your plan has none.", forge.TokenVariable, role)
 	s.add("Mark all secrets as masked and protected, so that the jobs of merge requests do not get them.\nProtect each branch that releases, so that its jobs do.")
+	if v.Publish.PullRequest && v.Branches.HaveWildcards() {
+		s.add("Protect those branches by their exact names.\nA pattern such as *.x also protects tesd/release/1.x, to which the token must push.")
+	}
 	if v.Action.isPlaceholder() {
 		s.add("Set the variable TESD_DOWNLOADS to the URL of your downloads of tesd, or choose an image that has tesd.\nDo not protect it, because the jobs of merge requests need it.")
 	}
@@ -148,27 +152,38 @@ func (v values) indexSteps(file string) Section {
 		publisher = "the file " + gitlabMainFile
 	}
 	for _, l := range v.logins {
-		index := map[string]string{workspace.NPM: "the npm registry", workspace.Cargo: "Cargo's registry", workspace.Python: "the Python index"}[l.ecosystem]
-		token := "a token that may publish"
-		if l.ecosystem == workspace.NPM {
-			token += " without a second factor"
-		}
-		if !l.canBeTrusted(v.Kind) {
-			s.add("On %s, create %s, and add it as the secret %s.", index, token, l.secret)
-			continue
-		}
-		step := fmt.Sprintf("On %s, make this repository and %s a trusted publisher of each package.\n", index, publisher)
-		if l.ecosystem == workspace.NPM {
-			step += "Allow that publisher to run \"npm publish\", because tesd cannot stage a version.\n"
-		}
-		step += fmt.Sprintf("Or create %s, and add it as the secret %s.", token, l.secret)
-		if l.ecosystem != workspace.Python {
-			step += "\nOnly a package that exists can have a trusted publisher, so upload its first version from a terminal or with that token."
-		}
-		s.add("%s", step)
+		s.add("%s", v.loginStep(l, publisher))
 	}
 	if v.Trusts(workspace.NPM) {
-		s.add("For provenance, check that the field repository of each package.json names this repository.")
+		s.add("Check that the field repository.url of each package.json names this repository.\n" +
+			"npm requires that for provenance, and for trusted publishing from GitHub.")
+	}
+	if v.Trusts() {
+		s.add("The index trusts %s on every branch, so anyone who may push a branch can publish.\n"+
+			"To prevent that, create a protected environment, and name it in the release job and in the trusted publisher.", publisher)
 	}
 	return s
+}
+
+// loginStep says how a package manager gets the right to upload.
+func (v values) loginStep(l login, publisher string) string {
+	index := map[string]string{workspace.NPM: "the npm registry", workspace.Cargo: "Cargo's registry", workspace.Python: "the Python index"}[l.ecosystem]
+	if !l.canBeTrusted(v.Kind) {
+		return fmt.Sprintf("On %s, %s", index, v.tokenStep(l))
+	}
+	lines := []string{fmt.Sprintf("On %s, make this repository and %s a trusted publisher of each package.", index, publisher)}
+	if l.ecosystem == workspace.NPM {
+		command := "npm publish"
+		lines = append(lines, fmt.Sprintf("Allow that publisher to run %q. npm trusts no self-hosted runner.", command))
+	}
+	lines = append(lines, "Or "+v.tokenStep(l))
+	if l.ecosystem != workspace.Python {
+		lines = append(lines, "Only a package that exists can have a trusted publisher, so upload its first version from a terminal or with that token.")
+	}
+	return strings.Join(lines, "\n")
+}
+
+// tokenStep says which token to store. It continues a sentence.
+func (v values) tokenStep(l login) string {
+	return fmt.Sprintf("create a token that may publish, and add it as the secret %s.", l.secret)
 }
