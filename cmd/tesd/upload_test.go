@@ -19,10 +19,13 @@ import (
 
 // fakeNPM keeps its index in the folder $INDEX, with a copy of the manifest for each version, and logs each upload in
 // $UPLOADS. Uploads of the package $FAIL fail, and the script $DURING runs before each. The version
-// $UNPUBLISHED is refused, but not listed. The script $HOOK stands for each hook that tesd runs.
+// $UNPUBLISHED is refused, but not listed. The script $HOOK stands for each hook that tesd runs. "npm stage list" prints $STAGES.
 const fakeNPM = `#!/bin/sh
 field() { sed -n "s/.*\"$1\": *\"\([^\"]*\)\".*/\1/p" "$manifest"; }
+if [ "$1" = stage ]; then shift; staged=staged; fi
 case $1 in
+  --version) echo "${NPM_VERSION:-11.15.0}" ;;
+  list) echo "${STAGES:-[]}" ;;
   whoami) [ -z "$LOGGED_OUT" ] || { echo ENEEDAUTH; exit 1; } ;;
   view)
     [ -z "$INDEX_DOWN" ] || { echo E503; exit 1; }
@@ -40,7 +43,7 @@ case $1 in
     [ "$name" != "$FAIL" ] || { echo "over quota"; exit 42; }
     [ ! -e "$INDEX/$spec" ] && [ "$spec" != "$UNPUBLISHED" ] || { echo EPUBLISHCONFLICT; exit 1; }
     cp "$manifest" "$INDEX/$spec"
-    echo $spec $3 $TESD_FORGE_TOKEN >> "$UPLOADS" ;;
+    echo $spec $staged $3 $TESD_FORGE_TOKEN >> "$UPLOADS" ;;
 esac
 `
 

@@ -85,6 +85,9 @@ func (p *publisher) retryAdvice(failed *client.ReleaseError) string {
 		later = "The job of a later commit retries them too, with the files of the merged pull request."
 	}
 	retry := "Run the command again to retry with the same versions.\n" + later
+	if _, namesRemedy := errors.AsType[*upload.RefusalError](failed.Err); namesRemedy {
+		retry = later
+	}
 	switch {
 	case failed.Reusable:
 		return free

@@ -145,6 +145,7 @@ func (p *publisher) applySettings(ctx context.Context) error {
 	o := &p.options
 	o.UploadLate = o.Upload // so far, only the flag can have set it
 	o.HasBuild = defaults.Build != "" || p.Given("build")
+	o.Stage = defaults.Stage
 	p.choseOffline = defaults.Offline
 	if !p.Given("snapshot") {
 		useSetting(p.Remote, "upload", &o.Upload, defaults.Upload && !p.hasCommand())

@@ -36,6 +36,19 @@ func (p *publisher) report(result *publish.Result) error {
 	return printPlan(p.Remote, result.Plan)
 }
 
+// askForApproval lists the staged versions. A package cannot be installed before its dependencies, and approving an older
+// version later may move "latest" back.
+func (p *publisher) askForApproval(staged []string) {
+	if len(staged) == 0 {
+		return
+	}
+	p.Tell("tesd: the staged versions await approval, and nobody can install them until then.\n" +
+		"Find their ids with \"npm stage list\", and run \"npm stage approve ID\" for those of earlier releases, and then in this order:\n")
+	for _, spec := range staged {
+		p.Tell("  %s\n", cli.Printable(spec))
+	}
+}
+
 // reportNoRelease prints the result of a run that has released no new version.
 func (p *publisher) reportNoRelease(result *publish.Result) error {
 	switch {

@@ -8,9 +8,10 @@ import (
 	"github.com/bmatcuk/doublestar/v4"
 )
 
-// Publish holds the defaults of the flags of "tesd publish" that have the same names.
+// Publish holds the defaults of the flags of "tesd publish" that have the same names. Only Stage has no flag.
 type Publish struct {
 	Upload      bool              `key:"upload" doc:"With true, the package managers upload the packages. A COMMAND replaces this setting."`
+	Stage       bool              `key:"stage" doc:"With true, tesd stages the npm packages that it uploads, and a maintainer approves them later. This setting has no flag."`
 	Push        bool              `key:"push" doc:"With true, tesd pushes the release commit and the tags."`
 	PullRequest bool              `key:"pull-request" doc:"With true, tesd releases through a pull request instead of pushing a commit."`
 	Offline     bool              `key:"offline" doc:"With true, plan and publish work without a cluster."`

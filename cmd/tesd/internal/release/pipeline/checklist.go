@@ -154,6 +154,10 @@ func (v values) indexSteps(file string) Section {
 	for _, l := range v.logins {
 		s.add("%s", v.loginStep(l, publisher))
 	}
+	if v.firstNPM.Name != "" && v.Publish.Upload {
+		s.add("If you stage, approve the versions after each release, in the order that its job prints.\n" +
+			"Staging needs npm 11.15 (also for Bun), pnpm 11.3 or Yarn 4.16.")
+	}
 	if v.Trusts(workspace.NPM) {
 		s.add("Check that the field repository.url of each package.json names this repository.\n" +
 			"npm requires that for provenance, and for trusted publishing from GitHub.")
@@ -174,6 +178,9 @@ func (v values) loginStep(l login, publisher string) string {
 	lines := []string{fmt.Sprintf("On %s, make this repository and %s a trusted publisher of each package.", index, publisher)}
 	if l.ecosystem == workspace.NPM {
 		command := "npm publish"
+		if v.Publish.Stage {
+			command = "npm stage publish"
+		}
 		lines = append(lines, fmt.Sprintf("Allow that publisher to run %q. npm trusts no self-hosted runner.", command))
 	}
 	lines = append(lines, "Or "+v.tokenStep(l))
@@ -185,5 +192,13 @@ func (v values) loginStep(l login, publisher string) string {
 
 // tokenStep says which token to store. It continues a sentence.
 func (v values) tokenStep(l login) string {
-	return fmt.Sprintf("create a token that may publish, and add it as the secret %s.", l.secret)
+	switch {
+	case l.ecosystem != workspace.NPM:
+		return fmt.Sprintf("create a token that may publish, and add it as the secret %s.", l.secret)
+	case v.Publish.Stage:
+		return fmt.Sprintf("create a stage-only token, and add it as the secret %s.", l.secret)
+	}
+	return fmt.Sprintf("create a token for uploads, and add it as the secret %s.\n"+
+		"The public registry is ending direct publishing with tokens. There, choose a stage-only token,\n"+
+		"and set publish.stage to true in %s before you commit that file.", l.secret, config.FileName)
 }

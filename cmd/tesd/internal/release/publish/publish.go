@@ -32,6 +32,7 @@ type Options struct {
 	Offline bool // Client is that of an empty, temporary registry
 	Push    bool // pushes the release commit before the first upload, and the tags after the last
 	Upload  bool // uploads with the package managers instead of Command
+	Stage   bool // the package managers stage npm packages
 
 	Command []string // the program that uploads, and its arguments; empty for none
 	Each    bool     // runs Command once for each public package
@@ -70,6 +71,7 @@ type Result struct {
 	Unpushed        bool     // the user has to push the commit or the tags
 	Tags            []string // that the run has created
 	HasUploadedLate bool     // the run has uploaded a release that was finished without an upload
+	Staged          []string // NAME@VERSION of the npm packages that need an approval, dependencies first
 	HasLeftOutAll   bool     // there is something to release, but a snapshot applies to none of it
 
 	PullRequest string // the URL of the open release pull request

@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -97,15 +98,15 @@ func newRun(c *checkout.Checkout, o Options, alloc allocator, d delivery, runner
 type attempt struct {
 	*run
 
-	unlock          func()       // lock; it can be called more than once
-	remote          *git.Remote  // read; nil if the delivery has no remote
-	situation       *situation   // read
-	decision        *decision    // decide
-	work            work         // check
-	reservation     *reservation // reserve
-	commit          string       // makeCommit; sendCommit replaces it if another run was faster
-	stage           *stage       // build; nil if there is nothing to upload any more
-	hasUploadedLate bool         // uploadLate
+	unlock       func()       // lock; it can be called more than once
+	remote       *git.Remote  // read; nil if the delivery has no remote
+	situation    *situation   // read
+	decision     *decision    // decide
+	work         work         // check
+	reservation  *reservation // reserve
+	commit       string       // makeCommit; sendCommit replaces it if another run was faster
+	stage        *stage       // build; nil if there is nothing to upload any more
+	uploadedLate *plan.Plan   // uploadLate; nil if there was no late upload
 }
 
 // publish takes the steps, and starts a new attempt whenever a concurrent run has outdated the plan.
@@ -165,7 +166,8 @@ func (a *attempt) result(released *plan.Plan) *Result {
 	}
 	return &Result{
 		Plan: released, Completed: a.completed, Tags: tags, Branch: a.situation.project.Branch,
-		Unpushed: hasCreated && !a.delivery.reachesRemote(), HasUploadedLate: a.hasUploadedLate,
+		Unpushed: hasCreated && !a.delivery.reachesRemote(), HasUploadedLate: a.uploadedLate != nil,
+		Staged: a.uploader.staged(cmp.Or(a.uploadedLate, released).Releases),
 	}
 }
 

@@ -2,6 +2,7 @@ package publish
 
 import (
 	"context"
+	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
@@ -76,6 +77,9 @@ func (d *decision) alreadyUploadedError(existing []*upload.Package, isMerged boo
 		if isMerged {
 			howToSkip += " after you have pushed another commit, which may be empty"
 		}
+	}
+	if slices.ContainsFunc(existing, (*upload.Package).IsStaged) {
+		howToSkip += ".\nIf \"npm stage list\" shows such a version, you can also reject it, which frees its number"
 	}
 	return plan.Conflictf("the index already has %s, which this release has not uploaded, so nothing was reserved.\n"+
 		"For each such version, tag the commit that it was published from, and push the tag: git tag %s COMMIT\n"+

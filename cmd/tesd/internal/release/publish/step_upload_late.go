@@ -219,7 +219,7 @@ func (t *lateTracker) track(ctx context.Context, releases []*plan.Release, send 
 // noteLateUpload notes in the result, the undo log and the marks that a release has now had its uploads, so that the next
 // run does not upload it again.
 func (a *attempt) noteLateUpload(ctx context.Context, late *lateUpload) {
-	a.hasUploadedLate = true
+	a.uploadedLate = late.plan
 	if isRestored := len(a.decision.Releases) > 0; !isRestored { // otherwise the result has the versions anyway
 		for _, r := range late.plan.Releases {
 			if v := (Version{r.EntityID, r.NewVersion}); !slices.Contains(a.completed, v) {

@@ -33,6 +33,9 @@ type uploader interface {
 	// upload uploads what is in the work tree. It passes each upload through the tracker.
 	upload(ctx context.Context, u uploads) error
 
+	// staged returns NAME@VERSION for those uploads of the releases that need an approval, in the same order.
+	staged(releases []*plan.Release) []string
+
 	// close removes the archives.
 	close()
 }

@@ -96,10 +96,13 @@ func (c userCommand) check(releases []*plan.Release) error {
 	return c.checkNPM(releases)
 }
 
+// staged returns nothing, because tesd cannot know what the command does.
+func (userCommand) staged([]*plan.Release) []string { return nil }
+
 // checkNPM returns an error if the command is "npm publish" and would upload a package that nobody can install. If it is a
 // script that mentions "npm publish", it may correct the manifest first, so it only gets a warning.
 func (c userCommand) checkNPM(releases []*plan.Release) error {
-	if !regexp.MustCompile(`\bnpm publish\b`).MatchString(strings.Join(c.args, " ")) {
+	if !regexp.MustCompile(`\bnpm (stage )?publish\b`).MatchString(strings.Join(c.args, " ")) {
 		return nil
 	}
 	for _, r := range releases {

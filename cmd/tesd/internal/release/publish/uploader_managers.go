@@ -36,6 +36,7 @@ type packageManagers struct {
 	wait     time.Duration // for an index that limits the rate
 	terminal *upload.Terminal
 	hasBuild bool
+	stages   bool
 	started  time.Time // of the run
 
 	batch    *upload.Batch // set by openBatch
@@ -45,7 +46,7 @@ type packageManagers struct {
 func newPackageManagers(c *checkout.Checkout, o Options, runner Runner) *packageManagers {
 	return &packageManagers{
 		runner: runner, checkout: c, environ: WithoutForgeToken(o.Environ),
-		jobs: o.Jobs, wait: o.Wait, terminal: o.Terminal, hasBuild: o.HasBuild, started: o.Now,
+		jobs: o.Jobs, wait: o.Wait, terminal: o.Terminal, hasBuild: o.HasBuild, stages: o.Stage, started: o.Now,
 	}
 }
 
@@ -72,7 +73,9 @@ func (m *packageManagers) uploadOfVersion(p *plan.Package, version string) *uplo
 
 // openBatch finds the package managers of some packages.
 func (m *packageManagers) openBatch(packages []*upload.Package) (err error) {
-	m.batch, err = upload.Open(m.checkout.Root, m.environ).NewBatch(packages, m.jobs, m.checkout.Logf, m.checkout.Warnf)
+	c := upload.Open(m.checkout.Root, m.environ)
+	c.Stages = m.stages
+	m.batch, err = c.NewBatch(packages, m.jobs, m.checkout.Logf, m.checkout.Warnf)
 	if err != nil {
 		return err
 	}
@@ -148,6 +151,17 @@ func (m *packageManagers) command(p *plan.Package, v version.Version) string {
 		return ""
 	}
 	return "--upload " + u.Script
+}
+
+func (m *packageManagers) staged(releases []*plan.Release) (specs []string) {
+	for _, r := range releases {
+		for _, a := range m.uploadOf(r).Artifacts {
+			if m.stages && isNPM(a) {
+				specs = append(specs, a.Name+"@"+a.Version)
+			}
+		}
+	}
+	return specs
 }
 
 // takesTurns is true, because two runs could otherwise both find that the index lacks a version, and one of them would fail.

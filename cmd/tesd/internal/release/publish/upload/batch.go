@@ -36,7 +36,8 @@ type Package struct {
 type artifact struct {
 	workspace.Artifact
 	manager
-	pkg *Package
+	pkg    *Package
+	stager stager // the manager, if the upload is staged; otherwise nil
 
 	destination index // set by [Batch.Check]
 
@@ -106,7 +107,11 @@ func (c *Checkout) NewBatch(packages []*Package, jobs int, logf, warnf func(form
 			if _, err := exec.LookPath(m.tool()); err != nil {
 				return nil, fmt.Errorf("uploading %s needs %s, which is not in PATH", a.Name, m.tool())
 			}
-			p.artifacts = append(p.artifacts, &artifact{Artifact: a, manager: m, pkg: p})
+			own := &artifact{Artifact: a, manager: m, pkg: p}
+			if c.Stages {
+				own.stager, _ = m.(stager)
+			}
+			p.artifacts = append(p.artifacts, own)
 		}
 	}
 	return &Batch{Packages: packages, checkout: c, jobs: cmp.Or(jobs, DefaultJobs), logf: logf, warnf: warnf}, nil
@@ -127,6 +132,9 @@ func (b *Batch) Check(ctx context.Context) error {
 		a.destination, err = a.index(ctx)
 		if a.destination.doubt != "" {
 			b.warnf("%s", a.destination.doubt)
+		}
+		if err == nil && a.stager != nil {
+			err = a.stager.checkStaging(ctx)
 		}
 		if err == nil {
 			err = a.check(ctx, &a.destination)

@@ -2,6 +2,7 @@ package upload
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -12,6 +13,18 @@ import (
 
 // urlWithUser matches an address that has credentials.
 const urlWithUser = `://[^/\s]+@`
+
+// accessDenied is how the package managers report the statuses 401 and 403. The number alone could be the size of a file.
+const accessDenied = `\bE40[13]\b|\b401:? \(?Unauthorized|\b403:? \(?Forbidden|HTTP Error 40[13]\b`
+
+// explainDenial turns the failure of an upload into a [RefusalError] if the index has denied access for an unknown reason.
+func explainDenial(err error) error {
+	_, isExplained := errors.AsType[*RefusalError](err)
+	if isExplained || errors.Is(err, ErrExists) || !failedWith(err, accessDenied) {
+		return err
+	}
+	return &RefusalError{err, "The index has denied the upload. To keep these versions, run the command with credentials that may publish them."}
+}
 
 // A credentialsError is an error that matches [ErrCredentials], with a message of its own.
 type credentialsError struct{ error }

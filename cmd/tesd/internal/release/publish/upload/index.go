@@ -62,7 +62,11 @@ func (p *Package) Route() string {
 	}
 	var routes []string
 	for _, a := range p.artifacts {
-		routes = append(routes, fmt.Sprintf("with %s to %s", a.tool(), a.destination))
+		route := fmt.Sprintf("with %s to %s", a.tool(), a.destination)
+		if a.stager != nil {
+			route += " (staged for approval)"
+		}
+		routes = append(routes, route)
 	}
 	return strings.Join(routes, " and ")
 }

@@ -95,13 +95,18 @@ func flag(name, value string) []string {
 	return []string{"--" + name + "=" + value}
 }
 
-// lookUp runs a command that prints the version as a JSON string if the registry has it.
-func (p nodePackage) lookUp(ctx context.Context, c command) (bool, error) {
-	// By default, npm and pnpm retry for more than a minute before they report that a registry is down.
+// withShortRetries returns a command that soon reports that a registry is down. By default, npm and pnpm retry for more
+// than a minute.
+func withShortRetries(c command) command {
 	for _, prefix := range []string{"npm_config_", "pnpm_config_"} {
 		c.env = append(c.env, prefix+"fetch_retry_mintimeout=1000", prefix+"fetch_retry_maxtimeout=3000")
 	}
-	output, err := p.query(ctx, c)
+	return c
+}
+
+// lookUp runs a command that prints the version as a JSON string if the registry has it.
+func (p nodePackage) lookUp(ctx context.Context, c command) (bool, error) {
+	output, err := p.query(ctx, withShortRetries(c))
 	if failedWith(err, nodeAbsent) {
 		p.isNew.Store(!failedWith(err, nodeOtherVersions))
 		return false, nil
@@ -196,7 +201,7 @@ func (p nodePackage) publishOrAsk(ctx context.Context, o Options, c command) err
 	if o.Terminal != nil && failedWith(err, nodeSecondFactor) {
 		err = p.runOnTerminal(ctx, o, c)
 	}
-	return explainNodeFailure(err)
+	return p.explainFailure(err)
 }
 
 // publishAsking uploads with Yarn or Bun, which always get the terminal if there is one. Bun asks for a second factor even
@@ -206,18 +211,24 @@ func (p nodePackage) publishAsking(ctx context.Context, o Options, c command) er
 	if o.Terminal != nil {
 		return p.runOnTerminal(ctx, o, c)
 	}
-	return explainNodeFailure(p.runUpload(ctx, o, c))
+	return p.explainFailure(p.runUpload(ctx, o, c))
 }
 
-// explainNodeFailure adds advice with which the same release can be finished. A repair by a commit would skip the version.
-func explainNodeFailure(err error) error {
+// explainFailure adds advice with which the same release can be finished. A repair by a commit would skip the version.
+func (p nodePackage) explainFailure(err error) error {
 	switch {
+	case failedWith(err, nodeAlreadyStaged), p.Stages && failedWith(err, nodeConflict):
+		return &RefusalError{err, `This version is already staged, or was published before. If "npm stage list" shows it, reject it, ` +
+			"or approve it if it comes from this release, and then run the command again. Otherwise, release the next version."}
+	case failedWith(err, nodeMustStage) && !p.Stages:
+		return &RefusalError{err, "If this job may only stage, set publish.stage to true in tesd.yaml, and push that commit. " +
+			"To keep these versions, first run the command on a terminal with your own login."}
 	case failedWith(err, nodeUnpaid):
-		return fmt.Errorf("%w\nA new package with a scope is private by default. To publish this version for everyone, run the command again "+
-			`with npm_config_access=public in the environment. Afterwards, set publishConfig.access to "public"`, err)
+		return &RefusalError{err, "A new package with a scope is private by default. To publish this version for everyone, run the command again " +
+			`with npm_config_access=public in the environment. Afterwards, set publishConfig.access to "public".`}
 	case failedWith(err, nodeSecondFactor):
-		return fmt.Errorf("%w\nThe index wants a second factor. Run the command again on a terminal, or with a token that needs none. "+
-			"npm also takes the code from npm_config_otp", err)
+		return &RefusalError{err, "The index wants a second factor. To keep these versions, run the command on a terminal, or give npm the code " +
+			"in npm_config_otp. A CI job needs trusted publishing, or publish.stage in tesd.yaml."}
 	}
 	return asDuplicate(err, nodeDuplicate)
 }

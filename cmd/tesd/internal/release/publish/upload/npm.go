@@ -35,6 +35,15 @@ func (n npm) exists(ctx context.Context) (bool, error) {
 	return n.lookUp(ctx, command{dir: n.settingsDir(), args: append(args, "--", n.spec(), "version")})
 }
 
+func (n npm) checkStaging(ctx context.Context) error {
+	return n.requireForStaging(ctx, "npm", "11.15")
+}
+
+func (n npm) listStages(ctx context.Context, x index) ([]string, error) {
+	list := command{dir: n.settingsDir(), args: []string{"npm", "stage", "list", n.Name, "--json"}}
+	return n.queryStages(ctx, withRegistry(list, x))
+}
+
 func (n npm) hooks() hookRunner {
 	return hookRunner{
 		nodePackage: n.nodePackage,
@@ -109,7 +118,7 @@ func (n npm) selection(packed []string) selection {
 
 // upload must not run in the folder of a member, where npm 10 would ignore the archive and publish that folder.
 func (n npm) upload(ctx context.Context, files []string, o Options) error {
-	return n.publishOrAsk(ctx, o, command{dir: n.settingsDir(), args: []string{"npm", "publish", files[0]}})
+	return n.publishOrAsk(ctx, o, command{dir: n.settingsDir(), args: append([]string{"npm"}, n.publishArgs(files[0])...)})
 }
 
 func (n npm) finish(ctx context.Context, o Options) error {
@@ -124,6 +133,15 @@ func archiveName(a workspace.Artifact) string {
 // ownScopeRegistry returns the registry that the manifest names for its scope, or "".
 func (p nodePackage) ownScopeRegistry() string {
 	return p.Manifest.Str("publishConfig", p.scope()+":registry")
+}
+
+// registryFlags returns the flags with which npm uploads the package to an index, whichever one its settings name.
+func (p nodePackage) registryFlags(x index) []string {
+	flags := flag("registry", x.address)
+	if p.scope() != "" {
+		flags = append(flags, flag(p.scope()+":registry", x.address)...)
+	}
+	return flags
 }
 
 // CheckForNPM returns an error if "npm publish" would upload a package that nobody can install. Unlike pnpm, Yarn and

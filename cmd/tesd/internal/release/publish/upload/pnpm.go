@@ -59,6 +59,21 @@ func (p pnpm) exists(ctx context.Context) (bool, error) {
 	return p.lookUp(ctx, view)
 }
 
+// checkStaging must precede every call of "pnpm stage", for which an older pnpm would run the user's script of that name.
+func (p pnpm) checkStaging(ctx context.Context) error {
+	return p.requireForStaging(ctx, "pnpm", "11.3")
+}
+
+// listStages chooses the registry as [pnpm.exists] does.
+func (p pnpm) listStages(ctx context.Context, _ index) ([]string, error) {
+	args := append([]string{"stage", "list", p.Name, "--json"}, flag("registry", cmp.Or(p.ownScopeRegistry(), p.ownRegistry()))...)
+	list, err := p.registryCommand(ctx, args...)
+	if err != nil {
+		return nil, err
+	}
+	return p.queryStages(ctx, list)
+}
+
 // settingsDir returns the folder whose .npmrc applies to the package. Up to version 10, pnpm leaves the registry to npm,
 // which does not find the .npmrc of the workspace from a member.
 func (p pnpm) settingsDir() string {
@@ -100,7 +115,7 @@ func (p pnpm) pack(ctx context.Context, dir string, o packing) error {
 
 // upload turns off pnpm's checks of the branch, which fail on a detached HEAD.
 func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
-	c, err := p.registryCommand(ctx, "publish", files[0], "--no-git-checks")
+	c, err := p.registryCommand(ctx, append(p.publishArgs(files[0]), "--no-git-checks")...)
 	if err != nil {
 		return err
 	}

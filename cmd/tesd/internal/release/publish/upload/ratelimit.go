@@ -42,7 +42,7 @@ func (b *Batch) sendPatiently(ctx context.Context, a *artifact, o Options) (sent
 		o.Rerun = o.Rerun || len(a.files) > 1 // the index may have accepted the first file
 		return err
 	})
-	return sent, err
+	return sent, explainDenial(err)
 }
 
 // waitDeadline returns when the batch stops waiting. The time runs from the first refusal of any package.

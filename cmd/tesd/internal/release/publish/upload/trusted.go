@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"regexp"
-	"slices"
 )
 
 // What npm says in a dry run of an upload.
@@ -50,10 +49,7 @@ func (p nodePackage) checkTrustedPublisher(ctx context.Context, tool, settingsDi
 		return err
 	}
 	defer os.RemoveAll(dir)
-	args := slices.Concat([]string{"npm", "publish", dir, "--dry-run", "--force", "--loglevel=verbose"}, flag("registry", to.address))
-	if p.scope() != "" {
-		args = append(args, flag(p.scope()+":registry", to.address)...)
-	}
+	args := append([]string{"npm", "publish", dir, "--dry-run", "--force", "--loglevel=verbose"}, p.registryFlags(*to)...)
 	output, _ := p.query(ctx, command{dir: settingsDir, args: args, withStderr: true})
 	says := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(output) }
 	to.addsProvenance = says(npmAddsProvenance)

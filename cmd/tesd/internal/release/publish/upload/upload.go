@@ -31,6 +31,16 @@ var (
 	ErrCredentials = errors.New("the credentials are missing or invalid")
 )
 
+// A RefusalError is the failure of an upload that a rerun alone cannot cure. Its message ends with the way out.
+type RefusalError struct {
+	cause  error
+	remedy string
+}
+
+func (e *RefusalError) Error() string { return e.cause.Error() + "\n" + e.remedy }
+
+func (e *RefusalError) Unwrap() error { return e.cause }
+
 // A manager is the package manager of one artifact. It is also a [packer], a [groupPacker], or both.
 type manager interface {
 	// tool returns the name of its program.
@@ -57,6 +67,8 @@ type runFunc = func(ctx context.Context, cmd *exec.Cmd) error
 
 // A Checkout finds the package managers of a work tree. It is safe for concurrent use.
 type Checkout struct {
+	Stages bool // npm packages wait in their index until a maintainer approves them; set it before the first use
+
 	root    string
 	environ []string
 
@@ -93,5 +105,9 @@ func (c *Checkout) manager(a workspace.Artifact) manager {
 	case workspace.Python:
 		return t.pythonManager()
 	}
-	return t.nodeManager()
+	m := t.nodeManager()
+	if b, ok := m.(bun); ok && c.Stages {
+		return stagingBun{b}
+	}
+	return m
 }

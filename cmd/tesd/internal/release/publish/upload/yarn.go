@@ -122,6 +122,29 @@ func (y yarn) exists(ctx context.Context) (bool, error) {
 	return y.lookUp(ctx, command{dir: y.settingsDir(), args: args, env: []string{"YARN_NPM_REGISTRY_SERVER=" + strings.TrimSuffix(x.address, "/")}})
 }
 
+func (y yarn) checkStaging(ctx context.Context) error {
+	return y.requireForStaging(ctx, "yarn", "4.16")
+}
+
+// listStages names the registry, because Yarn would ignore that of the scope and that of the manifest.
+func (y yarn) listStages(ctx context.Context, x index) (specs []string, err error) {
+	output, err := y.query(ctx, command{
+		name: "yarn npm stage list", dir: y.settingsDir(), args: []string{"yarn", "npm", "stage", "list", y.Name, "--json"},
+		env: []string{"YARN_NPM_PUBLISH_REGISTRY=" + x.address},
+	})
+	if err != nil {
+		return nil, err
+	}
+	for line := range strings.Lines(output) {
+		var stage struct{ Value struct{ Locator string } }
+		if strings.TrimSpace(line) != "" && json.Unmarshal([]byte(line), &stage) != nil {
+			return nil, fmt.Errorf("yarn has printed %.200q, which is not a list of stages", output)
+		}
+		specs = append(specs, stage.Value.Locator)
+	}
+	return specs, nil
+}
+
 func (y yarn) pack(ctx context.Context, dir string, o packing) error {
 	hooks := hookRunner{nodePackage: y.nodePackage, runScript: []string{"yarn", "run"}}
 	if err := hooks.beforePacking(ctx, o, "prepublish"); err != nil {
@@ -132,7 +155,12 @@ func (y yarn) pack(ctx context.Context, dir string, o packing) error {
 
 // upload packs again, with the hooks, because Yarn cannot upload an archive.
 func (y yarn) upload(ctx context.Context, _ []string, o Options) error {
-	return y.publishAsking(ctx, o, command{name: "yarn npm publish", dir: y.Dir, args: []string{"yarn", "npm", "publish"}})
+	c := command{name: "yarn npm publish", dir: y.Dir, args: []string{"yarn", "npm", "publish"}}
+	if y.Stages {
+		c.args = append(c.args, "--staged")
+		o.Terminal = nil // staging needs no second factor, and tesd must read a refusal
+	}
+	return y.publishAsking(ctx, o, c)
 }
 
 // hasModernYarnLock reports whether the workspace has a lock file of Yarn 2 or later.

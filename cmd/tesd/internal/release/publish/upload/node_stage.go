@@ -1,0 +1,108 @@
+package upload
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"golang.org/x/mod/semver"
+)
+
+// What the package managers and the npm registries say about staging.
+const (
+	nodeMustStage     = `E_STAGE_REQUIRED|OIDC permission denied` // the latter also has other causes
+	nodeAlreadyStaged = `(?i)cannot\s+stage\s+previously|previously\s+staged`
+	nodeConflict      = `\bE409\b|\b409 \(?Conflict`
+	nodeMayNotList    = nodeLoggedOut + `|` + accessDenied + `|No authentication configured|Invalid authentication`
+)
+
+// A stager is a [manager] that can stage a version, which the index then hides until a maintainer approves it.
+type stager interface {
+	// spec returns NAME@VERSION as the index lists it.
+	spec() string
+
+	// checkStaging returns an error if the program that stages is missing or too old.
+	checkStaging(ctx context.Context) error
+
+	// listStages returns NAME@VERSION for the versions of the package that await approval in an index.
+	listStages(ctx context.Context, x index) ([]string, error)
+}
+
+// IsStaged reports whether an upload of the package needs an approval.
+func (p *Package) IsStaged() bool {
+	return slices.ContainsFunc(p.artifacts, func(a *artifact) bool { return a.stager != nil })
+}
+
+// exists reports whether the index has the version. If the upload is staged, a version that awaits approval counts too.
+func (a *artifact) exists(ctx context.Context) (bool, error) {
+	// The stages come first, so that an approval between the two questions hides nothing.
+	if staged, err := a.awaitsApproval(ctx); staged || err != nil {
+		return staged, err
+	}
+	return a.manager.exists(ctx)
+}
+
+// awaitsApproval reports whether the index lists the version as staged. A job that may not list, such as a trusted
+// publisher, gets false. That is safe, because the index refuses a second stage, and that refusal never counts as success.
+func (a *artifact) awaitsApproval(ctx context.Context) (bool, error) {
+	if a.stager == nil {
+		return false, nil
+	}
+	if err := a.stager.checkStaging(ctx); err != nil { // a look-up can precede [Batch.Check]
+		return false, err
+	}
+	x, err := a.index(ctx)
+	if err != nil {
+		return false, err
+	}
+	stages, err := a.stager.listStages(ctx, x)
+	if err != nil && !failedWith(err, nodeMayNotList) {
+		return false, fmt.Errorf("cannot list the staged versions: %w\n"+
+			"If %s does not offer staging, remove publish.stage, or give %s an upload command in tesd.yaml", err, x, a.pkg.ID)
+	}
+	return slices.Contains(stages, a.stager.spec()), nil
+}
+
+// requireForStaging returns an error unless a program has at least a version.
+func (p nodePackage) requireForStaging(ctx context.Context, tool, minimum string) error {
+	version, err := p.sharedQuery(ctx, command{dir: p.Root, args: []string{tool, "--version"}})
+	if err != nil {
+		return fmt.Errorf("publish.stage needs %s %s or later: %w", tool, minimum, err)
+	}
+	if semver.Compare("v"+version, "v"+minimum) < 0 {
+		return fmt.Errorf("publish.stage needs %s %s or later, but %[1]s is version %[3]s", tool, minimum, version)
+	}
+	return nil
+}
+
+// withRegistry directs "npm stage list" to an index, since it ignores the registries of the scope and of the manifest. It
+// uses variables, because a command line would show a password in the address to every user of the machine.
+func withRegistry(list command, x index) command {
+	list.env = append(list.env, "npm_config_registry="+x.address, "NPM_CONFIG_REGISTRY="+x.address)
+	return list
+}
+
+// queryStages runs "stage list --json" of npm or pnpm.
+func (p nodePackage) queryStages(ctx context.Context, list command) (specs []string, err error) {
+	output, err := p.query(ctx, withShortRetries(list))
+	if err != nil {
+		return nil, err
+	}
+	var stages []struct{ PackageName, Version string }
+	if json.Unmarshal([]byte(output), &stages) != nil {
+		return nil, fmt.Errorf("%s has printed %.200q, which is not a list of stages", list.args[0], output)
+	}
+	for _, s := range stages {
+		specs = append(specs, s.PackageName+"@"+s.Version)
+	}
+	return specs, nil
+}
+
+// publishArgs returns the arguments with which npm or pnpm uploads an archive.
+func (p nodePackage) publishArgs(file string) []string {
+	if p.Stages {
+		return []string{"stage", "publish", file}
+	}
+	return []string{"publish", file}
+}
