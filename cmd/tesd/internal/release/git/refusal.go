@@ -35,7 +35,7 @@ var (
 )
 
 // pushAndClassify is like push, but its error matches [ErrRefused] if the failure is a known kind of refusal.
-func (r *Repo) pushAndClassify(ctx context.Context, refspec string) error {
+func (r *Repo) pushAndClassify(ctx context.Context, refspecs ...string) error {
 	trace, err := os.CreateTemp(r.GitDir, "tesd-push-trace-")
 	if err != nil {
 		return err
@@ -44,7 +44,7 @@ func (r *Repo) pushAndClassify(ctx context.Context, refspec string) error {
 	defer os.Remove(trace.Name())
 
 	traced := r.inEnglish().with("GIT_TRACE2_EVENT=" + trace.Name())
-	out, err := traced.run(ctx, "", "push", "--quiet", "--porcelain", "--no-follow-tags", r.remote, refspec)
+	out, err := traced.run(ctx, "", append([]string{"push", "--quiet", "--porcelain", "--no-follow-tags", r.remote}, refspecs...)...)
 	if err == nil {
 		return nil
 	}

@@ -133,6 +133,7 @@ func (r *Repo) OriginContains(ctx context.Context, branch, commit string) (bool,
 
 // PushTags pushes tags to the remote. It moves none that exists there. A tag that the remote refuses does not keep back
 // the others, but a remote that cannot be reached is not asked again, because each attempt can take minutes.
+// The error can match [ErrRefused].
 func (r *Repo) PushTags(ctx context.Context, names []string) error {
 	size := smallTagBatch
 	if len(names) > maxInSmallBatches {
@@ -144,7 +145,7 @@ func (r *Repo) PushTags(ctx context.Context, names []string) error {
 		for _, name := range batch {
 			refs = append(refs, "refs/tags/"+name)
 		}
-		err := r.push(ctx, refs...)
+		err := r.pushAndClassify(ctx, refs...)
 		if err == nil {
 			continue
 		}

@@ -170,7 +170,7 @@ func (p *proposer) savePullRequest(ctx context.Context, open *forge.PullRequest,
 		open, err = p.forge.CreatePullRequest(ctx, p.branches, p.title(next), body)
 	}
 	if err != nil {
-		return "", fmt.Errorf("%s is pushed, but its pull request is not %s; run the command again: %w", p.branches.Head, verb, err)
+		return "", fmt.Errorf("%s is pushed, but its pull request is not %s; %s: %w", p.branches.Head, verb, forge.Remedy(err), err)
 	}
 	p.Logf("%s the release pull request for %s", verb, phrase.List(next.Releases))
 	return open.URL, nil

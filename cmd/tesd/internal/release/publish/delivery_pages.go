@@ -97,7 +97,7 @@ func (p *pushDelivery) createPages(ctx context.Context, tags []checkout.TaggedVe
 		r := forgeRelease(group, bodies)
 		r.Draft = w.drafter != nil && p.checkout.Config.ForgeReleases == config.Draft
 		if written, err := w.write(ctx, r); err != nil {
-			refusals = append(refusals, fmt.Errorf("%s is released and pushed, but the forge lacks its release; run the command again: %w", r.Tag, err))
+			refusals = append(refusals, fmt.Errorf("%s is released and pushed, but the forge lacks its release; %s: %w", r.Tag, forge.Remedy(err), err))
 		} else if written {
 			created = true
 		}

@@ -245,12 +245,26 @@ func (p *pushDelivery) sendTags(ctx context.Context, tags []checkout.TaggedVersi
 		return false, errors.Join(pushErr, err)
 	}
 	if pushErr != nil {
-		refused := fmt.Errorf("the versions are released, but the tags %s are not pushed; run the command again to push them: %w", phrase.List(p.missingTags(tags)), pushErr)
+		refused := p.unpushedTagsError(tags, pushErr)
 		_, err := p.createPages(ctx, slices.DeleteFunc(slices.Clone(tags), p.lacksTag))
 		return false, errors.Join(refused, err)
 	}
 	created, err := p.createPages(ctx, tags)
 	return changed || created, err
+}
+
+// unpushedTagsError says how the missing tags of one commit can reach the remote. After a refusal, only a tag by hand always
+// works: if the mark was refused too, a rerun without a cluster cannot tell that the uploads are its own.
+func (p *pushDelivery) unpushedTagsError(tags []checkout.TaggedVersion, cause error) error {
+	missing := p.missingTags(tags)
+	problem := fmt.Sprintf("the versions are released, but the tags %s are not pushed", phrase.List(missing))
+	if !errors.Is(cause, git.ErrRefused) {
+		return fmt.Errorf("%s; run the command again to push them: %w", problem, cause)
+	}
+	create := phrase.ShellCommand("git", "tag", missing[0], tags[0].Commit)
+	push := phrase.ShellCommand("git", "push", p.checkout.Repo.RemoteName(), "tag", missing[0])
+	return fmt.Errorf("%s: %w\nPush each tag from a clone that may, as in: %s && %s\n"+
+		"For a job to push them, lift the rule, or give it a stronger token in %s", problem, cause, create, push, forge.TokenVariable)
 }
 
 func (p *pushDelivery) lacksTag(t checkout.TaggedVersion) bool {

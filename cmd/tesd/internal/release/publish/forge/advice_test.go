@@ -43,3 +43,26 @@ func TestFollowingAdviceOnMovedRepository(t *testing.T) {
 	}
 	must(t, findPullRequest(moved))
 }
+
+// TestRemedy checks that a failed write gets the advice to rerun only if a rerun can succeed.
+func TestRemedy(t *testing.T) {
+	for _, c := range []struct {
+		name, body, want string
+		status           int
+	}{
+		{name: "public repository", status: 403, want: "set TESD_FORGE_TOKEN to a token that may do that"},
+		{name: "private repository", status: 404, want: "set TESD_FORGE_TOKEN to a token that may do that"},
+		{name: "broken rule", status: 422, want: "correct what the forge objects to"},
+		{name: "rate limit", status: 403, body: `{"message": "You have exceeded a secondary rate limit"}`, want: "run the command again"},
+		{name: "concurrent job", status: 409, want: "run the command again"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, c.body, c.status) }))
+			defer server.Close()
+			_, err := open(t, "github", server.URL, forgetest.Token).CreatePullRequest(t.Context(), forge.Branches{Head: "next", Base: "main"}, "Release", "")
+			if got := forge.Remedy(err); got != c.want {
+				t.Errorf("Remedy(%v) = %q, want %q", err, got, c.want)
+			}
+		})
+	}
+}

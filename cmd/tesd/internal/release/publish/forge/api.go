@@ -41,6 +41,7 @@ type object = map[string]any
 type statusError struct {
 	status  int
 	message string
+	isLimit bool // it reports a rate limit, for which GitHub also uses the status 403
 }
 
 func (e *statusError) Error() string { return e.message }
@@ -48,6 +49,19 @@ func (e *statusError) Error() string { return e.message }
 func hasStatus(err error, status int) bool {
 	e, ok := errors.AsType[*statusError](err)
 	return ok && e.status == status
+}
+
+// Remedy says what to do about a failed write to a forge. Forges also answer 404 to a token that lacks a permission.
+func Remedy(err error) string {
+	if e, ok := errors.AsType[*statusError](err); ok && !e.isLimit {
+		switch e.status {
+		case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound:
+			return "set " + TokenVariable + " to a token that may do that"
+		case http.StatusBadRequest, http.StatusUnprocessableEntity:
+			return "correct what the forge objects to"
+		}
+	}
+	return "run the command again"
 }
 
 // A request is a call of the API.
@@ -144,7 +158,7 @@ func (a *api) refusal(resp *http.Response, text []byte) error {
 	case resp.StatusCode/100 == 3:
 		message += `; the token is never sent across a redirect, so update the remote if the repository has moved`
 	}
-	return &statusError{resp.StatusCode, message}
+	return &statusError{resp.StatusCode, message, isRateLimit(resp, text)}
 }
 
 // exists reports whether a path can be read.

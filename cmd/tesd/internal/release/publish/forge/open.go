@@ -66,7 +66,8 @@ func Open(o Options) (Forge, error) {
 	server, project := remote.locate(kind, ci.server, o.Repository)
 	root, err := url.Parse(strings.TrimSuffix(cmp.Or(ci.api, apiOf(kind, server)), "/"))
 	if err != nil || !isSecure(root) {
-		return nil, fmt.Errorf("the token for %s is only sent over HTTPS, but the forge's address has no HTTPS", remote.Host)
+		return nil, fmt.Errorf("the token for %s is only sent over HTTPS, but the forge's address has no HTTPS.\n"+
+			"To release without calling the forge, use --push, and set \"forge-releases: false\" in tesd.yaml", remote.Host)
 	}
 	a := &api{root: root, token: token, header: http.Header{"Authorization": {"Bearer " + token}}, logf: o.Logf, sleep: o.Sleep, patience: o.Wait}
 	if a.sleep == nil {

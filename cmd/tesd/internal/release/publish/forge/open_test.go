@@ -73,6 +73,7 @@ func TestOpen(t *testing.T) {
 		},
 
 		{remote: "http://code.example/acme/ui", kind: "gitea", env: own, want: "only sent over HTTPS"},
+		{remote: "http://192.0.2.1:3000/acme/ui", kind: "gitea", env: own, want: "forge-releases: false"},
 		{remote: "https://code.example/acme/ui", env: own, want: `set "forge" in tesd.yaml`},
 		{remote: "/srv/acme/ui.git", kind: "gitea", env: own, want: "not on a forge"},
 		{remote: `C:/srv/acme/ui.git`, kind: "gitea", env: own, want: "not on a forge"},
