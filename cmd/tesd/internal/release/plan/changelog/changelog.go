@@ -16,15 +16,6 @@ import (
 // DefaultName is the name of a new changelog.
 const DefaultName = "CHANGELOG.md"
 
-// plannedComment is a comment under the heading of a version that the manifest alone cannot announce: the package has its
-// version only in tags, or no earlier release to compare the manifest with.
-const plannedComment = "version planned by tesd"
-
-var (
-	plannedLine      = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedComment)
-	plannedParagraph = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedComment + `( -->)?(\r?\n){1,2}`)
-)
-
 // A Log is the text of a changelog, as one package sees it.
 type Log struct {
 	text  string
@@ -247,11 +238,8 @@ func (l Log) Announced(last version.Version) (versions []version.Version) {
 	return versions
 }
 
-// Notes returns the notes of a version.
-func (l Log) Notes(version string) []Note {
-	s, _ := l.find(version)
-	return parseNotes(l.body(s))
-}
+// Notes returns the list items of a version.
+func (l Log) Notes(version string) []Note { return l.Body(version).Notes() }
 
 // Planned returns the newest version if [Entry.Planned] was set for it, and otherwise "".
 func (l Log) Planned() string { return l.PlannedOr(func(string) bool { return false }) }

@@ -40,6 +40,7 @@ type Entry struct {
 
 	Verbatim bool     // the notes that people wrote are already in the format of the changelog
 	Planned  bool     // the section gets a comment that [Log.Planned] finds
+	Scope    string   // of the biggest change, if tesd has chosen the version for a pull request; see [Body.Scope]
 	Stale    []string // the result of [Log.Unreleased] at the last final release; these lines do not describe this one
 }
 
@@ -174,7 +175,7 @@ func (l Log) isAboutAnotherPackage(example section, e Entry) bool {
 }
 
 // With returns the text with an entry. It changes nothing if the entry is there already. Of the other sections, it only
-// removes the planned comment of the previous version, which has served its purpose.
+// removes tesd's comments from the previous version, where they have served their purpose.
 func (l Log) With(e Entry) string {
 	if l.onlyCR {
 		l.onlyCR = false
@@ -187,11 +188,11 @@ func (l Log) With(e Entry) string {
 	s, example := l.place(e)
 	h := l.heading(e, s, example)
 	old := strings.TrimRight("\n"+strings.ReplaceAll(l.body(s), "\r\n", "\n"), "\n") + "\n"
-	body := l.extendBody(e, old, h.level, l.body(example), s.version == "" || l.isUnreleased(s))
+	body := l.extendBody(e, old, h.level, withoutComments(l.body(example)), s.version == "" || l.isUnreleased(s))
 	if s.version == e.Version && body == old && !l.isUnreleased(s) {
 		return l.text
 	}
-	before, after := l.withoutPlannedCommentAfter(s).surroundings(e, s, example, newline)
+	before, after := l.withoutCommentsAfter(s).surroundings(e, s, example, newline)
 	if after != "" {
 		body += "\n"
 	}
@@ -202,30 +203,18 @@ func (l Log) With(e Entry) string {
 	return text
 }
 
-// withoutPlannedCommentAfter returns the changelog without the planned comment of the package's first version below a section.
-func (l Log) withoutPlannedCommentAfter(s section) Log {
-	for older := range l.sections {
-		if older.version != "" && older.heading.start >= s.end {
-			l.text = l.text[:older.body] + plannedParagraph.ReplaceAllString(l.body(older), "") + l.text[older.end:]
-			break
-		}
-	}
-	return l
-}
-
 // extendBody adds an entry to the body of a section, whose heading has the given level. example is the body of an earlier
 // section. undated is set unless the section was written for a release.
 func (l Log) extendBody(e Entry, old string, level int, example string, undated bool) string {
-	style, comment, body := level3Notes, "<!-- "+plannedComment+" -->", unreleasedLine.ReplaceAllString(old, "\n")
+	body := unreleasedLine.ReplaceAllString(old, "\n")
+	style := boldNotes
 	switch {
 	case l.rst:
-		style, comment, e.Notes = boldNotes, ".. "+plannedComment, toRST(e, body)
+		e.Notes = toRST(e, body)
 	case l.plain:
-		style, e.Notes = boldNotes, toPlainText(e.Notes)
-	case level >= 3, strings.HasPrefix(strings.TrimSpace(example), "#### "):
-		style = level4Notes
-	case level == 1 && strings.Contains(body+example, "\n## "):
-		style = level2Notes
+		e.Notes = toPlainText(e.Notes)
+	default:
+		style = markdownStyle(level, body, example)
 	}
 	if undated && e.Tag != "" {
 		body = openComparison.ReplaceAllString(body, "${1}"+strings.ReplaceAll(e.Tag, "$", "$$")+"${2}")
@@ -234,13 +223,18 @@ func (l Log) extendBody(e Entry, old string, level int, example string, undated 
 		body = prepend(line, body)
 	}
 	body = addNotes(body, renameHeadings(e.Notes, body+example), style)
+	return l.withComments(e, body)
+}
+
+// markdownStyle returns the style for the notes in the body of a section, whose heading has the given level.
+func markdownStyle(level int, body, example string) noteStyle {
 	switch {
-	case !e.Planned || plannedLine.MatchString(body):
-		return body
-	case l.rst && strings.HasPrefix(strings.TrimLeft(body, "\n"), " "): // indented text would continue the comment
-		return body + "\n" + comment + "\n"
+	case level >= 3, strings.HasPrefix(strings.TrimSpace(example), "#### "):
+		return level4Notes
+	case level == 1 && strings.Contains(body+example, "\n## "):
+		return level2Notes
 	}
-	return prepend(comment, body)
+	return level3Notes
 }
 
 // surroundings returns the text before and after the section that an entry takes over, with the links that lead to it.
@@ -258,6 +252,9 @@ func (l Log) surroundings(e Entry, s, example section, newline string) (before, 
 	}
 	if e.Tag != "" && l.label == "" && !version.ParseAny(e.Version).IsPrerelease() {
 		before, after = e.moveUnreleasedLink(before), e.moveUnreleasedLink(after)
+		if l.rst {
+			before = fitTitleLines(before, newline)
+		}
 	}
 	return before, after
 }

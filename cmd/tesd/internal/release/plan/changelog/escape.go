@@ -19,13 +19,15 @@ var (
 )
 
 // Printable replaces invalid UTF-8, and the characters that control a terminal or the direction of text. Line feeds and
-// tabs stay.
+// tabs stay. The invisible marks that editors add to Hebrew or Arabic text are dropped.
 func Printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
 		case r == '\n', r == '\t':
 		case r == '\r', r == '\u2028', r == '\u2029':
 			return ' '
+		case r == '\u200e', r == '\u200f', r == '\u061c':
+			return -1
 		case unicode.IsControl(r), unicode.Is(unicode.Bidi_Control, r):
 			return unicode.ReplacementChar
 		}

@@ -91,8 +91,13 @@ func NarrowLinks(text string) string {
 // CommitNote returns the note for a change in a commit. title and explanation are in Markdown.
 func (l Links) CommitNote(heading, title, explanation string, o Origin) Note {
 	title = outsideCode(title, NarrowLinks)
-	text := l.linkReferences(title, o) + l.origin(title, o) + "\n\n" + explanation
-	return Note{Heading: heading, Text: strings.TrimSpace(text), Commit: shortID(o.Commit)}
+	title = l.linkReferences(title, o) + l.origin(title, o)
+	n := Note{Heading: heading, Text: strings.TrimSpace(title + "\n\n" + explanation), Commit: shortID(o.Commit)}
+	// Where pull requests are written as !12, #12 is an unrelated issue.
+	if l.pullSign != "!" && slices.Contains(pullNumber.FindAllString(title, -1), "#"+o.Pull) {
+		n.Pull = "#" + o.Pull
+	}
+	return n
 }
 
 // WithOrigin adds links to a note that a person wrote, at the end of its first paragraph.

@@ -40,18 +40,12 @@ func (h heading) hasDigit() bool { return strings.ContainsAny(h.title, "01234567
 // frontMatter matches the YAML block that site generators read from the start of a page.
 var frontMatter = lazyregexp.New(`(?s)^---\r?\n[\w-]+:.*?\n---\r?\n`)
 
-// markdownHeadings yields the headings that are not indented, and not in front matter, a code block or a comment.
-func markdownHeadings(text string) iter.Seq[heading] {
-	return func(yield func(heading) bool) {
-		var (
-			offset    = len(frontMatter.FindString(text))
-			closer    string  // ends the open code block or comment
-			paragraph heading // the previous line, if it can be underlined
-		)
-		for line := range strings.Lines(text[offset:]) {
-			h, above := heading{start: offset, end: offset + len(line)}, paragraph
-			offset, line, paragraph = h.end, strings.TrimRight(line, " \t\r\n"), heading{}
-			marks, title, _ := strings.Cut(line, " ")
+// markdownLines yields each line, and whether it is literal: in an unindented fence, or in a comment of several lines.
+func markdownLines(text string) iter.Seq2[string, bool] {
+	return func(yield func(string, bool) bool) {
+		closer := "" // ends the open code block or comment
+		for line := range strings.Lines(text) {
+			isLiteral := true
 			switch {
 			case closer != "":
 				if strings.Contains(line, closer) {
@@ -61,7 +55,29 @@ func markdownHeadings(text string) iter.Seq[heading] {
 				closer = line[:len(line)-len(strings.TrimLeft(line, line[:1]))]
 			case strings.HasPrefix(line, "<!--") && !strings.Contains(line, "-->"):
 				closer = "-->"
-			case marks == "", marks == "-", marks == "*":
+			default:
+				isLiteral = false
+			}
+			if !yield(line, isLiteral) {
+				return
+			}
+		}
+	}
+}
+
+// markdownHeadings yields the headings that are not indented, and not in front matter, a code block or a comment.
+func markdownHeadings(text string) iter.Seq[heading] {
+	return func(yield func(heading) bool) {
+		var (
+			offset    = len(frontMatter.FindString(text))
+			paragraph heading // the previous line, if it can be underlined
+		)
+		for line, isLiteral := range markdownLines(text[offset:]) {
+			h, above := heading{start: offset, end: offset + len(line)}, paragraph
+			offset, line, paragraph = h.end, strings.TrimRight(line, " \t\r\n"), heading{}
+			marks, title, _ := strings.Cut(line, " ")
+			switch {
+			case isLiteral, marks == "", marks == "-", marks == "*":
 			case strings.Trim(marks, "#") == "":
 				h.level, h.title = len(marks), strings.TrimSpace(title)
 			case above.title != "" && (strings.Trim(line, "=") == "" || strings.Trim(line, "-") == ""):

@@ -31,9 +31,8 @@ const (
 type Note struct {
 	Heading, Text string
 	Commit        string // the short id of the commit whose message it comes from; empty if it was read from a file
+	Pull          string // such as "#12", if a handwritten note about that pull request can replace this one
 }
-
-var pullNumber = lazyregexp.New(`#\d+`)
 
 // DependencyNote returns the note that a dependency has a new version.
 func DependencyNote(name string, v version.Version) Note {
@@ -82,8 +81,16 @@ func Lacking(listed, notes []Note) []Note {
 		if n.Commit != "" {
 			return commits[n.Commit]
 		}
-		return n.Heading != HeadingDependencies && texts[unlinked(n)]
+		return n.Heading != HeadingDependencies && (texts[unlinked(n)] || texts[unlinked(n.inRST())])
 	})
+}
+
+var noteReferences = lazyregexp.New(`\s\(([#!]\d+|[0-9a-f]{7})\)`)
+
+// Wording splits the note of a commit into the commit's id, and the text that stays the same after a rebase or a squash.
+func (n Note) Wording() (commit, text string) {
+	text = noteReferences.ReplaceAllString(PlainText(rstToMarkdown(n.Text)), "")
+	return n.commitInText(), strings.Join(strings.Fields(text), " ")
 }
 
 const releasedWith = "Released together with "
@@ -93,14 +100,12 @@ func (n Note) IsAboutOthers() bool {
 	return n.Heading == HeadingDependencies || strings.HasPrefix(n.Text, releasedWith)
 }
 
-func (n Note) item() string {
-	lines := strings.Split(n.Text, "\n")
-	for i := 1; i < len(lines); i++ {
-		if lines[i] != "" {
-			lines[i] = "  " + lines[i]
-		}
-	}
-	return "- " + strings.Join(lines, "\n") + "\n"
+func (n Note) item() string { return n.itemWith("- ") }
+
+// itemWith returns the note as a list item. bullet includes the spaces around the mark.
+func (n Note) itemWith(bullet string) string {
+	first, rest, _ := strings.Cut(n.Text+"\n", "\n")
+	return bullet + first + "\n" + indent(rest, strings.Repeat(" ", len(bullet)))
 }
 
 // headingOrder returns tesd's own headings in the order in which a section lists them.
@@ -169,35 +174,6 @@ func formatNotes(notes []Note, style noteStyle) string {
 	return b.String()
 }
 
-// parseNotes is the inverse of formatNotes. It skips text outside of lists.
-func parseNotes(body string) (notes []Note) {
-	var (
-		heading string
-		item    strings.Builder // the open one
-	)
-	closeItem := func() {
-		if item.Len() > 0 {
-			notes = append(notes, Note{Heading: heading, Text: strings.TrimSpace(item.String()[len("- "):])})
-			item.Reset()
-		}
-	}
-	for line := range strings.Lines(strings.ReplaceAll(body, "\r\n", "\n")) {
-		if item.Len() > 0 && (line == "\n" || strings.HasPrefix(line, "  ")) {
-			item.WriteString(strings.TrimPrefix(line, "  "))
-			continue
-		}
-		closeItem()
-		switch {
-		case strings.HasPrefix(line, "- "), strings.HasPrefix(line, "* "):
-			item.WriteString(line)
-		case strings.HasPrefix(line, "##"), strings.HasPrefix(line, "**") && strings.HasSuffix(line, "**\n"):
-			heading = strings.Trim(line, "#* \t\n")
-		}
-	}
-	closeItem()
-	return notes
-}
-
 // renameHeadings returns the notes under the headings of Keep a Changelog, if an example uses those.
 func renameHeadings(notes []Note, example string) []Note {
 	if !strings.Contains(example, "# "+HeadingAdded) && !strings.Contains(example, "# "+HeadingFixed) {
@@ -212,14 +188,10 @@ func renameHeadings(notes []Note, example string) []Note {
 
 // addNotes returns the body of a section with the notes that it lacks. What people wrote there stays.
 func addNotes(body string, notes []Note, style noteStyle) string {
-	listed, present, described := parseNotes(body), make(map[string]Note), make(map[string]bool)
-	for _, n := range listed {
+	section := Body{log: Log{rst: style == boldNotes}, text: body}
+	present := make(map[string]Note)
+	for _, n := range section.Notes() {
 		present[n.key()] = n
-		if !n.IsFromCommit() {
-			for _, number := range pullNumber.FindAllString(n.Text, -1) {
-				described[number] = true
-			}
-		}
 	}
 	// Notes that people have written replace the list of unconventional commits.
 	if slices.ContainsFunc(noteItems(body), func(item string) bool { return !commitReference.MatchString(item) }) {
@@ -227,7 +199,7 @@ func addNotes(body string, notes []Note, style noteStyle) string {
 	}
 	var rest []Note
 	headings := make(map[string]string)
-	for _, n := range SortNotes(Lacking(listed, notes)) {
+	for _, n := range SortNotes(section.Lacking(notes)) {
 		heading, known := headings[n.Heading]
 		if !known {
 			heading = style.find(body, n.Heading)
@@ -236,17 +208,28 @@ func addNotes(body string, notes []Note, style noteStyle) string {
 		switch old, ok := present[n.key()]; {
 		case ok && n.Heading == HeadingDependencies:
 			body = strings.Replace(body, old.item(), n.item(), 1)
-		case n.Commit != "" && described[pullNumber.FindString(n.Text)]: // a person has described its pull request
 		case n.Heading == HeadingDependencies && strings.Contains(body, strings.Replace(n.Text[1:], "` ", "@", 1)): // as Changesets writes it
 		case heading == "":
 			rest = append(rest, n)
-		case strings.Contains(body, heading+"* "): // another bullet would split the list
-			body = strings.Replace(body, heading, heading+"*"+n.item()[1:], 1)
 		default:
-			body = strings.Replace(body, heading, heading+n.item(), 1)
+			above, below, _ := strings.Cut(body, heading)
+			body = above + heading + n.itemAbove(below) + below
 		}
 	}
 	return addUnderNewHeadings(body, rest, style)
+}
+
+var firstBullet = lazyregexp.New(`^ {0,3}[-*+] `)
+
+// itemAbove returns the note as an item that joins the list at the start of a text, or else stands apart from that text.
+func (n Note) itemAbove(text string) string {
+	if bullet := firstBullet.FindString(text); bullet != "" {
+		return n.itemWith(bullet)
+	}
+	if text == "" || text[0] == '\n' {
+		return n.item()
+	}
+	return n.item() + "\n"
 }
 
 // addUnderNewHeadings adds sorted notes whose headings the body of a section lacks. Each heading goes above those that

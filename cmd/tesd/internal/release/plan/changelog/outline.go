@@ -5,32 +5,47 @@ import "strings"
 // Outline returns a list item that has a title, and notes below it. The headings of the notes become items too, because a heading
 // would stand out more than the list that it is in.
 func Outline(title, notes string) string {
-	var body strings.Builder
-	heading := ""
-	start := 0
-	for h := range markdownHeadings(notes) {
-		body.WriteString(outlineItem(heading, notes[start:h.start]))
-		heading = h.title
-		start = h.end
+	var text strings.Builder
+	for line, isLiteral := range markdownLines(strings.ReplaceAll(notes, "\r\n", "\n")) {
+		if !isLiteral {
+			line = ExpandTabs(line)
+		}
+		text.WriteString(line)
 	}
-	body.WriteString(outlineItem(heading, notes[start:]))
-	return outlineItem(title, body.String())
+	return outline(title, text.String())
 }
 
-// outlineItem indents a body below a title. Without a title, it returns the body as it is.
-func outlineItem(title, body string) string {
-	if title == "" {
-		return body
+func outline(title, notes string) string {
+	var outer []heading // those that are not below another one
+	for h := range markdownHeadings(notes) {
+		if len(outer) == 0 || h.level <= outer[len(outer)-1].level {
+			outer = append(outer, h)
+		}
 	}
-	var item strings.Builder
-	item.WriteString("- " + title + "\n")
-	body = strings.Trim(body, "\r\n")
-	isList := strings.HasPrefix(body, "- ") || strings.HasPrefix(body, "* ")
-	if body != "" && !isList { // a paragraph would continue the title
-		item.WriteString("\n")
+	outer = append(outer, heading{start: len(notes)})
+	body := notes[:outer[0].start]
+	for i, h := range outer[:len(outer)-1] {
+		body += outline(h.title, notes[h.end:outer[i+1].start])
 	}
-	for line := range strings.Lines(body) {
-		item.WriteString(strings.TrimRight("  "+line, " \r\n") + "\n")
+	body = TrimBlankLines(body)
+	if body == "" {
+		return "- " + title + "\n"
 	}
-	return item.String()
+	if isList := strings.HasPrefix(body, "- ") || strings.HasPrefix(body, "* "); !isList { // a paragraph would continue the title
+		body = "\n" + body
+	}
+	return "- " + title + "\n" + indent(body+"\n", "  ")
+}
+
+// Headline returns the first line of release notes that says something about the release, without its bullet, or "".
+func Headline(notes string) string {
+	for line, isLiteral := range markdownLines(notes) {
+		line = strings.TrimSpace(line)
+		isMarkup := isLiteral || strings.HasPrefix(line, "#") || strings.HasPrefix(line, "<!--")
+		isDate := decoration.MatchString(titleDate.ReplaceAllString(line, "")) && titleDate.MatchString(line)
+		if line != "" && !isMarkup && !isDate {
+			return strings.TrimPrefix(strings.TrimPrefix(line, "- "), "* ")
+		}
+	}
+	return ""
 }

@@ -10,6 +10,7 @@ func TestOutline(t *testing.T) {
 		"### Features\n\n- a\n\n### Fixes\r\n\r\n- b\r\n": "- 1.0\n  - Features\n    - a\n  - Fixes\n    - b\n",
 		"Intro\n\nUpgrade\n---\nText":                     "- 1.0\n\n  Intro\n\n  - Upgrade\n\n    Text\n",
 		"```\n# comment\n```":                             "- 1.0\n\n  ```\n  # comment\n  ```\n",
+		"### Client\n#### New\n- a\n### Server\n- b":      "- 1.0\n  - Client\n    - New\n      - a\n  - Server\n    - b\n",
 	} {
 		if got := Outline("1.0", notes); got != want {
 			t.Errorf("Outline of %q = %q, want %q", notes, got, want)

@@ -8,10 +8,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 )
 
-var (
-	rstTitle   = lazyregexp.New(`(?m)^((?:([-=~^+*#"'.]{3,}) *\r?\n *)?(\S.*?) *\r?\n([-=~^+*#"'.]{3,}) *(?:\r?\n|\z))`)
-	inlineCode = lazyregexp.New("`+([^`\n]+)`+")
-)
+var rstTitle = lazyregexp.New(`(?m)^((?:([-=~^+*#"'.]{3,}) *\r?\n *)?(\S.*?) *\r?\n([-=~^+*#"'.]{3,}) *(?:\r?\n|\z))`)
 
 // rstHeadings yields the titles of a reStructuredText document. Each new style of line starts a deeper level.
 func rstHeadings(text string) iter.Seq[heading] {
@@ -30,15 +27,13 @@ func rstHeadings(text string) iter.Seq[heading] {
 	}
 }
 
-// toRST converts the inline code and the links of the notes that an entry adds to the body of a section.
-func toRST(e Entry, body string) []Note {
-	notes := slices.Clone(e.Notes)
-	for i, n := range notes {
-		verbatim := e.Verbatim && n.Commit == "" && !n.IsAboutOthers()
-		converted := strings.Contains(body, n.item()) // the note was read from this section
-		if !verbatim && !converted {
-			notes[i].Text = inlineLink.ReplaceAllString(inlineCode.ReplaceAllString(n.Text, "``${1}``"), "`$1 <$2>`__")
+// fitTitleLines lengthens the lines of the title "Unreleased", whose link may have outgrown them.
+func fitTitleLines(text, newline string) string {
+	for h := range rstHeadings(text) {
+		isTooShort := !strings.Contains(text[h.start:h.end], strings.Repeat(h.underline, len(h.title)))
+		if isTooShort && unreleasedLink.MatchString(h.title) {
+			return text[:h.start] + strings.ReplaceAll(h.format(h.title)+"\n", "\n", newline) + text[h.end:]
 		}
 	}
-	return notes
+	return text
 }

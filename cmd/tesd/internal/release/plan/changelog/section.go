@@ -29,10 +29,14 @@ var (
 func (l Log) body(s section) string { return l.text[s.body:s.end] }
 
 // sections yields the sections from the top. The part under "Unreleased" is not a section.
+//
+// A heading such as "Migration" can have the same level as the releases. Between two releases, it belongs to the upper one.
+// After the last release, it starts an appendix.
 func (l Log) sections(yield func(section) bool) {
 	var (
-		open  *section
-		level = 3 // of the heading that the current part is under
+		open     *section
+		level    = 3  // of the heading that the current part is under
+		hasNotes bool // that heading is "Unreleased" or a single release, and not a series such as "1.x"
 	)
 	for h := range l.headings() {
 		label, version := l.splitTitle(h)
@@ -40,13 +44,22 @@ func (l Log) sections(yield func(section) bool) {
 		// Some tools give patches a deeper heading, but a deeper "Python 3.14 support" is not a release.
 		namesRelease := version != "" && (label == "" || label == l.label || h.level <= level)
 		datesRelease := outer && h.hasDigit() && datedTitle.MatchString(h.words())
-		starts := !unreleased && (namesRelease || datesRelease)
+		isTopic := namesRelease && hasNotes && h.level > level && h.isTopic()
+		starts := !unreleased && !isTopic && (namesRelease || datesRelease)
 		if open != nil && (starts || outer) {
-			open.end = max(open.body, l.startOfTargets(h.start))
+			end := max(open.body, l.startOfTargets(h.start))
+			if !starts && !unreleased && h.level == open.heading.level {
+				open.end = min(open.end, end) // unless a release follows
+				continue
+			}
+			open.end = end
 			if !yield(*open) {
 				return
 			}
 			open = nil
+		}
+		if starts || outer || unreleased {
+			hasNotes = unreleased || starts && !strings.HasSuffix(version, ".x") && strings.Contains(version, ".")
 		}
 		if starts || unreleased {
 			level = h.level
@@ -61,6 +74,13 @@ func (l Log) sections(yield func(section) bool) {
 	if open != nil {
 		yield(*open)
 	}
+}
+
+var topicTitle = lazyregexp.New(`^v?\d+\.\d+( \pL|\.0 \p{Ll})\D*$`)
+
+// isTopic reports whether the version at the start of a title is only part of a phrase, as in "2.0 migration".
+func (h heading) isTopic() bool {
+	return topicTitle.MatchString(h.words()) && !unreleasedDate.MatchString(h.words())
 }
 
 // splitTitle returns the version in a heading and the text before it. Both are empty if the heading has no version.

@@ -49,10 +49,7 @@ func versionPrefix(text string) string { return text[len(strings.TrimSuffix(text
 
 // dateLine returns a line such as "Released 2026-01-02." if the body of an earlier section starts with one, or "".
 func (e Entry) dateLine(example string) string {
-	line, rest, _ := strings.Cut(strings.TrimSpace(example), "\n")
-	if strings.Contains(line, plannedComment) {
-		return e.dateLine(rest)
-	}
+	line, _, _ := strings.Cut(strings.TrimSpace(example), "\n")
 	old := titleDate.FindString(line)
 	if date := formatLike(old, e.Date); date != "" && decoration.MatchString(strings.Replace(line, old, "", 1)) && !listItem.MatchString(line) {
 		return strings.TrimSpace(strings.Replace(line, old, date, 1))

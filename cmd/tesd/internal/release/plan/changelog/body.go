@@ -1,0 +1,143 @@
+package changelog
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+)
+
+// A Body is the text below the heading of a version. The zero value is that of a version without a section.
+type Body struct {
+	log   Log
+	text  string // with line feeds only
+	level int    // of the heading
+}
+
+// Body returns the body of the section of a version.
+func (l Log) Body(version string) Body {
+	s, _ := l.find(version)
+	return Body{log: l, text: strings.ReplaceAll(l.body(s), "\r\n", "\n"), level: s.heading.level}
+}
+
+// Notes returns the list items.
+func (b Body) Notes() []Note { return parseNotes(b.text, b.log.rst) }
+
+// IsBlank reports whether the body has no more than headings, comments and placeholders.
+func (b Body) IsBlank() bool { return len(noteLines(b.text)) == 0 }
+
+var (
+	// pullNumber matches a number, together with the name of another repository if it has one.
+	pullNumber = lazyregexp.New(`(/[\w.-]+)?#\d+`)
+
+	// citedCommit matches the id of a commit in parentheses, wherever a person has moved it.
+	citedCommit = lazyregexp.New(`\([\[\x60]?([0-9a-f]{7})\b`)
+)
+
+// Lacking is like the function [Lacking]. It also leaves out the note of a commit if any text cites the commit, or if a
+// handwritten note describes its pull request.
+func (b Body) Lacking(notes []Note) []Note {
+	listed := b.Notes()
+	described := make(map[string]bool)
+	for _, m := range citedCommit.FindAllStringSubmatch(b.text, -1) {
+		described[m[1]] = true
+	}
+	for _, n := range listed {
+		if !n.IsFromCommit() {
+			for _, number := range pullNumber.FindAllString(n.Text, -1) {
+				described[number] = true
+			}
+		}
+	}
+	isDescribed := func(n Note) bool { return described[n.Commit] || described[n.Pull] }
+	return Lacking(listed, slices.DeleteFunc(slices.Clone(notes), isDescribed))
+}
+
+// LateNotes returns the notes of commits that the message of the version's tag has, and the body lacks.
+func (b Body) LateNotes(message string) []Note {
+	var tagged []Note
+	for _, n := range parseNotes(message, false) {
+		n.Commit = n.commitInText()
+		if n.Commit != "" {
+			tagged = append(tagged, n)
+		}
+	}
+	return b.Lacking(tagged)
+}
+
+// Only returns a body that several packages share, without the notes that tesd has generated for the other packages.
+// Handwritten text stays, because it can be about any of them.
+func (b Body) Only(own []Note) Body {
+	isOwn := make(map[string]bool)
+	for _, n := range own {
+		isOwn[n.key()] = true
+		isOwn[n.inRST().key()] = true
+		isOwn[n.Commit] = n.Commit != ""
+	}
+	b.text = deleteItems(b.text, b.log.rst, func(n Note) bool {
+		isChangeset := slices.Contains([]string{HeadingMajor, HeadingMinor, HeadingPatch}, n.Heading)
+		isGenerated := isChangeset || n.IsFromCommit() || n.IsAboutOthers()
+		return isGenerated && !isOwn[n.key()] && !isOwn[n.commitInText()]
+	})
+	return b
+}
+
+// Markdown returns the notes of the release: a copy of the body without tesd's comments, and those of the given notes that
+// the body lacks.
+func (b Body) Markdown(more []Note) string {
+	text := withoutComments(b.text)
+	style := level3Notes
+	if b.log.rst || b.log.plain {
+		text = rstToMarkdown(text)
+	} else {
+		style = markdownStyle(b.level, text, text)
+	}
+	// The oldest section ends in the link definitions of the whole file.
+	text = TrimBlankLines(finalDefinitions.ReplaceAllString(text, ""))
+	if len(more) > 0 {
+		text = TrimBlankLines(addNotes("\n"+text+"\n", renameHeadings(b.Lacking(more), text), style))
+	}
+	return TrimBlankLines(text + "\n\n" + b.log.definitionsFor(text))
+}
+
+const (
+	linkDefinitionLine = ` {0,3}\[[^\[\]\n]+\]:[ \t]*\n?[ \t]*(?:<.*>|\S+)(?:[ \t]*\n?[ \t]*(?:".*"|'.*'|\(.*\)))?[ \t]*$`
+	footnoteLines      = `\[\^[^\[\]\n]+\]:.*(?:\n+  .*)*`
+)
+
+var (
+	definition       = lazyregexp.New(`(?m)^(?:` + footnoteLines + `|` + linkDefinitionLine + `)`)
+	finalDefinitions = lazyregexp.New(`(?m)^\n(?:` + linkDefinitionLine + `\n*)+\z`)
+	bracketed        = lazyregexp.New(`\[[^\[\]]+\]\(?`)
+)
+
+// definitionsFor returns the definitions of the links and footnotes that a part of the changelog uses but does not define.
+func (l Log) definitionsFor(part string) string {
+	label := func(text string) string {
+		return strings.ToLower(strings.Join(strings.Fields(bracketed.FindString(text)), " "))
+	}
+	wanted := make(map[string]bool)
+	for _, text := range bracketed.FindAllString(part, -1) {
+		if isInline := strings.HasSuffix(text, "("); !isInline {
+			wanted[label(text)] = true
+		}
+	}
+	for _, text := range definition.FindAllString(part, -1) {
+		delete(wanted, label(text))
+	}
+	if len(wanted) == 0 || !strings.Contains(l.text, "]:") { // spares most changelogs the slow pattern
+		return ""
+	}
+	var links, footnotes string // a link's definition would continue the text of a footnote above it
+	for _, text := range definition.FindAllString(strings.ReplaceAll(l.text, "\r\n", "\n"), -1) {
+		switch {
+		case !wanted[label(text)]:
+		case strings.HasPrefix(text, "[^"):
+			footnotes += text + "\n"
+		default:
+			links += strings.TrimSpace(text) + "\n"
+		}
+		delete(wanted, label(text)) // the first definition counts
+	}
+	return links + footnotes
+}

@@ -1,0 +1,136 @@
+package changelog
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/yuin/goldmark"
+	"github.com/yuin/goldmark/extension"
+	"github.com/yuin/goldmark/renderer/html"
+)
+
+// render returns the HTML that a CommonMark parser makes of a text.
+func render(t *testing.T, text string) string {
+	t.Helper()
+	var b strings.Builder
+	parser := goldmark.New(goldmark.WithExtensions(extension.Table), goldmark.WithRendererOptions(html.WithUnsafe()))
+	if err := parser.Convert([]byte(text+"\n"), &b); err != nil {
+		t.Fatal(err)
+	}
+	return b.String()
+}
+
+// handwritten returns forms in which people write notes.
+func handwritten() map[string]string {
+	return map[string]string{
+		"paragraph":         "Back up first.  \nThen upgrade.",
+		"steps":             "### Migration\n\n1. Stop.\n2. Convert.",
+		"table":             "| old | new |\n| - | - |\n| a | b |",
+		"fence":             "```diff\n- old()\n+ new()\n\n## 9.0.0\n```",
+		"indented code":     "\tkelp convert",
+		"indented list":     "  * Check the path\n  * Check the name",
+		"unindented wrap":   "- Delete the cache\nonly after converting.",
+		"own definition":    "See [it].\n\n[it]: https://kelp.example/it",
+		"other definition":  "See [the\nGuide] and [this][1].",
+		"nested headings":   "### Client\n\n#### New\n\n- a\n\n### Server\n\n#### New\n\n- a",
+		"outer heading":     "## Security\n\nRotate the keys.",
+		"number in heading": "### 2.0 migration\n\nRename the file.",
+		"quotation":         "> **Warning:** this takes an hour.",
+		"HTML":              "<details>\n\nMore\n\n</details>",
+	}
+}
+
+// TestNotesRenderAsTheirSection checks each pair of handwritten forms: the notes of the release give the same HTML as its
+// part of the changelog does, whether the generated note is in the changelog or arrives late.
+func TestNotesRenderAsTheirSection(t *testing.T) {
+	const older = "## 1.0.0\n\n- First\n\n[the guide]: https://kelp.example/guide\n[1]:\n  https://kelp.example/1 \"One\"\n"
+	fix := []Note{{Heading: HeadingFixes, Text: "close the file (abc1234)", Commit: "abc1234"}}
+	forms := handwritten()
+	for _, first := range slices.Sorted(maps.Keys(forms)) {
+		t.Run(first, func(t *testing.T) {
+			for _, second := range slices.Sorted(maps.Keys(forms)) {
+				if first == "outer heading" && second == "number in heading" {
+					continue // this looks like "## Releases" above "### 2.0 hazel"
+				}
+				log := Parse(DefaultName, "## Unreleased\n\n"+forms[first]+"\n\n"+forms[second]+"\n\n"+older)
+				complete := log.With(Entry{Version: "2.0.0", Notes: fix})
+				_, want, _ := strings.Cut(render(t, complete), "<h2>Unreleased</h2>\n<h2>2.0.0</h2>\n")
+				want, _, _ = strings.Cut(want, "<h2>1.0.0</h2>")
+
+				for name, text := range map[string]string{
+					"complete":  complete,
+					"CRLF":      strings.ReplaceAll(complete, "\n", "\r\n"),
+					"late note": log.With(Entry{Version: "2.0.0", Planned: true, Scope: "major"}),
+				} {
+					notes := Merge([]string{Parse(DefaultName, text).Body("2.0.0").Markdown(fix)})
+					if got := render(t, notes); got != want {
+						t.Errorf("followed by %s, %s: the notes render as\n%s\nwant\n%s", second, name, got, want)
+					}
+				}
+			}
+		})
+	}
+}
+
+// TestOutlineKeepsBlocks checks that text without headings renders in an outline as it does by itself.
+func TestOutlineKeepsBlocks(t *testing.T) {
+	for name, text := range handwritten() {
+		got, want := render(t, Outline("1.0.0", text)), render(t, text)
+		if !strings.HasPrefix(text, "#") && !strings.Contains(got, want) {
+			t.Errorf("%s: the outline renders as\n%s\nwant it to contain\n%s", name, got, want)
+		}
+	}
+}
+
+// TestOldestSectionLeavesTheAppendix checks that the end of the file does not become part of the first release's notes.
+func TestOldestSectionLeavesTheAppendix(t *testing.T) {
+	for _, appendix := range []string{"## License\n\nMIT\n", "[1.0.0]: https://kelp.example/1\n\n[2.0.0]: https://kelp.example/2\n"} {
+		if got := Parse(DefaultName, "## 1.0.0\n\n- First\n\n"+appendix).Body("1.0.0").Markdown(nil); got != "- First" {
+			t.Errorf("above %q, the notes are %q, want only the list", appendix, got)
+		}
+	}
+}
+
+// TestNewNoteLeavesItsNeighbors checks that a note under an existing heading does not swallow the text below it.
+func TestNewNoteLeavesItsNeighbors(t *testing.T) {
+	for below, want := range map[string]string{
+		"Only on Linux.": "- New\n\nOnly on Linux.",
+		"  * Old":        "  * New\n  * Old",
+		"+ Old":          "+ New\n+ Old",
+	} {
+		const top = "## 1.0.1\n\n### Fixed\n\n"
+		got := Parse(DefaultName, top+below+"\n").With(Entry{Version: "1.0.1", Notes: []Note{{Heading: HeadingFixes, Text: "New"}}})
+		if got != top+want+"\n" {
+			t.Errorf("got %q, want %q", got, top+want+"\n")
+		}
+	}
+}
+
+// TestMerge checks the notes of a tag that several packages share.
+func TestMerge(t *testing.T) {
+	const fixes = "### Bug Fixes\n\n"
+	for _, c := range []struct {
+		name  string
+		texts []string
+		want  string
+	}{
+		{name: "lists", texts: []string{fixes + "- a\n- b", "", fixes + "- b\n- c"}, want: fixes + "- a\n- b\n- c"},
+		{name: "same text", texts: []string{"Back up.", "Back up."}, want: "Back up."},
+		{name: "repeated note", texts: []string{fixes + "- a", "Back up.\n\n" + fixes + "- a"}, want: "Back up.\n\n" + fixes + "- a"},
+		{name: "code", texts: []string{"```\n- a\n+ b\n```", "```\n- a\n```"}, want: "```\n- a\n+ b\n```\n\n---\n\n```\n- a\n```"},
+	} {
+		if got := Merge(c.texts); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+// TestHeadline checks that a table of versions shows a note, and not the date or the comment above it.
+func TestHeadline(t *testing.T) {
+	const notes = "Released 2026-01-02\n\n<!--\nList them here.\n-->\n\n### Fixed\n\n- Close the file"
+	if got, want := Headline(notes), "Close the file"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,71 @@
+package changelog
+
+import (
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+)
+
+// A release pull request leaves these comments under the heading of a version, for the job that publishes its merge.
+const (
+	// plannedComment marks a version that the manifest alone cannot announce: the package has its version only in tags, or
+	// no earlier release to compare the manifest with.
+	plannedComment = "version planned by tesd"
+
+	// scopeComment marks a version that tesd has chosen. It is followed by the scope of the biggest change at that time.
+	scopeComment = "tesd chose this version for the scope "
+)
+
+var (
+	plannedLine      = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedComment)
+	plannedParagraph = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedComment + `( -->)?(\r?\n){1,2}`)
+	scopeParagraph   = lazyregexp.New(`(?m)^(?:<!--|\.\.) ` + scopeComment + `(\w+)(?: -->)?(?:\r?\n){0,2}`)
+)
+
+// Scope returns the [Entry.Scope] with which the body was written.
+func (b Body) Scope() string {
+	if m := scopeParagraph.FindStringSubmatch(b.text); m != nil {
+		return m[1]
+	}
+	return ""
+}
+
+// withComments returns the body of a section with the comments that an entry asks for.
+func (l Log) withComments(e Entry, body string) string {
+	if (Body{text: body}).Scope() != e.Scope {
+		body = strings.TrimRight(scopeParagraph.ReplaceAllString(body, ""), "\n") + "\n"
+		if e.Scope != "" {
+			body = l.addComment(scopeComment+e.Scope, body)
+		}
+	}
+	if e.Planned && !plannedLine.MatchString(body) {
+		body = l.addComment(plannedComment, body)
+	}
+	return body
+}
+
+func (l Log) addComment(text, body string) string {
+	switch {
+	case !l.rst:
+		return prepend("<!-- "+text+" -->", body)
+	case strings.HasPrefix(strings.TrimLeft(body, "\n"), " "): // indented text would continue the comment
+		return body + "\n.. " + text + "\n"
+	}
+	return prepend(".. "+text, body)
+}
+
+// withoutComments returns the body of a section without tesd's comments.
+func withoutComments(body string) string {
+	return scopeParagraph.ReplaceAllString(plannedParagraph.ReplaceAllString(body, ""), "")
+}
+
+// withoutCommentsAfter returns the changelog without tesd's comments in the package's first version below a section.
+func (l Log) withoutCommentsAfter(s section) Log {
+	for older := range l.sections {
+		if older.version != "" && older.heading.start >= s.end {
+			l.text = l.text[:older.body] + withoutComments(l.body(older)) + l.text[older.end:]
+			break
+		}
+	}
+	return l
+}

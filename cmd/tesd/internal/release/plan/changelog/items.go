@@ -1,0 +1,119 @@
+package changelog
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+)
+
+// An item is a note in the body of a section, with the extent of its lines.
+type item struct {
+	Note
+	start, end int
+}
+
+// endsItem matches an unindented line that cannot continue the paragraph of a list item.
+var endsItem = lazyregexp.New(`^ ?([-*+#<>|=]|\d+[.)] |\[.*\]:|\.\. )`)
+
+// parseItems returns the unindented bullets of a body. They show which changes a section lists, but are not all of its text.
+func parseItems(body string, rst bool) (items []item) {
+	var (
+		heading string
+		offset  int
+		isOpen  bool // the last item can get more lines
+	)
+	for line, isLiteral := range markdownLines(body) {
+		start := offset
+		offset += len(line)
+		switch {
+		case isLiteral && !rst: // in reStructuredText, ~~~ underlines a title
+			isOpen = false
+		case strings.TrimSpace(line) == "":
+		case strings.HasPrefix(line, "- "), strings.HasPrefix(line, "* "):
+			items = append(items, item{Note{Heading: heading}, start, offset})
+			isOpen = true
+		case strings.HasPrefix(line, "##"), strings.HasPrefix(line, "**") && strings.HasSuffix(line, "**\n"):
+			heading = strings.Trim(line, "#* \t\n")
+			isOpen = false
+		case isOpen:
+			last := &items[len(items)-1]
+			isOpen = strings.HasPrefix(line, "  ") || last.end == start && !endsItem.MatchString(line)
+			if isOpen {
+				last.end = offset
+			}
+		}
+	}
+	for i, it := range items {
+		text := body[it.start+len("- ") : it.end]
+		items[i].Text = strings.TrimSpace(strings.ReplaceAll(text, "\n  ", "\n"))
+	}
+	return items
+}
+
+// parseNotes is the inverse of formatNotes.
+func parseNotes(body string, rst bool) (notes []Note) {
+	for _, it := range parseItems(body, rst) {
+		notes = append(notes, it.Note)
+	}
+	return notes
+}
+
+// deleteItems returns a body without some of its notes, and without the headings that had nothing else below them.
+func deleteItems(body string, rst bool, del func(Note) bool) string {
+	for _, it := range slices.Backward(parseItems(body, rst)) {
+		if !del(it.Note) {
+			continue
+		}
+		before, after := body[:it.start], body[it.end:]
+		above := before[strings.LastIndex(strings.TrimRight(before, "\n"), "\n")+1:]
+		below := strings.TrimLeft(after, "\n")
+		isFirst := it.Heading != "" && strings.Trim(above, "#* \t\n") == it.Heading
+		isLast := below == "" || headingMark.FindString(below) == headingMark.FindString(above)
+		if isFirst && isLast {
+			before, after = strings.TrimSuffix(before, above), below
+		}
+		body = before + after
+	}
+	return body
+}
+
+var headingMark = lazyregexp.New(`^(#+ |\*\*)`)
+
+// WithoutRepeated returns release notes without the list items that other notes have under the same heading.
+func WithoutRepeated(notes, other string) string {
+	listed := make(map[Note]bool)
+	for _, n := range parseNotes(other, false) {
+		listed[n] = true
+	}
+	return TrimBlankLines(deleteItems(notes, false, func(n Note) bool { return listed[n] }))
+}
+
+// Merge joins the release notes of packages that share a tag. Notes that are only lists under headings become one such
+// list. Any others keep their form and come first, with a rule between them.
+func Merge(texts []string) string {
+	var (
+		parts  []string
+		listed []Note
+	)
+	for i, text := range texts {
+		if slices.Contains(texts[:i], text) {
+			continue
+		}
+		notes := parseNotes(text, false)
+		if TrimBlankLines(Markdown(notes)) == text {
+			listed = append(listed, notes...)
+		} else {
+			parts = append(parts, text)
+		}
+	}
+	merged := ""
+	for _, part := range append(parts, Markdown(listed)) {
+		part = WithoutRepeated(part, merged)
+		if merged != "" && part != "" {
+			merged += "\n\n---\n\n"
+		}
+		merged += part
+	}
+	return merged
+}
