@@ -8,6 +8,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // A notesWriter writes the difference between two points as a Markdown list.
@@ -96,10 +97,10 @@ func (w notesWriter) change(c client.PinChange) {
 		if isPartial {
 			w.Line("  - **Warning:** %s", changelog.EscapeLine(Printable(v.Version+" may be only partly included")))
 		}
-		switch reason := w.reason(v); {
-		case v.Notes != "":
-			w.notes(changelog.Outline(v.Version, v.Notes), "  ")
-		case reason != "":
+		switch notes, reason := ownNotes(v, c.Releases), w.reason(v); {
+		case notes != "":
+			w.notes(changelog.Outline(v.Version, notes), "  ")
+		case reason != "" && v.Notes == "":
 			w.item("  ", v.Version+": "+reason)
 		case v.Version != optional(c.NewVersion) && !isPartial:
 			unexplained = append(unexplained, v.Version)
@@ -108,6 +109,17 @@ func (w notesWriter) change(c client.PinChange) {
 	if unexplained != nil {
 		w.item("  ", "Also includes "+phrase.List(unexplained))
 	}
+}
+
+// ownNotes returns the notes of a version. For a pre-release, it leaves out those that a listed final version repeats.
+func ownNotes(v client.ReleaseInfo, listed []client.ReleaseInfo) string {
+	if parsed := version.ParseAny(v.Version); parsed.IsPrerelease() {
+		final := parsed.Final().String()
+		if i := slices.IndexFunc(listed, func(r client.ReleaseInfo) bool { return r.Version == final }); i >= 0 {
+			return changelog.WithoutRepeated(v.Notes, listed[i].Notes)
+		}
+	}
+	return v.Notes
 }
 
 // reason says why a version was released, or returns "" if that is unknown.
