@@ -177,7 +177,7 @@ func (s *Changeset) readFrontMatter(text string, offset int) {
 	}
 	for key, value := range yamlfile.Members(front) {
 		scope := yamlfile.Resolve(value).Value
-		if level, ok := parseLevel(scope); ok {
+		if level, ok := ParseLevel(scope); ok {
 			s.Lines = append(s.Lines, ChangesetLine{key.Value, level, offset + key.Line})
 		} else {
 			s.fail(offset+key.Line, "unknown scope %q; want major, minor, patch or none", scope)

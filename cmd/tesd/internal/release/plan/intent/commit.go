@@ -56,6 +56,7 @@ type Change struct {
 	// [changelog.HeadingCommits], because a project without conventional commits would otherwise get an empty changelog.
 	Heading string
 
+	wrapped     string // continues Description
 	explanation string // of a breaking change, in Markdown
 }
 
@@ -88,11 +89,15 @@ func (c Change) Note(links changelog.Links, o changelog.Origin) changelog.Note {
 	if c.Heading == "" {
 		return changelog.Note{}
 	}
-	title := changelog.EscapeLine(c.Description)
+	title := changelog.EscapeLine(c.Description + c.wrapped)
 	if c.Scope != "" {
 		title = "**" + changelog.EscapeLine(c.Scope) + ":** " + title
 	}
-	return links.CommitNote(c.Heading, title, c.explanation, o)
+	note := links.CommitNote(c.Heading, title, c.explanation, o)
+	if c.Breaking { // a handwritten note may lack the warning and the steps
+		note.Pull = ""
+	}
+	return note
 }
 
 // CommitRules say what each type of commit means.
@@ -116,10 +121,10 @@ func NewCommitRules(c *config.Config) *CommitRules {
 		r.levels[strings.ToLower(kind)] = max(r.levels[strings.ToLower(kind)], Patch)
 	}
 	for kind, level := range c.Commits.Types {
-		r.levels[strings.ToLower(kind)], _ = parseLevel(level)
+		r.levels[strings.ToLower(kind)], _ = ParseLevel(level)
 	}
 	for kind, level := range c.Commits.BelowOne {
-		r.belowOne[strings.ToLower(kind)], _ = parseLevel(level)
+		r.belowOne[strings.ToLower(kind)], _ = ParseLevel(level)
 	}
 	if c.Commits.Prefix != "" {
 		r.prefix = regexp.MustCompile(`^(?:` + c.Commits.Prefix + `)`)
@@ -197,7 +202,10 @@ func (r *CommitRules) change(t *title, parents int) Change {
 	}
 	// The commits that a merge brings in count by themselves.
 	plainMerge := kind == "" && parents > 1
-	c := Change{Type: t.kind, Scope: t.scope, Description: t.description, Exact: t.releaseAs, Breaking: t.breaking, Source: t.source, explanation: t.explanation()}
+	c := Change{
+		Type: t.kind, Scope: t.scope, Description: t.description, Exact: t.releaseAs, Breaking: t.breaking, Source: t.source,
+		wrapped: t.wrapped, explanation: t.explanation(),
+	}
 	level, hasRule := r.levels[kind]
 	heading, isOther := r.headings[kind], !hasRule && !plainMerge
 	if isOther {

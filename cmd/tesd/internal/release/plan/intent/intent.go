@@ -30,7 +30,8 @@ func (l Level) Scope() version.Scope {
 	return [...]version.Scope{version.Patch, version.Patch, version.Minor, version.Major}[l]
 }
 
-func parseLevel(text string) (Level, bool) {
+// ParseLevel is the inverse of [Level.String].
+func ParseLevel(text string) (Level, bool) {
 	for l := range Major + 1 {
 		if text == l.String() {
 			return l, true
@@ -54,7 +55,7 @@ func ParseArgument(text string, scheme version.Scheme, hasPreid bool) (Intent, e
 		if scope.IsPre() && !hasPreid {
 			return Intent{}, errors.New("a pre-release needs a name, such as --preid rc")
 		}
-		level, _ := parseLevel(scope.Part().String())
+		level, _ := ParseLevel(scope.Part().String())
 		return Intent{Level: max(level, Patch), Named: true}, nil
 	}
 	v, err := scheme.Parse(strings.TrimPrefix(text, "v"))

@@ -17,7 +17,8 @@ type place int
 
 const (
 	inProse    place = iota
-	inCode           // a fenced or indented block
+	inFence          // of code
+	inIndented       // code, or a further paragraph of a list item
 	inQuote          // a quotation, or an HTML element such as <details>
 	inComment        // of HTML, which readers do not see
 	inUnclosed       // after the start of a block that never ends, perhaps by mistake
@@ -72,7 +73,7 @@ func (s *blockScanner) scan(text string) place {
 		if strings.HasPrefix(trimmed, s.fence) && strings.Trim(trimmed, s.fence[:1]) == "" {
 			s.fence = ""
 		}
-		return inCode
+		return inFence
 	case s.comment:
 		s.comment = !strings.Contains(text, "-->")
 		return inComment
@@ -90,9 +91,9 @@ func (s *blockScanner) scan(text string) place {
 	case strings.ContainsAny(text, "`~") && codeFence.MatchString(text):
 		opener := codeFence.FindStringSubmatch(text)[1]
 		s.fence = opener[:len(opener)-len(strings.TrimLeft(opener, opener[:1]))]
-		return inCode
+		return inFence
 	case strings.HasPrefix(text, "    "), strings.HasPrefix(text, "\t"):
-		return inCode
+		return inIndented
 	case strings.Contains(text, "<!--"):
 		s.comment = strings.Contains(closedMarkup.ReplaceAllString(text, ""), "<!--")
 		if strings.HasPrefix(trimmed, "<!--") {

@@ -29,6 +29,7 @@ type title struct {
 	kind        string // the type of a conventional commit, in lower case; otherwise empty
 	scope       string
 	description string // the line after the type, or all of it
+	wrapped     string // the further lines of the first paragraph, each after a space
 	reverts     string // the title that it undoes
 	revertedIDs []string
 	breaking    bool
@@ -165,22 +166,6 @@ func (r *CommitRules) parseRevert(t *title, reapplies bool, quoted string) *titl
 	return t
 }
 
-// explanation returns the text of a breaking change as Markdown that cannot affect the rest of a changelog.
-func (t *title) explanation() string {
-	var b strings.Builder
-	blank := true // the previous line is empty or code, so that indented text is code too
-	for _, l := range t.migration {
-		indented := strings.HasPrefix(l.text, "    ") || strings.HasPrefix(l.text, "\t")
-		if l.place != inCode || indented && !blank {
-			l.text, blank = changelog.EscapeProse(l.text), strings.TrimSpace(l.text) == ""
-		} else {
-			blank = true
-		}
-		b.WriteString(strings.TrimRight(l.text, " \t") + "\n")
-	}
-	return strings.TrimRight(strings.TrimLeft(b.String(), "\n"), "\n")
-}
-
 // A bodyParser adds the body of a message to its title.
 type bodyParser struct {
 	*message
@@ -193,12 +178,14 @@ type bodyParser struct {
 
 func (b *bodyParser) parse(body string) {
 	lines, linked := splitBody(body), strings.Split(changelog.NarrowLinks(body), "\n")
+	b.title.wrapped = restOfTitle(lines)
 	startsBlock, afterTitle := true, false
 	for i, l := range lines {
-		isTitle := l.place == inProse && b.readTitle(l.text, startsBlock, afterTitle)
+		mayBeSpecial := l.place == inProse && !b.continuesMigration(l.text)
+		isTitle := mayBeSpecial && b.readTitle(l.text, startsBlock, afterTitle)
 		switch {
 		case isTitle, l.place == inComment:
-		case l.place == inProse && b.readFooter(l.text):
+		case mayBeSpecial && b.readFooter(l.text):
 		case b.inMigration:
 			b.current.migration = append(b.current.migration, l)
 		case l.place == inProse, l.place == inUnclosed:

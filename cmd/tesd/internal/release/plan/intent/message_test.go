@@ -73,10 +73,35 @@ func TestMigrationText(t *testing.T) {
 		"a\nSee #12 for\nthe steps.\nCloses #3, #4":               "a\nSee #12 for\nthe steps.",
 		"a <img src=x>\n## 9.0.0":                                 "a \\<img src=x\\>\n\\## 9.0.0",
 		"a\n```\nb":                                               "a\n\\```\nb",
+
+		// These lines only resemble a squashed title or a trailer.
+		"a:\n\n* build: b\n* out: c\n\nd":          "a:\n\n* build: b\n* out: c\n\nd",
+		"a\n\n- build: b\n\n- test: c\n\n* fix: d": "a\n\n- build: b\n\n- test: c",
+		"as in\nissue #12.\nCall b.\ncloses #3":    "as in\nissue #12.\nCall b.",
+
+		// Code and prose are told apart.
+		"a `List<T> |\nnull`":       "a `List<T> | null`",
+		"a\n\n1. b\n\n    Use <B>.": "a\n\n1. b\n\n    Use \\<B\\>.",
+		"a\n\n\tf<T>()":             "a\n\n    f<T>()",
 	} {
 		note := rules(t, "").Parse("fix: x\n\nBREAKING CHANGE: "+text, 1).Changes[0].Note(changelog.Links{}, changelog.Origin{Commit: "abc1234"})
 		if got := strings.TrimPrefix(note.Text, "x (abc1234)\n\n"); got != want {
 			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+// TestWrappedTitle checks that a note has the second line of a title, but no footer or list that follows without a blank line.
+func TestWrappedTitle(t *testing.T) {
+	for message, want := range map[string]string{
+		"fix: retry uploads that\ntime out\n\nmore": "retry uploads that time out (abc1234)",
+		"fix: retry\ncloses #3":                     "retry (abc1234)",
+		"fix: retry\nfix: wait":                     "retry (abc1234)",
+		"fix: retry\n- uploads":                     "retry (abc1234)",
+	} {
+		note := rules(t, "").Parse(message, 1).Changes[0].Note(changelog.Links{}, changelog.Origin{Commit: "abc1234"})
+		if note.Text != want {
+			t.Errorf("%q: got %q, want %q", message, note.Text, want)
 		}
 	}
 }
