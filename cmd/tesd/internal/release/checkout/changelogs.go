@@ -37,6 +37,24 @@ func (c *Checkout) ReadChangelog(p *plan.Package, version string) (changelog.Log
 	return changelog.ParseFile(name, text).For(p.Changelog.Label), err
 }
 
+// ReadSection reads the section of a version from the changelog of a package.
+func (c *Checkout) ReadSection(p *plan.Package, version string) (changelog.Body, error) {
+	log, err := c.ReadChangelog(p, version)
+	return log.Body(version), err
+}
+
+// WarnOfMissingSections names the changelogs that lack a version of a plan which is released without a new commit.
+func (c *Checkout) WarnOfMissingSections(p *plan.Plan) {
+	for _, r := range p.Releases {
+		log, err := c.ReadChangelog(r.Base.Package, r.NewVersion)
+		if err == nil && log.String() != "" && !r.Base.Changelog.MarkersOnly && !log.Has(r.NewVersion) {
+			c.Warnf(`%s has no section for %s, and gets none because the version is already in the files. `+
+				`Add the section by hand, or run "tesd plan --write" before you publish a version that you have raised`,
+				changelog.Page(r.Base.Changelog.Path, r.NewVersion), r.NewVersion)
+		}
+	}
+}
+
 // readNotes returns the notes that the changelog of a package lists under some versions.
 func (c *Checkout) readNotes(p *plan.Package, versions ...string) (notes []changelog.Note, err error) {
 	logs := make(map[string]changelog.Log)
@@ -106,6 +124,7 @@ func (p editor) withChangelogs(ctx context.Context, files []workspace.FileEdit, 
 				e.Stale = stale[pkg]
 				d.add(pkg.Changelog.Path, pkg.Changelog.Label, e)
 				e.Notes = slices.DeleteFunc(slices.Clone(e.Notes), changelog.Note.IsAboutOthers)
+				e.Scope = d.scopeIn(pkg.Changelog.Summary, e.Version)
 				d.add(pkg.Changelog.Summary, "", e)
 			}
 		}
@@ -203,6 +222,16 @@ func (d *drafts) Rename(from, to string) {
 	content := d.open(from).New
 	d.open(from).New = nil
 	d.open(to).New = content
+}
+
+// scopeIn returns the scope that the section of a version has. A summary keeps it, because the same file can be the changelog
+// of another package.
+func (d *drafts) scopeIn(pattern, version string) string {
+	if pattern == "" {
+		return ""
+	}
+	name := changelog.Page(pattern, version)
+	return changelog.Parse(name, d.Read(name)).Body(version).Scope()
 }
 
 // add adds an entry to a changelog, unless the path is empty. It creates a missing file, but no folder.

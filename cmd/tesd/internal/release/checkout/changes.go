@@ -37,11 +37,11 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 	if changes.Reverts, err = c.readFiles(ctx, bases.RevertDiffs(), git.DiffOptions{}); err != nil {
 		return changes, err
 	}
-	changes.Replaced, changes.Published = make(map[*plan.Package][]changelog.Note), make(map[*plan.Package][]changelog.Note)
+	changes.Replaced, changes.Published = make(map[*plan.Package]changelog.Body), make(map[*plan.Package][]changelog.Note)
 	changes.News = make(map[*plan.Package]plan.News)
 	for _, b := range bases.List {
 		if replaced := b.Replaced(); replaced != "" {
-			if changes.Replaced[b.Package], err = c.readNotes(b.Package, replaced); err != nil {
+			if changes.Replaced[b.Package], err = c.ReadSection(b.Package, replaced); err != nil {
 				return changes, err
 			}
 		}

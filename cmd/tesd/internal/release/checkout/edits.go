@@ -57,6 +57,8 @@ func (c *Checkout) Edits(ctx context.Context, p *plan.Plan, target plan.Target, 
 		if err := e.addLateNotes(ctx, actions.Entries); err != nil {
 			return edits, err
 		}
+	} else if !edits.Needed {
+		c.WarnOfMissingSections(p)
 	}
 	files, err = e.withChangelogs(ctx, append(files, actions.Removed...), actions.Entries)
 	edits.Files = append(files, actions.Restored...)

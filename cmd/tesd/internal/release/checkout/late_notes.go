@@ -25,10 +25,9 @@ func (p editor) addLateNotes(ctx context.Context, entries map[*plan.Package][]ch
 	}
 	files, err := p.checkout.ReadTaggedChangelogs(ctx, tags)
 	for _, t := range tags {
-		tagged := changelog.Parse("tag.md", "## "+t.Version+"\n\n"+bodies[t.Tag]+"\n").Notes(t.Version)
-		listed := t.NotesIn(files)
-		late := slices.DeleteFunc(changelog.Lacking(listed, tagged), func(n changelog.Note) bool { return !n.IsFromCommit() })
-		if len(listed) > 0 && len(late) > 0 {
+		section := t.SectionIn(files)
+		late := section.LateNotes(bodies[t.Tag])
+		if !section.IsBlank() && len(late) > 0 {
 			entry := changelog.Entry{Version: t.Version, Notes: late, Released: t.Package.WasReleased}
 			entries[t.Package] = slices.Insert(entries[t.Package], 0, entry)
 		}

@@ -3,6 +3,8 @@ package checkout
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
@@ -36,16 +38,24 @@ func (c *Checkout) ReadTagBodies(ctx context.Context, tags []TaggedVersion) (map
 	return c.Repo.TagBodies(ctx, names)
 }
 
-// NotesIn returns the notes of the version in its changelog, among the files of [Checkout.ReadTaggedChangelogs].
-func (t TaggedVersion) NotesIn(files map[string][]byte) []changelog.Note {
-	settings := t.Package.Changelog
-	if settings.Path == "" {
-		return nil
+// ReleaseNotes returns the notes of the version in Markdown, given its section.
+func (t TaggedVersion) ReleaseNotes(section changelog.Body) string {
+	if t.HasLateNotes || section.IsBlank() {
+		return section.Markdown(t.Notes)
 	}
-	return changelog.ParseFile(changelog.Page(settings.Path, t.Version), files[t.changelogName()]).For(settings.Label).Notes(t.Version)
+	return section.Markdown(nil)
 }
 
-// ReadTaggedChangelogs returns the files for [TaggedVersion.NotesIn].
+// SectionIn returns the section of the version, among the files of [Checkout.ReadTaggedChangelogs].
+func (t TaggedVersion) SectionIn(files map[string][]byte) changelog.Body {
+	settings := t.Package.Changelog
+	if settings.Path == "" {
+		return changelog.Body{}
+	}
+	return changelog.ParseFile(changelog.Page(settings.Path, t.Version), files[t.changelogName()]).For(settings.Label).Body(t.Version)
+}
+
+// ReadTaggedChangelogs returns the files for [TaggedVersion.SectionIn].
 func (c *Checkout) ReadTaggedChangelogs(ctx context.Context, versions []TaggedVersion) (map[string][]byte, error) {
 	var names []string
 	for _, t := range versions {
@@ -90,17 +100,28 @@ func (c *Checkout) CreateTags(ctx context.Context, versions []TaggedVersion, dat
 	if err != nil {
 		return err
 	}
-	notes := make(map[string][]changelog.Note) // the members of a group may share a tag
-	for _, t := range versions {
-		list := t.NotesIn(files)
-		if prefersPlan := t.HasLateNotes && t.Notes != nil; prefersPlan || list == nil {
-			list = t.Notes
-		}
-		notes[t.Tag] = append(notes[t.Tag], list...)
+	notes := make(map[string][]string) // the members of a group may share a tag
+	for _, t := range joinSharedSections(versions) {
+		notes[t.Tag] = append(notes[t.Tag], t.ReleaseNotes(t.SectionIn(files)))
 	}
 	messages := make(map[string]string)
-	for name, list := range notes {
-		messages[name] = name + "\n" + redact.URLs(changelog.Markdown(list))
+	for name, texts := range notes {
+		messages[name] = strings.TrimSpace(name+"\n\n"+redact.URLs(changelog.Merge(texts))) + "\n"
 	}
 	return c.Repo.At(date).CreateTags(ctx, versions[0].Commit, messages)
+}
+
+// joinSharedSections makes one version of those that share both a tag and a section, so that the tag has the section once.
+func joinSharedSections(versions []TaggedVersion) (joined []TaggedVersion) {
+	for _, t := range versions {
+		i := slices.IndexFunc(joined, func(other TaggedVersion) bool {
+			return other.Tag == t.Tag && SectionOf(other.Package) == SectionOf(t.Package)
+		})
+		if i < 0 {
+			joined = append(joined, t)
+		} else {
+			joined[i].Notes = slices.Concat(joined[i].Notes, t.Notes)
+		}
+	}
+	return joined
 }

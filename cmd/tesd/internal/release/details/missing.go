@@ -36,10 +36,10 @@ func Missing(pr *plan.Project, now *plan.Facts, created []checkout.TaggedVersion
 			}
 			v := Version{skipRequirements: !isCurrent}
 			v.Package, v.Version = p, a.Version.String()
-			if tag, ok := p.Tags.Find(a.Version); ok {
+			if t, ok := newTags[v.String()]; ok {
+				v.Tag, v.Commit, v.Notes, v.HasLateNotes = t.Tag, t.Commit, t.Notes, t.HasLateNotes
+			} else if tag, ok := p.Tags.Find(a.Version); ok {
 				v.Tag, v.Commit = tag.Name, tag.Commit
-			} else if t, ok := newTags[v.String()]; ok {
-				v.Tag, v.Commit, v.Notes = t.Tag, t.Commit, t.Notes
 			} else if commit := pr.Ancestry.ReleaseCommit(p, a.Version); commit != nil && p.Untagged {
 				v.Commit = commit.ID
 			} else {

@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
 
@@ -41,7 +39,8 @@ func (r *reader) notes(ctx context.Context, versions []Version) ([]string, error
 		if err != nil {
 			return nil, err
 		}
-		if notes[i] = changelog.Markdown(found); notes[i] == "" {
+		notes[i] = found
+		if found == "" {
 			lacking = append(lacking, v.TaggedVersion)
 		}
 	}
@@ -52,26 +51,20 @@ func (r *reader) notes(ctx context.Context, versions []Version) ([]string, error
 	bodies, err := r.ReadTagBodies(ctx, lacking)
 	for i, v := range versions {
 		if notes[i] == "" {
-			notes[i] = changelog.Markdown(v.NotesIn(logs))
+			notes[i] = cmp.Or(v.SectionIn(logs).Markdown(nil), bodies[v.Tag])
 		}
-		notes[i] = strings.TrimSpace(cmp.Or(notes[i], bodies[v.Tag]))
 	}
 	return notes, err
 }
 
 // currentNotes returns the notes of a version from the changelog in the work tree, which people may have edited, or
-// else from the plan. The plan comes first if the changelog mixes the notes of several packages, or may lack those of
-// commits that arrived just before a release pull request was merged.
-func (r *reader) currentNotes(v Version) ([]changelog.Note, error) {
-	isShared := r.writers[checkout.SectionOf(v.Package)] > 1
-	if (isShared || v.HasLateNotes) && len(v.Notes) > 0 {
-		return v.Notes, nil
+// else from the plan. If the changelog mixes the notes of several packages, the plan says which are those of this one.
+func (r *reader) currentNotes(v Version) (string, error) {
+	section, err := r.ReadSection(v.Package, v.Version)
+	if isShared := r.writers[checkout.SectionOf(v.Package)] > 1; isShared && len(v.Notes) > 0 {
+		return section.Only(v.Notes).Markdown(v.Notes), err
 	}
-	log, err := r.ReadChangelog(v.Package, v.Version)
-	if notes := log.Notes(v.Version); notes != nil {
-		return notes, err
-	}
-	return v.Notes, err
+	return v.ReleaseNotes(section), err
 }
 
 // requirements returns what the manifests of the tagged commit require; the work tree may have changed since.

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 )
 
 // A Tag names a commit.
@@ -49,6 +51,9 @@ func (r *Repo) Tags(ctx context.Context) (map[string]Tag, error) {
 	return tags, err
 }
 
+// tagSignature matches the signature at the end of a tag, but not a key or a certificate that its message quotes.
+var tagSignature = lazyregexp.New(`\n-----BEGIN (\w+ SIGNATURE|\w+ MESSAGE)-----\r?\n(([^-\n].*)?\n)*-----END .*\s*\z`)
+
 // TagBodies returns the messages of annotated tags by name, without their first lines and their signatures.
 func (r *Repo) TagBodies(ctx context.Context, names []string) (map[string]string, error) {
 	const prefix = "refs/tags/"
@@ -61,9 +66,9 @@ func (r *Repo) TagBodies(ctx context.Context, names []string) (map[string]string
 	for ref, object := range objects {
 		header, message, _ := strings.Cut(string(object), "\n\n")
 		if isTag := strings.HasPrefix(header, "object "); isTag { // a lightweight tag yields its commit
-			message, _, _ = strings.Cut(message, "\n-----BEGIN ")
+			message = tagSignature.ReplaceAllString(message, "")
 			_, body, _ := strings.Cut(message, "\n")
-			bodies[strings.TrimPrefix(ref, prefix)] = strings.TrimSpace(body)
+			bodies[strings.TrimPrefix(ref, prefix)] = strings.TrimRight(strings.TrimLeft(body, "\r\n"), " \t\r\n") // indentation counts in Markdown
 		}
 	}
 	return bodies, err

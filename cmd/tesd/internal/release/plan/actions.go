@@ -48,9 +48,13 @@ func (p *Plan) Actions(target Target, date time.Time) (*Actions, error) {
 	for _, b := range p.Bases.List {
 		p.catchUp(a, b)
 	}
+	var scopes map[sectionID]string
+	if target == ForPullRequest {
+		scopes = p.scopesToRecord()
+	}
 	released := make(map[*Base]*Release)
 	for _, r := range p.Releases {
-		if err := p.addEntry(a, r, target, date); err != nil {
+		if err := p.addEntry(a, r, target, date, scopes[r.section()]); err != nil {
 			return nil, err
 		}
 		released[r.Base] = r
@@ -119,13 +123,13 @@ func (p *Plan) unpushedEntry(b *Base, r *PastRelease) changelog.Entry {
 
 // addEntry adds the changelog entry of a release. If another tool writes the changelog, the package gets an entry only
 // when a pull request needs a place for the planned comment.
-func (p *Plan) addEntry(a *Actions, r *Release, target Target, date time.Time) error {
+func (p *Plan) addEntry(a *Actions, r *Release, target Target, date time.Time, scope string) error {
 	b := r.Base
 	_, hasNews := p.changes.News[b.Package]
 	e := changelog.Entry{
 		Version: r.NewVersion, Replaces: b.Replaced(), Previous: r.Old, Released: b.WasReleased,
 		Date: date, Tag: r.Tag(), Heading: b.Changelog.Heading, Notes: r.Entry, Verbatim: hasNews,
-		Planned: b.TagsOnly && target == ForPullRequest,
+		Planned: b.TagsOnly && target == ForPullRequest, Scope: scope,
 	}
 	needsComment := target == ForPullRequest && p.needsPlannedComment(r)
 	switch {

@@ -23,7 +23,8 @@ func uploaded(a *plan.Allocation) { a.Uploaded = true }
 // changelogHas returns an adjustment that gives the unreleased version of the package a its notes in the changelog.
 func changelogHas(notes ...changelog.Note) func(*plan.Bases, *plan.Changes) {
 	return func(bases *plan.Bases, changes *plan.Changes) {
-		changes.Replaced = map[*plan.Package][]changelog.Note{bases.Package("a"): notes}
+		log := changelog.Parse(changelog.DefaultName, "## 1.1.0\n"+changelog.Markdown(notes))
+		changes.Replaced = map[*plan.Package]changelog.Body{bases.Package("a"): log.Body("1.1.0")}
 	}
 }
 

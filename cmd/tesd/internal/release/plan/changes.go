@@ -38,9 +38,11 @@ type Changes struct {
 	// Old has the files that [Bases.OldFiles] names.
 	Old OldFiles
 
-	// Replaced has the notes that the changelog of a package lists under [Base.Replaced], and Published those
-	// under [Bases.Published].
-	Replaced, Published map[*Package][]changelog.Note
+	// Replaced has the section of [Base.Replaced] in the changelog of a package.
+	Replaced map[*Package]changelog.Body
+
+	// Published has the notes that the changelog of a package lists under [Bases.Published].
+	Published map[*Package][]changelog.Note
 
 	// Announced has the level that the changelog of a package has announced; see [planner.addAnnounced].
 	Announced map[*Package]intent.Level

@@ -35,6 +35,7 @@ type Release struct {
 	MustNotNeed []string `json:"-"`
 
 	inherited []changelog.Note // the notes in Entry that come from the section of a version that was never released
+	level     intent.Level     // of its biggest change
 	isLate    bool             // its merged release pull request lacks some of the notes
 }
 
@@ -92,7 +93,7 @@ func (p *planner) newRelease(b *Base) *Release {
 	m := p.moves[b]
 	r := &Release{
 		EntityID: b.ID, Dir: b.Dir, Private: b.Private, Notes: []string{},
-		Base: b, Old: b.current(), New: m.version, isLate: m.isLate,
+		Base: b, Old: b.current(), New: m.version, level: m.level, isLate: m.isLate,
 	}
 	if b.Replaced() != "" {
 		p.takeOver(r, m)
@@ -142,7 +143,7 @@ func (r *Release) reason(m *move) string {
 func (p *planner) takeOver(r *Release, m *move) {
 	b := r.Base
 	isAboutDependency := func(n changelog.Note) bool { return n.Heading == changelog.HeadingDependencies }
-	r.inherited = slices.DeleteFunc(slices.Clone(p.changes.Replaced[b.Package]), isAboutDependency)
+	r.inherited = slices.DeleteFunc(p.changes.Replaced[b.Package].Notes(), isAboutDependency)
 	reverts := changelog.Lacking(r.inherited, p.revertNotes(r))
 	r.Entry = slices.Concat(r.inherited, reverts)
 	r.isLate = r.isLate || len(reverts) > 0
@@ -226,7 +227,8 @@ func (p *planner) addOwnNotes(r *Release) {
 			notes = append(notes, i.Note)
 		}
 	}
-	r.Entry = append(r.Entry, changelog.Lacking(r.inherited, notes)...)
+	r.Entry = append(r.Entry, p.unlisted(r.inherited, notes)...)
+	r.isLate = r.isLate || p.lacksLateNote(r)
 	if r.New.IsPrerelease() && r.Base.Last.IsPrerelease() {
 		r.Entry = p.newSincePrerelease(r.Base, r.Entry)
 	}

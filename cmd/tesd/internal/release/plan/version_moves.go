@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -33,7 +32,7 @@ func (p *planner) ownMove(b *Base) (*move, error) {
 	if err != nil {
 		return nil, err
 	}
-	late := p.lateLevel(b)
+	late := p.lateLevel(b, m.level)
 	m.isLate = late != intent.None
 	switch {
 	case b.raised && p.Arguments.intents[b.Package] == nil:
@@ -68,45 +67,6 @@ func combineIntents(b *Base, intents []intent.Intent) (*move, error) {
 		}
 	}
 	return m, nil
-}
-
-// lateLevel returns the highest level of the changes that reached the branch between the last update of a release pull
-// request and its merge. They are the ones that the section of the raised version in the changelog does not list.
-func (p *planner) lateLevel(b *Base) (level intent.Level) {
-	section := p.changes.Replaced[b.Package]
-	if !p.comesFromPullRequest(b, section) {
-		return intent.None
-	}
-	for _, i := range p.intents[b] {
-		if len(changelog.Lacking(section, []changelog.Note{i.Note})) > 0 {
-			level = max(level, i.Level)
-		}
-	}
-	return level
-}
-
-// comesFromPullRequest reports whether a release pull request has raised the declared version to a final one. The sign
-// is a section in the changelog with generated notes. The notes of changesets look handwritten, so any note then
-// counts. Without that sign, a person has chosen the version, and it is never raised further.
-func (p *planner) comesFromPullRequest(b *Base, section []changelog.Note) bool {
-	_, hasNews := p.changes.News[b.Package] // the section then lists fragments, and not the changes
-	if !b.raised || b.Last.IsZero() || b.Declared.IsPrerelease() || hasNews {
-		return false
-	}
-	return slices.ContainsFunc(section, func(n changelog.Note) bool {
-		return p.Changesets != nil || n.IsFromCommit() || n.Heading == changelog.HeadingDependencies
-	})
-}
-
-// lateVersion returns the version that late changes of a level need, or zero. After 1.0.0, a late breaking change needs
-// 2.0.0, although the pull request has written 1.0.1.
-func (p *planner) lateVersion(b *Base, level intent.Level) version.Version {
-	if level == intent.None {
-		return version.Version{}
-	}
-	v, _ := b.Last.Increment(p.step(level)) // zero with an error, and the declared version then stays
-	v, _ = skipWithdrawnLines([]*Base{b}, v)
-	return v
 }
 
 // startUnfinished gives a move to each package that an earlier run has left unfinished, even without a new change. Its

@@ -34,7 +34,8 @@ func (m mergedDelivery) decide(ctx context.Context, p planner, s *situation) (*d
 	return &decision{situation: s, Plan: merged, hasLateNotes: notesComeFromCommits}, nil
 }
 
-func (mergedDelivery) edits(context.Context, *decision, time.Time) (checkout.Edits, error) {
+func (m mergedDelivery) edits(_ context.Context, d *decision, _ time.Time) (checkout.Edits, error) {
+	m.checkout.WarnOfMissingSections(d.Plan)
 	return checkout.Edits{}, nil
 }
 
