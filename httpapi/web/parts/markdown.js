@@ -55,14 +55,26 @@ function build(tokens) {
   return [...stack[0].childNodes]
 }
 
+/**
+ * Parses notes, and leaves out the paragraphs that are only a comment, such as the hints in a changelog's template.
+ * @param {string} notes @returns {Token[]}
+ */
+function parse(notes) {
+  const isComment = (/** @type {Token} */ token) => token.type === 'inline' && /^<!--(?:(?!-->).)*-->$/s.test(token.content)
+  return parser?.parse(notes, {}).filter((token) => !isComment(token)) ?? []
+}
+
+/** Matches a paragraph such as "Released 2026-01-02", which says nothing about the changes. */
+const dateLine = /^\W*(released?( on| date)?\W*)?(\d{4}-\d\d-\d\d|\w+ \d+, \d{4})\W*$/i
+
 /** Renders notes. @param {string} notes */
-export const markdown = (notes) => el('div', { class: 'notes' }, parser ? build(parser.parse(notes, {})) : el('pre', { tabindex: 0 }, notes))
+export const markdown = (notes) => el('div', { class: 'notes' }, parser ? build(parse(notes)) : el('pre', { tabindex: 0 }, notes))
 
 /** Renders the first paragraph or list item of notes, and counts the other items, without nested ones. @param {string} notes */
 export function firstNote(notes) {
   if (!parser) return el('bdi', {}, notes)
-  const tokens = parser.parse(notes, {})
-  const first = tokens.find((token, i) => token.type === 'inline' && tokens[i - 1].type === 'paragraph_open')
+  const tokens = parse(notes)
+  const first = tokens.find((token, i) => token.type === 'inline' && tokens[i - 1].type === 'paragraph_open' && !dateLine.test(token.content))
   const items = tokens.filter((token) => token.type === 'list_item_open' && token.level === 1).length
   const firstIsItem = first !== undefined && first.level > 1
   const more = firstIsItem ? items - 1 : items

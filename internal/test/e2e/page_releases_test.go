@@ -225,6 +225,7 @@ func TestPageOfAllRepositories(t *testing.T) {
 	libs.must(libs.api.Describe(t.Context(), client.DescribeRequest{Versions: described}))
 	p.want(".follows .cause", "depends on tokens")
 
+	checkHandwrittenNotes(p, libs)
 	checkUntrustedNotes(p, libs)
 
 	t.Log("the graph of all registries says what it leaves out, and its list has everything")
@@ -298,6 +299,17 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.eval("history.back()")
 	p.wantPart("tes-graph .empty", "may not read")
 	p.until(`!document.body.innerHTML.includes("shop")`)
+}
+
+// checkHandwrittenNotes checks that steps, tables and code are shown as such, and that a date or a comment is no summary.
+func checkHandwrittenNotes(p tab, repository publisher) {
+	const notes = "Released 2026-01-02\n\n<!-- hint -->\n\nBack up first.\n\n1. Stop\n\n| old |\n| - |\n| out |\n\n```\nconvert\n```"
+	repository.publish("ui", "2.4.0", client.Details{Notes: notes})
+	p.eval(`location.hash = "#/entity?registry=libs&entity=ui"`)
+	p.wantPart(".note", "Back up first.")
+	p.eval(`location.hash = "#/version?registry=libs&entity=ui&version=2.4.0"`)
+	p.want(".notes :is(ol li, td, pre)", "Stop", "out", "convert")
+	p.until(`!$(".notes").textContent.includes("hint")`)
 }
 
 // checkUntrustedNotes shows a version whose details try to add elements, to load something and to link to other schemes.
