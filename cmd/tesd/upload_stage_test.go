@@ -150,3 +150,13 @@ func TestStagingInAnotherIndex(t *testing.T) {
 		})
 	}
 }
+
+// TestStagingNeedsBunsRegistry checks that npm stages nothing in its own registry if tesd cannot tell it that of Bun.
+func TestStagingNeedsBunsRegistry(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	p := newStagingProject(t, "bun", indextest.EmptyNPM(t))
+	p.sh(`echo '[install' > ~/.bunfig.toml; cd repo; ! tesd publish --offline`, "cannot tell to which index")
+	p.sh(`echo 'install.scopes.bun = "$OWN"' > ~/.bunfig.toml; cd repo; ! tesd publish --offline`, "Name it by a plain URL")
+	p.wantPending()
+}

@@ -24,9 +24,13 @@ func (b bun) index(ctx context.Context) (index, error) {
 
 // bunfigRegistry returns the address at a key of the table "install", in the bunfig.toml of the project or of the user.
 func (b bun) bunfigRegistry(key ...string) string {
-	user := readSettings(filepath.Join(cmp.Or(b.getenv("XDG_CONFIG_HOME"), b.home()), ".bunfig.toml"), "bunfig.toml")
+	user := readSettings(b.userBunfig(), "bunfig.toml")
 	registry := cmp.Or(b.settings(b.settingsDir(), "bunfig.toml").Get("install").Get(key...), user.Get("install").Get(key...))
 	return cmp.Or(registry.Str("url"), registry.Str())
+}
+
+func (b bun) userBunfig() string {
+	return filepath.Join(cmp.Or(b.getenv("XDG_CONFIG_HOME"), b.home()), ".bunfig.toml")
 }
 
 func (b bun) check(ctx context.Context, _ *index) error {

@@ -3,6 +3,7 @@ package upload
 import (
 	"context"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 )
@@ -10,9 +11,14 @@ import (
 // stagingBun packs with Bun, and lets npm stage the archive, because Bun cannot stage. So npm needs the credentials.
 type stagingBun struct{ bun }
 
-// index refuses an address that npm cannot be given. npm would replace an invalid one with the public registry, and a
-// command line would show a password to every user of the machine.
+// index decides where the archive goes, so it refuses settings that it cannot read. It also refuses an address that npm
+// cannot be given. npm would replace an invalid one with the public registry, and a command line would show a password.
 func (b stagingBun) index(ctx context.Context) (index, error) {
+	for _, file := range []string{b.path(path.Join(b.settingsDir(), "bunfig.toml")), b.userBunfig()} {
+		if _, err := parseSettings(file, "bunfig.toml"); err != nil {
+			return index{}, fmt.Errorf("cannot tell to which index %s goes: %w", b.Name, err)
+		}
+	}
 	x, err := b.bun.index(ctx)
 	isPlain := regexp.MustCompile(`^https?://[\w.:\[\]-]+(/[^$]*)?$`).MatchString(x.address)
 	if err == nil && x.address != "" && !isPlain {
