@@ -31,6 +31,7 @@ type pipelineCase struct {
 	name        string
 	system      string // for --ci
 	pullRequest bool
+	isOffline   bool
 	isTrusted   bool // the job is a trusted publisher; otherwise it has a token that may only stage
 }
 
@@ -52,7 +53,7 @@ func TestGeneratedPipelines(t *testing.T) {
 	for _, c := range []pipelineCase{
 		{name: "github-token", system: "github"},
 		{name: "github-trusted-pull-request", system: "github", isTrusted: true, pullRequest: true},
-		{name: "gitea-token", system: "gitea"},
+		{name: "gitea-token-offline", system: "gitea", isOffline: true},
 		{name: "gitea-token-pull-request", system: "gitea", pullRequest: true},
 		{name: "gitlab-trusted", system: "gitlab", isTrusted: true},
 		{name: "gitlab-token-pull-request", system: "gitlab", pullRequest: true},
@@ -120,6 +121,9 @@ func (c pipelineCase) newProject(t *testing.T, gitea *forgetest.Gitea, stages *i
 	}
 	if c.pullRequest {
 		flags += " --pull-request"
+	}
+	if c.isOffline {
+		flags += " --offline"
 	}
 	p.sh(p.unpack("npm") + `{ cat ../secrets/TESD_FORGE_TOKEN; echo ` + jobToken + `; } > ../forge-tokens
 		spy="! { env; echo url=$URL | GIT_TERMINAL_PROMPT=0 git credential fill; } | grep -qFf $WORK/forge-tokens"

@@ -48,7 +48,7 @@ func (v values) repositorySteps(file string) Section {
 		}
 	}
 	for _, dir := range v.unpinned {
-		s.add("Name your version of pnpm in the field packageManager of %s.\nWithout it, the job may install a version that refuses your dependencies.", path.Join(dir, "package.json"))
+		s.add("Name your version of pnpm in the field packageManager of %s.\nWithout it, the job may install a version that refuses your dependencies, or cannot stage.", path.Join(dir, "package.json"))
 	}
 	if v.Publish.Upload && v.scripted != nil {
 		s.add("%s has upload commands for %s.\nAdd the secrets and the other tools that they need to %s.", config.FileName, phrase.List(v.scripted), file)
@@ -156,7 +156,8 @@ func (v values) indexSteps(file string) Section {
 	}
 	if v.firstNPM.Name != "" && v.Publish.Upload {
 		s.add("If you stage, approve the versions after each release, in the order that its job prints.\n" +
-			"Staging needs npm 11.15 (also for Bun), pnpm 11.3 or Yarn 4.16.")
+			"Staging needs pnpm 11.3 or Yarn 4.16 in the field packageManager, or else npm 11.15.\n" +
+			"If the job's Node has an older npm, add \"npm install --global npm@11\" to the release job.")
 	}
 	if v.Trusts(workspace.NPM) {
 		s.add("Check that the field repository.url of each package.json names this repository.\n" +

@@ -25,7 +25,6 @@ type setup struct {
 	Commands   []string // log in, and install the package managers and the dependencies
 
 	root     string
-	stages   bool // publish.stage is set
 	checkout *upload.Checkout
 	logins   []login
 	firstNPM workspace.Artifact // the first npm package that tesd uploads
@@ -35,7 +34,7 @@ type setup struct {
 
 func newSetup(pr *plan.Project) *setup {
 	root := pr.Workspace.Root()
-	s := &setup{Ecosystems: make(map[string]bool), root: root, stages: pr.Config.Publish.Stage, checkout: upload.Open(root, nil)}
+	s := &setup{Ecosystems: make(map[string]bool), root: root, checkout: upload.Open(root, nil)}
 	var npmLogins []string
 	for _, p := range pr.Packages {
 		if isUploadOff(pr, p) {
@@ -246,9 +245,6 @@ func (s *setup) versionSuffix(root, tool string) string {
 		return ""
 	}
 	s.unpinned = appendNew(s.unpinned, root)
-	if s.stages {
-		return "@11" // the first that can stage
-	}
 	format := regexp.MustCompile(`(?m)^lockfileVersion: '?(\d+)`).FindStringSubmatch(s.read(root, "pnpm-lock.yaml"))
 	if format == nil {
 		return ""
