@@ -109,7 +109,7 @@ func TestStagingWithoutList(t *testing.T) {
 
 			// The first run stages only kelp, and the rerun cannot see that.
 			p.refuse(map[string]int{"/-/stage": http.StatusUnauthorized, "/-/stage/package/" + p.reef: http.StatusForbidden})
-			p.sh("cd repo; ! tesd publish --offline --push", "with credentials that may publish", "not finished. A later commit")
+			p.sh("cd repo; ! tesd publish --offline --push", "has denied the upload", "not finished. A later commit")
 			p.refuse(map[string]int{"/-/stage": http.StatusUnauthorized})
 			p.sh("cd repo; ! tesd publish --offline --push", "reject it, or approve it")
 
@@ -158,5 +158,7 @@ func TestStagingNeedsBunsRegistry(t *testing.T) {
 	p := newStagingProject(t, "bun", indextest.EmptyNPM(t))
 	p.sh(`echo '[install' > ~/.bunfig.toml; cd repo; ! tesd publish --offline`, "cannot tell to which index")
 	p.sh(`echo 'install.scopes.bun = "$OWN"' > ~/.bunfig.toml; cd repo; ! tesd publish --offline`, "Name it by a plain URL")
+	p.sh(`rm ~/.bunfig.toml; cd repo; echo NPM_CONFIG_REGISTRY=$npm_config_registry > .env; git add .env; git commit -qm "chore: add .env"
+		! tesd publish --offline`, ".env names a registry")
 	p.wantPending()
 }

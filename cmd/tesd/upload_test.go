@@ -19,13 +19,14 @@ import (
 
 // fakeNPM keeps its index in the folder $INDEX, with a copy of the manifest for each version, and logs each upload in
 // $UPLOADS. Uploads of the package $FAIL fail, and the script $DURING runs before each. The version
-// $UNPUBLISHED is refused, but not listed. The script $HOOK stands for each hook that tesd runs. "npm stage list" prints $STAGES.
+// $UNPUBLISHED is refused, but not listed. The script $HOOK stands for each hook that tesd runs. "npm stage list" prints $STAGES,
+// and fails if that is an error code.
 const fakeNPM = `#!/bin/sh
 field() { sed -n "s/.*\"$1\": *\"\([^\"]*\)\".*/\1/p" "$manifest"; }
 if [ "$1" = stage ]; then shift; staged=staged; fi
 case $1 in
   --version) echo "${NPM_VERSION:-11.15.0}" ;;
-  list) echo "${STAGES:-[]}" ;;
+  list) echo "${STAGES:-[]}"; case $STAGES in E*) exit 1 ;; esac ;;
   whoami) [ -z "$LOGGED_OUT" ] || { echo ENEEDAUTH; exit 1; } ;;
   view)
     [ -z "$INDEX_DOWN" ] || { echo E503; exit 1; }

@@ -109,7 +109,7 @@ func (p *publisher) run(ctx context.Context, args []string) error {
 	result, err := p.publish(ctx)
 	if result != nil { // a run can complete a release, and fail afterwards
 		err = errors.Join(err, p.writeOutputs(result))
-		defer p.askForApproval(result.Staged) // after the report, where a reader of the log looks first
+		defer p.askForApproval(result) // after the report, where a reader of the log looks first
 	}
 	if err != nil {
 		return p.explain(err)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
@@ -37,14 +38,18 @@ func (p *publisher) report(result *publish.Result) error {
 }
 
 // askForApproval lists the staged versions. A package cannot be installed before its dependencies, and approving an older
-// version later may move "latest" back.
-func (p *publisher) askForApproval(staged []string) {
-	if len(staged) == 0 {
+// version later may move "latest" back. The lists follow from the plan, so after a rerun, some may no longer be staged.
+func (p *publisher) askForApproval(result *publish.Result) {
+	if len(result.StagedEarlier) > 0 {
+		p.Tell("tesd: these versions of an earlier release may still await approval: %s. Approve them first, each after its dependencies.\n",
+			cli.Printable(strings.Join(result.StagedEarlier, ", ")))
+	}
+	if len(result.Staged) == 0 {
 		return
 	}
 	p.Tell("tesd: the staged versions await approval, and nobody can install them until then.\n" +
-		"Find their ids with \"npm stage list\", and run \"npm stage approve ID\" for those of earlier releases, and then in this order:\n")
-	for _, spec := range staged {
+		"Run \"npm stage approve ID\" for those that \"npm stage list\" shows, older releases first, and then in this order:\n")
+	for _, spec := range result.Staged {
 		p.Tell("  %s\n", cli.Printable(spec))
 	}
 }

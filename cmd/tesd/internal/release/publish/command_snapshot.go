@@ -51,7 +51,7 @@ func PublishSnapshot(ctx context.Context, o Options, name string, runner Runner)
 	if err := c.UndoLog().Try(ctx, d.head(), edits, commands.prepare(ctx), use); err != nil {
 		return nil, err
 	}
-	return &Result{Plan: p, Staged: m.staged(p.Releases)}, nil
+	return &Result{Plan: p, Staged: stagedOf(m, p)}, nil
 }
 
 // asSnapshot returns a plan in which the uploaded npm packages of p all have the version text. It leaves out the

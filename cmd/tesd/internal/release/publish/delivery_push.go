@@ -261,10 +261,12 @@ func (p *pushDelivery) unpushedTagsError(tags []checkout.TaggedVersion, cause er
 	if !errors.Is(cause, git.ErrRefused) {
 		return fmt.Errorf("%s; run the command again to push them: %w", problem, cause)
 	}
-	create := phrase.ShellCommand("git", "tag", missing[0], tags[0].Commit)
-	push := phrase.ShellCommand("git", "push", p.checkout.Repo.RemoteName(), "tag", missing[0])
-	return fmt.Errorf("%s: %w\nPush each tag from a clone that may, as in: %s && %s\n"+
-		"For a job to push them, lift the rule, or give it a stronger token in %s", problem, cause, create, push, forge.TokenVariable)
+	if !p.branch.remote.Lacks(missing[0]) {
+		return fmt.Errorf("%s: %w\nThe remote has %s at another commit. If that tag is a mistake, delete it there first", problem, cause, missing[0])
+	}
+	push := phrase.ShellCommand("git", "push", p.checkout.Repo.RemoteName(), tags[0].Commit+":refs/tags/"+missing[0])
+	return fmt.Errorf("%s: %w\nA job can only push them once the rule is lifted, or with a stronger token in %s.\n"+
+		"You can also push each tag yourself, without its notes, as in: %s", problem, cause, forge.TokenVariable, push)
 }
 
 func (p *pushDelivery) lacksTag(t checkout.TaggedVersion) bool {

@@ -72,6 +72,7 @@ type Result struct {
 	Tags            []string // that the run has created
 	HasUploadedLate bool     // the run has uploaded a release that was finished without an upload
 	Staged          []string // NAME@VERSION of the npm packages that need an approval, dependencies first
+	StagedEarlier   []string // the same for Completed, in no particular order
 	HasLeftOutAll   bool     // there is something to release, but a snapshot applies to none of it
 
 	PullRequest string // the URL of the open release pull request

@@ -81,6 +81,8 @@ type run struct {
 	attempts  int                      // since the start or the last wait
 	tagged    []checkout.TaggedVersion // the tags that the attempts have created
 	completed []Version                // of the earlier releases that the attempts have completed
+
+	stagedEarlier []string // those of the completed versions that need an approval
 }
 
 func newRun(c *checkout.Checkout, o Options, alloc allocator, d delivery, runner Runner) *run {
@@ -119,13 +121,17 @@ func (r *run) publish(ctx context.Context) (*Result, error) {
 		_, failedLate := errors.AsType[*lateError](err)
 		switch {
 		case err == nil, failedLate: // the release is complete even if its late upload has failed
-			return a.result(a.decision.released()), err
+			result := a.result(a.decision.released())
+			if failedLate && !result.HasUploadedLate {
+				result.Staged = nil
+			}
+			return result, err
 		case errors.Is(err, errDone):
 			err := a.uploadLate(ctx) // a restoring run whose branch was rewritten must still report a missing upload
 			return a.result(plan.Nothing()), err
 		case errors.Is(err, errPlanAgain) && r.attempts < maxAttempts: // go on with the next attempt
 		case r.completed != nil: // the run has completed earlier releases, which no other job will report
-			return &Result{Plan: plan.Nothing(), Completed: r.completed}, err
+			return &Result{Plan: plan.Nothing(), Completed: r.completed, StagedEarlier: r.stagedEarlier}, err
 		default:
 			return nil, err
 		}
@@ -167,7 +173,7 @@ func (a *attempt) result(released *plan.Plan) *Result {
 	return &Result{
 		Plan: released, Completed: a.completed, Tags: tags, Branch: a.situation.project.Branch,
 		Unpushed: hasCreated && !a.delivery.reachesRemote(), HasUploadedLate: a.uploadedLate != nil,
-		Staged: a.uploader.staged(cmp.Or(a.uploadedLate, released).Releases),
+		Staged: stagedOf(a.uploader, cmp.Or(a.uploadedLate, released)), StagedEarlier: a.stagedEarlier,
 	}
 }
 

@@ -46,6 +46,9 @@ func (a *attempt) catchUp(ctx context.Context) error {
 			a.checkout.Warnf("the earlier release at commit %.7s stays incomplete: %v", commit, err)
 		case hasSent, hasCreated: // the job that has started the release has never reported it
 			a.completed = append(a.completed, d.versionsOf(tags)...)
+			for _, t := range tags {
+				a.stagedEarlier = append(a.stagedEarlier, a.uploader.staged(t.Package, t.Version)...)
+			}
 		}
 	}
 	return nil

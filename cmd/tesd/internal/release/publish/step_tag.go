@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
@@ -41,6 +42,9 @@ func (a *attempt) tag(ctx context.Context) error {
 
 func (a *attempt) sendTags(ctx context.Context) error {
 	if _, err := a.delivery.sendTags(ctx, a.ownTags()); err != nil {
+		if staged := stagedOf(a.uploader, a.decision.released()); staged != nil { // after a tag by hand, no job would say so
+			err = fmt.Errorf("%w\nThe staged versions await approval, in this order: %s", err, strings.Join(staged, ", "))
+		}
 		return &unsentError{error: err, state: a.decision.state}
 	}
 	return nil

@@ -33,8 +33,8 @@ type uploader interface {
 	// upload uploads what is in the work tree. It passes each upload through the tracker.
 	upload(ctx context.Context, u uploads) error
 
-	// staged returns NAME@VERSION for those uploads of the releases that need an approval, in the same order.
-	staged(releases []*plan.Release) []string
+	// staged returns NAME@VERSION for those uploads of a version that need an approval.
+	staged(p *plan.Package, version string) []string
 
 	// close removes the archives.
 	close()
@@ -54,6 +54,14 @@ func hasUploads(u uploader, p *plan.Plan) bool {
 
 // commandOf returns the text that identifies what uploads a planned release, or "" if nothing does.
 func commandOf(u uploader, r *plan.Release) string { return u.command(r.Base.Package, r.New) }
+
+// stagedOf returns NAME@VERSION for those uploads of a plan that need an approval, dependencies first.
+func stagedOf(u uploader, p *plan.Plan) (specs []string) {
+	for _, r := range p.Releases {
+		specs = append(specs, u.staged(r.Base.Package, r.NewVersion)...)
+	}
+	return specs
+}
 
 // historyUploader adapts an uploader to package history, which only asks whether a version would be uploaded.
 func historyUploader(u uploader) history.Uploader {

@@ -97,7 +97,7 @@ func (c userCommand) check(releases []*plan.Release) error {
 }
 
 // staged returns nothing, because tesd cannot know what the command does.
-func (userCommand) staged([]*plan.Release) []string { return nil }
+func (userCommand) staged(*plan.Package, string) []string { return nil }
 
 // checkNPM returns an error if the command is "npm publish" and would upload a package that nobody can install. If it is a
 // script that mentions "npm publish", it may correct the manifest first, so it only gets a warning.

@@ -153,12 +153,10 @@ func (m *packageManagers) command(p *plan.Package, v version.Version) string {
 	return "--upload " + u.Script
 }
 
-func (m *packageManagers) staged(releases []*plan.Release) (specs []string) {
-	for _, r := range releases {
-		for _, a := range m.uploadOf(r).Artifacts {
-			if m.stages && isNPM(a) {
-				specs = append(specs, a.Name+"@"+a.Version)
-			}
+func (m *packageManagers) staged(p *plan.Package, version string) (specs []string) {
+	for _, a := range m.uploadOfVersion(p, version).Artifacts {
+		if m.stages && isNPM(a) {
+			specs = append(specs, a.Name+"@"+a.Version)
 		}
 	}
 	return specs

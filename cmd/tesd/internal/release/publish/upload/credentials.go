@@ -23,7 +23,7 @@ func explainDenial(err error) error {
 	if isExplained || errors.Is(err, ErrExists) || !failedWith(err, accessDenied) {
 		return err
 	}
-	return &RefusalError{err, "The index has denied the upload. To keep these versions, run the command with credentials that may publish them."}
+	return &RefusalError{err, "The index has denied the upload. If the credentials are the cause, run the command with others to keep these versions."}
 }
 
 // A credentialsError is an error that matches [ErrCredentials], with a message of its own.

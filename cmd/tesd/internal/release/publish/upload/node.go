@@ -219,10 +219,11 @@ func (p nodePackage) explainFailure(err error) error {
 	switch {
 	case failedWith(err, nodeAlreadyStaged), p.Stages && failedWith(err, nodeConflict):
 		return &RefusalError{err, `This version is already staged, or was published before. If "npm stage list" shows it, reject it, ` +
-			"or approve it if it comes from this release, and then run the command again. Otherwise, release the next version."}
+			"or approve it if it comes from this release, and then run the command again. " +
+			"Otherwise, release the next version with another commit, or by reverting the merge of the release pull request."}
 	case failedWith(err, nodeMustStage) && !p.Stages:
-		return &RefusalError{err, "If this job may only stage, set publish.stage to true in tesd.yaml, and push that commit. " +
-			"To keep these versions, first run the command on a terminal with your own login."}
+		return &RefusalError{err, "This job may not publish directly. To keep these versions, run the command with your own login, " +
+			`or as a trusted publisher that may run "npm publish". To stage from now on, set publish.stage to true in tesd.yaml.`}
 	case failedWith(err, nodeUnpaid):
 		return &RefusalError{err, "A new package with a scope is private by default. To publish this version for everyone, run the command again " +
 			`with npm_config_access=public in the environment. Afterwards, set publishConfig.access to "public".`}

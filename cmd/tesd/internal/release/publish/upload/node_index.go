@@ -91,7 +91,7 @@ func (p nodePackage) askIndex(ctx context.Context, tool, dir string) (index, err
 // refuses to print an address that has a password.
 //
 // That cannot send a package elsewhere, because the look-up and the upload are never told this answer, and read the settings
-// themselves. A wrong answer only weakens the checks that save a version.
+// themselves. A wrong answer only weakens the checks that save a version, such as the list of stages.
 func (p nodePackage) askSetting(ctx context.Context, tool, dir, key string, flags ...string) string {
 	answer, err := p.sharedQuery(ctx, command{dir: dir, args: append([]string{tool, "config", "get", key}, flags...)})
 	if err == nil && answer != "" {

@@ -59,7 +59,7 @@ func (a *artifact) awaitsApproval(ctx context.Context) (bool, error) {
 	stages, err := a.stager.listStages(ctx, x)
 	if err != nil && !failedWith(err, nodeMayNotList) {
 		return false, fmt.Errorf("cannot list the staged versions: %w\n"+
-			"If %s does not offer staging, remove publish.stage, or give %s an upload command in tesd.yaml", err, x, a.pkg.ID)
+			"Unless that is an outage, %s may not offer staging. In that case, give %s an upload command in tesd.yaml", err, x, a.pkg.ID)
 	}
 	return slices.Contains(stages, a.stager.spec()), nil
 }
@@ -71,7 +71,11 @@ func (p nodePackage) requireForStaging(ctx context.Context, tool, minimum string
 		return fmt.Errorf("publish.stage needs %s %s or later: %w", tool, minimum, err)
 	}
 	if semver.Compare("v"+version, "v"+minimum) < 0 {
-		return fmt.Errorf("publish.stage needs %s %s or later, but %[1]s is version %[3]s", tool, minimum, version)
+		remedy := "Name a newer one in the field packageManager of package.json"
+		if tool == "npm" {
+			remedy = `Run "npm install --global npm@11" first`
+		}
+		return fmt.Errorf("publish.stage needs %s %s or later, but %s is version %s. %s", tool, minimum, tool, version, remedy)
 	}
 	return nil
 }
@@ -89,8 +93,10 @@ func (p nodePackage) queryStages(ctx context.Context, list command) (specs []str
 	if err != nil {
 		return nil, err
 	}
-	var stages []struct{ PackageName, Version string }
-	if json.Unmarshal([]byte(output), &stages) != nil {
+	type stage struct{ PackageName, Version string }
+	var stages []stage
+	err = json.Unmarshal([]byte(output), &stages)
+	if err != nil || slices.ContainsFunc(stages, func(s stage) bool { return s.PackageName == "" || s.Version == "" }) {
 		return nil, fmt.Errorf("%s has printed %.200q, which is not a list of stages", list.args[0], output)
 	}
 	for _, s := range stages {

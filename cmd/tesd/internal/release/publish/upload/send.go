@@ -152,12 +152,12 @@ func (b *Batch) send(ctx context.Context, a *artifact, o Options) (sent bool, er
 // version that was unpublished or yanked, which nobody can install.
 //
 // If the index cannot be asked, the refusal counts as the upload of an earlier run, unless that run is known to have been
-// refused too. Otherwise no rerun could ever finish a release to such an index.
+// refused too. Otherwise no rerun could ever finish a release to such an index. A refused stage never counts that way.
 func (b *Batch) confirmDuplicate(ctx context.Context, a *artifact, files []string, refusal error) error {
 	switch listed, err := a.isListed(ctx, files); {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case a.pkg.IsTaken && (err != nil || !listed):
+	case a.pkg.IsTaken && (err != nil || !listed), a.stager != nil && err != nil:
 		return refusal
 	case err != nil:
 		b.warnf("the index refuses %s as a duplicate, which counts as uploaded, although tesd cannot confirm that the index lists it: %v", a.pkg, err)

@@ -137,7 +137,7 @@ func (y yarn) listStages(ctx context.Context, x index) (specs []string, err erro
 	}
 	for line := range strings.Lines(output) {
 		var stage struct{ Value struct{ Locator string } }
-		if strings.TrimSpace(line) != "" && json.Unmarshal([]byte(line), &stage) != nil {
+		if json.Unmarshal([]byte(line), &stage) != nil || stage.Value.Locator == "" {
 			return nil, fmt.Errorf("yarn has printed %.200q, which is not a list of stages", output)
 		}
 		specs = append(specs, stage.Value.Locator)
