@@ -9,6 +9,7 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
 
@@ -40,7 +41,7 @@ func (r *reader) notes(ctx context.Context, versions []Version) ([]string, error
 			return nil, err
 		}
 		notes[i] = found
-		if found == "" {
+		if changelog.IsBlank(found) {
 			lacking = append(lacking, v.TaggedVersion)
 		}
 	}
@@ -51,7 +52,10 @@ func (r *reader) notes(ctx context.Context, versions []Version) ([]string, error
 	bodies, err := r.ReadTagBodies(ctx, lacking)
 	for i, v := range versions {
 		if notes[i] == "" {
-			notes[i] = cmp.Or(v.SectionIn(logs).Markdown(nil), bodies[v.Tag])
+			notes[i] = v.SectionIn(logs).Markdown(nil)
+		}
+		if changelog.IsBlank(notes[i]) {
+			notes[i] = cmp.Or(bodies[v.Tag], notes[i])
 		}
 	}
 	return notes, err

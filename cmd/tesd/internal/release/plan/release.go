@@ -34,6 +34,9 @@ type Release struct {
 	// MustNotNeed has the private members that a hook must remove from the manifest. Only the archive shows whether it does.
 	MustNotNeed []string `json:"-"`
 
+	// HasLateNotes is set if Entry has notes that the section of a merged pull request lacks. The tag gets them in any case.
+	HasLateNotes bool `json:"-"`
+
 	inherited []changelog.Note // the notes in Entry that come from the section of a version that was never released
 	level     intent.Level     // of its biggest change
 	isLate    bool             // its merged release pull request lacks some of the notes
@@ -228,7 +231,9 @@ func (p *planner) addOwnNotes(r *Release) {
 		}
 	}
 	r.Entry = append(r.Entry, p.unlisted(r.inherited, notes)...)
-	r.isLate = r.isLate || p.lacksLateNote(r)
+	r.HasLateNotes = p.lacksLateNote(r)
+	// If a reviewer has rewritten all notes, nothing may be late at all, so that is no reason for another commit.
+	r.isLate = r.isLate || r.HasLateNotes && p.unlistedLevel(r.Base) != intent.None
 	if r.New.IsPrerelease() && r.Base.Last.IsPrerelease() {
 		r.Entry = p.newSincePrerelease(r.Base, r.Entry)
 	}

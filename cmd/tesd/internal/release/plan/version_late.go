@@ -35,7 +35,8 @@ func (p *Plan) scopesToRecord() map[sectionID]string {
 	for _, r := range p.Releases {
 		b, earlier := r.Base, p.proposedLevel(r.Base)
 		isRaisedByHand := b.raised && earlier == intent.None && r.New.Compare(b.Declared) == 0
-		if isRaisedByHand || p.Bases.NamePackages() || b.Last.IsZero() || r.New.IsPrerelease() || b.Changelog.MarkersOnly {
+		isFromArguments := p.Bases.Arguments.intents[b.Package] != nil || p.Bases.NamePackages() && earlier == intent.None
+		if isRaisedByHand || isFromArguments || b.Last.IsZero() || r.New.IsPrerelease() || b.Changelog.MarkersOnly {
 			continue
 		}
 		levels[r.section()] = max(levels[r.section()], earlier, r.level, intent.Patch)
@@ -55,8 +56,8 @@ func (p *planner) lateLevel(b *Base, highest intent.Level) intent.Level {
 	return intent.None
 }
 
-// unlistedLevel finds the late changes of a pull request that has recorded no level, as those of tesd 0.9.0 have not. They
-// are the ones that its section does not list.
+// unlistedLevel finds the late changes of a pull request that has recorded no level, because a person chose its version or
+// tesd 0.9.0 opened it. They are the ones that its section does not list.
 func (p *planner) unlistedLevel(b *Base) (level intent.Level) {
 	section := p.changes.Replaced[b.Package].Notes()
 	if !p.comesFromPullRequest(b, section) {
@@ -92,9 +93,9 @@ func (p *planner) unlisted(listed, notes []changelog.Note) []changelog.Note {
 	return notes
 }
 
-// lacksLateNote reports whether the section of a pull request lacks the note of a change that starts a release.
+// lacksLateNote reports whether the section of a pull request lacks the note of a commit that starts a release.
 func (p *planner) lacksLateNote(r *Release) bool {
-	if p.proposedLevel(r.Base) == intent.None {
+	if p.proposedLevel(r.Base) == intent.None || p.Changesets != nil { // a late changeset stays in its folder until a commit uses it
 		return false
 	}
 	lacking := p.changes.Replaced[r.Base.Package].Lacking(r.Entry)

@@ -15,7 +15,7 @@ func (a *attempt) ownVersions() (versions []checkout.TaggedVersion) {
 	for _, r := range a.decision.released().Releases {
 		versions = append(versions, checkout.TaggedVersion{
 			Package: r.Base.Package, Version: r.NewVersion, Tag: r.Tag(), Commit: a.commit,
-			Notes: r.Entry, HasLateNotes: a.decision.hasLateNotes,
+			Notes: r.Entry, HasLateNotes: a.decision.hasLateNotes || r.HasLateNotes,
 		})
 	}
 	return versions

@@ -9,22 +9,26 @@ import (
 
 // A Body is the text below the heading of a version. The zero value is that of a version without a section.
 type Body struct {
-	log   Log
-	text  string // with line feeds only
-	level int    // of the heading
+	log     Log
+	version string
+	text    string // with line feeds only
+	level   int    // of the heading
 }
 
 // Body returns the body of the section of a version.
 func (l Log) Body(version string) Body {
 	s, _ := l.find(version)
-	return Body{log: l, text: strings.ReplaceAll(l.body(s), "\r\n", "\n"), level: s.heading.level}
+	return Body{log: l, version: version, text: strings.ReplaceAll(l.body(s), "\r\n", "\n"), level: s.heading.level}
 }
 
 // Notes returns the list items.
 func (b Body) Notes() []Note { return parseNotes(b.text, b.log.rst) }
 
-// IsBlank reports whether the body has no more than headings, comments and placeholders.
-func (b Body) IsBlank() bool { return len(noteLines(b.text)) == 0 }
+// IsBlank reports whether a text has no list, and no more than headings, comments and placeholders.
+func IsBlank(text string) bool { return len(noteLines(text)) == 0 && !listItem.MatchString(text) }
+
+// IsBlank applies the function [IsBlank] to the body.
+func (b Body) IsBlank() bool { return IsBlank(b.text) }
 
 var (
 	// pullNumber matches a number, together with the name of another repository if it has one.
@@ -34,13 +38,15 @@ var (
 	citedCommit = lazyregexp.New(`\([\[\x60]?([0-9a-f]{7})\b`)
 )
 
-// Lacking is like the function [Lacking]. It also leaves out the note of a commit if any text cites the commit, or if a
-// handwritten note describes its pull request.
+// Lacking is like the function [Lacking]. It also leaves out the note of a commit if a handwritten note describes its pull
+// request, or if a reviewer has rewritten it into any text that still cites the commit.
 func (b Body) Lacking(notes []Note) []Note {
 	listed := b.Notes()
 	described := make(map[string]bool)
-	for _, m := range citedCommit.FindAllStringSubmatch(b.text, -1) {
-		described[m[1]] = true
+	if scopeParagraph.MatchString(b.text) { // before tesd has written the section, a citation is only a mention
+		for _, m := range citedCommit.FindAllStringSubmatch(b.text, -1) {
+			described[m[1]] = true
+		}
 	}
 	for _, n := range listed {
 		if !n.IsFromCommit() {
@@ -87,9 +93,12 @@ func (b Body) Only(own []Note) Body {
 func (b Body) Markdown(more []Note) string {
 	text := withoutComments(b.text)
 	style := level3Notes
-	if b.log.rst || b.log.plain {
+	switch {
+	case b.log.rst:
 		text = rstToMarkdown(text)
-	} else {
+	case b.log.plain:
+		text = boldTitle.ReplaceAllString(text, "### $1\n")
+	default:
 		style = markdownStyle(b.level, text, text)
 	}
 	// The oldest section ends in the link definitions of the whole file.

@@ -56,6 +56,9 @@ func TestNotesRenderAsTheirSection(t *testing.T) {
 				}
 				log := Parse(DefaultName, "## Unreleased\n\n"+forms[first]+"\n\n"+forms[second]+"\n\n"+older)
 				complete := log.With(Entry{Version: "2.0.0", Notes: fix})
+				if !strings.Contains(complete, forms[first]+"\n\n"+forms[second]) {
+					t.Errorf("followed by %s: the changelog has changed the text:\n%s", second, complete)
+				}
 				_, want, _ := strings.Cut(render(t, complete), "<h2>Unreleased</h2>\n<h2>2.0.0</h2>\n")
 				want, _, _ = strings.Cut(want, "<h2>1.0.0</h2>")
 
@@ -74,11 +77,15 @@ func TestNotesRenderAsTheirSection(t *testing.T) {
 	}
 }
 
-// TestOutlineKeepsBlocks checks that text without headings renders in an outline as it does by itself.
+// TestOutlineKeepsBlocks checks that the text below the last heading renders in an outline as it does by itself.
 func TestOutlineKeepsBlocks(t *testing.T) {
 	for name, text := range handwritten() {
-		got, want := render(t, Outline("1.0.0", text)), render(t, text)
-		if !strings.HasPrefix(text, "#") && !strings.Contains(got, want) {
+		last := text
+		for h := range markdownHeadings(text) {
+			last = text[h.end:]
+		}
+		got, want := render(t, Outline("1.0.0", text)), render(t, last)
+		if !strings.Contains(got, want) {
 			t.Errorf("%s: the outline renders as\n%s\nwant it to contain\n%s", name, got, want)
 		}
 	}
@@ -86,7 +93,11 @@ func TestOutlineKeepsBlocks(t *testing.T) {
 
 // TestOldestSectionLeavesTheAppendix checks that the end of the file does not become part of the first release's notes.
 func TestOldestSectionLeavesTheAppendix(t *testing.T) {
-	for _, appendix := range []string{"## License\n\nMIT\n", "[1.0.0]: https://kelp.example/1\n\n[2.0.0]: https://kelp.example/2\n"} {
+	for _, appendix := range []string{
+		"## License\n\nMIT\n",
+		"## Older releases\n\n### 0.9.0\n",
+		"[1.0.0]: https://kelp.example/1\n\n[2.0.0]: https://kelp.example/2\n",
+	} {
 		if got := Parse(DefaultName, "## 1.0.0\n\n- First\n\n"+appendix).Body("1.0.0").Markdown(nil); got != "- First" {
 			t.Errorf("above %q, the notes are %q, want only the list", appendix, got)
 		}
@@ -119,6 +130,7 @@ func TestMerge(t *testing.T) {
 		{name: "lists", texts: []string{fixes + "- a\n- b", "", fixes + "- b\n- c"}, want: fixes + "- a\n- b\n- c"},
 		{name: "same text", texts: []string{"Back up.", "Back up."}, want: "Back up."},
 		{name: "repeated note", texts: []string{fixes + "- a", "Back up.\n\n" + fixes + "- a"}, want: "Back up.\n\n" + fixes + "- a"},
+		{name: "steps", texts: []string{"For a:\n\n- Stop", "For b:\n\n- Stop"}, want: "For a:\n\n- Stop\n\n---\n\nFor b:\n\n- Stop"},
 		{name: "code", texts: []string{"```\n- a\n+ b\n```", "```\n- a\n```"}, want: "```\n- a\n+ b\n```\n\n---\n\n```\n- a\n```"},
 	} {
 		if got := Merge(c.texts); got != c.want {
@@ -132,5 +144,36 @@ func TestHeadline(t *testing.T) {
 	const notes = "Released 2026-01-02\n\n<!--\nList them here.\n-->\n\n### Fixed\n\n- Close the file"
 	if got, want := Headline(notes), "Close the file"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// TestCitedCommit checks that the id of a commit stands for its note only in a section that tesd has proposed.
+func TestCitedCommit(t *testing.T) {
+	notes := []Note{{Heading: HeadingBreaking, Text: "drop XML (abc1234)", Commit: "abc1234"}}
+	for comment, want := range map[string]int{"": 1, "<!-- tesd chose 2.0.0 for the scope major -->": 0} {
+		body := Parse(DefaultName, "## 2.0.0\n\n"+comment+"\n\nThe new format (abc1234) has a guide.\n").Body("2.0.0")
+		if got := len(body.Lacking(notes)); got != want {
+			t.Errorf("with the comment %q, the section lacks %d notes, want %d", comment, got, want)
+		}
+	}
+}
+
+// TestScopeEndsWithItsVersion checks that the comment no longer counts after a person has changed the heading.
+func TestScopeEndsWithItsVersion(t *testing.T) {
+	for version, want := range map[string]string{"1.0.1": "patch", "1.1.0": ""} {
+		log := Parse(DefaultName, "## "+version+"\n\n<!-- tesd chose 1.0.1 for the scope patch -->\n")
+		if got := log.Body(version).Scope(); got != want {
+			t.Errorf("the scope of %s is %q, want %q", version, got, want)
+		}
+	}
+}
+
+// TestFenceBelowAPlainHeading checks that fenced code is copied from a file whose headings have no markup.
+func TestFenceBelowAPlainHeading(t *testing.T) {
+	const want = "```sh\nkelp <old\n```"
+	for _, name := range []string{"NEWS.md", "NEWS.txt"} {
+		if got := Parse(name, "1.1.0\n\n"+want+"\n\n1.0.0\n").Body("1.1.0").Markdown(nil); got != want {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package changelog
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
@@ -12,30 +13,30 @@ const (
 	// no earlier release to compare the manifest with.
 	plannedComment = "version planned by tesd"
 
-	// scopeComment marks a version that tesd has chosen. It is followed by the scope of the biggest change at that time.
-	scopeComment = "tesd chose this version for the scope "
+	// scopeComment has a version that tesd has chosen, and the scope of the biggest change at that time.
+	scopeComment = "tesd chose %s for the scope %s"
 )
 
 var (
 	plannedLine      = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedComment)
 	plannedParagraph = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedComment + `( -->)?(\r?\n){1,2}`)
-	scopeParagraph   = lazyregexp.New(`(?m)^(?:<!--|\.\.) ` + scopeComment + `(\w+)(?: -->)?(?:\r?\n){0,2}`)
+	scopeParagraph   = lazyregexp.New(`(?m)^(?:<!--|\.\.) ` + fmt.Sprintf(scopeComment, `(\S+)`, `(\w+)`) + `(?: -->)?(?:\r?\n){0,2}`)
 )
 
-// Scope returns the [Entry.Scope] with which the body was written.
+// Scope returns the [Entry.Scope] with which the body was written, or "" if a person has changed the version since.
 func (b Body) Scope() string {
-	if m := scopeParagraph.FindStringSubmatch(b.text); m != nil {
-		return m[1]
+	if m := scopeParagraph.FindStringSubmatch(b.text); m != nil && m[1] == b.version {
+		return m[2]
 	}
 	return ""
 }
 
 // withComments returns the body of a section with the comments that an entry asks for.
 func (l Log) withComments(e Entry, body string) string {
-	if (Body{text: body}).Scope() != e.Scope {
+	if e.Scope == "" || (Body{text: body, version: e.Version}).Scope() != e.Scope {
 		body = strings.TrimRight(scopeParagraph.ReplaceAllString(body, ""), "\n") + "\n"
 		if e.Scope != "" {
-			body = l.addComment(scopeComment+e.Scope, body)
+			body = l.addComment(fmt.Sprintf(scopeComment, e.Version, e.Scope), body)
 		}
 	}
 	if e.Planned && !plannedLine.MatchString(body) {

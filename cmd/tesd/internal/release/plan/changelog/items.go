@@ -69,7 +69,7 @@ func deleteItems(body string, rst bool, del func(Note) bool) string {
 		above := before[strings.LastIndex(strings.TrimRight(before, "\n"), "\n")+1:]
 		below := strings.TrimLeft(after, "\n")
 		isFirst := it.Heading != "" && strings.Trim(above, "#* \t\n") == it.Heading
-		isLast := below == "" || headingMark.FindString(below) == headingMark.FindString(above)
+		isLast := finalDefinitions.ReplaceAllString("\n"+below, "\n") == "\n" || headingMark.FindString(below) == headingMark.FindString(above)
 		if isFirst && isLast {
 			before, after = strings.TrimSuffix(before, above), below
 		}
@@ -80,13 +80,16 @@ func deleteItems(body string, rst bool, del func(Note) bool) string {
 
 var headingMark = lazyregexp.New(`^(#+ |\*\*)`)
 
-// WithoutRepeated returns release notes without the list items that other notes have under the same heading.
+// WithoutRepeated returns release notes without the list items that other notes have under the same heading. Amid other
+// text, an item may be a step of a procedure, so only the notes of commits are left out there.
 func WithoutRepeated(notes, other string) string {
 	listed := make(map[Note]bool)
 	for _, n := range parseNotes(other, false) {
 		listed[n] = true
 	}
-	return TrimBlankLines(deleteItems(notes, false, func(n Note) bool { return listed[n] }))
+	hasOnlyLists := Headline(deleteItems(notes, false, func(Note) bool { return true })) == ""
+	isRepeated := func(n Note) bool { return listed[n] && (hasOnlyLists || n.IsFromCommit()) }
+	return TrimBlankLines(deleteItems(notes, false, isRepeated))
 }
 
 // Merge joins the release notes of packages that share a tag. Notes that are only lists under headings become one such

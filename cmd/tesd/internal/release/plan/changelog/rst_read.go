@@ -8,9 +8,10 @@ import (
 )
 
 var (
-	boldTitle = lazyregexp.New(`^\*\*([^*]+)\*\*\n`)
+	boldTitle = lazyregexp.New(`(?m)^\*\*([^*\n]+)\*\*\n`)
 	rstTable  = lazyregexp.New(`^ *(\+-[-+]+\+|=+( +=+)+) *\n`)
-	rstInline = lazyregexp.New(`\x60\x60([^\x60]+)\x60\x60|\x60([^\x60<]+?)\s+<([^\s<>]+)>\x60__?|\x60[^\x60]+\x60|\\.|<https?:|<`)
+	rstInline = lazyregexp.New(`\x60{3,}(?s:.*?)\x60{3,}` + // a fence, which is Markdown already
+		`|\x60\x60([^\x60]+)\x60\x60|\x60([^\x60<]+?)\s+<([^\s<>]+)>\x60__?|\x60[^\x60]+\x60|\\.|<https?:|<`)
 
 	// literalStart matches a line that announces code. The groups are its margin, and a language or else the text before "::".
 	literalStart = lazyregexp.New(`^( *(?:[-*+] +|\d+\. +)?)(?:\.\. (?:code|code-block|sourcecode):: *(\S*)|([^. ].*)?::) *\n`)

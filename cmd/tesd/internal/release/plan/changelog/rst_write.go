@@ -29,7 +29,7 @@ var (
 	portableBlock = lazyregexp.New(`^(?:(?:` + proseLine + `)+` +
 		`|(?:- ` + proseLine + `(?:  ` + proseLine + `)*)+` +
 		`|(?:\* ` + proseLine + `(?:  ` + proseLine + `)*)+` +
-		`|(?:\d+\. ` + proseLine + `)+)$`)
+		`|1\. ` + proseLine + `(?:(?:[2-9]\. |   )` + proseLine + `)*)$`)
 
 	// markdownBlock matches fenced code, whose content is in one of the groups, or indented code, or lines up to a blank one
 	// or a fence.

@@ -52,6 +52,9 @@ func (l Log) sections(yield func(section) bool) {
 				open.end = min(open.end, end) // unless a release follows
 				continue
 			}
+			if h.level > open.heading.level { // a heading such as "Older releases" belongs to those below it
+				end = min(end, open.end)
+			}
 			open.end = end
 			if !yield(*open) {
 				return

@@ -25,6 +25,7 @@ func TestWhatAMessageAsksFor(t *testing.T) {
 		// Without a conventional title, the titles in the body of a squash count.
 		"Topic\n\n* fix: a\n\n* feat: b\n\nBREAKING CHANGE: c":     "patch a, major b",
 		"Topic\n\n* feat!: a\n\n* Revert \"feat!: a\"\n\n* fix: b": "patch b",
+		"Topic\n\nfix: a\n\nBREAKING CHANGE: x\n\n- feat: b":       "major a, minor b",
 		"Topic\n\nTest: ran it":                                    "none Topic",
 		"Topic\n\nNote: a\n\nFix: #12":                             "none Topic",
 		"Squashed commit of the following:\n\ncommit " + strings.Repeat("a", 40) + "\nAuthor: A\n\n    feat: a": "minor a",

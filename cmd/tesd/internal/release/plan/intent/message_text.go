@@ -45,7 +45,7 @@ func (b *bodyParser) continuesMigration(text string) bool {
 	for _, l := range slices.Backward(above) {
 		if l.text != "" && !strings.HasPrefix(l.text, " ") {
 			// GitHub lists squashed commits with stars, and such a list may resume after that of a footer.
-			return strings.HasSuffix(l.text, ":") || bullet == "- " && !b.listed
+			return strings.HasSuffix(l.text, ":") || bullet == "- " && len(b.squashed) == 0
 		}
 	}
 	return false
