@@ -20,7 +20,7 @@ const (
 var (
 	plannedLine      = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedComment)
 	plannedParagraph = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedComment + `( -->)?(\r?\n){1,2}`)
-	scopeParagraph   = lazyregexp.New(`(?m)^(?:<!--|\.\.) ` + fmt.Sprintf(scopeComment, `(\S+)`, `(\w+)`) + `(?: -->)?(?:\r?\n){0,2}`)
+	scopeParagraph   = lazyregexp.New(`(?m)^(?:<!--|\.\.) tesd chose (\S+) for the scope (\w+)(?: -->)?(?:\r?\n){0,2}`)
 )
 
 // Scope returns the [Entry.Scope] with which the body was written, or "" if a person has changed the version since.
