@@ -178,6 +178,7 @@ func TestLongWaitForAnotherRead(t *testing.T) {
 			t.Errorf("got %d transactions and the error %v, want a blocked cursor", len(items), err)
 		}
 		disk <- nil
+		synctest.Wait() // until the reader has finished
 		<-waiter.Blocked()
 		w.takeOne(waiter)
 	})
