@@ -16,16 +16,21 @@ import (
 // A reader reads the notes and the requirements of released versions from the repository.
 type reader struct {
 	*checkout.Checkout
-	writers map[checkout.Section]int // how many packages write to each section of a changelog
+	writers map[checkout.Section]int              // how many packages write to each section of a changelog
+	planned map[checkout.Section][]changelog.Note // the notes that the plan has for those packages
 
 	commit   string // whose manifests were read last
 	declared map[workspace.Name][]workspace.Requirement
 }
 
-func newReader(c *checkout.Checkout, pr *plan.Project) *reader {
-	r := &reader{Checkout: c, writers: make(map[checkout.Section]int)}
+func newReader(c *checkout.Checkout, pr *plan.Project, versions []Version) *reader {
+	r := &reader{Checkout: c, writers: make(map[checkout.Section]int), planned: make(map[checkout.Section][]changelog.Note)}
 	for _, p := range pr.Packages {
 		r.writers[checkout.SectionOf(p)]++
+	}
+	for _, v := range versions {
+		section := checkout.SectionOf(v.Package)
+		r.planned[section] = append(r.planned[section], v.Notes...)
 	}
 	return r
 }
@@ -64,11 +69,12 @@ func (r *reader) notes(ctx context.Context, versions []Version) ([]string, error
 // currentNotes returns the notes of a version from the changelog in the work tree, which people may have edited, or
 // else from the plan. If the changelog mixes the notes of several packages, the plan says which are those of this one.
 func (r *reader) currentNotes(v Version) (string, error) {
-	section, err := r.ReadSection(v.Package, v.Version)
-	if isShared := r.writers[checkout.SectionOf(v.Package)] > 1; isShared && len(v.Notes) > 0 {
-		return section.Only(v.Notes).Markdown(v.Notes), err
+	body, err := r.ReadSection(v.Package, v.Version)
+	section := checkout.SectionOf(v.Package)
+	if isShared := r.writers[section] > 1; isShared && len(v.Notes) > 0 {
+		return body.Only(v.Notes, r.planned[section]).Markdown(v.Notes), err
 	}
-	return v.ReleaseNotes(section), err
+	return v.ReleaseNotes(body), err
 }
 
 // requirements returns what the manifests of the tagged commit require; the work tree may have changed since.

@@ -40,7 +40,7 @@ func Store(ctx context.Context, api *client.Client, c *checkout.Checkout, pr *pl
 		return err
 	}
 	repository := cmp.Or(pr.Config.Repository, git.WebAddress(origin.URL))
-	reader := newReader(c, pr)
+	reader := newReader(c, pr, versions)
 	for some := range slices.Chunk(versions, fsm.MaxDescribed) {
 		notes, err := reader.notes(ctx, some)
 		if err != nil {

@@ -72,20 +72,28 @@ func (b Body) LateNotes(message string) []Note {
 }
 
 // Only returns a body that several packages share, without the notes that tesd has generated for the other packages.
-// Handwritten text stays, because it can be about any of them.
-func (b Body) Only(own []Note) Body {
-	isOwn := make(map[string]bool)
-	for _, n := range own {
-		isOwn[n.key()] = true
-		isOwn[n.inRST().key()] = true
-		isOwn[n.Commit] = n.Commit != ""
-	}
+// Handwritten text stays, because it can be about any of them. The note of a changeset looks handwritten, so it counts as
+// generated only if it is among all, which are the planned notes of the packages.
+func (b Body) Only(own, all []Note) Body {
+	isOwn, isPlanned := b.among(own), b.among(all)
 	b.text = deleteItems(b.text, b.log.rst, func(n Note) bool {
-		isChangeset := slices.Contains([]string{HeadingMajor, HeadingMinor, HeadingPatch}, n.Heading)
-		isGenerated := isChangeset || n.IsFromCommit() || n.IsAboutOthers()
-		return isGenerated && !isOwn[n.key()] && !isOwn[n.commitInText()]
+		isGenerated := isPlanned(n) || n.IsFromCommit() || n.IsAboutOthers()
+		return isGenerated && !isOwn(n)
 	})
 	return b
+}
+
+// among returns a function that reports whether a note of the body is one of the planned notes.
+func (b Body) among(planned []Note) func(Note) bool {
+	keys := make(map[string]bool)
+	for _, n := range planned {
+		keys[n.key()] = true
+		keys[n.Commit] = n.Commit != ""
+		if b.log.rst {
+			keys[n.inRST().key()] = true
+		}
+	}
+	return func(n Note) bool { return keys[n.key()] || keys[n.commitInText()] }
 }
 
 // Markdown returns the notes of the release: a copy of the body without tesd's comments, and those of the given notes that
