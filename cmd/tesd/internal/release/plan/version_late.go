@@ -28,21 +28,31 @@ func (r *Release) section() sectionID {
 	return sectionID{r.Base.Changelog.Path, r.Base.Changelog.Label, r.NewVersion}
 }
 
-// scopesToRecord returns the [changelog.Entry.Scope] of each section of a pull request. A version that a person has chosen
-// gets none.
+// scopesToRecord returns the [changelog.Entry.Scope] of each section of a pull request.
 func (p *Plan) scopesToRecord() map[sectionID]string {
 	levels, scopes := make(map[sectionID]intent.Level), make(map[sectionID]string)
 	for _, r := range p.Releases {
-		b, earlier := r.Base, p.proposedLevel(r.Base)
-		isRaisedByHand := b.raised && earlier == intent.None && r.New.Compare(b.Declared) == 0
-		isFromArguments := p.Bases.Arguments.intents[b.Package] != nil || p.Bases.NamePackages() && earlier == intent.None
-		if isRaisedByHand || isFromArguments || b.Last.IsZero() || r.New.IsPrerelease() || b.Changelog.MarkersOnly {
+		canBeRaised := !r.Base.Last.IsZero() && !r.New.IsPrerelease()
+		if !canBeRaised || r.Base.Changelog.MarkersOnly || p.isChosenByPerson(r) {
 			continue
 		}
-		levels[r.section()] = max(levels[r.section()], earlier, r.level, intent.Patch)
+		levels[r.section()] = max(levels[r.section()], p.proposedLevel(r.Base), r.level, intent.Patch)
 		scopes[r.section()] = levels[r.section()].String()
 	}
 	return scopes
+}
+
+// isChosenByPerson reports whether an argument or an edit of the files has chosen the version of a release.
+func (p *Plan) isChosenByPerson(r *Release) bool {
+	b := r.Base
+	switch {
+	case p.Bases.Arguments.intents[b.Package] != nil:
+		return true
+	case p.proposedLevel(b) != intent.None: // an earlier pull request has raised the files
+		return false
+	}
+	isRaisedByHand := b.raised && r.New.Compare(b.Declared) == 0
+	return isRaisedByHand || p.Bases.NamePackages()
 }
 
 // lateLevel returns the highest level of the late changes that may need a higher version. highest is that of all changes.
