@@ -206,7 +206,8 @@ func (a *attempt) checkTree(ctx context.Context, commit, tree string) error {
 	if own, err := a.progress(ctx); err != nil || own.Tree == tree {
 		return err
 	}
-	mismatch := plan.Conflictf("reservation %d is published from commit %.7s, but this run has built other files, probably in prepare.\n"+
+	mismatch := plan.Conflictf("reservation %d is published from commit %.7s, but this run has built other files, "+
+		"probably in prepare or because tesd was upgraded.\n"+
 		"Run the command in a clone that has that commit, or add a commit to release the next versions. With --push, every rerun finds the commit.",
 		a.reservation.number(), commit)
 	return errors.Join(&finalError{mismatch}, a.dropCommit(ctx))
