@@ -9,8 +9,11 @@ type scenario struct {
 	code    int    // with which the clean run exits
 	uploads string // that the index has after the clean run, sorted
 
-	needsMark bool   // nothing else shows that the versions are used
-	mayDiffer string // matches the facts that a fault may rightly change
+	needsMark bool // nothing else shows that the versions are used
+
+	// These patterns match the facts that a fault may rightly change.
+	mayDiffer         string
+	mayDifferIfFailed string // only if the job reports the failure with its exit code
 }
 
 func scenarios() []scenario {
@@ -57,7 +60,8 @@ func scenarios() []scenario {
 		{name: "merged pull request", args: pullOffline, before: "job; merge; clone", uploads: both, needsMark: true},
 		{
 			// The forge names a commit that was rebased, and a later commit follows. If the release fails, the job proposes a new one.
-			name: "earlier merge", args: "publish --pull-request --upload", uploads: both, mayDiffer: `^pull 2 |^refs/heads/tesd/release/`,
+			name: "earlier merge", args: "publish --pull-request --upload", uploads: both,
+			mayDifferIfFailed: `^pull 2 |^refs/heads/tesd/release/`,
 			before: `job; git fetch -q origin tesd/release/main; git rev-parse FETCH_HEAD > ../merged
 				echo a > README; save 'docs: before'; git cherry-pick FETCH_HEAD
 				git push -q origin FETCH_HEAD:refs/merge-requests/1/head :tesd/release/main; change 'fix: later'; clone`,

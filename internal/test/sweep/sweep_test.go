@@ -156,7 +156,11 @@ func (j *judge) try(t *testing.T, f fault) (hasSurvived bool, err error) {
 
 // check returns an error if a faulty run or its rerun breaks one of the rules in the package's comment.
 func (j *judge) check(w *world, got outcome) error {
-	if err := j.compare(got); err != nil {
+	excuses := []string{j.mayDiffer}
+	if got.code != 0 {
+		excuses = append(excuses, j.mayDifferIfFailed)
+	}
+	if err := j.compare(got, excuses); err != nil {
 		return err
 	}
 	if j.needsMark && len(w.sh("cat ../uploads")) > 0 && len(w.sh("git -C ../remote for-each-ref refs/tesd")) == 0 {
@@ -166,18 +170,19 @@ func (j *judge) check(w *world, got outcome) error {
 		return nil
 	}
 	rerun := w.rerun()
-	if err := j.compare(rerun); err != nil || rerun.code != 0 {
+	if err := j.compare(rerun, excuses); err != nil || rerun.code != 0 {
 		return errors.Join(fmt.Errorf("its rerun exits with %d after printing:\n%s", rerun.code, rerun.output), err)
 	}
 	return nil
 }
 
-// compare returns an error if a job has done more than the clean run, or has succeeded with less.
-func (j *judge) compare(got outcome) error {
+// compare returns an error if a job has done more than the clean run, or has succeeded with less. It ignores the facts
+// that match one of the excuses.
+func (j *judge) compare(got outcome, excuses []string) error {
 	extra := without(got.facts, slices.Concat(j.initial, j.clean.facts))
 	missing := without(j.clean.facts, got.facts)
-	if j.mayDiffer != "" {
-		isExcused := regexp.MustCompile(j.mayDiffer).MatchString
+	for _, pattern := range without(excuses, []string{""}) {
+		isExcused := regexp.MustCompile(pattern).MatchString
 		extra = slices.DeleteFunc(extra, isExcused)
 		missing = slices.DeleteFunc(missing, isExcused)
 	}
