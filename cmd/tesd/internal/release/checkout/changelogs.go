@@ -124,7 +124,7 @@ func (p editor) withChangelogs(ctx context.Context, files []workspace.FileEdit, 
 				e.Stale = stale[pkg]
 				d.add(pkg.Changelog.Path, pkg.Changelog.Label, e)
 				e.Notes = slices.DeleteFunc(slices.Clone(e.Notes), changelog.Note.IsAboutOthers)
-				e.Scope = d.scopeIn(pkg.Changelog.Summary, e.Version)
+				e.Scope = ""
 				d.add(pkg.Changelog.Summary, "", e)
 			}
 		}
@@ -222,16 +222,6 @@ func (d *drafts) Rename(from, to string) {
 	content := d.open(from).New
 	d.open(from).New = nil
 	d.open(to).New = content
-}
-
-// scopeIn returns the scope that the section of a version has. A summary keeps it, because the same file can be the changelog
-// of another package.
-func (d *drafts) scopeIn(pattern, version string) string {
-	if pattern == "" {
-		return ""
-	}
-	name := changelog.Page(pattern, version)
-	return changelog.Parse(name, d.Read(name)).Body(version).Scope()
 }
 
 // add adds an entry to a changelog, unless the path is empty. It creates a missing file, but no folder.

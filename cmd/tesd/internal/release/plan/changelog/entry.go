@@ -189,6 +189,7 @@ func (l Log) With(e Entry) string {
 	h := l.heading(e, s, example)
 	old := strings.TrimRight("\n"+strings.ReplaceAll(l.body(s), "\r\n", "\n"), "\n") + "\n"
 	body := l.extendBody(e, old, h.level, withoutComments(l.body(example)), s.version == "" || l.isUnreleased(s))
+	body = l.withComments(e, s, body)
 	if s.version == e.Version && body == old && !l.isUnreleased(s) {
 		return l.text
 	}
@@ -222,8 +223,7 @@ func (l Log) extendBody(e Entry, old string, level int, example string, undated 
 	if line := e.dateLine(example); line != "" && undated {
 		body = prepend(line, body)
 	}
-	body = addNotes(body, renameHeadings(e.Notes, body+example), style)
-	return l.withComments(e, body)
+	return addNotes(body, renameHeadings(e.Notes, body+example), style)
 }
 
 // markdownStyle returns the style for the notes in the body of a section, whose heading has the given level.
