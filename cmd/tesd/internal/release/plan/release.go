@@ -231,9 +231,7 @@ func (p *planner) addOwnNotes(r *Release) {
 		}
 	}
 	r.Entry = append(r.Entry, p.unlisted(r.inherited, notes)...)
-	r.HasLateNotes = p.lacksLateNote(r)
-	// If a reviewer has rewritten all notes, nothing may be late at all, so that is no reason for another commit.
-	r.isLate = r.isLate || r.HasLateNotes && p.unlistedLevel(r.Base) != intent.None
+	p.findLateNotes(r)
 	if r.New.IsPrerelease() && r.Base.Last.IsPrerelease() {
 		r.Entry = p.newSincePrerelease(r.Base, r.Entry)
 	}

@@ -103,15 +103,27 @@ func (p *planner) unlisted(listed, notes []changelog.Note) []changelog.Note {
 	return notes
 }
 
-// lacksLateNote reports whether the section of a pull request lacks the note of a commit that starts a release.
-func (p *planner) lacksLateNote(r *Release) bool {
+// findLateNotes notices the commits that start a release, but have no note in the section of its pull request. If the
+// section accounts for no commit at all, a reviewer has rewritten it, and a missing note is no sign of a late change.
+func (p *planner) findLateNotes(r *Release) {
 	if p.proposedLevel(r.Base) == intent.None || p.Changesets != nil { // a late changeset stays in its folder until a commit uses it
-		return false
+		return
 	}
 	lacking := p.changes.Replaced[r.Base.Package].Lacking(r.Entry)
-	return slices.ContainsFunc(p.intents[r.Base], func(i intent.Intent) bool {
-		return i.Level != intent.None && i.Note.Text != "" && slices.Contains(lacking, i.Note)
-	})
+	var hasListed, hasLacking bool
+	for _, i := range p.intents[r.Base] {
+		switch {
+		case i.Level == intent.None || i.Note.Text == "":
+		case slices.Contains(lacking, i.Note):
+			hasLacking = true
+		default:
+			hasListed = true
+		}
+	}
+	r.HasLateNotes = hasLacking && hasListed
+	if hasLacking && p.unlistedLevel(r.Base) != intent.None { // only a section with generated notes gets another commit
+		r.isLate = true
+	}
 }
 
 // comesFromPullRequest reports whether a release pull request has raised the declared version to a final one. The sign
