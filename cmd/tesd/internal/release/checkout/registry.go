@@ -22,8 +22,8 @@ func RegistryOfDefaultBranch(ctx context.Context, o Options) (branch, registry s
 	for i, tip := range slices.Backward(b.DefaultTips) { // that of the remote first
 		name := tip + ":" + config.FileName
 		files, err := c.Repo.Blobs(ctx, []string{name})
-		if err != nil {
-			return "", "", err
+		if err != nil { // a partial clone has to fetch the file
+			return "", "", plan.Conflictf("cannot tell which registry %s names: %v.\nRun the command again, or pass --registry.", b.Default, err)
 		}
 		registry, err = config.RegistryIn(files[name])
 		isFirst := i == len(b.DefaultTips)-1 // a local branch may have a mistake that the remote has repaired
