@@ -24,8 +24,15 @@ func (l Log) Body(version string) Body {
 // Notes returns the list items.
 func (b Body) Notes() []Note { return parseNotes(b.text, b.log.rst) }
 
-// IsBlank reports whether a text has no list, and no more than headings, comments and placeholders.
-func IsBlank(text string) bool { return len(noteLines(text)) == 0 && !listItem.MatchString(text) }
+// IsBlank reports whether a text has no list, and no more than headings, comments, placeholders and the date of the release.
+func IsBlank(text string) bool {
+	return len(slices.DeleteFunc(noteLines(text), isDateLine)) == 0 && !listItem.MatchString(text)
+}
+
+// isDateLine reports whether a line only says when a version was released.
+func isDateLine(line string) bool {
+	return titleDate.MatchString(line) && decoration.MatchString(titleDate.ReplaceAllString(strings.TrimSpace(line), ""))
+}
 
 // IsBlank applies the function [IsBlank] to the body.
 func (b Body) IsBlank() bool { return IsBlank(b.text) }

@@ -128,6 +128,7 @@ func TestMerge(t *testing.T) {
 		want  string
 	}{
 		{name: "lists", texts: []string{fixes + "- a\n- b", "", fixes + "- b\n- c"}, want: fixes + "- a\n- b\n- c"},
+		{name: "lists in another style", texts: []string{"#" + fixes + "* a", "#" + fixes + "* b"}, want: fixes + "- a\n- b"},
 		{name: "same text", texts: []string{"Back up.", "Back up."}, want: "Back up."},
 		{name: "repeated note", texts: []string{fixes + "- a", "Back up.\n\n" + fixes + "- a"}, want: "Back up.\n\n" + fixes + "- a"},
 		{name: "steps", texts: []string{"For a:\n\n- Stop", "For b:\n\n- Stop"}, want: "For a:\n\n- Stop\n\n---\n\nFor b:\n\n- Stop"},

@@ -104,7 +104,7 @@ func Merge(texts []string) string {
 			continue
 		}
 		notes := parseNotes(text, false)
-		if TrimBlankLines(Markdown(notes)) == text {
+		if TrimBlankLines(Markdown(notes)) == inOwnStyle(text) {
 			listed = append(listed, notes...)
 		} else {
 			parts = append(parts, text)
@@ -119,4 +119,13 @@ func Merge(texts []string) string {
 		merged += part
 	}
 	return merged
+}
+
+// inOwnStyle returns release notes with the bullets and the level of headings that [Markdown] writes.
+func inOwnStyle(notes string) string {
+	text := strings.ReplaceAll("\n"+notes, "\n* ", "\n- ")
+	if mark := headingMark.FindString(notes); strings.HasPrefix(mark, "#") {
+		text = strings.ReplaceAll(text, "\n"+mark, "\n### ")
+	}
+	return text[len("\n"):]
 }

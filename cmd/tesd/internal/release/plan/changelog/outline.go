@@ -42,8 +42,7 @@ func Headline(notes string) string {
 	for line, isLiteral := range markdownLines(notes) {
 		line = strings.TrimSpace(line)
 		isMarkup := isLiteral || strings.HasPrefix(line, "#") || strings.HasPrefix(line, "<!--")
-		isDate := decoration.MatchString(titleDate.ReplaceAllString(line, "")) && titleDate.MatchString(line)
-		if line != "" && !isMarkup && !isDate {
+		if line != "" && !isMarkup && !isDateLine(line) {
 			return strings.TrimPrefix(strings.TrimPrefix(line, "- "), "* ")
 		}
 	}

@@ -12,6 +12,7 @@ func TestNotesInRST(t *testing.T) {
 		{name: "code in a word", markdown: "close all `File`s", rst: "close all ``File``\\ s"},
 		{name: "stray marks", markdown: "pass **kwargs, |x| and from_ to std::", rst: `pass \*\*kwargs, \|x| and from\_ to std:\:`},
 		{name: "list", markdown: "a\n\n* b\n  c\n* d", rst: "a\n\n* b\n  c\n* d"},
+		{name: "list below a line", markdown: "a\n\nb:\n- `c`\n- d", rst: "a\n\nb:\n\n- ``c``\n- d"},
 		{name: "steps", markdown: "a\n\n1. b\n   c\n2. d", rst: "a\n\n1. b\n   c\n2. d"},
 		{name: "fence", markdown: "a\n\n```\nif b:\n\n    ``c``\n```\n\nd", rst: "a\n\n::\n\n    if b:\n\n        ``c``\n\nd"},
 		{name: "indented code", markdown: "a\n\n    f(*b)", rst: "a\n\n::\n\n    f(*b)"},

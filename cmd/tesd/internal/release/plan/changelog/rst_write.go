@@ -31,6 +31,9 @@ var (
 		`|(?:\* ` + proseLine + `(?:  ` + proseLine + `)*)+` +
 		`|1\. ` + proseLine + `(?:(?:[2-9]\. |   )` + proseLine + `)*)$`)
 
+	// leadingProse matches a paragraph at the start of a block. Only Markdown lets a list follow that without a blank line.
+	leadingProse = lazyregexp.New(`^(?:` + proseLine + `)+`)
+
 	// markdownBlock matches fenced code, whose content is in one of the groups, or indented code, or lines up to a blank one
 	// or a fence.
 	markdownBlock = lazyregexp.New(`(?m)^\x60{3,}[^\x60\n]*\n((?s:.*?))^\x60{3,}\n|^~~~.*\n((?s:.*?))^~{3,}\n` +
@@ -45,11 +48,14 @@ func (n Note) inRST() Note {
 	for i, m := range markdownBlock.FindAllStringSubmatch(n.Text+"\n", -1) {
 		block, code := m[0], m[1]+m[2]
 		isTitle := i == 0 && strings.Count(block, "\n") == 1
-		switch {
+		paragraph := leadingProse.FindString(block)
+		switch rest := block[len(paragraph):]; {
 		case strings.TrimSpace(code) != "":
 			blocks = append(blocks, "::\n\n"+indent(code, "    "))
 		case isTitle, portableBlock.MatchString(block):
 			blocks = append(blocks, inlineToRST(block))
+		case portableBlock.MatchString(rest):
+			blocks = append(blocks, inlineToRST(paragraph), inlineToRST(rest))
 		default:
 			blocks = append(blocks, "::\n\n"+indent(dedent(PlainText(block)), "    "))
 		}
