@@ -60,7 +60,7 @@ func (c *Client) authorize(ctx context.Context, call *call) error {
 
 // An AccessResponse describes the caller and its permissions in one registry.
 type AccessResponse struct {
-	Actor string   `json:"actor"`
+	Actor string   `json:"actor" doc:"The caller, as the history would name it: a token's name, TRUST:SUBJECT or anonymous."`
 	Allow []string `json:"allow" doc:"The permissions, as in a token. Empty if the token is for other registries."`
 }
 

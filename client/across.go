@@ -14,12 +14,12 @@ import (
 
 // An EntityMatch is an entity that a search of all registries has found.
 type EntityMatch struct {
-	RegistryID     string `json:"registryId"`
-	ID             string `json:"id"`
-	DisplayName    string `json:"displayName"`
-	Type           string `json:"type" format:"entityType"`
-	CurrentVersion string `json:"currentVersion"`
-	Description    string `json:"description,omitzero"`
+	RegistryID     string `json:"registryId" doc:"The registry in which the entity was found."`
+	ID             string `json:"id" doc:"Identifies the entity in that registry."`
+	DisplayName    string `json:"displayName" doc:"A human-readable name."`
+	Type           string `json:"type" format:"entityType" doc:"What the entity stands for, as in its definition."`
+	CurrentVersion string `json:"currentVersion" doc:"The version that the entity has now."`
+	Description    string `json:"description,omitzero" doc:"The free-form text of its definition."`
 }
 
 // An AllEntitiesResponse is one page of a search of all registries.
@@ -105,9 +105,9 @@ func (c *Client) AllReservations(ctx context.Context, o AllReservationsOptions, 
 
 // A Dependent is the current version of an entity that requires a package.
 type Dependent struct {
-	RegistryID string `json:"registryId"`
-	EntityID   string `json:"entityId"`
-	Version    string `json:"version"`
+	RegistryID string `json:"registryId" doc:"The registry of the entity that requires the package."`
+	EntityID   string `json:"entityId" doc:"The entity that requires the package."`
+	Version    string `json:"version" doc:"Its current version, which has the requirement."`
 	Requirement
 	Accepts  *bool     `json:"accepts,omitzero" doc:"Whether the range accepts the provider's version. Absent if there is no provider, or the range is a URL or the like."`
 	Provider *Provider `json:"provider,omitzero" doc:"The entity that is the required package. One in the dependent's own registry takes precedence. Absent if no readable registry has one, or if only other registries do and there are several."`
@@ -118,9 +118,9 @@ type Dependent struct {
 
 // A Provider is the current version of the entity that releases a package.
 type Provider struct {
-	RegistryID string `json:"registryId"`
-	EntityID   string `json:"entityId"`
-	Version    string `json:"version"`
+	RegistryID string `json:"registryId" doc:"The registry of the entity that provides the package."`
+	EntityID   string `json:"entityId" doc:"The entity that provides the package."`
+	Version    string `json:"version" doc:"Its current version, which the range is compared with."`
 }
 
 // A DependentsResponse is one page of dependents.

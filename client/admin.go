@@ -15,8 +15,8 @@ type FreezeRequest struct {
 // A RegistryWriteResponse is the result of freezing, unfreezing or deleting a registry, which creates no transaction.
 type RegistryWriteResponse struct {
 	Success    bool   `json:"success" format:"true"`
-	RegistryID string `json:"registryId"`
-	Revision   uint64 `json:"revision"`
+	RegistryID string `json:"registryId" doc:"The registry that the request was for."`
+	Revision   uint64 `json:"revision" doc:"That of the registry's latest transaction. This request makes none."`
 
 	Replayed bool `json:"-"` // as in BumpResponse
 }
@@ -46,11 +46,11 @@ func (c *Client) DeleteRegistry(ctx context.Context, id string, options ...Write
 // An AuditEntry records a change to a token, trust, signing key, member or registry.
 type AuditEntry struct {
 	Number    uint64 `json:"number" doc:"Counts from 1."`
-	Timestamp int64  `json:"timestamp" format:"unixMilli"`
-	Actor     string `json:"actor"`
+	Timestamp int64  `json:"timestamp" doc:"When the entry was added, in Unix milliseconds."`
+	Actor     string `json:"actor" doc:"Who made the change."`
 	Action    string `json:"action" doc:"Such as token.revoke, node.add or registry.freeze."`
 	Subject   string `json:"subject" doc:"The name or id of what changed."`
-	Detail    string `json:"detail,omitzero"`
+	Detail    string `json:"detail,omitzero" doc:"Depends on the action, such as a new token's permissions or the reason for a freeze."`
 }
 
 // An AuditResponse is the audit log.

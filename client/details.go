@@ -14,7 +14,7 @@ const MaxNotes = 16 << 10
 // Details say what a version consists of, and where it comes from. The lists are pointers so that the type is comparable.
 type Details struct {
 	Commit     string         `json:"commit,omitzero" doc:"The tagged commit. Present exactly if the version has details."`
-	Tag        string         `json:"tag,omitzero"`
+	Tag        string         `json:"tag,omitzero" doc:"The name of the version's git tag."`
 	Repository string         `json:"repository,omitzero" doc:"The URL of the source."`
 	URL        string         `json:"url,omitzero" doc:"The CI run that published the version."`
 	Notes      string         `json:"notes,omitzero" doc:"In Markdown, and untrusted. They are cut at 16 KiB, and expire with the history."`
@@ -76,8 +76,8 @@ type DescribeRequest struct {
 
 // A DescribedVersion is a released version and its details, which must have a commit.
 type DescribedVersion struct {
-	EntityID string `json:"entityId"`
-	Version  string `json:"version"`
+	EntityID string `json:"entityId" doc:"The entity that has the version."`
+	Version  string `json:"version" doc:"The released version that the details belong to."`
 	Details
 }
 

@@ -10,15 +10,15 @@ import (
 
 // A RecordRequest adds versions that were released elsewhere to the ledger.
 type RecordRequest struct {
-	Versions []RecordedVersion `json:"versions"`
+	Versions []RecordedVersion `json:"versions" doc:"An entity's highest one becomes current if it is above the current version. Nothing cascades."`
 	DryRun   bool              `json:"dryRun,omitzero" doc:"Return the result without applying it."`
 	Source   *Source           `json:"source,omitzero" doc:"The repository that has the versions. It must own the entities, or becomes their owner."`
 }
 
 // A RecordedVersion is a version of an existing entity that was released elsewhere.
 type RecordedVersion struct {
-	EntityID   string    `json:"entityId"`
-	Version    string    `json:"version"`
+	EntityID   string    `json:"entityId" doc:"The entity that has the version. It must exist."`
+	Version    string    `json:"version" doc:"A version that was released elsewhere, and that tesd must not allocate again."`
 	Ref        string    `json:"ref,omitzero" doc:"The git commit or artifact digest, up to 256 bytes."`
 	ReleasedAt time.Time `json:"releasedAt,omitzero" doc:"An RFC 3339 time, a date, or Unix milliseconds. Default: now."`
 }
@@ -33,15 +33,15 @@ func (c *Client) Record(ctx context.Context, req RecordRequest, options ...Write
 // A ReleaseInfo is one version in the ledger.
 type ReleaseInfo struct {
 	RegistryID       string `json:"registryId,omitzero" doc:"Only in a list of all registries."`
-	EntityID         string `json:"entityId"`
-	Version          string `json:"version"`
-	State            string `json:"state" format:"released|reserved|abandoned|reverted"`
+	EntityID         string `json:"entityId" doc:"The id under which the version was allocated. A later rename does not change it."`
+	Version          string `json:"version" doc:"The allocated version, which need not be the current one."`
+	State            string `json:"state" format:"released|reserved|abandoned|reverted" doc:"Reserved versions await a commit, abandoned ones were given up, and reverted ones were withdrawn."`
 	Revision         uint64 `json:"revision" doc:"The transaction that released it, or else reserved it. 0 if unknown."`
 	ReleaseTimestamp string `json:"releaseTimestamp,omitzero" doc:"RFC 3339. Absent if the history was dropped before the ledger existed."`
 	Reservation      uint64 `json:"reservation,omitzero" doc:"The reservation that allocated it."`
 	Ref              string `json:"ref,omitzero" doc:"The git commit or artifact digest, up to 256 bytes."`
 	Actor            string `json:"actor,omitzero" doc:"Like reason and cause, it expires with the history."`
-	Reason           string `json:"reason,omitzero"`
+	Reason           string `json:"reason,omitzero" doc:"The reason that was given in the request. It expires with the history."`
 	Cause            string `json:"cause,omitzero" doc:"The entity whose bump cascaded to this one."`
 	Uploaded         bool   `json:"uploaded,omitzero" doc:"Whether its release has reported the upload."`
 	Corrected        bool   `json:"corrected,omitzero" doc:"Whether its contents were replaced after its release. Absent for older nodes."`
@@ -56,7 +56,7 @@ type ReleaseInfo struct {
 
 // A ReleasesResponse is one page of the ledger.
 type ReleasesResponse struct {
-	Releases []ReleaseInfo `json:"releases"`
+	Releases []ReleaseInfo `json:"releases" doc:"The versions of this page: by entity id and highest first, or newest first in a list of all registries."`
 	Next     string        `json:"next,omitzero" doc:"The after parameter of the next page. Absent on the last page."`
 }
 
@@ -99,14 +99,14 @@ func (c *Client) Releases(ctx context.Context, o ReleasesOptions, options ...Rea
 
 // An AtResponse lists the versions that were current at a revision, sorted by entity.
 type AtResponse struct {
-	Revision uint64          `json:"revision"`
-	Versions []EntityVersion `json:"versions"`
+	Revision uint64          `json:"revision" doc:"The revision that the registry had at the point."`
+	Versions []EntityVersion `json:"versions" doc:"The current version of each entity that existed then, sorted by id."`
 }
 
 // An EntityVersion is the version of one entity.
 type EntityVersion struct {
-	EntityID string `json:"entityId"`
-	Version  string `json:"version"`
+	EntityID string `json:"entityId" doc:"The entity that has the version."`
+	Version  string `json:"version" doc:"One exact version, not a range."`
 }
 
 // At returns the versions that were current at a point: a revision ("12"), a date or RFC 3339 time ("2026-12-01"),

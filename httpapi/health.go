@@ -61,7 +61,7 @@ func (c *call) health(none) (*response, error) {
 
 // alive is the response to a successful probe.
 type alive struct {
-	Status string `json:"status" format:"ok"`
+	Status string `json:"status" format:"ok" doc:"A constant. A failed check returns an error instead."`
 }
 
 func (c *call) livez(none) (*response, error) { return jsonResponse(alive{"ok"}) }

@@ -106,6 +106,20 @@ func TestOpenAPIStyle(t *testing.T) {
 	}
 }
 
+// TestOpenAPIDescribesEveryField checks that each field has a meaning of its own. That of its type does not count.
+func TestOpenAPIDescribesEveryField(t *testing.T) {
+	_, plain := openAPIDocument(t)
+	for name, schema := range plain["components"].(map[string]any)["schemas"].(map[string]any) {
+		fields, _ := schema.(map[string]any)["properties"].(map[string]any)
+		for field, property := range fields {
+			description, _ := property.(map[string]any)["description"].(string)
+			if description == "" || strings.HasPrefix(description, " Default:") {
+				t.Errorf("%s.%s is not described; give the field a doc tag", name, field)
+			}
+		}
+	}
+}
+
 func collectRefs(v any, refs map[string]bool) {
 	switch v := v.(type) {
 	case map[string]any:

@@ -26,6 +26,9 @@ work together. A question mark follows what is optional. Each route lists the er
 // sharedParameterUses is the number of routes from which a parameter is described once, instead of in each route.
 const sharedParameterUses = 8
 
+// longMeaning is the length in bytes above which a meaning is printed once. Other rows that have it link to the first.
+const longMeaning = 100
+
 // TestRouteReference checks that docs/reference/routes.md matches the OpenAPI document.
 func TestRouteReference(t *testing.T) {
 	const page = "../docs/reference/routes.md"
@@ -51,9 +54,8 @@ func routeReference(document *openapi3.T) string {
 	shared := sharedParameters(routes)
 	var b strings.Builder
 	b.WriteString(routesIntroduction + document.Info.Description + "\n\n| route | purpose |\n| --- | --- |\n")
-	anchor := strings.NewReplacer(" ", "-", "/", "", "{", "", "}", "", ".", "")
 	for _, r := range routes {
-		fmt.Fprintf(&b, "| [`%s`](#%s) | %s |\n", r.name, anchor.Replace(strings.ToLower(r.name)), r.Summary)
+		fmt.Fprintf(&b, "| [`%s`](#%s) | %s |\n", r.name, anchor(r.name), r.Summary)
 	}
 	b.WriteString("\n## Shared parameters\n" + table("parameter", shared) + "\n## Operations\n")
 	for _, r := range routes {
@@ -62,6 +64,33 @@ func routeReference(document *openapi3.T) string {
 	b.WriteString("\n## Types\n")
 	for _, name := range slices.Sorted(maps.Keys(document.Components.Schemas)) {
 		b.WriteString(typeSection(name, document.Components.Schemas[name].Value))
+	}
+	return linkRepeatedMeanings(b.String())
+}
+
+// anchor returns the fragment that links to a heading.
+func anchor(heading string) string {
+	return strings.NewReplacer(" ", "-", "/", "", "{", "", "}", "", ".", "").Replace(strings.ToLower(heading))
+}
+
+// linkRepeatedMeanings replaces each long meaning that an earlier row of the page has with a link to that row's section.
+func linkRepeatedMeanings(page string) string {
+	var b strings.Builder
+	var heading string
+	links := make(map[string]string) // by meaning
+	for line := range strings.Lines(page) {
+		if strings.HasPrefix(line, "#") {
+			heading = strings.Trim(line, "# \n")
+		}
+		if cells := strings.Split(strings.Trim(line, "| \n"), " | "); len(cells) == 3 && len(cells[2]) > longMeaning {
+			name, meaning := strings.Replace(cells[0], "?", "", 1), cells[2]
+			if link, repeated := links[meaning]; repeated {
+				line = strings.Replace(line, meaning, link, 1)
+			} else {
+				links[meaning] = fmt.Sprintf("See %s in [%s](#%s).", name, heading, anchor(heading))
+			}
+		}
+		b.WriteString(line)
 	}
 	return b.String()
 }
@@ -145,11 +174,7 @@ func typeSection(name string, schema *openapi3.Schema) string {
 	var rows []string
 	for _, field := range slices.Sorted(maps.Keys(schema.Properties)) {
 		property := schema.Properties[field]
-		meaning := property.Value.Description
-		if meaning == "" || strings.Contains(meaning, "\n") { // a long description belongs to the field's type
-			meaning = "-"
-		}
-		rows = append(rows, tableRow(field, slices.Contains(schema.Required, field), typeName(property), meaning))
+		rows = append(rows, tableRow(field, slices.Contains(schema.Required, field), typeName(property), property.Value.Description))
 	}
 	return text + table("field", rows)
 }

@@ -4,7 +4,7 @@
 // that parses it, and a field in its struct tags:
 //
 //	json     the name; with omitzero, the field is optional
-//	doc      the description
+//	doc      the description; required unless the format has one
 //	default  makes the field optional in requests only, and describes its default value
 //	format   the name of a shared schema (see formats), or the allowed strings, separated by "|"
 //

@@ -11,35 +11,43 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-// formats returns the schemas that fields and parameters refer to by name.
+// formats returns the schemas that fields and parameters refer to by name. A format has a description only if all
+// of its fields mean the same.
 func formats() map[string]object {
 	var kinds []string
 	for _, k := range fsm.Kinds() {
 		kinds = append(kinds, k.String())
 	}
 	revision := object{"type": "integer", "minimum": 0}
+	lifecycle := described(enum("ERROR", "BLOCKED", "CREATED", "TERMINATED", "RUNNING"), "The first that holds: "+
+		"ERROR if the node rejects writes, BLOCKED if it knows no leader, CREATED if the registry has no entities, "+
+		"TERMINATED if the registry has been idle for alarm-timeout, which is harmless, and otherwise RUNNING.")
 	return map[string]object{
 		"string":         {"type": "string"},
 		"strings":        {"type": "array", "items": object{"type": "string"}},
 		"boolean":        {"type": "boolean"},
-		"true":           {"enum": []bool{true}},
+		"true":           described(object{"enum": []bool{true}}, "Tells a result from an error, in which it is false."),
 		"false":          {"enum": []bool{false}},
 		"revision":       revision,
 		"revisionOrLast": {"anyOf": []object{revision, {"const": "last"}}},
 		"pageSize":       {"type": "integer", "minimum": 1, "maximum": wire.MaxPage},
-		"unixMilli":      {"description": "Unix time in milliseconds."},
-		"colour":         enum(wire.SuccessColour),
+		"colour":         described(enum(wire.SuccessColour), "A constant color for clients of tesd's predecessor. Ignore it."),
 		"entityType":     enum(fsm.EntityTypes()...),
 		"kind":           enum(kinds...),
-		"lifecycle":      enum("ERROR", "BLOCKED", "CREATED", "TERMINATED", "RUNNING"),
+		"lifecycle":      lifecycle,
 		"entityId":       matching("^[A-Za-z0-9@:._~+/-]{1,256}$"),
 		"name":           matching("^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$"),
 		"preid":          matching("^[0-9A-Za-z.-]+$"),
 		"sha256":         matching("^[0-9a-f]{64}$"),
-		"keyId":          matching("^[0-9a-f]{16}$"),
+		"keyId":          described(matching("^[0-9a-f]{16}$"), "Identifies the signing key, which changes with each rotation."),
 		"idempotencyKey": matching("^[ -~]{1,255}$"),
 		"etags":          matching(`^(\*|(W/)?".*")$`),
 	}
+}
+
+func described(schema object, description string) object {
+	schema["description"] = description
+	return schema
 }
 
 func matching(pattern string) object { return object{"type": "string", "pattern": pattern} }
