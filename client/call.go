@@ -22,6 +22,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/transport"
 )
 
@@ -100,7 +101,7 @@ func warnOfIgnoredKey(resp any) {
 	if *warning != "" {
 		*warning += "; "
 	}
-	*warning += "a dry run ignores the idempotency key, and a rerun may return earlier versions, so take them from the real run"
+	*warning += phrase.DryRunIgnoresKey
 }
 
 // encode makes req the body of the call, unless it is nil.

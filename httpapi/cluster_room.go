@@ -6,6 +6,7 @@ import (
 
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // Package cluster decides whether the state is full, and why. This file decides which names the caller learns from that.
@@ -54,7 +55,7 @@ func (c *call) dryRunWarning(view fsm.View, cmd fsm.Command) string {
 		reasons = append(reasons, "a real run would be refused, because "+room.Err(view, c.audience()).Error())
 	}
 	if cmd.Key != "" { // looking it up would let any reader make the node scan millions of keys
-		reasons = append(reasons, "a dry run ignores the idempotency key, and a rerun may return earlier versions, so take them from the real run")
+		reasons = append(reasons, phrase.DryRunIgnoresKey)
 	}
 	return strings.Join(reasons, "; ")
 }

@@ -8,6 +8,10 @@ import (
 	"unicode"
 )
 
+// DryRunIgnoresKey is the warning for a dry run with an idempotency key. A node gives it, and so does the Go client, which
+// does not send the key.
+const DryRunIgnoresKey = "a dry run ignores the idempotency key, and a rerun may return earlier versions, so take them from the real run"
+
 // List returns the first few items, separated by commas, and the number of the remaining ones.
 func List[T any](items []T) string {
 	const limit = 8
