@@ -17,23 +17,24 @@ import (
 
 // A release is a released commit and the feature level that it supports.
 type release struct {
-	commit string
-	level  int
+	version string // as in CHANGELOG.md
+	commit  string
+	level   int
 }
 
 // releases returns the releases, newest first.
 func releases() []release {
 	return []release{
-		{"09b3227ffafd46ce22f25ff48072129b0475fe3b", 9},
-		{"d54ce6ee36357efd5ec7b576340855dfae4a8143", 9},
-		{"9be915e3af6df7de6c109c6e3e99fb6c2c3e2194", 9},
-		{"6e9705684eaf3beba4b77bafd78dbefa6a75f3ff", 8},
-		{"ee2aa0b3db1edf3ea8c5390b65d2779a244b6750", 8},
-		{"af54249827533e9c92f7a929924124289c9b3cf4", 8},
-		{"927ed27ad45a6b018243f48c62448041c3a00ff0", 7},
-		{"7c0d1d66ab1544280766d4dcae2cc13c6e765210", 6},
-		{"8bf4fea35c9ad8d278a72556093c4a38c6699106", 5},
-		{"2f767441a81b4c14b017932e0e4237a62a89c360", 1},
+		{"0.9.0", "09b3227ffafd46ce22f25ff48072129b0475fe3b", 9},
+		{"0.8.0", "d54ce6ee36357efd5ec7b576340855dfae4a8143", 9},
+		{"0.7.0", "9be915e3af6df7de6c109c6e3e99fb6c2c3e2194", 9},
+		{"0.6.0", "6e9705684eaf3beba4b77bafd78dbefa6a75f3ff", 8},
+		{"0.5.0", "ee2aa0b3db1edf3ea8c5390b65d2779a244b6750", 8},
+		{"0.4.0", "af54249827533e9c92f7a929924124289c9b3cf4", 8},
+		{"0.3.0", "927ed27ad45a6b018243f48c62448041c3a00ff0", 7},
+		{"0.2.0", "7c0d1d66ab1544280766d4dcae2cc13c6e765210", 6},
+		{"0.1.0", "8bf4fea35c9ad8d278a72556093c4a38c6699106", 5},
+		{"initial", "2f767441a81b4c14b017932e0e4237a62a89c360", 1},
 	}
 }
 
@@ -60,7 +61,7 @@ func forEachRelease(t *testing.T, test func(*testing.T, *builds)) {
 	testenv.DependOnSources(t)
 	t.Parallel()
 	for age, r := range releases() {
-		t.Run(r.commit[:7], func(t *testing.T) {
+		t.Run(r.version+"_"+r.commit[:7], func(t *testing.T) {
 			if age > 0 {
 				testenv.SkipUnlessFull(t)
 			}
