@@ -10,8 +10,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// rewrite makes the tests write their output to testdata. Read the difference before you commit it.
-var rewrite = flag.Bool("rewrite", false, "rewrite the expected outputs in testdata")
+// update makes the tests write their output to testdata. Read the difference before you commit it.
+var update = flag.Bool("update", false, "rewrite the expected outputs in testdata")
 
 // TestMain fixes the seed of the property tests. -rapid.seed=0 picks a random one.
 func TestMain(m *testing.M) {
@@ -41,14 +41,14 @@ func TestScripts(t *testing.T) {
 			if d := diff(strings.Split(got, "\n"), strings.Split(runScript(t, blocks, true), "\n")); d != "" {
 				t.Errorf("restored after each directive (+), the script goes otherwise:\n%s", d)
 			}
-			if *rewrite {
+			if *update {
 				if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
 					t.Fatal(err)
 				}
 				return
 			}
 			if d := diff(strings.Split(string(text), "\n"), strings.Split(got, "\n")); d != "" {
-				t.Errorf("script (-) and machine (+) differ; if the machine is right, run with -rewrite:\n%s", d)
+				t.Errorf("script (-) and machine (+) differ; if the machine is right, run with -update:\n%s", d)
 			}
 		})
 	}

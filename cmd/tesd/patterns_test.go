@@ -16,7 +16,8 @@ import (
 // The commands stdout, stderr and grep cannot be replaced, so it runs copies of the scripts, with the same line numbers.
 func runScripts(t *testing.T, p testscript.Params) {
 	testenv.SkipOnWindows(t, "the programs, paths and error messages of Unix")
-	if p.UpdateScripts { // the results belong in the originals
+	if *update { // the results belong in the originals
+		p.UpdateScripts = true
 		testscript.RunT(scriptTest{t}, p)
 		return
 	}

@@ -75,9 +75,8 @@ func runCheckoutScripts(t *testing.T, dir string) {
 		}
 	}
 	runScripts(t, testscript.Params{
-		Dir:           dir,
-		Cmds:          commands,
-		UpdateScripts: os.Getenv("UPDATE_SCRIPTS") != "",
+		Dir:  dir,
+		Cmds: commands,
 		Setup: func(e *testscript.Env) error {
 			tb := e.T().(testing.TB)
 			skipUnlessInSample(tb)

@@ -12,7 +12,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/reference/commands.md")
+var update = flag.Bool("update", false, "rewrite docs/reference/commands.md, and the files that scripts compare with cmp")
 
 const commandsIntroduction = `# Commands
 

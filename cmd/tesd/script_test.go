@@ -41,7 +41,6 @@ func TestScripts(t *testing.T) {
 	runScripts(t, testscript.Params{
 		Dir:                 "testdata/script",
 		RequireExplicitExec: true,
-		UpdateScripts:       os.Getenv("UPDATE_SCRIPTS") != "",
 		Setup: func(e *testscript.Env) error {
 			tb := e.T().(testing.TB)
 			up := newFake(tb)

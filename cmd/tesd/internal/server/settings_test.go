@@ -16,10 +16,10 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 )
 
-var rewrite = flag.Bool("rewrite", false, "rewrite the table of settings in docs")
+var update = flag.Bool("update", false, "rewrite the table of settings in docs")
 
-// TestConfigurationDocs compares the table in docs/reference/configuration.md with the settings.
-func TestConfigurationDocs(t *testing.T) {
+// TestConfigurationReference compares the table in docs/reference/configuration.md with the settings.
+func TestConfigurationReference(t *testing.T) {
 	const path, begin, end = "../../../../docs/reference/configuration.md", "<!-- settings -->\n", "<!-- end of settings -->\n"
 	raw, err := os.ReadFile(path)
 	if err != nil {
@@ -34,13 +34,13 @@ func TestConfigurationDocs(t *testing.T) {
 	if want == string(raw) {
 		return
 	}
-	if *rewrite {
+	if *update {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		return
 	}
-	t.Errorf("the table in %s is out of date; run this test with -rewrite", path)
+	t.Errorf("the table in %s is out of date; run this test with -update", path)
 }
 
 func settingsTable() string {
