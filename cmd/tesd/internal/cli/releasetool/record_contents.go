@@ -9,8 +9,27 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/contents"
 )
 
-// recordContents records the one version of a request, and stores its contents.
-func recordContents(ctx context.Context, r *cli.Remote, c *client.Client, req client.RecordRequest, key client.WriteOption, file string) (*client.BumpResponse, error) {
+// recordContents records the one version in the arguments, and stores its contents.
+func recordContents(ctx context.Context, r *cli.Remote, o recordOptions) error {
+	req := o.request()
+	send := func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
+		resp, err := recordAndStore(ctx, r, c, req, key, o.contentsFile)
+		if err == nil && !o.dryRun {
+			warnOfIgnoredOrigins(ctx, r, c, req.Versions, false) // recordAndStore has checked the ref
+			tellOfMissingDates(ctx, r, c, req.Versions[0], resp)
+		}
+		return resp, err
+	}
+	return cli.WriteAndPrint(r, send, func(p *cli.Page, resp *client.BumpResponse) {
+		// If the version is not new, its contents may still be, so "Nothing new to record" would be wrong.
+		if done := newlyRecorded(o, resp); len(done.Versions) > 0 {
+			writeRecorded(p, done)
+		}
+	})
+}
+
+// recordAndStore makes the two writes of [recordContents], and returns the response to the record.
+func recordAndStore(ctx context.Context, r *cli.Remote, c *client.Client, req client.RecordRequest, key client.WriteOption, file string) (*client.BumpResponse, error) {
 	v := req.Versions[0]
 	list, err := r.ReadContents(ctx, c, v.EntityID, file)
 	if err != nil {
@@ -49,9 +68,12 @@ func recordContents(ctx context.Context, r *cli.Remote, c *client.Client, req cl
 }
 
 // replaceContents corrects the contents of a released version.
-func replaceContents(ctx context.Context, r *cli.Remote, file string, req client.ContentsRequest) error {
+func replaceContents(ctx context.Context, r *cli.Remote, o recordOptions) error {
+	req := client.ContentsRequest{
+		EntityID: o.entity, Version: o.versions[0], Ref: o.ref, Replace: true, Reason: o.reason, DryRun: o.dryRun,
+	}
 	return cli.WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
-		if err := r.CompleteCorrection(ctx, c, file, &req); err != nil {
+		if err := r.CompleteCorrection(ctx, c, o.contentsFile, &req); err != nil {
 			return nil, err
 		}
 		resp, err := c.SetContents(ctx, req, key)
