@@ -13,14 +13,7 @@ import (
 	"github.com/tesd/tesd/internal/text/textfile"
 )
 
-// Verify returns the command that checks receipts.
-func Verify(a *App) *cobra.Command {
-	var history, each bool
-	var seen string
-	c := &cobra.Command{
-		Use:   "verify <FILE | --history> [flags]",
-		Short: "Verify signed receipts",
-		Long: `Verifies that no transaction was altered or removed. Exits with code 8 if
+const verifyHelp = `Verifies that no transaction was altered or removed. Exits with code 8 if
 verification fails. FILE is the response to a bump, a receipt, or the output of
 "tesd history --receipts -o json" or "tesd watch --verify -o json". Use "-" to
 read standard input.
@@ -34,68 +27,111 @@ no key, responses and --history are checked against the public keys that the
 cluster reports, and other files are checked only for corruption.
 
 Receipts form a hash chain, so you need only the key that signed the last one.
-Use --seen to detect a cluster that was rolled back.`,
-		Example: `  tesd verify --history
+Use --seen to detect a cluster that was rolled back.`
+
+const verifyExamples = `  tesd verify --history
   tesd bump patch cli:berthsim -o json | tesd verify -
   tesd history --receipts -o json > history.json && tesd verify history.json
   curl -s http://127.0.0.1:8001/version/receipts/12 | tesd verify - --key-file key
-  tesd verify --history --public-key "$PUBLIC_KEY" --seen last.json`,
+  tesd verify --history --public-key "$PUBLIC_KEY" --seen last.json`
+
+// verifyOptions holds the flags and the argument of "tesd verify".
+type verifyOptions struct {
+	// Exactly one of these says what to verify.
+	file    string
+	history bool
+
+	each bool   // transactions may be missing from the file
+	seen string // the file with the result of the last check
+}
+
+// Verify returns the command that checks receipts.
+func Verify(a *App) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "verify <FILE | --history> [flags]",
+		Short:   "Verify signed receipts",
+		Long:    verifyHelp,
+		Example: verifyExamples,
 	}
 	r := a.Remote(c)
 	r.AddStale(c)
-	c.Flags().BoolVar(&history, "history", false, "check the whole history of the registry")
-	c.Flags().BoolVar(&each, "each", false, "verify transactions individually, allowing gaps")
-	c.Flags().StringVar(&seen, "seen", "", "check that the history contains the transaction saved in this `file`, then save the newest one there")
+	var o verifyOptions
+	c.Flags().BoolVar(&o.history, "history", false, "check the whole history of the registry")
+	c.Flags().BoolVar(&o.each, "each", false, "verify transactions individually, allowing gaps")
+	c.Flags().StringVar(&o.seen, "seen", "", "check that the history contains the transaction saved in this `file`, then save the newest one there")
 	r.addKeyFlags(c)
 	return a.Command(c, func(ctx context.Context, args []string) error {
-		if history == (len(args) == 1) {
-			return Usagef("name a file, or use --history")
-		} else if history && each {
-			return Usagef("--each needs a file")
-		} else if each && seen != "" {
-			return Usagef("--seen and --each are mutually exclusive")
-		} else if !history && r.stale {
-			return Usagef("--stale needs --history")
+		if len(args) == 1 {
+			o.file = args[0]
 		}
-		r.ignoresRegistry = !history // a file names its own registry
-		v, err := r.verifier()
+		if err := o.check(r); err != nil {
+			return err
+		}
+		r.ignoresRegistry = !o.history // a file names its own registry
+		result, err := verify(ctx, r, o)
 		if err != nil {
 			return err
 		}
-		if seen != "" {
-			if v.Seen, err = readSeen(seen); err != nil {
-				return err
-			}
-		}
-		var done client.Verified
-		if history {
-			done, err = r.verifyHistory(ctx, v)
-		} else {
-			done, err = r.verifyFile(ctx, v, args[0], each)
-		}
-		failed, found := errors.AsType[*client.VerificationError](err)
-		if err != nil && !found { // nothing could be checked
-			return err
-		}
-		result := verification{
-			Verified: err == nil, Receipts: done.Receipts, RegistryID: done.RegistryID, ClusterID: done.ClusterID,
-			First: done.First, Last: done.Last, Head: done.Head, Chain: !each, Complete: done.Complete, Signatures: done.Signatures,
-		}
-		result.ofResponse = v.ofResponse
-		if found {
-			result.FailedRevision, result.Reason = &failed.Revision, failed.Reason
-		}
-		if v.hasKeys() {
-			result.KeyID = v.lastKeyID
-			result.TrustedCluster = v.trustsCluster
-		}
-		if err == nil && seen != "" && done.Receipts > 0 {
-			if err := writeSeen(seen, result); err != nil {
-				return err
-			}
-		}
-		return cmp.Or(a.Print(r.Format, result, func(p *Page) { p.verification(result) }), err)
+		err = a.Print(r.Format, result, func(p *Page) { p.verification(result) })
+		return cmp.Or(err, result.failure)
 	})
+}
+
+// check returns a usage error if the options contradict each other.
+func (o *verifyOptions) check(r *Remote) error {
+	switch {
+	case o.history == (o.file != ""):
+		return Usagef("name a file, or use --history")
+	case o.history && o.each:
+		return Usagef("--each needs a file")
+	case o.each && o.seen != "":
+		return Usagef("--seen and --each are mutually exclusive")
+	case !o.history && r.stale:
+		return Usagef("--stale needs --history")
+	}
+	return nil
+}
+
+// verify checks the file or the history, and updates the --seen file after a success. Receipts that fail the check are a result,
+// and not an error.
+func verify(ctx context.Context, r *Remote, o verifyOptions) (verification, error) {
+	v, err := r.verifier()
+	if err != nil {
+		return verification{}, err
+	}
+	if o.seen != "" {
+		v.Seen, err = readSeen(o.seen)
+		if err != nil {
+			return verification{}, err
+		}
+	}
+
+	var done client.Verified
+	if o.history {
+		done, err = r.verifyHistory(ctx, v)
+	} else {
+		done, err = r.verifyFile(ctx, v, o.file, o.each)
+	}
+	result := verification{
+		Verified: err == nil, Receipts: done.Receipts, RegistryID: done.RegistryID, ClusterID: done.ClusterID,
+		First: done.First, Last: done.Last, Head: done.Head, Chain: !o.each, Complete: done.Complete, Signatures: done.Signatures,
+		ofResponse: v.ofResponse,
+	}
+	if v.hasKeys() {
+		result.KeyID, result.TrustedCluster = v.lastKeyID, v.trustsCluster
+	}
+
+	failed, hasFailed := errors.AsType[*client.VerificationError](err)
+	switch {
+	case hasFailed:
+		result.FailedRevision, result.Reason, result.failure = &failed.Revision, failed.Reason, err
+		return result, nil
+	case err != nil: // nothing could be checked
+		return verification{}, err
+	case o.seen != "" && done.Receipts > 0:
+		return result, writeSeen(o.seen, result)
+	}
+	return result, nil
 }
 
 // readSeen reads the result of an earlier check. It is empty if there was none.
@@ -151,6 +187,7 @@ type verification struct {
 	Reason         string  `json:"reason,omitempty"`
 
 	ofResponse bool
+	failure    error // nil if Verified; the command ends with it after printing the result
 }
 
 func (p *Page) verification(v verification) {
