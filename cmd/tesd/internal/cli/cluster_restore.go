@@ -30,16 +30,7 @@ func SaveSettings(dataDir string, values map[string]string) error {
 	return ReplaceDataFile(filepath.Join(dataDir, SettingsFile), append(text, '\n'))
 }
 
-// Restore returns the command that makes a data directory from a backup.
-func Restore(a *App) *cobra.Command {
-	var format, peers, untilText string
-	var historyKeep uint64
-	var hasNewKey bool
-	var o restore.Options
-	c := &cobra.Command{
-		Use:   "restore FILE|DIR [flags]",
-		Short: "Start a new cluster from a backup",
-		Long: `Creates the data directory of one node from the backup in FILE. Use "-" to read standard input.
+const restoreHelp = `Creates the data directory of one node from the backup in FILE. Use "-" to read standard input.
 
 Stop the old cluster before you restore, and fence its machines: make sure that no old node can
 start again, even one that is down now. Otherwise both clusters can hand out the same versions.
@@ -65,85 +56,126 @@ whether it wrote a usable data directory.
 
 Revisions, receipts and idempotency keys are preserved; only the cluster id changes. The new nodes
 need the signing key that was in use when the backup was taken. The output names that key.
-If it is lost, --new-signing-key keeps everything except the signatures of the existing receipts.`,
-		Example: `  tesd restore /var/backups/tesd --data-dir data
+If it is lost, --new-signing-key keeps everything except the signatures of the existing receipts.`
+
+const restoreExamples = `  tesd restore /var/backups/tesd --data-dir data
   tesd restore /var/backups/tesd --only team --data-dir data
   tesd restore /var/backups/tesd --until 2026-12-01T09:00:00Z --data-dir data
   tesd restore tesd.backup --frozen --node-id n1 --data-dir /var/lib/tesd \
-    --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003`,
+    --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003`
+
+// restoreOptions holds the flags and the argument of "tesd restore".
+type restoreOptions struct {
+	restore.Options
+	format string
+	given  func(flag string) bool // reports whether the command line has a flag
+
+	// check and complete turn these flags into fields of Options.
+	peersFlag       string
+	untilFlag       string
+	historyKeepFlag uint64
+	hasNewKey       bool
+}
+
+// Restore returns the command that makes a data directory from a backup.
+func Restore(a *App) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "restore FILE|DIR [flags]",
+		Short:   "Start a new cluster from a backup",
+		Long:    restoreHelp,
+		Example: restoreExamples,
 	}
-	addFormat(c, &format)
+	o := restoreOptions{given: c.Flags().Changed}
+	addFormat(c, &o.format)
 	c.Flags().StringVar(&o.NodeID, "node-id", "", "`id` of the node to restore")
 	c.Flags().StringVar(&o.DataDir, "data-dir", "", "data `dir` of the node, which must be empty or not exist yet")
-	c.Flags().StringVar(&peers, "peers", "", "all `nodes` of the new cluster and their raft addresses, as for \"tesd serve\"")
+	c.Flags().StringVar(&o.peersFlag, "peers", "", "all `nodes` of the new cluster and their raft addresses, as for \"tesd serve\"")
 	c.Flags().BoolVar(&o.Freeze, "frozen", false, "freeze all registries, so that you can record lost versions first")
 	c.Flags().StringVar(&o.Journal, "journal", "", "also restore the versions in this journal `file`, and freeze all registries; prefer \"tesd backup --follow\"")
-	c.Flags().StringVar(&untilText, "until", "", "with DIR, undo the changes made after this `time`, such as 2026-12-01T09:00:00Z")
+	c.Flags().StringVar(&o.untilFlag, "until", "", "with DIR, undo the changes made after this `time`, such as 2026-12-01T09:00:00Z")
 	c.Flags().StringArrayVar(&o.Only, "only", nil, "with DIR, take back only this `registry` (repeatable); without --until, undo its deletion")
 	c.Flags().BoolVar(&o.ResetClock, "reset-clock", false, "reset the cluster's time to now; use this if a node's clock was running ahead")
-	c.Flags().BoolVar(&hasNewKey, "new-signing-key", false, "replace a lost signing key with the one in "+DefaultKeyEnv)
-	c.Flags().Uint64Var(&historyKeep, "history-keep", 0, "keep this `number` of transactions in each registry, 0 for all (defaults to the backup's setting)")
-	return a.Command(c, func(ctx context.Context, args []string) (err error) {
+	c.Flags().BoolVar(&o.hasNewKey, "new-signing-key", false, "replace a lost signing key with the one in "+DefaultKeyEnv)
+	c.Flags().Uint64Var(&o.historyKeepFlag, "history-keep", 0, "keep this `number` of transactions in each registry, 0 for all (defaults to the backup's setting)")
+	return a.Command(c, func(ctx context.Context, args []string) error {
 		o.Backup = args[0]
-		switch {
-		case o.DataDir == "":
-			return Usagef("--data-dir is required")
-		case o.NodeID == "" && peers == "":
-			o.NodeID, peers = DefaultNodeID, DefaultNodeID+"="+DefaultRaftAddress
-		case o.NodeID == "" || peers == "":
-			return Usagef("--node-id and --peers must be given together")
+		if err := o.check(a); err != nil {
+			return err
 		}
-		if err := CheckValue(o.DataDir); err != nil {
-			return Usagef("--data-dir %q: %v", o.DataDir, err)
-		}
-		o.Peers, err = ParsePeers(peers)
-		if err != nil {
-			return Usagef("--peers: %v", err)
-		}
-		until, isTime := wire.ParseTime(untilText)
-		isContinuous := isDir(o.Backup)
-		switch {
-		case c.Flags().Changed("until") && (!isTime || until.IsZero()):
-			return Usagef("--until %q is not a time such as 2026-12-01T09:00:00Z", untilText)
-		case isTime && isFile(o.Backup):
-			return Usagef(`--until needs a directory written by "tesd backup --follow", but %s is a file`, o.Backup)
-		case o.Only != nil && isFile(o.Backup):
-			return Usagef(`--only needs a directory written by "tesd backup --follow", but %s is a file`, o.Backup)
-		case isContinuous && o.Journal != "":
-			return Usagef("--journal needs a backup file, but %s is a directory", o.Backup)
-		}
-		for _, id := range o.Only {
-			if err := fsm.CheckRegistryID(id); err != nil {
-				return Usagef("--only %q: %v", id, err)
-			}
-		}
-		o.Only = slices.Compact(slices.Sorted(slices.Values(o.Only)))
-		o.Until = until
-		frozenByDefault := isContinuous && !c.Flags().Changed("frozen")
-		o.Freeze = o.Freeze || frozenByDefault || o.Journal != ""
-		if c.Flags().Changed("history-keep") {
-			o.HistoryKeep = &historyKeep
-		}
-		o.SigningKeys = [][]byte{[]byte(a.Getenv(DefaultKeyEnv)), []byte(a.Getenv(DefaultKeyEnv + NextKeyEnv))}
-		if hasNewKey {
-			o.NewKey = o.SigningKeys[0]
-			if len(o.NewKey) < signing.MinPublic {
-				return Usagef("--new-signing-key needs a new key of at least %d bytes in %s", signing.MinPublic, DefaultKeyEnv)
-			}
-		}
-
-		report, err := runRestore(ctx, a, o)
-		if err != nil {
-			return nothingRestored(err)
-		}
-		if err := SaveSettings(o.DataDir, restoredSettings(o, report.View.Cluster())); err != nil {
-			return failedRestore(exitCode(err), `the data directory is usable, but "tesd serve" needs all settings as flags`, err)
-		}
-		if err := printRestore(a, format, o, report); err != nil {
-			return failedRestore(exitCode(err), "the data directory is usable, but the report is incomplete", err)
-		}
-		return checkComplete(report)
+		o.complete(a)
+		return restoreAndPrint(ctx, a, o.Options, o.format)
 	})
+}
+
+// check returns a usage error if the options are invalid, or do not fit the kind of backup. It also parses the peers, which
+// default to a single node, and the time.
+func (o *restoreOptions) check(a *App) (err error) {
+	switch {
+	case o.DataDir == "":
+		return Usagef("--data-dir is required")
+	case o.NodeID == "" && o.peersFlag == "":
+		o.NodeID, o.peersFlag = DefaultNodeID, DefaultNodeID+"="+DefaultRaftAddress
+	case o.NodeID == "" || o.peersFlag == "":
+		return Usagef("--node-id and --peers must be given together")
+	}
+	if err := CheckValue(o.DataDir); err != nil {
+		return Usagef("--data-dir %q: %v", o.DataDir, err)
+	}
+	o.Peers, err = ParsePeers(o.peersFlag)
+	if err != nil {
+		return Usagef("--peers: %v", err)
+	}
+	var isTime bool
+	o.Until, isTime = wire.ParseTime(o.untilFlag)
+	switch {
+	case o.given("until") && (!isTime || o.Until.IsZero()):
+		return Usagef("--until %q is not a time such as 2026-12-01T09:00:00Z", o.untilFlag)
+	case o.given("until") && isFile(o.Backup):
+		return Usagef(`--until needs a directory written by "tesd backup --follow", but %s is a file`, o.Backup)
+	case o.Only != nil && isFile(o.Backup):
+		return Usagef(`--only needs a directory written by "tesd backup --follow", but %s is a file`, o.Backup)
+	case o.Journal != "" && isDir(o.Backup):
+		return Usagef("--journal needs a backup file, but %s is a directory", o.Backup)
+	}
+	for _, id := range o.Only {
+		if err := fsm.CheckRegistryID(id); err != nil {
+			return Usagef("--only %q: %v", id, err)
+		}
+	}
+	if o.hasNewKey && len(a.Getenv(DefaultKeyEnv)) < signing.MinPublic {
+		return Usagef("--new-signing-key needs a new key of at least %d bytes in %s", signing.MinPublic, DefaultKeyEnv)
+	}
+	return nil
+}
+
+// complete adds what the checked options imply, and the signing keys from the environment.
+func (o *restoreOptions) complete(a *App) {
+	o.Only = slices.Compact(slices.Sorted(slices.Values(o.Only)))
+	frozenByDefault := isDir(o.Backup) && !o.given("frozen")
+	o.Freeze = o.Freeze || frozenByDefault || o.Journal != ""
+	if o.given("history-keep") {
+		o.HistoryKeep = &o.historyKeepFlag
+	}
+	key, nextKey := []byte(a.Getenv(DefaultKeyEnv)), []byte(a.Getenv(DefaultKeyEnv+NextKeyEnv))
+	o.SigningKeys = [][]byte{key, nextKey}
+	if o.hasNewKey {
+		o.NewKey = key
+	}
+}
+
+// restoreAndPrint writes the data directory and its settings, and prints the report. Each error says whether the directory is usable.
+func restoreAndPrint(ctx context.Context, a *App, o restore.Options, format string) error {
+	report, err := runRestore(ctx, a, o)
+	if err != nil {
+		return nothingRestored(err)
+	}
+	if err := SaveSettings(o.DataDir, restoredSettings(o, report.View.Cluster())); err != nil {
+		return failedRestore(exitCode(err), `the data directory is usable, but "tesd serve" needs all settings as flags`, err)
+	}
+	if err := printRestore(a, format, o, report); err != nil {
+		return failedRestore(exitCode(err), "the data directory is usable, but the report is incomplete", err)
+	}
+	return checkComplete(report)
 }
 
 // nothingRestored returns the error for a restore that has written no data directory.
