@@ -2,7 +2,7 @@
 //
 // The first three files explain a write, a read and a snapshot. Files with a common prefix belong together.
 //
-//	propose.go                   writes: queuing, forwarding and batching
+//	propose.go                   writes; it lists the files that queue, forward and commit them
 //	read.go                      linearizable and stale reads
 //	snapshots.go                 taking, sending and restoring snapshots
 //	log_reader.go                serving committed entries to a continuous backup
