@@ -44,7 +44,7 @@ func parseReleases(in *input) (p releaseFilter) {
 		in.Add("?range", "requires entityId")
 	}
 	p.After = in.checked("after", "string", "The value of next in the previous page.", func(after string) error {
-		_, version, ok := splitRelease(after)
+		_, version, ok := parseRelease(after)
 		if !ok {
 			return errNotCursor
 		}

@@ -34,7 +34,7 @@ func (in *input) point(name, doc string) *point {
 		p.revision = revision
 	} else if t, ok := wire.ParseTime(text); ok {
 		p.time = &t
-	} else if p.entityID, p.version, ok = splitRelease(text); ok {
+	} else if p.entityID, p.version, ok = parseRelease(text); ok {
 		in.c.minLevel = fsm.LedgerLevel
 		in.check(p.param, noSpace(p.version))
 	} else if _, ok := wire.ParseTime(text + "Z"); ok {
@@ -47,13 +47,10 @@ func (in *input) point(name, doc string) *point {
 	return p
 }
 
-// splitRelease splits ENTITY@VERSION. An entity id can contain @, but a version cannot.
-func splitRelease(text string) (entityID, version string, ok bool) {
-	i := strings.LastIndexByte(text, '@')
-	if i < 0 {
-		return "", "", false
-	}
-	return text[:i], text[i+1:], fsm.CheckEntityID(text[:i]) == nil && i+1 < len(text)
+// parseRelease is [wire.SplitRelease], but also requires a valid id, and a version that is not empty.
+func parseRelease(text string) (entityID, version string, ok bool) {
+	entityID, version, ok = wire.SplitRelease(text)
+	return entityID, version, ok && fsm.CheckEntityID(entityID) == nil && version != ""
 }
 
 // resolve returns the revision that the registry had at the point.

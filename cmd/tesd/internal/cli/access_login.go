@@ -15,6 +15,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/logins"
 	"github.com/tesd/tesd/internal/durable"
 	"github.com/tesd/tesd/internal/text/textfile"
+	"github.com/tesd/tesd/internal/wire"
 	"golang.org/x/term"
 )
 
@@ -96,9 +97,9 @@ func (r *Remote) checkToken(ctx context.Context) error {
 	}
 	list, err := c.Tokens(ctx)
 	switch {
-	case HasCode(err, client.CodeForbidden):
+	case wire.HasCode(err, client.CodeForbidden):
 		return nil
-	case HasCode(err, client.CodeUnauthenticated):
+	case wire.HasCode(err, client.CodeUnauthenticated):
 		return &codeError{ExitNotAllowed, "the token is unknown, expired or revoked; nothing was saved (UNAUTHENTICATED)"}
 	case err == nil && len(list.Tokens) == 1 && list.Tokens[0].Name == "anonymous":
 		r.Tell("This cluster has no tokens yet, so it ignores this one.\n")

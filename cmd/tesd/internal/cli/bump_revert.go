@@ -13,6 +13,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/contents"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // Revert returns the command that reverts a transaction. remainingSteps returns the advice to print after a release was withdrawn,
@@ -41,7 +42,7 @@ nothing, and exits with code 4.`,
 	c.Flags().BoolVar(&req.Reuse, "reuse", false, "assert that nothing was published, so the versions can be allocated again; cannot be undone")
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
 	return a.Command(c, func(ctx context.Context, args []string) (err error) {
-		id, text, isRelease := splitRelease(args[0])
+		id, text, isRelease := wire.SplitRelease(args[0])
 		if !isRelease {
 			if req.Revision, err = readNumber("revision", args[0]); err != nil {
 				return Usagef("%v, nor a release such as core@2.0.0", err)
@@ -56,7 +57,7 @@ nothing, and exits with code 4.`,
 			}
 			published := r.publishedIn(ctx, c, req.Revision) // before --reuse removes them
 			resp, err = c.Revert(ctx, req, key)
-			isKeyReused := HasCode(err, client.CodeIdempotencyKeyReused) && !errors.Is(err, client.ErrUnknownOutcome)
+			isKeyReused := wire.HasCode(err, client.CodeIdempotencyKeyReused) && !errors.Is(err, client.ErrUnknownOutcome)
 			if isRelease && isKeyReused { // the usual advice, a new key, would revert the new release
 				return nil, NewError(ExitConflict, fmt.Sprintf("the idempotency key has been used, perhaps to revert an earlier release of %s. "+
 					`Check "tesd history" before you use a new key (%s)`, args[0], client.CodeIdempotencyKeyReused))

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // Label returns the command that changes some labels of an entity.
@@ -107,7 +108,7 @@ func (edit labelEdit) apply(ctx context.Context, c *client.Client, timeout time.
 		}
 		// Each call gets a random idempotency key. A repeated key would only return the refusal again.
 		resp, err := c.Put(ctx, e, client.IfMatch(current.Revision))
-		if !HasCode(err, client.CodeRevisionMismatch) {
+		if !wire.HasCode(err, client.CodeRevisionMismatch) {
 			return resp, withoutKeyAdvice("the change of the labels", err)
 		}
 		if time.Now().After(deadline) {

@@ -10,6 +10,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/contents"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // This file finds the effects of an apply or a put that its response does not show. It must read before the write. A failure to read
@@ -26,7 +27,7 @@ func (r *Remote) checkMerge(ctx context.Context, c *client.Client, e client.Enti
 	if len(own) > 0 {
 		former, err = r.ownVersions(ctx, c, *e.Formerly)
 	}
-	if err != nil && (r.Given("dry-run") || !HasCode(err, client.CodeForbidden)) {
+	if err != nil && (r.Given("dry-run") || !wire.HasCode(err, client.CodeForbidden)) {
 		r.warnOnce(`cannot check whether this merges %s into %s (%v). To see if both have versions, use "tesd versions".`, *e.Formerly, e.ID, err)
 	}
 	var differing []string

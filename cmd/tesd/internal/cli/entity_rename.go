@@ -114,7 +114,7 @@ func (r *renamer) checkNotMoved(ctx context.Context, c *client.Client, old clien
 		ID: r.newID, DisplayName: r.newID, Type: old.Type, UpdateStrategy: "independent", CurrentVersion: old.CurrentVersion, Scheme: old.Scheme,
 	}
 	_, err := c.Apply(ctx, client.ApplyRequest{Entities: []client.Entity{probe}, DryRun: true})
-	if HasCode(err, client.CodeVersionConflict) {
+	if wire.HasCode(err, client.CodeVersionConflict) {
 		return NewError(ExitConflict, fmt.Sprintf("a restore has left the id %q deleted at a version above %s, and the rename would move %s there; "+
 			"choose another id, or first record the later versions of %[3]s", r.newID, old.CurrentVersion, r.oldID))
 	}
@@ -148,7 +148,7 @@ func (r *renamer) apply(ctx context.Context, c *client.Client) (*client.ApplyRes
 			return c.Apply(ctx, req)
 		}
 		resp, err := c.Apply(ctx, req, client.IfMatch(registry.Revision))
-		if !HasCode(err, client.CodeRevisionMismatch) {
+		if !wire.HasCode(err, client.CodeRevisionMismatch) {
 			return resp, err
 		}
 		previous = req

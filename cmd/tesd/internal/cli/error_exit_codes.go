@@ -50,12 +50,6 @@ func Usagef(format string, args ...any) error {
 	return &codeError{ExitUsage, fmt.Sprintf(format, args...)}
 }
 
-// HasCode reports whether err is a refusal with this code.
-func HasCode(err error, code client.Code) bool {
-	refused, ok := errors.AsType[*client.Error](err)
-	return ok && refused.Code == code
-}
-
 // diffError is an error that kept "tesd diff" from comparing.
 type diffError struct{ error }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/transport"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // exit prints the error of a command, if there is one, and returns the exit code.
@@ -67,7 +68,7 @@ func (a *App) TokenAdvice(err error) string {
 	switch {
 	case isAboutToken && origin != "":
 		return "\n" + Printable(origin)
-	case HasCode(err, client.CodeUnauthenticated):
+	case wire.HasCode(err, client.CodeUnauthenticated):
 		return "\n" + `Run "tesd login", or pass a token in TESD_TOKEN or --token-file. "tesd token create" creates one.`
 	}
 	return ""
@@ -207,7 +208,7 @@ func suggestID(ctx context.Context, c *client.Client, registry string, e *client
 				ids = append(ids, entity.ID)
 			}
 		}
-		if id, _, isRelease := splitRelease(e.Context.EntityID); isRelease && slices.Contains(ids, id) {
+		if id, _, isRelease := wire.SplitRelease(e.Context.EntityID); isRelease && slices.Contains(ids, id) {
 			return "; for a release, run: " + phrase.Tesd("show", []string{e.Context.EntityID})
 		}
 		return cmp.Or(otherRegistry(ctx, c, e.Context.EntityID), phrase.DidYouMean(e.Context.EntityID, ids))

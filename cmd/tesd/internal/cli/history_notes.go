@@ -9,6 +9,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // A notesWriter writes the difference between two points as a Markdown list.
@@ -28,7 +29,7 @@ func (p *Page) releaseNotes(d *pointDiff, points []string, latestID func(id stri
 	if len(d.Changes) == 0 && len(d.Nested) == 0 {
 		p.Line("No versions changed.")
 	}
-	product, _, _ := splitRelease(points[1])
+	product, _, _ := wire.SplitRelease(points[1])
 	sortKey := func(c client.PinChange) string {
 		if pinName(c) == product {
 			return ""

@@ -61,11 +61,11 @@ type explained struct {
 
 func (r *Remote) explainPoint(ctx context.Context, c *client.Client, point string) (*explained, error) {
 	e, historyErr := r.explainTransaction(ctx, c, point)
-	expired := HasCode(historyErr, client.CodeRevisionCompacted)
+	expired := wire.HasCode(historyErr, client.CodeRevisionCompacted)
 	if historyErr != nil && !expired {
 		return nil, historyErr
 	}
-	id, version, isRelease := splitRelease(point)
+	id, version, isRelease := wire.SplitRelease(point)
 	if !isRelease {
 		return e, historyErr
 	}
@@ -147,7 +147,7 @@ func (r *Remote) uncommittedRelease(ctx context.Context, c *client.Client, e cli
 		return nil, nil
 	}
 	v, err := c.Reservation(ctx, number, r.Freshness()...)
-	if HasCode(err, client.CodeReservationNotFound) { // it has expired
+	if wire.HasCode(err, client.CodeReservationNotFound) { // it has expired
 		return nil, nil
 	}
 	if err != nil || v.Release == nil || v.Status() == client.StatusCommitted {

@@ -10,6 +10,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/contents"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // This file has what "tesd record" needs to know about versions that are already released.
@@ -17,7 +18,7 @@ import (
 // CompleteCorrection adds the contents of a file to a request. If the request has no ref, it adds that of the version.
 func (r *Remote) CompleteCorrection(ctx context.Context, c *client.Client, file string, req *client.ContentsRequest) error {
 	stored, err := contents.Find(ctx, c, req.EntityID, req.Version)
-	cannotRead := HasCode(err, client.CodeForbidden)
+	cannotRead := wire.HasCode(err, client.CodeForbidden)
 	switch {
 	case cannotRead && req.Ref == "":
 		return Usagef("--replace needs --ref here, because the token may not read the commit of %s %s", req.EntityID, req.Version)

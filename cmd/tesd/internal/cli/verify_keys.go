@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/auth/signing"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // DefaultKeyEnv is the environment variable with the signing key, unless a flag names another.
@@ -91,7 +92,7 @@ func (r *Remote) completeKeys(ctx context.Context, c *client.Client, v *verifier
 	var keys []client.PublicKey
 	if resp, err := c.Keys(ctx, r.Freshness()...); err == nil {
 		keys = resp.Keys
-	} else if !HasCode(err, client.CodeNotFound) { // the first release has no such route
+	} else if !wire.HasCode(err, client.CodeNotFound) { // the first release has no such route
 		return err
 	}
 	signer := slices.IndexFunc(keys, func(k client.PublicKey) bool { return k.KeyID == last.KeyID })

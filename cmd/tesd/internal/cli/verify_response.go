@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // A signedResponse is the response to a bump, a batch or a reservation. It has a signature, but lacks the payload that was
@@ -79,7 +80,7 @@ func (r *Remote) verifyResponse(ctx context.Context, v *verifier, resp *signedRe
 		return client.Verified{}, err
 	}
 	receipt, err := c.Receipt(ctx, resp.Revision, r.Freshness()...)
-	if HasCode(err, client.CodeRevisionNotFound) || HasCode(err, client.CodeRegistryNotFound) {
+	if wire.HasCode(err, client.CodeRevisionNotFound) || wire.HasCode(err, client.CodeRegistryNotFound) {
 		return failure("this cluster has no such transaction in registry %q", resp.RegistryID)
 	} else if err != nil {
 		return client.Verified{}, err

@@ -128,9 +128,7 @@ func parse(path string, raw []byte) (pins []pin, _ error) {
 			continue
 		}
 		p := pin{place: fmt.Sprintf("%s:%d", path, i+1), text: line}
-		if at := strings.LastIndexByte(line, '@'); at > 0 {
-			p.id, p.version = line[:at], line[at+1:]
-		}
+		p.id, p.version, _ = wire.SplitRelease(line)
 		pins = append(pins, p)
 	}
 	if pins == nil {

@@ -269,7 +269,7 @@ func record(ctx context.Context, c *client.Client, all []client.RecordedVersion,
 // hold allocates a version without releasing it.
 func (p *Plan) hold(ctx context.Context, c *client.Client, v string) error {
 	reserved, err := c.Reserve(ctx, client.BumpRequest{EntityID: p.id, Version: v, From: p.floor, Reason: holdReason + p.oldID})
-	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code == client.CodeVersionTaken {
+	if wire.HasCode(err, client.CodeVersionTaken) {
 		return nil // no bump can get it either, as when another member of the entity's group has it
 	} else if err != nil {
 		return err

@@ -86,7 +86,7 @@ func (f *Follower) round(ctx context.Context, idle time.Duration) error {
 		return err
 	}
 	err = f.copyAll(ctx, list)
-	if hasCode(err, client.CodeRegistryNotFound) && namesDeleted(list) { // the next list names it as deleted
+	if wire.HasCode(err, client.CodeRegistryNotFound) && namesDeleted(list) { // the next list names it as deleted
 		return f.round(ctx, idle)
 	}
 	hasNews := f.file.entries != f.confirmed
@@ -189,7 +189,7 @@ func (f *Follower) copyHistory(ctx context.Context, r client.RegistrySummary) er
 		f.client = f.client.InRegistry(r.RegistryID)
 		options := client.HistoryOptions{After: last, Limit: int(min(r.Revision-last, wire.MaxPage)), Receipts: true}
 		page, err := f.client.History(ctx, options)
-		if hasCode(err, client.CodeRevisionCompacted) { // the rest is still worth having, and the file shows the gap
+		if wire.HasCode(err, client.CodeRevisionCompacted) { // the rest is still worth having, and the file shows the gap
 			options.After = 0
 			page, err = f.client.History(ctx, options)
 		}
@@ -245,9 +245,4 @@ func (f *Follower) readDefinitions(ctx context.Context) (map[string]fsm.Entity, 
 		definitions[e.ID] = definition
 	}
 	return definitions, nil
-}
-
-func hasCode(err error, code client.Code) bool {
-	refused, ok := errors.AsType[*client.Error](err)
-	return ok && refused.Code == code
 }

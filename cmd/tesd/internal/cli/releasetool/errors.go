@@ -11,6 +11,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // checkoutError gives the errors of the release tool their exit codes.
@@ -91,7 +92,7 @@ func (p *publisher) retryAdvice(failed *client.ReleaseError) string {
 	switch {
 	case failed.Reusable:
 		return free
-	case cli.HasCode(failed.AbandonErr, client.CodeReservationEnded):
+	case wire.HasCode(failed.AbandonErr, client.CodeReservationEnded):
 		return "A concurrent run has released these versions. Run the command again to get its tags."
 	case p.options.Offline:
 		return "The release is not finished. " + retry

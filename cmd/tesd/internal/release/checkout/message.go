@@ -10,6 +10,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/version"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 const (
@@ -125,5 +126,6 @@ func parseCommand(message string, versions []string) plan.Command {
 
 // isPrerelease reports whether a text of the form "ID@VERSION" names a pre-release.
 func isPrerelease(name string) bool {
-	return version.ParseAny(name[strings.LastIndexByte(name, '@')+1:]).IsPrerelease()
+	_, text, _ := wire.SplitRelease(name)
+	return version.ParseAny(text).IsPrerelease()
 }

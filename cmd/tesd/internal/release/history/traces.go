@@ -3,12 +3,12 @@ package history
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/version"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // addTraces adds the versions that only traces explain to the packages of pr. It returns the releases that only git
@@ -152,12 +152,12 @@ func tracedRelease(pr *plan.Project, t plan.Trace) *Release {
 func tracedVersions(pr *plan.Project, t plan.Trace) map[*plan.Package]version.Version {
 	versions := make(map[*plan.Package]version.Version, len(t.Versions))
 	for _, name := range t.Versions {
-		at := strings.LastIndexByte(name, '@') // an id can start with one, as in @harbor/ui@1.2.0
-		p := pr.Package(name[:max(at, 0)])
+		id, text, _ := wire.SplitRelease(name)
+		p := pr.Package(id)
 		if p == nil {
 			continue
 		}
-		if v, err := p.Versioning.Parse(name[at+1:]); err == nil {
+		if v, err := p.Versioning.Parse(text); err == nil {
 			versions[p] = v
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // A clusterAllocator is the [allocator] for a cluster that keeps the state of a release.
@@ -123,7 +124,7 @@ func (alloc *clusterAllocator) join(ctx context.Context, d *decision) (*reservat
 	}
 	run, err := alloc.client.JoinRun(ctx, d.earlier.Reservation, client.JoinRequest{LeaseMillis: uint64(alloc.lease.Milliseconds()), URL: alloc.jobURL})
 	if err != nil {
-		alloc.refused[d.earlier.Number()] = hasCode(err, client.CodeReservationEnded)
+		alloc.refused[d.earlier.Number()] = wire.HasCode(err, client.CodeReservationEnded)
 		return nil, err
 	}
 	return alloc.hold(d, run, run.Reserved), nil
@@ -176,7 +177,7 @@ func lostRace(err error) bool {
 		client.CodeVersionTaken, client.CodeBranchBusy, client.CodePlanOutdated, client.CodeOtherRepository,
 		client.CodeReservationEnded, client.CodeReverted, client.CodeIdempotencyKeyReused,
 	}
-	return slices.ContainsFunc(codes, func(code client.Code) bool { return hasCode(err, code) })
+	return slices.ContainsFunc(codes, func(code client.Code) bool { return wire.HasCode(err, code) })
 }
 
 // bump returns the request that reserves the plan. If the run continues a release that only git shows, a person may have

@@ -10,6 +10,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // This file handles legacy reservations, which have no claim: those of an older tesd, and those on a cluster below
@@ -66,7 +67,7 @@ func (reg *registry) legacyCommand(ctx context.Context, r *client.Reservation) (
 	// Whoever has ended the reservation may have given another reason, so look at the transaction that has made it.
 	page, err := reg.client.History(ctx, client.HistoryOptions{After: r.Reservation - 1, Limit: 1, All: true})
 	switch {
-	case hasCode(err, client.CodeRevisionCompacted):
+	case wire.HasCode(err, client.CodeRevisionCompacted):
 		return "", true, nil
 	case err != nil:
 		return "", false, err

@@ -12,6 +12,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/version"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // fewRequests is the most entities or reservations that are read one by one. Beyond that, one list of all is faster,
@@ -57,7 +58,7 @@ func newRegistry(c *client.Client) *registry {
 func (reg *registry) Entities(ctx context.Context) (map[string]plan.Entity, error) {
 	entities := make(map[string]plan.Entity)
 	for e, err := range reg.client.Entities(ctx, client.RegistryOptions{}) {
-		if hasCode(err, client.CodeRegistryNotFound) {
+		if wire.HasCode(err, client.CodeRegistryNotFound) {
 			return nil, nil
 		} else if err != nil {
 			return nil, err
@@ -126,7 +127,7 @@ func (reg *registry) Histories(ctx context.Context, s *plan.Facts) (map[string]p
 	latest := make(map[string]string) // for the ids that no entity has
 	for _, id := range queries {
 		for info, err := range reg.client.Releases(ctx, client.ReleasesOptions{EntityID: id, State: client.StateAll}) {
-			if hasCode(err, client.CodeEntityNotFound) { // a new package
+			if wire.HasCode(err, client.CodeEntityNotFound) { // a new package
 				break
 			} else if err != nil {
 				return nil, err
@@ -151,7 +152,7 @@ func (reg *registry) Histories(ctx context.Context, s *plan.Facts) (map[string]p
 func (reg *registry) underLatestID(ctx context.Context, info client.ReleaseInfo, latest map[string]string) (client.ReleaseInfo, error) {
 	if latest[info.EntityID] == "" {
 		_, err := reg.client.Entity(ctx, info.EntityID)
-		if err != nil && !hasCode(err, client.CodeEntityNotFound) {
+		if err != nil && !wire.HasCode(err, client.CodeEntityNotFound) {
 			return info, err
 		}
 		latest[info.EntityID] = cmp.Or(client.RenamedTo(err), info.EntityID)
@@ -222,9 +223,4 @@ func (reg *registry) reservation(ctx context.Context, number uint64) (*client.Re
 		return &client.Reservation{Reservation: number}, nil
 	}
 	return r, err
-}
-
-func hasCode(err error, code client.Code) bool {
-	refused, ok := errors.AsType[*client.Error](err)
-	return ok && refused.Code == code
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // slowCommit is how long a run tries to commit its reservation before it says so.
@@ -94,7 +95,7 @@ func (r *reservation) report(ctx context.Context, progress client.ProgressReques
 // explainEnd replaces the error "the reservation has ended" with its cause, and returns any other error as it is. It
 // returns nil if a concurrent run has committed the reservation, because this run can then go on to the tags.
 func (r *reservation) explainEnd(ctx context.Context, err error) error {
-	if !hasCode(err, client.CodeReservationEnded) {
+	if !wire.HasCode(err, client.CodeReservationEnded) {
 		return err
 	}
 	now, readErr := r.registry.client.Reservation(ctx, r.number())

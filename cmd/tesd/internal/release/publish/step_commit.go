@@ -12,6 +12,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // makeCommit makes HEAD the commit that is released. It prefers the commit of an earlier run, and otherwise makes one if a
@@ -186,7 +187,7 @@ func (a *attempt) fixTree(ctx context.Context) error {
 		return err
 	}
 	err = r.report(ctx, own)
-	otherRunWasFirst := hasCode(err, client.CodeTreeMismatch) || r.committedByOther.Load()
+	otherRunWasFirst := wire.HasCode(err, client.CodeTreeMismatch) || r.committedByOther.Load()
 	if !otherRunWasFirst {
 		return err
 	}

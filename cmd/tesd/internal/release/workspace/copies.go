@@ -65,7 +65,7 @@ func (w *Workspace) Places(r CopyRule) (places []manifest.Span, err error) {
 	}
 	if r.Key != "" {
 		at, err := f.Lookup(r.Key)
-		return []manifest.Span{trimV(at.Slice(0, len(withoutBuild(at.Text))))}, err
+		return []manifest.Span{trimV(at.Slice(0, len(version.WithoutBuild(at.Text))))}, err
 	}
 	return r.match(f)
 }

@@ -157,11 +157,6 @@ func sortedFiles(replacements map[*manifest.File][]manifest.Replacement) []*mani
 	return slices.SortedFunc(maps.Keys(replacements), func(a, b *manifest.File) int { return strings.Compare(a.Path, b.Path) })
 }
 
-func withoutBuild(v string) string {
-	v, _, _ = strings.Cut(v, "+")
-	return v
-}
-
 // An editor collects the replacements of one [Workspace.Edit].
 type editor struct {
 	*Workspace

@@ -184,7 +184,7 @@ func (l *loader) locate(f File) (manifest.Span, error) {
 	}
 	if f.Key != "" {
 		at, err := file.Lookup(f.Key)
-		return at.Slice(0, len(withoutBuild(at.Text))), err
+		return at.Slice(0, len(version.WithoutBuild(at.Text))), err
 	}
 	groups, err := file.Match(f.Pattern)
 	if err != nil {

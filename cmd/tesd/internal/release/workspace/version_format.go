@@ -29,7 +29,7 @@ func (f Format) Check() error {
 // Spell returns a version in the format, without its build metadata. It returns "" if the format cannot hold the version,
 // as is the case for a pre-release.
 func (f Format) Spell(v version.Version) string {
-	text := withoutBuild(v.String())
+	text := version.WithoutBuild(v.String())
 	if f == "" {
 		return text
 	}

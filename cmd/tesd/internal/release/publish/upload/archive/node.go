@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // A nodeManifest is a package.json. Published packages have fields of unexpected types, which npm ignores.
@@ -25,26 +26,20 @@ func (m nodeManifest) object(field string) nodeManifest {
 	return object
 }
 
-func inspectNode(a *Archive, name, version string) (f Findings) {
+func inspectNode(a *Archive, name, want string) (f Findings) {
 	var m nodeManifest
 	if err := json.Unmarshal(bytes.TrimPrefix(a.manifest, []byte("\ufeff")), &m); err != nil {
 		f.refuse("the package.json in the archive is not valid: %v", err)
 		return f
 	}
-	if m.text("name") != name || withoutBuild(m.text("version")) != withoutBuild(version) {
-		f.refuseIdentity(m.text("name"), m.text("version"), name, version, generatedManifestAdvice)
+	if m.text("name") != name || version.WithoutBuild(m.text("version")) != version.WithoutBuild(want) { // npm registries drop build metadata
+		f.refuseIdentity(m.text("name"), m.text("version"), name, want, generatedManifestAdvice)
 	}
 	a.inspectEntryPoints(m, &f)
 	a.inspectRanges(m, &f)
 	f.Needs = slices.AppendSeq(slices.Collect(maps.Keys(m.object("dependencies"))), maps.Keys(m.object("peerDependencies")))
 	f.LacksRepository = textsIn(m["repository"]) == nil
 	return f
-}
-
-// withoutBuild removes the build metadata from a version, as npm registries do.
-func withoutBuild(version string) string {
-	version, _, _ = strings.Cut(version, "+")
-	return version
 }
 
 // inspectEntryPoints looks for the files through which users load or run the package.
