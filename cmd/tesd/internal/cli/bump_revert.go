@@ -16,14 +16,7 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-// Revert returns the command that reverts a transaction. remainingSteps returns the advice to print after a release was withdrawn,
-// or "" if there is none.
-func Revert(a *App, remainingSteps func(Withdrawal) string) *cobra.Command {
-	var req client.RevertRequest
-	c := &cobra.Command{
-		Use:   "revert <REVISION | ENTITY@VERSION> [flags]",
-		Short: "Revert a bump, or withdraw a release",
-		Long: `Restores the versions from before a bump, batch, commit, record or revert.
+const revertHelp = `Restores the versions from before a bump, batch, commit, record or revert.
 "tesd history" shows the revisions. If you specify a version, its whole release
 is reverted, including the other entities in it. The reverted versions stay
 allocated, because someone may have seen them.
@@ -32,9 +25,20 @@ The command changes only the registry. For a release made with "tesd publish",
 it prints what remains to be done in git and in the package index.
 
 If some of the entities have moved since then, the command lists them, changes
-nothing, and exits with code 4.`,
-		Example: `  tesd revert @harbor/ui@6.0.0
-  tesd revert 17 --rest --reason "wrong entity"`,
+nothing, and exits with code 4.`
+
+const revertExamples = `  tesd revert @harbor/ui@6.0.0
+  tesd revert 17 --rest --reason "wrong entity"`
+
+// Revert returns the command that reverts a transaction. remainingSteps returns the advice to print after a release was withdrawn,
+// or "" if there is none.
+func Revert(a *App, remainingSteps func(Withdrawal) string) *cobra.Command {
+	var req client.RevertRequest
+	c := &cobra.Command{
+		Use:     "revert <REVISION | ENTITY@VERSION> [flags]",
+		Short:   "Revert a bump, or withdraw a release",
+		Long:    revertHelp,
+		Example: revertExamples,
 	}
 	r := a.RemoteWrite(c)
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be reverted without changing anything")
@@ -42,48 +46,56 @@ nothing, and exits with code 4.`,
 	c.Flags().BoolVar(&req.Reuse, "reuse", false, "assert that nothing was published, so the versions can be allocated again; cannot be undone")
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
 	return a.Command(c, func(ctx context.Context, args []string) (err error) {
-		id, text, isRelease := wire.SplitRelease(args[0])
-		if !isRelease {
-			if req.Revision, err = readNumber("revision", args[0]); err != nil {
-				return Usagef("%v, nor a release such as core@2.0.0", err)
-			}
+		if _, _, isRelease := wire.SplitRelease(args[0]); isRelease {
+			return r.revertAndPrint(ctx, req, args[0], remainingSteps)
 		}
-		var skipped, remaining string
-		err = WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (resp *client.BumpResponse, err error) {
-			if isRelease {
-				if req.Revision, err = r.revisionOfRelease(ctx, c, id, text); err != nil {
-					return nil, err
-				}
-			}
-			published := r.publishedIn(ctx, c, req.Revision) // before --reuse removes them
-			resp, err = c.Revert(ctx, req, key)
-			isKeyReused := wire.HasCode(err, client.CodeIdempotencyKeyReused) && !errors.Is(err, client.ErrUnknownOutcome)
-			if isRelease && isKeyReused { // the usual advice, a new key, would revert the new release
-				return nil, NewError(ExitConflict, fmt.Sprintf("the idempotency key has been used, perhaps to revert an earlier release of %s. "+
-					`Check "tesd history" before you use a new key (%s)`, args[0], client.CodeIdempotencyKeyReused))
-			}
-			if err != nil {
+		req.Revision, err = readNumber("revision", args[0])
+		if err != nil {
+			return Usagef("%v, nor a release such as core@2.0.0", err)
+		}
+		return r.revertAndPrint(ctx, req, "", remainingSteps)
+	})
+}
+
+// revertAndPrint reverts the transaction that has released ENTITY@VERSION, or req.Revision if release is empty. After the result,
+// it says what the revert has left out, and what remains to be done.
+func (r *Remote) revertAndPrint(ctx context.Context, req client.RevertRequest, release string, remainingSteps func(Withdrawal) string) error {
+	id, text, isRelease := wire.SplitRelease(release)
+	var skipped, remaining string
+	err := WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (resp *client.BumpResponse, err error) {
+		if isRelease {
+			if req.Revision, err = r.revisionOfRelease(ctx, c, id, text); err != nil {
 				return nil, err
 			}
-			if req.Rest {
-				skipped = r.describeSkipped(ctx, c, req.Revision, resp)
-			}
-			if !req.DryRun {
-				remaining = remainingSteps(r.withdrawalOf(ctx, c, published, resp, req.Reuse))
-			}
-			if req.Reuse && !req.DryRun && remaining == "" {
-				remaining = r.describeKept(ctx, c, resp)
-			}
-			return resp, nil
-		}, (*Page).moved)
-		if skipped != "" {
-			r.Tell("%s\n", Printable(skipped))
 		}
-		if remaining != "" {
-			r.Tell("%s", Printable(remaining, '\n'))
+		published := r.publishedIn(ctx, c, req.Revision) // before --reuse removes them
+		resp, err = c.Revert(ctx, req, key)
+		isKeyReused := wire.HasCode(err, client.CodeIdempotencyKeyReused) && !errors.Is(err, client.ErrUnknownOutcome)
+		if isRelease && isKeyReused { // the usual advice, a new key, would revert the new release
+			return nil, NewError(ExitConflict, fmt.Sprintf("the idempotency key has been used, perhaps to revert an earlier release of %s. "+
+				`Check "tesd history" before you use a new key (%s)`, release, client.CodeIdempotencyKeyReused))
 		}
-		return err
-	})
+		if err != nil {
+			return nil, err
+		}
+		if req.Rest {
+			skipped = r.describeSkipped(ctx, c, req.Revision, resp)
+		}
+		if !req.DryRun {
+			remaining = remainingSteps(r.withdrawalOf(ctx, c, published, resp, req.Reuse))
+		}
+		if req.Reuse && !req.DryRun && remaining == "" {
+			remaining = r.describeKept(ctx, c, resp)
+		}
+		return resp, nil
+	}, (*Page).moved)
+	if skipped != "" {
+		r.Tell("%s\n", Printable(skipped))
+	}
+	if remaining != "" {
+		r.Tell("%s", Printable(remaining, '\n'))
+	}
+	return err
 }
 
 // describeSkipped names the versions of a transaction that its revert has left out, or returns "" if there are none.

@@ -74,15 +74,7 @@ func (p *Page) fit(widths []int, header []string, rows [][]string, expendable []
 		}
 		return max(0, total-p.width)
 	}
-	for i, name := range header {
-		optional := slices.Contains(expendable, name)
-		informative := func(row []string) bool {
-			return i < len(row) && row[i] != "" && !(optional && (row[i] == "-" || row[i] == row[0]))
-		}
-		if len(rows) > 0 && !slices.ContainsFunc(rows, informative) {
-			widths[i] = 0
-		}
-	}
+	dropEmptyColumns(widths, header, rows, expendable)
 	for _, name := range expendable {
 		if i := slices.Index(header, name); i >= 0 && excess() > 0 {
 			if widths[i] -= excess(); widths[i] < minColumn {
@@ -96,14 +88,33 @@ func (p *Page) fit(widths []int, header []string, rows [][]string, expendable []
 		}
 	}
 	for range excess() {
-		widest, width := -1, minColumn
-		for i, w := range widths {
-			if w > width && (i >= len(header) || !slices.Contains([]string{"VERSION", "NEW", "RESERVED"}, header[i])) {
-				widest, width = i, w
-			}
+		narrowWidest(widths, header)
+	}
+}
+
+// dropEmptyColumns gives width 0 to each column without a value. In an expendable column, "-" and a copy of the first cell are none.
+func dropEmptyColumns(widths []int, header []string, rows [][]string, expendable []string) {
+	for i, name := range header {
+		optional := slices.Contains(expendable, name)
+		informative := func(row []string) bool {
+			return i < len(row) && row[i] != "" && !(optional && (row[i] == "-" || row[i] == row[0]))
 		}
-		if widest >= 0 {
-			widths[widest]--
+		if len(rows) > 0 && !slices.ContainsFunc(rows, informative) {
+			widths[i] = 0
 		}
+	}
+}
+
+// narrowWidest takes one from the width of the widest column that is above minColumn and has no versions.
+func narrowWidest(widths []int, header []string) {
+	widest, width := -1, minColumn
+	for i, w := range widths {
+		hasVersions := i < len(header) && slices.Contains([]string{"VERSION", "NEW", "RESERVED"}, header[i])
+		if w > width && !hasVersions {
+			widest, width = i, w
+		}
+	}
+	if widest >= 0 {
+		widths[widest]--
 	}
 }
