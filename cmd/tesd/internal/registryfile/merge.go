@@ -31,76 +31,107 @@ func Merge(text []byte, found []fsm.Entity, isScanned func(id string, f fsm.File
 		list = member(list, "entities")
 	}
 	indented := indentsLists(document)
-	byID, changed := make(map[string]int, len(old)), false
+	m := merger{isScanned: isScanned}
+	m.merge(list, old, found)
+	if !m.changed {
+		return text, m.notes, nil
+	}
+	if f.yaml == nil {
+		return f.format.Encode(readable(f.appendJSON(nil, document.Content[0], nil))), m.notes, nil
+	}
+	updated, err = yaml.Dump(document, yaml.WithLineWidth(-1), yaml.WithCompactSeqIndent(!indented))
+	return f.format.Encode(updated), m.notes, err
+}
+
+// A merger edits the nodes of a registry file for [Merge].
+type merger struct {
+	isScanned func(id string, f fsm.File) bool
+	isPackage map[string]bool // the ids that the scan has found
+
+	changed bool
+	notes   []string
+}
+
+func (m *merger) notef(format string, args ...any) {
+	m.notes = append(m.notes, fmt.Sprintf(format, args...))
+}
+
+// merge updates a list of entities. old has the same entities as the list, in the same order.
+func (m *merger) merge(list *yaml.Node, old, found []fsm.Entity) {
+	byID := make(map[string]int, len(old))
 	for i := range old {
 		byID[old[i].ID] = i
 	}
-	isPackage := make(map[string]bool, len(found))
+	m.isPackage = make(map[string]bool, len(found))
 	groups := make(map[string]*string) // the name that each group already has in the file
 	for _, e := range found {
-		isPackage[e.ID] = true
+		m.isPackage[e.ID] = true
 		if i, known := byID[e.ID]; known && e.Group != nil && old[i].Group != nil && *old[i].Group != "" {
 			groups[*e.Group] = old[i].Group
 		}
 	}
-	for i := range found {
-		e := new(found[i])
+	for _, e := range found {
 		if e.Group != nil {
 			e.Group = cmp.Or(groups[*e.Group], e.Group)
 		}
-		place, known := byID[e.ID]
-		if !known {
-			list.Content = append(list.Content, newNode(scannedOf(e), 2))
-			changed = true
-			continue
-		}
-		was, node := &old[place], list.Content[place]
-		if was.CurrentVersion != e.CurrentVersion {
-			setText(node, "currentVersion", e.CurrentVersion)
-			changed = true
-		}
-		if was.Group == nil && e.Group != nil {
-			setText(node, "group", *e.Group)
-			changed = true
-		} else if was.Group != nil && *was.Group != "" && e.Group == nil {
-			notes = append(notes, e.ID+` has a group only here; set it to "" unless you added it`)
-		}
-		removed := removeFiles(node, was.Files, func(f fsm.File) bool {
-			return isScanned(e.ID, f) && !has(e.Files, f, sameFile)
-		})
-		for _, f := range removed {
-			notes = append(notes, fmt.Sprintf("%s no longer has the pattern `%s` for %s; if you wrote it by hand, restore it with a description",
-				e.ID, f.Pattern, f.Path))
-		}
-		files := addMissing(node, "files", was.Files, e.Files, sameFile,
-			func(f fsm.File) any { return scannedFile{f.Path, f.Pattern, f.Required} })
-		needs := addMissing(node, "dependsOn", was.DependsOn, e.DependsOn,
-			func(a, b fsm.Dependency) bool { return a.ID == b.ID },
-			func(d fsm.Dependency) any { return d })
-		for i, d := range was.DependsOn {
-			known := slices.IndexFunc(e.DependsOn, func(other fsm.Dependency) bool { return other.ID == d.ID })
-			if known >= 0 && e.DependsOn[known].From != d.From {
-				setText(member(node, "dependsOn").Content[i], "from", e.DependsOn[known].From)
-				needs = true
-			} else if known < 0 && isPackage[d.ID] {
-				notes = append(notes, fmt.Sprintf("%s depends on %s only here, and in no manifest; delete this unless you added it", e.ID, d.ID))
-			}
-		}
-		changed = changed || len(removed) > 0 || files || needs
-	}
-	for i := range old {
-		if !isPackage[old[i].ID] && slices.ContainsFunc(old[i].Files, func(f fsm.File) bool { return isScanned(old[i].ID, f) }) {
-			notes = append(notes, old[i].ID+" is no longer a package of the checkout; delete it unless you need it")
+		if i, known := byID[e.ID]; known {
+			m.updateFields(list.Content[i], &old[i], &e)
+			m.updateFiles(list.Content[i], &old[i], &e)
+			m.updateDependencies(list.Content[i], &old[i], &e)
+		} else {
+			list.Content = append(list.Content, newNode(scannedOf(&e), 2))
+			m.changed = true
 		}
 	}
-	if !changed {
-		return text, notes, nil
+	for _, e := range old {
+		if !m.isPackage[e.ID] && slices.ContainsFunc(e.Files, func(f fsm.File) bool { return m.isScanned(e.ID, f) }) {
+			m.notef("%s is no longer a package of the checkout; delete it unless you need it", e.ID)
+		}
 	}
-	if f.yaml == nil {
-		return f.format.Encode(readable(f.appendJSON(nil, document.Content[0], nil))), notes, nil
+}
+
+// updateFields updates the version and the group in the node of an entity. was is what the node says, and e is what the scan found.
+func (m *merger) updateFields(node *yaml.Node, was, e *fsm.Entity) {
+	if was.CurrentVersion != e.CurrentVersion {
+		setText(node, "currentVersion", e.CurrentVersion)
+		m.changed = true
 	}
-	updated, err = yaml.Dump(document, yaml.WithLineWidth(-1), yaml.WithCompactSeqIndent(!indented))
-	return f.format.Encode(updated), notes, err
+	if was.Group == nil && e.Group != nil {
+		setText(node, "group", *e.Group)
+		m.changed = true
+	} else if was.Group != nil && *was.Group != "" && e.Group == nil {
+		m.notef(`%s has a group only here; set it to "" unless you added it`, e.ID)
+	}
+}
+
+// updateFiles removes the files that an earlier scan has added and this one has not found, and adds the new ones.
+func (m *merger) updateFiles(node *yaml.Node, was, e *fsm.Entity) {
+	removed := removeFiles(node, was.Files, func(f fsm.File) bool {
+		return m.isScanned(e.ID, f) && !has(e.Files, f, sameFile)
+	})
+	for _, f := range removed {
+		m.notef("%s no longer has the pattern `%s` for %s; if you wrote it by hand, restore it with a description", e.ID, f.Pattern, f.Path)
+	}
+	added := addMissing(node, "files", was.Files, e.Files, sameFile,
+		func(f fsm.File) any { return scannedFile{f.Path, f.Pattern, f.Required} })
+	m.changed = m.changed || len(removed) > 0 || added
+}
+
+// updateDependencies adds the new dependencies, and updates the field "from" of the others. It removes none.
+func (m *merger) updateDependencies(node *yaml.Node, was, e *fsm.Entity) {
+	added := addMissing(node, "dependsOn", was.DependsOn, e.DependsOn,
+		func(a, b fsm.Dependency) bool { return a.ID == b.ID },
+		func(d fsm.Dependency) any { return d })
+	m.changed = m.changed || added
+	for i, d := range was.DependsOn {
+		known := slices.IndexFunc(e.DependsOn, func(other fsm.Dependency) bool { return other.ID == d.ID })
+		if known >= 0 && e.DependsOn[known].From != d.From {
+			setText(member(node, "dependsOn").Content[i], "from", e.DependsOn[known].From)
+			m.changed = true
+		} else if known < 0 && m.isPackage[d.ID] {
+			m.notef("%s depends on %s only here, and in no manifest; delete this unless you added it", e.ID, d.ID)
+		}
+	}
 }
 
 func sameFile(a, b fsm.File) bool { return a.Path == b.Path && a.Pattern == b.Pattern }
