@@ -146,42 +146,25 @@ func defaultOptions() (o options, err error) {
 // parse parses and cross-checks the resolved settings, and returns all errors.
 func (o *options) parse(ctx context.Context, all settings, getenv func(string) string) error {
 	var errs []error
-	report := func(s setting, err error) {
-		errs = append(errs, fmt.Errorf("--%s %q (%s): %w", s.name, s.text, s.origin, err))
-	}
 	for _, s := range all {
 		if s.text != "" {
 			if err := s.set(s.text); err != nil {
-				report(s, err)
+				errs = append(errs, s.invalid(err))
 			}
 		}
 	}
 	errs = append(errs, o.security.load(o)...)
 	for _, s := range all {
-		if s.name != "http" && s.name != "raft" || cli.CheckValue(s.text) != nil { // already reported
-			continue
-		}
-		local, err := isLoopback(ctx, s.text, net.DefaultResolver.LookupNetIP)
-		o.security.public = o.security.public || s.name == "http" && !local
-		switch {
-		case err != nil:
-			report(s, err)
-		case local:
-		case all.named("tls-dir").text != "" && o.cluster.NodeID == "": // the fault is the missing id, which names the certificate
-		case o.security.keepers[s.name] == nil && !o.insecure:
-			report(s, errors.New("not a loopback address: it would be open to the network without TLS; configure a certificate, or allow this with --insecure"))
-		case o.security.keepers[s.name] == nil:
-			o.security.exposed[s.name] = true
-		}
-		if s.name == "raft" && o.http == s.text && !strings.HasSuffix(s.text, ":0") {
-			report(s, errors.New("must differ from --http"))
+		isListener := s.name == "http" || s.name == "raft"
+		if isListener && cli.CheckValue(s.text) == nil { // otherwise already reported
+			errs = append(errs, o.checkListener(ctx, s, all)...)
 		}
 	}
 	o.advertise()
 	if o.httpAdvertise != "" {
 		address := hostPort(o.httpAdvertise)
 		if err := cluster.CheckReachable(address, o.cluster.RaftAddress); err != nil {
-			report(*all.named("http-advertise"), err)
+			errs = append(errs, all.named("http-advertise").invalid(err))
 		}
 		if cluster.CheckReachable(address, "another.example:1") == nil { // a proxy forwards requests from other machines
 			o.security.public = true
@@ -204,6 +187,34 @@ func (o *options) parse(ctx context.Context, all settings, getenv func(string) s
 	}
 	o.cluster.NextSigningKey = []byte(getenv(o.signingKeyEnv + cli.NextKeyEnv))
 	return errors.Join(errs...)
+}
+
+// checkListener checks the address in the setting "http" or "raft". It notes in o.security whether other machines can reach it.
+func (o *options) checkListener(ctx context.Context, s setting, all settings) (errs []error) {
+	local, err := isLoopback(ctx, s.text, net.DefaultResolver.LookupNetIP)
+	if s.name == "http" && !local {
+		o.security.public = true
+	}
+	switch {
+	case err != nil:
+		errs = append(errs, s.invalid(err))
+	case local:
+	case all.named("tls-dir").text != "" && o.cluster.NodeID == "": // the fault is the missing id, which names the certificate
+	case o.security.keepers[s.name] == nil && !o.insecure:
+		errs = append(errs, s.invalid(errors.New("not a loopback address: it would be open to the network without TLS; "+
+			"configure a certificate, or allow this with --insecure")))
+	case o.security.keepers[s.name] == nil:
+		o.security.exposed[s.name] = true
+	}
+	if s.name == "raft" && o.http == s.text && !strings.HasSuffix(s.text, ":0") {
+		errs = append(errs, s.invalid(errors.New("must differ from --http")))
+	}
+	return errs
+}
+
+// invalid adds the name, the value and the origin of a setting to an error.
+func (s setting) invalid(err error) error {
+	return fmt.Errorf("--%s %q (%s): %w", s.name, s.text, s.origin, err)
 }
 
 // store returns a function that parses a text and stores the value in to.
