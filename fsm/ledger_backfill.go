@@ -157,7 +157,7 @@ func (l *ledger) horizon(s *slot) version.Version {
 
 // assumeReleased enters a version that has been current, if the transaction that released it is unknown.
 func (l *ledger) assumeReleased(s *slot, text string) {
-	if e := l.find(s, text); e.state == 0 {
+	if e := l.find(s, text); !e.exists() {
 		e.state = VersionReleased
 		l.put(e)
 	}

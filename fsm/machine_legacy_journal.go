@@ -326,7 +326,7 @@ func (rec *Recovery) take(r *registry, v Recorded, state VersionState, revision 
 	if r.findAll(v.EntityID, v.Version) == nil { // a rename continues at a version that the former id already has
 		rec.Versions++
 	}
-	isNew := e.state == 0
+	isNew := !e.exists()
 	changesState := state != e.state && state != VersionAbandoned
 	if isNew || changesState {
 		e.state = state

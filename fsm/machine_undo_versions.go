@@ -89,7 +89,7 @@ func (w *withholding) addCreated(id string) {
 		model = w.r.slot(id)
 	}
 	first := w.firstVersion(id, model)
-	if first.state == 0 {
+	if !first.exists() {
 		return
 	}
 	initial := w.addDeleted(id, model, first.text).ledgerEntry(first.text)
@@ -173,7 +173,7 @@ func (w *withholding) keepTaken(later ledgerEntry) {
 			continue
 		}
 		e := w.keptEntry(id, &later)
-		if e.state != 0 && !w.supersedes(&later, &e) {
+		if e.exists() && !w.supersedes(&later, &e) {
 			continue
 		}
 		facts := later
@@ -182,7 +182,7 @@ func (w *withholding) keepTaken(later ledgerEntry) {
 		}
 		w.r.ledger.remove(e) // also takes its refs out of the index
 
-		if e.state == 0 || e.reservation != later.reservation { // no reservation of the kept state has the version any longer
+		if !e.exists() || e.reservation != later.reservation { // no reservation of the kept state has the version any longer
 			e = ledgerEntry{id: e.id, key: e.key, text: e.text, state: VersionAbandoned, timestamp: later.timestamp}
 		}
 		w.putWithFacts(e, facts)
@@ -194,7 +194,7 @@ func (w *withholding) keepTaken(later ledgerEntry) {
 func (w *withholding) keptEntry(id string, later *ledgerEntry) ledgerEntry {
 	e := w.r.slot(id).ledgerEntry(later.text)
 	for _, kept := range w.r.findAll(id, later.text) {
-		if kept.text == later.text && (e.state == 0 || kept.id == later.id) {
+		if kept.text == later.text && (!e.exists() || kept.id == later.id) {
 			e = kept
 		}
 	}
@@ -204,11 +204,11 @@ func (w *withholding) keptEntry(id string, later *ledgerEntry) ledgerEntry {
 // supersedes reports whether an entry of the last ledger has the facts for an entry of the kept one. If merged entities have a
 // version twice, each id takes the facts of its own entry.
 func (w *withholding) supersedes(later, kept *ledgerEntry) bool {
-	if later.state == 0 || w.later.last.isMereCopy(later) || !kept.pending() {
+	if !later.exists() || w.later.last.isMereCopy(later) || !kept.pending() {
 		return false
 	}
 	own := w.later.last.own(kept)
-	if kept.id == later.id || own.state == 0 {
+	if kept.id == later.id || !own.exists() {
 		return true
 	}
 	// After a merge, a leftover with facts of its own looks like a copy too. So a copy keeps its facts if it belongs to another

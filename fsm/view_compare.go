@@ -37,7 +37,7 @@ type Difference struct {
 // HasContents reports whether a version is in the ledger, and whether it has contents. It needs [LedgerLevel].
 func (r Registry) HasContents(v EntityVersion) (exists, hasContents bool) {
 	e := r.registry.findNamed(v)
-	return e.state != 0, r.registry.ledger.hasContents(&e)
+	return e.exists(), r.registry.ledger.hasContents(&e)
 }
 
 // MayHaveContents is a quick check that reports false only if no version of the registry has contents.
@@ -175,17 +175,18 @@ func (r *registry) differences(before, after Contents, via []string) (all []Diff
 // EntityID returns the id on the new side, or on the old side for a component that was removed.
 func (d *Difference) EntityID() string { return cmp.Or(d.New.EntityID, d.Old.EntityID) }
 
-// addVersions fills in d.Releases, d.Missing and d.Later. It walks down from both versions until their lines of predecessors meet.
+// addVersions fills in d.Releases, d.Missing, d.Later and d.Partial. old and next are the ledger's entries for the two sides of d.
+// It walks down from both versions until their lines of predecessors meet.
 //
 // For example, the order of releases was 1.1.0, 1.1.1, 1.2.0, 1.1.2 and 1.3.0, and a pin moves from 1.1.1 to 1.3.0. The walk finds
 // 1.3.0 and 1.2.0 on the new line. 1.1.2 came after 1.2.0, so it is on neither line, and is listed as later. The lines meet at 1.1.1.
 // If the old pin were 1.1.2, that version would be on the old line only, and so be listed as missing.
 func (c *comparison) addVersions(d *Difference, old, next *ledgerEntry) {
 	r := c.registry
-	if next.state == 0 {
+	if !next.exists() { // as for a component that was removed
 		return
 	}
-	if old.state == 0 || r.latest(old.id) != r.latest(next.id) { // a new component has only the notes of its pin
+	if !old.exists() || r.latest(old.id) != r.latest(next.id) { // a new component has only the notes of its pin
 		d.Releases = c.appendVersion(nil, next)
 		return
 	}

@@ -81,7 +81,7 @@ func (c *comparison) allPins(product *ledgerEntry) (list []ledgerEntry, set map[
 	for queue := r.ledger.contents(product); len(queue) > 0 && c.canCheckPins(); queue = queue[1:] {
 		c.shipmentSteps++
 		e := r.findNamed(queue[0])
-		if pin := c.identify(&e); !set[pin] && e.state != 0 {
+		if pin := c.identify(&e); !set[pin] && e.exists() {
 			set[pin] = true
 			list = append(list, e)
 			queue = append(queue, r.ledger.contents(&e)...)
