@@ -26,10 +26,12 @@ func (c *Config) Extend(settings []Setting) ([]byte, error) {
 	if len(settings) == 0 {
 		return c.Text(), nil
 	}
-	text := string(c.text)
-	isMixed := strings.Contains(text, "\r\n")
-	if text = strings.ReplaceAll(text, "\r\n", "\n"); text != "" {
-		text = strings.TrimSuffix(text, "\n") + "\n"
+	// The edits need LF at the end of each line. If the whole file has CRLF, c.text already has LF, and c.format restores CRLF.
+	// So c.text contains CRLF only if the file mixes the two, and such a file ends up with CRLF throughout.
+	hasMixedLineEnds := strings.Contains(string(c.text), "\r\n")
+	text := strings.ReplaceAll(string(c.text), "\r\n", "\n")
+	if text != "" && !strings.HasSuffix(text, "\n") {
+		text += "\n"
 	}
 	if err := checkLineBreaks(text); err != nil {
 		return nil, err
@@ -39,10 +41,11 @@ func (c *Config) Extend(settings []Setting) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if text, err = addTo(text, group(settings)); err != nil {
+	text, err = addTo(text, group(settings))
+	if err != nil {
 		return nil, err
 	}
-	if isMixed {
+	if hasMixedLineEnds {
 		text = strings.ReplaceAll(text, "\n", "\r\n")
 	}
 	return c.format.Encode([]byte(text)), before.verify([]byte(text), settings)

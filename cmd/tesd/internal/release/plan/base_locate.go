@@ -39,8 +39,12 @@ func (pr *Project) containsTagOf(p *Package) bool {
 	return slices.ContainsFunc(p.Tags, func(t ReleaseTag) bool { return pr.Ancestry.Contains(t.Commit) })
 }
 
-// Locate finds the base of each package. For a rerun, that is the base which the first run saw. planned has the version
-// with the planned comment, for each package for which [Project.MayHavePlannedComment] holds.
+// Locate finds the base of each package: its past releases, and whether the version in its files still awaits its release.
+// For a rerun, that is the base which the first run saw.
+//
+// Where manifests and tags cannot show that a version awaits its release, the release pull request writes the "planned comment",
+// <!-- version planned by tesd -->, below that version in the changelog. planned has the version with that comment, if there is
+// one, for each package for which [Project.MayHavePlannedComment] holds.
 func Locate(pr *Project, r Request, planned map[*Package]string) (*Bases, error) {
 	if err := pr.checkClone(); err != nil {
 		return nil, err
@@ -48,15 +52,21 @@ func Locate(pr *Project, r Request, planned map[*Package]string) (*Bases, error)
 	bs := &Bases{Project: pr, Request: r, List: make([]*Base, len(pr.Packages))}
 	for i, p := range pr.Packages {
 		bs.List[i] = &Base{Package: p}
-		l := locator{Bases: bs, base: bs.List[i], pinned: r.Pinned[p]}
-		if v, err := p.Versioning.Parse(planned[p]); err == nil && p.CheckVersion(v.String()) == nil {
-			l.planned = v
-		}
+		l := locator{Bases: bs, base: bs.List[i], pinned: r.Pinned[p], planned: parsePlanned(p, planned[p])}
 		if err := l.locate(); err != nil {
 			return nil, err
 		}
 	}
 	return bs, nil
+}
+
+// parsePlanned parses a version from a changelog. It returns zero if the text is empty, or if the package cannot have that version.
+func parsePlanned(p *Package, text string) version.Version {
+	v, err := p.Versioning.Parse(text)
+	if err != nil || p.CheckVersion(v.String()) != nil {
+		return version.Version{}
+	}
+	return v
 }
 
 // A locator fills in the base of one package.
