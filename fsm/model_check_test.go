@@ -158,39 +158,44 @@ func (m *model) logHistory(t rapid.TB, c fsm.Command) {
 	t.Logf("last command, at level %d: %v %s", m.level, c.Kind(), modelJSON(c))
 }
 
-// TestTargetOrder checks that any order of the same targets gives the same plan or the same refusal.
+// TestTargetOrder checks that any order of the same targets gives the same plan or the same refusal. It tries random targets in
+// each state of some random logs.
 func TestTargetOrder(t *testing.T) {
-	plans := 0
+	accepted := 0
 	for seed := range uint64(30) {
-		d := seededDice(seed)
-		d.runLog(fsm.New(), 100, func(s step, view fsm.View, _ fsm.Result) {
+		roll := seededDice(seed)
+		roll.runLog(fsm.New(), 100, func(s step, view fsm.View, _ fsm.Result) {
 			r, ok := view.Registry(defaultRegistry)
-			if s.command.Op == nil || !ok || r.Len() == 0 || view.Level() < fsm.LedgerLevel {
+			onlyTimePassed := s.command.Op == nil
+			if onlyTimePassed || !ok || r.Len() == 0 || view.Level() < fsm.LedgerLevel {
 				return
 			}
-			targets, hotfix := make([]fsm.Target, 2+d(4)), d.rarely(4)
+			targets := make([]fsm.Target, 2+roll(4))
+			isHotfix := roll.rarely(4)
 			for i := range targets {
-				targets[i] = releaseDice{d, view, r, true}.target(hotfix)
+				targets[i] = releaseDice{dice: roll, view: view, r: r, ledger: true}.target(isHotfix)
 			}
-			plan := func() []any {
+			planTargets := func() []any { // in their present order
 				plan, refusal := view.Plan(fsm.Command{Registry: r.ID(), Op: fsm.Bump{Targets: &targets, Cascade: true}})
 				if refusal == nil {
-					plans++
+					accepted++
 				}
 				return []any{plan.Changes, plan.Allocated, outcomeOf(fsm.Result{Refusal: refusal})}
 			}
-			want := plan()
+			want := planTargets()
+
+			// Shuffle the targets, and plan again after each swap.
 			for i := range targets {
-				j := i + d(len(targets)-i)
+				j := i + roll(len(targets)-i)
 				targets[i], targets[j] = targets[j], targets[i]
-				if d := diff(want, plan()); d != "" {
-					t.Fatalf("seed %d: the order %+v changes the plan:\n%s", seed, targets, d)
+				if difference := diff(want, planTargets()); difference != "" {
+					t.Fatalf("seed %d: the order %+v changes the plan:\n%s", seed, targets, difference)
 				}
 			}
 		})
 	}
-	if plans < 1000 {
-		t.Errorf("only %d plans succeeded", plans)
+	if accepted < 1000 { // equal refusals alone would prove little
+		t.Errorf("only %d plans succeeded", accepted)
 	}
 }
 

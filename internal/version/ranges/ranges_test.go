@@ -76,39 +76,74 @@ func FuzzMove(f *testing.F) {
 	})
 }
 
-// TestRangesAgreeWithTools compares the evaluation of ranges, before and after a move, with that of npm and pip.
+// These scripts read a JSON list of verdicts, and print those with which the library inside npm or pip disagrees.
+const (
+	askNPM = `node -e '
+const fs = require("fs");
+const requireFromNPM = require("module").createRequire(fs.realpathSync(process.argv[1]));
+const semver = requireFromNPM("semver");
+for (const verdict of JSON.parse(fs.readFileSync(0))) {
+	if (semver.satisfies(verdict.version, verdict.range) !== verdict.accepts) console.log(verdict);
+}' "$(command -v npm)"`
+
+	askPip = `python3 -c '
+import json, sys
+from pip._vendor.packaging.specifiers import SpecifierSet
+for verdict in json.load(sys.stdin):
+    if SpecifierSet(verdict["range"]).contains(verdict["version"], prereleases=True) != verdict["accepts"]:
+        print(verdict)'`
+)
+
+// A verdict is what this package says about a range and a version.
+type verdict struct {
+	Range   string `json:"range"`
+	Version string `json:"version"`
+	Accepts bool   `json:"accepts"`
+}
+
+// TestRangesAgreeWithTools checks that npm and pip agree with Accepts, and that they accept a version once Move has moved a range
+// to it. Each range is a prefix followed by a bound, such as "^" and "1.2.3", and is tried with each version.
 func TestRangesAgreeWithTools(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	for _, c := range []struct {
-		syntax                Syntax
-		ops, bounds, versions string
-		script                string // prints the cases on its input that it judges differently
+		tool, script               string
+		syntax                     Syntax
+		prefixes, bounds, versions []string
 	}{
-		{NPM, ";=;^;~;>;>=;<;<=;>=0.1.0 <;0.1.0 - ;^3 || ^", "0 0.0 0.0.1 0.2 1 1.x 1.2.x 1.2.3 1.2.3-rc.1 2.0.0-0 2.0.0",
-			"0.0.0 0.0.1 0.0.2 0.2.1 1.0.0-rc.0 1.0.0 1.2.3-rc.1 1.2.3-rc.2 1.2.3 1.3.0-0 1.3.0 2.0.0-rc.0 2.0.0",
-			`node -e 'const fs = require("fs"), semver = require("module").createRequire(fs.realpathSync(process.argv[1]))("semver")
-for (const [r, v, ok] of JSON.parse(fs.readFileSync(0))) if (semver.satisfies(v, r) != ok) console.log(r, "/", v, ok)' "$(command -v npm)"`},
-		{Python, "==;!=;~=;>;>=;<;<=;>=0.1,<", "0.2 1.0 1.2.3 1.2.3rc1 1.0.post1 2.0.dev0 2.0.0",
-			"0.2.1 1 1.2.3rc1 1.2.3rc2 1.2.3 1.0.post1 1.3.0 2.0.0.dev1 2.0.0rc0 2.0.0",
-			`python3 -c 'import json, sys
-from pip._vendor.packaging.specifiers import SpecifierSet
-for r, v, ok in json.load(sys.stdin):
-    if SpecifierSet(r).contains(v, prereleases=True) != ok: print(r, "/", v, ok)'`},
+		{
+			tool: "npm", script: askNPM, syntax: NPM,
+			prefixes: []string{"", "=", "^", "~", ">", ">=", "<", "<=", ">=0.1.0 <", "0.1.0 - ", "^3 || ^"},
+			bounds:   strings.Fields("0 0.0 0.0.1 0.2 1 1.x 1.2.x 1.2.3 1.2.3-rc.1 2.0.0-0 2.0.0"),
+			versions: strings.Fields("0.0.0 0.0.1 0.0.2 0.2.1 1.0.0-rc.0 1.0.0 1.2.3-rc.1 1.2.3-rc.2 1.2.3 1.3.0-0 1.3.0 2.0.0-rc.0 2.0.0"),
+		},
+		{
+			tool: "pip", script: askPip, syntax: Python,
+			prefixes: []string{"==", "!=", "~=", ">", ">=", "<", "<=", ">=0.1,<"},
+			bounds:   strings.Fields("0.2 1.0 1.2.3 1.2.3rc1 1.0.post1 2.0.dev0 2.0.0"),
+			versions: strings.Fields("0.2.1 1 1.2.3rc1 1.2.3rc2 1.2.3 1.0.post1 1.3.0 2.0.0.dev1 2.0.0rc0 2.0.0"),
+		},
 	} {
-		var cases [][]any
-		for op := range strings.SplitSeq(c.ops, ";") {
-			for bound := range strings.FieldsSeq(c.bounds) {
-				for v := range strings.FieldsSeq(c.versions) {
-					moved, ok := c.syntax.Move(op+bound, bound, v)
-					cases = append(cases, []any{op + bound, v, c.syntax.Accepts(op+bound, v)}, []any{moved, v, ok})
+		t.Run(c.tool, func(t *testing.T) {
+			var verdicts []verdict
+			for _, prefix := range c.prefixes {
+				for _, bound := range c.bounds {
+					for _, v := range c.versions {
+						original := prefix + bound
+						moved, couldMove := c.syntax.Move(original, bound, v)
+						verdicts = append(verdicts,
+							verdict{Range: original, Version: v, Accepts: c.syntax.Accepts(original, v)},
+							verdict{Range: moved, Version: v, Accepts: couldMove})
+					}
 				}
 			}
-		}
-		input, _ := json.Marshal(cases)
-		cmd := exec.Command("sh", "-c", c.script)
-		cmd.Stdin = bytes.NewReader(input)
-		if out, err := cmd.CombinedOutput(); err != nil || len(out) > 0 {
-			t.Errorf("%v\n%s", err, out)
-		}
+			input, _ := json.Marshal(verdicts)
+			cmd := exec.Command("sh", "-c", c.script)
+			cmd.Stdin = bytes.NewReader(input)
+			if out, err := cmd.CombinedOutput(); err != nil {
+				t.Errorf("asking %s: %v\n%s", c.tool, err, out)
+			} else if len(out) > 0 {
+				t.Errorf("%s disagrees with these verdicts:\n%s", c.tool, out)
+			}
+		})
 	}
 }

@@ -36,8 +36,7 @@ func TestDescribeIndex(t *testing.T) {
 		password     = "POETRY_HTTP_BASIC_WHEELS_PASSWORD=p"
 		job          = "CI=true" // which has no keyring
 		skipped      = "PyPI (sources without a token for uploads: wheels)"
-		onlyLogin    = "wheels (https://wheels.example/); doubt: set repositories.wheels.url"
-		mayBePrivate = "refused: set repositories.wheels.url in its poetry.toml to the address for uploads. To make it public on PyPI, give it the upload command"
+		mayBePrivate = "set repositories.wheels.url in its poetry.toml to the address for uploads. To make it public on PyPI, give it the upload command"
 	)
 	uvIndex := func(name, host string) files {
 		return files{"pyproject.toml": fmt.Sprintf("%s[[tool.uv.index]]\nname = '%s'\npublish-url = 'https://%s/'\n", python, name, host)}
@@ -49,9 +48,12 @@ func TestDescribeIndex(t *testing.T) {
 	twoRepositories := files{"pyproject.toml": poetry, "poetry.toml": trial + "[repositories.own]\nurl = 'up'\n"}
 	own := files{"package.json": node, ".npmrc": "registry = 'https://own.example/' # ours\n"}
 	for name, c := range map[string]struct {
-		files   files // the home folder is "home"
-		environ []string
-		want    string // the index, or a part of the error after "refused: ", or "INDEX; doubt: " and a part of the warning
+		files   files    // the home folder is "home"
+		environ []string // ROOT stands for the checkout
+
+		want        string // the index
+		wantDoubt   string // a part of the warning; empty if there must be none
+		wantRefusal string // a part of the error, if there must be one
 	}{
 		"npm's default": {files: files{"package.json": node}, want: "the default registry"},
 		"a password": {
@@ -65,29 +67,30 @@ func TestDescribeIndex(t *testing.T) {
 		},
 		"a variable": {files: own, environ: []string{"npm_config_registry=chosen"}, want: "chosen"},
 		"a script's variable": {
-			files:   own,
-			environ: []string{script, "npm_config_registry=exported"},
-			want:    "refused: .npmrc names the registry https://own.example/",
+			files:       own,
+			environ:     []string{script, "npm_config_registry=exported"},
+			wantRefusal: ".npmrc names the registry https://own.example/",
 		},
 		"the user's variable in a script": {
-			files:   own,
-			environ: []string{script, inRoot, "npm_config_registry=chosen"},
-			want:    "chosen; doubt: .npmrc names the registry",
+			files:     own,
+			environ:   []string{script, inRoot, "npm_config_registry=chosen"},
+			want:      "chosen",
+			wantDoubt: ".npmrc names the registry",
 		},
 		"a script of Yarn": {
-			files:   own,
-			environ: []string{script, inRoot, "npm_config_user_agent=yarn/1.22.22", "npm_config_registry=exported"},
-			want:    "refused: .npmrc names",
+			files:       own,
+			environ:     []string{script, inRoot, "npm_config_user_agent=yarn/1.22.22", "npm_config_registry=exported"},
+			wantRefusal: ".npmrc names",
 		},
 		"a script of another folder": {
-			files:   files{"lib/package.json": node, "lib/.npmrc": "registry=own", ".npmrc": "registry=exported"},
-			environ: []string{script, inRoot, "npm_config_registry=exported"},
-			want:    "refused: lib/.npmrc names",
+			files:       files{"lib/package.json": node, "lib/.npmrc": "registry=own", ".npmrc": "registry=exported"},
+			environ:     []string{script, inRoot, "npm_config_registry=exported"},
+			wantRefusal: "lib/.npmrc names",
 		},
 		"a script outside the workspace": {
-			files:   files{"lib/package.json": node, "lib/.npmrc": "registry=own", "home/.npmrc": "registry=exported"},
-			environ: []string{script, inRoot, "npm_config_registry=exported"},
-			want:    "refused: lib/.npmrc names",
+			files:       files{"lib/package.json": node, "lib/.npmrc": "registry=own", "home/.npmrc": "registry=exported"},
+			environ:     []string{script, inRoot, "npm_config_registry=exported"},
+			wantRefusal: "lib/.npmrc names",
 		},
 		"a script that agrees": {
 			files: own, environ: []string{script, "npm_config_registry=https://own.example"}, want: "https://own.example",
@@ -116,11 +119,14 @@ func TestDescribeIndex(t *testing.T) {
 		},
 		"uv's only index": {files: uvIndex("latest", "ada:secret@own.example"), want: "latest (https://own.example/)"},
 		"a test name": {
-			files: uvIndex("TestPyPI", "own.example"), want: "TestPyPI (https://own.example/); doubt: UV_PUBLISH_INDEX",
+			files:     uvIndex("TestPyPI", "own.example"),
+			want:      "TestPyPI (https://own.example/)",
+			wantDoubt: "UV_PUBLISH_INDEX",
 		},
 		"a test host": {
-			files: uvIndex("trial", "ada:secret@test.example"),
-			want:  "trial (https://test.example/); doubt: trial (https://test.example/)",
+			files:     uvIndex("trial", "ada:secret@test.example"),
+			want:      "trial (https://test.example/)",
+			wantDoubt: "trial (https://test.example/)",
 		},
 		"a chosen test index": {
 			files:   uvIndex("testing", "own.example"),
@@ -143,8 +149,9 @@ func TestDescribeIndex(t *testing.T) {
 			files: files{"pyproject.toml": source, "poetry.toml": "repositories.wheels.url = 'up'"}, want: "wheels (up)",
 		},
 		"a test repository": {
-			files: files{"pyproject.toml": poetry, "poetry.toml": trial},
-			want:  "testing (https://trial.example/); doubt: POETRY_REPOSITORIES_NAME_URL",
+			files:     files{"pyproject.toml": poetry, "poetry.toml": trial},
+			want:      "testing (https://trial.example/)",
+			wantDoubt: "POETRY_REPOSITORIES_NAME_URL",
 		},
 		"a repository beside it": {
 			files:   files{"pyproject.toml": poetry, "poetry.toml": trial},
@@ -156,7 +163,7 @@ func TestDescribeIndex(t *testing.T) {
 			environ: []string{"POETRY_REPOSITORIES_TESTING_URL=up"},
 			want:    "testing (up)",
 		},
-		"two repositories":      {files: twoRepositories, want: "refused: set POETRY_REPOSITORIES_NAME_URL for only one of them"},
+		"two repositories":      {files: twoRepositories, wantRefusal: "set POETRY_REPOSITORIES_NAME_URL for only one of them"},
 		"the chosen one of two": {files: twoRepositories, environ: []string{"POETRY_REPOSITORIES_OWN_URL=up"}, want: "own (up)"},
 		"a token among the settings": {
 			files: files{"pyproject.toml": source, "home/.config/pypoetry/config.toml": "pypi-token.wheels = 't'"},
@@ -169,42 +176,48 @@ func TestDescribeIndex(t *testing.T) {
 			environ: []string{"POETRY_KEYRING_ENABLED=false"},
 			want:    skipped,
 		},
-		"a source and a keyring": {files: withSource, want: mayBePrivate},
+		"a source and a keyring": {files: withSource, wantRefusal: mayBePrivate},
 		"a source with a password": {
-			files:   files{"pyproject.toml": source, auth: "pypi-token.pypi = 't'"},
-			environ: []string{job, password},
-			want:    mayBePrivate,
+			files:       files{"pyproject.toml": source, auth: "pypi-token.pypi = 't'"},
+			environ:     []string{job, password},
+			wantRefusal: mayBePrivate,
 		},
 		"a stored password": {
-			files:   files{"pyproject.toml": source, auth: "[http-basic.wheels]\nusername = 'ada'"},
-			environ: []string{job},
-			want:    onlyLogin,
+			files:     files{"pyproject.toml": source, auth: "[http-basic.wheels]\nusername = 'ada'"},
+			environ:   []string{job},
+			want:      "wheels (https://wheels.example/)",
+			wantDoubt: "set repositories.wheels.url",
 		},
-		"the only login":        {files: withSource, environ: []string{job, password}, want: onlyLogin},
-		"a login and a keyring": {files: withSource, environ: []string{password}, want: mayBePrivate},
+		"the only login": {
+			files:     withSource,
+			environ:   []string{job, password},
+			want:      "wheels (https://wheels.example/)",
+			wantDoubt: "set repositories.wheels.url",
+		},
+		"a login and a keyring": {files: withSource, environ: []string{password}, wantRefusal: mayBePrivate},
 		"two logins": {
-			files: withSource, environ: []string{job, password, "POETRY_HTTP_BASIC_PYPI_PASSWORD=p"}, want: mayBePrivate,
+			files: withSource, environ: []string{job, password, "POETRY_HTTP_BASIC_PYPI_PASSWORD=p"}, wantRefusal: mayBePrivate,
 		},
 		"a password in the address": {
-			files:   files{"pyproject.toml": strings.Replace(source, "//", "//ada:secret@", 1)},
-			environ: []string{job},
-			want:    mayBePrivate,
+			files:       files{"pyproject.toml": strings.Replace(source, "//", "//ada:secret@", 1)},
+			environ:     []string{job},
+			wantRefusal: mayBePrivate,
 		},
 		"the public index by name": {
-			files:   files{"pyproject.toml": source, "poetry.toml": "repositories.pypi.url = 'up'"},
-			environ: []string{job, password},
-			want:    mayBePrivate,
+			files:       files{"pyproject.toml": source, "poetry.toml": "repositories.pypi.url = 'up'"},
+			environ:     []string{job, password},
+			wantRefusal: mayBePrivate,
 		},
-		"broken settings of uv": {files: files{"pyproject.toml": python, "uv.toml": "[[index"}, want: "refused: set UV_PUBLISH_URL"},
+		"broken settings of uv": {files: files{"pyproject.toml": python, "uv.toml": "[[index"}, wantRefusal: "set UV_PUBLISH_URL"},
 		"broken settings and a variable": {
 			files: files{"pyproject.toml": python, "uv.toml": "[[index"}, environ: []string{"UV_PUBLISH_URL=own"}, want: "own",
 		},
-		"broken settings of Poetry": {files: files{"pyproject.toml": poetry, "poetry.toml": "[repositories"}, want: "refused: poetry.toml:1"},
+		"broken settings of Poetry": {files: files{"pyproject.toml": poetry, "poetry.toml": "[repositories"}, wantRefusal: "poetry.toml:1"},
 		"a source that is chosen": {
 			files: withSource, environ: []string{password, "POETRY_REPOSITORIES_WHEELS_URL=up"}, want: "wheels (up)",
 		},
 		"a password and a public token": {
-			files: withSource, environ: []string{job, password, "POETRY_PYPI_TOKEN_PYPI=t"}, want: mayBePrivate,
+			files: withSource, environ: []string{job, password, "POETRY_PYPI_TOKEN_PYPI=t"}, wantRefusal: mayBePrivate,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -217,11 +230,15 @@ func TestDescribeIndex(t *testing.T) {
 				environ = append(environ, strings.Replace(pair, "=ROOT", "="+root, 1))
 			}
 			got, doubt, err := upload.DescribeIndex(t.Context(), root, environ, artifactsOf(t, root)[0])
-			want, wantDoubt, hasDoubt := strings.Cut(c.want, "; doubt: ")
-			if refusal, isRefused := strings.CutPrefix(c.want, "refused: "); isRefused {
-				wantError(t, err, refusal)
-			} else if got != want || err != nil || hasDoubt != (doubt != "") || !strings.Contains(doubt, wantDoubt) {
-				t.Errorf("got %q, %q, %v; want %q", got, doubt, err, c.want)
+			if c.wantRefusal != "" {
+				wantError(t, err, c.wantRefusal)
+				return
+			}
+			if got != c.want || err != nil {
+				t.Errorf("got the index %q and the error %v; want %q", got, err, c.want)
+			}
+			if (doubt == "") != (c.wantDoubt == "") || !strings.Contains(doubt, c.wantDoubt) {
+				t.Errorf("got the warning %q; want %q", doubt, c.wantDoubt)
 			}
 		})
 	}
@@ -263,63 +280,83 @@ func TestPoetryTokenOfAnotherPackage(t *testing.T) {
 	}
 }
 
-// TestNamedRegistryGetsTheUpload checks that the registry that tesd names in its log is the one that receives the
-// upload. The test lets the real tools choose between registries, which are folders of one server. The environment asks
-// for colors and for silence, which must not hide the answers of the registry.
+// TestNamedRegistryGetsTheUpload checks that the registry that tesd names in its log is the one that receives the upload. The
+// real tools choose between up to two registries, and need not agree, so a case does not say which one wins.
 func TestNamedRegistryGetsTheUpload(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
+	// The registries are the folders "member", "scope" and "own" of one server, whose address replaces URL.
 	const (
 		plain       = `{"name": "@co/a", "version": "1.0.0"}`
 		withOwn     = `{"name": "@co/a", "version": "1.0.0", "publishConfig": {"registry": "URL/own/"}}`
 		scopedNPMRC = "@co:registry=URL/scope/\n"
 	)
+	settings := map[string]files{
+		"general":            {"a/package.json": plain, "a/.npmrc": "registry=URL/member/\n"},
+		"scope":              {"a/package.json": plain, ".npmrc": scopedNPMRC},
+		"scope and manifest": {"a/package.json": withOwn, ".npmrc": scopedNPMRC},
+	}
+	// Each of these commands leaves the file by which tesd recognizes the tool. npm needs none.
+	setUp := map[string]string{"npm": "", "pnpm": "echo 'packages: [a]' > pnpm-workspace.yaml", "yarn": "yarn install", "bun": "bun install"}
+	// A job may ask for colors and for silence, which must not hide the answers of the registry.
 	noise := []string{"GITHUB_ACTIONS=true", "FORCE_COLOR=1", "npm_config_loglevel=silent", "npm_config_reporter=silent", "pnpm_config_reporter=silent"}
-	for _, tool := range []string{"npm", "pnpm", "yarn", "bun"} {
-		for name, c := range map[string]files{
-			"general":            {"a/package.json": plain, "a/.npmrc": "registry=URL/member/\n"},
-			"scope":              {"a/package.json": plain, ".npmrc": scopedNPMRC},
-			"scope and manifest": {"a/package.json": withOwn, ".npmrc": scopedNPMRC},
-		} {
+
+	for tool, command := range setUp {
+		for name, ownFiles := range settings {
 			t.Run(tool+"/"+name, func(t *testing.T) {
 				t.Parallel()
 				testenv.Need(t, tool)
 				f := &fixture{T: t, dir: t.TempDir(), index: indextest.EmptyNPM(t)}
-				all := files{"package.json": `{"private": true, "workspaces": ["a"]}`}
-				maps.Copy(all, c)
-				for _, folder := range []string{"member", "scope", "own"} {
-					all[".npmrc"] += strings.TrimPrefix(f.index.URL, "http:") + "/" + folder + "/:_authToken=t\n"
-				}
-				for name, text := range all {
-					writeFile(t, f.dir+"/repo", name, strings.ReplaceAll(text, "URL", f.index.URL))
-				}
-				f.sh("repo", map[string]string{"pnpm": "echo 'packages: [a]' > pnpm-workspace.yaml", "yarn": "yarn install", "bun": "bun install"}[tool])
+				f.writeWorkspace(ownFiles, "member", "scope", "own")
+				f.sh("repo", command)
+				receiver := f.acceptOneUpload()
 
-				// Note the registry of the first upload, and refuse any later one.
-				var received atomic.Value
-				f.index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
-					if r.Method != http.MethodPut {
-						return false
-					}
-					folder, _, _ := strings.Cut(r.URL.Path, "/@co")
-					if received.Swap(f.index.URL+folder) == nil {
-						return false
-					}
-					http.Error(w, `{"error": "cannot publish over the previously published versions"}`, http.StatusForbidden)
-					return true
-				})
 				b := f.batch(slices.Concat(f.index.Environ, noise), artifactsOf(t, f.dir+"/repo")...)
 				if err := cmp.Or(b.Check(t.Context()), b.pack(), b.upload(upload.Options{})); err != nil {
 					t.Fatal(err)
 				}
-				if want := fmt.Sprintf("uploaded @co/a@1.0.0 with %s to %s", tool, received.Load()); strings.TrimRight(b.log, "/\n") != want {
-					t.Errorf("got %q, want %q", b.log, want)
+				want := fmt.Sprintf("uploaded @co/a@1.0.0 with %s to %s", tool, receiver.Load())
+				if strings.TrimRight(b.log, "/\n") != want {
+					t.Errorf("got the log %q, want %q", b.log, want)
 				}
 
-				// A second upload is recognized as a version that exists.
+				// The index keeps no upload, so the version still looks missing. tesd must recognize the refusal of a second
+				// upload, despite the noise.
 				b.wantMissing(true)
 				wantError(t, b.upload(upload.Options{}), upload.ErrExists.Error())
 			})
 		}
 	}
+}
+
+// writeWorkspace writes a workspace with the member "a" into the folder "repo", with a token for each of some folders of the index.
+// In the files, URL stands for the address of the index.
+func (f *fixture) writeWorkspace(ownFiles files, registries ...string) {
+	all := files{"package.json": `{"private": true, "workspaces": ["a"]}`}
+	maps.Copy(all, ownFiles)
+	for _, folder := range registries {
+		all[".npmrc"] += strings.TrimPrefix(f.index.URL, "http:") + "/" + folder + "/:_authToken=t\n"
+	}
+	for name, text := range all {
+		writeFile(f.T, f.dir+"/repo", name, strings.ReplaceAll(text, "URL", f.index.URL))
+	}
+}
+
+// acceptOneUpload makes the index refuse every upload after the first as a duplicate. receiver gets the address of the registry
+// to which a package of the scope @co was sent.
+func (f *fixture) acceptOneUpload() (receiver *atomic.Value) {
+	receiver = new(atomic.Value)
+	f.index.Intercept(func(w http.ResponseWriter, r *http.Request) (answered bool) {
+		if r.Method != http.MethodPut {
+			return false
+		}
+		folder, _, _ := strings.Cut(r.URL.Path, "/@co")
+		previous := receiver.Swap(f.index.URL + folder)
+		if previous == nil {
+			return false
+		}
+		http.Error(w, `{"error": "cannot publish over the previously published versions"}`, http.StatusForbidden)
+		return true
+	})
+	return receiver
 }
