@@ -33,22 +33,13 @@ func (l Log) body(s section) string { return l.text[s.body:s.end] }
 // A heading such as "Migration" can have the same level as the releases. Between two releases, it belongs to the upper one.
 // After the last release, it starts an appendix.
 func (l Log) sections(yield func(section) bool) {
-	var (
-		open     *section
-		level    = 3  // of the heading that the current part is under
-		hasNotes bool // that heading is "Unreleased" or a single release, and not a series such as "1.x"
-	)
+	var open *section
+	current := part{level: 3}
 	for h := range l.headings() {
-		label, version := l.splitTitle(h)
-		unreleased, outer := unreleasedTitle.MatchString(h.words()), h.level <= min(level, 2)
-		// Some tools give patches a deeper heading, but a deeper "Python 3.14 support" is not a release.
-		namesRelease := version != "" && (label == "" || label == l.label || h.level <= level)
-		datesRelease := outer && h.hasDigit() && datedTitle.MatchString(h.words())
-		isTopic := namesRelease && hasNotes && h.level > level && h.isTopic()
-		starts := !unreleased && !isTopic && (namesRelease || datesRelease)
-		if open != nil && (starts || outer) {
+		r := l.roleOf(h, current)
+		if open != nil && (r.startsRelease || r.isOuter) {
 			end := max(open.body, l.startOfTargets(h.start))
-			if !starts && !unreleased && h.level == open.heading.level {
+			if !r.startsPart() && h.level == open.heading.level {
 				open.end = min(open.end, end) // unless a release follows
 				continue
 			}
@@ -61,22 +52,58 @@ func (l Log) sections(yield func(section) bool) {
 			}
 			open = nil
 		}
-		if starts || outer || unreleased {
-			hasNotes = unreleased || starts && !strings.HasSuffix(version, ".x") && strings.Contains(version, ".")
-		}
-		if starts || unreleased {
-			level = h.level
-		}
-		if starts {
+		current = current.after(h, r)
+		if r.startsRelease {
 			open = &section{heading: h, body: h.end, end: len(l.text)}
-			if l.label == "" || l.label == label {
-				open.label, open.version = label, version
+			if l.label == "" || l.label == r.label {
+				open.label, open.version = r.label, r.version
 			}
 		}
 	}
 	if open != nil {
 		yield(*open)
 	}
+}
+
+// A part is the text under the heading of a release or under "Unreleased", which decides what the next heading means.
+type part struct {
+	level    int  // of its heading
+	hasNotes bool // that heading is "Unreleased" or a single release, and not a series such as "1.x"
+}
+
+// after returns the part that the text below a heading belongs to.
+func (p part) after(h heading, r role) part {
+	switch {
+	case r.startsPart():
+		isSingleRelease := strings.Contains(r.version, ".") && !strings.HasSuffix(r.version, ".x")
+		return part{level: h.level, hasNotes: r.isUnreleased || isSingleRelease}
+	case r.isOuter:
+		return part{level: p.level}
+	}
+	return p
+}
+
+// A role is what a heading means at its place in a changelog.
+type role struct {
+	label, version string // see [Log.splitTitle]
+	startsRelease  bool
+	isUnreleased   bool
+	isOuter        bool // it is too high to be a subheading of the current part
+}
+
+func (r role) startsPart() bool { return r.startsRelease || r.isUnreleased }
+
+// roleOf returns the role of a heading that follows a part.
+func (l Log) roleOf(h heading, above part) role {
+	r := role{isUnreleased: unreleasedTitle.MatchString(h.words()), isOuter: h.level <= min(above.level, 2)}
+	r.label, r.version = l.splitTitle(h)
+	// Some tools give patches a deeper heading, but a deeper "Python 3.14 support" is not a release.
+	isDeeper := h.level > above.level
+	namesRelease := r.version != "" && (r.label == "" || r.label == l.label || !isDeeper)
+	datesRelease := r.isOuter && h.hasDigit() && datedTitle.MatchString(h.words())
+	isTopic := namesRelease && above.hasNotes && isDeeper && h.isTopic()
+	r.startsRelease = !r.isUnreleased && !isTopic && (namesRelease || datesRelease)
+	return r
 }
 
 var topicTitle = lazyregexp.New(`^v?\d+\.\d+( \pL|\.0 \p{Ll})\D*$`)
