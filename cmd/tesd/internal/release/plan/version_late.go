@@ -104,13 +104,15 @@ func (p *planner) unlisted(listed, notes []changelog.Note) []changelog.Note {
 }
 
 // findLateNotes notices the commits that start a release, but have no note in the section of its pull request. If the
-// section accounts for no commit at all, a reviewer has rewritten it, and a missing note is no sign of a late change.
+// section accounts for no commit and no other package, a reviewer has rewritten it, and a missing note is no sign of a late change.
 func (p *planner) findLateNotes(r *Release) {
 	if p.proposedLevel(r.Base) == intent.None || p.Changesets != nil { // a late changeset stays in its folder until a commit uses it
 		return
 	}
-	lacking := p.changes.Replaced[r.Base.Package].Lacking(r.Entry)
-	var hasListed, hasLacking bool
+	section := p.changes.Replaced[r.Base.Package]
+	lacking := section.Lacking(r.Entry)
+	hasListed := slices.ContainsFunc(section.Notes(), changelog.Note.IsAboutOthers)
+	hasLacking := false
 	for _, i := range p.intents[r.Base] {
 		switch {
 		case i.Level == intent.None || i.Note.Text == "":
