@@ -124,7 +124,7 @@ func (p editor) withChangelogs(ctx context.Context, files []workspace.FileEdit, 
 				e.Stale = stale[pkg]
 				d.add(pkg.Changelog.Path, pkg.Changelog.Label, e)
 				e.Notes = slices.DeleteFunc(slices.Clone(e.Notes), changelog.Note.IsAboutOthers)
-				e.Scope = ""
+				e.Proposed, e.Scope = false, "" // the summary can be the changelog of another package, with its scope
 				d.add(pkg.Changelog.Summary, "", e)
 			}
 		}

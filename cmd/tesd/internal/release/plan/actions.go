@@ -129,7 +129,7 @@ func (p *Plan) addEntry(a *Actions, r *Release, target Target, date time.Time, s
 	e := changelog.Entry{
 		Version: r.NewVersion, Replaces: b.Replaced(), Previous: r.Old, Released: b.WasReleased,
 		Date: date, Tag: r.Tag(), Heading: b.Changelog.Heading, Notes: r.Entry, Verbatim: hasNews,
-		Planned: b.TagsOnly && target == ForPullRequest, Scope: scope,
+		Planned: b.TagsOnly && target == ForPullRequest, Proposed: target == ForPullRequest, Scope: scope,
 	}
 	needsComment := target == ForPullRequest && p.needsPlannedComment(r)
 	switch {

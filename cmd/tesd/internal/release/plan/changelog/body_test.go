@@ -65,7 +65,7 @@ func TestNotesRenderAsTheirSection(t *testing.T) {
 				for name, text := range map[string]string{
 					"complete":  complete,
 					"CRLF":      strings.ReplaceAll(complete, "\n", "\r\n"),
-					"late note": log.With(Entry{Version: "2.0.0", Planned: true, Scope: "major"}),
+					"late note": log.With(Entry{Version: "2.0.0", Planned: true, Proposed: true, Scope: "major"}),
 				} {
 					notes := Merge([]string{Parse(DefaultName, text).Body("2.0.0").Markdown(fix)})
 					if got := render(t, notes); got != want {

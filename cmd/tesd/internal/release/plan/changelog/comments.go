@@ -31,10 +31,10 @@ func (b Body) Scope() string {
 	return ""
 }
 
-// withComments returns the body of a section with the comments that an entry asks for. An entry without a scope leaves the
-// scope comment of its own version alone. Removing only that would take a release commit, which a protected branch refuses.
+// withComments returns the body of a section with the comments that an entry asks for. Only a proposal changes the scope
+// comment of its own version. In a release, removing just that would take a commit, which a protected branch refuses.
 func (l Log) withComments(e Entry, s section, body string) string {
-	hasNewScope := e.Scope != "" && e.Scope != Body{text: body, version: e.Version}.Scope()
+	hasNewScope := e.Proposed && e.Scope != Body{text: body, version: e.Version}.Scope()
 	if hasNewScope || s.version != e.Version {
 		body = strings.TrimRight(scopeParagraph.ReplaceAllString(body, ""), "\n") + "\n"
 		if e.Scope != "" {

@@ -40,7 +40,8 @@ type Entry struct {
 
 	Verbatim bool     // the notes that people wrote are already in the format of the changelog
 	Planned  bool     // the section gets a comment that [Log.Planned] finds
-	Scope    string   // of the biggest change, if tesd has chosen the version for a pull request; see [Body.Scope]
+	Proposed bool     // the entry is for a pull request
+	Scope    string   // of the biggest change, if tesd has chosen the version that is Proposed; see [Body.Scope]
 	Stale    []string // the result of [Log.Unreleased] at the last final release; these lines do not describe this one
 }
 
