@@ -50,6 +50,7 @@ func TestGeneratedPipelines(t *testing.T) {
 		}
 	}
 	gitea := forgetest.StartGitea(t)
+	token := gitea.NewToken(t, "write:repository") // the scope that the checklist asks for
 	for _, c := range []pipelineCase{
 		{name: "github-token", system: "github"},
 		{name: "github-trusted-pull-request", system: "github", isTrusted: true, pullRequest: true},
@@ -60,7 +61,7 @@ func TestGeneratedPipelines(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			stages := new(indextest.Stages)
-			p := c.newProject(t, gitea, stages)
+			p := c.newProject(t, gitea, token, stages)
 			job := c.jobScript(c.followChecklist(p))
 
 			if c.pullRequest {
@@ -86,19 +87,20 @@ func TestGeneratedPipelines(t *testing.T) {
 //
 // Each script of npm fails if it can get a token of the forge from its environment or from git. The script of the
 // installation also fails if it can get the ID token or the token of the index.
-func (c pipelineCase) newProject(t *testing.T, gitea *forgetest.Gitea, stages *indextest.Stages) *project {
+func (c pipelineCase) newProject(t *testing.T, gitea *forgetest.Gitea, token string, stages *indextest.Stages) *project {
 	index := indextest.NPM(t)
 	p := newProject(t, index)
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := c.serveForge(t, gitea)
+	server := c.serveForge(t, gitea.URL, token)
 	p.env = append(p.env, "DOWNLOADS="+serveDownloads(t), "URL="+server, "PROJECT="+server+"/ada/"+c.name, "ROOT="+root, "WORK="+p.dir, "INDEX="+index.URL)
+	p.useOldNPM()
 	p.sh(`mkdir secrets; cd secrets
 		sed -n 's/.*_authToken=//p' ~/.npmrc > NPM_TOKEN; sed -i /_authToken/d ~/.npmrc
 		echo $TESD_ENDPOINTS > TESD_ENDPOINTS; touch TESD_TOKEN # the node of the test needs no token
-		echo ` + gitea.Token + ` > TESD_FORGE_TOKEN; echo ` + gitea.CreateRepository(t, c.name) + ` > ../maintainer-url`)
+		echo ` + token + ` > TESD_FORGE_TOKEN; echo ` + gitea.CreateRepository(t, c.name) + ` > ../maintainer-url`)
 
 	npmToken := p.read("secrets/NPM_TOKEN")
 	index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
@@ -132,6 +134,17 @@ func (c pipelineCase) newProject(t *testing.T, gitea *forgetest.Gitea, stages *i
 		echo 'forge: gitea' > tesd.yaml; git remote add origin $PROJECT.git
 		tesd init ` + flags + ` > ../checklist`)
 	return p
+}
+
+// useOldNPM makes npm one that cannot stage, as in some releases of Node 24. Installing npm@11 from the index brings the
+// real one back.
+func (p *project) useOldNPM() {
+	p.sh(`mkdir old-npm new-npm; npm=$(command -v npm)
+		printf '#!/bin/sh\nexec %s "$@"' $npm > new-npm/npm
+		printf '#!/bin/sh\ncase $1 in --version) echo 11.13.0 ;; stage) exit 1 ;; *) exec %s "$@" ;; esac' $npm > old-npm/npm
+		chmod +x old-npm/npm new-npm/npm
+		cd new-npm; echo '{"name": "npm", "version": "11.15.0", "bin": "npm"}' > package.json; npm publish`)
+	p.env = append(p.env, "npm_config_prefix="+p.dir+"/global", "PATH="+p.dir+"/global/bin:"+p.dir+"/old-npm:"+os.Getenv("PATH"))
 }
 
 // read returns the text of a file, without the space around it.
@@ -185,10 +198,10 @@ func (c pipelineCase) jobScript(secrets []string) string {
 			--env GITHUB_SERVER_URL=$URL --var TESD_DOWNLOADS=$DOWNLOADS ` + flags + ` -s GITHUB_TOKEN=` + jobToken + " -s " + strings.Join(secrets, " -s ")
 }
 
-// serveForge returns the address of a proxy for Gitea that accepts [jobToken]. As on Gitea 1.25, the job of Gitea's own
-// pipeline cannot open a pull request with that token.
-func (c pipelineCase) serveForge(t *testing.T, gitea *forgetest.Gitea) string {
-	backend, err := url.Parse(gitea.URL)
+// serveForge returns the address of a proxy for Gitea that replaces [jobToken] with a real token. As on Gitea 1.25, the job
+// of Gitea's own pipeline cannot open a pull request with the job's token.
+func (c pipelineCase) serveForge(t *testing.T, address, token string) string {
+	backend, err := url.Parse(address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -200,7 +213,7 @@ func (c pipelineCase) serveForge(t *testing.T, gitea *forgetest.Gitea) string {
 				w.WriteHeader(http.StatusForbidden)
 				return
 			}
-			r.SetBasicAuth("ada", gitea.Token)
+			r.SetBasicAuth("ada", token)
 		}
 		proxy.ServeHTTP(w, r)
 	}))

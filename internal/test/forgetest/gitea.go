@@ -41,6 +41,8 @@ LEVEL = Error
 type Gitea struct {
 	URL   string
 	Token string
+
+	command func(args ...string) *exec.Cmd // runs the program gitea with the settings of this server
 }
 
 // StartGitea starts Gitea, which takes several seconds.
@@ -80,9 +82,18 @@ func StartGitea(t testing.TB) *Gitea {
 	}
 	_, token, _ := strings.Cut(string(output), "Access token was successfully created... ")
 	testenv.Serve(t, gitea("web"), ports.Addresses[0])
-	g := &Gitea{URL: "http://" + ports.Addresses[0]}
+	g := &Gitea{URL: "http://" + ports.Addresses[0], command: gitea}
 	g.Token, _, _ = strings.Cut(token, "\n")
 	return g
+}
+
+// NewToken returns a token of ada that has only one scope.
+func (g *Gitea) NewToken(t testing.TB, scope string) string {
+	output, err := g.command("admin", "user", "generate-access-token", "--raw", "--username=ada", "--token-name="+scope, "--scopes="+scope).Output()
+	if err != nil {
+		t.Fatalf("creating a token with the scope %s: %v\n%s", scope, err, output)
+	}
+	return strings.TrimSpace(string(output))
 }
 
 // CreateRepository creates an empty repository of ada, and returns its URL with credentials.

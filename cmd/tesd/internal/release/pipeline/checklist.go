@@ -153,11 +153,12 @@ func (v values) indexSteps(file string) Section {
 	}
 	for _, l := range v.logins {
 		s.add("%s", v.loginStep(l, publisher))
+		if oldest := map[string]string{"pnpm": "pnpm 11.3", "yarn": "Yarn 4.16"}[l.tool]; oldest != "" { // the job updates npm itself
+			s.add("If you stage, name %s or later in the field packageManager of package.json.", oldest)
+		}
 	}
 	if v.firstNPM.Name != "" && v.Publish.Upload {
-		s.add("If you stage, approve the versions after each release, in the order that its job prints.\n" +
-			"Staging needs pnpm 11.3 or Yarn 4.16 in the field packageManager, or else npm 11.15.\n" +
-			"If the job's Node has an older npm, add \"npm install --global npm@11\" to the release job.")
+		s.add("If you stage, approve the versions after each release, in the order that its job prints.")
 	}
 	if v.Trusts(workspace.NPM) {
 		s.add("Check that the field repository.url of each package.json names this repository.\n" +

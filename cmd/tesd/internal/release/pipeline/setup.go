@@ -18,6 +18,10 @@ import (
 	"github.com/tesd/tesd/internal/text/textfile"
 )
 
+// updateNPM gives the job an npm that can stage, which some releases of Node 24 lack. It does not depend on publish.stage,
+// because people turn that on after they have generated the pipeline.
+const updateNPM = "npm stage --help > /dev/null || npm install --global npm@11 # for publish.stage"
+
 // A setup is what a job needs before it can build and upload the packages of a checkout.
 type setup struct {
 	Ecosystems map[string]bool
@@ -54,6 +58,9 @@ func newSetup(pr *plan.Project) *setup {
 			s.addLogin(a)
 			if a.Ecosystem == workspace.NPM && s.checkout.Tool(a) != "yarn" {
 				npmLogins = appendNew(npmLogins, s.npmLogin(a))
+			}
+			if tool := s.checkout.Tool(a); pr.Config.Publish.Upload && (tool == "npm" || tool == "bun") {
+				s.run(".", updateNPM)
 			}
 		}
 	}
