@@ -17,10 +17,14 @@ const urlWithUser = `://[^/\s]+@`
 // accessDenied is how the package managers report the statuses 401 and 403. The number alone could be the size of a file.
 const accessDenied = `\bE40[13]\b|\b401:? \(?Unauthorized|\b403:? \(?Forbidden|HTTP Error 40[13]\b`
 
-// explainDenial turns the failure of an upload into a [RefusalError] if the index has denied access for an unknown reason.
+// requestRefused is the same for the other statuses that an index repeats on every attempt. npm's registry answers 404 to
+// credentials that may not publish a package, and 422 to provenance that names another repository.
+const requestRefused = `(\bE|HTTP Error )4(00|04|05|13|22)\b|\b4(00|04|05|13|22):? \(?(Bad|Not|Method|Payload|Request|Content|Unprocessable) `
+
+// explainDenial turns the failure of an upload into a [RefusalError] if the index has refused it for an unknown reason.
 func explainDenial(err error) error {
 	_, isExplained := errors.AsType[*RefusalError](err)
-	if isExplained || errors.Is(err, ErrExists) || !failedWith(err, accessDenied) {
+	if isExplained || errors.Is(err, ErrExists) || !failedWith(err, accessDenied+`|`+requestRefused) {
 		return err
 	}
 	return &RefusalError{err, "The index has denied the upload. If the credentials are the cause, run the command with others to keep these versions."}
