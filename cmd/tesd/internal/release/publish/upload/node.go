@@ -218,9 +218,8 @@ func (p nodePackage) publishAsking(ctx context.Context, o Options, c command) er
 func (p nodePackage) explainFailure(err error) error {
 	switch {
 	case failedWith(err, nodeAlreadyStaged), p.Stages && failedWith(err, nodeConflict):
-		return &RefusalError{err, `This version is already staged, or was published before. If "npm stage list" shows it, reject it, ` +
-			"or approve it if it comes from this release, and then run the command again. " +
-			"Otherwise, release the next version with another commit, or by reverting the merge of the release pull request."}
+		return &RefusalError{fmt.Errorf("%w: %w", errStaged, err), `If "npm stage list" shows this version, reject it, ` +
+			"or approve it if it comes from this release, and then run the command again. If the list lacks it, the version is used up."}
 	case failedWith(err, nodeMustStage) && !p.Stages:
 		return &RefusalError{err, "This job may not publish directly. To keep these versions, run the command with your own login, " +
 			`or as a trusted publisher that may run "npm publish". To stage from now on, set publish.stage to true in tesd.yaml.`}

@@ -3,6 +3,7 @@ package upload
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -16,6 +17,10 @@ const (
 	nodeConflict      = `\bE409\b|\b409 \(?Conflict`
 	nodeMayNotList    = nodeLoggedOut + `|` + accessDenied + `|No authentication configured|Invalid authentication`
 )
+
+// errStaged is a refusal as a duplicate that, unlike [ErrExists], never counts as the upload of an earlier run. Somebody else
+// may have staged the version, and a maintainer can still reject it.
+var errStaged = errors.New("the version is already staged, or was published before")
 
 // A stager is a [manager] that can stage a version, which the index then hides until a maintainer approves it.
 type stager interface {

@@ -70,7 +70,8 @@ func (b *Batch) Upload(ctx context.Context, p *Package, o Options) error {
 	uploaded := false
 	for _, a := range p.artifacts {
 		sent, err := b.sendPatiently(ctx, a, o)
-		if errors.Is(err, ErrExists) && (!o.Rerun || p.IsTaken) {
+		isDuplicate := errors.Is(err, ErrExists) || errors.Is(err, errStaged)
+		if isDuplicate && (!o.Rerun || p.IsTaken) {
 			return fmt.Errorf("%w: uploading %s: %w", ErrTaken, p, err)
 		} else if err != nil {
 			return fmt.Errorf("uploading %s: %w", p, err)
