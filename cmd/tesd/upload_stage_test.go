@@ -107,8 +107,8 @@ func TestStagingWithoutList(t *testing.T) {
 			p.sh("cd repo; ! tesd publish --offline --push", "cannot list the staged versions")
 			p.sh("git -C origin log -1 --format=%s", "feat!: start")
 
-			// The first run stages only kelp, and the rerun cannot see that.
-			p.refuse(map[string]int{"/-/stage": http.StatusUnauthorized, "/-/stage/package/" + p.reef: http.StatusForbidden})
+			// The first run stages only kelp, and the rerun cannot see that. Both 403 and 401 mean that a job may not list.
+			p.refuse(map[string]int{"/-/stage": http.StatusForbidden, "/-/stage/package/" + p.reef: http.StatusForbidden})
 			p.sh("cd repo; ! tesd publish --offline --push", "has denied the upload", "not finished. A later commit")
 			p.refuse(map[string]int{"/-/stage": http.StatusUnauthorized})
 			p.sh("cd repo; ! tesd publish --offline --push", "reject it, or approve it")
@@ -160,5 +160,14 @@ func TestStagingNeedsBunsRegistry(t *testing.T) {
 	p.sh(`echo 'install.scopes.bun = "$OWN"' > ~/.bunfig.toml; cd repo; ! tesd publish --offline`, "Name it by a plain URL")
 	p.sh(`rm ~/.bunfig.toml; cd repo; echo NPM_CONFIG_REGISTRY=$npm_config_registry > .env; git add .env; git commit -qm "chore: add .env"
 		! tesd publish --offline`, ".env names a registry")
+	p.sh(`cd repo; git rm -q .env; printf '%s\n' .env .npmrc >> .gitignore; git commit -qam "chore: ignore settings"`)
+
+	// Nobody can read a link to itself, not even root.
+	for _, name := range []string{".env", ".npmrc"} {
+		p.sh("cd repo; ln -s "+name+" "+name+"; ! tesd publish --offline; rm "+name, "cannot tell to which index", name+": too many")
+	}
 	p.wantPending()
+
+	p.sh("cd repo; mkdir .env; tesd publish --offline") // a folder has no settings
+	p.wantPending(p.kelp+"@2.0.0", p.reef+"@2.0.0")
 }

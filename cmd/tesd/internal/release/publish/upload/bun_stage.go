@@ -3,6 +3,7 @@ package upload
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -35,18 +36,30 @@ func (b stagingBun) checkSettings() error {
 			return err
 		}
 	}
-	files := []string{filepath.Join(filepath.Dir(b.userBunfig()), ".npmrc")}
+	readByNPM := []string{filepath.Join(root, ".npmrc"), b.userNPMRC()}
+	files := append([]string{filepath.Join(filepath.Dir(b.userBunfig()), ".npmrc")}, readByNPM...)
 	for _, name := range []string{".env", ".env.local", ".env.production", ".env.production.local"} {
 		files = append(files, filepath.Join(root, name), filepath.Join(b.path(b.Dir), name))
 	}
 	namesRegistry := regexp.MustCompile(`(?im)^\s*(export\s+)?(\w+_config_|@\S+:)?registry\s*=`)
 	for _, file := range files {
-		text, _ := textfile.Read(file) // most are missing
-		if file != b.userNPMRC() && namesRegistry.Match(text) {
+		if isAbsent(file) || isFolder(file) { // a virtual environment of Python is often called .env
+			continue
+		}
+		text, err := textfile.Read(file)
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(readByNPM, file) && namesRegistry.Match(text) {
 			return fmt.Errorf("%s names a registry, but npm stages for Bun and does not read that file. Move the setting to the project's .npmrc", file)
 		}
 	}
 	return nil
+}
+
+func isFolder(name string) bool {
+	info, err := os.Stat(name)
+	return err == nil && info.IsDir()
 }
 
 func (b stagingBun) asksForProvenance(ctx context.Context) bool {

@@ -178,11 +178,16 @@ func readSettings(name, like string) *manifest.Value {
 	return settings
 }
 
-// parseSettings parses a file in the format that the name like implies. It returns nil if there is no such file. As for the
-// package managers, there is none in a folder that the user cannot enter, such as the home of another user.
-func parseSettings(name, like string) (*manifest.Value, error) {
+// isAbsent reports whether there is no such file. As for the package managers, there is none in a folder that the user
+// cannot enter, such as the home of another user.
+func isAbsent(name string) bool {
 	_, err := os.Stat(name)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR)
+}
+
+// parseSettings parses a file in the format that the name like implies. It returns nil if the file is absent.
+func parseSettings(name, like string) (*manifest.Value, error) {
+	if isAbsent(name) {
 		return nil, nil
 	}
 	raw, err := os.ReadFile(name)

@@ -126,11 +126,30 @@ func (y yarn) checkStaging(ctx context.Context) error {
 	return y.requireForStaging(ctx, "yarn", "4.16")
 }
 
+// yarnStatusPlugin makes Yarn print the status of a failed request as npm does, such as E403. "yarn npm stage list" only
+// prints the registry's message, which cannot tell a job that may not list from an outage.
+const yarnStatusPlugin = `/** @type {(send: () => Promise<unknown>) => () => Promise<unknown>} */
+const wrapNetworkRequest = (send) => () => send().catch((error) => {
+  if (error.response) console.error("E" + error.response.statusCode);
+  throw error;
+});
+module.exports = {name: "tesd-status", factory: () => ({hooks: {wrapNetworkRequest}})};
+`
+
 // listStages names the registry, because Yarn would ignore that of the scope and that of the manifest.
 func (y yarn) listStages(ctx context.Context, x index) (specs []string, err error) {
+	dir, err := temporaryFolder(map[string]string{"status.cjs": yarnStatusPlugin})
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	plugins := filepath.Join(dir, "status.cjs")
+	if own := y.getenv("YARN_PLUGINS"); own != "" {
+		plugins = own + ";" + plugins
+	}
 	output, err := y.query(ctx, command{
 		name: "yarn npm stage list", dir: y.settingsDir(), args: []string{"yarn", "npm", "stage", "list", y.Name, "--json"},
-		env: []string{"YARN_NPM_PUBLISH_REGISTRY=" + x.address},
+		env: []string{"YARN_NPM_PUBLISH_REGISTRY=" + x.address, "YARN_PLUGINS=" + plugins},
 	})
 	if err != nil {
 		return nil, err
