@@ -24,7 +24,9 @@ func (s *Section) add(format string, args ...any) {
 
 // checklist returns what a person has to set up before the first run of the pipeline in a file.
 func (v values) checklist(file string) []Section {
-	sections := []Section{v.repositorySteps(file), v.forgeSteps(), v.indexSteps(file)}
+	last := Section{Place: "Finally"} // the steps for the index can change the settings, and a push starts the first run
+	last.add("Commit %s and %s.", config.FileName, file)
+	sections := []Section{v.repositorySteps(file), v.forgeSteps(), v.indexSteps(file), last}
 	return slices.DeleteFunc(sections, func(s Section) bool { return s.Steps == nil })
 }
 
@@ -66,7 +68,6 @@ func (v values) repositorySteps(file string) Section {
 		s.add("%s turns off push, so the release commit and the tags would be lost when the job ends.\n"+
 			"Run this command again with --push, or add a step that pushes them to %s.", config.FileName, file)
 	}
-	s.add("Commit %s and %s.", config.FileName, file)
 	return s
 }
 
@@ -202,5 +203,5 @@ func (v values) tokenStep(l login) string {
 	}
 	return fmt.Sprintf("create a token for uploads, and add it as the secret %s.\n"+
 		"The public registry is ending direct publishing with tokens. There, choose a stage-only token,\n"+
-		"and set publish.stage to true in %s before you commit that file.", l.secret, config.FileName)
+		"and set publish.stage to true in %s.", l.secret, config.FileName)
 }
