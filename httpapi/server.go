@@ -136,6 +136,7 @@ type Server struct {
 	slow             *semaphore.Weighted // the places for slow queries
 	metrics          *metrics
 	document         func() ([]byte, error) // returns the OpenAPI document, which is generated on first use
+	pageAssets       func() (*pageAssets, error)
 	draining         atomic.Bool
 
 	knowsGrants atomic.Bool // see awaitGrants
@@ -183,6 +184,7 @@ func New(cfg Config) (*Server, error) {
 	version := cmp.Or(cfg.Version, "(devel)")
 	s.metrics = newMetrics(s, version)
 	s.document = sync.OnceValues(func() ([]byte, error) { return s.describe(version) })
+	s.pageAssets = sync.OnceValues(newPageAssets)
 	return s, nil
 }
 

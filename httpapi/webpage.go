@@ -50,16 +50,16 @@ func (s *Server) page(c *call) (*response, error) {
 	if err != nil {
 		return nil, &failure{code: client.CodeNotFound, message: "there is no such route"}
 	}
+	assets, err := s.pageAssets()
+	if err != nil {
+		return nil, err
+	}
 	scripts := "'self'"
 	if name == "index.html" {
-		modules, err := importMap()
-		if err != nil {
-			return nil, err
-		}
 		nonce := rand.Text()
 		scripts += " 'nonce-" + nonce + "'"
 		body = bytes.ReplaceAll(body, []byte("{nonce}"), []byte(nonce))
-		body = bytes.Replace(body, []byte("{importMap}"), modules, 1)
+		body = bytes.Replace(body, []byte("{importMap}"), assets.importMap, 1)
 	}
 	policy := "default-src 'none'; script-src " + scripts + "; style-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; " +
 		"frame-ancestors 'none'; connect-src 'self'"
@@ -73,32 +73,50 @@ func (s *Server) page(c *call) (*response, error) {
 	c.w.Header().Add("Vary", "Accept-Encoding")
 	if accepts(c.r.Header["Accept-Encoding"], "gzip") {
 		c.w.Header().Set("Content-Encoding", "gzip")
-		body = compress(body)
+		if name == "index.html" {
+			body = compress(body)
+		} else {
+			body = assets.compressed[name]
+		}
 	}
 	media := map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript"}[path.Ext(name)]
 	return &response{contentType: media + "; charset=utf-8", body: body}, nil
 }
 
-// importMap returns an import map with the hash of each module of the page. During an upgrade, a proxy can send the requests of
-// one page to nodes of two releases. The browser then refuses the modules that differ, so it never runs a mixture.
-func importMap() ([]byte, error) {
+// pageAssets holds what is derived from the files of the page. A server prepares it once, because compressing the files takes
+// longer than answering all other requests of a visit.
+type pageAssets struct {
+	// importMap has the hash of each module. During an upgrade, a proxy can send the requests of one page to nodes of two
+	// releases. The browser then refuses the modules that differ, so it never runs a mixture.
+	importMap []byte
+
+	compressed map[string][]byte // by name; only index.html differs between responses
+}
+
+// newPageAssets hashes and compresses the files of the page.
+func newPageAssets() (*pageAssets, error) {
+	assets := &pageAssets{compressed: make(map[string][]byte)}
 	integrity := make(map[string]string)
-	err := fs.WalkDir(web.Files, ".", func(name string, _ fs.DirEntry, err error) error {
-		if err != nil || path.Ext(name) != ".js" {
+	err := fs.WalkDir(web.Files, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
 			return err
 		}
-		module, err := web.Files.ReadFile(name)
+		body, err := web.Files.ReadFile(name)
 		if err != nil {
 			return err
 		}
-		hash := sha256.Sum256(module)
-		integrity["./web/"+name] = "sha256-" + base64.StdEncoding.EncodeToString(hash[:])
+		assets.compressed[name] = compress(body)
+		if path.Ext(name) == ".js" {
+			hash := sha256.Sum256(body)
+			integrity["./web/"+name] = "sha256-" + base64.StdEncoding.EncodeToString(hash[:])
+		}
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("hashing the modules of the page: %w", err)
+		return nil, fmt.Errorf("reading the files of the page: %w", err)
 	}
-	return json.Marshal(map[string]any{"integrity": integrity})
+	assets.importMap, err = json.Marshal(map[string]any{"integrity": integrity})
+	return assets, err
 }
 
 // compress returns data in the format of gzip.
