@@ -1,12 +1,13 @@
-// The display names of entities in any registry. The feed of releases has only their ids.
+// The display names of entities in the registries that are not open. The feed of releases has only their ids.
 
 import { api, APIError, backoff, fitsInPath } from './api.js'
-import { store } from './store.js'
 
 const maxWhole = 200 // entities; the names in a larger registry are read one by one
 
 /** Names reads in the background, one request at a time, and again after a registry has changed. */
 export class Names {
+  /** Increases whenever get may have new results. */
+  generation = 0
   /** The names by id that each path has returned. @type {Map<string, {revision: number, names: Map<string, string>}>} */
   #known = new Map()
   /** The paths that are still to be read, and the revisions of their registries. @type {Map<string, number>} */
@@ -19,12 +20,13 @@ export class Names {
     this.#onChange = onChange
   }
 
-  /** Returns the name of an entity, or its id if that is not known. @param {string} registryId @param {string} id */
-  get(registryId, id) {
-    if (registryId === (api.registry || store.homeId)) return store.name(id)
-    const registry = store.registries.find((r) => r.registryId === registryId)
+  /**
+   * Returns the name of an entity, or its id if that is not known.
+   * @param {{registryId: string, revision: number, entities: number} | undefined} registry @param {string} id
+   */
+  get(registry, id) {
     if (!registry || !fitsInPath(id)) return id
-    const path = `/registries/${registryId}/version/${registry.entities <= maxWhole ? 'registry' : `entities/${id}`}`
+    const path = `/registries/${registry.registryId}/version/${registry.entities <= maxWhole ? 'registry' : `entities/${id}`}`
     const known = this.#known.get(path)
     if (known?.revision !== registry.revision) {
       this.#wanted.set(path, registry.revision)
@@ -45,6 +47,7 @@ export class Names {
     }
     this.#wanted.clear()
     this.#reading = false
+    this.generation++
     this.#onChange()
   }
 }

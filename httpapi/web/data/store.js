@@ -3,6 +3,7 @@
 
 import { api, APIError, backoff } from './api.js'
 import { Cluster } from './cluster.js'
+import { Names } from './names.js'
 import { Permissions } from './permissions.js'
 import { Pushes } from './push.js'
 import { LatestIds } from './renames.js'
@@ -17,6 +18,7 @@ class Store extends EventTarget {
   #cluster = new Cluster()
   #permissions = new Permissions()
   #latestIds = new LatestIds(() => this.#announce())
+  #names = new Names(() => this.#announce())
   #pushes = new Pushes((push) => this.#receive(push))
 
   /** @type {{registryId: string, revision: number, entities: number, frozen?: boolean, frozenReason?: string}[]} */
@@ -70,6 +72,10 @@ class Store extends EventTarget {
 
   get amended() {
     return this.#replica.amended
+  }
+
+  get namesGeneration() {
+    return this.#names.generation
   }
 
   get complete() {
@@ -145,6 +151,12 @@ class Store extends EventTarget {
   /** Returns an entity's display name, or its id if it no longer exists. @param {string} id */
   name(id) {
     return this.entities.get(id)?.displayName ?? id
+  }
+
+  /** Returns the display name of an entity in any registry, or its id while that is fetched. @param {string} registryId @param {string} id */
+  nameIn(registryId, id) {
+    if (registryId === (api.registry || this.homeId)) return this.name(id)
+    return this.#names.get(this.registries.find((r) => r.registryId === registryId), id)
   }
 
   /** Returns the id that an entity has now, or starts fetching it. An id that leads to no entity is returned unchanged. @param {string} id */

@@ -2,7 +2,7 @@
 
 import { abridge, causesFirst, isBreaking } from '../data/causes.js'
 import { readFeed } from '../data/feed.js'
-import { Names } from '../data/names.js'
+import { store } from '../data/store.js'
 import { becauseOf } from '../parts/changes.js'
 import { all } from '../parts/choice.js'
 import { count, el, href, patch, refLink, tag, utc } from '../parts/dom.js'
@@ -28,7 +28,8 @@ export class Overview extends View {
   #latest = el('div')
   /** The keys of the releases that show all their versions. @type {Set<string>} */
   #expanded = new Set()
-  #names = new Names(() => this.isConnected && this.#renderFeed())
+  /** The generation of the names that the feed shows. */
+  #namesGeneration = 0
 
   constructor() {
     super()
@@ -51,7 +52,8 @@ export class Overview extends View {
   render() {
     patch(this.#kinds, Object.entries(kinds).map(([kind, title]) =>
       el('button', { 'aria-pressed': String(kind === (this.query.kind ?? '')), onclick: () => this.set({ kind, page: '' }) }, title)))
-    if (!this.dirty()) return
+    if (!this.dirty() && this.#namesGeneration === store.namesGeneration) return
+    this.#namesGeneration = store.namesGeneration
     if (this.data) this.#renderUnfinished(this.data.unfinished)
     this.#renderFeed()
   }
@@ -77,7 +79,7 @@ export class Overview extends View {
       entries.length === 0 && el('p', { class: 'empty' }, this.#whyEmpty(this.data.feed)),
       Array.from(days, ([day, list]) => [
         el('h3', { class: 'day', id: `day-${day}` }, dayTitle(day)),
-        el('ol', { class: 'feed', id: `releases-${day}` }, list.map((entry) => (entry.builds ? buildsRow(entry, this.#names) : this.#releaseRow(entry))))]),
+        el('ol', { class: 'feed', id: `releases-${day}` }, list.map((entry) => (entry.builds ? buildsRow(entry) : this.#releaseRow(entry))))]),
       el('div', { class: 'actions pager' }, this.query.page && el('a', { class: 'button', href: this.href({ page: '' }) }, 'Newest'),
         next && el('a', { class: 'button', href: this.href({ page: next }) }, 'Older')))
   }
@@ -105,7 +107,7 @@ export class Overview extends View {
     const first = ordered[0].release
     const severalCauses = ordered.filter(({ follows }) => !follows).length > 1
     return row(`release-${key}`, breaking(ordered) > 0 ? 'breaking' : '', first, [
-      shown.map((line) => versionLine(line, severalCauses, this.#names)),
+      shown.map((line) => versionLine(line, severalCauses)),
       shown.length < ordered.length && el('button', { class: 'more', onclick: expand },
         `Show ${ordered.length - shown.length} more`, hiddenBreaking > 0 && `, ${hiddenBreaking} of them breaking`)])
   }
@@ -121,38 +123,35 @@ const row = (id, kind, first, content) => el('li', { id, class: kind },
     el('small', {}, utc(first.releaseTimestamp).slice(11), ' ', commitLink(first) || refLink(first.ref, first.registryId))),
   el('div', { class: 'what' }, content))
 
-/** @param {Release} r @param {Names} names */
-const entityName = ({ registryId, entityId }, names) =>
-  el('a', { class: 'name', href: href('entity', { registry: registryId, entity: entityId }), title: entityId }, names.get(registryId, entityId))
+/** @param {Release} r */
+const entityName = ({ registryId, entityId }) =>
+  el('a', { class: 'name', href: href('entity', { registry: registryId, entity: entityId }), title: entityId }, store.nameIn(registryId, entityId))
 
 /** @param {string | undefined} old @param {Release} r */
 const step = (old, r) => [old && el('span', { class: 'old' }, `${old} → `), el('a', { class: 'version', href: versionHref(r) }, r.version)]
 
-/** Says why a version was released. The line of its cause has the reason. @param {Release} r @param {Names} names */
-const why = (r, names) => (r.cause && !r.notes ? becauseOf(names.get(r.registryId, r.cause)) : summaryOf(r))
+/** Says why a version was released. The line of its cause has the reason. @param {Release} r */
+const why = (r) => (r.cause && !r.notes ? becauseOf(store.nameIn(r.registryId, r.cause)) : summaryOf(r))
 
-/** Names the versions of the same release that a version follows. @param {Release} r @param {Release[]} causes @param {Names} names */
-function causeText(r, causes, names) {
-  if (r.cause) return becauseOf(names.get(r.registryId, r.cause))
-  return el('small', {}, 'depends on ', el('bdi', {}, causes.map((cause) => names.get(r.registryId, cause.entityId)).join(', ')))
+/** Names the versions of the same release that a version follows. @param {Release} r @param {Release[]} causes */
+function causeText(r, causes) {
+  if (r.cause) return becauseOf(store.nameIn(r.registryId, r.cause))
+  return el('small', {}, 'depends on ', el('bdi', {}, causes.map((cause) => store.nameIn(r.registryId, cause.entityId)).join(', ')))
 }
 
-/**
- * @param {import('../data/causes.js').Line} line @param {boolean} severalCauses if so, indenting a line does not say what it follows
- * @param {Names} names
- */
-const versionLine = ({ release: r, causes, follows }, severalCauses, names) => el('div', { class: follows ? 'released follows' : 'released' },
-  entityName(r, names),
+/** @param {import('../data/causes.js').Line} line @param {boolean} severalCauses if so, indenting a line does not say what it follows */
+const versionLine = ({ release: r, causes, follows }, severalCauses) => el('div', { class: follows ? 'released follows' : 'released' },
+  entityName(r),
   el('span', { class: 'step' }, step(r.previousVersion, r)),
-  el('div', { class: 'why' }, tag(isBreaking(r) && 'breaking', 'bad'), tag(r.prerelease && 'pre-release', 'warn'), ' ', why(r, names)),
-  follows && severalCauses && r.notes && el('div', { class: 'cause' }, causeText(r, causes, names)))
+  el('div', { class: 'why' }, tag(isBreaking(r) && 'breaking', 'bad'), tag(r.prerelease && 'pre-release', 'warn'), ' ', why(r)),
+  follows && severalCauses && r.notes && el('div', { class: 'cause' }, causeText(r, causes)))
 
-/** @param {Entry} entry @param {Names} names */
-function buildsRow({ key, versions }, names) {
+/** @param {Entry} entry */
+function buildsRow({ key, versions }) {
   const newest = versions[0]
   const oldest = versions[versions.length - 1]
   return row(`builds-${key}`, 'builds', newest, el('div', { class: 'released' },
-    entityName(newest, names),
+    entityName(newest),
     el('span', { class: 'step' }, step(oldest.previousVersion, newest)),
     el('div', { class: 'why' }, count(versions.length, 'build'), versions.length > 1 && ` since ${utc(oldest.releaseTimestamp)}`)))
 }
