@@ -32,33 +32,37 @@ const requested = (t) => parts(t.request).filter((part) => part.scope || (part.v
 const described = (t) => (t.request.versions ?? []).map((/** @type {{entityId: string, version: string}} */ { entityId, version }) =>
   el('a', { class: 'link', href: href('version', { entity: entityId, version }) }, `${entityId} ${version}`))
 
-/** @typedef {{reverted: boolean, plannedAt?: number}} RevertState plannedAt is the revision at which a dry run has told */
+/** @typedef {{revision: number, plannedAt: number, reverted: boolean}} RevertState of a transaction, as of the revision plannedAt */
 
 /**
  * Finds out whether a transaction is reverted, by asking the cluster for a dry run of its revert. The states of its versions cannot
- * always tell, because a revert may skip some, or free them for another bump. They serve only while no dry run is possible.
- * @param {Transaction} t @param {RevertState} [earlier] the previous result @returns {Promise<RevertState>}
+ * always tell, because a revert may skip some, or free them for another bump.
+ * @param {number} revision @param {RevertState} [earlier] the previous result
+ * @returns {Promise<RevertState | undefined>} undefined if the dry run does not tell
  */
-async function readRevertState(t, earlier) {
-  const { revision, amended } = store
-  if (earlier?.plannedAt && earlier.plannedAt >= Math.max(t.revision, amended)) return earlier
-  if (!api.stale) {
-    try {
-      const plan = await api.json(api.path('revert'), { revision: t.revision, dryRun: true })
-      return { reverted: false, plannedAt: plan.revision }
-    } catch (error) {
-      const code = error instanceof APIError && error.code
-      if (code === 'REVERTED' || code === 'VERSION_CONFLICT') return { reverted: code === 'REVERTED', plannedAt: revision }
-    }
+async function readRevertState(revision, earlier) {
+  if (earlier?.revision === revision && earlier.plannedAt >= store.amended) return earlier
+  if (api.stale) return undefined
+  const plannedAt = store.revision
+  try {
+    const plan = await api.json(api.path('revert'), { revision, dryRun: true })
+    return { revision, plannedAt: plan.revision, reverted: false }
+  } catch (error) {
+    const code = error instanceof APIError && error.code
+    if (code === 'REVERTED' || code === 'VERSION_CONFLICT') return { revision, plannedAt, reverted: code === 'REVERTED' }
   }
-  const [first] = t.allocated ?? t.changes
-  if (!first || t.kind === 'revert') return { reverted: false }
-  const filter = { entityId: first.entityId, version: first.newVersion, state: 'reverted' }
-  const ledger = await api.get('releases', filter).catch(() => {}) // the receipt is worth showing without it
-  return { reverted: ledger?.releases.length > 0 }
 }
 
-/** @typedef {RevertState & {t: Transaction, details?: import('./history.js').Details}} Data */
+/** Reports whether the first version of a transaction is reverted. It is the best guess while no dry run is possible. @param {Transaction} t */
+async function looksReverted(t) {
+  const [first] = t.allocated ?? t.changes
+  if (!first || t.kind === 'revert') return false
+  const filter = { entityId: first.entityId, version: first.newVersion, state: 'reverted' }
+  const ledger = await api.get('releases', filter).catch(() => {}) // the receipt is worth showing without it
+  return ledger?.releases.length > 0
+}
+
+/** @typedef {{t: Transaction, reverted: boolean, state?: RevertState, details?: import('./history.js').Details}} Data */
 
 /** Returns the versions of a transaction. If all have details, those tell which are causes and which are breaking. @param {Data} data */
 function rowsOf({ t, details }) {
@@ -94,11 +98,14 @@ export class TransactionView extends View {
   }
 
   async load() {
-    const t = await this.#read()
+    // The dry run of a large transaction takes about as long as reading its receipt, so both start at once.
+    const reading = this.#read()
+    const revision = Number(this.query.revision) || (await reading).revision
+    const planning = readRevertState(revision, this.data?.state)
+    const t = await reading
     if (!revertibleKinds.includes(t.kind)) return { t, reverted: false }
-    const [state, details] = await Promise.all([
-      readRevertState(t, this.data), readDetails([t], undefined, this.data?.details).catch(() => undefined)])
-    return { ...state, t, details }
+    const [state, details] = await Promise.all([planning, readDetails([t], undefined, this.data?.details).catch(() => undefined)])
+    return { t, reverted: state?.reverted ?? await looksReverted(t), state, details }
   }
 
   /** Reads the transaction, unless it is known. A receipt never changes, but the state of its reservation can. */
