@@ -7,7 +7,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/tesd/tesd/client"
@@ -126,24 +125,33 @@ func (s site) keepsItsDoubt() {
 	p.want("tes-preview :is(.bad, td.new)", "Your earlier attempt may have been applied.", "1.1.0")
 }
 
-// limitsReloads checks that a view loads at most twice a second during a burst of bumps, and ends with the last. A slow machine
-// only raises the limit.
+// limitsReloads checks that a view does not load during the pause after its last load, however many bumps arrive, and that one more
+// load then brings it up to date. The test holds the page's timers of half a second, so it decides when that pause ends.
 func (s site) limitsReloads() {
 	var loads atomic.Int64
-	start := time.Now()
-	p := s.open("at", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+	p := s.open("registry", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 		if strings.HasSuffix(r.URL.Path, "/at") {
 			loads.Add(1)
 		}
 		node.ServeHTTP(w, r)
 	})
+	p.eval(`import("./web/data/store.js").then((module) => window.store = module.store)`)
+	p.eval(`window.pauses = [], window.setTimeout = ((start) => (f, ms) => ms === 500 ? pauses.push(f) : start(f, ms))(setTimeout)`)
+	p.wantPart("main", "4 entities")
+	s.visit(p, "at")
 	p.wantPart(".count", "at revision 1")
-	for range 300 {
+
+	for bumps := 1; bumps <= 1000; bumps++ {
 		s.must(s.api.Bump(s.t.Context(), client.BumpRequest{EntityID: "cli", Scope: client.Patch}))
+		if bumps%100 == 0 { // a page that falls further behind starts over, which takes a pause too
+			p.until(`store.revision === %d`, 1+bumps)
+		}
 	}
-	p.wantPart(".count", "at revision 301")
-	if got, limit := loads.Load(), 1+time.Since(start).Milliseconds()/500; got > limit {
-		s.t.Errorf("the view loaded %d times, want at most %d", got, limit)
+	p.eval(`pauses.forEach((end) => end())`)
+
+	p.wantPart(".count", "at revision 1001")
+	if got := loads.Load(); got != 2 {
+		s.t.Errorf("the view loaded %d times, want once before 1,000 bumps and once after them", got)
 	}
 }
 
