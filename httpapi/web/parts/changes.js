@@ -87,10 +87,10 @@ export function byCause(rows) {
 
 /** Returns a table for the result of byCause. @param {string} label @returns {List<{row: Row, key: number, depth: number}>} */
 export const changeList = (label) => new List(label, ['Name', 'Old', 'New'],
-  ({ row, key, depth }) => [`${label} ${key}`, row, depth],
-  ([, { entityId, displayName, oldVersion, newVersion, cause, note, formerId }, depth]) => {
+  ({ row, key, depth }) => [`${label} ${key}`, row, depth, row.cause && store.name(row.cause)],
+  ([, { entityId, displayName, oldVersion, newVersion, note, formerId }, depth, causeName]) => {
     const [link, id] = entityLink(entityId, displayName)
-    const remark = cause ? becauseOf(store.name(cause)) : formerId && renamedFrom(formerId)
+    const remark = causeName ? becauseOf(causeName) : formerId && renamedFrom(formerId)
     return el('tr', {},
       el('th', { scope: 'row' }, el('div', { class: 'tree' }, Array.from({ length: Math.min(depth, 6) }, () => el('i')),
         el('div', {}, link, remark || id))),

@@ -174,6 +174,7 @@ func TestPageViews(t *testing.T) {
 		{"doubt", site.keepsItsDoubt},
 		{"burst", site.limitsReloads},
 		{"reverted", site.marksRevertedTransactions},
+		{"causes", site.namesCauses},
 		{"last-change", site.findsTheLastChange},
 		{"selection", site.revealsTheSelection},
 		{"names", site.namesReleases},

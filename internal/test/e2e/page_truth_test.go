@@ -172,6 +172,15 @@ func (s site) marksRevertedTransactions() {
 	}
 }
 
+// namesCauses checks that an open transaction follows the name of the entity that caused a bump.
+func (s site) namesCauses() {
+	s.tesd("bump", "minor", "platform")
+	p := s.open("transaction?revision=2", nil)
+	p.want(".tree small", "platform", "because of Platform", "because of @harbor/ui")
+	s.apply(client.Entity{ID: "platform", DisplayName: "Base", CurrentVersion: "1.1.0"})
+	p.want(".tree small", "platform", "because of Base", "because of @harbor/ui")
+}
+
 // findsTheLastChange checks that the list says when an entity changed, although many hotfixes have followed.
 func (s site) findsTheLastChange() {
 	s.tesd("bump", "major", "cli")
