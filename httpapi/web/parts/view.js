@@ -147,7 +147,8 @@ export class View extends HTMLElement {
           this.#loaded = inputs
         }
         this.#failures++
-        patch(this.status, el('span', { class: 'bad' }, result.reason.message))
+        const needsToken = result.reason.code === 'UNAUTHENTICATED' // nothing is wrong, and the page offers to sign in
+        patch(this.status, el('span', { class: !needsToken && 'bad' }, result.reason.message))
       }
       this.render()
       await Promise.race([backoff(this.#failures), new Promise((resolve) => { this.#wake = resolve })])
