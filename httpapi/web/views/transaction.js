@@ -101,7 +101,9 @@ export class TransactionView extends View {
     // The dry run of a large transaction takes about as long as reading its receipt, so both start at once.
     const reading = this.#read()
     const revision = Number(this.query.revision) || (await reading).revision
-    const planning = readRevertState(revision, this.data?.state)
+    const known = this.data?.t
+    const cannotBeReverted = known?.revision === revision && !revertibleKinds.includes(known.kind)
+    const planning = cannotBeReverted ? undefined : readRevertState(revision, this.data?.state)
     const t = await reading
     if (!revertibleKinds.includes(t.kind)) return { t, reverted: false }
     const [state, details] = await Promise.all([planning, readDetails([t], undefined, this.data?.details).catch(() => undefined)])
