@@ -45,8 +45,9 @@ func (p *Plan) scopesToRecord() map[sectionID]string {
 // isChosenByPerson reports whether an argument or an edit of the files has chosen the version of a release.
 func (p *Plan) isChosenByPerson(r *Release) bool {
 	b := r.Base
+	hasArgument := func(member *Package) bool { return p.Bases.Arguments.intents[member] != nil }
 	switch {
-	case p.Bases.Arguments.intents[b.Package] != nil:
+	case slices.ContainsFunc(SoleGroup([]*Package{b.Package}), hasArgument):
 		return true
 	case p.proposedLevel(b) != intent.None: // an earlier pull request has raised the files
 		return false
