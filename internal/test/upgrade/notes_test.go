@@ -65,6 +65,9 @@ func testRerunWithLongerNotes(t *testing.T, b *builds) {
 	}
 
 	t.Run("failed publish", func(t *testing.T) {
+		if b.version == "0.3.0" || b.version == "0.4.0" {
+			t.Skip("the release writes another changelog, so only a clone that has its commit can finish its job")
+		}
 		r := prepare(t, "failed")
 		if out, err := r.publish(b.old, "exit 1"); err == nil {
 			t.Fatalf("the interrupted run succeeded:\n%s", out)
