@@ -97,7 +97,11 @@ func dropEmptyColumns(widths []int, header []string, rows [][]string, expendable
 	for i, name := range header {
 		optional := slices.Contains(expendable, name)
 		informative := func(row []string) bool {
-			return i < len(row) && row[i] != "" && !(optional && (row[i] == "-" || row[i] == row[0]))
+			if i >= len(row) || row[i] == "" {
+				return false
+			}
+			isFiller := row[i] == "-" || row[i] == row[0]
+			return !optional || !isFiller
 		}
 		if len(rows) > 0 && !slices.ContainsFunc(rows, informative) {
 			widths[i] = 0
