@@ -199,7 +199,7 @@ func TestAccess(t *testing.T) {
 	w.Flush()
 
 	// The table must have every route of the OpenAPI document.
-	document, _ := openAPIDocument(t)
+	document := openAPIDocument(t)
 	for _, item := range document.Paths.Map() {
 		for _, o := range item.Operations() {
 			name := strings.TrimSuffix(strings.TrimSuffix(o.OperationID, "AtRoot"), "OfRegistry")

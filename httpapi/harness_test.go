@@ -260,12 +260,8 @@ func startWith(t *testing.T, node *fakeNode, configure func(*httpapi.Config)) *h
 	t.Cleanup(h.server.Close)
 	h.url = web.URL
 	h.http = web.Client()
-	described, err := document()
-	if err != nil {
-		t.Fatal(err)
-	}
 	h.http.Transport = &apicheck.Transport{
-		Base: h.http.Transport, Document: described, Report: func(err error) { h.t.Helper(); h.t.Error(err) },
+		Base: h.http.Transport, Document: openAPIDocument(t), Report: func(err error) { h.t.Helper(); h.t.Error(err) },
 	}
 	h.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return h

@@ -21,23 +21,34 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// openAPIDocument returns the OpenAPI document of a server, and the same as plain values.
-func openAPIDocument(t *testing.T) (document *openapi3.T, plain map[string]any) {
+// openAPIDocument returns the document that checks all responses. The tests share it, so they must not change it.
+// It differs from the served document only in that every schema forbids unknown fields.
+func openAPIDocument(t testing.TB) *apicheck.Document {
 	t.Helper()
+	parsed, err := document()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return parsed
+}
+
+// plainOpenAPI returns the document that a server sends, as plain values.
+func plainOpenAPI(t *testing.T) (plain map[string]any) {
+	t.Helper()
+	body := start(t).get("/openapi.json").body
+	if err := json.Unmarshal([]byte(body), &plain); err != nil {
+		t.Fatal(err)
+	}
+	return plain
+}
+
+// TestOpenAPIIsValid checks the document with a library for OpenAPI 3.1.
+func TestOpenAPIIsValid(t *testing.T) {
 	body := start(t).get("/openapi.json").body
 	document, err := openapi3.NewLoader().LoadFromData([]byte(body))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := json.Unmarshal([]byte(body), &plain); err != nil {
-		t.Fatal(err)
-	}
-	return document, plain
-}
-
-// TestOpenAPIIsValid checks the document with a library for OpenAPI 3.1.
-func TestOpenAPIIsValid(t *testing.T) {
-	document, _ := openAPIDocument(t)
 	if err := document.Validate(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -49,7 +60,7 @@ func TestOpenAPIIsValid(t *testing.T) {
 // TestOpenAPIServerKeepsPathPrefix checks that the document's server URL is relative, so that it works behind a proxy
 // that adds a prefix.
 func TestOpenAPIServerKeepsPathPrefix(t *testing.T) {
-	document, _ := openAPIDocument(t)
+	document := openAPIDocument(t)
 	for _, prefix := range []string{"/", "/tesd/"} {
 		location := url.URL{Path: prefix + "openapi.json"}
 		server, err := location.Parse(document.Servers[0].URL)
@@ -62,7 +73,7 @@ func TestOpenAPIServerKeepsPathPrefix(t *testing.T) {
 // TestOpenAPIStyle checks that operations and parameters are described, that every operation has its own name
 // and one tag, and that every component is used.
 func TestOpenAPIStyle(t *testing.T) {
-	document, plain := openAPIDocument(t)
+	document, plain := openAPIDocument(t), plainOpenAPI(t)
 	names, tags := make(map[string]string), make(map[string]bool)
 	for _, tag := range document.Tags {
 		tags[tag.Name] = tag.Description != ""
@@ -108,7 +119,7 @@ func TestOpenAPIStyle(t *testing.T) {
 
 // TestOpenAPIDescribesEveryField checks that each field has a meaning of its own. That of its type does not count.
 func TestOpenAPIDescribesEveryField(t *testing.T) {
-	_, plain := openAPIDocument(t)
+	plain := plainOpenAPI(t)
 	for name, schema := range plain["components"].(map[string]any)["schemas"].(map[string]any) {
 		fields, _ := schema.(map[string]any)["properties"].(map[string]any)
 		for field, property := range fields {
@@ -139,7 +150,7 @@ func collectRefs(v any, refs map[string]bool) {
 // TestOpenAPIAllowsNewFields checks that a client which validates responses accepts the fields of later releases, and that
 // the types which only requests have still forbid unknown fields.
 func TestOpenAPIAllowsNewFields(t *testing.T) {
-	_, plain := openAPIDocument(t)
+	plain := plainOpenAPI(t)
 	components := plain["components"].(map[string]any)
 	schemas := components["schemas"].(map[string]any)
 	inResponses := make(map[string]bool)
@@ -164,7 +175,7 @@ func TestOpenAPIAllowsNewFields(t *testing.T) {
 // TestOpenAPIKeepsEnums checks that error codes and release states stay enums in the document, because generators make
 // constants from them.
 func TestOpenAPIKeepsEnums(t *testing.T) {
-	document, _ := openAPIDocument(t)
+	document := openAPIDocument(t)
 	schemas := document.Components.Schemas
 	for want, schema := range map[string]*openapi3.SchemaRef{
 		"VERSION_CONFLICT": schemas["Code"],
@@ -178,7 +189,7 @@ func TestOpenAPIKeepsEnums(t *testing.T) {
 
 // TestOpenAPIHasEveryCode checks that some response has each code.
 func TestOpenAPIHasEveryCode(t *testing.T) {
-	document, _ := openAPIDocument(t)
+	document := openAPIDocument(t)
 	told := make(map[string]bool)
 	for _, response := range document.Components.Responses {
 		for _, media := range response.Value.Content {
@@ -202,10 +213,7 @@ func TestOpenAPIHasEveryCode(t *testing.T) {
 // tests rely on it to check their responses.
 func TestOpenAPIFinds(t *testing.T) {
 	h := start(t)
-	document, err := document()
-	if err != nil {
-		t.Fatal(err)
-	}
+	document := openAPIDocument(t)
 	const path = "/version/entities/global:main"
 	good := h.get(path).body
 	body := func(old, new string) func(*http.Response) {
@@ -261,7 +269,7 @@ func (e edited) RoundTrip(req *http.Request) (*http.Response, error) {
 // TestClientKnowsEveryRoute checks that the Go client has a method for each operation on registries and the
 // cluster.
 func TestClientKnowsEveryRoute(t *testing.T) {
-	document, _ := openAPIDocument(t)
+	document := openAPIDocument(t)
 	// A method has the name of its operation, with these exceptions. "" means that the client needs none.
 	known := map[string]string{
 		"put": "Put", "delete": "Delete", "livez": "", "readyz": "Ready", "metrics": "", "openapi": "", "page": "", "pageFile": "", "events": "", "watchAtRoot": "", "watchOfRegistryAtRoot": "", "transfer": "TransferLeadership",
@@ -313,10 +321,7 @@ func TestTypeScriptClient(t *testing.T) {
 // document lists the code.
 func TestOpenAPIHasEarlyRefusals(t *testing.T) {
 	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.OnlyLocal = true })
-	document, err := document()
-	if err != nil {
-		t.Fatal(err)
-	}
+	document := openAPIDocument(t)
 	for pattern, item := range document.Paths.Map() {
 		if strings.HasSuffix(pattern, "/version/") { // it exists only for WebSockets
 			continue

@@ -48,10 +48,7 @@ type registryRoute struct {
 
 // registryRoutes returns the routes that take an idempotency key, and those that can return 304.
 func registryRoutes(t *testing.T) (writes, reads []registryRoute) {
-	d, err := document()
-	if err != nil {
-		t.Fatal(err)
-	}
+	d := openAPIDocument(t)
 	for _, pattern := range slices.Sorted(maps.Keys(d.Paths.Map())) {
 		operations := d.Paths.Value(pattern).Operations()
 		for _, method := range slices.Sorted(maps.Keys(operations)) {

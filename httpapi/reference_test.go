@@ -32,8 +32,8 @@ const longMeaning = 100
 // TestRouteReference checks that docs/reference/routes.md matches the OpenAPI document.
 func TestRouteReference(t *testing.T) {
 	const page = "../docs/reference/routes.md"
-	document, _ := openAPIDocument(t)
-	want := routeReference(document)
+	document := openAPIDocument(t)
+	want := routeReference(document.T)
 	if *update {
 		if err := os.WriteFile(page, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
