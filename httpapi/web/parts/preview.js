@@ -75,6 +75,8 @@ export class Preview extends HTMLElement {
   #attempt
   /** @type {Plan | undefined} */
   #shown
+  /** The entities from which that plan got its causes. They can lag behind a dry run. @type {typeof store.index | undefined} */
+  #shownIndex
   /** The result of the last write. It is reported even if the form was edited meanwhile. */
   #result = el('p', { role: 'status' })
   #doubt = el('p', { class: 'bad', 'aria-live': 'polite' })
@@ -136,12 +138,13 @@ export class Preview extends HTMLElement {
     this.#follow()
     const attempt = this.#attempt
     const plan = attempt?.plan
-    if (plan !== this.#shown) {
+    if (plan !== this.#shown || store.index !== this.#shownIndex) {
       const rows = plan ? rowsOf(plan, attempt.write) : []
       this.#tree.show(rows)
       patch(this.#summary, rows.length > 0 && summaryOf(rows.map((node) => node.row), this.#verb))
     }
     this.#shown = plan
+    this.#shownIndex = store.index
     patch(this.#doubt, [...this.#failed].some((other) => other !== attempt && other.unconfirmed) && earlierDoubt)
     patch(this.#message, attempt?.state === 'previewing' && 'Previewing…', attempt?.problem && el('span', { class: 'bad' }, attempt.problem),
       plan?.warning && el('span', { class: 'warn' }, `Warning: ${plan.warning}.`))

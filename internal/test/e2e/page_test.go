@@ -175,6 +175,7 @@ func TestPageViews(t *testing.T) {
 		{"burst", site.limitsReloads},
 		{"reverted", site.marksRevertedTransactions},
 		{"causes", site.namesCauses},
+		{"early-preview", site.redrawsAnEarlyPreview},
 		{"last-change", site.findsTheLastChange},
 		{"selection", site.revealsTheSelection},
 		{"names", site.namesReleases},

@@ -181,6 +181,29 @@ func (s site) namesCauses() {
 	p.want(".tree small", "platform", "because of Base", "because of @harbor/ui")
 }
 
+// redrawsAnEarlyPreview checks that a preview comes to show the new name of a cause, even if its dry run arrives before the page has
+// read the edited entity. The proxy holds that read back.
+func (s site) redrawsAnEarlyPreview() {
+	previewed := make(chan struct{})
+	p := s.open("bump?entity=platform", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if strings.HasSuffix(r.URL.Path, "/entities/platform") {
+			select {
+			case <-previewed:
+			case <-r.Context().Done():
+			}
+		}
+		node.ServeHTTP(w, r)
+	})
+	p.want(".tree small", "platform", "because of Platform", "because of @harbor/ui")
+
+	s.apply(client.Entity{ID: "platform", DisplayName: "Base"})
+	p.click("main", "minor")
+	p.wantPart("tes-preview", "Base would get 1.1.0")
+	close(previewed)
+
+	p.want(".tree small", "platform", "because of Base", "because of @harbor/ui")
+}
+
 // findsTheLastChange checks that the list says when an entity changed, although many hotfixes have followed.
 func (s site) findsTheLastChange() {
 	s.tesd("bump", "major", "cli")
