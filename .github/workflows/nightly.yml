@@ -9,7 +9,7 @@ permissions:
 jobs:
   full:
     runs-on: ubuntu-24.04 # before you change it, check that it has conda, Chromium and the Debian packages of .ci/setup
-    timeout-minutes: 180
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {persist-credentials: false, fetch-depth: 0} # the upgrade tests build the releases from the history
