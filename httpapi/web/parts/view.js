@@ -123,7 +123,8 @@ export class View extends HTMLElement {
 
   #inputs() {
     const others = this.across && store.registries.map((r) => [r.registryId, r.revision, r.frozen, r.frozenReason])
-    return JSON.stringify([this.query, api.registry, api.stale, sessionStorage.getItem('token'), store.revision, store.freeze, others])
+    const own = [store.revision, store.freeze, store.complete] // after a large edit, the entities arrive later than their revision
+    return JSON.stringify([this.query, api.registry, api.stale, sessionStorage.getItem('token'), own, others])
   }
 
   /** Loads until the data is current: one request at a time, at most twice a second, and less often after failures. */

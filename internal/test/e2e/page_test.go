@@ -176,6 +176,7 @@ func TestPageViews(t *testing.T) {
 		{"reverted", site.marksRevertedTransactions},
 		{"causes", site.namesCauses},
 		{"early-preview", site.redrawsAnEarlyPreview},
+		{"large-edit", site.loadsAfterALargeEdit},
 		{"last-change", site.findsTheLastChange},
 		{"selection", site.revealsTheSelection},
 		{"names", site.namesReleases},

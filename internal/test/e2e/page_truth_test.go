@@ -204,6 +204,36 @@ func (s site) redrawsAnEarlyPreview() {
 	p.want(".tree small", "platform", "because of Base", "because of @harbor/ui")
 }
 
+// loadsAfterALargeEdit checks that the bump form warns about a product again after an edit of so many entities that the page reads
+// all of them anew. The proxy holds that read back until the form has loaded without them.
+func (s site) loadsAfterALargeEdit() {
+	s.tesd("bump", "minor", "platform", "--ref", "abc123", s.contentsFlag("cli@1.0.0"))
+	var holding atomic.Bool
+	loaded := make(chan struct{})
+	p := s.open("bump?entity=Platform", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if holding.Load() && strings.HasSuffix(r.URL.Path, "/registry") {
+			select {
+			case <-loaded:
+			case <-r.Context().Done():
+			}
+		}
+		node.ServeHTTP(w, r)
+	})
+	const showsWarning = `$$("main")[0].innerText.includes("The current version has contents")`
+	p.until(showsWarning)
+
+	var many []client.Entity
+	for i := range 51 {
+		many = append(many, client.Entity{ID: fmt.Sprint("new-", i)})
+	}
+	holding.Store(true)
+	s.apply(many...)
+	p.until(`$$("tes-bump")[0].data === undefined`)
+	close(loaded)
+
+	p.until(showsWarning)
+}
+
 // findsTheLastChange checks that the list says when an entity changed, although many hotfixes have followed.
 func (s site) findsTheLastChange() {
 	s.tesd("bump", "major", "cli")
