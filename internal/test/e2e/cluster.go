@@ -30,7 +30,7 @@ type Cluster struct {
 	Nodes   []*Node
 	Trusted *x509.CertPool // the CAs that clients trust
 
-	t       *testing.T
+	t       testing.TB
 	dir     string
 	binary  string
 	args    []string // of each node's serve command
@@ -65,13 +65,13 @@ type Host struct {
 }
 
 // New starts a cluster of three nodes. args are added to each node's serve command.
-func New(t *testing.T, binary string, args ...string) *Cluster {
+func New(t testing.TB, binary string, args ...string) *Cluster {
 	t.Helper()
 	return NewOn(t, make([]*Host, 3), binary, args...)
 }
 
 // NewOn starts a cluster with one node on each host.
-func NewOn(t *testing.T, hosts []*Host, binary string, args ...string) *Cluster {
+func NewOn(t testing.TB, hosts []*Host, binary string, args ...string) *Cluster {
 	t.Helper()
 	testenv.DependOnSources(t)
 	c := &Cluster{Trusted: x509.NewCertPool(), t: t, dir: t.TempDir(), binary: binary, args: args}

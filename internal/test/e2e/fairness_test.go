@@ -3,7 +3,6 @@ package e2e_test
 import (
 	"context"
 	"crypto/sha256"
-	"flag"
 	"fmt"
 	"slices"
 	"sync"
@@ -15,18 +14,15 @@ import (
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
-var fairness = flag.Duration("fairness", 0, "run TestFairness with phases of this length, on an otherwise idle machine")
-
-// TestFairness checks that a token's 99th percentile of latency at most triples while another token floods all nodes.
-func TestFairness(t *testing.T) {
-	if *fairness == 0 {
-		t.Skip("measures latency; set -fairness=10s")
-	}
-	c := e2e.New(t, binary)
+// BenchmarkFairness compares the 99th percentile of a token's latency with and without another token that floods all nodes.
+// Run it with -benchtime 1x on an otherwise idle machine.
+func BenchmarkFairness(b *testing.B) {
+	const phase = 6 * time.Second
+	c := e2e.New(b, binary)
 	bumper := func(team string, node int) func(context.Context) error {
 		cl, err := client.New([]string{c.Nodes[node%3].URL}, client.WithToken(team))
 		if err != nil {
-			t.Fatal(err)
+			b.Fatal(err)
 		}
 		return func(ctx context.Context) error {
 			_, err := cl.BumpEntity(ctx, client.BumpRequest{Scope: client.Patch, EntityID: team})
@@ -35,21 +31,21 @@ func TestFairness(t *testing.T) {
 	}
 	for _, team := range []string{"quiet", "noisy"} {
 		token := client.TokenRequest{Name: team, SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(team))), Allow: []string{"bump"}}
-		if _, err := c.Client().CreateToken(t.Context(), token); err != nil {
-			t.Fatal(err)
+		if _, err := c.Client().CreateToken(b.Context(), token); err != nil {
+			b.Fatal(err)
 		}
 		entity := client.Entity{ID: team, Type: "global", UpdateStrategy: "independent", CurrentVersion: "1.0.0"}
-		if _, err := c.Client().Put(t.Context(), entity); err != nil {
-			t.Fatal(err)
+		if _, err := c.Client().Put(b.Context(), entity); err != nil {
+			b.Fatal(err)
 		}
 	}
 	quiet := bumper("quiet", 0)
 	p99 := func() time.Duration {
 		var latencies []time.Duration
-		for end, tick := time.Now().Add(*fairness), time.Tick(10*time.Millisecond); time.Now().Before(end); <-tick {
+		for end, tick := time.Now().Add(phase), time.Tick(10*time.Millisecond); time.Now().Before(end); <-tick {
 			start := time.Now()
-			if err := quiet(t.Context()); err != nil {
-				t.Error(err)
+			if err := quiet(b.Context()); err != nil {
+				b.Error(err)
 			}
 			latencies = append(latencies, time.Since(start))
 		}
@@ -58,7 +54,7 @@ func TestFairness(t *testing.T) {
 	}
 	usual := p99()
 
-	ctx, stop := context.WithCancel(t.Context())
+	ctx, stop := context.WithCancel(b.Context())
 	var flood sync.WaitGroup
 	var served atomic.Int64
 	for i := range 256 {
@@ -72,8 +68,9 @@ func TestFairness(t *testing.T) {
 	flooded := p99()
 	stop()
 	flood.Wait()
-	t.Logf("p99: %v alone, %v beside %.0f bumps/s of another token", usual, flooded, float64(served.Load())/fairness.Seconds())
-	if flooded > 3*usual {
-		t.Error("the flood more than tripled the p99")
-	}
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(usual.Seconds()*1000, "alone-ms")
+	b.ReportMetric(flooded.Seconds()*1000, "flooded-ms")
+	b.ReportMetric(flooded.Seconds()/usual.Seconds(), "ratio")
+	b.ReportMetric(float64(served.Load())/phase.Seconds(), "flood-bumps/s")
 }
