@@ -27,14 +27,19 @@ func (n slowNode) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error
 func TestFairShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &harness{t: t, node: newFakeNode(keepAll)}
-		s, err := httpapi.New(httpapi.Config{Node: slowNode{h.node}, DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &silent{}})
-		if err != nil {
-			t.Fatal(err)
+		newServer := func() *httpapi.Server {
+			s, err := httpapi.New(httpapi.Config{Node: slowNode{h.node}, DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &silent{}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { s.Close() })
+			return s
 		}
-		defer s.Close()
+		// Like two nodes, the servers share their state, but do not see each other's requests.
+		first, second := newServer(), newServer()
 
 		// send lets several clients make some requests each, and returns the time that takes, rounded to half a second.
-		send := func(clients, each int, token, route, body string) time.Duration {
+		send := func(s *httpapi.Server, clients, each int, token, route, body string) time.Duration {
 			start := time.Now()
 			var all sync.WaitGroup
 			for range clients {
@@ -54,7 +59,7 @@ func TestFairShare(t *testing.T) {
 		h.grant("rival", "bump")
 		h.grant("noisy", "bump")
 		h.grant("quiet", "bump", "write")
-		send(1, 1, "quiet", "migrate", `{"source":"test","entities":`+example()+`}`)
+		send(first, 1, 1, "quiet", "migrate", `{"source":"test","entities":`+example()+`}`)
 		for i, step := range []struct {
 			clients, each int
 			token         string
@@ -70,9 +75,16 @@ func TestFairShare(t *testing.T) {
 			{clients: 10, each: 20, token: "noisy", want: time.Second},
 			{clients: 8, each: 100, token: "rival", want: time.Second}, // until the quiet token has been idle for two seconds
 		} {
-			if got := send(step.clients, step.each, step.token, "bump", bumpMain); got != step.want {
+			if got := send(first, step.clients, step.each, step.token, "bump", bumpMain); got != step.want {
 				t.Errorf("step %d took %v, want %v", i, got, step.want)
 			}
+		}
+
+		// A node also protects a token that has only written through another node.
+		h.grant("distant", "bump")
+		send(second, 1, 1, "distant", "bump", bumpMain)
+		if got := send(first, 10, 20, "noisy", "bump", bumpMain); got != time.Second {
+			t.Errorf("after a write through another node, the noisy token took %v, want %v", got, time.Second)
 		}
 	})
 }
