@@ -14,8 +14,8 @@ import (
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
-// BenchmarkFairness compares the 99th percentile of a token's latency with and without another token that floods all nodes.
-// Run it with -benchtime 1x on an otherwise idle machine.
+// BenchmarkFairness compares a token's p99 latency before and while another token floods all nodes.
+// Run it with -benchtime 1x on an otherwise idle machine, with TMPDIR on a disk.
 func BenchmarkFairness(b *testing.B) {
 	const phase = 6 * time.Second
 	c := e2e.New(b, binary)
