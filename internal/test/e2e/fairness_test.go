@@ -14,7 +14,7 @@ import (
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
-// BenchmarkFairness compares a token's p99 latency before and while another token floods all nodes.
+// BenchmarkFairness compares a token's p99 latency before and during a flood of requests from another token to all nodes.
 // Run it with -benchtime 1x on an otherwise idle machine, with TMPDIR on a disk.
 func BenchmarkFairness(b *testing.B) {
 	const phase = 6 * time.Second
