@@ -70,9 +70,12 @@ func (s *served) refusePolls() error {
 }
 
 // unmount waits until nobody has files open. The kernel takes a moment to close those of a process that has ended.
+//
+// MNT_FORCE aborts the connection to the server. Otherwise, the server would run for as long as another mount namespace has
+// a copy of the mount.
 func (s *served) unmount() error {
 	for end := time.Now().Add(10 * time.Second); ; <-time.After(5 * time.Millisecond) {
-		err := unix.Unmount(s.dir, 0)
+		err := unix.Unmount(s.dir, unix.MNT_FORCE)
 		if err == nil {
 			s.server.Wait()
 			return nil
