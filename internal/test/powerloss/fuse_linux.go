@@ -71,8 +71,8 @@ func (s *served) refusePolls() error {
 
 // unmount waits until nobody has files open. The kernel takes a moment to close those of a process that has ended.
 //
-// MNT_FORCE aborts the connection to the server. Otherwise, the server would run for as long as another mount namespace has
-// a copy of the mount.
+// MNT_FORCE aborts the connection at once, even if files are still open. Without that flag, the server would run for as long as
+// another mount namespace has a copy of the mount.
 func (s *served) unmount() error {
 	for end := time.Now().Add(10 * time.Second); ; <-time.After(5 * time.Millisecond) {
 		err := unix.Unmount(s.dir, unix.MNT_FORCE)
