@@ -32,7 +32,7 @@ func TestFairShare(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			t.Cleanup(func() { s.Close() })
+			t.Cleanup(s.Close)
 			return s
 		}
 		// Like two nodes, the servers share their state, but do not see each other's requests.
