@@ -438,11 +438,12 @@ func (c *Client) open(ctx context.Context, endpoint string, call *call) (*http.R
 func (c *Client) exchange(ctx context.Context, endpoint string, call *call) (*http.Response, *Error) {
 	// A request that never got a connection was not sent. Only net/http's transport is known to trace
 	// connections; with others, only a failed dial proves it.
-	var tracesConns, gotConn atomic.Bool
+	var tracesConns atomic.Bool
+	var conns atomic.Int32
 	tracesConns.Store(transport.Of(c.http) != nil)
 	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { tracesConns.Store(true) },
-		GotConn: func(httptrace.GotConnInfo) { gotConn.Store(true) },
+		GotConn: func(httptrace.GotConnInfo) { conns.Add(1) },
 	})
 	start := time.Now()
 	if err := c.authorize(ctx, call); err != nil {
@@ -458,7 +459,7 @@ func (c *Client) exchange(ctx context.Context, endpoint string, call *call) (*ht
 	if err != nil {
 		dial, ok := errors.AsType[*net.OpError](err)
 		dialFailed := ok && dial.Op == "dial"
-		neverSent := (tracesConns.Load() && !gotConn.Load()) || (!tracesConns.Load() && dialFailed)
+		neverSent := (tracesConns.Load() && conns.Load() == 0) || (!tracesConns.Load() && dialFailed)
 		if neverSent {
 			failed := call.broken(ctx, endpoint, start, err, OutcomeNotApplied)
 			timeout, ok := errors.AsType[net.Error](err)
@@ -487,11 +488,25 @@ func (c *Client) exchange(ctx context.Context, endpoint string, call *call) (*ht
 		return nil, call.broken(ctx, endpoint, start, err, OutcomeUnknown)
 	}
 	failed := call.refusal(endpoint, resp, unzip(body))
+	if wasResent(resp, conns.Load()) && !call.isSettledBy(failed) {
+		failed.Outcome = call.outcome(OutcomeUnknown)
+	}
 	c.explainToken(failed)
 	if call.onRefusal != nil {
 		call.onRefusal(failed)
 	}
 	return nil, failed
+}
+
+// wasResent reports whether a request took more connections than its redirects explain. If a reused
+// connection breaks, net/http silently sends the request again, and a caller's transport may retry
+// too. The response then describes only the last copy, but an earlier one may have been applied.
+func wasResent(resp *http.Response, conns int32) bool {
+	for resp.Request != nil && resp.Request.Response != nil {
+		resp = resp.Request.Response
+		conns--
+	}
+	return conns > 1
 }
 
 // A meter calls onProgress after each 256 KiB of a body, so that a transfer that makes progress gets more time.

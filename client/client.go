@@ -83,6 +83,9 @@ func WithTLS(config *tls.Config) Option {
 }
 
 // WithHTTPClient sends all requests with h, which is not modified. h.Timeout applies to each attempt.
+//
+// The client uses [net/http/httptrace] to notice that a transport has sent a write twice. A
+// transport that retries must therefore pass the request's context on to an [http.Transport].
 func WithHTTPClient(h *http.Client) Option {
 	return func(c *Client) { c.http = h }
 }
