@@ -58,7 +58,18 @@ func Suggestions(ctx context.Context, repo *git.Repo, bases *plan.Bases, propose
 			settings = append(settings, s)
 		}
 	}
-	return settings, append(caveats, prereleaseCaveats(bases)...), nil
+	return settings, slices.Concat(caveats, prereleaseCaveats(bases), virtualRootCaveats(bases)), nil
+}
+
+// virtualRootCaveats says how to upload the roots of uv workspaces that tesd does not upload.
+func virtualRootCaveats(bases *plan.Bases) (caveats []string) {
+	for _, b := range bases.List {
+		if b.Virtual && !b.Excluded && bases.Config.Packages[b.ID].Upload != config.Off {
+			caveats = append(caveats, b.ID+" gets versions but is not uploaded, because it is the virtual root of a uv workspace. "+
+				"To upload it, give "+b.Manifest+" a [build-system] that packs only its own code")
+		}
+	}
+	return caveats
 }
 
 // prereleaseCaveats names the pre-releases that their next release makes final, which other tools may not have done.

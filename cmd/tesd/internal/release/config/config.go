@@ -172,6 +172,7 @@ func (c *Config) Workspace() workspace.Options {
 		options := workspace.PackageOptions{
 			Dir: p.Dir, Scheme: p.Scheme, Private: p.Private, VersionFrom: p.VersionFrom,
 			OwnTags: p.Tag != "" && !p.Tag.IsPlain(), Position: c.Position("packages", id),
+			OwnUpload: p.Upload != "" && p.Upload != Off,
 		}
 		for _, f := range p.Files {
 			options.Files = append(options.Files, workspace.File(f))

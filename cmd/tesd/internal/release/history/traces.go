@@ -84,7 +84,7 @@ func (tr traceReader) addElsewhere(t plan.Trace, r *Release) {
 	}
 	for p, v := range r.Versions {
 		script := tr.project.Config.Packages[p.ID].Upload
-		isUploaded := script != config.Off && (script != "" || !p.Private)
+		isUploaded := script != config.Off && (script != "" || p.IsDistributed())
 		if p.Untagged && isUploaded {
 			p.Elsewhere[v.Key()] = &plan.Allocation{Version: v, State: plan.Released, Ref: t.Commit, Command: r.Command}
 		}

@@ -95,7 +95,7 @@ func (r Release) AsOf(facts *Facts) *Release {
 func (p *planner) newRelease(b *Base) *Release {
 	m := p.moves[b]
 	r := &Release{
-		EntityID: b.ID, Dir: b.Dir, Private: b.Private, Notes: []string{},
+		EntityID: b.ID, Dir: b.Dir, Private: !b.IsDistributed(), Notes: []string{},
 		Base: b, Old: b.current(), New: m.version, level: m.level, isLate: m.isLate,
 	}
 	if b.Replaced() != "" {

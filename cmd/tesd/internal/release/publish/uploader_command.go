@@ -37,7 +37,7 @@ func (userCommand) close() {}
 // command identifies the command, or returns "" if it skips the package. The text must never change, because a rerun
 // compares its digest with those that older builds of tesd have stored in the cluster.
 func (c userCommand) command(p *plan.Package, _ version.Version) string {
-	if len(c.args) == 0 || c.each && p.Private {
+	if len(c.args) == 0 || c.each && !p.IsDistributed() {
 		return ""
 	}
 	return fmt.Sprintf("%t %q", c.each, c.args)

@@ -18,6 +18,9 @@ type Artifact struct {
 	Manifest  *manifest.Value
 }
 
+// IsDistributed reports whether users can download the package, as far as its manifest tells.
+func (p *Package) IsDistributed() bool { return !p.Private && !p.Virtual }
+
 // Artifacts returns the public artifacts of a version, one for each ecosystem of the package. A Go module has none,
 // because its tag publishes it.
 func (p *Package) Artifacts(version string) (artifacts []Artifact) {
@@ -25,7 +28,7 @@ func (p *Package) Artifacts(version string) (artifacts []Artifact) {
 		return nil
 	}
 	for _, m := range p.members {
-		if !m.hasPackageManager() || m.private {
+		if !m.hasPackageManager() || m.private || m.virtual {
 			continue
 		}
 		spelled, err := m.spell(version)

@@ -17,7 +17,7 @@ import (
 func (e *editor) warnOfLowBounds() {
 	var low []string
 	for _, m := range e.members {
-		if !e.releases(m) || m.pkg.Private {
+		if !e.releases(m) || !m.pkg.IsDistributed() {
 			continue
 		}
 		for _, d := range m.requires {

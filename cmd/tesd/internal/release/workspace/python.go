@@ -3,11 +3,14 @@ package workspace
 import (
 	"cmp"
 	"errors"
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"deps.dev/util/pypi"
+	"github.com/bmatcuk/doublestar/v4"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/internal/version/ranges"
 )
@@ -133,6 +136,7 @@ func (p python) add(l *loader, dir, top string, root *manifest.Value) *member {
 	m := l.add(dir, top, cmp.Or(name, root).File, name)
 	project.member = m
 	m.private = project.isPrivate()
+	m.virtual = !m.private && project.isVirtualRoot()
 	if name != nil {
 		project.findVersion()
 	}
@@ -158,6 +162,51 @@ func (p *pythonProject) isPrivate() bool {
 	}
 	classifiers := slices.Concat(p.root.All("project", "classifiers"), poetry.All("classifiers"))
 	return slices.ContainsFunc(classifiers, func(v *manifest.Value) bool { return strings.HasPrefix(v.Text, "Private ::") })
+}
+
+// isVirtualRoot reports whether the project is the root of a uv workspace that is not meant to be
+// built, such as the one that "uv init --bare" starts:
+//
+//	[project]
+//	name = "shore"
+//	version = "0.1.0"
+//
+//	[tool.uv.workspace]
+//	members = ["packages/*"]
+//
+// If uv is told to build such a root anyway, setuptools guesses its contents, and packs the source
+// of all members, including the private ones.
+func (p *pythonProject) isVirtualRoot() bool {
+	return p.root.Get("tool", "uv", "workspace") != nil && !p.hasPackagingSettings() && !p.hasOwnModule()
+}
+
+// hasPackagingSettings reports whether the project says that it is built, or what goes into it.
+func (p *pythonProject) hasPackagingSettings() bool {
+	tool := p.root.Get("tool")
+	if tool.Str("uv", "package") == "true" || p.script != nil || p.read("MANIFEST.in") != nil {
+		return true
+	}
+	settings := cmp.Or(
+		p.root.Get("build-system"), tool.Get("setuptools"), tool.Get("flit"),
+		tool.Get("poetry", "packages"), tool.Get("hatch", "build"), tool.Get("pdm", "build"),
+		p.cfg.Get("metadata"), p.cfg.Get("options"), // other sections belong to tools such as flake8
+	)
+	return settings != nil
+}
+
+// hasOwnModule reports whether the project has a package or a module of its name. A package needs
+// no __init__.py, but a folder that holds other projects does not count.
+func (p *pythonProject) hasOwnModule() bool {
+	t, m := p.loader.tree, p.member
+	name := strings.ReplaceAll(m.canonical(m.name), "-", "_")
+	for _, dir := range []string{path.Join(m.dir, name), path.Join(m.dir, "src", name)} {
+		modules, _ := doublestar.Glob(os.DirFS(filepath.Join(t.root.Path, dir)), "**/*.py", doublestar.WithNoFollow())
+		holdsProject := slices.ContainsFunc(t.dirs["pyproject.toml"], func(other string) bool { return within(other, dir) })
+		if modules != nil && !holdsProject && !t.ignores(dir) {
+			return true
+		}
+	}
+	return p.versionModules() != nil
 }
 
 // leaveOutIfOnlyRoot skips a project that only holds the tools for the others, as acme-monorepo may.

@@ -298,7 +298,7 @@ func (p *pythonProject) module(name string) *manifest.File {
 // read returns a file of the project, or nil. A file that git ignores is generated, so it is not the source of a version.
 func (p *pythonProject) read(name string) *manifest.File {
 	name = path.Join(p.member.dir, name)
-	if p.loader.tree.ignored[name] {
+	if p.loader.tree.ignores(name) {
 		return nil
 	}
 	f, _ := p.loader.dir.Read(name)

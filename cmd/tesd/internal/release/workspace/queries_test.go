@@ -2,6 +2,7 @@ package workspace_test
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -107,5 +108,50 @@ func TestPin(t *testing.T) {
 		if must(t, err); !strings.Contains(string(edits[1].New), want) {
 			t.Errorf("%s: got %s, want %s", requirement, edits[1].New, want)
 		}
+	}
+}
+
+// TestVirtualRoot checks that the root of a uv workspace is only uploaded if something shows that
+// it is meant to be. It stays a public package either way, so that its versions and tags go on.
+func TestVirtualRoot(t *testing.T) {
+	for _, c := range []struct {
+		name       string
+		file, text string // the text is appended to the file
+		options    workspace.PackageOptions
+		uploaded   bool
+	}{
+		{name: "a loose script", file: "main.py"},
+		{name: "settings of a linter", file: "setup.cfg", text: "[flake8]\nmax-line-length = 100\n"},
+		{name: "a member in a folder of its name", file: "sea_shore/pyproject.toml", text: "project.name = 'inner'"},
+		{name: "an entry that only names its folder", file: "main.py", options: workspace.PackageOptions{Dir: "."}},
+		{name: "a build system", file: "pyproject.toml", text: "build-system.requires = ['hatchling']", uploaded: true},
+		{name: "package = true", file: "pyproject.toml", text: "tool.uv.package = true", uploaded: true},
+		{name: "settings of setuptools", file: "pyproject.toml", text: "tool.setuptools.packages = []", uploaded: true},
+		{name: "options in setup.cfg", file: "setup.cfg", text: "[options]\npy_modules = main\n", uploaded: true},
+		{name: "a setup script", file: "setup.py", uploaded: true},
+		{name: "a module of its name", file: "sea_shore.py", uploaded: true},
+		{name: "a package of its name", file: "sea_shore/__init__.py", uploaded: true},
+		{name: "a namespace package of its name", file: "src/sea_shore/tide/moon.py", uploaded: true},
+		{name: "private: false", file: "main.py", options: workspace.PackageOptions{Private: new(false)}, uploaded: true},
+		{name: "an upload command", file: "main.py", options: workspace.PackageOptions{OwnUpload: true}, uploaded: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			files := map[string]string{
+				"pyproject.toml":        "project = {name = 'sea-shore', version = '0.1.0'}\ntool.uv.workspace.members = ['p/*']\n",
+				"p/kelp/pyproject.toml": "project = {name = 'kelp', version = '0.1.0'}",
+			}
+			files[c.file] += c.text
+			files[path.Join(path.Dir(c.file), "noxfile.py")] = ""
+			options := workspace.Options{Packages: map[string]workspace.PackageOptions{"sea-shore": c.options}}
+
+			w, err := workspace.Load(checkout(t, files), options)
+			must(t, err)
+
+			root := w.Package("sea-shore")
+			uploaded := root.Artifacts("0.2.0") != nil
+			if uploaded != c.uploaded || root.IsDistributed() != c.uploaded || root.Private {
+				t.Errorf("uploaded = %t, want %t, for the public package %+v", uploaded, c.uploaded, root)
+			}
+		})
 	}
 }

@@ -40,6 +40,7 @@ type PackageOptions struct {
 	OwnTags bool   `json:"ownTags"` // it has a form of tags, so it does not share those without a name
 
 	VersionFrom string `json:"versionFrom"` // [FromTags] if the manifest has only a placeholder
+	OwnUpload   bool   `json:"ownUpload"`   // a command of the user uploads it
 	Position    string `json:"-"`           // of the entry in tesd.yaml, for errors
 }
 
@@ -155,6 +156,9 @@ func (l *loader) configurePackage(id string, o PackageOptions, candidates []*mem
 	}
 	if m.id, m.skip = id, ""; o.OwnTags {
 		m.tagFilter = ""
+	}
+	if o.Private != nil || o.OwnUpload { // the user has decided whether it is uploaded
+		m.virtual = false
 	}
 	for i, f := range o.Files {
 		at, err := l.locate(f)

@@ -108,6 +108,16 @@ func (t *tree) marksForeignDir(entry fs.DirEntry) bool {
 	return name == "pyvenv.cfg" || name == "CACHEDIR.TAG" || name == ".cargo-checksum.json" || name == ".git" && t.ignored != nil
 }
 
+// ignores reports whether git ignores a file or a directory above it.
+func (t *tree) ignores(name string) bool {
+	for ; name != path.Dir(name); name = path.Dir(name) {
+		if t.ignored[name] {
+			return true
+		}
+	}
+	return false
+}
+
 // excludes reports whether [Options.Exclude] matches a directory or one above it.
 func (t *tree) excludes(dir string) bool {
 	return slices.ContainsFunc(t.exclude, func(pattern string) bool { return isExcludedBy(pattern, dir) })

@@ -150,6 +150,10 @@ type Package struct {
 	Private   bool
 	Group     string // the same for all packages that share one version
 
+	// Virtual is set for the root of a uv workspace that has nothing of its own to upload. It gets
+	// versions, notes and tags as a public package does.
+	Virtual bool
+
 	// Dependencies has an element for each mention of another package.
 	Dependencies []*Dependency
 
@@ -172,6 +176,7 @@ type member struct {
 	placeholder bool   // its manifest keeps a version that means nothing, so ranges for it stay too
 	tagFilter   string // the settings by which its build backend selects tags, if it reads any
 	private     bool
+	virtual     bool   // see [Package.Virtual]
 	outside     bool   // no part of the project's workspaces, such as an example; only its path dependencies count
 	locked      bool   // a lock file pins what it needs from other workspaces to published versions
 	skip        string // why it is not released
