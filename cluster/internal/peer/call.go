@@ -57,10 +57,14 @@ func Handle[Request, Response any](request []byte, method func(Request) Response
 type caller struct {
 	dial func(ctx context.Context, to Node) (net.Conn, error)
 
-	mu    sync.Mutex
-	conns map[callee]*clientConn // nil after close
+	open        context.Context // ends with close
+	cancelDials context.CancelFunc
 
-	receivers sync.WaitGroup // one for each connection
+	mu    sync.Mutex
+	conns map[callee]*clientConn  // nil after close
+	dials map[callee]*pendingDial // a callee is never in both maps
+
+	goroutines sync.WaitGroup // one for each connection and each dial
 }
 
 type callee struct {
@@ -73,7 +77,9 @@ type callee struct {
 type Sized interface{ Size() int }
 
 func newCaller(dial func(context.Context, Node) (net.Conn, error)) *caller {
-	return &caller{dial: dial, conns: make(map[callee]*clientConn)}
+	c := &caller{dial: dial, conns: make(map[callee]*clientConn), dials: make(map[callee]*pendingDial)}
+	c.open, c.cancelDials = context.WithCancel(context.Background())
+	return c
 }
 
 // call makes one attempt at an RPC. A malformed response closes the connection, and so fails the other calls on it.
@@ -101,38 +107,77 @@ func (c *caller) call(ctx context.Context, to Node, m Method, request, response 
 	return err
 }
 
-// conn returns the cached connection, or opens one. It dials without the lock, so that a dead peer delays no call to another.
+// A pendingDial is a connection that is being opened.
+type pendingDial struct {
+	done chan struct{} // closed when conn or err is set
+	conn *clientConn
+	err  error
+}
+
+// conn returns the cached connection, or waits for a new one.
+//
+// The dial outlives ctx. A handshake takes several round trips, so a leader that waits only for its
+// nearest voter would otherwise never complete one with a distant voter.
 func (c *caller) conn(ctx context.Context, to callee) (*clientConn, error) {
-	c.mu.Lock()
-	conn, closed := c.conns[to], c.conns == nil
-	c.mu.Unlock()
-	if closed {
-		return nil, net.ErrClosed
-	} else if conn != nil {
-		return conn, nil
+	conn, pending, err := c.findOrDial(to)
+	if pending == nil {
+		return conn, err
 	}
+	select {
+	case <-pending.done:
+		return pending.conn, pending.err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// findOrDial returns either the cached connection, or the dial that is to provide it.
+func (c *caller) findOrDial(to callee) (*clientConn, *pendingDial, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.conns == nil {
+		return nil, nil, net.ErrClosed
+	}
+	if conn := c.conns[to]; conn != nil {
+		return conn, nil, nil
+	}
+	if c.dials[to] == nil {
+		pending := &pendingDial{done: make(chan struct{})}
+		c.dials[to] = pending
+		c.goroutines.Go(func() {
+			defer close(pending.done)
+			pending.conn, pending.err = c.connect(to)
+		})
+	}
+	return nil, c.dials[to], nil
+}
+
+// connect opens and caches a connection. It dials without the lock, so that a dead peer delays no
+// call to another.
+func (c *caller) connect(to callee) (*clientConn, error) {
+	ctx, cancel := context.WithTimeout(c.open, dialTimeout+helloTimeout)
+	defer cancel()
 	dialled, err := c.dial(ctx, to.node)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.dials, to)
 	if err != nil {
 		return nil, err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if c.conns == nil {
 		dialled.Close()
 		return nil, net.ErrClosed
 	}
-	if other := c.conns[to]; other != nil { // another call was faster
-		dialled.Close()
-		return other, nil
-	}
-	conn = &clientConn{caller: c, to: to, frames: newFrameConn(dialled), pending: make(map[uint64]chan outcome)}
+	conn := &clientConn{caller: c, to: to, frames: newFrameConn(dialled), pending: make(map[uint64]chan outcome)}
 	c.conns[to] = conn
-	c.receivers.Go(conn.receive)
+	c.goroutines.Go(conn.receive)
 	return conn, nil
 }
 
 // close ends all connections. Calls in flight fail.
 func (c *caller) close() {
+	c.cancelDials()
 	c.mu.Lock()
 	conns := c.conns
 	c.conns = nil
@@ -140,7 +185,7 @@ func (c *caller) close() {
 	for _, conn := range conns {
 		conn.end(net.ErrClosed)
 	}
-	c.receivers.Wait()
+	c.goroutines.Wait()
 }
 
 // clientConn is a connection to a node that is called.
