@@ -81,6 +81,7 @@ func Open(cfg Config) (*Node, error) {
 	n.port, err = peer.Listen(peer.Config{
 		ID: serverID(id.NodeID, id.Incarnation), Listen: cfg.RaftListen, Address: cfg.RaftAddress, Network: cfg.Network,
 		Credentials: cfg.Credentials, RequireTLS: cfg.RequireTLS, MemberAt: n.memberAt, Dialed: n.bootstrap.dialed, Handle: n.handleCall,
+		Logger: n.log,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("listening on the raft port: %w", err)

@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/tesd/tesd/internal/dial"
 )
 
 // ErrCleartextToken means that a client refuses to send its token over plain HTTP.
@@ -37,14 +39,27 @@ func newTransport(config *tls.Config) *http.Transport {
 	return &http.Transport{
 		Proxy:                  http.ProxyFromEnvironment,
 		OnProxyConnectResponse: checkTunnel,
-		// A dead machine drops packets instead of refusing connections, so fail over quickly.
-		DialContext:         (&net.Dialer{Timeout: time.Second}).DialContext,
-		TLSClientConfig:     config,
-		TLSHandshakeTimeout: 3 * time.Second,
-		ForceAttemptHTTP2:   true,
-		MaxIdleConnsPerHost: 64, // there are many callers, but only three hosts
-		IdleConnTimeout:     90 * time.Second,
+		DialContext:            dialContext,
+		TLSClientConfig:        config,
+		TLSHandshakeTimeout:    3 * time.Second,
+		ForceAttemptHTTP2:      true,
+		MaxIdleConnsPerHost:    64, // there are many callers, but only three hosts
+		IdleConnTimeout:        90 * time.Second,
 	}
+}
+
+// dialContext gives each address of a host one second, because a dead machine drops packets instead
+// of refusing connections. The lookup does not count: getting past a dead name server takes longer.
+func dialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	d := dial.Dialer{
+		Lookup: func(ctx context.Context, host string) ([]string, error) {
+			return dial.Lookup(ctx, net.DefaultResolver, host)
+		},
+		Connect: func(ctx context.Context, address string) (net.Conn, error) {
+			return (&net.Dialer{Timeout: time.Second}).DialContext(ctx, network, address)
+		},
+	}
+	return d.Dial(ctx, address)
 }
 
 // checkTunnel describes a proxy's refusal of CONNECT. The error of net/http would be a bare word, such as "Forbidden".

@@ -97,7 +97,7 @@ const (
 
 // connect opens one connection and sends hello, the bytes that select the protocol.
 func (p *Port) connect(ctx context.Context, to Node, hello []byte, secure bool) (net.Conn, error) {
-	conn, err := p.config.Network.Dial(ctx, to.Address)
+	conn, err := p.reach(ctx, to.Address)
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,9 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"github.com/tesd/tesd/internal/dial"
 )
 
 // The first byte of a connection says which protocol it speaks.
@@ -59,6 +61,7 @@ type Config struct {
 	Listen  string        // the address to listen on
 	Address string        // the address that the other nodes dial
 	Network Network
+	Logger  hclog.Logger // reports failed lookups
 
 	// Credentials is called per connection for this node's certificate and CAs. Nil disables TLS.
 	Credentials func() (*tls.Certificate, *x509.CertPool)
@@ -81,6 +84,7 @@ type Port struct {
 	listener  net.Listener
 	calls     *caller
 	strangers strangers
+	reach     func(ctx context.Context, address string) (net.Conn, error) // dials without a handshake
 
 	accepted  chan net.Conn   // connections for raft
 	open      context.Context // ends with Close, and with it all connections
@@ -99,6 +103,11 @@ func Listen(config Config) (*Port, error) {
 	p.calls = newCaller(p.dialCalls)
 	p.open, p.close = context.WithCancel(context.Background())
 	p.raftOpen, p.closeRaft = context.WithCancel(p.open)
+	p.reach = config.Network.Dial
+	if resolver, ok := config.Network.(Resolver); ok {
+		n := &names{resolver: resolver, log: config.Logger, open: p.open, hosts: make(map[string]*knownHost)}
+		p.reach = dial.Dialer{Lookup: n.resolve, Connect: config.Network.Dial}.Dial
+	}
 	return p, nil
 }
 

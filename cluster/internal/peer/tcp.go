@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"time"
+
+	"github.com/tesd/tesd/internal/dial"
 )
 
 // TCP is the real network. It detects a dead peer within about five seconds: by keep-alives on an idle
@@ -23,6 +25,14 @@ const (
 func (TCP) Listen(address string) (net.Listener, error) {
 	l := net.ListenConfig{Control: limitUnacknowledged}
 	return l.Listen(context.Background(), "tcp", address)
+}
+
+// LookupPeer implements [Resolver]. It uses a copy of the default resolver, because a resolver lets
+// concurrent lookups of one name share a query, even if that query hangs.
+func (TCP) LookupPeer(ctx context.Context, host string) ([]string, error) {
+	standard := net.DefaultResolver
+	own := &net.Resolver{PreferGo: standard.PreferGo, StrictErrors: standard.StrictErrors, Dial: standard.Dial}
+	return dial.Lookup(ctx, own, host)
 }
 
 func (TCP) Dial(ctx context.Context, address string) (net.Conn, error) {

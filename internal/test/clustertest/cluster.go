@@ -417,6 +417,11 @@ type host struct {
 // Listen listens on an address of the host.
 func (h host) Listen(address string) (net.Listener, error) { return h.net.Listen(address) }
 
+// LookupPeer asks the name server of the network.
+func (h host) LookupPeer(ctx context.Context, name string) ([]string, error) {
+	return h.net.Lookup(ctx, name)
+}
+
 // Dial connects from the host.
 func (h host) Dial(ctx context.Context, address string) (net.Conn, error) {
 	return h.net.Dial(ctx, h.id, address)

@@ -16,8 +16,8 @@ type Gate struct {
 	open  chan struct{} // closed when the held requests may go on
 }
 
-// Install puts a node behind the gate.
-func (g *Gate) Install(cfg *cluster.Config) { cfg.Network = gated{cfg.Network, g, cfg.NodeID} }
+// Install puts a node behind the gate. Nothing else may have replaced its network.
+func (g *Gate) Install(cfg *cluster.Config) { cfg.Network = gated{cfg.Network.(host), g} }
 
 // Hold delays the requests for which holds returns true, until release is called. The calls of holds do not overlap.
 func (g *Gate) Hold(holds func(from, to string, request Request) bool) (release func()) {
@@ -77,13 +77,12 @@ func (r Request) IsVote() bool { return r[0] == requestVote && r.has("Candidate"
 func (r Request) IsSnapshot() bool { return r[0] == installSnapshot && r.has("SnapshotVersion") }
 
 type gated struct {
-	cluster.Network
+	host
 	gate *Gate
-	id   string
 }
 
 func (n gated) Listen(address string) (net.Listener, error) {
-	l, err := n.Network.Listen(address)
+	l, err := n.host.Listen(address)
 	return gatedListener{l, n}, err
 }
 

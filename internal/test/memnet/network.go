@@ -37,6 +37,7 @@ type Network struct {
 	delays    map[link]func() time.Duration
 	lines     map[string]*line // by host
 	crashed   map[string]bool
+	dns       DNS
 	closed    bool
 }
 
