@@ -25,6 +25,7 @@ type release struct {
 // releases returns the releases, newest first.
 func releases() []release {
 	return []release{
+		{"0.10.0", "36e6e24e1dd048bc494c07e1e3c397ad63017e73", 9},
 		{"0.9.0", "09b3227ffafd46ce22f25ff48072129b0475fe3b", 9},
 		{"0.8.0", "d54ce6ee36357efd5ec7b576340855dfae4a8143", 9},
 		{"0.7.0", "9be915e3af6df7de6c109c6e3e99fb6c2c3e2194", 9},
