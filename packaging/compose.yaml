@@ -13,6 +13,7 @@ x-settings: &settings
   TESD_PEERS: n1=n1:9001,n2=n2:9001,n3=n3:9001
   TESD_JOIN: ${TESD_JOIN:-false}
   VERSION_SIGNING_KEY: ${VERSION_SIGNING_KEY:?put the signing key into the file .env}
+  VERSION_SIGNING_KEY_NEXT: ${VERSION_SIGNING_KEY_NEXT:-} # only to rotate the key
 
 services:
   n1:

@@ -60,6 +60,8 @@ spec:
             - {name: TESD_RAFT_TLS_KEY, value: /etc/tesd/$(TESD_NODE_ID).key}
             - name: VERSION_SIGNING_KEY
               valueFrom: {secretKeyRef: {name: tesd-signing-key, key: key}}
+            - name: VERSION_SIGNING_KEY_NEXT # only to rotate the key
+              valueFrom: {secretKeyRef: {name: tesd-signing-key, key: next, optional: true}}
           ports:
             - {name: https, containerPort: 8001}
             - {name: raft, containerPort: 9001}
