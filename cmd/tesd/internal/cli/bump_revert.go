@@ -61,7 +61,7 @@ func Revert(a *App, remainingSteps func(Withdrawal) string) *cobra.Command {
 // it says what the revert has left out, and what remains to be done.
 func (r *Remote) revertAndPrint(ctx context.Context, req client.RevertRequest, release string, remainingSteps func(Withdrawal) string) error {
 	id, text, isRelease := wire.SplitRelease(release)
-	var skipped, remaining string
+	var skipped, recorded, remaining string
 	err := WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (resp *client.BumpResponse, err error) {
 		if isRelease {
 			if req.Revision, err = r.revisionOfRelease(ctx, c, id, text); err != nil {
@@ -81,6 +81,7 @@ func (r *Remote) revertAndPrint(ctx context.Context, req client.RevertRequest, r
 		if req.Rest {
 			skipped = r.describeSkipped(ctx, c, req.Revision, resp)
 		}
+		recorded = r.describeRecorded(ctx, c, req.Revision)
 		if !req.DryRun {
 			remaining = remainingSteps(r.withdrawalOf(ctx, c, published, resp, req.Reuse))
 		}
@@ -88,12 +89,17 @@ func (r *Remote) revertAndPrint(ctx context.Context, req client.RevertRequest, r
 			remaining = r.describeKept(ctx, c, resp)
 		}
 		return resp, nil
-	}, (*Page).moved)
+	}, func(p *Page, resp *client.BumpResponse) {
+		if len(resp.Changes) == 0 {
+			p.Line("No entity moved: none has its current version from revision %d.", req.Revision)
+		}
+		p.bump(resp)
+	})
 	if skipped != "" {
 		r.Tell("%s\n", Printable(skipped))
 	}
-	if remaining != "" {
-		r.Tell("%s", Printable(remaining, '\n'))
+	if advice := recorded + remaining; advice != "" {
+		r.Tell("%s", Printable(advice, '\n'))
 	}
 	return err
 }
@@ -118,6 +124,28 @@ func (r *Remote) describeSkipped(ctx context.Context, c *client.Client, revision
 		return ""
 	}
 	return "Not reverted, because the entity has moved since: " + strings.Join(skipped, ", ")
+}
+
+// describeRecorded returns a line for each version of a commit that was recorded while it was
+// reserved. The record has released such a version, so reverting the commit does not withdraw it.
+func (r *Remote) describeRecorded(ctx context.Context, c *client.Client, revision uint64) string {
+	e, err := r.eventAt(ctx, c, revision)
+	if err != nil || e.Kind != client.KindCommit { // a token may revert without the right to read
+		return ""
+	}
+	var lines strings.Builder
+	for _, change := range eventVersions(e) {
+		if newVersion(e.Changes, change.EntityID) != "" {
+			continue
+		}
+		v, err := r.findRelease(ctx, c, change.EntityID, optional(change.NewVersion))
+		if err == nil && v.State == client.StateReleased && v.Revision != revision {
+			name := v.EntityID + "@" + v.Version
+			fmt.Fprintf(&lines, "%s stays released, because revision %d recorded it. To withdraw it, run: tesd revert %s\n",
+				name, v.Revision, phrase.ShellQuote(name))
+		}
+	}
+	return lines.String()
 }
 
 // describeKept names the versions that a revert with --reuse has not freed, or returns "" if there are none.
