@@ -15,6 +15,29 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
+// TestFollowerLeavesNoEmptyFile checks that a backup process that cannot write adds no file to the
+// backup. A limit on the size of files stands in for a full disk.
+func TestFollowerLeavesNoEmptyFile(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	c := newCluster(t)
+	dir := t.TempDir()
+	stop := c.Follow(binary, dir)
+	c.AwaitBackup()
+	stop()
+	before, _ := filepath.Glob(filepath.Join(dir, "*", "*.log"))
+
+	limited := exec.Command("sh", "-c", `ulimit -f 0; exec "$0" "$@"`, binary, "backup", "--follow", dir, "--endpoints", c.Nodes[0].URL)
+	if out, _ := limited.CombinedOutput(); !strings.Contains(string(out), "too large") {
+		t.Fatalf("the follower did not fail to write:\n%s", out)
+	}
+
+	if after, _ := filepath.Glob(filepath.Join(dir, "*", "*.log")); len(after) != len(before) {
+		t.Errorf("the log files are %q, want %q", after, before)
+	}
+	run(t, c, "backup", "--check", dir)
+}
+
 // TestFollowerLosesPower checks that a continuous backup stays intact after a power loss or a full disk, and has everything that
 // "tesd backup --follow" has reported as stored. That process takes and prunes full copies all the time. It loses its power at
 // another sync in each round, and then runs out of space at another write.

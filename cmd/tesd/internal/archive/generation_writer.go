@@ -51,6 +51,10 @@ func (w *writer) append(l *line) error {
 	}
 	size, err := w.log.Write(seal(l))
 	if err != nil {
+		if w.logSize+size == 0 { // on a full disk, each restart would add an empty file
+			w.close()
+			_ = os.Remove(w.lastLog()) // if the file stays, readers skip it
+		}
 		return err
 	}
 	if err := w.log.Sync(); err != nil {
