@@ -45,7 +45,8 @@ func run(ctx context.Context, args, environ []string, stdin io.Reader, stdout, s
 	return a.Run(ctx, commands(a), args)
 }
 
-// TestEveryCommandHasHelp checks that the help of each command has a description and an example.
+// TestEveryCommandHasHelp checks that the help of each command has a description and an example,
+// and that it wraps at 80 columns even on a wider terminal.
 func TestEveryCommandHasHelp(t *testing.T) {
 	var check func(c *cobra.Command)
 	check = func(c *cobra.Command) {
@@ -54,11 +55,14 @@ func TestEveryCommandHasHelp(t *testing.T) {
 		}
 		var help bytes.Buffer
 		args := append(strings.Fields(c.CommandPath())[1:], "--help")
-		if code := run(t.Context(), args, nil, nil, &help, &help); code != cli.ExitDone {
+		if code := run(t.Context(), args, []string{"TESD_FORCE_TTY=200"}, nil, &help, &help); code != cli.ExitDone {
 			t.Errorf("%s --help exits with %d", c.CommandPath(), code)
 		}
 		if !strings.Contains(help.String(), "\nExamples:\n  "+c.CommandPath()) {
 			t.Errorf("%s --help has no example that begins with the command:\n%s", c.CommandPath(), &help)
+		}
+		for _, line := range regexp.MustCompile(`.{81,}`).FindAllString(help.String(), -1) {
+			t.Errorf("%s --help has a line of more than 80 columns:\n%s", c.CommandPath(), line)
 		}
 		for _, below := range c.Commands() {
 			check(below)

@@ -19,7 +19,8 @@ func Trust(a *App) *cobra.Command {
 makes the cluster accept these tokens, so jobs do not need a stored secret.
 Receipts record the job as the actor.`,
 		Example: `  tesd trust add github --issuer https://token.actions.githubusercontent.com \
-    --claim repository_id=4711 --claim ref=refs/heads/main --allow read --allow 'bump:@harbor/ui'
+    --claim repository_id=4711 --claim ref=refs/heads/main \
+    --allow read --allow 'bump:@harbor/ui'
   tesd trust list`,
 	}
 	c.AddCommand(trustAdd(a), trustList(a), trustRemove(a))
@@ -38,7 +39,8 @@ for the syntax of --allow.
 Warning: anyone can get a token from a public issuer. Always require a claim
 that identifies your repository or group.`,
 		Example: `  tesd trust add github --issuer https://token.actions.githubusercontent.com \
-    --claim repository_id=4711 --claim ref=refs/heads/main --allow read --allow 'bump:@harbor/ui'
+    --claim repository_id=4711 --claim ref=refs/heads/main \
+    --allow read --allow 'bump:@harbor/ui'
   tesd trust add gitlab --issuer https://gitlab.com \
     --claim namespace_id=72 --claim ref_protected=true --allow read --allow bump`,
 	}
@@ -62,7 +64,7 @@ func trustList(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "list [flags]",
 		Short:   "List the trusts",
-		Long:    "Lists the issuers whose tokens the cluster accepts, and the permissions they grant.",
+		Long:    "Lists the issuers whose tokens the cluster accepts, and their permissions.",
 		Example: "  tesd trust list",
 	}
 	r := a.remoteCluster(c)

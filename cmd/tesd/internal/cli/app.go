@@ -163,13 +163,13 @@ func (a *App) Command(c *cobra.Command, do func(ctx context.Context, args []stri
 func CheckArguments(use string) cobra.PositionalArgs {
 	names := regexp.MustCompile(`<.*?>|\[.*?\]|\S+`).FindAllString(use, -1)[1:] // after that of the command
 	names = slices.DeleteFunc(names, func(name string) bool { return name == "[flags]" })
-	return func(_ *cobra.Command, args []string) error {
+	return func(c *cobra.Command, args []string) error {
 		names := names
 		if last := len(names) - 1; last >= 0 && strings.HasSuffix(names[last], "...]") {
 			names = append(names[:last:last], slices.Repeat(names[last:], max(1, len(args)-last))...)
 		}
 		if len(args) > len(names) {
-			return fmt.Errorf("unexpected argument %q", args[len(names)])
+			return fmt.Errorf("unexpected argument %q%s", args[len(names)], suggestForEntity(c, args))
 		}
 		if i := slices.Index(args, ""); i >= 0 { // a script may pass a variable that is not set
 			return fmt.Errorf("%s is empty", strings.Trim(names[i], "[.]"))

@@ -14,6 +14,14 @@ import (
 // connectionFlag is the annotation of the flags that all client commands share.
 const connectionFlag = "connection"
 
+// forEntity is an annotation of a command that takes no entity, although users expect it to. It
+// holds the command that does the job, up to the entity's id.
+const forEntity = "for an entity"
+
+// helpWidth is the number of columns at which help wraps. Descriptions and examples are written
+// to fit it.
+const helpWidth = 80
+
 // Explained is an annotation of a command with many subcommands. It names those that get a line in its help, in their
 // order and separated by spaces. The help lists the others only by name.
 const Explained = "explained"
@@ -86,6 +94,15 @@ func suggestFlag(c *cobra.Command, typed string) string {
 	return phrase.DidYouMean("--"+typed, names)
 }
 
+// suggestForEntity returns a suggestion for an unexpected argument, to append to a message, or "".
+// The command may be nil.
+func suggestForEntity(c *cobra.Command, args []string) string {
+	if c == nil || c.Annotations[forEntity] == "" || len(args) != 1 {
+		return ""
+	}
+	return "; for an entity, run: " + c.Annotations[forEntity] + " " + phrase.ShellQuote(args[0])
+}
+
 // usage prints the part of a command's help that follows its description.
 func (a *App) usage(c *cobra.Command) error {
 	section := func(title, body string) {
@@ -114,7 +131,7 @@ func (a *App) usage(c *cobra.Command) error {
 			own.AddFlag(f)
 		}
 	})
-	width := a.newPage().width
+	width := min(a.newPage().width, helpWidth) // 0 in a pipe, where grep wants a line per flag
 	section("Flags:", own.FlagUsagesWrapped(width))
 	section("Connection flags:", shared.FlagUsagesWrapped(width))
 	section("Exit codes:", c.Annotations["exit codes"])
@@ -161,7 +178,16 @@ func listCommands(c *cobra.Command, group string) string {
 	if lines.Len() > 0 {
 		others[0] = "Also: " + others[0]
 	}
-	return lines.String() + "  " + strings.Join(others, ", ") + "\n"
+	line := "  " + others[0]
+	for _, name := range others[1:] {
+		if len(line+", "+name+",") > helpWidth {
+			lines.WriteString(line + ",\n")
+			line = "  " + name
+		} else {
+			line += ", " + name
+		}
+	}
+	return lines.String() + line + "\n"
 }
 
 // hideFlags leaves flags out of a command's help.

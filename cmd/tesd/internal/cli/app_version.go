@@ -32,6 +32,7 @@ func Version(a *App) *cobra.Command {
 		Long:  `Shows the version of this binary, its source revision, and the Go version.`,
 		Example: `  tesd version
   tesd version -o json`,
+		Annotations: map[string]string{forEntity: "tesd get"},
 	}
 	addFormat(c, &format)
 	return a.Command(c, func(context.Context, []string) error {

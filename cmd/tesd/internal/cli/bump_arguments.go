@@ -19,7 +19,15 @@ import (
 func bumpArguments(args []string) error {
 	isTarget := func(arg string) bool { return strings.Contains(arg, "=") }
 	if !slices.ContainsFunc(args, isTarget) {
-		return CheckArguments("bump <SCOPE> [ENTITY]")(nil, args)
+		err := CheckArguments("bump <SCOPE> [ENTITY]")(nil, args)
+		if len(args) > 2 && IsScopeOrVersion(args[0]) && !slices.ContainsFunc(args[1:], IsScopeOrVersion) {
+			var targets []string
+			for _, id := range args[1:] {
+				targets = append(targets, id+"="+args[0])
+			}
+			return fmt.Errorf("%w; for several entities, use %q", err, strings.Join(targets, " "))
+		}
+		return err
 	}
 	for _, arg := range args {
 		if id, how, _ := strings.Cut(arg, "="); id == "" || how == "" {

@@ -30,17 +30,20 @@ func Backup(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "backup FILE|DIR [flags]",
 		Short: "Back up the cluster, once or continuously",
-		Long: `Writes all registries, their history and the idempotency keys to FILE, without blocking writes. Use
-"-" to write to standard output. FILE is readable only by its owner, because it may contain the
-signing key. If FILE is a pipe or a device, tesd writes to it directly; in that case, discard the
-output unless the exit code is 0.
+		Long: `Writes all registries, their history and the idempotency keys to FILE, without
+blocking writes. Use "-" to write to standard output. FILE is readable only by
+its owner, because it may contain the signing key. If FILE is a pipe or a
+device, tesd writes to it directly; in that case, discard the output unless the
+exit code is 0.
 
-A normal backup needs a leader and includes every acknowledged write. If the quorum is permanently
-lost, use --stale to back up a running node, or --data-dir for a stopped one.
+A normal backup needs a leader and includes every acknowledged write. If the
+quorum is permanently lost, use --stale to back up a running node, or --data-dir
+for a stopped one.
 
-With --follow, tesd copies every write from the cluster to DIR until you interrupt it. Run it
-outside the cluster. It survives outages, resumes after being killed, and prunes data that is older
-than --keep. With --check, tesd verifies DIR and prints the times to which you can restore it.
+With --follow, tesd copies every write from the cluster to DIR until you
+interrupt it. Run it outside the cluster. It survives outages, resumes after
+being killed, and prunes data that is older than --keep. With --check, tesd
+verifies DIR and prints the times to which you can restore it.
 
 With --follow, or with --check on a DIR, the exit codes are:
 

@@ -31,7 +31,8 @@ func Cert(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "cert",
 		Short: "Create certificates for TLS",
-		Long:  `Creates a private CA and node certificates. Existing files are replaced only with --force.`,
+		Long: `Creates a private CA and node certificates. Existing files are replaced only
+with --force.`,
 		Example: `  tesd cert ca
   tesd cert node n1 --host n1.example --host 10.0.0.1`,
 	}
@@ -51,7 +52,8 @@ func certCA(a *App) *cobra.Command {
 		Short: "Create a certificate authority (CA)",
 		Long: `Writes a CA certificate to ca.crt and its private key to ca.key.
 
-Warning: anyone with this key can join the cluster. Store it safely and never copy it to a node.`,
+Warning: anyone with this key can join the cluster. Store it safely and never
+copy it to a node.`,
 		Example: `  tesd cert ca --dir certs`,
 	}
 	f.add(c)
@@ -74,10 +76,12 @@ func certNode(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "node ID [flags]",
 		Short: "Create a node certificate",
-		Long: `Writes a certificate for the node ID to ID.crt and its private key to ID.key, signed by the CA in
---ca-dir or --dir. It is valid for both HTTP and peer connections.
+		Long: `Writes a certificate for the node ID to ID.crt and its private key to ID.key,
+signed by the CA in --ca-dir or --dir. It is valid for both HTTP and peer
+connections.
 
-To renew it, rerun the command with --force and copy both files to the node, which reloads them.`,
+To renew it, rerun the command with --force and copy both files to the node,
+which reloads them.`,
 		Example: `  tesd cert node n1 --host n1.example --host 10.0.0.1 --host localhost`,
 	}
 	f.add(c)

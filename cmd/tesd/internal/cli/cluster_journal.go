@@ -19,17 +19,18 @@ func Journal(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "journal FILE [flags]",
 		Short: "Keep a journal (replaced by backup --follow)",
-		Long: `Prefer "tesd backup --follow", which restores the exact state. A journal restores little more
-than the versions.
+		Long: `Prefer "tesd backup --follow", which restores the exact state. A journal
+restores little more than the versions.
 
-Appends the transactions of all registries to FILE until you interrupt it, so that
-"tesd restore --journal FILE" can restore the versions that are missing from a backup. Run it
-outside the cluster, with a token that can read all registries. It survives outages, and resumes
-after being killed.
+Appends the transactions of all registries to FILE until you interrupt it, so
+that "tesd restore --journal FILE" can restore the versions that are missing
+from a backup. Run it outside the cluster, with a token that can read all
+registries. It survives outages, and resumes after being killed.
 
 The exit codes are:
 
-  3  the cluster has a different id, or its history does not continue from the end of FILE
+  3  the cluster has a different id, or its history does not continue from
+     the end of FILE
   4  another process is writing to FILE
   5  FILE could not catch up, or is older than --max-age
   6  the token is not allowed to read all registries

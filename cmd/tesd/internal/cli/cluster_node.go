@@ -29,12 +29,13 @@ func nodeAdd(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "add ID=RAFT_ADDRESS [flags]",
 		Short: "Add a node to the cluster",
-		Long: `Adds the node at RAFT_ADDRESS to the cluster. Start the node first, with an empty data directory and
---join. It becomes a voter once it has caught up, unless its state-limit is too low to hold the
-current state. If ID is already a member, the command updates its address.
+		Long: `Adds the node at RAFT_ADDRESS to the cluster. Start the node first, with an
+empty data directory and --join. It becomes a voter once it has caught up,
+unless its state-limit is too low to hold the current state. If ID is already a
+member, the command updates its address.
 
-If a node has lost its disk, use --replace. This removes the old member first, provided that it no
-longer responds.`,
+If a node has lost its disk, use --replace. This removes the old member first,
+provided that it no longer responds.`,
 		Example: `  tesd node add n4=127.0.0.1:9004
   tesd node add n2=127.0.0.1:9002 --replace`,
 	}
@@ -74,8 +75,9 @@ func nodeRemove(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "remove ID [flags]",
 		Short: "Remove a node from the cluster",
-		Long: `Removes a node, whether or not it is running. If the node is the leader, it transfers leadership
-first. The command fails if the remaining nodes would have no quorum. Stop the node afterwards.`,
+		Long: `Removes a node, whether or not it is running. If the node is the leader, it
+transfers leadership first. The command fails if the remaining nodes would have
+no quorum. Stop the node afterwards.`,
 		Example: `  tesd node remove n4`,
 	}
 	r := a.remoteCluster(c)

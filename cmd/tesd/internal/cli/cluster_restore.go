@@ -30,33 +30,40 @@ func SaveSettings(dataDir string, values map[string]string) error {
 	return ReplaceDataFile(filepath.Join(dataDir, SettingsFile), append(text, '\n'))
 }
 
-const restoreHelp = `Creates the data directory of one node from the backup in FILE. Use "-" to read standard input.
+const restoreHelp = `Creates the data directory of one node from the backup in FILE. Use "-" to read
+standard input.
 
-Stop the old cluster before you restore, and fence its machines: make sure that no old node can
-start again, even one that is down now. Otherwise both clusters can hand out the same versions.
+Stop the old cluster before you restore, and fence its machines: make sure that
+no old node can start again, even one that is down now. Otherwise both clusters
+can hand out the same versions.
 
-Afterwards, start this node with "tesd serve", and start the other --peers with empty data
-directories; they join automatically. The cluster begins serving requests once every node has the
-data. Without --node-id and --peers, the result is a single-node cluster.
+Afterwards, start this node with "tesd serve", and start the other --peers with
+empty data directories; they join automatically. The cluster begins serving
+requests once every node has the data. Without --node-id and --peers, the result
+is a single-node cluster.
 
-You can also restore from a DIR written by "tesd backup --follow". This recovers the exact state up
-to the time shown in the output, and implies --frozen. Use --until to go back to an earlier time.
-Versions that were allocated after that time stay allocated, and later revocations stay in effect.
+You can also restore from a DIR written by "tesd backup --follow". This recovers
+the exact state up to the time shown in the output, and implies --frozen. Use
+--until to go back to an earlier time. Versions that were allocated after that
+time stay allocated, and later revocations stay in effect.
 
-With --only, just the named registries go back, and everything else is as it was at the end of the
-backup. To bring back a deleted registry in its last state, use --only without --until.
+With --only, just the named registries go back, and everything else is as it was
+at the end of the backup. To bring back a deleted registry in its last state,
+use --only without --until.
 
-Warning: versions that were allocated after the end of the backup can be handed out a second time.
-Before releases resume, record them with "tesd record --tags" in each checkout, or with
-"tesd record ENTITY VERSION", and raise each counter. With --frozen, all registries, including new
-ones, reject bumps and reservations until you run "tesd registry unfreeze -A".
+Warning: versions that were allocated after the end of the backup can be handed
+out a second time. Before releases resume, record them with "tesd record --tags"
+in each checkout, or with "tesd record ENTITY VERSION", and raise each counter.
+With --frozen, all registries, including new ones, reject bumps and reservations
+until you run "tesd registry unfreeze -A".
 
-Exit code 3 means that something is missing from the backup. If a restore fails, its last line says
-whether it wrote a usable data directory.
+Exit code 3 means that something is missing from the backup. If a restore fails,
+its last line says whether it wrote a usable data directory.
 
-Revisions, receipts and idempotency keys are preserved; only the cluster id changes. The new nodes
-need the signing key that was in use when the backup was taken. The output names that key.
-If it is lost, --new-signing-key keeps everything except the signatures of the existing receipts.`
+Revisions, receipts and idempotency keys are preserved; only the cluster id
+changes. The new nodes need the signing key that was in use when the backup was
+taken. The output names that key. If it is lost, --new-signing-key keeps
+everything except the signatures of the existing receipts.`
 
 const restoreExamples = `  tesd restore /var/backups/tesd --data-dir data
   tesd restore /var/backups/tesd --only team --data-dir data

@@ -13,7 +13,7 @@ func Key(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "key",
 		Short: "List or rotate signing keys",
-		Long:  "Lists the public keys that verify the cluster's signatures, or rotates the signing key.",
+		Long:  "Lists the public keys that verify signatures, or rotates the signing key.",
 		Example: `  tesd key list
   tesd key rotate`,
 	}
@@ -26,8 +26,8 @@ func keyList(a *App) *cobra.Command {
 		Use:   "list [flags]",
 		Short: "Show the public keys of the cluster",
 		Long: `Shows the cluster's public keys, starting with the current one. Pass them to
-"tesd verify --public-key" to check signatures. A signing key shorter than 32 bytes has no public
-key.`,
+"tesd verify --public-key" to check signatures. A signing key shorter than 32
+bytes has no public key.`,
 		Example: `  tesd key list`,
 	}
 	r := a.remoteCluster(c)
@@ -42,14 +42,17 @@ func keyRotate(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rotate [flags]",
 		Short: "Rotate the signing key",
-		Long: `Switches the cluster to the next signing key. First save that key outside the cluster, because a
-restore will need it. Then do a rolling restart with the key in VERSION_SIGNING_KEY_NEXT (the
---signing-key-env variable plus _NEXT). Old signatures stay valid.
+		Long: `Switches the cluster to the next signing key. First save that key outside the
+cluster, because a restore will need it. Then do a rolling restart with the key
+in VERSION_SIGNING_KEY_NEXT (the --signing-key-env variable plus _NEXT). Old
+signatures stay valid.
 
-Warning: earlier backups still need the old key, so take a new backup afterwards.
+Warning: earlier backups still need the old key, so take a new backup
+afterwards.
 
-The command fails if a node lacks the key or is unreachable. With --force, it proceeds anyway, and
-those nodes serve no requests until they are restarted with the key.`,
+The command fails if a node lacks the key or is unreachable. With --force, it
+proceeds anyway, and those nodes serve no requests until they are restarted with
+the key.`,
 		Example: `  tesd key rotate`,
 	}
 	r := a.remoteCluster(c)

@@ -20,16 +20,19 @@ func Status(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status [flags]",
 		Short: "Show the health of the cluster",
-		Long: `Says whether the cluster accepts writes, and what is wrong with it. Then it shows each node's role
-and progress, and in a terminal its release, followed by the watchers of the best-informed node. It
-queries all --endpoints and works without a quorum.
+		Long: `Says whether the cluster accepts writes, and what is wrong with it. Then it
+shows each node's role and progress, and in a terminal its release, followed by
+the watchers of the best-informed node. It queries all --endpoints and works
+without a quorum.
 
-With --ready, the exit code is 5 unless all endpoints belong to one cluster that has a ready
-leader. A full cluster passes, because it still accepts writes that free up space. With --strict, the
-exit code is 5 on any problem or warning. With --checks, it is 5 unless a node is ready; this needs
-no token, which makes it suitable for container health checks.
+With --ready, the exit code is 5 unless all endpoints belong to one cluster that
+has a ready leader. A full cluster passes, because it still accepts writes that
+free up space. With --strict, the exit code is 5 on any problem or warning. With
+--checks, it is 5 unless a node is ready; this needs no token, which makes it
+suitable for container health checks.
 
-STATE is a hash of the data. Nodes with the same APPLIED but a different STATE have diverged.`,
+STATE is a hash of the data. Nodes with the same APPLIED but a different STATE
+have diverged.`,
 		Example: `  tesd status
   tesd status --endpoints http://127.0.0.1:8002 -o json
   until tesd status --ready; do sleep 1; done`,

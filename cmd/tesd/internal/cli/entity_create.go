@@ -46,6 +46,9 @@ change only its labels, use "tesd label".`,
 		}
 		report := fsm.ValidateEntity(&e)
 		if !report.Valid() {
+			if looksLikeVersion(e.ID) && !looksLikeVersion(e.CurrentVersion) {
+				return Usagef("the arguments are swapped; use %q", e.CurrentVersion+" "+e.ID)
+			}
 			return Usagef("%s", report.Errors[0].Message)
 		}
 		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.EntityWriteResponse, error) {

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -119,6 +121,17 @@ func (a *App) escape(message string) string {
 	return message
 }
 
+// unknownRouteAdvice says why a node may not know a route. Behind a proxy, an endpoint can have a
+// path such as /tesd, so only a path that looks like a route counts as a mistake.
+func unknownRouteAdvice(endpoint string) string {
+	if u, err := url.Parse(endpoint); err == nil {
+		if route := regexp.MustCompile(`/(version|registries)(/.*)?$`).FindString(u.Path); route != "" {
+			return fmt.Sprintf("Remove %s from the endpoint, because tesd adds the route itself.\n", Printable(route))
+		}
+	}
+	return "The node may be running an older release of tesd that does not support this feature.\n"
+}
+
 // refusalText formats a failed call with its details and advice.
 func refusalText(e *client.Error) string {
 	var b strings.Builder
@@ -160,7 +173,7 @@ func refusalText(e *client.Error) string {
 	case e.Code == client.CodeNoLeader:
 		b.WriteString("Run \"tesd status\" to see which nodes to start. In the meantime, you can read with --stale from the nodes that stayed up.\n")
 	case e.Code == client.CodeNotFound && e.Context.Operation == "route": // no route matched
-		b.WriteString("The node may be running an older release of tesd that does not support this feature.\n")
+		b.WriteString(unknownRouteAdvice(e.Endpoint))
 	}
 	switch {
 	case e.Outcome != client.OutcomeUnknown:

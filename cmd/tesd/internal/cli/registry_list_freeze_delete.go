@@ -104,7 +104,7 @@ func registryUnfreeze(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "unfreeze [flags]",
 		Short:   "Allow bumps and reservations again",
-		Long:    "Lifts a freeze. Jobs that were refused can be rerun with the same idempotency key.",
+		Long:    "Lifts a freeze. Refused jobs can be rerun with the same idempotency key.",
 		Example: "  tesd registry unfreeze --registry ui\n  tesd registry unfreeze -A",
 	}
 	r := a.RemoteWrite(c)
@@ -221,8 +221,8 @@ func registryDelete(a *App) *cobra.Command {
 cannot be deleted.
 
 Warning: the registry's id can never be used again. This ensures that its
-versions are never handed out twice. If you delete a registry by mistake, only
-a restore can bring it back. With a continuous backup, use "tesd restore --only".`,
+versions are never handed out twice. If you delete a registry by mistake, only a
+restore can bring it back. With a continuous backup, use "tesd restore --only".`,
 		Example: "  tesd registry delete staging --yes",
 	}
 	r := a.RemoteWrite(c)

@@ -34,7 +34,7 @@ stays on the list until it reaches one of these states, which only --all shows:
 For any other open reservation whose job has died, run "tesd commit" if the
 version was published, or "tesd abandon" if it was not.`,
 		Example: `  tesd reservations
-  tesd reservations -A    # what is running anywhere, and what has failed?
+  tesd reservations -A
   tesd reservations --all --entity component:booking-service -o json`,
 	}
 	r := a.Remote(c)

@@ -32,7 +32,8 @@ Use --seen to detect a cluster that was rolled back.`
 const verifyExamples = `  tesd verify --history
   tesd bump patch cli:berthsim -o json | tesd verify -
   tesd history --receipts -o json > history.json && tesd verify history.json
-  curl -s http://127.0.0.1:8001/version/receipts/12 | tesd verify - --key-file key
+  curl -s http://127.0.0.1:8001/version/receipts/12 |
+    tesd verify - --key-file key
   tesd verify --history --public-key "$PUBLIC_KEY" --seen last.json`
 
 // verifyOptions holds the flags and the argument of "tesd verify".

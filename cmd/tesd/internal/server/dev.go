@@ -38,13 +38,15 @@ func Dev(a *cli.App, example []byte) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "dev [flags]",
 		Short: "Run three nodes in one process, to try tesd",
-		Long: `Runs a three-node cluster until you press Ctrl-C. The default registry contains example entities,
-and the other registries contain releases from example repositories. The cluster is reachable only
-from this machine. Its data is temporary unless you pass --data-dir.
+		Long: `Runs a three-node cluster until you press Ctrl-C. The default registry contains
+example entities, and the other registries contain releases from example
+repositories. The cluster is reachable only from this machine. Its data is
+temporary unless you pass --data-dir.
 
-The nodes share one process. To see what happens when one of them dies, run "go tool goreman start"
-in a clone of tesd, and follow docs/registry/cluster-tour.md. If the environment variable
-VERSION_SIGNING_KEY is set, it is used as the signing key.`,
+The nodes share one process. To see what happens when one of them dies, run "go
+tool goreman start" in a clone of tesd, and follow
+docs/registry/cluster-tour.md. If the environment variable VERSION_SIGNING_KEY
+is set, it is used as the signing key.`,
 		Example: `  tesd dev
   tesd dev --port-base 18001 --data-dir ./data`,
 	}
@@ -235,15 +237,15 @@ func devText(members []*member, dataDir string) string {
 Open any of them in a browser. They are loaded with example data.
 
 Try these in another terminal:
-%[2]s  tesd bump minor component:booking-service --dry-run
-  tesd bump minor component:booking-service
+%[2]s  tesd bump minor @harbor/ui --dry-run
+  tesd bump minor @harbor/ui
   tesd history
   tesd versions -A --limit 10
   tesd dependents @seaway/components
   curl -s %[3]s/version/bump -H 'Content-Type: application/json' \
-    -d '{"scope":"patch","entityId":"component:booking-service","dryRun":true}'
+    -d '{"scope":"patch","entityId":"@harbor/ui","dryRun":true}'
   curl -s %[3]s/version/bump -H 'Content-Type: application/json' \
-    -d '{"scope":"patch","entityId":"component:booking-service"}'
+    -d '{"scope":"patch","entityId":"@harbor/ui"}'
 
 %[4]s
 `, strings.Join(urls, "  "), export, urls[0], kept)

@@ -40,30 +40,37 @@ func Serve(a *cli.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "serve [flags]",
 		Short: "Run one node of a cluster",
-		Long: `Runs a node until it receives SIGINT or SIGTERM. A second signal exits immediately.
+		Long: `Runs a node until it receives SIGINT or SIGTERM. A second signal exits
+immediately.
 
 An empty data directory needs one of these flags:
   --init   create a single-node cluster, which can grow later
   --peers  bootstrap a cluster once all the listed nodes are running
   --join   wait to be added to an existing cluster with "tesd node add"
-The data directory remembers the node's id, addresses and certificate paths, so you can omit them on
-later starts.
+The data directory remembers the node's id, addresses and certificate paths, so
+you can omit them on later starts.
 
-Each flag that lists an environment variable can also be a key in the --config file. Flags override
-the environment, which overrides the file. Empty values are ignored.
+Each flag that lists an environment variable can also be a key in the --config
+file. Flags override the environment, which overrides the file. Empty values are
+ignored.
 
-The signing key is read from the variable named by --signing-key-env and must be the same on every
-node. Without one, the cluster generates a key and stores it in the data directories.
+The signing key is read from the variable named by --signing-key-env and must be
+the same on every node. Without one, the cluster generates a key and stores it
+in the data directories.
 
-Non-loopback addresses require TLS or --insecure; "tesd cert" creates the files for --tls-dir. A
-cluster that is bootstrapped with TLS requires tokens: one node writes the admin token to
-admin-token in its data directory and logs that it did so. Any other cluster is open to everyone who
-can reach it until you run "tesd token revoke anonymous".
+Non-loopback addresses require TLS or --insecure; "tesd cert" creates the files
+for --tls-dir. A cluster that is bootstrapped with TLS requires tokens: one node
+writes the admin token to admin-token in its data directory and logs that it did
+so. Any other cluster is open to everyone who can reach it until you run
+"tesd token revoke anonymous".
 
-SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level. SIGHUP is ignored.`,
+SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level.
+SIGHUP is ignored.`,
 		Example: `  tesd serve --data-dir data --init
-  tesd serve --node-id n1 --data-dir /var/lib/tesd --http 127.0.0.1:8001 --raft 127.0.0.1:9001 \
-    --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003 --registry-file registry.json
+  tesd serve --node-id n1 --data-dir /var/lib/tesd \
+    --http 127.0.0.1:8001 --raft 127.0.0.1:9001 \
+    --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003 \
+    --registry-file registry.json
   tesd serve --config /etc/tesd.json --print-config`,
 	}
 	addFlags(c.Flags())

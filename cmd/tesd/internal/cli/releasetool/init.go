@@ -25,20 +25,20 @@ func Init(a *cli.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "init [flags]",
 		Short: "Write the settings of this checkout to tesd.yaml",
-		Long: `Learns from the manifests and the git history how this repository releases, and writes that
-to tesd.yaml with the evidence for each setting. Review the file and commit it: from then on,
-tesd follows the file and guesses nothing.
+		Long: `Learns from the manifests and the git history how this repository releases, and
+writes that to tesd.yaml with the evidence for each setting. Review the file and
+commit it: from then on, tesd follows the file and guesses nothing.
 
-It needs no cluster and no network. It keeps the values and comments of an existing file, and
-converts the settings of semantic-release, release-please, release-plz and Lerna. To decline a
-setting, comment it out.
+It needs no cluster and no network. It keeps the values and comments of an
+existing file, and converts the settings of semantic-release, release-please,
+release-plz and Lerna. To decline a setting, comment it out.
 
---upload, --push, --pull-request, --offline and --build go into the block "publish", so that a
-plain "tesd publish" uses them. They replace earlier values. Without these flags and --ci, that
-block is commented out.
+--upload, --push, --pull-request, --offline and --build go into the block
+"publish", so that a plain "tesd publish" uses them. They replace earlier
+values. Without these flags and --ci, that block is commented out.
 
-With --ci, it also writes a pipeline that checks pull requests and releases, and ends with a
-checklist of what to set up on the forge and the index.`,
+With --ci, it also writes a pipeline that checks pull requests and releases, and
+ends with a checklist of what to set up on the forge and the index.`,
 		Example: `  tesd init
   tesd init --upload --push --build "pnpm run build"
   tesd init --ci github --action YOUR_ORG/tesd@main --pull-request

@@ -29,20 +29,23 @@ func Plan(a *cli.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "plan [PACKAGE=SCOPE...] [flags]",
 		Short: "Show what this checkout would release, and why",
-		Long: `Shows what "tesd publish" would release from the npm, Cargo, Python and Go packages of this
-checkout. It reserves nothing. The first of these that applies decides what moves:
+		Long: `Shows what "tesd publish" would release from the npm, Cargo, Python and Go
+packages of this checkout. It reserves nothing. The first of these that applies
+decides what moves:
 
-  1. arguments: PACKAGE=major, minor, patch or an exact version; a single package needs no name
+  1. arguments: PACKAGE=major, minor, patch or an exact version;
+     a single package needs no name
   2. the changesets, if there is a folder .changeset
   3. the conventional commits since each package's last release
 
 A dependent gets a patch when a new version leaves its range.
 
-With --write, it updates manifests and changelogs for a pull request. After the merge,
-"tesd publish" releases those versions as they are.
+With --write, it updates manifests and changelogs for a pull request. After the
+merge, "tesd publish" releases those versions as they are.
 
-With --check, it exits with 1 if a package has changed since the merge base with --since,
-but has no changeset or conventional commit. An empty changeset covers all packages.`,
+With --check, it exits with 1 if a package has changed since the merge base with
+--since, but has no changeset or conventional commit. An empty changeset covers
+all packages.`,
 		Example: `  tesd plan
   tesd plan ui=minor core=patch
   tesd plan --explain

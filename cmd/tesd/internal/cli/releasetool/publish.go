@@ -25,35 +25,41 @@ func Publish(a *cli.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "publish [PACKAGE=SCOPE...] [flags] [-- COMMAND [ARG...]]",
 		Short: "Release this checkout: versions, changelogs, commit, publish, tags",
-		Long: `Releases what "tesd plan" shows. It reserves the versions, writes manifests and changelogs,
-makes one git commit, builds, runs COMMAND in the root, commits the reservation, and creates
-tags. It needs a clean work tree. With --push, it pushes the commit between the build and COMMAND,
-and the tags afterwards. Otherwise, it prints the "git push" command to run when it has ended.
+		Long: `Releases what "tesd plan" shows. It reserves the versions, writes manifests and
+changelogs, makes one git commit, builds, runs COMMAND in the root, commits the
+reservation, and creates tags. It needs a clean work tree. With --push, it
+pushes the commit between the build and COMMAND, and the tags afterwards.
+Otherwise, it prints the "git push" command to run when it has ended.
 
-With --upload, the package managers of the workspace replace COMMAND. tesd then packs and
-inspects the packages before it pushes or uploads anything, so a refusal costs no version.
---dry-run stops after that. With --push or --pull-request, tesd also creates releases on GitHub,
-GitLab or Gitea, with $TESD_FORGE_TOKEN.
+With --upload, the package managers of the workspace replace COMMAND. tesd then
+packs and inspects the packages before it pushes or uploads anything, so a
+refusal costs no version. --dry-run stops after that. With --push or
+--pull-request, tesd also creates releases on GitHub, GitLab or Gitea, with
+$TESD_FORGE_TOKEN.
 
-The block "publish" in tesd.yaml holds the defaults of --upload, --push, --pull-request, --offline,
---build, --remote and --preid, so that a plain "tesd publish" is enough. A flag wins, as in
---upload=false. If HEAD was released without an upload, only the flag --upload uploads what the
-index lacks.
+The block "publish" in tesd.yaml holds the defaults of --upload, --push,
+--pull-request, --offline, --build, --remote and --preid, so that a plain
+"tesd publish" is enough. A flag wins, as in --upload=false. If HEAD was
+released without an upload, only the flag --upload uploads what the index lacks.
 
-If it fails or is killed, run it again, here or in a fresh clone: the same commit and arguments
-get the same versions, and --each skips the packages that are done. If another commit has a
-wanted version, or is still releasing after --wait, the exit code is 4. It is also 4 if the
-remote branch was reset or deleted, or has moved on to a commit that skips the pipeline.
+If it fails or is killed, run it again, here or in a fresh clone: the same
+commit and arguments get the same versions, and --each skips the packages that
+are done. If another commit has a wanted version, or is still releasing after
+--wait, the exit code is 4. It is also 4 if the remote branch was reset or
+deleted, or has moved on to a commit that skips the pipeline.
 
 COMMAND gets these environment variables:
 
-  TESD_CHANGES      a JSON file with all old and new versions, dependencies first
+  TESD_CHANGES      a JSON file with all old and new versions,
+                    dependencies first
   TESD_RESERVATION  the number of the reservation
-  TESD_RERUN        1 if an earlier run had these versions; treat "already published" as success
-  TESD_BACKPORT     1 if a higher final version is released; leave "latest" alone
+  TESD_RERUN        1 if an earlier run had these versions;
+                    treat "already published" as success
+  TESD_BACKPORT     1 if a higher final version is released;
+                    leave "latest" alone
 
-With --each, or if only one package moves, it also gets TESD_ENTITY, TESD_VERSION,
-TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
+With --each, or if only one package moves, it also gets TESD_ENTITY,
+TESD_VERSION, TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 		Example: `  tesd publish
   tesd publish --dry-run
   tesd publish --upload --push

@@ -22,19 +22,22 @@ func Scan(a *cli.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "scan [DIR] [flags]",
 		Short: "Create a registry file for a checkout",
-		Long: `Prints a registry file with the packages below DIR, by default the current directory: npm, pnpm,
-Yarn, Bun, Cargo, Python and Go. It needs no cluster. Standard error says what is left out, and why.
+		Long: `Prints a registry file with the packages below DIR, by default the current
+directory: npm, pnpm, Yarn, Bun, Cargo, Python and Go. It needs no cluster.
+Standard error says what is left out, and why.
 
-The id of a package is its name, and "files" says where its version is. Packages that share a version
-have a "group". "dependsOn" lists the packages whose new versions can leave a range: from "minor" means
-that a patch does not. Development dependencies do not count. Go modules get their versions from git
-tags, and follow each new version of a local module that they require. The setting "dependents" of
-tesd.yaml applies only to plan and publish. To keep "tesd bump" from moving dependents, remove
-"dependsOn" from the result.
+The id of a package is its name, and "files" says where its version is. Packages
+that share a version have a "group". "dependsOn" lists the packages whose new
+versions can leave a range: from "minor" means that a patch does not.
+Development dependencies do not count. Go modules get their versions from git
+tags, and follow each new version of a local module that they require. The
+setting "dependents" of tesd.yaml applies only to plan and publish. To keep
+"tesd bump" from moving dependents, remove "dependsOn" from the result.
 
-With --update, the result is merged into FILE. That keeps ids, schemes, comments, other entities and
-fields. A pattern in "files" can be removed if it points into a manifest or looks like a result of a
-scan, unless it has a description. Nothing is deleted from "dependsOn", but the range in a manifest
+With --update, the result is merged into FILE. That keeps ids, schemes,
+comments, other entities and fields. A pattern in "files" can be removed if it
+points into a manifest or looks like a result of a scan, unless it has a
+description. Nothing is deleted from "dependsOn", but the range in a manifest
 decides "from".`,
 		Example: `  tesd scan > registry.json
   tesd scan | tesd apply -

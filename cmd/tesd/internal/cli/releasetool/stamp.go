@@ -22,18 +22,19 @@ func Stamp(a *cli.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "stamp [ENTITY...] [flags]",
 		Short: "Write versions into the files of a checkout",
-		Long: `Writes the current versions of all entities, or of each ENTITY, into a checkout. Inside "tesd
-release", it writes the reserved versions, and only names other versions that are out of date. It
-writes all files or none, keeps their encoding and line endings, and never lowers a version that the
-cluster does not know.
+		Long: `Writes the current versions of all entities, or of each ENTITY, into a checkout.
+Inside "tesd release", it writes the reserved versions, and only names other
+versions that are out of date. It writes all files or none, keeps their encoding
+and line endings, and never lowers a version that the cluster does not know.
 
-For a package that "tesd scan" finds, it parses the manifests as they are now. It updates the version,
-the lock files, and each range that the version leaves. A pin of an older version stays.
+For a package that "tesd scan" finds, it parses the manifests as they are now.
+It updates the version, the lock files, and each range that the version leaves.
+A pin of an older version stays.
 
-Other "files" of an entity have a "pattern", which must match once. The version replaces its first
-group. A "replacement" replaces the whole match instead, with $1 for the version; it can change more
-than versions only for an ENTITY or the entity of the release. A file may be missing unless it is
-"required".`,
+Other "files" of an entity have a "pattern", which must match once. The version
+replaces its first group. A "replacement" replaces the whole match instead, with
+$1 for the version; it can change more than versions only for an ENTITY or the
+entity of the release. A file may be missing unless it is "required".`,
 		Example: `  tesd stamp
   tesd stamp @harbor/ui --root ~/harbor
   tesd stamp --check
