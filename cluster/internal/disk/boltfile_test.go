@@ -3,13 +3,49 @@ package disk_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/disk"
+	"go.etcd.io/bbolt"
 )
+
+// forEachPageSize runs a test with the page size of most machines, and with that of Apple Silicon.
+func forEachPageSize(t *testing.T, test func(t *testing.T, pageSize int)) {
+	t.Run("4KiB", func(t *testing.T) { test(t, 4<<10) })
+	t.Run("16KiB", func(t *testing.T) { test(t, 16<<10) })
+}
+
+// emptyDataDir makes a data directory whose log has pages of the given size. bbolt takes the size
+// from the machine only for a new file.
+func emptyDataDir(t testing.TB, pageSize int) string {
+	t.Helper()
+	dir := t.TempDir()
+	db, err := bbolt.Open(filepath.Join(dir, "raft.db"), 0o600, &bbolt.Options{PageSize: pageSize})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := db.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// TestDataFromAnotherMachine checks that a node reads its whole state, whatever the page size of
+// the machine that wrote it.
+func TestDataFromAnotherMachine(t *testing.T) {
+	forEachPageSize(t, func(t *testing.T, pageSize int) {
+		dir, want := usedDataDirWithPages(t, pageSize)
+		got, err := start(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got.StateHash() != want.StateHash() {
+			t.Errorf("the state at index %d differs from the one written, at index %d", got.Index(), want.Index())
+		}
+	})
+}
 
 // TestHealthyFiles checks that opening a healthy file never reports damage, after random writes and deletions at both
 // ends of the log.
@@ -60,13 +96,15 @@ func TestHealthyFiles(t *testing.T) {
 
 // TestFullPages checks that a file is not taken for damaged if a value ends exactly at the end of a page, or one byte
 // before or after it.
-func TestFullPages(t *testing.T) {
+func TestFullPages(t *testing.T) { forEachPageSize(t, testFullPages) }
+
+func testFullPages(t *testing.T, pageSize int) {
 	const head = 16 + 16 // of the page and of its element
 	for pages := 1; pages <= 3; pages++ {
 		for over := -1; over <= 1; over++ {
-			dir := t.TempDir()
+			dir := emptyDataDir(t, pageSize)
 			storage, _ := mustOpen(t, dir)
-			value := make([]byte, pages*os.Getpagesize()+over-head-len(disk.IdentityKey))
+			value := make([]byte, pages*pageSize+over-head-len(disk.IdentityKey))
 			if err := storage.Stable.Set([]byte(disk.IdentityKey), value); err != nil {
 				t.Fatal(err)
 			}

@@ -93,8 +93,10 @@ func TestDamagedFiles(t *testing.T) {
 // TestDamagedPages checks that a node refuses to start if a number by which bbolt finds its pages is damaged. Otherwise,
 // bbolt would leave out entries, return to an earlier write, or end the process. Damage to an element may pass if the state
 // stays intact.
-func TestDamagedPages(t *testing.T) {
-	dir, want := usedDataDir(t)
+func TestDamagedPages(t *testing.T) { forEachPageSize(t, testDamagedPages) }
+
+func testDamagedPages(t *testing.T, pageSize int) {
+	dir, want := usedDataDirWithPages(t, pageSize)
 	path := filepath.Join(dir, "raft.db")
 	raw, err := os.ReadFile(path)
 	if err != nil {
@@ -113,7 +115,7 @@ func TestDamagedPages(t *testing.T) {
 			t.Errorf("%s: nothing noticed it", what)
 		}
 	}
-	for _, meta := range []int64{0, int64(os.Getpagesize())} {
+	for _, meta := range []int64{0, int64(pageSize)} {
 		for _, at := range []int64{16, 20, 24, 32, 56, 64, 72} { // magic, version, page size, root, end, transaction, checksum
 			harm(meta+at, 1, mustRefuse)
 		}

@@ -51,12 +51,19 @@ func members(ids ...string) (c raft.Configuration) {
 // It returns the state.
 func usedDataDir(t testing.TB) (dir string, state fsm.View) {
 	t.Helper()
-	dir = filepath.Join(t.TempDir(), "data")
+	return usedDataDirWithPages(t, os.Getpagesize())
+}
+
+// usedDataDirWithPages is like usedDataDir on a machine with the given page size.
+func usedDataDirWithPages(t testing.TB, pageSize int) (dir string, state fsm.View) {
+	t.Helper()
+	dir = emptyDataDir(t, pageSize)
 	storage, d := mustOpen(t, dir)
+	reason := strings.Repeat("x", min(pageSize/64, fsm.MaxReason)) // so that the log needs several pages
 	machine := fsm.New()
 	err := d.Set([]byte(disk.IdentityKey), []byte(`{"nodeId":"n1"}`))
 	for index := uint64(1); index <= 90; index++ {
-		command := fsm.Command{Registry: "r", Actor: "test", Op: fsm.Bump{Scope: fsm.Patch, EntityID: "api:a"}}
+		command := fsm.Command{Registry: "r", Actor: "test", Op: fsm.Bump{Scope: fsm.Patch, EntityID: "api:a", Reason: reason}}
 		switch index {
 		case 1:
 			command = fsm.Command{Actor: "system", Op: fsm.Genesis{ClusterID: strings.Repeat("0", 32), RegistryID: "r", KeyID: "k"}}
