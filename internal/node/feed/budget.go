@@ -135,7 +135,7 @@ func (c *claim) hold(p *portion, class class) bool {
 			b.evictSlow()
 		}
 		b.sending[c] = send{began: time.Now(), weight: int64(p.weight)}
-	} else if added > 0 && !c.takeTurn() {
+	} else if !c.mayHold(added) {
 		return false
 	}
 	for _, item := range p.items {
@@ -144,6 +144,18 @@ func (c *claim) hold(p *portion, class class) bool {
 	b.held[class] += added
 	c.items, c.class = p.items, class
 	return true
+}
+
+// mayHold reports whether a cursor that is catching up may hold a portion that adds so much to its
+// share. The budget's mutex must be held.
+//
+// Items that others hold already cost no memory, but each new holder keeps them claimed for longer.
+// While anyone waits, they therefore need a turn too, or the share might never be released.
+func (c *claim) mayHold(added int64) bool {
+	if c.takeTurn() {
+		return true
+	}
+	return added == 0 && (c.budget.queue.Len() == 0 || time.Now().Before(c.turnEnd))
 }
 
 // takeTurn reports whether a cursor that is catching up may add a portion to its share. The budget's mutex must be held.
