@@ -32,7 +32,7 @@ func (q *proposer) proposeEntry(ctx context.Context, c *consensus) {
 		return
 	}
 	batch = q.bound.admit(batch)
-	if len(batch) == 0 {
+	if len(batch) == 0 || q.answerRetry(ctx, c, batch[0]) {
 		return
 	}
 	if len(batch[0].command) > spacedBytes { // such a command is alone in its batch
