@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/readiness"
 )
 
 // logReadiness logs readiness changes until ctx is done.
@@ -71,12 +72,12 @@ func (n *Node) watchLag(ctx context.Context, c *consensus) {
 func (n *Node) checkLag(ctx context.Context, c *consensus) string {
 	index, err := c.reads.rounds.do(ctx)
 	if err != nil {
-		return fmt.Sprintf("this node cannot confirm with the leader that it is up to date: %v", err)
+		return fmt.Sprintf("%s: %v", readiness.Unconfirmed, err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, lagEvery)
 	defer cancel()
 	if _, err := n.state.wait(ctx, func(v fsm.View) bool { return v.Index() >= index }); err != nil {
-		return "this node is behind the leader; wait for it, and if it does not catch up, its disk or its connection is too slow"
+		return readiness.Behind + "; wait for it, and if it does not catch up, its disk or its connection is too slow"
 	}
 	n.health.noteCaughtUp()
 	return ""

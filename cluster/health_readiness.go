@@ -117,7 +117,7 @@ func (c condition) checks() []Check {
 	}
 	notFounded := "the cluster has not been bootstrapped yet"
 	if c.knowsCluster {
-		notFounded = "this node has not learned the commit index from a leader yet; wait for it"
+		notFounded = cmp.Or(c.lag, "this node has not learned the commit index from a leader yet; wait for it")
 	}
 	return []Check{
 		requires("running", !c.draining, "the node is shutting down"),

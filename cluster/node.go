@@ -106,7 +106,10 @@ func (n *Node) assemble() {
 		log: n.log, port: n.port, state: n.state, store: n.disk, health: n.health, fail: n.fail,
 		differed: make(map[raft.ServerID]bool),
 	}
-	n.roster = &roster{cfg: &n.cfg, port: n.port, health: n.health, divergence: n.divergence, ownStatus: n.Status, ownProbe: n.probed}
+	n.roster = &roster{
+		life: n.life, cfg: &n.cfg, port: n.port, health: n.health, divergence: n.divergence,
+		ownStatus: n.Status, ownProbe: n.probed,
+	}
 	n.membership = &membership{cfg: &n.cfg, log: n.log, port: n.port, state: n.state, roster: n.roster, stopped: n.life.Done()}
 	n.clock = &clockGuard{own: n.cfg.Clock}
 	n.sightings = &sightings{view: n.state.view}

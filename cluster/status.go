@@ -153,6 +153,9 @@ func (n *Node) reportStatus(call statusCall) statusReply {
 // warning returns the warnings of the node and of its configuration, one per line.
 func (n *Node) warning(view fsm.View) string {
 	lines := append(n.clock.warnings(view.Stamp()), n.bound.warnings(view)...)
+	if c := n.started(); c != nil {
+		lines = append(lines, n.roster.contacts.warnings(c.voters())...)
+	}
 	if n.cfg.Warning != nil {
 		lines = append(lines, n.cfg.Warning())
 	}
@@ -215,13 +218,14 @@ func (c *consensus) role(removed bool) Role {
 }
 
 // Members returns the members and their statuses, which it polls concurrently for up to 400 ms.
+// It waits up to 3 s for a node that has recently replied later than that.
 func (n *Node) Members(ctx context.Context) []Member {
 	c := n.started()
 	if c == nil {
 		return n.membersBeforeJoining()
 	}
 	commit := c.raft.CommitIndex() // before the poll, or every member of a busy cluster would seem to be behind
-	members := n.roster.members(ctx, c)
+	members := n.roster.describe(ctx, c)
 	n.membership.explainMissingVotes(members, commit)
 	return members
 }

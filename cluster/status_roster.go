@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 
 // roster asks the nodes of a cluster about themselves. This node answers without the network.
 type roster struct {
+	life       context.Context // ends when the node stops
 	cfg        *Config
 	port       *peer.Port
 	health     *health
@@ -21,20 +23,34 @@ type roster struct {
 	ownStatus  func() Status
 	ownProbe   func(probeCall) probeReply
 
-	silent sync.Map // when each raft.ServerID last let the full statusTimeout pass; written by askWithin
+	contacts contacts
 }
 
-// A node that timed out recently gets a shorter timeout, so that a hung node does not delay every
-// request. It may just be distant, so it periodically gets the full timeout again.
-const (
-	statusTimeout      = 400 * time.Millisecond
-	shortStatusTimeout = 50 * time.Millisecond
-	shortStatusPeriod  = 5 * time.Second
-)
-
-// members implements [Node.Members] for a node that is a member.
+// members returns the members with the statuses of those that reply promptly.
 func (r *roster) members(ctx context.Context, c *consensus) []Member {
-	return askEach(c.servers(), func(s raft.Server) Member {
+	return r.poll(ctx, c, c.servers(), contact.timeout)
+}
+
+// describe implements [Node.Members] for a node that is a member. Unlike members, it tells a node
+// that is slow or out of this node's reach from one that is down.
+func (r *roster) describe(ctx context.Context, c *consensus) []Member {
+	servers := c.servers()
+	members := r.poll(ctx, c, servers, contact.patientTimeout)
+	leads := func(m Member) bool { return m.Status != nil && m.Status.Role == Leader }
+	if !slices.ContainsFunc(members, leads) {
+		return members // clients would take a silent voter with a problem for one that has lost its data
+	}
+	for i, m := range members {
+		if m.Status == nil && m.Problem == "" {
+			members[i].Problem = r.contacts.of(servers[i].ID).explainSilence(r.cfg.NodeID)
+		}
+	}
+	return members
+}
+
+// poll asks the servers for their statuses, and gives each the time that timeout returns.
+func (r *roster) poll(ctx context.Context, c *consensus, servers []raft.Server, timeout func(contact) time.Duration) []Member {
+	return askEach(servers, func(s raft.Server) Member {
 		member := Member{ID: nodeIDOf(s.ID), RaftAddress: string(s.Address), Voter: s.Suffrage == raft.Voter}
 		if s.ID == c.self {
 			member.Status = new(r.ownStatus())
@@ -42,7 +58,7 @@ func (r *roster) members(ctx context.Context, c *consensus) []Member {
 			member.Voter = member.Voter && !r.health.condition().removed // its own configuration may predate its removal
 			return member
 		}
-		reply := r.askStatus(ctx, s)
+		reply := r.askWithin(ctx, s, timeout(r.contacts.of(s.ID)))
 		if reply.ID == s.ID {
 			member.Status = &reply.Status
 		}
@@ -85,35 +101,42 @@ func (r *roster) problemOf(s raft.Server, reply statusReply) string {
 
 // statusOf asks another node for its status. It returns nil if the node does not respond.
 func (r *roster) statusOf(ctx context.Context, s raft.Server) *Status {
-	if reply := r.askStatus(ctx, s); reply.ID == s.ID {
+	if reply := r.askWithin(ctx, s, r.contacts.of(s.ID).timeout()); reply.ID == s.ID {
 		return &reply.Status
 	}
 	return nil
 }
 
-// askStatus is askWithin for a caller that must not wait long. A node that timed out recently gets even less time.
-func (r *roster) askStatus(ctx context.Context, s raft.Server) statusReply {
-	if since, ok := r.silent.Load(s.ID); ok && time.Since(since.(time.Time)) < shortStatusPeriod {
-		return r.askWithin(ctx, s, shortStatusTimeout)
+// askWithin queries whichever node is at a member's address. On failure, the reply has no ID.
+func (r *roster) askWithin(ctx context.Context, s raft.Server, timeout time.Duration) statusReply {
+	select {
+	case reply := <-r.ask(s):
+		return reply
+	case <-ctx.Done():
+	case <-time.After(timeout):
+		// The short timeout does not count, or a distant node would never get the full one again.
+		if timeout == statusTimeout {
+			r.contacts.update(s.ID, func(c *contact) { c.timedOut = time.Now() })
+		}
 	}
-	return r.askWithin(ctx, s, statusTimeout)
+	return statusReply{}
 }
 
-// askWithin queries whichever node is at a member's address. On failure, the reply has no ID.
-// It records for askStatus which nodes time out. The short timeout does not count, or a distant node would never get the full one again.
-func (r *roster) askWithin(ctx context.Context, s raft.Server, timeout time.Duration) statusReply {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	reply, err := peer.Call[statusReply](ctx, r.port, nodeAt(s.ID, s.Address), methodStatus, statusCall{To: s.ID})
-	switch {
-	case err == nil:
-		r.silent.Delete(s.ID)
-	case errors.Is(err, peer.ErrUntrusted):
-		reply.Status.Problem = err.Error()
-	case timeout == statusTimeout && ctx.Err() != nil:
-		r.silent.Store(s.ID, time.Now())
-	}
-	return reply
+// ask starts a status call, and records how it ends even if nobody waits for the reply.
+func (r *roster) ask(s raft.Server) <-chan statusReply {
+	done := make(chan statusReply, 1)
+	go func() {
+		ctx, cancel := context.WithTimeout(r.life, statusCallLife)
+		defer cancel()
+		began := time.Now()
+		reply, err := peer.Call[statusReply](ctx, r.port, nodeAt(s.ID, s.Address), methodStatus, statusCall{To: s.ID})
+		if errors.Is(err, peer.ErrUntrusted) {
+			reply.Status.Problem = err.Error()
+		}
+		r.contacts.noteCall(s.ID, reply.ID, time.Since(began))
+		done <- reply
+	}()
+	return done
 }
 
 // probe asks a node for its identity and membership.

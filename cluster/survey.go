@@ -49,6 +49,13 @@ type report struct {
 	limit    stateLimit // as of that time, because the sizes of two states are comparable only at the same time
 }
 
+// vouchesFor reports whether r, which may be nil, is from a leader that has found all of so many
+// voters ready. Only then is its tolerance the greatest possible.
+func (r *report) vouchesFor(voters int) bool {
+	spare := (voters - 1) / 2
+	return r != nil && r.Voters == voters && spare > 0 && r.FailureTolerance == spare
+}
+
 // run conducts rounds with a pause of surveyEvery between them, until ctx is done.
 func (s *survey) run(ctx context.Context, c *consensus) {
 	timeout := max(s.electionTimeout, surveyTimeout)
@@ -103,7 +110,13 @@ func (s *survey) ask(ctx context.Context, voters []raft.Server, timeout time.Dur
 func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration) {
 	voters := c.voters() // none until a joining node has received the configuration
 	others := except(voters, c.self)
+	for _, server := range except(c.servers(), c.self) {
+		if server.Suffrage != raft.Voter {
+			s.roster.ask(server) // only to learn whether it is slow
+		}
+	}
 	replies := s.ask(ctx, others, timeout)
+	allAreUp := slices.ContainsFunc(replies, func(r *report) bool { return r.vouchesFor(len(voters)) })
 	own := s.roster.ownStatus() // without the lock, because it calls tolerance
 
 	s.mu.Lock()
@@ -123,6 +136,7 @@ func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration)
 			continue
 		}
 		s.absent = append(s.absent, voter.ID)
+		s.roster.contacts.noteAbsent(voter.ID, allAreUp && isMember(voters, c.self))
 		if old, ok := earlier[voter.ID]; ok && time.Since(old.received) < reportLife {
 			s.reports[voter.ID] = old
 		}

@@ -77,6 +77,29 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 			ready:   true,
 		},
 		{
+			name:    "the spare voter is behind",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader", "follower", "follower:this node is behind the leader")},
+			want:    "n3: this node is behind the leader\n" + noSpare,
+			ready:   true,
+		},
+		{
+			name: "one of five is behind",
+			reports: []client.ClusterStatus{
+				reportBy("n1", ourCluster, "leader", "follower", "follower:this node is behind the leader", "follower", "follower"),
+			},
+			want:  "n3: this node is behind the leader\n\n",
+			ready: true,
+		},
+		{
+			name: "only a follower reaches the other in time",
+			reports: []client.ClusterStatus{
+				reportBy("n1", ourCluster, "leader", "follower", "down"),
+				reportBy("n2", ourCluster, "leader", "follower", "follower"),
+			},
+			want:  "n3 answers n2, but did not answer n1 in time. If this persists, check the network between them.\n" + noSpare,
+			ready: true,
+		},
+		{
 			name:    "one of five is down",
 			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader", "follower", "down", "follower", "follower")},
 			want:    "n3" + startAgain + "\n",

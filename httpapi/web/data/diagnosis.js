@@ -13,6 +13,12 @@ export function stateOf(node) {
 /** @param {Member} node */
 export const unhealthy = (node) => Boolean(node.problem) || stateOf(node) !== 'ready'
 
+/** Reports whether a node has been behind for several seconds. @param {Member} node */
+export const isBehind = (node) => /^this node (is behind|cannot confirm with) the leader/.test(node.problem ?? '')
+
+/** Reports whether a follower warns that it cannot reach another. @param {Member} node */
+export const isApart = (node) => (node.warning ?? '').includes('writes may stop if the leader fails')
+
 /** @param {Member[]} nodes @param {Intl.ListFormatType} [type] */
 const names = (nodes, type = 'conjunction') => new Intl.ListFormat('en', { type }).format(nodes.map((node) => node.id))
 

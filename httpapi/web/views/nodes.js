@@ -1,7 +1,7 @@
 // The cluster: a picture of its nodes, and what to do if one is not well.
 
 import { api } from '../data/api.js'
-import { diagnose, stateOf, unhealthy } from '../data/diagnosis.js'
+import { diagnose, isApart, isBehind, stateOf, unhealthy } from '../data/diagnosis.js'
 import { leads } from '../data/cluster.js'
 import { store } from '../data/store.js'
 import { count, el, patch, reloadAdvice, shorten, svg, tag, utc, when } from '../parts/dom.js'
@@ -67,16 +67,22 @@ const card = (node) => el('li', { class: 'card node', id: `node-${node.id}` },
   node.warning && el('small', { class: 'warn' }, node.warning),
   node.httpAddress && api.needsReload(node.httpAddress) && el('small', {}, reloadAdvice(), ' to let it fail over to this node.'))
 
+/** Says which failures the cluster can survive. */
+function tolerance() {
+  const voters = store.nodes.filter((node) => node.voter)
+  const spare = voters.filter((node) => node.reachable && !isBehind(node)).length - Math.floor(voters.length / 2) - 1
+  if (spare <= 0) return 'but cannot lose a node'
+  return voters.some(isApart) ? 'but may not survive the loss of its leader' : `and can lose ${count(spare, 'node')}`
+}
+
 /** Says what the cluster can do now. */
 function outlook() {
-  const voters = store.nodes.filter((node) => node.voter)
-  const spare = voters.filter((node) => node.reachable).length - Math.floor(voters.length / 2) - 1
   const frozen = store.registries.filter((r) => r.frozen).map((r) => r.registryId)
   const full = store.cluster.state?.full
   const writable = !full && store.nodes.some((node) => leads(node) && node.ready !== false)
   return [
     full && 'The cluster refuses most writes. ',
-    writable && `The cluster accepts writes, ${spare > 0 ? `and can lose ${count(spare, 'node')}` : 'but cannot lose a node'}. `,
+    writable && `The cluster accepts writes, ${tolerance()}. `,
     frozen.length > 0 && `These registries are frozen and refuse new releases: ${frozen.join(', ')}.`,
   ]
 }

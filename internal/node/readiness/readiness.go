@@ -16,4 +16,11 @@ const (
 	LostSnapshot = "the newest snapshot was removed or damaged"
 	AwaitsPeers  = "to become voters of the restored cluster" // follows the ids of those peers
 	AddAdvice    = "to make it a member, run: "               // precedes the command
+
+	// A node reports these only after it has been behind for several seconds. The page knows them too.
+	Behind      = "this node is behind the leader"
+	Unconfirmed = "this node cannot confirm with the leader that it is up to date"
 )
+
+// NeedsLeader is part of the warning of a follower that cannot reach another. The page knows it.
+const NeedsLeader = "writes may stop if the leader fails"

@@ -29,8 +29,8 @@ type diagnosis struct {
 	outsiders       []string // nodes that answer here, but are not members according to that node
 }
 
-// askAll is the timeout for each node. A node that is not hung responds within 500 ms. If it has known no leader since its
-// start, it first waits 2 s for one.
+// askAll is the timeout for each node. A node that is not hung responds within 500 ms, or 3 s if
+// another is slow. If it has known no leader since its start, it first waits 2 s for one.
 const askAll = 4 * time.Second
 
 // hungAfter is when a node that has not even answered a readiness probe is given up, if another one has reported a leader.
@@ -159,10 +159,13 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	}
 	byUrgency := func(a, b client.NodeStatus) int { return cmp.Compare(serves(a), serves(b)) }
 	for _, n := range slices.SortedStableFunc(slices.Values(best.Nodes), byUrgency) {
+		witness := d.witnessOf(n.ID, reports)
 		switch {
 		case n.Problem != "":
 			d.say("%s: %s", n.ID, d.problemOf(n))
 		case n.Reachable || !slices.ContainsFunc(best.Nodes, leads): // without a leader, the nodes to start are named already
+		case witness != "":
+			d.say("%s answers %s, but did not answer %s in time. If this persists, check the network between them.", n.ID, witness, d.Node)
 		case n.Voter:
 			d.say("%s does not answer. Start it before another node fails. If it exits again, check the end of its log.", n.ID)
 		default:
@@ -185,18 +188,39 @@ func (d *diagnosis) isFull() bool {
 	})
 }
 
-// hasLostSpareVoters reports whether some voters do not answer, and the others are only just a majority.
+// hasLostSpareVoters reports whether a majority of the voters answers, but so many are silent or
+// lastingly behind that writes depend on each of the others.
 func hasLostSpareVoters(nodes []client.NodeStatus) bool {
-	voters, answering := 0, 0
+	voters, answering, upToDate := 0, 0, 0
 	for _, n := range nodes {
-		if n.Voter {
-			voters++
+		if !n.Voter {
+			continue
 		}
-		if n.Voter && n.Reachable {
+		voters++
+		if n.Reachable {
 			answering++
 		}
+		if n.Reachable && !lagsLastingly(n) {
+			upToDate++
+		}
 	}
-	return answering < voters && answering == voters/2+1
+	majority := voters/2 + 1
+	return answering >= majority && upToDate <= majority && upToDate < voters
+}
+
+func lagsLastingly(n client.NodeStatus) bool {
+	return strings.HasPrefix(n.Problem, readiness.Behind) || strings.HasPrefix(n.Problem, readiness.Unconfirmed)
+}
+
+// witnessOf returns a node of this cluster that has reached the given one, or "".
+func (d *diagnosis) witnessOf(id string, reports []*client.ClusterStatus) string {
+	reached := func(n client.NodeStatus) bool { return n.ID == id && n.Reachable }
+	for _, report := range reports {
+		if report.ClusterID == d.ClusterID && slices.ContainsFunc(report.Nodes, reached) {
+			return report.Node
+		}
+	}
+	return ""
 }
 
 func (d *diagnosis) say(format string, args ...any) {
