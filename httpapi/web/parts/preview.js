@@ -2,7 +2,7 @@
 
 import { api, APIError, backoff, newKey } from '../data/api.js'
 import { store } from '../data/store.js'
-import { doubtAfter, earlierDoubt } from '../data/writer.js'
+import { doubtAfter, earlierDoubt, keepsKey } from '../data/writer.js'
 import { byCause, changeList, versionsOf } from './changes.js'
 import { copyButtons } from './command.js'
 import { count, el, entities, href, patch } from './dom.js'
@@ -57,8 +57,8 @@ async function dryRun({ path, write }) {
   }
 }
 
-/** Reports whether an attempt's plan may be replaced. The retry of an unconfirmed write needs the same plan. @param {Attempt} attempt */
-const isIdle = (attempt) => attempt.state === 'ready' && !attempt.unconfirmed
+/** Reports whether an attempt's plan may be replaced. A retry with the same key needs the same plan. @param {Attempt} attempt */
+const isIdle = (attempt) => attempt.state === 'ready' && !attempt.key
 
 /** @param {Attempt} attempt */
 const isOutdated = ({ basis }) => !basis || basis.revision < store.revision || basis.freeze !== store.freeze
@@ -215,6 +215,7 @@ export class Preview extends HTMLElement {
           attempt.unconfirmed = body
           throw error
         }
+        if (keepsKey(error)) throw error
         Object.assign(attempt, { key: undefined, unconfirmed: undefined })
         if (!(error instanceof APIError && error.code === 'REVISION_MISMATCH')) throw error
       }

@@ -172,6 +172,8 @@ func TestPageViews(t *testing.T) {
 		{"upgrade", site.survivesAnUpgrade},
 		{"lost-responses", site.admitsLostResponses},
 		{"doubt", site.keepsItsDoubt},
+		{"resend", site.survivesHiddenResends},
+		{"tolerance", site.countsSpareVoters},
 		{"burst", site.limitsReloads},
 		{"reverted", site.marksRevertedTransactions},
 		{"causes", site.namesCauses},

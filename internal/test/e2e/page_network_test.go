@@ -1,0 +1,66 @@
+package e2e_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/node/readiness"
+)
+
+// survivesHiddenResends checks that a second click gets the result of a write of which the page has
+// seen only a temporary refusal. That happens if the browser has silently sent the write twice.
+func (s site) survivesHiddenResends() {
+	var refusing atomic.Bool
+	p := s.open("bump?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if r.Header.Get("Idempotency-Key") == "" || !refusing.Load() {
+			node.ServeHTTP(w, r)
+			return
+		}
+		node.ServeHTTP(httptest.NewRecorder(), r)
+		w.Header().Set("Tes-Request-Id", "r1")
+		http.Error(w, `{"error": {"code": "NO_LEADER", "message": "No leader", "outcome": "not_applied"}}`, http.StatusServiceUnavailable)
+	})
+	refusing.Store(true)
+	p.click("main", "Bump 1 entity")
+	p.want("tes-preview [role=status]", "No leader.")
+	refusing.Store(false)
+	p.click("main", "Bump 1 entity")
+	p.wantPart("tes-preview [role=status]", "This is revision 2.")
+
+	s.visit(p, "edit?entity=charts")
+	refusing.Store(true)
+	p.click("main", "Delete")
+	p.click("dialog[open]", "Delete")
+	p.want("dialog[open] .bad", "No leader.")
+	refusing.Store(false)
+	p.click("dialog[open]", "Delete")
+	p.wantNone("dialog[open]")
+}
+
+// countsSpareVoters checks that the page does not rely on a voter that is behind, or that cannot
+// reach the other follower.
+func (s site) countsSpareVoters() {
+	for _, third := range []struct{ problem, warning, want string }{
+		{want: "and can lose 1 node."},
+		{problem: readiness.Behind, want: "but cannot lose a node."},
+		{problem: readiness.Unconfirmed, want: "but cannot lose a node."},
+		{warning: readiness.NeedsLeader, want: "but may not survive the loss of its leader."},
+	} {
+		p := s.open("nodes", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			if r.URL.Path != "/cluster" {
+				node.ServeHTTP(w, r)
+				return
+			}
+			w.Header().Set("Tes-Request-Id", "r1")
+			json.NewEncoder(w).Encode(client.ClusterStatus{Nodes: []client.NodeStatus{
+				{ID: "n1", Voter: true, Reachable: true, Role: new("leader")},
+				{ID: "n2", Voter: true, Reachable: true, Role: new("follower")},
+				{ID: "n3", Voter: true, Reachable: true, Role: new("follower"), Problem: third.problem, Warning: third.warning},
+			}})
+		})
+		p.wantPart(".lead", "The cluster accepts writes, "+third.want)
+	}
+}
