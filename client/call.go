@@ -393,10 +393,13 @@ func (c *Client) attempt(ctx context.Context, endpoint string, call *call, limit
 	start := time.Now()
 	var resp *http.Response
 	var failed *Error
-	if untried {
+	switch {
+	case untried:
 		resp, failed = c.openOrSkip(ctx, endpoint, call, abort)
-	} else {
+	case call.once: // this is the last attempt
 		resp, failed = c.open(ctx, endpoint, call)
+	default:
+		resp, failed = c.open(c.onStalledLookup(ctx, endpoint, abort), endpoint, call)
 	}
 	if failed != nil {
 		return nil, failed

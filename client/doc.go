@@ -132,6 +132,8 @@
 //     received, and for each MiB that was sent the cluster gets 2 s more.
 //   - After 150 ms without a response, it probes /livez. If the endpoint stays silent while another one answers, it
 //     moves on, about 350 ms into the attempt. Large bodies and membership changes are sent only after such a probe.
+//   - Each address of a host gets 1 s to accept the connection, and the next one is tried after
+//     300 ms. A DNS lookup may take the whole attempt, unless another endpoint answers a probe.
 //   - A write that all endpoints have temporarily refused is not retried in the last 2.5 s, because its outcome could
 //     become unknown.
 //   - [Client.Health], [Client.Cluster], [Client.Ready] and [Client.Backup] ask each endpoint at most once and do not

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"strings"
 	"sync"
 	"time"
@@ -91,6 +92,24 @@ func (c *Client) onStall(ctx context.Context, endpoint string, abort func()) (st
 			<-finished
 		}
 	}
+}
+
+// onStalledLookup is like onStall, but probes only while a request with the returned context waits
+// for DNS. A lookup has no short timeout, so one that hangs would otherwise use up the time in
+// which another endpoint may recover. Nothing has been sent yet, so leaving is always safe.
+func (c *Client) onStalledLookup(ctx context.Context, endpoint string, abort func()) context.Context {
+	if len(c.endpoints) == 1 {
+		return ctx
+	}
+	lookup, end := context.WithCancel(ctx)
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		DNSStart: func(httptrace.DNSStartInfo) {
+			stop := c.onStall(lookup, endpoint, abort)
+			context.AfterFunc(lookup, stop)
+		},
+		DNSDone: func(httptrace.DNSDoneInfo) { end() },
+		GotConn: func(httptrace.GotConnInfo) { end() }, // the dial of another request has provided it
+	})
 }
 
 // openOrSkip is like open, but calls abort, which must cancel ctx, if the endpoint has stalled. A request that is unsafe

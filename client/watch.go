@@ -104,6 +104,10 @@ type watcher struct {
 	failures int    // failed connections since the last event, bookmark or ping
 	notTesd  int    // endpoints in a row where something other than tesd responded
 
+	// lookupTime is added to the time for a handshake. It grows with each lookup that times out,
+	// until the watch is connected.
+	lookupTime time.Duration
+
 	heard atomic.Bool // a message has arrived since the last check; see [watcher.monitor]
 }
 
@@ -306,8 +310,15 @@ func (w *watcher) dial(ctx context.Context) (_ *websocket.Conn, node string, _ e
 		ctx = httptrace.WithClientTrace(stallCtx, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
 			keepOpen = context.AfterFunc(stallCtx, func() { got.Conn.Close() })
 		}})
+	} else {
+		lookupCtx, abort := context.WithCancel(ctx)
+		defer abort()
+		ctx = w.c.onStalledLookup(lookupCtx, w.endpoint(), abort)
 	}
-	ws, resp, err := w.c.handshake(ctx, target, call.header)
+	ws, resp, err := w.c.handshake(ctx, target, call.header, silenceLimit+w.lookupTime)
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok && lookup.IsTimeout {
+		w.lookupTime = min(w.lookupTime+silenceLimit, time.Minute)
+	}
 	if resp == nil {
 		w.notTesd = 0
 		switch {
@@ -335,13 +346,13 @@ func (w *watcher) dial(ctx context.Context) (_ *websocket.Conn, node string, _ e
 
 // handshake opens a WebSocket. It recovers from a panic of the library, which a proxy causes by refusing the connection with
 // a status line that has no text.
-func (c *Client) handshake(ctx context.Context, target string, header http.Header) (_ *websocket.Conn, _ *http.Response, err error) {
+func (c *Client) handshake(ctx context.Context, target string, header http.Header, timeout time.Duration) (_ *websocket.Conn, _ *http.Response, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("opening a WebSocket: %v", p)
 		}
 	}()
-	return c.dialer().DialContext(ctx, target, header)
+	return c.dialer(timeout).DialContext(ctx, target, header)
 }
 
 // refused classifies a refusal to start the watch: fall back to server-sent events, try another endpoint, or give up.
@@ -356,8 +367,8 @@ func (w *watcher) refused(e *Error) error {
 }
 
 // dialer opens WebSockets with the same settings as the client's HTTP connections.
-func (c *Client) dialer() *websocket.Dialer {
-	d := &websocket.Dialer{Proxy: http.ProxyFromEnvironment, HandshakeTimeout: silenceLimit, Subprotocols: []string{"tes-subproto-v1"}}
+func (c *Client) dialer(timeout time.Duration) *websocket.Dialer {
+	d := &websocket.Dialer{Proxy: http.ProxyFromEnvironment, HandshakeTimeout: timeout, Subprotocols: []string{"tes-subproto-v1"}}
 	if t := transport.Of(c.http); t != nil {
 		t = t.Clone() // the first request initializes the TLS settings, and Clone synchronizes with that
 		d.Proxy, d.NetDialContext, d.NetDialTLSContext = t.Proxy, t.DialContext, t.DialTLSContext
@@ -382,6 +393,7 @@ type message struct {
 // cluster and, with [WatchOptions.Now], sets the starting revision.
 func (w *watcher) hello(clusterID string, revision uint64) {
 	w.c.preferred.Store(int64(w.at))
+	w.lookupTime = 0
 	w.cluster = cmp.Or(w.cluster, clusterID)
 	if !w.started && w.o.Now {
 		w.after = revision

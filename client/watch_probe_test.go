@@ -153,17 +153,23 @@ func TestWatchLeavesUselessNode(t *testing.T) {
 	}
 }
 
-// clientInMemory returns a client whose one endpoint is served by a handler, over a network that works in virtual time.
-func clientInMemory(t *testing.T, handler http.Handler) *client.Client {
+// serveInMemory returns a network that works in virtual time, where a handler serves an address.
+func serveInMemory(t *testing.T, address string, handler http.Handler) *memnet.Network {
 	network := memnet.New()
 	t.Cleanup(func() { network.Close() })
-	l, err := network.Listen("balancer:80")
+	l, err := network.Listen(address)
 	if err != nil {
 		t.Fatal(err)
 	}
 	server := &http.Server{Handler: handler, BaseContext: func(net.Listener) context.Context { return t.Context() }}
 	go server.Serve(l)
 	t.Cleanup(func() { server.Close() })
+	return network
+}
+
+// clientInMemory returns a client whose one endpoint is served by a handler, over a network that works in virtual time.
+func clientInMemory(t *testing.T, handler http.Handler) *client.Client {
+	network := serveInMemory(t, "balancer:80", handler)
 	transport := &http.Transport{DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 		return network.Dial(ctx, "user", address)
 	}}
