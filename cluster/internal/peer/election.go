@@ -6,8 +6,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// maxPooled is the number of idle connections that raft keeps to each peer: one for appends, and the others for heartbeats.
-const maxPooled = maxHeartbeats + 1
+// maxPooled is the number of idle connections that raft keeps to each peer: one for entries, one
+// for an empty append, and the others for heartbeats.
+const maxPooled = maxHeartbeats + 2
 
 // RequestPreVote asks a peer whether it would grant its vote.
 func (t *Transport) RequestPreVote(id raft.ServerID, at raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {

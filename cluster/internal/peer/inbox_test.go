@@ -294,7 +294,7 @@ func (s *schedule) sendAppend(from *sender, previous, end, commit uint64) (respo
 		RPCHeader: header, Term: from.term, PrevLogEntry: previous, PrevLogTerm: from.log[previous].Term,
 		Entries: from.log[previous+1 : end+1], LeaderCommitIndex: commit,
 	}
-	limitCommit(request)
+	request.LeaderCommitIndex = provenCommit(*request)
 	err := s.wire.AppendEntries("follower", "follower:1", request, &response)
 	s.t.Logf("append of term %d after %d up to %d with commit %d: %t, %v", from.term, previous, end, commit, response.Success, err)
 	s.noteResponse(from, end, response.Success)
@@ -414,8 +414,8 @@ func (s *schedule) start() {
 	config.Logger = hclog.NewNullLogger()
 	config.NoSnapshotRestoreOnStart = true
 	config.TrailingLogs = 1 + s.random.Uint64N(lastIndex)
-	transport := NewTransport(f.port, f.disk, time.Minute, config.Logger)
-	log := f.disk.RaftLog(disk.CacheLog(f.disk), transport.GuardsCommit)
+	transport := NewTransport(f.port, f.disk, Timing{Retry: time.Minute}, config.Logger)
+	log := transport.Observe(f.disk.RaftLog(disk.CacheLog(f.disk), transport.GuardsCommit))
 	f.raft, err = raft.NewRaft(config, machine{s}, log, f.disk.RaftStable(), f.storage.Snapshots, transport)
 	s.must(err)
 	transport.SetRaft(f.raft)
