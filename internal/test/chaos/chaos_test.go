@@ -40,7 +40,7 @@ func seedRange(first uint64, count int) (seeds []uint64) {
 // TestClusters checks that the cluster keeps its guarantees, each breach of which is a finding. The test has users
 // bump, read and watch while faults strike clusters in virtual time.
 func TestClusters(t *testing.T) {
-	run := []uint64{2, 12} // with users over HTTP, many releases and an upgrade; with watchers
+	run := []uint64{2, 12} // with users over HTTP, many releases and an upgrade; with watchers and a far node
 	switch {
 	case *seeds > 0:
 		run = seedRange(*first, *seeds)
@@ -109,6 +109,9 @@ func runOnce(t *testing.T, o chaos.Options) (r *chaos.Report) {
 // those cost little time.
 func options(seed uint64) chaos.Options {
 	o := chaos.Options{Seed: seed, Storms: 20, Direct: 12, Think: 60 * time.Millisecond, Keyless: seed%4 == 1, Releasers: 3, Upgrade: seed%7 < 4}
+	if seed%11 < 2 {
+		o.Far = "n3"
+	}
 	if *light {
 		o.Storms, o.Direct, o.Think = 40, 2, 150*time.Millisecond
 		return o

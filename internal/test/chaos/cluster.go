@@ -53,7 +53,7 @@ type run struct {
 	members map[string]*member // by node ID
 	busy    busy
 	gate    clustertest.Gate
-	usual   func() time.Duration // how long messages take when no fault delays them
+	jitter  func() time.Duration // how long messages take without faults and distance
 
 	known    atomic.Uint64 // highest revision that any user knows
 	fill     atomic.Bool   // users write much, so that the log is compacted soon
@@ -282,17 +282,25 @@ func (c *clock) now() time.Time {
 // leastDelay is what every message takes.
 const leastDelay = 100 * time.Microsecond
 
-// delayLinks has all messages between nodes, and from nodes to some hosts, take up to 2 ms.
+// delayLinks has all messages between nodes, and from nodes to some hosts, take their usual time.
 func (r *run) delayLinks(rng *rand.Rand, hosts []string) {
-	r.usual = func() time.Duration { return leastDelay + upTo(rng, 2*time.Millisecond) }
+	r.jitter = func() time.Duration { return leastDelay + upTo(rng, 2*time.Millisecond) }
 	for _, n := range r.Nodes {
 		for _, l := range r.linksOf(n) {
-			r.Net.Delay(l[0], l[1], r.usual)
+			r.Net.Delay(l[0], l[1], r.usual(l[0], l[1]))
 		}
 		for _, host := range hosts {
-			r.Net.Delay(n.ID, host, r.usual)
+			r.Net.Delay(n.ID, host, r.jitter)
 		}
 	}
+}
+
+// usual returns how long messages between two nodes take when no fault delays them.
+func (r *run) usual(from, to string) func() time.Duration {
+	if from != r.o.Far && to != r.o.Far {
+		return r.jitter
+	}
+	return func() time.Duration { return r.unit/8 + r.jitter() }
 }
 
 // linksOf returns the links of a node to and from each other node.

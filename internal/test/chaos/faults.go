@@ -41,6 +41,8 @@ func frequentFaults() []fault {
 		{"links of a node slow", mild, (*injector).slowLinks},
 		{"messages overtake each other", mild, (*injector).reorder},
 		{"messages lost for a moment", mild, (*injector).stall},
+		{"bandwidth of a node low", mild, (*injector).throttle},
+		{"name server failed", mild, (*injector).breakDNS},
 		{"connections reset", mild, (*injector).reset},
 		{"paused", rough, (*injector).pauseNode},
 		{"leader deposed while paused", rough, (*injector).depose},

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/memnet"
 )
 
 // cut cuts links for up to so many units, and returns whether that held messages back.
@@ -106,7 +107,32 @@ func (in *injector) delay(most time.Duration, alike bool, links [][2]string) {
 		})
 	})
 	in.some(4)
-	each(links, func(from, to string) { in.Net.Delay(from, to, in.usual) })
+	each(links, func(from, to string) { in.Net.Delay(from, to, in.usual(from, to)) })
+}
+
+// throttle lets a node send only 8 to 64 KiB in each unit for a while.
+func (in *injector) throttle() bool {
+	n := in.pick()
+	bytesPerUnit := 8 << 10 << in.rng.IntN(4)
+	in.Net.Limit(n.ID, bytesPerUnit*int(time.Second/in.unit))
+	held := in.until(in.unit, func() bool { return in.held(in.linksOf(n)) })
+	in.some(4)
+	in.Net.Limit(n.ID, 0)
+	return held
+}
+
+// breakDNS has lookups fail, or answer late with the address of another node. It breaks connections
+// meanwhile, so that nodes need the answers.
+func (in *injector) breakDNS() bool {
+	in.Net.SetDNS(memnet.DNS{
+		Delay:   upTo(in.rng, 4*in.unit),
+		Down:    in.rng.IntN(2) == 0,
+		Records: map[string][]string{in.any().ID: {in.any().ID}},
+	})
+	broken := in.reset()
+	in.some(4)
+	in.Net.SetDNS(memnet.DNS{})
+	return broken
 }
 
 // reset breaks the connections between two nodes a few times.

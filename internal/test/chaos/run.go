@@ -43,6 +43,10 @@ type Options struct {
 	Think     time.Duration // longest pause of a user between two requests; 0 for 100 ms
 	Repeats   int           // one in Repeats writes resends an earlier one; 0 for 64
 
+	// Far names a node whose round trip to the others takes a quarter of an election timeout more,
+	// as it would from another region. It may be empty.
+	Far string
+
 	// DefaultTiming keeps the timing of a real cluster. Otherwise elections take a tenth of the time.
 	DefaultTiming bool
 
