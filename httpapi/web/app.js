@@ -74,6 +74,9 @@ const find = (selector) => /** @type {T} */ (document.querySelector(selector))
 function navigate() {
   const previous = visits.get(current)
   if (previous) Object.assign(previous, { scroll: scrollY, focus: document.activeElement })
+  const failure = find('#view-failed')
+  if (!failure.hidden) visits.delete(current) // Back must not show it again without the notice
+  failure.hidden = true
 
   const [path, ...search] = location.hash.slice(2).split('?')
   const query = Object.fromEntries(new URLSearchParams(search.join('?')))

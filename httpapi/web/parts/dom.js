@@ -103,7 +103,13 @@ export const refLink = (ref, registry = api.registry) =>
   ref && el('a', { class: 'ref', href: href('history', { registry, ref }), title: ref }, ref.replace(/([0-9a-f]{8})[0-9a-f]{32,}$/, '$1'))
 
 /** Reports whether an untrusted address is an absolute http or https URL. @param {string | null | undefined} address */
-export const isWebAddress = (address) => ['http:', 'https:'].includes(URL.parse(address ?? '')?.protocol ?? '')
+export function isWebAddress(address) {
+  try {
+    return ['http:', 'https:'].includes(new URL(address ?? '').protocol)
+  } catch {
+    return false
+  }
+}
 
 /**
  * Returns a link to an untrusted address, or plain text unless that is an absolute http or https URL.

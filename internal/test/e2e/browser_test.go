@@ -51,12 +51,17 @@ type tab struct {
 	ctx context.Context
 }
 
+// plantedFailure is the message of an exception that a test causes on purpose.
+const plantedFailure = "planted failure"
+
 func newTab(t *testing.T, browser context.Context, url string) tab {
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewWindow(true), chromedp.WithListener(func(event any) {
 		switch e := event.(type) {
 		case *runtime.EventExceptionThrown:
-			t.Errorf("uncaught exception: %v", e.ExceptionDetails.Exception.Description)
+			if text := e.ExceptionDetails.Exception.Description; !strings.Contains(text, plantedFailure) {
+				t.Errorf("uncaught exception: %v", text)
+			}
 		case *log.EventEntryAdded:
 			// Tests provoke failed API requests, and a node rejects the origin of a peer that it has yet to reach.
 			isProbe := strings.Contains(e.Entry.Text, "/livez") || strings.Contains(e.Entry.Text, "/readyz")

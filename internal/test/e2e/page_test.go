@@ -170,6 +170,8 @@ func TestPageViews(t *testing.T) {
 		{"labels", site.editsLabels},
 		{"label-filter", site.filtersByWholeLabels},
 		{"upgrade", site.survivesAnUpgrade},
+		{"older-browser", site.needsNoURLParse},
+		{"failed-view", site.admitsAFailedView},
 		{"lost-responses", site.admitsLostResponses},
 		{"doubt", site.keepsItsDoubt},
 		{"resend", site.survivesHiddenResends},

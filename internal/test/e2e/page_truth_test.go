@@ -317,3 +317,33 @@ func (s site) namesReleases() {
 	s.apply(entities...)
 	p.want(newest, "Terminal")
 }
+
+// needsNoURLParse checks that labels and their links appear in a browser without URL.parse.
+func (s site) needsNoURLParse() {
+	s.tesd("label", "cli", "docs=https://docs.example/cli", "owner=tools")
+	p := s.open("registry", nil)
+	p.wantPart("main", "4 entities")
+	p.eval("delete URL.parse")
+	s.visit(p, "entity?entity=cli")
+	p.wantPart(".labels", "owner tools")
+	p.want(".labels a", "https://docs.example/cli")
+}
+
+// admitsAFailedView checks that a view whose code throws says so until the user leaves it, and that
+// it gets a fresh start when the user returns.
+func (s site) admitsAFailedView() {
+	p := s.open("registry", nil)
+	p.wantPart("main", "4 entities")
+	p.eval(`window.view = customElements.get("tes-entity").prototype, window.render = view.render`)
+	for _, when := range []string{"true", "this.data"} { // at once, and after the view has loaded
+		p.eval(`view.render = function () { if (%s) throw new Error(%q) }`, when, plantedFailure)
+		s.visit(p, "entity?entity=cli")
+		p.wantPart("#view-failed", plantedFailure)
+		s.visit(p, "registry")
+		p.wantNone("#view-failed")
+	}
+	p.eval("view.render = render, history.back()")
+	p.wantPart("tes-entity", "1.0.0")
+	s.tesd("bump", "minor", "cli")
+	p.wantPart("tes-entity [aria-label=Versions]", "1.1.0")
+}
