@@ -22,7 +22,8 @@ type system struct {
 	binary string // only for tesd
 	// baseline marks the build that --against names. Only a comparison with that build can fail.
 	baseline bool
-	alone    bool // it has one node instead of three
+	alone    bool    // it has one node instead of three
+	layout   *layout // nil for no delay between the nodes
 	// command returns the command line of a node. All nodes know each other as n1, n2 and n3.
 	command func(n node, dir string, peers []string) []string
 	// status says whether a node is the leader, and in which term. It fails while the node is not ready.
@@ -30,7 +31,7 @@ type system struct {
 	// prepare writes what the loads need. It may be nil.
 	prepare func(leader node) error
 	// connect opens a client that all workers share. It may be nil.
-	connect  func(nodes []node) (disconnect func() error, err error)
+	connect  func(nodes []node, leader node) (disconnect func() error, err error)
 	loads    []load
 	watching watchProtocol // nil if the system has no watches
 	tls      *tls.Config   // of its clients; nil without TLS
@@ -38,8 +39,9 @@ type system struct {
 
 // A load is what clients do again and again. Loads of the same name are compared.
 type load struct {
-	name string
-	do   operation
+	name  string
+	do    operation
+	pause time.Duration // of a client before each operation
 }
 
 // An operation is one request, or a few that depend on each other.
@@ -54,12 +56,17 @@ type node struct {
 	data string // the directory with those of all nodes
 }
 
+// advertised returns the node's own address among those of n1, n2 and n3.
+func (n node) advertised(peers []string) string { return peers[n.id[1]-'1'] }
+
 // A cluster is a system that runs.
 type cluster struct {
 	system
 	dir       string // of the nodes' data and logs
 	ports     *loopback.Ports
 	nodes     []node
+	peers     []string // the addresses at which the nodes reach each other
+	relay     relay    // has these addresses if the system has a layout
 	processes []*exec.Cmd
 	leader    node
 	term      int
@@ -87,23 +94,33 @@ func (s system) start(ctx context.Context, dir string) (*cluster, error) {
 	if s.alone {
 		c.nodes = c.nodes[:1]
 	}
+	c.peers = c.ports.Addresses[3:]
+	if s.layout != nil {
+		if c.peers, err = c.relay.listen(c.nodes); err != nil {
+			c.stop()
+			return nil, err
+		}
+	}
 	if err = c.launch(ctx, leaderTimeout); err == nil && s.prepare != nil {
 		err = s.prepare(c.leader)
 	}
 	if err == nil && s.connect != nil {
-		c.disconnect, err = s.connect(c.nodes)
+		c.disconnect, err = s.connect(c.nodes, c.leader)
 	}
 	if err != nil {
 		c.stop()
 		return nil, fmt.Errorf("starting %s: %w", s.name, err)
+	}
+	if s.layout != nil {
+		c.relay.spreadOut(*s.layout, slices.Index(c.nodes, c.leader))
 	}
 	return c, nil
 }
 
 // launch starts the processes and waits until they have a leader.
 func (c *cluster) launch(ctx context.Context, timeout time.Duration) error {
-	for _, n := range c.nodes {
-		args := c.command(n, filepath.Join(c.dir, n.id), c.ports.Addresses[3:])
+	for i, n := range c.nodes {
+		args := c.command(n, filepath.Join(c.dir, n.id), c.peers)
 		log, err := os.Create(filepath.Join(c.dir, n.id+".log"))
 		if err != nil {
 			return err
@@ -115,6 +132,7 @@ func (c *cluster) launch(ctx context.Context, timeout time.Duration) error {
 			return err
 		}
 		c.processes = append(c.processes, p)
+		c.relay.pids[i].Store(int64(p.Process.Pid))
 	}
 	return c.findLeader(ctx, timeout)
 }
@@ -172,6 +190,7 @@ func (c *cluster) stop() {
 		_ = c.disconnect()
 	}
 	c.kill()
+	c.relay.close()
 	c.ports.Release()
 	_ = os.RemoveAll(c.dir)
 }

@@ -20,7 +20,7 @@ func etcd(ctx context.Context, place workplace) (system, error) {
 		watching: etcdWatch{},
 		command: func(n node, dir string, peers []string) []string {
 			return []string{binary, "--name", n.id, "--data-dir", dir, "--listen-client-urls", "http://" + n.api, "--advertise-client-urls", "http://" + n.api,
-				"--listen-peer-urls", "http://" + n.peer, "--initial-advertise-peer-urls", "http://" + n.peer,
+				"--listen-peer-urls", "http://" + n.peer, "--initial-advertise-peer-urls", "http://" + n.advertised(peers),
 				"--initial-cluster", fmt.Sprintf("n1=http://%s,n2=http://%s,n3=http://%s", peers[0], peers[1], peers[2])}
 		},
 		status: func(n node) (leads bool, term int, err error) {
@@ -46,8 +46,8 @@ func etcd(ctx context.Context, place workplace) (system, error) {
 			return nil
 		},
 		loads: []load{
-			{"bumps over all nodes", func(w *worker) error { return versions.bump(w.next(), rand.IntN(entities)) }},
-			{"linearizable reads", func(w *worker) error {
+			{name: "bumps over all nodes", do: func(w *worker) error { return versions.bump(w.next(), rand.IntN(entities)) }},
+			{name: "linearizable reads", do: func(w *worker) error {
 				_, err := w.next().do("POST", "/v3/kv/range", `{"key":"`+keyOf(rand.IntN(entities))+`"}`)
 				return err
 			}},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"time"
 
@@ -47,11 +48,11 @@ func readAndSet(ctx context.Context, client *clientv3.Client, key string) error 
 }
 
 // etcdWithClient is etcd behind its Go client. All workers share that client, which spreads their requests over one
-// connection to each node.
+// connection to each node. A second client calls only the first leader.
 func etcdWithClient(ctx context.Context, place workplace, name string, bump etcdOperation) (system, error) {
 	s, err := etcd(ctx, place)
-	var client *clientv3.Client
-	s.connect = func(nodes []node) (_ func() error, err error) {
+	var client, atLeader *clientv3.Client
+	s.connect = func(nodes []node, leader node) (_ func() error, err error) {
 		var config clientv3.Config
 		for _, n := range nodes {
 			config.Endpoints = append(config.Endpoints, n.api)
@@ -59,17 +60,21 @@ func etcdWithClient(ctx context.Context, place workplace, name string, bump etcd
 		if client, err = clientv3.New(config); err != nil {
 			return nil, err
 		}
-		return client.Close, nil
+		if atLeader, err = clientv3.NewFromURL(leader.api); err != nil {
+			return nil, errors.Join(err, client.Close())
+		}
+		return func() error { return errors.Join(client.Close(), atLeader.Close()) }, nil
 	}
-	do := func(op etcdOperation) error {
+	do := func(op etcdOperation, client *clientv3.Client) error {
 		ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 		defer cancel()
 		return op(ctx, client, entityID(rand.IntN(entities)))
 	}
 	s.name = name
 	s.loads = []load{
-		{"bumps over all nodes", func(*worker) error { return do(bump) }},
-		{"linearizable reads", func(*worker) error { return do(get) }},
+		{name: "bumps over all nodes", do: func(*worker) error { return do(bump, client) }},
+		{name: "bumps at the leader", do: func(*worker) error { return do(bump, atLeader) }},
+		{name: "linearizable reads", do: func(*worker) error { return do(get, client) }},
 	}
 	return s, err
 }

@@ -150,7 +150,10 @@ func (c *comparison) measureLoad(ctx context.Context, running *cluster, l load) 
 	warmUp := min(time.Second, c.duration/3)
 	begin := time.Now().Add(warmUp)
 	end := begin.Add(c.duration)
-	samples, failed := running.run(ctx, c.clients, l.do, func() bool { return time.Now().Before(end) })
+	samples, failed := running.run(ctx, c.clients, l.do, func() bool {
+		time.Sleep(l.pause)
+		return time.Now().Before(end)
+	})
 	if err := ctx.Err(); err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 	"syscall"
 )
 
-const usage = `Usage: scripts/bench [load|releases|watch|sizing] [options]
+const usage = `Usage: scripts/bench [load|distance|releases|watch|sizing] [options]
 
 Measures a cluster of three tesd processes on this machine and prints a table.
 
@@ -24,6 +24,9 @@ Measures a cluster of three tesd processes on this machine and prints a table.
            This is the default, and --short is a quick run. --against COMMIT
            compares two builds, and fails if a load keeps less than 0.95 of
            the rate that it has at COMMIT
+  distance bumps and reads by 1 and 64 clients, with the delays of three zones
+           and of three regions between the nodes. Compares tesd with etcd, or
+           with another build if you pass --against COMMIT
   releases reservations compared with bumps, also while 9,900 others are open
   watch    the time from a bump until all watchers have its event, and the cost
            of watchers that all resume at once. Compares tesd with etcd, or
@@ -48,7 +51,7 @@ func main() {
 
 func run(ctx context.Context, args []string, out io.Writer) error {
 	commands := map[string]func(context.Context, *flag.FlagSet, []string, io.Writer) error{
-		"load": runLoad, "releases": runReleases, "watch": runWatch, "sizing": runSizing, raftCommand: serveRaft,
+		"load": runLoad, "distance": runDistance, "releases": runReleases, "watch": runWatch, "sizing": runSizing, raftCommand: serveRaft,
 	}
 	if len(args) == 0 || strings.HasPrefix(args[0], "-") && args[0] != "--help" && args[0] != "-h" {
 		args = append([]string{"load"}, args...)

@@ -38,7 +38,7 @@ func raftLibrary(context.Context, workplace) (system, error) {
 			return stats.State == "Leader", stats.Term, err
 		},
 		loads: []load{
-			{"bumps at the leader", func(w *worker) error { _, err := bump(w.leader); return err }},
+			{name: "bumps at the leader", do: func(w *worker) error { _, err := bump(w.leader); return err }},
 		},
 	}, err
 }

@@ -43,6 +43,7 @@ func tesdSystem(name, binary string) system {
 		watching: tesdWatch{},
 		command: func(n node, dir string, peers []string) []string {
 			return []string{binary, "serve", "--node-id", n.id, "--data-dir", dir, "--http", n.api, "--raft", n.peer,
+				"--raft-advertise", n.advertised(peers),
 				"--peers", fmt.Sprintf("n1=%s,n2=%s,n3=%s", peers[0], peers[1], peers[2]), "--max-websocket-connections", "100000"}
 		},
 		status: func(n node) (leads bool, term int, err error) {
@@ -66,10 +67,10 @@ func tesdSystem(name, binary string) system {
 			return call(leader, "POST", "/version/migrate", `{"source":"bench","entities":[`+strings.Join(registry, ",")+`]}`, nil)
 		},
 		loads: []load{
-			{"bumps over all nodes", bumpAnywhere},
-			{"bumps at the leader", func(w *worker) error { _, err := bump(w.leader); return err }},
-			{"linearizable reads", func(w *worker) error { return read(w.next(), "") }},
-			{"stale reads", func(w *worker) error { return read(w.next(), "?consistency=stale") }},
+			{name: "bumps over all nodes", do: bumpAnywhere},
+			{name: "bumps at the leader", do: func(w *worker) error { _, err := bump(w.leader); return err }},
+			{name: "linearizable reads", do: func(w *worker) error { return read(w.next(), "") }},
+			{name: "stale reads", do: func(w *worker) error { return read(w.next(), "?consistency=stale") }},
 		},
 	}
 }
