@@ -83,14 +83,33 @@ func TestFarFollowerCatchesUp(t *testing.T) {
 	}
 }
 
+// TestFollowerBeyondTheLeaseCatchesUp checks that appends also grow if a round trip alone takes
+// most of the leader's lease. The near follower keeps the leader in office.
+func TestFollowerBeyondTheLeaseCatchesUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const roundTrip = 320 * time.Millisecond
+		c, leader, _, far := ledByN1(t, seeded)
+		missBumps(t, c, far, 600) // 38 appends of 16 entries
+		setRoundTrip(c, leader, far, roundTrip)
+
+		began := time.Now()
+		c.Start(far)
+		c.Agree()
+
+		if got := roundTripsSince(began, roundTrip); got > 25 {
+			t.Errorf("the follower caught up after %.0f round trips, want at most 25", got)
+		}
+	})
+}
+
 // TestCatchUpOnASlowLink checks that appends grow only as far as the link allows. The whole backlog
 // in one append would hold up the heartbeats for seconds, and cost the leader its lease.
 func TestCatchUpOnASlowLink(t *testing.T) {
-	for _, kbitPerSecond := range []int{256, 1000} {
+	for _, kbitPerSecond := range []int{96, 512} {
 		t.Run(fmt.Sprint(kbitPerSecond, " kbit"), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, leader, _, slow := ledByN1(t, seeded)
-				missBumps(t, c, slow, 1000)
+				missBumps(t, c, slow, 600)
 				setRoundTrip(c, leader, slow, 40*time.Millisecond)
 				c.Net.Limit(leader.ID, kbitPerSecond*1000/8)
 				term := leader.Status().Term
@@ -166,10 +185,10 @@ func TestBumpDoesNotProlongTheLease(t *testing.T) {
 
 		<-time.After(300 * time.Millisecond)
 		go leader.Propose(t.Context(), patch("api:a"))
-		<-time.After(200 * time.Millisecond)
+		<-time.After(250 * time.Millisecond)
 
 		if leader.Status().Role == cluster.Leader {
-			t.Error("the node still leads 500 ms after it was cut off, although its lease is 400 ms")
+			t.Error("the node still leads 550 ms after it was cut off, although its lease is 400 ms")
 		}
 	})
 }

@@ -70,7 +70,7 @@ func TestReturningNodeIsLookedUpAgain(t *testing.T) {
 				<-time.After(time.Second)
 				catchUp := func(failure string) {
 					mustBump(t, leader, "api:a", "")
-					c.Wait(failure, 3*time.Second, func() bool { return n3.View().Index() == leader.View().Index() })
+					c.Wait(failure, 1500*time.Millisecond, func() bool { return n3.View().Index() == leader.View().Index() })
 				}
 
 				c.Net.SetDNS(memnet.DNS{})

@@ -22,7 +22,7 @@ const (
 	lookupGrace = 100 * time.Millisecond
 
 	// lookupAgainAfter is how long dials share a lookup. One that takes longer may hang only
-	// because the peer had no name while it was down, so the next dial starts another.
+	// because the peer had no name while it was down, so dials then start another.
 	lookupAgainAfter = 500 * time.Millisecond
 )
 
@@ -56,12 +56,24 @@ type lookup struct {
 
 // resolve returns the addresses of a host. The caller must not modify them.
 func (n *names) resolve(ctx context.Context, name string) ([]string, error) {
-	done, patience := n.start(name)
-	select {
-	case <-done:
-	case <-time.After(patience):
-	case <-ctx.Done():
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	for {
+		done, patience := n.start(name)
+		select {
+		case <-done:
+			return n.answer(name)
+		case <-time.After(patience):
+		case <-ctx.Done():
+		}
+		if ips, err := n.answer(name); err == nil || ctx.Err() != nil {
+			return ips, err
+		}
 	}
+}
+
+// answer returns the newest addresses of a host, or why there are none.
+func (n *names) answer(name string) ([]string, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	h := n.hosts[name]
@@ -88,7 +100,7 @@ func (n *names) start(name string) (done <-chan struct{}, patience time.Duration
 		go n.run(name, h.pending)
 	}
 	if h.ips == nil {
-		return h.pending.done, dialTimeout
+		return h.pending.done, lookupAgainAfter - time.Since(h.pending.began)
 	}
 	return h.pending.done, lookupGrace - time.Since(h.pending.began)
 }

@@ -39,10 +39,8 @@ type progress struct {
 	last     uint64 // the follower's log matches the leader's up to this index
 	commit   uint64 // the commit index that the follower was told
 	response raft.AppendEntriesResponse
-	skipped  int // repeats that were answered with the response since then
-
-	// roundTrip is how long the last append without added entries took, or a faster one after it.
-	roundTrip time.Duration
+	took     time.Duration // until the response arrived
+	skipped  int           // repeats that were answered with the response since then
 
 	// window is the size up to which the next append may grow.
 	window struct{ entries, bytes int }
@@ -72,12 +70,12 @@ func (t *Transport) replicate(to raft.Server, p *progress, args raft.AppendEntri
 	if args.PrevLogEntry < p.last {
 		_, args = splitAppend(args, int(p.last-args.PrevLogEntry))
 	}
-	hasGrown := t.addEntries(&args, p)
+	t.addEntries(&args, p)
 	began := time.Now()
 	resp, err := t.sendInParts(to, args)
 	if err == nil && resp.Success {
-		p.accept(args, resp)
-		p.adapt(args.Entries, hasGrown, time.Since(began), t.timing.Lease)
+		p.accept(args, resp, time.Since(began))
+		p.resizeWindow(args.Entries, t.timeForAppend(to.ID))
 	}
 	return resp, err
 }
@@ -91,31 +89,33 @@ func (p *progress) isRepeat(args raft.AppendEntriesRequest) bool {
 }
 
 // accept records that the follower has accepted an append.
-func (p *progress) accept(args raft.AppendEntriesRequest, resp raft.AppendEntriesResponse) {
+func (p *progress) accept(args raft.AppendEntriesRequest, resp raft.AppendEntriesResponse, took time.Duration) {
 	p.last = endOf(args)
 	p.commit = provenCommit(args)
 	p.response = resp
+	p.took = took
 	p.skipped = 0
 }
 
-// adapt sizes the window by how long an append took.
-//
-// The window can double with each append. But heartbeats queue behind an append, so it gets only
-// the bytes that the follower would take, at the same rate, in a round trip and half a lease.
-func (p *progress) adapt(sent []*raft.Log, hasGrown bool, took, lease time.Duration) {
-	if !hasGrown || took < p.roundTrip {
-		p.roundTrip = min(took, lease)
-	}
-	bytesPerSecond := float64(messageSize(sent...)) / max(took, time.Microsecond).Seconds()
-	allowed := p.roundTrip + lease/2
+// resizeWindow lets the next append have twice as many entries as the accepted one, but only as
+// many bytes as the follower would take in the allowed time, at the same rate.
+func (p *progress) resizeWindow(accepted []*raft.Log, allowed time.Duration) {
+	bytesPerSecond := float64(messageSize(accepted...)) / max(p.took, time.Microsecond).Seconds()
 	p.window.bytes = int(min(bytesPerSecond*allowed.Seconds(), partSize))
-	p.window.entries = min(2*len(sent), maxWindowEntries)
+	p.window.entries = min(2*len(accepted), maxWindowEntries)
 }
 
-// addEntries adds the next entries of the log to an append while they fit into the window, and
-// reports whether it added any. They need not be committed: [Transport.checkLeads] proves later
-// that they are this leader's, as it does for the entries that raft has read.
-func (t *Transport) addEntries(args *raft.AppendEntriesRequest, p *progress) (added bool) {
+// timeForAppend returns how long an append with added entries should take. Heartbeats queue behind
+// it, so its response must arrive within the lease. A follower that is too far away for that gets
+// more time, or its window could never grow.
+func (t *Transport) timeForAppend(id raft.ServerID) time.Duration {
+	return max(t.timing.Lease*3/4, t.heartbeatsTo(id).roundTrip()*3/2)
+}
+
+// addEntries adds the next entries of the log to an append while they fit into the window. They
+// need not be committed: [Transport.checkLeads] proves later that they are this leader's, as it
+// does for the entries that raft has read.
+func (t *Transport) addEntries(args *raft.AppendEntriesRequest, p *progress) {
 	args.Entries = slices.Clip(args.Entries) // the array belongs to raft
 	free := p.window.bytes - messageSize(args.Entries...)
 	end := t.raftLog.end.Load().index
@@ -127,10 +127,8 @@ func (t *Transport) addEntries(args *raft.AppendEntriesRequest, p *progress) (ad
 		free -= messageSize(entry)
 		if free >= 0 {
 			args.Entries = append(args.Entries, entry)
-			added = true
 		}
 	}
-	return added
 }
 
 func messageSize(entries ...*raft.Log) (size int) {
@@ -157,15 +155,14 @@ func (t *Transport) sendEmpty(to raft.Server, p *progress, args raft.AppendEntri
 	select {
 	case r = <-results:
 	case <-t.raftLog.grownBeyond(args.PrevLogEntry):
-		isOverdue := time.Since(began) >= min(p.roundTrip, t.timing.Lease/2)
+		isOverdue := time.Since(began) >= min(p.took, t.timing.Lease/2)
 		if args.PrevLogEntry == p.last && !isOverdue {
 			return p.response, t.checkLeads(args.Term)
 		}
 		r = <-results
 	}
 	if r.err == nil && r.resp.Success {
-		p.accept(args, r.resp)
-		p.roundTrip = min(time.Since(began), t.timing.Lease)
+		p.accept(args, r.resp, time.Since(began))
 	}
 	return r.resp, r.err
 }

@@ -27,6 +27,8 @@ func (t *Transport) Observe(log raft.LogStore) raft.LogStore {
 	return &t.raftLog
 }
 
+func (l *observedLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
+
 func (l *observedLog) StoreLogs(entries []*raft.Log) error {
 	if err := l.LogStore.StoreLogs(entries); err != nil {
 		return err
