@@ -35,6 +35,10 @@ const (
 	minSkip = 8
 	maxSkip = 256
 
+	// maxSkipTime shortens the backoff if entries are slow. Across regions, maxSkip entries would
+	// halve the throughput for 20 seconds, whereas one more attempt costs only maxDelay.
+	maxSkipTime = time.Second
+
 	largeEntry = 40 // commands; with fewer, random arrivals look like closed-loop clients too often
 	maxCredit  = 8
 )
@@ -94,6 +98,9 @@ func (d *batchDelay) fail() {
 	}
 	d.lastBackoff = min(max(2*d.lastBackoff, minSkip), maxSkip)
 	d.skip = d.lastBackoff
+	if time.Duration(d.skip)*d.took > maxSkipTime {
+		d.skip = int(maxSkipTime / d.took)
+	}
 }
 
 // waitForCommands waits until enough commands are queued or waiting no longer pays off.

@@ -39,6 +39,37 @@ func TestReturningCallersShareEntries(t *testing.T) {
 	})
 }
 
+// TestBackoffIsShortAcrossRegions checks that returning callers soon share entries again, after
+// independent ones have taught a leader with slow entries that waiting does not pay.
+func TestBackoffIsShortAcrossRegions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, leader, near, far := ledByN1(t, seeded)
+		setRoundTrip(c, leader, near, nearRegion)
+		setRoundTrip(c, leader, far, farRegion)
+		var all sync.WaitGroup
+		for range 500 {
+			<-time.After(22 * time.Millisecond)
+			all.Go(func() { mustBump(t, leader, "api:a", "") })
+		}
+		all.Wait()
+
+		began := time.Now()
+		for i := range 8 {
+			all.Go(func() {
+				for range 50 {
+					<-time.After(time.Duration(1+i) * 300 * time.Microsecond)
+					mustBump(t, leader, "api:a", "")
+				}
+			})
+		}
+		all.Wait()
+
+		if got := roundTripsSince(began, nearRegion); got > 70 {
+			t.Errorf("50 bumps by each of 8 callers took %.0f round trips, want at most 70", got)
+		}
+	})
+}
+
 // TestIndependentCallersDoNotWait checks that callers who arrive at random and bump once are not held back to fill an entry.
 // An entry takes 10 ms, and a bump waits for the current one and its own: about 15 ms on average, and 20 ms at most. The
 // first quarter may take longer, while the leader learns that waiting does not pay.
