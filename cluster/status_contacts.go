@@ -30,9 +30,10 @@ const apartRounds = 2
 
 // A contact is what the recent status calls have shown of another node.
 type contact struct {
-	timedOut     time.Time // when the full statusTimeout last passed; zero after a timely reply
+	timedOut     time.Time // when a caller last gave up after statusTimeout; zero after a timely reply
 	repliedLate  time.Time // when a reply last arrived after statusTimeout
 	stillLate    bool      // since then, no call has been answered or refused in time
+	gaveUp       bool      // since then, a caller has waited for slowStatusTimeout in vain
 	missedRounds int       // in a row, and since the last reply; see apartRounds
 }
 
@@ -44,9 +45,10 @@ func (c contact) timeout() time.Duration {
 	return statusTimeout
 }
 
-// patientTimeout is like timeout, but waits for a node that is known to be slow.
+// patientTimeout is like timeout, but waits for a node that is known to be slow. If that node
+// has stopped since, only one caller waits so long.
 func (c contact) patientTimeout() time.Duration {
-	if c.wasSlow() {
+	if c.wasSlow() && !c.gaveUp {
 		return slowStatusTimeout
 	}
 	return c.timeout()
@@ -102,7 +104,21 @@ func (cs *contacts) noteCall(id, responder raft.ServerID, took time.Duration) {
 		case took < statusTimeout:
 			c.stillLate = false
 		case responder == id:
-			c.repliedLate, c.stillLate = time.Now(), true
+			c.repliedLate = time.Now()
+			c.stillLate, c.gaveUp = true, false
+		}
+	})
+}
+
+// noteTimeout records that a caller has stopped waiting. The short timeout does not count, or a
+// distant node would never get the full one again.
+func (cs *contacts) noteTimeout(id raft.ServerID, timeout time.Duration) {
+	cs.update(id, func(c *contact) {
+		switch timeout {
+		case statusTimeout:
+			c.timedOut = time.Now()
+		case slowStatusTimeout:
+			c.gaveUp = true
 		}
 	})
 }

@@ -96,6 +96,13 @@ func TestSlowNode(t *testing.T) {
 		wantProblem(t, leader, slow, "it is running, but answers too slowly")
 
 		c.Net.Isolate(slow.ID)
+		seenBy(t, leader, slow)
+		began := time.Now()
+		seenBy(t, leader, slow)
+		if took := time.Since(began); took > 400*time.Millisecond {
+			t.Errorf("a second caller waited %v for a slow node that has fallen silent, want at most 400ms", took)
+		}
+
 		time.Sleep(15 * time.Second)
 		if m := seenBy(t, leader, slow); m.Status != nil || m.Problem != "" {
 			t.Errorf("a node that has fallen silent is reported as %+v, want neither a status nor a problem", m)

@@ -38,7 +38,8 @@ func (r *roster) describe(ctx context.Context, c *consensus) []Member {
 	members := r.poll(ctx, c, servers, contact.patientTimeout)
 	leads := func(m Member) bool { return m.Status != nil && m.Status.Role == Leader }
 	if !slices.ContainsFunc(members, leads) {
-		return members // clients would take a silent voter with a problem for one that has lost its data
+		// Without a leader, clients assume that a silent voter has lost its data if it has a Problem.
+		return members
 	}
 	for i, m := range members {
 		if m.Status == nil && m.Problem == "" {
@@ -114,10 +115,7 @@ func (r *roster) askWithin(ctx context.Context, s raft.Server, timeout time.Dura
 		return reply
 	case <-ctx.Done():
 	case <-time.After(timeout):
-		// The short timeout does not count, or a distant node would never get the full one again.
-		if timeout == statusTimeout {
-			r.contacts.update(s.ID, func(c *contact) { c.timedOut = time.Now() })
-		}
+		r.contacts.noteTimeout(s.ID, timeout)
 	}
 	return statusReply{}
 }

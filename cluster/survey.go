@@ -49,8 +49,8 @@ type report struct {
 	limit    stateLimit // as of that time, because the sizes of two states are comparable only at the same time
 }
 
-// vouchesFor reports whether r, which may be nil, is from a leader that has found all of so many
-// voters ready. Only then is its tolerance the greatest possible.
+// vouchesFor reports whether r, which may be nil, is from a leader that has the given number of
+// voters and has found all of them ready. Only then is its tolerance the greatest possible.
 func (r *report) vouchesFor(voters int) bool {
 	spare := (voters - 1) / 2
 	return r != nil && r.Voters == voters && spare > 0 && r.FailureTolerance == spare

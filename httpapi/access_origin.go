@@ -79,9 +79,17 @@ func (s *Server) allowsOrigin(ctx context.Context, origin string) bool {
 		return slices.Contains(nodes, origin) || slices.Contains(nodes, numeric)
 	}
 	if !known() && time.Since(o.learnedAt) > originsTTL {
-		o.learn(s.node.Members(context.WithoutCancel(ctx))) // later requests share the result, so this one must not cancel it
+		o.learn(s.promptMembers(ctx))
 	}
 	return known()
+}
+
+// promptMembers returns the members without waiting for slow ones, because other requests wait for
+// the origins meanwhile. Those requests share the result, so ctx cannot cancel it.
+func (s *Server) promptMembers(ctx context.Context) []cluster.Member {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 500*time.Millisecond)
+	defer cancel()
+	return s.node.Members(ctx)
 }
 
 // learn records the addresses of the nodes. The caller must hold mu.
@@ -103,7 +111,7 @@ func (s *Server) originsOfNodes(ctx context.Context) []string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if time.Since(o.learnedAt) > originsTTL { // the page needs no token, so not every request may poll the members
-		o.learn(s.node.Members(context.WithoutCancel(ctx)))
+		o.learn(s.promptMembers(ctx))
 	}
 	return slices.Sorted(maps.Values(o.nodes))
 }

@@ -146,8 +146,8 @@ func (c *claim) hold(p *portion, class class) bool {
 	return true
 }
 
-// mayHold reports whether a cursor that is catching up may hold a portion that adds so much to its
-// share. The budget's mutex must be held.
+// mayHold reports whether a cursor that is catching up may hold a portion. added is the weight of
+// the items that nobody holds yet. The budget's mutex must be held.
 //
 // Items that others hold already cost no memory, but each new holder keeps them claimed for longer.
 // While anyone waits, they therefore need a turn too, or the share might never be released.
