@@ -39,7 +39,11 @@ func Store(ctx context.Context, api *client.Client, c *checkout.Checkout, pr *pl
 	if err != nil {
 		return err
 	}
-	repository := cmp.Or(pr.Config.Repository, git.WebAddress(origin.URL))
+	remote, err := c.Repo.ResolveAlias(ctx, origin.URL, c.Config.Repository)
+	if err != nil {
+		return err
+	}
+	repository := cmp.Or(pr.Config.Repository, git.WebAddress(remote))
 	reader := newReader(c, pr, versions)
 	for some := range slices.Chunk(versions, fsm.MaxDescribed) {
 		notes, err := reader.notes(ctx, some)

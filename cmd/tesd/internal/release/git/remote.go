@@ -206,11 +206,8 @@ var scpAddress = lazyregexp.New(`^(?:[^/@]+@)?([^/:@]{2,}):([^/].*|/[^/].*)$`)
 
 // WebAddress returns the address of a remote's web pages, without credentials. It returns "" for a local path.
 func WebAddress(remote string) string {
-	if m := scpAddress.FindStringSubmatch(remote); m != nil {
-		remote = "ssh://" + m[1] + "/" + strings.TrimPrefix(m[2], "/")
-	}
-	u, err := url.Parse(remote)
-	if err != nil || u.Host == "" || u.Scheme == "file" {
+	u := parseRemote(remote)
+	if u == nil {
 		return ""
 	}
 	web := url.URL{Scheme: u.Scheme, Host: u.Host, Path: strings.TrimSuffix(strings.TrimRight(u.Path, "/"), ".git")}

@@ -20,6 +20,7 @@ type owners struct {
 	*client.OwnersResponse
 	checkout   *checkout.Checkout
 	repository string // the URL of this one; empty if it has none
+	alias      string // that URL with an SSH alias as its host, as releases before 0.11.0 recorded it
 	takeOver   bool
 }
 
@@ -30,8 +31,13 @@ func newOwners(ctx context.Context, c *checkout.Checkout, takeOver bool) (*owner
 	if err != nil {
 		return nil, err
 	}
+	remote, err := c.Repo.ResolveAlias(ctx, origin.URL, c.Config.Repository)
+	if err != nil {
+		return nil, err
+	}
 	// The remote comes before the settings, because a new repository may have copied those.
-	o := &owners{checkout: c, takeOver: takeOver, repository: cmp.Or(git.WebAddress(origin.URL), c.Config.Repository)}
+	o := &owners{checkout: c, takeOver: takeOver, repository: cmp.Or(git.WebAddress(remote), c.Config.Repository)}
+	o.alias = git.WebAddress(origin.URL)
 	if path := strings.TrimPrefix(origin.URL, "file://"); o.repository == "" && filepath.IsAbs(path) {
 		o.repository = filepath.Clean(path)
 	}
@@ -81,7 +87,7 @@ func (o *owners) check(ctx context.Context, pr *plan.Project, ids []string) erro
 // isThisRepository reports whether the clone has the URL of an owner, or a commit that the owner has released. A repository
 // can move to another URL, but it keeps its commits.
 func (o *owners) isThisRepository(ctx context.Context, pr *plan.Project, owner client.Owner) (bool, error) {
-	hasSameURL := o.repository != "" && o.repository == owner.Repository
+	hasSameURL := owner.Repository != "" && (owner.Repository == o.repository || owner.Repository == o.alias)
 	if hasSameURL || pr.Ancestry.Contains(owner.Commit) {
 		return true, nil
 	}
