@@ -217,9 +217,13 @@ func (p nodePackage) publishAsking(ctx context.Context, o Options, c command) er
 // explainFailure adds advice with which the same release can be finished. A repair by a commit would skip the version.
 func (p nodePackage) explainFailure(err error) error {
 	switch {
+	case failedWith(err, nodeAlreadyStaged) && !p.Stages: // npm also says this about a direct upload
+		return &RefusalError{fmt.Errorf("%w: %w", errStaged, err), "npm hides a new version while it scans it, so wait 15 minutes " +
+			`and run the command again. If "npm stage list" shows the version, somebody has staged it, so approve or reject it first.`}
 	case failedWith(err, nodeAlreadyStaged), p.Stages && failedWith(err, nodeConflict):
 		return &RefusalError{fmt.Errorf("%w: %w", errStaged, err), `If "npm stage list" shows this version, reject it, ` +
-			"or approve it if it comes from this release, and then run the command again. If the list lacks it, the version is used up."}
+			"or approve it if it comes from this release, and then run the command again. " +
+			"If the list lacks it, npm may be scanning it, so wait 15 minutes first."}
 	case failedWith(err, nodeMustStage) && !p.Stages:
 		return &RefusalError{err, "This job may not publish directly. To keep these versions, run the command with your own login, " +
 			`or as a trusted publisher that may run "npm publish". To stage from now on, set publish.stage to true in tesd.yaml.`}
