@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -52,6 +53,7 @@ esac
 //
 //	forge KIND             starts a stand-in for github or gitlab that hosts the origin
 //	forge-fails METHOD N   makes it answer such requests with the status N; 0 ends that. A third argument is the end of their path
+//	forge-quirks JSON      sets its [forgetest.Quirks]
 //	forge-draft TAG NOTES  adds a draft to it
 //	forge-close N          closes a pull request
 //	forge-state            prints its releases and pull requests
@@ -69,7 +71,7 @@ func TestUpload(t *testing.T) {
 		"init": uploadScript.init, "clone": uploadScript.clone, "commit": uploadScript.commit, "changeset": uploadScript.changeset,
 		"forge": uploadScript.forge, "forge-fails": uploadScript.forgeFails, "forge-state": uploadScript.forgeState,
 		"forge-draft": uploadScript.forgeDraft, "merge": uploadScript.merge, "uploaded": uploadScript.uploaded,
-		"forge-close": uploadScript.forgeClose,
+		"forge-close": uploadScript.forgeClose, "forge-quirks": uploadScript.forgeQuirks,
 	} {
 		commands[name] = func(ts *testscript.TestScript, negated bool, args []string) {
 			if negated {
@@ -126,6 +128,12 @@ func (s uploadScript) forgeFails(args ...string) {
 		}
 		return fails
 	})
+}
+
+func (s uploadScript) forgeQuirks(args ...string) {
+	var quirks forgetest.Quirks
+	s.Check(json.Unmarshal([]byte(args[0]), &quirks))
+	s.standIn.SetQuirks(quirks)
 }
 
 func (s uploadScript) forgeDraft(args ...string) {

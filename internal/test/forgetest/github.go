@@ -18,9 +18,9 @@ func GitHub(t testing.TB) *StandIn {
 		reply(w, http.StatusUnprocessableEntity, object{"message": "Validation Failed", "errors": []object{{"code": code}}})
 	}
 	describe := func(number int) object {
-		p := s.pulls[number-1]
+		p := s.listed(number)
 		o := object{
-			"number": number, "html_url": fmt.Sprint(s.URL, "/acme/ui/pull/", number), "merged_at": nil, "merge_commit_sha": "a test merge",
+			"number": number, "title": p.Title, "html_url": fmt.Sprint(s.URL, "/acme/ui/pull/", number), "merged_at": nil, "merge_commit_sha": "a test merge",
 			"head": object{"ref": p.Head, "repo": object{"id": p.sourceID()}}, "base": object{"ref": p.Base, "repo": object{"id": 1}},
 		}
 		if p.MergeCommit != "" {
@@ -42,6 +42,11 @@ func GitHub(t testing.TB) *StandIn {
 		}
 	})
 	mux.HandleFunc("GET "+repo+"/releases", func(w http.ResponseWriter, r *http.Request) {
+		// Source: github.com/astral-sh/rye/pull/1475 and github.com/tcnksm/ghr/issues/163.
+		if size, err := strconv.Atoi(r.FormValue("per_page")); s.quirks.ManyAssets && (err != nil || size > 10) {
+			w.WriteHeader(http.StatusGatewayTimeout)
+			return
+		}
 		all := []object{}
 		for i, release := range slices.Backward(s.releases) {
 			all = append(all, object{"id": i + 1, "tag_name": release.Tag, "name": release.Title, "body": release.Notes, "draft": release.Draft})
@@ -50,7 +55,13 @@ func GitHub(t testing.TB) *StandIn {
 	})
 	mux.HandleFunc("PATCH "+repo+"/releases/{id}", func(w http.ResponseWriter, r *http.Request) {
 		id, _ := strconv.Atoi(r.PathValue("id"))
-		s.releases[id-1] = githubRelease(fields(r))
+		f := fields(r)
+		// Source: github.com/openclaw/openclaw/pull/139297. Creating such a draft succeeds.
+		if f["make_latest"] == "true" && (f["draft"] == "true" || f["prerelease"] == "true") {
+			reply(w, http.StatusUnprocessableEntity, object{"message": "Latest release cannot be draft or prerelease."})
+			return
+		}
+		s.releases[id-1] = githubRelease(f)
 		reply(w, http.StatusOK, object{"id": id})
 	})
 	mux.HandleFunc("GET "+repo+"/pulls", func(w http.ResponseWriter, r *http.Request) {
@@ -59,12 +70,17 @@ func GitHub(t testing.TB) *StandIn {
 		}, describe)
 	})
 	mux.HandleFunc("POST "+repo+"/pulls", func(w http.ResponseWriter, r *http.Request) {
+		if s.quirks.UnseenBranch > 0 { // Source: github.com/mislav/hub/pull/1294 and issues/1518.
+			s.quirks.UnseenBranch--
+			reply(w, http.StatusUnprocessableEntity, object{"message": "Validation Failed", "errors": []object{{"field": "head", "code": "invalid"}}})
+			return
+		}
 		if f := fields(r); utf8.RuneCountInString(f["body"]) > 65_536 {
 			invalid(w, "custom")
 		} else if number := s.open(Pull{Head: f["head"], Base: f["base"], Title: f["title"], Body: f["body"]}); number == 0 {
 			invalid(w, "custom")
 		} else {
-			reply(w, http.StatusCreated, describe(number))
+			s.replyOpened(w, describe(number))
 		}
 	})
 	mux.HandleFunc("PATCH "+repo+"/pulls/{number}", func(w http.ResponseWriter, r *http.Request) {

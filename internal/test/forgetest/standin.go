@@ -24,7 +24,24 @@ type StandIn struct {
 	mu          sync.Mutex
 	releases    []Release
 	pulls       []Pull
+	quirks      Quirks
 	interceptor func(http.ResponseWriter, *http.Request) bool
+}
+
+// Quirks are the answers that a real forge gives only now and then, or only to some projects.
+type Quirks struct {
+	UnseenBranch int  // how many more attempts to open a pull request do not find its branch
+	LateMerge    int  // how many more searches for merged pull requests miss the latest pull request
+	LostAnswer   bool // a pull request is opened, but the answer is 502
+	ManyAssets   bool // GitHub times out on a page of more than ten releases
+	ReleasesOff  bool // the project on GitLab has turned its releases off
+}
+
+// SetQuirks replaces the quirks, of which a new stand-in has none.
+func (s *StandIn) SetQuirks(q Quirks) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.quirks = q
 }
 
 // A Release is a release that a stand-in has stored.
@@ -39,6 +56,8 @@ type Pull struct {
 	Head, Base, Title, Body string
 	Closed, FromFork        bool
 	MergeCommit             string
+
+	isMerging bool // set only in what [StandIn.listed] returns
 }
 
 func newStandIn(t testing.TB, header, credentials string, mux *http.ServeMux) *StandIn {
@@ -159,13 +178,37 @@ func (s *StandIn) edit(r *http.Request, title, body string, closed bool) int {
 	return number
 }
 
+// listed returns a pull request as the API shows it. GitLab pushes a merge while the merge request
+// is locked, and records it afterwards (app/services/merge_requests/merge_service.rb). That GitHub
+// lists a pull request as open for that time is an assumption.
+func (s *StandIn) listed(number int) Pull {
+	p := s.pulls[number-1]
+	if s.quirks.LateMerge > 0 && number == len(s.pulls) && p.MergeCommit != "" {
+		p.Closed, p.MergeCommit, p.isMerging = false, "", true
+	}
+	return p
+}
+
+// replyOpened answers the request that has opened a pull request. Any gateway can lose the answer
+// of the server behind it (RFC 9110, section 15.6.3).
+func (s *StandIn) replyOpened(w http.ResponseWriter, pull object) {
+	if s.quirks.LostAnswer {
+		w.WriteHeader(http.StatusBadGateway)
+		return
+	}
+	reply(w, http.StatusCreated, pull)
+}
+
 // listPulls answers with one page of the matching pull requests, latest first.
 func (s *StandIn) listPulls(w http.ResponseWriter, r *http.Request, matches func(Pull) bool, describe func(number int) object) {
 	all := []object{}
-	for i, p := range slices.Backward(s.pulls) {
-		if matches(p) {
+	for i := range slices.Backward(s.pulls) {
+		if matches(s.listed(i + 1)) {
 			all = append(all, describe(i+1))
 		}
+	}
+	if state := r.FormValue("state"); state == "merged" || state == "closed" {
+		s.quirks.LateMerge--
 	}
 	s.replyWithPage(w, r, all)
 }

@@ -58,7 +58,7 @@ func PublishByPullRequest(ctx context.Context, o Options, runner Runner) (*Resul
 
 // publishMerged publishes the last merge of a release pull request, which can be an earlier commit than HEAD.
 func (p *proposer) publishMerged(ctx context.Context) (*Result, error) {
-	merged, err := p.forge.FindPullRequest(ctx, p.branches, forge.Merged)
+	merged, err := p.awaitMerged(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -164,14 +164,28 @@ func (p *proposer) savePullRequest(ctx context.Context, open *forge.PullRequest,
 	body += "\n\n" + skipDirective.ReplaceAllString(next.Markdown(), "")
 	verb := "updated"
 	if open != nil {
-		err = p.forge.UpdatePullRequest(ctx, open.Number, p.title(next), body)
+		err = p.forge.UpdatePullRequest(ctx, open, p.title(next), body)
 	} else {
 		verb = "opened"
-		open, err = p.forge.CreatePullRequest(ctx, p.branches, p.title(next), body)
+		open, err = p.openPullRequest(ctx, p.title(next), body)
 	}
 	if err != nil {
 		return "", fmt.Errorf("%s is pushed, but its pull request is not %s; %s: %w", p.branches.Head, verb, forge.Remedy(err), err)
 	}
 	p.Logf("%s the release pull request for %s", verb, phrase.List(next.Releases))
 	return open.URL, nil
+}
+
+// openPullRequest opens the release pull request. A request can fail after it has had its effect,
+// and another job can be faster, so a pull request that exists after a failure is used instead.
+func (p *proposer) openPullRequest(ctx context.Context, title, body string) (*forge.PullRequest, error) {
+	created, err := p.forge.CreatePullRequest(ctx, p.branches, title, body)
+	if err == nil {
+		return created, nil
+	}
+	open, findErr := p.forge.FindPullRequest(ctx, p.branches, forge.Opened)
+	if open == nil {
+		return nil, errors.Join(err, findErr)
+	}
+	return open, p.forge.UpdatePullRequest(ctx, open, title, body)
 }

@@ -24,8 +24,13 @@ func openForge(ctx context.Context, c *checkout.Checkout, wait time.Duration) (f
 	if err != nil {
 		return nil, err
 	}
+	remote, err := c.Repo.ResolveAlias(ctx, origin.URL, c.Config.Repository)
+	if err != nil {
+		return nil, err
+	}
 	f, err := forge.Open(forge.Options{
-		Remote: origin.URL, RemoteName: c.Repo.RemoteName(), Repository: c.Config.Repository, Kind: c.Config.Forge,
+		Remote: remote, RemoteName: c.Repo.RemoteName(),
+		Repository: c.Config.Repository, Kind: c.Config.Forge, NoReleases: c.Config.ForgeReleases == config.Off,
 		Getenv: c.Repo.Getenv, Logf: c.Logf, Wait: wait,
 	})
 	if err != nil {

@@ -20,7 +20,7 @@ const (
 	firstBackoff   = 500 * time.Millisecond // doubles with each attempt
 	maxResponse    = 32 << 20
 	maxMessage     = 300 // bytes of a forge's error message
-	maxPages       = 20  // of pull requests or releases, latest first
+	maxPullPages   = 20  // of pull requests, latest first
 )
 
 // An api sends the requests of one forge.
@@ -42,6 +42,7 @@ type statusError struct {
 	status  int
 	message string
 	isLimit bool // it reports a rate limit, for which GitHub also uses the status 403
+	isLag   bool // the forge has not noticed a push yet
 }
 
 func (e *statusError) Error() string { return e.message }
@@ -53,7 +54,7 @@ func hasStatus(err error, status int) bool {
 
 // Remedy says what to do about a failed write to a forge. Forges also answer 404 to a token that lacks a permission.
 func Remedy(err error) string {
-	if e, ok := errors.AsType[*statusError](err); ok && !e.isLimit {
+	if e, ok := errors.AsType[*statusError](err); ok && !e.isLimit && !e.isLag {
 		switch e.status {
 		case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound:
 			return "set " + TokenVariable + " to a token that may do that"
@@ -137,7 +138,10 @@ func (a *api) send(ctx context.Context, method, path string, body object) (*http
 		return nil, nil, e.Err
 	}
 	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse+1))
+	if len(text) > maxResponse {
+		return nil, nil, fmt.Errorf("the response is larger than %d MiB", maxResponse>>20)
+	}
 	return resp, text, err
 }
 
@@ -158,7 +162,7 @@ func (a *api) refusal(resp *http.Response, text []byte) error {
 	case resp.StatusCode/100 == 3:
 		message += `; the token is never sent across a redirect, so update the remote if the repository has moved`
 	}
-	return &statusError{resp.StatusCode, message, isRateLimit(resp, text)}
+	return &statusError{status: resp.StatusCode, message: message, isLimit: isRateLimit(resp, text)}
 }
 
 // exists reports whether a path can be read.
@@ -172,7 +176,7 @@ func (a *api) exists(ctx context.Context, path string) (bool, error) {
 
 // find returns the first element of a paged list that matches, or nil. It counts the pages itself, and never sends the token
 // to the address in a Link header.
-func find[T any](ctx context.Context, a *api, path string, query url.Values, matches func(*T) bool) (*T, error) {
+func find[T any](ctx context.Context, a *api, path string, query url.Values, maxPages int, matches func(*T) bool) (*T, error) {
 	for page := 1; page <= maxPages; page++ {
 		query.Set("page", strconv.Itoa(page))
 		var items []*T

@@ -32,14 +32,19 @@ type Forge interface {
 	// from forks.
 	FindPullRequest(ctx context.Context, b Branches, s State) (*PullRequest, error)
 
-	// CreatePullRequest opens a pull request.
+	// CreatePullRequest opens a pull request. It waits if the forge has not seen the branch yet.
 	CreatePullRequest(ctx context.Context, b Branches, title, body string) (*PullRequest, error)
 
-	// UpdatePullRequest replaces the title and the description of a pull request.
-	UpdatePullRequest(ctx context.Context, number int, title, body string) error
+	// UpdatePullRequest replaces the title and the description of a pull request. A draft stays one.
+	UpdatePullRequest(ctx context.Context, p *PullRequest, title, body string) error
 
 	// ClosePullRequest closes a pull request without merging it.
 	ClosePullRequest(ctx context.Context, number int) error
+
+	// Await gives the forge a limited time for what it does in the background. It repeats try while
+	// that reports a lag, and returns the last error. The task completes the words "waiting for
+	// the forge to".
+	Await(ctx context.Context, task string, try func() (lags bool, err error)) error
 }
 
 // A Drafter is a [Forge] on which a release can be a draft.
@@ -86,12 +91,14 @@ type State int
 const (
 	Opened State = iota
 	Merged
+	Merging // only GitLab has this state; the others list such a pull request as open
 )
 
 // A PullRequest is a pull request or a merge request.
 type PullRequest struct {
 	Number int
 	URL    string
+	Title  string
 	Commit string // of a merged one: the commit of the base branch that completed the merge
 }
 

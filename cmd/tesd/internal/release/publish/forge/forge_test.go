@@ -80,7 +80,7 @@ func checkReleasesAndPullRequests(t *testing.T, kind string, s *forgetest.StandI
 	wantPull(forge.Opened, none)
 	first, err := f.CreatePullRequest(ctx, b, "one", long)
 	must(t, err)
-	must(t, f.UpdatePullRequest(ctx, first.Number, "two", "notes"))
+	must(t, f.UpdatePullRequest(ctx, first, "two", "notes"))
 	if p := s.Pulls()[0]; p.Title != "two" || p.Body != "notes" {
 		t.Errorf("the pull request is %v", p)
 	}

@@ -36,7 +36,7 @@ func giteaFields(r Release) object {
 }
 
 func (g gitea) Drafts(ctx context.Context) (map[string]Draft, error) {
-	return g.listDrafts(ctx, url.Values{"draft": {"true"}, "limit": {"50"}})
+	return g.listDrafts(ctx, url.Values{"draft": {"true"}, "limit": {"50"}}, "limit")
 }
 
 // KeepDrafts waits until Gitea has processed the push, because Gitea then publishes each draft of a new tag. A new tag
@@ -99,10 +99,13 @@ func (g gitea) CreateRelease(ctx context.Context, r Release) error {
 // FindPullRequest reads all pull requests of the base branch, because Gitea cannot filter by the other one. Once that
 // branch is deleted, only the label still has its name.
 func (g gitea) FindPullRequest(ctx context.Context, b Branches, s State) (*PullRequest, error) {
+	if s == Merging {
+		return nil, nil
+	}
 	query := url.Values{"state": {githubState(s)}, "base_branch": {b.Base}, "limit": {"50"}}
 	matches := func(p *githubPull) bool { return p.Head.Label == b.Head && p.Base.Ref == b.Base && p.has(s) }
 	for pause := firstBackoff; ; pause *= 2 {
-		found, err := find(ctx, g.api, g.repo+"/pulls", query, matches)
+		found, err := find(ctx, g.api, g.repo+"/pulls", query, maxPullPages, matches)
 		if !hasStatus(err, http.StatusNotFound) {
 			return found.convert(), err
 		}

@@ -2,6 +2,7 @@ package forge
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -16,6 +17,9 @@ const (
 
 // githubMaxListed is how many releases GitHub lists. It can refuse a request for the next page.
 const githubMaxListed = 1000
+
+// smallPage is how many releases are asked for at once after a longer page has failed.
+const smallPage = 10
 
 type github struct {
 	*api
@@ -60,14 +64,24 @@ func (g *github) publishedRelease(ctx context.Context, tag string) (*githubRelea
 
 // Drafts reads the latest releases, because GitHub has no filter for drafts.
 func (g *github) Drafts(ctx context.Context) (map[string]Draft, error) {
-	return g.listDrafts(ctx, url.Values{"per_page": {"100"}})
+	return g.listDrafts(ctx, url.Values{"per_page": {"100"}}, "per_page")
 }
 
-// listDrafts returns the latest draft of each tag.
-func (g *github) listDrafts(ctx context.Context, query url.Values) (map[string]Draft, error) {
+// listDrafts returns the latest draft of each tag. A list describes every file of every release, so
+// a long page can time out or be too large. listDrafts then lowers the parameter sizeKey.
+func (g *github) listDrafts(ctx context.Context, query url.Values, sizeKey string) (map[string]Draft, error) {
+	drafts, err := g.readDrafts(ctx, query)
+	if refusal, ok := errors.AsType[*statusError](err); err == nil || ok && refusal.isLimit {
+		return drafts, err
+	}
+	query.Set(sizeKey, strconv.Itoa(smallPage))
+	return g.readDrafts(ctx, query)
+}
+
+func (g *github) readDrafts(ctx context.Context, query url.Values) (map[string]Draft, error) {
 	drafts := make(map[string]Draft)
 	listed := 0
-	_, err := find(ctx, g.api, g.repo+"/releases", query, func(r *githubRelease) bool {
+	_, err := find(ctx, g.api, g.repo+"/releases", query, githubMaxListed/smallPage, func(r *githubRelease) bool {
 		if _, isKnown := drafts[r.Tag]; r.IsDraft && !isKnown {
 			drafts[r.Tag] = r.Draft
 		}
@@ -86,10 +100,17 @@ func (g *github) editRelease(ctx context.Context, id int64, fields object) error
 }
 
 func githubFields(r Release) object {
-	return object{
+	fields := object{
 		"tag_name": r.Tag, "name": cutTitle(r.Title), "body": cutText(r.Notes, githubMaxNotes), "draft": r.Draft,
-		"prerelease": r.Prerelease, "make_latest": strconv.FormatBool(!r.Prerelease && !r.Backport),
+		"prerelease": r.Prerelease,
 	}
+	switch {
+	case r.Prerelease || r.Backport:
+		fields["make_latest"] = "false"
+	case !r.Draft: // GitHub refuses this for a draft, and assumes it when the draft is published
+		fields["make_latest"] = "true"
+	}
+	return fields
 }
 
 // CreateRelease asks only once for a draft, because GitHub accepts any number of drafts for a tag.
@@ -105,6 +126,7 @@ func (g *github) CreateRelease(ctx context.Context, r Release) error {
 // A githubPull is a pull request of GitHub or Gitea.
 type githubPull struct {
 	Number      int
+	Title       string
 	URL         string `json:"html_url"`
 	MergedAt    string `json:"merged_at"`
 	MergeCommit string `json:"merge_commit_sha"`
@@ -122,7 +144,7 @@ func (p *githubPull) convert() *PullRequest {
 	if p == nil {
 		return nil
 	}
-	return &PullRequest{Number: p.Number, URL: p.URL, Commit: p.MergeCommit}
+	return &PullRequest{Number: p.Number, URL: p.URL, Title: p.Title, Commit: p.MergeCommit}
 }
 
 // githubState returns the state under which GitHub and Gitea list a pull request.
@@ -134,21 +156,24 @@ func githubState(s State) string {
 }
 
 func (g *github) FindPullRequest(ctx context.Context, b Branches, s State) (*PullRequest, error) {
+	if s == Merging {
+		return nil, nil
+	}
 	query := url.Values{"state": {githubState(s)}, "head": {g.owner + ":" + b.Head}, "base": {b.Base}, "sort": {"created"}, "direction": {"desc"}, "per_page": {"100"}}
-	found, err := find(ctx, g.api, g.repo+"/pulls", query, func(p *githubPull) bool { return p.Head.Ref == b.Head && p.has(s) })
+	found, err := find(ctx, g.api, g.repo+"/pulls", query, maxPullPages, func(p *githubPull) bool { return p.Head.Ref == b.Head && p.has(s) })
 	return found.convert(), err
 }
 
 func (g *github) CreatePullRequest(ctx context.Context, b Branches, title, body string) (*PullRequest, error) {
 	var created githubPull
-	err := g.call(ctx, http.MethodPost, g.repo+"/pulls", object{
+	err := g.postPull(ctx, g.repo+"/pulls", object{
 		"head": b.Head, "base": b.Base, "title": cutTitle(title), "body": cutText(body, githubMaxDescription),
-	}, &created)
+	}, &created, `"field":"head"`, `"code":"invalid"`)
 	return created.convert(), err
 }
 
-func (g *github) UpdatePullRequest(ctx context.Context, number int, title, body string) error {
-	return g.editPull(ctx, number, object{"title": cutTitle(title), "body": cutText(body, githubMaxDescription)})
+func (g *github) UpdatePullRequest(ctx context.Context, p *PullRequest, title, body string) error {
+	return g.editPull(ctx, p.Number, object{"title": cutTitle(title), "body": cutText(body, githubMaxDescription)})
 }
 
 func (g *github) ClosePullRequest(ctx context.Context, number int) error {

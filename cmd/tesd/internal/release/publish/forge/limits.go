@@ -3,9 +3,12 @@ package forge
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -15,6 +18,9 @@ const unannouncedPause = time.Minute
 
 // maxDoublings limits the growth of the pauses of one request.
 const maxDoublings = 6
+
+// maxLag is how long a forge may take to notice a push. Users of GitLab have seen half a minute.
+const maxLag = time.Minute
 
 // isRateLimit reports whether a response refuses a request only for now. GitHub also uses the status 403 for that.
 func isRateLimit(resp *http.Response, body []byte) bool {
@@ -59,6 +65,38 @@ func (a *api) awaitLimit(ctx context.Context, pause time.Duration, refusal error
 	a.patience -= pause
 	a.logf("%s limits the rate of requests; waiting for %v", a.root.Host, pause.Round(time.Second))
 	return a.sleep(ctx, pause)
+}
+
+func (a *api) Await(ctx context.Context, task string, try func() (lags bool, err error)) error {
+	left := min(maxLag, a.patience)
+	for pause := firstBackoff; ; pause *= 2 {
+		lags, err := try()
+		if !lags || left <= 0 {
+			return err
+		}
+		if pause == firstBackoff {
+			a.logf("waiting up to %v for %s to %s", left.Round(time.Second), a.root.Host, task)
+		}
+		if err := a.sleep(ctx, min(pause, left)); err != nil {
+			return err
+		}
+		left -= pause
+	}
+}
+
+// postPull opens a pull request. It tries again while the refusal has all the words with which the
+// forge says that it does not know the branch.
+func (a *api) postPull(ctx context.Context, path string, body object, result any, words ...string) error {
+	return a.Await(ctx, "see the new branch", func() (bool, error) {
+		err := a.call(ctx, http.MethodPost, path, body, result)
+		refusal, ok := errors.AsType[*statusError](err)
+		if !ok {
+			return false, err
+		}
+		isMissing := func(word string) bool { return !strings.Contains(refusal.message, word) }
+		refusal.isLag = !slices.ContainsFunc(words, isMissing)
+		return refusal.isLag, err
+	})
 }
 
 func sleep(ctx context.Context, d time.Duration) error {

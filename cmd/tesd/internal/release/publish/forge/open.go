@@ -35,6 +35,7 @@ type Options struct {
 	RemoteName string // for messages; empty for origin
 	Repository string // its web address, if known; it supplies the scheme and the port for a remote that uses SSH
 	Kind       string // empty if the CI environment or the address tells
+	NoReleases bool   // the caller needs only pull requests
 	Getenv     func(string) string
 	Logf       func(format string, args ...any) // is told of long waits
 
@@ -77,7 +78,7 @@ func Open(o Options) (Forge, error) {
 	case GitHub:
 		return newGitHub(a, project), nil
 	case GitLab:
-		return newGitLab(a, project, token == o.Getenv("CI_JOB_TOKEN")), nil
+		return newGitLab(a, project, token == o.Getenv("CI_JOB_TOKEN"), o.NoReleases), nil
 	}
 	return newGitea(a, project), nil
 }
@@ -102,6 +103,8 @@ func kindOfHost(host string) string {
 	switch label, _, _ := strings.Cut(host, "."); {
 	case label == GitHub, label == GitLab, label == Gitea:
 		return label
+	case strings.HasSuffix(host, ".ghe.com"):
+		return GitHub
 	case host == "codeberg.org":
 		return Gitea
 	}
@@ -116,6 +119,8 @@ func apiOf(kind, server string) string {
 		return server + "/api/v1"
 	case server == "https://github.com":
 		return "https://api.github.com"
+	case strings.HasSuffix(server, ".ghe.com"): // GitHub Enterprise Cloud with data residency
+		return strings.Replace(server, "://", "://api.", 1)
 	}
 	return server + "/api/v3"
 }
