@@ -128,8 +128,19 @@ func remoteSettings(ctx context.Context, repo *git.Repo, pr *plan.Project) (sett
 	if err != nil {
 		return nil, err
 	}
-	if address := git.WebAddress(origin.URL); address != "" {
-		settings = append(settings, config.Setting{Key: []string{"repository"}, Value: address, Evidence: `This is the address of the remote "origin".`})
+	remote, err := repo.ResolveAlias(ctx, origin.URL, pr.Config.Repository)
+	if err != nil {
+		return nil, err
+	}
+	if address := git.WebAddress(remote); address != "" {
+		s := config.Setting{Key: []string{"repository"}, Value: address, Evidence: `This is the address of the remote "origin".`}
+		if git.MayBeAlias(remote) {
+			s.Weak = true
+			s.Evidence = `The host of the remote "origin" may be an SSH alias. Links need the host of its web pages.`
+		}
+		if !s.Weak || !mentionsKey(pr.Config, s) {
+			settings = append(settings, s)
+		}
 	}
 	branch, err := repo.Branch(ctx, pr.Ancestry.Head(), "")
 	if branch.Default != "" {
