@@ -52,6 +52,9 @@ func (v values) repositorySteps(file string) Section {
 	for _, dir := range v.unpinned {
 		s.add("Name your version of pnpm in the field packageManager of %s.\nWithout it, the job may install a version that refuses your dependencies, or cannot stage.", path.Join(dir, "package.json"))
 	}
+	if v.relocks != nil {
+		s.add("A release that moves a range outdates poetry.lock, so add this command to %s:\nprepare: %q", config.FileName, strings.Join(v.relocks, " && "))
+	}
 	if v.Publish.Upload && v.scripted != nil {
 		s.add("%s has upload commands for %s.\nAdd the secrets and the other tools that they need to %s.", config.FileName, phrase.List(v.scripted), file)
 	}
@@ -158,6 +161,9 @@ func (v values) indexSteps(file string) Section {
 			s.add("If you stage, name %s or later in the field packageManager of package.json.", oldest)
 		}
 	}
+	for pair := range slices.Chunk(v.readLogins, 2) {
+		s.add("If the index in their names needs a login for reading, add the secrets %s and %s.", pair[0], pair[1])
+	}
 	if v.firstNPM.Name != "" && v.Publish.Upload {
 		s.add("If you stage, approve the versions after each release, in the order that its job prints.")
 	}
@@ -175,7 +181,7 @@ func (v values) indexSteps(file string) Section {
 // loginStep says how a package manager gets the right to upload.
 func (v values) loginStep(l login, publisher string) string {
 	index := map[string]string{workspace.NPM: "the npm registry", workspace.Cargo: "Cargo's registry", workspace.Python: "the Python index"}[l.ecosystem]
-	if !l.canBeTrusted(v.Kind) {
+	if !v.canBeTrusted(l) {
 		return fmt.Sprintf("On %s, %s", index, v.tokenStep(l))
 	}
 	lines := []string{fmt.Sprintf("On %s, make this repository and %s a trusted publisher of each package.", index, publisher)}
@@ -187,6 +193,9 @@ func (v values) loginStep(l login, publisher string) string {
 		lines = append(lines, fmt.Sprintf("Allow that publisher to run %q. npm trusts no self-hosted runner.", command))
 	}
 	lines = append(lines, "Or "+v.tokenStep(l))
+	if l.namesIndex {
+		lines = append(lines, "Most private indexes have no trusted publishers, and need that token.")
+	}
 	if l.ecosystem != workspace.Python {
 		lines = append(lines, "Only a package that exists can have a trusted publisher, so upload its first version from a terminal or with that token.")
 	}

@@ -50,11 +50,14 @@ type Pipeline struct {
 // New returns the pipeline of a project.
 func New(ctx context.Context, pr *plan.Project, o Options) (p *Pipeline, err error) {
 	v := values{
-		Options: o, setup: newSetup(pr), Publish: pr.Config.Publish, Branches: releaseBranches(pr),
+		Options: o, setup: newSetup(ctx, pr), Publish: pr.Config.Publish, Branches: releaseBranches(pr),
 		Action: chooseAction(o), byCommits: pr.Changesets == nil,
 	}
 	if !v.Publish.Upload {
 		v.logins = nil
+	}
+	if strings.Contains(pr.Config.Prepare, "poetry") {
+		v.relocks = nil
 	}
 	p = new(Pipeline)
 	switch o.Kind {

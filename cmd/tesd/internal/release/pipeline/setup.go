@@ -28,19 +28,23 @@ type setup struct {
 	Images     []string // one container image for each ecosystem
 	Commands   []string // log in, and install the package managers and the dependencies
 
-	root     string
-	checkout *upload.Checkout
-	logins   []login
-	firstNPM workspace.Artifact // the first npm package that tesd uploads
-	unpinned []string           // the folders of pnpm workspaces that name no version of pnpm
-	scripted []string           // the IDs of the packages that have an upload command
+	root       string
+	checkout   *upload.Checkout
+	logins     []login
+	firstNPM   workspace.Artifact // the first npm package that tesd uploads
+	unpinned   []string           // the folders of pnpm workspaces that name no version of pnpm
+	scripted   []string           // the IDs of the packages that have an upload command
+	readLogins []string           // the variables for Python indexes that need a login for reading
+	relocks    []string           // the commands for the lock files that a release can outdate
+	uvPackages int                // how many packages uv uploads
 }
 
-func newSetup(pr *plan.Project) *setup {
+func newSetup(ctx context.Context, pr *plan.Project) *setup {
 	root := pr.Workspace.Root()
 	s := &setup{Ecosystems: make(map[string]bool), root: root, checkout: upload.Open(root, nil)}
 	var npmLogins []string
 	for _, p := range pr.Packages {
+		s.addRelocks(p)
 		if isUploadOff(pr, p) {
 			continue
 		}
@@ -55,9 +59,10 @@ func newSetup(pr *plan.Project) *setup {
 			continue
 		}
 		for _, a := range p.Artifacts(p.Version) {
-			s.addLogin(a)
+			access := upload.JobLogin(ctx, root, a)
+			s.addLogin(a, access)
 			if a.Ecosystem == workspace.NPM && s.checkout.Tool(a) != "yarn" {
-				npmLogins = appendNew(npmLogins, s.npmLogin(a))
+				npmLogins = appendNew(npmLogins, npmLogin(a.Root, access.Registry))
 			}
 			if tool := s.checkout.Tool(a); pr.Config.Publish.Upload && (tool == "npm" || tool == "bun") {
 				s.run(".", updateNPM)
@@ -70,6 +75,16 @@ func newSetup(pr *plan.Project) *setup {
 	}
 	s.Commands = append(npmLogins, s.Commands...)
 	return s
+}
+
+// addRelocks notes the lock files of Poetry that have a hash of a range which releases can move.
+func (s *setup) addRelocks(p *plan.Package) {
+	mayMove := func(d *workspace.Dependency) bool { return d.Tied() && strings.Trim(d.Range, "*") != "" }
+	for _, a := range p.Manifests() {
+		if a.Ecosystem == workspace.Python && s.read(a.Root, "poetry.lock") != "" && slices.ContainsFunc(p.Dependencies, mayMove) {
+			s.relocks = appendNew(s.relocks, inFolder(a.Root, "poetry lock"))
+		}
+	}
 }
 
 func isUploadOff(pr *plan.Project, p *plan.Package) bool {
@@ -141,12 +156,18 @@ func (s *setup) use(ecosystem, image string) {
 	s.Ecosystems[ecosystem], s.Images = true, appendNew(s.Images, image)
 }
 
-// Secrets returns the variables that have the tokens for uploads.
+// Secrets returns the variables that have the credentials for the indexes.
 func (s *setup) Secrets() (names []string) {
 	for _, l := range s.logins {
 		names = appendNew(names, l.secret)
 	}
-	return names
+	return append(names, s.readLogins...)
+}
+
+// HasCargoRegistry reports whether a crate goes to another registry than the default one. If that
+// needs a login for reading, Cargo sends no token until it is told where tokens come from.
+func (s *setup) HasCargoRegistry() bool {
+	return slices.ContainsFunc(s.logins, func(l login) bool { return l.tool == "cargo" && l.namesIndex })
 }
 
 // InstallVariables returns those of the secrets that the installation of private dependencies reads too. During that
@@ -202,17 +223,17 @@ func (s *setup) install(a workspace.Artifact) {
 	}
 }
 
-// addLogin notes the secret with which tesd uploads an artifact.
-func (s *setup) addLogin(a workspace.Artifact) {
-	l := login{tool: s.checkout.Tool(a), ecosystem: a.Ecosystem, secret: s.checkout.TokenVariable(a)}
-	if a.Ecosystem == workspace.NPM {
-		if s.firstNPM.Name == "" {
-			s.firstNPM = a
-		}
-		l.secret = "NPM_TOKEN"
-		if l.tool == "yarn" {
-			l.secret = "YARN_NPM_AUTH_TOKEN"
-		}
+// addLogin notes the secrets with which tesd looks an artifact up and uploads it.
+func (s *setup) addLogin(a workspace.Artifact, access upload.Login) {
+	l := login{tool: s.checkout.Tool(a), ecosystem: a.Ecosystem, secret: access.TokenVariable, namesIndex: access.NamesIndex}
+	if a.Ecosystem == workspace.NPM && s.firstNPM.Name == "" {
+		s.firstNPM = a
+	}
+	if l.tool == "uv" {
+		s.uvPackages++
+	}
+	for _, name := range access.ReadVariables {
+		s.readLogins = appendNew(s.readLogins, name)
 	}
 	s.logins = appendNew(s.logins, l)
 }
@@ -229,7 +250,8 @@ func (s *setup) installNode(root, tool string) {
 	case s.read(root, "package-lock.json") != "":
 		s.run(root, "npm ci")
 	case s.read(root, "yarn.lock") != "":
-		s.run(root, "npx --yes yarn@1 install --frozen-lockfile")
+		s.run(".", "command -v yarn > /dev/null || npm install --global yarn@1") // scripts call it too
+		s.run(root, "yarn install --frozen-lockfile")
 	case needsInstallation(s.checkout.PackageJSON(root)):
 		s.run(root, "npm install --no-package-lock")
 	}
@@ -259,19 +281,18 @@ func (s *setup) versionSuffix(root, tool string) string {
 	return map[string]string{"5": "@7", "6": "@8", "9": "@10"}[format[1]]
 }
 
-// npmLogin returns the command that makes npm, pnpm and Bun send $NPM_TOKEN to the registry of a package. The file gets
-// the name of the variable, and not the token.
+// npmLogin returns the command that makes npm, pnpm and Bun send $NPM_TOKEN to a registry, or to the
+// general one of a folder if the address is empty. The file gets the name of the variable, and not
+// the token.
 //
 // Without --force, npm refuses every command in a project whose field devEngines names another package manager or runtime.
-func (s *setup) npmLogin(a workspace.Artifact) string {
-	registry := "$(npm config get registry --force --silent)"
-	if scope, _, ok := strings.Cut(a.Name, "/"); ok && strings.Contains(s.read(a.Root, ".npmrc"), scope+":registry") {
-		registry = "$(npm config get " + shellQuote(scope+":registry") + " --force --silent)"
-	} else if own := a.Manifest.Str("publishConfig", "registry"); own != "" {
-		registry = shellQuote(own)
-	}
-	if a.Root != "." {
-		registry = strings.Replace(registry, "$(", "$(cd "+shellQuote(a.Root)+" && ", 1)
+func npmLogin(dir, address string) string {
+	const ask = "npm config get registry --force --silent"
+	registry := "$(" + ask + ")"
+	if address != "" { // ${HOST}/npm becomes ''"${HOST}"'/npm', so the shell replaces only variables
+		registry = regexp.MustCompile(`\$\{?(\w+)\??\}?`).ReplaceAllString(shellQuote(address), `'"$${$1}"'`)
+	} else if dir != "." {
+		registry = "$(cd " + shellQuote(dir) + " && " + ask + ")"
 	}
 	return "url=" + registry + `; url=${url#*:}; echo "${url%/}/:_authToken=\${NPM_TOKEN}" >> ~/.npmrc`
 }

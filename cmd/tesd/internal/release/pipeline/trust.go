@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/cmd/tesd/internal/shell"
 )
@@ -22,24 +23,29 @@ type login struct {
 	tool      string
 	ecosystem string
 	secret    string // the variable for a token
+
+	namesIndex bool // see [upload.Login]
 }
 
 // canBeTrusted reports whether the ID token of a job on a forge can replace the secret. Bun and Poetry cannot exchange an
 // ID token. Cargo needs an action for that, which serves only its default registry. No index trusts Gitea.
-func (l login) canBeTrusted(kind string) bool {
-	switch l.tool {
-	case "bun", "poetry":
+// A job of GitLab has only one ID token, which the Python index exchanges for only one package.
+func (v values) canBeTrusted(l login) bool {
+	switch {
+	case l.tool == "bun", l.tool == "poetry":
 		return false
-	case "cargo":
-		return kind == forge.GitHub && l.secret == "CARGO_REGISTRY_TOKEN"
+	case l.tool == "cargo":
+		return v.IsGitHub() && !l.namesIndex
+	case l.tool == "uv" && v.uvPackages > 1:
+		return v.IsGitHub()
 	}
-	return kind != forge.Gitea
+	return v.Kind != forge.Gitea
 }
 
 // Trusts reports whether the job can use trusted publishing for one of some ecosystems. Without arguments, any counts.
 func (v values) Trusts(ecosystems ...string) bool {
 	return slices.ContainsFunc(v.logins, func(l login) bool {
-		return l.canBeTrusted(v.Kind) && (len(ecosystems) == 0 || slices.Contains(ecosystems, l.ecosystem))
+		return v.canBeTrusted(l) && (len(ecosystems) == 0 || slices.Contains(ecosystems, l.ecosystem))
 	})
 }
 
@@ -59,22 +65,18 @@ func (v values) gitlabIDTokens(ctx context.Context) (tokens []idToken) {
 
 // npmHost returns the host to which a job uploads the first npm package, or else a reference to [npmHostVariable].
 func (v values) npmHost(ctx context.Context) string {
-	a := v.firstNPM
-	var candidates []string
-	if scope, _, ok := strings.Cut(a.Name, "/"); ok {
-		candidates = append(candidates, a.Manifest.Str("publishConfig", scope+":registry"), v.npmSetting(ctx, a.Root, scope+":registry"))
+	registry := upload.JobLogin(ctx, v.root, v.firstNPM).Registry
+	if registry == "" {
+		registry = v.npmSetting(ctx, v.firstNPM.Root, "registry")
 	}
-	candidates = append(candidates, a.Manifest.Str("publishConfig", "registry"), v.npmSetting(ctx, a.Root, "registry"))
-	for _, registry := range candidates {
-		if u, err := url.Parse(registry); err == nil && u.Host != "" {
-			return u.Hostname()
-		}
+	if u, err := url.Parse(registry); err == nil && u.Host != "" {
+		return u.Hostname()
 	}
 	return "$" + npmHostVariable
 }
 
 // npmSetting returns a setting of npm in a folder, or "". It leaves out the settings of this user and of this machine, such
-// as a mirror, because a job lacks them. It passes --force for the same reason as [setup.npmLogin].
+// as a mirror, because a job lacks them. It passes --force for the same reason as [npmLogin].
 func (v values) npmSetting(ctx context.Context, dir, key string) string {
 	cmd := exec.CommandContext(ctx, "npm", "config", "get", key, "--force", "--no-update-notifier", "--logs-max=0",
 		"--userconfig="+os.DevNull, "--globalconfig="+filepath.Join(os.DevNull, "none"))

@@ -44,7 +44,7 @@ func noCredentials(format string, args ...any) error {
 //
 // Variables such as NPM_TOKEN stay, because only the user's files refer to them, and Yarn refuses a file with an unset one.
 func WithoutEmptySecrets(environ []string) []string {
-	emptySecret := regexp.MustCompile(`^(UV_PUBLISH_(TOKEN|USERNAME|PASSWORD)|CARGO_REGISTR\w+_TOKEN|POETRY_(PYPI_TOKEN|HTTP_BASIC)_\w+)=$`)
+	emptySecret := regexp.MustCompile(`^(UV_PUBLISH_(TOKEN|USERNAME|PASSWORD)|UV_INDEX_\w+_(USERNAME|PASSWORD)|CARGO_REGISTR\w+_TOKEN|POETRY_(PYPI_TOKEN|HTTP_BASIC)_\w+)=$`)
 	return slices.DeleteFunc(slices.Clone(environ), emptySecret.MatchString)
 }
 

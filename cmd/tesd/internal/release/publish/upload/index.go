@@ -18,6 +18,7 @@ type index struct {
 	doubt       string // a warning, if the user may have meant another index
 
 	public         bool // it is the public index of its ecosystem
+	isGeneral      bool // it is the npm registry for all packages, and not that of a scope or a manifest
 	addsProvenance bool // the trial of trusted publishing has shown that npm adds provenance by itself
 }
 

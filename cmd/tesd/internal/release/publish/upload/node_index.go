@@ -38,6 +38,7 @@ func (p nodePackage) indexFrom(ctx context.Context, scoped, general string) (ind
 		return p.indexAt(ctx, specific), nil
 	}
 	x := p.indexAt(ctx, general)
+	x.isGeneral = true
 	file := path.Join(p.Dir, ".npmrc")
 	if !p.has(p.Dir, ".npmrc") {
 		file = path.Join(p.Root, ".npmrc")
@@ -97,7 +98,10 @@ func (p nodePackage) askSetting(ctx context.Context, tool, dir, key string, flag
 	if err == nil && answer != "" {
 		return strings.TrimPrefix(answer, "undefined")
 	}
-	if value := p.settings(p.Root, "pnpm-workspace.yaml").Str(key); tool == "pnpm" && value != "" {
+	// pnpm also has the form registries: {default: URL, "@acme": URL}.
+	file := p.settings(p.Root, "pnpm-workspace.yaml")
+	entry := map[string]string{"registry": "default", p.scope() + ":registry": p.scope()}[key]
+	if value := cmp.Or(file.Str("registries", entry), file.Str(key)); tool == "pnpm" && value != "" {
 		return value
 	}
 	return p.readSetting(dir, key)
@@ -122,6 +126,9 @@ func (c *Checkout) npmrcValue(file, key string) (value string) {
 	line := regexp.MustCompile(`(?m)^[ \t]*` + regexp.QuoteMeta(key) + `[ \t]*=[ \t]*["']?([^\s"';#]*)`)
 	for _, match := range line.FindAllStringSubmatch(string(text), -1) {
 		value = match[1]
+	}
+	if c.keepsVariables {
+		return value
 	}
 	return os.Expand(value, c.getenv)
 }

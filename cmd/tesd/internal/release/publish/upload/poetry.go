@@ -30,14 +30,6 @@ func poetryTokenVariable(repository string) string {
 	return "POETRY_PYPI_TOKEN_" + inVariable(cmp.Or(repository, poetryDefaultRepository))
 }
 
-// tokenVariable knows only the repositories of the checkout, as a new job would.
-func (p poetry) tokenVariable() string {
-	if repositories := p.settings(p.Dir, "poetry.toml").All("repositories"); len(repositories) == 1 {
-		return poetryTokenVariable(repositories[0].Key.Text)
-	}
-	return poetryTokenVariable("")
-}
-
 func (p poetry) check(ctx context.Context, to *index) error {
 	name := regexp.QuoteMeta(inVariable(cmp.Or(to.name, poetryDefaultRepository)))
 	if p.mayUseKeyring(ctx) || p.mayHaveCredentials(credentialSources{

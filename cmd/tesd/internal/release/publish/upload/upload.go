@@ -49,6 +49,9 @@ type manager interface {
 	// index returns the index to which it uploads. The error says why tesd cannot be sure that the user means that index.
 	index(ctx context.Context) (index, error)
 
+	// login returns what a CI job needs for that index.
+	login(to index) Login
+
 	// check returns an error if the upload is certain to fail, as without credentials. It adds to the index what it learns.
 	check(ctx context.Context, to *index) error
 
@@ -72,7 +75,8 @@ type Checkout struct {
 	root    string
 	environ []string
 
-	runsNoQueries bool // every query has an empty answer
+	runsNoQueries  bool // every query has an empty answer
+	keepsVariables bool // the variables in .npmrc are not replaced
 
 	mu      sync.Mutex
 	answers map[string]func() (string, error) // of the commands that many packages share
@@ -87,15 +91,6 @@ func Open(root string, environ []string) *Checkout {
 
 // Tool returns the name of the program that uploads an artifact, whether or not it is installed.
 func (c *Checkout) Tool(a workspace.Artifact) string { return c.manager(a).tool() }
-
-// TokenVariable returns the environment variable from which Cargo, uv or Poetry reads the token for an artifact. It runs
-// no program. The result is "" for the other package managers.
-func (c *Checkout) TokenVariable(a workspace.Artifact) string {
-	if m, ok := c.manager(a).(interface{ tokenVariable() string }); ok {
-		return m.tokenVariable()
-	}
-	return ""
-}
 
 func (c *Checkout) manager(a workspace.Artifact) manager {
 	t := target{c, a}

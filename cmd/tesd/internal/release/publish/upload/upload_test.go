@@ -275,7 +275,7 @@ func TestTokenVariable(t *testing.T) {
 		for name, text := range files {
 			writeFile(t, root, name, text)
 		}
-		if got := upload.Open(root, nil).TokenVariable(artifactsOf(t, root)[0]); got != want {
+		if got := upload.JobLogin(t.Context(), root, artifactsOf(t, root)[0]).TokenVariable; got != want {
 			t.Errorf("%v: got %s, want %s", files, got, want)
 		}
 	}

@@ -100,9 +100,10 @@ func (u uv) listedFiles(ctx context.Context) (names []string, err error) {
 
 func isAbsentForUV(err error) bool { return failedWith(err, uvAbsent) && !failedWith(err, uvRefused) }
 
-// resolve lets uv resolve the version, outside the workspace so that it finds no local source.
+// resolve lets uv resolve the version, outside the workspace so that it finds no local source. If the
+// index refuses that, resolve tries again with the credentials for uploads.
 func (u uv) resolve(ctx context.Context, flags ...string) (string, error) {
-	address, err := u.lookUpIndex()
+	name, address, err := u.lookUpIndex()
 	if err != nil {
 		return "", err
 	}
@@ -114,10 +115,36 @@ func (u uv) resolve(ctx context.Context, flags ...string) (string, error) {
 	c := command{dir: u.Dir, args: []string{"uv", "pip", "compile", "wanted.in", "--directory", dir, "--no-deps", "--no-cache", "--universal"}}
 	if address != "" { // in a variable, because the address can contain a password
 		c.args = append(c.args, "--no-config")
-		c.env = []string{"UV_DEFAULT_INDEX=" + address, "UV_INDEX=", "UV_INDEX_URL=", "UV_EXTRA_INDEX_URL="}
+		c.env = []string{"UV_DEFAULT_INDEX=" + strings.TrimPrefix(name+"="+address, "="), "UV_INDEX=", "UV_INDEX_URL=", "UV_EXTRA_INDEX_URL="}
 	}
 	c.args = append(c.args, flags...)
-	return u.query(ctx, c)
+	output, err := u.query(ctx, c)
+	if !failedWith(err, uvRefused) {
+		return output, err
+	}
+	name = cmp.Or(name, "tesd") // only an index with a name has variables for its login
+	if login := u.uploadLogin(ctx, name, address); login != nil {
+		c.env = append(append(c.env, login...), "UV_DEFAULT_INDEX="+name+"="+address)
+		output, err = u.query(ctx, c)
+	}
+	if failedWith(err, uvRefused) {
+		err = fmt.Errorf("%w\nTo log in for reading, set UV_INDEX_NAME_USERNAME and UV_INDEX_NAME_PASSWORD, "+
+			"where NAME is the name of the index in [[tool.uv.index]], in capitals", err)
+	}
+	return output, err
+}
+
+// uploadLogin returns the variables with which uv reads an index with the credentials for uploads.
+// It returns nil if there are none, or if they are meant for another server.
+func (u uv) uploadLogin(ctx context.Context, name, address string) []string {
+	x, err := u.index(ctx)
+	password := cmp.Or(u.getenv("UV_PUBLISH_TOKEN"), u.getenv("UV_PUBLISH_PASSWORD"))
+	scheme, _, _ := strings.Cut(address, ":")
+	if err != nil || password == "" || !sameServer(address, x.address) || !strings.HasPrefix(x.address, scheme+":") {
+		return nil
+	}
+	variables := loginVariables("UV_INDEX_", name)
+	return []string{variables[0] + "=" + cmp.Or(u.getenv("UV_PUBLISH_USERNAME"), "__token__"), variables[1] + "=" + password}
 }
 
 func (u uv) pack(ctx context.Context, dir string, o packing) error {
@@ -208,25 +235,23 @@ func (u uv) namedIndex() (*manifest.Value, error) {
 	return nil, fmt.Errorf("several indexes of uv have a publish-url; set UV_PUBLISH_INDEX to the one for %s", u.Name)
 }
 
-// lookUpIndex returns the index that lists the uploads, as URL or NAME=URL. It returns "" for uv's default.
-func (u uv) lookUpIndex() (string, error) {
-	if entry, err := u.namedIndex(); err != nil {
-		return "", err
-	} else if entry != nil {
-		return entry.Str("name") + "=" + entry.Str("url"), nil
+// lookUpIndex returns the index that lists the uploads. The address is "" for uv's default.
+func (u uv) lookUpIndex() (name, address string, err error) {
+	if entry, err := u.namedIndex(); entry != nil || err != nil {
+		return entry.Str("name"), entry.Str("url"), err
 	}
 	if address := u.setting("UV_PUBLISH_CHECK_URL", "check-url"); address != "" {
-		return address, nil
+		return "", address, nil
 	}
 	destination := u.setting("UV_PUBLISH_URL", "publish-url")
 	if destination == "" && u.getenv("UV_PUBLISH_INDEX") == "" {
-		return "", nil
+		return "", "", nil
 	}
 	// Any other server would learn the name of a private package, and could have an unrelated one of that name.
 	if address := cmp.Or(u.getenv("UV_DEFAULT_INDEX"), u.setting("UV_INDEX_URL", "index-url")); sameServer(address, destination) {
-		return address, nil
+		return "", address, nil
 	}
-	return "", fmt.Errorf("%w; set UV_PUBLISH_CHECK_URL", ErrNoIndex)
+	return "", "", fmt.Errorf("%w; set UV_PUBLISH_CHECK_URL", ErrNoIndex)
 }
 
 func sameServer(a, b string) bool {

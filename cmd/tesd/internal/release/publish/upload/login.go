@@ -1,0 +1,80 @@
+package upload
+
+import (
+	"context"
+	"os"
+	"path"
+	"regexp"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+)
+
+// A Login says what a CI job needs in order to reach the index of an artifact.
+type Login struct {
+	// TokenVariable is the variable for the token that uploads.
+	TokenVariable string
+
+	// ReadVariables are for the user names and passwords of Python indexes that need a login for
+	// reading.
+	ReadVariables []string
+
+	// NamesIndex is set if the checkout names an index, which is then usually a private one.
+	NamesIndex bool
+
+	// Registry is the address of an npm registry, which can refer to variables. It is empty if npm's
+	// general setting decides, which the job's machine can override.
+	Registry string
+}
+
+// JobLogin finds the index of an artifact as its upload will, but from the files of the checkout
+// alone, because a job lacks the variables and the settings of this user. It runs no program.
+func JobLogin(ctx context.Context, root string, a workspace.Artifact) Login {
+	c := Open(root, []string{"CI=true", "HOME=" + os.DevNull})
+	c.runsNoQueries, c.keepsVariables = true, true
+	m := c.manager(a)
+	x, _ := m.index(ctx) // [DescribeIndex] and the job report an error
+	l := m.login(x)
+	l.NamesIndex = !x.public
+	return l
+}
+
+func (p nodePackage) login(x index) Login {
+	l := Login{TokenVariable: "NPM_TOKEN"}
+	if !x.isGeneral || x.address != p.npmrcValue(p.path(path.Join(p.Root, ".npmrc")), "registry") {
+		l.Registry = x.address
+	}
+	return l
+}
+
+func (yarn) login(x index) Login {
+	return Login{TokenVariable: "YARN_NPM_AUTH_TOKEN", Registry: x.address}
+}
+
+func (c cargo) login(index) Login { return Login{TokenVariable: c.tokenVariable()} }
+
+func (u uv) login(index) Login {
+	l := Login{TokenVariable: u.tokenVariable()}
+	for _, entry := range uvSettingsIn(u.path(u.Root)).All("index") {
+		if name := entry.Str("name"); name != "" {
+			l.ReadVariables = append(l.ReadVariables, loginVariables("UV_INDEX_", name)...)
+		}
+	}
+	return l
+}
+
+// login leaves out the sources of a public package; see [poetry.skipSources].
+func (p poetry) login(x index) Login {
+	l := Login{TokenVariable: poetryTokenVariable(x.name)}
+	for _, source := range p.Manifest.All("tool", "poetry", "source") {
+		if !x.public && source.Str("url") != "" {
+			l.ReadVariables = append(l.ReadVariables, loginVariables("POETRY_HTTP_BASIC_", source.Str("name"))...)
+		}
+	}
+	return l
+}
+
+// loginVariables returns the variables for the user name and the password of an index.
+func loginVariables(prefix, name string) []string {
+	prefix += inVariable(regexp.MustCompile(`\W`).ReplaceAllString(name, "_"))
+	return []string{prefix + "_USERNAME", prefix + "_PASSWORD"}
+}
