@@ -41,14 +41,7 @@ type pipelineCase struct {
 // The workspace has npm-kelp and @npm/reef at 1.0.0, and a breaking change. judge.sh installs and runs reef, which prints "reef
 // with kelp".
 func TestGeneratedPipelines(t *testing.T) {
-	if !*runPipelines {
-		t.Skip("-run-pipelines is not set")
-	}
-	for _, program := range []string{"act", "curl", "git", "gitea", "gitlab-ci-local", "npm", "rsync", "verdaccio"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Fatalf("-run-pipelines needs %s; \".ci/full pipelines\" installs it", program)
-		}
-	}
+	needPipelineTools(t)
 	gitea := forgetest.StartGitea(t)
 	token := gitea.NewToken(t, "write:repository") // the scope that the checklist asks for
 	for _, c := range []pipelineCase{
@@ -79,6 +72,18 @@ func TestGeneratedPipelines(t *testing.T) {
 			}
 			p.sh("git ls-remote $PROJECT.git; cd user; . ./judge.sh", "npm-kelp@2.0.0", "reef with kelp")
 		})
+	}
+}
+
+// needPipelineTools skips the test without -run-pipelines, and fails it if a program is missing.
+func needPipelineTools(t *testing.T, more ...string) {
+	if !*runPipelines {
+		t.Skip("-run-pipelines is not set")
+	}
+	for _, program := range append(more, "act", "curl", "git", "gitea", "gitlab-ci-local", "npm", "rsync", "verdaccio") {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Fatalf("-run-pipelines needs %s; \".ci/full pipelines\" installs it", program)
+		}
 	}
 }
 
@@ -190,10 +195,11 @@ func (c pipelineCase) jobScript(secrets []string) string {
 	if c.system == "gitea" {
 		flags = "--workflows .gitea/workflows --env GITEA_ACTIONS=true"
 	}
-	return start + `mkdir -p empty tesd/packaging; cp $ROOT/action.yml tesd; cp $ROOT/packaging/install.sh tesd/packaging
-		echo 'runs: {using: composite, steps: [{run: "true", shell: sh}]}' > empty/action.yml
+	return start + `mkdir -p $WORK/empty $WORK/tesd/packaging; cp $ROOT/action.yml $WORK/tesd; cp $ROOT/packaging/install.sh $WORK/tesd/packaging
+		echo 'runs: {using: composite, steps: [{run: "true", shell: sh}]}' > $WORK/empty/action.yml
 		cd repo; ACT_DISABLE_VERSION_CHECK=1 act push -P ubuntu-latest=-self-hosted --action-offline-mode --no-cache-server --container-daemon-socket - \
 			--local-repository acme/tesd@main=$WORK/tesd --local-repository actions/setup-node@v6=$WORK/empty \
+			--local-repository actions/setup-python@v6=$WORK/empty --local-repository dtolnay/rust-toolchain@stable=$WORK/empty \
 			--local-repository actions/setup-go@v6=$WORK/empty --artifact-server-addr 127.0.0.1 --cache-server-addr 127.0.0.1 \
 			--env GITHUB_SERVER_URL=$URL --var TESD_DOWNLOADS=$DOWNLOADS ` + flags + ` -s GITHUB_TOKEN=` + jobToken + " -s " + strings.Join(secrets, " -s ")
 }

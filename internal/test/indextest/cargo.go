@@ -22,12 +22,13 @@ func Cargo(t testing.TB) *Index {
 	r := &cargoRegistry{entries: make(map[string]string), archives: make(map[string][]byte)}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /index/config.json", func(w http.ResponseWriter, req *http.Request) {
-		fmt.Fprintf(w, `{"dl": "http://%[1]s/download", "api": "http://%[1]s"}`, req.Host)
+		isPrivate := req.Header.Get("Authorization") != "" // Cargo sends a token here only after a refusal
+		fmt.Fprintf(w, `{"dl": "http://%[1]s/download", "api": "http://%[1]s", "auth-required": %t}`, req.Host, isPrivate)
 	})
 	mux.HandleFunc("GET /index/", r.list)
 	mux.HandleFunc("GET /download/{name}/{version}/download", r.download)
 	mux.HandleFunc("PUT /api/v1/crates/new", r.publish)
-	x := serve(t, mux)
+	x := serve(t, cargoToken, mux)
 	settings := []string{"CARGO_REGISTRIES_LOCAL_INDEX=sparse+" + x.URL + "/index/", "CARGO_REGISTRY_DEFAULT=local", "CARGO_NET_RETRY=0"}
 	x.LoggedOut = append(newHome(t, nil), settings...)
 	x.Environ = append(newHome(t, nil), append(settings, "CARGO_REGISTRIES_LOCAL_TOKEN="+cargoToken)...)

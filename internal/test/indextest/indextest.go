@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -14,7 +15,8 @@ import (
 
 // An Index is a running package index.
 type Index struct {
-	URL string
+	URL   string
+	Token string // the one in Environ
 
 	// Environ is the whole environment of a package manager that uses this index and can reach no other.
 	Environ []string
@@ -31,8 +33,20 @@ type Interceptor func(w http.ResponseWriter, r *http.Request) bool
 // Intercept replaces the interceptor. Nil removes it.
 func (x *Index) Intercept(i Interceptor) { x.interceptor.Store(&i) }
 
-func serve(t testing.TB, h http.Handler) *Index {
-	x := new(Index)
+// RequireLogin replaces the interceptor with one that refuses every request without the token.
+func (x *Index) RequireLogin() {
+	x.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		_, password, _ := r.BasicAuth()
+		if password == x.Token || strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ") == x.Token {
+			return false
+		}
+		Refuse(w, r, http.StatusUnauthorized, "You must be logged in.")
+		return true
+	})
+}
+
+func serve(t testing.TB, token string, h http.Handler) *Index {
+	x := &Index{Token: token}
 	x.Intercept(nil)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if intercept := *x.interceptor.Load(); intercept == nil || !intercept(w, r) {

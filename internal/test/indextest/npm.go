@@ -51,7 +51,7 @@ func EmptyNPM(t testing.TB) *Index {
 }
 
 func npmIndex(t testing.TB, token string, registry http.Handler) *Index {
-	x := serve(t, registry)
+	x := serve(t, token, registry)
 	npmrc := fmt.Sprintf("registry=%s/\nupdate-notifier=false\naudit=false\nfund=false\n", x.URL)
 	yarnrc := fmt.Sprintf("npmRegistryServer: %s\nunsafeHttpWhitelist: [127.0.0.1]\nenableTelemetry: false\nnodeLinker: node-modules\n", x.URL) +
 		"networkSettings: {127.0.0.1: {httpProxy: ''}}\n"

@@ -22,7 +22,7 @@ func Python(t testing.TB) *Index {
 	mux.HandleFunc("GET /simple/{project}/", p.listFiles)
 	mux.HandleFunc("GET /files/{name}", p.download)
 	mux.HandleFunc("POST /upload/", p.upload)
-	x := serve(t, mux)
+	x := serve(t, pythonToken, mux)
 	settings := []string{
 		"UV_DEFAULT_INDEX=" + x.URL + "/simple/", "UV_PUBLISH_URL=" + x.URL + "/upload/", "UV_PYTHON_DOWNLOADS=never", "UV_HTTP_RETRIES=0",
 		"POETRY_REPOSITORIES_LOCAL_URL=" + x.URL + "/upload/", "POETRY_KEYRING_ENABLED=false", "POETRY_VIRTUALENVS_CREATE=false",
