@@ -44,6 +44,10 @@ func NewLinks(repository, forge string) Links {
 	return l
 }
 
+// SeparatesPulls reports whether pull requests have numbers of their own, so that #4 is always an
+// issue, and !4 is the pull request.
+func (l Links) SeparatesPulls() bool { return l.pullSign == "!" }
+
 // An Origin says where a change came from.
 type Origin struct {
 	Commit string
@@ -94,7 +98,7 @@ func (l Links) CommitNote(heading, title, explanation string, o Origin) Note {
 	title = l.linkReferences(title, o) + l.origin(title, o)
 	n := Note{Heading: heading, Text: strings.TrimSpace(title + "\n\n" + explanation), Commit: shortID(o.Commit)}
 	// Where pull requests are written as !12, #12 is an unrelated issue.
-	if l.pullSign != "!" && slices.Contains(pullNumber.FindAllString(title, -1), "#"+o.Pull) {
+	if !l.SeparatesPulls() && slices.Contains(pullNumber.FindAllString(title, -1), "#"+o.Pull) {
 		n.Pull = "#" + o.Pull
 	}
 	return n
