@@ -119,7 +119,13 @@ func (y yarn) exists(ctx context.Context) (bool, error) {
 		return false, fmt.Errorf("%w; Yarn can only ask the npmRegistryServer of the scope %s, which is not the registry for uploads", ErrNoIndex, y.scope())
 	}
 	args := []string{"yarn", "npm", "info", y.spec(), "--json", "--fields", "versions"}
-	return y.lookUp(ctx, command{dir: y.settingsDir(), args: args, env: []string{"YARN_NPM_REGISTRY_SERVER=" + strings.TrimSuffix(x.address, "/")}})
+	info := command{dir: y.settingsDir(), args: args, env: []string{"YARN_NPM_REGISTRY_SERVER=" + strings.TrimSuffix(x.address, "/")}}
+	exists, err := y.lookUp(ctx, info)
+	if failedWith(err, nodeLoggedOut+`|`+accessDenied) { // by default, Yarn logs in only for a package with a scope
+		info.env = append(info.env, "YARN_NPM_ALWAYS_AUTH=true")
+		return y.lookUp(ctx, info)
+	}
+	return exists, err
 }
 
 func (y yarn) checkStaging(ctx context.Context) error {
