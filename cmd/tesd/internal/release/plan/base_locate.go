@@ -43,7 +43,7 @@ func (pr *Project) containsTagOf(p *Package) bool {
 // For a rerun, that is the base which the first run saw.
 //
 // Where manifests and tags cannot show that a version awaits its release, the release pull request writes the "planned comment",
-// <!-- version planned by tesd -->, below that version in the changelog. planned has the version with that comment, if there is
+// "version planned by tesd", below that version in the changelog. planned has the version with that comment, if there is
 // one, for each package for which [Project.MayHavePlannedComment] holds.
 func Locate(pr *Project, r Request, planned map[*Package]string) (*Bases, error) {
 	if err := pr.checkClone(); err != nil {

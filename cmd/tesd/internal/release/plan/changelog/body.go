@@ -26,7 +26,8 @@ func (b Body) Notes() []Note { return parseNotes(b.text, b.log.rst) }
 
 // IsBlank reports whether a text has no list, and no more than headings, comments, placeholders and the date of the release.
 func IsBlank(text string) bool {
-	return len(slices.DeleteFunc(noteLines(text), isDateLine)) == 0 && !listItem.MatchString(text)
+	isNews := func(line string) bool { return !isDateLine(line) }
+	return !listItem.MatchString(text) && !slices.ContainsFunc(noteLines(text), isNews)
 }
 
 // isDateLine reports whether a line only says when a version was released.
@@ -103,8 +104,8 @@ func (b Body) among(planned []Note) func(Note) bool {
 	return func(n Note) bool { return keys[n.key()] || keys[n.commitInText()] }
 }
 
-// Markdown returns the notes of the release: a copy of the body without tesd's comments, and those of the given notes that
-// the body lacks.
+// Markdown returns the notes of the release: a copy of the body without tesd's comments and a
+// template's unused headings, and those of the given notes that the body lacks.
 func (b Body) Markdown(more []Note) string {
 	text := withoutComments(b.text)
 	style := level3Notes
@@ -121,6 +122,7 @@ func (b Body) Markdown(more []Note) string {
 	if len(more) > 0 {
 		text = TrimBlankLines(addNotes("\n"+text+"\n", renameHeadings(b.Lacking(more), text), style))
 	}
+	text = b.log.withoutUnusedHeadings(text)
 	return TrimBlankLines(text + "\n\n" + b.log.definitionsFor(text))
 }
 

@@ -1,7 +1,9 @@
 package changelog
 
 import (
+	"fmt"
 	"maps"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -175,6 +177,80 @@ func TestFenceBelowAPlainHeading(t *testing.T) {
 	for _, name := range []string{"NEWS.md", "NEWS.txt"} {
 		if got := Parse(name, "1.1.0\n\n"+want+"\n\n1.0.0\n").Body("1.1.0").Markdown(nil); got != want {
 			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+	}
+}
+
+// TestCommentForms checks that tesd writes its comments without HTML, and reads them as older
+// releases and formatters leave them. No form reaches the notes or outlasts the next release.
+func TestCommentForms(t *testing.T) {
+	written := Parse(DefaultName, "## 1.0.1\n\n- A\n").With(Entry{Version: "1.0.1", Planned: true, Proposed: true, Scope: "patch"})
+	if got, want := render(t, written), render(t, "## 1.0.1\n\n- A\n"); got != want {
+		t.Errorf("the changelog renders as %q, want %q", got, want)
+	}
+	for name, text := range map[string]string{
+		"as written":    written,
+		"HTML":          "## 1.0.1\n\n<!-- version planned by tesd -->\n\n<!-- tesd chose 1.0.1 for the scope patch -->\n\n- A\n",
+		"single quotes": strings.ReplaceAll(written, `"`, "'"),
+		"no blank line": strings.ReplaceAll(written, "\"\n\n[", "\"\n["),
+		"wrapped":       strings.ReplaceAll(written, ": # ", ":\n  #\n  "),
+		"CRLF":          strings.ReplaceAll(written, "\n", "\r\n"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			log := Parse(DefaultName, text)
+			body := log.Body("1.0.1")
+			if log.Planned() != "1.0.1" || body.Scope() != "patch" || body.Markdown(nil) != "- A" {
+				t.Errorf("got version %q, scope %q and notes %q from\n%s", log.Planned(), body.Scope(), body.Markdown(nil), text)
+			}
+			if next := log.With(Entry{Version: "1.0.2"}); strings.Contains(next, "tesd") {
+				t.Errorf("the next release leaves a comment:\n%s", next)
+			}
+		})
+	}
+}
+
+// TestUnusedHeadings checks that the notes lose the empty headings of a template, and no others.
+func TestUnusedHeadings(t *testing.T) {
+	const older = "\n\n## 1.0.0\n\n### Under the hood\n\n- B\n\n### Yanked\n"
+	for _, c := range []struct{ name, section, want string }{
+		{name: "around a list", section: "### Added\n\n### Fixed\n\n- A\n\n### Security", want: "### Fixed\n\n- A"},
+		{name: "decorated", section: "- A\n\n### :bug: Bug fixes\n### 🚀 **Features:**", want: "- A"},
+		{name: "with a hint", section: "- A\n\n### Added\n\n<!-- old -> new\nWhat is new? -->\n-", want: "- A"},
+		{name: "of the project", section: "- A\n\n### Under the hood", want: "- A"},
+		{name: "above only unused ones", section: "- A\n\n### Changed\n#### Docs", want: "- A"},
+		{name: "above news", section: "### Added\n#### Docs\n#### Windows support", want: "### Added\n#### Windows support"},
+		{name: "news", section: "### Removed IE11\n### Security release\n### Yanked", want: "### Removed IE11\n### Security release\n### Yanked"},
+		{name: "text between hints", section: "### Added\n<!-- a -->\nA\n<!-- b -->", want: "### Added\n<!-- a -->\nA\n<!-- b -->"},
+		{name: "in code", section: "```\n### Added\n### Fixed\n```", want: "```\n### Added\n### Fixed\n```"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			if got := Parse(DefaultName, "## 1.0.1\n\n"+c.section+older).Body("1.0.1").Markdown(nil); got != c.want {
+				t.Errorf("the notes of %q are %q, want %q", c.section, got, c.want)
+			}
+		})
+	}
+}
+
+// TestLongNotesAreLinear checks that a section with four times as many parts costs about four times
+// as much. It counts allocated bytes, which do not depend on the speed of the machine.
+func TestLongNotesAreLinear(t *testing.T) {
+	for name, part := range map[string]string{
+		"CHANGELOG.md": "### Part %d\n\n- A step.\n\nSome text.\n\n",
+		"CHANGES.rst":  "Part x%dx\n~~~~~~~~~~~~\n\nSome text.\n\n",
+	} {
+		cost := func(parts int) uint64 {
+			text := []byte("1.0.1\n-----\n\n")
+			for i := range parts {
+				text = fmt.Appendf(text, part, i)
+			}
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			Merge([]string{Parse(name, string(text)).Body("1.0.1").Markdown(nil)})
+			runtime.ReadMemStats(&after)
+			return after.TotalAlloc - before.TotalAlloc
+		}
+		if small, large := cost(500), cost(2000); large > 8*small {
+			t.Errorf("%s: 500 parts allocate %d bytes, but 2000 parts %d", name, small, large)
 		}
 	}
 }

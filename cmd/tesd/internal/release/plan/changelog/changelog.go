@@ -249,7 +249,7 @@ func (l Log) PlannedOr(written func(version string) bool) string {
 	for s := range l.sections {
 		switch {
 		case s.version == "":
-		case plannedLine.MatchString(l.body(s)), written(s.version):
+		case plannedParagraph.MatchString(l.body(s)), written(s.version):
 			return s.version
 		case !l.isUnreleased(s):
 			return ""

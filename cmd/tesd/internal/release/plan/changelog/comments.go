@@ -17,10 +17,20 @@ const (
 	scopeComment = "tesd chose %s for the scope %s"
 )
 
+// In Markdown, a comment is an unused link definition, because MDX and other parsers reject HTML.
+// A formatter may wrap the definition, or change its quotes.
+//
+//	[//]: # "version planned by tesd"    Markdown
+//	<!-- version planned by tesd -->     Markdown, as tesd 0.10.0 and earlier wrote it
+//	.. version planned by tesd           reStructuredText
+const (
+	commentStart = `(?m)^(?:\[//\]:\s+\S+\s+["'(]|<!-- |\.\. )`
+	commentEnd   = `(?:["')]| -->)?(?:\r?\n){0,2}`
+)
+
 var (
-	plannedLine      = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedComment)
-	plannedParagraph = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedComment + `( -->)?(\r?\n){1,2}`)
-	scopeParagraph   = lazyregexp.New(`(?m)^(?:<!--|\.\.) tesd chose (\S+) for the scope (\w+)(?: -->)?(?:\r?\n){0,2}`)
+	plannedParagraph = lazyregexp.New(commentStart + plannedComment + commentEnd)
+	scopeParagraph   = lazyregexp.New(commentStart + `tesd chose (\S+) for the scope (\w+)` + commentEnd)
 )
 
 // Scope returns the [Entry.Scope] with which the body was written, or "" if a person has changed the version since.
@@ -41,7 +51,7 @@ func (l Log) withComments(e Entry, s section, body string) string {
 			body = l.addComment(fmt.Sprintf(scopeComment, e.Version, e.Scope), body)
 		}
 	}
-	if e.Planned && !plannedLine.MatchString(body) {
+	if e.Planned && !plannedParagraph.MatchString(body) {
 		body = l.addComment(plannedComment, body)
 	}
 	return body
@@ -50,7 +60,7 @@ func (l Log) withComments(e Entry, s section, body string) string {
 func (l Log) addComment(text, body string) string {
 	switch {
 	case !l.rst:
-		return prepend("<!-- "+text+" -->", body)
+		return prepend(`[//]: # "`+text+`"`, body)
 	case strings.HasPrefix(strings.TrimLeft(body, "\n"), " "): // indented text would continue the comment
 		return body + "\n.. " + text + "\n"
 	}
@@ -59,6 +69,9 @@ func (l Log) addComment(text, body string) string {
 
 // withoutComments returns the body of a section without tesd's comments.
 func withoutComments(body string) string {
+	if !strings.Contains(body, "tesd") { // spares a long section the patterns
+		return body
+	}
 	return scopeParagraph.ReplaceAllString(plannedParagraph.ReplaceAllString(body, ""), "")
 }
 

@@ -61,21 +61,35 @@ func parseNotes(body string, rst bool) (notes []Note) {
 
 // deleteItems returns a body without some of its notes, and without the headings that had nothing else below them.
 func deleteItems(body string, rst bool, del func(Note) bool) string {
+	// The loop moves text from the end of body to kept, so that no text is copied for each item.
+	var (
+		kept       []string // from the bottom
+		blankLines int      // between body and kept
+		markBelow  string   // of the heading with which the kept text starts
+		isAtEnd    = true   // the kept text has only link definitions
+	)
 	for _, it := range slices.Backward(parseItems(body, rst)) {
 		if !del(it.Note) {
 			continue
 		}
-		before, after := body[:it.start], body[it.end:]
-		above := before[strings.LastIndex(strings.TrimRight(before, "\n"), "\n")+1:]
-		below := strings.TrimLeft(after, "\n")
-		isFirst := it.Heading != "" && strings.Trim(above, "#* \t\n") == it.Heading
-		isLast := finalDefinitions.ReplaceAllString("\n"+below, "\n") == "\n" || headingMark.FindString(below) == headingMark.FindString(above)
-		if isFirst && isLast {
-			before, after = strings.TrimSuffix(before, above), below
+		below := strings.TrimLeft(body[it.end:], "\n")
+		if below != "" {
+			kept = append(kept, below+strings.Repeat("\n", blankLines))
+			blankLines, markBelow = 0, headingMark.FindString(below)
+			isAtEnd = isAtEnd && finalDefinitions.ReplaceAllString("\n"+below, "\n") == "\n"
 		}
-		body = before + after
+		blankLines += len(body[it.end:]) - len(below)
+		body = body[:it.start]
+
+		above := body[strings.LastIndex(strings.TrimRight(body, "\n"), "\n")+1:]
+		mark := headingMark.FindString(above)
+		isFirst := mark != "" && strings.Trim(above, "#* \t\n") == it.Heading
+		if isFirst && (isAtEnd || markBelow == mark) {
+			body, blankLines = strings.TrimSuffix(body, above), 0
+		}
 	}
-	return body
+	slices.Reverse(kept)
+	return body + strings.Repeat("\n", blankLines) + strings.Join(kept, "")
 }
 
 var headingMark = lazyregexp.New(`^(#+ |\*\*)`)

@@ -19,9 +19,7 @@ var (
 
 // rstToMarkdown converts the titles, links, code and tables in the body of a section. Anything else stays as it is.
 func rstToMarkdown(body string) string {
-	for _, h := range slices.Backward(slices.Collect(rstHeadings(body))) {
-		body = body[:h.start] + strings.Repeat("#", min(h.level+2, 6)) + " " + h.title + "\n" + body[h.end:]
-	}
+	body = titlesToMarkdown(body)
 	var done, prose strings.Builder
 	addCode := func(margin, language string, lines []string) {
 		code := TrimBlankLines(dedent(strings.Join(lines, "")))
@@ -57,6 +55,17 @@ func rstToMarkdown(body string) string {
 		lines = lines[used:]
 	}
 	return done.String() + inlineToMarkdown(prose.String())
+}
+
+// titlesToMarkdown turns the underlined titles in the body of a section into headings from level 3.
+func titlesToMarkdown(body string) string {
+	var done strings.Builder
+	offset := 0
+	for h := range rstHeadings(body) {
+		done.WriteString(body[offset:h.start] + strings.Repeat("#", min(h.level+2, 6)) + " " + h.title + "\n")
+		offset = h.end
+	}
+	return done.String() + body[offset:]
 }
 
 // countIndented returns how many of the first lines form a block that is indented beyond a margin.
