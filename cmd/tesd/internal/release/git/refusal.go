@@ -1,6 +1,7 @@
 package git
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -70,6 +71,7 @@ func (r *Repo) pushAndClassify(ctx context.Context, refspecs ...string) error {
 
 // prePushExit returns the exit code of the hook pre-push in git's trace of a push. Nothing else tells a veto from a connection
 // that breaks after the hook, because git can end both with the same exit code and message.
+// If git runs several such hooks, the first failure counts.
 func prePushExit(events string) (code int, hasRun bool) {
 	type child struct {
 		Parent string `json:"sid"` // the hook may run git too
@@ -90,8 +92,8 @@ func prePushExit(events string) (code int, hasRun bool) {
 			isHook[event.child] = true
 		}
 		if event.Kind == "child_exit" && isHook[event.child] {
-			return event.Code, true
+			code, hasRun = cmp.Or(code, event.Code), true
 		}
 	}
-	return 0, false
+	return code, hasRun
 }
