@@ -127,9 +127,9 @@ func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
 }
 
 // keepGlobalConfig returns the variable that names the global settings of npm, which --prefix would hide. They may choose
-// the registry.
+// the registry. Without --force, npm refuses to run in a project whose field devEngines names pnpm.
 func (p pnpm) keepGlobalConfig(ctx context.Context) ([]string, error) {
-	file, err := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"npm", "config", "get", "globalconfig"}})
+	file, err := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"npm", "config", "get", "globalconfig", "--force"}})
 	if err == nil && file != "" {
 		return []string{"npm_config_globalconfig=" + file}, nil
 	}
