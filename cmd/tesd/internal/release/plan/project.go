@@ -204,6 +204,17 @@ func (p *Package) HighestFinal() (top version.Version) {
 	return top
 }
 
+// hasHigherFinalElsewhere reports whether [Package.Elsewhere] has a final version above v that is
+// not known to be withdrawn.
+func (p *Package) hasHigherFinalElsewhere(v version.Version) bool {
+	for _, a := range p.Elsewhere {
+		if !a.Version.IsPrerelease() && a.Version.Compare(v) > 0 && !p.History.Get(a.Version).Is(Reverted) {
+			return true
+		}
+	}
+	return false
+}
+
 // isRelease reports whether an allocation counts as a release. It does not if "ignore-tags" names its tag in full. A
 // pattern such as "v9.*" is weaker: it cancels a recorded version, but not one that tesd has released.
 func (p *Package) isRelease(a *Allocation) bool {

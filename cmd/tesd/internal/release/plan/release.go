@@ -40,6 +40,10 @@ type Release struct {
 	inherited []changelog.Note // the notes in Entry that come from the section of a version that was never released
 	level     intent.Level     // of its biggest change
 	isLate    bool             // its merged release pull request lacks some of the notes
+
+	// isBelowMark is set for a hotfix below a version that only the mark of another branch shows.
+	// The default branch ignores such marks, because a backport there would be refused.
+	isBelowMark bool
 }
 
 func (r *Release) String() string { return r.EntityID + "@" + r.NewVersion }
@@ -83,7 +87,7 @@ func (r *Release) Understates(breaking, features string) string {
 func (r Release) AsOf(facts *Facts) *Release {
 	now := *r.Base.Package
 	now.History = facts.Histories[now.ID]
-	r.Backport = r.New.Compare(now.HighestFinal()) < 0
+	r.Backport = r.New.Compare(now.HighestFinal()) < 0 || r.isBelowMark
 	r.Current = r.OldVersion
 	if entity, ok := facts.Entities[now.ID]; ok {
 		r.Current = entity.CurrentVersion
@@ -117,6 +121,7 @@ func (p *planner) newRelease(b *Base) *Release {
 	if m.cause != nil {
 		r.Cause = m.cause.ID
 	}
+	r.isBelowMark = !p.Branch.IsDefault && b.hasHigherFinalElsewhere(r.New)
 	return r.AsOf(p.Facts)
 }
 
