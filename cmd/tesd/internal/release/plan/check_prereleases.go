@@ -12,10 +12,15 @@ import (
 // HasForeignPrerelease reports whether a public package stands at a pre-release that tesd has not made. Unlike a candidate,
 // such a version may be meant to stay experimental. The version of a group is not the choice of one member.
 func (b *Base) HasForeignPrerelease() bool {
+	return b.isAtForeignPrerelease() && len(b.VersionGroup.Members) == 1
+}
+
+// isAtForeignPrerelease is like [Base.HasForeignPrerelease], but also holds for members of a group.
+func (b *Base) isAtForeignPrerelease() bool {
 	if !b.Last.IsPrerelease() || b.lastIsCandidate || IsDevelopment(b.current()) {
 		return false
 	}
-	return !b.Private && !b.Excluded && !b.isPending() && len(b.VersionGroup.Members) == 1
+	return !b.Private && !b.Excluded && !b.isPending()
 }
 
 // CheckPromotions returns an error if only a dependency makes such a pre-release final. Say that lab@1.0.0-alpha.4 pins
@@ -36,10 +41,32 @@ func (p *Plan) CheckPromotions() error {
 }
 
 // followsPromotion reports whether a dependency of a release leaves its pre-release too, so that the two end them together.
+// A private dependency does not count, because it becomes final without anybody's decision.
 func (p *Plan) followsPromotion(r *Release) bool {
 	return slices.ContainsFunc(p.Releases, func(other *Release) bool {
 		isNeeded := func(d *workspace.Dependency) bool { return d.On.ID == other.EntityID && d.Kind != workspace.Dev }
-		isPromoted := other.Base.Last.IsPrerelease() && !other.New.IsPrerelease()
+		isPromoted := !other.Base.Private && other.Base.Last.IsPrerelease() && !other.New.IsPrerelease()
 		return isPromoted && (other.EntityID == r.Cause || slices.ContainsFunc(r.Base.Dependencies, isNeeded))
 	})
+}
+
+// warnOfRemainingPrereleases reports the packages that stay at another tool's pre-release while a
+// dependency becomes final. Changesets would end both, but the dependent may not be ready.
+func (p *planner) warnOfRemainingPrereleases() {
+	for _, b := range p.List {
+		if p.moves[b] != nil || !b.isAtForeignPrerelease() {
+			continue
+		}
+		for _, d := range b.Dependencies {
+			on := p.target(d)
+			m := p.moves[on]
+			isPromoted := m != nil && on.Last.IsPrerelease() && !m.version.IsPrerelease()
+			if isPromoted && on.reachesUsersThrough(d) {
+				p.Warnings.add("%s stays at the pre-release %s, although its dependency %s becomes the final %s. "+
+					"To make %[1]s final too, pass %[5]s after this release",
+					b, b.Last, on, m.version, phrase.ShellQuote(b.ID+"="+b.Last.Final().String()))
+				break
+			}
+		}
+	}
 }

@@ -120,6 +120,7 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	p.warnOfPartialWithdrawals()
 	p.warnOfLeavingRange()
 	p.warnOfPeers()
+	p.warnOfRemainingPrereleases()
 	p.warnOfWaitingChangesets()
 	p.warnOfPresumedReleases()
 	p.suggestFirstRelease()
