@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 )
@@ -84,6 +85,31 @@ func (j *judge) restoredChanges(c *Commit, pkg *Package) (changes []intent.Chang
 	}
 	j.restored[commitFor{c, pkg}] = changes
 	return changes
+}
+
+// reappliesMissing reports whether a commit reverts a revert whose original is not in the clone.
+// [judge.restoredChanges] then cannot read the footers of that original.
+func (w *Work) reappliesMissing(c *Commit) bool {
+	undone := cmp.Or(w.ancestry.pairsOf(c)...)
+	if undone == nil { // only the title tells whether the missing commit was a revert
+		return c.saysRevert() && strings.HasPrefix(strings.ToLower(c.Intent.RevertsTitle), "revert")
+	}
+	for _, revert := range w.merges.withBrought(undone.originals()...) {
+		if !revert.saysRevert() || revert.isMerge() {
+			continue
+		}
+		restored := cmp.Or(w.ancestry.pairsOf(revert)...)
+		if restored == nil {
+			return true
+		}
+		for _, first := range restored.originals() {
+			mayBeCutMerge := first.Truncated && !first.isUnderstood()
+			if mayBeCutMerge || w.reappliesMissing(first) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // A commitFor is a commit as one package sees it.

@@ -54,6 +54,11 @@ func (p *planner) warnOfCommits() {
 				corrected[b] = max(corrected[b], c.Intent.Changes[0].Level)
 			}
 		}
+		if p.Ancestry.Shallow && w.reappliesMissing(c.Commit) {
+			p.Warnings.add("commit %.7s brings back a commit that this shallow clone lacks, so the plan may miss a breaking change. "+
+				`Run "git fetch --unshallow --tags"`, c.ID)
+		}
+		p.warnOfCanceledBreak(c, bases, corrected)
 		if line := c.Intent.Uncounted; line != nil {
 			isCorrected := func(b *Base) bool { return corrected[b] >= line.Level }
 			if bases = slices.DeleteFunc(bases, isCorrected); len(bases) > 0 {
@@ -121,5 +126,17 @@ func (p *planner) warnOfUncounted(c *Commit, bases []*Base) {
 	} else {
 		p.Warnings.add("commit %.7s looks like a breaking change, but %.80q does not mark one. If it is one, %s",
 			c.ID, uncounted.Line, advice)
+	}
+}
+
+// warnOfCanceledBreak reports a squash that lists a breaking change and its revert. Their separate
+// diffs are lost, so nothing shows whether the revert was complete.
+func (p *planner) warnOfCanceledBreak(c *workCommit, bases []*Base, corrected map[*Base]intent.Level) {
+	if c.Intent.CanceledBreak == "" || c.isEmpty {
+		return
+	}
+	if i := slices.IndexFunc(bases, func(b *Base) bool { return corrected[b] < intent.Major }); i >= 0 {
+		p.Warnings.add("commit %.7s squashes the breaking change %.80q with its revert, so neither counts. "+
+			`If a part of that change remains, add an empty commit such as "feat(%s)!: ..."`, c.ID, c.Intent.CanceledBreak, bases[i])
 	}
 }

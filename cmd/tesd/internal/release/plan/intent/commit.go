@@ -29,6 +29,10 @@ type Commit struct {
 	// Uncounted is a line that asks for more than Changes do, or nil.
 	Uncounted *Uncounted
 
+	// CanceledBreak is a breaking title that a squash lists together with its revert. It is empty if
+	// the commit is breaking anyway.
+	CanceledBreak string
+
 	Reverts      []string // the ids of the commits that it undoes, possibly abbreviated
 	RevertsTitle string   // the title of such a commit, which survives a rebase
 	RevertsPulls []string // the numbers of the pull requests that it undoes
@@ -178,6 +182,12 @@ func (r *CommitRules) Parse(text string, parents int) *Commit {
 		c.Changes, c.Understood = r.squashedChanges(m), true
 	}
 	c.Uncounted = r.uncounted(m, c.Changes, parents)
+	isBreaking := slices.ContainsFunc(c.Changes, func(change Change) bool { return change.Breaking })
+	for _, t := range m.canceled {
+		if t.breaking && !isBreaking && parents == 1 { // the commits of a merge count by themselves
+			c.CanceledBreak = t.line
+		}
+	}
 	return c
 }
 

@@ -14,6 +14,7 @@ type message struct {
 	title    *title
 	squashed []*title // the conventional titles in the body
 	sources  []string // of those, including reverted ones
+	canceled []*title // the titles in the body that a later one reverts
 	suspect  string   // the first line that resembles the mark of a breaking change, but is none
 
 	reverts, copies []string // ids of commits
@@ -102,7 +103,7 @@ func (r *CommitRules) parseMessage(text string, isMerge bool) *message {
 		for _, t := range m.squashed {
 			m.sources = append(m.sources, t.source)
 		}
-		m.squashed = withoutReverted(m.squashed)
+		m.squashed, m.canceled = withoutReverted(m.squashed)
 		for _, t := range m.squashed {
 			m.reverts = append(m.reverts, t.revertedIDs...)
 		}
@@ -236,15 +237,17 @@ func (b *bodyParser) readTitle(text string, startsBlock, afterTitle bool) bool {
 
 // withoutReverted returns squashed titles, oldest first, without the pairs of a title and its revert. It starts
 // with the newest, so that work which comes back keeps its first title, and with it the footers.
-func withoutReverted(titles []*title) (rest []*title) {
+// canceled has the reverted title of each pair.
+func withoutReverted(titles []*title) (rest, canceled []*title) {
 	for _, t := range slices.Backward(titles) {
 		if i := slices.IndexFunc(rest, func(other *title) bool { return other.reverts == t.line }); i >= 0 {
 			rest = slices.Delete(rest, i, i+1)
+			canceled = append(canceled, t)
 		} else {
 			rest = slices.Insert(rest, 0, t)
 		}
 	}
-	return rest
+	return rest, canceled
 }
 
 // readFooter reports whether a line is a footer, or another line with a meaning to git or to a host.
