@@ -15,6 +15,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"golang.org/x/sync/errgroup"
 )
@@ -26,7 +27,7 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 	} else if bases.NeedChangesets() {
 		err = c.readChangesets(ctx, bases, &changes)
 	} else {
-		changes.Waiting, _, _ = c.readChangesetFolder(bases.Changesets.Dir) // a mistake in them must not stop this release
+		changes.Waiting, _ = c.readChangesetFolder(bases.Changesets.Dir) // a mistake in them must not stop this release
 	}
 	if err != nil {
 		return changes, err
@@ -56,7 +57,7 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 			return changes, err
 		}
 		if settings != nil && settings.Changelog == b.Changelog.Path && !b.Changelog.MarkersOnly {
-			if changes.News[b.Package], err = c.readNews(settings); err != nil {
+			if changes.News[b.Package], err = c.readNews(bases.Workspace, settings); err != nil {
 				return changes, err
 			}
 		}
@@ -148,9 +149,10 @@ func (c *Checkout) readFiles(ctx context.Context, diffs []plan.Diff, o git.DiffO
 // changed since the last pre-releases.
 func (c *Checkout) readChangesets(ctx context.Context, bases *plan.Bases, changes *plan.Changes) (err error) {
 	folder := bases.Changesets.Dir
-	if changes.Changesets, changes.OtherFiles, err = c.readChangesetFolder(folder); err != nil {
+	if changes.Changesets, err = c.readChangesetFolder(folder); err != nil {
 		return err
 	}
+	changes.FolderFiles = c.filesForGit(bases.Workspace, folder)
 	changes.SinceCandidates, err = c.readFiles(ctx, bases.CandidateDiffs(), git.DiffOptions{Dir: folder})
 	if err != nil || changes.Changesets == nil {
 		return err
@@ -174,18 +176,17 @@ func (c *Checkout) readChangesets(ctx context.Context, bases *plan.Bases, change
 	return err
 }
 
-// readChangesetFolder returns the changesets in a folder, and the number of its other files.
-func (c *Checkout) readChangesetFolder(folder string) (sets []*intent.Changeset, others int, err error) {
+// readChangesetFolder returns the changesets in a folder.
+func (c *Checkout) readChangesetFolder(folder string) (sets []*intent.Changeset, err error) {
 	if _, err := os.Stat(filepath.Join(c.Root, folder, "pre.json")); err == nil {
-		return nil, 0, fmt.Errorf("%s/pre.json:1: tesd has no pre mode. To go on with pre-releases, first add this branch to publish.preid in %s, "+
+		return nil, fmt.Errorf("%s/pre.json:1: tesd has no pre mode. To go on with pre-releases, first add this branch to publish.preid in %s, "+
 			"as in {BRANCH: rc}. Then delete this file", folder, config.FileName)
 	}
 	for _, dir := range []string{folder, folder + "/pre"} { // where pre mode keeps those of its pre-releases
 		files, err := c.readDir(dir)
 		if err != nil {
-			return nil, 0, err
+			return nil, err
 		}
-		others += len(files)
 		for _, f := range files {
 			if f.IsDir() || !intent.MayBeChangeset(f.Name()) {
 				continue
@@ -193,18 +194,31 @@ func (c *Checkout) readChangesetFolder(folder string) (sets []*intent.Changeset,
 			name := path.Join(dir, f.Name())
 			content, err := c.readFile(name)
 			if err != nil {
-				return nil, 0, err
+				return nil, err
 			}
 			if s := intent.ParseChangeset(name, content); s != nil {
 				sets = append(sets, s)
 			}
 		}
 	}
-	return sets, others - len(sets), nil
+	return sets, nil
+}
+
+// filesForGit returns the files below a folder that would make it exist in another clone. Neither
+// ignored files nor empty folders do. A .gitkeep always counts, so that no release adds it twice.
+func (c *Checkout) filesForGit(w *workspace.Workspace, folder string) (files []string) {
+	names, _ := doublestar.Glob(os.DirFS(filepath.Join(c.Root, folder)), "**", doublestar.WithNoFollow(), doublestar.WithFilesOnly())
+	for _, name := range names {
+		if file := path.Join(folder, name); !w.IsIgnored(file) || name == ".gitkeep" {
+			files = append(files, file)
+		}
+	}
+	return files
 }
 
 // checkChangesetFolder returns a warning for each file or block that looks like a changeset, but is not read as one.
-func (c *Checkout) checkChangesetFolder(folder string) (warnings []string) {
+// It also warns of a changeset that counts only in this clone, because git ignores it.
+func (c *Checkout) checkChangesetFolder(w *workspace.Workspace, folder string) (warnings []string) {
 	names, _ := doublestar.Glob(os.DirFS(filepath.Join(c.Root, folder)), "**", doublestar.WithNoFollow())
 	for _, name := range names {
 		dir, base := path.Split(name)
@@ -213,6 +227,10 @@ func (c *Checkout) checkChangesetFolder(folder string) (warnings []string) {
 		isRead := (dir == "" || dir == "pre/") && intent.MayBeChangeset(base)
 		switch {
 		case s == nil:
+		case !isRead && w.IsIgnored(s.Path): // such as the backup of an editor
+		case w.IsIgnored(s.Path):
+			warnings = append(warnings, s.Path+" counts here, but git ignores it, so other clones plan without it. "+
+				`Delete it, or add it with "git add --force"`)
 		case !isRead && s.Lines != nil:
 			warnings = append(warnings, fmt.Sprintf("%s looks like a changeset, but its name keeps it from being read. "+
 				"If it should count, give it a name such as %s/my-change.md", s.Path, folder))
@@ -228,7 +246,7 @@ func (c *Checkout) checkChangesetFolder(folder string) (warnings []string) {
 }
 
 // readNews reads the news fragments of a package.
-func (c *Checkout) readNews(settings *intent.Towncrier) (plan.News, error) {
+func (c *Checkout) readNews(w *workspace.Workspace, settings *intent.Towncrier) (plan.News, error) {
 	news := plan.News{Settings: settings}
 	for i, dir := range settings.Dirs {
 		if slices.Contains(settings.Dirs[:i], dir) {
@@ -247,8 +265,8 @@ func (c *Checkout) readNews(settings *intent.Towncrier) (plan.News, error) {
 				news.Fragments = append(news.Fragments, intent.Fragment{Path: name, Content: content})
 			}
 		}
-		if i == 0 {
-			news.Alone = len(files) > 0 && len(files) == len(news.Fragments)
+		if i == 0 && news.Fragments != nil {
+			news.FolderFiles = c.filesForGit(w, dir)
 		}
 	}
 	return news, nil

@@ -29,8 +29,8 @@ func CheckCoverage(ctx context.Context, o Options, since string) (*plan.Coverage
 		return nil, err
 	}
 	if pr.Changesets != nil {
-		c.Warn(c.checkChangesetFolder(pr.Changesets.Dir))
-		if r.Changesets, _, err = c.readChangesetFolder(pr.Changesets.Dir); err != nil {
+		c.Warn(c.checkChangesetFolder(pr.Workspace, pr.Changesets.Dir))
+		if r.Changesets, err = c.readChangesetFolder(pr.Changesets.Dir); err != nil {
 			return nil, err
 		}
 	}

@@ -14,7 +14,7 @@ func (c *Checkout) MakePlan(ctx context.Context, pr *plan.Project, r plan.Reques
 		return p, err
 	}
 	if pr.Changesets != nil {
-		p.Warnings = append(p.Warnings, c.checkChangesetFolder(pr.Changesets.Dir)...)
+		p.Warnings = append(p.Warnings, c.checkChangesetFolder(pr.Workspace, pr.Changesets.Dir)...)
 	}
 	warnings, err := c.checkUnreleased(ctx, p)
 	p.Warnings = append(p.Warnings, warnings...)

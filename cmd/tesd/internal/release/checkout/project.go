@@ -88,8 +88,9 @@ func (c *Checkout) readFacts(ctx context.Context, registry Registry) (*plan.Fact
 		return nil, err
 	}
 	var (
-		s = new(plan.Facts)
-		g errgroup.Group
+		s       = new(plan.Facts)
+		g       errgroup.Group
+		tracked []string
 	)
 	g.Go(func() (err error) {
 		if s.Entities, err = registry.Entities(ctx); err != nil {
@@ -101,8 +102,16 @@ func (c *Checkout) readFacts(ctx context.Context, registry Registry) (*plan.Fact
 		g.Go(func() error { return c.readTags(ctx, s) })
 		g.Go(func() error { return c.readMarks(ctx, s) })
 		g.Go(func() error { return c.readAncestry(ctx, s) })
+		g.Go(func() (err error) {
+			tracked, err = c.Repo.Tracked(ctx)
+			return err
+		})
 	}
-	return s, g.Wait()
+	if err := g.Wait(); err != nil {
+		return nil, err
+	}
+	c.warnOfOtherCase(s.Workspace, tracked)
+	return s, nil
 }
 
 // readPackages reads the packages that the settings describe, and the versions that the cluster has allocated to them.

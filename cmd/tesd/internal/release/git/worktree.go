@@ -94,6 +94,12 @@ func (r *Repo) Position(ctx context.Context) (string, error) {
 	return r.run(ctx, "", "rev-parse", "HEAD", "--symbolic-full-name", "HEAD")
 }
 
+// Tracked returns the files in the index, as git spells them.
+func (r *Repo) Tracked(ctx context.Context) (names []string, err error) {
+	err = r.records(ctx, "", []string{"ls-files", "-z"}, func(name string) { names = append(names, name) })
+	return names, err
+}
+
 // Hidden returns the files of HEAD that a sparse checkout leaves out.
 func (r *Repo) Hidden(ctx context.Context) (names []string, err error) {
 	if _, err := os.Stat(filepath.Join(r.GitDir, "info", "sparse-checkout")); err != nil {

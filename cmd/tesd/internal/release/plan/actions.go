@@ -168,10 +168,27 @@ func (p *Plan) usedChangesets(released map[*Base]*Release) (files []workspace.Fi
 		}
 	}
 	// git would drop an empty folder, and the next clone would release from commits instead.
-	if len(files) > 0 && len(files) == len(p.changesets) && p.changes.OtherFiles == 0 {
-		files = append(files, workspace.FileEdit{Path: p.Bases.Changesets.ConfigPath(), New: []byte("{}\n")})
+	switch {
+	case !removesAll(files, p.changes.FolderFiles):
+		return files
+	case p.Bases.ChangesetFolder.Config != nil: // the file exists, so git must be ignoring it
+		return append(files, keepFolder(p.Bases.Changesets.Dir))
 	}
-	return files
+	return append(files, workspace.FileEdit{Path: p.Bases.Changesets.ConfigPath(), New: []byte("{}\n")})
+}
+
+// removesAll reports whether a folder has files, and the edits remove all of them.
+func removesAll(edits []workspace.FileEdit, files []string) bool {
+	isRemoved := make(map[string]bool)
+	for _, edit := range edits {
+		isRemoved[edit.Path] = edit.New == nil
+	}
+	return len(files) > 0 && !slices.ContainsFunc(files, func(name string) bool { return !isRemoved[name] })
+}
+
+// keepFolder returns the edit that keeps git from dropping an empty folder.
+func keepFolder(dir string) workspace.FileEdit {
+	return workspace.FileEdit{Path: dir + "/.gitkeep", New: []byte("\n")}
 }
 
 // usedFragments returns the removal of the news fragments of final releases. A pre-release leaves them, because
@@ -192,8 +209,9 @@ func (p *Plan) usedFragments() (files []workspace.FileEdit) {
 		for _, f := range news.Fragments {
 			add(workspace.FileEdit{Path: f.Path, Old: f.Content})
 		}
-		if news.Alone { // git would drop the empty folder, and with it the place for new or restored fragments
-			add(workspace.FileEdit{Path: news.Settings.Dirs[0] + "/.gitkeep", New: []byte("\n")})
+		// git would drop the empty folder, and with it the place for new or restored fragments.
+		if news.FolderFiles != nil && removesAll(files, news.FolderFiles) {
+			add(keepFolder(news.Settings.Dirs[0]))
 		}
 	}
 	return files

@@ -16,9 +16,11 @@ type Changes struct {
 	// Spans has the files of the diffs that [Work.Spans] returns, without renames.
 	Spans map[Diff][]FileChange
 
-	// Changesets has all changesets if [Bases.NeedChangesets] holds. OtherFiles counts what else their folder has.
+	// Changesets has all changesets if [Bases.NeedChangesets] holds.
 	Changesets []*intent.Changeset
-	OtherFiles int
+
+	// FolderFiles has the files below the folder of Changesets that git does not ignore.
+	FolderFiles []string
 
 	// Waiting has the changesets of the folder if the plan does not need them. They can be invalid.
 	Waiting []*intent.Changeset
@@ -144,7 +146,7 @@ type Fork struct {
 
 // News holds the news fragments of a package.
 type News struct {
-	Settings  *intent.Towncrier
-	Fragments []intent.Fragment
-	Alone     bool // the first folder of the settings has fragments, and nothing else
+	Settings    *intent.Towncrier
+	Fragments   []intent.Fragment
+	FolderFiles []string // the files below the first folder of Settings that git does not ignore
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -33,7 +34,7 @@ func (w *Workspace) ChangesetFolder() (ChangesetFolder, error) {
 	for _, dir := range parentsFirst(dirs) {
 		name := path.Join(dir, ".changeset")
 		_, info, err := w.dir.Resolve(name)
-		if err == nil && info.IsDir() {
+		if err == nil && info.IsDir() && !w.isLeftover(name) {
 			found = append(found, name)
 		} else if err != nil && !errors.Is(err, fs.ErrNotExist) && found == nil {
 			return ChangesetFolder{}, fmt.Errorf("%s: %w", name, err)
@@ -54,4 +55,15 @@ func (w *Workspace) ChangesetFolder() (ChangesetFolder, error) {
 	}
 	folder.Config = f.Raw
 	return folder, nil
+}
+
+// isLeftover reports whether a .changeset folder only exists because of ignored files such as
+// .DS_Store, which keep git from removing it.
+func (w *Workspace) isLeftover(dir string) bool {
+	if !w.tree.ignores(dir) {
+		return false
+	}
+	entries, err := w.dir.ReadDir(dir)
+	isInUse := func(e fs.DirEntry) bool { return e.Name() == "config.json" || path.Ext(e.Name()) == ".md" }
+	return err == nil && !slices.ContainsFunc(entries, isInUse)
 }

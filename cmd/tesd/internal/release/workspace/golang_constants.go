@@ -82,7 +82,7 @@ func (w *Workspace) goSources(m *member) (files []*manifest.File) {
 			isCode := path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go")
 			isUsual := isCode && slices.Contains(usualDirs, dir)
 			isLikely := isUsual || entry.Name() == "version.go" || entry.Name() == path.Base(dir)+".go"
-			if !isLikely || w.tree.ignored[name] || w.tree.ignored[dir] {
+			if !isLikely || w.tree.ignores(name) {
 				continue
 			}
 			if f, err := w.dir.Read(name); err == nil && w.patterns[f] == nil { // tesd.yaml takes precedence

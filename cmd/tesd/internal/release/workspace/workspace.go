@@ -94,6 +94,17 @@ func (w *Workspace) MemberNames() (names []string) {
 	return names
 }
 
+// MemberDirs returns the directories of all members, even of those that are not released.
+func (w *Workspace) MemberDirs() (dirs []string) {
+	for _, m := range w.members {
+		dirs = append(dirs, m.dir)
+	}
+	return dirs
+}
+
+// IsIgnored reports whether git ignores a file or a directory, so that other clones lack it.
+func (w *Workspace) IsIgnored(name string) bool { return w.tree.ignores(name) }
+
 // IsIdleExclusion reports whether a pattern of [Options.Exclude] matches nothing. One that points into an excluded
 // directory may match there.
 func (w *Workspace) IsIdleExclusion(pattern string) bool {
