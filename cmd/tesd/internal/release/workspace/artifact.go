@@ -16,6 +16,13 @@ type Artifact struct {
 	Dir       string
 	Root      string // the directory of its workspace
 	Manifest  *manifest.Value
+
+	// PrivateDirs has the directories of the private members, if the artifact is the root of a
+	// workspace. Tests and examples are left out.
+	PrivateDirs []string
+
+	// Unpackaged is set for a member of a uv workspace that shows no sign of being meant for a build.
+	Unpackaged bool
 }
 
 // IsDistributed reports whether users can download the package, as far as its manifest tells.
@@ -28,7 +35,7 @@ func (p *Package) Artifacts(version string) (artifacts []Artifact) {
 		return nil
 	}
 	for _, m := range p.members {
-		if !m.hasPackageManager() || m.private || m.virtual {
+		if !m.hasPackageManager() || m.private || m.isVirtualRoot() {
 			continue
 		}
 		spelled, err := m.spell(version)
@@ -54,7 +61,10 @@ func (p *Package) Manifests() (artifacts []Artifact) {
 func (m *member) hasPackageManager() bool { return m.ecosystem != nil && m.ecosystem != (golang{}) }
 
 func (m *member) artifact(version string) Artifact {
-	return Artifact{m.ecosystem.String(), m.name, version, m.dir, m.root, m.at.File.Root}
+	return Artifact{
+		Ecosystem: m.ecosystem.String(), Name: m.name, Version: version, Dir: m.dir, Root: m.root,
+		Manifest: m.at.File.Root, PrivateDirs: m.privateDirs, Unpackaged: m.unpackaged,
+	}
 }
 
 // KeepsPlaceholder reports whether a manifest of the package has a version that tesd never changes.

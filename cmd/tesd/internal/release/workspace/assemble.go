@@ -37,7 +37,7 @@ func (l *loader) assemble() {
 		if o.Private != nil {
 			p.Private = *o.Private
 		}
-		if slices.ContainsFunc(p.members, func(m *member) bool { return m.virtual }) {
+		if slices.ContainsFunc(p.members, (*member).isVirtualRoot) {
 			p.Virtual = p.Artifacts(p.Version) == nil // it can have a twin in another ecosystem
 		}
 		for _, dir := range p.Dirs {

@@ -22,7 +22,7 @@ type PrivateDependency struct {
 // That includes members without a version, which are no packages. A Go module cannot be private in this sense.
 func (p *Package) PrivateDependencies() (found []PrivateDependency) {
 	for _, m := range p.members {
-		if p.Private || m.private || m.virtual || !m.hasPackageManager() {
+		if p.Private || m.private || m.isVirtualRoot() || !m.hasPackageManager() {
 			continue
 		}
 		for _, d := range m.declared {
@@ -82,4 +82,17 @@ func (p PrivateDependency) IsIn(content []byte) bool {
 	}
 	words := strings.FieldsFunc(string(content), func(r rune) bool { return strings.ContainsRune(notInNames, r) })
 	return slices.ContainsFunc(words, func(word string) bool { return d.to.canonical(word) == d.to.canonical(d.name) })
+}
+
+// findPrivateDirs tells the root of each workspace where its private members are.
+func (l *loader) findPrivateDirs() {
+	for _, m := range l.members {
+		isPrivate := m.private || m.pkg != nil && m.pkg.Private
+		if !isPrivate || m.dir == m.root || auxiliary(m.dir) {
+			continue
+		}
+		if root := l.index[memberKey{ecosystem: m.ecosystem, dir: m.root}]; root != nil {
+			root.privateDirs = append(root.privateDirs, m.dir)
+		}
+	}
 }

@@ -136,7 +136,7 @@ func (p python) add(l *loader, dir, top string, root *manifest.Value) *member {
 	m := l.add(dir, top, cmp.Or(name, root).File, name)
 	project.member = m
 	m.private = project.isPrivate()
-	m.virtual = !m.private && project.isVirtualRoot()
+	m.unpackaged = !m.private && project.isUnpackaged()
 	if name != nil {
 		project.findVersion()
 	}
@@ -164,8 +164,8 @@ func (p *pythonProject) isPrivate() bool {
 	return slices.ContainsFunc(classifiers, func(v *manifest.Value) bool { return strings.HasPrefix(v.Text, "Private ::") })
 }
 
-// isVirtualRoot reports whether the project is the root of a uv workspace that is not meant to be
-// built, such as the one that "uv init --bare" starts:
+// isUnpackaged reports whether the project belongs to a uv workspace, and is not meant to be built.
+// "uv init --bare" starts such a project:
 //
 //	[project]
 //	name = "shore"
@@ -174,24 +174,28 @@ func (p *pythonProject) isPrivate() bool {
 //	[tool.uv.workspace]
 //	members = ["packages/*"]
 //
-// If uv is told to build such a root anyway, setuptools guesses its contents, and packs the source
-// of all members, including the private ones.
-func (p *pythonProject) isVirtualRoot() bool {
-	return p.root.Get("tool", "uv", "workspace") != nil && !p.hasPackagingSettings() && !p.hasOwnModule()
+// If uv is told to build it anyway, setuptools guesses its contents. For the root, these are the
+// sources of all members, including the private ones.
+func (p *pythonProject) isUnpackaged() bool {
+	top := p.loader.parse(path.Join(p.member.root, "pyproject.toml"), false)
+	workspace := cmp.Or(p.root.Get("tool", "uv", "workspace"), top.Get("tool", "uv", "workspace"))
+	return workspace != nil && !p.hasPackagingSettings() && !p.hasOwnModule()
+}
+
+// isVirtualRoot reports whether m is the root of a uv workspace, and is not meant to be built.
+func (m *member) isVirtualRoot() bool {
+	return m.unpackaged && m.at.File.Root.Get("tool", "uv", "workspace") != nil
 }
 
 // hasPackagingSettings reports whether the project says that it is built, or what goes into it.
 func (p *pythonProject) hasPackagingSettings() bool {
 	tool := p.root.Get("tool")
-	if tool.Str("uv", "package") == "true" || p.script != nil || p.read("MANIFEST.in") != nil {
-		return true
-	}
 	settings := cmp.Or(
 		p.root.Get("build-system"), tool.Get("setuptools"), tool.Get("flit"),
 		tool.Get("poetry", "packages"), tool.Get("hatch", "build"), tool.Get("pdm", "build"),
 		p.cfg.Get("metadata"), p.cfg.Get("options"), // other sections belong to tools such as flake8
 	)
-	return settings != nil
+	return settings != nil || tool.Str("uv", "package") == "true" || p.script != nil || p.read("MANIFEST.in") != nil
 }
 
 // hasOwnModule reports whether the project has a package or a module of its name. A package needs

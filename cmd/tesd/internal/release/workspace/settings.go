@@ -158,7 +158,7 @@ func (l *loader) configurePackage(id string, o PackageOptions, candidates []*mem
 		m.tagFilter = ""
 	}
 	if o.Private != nil || o.OwnUpload { // the user has decided whether it is uploaded
-		m.virtual = false
+		m.unpackaged = false
 	}
 	for i, f := range o.Files {
 		at, err := l.locate(f)

@@ -187,13 +187,14 @@ type member struct {
 	placeholder bool   // its manifest keeps a version that means nothing, so ranges for it stay too
 	tagFilter   string // the settings by which its build backend selects tags, if it reads any
 	private     bool
-	virtual     bool   // see [Package.Virtual]
+	unpackaged  bool   // see [pythonProject.isUnpackaged]
 	outside     bool   // no part of the project's workspaces, such as an example; only its path dependencies count
 	locked      bool   // a lock file pins what it needs from other workspaces to published versions
 	skip        string // why it is not released
 	unreadable  bool   // it is skipped only because its version cannot be found
 	retracted   []*modfile.Retract
 	sourceDirs  []string // of a Go module: its packages that have a version.go
+	privateDirs []string // see [Artifact.PrivateDirs]
 	requires    []*Dependency
 	declared    []*Dependency // also those on anything but packages
 	inherits    []declaration

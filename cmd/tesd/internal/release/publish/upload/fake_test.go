@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/internal/test/indextest"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
@@ -402,5 +403,57 @@ func writeFile(t *testing.T, dir, name, text string) {
 	name = filepath.Join(dir, name)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o777), os.WriteFile(name, []byte(text), 0o777)); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// TestUnpackagedMember checks that a member of a uv workspace that uv would not build gets a warning.
+// The real uv would have to download setuptools.
+func TestUnpackagedMember(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the fake package managers are shell scripts")
+	}
+	bin := t.TempDir()
+	writeFile(t, bin, "uv", fakeTool)
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	for settings, want := range map[string]bool{"": true, "[build-system]\nrequires = ['uv_build']\n": false} {
+		root := t.TempDir()
+		writeFile(t, root, "pyproject.toml", "tool.uv.workspace.members = ['app']\n")
+		writeFile(t, root, "app/pyproject.toml", "[project]\nname = 'a'\nversion = '1.0.0'\n"+settings)
+		environ := []string{"CALLS=" + os.DevNull, "HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH")}
+		b := newBatch(t, root, environ, packagesOf(artifactsOf(t, root)))
+
+		err := b.pack()
+
+		if err != nil || strings.Contains(b.log, "has no build system") != want {
+			t.Errorf("with %q: got %v and the log %q; want a warning: %t", settings, err, b.log, want)
+		}
+	}
+}
+
+// TestOldPNPMBesideDevEngines checks that pnpm 10, which uploads through npm, can upload a member
+// with an .npmrc although the workspace forbids npm. pnpm is fake, but npm is real.
+func TestOldPNPMBesideDevEngines(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	testenv.Need(t, "npm", "sh")
+	bin, root := t.TempDir(), t.TempDir()
+	writeFile(t, bin, "pnpm", `#!/bin/sh
+case $1 in
+  --version) echo 10.0.0 ;;
+  pack) tar -czf "${2#*=}/a.tgz" -C .. a/package.json ;;
+  publish) test -n "$npm_config_globalconfig" ;;
+esac
+`)
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	writeFile(t, root, "package.json", `{"private": true, "workspaces": ["a"], "devEngines": {"packageManager": {"name": "pnpm"}}}`)
+	writeFile(t, root, "pnpm-workspace.yaml", "packages: [a]\n")
+	writeFile(t, root, "a/package.json", `{"name": "a", "version": "1.0.0"}`)
+	writeFile(t, root, "a/.npmrc", "access=public\n")
+	b := newBatch(t, root, indextest.EmptyNPM(t).Environ, packagesOf(artifactsOf(t, root)))
+
+	if err := b.pack(); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.upload(upload.Options{}); err != nil {
+		t.Errorf("the upload has failed: %v", err)
 	}
 }

@@ -159,7 +159,31 @@ func (t *workTree) inspect(ctx context.Context, a *artifact) (result inspection)
 		result.Warnings = append(result.Warnings, fmt.Sprintf("the archive has files that git ignores and that this run has not built, so they may be outdated: %s. "+
 			"Set publish.build in tesd.yaml to the script that builds them, or to false if an earlier step does", phrase.List(old)))
 	}
+	if private := a.privateDirsAmong(selection.dir, packed); private != nil {
+		result.Warnings = append(result.Warnings, fmt.Sprintf("the archive has the files of private packages: %s. "+
+			"Mark %s as private too, or list the files to pack in its manifest", phrase.List(private), a.Name))
+	}
+	if a.Unpackaged {
+		result.Warnings = append(result.Warnings, "the project has no build system, so setuptools has guessed what to upload. "+
+			"Add a [build-system], or set package = false under [tool.uv] to keep it private")
+	}
 	return result
+}
+
+// privateDirsAmong returns the private members that the root of a workspace has packed from dir.
+// The root that "npm init" writes is public, and packs all of its members. If package.json has
+// the field "files", somebody has chosen them.
+func (a *artifact) privateDirsAmong(dir string, packed []string) (found []string) {
+	if a.Manifest.Get("files") != nil {
+		return nil
+	}
+	for _, private := range a.PrivateDirs {
+		isInside := func(name string) bool { return strings.HasPrefix(path.Join(dir, name), private+"/") }
+		if slices.ContainsFunc(packed, isInside) {
+			found = append(found, private)
+		}
+	}
+	return found
 }
 
 // oldIgnoredFiles returns the packed files that git ignores, unless this run has written one of them.
