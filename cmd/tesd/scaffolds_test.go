@@ -22,7 +22,7 @@ func TestScaffoldsUploadAsTheirTools(t *testing.T) {
 		cargoMembers = `; echo '[workspace]' >> Cargo.toml; cargo new --vcs none --lib p/kelp; cargo new --vcs none --lib p/vault
 			printf '[package]\nname = "vault"\nversion = "0.1.0"\npublish = false\n' > p/vault/Cargo.toml
 			cargo generate-lockfile`
-		cargoJudge = `cargo publish --workspace --dry-run --no-verify 2>&1 | grep Uploading`
+		cargoJudge = `cargo publish --workspace --dry-run --no-verify 2>&1 | grep -o 'Uploading [a-z]*'`
 	)
 	for _, c := range []struct {
 		name, tool string
