@@ -218,7 +218,7 @@ func (p nodePackage) publishAsking(ctx context.Context, o Options, c command) er
 func (p nodePackage) explainFailure(err error) error {
 	switch {
 	case failedWith(err, nodeAlreadyStaged) && !p.Stages: // npm also says this about a direct upload
-		return &RefusalError{fmt.Errorf("%w: %w", errStaged, err), "npm hides a new version while it scans it, so wait 15 minutes " +
+		return &RefusalError{fmt.Errorf("%w: %w", errStaged, err), "The index hides a new version while it scans it, so wait 15 minutes " +
 			`and run the command again. If "npm stage list" shows the version, somebody has staged it, so approve or reject it first.`}
 	case failedWith(err, nodeAlreadyStaged), p.Stages && failedWith(err, nodeConflict):
 		return &RefusalError{fmt.Errorf("%w: %w", errStaged, err), `If "npm stage list" shows this version, reject it, ` +
