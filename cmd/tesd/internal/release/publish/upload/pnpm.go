@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"regexp"
 
 	"golang.org/x/mod/semver"
 )
@@ -32,6 +33,10 @@ func (p pnpm) index(ctx context.Context) (index, error) {
 // usesNPM reports whether pnpm leaves the registry to npm, as it does up to version 10.
 func (p pnpm) usesNPM(ctx context.Context) (bool, error) {
 	version, err := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "--version"}})
+	if p.runsNoQueries { // the workspace names it as "pnpm@12.1.0" or "^12.1.0"
+		root := p.PackageJSON(p.Root)
+		version = regexp.MustCompile(`\d+`).FindString(cmp.Or(root.Str("packageManager"), root.Str("devEngines", "packageManager", "version")))
+	}
 	return semver.Compare("v"+version, "v11") < 0, err
 }
 
