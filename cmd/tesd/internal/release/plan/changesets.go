@@ -102,7 +102,7 @@ func (p *planner) addChangeset(s *changeset) {
 	for b, level := range s.levels {
 		i := s.Intent(level)
 		if c := p.addedBy(s); c != nil && !c.Truncated {
-			i.Note = p.links.WithOrigin(i.Note, p.Ancestry.merges().origin(c))
+			i.Note = p.links.WithOrigin(i.Note, p.Ancestry.merges().origin(c, p.links))
 		}
 		if r := p.unpushedReleaseOf(s, b); r != nil {
 			p.unpushedNotes[r] = append(p.unpushedNotes[r], i.Note)

@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"strings"
+
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 )
@@ -10,7 +12,7 @@ func (p *planner) readCommits() {
 	w := p.changes.Work
 	p.verdicts = newJudge(w, &p.changes).verdicts()
 	for _, c := range w.commits {
-		origin := w.merges.origin(c.Commit)
+		origin := w.merges.origin(c.Commit, p.links)
 		for _, v := range p.verdicts[c.Commit] {
 			if v.counts() {
 				p.addCommit(v, origin)
@@ -22,20 +24,29 @@ func (p *planner) readCommits() {
 
 // origin returns what the notes of a commit link to. A commit that names no pull request gets that of the closest merge
 // that does, such as "Merge pull request #3".
-func (m merges) origin(c *Commit) changelog.Origin {
+func (m merges) origin(c *Commit, links changelog.Links) changelog.Origin {
 	o := changelog.Origin{Commit: c.ID}
 	if c.imported != nil { // its numbers are those of another repository
 		return o
 	}
 	if c.Intent != nil {
-		o.Pull, o.Closes, o.URLs = c.Intent.Pull, c.Intent.Closes, c.Intent.URLs
+		o.Pull, o.Closes, o.URLs = linkedPull(c.Intent, links), c.Intent.Closes, c.Intent.URLs
 	}
 	for merge := m.mergeOf[c]; merge != nil && o.Pull == ""; merge = m.mergeOf[merge] {
 		if merge.Intent != nil {
-			o.Pull = merge.Intent.Pull
+			o.Pull = linkedPull(merge.Intent, links)
 		}
 	}
 	return o
+}
+
+// linkedPull returns the number of the pull request that a commit names, or "". On GitLab, the title
+// "fix: close the file (#4)" names an issue instead.
+func linkedPull(c *intent.Commit, links changelog.Links) string {
+	if links.SeparatesPulls() && strings.HasSuffix(c.Title, "(#"+c.Pull+")") {
+		return ""
+	}
+	return c.Pull
 }
 
 // addCommit adds the intents of a commit that counts for a package. If an unpushed release has the commit, only its
