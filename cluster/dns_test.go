@@ -114,3 +114,27 @@ func TestRememberedAddressOfAnotherNode(t *testing.T) {
 		}
 	})
 }
+
+// TestConnectionToAnotherNodeIsDropped checks that a follower without TLS finds its leader again
+// after an outdated address has led its calls to the other follower.
+func TestConnectionToAnotherNodeIsDropped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, leader, n2, _ := ledByN1(t, seeded)
+		c.Net.SetDNS(memnet.DNS{Records: map[string][]string{"n1": {"n3"}}})
+		c.Net.Reset(leader.ID, n2.ID)
+		synctest.Wait()
+		if _, err := n2.Propose(t.Context(), patch("api:a")); err == nil {
+			t.Fatal("a bump succeeded, although the leader's name leads to a follower")
+		}
+
+		c.Net.SetDNS(memnet.DNS{})
+		<-time.After(4 * time.Second)
+
+		if _, err := n2.Propose(t.Context(), patch("api:a")); err != nil {
+			t.Errorf("a bump after DNS was corrected: %v", err)
+		}
+		if _, err := n2.Read(t.Context(), cluster.ReadOptions{}); err != nil {
+			t.Errorf("a read after DNS was corrected: %v", err)
+		}
+	})
+}

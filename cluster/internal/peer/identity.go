@@ -57,20 +57,36 @@ func redirectClient(conn net.Conn, first byte) bool {
 	return true
 }
 
+// methodHello is the empty call with which a connection begins.
+const methodHello Method = 0
+
+// A helloReply names the node that was reached. Releases up to 0.10.0 reply with an error instead.
+type helloReply struct{ Node string }
+
+// strayLife is how long an RPC connection stays open if it has reached another node than intended,
+// which is possible without TLS. The status needs such a connection to say who answers there. But
+// if it stayed open, calls would go to that node even after DNS had been corrected.
+const strayLife = 3 * time.Second
+
 // dialCalls opens an RPC connection and makes an empty call, which every release answers. A peer rejects
 // a certificate only after data was sent, which would give a real command an unknown outcome.
 func (p *Port) dialCalls(ctx context.Context, to Node) (net.Conn, error) {
-	conn, err := p.dial(ctx, to, []byte{protocolCalls, 0, 0, 0, 2, 0, 0}) // a frame of two bytes: call 0, method 0
+	conn, err := p.dial(ctx, to, []byte{protocolCalls, 0, 0, 0, 2, 0, byte(methodHello)}) // a frame of two bytes, for call 0
 	if err != nil {
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	conn.SetReadDeadline(time.Now().Add(helloTimeout))
-	if _, err := newFrameConn(conn).read(); err != nil {
+	response, err := newFrameConn(conn).read()
+	if err != nil {
 		conn.Close()
 		return nil, untrusted(err)
 	}
 	conn.SetReadDeadline(time.Time{})
+	var reached helloReply
+	if err := (outcome{frame: response}).decode(&reached); err == nil && reached.Node != to.ID {
+		time.AfterFunc(strayLife, func() { conn.Close() })
+	}
 	return conn, nil
 }
 

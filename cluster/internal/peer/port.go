@@ -158,7 +158,12 @@ func (p *Port) serveConn(conn net.Conn) {
 	switch {
 	case err != nil:
 	case protocol == protocolCalls:
-		serveCalls(conn, func(m Method, request []byte) (any, error) { return p.config.Handle(from, m, request) })
+		serveCalls(conn, func(m Method, request []byte) (any, error) {
+			if m == methodHello {
+				return &helloReply{Node: nodeOf(p.config.ID)}, nil
+			}
+			return p.config.Handle(from, m, request)
+		})
 	case protocol == protocolRaft:
 		select {
 		case p.accepted <- &raftConn{Conn: closeWith(p.raftOpen, conn)}:
@@ -214,13 +219,18 @@ func (p *Port) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn
 	if err != nil {
 		return nil, err
 	}
-	node, _, _ := strings.Cut(string(id), "@")                  // the rest is the incarnation of its data directory
 	hello := append([]byte{protocolRaft, byte(len(id))}, id...) // the peer checks that it is this server
-	conn, err := p.dial(ctx, Node{ID: node, Address: string(address)}, hello)
+	conn, err := p.dial(ctx, Node{ID: nodeOf(id), Address: string(address)}, hello)
 	if err != nil {
 		return nil, err
 	}
 	return &raftConn{Conn: closeWith(p.raftOpen, conn), dialled: true}, nil
+}
+
+// nodeOf returns the node id in a server id, which has the form node@incarnation.
+func nodeOf(id raft.ServerID) string {
+	node, _, _ := strings.Cut(string(id), "@")
+	return node
 }
 
 func (p *Port) Addr() net.Addr { return addr(p.config.Address) }
