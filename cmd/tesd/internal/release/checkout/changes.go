@@ -153,6 +153,9 @@ func (c *Checkout) readChangesets(ctx context.Context, bases *plan.Bases, change
 		return err
 	}
 	changes.FolderFiles = c.filesForGit(bases.Workspace, folder)
+	if name := bases.Changesets.ConfigPath(); !slices.Contains(changes.FolderFiles, name) {
+		changes.IsConfigIgnored = bases.Workspace.WouldIgnore(name)
+	}
 	changes.SinceCandidates, err = c.readFiles(ctx, bases.CandidateDiffs(), git.DiffOptions{Dir: folder})
 	if err != nil || changes.Changesets == nil {
 		return err

@@ -171,7 +171,7 @@ func (p *Plan) usedChangesets(released map[*Base]*Release) (files []workspace.Fi
 	switch {
 	case !removesAll(files, p.changes.FolderFiles):
 		return files
-	case p.Bases.ChangesetFolder.Config != nil: // the file exists, so git must be ignoring it
+	case p.changes.IsConfigIgnored:
 		return append(files, keepFolder(p.Bases.Changesets.Dir))
 	}
 	return append(files, workspace.FileEdit{Path: p.Bases.Changesets.ConfigPath(), New: []byte("{}\n")})

@@ -22,6 +22,9 @@ type Changes struct {
 	// FolderFiles has the files below the folder of Changesets that git does not ignore.
 	FolderFiles []string
 
+	// IsConfigIgnored is set if git ignores config.json in that folder, whether it exists or not.
+	IsConfigIgnored bool
+
 	// Waiting has the changesets of the folder if the plan does not need them. They can be invalid.
 	Waiting []*intent.Changeset
 

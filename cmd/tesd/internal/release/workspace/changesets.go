@@ -57,6 +57,9 @@ func (w *Workspace) ChangesetFolder() (ChangesetFolder, error) {
 	return folder, nil
 }
 
+// WouldIgnore reports whether git would ignore a new file with this name. It runs git to find out.
+func (w *Workspace) WouldIgnore(name string) bool { return w.tree.hasIgnoreRule(name) }
+
 // isLeftover reports whether a .changeset folder only exists because of ignored files such as
 // .DS_Store, which keep git from removing it.
 func (w *Workspace) isLeftover(dir string) bool {

@@ -97,7 +97,12 @@ func (t *tree) isNeverSeen(pattern string) bool {
 		return true
 	}
 	// A rule such as "dist/" applies only to a directory, so git is asked about a file inside.
-	git := exec.Command("git", "-c", "core.fsmonitor=false", "check-ignore", "--quiet", "--no-index", "--", path.Join(".", pattern, "file"))
+	return t.hasIgnoreRule(path.Join(".", pattern, "file"))
+}
+
+// hasIgnoreRule reports whether git would ignore a new file with this name.
+func (t *tree) hasIgnoreRule(name string) bool {
+	git := exec.Command("git", "-c", "core.fsmonitor=false", "check-ignore", "--quiet", "--no-index", "--", name)
 	git.Dir = t.root.Path
 	return t.ignored != nil && git.Run() == nil
 }
