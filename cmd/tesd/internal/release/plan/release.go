@@ -26,6 +26,9 @@ type Release struct {
 	Current  string `json:"-"` // the version in the registry
 	Backport bool   `json:"-"` // a higher final version is released
 
+	// BackportByMark is set if only the mark of another branch shows that the release is a backport.
+	BackportByMark bool `json:"-"`
+
 	Base     *Base            `json:"-"`
 	Old, New version.Version  `json:"-"`
 	Entry    []changelog.Note `json:"-"` // all notes for the changelog, including those about dependencies
@@ -87,7 +90,9 @@ func (r *Release) Understates(breaking, features string) string {
 func (r Release) AsOf(facts *Facts) *Release {
 	now := *r.Base.Package
 	now.History = facts.Histories[now.ID]
-	r.Backport = r.New.Compare(now.HighestFinal()) < 0 || r.isBelowMark
+	isBelowFinal := r.New.Compare(now.HighestFinal()) < 0
+	r.Backport = isBelowFinal || r.isBelowMark
+	r.BackportByMark = r.isBelowMark && !isBelowFinal
 	r.Current = r.OldVersion
 	if entity, ok := facts.Entities[now.ID]; ok {
 		r.Current = entity.CurrentVersion

@@ -182,7 +182,8 @@ func (m *packageManagers) upload(ctx context.Context, u uploads) error {
 			j.Parallel = true
 			sendErr = m.batch.Upload(ctx, p, upload.Options{
 				Rerun: isRerun, Uncommitted: u.uncommitted, DistTag: u.distTag,
-				Backport: r.Backport, BelowWithdrawn: r.IsBelowWithdrawn(), Terminal: m.terminal,
+				Backport: r.Backport, BackportByMark: r.BackportByMark,
+				BelowWithdrawn: r.IsBelowWithdrawn(), Terminal: m.terminal,
 				Run: func(ctx context.Context, cmd *exec.Cmd) error { return m.runner.Run(ctx, cmd, j) },
 			})
 			return sendErr

@@ -16,6 +16,10 @@ type Options struct {
 	Backport bool   // a higher final version is released
 	DistTag  string // overrides the npm dist-tag that follows from the version and from Backport
 
+	// BackportByMark is set if only a mark shows the higher version. Marks can be missing, so such
+	// projects choose a dist-tag for their hotfixes. That choice stays, unless it is "latest".
+	BackportByMark bool
+
 	// BelowWithdrawn is set if a higher version was withdrawn. npm then moves "latest" only if it is told to.
 	BelowWithdrawn bool
 
@@ -29,7 +33,8 @@ type Options struct {
 // DistTagOf returns the npm dist-tag of an upload, or "" to leave it to the package manager. The dist-tag that the user has
 // chosen, if any, replaces only "latest", so that no setting can make a pre-release or a backport the default version.
 func (o Options) DistTagOf(version, chosen string) string {
-	tag := cmp.Or(o.DistTag, DistTag(version, o.Backport), chosen)
+	keepsChoice := o.BackportByMark && chosen != "" && chosen != LatestTag
+	tag := cmp.Or(o.DistTag, DistTag(version, o.Backport && !keepsChoice), chosen)
 	if tag == "" && o.BelowWithdrawn {
 		return LatestTag
 	}
