@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
@@ -92,6 +93,14 @@ func (c userCommand) check(releases []*plan.Release) error {
 	}
 	if c.each && len(calls) == 0 {
 		c.checkout.Warnf("COMMAND will not run, because --each leaves out private packages, such as %s", releases[0].EntityID)
+	}
+	for _, r := range releases {
+		// The command may not build a Python package at all, but an image, for example.
+		if c.each && r.Base.Virtual && c.checkout.Config.Packages[r.EntityID].Upload != config.Off {
+			c.checkout.Warnf("--each leaves out %s, because it is the virtual root of a uv workspace. "+
+				`Under packages.%[1]s in %s, set "upload: false" to confirm that, or "private: false" to run COMMAND there`,
+				r.EntityID, config.FileName)
+		}
 	}
 	return c.checkNPM(releases)
 }

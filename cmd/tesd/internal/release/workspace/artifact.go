@@ -35,7 +35,7 @@ func (p *Package) Artifacts(version string) (artifacts []Artifact) {
 		return nil
 	}
 	for _, m := range p.members {
-		if !m.hasPackageManager() || m.private || m.isVirtualRoot() {
+		if !m.hasPackageManager() || m.private || m.virtual {
 			continue
 		}
 		spelled, err := m.spell(version)

@@ -37,9 +37,6 @@ func (l *loader) assemble() {
 		if o.Private != nil {
 			p.Private = *o.Private
 		}
-		if slices.ContainsFunc(p.members, (*member).isVirtualRoot) {
-			p.Virtual = p.Artifacts(p.Version) == nil // it can have a twin in another ecosystem
-		}
 		for _, dir := range p.Dirs {
 			packageDirs[dir] = true
 		}

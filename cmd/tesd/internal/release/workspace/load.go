@@ -56,6 +56,7 @@ func LoadDir(dir *manifest.Dir, opts Options) (*Workspace, error) {
 	}
 	l.assemble()
 	l.resolve()
+	l.findVirtualRoots()
 	l.findPrivateDirs()
 	suggestions := append(l.suggestUndeclared(), l.suggestUnread()...)
 	l.Notes = slices.Concat(l.Notes, abridge(l.minor), abridge(suggestions))

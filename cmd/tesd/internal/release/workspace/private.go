@@ -22,7 +22,7 @@ type PrivateDependency struct {
 // That includes members without a version, which are no packages. A Go module cannot be private in this sense.
 func (p *Package) PrivateDependencies() (found []PrivateDependency) {
 	for _, m := range p.members {
-		if p.Private || m.private || m.isVirtualRoot() || !m.hasPackageManager() {
+		if p.Private || m.private || m.virtual || !m.hasPackageManager() {
 			continue
 		}
 		for _, d := range m.declared {

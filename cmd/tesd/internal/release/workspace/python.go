@@ -182,9 +182,25 @@ func (p *pythonProject) isUnpackaged() bool {
 	return workspace != nil && !p.hasPackagingSettings() && !p.hasOwnModule()
 }
 
-// isVirtualRoot reports whether m is the root of a uv workspace, and is not meant to be built.
-func (m *member) isVirtualRoot() bool {
-	return m.unpackaged && m.at.File.Root.Get("tool", "uv", "workspace") != nil
+// findVirtualRoots marks the roots of uv workspaces that are not meant to be built. uv does build a
+// root that a member depends on, and nobody could install that member without the root.
+func (l *loader) findVirtualRoots() {
+	for _, p := range l.Packages {
+		for _, m := range p.members {
+			if m.unpackaged && m.at.File.Root.Get("tool", "uv", "workspace") != nil && !l.hasPublicDependent(m) {
+				m.virtual = true
+				p.Virtual = p.Artifacts(p.Version) == nil // it can have a twin in another ecosystem
+			}
+		}
+	}
+}
+
+// hasPublicDependent reports whether the users of another public package need m.
+func (l *loader) hasPublicDependent(m *member) bool {
+	isNeeded := func(d *Dependency) bool { return d.to == m && d.Kind != Dev }
+	return slices.ContainsFunc(l.Packages, func(p *Package) bool {
+		return p != m.pkg && !p.Private && slices.ContainsFunc(p.Dependencies, isNeeded)
+	})
 }
 
 // hasPackagingSettings reports whether the project says that it is built, or what goes into it.

@@ -114,6 +114,10 @@ func TestPin(t *testing.T) {
 // TestVirtualRoot checks that the root of a uv workspace is only uploaded if something shows that
 // it is meant to be. It stays a public package either way, so that its versions and tags go on.
 func TestVirtualRoot(t *testing.T) {
+	const (
+		app       = "project.name = 'app'\nproject.version = '1.0.0'\ntool.uv.sources.sea-shore.workspace = true\n"
+		dependent = app + "project.dependencies = ['sea-shore']\n"
+	)
 	for _, c := range []struct {
 		name       string
 		file, text string // the text is appended to the file
@@ -124,6 +128,9 @@ func TestVirtualRoot(t *testing.T) {
 		{name: "settings of a linter", file: "setup.cfg", text: "[flake8]\nmax-line-length = 100\n"},
 		{name: "a member in a folder of its name", file: "sea_shore/pyproject.toml", text: "project.name = 'inner'"},
 		{name: "an entry that only names its folder", file: "main.py", options: workspace.PackageOptions{Dir: "."}},
+		{name: "a member that tests with it", file: "p/app/pyproject.toml", text: app + "dependency-groups.dev = ['sea-shore']"},
+		{name: "a private dependent", file: "p/app/pyproject.toml", text: dependent + "tool.uv.package = false"},
+		{name: "a public dependent", file: "p/app/pyproject.toml", text: dependent, uploaded: true},
 		{name: "a build system", file: "pyproject.toml", text: "build-system.requires = ['hatchling']", uploaded: true},
 		{name: "package = true", file: "pyproject.toml", text: "tool.uv.package = true", uploaded: true},
 		{name: "settings of setuptools", file: "pyproject.toml", text: "tool.setuptools.packages = []", uploaded: true},

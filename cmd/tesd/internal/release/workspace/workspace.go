@@ -188,6 +188,7 @@ type member struct {
 	tagFilter   string // the settings by which its build backend selects tags, if it reads any
 	private     bool
 	unpackaged  bool   // see [pythonProject.isUnpackaged]
+	virtual     bool   // see [loader.findVirtualRoots]
 	outside     bool   // no part of the project's workspaces, such as an example; only its path dependencies count
 	locked      bool   // a lock file pins what it needs from other workspaces to published versions
 	skip        string // why it is not released
