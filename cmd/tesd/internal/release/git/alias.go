@@ -55,13 +55,19 @@ func chooseWebHost(name, target string, addresses ...string) string {
 			return u.Hostname()
 		}
 	}
-	domain := name
-	if strings.Count(name, ".") > 1 {
+	domain, hasSubdomain := name, strings.Count(name, ".") > 1
+	if hasSubdomain {
 		_, domain, _ = strings.Cut(name, ".")
 	}
-	isSameDomain := strings.HasSuffix("."+target, "."+domain)
-	isOnlyRoute := net.ParseIP(target) != nil || target == "localhost"
-	if isSameDomain || isOnlyRoute && cmp.Or(addresses...) == "" && !looksLikeAlias(name) {
+	isContradicted := cmp.Or(addresses...) != ""
+	switch {
+	case strings.HasSuffix("."+target, "."+domain):
+		return name
+	case isContradicted, looksLikeAlias(name):
+		return target
+	case net.ParseIP(target) != nil, looksLikeAlias(target): // the target is no web host
+		return name
+	case hasSubdomain && !strings.HasPrefix(name, target): // unlike git.work or git.example.com.work
 		return name
 	}
 	return target
