@@ -5,6 +5,7 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
@@ -35,6 +36,8 @@ func JobLogin(ctx context.Context, root string, a workspace.Artifact) Login {
 	x, _ := m.index(ctx) // [DescribeIndex] and the job report an error
 	l := m.login(x)
 	l.NamesIndex = !x.public
+	// A job prints its commands, so https://user:password@host becomes https://host.
+	l.Registry = regexp.MustCompile(`://[^/]*@`).ReplaceAllString(l.Registry, "://")
 	return l
 }
 
@@ -46,8 +49,14 @@ func (p nodePackage) login(x index) Login {
 	return l
 }
 
+// login leaves out Yarn's own address of the public registry, because that registry expects npm's
+// address as the audience of an ID token.
 func (yarn) login(x index) Login {
-	return Login{TokenVariable: "YARN_NPM_AUTH_TOKEN", Registry: x.address}
+	l := Login{TokenVariable: "YARN_NPM_AUTH_TOKEN"}
+	if !strings.Contains(x.address, ".yarnpkg.") {
+		l.Registry = x.address
+	}
+	return l
 }
 
 func (c cargo) login(index) Login { return Login{TokenVariable: c.tokenVariable()} }

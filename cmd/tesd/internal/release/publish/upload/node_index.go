@@ -104,6 +104,9 @@ func (p nodePackage) askSetting(ctx context.Context, tool, dir, key string, flag
 	if value := cmp.Or(file.Str("registries", entry), file.Str(key)); tool == "pnpm" && value != "" {
 		return value
 	}
+	if tool == "pnpm" && p.npmrcValue(p.path(path.Join(dir, ".npmrc")), key) == "" {
+		dir = p.Root // a member inherits the settings that it lacks
+	}
 	return p.readSetting(dir, key)
 }
 
@@ -123,7 +126,7 @@ func (c *Checkout) userNPMRC() string {
 // npmrcValue returns the last value of a key in a file such as .npmrc, with its variables replaced. It returns "" if there is none.
 func (c *Checkout) npmrcValue(file, key string) (value string) {
 	text, _ := textfile.Read(file) // it may be missing
-	line := regexp.MustCompile(`(?m)^[ \t]*` + regexp.QuoteMeta(key) + `[ \t]*=[ \t]*["']?([^\s"';#]*)`)
+	line := regexp.MustCompile(`(?m)^[ \t]*["']?` + regexp.QuoteMeta(key) + `["']?[ \t]*=[ \t]*["']?([^\s"';#]*)`)
 	for _, match := range line.FindAllStringSubmatch(string(text), -1) {
 		value = match[1]
 	}

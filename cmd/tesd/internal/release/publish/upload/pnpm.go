@@ -27,6 +27,11 @@ func (p pnpm) index(ctx context.Context) (index, error) {
 			return p.indexAt(ctx, own), nil
 		}
 	}
+	if p.runsNoQueries {
+		if usesNPM, _ := p.usesNPM(ctx); !usesNPM { // later versions ignore the .npmrc of a member
+			return p.askIndex(ctx, "pnpm", p.Root)
+		}
+	}
 	return p.askIndex(ctx, "pnpm", p.settingsDir())
 }
 
