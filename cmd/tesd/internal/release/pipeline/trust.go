@@ -57,7 +57,8 @@ func (v values) gitlabIDTokens(ctx context.Context) (tokens []idToken) {
 	if v.Trusts(workspace.NPM) {
 		tokens = append(tokens, idToken{"NPM_ID_TOKEN", "npm:" + v.npmHost(ctx)}, idToken{"SIGSTORE_ID_TOKEN", "sigstore"})
 	}
-	if v.Trusts(workspace.Python) {
+	// Even with several packages, the ID token serves each release that has only one of them.
+	if v.Publish.Upload && v.uvPackages > 0 {
 		tokens = append(tokens, idToken{"PYPI_ID_TOKEN", "pypi"})
 	}
 	return tokens
