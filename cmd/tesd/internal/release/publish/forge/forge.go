@@ -6,6 +6,7 @@ package forge
 
 import (
 	"context"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 )
@@ -100,6 +101,16 @@ type PullRequest struct {
 	URL    string
 	Title  string
 	Commit string // of a merged one: the commit of the base branch that completed the merge
+}
+
+// keepPrefix returns a title with the prefix of the old one, unless it has such a prefix itself.
+// The pattern matches the prefixes, regardless of case.
+func keepPrefix(pattern, old, title string) string {
+	prefix := regexp.MustCompile(`^(?i)(` + pattern + `) *`)
+	if prefix.MatchString(title) {
+		return title
+	}
+	return prefix.FindString(old) + title
 }
 
 // maxTitle is the length of a title that all forges accept.

@@ -118,3 +118,8 @@ func (g gitea) FindPullRequest(ctx context.Context, b Branches, s State) (*PullR
 		}
 	}
 }
+
+// UpdatePullRequest keeps a prefix such as "WIP: ", which is how Gitea marks a draft by default.
+func (g gitea) UpdatePullRequest(ctx context.Context, p *PullRequest, title, body string) error {
+	return g.github.UpdatePullRequest(ctx, p, keepPrefix(`wip:|\[wip\]`, p.Title, title), body)
+}

@@ -97,10 +97,7 @@ func (g *gitlab) CreatePullRequest(ctx context.Context, b Branches, title, body 
 
 // UpdatePullRequest keeps a prefix such as "Draft: ", which is how GitLab marks a draft.
 func (g *gitlab) UpdatePullRequest(ctx context.Context, p *PullRequest, title, body string) error {
-	draft := regexp.MustCompile(`^(?i)(draft:|\[draft\]|\(draft\)) *`)
-	if !draft.MatchString(title) {
-		title = draft.FindString(p.Title) + title
-	}
+	title = keepPrefix(`draft:|\[draft\]|\(draft\)`, p.Title, title)
 	return g.edit(ctx, p.Number, object{"title": cutTitle(title), "description": gitlabDescription(body)})
 }
 

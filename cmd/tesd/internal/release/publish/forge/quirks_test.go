@@ -1,7 +1,10 @@
 package forge_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
@@ -64,6 +67,29 @@ func TestMergeRequestStaysADraft(t *testing.T) {
 		must(t, f.UpdatePullRequest(t.Context(), found, "new", ""))
 
 		if got := s.Pulls()[0].Title; got != want {
+			t.Errorf("%q has become %q, want %q", title, got, want)
+		}
+	}
+}
+
+// TestPullRequestStaysADraftOnGitea checks that an update keeps the prefixes of Gitea's setting
+// WORK_IN_PROGRESS_PREFIXES.
+func TestPullRequestStaysADraftOnGitea(t *testing.T) {
+	titles := make(chan string, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var edit struct{ Title string }
+		if err := json.NewDecoder(r.Body).Decode(&edit); err != nil {
+			t.Error(err)
+		}
+		titles <- edit.Title
+		fmt.Fprint(w, "{}")
+	}))
+	defer server.Close()
+	f := open(t, forge.Gitea, server.URL, forgetest.Token)
+
+	for title, want := range map[string]string{"WIP: old": "WIP: new", "[wip] old": "[wip] new", "wipe": "new"} {
+		must(t, f.UpdatePullRequest(t.Context(), &forge.PullRequest{Number: 1, Title: title}, "new", ""))
+		if got := <-titles; got != want {
 			t.Errorf("%q has become %q, want %q", title, got, want)
 		}
 	}
