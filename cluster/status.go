@@ -259,7 +259,7 @@ func (n *Node) memberAt(address raft.ServerAddress) (raft.ServerID, error) {
 
 // nodeAt returns how to connect to a raft server.
 func nodeAt(id raft.ServerID, address raft.ServerAddress) peer.Node {
-	return peer.Node{ID: nodeIDOf(id), Address: string(address)}
+	return peer.Node{ID: string(id), Address: string(address)}
 }
 
 func isMember(servers []raft.Server, id raft.ServerID) bool {

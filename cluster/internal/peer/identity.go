@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/internal/auth/certs"
 )
 
@@ -60,12 +61,12 @@ func redirectClient(conn net.Conn, first byte) bool {
 // methodHello is the empty call with which a connection begins.
 const methodHello Method = 0
 
-// A helloReply names the node that was reached. Releases up to 0.10.0 reply with an error instead.
-type helloReply struct{ Node string }
+// A helloReply names the server that was reached. Releases up to 0.10.0 reply with an error instead.
+type helloReply struct{ ID raft.ServerID }
 
-// strayLife is how long an RPC connection stays open if it has reached another node than intended,
-// which is possible without TLS. The status needs such a connection to say who answers there. But
-// if it stayed open, calls would go to that node even after DNS had been corrected.
+// strayLife is how long an RPC connection stays open if it has reached another node than intended.
+// The status needs such a connection to say who answers there. But if it stayed open, calls would
+// go to that node even after DNS had been corrected.
 const strayLife = 3 * time.Second
 
 // dialCalls opens an RPC connection and makes an empty call, which every release answers. A peer rejects
@@ -84,7 +85,7 @@ func (p *Port) dialCalls(ctx context.Context, to Node) (net.Conn, error) {
 	}
 	conn.SetReadDeadline(time.Time{})
 	var reached helloReply
-	if err := (outcome{frame: response}).decode(&reached); err == nil && reached.Node != to.ID {
+	if err := (outcome{frame: response}).decode(&reached); err == nil && !to.is(reached.ID) {
 		time.AfterFunc(strayLife, func() { conn.Close() })
 	}
 	return conn, nil
@@ -120,7 +121,7 @@ func (p *Port) connect(ctx context.Context, to Node, hello []byte, secure bool) 
 	conn.SetDeadline(time.Now().Add(helloTimeout))
 	if secure {
 		cert, roots := p.config.Credentials()
-		secured := tls.Client(conn, certs.Client(cert, roots, to.ID))
+		secured := tls.Client(conn, certs.Client(cert, roots, nodeOf(raft.ServerID(to.ID))))
 		_, err = conn.Write([]byte{protocolTLS})
 		if err == nil {
 			err = secured.HandshakeContext(ctx)

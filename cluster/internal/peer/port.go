@@ -51,9 +51,13 @@ type Network interface {
 
 // Node is a node to connect to.
 type Node struct {
-	ID      string // the expected common name of its certificate
+	// ID is the node's server id, or only its node id if any incarnation will do. The node id is the
+	// expected common name of its certificate.
+	ID      string
 	Address string
 }
+
+func (n Node) is(id raft.ServerID) bool { return n.ID == string(id) || n.ID == nodeOf(id) }
 
 // Config configures a [Port].
 type Config struct {
@@ -160,7 +164,7 @@ func (p *Port) serveConn(conn net.Conn) {
 	case protocol == protocolCalls:
 		serveCalls(conn, func(m Method, request []byte) (any, error) {
 			if m == methodHello {
-				return &helloReply{Node: nodeOf(p.config.ID)}, nil
+				return &helloReply{ID: p.config.ID}, nil
 			}
 			return p.config.Handle(from, m, request)
 		})
@@ -220,7 +224,7 @@ func (p *Port) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn
 		return nil, err
 	}
 	hello := append([]byte{protocolRaft, byte(len(id))}, id...) // the peer checks that it is this server
-	conn, err := p.dial(ctx, Node{ID: nodeOf(id), Address: string(address)}, hello)
+	conn, err := p.dial(ctx, Node{ID: string(id), Address: string(address)}, hello)
 	if err != nil {
 		return nil, err
 	}
