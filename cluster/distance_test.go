@@ -83,9 +83,9 @@ func TestFarFollowerCatchesUp(t *testing.T) {
 	}
 }
 
-// TestFollowerBeyondTheLeaseCatchesUp checks that appends also grow if a round trip alone takes
+// TestVeryFarFollowerCatchesUp checks that appends also grow if a round trip alone takes
 // most of the leader's lease. The near follower keeps the leader in office.
-func TestFollowerBeyondTheLeaseCatchesUp(t *testing.T) {
+func TestVeryFarFollowerCatchesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const roundTrip = 320 * time.Millisecond
 		c, leader, _, far := ledByN1(t, seeded)

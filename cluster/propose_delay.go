@@ -36,7 +36,7 @@ const (
 	maxSkip = 256
 
 	// maxSkipTime shortens the backoff if entries are slow. Across regions, maxSkip entries would
-	// halve the throughput for 20 seconds, whereas one more attempt costs only maxDelay.
+	// halve the throughput for 20 seconds, whereas one more attempt costs little.
 	maxSkipTime = time.Second
 
 	largeEntry = 40 // commands; with fewer, random arrivals look like closed-loop clients too often
@@ -99,7 +99,7 @@ func (d *batchDelay) fail() {
 	d.lastBackoff = min(max(2*d.lastBackoff, minSkip), maxSkip)
 	d.skip = d.lastBackoff
 	if time.Duration(d.skip)*d.took > maxSkipTime {
-		d.skip = int(maxSkipTime / d.took)
+		d.skip = max(int(maxSkipTime/d.took), minSkip)
 	}
 }
 

@@ -45,8 +45,8 @@ func (c contact) timeout() time.Duration {
 	return statusTimeout
 }
 
-// patientTimeout is like timeout, but waits for a node that is known to be slow. If that node
-// has stopped since, only one caller waits so long.
+// patientTimeout is like timeout, but waits for a node that is known to be slow. Once such a wait
+// has been in vain, the node may have stopped, so later callers do not wait until it replies again.
 func (c contact) patientTimeout() time.Duration {
 	if c.wasSlow() && !c.gaveUp {
 		return slowStatusTimeout

@@ -93,6 +93,7 @@ func TestSlowNode(t *testing.T) {
 		}
 
 		c.Net.Delay(slow.ID, leader.ID, func() time.Duration { return 4 * time.Second })
+		time.Sleep(20 * time.Second) // until the earlier replies no longer count
 		wantProblem(t, leader, slow, "it is running, but answers too slowly")
 
 		c.Net.Isolate(slow.ID)

@@ -17,8 +17,8 @@ type layout struct {
 }
 
 func runDistance(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer) error {
-	rounds := f.Int("rounds", 5, "how `many` times to measure each load")
-	duration := f.Duration("duration", 2*time.Second, "how long to measure each load in a round")
+	rounds := f.Int("rounds", 3, "how `many` times to measure each load")
+	duration := f.Duration("duration", 3*time.Second, "how long to measure each load in a round")
 	only := f.String("only", "", "run only the loads whose full name, such as \"zones, 64 clients, bumps at the leader\", contains this `text`")
 	against := f.String("against", "", "compare this checkout to tesd at another `commit` instead of etcd")
 	if err := f.Parse(args); err != nil {
