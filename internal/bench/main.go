@@ -39,8 +39,10 @@ while a benchmark runs; that directory must be on a disk.
 `
 
 func main() {
-	// Without SIGPIPE, "scripts/bench load | head" would leave servers behind.
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
+	// If SIGPIPE killed the process, "scripts/bench load | head" would leave servers behind. It must
+	// not cancel the run either, because a relay raises it by writing to a node that has stopped.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	err := run(ctx, os.Args[1:], os.Stdout)
 	stop()
 	if err != nil {
