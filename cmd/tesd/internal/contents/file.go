@@ -114,7 +114,8 @@ func describeWrong(path string, wrong []*refusal) string {
 	return strings.Join(lines, "\n  ")
 }
 
-// parse returns the pins of a file, which must have some. It skips blank lines and comments.
+// parse returns the pins of a file with lines such as "auth@1.7.3 # comment". It skips blank lines
+// and comments, and returns an error if nothing remains.
 func parse(path string, raw []byte) (pins []pin, _ error) {
 	text, _, err := textfile.Decode(raw)
 	if err != nil {

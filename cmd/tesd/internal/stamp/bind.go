@@ -93,7 +93,12 @@ var (
 	cargoDependency = lazyregexp.New(`\\\{.*version\s*=|dependencies.*version\s*=`)
 )
 
-// shapeOf returns the shape of a file of the package with the given name.
+// shapeOf guesses whether a person or "tesd scan" wrote the pattern of f, which belongs to the
+// package with the given name. For the package core and a package.json:
+//
+//	"version": "([^"]+)"  scannedVersion
+//	"core": "\^([^"]+)"   scannedRange
+//	"version": "(.*)"     handWritten
 func shapeOf(f client.File, name string) shape {
 	group := scannedGroup.FindStringIndex(f.Pattern)
 	base := path.Base(f.Path)

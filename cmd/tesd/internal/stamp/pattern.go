@@ -161,18 +161,27 @@ func (e *entity) superseded(f client.File, gone bool, w *workspace.Workspace) bo
 	})
 }
 
-// checkManifest guards a scanned pattern whose entity has no package. If the manifest does not parse, the ranges on the
-// package would go stale. In Cargo.toml, the version of a dependency looks like that of the crate.
+// checkManifest checks a version pattern that "tesd scan" wrote, before it is applied in place of a
+// parser. A JSON or TOML manifest must be valid, or else the ranges that refer to its package would
+// go stale. In Cargo.toml, the pattern must also have matched the crate's own version:
+//
+//	[package]
+//	version.workspace = true
+//	[dependencies.log]
+//	version = "0.4.0" # the pattern matches here, which is an error
 func (p *site) checkManifest() error {
 	if ext := path.Ext(p.file.Path); ext != ".json" && ext != ".toml" {
 		return nil
 	}
-	if err := p.file.Parse(); err != nil || path.Base(p.file.Path) != "Cargo.toml" {
+	if err := p.file.Parse(); err != nil {
 		return err
 	}
-	root := p.file.Root
+	if path.Base(p.file.Path) != "Cargo.toml" {
+		return nil
+	}
+	root, matched := p.file.Root, p.found[1]
 	for _, table := range []*manifest.Value{root, root.Get("package"), root.Get("workspace", "package")} {
-		if v := table.Get("version"); v != nil && v.Span == p.found[1] {
+		if v := table.Get("version"); v != nil && v.Span == matched {
 			return nil
 		}
 	}

@@ -92,7 +92,9 @@ var (
 	digestField  = lazyregexp.New(`^[ -]*(digest|sha):\s*["']?(sha\d+:)?[0-9a-f]{64}`)
 )
 
-// hasDigest reports whether the tag of an image comes with a digest: after it, or in another field of its YAML mapping.
+// hasDigest reports whether the tag of an image comes with a digest: after it, or in another field
+// of its YAML mapping. Examples are "app:1.2.0@sha256:..." and "tag: 1.2.0" next to
+// "digest: sha256:...".
 func hasDigest(tag manifest.Span) bool {
 	if digestSuffix.MatchString(tag.File.Text[tag.End:]) {
 		return true

@@ -49,7 +49,8 @@ const (
 	anyValue = `(.+?)`
 )
 
-// variant returns a pattern whose first group is replaced by a template. It returns an invalid pattern unchanged.
+// variant returns a pattern whose first group is replaced by a template. It returns an invalid
+// pattern unchanged. With [inQuotes], `tag: (\S+)` becomes the equivalent of `tag: "(\S+)"`.
 func variant(pattern, template string) string {
 	re, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {

@@ -109,8 +109,9 @@ func Resolve(n *yaml.Node) *yaml.Node {
 	return n
 }
 
-// Members yields the keys and values of a mapping from [Parse]: its own, including duplicates, and then those that it
-// merges with << and does not override. Values may be aliases.
+// Members yields the keys and values of a mapping from [Parse]: its own, including duplicates, and
+// then those that it merges with << and does not override. Values may be aliases. For
+// {<<: {a: 1, b: 2}, b: 3}, it yields "b: 3" and then "a: 1".
 func Members(mapping *yaml.Node) iter.Seq2[*yaml.Node, *yaml.Node] {
 	return func(yield func(key, value *yaml.Node) bool) {
 		seen := make(map[string]bool)

@@ -51,7 +51,9 @@ func (in *inference) findDocuments() map[string][]string {
 	return found
 }
 
-// isNamedLikeNotes reports whether a document may have release notes. Its name is relative to the folder of a package.
+// isNamedLikeNotes reports whether a document may have release notes. Its name is relative to the
+// folder of a package. NEWS.md and docs/changes.rst qualify, but src/history.md and
+// CHANGELOG-old.md do not.
 func isNamedLikeNotes(name string) bool {
 	if strings.Contains(name, "/") && !manualDir.MatchString(name) {
 		return false
@@ -94,7 +96,8 @@ func (in *inference) ownChangelog(p *plan.Package) (string, error) {
 	return in.chooseChangelog(p.Dir, named, []*plan.Package{p}), nil
 }
 
-// isNamedAfter reports whether the file or the folder of a document has the last words of a package's name.
+// isNamedAfter reports whether the file or the folder of a document has the last words of a
+// package's name. For example, CHANGELOG-pool.md and docs/pool/changes.md are named after db-pool.
 func isNamedAfter(name string, p *plan.Package) bool {
 	if lastWord := foldName(p.ID[strings.LastIndexAny(p.ID, "/_-")+1:]); !strings.Contains(foldName(name), lastWord) {
 		return false

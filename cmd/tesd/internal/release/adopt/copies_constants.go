@@ -51,7 +51,8 @@ func (s *copySearch) findConstants(ctx context.Context) (found []finding, err er
 	return found, err
 }
 
-// searchConstants returns the first candidate in each source file of the wanted packages.
+// searchConstants returns the first assignment that may declare a package's version, such as
+// `VERSION = "1.2.0"`, in each source file of the wanted packages.
 func (s *copySearch) searchConstants(ctx context.Context) (found []constant, err error) {
 	seen, byDir := make(map[string]bool), make(map[string]*plan.Base)
 	for _, b := range s.List {

@@ -151,7 +151,8 @@ func (s *copySearch) mentionsIn(name string, number int, line string) (mentions 
 	return mentions
 }
 
-// needsName reports whether a line would be about a third party, unless it names the package.
+// needsName reports whether a line would be about a third party, unless it names the package. An
+// example is the requirement "other==1.2.0".
 func (m *mention) needsName() bool {
 	if requirement.MatchString(m.before) || path.Base(m.path) == "Cargo.toml" {
 		return true

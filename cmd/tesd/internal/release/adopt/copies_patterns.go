@@ -85,7 +85,8 @@ const (
 	minContext      = 3  // letters before a version that make a pattern specific enough
 )
 
-// patternsFor returns patterns for a place, with more and more of the text around it.
+// patternsFor returns patterns for a place, with more and more of the text around it. For the line
+// "image: app:1.2.0", the first is "image: app:{version}".
 func patternsFor(at manifest.Span) (patterns []string) {
 	placeholder := workspace.VersionPlaceholder
 	if at.IsNumber() { // a later version, such as 6.10, will need quotes
@@ -118,7 +119,8 @@ func patternsFor(at manifest.Span) (patterns []string) {
 // changingText matches what can change beside a copy: other versions, dates and numbers.
 var changingText = lazyregexp.New(`\d+(?:[.-]\d+)+(?:-?[a-z]+\.?\d+)?|\b\d+\b`)
 
-// generalize returns a pattern for a text that still matches after a release has changed its numbers.
+// generalize returns a pattern for a text that still matches after a release has changed its
+// numbers. For example, "build 7 of 1.2.0" becomes `build \d+ of \d[\w.+-]*`.
 func generalize(text string) string {
 	var pattern strings.Builder
 	end := 0

@@ -25,8 +25,10 @@ func versionFile(p *plan.Package, commit string) string {
 	return commit + ":" + p.Manifest
 }
 
-// DeclaredIn returns the version of p in an old copy of its version file, or in the lines of a diff that start with mark.
-// It looks for the first line that starts like today's line of at[0], which works for every format.
+// DeclaredIn returns the version of p in an old copy of its version file, or in the lines of a diff
+// that start with mark. It looks for the first line that starts like today's line of at[0], which
+// works for every format. If that line is `version = "1.2.0"` and mark is "-", `-version = "1.1.0"`
+// gives 1.1.0.
 func DeclaredIn(p *plan.Package, at []manifest.Span, text, mark string) (v version.Version) {
 	if at == nil {
 		return v

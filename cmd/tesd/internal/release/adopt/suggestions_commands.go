@@ -53,7 +53,8 @@ func scriptCommand(w *workspace.Workspace, dir, name string) string {
 	return "(cd " + phrase.ShellQuote(dir) + " && " + command + ")"
 }
 
-// nodeTool returns the package manager that the files in a folder ask for, or "".
+// nodeTool returns the package manager that the files in a folder ask for, or "". A field such as
+// `"packageManager": "pnpm@10.0.0"` takes precedence over lock files.
 func nodeTool(w *workspace.Workspace, dir string) string {
 	declared, _, _ := strings.Cut(readJSON(w, path.Join(dir, "package.json")).Str("packageManager"), "@")
 	has := func(name string) bool { return w.Read(path.Join(dir, name)) != nil }

@@ -10,7 +10,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
 
-// spelling returns how the highest tag of a package writes the version.
+// spelling returns how the highest tag of a package writes the version. For the tag v1_2_0, it
+// returns "{major}_{minor}_{patch}".
 func spelling(p *plan.Package) string {
 	tag := p.Tags.Highest()
 	switch text := strings.TrimPrefix(tag.Name, tag.Prefix); {

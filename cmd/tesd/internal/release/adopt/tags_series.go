@@ -77,7 +77,7 @@ func (s *tagSearch) unclaimedSeries() (all [][]plan.ReleaseTag) {
 	return all
 }
 
-// tagStem returns the name in the prefix of a tag.
+// tagStem returns the name in the prefix of a tag, such as "pool" in "pool-v".
 func tagStem(prefix string) string {
 	return strings.TrimRight(strings.TrimSuffix(prefix, "v"), "-_/@=")
 }

@@ -52,8 +52,9 @@ func (n nesting) around(indent int) nesting {
 	return nesting{n.keys[:depth:depth], n.indents[:depth:depth]}
 }
 
-// mentionedLines returns the content of each line of a file, joined with the keys that it is nested in, as if no line were
-// commented out.
+// mentionedLines returns the content of each line of a file, joined with the keys that it is nested
+// in, as if no line were commented out. So an indented "# push: true" below "publish:" gives the
+// same entry as "push: true" there.
 func mentionedLines(text string) map[string]bool {
 	mentioned := make(map[string]bool)
 	var active, all nesting // without and with the keys in comments

@@ -8,8 +8,9 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// inlineAliases replaces an alias by a copy of its value if either of the two takes additions, because a setting must not
-// reach the other users of an anchor. All other aliases stay.
+// inlineAliases replaces an alias by a copy of its value if either of the two takes additions,
+// because a setting must not reach the other users of an anchor. All other aliases stay. Given
+// "a: &x {private: true}", adding a setting to a or b turns "b: *x" into "b: {private: true}".
 func inlineAliases(text string, additions *addition) (string, error) {
 	root, extended := rootOf(text), make(map[*yaml.Node]bool)
 	markExtended(root, additions, extended)

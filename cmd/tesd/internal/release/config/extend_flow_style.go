@@ -7,7 +7,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// spread rewrites the entries whose value takes additions, but is not in block style.
+// spread rewrites in block style the entries that get new settings, so that lines can be inserted.
+// For example, "publish: {push: true}" becomes "publish:" with "push: true" on the next line.
 func spread(text string, additions *addition) (_ string, err error) {
 	root, lines := rootOf(text), slices.Collect(strings.Lines(text))
 	switch {

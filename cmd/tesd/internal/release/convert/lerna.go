@@ -39,7 +39,8 @@ func (c *converter) lerna() error {
 	return nil
 }
 
-// option returns the value that "lerna version" uses.
+// option returns the value that "lerna version" uses. For "message", that is the first of
+// command.version.message, command.publish.message and message.
 func (f lernaFile) option(name string) (found toolOption) {
 	for _, level := range f.levels {
 		if o := f.take(level, name); !found.exists() {
@@ -66,6 +67,7 @@ func (f lernaFile) packages() (packages []*plan.Package) {
 	return packages
 }
 
+// convertPrivate excludes the private packages from releases if lerna.json has "private": false.
 func (f lernaFile) convertPrivate() {
 	o := f.option("private")
 	var batch []convertedSetting
@@ -77,6 +79,7 @@ func (f lernaFile) convertPrivate() {
 	f.addTogether(batch...)
 }
 
+// convertTags converts the tag options: `"tagVersionPrefix": "rel-"` becomes "rel-{version}".
 func (f lernaFile) convertTags() {
 	prefix, separator, enabled := f.option("tagVersionPrefix"), f.option("tagVersionSeparator"), f.option("gitTagVersion")
 	source, format := f.mode, string(config.PlainTag)
@@ -101,6 +104,7 @@ func (f lernaFile) convertChangelog() {
 	}
 }
 
+// convertBranches converts allowBranch, such as "main" or ["main", "release/*"], to branches.
 func (f lernaFile) convertBranches() {
 	o := f.option("allowBranch")
 	var patterns []string
@@ -116,7 +120,8 @@ func (f lernaFile) convertBranches() {
 	}
 }
 
-// convertIgnoredChanges converts patterns of files. One without a slash matches a name in any folder.
+// convertIgnoredChanges converts ignoreChanges to paths. A pattern without a slash matches in any
+// folder, so "*.md" becomes "!**/*.md".
 func (f lernaFile) convertIgnoredChanges() {
 	all := f.option("ignoreChanges")
 	for _, o := range all.list() {
@@ -136,7 +141,8 @@ func needsMinimatch(pattern string) bool {
 	return strings.HasPrefix(pattern, "!") || strings.Contains(pattern, "(")
 }
 
-// convertMessage converts the commit message, in which %s stands for the tag and %v for the version.
+// convertMessage converts the commit message, in which %s stands for the tag and %v for the
+// version. With a shared version, "release %s" becomes "release v{version}".
 func (f lernaFile) convertMessage() {
 	o := f.option("message")
 	if !o.exists() {

@@ -46,6 +46,7 @@ func (c *converter) releasePlease() error {
 	return nil
 }
 
+// findPackages finds the package for each folder in an option like `"packages": {"libs/ui": {}}`.
 func (f *releasePleaseFile) findPackages() {
 	byDir := make(map[string]*plan.Package)
 	for _, p := range f.project.Packages {
@@ -94,7 +95,8 @@ func (f *releasePleaseFile) resolve(i int, name string) string {
 	return path.Join(f.entries[i].Key.Text, name)
 }
 
-// component returns the name that release-please has for a package in tags and groups, or "" if it has none.
+// component returns the name that release-please has for a package in tags and groups, or "" if it
+// has none. By default, the component of @acme/ui is ui.
 func (f *releasePleaseFile) component(i int) string {
 	given := f.option(i, "package-name")
 	name := given.Str()
@@ -108,6 +110,7 @@ func (f *releasePleaseFile) component(i int) string {
 	return cmp.Or(f.option(i, "component").Str(), name)
 }
 
+// convertPlugins converts the plugins, written as "node-workspace" or {"type": "node-workspace"}.
 func (f *releasePleaseFile) convertPlugins() {
 	for _, plugin := range f.take(f.defaults, "plugins").children() {
 		switch kind := cmp.Or(plugin.Str("type"), plugin.Str()); kind {
@@ -122,6 +125,7 @@ func (f *releasePleaseFile) convertPlugins() {
 	}
 }
 
+// convertLinkedVersions makes a group of {"type": "linked-versions", "components": ["a", "b"]}.
 func (f *releasePleaseFile) convertLinkedVersions(plugin toolOption) {
 	byComponent := make(map[string]string)
 	for i, id := range f.ids {
@@ -138,6 +142,8 @@ func (f *releasePleaseFile) convertLinkedVersions(plugin toolOption) {
 	f.addGroup(plugin, ids, false)
 }
 
+// convertTags converts the options that change release-please's default tag, such as ui-v1.2.0. For
+// example, `"tag-separator": "/"` becomes "{unscoped}/v{version}".
 func (f *releasePleaseFile) convertTags() {
 	var choices []packageChoice
 	for i, id := range f.ids {
@@ -170,6 +176,8 @@ func componentInTag(p *plan.Package, component string) string {
 	return component
 }
 
+// convertChangelogs converts skip-changelog and changelog-path. For a package in a subfolder,
+// "NEWS.md" becomes "{dir}/NEWS.md".
 func (f *releasePleaseFile) convertChangelogs() {
 	var choices []packageChoice
 	for i, id := range f.ids {
@@ -187,6 +195,7 @@ func (f *releasePleaseFile) convertChangelogs() {
 	f.addChangelogs(choices)
 }
 
+// convertLevels converts options such as `"versioning": "always-bump-patch"` to commit rules.
 func (f *releasePleaseFile) convertLevels() {
 	switch o := f.unanimous("versioning"); o.Str() {
 	case "default":
@@ -205,7 +214,10 @@ func (f *releasePleaseFile) convertLevels() {
 	}
 }
 
-// convertSections converts the sections of the changelog. A commit starts a release exactly if its section is visible.
+// convertSections converts the sections of the changelog. A commit starts a release exactly if its
+// section is visible.
+//
+//	[{"type": "feat", "section": "Features"}, {"type": "docs", "hidden": true}]
 func (f *releasePleaseFile) convertSections() {
 	sections := f.unanimous("changelog-sections")
 	for _, section := range sections.children() {
@@ -221,7 +233,8 @@ func (f *releasePleaseFile) convertSections() {
 	}
 }
 
-// convertTitle converts the title of the release pull request, which is also the subject of its commit.
+// convertTitle converts the title of the release pull request, which is also the subject of its
+// commit. For example, "release${component} ${version}" becomes "release {versions}".
 func (f *releasePleaseFile) convertTitle() {
 	var o toolOption
 	if separate := f.defaults.get("separate-pull-requests"); separate.is("true") || !separate.exists() && len(f.ids) == 1 {
@@ -238,8 +251,9 @@ func (f *releasePleaseFile) convertTitle() {
 	}
 }
 
-// convertBaseline converts the last release of a package that has no tag. If it has one, a higher version in the manifest
-// belongs to a merged pull request that still awaits its release.
+// convertBaseline converts the last release of a package that has no tag. If it has one, a higher
+// version in the manifest belongs to a merged pull request that still awaits its release. versions
+// is that manifest, such as {"libs/ui": "1.2.0"}.
 func (f *releasePleaseFile) convertBaseline(i int, versions toolOption) {
 	p, last, bootstrap := f.project.Package(f.ids[i]), f.take(f.defaults, "last-release-sha"), f.take(f.defaults, "bootstrap-sha")
 	if p.Excluded {
@@ -268,7 +282,8 @@ func (f *releasePleaseFile) convertBaseline(i int, versions toolOption) {
 	}
 }
 
-// convertExcludedPaths converts the folders whose commits do not count. They are relative to the root.
+// convertExcludedPaths converts the folders whose commits do not count. They are relative to the
+// root. For example, "libs/ui/docs" becomes the pattern "!libs/ui/docs/**".
 func (f *releasePleaseFile) convertExcludedPaths(i int) {
 	all := f.option(i, "exclude-paths")
 	if !all.exists() {

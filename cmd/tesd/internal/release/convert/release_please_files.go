@@ -13,7 +13,10 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// convertExtraFiles converts the other files in which release-please writes the version of a package.
+// convertExtraFiles converts the other files in which release-please writes the version of a
+// package.
+//
+//	"extra-files": ["README.md", {"type": "json", "path": "app.json", "jsonpath": "$.version"}]
 func (f *releasePleaseFile) convertExtraFiles(i int) {
 	extra, versionFile := f.option(i, "extra-files"), f.option(i, "version-file")
 	if !extra.exists() && !versionFile.exists() {
@@ -65,7 +68,8 @@ func (f *releasePleaseFile) addCopy(o toolOption, id string, rule config.Copy, c
 	f.add(o, o.item(rule, "packages", id, "copies"))
 }
 
-// copiesIn returns the rules for an element of extra-files.
+// copiesIn returns the rules for an element of extra-files. The JSONPath "$.apps[0].version"
+// becomes the key apps.0.version, and the XPath "/project/version" becomes project.version.
 func (f *releasePleaseFile) copiesIn(o toolOption, file *manifest.File) (rules []config.Copy) {
 	switch o.Str("type") {
 	case "json", "toml", "yaml":

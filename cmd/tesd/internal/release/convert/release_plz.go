@@ -47,6 +47,7 @@ func (c *converter) releasePlz() error {
 	return nil
 }
 
+// findCrates pairs each crate with the [[package]] table that has its name, if there is one.
 func (f *releasePlzFile) findCrates(tables toolOption) {
 	byName := make(map[string]toolOption)
 	for _, table := range tables.children() {
@@ -66,6 +67,8 @@ func (f *releasePlzFile) findCrates(tables toolOption) {
 	}
 }
 
+// convertReleases excludes the crates with "release = false", and marks those with
+// "publish = false" or "git_only = true" as private.
 func (f *releasePlzFile) convertReleases() {
 	var excluded []convertedSetting
 	for i, id := range f.ids {
@@ -100,6 +103,7 @@ func (f *releasePlzFile) convertGroups() {
 	}
 }
 
+// convertTags converts git_tag_enable, and a git_tag_name such as "v{{ version }}".
 func (f *releasePlzFile) convertTags() {
 	var choices []packageChoice
 	for i, id := range f.ids {
@@ -125,7 +129,9 @@ func crateInTag(p *plan.Package) string {
 
 var teraVariable = lazyregexp.New(`\{\{\s*(package|version)\s*\}\}`)
 
-// expand replaces the variables of a Tera template by placeholders. It reports false if the template has more than those.
+// expand replaces the variables of a Tera template by placeholders. It reports false if the
+// template has more than those. If name is "ui", "{{ package }}-v{{ version }}" becomes
+// "ui-v{version}".
 func (f *releasePlzFile) expand(template toolOption, name string) (string, bool) {
 	if strings.ContainsAny(teraVariable.ReplaceAllString(template.Text, ""), "{}") {
 		f.reject(template, "tesd has no conditions or filters in templates")
@@ -154,6 +160,8 @@ func (f *releasePlzFile) convertChangelogs() {
 	f.addChangelogs(choices)
 }
 
+// convertLevels converts the options that say which commits cause which release, such as
+// `custom_minor_increment_regex = "^perf"` and `release_commits = "^(feat|fix)"`.
 func (f *releasePlzFile) convertLevels() {
 	if o, off := f.offBelowOne("features_always_increment_minor"); off {
 		f.addLevelBelowOne(o, "feat", intent.Patch)
@@ -197,7 +205,10 @@ func (f *releasePlzFile) typesOf(pattern toolOption) (kinds []string) {
 	return kinds
 }
 
-// convertParsers converts the rules that sort commits into sections. The first rule for a type decides.
+// convertParsers converts the rules that sort commits into sections. The first rule for a type
+// decides.
+//
+//	commit_parsers = [{ message = "^feat", group = "added" }, { message = "^ci", skip = true }]
 func (f *releasePlzFile) convertParsers(parsers toolOption) {
 	seen := make(map[string]bool)
 	skipped := make(map[string]toolOption)
@@ -234,7 +245,8 @@ func (f *releasePlzFile) convertParsers(parsers toolOption) {
 
 var orderComment = lazyregexp.New(`<!--.*?-->`)
 
-// sectionHeading returns the heading of a group of commits as the changelog shows it.
+// sectionHeading returns the heading of a group of commits as the changelog shows it. For example,
+// "<!-- 0 -->added" becomes "Added".
 func sectionHeading(group string) string {
 	letters := []rune(strings.TrimSpace(orderComment.ReplaceAllString(group, "")))
 	if len(letters) > 0 {

@@ -82,7 +82,10 @@ func (f semanticReleaseFile) forAll(o toolOption, value string) []packageChoice 
 // maintenanceGlob is semantic-release's own pattern for branches such as 1.x and 1.2.x.
 const maintenanceGlob = "+([0-9])?(.{+([0-9]),x}).x"
 
-// convertBranches converts the branches for final versions to "branches", and the others to "publish.preid".
+// convertBranches converts the branches for final versions to "branches", and the others to
+// "publish.preid".
+//
+//	"branches": ["main", "1.x", {"name": "beta", "prerelease": true}]
 func (f semanticReleaseFile) convertBranches() {
 	all := f.take(f.root, "branches")
 	if !all.exists() && f.usesDefaults {
@@ -135,7 +138,8 @@ func (f semanticReleaseFile) listRanges() {
 	f.unconverted = append(f.unconverted, f.root.file+": "+rangesNote)
 }
 
-// convertPrerelease converts a branch of pre-releases. In tesd, their name is also their dist-tag.
+// convertPrerelease converts a branch such as {"name": "next", "prerelease": "rc"} to
+// publish.preid. In tesd, the name of the pre-releases is also their dist-tag.
 func (f semanticReleaseFile) convertPrerelease(branch toolOption, name string, prerelease toolOption) {
 	preid := prerelease.Text
 	if prerelease.is("true") {

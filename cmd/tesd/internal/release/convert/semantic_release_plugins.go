@@ -12,7 +12,10 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
 
-// convertPlugins converts the options of the plugins, and also what it means that a plugin is missing.
+// convertPlugins converts the options of the plugins, and also what it means that a plugin is
+// missing.
+//
+//	"plugins": ["@semantic-release/git", ["@semantic-release/npm", {"npmPublish": false}]]
 func (f semanticReleaseFile) convertPlugins() {
 	all := f.take(f.root, "plugins")
 	used := make(map[string]bool)
@@ -56,7 +59,8 @@ func (f semanticReleaseFile) convertPlugins() {
 	}
 }
 
-// splitPlugin returns the name of a plugin, without the scope of the official ones, and its options.
+// splitPlugin returns the name of a plugin, without the scope of the official ones, and its
+// options. A plugin is written as "name", ["name"], ["name", {...}] or {"path": "name", ...}.
 func splitPlugin(o toolOption) (name string, options toolOption) {
 	switch parts := o.children(); {
 	case o.Kind == manifest.Object:
@@ -126,6 +130,9 @@ func (f semanticReleaseFile) convertBelowOne() {
 }
 
 // convertCommitRules converts the options that say what commits mean.
+//
+//	"preset": "conventionalcommits",
+//	"presetConfig": {"types": [{"type": "feat", "section": "Features"}]}
 func (f semanticReleaseFile) convertCommitRules(options toolOption) {
 	if preset := f.take(options, "preset"); !preset.is("angular") && !preset.is("conventionalcommits") {
 		f.noEquivalent(preset)
@@ -171,7 +178,8 @@ func (f semanticReleaseFile) convertNPM(options toolOption) {
 	f.reject(f.take(options, "pkgRoot"), "to upload another folder, set packages.NAME.upload to a command")
 }
 
-// convertMessage converts the message of the release commit. tesd puts the notes into the tag instead.
+// convertMessage converts the message of the release commit. tesd puts the notes into the tag
+// instead. So "release ${nextRelease.version}\n\n${nextRelease.notes}" becomes "release {version}".
 func (f semanticReleaseFile) convertMessage(o toolOption) {
 	if !o.exists() {
 		return
@@ -184,7 +192,8 @@ func (f semanticReleaseFile) convertMessage(o toolOption) {
 	f.add(o, o.setting(strings.TrimSpace(message), "commit-message"))
 }
 
-// convertCommands converts the commands of the plugin exec. isCommitted is set if their changes end up in a commit.
+// convertCommands converts the commands of the plugin exec. isCommitted is set if their changes end
+// up in a commit. The prepareCmd "./bump ${nextRelease.version}" becomes "./bump ${TESD_VERSION}".
 func (f semanticReleaseFile) convertCommands(options toolOption, isCommitted bool) {
 	f.reject(f.take(options, "publishCmd"), "set packages.NAME.upload to a command, which gets $TESD_VERSION")
 	o := f.take(options, "prepareCmd")

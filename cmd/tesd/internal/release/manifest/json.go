@@ -70,7 +70,8 @@ func (f *File) jsonScalar(d *jsontext.Decoder) (Span, error) {
 	return s, nil
 }
 
-// standardJSON replaces comments and trailing commas by spaces.
+// standardJSON replaces comments and trailing commas by spaces, so that all offsets stay the same.
+// For example, `[1,/**/]` becomes `[1     ]`.
 func standardJSON(text string) string {
 	for _, extension := range []string{`//.*|/\*(?s:.*?)\*/`, `,\s*[}\]]`} {
 		text = regexp.MustCompile(`"(?:\\.|[^"\\])*"|`+extension).ReplaceAllStringFunc(text, func(match string) string {

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// parseProperties reads Java properties, and INI files, whose sections become objects.
+// parseProperties reads Java properties, and INI files, whose sections become objects. It accepts
+// lines such as "[metadata]", "version = 1.2.0", "version: 1.2.0" and "version 1.2.0".
 func (f *File) parseProperties() *Value {
 	line := regexp.MustCompile(`(?m)^[ \t]*(?:\[(.+)\]|([^#!;\s=:][^\s=:]*)(?:[ \t]*[=:]|[ \t])((?:.*\\\n)*.*))`)
 	root := &Value{Kind: Object, Span: f.Span(0, 0)}

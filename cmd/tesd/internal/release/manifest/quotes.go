@@ -48,7 +48,9 @@ func (r Replacement) QuoteIfNeeded() Replacement {
 	return Replacement{Span: whole, New: `"` + value + `"`}
 }
 
-// Misreads reports whether value is a version that the file's reader does not get back unless it is quoted.
+// Misreads reports whether value is a version that the file's reader does not get back unless it is
+// quoted. For example, 6.10 is read as 6.1, and 1.2.3 is a string in YAML but an error in JSON and
+// TOML.
 func (f *File) Misreads(value string) bool {
 	if !numberOrDate.MatchString(value) { // only YAML has strings without quotes
 		return !yamlName.MatchString(f.Path) && strings.IndexAny(value, "0123456789") == 0 && !strings.Contains(value, ",")

@@ -36,7 +36,8 @@ func (f *File) parseTOML() (*Value, error) {
 	return nil, fmt.Errorf("%s:%d: is not valid TOML: %v", f.Path, line, p.Error())
 }
 
-// tomlPath returns the value at the dotted key of an expression, and creates it as a table if it is new.
+// tomlPath returns the value at the dotted key of an expression, and creates it as a table if it is
+// new. As TOML requires, [package.source] belongs to the last [[package]] before it.
 func (f *File) tomlPath(e *unstable.Node, v *Value) *Value {
 	for keys := e.Key(); keys.Next(); {
 		if v.Kind == Array && len(v.children) > 0 {

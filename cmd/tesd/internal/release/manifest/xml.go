@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// parseXML makes an object of each element that has child elements, and a scalar of all others. Attributes are children
-// whose names start with "@".
+// parseXML makes an object of each element that has child elements, and a scalar of all others.
+// Attributes are children whose names start with "@". So `<a id="x"><b>1</b></a>` has "x" at a.@id
+// and "1" at a.b.
 func (f *File) parseXML() (*Value, error) {
 	attribute := regexp.MustCompile(`([^\s=]+)\s*=\s*("[^"]*"|'[^']*')`)
 	// Invalid UTF-8 is a legacy encoding. Masking it byte by byte keeps the offsets.

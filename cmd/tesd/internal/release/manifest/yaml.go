@@ -53,7 +53,8 @@ func (p *yamlParser) value(n *yaml.Node, v *Value) {
 	}
 }
 
-// span returns the span of a node. Nodes must come in the order of the file.
+// span returns the span of a node without its anchor, tag and quotes: 1.2 in `&v !!str "1.2"`.
+// Nodes must come in the order of the file.
 func (p *yamlParser) span(n *yaml.Node) Span {
 	text := p.file.Text
 	for p.offset < len(text) && (p.line < n.Line || p.line == n.Line && p.column < n.Column) {

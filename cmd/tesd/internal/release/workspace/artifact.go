@@ -131,8 +131,9 @@ func (w *Workspace) Pin(versions map[string]string) ([]FileEdit, error) {
 	return edits, nil
 }
 
-// pinned returns the npm requirement for exactly the given version of the dependency's package. It returns "" if the
-// package has no such version, or if the dependent does not follow the package.
+// pinned returns the npm requirement for exactly the given version of the dependency's package. It
+// returns "" if the package has no such version, or if the dependent does not follow the package.
+// The requirement is "1.2.0", or "npm:core@1.2.0" if the dependent uses core under an alias.
 func (d *Dependency) pinned(versions map[string]string) string {
 	v := versions[d.On.ID]
 	if v == "" || !cmp.Or(d.catalog, d).Tied() {

@@ -199,7 +199,8 @@ func (m *member) scheme() string {
 
 func (m *member) qualifiedName() string { return m.ecosystem.String() + "/" + m.name }
 
-// canonical returns the form in which the ecosystem of m compares a name.
+// canonical returns the form in which the ecosystem of m compares a name. In Python, Acme_Core
+// becomes acme-core.
 func (m *member) canonical(name string) string {
 	if m.ecosystem == (python{}) {
 		return pypi.CanonPackageName(name)

@@ -42,7 +42,12 @@ func (c cargo) load(l *loader) {
 	}
 }
 
-// loadWorkspace adds the crate or workspace at top with its members, which include the path dependencies below it.
+// loadWorkspace adds the crate or workspace at top with its members, which include the path
+// dependencies below it.
+//
+//	[workspace]
+//	members = ["crates/*"]
+//	exclude = ["crates/old"]
 func (c cargo) loadWorkspace(l *loader, top string, root *manifest.Value, seen map[string]bool, outside bool) {
 	if root == nil {
 		return
@@ -92,7 +97,11 @@ func (c cargo) loadWorkspace(l *loader, top string, root *manifest.Value, seen m
 	}
 }
 
-// add adds a crate. What it inherits is in root, the manifest of its workspace.
+// add adds the crate whose Cargo.toml is content. root is the manifest of its workspace.
+//
+//	[package]
+//	version.workspace = true # inherited from [workspace.package] in root
+//	[target.'cfg(unix)'.dependencies] # read like [dependencies]
 func (c cargo) add(l *loader, dir, top string, content, root *manifest.Value) *member {
 	field := func(name string) *manifest.Value {
 		if content.Str("package", name, "workspace") == "true" {
@@ -130,7 +139,11 @@ func (c cargo) add(l *loader, dir, top string, content, root *manifest.Value) *m
 	return m
 }
 
-// require completes a dependency, and adds it. Unless a path or a patch makes it local, it comes from a registry or from git.
+// require fills in d from v, an entry of a dependency table, and adds d to m.
+//
+//	a = { path = "../a", version = "1.2" } # local
+//	b = { workspace = true }               # declared in [workspace.dependencies] of root
+//	c = "1.2"                              # local only if [patch.crates-io] gives c a path
 func (cargo) require(m *member, v, root *manifest.Value, d *Dependency) {
 	from := m.dir
 	if v.Str("workspace") == "true" {
@@ -155,6 +168,12 @@ func (cargo) require(m *member, v, root *manifest.Value, d *Dependency) {
 	m.requires = append(m.requires, d)
 }
 
+// updateLock updates the versions of local crates in Cargo.lock. Their entries have no source:
+//
+//	[[package]]
+//	name = "cli"
+//	version = "1.0.0"
+//	dependencies = ["log", "parser 1.2.0"]
 func (c cargo) updateLock(e *editor, root string, _ []*member) {
 	lock := e.lockFile(root, "Cargo.lock")
 	for _, entry := range slices.Concat(lock.All("package"), lock.All("patch", "unused")) {
@@ -210,6 +229,8 @@ func (e *editor) warnOfCycles(cyclic map[manifest.Span]*member) {
 }
 
 // moveDocURL updates the version in the documentation link and the html_root_url of a crate.
+//
+//	#![doc(html_root_url = "https://example.com/parser/1.2.0")]
 func (e *editor) moveDocURL(m *member) {
 	if v := search(m.at.File, `\bdocumentation *= *"[^"]*/(\d[^"/]*)[/"]`); v != nil && v.Str() == m.version {
 		e.replace(v.Span, e.moved[m], m.pkg)

@@ -21,6 +21,7 @@ type golang struct{}
 
 func (golang) String() string { return Go }
 
+// spell returns v if the module can have that version. For example, 2.0.0 needs a path with /v2.
 func (golang) spell(m *member, v string) (string, error) {
 	tag := "v" + v
 	if semver.Canonical(tag) != tag {
@@ -39,14 +40,15 @@ func (golang) spell(m *member, v string) (string, error) {
 	return v, nil
 }
 
-// Retracts reports whether one of the directives covers a version.
+// Retracts reports whether a directive such as "retract [v1.0.0, v1.0.5]" covers a version.
 func Retracts(directives []*modfile.Retract, v string) bool {
 	return slices.ContainsFunc(directives, func(r *modfile.Retract) bool {
 		return semver.Compare(r.Low, "v"+v) <= 0 && semver.Compare("v"+v, r.High) <= 0
 	})
 }
 
-// GoTagPrefix returns what precedes the version in the tags of a module, given its directory in the repository.
+// GoTagPrefix returns what precedes the version in the tags of a module, given its directory in the
+// repository. For example.com/repo/api/v2 in api or in api/v2, it returns "api/v".
 func GoTagPrefix(name, dir string) string {
 	if _, major, _ := module.SplitPathVersion(name); major == "/"+path.Base(dir) { // tags omit a major subdirectory
 		dir = path.Dir(dir)
@@ -132,7 +134,12 @@ func goCommandSkips(name string) bool {
 	return name == "vendor" || name == "testdata" || name[0] == '_' || name[0] == '.'
 }
 
-// require adds the requirements of a module. Of two directives that replace the same thing, the later one counts.
+// require adds the requirements of a module. Of two directives that replace the same thing, the
+// later one counts.
+//
+//	require example.com/core v1.2.0
+//	replace example.com/core => ../core        // for any version
+//	replace example.com/core v1.2.0 => ../core // takes precedence, and repeats the version
 func (golang) require(l *loader, m *member, requirements []*modfile.Require, directives []goReplace) {
 	replaces := make(map[module.Version]goReplace)
 	for _, r := range directives {
@@ -180,13 +187,15 @@ func goWorkReplaces(l *loader, dir string, cache map[string][]goReplace) []goRep
 	return replaces
 }
 
-// isPlaceholder reports whether a version is one of those that people and the go command write for a replaced module.
+// isPlaceholder reports whether v is a dummy version for a replaced module: v0.0.0, or a
+// pseudo-version that follows no tag, such as v0.0.0-00010101000000-000000000000.
 func isPlaceholder(v string) bool {
 	base, err := module.PseudoVersionBase(v)
 	return v == "v0.0.0" || err == nil && base == ""
 }
 
-// goChecksums returns the versions of modules in a go.sum.
+// goChecksums returns the module versions that the go.sum in dir lists, in lines such as
+// "example.com/core v1.2.0/go.mod h1:...".
 func goChecksums(l *loader, dir string) map[module.Version]bool {
 	versions := make(map[module.Version]bool)
 	if f, err := l.dir.Read(path.Join(dir, "go.sum")); err == nil {
@@ -217,7 +226,8 @@ func goReplaces(f *manifest.File, dir string, directives []*modfile.Replace) (al
 	return all
 }
 
-// goVersion returns the span of the version that follows a module path. It is empty unless the version is canonical.
+// goVersion returns the span of the version that follows a module path. It is empty unless the
+// version is canonical. In "replace a v1.2.0 => b v1.3.0", it finds v1.2.0.
 func goVersion(f *manifest.File, line *modfile.Line, mod module.Version) manifest.Span {
 	text, _, _ := strings.Cut(f.Text[line.Start.Byte:line.End.Byte], "=>")
 	i := strings.LastIndex(text, mod.Version)
@@ -227,6 +237,11 @@ func goVersion(f *manifest.File, line *modfile.Line, mod module.Version) manifes
 	return f.Span(line.Start.Byte+i, line.Start.Byte+i+len(mod.Version))
 }
 
+// loadModuleSets applies versions.yaml, the file of OpenTelemetry's multimod:
+//
+//	module-sets:
+//	  stable: {version: v1.2.0, modules: [example.com/core]}
+//	excluded-modules: [example.com/tools]
 func (golang) loadModuleSets(l *loader, modules map[string]*member) {
 	root := l.parse("versions.yaml", l.tree.has(".", "versions.yaml"))
 	for _, set := range root.All("module-sets") {

@@ -118,8 +118,9 @@ func (w *Workspace) goSourceDirs(m *member) []string {
 	})
 }
 
-// goVersionLiterals returns the strings of the top-level constants, variables and one-statement functions that are
-// named like the version of their package.
+// goVersionLiterals returns the strings of the top-level constants, variables and one-statement
+// functions that are named like the version of their package. Examples are
+// `const SDKVersion = "1.2.0"` and `func Version() string { return "1.2.0" }`.
 func goVersionLiterals(f *manifest.File) (spans []manifest.Span) {
 	file, err := parser.ParseFile(token.NewFileSet(), f.Path, f.Text, parser.ParseComments|parser.SkipObjectResolution)
 	if err != nil || ast.IsGenerated(file) {

@@ -41,8 +41,9 @@ const (
 	goWorkVendor = "vendor"
 )
 
-// updateGoVendor repeats the moved requirements of m in its vendor folder. That is enough for a module that is replaced
-// by a directory, because its code does not depend on the version.
+// updateGoVendor copies the changed requirements of m to vendor/modules.txt, in lines such as
+// "# example.com/core v1.2.0 => ../core". That is enough for a module that is replaced by a
+// directory, because its code does not depend on the version.
 func (e *editor) updateGoVendor(m *member) {
 	moved := e.movedRanges(m)
 	if len(moved) == 0 {

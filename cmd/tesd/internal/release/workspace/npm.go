@@ -42,28 +42,54 @@ func (n npm) load(l *loader) {
 	}
 }
 
+// An npmWorkspace holds the files that describe a workspace. A missing or invalid file is nil.
+type npmWorkspace struct {
+	top   string          // the directory of the files
+	root  *manifest.Value // package.json
+	pnpm  *manifest.Value // pnpm-workspace.yaml
+	lerna *manifest.Value // lerna.json
+	yarn  *manifest.Value // .yarnrc.yml
+}
+
+// loadWorkspace adds the package or workspace at top, and records its directories in seen.
 func (n npm) loadWorkspace(l *loader, top string, seen map[string]bool) {
 	read := func(base string) *manifest.Value { return l.parse(path.Join(top, base), l.tree.has(top, base)) }
-	root, pnpm, lerna := read("package.json"), read("pnpm-workspace.yaml"), read("lerna.json")
-	if cmp.Or(root, pnpm) == nil {
+	w := npmWorkspace{top: top, root: read("package.json"), pnpm: read("pnpm-workspace.yaml"), lerna: read("lerna.json")}
+	if w.root == nil && w.pnpm == nil {
 		return
 	}
-	patterns := cmp.Or(pnpm.Get("packages"), npmPatterns(root), lerna.Get("packages"))
-	dirs := n.expand(l, top, patterns.All(), pnpm != nil)
-	if patterns == nil && lerna != nil {
-		dirs = l.tree.match(top, "packages/*", "package.json")
+	w.yarn = l.parse(path.Join(top, ".yarnrc.yml"), false)
+
+	dirs := n.findMembers(l, w)
+	members := n.addMembers(l, w, dirs, seen)
+	n.attachLocksAndCatalogs(l, w, members)
+	shareLernaVersion(w.lerna.Get("version"), lernaMembers(w.lerna, top, members))
+}
+
+// findMembers returns the directories that a workspace lists, as in `"workspaces": ["libs/*"]`.
+func (n npm) findMembers(l *loader, w npmWorkspace) []string {
+	patterns := cmp.Or(w.pnpm.Get("packages"), npmPatterns(w.root), w.lerna.Get("packages"))
+	if patterns == nil && w.lerna != nil {
+		return l.tree.match(w.top, "packages/*", "package.json") // Lerna's default
 	}
+	return n.expand(l, w.top, patterns.All(), w.pnpm != nil)
+}
+
+// addMembers adds and returns the members of a workspace: its root, a nameless member for its
+// overrides and catalogs, and the packages in those of dirs that are not in seen yet.
+func (n npm) addMembers(l *loader, w npmWorkspace, dirs []string, seen map[string]bool) []*member {
 	first := len(l.members)
-	m := n.add(l, top, top, cmp.Or(root, pnpm))
-	if !l.wanted[top] {
-		m.skip = n.whyRootIsLeftOut(l, m, root, dirs)
+	root := n.add(l, w.top, w.top, cmp.Or(w.root, w.pnpm))
+	if !l.wanted[w.top] {
+		root.skip = n.whyRootIsLeftOut(l, root, w.root, dirs)
 	}
-	seen[top] = true
-	isPublic := m.version != "" && !m.private && m.skip == ""
-	l.covered[top] = len(dirs) > 0 || isPublic
-	yarn := l.parse(path.Join(top, ".yarnrc.yml"), false)
-	n.addSettings(l.add(top, top, m.at.File, nil), root, pnpm, yarn)
-	followsNested := pnpm == nil && !l.tree.has(top, "package-lock.json", "bun.lock") // only Yarn does
+	seen[w.top] = true
+	isPublic := root.version != "" && !root.private && root.skip == ""
+	l.covered[w.top] = len(dirs) > 0 || isPublic
+	n.addSettings(l.add(w.top, w.top, root.at.File, nil), w.root, w.pnpm, w.yarn)
+
+	// Only Yarn lets a member list further members, which the loop appends to dirs.
+	followsNested := w.pnpm == nil && !l.tree.has(w.top, "package-lock.json", "bun.lock")
 	for i := 0; i < len(dirs); i++ {
 		dir := dirs[i]
 		if seen[dir] {
@@ -71,18 +97,23 @@ func (n npm) loadWorkspace(l *loader, top string, seen map[string]bool) {
 		}
 		seen[dir], l.covered[dir] = true, true
 		if content := n.readMember(l, dir); content != nil {
-			n.add(l, dir, top, content)
+			n.add(l, dir, w.top, content)
 			if followsNested {
 				dirs = append(dirs, n.expand(l, dir, npmPatterns(content).All(), false)...)
 			}
 		}
 	}
-	locked := l.tree.has(top, "package-lock.json", "npm-shrinkwrap.json", "pnpm-lock.yaml", "yarn.lock", "bun.lock", "bun.lockb")
-	for _, m := range l.members[first:] {
+	return l.members[first:]
+}
+
+// attachLocksAndCatalogs records in each member whether its workspace has a lock file, and which
+// catalog entries the member uses.
+func (npm) attachLocksAndCatalogs(l *loader, w npmWorkspace, members []*member) {
+	locked := l.tree.has(w.top, "package-lock.json", "npm-shrinkwrap.json", "pnpm-lock.yaml", "yarn.lock", "bun.lock", "bun.lockb")
+	for _, m := range members {
 		m.locked = locked
-		m.locateCatalogs(root, pnpm, yarn)
+		m.locateCatalogs(w.root, w.pnpm, w.yarn)
 	}
-	shareLernaVersion(lerna.Get("version"), lernaMembers(lerna, top, l.members[first:]))
 }
 
 // whyRootIsLeftOut says why the root m of a workspace is not a package, or returns "". dirs are those of its members.
@@ -137,7 +168,8 @@ func cutNegation(pattern string) (rest string, negated bool) {
 	return strings.CutPrefix(pattern, "!")
 }
 
-// shareLernaVersion handles Lerna's fixed mode, in which lerna.json has the highest version of the members.
+// shareLernaVersion handles Lerna's fixed mode, in which lerna.json has the highest version of the
+// members. at is its "version" field, such as "1.2.0". The value "independent" turns that mode off.
 func shareLernaVersion(at *manifest.Value, members []*member) {
 	shared := ranges.NPM.Parse(at.Str())
 	if shared.IsZero() {
@@ -170,6 +202,8 @@ func isToolManifest(root *manifest.Value) bool {
 	return has("devDependencies") && !slices.ContainsFunc(published, has)
 }
 
+// npmPatterns returns the member patterns of a package.json, or nil. They are written as
+// `"workspaces": ["libs/*"]` or as `"workspaces": {"packages": ["libs/*"]}`.
 func npmPatterns(root *manifest.Value) *manifest.Value {
 	if list := root.Get("workspaces"); list != nil && list.Kind == manifest.Array {
 		return list
@@ -177,8 +211,9 @@ func npmPatterns(root *manifest.Value) *manifest.Value {
 	return root.Get("workspaces", "packages")
 }
 
-// expand returns the directories that a list of patterns selects. A negated pattern applies wherever it is in the
-// list, except that npm drops it if it matches a later pattern.
+// expand returns the directories that a list of patterns selects. A negated pattern applies
+// wherever it is in the list, except that npm drops it if it matches a later pattern. So
+// ["!libs/old", "libs/*"] omits libs/old, but for npm, ["!libs/*", "libs/ui"] selects libs/ui.
 func (npm) expand(l *loader, top string, patterns []*manifest.Value, pnpm bool) (dirs []string) {
 	manifests := []string{"package.json"}
 	if pnpm {
@@ -198,6 +233,7 @@ func (npm) expand(l *loader, top string, patterns []*manifest.Value, pnpm bool) 
 	})
 }
 
+// add adds the member in dir, whose package.json is root, to the workspace at top.
 func (n npm) add(l *loader, dir, top string, root *manifest.Value) *member {
 	m := l.add(dir, top, root.File, root.Get("name"))
 	m.setVersion(root.Get("version"))
@@ -218,6 +254,12 @@ func (n npm) add(l *loader, dir, top string, root *manifest.Value) *member {
 	return m
 }
 
+// require adds v, an entry of a field such as "dependencies", to the requirements of m.
+//
+//	"core": "^1.2.0"                a range
+//	"core": "workspace:^1.2.0"      a range that always resolves to the local package
+//	"core": "workspace:../core"     a directory
+//	"base": "workspace:core@^1.2.0" an alias
 func (npm) require(m *member, v *manifest.Value, field string, kind Kind) *Dependency {
 	d := &Dependency{Kind: kind, at: v.Span, field: field, key: v.Key.Text, name: v.Key.Text}
 	m.requires = append(m.requires, d)
@@ -232,7 +274,8 @@ func (npm) require(m *member, v *manifest.Value, field string, kind Kind) *Depen
 	return d
 }
 
-// resolveNPM completes the requirements that refer to packages. The work would be wasted on all others.
+// resolveNPM classifies the npm requirements on packages of the checkout. For example,
+// "workspace:^" gets its version only when it is published, and "latest" comes from the registry.
 func (l *loader) resolveNPM() {
 	catalogs := make(catalogIndex)
 	for _, m := range l.members {

@@ -16,7 +16,12 @@ const (
 	defaultCatalog = "default"
 )
 
-// addSettings adds the overrides and catalogs of a workspace to a member without a name, so that they release nothing.
+// addSettings adds the overrides and catalogs of a workspace to a member without a name, so that
+// they release nothing.
+//
+//	overrides: {core: 1.2.0}
+//	catalog: {core: ^1.2.0}
+//	catalogs: {legacy: {core: ^0.9.0}}
 func (n npm) addSettings(m *member, root, pnpm, yarn *manifest.Value) {
 	for _, settings := range []*manifest.Value{root, root.Get("pnpm"), root.Get("workspaces"), pnpm, yarn} {
 		for _, v := range slices.Concat(settings.All("overrides"), settings.All("resolutions")) {
@@ -77,6 +82,7 @@ func (m *member) locateCatalogs(settings ...*manifest.Value) {
 }
 
 // catalogName returns the catalog from which a dependency takes its range, if it does.
+// "catalog:legacy" names the catalog legacy, and "catalog:" the default one.
 func (d *Dependency) catalogName() (string, bool) {
 	name, ok := strings.CutPrefix(d.at.Text, catalogField)
 	return cmp.Or(name, defaultCatalog), ok
@@ -86,7 +92,8 @@ func (d *Dependency) catalogName() (string, bool) {
 // space, | or @ belongs to a range, and the first slash of "@scope/a" to a name.
 var parentSeparator = lazyregexp.New(`^(?:@[^/]+/)?[^@/>]+?(?:@[^/]*?[^ |@/])??[>/]`)
 
-// parseSelector parses the key of an override.
+// parseSelector parses the key of an override. "ui>core@^1" has the parent ui and the name core,
+// and is restricted to a range.
 func parseSelector(key string) *override {
 	o := &override{}
 	for end := parentSeparator.FindStringIndex(key); end != nil; end = parentSeparator.FindStringIndex(key) {
@@ -105,7 +112,8 @@ func cutRange(selector string) (name string, found bool) {
 	return selector, false
 }
 
-// addOverride adds an override, and those that npm nests below it.
+// addOverride adds an override, and those that npm nests below it. In
+// `"ui": {".": "2.0.0", "core": "1.2.0"}`, the key "." stands for ui itself.
 func (n npm) addOverride(m *member, v *manifest.Value) {
 	o := parseSelector(v.Key.Text)
 	if own := cmp.Or(v.Get("."), v); own.Kind == manifest.Scalar {

@@ -10,6 +10,7 @@ import (
 	"github.com/tesd/tesd/internal/version/ranges"
 )
 
+// updateLock copies the new versions and ranges to the lock files of npm, Bun, pnpm and Yarn.
 func (npm) updateLock(e *editor, root string, members []*member) {
 	for _, base := range []string{"package-lock.json", "npm-shrinkwrap.json"} {
 		lock := e.lockFile(root, base)
@@ -48,7 +49,9 @@ func (npm) updateLock(e *editor, root string, members []*member) {
 	}
 }
 
-// updateCopies updates copies of manifests that are listed by their directory.
+// updateCopies updates the manifests that package-lock.json and bun.lock repeat by directory:
+//
+//	"libs/ui": {"version": "2.0.0", "dependencies": {"core": "^1.2.0"}}
 func (e *editor) updateCopies(copies *manifest.Value, root string) {
 	for _, entry := range copies.All() {
 		if m := e.index[memberKey{ecosystem: npm{}, dir: path.Join(root, entry.Key.Text)}]; m != nil {
@@ -60,8 +63,11 @@ func (e *editor) updateCopies(copies *manifest.Value, root string) {
 	}
 }
 
-// leavesInstalledRange reports whether package-lock.json links a third-party package to a member whose new version that
-// package does not accept.
+// leavesInstalledRange reports whether package-lock.json links a third-party package to a member
+// whose new version that package does not accept. Here, plugin would reject core 2.0.0:
+//
+//	"node_modules/core": {"resolved": "libs/core", "link": true},
+//	"node_modules/plugin": {"peerDependencies": {"core": "^1.0.0"}}
 func (e *editor) leavesInstalledRange(lock *manifest.Value, root string) bool {
 	packages := lock.Get("packages")
 	for _, entry := range packages.All() {
@@ -82,7 +88,8 @@ func (e *editor) leavesInstalledRange(lock *manifest.Value, root string) bool {
 	return false
 }
 
-// copyRange replaces a value if it is a copy of a range that has changed.
+// copyRange updates v, a value in a lock file, if it repeats the range of d and that range has
+// changed. Yarn's prefix stays, so "npm:^1.2.0" may become "npm:^2.0.0".
 func (e *editor) copyRange(v *manifest.Value, d *Dependency) {
 	if text := e.texts[d.at]; text != "" && v != nil && strings.TrimPrefix(v.Text, "npm:") == d.at.Text {
 		e.replace(v.Span, strings.TrimSuffix(v.Text, d.at.Text)+text, d.On)
@@ -90,7 +97,13 @@ func (e *editor) copyRange(v *manifest.Value, d *Dependency) {
 	}
 }
 
-// updateYarnLock updates the entries of members. The key of each lists all descriptors that resolve to it.
+// updateYarnLock updates the entries of members in the yarn.lock of Yarn 2 or later. The key of an
+// entry lists all descriptors (name@range) that resolve to it:
+//
+//	"ui@npm:^2.0.0, ui@workspace:libs/ui":
+//	  resolution: "ui@workspace:libs/ui"
+//	  dependencies:
+//	    core: "npm:^1.2.0"
 func (e *editor) updateYarnLock(lock *manifest.Value, members []*member) {
 	descriptor := func(name, text string) string {
 		if strings.Contains(text, ":") {

@@ -51,7 +51,10 @@ func (e *editor) updatePNPMLocks(root string, members []*member) {
 	}
 }
 
-// updatePNPMSetting updates the copy of an override or of an entry of a catalog.
+// updatePNPMSetting updates an override or a catalog entry in pnpm-lock.yaml:
+//
+//	overrides: {core: 1.2.0}
+//	catalogs: {default: {core: {specifier: ^1.2.0, version: 1.2.0}}}
 func (e *editor) updatePNPMSetting(lock *manifest.Value, d *Dependency) {
 	if d.override != nil {
 		e.copyRange(lock.Get("overrides", d.key), d)
@@ -66,7 +69,11 @@ func (e *editor) updatePNPMSetting(lock *manifest.Value, d *Dependency) {
 	}
 }
 
-// updateImporter updates the ranges of m in a lock file. Where an override applies, pnpm lists the override's range.
+// updateImporter updates the ranges in an importer, which is the entry of m in pnpm-lock.yaml.
+// Where an override applies, pnpm lists the override's range.
+//
+//	dependencies: {core: {specifier: ^1.2.0, version: link:../core}}
+//	specifiers: {core: ^1.2.0} # before version 6 of the format
 func (e *editor) updateImporter(importer *manifest.Value, m *member, settings []*Dependency) {
 	for _, d := range m.requires {
 		source := d
@@ -91,7 +98,14 @@ func importerEntry(importer *manifest.Value, d *Dependency) *manifest.Value {
 	return importer.Get(d.field, d.key)
 }
 
-// pnpmDownloads reports whether pnpm takes a package from the registry although the workspace has it.
+// pnpmDownloads reports whether pnpm takes the dependency d of m from the registry although the
+// workspace has that package. With this pnpm-lock.yaml, it downloads core, but links icons:
+//
+//	importers:
+//	  libs/ui:
+//	    dependencies:
+//	      core: {specifier: ^1.2.0, version: 1.2.0}
+//	      icons: {specifier: ^1.0.0, version: link:../icons}
 func (l *loader) pnpmDownloads(m *member, d *Dependency) bool {
 	dir := m.root
 	if l.tree.has(m.dir, pnpmLock) {
@@ -115,7 +129,8 @@ func (l *loader) pnpmDownloads(m *member, d *Dependency) bool {
 	})
 }
 
-// isLinked reports whether an entry of an importer resolves to a directory.
+// isLinked reports whether an entry of an importer resolves to a directory. Its version then looks
+// like "link:../core" or "file:libs/core(react@19.0.0)".
 func isLinked(entry *manifest.Value) bool {
 	resolved, _, _ := strings.Cut(entry.Str("version"), "(") // without its peers
 	return strings.Contains(resolved, "link:") || strings.Contains(resolved, "file:")

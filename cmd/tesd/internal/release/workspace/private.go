@@ -51,8 +51,12 @@ func (d *Dependency) meansMember() bool {
 	return !d.remote && !d.to.outside && d.includes(d.Range, cmp.Or(d.to.version, "0.0.0"))
 }
 
-// mustDownload reports whether m cannot be installed without downloading a dependency. npm also installs peers.
-// A package that is uploaded from another folder has another manifest there, so its own manifest proves nothing.
+// mustDownload reports whether m cannot be installed without downloading a dependency. npm also
+// installs peers. A package that is uploaded from another folder has another manifest there, so its
+// own manifest proves nothing. Either of these fields makes the download of core unnecessary:
+//
+//	"bundleDependencies": ["core"]
+//	"peerDependenciesMeta": {"core": {"optional": true}}
 func (m *member) mustDownload(d *Dependency) bool {
 	root := m.at.File.Root
 	hasOtherManifest := root.Get("publishConfig", "directory") != nil

@@ -98,7 +98,11 @@ func adoptCompanions(members []*member) {
 	}
 }
 
-// expand returns the members of the workspace of uv or Rye at top, and of the workspaces in Hatch's environments.
+// expand returns the members of the workspace of uv or Rye at top, and of the workspaces in Hatch's
+// environments.
+//
+//	[tool.hatch.envs.default]
+//	workspace.members = ["libs/*", { path = "cli" }]
 func (python) expand(l *loader, top string, root, workspace *manifest.Value) (dirs []string) {
 	add := func(found []string, exclude []*manifest.Value) {
 		dirs = append(dirs, slices.DeleteFunc(found, func(dir string) bool {
@@ -155,6 +159,8 @@ type pythonProject struct {
 	script    *manifest.File  // setup.py
 }
 
+// isPrivate reports whether pyproject.toml turns packaging off, or has a classifier such as
+// "Private :: Do Not Upload".
 func (p *pythonProject) isPrivate() bool {
 	poetry := p.root.Get("tool", "poetry")
 	if p.root.Str("tool", "uv", "package") == "false" || poetry.Str("package-mode") == "false" {

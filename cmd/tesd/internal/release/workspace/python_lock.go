@@ -11,6 +11,12 @@ import (
 	"github.com/tesd/tesd/internal/version/ranges"
 )
 
+// updateLock updates the entries of local projects in uv.lock and poetry.lock. uv writes:
+//
+//	[[package]]
+//	name = "core"
+//	version = "1.2.0"
+//	source = { editable = "libs/core" }
 func (p python) updateLock(e *editor, root string, members []*member) {
 	uv := e.lockFile(root, "uv.lock")
 	for _, entry := range slices.Concat(uv.All("package"), e.lockFile(root, "poetry.lock").All("package")) {
@@ -32,7 +38,10 @@ func (p python) updateLock(e *editor, root string, members []*member) {
 	e.staleLock(root, "pdm.lock", members)
 }
 
-// copySpecifiers updates the ranges of m in lists of uv.lock. uv keeps a range only where the requirement has no source.
+// copySpecifiers updates the ranges of m in lists of uv.lock. uv keeps a range only where the
+// requirement has no source.
+//
+//	requires-dist = [{ name = "core", specifier = ">=1.2,<2" }]
 func (e *editor) copySpecifiers(lists []*manifest.Value, m *member) {
 	for _, d := range e.movedRanges(m) {
 		old := uvSpecifier(d.Range)
@@ -46,7 +55,8 @@ func (e *editor) copySpecifiers(lists []*manifest.Value, m *member) {
 	}
 }
 
-// uvSpecifier returns a range as uv writes it: without spaces, and sorted by version.
+// uvSpecifier returns a range as uv writes it: without spaces, and sorted by version. For example,
+// "<2, >=1.2" becomes ">=1.2,<2".
 func uvSpecifier(text string) string {
 	parts := strings.Split(strings.ReplaceAll(text, " ", ""), ",")
 	bound := func(part string) version.Version { return ranges.Python.Parse(strings.Trim(part, "<>=!~.*")) }

@@ -13,6 +13,7 @@ import (
 	"github.com/tesd/tesd/internal/version/ranges"
 )
 
+// addRequirements adds the requirements, such as "core>=1.2", from all of the project's files.
 func (p *pythonProject) addRequirements() {
 	tool := p.root.Get("tool")
 	for _, v := range p.root.All("build-system", "requires") {
@@ -54,7 +55,11 @@ func (p *pythonProject) addRequirements() {
 	}
 }
 
-// requireListedFiles adds the requirements that setuptools or Hatch read from files such as requirements.txt.
+// requireListedFiles adds the requirements that setuptools or Hatch read from files such as
+// requirements.txt.
+//
+//	[tool.setuptools.dynamic]
+//	dependencies = { file = ["requirements.txt"] }
 func (p *pythonProject) requireListedFiles() {
 	setuptools := p.root.Get("tool", "setuptools", "dynamic")
 	hatch := p.root.Get("tool", "hatch", "metadata", "hooks", "requirements_txt")
@@ -95,7 +100,8 @@ func (p *pythonProject) requireMatches(f *manifest.File, pattern string) {
 	}
 }
 
-// require adds a PEP 508 requirement.
+// require adds a PEP 508 requirement. In "core[cli]>=1.2; os_name=='nt'", the name is core and the
+// range is ">=1.2".
 func (p *pythonProject) require(at manifest.Span, kind Kind) {
 	parsed, err := pypi.ParseDependency(at.Text)
 	start := strings.Index(at.Text, parsed.Constraint)
@@ -106,6 +112,11 @@ func (p *pythonProject) require(at manifest.Span, kind Kind) {
 	p.member.requires = append(p.member.requires, &Dependency{Kind: kind, syntax: ranges.Python, name: parsed.Name, Range: at.Text, at: at})
 }
 
+// requirePoetry adds the entries of a table such as [tool.poetry.dependencies]:
+//
+//	a = "^1.2"
+//	b = { path = "../b" }
+//	c = [{ version = "^1", python = "<3.12" }, { version = "^2", python = ">=3.12" }]
 func (p *pythonProject) requirePoetry(table *manifest.Value, kind Kind) {
 	for _, entry := range table.All() {
 		for _, v := range oneOrMany(entry) {
@@ -125,8 +136,9 @@ func (p *pythonProject) requirePoetry(table *manifest.Value, kind Kind) {
 	}
 }
 
-// applySource applies tool.uv.sources of the project, or else of its workspace. uv ignores the range of a local
-// source, so that can still pin an older version for the published package.
+// applySource applies tool.uv.sources of the project, or else of its workspace. uv ignores the
+// range of a local source, so that can still pin an older version for the published package. A
+// local source is `core = { workspace = true }` or `core = { path = "../core" }`.
 func (p *pythonProject) applySource(d *Dependency) {
 	for _, dir := range []string{p.member.dir, p.member.root} {
 		source := p.loader.uvSources(dir)[pypi.CanonPackageName(d.name)]

@@ -46,7 +46,11 @@ func (p *pythonProject) findVersion() {
 	}
 }
 
-// dynamicVersion follows the settings that name the source of the version.
+// dynamicVersion returns the version that the build backend's settings point to, or nil:
+//
+//	tool.hatch.version.path = "src/core/__about__.py"
+//	tool.setuptools.dynamic.version = { attr = "core.__version__" }
+//	version = file: VERSION (in setup.cfg)
 func (p *pythonProject) dynamicVersion() *manifest.Value {
 	tool, backend := p.root.Get("tool"), p.root.Str("build-system", "build-backend")
 	hatch := cmp.Or(tool.Get("hatch", "version"), p.parse("hatch.toml").Get("version"))
@@ -93,7 +97,8 @@ func (p *pythonProject) crateVersion(cargoManifest string) *manifest.Value {
 	return nil
 }
 
-// versionFromTags reports whether a plugin of the build backend derives the version from git.
+// versionFromTags reports whether a plugin of the build backend derives the version from git. Signs
+// of one are `requires = ["hatch-vcs"]` or a table [tool.setuptools_scm].
 func (p *pythonProject) versionFromTags() bool {
 	hints := p.root.Str("tool", "hatch", "version", "source") + " " + p.root.Str("tool", "pdm", "version", "source")
 	for _, v := range slices.Concat(p.root.All("build-system", "requires"), p.root.All("tool")) {
@@ -106,14 +111,16 @@ func (p *pythonProject) versionFromTags() bool {
 	return plugin.MatchString(hints) || search(p.script, `\b(use_scm_version|versioneer|pbr)\b`) != nil
 }
 
-// tagFilter returns the settings that select the tags of the project. Projects with equal ones have the same version.
+// tagFilter returns the settings that select the project's tags, such as `tag_regex = "core-(.+)"`,
+// or else "all". Projects with equal settings have the same version.
 func (p *pythonProject) tagFilter() string {
 	const setting = `(?m)(tag[-_.](regex|pattern|prefix|filter)|describe[-_]command|^(pattern|match|prefix)\b).*(\n+([^\w\[\n].*|[^=\[\n]+$))*`
 	return cmp.Or(strings.Join(regexp.MustCompile(setting).FindAllString(p.member.at.File.Text, -1), "\n"), "all")
 }
 
-// versionModules returns the files in which projects usually keep their version: the module that is named like the
-// project, and some of its submodules.
+// versionModules returns the files in which projects usually keep their version: the module that is
+// named like the project, and some of its submodules. For acme-core, these include
+// acme_core/__init__.py and acme_core/_version.py.
 func (p *pythonProject) versionModules() (files []*manifest.File) {
 	name := strings.ReplaceAll(p.member.name, "-", "_")
 	lower := strings.ToLower(name)
@@ -169,7 +176,8 @@ func (p *pythonProject) guessVersion() {
 
 func isPythonVersion(v *manifest.Value) bool { return !ranges.Python.Parse(v.Str()).IsZero() }
 
-// guessName handles a setup script that passes the name in a dictionary, or reads it from a module.
+// guessName returns the project's name if setup.py has it in a dictionary, as in
+// `args = dict(name="core")`, or if a module has it, as in `__title__ = "core"`.
 func (p *pythonProject) guessName() *manifest.Value {
 	if search(p.script, `(setuptools|distutils)`) == nil || auxiliary(p.member.dir) {
 		return nil
@@ -244,7 +252,13 @@ const (
 	literal   = `["']([^"'\n]+)["']` // a Python string
 )
 
-// assigned returns the string that a module assigns to a variable, whose name is a pattern.
+// assigned returns the string that a module assigns to a variable, or nil. name is a regular
+// expression. It reads these forms, and follows a chain of at most hops statements:
+//
+//	__version__ = "1.2.0"
+//	__version__ = os.getenv("VERSION", "1.2.0")
+//	__version__ = VERSION
+//	from .about import VERSION as __version__
 func (p *pythonProject) assigned(f *manifest.File, name string, hops int) *manifest.Value {
 	if f == nil || hops == 0 {
 		return nil
@@ -270,7 +284,8 @@ func (p *pythonProject) assigned(f *manifest.File, name string, hops int) *manif
 	return p.assigned(p.module(module), cmp.Or(imported[2], name), hops-1)
 }
 
-// setupArgument returns a keyword argument of setup(), if it is a string or a variable that holds one.
+// setupArgument returns a keyword argument of setup(), if it is a string or a variable that holds
+// one. Examples are `setup(version="1.2.0")` and `setup(version=VERSION)`.
 func (p *pythonProject) setupArgument(name string) *manifest.Value {
 	argument := `(?s)\bsetup\((?:[^()]|\((?:[^()]|\([^()]*\))*\))*?\b` + name + ` *= *`
 	if variable := search(p.script, argument+`(\w+)\s*[,)]`); variable != nil {
@@ -279,7 +294,7 @@ func (p *pythonProject) setupArgument(name string) *manifest.Value {
 	return search(p.script, argument+literal+`\s*[,)]`)
 }
 
-// module returns the source of a module, or nil.
+// module returns the source of a module, such as src/acme/core.py for "acme.core", or nil.
 func (p *pythonProject) module(name string) *manifest.File {
 	setuptools := p.root.Get("tool", "setuptools")
 	dirs := []string{"src", ".", "lib", "python"}

@@ -54,7 +54,8 @@ func fields(f *manifest.File) (found []manifest.Span) {
 	return found
 }
 
-// joinFields returns the version that the fields stand for. As in Django, "alpha", 0 precedes the first pre-release.
+// joinFields returns the version that the fields stand for: (1, 2, 0, "rc", 1) is 1.2.0rc1. As in
+// Django, (1, 2, 0, "alpha", 0) precedes the first pre-release, and is 1.2.0.dev0.
 func joinFields(fields []manifest.Span) string {
 	var text [serialField + 1]string
 	for i, at := range fields {
@@ -78,7 +79,8 @@ func (m *member) setFields(fields []manifest.Span) {
 	}
 }
 
-// splitFields returns the text of each field of m for a version, or nil if they cannot hold it.
+// splitFields returns the text of each field of m for a version, or nil if they cannot hold it. The
+// result is indexed by [field]: 1.2.0b1 gives ["1.2.0b1", "1", "2", "0", "beta", "1"].
 func (m *member) splitFields(v string) []string {
 	v, _ = m.spell(v)
 	text := regexp.MustCompile(`^(\d+)\.(\d+)\.(\d+)(?:(a|b|rc)(\d+))?$`).FindStringSubmatch(v)

@@ -75,7 +75,8 @@ func (m *member) needsAtRunTime(d *Dependency) bool {
 	return m.ecosystem != (python{}) || !isExtraOrInterpreter
 }
 
-// published returns the name and the range that a dependency has in the published package.
+// published returns the name and the range that a dependency has in the published package. If core
+// is at 1.2.0, both "workspace:^" and the alias "npm:core@^1.2.0" give core and ^1.2.0.
 func (d *Dependency) published() (name, text string) {
 	if d.field == "" { // only npm rewrites its ranges
 		return d.name, d.Range

@@ -138,7 +138,9 @@ func (t *tree) has(dir string, bases ...string) bool {
 	return slices.ContainsFunc(bases, func(base string) bool { return t.files[path.Join(dir, base)] })
 }
 
-// match returns the directories below top that match a pattern and have one of the files. Wildcards skip hidden directories.
+// match returns the directories below top that match a pattern and have one of the files. Wildcards
+// skip hidden directories. So "libs/*" matches libs/ui but not libs/.cache, which needs a pattern
+// such as "libs/.*".
 func (t *tree) match(top, pattern string, bases ...string) (dirs []string) {
 	if !isGlob(pattern) {
 		if dir := path.Join(top, pattern); t.has(dir, bases...) {
@@ -148,13 +150,16 @@ func (t *tree) match(top, pattern string, bases ...string) (dirs []string) {
 	}
 	for _, base := range bases {
 		for _, dir := range t.dirs[base] {
-			if matches(top, pattern, dir) && strings.Count("/"+relative(top, dir), "/.") <= strings.Count("/"+path.Clean(pattern), "/.") {
+			if matches(top, pattern, dir) && countHidden(relative(top, dir)) <= countHidden(path.Clean(pattern)) {
 				dirs = append(dirs, dir)
 			}
 		}
 	}
 	return dirs
 }
+
+// countHidden returns how many elements of a path or a pattern start with a dot.
+func countHidden(name string) int { return strings.Count("/"+name, "/.") }
 
 func isGlob(pattern string) bool {
 	return strings.ContainsAny(pattern, "*?[{") || extendedGlob.MatchString(pattern)
@@ -163,7 +168,7 @@ func isGlob(pattern string) bool {
 // extendedGlob matches the start of a group such as !(a|b), which JavaScript tools allow in patterns.
 var extendedGlob = lazyregexp.New(`[@?*+!]\(`)
 
-// matches reports whether dir matches a pattern that is relative to top.
+// matches reports whether dir matches a pattern relative to top, as web/ui matches "*" in web.
 func matches(top, pattern, dir string) bool {
 	if !within(dir, top) && !strings.HasPrefix(pattern, "..") {
 		return false

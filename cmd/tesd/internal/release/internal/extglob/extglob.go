@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// Selects reports whether a list of patterns selects a package name. A pattern that starts with ! removes names that an
-// earlier one selected.
+// Selects reports whether a list of patterns selects a package name. A pattern that starts with !
+// removes names that an earlier one selected. So ["@acme/*", "!@acme/docs"] selects @acme/ui, but
+// not @acme/docs.
 func Selects(patterns []string, name string) (selected bool) {
 	for _, pattern := range patterns {
 		if rest, negated := strings.CutPrefix(pattern, "!"); negated && !strings.HasPrefix(rest, "(") {
@@ -49,7 +50,8 @@ func (m matcher) match(pattern, name string) bool {
 	return matched
 }
 
-// element returns a test for the first element of a pattern, and the rest of the pattern.
+// element returns a test for the first element of a pattern, and the rest of the pattern. The
+// elements of "**/@(a|b)-*" are "**/", "@(a|b)", "-" and "*".
 func (m matcher) element(pattern string) (accepts func(string) bool, rest string) {
 	operator, group := byte('@'), pattern
 	if len(pattern) > 1 && pattern[1] == '(' && strings.IndexByte("@?*+!", pattern[0]) >= 0 {
@@ -75,6 +77,8 @@ func (m matcher) element(pattern string) (accepts func(string) bool, rest string
 	}, pattern[end:]
 }
 
+// group reports whether s matches an extended glob. For "+(a|b)", operator is '+', group is
+// "(a|b)", and the choices are a and b.
 func (m matcher) group(operator byte, group string, choices []string, s string) bool {
 	for _, choice := range choices {
 		if m.match(choice, s) {
