@@ -16,8 +16,9 @@ var (
 	historicalFile   = lazyregexp.New(`(?i)(^|[^a-z])(migrat|upgrad|change|history|release|blog|posts?/|news|v\d+/)|\d\.\d`)
 )
 
-// findInstallLines returns the requirements in the documentation of crates that accept the last version but not the next.
-// Readers who copied them would get the old crate.
+// findInstallLines returns the requirements in the documentation of crates that accept the last
+// version but not the next. Readers who copied them would get the old crate. For the release 2.0.0
+// of ui, `ui = "1.2"` and `ui = { version = "1.2" }` both get "2.0".
 func (p editor) findInstallLines(ctx context.Context, next map[*plan.Package]version.Version) (copies []workspace.Copy, err error) {
 	crates := make(map[string]*plan.Base)
 	for pkg, v := range next {

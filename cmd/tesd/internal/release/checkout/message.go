@@ -95,7 +95,8 @@ func isOnlyRelease(message string) bool {
 // A squash merge may indent the lines, and join several messages.
 var releaseLine = lazyregexp.New(`(?m)^ *(?:- (\S+@\S+)|` + reservationTrailer + `(\d+))\r?$`)
 
-// parseCommitMessage is the inverse of [Checkout.CommitMessage]. For any other message, reservation is 0.
+// parseCommitMessage reads the lines "- ui@1.2.0" and "Tesd-Reservation: 42" in a message from
+// [Checkout.CommitMessage]. For any other message, reservation is 0.
 func parseCommitMessage(message string) (reservation uint64, versions []string) {
 	if !strings.Contains(message, reservationTrailer) {
 		return 0, nil

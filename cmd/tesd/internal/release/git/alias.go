@@ -115,7 +115,8 @@ func looksLikeAlias(host string) bool {
 	return !regexp.MustCompile(`[.:](xn--)?[[:alnum:]]+\.?$`).MatchString(host)
 }
 
-// parseRemote parses the URL of a remote in any form. It returns nil for a local path.
+// parseRemote parses the URL of a remote in any form. It returns nil for a local path. The short
+// form git@example.com:acme/ui.git becomes ssh://example.com/acme/ui.git.
 func parseRemote(remote string) *url.URL {
 	if m := scpAddress.FindStringSubmatch(remote); m != nil {
 		remote = "ssh://" + m[1] + "/" + strings.TrimPrefix(m[2], "/")

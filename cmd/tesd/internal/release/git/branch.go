@@ -22,8 +22,12 @@ type Branch struct {
 	DefaultTips []string // the commits of the default branch, here and at the remote
 }
 
-// Branch returns the branch of head, which is the commit of HEAD. If defaultName is empty, the default branch is the one
-// that GitLab CI or the remote's HEAD names, or else main, master or trunk.
+// Branch returns the branch of head, which is the commit of HEAD. If defaultName is empty, the
+// default branch is the one that GitLab CI or the remote's HEAD names, or else main, master or
+// trunk. In git's list of refs, a star marks the current branch:
+//
+//	refs/heads/main:COMMIT::*:origin
+//	refs/remotes/origin/HEAD:COMMIT:refs/remotes/origin/main: :
 func (r *Repo) Branch(ctx context.Context, head, defaultName string) (Branch, error) {
 	const format = "--format=%(refname):%(objectname):%(symref):%(HEAD):%(upstream:remotename)"
 	originRefs := r.trackingRefs()

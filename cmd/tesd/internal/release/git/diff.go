@@ -44,7 +44,10 @@ func diffLines(diffs []Diff) string {
 	return b.String()
 }
 
-// Files visits the files of each of the diffs, in their order. Without diffs it does not run git, and r may be nil.
+// Files visits the files of each of the diffs, in their order. Without diffs it does not run git,
+// and r may be nil. For each diff, git prints the commit and then its files, here with | for NUL:
+//
+//	COMMIT|:100644 100644 BLOB BLOB M|go.mod|:100644 100644 BLOB BLOB R100|old.go|new.go|
 func (r *Repo) Files(ctx context.Context, diffs []Diff, o DiffOptions, visit func(Diff, FileChange)) error {
 	if len(diffs) == 0 {
 		return nil
@@ -120,6 +123,11 @@ type patchHasher struct {
 	inHunk      bool
 }
 
+// read hashes one line of a patch. A binary file has no hunks, so its blob ids stand in for them:
+//
+//	diff --git a/logo.png b/logo.png
+//	index OLD_BLOB..NEW_BLOB 100644
+//	Binary files a/logo.png and b/logo.png differ
 func (h *patchHasher) read(line string) {
 	switch {
 	case strings.HasPrefix(line, "diff --git "):
@@ -166,7 +174,9 @@ func (r *Repo) ChangedFiles(ctx context.Context, commits []Commit, visit func(co
 	return r.Files(ctx, diffs, DiffOptions{}, func(d Diff, f FileChange) { visit(d.To, f.Path) })
 }
 
-// Patches visits the diff, without context, of each addition and modification of the files that rev contains, newest first.
+// Patches visits the diff, without context, of each addition and modification of the files that rev
+// contains, newest first. It splits git's output at the lines "\x00COMMIT" and "+++ PATH", so a
+// diff starts like "@@ -1 +1 @@\n-old\n+new".
 func (r *Repo) Patches(ctx context.Context, rev string, paths []string, visit func(commit, path, diff string)) error {
 	args := []string{
 		"log", "--stdin", "--format=%x00%H", "-U0", "--diff-filter=AM", "--no-merges", "--no-renames", "--no-prefix",

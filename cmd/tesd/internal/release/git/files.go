@@ -30,8 +30,9 @@ func (r *Repo) FilesAt(ctx context.Context, commit string, wanted func(path stri
 	return files, err
 }
 
-// Blobs returns the contents of files that are named as "COMMIT:PATH". It leaves out those that do not exist.
-// Without names it does not run git, and r may be nil.
+// Blobs returns the contents of files that are named as "COMMIT:PATH". It leaves out those that do
+// not exist. Without names it does not run git, and r may be nil. Git answers each name with a size
+// and the content, as in "5\nhello\n", or with "COMMIT:PATH missing\n".
 func (r *Repo) Blobs(ctx context.Context, names []string) (map[string][]byte, error) {
 	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return strings.Contains(name, "\n") })
 	if len(names) == 0 {
@@ -56,7 +57,8 @@ func (r *Repo) Blobs(ctx context.Context, names []string) (map[string][]byte, er
 	})
 }
 
-// Grep visits the lines that match an extended regular expression in the tracked text files, or in those that pathspecs select.
+// Grep visits the lines that match an extended regular expression in the tracked text files, or in
+// those that pathspecs select. Git prints each match as "PATH\x00NUMBER\x00LINE\n".
 func (r *Repo) Grep(ctx context.Context, pattern string, pathspecs []string, visit func(path string, number int, line string)) error {
 	args := []string{"grep", "-E", "-I", "-n", "-z", "--no-color", "--no-column", "--no-recurse-submodules", "-f", "-", "--"}
 	args = append(args, pathspecs...)

@@ -60,7 +60,8 @@ type authorship struct {
 	squashed    bool // it had such a number
 }
 
-// parseAuthorship parses a commit in the format "%T %s", and also returns its tree.
+// parseAuthorship parses a commit whose message has the format "%T %s". "TREE fix: a leak (#12)"
+// gives the tree, and the subject "fix: a leak" of a squashed commit.
 func parseAuthorship(c Commit) (a authorship, tree string) {
 	tree, subject, _ := strings.Cut(c.Message, " ")
 	a.id = c.ID

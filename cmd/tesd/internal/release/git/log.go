@@ -36,7 +36,11 @@ func (r *Repo) CommitsThatChange(ctx context.Context, base, tip string, paths []
 	return strings.Fields(out), err
 }
 
-// revList visits the commits that args select, with messages in the given format.
+// revList visits the commits that args select, with messages in the given format. For each commit,
+// git prints:
+//
+//	commit ID PARENT...
+//	COMMITTER_TIME AUTHOR_TIME MESSAGE\x00
 func (r *Repo) revList(ctx context.Context, stdin, format string, visit func(Commit), args ...string) error {
 	args = append([]string{"rev-list", "--parents", "--encoding=UTF-8", "--format=%ct %at " + format + "%x00"}, args...)
 	return r.records(ctx, stdin, args, func(record string) {

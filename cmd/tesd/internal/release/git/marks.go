@@ -16,7 +16,8 @@ type Mark struct {
 	Message string // likewise
 }
 
-// Marks returns the marks of this clone by their commits. It leaves out a ref that is not named after its commit.
+// Marks returns the refs named refs/tesd/started/COMMIT, by commit, except those that lead to
+// another commit. For a ref to a tag object, git prints "COMMIT TAG_OBJECT COMMIT TREE MESSAGE".
 func (r *Repo) Marks(ctx context.Context) (map[string]Mark, error) {
 	const format = "--format=%(refname:strip=3) %(objectname) %(object) %(*tree) %(if)%(object)%(then)%(contents)%(end)%00"
 	marks := make(map[string]Mark)

@@ -35,7 +35,10 @@ var (
 		`unpacker error|unable to migrate|missing necessary objects|cannot lock|failed to (lock|write|update ref)|\(fail(ed|ure)\)`)
 )
 
-// pushAndClassify is like push, but its error matches [ErrRefused] if the failure is a known kind of refusal.
+// pushAndClassify is like push, but its error matches [ErrRefused] if the failure is a known kind
+// of refusal. For example, git reports a rejected ref as:
+//
+//	!\trefs/tags/v1:refs/tags/v1\t[remote rejected] (pre-receive hook declined)
 func (r *Repo) pushAndClassify(ctx context.Context, refspecs ...string) error {
 	trace, err := os.CreateTemp(r.GitDir, "tesd-push-trace-")
 	if err != nil {
@@ -69,9 +72,13 @@ func (r *Repo) pushAndClassify(ctx context.Context, refspecs ...string) error {
 	return err
 }
 
-// prePushExit returns the exit code of the hook pre-push in git's trace of a push. Nothing else tells a veto from a connection
-// that breaks after the hook, because git can end both with the same exit code and message.
-// If git runs several such hooks, the first failure counts.
+// prePushExit returns the exit code of the hook pre-push in git's trace of a push. Nothing else
+// tells a veto from a connection that breaks after the hook, because git can end both with the same
+// exit code and message. If git runs several such hooks, the first failure counts. The events look
+// like this, without their other fields:
+//
+//	{"event":"child_start","sid":"...","child_id":1,"hook_name":"pre-push"}
+//	{"event":"child_exit","sid":"...","child_id":1,"code":0}
 func prePushExit(events string) (code int, hasRun bool) {
 	type child struct {
 		Parent string `json:"sid"` // the hook may run git too

@@ -54,8 +54,11 @@ func (r *Remote) HasChangedSince(old *Remote) bool {
 	return r.Tip != old.Tip || len(r.Tags) != len(old.Tags)
 }
 
-// ReadRemote lists a branch, the tags and the marks of the remote, and fetches what the clone lacks of them. It changes no
-// local tag.
+// ReadRemote lists a branch, the tags and the marks of the remote, and fetches what the clone lacks
+// of them. It changes no local tag. "git ls-remote" prints two lines for an annotated tag:
+//
+//	TAG_OBJECT\trefs/tags/v1.2.0
+//	COMMIT\trefs/tags/v1.2.0^{}
 func (r *Repo) ReadRemote(ctx context.Context, branch string) (*Remote, error) {
 	head := "refs/heads/" + branch
 	out, err := r.run(ctx, "", "ls-remote", r.remote, head, "refs/tags/*", markRefs+"*")
@@ -180,7 +183,8 @@ type Origin struct {
 	NoTags       bool   // git fetches no tags
 }
 
-// Origin returns the settings of the remote.
+// Origin returns the settings of the remote. Git prints each as a key and a value, such as
+// "remote.origin.fetch\n+refs/heads/*:refs/remotes/origin/*".
 func (r *Repo) Origin(ctx context.Context) (o Origin, err error) {
 	someBranches, allBranches := false, false
 	section := "remote." + r.remote + "."

@@ -20,7 +20,8 @@ type Tag struct {
 	Time   time.Time // of the tag if it is annotated, else of the commit
 }
 
-// Tags returns all tags by name.
+// Tags returns all tags by name. Git prints "v1.2.0 ID commit 1767312000" for an annotated tag of a
+// commit. For a lightweight tag, the third field is empty.
 func (r *Repo) Tags(ctx context.Context) (map[string]Tag, error) {
 	const format = "--format=%(refname:strip=2) %(if)%(object)%(then)%(object)%(else)%(objectname)%(end) %(type) %(creatordate:unix)"
 	out, err := r.run(ctx, "", "for-each-ref", format, "refs/tags")
@@ -54,7 +55,8 @@ func (r *Repo) Tags(ctx context.Context) (map[string]Tag, error) {
 // tagSignature matches the signature at the end of a tag, but not a key or a certificate that its message quotes.
 var tagSignature = lazyregexp.New(`\n-----BEGIN (\w+ SIGNATURE|\w+ MESSAGE)-----\r?\n(([^-\n].*)?\n)*-----END .*\s*\z`)
 
-// TagBodies returns the messages of annotated tags by name, without their first lines and their signatures.
+// TagBodies returns the messages of annotated tags by name, without their first lines and their
+// signatures. A tag object has the form "object COMMIT\n...\n\nFIRST LINE\n\nBODY".
 func (r *Repo) TagBodies(ctx context.Context, names []string) (map[string]string, error) {
 	const prefix = "refs/tags/"
 	refs := make([]string, len(names))

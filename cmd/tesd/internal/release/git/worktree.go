@@ -55,7 +55,8 @@ type Change struct {
 	Untracked bool
 }
 
-// Status returns the uncommitted changes, without ignored files.
+// Status returns the uncommitted changes, without ignored files. Git lists them as " M changed.go"
+// or "?? untracked.go".
 func (r *Repo) Status(ctx context.Context) (changes []Change, err error) {
 	err = r.records(ctx, "", []string{"status", "--porcelain", "-z", "--no-renames", "--untracked-files=all"}, func(record string) {
 		changes = append(changes, Change{Path: record[3:], Untracked: record[0] == '?'})
@@ -100,7 +101,7 @@ func (r *Repo) Tracked(ctx context.Context) (names []string, err error) {
 	return names, err
 }
 
-// Hidden returns the files of HEAD that a sparse checkout leaves out.
+// Hidden returns the files of HEAD that a sparse checkout leaves out, which git lists as "S PATH".
 func (r *Repo) Hidden(ctx context.Context) (names []string, err error) {
 	if _, err := os.Stat(filepath.Join(r.GitDir, "info", "sparse-checkout")); err != nil {
 		return nil, nil
@@ -113,7 +114,8 @@ func (r *Repo) Hidden(ctx context.Context) (names []string, err error) {
 	return names, err
 }
 
-// Submodules returns the paths of the submodules, whether or not they are checked out.
+// Submodules returns the paths of the submodules, whether or not they are checked out. Git lists
+// each as "160000 COMMIT 0\tPATH".
 func (r *Repo) Submodules(ctx context.Context) (paths []string, err error) {
 	const submoduleMode = "160000 "
 	err = r.records(ctx, "", []string{"ls-files", "-z", "--stage"}, func(record string) {

@@ -45,8 +45,9 @@ func (b branches) GitLabCondition() string {
 	return "$CI_COMMIT_BRANCH =~ /" + strings.ReplaceAll(b.Regexp(), "/", `\/`) + "/"
 }
 
-// ActionsCondition returns an expression of GitHub or Gitea that is true on the branches. These expressions have no
-// patterns, so it tests only the text before a wildcard.
+// ActionsCondition returns an expression of GitHub or Gitea that is true on the branches. These
+// expressions have no patterns, so it tests only the text before a wildcard. For example, release/*
+// becomes startsWith(github.ref, 'refs/heads/release/').
 func (b branches) ActionsCondition() string {
 	var alternatives []string
 	for _, pattern := range b {

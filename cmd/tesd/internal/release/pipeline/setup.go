@@ -262,9 +262,10 @@ func needsInstallation(packageJSON *manifest.Value) bool {
 	return slices.ContainsFunc(fields, func(field string) bool { return packageJSON.Get(field) != nil })
 }
 
-// versionSuffix returns "@MAJOR" for a pnpm that writes the format of a workspace's lock file, because the latest
-// pnpm refuses some dependencies that earlier ones accept. It returns "" if the field packageManager exists, since pnpm
-// then switches to that version by itself.
+// versionSuffix returns "@MAJOR" for a pnpm that writes the format of a workspace's lock file,
+// because the latest pnpm refuses some dependencies that earlier ones accept. It returns "" if the
+// field packageManager exists, since pnpm then switches to that version by itself. Otherwise,
+// "lockfileVersion: '6.0'" gives "@8", for example.
 func (s *setup) versionSuffix(root, tool string) string {
 	if tool != "pnpm" {
 		return ""

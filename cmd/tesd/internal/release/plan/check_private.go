@@ -36,14 +36,16 @@ func (p *planner) checkPrivateDependencies(r *Release) {
 	}
 }
 
-// isNewDependency reports whether a package is known to have had no release with a dependency.
+// isNewDependency reports whether the package b has certainly gained the dependency d since its
+// last release: the manifest of that release lacks d, or b has never been released. If the commit
+// or the manifest of the last release cannot be found, the answer is false.
 func (p *planner) isNewDependency(b *Base, d workspace.PrivateDependency) bool {
 	last := b.lastCommit()
 	if last == nil {
-		return b.neverReleased() // a clone that may hide a release has been refused
+		return b.neverReleased() // planning refuses an incomplete clone that may hide a release
 	}
-	content, existed := p.changes.Old[last.ID+":"+d.File] // it is missing if the package has moved
-	return existed && !d.IsIn(content)
+	releasedManifest, found := p.changes.Old[last.ID+":"+d.File] // not found if the package moved
+	return found && !d.IsIn(releasedManifest)
 }
 
 // oldManifestsWithPrivateDependencies names the files that [planner.isNewDependency] looks for, as COMMIT:PATH.

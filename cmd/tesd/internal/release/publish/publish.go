@@ -65,17 +65,28 @@ type Job struct {
 
 // A Result is what a run has done.
 type Result struct {
+	// Plan lists the run's own releases. It is empty if the run has released nothing.
 	*plan.Plan
-	Completed       []Version // of earlier releases, whose last tag or page this run has created
-	Branch          plan.Branch
-	Unpushed        bool     // the user has to push the commit or the tags
-	Tags            []string // that the run has created
-	HasUploadedLate bool     // the run has uploaded a release that was finished without an upload
-	Staged          []string // NAME@VERSION of the npm packages that need an approval, dependencies first
-	StagedEarlier   []string // the same for Completed, in no particular order
-	HasLeftOutAll   bool     // there is something to release, but a snapshot applies to none of it
-
-	PullRequest string // the URL of the open release pull request
+	// Completed lists the versions of earlier releases that this run has finished, by creating
+	// their last missing tag or release page.
+	Completed []Version
+	// Branch is the branch from which the run has released.
+	Branch plan.Branch
+	// Unpushed reports whether the user still has to push the release commit or the tags.
+	Unpushed bool
+	// Tags lists the git tags that the run has created.
+	Tags []string
+	// HasUploadedLate reports whether the run has uploaded a release that had been finished
+	// without its uploads; see [Options.UploadLate].
+	HasUploadedLate bool
+	// Staged lists the npm packages that await approval, as NAME@VERSION, dependencies first.
+	Staged []string
+	// StagedEarlier lists the versions in Completed that await approval, as NAME@VERSION, unsorted.
+	StagedEarlier []string
+	// HasLeftOutAll reports whether there are packages to release, but none can have a snapshot.
+	HasLeftOutAll bool
+	// PullRequest is the URL of the open release pull request, if there is one.
+	PullRequest string
 }
 
 // A Version is a released version of a package.

@@ -48,9 +48,11 @@ func (a *attempt) steps() []step {
 	}
 }
 
-// A step is a part of an attempt. The record of a failed release has its name.
+// A step is a part of an attempt.
 type step struct {
-	name          string
+	// phase is what the record of a failed release calls this step. Steps can share a phase.
+	phase string
+
 	needsReleases bool // the step is skipped if the plan has none
 	take          func(context.Context) error
 }
@@ -96,19 +98,30 @@ func newRun(c *checkout.Checkout, o Options, alloc allocator, d delivery, runner
 	}
 }
 
-// An attempt is one pass through the steps. Each field is set by the step that its comment names.
+// An attempt is one pass through the steps. Its fields hold what earlier steps pass to later ones.
 type attempt struct {
 	*run
 
-	unlock       func()       // lock; it can be called more than once
-	remote       *git.Remote  // read; nil if the delivery has no remote
-	situation    *situation   // read
-	decision     *decision    // decide
-	work         work         // check
-	reservation  *reservation // reserve
-	commit       string       // makeCommit; sendCommit replaces it if another run was faster
-	stage        *stage       // build; nil if there is nothing to upload any more
-	uploadedLate *plan.Plan   // uploadLate; nil if there was no late upload
+	// unlock releases the work tree that lock has locked. It can be called more than once.
+	unlock func()
+	// remote holds the branch and the tags that read found at the git remote, or nil if the run
+	// uses no remote.
+	remote *git.Remote
+	// situation is what read found in the checkout and the cluster, such as a release to continue.
+	situation *situation
+	// decision holds the plan that decide has made.
+	decision *decision
+	// work lists the files to edit and the untracked files to set aside, as computed by check.
+	work work
+	// reservation holds the versions of the plan. It is nil before reserve.
+	reservation *reservation
+	// commit is the release commit from makeCommit. If another run pushes its own commit first,
+	// sendCommit stores that one here.
+	commit string
+	// stage is the work tree as build has prepared it, or nil if nothing is left to upload.
+	stage *stage
+	// uploadedLate is the plan of the finished release that uploadLate has uploaded, or nil.
+	uploadedLate *plan.Plan
 }
 
 // publish takes the steps, and starts a new attempt whenever a concurrent run has outdated the plan.
@@ -153,7 +166,7 @@ func (a *attempt) takeSteps(ctx context.Context) error {
 		if a.reservation == nil {
 			return err
 		}
-		return a.reservation.giveUp(ctx, step.name, err)
+		return a.reservation.giveUp(ctx, step.phase, err)
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ func IsBlank(text string) bool {
 	return !listItem.MatchString(text) && !slices.ContainsFunc(noteLines(text), isNews)
 }
 
-// isDateLine reports whether a line only says when a version was released.
+// isDateLine reports whether a line has only a release date, as in "Released on 2026-01-02".
 func isDateLine(line string) bool {
 	return titleDate.MatchString(line) && decoration.MatchString(titleDate.ReplaceAllString(strings.TrimSpace(line), ""))
 }
@@ -137,7 +137,8 @@ var (
 	bracketed        = lazyregexp.New(`\[[^\[\]]+\]\(?`)
 )
 
-// definitionsFor returns the definitions of the links and footnotes that a part of the changelog uses but does not define.
+// definitionsFor returns the definitions of the links and footnotes that a part of the changelog
+// uses but does not define. For "See [docs].", that is the line "[docs]: URL".
 func (l Log) definitionsFor(part string) string {
 	label := func(text string) string {
 		return strings.ToLower(strings.Join(strings.Fields(bracketed.FindString(text)), " "))

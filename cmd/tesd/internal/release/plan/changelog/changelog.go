@@ -224,8 +224,9 @@ func (l Log) UnreleasedHeadings() (breaking, features string) {
 	return breaking, features
 }
 
-// Announced returns the versions above last for which people have already collected notes. These can raise a version, so
-// only a list counts: a paragraph may just say "In development".
+// Announced returns the versions above last that already have notes under an undated heading, such
+// as "## 1.3.0 (unreleased)". These can raise the next version, so only a list counts as notes: a
+// paragraph may just say "In development".
 func (l Log) Announced(last version.Version) (versions []version.Version) {
 	for s := range l.sections {
 		v := version.ParseAny(strings.TrimSuffix(s.version, "-dev"))

@@ -145,7 +145,8 @@ func (s section) titleEndsInVersion() bool {
 	return strings.HasSuffix(title, strings.TrimSuffix(s.version, "-dev"))
 }
 
-// levelVaries reports whether the level of a heading depends on the size of its release, as with conventional-changelog.
+// levelVaries reports whether the level of a heading depends on the size of its release. For
+// example, conventional-changelog writes "# [1.2.0](URL)" but "## [1.2.1](URL)".
 func (l Log) levelVaries(h heading) bool {
 	if h.level == 1 {
 		return strings.Contains(h.title, "](")
@@ -260,7 +261,8 @@ func (l Log) surroundings(e Entry, s, example section, newline string) (before, 
 	return before, after
 }
 
-// targetLike returns a link target for a version if the example has exactly one, which contains its version.
+// targetLike returns a link target for a version if the example has exactly one, which contains its
+// version. For 1.2.0, ".. _v1.1.0:" becomes ".. _v1.2.0:".
 func (l Log) targetLike(example section, version string) string {
 	target := l.text[l.startOfTargets(example.heading.start):example.heading.start]
 	if example.version == "" || !strings.Contains(target, example.version) || strings.Contains(strings.TrimSpace(target), "\n") {
@@ -269,8 +271,10 @@ func (l Log) targetLike(example section, version string) string {
 	return strings.ReplaceAll(target, example.version, version)
 }
 
-// moveUnreleasedLink makes the comparison under "Unreleased" start at the tag of e. In a changelog that Go modules share,
-// it keeps to the tags of the root.
+// moveUnreleasedLink makes the link of "Unreleased" compare from the tag of e. The tag of a nested
+// Go module, such as api/v1.2.0, does not replace a tag of the root module.
+//
+//	[Unreleased]: .../compare/v1.1.0...HEAD  →  [Unreleased]: .../compare/v1.2.0...HEAD
 func (e Entry) moveUnreleasedLink(text string) string {
 	return unreleasedLink.ReplaceAllStringFunc(text, func(link string) string {
 		m := unreleasedLink.FindStringSubmatch(link)

@@ -35,7 +35,8 @@ func Printable(text string) string {
 	}, text)
 }
 
-// EscapeLine returns Markdown that shows a line of plain text as it is. Only code spans keep their meaning.
+// EscapeLine returns Markdown that shows a line of plain text as it is. Only code spans keep their
+// meaning. For example, "*args in `f(*args)`" becomes "\*args in `f(*args)`".
 func EscapeLine(text string) string {
 	if strings.ContainsAny(text, "<*`~_]\\&") { // spares most titles the regular expression
 		text = outsideCode(text, func(part string) string { return inlineMarkup.ReplaceAllStringFunc(part, escapeMarkup) })
@@ -57,7 +58,8 @@ func escapeMarkup(markup string) string {
 	return b.String()
 }
 
-// EscapeProse returns a line of somebody's Markdown without HTML, headings and fences, which would break out of a note.
+// EscapeProse escapes the HTML, headings and code fences in a line of Markdown, because they would
+// affect the text around a note. "# Use <b>" becomes "\# Use \<b\>".
 func EscapeProse(line string) string {
 	if blockStart.MatchString(line) {
 		line = `\` + strings.TrimLeft(line, " ")
@@ -101,7 +103,8 @@ func codeSpan(line string) (start, end int) {
 	return -1, -1
 }
 
-// PlainText returns the text of a note without the links and escapes that tesd has added.
+// PlainText returns the text of a note without the links and escapes that tesd has added. For
+// example, "\*args ([#12](URL))" becomes "*args (#12)".
 func PlainText(text string) string {
 	unescape := func(part string) string { return escaped.ReplaceAllString(part, "$1") }
 	lines := strings.Split(inlineLink.ReplaceAllString(text, "$1"), "\n")

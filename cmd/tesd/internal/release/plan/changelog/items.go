@@ -16,7 +16,8 @@ type item struct {
 // endsItem matches an unindented line that cannot continue the paragraph of a list item.
 var endsItem = lazyregexp.New(`^ ?([-*+#<>|=]|\d+[.)] |\[.*\]:|\.\. )`)
 
-// parseItems returns the unindented bullets of a body. They show which changes a section lists, but are not all of its text.
+// parseItems returns the top-level list items in the body of a section, and skips all other text.
+// "### Fixed\n- A leak\n  in Close" has one, with the heading "Fixed" and two lines of text.
 func parseItems(body string, rst bool) (items []item) {
 	var (
 		heading string

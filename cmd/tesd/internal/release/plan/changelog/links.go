@@ -92,7 +92,8 @@ func NarrowLinks(text string) string {
 	})
 }
 
-// CommitNote returns the note for a change in a commit. title and explanation are in Markdown.
+// CommitNote returns the note for a change in a commit. title and explanation are in Markdown. The
+// text has the form "Fix a leak ([#12](URL)) ([abc1234](URL))".
 func (l Links) CommitNote(heading, title, explanation string, o Origin) Note {
 	title = outsideCode(title, NarrowLinks)
 	title = l.linkReferences(title, o) + l.origin(title, o)
@@ -124,7 +125,8 @@ func (l Links) WithOrigin(n Note, o Origin) Note {
 
 var paragraphEnd = lazyregexp.New("\n\\s*\n|(^|\n) *(```|~~~|[-*+>] |#+ |\\d+\\. |\\|)")
 
-// origin returns the references to append to a text, except those that it has already.
+// origin returns the references to append to a text, except those that it has already. The full
+// form is " ([#12](URL)) ([abc1234](URL)), closes [#7](URL)".
 func (l Links) origin(text string, o Origin) string {
 	if l.commit == "" {
 		return " (" + shortID(o.Commit) + ")"
@@ -153,7 +155,7 @@ func (l Links) origin(text string, o Origin) string {
 	return b.String()
 }
 
-// linkReferences turns the numbers of issues and pull requests in a title into links.
+// linkReferences links the issues and pull requests in a title: "see #7" becomes "see [#7](URL)".
 func (l Links) linkReferences(title string, o Origin) string {
 	if l.commit == "" {
 		return title

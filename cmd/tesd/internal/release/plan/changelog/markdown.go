@@ -25,7 +25,7 @@ var (
 	underscored = lazyregexp.New(`\b_+((?:[^_]|\B_\B)+?)_+\b`)
 )
 
-// words returns the title without emphasis, which does not change what a heading means.
+// words returns the title without emphasis: "**1.2.0** _beta_" becomes "1.2.0 beta".
 func (h heading) words() string {
 	if !strings.ContainsAny(h.title, "*_<") {
 		return h.title
@@ -65,7 +65,8 @@ func markdownLines(text string) iter.Seq2[string, bool] {
 	}
 }
 
-// markdownHeadings yields the headings that are not indented, and not in front matter, a code block or a comment.
+// markdownHeadings yields the headings that are not indented, and not in front matter, a code block
+// or a comment. Both "## 1.2.0" and "1.2.0\n-----" have level 2.
 func markdownHeadings(text string) iter.Seq[heading] {
 	return func(yield func(heading) bool) {
 		var (

@@ -50,6 +50,7 @@ func FirstReleaseNote() Note { return Note{Heading: HeadingOther, Text: "First r
 // IsFromCommit reports whether a note names its commit.
 func (n Note) IsFromCommit() bool { return n.commitInText() != "" }
 
+// commitInText returns the commit id in a note such as "Fix a leak (abc1234)", or "".
 func (n Note) commitInText() string {
 	if m := commitReference.FindStringSubmatch(n.Text); m != nil {
 		return cmp.Or(m[1:]...)
@@ -87,7 +88,8 @@ func Lacking(listed, notes []Note) []Note {
 
 var noteReferences = lazyregexp.New(`\s\(([#!]\d+|[0-9a-f]{7})\)`)
 
-// Wording splits the note of a commit into the commit's id, and the text that stays the same after a rebase or a squash.
+// Wording splits the note of a commit into the commit's id, and the text that stays the same after
+// a rebase or a squash. "Fix a leak (#12) (abc1234)" gives "abc1234" and "Fix a leak".
 func (n Note) Wording() (commit, text string) {
 	text = noteReferences.ReplaceAllString(PlainText(rstToMarkdown(n.Text)), "")
 	return n.commitInText(), strings.Join(strings.Fields(text), " ")
@@ -174,7 +176,8 @@ func formatNotes(notes []Note, style noteStyle) string {
 	return b.String()
 }
 
-// renameHeadings returns the notes under the headings of Keep a Changelog, if an example uses those.
+// renameHeadings moves notes from "Features" to "Added" and from "Bug Fixes" to "Fixed" if the text
+// in example uses either of these headings from Keep a Changelog.
 func renameHeadings(notes []Note, example string) []Note {
 	if !strings.Contains(example, "# "+HeadingAdded) && !strings.Contains(example, "# "+HeadingFixed) {
 		return notes

@@ -15,6 +15,8 @@ func Outline(title, notes string) string {
 	return outline(title, text.String())
 }
 
+// outline turns headings into nested list items. With the title "ui", "### Fixed\n- A leak" becomes
+// "- ui\n  - Fixed\n    - A leak\n".
 func outline(title, notes string) string {
 	var outer []heading // those that are not below another one
 	for h := range markdownHeadings(notes) {

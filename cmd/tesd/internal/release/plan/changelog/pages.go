@@ -18,7 +18,8 @@ var pageName = lazyregexp.New(`^(.*/[^/\d]*)(\d+\.\d+\.\d+(?:-?[a-z]+\.?\d+)?)(\
 // Page returns the file that has the notes of a version. pattern is the path of a changelog, with or without {version}.
 func Page(pattern, version string) string { return strings.Replace(pattern, pageVariable, version, 1) }
 
-// SplitPage is the inverse of [Page]. The version is zero if the name has none.
+// SplitPage is the inverse of [Page]: "docs/v1.2.0.md" gives "docs/v{version}.md" and 1.2.0. The
+// version is zero if the name has none.
 func SplitPage(name string) (pattern string, v version.Version) {
 	if m := pageName.FindStringSubmatch(name); m != nil {
 		return m[1] + pageVariable + m[3], version.ParseAny(m[2])
@@ -88,7 +89,8 @@ func startPage(d Drafts, pattern string, e Entry) {
 	editIndexes(d, example, func(item string) string { return strings.ReplaceAll(item, previous, e.Version) + item })
 }
 
-// editIndexes replaces the line that lists a page in each table of contents.
+// editIndexes edits the line that lists a page in each table of contents, such as
+// "- [1.2.0](1.2.0.md)" in a README, or "   releases/1.2.0" in a Sphinx toctree.
 func editIndexes(d Drafts, name string, edit func(line string) string) {
 	dir, ext := path.Dir(name), path.Ext(name)
 	stem := regexp.QuoteMeta(strings.TrimSuffix(path.Base(name), ext))

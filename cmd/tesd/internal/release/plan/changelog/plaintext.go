@@ -21,7 +21,8 @@ func toPlainText(notes []Note) []Note {
 	return notes
 }
 
-// plainHeadings yields the lines that serve as headings in a changelog that has no markup for them.
+// plainHeadings yields the lines that serve as headings in a changelog without markup, such as
+// "Version 1.2.0 (2026-01-02)" after a blank line.
 func plainHeadings(text string) iter.Seq[heading] {
 	return func(yield func(heading) bool) {
 		for _, at := range plainTitle.FindAllStringSubmatchIndex(text, -1) {

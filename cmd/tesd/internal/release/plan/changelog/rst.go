@@ -10,7 +10,8 @@ import (
 
 var rstTitle = lazyregexp.New(`(?m)^((?:([-=~^+*#"'.]{3,}) *\r?\n *)?(\S.*?) *\r?\n([-=~^+*#"'.]{3,}) *(?:\r?\n|\z))`)
 
-// rstHeadings yields the titles of a reStructuredText document. Each new style of line starts a deeper level.
+// rstHeadings yields the titles of a reStructuredText document. Each new style of underline or
+// overline starts a deeper level: after "1.2.0\n=====" at level 1, "Fixed\n-----" has level 2.
 func rstHeadings(text string) iter.Seq[heading] {
 	return func(yield func(heading) bool) {
 		var styles []heading

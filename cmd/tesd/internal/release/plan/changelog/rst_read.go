@@ -17,7 +17,10 @@ var (
 	literalStart = lazyregexp.New(`^( *(?:[-*+] +|\d+\. +)?)(?:\.\. (?:code|code-block|sourcecode):: *(\S*)|([^. ].*)?::) *\n`)
 )
 
-// rstToMarkdown converts the titles, links, code and tables in the body of a section. Anything else stays as it is.
+// rstToMarkdown converts the titles, links, code and tables in the body of a section from
+// reStructuredText to Markdown. Anything else stays as it is.
+//
+//	"Call::\n\n    f()"  →  "Call:\n\n```\nf()\n```"
 func rstToMarkdown(body string) string {
 	body = titlesToMarkdown(body)
 	var done, prose strings.Builder
@@ -58,6 +61,7 @@ func rstToMarkdown(body string) string {
 }
 
 // titlesToMarkdown turns the underlined titles in the body of a section into headings from level 3.
+// For example, "Fixed\n-----" becomes "### Fixed".
 func titlesToMarkdown(body string) string {
 	var done strings.Builder
 	offset := 0
@@ -82,7 +86,10 @@ func countIndented(lines []string, margin int) (count int) {
 	return count
 }
 
-// inlineToMarkdown is the inverse of inlineToRST. It also escapes what Markdown would take for HTML.
+// inlineToMarkdown is the inverse of inlineToRST. It also escapes what Markdown would take for
+// HTML.
+//
+//	``f`` in `docs <URL>`__ takes <T>  →  `f` in [docs](URL) takes \<T>
 func inlineToMarkdown(text string) string {
 	return rstInline.ReplaceAllStringFunc(text, func(token string) string {
 		switch m := rstInline.FindStringSubmatch(token); {

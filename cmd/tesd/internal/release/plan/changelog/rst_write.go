@@ -41,8 +41,8 @@ var (
 		`|^.*\S.*\n(?:(?:\x60{0,2}[^\x60\s]|[ \t]+\S).*\n)*`)
 )
 
-// inRST converts a note from Markdown. A block that might be invalid in reStructuredText becomes a literal block, which can
-// have any text.
+// inRST converts a note from Markdown to reStructuredText. Code, and any block that might be
+// invalid there, becomes a literal block: "~~~\nf()\n~~~" turns into "::\n\n    f()".
 func (n Note) inRST() Note {
 	var blocks []string
 	for i, m := range markdownBlock.FindAllStringSubmatch(n.Text+"\n", -1) {
@@ -74,6 +74,8 @@ var (
 )
 
 // inlineToRST converts the code and the links of prose, and escapes what is not meant as markup.
+//
+//	`f` in [docs](URL) takes *args  →  ``f`` in `docs <URL>`__ takes \*args
 func inlineToRST(text string) string {
 	var b strings.Builder
 	end := 0

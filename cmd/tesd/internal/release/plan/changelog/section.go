@@ -113,7 +113,8 @@ func (h heading) isTopic() bool {
 	return topicTitle.MatchString(h.words()) && !unreleasedDate.MatchString(h.words())
 }
 
-// splitTitle returns the version in a heading and the text before it. Both are empty if the heading has no version.
+// splitTitle returns the version in a heading and the text before it: "ui@1.2.0 (2026-01-02)" has
+// the label "ui@" and the version "1.2.0". Both are empty if the heading has no version.
 func (l Log) splitTitle(h heading) (label, version string) {
 	if !h.hasDigit() {
 		return "", ""
@@ -134,7 +135,8 @@ func (l Log) splitTitle(h heading) (label, version string) {
 	return label, version
 }
 
-// startOfTargets returns the offset of the link targets that precede the heading at an offset.
+// startOfTargets returns where the link targets above the heading at offset start, or offset if
+// there are none. A target is a line such as ".. _v1.2.0:" or <a name="1.2.0"></a>.
 func (l Log) startOfTargets(offset int) int {
 	const maxTargets = 200 // bytes
 	above := l.text[max(0, offset-maxTargets):offset]
@@ -147,7 +149,8 @@ func (l Log) startOfTargets(offset int) int {
 // labelName returns the name in the text that precedes the version in a title.
 func labelName(label string) string { return strings.TrimRight(label, "`]* @-") }
 
-// isUnreleased reports whether the title or the first line of a section says that it is not released yet.
+// isUnreleased reports whether the title or the first line of a section says that it is not
+// released yet. Examples are "1.2.0 (unreleased)", "1.2.0-dev" and "Release date: TBD".
 func (l Log) isUnreleased(s section) bool {
 	return unreleasedDate.MatchString(s.heading.words()) || unreleasedLine.MatchString(l.body(s))
 }

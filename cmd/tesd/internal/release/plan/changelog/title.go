@@ -21,8 +21,12 @@ var (
 	decoration = lazyregexp.New(`^(?i:[[:punct:]\s–—]|released?|date|on|notes|</\w+>)*$`)
 )
 
-// title returns the title of e in the style of an earlier section: with the same prefix, and with a date and a link if that
-// has them. If the example says more, such as a code name, it follows only the prefix.
+// title returns the title of e in the style of an earlier section, with the same prefix and an
+// updated date and link. If the earlier title says more, such as a code name, only its prefix
+// stays:
+//
+//	[1.1.0] - 2026-01-02  →  [1.2.0] - 2026-03-04
+//	v1.1.0 "Otter"        →  v1.2.0
 func (e Entry) title(example section) string {
 	if example.version == "" {
 		return e.Version
@@ -57,7 +61,11 @@ func (e Entry) dateLine(example string) string {
 	return ""
 }
 
-// link returns the counterpart of a link to the tag or the commits of an earlier version, or "".
+// link adapts example, which links to the tag or the commits of an earlier version, to the version
+// of e. It returns "" if the URL is not about that earlier version. From 1.1.0 to 1.2.0:
+//
+//	.../releases/tag/v1.1.0      →  .../releases/tag/v1.2.0
+//	.../compare/v1.0.0...v1.1.0  →  .../compare/v1.1.0...v1.2.0
 func (e Entry) link(example, version string) string {
 	if !strings.Contains(titleURL.FindString(example), version) {
 		return ""
@@ -84,13 +92,16 @@ func (e Entry) defineLink(text string, example section, newline string) string {
 	return text
 }
 
+// linkDefinition returns a pattern for the line that defines the link of a version: "[1.2.0]: URL"
+// in Markdown, or ".. _1.2.0: URL" in reStructuredText.
 func linkDefinition(version string) *regexp.Regexp {
 	return regexp.MustCompile(`(?m)^(\[|\.\. _\x60?)v?` + regexp.QuoteMeta(version) + `[\]\x60]?: [^\r\n]+`)
 }
 
 var dateField = lazyregexp.New(`\d+|[A-Z][a-z]+`)
 
-// formatLike formats a date like an example. It returns "" if the example is no date, or the date is unknown.
+// formatLike formats a date like an example: given "Jan 2nd, 2026", it writes "Mar 4, 2026". It
+// returns "" if the example is not a date, or if date is zero.
 func formatLike(example string, date time.Time) string {
 	example = ordinal.ReplaceAllString(example, "$1")
 	small := []string{"01", "02"}

@@ -30,6 +30,9 @@ type ChangesetSettings struct {
 }
 
 // ParseChangesetSettings parses the config.json in dir. content is nil if there is no such file.
+// The setting privatePackages is either a boolean or an object:
+//
+//	{"fixed": [["ui", "core"]], "privatePackages": {"version": true, "tag": false}}
 func ParseChangesetSettings(dir string, content []byte) (*ChangesetSettings, error) {
 	s := &ChangesetSettings{Dir: dir}
 	s.Private.Version = true
@@ -116,7 +119,13 @@ func MayBeChangeset(base string) bool {
 	return base[0] != '.' && path.Ext(base) == ".md" && !slices.Contains(documents, base)
 }
 
-// ParseChangeset parses a file in the .changeset folder. It returns nil for a document such as CONTRIBUTING.md.
+// ParseChangeset parses a file in the .changeset folder. It returns nil for a document such as
+// CONTRIBUTING.md. A changeset has YAML front matter and a summary:
+//
+//	---
+//	"@acme/ui": minor
+//	---
+//	Add a dark theme.
 func ParseChangeset(name string, content []byte) *Changeset {
 	stem := strings.TrimSuffix(path.Base(name), ".md")
 	capitals := stem == strings.ToUpper(stem) && stem != strings.ToLower(stem)
@@ -161,7 +170,8 @@ func ParseChangeset(name string, content []byte) *Changeset {
 // levelLine matches a line of front matter.
 var levelLine = lazyregexp.New(`^\s*\S+: +["']?(?:major|minor|patch|none)["']?\s*(?:#.*)?$`)
 
-// readFrontMatter reads the levels. offset is the number of lines before the text.
+// readFrontMatter adds YAML lines such as `"@acme/ui": minor` to s.Lines. offset is the number of
+// lines that precede text in the file.
 func (s *Changeset) readFrontMatter(text string, offset int) {
 	documents, err := yamlfile.Parse([]byte(text))
 	if e, ok := errors.AsType[*yamlfile.Error](err); ok {

@@ -80,7 +80,7 @@ func (c Change) Key() string { return c.Type + "(" + c.Scope + ")" + TitleKey(c.
 // HasSameTitle reports whether two changes have the same [Change.Key].
 func (c Change) HasSameTitle(other Change) bool { return c.Key() == other.Key() }
 
-// TitleKey returns a title without the numbers of pull requests at its end.
+// TitleKey removes the pull request numbers from the end of a title such as "fix: a leak (#12)".
 func TitleKey(title string) string {
 	if !strings.HasSuffix(title, ")") {
 		return title
@@ -88,7 +88,8 @@ func TitleKey(title string) string {
 	return pullSuffixes.ReplaceAllString(title, "")
 }
 
-// Note returns the note of a change. It is empty if the changelog does not list the change.
+// Note returns the note of a change. It is empty if the changelog does not list the change. The
+// note for "fix(ui): a leak" starts with "**ui:** a leak".
 func (c Change) Note(links changelog.Links, o changelog.Origin) changelog.Note {
 	if c.Heading == "" {
 		return changelog.Note{}
@@ -167,7 +168,9 @@ func (r *CommitRules) Sort(intents []Intent) {
 // routineTitle matches the commits that do not concern users, including those of bots that update dependencies.
 var routineTitle = lazyregexp.New(`(?i)^((build|chore|ci|docs?|refactor|release|style|tests?)[(:]|bump |merge |((prepare|release|version) )+v?\d|v?\d+\.\d\S*\s*$|\[pre-commit\.ci\]|\s*$)`)
 
-// Parse returns what the message of a commit with a number of parents says.
+// Parse interprets the message of a commit with the given number of parents. By default,
+// "feat(ui): add tabs" gives one minor change. If the title has no known type, the changes come
+// from the titles in the body, such as "* fix: a leak" in a squash merge.
 func (r *CommitRules) Parse(text string, parents int) *Commit {
 	m := r.parseMessage(text, parents > 1)
 	c := &Commit{
@@ -204,7 +207,8 @@ func (r *CommitRules) knows(kind string) bool {
 	return hasLevel || hasLevelBelowOne || r.headings[kind] != ""
 }
 
-// change returns what a title asks for.
+// change returns the level and the changelog heading that a title asks for. By default,
+// "fix: a leak" is a patch under "Bug Fixes", and "docs: a typo" is neither released nor listed.
 func (r *CommitRules) change(t *title, parents int) Change {
 	kind := t.kind
 	if t.breaking {
@@ -256,7 +260,9 @@ func (r *CommitRules) squashedChanges(m *message) (changes []Change) {
 	return changes
 }
 
-// uncounted returns the line of a message that asks for more than its changes, or nil.
+// uncounted returns a line that asks for a higher level than the commit gets, or nil. Examples are
+// "* feat: add tabs" below the title "fix: a leak", and the misspelled footer
+// "Breaking change: ...".
 func (r *CommitRules) uncounted(m *message, changes []Change, parents int) (most *Uncounted) {
 	level := None
 	for _, c := range changes {

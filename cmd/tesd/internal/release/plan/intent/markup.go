@@ -65,7 +65,8 @@ type blockScanner struct {
 
 func (s *blockScanner) isOpen() bool { return s.fence != "" || s.comment || s.depth > 0 }
 
-// scan returns the place of the next line.
+// scan returns the kind of Markdown block that the next line is in. For example, "> fix: a leak" is
+// inQuote, and so is every line from "<details>" to "</details>".
 func (s *blockScanner) scan(text string) place {
 	trimmed := strings.TrimSpace(text)
 	switch {

@@ -78,7 +78,12 @@ var (
 	noBreaking   = lazyregexp.New(`(?i)^\W*(?:breaking(?:[ _-]changes?)?\W*)?(?:none|no|n/a)\b`)
 )
 
-// parseMessage parses a commit message.
+// parseMessage splits a commit message into its title, its footers and any squashed titles:
+//
+//	Rework the menu (#12)            title and pull request
+//
+//	* feat: add tabs                 squashed title
+//	BREAKING CHANGE: Menu is gone.   footer of that title
 func (r *CommitRules) parseMessage(text string, isMerge bool) *message {
 	first, body, _ := strings.Cut(changelog.Printable(normalize(text)), "\n")
 	m := &message{title: r.parseTitle(strings.TrimSpace(first)), urls: issueURL.FindAllString(text, -1)}
@@ -111,7 +116,7 @@ func (r *CommitRules) parseMessage(text string, isMerge bool) *message {
 	return m
 }
 
-// addRevertedPull adds the pull request that a line claims to revert.
+// addRevertedPull records the pull request in a line such as "Reverts acme/ui#12".
 func (m *message) addRevertedPull(text string) {
 	if !strings.Contains(text, "evert") { // spares most lines the regular expression
 		return
@@ -126,7 +131,9 @@ func mayBeSuspect(text string) bool {
 	return strings.Contains(text, "!") || strings.Contains(text, "reaking") || strings.Contains(text, "REAKING")
 }
 
-// parseTitle parses the first line of a message.
+// parseTitle parses the first line of a message. In "[UI-7] feat(menu)!: add tabs", it skips the
+// ticket, and finds the type feat, the scope menu, a breaking change and the description
+// "add tabs".
 func (r *CommitRules) parseTitle(text string) *title {
 	t := &title{line: text, description: text}
 	rest := text
@@ -151,7 +158,8 @@ func (r *CommitRules) parseTitle(text string) *title {
 	return t
 }
 
-// parseRevert completes a title that quotes another one. The revert of a revert asks for what the original did.
+// parseRevert fills in t for a title such as `Revert "feat: add tabs"`. The revert of that revert,
+// `Reapply "feat: add tabs"` or `Revert "Revert "feat: add tabs""`, counts as the feature again.
 func (r *CommitRules) parseRevert(t *title, reapplies bool, quoted string) *title {
 	t.kind, t.reverts = "revert", quoted
 	if reapplies {
@@ -177,6 +185,8 @@ type bodyParser struct {
 	logged      string // the id of the current commit in the output of "git log"
 }
 
+// parse reads the body of a commit message: squashed titles such as "* fix: a leak", footers such
+// as "BREAKING CHANGE: ..." with the text that follows, and references such as "Closes #7, #8".
 func (b *bodyParser) parse(body string) {
 	lines, linked := splitBody(body), strings.Split(changelog.NarrowLinks(body), "\n")
 	b.title.wrapped = restOfTitle(lines)
@@ -206,7 +216,8 @@ func (b *bodyParser) parse(body string) {
 	}
 }
 
-// readTitle reports whether a line is the title of a squashed commit. That is an item of a list, or starts a paragraph.
+// readTitle records the title of a squashed commit, such as "* fix: a leak", and reports whether
+// the line is one. A title is a list item, starts a paragraph, or follows another title.
 func (b *bodyParser) readTitle(text string, startsBlock, afterTitle bool) bool {
 	text = strings.TrimSpace(text)
 	isItem := strings.HasPrefix(text, "* ") || strings.HasPrefix(text, "- ")
@@ -250,7 +261,17 @@ func withoutReverted(titles []*title) (rest, canceled []*title) {
 	return rest, canceled
 }
 
-// readFooter reports whether a line is a footer, or another line with a meaning to git or to a host.
+// readFooter records a footer, or a line that git or a forge has added, and reports whether text is
+// such a line. These are the forms, in the order of the code:
+//
+//	BREAKING CHANGE: Menu is gone.
+//	Release-As: 2.0.0
+//	This reverts commit abc1234.
+//	Refs: abc1234
+//	(cherry picked from commit abc1234)
+//	commit FULL_ID
+//	See merge request acme/ui!12
+//	Signed-off-by: NAME
 func (b *bodyParser) readFooter(text string) bool {
 	if found := breakingFooter.FindStringSubmatch(text); found != nil {
 		if n := len(b.current.migration); n > 0 && b.current.migration[n-1].text != "" {
@@ -279,8 +300,9 @@ func (b *bodyParser) readFooter(text string) bool {
 	return true
 }
 
-// addReverts adds the commits that a line names. In a list of squashed commits, they belong to the last title, because a
-// later one may restore the change.
+// addReverts records the ids that follow "This reverts commit", such as abc1234 in
+// "abc1234, reversing changes made to def5678". In a list of squashed commits, the ids belong to
+// the current title, because a later title may restore the change.
 func (b *bodyParser) addReverts(text string) {
 	text, _, _ = strings.Cut(text, "reversing") // the parent of a merge follows
 	ids := commitID.FindAllString(text, -1)
@@ -291,8 +313,9 @@ func (b *bodyParser) addReverts(text string) {
 	}
 }
 
-// noteSuspect remembers a line that resembles the footer or the title of a breaking change, unless it or the text below says that
-// there is none, as in the template of a pull request.
+// noteSuspect records the first line that seems meant to mark a breaking change but does not, such
+// as "## Breaking changes". It ignores the line if "None" or the like follows, as in a pull request
+// template.
 func (b *bodyParser) noteSuspect(text string, below []line) {
 	if b.suspect != "" || !mayBeSuspect(text) {
 		return

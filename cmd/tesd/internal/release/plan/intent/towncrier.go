@@ -59,6 +59,11 @@ func parseTowncrier(f *manifest.File) (*Towncrier, error) {
 	return newTowncrier(path.Dir(f.Path), settings), nil
 }
 
+// newTowncrier reads the table [tool.towncrier] of the package in dir, and fills in the defaults:
+//
+//	directory = "changes"
+//	section = [{path = "cli"}]                    # the fragments are in changes/cli
+//	type = [{directory = "fix", name = "Fixes"}]  # or fragment.fix = {name = "Fixes"}
 func newTowncrier(dir string, settings *manifest.Value) *Towncrier {
 	t := &Towncrier{
 		Changelog: path.Join(dir, cmp.Or(settings.Str("filename"), "NEWS.rst")), template: path.Join(dir, settings.Str("template")),
@@ -128,7 +133,8 @@ func (t *Towncrier) ignores(name string) bool {
 	})
 }
 
-// issueOf parses ISSUE.TYPE[.COUNTER][.EXTENSION], and reports whether the type is kind.
+// issueOf returns the issue in a file name of the form ISSUE.TYPE[.COUNTER][.EXTENSION], such as
+// 123 in 123.feature.1.rst, and reports whether the type is kind.
 func (t *Towncrier) issueOf(base string, kind fragmentType) (string, bool) {
 	parts := strings.Split(base, ".")
 	for i := len(parts) - 1; i > 0 && parts[0] != ""; i-- {

@@ -136,6 +136,8 @@ type githubPull struct {
 	}
 }
 
+// has reports whether a pull request is not from a fork, and is merged exactly if s is Merged. The
+// list of closed pull requests also has rejected ones, with "merged_at":null.
 func (p *githubPull) has(s State) bool {
 	return p.Head.Repo.ID == p.Base.Repo.ID && (s == Merged) == (p.MergedAt != "")
 }

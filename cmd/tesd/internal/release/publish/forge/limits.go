@@ -41,7 +41,11 @@ func limitPause(header http.Header, earlier int) time.Duration {
 	return unannouncedPause << doublings
 }
 
-// announcedPause returns the time until the end of a rate limit, if the header has it.
+// announcedPause returns the time until the end of a rate limit, if one of these headers has it:
+//
+//	Retry-After: 60
+//	Retry-After: Fri, 02 Jan 2026 00:00:00 GMT
+//	X-RateLimit-Reset: 1767312000 (only with X-RateLimit-Remaining: 0)
 func announcedPause(header http.Header) (time.Duration, bool) {
 	retryAfter := header.Get("Retry-After")
 	if seconds, err := strconv.ParseInt(retryAfter, 10, 32); err == nil {
@@ -85,7 +89,8 @@ func (a *api) Await(ctx context.Context, task string, try func() (lags bool, err
 }
 
 // postPull opens a pull request. It tries again while the refusal has all the words with which the
-// forge says that it does not know the branch.
+// forge says that it does not know the branch. For example, GitLab answers
+// {"message":{"source_branch":["does not exist"]}}.
 func (a *api) postPull(ctx context.Context, path string, body object, result any, words ...string) error {
 	return a.Await(ctx, "see the new branch", func() (bool, error) {
 		err := a.call(ctx, http.MethodPost, path, body, result)

@@ -133,6 +133,8 @@ func isSecure(u *url.URL) bool {
 // A remote is the address of a repository, without credentials and without ".git".
 type remote struct{ *url.URL }
 
+// parseRemote normalizes the URL of a remote: git@example.com:acme/ui.git becomes
+// ssh://example.com/acme/ui. It reports false for a local path, and for a project without an owner.
 func parseRemote(text string) (remote, bool) {
 	if scp := regexp.MustCompile(`^(?:[^/@]+@)?([^/:]{2,}):([^/].*|/[^/].*)$`).FindStringSubmatch(text); scp != nil && !strings.Contains(text, "://") {
 		text = "ssh://" + scp[1] + "/" + strings.TrimPrefix(scp[2], "/")
@@ -159,7 +161,9 @@ func (r remote) isOn(address string) bool {
 	return strings.EqualFold(u.Hostname(), r.Hostname())
 }
 
-// locate returns the web address of the forge, and the path of the project on it. The forge may be installed below a path.
+// locate returns the web address of the forge, and the path of the project on it. The forge may be
+// installed below a path. On Gitea, https://example.com/git/acme/ui gives https://example.com/git
+// and acme/ui. On GitLab, the project is git/acme/ui, unless ciServer ends in /git.
 func (r remote) locate(kind, ciServer, repository string) (server, project string) {
 	web := r
 	configured, ok := parseRemote(repository)

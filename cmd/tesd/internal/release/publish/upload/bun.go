@@ -22,7 +22,8 @@ func (b bun) index(ctx context.Context) (index, error) {
 	return b.indexFrom(ctx, scoped, cmp.Or(variable, b.bunfigRegistry("registry"), b.readSetting(dir, "registry")))
 }
 
-// bunfigRegistry returns the address at a key of the table "install", in the bunfig.toml of the project or of the user.
+// bunfigRegistry returns the address at a key of the table "install", in the bunfig.toml of the
+// project or of the user. Both `registry = "URL"` and `registry = {url = "URL"}` give URL.
 func (b bun) bunfigRegistry(key ...string) string {
 	user := readSettings(b.userBunfig(), "bunfig.toml")
 	registry := cmp.Or(b.settings(b.settingsDir(), "bunfig.toml").Get("install").Get(key...), user.Get("install").Get(key...))

@@ -118,8 +118,9 @@ func (c cargo) checkPacksWorkspaces(ctx context.Context, members []*artifact) er
 	return nil
 }
 
-// awaitedDependency returns an [*uninspectedError] if Cargo has failed to find a crate that this release uploads earlier,
-// but from another workspace, to another registry, or with a script. Otherwise it returns nil.
+// awaitedDependency returns an [*uninspectedError] if Cargo has failed to find a crate that this
+// release uploads earlier, but from another workspace, to another registry, or with a script.
+// Otherwise it returns nil. Cargo says, for example, "no matching package named `ui` found".
 func awaitedDependency(failure error, members []*artifact) error {
 	match := regexp.MustCompile(cargoUnresolved).FindStringSubmatch(failure.Error())
 	if match == nil {
@@ -166,7 +167,8 @@ func (c cargo) upload(ctx context.Context, files []string, o Options) error {
 	return asDuplicate(c.runUpload(ctx, o, command{dir: c.Dir, args: args}), cargoDuplicate)
 }
 
-// packageField returns a field of the table "package", which the crate may inherit from its workspace.
+// packageField returns a field of [package] in Cargo.toml. For an inherited field, such as
+// "license.workspace = true", it returns the value in [workspace.package].
 func (c cargo) packageField(name string) *manifest.Value {
 	v := c.Manifest.Get("package", name)
 	if v.Str("workspace") == "true" {

@@ -67,7 +67,10 @@ type cargoFile struct {
 	depth      int // how many includes have led to it
 }
 
-// defaultRegistry returns the setting registry.default, or "". The file's own value wins, and then that of its last include.
+// defaultRegistry returns the setting registry.default, or "". The file's own value wins, and then
+// that of its last include. An include is a path or a table:
+//
+//	include = ["shared.toml", {path = "local.toml", optional = true}]
 func (f cargoFile) defaultRegistry() (string, error) {
 	settings, err := parseSettings(f.path, "config.toml")
 	switch {

@@ -104,7 +104,8 @@ func withShortRetries(c command) command {
 	return c
 }
 
-// lookUp runs a command that prints the version as a JSON string if the registry has it.
+// lookUp reports whether the registry has the version. If it does, the command c prints the version
+// in JSON: as "1.2.0", or with Yarn, in a list such as {"versions":["1.1.0","1.2.0"]}.
 func (p nodePackage) lookUp(ctx context.Context, c command) (bool, error) {
 	output, err := p.query(ctx, withShortRetries(c))
 	if failedWith(err, nodeAbsent) {
@@ -240,7 +241,8 @@ func (p nodePackage) explainFailure(err error) error {
 // LatestTag is the dist-tag of the version that npm installs by default.
 const LatestTag = "latest"
 
-// DistTag returns the npm dist-tag of a version, or "" if the version may become "latest".
+// DistTag returns the npm dist-tag of a version, or "" if the version may become "latest". For
+// example, 1.2.0-rc.1 gets "rc", and 1.2.0-0 gets "next".
 func DistTag(version string, backport bool) string {
 	version, _, _ = strings.Cut(version, "+")
 	_, prerelease, isPrerelease := strings.Cut(version, "-")

@@ -123,7 +123,10 @@ func (c *Checkout) userNPMRC() string {
 	return cmp.Or(c.npmVariable("userconfig"), filepath.Join(c.home(), ".npmrc"))
 }
 
-// npmrcValue returns the last value of a key in a file such as .npmrc, with its variables replaced. It returns "" if there is none.
+// npmrcValue returns the last value of a key in a file such as .npmrc, with its variables replaced.
+// It returns "" if there is none. This line has the key "@acme:registry":
+//
+//	@acme:registry = "https://${HOST}/npm" ; the quotes are optional
 func (c *Checkout) npmrcValue(file, key string) (value string) {
 	text, _ := textfile.Read(file) // it may be missing
 	line := regexp.MustCompile(`(?m)^[ \t]*["']?` + regexp.QuoteMeta(key) + `["']?[ \t]*=[ \t]*["']?([^\s"';#]*)`)

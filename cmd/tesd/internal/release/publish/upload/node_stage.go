@@ -92,7 +92,8 @@ func withRegistry(list command, x index) command {
 	return list
 }
 
-// queryStages runs "stage list --json" of npm or pnpm.
+// queryStages runs "stage list --json" of npm or pnpm, and returns the staged versions:
+// [{"packageName":"ui","version":"1.2.0"}] gives ui@1.2.0.
 func (p nodePackage) queryStages(ctx context.Context, list command) (specs []string, err error) {
 	output, err := p.query(ctx, withShortRetries(list))
 	if err != nil {

@@ -125,7 +125,7 @@ func (n npm) finish(ctx context.Context, o Options) error {
 	return n.hooks().afterUpload(ctx, o)
 }
 
-// archiveName returns the name that npm gives the archive of an artifact.
+// archiveName returns the name that npm gives an archive, such as acme-ui-1.2.0.tgz for @acme/ui.
 func archiveName(a workspace.Artifact) string {
 	return strings.NewReplacer("@", "", "/", "-").Replace(a.Name) + "-" + a.Version + ".tgz"
 }

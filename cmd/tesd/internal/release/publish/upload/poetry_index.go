@@ -14,7 +14,8 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// index returns the repository that a variable names. Poetry has no other setting that selects one, so without such a
+// index returns the repository that a variable names, such as in-house for
+// POETRY_REPOSITORIES_IN_HOUSE_URL. Poetry has no other setting that selects one, so without such a
 // variable, tesd infers the only repository that could receive uploads.
 func (p poetry) index(ctx context.Context) (index, error) {
 	chosen := make(map[string]string)
@@ -53,8 +54,11 @@ func (p poetry) onlyRepository(addresses map[string]string) (index, error) {
 	return pythonIndex("", ""), nil
 }
 
-// inferredRepositories returns the addresses of the repositories of the user and of the project, by name. Poetry can also
-// upload to a source of the project. But most sources are only for downloads, so one counts only if it has a token for uploads.
+// inferredRepositories returns the addresses of the repositories of the user and of the project, by
+// name. Poetry can also upload to a source of the project. But most sources are only for downloads,
+// so one counts only if it has a token for uploads. "poetry config --list" prints a repository as:
+//
+//	repositories.in-house.url = "https://example.com/upload"
 func (p poetry) inferredRepositories(ctx context.Context) (map[string]string, error) {
 	addresses := make(map[string]string)
 	for _, source := range p.Manifest.All("tool", "poetry", "source") {

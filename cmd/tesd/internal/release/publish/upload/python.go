@@ -63,8 +63,9 @@ func (p pythonPackage) build(ctx context.Context, o packing, args ...string) err
 	return p.run(ctx, o.run, c)
 }
 
-// selection combines the rules of the common build backends. Hatchling takes everything by default. The others take the
-// import packages, and what their settings add.
+// selection returns the patterns by which the common build backends choose files. Hatchling takes
+// everything by default. The others take the import packages, and what their settings or
+// MANIFEST.in add. Of a line such as "recursive-include vendor *.c", only the folder counts.
 func (p pythonPackage) selection(packed []string) selection {
 	tool := p.Manifest.Get("tool")
 	if strings.HasPrefix(p.Manifest.Str("build-system", "build-backend"), "hatchling") {

@@ -51,7 +51,8 @@ func (b *Batch) waitDeadline() time.Time {
 	return b.limitedSince.Add(b.Wait)
 }
 
-// pauseAfter returns how long an index wants to be left alone. Cargo's registry names the time in its message.
+// pauseAfter returns how long to wait after an index has reported a rate limit. Cargo's registry
+// names the time, as in "Please try again after Fri, 02 Jan 2026 15:04:05 GMT".
 func pauseAfter(refusal error) time.Duration {
 	match := regexp.MustCompile(`try again after (\w+, .+? GMT)`).FindStringSubmatch(refusal.Error())
 	if match == nil {

@@ -72,6 +72,7 @@ func matchesAtDepth(pattern, folder string) bool {
 }
 
 // leadsInto reports whether a pattern can match a folder, one of its parents, or something in it.
+// For example, "vendor" and "vendor/*/src" both lead into vendor/zlib.
 func leadsInto(pattern, folder string) bool {
 	parts := strings.Split(path.Join(".", pattern), "/")
 	for i, name := range strings.Split(folder, "/") {
@@ -85,7 +86,8 @@ func leadsInto(pattern, folder string) bool {
 	return true
 }
 
-// covers reports whether a pattern of .gitignore matches everything in a folder.
+// covers reports whether a pattern of .gitignore matches everything in a folder. For example,
+// "zlib/" covers vendor/zlib, but "vendor/zlib/*.c" does not.
 func covers(pattern, folder string) bool {
 	if !strings.Contains(strings.TrimSuffix(pattern, "/"), "/") {
 		pattern = "**/" + pattern

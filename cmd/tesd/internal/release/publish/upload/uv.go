@@ -79,7 +79,8 @@ func (u uv) exists(ctx context.Context) (bool, error) {
 	return false, err
 }
 
-// listedFiles reads the names from a lock file, which has the address of each file of the version.
+// listedFiles returns the names of the files that the index has for the version. It takes them from
+// a lock file that uv prints, with entries such as url = "https://example.com/ui-1.2.0.tar.gz".
 func (u uv) listedFiles(ctx context.Context) (names []string, err error) {
 	lock, err := u.resolve(ctx, "--format=pylock.toml")
 	if isAbsentForUV(err) {

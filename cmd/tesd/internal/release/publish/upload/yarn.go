@@ -142,7 +142,9 @@ const wrapNetworkRequest = (send) => () => send().catch((error) => {
 module.exports = {name: "tesd-status", factory: () => ({hooks: {wrapNetworkRequest}})};
 `
 
-// listStages names the registry, because Yarn would ignore that of the scope and that of the manifest.
+// listStages returns the staged versions, which Yarn prints as one line of JSON each, such as
+// {"value":{"locator":"ui@1.2.0"}}. It names the registry, because Yarn would ignore the registries
+// of the scope and of the manifest.
 func (y yarn) listStages(ctx context.Context, x index) (specs []string, err error) {
 	dir, err := temporaryFolder(map[string]string{"status.cjs": yarnStatusPlugin})
 	if err != nil {

@@ -42,7 +42,10 @@ func inspectNode(a *Archive, name, want string) (f Findings) {
 	return f
 }
 
-// inspectEntryPoints looks for the files through which users load or run the package.
+// inspectEntryPoints checks that the archive has the files through which users load or run the
+// package. It refuses an archive that lacks all of them, unless an install script may create them.
+//
+//	{"main": "lib/ui", "exports": {".": {"import": "./ui.mjs"}}, "bin": {"ui": "cli.js"}}
 func (a *Archive) inspectEntryPoints(m nodeManifest, f *Findings) {
 	var missing []string
 	usable := false
@@ -129,7 +132,8 @@ func textsIn(value any) (texts []string) {
 	return texts
 }
 
-// inspectRanges looks for dependencies that can be installed only in the checkout.
+// inspectRanges refuses dependencies that can be installed only in the checkout, such as those with
+// the range "workspace:^" or "file:../core".
 func (a *Archive) inspectRanges(m nodeManifest, f *Findings) {
 	workspaceRange := regexp.MustCompile(`^(workspace|catalog|link|portal|patch|exec):`)
 	localPath := regexp.MustCompile(`^((git\+)?file:|\.\.?(/|$)|~?/|[A-Za-z]:[/\\])`)

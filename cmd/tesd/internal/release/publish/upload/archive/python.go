@@ -31,8 +31,9 @@ func inspectPython(a *Archive, name, version string) (f Findings) {
 	return f
 }
 
-// declaresPrograms reports whether installing a wheel creates programs that import a module. A finished program in the
-// wheel's data folder needs no module, and does not count.
+// declaresPrograms reports whether installing a wheel creates programs that import a module. A
+// finished program in the wheel's data folder needs no module, and does not count. In
+// entry_points.txt, a program looks like "[console_scripts]\nui = ui.cli:main".
 func (a *Archive) declaresPrograms() bool {
 	return regexp.MustCompile(`\[(console|gui)_scripts\]\s+[^\s[]`).Match(a.entryPoints)
 }
@@ -46,8 +47,12 @@ func isLocal(address string) bool {
 	return !strings.Contains(address, "://") || strings.Contains(address, "file://")
 }
 
-// metadataFields returns the first line of each field of Python's core metadata, by its name in lower case. The format is
-// that of a mail header, but net/mail refuses some that build backends write.
+// metadataFields returns the first line of each field of Python's core metadata, by its name in
+// lower case. The format is that of a mail header, but net/mail refuses some that build backends
+// write.
+//
+//	Name: ui
+//	Requires-Dist: core>=1.2
 func metadataFields(text string) map[string][]string {
 	fields := make(map[string][]string)
 	for line := range strings.Lines(text) {
