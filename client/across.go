@@ -30,8 +30,12 @@ type AllEntitiesResponse struct {
 
 // AllEntitiesOptions select the entities that [Client.AllEntities] returns.
 type AllEntitiesOptions struct {
-	Query string // whose id, name, description, labels or former ids contain this text, ignoring case
-	Limit int    // at most this many, unless 0
+	// Query, if set, selects only entities whose id, name, description, labels or former ids
+	// contain this text, ignoring case.
+	Query string
+
+	// Limit is the maximum number of entities. Zero means no limit.
+	Limit int
 }
 
 // AllEntities iterates over the entities that o selects, best matches first. Older nodes respond with [CodeNotFound].
@@ -50,12 +54,19 @@ func (c *Client) AllEntities(ctx context.Context, o AllEntitiesOptions, options 
 // AllReleasesOptions select the versions that [Client.AllReleases] returns.
 type AllReleasesOptions struct {
 	ReleasesOptions
-	Since       time.Time // from this time on, unless zero
-	SkipInitial bool      // omit versions that are known only as an entity's initial version
 
-	// Older nodes refuse these two as invalid.
-	Registry string // in this registry, unless empty
-	Scheme   string // of entities with one of these schemes, separated by commas: semver, counter, numeric, pep440, calver
+	// Since, if set, selects only versions from this time on.
+	Since time.Time
+
+	// SkipInitial omits versions that are known only as an entity's initial version.
+	SkipInitial bool
+
+	// Registry, if set, selects only versions in this registry. Older nodes refuse it as invalid.
+	Registry string
+
+	// Scheme, if set, selects only versions of entities that have one of these comma-separated
+	// schemes: semver, counter, numeric, pep440 or calver. Older nodes refuse it as invalid.
+	Scheme string
 }
 
 // AllReleases iterates over the versions that o selects, newest first. It omits those whose time is unknown.
@@ -84,9 +95,15 @@ type AllReservationsResponse struct {
 
 // AllReservationsOptions select the reservations that [Client.AllReservations] returns.
 type AllReservationsOptions struct {
-	EntityID string // that have a version of this entity, unless empty
-	State    string // in this state, or "all"; empty for the unfinished ones, which are running or have failed
-	Limit    int    // at most this many, unless 0
+	// EntityID, if set, selects only reservations that have a version of this entity.
+	EntityID string
+
+	// State selects the reservations in this state, and may be [StateAll]. The default is the
+	// unfinished reservations, which are running or have failed.
+	State string
+
+	// Limit is the maximum number of reservations. Zero means no limit.
+	Limit int
 }
 
 // AllReservations iterates over the reservations that o selects, by registry and oldest first.

@@ -18,7 +18,9 @@ type RegistryWriteResponse struct {
 	RegistryID string `json:"registryId" doc:"The registry that the request was for."`
 	Revision   uint64 `json:"revision" doc:"That of the registry's latest transaction. This request makes none."`
 
-	Replayed bool `json:"-"` // as in BumpResponse
+	// Replayed reports that this is the stored response to an earlier request with the same
+	// idempotency key.
+	Replayed bool `json:"-"`
 }
 
 func (r *RegistryWriteResponse) replayed() *bool { return &r.Replayed }

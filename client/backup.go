@@ -12,10 +12,10 @@ import (
 
 // Backup describes a completed backup.
 type Backup struct {
-	Node         string // the node that sent it
+	Node         string // Node is the node that sent the backup.
 	ClusterID    string
-	AppliedIndex uint64 // the last log entry in the backup
-	StateHash    string // hex; the restored state has the same hash
+	AppliedIndex uint64 // AppliedIndex is the index of the last log entry in the backup.
+	StateHash    string // StateHash is the hash of the state, in hex. A restore preserves it.
 	Bytes        int64
 }
 

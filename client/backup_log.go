@@ -19,7 +19,9 @@ type LogPosition struct {
 // A LogBase is the first line of a base.
 type LogBase struct {
 	LogPosition
-	Time int64 `json:"time"` // when the base was taken, by the cluster's clock, in Unix milliseconds
+
+	// Time is when the base was taken, by the cluster's clock, in Unix milliseconds.
+	Time int64 `json:"time"`
 }
 
 // A LogEntry is an entry of the log.

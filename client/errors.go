@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Error classes, for [errors.Is]. An [*Error] has at most one. An error without a class is a server bug, or a response
-// that is not from tesd.
+// These are the classes of errors, for use with [errors.Is]. An [*Error] has at most one. An error
+// without a class is a server bug, or a response that is not from tesd.
 var (
 	// ErrInvalid means that the request is invalid (400, 405, 413, 415, 422).
 	ErrInvalid = errors.New("invalid request")
@@ -51,74 +51,126 @@ const (
 // A Code is the reason for a failure. Newer servers may send codes that are not listed here.
 type Code string
 
-// The codes, with their HTTP status.
+// These are the error codes. The HTTP status of each code follows its value.
 const (
-	CodeInvalidRequest Code = "INVALID_REQUEST" // 400: the request is malformed; Details lists the validation errors
+	// CodeInvalidRequest means that the request is malformed. [Error.Details] lists the
+	// validation errors.
+	CodeInvalidRequest Code = "INVALID_REQUEST" // 400: Bad Request
 
-	CodeUnauthenticated Code = "UNAUTHENTICATED" // 401: the token is missing or invalid
-	CodeForbidden       Code = "FORBIDDEN"       // 403: the caller lacks permission
+	// CodeUnauthenticated means that the token is missing or invalid.
+	CodeUnauthenticated Code = "UNAUTHENTICATED" // 401: Unauthorized
+	// CodeForbidden means that the caller lacks permission.
+	CodeForbidden Code = "FORBIDDEN" // 403: Forbidden
 
-	CodeEntityNotFound   Code = "ENTITY_NOT_FOUND"   // 404: the entity does not exist, or there is none to bump
-	CodeRegistryNotFound Code = "REGISTRY_NOT_FOUND" // 404: the registry does not exist
-	CodeRevisionNotFound Code = "REVISION_NOT_FOUND" // 404: the registry has not reached that revision
-	CodeNotFound         Code = "NOT_FOUND"          // 404: the route or the node does not exist
+	// CodeEntityNotFound means that the entity does not exist, or there is none to bump.
+	CodeEntityNotFound Code = "ENTITY_NOT_FOUND" // 404: Not Found
+	// CodeRegistryNotFound means that the registry does not exist.
+	CodeRegistryNotFound Code = "REGISTRY_NOT_FOUND" // 404: Not Found
+	// CodeRevisionNotFound means that the registry has not reached the requested revision.
+	CodeRevisionNotFound Code = "REVISION_NOT_FOUND" // 404: Not Found
+	// CodeNotFound means that the route, node, token or trust does not exist.
+	CodeNotFound Code = "NOT_FOUND" // 404: Not Found
 
-	CodeReservationNotFound Code = "RESERVATION_NOT_FOUND" // 404: the registry has no such reservation
-	CodeLineNotFound        Code = "LINE_NOT_FOUND"        // 404: the line in From has no released version
+	// CodeReservationNotFound means that the registry has no such reservation.
+	CodeReservationNotFound Code = "RESERVATION_NOT_FOUND" // 404: Not Found
+	// CodeLineNotFound means that the line in the request's From has no released version.
+	CodeLineNotFound Code = "LINE_NOT_FOUND" // 404: Not Found
 
-	CodeMethodNotAllowed     Code = "METHOD_NOT_ALLOWED"     // 405: the route does not have that method
-	CodePayloadTooLarge      Code = "PAYLOAD_TOO_LARGE"      // 413: the body, or the registry after it, would exceed a limit
-	CodeUnsupportedMediaType Code = "UNSUPPORTED_MEDIA_TYPE" // 415: the body is not application/json
+	// CodeMethodNotAllowed means that the route does not support the HTTP method.
+	CodeMethodNotAllowed Code = "METHOD_NOT_ALLOWED" // 405: Method Not Allowed
+	// CodePayloadTooLarge means that the body is too large, or the registry would exceed a limit
+	// after the request.
+	CodePayloadTooLarge Code = "PAYLOAD_TOO_LARGE" // 413: Request Entity Too Large
+	// CodeUnsupportedMediaType means that the body is not application/json.
+	CodeUnsupportedMediaType Code = "UNSUPPORTED_MEDIA_TYPE" // 415: Unsupported Media Type
 
-	CodeVersionConflict Code = "VERSION_CONFLICT"    // 409: an entity does not have the expected version
-	CodeHasChildren     Code = "HAS_CHILDREN"        // 409: the entity to delete has children or dependents
-	CodeEntityExists    Code = "ENTITY_EXISTS"       // 409: the entity to create exists
-	CodeNameTaken       Code = "NAME_TAKEN"          // 409: another token or trust has this name
-	CodeLastAdmin       Code = "LAST_ADMIN"          // 409: the cluster would be left without an administrator
-	CodeMembership      Code = "MEMBERSHIP_CONFLICT" // 409: the cluster's membership does not allow this change
+	// CodeVersionConflict means that an entity does not have the expected version.
+	CodeVersionConflict Code = "VERSION_CONFLICT" // 409: Conflict
+	// CodeHasChildren means that the entity to delete has children or dependents.
+	CodeHasChildren Code = "HAS_CHILDREN" // 409: Conflict
+	// CodeEntityExists means that the entity to create already exists.
+	CodeEntityExists Code = "ENTITY_EXISTS" // 409: Conflict
+	// CodeNameTaken means that another token or trust has the requested name.
+	CodeNameTaken Code = "NAME_TAKEN" // 409: Conflict
+	// CodeLastAdmin means that the cluster would be left without an administrator.
+	CodeLastAdmin Code = "LAST_ADMIN" // 409: Conflict
+	// CodeMembership means that the cluster's membership does not allow the change.
+	CodeMembership Code = "MEMBERSHIP_CONFLICT" // 409: Conflict
 
-	CodeVersionTaken      Code = "VERSION_TAKEN"      // 409: the version is already allocated, or is not above the current one
-	CodeReverted          Code = "REVERTED"           // 409: the transaction was reverted
-	CodeReservationEnded  Code = "RESERVATION_ENDED"  // 409: the reservation can no longer be committed, or abandoned
-	CodeReservationShared Code = "RESERVATION_SHARED" // 409: another run may hold the reserved versions
-	CodeRegistryFrozen    Code = "REGISTRY_FROZEN"    // 409: the registry is frozen; the same idempotency key works afterwards
+	// CodeVersionTaken means that the version is already allocated, or is not above the
+	// current one.
+	CodeVersionTaken Code = "VERSION_TAKEN" // 409: Conflict
+	// CodeReverted means that the transaction was reverted.
+	CodeReverted Code = "REVERTED" // 409: Conflict
+	// CodeReservationEnded means that the reservation can no longer be committed, or can no longer
+	// be abandoned.
+	CodeReservationEnded Code = "RESERVATION_ENDED" // 409: Conflict
+	// CodeReservationShared means that another run may hold the reserved versions.
+	CodeReservationShared Code = "RESERVATION_SHARED" // 409: Conflict
+	// CodeRegistryFrozen means that the registry is frozen. The same idempotency key works once the
+	// registry is unfrozen.
+	CodeRegistryFrozen Code = "REGISTRY_FROZEN" // 409: Conflict
 
-	CodeOtherRepository Code = "OTHER_REPOSITORY" // 409: the entity belongs to another repository
-	CodeBranchBusy      Code = "BRANCH_BUSY"      // 409: an open release has the entity on the same branch
-	CodePlanOutdated    Code = "PLAN_OUTDATED"    // 409: a release has changed the entity since the basis of the claim
-	CodeLeaseLost       Code = "LEASE_LOST"       // 409: the run has no lease
-	CodeTreeMismatch    Code = "TREE_MISMATCH"    // 409: the release has another tree
+	// CodeOtherRepository means that the entity belongs to another repository.
+	CodeOtherRepository Code = "OTHER_REPOSITORY" // 409: Conflict
+	// CodeBranchBusy means that an open release has the entity on the same branch.
+	CodeBranchBusy Code = "BRANCH_BUSY" // 409: Conflict
+	// CodePlanOutdated means that a release has changed the entity since the claim's basis.
+	CodePlanOutdated Code = "PLAN_OUTDATED" // 409: Conflict
+	// CodeLeaseLost means that the run has no lease.
+	CodeLeaseLost Code = "LEASE_LOST" // 409: Conflict
+	// CodeTreeMismatch means that the release already has a different git tree.
+	CodeTreeMismatch Code = "TREE_MISMATCH" // 409: Conflict
 
-	CodeRevisionCompacted Code = "REVISION_COMPACTED" // 410: the history no longer has that revision
-	CodeRevisionAhead     Code = "REVISION_AHEAD"     // 410: a watch starts after a revision that does not exist yet
-	CodeClusterChanged    Code = "CLUSTER_CHANGED"    // 410: a watch starts at a revision of another cluster
-	CodeRevisionMismatch  Code = "REVISION_MISMATCH"  // 412: the registry is not at the revision of IfMatch
+	// CodeRevisionCompacted means that the history no longer has the requested revision.
+	CodeRevisionCompacted Code = "REVISION_COMPACTED" // 410: Gone
+	// CodeRevisionAhead means that a watch starts after a revision that does not exist yet.
+	CodeRevisionAhead Code = "REVISION_AHEAD" // 410: Gone
+	// CodeClusterChanged means that a watch starts at a revision of another cluster.
+	CodeClusterChanged Code = "CLUSTER_CHANGED" // 410: Gone
+	// CodeRevisionMismatch means that the registry is not at the revision given to [IfMatch].
+	CodeRevisionMismatch Code = "REVISION_MISMATCH" // 412: Precondition Failed
 
-	CodeIdempotencyKeyReused Code = "IDEMPOTENCY_KEY_REUSED" // 422: the key was used for another request
-	CodeRegistryInvalid      Code = "REGISTRY_INVALID"       // 422: the entities fail validation; Validation lists the findings
-	CodeVersionOverflow      Code = "VERSION_OVERFLOW"       // 422: a part of a version would exceed 2^63-1
-	CodeNotPrerelease        Code = "NOT_A_PRERELEASE"       // 422: there is no pre-release to finish
+	// CodeIdempotencyKeyReused means that the key was used for another request.
+	CodeIdempotencyKeyReused Code = "IDEMPOTENCY_KEY_REUSED" // 422: Unprocessable Entity
+	// CodeRegistryInvalid means that the entities fail validation. [Error.Validation]
+	// lists the findings.
+	CodeRegistryInvalid Code = "REGISTRY_INVALID" // 422: Unprocessable Entity
+	// CodeVersionOverflow means that a part of a version would exceed 2^63-1.
+	CodeVersionOverflow Code = "VERSION_OVERFLOW" // 422: Unprocessable Entity
+	// CodeNotPrerelease means that there is no pre-release to finish.
+	CodeNotPrerelease Code = "NOT_A_PRERELEASE" // 422: Unprocessable Entity
 
-	CodeTooManyRequests Code = "TOO_MANY_REQUESTS" // 429: the cluster is overloaded
+	// CodeTooManyRequests means that the cluster is overloaded.
+	CodeTooManyRequests Code = "TOO_MANY_REQUESTS" // 429: Too Many Requests
 
-	CodeNoLeader           Code = "NO_LEADER"            // 503: no leader was found in time
-	CodeNotReady           Code = "NOT_READY"            // 503: the node cannot serve this now, or not in time
-	CodeShuttingDown       Code = "SHUTTING_DOWN"        // 503: the node is stopping
-	CodeStorageFull        Code = "STORAGE_FULL"         // 503: the disk of the node is nearly full
-	CodeTooManyConnections Code = "TOO_MANY_CONNECTIONS" // 503: the node has the maximum number of watchers
+	// CodeNoLeader means that no leader was found in time.
+	CodeNoLeader Code = "NO_LEADER" // 503: Service Unavailable
+	// CodeNotReady means that the node cannot serve the request now, or not in time.
+	CodeNotReady Code = "NOT_READY" // 503: Service Unavailable
+	// CodeShuttingDown means that the node is stopping.
+	CodeShuttingDown Code = "SHUTTING_DOWN" // 503: Service Unavailable
+	// CodeStorageFull means that the node's disk is nearly full.
+	CodeStorageFull Code = "STORAGE_FULL" // 503: Service Unavailable
+	// CodeTooManyConnections means that the node has the maximum number of watchers.
+	CodeTooManyConnections Code = "TOO_MANY_CONNECTIONS" // 503: Service Unavailable
 
-	CodeStateFull Code = "STATE_FULL" // 507: the state has reached the state-limit of a node
+	// CodeStateFull means that the state has reached the state-limit of a node.
+	CodeStateFull Code = "STATE_FULL" // 507: Insufficient Storage
 
-	CodeOutcomeUnknown Code = "OUTCOME_UNKNOWN" // 504: the request timed out while the write was in flight
+	// CodeOutcomeUnknown means that the request timed out while the write was in flight.
+	CodeOutcomeUnknown Code = "OUTCOME_UNKNOWN" // 504: Gateway Timeout
 
-	CodeBumpFailed Code = "BUMP_FAILED" // 500: an internal error in a bump or a batch
-	CodeInternal   Code = "INTERNAL"    // 500: any other internal error
+	// CodeBumpFailed reports an internal error in a bump or a batch.
+	CodeBumpFailed Code = "BUMP_FAILED" // 500: Internal Server Error
+	// CodeInternal reports an internal error in a request other than a bump or a batch.
+	CodeInternal Code = "INTERNAL" // 500: Internal Server Error
 )
 
 // An Error is a call that failed. Outcome describes the whole call with all its attempts. The other fields describe
 // one attempt: the last one that tesd responded to, or else the last one.
 type Error struct {
-	Status     int // the HTTP status; 0 without a response from tesd
+	Status     int // Status is the HTTP status, or 0 if tesd did not respond.
 	Code       Code
 	Message    string
 	Outcome    Outcome
@@ -126,11 +178,20 @@ type Error struct {
 	Details    []Detail
 	Validation *Validation
 
-	Endpoint       string        // of the attempt; empty if there was none
-	RequestID      string        // as in the server's log
-	IdempotencyKey string        // of a write: all attempts had this key
-	RetryAfter     time.Duration // how long the server asks to wait
-	Replayed       bool          // this is the stored refusal of an earlier request with the same key
+	// Endpoint is where the attempt was sent. It is empty if there was no attempt.
+	Endpoint string
+
+	// RequestID identifies the request in the server's log.
+	RequestID string
+
+	// IdempotencyKey is the key that all attempts of a write had.
+	IdempotencyKey string
+
+	// RetryAfter is how long the server asks the client to wait.
+	RetryAfter time.Duration
+
+	// Replayed reports that this is the stored refusal of an earlier request with the same key.
+	Replayed bool
 
 	// Others holds the last attempt at each other endpoint where tesd did not respond, if no attempt was conclusive.
 	Others []*Error

@@ -51,7 +51,7 @@ type ReleaseInfo struct {
 	PreviousVersion  string `json:"previousVersion,omitzero" doc:"Only in a list of all registries: the highest lower version that was released before."`
 	Step             string `json:"step,omitzero" format:"major|minor|patch" doc:"The size of the step from previousVersion."`
 
-	Details // only the commit and the tag, unless all were asked for
+	Details // Details has only the commit and the tag, unless [ReleasesOptions.Details] was set.
 }
 
 // A ReleasesResponse is one page of the ledger.
@@ -62,12 +62,25 @@ type ReleasesResponse struct {
 
 // ReleasesOptions select the versions that [Client.Releases] returns.
 type ReleasesOptions struct {
-	EntityID string // of this entity, unless empty
-	Version  string // only this version of EntityID, unless empty
-	Ref      string // whose ref or commit has this prefix, or that have this tag, unless empty
-	State    string // reserved, abandoned, reverted or all; empty means released
-	Limit    int    // at most this many, unless 0
-	Details  bool   // with all details; older nodes refuse this as invalid
+	// EntityID, if set, selects only versions of this entity.
+	EntityID string
+
+	// Version, if set, selects only this version of EntityID.
+	Version string
+
+	// Ref, if set, selects only versions that have this tag, or whose ref or commit has
+	// this prefix.
+	Ref string
+
+	// State selects the versions that are "reserved", "abandoned" or "reverted", or "all" versions.
+	// The default is the released versions.
+	State string
+
+	// Limit is the maximum number of versions. Zero means no limit.
+	Limit int
+
+	// Details requests all details of each version. Older nodes refuse it as invalid.
+	Details bool
 
 	// Range selects the versions of EntityID that satisfy a constraint, such as "^1.4" or ">=2 <3", unless it is empty.
 	// Older nodes and [Client.AllReleases] refuse it as invalid.

@@ -99,10 +99,18 @@ func (c *Client) VerifyReservation(ctx context.Context, number uint64, id string
 
 // ReservationOptions select the reservations that [Client.Reservations] returns.
 type ReservationOptions struct {
-	After    uint64 // with a number above this one
-	Limit    int    // at most this many, unless 0
-	EntityID string // that have a version of this entity, unless empty
-	State    string // in this state, or "unfinished" or "all"; empty for the open ones
+	// After selects only reservations with a higher number.
+	After uint64
+
+	// Limit is the maximum number of reservations. Zero means no limit.
+	Limit int
+
+	// EntityID, if set, selects only reservations that have a version of this entity.
+	EntityID string
+
+	// State selects the reservations in this state, and may be [StateUnfinished] or [StateAll]. The
+	// default is the open reservations.
+	State string
 }
 
 // Reservations iterates over the reservations that o selects, oldest first, and reads them page by page. The sequence
@@ -305,12 +313,15 @@ func (c *Client) abandonWithFallback(ctx context.Context, r *ReserveResponse, re
 // unless the version is Reusable.
 type ReleaseError struct {
 	Reservation uint64
-	Version     string // of the first reserved entity
-	Published   bool   // only the commit failed
-	Reusable    bool   // the next release can get the version
+	Version     string // Version is the version of the first reserved entity.
+	Published   bool   // Published reports that only the commit failed.
+	Reusable    bool   // Reusable reports that the next release can get the version.
 
-	Err        error // of the function, or of the commit
-	AbandonErr error // why the reservation could not be abandoned after the function failed
+	// Err is the error from the caller's function, or from the commit.
+	Err error
+
+	// AbandonErr says why the reservation could not be abandoned after the function failed.
+	AbandonErr error
 }
 
 // Error says what failed and what to do.

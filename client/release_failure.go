@@ -30,8 +30,8 @@ func (f Failure) String() string {
 // exit status comes from an error in the chain that has the method ExitCode() int, such as [os/exec.ExitError]. The text
 // of the error is never sent.
 type StepError struct {
-	Step     string // see [Failure]
-	EntityID string // may be empty
+	Step     string // Step names the step that failed, as in [Failure].
+	EntityID string // EntityID is the entity that the step concerned, if any.
 	Err      error
 }
 
@@ -53,15 +53,25 @@ func (e *StepError) failure() *Failure {
 // A ReleaseStatus says what became of a release. It tells apart the releases whose reservation has the state "abandoned".
 type ReleaseStatus string
 
-// The statuses of a release. Only running and failed releases are unfinished.
+// These are the statuses of a release. Only running and failed releases are unfinished.
 const (
-	StatusRunning    ReleaseStatus = "running"    // a run holds a lease
-	StatusFailed     ReleaseStatus = "failed"     // its last run has failed or lost its lease, and nothing below applies
-	StatusOvertaken  ReleaseStatus = "overtaken"  // each of its versions was recorded, or a higher one was released
-	StatusAbandoned  ReleaseStatus = "abandoned"  // by a person; its versions stay allocated
-	StatusSuperseded ReleaseStatus = "superseded" // by a later release of its branch
-	StatusFreed      ReleaseStatus = "freed"      // its versions can be allocated again, unless they were uploaded
-	StatusCommitted  ReleaseStatus = "committed"  // even if the commit was reverted later
+	// StatusRunning means that a run holds a lease on the release.
+	StatusRunning ReleaseStatus = "running"
+	// StatusFailed means that the release's last run has failed or lost its lease, and no other
+	// status applies.
+	StatusFailed ReleaseStatus = "failed"
+	// StatusOvertaken means that each of the release's versions was recorded, or a higher
+	// one was released.
+	StatusOvertaken ReleaseStatus = "overtaken"
+	// StatusAbandoned means that a person abandoned the release. Its versions stay allocated.
+	StatusAbandoned ReleaseStatus = "abandoned"
+	// StatusSuperseded means that a later release of the same branch has replaced this one.
+	StatusSuperseded ReleaseStatus = "superseded"
+	// StatusFreed means that the release's versions can be allocated again, unless they
+	// were uploaded.
+	StatusFreed ReleaseStatus = "freed"
+	// StatusCommitted means that the release was committed, even if the commit was reverted later.
+	StatusCommitted ReleaseStatus = "committed"
 )
 
 // Status returns the status of a release, or "" if the reservation is not a release. Older nodes send no status, so it

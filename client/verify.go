@@ -18,7 +18,7 @@ var ErrVerification = errors.New("verification failed")
 
 // A VerificationError reports that a receipt is not what the cluster signed, or does not follow the one before it.
 type VerificationError struct {
-	Revision uint64 // according to the receipt
+	Revision uint64 // Revision is the revision that the receipt claims to have.
 	Reason   string
 }
 
@@ -39,9 +39,15 @@ func (e *VerificationError) Is(target error) bool { return target == ErrVerifica
 // After a cluster has lost its signing key, its older receipts have only zeros as their signature. No Verifier accepts such a receipt
 // unless a signed one follows it.
 type Verifier struct {
-	Key        []byte              // the signing key of the cluster
-	OtherKeys  [][]byte            // more signing keys, such as the next one
-	PublicKeys []ed25519.PublicKey // instead of a signing key, see [Client.Keys]; they do not check Signature and KeyID
+	// Key is the cluster's signing key.
+	Key []byte
+
+	// OtherKeys holds additional signing keys, such as the next one.
+	OtherKeys [][]byte
+
+	// PublicKeys can be used instead of a signing key; see [Client.Keys]. They do not check a
+	// receipt's Signature and KeyID.
+	PublicKeys []ed25519.PublicKey
 
 	// Seen is the result of an earlier verification. A history that lacks its last transaction is rejected, because the
 	// cluster was rolled back or replaced. The history must start at or before that transaction.
@@ -50,12 +56,12 @@ type Verifier struct {
 
 // Verified describes what a [Verifier] has successfully verified.
 type Verified struct {
-	Receipts   int    // their number; if it is 0, the other fields are empty
-	RegistryID string // of all of them
-	ClusterID  string // of the last receipt; a restored cluster has a new id
-	First      uint64 // revision of the first
-	Last       uint64 // revision of the last
-	Head       string // hash of the last, which depends on all receipts before it
+	Receipts   int    // Receipts counts the receipts. If it is 0, the other fields are empty.
+	RegistryID string // RegistryID is the registry that all of the receipts belong to.
+	ClusterID  string // ClusterID is from the last receipt. A restored cluster has a new id.
+	First      uint64 // First is the revision of the first receipt.
+	Last       uint64 // Last is the revision of the last receipt.
+	Head       string // Head is the hash of the last receipt, which depends on all earlier ones.
 
 	// Signatures reports that the last receipt was signed with a key of the Verifier. It is false without keys.
 	Signatures bool

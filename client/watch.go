@@ -26,10 +26,18 @@ import (
 
 // WatchOptions select the transactions that [Client.Watch] returns.
 type WatchOptions struct {
-	Since  uint64 // start after this revision; 0 for the whole history
-	Now    bool   // start with the next transaction instead of after Since
-	Entity string // only changes of an entity whose id matches; * matches any characters, ? matches one; "" for all
-	Type   string // only changes of an entity of this type; "" for all
+	// Since is the revision after which the watch starts. Zero selects the whole history.
+	Since uint64
+
+	// Now starts the watch with the next transaction instead of after Since.
+	Now bool
+
+	// Entity, if set, selects only changes of entities whose id matches this pattern, in which *
+	// matches any characters and ? matches one.
+	Entity string
+
+	// Type, if set, selects only changes of entities of this type.
+	Type string
 
 	// ClusterID is the cluster that Since belongs to. If it is empty, it is the first cluster that the watch
 	// finds. The watch ends if it finds another cluster.
@@ -53,10 +61,17 @@ var ErrGap = errors.New("the watch cannot continue without a gap")
 // A GapError reports that some transactions after a revision are unavailable. Read the registry again, and watch from its
 // revision.
 type GapError struct {
-	Code           Code   // [CodeRevisionCompacted], [CodeRevisionAhead] or [CodeClusterChanged]
-	Message        string // from the server
-	Revision       uint64 // the last that the watch returned
-	OldestRevision uint64 // the oldest in the history, with [CodeRevisionCompacted]
+	// Code is [CodeRevisionCompacted], [CodeRevisionAhead] or [CodeClusterChanged].
+	Code Code
+
+	// Message is the server's explanation.
+	Message string
+
+	// Revision is the last revision that the watch returned.
+	Revision uint64
+
+	// OldestRevision is the oldest revision in the history, if Code is [CodeRevisionCompacted].
+	OldestRevision uint64
 }
 
 // Error returns the revision and the reason.

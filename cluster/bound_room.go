@@ -24,8 +24,8 @@ const (
 
 // Room compares the state with the limit of the voter that is closest to its limit. Sizes are in bytes.
 type Room struct {
-	Size  int64 // of the state at that voter
-	Limit int64 // 0 if no voter has one
+	Size  int64 // Size is the size of the state at the voter that is closest to its limit.
+	Limit int64 // Limit is the limit on Size, or 0 if no voter has a limit.
 
 	node    string // the id of that voter
 	history int64  // the part of Size that is old history which belongs on that voter's disk

@@ -23,8 +23,8 @@ import (
 
 // Peer is one of the initial voters of a cluster.
 type Peer struct {
-	ID      string // node id
-	Address string // host:port of its raft port
+	ID      string // ID is the voter's [Config.NodeID].
+	Address string // Address is the host:port of the voter's raft port.
 }
 
 // Network abstracts listening and dialing, so that tests can drop and delay messages.
@@ -36,10 +36,10 @@ type Network interface {
 // Config configures a node. [Open] copies it.
 type Config struct {
 	NodeID      string
-	RaftAddress string // host:port that the other nodes dial
-	RaftListen  string // host:port that the node listens on; default RaftAddress
-	HTTPAddress string // advertised host:port or URL of the HTTP API
-	Version     string // the release of tesd, for the node's status
+	RaftAddress string // RaftAddress is the host:port that the other nodes dial.
+	RaftListen  string // RaftListen is the host:port to listen on. The default is RaftAddress.
+	HTTPAddress string // HTTPAddress is the advertised host:port or URL of the HTTP API.
+	Version     string // Version is the release of tesd that the node's status reports.
 
 	// Peers lists the initial voters and must be the same on every node. A node that is not listed waits
 	// to be added. Peers is optional with Join, and once the node is a member.
@@ -49,8 +49,12 @@ type Config struct {
 	// bootstraps one, whatever Peers says.
 	Join bool
 
-	RegistryID  string // the default registry; fixed at bootstrap
-	HistoryKeep uint64 // transactions retained per registry, 0 for all; fixed at bootstrap
+	// RegistryID names the default registry. It is fixed at bootstrap.
+	RegistryID string
+
+	// HistoryKeep is how many transactions each registry keeps, or 0 to keep all. It is
+	// fixed at bootstrap.
+	HistoryKeep uint64
 
 	// StateLimit bounds [fsm.View.Size], in bytes; 0 for no bound. The smallest limit among the voters counts.
 	StateLimit int64
@@ -84,10 +88,17 @@ type Config struct {
 	// RequireTLS refuses nodes without a certificate.
 	RequireTLS bool
 
-	Storage *Storage     // opened by OpenDir or, for tests, in memory; closed by Node.Run
-	Network Network      // nil for TCP
-	Logger  hclog.Logger // nil for none
-	Timing  Timing       // zero fields take the defaults
+	// Storage comes from [OpenDir], or is in memory for tests. [Node.Run] closes it.
+	Storage *Storage
+
+	// Network connects the node to its peers. If it is nil, the node uses TCP.
+	Network Network
+
+	// Logger, if not nil, receives the node's log messages.
+	Logger hclog.Logger
+
+	// Timing holds the node's timeouts. Zero fields take their defaults.
+	Timing Timing
 
 	// Clock supplies the timestamps of log entries; nil means time.Now. It may jump: timestamps never
 	// decrease, one entry ages idempotency keys by at most ten minutes, and timeouts do not use it.
@@ -114,21 +125,25 @@ type Config struct {
 
 // Timing holds a node's timeouts. The defaults suit a LAN and disk writes faster than 400 ms.
 type Timing struct {
-	// Heartbeat is raft's heartbeat and election timeout. Failover takes three times as long at p99.
-	Heartbeat time.Duration // default 500 ms
+	// Heartbeat is raft's heartbeat and election timeout. Failover takes three times as long at
+	// p99. The default is 500 ms.
+	Heartbeat time.Duration
 
-	// LeaderLease is how long a leader stays in office without hearing from a quorum. Heartbeats queue
-	// behind disk writes, so it must exceed a quorum's slowest write. Reads do not rely on it.
-	LeaderLease time.Duration // default four fifths of Heartbeat: 400 ms
+	// LeaderLease is how long a leader stays in office without hearing from a quorum. Heartbeats
+	// queue behind disk writes, so it must exceed a quorum's slowest write. Reads do not rely on
+	// it. The default is four fifths of Heartbeat, which is 400 ms for the default Heartbeat.
+	LeaderLease time.Duration
 
-	// Commit is how long an idle leader delays sending a new commit index to the followers.
-	Commit time.Duration // default 5 ms
+	// Commit is how long an idle leader delays sending a new commit index to the followers. The
+	// default is 5 ms.
+	Commit time.Duration
 
-	// LeaderWait is how long a request waits for a leader before it fails.
-	LeaderWait time.Duration // default 2 s
+	// LeaderWait is how long a request waits for a leader before it fails. The default is 2 s.
+	LeaderWait time.Duration
 
 	// Stop bounds each step of a graceful stop: transferring leadership, draining, shutting down.
-	Stop time.Duration // default 2 s
+	// The default is 2 s.
+	Stop time.Duration
 }
 
 func (c *Config) setDefaults() {

@@ -1,4 +1,9 @@
-// Package cluster replicates the registry with Raft. It hides hashicorp/raft from the rest of tesd.
+// Package cluster replicates the registry with Raft. Most programs want package
+// [github.com/tesd/tesd/client], which calls a running cluster. Import cluster only to run a node
+// inside your own program.
+//
+// The package hides hashicorp/raft from the rest of tesd. Decision 0001 explains why tesd uses that
+// library, and what it costs: docs/decisions/0001-versions-of-the-consensus-library.md.
 //
 // The first three files explain a write, a read and a snapshot. Files with a common prefix belong together.
 //

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Errors returned by [Open] and the methods of [Node]. Except for [ErrUnknownOutcome], they guarantee
-// that the request had no effect and is safe to retry.
+// [Open] and the methods of [Node] return these errors. Except for [ErrUnknownOutcome], they
+// guarantee that the request had no effect and is safe to retry.
 var (
 	// ErrNoLeader means that no leader was found within [Timing.LeaderWait].
 	ErrNoLeader = errors.New("the cluster has no leader")

@@ -15,7 +15,7 @@ import (
 type Check struct {
 	Name   string
 	OK     bool
-	Detail string // why the check failed
+	Detail string // Detail says why the check failed.
 }
 
 // Ready runs the node's readiness checks.

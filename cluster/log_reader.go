@@ -29,7 +29,7 @@ import (
 // precede it in that leader's log, so they are committed too. A page may therefore include the entries of that term below the
 // snapshot that the node started from.
 
-// Errors of [Node.ReadLog].
+// [Node.ReadLog] returns these errors.
 var (
 	ErrLogCompacted = errors.New("this node no longer has that part of the log")
 	ErrOtherHistory = errors.New("the cluster does not continue that log")
@@ -60,9 +60,14 @@ type LogPage struct {
 	Entries []LogEntry
 	End     LogPosition
 
-	// These fields are empty if the page was cut off at logPageBytes. CompleteUntil also requires a quorum and a checked clock.
-	StateHash     string    // at End
-	CompleteUntil time.Time // every write that was acknowledged before this time is at or below End
+	// StateHash is the hash of the state at End. It is empty if the page was cut off at
+	// its size limit.
+	StateHash string
+
+	// CompleteUntil is a time such that every write acknowledged before it is at or below
+	// End. It is zero if the page was cut off at its size limit, and it requires a quorum
+	// and a checked clock.
+	CompleteUntil time.Time
 }
 
 // A logStart marks the beginning of the entries that this process has applied without a gap. No command was committed

@@ -27,51 +27,106 @@ const (
 
 // Status is a node's local view of itself.
 type Status struct {
-	NodeID          string
-	HTTPAddress     string
-	ClusterID       string // empty until the node has seen the bootstrap
-	Role            Role
-	Leader          string // node id; empty if none is known
-	Term            uint64
-	CommitIndex     uint64
-	AppliedIndex    uint64 // last log index reflected in the served state
-	StateHash       string // hex, at AppliedIndex
-	StorageFull     bool   // the node rejects writes for lack of space
-	SnapshotsFailed uint64 // since startup
-	Fault           string // why the node should not lead; empty if it may
-	Problem         string // why the node is not ready, apart from a missing leader, and the fix; empty in the first release
-	Diverged        bool   // the node's state differs from its peers', and it is stopping
-	Compared        Comparison
-	Warning         string // dangers to a node that works, one per line
-	KeyIDs          string // ids of the configured signing keys
-	MaxLevel        uint64 // the node's [fsm.MaxLevel]; 0 in the first release
-	Version         string // of tesd; empty before 0.4.0
-	DiskFree        uint64 // bytes for the data directory; 0 if unknown
-	LastBackup      int64  // see [Node.BackupSent]; in Unix milliseconds, or 0
-	BackupComplete  int64  // see [Node.LogStored]; in Unix milliseconds, or 0
+	NodeID      string
+	HTTPAddress string
 
-	// These fields are zero before 0.6.0.
-	Time             int64         // by the node's own clock, in Unix milliseconds
-	ClockAhead       time.Duration // of all other voters; negative if the clock is behind all of them
-	StateAhead       time.Duration // by how much the last timestamp of the log is ahead of every voter's clock
-	Voters           int           // in the node's configuration
-	FailureTolerance int           // how many more voters may fail before writes stop; only the leader sets it
-	StateBytes       int64         // see [fsm.View.Size]
-	StateLimit       int64         // see [Config.StateLimit]
+	// ClusterID is empty until the node has seen the bootstrap.
+	ClusterID string
 
-	SharedBytes int64 // StateBytes without [fsm.View.HistoryInMemory]; zero before 0.7.0
+	Role Role
 
-	RaftAddress string // see [Config.RaftAddress]; empty before 0.9.0
+	// Leader is the node id of the leader, or empty if none is known.
+	Leader string
 
-	// This field is not sent to other nodes.
+	Term        uint64
+	CommitIndex uint64
+
+	// AppliedIndex is the last log index that the served state reflects.
+	AppliedIndex uint64
+
+	// StateHash is the hash of the state at AppliedIndex, in hex.
+	StateHash string
+
+	// StorageFull reports that the node rejects writes for lack of disk space.
+	StorageFull bool
+
+	// SnapshotsFailed counts the snapshots that have failed since startup.
+	SnapshotsFailed uint64
+
+	// Fault says why the node should not lead. It is empty if the node may lead.
+	Fault string
+
+	// Problem says why the node is not ready, apart from a missing leader, and how to fix that. The
+	// first release leaves it empty.
+	Problem string
+
+	// Diverged reports that the node is stopping because its state differs from its peers'.
+	Diverged bool
+
+	Compared Comparison
+
+	// Warning lists dangers to a node that still works, one per line.
+	Warning string
+
+	// KeyIDs lists the ids of the configured signing keys.
+	KeyIDs string
+
+	// MaxLevel is the node's [fsm.MaxLevel]. The first release reports 0.
+	MaxLevel uint64
+
+	// Version is the release of tesd that the node runs. It is empty before 0.4.0.
+	Version string
+
+	// DiskFree is the free space for the data directory in bytes, or 0 if it is unknown.
+	DiskFree uint64
+
+	// LastBackup is when the node last sent a complete backup, in Unix milliseconds, or 0. See
+	// [Node.BackupSent].
+	LastBackup int64
+
+	// BackupComplete is the time up to which a continuous backup is complete, in Unix milliseconds,
+	// or 0. See [Node.LogStored].
+	BackupComplete int64
+
+	// The fields from Time to StateLimit are zero before 0.6.0.
+
+	// Time is the time on the node's own clock, in Unix milliseconds.
+	Time int64
+
+	// ClockAhead is how far the node's clock is ahead of all other voters. It is negative if the
+	// clock is behind all of them.
+	ClockAhead time.Duration
+
+	// StateAhead is how far the last timestamp of the log is ahead of every voter's clock.
+	StateAhead time.Duration
+
+	// Voters is the number of voters in the node's configuration.
+	Voters int
+
+	// FailureTolerance is how many more voters may fail before writes stop. Only the
+	// leader sets it.
+	FailureTolerance int
+
+	// StateBytes is the size of the node's state, as [fsm.View.Size] reports it.
+	StateBytes int64
+
+	// StateLimit is the node's [Config.StateLimit].
+	StateLimit int64
+
+	// SharedBytes is StateBytes without [fsm.View.HistoryInMemory]. It is zero before 0.7.0.
+	SharedBytes int64
+
+	RaftAddress string // RaftAddress is the node's [Config.RaftAddress]. It is empty before 0.9.0.
+
+	// ClockDoubt says in which direction [Node.Now] may be wrong. It is not sent to other nodes.
 	ClockDoubt ClockDoubt `json:"-"`
 }
 
 // Comparison summarizes a node's divergence checks since startup.
 type Comparison struct {
-	Checks     uint64 // comparisons that another voter responded to
-	Mismatches uint64 // replies with a different state hash
-	Index      uint64 // last index at which a quorum agreed with this node, or 0
+	Checks     uint64 // Checks counts the comparisons that another voter responded to.
+	Mismatches uint64 // Mismatches counts the replies with a different state hash.
+	Index      uint64 // Index is the last index at which a quorum agreed with this node, or 0.
 }
 
 // Member is one node of the cluster's configuration.
@@ -79,8 +134,8 @@ type Member struct {
 	ID          string
 	RaftAddress string
 	Voter       bool
-	Status      *Status // nil if the node did not respond
-	Problem     string  // what is wrong with the node and what to do, if this is known
+	Status      *Status // Status is nil if the node did not respond.
+	Problem     string  // Problem says what is wrong with the node and what to do, if known.
 }
 
 // Status returns the node's status without contacting its peers.

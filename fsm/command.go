@@ -9,11 +9,20 @@ import (
 
 // Command is one request to the registry: who asks, under which conditions, and for what.
 type Command struct {
-	Registry string  // id of the registry; empty for Genesis, Lead and Upgrade
-	Actor    string  // the name of a token, or "anonymous"
-	Key      string  // idempotency key; empty for none
-	IfMatch  *uint64 // revision that the registry must have; nil for any
-	Op       Op
+	// Registry is the id of the registry. It is empty for commands on the whole cluster, such as
+	// [Genesis], [Lead] and [Upgrade].
+	Registry string
+
+	// Actor names the caller, as [Caller.Actor] does, or is "anonymous".
+	Actor string
+
+	// Key is the idempotency key, if any.
+	Key string
+
+	// IfMatch, if not nil, is the revision that the registry must have.
+	IfMatch *uint64
+
+	Op Op
 
 	// Grant is the number of the grant that the actor authenticated with, see [Caller]; 0 for a caller without a token.
 	Grant uint64

@@ -9,27 +9,27 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// Limits of requests and registries. All nodes must have the same ones, so a change needs a new level, see
-// [MaxLevel].
+// These constants limit requests and registries. All nodes must have the same limits, so a change
+// needs a new feature level; see [MaxLevel].
 const (
-	MaxEntities   = 100_000   // entities of a registry
-	MaxIDs        = 1_000_000 // ids that a registry knows, including those of deleted entities
-	MaxRegistries = 1_000     // registries of a cluster
-	MaxBatch      = 256       // requests of a batch
-	MaxPlaces     = 10_000    // files of an entity
-	MaxFiles      = 64        // files of an entity in the first release; MaxPlaces replaced it
-	MaxText       = 4 << 10   // bytes of a text field
-	MaxPattern    = 512       // bytes of a file's pattern
-	MaxReason     = 1 << 10   // bytes of a bump's reason
-	MaxRef        = 256       // bytes of a ref, and of a preid
-	MaxEntityID   = 256       // bytes of an entity's id
-	MaxRegistryID = 64        // bytes of a registry's id
-	MaxKey        = 255       // bytes of an idempotency key
+	MaxEntities   = 100_000   // MaxEntities limits the entities of a registry.
+	MaxIDs        = 1_000_000 // MaxIDs limits a registry's ids, including deleted ones.
+	MaxRegistries = 1_000     // MaxRegistries limits the registries of a cluster.
+	MaxBatch      = 256       // MaxBatch limits the requests of a batch.
+	MaxPlaces     = 10_000    // MaxPlaces limits the files of an entity.
+	MaxFiles      = 64        // MaxFiles is the first release's limit, which MaxPlaces replaced.
+	MaxText       = 4 << 10   // MaxText limits a text field, in bytes.
+	MaxPattern    = 512       // MaxPattern limits a file's pattern, in bytes.
+	MaxReason     = 1 << 10   // MaxReason limits a bump's reason, in bytes.
+	MaxRef        = 256       // MaxRef limits a ref or a preid, in bytes.
+	MaxEntityID   = 256       // MaxEntityID limits an entity's id, in bytes.
+	MaxRegistryID = 64        // MaxRegistryID limits a registry's id, in bytes.
+	MaxKey        = 255       // MaxKey limits an idempotency key, in bytes.
 )
 
 // Problem is a validation error that does not depend on the state.
 type Problem struct {
-	Path    string // like "files[2].pattern"
+	Path    string // Path locates the invalid field, as in "files[2].pattern".
 	Message string
 }
 

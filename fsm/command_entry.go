@@ -16,7 +16,7 @@ import (
 
 // Entry is one record of the replicated log.
 type Entry struct {
-	Stamp    int64 // time at the leader, in Unix milliseconds
+	Stamp    int64 // Stamp is the leader's time, in Unix milliseconds.
 	Commands []Command
 }
 
@@ -40,8 +40,8 @@ const (
 // MaxCommands is the largest number of commands in an entry.
 const MaxCommands = 4096
 
-// Errors returned by [DecodeEntry]. A node that gets one must stop, because skipping the entry would make its
-// state diverge from that of the other nodes.
+// [DecodeEntry] returns these errors. A node that gets one must stop, because skipping the entry
+// would make its state diverge from that of the other nodes.
 var (
 	ErrChecksum    = errors.New("entry checksum does not match: the log is damaged")
 	ErrNewerFormat = errors.New("run a newer tesd")

@@ -1,5 +1,9 @@
-// Package fsm implements the registries as a state machine. It applies a replicated log of commands and produces
-// versions, transactions and receipts.
+// Package fsm implements the registries as a state machine. Most programs want package
+// [github.com/tesd/tesd/client], which calls a running cluster. Import fsm only to apply commands
+// or read the state inside your own program, with or without a node of package cluster.
+//
+// The machine applies a replicated log of commands and produces versions, transactions
+// and receipts.
 //
 // # Guarantees
 //

@@ -11,7 +11,7 @@ import (
 	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
-// Limits of the labels of one entity.
+// These constants limit the labels of one entity.
 const (
 	MaxLabels     = 32
 	maxLabelKey   = 63

@@ -8,7 +8,7 @@ type Version = version.Semantic
 // Scope says how to increment a version.
 type Scope = version.Scope
 
-// The scopes of a bump.
+// These are the scopes of a bump.
 const (
 	Major      = version.Major
 	Minor      = version.Minor
@@ -21,7 +21,7 @@ const (
 	Next       = version.Next
 )
 
-// Errors returned by Version.Inc.
+// Version.Inc returns these errors.
 var (
 	ErrOverflow      = version.ErrOverflow
 	ErrNotPrerelease = version.ErrNotPrerelease

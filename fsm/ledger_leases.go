@@ -14,7 +14,7 @@ type HeldLease struct {
 	Lease
 	Registry    string
 	Reservation uint64
-	Serial      uint64 // grows with each renewal, so that an expiry can tell whether it is stale
+	Serial      uint64 // Serial grows with each renewal, so that a stale expiry can be detected.
 
 	firstSerial uint64 // the Serial with which the lease began; it orders the leases of a release by age
 }

@@ -13,9 +13,9 @@ import (
 // A Failure says where a run of a release failed. It includes no output, because output can contain secrets and
 // the history is permanent. The zero value means that no failure was reported.
 type Failure struct {
-	Step       string // such as "build" or "upload"
-	EntityID   string // empty if the step is not about one package
-	ExitStatus uint64 // of the command that failed; 0 if there is none
+	Step       string // Step names the step that failed, such as "build" or "upload".
+	EntityID   string // EntityID is empty if the step is not about one package.
+	ExitStatus uint64 // ExitStatus is the status of the failed command, or 0 if there is none.
 }
 
 const maxStepLength = 32
@@ -62,10 +62,17 @@ func (f Failure) appendJSON(dst []byte) []byte {
 // Outcomes have a table of their own, in which an empty one has no record. So a backup needs [OutcomeLevel] only while a
 // release has an outcome.
 type Outcome struct {
-	Run       string // the run that failed, or else the last to join; empty for the run that made the reservation
-	URL       string // of the CI job of that run
-	Failure   Failure
-	Dismissed bool // a person abandoned the release, so it no longer needs attention
+	// Run is the run that failed, or else the last one to join. It is empty for the run that made
+	// the reservation.
+	Run string
+
+	// URL links to the CI job of Run.
+	URL string
+
+	Failure Failure
+
+	// Dismissed reports that a person abandoned the release, so it no longer needs attention.
+	Dismissed bool
 }
 
 func outcomeKey(number uint64) string {
@@ -130,15 +137,23 @@ func (d *draft) outcomeAfter(op Abandon) Outcome {
 // ReleaseStatus says what became of a release. Unlike a [ReservationState], it tells apart the kinds of abandoned ones.
 type ReleaseStatus string
 
-// The statuses of a release, with their names in the API.
+// These are the statuses of a release. Their values are their names in the API.
 const (
-	StatusRunning    ReleaseStatus = "running"
-	StatusFailed     ReleaseStatus = "failed"     // its last run has failed or lost its lease, and nothing below applies
-	StatusOvertaken  ReleaseStatus = "overtaken"  // each of its versions was recorded, or a higher one was released
-	StatusAbandoned  ReleaseStatus = "abandoned"  // by a person
-	StatusSuperseded ReleaseStatus = "superseded" // by a later release of its branch
-	StatusFreed      ReleaseStatus = "freed"      // abandoned with Reuse
-	StatusCommitted  ReleaseStatus = "committed"
+	StatusRunning ReleaseStatus = "running"
+	// StatusFailed means that the release's last run has failed or lost its lease, and no other
+	// status applies.
+	StatusFailed ReleaseStatus = "failed"
+	// StatusOvertaken means that each of the release's versions was recorded, or a higher
+	// one was released.
+	StatusOvertaken ReleaseStatus = "overtaken"
+	// StatusAbandoned means that a person abandoned the release.
+	StatusAbandoned ReleaseStatus = "abandoned"
+	// StatusSuperseded means that a later release of the same branch has replaced this one.
+	StatusSuperseded ReleaseStatus = "superseded"
+	// StatusFreed means that the release's reservation is [Freed], as by [Abandon.Reuse].
+	StatusFreed ReleaseStatus = "freed"
+
+	StatusCommitted ReleaseStatus = "committed"
 )
 
 // status derives the status of a release from the state. An abandoned release counts as failed while it has a version that is still

@@ -11,15 +11,21 @@ import (
 
 // A Source says where a release or a record comes from.
 type Source struct {
-	Repository string // its URL; empty if it has none
-	Branch     string // empty if it is unknown
-	Commit     string
-	Side       bool // the branch is not the default one, so its pre-releases do not become current
+	// Repository is the repository's URL, or empty if it has none.
+	Repository string
+
+	// Branch is empty if the branch is unknown.
+	Branch string
+
+	Commit string
+
+	// Side reports that Branch is not the default one, so its pre-releases do not become current.
+	Side bool
 
 	// Checked is the revision up to which the caller verified that the owners are its own repository. When the URLs
 	// differ, only a caller with a clone can verify that.
 	Checked  uint64
-	TakeOver bool // the source replaces other owners
+	TakeOver bool // TakeOver makes the source replace other owners.
 }
 
 func (s *Source) check(c *checker, path string) {
@@ -82,7 +88,7 @@ func (s *Source) promotes(entity *slot, version string) bool {
 // An Owner is the source that an entity belongs to.
 type Owner struct {
 	Repository, Commit string
-	Revision           uint64 // of the transaction that made it the owner
+	Revision           uint64 // Revision identifies the transaction that set this owner.
 }
 
 // is reports whether the source and the owner are the same repository: they have the same URL or commit, or the

@@ -13,10 +13,10 @@ import (
 // docs/decisions/0028-a-release-in-the-cluster.md.
 type ReleaseClaim struct {
 	Source    Source
-	Arguments string // tells apart the releases of one commit
-	Basis     uint64 // the revision that the caller's plan is based on
-	Lease     Lease  // of the first run
-	URL       string // of its CI job; may be empty
+	Arguments string // Arguments distinguishes the releases of one commit.
+	Basis     uint64 // Basis is the revision that the caller's plan is based on.
+	Lease     Lease  // Lease is the lease of the first run.
+	URL       string // URL, if set, links to the CI job of the first run.
 }
 
 func (c *ReleaseClaim) check(ch *checker) {
@@ -59,10 +59,17 @@ func (c *ReleaseClaim) appendJSON(dst []byte) []byte {
 
 // ReleaseState is what the cluster knows about a release, besides its reservation and its uploads.
 type ReleaseState struct {
-	Source       Source // without Checked and TakeOver
-	Arguments    string
-	Commit, Tree string // the first release commit that was reported, and its tree; empty until then
-	SupersededBy uint64 // the reservation that has taken its place on the branch, or 0
+	// Source is the source of the claim, without Checked and TakeOver.
+	Source Source
+
+	Arguments string
+
+	// Commit and Tree are the first release commit that was reported, and its git tree. They are
+	// empty until that report.
+	Commit, Tree string
+
+	// SupersededBy is the reservation that has replaced this release on its branch, or 0.
+	SupersededBy uint64
 }
 
 // A release is the record of a reservation that was made with a [ReleaseClaim].

@@ -26,8 +26,11 @@ import (
 // The job of reservation 11 may still be running. Its version stays taken, and it cannot commit another job's release, because
 // the next reservation gets the number 12.
 type Recovery struct {
-	Versions int      // how many versions the backup lacked
-	Dropped  []string // the contents and labels that the recovery knows of, but does not restore
+	// Versions counts the versions that the backup lacked.
+	Versions int
+
+	// Dropped lists the contents and labels that the recovery knows of, but does not restore.
+	Dropped []string
 
 	m        *Machine
 	entities map[string]map[string]*lostEntity // by registry and id

@@ -12,19 +12,19 @@ import (
 // Verb names a group of requests that a caller may be allowed to make.
 type Verb string
 
-// The verbs.
+// A [Rule] allows one of these verbs.
 const (
-	VerbRead   Verb = "read"   // reads, watches and dry runs
-	VerbBump   Verb = "bump"   // bumps, reservations and reverts
-	VerbWrite  Verb = "write"  // put, delete, migrate and apply
-	VerbBackup Verb = "backup" // downloading backups, and nothing else
-	VerbAdmin  Verb = "admin"  // everything, also members, backups and grants
+	VerbRead   Verb = "read"   // VerbRead allows reads, watches and dry runs.
+	VerbBump   Verb = "bump"   // VerbBump allows bumps, reservations and reverts.
+	VerbWrite  Verb = "write"  // VerbWrite allows put, delete, migrate and apply.
+	VerbBackup Verb = "backup" // VerbBackup allows downloading backups, and nothing else.
+	VerbAdmin  Verb = "admin"  // VerbAdmin allows everything, even members, backups and grants.
 )
 
 // Rule allows a verb. A verb that changes entities can be limited to those whose ids match a glob.
 type Rule struct {
 	Verb     Verb
-	Entities string // glob; "" for all
+	Entities string // Entities, if set, limits the rule to the ids that match this glob.
 }
 
 // ParseRule reads VERB or VERB:GLOB.
@@ -51,18 +51,22 @@ func (r Rule) String() string {
 
 // Grant says what a caller may do. It is a token, or a trust in the tokens of an OIDC issuer.
 type Grant struct {
-	Name       string
-	Rules      []Rule
-	Registries string // glob; "" for all
-	Expires    int64  // Unix milliseconds; 0 for never
+	Name  string
+	Rules []Rule
 
-	Secret Hash   // SHA-256 of the token; zero for a trust, and for Anonymous
-	Trust  *Trust // nil for a token
+	// Registries, if set, limits the grant to the registries that match this glob.
+	Registries string
 
-	// The machine sets these.
-	Number    uint64 // differs from that of an earlier grant with the same name
-	Created   int64  // Unix milliseconds
-	CreatedBy string // actor
+	// Expires is when the grant expires, in Unix milliseconds, or 0 if it never does.
+	Expires int64
+
+	Secret Hash   // Secret is the SHA-256 of the token. It is zero for a trust and [Anonymous].
+	Trust  *Trust // Trust is nil if the grant is a token.
+
+	// The machine sets Number, Created and CreatedBy.
+	Number    uint64 // Number distinguishes the grant from earlier ones with the same name.
+	Created   int64  // Created is when the grant was created, in Unix milliseconds.
+	CreatedBy string // CreatedBy is the actor who created the grant.
 }
 
 // A Trust accepts the tokens of an OIDC issuer whose audience and claims match.
@@ -88,8 +92,8 @@ const (
 
 // Caller identifies the sender of a request. The zero Caller has no token.
 type Caller struct {
-	Actor string // the name of a token, or the name of a trust with a colon and the subject
-	Grant uint64 // the number of the grant
+	Actor string // Actor is a token's name, or a trust's name followed by a colon and the subject.
+	Grant uint64 // Grant is the [Grant.Number] of the caller's token or trust.
 
 	// Expires is when the token expires by itself, in Unix milliseconds; 0 for never. Only [View.Authorize] looks at it.
 	Expires int64

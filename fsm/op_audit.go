@@ -10,15 +10,15 @@ import (
 // Audit adds an entry to the audit log, for a change outside the state machine such as a new member. The machine
 // itself logs changes to tokens, trusts, signing keys and registries.
 type Audit struct {
-	Action  string // such as "token.create"
-	Subject string // such as the name of the token
+	Action  string // Action says what was done, such as "token.create".
+	Subject string // Subject says what the action applied to, such as the name of a token.
 	Detail  string
 }
 
 // An AuditEntry says who changed the cluster, and when.
 type AuditEntry struct {
-	Number    uint64 // counts from 1
-	Timestamp int64  // Unix milliseconds
+	Number    uint64 // Number is the entry's place in the audit log, counting from 1.
+	Timestamp int64  // Timestamp is the time of the change, in Unix milliseconds.
 	Actor     string
 	Audit
 }

@@ -21,7 +21,7 @@ func (list Contents) sort() {
 // transaction lists the version as allocated, with itself as the old version.
 type SetContents struct {
 	EntityID, Version string
-	Ref               string // becomes the commit of a version without details
+	Ref               string // Ref becomes the commit of a version that has no details.
 	Contents          Contents
 
 	// Reservation is required for a version that is not released yet. Until that reservation is committed, the contents can

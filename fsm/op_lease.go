@@ -10,15 +10,15 @@ import (
 // A Lease keeps a release open for one run. The machine never compares it with a clock: the leader does, and then
 // proposes [HeldLease.Expiry].
 type Lease struct {
-	Run    string // the caller chooses it at random
-	Millis uint64 // how long it lasts without a renewal
+	Run    string // Run is the id of the run, which the caller chooses at random.
+	Millis uint64 // Millis is how long the lease lasts without a renewal, in milliseconds.
 }
 
-// Limits of leases.
+// These constants limit leases.
 const (
-	MinLease = 1000                // milliseconds
-	MaxLease = 24 * 60 * 60 * 1000 // milliseconds
-	MaxRuns  = 100                 // of one release at a time
+	MinLease = 1000                // MinLease is the shortest lease, in milliseconds.
+	MaxLease = 24 * 60 * 60 * 1000 // MaxLease is the longest lease, in milliseconds.
+	MaxRuns  = 100                 // MaxRuns limits the concurrent runs of one release.
 )
 
 func (l Lease) check(c *checker, prefix string) {
@@ -44,7 +44,7 @@ func decodeLease(d *codec.Decoder) Lease {
 type Join struct {
 	Reservation uint64
 	Lease       Lease
-	URL         string // of the run's CI job; may be empty
+	URL         string // URL, if set, links to the run's CI job.
 }
 
 func (Join) kind() Kind                   { return KindJoin }

@@ -13,15 +13,15 @@ import (
 // reports nothing new, it creates no transaction.
 type Progress struct {
 	Reservation uint64
-	Commit      string // the release commit
-	Tree        string // of that commit; the first report sets it permanently
+	Commit      string // Commit is the release commit.
+	Tree        string // Tree is the git tree of Commit. The first report sets it permanently.
 	Uploads     []Upload
 }
 
 // An Upload says that a reserved version is in its package index.
 type Upload struct {
 	EntityID, Version string
-	Command           string // a digest of the command that uploaded it
+	Command           string // Command is a digest of the command that uploaded the version.
 }
 
 func (Progress) kind() Kind                   { return KindProgress }

@@ -12,7 +12,7 @@ import (
 // revision of its transaction.
 type Reserve struct {
 	Bump  Bump
-	Claim *ReleaseClaim // makes it a release; may be nil
+	Claim *ReleaseClaim // Claim, if not nil, makes the reservation a release.
 }
 
 // Commit makes the versions of a reservation current.
@@ -35,11 +35,18 @@ type Abandon struct {
 	Exclusive bool
 
 	// Run ends only the lease of this run of a release. The release is abandoned if no other run has a lease.
-	Run    string
-	Serial uint64 // if nonzero, the command applies only to a lease with this serial; see [HeldLease.Expiry]
+	Run string
 
-	Failure *Failure // why the run gives up; may be nil
-	URL     string   // of the failed CI job; if empty, the run keeps the URL that it reported earlier
+	// Serial, if set, makes the command apply only to a lease with this serial; see
+	// [HeldLease.Expiry].
+	Serial uint64
+
+	// Failure, if not nil, says why the run gives up.
+	Failure *Failure
+
+	// URL links to the failed CI job. If it is empty, the run keeps the URL that it
+	// reported earlier.
+	URL string
 }
 
 // MaxOpen is how many reservations of a registry can be open.

@@ -13,8 +13,8 @@ import (
 // Revert undoes a bump, a batch, a commit or a record: the entities that it moved get their previous versions. The numbers stay
 // allocated, unless Reuse says that nothing was published. A revert without Reuse can itself be reverted.
 type Revert struct {
-	Revision uint64 // of the transaction
-	Rest     bool   // leave out the entities that have moved since
+	Revision uint64 // Revision identifies the transaction to revert.
+	Rest     bool   // Rest leaves out the entities whose versions have changed since Revision.
 	Reuse    bool
 	Reason   string
 }

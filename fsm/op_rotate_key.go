@@ -11,13 +11,13 @@ import (
 // RotateKey makes the cluster sign with a new key. Older receipts keep their signatures, so the state keeps the old key.
 type RotateKey struct {
 	OldID, NewID string
-	Old          []byte // the old key, encrypted with the new one
+	Old          []byte // Old is the old key, encrypted with the new one.
 }
 
 // ReplacedKey is a key that the cluster signed with before.
 type ReplacedKey struct {
 	ID  string
-	Key []byte // encrypted with the key that replaced it; empty if it was lost
+	Key []byte // Key is encrypted with the key that replaced it. It is empty if it was lost.
 }
 
 func (RotateKey) kind() Kind { return kindRotateKey }

@@ -4,12 +4,22 @@ import "github.com/tesd/tesd/fsm/internal/codec"
 
 // Result is the result of one command: a transaction, a success that changed nothing, or a refusal.
 type Result struct {
-	Registry    string
-	Revision    uint64       // of the transaction, or of the registry if there was none
-	Transaction *Transaction // nil if nothing changed
-	Entities    []Entity     // the entities after each change, as for a bump, a batch or a put
-	Refusal     *Refusal     // nil if the command succeeded
-	Replayed    bool         // the result is that of an earlier command with the same idempotency key
+	Registry string
+
+	// Revision is the revision of the transaction, or of the registry if there was no transaction.
+	Revision uint64
+
+	// Transaction is nil if nothing changed.
+	Transaction *Transaction
+
+	// Entities holds the entity after each change, for commands such as a bump, a batch or a put.
+	Entities []Entity
+
+	// Refusal is nil if the command succeeded.
+	Refusal *Refusal
+
+	// Replayed reports that this is the result of an earlier command with the same idempotency key.
+	Replayed bool
 
 	// Allocated holds the earlier version if a [Bump] with Once was repeated. Revision is then that of the first bump,
 	// Replayed is set, and there is no Transaction.

@@ -13,41 +13,76 @@ import (
 // Code is the reason for a refusal, as in the API.
 type Code string
 
-// The codes of refusals.
+// A [Refusal] has one of these codes.
 const (
-	CodeInvalidRequest    Code = "INVALID_REQUEST"        // the command's shape is wrong
-	CodeRegistryNotFound  Code = "REGISTRY_NOT_FOUND"     // no registry of that id
-	CodeRegistryFrozen    Code = "REGISTRY_FROZEN"        // the registry allocates no versions for now
-	CodeEntityNotFound    Code = "ENTITY_NOT_FOUND"       // no entity of that id, or none at all
-	CodeVersionConflict   Code = "VERSION_CONFLICT"       // the version is not the expected one
-	CodeEntityExists      Code = "ENTITY_EXISTS"          // a create-only put of an existing entity
-	CodeHasChildren       Code = "HAS_CHILDREN"           // a delete of a parent
-	CodeRevisionMismatch  Code = "REVISION_MISMATCH"      // the registry is not at the expected revision
-	CodeKeyReused         Code = "IDEMPOTENCY_KEY_REUSED" // the key was used for another request
-	CodeRegistryInvalid   Code = "REGISTRY_INVALID"       // the content breaks the rules; see the findings
-	CodeVersionOverflow   Code = "VERSION_OVERFLOW"       // a bump would exceed 2^63-1
-	CodeVersionTaken      Code = "VERSION_TAKEN"          // the version is already allocated, or is not above the current one
-	CodeNotPrerelease     Code = "NOT_A_PRERELEASE"       // a release of a final version
-	CodeReverted          Code = "REVERTED"               // the transaction was reverted
-	CodeNoReservation     Code = "RESERVATION_NOT_FOUND"  // no reservation of that number
-	CodeReservationEnded  Code = "RESERVATION_ENDED"      // the reservation was committed or freed
-	CodeReservationShared Code = "RESERVATION_SHARED"     // another run may hold the reservation's versions
-	CodeOtherRepository   Code = "OTHER_REPOSITORY"       // the entity belongs to another repository
-	CodeBranchBusy        Code = "BRANCH_BUSY"            // an open release has the entity on the same branch
-	CodePlanOutdated      Code = "PLAN_OUTDATED"          // a release has changed the entity since the basis of a claim
-	CodeLeaseLost         Code = "LEASE_LOST"             // the run has no lease
-	CodeTreeMismatch      Code = "TREE_MISMATCH"          // the release has another tree
-	CodeLineNotFound      Code = "LINE_NOT_FOUND"         // a line such as 1.4.x has no release
-	CodeNoRevision        Code = "REVISION_NOT_FOUND"     // no transaction of that revision
-	CodeCompacted         Code = "REVISION_COMPACTED"     // the transaction is older than the history that is kept
-	CodeTooLarge          Code = "PAYLOAD_TOO_LARGE"      // a limit of the registry or cluster is reached
-	CodeTooMany           Code = "TOO_MANY_REQUESTS"      // there are too many unexpired idempotency keys, open reservations or runs
-	CodeUnauthenticated   Code = "UNAUTHENTICATED"        // the caller has no valid token
-	CodeForbidden         Code = "FORBIDDEN"              // the token does not allow it
-	CodeNameTaken         Code = "NAME_TAKEN"             // another token or trust has the name
-	CodeNoGrant           Code = "NOT_FOUND"              // no token or trust of that name
-	CodeLastAdmin         Code = "LAST_ADMIN"             // no administrator would remain
-	CodeNotReady          Code = "NOT_READY"              // the cluster is not bootstrapped yet, or its feature level is too low
+	// CodeInvalidRequest means that the command is malformed.
+	CodeInvalidRequest Code = "INVALID_REQUEST"
+	// CodeRegistryNotFound means that no registry has the given id.
+	CodeRegistryNotFound Code = "REGISTRY_NOT_FOUND"
+	// CodeRegistryFrozen means that the registry allocates no versions until it is unfrozen.
+	CodeRegistryFrozen Code = "REGISTRY_FROZEN"
+	// CodeEntityNotFound means that no entity has the given id, or the registry has none at all.
+	CodeEntityNotFound Code = "ENTITY_NOT_FOUND"
+	// CodeVersionConflict means that the entity does not have the expected version.
+	CodeVersionConflict Code = "VERSION_CONFLICT"
+	// CodeEntityExists means that a create-only put names an existing entity.
+	CodeEntityExists Code = "ENTITY_EXISTS"
+	// CodeHasChildren means that the entity to delete has children or dependents.
+	CodeHasChildren Code = "HAS_CHILDREN"
+	// CodeRevisionMismatch means that the registry is not at the expected revision.
+	CodeRevisionMismatch Code = "REVISION_MISMATCH"
+	// CodeKeyReused means that the idempotency key was used for another request.
+	CodeKeyReused Code = "IDEMPOTENCY_KEY_REUSED"
+	// CodeRegistryInvalid means that the entities fail validation; see [Refusal.Findings].
+	CodeRegistryInvalid Code = "REGISTRY_INVALID"
+	// CodeVersionOverflow means that a part of a version would exceed 2^63-1.
+	CodeVersionOverflow Code = "VERSION_OVERFLOW"
+	// CodeVersionTaken means that the version is already allocated, or is not above the
+	// current one.
+	CodeVersionTaken Code = "VERSION_TAKEN"
+	// CodeNotPrerelease means that a bump with the scope "release" found a final version.
+	CodeNotPrerelease Code = "NOT_A_PRERELEASE"
+	// CodeReverted means that the transaction was reverted.
+	CodeReverted Code = "REVERTED"
+	// CodeNoReservation means that no reservation has the given number.
+	CodeNoReservation Code = "RESERVATION_NOT_FOUND"
+	// CodeReservationEnded means that the reservation was committed or freed.
+	CodeReservationEnded Code = "RESERVATION_ENDED"
+	// CodeReservationShared means that another run may hold the reservation's versions.
+	CodeReservationShared Code = "RESERVATION_SHARED"
+	// CodeOtherRepository means that the entity belongs to another repository.
+	CodeOtherRepository Code = "OTHER_REPOSITORY"
+	// CodeBranchBusy means that an open release has the entity on the same branch.
+	CodeBranchBusy Code = "BRANCH_BUSY"
+	// CodePlanOutdated means that a release has changed the entity since [ReleaseClaim.Basis].
+	CodePlanOutdated Code = "PLAN_OUTDATED"
+	// CodeLeaseLost means that the run has no lease.
+	CodeLeaseLost Code = "LEASE_LOST"
+	// CodeTreeMismatch means that the release already has a different git tree.
+	CodeTreeMismatch Code = "TREE_MISMATCH"
+	// CodeLineNotFound means that a line such as 1.4.x has no release.
+	CodeLineNotFound Code = "LINE_NOT_FOUND"
+	// CodeNoRevision means that no transaction has the given revision.
+	CodeNoRevision Code = "REVISION_NOT_FOUND"
+	// CodeCompacted means that the transaction is older than the history that is kept.
+	CodeCompacted Code = "REVISION_COMPACTED"
+	// CodeTooLarge means that a limit of the registry or the cluster has been reached.
+	CodeTooLarge Code = "PAYLOAD_TOO_LARGE"
+	// CodeTooMany means that there are too many unexpired idempotency keys, open
+	// reservations or runs.
+	CodeTooMany Code = "TOO_MANY_REQUESTS"
+	// CodeUnauthenticated means that the caller has no valid token.
+	CodeUnauthenticated Code = "UNAUTHENTICATED"
+	// CodeForbidden means that the caller's token does not allow the command.
+	CodeForbidden Code = "FORBIDDEN"
+	// CodeNameTaken means that another token or trust has the requested name.
+	CodeNameTaken Code = "NAME_TAKEN"
+	// CodeNoGrant means that no token or trust has the given name.
+	CodeNoGrant Code = "NOT_FOUND"
+	// CodeLastAdmin means that no administrator would remain.
+	CodeLastAdmin Code = "LAST_ADMIN"
+	// CodeNotReady means that the cluster is not bootstrapped yet, or its feature level is too low.
+	CodeNotReady Code = "NOT_READY"
 )
 
 // Refusal says why a command was refused. The command changed nothing, except that its idempotency key
@@ -56,7 +91,7 @@ type Refusal struct {
 	Code     Code
 	Registry string
 	EntityID string
-	Item     int // index of the refused request of a batch; -1 otherwise
+	Item     int // Item is the index of the refused request in a batch, and -1 otherwise.
 
 	// Expected and Actual are the values that the message mentions, and their meaning depends on Code. For a conflict, they are the
 	// version or revision that the command expected and the one that it found. For a revert, Actual counts the entities
@@ -64,7 +99,10 @@ type Refusal struct {
 	Expected string
 	Actual   string
 
-	Deleted  bool // the registry was deleted, or the entity was, at version Actual
+	// Deleted reports that the registry was deleted, or that the entity was deleted at
+	// version Actual.
+	Deleted bool
+
 	Findings []Finding
 	Problems []Problem
 }

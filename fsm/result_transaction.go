@@ -12,26 +12,46 @@ import (
 
 // Transaction is one committed change of a registry, such as a bump with its cascade. It is immutable.
 type Transaction struct {
-	ClusterID    string
-	RegistryID   string
-	Revision     uint64
-	Kind         Kind
-	ID           string // follows from cluster, registry and revision
-	Timestamp    int64  // Unix milliseconds, the same on every node
-	Actor        string
-	Request      []byte // see Op.appendRequest
-	Changes      []Change
-	Items        []int    // for a batch, the number of changes that each request made
-	Reserved     []Change // of a reserve, and of the commit or abandon that ended it
-	KeyID        string
-	PreviousHash Hash // of the registry's previous transaction; zero at revision 1
-	Hash         Hash // SHA-256 of the payload
+	ClusterID  string
+	RegistryID string
+	Revision   uint64
+	Kind       Kind
+
+	// ID is derived from ClusterID, RegistryID and Revision.
+	ID string
+
+	// Timestamp is in Unix milliseconds, and is the same on every node.
+	Timestamp int64
+
+	Actor string
+
+	// Request holds the command's fields as canonical JSON.
+	Request []byte
+
+	Changes []Change
+
+	// Items holds, for a batch, the number of changes that each request made.
+	Items []int
+
+	// Reserved lists the versions of a reservation, both in the reserve that made it and in the
+	// commit or abandon that ended it.
+	Reserved []Change
+
+	KeyID string
+
+	// PreviousHash is the Hash of the registry's previous transaction. It is zero at revision 1.
+	PreviousHash Hash
+
+	// Hash is the SHA-256 of the payload.
+	Hash Hash
 
 	// Allocated lists all new versions if some of them did not become current, and is nil otherwise. The OldVersion of
 	// a hotfix is the version that it counted from. A revert lists them in the opposite direction.
 	// A commit after a rename always has the list, with the new ids.
-	Allocated      []Change
-	AllocatedItems []int // like Items
+	Allocated []Change
+
+	// AllocatedItems holds, for a batch, the number of elements of Allocated for each request.
+	AllocatedItems []int
 }
 
 // Versions returns all versions that the transaction is about: Allocated, or else Reserved, or else Changes.
@@ -62,8 +82,8 @@ func (t *Transaction) notCurrent() (rest []Change) {
 // Change says how a transaction changed the version of one entity.
 type Change struct {
 	EntityID    string
-	OldVersion  string // empty if the transaction created the entity
-	NewVersion  string // empty if the transaction deleted the entity
+	OldVersion  string // OldVersion is empty if the transaction created the entity.
+	NewVersion  string // NewVersion is empty if the transaction deleted the entity.
 	DisplayName string
 
 	// Type is the entity's type after the transaction, or before it if the entity was deleted. It is not

@@ -9,7 +9,7 @@ import (
 	"github.com/tesd/tesd/fsm/internal/digest"
 )
 
-// Errors returned when reading the history of a registry.
+// Reading the history of a registry can fail with these errors.
 var (
 	ErrNoRevision = errors.New("the registry has no such revision")
 	ErrCompacted  = errors.New("the revision is older than the history that is kept")

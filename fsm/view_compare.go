@@ -22,16 +22,21 @@ const (
 //
 // The contents of a product can cast doubt on that assumption; see [shipment.mayHaveLost].
 type Difference struct {
-	Via      []string      // the nested products that it is in, outermost first
-	Old, New EntityVersion // one is zero if it was added or removed; the ids differ after a rename
+	// Via lists the nested products that contain the entity, outermost first.
+	Via []string
 
-	// These are sorted with the highest version first.
-	Releases []VersionInfo // on the line of New only
-	Missing  []VersionInfo // on the line of Old only
-	Later    []string      // between Old and New, but on neither line
-	Partial  []string      // the Releases that New may include only in part
+	// Old and New are the two sides. Old is zero if the entity was added, and New is zero if it was
+	// removed. Their ids differ after a rename.
+	Old, New EntityVersion
 
-	Lacking []string // as ENTITY@VERSION, the sides of a nested product that have no contents
+	// Releases, Missing, Later and Partial are sorted with the highest version first.
+	Releases []VersionInfo // Releases lists the versions that are only on the line of New.
+	Missing  []VersionInfo // Missing lists the versions that are only on the line of Old.
+	Later    []string      // Later lists the versions between Old and New on neither line.
+	Partial  []string      // Partial lists the Releases that New may include only in part.
+
+	// Lacking lists the sides of a nested product that have no contents, each as ENTITY@VERSION.
+	Lacking []string
 }
 
 // HasContents reports whether a version is in the ledger, and whether it has contents. It needs [LedgerLevel].

@@ -10,11 +10,21 @@ import (
 
 // A NewestFilter selects versions of several registries. Zero fields match everything.
 type NewestFilter struct {
-	VersionFilter           // its After field must be empty
-	Schemes       string    // comma-separated [SchemeFamilies], matched against the entity's current scheme
-	Since         int64     // Unix milliseconds, inclusive
-	SkipInitial   bool      // see [VersionInfo.Initial]
-	After         *Position // of the last result of the previous page
+	// VersionFilter selects versions within each registry. Its After field must be empty.
+	VersionFilter
+
+	// Schemes, if set, selects only entities whose current scheme is in this comma-separated list
+	// of [SchemeFamilies].
+	Schemes string
+
+	// Since, if set, selects only versions at or after this time, in Unix milliseconds.
+	Since int64
+
+	// SkipInitial omits the versions for which [VersionInfo.Initial] is true.
+	SkipInitial bool
+
+	// After, if not nil, is the position of the last result of the previous page.
+	After *Position
 }
 
 func (f *NewestFilter) selectsLane(l lane) bool {

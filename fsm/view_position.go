@@ -15,7 +15,7 @@ import (
 type Position struct {
 	Timestamp                     int64
 	RegistryID, EntityID, Version string
-	Revision                      uint64 // if it is 0, [Newest] looks it up
+	Revision                      uint64 // Revision may be 0, in which case [Newest] looks it up.
 
 	key string // of the version in the scheme of its entity; [Newest] looks it up
 }

@@ -9,13 +9,19 @@ import (
 // ReservationState says what became of a reservation.
 type ReservationState uint8
 
-// The states of a reservation. The snapshot contains the numbers.
+// These are the states of a reservation. Snapshots contain their numbers.
 const (
-	Open      ReservationState = iota + 1
-	Abandoned                  // its versions stay allocated, and it can be committed
-	Freed                      // abandoned with Reuse, or closed by an [Undo], which frees no version
+	Open ReservationState = iota + 1
+	// Abandoned means that the reservation was given up. Its versions stay allocated, and it can
+	// still be committed.
+	Abandoned
+	// Freed means that the reservation was abandoned with Reuse, or was closed by an [Undo], which
+	// frees no version.
+	Freed
+
 	Committed
-	Reverted // committed, and the commit was reverted
+	// Reverted means that the reservation was committed, and the commit was reverted.
+	Reverted
 )
 
 // Released is the former name of [Freed].
@@ -42,13 +48,16 @@ func (s ReservationState) String() string {
 type Reservation struct {
 	State ReservationState
 	Made  Transaction
-	End   *Transaction // the last commit or abandon; nil if there is none, or if it has left the history
 
-	Release *ReleaseState // nil unless it was made with a [ReleaseClaim]
-	Status  ReleaseStatus // of a release
-	Outcome Outcome       // of a release
-	Uploads []Upload      // of a release, in the order of its versions
-	Runs    []string      // the runs that hold a lease on a release, oldest lease first
+	// End is the last commit or abandon. It is nil if there is none, or if the history
+	// has dropped it.
+	End *Transaction
+
+	Release *ReleaseState // Release is nil unless the reservation was made with a [ReleaseClaim].
+	Status  ReleaseStatus // Status is set only for a release.
+	Outcome Outcome       // Outcome says how the latest attempt at a release went.
+	Uploads []Upload      // Uploads lists a release's uploads, in the order of its versions.
+	Runs    []string      // Runs lists the runs with a lease on a release, oldest lease first.
 }
 
 // addRelease fills in the fields of found that describe a release, if v is one. found.Made must already be set.
@@ -89,7 +98,7 @@ func (r Registry) OpenReservations() (count int, oldest uint64) {
 type ReservationFilter struct {
 	After    uint64
 	EntityID string
-	State    string // see [ReservationState.String]; or [Unfinished]
+	State    string // State, if set, is a result of [ReservationState.String], or [Unfinished].
 }
 
 // Unfinished selects the open reservations, and the releases with [StatusFailed].

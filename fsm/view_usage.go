@@ -17,8 +17,12 @@ func (r Registry) Size() int64 { return int64(r.registry.size - r.registry.unsto
 
 // KeyUsage describes the idempotency keys that one token holds.
 type KeyUsage struct {
-	Token string // the name of the token or trust; [Anonymous] for callers without one, and "" if it was revoked
-	Size  int64  // the keys' part of [View.Size]
+	// Token is the name of the token or trust. It is [Anonymous] for callers without one, and empty
+	// if the token or trust was revoked.
+	Token string
+
+	// Size is the part of [View.Size] that the keys take.
+	Size int64
 
 	// Expires is when the newest key expires, in Unix milliseconds. That assumes a log entry at least every ten minutes,
 	// because keys age only with the log.

@@ -60,7 +60,7 @@ type Node interface {
 
 // Logger receives a message followed by key-value pairs. It must not block. hclog.Logger implements it.
 type Logger interface {
-	IsInfo() bool // whether info messages are logged
+	IsInfo() bool // IsInfo reports whether info messages are logged.
 	Info(msg string, args ...any)
 	Warn(msg string, args ...any)
 	Error(msg string, args ...any)
@@ -68,32 +68,63 @@ type Logger interface {
 
 // Config configures a [Server]. The fields without a default are required.
 type Config struct {
-	Node            Node
-	DefaultRegistry string        // the registry of the routes below /version
-	AlarmTimeout    time.Duration // a registry without transactions for this long is TERMINATED
-	Log             Logger
+	Node Node
 
-	Issuers *oidc.Issuers // checks the tokens of OIDC issuers; without it, the server knows only its own tokens
+	// DefaultRegistry is the registry that the routes below /version use.
+	DefaultRegistry string
 
-	AllowedOrigins []string // of other servers whose web pages may use this one, such as "https://ci.example"
-	OnlyLocal      bool     // refuse requests for public host names, because only this machine uses the server
+	// AlarmTimeout is how long a registry can go without a transaction before it is
+	// reported as TERMINATED.
+	AlarmTimeout time.Duration
 
-	BackupSent func(at time.Time) // if not nil, it is called after each complete backup; see [cluster.Node.BackupSent]
+	Log Logger
 
-	CacheTTL time.Duration // how long encoded registries that nobody reads stay in memory; default 60 s
+	// Issuers checks the tokens of OIDC issuers. If it is nil, the server accepts only
+	// its own tokens.
+	Issuers *oidc.Issuers
 
-	Memory *admission.Budget // the same as [cluster.Config.Memory]; nil for no limit
+	// AllowedOrigins lists the origins of other servers whose web pages may use this one, such as
+	// "https://ci.example".
+	AllowedOrigins []string
 
-	TokenRate   int // requests per second that one token may make here; default 20,000
-	TokenAtOnce int // requests of one token that are served concurrently; default 256
+	// OnlyLocal refuses requests for public host names. Set it if only this machine uses
+	// the server.
+	OnlyLocal bool
 
-	MaxConnections int           // how many clients can watch at once
-	Heartbeat      time.Duration // how often a watching client gets a heartbeat; default 30 s
-	Patience       time.Duration // how long a watching client may accept no data; default 5 s
+	// BackupSent, if not nil, is called after each complete backup; see [cluster.Node.BackupSent].
+	BackupSent func(at time.Time)
 
-	Version      string           // of this build, for metrics and the OpenAPI document; default "(devel)"
-	Now          func() time.Time // the clock of expiry, lifecycles and durations; default time.Now
-	NewRequestID func() string    // names requests that come without an id; default 128 random bits
+	// CacheTTL is how long an encoded registry that nobody reads stays in memory. The
+	// default is 60 s.
+	CacheTTL time.Duration
+
+	// Memory is the same budget as [cluster.Config.Memory]. If it is nil, there is no limit.
+	Memory *admission.Budget
+
+	// TokenRate is how many requests per second one token may make to this server. The
+	// default is 20,000.
+	TokenRate int
+
+	// TokenAtOnce is how many requests of one token are served concurrently. The default is 256.
+	TokenAtOnce int
+
+	// MaxConnections is how many clients can watch at once.
+	MaxConnections int
+
+	// Heartbeat is how often a watching client gets a heartbeat. The default is 30 s.
+	Heartbeat time.Duration
+
+	// Patience is how long a watching client may go without accepting data. The default is 5 s.
+	Patience time.Duration
+
+	// Version identifies this build in metrics and the OpenAPI document. The default is "(devel)".
+	Version string
+
+	// Now is the clock for expiry, lifecycles and durations. The default is [time.Now].
+	Now func() time.Time
+
+	// NewRequestID returns an id for a request that has none. The default returns 128 random bits.
+	NewRequestID func() string
 }
 
 // The defaults of the fields of [Config].

@@ -227,7 +227,9 @@ func (c *claim) joinQueue(at position, weight int) {
 	b.advance()
 }
 
-// returnTicket gives the claim's ticket back, whether or not it has been admitted.
+// returnTicket gives up the claim's ticket, if it has one. All cursors that wait at one position
+// share a ticket, so only the last one to return it frees what the ticket occupies: a place in the
+// queue or, once the ticket is admitted, the memory that was set aside for its portion.
 func (c *claim) returnTicket() {
 	b, t := c.budget, c.ticket
 	if t == nil {
@@ -239,9 +241,12 @@ func (c *claim) returnTicket() {
 	t.cursors--
 	switch {
 	case t.cursors > 0:
+		// Other cursors still use the ticket.
 	case t.element != nil:
+		// The ticket is still in the queue, so no memory was set aside for it.
 		b.dequeue(t)
 	default:
+		// The ticket was admitted. Free its memory, which may admit the next tickets.
 		b.held[catchingUp] -= t.weight
 		b.advance()
 	}
