@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 	"text/tabwriter"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/gorilla/websocket"
@@ -367,9 +368,14 @@ func TestQuotas(t *testing.T) {
 	}
 	h.get("/version/registry", bearer("busy")).wantFailure(429, client.CodeTooManyRequests)
 
+	// Callers without a token have a quota, too. It refills, so the number that it admits varies.
+	const maxAttempts = 100
 	h.grant("root", "admin")
 	h.grant(fsm.Anonymous, "read")
-	for h.get("/version/registry").status != 429 { // callers without a token have a limit, too
+	for sent := 1; h.get("/version/registry").status != 429; sent++ {
+		if sent == maxAttempts {
+			t.Fatalf("sent %d requests without a token, and got no 429; want one", sent)
+		}
 	}
 	decodeAs[client.Health](h.get("/version/health"))
 
@@ -381,9 +387,14 @@ func TestQuotas(t *testing.T) {
 	defer conn.Close()
 	s := &socket{t, conn}
 	s.want("hello")
-	for kind := ""; kind != "error"; { // the messages of a watcher count, too
+	for sent := 1; ; sent++ { // the messages of a watcher count, too
 		s.send(`{"type":"refresh"}`)
-		kind = s.next().kind()
+		if s.next().kind() == "error" {
+			break
+		}
+		if sent == maxAttempts {
+			t.Fatalf("a watcher sent %d refreshes, and got no error; want one", sent)
+		}
 	}
 
 	// While a bump of the token slow hangs, its second request is refused.
@@ -426,7 +437,11 @@ func TestLargeRequests(t *testing.T) {
 	apply().wantFailure(429, client.CodeTooManyRequests)
 	close(end)
 	others.Wait()
+	deadline := time.Now().Add(time.Minute)
 	for apply().status == 429 { // until the server has noted that it has written the responses
+		if time.Now().After(deadline) {
+			t.Fatal("a large request still gets a 429 a minute after the others have ended")
+		}
 	}
 }
 
