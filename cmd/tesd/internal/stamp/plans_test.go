@@ -13,16 +13,20 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// TestPlans compares dry runs with the release plans that changesets made for real workspaces. TESD_WORKSPACES names a
-// folder with a folder for each: the manifests in tree, and a plan in each line of plans.jsonl.
+// TestPlans checks that a bump in a scanned workspace releases the same versions as Changesets.
+// cmd/tesd/testdata/workspaces/README.md describes the recorded plans.
 func TestPlans(t *testing.T) {
-	folder := os.Getenv("TESD_WORKSPACES")
-	if folder == "" {
-		t.Skip("TESD_WORKSPACES is not set")
+	folders := []string{"../../testdata/workspaces"}
+	if outside := os.Getenv("TESD_WORKSPACES"); outside != "" {
+		folders = append(folders, outside)
 	}
-	files, err := filepath.Glob(filepath.Join(folder, "*", "plans.jsonl"))
-	if err != nil || len(files) == 0 {
-		t.Fatalf("%s has no plans: %v", folder, err)
+	var files []string
+	for _, folder := range folders {
+		found, err := filepath.Glob(filepath.Join(folder, "*", "plans.jsonl"))
+		if err != nil || len(found) == 0 {
+			t.Fatalf("%s has no plans: %v", folder, err)
+		}
+		files = append(files, found...)
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) {
