@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -41,115 +42,262 @@ func usePackingTool(t *testing.T) {
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 }
 
-// TestRulesOfPublicIndexes checks that a package that a public index would reject is caught when it is packed.
-//
-// The package managers are fakes that variables control. PLATFORM and REQUIRES go into the wheel. TRIAL is what npm prints when it
-// tries trusted publishing, TOKEN logs it in, and SIGNS is Yarn's setting for provenance. Provenance needs a repository in the
-// manifest.
-func TestRulesOfPublicIndexes(t *testing.T) {
+// A ruleCase is a checkout, and the finding that packing it must report. A finding is written as
+// the first words after "the public index refuses". A case without findings is accepted everywhere.
+type ruleCase struct {
+	files   files
+	environ []string
+
+	// These findings fail a first run, and are only warnings in a rerun.
+	wantPublic  string // The environment names no private index.
+	wantPrivate string // The environment names a private index for npm, Cargo and uv.
+
+	// wantDryRun is the warning of a dry run, in both environments.
+	wantDryRun string
+}
+
+const noFinding = ""
+
+func (c ruleCase) check(t *testing.T) {
+	root := t.TempDir()
+	for name, text := range c.files {
+		writeFile(t, root, name, text)
+	}
+	public := append([]string{"HOME=" + root + "/home", "PATH=" + os.Getenv("PATH")}, c.environ...)
+	private := slices.Concat(public, []string{
+		"npm_config_registry=http://127.0.0.1:1/", "CARGO_REGISTRY_DEFAULT=own", "UV_PUBLISH_URL=http://127.0.0.1:1/",
+	})
+	t.Run("public", func(t *testing.T) { checkRuns(t, root, public, c.wantPublic, c.wantDryRun) })
+	t.Run("private", func(t *testing.T) { checkRuns(t, root, private, c.wantPrivate, c.wantDryRun) })
+}
+
+// checkRuns packs the checkout in root as a first run, a rerun and a dry run do.
+func checkRuns(t *testing.T, root string, environ []string, want, wantDryRun string) {
+	b := newBatch(t, root, environ, packagesOf(artifactsOf(t, root)))
+	if err := b.Check(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	t.Run("first run", func(t *testing.T) {
+		err := b.pack()
+		if want != noFinding {
+			wantFinding(t, fmt.Sprint(err), want)
+		} else if err != nil {
+			t.Errorf("got %v, want no error", err)
+		}
+	})
+	t.Run("rerun", func(t *testing.T) {
+		b.IsSpent, b.log = true, ""
+		if err := b.pack(); err != nil {
+			t.Fatalf("got %v, want no error", err)
+		}
+		wantFinding(t, b.log, want)
+	})
+	t.Run("dry run", func(t *testing.T) {
+		b.IsSpent, b.log = false, ""
+		run := func(ctx context.Context, _ *upload.Package, cmd *exec.Cmd) error { return b.run(ctx, cmd) }
+		if _, err := b.Pack(t.Context(), upload.PackOptions{Dir: t.TempDir(), DryRun: true, Run: run}); err != nil {
+			t.Fatalf("got %v, want no error", err)
+		}
+		wantFinding(t, b.log, wantDryRun)
+	})
+}
+
+func wantFinding(t *testing.T, got, want string) {
+	t.Helper()
+	const prefix = "the public index refuses "
+	switch {
+	case want == noFinding && strings.Contains(got, prefix):
+		t.Errorf("got %q, want no finding", got)
+	case want != noFinding && !strings.Contains(got, prefix+want):
+		t.Errorf("got %q, want it to contain %q", got, prefix+want)
+	}
+}
+
+// TestRulesOfPublicCargoIndex checks that a crate without a description or a license is caught when
+// it is packed.
+func TestRulesOfPublicCargoIndex(t *testing.T) {
 	usePackingTool(t)
-	crate := func(fields string) files {
-		return files{"a/Cargo.toml": "[package]\nname = 'a'\nversion = '1.0.0'\n" + fields}
-	}
-	node := func(fields string) files {
-		return files{"a/package.json": `{"name": "a", "version": "1.0.0"` + fields + "}"}
-	}
-	const (
-		project    = "[project]\nname = '%s'\nversion = '1.0.0'\n"
-		signed     = `, "publishConfig": {"provenance": true}`
-		repository = `, "repository": {"url": "git+https://forge.invalid/a.git"}`
-		token      = "UV_PUBLISH_TOKEN=t"
-		idToken    = "PYPI_ID_TOKEN=t"
-	)
-	nodeWith := func(file, text string) files { return files{"a/package.json": node("")["a/package.json"], file: text} }
-	python := files{"a/pyproject.toml": fmt.Sprintf(project, "a")}
-	twoPython := files{"a/pyproject.toml": fmt.Sprintf(project, "a"), "b/pyproject.toml": fmt.Sprintf(project, "b")}
-	automatic := []string{"NPM_ID_TOKEN=t", "TRIAL=npm verbose oidc Enabling provenance"}
-	otherIndexes := []string{"npm_config_registry=http://127.0.0.1:1/", "CARGO_REGISTRY_DEFAULT=own", "UV_PUBLISH_URL=http://127.0.0.1:1/"}
-	for name, c := range map[string]struct {
-		files      files
-		environ    []string
-		want       string // what the public index refuses; empty for nothing
-		anyAddress bool   // every address counts as that of the public index
-		noAddress  bool   // no address does
-	}{
-		"no description": {files: crate("license = 'MIT'"), want: "a crate without a description"},
-		"no license":     {files: crate("description = 'x'"), want: "a crate without a license"},
-		"license":        {files: crate("description = 'x'\nlicense = 'MIT'")},
-		"license file":   {files: crate("description = 'x'\nlicense-file = 'COPYING'")},
-		"inherited fields": {files: files{
-			"Cargo.toml":   "[workspace]\nmembers = ['a']\npackage = {description = 'x', license = 'MIT'}",
-			"a/Cargo.toml": crate("description.workspace = true\nlicense.workspace = true")["a/Cargo.toml"],
-		}},
-
-		"no provenance":             {files: node("")},
-		"provenance by manifest":    {files: node(signed), want: "provenance without"},
-		"provenance by variable":    {files: node(""), environ: []string{"NPM_CONFIG_PROVENANCE=true"}, want: "provenance without"},
-		"provenance by .npmrc":      {files: nodeWith("a/.npmrc", "provenance = true"), want: "provenance without"},
-		"automatic provenance":      {files: node(""), environ: automatic, want: "provenance without", anyAddress: true},
-		"automatic despite a token": {files: node(""), environ: append(automatic, "TOKEN=t"), want: "provenance without", anyAddress: true},
-		"provenance by the user":    {files: nodeWith("home/.npmrc", "provenance=true"), want: "provenance without"},
-		"provenance turned off":     {files: nodeWith("a/.npmrc", "provenance=true"), environ: []string{"NPM_CONFIG_PROVENANCE=false"}},
-		"provenance of Yarn":        {files: nodeWith("a/.yarnrc.yml", ""), environ: []string{"SIGNS=true"}, want: "provenance without", anyAddress: true},
-		"Yarn beside npm's setting": {files: nodeWith("a/.yarnrc.yml", ""), environ: []string{"SIGNS=false", "NPM_CONFIG_PROVENANCE=true"}},
-		"declined provenance":       {files: node(`, "publishConfig": {"provenance": false}`), environ: automatic},
-		"repository":                {files: node(signed + repository), environ: automatic},
-
-		"URL":         {files: python, environ: []string{token, "REQUIRES=reef @ git+https://git.example/reef ; extra == 'x'"}, want: "a URL as the requirement of reef"},
-		"plain Linux": {files: python, environ: []string{token, "PLATFORM=linux_x86_64"}, want: "a wheel for plain linux_*"},
-		"an own index named pypi": {
-			files:   files{"a/pyproject.toml": fmt.Sprintf(project, "a") + "[[tool.uv.index]]\nname = 'pypi'\npublish-url = 'up'\n"},
-			environ: []string{token, "UV_PUBLISH_INDEX=pypi", "PLATFORM=linux_x86_64"}, want: "a wheel for plain linux_*", noAddress: true,
+	const crate = "[package]\nname = 'a'\nversion = '1.0.0'\n"
+	for name, c := range map[string]ruleCase{
+		"no description": {
+			files:       files{"a/Cargo.toml": crate + "license = 'MIT'"},
+			wantPublic:  "a crate without a description",
+			wantPrivate: noFinding,
+			wantDryRun:  "a crate without a description",
 		},
-		"manylinux":    {files: python, environ: []string{token, "PLATFORM=manylinux_2_17_x86_64.musllinux_1_1_x86_64"}},
-		"Raspberry Pi": {files: python, environ: []string{token, "PLATFORM=linux_armv7l"}},
-
-		"ID token for one package":  {files: python, environ: []string{idToken, "UV_PUBLISH_TOKEN="}},
-		"ID token for two packages": {files: twoPython, environ: []string{idToken, "UV_PUBLISH_TOKEN="}, want: "an ID token"},
-		"stored token for two":      {files: twoPython, environ: []string{idToken, token}},
-		"new ID token for each":     {files: twoPython, environ: []string{"ACTIONS_ID_TOKEN_REQUEST_URL=u"}},
+		"no license": {
+			files:       files{"a/Cargo.toml": crate + "description = 'x'"},
+			wantPublic:  "a crate without a license",
+			wantPrivate: noFinding,
+			wantDryRun:  "a crate without a license",
+		},
+		"license": {
+			files: files{"a/Cargo.toml": crate + "description = 'x'\nlicense = 'MIT'"},
+		},
+		"license file": {
+			files: files{"a/Cargo.toml": crate + "description = 'x'\nlicense-file = 'COPYING'"},
+		},
+		"inherited fields": {
+			files: files{
+				"Cargo.toml":   "[workspace]\nmembers = ['a']\npackage = {description = 'x', license = 'MIT'}",
+				"a/Cargo.toml": crate + "description.workspace = true\nlicense.workspace = true",
+			},
+		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			root := t.TempDir()
-			for name, text := range c.files {
-				writeFile(t, root, name, text)
-			}
-			wantIf := func(what, got string, isExpected bool) {
-				t.Helper()
-				if strings.Contains(got, "the public index refuses "+c.want) != (isExpected && c.want != "") {
-					t.Errorf("%s: got %q", what, got)
-				}
-			}
-			for _, isPublic := range []bool{true, false} {
-				environ := append([]string{"HOME=" + root + "/home", "PATH=" + os.Getenv("PATH")}, c.environ...)
-				if !isPublic {
-					environ = append(environ, otherIndexes...)
-				}
-				b := newBatch(t, root, environ, packagesOf(artifactsOf(t, root)))
-				if err := b.Check(t.Context()); err != nil {
-					t.Fatal(err)
-				}
-				isPublic = (isPublic || c.anyAddress) && !c.noAddress
+		t.Run(name, c.check)
+	}
+}
 
-				// A real run fails, but only if it goes to the public index.
-				wantIf(fmt.Sprint("a real run with public=", isPublic), fmt.Sprint(b.pack()), isPublic)
+// TestRulesOfPublicNPMIndex checks that a package that would be published with provenance, but
+// whose manifest names no repository, is caught when it is packed. [packingTool] explains the
+// variables TRIAL, TOKEN and SIGNS.
+func TestRulesOfPublicNPMIndex(t *testing.T) {
+	usePackingTool(t)
+	const (
+		plain    = `{"name": "a", "version": "1.0.0"}`
+		signed   = `{"name": "a", "version": "1.0.0", "publishConfig": {"provenance": true}}`
+		unsigned = `{"name": "a", "version": "1.0.0", "publishConfig": {"provenance": false}}`
+		complete = `{"name": "a", "version": "1.0.0", "publishConfig": {"provenance": true},
+			"repository": {"url": "git+https://forge.invalid/a.git"}}`
 
-				// A rerun only warns.
-				b.IsSpent = true
-				if err := b.pack(); err != nil {
-					t.Errorf("a rerun: %v", err)
-				}
-				wantIf(fmt.Sprint("a rerun with public=", isPublic), b.log, isPublic)
-				b.IsSpent, b.log = false, ""
+		idToken   = "NPM_ID_TOKEN=t"
+		automatic = "TRIAL=npm verbose oidc Enabling provenance"
+	)
+	for name, c := range map[string]ruleCase{
+		"no provenance": {
+			files: files{"a/package.json": plain},
+		},
+		"provenance by manifest": {
+			files:       files{"a/package.json": signed},
+			wantPublic:  "provenance without",
+			wantPrivate: noFinding,
+			wantDryRun:  "provenance without",
+		},
+		"provenance by variable": {
+			files:       files{"a/package.json": plain},
+			environ:     []string{"NPM_CONFIG_PROVENANCE=true"},
+			wantPublic:  "provenance without",
+			wantPrivate: noFinding,
+			wantDryRun:  "provenance without",
+		},
+		"provenance by .npmrc": {
+			files:       files{"a/package.json": plain, "a/.npmrc": "provenance = true"},
+			wantPublic:  "provenance without",
+			wantPrivate: noFinding,
+			wantDryRun:  "provenance without",
+		},
+		"automatic provenance": {
+			files:       files{"a/package.json": plain},
+			environ:     []string{idToken, automatic},
+			wantPublic:  "provenance without",
+			wantPrivate: "provenance without",
+			wantDryRun:  "provenance without",
+		},
+		"automatic despite a token": {
+			files:       files{"a/package.json": plain},
+			environ:     []string{idToken, automatic, "TOKEN=t"},
+			wantPublic:  "provenance without",
+			wantPrivate: "provenance without",
+			wantDryRun:  "provenance without",
+		},
+		"provenance by the user": {
+			files:       files{"a/package.json": plain, "home/.npmrc": "provenance=true"},
+			wantPublic:  "provenance without",
+			wantPrivate: noFinding,
+			wantDryRun:  "provenance without",
+		},
+		"provenance turned off": {
+			files:   files{"a/package.json": plain, "a/.npmrc": "provenance=true"},
+			environ: []string{"NPM_CONFIG_PROVENANCE=false"},
+		},
+		"provenance of Yarn": {
+			files:       files{"a/package.json": plain, "a/.yarnrc.yml": ""},
+			environ:     []string{"SIGNS=true"},
+			wantPublic:  "provenance without",
+			wantPrivate: "provenance without",
+			wantDryRun:  "provenance without",
+		},
+		"Yarn beside npm's setting": {
+			files:   files{"a/package.json": plain, "a/.yarnrc.yml": ""},
+			environ: []string{"SIGNS=false", "NPM_CONFIG_PROVENANCE=true"},
+		},
+		"declined provenance": {
+			files:   files{"a/package.json": unsigned},
+			environ: []string{idToken, automatic},
+		},
+		"repository": {
+			files:   files{"a/package.json": complete},
+			environ: []string{idToken, automatic},
+		},
+	} {
+		t.Run(name, c.check)
+	}
+}
 
-				// A dry run warns for any index.
-				run := func(ctx context.Context, _ *upload.Package, cmd *exec.Cmd) error { return b.run(ctx, cmd) }
-				if _, err := b.Pack(t.Context(), upload.PackOptions{Dir: t.TempDir(), DryRun: true, Run: run}); err != nil {
-					t.Fatal(err)
-				}
-				wantIf(fmt.Sprint("a dry run with public=", isPublic), b.log, true)
-			}
-		})
+// TestRulesOfPublicPythonIndex checks that a wheel that the public index would reject is caught
+// when it is packed, as is a single ID token for two packages. [packingTool] explains the variables
+// PLATFORM and REQUIRES.
+func TestRulesOfPublicPythonIndex(t *testing.T) {
+	usePackingTool(t)
+	const (
+		projectA = "[project]\nname = 'a'\nversion = '1.0.0'\n"
+		projectB = "[project]\nname = 'b'\nversion = '1.0.0'\n"
+		token    = "UV_PUBLISH_TOKEN=t"
+		idToken  = "PYPI_ID_TOKEN=t"
+	)
+	onePackage := files{"a/pyproject.toml": projectA}
+	twoPackages := files{"a/pyproject.toml": projectA, "b/pyproject.toml": projectB}
+	for name, c := range map[string]ruleCase{
+		"URL": {
+			files:       onePackage,
+			environ:     []string{token, "REQUIRES=reef @ git+https://git.example/reef ; extra == 'x'"},
+			wantPublic:  "a URL as the requirement of reef",
+			wantPrivate: noFinding,
+			wantDryRun:  "a URL as the requirement of reef",
+		},
+		"plain Linux": {
+			files:       onePackage,
+			environ:     []string{token, "PLATFORM=linux_x86_64"},
+			wantPublic:  "a wheel for plain linux_*",
+			wantPrivate: noFinding,
+			wantDryRun:  "a wheel for plain linux_*",
+		},
+		"an own index named pypi": {
+			files:       files{"a/pyproject.toml": projectA + "[[tool.uv.index]]\nname = 'pypi'\npublish-url = 'up'\n"},
+			environ:     []string{token, "UV_PUBLISH_INDEX=pypi", "PLATFORM=linux_x86_64"},
+			wantPublic:  noFinding,
+			wantPrivate: noFinding,
+			wantDryRun:  "a wheel for plain linux_*",
+		},
+		"manylinux": {
+			files:   onePackage,
+			environ: []string{token, "PLATFORM=manylinux_2_17_x86_64.musllinux_1_1_x86_64"},
+		},
+		"Raspberry Pi": {
+			files:   onePackage,
+			environ: []string{token, "PLATFORM=linux_armv7l"},
+		},
+		"ID token for one package": {
+			files:   onePackage,
+			environ: []string{idToken, "UV_PUBLISH_TOKEN="},
+		},
+		"ID token for two packages": {
+			files:       twoPackages,
+			environ:     []string{idToken, "UV_PUBLISH_TOKEN="},
+			wantPublic:  "an ID token",
+			wantPrivate: noFinding,
+			wantDryRun:  "an ID token",
+		},
+		"stored token for two": {
+			files:   twoPackages,
+			environ: []string{idToken, token},
+		},
+		"new ID token for each": {
+			files:   twoPackages,
+			environ: []string{"ACTIONS_ID_TOKEN_REQUEST_URL=u"},
+		},
+	} {
+		t.Run(name, c.check)
 	}
 }
 
