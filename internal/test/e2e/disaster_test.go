@@ -105,7 +105,7 @@ func newDisaster(t *testing.T) disaster {
 		m.work(seed % 4 * 2) // every fourth registry is not in the backup
 		d.teams = append(d.teams, m)
 	}
-	d.run("Take a backup", 0, n1)
+	d.run("Take a backup", "tesd backup", n1)
 	for _, m := range d.teams {
 		m.work(8)
 		m.release(nextBuild())
@@ -123,7 +123,7 @@ func (d disaster) restore(heading, part, replacement string) {
 			d.t.Fatal(err)
 		}
 	}
-	d.shell("touch env\n" + strings.Replace(d.local(heading, 0, c.Nodes[0]), part, replacement, 1))
+	d.shell("touch env\n" + strings.Replace(d.local(heading, "tesd restore", c.Nodes[0]), part, replacement, 1))
 	for _, n := range c.Nodes {
 		c.Start(n)
 	}
@@ -145,7 +145,7 @@ func (d disaster) recordMissing() {
 	env := []string{"TESD_REGISTRY=" + alone.registry, "FILE=" + alone.file}
 	d.shell(`printf %s "$FILE" > registry.yaml; tesd apply registry.yaml`, env...)
 	for line := range strings.Lines(alone.index + alone.taggedVersions()) {
-		d.shell(strings.Replace(d.block(step, 0), "app 1.4.2 1.4.3 2.0.0", line, 1), env...)
+		d.shell(strings.Replace(d.block(step, "tesd record app 1.4.2"), "app 1.4.2 1.4.3 2.0.0", line, 1), env...)
 	}
 
 	const checkout = `mkdir -p checkouts/$REGISTRY; cd checkouts/$REGISTRY
@@ -158,15 +158,15 @@ func (d disaster) recordMissing() {
 		savedOnWindows := "\ufeff" + strings.ReplaceAll(m.index, "\n", " \r\n")
 		d.shell(checkout, "REGISTRY="+m.registry, "FILE="+m.file, "INDEX="+savedOnWindows, "TAGS="+m.tags)
 	}
-	d.shell("{\n" + d.block("Record the versions of the release tool", 0) + "} > log; ! grep FAILED log")
+	d.shell("{\n" + d.block("Record the versions of the release tool", "tesd record --tags") + "} > log; ! grep FAILED log")
 	for _, m := range d.teams {
-		d.shell(d.block(step, 1), "TESD_REGISTRY="+m.registry)
+		d.shell(d.block(step, "tesd record app:build"), "TESD_REGISTRY="+m.registry)
 	}
 }
 
 // resumeWithoutDuplicates unfreezes the registries, and repeats every request. None may get a version that was published before.
 func (d disaster) resumeWithoutDuplicates() {
-	d.shell(d.block("6. Resume", 0))
+	d.shell(d.block("6. Resume", "tesd registry unfreeze"))
 	for _, m := range d.teams {
 		for _, req := range append(m.requests, nextBuild()) {
 			m.release(req)
@@ -199,9 +199,9 @@ func TestRunbookDisaster(t *testing.T) {
 		d.teams[1].work(8)
 		d.catchUpBackup()
 		spare := d.c.Nodes[2] // the rehearsal takes its ports
-		d.run("1. Save what is left", 0, spare)
+		d.run("1. Save what is left", "tesd backup rescue.backup", spare)
 		local := strings.NewReplacer("/var/lib/", "", "127.0.0.1:9101", spare.Raft, "127.0.0.1:8101", spare.HTTP)
-		d.shell(local.Replace(d.block("Rehearse a recovery", 0)))
+		d.shell(local.Replace(d.block("Rehearse a recovery", "tesd restore")))
 		d.c.Start(spare)
 		d.restore(step3, "", "")
 		d.resumeWithoutDuplicates()
@@ -217,7 +217,7 @@ func TestRunbookDisaster(t *testing.T) {
 		d.teams[2].work(4)
 		d.shell(versions + bystander + " > bystander")
 		d.catchUpBackup()
-		d.shell(strings.NewReplacer("/var/lib/", "", "team", victim).Replace(d.block("1. Preview the undo", 0)))
+		d.shell(strings.NewReplacer("/var/lib/", "", "team", victim).Replace(d.block("1. Preview the undo", "tesd restore")))
 		d.shell("mv " + continuous + " tesd-backup.before-undo")
 		d.restore("3. Restore the registry", "team", victim)
 		d.shell(versions + victim + " | diff victim -; " + versions + bystander + " | diff bystander -")
@@ -234,7 +234,7 @@ func TestRunbookDisaster(t *testing.T) {
 			d.shell(rename + "; tesd bump next build --registry seed2")
 			d.catchUpBackup()
 			local := strings.NewReplacer("/var/lib/", "", "--only team", only, "2026-12-29T02:06:20.108Z", before)
-			d.shell(local.Replace(d.block("Take a registry back to an earlier time", 0)))
+			d.shell(local.Replace(d.block("Take a registry back to an earlier time", "tesd restore")))
 			d.shell("mv " + continuous + " tesd-backup.before-undo")
 			d.restore("3. Restore the registry", "--only team", only+" --until "+before)
 			d.shell("grep '^  tesd record' undo.txt > redo; sh -e redo")

@@ -23,18 +23,31 @@ type runbook struct {
 	dir string // the working directory, and /etc/tesd
 }
 
-// block returns the i-th shell block below a heading.
-func (r runbook) block(heading string, i int) string {
+// block returns the shell block that contains command, in the section with the given heading.
+// The test fails unless exactly one block does.
+func (r runbook) block(heading, command string) string {
 	r.t.Helper()
 	for _, name := range []string{"cluster/install.md", "cluster/operations.md", "cluster/backups.md", "cluster/recovery.md", "cluster/undo.md"} {
 		page, err := os.ReadFile("../../../docs/" + name)
 		if err != nil {
 			r.t.Fatal(err)
 		}
-		if _, section, ok := strings.Cut(string(page), "# "+heading+"\n"); ok {
-			block := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1)[i][1]
-			return strings.ReplaceAll(block, "\\\n", "")
+		_, rest, ok := strings.Cut(string(page), "# "+heading+"\n")
+		if !ok {
+			continue
 		}
+		section, _, _ := strings.Cut(rest, "\n##")
+		var blocks []string
+		for _, match := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
+			block := strings.ReplaceAll(match[1], "\\\n", "")
+			if strings.Contains(block, command) {
+				blocks = append(blocks, block)
+			}
+		}
+		if len(blocks) != 1 {
+			r.t.Fatalf("%s: section %q has %d blocks with %q, want 1", name, heading, len(blocks), command)
+		}
+		return blocks[0]
 	}
 	r.t.Fatalf("no section %q", heading)
 	return ""
@@ -56,20 +69,20 @@ func (r runbook) shell(script string, env ...string) {
 }
 
 // local returns a block with the paths of a node and the addresses of the cluster.
-func (r runbook) local(heading string, i int, on *e2e.Node) string {
+func (r runbook) local(heading, command string, on *e2e.Node) string {
 	r.t.Helper()
 	pairs := []string{"/var/lib/tesd", on.DataDir, "/etc/tesd", r.dir, "-R tesd:", "-R $(id -u)", "--data-dir data", "--data-dir " + r.dir + "/data"}
 	for _, n := range r.c.Nodes {
 		k := n.ID[1:]
 		pairs = append(pairs, "10.0.0."+k+":9001", n.Raft, "https://10.0.0."+k+":8001", n.URL, "127.0.0.1:900"+k, n.Raft, "127.0.0.1:800"+k, n.HTTP)
 	}
-	return strings.NewReplacer(pairs...).Replace(r.block(heading, i))
+	return strings.NewReplacer(pairs...).Replace(r.block(heading, command))
 }
 
-// run runs a block on the machine of a node.
-func (r runbook) run(heading string, i int, on *e2e.Node) {
+// run runs the whole block that contains command, on the machine of a node.
+func (r runbook) run(heading, command string, on *e2e.Node) {
 	r.t.Helper()
-	for line := range strings.Lines(r.local(heading, i, on)) {
+	for line := range strings.Lines(r.local(heading, command, on)) {
 		var err error
 		switch words := strings.Fields(strings.TrimSuffix(line, "&\n")); words[0] + " " + words[1] {
 		case "systemctl stop":
@@ -100,8 +113,8 @@ func (r runbook) bumpTo(version string) {
 	}
 }
 
-// TestRunbookSingleNode checks that the manual's commands start a single node, restart it, and grow it to three, without losing a
-// bump. r.run runs the code block with the given index under a heading.
+// TestRunbookSingleNode checks that the manual's commands start a single node, restart it, and grow
+// it to three, without losing a bump.
 func TestRunbookSingleNode(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -109,7 +122,7 @@ func TestRunbookSingleNode(t *testing.T) {
 	r, n1 := runbook{t, c, c.Dir()}, c.Add("n1")
 	addresses := []string{"TESD_HTTP=" + n1.HTTP, "TESD_RAFT=" + n1.Raft}
 	n1.Env = addresses
-	r.run("One node", 0, n1)
+	r.run("One node", "tesd serve --data-dir data --init", n1)
 	c.Ready()
 	createHotEntity(t, c)
 	r.bumpTo("1.0.1")
@@ -117,7 +130,7 @@ func TestRunbookSingleNode(t *testing.T) {
 	// Restart the node.
 	c.Kill(n1)
 	n1.Env = nil // the directory remembers them
-	r.run("One node", 2, n1)
+	r.run("One node", "tesd serve --data-dir data\n", n1)
 	r.bumpTo("1.0.2")
 
 	for _, id := range []string{"n2", "n3"} { // the first row of "Change members"
@@ -134,7 +147,7 @@ func TestRunbookSingleNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	n1.Env = addresses
-	r.run("One node", 0, n1)
+	r.run("One node", "tesd serve --data-dir data --init", n1)
 	joinAsStatusAdvises(t, c, n1)
 	r.bumpTo("1.0.4")
 }
@@ -154,7 +167,7 @@ func TestRunbookThreeNodes(t *testing.T) {
 	}
 
 	// Start the nodes with the command in the manual's loop, and then run what follows the loop.
-	block := r.block("Three nodes on one machine", 0)
+	block := r.block("Three nodes on one machine", "tesd serve")
 	serve := regexp.MustCompile(`tesd (serve .*) 2>>`).FindStringSubmatch(block)[1]
 	for _, n := range c.Nodes {
 		command := strings.ReplaceAll(serve, "$n", n.ID[1:])
@@ -163,27 +176,34 @@ func TestRunbookThreeNodes(t *testing.T) {
 	c.Ready()
 	_, afterLoop, _ := strings.Cut(block, "\ndone\n")
 	// The block from "One node" creates app, and bumps it to 1.0.1.
-	r.shell(afterLoop + r.block("One node", 1))
+	r.shell(afterLoop + r.block("One node", "tesd bump"))
 	r.shell(`test "$(tesd get app -o version)" = 1.0.1`)
 }
 
-// TestRunbookRecovery checks that the manual's commands for alerts, a lost disk and a lost majority work. r.run runs the code
-// block with the given index under a heading.
+// TestRunbookRecovery checks that the manual's commands for alerts, a lost disk and a lost majority
+// work.
 func TestRunbookRecovery(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	r, n1, n2, n3 := runbook{t, c, c.Dir()}, c.Nodes[0], c.Nodes[1], c.Nodes[2]
 	r.bumpTo("1.0.1")
 	run(t, c, "cert", "ca", "--dir", r.dir)
-	for _, alert := range []string{"TesdNodeNotReady", "TesdSlowWrites", "TesdOldReservation", "TesdOldBackup", "TesdCertificateExpires"} {
-		r.run(alert, 0, n1)
-	}
-	r.run("Replace a lost disk", 0, n2)
+
+	// The commands for these alerts succeed on a healthy cluster.
+	r.run("TesdNodeNotReady", "tesd status", n1)
+	r.run("TesdSlowWrites", "tesd node transfer", n1)
+	r.run("TesdOldReservation", "tesd reservations", n1)
+	r.run("TesdOldBackup", "tesd backup", n1)
+	r.run("TesdCertificateExpires", "tesd cert node", n1)
+
+	// n2 joins again with an empty disk, and the versions continue.
+	r.run("Replace a lost disk", "tesd node add", n2)
 	r.bumpTo("1.0.2")
 
+	// The only surviving node can be backed up, both while it runs and after it has stopped.
 	c.Kill(n1, n3)
-	r.run("When the majority is gone", 0, n2)
-	r.run("When the majority is gone", 1, n2)
+	r.run("When the majority is gone", "tesd backup rescue.backup --stale", n2)
+	r.run("When the majority is gone", "tesd backup rescue.backup --data-dir", n2)
 	r.shell("tesd backup --check rescue.backup")
 }
 
@@ -198,19 +218,19 @@ func TestRunbookGrowWithTLS(t *testing.T) {
 	single.Env = []string{"TESD_HTTP=" + single.HTTP, "TESD_RAFT=" + single.Raft}
 
 	// Start one node with app at 1.0.1, and create the certificates.
-	r.run("One node", 0, single)
+	r.run("One node", "tesd serve --data-dir data --init", single)
 	c.Ready()
-	r.run("One node", 1, single)
-	r.shell(strings.ReplaceAll(r.block(heading, 0), "10.0.0.$n", "127.0.0.1"))
+	r.run("One node", "tesd bump", single)
+	r.shell(strings.ReplaceAll(r.block(heading, "tesd cert ca"), "10.0.0.$n", "127.0.0.1"))
 	c.Kill(single)
 	r.shell("mv data n1")
 
 	// Start three nodes with TLS, at the test's addresses in place of the manual's.
-	add := r.block(heading, 2)
+	add := r.block(heading, "tesd node add")
 	for _, k := range []string{"1", "2", "3"} {
 		n := c.Add("n" + k)
 		local := strings.NewReplacer("10.0.0."+k+":8001", n.HTTP, "10.0.0."+k+":9001", n.Raft, " data ", " "+n.DataDir+" ", " certs", " "+r.dir+"/certs")
-		c.StartWith(n, strings.Fields(local.Replace(strings.ReplaceAll(r.block(heading, 1), "$n", k)))[1:]...)
+		c.StartWith(n, strings.Fields(local.Replace(strings.ReplaceAll(r.block(heading, "tesd serve"), "$n", k)))[1:]...)
 		c.Wait(n.ID+" does not listen", 30*time.Second, func() bool {
 			conn, err := net.Dial("tcp", n.HTTP)
 			return err == nil && conn.Close() == nil
