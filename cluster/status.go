@@ -273,7 +273,7 @@ func (c *consensus) role(removed bool) Role {
 }
 
 // Members returns the members and their statuses, which it polls concurrently for up to 400 ms.
-// It waits up to 3 s for a node that has recently replied later than that.
+// It waits up to 800 ms for a node that has recently replied later than that.
 func (n *Node) Members(ctx context.Context) []Member {
 	c := n.started()
 	if c == nil {

@@ -19,9 +19,11 @@ const (
 
 // Only a late reply tells a slow node from a hung one, so a status call outlives its caller.
 const (
-	statusCallLife    = 10 * time.Second
-	slowPeriod        = 15 * time.Second // how long a late reply counts
-	slowStatusTimeout = 3 * time.Second  // less than the command line and the page wait for a node
+	statusCallLife = 10 * time.Second
+	slowPeriod     = 15 * time.Second // how long a late reply counts
+
+	// slowStatusTimeout must stay below a second, which is all that some callers allow.
+	slowStatusTimeout = 800 * time.Millisecond
 )
 
 // apartRounds is how many rounds of the survey a voter must miss although the leader reaches it.
@@ -103,7 +105,7 @@ func (cs *contacts) noteCall(id, responder raft.ServerID, took time.Duration) {
 			c.timedOut, c.stillLate = time.Time{}, false
 		case took < statusTimeout:
 			c.stillLate = false
-		case responder == id:
+		case responder != "": // also another incarnation, whose reply shows that the disk was lost
 			c.repliedLate = time.Now()
 			c.stillLate, c.gaveUp = true, false
 		}

@@ -80,16 +80,52 @@ func TestNodeThatIsDown(t *testing.T) {
 	}
 }
 
+// TestSlowNodeDoesNotDelayStatus checks that the status of a cluster with a very slow node arrives
+// within the second that shell completion and dry runs allow.
+func TestSlowNodeDoesNotDelayStatus(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, leader, _, slow := surveyedCluster(t)
+		c.Net.Delay(slow.ID, leader.ID, func() time.Duration { return 2500 * time.Millisecond })
+		time.Sleep(20 * time.Second)
+
+		began := time.Now()
+		seenBy(t, leader, slow)
+
+		if took := time.Since(began); took >= time.Second {
+			t.Errorf("the status took %v, want less than a second", took)
+		}
+	})
+}
+
+// TestFarNodeWithoutItsDisk checks that the status keeps advising to replace a distant node that
+// has lost its disk, although many calls to that node need a new connection.
+func TestFarNodeWithoutItsDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, leader, near, far := ledByN1(t, seeded)
+		setRoundTrip(c, leader, far, farRegion)
+		setRoundTrip(c, near, far, farRegion)
+		c.Crash(far)
+		far.Wipe()
+		c.Start(far)
+		time.Sleep(30 * time.Second)
+
+		for range 20 {
+			time.Sleep(1100 * time.Millisecond)
+			wantProblem(t, leader, far, "--replace")
+		}
+	})
+}
+
 // TestSlowNode checks that a node whose replies are late does not look as if it were down, until it
 // stops replying.
 func TestSlowNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, leader, _, slow := surveyedCluster(t)
 
-		c.Net.Delay(slow.ID, leader.ID, func() time.Duration { return time.Second })
+		c.Net.Delay(slow.ID, leader.ID, func() time.Duration { return 600 * time.Millisecond })
 		time.Sleep(7 * time.Second)
 		if seenBy(t, leader, slow).Status == nil {
-			t.Error("a node that replies after a second has no status")
+			t.Error("a node that replies after 600ms has no status")
 		}
 
 		c.Net.Delay(slow.ID, leader.ID, func() time.Duration { return 4 * time.Second })
