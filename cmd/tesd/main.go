@@ -1,5 +1,5 @@
-// Command tesd is a replicated version registry and its command-line client. The commands that run nodes are in
-// internal/server, those that work on a checkout in internal/cli/releasetool, and all others in internal/cli.
+// Command tesd is a replicated version registry and its command-line client. The commands that run
+// nodes are in internal/server, and the others in internal/commands. All build on internal/cli.
 package main
 
 import (
@@ -9,13 +9,24 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
-	"github.com/tesd/tesd/cmd/tesd/internal/cli/releasetool"
+	"github.com/tesd/tesd/cmd/tesd/internal/commands/access"
+	"github.com/tesd/tesd/cmd/tesd/internal/commands/backup"
+	"github.com/tesd/tesd/cmd/tesd/internal/commands/bump"
+	"github.com/tesd/tesd/cmd/tesd/internal/commands/diff"
+	"github.com/tesd/tesd/cmd/tesd/internal/commands/entity"
+	"github.com/tesd/tesd/cmd/tesd/internal/commands/history"
+	"github.com/tesd/tesd/cmd/tesd/internal/commands/ledger"
+	"github.com/tesd/tesd/cmd/tesd/internal/commands/nodes"
+	"github.com/tesd/tesd/cmd/tesd/internal/commands/registry"
+	"github.com/tesd/tesd/cmd/tesd/internal/commands/releasetool"
+	"github.com/tesd/tesd/cmd/tesd/internal/commands/reservation"
+	"github.com/tesd/tesd/cmd/tesd/internal/commands/verify"
 	"github.com/tesd/tesd/cmd/tesd/internal/server"
 	"github.com/tesd/tesd/cmd/tesd/internal/timerslack"
 )
 
-// timerSlack is how late the kernel may wake a thread of a node. With the kernel's default of 50 µs,
-// three busy nodes on two cores spent a quarter of the CPU time waking threads.
+// timerSlack is how late the kernel may wake a thread of a node, so that it can wake several at
+// once. See docs/decisions/0021-timer-slack.md for what that saves.
 const timerSlack = time.Millisecond
 
 func main() {
@@ -68,62 +79,62 @@ TESD_ENDPOINTS, or to that local cluster by default.`,
 	group("Run a cluster:",
 		graceful(server.Dev(a, exampleRegistry)),
 		graceful(server.Serve(a)),
-		cli.Status(a),
-		cli.Node(a),
-		cli.Key(a),
-		cli.Cert(a),
-		cli.Backup(a),
-		graceful(cli.Journal(a)),
-		graceful(cli.Restore(a)),
+		nodes.Status(a),
+		nodes.Node(a),
+		nodes.Key(a),
+		nodes.Cert(a),
+		backup.Backup(a),
+		graceful(backup.Journal(a)),
+		graceful(backup.Restore(a)),
 	)
 	group("Bump and read versions:",
-		cli.Bump(a),
-		cli.Get(a),
-		cli.List(a),
-		cli.Batch(a),
+		bump.Bump(a),
+		entity.Get(a),
+		entity.List(a),
+		bump.Batch(a),
 		releasetool.Revert(a),
 		releasetool.Record(a),
 	)
 	group("Follow the history:",
-		cli.Watch(a),
-		cli.Verify(a),
-		cli.History(a),
-		cli.Versions(a),
-		cli.Show(a),
-		cli.Dependents(a),
-		cli.Diff(a),
+		history.Watch(a),
+		verify.Verify(a),
+		history.History(a),
+		ledger.Versions(a),
+		history.Show(a),
+		ledger.Dependents(a),
+		diff.Diff(a),
 	)
 	group("Release:",
 		releasetool.Init(a),
 		releasetool.Plan(a),
 		releasetool.Publish(a),
-		graceful(cli.Release(a)),
-		cli.Reserve(a),
-		cli.Commit(a),
-		cli.Abandon(a),
-		cli.Reservations(a),
+		graceful(reservation.Release(a)),
+		reservation.Reserve(a),
+		reservation.Commit(a),
+		reservation.Abandon(a),
+		reservation.Reservations(a),
 	)
 	group("Manage registries:",
-		cli.Apply(a),
-		cli.Create(a),
-		cli.Put(a),
-		cli.Label(a),
-		cli.Rename(a),
-		cli.Delete(a),
-		cli.Migrate(a),
-		cli.Export(a),
-		cli.Validate(a),
+		registry.Apply(a),
+		entity.Create(a),
+		entity.Put(a),
+		entity.Label(a),
+		entity.Rename(a),
+		entity.Delete(a),
+		registry.Migrate(a),
+		registry.Export(a),
+		registry.Validate(a),
 		releasetool.Scan(a),
 		releasetool.Stamp(a),
-		cli.Registries(a),
-		cli.Registry(a),
+		registry.Registries(a),
+		registry.Registry(a),
 	)
 	group("Manage access:",
-		cli.Login(a),
-		cli.Logout(a),
-		cli.Token(a),
-		cli.Trust(a),
-		cli.Audit(a),
+		access.Login(a),
+		access.Logout(a),
+		access.Token(a),
+		access.Trust(a),
+		access.Audit(a),
 	)
 	root.AddCommand(cli.Version(a), cli.Completion(a))
 	return root

@@ -52,9 +52,9 @@ To install it, save the script as shown in the examples.`,
 	})
 }
 
-// complete returns a completion with what list finds in the cluster. The user waits for it while
+// Complete returns a completion with what list finds in the cluster. The user waits for it while
 // typing, so it takes a second at most, accepts stale data, and hides errors.
-func (r *Remote) complete(list func(ctx context.Context, c *client.Client, typed string) []cobra.Completion) cobra.CompletionFunc {
+func (r *Remote) Complete(list func(ctx context.Context, c *client.Client, typed string) []cobra.Completion) cobra.CompletionFunc {
 	return func(c *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		ctx, cancel := context.WithTimeout(c.Context(), time.Second)
 		defer cancel()
@@ -69,8 +69,8 @@ func (r *Remote) complete(list func(ctx context.Context, c *client.Client, typed
 
 // CompleteEntity completes the id of an entity.
 func (r *Remote) CompleteEntity() cobra.CompletionFunc {
-	return r.complete(func(ctx context.Context, c *client.Client, typed string) (found []cobra.Completion) {
-		if resp, err := c.Registry(ctx, client.RegistryOptions{Query: typed, Limit: maxPage}, client.Stale()); err == nil {
+	return r.Complete(func(ctx context.Context, c *client.Client, typed string) (found []cobra.Completion) {
+		if resp, err := c.Registry(ctx, client.RegistryOptions{Query: typed, Limit: MaxPage}, client.Stale()); err == nil {
 			for _, e := range resp.Entities {
 				found = append(found, cobra.CompletionWithDesc(e.ID, Printable(e.CurrentVersion+" "+e.DisplayName)))
 			}
@@ -79,9 +79,9 @@ func (r *Remote) CompleteEntity() cobra.CompletionFunc {
 	})
 }
 
-// completeRegistry completes the id of a registry.
-func (r *Remote) completeRegistry() cobra.CompletionFunc {
-	return r.complete(func(ctx context.Context, c *client.Client, _ string) (found []cobra.Completion) {
+// CompleteRegistry completes the id of a registry.
+func (r *Remote) CompleteRegistry() cobra.CompletionFunc {
+	return r.Complete(func(ctx context.Context, c *client.Client, _ string) (found []cobra.Completion) {
 		if resp, err := c.Registries(ctx, client.Stale()); err == nil {
 			for _, r := range resp.Registries {
 				found = append(found, cobra.CompletionWithDesc(r.RegistryID, Count(r.Entities, "entity", "entities")))
@@ -91,20 +91,8 @@ func (r *Remote) completeRegistry() cobra.CompletionFunc {
 	})
 }
 
-// completeNode completes the id of a node.
-func (r *Remote) completeNode() cobra.CompletionFunc {
-	return r.complete(func(ctx context.Context, c *client.Client, _ string) (found []cobra.Completion) {
-		if resp, err := c.Cluster(ctx); err == nil {
-			for _, n := range resp.Nodes {
-				found = append(found, cobra.CompletionWithDesc(n.ID, Printable(optional(n.Role)+" "+n.Address)))
-			}
-		}
-		return found
-	})
-}
-
-// completeOne completes the first argument only.
-func completeOne(f cobra.CompletionFunc) cobra.CompletionFunc {
+// CompleteOne completes the first argument only.
+func CompleteOne(f cobra.CompletionFunc) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
@@ -113,8 +101,8 @@ func completeOne(f cobra.CompletionFunc) cobra.CompletionFunc {
 	}
 }
 
-// completeFlag completes the value of a flag.
-func completeFlag(c *cobra.Command, name string, f cobra.CompletionFunc) {
+// CompleteFlag completes the value of a flag.
+func CompleteFlag(c *cobra.Command, name string, f cobra.CompletionFunc) {
 	if err := c.RegisterFlagCompletionFunc(name, f); err != nil {
 		panic(err) // the flag does not exist, or has a completion: a mistake in this package
 	}
@@ -129,14 +117,17 @@ func completeByName(c *cobra.Command) {
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		switch kind, _ := pflag.UnquoteUsage(f); {
 		case kind == "file":
-			completeFlag(c, f.Name, shellCompletes(cobra.ShellCompDirectiveDefault))
+			CompleteFlag(c, f.Name, shellCompletes(cobra.ShellCompDirectiveDefault))
 		case kind == "dir":
-			completeFlag(c, f.Name, shellCompletes(cobra.ShellCompDirectiveFilterDirs))
+			CompleteFlag(c, f.Name, shellCompletes(cobra.ShellCompDirectiveFilterDirs))
 		case strings.Contains(kind, "|"):
-			completeFlag(c, f.Name, cobra.FixedCompletions(strings.Split(kind, "|"), cobra.ShellCompDirectiveNoFileComp))
+			CompleteFlag(c, f.Name, cobra.FixedCompletions(strings.Split(kind, "|"), cobra.ShellCompDirectiveNoFileComp))
 		}
 	})
 	if c.ValidArgsFunction == nil && strings.Contains(c.Use, "FILE") {
-		c.ValidArgsFunction = completeOne(shellCompletes(cobra.ShellCompDirectiveDefault))
+		c.ValidArgsFunction = CompleteOne(shellCompletes(cobra.ShellCompDirectiveDefault))
 	}
 }
+
+// MaxPage is how many transactions or entities a node returns at most in one response.
+const MaxPage = 1000

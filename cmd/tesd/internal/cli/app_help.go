@@ -14,9 +14,9 @@ import (
 // connectionFlag is the annotation of the flags that all client commands share.
 const connectionFlag = "connection"
 
-// forEntity is an annotation of a command that takes no entity, although users expect it to. It
+// ForEntity is an annotation of a command that takes no entity, although users expect it to. It
 // holds the command that does the job, up to the entity's id.
-const forEntity = "for an entity"
+const ForEntity = "for an entity"
 
 // helpWidth is the number of columns at which help wraps. Descriptions and examples are written
 // to fit it.
@@ -97,10 +97,10 @@ func suggestFlag(c *cobra.Command, typed string) string {
 // suggestForEntity returns a suggestion for an unexpected argument, to append to a message, or "".
 // The command may be nil.
 func suggestForEntity(c *cobra.Command, args []string) string {
-	if c == nil || c.Annotations[forEntity] == "" || len(args) != 1 {
+	if c == nil || c.Annotations[ForEntity] == "" || len(args) != 1 {
 		return ""
 	}
-	return "; for an entity, run: " + c.Annotations[forEntity] + " " + phrase.ShellQuote(args[0])
+	return "; for an entity, run: " + c.Annotations[ForEntity] + " " + phrase.ShellQuote(args[0])
 }
 
 // usage prints the part of a command's help that follows its description.
@@ -131,7 +131,7 @@ func (a *App) usage(c *cobra.Command) error {
 			own.AddFlag(f)
 		}
 	})
-	width := min(a.newPage().width, helpWidth) // 0 in a pipe, where grep wants a line per flag
+	width := min(a.NewPage().width, helpWidth) // 0 in a pipe, where grep wants a line per flag
 	section("Flags:", own.FlagUsagesWrapped(width))
 	section("Connection flags:", shared.FlagUsagesWrapped(width))
 	section("Exit codes:", c.Annotations["exit codes"])
@@ -190,8 +190,8 @@ func listCommands(c *cobra.Command, group string) string {
 	return lines.String() + line + "\n"
 }
 
-// hideFlags leaves flags out of a command's help.
-func hideFlags(c *cobra.Command, names ...string) {
+// HideFlags leaves flags out of a command's help.
+func HideFlags(c *cobra.Command, names ...string) {
 	for _, name := range names {
 		c.Flags().Lookup(name).Hidden = true
 	}

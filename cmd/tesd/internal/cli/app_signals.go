@@ -64,8 +64,8 @@ func raise(s os.Signal) {
 	}
 }
 
-// interruptible runs a read that may block indefinitely, and abandons it when the command is interrupted.
-func (a *App) interruptible(read func() ([]byte, error)) ([]byte, error) {
+// Interruptible runs a read that may block indefinitely, and abandons it when the command is interrupted.
+func (a *App) Interruptible(read func() ([]byte, error)) ([]byte, error) {
 	var text []byte
 	done := make(chan error, 1)
 	go func() {

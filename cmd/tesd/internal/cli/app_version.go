@@ -32,9 +32,9 @@ func Version(a *App) *cobra.Command {
 		Long:  `Shows the version of this binary, its source revision, and the Go version.`,
 		Example: `  tesd version
   tesd version -o json`,
-		Annotations: map[string]string{forEntity: "tesd get"},
+		Annotations: map[string]string{ForEntity: "tesd get"},
 	}
-	addFormat(c, &format)
+	AddFormat(c, &format)
 	return a.Command(c, func(context.Context, []string) error {
 		b := ReadBuild()
 		return a.Print(format, b, func(p *Page) {
@@ -42,7 +42,7 @@ func Version(a *App) *cobra.Command {
 			if b.Modified {
 				revision += ", modified"
 			}
-			p.facts("tesd", b.Version, "revision", revision, "time", b.Time, "go", b.Go, "platform", b.Platform)
+			p.Facts("tesd", b.Version, "revision", revision, "time", b.Time, "go", b.Go, "platform", b.Platform)
 		})
 	})
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
-	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/fsm"
 )
 
@@ -50,18 +49,24 @@ func Usagef(format string, args ...any) error {
 	return &codeError{ExitUsage, fmt.Sprintf(format, args...)}
 }
 
-// diffError is an error that kept "tesd diff" from comparing.
-type diffError struct{ error }
+// WithFailureCode returns an error that ends the command with code where err would end it with
+// [ExitFailed]. The more specific exit codes stay.
+func WithFailureCode(err error, code int) error { return &failureCodeError{err, code} }
 
-func (e *diffError) Unwrap() error { return e.error }
+type failureCodeError struct {
+	error
+	code int
+}
 
-// exitCode returns the exit code for an error. A [codeError] brings its own.
-func exitCode(err error) int {
+func (e *failureCodeError) Unwrap() error { return e.error }
+
+// ExitCode returns the exit code for an error. A [codeError] brings its own.
+func ExitCode(err error) int {
 	refused, _ := errors.AsType[*client.Error](err)
 	decided, _ := errors.AsType[*codeError](err)
 	failed := ExitFailed
-	if _, ok := errors.AsType[*diffError](err); ok {
-		failed = ExitUsage // as in diff(1), where 1 means that there is a difference
+	if e, ok := errors.AsType[*failureCodeError](err); ok {
+		failed = e.code
 	}
 	switch {
 	case err == nil:
@@ -92,12 +97,4 @@ func exitCode(err error) int {
 		return ExitNotAllowed
 	}
 	return failed
-}
-
-// JobExitCode returns the exit code for an error of [Remote.RunJob].
-func JobExitCode(err error) int {
-	if failed, ok := errors.AsType[*job.Error](err); ok {
-		return failed.Code
-	}
-	return exitCode(err)
 }

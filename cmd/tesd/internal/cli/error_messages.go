@@ -59,14 +59,14 @@ func (a *App) exit(command *cobra.Command, err error) int {
 		}
 		a.Tell("Run '%s --help' for usage.\n", command.CommandPath())
 	}
-	return exitCode(err)
+	return ExitCode(err)
 }
 
 // TokenAdvice returns a line break and a line to append to an error about the token, and "" for other errors. The line says where
 // the token came from, or how to pass one.
 func (a *App) TokenAdvice(err error) string {
 	origin, _ := a.tokenOrigin.Load().(string)
-	isAboutToken := exitCode(err) == ExitNotAllowed || errors.Is(err, transport.ErrCleartextToken)
+	isAboutToken := ExitCode(err) == ExitNotAllowed || errors.Is(err, transport.ErrCleartextToken)
 	switch {
 	case isAboutToken && origin != "":
 		return "\n" + Printable(origin)
@@ -87,7 +87,7 @@ func (a *App) mayBeRerunAfterDeletion(command *cobra.Command, e *client.Error) b
 // mayWantOffline reports whether a command that can work without a cluster has failed because the user may have none. If a
 // named cluster is merely down, --offline would be bad advice, because that cluster may have given the versions to another job.
 func (a *App) mayWantOffline(command *cobra.Command, e *client.Error) bool {
-	unanswered := e.Status == 0 && exitCode(e) == ExitUnavailable
+	unanswered := e.Status == 0 && ExitCode(e) == ExitUnavailable
 	return unanswered && a.namesNoCluster && command.Flags().Lookup("offline") != nil
 }
 
@@ -110,7 +110,7 @@ func invalidValue(e *pflag.InvalidValueError) string {
 
 // escape makes the user's arguments printable where they appear in a message, and keeps the message's own line breaks.
 func (a *App) escape(message string) string {
-	for _, arg := range slices.Concat(a.args, a.Environ) {
+	for _, arg := range slices.Concat(a.Args, a.Environ) {
 		_, value, _ := strings.Cut(arg, "=")
 		for _, name := range []string{arg, value} {
 			if strings.TrimSpace(name) != "" {
@@ -135,14 +135,14 @@ func unknownRouteAdvice(endpoint string) string {
 // refusalText formats a failed call with its details and advice.
 func refusalText(e *client.Error) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "tesd: %s\n", Printable(reasonOf(e)))
+	fmt.Fprintf(&b, "tesd: %s\n", Printable(ReasonOf(e)))
 	for _, d := range e.Details {
 		if line := cmp.Or(d.Path, "request") + ": " + d.Message; line != e.Message && d.Message != e.Message {
 			fmt.Fprintf(&b, "  %s\n", Printable(line))
 		}
 	}
 	if e.Validation != nil {
-		for _, row := range findingRows(*e.Validation) {
+		for _, row := range FindingRows(*e.Validation) {
 			fmt.Fprintf(&b, "  %s\n", Printable(strings.Join(row, "  ")))
 		}
 	}
@@ -150,7 +150,7 @@ func refusalText(e *client.Error) string {
 		fmt.Fprintf(&b, "  request %s at %s\n", Printable(e.RequestID), e.Endpoint)
 	}
 	for _, other := range e.Others {
-		fmt.Fprintf(&b, "  %s\n", Printable(reasonOf(other)))
+		fmt.Fprintf(&b, "  %s\n", Printable(ReasonOf(other)))
 	}
 	if e.Replayed && e.Outcome != client.OutcomeUnknown {
 		fmt.Fprintf(&b, "This is the stored response to an earlier request with the idempotency key %s. To try again, use a new key.\n", phrase.ShellQuote(e.IdempotencyKey))
@@ -190,8 +190,8 @@ func refusalText(e *client.Error) string {
 	return b.String()
 }
 
-// reasonOf returns the error of a call as one line.
-func reasonOf(e *client.Error) string {
+// ReasonOf returns the error of a call as one line.
+func ReasonOf(e *client.Error) string {
 	message := e.Message
 	switch {
 	case message == "" && e.Status != 0:
@@ -216,7 +216,7 @@ func suggestID(ctx context.Context, c *client.Client, registry string, e *client
 	case e.Context.RenamedTo != "": // the message already names the new id
 		return ""
 	case e.Code == client.CodeEntityNotFound && e.Context.EntityID != "":
-		for entity, err := range c.Entities(ctx, client.RegistryOptions{Limit: 10 * maxPage}, client.Stale()) {
+		for entity, err := range c.Entities(ctx, client.RegistryOptions{Limit: 10 * MaxPage}, client.Stale()) {
 			if err == nil {
 				ids = append(ids, entity.ID)
 			}
@@ -248,4 +248,18 @@ func otherRegistry(ctx context.Context, c *client.Client, id string) string {
 		}
 	}
 	return ""
+}
+
+// FindingRows returns a row for each finding, errors first.
+func FindingRows(v client.Validation) [][]string {
+	var rows [][]string
+	add := func(severity string, findings []client.Finding) {
+		for _, f := range findings {
+			rows = append(rows, []string{severity, f.Code, cmp.Or(f.EntityID, "-"), f.Message})
+		}
+	}
+	add("error", v.Errors)
+	add("warning", v.Warnings)
+	add("info", v.Info)
+	return rows
 }

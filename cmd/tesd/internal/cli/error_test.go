@@ -33,9 +33,9 @@ func TestExitCodes(t *testing.T) {
 		{"interrupted in flight", errors.Join(client.ErrUnknownOutcome, context.Canceled), ExitUnknown},
 		{"an error with its own code", &codeError{ExitUnavailable, "x"}, ExitUnavailable},
 		// "tesd diff" uses ExitUsage instead of ExitFailed, because its code 1 means that there is a difference.
-		{"diff failed", &diffError{errors.New("x")}, ExitUsage},
-		{"diff was interrupted", &diffError{context.Canceled}, ExitUsage},
-		{"nothing to compare with", &diffError{&client.Error{Status: 404, Outcome: client.OutcomeRejected}}, ExitNotFound},
+		{"diff failed", WithFailureCode(errors.New("x"), ExitUsage), ExitUsage},
+		{"diff was interrupted", WithFailureCode(context.Canceled, ExitUsage), ExitUsage},
+		{"nothing to compare with", WithFailureCode(&client.Error{Status: 404, Outcome: client.OutcomeRejected}, ExitUsage), ExitNotFound},
 		{"the cluster is unavailable", fmt.Errorf("x: %w", client.ErrUnavailable), ExitUnavailable},
 		{"a gap in the history counts as not found", fmt.Errorf("x: %w", &client.GapError{}), ExitNotFound},
 		{"key reused", &client.Error{Status: 422, Code: client.CodeIdempotencyKeyReused, Outcome: client.OutcomeRejected}, ExitConflict},
@@ -44,7 +44,7 @@ func TestExitCodes(t *testing.T) {
 		{"divergence", fmt.Errorf("running the node: %w", cluster.ErrDiverged), ExitDiverged},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got := exitCode(c.err); got != c.want {
+			if got := ExitCode(c.err); got != c.want {
 				t.Errorf("exit code %d, want %d", got, c.want)
 			}
 		})
@@ -84,7 +84,7 @@ func TestAdviceToWorkOffline(t *testing.T) {
 			a := &App{Dir: t.TempDir(), Environ: []string{"HOME=" + t.TempDir(), "TESD_ENDPOINTS=" + c.endpoints}, Stderr: &stderr}
 			command := &cobra.Command{Use: "plan"}
 			command.Flags().Bool(c.flag, false, "")
-			endpoint := a.Remote(command).endpointList()[0]
+			endpoint := a.Remote(command).Endpoints()[0]
 			a.started = true
 			a.exit(command, &client.Error{Status: c.status, Endpoint: endpoint, Outcome: client.OutcomeNotApplied})
 			if strings.Contains(stderr.String(), "pass --offline") != c.want {

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -10,21 +9,16 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/text/textfile"
-	"github.com/tesd/tesd/internal/wire"
 )
-
-const fileHelp = `FILE is JSON or YAML: a list of entities, or the output of "tesd export". Use
-"-" to read standard input.`
 
 // ReadInput reads the bytes of a file, or standard input for "-". kind describes the content in errors.
 func (a *App) ReadInput(path, kind string) (text []byte, err error) {
-	text, err = a.interruptible(func() ([]byte, error) {
+	text, err = a.Interruptible(func() ([]byte, error) {
 		var content bytes.Buffer
-		err := a.copyInput(&content, path)
+		err := a.CopyInput(&content, path)
 		return content.Bytes(), err
 	})
 	if err != nil {
@@ -33,8 +27,8 @@ func (a *App) ReadInput(path, kind string) (text []byte, err error) {
 	return text, nil
 }
 
-// copyInput copies a file to w, or standard input for "-". It may block indefinitely, because the file can be a named pipe.
-func (a *App) copyInput(w io.Writer, path string) error {
+// CopyInput copies a file to w, or standard input for "-". It may block indefinitely, because the file can be a named pipe.
+func (a *App) CopyInput(w io.Writer, path string) error {
 	if path == "-" {
 		_, err := io.Copy(w, a.Stdin)
 		return err
@@ -52,14 +46,14 @@ func (a *App) copyInput(w io.Writer, path string) error {
 
 // readText reads a text in the same way, however an editor has saved it.
 func (a *App) readText(path, kind string) ([]byte, error) {
-	return readFile(a, path, kind, func(raw []byte) ([]byte, error) {
+	return ReadFile(a, path, kind, func(raw []byte) ([]byte, error) {
 		text, _, err := textfile.Decode(raw)
 		return text, err
 	})
 }
 
-// readFile reads a file as [App.ReadInput] does, and decodes it.
-func readFile[T any](a *App, path, kind string, decode func(text []byte) (T, error)) (v T, err error) {
+// ReadFile reads a file as [App.ReadInput] does, and decodes it.
+func ReadFile[T any](a *App, path, kind string, decode func(text []byte) (T, error)) (v T, err error) {
 	text, err := a.ReadInput(path, kind)
 	if err != nil {
 		return v, err
@@ -78,20 +72,11 @@ func (a *App) ReadRegistry(path, kind, source string) (fsm.Migrate, error) {
 			source = "file:stdin"
 		}
 	}
-	return readFile(a, path, kind, func(text []byte) (fsm.Migrate, error) { return DecodeRegistry(text, source) })
+	return ReadFile(a, path, kind, func(text []byte) (fsm.Migrate, error) { return DecodeRegistry(text, source) })
 }
 
 // DecodeRegistry decodes and validates a registry file for an import, whose receipt will name source.
 func DecodeRegistry(text []byte, source string) (fsm.Migrate, error) {
 	entities, report := registryfile.Read(text)
 	return fsm.Migrate{Source: source, Entities: entities}, report.Err()
-}
-
-// checkSize returns an error if a registry is too large for the request that imports it.
-func checkSize(registry client.MigrateRequest) error {
-	body, err := json.Marshal(registry)
-	if err == nil && len(body) > wire.MaxMigrateBody {
-		err = fmt.Errorf("the entities take up %d MiB, but an import is limited to %d MiB; split them into several registries", len(body)>>20, wire.MaxMigrateBody>>20)
-	}
-	return err
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -10,9 +9,9 @@ import (
 	"github.com/tesd/tesd/internal/durable"
 )
 
-// ReplaceFile is like [os.WriteFile], but atomic and durable. It is for a path that the user has chosen; see fileToReplace.
+// ReplaceFile is like [os.WriteFile], but atomic and durable. It is for a path that the user has chosen; see FileToReplace.
 func ReplaceFile(path string, data []byte, mode fs.FileMode) error {
-	path, err := fileToReplace(path)
+	path, err := FileToReplace(path)
 	if err != nil {
 		return err
 	}
@@ -27,26 +26,26 @@ func ReplaceDataFile(path string, data []byte) error {
 	return durable.WriteFile(path, data, 0o600)
 }
 
-// fillFile is like [ReplaceFile] for content that is not in memory.
-func fillFile(path string, fill func(*os.File) error) error {
-	path, err := fileToReplace(path)
+// FillFile is like [ReplaceFile] for content that is not in memory.
+func FillFile(path string, fill func(*os.File) error) error {
+	path, err := FileToReplace(path)
 	if err != nil {
 		return err
 	}
 	return durable.ReplaceFile(path, fill)
 }
 
-// fileToReplace follows the links of the caller and of root. It refuses a stream.
-func fileToReplace(path string) (string, error) {
+// FileToReplace follows the links of the caller and of root. It refuses a stream.
+func FileToReplace(path string) (string, error) {
 	if err := CheckReplaceable(path); err != nil {
 		return "", err
 	}
 	return durable.FollowLinks(path)
 }
 
-// tellOfLink names the file that replacing path will overwrite, if path is a link to it.
-func (a *App) tellOfLink(path string) {
-	target, err := fileToReplace(path)
+// TellOfLink names the file that replacing path will overwrite, if path is a link to it.
+func (a *App) TellOfLink(path string) {
+	target, err := FileToReplace(path)
 	if err != nil || target == path { // the replacement reports the error
 		return
 	}
@@ -55,8 +54,8 @@ func (a *App) tellOfLink(path string) {
 	}
 }
 
-// openStream opens a pipe or a device for writing, unless another user may have planted it.
-func openStream(path string) (*os.File, error) {
+// OpenStream opens a pipe or a device for writing, unless another user may have planted it.
+func OpenStream(path string) (*os.File, error) {
 	end, err := durable.FollowLinks(path)
 	if err != nil {
 		return nil, err
@@ -69,14 +68,14 @@ func openStream(path string) (*os.File, error) {
 
 // CheckReplaceable returns an error if path is a stream, which a command must neither replace nor remove.
 func CheckReplaceable(path string) error {
-	if isStream(path) {
+	if IsStream(path) {
 		return fmt.Errorf("%s is a pipe, a device or a link to one, but must be a regular file", path)
 	}
 	return nil
 }
 
-// isStream reports whether path leads to a pipe, a socket, a device or a file descriptor.
-func isStream(path string) bool {
+// IsStream reports whether path leads to a pipe, a socket, a device or a file descriptor.
+func IsStream(path string) bool {
 	info, err := os.Stat(path)
 	if err == nil && info.Mode()&(fs.ModeNamedPipe|fs.ModeSocket|fs.ModeDevice) != 0 {
 		return true
@@ -108,15 +107,4 @@ func isDescriptor(path string) bool {
 		}
 	}
 	return false
-}
-
-// writesTo reports whether w is the file at path.
-func writesTo(w io.Writer, path string) bool {
-	file, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	opened, openedErr := file.Stat()
-	named, namedErr := os.Stat(path)
-	return openedErr == nil && namedErr == nil && os.SameFile(opened, named)
 }

@@ -7,17 +7,17 @@ import (
 	"github.com/mattn/go-runewidth"
 )
 
-// minColumn is the narrowest that a column is cut to.
-const minColumn = 12
+// MinColumn is the narrowest that a column is cut to.
+const MinColumn = 12
 
 // Table writes rows in aligned columns. The header may be nil. On a terminal, empty columns are dropped. expendable
 // names those to cut or drop first if the table is too wide. They are also dropped if they only repeat the first column.
 func (p *Page) Table(header []string, rows [][]string, expendable ...string) {
-	p.tablePart(nil, header, rows, expendable...)
+	p.TablePart(nil, header, rows, expendable...)
 }
 
-// tablePart writes rows in columns that are at least as wide as those of the previous part, and returns their widths.
-func (p *Page) tablePart(widths []int, header []string, rows [][]string, expendable ...string) []int {
+// TablePart writes rows in columns that are at least as wide as those of the previous part, and returns their widths.
+func (p *Page) TablePart(widths []int, header []string, rows [][]string, expendable ...string) []int {
 	all := rows
 	if header != nil {
 		all = append([][]string{header}, rows...)
@@ -29,13 +29,13 @@ func (p *Page) tablePart(widths []int, header []string, rows [][]string, expenda
 			widths[i] = max(widths[i], text.StringWidth(Printable(cell)))
 		}
 	}
-	if p.isTerminal() {
+	if p.IsTerminal() {
 		p.fit(widths, header, rows, expendable)
 	}
 	for n, row := range all {
 		var line strings.Builder
 		for i, cell := range row {
-			if widths[i] > 0 || !p.isTerminal() {
+			if widths[i] > 0 || !p.IsTerminal() {
 				line.WriteString(text.FillRight(text.Truncate(Printable(cell), widths[i], "…"), widths[i]) + "  ")
 			}
 		}
@@ -48,8 +48,8 @@ func (p *Page) tablePart(widths []int, header []string, rows [][]string, expenda
 	return widths
 }
 
-// stack appends cells of several lines to a row. It returns that row, and one more for each further line.
-func stack(row []string, cells ...[]string) [][]string {
+// StackCells appends cells of several lines to a row. It returns that row, and one more for each further line.
+func StackCells(row []string, cells ...[]string) [][]string {
 	rows := [][]string{slices.Concat(row, make([]string, len(cells)))}
 	for column, lines := range cells {
 		for i, line := range lines {
@@ -77,7 +77,7 @@ func (p *Page) fit(widths []int, header []string, rows [][]string, expendable []
 	dropEmptyColumns(widths, header, rows, expendable)
 	for _, name := range expendable {
 		if i := slices.Index(header, name); i >= 0 && excess() > 0 {
-			if widths[i] -= excess(); widths[i] < minColumn {
+			if widths[i] -= excess(); widths[i] < MinColumn {
 				widths[i] = 0
 			}
 		}
@@ -109,9 +109,9 @@ func dropEmptyColumns(widths []int, header []string, rows [][]string, expendable
 	}
 }
 
-// narrowWidest takes one from the width of the widest column that is above minColumn and has no versions.
+// narrowWidest takes one from the width of the widest column that is above MinColumn and has no versions.
 func narrowWidest(widths []int, header []string) {
-	widest, width := -1, minColumn
+	widest, width := -1, MinColumn
 	for i, w := range widths {
 		hasVersions := i < len(header) && slices.Contains([]string{"VERSION", "NEW", "RESERVED"}, header[i])
 		if w > width && !hasVersions {

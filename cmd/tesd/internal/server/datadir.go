@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/tesd/tesd/cluster"
-	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/cmd/tesd/internal/nodesettings"
 )
 
 // lostLogFile marks a data directory whose log was lost. The node creates a new log while it waits to be added, so its next
@@ -25,7 +25,7 @@ func (o *options) hasLostLog() bool {
 	if info, err := os.Stat(filepath.Join(o.dataDir, logFile)); err == nil && info.Size() > 0 {
 		return false
 	}
-	names := []string{logFile, lostLogFile, "damaged-snapshots", cli.SettingsFile, "admin-token"}
+	names := []string{logFile, lostLogFile, "damaged-snapshots", nodesettings.FileName, "admin-token"}
 	// A new node may find the folder of snapshots as an empty mount point. If it is not empty, opening the directory fails.
 	if len(o.cluster.Peers) == 0 && !o.cluster.Join {
 		names = append(names, "snapshots")
@@ -100,7 +100,7 @@ func (o *options) checkStart(all settings) error {
 // checkRestart validates a start that relies on the data directory alone. If the node has no id, the cause is in the directory.
 func (o *options) checkRestart(nodeID *setting) error {
 	nodeID.required = false
-	settingsFile := filepath.Join(o.dataDir, cli.SettingsFile)
+	settingsFile := filepath.Join(o.dataDir, nodesettings.FileName)
 	_, err := os.Stat(settingsFile)
 	switch {
 	case o.hasLostLog(): // checkLog reports it

@@ -31,6 +31,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/cmd/tesd/internal/nodesettings"
 	"github.com/tesd/tesd/fsm"
 )
 
@@ -142,7 +143,7 @@ func serve(ctx context.Context, a *cli.App, o options, remembered map[string]str
 		if err := addRaftMetrics(m.api.Metrics()); err != nil {
 			return errors.Join(err, m.run(endedContext())) // closes what openMember opened
 		}
-		if err := cli.SaveSettings(o.dataDir, remembered); err != nil {
+		if err := nodesettings.Save(o.dataDir, remembered); err != nil {
 			log.Warn("cannot save the settings for the next start", "error", err)
 		}
 		m.notifyAt = a.Getenv("NOTIFY_SOCKET")

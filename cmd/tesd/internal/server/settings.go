@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/cmd/tesd/internal/nodesettings"
 	"github.com/tesd/tesd/httpapi"
 )
 
@@ -72,11 +73,11 @@ func (o *options) settings() settings {
 			help: "advertised address of the HTTP API, such as https://n1.example; derived from http by default"},
 		{name: "allowed-origins", kind: "URL,...", set: store(&o.api.AllowedOrigins, origins),
 			help: "browser origins to allow besides the cluster's own nodes, such as https://ci.example"},
-		{name: "raft", kind: "address", fallback: cli.DefaultRaftAddress, remember: true, set: store(&o.cluster.RaftListen, text),
+		{name: "raft", kind: "address", fallback: nodesettings.DefaultRaftAddress, remember: true, set: store(&o.cluster.RaftListen, text),
 			help: "host:port for peer connections"},
 		{name: "raft-advertise", kind: "address", remember: true, set: store(&o.cluster.RaftAddress, advertisedRaft),
 			help: "host:port that peers dial; defaults to raft, or to this node's entry in peers if raft is a wildcard"},
-		{name: "peers", kind: "id=address,...", set: store(&o.cluster.Peers, cli.ParsePeers),
+		{name: "peers", kind: "id=address,...", set: store(&o.cluster.Peers, nodesettings.ParsePeers),
 			help: "initial voters and their raft addresses; must be the same on every node"},
 		{name: "init", kind: "bool", fallback: "false", set: store(&o.init, trueOrFalse),
 			help: "if the data directory is empty, create a single-node cluster; node-id defaults to n1"},

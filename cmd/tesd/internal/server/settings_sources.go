@@ -15,6 +15,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/pflag"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/cmd/tesd/internal/nodesettings"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/wire"
@@ -185,9 +186,9 @@ func (all settings) recall(a *cli.App) error {
 		return nil
 	}
 	if init, _ := trueOrFalse(all.named("init").text); init && all.named("node-id").text == "" {
-		all.named("node-id").text = cli.DefaultNodeID
+		all.named("node-id").text = nodesettings.DefaultNodeID
 	}
-	path := filepath.Join(dir, cli.SettingsFile)
+	path := filepath.Join(dir, nodesettings.FileName)
 	if _, err := os.Stat(path); err != nil { // opening the directory reports any real error
 		return nil
 	}

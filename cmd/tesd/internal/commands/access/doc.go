@@ -1,0 +1,3 @@
+// Package access implements the commands that manage who may call a cluster: login, logout, token,
+// trust and audit.
+package access

@@ -1,0 +1,114 @@
+package entity
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/cmd/tesd/internal/commands/internal/lookup"
+	"github.com/tesd/tesd/cmd/tesd/internal/contents"
+	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/version"
+	"github.com/tesd/tesd/internal/wire"
+)
+
+// This file finds the effects of an apply or a put that its response does not show. It must read before the write. A failure to read
+// does not stop the write, because a token may lack that permission.
+
+// CheckMerge reports whether writing an entity would join two histories. It warns if their equal versions have different contents,
+// or if it cannot tell.
+func CheckMerge(ctx context.Context, r *cli.Remote, c *client.Client, e client.Entity) (merges bool) {
+	if e.Formerly == nil || *e.Formerly == "" || lookup.LatestID(ctx, r, c, *e.Formerly) == e.ID {
+		return false
+	}
+	var former map[string]client.ReleaseInfo
+	own, err := ownVersions(ctx, r, c, e.ID)
+	if len(own) > 0 {
+		former, err = ownVersions(ctx, r, c, *e.Formerly)
+	}
+	if err != nil && (r.Given("dry-run") || !wire.HasCode(err, client.CodeForbidden)) {
+		r.WarnOnce(`cannot check whether this merges %s into %s (%v). To see if both have versions, use "tesd versions".`, *e.Formerly, e.ID, err)
+	}
+	var differing []string
+	for _, text := range slices.Sorted(maps.Keys(own)) {
+		twin, ok := former[text]
+		if twin.EntityID == own[text].EntityID { // the two ids already share their history
+			return false
+		}
+		if ok && haveOtherContents(twin, own[text]) {
+			differing = append(differing, text)
+		}
+	}
+	remedy := "Do not replace the contents of those versions."
+	if r.Given("dry-run") {
+		remedy = fmt.Sprintf(`To keep them apart, delete %s instead of naming it in "formerly".`, *e.Formerly)
+	}
+	if differing != nil {
+		r.WarnOnce("%s and %s both have %s, with different contents, which comparisons and corrections can confuse after a merge. %s",
+			*e.Formerly, e.ID, phrase.List(differing), remedy)
+	}
+	return len(former) > 0
+}
+
+// haveOtherContents reports whether two versions differ in their contents. A copy with the same ref may simply lack them.
+func haveOtherContents(a, b client.ReleaseInfo) bool {
+	first, second := contents.Of(a.Details), contents.Of(b.Details)
+	isCopy := cmp.Or(a.Ref, a.Commit) == cmp.Or(b.Ref, b.Commit) && (len(first) == 0 || len(second) == 0)
+	return !isCopy && !maps.Equal(first, second)
+}
+
+// ownVersions returns the versions of an entity by their text, except those that an undo only keeps taken. If several of its ids
+// have a version, the highest id wins, so that the result is the same under each id.
+func ownVersions(ctx context.Context, r *cli.Remote, c *client.Client, id string) (map[string]client.ReleaseInfo, error) {
+	versions := make(map[string]client.ReleaseInfo)
+	for v, err := range lookup.DetailedReleases(ctx, r, c, client.ReleasesOptions{EntityID: id, State: client.StateAll}) {
+		if cli.ExitCode(err) == cli.ExitNotFound {
+			break
+		} else if err != nil {
+			return nil, err
+		}
+		isLeftover := v.State == client.StateAbandoned && v.Revision == 0
+		if !isLeftover && v.EntityID > versions[v.Version].EntityID {
+			versions[v.Version] = v
+		}
+	}
+	return versions, nil
+}
+
+// MergeText describes the merge that [CheckMerge] has found.
+func MergeText(e client.Entity) string {
+	return fmt.Sprintf("This merges %s into %s. A merge is permanent: their versions become one history.", *e.Formerly, e.ID)
+}
+
+// WarnOfUnknownFormer warns if a write is about to name a former id that the registry has never had.
+func WarnOfUnknownFormer(ctx context.Context, r *cli.Remote, c *client.Client, e client.Entity) {
+	if e.Formerly == nil || *e.Formerly == "" {
+		return
+	}
+	if _, err := lookup.FindRelease(ctx, r, c, *e.Formerly, ""); !wire.HasCode(err, client.CodeEntityNotFound) || client.RenamedTo(err) != "" {
+		return
+	}
+	if _, err := lookup.FindRelease(ctx, r, c, "", ""); err == nil { // an empty registry is probably importing an export
+		r.Tell("tesd: warning: the registry has never contained %s, so %s inherits no versions from it. If that id is misspelled, correct \"formerly\".\n",
+			*e.Formerly, e.ID)
+	}
+}
+
+// WarnIfBelowFormer warns if an entity is below a release of a former id. That happens if it got the field formerly only after it
+// was created. The write has already succeeded, so a failure to read is ignored.
+func WarnIfBelowFormer(ctx context.Context, r *cli.Remote, c *client.Client, e client.Entity) {
+	scheme, err := version.ParseScheme(e.Scheme)
+	if err != nil || e.Formerly == nil {
+		return
+	}
+	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: e.ID, Range: "*", Limit: 1}) {
+		if err == nil && v.EntityID != e.ID && version.Adopt(scheme, v.Version).Compare(version.Adopt(scheme, e.CurrentVersion)) > 0 {
+			r.Tell("tesd: warning: %s stays at %s, although it released %s under its former id %s. To continue from there, make its next release with --from %[3]s.\n",
+				e.ID, cli.Printable(e.CurrentVersion), cli.Printable(v.Version), v.EntityID)
+		}
+	}
+}

@@ -1,0 +1,9 @@
+package entity
+
+import (
+	"testing"
+
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+func TestMain(m *testing.M) { testenv.Run(m) }

@@ -1,0 +1,3 @@
+// Package render formats what several commands print: changes, entities, releases and
+// reservations.
+package render

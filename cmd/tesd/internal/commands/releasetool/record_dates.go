@@ -1,0 +1,76 @@
+package releasetool
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/cmd/tesd/internal/commands/internal/lookup"
+	"github.com/tesd/tesd/cmd/tesd/internal/contents"
+	"github.com/tesd/tesd/internal/wire"
+)
+
+// parseDate reads the value of --date, which may be empty. It also accepts the zones of git and date(1), which have no colon.
+func parseDate(text string) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	normalized := strings.Replace(strings.TrimSpace(text), " ", "T", 1)
+	t, ok := wire.ParseTime(normalized)
+	if other, err := time.Parse("2006-01-02T15:04:05-0700", strings.Replace(normalized, " ", "", 1)); err == nil {
+		t, ok = other, true
+	}
+	switch {
+	case !ok || t.Year() < 1971:
+		return t, cli.Usagef("--date %q is not a date (2026-12-01) or a time with a zone (2026-12-01T09:00:00Z), from 1971 on", text)
+	case time.Until(t) > 24*time.Hour: // today's date may not have begun in UTC
+		return t, cli.Usagef("--date %q is in the future", text)
+	}
+	return t, nil
+}
+
+// warnOfIgnoredOrigins warns of each date and build that a record did not store, and with checkRefs also of each such ref.
+func warnOfIgnoredOrigins(ctx context.Context, r *cli.Remote, c *client.Client, versions []client.RecordedVersion, checkRefs bool) {
+	for _, v := range versions {
+		hasDate, hasRef := !v.ReleasedAt.IsZero(), checkRefs && v.Ref != ""
+		if !hasDate && !hasRef && !strings.Contains(v.Version, "+") {
+			continue
+		}
+		stored, _ := contents.Find(ctx, c, v.EntityID, v.Version)
+		lookup.WarnOfOtherBuild(r.App, v.Version, stored)
+		if hasRef {
+			warnOfOtherRef(r, stored, v.Ref)
+		}
+		date, isKnown := wire.ParseTime(stored.ReleaseTimestamp)
+		switch {
+		case !isKnown: // a token may record without the permission to read
+		case hasDate && date.UnixMilli() != v.ReleasedAt.UnixMilli():
+			r.Tell("tesd: warning: %s %s keeps the date %s, because it was already released.\n",
+				v.EntityID, cli.Printable(stored.Version), stored.ReleaseTimestamp)
+		case hasRef && stored.Ref == "" && stored.Commit == "":
+			r.Tell("tesd: warning: %s %s was already released, so the ref was not stored. If the entity was created with it, add --date.\n",
+				v.EntityID, cli.Printable(stored.Version))
+		}
+	}
+}
+
+// tellOfMissingDates names a date that release notes need to order the versions of a record. first is one of these versions.
+func tellOfMissingDates(ctx context.Context, r *cli.Remote, c *client.Client, first client.RecordedVersion, resp *client.BumpResponse) {
+	if len(resp.Allocated) == 0 || len(resp.Changes) > 0 { // nothing is new, or the record continues the current version
+		return
+	}
+	if first.ReleasedAt.IsZero() {
+		r.Tell("tesd: without a date, release notes treat a version below the current one as a hotfix made today. Pass --date when you import older versions, because it cannot be added later.\n")
+		return
+	}
+	recent := client.ReleasesOptions{EntityID: first.EntityID, Limit: 100}
+	for v, err := range c.AllReleases(ctx, client.AllReleasesOptions{Registry: resp.RegistryID, ReleasesOptions: recent}) {
+		if err == nil && v.Initial && v.PreviousVersion != "" {
+			r.Tell("tesd: %s %s has no release date, so release notes assume that it includes %s. To date it, run %q.\n",
+				first.EntityID, cli.Printable(v.Version), cli.Printable(v.PreviousVersion),
+				r.Suggest("record", []string{first.EntityID, v.Version}, "--date", "DATE"))
+		}
+	}
+}
