@@ -4,14 +4,12 @@ package backup
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"slices"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -24,15 +22,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Backup returns the command that writes the state of the cluster to a file.
-func Backup(a *cli.App) *cobra.Command {
-	var dataDir string
-	var check, follow bool
-	var baseEvery, keep, maxAge time.Duration
-	c := &cobra.Command{
-		Use:   "backup FILE|DIR [flags]",
-		Short: "Back up the cluster, once or continuously",
-		Long: `Writes all registries, their history and the idempotency keys to FILE, without
+const backupHelp = `Writes all registries, their history and the idempotency keys to FILE, without
 blocking writes. Use "-" to write to standard output. FILE is readable only by
 its owner, because it may contain the signing key. If FILE is a pipe or a
 device, tesd writes to it directly; in that case, discard the output unless the
@@ -54,69 +44,115 @@ With --follow, or with --check on a DIR, the exit codes are:
   4  another process is writing to DIR
   5  DIR is further behind than --max-age
   6  the cluster refused the token
-  8  DIR is damaged`,
-		Example: `  tesd backup --follow /var/backups/tesd
+  8  DIR is damaged`
+
+const backupExamples = `  tesd backup --follow /var/backups/tesd
   tesd backup --check /var/backups/tesd --max-age 5m
   tesd backup tesd-2026-11-24.backup
   tesd backup - | gzip > tesd.backup.gz
   tesd backup rescue.backup --stale --endpoints http://127.0.0.1:8002
-  tesd backup rescue.backup --data-dir /var/lib/tesd`,
+  tesd backup rescue.backup --data-dir /var/lib/tesd`
+
+// backupOptions holds the flags and the argument of "tesd backup".
+type backupOptions struct {
+	path string
+
+	// Each of these selects a mode. Without them, the command downloads a backup.
+	checkOnly bool
+	follow    bool
+	dataDir   string
+
+	baseEvery, keep time.Duration // only with follow
+	maxAge          time.Duration // only with checkOnly
+}
+
+// Backup returns the command that writes the state of the cluster to a file.
+func Backup(a *cli.App) *cobra.Command {
+	var o backupOptions
+	c := &cobra.Command{
+		Use:     "backup FILE|DIR [flags]",
+		Short:   "Back up the cluster, once or continuously",
+		Long:    backupHelp,
+		Example: backupExamples,
 	}
 	r := a.RemoteCluster(c)
 	r.AddStale(c)
-	c.Flags().StringVar(&dataDir, "data-dir", "", "read the state from the data `dir` of a stopped node")
-	c.Flags().BoolVar(&check, "check", false, "verify FILE or DIR instead of writing it; needs no cluster")
-	c.Flags().BoolVar(&follow, "follow", false, "keep a continuous backup in DIR")
-	addLongDuration(c, &baseEvery, "base-every", 24*time.Hour, "with --follow, how often to copy the whole state")
-	addLongDuration(c, &keep, "keep", 7*24*time.Hour, "with --follow, how far back a restore can go, such as 36h or 30d")
-	addLongDuration(c, &maxAge, "max-age", 0, "with --check, fail if DIR is further behind than this")
+	c.Flags().StringVar(&o.dataDir, "data-dir", "", "read the state from the data `dir` of a stopped node")
+	c.Flags().BoolVar(&o.checkOnly, "check", false, "verify FILE or DIR instead of writing it; needs no cluster")
+	c.Flags().BoolVar(&o.follow, "follow", false, "keep a continuous backup in DIR")
+	addLongDuration(c, &o.baseEvery, "base-every", 24*time.Hour, "with --follow, how often to copy the whole state")
+	addLongDuration(c, &o.keep, "keep", 7*24*time.Hour, "with --follow, how far back a restore can go, such as 36h or 30d")
+	addLongDuration(c, &o.maxAge, "max-age", 0, "with --check, fail if DIR is further behind than this")
 	return a.Command(c, func(ctx context.Context, args []string) error {
-		readsOneNode := r.Stale || dataDir != ""
-		wantsFile := readsOneNode || args[0] == "-"
-		mayCheckDir := check && !isFile(args[0])
-		switch err := cli.CheckValue(args[0]); {
-		case err != nil:
-			return cli.Usagef("%q %v", args[0], err)
-		case check && readsOneNode:
-			return cli.Usagef("--check reads only FILE, and cannot be combined with --stale or --data-dir")
-		case r.Stale && dataDir != "":
-			return cli.Usagef("--stale and --data-dir cannot be combined: the first reads a running node, the second a stopped one")
-		case follow && (check || wantsFile):
-			return cli.Usagef("--follow needs a directory, and cannot be combined with --check, --stale or --data-dir")
-		case !follow && (r.Given("keep") || r.Given("base-every")):
-			return cli.Usagef("--keep and --base-every need --follow")
-		case keep < 0 || baseEvery <= 0:
-			return cli.Usagef("--base-every must be positive, and --keep must not be negative")
-		case r.Given("max-age") && (!mayCheckDir || maxAge <= 0):
-			return cli.Usagef("--max-age needs --check, a directory, and a positive duration")
-		case follow:
-			return followCluster(ctx, r, args[0], baseEvery, keep)
-		case check && isDir(args[0]), r.Given("max-age"):
-			return checkArchive(ctx, r, args[0], maxAge)
-		}
-		var view fsm.View
-		var err error
-		switch {
-		case check:
-			view, err = checkBackup(ctx, a, args[0])
-		case dataDir != "":
-			view, err = saveBackup(a, args[0], func(w io.Writer) error { return salvage(w, dataDir) })
-		default:
-			view, err = downloadBackup(ctx, r, args[0])
-		}
-		if err != nil || args[0] == "-" && !check {
+		o.path = args[0]
+		if err := o.check(r); err != nil {
 			return err
 		}
-		state := newBackupState(view)
-		state.File = args[0]
-		summary := a
-		if check {
-			warnOfWrongKey(a, state)
-		} else {
-			summary = printingBeside(a, args[0])
+		switch {
+		case o.follow:
+			return followCluster(ctx, r, o.path, o.baseEvery, o.keep)
+		case o.checkOnly && (isDir(o.path) || o.maxAge > 0):
+			return checkArchive(ctx, r, o.path, o.maxAge)
+		case o.checkOnly:
+			return checkFile(ctx, r, o.path)
+		default:
+			return backUpOnce(ctx, r, o)
 		}
-		return summary.Print(r.Format, state, func(p *cli.Page) { writeState(p, state) })
 	})
+}
+
+// check returns a usage error unless the options fit exactly one mode.
+func (o *backupOptions) check(r *cli.Remote) error {
+	readsOneNode := r.Stale || o.dataDir != ""
+	wantsFile := readsOneNode || o.path == "-"
+	mayCheckDir := o.checkOnly && !isFile(o.path)
+	switch err := cli.CheckValue(o.path); {
+	case err != nil:
+		return cli.Usagef("%q %v", o.path, err)
+	case o.checkOnly && readsOneNode:
+		return cli.Usagef("--check reads only FILE, and cannot be combined with --stale or --data-dir")
+	case r.Stale && o.dataDir != "":
+		return cli.Usagef("--stale and --data-dir cannot be combined: the first reads a running node, the second a stopped one")
+	case o.follow && (o.checkOnly || wantsFile):
+		return cli.Usagef("--follow needs a directory, and cannot be combined with --check, --stale or --data-dir")
+	case !o.follow && (r.Given("keep") || r.Given("base-every")):
+		return cli.Usagef("--keep and --base-every need --follow")
+	case o.keep < 0 || o.baseEvery <= 0:
+		return cli.Usagef("--base-every must be positive, and --keep must not be negative")
+	case r.Given("max-age") && (!mayCheckDir || o.maxAge <= 0):
+		return cli.Usagef("--max-age needs --check, a directory, and a positive duration")
+	}
+	return nil
+}
+
+// checkFile verifies a backup file, and prints what it contains.
+func checkFile(ctx context.Context, r *cli.Remote, path string) error {
+	view, err := checkBackup(ctx, r.App, path)
+	if err != nil {
+		return err
+	}
+	state := newBackupState(view)
+	state.File = path
+	warnOfWrongKey(r.App, state)
+	return r.Print(r.Format, state, func(p *cli.Page) { writeState(p, state) })
+}
+
+// backUpOnce writes a backup of the cluster or of a stopped node. It then prints what the backup
+// contains, unless the backup itself has gone to standard output.
+func backUpOnce(ctx context.Context, r *cli.Remote, o backupOptions) error {
+	var view fsm.View
+	var err error
+	if o.dataDir != "" {
+		view, err = saveBackup(r.App, o.path, func(w io.Writer) error { return salvage(w, o.dataDir) })
+	} else {
+		view, err = downloadBackup(ctx, r, o.path)
+	}
+	if err != nil || o.path == "-" {
+		return err
+	}
+	state := newBackupState(view)
+	state.File = o.path
+	return printingBeside(r.App, o.path).Print(r.Format, state, func(p *cli.Page) { writeState(p, state) })
 }
 
 // printingBeside returns an App whose output does not end up in the file at path.
@@ -228,85 +264,6 @@ func openBackup(ctx context.Context, a *cli.App, path string) io.ReadCloser {
 		w.CloseWithError(a.CopyInput(w, path))
 	}()
 	return r
-}
-
-// backupState is what backup and restore print about the state that they wrote.
-type backupState struct {
-	File         string           `json:"file,omitzero"`
-	DataDir      string           `json:"dataDir,omitzero"`
-	ClusterID    string           `json:"clusterId"`
-	AppliedIndex uint64           `json:"appliedIndex"`
-	StateHash    string           `json:"stateHash"`
-	Registries   []backupRegistry `json:"registries"`
-
-	DefaultRegistry string `json:"defaultRegistry"`
-	KeyID           string `json:"keyId"`
-	KeyIncluded     bool   `json:"keyIncluded"` // the cluster generated the signing key
-	HistoryKeep     uint64 `json:"historyKeep"`
-}
-
-type backupRegistry struct {
-	RegistryID string `json:"registryId"`
-	Revision   uint64 `json:"revision"`
-	Entities   int    `json:"entities"`
-}
-
-func newBackupState(view fsm.View) backupState {
-	hash := view.StateHash()
-	s := backupState{
-		ClusterID: view.Cluster().ClusterID, AppliedIndex: view.Index(), StateHash: hex.EncodeToString(hash[:]),
-		Registries: []backupRegistry{}, DefaultRegistry: view.Cluster().RegistryID,
-		KeyID: view.Cluster().KeyID, KeyIncluded: view.Cluster().Key != nil, HistoryKeep: view.Cluster().HistoryKeep,
-	}
-	for r := range view.Registries() {
-		s.Registries = append(s.Registries, backupRegistry{r.ID(), r.Revision(), r.Len()})
-	}
-	return s
-}
-
-func writeState(p *cli.Page, s backupState) {
-	var rows [][]string
-	for _, r := range s.Registries {
-		rows = append(rows, []string{r.RegistryID, cli.Number(r.Revision), strconv.Itoa(r.Entities)})
-	}
-	p.Table([]string{"REGISTRY", "REVISION", "ENTITIES"}, rows)
-	p.Gap()
-	key := s.KeyID + ", which restored nodes need in " + cli.DefaultKeyEnv
-	if s.KeyIncluded {
-		key = s.KeyID + ", which the cluster generated; it is in the backup"
-	}
-	registry := ""
-	if s.DefaultRegistry != client.DefaultRegistry {
-		registry = s.DefaultRegistry + ", which restored nodes need as --registry-id"
-	}
-	keep := "0 (all transactions)"
-	if s.HistoryKeep > 0 {
-		keep = cli.Number(s.HistoryKeep)
-	}
-	p.Facts("cluster", s.ClusterID, "applied index", cli.Number(s.AppliedIndex), "state hash", s.StateHash,
-		"signing key", key, "default registry", registry, "history-keep", keep)
-}
-
-// warnOfWrongKey warns if a restored node would not serve with the signing keys of this environment. It cannot be an
-// error, because the nodes may have another environment.
-func warnOfWrongKey(a *cli.App, s backupState) {
-	key, next := a.Getenv(cli.DefaultKeyEnv), a.Getenv(cli.DefaultKeyEnv+cli.NextKeyEnv)
-	if client.KeyID([]byte(key)) == s.KeyID || client.KeyID([]byte(next)) == s.KeyID {
-		return
-	}
-	variable := cli.DefaultKeyEnv
-	if key == "" && !s.KeyIncluded { // after a rotation, a node may have only the next key
-		key, variable = next, cli.DefaultKeyEnv+cli.NextKeyEnv
-	}
-	if key == "" {
-		return
-	}
-	advice := "Start the restored nodes with the key that was in use when the backup was taken. If it is lost, restore with --new-signing-key."
-	if s.KeyIncluded {
-		advice = "Start the restored nodes without that variable, because the backup contains its key."
-	}
-	a.Tell("tesd: warning: the backup needs the signing key %s, but %s contains the key %s. %s\n",
-		cli.Printable(s.KeyID), variable, client.KeyID([]byte(key)), advice)
 }
 
 // writesTo reports whether w is the file at path.

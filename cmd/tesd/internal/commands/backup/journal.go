@@ -12,15 +12,7 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// Journal returns the command that copies all transactions to a file.
-func Journal(a *cli.App) *cobra.Command {
-	var once, check bool
-	var interval, maxAge time.Duration
-	var after string
-	c := &cobra.Command{
-		Use:   "journal FILE [flags]",
-		Short: "Keep a journal (replaced by backup --follow)",
-		Long: `Prefer "tesd backup --follow", which restores the exact state. A journal
+const journalHelp = `Prefer "tesd backup --follow", which restores the exact state. A journal
 restores little more than the versions.
 
 Appends the transactions of all registries to FILE until you interrupt it, so
@@ -35,44 +27,82 @@ The exit codes are:
   4  another process is writing to FILE
   5  FILE could not catch up, or is older than --max-age
   6  the token is not allowed to read all registries
-  8  FILE is damaged`,
-		Example: `  tesd journal tesd.journal
+  8  FILE is damaged`
+
+const journalExamples = `  tesd journal tesd.journal
   tesd journal next.journal --after tesd.backup
-  tesd journal tesd.journal --check --max-age 5m`,
+  tesd journal tesd.journal --check --max-age 5m`
+
+// journalOptions holds the flags and the argument of "tesd journal".
+type journalOptions struct {
+	path string
+
+	checkOnly bool
+	maxAge    time.Duration // only with checkOnly
+
+	// These apply only without checkOnly.
+	once     bool
+	after    string
+	interval time.Duration
+}
+
+// Journal returns the command that copies all transactions to a file.
+func Journal(a *cli.App) *cobra.Command {
+	var o journalOptions
+	c := &cobra.Command{
+		Use:     "journal FILE [flags]",
+		Short:   "Keep a journal (replaced by backup --follow)",
+		Long:    journalHelp,
+		Example: journalExamples,
 	}
 	r := a.RemoteCluster(c)
-	c.Flags().DurationVar(&interval, "interval", time.Second, "how often to poll the cluster")
-	c.Flags().BoolVar(&once, "once", false, "exit once FILE contains every acknowledged transaction")
-	c.Flags().StringVar(&after, "after", "", "if FILE is new, skip the transactions that this `backup` already contains")
-	c.Flags().BoolVar(&check, "check", false, "verify FILE instead of writing it; needs no cluster")
-	addLongDuration(c, &maxAge, "max-age", 0, "with --check, fail if FILE is further behind than this")
+	c.Flags().DurationVar(&o.interval, "interval", time.Second, "how often to poll the cluster")
+	c.Flags().BoolVar(&o.once, "once", false, "exit once FILE contains every acknowledged transaction")
+	c.Flags().StringVar(&o.after, "after", "", "if FILE is new, skip the transactions that this `backup` already contains")
+	c.Flags().BoolVar(&o.checkOnly, "check", false, "verify FILE instead of writing it; needs no cluster")
+	addLongDuration(c, &o.maxAge, "max-age", 0, "with --check, fail if FILE is further behind than this")
 	return a.Command(c, func(ctx context.Context, args []string) error {
-		path := args[0]
-		switch {
-		case check && (once || r.Given("after") || r.Given("interval")):
-			return cli.Usagef("--check only reads FILE, and cannot be combined with --once, --after or --interval")
-		case r.Given("max-age") && (!check || maxAge <= 0):
-			return cli.Usagef("--max-age needs --check and a positive duration")
-		case interval <= 0:
-			return cli.Usagef("--interval must be positive")
-		case path == "-":
-			return cli.Usagef("FILE must be the name of a file")
-		case check:
-			return checkJournal(r, path, maxAge)
-		}
-		f, err := openJournal(ctx, r, path, after)
-		if err != nil {
+		o.path = args[0]
+		if err := o.check(r); err != nil {
 			return err
 		}
-		defer f.Close()
-		if !once {
-			return aboutJournal(path, f.Follow(ctx, interval, func(err error) { tellOutage(r, err) }))
+		if o.checkOnly {
+			return checkJournal(r, o.path, o.maxAge)
 		}
-		if err := f.CatchUp(ctx); err != nil {
-			return aboutJournal(path, err)
-		}
-		return printJournal(r, f.Status())
+		return keepJournal(ctx, r, o)
 	})
+}
+
+// check returns a usage error if the options are invalid or contradict each other.
+func (o *journalOptions) check(r *cli.Remote) error {
+	switch {
+	case o.checkOnly && (o.once || r.Given("after") || r.Given("interval")):
+		return cli.Usagef("--check only reads FILE, and cannot be combined with --once, --after or --interval")
+	case r.Given("max-age") && (!o.checkOnly || o.maxAge <= 0):
+		return cli.Usagef("--max-age needs --check and a positive duration")
+	case o.interval <= 0:
+		return cli.Usagef("--interval must be positive")
+	case o.path == "-":
+		return cli.Usagef("FILE must be the name of a file")
+	}
+	return nil
+}
+
+// keepJournal appends transactions to the journal until ctx is done or, with --once, until the
+// journal has caught up.
+func keepJournal(ctx context.Context, r *cli.Remote, o journalOptions) error {
+	f, err := openJournal(ctx, r, o.path, o.after)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if !o.once {
+		return aboutJournal(o.path, f.Follow(ctx, o.interval, func(err error) { tellOutage(r, err) }))
+	}
+	if err := f.CatchUp(ctx); err != nil {
+		return aboutJournal(o.path, err)
+	}
+	return printJournal(r, f.Status())
 }
 
 // aboutJournal adds the name of the file to an error, which may be nil.

@@ -23,8 +23,10 @@ func nameOneEntity(ctx context.Context, r *cli.Remote, c *client.Client, points 
 	if id == other {
 		return true, nil
 	}
-	resp, err := c.Compare(ctx, points[0], points[1], false, r.Freshness()...) // it also knows the ids of a deleted entity
-	if cli.ExitCode(err) == cli.ExitNotFound {                                 // the node is too old to know renames, or the comparison of points will say what is missing
+	// Unlike a lookup, a comparison also knows the ids of a deleted entity.
+	resp, err := c.Compare(ctx, points[0], points[1], false, r.Freshness()...)
+	if cli.ExitCode(err) == cli.ExitNotFound {
+		// The node is too old to know renames, or the comparison of points will say what is missing.
 		return false, nil
 	} else if err != nil {
 		return false, err

@@ -16,11 +16,11 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-// This file finds the effects of an apply or a put that its response does not show. It must read before the write. A failure to read
-// does not stop the write, because a token may lack that permission.
+// This file finds the effects of an apply or a put that its response does not show. A failure to
+// read does not stop the write, because a token may lack that permission.
 
 // CheckMerge reports whether writing an entity would join two histories. It warns if their equal versions have different contents,
-// or if it cannot tell.
+// or if it cannot tell. It must be called before the write.
 func CheckMerge(ctx context.Context, r *cli.Remote, c *client.Client, e client.Entity) (merges bool) {
 	if e.Formerly == nil || *e.Formerly == "" || lookup.LatestID(ctx, r, c, *e.Formerly) == e.ID {
 		return false
