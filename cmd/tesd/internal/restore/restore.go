@@ -50,7 +50,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := r.edit(m, o); err != nil {
+	if err := r.applyOptions(m, o); err != nil {
 		return nil, err
 	}
 	if err := ctx.Err(); err != nil {
@@ -111,8 +111,9 @@ func streamBackup(view fsm.View) io.ReadCloser {
 	return r
 }
 
-// edit makes the changes that the options ask for.
-func (r *Report) edit(m *fsm.Machine, o Options) (err error) {
+// applyOptions changes the restored state m as the options ask, and records the outcome in r. That
+// includes the freezes that the restore has replaced or undone, of which the operator is warned.
+func (r *Report) applyOptions(m *fsm.Machine, o Options) (err error) {
 	defer catchReadFailure(&err)
 	now := time.Now().UnixMilli()
 	r.BackupStamp = m.View().Stamp()

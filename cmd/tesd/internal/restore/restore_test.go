@@ -22,7 +22,7 @@ func TestUnreadableHistoryIsAnError(t *testing.T) {
 	m := fsm.NewWith(blockfile.Discard{})
 	m.Apply(1, fsm.Entry{Commands: commands})
 
-	err := new(Report).edit(m, Options{Freeze: true})
+	err := new(Report).applyOptions(m, Options{Freeze: true})
 
 	if err == nil || !strings.Contains(err.Error(), "the block was discarded") {
 		t.Errorf("the edit returned %v, want the error of the store", err)

@@ -224,7 +224,9 @@ func (d *drafts) Rename(from, to string) {
 	d.open(to).New = content
 }
 
-// add adds an entry to a changelog, unless the path is empty. It creates a missing file, but no folder.
+// add adds an entry to the changelog whose path is pattern, which may contain {version}, or is ""
+// for none. label is the package's name if that precedes the versions in this changelog. A missing
+// file is created, but a missing folder is an error.
 func (d *drafts) add(pattern, label string, e changelog.Entry) {
 	if pattern == "" {
 		return

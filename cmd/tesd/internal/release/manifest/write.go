@@ -33,7 +33,7 @@ func (d *Dir) Write(edits []Edit) error {
 		return err
 	}
 	defer root.Close()
-	targets, err := d.targets(root, edits)
+	targets, err := d.resolveAndCheck(root, edits)
 	if err == nil {
 		var g errgroup.Group
 		g.SetLimit(concurrentSyncs)
@@ -78,19 +78,23 @@ type target struct {
 	info fs.FileInfo // nil if the file is new
 }
 
-func (d *Dir) targets(root *os.Root, edits []Edit) ([]target, error) {
+// resolveAndCheck resolves the paths of the edits. Its error lists each file that is edited twice,
+// has changed, is not writable, or is missing although the edit does not create it.
+func (d *Dir) resolveAndCheck(root *os.Root, edits []Edit) ([]target, error) {
 	var targets []target
 	var errs []error
 	seen := make(map[string]bool)
 	for _, e := range edits {
 		name, info, err := d.Resolve(e.Path)
 		t := target{Edit{name, e.Old, e.New}, root, info}
+		// Resolve still returns a name if the folder exists and only the file is missing.
+		createsFile := e.Old == nil && name != "" && errors.Is(err, fs.ErrNotExist)
 		switch {
 		case seen[name] && name != "":
 			errs = append(errs, fmt.Errorf("%s: conflicting edits of %s", e.Path, name))
 		case err == nil:
 			errs = append(errs, t.check())
-		case e.Old != nil || name == "" || !errors.Is(err, fs.ErrNotExist):
+		case !createsFile:
 			errs = append(errs, fmt.Errorf("%s: %w", e.Path, err))
 		}
 		targets, seen[name] = append(targets, t), true

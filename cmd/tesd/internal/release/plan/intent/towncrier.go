@@ -163,6 +163,8 @@ func (t *Towncrier) reference(issue string) string {
 	return text
 }
 
+// note turns a fragment and the reference to its issue into a note such as "Fix a crash (#7)". If
+// the fragment is empty, or its type has showcontent = false, the note is only "#7".
 func (kind fragmentType) note(content, reference string) changelog.Note {
 	text := strings.TrimSpace(changelog.Printable(content))
 	switch {

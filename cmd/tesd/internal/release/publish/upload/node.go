@@ -148,6 +148,8 @@ func (p nodePackage) refuseOwnDirectory() error {
 	return p.Manifest.Get("publishConfig", "directory").Errorf("only pnpm uploads from publishConfig.directory; give %s an upload command in tesd.yaml", p.Name)
 }
 
+// selection returns the rules for which files get packed: a list such as "files": ["dist"] in
+// package.json, or else all that the top ignore file allows. Those in subfolders apply either way.
 func (p nodePackage) selection([]string) selection {
 	s := selection{dir: path.Join(p.Dir, p.ownDirectory()), excludeIn: p.ignoreFile}
 	s.include = patternsIn(p.settings(s.dir, "package.json").Get("files"))
