@@ -63,6 +63,16 @@ func (r *Repo) CommitAll(ctx context.Context, message string) (string, error) {
 	return r.run(ctx, "", "rev-parse", "HEAD")
 }
 
+// Amend adds the changes of tracked files to HEAD, and returns the new commit. It skips the hooks
+// that check a commit.
+func (r *Repo) Amend(ctx context.Context) (string, error) {
+	_, err := r.run(ctx, "", "-c", "core.safecrlf=false", "commit", "--quiet", "--amend", "--all", "--allow-empty", "--no-edit", "--no-verify")
+	if err != nil {
+		return "", err
+	}
+	return r.run(ctx, "", "rev-parse", "HEAD")
+}
+
 // CommitNothing makes a commit with the tree of HEAD, whatever the work tree and the index have, and returns it.
 func (r *Repo) CommitNothing(ctx context.Context, message string) (string, error) {
 	if _, err := r.run(ctx, message, "commit", "--quiet", "--only", "--allow-empty", "--cleanup=whitespace", "--file=-"); err != nil {

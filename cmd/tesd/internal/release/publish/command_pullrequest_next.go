@@ -138,6 +138,14 @@ func (p *proposer) commitFiles(ctx context.Context, next *decision, edits checko
 	prepare := newTools(p.Checkout, p.options, p.runner).unreserved(next.Plan).prepare(ctx)
 	err = p.UndoLog().Commit(ctx, p.head, edits, prepare, func() (err error) {
 		commit, err = p.Repo.CommitAll(ctx, subject+body)
+		if err != nil {
+			return err
+		}
+		changed, err := p.RestoreComments(edits) // a hook may have run a formatter
+		if !changed || err != nil {
+			return err
+		}
+		commit, err = p.Repo.Amend(ctx)
 		return err
 	})
 	if err != nil {
