@@ -220,19 +220,18 @@ func (p *pythonProject) hasPackagingSettings() bool {
 	return settings != nil || tool.Str("uv", "package") == "true" || p.script != nil || p.read("MANIFEST.in") != nil
 }
 
-// hasOwnModule reports whether the project has a package or a module of its name. A package needs
-// no __init__.py, but a folder that holds other projects does not count.
+// hasOwnModule reports whether the project has a package or a module of its name, or any package in
+// src. A package of its name needs no __init__.py. A folder with other projects does not count.
 func (p *pythonProject) hasOwnModule() bool {
 	t, m := p.loader.tree, p.member
-	name := strings.ReplaceAll(m.canonical(m.name), "-", "_")
-	for _, dir := range []string{path.Join(m.dir, name), path.Join(m.dir, "src", name)} {
-		modules, _ := doublestar.Glob(os.DirFS(filepath.Join(t.root.Path, dir)), "**/*.py", doublestar.WithNoFollow())
+	has := func(folder, pattern string) bool {
+		dir := path.Join(m.dir, folder)
+		modules, _ := doublestar.Glob(os.DirFS(filepath.Join(t.root.Path, dir)), pattern, doublestar.WithNoFollow())
 		holdsProject := slices.ContainsFunc(t.dirs["pyproject.toml"], func(other string) bool { return within(other, dir) })
-		if modules != nil && !holdsProject && !t.ignores(dir) {
-			return true
-		}
+		return modules != nil && !holdsProject && !t.ignores(dir)
 	}
-	return p.versionModules() != nil
+	name := strings.ReplaceAll(m.canonical(m.name), "-", "_")
+	return has(name, "**/*.py") || has("src/"+name, "**/*.py") || has("src", "*/**/__init__.py") || p.versionModules() != nil
 }
 
 // leaveOutIfOnlyRoot skips a project that only holds the tools for the others, as acme-monorepo may.
