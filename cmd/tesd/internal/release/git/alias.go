@@ -55,22 +55,16 @@ func chooseWebHost(name, target string, addresses ...string) string {
 			return u.Hostname()
 		}
 	}
-	domain, hasSubdomain := name, strings.Count(name, ".") > 1
-	if hasSubdomain {
-		_, domain, _ = strings.Cut(name, ".")
+	first, domain, _ := strings.Cut(name, ".")
+	if net.ParseIP(target) != nil || looksLikeAlias(target) || strings.HasSuffix("."+target, "."+domain) {
+		return name // the target is no web host, or another machine of the same domain
 	}
-	isContradicted := cmp.Or(addresses...) != ""
-	switch {
-	case strings.HasSuffix("."+target, "."+domain):
-		return name
-	case isContradicted, looksLikeAlias(name):
+	// Aliases look like work, git.example.com.work or gitlab.work.
+	isNamedAfterProduct := slices.Contains([]string{"git", "github", "gitlab", "gitea"}, first) && !strings.Contains(domain, ".")
+	if looksLikeAlias(name) || strings.HasPrefix(name, target) || isNamedAfterProduct {
 		return target
-	case net.ParseIP(target) != nil, looksLikeAlias(target): // the target is no web host
-		return name
-	case hasSubdomain && !strings.HasPrefix(name, target): // unlike git.work or git.example.com.work
-		return name
 	}
-	return target
+	return name
 }
 
 // publicForge returns the web host of a public forge for one of its SSH hosts, and otherwise "".

@@ -26,7 +26,9 @@ func TestResolveAlias(t *testing.T) {
 		{name: "host with a suffix", host: "code.corp.example.work", hostName: "code.corp.example", want: "code.corp.example"},
 		{name: "confirmed target", host: "git.corp.work", hostName: "code.example", repository: "https://code.example/a/b", want: "code.example"},
 		{name: "confirmed name", host: "code.example", hostName: "cloud.example", repository: "https://code.example/a/b", want: "code.example"},
-		{name: "contradicted name", host: "gitlab.work", hostName: "192.0.2.1", repository: "https://code.example/a/b", want: "192.0.2.1"},
+		{name: "unrelated address", host: "gitlab.corp.example", hostName: "192.0.2.1", repository: "https://code.example/a/b", want: "gitlab.corp.example"},
+		{name: "domain behind a load balancer", host: "acme.test", hostName: "lb.cloud.example", want: "acme.test"},
+		{name: "intranet", host: "gitlab", hostName: "192.0.2.1", want: "gitlab"},
 		{name: "mirror", host: "code.example", hostName: "%h", repository: "https://other.example/a/b", want: "code.example"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
