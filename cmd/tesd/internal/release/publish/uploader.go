@@ -44,7 +44,7 @@ func newUploader(c *checkout.Checkout, o Options, runner Runner) uploader {
 	if o.Upload {
 		return newPackageManagers(c, o, runner)
 	}
-	return userCommand{runner: runner, checkout: c, args: o.Command, each: o.Each, workDir: o.Dir}
+	return userCommand{runner: runner, checkout: c, args: o.Command, each: o.Each, workDir: o.Dir, environ: WithoutForgeToken(o.Environ)}
 }
 
 // hasUploads reports whether any release of a plan has a command.

@@ -25,6 +25,7 @@ type userCommand struct {
 	args     []string // empty if the run uploads nothing
 	each     bool
 	workDir  string
+	environ  []string
 }
 
 func (userCommand) checkIndexes(context.Context, *decision) ([]*upload.Package, error) {
@@ -161,10 +162,14 @@ func (c userCommand) run(ctx context.Context, cmd *exec.Cmd, j Job) error {
 // It returns none if the npm packages need different dist-tags, or if the user has chosen one.
 func (c userCommand) distTagEnv(releases []*plan.Release) []string {
 	belowWithdrawn := slices.ContainsFunc(releases, (*plan.Release).IsBelowWithdrawn)
+	settings := upload.Open(c.checkout.Root, c.environ)
 	var tags []string
 	for _, r := range releases {
 		if r.Base.Ecosystem == workspace.NPM && !r.Private {
-			o := upload.Options{Backport: r.Backport, BelowWithdrawn: belowWithdrawn}
+			o := upload.Options{
+				Backport: r.Backport, BackportByMark: r.BackportByMark, BelowWithdrawn: belowWithdrawn,
+				NPMRCTag: settings.NPMRCTag(r.Base.Artifacts(r.NewVersion)),
+			}
 			tags = append(tags, o.DistTagOf(r.NewVersion, ""))
 		}
 	}

@@ -183,6 +183,7 @@ func (m *packageManagers) upload(ctx context.Context, u uploads) error {
 			sendErr = m.batch.Upload(ctx, p, upload.Options{
 				Rerun: isRerun, Uncommitted: u.uncommitted, DistTag: u.distTag,
 				Backport: r.Backport, BackportByMark: r.BackportByMark,
+				NPMRCTag:       upload.Open(m.checkout.Root, m.environ).NPMRCTag(r.Base.Artifacts(r.NewVersion)),
 				BelowWithdrawn: r.IsBelowWithdrawn(), Terminal: m.terminal,
 				Run: func(ctx context.Context, cmd *exec.Cmd) error { return m.runner.Run(ctx, cmd, j) },
 			})

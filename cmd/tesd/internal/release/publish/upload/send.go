@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
 
 // Options configure one upload.
@@ -19,6 +22,7 @@ type Options struct {
 	// BackportByMark is set if only a mark shows the higher version. Marks can be missing, so such
 	// projects choose a dist-tag for their hotfixes. That choice stays, unless it is "latest".
 	BackportByMark bool
+	NPMRCTag       string // the choice in .npmrc, which matters only with BackportByMark
 
 	// BelowWithdrawn is set if a higher version was withdrawn. npm then moves "latest" only if it is told to.
 	BelowWithdrawn bool
@@ -33,6 +37,9 @@ type Options struct {
 // DistTagOf returns the npm dist-tag of an upload, or "" to leave it to the package manager. The dist-tag that the user has
 // chosen, if any, replaces only "latest", so that no setting can make a pre-release or a backport the default version.
 func (o Options) DistTagOf(version, chosen string) string {
+	if o.BackportByMark {
+		chosen = cmp.Or(chosen, o.NPMRCTag)
+	}
 	keepsChoice := o.BackportByMark && chosen != "" && chosen != LatestTag
 	tag := cmp.Or(o.DistTag, DistTag(version, o.Backport && !keepsChoice), chosen)
 	if tag == "" && o.BelowWithdrawn {
@@ -44,6 +51,17 @@ func (o Options) DistTagOf(version, chosen string) string {
 // ChosenDistTag returns the dist-tag that the environment gives to npm, or "".
 func ChosenDistTag(getenv func(string) string) string {
 	return cmp.Or(getenv("npm_config_tag"), getenv("NPM_CONFIG_TAG"))
+}
+
+// NPMRCTag returns the dist-tag of a line such as "tag=legacy" in the .npmrc of a package, of its
+// workspace or of the user. It returns "" if there is none.
+func (c *Checkout) NPMRCTag(artifacts []workspace.Artifact) string {
+	for _, a := range artifacts {
+		if a.Ecosystem == workspace.NPM {
+			return cmp.Or(c.npmrcValue(c.path(path.Join(a.Dir, ".npmrc")), "tag"), c.readSetting(a.Root, "tag"))
+		}
+	}
+	return ""
 }
 
 // DistTagEnv returns the variable that gives a dist-tag to a script, which may call "npm publish".
