@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
 )
@@ -37,12 +38,14 @@ func (p *proposer) awaitMerged(ctx context.Context) (merged *forge.PullRequest, 
 // findPendingMerge returns a release pull request that HEAD seems to merge, although the forge does
 // not list it as merged. It returns nil if there is none.
 func (p *proposer) findPendingMerge(ctx context.Context) (*forge.PullRequest, error) {
-	open, err := p.forge.FindPullRequest(ctx, p.branches, forge.Opened)
-	if err != nil {
-		return nil, err
+	state := forge.Opened
+	pull, err := p.forge.FindPullRequest(ctx, p.branches, state)
+	if pull == nil && err == nil {
+		state = forge.Merging
+		pull, err = p.forge.FindPullRequest(ctx, p.branches, state)
 	}
-	if open == nil {
-		return p.forge.FindPullRequest(ctx, p.branches, forge.Merging)
+	if pull == nil || err != nil {
+		return nil, err
 	}
 	proposal, err := p.Repo.ReadRemote(ctx, p.branches.Head)
 	if err != nil {
@@ -51,18 +54,20 @@ func (p *proposer) findPendingMerge(ctx context.Context) (*forge.PullRequest, er
 	if slices.Contains(slices.Collect(maps.Values(proposal.Tags)), p.head) {
 		return nil, nil // somebody has released HEAD without the pull request
 	}
-	if merges, err := p.headMerges(ctx, open, proposal.Tip); !merges || err != nil {
+	if merges, err := p.headMerges(ctx, pull, state, proposal.Tip); !merges || err != nil {
 		return nil, err
 	}
-	return open, nil
+	return pull, nil
 }
 
 // headMerges reports whether HEAD merges a pull request whose branch ends at tip. A squash or a
-// rebase is recognized by the title of the pull request, or by its number and its files. The files
-// alone prove nothing, because the commit that restores a reverted release has them too.
-func (p *proposer) headMerges(ctx context.Context, pull *forge.PullRequest, tip string) (bool, error) {
+// rebase is recognized by its files, together with the title, the number or the state of the pull
+// request. The files alone prove nothing, because the commit that restores a reverted release has
+// them too. If the branch is deleted, tip is "", and only the message can tell.
+func (p *proposer) headMerges(ctx context.Context, pull *forge.PullRequest, state forge.State, tip string) (bool, error) {
 	var head git.Commit
-	if err := p.Repo.Log(ctx, p.head, 1, func(g git.Commit) { head = g }); err != nil || len(head.Parents) == 0 {
+	err := p.Repo.Log(ctx, p.head, 1, func(g git.Commit) { head = g })
+	if err != nil || len(head.Parents) == 0 || checkout.IsReleaseCommit(head) {
 		return false, err
 	}
 	if tip == p.head || slices.Contains(head.Parents[1:], tip) {
@@ -71,13 +76,40 @@ func (p *proposer) headMerges(ctx context.Context, pull *forge.PullRequest, tip 
 	if isBase, err := p.Repo.Contains(ctx, tip, p.head); isBase || err != nil {
 		return false, err
 	}
+	if state == forge.Merging { // other commits may have followed the merge
+		if contains, err := p.Repo.Contains(ctx, p.head, tip); contains || err != nil {
+			return contains, err
+		}
+	}
 	subject, _, _ := strings.Cut(head.Message, "\n")
 	title, hasNumber := strings.CutSuffix(subject, fmt.Sprintf(" (#%d)", pull.Number))
-	if title == pull.Title {
+	switch {
+	case title == pull.Title && (hasNumber || tip == ""):
 		return true, nil
+	case tip == "":
+		return state == forge.Merging && strings.Contains(subject, p.branches.Head), nil
+	case title == pull.Title, state == forge.Merging:
+		return p.changesFilesOf(ctx, head, tip)
+	case hasNumber:
+		return p.Repo.SameTree(ctx, tip, p.head)
 	}
-	if !hasNumber {
-		return false, nil
+	return false, nil
+}
+
+// changesFilesOf reports whether a commit has the tree of tip, or changes every file that tip does.
+func (p *proposer) changesFilesOf(ctx context.Context, commit git.Commit, tip string) (bool, error) {
+	if has, err := p.Repo.Has(ctx, tip); !has || err != nil { // another job may have replaced it
+		return false, err
 	}
-	return p.Repo.SameTree(ctx, tip, p.head)
+	if isSame, err := p.Repo.SameTree(ctx, tip, commit.ID); isSame || err != nil {
+		return isSame, err
+	}
+	var proposal git.Commit
+	if err := p.Repo.Log(ctx, tip, 1, func(g git.Commit) { proposal = g }); err != nil {
+		return false, err
+	}
+	files := make(map[string][]string) // by commit
+	err := p.Repo.ChangedFiles(ctx, []git.Commit{commit, proposal}, func(id, path string) { files[id] = append(files[id], path) })
+	isUnchanged := func(path string) bool { return !slices.Contains(files[commit.ID], path) }
+	return files[tip] != nil && !slices.ContainsFunc(files[tip], isUnchanged), err
 }
