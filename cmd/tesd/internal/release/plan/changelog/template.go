@@ -29,14 +29,15 @@ var (
 //	### Windows support
 //
 // A heading belongs to a template if it has a usual title, or if the changelog lists changes under
-// that title elsewhere.
+// that title elsewhere and the notes have more than this heading.
 func (l Log) withoutUnusedHeadings(notes string) string {
 	listTitles := sync.OnceValue(l.listTitles)
 	var kept []string // from the bottom
 	end, levelBelow := len(notes), 0
 	for _, h := range slices.Backward(slices.Collect(markdownHeadings(notes))) {
 		isEmpty := levelBelow <= h.level && unfilled.MatchString(notes[h.end:end])
-		isUnused := isEmpty && (categoryTitle.MatchString(h.words()) || listTitles()[h.title])
+		isAlone := h.start == 0 && h.end >= len(notes)
+		isUnused := isEmpty && (categoryTitle.MatchString(h.words()) || !isAlone && listTitles()[h.title])
 		if !isUnused {
 			kept = append(kept, notes[h.start:end])
 			levelBelow = h.level
