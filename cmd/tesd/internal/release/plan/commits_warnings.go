@@ -135,7 +135,10 @@ func (p *planner) warnOfCanceledBreak(c *workCommit, bases []*Base, corrected ma
 	if c.Intent.CanceledBreak == "" || c.isEmpty {
 		return
 	}
-	if i := slices.IndexFunc(bases, func(b *Base) bool { return corrected[b] < intent.Major }); i >= 0 {
+	getsLess := func(b *Base) bool {
+		return corrected[b] < intent.Major && (p.moves[b] == nil || p.moves[b].level < intent.Major)
+	}
+	if i := slices.IndexFunc(bases, getsLess); i >= 0 {
 		p.Warnings.add("commit %.7s squashes the breaking change %.80q with its revert, so neither counts. "+
 			`If a part of that change remains, add an empty commit such as "feat(%s)!: ..."`, c.ID, c.Intent.CanceledBreak, bases[i])
 	}
