@@ -32,6 +32,7 @@ func IsBlank(text string) bool {
 
 // isDateLine reports whether a line has only a release date, as in "Released on 2026-01-02".
 func isDateLine(line string) bool {
+	line = strings.ReplaceAll(line, "_", " ") // emphasis would hide the boundaries of the date
 	return titleDate.MatchString(line) && decoration.MatchString(titleDate.ReplaceAllString(strings.TrimSpace(line), ""))
 }
 

@@ -287,3 +287,12 @@ func TestTemplateAnnouncesNoVersion(t *testing.T) {
 		}
 	}
 }
+
+// TestDateIsNoNews checks that a section with only its date is blank, whatever the emphasis.
+func TestDateIsNoNews(t *testing.T) {
+	for _, text := range []string{"Released on 2026-01-02", "_Released on 2026-01-02_", "__2026-01-02__"} {
+		if !IsBlank(text) {
+			t.Errorf("IsBlank(%q) = false, want true", text)
+		}
+	}
+}
