@@ -141,7 +141,7 @@ const (
 	// CodeNotPrerelease means that there is no pre-release to finish.
 	CodeNotPrerelease Code = "NOT_A_PRERELEASE" // 422: Unprocessable Entity
 
-	// CodeTooManyRequests means that the cluster is overloaded.
+	// CodeTooManyRequests means that the cluster is overloaded, or a quota or limit was reached.
 	CodeTooManyRequests Code = "TOO_MANY_REQUESTS" // 429: Too Many Requests
 
 	// CodeNoLeader means that no leader was found in time.

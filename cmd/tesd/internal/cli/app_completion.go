@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // Completion returns the command that writes the completion script of a shell.
@@ -70,7 +71,7 @@ func (r *Remote) Complete(list func(ctx context.Context, c *client.Client, typed
 // CompleteEntity completes the id of an entity.
 func (r *Remote) CompleteEntity() cobra.CompletionFunc {
 	return r.Complete(func(ctx context.Context, c *client.Client, typed string) (found []cobra.Completion) {
-		if resp, err := c.Registry(ctx, client.RegistryOptions{Query: typed, Limit: MaxPage}, client.Stale()); err == nil {
+		if resp, err := c.Registry(ctx, client.RegistryOptions{Query: typed, Limit: wire.MaxPage}, client.Stale()); err == nil {
 			for _, e := range resp.Entities {
 				found = append(found, cobra.CompletionWithDesc(e.ID, Printable(e.CurrentVersion+" "+e.DisplayName)))
 			}
@@ -128,6 +129,3 @@ func completeByName(c *cobra.Command) {
 		c.ValidArgsFunction = CompleteOne(shellCompletes(cobra.ShellCompDirectiveDefault))
 	}
 }
-
-// MaxPage is how many transactions or entities a node returns at most in one response.
-const MaxPage = 1000

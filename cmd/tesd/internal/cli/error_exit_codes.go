@@ -60,7 +60,7 @@ type failureCodeError struct {
 
 func (e *failureCodeError) Unwrap() error { return e.error }
 
-// ExitCode returns the exit code for an error. A [codeError] brings its own.
+// ExitCode returns the exit code for an error. An error from [NewError] brings its own.
 func ExitCode(err error) int {
 	refused, _ := errors.AsType[*client.Error](err)
 	decided, _ := errors.AsType[*codeError](err)

@@ -216,7 +216,7 @@ func suggestID(ctx context.Context, c *client.Client, registry string, e *client
 	case e.Context.RenamedTo != "": // the message already names the new id
 		return ""
 	case e.Code == client.CodeEntityNotFound && e.Context.EntityID != "":
-		for entity, err := range c.Entities(ctx, client.RegistryOptions{Limit: 10 * MaxPage}, client.Stale()) {
+		for entity, err := range c.Entities(ctx, client.RegistryOptions{Limit: 10 * wire.MaxPage}, client.Stale()) {
 			if err == nil {
 				ids = append(ids, entity.ID)
 			}

@@ -28,9 +28,10 @@ type Connection struct {
 	Endpoints       []string
 	Registry        string
 	Token, Identity string // at most one is set; neither comes from a login
-	CAFile, CA      string
+	CA              string
 	Insecure        bool
 
+	caFile string // the file that CA was read from, if any
 	file   string // the tesd.yaml that the endpoints come from, if any
 	Logins *logins.File
 	Login  logins.Login // the one that applies, if any
@@ -72,11 +73,11 @@ func (r *Remote) Settings() (c Connection, err error) {
 	}
 	inherited, _ := strconv.ParseBool(r.Getenv("TESD_INSECURE_TOKEN")) // TESD_INSECURE is a setting of "tesd serve"
 	c.Insecure = r.insecure || inherited && !r.Given("insecure")
-	if c.CAFile = cmp.Or(r.caFile, r.Getenv("TESD_CA_FILE")); c.CAFile != "" {
-		if err := CheckValue(c.CAFile); err != nil {
-			return c, Usagef("--ca-file %q: %v", c.CAFile, err)
+	if c.caFile = cmp.Or(r.caFile, r.Getenv("TESD_CA_FILE")); c.caFile != "" {
+		if err := CheckValue(c.caFile); err != nil {
+			return c, Usagef("--ca-file %q: %v", c.caFile, err)
 		}
-		pem, err := r.readText(c.CAFile, "CA certificate")
+		pem, err := r.readText(c.caFile, "CA certificate")
 		if err != nil {
 			return c, err
 		}
@@ -164,17 +165,17 @@ func (r *Remote) SecurityOptions() (options []client.Option, err error) {
 		}
 		options = append(options, client.WithToken(token))
 	}
-	if c.CAFile == "" && c.Login.CA == "" {
+	if c.caFile == "" && c.Login.CA == "" {
 		return options, nil
 	}
 	pool, err := certs.Authorities([]byte(cmp.Or(c.CA, c.Login.CA)))
 	if err != nil {
-		return nil, fmt.Errorf("reading the CA certificate: %s: %w", cmp.Or(c.CAFile, c.Logins.Path), err)
+		return nil, fmt.Errorf("reading the CA certificate: %s: %w", cmp.Or(c.caFile, c.Logins.Path), err)
 	}
-	if c.CAFile == "" || c.CAFile == "-" {
+	if c.caFile == "" || c.caFile == "-" {
 		return append(options, client.WithTLS(&tls.Config{RootCAs: pool})), nil
 	}
-	return append(options, client.WithHTTPClient(transport.NewClientForCAFile(c.CAFile, pool))), nil
+	return append(options, client.WithHTTPClient(transport.NewClientForCAFile(c.caFile, pool))), nil
 }
 
 // describeToken says where the token of a connection came from, in complete sentences. It returns "" if there is no token.
@@ -206,13 +207,13 @@ func (r *Remote) describeToken(c Connection) string {
 // ConnectionEnviron returns the variables that give a nested tesd the same connection in any directory. It finds a saved login itself.
 func (r *Remote) ConnectionEnviron() ([]string, error) {
 	c, err := r.connection()
-	if err == nil && c.CAFile != "" {
-		c.CAFile, err = filepath.Abs(c.CAFile)
+	if err == nil && c.caFile != "" {
+		c.caFile, err = filepath.Abs(c.caFile)
 	}
 	return []string{
 		"TESD_ENDPOINTS=" + strings.Join(c.Endpoints, ","),
 		"TESD_REGISTRY=" + cmp.Or(c.Registry, client.DefaultRegistry),
-		"TESD_CA_FILE=" + c.CAFile,
+		"TESD_CA_FILE=" + c.caFile,
 		"TESD_TOKEN=" + c.Token,
 		"TESD_IDENTITY=" + c.Identity,
 		"TESD_INSECURE_TOKEN=" + strconv.FormatBool(c.Insecure),

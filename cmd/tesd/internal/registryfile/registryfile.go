@@ -1,5 +1,5 @@
-// Package registryfile reads, formats and merges the JSON and YAML files that describe a registry or changes to it.
-// Errors come with their line and column.
+// Package registryfile reads, formats, compares and merges the JSON and YAML files that describe a
+// registry or changes to it. Errors come with their line and column.
 package registryfile
 
 import (

@@ -168,7 +168,8 @@ func describeKept(ctx context.Context, r *cli.Remote, c *client.Client, resp *cl
 // among others, because "tesd record --tags" puts the whole past of a repository into one transaction.
 func revisionOfRelease(ctx context.Context, r *cli.Remote, c *client.Client, id, text string) (uint64, error) {
 	v, err := lookup.FindRelease(ctx, r, c, id, text)
-	if cli.ExitCode(err) == cli.ExitNotFound {
+	lacksOnlyVersion := cli.ExitCode(err) == cli.ExitNotFound && !errors.Is(err, client.ErrNotFound)
+	if lacksOnlyVersion {
 		return 0, fmt.Errorf("%w. An earlier revert with --reuse may already have freed it; see \"tesd history\"", err)
 	}
 	if err != nil {

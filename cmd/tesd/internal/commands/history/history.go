@@ -14,6 +14,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/commands/internal/lookup"
 	"github.com/tesd/tesd/cmd/tesd/internal/commands/internal/render"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // History returns the command that shows transactions.
@@ -45,8 +46,8 @@ FILE" checks a history that was saved with --receipts -o json.
 		switch {
 		case r.Given("last") && (r.Given("after") || r.Given("limit")):
 			return cli.Usagef("--last cannot be combined with --after or --limit")
-		case r.Given("last") && (o.Last < 1 || o.Last > cli.MaxPage):
-			return cli.Usagef("--last must be between 1 and %d, not %d", cli.MaxPage, o.Last)
+		case r.Given("last") && (o.Last < 1 || o.Last > wire.MaxPage):
+			return cli.Usagef("--last must be between 1 and %d, not %d", wire.MaxPage, o.Last)
 		case r.Given("limit") && o.Limit < 1:
 			return cli.Usagef("--limit must be positive, not %d", o.Limit)
 		}
@@ -143,7 +144,7 @@ func releasesByRevision(ctx context.Context, r *cli.Remote, c *client.Client, en
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	o := client.ReleasesOptions{EntityID: entity, State: client.StateAll, Limit: cli.MaxPage}
+	o := client.ReleasesOptions{EntityID: entity, State: client.StateAll, Limit: wire.MaxPage}
 	found := make(map[uint64]client.ReleaseInfo)
 	for v, err := range c.Releases(ctx, o, r.Freshness()...) {
 		if err != nil {

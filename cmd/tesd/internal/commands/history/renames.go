@@ -72,8 +72,8 @@ func (e renamingEvent) versions() []client.Change {
 	})...)
 }
 
-// pick is the function [render.PickChange] for a transaction. If the change is a rename, which the glob may match under either id, it also
-// returns that.
+// pick is like [render.PickChange] for a transaction. If the change is a rename, which the glob may
+// match under either id, it also returns that rename.
 func (e renamingEvent) pick(wanted string) (shown client.Change, more string, renamed *rename) {
 	if i := slices.IndexFunc(e.Renames, func(n rename) bool { return glob.Match(wanted, n.FormerID) }); i >= 0 {
 		wanted = e.Renames[i].EntityID

@@ -54,6 +54,7 @@ func recordAndStore(ctx context.Context, r *cli.Remote, c *client.Client, req cl
 	if err != nil {
 		return nil, err
 	}
+	resp.MissingContents = product.OtherVersions(resp.MissingContents, v.EntityID)
 	warnOfOtherRef(r, stored, v.Ref)
 	if req.DryRun {
 		r.Tell("tesd: %s %s would contain %s.\n", v.EntityID, v.Version, cli.Count(len(list), "component", "components"))

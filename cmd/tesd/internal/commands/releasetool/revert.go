@@ -18,7 +18,7 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// Revert returns [cli.Revert] with advice on how to withdraw a release from git and from the package indexes.
+// Revert returns [bump.Revert] with advice on how to withdraw a release from git and from the package indexes.
 func Revert(a *cli.App) *cobra.Command {
 	return bump.Revert(a, func(w bump.Withdrawal) string { return remainingSteps(w, releaseRemote(a.Dir)) })
 }

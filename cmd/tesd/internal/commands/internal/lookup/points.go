@@ -47,8 +47,8 @@ func VersionsAt(ctx context.Context, r *cli.Remote, c *client.Client, point stri
 	return at, err
 }
 
-// VersionsAtRelease is like at. If the point names a version that was not current at its revision, as a hotfix is not, it also
-// returns that version, with the id that its entity had then.
+// VersionsAtRelease is like [VersionsAt]. If the point names a version that was not current at its
+// revision, as a hotfix is not, it also returns that version, with the id that its entity had then.
 func VersionsAtRelease(ctx context.Context, r *cli.Remote, c *client.Client, point string) (_ *client.AtResponse, notCurrent *client.EntityVersion, _ error) {
 	if err := CheckPoints(point); err != nil {
 		return nil, nil, err
