@@ -1,14 +1,10 @@
 package checkout
 
 import (
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
@@ -53,33 +49,6 @@ func (c *Checkout) apply(e Edits, prepare Prepare, written func()) error {
 		return err
 	}
 	return c.checkPrepared(e.Plan)
-}
-
-// RestoreComments puts back those of tesd's comments that a formatter has removed from the edited
-// changelogs, and reports whether that has changed a file.
-func (c *Checkout) RestoreComments(e Edits) (changed bool, err error) {
-	var repairs []workspace.FileEdit
-	for _, f := range e.Files {
-		if !changelog.HasCommentDefinitions(string(f.New)) {
-			continue
-		}
-		formatted, err := os.ReadFile(filepath.Join(c.Root, f.Path))
-		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			return false, err
-		}
-		restored, lacksPlanned := changelog.RestoreComments(string(f.New), string(formatted))
-		if lacksPlanned {
-			c.Warnf("prepare or a hook has removed the planned comment from %s, so the merge may release nothing. "+
-				`Add "<!-- version planned by tesd -->" below the heading of the new version`, f.Path)
-		}
-		if restored != string(formatted) {
-			repairs = append(repairs, workspace.FileEdit{Path: f.Path, Old: formatted, New: []byte(restored)})
-		}
-	}
-	if repairs == nil {
-		return false, nil
-	}
-	return true, workspace.Write(c.Root, repairs)
 }
 
 // checkPrepared returns an error if a manifest has another version than the plan.

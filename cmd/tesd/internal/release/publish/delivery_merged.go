@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
@@ -28,6 +29,11 @@ func (m mergedDelivery) decide(ctx context.Context, p planner, s *situation) (*d
 			m.checkout.Warnf("%s@%s is not released, because the merged commit needs %s; the next release pull request replaces the merged one",
 				r.EntityID, r.Base.Declared, r.NewVersion)
 			return s.releaseNothing(), nil
+		}
+	}
+	if s.state == history.StateNew {
+		if err := m.checkout.WarnOfLostComments(ctx, s.project, s.head(), merged); err != nil {
+			return nil, err
 		}
 	}
 	notesComeFromCommits := s.project.Changesets == nil // a late changeset waits for the next release instead

@@ -1,0 +1,68 @@
+package checkout
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+)
+
+// RestoreComments puts back those of tesd's comments that a formatter has removed from the edited
+// changelogs, and reports whether that has changed a file.
+func (c *Checkout) RestoreComments(e Edits) (changed bool, err error) {
+	var repairs []workspace.FileEdit
+	for _, f := range e.Files {
+		if !changelog.HasCommentDefinitions(string(f.New)) {
+			continue
+		}
+		formatted, err := os.ReadFile(filepath.Join(c.Root, f.Path))
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
+			return false, err
+		}
+		restored, lacksPlanned := changelog.RestoreComments(string(f.New), string(formatted))
+		if lacksPlanned {
+			c.Warnf("prepare or a hook has removed the planned comment from %s, so the merge may release nothing. "+
+				`Add "<!-- version planned by tesd -->" below the heading of the new version`, f.Path)
+		}
+		if restored != string(formatted) {
+			repairs = append(repairs, workspace.FileEdit{Path: f.Path, Old: formatted, New: []byte(restored)})
+		}
+	}
+	if repairs == nil {
+		return false, nil
+	}
+	return true, workspace.Write(c.Root, repairs)
+}
+
+// WarnOfLostComments names the versions that the merge of a release pull request has raised, but
+// that its plan leaves out for lack of the planned comment. A formatter that runs on the pull
+// request can remove that comment.
+func (c *Checkout) WarnOfLostComments(ctx context.Context, pr *plan.Project, merge string, merged *plan.Plan) error {
+	raised, err := c.RaisedVersions(ctx, pr, merge)
+	if err != nil {
+		return err
+	}
+	for _, r := range merged.Releases {
+		delete(raised, r.Base.Package)
+	}
+	for _, p := range pr.Packages {
+		v, isLeftOut := raised[p]
+		if !isLeftOut || !pr.MayHavePlannedComment(p) || p.WasReleased(v.String()) {
+			continue
+		}
+		log, err := c.ReadChangelog(p, v.String())
+		if err != nil {
+			return err
+		}
+		if !p.Excluded && log.Has(v.String()) && log.Planned() == "" {
+			c.Warnf("%s@%s is not released, because its section in %s lacks the planned comment. "+
+				`Add "<!-- version planned by tesd -->" below its heading, and merge the next release pull request`,
+				p.ID, v, changelog.Page(p.Changelog.Path, v.String()))
+		}
+	}
+	return nil
+}
