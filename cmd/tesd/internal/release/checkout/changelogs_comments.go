@@ -3,16 +3,18 @@ package checkout
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
-// RestoreComments puts back those of tesd's comments that a formatter has removed from the edited
-// changelogs, and reports whether that has changed a file.
+// RestoreComments puts back those of tesd's comments that a formatter has moved or removed in the
+// edited changelogs, and reports whether that has changed a file.
 func (c *Checkout) RestoreComments(e Edits) (changed bool, err error) {
 	var repairs []workspace.FileEdit
 	for _, f := range e.Files {
@@ -23,19 +25,34 @@ func (c *Checkout) RestoreComments(e Edits) (changed bool, err error) {
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return false, err
 		}
-		restored, lacksPlanned := changelog.RestoreComments(string(f.New), string(formatted))
+		text, format, err := textfile.Decode(formatted)
+		if err != nil {
+			return false, fmt.Errorf("%s %w", f.Path, err)
+		}
+		log := changelog.Parse(f.Path, string(text))
+		restored, lacksPlanned := log.RestoreComments(changelog.ParseFile(f.Path, f.New), changelogLabels(e.Plan))
 		if lacksPlanned {
 			c.Warnf("prepare or a hook has removed the planned comment from %s, so the merge may release nothing. "+
 				`Add "<!-- version planned by tesd -->" below the heading of the new version`, f.Path)
 		}
-		if restored != string(formatted) {
-			repairs = append(repairs, workspace.FileEdit{Path: f.Path, Old: formatted, New: []byte(restored)})
+		if len(formatted) > 0 && restored != log.String() {
+			repairs = append(repairs, workspace.FileEdit{Path: f.Path, Old: formatted, New: format.Encode([]byte(restored))})
 		}
 	}
 	if repairs == nil {
 		return false, nil
 	}
 	return true, workspace.Write(c.Root, repairs)
+}
+
+// changelogLabels returns the names that precede versions in the changelogs that packages share.
+func changelogLabels(p *plan.Plan) (labels []string) {
+	for _, pkg := range p.Bases.Packages {
+		if pkg.Changelog.Label != "" {
+			labels = append(labels, pkg.Changelog.Label)
+		}
+	}
+	return labels
 }
 
 // WarnOfLostComments names the versions that the merge of a release pull request has raised, but

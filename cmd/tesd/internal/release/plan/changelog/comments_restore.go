@@ -1,53 +1,70 @@
 package changelog
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 )
 
-var (
-	// definedComment matches a comment as [Log.addComment] writes it in Markdown.
-	definedComment = lazyregexp.New(`(?m)^\[//\]: # "(` + plannedComment + `|tesd chose \S+ for the scope \w+)"`)
+// anyComment matches either of tesd's comments in any form, and captures its text.
+var anyComment = lazyregexp.New(commentStart + `(` + plannedComment + `|tesd chose \S+ for the scope \w+)`)
 
-	// headingStyle matches the characters of a heading that a formatter may change.
-	headingStyle = lazyregexp.New(`[^\pL\pN.]+`)
-)
-
-// HasCommentDefinitions reports whether a file has a comment of tesd that is a link definition.
+// HasCommentDefinitions reports whether a file has link definitions, and comments of tesd.
 func HasCommentDefinitions(text string) bool {
-	return strings.Contains(text, "[//]: ") && definedComment.MatchString(text)
+	return strings.Contains(text, "[//]: ") && anyComment.MatchString(text)
 }
 
-// RestoreComments returns the formatted text of a changelog with the comments of the written text.
-// Formatters such as mdformat remove unused link definitions, so a lost comment returns as HTML.
-// It cannot return if its heading is gone; lacksPlanned is then set for a planned comment.
-func RestoreComments(written, formatted string) (restored string, lacksPlanned bool) {
-	end := len(written)
-	for _, h := range slices.Backward(slices.Collect(markdownHeadings(written))) {
-		for _, m := range slices.Backward(definedComment.FindAllStringSubmatch(written[h.end:end], -1)) {
-			if comment := m[1]; strings.Count(formatted, comment) < strings.Count(written, comment) {
-				formatted = withHTMLComment(formatted, h, comment)
-			}
-		}
-		end = h.start
+// RestoreComments returns the text of a formatted changelog with the comments of the written one.
+// Formatters remove unused link definitions, or gather them at the end of the file. If that has
+// happened, the comments return to their sections as HTML, which formatters leave alone.
+//
+// labels has the names of the packages that share changelogs; see [Log.For]. lacksPlanned is set if
+// the section of a planned comment is gone.
+func (l Log) RestoreComments(written Log, labels []string) (restored string, lacksPlanned bool) {
+	missing := written.commentsByRelease(labels)
+	if maps.EqualFunc(missing, l.commentsByRelease(labels), slices.Equal) {
+		return l.text, false
 	}
-	return formatted, strings.Count(formatted, plannedComment) < strings.Count(written, plannedComment)
+	l.text = strings.TrimRight(withoutComments(l.text), "\r\n") + "\n"
+
+	var b strings.Builder
+	copied := 0
+	for s := range l.sections {
+		endOfHeading := len(strings.TrimRight(l.text[:s.body], "\r\n"))
+		b.WriteString(l.text[copied:endOfHeading])
+		copied = endOfHeading
+		for _, comment := range missing[s.release(labels)] {
+			b.WriteString("\n\n<!-- " + comment + " -->")
+		}
+		delete(missing, s.release(labels))
+	}
+	b.WriteString(l.text[copied:])
+
+	for _, comments := range missing {
+		lacksPlanned = lacksPlanned || slices.Contains(comments, plannedComment)
+	}
+	return b.String(), lacksPlanned
 }
 
-// withHTMLComment adds a comment below the first heading of a text that reads like the given one.
-func withHTMLComment(text string, like heading, comment string) string {
-	newline := "\n"
-	if strings.Contains(text, "\r\n") {
-		newline = "\r\n"
-	}
-	title := headingStyle.ReplaceAllString(like.words(), "")
-	for h := range markdownHeadings(text) {
-		if headingStyle.ReplaceAllString(h.words(), "") == title {
-			above := strings.TrimRight(text[:h.end], "\r\n")
-			return above + newline + newline + "<!-- " + comment + " -->" + text[len(above):]
+// commentsByRelease returns the texts of tesd's comments, by [section.release].
+func (l Log) commentsByRelease(labels []string) map[string][]string {
+	comments := make(map[string][]string)
+	for s := range l.sections {
+		for _, m := range anyComment.FindAllStringSubmatch(l.body(s), -1) {
+			release := s.release(labels)
+			comments[release] = append(comments[release], m[1])
 		}
 	}
-	return text
+	return comments
+}
+
+// release identifies a section, however its heading is styled. "## **ui** v1.2.0" gives "ui@1.2.0"
+// if ui is among the labels, and "## Version 1.2.0" gives "1.2.0".
+func (s section) release(labels []string) string {
+	if name := labelName(s.label); slices.Contains(labels, name) {
+		return name + "@" + s.version
+	}
+	return s.version
 }
