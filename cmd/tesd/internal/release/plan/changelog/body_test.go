@@ -218,6 +218,7 @@ func TestUnusedHeadings(t *testing.T) {
 		{name: "with a hint", section: "- A\n\n### Added\n\n<!-- old -> new\nWhat is new? -->\n-", want: "- A"},
 		{name: "of the project", section: "- A\n\n### Under the hood", want: "- A"},
 		{name: "the only news", section: "### Under the hood", want: "### Under the hood"},
+		{name: "the only news in a template", section: "### Added\n\n### Under the hood", want: "### Under the hood"},
 		{name: "above only unused ones", section: "- A\n\n### Changed\n#### Docs", want: "- A"},
 		{name: "above news", section: "### Added\n#### Docs\n#### Windows support", want: "### Added\n#### Windows support"},
 		{name: "news", section: "### Removed IE11\n### Security release\n### Yanked", want: "### Removed IE11\n### Security release\n### Yanked"},

@@ -29,16 +29,24 @@ var (
 //	### Windows support
 //
 // A heading belongs to a template if it has a usual title, or if the changelog lists changes under
-// that title elsewhere and the notes have more than this heading.
+// that title elsewhere. The latter stays if the notes would otherwise be empty.
 func (l Log) withoutUnusedHeadings(notes string) string {
 	listTitles := sync.OnceValue(l.listTitles)
+	isUsual := func(h heading) bool { return categoryTitle.MatchString(h.words()) }
+	isOfTemplate := func(h heading) bool { return isUsual(h) || listTitles()[h.title] }
+	if rest := withoutEmptyHeadings(notes, isOfTemplate); rest != "" {
+		return rest
+	}
+	return withoutEmptyHeadings(notes, isUsual)
+}
+
+// withoutEmptyHeadings removes the headings that have nothing below them, and that canGo accepts.
+func withoutEmptyHeadings(notes string, canGo func(heading) bool) string {
 	var kept []string // from the bottom
 	end, levelBelow := len(notes), 0
 	for _, h := range slices.Backward(slices.Collect(markdownHeadings(notes))) {
 		isEmpty := levelBelow <= h.level && unfilled.MatchString(notes[h.end:end])
-		isAlone := h.start == 0 && h.end >= len(notes)
-		isUnused := isEmpty && (categoryTitle.MatchString(h.words()) || !isAlone && listTitles()[h.title])
-		if !isUnused {
+		if !isEmpty || !canGo(h) {
 			kept = append(kept, notes[h.start:end])
 			levelBelow = h.level
 		}
