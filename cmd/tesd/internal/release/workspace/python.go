@@ -221,7 +221,7 @@ func (p *pythonProject) hasPackagingSettings() bool {
 }
 
 // hasOwnModule reports whether the project has a package or a module of its name, or any package in
-// src. A package of its name needs no __init__.py. A folder with other projects does not count.
+// src. A package needs no __init__.py. A folder with other projects does not count.
 func (p *pythonProject) hasOwnModule() bool {
 	t, m := p.loader.tree, p.member
 	has := func(folder, pattern string) bool {
@@ -231,7 +231,7 @@ func (p *pythonProject) hasOwnModule() bool {
 		return modules != nil && !holdsProject && !t.ignores(dir)
 	}
 	name := strings.ReplaceAll(m.canonical(m.name), "-", "_")
-	return has(name, "**/*.py") || has("src/"+name, "**/*.py") || has("src", "*/**/__init__.py") || p.versionModules() != nil
+	return has(name, "**/*.py") || has("src/"+name, "**/*.py") || has("src", "*/**/*.py") || p.versionModules() != nil
 }
 
 // leaveOutIfOnlyRoot skips a project that only holds the tools for the others, as acme-monorepo may.

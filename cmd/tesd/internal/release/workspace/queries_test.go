@@ -140,6 +140,7 @@ func TestVirtualRoot(t *testing.T) {
 		{name: "a package of its name", file: "sea_shore/__init__.py", uploaded: true},
 		{name: "a namespace package of its name", file: "src/sea_shore/tide/moon.py", uploaded: true},
 		{name: "a package of another name in src", file: "src/sea/__init__.py", uploaded: true},
+		{name: "a namespace package of another name in src", file: "src/sea/core.py", uploaded: true},
 		{name: "a loose script in src", file: "src/main.py"},
 		{name: "private: false", file: "main.py", options: workspace.PackageOptions{Private: new(false)}, uploaded: true},
 		{name: "an upload command", file: "main.py", options: workspace.PackageOptions{OwnUpload: true}, uploaded: true},
