@@ -59,6 +59,9 @@ func chooseWebHost(name, target string, addresses ...string) string {
 	if net.ParseIP(target) != nil || looksLikeAlias(target) || strings.HasSuffix("."+target, "."+domain) {
 		return name // the target is no web host, or another machine of the same domain
 	}
+	if slices.Contains([]string{"internal", "intranet", "local", "lan", "corp", "home"}, domain) {
+		return name // intranets use these domains, and no stranger can register a name in them
+	}
 	// Aliases look like work, git.example.com.work or gitlab.work.
 	isNamedAfterProduct := slices.Contains([]string{"git", "github", "gitlab", "gitea"}, first) && !strings.Contains(domain, ".")
 	if looksLikeAlias(name) || strings.HasPrefix(name, target) || isNamedAfterProduct {
@@ -93,7 +96,7 @@ func (r *Repo) sshTarget(ctx context.Context, name string) (string, error) {
 	cmd.Dir, cmd.Env, cmd.WaitDelay = r.Root, r.env, time.Second
 	settings, _ := cmd.Output()
 	if match := regexp.MustCompile(`(?m)^hostname (\S+)`).FindSubmatch(settings); match != nil {
-		name = string(match[1])
+		name = strings.TrimSuffix(string(match[1]), ".")
 	}
 	return strings.ToLower(name), nil
 }

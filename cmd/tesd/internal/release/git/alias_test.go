@@ -29,6 +29,8 @@ func TestResolveAlias(t *testing.T) {
 		{name: "unrelated address", host: "gitlab.corp.example", hostName: "192.0.2.1", repository: "https://code.example/a/b", want: "gitlab.corp.example"},
 		{name: "domain behind a load balancer", host: "acme.test", hostName: "lb.cloud.example", want: "acme.test"},
 		{name: "intranet", host: "gitlab", hostName: "192.0.2.1", want: "gitlab"},
+		{name: "intranet behind a load balancer", host: "gitlab.internal", hostName: "lb.cloud.example", want: "gitlab.internal"},
+		{name: "absolute target", host: "work", hostName: "code.corp.example.", want: "code.corp.example"},
 		{name: "mirror", host: "code.example", hostName: "%h", repository: "https://other.example/a/b", want: "code.example"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
