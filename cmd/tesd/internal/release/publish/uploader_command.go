@@ -161,6 +161,9 @@ func (c userCommand) run(ctx context.Context, cmd *exec.Cmd, j Job) error {
 // distTagEnv returns the variable that keeps "npm publish" in a command from moving "latest" to a pre-release or a backport.
 // It returns none if the npm packages need different dist-tags, or if the user has chosen one.
 func (c userCommand) distTagEnv(releases []*plan.Release) []string {
+	if upload.ChosenDistTag(c.checkout.Repo.Getenv) != "" {
+		return nil
+	}
 	belowWithdrawn := slices.ContainsFunc(releases, (*plan.Release).IsBelowWithdrawn)
 	settings := upload.Open(c.checkout.Root, c.environ)
 	var tags []string
@@ -174,7 +177,11 @@ func (c userCommand) distTagEnv(releases []*plan.Release) []string {
 		}
 	}
 	tags = slices.Compact(tags)
-	if len(tags) != 1 || upload.ChosenDistTag(c.checkout.Repo.Getenv) != "" {
+	if len(tags) > 1 && slices.Contains(tags, upload.BackportTag) {
+		c.checkout.Warnf(`the npm packages need different dist-tags, so the command gets none, and may move "latest" to a hotfix. ` +
+			`Use --each or --upload, which give each package its own`)
+	}
+	if len(tags) != 1 {
 		return nil
 	}
 	return upload.DistTagEnv(tags[0])

@@ -13,7 +13,7 @@ import (
 
 // The dist-tags that keep a version away from "latest".
 const (
-	backportTag   = "backport"
+	BackportTag   = "backport"
 	prereleaseTag = "next" // for a pre-release whose identifier cannot be a dist-tag
 )
 
@@ -255,7 +255,7 @@ func DistTag(version string, backport bool) string {
 	case isPrerelease:
 		return prereleaseTag
 	case backport:
-		return backportTag
+		return BackportTag
 	}
 	return ""
 }
