@@ -54,10 +54,17 @@ func (p *proposer) findPendingMerge(ctx context.Context) (*forge.PullRequest, er
 	if slices.Contains(slices.Collect(maps.Values(proposal.Tags)), p.head) {
 		return nil, nil // somebody has released HEAD without the pull request
 	}
-	if merges, err := p.headMerges(ctx, pull, state, proposal.Tip); !merges || err != nil {
+	merges, err := p.headMerges(ctx, pull, state, proposal.Tip)
+	switch {
+	case err != nil:
 		return nil, err
+	case merges:
+		return pull, nil
+	case state == forge.Merging:
+		p.Warnf("the forge is still merging %s, so this job does not release it. "+
+			"If no other job does, run the job of the newest commit again once the forge shows it as merged", pull.URL)
 	}
-	return pull, nil
+	return nil, nil
 }
 
 // headMerges reports whether HEAD merges a pull request whose branch ends at tip. A squash or a
