@@ -219,6 +219,7 @@ func TestUnusedHeadings(t *testing.T) {
 		{name: "of the project", section: "- A\n\n### Under the hood", want: "- A"},
 		{name: "the only news", section: "### Under the hood", want: "### Under the hood"},
 		{name: "the only news in a template", section: "### Added\n\n### Under the hood", want: "### Under the hood"},
+		{name: "unfilled template of the project", section: "### Added\n\n### Under the hood\n\n-", want: ""},
 		{name: "above only unused ones", section: "- A\n\n### Changed\n#### Docs", want: "- A"},
 		{name: "above news", section: "### Added\n#### Docs\n#### Windows support", want: "### Added\n#### Windows support"},
 		{name: "news", section: "### Removed IE11\n### Security release\n### Yanked", want: "### Removed IE11\n### Security release\n### Yanked"},

@@ -29,15 +29,14 @@ var (
 //	### Windows support
 //
 // A heading belongs to a template if it has a usual title, or if the changelog lists changes under
-// that title elsewhere. The latter stays if the notes would otherwise be empty.
+// that title elsewhere. A heading of the second kind stays if it is all that the notes say.
 func (l Log) withoutUnusedHeadings(notes string) string {
 	listTitles := sync.OnceValue(l.listTitles)
 	isUsual := func(h heading) bool { return categoryTitle.MatchString(h.words()) }
-	isOfTemplate := func(h heading) bool { return isUsual(h) || listTitles()[h.title] }
-	if rest := withoutEmptyHeadings(notes, isOfTemplate); rest != "" {
+	if rest := withoutEmptyHeadings(notes, isUsual); !strings.Contains(rest, "\n") {
 		return rest
 	}
-	return withoutEmptyHeadings(notes, isUsual)
+	return withoutEmptyHeadings(notes, func(h heading) bool { return isUsual(h) || listTitles()[h.title] })
 }
 
 // withoutEmptyHeadings removes the headings that have nothing below them, and that canGo accepts.
