@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
@@ -18,7 +19,7 @@ import (
 func (c *Checkout) RestoreComments(e Edits) (changed bool, err error) {
 	var repairs []workspace.FileEdit
 	for _, f := range e.Files {
-		if !changelog.HasCommentDefinitions(string(f.New)) {
+		if !changelog.MayLoseComments(string(f.New)) {
 			continue
 		}
 		formatted, err := os.ReadFile(filepath.Join(c.Root, f.Path))
@@ -55,30 +56,29 @@ func changelogLabels(p *plan.Plan) (labels []string) {
 	return labels
 }
 
-// WarnOfLostComments names the versions that the merge of a release pull request has raised, but
-// that its plan leaves out for lack of the planned comment. A formatter that runs on the pull
-// request can remove that comment.
+// WarnOfLostComments names the versions that the merge of a release pull request has added to the
+// changelogs, but that its plan leaves out for lack of the planned comment. A formatter that runs
+// on the pull request can remove that comment.
 func (c *Checkout) WarnOfLostComments(ctx context.Context, pr *plan.Project, merge string, merged *plan.Plan) error {
-	raised, err := c.RaisedVersions(ctx, pr, merge)
+	var leftOut []*plan.Package
+	for _, p := range pr.Packages {
+		isPlanned := slices.ContainsFunc(merged.Releases, func(r *plan.Release) bool { return r.Base.Package == p })
+		if !isPlanned && !p.Excluded && pr.MayHavePlannedComment(p) {
+			leftOut = append(leftOut, p)
+		}
+	}
+	files, err := c.readPast(ctx, leftOut, merge)
 	if err != nil {
 		return err
 	}
-	for _, r := range merged.Releases {
-		delete(raised, r.Base.Package)
-	}
-	for _, p := range pr.Packages {
-		v, isLeftOut := raised[p]
-		if !isLeftOut || !pr.MayHavePlannedComment(p) || p.WasReleased(v.String()) {
-			continue
-		}
-		log, err := c.ReadChangelog(p, v.String())
-		if err != nil {
-			return err
-		}
-		if !p.Excluded && log.Has(v.String()) && log.Planned() == "" {
+	for _, p := range leftOut {
+		v := files.version(p, merge).String()
+		before, after := files.changelog(p, parentOf(merge)), files.changelog(p, merge)
+		isAdded := after.Has(v) && !before.Has(v)
+		if isAdded && after.Planned() == "" && !p.WasReleased(v) {
 			c.Warnf("%s@%s is not released, because its section in %s lacks the planned comment. "+
-				`Add "<!-- version planned by tesd -->" below its heading, and merge the next release pull request`,
-				p.ID, v, changelog.Page(p.Changelog.Path, v.String()))
+				`Add "<!-- version planned by tesd -->" below its heading on %s, and merge the release pull request that results`,
+				p.ID, v, p.Changelog.Path, pr.Branch.Name)
 		}
 	}
 	return nil

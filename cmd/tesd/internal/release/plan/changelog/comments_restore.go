@@ -11,8 +11,8 @@ import (
 // anyComment matches either of tesd's comments in any form, and captures its text.
 var anyComment = lazyregexp.New(commentStart + `(` + plannedComment + `|tesd chose \S+ for the scope \w+)`)
 
-// HasCommentDefinitions reports whether a file has link definitions, and comments of tesd.
-func HasCommentDefinitions(text string) bool {
+// MayLoseComments reports whether a file has comments of tesd that may be link definitions.
+func MayLoseComments(text string) bool {
 	return strings.Contains(text, "[//]: ") && anyComment.MatchString(text)
 }
 
