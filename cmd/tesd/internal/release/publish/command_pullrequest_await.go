@@ -54,6 +54,11 @@ func (p *proposer) findPendingMerge(ctx context.Context) (*forge.PullRequest, er
 	if slices.Contains(slices.Collect(maps.Values(proposal.Tags)), p.head) {
 		return nil, nil // somebody has released HEAD without the pull request
 	}
+	if proposal.Tip != p.head {
+		if isBase, err := p.Repo.Contains(ctx, proposal.Tip, p.head); isBase || err != nil {
+			return nil, err
+		}
+	}
 	merges, err := p.headMerges(ctx, pull, state, proposal.Tip)
 	switch {
 	case err != nil:
@@ -61,8 +66,8 @@ func (p *proposer) findPendingMerge(ctx context.Context) (*forge.PullRequest, er
 	case merges:
 		return pull, nil
 	case state == forge.Merging:
-		p.Warnf("the forge is still merging %s, so this job does not release it. "+
-			"If no other job does, run the job of the newest commit again once the forge shows it as merged", pull.URL)
+		p.Warnf("the forge is still merging %s, so this job may not release it. "+
+			"If no job does, run the job of the newest commit again once the forge shows it as merged", pull.URL)
 	}
 	return nil, nil
 }
@@ -79,9 +84,6 @@ func (p *proposer) headMerges(ctx context.Context, pull *forge.PullRequest, stat
 	}
 	if tip == p.head || slices.Contains(head.Parents[1:], tip) {
 		return true, nil
-	}
-	if isBase, err := p.Repo.Contains(ctx, tip, p.head); isBase || err != nil {
-		return false, err
 	}
 	if state == forge.Merging { // other commits may have followed the merge
 		if contains, err := p.Repo.Contains(ctx, p.head, tip); contains || err != nil {

@@ -177,9 +177,10 @@ func (c userCommand) distTagEnv(releases []*plan.Release) []string {
 		}
 	}
 	tags = slices.Compact(tags)
-	if len(tags) > 1 && slices.Contains(tags, upload.BackportTag) {
+	choosesTag := strings.Contains(strings.Join(c.args, " "), "--tag")
+	if len(tags) > 1 && slices.Contains(tags, upload.BackportTag) && !choosesTag {
 		c.checkout.Warnf(`the npm packages need different dist-tags, so the command gets none, and may move "latest" to a hotfix. ` +
-			`Use --each or --upload, which give each package its own`)
+			`Check with "npm dist-tag ls", and next time use --each or --upload, which give each package its own`)
 	}
 	if len(tags) != 1 {
 		return nil
