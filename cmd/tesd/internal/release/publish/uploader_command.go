@@ -177,7 +177,8 @@ func (c userCommand) distTagEnv(releases []*plan.Release) []string {
 		}
 	}
 	tags = slices.Compact(tags)
-	choosesTag := strings.Contains(strings.Join(c.args, " "), "--tag")
+	command := strings.Join(c.args, " ")
+	choosesTag := strings.Contains(command, "--tag ") || strings.Contains(command, "--tag=")
 	if len(tags) > 1 && slices.Contains(tags, upload.BackportTag) && !choosesTag {
 		c.checkout.Warnf(`the npm packages need different dist-tags, so the command gets none, and may move "latest" to a hotfix. ` +
 			`Check with "npm dist-tag ls", and next time use --each or --upload, which give each package its own`)
