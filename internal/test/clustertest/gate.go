@@ -5,6 +5,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/tesd/tesd/cluster"
 )
@@ -105,10 +106,13 @@ type gatedConn struct {
 	to       gated
 	from     string
 	protocol byte // what the connection speaks: its first byte
+
+	inRequest atomic.Bool // a request has begun to arrive, and has no response yet
 }
 
 // Read shows each request to the gate. Raft waits for a response before it writes another request,
-// and reads with a large buffer. So each read begins with the first byte of a request.
+// and reads with a large buffer. So the first read after a response has the beginning of a request.
+// The data of a snapshot can follow in further reads, which the gate does not see.
 func (c *gatedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	switch {
@@ -116,7 +120,15 @@ func (c *gatedConn) Read(b []byte) (int, error) {
 	case c.protocol == 0:
 		c.protocol = b[0]
 	case c.protocol == 'R' && len(b) > 255: // not the server id that the caller expects
-		c.to.gate.pass(c.from, c.to.id, b[:n])
+		if !c.inRequest.Swap(true) {
+			c.to.gate.pass(c.from, c.to.id, b[:n])
+		}
 	}
 	return n, err
+}
+
+// Write sends a response, which ends the current request.
+func (c *gatedConn) Write(b []byte) (int, error) {
+	c.inRequest.Store(false)
+	return c.Conn.Write(b)
 }
