@@ -18,6 +18,7 @@ func TestElectionNeedsNoDNS(t *testing.T) {
 	for name, dns := range map[string]memnet.DNS{
 		"lookups fail at once": {Down: true},
 		"lookups hang":         {Down: true, Delay: time.Minute},
+		"names are not found":  {Records: map[string][]string{"n2": nil, "n3": nil}},
 		"lookups are slow":     {Delay: time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
