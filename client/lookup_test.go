@@ -5,6 +5,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,11 +57,59 @@ func TestSlowLookups(t *testing.T) {
 					if took := time.Since(began); err != nil || took > test.within {
 						t.Errorf("got %v after %v, want a success within %v", err, took, test.within)
 					}
-					<-time.After(time.Minute) // until all lookups have ended
+					<-time.After(2 * time.Minute) // until all lookups have ended
 				})
 			})
 		}
 	}
+}
+
+// TestLostDNSQuery checks that a query without an answer delays a call by only a second.
+func TestLostDNSQuery(t *testing.T) {
+	var queries atomic.Int32
+	dnstest.Install(t, func(string) {
+		if queries.Add(1) == 1 {
+			<-time.After(time.Minute)
+		}
+	})
+	synctest.Test(t, func(t *testing.T) {
+		c := clientBehindDNS(t, []string{"http://tesd.test"}, leaderlessFor(0))
+		began := time.Now()
+
+		_, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch})
+
+		if took := time.Since(began); err != nil || took != time.Second {
+			t.Errorf("got %v after %v, want a success after 1s", err, took)
+		}
+		<-time.After(time.Minute) // until all lookups have ended
+	})
+}
+
+// TestCallsShareRepeatedQueries checks that many waiting calls do not flood a slow name server.
+func TestCallsShareRepeatedQueries(t *testing.T) {
+	var queries atomic.Int32
+	dnstest.Install(t, func(string) {
+		queries.Add(1)
+		<-time.After(3500 * time.Millisecond)
+	})
+	synctest.Test(t, func(t *testing.T) {
+		c := clientBehindDNS(t, []string{"http://tesd.test"}, leaderlessFor(0))
+
+		var calls sync.WaitGroup
+		for range 20 {
+			calls.Go(func() {
+				if _, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		calls.Wait()
+
+		<-time.After(time.Minute) // until all lookups have ended
+		if got := queries.Load(); got != 4 {
+			t.Errorf("the name server got %d queries, want the first and three repeats", got)
+		}
+	})
 }
 
 // leaderlessFor returns a node that refuses requests for a while, and then serves bumps and watches.
@@ -83,9 +133,7 @@ func leaderlessFor(d time.Duration) http.HandlerFunc {
 func clientBehindDNS(t *testing.T, endpoints []string, node http.Handler) *client.Client {
 	network := serveInMemory(t, "127.0.0.1:80", node)
 	d := dial.Dialer{
-		Lookup: func(ctx context.Context, host string) ([]string, error) {
-			return dial.Lookup(ctx, net.DefaultResolver, host)
-		},
+		Lookup: new(dial.Resolver).Lookup,
 		Connect: func(ctx context.Context, address string) (net.Conn, error) {
 			return network.Dial(ctx, "user", address)
 		},

@@ -27,16 +27,6 @@ type Dialer struct {
 	Connect func(ctx context.Context, address string) (net.Conn, error)
 }
 
-// Lookup returns the IP addresses that a resolver has for a host.
-func Lookup(ctx context.Context, resolver *net.Resolver, host string) ([]string, error) {
-	found, err := resolver.LookupIPAddr(ctx, host)
-	var ips []string
-	for _, ip := range found {
-		ips = append(ips, ip.String())
-	}
-	return ips, err
-}
-
 // Dial connects to an address of the form host:port. Its errors are like those of a [net.Dialer].
 func (d Dialer) Dial(ctx context.Context, address string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)

@@ -39,7 +39,7 @@ func newTransport(config *tls.Config) *http.Transport {
 	return &http.Transport{
 		Proxy:                  http.ProxyFromEnvironment,
 		OnProxyConnectResponse: checkTunnel,
-		DialContext:            dialContext,
+		DialContext:            new(dialer).dialContext,
 		TLSClientConfig:        config,
 		TLSHandshakeTimeout:    3 * time.Second,
 		ForceAttemptHTTP2:      true,
@@ -48,18 +48,19 @@ func newTransport(config *tls.Config) *http.Transport {
 	}
 }
 
+// A dialer opens the connections of one transport.
+type dialer struct{ resolver dial.Resolver }
+
 // dialContext gives each address of a host one second, because a dead machine drops packets instead
 // of refusing connections. The lookup does not count: getting past a dead name server takes longer.
-func dialContext(ctx context.Context, network, address string) (net.Conn, error) {
-	d := dial.Dialer{
-		Lookup: func(ctx context.Context, host string) ([]string, error) {
-			return dial.Lookup(ctx, net.DefaultResolver, host)
-		},
+func (d *dialer) dialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	racer := dial.Dialer{
+		Lookup: d.resolver.Lookup,
 		Connect: func(ctx context.Context, address string) (net.Conn, error) {
 			return (&net.Dialer{Timeout: time.Second}).DialContext(ctx, network, address)
 		},
 	}
-	return d.Dial(ctx, address)
+	return racer.Dial(ctx, address)
 }
 
 // checkTunnel describes a proxy's refusal of CONNECT. The error of net/http would be a bare word, such as "Forbidden".

@@ -26,5 +26,6 @@ func TestDialOutlastsSlowLookup(t *testing.T) {
 			t.Fatal(err)
 		}
 		conn.Close()
+		<-time.After(5 * time.Second) // until the repeated lookups have ended
 	})
 }

@@ -27,12 +27,9 @@ func (TCP) Listen(address string) (net.Listener, error) {
 	return l.Listen(context.Background(), "tcp", address)
 }
 
-// LookupPeer implements [Resolver]. It uses a copy of the default resolver, because a resolver lets
-// concurrent lookups of one name share a query, even if that query hangs.
+// LookupPeer implements [Resolver].
 func (TCP) LookupPeer(ctx context.Context, host string) ([]string, error) {
-	standard := net.DefaultResolver
-	own := &net.Resolver{PreferGo: standard.PreferGo, StrictErrors: standard.StrictErrors, Dial: standard.Dial}
-	return dial.Lookup(ctx, own, host)
+	return dial.LookupAlone(ctx, host)
 }
 
 func (TCP) Dial(ctx context.Context, address string) (net.Conn, error) {
