@@ -67,7 +67,8 @@ func (c *consensus) watchLeader(ctx context.Context, log hclog.Logger) {
 			case raft.FailedHeartbeatObservation:
 				if !silent[o.PeerID] && time.Since(o.LastContact) > silentAfter && c.raft.State() == raft.Leader {
 					silent[o.PeerID] = true
-					log.Warn("node_silent", "node", nodeIDOf(o.PeerID), "lastContact", o.LastContact)
+					lastContact := o.LastContact.Format(time.RFC3339Nano)
+					log.Warn("node_silent", "node", nodeIDOf(o.PeerID), "lastContact", lastContact)
 				}
 			case raft.ResumedHeartbeatObservation:
 				if silent[o.PeerID] {

@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"bytes"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -33,6 +34,9 @@ func TestDeadNodeInTheLog(t *testing.T) {
 		during := log.take()
 		if n := strings.Count(during, "node_silent: node="+down.ID); n != 1 {
 			t.Errorf("the log says %d times that the node does not answer", n)
+		}
+		if !regexp.MustCompile(`lastContact="?[\d-]+T[\d:.Z+-]+"?\n`).MatchString(during) {
+			t.Errorf("the last contact is not a time of RFC 3339:\n%s", during)
 		}
 		if n := strings.Count(during, "\n"); n > 30 {
 			t.Errorf("%d lines in two minutes:\n%s", n, during)
