@@ -97,6 +97,24 @@ func TestGoremanOutlivesItsNodes(t *testing.T) {
 	}
 }
 
+// TestSecondGoreman checks that a second goreman names the busy ports, and leaves the pid files of
+// the running nodes alone.
+func TestSecondGoreman(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	testenv.Need(t, "bash")
+	t.Parallel()
+	r, relocate, _ := startProcfile(t)
+	r.want(r.shell("cat bin/n?/pid > pids"), 0, "")
+
+	second := startGoreman(t, r)
+
+	for _, n := range []string{"1", "2", "3"} {
+		second.await(t, relocate("n"+n+" cannot start, because 127.0.0.1:800"+n+" is in use"))
+		second.await(t, "Terminating node"+n)
+	}
+	r.want(r.shell("cat bin/n?/pid | diff pids -"), 0, "")
+}
+
 // startProcfile has the real goreman run a copy of the Procfile, and waits until the nodes are
 // ready. The copy has free ports and a temporary directory, and relocate puts those into a text.
 func startProcfile(t *testing.T) (r *runner, relocate func(string) string, log *transcript) {
@@ -106,7 +124,10 @@ func startProcfile(t *testing.T) (r *runner, relocate func(string) string, log *
 	}
 	t.Cleanup(ports.Release)
 	r = &runner{t: t, dir: t.TempDir()}
-	moved := []string{"data/", r.dir + "/data/", "bin/n", r.dir + "/bin/n"}
+	moved := []string{"exec scripts/", "exec bash " + r.dir + "/procfile-"}
+	for _, path := range []string{"data/", "bin/n", "bin/$id"} {
+		moved = append(moved, path, r.dir+"/"+path)
+	}
 	for i, port := range []string{"8001", "8002", "8003", "9001", "9002", "9003"} {
 		moved = append(moved, "127.0.0.1:"+port, ports.Addresses[i])
 	}
@@ -119,6 +140,9 @@ func startProcfile(t *testing.T) (r *runner, relocate func(string) string, log *
 	}
 	r.program("tesd", "exec "+commandName+` "$@"`)
 	r.write("Procfile", relocate(r.source("Procfile")))
+	for _, script := range []string{"hints", "node"} {
+		r.write("procfile-"+script, relocate(r.source("scripts/"+script)))
+	}
 
 	log = startGoreman(t, r)
 	for _, address := range ports.Addresses[:3] {
