@@ -24,8 +24,9 @@ type health struct {
 	diskFull atomic.Bool   // diskFree is less than writes require
 	diskFree atomic.Uint64 // bytes; 0 if unknown
 
-	lag       atomic.Pointer[string] // why the node cannot keep up with the leader; written by Node.watchLag
-	seedError atomic.Pointer[error]  // why the last import of the initial registry failed; written by Node.lead
+	lag       atomic.Pointer[string]    // why the node cannot keep up with the leader; written by Node.watchLag
+	writes    atomic.Pointer[writePath] // written by Node.watchWrites
+	seedError atomic.Pointer[error]     // why the last import of the initial registry failed; written by Node.lead
 }
 
 // condition returns the part of the node's condition that health has recorded.
@@ -41,18 +42,22 @@ func (h *health) condition() condition {
 	if lag := h.lag.Load(); lag != nil {
 		c.lag = *lag
 	}
+	if writes := h.writes.Load(); writes != nil {
+		c.writes = *writes
+	}
 	if err := h.seedError.Load(); err != nil && *err != nil {
 		c.seedFailure = (*err).Error()
 	}
 	return c
 }
 
-func (h *health) noteDraining()           { h.draining.Store(true) }
-func (h *health) noteCaughtUp()           { h.caughtUp.Store(true) }
-func (h *health) noteDiverged()           { h.diverged.Store(true) }
-func (h *health) noteLastCopy()           { h.lastCopy.Store(true) }
-func (h *health) noteLag(reason string)   { h.lag.Store(&reason) }
-func (h *health) noteSeedError(err error) { h.seedError.Store(&err) }
+func (h *health) noteDraining()             { h.draining.Store(true) }
+func (h *health) noteCaughtUp()             { h.caughtUp.Store(true) }
+func (h *health) noteDiverged()             { h.diverged.Store(true) }
+func (h *health) noteLastCopy()             { h.lastCopy.Store(true) }
+func (h *health) noteLag(reason string)     { h.lag.Store(&reason) }
+func (h *health) noteWritePath(p writePath) { h.writes.Store(&p) }
+func (h *health) noteSeedError(err error)   { h.seedError.Store(&err) }
 
 // noteRemoved records whether the node was removed from the cluster, and logs a change.
 func (h *health) noteRemoved(removed bool) {

@@ -34,6 +34,7 @@ type condition struct {
 	removed     bool
 	diskFull    bool
 	lag         string
+	writes      writePath
 	seedFailure string // cleared once the default registry has a transaction, no matter who wrote it
 
 	standing // from the bootstrapper
@@ -126,6 +127,7 @@ func (c condition) checks() []Check {
 		requires("founded", c.founded, notFounded),
 		failsOn(readiness.Applied, c.lag),
 		requires(readiness.Reads, c.caughtUp, "this node has not caught up with the leader since it started; wait for it"),
+		failsOn("writes", c.writes.problem),
 		failsOn("storage", cmp.Or(c.snapshotFault, c.spaceProblem())),
 		failsOn("settings", c.servingProblem()),
 		failsOn("registry-file", c.seedFailure),

@@ -67,6 +67,10 @@ func TestReadiness(t *testing.T) {
 			problem: "not caught up", serves: true, handsOver: false,
 		},
 		{
+			name: "stuck", change: func(c *condition) { c.writes.problem = commitProblem }, failing: []string{"writes"},
+			problem: "cannot commit", serves: true, handsOver: false,
+		},
+		{
 			name: "full disk", change: func(c *condition) { c.diskFull = true }, failing: []string{"storage"},
 			problem: "free some space", serves: true, handsOver: true,
 		},

@@ -65,11 +65,15 @@ func (m *membership) transferBeforeStop(c *consensus) {
 
 // readySuccessor returns the best successor among the voters that promptly report that they are ready, or nil. Raft's own
 // choice depends only on the lengths of the logs, so in an idle cluster it may pick a dead node.
+// A voter that only cannot forward writes is better than that.
 func (m *membership) readySuccessor(c *consensus) *raft.Server {
 	ctx, cancel := context.WithTimeout(context.Background(), m.cfg.Timing.Heartbeat/5)
 	defer cancel()
 	members := slices.DeleteFunc(m.roster.members(ctx, c), func(member Member) bool {
-		return member.Status == nil || !member.Status.Ready() || c.isFarAheadOf(member)
+		if member.Status == nil || c.isFarAheadOf(member) {
+			return true
+		}
+		return !member.Status.Ready() && !member.Status.cannotForward()
 	})
 	change := m.begin(c)
 	return change.find(change.successor(members))
@@ -154,11 +158,18 @@ func (ch *change) transfer(ctx context.Context, id string) error {
 }
 
 // successor returns the voter that could lead and has the least to catch up on, or "" if there is none.
+//
+// A voter that cannot forward writes might be unable to commit them too. It is chosen only if no
+// other is ready, which suggests that the fault is at this leader.
 func (ch *change) successor(members []Member) string {
-	best, applied := "", uint64(0)
-	for _, member := range members {
+	eligible := slices.DeleteFunc(slices.Clone(members), func(member Member) bool {
 		s := ch.find(member.ID)
-		if s == nil || !ch.couldTakeOver(member) || ch.transferFailed(ch.term, s.ID) {
+		return s == nil || !ch.couldTakeOver(member) || ch.transferFailed(ch.term, s.ID)
+	})
+	anyIsReady := slices.ContainsFunc(eligible, func(member Member) bool { return member.Status.Ready() })
+	best, applied := "", uint64(0)
+	for _, member := range eligible {
+		if anyIsReady && member.Status.cannotForward() {
 			continue
 		}
 		if best == "" || member.Status.AppliedIndex > applied {

@@ -222,6 +222,7 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	group.Go(func() { n.divergence.run(n.life, c) })
 	group.Go(func() { n.bound.expireKeys(n.life, c) })
 	group.Go(func() { n.watchLag(n.life, c) })
+	group.Go(func() { n.watchWrites(n.life, c) })
 	group.Go(func() { n.survey.run(n.life, c) })
 	group.Go(func() { n.snapshots.scrub(n.life) })
 

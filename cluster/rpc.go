@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/peer"
@@ -68,6 +69,8 @@ type (
 		Status     Status
 		Supersedes []string `json:",omitempty"` // see [Node.supersededClusters]; only if the caller expects another server
 		Lineage    lineage  `json:",omitzero"`  // likewise; releases up to 0.9.0 omit it
+
+		Stalled time.Duration `json:",omitzero"` // see [writePath]; releases up to 0.11.0 omit it
 	}
 
 	// probeCall asks for a node's identity. Decider is the caller if it is trying to bootstrap.

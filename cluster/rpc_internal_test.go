@@ -26,7 +26,7 @@ func messages() []any {
 		&termCall{},
 		&termReply{ID: "n1.a", Term: 1 << 63},
 		&statusCall{To: "n1@1"},
-		&statusReply{ID: "n1.a", Supersedes: []string{"old"}, Status: Status{
+		&statusReply{ID: "n1.a", Stalled: 3, Supersedes: []string{"old"}, Status: Status{
 			NodeID: "n1", HTTPAddress: "10.0.0.1:8001", ClusterID: "c", Role: Leader, Leader: "n1", Term: 1<<53 + 1, CommitIndex: 1<<64 - 1,
 			AppliedIndex: 3, StateHash: "00ff", StorageFull: true, SnapshotsFailed: 4, Fault: "<why>", Diverged: true,
 			Compared: Comparison{Checks: 1, Mismatches: 2, Index: 3},

@@ -1,15 +1,12 @@
 package cluster_test
 
 import (
-	"fmt"
-	"math/rand/v2"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster"
-	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
@@ -38,17 +35,7 @@ func TestLargeWriteOnASlowLink(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	const lineRate = 5_000_000 / 8
-	large, random := fsm.Migrate{Source: "test"}, rand.New(rand.NewPCG(1, 2))
-	for i := range 8_000 {
-		text := make([]byte, 1000) // that cannot be compressed much
-		for i := range text {
-			text[i] = byte(' ' + random.IntN(90))
-		}
-		large.Entities = append(large.Entities, fsm.Entity{
-			ID: fmt.Sprint("c:", i), Type: fsm.TypeComponent, CurrentVersion: "1.0.0", UpdateStrategy: fsm.Independent,
-			DisplayName: string(text),
-		})
-	}
+	large := importOf(8000)
 	for _, through := range []string{"leader", "follower"} {
 		t.Run(through, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -65,10 +52,11 @@ func TestLargeWriteOnASlowLink(t *testing.T) {
 				for _, n := range c.Nodes {
 					c.Net.Limit(n.ID, lineRate)
 				}
+				forbidAlarms(t, c)
 				began := time.Now()
 				imported := make(chan error, 1)
 				go func() {
-					result, err := node.Propose(t.Context(), fsm.Command{Registry: "large", Actor: "test", Op: large})
+					result, err := node.Propose(t.Context(), large)
 					if err == nil && result.Refusal != nil {
 						err = result.Refusal
 					}

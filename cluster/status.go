@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/peer"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/readiness"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
@@ -181,7 +182,7 @@ func (n *Node) Status() Status {
 	s.Term = c.raft.CurrentTerm()
 	s.CommitIndex = c.raft.CommitIndex()
 	s.Voters = len(c.voters())
-	if s.Role == Leader {
+	if s.Role == Leader && condition.writes.problem == "" {
 		s.FailureTolerance = n.survey.tolerance(s.Voters)
 	}
 	if s.Leader != "" {
@@ -197,7 +198,7 @@ func (n *Node) Status() Status {
 
 // reportStatus responds to the status call of another node.
 func (n *Node) reportStatus(call statusCall) statusReply {
-	reply := statusReply{ID: n.port.ID(), Status: n.Status()}
+	reply := statusReply{ID: n.port.ID(), Status: n.Status(), Stalled: n.health.condition().writes.stalled}
 	if call.To != "" && call.To != reply.ID {
 		reply.Supersedes = n.supersededClusters()
 		reply.Lineage = n.lineage()
@@ -240,6 +241,9 @@ func (n *Node) BackupSent(at time.Time) { n.lastBackup.Store(at.UnixMilli()) }
 
 // Ready reports whether the node was ready to serve requests.
 func (s *Status) Ready() bool { return s.Leader != "" && s.Problem == "" && s.Fault == "" }
+
+// cannotForward reports whether the node was up to date, but could not forward writes.
+func (s *Status) cannotForward() bool { return strings.HasPrefix(s.Problem, readiness.CannotForward) }
 
 // Leader returns the id of the presumed leader, or "". It is cheap and may be called at any time.
 func (n *Node) Leader() string {

@@ -15,46 +15,12 @@ import (
 	"github.com/tesd/tesd/internal/test/clustertest"
 )
 
-// identities makes the certificates of nodes.
-type identities struct {
-	t         *testing.T
-	authority certs.PEM
-	trusted   *x509.CertPool
-}
-
-func newIdentities(t *testing.T) *identities {
-	t.Helper()
-	authority, err := certs.NewAuthority()
-	if err != nil {
-		t.Fatal(err)
-	}
-	trusted, err := certs.Authorities(authority.Cert)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &identities{t, authority, trusted}
-}
-
-// of returns the credentials of a node.
-func (i *identities) of(node string) func() (*tls.Certificate, *x509.CertPool) {
-	i.t.Helper()
-	made, err := i.authority.NewNode(node, nil)
-	if err != nil {
-		i.t.Fatal(err)
-	}
-	cert, err := tls.X509KeyPair(made.Cert, made.Key)
-	if err != nil {
-		i.t.Fatal(err)
-	}
-	return func() (*tls.Certificate, *x509.CertPool) { return &cert, i.trusted }
-}
-
 // TestSwitchToTLS gives the nodes of a cluster certificates, one after the other, and then has them require TLS. After
 // that, nodes without the right certificate are no longer part of the cluster.
 func TestSwitchToTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const requireTLS = true
-		ids := newIdentities(t)
+		ids := clustertest.NewIdentities(t)
 		type security struct {
 			credentials func() (*tls.Certificate, *x509.CertPool)
 			required    bool
@@ -75,7 +41,7 @@ func TestSwitchToTLS(t *testing.T) {
 		}
 		for _, required := range []bool{false, true} {
 			for _, n := range c.Nodes {
-				restart(n, security{ids.of(n.ID), required})
+				restart(n, security{ids.Of(n.ID), required})
 				c.Ready()
 				for _, through := range c.Nodes {
 					mustBump(t, through, "api:a", "")
@@ -90,8 +56,8 @@ func TestSwitchToTLS(t *testing.T) {
 			problem string // that another node sees
 		}{
 			"no certificate":         {security{}, "perhaps because it has no certificate"},
-			"that of another node":   {security{ids.of("n2"), requireTLS}, "the certificate names node n2, not n3"},
-			"from another authority": {security{newIdentities(t).of("n3"), requireTLS}, "signed by unknown authority"},
+			"that of another node":   {security{ids.Of("n2"), requireTLS}, "the certificate names node n2, not n3"},
+			"from another authority": {security{clustertest.NewIdentities(t).Of("n3"), requireTLS}, "signed by unknown authority"},
 		} {
 			restart(last, s.security)
 			mustBump(t, first, "api:a", "")
@@ -105,7 +71,7 @@ func TestSwitchToTLS(t *testing.T) {
 				}
 			}
 		}
-		restart(last, security{ids.of("n3"), requireTLS})
+		restart(last, security{ids.Of("n3"), requireTLS})
 		c.Ready()
 		c.Agree()
 	})
@@ -115,14 +81,14 @@ func TestSwitchToTLS(t *testing.T) {
 // They learn nothing, and bumps go on.
 func TestStrangers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ids := newIdentities(t)
+		ids := clustertest.NewIdentities(t)
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
 			seeded(cfg)
-			cfg.Credentials, cfg.RequireTLS = ids.of(cfg.NodeID), true
+			cfg.Credentials, cfg.RequireTLS = ids.Of(cfg.NodeID), true
 		})
 		c.Ready()
 		leader := c.Leader()
-		wrong := newIdentities(t).of("n2")
+		wrong := clustertest.NewIdentities(t).Of("n2")
 		var ended atomic.Int64
 		for i := range 1000 {
 			conn, err := c.Net.Dial(t.Context(), "stranger", c.Nodes[i%3].ID+":9000")

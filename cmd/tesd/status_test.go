@@ -83,6 +83,17 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 			ready:   true,
 		},
 		{
+			name:    "the spare voter cannot forward",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader", "follower", "follower:this node cannot forward writes to the leader")},
+			want:    "n3: this node cannot forward writes to the leader\n" + noSpare,
+			ready:   true,
+		},
+		{
+			name:    "the leader cannot commit",
+			reports: []client.ClusterStatus{reportBy("n1", ourCluster, "leader:this leader cannot commit writes", "follower", "follower")},
+			want:    "n1: this leader cannot commit writes\n\n",
+		},
+		{
 			name: "one of five is behind",
 			reports: []client.ClusterStatus{
 				reportBy("n1", ourCluster, "leader", "follower", "follower:this node is behind the leader", "follower", "follower"),

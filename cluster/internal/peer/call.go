@@ -42,6 +42,14 @@ func Call[Response, Request any](ctx context.Context, p *Port, to Node, m Method
 	return *response, nil
 }
 
+// KeepOpen reports whether the connections for the small and the large calls of a method are open.
+// It starts to dial those that are not, and does not wait for them.
+func (p *Port) KeepOpen(to Node, m Method) bool {
+	small, _, _ := p.calls.findOrDial(callee{node: to, method: m})
+	large, _, _ := p.calls.findOrDial(callee{node: to, method: m, large: true})
+	return small != nil && large != nil
+}
+
 // Handle decodes a request for a method and returns the response.
 func Handle[Request, Response any](request []byte, method func(Request) Response) (any, error) {
 	decoded := new(Request)

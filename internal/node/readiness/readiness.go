@@ -20,6 +20,10 @@ const (
 	// A node reports these only after it has been behind for several seconds. The page knows them too.
 	Behind      = "this node is behind the leader"
 	Unconfirmed = "this node cannot confirm with the leader that it is up to date"
+
+	// The problems of the check "writes" begin with these. The page knows them too.
+	CannotCommit  = "this leader cannot commit writes"
+	CannotForward = "this node cannot forward writes to the leader"
 )
 
 // NeedsLeader is part of the warning of a follower that cannot reach another. The page knows it.

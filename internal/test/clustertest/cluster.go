@@ -107,6 +107,12 @@ func (n *Node) Check() (check cluster.Check, ok bool) {
 	return cluster.Check{}, false
 }
 
+// ReportsStuck reports whether the node runs, and fails the readiness check "writes".
+func (n *Node) ReportsStuck() bool {
+	fails := func(check cluster.Check) bool { return check.Name == "writes" && !check.OK }
+	return n.Running() && slices.ContainsFunc(n.Current().Ready(), fails)
+}
+
 // New starts a cluster of size nodes: n1, n2 and so on. configure, which may be nil, changes the configuration of
 // each node before it starts. The cluster ends with the test.
 func New(t *testing.T, size int, configure func(*cluster.Config)) *Cluster {

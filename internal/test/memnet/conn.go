@@ -59,6 +59,12 @@ func (p *pipe) send(data []byte, end error) {
 	p.changed.raise()
 }
 
+// timeOut loses everything that is sent from now on, and breaks the stream five seconds later.
+func (p *pipe) timeOut() {
+	p.latest = time.Now().Add(5 * time.Second)
+	p.send(nil, syscall.ETIMEDOUT)
+}
+
 // settle lets arrive what is due, unless the link is cut.
 func (p *pipe) settle() {
 	if p.n.blocked(p.link) {
@@ -151,6 +157,10 @@ func (c *conn) Write(b []byte) (written int, err error) {
 			return written, c.failed("write", c.in.end)
 		case room > 0:
 			part := b[written:min(written+room, len(b))]
+			if largest, ok := c.n.largest[c.out.link]; ok && len(part) > largest {
+				c.out.timeOut()
+				c.in.timeOut()
+			}
 			c.out.send(slices.Clone(part), nil)
 			if written += len(part); written == len(b) {
 				return written, nil

@@ -27,11 +27,19 @@ func (n *Network) Rejoin(host string) {
 	n.rewire(func() { delete(n.isolated, hostOf(host)) })
 }
 
-// HealAll undoes every Cut and Isolate. Delays stay.
+// DropLarge loses each later write of more than size bytes from one host to the other, as a tunnel
+// with a wrong MTU does, until HealAll. Nothing behind such a write arrives either, and the writer
+// gets ETIMEDOUT after five seconds, as a node does on Linux. Other connections keep working.
+func (n *Network) DropLarge(from, to string, size int) {
+	n.rewire(func() { n.largest[link{hostOf(from), hostOf(to)}] = size })
+}
+
+// HealAll undoes every Cut, Isolate and DropLarge. Delays stay.
 func (n *Network) HealAll() {
 	n.rewire(func() {
 		clear(n.cut)
 		clear(n.isolated)
+		clear(n.largest)
 	})
 }
 

@@ -34,6 +34,7 @@ type Network struct {
 	dialled   int
 	cut       map[link]bool
 	isolated  map[string]bool
+	largest   map[link]int // see DropLarge
 	delays    map[link]func() time.Duration
 	lines     map[string]*line // by host
 	crashed   map[string]bool
@@ -52,6 +53,7 @@ func New() *Network {
 		listeners: make(map[string]*listener),
 		cut:       make(map[link]bool),
 		isolated:  make(map[string]bool),
+		largest:   make(map[link]int),
 		delays:    make(map[link]func() time.Duration),
 		lines:     make(map[string]*line),
 		crashed:   make(map[string]bool),

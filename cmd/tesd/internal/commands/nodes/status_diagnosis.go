@@ -179,9 +179,9 @@ func (d *diagnosis) isFull() bool {
 }
 
 // hasLostSpareVoters reports whether a majority of the voters answers, but so many are silent or
-// lastingly behind that writes depend on each of the others.
+// lastingly impaired that writes depend on each of the others.
 func hasLostSpareVoters(nodes []client.NodeStatus) bool {
-	voters, answering, upToDate := 0, 0, 0
+	voters, answering, sound := 0, 0, 0
 	for _, n := range nodes {
 		if !n.Voter {
 			continue
@@ -190,16 +190,18 @@ func hasLostSpareVoters(nodes []client.NodeStatus) bool {
 		if n.Reachable {
 			answering++
 		}
-		if n.Reachable && !lagsLastingly(n) {
-			upToDate++
+		if n.Reachable && !isImpaired(n) {
+			sound++
 		}
 	}
 	majority := voters/2 + 1
-	return answering >= majority && upToDate <= majority && upToDate < voters
+	return answering >= majority && sound <= majority && sound < voters
 }
 
-func lagsLastingly(n client.NodeStatus) bool {
-	return strings.HasPrefix(n.Problem, readiness.Behind) || strings.HasPrefix(n.Problem, readiness.Unconfirmed)
+// isImpaired reports whether a node has been behind, or unable to forward writes, for several seconds.
+func isImpaired(n client.NodeStatus) bool {
+	reports := func(problem string) bool { return strings.HasPrefix(n.Problem, problem) }
+	return reports(readiness.Behind) || reports(readiness.Unconfirmed) || reports(readiness.CannotForward)
 }
 
 // witnessOf returns a node of this cluster that has reached the given one, or "".
