@@ -13,8 +13,11 @@ export function stateOf(node) {
 /** @param {Member} node */
 export const unhealthy = (node) => Boolean(node.problem) || stateOf(node) !== 'ready'
 
-/** Reports whether a node has been behind for several seconds. @param {Member} node */
-export const isBehind = (node) => /^this node (is behind|cannot confirm with) the leader/.test(node.problem ?? '')
+/** Reports whether a node has been behind, or unable to forward writes, for several seconds. @param {Member} node */
+export const isImpaired = (node) => /^this node (is behind|cannot confirm with|cannot forward writes to) the leader/.test(node.problem ?? '')
+
+/** Reports whether a node leads, but lastingly cannot commit. @param {Member} node */
+export const isStuck = (node) => (node.problem ?? '').startsWith('this leader cannot commit writes')
 
 /** Reports whether a follower warns that it cannot reach another. @param {Member} node */
 export const isApart = (node) => (node.warning ?? '').includes('writes may stop if the leader fails')

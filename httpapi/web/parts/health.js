@@ -1,7 +1,7 @@
 // The parts of every view that show the health of the cluster: a summary in the header, a banner and the footer.
 
 import { api } from '../data/api.js'
-import { diagnose, unhealthy } from '../data/diagnosis.js'
+import { diagnose, isStuck, unhealthy } from '../data/diagnosis.js'
 import { store } from '../data/store.js'
 import { choice } from './choice.js'
 import { count, duration, el, patch } from './dom.js'
@@ -12,14 +12,22 @@ function keepCurrent(selector, content) {
   store.addEventListener('change', () => patch(element, content()))
 }
 
+/** Returns the problems and warnings that the Cluster view shows, the most urgent first. */
+function concerns() {
+  const ofNodes = store.nodes.filter((node) => node.warning).map((node) => `${node.id}: ${node.warning}`)
+  return [...diagnose(), ...(store.cluster.warnings ?? []), ...ofNodes]
+}
+
 /** Returns the health of the cluster in a few words, and their tone. */
 function summary() {
   const { nodes, leaderless } = store
   const sick = nodes.filter(unhealthy)
   if (nodes.length === 0) return store.problem && !store.needsToken ? ['Cluster unknown', 'bad'] : []
   if (leaderless) return ['No leader', 'bad']
+  if (nodes.some(isStuck)) return ['Writes fail', 'bad']
   if (store.cluster.state?.full) return ['Cluster full', 'bad']
   if (sick.length > 0) return [`${nodes.length - sick.length} of ${count(nodes.length, 'node')}`, 'warn']
+  if (concerns().length > 0) return [count(concerns().length, 'warning'), 'warn']
   return ['Cluster healthy', 'good']
 }
 
@@ -29,7 +37,7 @@ keepCurrent('#health', () => {
   const limited = store.access?.actor && !store.access.allow.includes('admin')
   const signIn = (api.declined || limited) && el('button', { type: 'button', onclick: () => store.signIn() }, 'Sign in')
   return [
-    text && el('a', { class: `dot ${tone}`, href: choice.href('nodes'), title: diagnose()[0] ?? store.cluster.warnings?.[0] ?? 'All nodes are ready' }, text),
+    text && el('a', { class: `dot ${tone}`, href: choice.href('nodes'), title: concerns()[0] ?? 'All nodes are ready' }, text),
     token ? el('button', { type: 'button', onclick: () => api.signOut() }, 'Sign out') : signIn,
   ]
 })

@@ -1,7 +1,7 @@
 // The cluster: a picture of its nodes, and what to do if one is not well.
 
 import { api } from '../data/api.js'
-import { diagnose, isApart, isBehind, stateOf, unhealthy } from '../data/diagnosis.js'
+import { diagnose, isApart, isImpaired, isStuck, stateOf, unhealthy } from '../data/diagnosis.js'
 import { leads } from '../data/cluster.js'
 import { store } from '../data/store.js'
 import { count, el, patch, reloadAdvice, shorten, svg, tag, utc, when } from '../parts/dom.js'
@@ -70,7 +70,7 @@ const card = (node) => el('li', { class: 'card node', id: `node-${node.id}` },
 /** Says which failures the cluster can survive. */
 function tolerance() {
   const voters = store.nodes.filter((node) => node.voter)
-  const spare = voters.filter((node) => node.reachable && !isBehind(node)).length - Math.floor(voters.length / 2) - 1
+  const spare = voters.filter((node) => node.reachable && !isImpaired(node)).length - Math.floor(voters.length / 2) - 1
   if (spare <= 0) return 'but cannot lose a node'
   return voters.some(isApart) ? 'but may not survive the loss of its leader' : `and can lose ${count(spare, 'node')}`
 }
@@ -81,6 +81,7 @@ function outlook() {
   const full = store.cluster.state?.full
   const writable = !full && store.nodes.some((node) => leads(node) && node.ready !== false)
   return [
+    store.nodes.some(isStuck) && 'The cluster does not accept writes. ',
     full && 'The cluster refuses most writes. ',
     writable && `The cluster accepts writes, ${tolerance()}. `,
     frozen.length > 0 && `These registries are frozen and refuse new releases: ${frozen.join(', ')}.`,

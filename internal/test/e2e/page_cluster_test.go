@@ -33,6 +33,7 @@ func TestPageWarnsOfTwoVoters(t *testing.T) {
 	p := newTab(t, browser, c.Nodes[0].URL)
 	p.click("nav", "Cluster")
 	p.want(".lead .warn", "One more failure stops writes, because the cluster has only two voters. Add a third voter.")
+	p.want("#health", "1 warning")
 }
 
 // TestPageShowsTheContinuousBackup checks that the page says how far a running "tesd backup --follow" has come.

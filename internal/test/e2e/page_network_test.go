@@ -40,14 +40,17 @@ func (s site) survivesHiddenResends() {
 	p.wantNone("dialog[open]")
 }
 
-// countsSpareVoters checks that the page does not rely on a voter that is behind, or that cannot
-// reach the other follower.
+// countsSpareVoters checks that the page does not rely on a voter that is behind or badly connected,
+// and that its header agrees with the Cluster view.
 func (s site) countsSpareVoters() {
-	for _, third := range []struct{ problem, warning, want string }{
-		{want: "and can lose 1 node."},
-		{problem: readiness.Behind, want: "but cannot lose a node."},
-		{problem: readiness.Unconfirmed, want: "but cannot lose a node."},
-		{warning: readiness.NeedsLeader, want: "but may not survive the loss of its leader."},
+	const noSpare = "accepts writes, but cannot lose a node."
+	for _, test := range []struct{ leaderProblem, problem, warning, outlook, header string }{
+		{outlook: "accepts writes, and can lose 1 node.", header: "Cluster healthy"},
+		{problem: readiness.Behind, outlook: noSpare, header: "2 of 3 nodes"},
+		{problem: readiness.Unconfirmed, outlook: noSpare, header: "2 of 3 nodes"},
+		{problem: readiness.CannotForward, outlook: noSpare, header: "2 of 3 nodes"},
+		{warning: readiness.NeedsLeader, outlook: "accepts writes, but may not survive the loss of its leader.", header: "1 warning"},
+		{leaderProblem: readiness.CannotCommit, outlook: "does not accept writes.", header: "Writes fail"},
 	} {
 		p := s.open("nodes", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			if r.URL.Path != "/cluster" {
@@ -56,11 +59,12 @@ func (s site) countsSpareVoters() {
 			}
 			w.Header().Set("Tes-Request-Id", "r1")
 			json.NewEncoder(w).Encode(client.ClusterStatus{Nodes: []client.NodeStatus{
-				{ID: "n1", Voter: true, Reachable: true, Role: new("leader")},
+				{ID: "n1", Voter: true, Reachable: true, Role: new("leader"), Problem: test.leaderProblem, Ready: new(test.leaderProblem == "")},
 				{ID: "n2", Voter: true, Reachable: true, Role: new("follower")},
-				{ID: "n3", Voter: true, Reachable: true, Role: new("follower"), Problem: third.problem, Warning: third.warning},
+				{ID: "n3", Voter: true, Reachable: true, Role: new("follower"), Problem: test.problem, Warning: test.warning},
 			}})
 		})
-		p.wantPart(".lead", "The cluster accepts writes, "+third.want)
+		p.wantPart(".lead", "The cluster "+test.outlook)
+		p.want("#health", test.header)
 	}
 }
