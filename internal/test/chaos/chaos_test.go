@@ -99,6 +99,36 @@ func TestFaultsOfConsensus(t *testing.T) {
 	}
 }
 
+// TestLargeMessagesLost checks that nodes report in time if a link loses their large messages, and
+// that the cluster keeps its guarantees. Links are also slow, which must raise no alarm.
+func TestLargeMessagesLost(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	for fault, needsTLS := range map[string]bool{
+		"large messages of the leader lost": false,
+		"large messages of a follower lost": true,
+	} {
+		t.Run(fault, func(t *testing.T) {
+			t.Parallel()
+			effective := 0
+			for _, seed := range seedRange(*first, max(*seeds, 4)) {
+				r := runOnce(t, chaos.Options{
+					Seed: seed, Storms: 3, Faults: []string{fault, fault, "messages overtake each other"},
+					Nodes: 3 + 2*int(seed%2), TLS: needsTLS || seed%4 >= 2,
+					DefaultTiming: true, Direct: 12, Think: time.Second,
+				})
+				for _, err := range r.Findings[:min(len(r.Findings), 10)] {
+					t.Errorf("seed %d: %v", seed, err)
+				}
+				effective += r.Counts["fault: "+fault]
+			}
+			t.Logf("a node was stuck %d times", effective)
+			if effective == 0 {
+				t.Error("the fault never had an effect")
+			}
+		})
+	}
+}
+
 // runOnce runs a cluster in a bubble of its own.
 func runOnce(t *testing.T, o chaos.Options) (r *chaos.Report) {
 	synctest.Test(t, func(t *testing.T) { r = chaos.Run(t, o) })

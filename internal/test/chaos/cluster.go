@@ -53,7 +53,8 @@ type run struct {
 	members map[string]*member // by node ID
 	busy    busy
 	gate    clustertest.Gate
-	jitter  func() time.Duration // how long messages take without faults and distance
+	certs   *clustertest.Identities // nil without Options.TLS
+	jitter  func() time.Duration    // how long messages take without faults and distance
 
 	known    atomic.Uint64 // highest revision that any user knows
 	fill     atomic.Bool   // users write much, so that the log is compacted soon
@@ -62,6 +63,8 @@ type run struct {
 	done     atomic.Int64  // reads and writes
 	delayed  atomic.Int64  // messages that a fault delayed
 	overtook atomic.Int64  // messages that arrived before an earlier one
+
+	losesLarge atomic.Bool // some link loses large messages, or did so until recently
 
 	mu       sync.Mutex // guards what follows, and the members
 	counts   map[string]int
@@ -88,6 +91,9 @@ func startCluster(t *testing.T, o Options) *run {
 	if o.DefaultTiming {
 		r.unit = 500 * time.Millisecond
 	}
+	if o.TLS {
+		r.certs = clustertest.NewIdentities(t)
+	}
 	r.Cluster = clustertest.Prepare(t, o.Nodes, r.configure)
 	for _, n := range r.Nodes {
 		r.members[n.ID] = &member{}
@@ -112,6 +118,9 @@ func (r *run) configure(cfg *cluster.Config) {
 	cfg.Clock = r.members[cfg.NodeID].clock.now
 	cfg.Seed = func() (fsm.Migrate, error) { return fsm.Migrate{Source: "test", Entities: entities()}, nil }
 	cfg.SnapshotBytes, cfg.TrailingLogs = 128<<10, 4
+	if r.o.TLS {
+		cfg.Credentials, cfg.RequireTLS = r.certs.Of(cfg.NodeID), true
+	}
 	if r.o.Keyless {
 		cfg.HistoryKeep = 50
 	}

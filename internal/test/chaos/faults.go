@@ -89,7 +89,7 @@ func (r *run) choice() (all []fault) {
 		return append(append(all, rare...), rare[len(rare)-1])
 	}
 	planted := fault{"planted", rough, func(in *injector) bool { return in.o.Seams.Fault(in.Cluster, in.rng) }}
-	known := append(append(frequentFaults(), rare...), planted)
+	known := slices.Concat(frequentFaults(), rare, stuckFaults(), []fault{planted})
 	for _, name := range r.o.Faults {
 		found := false
 		for _, f := range known {

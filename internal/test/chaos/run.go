@@ -32,7 +32,7 @@ import (
 type Options struct {
 	Seed   uint64   // decides the faults and the requests, but not how Go schedules goroutines
 	Storms int      // number of bursts of concurrent faults
-	Faults []string // names of faults; nil for all
+	Faults []string // names of faults; nil for all but the stuckFaults
 
 	Nodes     int           // 0 for 3
 	Direct    int           // users who call nodes in their own process; 0 for 48
@@ -56,6 +56,9 @@ type Options struct {
 
 	// Upgrade starts the nodes at an earlier feature level, and upgrades them one by one during the storms.
 	Upgrade bool
+
+	// TLS makes the nodes use certificates with each other.
+	TLS bool
 
 	Seams Seams // where tests plant bugs
 }
@@ -97,6 +100,7 @@ func Run(t *testing.T, o Options) *Report {
 	in := &injector{run: r, rng: rand.New(rand.NewPCG(o.Seed, 1))}
 	stormy, calm := context.WithCancel(context.Background())
 	var group sync.WaitGroup
+	group.Go(func() { r.watchForFalseAlarms(stormy) })
 	if o.Watchers > 0 {
 		others := &injector{run: r, rng: rand.New(rand.NewPCG(o.Seed, 4))}
 		group.Go(func() { others.disturb(stormy, watchers.names()) })
