@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 )
 
 // Method identifies an RPC.
@@ -40,14 +41,6 @@ func Call[Response, Request any](ctx context.Context, p *Port, to Node, m Method
 		return *new(Response), err
 	}
 	return *response, nil
-}
-
-// KeepOpen reports whether the connections for the small and the large calls of a method are open.
-// It starts to dial those that are not, and does not wait for them.
-func (p *Port) KeepOpen(to Node, m Method) bool {
-	small, _, _ := p.calls.findOrDial(callee{node: to, method: m})
-	large, _, _ := p.calls.findOrDial(callee{node: to, method: m, large: true})
-	return small != nil && large != nil
 }
 
 // Handle decodes a request for a method and returns the response.
@@ -95,6 +88,9 @@ func (c *caller) call(ctx context.Context, to Node, m Method, request, response 
 	sized, ok := request.(Sized)
 	large := ok && sized.Size() > partSize
 	conn, err := c.conn(ctx, callee{node: to, method: m, large: large})
+	if err == nil {
+		err = conn.confirm(ctx)
+	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNotSent, err)
 	}
@@ -127,7 +123,8 @@ type pendingDial struct {
 // The dial outlives ctx. A handshake takes several round trips, so a leader that waits only for its
 // nearest voter would otherwise never complete one with a distant voter.
 func (c *caller) conn(ctx context.Context, to callee) (*clientConn, error) {
-	conn, pending, err := c.findOrDial(to)
+	const inAdvance = false
+	conn, pending, err := c.findOrDial(to, inAdvance)
 	if pending == nil {
 		return conn, err
 	}
@@ -140,7 +137,7 @@ func (c *caller) conn(ctx context.Context, to callee) (*clientConn, error) {
 }
 
 // findOrDial returns either the cached connection, or the dial that is to provide it.
-func (c *caller) findOrDial(to callee) (*clientConn, *pendingDial, error) {
+func (c *caller) findOrDial(to callee, inAdvance bool) (*clientConn, *pendingDial, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.conns == nil {
@@ -154,7 +151,7 @@ func (c *caller) findOrDial(to callee) (*clientConn, *pendingDial, error) {
 		c.dials[to] = pending
 		c.goroutines.Go(func() {
 			defer close(pending.done)
-			pending.conn, pending.err = c.connect(to)
+			pending.conn, pending.err = c.connect(to, inAdvance)
 		})
 	}
 	return nil, c.dials[to], nil
@@ -162,7 +159,7 @@ func (c *caller) findOrDial(to callee) (*clientConn, *pendingDial, error) {
 
 // connect opens and caches a connection. It dials without the lock, so that a dead peer delays no
 // call to another.
-func (c *caller) connect(to callee) (*clientConn, error) {
+func (c *caller) connect(to callee, inAdvance bool) (*clientConn, error) {
 	ctx, cancel := context.WithTimeout(c.open, dialTimeout+helloTimeout)
 	defer cancel()
 	dialled, err := c.dial(ctx, to.node)
@@ -178,6 +175,7 @@ func (c *caller) connect(to callee) (*clientConn, error) {
 		return nil, net.ErrClosed
 	}
 	conn := &clientConn{caller: c, to: to, frames: newFrameConn(dialled), pending: make(map[uint64]chan outcome)}
+	conn.unconfirmed.Store(inAdvance)
 	c.conns[to] = conn
 	c.goroutines.Go(conn.receive)
 	return conn, nil
@@ -202,6 +200,8 @@ type clientConn struct {
 	to         callee
 	frames     *frameConn
 	lastNumber uint64 // number of the last call; guarded by frames.writing
+
+	unconfirmed atomic.Bool // it was opened in advance, and has carried no call yet; see confirm
 
 	// pending has the calls in flight, by number. Each channel has room for one outcome. It is nil
 	// when the connection has ended. The caller's mutex guards it.
