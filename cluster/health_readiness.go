@@ -134,8 +134,12 @@ func (c condition) checks() []Check {
 	}
 }
 
-// firstProblem returns the detail of the first check that fails, or "".
+// firstProblem returns the detail of the first check that fails, or "". A leader that cannot commit
+// says that first, because other checks fail as a result if it has just been elected.
 func (c condition) firstProblem() string {
+	if c.writes.problem == commitProblem {
+		return commitProblem
+	}
 	for _, check := range c.checks() {
 		if !check.OK {
 			return check.Detail

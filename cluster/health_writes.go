@@ -35,8 +35,8 @@ const (
 
 // These texts are short, so that a status reply still fits into a small packet.
 const (
-	commitProblem = readiness.CannotCommit + "; check whether the network drops large packets, " +
-		"and if only this node's links do, stop it until they are repaired"
+	commitProblem = readiness.CannotCommit + "; check whether the network drops large packets; " +
+		"if only its own links do, and all other nodes are up, stop it until the repair"
 	forwardProblem = readiness.CannotForward + "; check whether the network between them drops " +
 		"new connections or large packets"
 )

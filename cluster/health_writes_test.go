@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -101,14 +102,79 @@ func TestFollowerCannotForward(t *testing.T) {
 
 // TestSuccessorCanForward checks that a follower which cannot forward is the last choice of a leader.
 func TestSuccessorCanForward(t *testing.T) {
+	for _, test := range []struct {
+		name   string
+		broken int // followers, from n2 on
+		want   string
+	}{
+		{name: "another follower is ready", broken: 1, want: "n3"},
+		{name: "no follower is ready", broken: 2, want: "n2"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, leader := settledCluster(t, 3, withTLS(t))
+				breakForwarding(t, c, leader, c.Nodes[1:1+test.broken]...)
+
+				err := leader.Current().TransferLeadership(t.Context(), "")
+
+				// A successor with the fault may be unable to tell n1 that it has won.
+				isRefused := err != nil && !errors.Is(err, cluster.ErrUnknownOutcome)
+				if got := c.Leader().ID; isRefused || got != test.want {
+					t.Errorf("the transfer returned %v and made %s the leader, want %s", err, got, test.want)
+				}
+			})
+		})
+	}
+}
+
+// TestFollowerCannotForwardLargeWrites checks that the connection for large writes counts too.
+func TestFollowerCannotForwardLargeWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, leader := settledCluster(t, 3, withTLS(t))
-		breakForwarding(t, c, leader, c.Nodes[1])
+		follower := c.Nodes[1]
 
-		err := leader.Current().TransferLeadership(t.Context(), "")
+		dropLarge(c, follower, leader)
+		go follower.Propose(t.Context(), importOf(400))
 
-		if got := c.Leader().ID; err != nil || got != "n3" {
-			t.Errorf("the transfer returned %v and made %s the leader, want n3", err, got)
+		c.Wait("the follower does not report the fault", 20*time.Second, follower.ReportsStuck)
+	})
+}
+
+// TestFirstForwardAfterLeaderVanished checks that a connection which was opened only for readiness
+// does not give a write an unknown outcome.
+func TestFirstForwardAfterLeaderVanished(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, leader := settledCluster(t, 3, seeded)
+		c.Net.Isolate(leader.ID)
+
+		_, err := c.Nodes[1].Propose(t.Context(), patch("api:a"))
+
+		if err != nil && !errors.Is(err, cluster.ErrNoLeader) { // the election may take long
+			t.Errorf("got %v, want a known outcome", err)
+		}
+	})
+}
+
+// TestStuckLeaderIsElectedAgain checks that the report ends with the leader's office, and that it
+// returns in the next term, although other checks then fail too.
+func TestStuckLeaderIsElectedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, leader := settledCluster(t, 2, seeded) // only n1 can win, because its log is longer
+		dropLarge(c, leader, c.Nodes...)
+		go leader.Propose(t.Context(), importOf(4))
+		c.Wait("the leader does not report the fault", 20*time.Second, leader.ReportsStuck)
+
+		c.Net.Isolate(leader.ID)
+		<-time.After(3 * time.Second)
+		if leader.ReportsStuck() {
+			t.Error("the former leader still reports that it cannot commit")
+		}
+		c.Net.Rejoin(leader.ID)
+		c.Leader()
+		<-time.After(20 * time.Second)
+
+		if problem := leader.Status().Problem; !strings.Contains(problem, "cannot commit") {
+			t.Errorf("the leader's problem is %q, want that it cannot commit", problem)
 		}
 	})
 }

@@ -63,9 +63,9 @@ func (m *membership) transferBeforeStop(c *consensus) {
 	m.log.Info("leadership handed over")
 }
 
-// readySuccessor returns the best successor among the voters that promptly report that they are ready, or nil. Raft's own
-// choice depends only on the lengths of the logs, so in an idle cluster it may pick a dead node.
-// A voter that only cannot forward writes is better than that.
+// readySuccessor returns the best successor among the voters that promptly report that they are
+// ready or merely cannot forward writes. It returns nil if there is none. Raft's own choice depends
+// only on the lengths of the logs, so in an idle cluster it may pick a dead node.
 func (m *membership) readySuccessor(c *consensus) *raft.Server {
 	ctx, cancel := context.WithTimeout(context.Background(), m.cfg.Timing.Heartbeat/5)
 	defer cancel()

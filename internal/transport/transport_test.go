@@ -2,6 +2,7 @@ package transport_test
 
 import (
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,7 @@ import (
 )
 
 // TestDialOutlastsSlowLookup checks that the second which a host gets does not include its lookup.
+// The first query is lost, and the answer to its repeat takes five seconds.
 func TestDialOutlastsSlowLookup(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -18,14 +20,24 @@ func TestDialOutlastsSlowLookup(t *testing.T) {
 	}
 	defer listener.Close()
 	_, port, _ := net.SplitHostPort(listener.Addr().String())
-	dnstest.Install(t, func(string) { <-time.After(5 * time.Second) })
+	var queries atomic.Int32
+	dnstest.Install(t, func(string) {
+		if queries.Add(1) == 1 {
+			<-time.After(time.Minute)
+		}
+		<-time.After(5 * time.Second)
+	})
 
 	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
 		conn, err := transport.Of(transport.NewClient(nil)).DialContext(t.Context(), "tcp", "n1.test:"+port)
 		if err != nil {
 			t.Fatal(err)
 		}
 		conn.Close()
-		<-time.After(5 * time.Second) // until the repeated lookups have ended
+		if took := time.Since(began); took != 6*time.Second {
+			t.Errorf("the dial took %v, want 6s", took)
+		}
+		<-time.After(2 * time.Minute) // until all lookups have ended
 	})
 }
