@@ -97,7 +97,7 @@ func (c userCommand) check(releases []*plan.Release) error {
 	}
 	for _, r := range releases {
 		// The command may not build a Python package at all, but an image, for example.
-		if c.each && r.Base.Virtual && c.checkout.Config.Packages[r.EntityID].Upload != config.Off {
+		if c.each && isSkippedAsVirtual(c.checkout, r) {
 			c.checkout.Warnf("--each leaves out %s, because it is the virtual root of a uv workspace. "+
 				`Under packages.%[1]s in %s, set "upload: false" to confirm that, or "private: false" to run COMMAND there`,
 				r.EntityID, config.FileName)

@@ -39,8 +39,9 @@ type packageManagers struct {
 	stages   bool
 	started  time.Time // of the run
 
-	batch    *upload.Batch // set by openBatch
-	archives string        // a temporary folder; set by pack
+	batch      *upload.Batch // set by openBatch
+	archives   string        // a temporary folder; set by pack
+	namedRoots []string      // by check, which each attempt of a run calls
 }
 
 func newPackageManagers(c *checkout.Checkout, o Options, runner Runner) *packageManagers {
@@ -141,8 +142,24 @@ func (m *packageManagers) close() {
 	m.archives = ""
 }
 
-// check has nothing to refuse before checkIndexes has found the package managers.
-func (*packageManagers) check([]*plan.Release) error { return nil }
+// check names the virtual roots that get no upload. It has nothing to refuse before checkIndexes
+// has found the package managers.
+func (m *packageManagers) check(releases []*plan.Release) error {
+	for _, r := range releases {
+		if isSkippedAsVirtual(m.checkout, r) && !slices.Contains(m.namedRoots, r.EntityID) {
+			m.namedRoots = append(m.namedRoots, r.EntityID)
+			m.checkout.Logf("%s is not uploaded, because it is the virtual root of a uv workspace. "+
+				`Under packages.%[1]s in %s, set "upload: false" to confirm that, or "private: false" to upload it`,
+				r.EntityID, config.FileName)
+		}
+	}
+	return nil
+}
+
+// isSkippedAsVirtual reports whether a release is of a virtual root that no setting has confirmed.
+func isSkippedAsVirtual(c *checkout.Checkout, r *plan.Release) bool {
+	return r.Base.Virtual && c.Config.Packages[r.EntityID].Upload != config.Off
+}
 
 // command identifies the package managers or the script that upload a version, or returns "" if nothing uploads it.
 func (m *packageManagers) command(p *plan.Package, v version.Version) string {
