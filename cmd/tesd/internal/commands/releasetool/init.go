@@ -95,7 +95,7 @@ func writeProposal(ctx context.Context, a *cli.App, proposal *checkout.Proposal,
 	if err := proposal.Write(); err != nil {
 		return err
 	}
-	description := cli.Printable(describeProposal(proposal, describeUploads(ctx, a, proposal)), '\n')
+	description := cli.Printable(describeProposal(proposal, describeUploads(ctx, a, proposal, wantsPipeline)), '\n')
 	if err := a.Write([]byte(description)); err != nil || !wantsPipeline {
 		return err
 	}
@@ -141,14 +141,14 @@ func checkSettings(a *cli.App, p *checkout.Proposal) error {
 }
 
 // describeUploads returns a line for each index if the proposal turns uploads on.
-func describeUploads(ctx context.Context, a *cli.App, p *checkout.Proposal) []string {
+func describeUploads(ctx context.Context, a *cli.App, p *checkout.Proposal, isForJob bool) []string {
 	turnsOn := slices.ContainsFunc(p.Settings, func(s config.Setting) bool {
 		return slices.Equal(s.Key, []string{"publish", "upload"}) && s.Value == true && !s.Weak
 	})
 	if !turnsOn {
 		return nil
 	}
-	return pipeline.Destinations(ctx, p.Project, a.Environ)
+	return pipeline.Destinations(ctx, p.Project, a.Environ, isForJob)
 }
 
 // unconvertedAdvice follows the settings of other tools that tesd ignores, because an upload cannot be undone.

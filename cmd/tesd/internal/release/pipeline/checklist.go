@@ -51,6 +51,10 @@ func (v values) repositorySteps(file string) Section {
 	}
 	for _, dir := range v.unpinned {
 		s.add("Name your version of pnpm in the field packageManager of %s.\nWithout it, the job may install a version that refuses your dependencies, or cannot stage.", path.Join(dir, "package.json"))
+		if strings.Contains("\n"+v.read(dir, "pnpm-workspace.yaml"), "\nregistries:") {
+			s.add("pnpm 10 ignores the setting registries when it uploads.\n"+
+				"If you name a later version, delete %s and run this command again, so that the job logs in to the right registry.", file)
+		}
 	}
 	if v.relocks != nil {
 		s.add("A release that moves a range outdates poetry.lock, so add this command to %s:\nprepare: %q", config.FileName, strings.Join(v.relocks, " && "))

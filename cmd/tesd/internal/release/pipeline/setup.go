@@ -121,14 +121,15 @@ func BuildScript(pr *plan.Project) string {
 }
 
 // Destinations says to which index the package managers upload which packages, in one line for each index.
-func Destinations(ctx context.Context, pr *plan.Project, environ []string) (lines []string) {
+// isForJob says whether a generated job will upload them.
+func Destinations(ctx context.Context, pr *plan.Project, environ []string, isForJob bool) (lines []string) {
 	names := make(map[string][]string) // by index
 	for _, p := range pr.Packages {
 		if isUploadOff(pr, p) || hasUploadCommand(pr, p) {
 			continue
 		}
 		for _, a := range p.Artifacts(p.Version) {
-			index, doubt, err := upload.DescribeIndex(ctx, pr.Workspace.Root(), environ, a)
+			index, doubt, err := upload.DescribeIndex(ctx, pr.Workspace.Root(), environ, a, isForJob)
 			if err != nil {
 				lines = append(lines, "refused: "+err.Error())
 				continue
@@ -262,24 +263,14 @@ func needsInstallation(packageJSON *manifest.Value) bool {
 	return slices.ContainsFunc(fields, func(field string) bool { return packageJSON.Get(field) != nil })
 }
 
-// versionSuffix returns "@MAJOR" for a pnpm that writes the format of a workspace's lock file,
-// because the latest pnpm refuses some dependencies that earlier ones accept. It returns "" if the
-// field packageManager exists, since pnpm then switches to that version by itself. Otherwise,
-// "lockfileVersion: '6.0'" gives "@8", for example.
+// versionSuffix returns "@MAJOR" if the job must not install the latest version of a tool.
 func (s *setup) versionSuffix(root, tool string) string {
-	if tool != "pnpm" {
-		return ""
-	}
-	packageJSON := s.checkout.PackageJSON(root)
-	if packageJSON.Get("packageManager") != nil || packageJSON.Get("devEngines", "packageManager") != nil {
+	major, isPinned := s.checkout.JobPNPM(root)
+	if tool != "pnpm" || isPinned {
 		return ""
 	}
 	s.unpinned = appendNew(s.unpinned, root)
-	format := regexp.MustCompile(`(?m)^lockfileVersion: '?(\d+)`).FindStringSubmatch(s.read(root, "pnpm-lock.yaml"))
-	if format == nil {
-		return ""
-	}
-	return map[string]string{"5": "@7", "6": "@8", "9": "@10"}[format[1]]
+	return strings.TrimSuffix("@"+major, "@")
 }
 
 // npmLogin returns the command that makes npm, pnpm and Bun send $NPM_TOKEN to a registry, or to the

@@ -40,7 +40,7 @@ func TestCargoIncludes(t *testing.T) {
 			}) {
 				writeFile(t, root, name, text)
 			}
-			got, _, err := upload.DescribeIndex(t.Context(), root, []string{"HOME=" + t.TempDir()}, artifactsOf(t, root)[0])
+			got, _, err := upload.DescribeIndex(t.Context(), root, []string{"HOME=" + t.TempDir()}, artifactsOf(t, root)[0], false)
 			if c.wantErr != "" {
 				wantError(t, err, c.wantErr)
 				return

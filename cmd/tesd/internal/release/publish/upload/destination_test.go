@@ -229,7 +229,7 @@ func TestDescribeIndex(t *testing.T) {
 			for _, pair := range c.environ {
 				environ = append(environ, strings.Replace(pair, "=ROOT", "="+root, 1))
 			}
-			got, doubt, err := upload.DescribeIndex(t.Context(), root, environ, artifactsOf(t, root)[0])
+			got, doubt, err := upload.DescribeIndex(t.Context(), root, environ, artifactsOf(t, root)[0], false)
 			if c.wantRefusal != "" {
 				wantError(t, err, c.wantRefusal)
 				return
@@ -359,4 +359,48 @@ func (f *fixture) acceptOneUpload() (receiver *atomic.Value) {
 		return true
 	})
 	return receiver
+}
+
+// TestRegistriesOfPNPM checks that a job logs in to the registry that either form of the setting
+// "registries" names, unless its pnpm is known to ignore that setting.
+func TestRegistriesOfPNPM(t *testing.T) {
+	const (
+		own     = "https://own.example/"
+		byScope = "registries: {'@co': 'https://own.example/'}"
+		byURL   = "registries: {'https://all.example/': {scopes: ['@']}, 'https://own.example/': {scopes: ['@x', '@co']}}"
+		general = "registries: {'https://own.example/': {scopes: ['@']}}"
+		lock    = "lockfileVersion: '9.0'"
+		pnpm10  = `"packageManager": "pnpm@10.2.0",`
+		pnpm12  = `"packageManager": "pnpm@12.1.0",`
+	)
+	engine := func(version string) string {
+		return `"devEngines": {"packageManager": {"name": "pnpm", "version": "` + version + `"}},`
+	}
+	for _, c := range []struct{ name, pin, settings, lock, want string }{
+		{name: "by scope", pin: pnpm12, settings: byScope, lock: lock, want: own},
+		{name: "by URL", pin: pnpm12, settings: byURL, lock: lock, want: own},
+		{name: "the default by name", pin: pnpm12, settings: "registries: {default: 'https://own.example/'}", want: own},
+		{name: "the default by URL", pin: pnpm12, settings: general, want: own},
+		{name: "the plain setting wins", pin: pnpm12, settings: general + "\nregistry: https://plain.example/", want: "https://plain.example/"},
+		{name: "a variable in the URL", pin: pnpm12, settings: "registries: {'https://${HOST}/': {scopes: ['@co']}}"},
+		{name: "pnpm 10 by scope", pin: pnpm10, settings: byScope},
+		{name: "pnpm 10 by URL", pin: pnpm10, settings: byURL},
+		{name: "a range within 10", pin: engine("^10.2.0"), settings: byScope},
+		{name: "a range beyond 10", pin: engine(">=10"), settings: byScope, want: own},
+		{name: "the job installs pnpm 10", settings: byScope, lock: lock},
+		{name: "the job installs the latest", settings: byScope, want: own},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			root := t.TempDir()
+			writeFile(t, root, "package.json", `{`+c.pin+`"name": "@co/a", "version": "1.0.0"}`)
+			writeFile(t, root, "pnpm-workspace.yaml", c.settings)
+			writeFile(t, root, "pnpm-lock.yaml", c.lock)
+
+			got := upload.JobLogin(t.Context(), root, artifactsOf(t, root)[0]).Registry
+
+			if got != c.want {
+				t.Errorf("the job logs in to %q; want %q", got, c.want)
+			}
+		})
+	}
 }

@@ -48,10 +48,11 @@ func (t target) unknownIndexError(cause error, variable string) error {
 
 // DescribeIndex names the index of an artifact, as far as the files and the variables show it. It runs no program, because
 // a package manager may download itself when it starts. doubt is the warning that a release would print, and the
-// error says why it would be refused.
-func DescribeIndex(ctx context.Context, root string, environ []string, a workspace.Artifact) (name, doubt string, err error) {
+// error says why it would be refused. isForJob says whether a generated job will upload it.
+func DescribeIndex(ctx context.Context, root string, environ []string, a workspace.Artifact, isForJob bool) (name, doubt string, err error) {
 	c := Open(root, environ)
 	c.runsNoQueries = true
+	c.isForJob = isForJob
 	x, err := c.manager(a).index(ctx)
 	return x.String(), x.doubt, err
 }

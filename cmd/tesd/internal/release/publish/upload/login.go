@@ -32,6 +32,7 @@ type Login struct {
 func JobLogin(ctx context.Context, root string, a workspace.Artifact) Login {
 	c := Open(root, []string{"CI=true", "HOME=" + os.DevNull})
 	c.runsNoQueries, c.keepsVariables = true, true
+	c.isForJob = true
 	m := c.manager(a)
 	x, _ := m.index(ctx) // [DescribeIndex] and the job report an error
 	l := m.login(x)

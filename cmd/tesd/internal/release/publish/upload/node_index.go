@@ -98,11 +98,10 @@ func (p nodePackage) askSetting(ctx context.Context, tool, dir, key string, flag
 	if err == nil && answer != "" {
 		return strings.TrimPrefix(answer, "undefined")
 	}
-	// pnpm also has the form registries: {default: URL, "@acme": URL}.
-	file := p.settings(p.Root, "pnpm-workspace.yaml")
-	entry := map[string]string{"registry": "default", p.scope() + ":registry": p.scope()}[key]
-	if value := cmp.Or(file.Str("registries", entry), file.Str(key)); tool == "pnpm" && value != "" {
-		return value
+	if tool == "pnpm" {
+		if value := (pnpm{p}).workspaceSetting(ctx, key); value != "" {
+			return value
+		}
 	}
 	if tool == "pnpm" && p.npmrcValue(p.path(path.Join(dir, ".npmrc")), key) == "" {
 		dir = p.Root // a member inherits the settings that it lacks

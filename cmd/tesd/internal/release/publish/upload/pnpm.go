@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"path"
 	"regexp"
+	"strings"
 
+	"github.com/tesd/tesd/internal/text/textfile"
 	"golang.org/x/mod/semver"
 )
 
@@ -38,11 +41,66 @@ func (p pnpm) index(ctx context.Context) (index, error) {
 // usesNPM reports whether pnpm leaves the registry to npm, as it does up to version 10.
 func (p pnpm) usesNPM(ctx context.Context) (bool, error) {
 	version, err := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "--version"}})
-	if p.runsNoQueries { // the workspace names it as "pnpm@12.1.0" or "^12.1.0"
-		root := p.PackageJSON(p.Root)
-		version = regexp.MustCompile(`\d+`).FindString(cmp.Or(root.Str("packageManager"), root.Str("devEngines", "packageManager", "version")))
+	if p.runsNoQueries {
+		version = regexp.MustCompile(`\d+`).FindString(p.declaredVersion())
 	}
 	return semver.Compare("v"+version, "v11") < 0, err
+}
+
+// declaredVersion returns what the workspace asks for, such as "pnpm@12.1.0" or "^12.1.0", or "".
+func (p pnpm) declaredVersion() string {
+	root := p.PackageJSON(p.Root)
+	return cmp.Or(root.Str("packageManager"), root.Str("devEngines", "packageManager", "version"))
+}
+
+// JobPNPM returns the major version of pnpm that a generated job installs, or "" for the latest.
+// The latest refuses some dependencies that earlier ones accept, so the job takes one that writes
+// the format of the lock file: "lockfileVersion: '6.0'" gives "8". If the workspace has pinned a
+// version, pnpm switches to that one by itself.
+func (c *Checkout) JobPNPM(root string) (major string, isPinned bool) {
+	packageJSON := c.PackageJSON(root)
+	if packageJSON.Get("packageManager") != nil || packageJSON.Get("devEngines", "packageManager") != nil {
+		return "", true
+	}
+	lock, _ := textfile.Read(c.path(path.Join(root, "pnpm-lock.yaml"))) // it may be missing
+	format := regexp.MustCompile(`(?m)^lockfileVersion: '?(\d+)`).FindStringSubmatch(string(lock))
+	if format == nil {
+		return "", false
+	}
+	return map[string]string{"5": "7", "6": "8", "9": "10"}[format[1]], false
+}
+
+// ignoresRegistries reports whether the pnpm that uploads is known to be version 10 or older.
+// A range such as ">=10" or "^10 || ^12" leaves that open.
+func (p pnpm) ignoresRegistries(ctx context.Context) bool {
+	version, _ := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "--version"}})
+	if p.isForJob {
+		version, _ = p.JobPNPM(p.Root)
+	}
+	upTo10 := regexp.MustCompile(`^(pnpm@|[~^])?(\d|10)(\.[^ |]*)?$`)
+	return upTo10.MatchString(cmp.Or(version, p.declaredVersion()))
+}
+
+// workspaceSetting returns a setting from pnpm-workspace.yaml, or "". The keys "registry" and
+// "@acme:registry" have two more forms there. pnpm ignores a URL that has a variable.
+//
+//	registries: {default: URL, "@acme": URL}
+//	registries: {URL: {scopes: ["@", "@acme"]}}
+func (p pnpm) workspaceSetting(ctx context.Context, key string) string {
+	file := p.settings(p.Root, "pnpm-workspace.yaml")
+	scope, isRegistry := strings.CutSuffix(key, "registry")
+	if !isRegistry || file.Get("registries") == nil || p.ignoresRegistries(ctx) {
+		return file.Str(key)
+	}
+	scope = strings.TrimSuffix(scope, ":")
+	for _, entry := range file.All("registries") {
+		for _, listed := range entry.All("scopes") {
+			if listed.Text == cmp.Or(scope, "@") && !strings.Contains(entry.Key.Text, "${") {
+				return cmp.Or(file.Str(key), entry.Key.Text)
+			}
+		}
+	}
+	return cmp.Or(file.Str("registries", cmp.Or(scope, "default")), file.Str(key))
 }
 
 // check lets npm try trusted publishing, because a dry run of pnpm does not.

@@ -77,6 +77,7 @@ type Checkout struct {
 
 	runsNoQueries  bool // every query has an empty answer
 	keepsVariables bool // the variables in .npmrc are not replaced
+	isForJob       bool // a generated job uploads, with the package managers that it installs
 
 	mu      sync.Mutex
 	answers map[string]func() (string, error) // of the commands that many packages share
