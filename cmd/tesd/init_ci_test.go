@@ -1,6 +1,10 @@
 package main
 
 import (
+	"io"
+	"net/http"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/internal/test/indextest"
@@ -34,4 +38,35 @@ func TestPipelineBesideDevEngines(t *testing.T) {
 		git add -A; git commit -qm start`)
 	p.sh("tesd init --ci gitlab; cat .gitlab-ci.yml", `{aud: "npm:index.example"}`)
 	p.sh("grep ' url=' .gitlab-ci.yml | npm_config_update_notifier=false sh -e; cat ~/.npmrc", "//index.example/:_authToken=${NPM_TOKEN}")
+}
+
+// TestLoginOfGeneratedJob checks that the real npm finds the token that a generated job has stored,
+// however the registry's address is spelled, and that the job stores no more logins than npm needs.
+func TestLoginOfGeneratedJob(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	testenv.Need(t, "npm")
+	t.Parallel()
+	for _, c := range []struct{ name, file, path, wantLogins string }{
+		{name: "only a host", file: ".npmrc", wantLogins: "1"},
+		{name: "a final slash", file: ".npmrc", path: "/npm/house/", wantLogins: "1"},
+		{name: "no final slash", file: ".npmrc", path: "/npm/house", wantLogins: "2"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			index := indextest.EmptyNPM(t)
+			index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+				io.WriteString(w, `{"username": "`+r.Header.Get("Authorization")+`"}`)
+				return true
+			})
+			p := newProject(t, index)
+			p.env = slices.DeleteFunc(p.env, func(pair string) bool { return strings.HasPrefix(pair, "npm_config_registry=") })
+			p.sh(`echo update-notifier=false > ~/.npmrc; echo registry=` + index.URL + c.path + ` >> ` + c.file + `
+				echo '{"name": "kelp", "version": "1.0.0"}' > package.json
+				git init -qb main; git add -A; git commit -qm start`)
+
+			p.sh("tesd init --ci gitlab; grep _authToken .gitlab-ci.yml > login; sh -e login")
+
+			p.sh("NPM_TOKEN=secret npm whoami", "Bearer secret")
+			p.sh("grep -c _authToken ~/.npmrc", c.wantLogins)
+		})
+	}
 }

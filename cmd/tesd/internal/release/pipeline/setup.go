@@ -73,7 +73,9 @@ func newSetup(ctx context.Context, pr *plan.Project) *setup {
 	if hasBuild || pr.Config.Prepares() {
 		s.installRoot(pr)
 	}
-	s.Commands = append(npmLogins, s.Commands...)
+	for _, script := range slices.Backward(npmLogins) {
+		s.Commands = append(strings.Split(script, "\n"), s.Commands...)
+	}
 	return s
 }
 
@@ -273,7 +275,7 @@ func (s *setup) versionSuffix(root, tool string) string {
 	return strings.TrimSuffix("@"+major, "@")
 }
 
-// npmLogin returns the command that makes npm, pnpm and Bun send $NPM_TOKEN to a registry, or to the
+// npmLogin returns the lines that make npm, pnpm and Bun send $NPM_TOKEN to a registry, or to the
 // general one of a folder if the address is empty. The file gets the name of the variable, and not
 // the token.
 //
@@ -286,7 +288,13 @@ func npmLogin(dir, address string) string {
 	} else if dir != "." {
 		registry = "$(cd " + shellQuote(dir) + " && " + ask + ")"
 	}
-	return "url=" + registry + `; url=${url#*:}; echo "${url%/}/:_authToken=\${NPM_TOKEN}" >> ~/.npmrc`
+	script := "url=" + registry + `; url=${url#*:}; echo "${url%/}/:_authToken=\${NPM_TOKEN}" >> ~/.npmrc`
+	if strings.HasSuffix(address, "/") {
+		return script
+	}
+	// For //host/npm/house, npm demands a login for //host/npm/. One that the machine has stays.
+	return script + "\n" + `case $url in //*/*[!/]) grep -qF "${url%/*}/:_" ~/.npmrc || ` +
+		`echo "${url%/*}/:_authToken=\${NPM_TOKEN}" >> ~/.npmrc ;; esac # npm looks there if the URL lacks a final slash`
 }
 
 func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
