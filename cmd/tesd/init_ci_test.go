@@ -50,6 +50,8 @@ func TestLoginOfGeneratedJob(t *testing.T) {
 		{name: "only a host", file: ".npmrc", wantLogins: "1"},
 		{name: "a final slash", file: ".npmrc", path: "/npm/house/", wantLogins: "1"},
 		{name: "no final slash", file: ".npmrc", path: "/npm/house", wantLogins: "2"},
+		{name: "a UUID", file: ".npmrc", path: "/0a1b2c3d-1111-4222-8333-444455556666/", wantLogins: "1"},
+		{name: "a UUID from the machine", file: "~/.npmrc", path: "/0a1b2c3d-1111-4222-8333-444455556666", wantLogins: "2"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			index := indextest.EmptyNPM(t)

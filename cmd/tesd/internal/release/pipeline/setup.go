@@ -281,7 +281,9 @@ func (s *setup) versionSuffix(root, tool string) string {
 //
 // Without --force, npm refuses every command in a project whose field devEngines names another package manager or runtime.
 func npmLogin(dir, address string) string {
-	const ask = "npm config get registry --force --silent"
+	// npm refuses to print an address that has a UUID, but passes it to a script.
+	const ask = "npm config get registry --force --silent || " +
+		"npm exec --force --silent -c 'printenv npm_config_registry || printenv NPM_CONFIG_REGISTRY'"
 	registry := "$(" + ask + ")"
 	if address != "" { // ${HOST}/npm becomes ''"${HOST}"'/npm', so the shell replaces only variables
 		registry = regexp.MustCompile(`\$\{?(\w+)\??\}?`).ReplaceAllString(shellQuote(address), `'"$${$1}"'`)
