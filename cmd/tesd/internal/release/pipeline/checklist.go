@@ -56,6 +56,10 @@ func (v values) repositorySteps(file string) Section {
 				"If you name a later version, delete %s and run this command again, so that the job logs in to the right registry.", file)
 		}
 	}
+	for _, name := range v.yarnFiles {
+		s.add("If npmRegistries in %s has an entry for your registry, Yarn ignores the job's token, so give that entry this line:\n"+
+			`npmAuthToken: "${YARN_NPM_AUTH_TOKEN:-}"`, name)
+	}
 	if v.relocks != nil {
 		s.add("A release that moves a range outdates poetry.lock, so add this command to %s:\nprepare: %q", config.FileName, strings.Join(v.relocks, " && "))
 	}

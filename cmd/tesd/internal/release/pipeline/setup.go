@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -33,6 +34,7 @@ type setup struct {
 	logins     []login
 	firstNPM   workspace.Artifact // the first npm package that tesd uploads
 	unpinned   []string           // the folders of pnpm workspaces that name no version of pnpm
+	yarnFiles  []string           // the settings of Yarn that have npmRegistries
 	scripted   []string           // the IDs of the packages that have an upload command
 	readLogins []string           // the variables for Python indexes that need a login for reading
 	relocks    []string           // the commands for the lock files that a release can outdate
@@ -234,6 +236,11 @@ func (s *setup) addLogin(a workspace.Artifact, access upload.Login) {
 	}
 	if l.tool == "uv" {
 		s.uvPackages++
+	}
+	for _, dir := range []string{a.Root, a.Dir} {
+		if l.tool == "yarn" && strings.Contains(s.read(dir, ".yarnrc.yml"), "npmRegistries") {
+			s.yarnFiles = appendNew(s.yarnFiles, path.Join(dir, ".yarnrc.yml"))
+		}
 	}
 	for _, name := range access.ReadVariables {
 		s.readLogins = appendNew(s.readLogins, name)
