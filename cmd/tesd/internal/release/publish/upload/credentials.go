@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/internal/text/textfile"
 )
@@ -43,9 +44,15 @@ func noCredentials(format string, args ...any) error {
 // that does not exist to "", and uv would send that as a password instead of using trusted publishing.
 //
 // Variables such as NPM_TOKEN stay, because only the user's files refer to them, and Yarn refuses a file with an unset one.
+// So does uv's password beside a user name, which may be a token that needs no password.
 func WithoutEmptySecrets(environ []string) []string {
 	emptySecret := regexp.MustCompile(`^(UV_PUBLISH_(TOKEN|USERNAME|PASSWORD)|UV_INDEX_\w+_(USERNAME|PASSWORD)|CARGO_REGISTR\w+_TOKEN|POETRY_(PYPI_TOKEN|HTTP_BASIC)_\w+)=$`)
-	return slices.DeleteFunc(slices.Clone(environ), emptySecret.MatchString)
+	original := Checkout{environ: environ}
+	return slices.DeleteFunc(slices.Clone(environ), func(pair string) bool {
+		login, isPassword := strings.CutSuffix(pair, "_PASSWORD=")
+		hasUser := isPassword && strings.HasPrefix(login, "UV_") && original.getenv(login+"_USERNAME") != ""
+		return emptySecret.MatchString(pair) && !hasUser
+	})
 }
 
 // credentialSources are the places in which uv or Poetry looks for credentials. Unlike the other package managers, neither

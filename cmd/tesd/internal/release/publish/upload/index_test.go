@@ -198,6 +198,25 @@ func TestWithoutEmptySecrets(t *testing.T) {
 	}
 }
 
+// TestEmptyPasswordOfUV checks that uv keeps an empty password only beside its own user name.
+func TestEmptyPasswordOfUV(t *testing.T) {
+	for _, c := range []struct {
+		name, user, password string
+		isKept               bool
+	}{
+		{name: "an index", user: "UV_INDEX_CORP_USERNAME=t", password: "UV_INDEX_CORP_PASSWORD=", isKept: true},
+		{name: "an upload", user: "UV_PUBLISH_USERNAME=t", password: "UV_PUBLISH_PASSWORD=", isKept: true},
+		{name: "two missing secrets", user: "UV_INDEX_CORP_USERNAME=", password: "UV_INDEX_CORP_PASSWORD="},
+		{name: "the user of another index", user: "UV_INDEX_LAB_USERNAME=t", password: "UV_INDEX_CORP_PASSWORD="},
+		{name: "Poetry", user: "POETRY_HTTP_BASIC_CORP_USERNAME=t", password: "POETRY_HTTP_BASIC_CORP_PASSWORD="},
+	} {
+		got := upload.WithoutEmptySecrets([]string{c.password, c.user})
+		if slices.Contains(got, c.password) != c.isKept {
+			t.Errorf("%s: got %q; want the password kept: %t", c.name, got, c.isKept)
+		}
+	}
+}
+
 // TestPythonIndexThatCannotBeAsked checks that a rerun uploads the missing source archive, with a warning, although it
 // cannot look up which files the index has.
 func TestPythonIndexThatCannotBeAsked(t *testing.T) {
