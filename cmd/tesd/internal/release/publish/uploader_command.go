@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os/exec"
@@ -167,19 +168,22 @@ func (c userCommand) distTagEnv(releases []*plan.Release) []string {
 	belowWithdrawn := slices.ContainsFunc(releases, (*plan.Release).IsBelowWithdrawn)
 	settings := upload.Open(c.checkout.Root, c.environ)
 	var tags []string
+	mayMoveLatest := false
 	for _, r := range releases {
 		if r.Base.Ecosystem == workspace.NPM && !r.Private {
 			o := upload.Options{
 				Backport: r.Backport, BackportByMark: r.BackportByMark, BelowWithdrawn: belowWithdrawn,
 				NPMRCTag: settings.NPMRCTag(r.Base.Artifacts(r.NewVersion)),
 			}
-			tags = append(tags, o.DistTagOf(r.NewVersion, ""))
+			tag := o.DistTagOf(r.NewVersion, "")
+			tags = append(tags, tag)
+			if tag == upload.BackportTag && !c.choosesDistTag(r, o.NPMRCTag) {
+				mayMoveLatest = true
+			}
 		}
 	}
 	tags = slices.Compact(tags)
-	command := strings.Join(c.args, " ")
-	choosesTag := strings.Contains(command, "--tag ") || strings.Contains(command, "--tag=")
-	if len(tags) > 1 && slices.Contains(tags, upload.BackportTag) && !choosesTag {
+	if len(tags) > 1 && mayMoveLatest {
 		c.checkout.Warnf(`the npm packages need different dist-tags, so the command gets none, and may move "latest" to a hotfix. ` +
 			`Check with "npm dist-tag ls", and next time use --each or --upload, which give each package its own`)
 	}
@@ -187,4 +191,14 @@ func (c userCommand) distTagEnv(releases []*plan.Release) []string {
 		return nil
 	}
 	return upload.DistTagEnv(tags[0])
+}
+
+// choosesDistTag reports whether the command names a dist-tag, or npm's settings give the release
+// another one than "latest".
+func (c userCommand) choosesDistTag(r *plan.Release, inNPMRC string) bool {
+	isNamed := regexp.MustCompile(`--(dist-)?tag[ =]|(?i:npm_config_tag)=`).MatchString(strings.Join(c.args, " "))
+	return isNamed || slices.ContainsFunc(r.Base.Artifacts(r.NewVersion), func(a workspace.Artifact) bool {
+		tag := cmp.Or(a.Manifest.Str("publishConfig", "tag"), inNPMRC)
+		return tag != "" && tag != upload.LatestTag
+	})
 }
