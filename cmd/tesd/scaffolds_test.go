@@ -35,6 +35,13 @@ func TestScaffoldsUploadAsTheirTools(t *testing.T) {
 		{name: "bare root", tool: "uv", index: indextest.Python, scaffold: "uv init --bare" + uvMembers, judge: uvJudge},
 		{name: "root with a script", tool: "uv", index: indextest.Python, scaffold: "uv init --no-package" + uvMembers, judge: uvJudge},
 		{name: "packaged root", tool: "uv", index: indextest.Python, scaffold: "uv init --package" + uvMembers, judge: uvJudge},
+		{
+			name: "root that packs its members", tool: "uv", index: indextest.Python,
+			scaffold: "uv init --package" + uvMembers + `
+				printf '[tool.uv.build-backend]\nsource-include = ["p/**"]\n' >> pyproject.toml`,
+			judge:   uvJudge,
+			warning: "p/vault. Exclude those folders", remedy: `echo 'source-exclude = ["p/vault"]' >> pyproject.toml`,
+		},
 		{name: "virtual root", tool: "cargo", index: indextest.Cargo, scaffold: "touch Cargo.toml" + cargoMembers, judge: cargoJudge},
 		{name: "crate in the root", tool: "cargo", index: indextest.Cargo, scaffold: "cargo init --lib" + cargoMembers, judge: cargoJudge},
 		{

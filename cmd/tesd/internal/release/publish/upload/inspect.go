@@ -13,6 +13,7 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload/archive"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"golang.org/x/sync/errgroup"
 )
@@ -160,8 +161,12 @@ func (t *workTree) inspect(ctx context.Context, a *artifact) (result inspection)
 			"Set publish.build in tesd.yaml to the script that builds them, or to false if an earlier step does", phrase.List(old)))
 	}
 	if private := a.privateDirsAmong(selection.dir, packed); private != nil {
-		result.Warnings = append(result.Warnings, fmt.Sprintf("the archive has the files of private packages: %s. "+
-			"Mark %s as private too, or list the files to pack in its manifest", phrase.List(private), a.Name))
+		advice := "Mark " + a.Name + " as private too, or list the files to pack in its manifest"
+		if a.Ecosystem == workspace.Python {
+			advice = "Exclude those folders from both the source archive and the wheel in the settings of the build backend, " +
+				"or give " + a.Name + ` the classifier "Private :: Do Not Upload"`
+		}
+		result.Warnings = append(result.Warnings, fmt.Sprintf("the archive has the files of private packages: %s. %s", phrase.List(private), advice))
 	}
 	if a.Unpackaged {
 		result.Warnings = append(result.Warnings, "the project has no build system, so setuptools has guessed what to upload. "+
