@@ -89,7 +89,8 @@ func (n npm) addMembers(l *loader, w npmWorkspace, dirs []string, seen map[strin
 	n.addSettings(l.add(w.top, w.top, root.at.File, nil), w.root, w.pnpm, w.yarn)
 
 	// Only Yarn lets a member list further members, which the loop appends to dirs.
-	followsNested := w.pnpm == nil && !l.tree.has(w.top, "package-lock.json", "bun.lock")
+	mayUseYarn := l.tree.has(w.top, "yarn.lock") || !l.tree.has(w.top, "npm-shrinkwrap.json", "bun.lockb")
+	followsNested := mayUseYarn && w.pnpm == nil && !l.tree.has(w.top, "package-lock.json", "bun.lock")
 	for i := 0; i < len(dirs); i++ {
 		dir := dirs[i]
 		if seen[dir] {

@@ -165,3 +165,36 @@ func TestVirtualRoot(t *testing.T) {
 		})
 	}
 }
+
+// TestNestedWorkspaces checks that the workspaces of a member count only if Yarn may be in use.
+func TestNestedWorkspaces(t *testing.T) {
+	for _, c := range []struct {
+		name  string
+		locks []string
+		want  bool
+	}{
+		{name: "no lock file", want: true},
+		{name: "a shrinkwrap", locks: []string{"npm-shrinkwrap.json"}},
+		{name: "Bun's binary lock file", locks: []string{"bun.lockb"}},
+		{name: "Yarn and a shrinkwrap", locks: []string{"yarn.lock", "npm-shrinkwrap.json"}, want: true},
+		{name: "Yarn and Bun's binary lock file", locks: []string{"yarn.lock", "bun.lockb"}, want: true},
+		{name: "Yarn and npm's lock file", locks: []string{"yarn.lock", "package-lock.json"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			files := map[string]string{
+				"package.json":     `{"private": true, "workspaces": ["a"]}`,
+				"a/package.json":   `{"name": "a", "version": "1.0.0", "workspaces": ["b"]}`,
+				"a/b/package.json": `{"name": "b", "version": "1.0.0"}`,
+			}
+			for _, name := range c.locks {
+				files[name] = "{}"
+			}
+
+			got := load(t, files).Package("b") != nil
+
+			if got != c.want {
+				t.Errorf("b is a package: %t; want %t", got, c.want)
+			}
+		})
+	}
+}
