@@ -43,7 +43,7 @@ func (m merges) origin(c *Commit, links changelog.Links) changelog.Origin {
 // linkedPull returns the number of the pull request that a commit names, or "". On GitLab, the title
 // "fix: close the file (#4)" names an issue instead.
 func linkedPull(c *intent.Commit, links changelog.Links) string {
-	if links.SeparatesPulls() && strings.HasSuffix(c.Title, "(#"+c.Pull+")") {
+	if links.SeparatesPulls() && !c.IsPullInFooter && strings.HasSuffix(c.Title, "(#"+c.Pull+")") {
 		return ""
 	}
 	return c.Pull

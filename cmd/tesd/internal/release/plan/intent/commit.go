@@ -40,10 +40,11 @@ type Commit struct {
 	IsSquash     bool     // its body lists several commits
 	Sources      []string // the [Change.Source] of each title in its body, oldest first
 
-	Pull      string   // the number of the pull request that it merges
-	PullTitle string   // the first line in the body of a merge, where a forge puts the title of the pull request
-	Closes    []string // see [changelog.Origin]
-	URLs      []string // of the issues and pull requests that the message links to
+	Pull           string   // the number of the pull request that it merges
+	IsPullInFooter bool     // Pull comes from "See merge request", and not from the title
+	PullTitle      string   // the first line in the body of a merge, where a forge puts the title of the pull request
+	Closes         []string // see [changelog.Origin]
+	URLs           []string // of the issues and pull requests that the message links to
 }
 
 // A Change is what one title of a commit asks for.
@@ -175,7 +176,7 @@ func (r *CommitRules) Parse(text string, parents int) *Commit {
 	m := r.parseMessage(text, parents > 1)
 	c := &Commit{
 		Title: strings.Clone(m.title.line), Reverts: m.reverts, RevertsTitle: m.title.reverts, Copies: m.copies, IsSquash: m.listed, Sources: m.sources,
-		RevertsPulls: m.revertedPulls, Pull: m.pull, PullTitle: m.pullTitle, Closes: m.closes, URLs: m.urls,
+		RevertsPulls: m.revertedPulls, Pull: m.pull, IsPullInFooter: m.isPullInFooter, PullTitle: m.pullTitle, Closes: m.closes, URLs: m.urls,
 	}
 	own := r.change(m.title, parents)
 	_, coversAll := r.levels[anyType]

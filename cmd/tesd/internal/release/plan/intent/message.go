@@ -20,6 +20,7 @@ type message struct {
 	reverts, copies []string // ids of commits
 	listed          bool     // the body has a list of squashed commits
 	pull, pullTitle string
+	isPullInFooter  bool
 	revertedPulls   []string
 	closes, urls    []string
 }
@@ -293,6 +294,7 @@ func (b *bodyParser) readFooter(text string) bool {
 		b.copies, b.listed, b.logged = append(b.copies, found[1]), true, found[1]
 	} else if found := pullInBody.FindStringSubmatch(text); found != nil {
 		b.pull = found[1]
+		b.isPullInFooter = true
 	} else if !trailer.MatchString(text) {
 		return false
 	}
