@@ -296,3 +296,15 @@ func TestDateIsNoNews(t *testing.T) {
 		}
 	}
 }
+
+// TestDependencyNoteIsUpdated checks that a note follows its dependency with either bullet.
+func TestDependencyNoteIsUpdated(t *testing.T) {
+	const head = "## 1.0.1\n\n### Updated Dependencies\n\n"
+	e := Entry{Version: "1.0.1", Notes: []Note{{Heading: HeadingDependencies, Text: "`core` 2.0.0"}}}
+	for _, bullet := range []string{"-", "*"} {
+		got := Parse(DefaultName, head+bullet+" `core` 1.1.0\n").With(e)
+		if want := head + bullet + " `core` 2.0.0\n"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -102,7 +102,13 @@ func (n Note) IsAboutOthers() bool {
 	return n.Heading == HeadingDependencies || strings.HasPrefix(n.Text, releasedWith)
 }
 
-func (n Note) item() string { return n.itemWith("- ") }
+// The bullets with which tesd reads and writes notes.
+const (
+	dash = "- "
+	star = "* "
+)
+
+func (n Note) item() string { return n.itemWith(dash) }
 
 // itemWith returns the note as a list item. bullet includes the spaces around the mark.
 func (n Note) itemWith(bullet string) string {
@@ -210,7 +216,8 @@ func addNotes(body string, notes []Note, style noteStyle) string {
 		}
 		switch old, ok := present[n.key()]; {
 		case ok && n.Heading == HeadingDependencies:
-			body = strings.Replace(body, old.item(), n.item(), 1)
+			body = strings.Replace(body, old.itemWith(dash), n.itemWith(dash), 1)
+			body = strings.Replace(body, old.itemWith(star), n.itemWith(star), 1)
 		case n.Heading == HeadingDependencies && strings.Contains(body, strings.Replace(n.Text[1:], "` ", "@", 1)): // as Changesets writes it
 		case heading == "":
 			rest = append(rest, n)
