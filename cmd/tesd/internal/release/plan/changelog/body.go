@@ -121,7 +121,7 @@ func (b Body) Markdown(more []Note) string {
 	// The oldest section ends in the link definitions of the whole file.
 	text = TrimBlankLines(finalDefinitions.ReplaceAllString(text, ""))
 	if len(more) > 0 {
-		text = TrimBlankLines(addNotes("\n"+text+"\n", renameHeadings(b.Lacking(more), text), style))
+		text = TrimBlankLines(addNotes("\n"+text+"\n", renameHeadings(b.Lacking(more), text), style, Log{text: text}.bullet()))
 	}
 	text = b.log.withoutUnusedHeadings(text)
 	return TrimBlankLines(text + "\n\n" + b.log.definitionsFor(text))

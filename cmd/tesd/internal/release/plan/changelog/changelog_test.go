@@ -1,6 +1,7 @@
 package changelog
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -26,7 +27,7 @@ func TestChangelogKeepsWhatIsThere(t *testing.T) {
 		"dates":            "# Changelog\n\n|## Release of 2026-01-01\n",
 		"months":           "# Changelog\n\n|## June 2026\n",
 		"series":           "# Version 1.1\n\n|## 1.1.0-rc.0\n",
-		"template":         "## Unreleased\n\n* TODO (or remove)\n\n|## 1.0.0\n",
+		"template":         "## Unreleased\n\n- TODO (or remove)\n\n|## 1.0.0\n",
 		"linked branch":    "## [Master (Unreleased)](https://git.example/1.0.0...master)\n\n|## 1.0.0\n",
 		"numbered name":    "# @h/base-64\n\n|## 1.0.0\n",
 		"front matter":     "---\ntitle: Changes\nsidebar_position: 3\n---\n\n|## 1.0.0\n",
@@ -202,7 +203,7 @@ func TestChangelogInRST(t *testing.T) {
 		"Log\n===\n\n.. _v1:\n\n1.9.0\n~~~~~\n":         "Log\n===\n\n1.10.0\n~~~~~~" + body + ".. _v1:\n\n1.9.0\n~~~~~\n",
 		"=====\n1.9.0\n=====\n":                         "======\n1.10.0\n======" + body + "=====\n1.9.0\n=====\n",
 		"1.10.0\n------\n\nUnreleased\n\n1.9\n------\n": "1.10.0\n------" + body + "1.9\n------\n",
-		"1.10.0\n------\n\n * A\n":                      "1.10.0\n------\n\n * A\n\n**Features**\n\n- Add ``x``\n\n.. version planned by tesd\n",
+		"1.10.0\n------\n\n * A\n":                      "1.10.0\n------\n\n * A\n\n**Features**\n\n* Add ``x``\n\n.. version planned by tesd\n",
 	} {
 		for range 2 {
 			if text = (Log{text: text, rst: true}).With(e); text != want {
@@ -306,5 +307,36 @@ func TestDependencyNoteIsUpdated(t *testing.T) {
 		if want := head + bullet + " `core` 2.0.0\n"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+// TestBulletOfNewSection checks that a new section uses stars only if all lists of the file do, and
+// that tesd finds its notes again.
+func TestBulletOfNewSection(t *testing.T) {
+	e := Entry{Version: "1.1.0", Notes: []Note{{Heading: HeadingFeatures, Text: "New"}}}
+	for _, c := range []struct{ name, file, text, want string }{
+		{name: "no list", text: "## 1.0.0\n\n**Old** text\n\n* * *\n", want: "- New"},
+		{name: "stars", text: "## 1.0.0\n\n* A\n  * B\n", want: "* New"},
+		{name: "dashes in an older section", text: "## 1.0.0\n\n* A\n\n## 0.9.0\n\n- B\n", want: "- New"},
+		{name: "nested dashes", text: "## 1.0.0\n\n* A\n\n    - B\n", want: "- New"},
+		{name: "a plus", text: "## 1.0.0\n\n* A\n\n+ B\n", want: "- New"},
+		{name: "a rule", text: "## 1.0.0\r\n\r\n* A\r\n\r\n- - -\r\n", want: "* New"},
+		{name: "stars only in code", text: "## 1.0.0\n\n```\n* A\n```\n", want: "- New"},
+		{name: "a diff in an item", text: "## 1.0.0\n\n* A\n\n  ```diff\n  - old\n  ```\n", want: "* New"},
+		{name: "indented code", text: "## 1.0.0\n\n* A\n\nWrite:\n\n    - run: x\n", want: "* New"},
+		{name: "a comment", text: "<!--\n- Describe it\n-->\n\n## 1.0.0\n\n* A\n", want: "* New"},
+		{name: "front matter", text: "---\ntags:\n- news\n---\n\n## 1.0.0\n\n* A\n", want: "* New"},
+		{name: "reStructuredText", file: "NEWS.rst", text: "1.0.0\n~~~~~\n\n* A\n", want: "* New"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			file := cmp.Or(c.file, DefaultName)
+
+			got := Parse(file, c.text).With(e)
+			again := Parse(file, got).With(e)
+
+			if !strings.Contains(got, "\n"+c.want) || again != got {
+				t.Errorf("got %q, and then %q; want %q, and no further change", got, again, c.want)
+			}
+		})
 	}
 }

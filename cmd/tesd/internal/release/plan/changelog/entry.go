@@ -225,7 +225,7 @@ func (l Log) extendBody(e Entry, old string, level int, example string, undated 
 	if line := e.dateLine(example); line != "" && undated {
 		body = prepend(line, body)
 	}
-	return addNotes(body, renameHeadings(e.Notes, body+example), style)
+	return addNotes(body, renameHeadings(e.Notes, body+example), style, l.bullet())
 }
 
 // markdownStyle returns the style for the notes in the body of a section, whose heading has the given level.

@@ -65,6 +65,20 @@ func markdownLines(text string) iter.Seq2[string, bool] {
 	}
 }
 
+// nestedFence matches a fence within a list item, with its margin.
+var nestedFence = lazyregexp.New("(?m)^[ \t*+-]+(```|~~~)")
+
+// proseLines returns the lines from an offset on, except those in Markdown's fences, however they
+// are indented, and in its comments of several lines.
+func (l Log) proseLines(offset int) (lines []string) {
+	for line, isLiteral := range markdownLines(nestedFence.ReplaceAllString(l.text[offset:], "$1")) {
+		if l.rst || !isLiteral {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
 // markdownHeadings yields the headings that are not indented, and not in front matter, a code block
 // or a comment. Both "## 1.2.0" and "1.2.0\n-----" have level 2.
 func markdownHeadings(text string) iter.Seq[heading] {

@@ -108,7 +108,27 @@ const (
 	star = "* "
 )
 
-func (n Note) item() string { return n.itemWith(dash) }
+// bullet returns [star] if the changelog has lists and all of them use it, and otherwise [dash].
+func (l Log) bullet() string {
+	if !strings.Contains(l.text, star) { // spares most changelogs the search for code
+		return dash
+	}
+	bullet, isInList := dash, false
+	for _, line := range l.proseLines(len(frontMatter.FindString(l.text))) {
+		text := strings.TrimLeft(line, " \t")
+		isCode := !isInList && indentation(ExpandTabs(line)) >= 4
+		switch {
+		case isCode, strings.Trim(text, "-* \t\r\n") == "": // or a rule, such as "* * *"
+		case strings.HasPrefix(text, star):
+			bullet, isInList = star, true
+		case firstBullet.MatchString(text):
+			return dash
+		case text == line:
+			isInList = false
+		}
+	}
+	return bullet
+}
 
 // itemWith returns the note as a list item. bullet includes the spaces around the mark.
 func (n Note) itemWith(bullet string) string {
@@ -167,17 +187,17 @@ func (s noteStyle) find(body, title string) string {
 }
 
 // Markdown returns notes under headings of level 3. Unless the result is empty, it starts with a blank line.
-func Markdown(notes []Note) string { return formatNotes(notes, level3Notes) }
+func Markdown(notes []Note) string { return formatNotes(notes, level3Notes, dash) }
 
 // formatNotes returns the body of a section. Unless it is empty, it starts with a blank line.
-func formatNotes(notes []Note, style noteStyle) string {
+func formatNotes(notes []Note, style noteStyle, bullet string) string {
 	var b strings.Builder
 	notes = SortNotes(notes)
 	for i, n := range notes {
 		if i == 0 || n.Heading != notes[i-1].Heading {
 			b.WriteString(style.heading(cmp.Or(n.Heading, "Changes")))
 		}
-		b.WriteString(n.item())
+		b.WriteString(n.itemWith(bullet))
 	}
 	return b.String()
 }
@@ -196,7 +216,8 @@ func renameHeadings(notes []Note, example string) []Note {
 }
 
 // addNotes returns the body of a section with the notes that it lacks. What people wrote there stays.
-func addNotes(body string, notes []Note, style noteStyle) string {
+// The bullet is for new lists.
+func addNotes(body string, notes []Note, style noteStyle, bullet string) string {
 	section := Body{log: Log{rst: style == boldNotes}, text: body}
 	present := make(map[string]Note)
 	for _, n := range section.Notes() {
@@ -223,28 +244,28 @@ func addNotes(body string, notes []Note, style noteStyle) string {
 			rest = append(rest, n)
 		default:
 			above, below, _ := strings.Cut(body, heading)
-			body = above + heading + n.itemAbove(below) + below
+			body = above + heading + n.itemAbove(below, bullet) + below
 		}
 	}
-	return addUnderNewHeadings(body, rest, style)
+	return addUnderNewHeadings(body, rest, style, bullet)
 }
 
 var firstBullet = lazyregexp.New(`^ {0,3}[-*+] `)
 
 // itemAbove returns the note as an item that joins the list at the start of a text, or else stands apart from that text.
-func (n Note) itemAbove(text string) string {
-	if bullet := firstBullet.FindString(text); bullet != "" {
-		return n.itemWith(bullet)
+func (n Note) itemAbove(text, bullet string) string {
+	if listed := firstBullet.FindString(text); listed != "" {
+		return n.itemWith(listed)
 	}
 	if text == "" || text[0] == '\n' {
-		return n.item()
+		return n.itemWith(bullet)
 	}
-	return n.item() + "\n"
+	return n.itemWith(bullet) + "\n"
 }
 
 // addUnderNewHeadings adds sorted notes whose headings the body of a section lacks. Each heading goes above those that
 // follow it in [headingOrder], so that "Major Changes" stands above the "Patch Changes" of an earlier plan.
-func addUnderNewHeadings(body string, notes []Note, style noteStyle) string {
+func addUnderNewHeadings(body string, notes []Note, style noteStyle, bullet string) string {
 	order := headingOrder()
 	for i, title := range order {
 		above := 0
@@ -252,9 +273,9 @@ func addUnderNewHeadings(body string, notes []Note, style noteStyle) string {
 			above++
 		}
 		if heading := style.find(body, title); heading != "" && above > 0 {
-			body = strings.Replace(body, heading, formatNotes(notes[:above], style)+heading, 1)
+			body = strings.Replace(body, heading, formatNotes(notes[:above], style, bullet)+heading, 1)
 			notes = notes[above:]
 		}
 	}
-	return body + formatNotes(notes, style)
+	return body + formatNotes(notes, style, bullet)
 }
