@@ -340,3 +340,21 @@ func TestBulletOfNewSection(t *testing.T) {
 		})
 	}
 }
+
+// TestPaddingOfDates checks that a new date is padded as far as the previous one shows that it is.
+func TestPaddingOfDates(t *testing.T) {
+	date := time.Date(2027, time.March, 4, 0, 0, 0, 0, time.UTC)
+	for example, want := range map[string]string{
+		"2025/7/27":  "2027/3/4",
+		"2025-7-10":  "2027-3-4",
+		"2025/7/5":   "2027/3/4",
+		"2025/7/05":  "2027/3/04",
+		"2025/07/27": "2027/03/04",
+		"2025/11/27": "2027/03/04",
+		"2025/11/5":  "2027/03/4",
+	} {
+		if got := formatLike(example, date); got != want {
+			t.Errorf("after %s: got %s, want %s", example, got, want)
+		}
+	}
+}

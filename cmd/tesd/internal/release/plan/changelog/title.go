@@ -98,7 +98,10 @@ func linkDefinition(version string) *regexp.Regexp {
 	return regexp.MustCompile(`(?m)^(\[|\.\. _\x60?)v?` + regexp.QuoteMeta(version) + `[\]\x60]?: [^\r\n]+`)
 }
 
-var dateField = lazyregexp.New(`\d+|[A-Z][a-z]+`)
+var (
+	dateField    = lazyregexp.New(`\d+|[A-Z][a-z]+`)
+	unpaddedDate = lazyregexp.New(`^\d{4}[-/]\d[-/][1-3]\d$`) // in 2025/7/27, only the month shows it
+)
 
 // formatLike formats a date like an example: given "Jan 2nd, 2026", it writes "Mar 4, 2026". It
 // returns "" if the example is not a date, or if date is zero.
@@ -119,6 +122,9 @@ func formatLike(example string, date time.Time) string {
 		field, small = small[0][2-len(field):], small[1:]
 		return field
 	})
+	if unpaddedDate.MatchString(example) {
+		layout = strings.TrimSuffix(layout, "02") + "2"
+	}
 	if _, err := time.Parse(layout, example); err != nil || date.IsZero() {
 		return ""
 	}
