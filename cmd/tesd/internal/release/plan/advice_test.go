@@ -157,8 +157,9 @@ func TestFollowingAdviceOnTags(t *testing.T) {
 
 	otherFormat := scenario{
 		name: "other format", history: []string{"a/x|feat: x", "tag rel-1.0.0", "a/x|fix: y"},
-		want: "v1.1.0", warning: "set tag, baseline or release under packages.a",
+		want: "v1.1.0", warning: "Under packages.a in tesd.yaml, set old-tags",
 	}
+	followAdvice(t, otherFormat, configure("packages: {a: {old-tags: ['rel-{version}']}}"), "v1.0.1")
 	followAdvice(t, otherFormat, configure("packages: {a: {tag: 'rel-{version}'}}"), "rel-1.0.1")
 	followAdvice(t, otherFormat, configure("packages: {a: {baseline: {version: 1.0.0, commit: '1111111'}}}"), "v1.0.1")
 

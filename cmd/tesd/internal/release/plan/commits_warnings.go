@@ -24,7 +24,7 @@ func (p *planner) warnOfMissingTags() {
 	}
 	if unreleased != nil {
 		p.Warnings.add("found no release tag of %s, so the whole history counts. "+
-			"To change that, set tag, baseline or release under packages.%s in %s",
+			"Under packages.%s in %s, set old-tags if the format of the tags has changed, or else tag, baseline or release",
 			phrase.List(unreleased), unreleased[0], config.FileName)
 	}
 }
