@@ -86,6 +86,11 @@ func TestFurtherCandidates(t *testing.T) {
 		},
 		{name: "unchanged, but another name", packages: candidate, history: history, preid: "test", want: "v1.1.0-test.0"},
 		{name: "name that sorts earlier", packages: candidate, history: history, preid: "beta", err: "sort alphabetically"},
+		{
+			name: "candidate above a released alpha", packages: candidate, preid: "alpha",
+			history: sinceTags("v1.0.0", "a/x|feat: x", "tag v1.1.0-alpha.0", "a/x|fix: y", "tag v1.1.0-rc.0", "a/x|fix: z"),
+			err:     "This branch also has 1.1.0-rc.0, which sorts higher",
+		},
 		{name: "dependent ends with it", packages: two, history: together, args: []string{"a=minor"}, want: "a@1.1.0 b@1.0.1"},
 		{
 			// Merging the release 1.0.1 is enough for a new candidate. 2222222 is the id of the feature.
