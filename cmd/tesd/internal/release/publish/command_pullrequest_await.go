@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,29 +16,55 @@ import (
 // awaitMerged returns the release pull request that was merged last, or nil.
 //
 // A forge first pushes a merge, which starts a job, and only then records it. A job in between would
-// find nothing to release, and propose the same versions again. So the job waits, and fails if the
-// forge takes too long.
+// find nothing to release, and propose the same versions again. So the job waits.
 func (p *proposer) awaitMerged(ctx context.Context) (merged *forge.PullRequest, err error) {
-	err = p.forge.Await(ctx, "finish the merge of the release pull request", func() (bool, error) {
+	var pending *pendingMerge
+	err = p.forge.Await(ctx, "finish the merge of the release pull request", func() (lags bool, err error) {
 		// The questions follow the order of the states, so that a change between two hides nothing.
-		pending, err := p.findPendingMerge(ctx)
+		pending, err = p.findPendingMerge(ctx)
 		if err != nil {
 			return false, err
 		}
 		merged, err = p.forge.FindPullRequest(ctx, p.branches, forge.Merged)
-		if err != nil || pending == nil || merged != nil && merged.Number >= pending.Number {
-			return false, err
+		if pending != nil && merged != nil && merged.Number >= pending.Number {
+			pending = nil
 		}
-		return true, fmt.Errorf("nothing is released, because the forge has not finished the merge of %s.\n"+
+		return pending != nil && err == nil, err
+	})
+	if err != nil || pending == nil {
+		return merged, err
+	}
+	return merged, p.giveUpOn(ctx, pending)
+}
+
+// A pendingMerge is a pull request for whose merge a job waits.
+type pendingMerge struct {
+	*forge.PullRequest
+	isLocked bool
+}
+
+// giveUpOn returns an error if the forge has locked the pull request, or HEAD cites its number.
+// Otherwise it only warns, because HEAD may be a merge by hand or a cherry-picked hotfix.
+func (p *proposer) giveUpOn(ctx context.Context, pending *pendingMerge) error {
+	reference := regexp.MustCompile(`(\B#|!)\d+\b`) // "(#12)" or GitLab's "acme/ui!12"
+	var cited []string
+	err := p.Repo.Log(ctx, p.head, 1, func(g git.Commit) { cited = reference.FindAllString(g.Message, -1) })
+	if err != nil {
+		return err
+	}
+	if pending.isLocked || slices.Contains(cited, fmt.Sprint(pending.Sign, pending.Number)) {
+		return fmt.Errorf("nothing is released, because the forge has not finished the merge of %s.\n"+
 			"Run the command again once the forge shows it as merged. If it was merged without the forge, "+
 			"close it first, and then merge the next release pull request", pending.URL)
-	})
-	return merged, err
+	}
+	p.Warnf("%s is not released, because the forge does not show it as merged, although HEAD looks like its merge. "+
+		"Merge it on the forge, or run the command again once it is shown as merged", pending.URL)
+	return nil
 }
 
 // findPendingMerge returns a release pull request that HEAD seems to merge, although the forge does
 // not list it as merged. It returns nil if there is none.
-func (p *proposer) findPendingMerge(ctx context.Context) (*forge.PullRequest, error) {
+func (p *proposer) findPendingMerge(ctx context.Context) (*pendingMerge, error) {
 	state := forge.Opened
 	pull, err := p.forge.FindPullRequest(ctx, p.branches, state)
 	if pull == nil && err == nil {
@@ -64,7 +91,7 @@ func (p *proposer) findPendingMerge(ctx context.Context) (*forge.PullRequest, er
 	case err != nil:
 		return nil, err
 	case merges:
-		return pull, nil
+		return &pendingMerge{PullRequest: pull, isLocked: state == forge.Merging}, nil
 	case state == forge.Merging:
 		p.Warnf("the forge is still merging %s, so this job may not release it. "+
 			"If no job does, run the job of the newest commit again once the forge shows it as merged", pull.URL)
