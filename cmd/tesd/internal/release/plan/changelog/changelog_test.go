@@ -358,3 +358,30 @@ func TestPaddingOfDates(t *testing.T) {
 		}
 	}
 }
+
+// TestFormOfComments checks that tesd writes its comments as HTML only in a file that already has
+// an HTML comment on a line of its own below the title.
+func TestFormOfComments(t *testing.T) {
+	const (
+		head        = "# Changelog\n\n## 1.0.0\n\n"
+		html        = "<!-- version planned by tesd -->\n\n<!-- tesd chose 1.1.0 for the scope minor -->\n"
+		definitions = "[//]: # \"version planned by tesd\"\n\n[//]: # \"tesd chose 1.1.0 for the scope minor\"\n"
+	)
+	e := Entry{Version: "1.1.0", Planned: true, Proposed: true, Scope: "minor"}
+	for _, c := range []struct{ name, text, want string }{
+		{name: "no comment", text: head, want: definitions},
+		{name: "tesd's last comment", text: head + "<!-- version planned by tesd -->\n", want: html},
+		{name: "below the title", text: "# Changelog\n\n<!-- old -> new --> \n\n## 1.0.0\n", want: html},
+		{name: "in an item", text: head + "- A\n  <!-- note -->\n", want: html},
+		{name: "above the title", text: "<!-- note -->\n" + head, want: definitions},
+		{name: "after text", text: head + "- A <!-- note -->\n", want: definitions},
+		{name: "around text", text: head + "<!-- a --> A <!-- b -->\n", want: definitions},
+		{name: "in a fence", text: head + "```\n<!-- note -->\n```\n", want: definitions},
+		{name: "in the fence of an item", text: head + "- A\n\n  ~~~\n  <!-- note -->\n  ~~~\n", want: definitions},
+		{name: "in indented code", text: head + "    <!-- note -->\n", want: definitions},
+	} {
+		if got := Parse(DefaultName, c.text).With(e); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q in it", c.name, got, c.want)
+		}
+	}
+}

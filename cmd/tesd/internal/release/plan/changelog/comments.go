@@ -2,6 +2,7 @@ package changelog
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
@@ -21,7 +22,7 @@ const (
 // A formatter may wrap the definition, or change its quotes.
 //
 //	[//]: # "version planned by tesd"    Markdown
-//	<!-- version planned by tesd -->     Markdown, as tesd 0.10.0 and earlier wrote it
+//	<!-- version planned by tesd -->     Markdown that already has an HTML comment
 //	.. version planned by tesd           reStructuredText
 const (
 	commentStart = `(?m)^(?:\[//\]:\s+\S+\s+["'(]|<!-- |\.\. )`
@@ -31,6 +32,7 @@ const (
 var (
 	plannedParagraph = lazyregexp.New(commentStart + plannedComment + commentEnd)
 	scopeParagraph   = lazyregexp.New(commentStart + `tesd chose (\S+) for the scope (\w+)` + commentEnd)
+	htmlCommentLine  = lazyregexp.New(`^ {0,3}<!--(?:[^>]|[^-]>|[^-]->)*-->\s*$`)
 )
 
 // Scope returns the [Entry.Scope] with which the body was written, or "" if a person has changed the version since.
@@ -59,12 +61,23 @@ func (l Log) withComments(e Entry, s section, body string) string {
 
 func (l Log) addComment(text, body string) string {
 	switch {
+	case !l.rst && l.hasHTMLComment():
+		return prepend("<!-- "+text+" -->", body)
 	case !l.rst:
 		return prepend(`[//]: # "`+text+`"`, body)
 	case strings.HasPrefix(strings.TrimLeft(body, "\n"), " "): // indented text would continue the comment
 		return body + "\n.. " + text + "\n"
 	}
 	return prepend(".. "+text, body)
+}
+
+// hasHTMLComment reports whether a line below the title is an HTML comment. Whatever reads the file
+// then accepts that form, which no formatter removes. Keep a Changelog allows one above the title.
+func (l Log) hasHTMLComment() bool {
+	for title := range l.headings() {
+		return slices.ContainsFunc(l.proseLines(title.end), htmlCommentLine.MatchString)
+	}
+	return false
 }
 
 // withoutComments returns the body of a section without tesd's comments.

@@ -11,9 +11,9 @@ import (
 // anyComment matches either of tesd's comments in any form, and captures its text.
 var anyComment = lazyregexp.New(commentStart + `(` + plannedComment + `|tesd chose \S+ for the scope \w+)`)
 
-// MayLoseComments reports whether a file has comments of tesd that may be link definitions.
+// MayLoseComments reports whether a file has comments of tesd in either form of Markdown.
 func MayLoseComments(text string) bool {
-	return strings.Contains(text, "[//]: ") && anyComment.MatchString(text)
+	return (strings.Contains(text, "[//]: ") || strings.Contains(text, "<!-- ")) && anyComment.MatchString(text)
 }
 
 // RestoreComments returns the text of a formatted changelog with the comments of the written one.
