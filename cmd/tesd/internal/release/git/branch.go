@@ -24,59 +24,98 @@ type Branch struct {
 
 // Branch returns the branch of head, which is the commit of HEAD. If defaultName is empty, the
 // default branch is the one that GitLab CI or the remote's HEAD names, or else main, master or
-// trunk. In git's list of refs, a star marks the current branch:
-//
-//	refs/heads/main:COMMIT::*:origin
-//	refs/remotes/origin/HEAD:COMMIT:refs/remotes/origin/main: :
+// trunk.
 func (r *Repo) Branch(ctx context.Context, head, defaultName string) (Branch, error) {
-	const format = "--format=%(refname):%(objectname):%(symref):%(HEAD):%(upstream:remotename)"
-	originRefs := r.trackingRefs()
-	out, err := r.run(ctx, "", "for-each-ref", format, "refs/heads", originRefs)
+	refs, err := r.readBranchRefs(ctx)
 	if err != nil {
 		return Branch{}, err
 	}
 	ciBranch, ciCommit := r.branchOfJob()
-	b := Branch{Detached: true, Name: cmp.Or(r.detachedFrom, ciBranch), Default: cmp.Or(defaultName, r.Getenv("CI_DEFAULT_BRANCH"))}
-	tips := make(map[string]string)
-	for line := range strings.Lines(out) {
-		field := strings.SplitN(strings.TrimSpace(line), ":", 5)
-		tips[field[0]] = field[1]
-		if field[3] == "*" {
-			b.Name = strings.TrimPrefix(field[0], "refs/heads/")
-			b.Detached = false
-			if field[4] != "." { // that is another local branch
-				b.Upstream = field[4]
-			}
-		} else if field[0] == originRefs+"HEAD" {
-			b.Default = cmp.Or(b.Default, strings.TrimPrefix(field[2], originRefs))
-		}
-	}
+	b := Branch{Name: cmp.Or(refs.current, r.detachedFrom, ciBranch), Detached: refs.current == "", Upstream: refs.upstream}
 	if b.Name == ciBranch && r.remote == DefaultRemote {
 		b.Triggered = ciCommit
 	}
+	defaults := r.findDefault(&b, refs, defaultName)
+	if b.Name == "" && head != "" {
+		b.Name, err = r.resolveDetached(ctx, head, refs, defaults)
+		if err != nil {
+			return b, err
+		}
+	}
+	b.Fetched = refs.tips[r.trackingRefs()+b.Name]
+	b.IsDefault = slices.Contains(defaults, b.Name)
+	if b.IsDefault {
+		b.Default = b.Name
+	}
+	return b, nil
+}
+
+// branchRefs describes the branches of the clone and of its remote.
+type branchRefs struct {
+	tips       map[string]string // by the full name of the ref
+	current    string            // empty if HEAD is detached
+	upstream   string            // the remote that current tracks
+	remoteHead string            // the branch that the remote's HEAD names
+}
+
+// readBranchRefs parses git's list of refs, in which a star marks the current branch:
+//
+//	refs/heads/main:COMMIT::*:origin
+//	refs/remotes/origin/HEAD:COMMIT:refs/remotes/origin/main: :
+func (r *Repo) readBranchRefs(ctx context.Context) (branchRefs, error) {
+	const format = "--format=%(refname):%(objectname):%(symref):%(HEAD):%(upstream:remotename)"
+	out, err := r.run(ctx, "", "for-each-ref", format, "refs/heads", r.trackingRefs())
+	if err != nil {
+		return branchRefs{}, err
+	}
+	refs := branchRefs{tips: make(map[string]string)}
+	for line := range strings.Lines(out) {
+		fields := strings.SplitN(strings.TrimSpace(line), ":", 5)
+		ref, commit, target, mark, upstream := fields[0], fields[1], fields[2], fields[3], fields[4]
+		refs.tips[ref] = commit
+		if mark == "*" {
+			refs.current = strings.TrimPrefix(ref, "refs/heads/")
+			if upstream != "." { // that is another local branch
+				refs.upstream = upstream
+			}
+		} else if ref == r.trackingRefs()+"HEAD" {
+			refs.remoteHead = strings.TrimPrefix(target, r.trackingRefs())
+		}
+	}
+	return refs, nil
+}
+
+// findDefault sets b.Default and b.DefaultTips, and returns the names that count as the default.
+func (r *Repo) findDefault(b *Branch, refs branchRefs, defaultName string) []string {
+	b.Default = cmp.Or(defaultName, r.Getenv("CI_DEFAULT_BRANCH"), refs.remoteHead)
 	defaults := []string{"main", "master", "trunk"}
 	if b.Default != "" {
 		defaults = []string{b.Default}
 	}
 	for _, name := range defaults {
-		for _, ref := range []string{"refs/heads/" + name, originRefs + name} {
-			if tip := tips[ref]; tip != "" {
-				b.Default, b.DefaultTips = cmp.Or(b.Default, name), append(b.DefaultTips, tip)
+		for _, ref := range []string{"refs/heads/" + name, r.trackingRefs() + name} {
+			if tip := refs.tips[ref]; tip != "" {
+				b.Default = cmp.Or(b.Default, name)
+				b.DefaultTips = append(b.DefaultTips, tip)
 			}
 		}
 	}
-	if i := slices.IndexFunc(defaults, func(name string) bool { return tips[originRefs+name] != "" }); b.Name == "" && head != "" && i >= 0 {
-		if on, err := r.isDetachedFrom(ctx, head, defaults[i], tips[originRefs+defaults[i]]); err != nil {
-			return b, err
-		} else if on {
-			b.Name = defaults[i]
+	return defaults
+}
+
+// resolveDetached returns the first of the defaults that the remote has, if head is detached from
+// that branch. Otherwise it returns "".
+func (r *Repo) resolveDetached(ctx context.Context, head string, refs branchRefs, defaults []string) (string, error) {
+	for _, name := range defaults {
+		if tip := refs.tips[r.trackingRefs()+name]; tip != "" {
+			isFrom, err := r.isDetachedFrom(ctx, head, name, tip)
+			if !isFrom || err != nil {
+				return "", err
+			}
+			return name, nil
 		}
 	}
-	b.Fetched = tips[originRefs+b.Name]
-	if b.IsDefault = slices.Contains(defaults, b.Name); b.IsDefault {
-		b.Default = b.Name
-	}
-	return b, nil
+	return "", nil
 }
 
 // branchOfJob returns the branch and the commit for which a CI system has started this job, or empty strings.
