@@ -64,7 +64,8 @@ func newSetup(ctx context.Context, pr *plan.Project) *setup {
 			access := upload.JobLogin(ctx, root, a)
 			s.addLogin(a, access)
 			if a.Ecosystem == workspace.NPM && s.checkout.Tool(a) != "yarn" {
-				npmLogins = appendNew(npmLogins, npmLogin(a.Root, access.Registry))
+				usesNPM := access.UsesNPM || pr.Config.Publish.Stage && s.checkout.Tool(a) == "bun"
+				npmLogins = appendNew(npmLogins, npmLogin(a.Root, access.Registry, usesNPM))
 			}
 			if tool := s.checkout.Tool(a); pr.Config.Publish.Upload && (tool == "npm" || tool == "bun") {
 				s.run(".", updateNPM)
@@ -287,7 +288,7 @@ func (s *setup) versionSuffix(root, tool string) string {
 // the token.
 //
 // Without --force, npm refuses every command in a project whose field devEngines names another package manager or runtime.
-func npmLogin(dir, address string) string {
+func npmLogin(dir, address string, usesNPM bool) string {
 	// npm refuses to print an address that has a UUID, but passes it to a script.
 	const ask = "npm config get registry --force --silent || " +
 		"npm exec --force --silent -c 'printenv npm_config_registry || printenv NPM_CONFIG_REGISTRY'"
@@ -298,10 +299,11 @@ func npmLogin(dir, address string) string {
 		registry = "$(cd " + shellQuote(dir) + " && " + ask + ")"
 	}
 	script := "url=" + registry + `; url=${url#*:}; echo "${url%/}/:_authToken=\${NPM_TOKEN}" >> ~/.npmrc`
-	if strings.HasSuffix(address, "/") {
+	if !usesNPM || strings.HasSuffix(address, "/") {
 		return script
 	}
 	// For //host/npm/house, npm demands a login for //host/npm/. One that the machine has stays.
+	// The other registries below that path then get the token too, so only npm gets this login.
 	return script + "\n" + `case $url in //*/*[!/]) grep -qF "${url%/*}/:_" ~/.npmrc || ` +
 		`echo "${url%/*}/:_authToken=\${NPM_TOKEN}" >> ~/.npmrc ;; esac # npm looks there if the URL lacks a final slash`
 }

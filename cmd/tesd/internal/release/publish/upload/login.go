@@ -25,6 +25,9 @@ type Login struct {
 	// Registry is the address of an npm registry, which can refer to variables. It is empty if npm's
 	// general setting decides, which the job's machine can override.
 	Registry string
+
+	// UsesNPM is set if npm itself may upload the package, as it does for pnpm up to version 10.
+	UsesNPM bool
 }
 
 // JobLogin finds the index of an artifact as its upload will, but from the files of the checkout
@@ -37,6 +40,10 @@ func JobLogin(ctx context.Context, root string, a workspace.Artifact) Login {
 	x, _ := m.index(ctx) // [DescribeIndex] and the job report an error
 	l := m.login(x)
 	l.NamesIndex = !x.public
+	l.UsesNPM = m.tool() == "npm"
+	if p, ok := m.(pnpm); ok {
+		l.UsesNPM, _ = p.usesNPM(ctx) // only a query can fail
+	}
 	// A job prints its commands, so https://user:password@host becomes https://host.
 	l.Registry = regexp.MustCompile(`://[^/]*@`).ReplaceAllString(l.Registry, "://")
 	return l
