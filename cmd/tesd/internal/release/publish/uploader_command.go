@@ -1,7 +1,6 @@
 package publish
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os/exec"
@@ -171,19 +170,21 @@ func (c userCommand) distTagEnv(releases []*plan.Release) []string {
 	mayMoveLatest := false
 	for _, r := range releases {
 		if r.Base.Ecosystem == workspace.NPM && !r.Private {
+			artifacts := r.Base.Artifacts(r.NewVersion)
 			o := upload.Options{
 				Backport: r.Backport, BackportByMark: r.BackportByMark, BelowWithdrawn: belowWithdrawn,
-				NPMRCTag: settings.NPMRCTag(r.Base.Artifacts(r.NewVersion)),
+				NPMRCTag: settings.NPMRCTag(artifacts),
 			}
 			tag := o.DistTagOf(r.NewVersion, "")
 			tags = append(tags, tag)
-			if tag == upload.BackportTag && !c.choosesDistTag(r, o.NPMRCTag) {
+			if tag == upload.BackportTag && !slices.ContainsFunc(artifacts, settings.AvoidsLatest) {
 				mayMoveLatest = true
 			}
 		}
 	}
 	tags = slices.Compact(tags)
-	if len(tags) > 1 && mayMoveLatest {
+	choosesTag := regexp.MustCompile(`--(dist-)?tag[ =]|(?i:npm_config_tag)=`).MatchString(strings.Join(c.args, " "))
+	if len(tags) > 1 && mayMoveLatest && !choosesTag {
 		c.checkout.Warnf(`the npm packages need different dist-tags, so the command gets none, and may move "latest" to a hotfix. ` +
 			`Check with "npm dist-tag ls", and next time use --each or --upload, which give each package its own`)
 	}
@@ -191,14 +192,4 @@ func (c userCommand) distTagEnv(releases []*plan.Release) []string {
 		return nil
 	}
 	return upload.DistTagEnv(tags[0])
-}
-
-// choosesDistTag reports whether the command names a dist-tag, or npm's settings give the release
-// another one than "latest".
-func (c userCommand) choosesDistTag(r *plan.Release, inNPMRC string) bool {
-	isNamed := regexp.MustCompile(`--(dist-)?tag[ =]|(?i:npm_config_tag)=`).MatchString(strings.Join(c.args, " "))
-	return isNamed || slices.ContainsFunc(r.Base.Artifacts(r.NewVersion), func(a workspace.Artifact) bool {
-		tag := cmp.Or(a.Manifest.Str("publishConfig", "tag"), inNPMRC)
-		return tag != "" && tag != upload.LatestTag
-	})
 }

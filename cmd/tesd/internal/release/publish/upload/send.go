@@ -64,6 +64,13 @@ func (c *Checkout) NPMRCTag(artifacts []workspace.Artifact) string {
 	return ""
 }
 
+// AvoidsLatest reports whether npm's settings give an artifact a dist-tag other than "latest".
+// npm ignores the .npmrc of a workspace's member, so that file does not count.
+func (c *Checkout) AvoidsLatest(a workspace.Artifact) bool {
+	tag := cmp.Or(a.Manifest.Str("publishConfig", "tag"), c.readSetting(a.Root, "tag"))
+	return a.Ecosystem == workspace.NPM && tag != "" && tag != LatestTag
+}
+
 // DistTagEnv returns the variable that gives a dist-tag to a script, which may call "npm publish".
 func DistTagEnv(tag string) []string {
 	if tag == "" {
