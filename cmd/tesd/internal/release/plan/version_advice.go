@@ -23,7 +23,7 @@ func (s *solver) releasedAdvice(b *Base, v version.Version, step version.Step) s
 	switch {
 	case v.Compare(b.Last) < 0 && isPrereleaseOf(b.Last, v.Final()): // such as alpha.0 after rc.0
 		return fmt.Sprintf("This branch also has %s, which sorts higher, and no lower pre-release can follow that. "+
-			"Choose a name that sorts later, as alpha, beta and rc do, or release %s and merge it into this branch", b.Last, v.Final())
+			"Use its name or one that sorts later, or release %s and merge it into this branch", b.Last, v.Final())
 	case s.needsPull(b, v):
 		return pullAdvice
 	case v.IsPrerelease():

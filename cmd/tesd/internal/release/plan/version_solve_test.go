@@ -89,7 +89,7 @@ func TestFurtherCandidates(t *testing.T) {
 		{
 			name: "candidate above a released alpha", packages: candidate, preid: "alpha",
 			history: sinceTags("v1.0.0", "a/x|feat: x", "tag v1.1.0-alpha.0", "a/x|fix: y", "tag v1.1.0-rc.0", "a/x|fix: z"),
-			err:     "This branch also has 1.1.0-rc.0, which sorts higher",
+			err:     "This branch also has 1.1.0-rc.0, which sorts higher, and no lower pre-release can follow that. Use its name",
 		},
 		{name: "dependent ends with it", packages: two, history: together, args: []string{"a=minor"}, want: "a@1.1.0 b@1.0.1"},
 		{
