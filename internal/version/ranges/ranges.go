@@ -49,6 +49,23 @@ func (s Syntax) Accepts(text, v string) bool {
 	return c != nil && c.Match(v)
 }
 
+// IsAbove reports whether each alternative of a range has a lower bound above v, as "^2 || ^3" has
+// for 1.5.0. Every bound is above an empty v.
+func (s Syntax) IsAbove(text, v string) bool {
+	startsAbove := func(c comparator) bool {
+		_, wildcards := precision(c.version)
+		bound := s.Parse(strings.TrimSuffix(c.version, wildcards))
+		return !c.isUpperBound() && c.op != "!=" && bound.Compare(s.Parse(v)) > 0
+	}
+	for alternative := range strings.SplitSeq(strings.ReplaceAll(text, "||", "|"), "|") {
+		all, _ := comparators(alternative)
+		if !slices.ContainsFunc(all, startsAbove) {
+			return false
+		}
+	}
+	return true
+}
+
 // constraint parses a range of npm or Cargo, and returns nil if it is invalid.
 func (s Syntax) constraint(text string) *semver.Constraint {
 	system := semver.Cargo

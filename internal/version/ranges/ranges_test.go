@@ -147,3 +147,31 @@ func TestRangesAgreeWithTools(t *testing.T) {
 		})
 	}
 }
+
+// TestIsAbove checks that only the lower bounds of a range can put it above a version.
+func TestIsAbove(t *testing.T) {
+	for _, c := range []struct {
+		syntax  Syntax
+		text, v string
+		want    bool
+	}{
+		{syntax: NPM, text: "^2.0.0", v: "1.5.0", want: true},
+		{syntax: NPM, text: "2.x || ^3", v: "1.5.0", want: true},
+		{syntax: NPM, text: "^2.0.0", v: "2.0.0-rc.0", want: true},
+		{syntax: NPM, text: "^0.1.0", v: "", want: true},
+		{syntax: NPM, text: "^1.5.0", v: "1.5.0"},
+		{syntax: NPM, text: "^0.9.0 || ^2.0.0", v: "1.5.0"},
+		{syntax: NPM, text: "1 - 3", v: "1.5.0"},
+		{syntax: NPM, text: "<3", v: "2.0.0-rc.0"},
+		{syntax: NPM, text: "*", v: ""},
+		{syntax: Cargo, text: ">= 1.6, < 2", v: "1.5.0", want: true},
+		{syntax: Python, text: "~=2.0rc0,!=1.0", v: "1.5.0", want: true},
+		{syntax: Python, text: "!=2.*", v: "1.5.0"},
+		{syntax: Python, text: "", v: "1.5.0"},
+		{syntax: Go, text: "v1.6.0", v: "1.5.0", want: true},
+	} {
+		if got := c.syntax.IsAbove(c.text, c.v); got != c.want {
+			t.Errorf("IsAbove(%q, %q) = %t, want %t", c.text, c.v, got, c.want)
+		}
+	}
+}
