@@ -93,7 +93,7 @@ func (d *Dependency) StaysBehind(v string) bool {
 // IsStuckAt reports whether a dependency is a Go requirement that no release moves, if its module has the given standing.
 // Usually go.sum has the checksum of the required version, and cannot have that of a version which is not pushed yet.
 func (d *Dependency) IsStuckAt(s Standing) bool {
-	return d.syntax == ranges.Go && !d.TiedAt(s) && !d.isGoPlaceholder()
+	return d.syntax == ranges.Go && !d.TiedAt(s) && !d.IsGoPlaceholder()
 }
 
 // NeedsUnreleased reports whether users could not install the dependent, if it were published as it is and the package had
@@ -107,7 +107,7 @@ func (d *Dependency) NeedsUnreleased(released []string) bool {
 	switch {
 	case d.remote:
 		return false
-	case d.isGoPlaceholder(), d.implicit && d.On.TagsOnly:
+	case d.IsGoPlaceholder(), d.followsPlaceholder(), d.implicit && d.On.TagsOnly:
 		text = ""
 	case d.implicit:
 		text += d.On.current(d.On.standing())
@@ -117,10 +117,40 @@ func (d *Dependency) NeedsUnreleased(released []string) bool {
 		}
 	case !d.linked && !d.acceptsCurrent(d.On.standing()): // a pin of a version that the checkout knows nothing about
 		return false
-	case d.to.placeholder: // the upload moves the range along with the placeholder
+	case d.to.placeholder: // a range such as *, which accepts any release
 		text = ""
 	}
 	return !slices.ContainsFunc(released, func(v string) bool { return d.includes(text, v) })
+}
+
+// Source returns where the range is written. Dependents can share that, as in a catalog.
+func (d *Dependency) Source() manifest.Span { return cmp.Or(d.catalog, d).at }
+
+// Excludes reports whether the range is uploaded as it is written, and does not accept v.
+func (d *Dependency) Excludes(v string) bool {
+	d = cmp.Or(d.catalog, d)
+	return !d.remote && !d.implicit && !d.followsPlaceholder() && !d.includes(d.Range, v)
+}
+
+// followsPlaceholder reports whether the upload moves the range along with a placeholder version.
+func (d *Dependency) followsPlaceholder() bool {
+	return d.to.placeholder && (d.linked || d.includes(d.Range, d.to.written))
+}
+
+// IsAhead reports whether the range starts above the last release, and excludes all released
+// versions. A pseudo-version of Go is not ahead, because a commit needs no release.
+func (d *Dependency) IsAhead(last string, released []string) bool {
+	d = cmp.Or(d.catalog, d)
+	if !d.syntax.IsAbove(d.Range, d.to.spellIfValid(last)) || module.IsPseudoVersion(d.Range) {
+		return false
+	}
+	isAccepted := func(v string) bool { return !d.Excludes(v) }
+	return d.Excludes(last) && !slices.ContainsFunc(released, isAccepted)
+}
+
+// MovesAt reports whether a release of both packages makes the range accept the new version.
+func (d *Dependency) MovesAt(s Standing) bool {
+	return cmp.Or(d.catalog, d).movableAt(s) || d.IsGoPlaceholder()
 }
 
 func (d *Dependency) acceptsCurrent(s Standing) bool {
@@ -140,11 +170,13 @@ func (d *Dependency) acceptsCurrent(s Standing) bool {
 func (d *Dependency) hasPath() bool { return d.dir != "" }
 
 // movable reports whether the range is one that follows the versions of its package.
-func (d *Dependency) movable() bool {
+func (d *Dependency) movable() bool { return d.movableAt(d.On.standing()) }
+
+func (d *Dependency) movableAt(s Standing) bool {
 	if d.remote || d.implicit || d.Range == "" || d.to.placeholder {
 		return false
 	}
-	return d.linked || d.acceptsCurrent(d.On.standing())
+	return d.linked || d.acceptsCurrent(s)
 }
 
 // raisable reports whether the lower bound of the range may be raised although the range accepts a new version.

@@ -80,7 +80,7 @@ func (e *editor) fillGoPlaceholders() {
 			isPublished := e.releases(m) && !m.pkg.Private
 			for _, d := range m.requires {
 				v := cmp.Or(e.versions[d.On.ID], d.On.Released)
-				if !d.isGoPlaceholder() || v == "" || filled[requirement{m, d.to}] {
+				if !d.IsGoPlaceholder() || v == "" || filled[requirement{m, d.to}] {
 					continue
 				}
 				hasFilled := func(used *Dependency) bool { return used.hasPath() && filled[requirement{used.to, d.to}] }
@@ -94,7 +94,8 @@ func (e *editor) fillGoPlaceholders() {
 	}
 }
 
-func (d *Dependency) isGoPlaceholder() bool {
+// IsGoPlaceholder reports whether d requires a local module at a version such as v0.0.0.
+func (d *Dependency) IsGoPlaceholder() bool {
 	return d.syntax == ranges.Go && d.hasPath() && !d.remote && isPlaceholder(d.Range)
 }
 

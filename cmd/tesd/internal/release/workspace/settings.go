@@ -132,6 +132,7 @@ var errNoSuchPackage = errors.New("no package has this name")
 func (m *member) keepPlaceholder(schemeName string) {
 	scheme, _ := version.ParseScheme(schemeName) // configurePackage has checked it
 	m.tagFilter = m.locations[0].Position()
+	m.written = m.version
 	m.version, m.locations, m.tagsOnly, m.placeholder = version.Initial(scheme), nil, true, true
 }
 

@@ -185,6 +185,7 @@ type member struct {
 	locations   []location
 	tagsOnly    bool
 	placeholder bool   // its manifest keeps a version that means nothing, so ranges for it stay too
+	written     string // the version in its manifest, if that is a placeholder
 	tagFilter   string // the settings by which its build backend selects tags, if it reads any
 	private     bool
 	unpackaged  bool   // see [pythonProject.isUnpackaged]
