@@ -31,35 +31,121 @@ func (b *Base) ReleasedVersions() (versions []string) {
 // member that is unpublished, or newly need a private member.
 func (p *Plan) Refusals() error { return errors.Join(p.refusals...) }
 
-// checkDependencies looks at the public dependencies of a public release that the plan does not release too. If users
-// certainly could not install one, it keeps an error for [Plan.Refusals]. It only warns if a dependency seems
-// to have no release, or stays a pre-release while its dependent becomes final.
-func (p *planner) checkDependencies(r *Release) {
-	if r.Private {
+// movesOfRun returns the moves that the run really releases.
+func (p *planner) movesOfRun() map[*Base]*move {
+	if !p.IsMerge {
+		return p.moves
+	}
+	moves := make(map[*Base]*move)
+	written, _ := p.Written() // empty after an error
+	for _, r := range written.Releases {
+		moves[r.Base] = p.moves[r.Base]
+	}
+	return moves
+}
+
+// checkRequirements checks that users can install what a run releases. Each requirement of a public
+// release on a public member, except those for development, must be met by a version that is
+// released or that this run releases. A plan ensures that only if it is carried out in full. If it
+// proposes core 2.0.0 and ui with ^2.0.0, a person can still lower core to 1.1.0, or take it out.
+//
+// tesd does not ask the index, so it stops only a new run, and only if it knows all releases of the
+// member. For a range that no known version meets, the first row that applies decides:
+//
+//	the range                                     if certain      otherwise
+//	is for a member that the plan leaves out      refuse          see below
+//	would be met by the whole plan                Plan.Outdated   see below
+//	is ahead, and the notes show its proposal     refuse          warn
+//	is ahead, like a pin of an untagged snapshot  warn            warn
+//
+// A range is ahead if it starts above the last release. The last row spares peers, members without
+// a release, and ranges for the version in the files, which another tool may have published. An
+// older pin passes too, because it may predate the tags. The pull request that replaces an outdated
+// one has the whole plan, so it cannot be outdated for the same reason.
+func (p *planner) checkRequirements(r *Release, run map[*Base]*move) {
+	if r.Private || run[r.Base] == nil {
 		return
 	}
-	newMembers := p.newMembers(r.Base)
-	done := make(map[*Base]bool) // a manifest can name a dependency several times
 	for _, d := range r.Base.Dependencies {
 		on := p.target(d)
-		if p.moves[on] != nil || on.Private || d.Kind == workspace.Dev || done[on] {
-			continue
+		switch m := run[on]; {
+		case d.Kind == workspace.Dev, on.Private:
+		case m == nil:
+			p.checkRange(r, d, on.current().String())
+			p.warnOfDependency(r, d)
+		case !p.IsMerge && d.MovesAt(on.Standing):
+		case d.Excludes(m.version.String()):
+			p.checkRange(r, d, m.version.String())
 		}
-		switch {
-		case d.NeedsUnreleased(on.ReleasedVersions()) && (slices.Contains(newMembers, on) || p.knowsAllReleases(on)):
-			p.refusals = append(p.refusals, p.uninstallableError(r, d))
-		case r.Base.Tags == nil: // without tags, nothing shows what was released before tesd
-		case on.Excluded, p.held[on], !d.TiedAt(on.Standing): // no argument would help
-		case on.Declared.IsPrerelease() && r.Old.IsPrerelease() && !r.New.IsPrerelease():
-			p.Warnings.add("%s depends on the pre-release %s@%s. To release both, pass %[2]s=%[4]s too",
-				r, on, on.Declared, on.Declared.Final())
-		case on.Last.IsZero():
-			p.Warnings.add("%s is a dependency of this release, but has no release tag. "+
-				"If it is new, first publish %[1]s=%s", on, on.Declared)
-		default:
-			continue
-		}
-		done[on] = true
+	}
+}
+
+// checkRange judges a range that only an earlier release can meet. After the run, the member that
+// it refers to has the version current.
+func (p *planner) checkRange(r *Release, d *workspace.Dependency, current string) {
+	on := p.target(d)
+	released := on.ReleasedVersions()
+	isUnreleased := d.NeedsUnreleased(released)
+	isAhead := d.IsAhead(on.Last.String(), released)
+	keepsPlaceholder := p.IsMerge && d.IsGoPlaceholder() && on.Standing.Released != ""
+	if !isUnreleased && !isAhead && !keepsPlaceholder {
+		return
+	}
+	planned := p.moves[on]
+	isMetByPlan := planned != nil && (d.MovesAt(on.Standing) || !d.Excludes(planned.version.String()))
+	isCertain := p.knowsAllReleases(on) || slices.Contains(p.newMembers(r.Base), on)
+	mayStop := isCertain && p.Pinned == nil
+	proposed := p.changes.Replaced[r.Base.Package].DependencyVersion(on.ID)
+	isForProposal := isAhead && proposed != "" && !d.Excludes(proposed)
+	isSpared := d.Kind == workspace.Peer || on.Last.IsZero() || !d.Excludes(current)
+	switch {
+	case mayStop && isUnreleased && planned == nil:
+		p.refusals = append(p.refusals, p.uninstallableError(r, d))
+	case mayStop && (isMetByPlan || keepsPlaceholder):
+		p.Outdated = fmt.Errorf("%s is not released, because %s needs a version of %s "+
+			"that the merged commit does not release", r, d.Position(), on)
+	case mayStop && isForProposal:
+		p.refusals = append(p.refusals, unmetError(r, d, current))
+	case isForProposal, isAhead && !isSpared:
+		p.warnOfRange(d, "%v", unmetError(r, d, current))
+	default:
+		return
+	}
+	p.reported[d.Source()] = true
+}
+
+// unmetError explains that a range is ahead of its package, and names the ways out.
+func unmetError(r *Release, d *workspace.Dependency, current string) error {
+	advice := "Make the range accept " + current
+	if !d.Excludes(current) {
+		advice = fmt.Sprintf("Publish %s=%s", d.On.ID, current)
+	}
+	return fmt.Errorf("%s: %s needs %s %s, which neither this run nor a known release provides. "+
+		"%s, or tag the version that it needs if that is published",
+		d.Source().Position(), r, d.On.ID, d.Source().Text, advice)
+}
+
+// warnOfRange adds a warning about the range of d, unless that range has been reported.
+func (p *planner) warnOfRange(d *workspace.Dependency, format string, args ...any) {
+	if !p.reported[d.Source()] {
+		p.Warnings.add(format, args...)
+	}
+	p.reported[d.Source()] = true
+}
+
+// warnOfDependency warns if a dependency that the run leaves out seems to have no release, or stays
+// a pre-release while its dependent becomes final.
+func (p *planner) warnOfDependency(r *Release, d *workspace.Dependency) {
+	switch on := p.target(d); {
+	case p.reported[d.Source()]:
+	case r.Base.Tags == nil: // without tags, nothing shows what was released before tesd
+	case on.Excluded, p.held[on], !d.TiedAt(on.Standing): // no argument would help
+	case on.Declared.IsPrerelease() && r.Old.IsPrerelease() && !r.New.IsPrerelease():
+		p.Warnings.add("%s depends on the pre-release %s@%s. To release both, pass %[2]s=%[4]s too",
+			r, on, on.Declared, on.Declared.Final())
+	case on.Last.IsZero():
+		p.Warnings.add("%s is a dependency of this release, but has no release tag. "+
+			"If it is new, first publish %[1]s=%s", on, on.Declared)
 	}
 }
 
@@ -94,13 +180,23 @@ func (p *planner) uninstallableError(r *Release, d *workspace.Dependency) error 
 
 // warnOfPins reports the ranges that a release leaves behind. pnpm can take a sibling from the index unless its range
 // starts with "workspace:". A plain ^1.0.0 then stays when the sibling gets 2.0.0, which its author may not expect.
-func (p *planner) warnOfPins() {
+//
+// A merge leaves ^1.0.0 behind too, if a person has raised the proposed 1.1.0 to 2.0.0. In Go, that
+// matters only to a module that is released, because a requirement is just a lower bound.
+func (p *planner) warnOfPins(run map[*Base]*move) {
 	for _, b := range p.List {
+		mayStay := b.Ecosystem == workspace.Go && run[b] == nil
 		for _, d := range b.Dependencies {
-			m := p.moves[p.target(d)]
-			if m != nil && d.Kind != workspace.Dev && !b.Private && d.StaysBehind(m.version.String()) {
+			on := p.target(d)
+			switch m := run[on]; {
+			case m == nil, d.Kind == workspace.Dev, b.Private:
+			case d.StaysBehind(m.version.String()):
 				p.Warnings.add(`%s: %s stays at %s %s, because the lock file takes that from the package index. `+
 					`To move it with each release, write "workspace:%[4]s"`, d.Position(), b, d.On.ID, d.Range)
+			case !p.IsMerge, p.Outdated != nil, on.Private, !b.IsDistributed(), mayStay:
+			case d.MovesAt(on.Standing) && d.Excludes(m.version.String()):
+				p.warnOfRange(d, "%s: %s stays at %s %s, because a merge is released as it is. "+
+					"Make the range accept %s", d.Source().Position(), b, on, d.Source().Text, m.version)
 			}
 		}
 	}
@@ -114,7 +210,7 @@ func (p *planner) warnOfStuckRequirements() {
 		for _, d := range r.Base.Dependencies {
 			on := p.target(d)
 			m := p.moves[on]
-			if r.Private || m == nil || d.Kind == workspace.Dev {
+			if r.Private || m == nil || d.Kind == workspace.Dev || p.reported[d.Source()] {
 				continue
 			}
 			if d.IsStuckAt(on.Standing) && !d.AcceptsAt(on.Standing, m.version.String()) {
@@ -150,7 +246,7 @@ func (p *planner) warnOfPeers() {
 			}
 			keepsAlternatives := strings.Contains(d.Range, "||") // users can then stay with an older major version
 			if d.TiedAt(peer.Standing) && !d.AcceptsAt(peer.Standing, m.version.String()) && !keepsAlternatives {
-				p.Warnings.add("%s will require the new major version %s of its peer %s, which can break its users. "+
+				p.warnOfRange(d, "%s will require the new major version %s of its peer %s, which can break its users. "+
 					"Give %s a breaking change too, or widen the range at %s", r, m.version, peer, r.Base, d.Position())
 			}
 		}

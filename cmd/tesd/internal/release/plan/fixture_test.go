@@ -37,6 +37,7 @@ type scenario struct {
 	preid    string
 	nextFree bool
 	uploads  bool
+	isMerge  bool
 
 	planned map[string]string // the version in the planned comment of a package's changelog
 	pinned  map[string]string // the version that an earlier run gave a package
@@ -153,7 +154,7 @@ func (s scenario) plan(t *testing.T) (*plan.Plan, error) {
 }
 
 func (s scenario) locate(pr *plan.Project, arguments plan.Arguments) (*plan.Bases, error) {
-	request := plan.Request{Arguments: arguments, NextFree: s.nextFree, Uploads: s.uploads}
+	request := plan.Request{Arguments: arguments, NextFree: s.nextFree, Uploads: s.uploads, IsMerge: s.isMerge}
 	if s.pinned != nil {
 		request.Pinned = make(map[*plan.Package]version.Version)
 	}

@@ -2,8 +2,10 @@ package plan
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 )
@@ -13,6 +15,10 @@ type Plan struct {
 	Releases []*Release `json:"releases"` // dependencies first
 	Warnings Warnings   `json:"-"`
 	Bases    *Bases     `json:"-"` // nil in a plan that [Make] did not return
+
+	// Outdated, if set, says why users could not install the written releases of a merge without
+	// the rest of the plan. The merge must then release nothing.
+	Outdated error `json:"-"`
 
 	changes       Changes
 	changesets    []*changeset
@@ -33,6 +39,22 @@ func (p Plan) With(releases []*Release) *Plan {
 // Only returns a copy of the plan that has only the releases for which keep returns true.
 func (p *Plan) Only(keep func(*Release) bool) *Plan {
 	return p.With(slices.DeleteFunc(slices.Clone(p.Releases), func(r *Release) bool { return !keep(r) }))
+}
+
+// Written returns the part of the plan that the merge of a pull request releases: the versions that
+// the files have, and those that have no file. It returns an error and an empty plan if a package
+// needs a higher version than its files have, as after a late feature.
+func (p *Plan) Written() (*Plan, error) {
+	for _, r := range p.Releases {
+		if r.WasPending() && r.New.Compare(r.Base.Declared) != 0 {
+			return Nothing(), fmt.Errorf("%s@%s is not released, because the merged commit needs %s",
+				r.EntityID, r.Base.Declared, r.NewVersion)
+		}
+	}
+	return p.Only(func(r *Release) bool {
+		hasNoFile := r.Base.TagsOnly && r.Base.Changelog.Path == ""
+		return r.WasPending() || hasNoFile
+	}), nil
 }
 
 // Names returns each release as "ID@VERSION".
@@ -70,6 +92,8 @@ type planner struct {
 	// From [planner.chooseVersions]:
 	moves map[*Base]*move
 	held  map[*Base]bool // the packages that cannot get the version that their commits ask for
+
+	reported map[manifest.Span]bool // the ranges that a check has named; the others skip them
 }
 
 // Make returns the plan for the changes since the bases. It reads what the changes ask for, chooses the versions,
@@ -84,6 +108,7 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 		inCandidate:           make(map[*Base][]changelog.Note),
 		changedSinceCandidate: make(map[*Base]bool),
 		held:                  make(map[*Base]bool),
+		reported:              make(map[manifest.Span]bool),
 	}
 	p.unpushedNotes = make(map[*PastRelease][]changelog.Note)
 	if err := p.readIntents(); err != nil {
@@ -103,13 +128,14 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	if err := p.checkHabits(); err != nil {
 		return nil, err
 	}
+	run := p.movesOfRun()
 	for _, r := range p.Releases {
-		p.checkDependencies(r)
+		p.checkRequirements(r, run)
 		p.checkPrivateDependencies(r)
 	}
 	p.warnOfStuckRequirements()
 	p.warnOfCommits()
-	p.warnOfPins()
+	p.warnOfPins(run)
 	for _, r := range p.Releases {
 		p.warnOfJump(r.Base)
 		p.warnOfHigherMajor(r)

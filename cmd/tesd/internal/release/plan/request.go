@@ -18,6 +18,7 @@ type Request struct {
 	Arguments
 	NextFree bool      // skips the versions of other commits instead of failing
 	Uploads  bool      // tesd itself uploads the release, so it knows what the users get
+	IsMerge  bool      // the run releases only [Plan.Written], and moves no range
 	Now      time.Time // for calendar versions
 
 	// Taken has the versions that a merged release pull request has written, but another branch has released, by id.

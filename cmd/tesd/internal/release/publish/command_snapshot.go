@@ -42,6 +42,9 @@ func PublishSnapshot(ctx context.Context, o Options, name string, runner Runner)
 	if len(p.Releases) == 0 {
 		return &Result{Plan: p, HasLeftOutAll: len(d.Releases) > 0}, nil
 	}
+	if err := d.Refusals(); err != nil {
+		c.Warnf("%v", err)
+	}
 	edits, err := checkout.PinnedEdits(p)
 	if err != nil {
 		return nil, err

@@ -125,7 +125,10 @@ func (p planner) decide(ctx context.Context, s *situation) (*decision, error) {
 		p.checkout.Logf("%s", canceled)
 		return s.releaseNothing(), nil
 	}
-	request := plan.Request{Arguments: s.arguments, NextFree: p.nextFree, Taken: p.taken, Uploads: p.uploads, Now: p.now}
+	request := plan.Request{
+		Arguments: s.arguments, NextFree: p.nextFree, Taken: p.taken,
+		Uploads: p.uploads, IsMerge: p.isMerge, Now: p.now,
+	}
 	if s.earlier != nil {
 		request.Pinned = s.earlier.Versions
 	}

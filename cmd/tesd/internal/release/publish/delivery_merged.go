@@ -1,40 +1,34 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
 // A mergedDelivery publishes the merge of a release pull request as it is. It commits nothing, and pushes only tags.
 type mergedDelivery struct{ *pushDelivery }
 
-// decide plans the versions that the pull request has written, and no others, because nobody has reviewed others. A package
-// with its version only in tags, and no changelog, counts as written. If the merge needs a higher version than its files have, as
-// when a feature has landed since the pull request was updated, nothing is released.
+// decide plans the versions that the pull request has written, and no others, because nobody has
+// reviewed others. If one of them is too low, or needs the rest of the plan, nothing is released.
 func (m mergedDelivery) decide(ctx context.Context, p planner, s *situation) (*decision, error) {
+	p.isMerge = true
 	d, err := p.decide(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	merged := d.Only(func(r *plan.Release) bool {
-		hasNoFile := r.Base.TagsOnly && r.Base.Changelog.Path == ""
-		return r.WasPending() || hasNoFile
-	})
-	for _, r := range merged.Releases {
-		if r.WasPending() && r.New.Compare(r.Base.Declared) != 0 {
-			m.checkout.Warnf("%s@%s is not released, because the merged commit needs %s; the next release pull request replaces the merged one",
-				r.EntityID, r.Base.Declared, r.NewVersion)
-			return s.releaseNothing(), nil
-		}
-	}
-	if s.state == history.StateNew {
+	merged, tooLow := d.Written()
+	if tooLow == nil && s.state == history.StateNew {
 		if err := m.checkout.WarnOfLostComments(ctx, s.project, s.head(), merged); err != nil {
 			return nil, err
 		}
+	}
+	if reason := cmp.Or(tooLow, d.Outdated); reason != nil {
+		m.checkout.Warnf("%v; the next release pull request replaces the merged one", reason)
+		return s.releaseNothing(), nil
 	}
 	notesComeFromCommits := s.project.Changesets == nil // a late changeset waits for the next release instead
 	return &decision{situation: s, Plan: merged, hasLateNotes: notesComeFromCommits}, nil

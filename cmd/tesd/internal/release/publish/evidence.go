@@ -21,6 +21,7 @@ type planner struct {
 	preid    string
 	nextFree bool
 	uploads  bool
+	isMerge  bool
 	now      time.Time
 	taken    map[string]version.Version // see [plan.Request.Taken]
 }

@@ -1,0 +1,194 @@
+package plan_test
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
+)
+
+// checkFindings expects a plan to have one finding of a kind, with the text, or none if kind is "".
+func checkFindings(t *testing.T, s scenario, kind, text string) {
+	t.Helper()
+	p, err := s.plan(t)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	if err := p.Refusals(); err != nil {
+		got = append(got, "refusal: "+err.Error())
+	}
+	if p.Outdated != nil {
+		got = append(got, "replacement: "+p.Outdated.Error())
+	}
+	for _, warning := range p.Warnings {
+		got = append(got, "warning: "+warning)
+	}
+	if kind == "" && got == nil {
+		return
+	}
+	if kind == "" || len(got) != 1 || !strings.HasPrefix(got[0], kind) || !strings.Contains(got[0], text) {
+		t.Errorf("with isMerge=%t, got %q, want %s %q", s.isMerge, got, cmp.Or(kind, "nothing"), text)
+	}
+}
+
+// TestRequirements checks that a run which would leave a range unmet is stopped if that is certain,
+// and otherwise gets at most one warning. Both packages have released 1.0.0, b has a feature, and
+// a pull request has written a@1.1.0.
+func TestRequirements(t *testing.T) {
+	const refusal, replacement, warning = "refusal", "replacement", "warning"
+	catalog := func(text string) map[string]string {
+		return map[string]string{"pnpm-workspace.yaml": "packages: ['*']\ncatalog: {b: " + text + "}"}
+	}
+	const fromTags = "packages: {b: {version-from: tags, changelog: false}}"
+	for _, c := range []struct {
+		name  string
+		a     string // its dependency
+		b     string // the version in its manifest
+		noted string // the version of b in the notes of a
+		with  scenario
+
+		direct, merge string // the finding of a run that moves ranges, and that of a merge
+		text          string
+	}{
+		{name: "as proposed", a: "needs:b:^1.1.0", b: "1.1.0", noted: "1.1.0"},
+		{
+			name: "lowered", a: "needs:b:^2.0.0", b: "1.1.0", noted: "2.0.0",
+			direct: refusal, merge: refusal, text: "Make the range accept 1.1.0, or tag the version",
+		},
+		{name: "lowered with the range", a: "needs:b:^1.1.0", b: "1.1.0", noted: "2.0.0"},
+		{
+			name: "lowered, but the proposal is tagged", a: "needs:b:^2.0.0", b: "1.1.0", noted: "2.0.0",
+			with: scenario{tagsElsewhere: []string{"b@2.0.0"}, branch: "1.x"},
+		},
+		{
+			name: "lowered, but the cluster has the proposal", a: "needs:b:^2.0.0", b: "1.1.0", noted: "2.0.0",
+			with: scenario{ledger: []string{"b 2.0.0 released"}, branch: "1.x"},
+		},
+		{
+			name: "lowered with the note", a: "needs:b:^2.0.0", b: "1.1.0", noted: "1.1.0",
+			direct: warning, merge: warning, text: "a@1.1.0 needs b ^2.0.0",
+		},
+		{
+			name: "lowered in a shallow clone", a: "needs:b:^2.0.0", b: "1.1.0", noted: "2.0.0",
+			with: scenario{shallow: true}, direct: warning, merge: warning,
+		},
+		{
+			name: "lowered in a rerun", a: "needs:b:^2.0.0", b: "1.1.0", noted: "2.0.0",
+			with:   scenario{pinned: map[string]string{"a": "1.1.0", "b": "1.1.0"}},
+			direct: warning, merge: warning,
+		},
+		{name: "lowered peer", a: "peer:b:2.x", b: "1.1.0", noted: "2.0.0", direct: refusal, merge: refusal},
+		{name: "lowered for development", a: "dev:b:^2.0.0", b: "1.1.0", noted: "2.0.0"},
+		{name: "lowered with a link", a: "needs:b:workspace:^2.0.0", b: "1.1.0", merge: replacement},
+		{name: "lowered without a number", a: "needs:b:workspace:^", b: "1.1.0", noted: "2.0.0"},
+		{
+			name: "lowered with a shared catalog", a: "needs:b:catalog:", b: "1.1.0",
+			with:   scenario{files: catalog("^2.0.0"), packages: []string{"c 1.0.1 needs:b:catalog:"}},
+			direct: warning, merge: warning, text: "pnpm-workspace.yaml:2: a@1.1.0 needs b ^2.0.0",
+		},
+		{
+			name: "made a pre-release", a: "needs:b:^1.1.0", b: "1.1.0-rc.0", noted: "1.1.0",
+			direct: refusal, merge: refusal,
+		},
+		{name: "raised", a: "needs:b:^1.0.0", b: "2.0.0", merge: warning, text: "a stays at b ^1.0.0"},
+		{name: "raised peer", a: "peer:b:^1.0.0", b: "2.0.0", merge: warning},
+		{
+			name: "raised past a catalog", a: "needs:b:catalog:", b: "2.0.0",
+			with: scenario{files: catalog("^1.0.0")}, merge: warning, text: "Make the range accept 2.0.0",
+		},
+		{name: "taken out", a: "needs:b:^1.1.0", b: "1.0.0", noted: "1.1.0", merge: replacement},
+		{name: "taken out with the range", a: "needs:b:^1.0.0", b: "1.0.0", noted: "1.1.0"},
+		{
+			name: "taken out in a shallow clone", a: "needs:b:^1.1.0", b: "1.0.0",
+			with: scenario{shallow: true}, merge: warning, text: "Make the range accept 1.0.0",
+		},
+		{
+			name: "taken out in a rerun", a: "needs:b:^1.1.0", b: "1.0.0", noted: "1.1.0",
+			with: scenario{pinned: map[string]string{"a": "1.1.0"}}, direct: warning, merge: warning,
+		},
+		{
+			name: "taken out, and the plan would not help", a: "needs:b:^2.0.0", b: "1.0.0", noted: "2.0.0",
+			direct: refusal, merge: refusal,
+		},
+		{
+			name: "late new member", a: "needs:d:^0.1.0", b: "1.1.0",
+			with: scenario{packages: []string{"d 0.1.0"}}, merge: replacement, text: "a version of d",
+		},
+		{
+			name: "late new member with a placeholder", a: "needs:d:^9.9.9", b: "1.1.0", merge: replacement,
+			with: scenario{packages: []string{"d 9.9.9"}, settings: "packages: {d: {version-from: tags}}"},
+		},
+		{
+			name: "new member in the next pull request", a: "needs:d:^0.1.0", b: "1.1.0",
+			with: scenario{packages: []string{"d 0.1.0"}, planned: map[string]string{"d": "0.1.0"}},
+		},
+		{
+			name: "ahead of a member without a release", a: "needs:d:^3.0.0", b: "1.1.0",
+			with: scenario{packages: []string{"d 0.1.0"}},
+		},
+		{
+			name: "published by another tool", a: "needs:b:^1.5.0", b: "1.5.0",
+			with: scenario{settings: "packages: {b: {release: false}}"},
+		},
+		{name: "older pin", a: "needs:b:0.9.0", b: "1.1.0"},
+		{name: "peer ahead", a: "peer:b:^3.0.0", b: "1.1.0"},
+		{name: "pin of a snapshot", a: "needs:b:1.0.1-next.3", b: "1.1.0", direct: warning, merge: warning},
+		{name: "range for a placeholder", a: "needs:b:^9.9.9", b: "9.9.9", with: scenario{settings: fromTags}},
+		{
+			name: "ahead of the tags", a: "needs:b:^2.0.0", b: "0.0.0",
+			with: scenario{settings: fromTags}, direct: warning, merge: warning,
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := c.with
+			s.packages = slices.Concat([]string{"a 1.1.0 " + c.a, "b " + c.b}, s.packages)
+			s.history = sinceTags("a@1.0.0 b@1.0.0 c@1.0.0", "b/x|feat: x")
+			if c.noted != "" {
+				note := changelog.Note{Heading: changelog.HeadingDependencies, Text: "`b` " + c.noted}
+				s.adjustChanges = changelogHas(note)
+			}
+
+			checkFindings(t, s, c.direct, c.text)
+			s.isMerge = true
+			checkFindings(t, s, c.merge, c.text)
+		})
+	}
+}
+
+// TestMergedGoRequirements checks that a merge of Go modules is replaced only if the next pull
+// request can repair it. Both modules have released 1.0.0 and have a feature.
+func TestMergedGoRequirements(t *testing.T) {
+	const app, lib = "example.com/m/app", "example.com/m/lib"
+	const local = "\nreplace " + lib + " => ../lib"
+	both := map[string]string{app: "1.1.0", lib: "1.1.0"}
+	onlyApp := map[string]string{app: "1.1.0"}
+	for _, c := range []struct {
+		name, requires string
+		written        map[string]string
+		kind, text     string
+	}{
+		{name: "as proposed", requires: "v1.1.0" + local, written: both},
+		{name: "edited heading", requires: "v1.0.1" + local, written: both, kind: "replacement"},
+		{name: "late placeholder", requires: "v0.0.0" + local, written: onlyApp, kind: "replacement"},
+		{name: "dependent taken out", requires: "v1.0.0" + local, written: map[string]string{lib: "1.1.0"}},
+		{name: "left behind", requires: "v1.0.0" + local, written: both, kind: "warning", text: "stays at"},
+		{name: "commit", requires: "v1.0.1-0.20260102030405-abcdefabcdef" + local, written: onlyApp},
+		{name: "ahead", requires: "v1.2.0", written: both, kind: "warning", text: "accept 1.1.0"},
+		{name: "older pin", requires: "v0.9.0", written: onlyApp, kind: "warning", text: "older siblings"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := scenario{
+				files: map[string]string{
+					"lib/go.mod": "module " + lib,
+					"app/go.mod": "module " + app + "\nrequire " + lib + " " + c.requires,
+				},
+				history: sinceTags("a@1.0.0 lib/v1.0.0 app/v1.0.0", "lib/x|feat: x", "app/x|feat: y"),
+				planned: c.written, isMerge: true,
+			}
+			checkFindings(t, s, c.kind, c.text)
+		})
+	}
+}
