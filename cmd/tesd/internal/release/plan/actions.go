@@ -149,6 +149,9 @@ func (p *Plan) addEntry(a *Actions, r *Release, target Target, date time.Time, s
 // version awaits its release. Usually it can, because the manifest has 1.1.0 and the last tag is v1.0.0.
 func (p *Plan) needsPlannedComment(r *Release) bool {
 	b := r.Base
+	if b.TagsOnly && b.Changelog.MarkersOnly && b.Changelog.Path != "" && p.hasPendingDependent(b) {
+		return true // the next merge would leave it out too; see [Plan.Outdated]
+	}
 	if b.TagsOnly { // from commits alone, publish derives the same version again
 		return p.Bases.Changesets != nil || p.Bases.Command != BareCommand
 	}
@@ -156,6 +159,14 @@ func (p *Plan) needsPlannedComment(r *Release) bool {
 	hasOnlyStrayTags := p.Bases.HasStrayPrerelease(b.Package, b.Last) && !p.Bases.containsTagOf(b.Package)
 	noTagToCompare := b.Untagged || b.Tags == nil || hasOnlyStrayTags || b.Baseline != nil || b.Last.IsZero()
 	return noTagToCompare || IsDevelopment(r.New)
+}
+
+// hasPendingDependent reports whether a release that the files already have needs a package.
+func (p *Plan) hasPendingDependent(b *Base) bool {
+	isOnIt := func(d *workspace.Dependency) bool { return d.On.ID == b.ID && d.Kind != workspace.Dev }
+	return slices.ContainsFunc(p.Releases, func(r *Release) bool {
+		return r.WasPending() && slices.ContainsFunc(r.Base.Dependencies, isOnIt)
+	})
 }
 
 // usedChangesets returns the edits that delete the changesets which this release or an unpushed one has used up. A run
