@@ -16,13 +16,15 @@
 //  7. The cluster's record of uploads and failures is true.
 //  8. After a failed build, the next job gets the same versions.
 //  9. Nothing is uploaded from a merge that the branch has reverted.
+//  10. The index meets each requirement of an upload, or the job warns of it. That holds after an
+//     amendment too, which is an edit or a late commit between a proposal and its release.
 //
 // The checks know nothing of how versions are computed. They compare what the command says with what the index, the
 // remote, the forge and the cluster have afterwards. One job runs at a time and none is killed, so no lease expires;
 // TestPublishUnderFaults in package e2e covers that.
 //
 // An event can come to nothing, as when a hotfix takes a version that nobody has planned. With -v, each history lists the
-// reverts, races and squashes that have had their effect.
+// amendments, reverts, races and squashes that have had their effect.
 //
 // A failing history is reduced to the events that matter, and printed as a shell script:
 //

@@ -205,6 +205,12 @@ func generate(seed uint64) history {
 	// A last job without a fault shows what the others have left behind.
 	faultRate = 0
 	h.events = append(h.events, release{byPush, draw()})
+
+	// An amendment needs files to edit, and a branch on which no release is unfinished.
+	if !h.repository.tagsOnly {
+		var a event = d.amendment(seed, h.repository, draw().offline)
+		h.events = slices.Insert(h.events, pick(d, 0, len(h.events), len(h.events)), a)
+	}
 	return h
 }
 

@@ -34,6 +34,7 @@ func (t *team) check(position int) *violation {
 		p.recordIsTrue,
 		p.failedBuildCostsNoVersion,
 		p.revertCancels,
+		p.uploadsCanBeInstalled,
 	} {
 		if err := property(j); err != nil {
 			return &violation{i + 1, fmt.Errorf("job %d: %w\n\nThat job has printed:\n%s", position+1, err, j.publish.stderr)}
@@ -176,6 +177,7 @@ func (p past) noChangeNoRelease(j *job) error {
 	maps.Copy(mayMove, unfinished)
 	mayMove[ui] = mayMove[ui] || mayMove[core] || p.group && mayMove[icons]
 	mayMove[icons] = mayMove[icons] || p.group && mayMove[ui]
+	mayMove[forms] = mayMove[ui]
 	mayMove[app] = mayMove[app] || mayMove[ui]
 	for _, version := range j.released {
 		if !mayMove[packageOf(version)] {
@@ -221,6 +223,8 @@ func (p past) rightExits(j *job) []int {
 		return []int{exitOfUpload}
 	case j.buildHasFailed():
 		return []int{exitOfBuild}
+	case j.mayRefuse: // property 10 decides whether 0 is right
+		return []int{0, exitFailure}
 	case j.wasRefusedItsOwn():
 		return []int{exitFailure}
 	case j.fault.changesBranch() && j.isHotfix(): // no other job knows the arguments of a hotfix
@@ -483,7 +487,8 @@ func (p past) recordIsTrue(j *job) error {
 	for _, version := range slices.Sorted(maps.Keys(r.versions)) {
 		v := r.versions[version]
 		inIndex := slices.ContainsFunc(p.uploads(j), func(u upload) bool { return u.version == version })
-		needsUpload := v.EntityID != app && v.Version != "1.0.0"
+		isInitial := v.Version == "1.0.0" || version == "forms@0.0.0" // it creates the entity
+		needsUpload := v.EntityID != app && !isInitial
 		if (v.Uploaded || v.State == "released") && needsUpload && !inIndex {
 			return fmt.Errorf("the index lacks %s, but the cluster has it as %s, uploaded: %v", version, v.State, v.Uploaded)
 		}

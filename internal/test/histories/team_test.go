@@ -17,7 +17,7 @@ type team struct {
 	mainIsFresh bool // main has a commit that has had no job
 	jobs        []*job
 	takenBack   []string // the trees of the merges that main has reverted
-	effects     []string // what the reverts, races and squashes have really brought about
+	effects     []string // what the amendments, reverts, races and squashes have brought about
 }
 
 // A command is what a job is asked to do.
@@ -28,6 +28,7 @@ type command struct {
 	proposes   bool   // the job is expected to open a release pull request, and not to release the new commits
 	isRerun    bool
 	isReverted bool // the branch has reverted the commit of the job
+	mayRefuse  bool // an edit has left a range that no version meets
 }
 
 func (c command) isCandidate() bool { return strings.Contains(c.arguments, "--preid") }
@@ -142,9 +143,7 @@ func (r release) play(t *team) {
 	case byCandidate:
 		c.arguments = "--preid rc"
 	case byOwnPullRequest:
-		t.do("checkout main")
-		t.do("%s", words("job plan --write --remote origin", t.mode(r.conditions)))
-		t.do("merge_edits")
+		t.writePlan(r.conditions)
 	case bySquashedPullRequest, byMergedPullRequest:
 		c.delivery = "--pull-request"
 		if !t.propose(r.offline) {
@@ -153,6 +152,13 @@ func (r release) play(t *team) {
 		t.merge(r.way)
 	}
 	t.runJob(c, r.conditions)
+}
+
+// writePlan commits the edits of "tesd plan --write" to main.
+func (t *team) writePlan(c conditions) {
+	t.do("checkout main")
+	t.do("%s", words("job plan --write --remote origin", t.mode(c)))
+	t.do("merge_edits")
 }
 
 // propose runs a job of main with --pull-request, and reports whether a release pull request is open afterwards.

@@ -155,3 +155,35 @@ refuse_pages() { echo "${1:-}" >"$W/refuse-pages"; }
 
 # repair: makes the forge accept what it has refused.
 repair() { : >"$W/refused"; }
+
+# replace FILE SCRIPT: edits a file of the work tree with sed.
+replace() { write "$1" "$(sed "$2" "$W/dev/$1")"; }
+
+version_of_core() { sed 's/.*"version": "\([^"]*\)".*/\1/' "$W/dev/p/core/package.json"; }
+
+# call_core VERSION: changes the proposed version of core in its heading and its manifest.
+call_core() {
+	replace p/core/CHANGELOG.md "/^## /s/$(version_of_core)/$1/" &&
+		replace p/core/package.json "s/$(version_of_core)/$1/"
+}
+
+# note_core VERSION: changes the version of core in the notes of ui.
+note_core() { replace p/ui/CHANGELOG.md "s/\(.core. \)[0-9].*/\1$1/"; }
+
+# follow_core: makes ui require the version that core has.
+follow_core() { replace p/ui/package.json "s/\(\"core\": \"\)[^\"]*/\1^$(version_of_core)/"; }
+
+# take_out_core: undoes what the last commit has done to core and to the changesets.
+take_out_core() { git -C "$W/dev" diff HEAD HEAD^ -- p/core .changeset | git -C "$W/dev" apply; }
+
+# add_forms: adds the package forms, which is uploaded as core is.
+add_forms() {
+	write p/forms/package.json '{"name": "forms", "version": "1.0.0"}' &&
+		replace tesd.yaml 's/core\(: {[^}]*}\)/&, forms\1/'
+}
+
+# need_forms: makes ui require forms, unless it does.
+need_forms() { replace p/ui/package.json 's/{"core"/{"forms": "^1.0.0", "core"/'; }
+
+# merge_main: merges main into the work tree, which wins each conflict.
+merge_main() { git -C "$W/dev" merge -q --no-edit -Xours main; }
