@@ -137,6 +137,7 @@ func (p *planner) warnOfRange(d *workspace.Dependency, format string, args ...an
 // a pre-release while its dependent becomes final.
 func (p *planner) warnOfDependency(r *Release, d *workspace.Dependency) {
 	switch on := p.target(d); {
+	case !on.Last.IsZero() && !on.Declared.IsPrerelease(): // the usual case needs no parsing
 	case p.reported[d.Source()]:
 	case r.Base.Tags == nil: // without tags, nothing shows what was released before tesd
 	case on.Excluded, p.held[on], !d.TiedAt(on.Standing): // no argument would help
