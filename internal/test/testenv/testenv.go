@@ -3,6 +3,10 @@
 //   - The quick run, "go test ./...", skips the slow tests and those that the machine cannot run.
 //   - The long run has TESD_TEST_LONG=1, as in .ci/run. It adds the slow tests, and a missing tool fails a test.
 //   - The full run has TESD_TEST_FULL=1, as in .ci/full. It is a long run with more seeds, releases and faults.
+//
+// TESD_TEST_WIDE=1 widens the quick run with larger samples, and with the tests that take a few
+// seconds. Unlike a long run, it needs no more tools, so GitHub's workflow "check" can set it on
+// every system.
 package testenv
 
 import (
@@ -14,11 +18,22 @@ import (
 	"testing"
 )
 
+// Wide reports whether this is a wide quick run, a long run or a full run.
+func Wide() bool { return os.Getenv("TESD_TEST_WIDE") == "1" || Long() }
+
 // Long reports whether this is a long or a full run.
 func Long() bool { return os.Getenv("TESD_TEST_LONG") == "1" || Full() }
 
 // Full reports whether this is a full run.
 func Full() bool { return os.Getenv("TESD_TEST_FULL") == "1" }
+
+// Sample returns wide if the run is [Wide], and quick otherwise.
+func Sample[T any](quick, wide T) T {
+	if Wide() {
+		return wide
+	}
+	return quick
+}
 
 // Pick returns long in a long or a full run, and quick otherwise.
 func Pick[T any](quick, long T) T { return Scale(quick, long, long) }
@@ -32,6 +47,14 @@ func Scale[T any](quick, long, full T) T {
 		return long
 	}
 	return quick
+}
+
+// SkipUnlessWide skips a test that takes a few seconds, unless the run is [Wide].
+func SkipUnlessWide(t testing.TB) {
+	t.Helper()
+	if !Wide() {
+		t.Skip("slow; set TESD_TEST_WIDE=1")
+	}
 }
 
 // SkipUnlessLong skips a slow test in a quick run.
