@@ -27,6 +27,7 @@ import (
 
 func TestMain(m *testing.M) {
 	testenv.KeepFilesInMemory()
+	testenv.CollectLessGarbage()
 	testenv.Run(m)
 }
 
