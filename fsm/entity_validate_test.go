@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // validRoot returns a global entity at 1.0.0 without findings.
@@ -206,6 +207,7 @@ func TestIDs(t *testing.T) {
 // TestValidateLongChain checks that Validate copes with the deepest possible registry, in which each entity is the child of the
 // next. The test measures no time, so a quadratic walk shows only as a very slow run.
 func TestValidateLongChain(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	entities := make([]fsm.Entity, fsm.MaxEntities)
 	for i := range entities {
 		entities[i] = fsm.Entity{ID: fmt.Sprintf("e%d", i), Type: fsm.TypeComponent, CurrentVersion: "1.0.0",

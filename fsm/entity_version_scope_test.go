@@ -58,6 +58,7 @@ func TestIncAsNpm(t *testing.T) {
 
 // TestRecordedIncrements checks that the npm of this machine still gives the recorded results on which TestIncAsNpm relies.
 func TestRecordedIncrements(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	root, err := exec.Command("npm", "root", "-g").Output()
 	if err != nil {
 		testenv.Missing(t, "npm")

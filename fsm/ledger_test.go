@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 func inDefault(op fsm.Op) fsm.Command {
@@ -151,6 +152,7 @@ func TestTokenCannotFillTheKeyTable(t *testing.T) {
 
 // TestHoldsExpire checks that with history-keep, failed releases leave little more than their ledger entries.
 func TestHoldsExpire(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	// growth returns the bytes that one abandon and one revert add to a snapshot, once the history is being trimmed.
 	growth := func(level uint64) int {
 		const rounds = 512

@@ -321,6 +321,7 @@ func TestTooManyKeys(t *testing.T) {
 // TestManyIndependentChildren checks that the cost of planning a bump does not grow with children that keep their versions. It
 // counts allocations instead of time.
 func TestManyIndependentChildren(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	entities := []fsm.Entity{{ID: "root", Type: fsm.TypeGlobal, CurrentVersion: "1.0.0", UpdateStrategy: fsm.Independent}}
 	for i := range 50_000 {
 		entities = append(entities, fsm.Entity{ID: fmt.Sprintf("e%d", i), Type: fsm.TypeComponent, CurrentVersion: "1.0.0",

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // A historyTest gets a function that reads the files of one history.
@@ -44,7 +45,7 @@ func forEachHistory(t *testing.T, level string, test historyTest) {
 	if err != nil || len(dirs) == 0 {
 		t.Fatalf("found %d histories: %v", len(dirs), err)
 	}
-	for _, dir := range dirs {
+	for _, dir := range testenv.Sample(dirs[:1], dirs) {
 		t.Run(dir.Name(), func(t *testing.T) {
 			test(t, func(name string) []byte {
 				b, err := fs.ReadFile(archive, path.Join(dir.Name(), name))

@@ -49,7 +49,8 @@ func TestAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { compareWithModel(t, rapidDice(t), rapid.IntRange(1, 80).Draw(t, "commands")) })
 }
 
-var modelSeeds = flag.Uint64("model.seeds", testenv.Scale[uint64](5, 60, 200), "number of histories in TestLongHistories")
+var modelSeeds = flag.Uint64("model.seeds", testenv.Scale(testenv.Sample[uint64](2, 5), 60, 200),
+	"number of histories in TestLongHistories")
 
 // TestLongHistories is TestAgainstModel with longer histories and uniform choices, but without shrinking.
 func TestLongHistories(t *testing.T) {

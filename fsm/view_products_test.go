@@ -9,6 +9,7 @@ import (
 
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/grow"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // A catalog makes random products, and keeps its own books of them. Entity n has the ids "n-0", "n-1" and so on.
@@ -366,6 +367,7 @@ func TestDateOfInitialVersion(t *testing.T) {
 // TestCompareManyPins checks that a comparison lists every release, even if there are too many pins to check whether the new
 // version still includes what each release introduced. The releases that it could not check are listed as Partial.
 func TestCompareManyPins(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	m := machineWithApp(fsm.Put{Entity: entityAtVersion("base", "1.0.0")}, fsm.Put{Entity: entityAtVersion("web", "1.0.0")}, minorOf("web"))
 	release := func(id string, pins fsm.Contents) {
 		m.Apply(systemEntry(m, fsm.Bump{EntityID: id, Scope: fsm.Minor, Ref: "c", Contents: &pins}))
