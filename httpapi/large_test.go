@@ -121,6 +121,7 @@ func TestLargeBatches(t *testing.T) {
 // TestLargeEntities checks that a page of very large entities, about 512 KiB each, ends before its limit, and that the
 // next page has the rest.
 func TestLargeEntities(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	const entities = 20
 	file := fmt.Sprintf(`{"path":"f","pattern":"(.*)","replacement":"%s","description":"%[1]s"}`, strings.Repeat("x", 4<<10))
 	files := strings.Repeat(file+",", 63)

@@ -7,6 +7,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testenv.OverlapWaits()
 	testenv.CollectLessGarbage()
 	testenv.Run(m)
 }

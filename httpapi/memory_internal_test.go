@@ -43,6 +43,7 @@ func TestSizesThatFit(t *testing.T) {
 // TestPromisedFileFits checks that any file of 10 MB fits into the smallest recommended node, even if its state is about to
 // raise an alert. What counts is the JSON that a client makes of the file, which can be much larger.
 func TestPromisedFileFits(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	// The state and the requests share 85% of 512 MiB. The state has 80% of its default limit, whose formula is in
 	// sizing.md.
 	const memory, state = 0.85 * (512 << 20), (512<<20 - 200e6) / 2.5 * 0.8

@@ -137,6 +137,7 @@ func TestStateThatFillsTheMemory(t *testing.T) {
 // TestLargeRequestsTakeTurns checks that a node above its soft limit serves one large request at a time, and keeps serving
 // ordinary ones. A body is large above 1 MiB.
 func TestLargeRequestsTakeTurns(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	budget := &admission.Budget{Memory: 1 << 30, SoftLimit: 1}
 	h := startWithBudget(t, budget)
 	large, ordinary := dryApply(2<<20, longText()), dryApply(200<<10, longText())

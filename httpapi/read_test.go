@@ -16,6 +16,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/node/solo"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestReadModes checks that a read is linearizable by default, and that max_stale or min_revision makes it stale unless the
@@ -367,6 +368,7 @@ func TestCompaction(t *testing.T) {
 // TestLargeBodies checks that a write reads a body of exactly its limit, and answers one byte more with a 413. The bodies
 // consist of spaces, so one that is read gets a 400 for being empty.
 func TestLargeBodies(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	h := start(t)
 	send := func(path string, size int64) *reply {
 		req, err := http.NewRequestWithContext(t.Context(), "POST", h.url+path, &spaces{size})

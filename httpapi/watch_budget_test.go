@@ -12,6 +12,7 @@ import (
 
 	"github.com/tesd/tesd/httpapi"
 	"github.com/tesd/tesd/internal/node/admission"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // These tests have a node with little memory, and a watcher at each of many large events. Together, the events need more than that memory.
@@ -79,6 +80,7 @@ func (m *watcherMix) wantNoClaims() {
 
 // TestMemoryOfWatchersAtManyPositions checks that slow watchers wait for memory, without holding up anybody else.
 func TestMemoryOfWatchersAtManyPositions(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	const neverStalls = time.Hour
 	inCrowdedNode(t, neverStalls, func(t *testing.T, m *watcherMix) {
 		crowd := m.connectCrowd()
@@ -118,6 +120,7 @@ func wantFrame(t *testing.T, frames *bufio.Reader, want byte) {
 
 // TestWatcherBehindStalledOnes checks that a watcher need not wait until each stalled one before it has timed out.
 func TestWatcherBehindStalledOnes(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	inCrowdedNode(t, 5*time.Second, func(t *testing.T, m *watcherMix) {
 		m.connectCrowd()
 		m.writeCrowded()
@@ -134,6 +137,7 @@ func TestWatcherBehindStalledOnes(t *testing.T) {
 
 // TestMemoryOfWatchersThatWereLive checks that watchers cannot exceed the memory by getting stuck in one new event each.
 func TestMemoryOfWatchersThatWereLive(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	const neverStalls = time.Hour
 	inCrowdedNode(t, neverStalls, func(t *testing.T, m *watcherMix) {
 		healthy := m.connectWatchers(2, m.revision())

@@ -18,6 +18,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/httpapi"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // mustOpenRawWatch opens a watch on its own connection and reads only the head of the response. The system's buffer
@@ -80,6 +81,7 @@ func TestStuckWatchersDoNotHoldTheShutdown(t *testing.T) {
 
 // TestPingFlood sends many pings and reads hardly any pongs. The pongs must not fill the memory.
 func TestPingFlood(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.Patience = time.Minute })
 	h.migrate("", example())
 	var before, after runtime.MemStats
@@ -219,10 +221,11 @@ func TestOffersOfSubprotocols(t *testing.T) {
 	}
 }
 
-// TestCrowd connects ten thousand clients to a node that admits five. They must not cost reads from the
-// leader, or disturb the five.
+// TestCrowd connects up to ten thousand clients to a node that admits five. They must not cost
+// reads from the leader, or disturb the five.
 func TestCrowd(t *testing.T) {
-	const most, crowd, workers = 5, 10_000, 20
+	const most, workers = 5, 20
+	crowd := testenv.Sample(500, 10_000)
 	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.MaxConnections = most })
 	h.migrate("", example())
 	var inside []*socket

@@ -28,6 +28,7 @@ import (
 // heap is measured while watchers are stalled and after they have caught up, and must stay within the formula that the test reads
 // from docs/cluster/sizing.md. Each watcher that stays must get exactly the events of the history that it asked for.
 func TestMemoryOfWatchers(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	for seed := range testenv.Scale[uint64](1, 2, 20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { mixWatchers(t, seed) })

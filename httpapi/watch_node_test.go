@@ -18,6 +18,7 @@ import (
 // tesd. The script watches from revision 0, and sends a ping, a refresh, an empty object, a bump and a binary message. It
 // then connects twice without the right subprotocol, and once more to close the connection itself.
 func TestWatcherOfAnotherMake(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	command := nodeWithWebSocket(t)
 	h := start(t)
 	h.bumpMainTimes(1)

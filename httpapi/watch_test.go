@@ -17,6 +17,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/httpapi"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // These close codes are specific to tesd.
@@ -427,6 +428,7 @@ func wait(t *testing.T, what string, holds func() bool) {
 // TestSlowWatcher checks that a client which reads nothing is dropped without disturbing another one. Its close message says
 // up to which revision it got everything.
 func TestSlowWatcher(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.Patience = time.Second })
 	h.migrate("", example())
 	slow, _ := h.dial("")
