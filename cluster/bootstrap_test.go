@@ -135,6 +135,7 @@ func TestOtherPeers(t *testing.T) {
 // TestNothingBeforeTheRegistry: no write is accepted before the leader has imported the registry
 // that the cluster starts with.
 func TestNothingBeforeTheRegistry(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		missing := atomic.Bool{}

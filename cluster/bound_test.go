@@ -85,6 +85,7 @@ func TestFullCluster(t *testing.T) {
 
 // TestFullClusterForgetsKeys fills a node with idempotency keys, and then sends nothing. A day later, there is room again.
 func TestFullClusterForgetsKeys(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		var fast atomic.Bool

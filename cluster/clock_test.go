@@ -9,6 +9,7 @@ import (
 
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 const year = 365 * 24 * time.Hour
@@ -32,6 +33,7 @@ func leadAndBump(t *testing.T, c *clustertest.Cluster, n *clustertest.Node) time
 // TestWrongClocks checks that wrong clocks never make a write fail, and that timestamps lie more than a minute in the future
 // only if most clocks do. Each node leads in turn. A node warns if its clock is far from the others.
 func TestWrongClocks(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	for _, test := range []struct {
 		name     string
 		errors   [3]time.Duration // of the clocks of n1, n2 and n3
@@ -202,6 +204,7 @@ func TestOneSlowClockRevivesNoToken(t *testing.T) {
 // TestNewNodeWithWrongClock checks that a new node whose clock is a year ahead stamps the right time, even if it leads
 // as soon as it has its vote.
 func TestNewNodeWithWrongClock(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
 			seeded(cfg)

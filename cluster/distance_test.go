@@ -12,6 +12,7 @@ import (
 
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // The round trips between the regions of these tests.
@@ -51,6 +52,7 @@ func missBumps(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node,
 // TestFarFollowerCatchesUp checks that writes resume soon if they depend on a distant follower that
 // has missed 1,000 entries. At raft's 16 entries in an append, those alone take 63 round trips.
 func TestFarFollowerCatchesUp(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	for _, test := range []struct {
 		name           string
 		restartsLeader bool
@@ -105,6 +107,7 @@ func TestVeryFarFollowerCatchesUp(t *testing.T) {
 // TestCatchUpOnASlowLink checks that appends grow only as far as the link allows. The whole backlog
 // in one append would hold up the heartbeats for seconds, and cost the leader its lease.
 func TestCatchUpOnASlowLink(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	for _, kbitPerSecond := range []int{96, 512} {
 		t.Run(fmt.Sprint(kbitPerSecond, " kbit"), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

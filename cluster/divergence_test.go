@@ -135,7 +135,8 @@ func wantDiverged(t *testing.T, c *clustertest.Cluster, n *clustertest.Node, lim
 // TestDivergedNodeStops checks that a node whose state differs from the majority stops, whatever its role. The others carry
 // on, and a voter can return with an empty directory.
 func TestDivergedNodeStops(t *testing.T) {
-	for _, role := range []cluster.Role{cluster.Leader, cluster.Follower, cluster.Nonvoter} {
+	roles := []cluster.Role{cluster.Leader, cluster.Follower, cluster.Nonvoter}
+	for _, role := range testenv.Sample(roles[:1], roles) {
 		t.Run(string(role), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newCorrupter()

@@ -20,7 +20,7 @@ import (
 // TestStuckLeader checks that a leader is not ready exactly if its large messages reach no majority.
 // It keeps its office and serves reads, and is ready again after the repair.
 func TestStuckLeader(t *testing.T) {
-	for _, test := range []struct {
+	tests := []struct {
 		name           string
 		nodes, blocked int // blocked followers get no large message
 		kilobytes      int
@@ -31,7 +31,8 @@ func TestStuckLeader(t *testing.T) {
 		{name: "three of four followers", nodes: 5, blocked: 3, kilobytes: 4, stuck: true},
 		{name: "two of four followers", nodes: 5, blocked: 2, kilobytes: 4},
 		{name: "a write that could be slow", nodes: 3, blocked: 2, kilobytes: 1000, stuck: true},
-	} {
+	}
+	for _, test := range testenv.Sample(tests[:2], tests) {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, leader := settledCluster(t, test.nodes, seeded)

@@ -144,6 +144,7 @@ func TestLostDiskIsReplaced(t *testing.T) {
 // TestRemovedNode: a removed node serves nothing and says that it was removed, even if it was cut
 // off when that happened.
 func TestRemovedNode(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	for name, cut := range map[string]bool{"told": false, "cut off": true, "asleep": false} {
 		t.Run(name, func(t *testing.T) {
@@ -404,6 +405,7 @@ func TestMembersBesideAHungNode(t *testing.T) {
 // TestJoinBesideARemovedNode checks that a node can join and vote although the first peer that it asks, n1, was removed and
 // never hears of it.
 func TestJoinBesideARemovedNode(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
 		c.Ready()

@@ -21,7 +21,7 @@ func TestPartitions(t *testing.T) {
 		c.Net.Cut(a.ID, b.ID)
 		c.Net.Cut(b.ID, a.ID)
 	}
-	for _, tc := range []struct {
+	cases := []struct {
 		name string
 		cut  func(c *clustertest.Cluster, leader, f, g *clustertest.Node)
 		off  func(leader, f *clustertest.Node) *clustertest.Node // whom no majority can reach
@@ -73,7 +73,8 @@ func TestPartitions(t *testing.T) {
 			cut:  func(c *clustertest.Cluster, leader, f, g *clustertest.Node) { both(c, leader, f) },
 		},
 		{name: "the followers are apart", cut: func(c *clustertest.Cluster, leader, f, g *clustertest.Node) { both(c, f, g) }},
-	} {
+	}
+	for _, tc := range testenv.Sample(cases[:1], cases) {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			if tc.off == nil {

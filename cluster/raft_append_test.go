@@ -12,6 +12,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // measuredLog reports the size of the data in each append.
@@ -32,6 +33,7 @@ func (l measuredLog) StoreLogs(entries []*raft.Log) error {
 // TestFollowerCatchesUpInBoundedAppends checks that a follower gets at most 4 MiB at once. The test lets a follower
 // miss six entries of 1.5 MB, which raft would send in one message.
 func TestFollowerCatchesUpInBoundedAppends(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	synctest.Test(t, func(t *testing.T) {
 		var stored atomic.Int64
 		report := func(bytes int) {

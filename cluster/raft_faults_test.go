@@ -112,7 +112,7 @@ func TestLeftoverIsNotCommitted(t *testing.T) {
 // start again.
 func TestFormerLeaderSendsNothing(t *testing.T) {
 	t.Parallel()
-	for range 8 { // each time it is a toss-up what the former leader does next
+	for range testenv.Sample(2, 8) { // it is a toss-up what the former leader does next
 		synctest.Test(t, func(t *testing.T) {
 			c := clustertest.New(t, 3, withoutLeaderRetries)
 			c.Ready()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // bumpAndCompact bumps, and makes the running nodes drop their logs.
@@ -36,6 +37,7 @@ func wantSameMembers(t *testing.T, c *clustertest.Cluster) {
 // TestSnapshotComesTwice delays a snapshot, so that the leader sends it again. The delayed copy arrives after a node has
 // joined, and must take back neither the follower's state nor its members.
 func TestSnapshotComesTwice(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	synctest.Test(t, func(t *testing.T) {
 		var g clustertest.Gate
 		c := clustertest.New(t, 3, behindGate(&g))
@@ -110,6 +112,7 @@ func TestSnapshotOvertakesAnother(t *testing.T) {
 // test sends a follower a snapshot that ends within its log, before a change of members. The follower has just
 // restarted, so it has applied none of those entries.
 func TestSnapshotOfUnappliedEntries(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	synctest.Test(t, func(t *testing.T) {
 		var g clustertest.Gate
 		c := clustertest.New(t, 3, behindGate(&g))

@@ -13,11 +13,13 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestSnapshotsTakeTheirTime checks that a node spends at least half of a snapshot's time in pauses, but finishes one
 // quickly when it has to stop.
 func TestSnapshotsTakeTheirTime(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
 			cfg.Timing.Stop = 80 * time.Millisecond

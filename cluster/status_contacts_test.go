@@ -8,6 +8,7 @@ import (
 
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // surveyedCluster returns three nodes that have found each other ready.
@@ -100,6 +101,7 @@ func TestSlowNodeDoesNotDelayStatus(t *testing.T) {
 // TestFarNodeWithoutItsDisk checks that the status keeps advising to replace a distant node that
 // has lost its disk, although many calls to that node need a new connection.
 func TestFarNodeWithoutItsDisk(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	synctest.Test(t, func(t *testing.T) {
 		c, leader, near, far := ledByN1(t, seeded)
 		setRoundTrip(c, leader, far, farRegion)

@@ -15,11 +15,13 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestOnlyMemberLosesItsData takes the log away from a node in several ways. The node must refuse writes, and keep its
 // state readable until it is stopped.
 func TestOnlyMemberLosesItsData(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	if runtime.GOOS == "windows" {
 		t.Skip("an open file cannot be removed")

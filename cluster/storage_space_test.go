@@ -12,12 +12,14 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestStorageFull fills the disks one after the other: leadership goes where there is room,
 // a node without takes no writes and goes on with reads, and writes go on when there is
 // room again.
 func TestStorageFull(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	synctest.Test(t, func(t *testing.T) {
 		free := map[string]*atomic.Uint64{"n1": {}, "n2": {}, "n3": {}}
 		for _, f := range free { // any order: all get the same

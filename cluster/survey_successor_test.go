@@ -165,6 +165,7 @@ func TestOldNodesReturnFromAPartition(t *testing.T) {
 
 // TestProductionGoesOnBesideACopy checks that n1 and n2 keep serving unless a copy has taken over at the address of a voter.
 func TestProductionGoesOnBesideACopy(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	for name, makeCopy := range map[string]func(*succession){
 		"a drill at other addresses": func(s *succession) {
 			s.restoreAsCluster(s.n4, s.n5)
@@ -218,6 +219,7 @@ func TestProductionGoesOnBesideACopy(t *testing.T) {
 // TestProductionResumes writes to a copy that has the address of n3 under another node id. Production stops, but only until
 // 30 seconds after the copy does. Nothing is stored, so a restart ends it too.
 func TestProductionResumes(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	for _, restarts := range []bool{false, true} {
 		t.Run(fmt.Sprint("restarts=", restarts), func(t *testing.T) {
 			inSuccession(t, func(t *testing.T, s *succession) {
@@ -265,6 +267,7 @@ func (s *succession) setDataAside(nodes ...*clustertest.Node) (goBack func(*clus
 // TestGoingBack checks that the old cluster becomes ready by itself if the operator abandons a restore at the same addresses, and
 // puts the old data back on one machine after another.
 func TestGoingBack(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	for name, c := range map[string]struct {
 		order      []int
 		incomplete bool
@@ -300,6 +303,7 @@ func TestGoingBack(t *testing.T) {
 // TestSeparateClustersStayStopped checks that the claim of a cluster that was founded separately never expires, not even on a node
 // that has also met its successor.
 func TestSeparateClustersStayStopped(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	inSuccession(t, func(t *testing.T, s *succession) {
 		backToFirst := s.setDataAside(s.n1, s.n2, s.n3)
 		joining := s.configure

@@ -13,6 +13,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/auth/certs"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestSwitchToTLS gives the nodes of a cluster certificates, one after the other, and then has them require TLS. After
@@ -80,6 +81,7 @@ func TestSwitchToTLS(t *testing.T) {
 // TestStrangers connects to the ports of a cluster a thousand times. Some callers say nothing, others something wrong.
 // They learn nothing, and bumps go on.
 func TestStrangers(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	synctest.Test(t, func(t *testing.T) {
 		ids := clustertest.NewIdentities(t)
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {

@@ -40,7 +40,8 @@ func seedRange(first uint64, count int) (seeds []uint64) {
 // TestClusters checks that the cluster keeps its guarantees, each breach of which is a finding. The test has users
 // bump, read and watch while faults strike clusters in virtual time.
 func TestClusters(t *testing.T) {
-	run := []uint64{2, 12} // with users over HTTP, many releases and an upgrade; with watchers and a far node
+	// Seed 12 has watchers and a far node. Seed 2 has users over HTTP, many releases and an upgrade.
+	run := testenv.Sample([]uint64{12}, []uint64{2, 12})
 	switch {
 	case *seeds > 0:
 		run = seedRange(*first, *seeds)
