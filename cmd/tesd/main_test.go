@@ -157,6 +157,7 @@ func TestOutputThatCannotBeWritten(t *testing.T) {
 // characters. Each entity is a cli-tool without a cliCommandName, which causes a warning at its id. The test takes minutes if
 // the line is read again for each warning.
 func TestManyFindingsInOneLine(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	const entities = 30_000
 	registry, column := []byte("\n["), 2
 	var want, got []int // columns

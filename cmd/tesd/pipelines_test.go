@@ -237,6 +237,7 @@ func TestAction(t *testing.T) {
 // TestActionChoosesItsSource checks that the action downloads tesd for a release tag or from a named mirror, and
 // otherwise compiles it. The test replaces Go and the installer with programs that only report their use.
 func TestActionChoosesItsSource(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	r := newRunner(t)
 	r.program("go", "echo compiled")

@@ -247,6 +247,7 @@ func TestShortPinOfFormerID(t *testing.T) {
 // TestTruncatedComparison checks that diff warns if two versions have more notes between them than the node returns at
 // once. For one entity, it still lists all releases. For a product that contains it, the list is cut.
 func TestTruncatedComparison(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	const releases = 540 // with 16,000 bytes of notes each, they exceed the 8 MiB of one comparison
 	s := newProductSession(t, `[{id: shop, currentVersion: "1.0.0"}, {id: auth, currentVersion: "1.0.0"}]`)

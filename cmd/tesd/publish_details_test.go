@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestOversizedDetails checks that a release succeeds although its details exceed the limits. Notes are cut, and the
@@ -15,6 +17,7 @@ import (
 // The package p0 has 2,101 requirements, of which one has an invalid name. The others are cut to fsm.MaxRequirements, which is
 // 2,000, and then halved twice to fit into fsm.MaxDescribeSize. That keeps 500, and leaves out 1,601.
 func TestOversizedDetails(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	const packages = 20
 	m := newMonorepo(t, monorepoSize{packages: packages, changesets: 1})

@@ -81,6 +81,7 @@ func (m *monorepo) runWithInput(stdin string, args ...string) (output []byte, to
 
 // TestGitProcessesDoNotGrow checks that publishing 60 packages starts no more git processes than publishing two.
 func TestGitProcessesDoNotGrow(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	var counts []int
 	for _, packages := range []int{2, 60} {
 		m, trace := newMonorepo(t, monorepoSize{packages: packages, fixes: packages}), filepath.Join(t.TempDir(), "trace")

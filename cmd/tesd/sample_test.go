@@ -25,33 +25,39 @@ func quickSample() []string {
 		// Per second of run time, these scripts cover the most statements that the other quick tests miss.
 		"TestPublish/backport_by_pull_request",
 		"TestPublish/changelog_in_manual",
-		"TestPublish/check_pull_request",
 		"TestPublish/check_release_pull_request",
+		"TestPublish/imported_history",
+		"TestPublish/init_ci_branches",
+		"TestPublish/moved_package",
+		"TestPublish/python_companion_project",
+		"TestPublish/python_tags_shared_with_assets",
+		"TestPublish/snapshot_without_npm",
+		"TestPublish/towncrier_shared_fragments",
+		"TestPublish/unreleased_notes_understate",
+		"TestPublish/write_checks_prepare",
+	}
+}
+
+// wideSample returns the scripts that a wide run adds. They also cover much, but take longer.
+func wideSample() []string {
+	return []string{
+		"TestPublish/check_pull_request",
 		"TestPublish/failed_release_list",
 		"TestPublish/forged_mark",
 		"TestPublish/go_program_major",
 		"TestPublish/guide_withdrawing",
-		"TestPublish/imported_history",
 		"TestPublish/init_after_releases",
 		"TestPublish/init_ci",
-		"TestPublish/init_ci_branches",
 		"TestPublish/mistakes",
-		"TestPublish/moved_package",
 		"TestPublish/planned_comment_lasts",
-		"TestPublish/python_companion_project",
-		"TestPublish/python_tags_shared_with_assets",
 		"TestPublish/record_stores_details",
 		"TestPublish/refused_tag",
 		"TestPublish/repeated_work",
 		"TestPublish/rerun_untracked",
 		"TestPublish/revert_by_hand",
 		"TestPublish/settings_mistakes",
-		"TestPublish/snapshot_without_npm",
-		"TestPublish/towncrier_shared_fragments",
 		"TestPublish/tuple_version",
 		"TestPublish/unfinished_release_unpushed",
-		"TestPublish/unreleased_notes_understate",
-		"TestPublish/write_checks_prepare",
 		"TestUpload/dry_run",
 		"TestUpload/late_changeset_counts_once",
 		"TestUpload/nested_publish_is_refused",
@@ -60,10 +66,12 @@ func quickSample() []string {
 	}
 }
 
-// skipUnlessInSample skips the test of a script in a quick run, unless [quickSample] lists that script.
+// skipUnlessInSample skips the test of a script in a quick run, unless that run's sample lists it.
 func skipUnlessInSample(t testing.TB) {
 	t.Helper()
-	if !slices.Contains(quickSample(), t.Name()) {
+	if slices.Contains(wideSample(), t.Name()) {
+		testenv.SkipUnlessWide(t)
+	} else if !slices.Contains(quickSample(), t.Name()) {
 		testenv.SkipUnlessLong(t)
 	}
 }
@@ -71,7 +79,7 @@ func skipUnlessInSample(t testing.TB) {
 // TestQuickSampleExists keeps a renamed script from leaving the quick run unnoticed.
 func TestQuickSampleExists(t *testing.T) {
 	folders := map[string]string{"TestPublish": "testdata/publish", "TestUpload": "testdata/upload"}
-	for _, name := range quickSample() {
+	for _, name := range slices.Concat(quickSample(), wideSample()) {
 		test, script, _ := strings.Cut(name, "/")
 		if _, err := os.Stat(filepath.Join(folders[test], script+".txtar")); err != nil {
 			t.Errorf("the sample names %s: %v", name, err)

@@ -147,6 +147,7 @@ func TestServe(t *testing.T) {
 
 // A relative data directory depends on the working directory, so a node that forms a cluster logs where it has found no data.
 func TestNewClusterIsLogged(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	dir := t.TempDir()
 	t.Chdir(dir)
 	raft := freeAddress(t)

@@ -58,6 +58,7 @@ func newGitHub(t *testing.T, files map[string][]byte) (url string, job []string)
 // TestTrust checks that a job of GitHub Actions can release with its OIDC token alone, and only within the rights of
 // the trust. A fake GitHub signs tokens for the branch main of harbor/ui. The job asks for them with "secret-of-the-job".
 func TestTrust(t *testing.T) {
+	t.Parallel()
 	testenv.Need(t, "true")
 	github, job := newGitHub(t, nil)
 	dev := start(t, nil, "dev", "--port-base", "0")
