@@ -29,6 +29,7 @@ json.dump([v and {"Rank": rank[v], "Pre": v.is_prerelease} for v in versions], s
 // TestPEP440AgreesWithPython checks that tesd and Python agree on which of 20,000 random versions are valid, which are
 // pre-releases, and how they sort.
 func TestPEP440AgreesWithPython(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	random := rand.New(rand.NewPCG(440, 0))
 	var texts, keys []string
 	for range 20_000 {

@@ -19,6 +19,7 @@ import (
 // TestRequestsMatchGitHubsDescription validates all requests against the file generated/api.github.com.json of the npm
 // package @octokit/openapi. Fields and parameters that the description lacks are errors too.
 func TestRequestsMatchGitHubsDescription(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	name := os.Getenv("TESD_TEST_GITHUB_OPENAPI")
 	if name == "" {
 		testenv.Missing(t, "GitHub's OpenAPI description in TESD_TEST_GITHUB_OPENAPI")

@@ -152,6 +152,7 @@ func TestRulesOfPublicCargoIndex(t *testing.T) {
 // whose manifest names no repository, is caught when it is packed. [packingTool] explains the
 // variables TRIAL, TOKEN and SIGNS.
 func TestRulesOfPublicNPMIndex(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	usePackingTool(t)
 	const (
 		plain    = `{"name": "a", "version": "1.0.0"}`
@@ -238,6 +239,7 @@ func TestRulesOfPublicNPMIndex(t *testing.T) {
 // when it is packed, as is a single ID token for two packages. [packingTool] explains the variables
 // PLATFORM and REQUIRES.
 func TestRulesOfPublicPythonIndex(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	usePackingTool(t)
 	const (
 		projectA = "[project]\nname = 'a'\nversion = '1.0.0'\n"
