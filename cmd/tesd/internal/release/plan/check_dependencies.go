@@ -59,9 +59,10 @@ func (p *planner) movesOfRun() map[*Base]*move {
 //	is ahead, like a pin of an untagged snapshot  warn            warn
 //
 // A range is ahead if it starts above the last release. The last row spares peers, members without
-// a release, and ranges for the version in the files, which another tool may have published. An
-// older pin passes too, because it may predate the tags. The pull request that replaces an outdated
-// one has the whole plan, so it cannot be outdated for the same reason.
+// a release, and versions that another tool may have published: the one in the files, and lower
+// ones if tesd does not release the member. An older pin passes too, because it may predate the
+// tags. The pull request that replaces an outdated one has the whole plan, so it cannot be outdated
+// for the same reason.
 func (p *planner) checkRequirements(r *Release, run map[*Base]*move) {
 	if r.Private || run[r.Base] == nil {
 		return
@@ -97,7 +98,8 @@ func (p *planner) checkRange(r *Release, d *workspace.Dependency, current string
 	mayStop := isCertain && p.Pinned == nil
 	proposed := p.changes.Replaced[r.Base.Package].DependencyVersion(on.ID)
 	isForProposal := isAhead && proposed != "" && !d.Excludes(proposed)
-	isSpared := d.Kind == workspace.Peer || on.Last.IsZero() || !d.Excludes(current)
+	mayBeForeign := !d.Excludes(current) || on.Excluded && !d.IsAhead(current, released)
+	isSpared := d.Kind == workspace.Peer || on.Last.IsZero() || mayBeForeign
 	switch {
 	case mayStop && isUnreleased && planned == nil:
 		p.refusals = append(p.refusals, p.uninstallableError(r, d))
@@ -139,7 +141,7 @@ func (p *planner) warnOfDependency(r *Release, d *workspace.Dependency) {
 	switch on := p.target(d); {
 	case !on.Last.IsZero() && !on.Declared.IsPrerelease(): // the usual case needs no parsing
 	case p.reported[d.Source()]:
-	case r.Base.Tags == nil: // without tags, nothing shows what was released before tesd
+	case r.Base.Tags == nil && p.moves[on] == nil: // nothing shows what was released before tesd
 	case on.Excluded, p.held[on], !d.TiedAt(on.Standing): // no argument would help
 	case on.Declared.IsPrerelease() && r.Old.IsPrerelease() && !r.New.IsPrerelease():
 		p.Warnings.add("%s depends on the pre-release %s@%s. To release both, pass %[2]s=%[4]s too",
@@ -195,6 +197,7 @@ func (p *planner) warnOfPins(run map[*Base]*move) {
 				p.Warnings.add(`%s: %s stays at %s %s, because the lock file takes that from the package index. `+
 					`To move it with each release, write "workspace:%[4]s"`, d.Position(), b, d.On.ID, d.Range)
 			case !p.IsMerge, p.Outdated != nil, on.Private, !b.IsDistributed(), mayStay:
+			case run[b] == nil && !d.Excludes(m.version.Final().String()): // it only skips a pre-release
 			case d.MovesAt(on.Standing) && d.Excludes(m.version.String()):
 				p.warnOfRange(d, "%s: %s stays at %s %s, because a merge is released as it is. "+
 					"Make the range accept %s", d.Source().Position(), b, on, d.Source().Text, m.version)

@@ -134,6 +134,14 @@ func TestRequirements(t *testing.T) {
 			with: scenario{settings: "packages: {b: {release: false}}"},
 		},
 		{name: "older pin", a: "needs:b:0.9.0", b: "1.1.0"},
+		{
+			name: "older pin of another tool's release", a: "needs:b:~1.2.0", b: "1.5.0",
+			with: scenario{settings: "packages: {b: {release: false}}"},
+		},
+		{
+			name: "made a pre-release beside an idle dependent", a: "needs:b:^1.1.0-rc.0", b: "1.1.0-rc.0",
+			with: scenario{packages: []string{"c 1.0.0 needs:b:*"}},
+		},
 		{name: "peer ahead", a: "peer:b:^3.0.0", b: "1.1.0"},
 		{name: "pin of a snapshot", a: "needs:b:1.0.1-next.3", b: "1.1.0", direct: warning, merge: warning},
 		{name: "range for a placeholder", a: "needs:b:^9.9.9", b: "9.9.9", with: scenario{settings: fromTags}},
@@ -155,6 +163,24 @@ func TestRequirements(t *testing.T) {
 			s.isMerge = true
 			checkFindings(t, s, c.merge, c.text)
 		})
+	}
+}
+
+// TestDependencyTakenOutOfFirstRelease checks that a merge warns although no package has tags yet.
+func TestDependencyTakenOutOfFirstRelease(t *testing.T) {
+	s := scenario{
+		packages: []string{"a 1.1.0 needs:b:workspace:*", "b 1.0.0"},
+		history:  sinceTags("", "b/x|feat: x"),
+		planned:  map[string]string{"a": "1.1.0"},
+		isMerge:  true,
+	}
+	p, err := s.plan(t)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "b is a dependency of this release, but has no release tag"
+	if !strings.Contains(strings.Join(p.Warnings, "\n"), want) {
+		t.Errorf("the warnings are %q, want %q", p.Warnings, want)
 	}
 }
 
