@@ -53,7 +53,7 @@ func (c *Checkout) Edits(ctx context.Context, p *plan.Plan, target plan.Target, 
 		return edits, err
 	}
 	edits.Needed = actions.Changed || len(files) > 0
-	if target == plan.ForPullRequest {
+	if target != plan.ForCommit {
 		if err := e.addLateNotes(ctx, actions.Entries); err != nil {
 			return edits, err
 		}

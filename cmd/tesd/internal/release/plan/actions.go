@@ -33,6 +33,7 @@ type Target int
 const (
 	ForCommit      Target = iota // the release commit of "tesd publish"
 	ForPullRequest               // a pull request, after whose merge "tesd publish" must find the same versions
+	ForProposal                  // a pull request of tesd's own, whose merge releases only [Plan.Written]
 )
 
 // Actions returns what the plan writes. date is that of the new entries in the changelogs.
@@ -49,7 +50,7 @@ func (p *Plan) Actions(target Target, date time.Time) (*Actions, error) {
 		p.catchUp(a, b)
 	}
 	var scopes map[sectionID]string
-	if target == ForPullRequest {
+	if target != ForCommit {
 		scopes = p.scopesToRecord()
 	}
 	released := make(map[*Base]*Release)
@@ -129,9 +130,9 @@ func (p *Plan) addEntry(a *Actions, r *Release, target Target, date time.Time, s
 	e := changelog.Entry{
 		Version: r.NewVersion, Replaces: b.Replaced(), Previous: r.Old, Released: b.WasReleased,
 		Date: date, Tag: r.Tag(), Heading: b.Changelog.Heading, Notes: r.Entry, Verbatim: hasNews,
-		Planned: b.TagsOnly && target == ForPullRequest, Proposed: target == ForPullRequest, Scope: scope,
+		Planned: b.TagsOnly && target != ForCommit, Proposed: target != ForCommit, Scope: scope,
 	}
-	needsComment := target == ForPullRequest && p.needsPlannedComment(r)
+	needsComment := target != ForCommit && p.needsPlannedComment(r, target)
 	switch {
 	case needsComment && b.Changelog.Path == "":
 		return fmt.Errorf(`%s needs a changelog to mark %s as planned; `+
@@ -147,10 +148,10 @@ func (p *Plan) addEntry(a *Actions, r *Release, target Target, date time.Time, s
 
 // needsPlannedComment reports whether "tesd publish" could not tell, after the merge of a pull request, that the new
 // version awaits its release. Usually it can, because the manifest has 1.1.0 and the last tag is v1.0.0.
-func (p *Plan) needsPlannedComment(r *Release) bool {
+func (p *Plan) needsPlannedComment(r *Release, target Target) bool {
 	b := r.Base
-	if b.TagsOnly && b.Changelog.MarkersOnly && b.Changelog.Path != "" && p.hasPendingDependent(b) {
-		return true // the next merge would leave it out too; see [Plan.Outdated]
+	if b.TagsOnly && b.Changelog.Path != "" && target == ForProposal {
+		return true // the merge would leave it out otherwise
 	}
 	if b.TagsOnly { // from commits alone, publish derives the same version again
 		return p.Bases.Changesets != nil || p.Bases.Command != BareCommand
@@ -159,14 +160,6 @@ func (p *Plan) needsPlannedComment(r *Release) bool {
 	hasOnlyStrayTags := p.Bases.HasStrayPrerelease(b.Package, b.Last) && !p.Bases.containsTagOf(b.Package)
 	noTagToCompare := b.Untagged || b.Tags == nil || hasOnlyStrayTags || b.Baseline != nil || b.Last.IsZero()
 	return noTagToCompare || IsDevelopment(r.New)
-}
-
-// hasPendingDependent reports whether a release that the files already have needs a package.
-func (p *Plan) hasPendingDependent(b *Base) bool {
-	isOnIt := func(d *workspace.Dependency) bool { return d.On.ID == b.ID && d.Kind != workspace.Dev }
-	return slices.ContainsFunc(p.Releases, func(r *Release) bool {
-		return r.WasPending() && slices.ContainsFunc(r.Base.Dependencies, isOnIt)
-	})
 }
 
 // usedChangesets returns the edits that delete the changesets which this release or an unpushed one has used up. A run

@@ -118,7 +118,7 @@ func (p *proposer) commitProposal(ctx context.Context) (next *decision, commit s
 	if next, err = p.planner().decideNext(ctx, p.branch.remote); err != nil || len(next.Releases) == 0 {
 		return next, "", err
 	}
-	edits, err := p.Edits(ctx, next.Plan, plan.ForPullRequest, p.options.Now)
+	edits, err := p.Edits(ctx, next.Plan, plan.ForProposal, p.options.Now)
 	if err = cmp.Or(runChecks(ctx, p.Checkout, next, forProposal), err, p.RequireClean(ctx)); err != nil {
 		return nil, "", err
 	}
