@@ -79,6 +79,7 @@ func (p *planner) checkRequirements(r *Release, run map[*Base]*move) {
 			p.checkRange(r, d, m.version.String())
 		}
 	}
+	p.refusals = append(p.refusals, r.Unmet...)
 }
 
 // checkRange judges a range that only an earlier release can meet. After the run, the member that
@@ -102,12 +103,12 @@ func (p *planner) checkRange(r *Release, d *workspace.Dependency, current string
 	isSpared := d.Kind == workspace.Peer || on.Last.IsZero() || mayBeForeign
 	switch {
 	case mayStop && isUnreleased && planned == nil:
-		p.refusals = append(p.refusals, p.uninstallableError(r, d))
+		r.Unmet = append(r.Unmet, p.uninstallableError(r, d))
 	case mayStop && (isMetByPlan || keepsPlaceholder):
 		p.Outdated = fmt.Errorf("%s is not released, because %s needs a version of %s "+
 			"that the merged commit does not release", r, d.Position(), on)
 	case mayStop && isForProposal:
-		p.refusals = append(p.refusals, unmetError(r, d, current))
+		r.Unmet = append(r.Unmet, unmetError(r, d, current))
 	case isForProposal, isAhead && !isSpared:
 		p.warnOfRange(d, "%v", unmetError(r, d, current))
 	default:

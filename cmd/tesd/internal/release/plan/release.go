@@ -37,6 +37,9 @@ type Release struct {
 	// MustNotNeed has the private members that a hook must remove from the manifest. Only the archive shows whether it does.
 	MustNotNeed []string `json:"-"`
 
+	// Unmet has the [Plan.Refusals] for its requirements on public members.
+	Unmet []error `json:"-"`
+
 	// HasLateNotes is set if Entry has notes that the section of a merged pull request lacks. The tag gets them in any case.
 	HasLateNotes bool `json:"-"`
 
