@@ -71,7 +71,11 @@ var nestedFence = lazyregexp.New("(?m)^[ \t*+-]+(```|~~~)")
 // proseLines returns the lines from an offset on, except those in Markdown's fences, however they
 // are indented, and in its comments of several lines.
 func (l Log) proseLines(offset int) (lines []string) {
-	for line, isLiteral := range markdownLines(nestedFence.ReplaceAllString(l.text[offset:], "$1")) {
+	text := l.text[offset:]
+	if strings.Contains(text, "```") || strings.Contains(text, "~~~") { // the pattern is slow
+		text = nestedFence.ReplaceAllString(text, "$1")
+	}
+	for line, isLiteral := range markdownLines(text) {
 		if l.rst || !isLiteral {
 			lines = append(lines, line)
 		}
