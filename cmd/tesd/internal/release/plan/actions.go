@@ -150,8 +150,8 @@ func (p *Plan) addEntry(a *Actions, r *Release, target Target, date time.Time, s
 // version awaits its release. Usually it can, because the manifest has 1.1.0 and the last tag is v1.0.0.
 func (p *Plan) needsPlannedComment(r *Release, target Target) bool {
 	b := r.Base
-	if b.TagsOnly && b.Changelog.Path != "" && target == ForProposal {
-		return true // the merge would leave it out otherwise
+	if target == ForProposal && p.mayBlockMerge(r) {
+		return true
 	}
 	if b.TagsOnly { // from commits alone, publish derives the same version again
 		return p.Bases.Changesets != nil || p.Bases.Command != BareCommand
@@ -160,6 +160,15 @@ func (p *Plan) needsPlannedComment(r *Release, target Target) bool {
 	hasOnlyStrayTags := p.Bases.HasStrayPrerelease(b.Package, b.Last) && !p.Bases.containsTagOf(b.Package)
 	noTagToCompare := b.Untagged || b.Tags == nil || hasOnlyStrayTags || b.Baseline != nil || b.Last.IsZero()
 	return noTagToCompare || IsDevelopment(r.New)
+}
+
+// mayBlockMerge reports whether a merge would leave out r, because no file gets its version, while
+// it keeps a release that may need r. Every such merge would be [Plan.Outdated].
+func (p *Plan) mayBlockMerge(r *Release) bool {
+	b := r.Base
+	leavesNoTrace := b.TagsOnly && b.Changelog.MarkersOnly && b.Changelog.Path != ""
+	isMarked := r.WasPending() && r.New.Compare(b.Declared) == 0
+	return leavesNoTrace && !isMarked && slices.ContainsFunc(p.Releases, (*Release).isWritten)
 }
 
 // usedChangesets returns the edits that delete the changesets which this release or an unpushed one has used up. A run

@@ -51,10 +51,13 @@ func (p *Plan) Written() (*Plan, error) {
 				r.EntityID, r.Base.Declared, r.NewVersion)
 		}
 	}
-	return p.Only(func(r *Release) bool {
-		hasNoFile := r.Base.TagsOnly && r.Base.Changelog.Path == ""
-		return r.WasPending() || hasNoFile
-	}), nil
+	return p.Only((*Release).isWritten), nil
+}
+
+// isWritten reports whether a merge would release r without any further edit.
+func (r *Release) isWritten() bool {
+	hasNoFile := r.Base.TagsOnly && r.Base.Changelog.Path == ""
+	return r.WasPending() || hasNoFile
 }
 
 // Names returns each release as "ID@VERSION".
