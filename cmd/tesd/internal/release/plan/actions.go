@@ -163,12 +163,25 @@ func (p *Plan) needsPlannedComment(r *Release, target Target) bool {
 }
 
 // mayBlockMerge reports whether a merge would leave out r, because no file gets its version, while
-// it keeps a release that may need r. Every such merge would be [Plan.Outdated].
+// it keeps a release that needs r. Every such merge would be [Plan.Outdated].
 func (p *Plan) mayBlockMerge(r *Release) bool {
 	b := r.Base
 	leavesNoTrace := b.TagsOnly && b.Changelog.MarkersOnly && b.Changelog.Path != ""
 	isMarked := r.WasPending() && r.New.Compare(b.Declared) == 0
-	return leavesNoTrace && !isMarked && slices.ContainsFunc(p.Releases, (*Release).isWritten)
+	return leavesNoTrace && !isMarked && p.neededByWritten()[b]
+}
+
+// neededByWritten returns what the written releases need, directly or through other releases.
+func (p *Plan) neededByWritten() map[*Base]bool {
+	needed := make(map[*Base]bool)
+	for _, r := range slices.Backward(p.Releases) { // dependents first
+		for _, d := range r.Base.Dependencies {
+			if d.Kind != workspace.Dev && (r.isWritten() || needed[r.Base]) {
+				needed[p.Bases.target(d)] = true
+			}
+		}
+	}
+	return needed
 }
 
 // usedChangesets returns the edits that delete the changesets which this release or an unpushed one has used up. A run
