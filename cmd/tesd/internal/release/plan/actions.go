@@ -163,7 +163,7 @@ func (p *Plan) needsPlannedComment(r *Release, target Target) bool {
 }
 
 // mayBlockMerge reports whether a merge would leave out r, because no file gets its version, while
-// it keeps a release that needs r. Every such merge would be [Plan.Outdated].
+// it keeps an already written release that depends on r. Each such merge can be [Plan.Outdated].
 func (p *Plan) mayBlockMerge(r *Release) bool {
 	b := r.Base
 	leavesNoTrace := b.TagsOnly && b.Changelog.MarkersOnly && b.Changelog.Path != ""
