@@ -315,6 +315,7 @@ func TestAccessAtTheStart(t *testing.T) {
 
 // TestRevokedWatches checks that the watches of a token end soon after the token.
 func TestRevokedWatches(t *testing.T) {
+	t.Parallel()
 	h := start(t)
 	h.grant("root", "admin")
 	h.grant("watcher", "read")

@@ -73,6 +73,7 @@ func TestBodyOfARefusedRequest(t *testing.T) {
 
 // TestChunkedBodyOverTheLimit checks that a client can also finish sending if only its body shows that it is too large.
 func TestChunkedBodyOverTheLimit(t *testing.T) {
+	t.Parallel()
 	h := start(t)
 	conn, err := net.Dial("tcp", strings.TrimPrefix(h.url, "http://"))
 	if err != nil {

@@ -349,6 +349,7 @@ func TestKeysOfIssuers(t *testing.T) {
 
 // TestWatchEndsWithToken checks that a watch ends when its token expires.
 func TestWatchEndsWithToken(t *testing.T) {
+	t.Parallel()
 	var clock atomic.Int64
 	clock.Store(firstStamp)
 	now := func() time.Time { return time.UnixMilli(clock.Load()) }
