@@ -235,6 +235,7 @@ func TestLeaderLosesPower(t *testing.T) {
 // TestSnapshotNameIsSynced starts a node after a process was killed that had renamed a snapshot,
 // but had not synced the name. The log may continue from that snapshot, so the node syncs the name.
 func TestSnapshotNameIsSynced(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	skipWithoutDisk(t)
 	data, users := usedData(t)
 	d := mount(t, scenario{data: data, seen: users})

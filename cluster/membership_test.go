@@ -43,6 +43,7 @@ func wantError(t *testing.T, err, sentinel error, text string) {
 // TestNodesJoin checks that a cluster grows from three voters to five, and that a new node names the command that adds
 // it.
 func TestNodesJoin(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
 		c.Ready()

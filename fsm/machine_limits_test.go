@@ -199,6 +199,7 @@ func TestTransactionLimit(t *testing.T) {
 // A plan may take 256 MiB. A cascade to 300 children with names of 4 KiB takes about 1.25 MiB, so the limit lies at about 205
 // cascades.
 func TestEarlyRefusal(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	cascade := fsm.Bump{Scope: fsm.Patch, EntityID: "global:main", Cascade: true}
 	for _, c := range []struct {
 		name     string

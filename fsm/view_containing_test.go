@@ -8,6 +8,7 @@ import (
 
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/grow"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestSearchGivesNoFalseAllClear checks that a search lists every released or withdrawn version whose contents reach the
@@ -16,6 +17,7 @@ import (
 // A company makes random releases, reverts and renames, and keeps its own record of what each build contains. checkSearch compares
 // a search for a random build with that record.
 func TestSearchGivesNoFalseAllClear(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	for name, merges := range map[string]bool{"ordinary history": false, "with merges": true} {
 		t.Run(name, func(t *testing.T) {
 			seen := make(map[verdict]int)

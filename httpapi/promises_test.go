@@ -23,6 +23,7 @@ import (
 //
 // The routes come from that document, so a new one joins the test. Odd seeds keep only a short history.
 func TestPromises(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	writes, reads := registryRoutes(t)
 	succeeded := make(map[string]bool)
 	for seed := range testenv.Scale[uint64](2, 6, 50) {

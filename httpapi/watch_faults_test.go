@@ -61,6 +61,7 @@ func (h *harness) connections() int {
 
 // TestStuckWatchersDoNotHoldTheShutdown checks that the server stops although clients read nothing.
 func TestStuckWatchersDoNotHoldTheShutdown(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.Patience = time.Minute })
 	h.migrate("", example())
 	for range 5 {

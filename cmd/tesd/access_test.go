@@ -18,6 +18,7 @@ import (
 // TestAccess checks that a cluster with TLS accepts only callers with a token, that a lost admin token can be replaced,
 // and that no secret appears in output, logs, metrics or backups.
 func TestAccess(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }

@@ -116,6 +116,7 @@ func TestBackupWithoutCluster(t *testing.T) {
 // TestLeakedKey checks that after a rotation, the new key alone verifies a registry's history only once that registry
 // has had a new write. These are the manual's steps for a leaked key.
 func TestLeakedKey(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	keys := []string{"VERSION_SIGNING_KEY=" + oldKey, "VERSION_SIGNING_KEY_NEXT=" + newKey}
 	_, env := serveAlone(t, keys, "--init", "--data-dir", t.TempDir(), "--raft", freeAddress(t))

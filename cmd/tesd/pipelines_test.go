@@ -199,6 +199,7 @@ func TestPipelineInputs(t *testing.T) {
 //
 // The workflow run has the id 7, and the entities a and b start at 1.0.0.
 func TestAction(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	r := newPipelineRunner(t)
 	installs := []string{""}
@@ -285,6 +286,7 @@ func TestActionKeepsTokenOnItsServer(t *testing.T) {
 // TestMatrixRecipe checks the workflow in docs/registry/releases.md: each build gets the reserved 5.1.0, which becomes
 // current only with the last job. Until then, @harbor/ui stays at the 5.0.2 of the example registry.
 func TestMatrixRecipe(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	r := newPipelineRunner(t)
 	workflow := parseYAML[struct {

@@ -116,6 +116,7 @@ func TestLatestRecipe(t *testing.T) {
 // TestNestedCommands checks that tesd inside the command of "tesd release" uses the outer call's endpoints, token and
 // registry, and not the stale ones in the environment.
 func TestNestedCommands(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	r := newRunner(t)
 	r.want(r.shell(`echo '[{"id":"a","currentVersion":"1.0.0","files":[{"path":"V","pattern":"v=(.*)"}]},{"id":"b","currentVersion":"2.0.0"}]' |

@@ -66,6 +66,17 @@ func wideSample() []string {
 	}
 }
 
+// slowCommandScripts returns the scripts of [TestScripts] that need a wide run. A quick run includes all the others.
+func slowCommandScripts() []string {
+	return []string{
+		"TestScripts/completion",
+		"TestScripts/contents",
+		"TestScripts/contents_corrections",
+		"TestScripts/diff_notes",
+		"TestScripts/stamp_quotes",
+	}
+}
+
 // skipUnlessInSample skips the test of a script in a quick run, unless that run's sample lists it.
 func skipUnlessInSample(t testing.TB) {
 	t.Helper()
@@ -78,8 +89,8 @@ func skipUnlessInSample(t testing.TB) {
 
 // TestQuickSampleExists keeps a renamed script from leaving the quick run unnoticed.
 func TestQuickSampleExists(t *testing.T) {
-	folders := map[string]string{"TestPublish": "testdata/publish", "TestUpload": "testdata/upload"}
-	for _, name := range slices.Concat(quickSample(), wideSample()) {
+	folders := map[string]string{"TestPublish": "testdata/publish", "TestUpload": "testdata/upload", "TestScripts": "testdata/script"}
+	for _, name := range slices.Concat(quickSample(), wideSample(), slowCommandScripts()) {
 		test, script, _ := strings.Cut(name, "/")
 		if _, err := os.Stat(filepath.Join(folders[test], script+".txtar")); err != nil {
 			t.Errorf("the sample names %s: %v", name, err)

@@ -23,6 +23,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/client/clienttest"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestScripts runs the scripts in testdata/script, one for each command. They use the command line
@@ -34,6 +35,7 @@ import (
 //	asked          prints the requests that the fake got since the last "asked"
 //	alter FROM TO OLD NEW  copies a file, and replaces the first OLD in it with NEW
 func TestScripts(t *testing.T) {
+	t.Parallel()
 	continuous, err := filepath.Abs("internal/archive/testdata/format1")
 	if err != nil {
 		t.Fatal(err)
@@ -43,6 +45,9 @@ func TestScripts(t *testing.T) {
 		RequireExplicitExec: true,
 		Setup: func(e *testscript.Env) error {
 			tb := e.T().(testing.TB)
+			if slices.Contains(slowCommandScripts(), tb.Name()) {
+				testenv.SkipUnlessWide(tb)
+			}
 			up := newFake(tb)
 			// Nobody listens at the local end of a connection, and nobody else gets its port.
 			down, err := net.Dial("tcp", up.Listener.Addr().String())

@@ -70,6 +70,7 @@ func awaitNotice(t *testing.T, systemd net.PacketConn, want string) {
 //
 // The test is not parallel, because raft sends its metrics to the node that started last in the process.
 func TestServe(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	testenv.SkipOnWindows(t, "a datagram socket like that of systemd")
 	dir := t.TempDir()
 	file := filepath.Join(dir, "registry.json")

@@ -11,6 +11,7 @@ import (
 
 // TestTutorial runs all commands of the tutorial in one shell, and compares the output of its console blocks.
 func TestTutorial(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	testenv.Need(t, "git")
 	r := newRunner(t)
@@ -50,6 +51,9 @@ func TestSessionsWithExampleData(t *testing.T) {
 		"README.md", "docs/registry/api.md", "docs/registry/entities.md", "docs/registry/releases.md", "docs/registry/linked-versions.md",
 	} {
 		t.Run(path, func(t *testing.T) {
+			if path != "README.md" {
+				testenv.SkipUnlessWide(t)
+			}
 			t.Parallel()
 			testenv.Need(t, "curl", "jq")
 			r := newRunner(t)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tesd/tesd/cluster/internal/disk"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // duplicate copies a data directory.
@@ -93,7 +94,10 @@ func TestDamagedFiles(t *testing.T) {
 // TestDamagedPages checks that a node refuses to start if a number by which bbolt finds its pages is damaged. Otherwise,
 // bbolt would leave out entries, return to an earlier write, or end the process. Damage to an element may pass if the state
 // stays intact.
-func TestDamagedPages(t *testing.T) { forEachPageSize(t, testDamagedPages) }
+func TestDamagedPages(t *testing.T) {
+	testenv.SkipUnlessWide(t)
+	forEachPageSize(t, testDamagedPages)
+}
 
 func testDamagedPages(t *testing.T, pageSize int) {
 	dir, want := usedDataDirWithPages(t, pageSize)

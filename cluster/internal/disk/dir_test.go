@@ -109,6 +109,7 @@ func start(dir string) (fsm.View, error) {
 
 // TestDirectoryIsLocked checks that a data directory cannot be opened while it is in use.
 func TestDirectoryIsLocked(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	dir := t.TempDir()
 	storage, _ := mustOpen(t, dir)

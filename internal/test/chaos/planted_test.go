@@ -93,6 +93,7 @@ func TestPlantedBugs(t *testing.T) {
 
 // TestNothingPlanted is the control for TestPlantedBugs: without a bug, the harness must find nothing.
 func TestNothingPlanted(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	findings := runOnce(t, chaos.Options{Storms: 6, Direct: 32, Releasers: 16, Think: 40 * time.Millisecond}).Findings
 	for _, err := range findings[:min(len(findings), 10)] {
 		t.Error(err)

@@ -90,6 +90,7 @@ func TestHangups(t *testing.T) {
 // TestUnreadableDataDirectory checks that a node which may not read its directory, or a file in it, says who must own
 // them.
 func TestUnreadableDataDirectory(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	c := e2e.NewOn(t, []*e2e.Host{nil}, binary)
 	n := c.Nodes[0]
@@ -116,6 +117,7 @@ func TestUnreadableDataDirectory(t *testing.T) {
 // TestMountPointForSnapshots checks that an empty folder for the snapshots, such as a mount point, does not keep a new
 // node from starting.
 func TestMountPointForSnapshots(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	c := e2e.NewOn(t, nil, binary)
 	n := c.Add("n1")

@@ -49,7 +49,7 @@ func Scale[T any](quick, long, full T) T {
 	return quick
 }
 
-// SkipUnlessWide skips a test that takes a few seconds, unless the run is [Wide].
+// SkipUnlessWide skips a test that takes a second or more, unless the run is [Wide].
 func SkipUnlessWide(t testing.TB) {
 	t.Helper()
 	if !Wide() {
@@ -73,12 +73,12 @@ func SkipUnlessFull(t testing.TB) {
 	}
 }
 
-// OverlapWaits lets a quick run have twice as many parallel tests as processors, unless -parallel says otherwise. TestMain calls
-// it in a package whose tests spend much of their time waiting for timers or for other processes. A long run keeps the default,
-// because its tests under load need the processors.
+// OverlapWaits lets a quick run have four parallel tests for each processor, unless -parallel says otherwise. TestMain calls it
+// in a package whose tests spend much of their time waiting for timers or for other processes. A wide run has only two, and a long
+// run keeps the default, because their tests under load need the processors.
 func OverlapWaits() {
 	if !Long() {
-		flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0)))
+		flag.Set("test.parallel", strconv.Itoa(Sample(4, 2)*runtime.GOMAXPROCS(0)))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 var numberedComment = regexp.MustCompile(`# c\d+\b`)
@@ -264,7 +265,7 @@ func TestExtendKeepsEverything(t *testing.T) {
 			{"'b'", tree{{"private", "true"}, {"old-tags", []string{"'o{version}'"}}}},
 		}},
 	}
-	for seed := range uint64(150) {
+	for seed := range testenv.Sample[uint64](30, 150) {
 		l := &layout{Rand: rand.New(rand.NewPCG(seed, 0))}
 		text := l.block(file, "")
 		if l.IntN(4) == 0 {

@@ -37,6 +37,7 @@ func newClone(t *testing.T, script string) *git.Repo {
 
 // TestRefusedMark checks with real pushes that only a rejected ref, a veto and denied credentials count as refusals.
 func TestRefusedMark(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	// The server answers with the status in the path, and cuts off a successful response.
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		status, _ := strconv.Atoi(strings.Split(r.URL.Path, "/")[1])
