@@ -9,13 +9,11 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/client/clienttest"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
-	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestEveryByte checks that verification notices a change to any byte of a receipt or of a saved history. The fields signature
 // and keyId are made with the secret key, so a verifier with only the public key need not notice a change in them.
 func TestEveryByte(t *testing.T) {
-	testenv.SkipUnlessWide(t)
 	srv := clienttest.New(t)
 	srv.Seed(client.Entity{ID: "a", CurrentVersion: "1.0.0", DisplayName: "A", Type: "component", UpdateStrategy: "independent"})
 	c := srv.Client()
