@@ -87,7 +87,7 @@ func skipUnlessInSample(t testing.TB) {
 	}
 }
 
-// TestQuickSampleExists keeps a renamed script from leaving the quick run unnoticed.
+// TestQuickSampleExists keeps a renamed script from moving to another run unnoticed.
 func TestQuickSampleExists(t *testing.T) {
 	folders := map[string]string{"TestPublish": "testdata/publish", "TestUpload": "testdata/upload", "TestScripts": "testdata/script"}
 	for _, name := range slices.Concat(quickSample(), wideSample(), slowCommandScripts()) {

@@ -4,8 +4,8 @@
 //   - The long run has TESD_TEST_LONG=1, as in .ci/run. It adds the slow tests, and a missing tool fails a test.
 //   - The full run has TESD_TEST_FULL=1, as in .ci/full. It is a long run with more seeds, releases and faults.
 //
-// TESD_TEST_WIDE=1 widens the quick run with larger samples, and with the tests that take a few
-// seconds. Unlike a long run, it needs no more tools, so GitHub's workflow "check" can set it on
+// TESD_TEST_WIDE=1 widens the quick run with larger samples, and with the tests that take a second
+// or more. Unlike a long run, it needs no more tools, so GitHub's workflow "check" can set it on
 // every system.
 package testenv
 
@@ -74,8 +74,8 @@ func SkipUnlessFull(t testing.TB) {
 }
 
 // OverlapWaits lets a quick run have four parallel tests for each processor, unless -parallel says otherwise. TestMain calls it
-// in a package whose tests spend much of their time waiting for timers or for other processes. A wide run has only two, and a long
-// run keeps the default, because their tests under load need the processors.
+// in a package whose tests spend much of their time waiting for timers or for other processes. A wide run has two for each
+// processor, and a long run keeps the default, because their tests under load need the processors.
 func OverlapWaits() {
 	if !Long() {
 		flag.Set("test.parallel", strconv.Itoa(Sample(4, 2)*runtime.GOMAXPROCS(0)))
