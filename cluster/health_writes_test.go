@@ -116,11 +116,12 @@ func TestSuccessorCanForward(t *testing.T) {
 				c, leader := settledCluster(t, 3, withTLS(t))
 				breakForwarding(t, c, leader, c.Nodes[1:1+test.broken]...)
 
+				// The transfer may need a new connection, whose TLS handshake the fault would block. The followers need
+				// a round trip to notice the repair, so they still report the fault when the leader chooses.
+				c.Net.HealAll()
 				err := leader.Current().TransferLeadership(t.Context(), "")
 
-				// A successor with the fault may be unable to tell n1 that it has won.
-				isRefused := err != nil && !errors.Is(err, cluster.ErrUnknownOutcome)
-				if got := c.Leader().ID; isRefused || got != test.want {
+				if got := c.Leader().ID; err != nil || got != test.want {
 					t.Errorf("the transfer returned %v and made %s the leader, want %s", err, got, test.want)
 				}
 			})
