@@ -90,8 +90,10 @@ func TestStrangers(t *testing.T) {
 		})
 		c.Ready()
 		leader := c.Leader()
-		wrong := clustertest.NewIdentities(t).Of("n2")
-		var ended atomic.Int64
+		foreign, _ := clustertest.NewIdentities(t).Of("n2")()
+		_, authorities := ids.Of("n2")() // strangers trust the cluster, so only the node can object
+		const askForStatus = "D\x00\x00\x00\x04\x01\x04{}"
+		var ended, refused atomic.Int64
 		for i := range 1000 {
 			conn, err := c.Net.Dial(t.Context(), "stranger", c.Nodes[i%3].ID+":9000")
 			if err != nil {
@@ -100,14 +102,21 @@ func TestStrangers(t *testing.T) {
 			switch i / 3 % 4 {
 			case 0: // says nothing
 			case 1: // without TLS
-				conn.Write([]byte("D\x00\x00\x00\x04\x01\x04{}")) // asks for the status
+				conn.Write([]byte(askForStatus))
 			case 2: // the start of a handshake
 				conn.Write([]byte("T\x16\x03\x01\xff\xff")) // and nothing more
 			case 3: // a certificate of another authority
 				conn.Write([]byte("T"))
-				cert, authorities := wrong()
-				secured := tls.Client(conn, certs.Client(cert, authorities, ""))
-				go secured.Handshake()
+				secured := tls.Client(conn, certs.Client(foreign, authorities, ""))
+				go func() {
+					secured.Write([]byte(askForStatus))
+					_, err := secured.Read(make([]byte, 1))
+					if err == nil {
+						t.Error("a stranger with a foreign certificate gets a reply, want none")
+					} else if strings.Contains(err.Error(), "bad certificate") {
+						refused.Add(1)
+					}
+				}()
 				continue
 			}
 			go func() {
@@ -133,6 +142,34 @@ func TestStrangers(t *testing.T) {
 		c.Stop(c.Nodes[0]) // its connections to the others are new after that
 		c.Start(c.Nodes[0])
 		c.Ready()
-		<-time.After(10 * time.Second) // the strangers are gone
+		<-time.After(10 * time.Second)
+		if ended.Load() != 751 || refused.Load() == 0 { // the port may evict some before their handshake
+			t.Errorf("%d strangers were disconnected and %d certificates refused, want 751 and some", ended.Load(), refused.Load())
+		}
+	})
+}
+
+// TestForwardedByStrangers checks that the leader refuses a forwarded write or change of members if
+// the caller's certificate names no member, or if the call was meant for another server. A removed
+// node still has a valid certificate, and another cluster may have had the leader's address.
+func TestForwardedByStrangers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 2, seeded)
+		c.Ready()
+		leader, follower := c.Leader().Current(), c.Follower()
+		for _, tc := range []struct {
+			name, from string
+			meant      *cluster.Node
+			want       bool
+		}{
+			{name: "from a member", from: follower.ID, meant: leader, want: true},
+			{name: "from a stranger", from: "n9", meant: leader},
+			{name: "for another server", from: follower.ID, meant: follower.Current()},
+		} {
+			write, change, err := leader.AcceptsForwarded(tc.from, tc.meant, patch("api:a"))
+			if err != nil || write != tc.want || change != tc.want {
+				t.Errorf("%s: write accepted %t, change accepted %t (%v), want %t", tc.name, write, change, err, tc.want)
+			}
+		}
 	})
 }

@@ -2,12 +2,17 @@ package peer
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"net"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/tesd/tesd/internal/auth/certs"
+	"github.com/tesd/tesd/internal/test/memnet"
 )
 
 // TestStrayConnection checks that an RPC connection is closed after three seconds if it has reached
@@ -68,4 +73,91 @@ func TestStrayConnection(t *testing.T) {
 			})
 		})
 	}
+}
+
+type credentials = func() (*tls.Certificate, *x509.CertPool)
+
+// newCredentials returns those of a node that has its certificate from signer, and trusts trusted.
+func newCredentials(t *testing.T, node string, signer, trusted certs.PEM) credentials {
+	t.Helper()
+	made, signErr := signer.NewNode(node, nil)
+	cert, pairErr := tls.X509KeyPair(made.Cert, made.Key)
+	roots, rootsErr := certs.Authorities(trusted.Cert)
+	if err := errors.Join(signErr, pairErr, rootsErr); err != nil {
+		t.Fatal(err)
+	}
+	return func() (*tls.Certificate, *x509.CertPool) { return &cert, roots }
+}
+
+// TestWhoMayCall checks that a call from n1 to n2 is served only if neither has a wrong certificate
+// or lacks a required one, and that the handler learns the caller's name. A wrong certificate never
+// leads to plaintext. Every node trusts the cluster's authority, so only one side can object.
+func TestWhoMayCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ours, oursErr := certs.NewAuthority()
+		foreign, foreignErr := certs.NewAuthority()
+		if err := errors.Join(oursErr, foreignErr); err != nil {
+			t.Fatal(err)
+		}
+		n1, n2 := newCredentials(t, "n1", ours, ours), newCredentials(t, "n2", ours, ours)
+		for _, tc := range []struct {
+			name                           string
+			caller, server                 credentials
+			callerRequires, serverRequires bool // TLS
+			wantServed                     bool
+			wantFrom                       string
+		}{
+			{name: "both have certificates", caller: n1, server: n2, wantServed: true, wantFrom: "n1"},
+			{name: "only the caller has one", caller: n1, wantServed: true},
+			{name: "only the server has one", server: n2, wantServed: true},
+			{name: "the server lacks a required one", caller: n1, callerRequires: true},
+			{name: "the caller lacks a required one", server: n2, serverRequires: true},
+			{name: "the caller's is foreign", caller: newCredentials(t, "n1", foreign, ours), server: n2},
+			{name: "the server's is foreign", caller: n1, server: newCredentials(t, "n2", foreign, ours)},
+			{name: "the server's names another node", caller: n1, server: newCredentials(t, "n3", ours, ours)},
+		} {
+			network := memnet.New()
+			t.Cleanup(network.Close)
+			nameCaller := func(from string, _ Method, _ []byte) (any, error) { return &from, nil }
+			openPort(t, network, Config{ID: "n2@b", Credentials: tc.server, RequireTLS: tc.serverRequires, Handle: nameCaller})
+			p := openPort(t, network, Config{ID: "n1@a", Credentials: tc.caller, RequireTLS: tc.callerRequires})
+
+			from, err := Call[string](t.Context(), p, Node{ID: "n2@b", Address: "n2:9000"}, methodEcho, "")
+
+			if served := err == nil; served != tc.wantServed || from != tc.wantFrom {
+				t.Errorf("%s: served %t (%v) as %q, want %t as %q", tc.name, served, err, from, tc.wantServed, tc.wantFrom)
+			}
+		}
+	})
+}
+
+// TestRaftDialsOnlyMembers checks that raft gets a connection only if a member has the address, and
+// the certificate there names that member.
+func TestRaftDialsOnlyMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		authority, err := certs.NewAuthority()
+		if err != nil {
+			t.Fatal(err)
+		}
+		noMember := errors.New("no member has the address")
+		for _, tc := range []struct {
+			name            string
+			member          raft.ServerID
+			memberErr, want error
+		}{
+			{name: "the member answers", member: "n2@b"},
+			{name: "another node answers", member: "n3@c", want: ErrUntrusted},
+			{name: "no member has the address", memberErr: noMember, want: noMember},
+		} {
+			network := memnet.New()
+			t.Cleanup(network.Close)
+			memberAt := func(raft.ServerAddress) (raft.ServerID, error) { return tc.member, tc.memberErr }
+			openPort(t, network, Config{ID: "n2@b", Credentials: newCredentials(t, "n2", authority, authority)})
+			p := openPort(t, network, Config{ID: "n1@a", Credentials: newCredentials(t, "n1", authority, authority), MemberAt: memberAt})
+
+			if _, err := p.Dial("n2:9000", time.Second); !errors.Is(err, tc.want) {
+				t.Errorf("%s: dialing gave the error %v, want %v", tc.name, err, tc.want)
+			}
+		}
+	})
 }

@@ -2,46 +2,77 @@ package peer
 
 import (
 	"io"
-	"net"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/tesd/tesd/internal/test/memnet"
 )
 
-// TestFirstByte checks that the raft port serves calls in the current encoding, and closes a connection that announces
-// the old one or is meant for another node.
-//
-// D announces the current encoding of calls, and C the old one. R announces raft, followed by the length and the id of a node.
-func TestFirstByte(t *testing.T) {
-	p, err := Listen(Config{ID: "n1", Listen: "127.0.0.1:0", Network: TCP{}, Handle: func(_ string, m Method, request []byte) (any, error) {
-		return echo(m, request)
-	}})
+// openPort serves a port at NODE:9000 until the test ends.
+func openPort(t *testing.T, network *memnet.Network, config Config) *Port {
+	t.Helper()
+	config.Listen = nodeOf(config.ID) + ":9000"
+	config.Network = host{network, nodeOf(config.ID)}
+	p, err := Listen(config)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- p.Serve() }()
+	t.Cleanup(func() {
+		p.Close()
+		if err := <-ended; err != nil {
+			t.Errorf("serving %s: %v", config.Listen, err)
+		}
+	})
+	return p
+}
+
+// TestFirstByte checks that the raft port serves calls in the current encoding and raft's
+// connections to this very server, and that it closes any other connection.
+//
+// D announces the current encoding of calls, and C the old one. R announces raft, followed by the
+// length and the id of a server.
+func TestFirstByte(t *testing.T) {
 	for name, tc := range map[string]struct {
-		hello  string
-		served bool
+		hello              string
+		requireTLS, served bool
 	}{
-		"calls":                {hello: "D", served: true},
-		"calls of an old node": {hello: "C", served: false},
-		"raft of another node": {hello: "R\x02n2", served: false},
+		"calls":                       {hello: "D", served: true},
+		"calls of an old node":        {hello: "C"},
+		"calls without required TLS":  {hello: "D", requireTLS: true},
+		"raft":                        {hello: "R\x04n1@a", served: true},
+		"raft of another node":        {hello: "R\x04n2@a"},
+		"raft of another incarnation": {hello: "R\x04n1@b"},
+		"raft without required TLS":   {hello: "R\x04n1@a", requireTLS: true},
 	} {
-		conn, err := net.Dial("tcp", p.listener.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
-		conn.SetDeadline(time.Now().Add(10 * time.Second))
-		conn.Write([]byte(tc.hello + "\x00\x00\x00\x04\x01\x01\x01x")) // followed by a call that echoes "x"
-		_, err = io.ReadFull(conn, make([]byte, 8))
-		if served := err == nil; served != tc.served {
-			t.Errorf("%s: served: %v (%v)", name, served, err)
-		}
-	}
-	p.Close()
-	if err := <-ended; err != nil {
-		t.Error(err)
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				network := memnet.New()
+				t.Cleanup(network.Close)
+				handle := func(_ string, m Method, request []byte) (any, error) { return echo(m, request) }
+				p := openPort(t, network, Config{ID: "n1@a", RequireTLS: tc.requireTLS, Handle: handle})
+				go func() { // stands in for raft
+					if conn, err := p.Accept(); err == nil {
+						io.WriteString(conn, "accepted")
+					}
+				}()
+				conn, err := network.Dial(t.Context(), "caller", "n1:9000")
+				if err != nil {
+					t.Fatal(err)
+				}
+
+				conn.SetDeadline(time.Now().Add(time.Second))
+				io.WriteString(conn, tc.hello+"\x00\x00\x00\x04\x01\x01\x01x") // followed by a call that echoes "x"
+				_, err = readByte(conn)
+
+				if tc.served && err != nil {
+					t.Errorf("reading gave the error %v, want a reply", err)
+				} else if !tc.served && !isClosed(err) {
+					t.Errorf("reading gave the error %v, want a closed connection", err)
+				}
+			})
+		})
 	}
 }
