@@ -65,7 +65,7 @@ type caller struct {
 	conns map[callee]*clientConn  // nil after close
 	dials map[callee]*pendingDial // a callee is never in both maps
 
-	goroutines sync.WaitGroup // one for each connection and each dial
+	goroutines sync.WaitGroup // two for each connection, and one for each dial
 }
 
 type callee struct {
@@ -93,6 +93,11 @@ func (c *caller) call(ctx context.Context, to Node, m Method, request, response 
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNotSent, err)
+	}
+	if large {
+		size := int64(sized.Size())
+		conn.largeBytes.Add(size)
+		defer conn.largeBytes.Add(-size)
 	}
 	number, done, err := conn.send(ctx, m, request)
 	if err != nil {
@@ -174,10 +179,16 @@ func (c *caller) connect(to callee, inAdvance bool) (*clientConn, error) {
 		dialled.Close()
 		return nil, net.ErrClosed
 	}
-	conn := &clientConn{caller: c, to: to, frames: newFrameConn(dialled), pending: make(map[uint64]chan outcome)}
+	conn := &clientConn{caller: c, to: to, pending: make(map[uint64]chan outcome)}
+	conn.frames = newFrameConn(heardConn{Conn: dialled, heard: &conn.heard})
 	conn.unconfirmed.Store(inAdvance)
 	c.conns[to] = conn
-	c.goroutines.Go(conn.receive)
+	watching, stopWatching := context.WithCancel(c.open)
+	c.goroutines.Go(func() { conn.watchSilence(watching) })
+	c.goroutines.Go(func() {
+		defer stopWatching()
+		conn.receive()
+	})
 	return conn, nil
 }
 
@@ -201,7 +212,9 @@ type clientConn struct {
 	frames     *frameConn
 	lastNumber uint64 // number of the last call; guarded by frames.writing
 
-	unconfirmed atomic.Bool // it was opened in advance, and has carried no call yet; see confirm
+	unconfirmed atomic.Bool  // it was opened in advance, or has been silent; see confirm
+	heard       atomic.Bool  // bytes have arrived in this round of watchSilence
+	largeBytes  atomic.Int64 // the size of the large calls in flight
 
 	// pending has the calls in flight, by number. Each channel has room for one outcome. It is nil
 	// when the connection has ended. The caller's mutex guards it.

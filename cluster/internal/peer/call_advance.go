@@ -16,8 +16,9 @@ func (p *Port) KeepOpen(to Node, m Method) bool {
 	return small != nil && large != nil
 }
 
-// confirm makes an empty call before the first use of a connection that was opened in advance. If
-// the peer has vanished since, the real call is then known not to be sent, as after a failed dial.
+// confirm makes an empty call before the first use of a connection that was opened in advance, or
+// has been silent. If the peer has vanished, the real call is then known not to be sent, as after a
+// failed dial. [clientConn.watchSilence] bounds the wait.
 func (c *clientConn) confirm(ctx context.Context) error {
 	if !c.unconfirmed.Load() {
 		return nil

@@ -130,6 +130,26 @@ func TestLargeMessagesLost(t *testing.T) {
 	}
 }
 
+// TestDeadConnections checks that a busy cluster replaces connections that have silently died, and
+// keeps its guarantees meanwhile.
+func TestDeadConnections(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	for _, seed := range seedRange(*first, max(*seeds, 4)) {
+		r := runOnce(t, chaos.Options{
+			Seed: seed, Storms: 3, Faults: []string{"dead connections left to the nodes"},
+			Nodes: 3 + 2*int(seed%2), TLS: seed%4 >= 2,
+			DefaultTiming: true, Direct: 12, Think: time.Second,
+		})
+		for _, err := range r.Findings[:min(len(r.Findings), 10)] {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+		if effective, _ := r.Faults(); effective == 0 {
+			t.Errorf("seed %d: no connection has died", seed)
+		}
+	}
+}
+
 // runOnce runs a cluster in a bubble of its own.
 func runOnce(t *testing.T, o chaos.Options) (r *chaos.Report) {
 	synctest.Test(t, func(t *testing.T) { r = chaos.Run(t, o) })

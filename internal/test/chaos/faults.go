@@ -60,6 +60,7 @@ func frequentFaults() []fault {
 func rareFaults() []fault {
 	return []fault{
 		{"cut off from the other nodes alone", rough, (*injector).leaveBehind},
+		{"connections died silently", rough, (*injector).forget},
 		{"given a snapshot", delicate, (*injector).giveSnapshot},
 		{"given a late snapshot", delicate, (*injector).delaySnapshot},
 		{"lost its disk and was replaced", delicate, (*injector).loseDisk},

@@ -121,13 +121,13 @@ func (in *injector) throttle() bool {
 	return held
 }
 
-// breakDNS has lookups fail, or answer late with the address of another node. It breaks connections
-// meanwhile, so that nodes need the answers.
+// breakDNS has lookups fail, or answer late with "no such host" or the address of another node. It
+// breaks connections meanwhile, so that nodes need the answers.
 func (in *injector) breakDNS() bool {
 	in.Net.SetDNS(memnet.DNS{
 		Delay:   upTo(in.rng, 4*in.unit),
 		Down:    in.rng.IntN(2) == 0,
-		Records: map[string][]string{in.any().ID: {in.any().ID}},
+		Records: map[string][]string{in.any().ID: nil, in.any().ID: {in.any().ID}},
 	})
 	broken := in.reset()
 	in.some(4)
@@ -146,6 +146,14 @@ func (in *injector) reset() bool {
 		in.some(0.3)
 	}
 	return broken > 0
+}
+
+// forget lets the connections between two nodes die silently. Nothing repairs them, so the nodes
+// must replace them.
+func (in *injector) forget() bool {
+	n := in.pick()
+	m := in.other(n)
+	return m != nil && in.Net.Forget(n.ID, m.ID)
 }
 
 // leaveBehind has a node fall behind the others while it still serves. Its watchers must wait.

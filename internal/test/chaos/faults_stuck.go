@@ -14,14 +14,16 @@ const (
 
 	reportedWithin = 20 * time.Second // after writes have stopped
 	clearedWithin  = 10 * time.Second // after they flow again
+	replacedWithin = 30 * time.Second // after a connection has silently died
 )
 
-// stuckFaults are the faults that may fail the readiness check "writes". They last for hundreds of
-// election timeouts, so they strike only if [Options.Faults] names them.
+// stuckFaults are the faults that stop writes while heartbeats get through. They last for hundreds
+// of election timeouts, so they strike only if [Options.Faults] names them.
 func stuckFaults() []fault {
 	return []fault{
 		{"large messages of the leader lost", delicate, (*injector).blockLeader},
 		{"large messages of a follower lost", delicate, (*injector).blockFollower},
+		{"dead connections left to the nodes", delicate, (*injector).awaitReplacement},
 	}
 }
 
@@ -87,6 +89,25 @@ func (in *injector) blockFollower() bool {
 		in.fail("%s cannot forward writes, but is ready", follower.ID)
 	}
 	return follower.ReportsStuck()
+}
+
+// awaitReplacement lets some connections die silently, and keeps away the crashes that would replace
+// them. Every node must serve again in time, and none may report that it is stuck.
+func (in *injector) awaitReplacement() bool {
+	died := false
+	for range 1 + in.rng.IntN(len(in.Nodes)) {
+		died = in.forget() || died
+	}
+	<-time.After(replacedWithin - time.Second)
+
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	for _, n := range in.running() {
+		if _, err := n.Read(ctx, cluster.ReadOptions{}); err != nil {
+			in.fail("%s cannot read %v after connections have died: %v", n.ID, replacedWithin, err)
+		}
+	}
+	return died
 }
 
 func (in *injector) dropLarge(from, to *clustertest.Node) {

@@ -28,6 +28,7 @@ type pipe struct {
 	sealed  bool  // the writer has sent its last
 	end     error // the writer's end has arrived: io.EOF or why it broke
 	deaf    bool  // the reader has closed
+	lost    bool  // nothing arrives any more; see [Network.Forget]
 }
 
 // chunk is one write on its way, or the end of the stream.
@@ -45,7 +46,7 @@ func (p *pipe) window() int {
 }
 
 func (p *pipe) send(data []byte, end error) {
-	if p.sealed || p.deaf {
+	if p.sealed || p.deaf || p.lost {
 		return
 	}
 	due := time.Now().Add(p.n.delay(p.link) + p.n.lines[p.link.from].send(len(data)))

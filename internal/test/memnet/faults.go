@@ -91,6 +91,23 @@ func (n *Network) Reset(a, b string) (broken int) {
 	return (broken + 1) / 2 // each has two ends, of which one may be closed
 }
 
+// Forget lets all connections between two hosts die silently, as when a firewall between two
+// proxies loses its state. Writes succeed, but nothing more arrives, not even the end of a stream.
+// New connections work. Forget reports whether it found a connection.
+func (n *Network) Forget(a, b string) (found bool) {
+	way := link{hostOf(a), hostOf(b)}
+	n.rewire(func() {
+		for _, c := range n.conns {
+			if !c.in.lost && (c.in.link == way || c.in.link == way.back()) {
+				c.in.lost = true
+				c.in.flight = nil
+				found = true
+			}
+		}
+	})
+	return found
+}
+
 // Held returns how many bytes are on the way from one host to the other, because of a cut or a delay.
 func (n *Network) Held(from, to string) int {
 	n.mu.Lock()
