@@ -30,7 +30,7 @@ type Dialer struct {
 // Dial connects to an address of the form host:port. Its errors are like those of a [net.Dialer].
 func (d Dialer) Dial(ctx context.Context, address string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
-	if err != nil || !isName(host) {
+	if err != nil || !IsName(host) {
 		return d.Connect(ctx, address)
 	}
 	ips, err := d.Lookup(ctx, host)
@@ -43,7 +43,8 @@ func (d Dialer) Dial(ctx context.Context, address string) (net.Conn, error) {
 	return d.race(ctx, alternateFamilies(ips), port)
 }
 
-func isName(host string) bool {
+// IsName reports whether a host needs a lookup, unlike an IP address.
+func IsName(host string) bool {
 	_, err := netip.ParseAddr(host)
 	return err != nil && host != ""
 }

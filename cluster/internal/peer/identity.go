@@ -69,9 +69,32 @@ type helloReply struct{ ID raft.ServerID }
 // go to that node even after DNS had been corrected.
 const strayLife = 3 * time.Second
 
-// dialCalls opens an RPC connection and makes an empty call, which every release answers. A peer rejects
-// a certificate only after data was sent, which would give a real command an unknown outcome.
-func (p *Port) dialCalls(ctx context.Context, to Node) (net.Conn, error) {
+// dialRaft opens a raft connection. Its hello names the expected server, which the peer checks.
+func (p *Port) dialRaft(ctx context.Context, node Node) (net.Conn, error) {
+	to, err := p.routeTo(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	hello := append([]byte{protocolRaft, byte(len(to.ID))}, to.ID...)
+	if to.unlisted {
+		return p.dialUnlisted(ctx, to, hello)
+	}
+	return p.dial(ctx, to, hello)
+}
+
+// dialCalls opens an RPC connection.
+func (p *Port) dialCalls(ctx context.Context, node Node) (net.Conn, error) {
+	to, err := p.routeTo(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := p.greet(ctx, to)
+	return conn, to.explain(err)
+}
+
+// greet connects and makes an empty call, which every release answers. A peer rejects a certificate
+// only after data was sent, which would give a real command an unknown outcome.
+func (p *Port) greet(ctx context.Context, to route) (net.Conn, error) {
 	conn, err := p.dial(ctx, to, []byte{protocolCalls, 0, 0, 0, 2, 0, byte(methodHello)}) // a frame of two bytes, for call 0
 	if err != nil {
 		return nil, err
@@ -85,7 +108,12 @@ func (p *Port) dialCalls(ctx context.Context, to Node) (net.Conn, error) {
 	}
 	conn.SetReadDeadline(time.Time{})
 	var reached helloReply
-	if err := (outcome{frame: response}).decode(&reached); err == nil && !to.is(reached.ID) {
+	hasName := outcome{frame: response}.decode(&reached) == nil
+	if to.unlisted && string(reached.ID) != to.ID { // a node id will not do, since any cluster may use it
+		conn.Close()
+		return nil, errAddressReused
+	}
+	if hasName && !to.is(reached.ID) {
 		time.AfterFunc(strayLife, func() { conn.Close() })
 	}
 	return conn, nil
@@ -93,7 +121,7 @@ func (p *Port) dialCalls(ctx context.Context, to Node) (net.Conn, error) {
 
 // dial connects and sends hello, using TLS if this node has a certificate. A peer without one closes the
 // connection; dial then falls back to plaintext, unless TLS is required.
-func (p *Port) dial(ctx context.Context, to Node, hello []byte) (net.Conn, error) {
+func (p *Port) dial(ctx context.Context, to route, hello []byte) (net.Conn, error) {
 	if p.config.Credentials == nil {
 		return p.connect(ctx, to, hello, withoutTLS)
 	}
@@ -112,9 +140,9 @@ const (
 	withoutTLS = false
 )
 
-// connect opens one connection and sends hello, the bytes that select the protocol.
-func (p *Port) connect(ctx context.Context, to Node, hello []byte, secure bool) (net.Conn, error) {
-	conn, err := p.reach(ctx, to.Address)
+// connect opens one connection and sends hello, the bytes that select the protocol, if any.
+func (p *Port) connect(ctx context.Context, to route, hello []byte, secure bool) (net.Conn, error) {
+	conn, err := to.reach(ctx, to.Address)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +156,7 @@ func (p *Port) connect(ctx context.Context, to Node, hello []byte, secure bool) 
 		}
 		conn = tlsConn{secured}
 	}
-	if err == nil {
+	if err == nil && len(hello) > 0 {
 		_, err = conn.Write(hello)
 	}
 	if err != nil {

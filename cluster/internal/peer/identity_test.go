@@ -50,10 +50,11 @@ func TestStrayConnection(t *testing.T) {
 					defer close(closed)
 					tc.serve(theirs)
 				}()
-				p := &Port{reach: func(context.Context, string) (net.Conn, error) { return ours, nil }}
+				to := route{Node: Node{ID: tc.meant, Address: "peer"}}
+				to.reach = func(context.Context, string) (net.Conn, error) { return ours, nil }
 
 				began := time.Now()
-				if _, err := p.dialCalls(t.Context(), Node{ID: tc.meant, Address: "peer"}); err != nil {
+				if _, err := new(Port).greet(t.Context(), to); err != nil {
 					t.Fatal(err)
 				}
 

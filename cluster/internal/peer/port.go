@@ -17,7 +17,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	"github.com/tesd/tesd/internal/dial"
 )
 
 // The first byte of a connection says which protocol it speaks.
@@ -88,7 +87,7 @@ type Port struct {
 	listener  net.Listener
 	calls     *caller
 	strangers strangers
-	reach     func(ctx context.Context, address string) (net.Conn, error) // dials without a handshake
+	names     *names // nil unless the network is a [Resolver]
 
 	accepted  chan net.Conn   // connections for raft
 	open      context.Context // ends with Close, and with it all connections
@@ -107,10 +106,8 @@ func Listen(config Config) (*Port, error) {
 	p.calls = newCaller(p.dialCalls)
 	p.open, p.close = context.WithCancel(context.Background())
 	p.raftOpen, p.closeRaft = context.WithCancel(p.open)
-	p.reach = config.Network.Dial
 	if resolver, ok := config.Network.(Resolver); ok {
-		n := &names{resolver: resolver, log: config.Logger, open: p.open, hosts: make(map[string]*knownHost)}
-		p.reach = dial.Dialer{Lookup: n.resolve, Connect: config.Network.Dial}.Dial
+		p.names = &names{resolver: resolver, log: config.Logger, open: p.open, hosts: make(map[string]*knownHost)}
 	}
 	return p, nil
 }
@@ -223,8 +220,7 @@ func (p *Port) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn
 	if err != nil {
 		return nil, err
 	}
-	hello := append([]byte{protocolRaft, byte(len(id))}, id...) // the peer checks that it is this server
-	conn, err := p.dial(ctx, Node{ID: string(id), Address: string(address)}, hello)
+	conn, err := p.dialRaft(ctx, Node{ID: string(id), Address: string(address)})
 	if err != nil {
 		return nil, err
 	}
