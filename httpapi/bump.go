@@ -90,6 +90,9 @@ func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 	if err := c.holdChanges(view, cmd); err != nil {
 		return wire.Result{}, err
 	}
+	if refusal := view.CheckCorrection(asPlanned(cmd)); refusal != nil {
+		return wire.Result{}, refusal
+	}
 	plan, refusal := view.WithTime(c.s.now().UnixMilli()).WithContext(c.r.Context()).Plan(cmd)
 	if refusal != nil {
 		return wire.Result{}, refusal
@@ -120,9 +123,12 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 	if err := c.refuseCostlyBatch(cmd); err != nil {
 		return wire.Result{}, err
 	}
+	if err := c.refuseAmbiguousCorrection(cmd); err != nil {
+		return wire.Result{}, err
+	}
 	result, err := c.propose(cmd)
 	if err != nil {
-		return wire.Result{}, err
+		return wire.Result{}, c.withoutHarmfulAdvice(cmd, err)
 	}
 	done := wire.Result{Kind: cmd.Kind(), Registry: cmd.Registry, Entities: result.Entities}
 	t := result.Transaction
