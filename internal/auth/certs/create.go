@@ -6,7 +6,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -39,7 +38,7 @@ func NewAuthority() (PEM, error) {
 
 // NewNode issues a node certificate for the given hosts. It is valid for both HTTP and peer connections.
 func (ca PEM) NewNode(id string, hosts []string) (PEM, error) {
-	pair, err := tls.X509KeyPair(ca.Cert, ca.Key)
+	pair, err := keyPair(ca.Cert, ca.Key)
 	if err != nil {
 		return PEM{}, err
 	} else if !pair.Leaf.IsCA {

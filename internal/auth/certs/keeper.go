@@ -86,7 +86,7 @@ func (k *Keeper) read() (*content, error) {
 		}
 	}
 	var err error
-	if c.cert, err = tls.X509KeyPair(c.raw[0], c.raw[1]); err != nil {
+	if c.cert, err = keyPair(c.raw[0], c.raw[1]); err != nil {
 		return nil, fmt.Errorf("%s with %s: %w", k.files.Cert, k.files.Key, err)
 	}
 	if k.files.CA == "" {
