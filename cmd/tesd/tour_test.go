@@ -124,7 +124,7 @@ func startProcfile(t *testing.T) (r *runner, relocate func(string) string, log *
 	}
 	t.Cleanup(ports.Release)
 	r = &runner{t: t, dir: t.TempDir()}
-	moved := []string{"exec scripts/", "exec bash " + r.dir + "/procfile-"}
+	moved := []string{"scripts/", r.dir + "/procfile-"} // the copies have no execute bits
 	for _, path := range []string{"data/", "bin/n", "bin/$id"} {
 		moved = append(moved, path, r.dir+"/"+path)
 	}
