@@ -86,6 +86,7 @@ type planner struct {
 	*Plan
 	links       changelog.Links
 	mergedFinal map[*Base]bool // see [Bases.mergedFinals]
+	movedIn     map[*Base]bool // see [Bases.findMovedIn]
 
 	// From the commits, the changesets or the arguments:
 	intents               map[*Base][]intent.Intent  // newest first
@@ -107,6 +108,7 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 		Plan:                  &Plan{Releases: []*Release{}, Bases: bases, changes: changes},
 		links:                 changelog.NewLinks(bases.Config.Repository, bases.Config.Forge),
 		mergedFinal:           bases.mergedFinals(),
+		movedIn:               bases.findMovedIn(changes),
 		intents:               make(map[*Base][]intent.Intent),
 		inCandidate:           make(map[*Base][]changelog.Note),
 		changedSinceCandidate: make(map[*Base]bool),

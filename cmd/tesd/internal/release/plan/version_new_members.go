@@ -39,7 +39,7 @@ func firstMove(member, dependent *Base) *move {
 // newMembers returns the members that a package needs, and that are known to be unpublished. A member without tags may
 // have been published without tesd, so its manifest must also be newer than the package's last release.
 func (p *planner) newMembers(b *Base) []*Base {
-	needed := p.unreleasedDependencies(b)
+	needed := p.unreleasedDependencies(b, p.movedIn)
 	if needed == nil {
 		return nil
 	}
@@ -58,15 +58,19 @@ func (p *planner) newMembers(b *Base) []*Base {
 }
 
 // unreleasedDependencies returns the public members without any release that a public package needs at run time,
-// directly or through each other.
-func (bs *Bases) unreleasedDependencies(b *Base) (found []*Base) {
+// directly or through each other. It skips those that have moved in, whose index has a release.
+func (bs *Bases) unreleasedDependencies(b *Base, movedIn map[*Base]bool) (found []*Base) {
 	if b.Private {
 		return nil
 	}
 	seen := map[*Base]bool{b: true}
 	for queue := []*Base{b}; len(queue) > 0; queue = queue[1:] {
 		for _, d := range queue[0].Dependencies {
-			if on := bs.target(d); !seen[on] && !on.Private && on.neverReleased() && d.NeedsUnreleased(nil) {
+			on := bs.target(d)
+			if movedIn[on] && d.MayMeanPublished() {
+				continue
+			}
+			if !seen[on] && !on.Private && on.neverReleased() && d.NeedsUnreleased(nil) {
 				seen[on] = true
 				queue = append(queue, on)
 				found = append(found, on)
@@ -74,6 +78,35 @@ func (bs *Bases) unreleasedDependencies(b *Base) (found []*Base) {
 		}
 	}
 	return found
+}
+
+// findMovedIn returns the members with a placeholder that the last release of a dependent has taken
+// from the index. If app@1.0.0 required icons ^3.2.0 before the repository had icons, then icons is
+// published, and must not start again at 0.1.0.
+func (bs *Bases) findMovedIn(changes Changes) map[*Base]bool {
+	movedIn := make(map[*Base]bool)
+	for b, d := range bs.mayHaveMovedIn {
+		at := b.lastCommit().ID + ":"
+		_, existed := changes.Old[at+d.On.Manifest]
+		downloads := func(file string) bool { return d.WasDownloadedIn(file, changes.Old[at+file]) }
+		if !existed && (downloads(b.Manifest) || downloads(d.File())) {
+			movedIn[bs.target(d)] = true
+		}
+	}
+	return movedIn
+}
+
+// mayHaveMovedIn yields each dependency of a released package on a member that has a placeholder
+// and no known release.
+func (bs *Bases) mayHaveMovedIn(yield func(*Base, *workspace.Dependency) bool) {
+	for _, b := range bs.List {
+		for _, d := range b.Dependencies {
+			isCandidate := d.On.KeepsPlaceholder() && bs.target(d).neverReleased() && b.lastCommit() != nil
+			if isCandidate && !yield(b, d) {
+				return
+			}
+		}
+	}
 }
 
 // newSince returns the commit after which a member counts as new to a package, or nil if that is unknown. It is the
@@ -92,8 +125,12 @@ func (bs *Bases) newSince(b *Base) (latest *Commit) {
 
 // oldManifestsOfNewMembers names the files from earlier commits that [planner.newMembers] looks for, as COMMIT:PATH.
 func (bs *Bases) oldManifestsOfNewMembers() (names []string) {
+	for b, d := range bs.mayHaveMovedIn {
+		at := b.lastCommit().ID + ":"
+		names = append(names, at+d.On.Manifest, at+b.Manifest, at+d.File())
+	}
 	for _, b := range bs.List {
-		needed := bs.unreleasedDependencies(b)
+		needed := bs.unreleasedDependencies(b, nil)
 		if needed == nil {
 			continue
 		}

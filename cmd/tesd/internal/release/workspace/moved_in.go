@@ -1,0 +1,82 @@
+package workspace
+
+import (
+	"cmp"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"deps.dev/util/pypi"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+)
+
+// MayMeanPublished reports whether a dependency on a package with a placeholder can be uploaded as
+// it is, provided that the package was published elsewhere. That holds if the placeholder can be a
+// real version, such as 3.2.0, or if the upload accepts any version.
+func (d *Dependency) MayMeanPublished() bool {
+	d = cmp.Or(d.catalog, d)
+	acceptsAny := !d.implicit && (d.Range == "" || d.Range == "*")
+	return d.to.placeholder && (acceptsAny || !strings.HasPrefix(d.to.written, "0.0.0"))
+}
+
+// File returns the path of the file that has the requirement.
+func (d *Dependency) File() string { return d.at.File.Path }
+
+// WasDownloadedIn reports whether an earlier content of one of the dependent's files takes the
+// package from an index.
+func (d *Dependency) WasDownloadedIn(file string, content []byte) bool {
+	var names []string
+	switch root := parseContent(file, content); {
+	case d.to.ecosystem == (npm{}):
+		names = npmDownloads(root)
+	case d.to.ecosystem == (cargo{}):
+		names = cargoDownloads(root)
+	case path.Base(file) == "pyproject.toml":
+		names = pyprojectDownloads(root)
+	default: // setup.py, setup.cfg or requirements.txt, with a text such as core[cli]>=1.2
+		for _, match := range regexp.MustCompile(`([\w.-]+)(?:\[[\w, -]*\])? *[=~<>]=`).FindAllSubmatch(content, -1) {
+			names = append(names, string(match[1]))
+		}
+	}
+	return slices.ContainsFunc(names, func(name string) bool { return d.to.canonical(name) == d.to.canonical(d.to.name) })
+}
+
+// npmDownloads leaves out the dependencies with a protocol such as "workspace:" or "file:".
+func npmDownloads(root *manifest.Value) (names []string) {
+	for _, field := range []string{"dependencies", "devDependencies", "peerDependencies", "optionalDependencies"} {
+		for _, v := range root.All(field) {
+			if !strings.Contains(strings.TrimPrefix(v.Text, catalogField), ":") {
+				names = append(names, v.Key.Text)
+			}
+		}
+	}
+	return names
+}
+
+// cargoDownloads finds core in `core = "1.2"` and in `base = {package = "core", version = "1.2"}`.
+func cargoDownloads(root *manifest.Value) (names []string) {
+	for _, table := range append([]*manifest.Value{root, root.Get("workspace")}, root.All("target")...) {
+		for _, v := range slices.Concat(table.All("dependencies"), table.All("build-dependencies"), table.All("dev-dependencies")) {
+			if cmp.Or(v.Get("path"), v.Get("git"), v.Get("workspace")) == nil {
+				names = append(names, cmp.Or(v.Str("package"), v.Key.Text))
+			}
+		}
+	}
+	return names
+}
+
+// pyprojectDownloads returns what the users of a project need, perhaps only for an extra.
+func pyprojectDownloads(root *manifest.Value) (names []string) {
+	for _, list := range append([]*manifest.Value{root.Get("project", "dependencies")}, root.All("project", "optional-dependencies")...) {
+		for _, v := range list.All() {
+			if parsed, err := pypi.ParseDependency(v.Text); err == nil {
+				names = append(names, parsed.Name)
+			}
+		}
+	}
+	for _, v := range root.All("tool", "poetry", "dependencies") {
+		names = append(names, v.Key.Text)
+	}
+	return names
+}
