@@ -250,7 +250,7 @@ func TestFollowingAdviceOnChanges(t *testing.T) {
 	leftOut := scenario{
 		name: "changeset of a package that is left out", settings: "packages: {b: {release: false}}", packages: two, history: after(),
 		files: map[string]string{".changeset/x.md": "---\na: minor\nb: patch\n---\nx\n"},
-		want:  "a@1.1.0", warning: "x.md:3: b is not released, because it is ignored or left out; remove this line",
+		want:  "a@1.1.0", warning: "x.md:3: b is not released, because it is ignored or left out. The release of the other packages deletes",
 	}
 	followAdvice(t, leftOut, writeFile(".changeset/x.md", "---\na: minor\n---\nx\n"), "a@1.1.0")
 

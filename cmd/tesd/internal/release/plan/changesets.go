@@ -72,7 +72,7 @@ func (pr *Project) checkChangesets(sets []*intent.Changeset) error {
 	return errors.Join(errs...)
 }
 
-// readChangesets collects the intents of the changesets. A line for a package that is never released only warns.
+// readChangesets collects the intents of the changesets.
 func (p *planner) readChangesets() error {
 	if err := p.checkChangesets(p.changes.Changesets); err != nil {
 		return err
@@ -84,8 +84,7 @@ func (p *planner) readChangesets() error {
 		}
 		for _, line := range parsed.Lines {
 			if pkg := p.byName(line.Package); pkg == nil || pkg.Excluded {
-				p.Warnings.add("%s:%d: %s is not released, because it is ignored or left out; remove this line",
-					s.Path, line.Number, line.Package)
+				p.reportDeferred(s, line.Number, line.Package)
 				s.deferred = true
 			}
 		}
@@ -93,6 +92,18 @@ func (p *planner) readChangesets() error {
 	}
 	p.findRetractions()
 	return nil
+}
+
+// reportDeferred reports a line for a package that is not released. It needs no action unless the
+// changeset also names a package whose release deletes the file; see [changeset.isUsedUp].
+func (p *planner) reportDeferred(s *changeset, line int, name string) {
+	fact := fmt.Sprintf("%s:%d: %s is not released, because it is ignored or left out", s.Path, line, name)
+	if len(s.levels) == 0 {
+		p.Remarks = append(p.Remarks, fact+"; the changeset stays for a later release")
+		return
+	}
+	p.Warnings.add("%s. The release of the other packages deletes this file, "+
+		"so to keep the entry, move it with its summary to a changeset of its own", fact)
 }
 
 // addChangeset adds the intent of a changeset to each of its packages that has not released it yet. A released

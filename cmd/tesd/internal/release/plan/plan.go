@@ -14,6 +14,7 @@ import (
 type Plan struct {
 	Releases []*Release `json:"releases"` // dependencies first
 	Warnings Warnings   `json:"-"`
+	Remarks  []string   `json:"-"` // messages that need no action
 	Bases    *Bases     `json:"-"` // nil in a plan that [Make] did not return
 
 	// Outdated, if set, says why users could not install the written releases of a merge without

@@ -136,7 +136,15 @@ func (p planner) decide(ctx context.Context, s *situation) (*decision, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.state == history.StateNew {
+		if err := p.checkFiles(made); err != nil {
+			return nil, err
+		}
+	}
 	p.checkout.Warn(made.Warnings)
+	for _, remark := range made.Remarks {
+		p.checkout.Logf("%s", remark)
+	}
 	if err := warnOfMissingTags(ctx, p.checkout, s); err != nil {
 		return nil, err
 	}
