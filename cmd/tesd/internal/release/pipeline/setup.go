@@ -65,7 +65,7 @@ func newSetup(ctx context.Context, pr *plan.Project) *setup {
 			s.addLogin(a, access)
 			if a.Ecosystem == workspace.NPM && s.checkout.Tool(a) != "yarn" {
 				usesNPM := access.UsesNPM || pr.Config.Publish.Stage && s.checkout.Tool(a) == "bun"
-				npmLogins = appendNew(npmLogins, npmLogin(a.Root, access.Registry, usesNPM))
+				npmLogins = appendNew(npmLogins, npmLogin(a.Root, access, usesNPM))
 			}
 			if tool := s.checkout.Tool(a); pr.Config.Publish.Upload && (tool == "npm" || tool == "bun") {
 				s.run(".", updateNPM)
@@ -288,7 +288,8 @@ func (s *setup) versionSuffix(root, tool string) string {
 // the token.
 //
 // Without --force, npm refuses every command in a project whose field devEngines names another package manager or runtime.
-func npmLogin(dir, address string, usesNPM bool) string {
+func npmLogin(dir string, access upload.Login, usesNPM bool) string {
+	address := access.Registry
 	// npm refuses to print an address that has a UUID, but passes it to a script.
 	const ask = "npm config get registry --force --silent || " +
 		"npm exec --force --silent -c 'printenv npm_config_registry || printenv NPM_CONFIG_REGISTRY'"
@@ -302,9 +303,14 @@ func npmLogin(dir, address string, usesNPM bool) string {
 	if !usesNPM || strings.HasSuffix(address, "/") {
 		return script
 	}
-	// For //host/npm/house, npm demands a login for //host/npm/. One that the machine has stays.
-	// The other registries below that path then get the token too, so only npm gets this login.
-	return script + "\n" + `case $url in //*/*[!/]) grep -qF "${url%/*}/:_" ~/.npmrc || ` +
+	// For //host/npm/house, npm demands a login for //host/npm/. The other registries below that
+	// path then get the token too, so only npm gets this login. It is left out if the machine or the
+	// project has one, because npm prefers a token to a password, whichever file has it.
+	hasLogin := `grep -qF "${url%/*}/:_" ~/.npmrc`
+	if access.NPMRC != "" {
+		hasLogin += ` || grep -qs "^[^#;]*${url%/*}/:_" ` + shellQuote(access.NPMRC)
+	}
+	return script + "\n" + `case $url in //*/*[!/]) ` + hasLogin + ` || ` +
 		`echo "${url%/*}/:_authToken=\${NPM_TOKEN}" >> ~/.npmrc ;; esac # npm looks there if the URL lacks a final slash`
 }
 

@@ -28,6 +28,9 @@ type Login struct {
 
 	// UsesNPM is set if npm itself may upload the package, as it does for pnpm up to version 10.
 	UsesNPM bool
+
+	// NPMRC is the path of the project's .npmrc in which the upload looks for a login, or empty.
+	NPMRC string
 }
 
 // JobLogin finds the index of an artifact as its upload will, but from the files of the checkout
@@ -43,6 +46,7 @@ func JobLogin(ctx context.Context, root string, a workspace.Artifact) Login {
 	l.UsesNPM = m.tool() == "npm"
 	if p, ok := m.(pnpm); ok {
 		l.UsesNPM, _ = p.usesNPM(ctx) // only a query can fail
+		l.NPMRC = path.Join(a.Root, ".npmrc")
 	}
 	// A job prints its commands, so https://user:password@host becomes https://host.
 	l.Registry = regexp.MustCompile(`://[^/]*@`).ReplaceAllString(l.Registry, "://")
@@ -51,6 +55,9 @@ func JobLogin(ctx context.Context, root string, a workspace.Artifact) Login {
 
 func (p nodePackage) login(x index) Login {
 	l := Login{TokenVariable: "NPM_TOKEN"}
+	if dir := p.settingsDir(); dir == p.Root || p.has(dir, ".npmrc") {
+		l.NPMRC = path.Join(dir, ".npmrc")
+	}
 	if !x.isGeneral || x.address != p.npmrcValue(p.path(path.Join(p.Root, ".npmrc")), "registry") {
 		l.Registry = x.address
 	}
