@@ -7,6 +7,14 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
+// A PlanError says that a checkout cannot be released as it is. Unlike a failure of git or of the
+// cluster, it would occur in every job for that commit.
+type PlanError struct{ Err error }
+
+func (e *PlanError) Error() string { return e.Err.Error() }
+
+func (e *PlanError) Unwrap() error { return e.Err }
+
 // MakePlan returns the plan for a request.
 func (c *Checkout) MakePlan(ctx context.Context, pr *plan.Project, r plan.Request) (*plan.Plan, error) {
 	p, err := c.decide(ctx, pr, r)
@@ -32,8 +40,14 @@ func (c *Checkout) decide(ctx context.Context, pr *plan.Project, r plan.Request)
 		return nil, err
 	}
 	p, err := plan.Make(bases, changes)
-	if err != nil || !c.Config.Infers() || r.Pinned != nil {
-		return p, err
+	if err != nil && pr.Changesets != nil { // a changeset may name a package that is not found
+		err = pr.Workspace.AdviseRepair(err)
+	}
+	if err != nil {
+		return nil, &PlanError{err}
+	}
+	if !c.Config.Infers() || r.Pinned != nil {
+		return p, nil
 	}
 	if err := adopt.CheckDepth(p); err != nil {
 		return nil, err

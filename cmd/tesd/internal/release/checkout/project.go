@@ -48,19 +48,19 @@ func (c *Checkout) ReadProject(ctx context.Context, registry Registry, args []st
 	if settings.Infers() {
 		inferred, err := c.infer(ctx, registry, s, settings, args)
 		if err != nil {
-			return nil, errors.Join(errors.Join(s.Workspace.Errors...), err) // a broken manifest can be the cause
+			return nil, errors.Join(errors.Join(s.Workspace.Errors...), s.Workspace.AdviseRepair(err))
 		}
 		settings = settings.With(inferred...)
 	}
 	if err := c.reportWorkspace(s.Workspace); err != nil {
-		return nil, err
+		return nil, s.Workspace.AdviseRepair(err)
 	}
 	pr, err := plan.Configure(settings, s)
 	if err != nil {
-		return nil, err
+		return nil, s.Workspace.AdviseRepair(err)
 	}
 	if err := pr.CheckTagFormats(); err != nil {
-		return nil, err
+		return nil, s.Workspace.AdviseRepair(err)
 	}
 	c.Warn(pr.Warnings)
 	return pr, nil

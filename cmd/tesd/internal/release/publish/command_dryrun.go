@@ -121,6 +121,9 @@ func (r *rehearser) rehearseLateUpload(ctx context.Context, d *decision) (*Rehea
 
 // check is like [attempt.check], but tolerates what is wrong in every pull request: the branch and the credentials.
 func (r *rehearser) check(ctx context.Context, d *decision) error {
+	if err := d.checkFilesOfRerun(r.uploader); err != nil {
+		return err
+	}
 	if err := r.allocator.checkOwners(ctx, d.project, d.packageIDs()); err != nil {
 		return err
 	}

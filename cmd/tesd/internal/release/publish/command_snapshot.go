@@ -29,7 +29,9 @@ func PublishSnapshot(ctx context.Context, o Options, name string, runner Runner)
 	if err := c.RequireClean(ctx); err != nil { // the version names the commit
 		return nil, err
 	}
-	d, err := newPlanner(c, o, noCluster{}).decideNext(ctx, nil)
+	planner := newPlanner(c, o, noCluster{})
+	planner.isSnapshot = true
+	d, err := planner.decideNext(ctx, nil)
 	if err != nil {
 		return nil, err
 	}

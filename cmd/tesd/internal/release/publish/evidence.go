@@ -17,13 +17,14 @@ type planner struct {
 	checkout *checkout.Checkout
 	cluster  clusterReader
 
-	args     []string
-	preid    string
-	nextFree bool
-	uploads  bool
-	isMerge  bool
-	now      time.Time
-	taken    map[string]version.Version // see [plan.Request.Taken]
+	args       []string
+	preid      string
+	nextFree   bool
+	uploads    bool
+	isMerge    bool
+	isSnapshot bool
+	now        time.Time
+	taken      map[string]version.Version // see [plan.Request.Taken]
 }
 
 func newPlanner(c *checkout.Checkout, o Options, r clusterReader) planner {

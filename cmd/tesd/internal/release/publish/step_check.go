@@ -21,6 +21,9 @@ type work struct {
 // check computes the work, and checks everything that can be checked without a reservation.
 func (a *attempt) check(ctx context.Context) (err error) {
 	c, d := a.checkout, a.decision
+	if err := d.checkFilesOfRerun(a.uploader); err != nil {
+		return err
+	}
 	if a.work.edits, err = a.delivery.edits(ctx, d, a.planner.now); err != nil {
 		return err
 	}

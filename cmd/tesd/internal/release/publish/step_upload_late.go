@@ -157,6 +157,9 @@ func (late *lateUpload) addListings(pr *plan.Project, listings []upload.Listing,
 
 // checkLateUpload returns an error if a late upload is certain to fail.
 func (t tools) checkLateUpload(ctx context.Context, late *lateUpload) error {
+	if err := late.checkFiles(); err != nil {
+		return err
+	}
 	if err := t.checkReleases(ctx, late.plan.Releases); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -110,6 +111,9 @@ func (g golang) add(l *loader, dir string, shared []goReplace) {
 		return
 	}
 	mod, err := modfile.Parse(name, []byte(f.Text), nil)
+	if err != nil {
+		l.noteBroken(name, err)
+	}
 	if err != nil && mustParse {
 		l.Errors = append(l.Errors, err)
 		l.broken = append(l.broken, f)
@@ -176,15 +180,30 @@ func goWorkReplaces(l *loader, dir string, cache map[string][]goReplace) []goRep
 	if ok {
 		return replaces
 	}
-	if f, err := l.dir.Read(path.Join(dir, "go.work")); err == nil {
-		if work, err := modfile.ParseWork(f.Path, []byte(f.Text), nil); err == nil {
-			replaces = goReplaces(f, dir, work.Replace)
-		}
-	} else if dir != "." {
+	name := path.Join(dir, "go.work")
+	switch f, err := l.dir.Read(name); {
+	case err == nil:
+		replaces = loadGoWork(l, dir, f)
+	case !errors.Is(err, fs.ErrNotExist):
+		l.noteBroken(name, fmt.Errorf("%s: %w", name, err))
+	case dir != ".":
 		replaces = goWorkReplaces(l, path.Dir(dir), cache)
 	}
 	cache[dir] = replaces
 	return replaces
+}
+
+// loadGoWork records the modules that the go.work in dir lists, and returns its replace directives.
+func loadGoWork(l *loader, dir string, f *manifest.File) []goReplace {
+	work, err := modfile.ParseWork(f.Path, []byte(f.Text), nil)
+	if err != nil {
+		l.noteBroken(path.Join(dir, "go.work"), err)
+		return nil
+	}
+	for _, use := range work.Use {
+		l.noteListed(path.Join(dir, use.Path), "go.mod")
+	}
+	return goReplaces(f, dir, work.Replace)
 }
 
 // isPlaceholder reports whether v is a dummy version for a replaced module: v0.0.0, or a

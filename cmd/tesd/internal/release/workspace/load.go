@@ -35,7 +35,7 @@ func LoadDir(dir *manifest.Dir, opts Options) (*Workspace, error) {
 		return nil, err
 	}
 	w := &Workspace{dir: dir, options: opts, tree: t, byID: make(map[string]*Package), patterns: make(map[*manifest.File][]pattern)}
-	l := &loader{Workspace: w, wanted: make(map[string]bool), failed: make(map[string]bool)}
+	l := &loader{Workspace: w, wanted: make(map[string]bool), failed: make(map[string]bool), listed: make(map[string]bool)}
 	l.Notes, l.Warnings, l.Documents = t.notes, slices.Clone(t.notes), t.documents
 	for _, p := range opts.Packages {
 		if p.Dir != "" {
@@ -52,9 +52,10 @@ func LoadDir(dir *manifest.Dir, opts Options) (*Workspace, error) {
 		l.ecosystem.load(l)
 	}
 	if err := l.configure(); err != nil {
-		return nil, errors.Join(append(l.Errors, err)...) // a broken manifest can be the cause
+		return nil, errors.Join(append(l.Errors, l.AdviseRepair(err))...)
 	}
 	l.assemble()
+	l.markBroken() // before resolve reads the lock files, which do not count
 	l.resolve()
 	l.findVirtualRoots()
 	l.findPrivateDirs()
@@ -72,6 +73,9 @@ type loader struct {
 	sources   map[string]map[string]*manifest.Value // cache of uvSources
 	minor     []string                              // notes about private members, tests and examples
 	failed    map[string]bool                       // files that have been reported
+
+	brokenFiles []BrokenFile
+	listed      map[string]bool // the manifests of the members that a workspace lists
 }
 
 // note records something that needs no action.
@@ -114,6 +118,9 @@ func (l *loader) parse(name string, required bool) *manifest.Value {
 		err = fmt.Errorf("%s: %w", name, err)
 	} else if err = f.Parse(); err == nil {
 		return f.Root
+	}
+	if required || !errors.Is(err, fs.ErrNotExist) {
+		l.noteBroken(name, err)
 	}
 	if required && !l.failed[name] {
 		l.Errors, l.failed[name] = append(l.Errors, err), true

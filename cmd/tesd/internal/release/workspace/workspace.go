@@ -161,6 +161,9 @@ type Package struct {
 	Private   bool
 	Group     string // the same for all packages that share one version
 
+	// Broken, if set, is a file that must be repaired before the package is released.
+	Broken *BrokenFile
+
 	// Virtual is set for the root of a uv workspace that has nothing of its own to upload. It gets
 	// versions, notes and tags as a public package does.
 	Virtual bool

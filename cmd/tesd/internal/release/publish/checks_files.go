@@ -1,0 +1,68 @@
+package publish
+
+import (
+	"fmt"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// checkFiles returns an error if a new release depends on a file that cannot be parsed. Such a plan
+// is a guess, so no command may show it, write it or carry it out.
+func (p planner) checkFiles(made *plan.Plan) error {
+	for _, r := range made.Releases {
+		f := r.Base.Broken
+		if f != nil && (!p.isSnapshot || f.Concerns(workspace.NPM)) {
+			return brokenFileError(r.Base.Package, "Repair it, and commit the repair.")
+		}
+	}
+	return nil
+}
+
+// checkFilesOfRerun returns an error if a rerun would upload a package that depends on a file that
+// cannot be parsed. A rerun without such an upload goes on, because its versions are already fixed.
+func (d *decision) checkFilesOfRerun(u uploader) error {
+	if d.state != history.StateContinued {
+		return nil
+	}
+	for _, r := range d.Releases {
+		if r.Base.Broken != nil && d.stillUploads(u, r) {
+			return brokenFileError(r.Base.Package, "Repair it in a new commit, and publish that one. "+
+				"It releases what is missing with the next versions.")
+		}
+	}
+	return nil
+}
+
+// stillUploads reports whether a rerun has an upload for r that [reservationTracker] will not skip.
+func (d *decision) stillUploads(u uploader, r *plan.Release) bool {
+	command := commandOf(u, r)
+	if command == "" {
+		return false
+	}
+	if digest := d.earlier.Digests[r.EntityID]; digest != "" {
+		return digest != commandDigest(d.earlier.Reservation.TransactionID, command)
+	}
+	return !d.earlier.IsUploaded(r.Base.Package)
+}
+
+// checkFiles is like [decision.checkFilesOfRerun], for a late upload. Its release is finished, so
+// the commit with the repair needs a reason for another one.
+func (late *lateUpload) checkFiles() error {
+	for _, missing := range late.missing {
+		if p := late.plan.Bases.Package(missing.ID); p.Broken != nil {
+			return brokenFileError(p, "Repair it in a new commit, and publish the next version from that one, "+
+				"with an argument such as "+phrase.ShellQuote(p.ID+"=patch")+".")
+		}
+	}
+	return nil
+}
+
+// brokenFileError does not mention the setting "exclude", which would hide the damage.
+func brokenFileError(p *plan.Package, advice string) error {
+	err := fmt.Errorf("%w\nThis file can decide whether and where %s is released. %s", p.Broken.Err, p, advice)
+	return &checkout.PlanError{Err: err}
+}

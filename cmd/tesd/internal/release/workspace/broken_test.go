@@ -1,0 +1,80 @@
+package workspace_test
+
+import (
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+)
+
+// TestBroken checks that a file that cannot be parsed stops only the packages that it can affect.
+func TestBroken(t *testing.T) {
+	intact := map[string]string{
+		"js/package.json":       `{"private": true, "workspaces": ["oak", "elm"]}`,
+		"js/oak/package.json":   `{"name": "oak", "version": "1.0.0"}`,
+		"rs/Cargo.toml":         `workspace.members = ["*"]`,
+		"rs/ash/Cargo.toml":     `package = {name = "ash", version = "1.0.0"}`,
+		"py/pyproject.toml":     `tool.uv.workspace.members = ["*"]`,
+		"py/fir/pyproject.toml": `project = {name = "fir", version = "1.0.0"}`,
+		"go/go.work":            "use ./yew\nuse ./elm",
+		"go/yew/go.mod":         "module yew",
+	}
+	const damaged = "<<<<<<< HEAD\n@: [\"\n"
+	type files = map[string]string
+	for name, c := range map[string]struct {
+		files   files
+		named   string // the folder that the settings give to elm
+		exclude []string
+		want    string // the packages that must not be released
+	}{
+		"npm's root":       {files: files{"js/package.json": damaged}, want: "oak"},
+		"pnpm's workspace": {files: files{"js/pnpm-workspace.yaml": damaged}, want: "oak"},
+		"Yarn's settings":  {files: files{"js/.yarnrc.yml": damaged}, want: "oak"},
+		"above the root":   {files: files{"package.json": damaged}, want: "oak"},
+		"Cargo's root":     {files: files{"rs/Cargo.toml": damaged}, want: "ash"},
+		"uv's root":        {files: files{"py/pyproject.toml": damaged}, want: "fir"},
+		"go.work":          {files: files{"go/go.work": damaged}, want: "yew"},
+		"binary go.work":   {files: files{"go/go.work": "\xff\xfe\x00"}, want: "yew"},
+		"release-please":   {files: files{"release-please-config.json": damaged}, want: "ash fir oak yew"},
+
+		"named npm member": {files: files{"js/elm/package.json": damaged}, named: "js/elm", want: "elm"},
+		"named crate":      {files: files{"rs/elm/Cargo.toml": damaged}, named: "rs/elm", want: "elm"},
+		"named uv member":  {files: files{"py/elm/pyproject.toml": damaged}, named: "py/elm", want: "elm"},
+		"named Go module":  {files: files{"go/elm/go.mod": damaged}, named: "go/elm", want: "elm"},
+		"named member and root": {
+			files: files{"js/elm/package.json": damaged, "js/package.json": damaged}, named: "js/elm", want: "elm oak",
+		},
+
+		"template":      {files: files{"js/starter/package.json": damaged}, named: "js/starter"},
+		"other member":  {files: files{"js/elm/package.json": damaged}},
+		"module above":  {files: files{"go/go.mod": damaged}},
+		"lock file":     {files: files{"js/pnpm-lock.yaml": damaged}},
+		"fixture":       {files: files{"js/oak/test/package.json": damaged}},
+		"excluded file": {files: files{"js/lerna.json": damaged}, exclude: []string{"js/lerna.json"}},
+		"empty YAML":    {files: files{"js/.yarnrc.yml": "", "js/pnpm-workspace.yaml": "# nothing"}},
+		"unusual JSON":  {files: files{"js/lerna.json": "\ufeff{\"version\": [], // comment\n}"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			all := maps.Clone(intact)
+			maps.Copy(all, c.files)
+			options := workspace.Options{Exclude: c.exclude}
+			if c.named != "" {
+				options.Packages = map[string]workspace.PackageOptions{"elm": {Dir: c.named}}
+			}
+
+			w, err := workspace.Load(checkout(t, all), options)
+			must(t, err)
+
+			var stopped []string
+			for _, p := range w.Packages {
+				if p.Broken != nil {
+					stopped = append(stopped, p.ID)
+				}
+			}
+			if got := strings.Join(stopped, " "); got != c.want {
+				t.Errorf("the files %q stop %q, want %q", c.files, got, c.want)
+			}
+		})
+	}
+}
