@@ -3,9 +3,11 @@ package upload
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"path/filepath"
 	"strings"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/cmd/tesd/internal/shell"
 )
 
@@ -17,18 +19,35 @@ func (bun) tool() string { return "bun" }
 // index reads the settings, which Bun cannot print.
 func (b bun) index(ctx context.Context) (index, error) {
 	dir := b.settingsDir()
+	bunfig, err := parseSettings(filepath.Join(b.path(dir), "bunfig.toml"), "bunfig.toml")
+	if err != nil {
+		return index{}, fmt.Errorf("cannot tell to which index %s goes: %w.\nRepair that file in a new commit", b.Name, err)
+	}
 	scoped := cmp.Or(b.bunfigRegistry("scopes", b.scope()), b.bunfigRegistry("scopes", strings.TrimPrefix(b.scope(), "@")), b.readSetting(dir, b.scope()+":registry"))
 	variable := cmp.Or(b.getenv("BUN_CONFIG_REGISTRY"), b.getenv("NPM_CONFIG_REGISTRY"), b.getenv("npm_config_registry"))
-	return b.indexFrom(ctx, scoped, cmp.Or(variable, b.bunfigRegistry("registry"), b.readSetting(dir, "registry")))
+	x, err := b.indexFrom(ctx, scoped, cmp.Or(variable, b.bunfigRegistry("registry"), b.readSetting(dir, "registry")))
+	if err != nil {
+		return x, err
+	}
+	chosen := []string{b.getenv("BUN_CONFIG_REGISTRY"), bunAddress(bunfig.Get("install", "registry"))}
+	for _, registry := range bunfig.All("install", "scopes") {
+		if strings.TrimPrefix(registry.Key.Text, "@") == strings.TrimPrefix(b.scope(), "@") {
+			chosen = append(chosen, bunAddress(registry))
+		}
+	}
+	return x, b.checkLernaRoot(ctx, x, chosen...)
 }
 
 // bunfigRegistry returns the address at a key of the table "install", in the bunfig.toml of the
-// project or of the user. Both `registry = "URL"` and `registry = {url = "URL"}` give URL.
+// project or of the user.
 func (b bun) bunfigRegistry(key ...string) string {
 	user := readSettings(b.userBunfig(), "bunfig.toml")
 	registry := cmp.Or(b.settings(b.settingsDir(), "bunfig.toml").Get("install").Get(key...), user.Get("install").Get(key...))
-	return cmp.Or(registry.Str("url"), registry.Str())
+	return bunAddress(registry)
 }
+
+// bunAddress returns URL for both `registry = "URL"` and `registry = {url = "URL"}`.
+func bunAddress(registry *manifest.Value) string { return cmp.Or(registry.Str("url"), registry.Str()) }
 
 func (b bun) userBunfig() string {
 	return filepath.Join(cmp.Or(b.getenv("XDG_CONFIG_HOME"), b.home()), ".bunfig.toml")

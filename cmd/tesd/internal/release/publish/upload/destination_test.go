@@ -212,6 +212,7 @@ func TestDescribeIndex(t *testing.T) {
 		"broken settings and a variable": {
 			files: files{"pyproject.toml": python, "uv.toml": "[[index"}, environ: []string{"UV_PUBLISH_URL=own"}, want: "own",
 		},
+		"broken settings of Bun":    {files: files{"package.json": node, "bun.lock": "{}", "bunfig.toml": "[install"}, wantRefusal: "bunfig.toml:1"},
 		"broken settings of Poetry": {files: files{"pyproject.toml": poetry, "poetry.toml": "[repositories"}, wantRefusal: "poetry.toml:1"},
 		"a source that is chosen": {
 			files: withSource, environ: []string{password, "POETRY_REPOSITORIES_WHEELS_URL=up"}, want: "wheels (up)",

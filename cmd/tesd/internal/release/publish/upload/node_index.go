@@ -44,8 +44,7 @@ func (p nodePackage) indexFrom(ctx context.Context, scoped, general string) (ind
 		file = path.Join(p.Root, ".npmrc")
 	}
 	own := p.npmrcValue(p.path(file), "registry")
-	isInScript := p.getenv("npm_lifecycle_event") != ""
-	if !isInScript || own == "" || sameRegistry(own, general) {
+	if !p.isInScript() || own == "" || sameRegistry(own, general) {
 		return x, nil
 	}
 	problem := fmt.Errorf("%s names the registry %s, but under this script of package.json, %s would go to %s. "+
@@ -56,6 +55,9 @@ func (p nodePackage) indexFrom(ctx context.Context, scoped, general string) (ind
 	x.doubt = problem.Error()
 	return x, nil
 }
+
+// isInScript reports whether tesd runs under a script of package.json.
+func (c *Checkout) isInScript() bool { return c.getenv("npm_lifecycle_event") != "" }
 
 // mayComeFromScript reports whether the tool that runs the script may have exported a registry by itself. npm and pnpm
 // export what the files say for the folder of the script, whereas Yarn exports a default of its own.
@@ -126,14 +128,22 @@ func (c *Checkout) userNPMRC() string {
 // It returns "" if there is none. This line has the key "@acme:registry":
 //
 //	@acme:registry = "https://${HOST}/npm" ; the quotes are optional
-func (c *Checkout) npmrcValue(file, key string) (value string) {
+func (c *Checkout) npmrcValue(file, key string) string {
+	value := npmrcText(file, key)
+	if c.keepsVariables {
+		return value
+	}
+	return os.Expand(value, func(name string) string {
+		return c.getenv(strings.TrimSuffix(name, "?")) // ${HOST?} is an optional variable
+	})
+}
+
+// npmrcText is like [Checkout.npmrcValue], but never replaces variables.
+func npmrcText(file, key string) (value string) {
 	text, _ := textfile.Read(file) // it may be missing
 	line := regexp.MustCompile(`(?m)^[ \t]*["']?` + regexp.QuoteMeta(key) + `["']?[ \t]*=[ \t]*["']?([^\s"';#]*)`)
 	for _, match := range line.FindAllStringSubmatch(string(text), -1) {
 		value = match[1]
 	}
-	if c.keepsVariables {
-		return value
-	}
-	return os.Expand(value, c.getenv)
+	return value
 }

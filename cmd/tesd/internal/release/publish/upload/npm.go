@@ -16,7 +16,11 @@ type npm struct{ nodePackage }
 func (npm) tool() string { return "npm" }
 
 func (n npm) index(ctx context.Context) (index, error) {
-	return n.askIndex(ctx, "npm", n.settingsDir())
+	x, err := n.askIndex(ctx, "npm", n.settingsDir())
+	if err != nil {
+		return x, err
+	}
+	return x, n.checkLernaRoot(ctx, x)
 }
 
 func (n npm) check(ctx context.Context, to *index) error {
