@@ -26,15 +26,17 @@ const (
 type check struct {
 	run func(context.Context, *git.Repo, *decision) error
 
-	plan, write, proposal, dryRun, publish reaction
+	plan, write, proposal, rehearsal, dryRun, publish reaction
 }
 
-// These select the column of "tesd plan", "tesd plan --write", the next release pull request, the dry run, and a release.
-func forPlan(c check) reaction     { return c.plan }
-func forWrite(c check) reaction    { return c.write }
-func forProposal(c check) reaction { return c.proposal }
-func forDryRun(c check) reaction   { return c.dryRun }
-func forPublish(c check) reaction  { return c.publish }
+// These select the column of "tesd plan", "tesd plan --write", the next release pull request, the
+// rehearsal of its merge, the dry run, and a release.
+func forPlan(c check) reaction      { return c.plan }
+func forWrite(c check) reaction     { return c.write }
+func forProposal(c check) reaction  { return c.proposal }
+func forRehearsal(c check) reaction { return c.rehearsal }
+func forDryRun(c check) reaction    { return c.dryRun }
+func forPublish(c check) reaction   { return c.publish }
 
 // checks says which command makes which check of a plan, in this order. A command that a row does not name skips it.
 //
@@ -44,13 +46,13 @@ func forPublish(c check) reaction  { return c.publish }
 func checks() []check {
 	return []check{
 		{run: checkMerged, publish: refuse},
-		{run: checkBranch, proposal: refuse, publish: refuse},
-		{run: checkFresh, plan: warn, write: refuse, proposal: refuse, dryRun: warn, publish: refuse}, // see also attempt.decide
-		{run: checkRefusals, plan: warn, write: refuse, proposal: refuse, dryRun: refuse, publish: refuse},
-		{run: checkPromotions, plan: warn, write: warn, proposal: refuse, dryRun: refuse, publish: refuse},
+		{run: checkBranch, proposal: refuse, rehearsal: refuse, publish: refuse},
+		{run: checkFresh, plan: warn, write: refuse, proposal: refuse, rehearsal: refuse, dryRun: warn, publish: refuse}, // see also attempt.decide
+		{run: checkRefusals, plan: warn, write: refuse, proposal: refuse, rehearsal: refuse, dryRun: refuse, publish: refuse},
+		{run: checkPromotions, plan: warn, write: warn, proposal: refuse, rehearsal: refuse, dryRun: refuse, publish: refuse},
 		{run: checkNotBehind, plan: warn, write: warn, dryRun: warn, publish: refuse},
 		{run: checkNoneRunning, plan: warn, write: warn, dryRun: warn}, // a release waits in attempt.decide
-		{run: checkTags, plan: warn, write: warn, proposal: refuse, dryRun: refuse, publish: refuse},
+		{run: checkTags, plan: warn, write: warn, proposal: refuse, rehearsal: refuse, dryRun: refuse, publish: refuse},
 		{run: checkIdentity, proposal: refuse, publish: refuse},
 	}
 }

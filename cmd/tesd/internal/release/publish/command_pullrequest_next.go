@@ -41,21 +41,21 @@ func (p *proposer) propose(ctx context.Context) (url string, err error) {
 		p.Logf("the release pull request has been edited, so it is not updated. Merge it, or close it to get a new one")
 		return open.URL, nil
 	}
-	next, commit, err := p.commitProposal(ctx)
+	next, err := p.commitProposal(ctx)
 	switch {
 	case err != nil:
 		return "", err
-	case commit == "" && open == nil:
+	case next == nil && open == nil:
 		return "", nil
-	case commit == "":
+	case next == nil:
 		p.Logf("closing the release pull request, because there is nothing to release: %s", open.URL)
 		return "", p.forge.ClosePullRequest(ctx, open.Number)
 	}
-	isEmpty, err := p.Repo.SameTree(ctx, commit, p.head)
+	isEmpty, err := p.Repo.SameTree(ctx, next.commit, p.head)
 	if err != nil {
 		return "", err
 	}
-	if err := p.pushProposal(ctx, old.Tip, commit); err != nil {
+	if err := p.pushProposal(ctx, old.Tip, next.commit); err != nil {
 		return "", err
 	}
 	return p.savePullRequest(ctx, open, next, isEmpty)
@@ -108,26 +108,40 @@ func (p *proposer) isEdited(ctx context.Context, tip string) (bool, error) {
 	return isEdited, err
 }
 
-// commitProposal commits the next release on top of HEAD, and then returns to HEAD. The commit is "" if nothing is due.
-func (p *proposer) commitProposal(ctx context.Context) (next *decision, commit string, err error) {
+// A proposal is the next release, as its pull request has it.
+type proposal struct {
+	*decision
+	commit  string
+	warning string // see [proposer.rehearseMerge]
+}
+
+// commitProposal commits the next release on top of HEAD, rehearses its merge, and then returns to
+// HEAD. It returns nil if nothing is due.
+func (p *proposer) commitProposal(ctx context.Context) (*proposal, error) {
 	unlock, err := p.UndoLog().Begin(ctx)
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	defer unlock()
-	if next, err = p.planner().decideNext(ctx, p.branch.remote); err != nil || len(next.Releases) == 0 {
-		return next, "", err
+	d, err := p.planner().decideNext(ctx, p.branch.remote)
+	if err != nil || len(d.Releases) == 0 {
+		return nil, err
 	}
-	edits, err := p.Edits(ctx, next.Plan, plan.ForProposal, p.options.Now)
-	if err = cmp.Or(runChecks(ctx, p.Checkout, next, forProposal), err, p.RequireClean(ctx)); err != nil {
-		return nil, "", err
+	edits, err := p.Edits(ctx, d.Plan, plan.ForProposal, p.options.Now)
+	if err = cmp.Or(runChecks(ctx, p.Checkout, d, forProposal), err, p.RequireClean(ctx)); err != nil {
+		return nil, err
 	}
 	back, err := p.Repo.Visit(ctx, p.head)
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
-	commit, err = p.commitFiles(ctx, next, edits)
-	return next, commit, errors.Join(err, back())
+	commit, err := p.commitFiles(ctx, d, edits)
+	if err != nil {
+		return nil, errors.Join(err, back())
+	}
+	next := &proposal{decision: d, commit: commit}
+	next.warning = p.rehearseMerge(ctx, next)
+	return next, back()
 }
 
 // commitFiles commits the files of the next release, and then adds [treeTrailer] to the message. It removes texts such
@@ -164,18 +178,18 @@ func (p *proposer) title(next *decision) string {
 }
 
 // savePullRequest updates the open pull request, or opens one, and returns its URL. isEmpty is set if no file changes.
-func (p *proposer) savePullRequest(ctx context.Context, open *forge.PullRequest, next *decision, isEmpty bool) (url string, err error) {
-	body := "Merge this pull request to release these versions."
+func (p *proposer) savePullRequest(ctx context.Context, open *forge.PullRequest, next *proposal, isEmpty bool) (url string, err error) {
+	body := next.warning + "Merge this pull request to release these versions."
 	if isEmpty {
 		body += " It changes no file, because the branch already has them, but its merge chooses the commit that is released."
 	}
-	body += "\n\n" + skipDirective.ReplaceAllString(next.Markdown(), "")
+	body = skipDirective.ReplaceAllString(body+"\n\n"+next.Markdown(), "")
 	verb := "updated"
 	if open != nil {
-		err = p.forge.UpdatePullRequest(ctx, open, p.title(next), body)
+		err = p.forge.UpdatePullRequest(ctx, open, p.title(next.decision), body)
 	} else {
 		verb = "opened"
-		open, err = p.openPullRequest(ctx, p.title(next), body)
+		open, err = p.openPullRequest(ctx, p.title(next.decision), body)
 	}
 	if err != nil {
 		return "", fmt.Errorf("%s is pushed, but its pull request is not %s; %s: %w", p.branches.Head, verb, forge.Remedy(err), err)

@@ -1,0 +1,48 @@
+package plan
+
+import "slices"
+
+// An Omission is a proposed release that the merge of its pull request would not make.
+type Omission struct {
+	*Release
+
+	// IsPending is set if the merge does find the version in the files, but needs a higher one.
+	IsPending bool
+}
+
+// Omissions compares a proposal with the plan of its merge, and returns the proposed releases that
+// are not written in that plan. It leaves out the excluded packages that nothing needs, which are
+// only proposed because they inherit their version.
+func (p *Plan) Omissions(merge *Plan) (omissions []Omission) {
+	written := merge.Only((*Release).isWritten).Names()
+	wanted := p.Bases.wanted()
+	for _, r := range p.Releases {
+		if !wanted[r.Base] || slices.Contains(written, r.String()) {
+			continue
+		}
+		isPending := slices.ContainsFunc(merge.Releases, func(m *Release) bool {
+			return m.EntityID == r.EntityID && m.WasPending() && m.Base.Declared.Compare(r.New) == 0
+		})
+		omissions = append(omissions, Omission{Release: r, IsPending: isPending})
+	}
+	return omissions
+}
+
+// wanted returns the packages that are not excluded, and all that their users need.
+func (bs *Bases) wanted() map[*Base]bool {
+	wanted := make(map[*Base]bool)
+	queue := slices.DeleteFunc(slices.Clone(bs.List), func(b *Base) bool { return b.Excluded })
+	for ; len(queue) > 0; queue = queue[1:] {
+		b := queue[0]
+		if wanted[b] {
+			continue
+		}
+		wanted[b] = true
+		for _, d := range b.Dependencies {
+			if on := bs.target(d); on.Excluded && on.reachesUsersThrough(d) {
+				queue = append(queue, on)
+			}
+		}
+	}
+	return wanted
+}
