@@ -36,5 +36,9 @@
 // TestReverts takes the same flags, but plays histories of its own, which are rich in reverts and are not reduced. It
 // checks that a release is never lower than the changes that its tree has and the last release's tree lacks.
 //
+// TestProposals also has histories of its own, with Go modules, Python projects, crates and
+// packages without changelogs. It checks that a merge releases every proposed version that is not
+// exempt, exactly if its pull request had no warning, and that the advice of a warning works.
+//
 // Read history_test.go first, then team_test.go with testdata/team.sh, then properties_test.go.
 package histories

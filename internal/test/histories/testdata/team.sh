@@ -116,13 +116,13 @@ merge_edits() (
 	git push -q
 )
 
-# merge_pull_request NUMBER --squash|--no-ff: merges the release pull request on the forge.
+# merge_pull_request NUMBER --squash|--no-ff [MESSAGE]: merges the release pull request on the forge.
 merge_pull_request() (
 	set -e
 	cd "$W/dev"
 	edit main
 	git merge -q --no-commit "$2" tesd/release/main
-	commit main "chore: release (#$1)"
+	commit main "${3:-chore: release (#$1)}"
 	delete_branch tesd/release/main
 	curl -fsS -X PUT -H "Authorization: Bearer $TESD_FORGE_TOKEN" -d "{\"merge_commit_sha\": \"$(git rev-parse HEAD)\"}" \
 		"$FORGE/api/v3/repos/acme/ui/pulls/$1/merge"
