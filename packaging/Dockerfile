@@ -1,6 +1,6 @@
 # An image that contains only tesd. docs/cluster/containers.md says how to build it in a clone, or in an unpacked Linux archive.
 # scripts/image replaces the first stage by a directory with the same files.
-FROM --platform=$BUILDPLATFORM golang:1.26-alpine AS build
+FROM --platform=$BUILDPLATFORM golang:1.27-alpine AS build
 ARG TARGETARCH
 WORKDIR /files
 COPY . .

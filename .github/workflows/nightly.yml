@@ -14,7 +14,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {persist-credentials: false, fetch-depth: 0} # the upgrade tests build the releases from the history
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-        with: {go-version: 1.26.x, check-latest: true, cache: false}
+        with: {go-version: 1.27.x, check-latest: true, cache: false}
       # The tests of disks, partitions and containers need root, and git refuses a checkout that belongs to another user.
       - run: sudo chown -R root .
       - run: sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" CI=true .ci/full
