@@ -69,6 +69,39 @@ func TestRequestsAroundASnapshot(t *testing.T) {
 			s.sendAppend(s.leader, 3, 6, 6)
 			install.Wait()
 		},
+		"the snapshot arrives during an append": func(s *schedule) {
+			s.writeTime = time.Second
+			var write sync.WaitGroup
+			defer write.Wait()
+			write.Go(func() { s.sendAppend(s.leader, 0, 25, 0) })
+			<-time.After(s.writeTime / 2)
+			if last, _ := s.follower.disk.LastIndex(); last != 0 || !s.follower.disk.Busy() {
+				s.t.Fatal("the schedule was not reached: the follower is not writing the entries")
+			}
+			s.sendSnapshot(s.leader, 20)
+		},
+		"the snapshot ends within unapplied entries": func(s *schedule) {
+			s.sendAppend(s.leader, 0, 25, 0)
+			s.sendSnapshot(s.leader, 20)
+		},
+		"an older snapshot arrives late": func(s *schedule) {
+			s.sendSnapshot(s.leader, 20)
+			s.sendSnapshot(s.leader, 12)
+		},
+		"the deposed leader sends a snapshot": func(s *schedule) {
+			s.sendAppend(s.leader, 0, 8, 8)
+			if s.sendSnapshot(s.deposed, 5) {
+				s.t.Error("the follower acknowledged a snapshot of an earlier term")
+			}
+		},
+		"compacted entries arrive again": func(s *schedule) {
+			s.fillLogs(5, 10, func() bool { return false }) // raft takes no snapshot without commands
+			s.sendAppend(s.leader, 0, 20, 20)
+			s.compact()
+			if !s.sendAppend(s.leader, 3, 22, 22).Success {
+				s.t.Error("the follower rejected an append that begins with entries that it has compacted")
+			}
+		},
 		"the follower stops during the install": func(s *schedule) {
 			var install sync.WaitGroup
 			defer install.Wait()
@@ -139,6 +172,40 @@ func TestAppliedEntriesAreCompared(t *testing.T) {
 	})
 }
 
+// TestNothingPassesAfterClosing checks that raft gets no waiting request once its connections are
+// closed. Closing them ends the wait for an install, which the filter then knows nothing about.
+func TestNothingPassesAfterClosing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const requests = 50 // a select chooses at random between a request and the end
+		network := memnet.New()
+		defer network.Close()
+		logger := hclog.NewNullLogger()
+		wire := raft.NewNetworkTransportWithLogger(listenForRaft(t, network, "sender"), 0, time.Minute, logger)
+		defer wire.Close()
+		transport := NewTransport(listenForRaft(t, network, "follower"), nil, Timing{}, logger)
+		defer transport.Close()
+		transport.inbox = make(chan raft.RPC, requests)
+		for range requests {
+			go wire.TimeoutNow("follower", "follower:1", &raft.TimeoutNowRequest{}, &raft.TimeoutNowResponse{})
+			synctest.Wait()
+		}
+
+		transport.port.CloseRaft()
+		for range requests {
+			transport.receive()
+		}
+
+		if got := len(transport.Consumer()); got > 0 {
+			t.Fatalf("raft got %d requests, want none", got)
+		}
+		select {
+		case <-transport.NetworkTransport.Consumer():
+		default:
+			t.Error("the schedule was not reached: no request was waiting")
+		}
+	})
+}
+
 const (
 	lastIndex   = 30 // of the leader's log
 	deposedTerm = 3
@@ -186,7 +253,8 @@ type schedule struct {
 	dir             string
 	state           []byte // the content of every snapshot
 	follower        *follower
-	restoreError    error // of the follower's state machine
+	restoreError    error         // of the follower's state machine
+	writeTime       time.Duration // how long the follower takes to store entries
 
 	mu           sync.Mutex
 	acknowledged uint64 // the highest index that the follower has acknowledged to the leader
@@ -199,7 +267,7 @@ func newSchedule(t *testing.T, seed uint64) *schedule {
 	_, err := fsm.New().View().WriteSnapshot(&state)
 	s.must(err)
 	s.state = state.Bytes()
-	s.wire = raft.NewNetworkTransportWithLogger(s.listen("sender"), 0, time.Minute, hclog.NewNullLogger())
+	s.wire = raft.NewNetworkTransportWithLogger(listenForRaft(t, s.network, "sender"), 0, time.Minute, hclog.NewNullLogger())
 	s.start()
 	t.Cleanup(func() {
 		s.stop()
@@ -400,10 +468,11 @@ type follower struct {
 
 // start starts the follower as package cluster would.
 func (s *schedule) start() {
-	f := &follower{port: s.listen("follower")}
+	f := &follower{port: listenForRaft(s.t, s.network, "follower")}
 	var err error
 	f.storage, err = disk.OpenDir(s.dir, nil)
 	s.must(err)
+	f.storage.Log = slowLog{f.storage.Log, s}
 	f.disk, err = disk.New(f.storage)
 	s.must(err)
 	_, err = f.disk.Recover(false, nil)
@@ -422,6 +491,31 @@ func (s *schedule) start() {
 	s.follower = f
 }
 
+// slowLog takes the schedule's writeTime for each append.
+type slowLog struct {
+	raft.LogStore
+	schedule *schedule
+}
+
+func (l slowLog) StoreLogs(entries []*raft.Log) error {
+	time.Sleep(l.schedule.writeTime)
+	return l.LogStore.StoreLogs(entries)
+}
+
+// compact makes the follower replace all but the last entry of its log with its own snapshots.
+func (s *schedule) compact() {
+	config := s.follower.raft.ReloadableConfig()
+	config.TrailingLogs = 1
+	s.must(s.follower.raft.ReloadConfig(config))
+	for range 2 { // the log reaches back to the older snapshot
+		<-time.After(time.Second)
+		s.must(s.follower.raft.Snapshot().Error())
+	}
+	if first, _ := s.follower.disk.FirstIndex(); first != s.follower.raft.LastIndex() {
+		s.t.Fatalf("the schedule was not reached: the log still begins at entry %d", first)
+	}
+}
+
 func (s *schedule) restart() {
 	s.t.Log("the follower restarts")
 	s.stop()
@@ -436,12 +530,15 @@ func (s *schedule) stop() {
 	synctest.Wait()
 }
 
-func (s *schedule) listen(name string) *Port {
+// listenForRaft opens the port of a host that expects the member "follower" at every address.
+func listenForRaft(t *testing.T, network *memnet.Network, name string) *Port {
 	port, err := Listen(Config{
-		ID: raft.ServerID(name), Listen: name + ":1", Address: name + ":1", Network: host{s.network, name},
+		ID: raft.ServerID(name), Listen: name + ":1", Address: name + ":1", Network: host{network, name},
 		MemberAt: func(raft.ServerAddress) (raft.ServerID, error) { return "follower", nil },
 	})
-	s.must(err)
+	if err != nil {
+		t.Fatal(err)
+	}
 	go port.Serve()
 	return port
 }
