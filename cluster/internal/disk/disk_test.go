@@ -2,12 +2,15 @@ package disk_test
 
 import (
 	"errors"
+	"fmt"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/disk"
 )
 
@@ -43,6 +46,8 @@ func TestCallThatHangs(t *testing.T) {
 			m := newMemory()
 			d := mustNew(t, m.storage())
 			release, done, watched := make(chan struct{}), make(chan error, 1), make(chan error, 1)
+			resume := sync.OnceFunc(func() { close(release) })
+			defer resume()
 			go func() { done <- hang(m, d, func() { <-release }) }()
 			go func() { watched <- d.Watch(t.Context()) }()
 			<-time.After(7950 * time.Millisecond)
@@ -50,18 +55,57 @@ func TestCallThatHangs(t *testing.T) {
 				t.Errorf("%s: the disk failed early: %v", name, err)
 			}
 			<-time.After(100 * time.Millisecond)
+			if len(watched) == 0 {
+				t.Fatalf("%s: the watchdog has reported nothing after 8.05s", name)
+			}
 			wantFailed(t, <-watched, name, "did not return within 8s")
 			if name != listing {
+				if len(done) == 0 {
+					t.Fatalf("%s: the caller still waits, although the disk has failed", name)
+				}
 				wantFailed(t, <-done, name)
 			}
-			close(release)
+			resume()
 			synctest.Wait()
 			if last, _ := m.LastIndex(); last == 0 && name != listing || d.Busy() {
 				t.Errorf("%s: the call has not returned", name)
 			}
 			wantFailed(t, d.SetUint64([]byte("n"), 1), name)
+			synctest.Wait()
+			if value, _ := m.Get([]byte("n")); value != nil {
+				t.Errorf("%s: a later write has reached the failed disk", name)
+			}
 		})
 	}
+}
+
+// TestFailureNeverReturnsToRaft checks that a failed disk ends the goroutine that stores a term or
+// reads an entry. Raft would panic after an error, and use an unstored term after a success.
+func TestFailureNeverReturnsToRaft(t *testing.T) {
+	for name, call := range map[string]func(*disk.Disk) error{
+		"storing a term":   func(d *disk.Disk) error { return d.RaftStable().SetUint64([]byte("CurrentTerm"), 2) },
+		"reading an entry": func(d *disk.Disk) error { return d.RaftLog(d, noBackgroundWrites).GetLog(1, new(raft.Log)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := mustNew(t, newMemory().storage())
+			d.Abandon(errors.New("it was removed"))
+			ended := make(chan struct{})
+			go func() {
+				defer close(ended)
+				err := call(d)
+				t.Errorf("the call returned %v, want it to end its goroutine", err)
+			}()
+			<-ended
+		})
+	}
+}
+
+// TestFailureAtTheEndOfAWrite checks that a write is not acknowledged if the disk fails just as the
+// store completes it.
+func TestFailureAtTheEndOfAWrite(t *testing.T) {
+	d := mustNew(t, newMemory().storage())
+	d.OnWrite = func(fmt.Stringer, time.Duration) { d.Abandon(errors.New("it was removed")) }
+	wantFailed(t, d.StoreLogs(entries(1, 1, 1)), "it was removed")
 }
 
 // TestCallThatWaitsForAProcessor checks that the watchdog does not blame the disk for a call that is ready to run. The ticks of

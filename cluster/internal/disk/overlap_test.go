@@ -1,6 +1,7 @@
 package disk_test
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 
@@ -47,4 +48,50 @@ func TestWhatWaitsForAPendingWrite(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestOnlyCommandsOverlap checks that a leader's append returns before it is durable only if all its
+// entries are commands. A change of members can leave a sole voter, which commits at once.
+func TestOnlyCommandsOverlap(t *testing.T) {
+	for name, test := range map[string]struct {
+		second    raft.LogType // the first entry is a command
+		wantEarly bool
+	}{
+		"two commands":        {second: raft.LogCommand, wantEarly: true},
+		"a change of members": {second: raft.LogConfiguration},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := newMemory()
+				d := mustNew(t, m.storage())
+				m.onStore = func() { <-t.Context().Done() }
+				batch := entries(1, 2, 1)
+				batch[1].Type = test.second
+
+				done := make(chan error, 1)
+				go func() { done <- d.RaftLog(d, func() bool { return true }).StoreLogs(batch) }()
+				synctest.Wait()
+
+				if early := len(done) > 0; early != test.wantEarly {
+					t.Errorf("the append returned before it was durable: %t, want %t", early, test.wantEarly)
+				}
+			})
+		})
+	}
+}
+
+// refusingLog rejects appends without passing them on to the disk.
+type refusingLog struct{ raft.LogStore }
+
+func (refusingLog) StoreLogs([]*raft.Log) error { return errors.New("refused") }
+
+// TestBackgroundErrorIsFatal checks that any error of a background write fails the disk, and reaches
+// the caller that waits for the entry. Raft already believes that the entry is durable.
+func TestBackgroundErrorIsFatal(t *testing.T) {
+	d := mustNew(t, newMemory().storage())
+	log := d.RaftLog(refusingLog{d}, func() bool { return true })
+	if err := log.StoreLogs(entries(1, 1, 1)); err != nil {
+		t.Fatal(err)
+	}
+	wantFailed(t, d.AwaitEntry(1), "storing log entry 1", "refused")
 }

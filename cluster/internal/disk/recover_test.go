@@ -53,3 +53,72 @@ func TestFallbackNeedsTheSameEntries(t *testing.T) {
 		})
 	}
 }
+
+// TestFallbackNeedsAKnownIndex checks that the log never replaces a damaged snapshot whose last entry
+// is unknown. That snapshot may reach beyond the log.
+func TestFallbackNeedsAKnownIndex(t *testing.T) {
+	dir := t.TempDir()
+	storage, d := mustOpen(t, dir)
+	defer storage.Close()
+	if err := errors.Join(d.Bootstrap(members("n1")), os.Mkdir(filepath.Join(dir, "snapshots", "renamed"), 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	_, err := d.Recover(true, nil)
+	wantFailed(t, err, "cannot replace it", "renamed")
+}
+
+// diskWith returns a disk in memory with a stored term and a log.
+func diskWith(t *testing.T, term uint64, log []*raft.Log) *disk.Disk {
+	t.Helper()
+	d := mustNew(t, newMemory().storage())
+	err := d.SetUint64([]byte("CurrentTerm"), term)
+	for _, entry := range log {
+		err = errors.Join(err, d.StoreLog(entry))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+// TestTermsMustFitTheLog checks that a member does not start if its terms show that it has lost votes
+// or entries, although every checksum is right.
+func TestTermsMustFitTheLog(t *testing.T) {
+	for name, test := range map[string]struct {
+		term uint64
+		log  []*raft.Log
+		want string
+	}{
+		"a forgotten term": {term: 2, log: entries(1, 2, 3), want: "the log reaches term 3, but the stored term is 2"},
+		"a forgotten log":  {term: 2, want: "the log is empty and there is no snapshot"},
+		"decreasing terms": {term: 3, log: append(entries(1, 1, 3), entries(2, 2, 2)...), want: "the previous entry has term 3"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, err := diskWith(t, test.term, test.log).Recover(true, nil)
+			wantFailed(t, err, test.want)
+		})
+	}
+}
+
+// TestUsedDiskIsNotNew checks that a disk with a term or an entry does not count as unused, and that
+// a bootstrap leaves its term alone. The node may have voted in that term.
+func TestUsedDiskIsNotNew(t *testing.T) {
+	for name, test := range map[string]struct {
+		term uint64
+		log  []*raft.Log
+	}{
+		"only a term":   {term: 2},
+		"only an entry": {log: entries(1, 1, 1)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := diskWith(t, test.term, test.log)
+			wantFailed(t, d.CheckUnused(), "it was used")
+			if err := d.Bootstrap(members("n1")); err != nil {
+				t.Fatal(err)
+			}
+			if got, err := d.GetUint64([]byte("CurrentTerm")); err != nil || got != test.term {
+				t.Errorf("after a bootstrap, the term is %d (%v), want %d", got, err, test.term)
+			}
+		})
+	}
+}

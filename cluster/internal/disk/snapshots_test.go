@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/disk"
+	"github.com/tesd/tesd/internal/durable"
 	"github.com/tesd/tesd/internal/test/powerloss"
 )
 
@@ -58,6 +59,97 @@ func TestSnapshots(t *testing.T) {
 	if left, err := os.ReadDir(filepath.Join(dir, "snapshots")); err != nil || len(left) != 2 {
 		t.Errorf("the directory has %v, %v", left, err)
 	}
+}
+
+// TestAlteredSnapshotIsNotOffered checks that raft can neither list nor open a snapshot that was
+// altered while the node ran. Raft's own checksum does not cover the metadata.
+func TestAlteredSnapshotIsNotOffered(t *testing.T) {
+	for name, test := range map[string]struct{ file, from, to string }{
+		"another index":   {file: "meta.json", from: `"Index":10`, to: `"Index":11`},
+		"another term":    {file: "meta.json", from: `"Term":2`, to: `"Term":3`},
+		"another member":  {file: "meta.json", from: `"n2"`, to: `"n3"`},
+		"another address": {file: "meta.json", from: "n2:9000", to: "n2:9001"},
+		"a lost vote":     {file: "meta.json", from: `"Suffrage":0`, to: `"Suffrage":1`},
+		"a shorter state": {file: "state.bin", from: "the state", to: "the"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			s := storeWithASnapshot(t, dir)
+			id := wantListed(t, s, 1)[0].ID
+			path := filepath.Join(dir, "snapshots", id, test.file)
+			content, err := os.ReadFile(path)
+			altered := strings.Replace(string(content), test.from, test.to, 1)
+			if err := errors.Join(err, os.WriteFile(path, []byte(altered), 0o600)); err != nil {
+				t.Fatal(err)
+			}
+
+			wantListed(t, s, 0)
+			if _, r, err := s.Open(id); err == nil {
+				r.Close()
+				t.Error("opening the snapshot succeeded, want an error")
+			}
+		})
+	}
+}
+
+// storeWithASnapshot opens the snapshots in dir, and writes one up to entry 10 of term 2.
+func storeWithASnapshot(t *testing.T, dir string) raft.SnapshotStore {
+	t.Helper()
+	s, err := disk.OpenSnapshots(dir)
+	if err == nil {
+		err = writeSnapshot(s, 10, true)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func wantListed(t *testing.T, s raft.SnapshotStore, want int) []*raft.SnapshotMeta {
+	t.Helper()
+	all, err := s.List()
+	if err != nil || len(all) != want {
+		t.Fatalf("the store lists %d snapshots (%v), want %d", len(all), err, want)
+	}
+	return all
+}
+
+// TestSnapshotSurvivesAPowerLoss checks that a complete snapshot is durable, even if the store had to
+// create the directory of the snapshots again.
+func TestSnapshotSurvivesAPowerLoss(t *testing.T) {
+	dir := t.TempDir()
+	power := mustMount(t, dir)
+	defer power.Close()
+	s := storeWithASnapshot(t, dir)
+	if err := errors.Join(os.RemoveAll(filepath.Join(dir, "snapshots")), writeSnapshot(s, 20, true)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := power.Lose(nil); err != nil {
+		t.Fatal(err)
+	}
+	wantListed(t, s, 1)
+}
+
+// TestDamagedSnapshotStaysAside checks that a power loss does not bring back a snapshot that the node
+// has set aside.
+func TestDamagedSnapshotStaysAside(t *testing.T) {
+	dir := t.TempDir()
+	power := mustMount(t, dir)
+	defer power.Close()
+	storage := newMemory().storage()
+	storage.Snapshots = storeWithASnapshot(t, dir) // whose content is not a valid state
+	d := mustNew(t, storage)
+	err := errors.Join(durable.SyncDirStrictly(dir), d.SetUint64([]byte("CurrentTerm"), 2), d.StoreLogs(entries(1, 10, 2)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := d.Recover(true, nil); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := power.Lose(nil); err != nil {
+		t.Fatal(err)
+	}
+	wantListed(t, storage.Snapshots, 0)
 }
 
 // TestSnapshotOperationsFail lets each write, sync and rename of a snapshot fail. Then nothing of the

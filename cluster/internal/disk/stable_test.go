@@ -1,6 +1,7 @@
 package disk_test
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 
@@ -8,12 +9,25 @@ import (
 	"github.com/tesd/tesd/cluster/internal/disk"
 )
 
-// TestVoteReachesTheDisk checks that a vote that raft casts is on the disk. It fails if the library changes the order
-// of a vote's two writes, on which [disk.Disk.RaftStable] relies. The node could then vote twice in one term.
+// recordedStable records the keys that are written to a stable store.
+type recordedStable struct {
+	raft.StableStore
+	keys []string
+}
+
+func (s *recordedStable) Set(key, value []byte) error {
+	s.keys = append(s.keys, string(key))
+	return s.StableStore.Set(key, value)
+}
+
+// TestVoteReachesTheDisk checks that a vote that raft casts is on the disk, and that the term of the
+// vote is written last. It also fails if the library changes the order of a vote's two writes, on
+// which [disk.Disk.RaftStable] relies. The node could then vote twice in one term.
 func TestVoteReachesTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := raft.NewInmemStore()
-		d := mustNew(t, &disk.Storage{Log: store, Stable: store, Snapshots: raft.NewInmemSnapshotStore()})
+		stable := &recordedStable{StableStore: store}
+		d := mustNew(t, &disk.Storage{Log: store, Stable: stable, Snapshots: raft.NewInmemSnapshotStore()})
 		if err := d.Bootstrap(members("n1")); err != nil {
 			t.Fatal(err)
 		}
@@ -27,6 +41,10 @@ func TestVoteReachesTheDisk(t *testing.T) {
 		}
 		defer func() { r.Shutdown().Error() }()
 		<-r.LeaderCh()
+		want := []string{"CurrentTerm", "LastVoteCand", "LastVoteTerm"}
+		if got := slices.Compact(stable.keys); !slices.Equal(got, want) {
+			t.Errorf("the election wrote %v, want %v", got, want)
+		}
 		if term, err := d.GetUint64([]byte("LastVoteTerm")); err != nil || term != r.CurrentTerm() {
 			t.Errorf("the node has voted in term %d, but its disk has a vote in term %d (%v)", r.CurrentTerm(), term, err)
 		}
