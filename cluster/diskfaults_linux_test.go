@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -181,9 +182,10 @@ func failOnce(t *testing.T, s scenario, f fault) (failed, stopped bool) {
 func TestPowerLostAtEverySync(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	skipWithoutDisk(t)
+	const maxSyncs = 1000 // ends the loop if -run leaves out the remaining subtests
 	for _, partly := range []bool{false, true} {
 		losses := 0
-		for n, over := 0, false; !over; n += max(*diskEvery/3, 1) {
+		for n, over := 0, false; !over && n < maxSyncs; n += max(*diskEvery/3, 1) {
 			t.Run(fmt.Sprintf("sync %d, partly=%t", n, partly), func(t *testing.T) {
 				rng := rand.New(rand.NewPCG(uint64(n), 12))
 				d := mount(t, scenario{})
@@ -195,6 +197,9 @@ func TestPowerLostAtEverySync(t *testing.T) {
 				losses += d.losePower(rng, partly)
 				d.mustRunBumps(6, noPowerLoss)
 			})
+			if t.Failed() {
+				return
+			}
 		}
 		if losses == 0 {
 			t.Errorf("partly=%t: nothing was lost", partly)
@@ -248,6 +253,27 @@ func TestSnapshotNameIsSynced(t *testing.T) {
 	d.losePower(nil, false)
 	if _, err := os.Stat(name); err != nil {
 		t.Error(err)
+	}
+}
+
+// TestRestoreSurvivesAPowerLoss cuts the power as soon as a restore has returned, before any node has
+// opened the data directory. The node must then start with the bumps of the backup.
+func TestRestoreSurvivesAPowerLoss(t *testing.T) {
+	testenv.SkipUnlessWide(t)
+	skipWithoutDisk(t)
+	all := scenarios(t)
+	restore := all[slices.IndexFunc(all, func(s scenario) bool { return s.backup != "" })]
+	for name, data := range map[string]string{"a new directory": "", "an empty directory": t.TempDir()} {
+		t.Run(name, func(t *testing.T) {
+			restore.data = data
+			d := mount(t, restore)
+			d.life.OnlyRestores = true
+			d.mustRunBumps(0, noPowerLoss)
+			d.losePower(nil, false)
+
+			d.life = life{Data: d.life.Data}
+			d.mustRunBumps(0, noPowerLoss) // fails the test if a bump is missing
+		})
 	}
 }
 

@@ -35,7 +35,8 @@ type life struct {
 	Bumps  int    // after every second one the node takes a snapshot
 	Index  uint64 // at which the process prints the state hash, if the node knows it
 
-	StaysBroken bool // the disk does not recover, so the process ends if the node keeps reporting a fault of its storage
+	OnlyRestores bool // the process restores Backup, and starts no node
+	StaysBroken  bool // the disk does not recover, so the process ends if the node keeps reporting a fault of its storage
 }
 
 // TestNodeProcess is no test by itself, but the node of the tests with a simulated disk. It prints
@@ -64,6 +65,9 @@ func TestNodeProcess(t *testing.T) {
 }
 
 func (l life) run(t *testing.T) error {
+	if l.OnlyRestores {
+		return l.restore()
+	}
 	network, id := memnet.New(), "n1"
 	if l.Leader != "" {
 		leader, err := l.startNode(t, network, id, l.Leader)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -129,26 +130,35 @@ func TestCatchUpOnASlowLink(t *testing.T) {
 }
 
 // TestAcknowledgedOnlyOnceStored checks that the transport never answers for an entry that the
-// follower lacks. The only follower is catching up, and its connections break at random.
+// follower lacks. Entries keep arriving while the only follower catches up, so raft asks for batches
+// of which the follower has only a part. The connections break at random.
 func TestAcknowledgedOnlyOnceStored(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range uint64(3) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			c, leader, near, far := ledByN1(t, seeded)
-			missBumps(t, c, far, 50+random.IntN(200))
 			setRoundTrip(c, leader, far, nearRegion)
 			c.Crash(near)
-			c.Start(far)
+			time.AfterFunc(time.Duration(400+random.IntN(200))*time.Millisecond, func() { c.Net.Reset(leader.ID, far.ID) })
 
-			for i := range 10 {
-				reset := time.AfterFunc(time.Duration(random.IntN(600))*time.Millisecond, func() { c.Net.Reset(leader.ID, far.ID) })
-				mustBump(t, leader, "api:a", fmt.Sprint("key", i))
-				reset.Stop()
+			var writes sync.WaitGroup
+			defer writes.Wait()
+			var largestAppend uint64
+			for range 500 {
+				writes.Go(func() { leader.Current().Barrier() })
+				before, _ := far.Store.LastIndex()
+				<-time.After(2 * time.Millisecond)
+				synctest.Wait()
 
 				committed := leader.Status().CommitIndex
-				if stored, _ := far.Store.LastIndex(); stored < committed {
+				stored, _ := far.Store.LastIndex()
+				if stored < committed {
 					t.Fatalf("seed %d: entry %d is committed, but the only follower's log ends at %d", seed, committed, stored)
 				}
+				largestAppend = max(largestAppend, stored-before)
+			}
+			if largestAppend <= 16 {
+				t.Errorf("seed %d: the schedule was not reached: no append had more than raft's 16 entries", seed)
 			}
 			c.Agree()
 		})

@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"syscall"
@@ -129,15 +130,19 @@ func TestCrashDuringAVote(t *testing.T) {
 				var g clustertest.Gate
 				c := clustertest.New(t, 3, behindGate(&g))
 				c.Ready()
-				stale := c.Follower()
-				handOver(t, c, stale)
-				<-time.After(time.Second)
-				leader := c.Follower()
-				voter := followerExcept(c, leader)
-				release := g.HoldFirst(voter, clustertest.Request.IsVote)
-				defer release()
-				handOver(t, c, leader) // the last vote of voter is still for stale
-				<-time.After(time.Second)
+				leader, stale := c.Leader(), c.Follower()
+				voter := followerExcept(c, stale)
+				electWithout := func(winner, absent *clustertest.Node) {
+					release := g.Hold(func(_, to string, request clustertest.Request) bool { return to == absent.ID && request.IsVote() })
+					defer release() // by then, the log of absent is too long for it to grant the vote
+					handOver(t, c, winner)
+					<-time.After(time.Second)
+				}
+				electWithout(stale, leader)
+				electWithout(leader, voter)
+				if vote, _ := voter.Store.Get([]byte("LastVoteCand")); !bytes.HasSuffix(vote, []byte(stale.ID+":9000")) {
+					t.Fatalf("the schedule was not reached: the last vote is %q, want one for %s", vote, stale.ID)
+				}
 
 				c.Net.Cut(leader.ID, stale.ID)
 				mustBump(t, leader, "api:a", "")
@@ -149,11 +154,19 @@ func TestCrashDuringAVote(t *testing.T) {
 				if what := voter.Disk.Failed(); what != "stable" {
 					t.Fatalf("the failed write went to %q, want the stable store", what)
 				}
+				term := leader.Status().Term
 				c.Crash(leader, voter)
 				c.Start(voter)
 				<-time.After(50 * time.Millisecond)
 				if err := stale.Current().Campaign(); err != nil { // like a late TimeoutNow, this skips the pre-vote
 					t.Fatal(err)
+				}
+				synctest.Wait()
+				if got := stale.Status().Term; got != term {
+					t.Fatalf("the schedule was not reached: the candidate is in term %d, want %d", got, term)
+				}
+				if stale.Status().Role == cluster.Leader {
+					t.Fatal("the candidate won, although it lacks an acknowledged bump")
 				}
 				view, err := c.Leader().Read(t.Context(), cluster.ReadOptions{})
 				if err != nil {

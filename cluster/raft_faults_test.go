@@ -1,7 +1,10 @@
 package cluster_test
 
 import (
+	"bytes"
+	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -61,7 +64,11 @@ func TestHeartbeatsTakeTheirTurn(t *testing.T) {
 func TestLeftoverIsNotCommitted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.New(t, 3, withoutLeaderRetries)
+		var g clustertest.Gate
+		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+			withoutLeaderRetries(cfg)
+			g.Install(cfg)
+		})
 		c.Ready()
 		deposed := c.Leader()
 		last := deposed.Current().LastLogIndex()
@@ -96,7 +103,15 @@ func TestLeftoverIsNotCommitted(t *testing.T) {
 			r()
 		}
 		c.Wait("the leader commits nothing", time.Second, func() bool { return leader.Status().CommitIndex > last })
+		var arrived atomic.Bool
+		g.Hold(func(_, to string, request clustertest.Request) bool {
+			if to == deposed.ID && isEmptyAppendAfter(request, last) {
+				arrived.Store(true)
+			}
+			return false
+		})
 		c.Start(deposed)
+		c.Wait("the schedule was not reached: no empty append ends before the leftover", time.Minute, arrived.Load)
 		c.Ready()
 		mustBump(t, leader, "api:a", "")
 		registry, _ := c.Agree().Registry(clustertest.Registry)
@@ -106,39 +121,75 @@ func TestLeftoverIsNotCommitted(t *testing.T) {
 	})
 }
 
-// TestFormerLeaderSendsNothing: a node was down during a transfer of leadership, and only the
-// former leader can reach it now. The former leader must not send the entries of the next leader in
-// the name of its own term. The node would store a term that it has never heard of, and refuse to
-// start again.
+// isEmptyAppendAfter reports whether a request is an append without entries after an index below 128,
+// which is encoded in one byte. AppendedAt is a field of every entry.
+func isEmptyAppendAfter(request clustertest.Request, index uint64) bool {
+	previous := append([]byte("PrevLogEntry"), byte(index))
+	return bytes.Contains(request, previous) && !bytes.Contains(request, []byte("AppendedAt"))
+}
+
+// hookedLog calls a function before it reads an entry.
+type hookedLog struct {
+	raft.LogStore
+	beforeRead func(index uint64)
+}
+
+func (l hookedLog) GetLog(index uint64, entry *raft.Log) error {
+	l.beforeRead(index)
+	return l.LogStore.GetLog(index, entry)
+}
+
+// TestFormerLeaderSendsNothing checks that a node does not send entries that it has read after its
+// term ended. They may be the next leader's. A follower that is still in the old term would store a
+// term that it has never heard of, and refuse to start again.
 func TestFormerLeaderSendsNothing(t *testing.T) {
 	t.Parallel()
-	for range testenv.Sample(2, 8) { // it is a toss-up what the former leader does next
-		synctest.Test(t, func(t *testing.T) {
-			c := clustertest.New(t, 3, withoutLeaderRetries)
-			c.Ready()
-			former, down := c.Leader(), c.Follower()
-			next := followerExcept(c, down)
-			c.Crash(down)
-			<-time.After(6 * time.Second) // the longer it calls in vain, the longer it waits until it calls again
-			mustBump(t, former, "api:a", "")
-			if err := former.Current().TransferLeadership(t.Context(), next.ID); err != nil {
-				t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		var missed atomic.Uint64 // the first entry that the follower lacks
+		var reading atomic.Bool
+		held, release := context.WithCancel(t.Context())
+		defer release()
+		holdMissed := func(index uint64) {
+			if index == missed.Load() {
+				reading.Store(true)
+				<-held.Done()
 			}
-			mustBump(t, next, "component:b", "")
-			<-time.After(6 * time.Second)
-			c.Net.Cut(next.ID, down.ID)
-			c.Net.Cut(down.ID, next.ID)
-			c.Start(down)
-			<-time.After(10 * time.Second)
-
-			// This restart fails if the node has stored such entries.
-			c.Net.HealAll()
-			c.Stop(down)
-			c.Start(down)
-			c.Ready()
-			c.Agree()
+		}
+		c, former, next, follower := ledByN1(t, func(cfg *cluster.Config) {
+			withoutLeaderRetries(cfg)
+			if cfg.NodeID == "n1" {
+				cluster.SetAboveDisk(cfg, func(log raft.LogStore) raft.LogStore { return hookedLog{log, holdMissed} })
+			}
 		})
-	}
+		term := former.Status().Term
+
+		// The term ends while the leader reads the entries that the follower has missed.
+		c.Crash(follower)
+		<-time.After(2 * time.Second) // the leader discards its dead connections
+		last, _ := follower.Store.LastIndex()
+		missed.Store(last + 1)
+		for range 130 { // more than the log's cache holds
+			mustBump(t, former, "api:a", "")
+		}
+		c.Wait("the schedule was not reached: the leader does not read the missed entries", time.Minute, reading.Load)
+		handOver(t, c, next)
+
+		// The follower returns, and only the former leader can reach it.
+		c.Net.Cut(next.ID, follower.ID)
+		c.Start(follower)
+		<-time.After(50 * time.Millisecond)
+		if got := follower.Status().Term; got != term {
+			t.Fatalf("the schedule was not reached: the follower is in term %d, want %d", got, term)
+		}
+		release()
+		<-time.After(time.Second)
+
+		if got, _ := follower.Store.LastIndex(); got != last {
+			t.Errorf("the former leader sent the entries %d to %d, want none", last+1, got)
+		}
+		c.Net.HealAll()
+		c.Agree()
+	})
 }
 
 // TestFollowerThatComesBack: a follower was down for so long that the library would try to reach it

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"reflect"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -37,6 +38,45 @@ func TestFuturesCanBeAbandoned(t *testing.T) {
 			t.Errorf("the wait for %s cannot be ended: %T has no channel ShutdownCh", name, future)
 		}
 	}
+}
+
+// forgottenFuture is a future that raft never resolves.
+type forgottenFuture struct {
+	ShutdownCh chan struct{}
+	testEnded  <-chan struct{}
+}
+
+func (f *forgottenFuture) Error() error {
+	select {
+	case <-f.ShutdownCh:
+	case <-f.testEnded:
+	}
+	return raft.ErrRaftShutdown
+}
+
+// TestStopEndsEveryWait checks that a stopping node ends the wait for a future that raft has
+// forgotten, and gives raft no further request.
+func TestStopEndsEveryWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &futures{abandoned: make(chan struct{})}
+		request := func() raft.Future { return &forgottenFuture{testEnded: t.Context().Done()} }
+		outcome := make(chan error, 1)
+		go func() { outcome <- f.await(t.Context(), request) }()
+		synctest.Wait()
+
+		f.close(time.Second)
+		synctest.Wait()
+
+		if len(outcome) == 0 {
+			t.Fatal("the request still waits after the stop")
+		}
+		if err := <-outcome; !errors.Is(err, ErrUnknownOutcome) {
+			t.Errorf("the request ended with %v, want an unknown outcome", err)
+		}
+		if err := f.await(t.Context(), request); !errors.Is(err, ErrShuttingDown) {
+			t.Errorf("a request after the stop ended with %v, want %v", err, ErrShuttingDown)
+		}
+	})
 }
 
 type failedFuture struct{ err error }

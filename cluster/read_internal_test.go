@@ -4,6 +4,8 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+
+	"github.com/hashicorp/raft"
 )
 
 // TestNobodyJoinsARunningRound checks that callers who arrive during a round of the read index share the next round. The
@@ -56,4 +58,27 @@ func TestNobodyJoinsARunningRound(t *testing.T) {
 		cancel()
 		synctest.Wait()
 	})
+}
+
+// TestQuorumOfARead checks that a read needs more than half of the voters, and that nobody else
+// counts for or against it.
+func TestQuorumOfARead(t *testing.T) {
+	servers := []raft.Server{
+		{ID: "n1"}, {ID: "n2"}, {ID: "n3"}, {ID: "n4"},
+		{ID: "n5", Suffrage: raft.Nonvoter}, {ID: "n6", Suffrage: raft.Nonvoter},
+	}
+	for name, test := range map[string]struct {
+		votes []raft.ServerID
+		want  bool
+	}{
+		"three of four voters":    {votes: []raft.ServerID{"n1", "n2", "n3"}, want: true},
+		"half of the voters":      {votes: []raft.ServerID{"n1", "n2"}},
+		"half and the non-voters": {votes: []raft.ServerID{"n1", "n2", "n5", "n6"}},
+		"half and a stranger":     {votes: []raft.ServerID{"n1", "n2", "n7"}},
+		"half, one of them twice": {votes: []raft.ServerID{"n1", "n2", "n2"}},
+	} {
+		if got := majority(servers, test.votes...); got != test.want {
+			t.Errorf("%s: the votes %v are a quorum: %t, want %t", name, test.votes, got, test.want)
+		}
+	}
 }

@@ -246,6 +246,25 @@ func TestTermAndLeaderOfNow(t *testing.T) {
 	})
 }
 
+// TestResignedLeaderServesNothing checks that a leader that has stepped down gives no read index,
+// although it has not heard of a newer term.
+func TestResignedLeaderServesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 3, seeded)
+		c.Ready()
+		leader, friend := c.Leader(), c.Follower()
+		term := leader.Status().Term
+		c.Net.Isolate(leader.ID)
+		c.Wait("the schedule was not reached: the leader does not step down in its term", time.Minute, func() bool {
+			status := leader.Status()
+			return status.Role != cluster.Leader && status.Term == term
+		})
+		if index, err := leader.Current().ServeReadIndex(t.Context(), friend.Current(), term); err == nil {
+			t.Errorf("the former leader returned the read index %d, want an error", index)
+		}
+	})
+}
+
 // TestStrangerIsNoVoter checks that a node of another cluster does not count toward the quorum of a read, although it has
 // the name and address of a voter. A leader that reaches only this stranger must serve no read.
 func TestStrangerIsNoVoter(t *testing.T) {
@@ -264,12 +283,7 @@ func TestStrangerIsNoVoter(t *testing.T) {
 				c.Ready()
 			}
 		}
-		c.Crash(gone)
-		stranger := c.Add()
-		stranger.ID = gone.ID
-		stranger.Store, stranger.Log, stranger.Stable = other.Nodes[0].Store, other.Nodes[0].Store, other.Nodes[0].Store
-		stranger.Snapshots = other.Nodes[0].Snapshots
-		other.Stop(other.Nodes[0])
+		stranger := replaceWithStranger(c, gone, other)
 		mine := byID[leader.ID]
 		defer hangRaft(t, leader, mine)() // or its lease would end
 		c.Start(stranger)
@@ -282,6 +296,45 @@ func TestStrangerIsNoVoter(t *testing.T) {
 		}
 		if readsOrRefuses(t, leader, "1.0.0", 2*time.Second) {
 			t.Error("a leader that no other voter answers served a read")
+		}
+	})
+}
+
+// replaceWithStranger crashes a node, and returns a stopped one with the same name and address, but
+// with the data of another cluster's only node.
+func replaceWithStranger(c *clustertest.Cluster, gone *clustertest.Node, other *clustertest.Cluster) *clustertest.Node {
+	c.Crash(gone)
+	original := other.Nodes[0]
+	stranger := c.Add()
+	stranger.ID = gone.ID
+	stranger.Store, stranger.Log, stranger.Stable = original.Store, original.Store, original.Store
+	stranger.Snapshots = original.Snapshots
+	other.Stop(original)
+	return stranger
+}
+
+// TestStrangersTermStopsNoRead checks that the newer term of another cluster's node does not end a
+// read, although that node has a voter's address and answers first.
+func TestStrangersTermStopsNoRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, gone, leader, friend := ledByN1(t, seeded)
+		handOver(t, c, leader)
+		setRoundTrip(c, leader, friend, nearRegion)
+		other := clustertest.New(t, 1, seeded)
+		other.Ready()
+		for range leader.Status().Term { // each start begins a term
+			other.Stop(other.Nodes[0])
+			other.Start(other.Nodes[0])
+			other.Ready()
+		}
+		stranger := replaceWithStranger(c, gone, other)
+		c.Start(stranger)
+		c.Wait("the schedule was not reached: the stranger has no newer term", time.Second, func() bool {
+			return stranger.Status().Term > leader.Status().Term
+		})
+
+		if !readsOrRefuses(t, leader, versionIn(t, leader.View(), "api:a"), 2*time.Second) {
+			t.Error("the leader refused a read, although a majority is in its term")
 		}
 	})
 }

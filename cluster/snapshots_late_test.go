@@ -136,6 +136,9 @@ func TestSnapshotOfUnappliedEntries(t *testing.T) {
 		defer release()
 		c.Start(follower)
 		<-time.After(2 * time.Second)
+		if applied := follower.View().Index(); applied != 0 {
+			t.Fatalf("the schedule was not reached: the follower has applied entry %d", applied)
+		}
 		if accepted, err := leader.Current().SendSnapshot(follower.Current()); !accepted || err != nil {
 			t.Errorf("sending the snapshot returned %t and %v, want it to be accepted", accepted, err)
 		}
@@ -185,6 +188,9 @@ func TestAppendWithinASnapshot(t *testing.T) {
 				c.Start(follower)
 				c.Agree()
 				c.Ready()
+				if follower.Current().SnapshotsInstalled() == 0 {
+					t.Fatal("the schedule was not reached: the follower has installed no snapshot")
+				}
 
 				provoke(t, c, follower)
 				mustBump(t, c.Leader(), "api:a", "")
