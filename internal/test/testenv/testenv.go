@@ -1,12 +1,11 @@
-// Package testenv tells tests how thorough to be, and prepares the programs that they run. There are three runs:
+// Package testenv tells tests how thorough to be, and prepares the programs that they run.
+// There are four runs:
 //
 //   - The quick run, "go test ./...", skips the slow tests and those that the machine cannot run.
+//   - The wide run has TESD_TEST_WIDE=1. It adds larger samples, and the tests that take a second
+//     or more. It needs no more tools, so GitHub's workflow "check" can do it on every system.
 //   - The long run has TESD_TEST_LONG=1, as in .ci/run. It adds the slow tests, and a missing tool fails a test.
 //   - The full run has TESD_TEST_FULL=1, as in .ci/full. It is a long run with more seeds, releases and faults.
-//
-// TESD_TEST_WIDE=1 widens the quick run with larger samples, and with the tests that take a second
-// or more. Unlike a long run, it needs no more tools, so GitHub's workflow "check" can set it on
-// every system.
 package testenv
 
 import (
