@@ -79,7 +79,8 @@ func (c correction) rival() string {
 }
 
 // confuses reports whether the correction may be meant for one of two builds, the shown one and
-// another, but would overwrite the second.
+// another, but would overwrite the second. A caller confirms that both are one build by naming the
+// shown id together with the other's ref.
 func (c correction) confuses(other *ledgerEntry) bool {
 	mayBeMeant := other.id == c.id || !c.hasOwnEntry() && !other.pending()
 	namesShown, namesOther := c.shown.hasRef(c.ref), other.hasRef(c.ref)
@@ -132,7 +133,8 @@ func (c correction) explain(rival string, mayRead bool) string {
 // refForAll returns a ref with which a correction under the shown id passes. There is none if the
 // entries behind the shown one have different commits.
 func (c correction) refForAll() string {
-	for _, e := range c.r.findAll(c.shown.id, c.shown.text) {
+	shownFirst := append([]ledgerEntry{c.shown}, c.r.findAll(c.shown.id, c.shown.text)...)
+	for _, e := range shownFirst {
 		advised := correction{r: c.r, shown: c.shown, id: c.shown.id, ref: e.details.commit}
 		if advised.ref != "" && advised.rival() == "" {
 			return advised.ref

@@ -146,13 +146,14 @@ func TestCorrectionAfterMerge(t *testing.T) {
 		"one has only reserved the version": {
 			history: func(h productHistory) {
 				h.create("new", "1.0.0")
-				h.write("POST", "reservations", `{"targets": [{"entityId": "new", "scope": "minor"}], "ref": "bbb"}`)
+				h.write("POST", "reservations", `{"targets": [{"entityId": "new", "scope": "minor"}], "ref": "bbb",
+					"contents": [{"entityId": "b", "version": "1.0.0"}]}`)
 				h.record("old", "aaa")
 				h.store("old@1.1.0", "aaa", "a")
 				h.link("old", "new")
 			},
 			attempts: []attempt{
-				{release: "new@1.1.0", ref: "bbb", refusal: "overwriting those of old@1.1.0"},
+				{release: "new@1.1.0", ref: "bbb", refusal: `correct old@1.1.0 with the ref "aaa"`},
 				{release: "old@1.1.0", ref: "aaa"},
 			},
 		},
