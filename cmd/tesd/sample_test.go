@@ -41,6 +41,7 @@ func quickSample() []string {
 // wideSample returns the scripts that a wide run adds. They also cover much, but take longer.
 func wideSample() []string {
 	return []string{
+		"TestPublish/broken_manifest",
 		"TestPublish/check_pull_request",
 		"TestPublish/failed_release_list",
 		"TestPublish/forged_mark",

@@ -27,6 +27,7 @@ type file struct{ path, text string }
 
 const modulePrefix = "example.test/ui/"
 
+// layout takes the ecosystems and the kinds of changelogs in turn, so that early seeds warn.
 func (d dice) layout(seed uint64) layout {
 	l := layout{
 		ecosystem: []string{"go", "go", "python", "cargo", "npm"}[seed%5],
@@ -35,16 +36,18 @@ func (d dice) layout(seed uint64) layout {
 	}
 	for _, m := range l.members {
 		m.settings = make(map[string]string)
-		if d.chance(20) {
+		if d.chance(20) && l.ecosystem != "cargo" { // a new crate needs the changelog of its group
 			m.settings["changelog"] = "false"
 		}
 	}
+	changelogs := []string{"", "changelog: false", "changelog: {markers-only: true}", "changelog: false"}
 	hasPlaceholders := l.ecosystem == "npm" && d.chance(50)
 	if hasPlaceholders {
 		l.settings = append(l.settings, "version-from: tags")
 	}
 	if hasPlaceholders || l.ecosystem == "go" || l.ecosystem == "python" {
-		l.settings = append(l.settings, pick(d, "", "changelog: false", "changelog: false", "changelog: {markers-only: true}"))
+		l.settings = append(l.settings, changelogs[seed%4])
+		l.settings = append(l.settings, pick(d, "", "", "ranges: keep", "dependents: always", `groups: [["**"]]`))
 	}
 	if l.ecosystem == "cargo" { // only a package that inherits its version is proposed despite this
 		l.member(pick(d, ui, icons)).settings["release"] = "false"

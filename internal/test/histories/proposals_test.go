@@ -171,9 +171,14 @@ func (r *reviewer) follow(pull pullRequest) {
 	r.do("commit main 'chore: follow the advice'")
 }
 
-// finish expects a pull request without a warning, and merges it.
+// finish merges a pull request without a warning. That can take a second piece of advice: once a
+// package has a changelog, tesd no longer marks its "markers-only" dependencies by itself.
 func (r *reviewer) finish(args ...string) {
 	pull := r.propose(args...)
+	if pull.find("is not marked as planned") != nil {
+		r.follow(pull)
+		pull = r.propose(args...)
+	}
 	if pull.hasWarning {
 		r.failf("The advice should end the warning, but the description is:\n%s", pull.description)
 	}
