@@ -81,15 +81,14 @@ func (bs *Bases) unreleasedDependencies(b *Base, movedIn map[*Base]bool) (found 
 }
 
 // findMovedIn returns the members with a placeholder that the last release of a dependent has taken
-// from the index. If app@1.0.0 required icons ^3.2.0 before the repository had icons, then icons is
-// published, and must not start again at 0.1.0.
+// from the index. If app@1.0.0 required icons ^3.2.0 although this repository has never released
+// icons, then icons is published, and must not start again at 0.1.0.
 func (bs *Bases) findMovedIn(changes Changes) map[*Base]bool {
 	movedIn := make(map[*Base]bool)
 	for b, d := range bs.mayHaveMovedIn {
 		at := b.lastCommit().ID + ":"
-		_, existed := changes.Old[at+d.On.Manifest]
 		downloads := func(file string) bool { return d.WasDownloadedIn(file, changes.Old[at+file]) }
-		if !existed && (downloads(b.Manifest) || downloads(d.File())) {
+		if downloads(b.Manifest) || downloads(d.File()) {
 			movedIn[bs.target(d)] = true
 		}
 	}
@@ -97,9 +96,12 @@ func (bs *Bases) findMovedIn(changes Changes) map[*Base]bool {
 }
 
 // mayHaveMovedIn yields each dependency of a released package on a member that has a placeholder
-// and no known release.
+// and no known release. It skips private dependents, which may have used a copy in the checkout.
 func (bs *Bases) mayHaveMovedIn(yield func(*Base, *workspace.Dependency) bool) {
 	for _, b := range bs.List {
+		if b.Private {
+			continue
+		}
 		for _, d := range b.Dependencies {
 			isCandidate := d.On.KeepsPlaceholder() && bs.target(d).neverReleased() && b.lastCommit() != nil
 			if isCandidate && !yield(b, d) {
@@ -127,7 +129,7 @@ func (bs *Bases) newSince(b *Base) (latest *Commit) {
 func (bs *Bases) oldManifestsOfNewMembers() (names []string) {
 	for b, d := range bs.mayHaveMovedIn {
 		at := b.lastCommit().ID + ":"
-		names = append(names, at+d.On.Manifest, at+b.Manifest, at+d.File())
+		names = append(names, at+b.Manifest, at+d.File())
 	}
 	for _, b := range bs.List {
 		needed := bs.unreleasedDependencies(b, nil)

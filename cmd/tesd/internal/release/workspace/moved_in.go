@@ -42,9 +42,10 @@ func (d *Dependency) WasDownloadedIn(file string, content []byte) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return d.to.canonical(name) == d.to.canonical(d.to.name) })
 }
 
-// npmDownloads leaves out the dependencies with a protocol such as "workspace:" or "file:".
+// npmDownloads leaves out the dependencies with a protocol such as "workspace:" or "file:". It also
+// leaves out those for development, because npm finds a private member by a plain range too.
 func npmDownloads(root *manifest.Value) (names []string) {
-	for _, field := range []string{"dependencies", "devDependencies", "peerDependencies", "optionalDependencies"} {
+	for _, field := range []string{"dependencies", "peerDependencies", "optionalDependencies"} {
 		for _, v := range root.All(field) {
 			if !strings.Contains(strings.TrimPrefix(v.Text, catalogField), ":") {
 				names = append(names, v.Key.Text)
