@@ -28,7 +28,7 @@ func (p *Plan) Omissions(merge *Plan) (omissions []Omission) {
 	return omissions
 }
 
-// wanted returns the packages that are not excluded, and all that their users need.
+// wanted returns the packages that are not excluded, and all that the users of the public ones need.
 func (bs *Bases) wanted() map[*Base]bool {
 	wanted := make(map[*Base]bool)
 	queue := slices.DeleteFunc(slices.Clone(bs.List), func(b *Base) bool { return b.Excluded })
@@ -39,7 +39,7 @@ func (bs *Bases) wanted() map[*Base]bool {
 		}
 		wanted[b] = true
 		for _, d := range b.Dependencies {
-			if on := bs.target(d); on.Excluded && on.reachesUsersThrough(d) {
+			if on := bs.target(d); !b.Private && on.Excluded && on.reachesUsersThrough(d) {
 				queue = append(queue, on)
 			}
 		}
