@@ -16,7 +16,7 @@ import (
 )
 
 // TestSlowIssuers checks that fetching the keys of a slow issuer is given up after fetchTime, and that the next requests fail at
-// once instead of waiting again. So three requests take fetchTime in all. The other tests of this package are in httpapi.
+// once instead of waiting again. So three requests take fetchTime in all.
 func TestSlowIssuers(t *testing.T) {
 	const token = "eyJhbGciOiJFUzI1NiJ9.eyJpc3MiOiJodHRwOi8vMTI3LjAuMC4xIn0.AAAA" // of the issuer http://127.0.0.1
 	trusts := []*fsm.Grant{{Name: "slow", Trust: &fsm.Trust{Issuer: "http://127.0.0.1"}}}
