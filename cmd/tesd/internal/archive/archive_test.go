@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -154,6 +155,22 @@ func TestDamage(t *testing.T) {
 			s.wantReplayEqualsCluster()
 		})
 	}
+}
+
+// TestLogEndsBeforeItsManifest checks that a replay reports a log without gaps if the manifest says
+// that it once reached further.
+func TestLogEndsBeforeItsManifest(t *testing.T) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
+		check(s.stopFollower())
+		end := s.wantReplayEqualsCluster().View.Index()
+
+		s.edit("000001/manifest", func(text []byte) []byte {
+			_, body, _ := bytes.Cut(bytes.TrimSpace(text), []byte(" "))
+			return seal(regexp.MustCompile(`"index":\d+`).ReplaceAll(body, fmt.Appendf(nil, `"index":%d`, end+1)))
+		})
+
+		wantText(t, must(s.replay(toTheEnd)).Problems, fmt.Sprint("lacks the log after index ", end))
+	})
 }
 
 // TestOlderBaseReplacesDamagedOne checks that a replay gets past damaged bases by starting from an older one, as long as
