@@ -14,7 +14,7 @@ func systemEntry(m *fsm.Machine, ops ...fsm.Op) (uint64, fsm.Entry) {
 	for _, op := range ops {
 		c := fsm.Command{Registry: "shop", Actor: fsm.System.Actor, Grant: fsm.System.Grant, Op: op}
 		switch op.(type) {
-		case fsm.AllowAccess, fsm.RevokeAccess, fsm.Upgrade:
+		case fsm.AllowAccess, fsm.RevokeAccess, fsm.Upgrade, fsm.Audit, fsm.RotateKey:
 			c.Registry = ""
 		}
 		entry.Commands = append(entry.Commands, c)
@@ -418,6 +418,41 @@ func TestUndoRevivesNoAccess(t *testing.T) {
 				t.Errorf("got the grants %s, want %s", got, c.want)
 			}
 		})
+	}
+}
+
+// TestUndoKeepsLimitsOfAnonymous checks that after an undo, callers without a token may read only
+// where and when both the earlier and the later grant allow it.
+func TestUndoKeepsLimitsOfAnonymous(t *testing.T) {
+	const now = 2_000_000_000_000
+	reading := func(g fsm.Grant) fsm.Op {
+		g.Name, g.Rules = fsm.Anonymous, []fsm.Rule{{Verb: fsm.VerbRead}}
+		return fsm.AllowAccess{Grant: g}
+	}
+	for name, c := range map[string]struct {
+		earlier, later fsm.Grant
+		want           bool
+	}{
+		"both allow it":             {later: fsm.Grant{Registries: "shop", Expires: now + 1}, want: true},
+		"the earlier is for others": {earlier: fsm.Grant{Registries: "docs"}},
+		"the later is for others":   {later: fsm.Grant{Registries: "docs"}},
+		"they share no registry":    {earlier: fsm.Grant{Registries: "shop"}, later: fsm.Grant{Registries: "docs"}},
+		"the earlier has expired":   {earlier: fsm.Grant{Expires: now}},
+		"the later has expired":     {later: fsm.Grant{Expires: now}},
+	} {
+		m := machineWithApp(tokenWith("root", fsm.Rule{Verb: fsm.VerbAdmin}), reading(c.earlier))
+		m, _ = applyAndUndo(t, m, reading(c.later))
+		if got := m.View().Authorize(fsm.Caller{}, now, fsm.VerbRead, "shop") == nil; got != c.want {
+			t.Errorf("%s: anonymous may read shop: %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+// TestUndoRevivesNoSigningKey checks that a key stays replaced, since it may have leaked.
+func TestUndoRevivesNoSigningKey(t *testing.T) {
+	m, _ := applyAndUndo(t, machineWithApp(), rotation())
+	if got, want := m.View().Cluster().KeyID, rotation().NewID; got != want {
+		t.Errorf("the cluster signs with the key %s, want %s", got, want)
 	}
 }
 
