@@ -3,6 +3,8 @@ package httpapi_test
 import (
 	"net/http"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
@@ -23,15 +25,17 @@ func TestPagesOfOtherServers(t *testing.T) {
 	h := startWith(t, node, func(cfg *httpapi.Config) { cfg.AllowedOrigins = []string{"https://CI.example:443"} })
 	h.http = http.DefaultClient // the OpenAPI document leaves out what is between browsers and servers
 	for origin, shares := range map[string]bool{
-		"http://10.0.0.1:8001":  true,
-		"https://n2.example":    true,
-		"https://ci.example":    true,
-		"http://localhost:8003": true,
-		"http://localhost:8004": false,
-		"http://localhost:8005": true,
-		"http://n2.example":     false,
-		"https://evil.example":  false,
-		"null":                  false,
+		"http://10.0.0.1:8001":            true,
+		"https://n2.example":              true,
+		"https://ci.example":              true,
+		"http://localhost:8003":           true,
+		"http://localhost:8004":           false,
+		"http://localhost:8005":           true,
+		"http://n2.example":               false,
+		"https://evil.example":            false,
+		"http://127.0.0.1:1":              false, // this node's host with another port
+		"https://ci.example.evil.example": false,
+		"null":                            false,
 	} {
 		header := "Origin: " + origin
 		want := ""
@@ -45,6 +49,9 @@ func TestPagesOfOtherServers(t *testing.T) {
 		if got := asked.header.Get("Access-Control-Allow-Origin"); got != want || (asked.status == 200) != shares {
 			t.Errorf("a page from %s gets %d and the permission %q to bump", origin, asked.status, got)
 		}
+		if got := asked.header.Get("Vary"); shares && got != "Origin" {
+			t.Errorf("the permission for %s varies by %q, want Origin, so that no cache shares it", origin, got)
+		}
 		// A browser sends a request without a body unasked.
 		r := h.post("/cluster/transfer", "", header, "Content-Type: ")
 		if shares && r.status != 200 {
@@ -53,6 +60,30 @@ func TestPagesOfOtherServers(t *testing.T) {
 			r.wantFailure(403, client.CodeForbidden)
 		}
 	}
+}
+
+// TestPagesOfFormerMembers checks that the pages of a replaced node lose their access when the node
+// next asks for the members. Requests make it ask at most every ten seconds.
+func TestPagesOfFormerMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startOnPipes(t, func(*httpapi.Config) {})
+		wantAccess := func(when, origin string, want bool) {
+			t.Helper()
+			if got := h.get("/livez", "Origin: "+origin).header.Get("Access-Control-Allow-Origin") != ""; got != want {
+				t.Errorf("%s, a page from %s has access: %t, want %t", when, origin, got, want)
+			}
+		}
+		h.node.members = []cluster.Member{{ID: "n2", Status: &cluster.Status{HTTPAddress: "n2:8001"}}}
+		wantAccess("at first", "http://n2:8001", true)
+
+		h.node.members = []cluster.Member{{ID: "n3", Status: &cluster.Status{HTTPAddress: "n3:8001"}}}
+		h.get("/", "Accept: text/html")
+		wantAccess("right after the change", "http://n3:8001", false)
+
+		time.Sleep(11 * time.Second)
+		wantAccess("later", "http://n3:8001", true)
+		wantAccess("later", "http://n2:8001", false)
+	})
 }
 
 // TestPublicNamesOfThisMachine checks that a node on loopback refuses a public name in the Host header. The owner of
@@ -64,6 +95,7 @@ func TestPublicNamesOfThisMachine(t *testing.T) {
 		"localhost:8001": true, "LOCALHOST": true, "tesd.localhost:8001": true, "127.0.0.1:8001": true, "[::1]:8001": true,
 		"laptop:8001": true, "host.docker.internal:8001": true,
 		"evil.example:8001": false, "evil.example": false, "127.0.0.1.evil.example:8001": false,
+		"a.localhost.example": false, "a.internal.example": false,
 	} {
 		req, err := http.NewRequestWithContext(t.Context(), "GET", h.url+"/version/health", nil)
 		if err != nil {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -12,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"text/tabwriter"
 	"time"
 
@@ -136,6 +136,15 @@ func (h *harness) change(op fsm.Op) {
 	if err != nil || result.Refusal != nil {
 		h.t.Fatal(err, result.Refusal)
 	}
+}
+
+// startClosed is like start, but every request needs a token. The token root may do everything.
+func startClosed(t *testing.T) *harness {
+	t.Helper()
+	h := start(t)
+	h.grant("root", "admin")
+	h.change(fsm.RevokeAccess{Name: fsm.Anonymous})
+	return h
 }
 
 func bearer(token string) string { return "Authorization: Bearer " + token }
@@ -278,6 +287,96 @@ func TestAccessToEntities(t *testing.T) {
 	}
 }
 
+// TestRefusedBeforeParsing checks that each route refuses a caller without permission before it
+// looks at the request, whose errors could reveal the registry. A write is authorized again later,
+// so the valid requests of TestAccess cannot show this.
+func TestRefusedBeforeParsing(t *testing.T) {
+	h := startClosed(t)
+	h.grant("backup", "backup")
+	h.grant("not-admin", "read", "bump", "write", "backup")
+	h.grant("not-backup", "read", "bump", "write")
+	h.grant("bumper", "bump")
+	h.grant("writer", "write")
+	for verb, token := range map[string]string{"read": "backup", "bump": "writer", "write": "bumper", "backup": "not-backup", "admin": "not-admin"} {
+		for _, operation := range verbs[verb] {
+			if operation == "access" { // any valid token may ask
+				continue
+			}
+			r := routeRequests[operation]
+			path, _, _ := strings.Cut(r.path, "?")
+			if got := h.do(r.method, path+"?unknown=1", "", bearer(token)).status; got != 403 {
+				t.Errorf("an invalid request to %s with the token %s: got %d, want 403", operation, token, got)
+			}
+		}
+	}
+}
+
+// TestAdministratorOfSomeRegistries checks that such a token can delete its registries, but neither
+// administer the cluster nor learn about other registries.
+func TestAdministratorOfSomeRegistries(t *testing.T) {
+	h := start(t)
+	h.migrate("/registries/tes-own", example())
+	h.migrate("/registries/hidden", example())
+	decodeAs[client.ReserveResponse](h.post("/registries/hidden/version/reservations", shopBump))
+	h.grantInRegistries("team", "tes-*", "admin") // also matches the default registry
+	h.grantInRegistries("star", "*", "admin")
+
+	for _, token := range []string{"team", "star"} {
+		h.get("/cluster/tokens", bearer(token)).wantFailure(403, client.CodeForbidden)
+		h.get("/cluster/backup", bearer(token)).wantFailure(403, client.CodeForbidden)
+	}
+	h.get("/registries/hidden/version/health", bearer("team")).wantFailure(403, client.CodeForbidden)
+	for token, want := range map[string]bool{"team": false, "star": true} {
+		if r := h.get("/version/reservations/2", bearer(token)); strings.Contains(r.body, "hidden") != want {
+			t.Errorf("%s is told %s, want a hint at the other registry: %t", token, r.body, want)
+		}
+	}
+	decodeAs[client.RegistryWriteResponse](h.do("DELETE", "/cluster/registries/tes-own", "", bearer("team")))
+	for token, want := range map[string]int{"team": 0, "star": 1} {
+		if got := decodeAs[client.RegistriesResponse](h.get("/registries", bearer(token))).Deleted; len(got) != want {
+			t.Errorf("%s sees the deleted registries %q, want %d", token, got, want)
+		}
+	}
+}
+
+// TestReaderCannotProbeWrites checks that a reader, whom the routes for bumps admit for dry runs,
+// gets no verdict on the id of a reservation or on somebody else's idempotency key.
+func TestReaderCannotProbeWrites(t *testing.T) {
+	h := start(t)
+	h.grant("reader", "read")
+	const key = "Idempotency-Key: release-7"
+	decodeAs[client.ReserveResponse](h.post("/version/reservations", shopBump, key))
+
+	h.post("/version/reservations/2/commit", "{}", bearer("reader"), "Tes-Reservation-Id: wrong").wantFailure(403, client.CodeForbidden)
+	for token, want := range map[string]client.Outcome{"": client.OutcomeUnknown, "reader": client.OutcomeRejected} {
+		if e := h.post("/version/reservations/x/commit", "{}", bearer(token), key).failure(); e.Outcome != want {
+			t.Errorf("the token %q gets the outcome %s (%s), want %s", token, e.Outcome, e.Message, want)
+		}
+	}
+}
+
+// TestAccessOverWebSocket checks that a bump over a WebSocket has the rights of the socket's token,
+// and not those of anonymous, who may do everything here.
+func TestAccessOverWebSocket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startOnPipes(t, func(*httpapi.Config) {})
+		h.migrate("", example())
+		h.grant("reader", "read")
+		h.grant("docs", "read", "bump:docs:*")
+		before := h.node.proposals
+		for _, token := range []string{"reader", "docs"} {
+			s, _ := h.openSocket("", token)
+			s.send(`{"type":"bump","scope":"patch","entityId":"component:shop"}`)
+			if m := s.want("error"); !strings.Contains(fmt.Sprint(m["error"]), "FORBIDDEN") {
+				t.Errorf("%s got %v, want FORBIDDEN", token, m)
+			}
+		}
+		if got := h.node.proposals - before; got != 1 {
+			t.Errorf("%d bumps went into the log, want only that of docs", got)
+		}
+	})
+}
+
 // TestTokensForProxies checks that a cluster without tokens ignores them: they may be for a proxy in front of it.
 func TestTokensForProxies(t *testing.T) {
 	h := start(t)
@@ -313,46 +412,74 @@ func TestAccessAtTheStart(t *testing.T) {
 	}
 }
 
-// TestRevokedWatches checks that the watches of a token end soon after the token.
-func TestRevokedWatches(t *testing.T) {
-	t.Parallel()
-	h := start(t)
-	h.grant("root", "admin")
-	h.grant("watcher", "read")
-	h.grant("browser", "read")
-	h.change(fsm.RevokeAccess{Name: fsm.Anonymous})
-	d := websocket.Dialer{Subprotocols: []string{"tes-subproto-v1", "tes-token.browser"}}
-	conn, _, err := d.Dial(strings.Replace(h.url, "http", "ws", 1)+"/version/ws", nil)
-	if err != nil {
-		t.Fatal(err)
+// TestAccessAtTheStartWithoutALeader checks that a node which cannot learn who may do what serves
+// nothing from its old state. None of these requests needs a leader for another reason.
+func TestAccessAtTheStartWithoutALeader(t *testing.T) {
+	h := startEmpty(t, start(t).node)
+	h.node.checks = []cluster.Check{{Name: "member", OK: true}, {Name: "reads", Detail: "for this test"}}
+	h.node.readErr, h.node.readsStale = cluster.ErrNoLeader, true
+	for _, c := range []struct {
+		name, method, path, body string
+		want                     int
+	}{
+		{name: "resuming a watch", method: "HEAD", path: "/version/events?since=0", want: 503},
+		{name: "a stale read", method: "GET", path: "/version/registry?consistency=stale", want: 503},
+		{name: "an administrator's stale read", method: "GET", path: "/cluster/tokens?consistency=stale", want: 503},
+		{name: "a bump", method: "POST", path: "/version/bump", body: shopBump, want: 503},
+		{name: "the status, which has no registry", method: "GET", path: "/cluster", want: 200},
+		{name: "a change that the leader authorizes", method: "POST", path: "/cluster/transfer", want: 200},
+	} {
+		if r := h.do(c.method, c.path, c.body); r.status != c.want {
+			t.Errorf("%s: got %d %s, want %d", c.name, r.status, r.body, c.want)
+		}
 	}
-	defer conn.Close()
-	if conn.Subprotocol() != "tes-subproto-v1" {
-		t.Errorf("the server chose the subprotocol %s", conn.Subprotocol())
-	}
-	s := &socket{t, conn}
-	s.want("hello")
+}
 
-	c, err := client.New([]string{h.url}, client.WithToken("watcher"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for event, err := range c.Watch(t.Context(), client.WatchOptions{}) {
-		if err == nil {
-			// The only event is the import. Revoke both tokens once it has arrived.
-			if event.Revision != 1 {
-				t.Errorf("got revision %d", event.Revision)
-			}
-			h.change(fsm.RevokeAccess{Name: "watcher"})
-			h.change(fsm.RevokeAccess{Name: "browser"})
-			continue
-		}
-		if failed, ok := errors.AsType[*client.Error](err); !ok || failed.Code != client.CodeUnauthenticated {
-			t.Errorf("the watch ended with %v", err)
-		}
-	}
-	if reason := s.wantClose(closeAuth); reason != "the token was revoked" {
-		t.Error(reason)
+// TestRevokedWatches checks that both kinds of watches end within a second when their caller may
+// no longer read the registry.
+func TestRevokedWatches(t *testing.T) {
+	for name, c := range map[string]struct {
+		token      string
+		withdraw   func(*harness)
+		wantReason string
+	}{
+		"the token is revoked": {
+			token:      "watcher",
+			withdraw:   func(h *harness) { h.change(fsm.RevokeAccess{Name: "watcher"}) },
+			wantReason: "the token was revoked",
+		},
+		"a new token has its name": {
+			token: "watcher",
+			withdraw: func(h *harness) {
+				h.change(fsm.RevokeAccess{Name: "watcher"})
+				h.grant("watcher", "read")
+			},
+			wantReason: "the token was revoked",
+		},
+		"anonymous is limited to other registries": {
+			withdraw:   func(h *harness) { h.grantInRegistries(fsm.Anonymous, "other", "read") },
+			wantReason: "the request needs a token",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h := startOnPipes(t, func(*httpapi.Config) {})
+				h.migrate("", example())
+				h.grant("root", "admin")
+				h.grant("watcher", "read")
+				s, _ := h.openSocket("", c.token)
+				wantEnd := h.openStream("", c.token)
+
+				began := time.Now()
+				c.withdraw(h.harness)
+
+				reason := s.wantClose(closeAuth)
+				wantEnd()
+				if took := time.Since(began); reason != c.wantReason || took > time.Second {
+					t.Errorf("the watches ended after %v with %q, want %q within a second", took, reason, c.wantReason)
+				}
+			})
+		})
 	}
 }
 
@@ -369,13 +496,16 @@ func TestQuotas(t *testing.T) {
 	}
 	h.get("/version/registry", bearer("busy")).wantFailure(429, client.CodeTooManyRequests)
 
-	// Callers without a token have a quota, too. It refills, so the number that it admits varies.
+	// Administrators and callers without a token have quotas, too. Those refill, so the number that
+	// they admit varies.
 	const maxAttempts = 100
 	h.grant("root", "admin")
 	h.grant(fsm.Anonymous, "read")
-	for sent := 1; h.get("/version/registry").status != 429; sent++ {
-		if sent == maxAttempts {
-			t.Fatalf("sent %d requests without a token, and got no 429; want one", sent)
+	for _, token := range []string{"root", ""} {
+		for sent := 1; h.get("/version/registry", bearer(token)).status != 429; sent++ {
+			if sent == maxAttempts {
+				t.Fatalf("sent %d requests with the token %q, and got no 429; want one", sent, token)
+			}
 		}
 	}
 	decodeAs[client.Health](h.get("/version/health"))
@@ -476,6 +606,7 @@ func TestCallerSeesOnlyItsRegistries(t *testing.T) {
 		t.Errorf("open cluster: %s", got)
 	}
 	h.grantInRegistries("ci", "shop*", "read", "bump:component:*")
+	h.grant("other", "write")
 	for registry, want := range map[string]string{"shop": `["read","bump:component:*"]`, "shop-new": `["read","bump:component:*"]`, "other": `[]`} {
 		if got := h.get("/registries/"+registry+"/version/access", bearer("ci")).body; got != `{"actor":"ci","allow":`+want+`}` {
 			t.Errorf("%s: got %s, want %s", registry, got, want)

@@ -1,12 +1,14 @@
 package httpapi_test
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
@@ -64,12 +66,14 @@ func TestDeleteRegistry(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stream, err := http.Get(h.url + "/registries/old/version/events")
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	stream, err := (&http.Client{Timeout: 10 * time.Second}).Get(h.url + "/registries/old/version/events")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer stream.Body.Close()
-	for _, err = range c.Watch(t.Context(), client.WatchOptions{}) { // yields the migration, then the error
+	for _, err = range c.Watch(ctx, client.WatchOptions{}) { // yields the migration, then the error
 		if r, failed := c.DeleteRegistry(t.Context(), "old", client.IdempotencyKey("k")); failed != nil || r.Replayed != (err != nil) {
 			t.Fatalf("deleting: %+v, %v", r, failed)
 		}

@@ -63,6 +63,10 @@ func TestTokenExpires(t *testing.T) {
 	if got := warnings(); !strings.HasPrefix(got, "Tokens expire soon: pipeline on ") {
 		t.Errorf("in the last week, the warnings are %q", got)
 	}
+	h.grant("reader", "read")
+	if got := h.get("/cluster", bearer("reader")).body; !strings.Contains(got, "A token expires") || strings.Contains(got, "pipeline") {
+		t.Errorf("a reader gets the status %s, want a warning without the token's name", got)
+	}
 	h.now = began.Add(31 * day)
 	if _, ok := h.scrape()[metric]; ok || warnings() != "" {
 		t.Errorf("after the expiry there is a metric (%t), or a warning %q", ok, warnings())

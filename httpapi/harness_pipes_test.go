@@ -3,12 +3,14 @@ package httpapi_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/gorilla/websocket"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/httpapi"
 )
@@ -63,6 +65,56 @@ func (h pipeHarness) connect() net.Conn {
 	ours, theirs := net.Pipe()
 	h.listener <- theirs
 	return ours
+}
+
+// openSocket opens a WebSocket with a token, as a browser does, and reads the hello message.
+func (h pipeHarness) openSocket(query, token string) (*socket, message) {
+	h.t.Helper()
+	d := websocket.Dialer{
+		Subprotocols: []string{"tes-subproto-v1", "tes-token." + token},
+		NetDial:      func(string, string) (net.Conn, error) { return h.connect(), nil },
+	}
+	conn, _, err := d.Dial("ws://n1/version/ws"+query, nil)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	h.t.Cleanup(func() { conn.Close() })
+	if conn.Subprotocol() != "tes-subproto-v1" {
+		h.t.Errorf("the server chose the subprotocol %q, want tes-subproto-v1", conn.Subprotocol())
+	}
+	s := &socket{h.t, conn}
+	return s, s.want("hello")
+}
+
+// openStream opens an event stream with a token, and reads it in the background. The returned
+// function waits for its end, which must come within a minute, and returns its text.
+func (h pipeHarness) openStream(query, token string) (wantEnd func() string) {
+	h.t.Helper()
+	ctx, cancel := context.WithTimeout(h.t.Context(), time.Minute)
+	h.t.Cleanup(cancel)
+	req, err := http.NewRequestWithContext(ctx, "GET", h.url+"/version/events"+query, nil)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	req.Header.Set("Authorization", "Bearer "+token)
+	resp, err := h.http.Do(req)
+	if err != nil || resp.StatusCode != 200 {
+		h.t.Fatalf("opening an event stream: got %v, %v, want status 200", resp, err)
+	}
+	var text strings.Builder
+	ended := make(chan error, 1)
+	go func() {
+		defer resp.Body.Close()
+		_, err := io.Copy(&text, resp.Body)
+		ended <- err
+	}()
+	return func() string {
+		h.t.Helper()
+		if err := <-ended; err != nil {
+			h.t.Errorf("reading the event stream: %v, want the server to end it", err)
+		}
+		return text.String()
+	}
 }
 
 // applyEntities makes one transaction that gives the entities e0, e1 and so on new display names of about the given length.

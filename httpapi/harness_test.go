@@ -49,9 +49,11 @@ type fakeNode struct {
 	proposals int
 	deadline  time.Duration // of the last read or proposal
 
-	changes []string // of the membership
+	changes       []string // of the membership
+	transferredBy fsm.Caller
 
 	proposeErr, readErr, signErr, changeErr error // what the calls fail with
+	readsStale                              bool  // stale reads succeed in spite of readErr
 	answer                                  *fsm.Result
 	proposing                               func(context.Context) // what Propose does first, if not nil
 	reading                                 func()                // what Read does first, if not nil
@@ -120,6 +122,9 @@ func (n *fakeNode) Read(ctx context.Context, o cluster.ReadOptions) (fsm.View, e
 	if n.panics != nil {
 		panic(n.panics)
 	}
+	if n.readsStale && o.Mode == cluster.Stale {
+		return n.View(), nil
+	}
 	if n.readView != nil {
 		return *n.readView, n.readErr
 	}
@@ -169,6 +174,7 @@ func (n *fakeNode) RemoveNode(ctx context.Context, id string) error {
 func (n *fakeNode) TransferLeadership(ctx context.Context, id string) error {
 	n.note(ctx)
 	n.changes = append(n.changes, "transfer "+id)
+	n.transferredBy = cluster.OriginOf(ctx).Caller
 	return n.changeErr
 }
 

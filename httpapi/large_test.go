@@ -164,6 +164,10 @@ func TestOversizedBatch(t *testing.T) {
 		t.Errorf("%d of the batches went into the log", node.proposals-before)
 	}
 
+	// A caller without permission for the entities learns nothing about their size.
+	h.grant("docs", "bump:docs:*")
+	h.post("/version/batch", batch(cascade, false), bearer("docs")).wantFailure(403, client.CodeForbidden)
+
 	// A retry of the first batch still gets its result.
 	again := decodeAs[client.BatchResponse](h.post("/version/batch", batch(all, false), "Idempotency-Key: first"))
 	if again.TransactionID == "" || again.TransactionID != first.TransactionID {

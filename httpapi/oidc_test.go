@@ -1,6 +1,7 @@
 package httpapi_test
 
 import (
+	"context"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -271,7 +272,7 @@ func TestKeysOfIssuers(t *testing.T) {
 		}
 	}
 	elsewhere := func(w http.ResponseWriter, r *http.Request) {
-		http.Redirect(w, r, "http://issuer.invalid", http.StatusFound)
+		http.Redirect(w, r, i.url+"/elsewhere", http.StatusFound)
 	}
 	impostor := func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, `{"issuer":"https://issuer.example"}`) }
 	for n, c := range []struct {
@@ -282,7 +283,7 @@ func TestKeysOfIssuers(t *testing.T) {
 		{elsewhere, "responded with 302 Found"},
 		{impostor, `its discovery document names the issuer "https://issuer.example"`},
 		{func(w http.ResponseWriter, _ *http.Request) {
-			fmt.Fprintf(w, `{"issuer":%q,"jwks_uri":"http://issuer.example/keys"}`, i.url)
+			fmt.Fprintf(w, `{"issuer":%q,"jwks_uri":"ftp://127.0.0.1/keys"}`, i.url)
 		}, "must begin with https://"},
 		{func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprintf(w, `{"issuer":%q,"jwks_uri":%[1]q,"keys":[{"kty":"oct","k":"AAAA"}]}`, i.url)
@@ -360,14 +361,15 @@ func TestWatchEndsWithToken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, err := range c.Watch(t.Context(), client.WatchOptions{}) {
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	for _, err = range c.Watch(ctx, client.WatchOptions{}) {
 		if err == nil {
 			clock.Add((5 * time.Minute).Milliseconds()) // the lifetime of the token
-			continue
 		}
-		if failed, ok := errors.AsType[*client.Error](err); !ok || failed.Code != client.CodeUnauthenticated {
-			t.Errorf("the watch ended with %v", err)
-		}
+	}
+	if failed, ok := errors.AsType[*client.Error](err); !ok || failed.Code != client.CodeUnauthenticated {
+		t.Errorf("the watch ended with %v, want UNAUTHENTICATED", err)
 	}
 }
 
@@ -377,6 +379,11 @@ func TestTrustNeedsSafeIssuer(t *testing.T) {
 	h := start(t)
 	for issuer, message := range map[string]string{
 		"http://issuer.example":              "must begin with https://, except on loopback",
+		"http://192.0.2.1":                   "must begin with https://, except on loopback",
+		"http://localhost.example":           "must begin with https://, except on loopback",
+		"ftp://localhost":                    "must begin with https://, except on loopback",
+		"https://gitlab.example#part":        "must be a URL such as https://gitlab.example",
+		"https://gitlab.example:port":        "must be a URL such as https://gitlab.example",
 		"token.actions.githubusercontent":    "must be a URL such as https://gitlab.example",
 		"https://user:secret@gitlab.example": "must be a URL such as https://gitlab.example",
 	} {

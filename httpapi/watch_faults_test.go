@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -146,29 +147,29 @@ func TestWatchesLeaveANodeThatCannotServe(t *testing.T) {
 	}
 }
 
-// TestWatchAheadIsTold watches from a revision that does not exist, while there is no leader. The client
-// learns it once there is one.
+// TestWatchAheadIsTold watches from a revision that does not exist, while there is no leader. The
+// client learns it once there is one.
 func TestWatchAheadIsTold(t *testing.T) {
-	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.Heartbeat = 50 * time.Millisecond })
-	h.migrate("", example())
-	h.node.set(func() { h.node.readErr = cluster.ErrNoLeader })
-	s, hello := h.dial("?since=1000")
-	if hello["revision"] != 1000.0 {
-		t.Errorf("got %v", hello)
-	}
-	stream, err := http.Get(h.url + "/version/events?since=1000")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer stream.Body.Close()
-	h.node.set(func() { h.node.readErr = nil })
-	if m := s.want("error"); m["code"] != "REVISION_AHEAD" {
-		t.Errorf("got %v", m)
-	}
-	s.wantClose(closeGap)
-	if text, err := io.ReadAll(stream.Body); err != nil || !strings.Contains(string(text), "event: error\ndata: {\"type\":\"error\"") {
-		t.Errorf("the stream was %s, and ended with %v", text, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		h := startOnPipes(t, func(*httpapi.Config) {})
+		h.migrate("", example())
+		h.node.set(func() { h.node.readErr = cluster.ErrNoLeader })
+		s, hello := h.openSocket("?since=1000", "")
+		if hello["revision"] != 1000.0 {
+			t.Errorf("got %v, want a watch from revision 1000", hello)
+		}
+		wantEnd := h.openStream("?since=1000", "")
+
+		h.node.set(func() { h.node.readErr = nil })
+
+		if m := s.want("error"); m["code"] != "REVISION_AHEAD" {
+			t.Errorf("got %v, want REVISION_AHEAD", m)
+		}
+		s.wantClose(closeGap)
+		if text := wantEnd(); !strings.Contains(text, "event: error\ndata: {\"type\":\"error\"") {
+			t.Errorf("the stream was %q, want an error event", text)
+		}
+	})
 }
 
 // TestFiltersGoByTheTypeAtTheTime checks that a filter uses the type that an entity had at the time of the

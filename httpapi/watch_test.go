@@ -73,13 +73,15 @@ func (s *socket) next() message {
 // want returns the next message, which must be of this kind, apart from heartbeats.
 func (s *socket) want(kind string) message {
 	s.t.Helper()
-	for {
+	for began := time.Now(); time.Since(began) < 20*time.Second; {
 		if m := s.next(); m.kind() == kind {
 			return m
 		} else if m.kind() != "ping" && m.kind() != "bookmark" {
 			s.t.Fatalf("got %v, want a message of type %s", m, kind)
 		}
 	}
+	s.t.Fatalf("got only heartbeats for 20 seconds, want a message of type %s", kind)
+	return nil
 }
 
 func (s *socket) send(text string) {

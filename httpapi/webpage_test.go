@@ -27,6 +27,9 @@ func TestPage(t *testing.T) {
 		!strings.HasSuffix(policy, "connect-src 'self' https://n2.example") || strings.Contains(policy, "unsafe") {
 		t.Errorf("the page has the status %d and the headers %v", page.status, page.header)
 	}
+	if !strings.Contains(policy, "frame-ancestors 'none'") {
+		t.Errorf("the policy is %q, want one that lets no other site frame the page", policy)
+	}
 	err := fs.WalkDir(web.Files, ".", func(name string, file fs.DirEntry, err error) error {
 		if err != nil || file.IsDir() {
 			return err
