@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/tesd/tesd/client"
 )
@@ -93,6 +94,37 @@ func TestHiddenResend(t *testing.T) {
 			if failed.Outcome != test.want {
 				t.Errorf("the outcome of %q is %s, want %s", err, failed.Outcome, test.want)
 			}
+		})
+	}
+}
+
+// TestClusterChangeIsNotRepeated checks that the client sends a change of the cluster again only if
+// it was certainly not applied. Such a change has no idempotency key.
+func TestClusterChangeIsNotRepeated(t *testing.T) {
+	for name, test := range map[string]struct {
+		first        node
+		wantRepeated bool
+	}{
+		"the connection breaks":     {first: broken},
+		"the node runs out of time": {first: outOfTime},
+		"the connection is refused": {first: dead, wantRepeated: true},
+		"there is no leader":        {first: noLeader, wantRepeated: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, s := scriptedClient(t, twoEndpoints, test.first, done)
+
+				_, err := c.RemoveNode(t.Context(), "n3")
+
+				failed, ok := errors.AsType[*client.Error](err)
+				if test.wantRepeated {
+					if err != nil || len(s.attempts) != 2 {
+						t.Errorf("got %v after %d attempts, want success after two", err, len(s.attempts))
+					}
+				} else if !ok || failed.Outcome != client.OutcomeUnknown || len(s.attempts) != 1 {
+					t.Errorf("got %v after %d attempts, want an unknown outcome after one", err, len(s.attempts))
+				}
+			})
 		})
 	}
 }

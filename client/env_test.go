@@ -80,6 +80,7 @@ func TestNewFromEnvErrors(t *testing.T) {
 		"TESD_ENDPOINTS=n1.example TESD_CA_FILE=env.go":      "env.go contains no PEM certificate",
 		"TESD_ENDPOINTS=n1.example TESD_IDENTITY=gitlab":     `TESD_IDENTITY "gitlab" is not github`,
 		"TESD_ENDPOINTS=http://n1.example TESD_TOKEN=abc":    "cleartext",
+		"TESD_ENDPOINTS=http://192.0.2.1 TESD_TOKEN=abc":     "cleartext",
 	} {
 		setEnv(t, strings.Fields(env)...)
 		if _, err := client.NewFromEnv(); err == nil || !strings.Contains(err.Error(), want) {

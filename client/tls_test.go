@@ -149,7 +149,9 @@ func TestWatchFollowsCAFile(t *testing.T) {
 			t.Fatal("the watch keeps the old CA")
 		}
 	}
-	for e, err := range c.Watch(t.Context(), client.WatchOptions{Trouble: trouble}) {
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	for e, err := range c.Watch(ctx, client.WatchOptions{Trouble: trouble}) {
 		if err != nil {
 			t.Fatal(err)
 		} else if e.Revision == 2 {
@@ -157,6 +159,9 @@ func TestWatchFollowsCAFile(t *testing.T) {
 		}
 		config.Store(newConfig)
 		disconnect <- struct{}{}
+	}
+	if refusals != 2 {
+		t.Errorf("the watch refused the new certificate %d times, want twice", refusals)
 	}
 
 	config.Store(oldConfig)
