@@ -53,14 +53,16 @@ func TestFirstAdmin(t *testing.T) {
 	}
 }
 
+func firstAdmin() (fsm.Grant, error) {
+	return fsm.Grant{Name: "admin", Secret: fsm.Hash{1}, Rules: []fsm.Rule{{Verb: fsm.VerbAdmin}}}, nil
+}
+
 // TestMembershipNeedsAdmin checks that only an admin may remove a node, whichever node is asked.
 func TestMembershipNeedsAdmin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
 			cfg.Seed = clustertest.Seed
-			cfg.Admin = func() (fsm.Grant, error) {
-				return fsm.Grant{Name: "admin", Secret: fsm.Hash{1}, Rules: []fsm.Rule{{Verb: fsm.VerbAdmin}}}, nil
-			}
+			cfg.Admin = firstAdmin
 		})
 		c.Ready()
 		as := func(who fsm.Caller) context.Context {
@@ -81,6 +83,47 @@ func TestMembershipNeedsAdmin(t *testing.T) {
 			wantError(t, n.Current().RemoveNode(as(writer), "n9"), cluster.ErrMembership, "writer")
 			wantError(t, n.Current().RemoveNode(as(admin), "n9"), cluster.ErrNoNode, "n9")
 			wantError(t, n.Current().RemoveNode(t.Context(), "n9"), cluster.ErrNoNode, "n9") // the program itself
+		}
+	})
+}
+
+// TestMembershipNeedsAValidToken checks that the leader refuses a change of members if the token
+// has expired since the last log entry.
+func TestMembershipNeedsAValidToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 1, func(cfg *cluster.Config) { cfg.Admin = firstAdmin })
+		c.Ready()
+		n := c.Leader().Current()
+		admin, _ := n.View().Identify(fsm.Hash{1})
+		admin.Expires = time.Now().Add(time.Second).UnixMilli()
+		ctx := cluster.WithOrigin(t.Context(), cluster.Origin{Caller: admin})
+		wantError(t, n.RemoveNode(ctx, "n9"), cluster.ErrNoNode, "n9")
+
+		<-time.After(2 * time.Second)
+		if stamp := n.View().Stamp(); stamp >= admin.Expires {
+			t.Fatalf("the log is at the time %d, want it before the expiry at %d", stamp, admin.Expires)
+		}
+		wantError(t, n.RemoveNode(ctx, "n9"), cluster.ErrMembership, "expired")
+	})
+}
+
+// TestFirstAdminIsCreatedOnce checks that a restart generates no second admin token, even if the
+// cluster has no registry yet.
+func TestFirstAdminIsCreatedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		generated := 0
+		c := clustertest.New(t, 1, func(cfg *cluster.Config) {
+			cfg.Admin = func() (fsm.Grant, error) {
+				generated++
+				return firstAdmin()
+			}
+		})
+		c.Ready()
+		c.Crash(c.Nodes[0])
+		c.Start(c.Nodes[0])
+		c.Ready()
+		if generated != 1 {
+			t.Errorf("%d tokens were generated, want 1", generated)
 		}
 	})
 }

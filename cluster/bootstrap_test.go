@@ -11,6 +11,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/memnet"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
@@ -46,6 +47,19 @@ func TestBootstrapWaitsForAll(t *testing.T) {
 		c.Ready()
 		mustBump(t, c.Nodes[2], "api:a", "first")
 		c.Agree()
+	})
+}
+
+// TestBootstrapCountsNoStandIn checks that a node which answers at a peer's address is not taken
+// for that peer.
+func TestBootstrapCountsNoStandIn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.Prepare(t, 3, seeded)
+		c.Net.SetDNS(memnet.DNS{Records: map[string][]string{"n3": {"n2"}}})
+		c.Start(c.Nodes[1])
+		c.Start(c.Nodes[0])
+		<-time.After(10 * time.Second) // for several rounds of probes
+		awaitNotMember(t, c, c.Nodes[0], "waiting for n3 to answer")
 	})
 }
 

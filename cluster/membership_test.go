@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/memnet"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
@@ -245,6 +246,8 @@ func TestMembershipRefusals(t *testing.T) {
 		wantError(t, add("n4", "n4:9000", noReplace), cluster.ErrNotReady, "does not answer at n4:9000")
 		wantError(t, add("n4", "n2:9000", noReplace), cluster.ErrMembership, "the node at n2:9000 is n2")
 		wantError(t, add("n4", "n4:99999", noReplace), cluster.ErrMembership, "host:port")
+		c.Net.SetDNS(memnet.DNS{Records: map[string][]string{"alias": {"n2"}}})
+		wantError(t, add("n2", "alias:9000", noReplace), cluster.ErrMembership, "says that its raft address is n2:9000")
 		if err := add("n2", "n2:9000", noReplace); err != nil {
 			t.Errorf("to add a member again: %v", err)
 		}

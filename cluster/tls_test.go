@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/auth/certs"
 	"github.com/tesd/tesd/internal/test/clustertest"
@@ -170,6 +171,56 @@ func TestForwardedByStrangers(t *testing.T) {
 			if err != nil || write != tc.want || change != tc.want {
 				t.Errorf("%s: write accepted %t, change accepted %t (%v), want %t", tc.name, write, change, err, tc.want)
 			}
+		}
+	})
+}
+
+// TestRepliesOfStrangers checks that a node ignores a reply from another incarnation than the one
+// that it has asked. A certificate cannot show that, because it names only the node.
+func TestRepliesOfStrangers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 2, seeded)
+		c.Ready()
+		n1, n2 := c.Nodes[0].Current(), c.Nodes[1].Current()
+		for asked, want := range map[raft.ServerID]bool{n2.ServerID(): true, "n2@other": false} {
+			for way, got := range n1.Believes(t.Context(), raft.Server{ID: asked, Address: "n2:9000"}) {
+				if got != want {
+					t.Errorf("%s asks %s, and uses the reply of %s: %t, want %t", way, asked, n2.ServerID(), got, want)
+				}
+			}
+		}
+	})
+}
+
+// TestReadIndexForStrangers checks that a leader confirms no read for a node of another cluster.
+func TestReadIndexForStrangers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ours, theirs := clustertest.New(t, 1, seeded), clustertest.New(t, 1, seeded)
+		ours.Ready()
+		theirs.Ready()
+		_, err := ours.Leader().Current().ServeReadIndex(t.Context(), theirs.Leader().Current(), 1)
+		if err == nil || !strings.Contains(err.Error(), "not a member") {
+			t.Errorf("the stranger got the error %v, want one that says that it is not a member", err)
+		}
+	})
+}
+
+// TestStrangerRemovesNobody checks that a node does not take itself for removed when the leader of
+// another cluster, which does not know it, answers at a member's address.
+func TestStrangerRemovesNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, other := clustertest.New(t, 2, seeded), clustertest.New(t, 1, seeded)
+		c.Ready()
+		other.Ready()
+		n1, foreign := c.Nodes[0], other.Nodes[0]
+		c.Crash(n1)
+		other.Crash(foreign)
+		n1.Store, n1.Log, n1.Stable, n1.Snapshots = foreign.Store, foreign.Store, foreign.Store, foreign.Snapshots
+		c.Start(n1)
+		c.Wait("the stranger does not lead its cluster", time.Minute, func() bool { return n1.Status().Role == cluster.Leader })
+
+		if c.Nodes[1].Current().HearsOfItsRemoval(t.Context()) {
+			t.Error("n2 takes itself for removed, want it to ignore the stranger")
 		}
 	})
 }

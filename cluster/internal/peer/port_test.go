@@ -76,3 +76,34 @@ func TestFirstByte(t *testing.T) {
 		})
 	}
 }
+
+// TestSilentCallers checks that the port waits five seconds for a handshake, and for at most 256 at
+// once. One more displaces the oldest.
+func TestSilentCallers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		t.Cleanup(network.Close)
+		openPort(t, network, Config{ID: "n1@a"})
+		closed := make(chan int, 257)
+		for i := range 257 {
+			conn, err := network.Dial(t.Context(), "caller", "n1:9000")
+			if err != nil {
+				t.Fatal(err)
+			}
+			go func() {
+				readByte(conn)
+				closed <- i
+			}()
+			synctest.Wait()
+		}
+
+		time.Sleep(time.Second)
+		if count := len(closed); count != 1 || <-closed != 0 {
+			t.Fatalf("%d connections are closed after a second, want only the oldest", count)
+		}
+		time.Sleep(5 * time.Second)
+		if len(closed) != 256 {
+			t.Errorf("%d more connections are closed after six seconds, want 256", len(closed))
+		}
+	})
+}

@@ -162,7 +162,7 @@ func TestDeferTo(t *testing.T) {
 			raftFiles.put(made(other.NewNode("n1", nil)))
 			httpFiles.put(made(other.NewNode("n1", nil)))
 			if err := <-told; (err != nil) != shared {
-				t.Errorf("%s: the result of the change is %v", name, err)
+				t.Fatalf("%s: the result of the change is %v", name, err)
 			}
 
 			// It is accepted once that CA is trusted.

@@ -41,20 +41,20 @@ func handshake(t *testing.T, client, server *tls.Config) (clientErr, serverErr e
 	if err != nil {
 		t.Fatal(err)
 	}
-	served := make(chan error, 1)
+	dialed := make(chan error, 1)
 	go func() {
-		conn, err := listener.Accept()
+		conn, err := network.Dial(t.Context(), "client", "server:1")
 		if err == nil {
-			err = tls.Server(conn, server).Handshake()
+			err = tls.Client(conn, client).Handshake()
 		}
-		served <- err
+		dialed <- err
 	}()
-	conn, err := network.Dial(t.Context(), "client", "server:1")
+	conn, err := listener.Accept()
 	if err != nil {
 		t.Fatal(err)
 	}
-	clientErr = tls.Client(conn, client).Handshake()
-	return clientErr, <-served
+	serverErr = tls.Server(conn, server).Handshake()
+	return <-dialed, serverErr
 }
 
 // wantRefusal checks that err contains want, or that it is nil if want is empty.
@@ -114,6 +114,29 @@ func TestOwnCertificateServesBothSides(t *testing.T) {
 		_, err := certs.Load(f.Files, "n1")
 		wantRefusal(t, "loading a certificate for "+name, err, "key usage")
 	}
+}
+
+// TestWithdrawnAuthority checks that a running node refuses the certificates of an authority once
+// that is removed from its CA file.
+func TestWithdrawnAuthority(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		made := must[certs.PEM](t)
+		authority, old := made(certs.NewAuthority()), made(certs.NewAuthority())
+		f := newFiles(t, certs.PEM{Cert: append(old.Cert, authority.Cert...)})
+		f.put(made(authority.NewNode("n1", nil)))
+		k := must[*certs.Keeper](t)(certs.Load(f.Files, "n1"))
+		go k.Follow(t.Context(), func(error) {})
+		_, roots := k.Current()
+		peer := certs.Client(keyPair(t, made(old.NewNode("n2", nil))), roots, "n1")
+		_, err := handshake(t, peer, certs.Server(k.Current()))
+		wantRefusal(t, "accepting the peer at first", err, "")
+
+		f.write(f.CA, authority.Cert)
+		time.Sleep(2 * time.Second)
+
+		_, err = handshake(t, peer, certs.Server(k.Current()))
+		wantRefusal(t, "accepting the peer after the change", err, "unknown authority")
+	})
 }
 
 // TestVersionsOfHTTP checks that the HTTP port needs at least TLS 1.2.
