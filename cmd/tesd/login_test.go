@@ -83,6 +83,11 @@ func TestLogin(t *testing.T) {
 	// The login is not used if --endpoints includes a server that it does not cover.
 	expect(cli.ExitNotAllowed, "UNAUTHENTICATED", noInput, "list --endpoints "+stranger.URL+","+secure.URL)
 
+	// The flag overrides a variable that allows tokens without TLS. Because the registry is invalid,
+	// nothing is sent in any case.
+	expect(cli.ExitUsage, "use https://", noInput, "list --endpoints http://192.0.2.1 --registry ? --insecure=false",
+		"TESD_TOKEN="+admin, "TESD_INSECURE_TOKEN=true")
+
 	// An endpoint that only tesd.yaml names gets no token from any source. TESD_ENDPOINTS, which is env[0], overrides the file.
 	write("tesd.yaml", "registry: ui\nendpoints: ["+stranger.URL+"]")
 	expect(cli.ExitNotAllowed, "UNAUTHENTICATED", noInput, "list")

@@ -2,10 +2,21 @@ package server
 
 import (
 	"cmp"
+	"errors"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/auth/certs"
 	"github.com/tesd/tesd/internal/node/solo"
 )
 
@@ -46,4 +57,105 @@ func TestPublicAddresses(t *testing.T) {
 			t.Errorf("%q: public is %v, want %v; error %v", advertised, o.security.public, public, err)
 		}
 	}
+}
+
+// writeCertificate writes n1.crt and n1.key, and returns the certificate of their new authority.
+func writeCertificate(t *testing.T) (ca []byte) {
+	t.Helper()
+	authority, authorityErr := certs.NewAuthority()
+	made, nodeErr := authority.NewNode("n1", nil)
+	err := errors.Join(authorityErr, nodeErr, os.WriteFile("n1.crt", made.Cert, 0o600), os.WriteFile("n1.key", made.Key, 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return authority.Cert
+}
+
+// enterTLSDir changes to a new directory with n1.crt, n1.key and ca.crt.
+func enterTLSDir(t *testing.T) {
+	t.Helper()
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("ca.crt", writeCertificate(t), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// parseFlags returns the options of the node n1 with more flags. It opens no port.
+func parseFlags(t *testing.T, more string) (*options, error) {
+	t.Helper()
+	flags := new(cobra.Command).Flags()
+	addFlags(flags)
+	o, app := new(options), new(cli.App)
+	all := o.settings()
+	if err := flags.Parse(strings.Fields("--node-id n1 --data-dir data --init " + more)); err != nil {
+		t.Fatal(err)
+	}
+	if err := resolve(app, all, flags); err != nil {
+		t.Fatal(err)
+	}
+	return o, o.parse(t.Context(), all, app.Getenv)
+}
+
+// TestUnprotectedSettings checks that a node refuses settings that would leave a port with less
+// protection than its operator expects.
+func TestUnprotectedSettings(t *testing.T) {
+	enterTLSDir(t)
+	const raftFiles = "--raft-tls-cert n1.crt --raft-tls-key n1.key"
+	for name, c := range map[string]struct{ flags, want string }{
+		"public HTTP without TLS":        {flags: "--http 192.0.2.1:8001", want: "without TLS"},
+		"public raft without TLS":        {flags: "--raft 192.0.2.1:9001 --tls-cert n1.crt --tls-key n1.key", want: "without TLS"},
+		"no authority":                   {flags: raftFiles, want: "must be given together"},
+		"another node's certificate":     {flags: raftFiles + " --raft-tls-ca ca.crt --node-id n2", want: "names node n1, not n2"},
+		"TLS is required but not set up": {flags: "--raft-tls-required", want: "--raft-tls-required needs"},
+	} {
+		if _, err := parseFlags(t, c.flags); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: got the error %v, want %q", name, err, c.want)
+		}
+	}
+}
+
+// TestTLSDirProtectsBothPorts checks that with --tls-dir, neither port accepts plaintext.
+func TestTLSDirProtectsBothPorts(t *testing.T) {
+	enterTLSDir(t)
+	o, err := parseFlags(t, "--tls-dir .")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if o.cluster.Credentials == nil || !o.cluster.RequireTLS {
+		t.Errorf("the raft port has a certificate: %t, and requires TLS: %t; want both", o.cluster.Credentials != nil, o.cluster.RequireTLS)
+	}
+
+	plain, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	web := &http.Server{Handler: http.NotFoundHandler(), ErrorLog: log.New(io.Discard, "", 0)}
+	go web.Serve(o.security.listener(plain, o.insecure))
+	defer web.Close()
+	resp, err := http.Get("http://" + plain.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusBadRequest {
+		t.Errorf("a request without TLS got %s, want 400", resp.Status)
+	}
+}
+
+// TestHTTPRefusesForeignReplacement checks that with --tls-dir, the HTTP port does not switch to a
+// certificate of an unknown authority.
+func TestHTTPRefusesForeignReplacement(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		enterTLSDir(t)
+		o, err := parseFlags(t, "--tls-dir .")
+		if err != nil {
+			t.Fatal(err)
+		}
+		writeCertificate(t)
+		reloaded := make(chan error, 1)
+		go o.security.keepers["http"].Follow(t.Context(), func(err error) { reloaded <- err })
+		if err := <-reloaded; err == nil || !strings.Contains(err.Error(), "unknown authority") {
+			t.Errorf("reloading gave the error %v, want an unknown authority", err)
+		}
+	})
 }
