@@ -87,6 +87,10 @@ func (bs *Bases) findMovedIn(changes Changes) map[*Base]bool {
 	movedIn := make(map[*Base]bool)
 	for b, d := range bs.mayHaveMovedIn {
 		at := b.lastCommit().ID + ":"
+		wasPrivate := func(file string) bool { return workspace.DeclaresPrivate(file, changes.Old[at+file]) }
+		if b.Private || wasPrivate(b.Manifest) || wasPrivate(d.On.Manifest) {
+			continue // the release may have used the copy in the checkout
+		}
 		downloads := func(file string) bool { return d.WasDownloadedIn(file, changes.Old[at+file]) }
 		if downloads(b.Manifest) || downloads(d.File()) {
 			movedIn[bs.target(d)] = true
@@ -96,12 +100,9 @@ func (bs *Bases) findMovedIn(changes Changes) map[*Base]bool {
 }
 
 // mayHaveMovedIn yields each dependency of a released package on a member that has a placeholder
-// and no known release. It skips private dependents, which may have used a copy in the checkout.
+// and no known release.
 func (bs *Bases) mayHaveMovedIn(yield func(*Base, *workspace.Dependency) bool) {
 	for _, b := range bs.List {
-		if b.Private {
-			continue
-		}
 		for _, d := range b.Dependencies {
 			isCandidate := d.On.KeepsPlaceholder() && bs.target(d).neverReleased() && b.lastCommit() != nil
 			if isCandidate && !yield(b, d) {
@@ -129,7 +130,7 @@ func (bs *Bases) newSince(b *Base) (latest *Commit) {
 func (bs *Bases) oldManifestsOfNewMembers() (names []string) {
 	for b, d := range bs.mayHaveMovedIn {
 		at := b.lastCommit().ID + ":"
-		names = append(names, at+b.Manifest, at+d.File())
+		names = append(names, at+d.On.Manifest, at+b.Manifest, at+d.File())
 	}
 	for _, b := range bs.List {
 		needed := bs.unreleasedDependencies(b, nil)

@@ -42,6 +42,13 @@ func (d *Dependency) WasDownloadedIn(file string, content []byte) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return d.to.canonical(name) == d.to.canonical(d.to.name) })
 }
 
+// DeclaresPrivate reports whether the content of a manifest makes an npm or Python package private.
+func DeclaresPrivate(file string, content []byte) bool {
+	root := parseContent(file, content)
+	project := pythonProject{root: root}
+	return root.Str("private") == "true" || project.isPrivate()
+}
+
 // npmDownloads leaves out the dependencies with a protocol such as "workspace:" or "file:". It also
 // leaves out those for development, because npm finds a private member by a plain range too.
 func npmDownloads(root *manifest.Value) (names []string) {
