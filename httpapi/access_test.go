@@ -441,6 +441,7 @@ func TestRevokedWatches(t *testing.T) {
 	for name, c := range map[string]struct {
 		token      string
 		withdraw   func(*harness)
+		mayReturn  bool // the same secret is valid again
 		wantReason string
 	}{
 		"the token is revoked": {
@@ -454,6 +455,7 @@ func TestRevokedWatches(t *testing.T) {
 				h.change(fsm.RevokeAccess{Name: "watcher"})
 				h.grant("watcher", "read")
 			},
+			mayReturn:  true,
 			wantReason: "the token was revoked",
 		},
 		"anonymous is limited to other registries": {
@@ -477,6 +479,12 @@ func TestRevokedWatches(t *testing.T) {
 				wantEnd()
 				if took := time.Since(began); reason != c.wantReason || took > time.Second {
 					t.Errorf("the watches ended after %v with %q, want %q within a second", took, reason, c.wantReason)
+				}
+				if c.mayReturn {
+					return
+				}
+				if again := h.get("/version/events", bearer(c.token)); again.status != 401 {
+					t.Errorf("a new watch got status %d, want 401", again.status)
 				}
 			})
 		})
