@@ -30,7 +30,7 @@ func TestStrangerAtARememberedAddress(t *testing.T) {
 		{name: "a restored copy beside five nodes with TLS", nodes: 5, tls: true, restored: true, vanishes: true},
 		{name: "a new cluster beside five nodes with TLS", nodes: 5, tls: true, vanishes: true},
 	}
-	for _, test := range testenv.Sample(tests[:3], tests) {
+	for _, test := range testenv.Sample(tests[:2], tests) {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ids := clustertest.NewIdentities(t)
