@@ -81,14 +81,15 @@ func (bs *Bases) unreleasedDependencies(b *Base, movedIn map[*Base]bool) (found 
 }
 
 // findMovedIn returns the members with a placeholder that the last release of a dependent has taken
-// from the index. If app@1.0.0 required icons ^3.2.0 although this repository has never released
-// icons, then icons is published, and must not start again at 0.1.0.
+// from the index. If app@1.0.0 required icons ^3.2.0 before icons was in this repository, then
+// icons is published, and must not start again at 0.1.0.
 func (bs *Bases) findMovedIn(changes Changes) map[*Base]bool {
 	movedIn := make(map[*Base]bool)
 	for b, d := range bs.mayHaveMovedIn {
 		at := b.lastCommit().ID + ":"
-		wasPrivate := func(file string) bool { return workspace.DeclaresPrivate(file, changes.Old[at+file]) }
-		if b.Private || wasPrivate(b.Manifest) || wasPrivate(d.On.Manifest) {
+		_, memberExisted := changes.Old[at+d.On.Manifest]
+		dependentWasPrivate := b.Private || workspace.DeclaresPrivate(b.Manifest, changes.Old[at+b.Manifest])
+		if memberExisted || dependentWasPrivate {
 			continue // the release may have used the copy in the checkout
 		}
 		downloads := func(file string) bool { return d.WasDownloadedIn(file, changes.Old[at+file]) }

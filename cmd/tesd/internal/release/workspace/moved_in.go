@@ -50,11 +50,13 @@ func DeclaresPrivate(file string, content []byte) bool {
 }
 
 // npmDownloads leaves out the dependencies with a protocol such as "workspace:" or "file:". It also
-// leaves out those for development, because npm finds a private member by a plain range too.
+// leaves out bundled ones and those for development, because npm finds a private member by a plain
+// range too.
 func npmDownloads(root *manifest.Value) (names []string) {
 	for _, field := range []string{"dependencies", "peerDependencies", "optionalDependencies"} {
 		for _, v := range root.All(field) {
-			if !strings.Contains(strings.TrimPrefix(v.Text, catalogField), ":") {
+			hasProtocol := strings.Contains(strings.TrimPrefix(v.Text, catalogField), ":")
+			if !hasProtocol && !bundles(root, v.Key.Text) {
 				names = append(names, v.Key.Text)
 			}
 		}

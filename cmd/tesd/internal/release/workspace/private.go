@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 )
 
 // A PrivateDependency is a dependency of a public package on a member whose manifest says that it is private.
@@ -63,13 +65,15 @@ func (m *member) mustDownload(d *Dependency) bool {
 	if d.Kind == Optional || d.build || hasOtherManifest {
 		return false
 	}
-	bundle := cmp.Or(root.Get("bundleDependencies"), root.Get("bundledDependencies"))
-	isBundled := bundle.Str() == "true"
-	for _, name := range bundle.All() {
-		isBundled = isBundled || name.Text == d.key
-	}
 	isOptionalPeer := d.Kind == Peer && root.Str("peerDependenciesMeta", d.key, "optional") == "true"
-	return !isBundled && !isOptionalPeer
+	return !bundles(root, d.key) && !isOptionalPeer
+}
+
+// bundles reports whether a package.json puts the named dependency into its own upload.
+func bundles(root *manifest.Value, name string) bool {
+	bundle := cmp.Or(root.Get("bundleDependencies"), root.Get("bundledDependencies"))
+	isListed := slices.ContainsFunc(bundle.All(), func(v *manifest.Value) bool { return v.Text == name })
+	return isListed || bundle.Str() == "true"
 }
 
 func (m *member) hasPackHook() bool {
