@@ -49,16 +49,15 @@ func DeclaresPrivate(file string, content []byte) bool {
 	return root.Str("private") == "true" || project.isPrivate()
 }
 
-// npmDownloads leaves out the dependencies with a protocol such as "workspace:" or "file:". It also
-// leaves out bundled ones and those for development, because npm finds a private member by a plain
-// range too.
+// npmDownloads returns what every user of a package takes from the registry. Other dependencies
+// prove nothing, because npm finds a private member by a plain range too.
 func npmDownloads(root *manifest.Value) (names []string) {
-	for _, field := range []string{"dependencies", "peerDependencies", "optionalDependencies"} {
-		for _, v := range root.All(field) {
-			hasProtocol := strings.Contains(strings.TrimPrefix(v.Text, catalogField), ":")
-			if !hasProtocol && !bundles(root, v.Key.Text) {
-				names = append(names, v.Key.Text)
-			}
+	for _, v := range slices.Concat(root.All("dependencies"), root.All("peerDependencies")) {
+		name, spec := v.Key.Text, strings.TrimPrefix(v.Text, catalogField)
+		hasSource := strings.ContainsAny(spec, ":/") // such as "workspace:*" or "acme/core#main"
+		isOptional := root.Str("peerDependenciesMeta", name, "optional") == "true"
+		if !hasSource && !isOptional && !bundles(root, name) {
+			names = append(names, name)
 		}
 	}
 	return names
@@ -68,7 +67,7 @@ func npmDownloads(root *manifest.Value) (names []string) {
 func cargoDownloads(root *manifest.Value) (names []string) {
 	for _, table := range append([]*manifest.Value{root, root.Get("workspace")}, root.All("target")...) {
 		for _, v := range slices.Concat(table.All("dependencies"), table.All("build-dependencies"), table.All("dev-dependencies")) {
-			if cmp.Or(v.Get("path"), v.Get("git"), v.Get("workspace")) == nil {
+			if !bypassesIndex(v) {
 				names = append(names, cmp.Or(v.Str("package"), v.Key.Text))
 			}
 		}
@@ -76,17 +75,24 @@ func cargoDownloads(root *manifest.Value) (names []string) {
 	return names
 }
 
-// pyprojectDownloads returns what the users of a project need, perhaps only for an extra.
+// pyprojectDownloads returns what every user of a project takes from the index.
 func pyprojectDownloads(root *manifest.Value) (names []string) {
-	for _, list := range append([]*manifest.Value{root.Get("project", "dependencies")}, root.All("project", "optional-dependencies")...) {
-		for _, v := range list.All() {
-			if parsed, err := pypi.ParseDependency(v.Text); err == nil {
-				names = append(names, parsed.Name)
-			}
+	for _, v := range root.All("project", "dependencies") {
+		parsed, err := pypi.ParseDependency(v.Text)
+		hasURL := strings.Contains(v.Text, "@")
+		if err == nil && !hasURL && !bypassesIndex(root.Get("tool", "uv", "sources", parsed.Name)) {
+			names = append(names, parsed.Name)
 		}
 	}
 	for _, v := range root.All("tool", "poetry", "dependencies") {
-		names = append(names, v.Key.Text)
+		if !bypassesIndex(v) && v.Str("optional") != "true" {
+			names = append(names, v.Key.Text)
+		}
 	}
 	return names
+}
+
+// bypassesIndex reports whether a dependency's table for Cargo, Poetry or uv names another source.
+func bypassesIndex(table *manifest.Value) bool {
+	return cmp.Or(table.Get("path"), table.Get("git"), table.Get("url"), table.Get("workspace")) != nil
 }
