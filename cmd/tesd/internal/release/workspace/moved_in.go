@@ -75,21 +75,28 @@ func cargoDownloads(root *manifest.Value) (names []string) {
 	return names
 }
 
-// pyprojectDownloads returns what every user of a project takes from the index.
+// pyprojectDownloads returns the required dependencies for which a project names no other source
+// than an index.
 func pyprojectDownloads(root *manifest.Value) (names []string) {
 	for _, v := range root.All("project", "dependencies") {
-		parsed, err := pypi.ParseDependency(v.Text)
 		hasURL := strings.Contains(v.Text, "@")
-		if err == nil && !hasURL && !bypassesIndex(root.Get("tool", "uv", "sources", parsed.Name)) {
+		if parsed, err := pypi.ParseDependency(v.Text); err == nil && !hasURL {
 			names = append(names, parsed.Name)
 		}
 	}
-	for _, v := range root.All("tool", "poetry", "dependencies") {
-		if !bypassesIndex(v) && v.Str("optional") != "true" {
+	poetry := root.All("tool", "poetry", "dependencies")
+	for _, v := range poetry {
+		if v.Str("optional") != "true" {
 			names = append(names, v.Key.Text)
 		}
 	}
-	return names
+	hasSource := make(map[string]bool)
+	for _, v := range slices.Concat(poetry, root.All("tool", "uv", "sources")) {
+		if bypassesIndex(v) || slices.ContainsFunc(v.All(), bypassesIndex) { // a table, or a list of them
+			hasSource[pypi.CanonPackageName(v.Key.Text)] = true
+		}
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return hasSource[pypi.CanonPackageName(name)] })
 }
 
 // bypassesIndex reports whether a dependency's table for Cargo, Poetry or uv names another source.
