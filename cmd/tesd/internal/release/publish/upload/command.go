@@ -95,6 +95,9 @@ func (c *Checkout) query(ctx context.Context, q command) (string, error) {
 	cmd := exec.CommandContext(ctx, q.args[0], q.args[1:]...)
 	cmd.Dir, cmd.Env = c.path(q.dir), slices.Concat(c.environ, plainOutput(), q.env)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &stdout, &stderr, outputDelay
+	// A canceled query is only killed after WaitDelay, so that it can remove its temporary files.
+	// pnpm creates one in the work tree as it starts, which would stop the next release.
+	cmd.Cancel = nil
 	if q.withStderr {
 		cmd.Stderr = &stdout
 	}
