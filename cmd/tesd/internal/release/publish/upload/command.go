@@ -103,7 +103,7 @@ func (c *Checkout) query(ctx context.Context, q command) (string, error) {
 	}
 	shell.AdaptBatchFile(cmd)
 	err := cmd.Run()
-	if err != nil && ctx.Err() != nil {
+	if ctx.Err() != nil {
 		return "", q.failure(context.Cause(ctx), "")
 	}
 	return strings.TrimSpace(stdout.String()), q.failure(err, stdout.String()+stderr.String())

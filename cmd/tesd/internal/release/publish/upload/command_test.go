@@ -13,7 +13,8 @@ import (
 )
 
 // TestCanceledLookUpLeavesNoFile checks that a package manager can remove its temporary file after
-// its look-up was canceled. The next release would refuse a work tree with that file.
+// its look-up was canceled. The next release would refuse a work tree with that file. The late
+// answer does not count.
 func TestCanceledLookUpLeavesNoFile(t *testing.T) {
 	testenv.Need(t, "sh", "mkfifo")
 	bin, root := t.TempDir(), t.TempDir()
@@ -27,8 +28,7 @@ case $1 in
   view)
     touch "$TEMPORARY"
     cat "$PIPE"
-    ls "$TEMPORARY" && rm "$TEMPORARY"
-    exit 1 ;;
+    ls "$TEMPORARY" >&2 && rm "$TEMPORARY" ;;
 esac
 `)
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
