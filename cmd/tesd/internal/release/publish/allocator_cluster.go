@@ -39,9 +39,15 @@ func newClusterAllocator(ctx context.Context, c *checkout.Checkout, o Options) (
 
 // begin reads the owners, and with them the revision of the registry. A reservation names that revision, and is refused
 // if a release of its packages has changed since. So begin must come before the reads for the plan.
-func (alloc *clusterAllocator) begin(ctx context.Context) (err error) {
-	alloc.owners.OwnersResponse, err = alloc.client.Owners(ctx)
-	return err
+//
+// A failure keeps the earlier owners, because the job may still propose the next release.
+func (alloc *clusterAllocator) begin(ctx context.Context) error {
+	resp, err := alloc.client.Owners(ctx)
+	if err != nil {
+		return err
+	}
+	alloc.owners.OwnersResponse = resp
+	return nil
 }
 
 func (alloc *clusterAllocator) checkOwners(ctx context.Context, pr *plan.Project, ids []string) error {
