@@ -10,12 +10,21 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// bumpAndCompact bumps, and makes the running nodes drop their logs.
+// bumpAndCompact bumps five times, so that a follower that is down needs a snapshot.
+//
+// It compacts after each bump, because the leader keeps a failed append until the follower returns. If the log ever held
+// all five bumps, that append could contain them all.
 func bumpAndCompact(t *testing.T, c *clustertest.Cluster) {
 	t.Helper()
 	for range 5 {
 		mustBump(t, c.Leader(), "api:a", "")
+		compactLogs(t, c)
 	}
+}
+
+// compactLogs makes the running nodes drop their logs.
+func compactLogs(t *testing.T, c *clustertest.Cluster) {
+	t.Helper()
 	c.Agree()
 	for _, n := range c.Nodes {
 		if !n.Running() {
