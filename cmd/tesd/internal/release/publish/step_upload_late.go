@@ -163,6 +163,9 @@ func (t tools) checkLateUpload(ctx context.Context, late *lateUpload) error {
 	if err := t.checkReleases(ctx, late.plan.Releases); err != nil {
 		return err
 	}
+	for _, p := range t.lateUploader.batch.Packages {
+		p.IsUploaded = !slices.Contains(late.missing, p)
+	}
 	return t.lateUploader.batch.Check(ctx)
 }
 

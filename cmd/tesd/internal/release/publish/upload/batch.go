@@ -27,6 +27,7 @@ type Package struct {
 	Needs            []string             // the IDs of its dependencies
 	MustNotNeed      []string             // the names of private members, which users cannot download
 	IsTaken          bool                 // an earlier run has failed with [ErrTaken], so a refusal is no sign of success
+	IsUploaded       bool                 // the run will skip its upload, so its destination does not matter
 
 	artifacts []*artifact // nil if the package has a script
 	awaits    []*Package  // its dependencies that the batch uploads first
@@ -39,7 +40,7 @@ type artifact struct {
 	pkg    *Package
 	stager stager // the manager, if the upload is staged; otherwise nil
 
-	destination index // set by [Batch.Check]
+	destination index // set by [Batch.Check]; [Batch.Pack] changes it if the archive leads elsewhere
 
 	folder string   // for its archives; set by [Batch.Pack]
 	files  []string // the archives; nil if packing has failed, or if the package manager cannot pack before the upload
@@ -132,6 +133,9 @@ func (b *Batch) Check(ctx context.Context) error {
 		a.destination, err = a.index(ctx)
 		if a.destination.doubt != "" {
 			b.warnf("%s", a.destination.doubt)
+		}
+		if err == nil && !a.pkg.IsUploaded {
+			err = a.destination.conflict
 		}
 		if err == nil && a.stager != nil {
 			err = a.stager.checkStaging(ctx)

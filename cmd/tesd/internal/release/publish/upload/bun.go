@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"path/filepath"
 	"strings"
 
@@ -23,7 +24,7 @@ func (b bun) index(ctx context.Context) (index, error) {
 	if err != nil {
 		return index{}, fmt.Errorf("cannot tell to which index %s goes: %w.\nRepair that file in a new commit", b.Name, err)
 	}
-	scoped := cmp.Or(b.bunfigRegistry("scopes", b.scope()), b.bunfigRegistry("scopes", strings.TrimPrefix(b.scope(), "@")), b.readSetting(dir, b.scope()+":registry"))
+	scoped := cmp.Or(b.bunfigRegistry("scopes", b.scope()), b.bunfigRegistry("scopes", strings.TrimPrefix(b.scope(), "@")), b.readSetting(dir, b.scopeKey()))
 	variable := cmp.Or(b.getenv("BUN_CONFIG_REGISTRY"), b.getenv("NPM_CONFIG_REGISTRY"), b.getenv("npm_config_registry"))
 	x, err := b.indexFrom(ctx, scoped, cmp.Or(variable, b.bunfigRegistry("registry"), b.readSetting(dir, "registry")))
 	if err != nil {
@@ -35,7 +36,10 @@ func (b bun) index(ctx context.Context) (index, error) {
 			chosen = append(chosen, bunAddress(registry))
 		}
 	}
-	return x, b.checkLernaRoot(ctx, x, chosen...)
+	if !x.isAt(chosen...) {
+		x.conflict = b.checkLerna(ctx, x, path.Join(dir, ".npmrc"))
+	}
+	return x, nil
 }
 
 // bunfigRegistry returns the address at a key of the table "install", in the bunfig.toml of the

@@ -363,7 +363,7 @@ func (f *fixture) acceptOneUpload() (receiver *atomic.Value) {
 }
 
 // TestRegistriesOfPNPM checks that a job logs in to the registry that either form of the setting
-// "registries" names, unless its pnpm is known to ignore that setting.
+// "registries" names, unless its pnpm is known not to upload an archive there.
 func TestRegistriesOfPNPM(t *testing.T) {
 	const (
 		own     = "https://own.example/"

@@ -17,8 +17,13 @@ type index struct {
 	description string // replaces the name and the address in messages
 	doubt       string // a warning, if the user may have meant another index
 
+	// conflict is set if the settings of another tool name another npm registry. It forbids the upload,
+	// but no look-up, so that a release whose uploads have ended can still finish.
+	conflict error
+
 	public         bool // it is the public index of its ecosystem
 	isGeneral      bool // it is the npm registry for all packages, and not that of a scope or a manifest
+	isOfScope      bool // it is the npm registry of a scope, which npm prefers to publishConfig.registry
 	addsProvenance bool // the trial of trusted publishing has shown that npm adds provenance by itself
 }
 
@@ -54,7 +59,7 @@ func DescribeIndex(ctx context.Context, root string, environ []string, a workspa
 	c.runsNoQueries = true
 	c.isForJob = isForJob
 	x, err := c.manager(a).index(ctx)
-	return x.String(), x.doubt, err
+	return x.String(), x.doubt, cmp.Or(err, x.conflict)
 }
 
 // Route says with what and to where a package is uploaded, as in "with cargo to in-house". [Batch.Check] finds the indexes.

@@ -141,6 +141,7 @@ func (t *workTree) inspect(ctx context.Context, a *artifact) (result inspection)
 			continue
 		}
 		findings := contents.Inspect(a.Name, a.Version)
+		t.followArchive(ctx, a, contents, &findings)
 		result.Refusals = append(result.Refusals, findings.Refusals...)
 		result.Warnings = append(result.Warnings, findings.Warnings...)
 		result.URLRequirements = append(result.URLRequirements, findings.URLRequirements...)

@@ -75,6 +75,9 @@ func (p nodePackage) scope() string {
 	return ""
 }
 
+// scopeKey returns the setting that names the registry of the scope, such as "@acme:registry".
+func (p nodePackage) scopeKey() string { return p.scope() + ":registry" }
+
 // settingsDir returns the folder whose settings npm and Bun apply to the package. Every command that talks to the registry
 // must see the same settings as the upload, or it would ask another registry.
 func (p nodePackage) settingsDir() string {

@@ -13,17 +13,28 @@ import (
 	"github.com/tesd/tesd/internal/text/textfile"
 )
 
-// indexAt returns the registry at an address, or the default one if the address is empty. Settings often spell the default
-// out, so npm is asked which registry it would use without any. For that, it gets the names of files that do not exist.
+// indexAt returns the registry at an address, or the default one if the address is empty. Settings
+// often spell the default out. Without npm, such a registry counts as a private one.
 func (p nodePackage) indexAt(ctx context.Context, address string) index {
 	if address == "" {
 		return index{description: "the default registry", public: true}
 	}
-	public, _ := p.sharedQuery(ctx, command{ // without npm, the registry counts as a private one
+	x := index{address: address}
+	x.public = x.isAt(p.publicRegistry(ctx))
+	return x
+}
+
+// publicRegistry returns the registry that npm would use without any settings, or "" if npm does not
+// answer. For that, npm gets the names of files that do not exist.
+func (c *Checkout) publicRegistry(ctx context.Context) string {
+	address, err := c.sharedQuery(ctx, command{
 		args: []string{"npm", "config", "get", "registry", "--global", "--userconfig=no-user-settings", "--globalconfig=no-global-settings"},
 		env:  []string{"npm_config_registry=", "NPM_CONFIG_REGISTRY="},
 	})
-	return index{address: address, public: sameRegistry(address, public)}
+	if err != nil {
+		return ""
+	}
+	return address
 }
 
 func sameRegistry(a, b string) bool { return strings.TrimRight(a, "/") == strings.TrimRight(b, "/") }
@@ -35,7 +46,9 @@ func sameRegistry(a, b string) bool { return strings.TrimRight(a, "/") == string
 // It only warns if the variable comes from the user.
 func (p nodePackage) indexFrom(ctx context.Context, scoped, general string) (index, error) {
 	if specific := cmp.Or(p.ownScopeRegistry(), scoped, p.ownRegistry()); specific != "" {
-		return p.indexAt(ctx, specific), nil
+		x := p.indexAt(ctx, specific)
+		x.isOfScope = p.ownScopeRegistry() != "" || scoped != ""
+		return x, nil
 	}
 	x := p.indexAt(ctx, general)
 	x.isGeneral = true
@@ -84,7 +97,7 @@ func (p nodePackage) mayComeFromScript(x index) bool {
 func (p nodePackage) askIndex(ctx context.Context, tool, dir string) (index, error) {
 	scoped := ""
 	if p.scope() != "" {
-		scoped = p.askSetting(ctx, tool, dir, p.scope()+":registry")
+		scoped = p.askSetting(ctx, tool, dir, p.scopeKey())
 	}
 	// Without a location, pnpm 10 leaves this question to npm, which refuses it in the folder of a member.
 	return p.indexFrom(ctx, scoped, p.askSetting(ctx, tool, dir, "registry", "--location=project"))
@@ -93,8 +106,8 @@ func (p nodePackage) askIndex(ctx context.Context, tool, dir string) (index, err
 // askSetting returns a setting of npm or pnpm in a folder. It reads the files if the tool gives no answer. For example, npm
 // refuses to print an address that has a password.
 //
-// That cannot send a package elsewhere, because the look-up and the upload are never told this answer, and read the settings
-// themselves. A wrong answer only weakens the checks that save a version, such as the list of stages.
+// That cannot send a package elsewhere, because the look-up and the upload are never told this answer,
+// and read the settings themselves. A wrong answer only misleads tesd's checks and messages.
 func (p nodePackage) askSetting(ctx context.Context, tool, dir, key string, flags ...string) string {
 	answer, err := p.sharedQuery(ctx, command{dir: dir, args: append([]string{tool, "config", "get", key}, flags...)})
 	if err == nil && answer != "" {
@@ -129,13 +142,22 @@ func (c *Checkout) userNPMRC() string {
 //
 //	@acme:registry = "https://${HOST}/npm" ; the quotes are optional
 func (c *Checkout) npmrcValue(file, key string) string {
-	value := npmrcText(file, key)
+	value, _ := c.expand(npmrcText(file, key))
+	return value
+}
+
+// expand replaces the variables in a setting of npm, and reports whether all of them have a value.
+func (c *Checkout) expand(text string) (value string, isComplete bool) {
 	if c.keepsVariables {
-		return value
+		return text, !strings.Contains(text, "$")
 	}
-	return os.Expand(value, func(name string) string {
-		return c.getenv(strings.TrimSuffix(name, "?")) // ${HOST?} is an optional variable
+	isComplete = true
+	value = os.Expand(text, func(name string) string {
+		variable := c.getenv(strings.TrimSuffix(name, "?")) // ${HOST?} is an optional variable
+		isComplete = isComplete && variable != ""
+		return variable
 	})
+	return value, isComplete
 }
 
 // npmrcText is like [Checkout.npmrcValue], but never replaces variables.

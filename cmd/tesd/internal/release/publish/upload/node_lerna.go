@@ -5,62 +5,98 @@ import (
 	"context"
 	"fmt"
 	"path"
-	"slices"
-	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 )
 
-// checkLernaRoot returns an error if npm or Bun would upload a member past the root's .npmrc.
-//
-// Lerna uploads every member with the settings of the root. But npm and Bun do not know a member
-// that only lerna.json lists, and would fall back to the user's registry x. tesd does not redirect
-// the upload, because the root may name a mirror that is only for downloads.
-//
-// chosen has the registries that the member or the environment name in ways that only Bun knows.
-func (p nodePackage) checkLernaRoot(ctx context.Context, x index, chosen ...string) error {
-	if p.settingsDir() == p.Root || !p.has(p.Root, "lerna.json") {
-		return nil
-	}
-	if p.runsNoQueries && x.public { // only npm can tell whether the root spells out the default
-		return nil
-	}
-	file := path.Join(p.Root, ".npmrc")
-	key := p.scope() + ":registry"
-	if x.isGeneral && npmrcText(p.path(file), key) == "" { // a scope's registry wins in the root too
-		key = "registry"
-	}
-	// If the address is a variable that is not set, the root still does not mean the default.
-	ofRoot := cmp.Or(p.npmrcValue(p.path(file), key), npmrcText(p.path(file), key))
-	if ofRoot == "" || x.public && p.indexAt(ctx, ofRoot).public {
-		return nil
-	}
-	isResolved := func(address string) bool {
-		return address != "" && sameRegistry(strings.ToLower(address), strings.ToLower(x.address))
-	}
-	if isResolved(ofRoot) || slices.ContainsFunc(append(chosen, p.chosenRegistries(x)...), isResolved) {
-		return nil
-	}
-	own := path.Join(p.Dir, ".npmrc")
-	setting := fmt.Sprintf("%q in %s", key, own)
-	if x.isGeneral {
-		setting += ", or publishConfig.registry in " + p.Manifest.File.Path + ","
-	}
-	return fmt.Errorf("%s names the registry %s, but %s would go to %s, because that file does not apply to a member that only lerna.json lists.\n"+
-		"Set %s to the registry that you mean. Put its login into %s or ~/.npmrc, because the root's login does not apply either",
-		file, index{address: ofRoot}, p.Name, x, setting, own)
+// A lernaProject is a folder with settings of Lerna or Lerna-Lite.
+type lernaProject struct {
+	dir, file string          // from the root of the checkout
+	settings  *manifest.Value // nil if tesd cannot read the file
 }
 
-// chosenRegistries returns the addresses that the package itself and the environment name. Some are
-// empty. The registry x is no choice if the tool that runs a script may have exported it.
-func (p nodePackage) chosenRegistries(x index) []string {
-	file := p.path(path.Join(p.Dir, ".npmrc"))
-	scoped := p.scope() + ":registry"
-	chosen := []string{
-		p.ownScopeRegistry(), p.ownRegistry(),
-		p.npmrcValue(file, scoped), p.npmrcValue(file, "registry"),
-		p.npmVariable(scoped),
+// findLerna returns the nearest project at or above the package, whichever packages that project
+// lists. It returns nil if there is none.
+func (p nodePackage) findLerna() *lernaProject {
+	for dir := p.Dir; ; dir = path.Dir(dir) {
+		for _, base := range []string{"lerna.json", "lerna.jsonc", "lerna.json5"} {
+			if file := path.Join(dir, base); p.has(dir, base) {
+				return &lernaProject{dir, file, readSettings(p.path(file), "lerna.json")}
+			}
+		}
+		// A member can have this field too, for options of its own, but without a version.
+		settings := p.PackageJSON(dir).Get("lerna")
+		if settings != nil && (dir != p.Dir || settings.Get("version") != nil) {
+			return &lernaProject{dir, path.Join(dir, "package.json"), settings}
+		}
+		if dir == "." {
+			return nil
+		}
 	}
-	if p.isInScript() && p.mayComeFromScript(x) {
-		return chosen
+}
+
+// lernaRegistry returns the address to which Lerna would upload the package, with its variables not
+// yet replaced, and the file that names it. The address is empty if it cannot conflict with x.
+//
+// The user's general registry is left out, because it says nothing about this project.
+func (p nodePackage) lernaRegistry(l *lernaProject, x index) (address, file string) {
+	npmrc := path.Join(l.dir, ".npmrc")
+	ofScope := npmrcText(p.path(npmrc), p.scopeKey())
+	ofUsersScope := npmrcText(p.userNPMRC(), p.scopeKey())
+	commands := l.settings.Get("command")
+	own := cmp.Or(commands.Str("publish", "registry"), commands.Str("version", "registry"), l.settings.Str("registry"))
+	switch {
+	case p.ownScopeRegistry() != "":
+		return p.ownScopeRegistry(), p.Manifest.File.Path
+	case ofScope != "":
+		return ofScope, npmrc
+	case x.isOfScope: // a scope's registry beats the general ones
+		return "", ""
+	case ofUsersScope != "":
+		return ofUsersScope, p.userNPMRC()
+	case own != "":
+		return own, l.file
 	}
-	return append(chosen, p.getenv("npm_config_registry"), p.getenv("NPM_CONFIG_REGISTRY"))
+	return npmrcText(p.path(npmrc), "registry"), npmrc
+}
+
+// checkLerna returns an error if Lerna would upload the package to another registry than x, and
+// nobody has chosen x. Lerna applies the settings of its folder to every package, whereas the
+// package manager reads only its own, such as loginFile.
+//
+// The caller checks the choices that only its package manager knows.
+func (p nodePackage) checkLerna(ctx context.Context, x index, loginFile string) error {
+	l := p.findLerna()
+	if l == nil || p.runsNoQueries && x.isPublicNPM() { // only npm can tell whether a file spells out the default
+		return nil
+	}
+	text, file := p.lernaRegistry(l, x)
+	if text == "" {
+		return nil
+	}
+	address, isComplete := p.expand(text)
+	ofLerna := p.indexAt(ctx, cmp.Or(address, text))
+	if x.isSameAs(ofLerna) || p.isChosenBelow(ctx, l, x) {
+		return nil
+	}
+	// The two may still be one registry if a variable is not set, or if npm does not tell its default.
+	// Such a doubt stops only a package that certainly misses the .npmrc of Lerna's folder.
+	mayBothBePublic := (x.isPublicNPM() || ofLerna.isPublicNPM()) && p.publicRegistry(ctx) == ""
+	missesNPMRC := file == path.Join(l.dir, ".npmrc") && path.Dir(loginFile) != l.dir
+	if (!isComplete || mayBothBePublic) && !missesNPMRC {
+		return nil
+	}
+	return fmt.Errorf("%s names the registry %s, but %s would go to %s, because %s does not apply that setting to it as Lerna does (%s).\n%s",
+		file, ofLerna, p.Name, x, p.Tool(p.Artifact), l.file, p.adviseChoice(x, loginFile))
+}
+
+// isChosenBelow reports whether the package, a workspace below Lerna's folder, or a variable names
+// the registry x.
+func (p nodePackage) isChosenBelow(ctx context.Context, l *lernaProject, x index) bool {
+	for dir := p.Dir; dir != l.dir; dir = path.Dir(dir) {
+		if p.isInNPMRC(dir, x) {
+			return true
+		}
+	}
+	return p.isInManifest(x) || p.isInVariable(ctx, x)
 }

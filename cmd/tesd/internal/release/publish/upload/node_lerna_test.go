@@ -22,8 +22,8 @@ func TestLernaRoot(t *testing.T) {
 		environ            []string
 		wantRefusal        string // a part of the error, if there must be one
 	}{
-		"the root's registry":        {root: general, wantRefusal: `Set "registry" in packages/a/.npmrc`},
-		"the root's scope":           {root: scoped, wantRefusal: `Set "@co:registry" in packages/a/.npmrc`},
+		"the root's registry":        {root: general, wantRefusal: "Set publishConfig.registry in packages/a/package.json"},
+		"the root's scope":           {root: scoped, wantRefusal: "Put its login into packages/a/.npmrc"},
 		"the scope of both":          {root: scoped, user: "@co:" + other, member: general, wantRefusal: "other.example"},
 		"a variable that is not set": {root: "registry=${HOUSE}", wantRefusal: "${HOUSE}"},
 		"a member's other settings":  {root: general, member: "fund=false", wantRefusal: "lerna.json"},
@@ -62,4 +62,53 @@ func TestLernaRoot(t *testing.T) {
 			})
 		}
 	}
+}
+
+// TestLernaSettings checks that a workspace below Lerna's settings goes to Lerna's registry or to a
+// chosen one, with each package manager and each kind of file.
+func TestLernaSettings(t *testing.T) {
+	const (
+		members = `"private": true, "workspaces": ["packages/*"]`
+		refusal = " names the registry " + house + ", but @co/a would go to "
+	)
+	naming := func(address string) string { return `{"command": {"publish": {` + field("registry", address) + `}}}` }
+	lerna := naming(house)
+	withYarn := files{"lerna.json": lerna, ".yarnrc.yml": ""}
+	runChoices(t, files{"package.json": "{" + members + "}"}, map[string]choiceCase{
+		"lerna.json":         {files: files{"lerna.json": lerna}, wantRefusal: "lerna.json" + refusal + ofUser},
+		"lerna.jsonc":        {files: files{"lerna.jsonc": "// Ours.\n" + lerna}, wantRefusal: "lerna.jsonc" + refusal},
+		"lerna.json5":        {files: files{"lerna.json5": lerna}, wantRefusal: "lerna.json5" + refusal},
+		"package.json":       {files: files{"package.json": "{" + members + `, "lerna": ` + lerna + "}"}, wantRefusal: "package.json" + refusal},
+		"for all commands":   {files: files{"lerna.json": "{" + field("registry", house) + "}"}, wantRefusal: refusal},
+		"a mirror":           {files: files{"lerna.json": lerna, ".npmrc": "registry=" + mirror}, wantRefusal: refusal + mirror},
+		"a password":         {files: files{"lerna.json": naming("https://ada:secret@house.example/")}, wantRefusal: refusal},
+		"the default":        {files: files{"lerna.json": lerna, "home/.npmrc": ""}, wantRefusal: refusal + "the default registry"},
+		"pnpm":               {files: files{"lerna.json": lerna, "pnpm-lock.yaml": ""}, wantRefusal: refusal},
+		"Bun":                {files: files{"lerna.json": lerna, "bun.lockb": ""}, wantRefusal: refusal},
+		"Yarn and its user":  {files: withYarn, environ: []string{"YARN_DOWNLOADS=" + mirror}, wantRefusal: refusal + mirror},
+		"an unreadable file": {files: files{"lerna.json5": "{a: 1}", ".yarnrc.yml": "", ".npmrc": "registry=" + house}, wantRefusal: ".npmrc" + refusal},
+		"Yarn and the user's scope": {
+			files: files{"lerna.json": "{}", ".yarnrc.yml": "", "home/.npmrc": "@co:registry=" + house}, wantRefusal: refusal,
+		},
+		"a member's options": {
+			files:       files{"lerna.json": lerna, "packages/a/package.json": `{"name": "@co/a", "version": "1.0.0", "lerna": {}}`},
+			wantRefusal: refusal,
+		},
+
+		"another spelling": {files: files{"lerna.json": naming("http://ada:secret@USER.example")}, want: ofUser},
+		"a scope":          {files: files{"lerna.json": lerna, ".npmrc": "@co:registry=" + mirror}, want: mirror},
+		"the manifest":     {files: files{"lerna.json": lerna}, config: field("registry", mirror), want: mirror},
+		"pnpm's file":      {files: files{"lerna.json": lerna, "pnpm-workspace.yaml": "registry: " + mirror}, environ: []string{"PNPM_VERSION=12.0.0"}, want: mirror},
+		"Bun's file":       {files: files{"lerna.json": lerna, "bun.lockb": "", "bunfig.toml": "install.registry = '" + mirror + "'"}, want: mirror},
+		"Yarn's file":      {files: files{"lerna.json": lerna, ".yarnrc.yml": "npmRegistryServer: " + mirror}, want: mirror},
+		"Yarn's uploads":   {files: withYarn, environ: []string{"YARN_UPLOADS=" + mirror}, want: mirror},
+		"both public addresses": {
+			files: files{"lerna.json": naming(npmsPublic), ".yarnrc.yml": ""}, environ: []string{"YARN_DOWNLOADS=" + yarnsPublic}, want: yarnsPublic,
+		},
+		"Yarn and the user's mirror for npm": {files: files{"lerna.json": "{}", ".yarnrc.yml": ""}, want: "the default registry"},
+		"a variable that is not set":         {files: files{"lerna.json": "{}", ".npmrc": "registry=${HOUSE?}"}, want: ofUser},
+		"an unknown default": {
+			files: files{"lerna.json": naming(npmsPublic), "home/.npmrc": ""}, environ: []string{"NPM_DEFAULT="}, want: "the default registry",
+		},
+	})
 }

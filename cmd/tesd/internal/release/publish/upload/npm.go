@@ -17,10 +17,8 @@ func (npm) tool() string { return "npm" }
 
 func (n npm) index(ctx context.Context) (index, error) {
 	x, err := n.askIndex(ctx, "npm", n.settingsDir())
-	if err != nil {
-		return x, err
-	}
-	return x, n.checkLernaRoot(ctx, x)
+	x.conflict = n.checkLerna(ctx, x, path.Join(n.settingsDir(), ".npmrc"))
+	return x, err
 }
 
 func (n npm) check(ctx context.Context, to *index) error {
@@ -35,7 +33,7 @@ func (n npm) asksForProvenance(ctx context.Context) bool {
 }
 
 func (n npm) exists(ctx context.Context) (bool, error) {
-	args := slices.Concat([]string{"npm", "view", "--json"}, flag("registry", n.ownRegistry()), flag(n.scope()+":registry", n.ownScopeRegistry()))
+	args := slices.Concat([]string{"npm", "view", "--json"}, flag("registry", n.ownRegistry()), flag(n.scopeKey(), n.ownScopeRegistry()))
 	return n.lookUp(ctx, command{dir: n.settingsDir(), args: append(args, "--", n.spec(), "version")})
 }
 
@@ -136,14 +134,14 @@ func archiveName(a workspace.Artifact) string {
 
 // ownScopeRegistry returns the registry that the manifest names for its scope, or "".
 func (p nodePackage) ownScopeRegistry() string {
-	return p.Manifest.Str("publishConfig", p.scope()+":registry")
+	return p.Manifest.Str("publishConfig", p.scopeKey())
 }
 
 // registryFlags returns the flags with which npm uploads the package to an index, whichever one its settings name.
 func (p nodePackage) registryFlags(x index) []string {
 	flags := flag("registry", x.address)
 	if p.scope() != "" {
-		flags = append(flags, flag(p.scope()+":registry", x.address)...)
+		flags = append(flags, flag(p.scopeKey(), x.address)...)
 	}
 	return flags
 }

@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path"
 	"regexp"
-	"strings"
 
 	"github.com/tesd/tesd/internal/text/textfile"
 	"golang.org/x/mod/semver"
@@ -17,26 +16,6 @@ import (
 type pnpm struct{ nodePackage }
 
 func (pnpm) tool() string { return "pnpm" }
-
-// index follows the rules of npm up to version 10, which uploads with npm. Later versions prefer the registry of the
-// manifest to that of the scope.
-func (p pnpm) index(ctx context.Context) (index, error) {
-	if own := cmp.Or(p.ownScopeRegistry(), p.ownRegistry()); own != "" {
-		usesNPM, err := p.usesNPM(ctx)
-		if err != nil {
-			return index{}, err
-		}
-		if !usesNPM {
-			return p.indexAt(ctx, own), nil
-		}
-	}
-	if p.runsNoQueries {
-		if usesNPM, _ := p.usesNPM(ctx); !usesNPM { // later versions ignore the .npmrc of a member
-			return p.askIndex(ctx, "pnpm", p.Root)
-		}
-	}
-	return p.askIndex(ctx, "pnpm", p.settingsDir())
-}
 
 // usesNPM reports whether pnpm leaves the registry to npm, as it does up to version 10.
 func (p pnpm) usesNPM(ctx context.Context) (bool, error) {
@@ -70,37 +49,15 @@ func (c *Checkout) JobPNPM(root string) (major string, isPinned bool) {
 	return map[string]string{"5": "7", "6": "8", "9": "10"}[format[1]], false
 }
 
-// ignoresRegistries reports whether the pnpm that uploads is known to be version 10 or older.
+// isKnownToUseNPM reports whether the pnpm that uploads is certainly version 10 or older.
 // A range such as ">=10" or "^10 || ^12" leaves that open.
-func (p pnpm) ignoresRegistries(ctx context.Context) bool {
+func (p pnpm) isKnownToUseNPM(ctx context.Context) bool {
 	version, _ := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "--version"}})
 	if p.isForJob {
 		version, _ = p.JobPNPM(p.Root)
 	}
 	upTo10 := regexp.MustCompile(`^(pnpm@|[~^])?(\d|10)(\.[^ |]*)?$`)
 	return upTo10.MatchString(cmp.Or(version, p.declaredVersion()))
-}
-
-// workspaceSetting returns a setting from pnpm-workspace.yaml, or "". The keys "registry" and
-// "@acme:registry" have two more forms there. pnpm ignores a URL that has a variable.
-//
-//	registries: {default: URL, "@acme": URL}
-//	registries: {URL: {scopes: ["@", "@acme"]}}
-func (p pnpm) workspaceSetting(ctx context.Context, key string) string {
-	file := p.settings(p.Root, "pnpm-workspace.yaml")
-	scope, isRegistry := strings.CutSuffix(key, "registry")
-	if !isRegistry || file.Get("registries") == nil || p.ignoresRegistries(ctx) {
-		return file.Str(key)
-	}
-	scope = strings.TrimSuffix(scope, ":")
-	for _, entry := range file.All("registries") {
-		for _, listed := range entry.All("scopes") {
-			if listed.Text == cmp.Or(scope, "@") && !strings.Contains(entry.Key.Text, "${") {
-				return cmp.Or(file.Str(key), entry.Key.Text)
-			}
-		}
-	}
-	return cmp.Or(file.Str("registries", cmp.Or(scope, "default")), file.Str(key))
 }
 
 // check lets npm try trusted publishing, because a dry run of pnpm does not.
@@ -120,6 +77,9 @@ func (p pnpm) asksForProvenance(ctx context.Context) bool {
 // pnpm, which decides for --registry as it does for the upload.
 func (p pnpm) exists(ctx context.Context) (bool, error) {
 	args := append([]string{"view", p.spec(), "version", "--json"}, flag("registry", cmp.Or(p.ownScopeRegistry(), p.ownRegistry()))...)
+	if p.ownScopeRegistry() != "" && p.isKnownToUseNPM(ctx) {
+		args = append(args, flag(p.scopeKey(), p.ownScopeRegistry())...)
+	}
 	view, err := p.registryCommand(ctx, args...)
 	if err != nil {
 		return false, err

@@ -86,22 +86,43 @@ func (y yarn) index(ctx context.Context) (index, error) {
 	if registry == "" && scope != nil {
 		registry = scope.Uploads
 	}
-	for _, name := range []string{"npmPublishRegistry", "npmRegistryServer"} {
-		if registry != "" {
-			break
-		}
-		if err := y.setting(ctx, name, &registry); err != nil {
+	if registry == "" {
+		if err := y.setting(ctx, "npmPublishRegistry", &registry); err != nil {
 			return index{}, err
 		}
 	}
-	file := y.settings(y.settingsDir(), ".yarnrc.yml") // in case Yarn was not asked
-	ofScope := file.Str("npmScopes", strings.TrimPrefix(y.scope(), "@"), "npmPublishRegistry")
-	x := y.indexAt(ctx, cmp.Or(registry, ofScope, file.Str("npmPublishRegistry"), file.Str("npmRegistryServer")))
+	isForUploads := registry != ""
+	if !isForUploads {
+		if err := y.setting(ctx, "npmRegistryServer", &registry); err != nil {
+			return index{}, err
+		}
+	}
+	x := y.indexAt(ctx, cmp.Or(registry, y.registryIn(y.settingsDir()))) // in case Yarn was not asked
 
 	// Yarn's default is another address of the public registry.
 	settings, _ := y.sharedQuery(ctx, command{dir: y.Root, args: []string{"yarn", "config", "--json"}}) // an upload does not need it
 	x.public = x.public || strings.Contains(settings, fmt.Sprintf(`"default":%q`, x.address))
+	if !isForUploads && !y.namesRegistry() {
+		x.conflict = y.checkLerna(ctx, x, path.Join(y.Root, ".yarnrc.yml"))
+	}
 	return x, nil
+}
+
+// registryIn returns the registry that the .yarnrc.yml of a folder names for the upload, or "".
+func (y yarn) registryIn(dir string) string {
+	file := y.settings(dir, ".yarnrc.yml")
+	ofScope := file.Str("npmScopes", strings.TrimPrefix(y.scope(), "@"), "npmPublishRegistry")
+	return cmp.Or(ofScope, file.Str("npmPublishRegistry"), file.Str("npmRegistryServer"))
+}
+
+// namesRegistry reports whether the checkout or a variable gives Yarn a registry for the package.
+func (y yarn) namesRegistry() bool {
+	for dir := y.Dir; dir != "."; dir = path.Dir(dir) {
+		if y.registryIn(dir) != "" {
+			return true
+		}
+	}
+	return cmp.Or(y.registryIn("."), y.getenv("YARN_NPM_REGISTRY_SERVER"), y.getenv("yarn_npm_registry_server")) != ""
 }
 
 // exists asks the registry for uploads. By itself, "yarn npm info" would ask the one for downloads. A variable overrides

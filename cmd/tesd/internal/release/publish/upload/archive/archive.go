@@ -106,6 +106,9 @@ func Read(ctx context.Context, file string) (*Archive, error) {
 	return a, nil
 }
 
+// Manifest returns the text of the manifest in the archive.
+func (a *Archive) Manifest() []byte { return a.manifest }
+
 // add is a [visitor].
 func (a *Archive) add(name string, size int64, content io.Reader) error {
 	a.Files = append(a.Files, name)

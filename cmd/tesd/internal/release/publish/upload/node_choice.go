@@ -1,0 +1,95 @@
+package upload
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/text/redact"
+)
+
+// Two tools can read the same checkout and arrive at different registries. tesd cannot tell which one
+// the user means, because a file may name a mirror that is only for downloads. So it never redirects
+// an upload. It reports an [index.conflict] instead, unless somebody has chosen the registry of the
+// upload explicitly.
+
+// isSameAs reports whether two npm registries are one, however their addresses are spelled.
+func (x index) isSameAs(other index) bool {
+	return x.isAt(other.address) || x.isPublicNPM() && other.isPublicNPM()
+}
+
+// isAt reports whether one of some addresses leads to the registry. An empty one leads nowhere.
+func (x index) isAt(addresses ...string) bool {
+	return slices.ContainsFunc(addresses, func(address string) bool {
+		return address != "" && hostAndPath(address) == hostAndPath(x.address)
+	})
+}
+
+// hostAndPath turns "https://ada:secret@NPM.example:443/house/" into "npm.example/house/".
+func hostAndPath(address string) string {
+	address = strings.TrimRight(strings.ToLower(redact.URLs(address)), "/") + "/"
+	address = strings.Replace(address, ":443/", "/", 1)
+	return strings.TrimPrefix(strings.TrimPrefix(address, "https://"), "http://")
+}
+
+// isPublicNPM reports whether x is the public npm registry, at npm's address or at Yarn's.
+func (x index) isPublicNPM() bool {
+	return x.public || regexp.MustCompile(`^\w+\.yarnpkg\.\w+/$`).MatchString(hostAndPath(x.address))
+}
+
+// isInManifest reports whether the package's publishConfig names the registry x.
+func (p nodePackage) isInManifest(x index) bool {
+	return x.isAt(p.ownScopeRegistry(), p.ownRegistry())
+}
+
+// isInNPMRC reports whether the .npmrc of a folder names the registry x for the package.
+func (p nodePackage) isInNPMRC(dir string, x index) bool {
+	file := p.path(path.Join(dir, ".npmrc"))
+	return x.isAt(p.npmrcValue(file, p.scopeKey()), p.npmrcValue(file, "registry"))
+}
+
+// isInVariable reports whether the user has named the registry x in one of npm's variables. A tool
+// that runs a script exports npm_config_registry by itself, which is nobody's choice.
+func (p nodePackage) isInVariable(ctx context.Context, x index) bool {
+	switch {
+	case x.isAt(p.npmVariable(p.scopeKey()), p.getenv("NPM_CONFIG_REGISTRY")):
+		return true
+	case !x.isAt(p.getenv("npm_config_registry")):
+		return false
+	case !p.isInScript():
+		return true
+	}
+	return !p.mayComeFromScript(x) && !x.isAt(p.registryOfRunner(ctx))
+}
+
+// registryOfRunner returns the registry that "npm run" or "pnpm run" finds in its files, or "" if
+// that is unknown. They read more files than [nodePackage.mayComeFromScript] does.
+func (p nodePackage) registryOfRunner(ctx context.Context) string {
+	runner, _, _ := strings.Cut(p.getenv("npm_config_user_agent"), "/")
+	if runner != "npm" && runner != "pnpm" {
+		return ""
+	}
+	address, _ := p.sharedQuery(ctx, command{
+		dir:  p.Root,
+		args: []string{runner, "config", "get", "registry", "--location=project"},
+		env:  []string{"npm_config_registry="},
+	})
+	return address
+}
+
+// adviseChoice says how to choose the registry of a package that would go to x. The upload reads
+// its login from the file loginFile of the checkout, or from its namesake in the user's home.
+func (p nodePackage) adviseChoice(x index, loginFile string) string {
+	setting := "publishConfig.registry in " + p.Manifest.File.Path
+	switch {
+	case x.isOfScope && p.Tool(p.Artifact) == "bun": // Bun's look-up ignores a scope in publishConfig
+		setting = fmt.Sprintf("%q under [install.scopes] in %s", p.scope(), path.Join(p.settingsDir(), "bunfig.toml"))
+	case x.isOfScope:
+		setting = fmt.Sprintf("%q in the publishConfig of %s", p.scopeKey(), p.Manifest.File.Path)
+	}
+	return fmt.Sprintf("Set %s to the registry that you mean. Put its login into %s or ~/%s",
+		setting, loginFile, path.Base(loginFile))
+}
