@@ -164,7 +164,7 @@ func (t tools) checkLateUpload(ctx context.Context, late *lateUpload) error {
 		return err
 	}
 	for _, p := range t.lateUploader.batch.Packages {
-		p.IsUploaded = !slices.Contains(late.missing, p)
+		p.SkipsUpload = !slices.Contains(late.missing, p)
 	}
 	return t.lateUploader.batch.Check(ctx)
 }

@@ -92,7 +92,7 @@ func (m *packageManagers) checkIndexes(ctx context.Context, d *decision) ([]*upl
 	}
 	m.batch.IsSpent = d.mayHaveUploaded()
 	for i, r := range d.Releases {
-		m.batch.Packages[i].IsUploaded = d.state == history.StateContinued && !d.stillUploads(m, r)
+		m.batch.Packages[i].SkipsUpload = d.state == history.StateContinued && !d.stillUploads(m, r)
 	}
 	err := m.batch.Check(ctx)
 	canAsk := err == nil || errors.Is(err, upload.ErrCredentials) // a dry run goes on without credentials

@@ -27,7 +27,7 @@ type Package struct {
 	Needs            []string             // the IDs of its dependencies
 	MustNotNeed      []string             // the names of private members, which users cannot download
 	IsTaken          bool                 // an earlier run has failed with [ErrTaken], so a refusal is no sign of success
-	IsUploaded       bool                 // the run will skip its upload, so its destination does not matter
+	SkipsUpload      bool                 // it is already uploaded, so its destination does not matter
 
 	artifacts []*artifact // nil if the package has a script
 	awaits    []*Package  // its dependencies that the batch uploads first
@@ -134,8 +134,8 @@ func (b *Batch) Check(ctx context.Context) error {
 		if a.destination.doubt != "" {
 			b.warnf("%s", a.destination.doubt)
 		}
-		if err == nil && !a.pkg.IsUploaded {
-			err = a.destination.conflict
+		if err == nil && a.hasConflict() {
+			return nil // the other packages may have one too
 		}
 		if err == nil && a.stager != nil {
 			err = a.stager.checkStaging(ctx)
@@ -149,7 +149,22 @@ func (b *Batch) Check(ctx context.Context) error {
 		}
 		return err
 	})
-	return cmp.Or(err, cmp.Or(loggedOut...))
+	return cmp.Or(err, b.conflictError(), cmp.Or(loggedOut...))
+}
+
+func (a *artifact) hasConflict() bool { return a.destination.conflict != nil && !a.pkg.SkipsUpload }
+
+// conflictError returns the first conflict between registries, or nil. It names the other packages
+// that have one, so that one commit can repair them all.
+func (b *Batch) conflictError() error {
+	refused := slices.DeleteFunc(b.artifacts(), func(a *artifact) bool { return !a.hasConflict() })
+	switch len(refused) {
+	case 0:
+		return nil
+	case 1:
+		return refused[0].destination.conflict
+	}
+	return fmt.Errorf("%w.\nAlso choose the registry of %s", refused[0].destination.conflict, listPackages(refused[1:]))
 }
 
 // Existing returns the packages whose version is already in an index. It warns about those that are new to their index

@@ -23,7 +23,7 @@ func (a *artifact) obeysArchive() bool {
 // build can rewrite publishConfig. If the destination changes, it adds a finding to f: a warning if
 // the archive names its registry, and a refusal if the archive has only lost the announced one.
 func (c *Checkout) followArchive(ctx context.Context, a *artifact, contents *archive.Archive, f *archive.Findings) {
-	if !a.obeysArchive() || a.pkg.IsUploaded {
+	if !a.obeysArchive() || a.pkg.SkipsUpload {
 		return
 	}
 	file, err := manifest.Decode("package.json", contents.Manifest())
@@ -44,11 +44,11 @@ func (c *Checkout) followArchive(ctx context.Context, a *artifact, contents *arc
 	}
 	a.destination = actual
 
-	change := fmt.Sprintf("the archive leads to %s instead of %s, because a hook or the build has changed its publishConfig. ", actual, announced)
+	change := fmt.Sprintf("the archive would go to %s instead of %s, because a hook or the build has changed its publishConfig. ", actual, announced)
 	const keep = "Keep the registry in the publishConfig of the package.json that gets packed"
 	switch {
 	case packed.isInManifest(actual):
-		f.Warnings = append(f.Warnings, change+"Copy that setting to "+a.Manifest.File.Path+", so that tesd looks for existing versions there")
+		f.Warnings = append(f.Warnings, change+"Make the publishConfig in "+a.Manifest.File.Path+" name only that registry, so that tesd looks for existing versions there")
 	case actual.address == "": // npm has not answered, so its default may be the announced registry
 		f.Warnings = append(f.Warnings, change+keep)
 	default:

@@ -7,7 +7,7 @@ import "testing"
 func TestRegistryOfTheArchive(t *testing.T) {
 	const (
 		none = `"access": "public"`
-		lost = "leads to " + ofUser + " instead of " + house
+		lost = "would go to " + ofUser + " instead of " + house
 	)
 	own := field("registry", house)
 	runChoices(t, files{"package.json": `{"private": true, "workspaces": ["packages/*"]}`}, map[string]choiceCase{
@@ -18,7 +18,7 @@ func TestRegistryOfTheArchive(t *testing.T) {
 			config: own, packed: none, wantRefusal: lost,
 		},
 
-		"an added registry":  {packed: own, want: house, wantWarning: "Copy that setting to packages/a/package.json"},
+		"an added registry":  {packed: own, want: house, wantWarning: "Make the publishConfig in packages/a/package.json"},
 		"another registry":   {config: field("registry", mirror), packed: own, want: house, wantWarning: "instead of " + mirror},
 		"npm stages for Bun": {files: files{"bun.lockb": "", "home/.npmrc": ""}, stages: true, packed: own, want: house, wantWarning: house},
 		"an unknown default": {files: files{"home/.npmrc": ""}, config: own, packed: none, want: "the default registry", wantWarning: "Keep"},

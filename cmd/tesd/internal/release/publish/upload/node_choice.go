@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -59,10 +60,16 @@ func (p nodePackage) isInVariable(ctx context.Context, x index) bool {
 		return true
 	case !x.isAt(p.getenv("npm_config_registry")):
 		return false
-	case !p.isInScript():
+	case !p.isInScript(), p.runnerExportsNothing():
 		return true
 	}
 	return !p.mayComeFromScript(x) && !x.isAt(p.registryOfRunner(ctx))
+}
+
+// runnerExportsNothing reports whether Bun, a modern Yarn or pnpm 12 runs the script. Those tools do
+// not export their registry.
+func (c *Checkout) runnerExportsNothing() bool {
+	return regexp.MustCompile(`^(bun/|yarn/[2-9]|pnpm/1[2-9])`).MatchString(c.getenv("npm_config_user_agent"))
 }
 
 // registryOfRunner returns the registry that "npm run" or "pnpm run" finds in its files, or "" if
@@ -81,15 +88,19 @@ func (p nodePackage) registryOfRunner(ctx context.Context) string {
 }
 
 // adviseChoice says how to choose the registry of a package that would go to x. The upload reads
-// its login from the file loginFile of the checkout, or from its namesake in the user's home.
+// its login from the file loginFile of the checkout, or from the user's file of the same kind.
 func (p nodePackage) adviseChoice(x index, loginFile string) string {
+	tool := p.Tool(p.Artifact)
 	setting := "publishConfig.registry in " + p.Manifest.File.Path
 	switch {
-	case x.isOfScope && p.Tool(p.Artifact) == "bun": // Bun's look-up ignores a scope in publishConfig
+	case x.isOfScope && tool == "bun": // Bun's look-up ignores a scope in publishConfig
 		setting = fmt.Sprintf("%q under [install.scopes] in %s", p.scope(), path.Join(p.settingsDir(), "bunfig.toml"))
 	case x.isOfScope:
 		setting = fmt.Sprintf("%q in the publishConfig of %s", p.scopeKey(), p.Manifest.File.Path)
 	}
-	return fmt.Sprintf("Set %s to the registry that you mean. Put its login into %s or ~/%s",
-		setting, loginFile, path.Base(loginFile))
+	usersFile := "~/" + path.Base(loginFile)
+	if tool == "npm" || tool == "pnpm" { // a job often has another file than ~/.npmrc
+		usersFile = cmp.Or(p.npmVariable("userconfig"), usersFile)
+	}
+	return fmt.Sprintf("Set %s to the registry that you mean. Put its login into %s or %s", setting, usersFile, loginFile)
 }

@@ -20,7 +20,8 @@ func (p nodePackage) indexAt(ctx context.Context, address string) index {
 		return index{description: "the default registry", public: true}
 	}
 	x := index{address: address}
-	x.public = x.isAt(p.publicRegistry(ctx))
+	public := p.publicRegistry(ctx)
+	x.public = x.isAt(public, strings.Replace(public, ".org/", ".com/", 1)) // it has both domains
 	return x
 }
 

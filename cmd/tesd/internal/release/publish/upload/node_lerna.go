@@ -86,8 +86,8 @@ func (p nodePackage) checkLerna(ctx context.Context, x index, loginFile string) 
 	if (!isComplete || mayBothBePublic) && !missesNPMRC {
 		return nil
 	}
-	return fmt.Errorf("%s names the registry %s, but %s would go to %s, because %s does not apply that setting to it as Lerna does (%s).\n%s",
-		file, ofLerna, p.Name, x, p.Tool(p.Artifact), l.file, p.adviseChoice(x, loginFile))
+	return fmt.Errorf("%s names the registry %s, but %s would go to %s. Lerna applies that setting to the packages below %s, but %s does not.\n%s",
+		file, ofLerna, p.Name, x, l.file, p.Tool(p.Artifact), p.adviseChoice(x, loginFile))
 }
 
 // isChosenBelow reports whether the package, a workspace below Lerna's folder, or a variable names

@@ -23,7 +23,7 @@ func TestLernaRoot(t *testing.T) {
 		wantRefusal        string // a part of the error, if there must be one
 	}{
 		"the root's registry":        {root: general, wantRefusal: "Set publishConfig.registry in packages/a/package.json"},
-		"the root's scope":           {root: scoped, wantRefusal: "Put its login into packages/a/.npmrc"},
+		"the root's scope":           {root: scoped, wantRefusal: "Put its login into ~/.npmrc or packages/a/.npmrc"},
 		"the scope of both":          {root: scoped, user: "@co:" + other, member: general, wantRefusal: "other.example"},
 		"a variable that is not set": {root: "registry=${HOUSE}", wantRefusal: "${HOUSE}"},
 		"a member's other settings":  {root: general, member: "fund=false", wantRefusal: "lerna.json"},
@@ -90,6 +90,13 @@ func TestLernaSettings(t *testing.T) {
 		"Yarn and the user's scope": {
 			files: files{"lerna.json": "{}", ".yarnrc.yml": "", "home/.npmrc": "@co:registry=" + house}, wantRefusal: refusal,
 		},
+		"a job's login": {
+			files: files{"lerna.json": lerna}, environ: []string{"NPM_CONFIG_USERCONFIG=/job/npmrc"}, wantRefusal: "login into /job/npmrc or .npmrc",
+		},
+		"two packages": {
+			files:       files{"lerna.json": lerna, "packages/b/package.json": `{"name": "b", "version": "1.0.0"}`},
+			wantRefusal: "Also choose the registry of b@1.0.0",
+		},
 		"a member's options": {
 			files:       files{"lerna.json": lerna, "packages/a/package.json": `{"name": "@co/a", "version": "1.0.0", "lerna": {}}`},
 			wantRefusal: refusal,
@@ -107,6 +114,14 @@ func TestLernaSettings(t *testing.T) {
 		},
 		"Yarn and the user's mirror for npm": {files: files{"lerna.json": "{}", ".yarnrc.yml": ""}, want: "the default registry"},
 		"a variable that is not set":         {files: files{"lerna.json": "{}", ".npmrc": "registry=${HOUSE?}"}, want: ofUser},
+		"both domains of the default": {
+			files:   files{"lerna.json": naming("https://example.com"), "home/.npmrc": ""},
+			environ: []string{"NPM_DEFAULT=https://example.org/"}, want: "the default registry",
+		},
+		"the user's variable in a script of Bun": {
+			files:   files{"lerna.json": lerna},
+			environ: []string{"npm_lifecycle_event=release", "npm_config_user_agent=bun/1.5.0", "npm_config_registry=" + ofUser}, want: ofUser,
+		},
 		"an unknown default": {
 			files: files{"lerna.json": naming(npmsPublic), "home/.npmrc": ""}, environ: []string{"NPM_DEFAULT="}, want: "the default registry",
 		},

@@ -66,7 +66,7 @@ func (p pnpm) indexOfNPM(ctx context.Context) (index, error) {
 	if ofPNPM := p.indexAt(ctx, named); !x.isSameAs(ofPNPM) {
 		npmrc := path.Join(p.settingsDir(), ".npmrc")
 		x.conflict = fmt.Errorf("the settings of pnpm name the registry %s, but %s would go to %s. "+
-			"pnpm 10 and older upload with npm, which reads none of pnpm's own files, and of the checkout only %s.\n%s",
+			"pnpm 10 and older upload with npm, which ignores pnpm's own files. In this repository, it reads only %s.\n%s",
 			ofPNPM, p.Name, x, npmrc, p.adviseChoice(x, npmrc))
 	}
 	return x, nil
