@@ -39,7 +39,7 @@ func (r *Repo) Blobs(ctx context.Context, names []string) (map[string][]byte, er
 		return nil, nil
 	}
 	blobs := make(map[string][]byte)
-	return blobs, r.stream(ctx, strings.Join(names, "\n"), []string{"cat-file", "--batch=%(objectsize)"}, func(in *bufio.Reader) error {
+	return blobs, r.stream(ctx, strings.Join(names, "\n"), []string{"cat-file", "--batch=%(objectsize)", "--buffer"}, func(in *bufio.Reader) error {
 		for _, name := range names {
 			header, err := in.ReadString('\n')
 			if err != nil {
