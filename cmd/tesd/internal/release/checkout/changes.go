@@ -35,6 +35,10 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 	if changes.Old, err = c.Repo.Blobs(ctx, bases.OldFiles(&changes)); err != nil {
 		return changes, err
 	}
+	changes.ReadOld = func(names []string) plan.OldFiles {
+		files, _ := c.Repo.SiblingBlobs(ctx, names) // a partial clone may be unable to fetch them
+		return files
+	}
 	if changes.Reverts, err = c.readFiles(ctx, bases.RevertDiffs(), git.DiffOptions{}); err != nil {
 		return changes, err
 	}

@@ -7,6 +7,9 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 )
 
+// mayHideTags reports whether the clone can lack release tags of its own branch.
+func (pr *Project) mayHideTags() bool { return pr.Ancestry.Shallow || pr.Clone.NoTags }
+
 // checkClone returns an error if the settings count the tags of all branches, but the clone may lack those. Without the
 // v2.0.0 of a release branch, the plan would continue with 1.0.1 and report no problem.
 func (pr *Project) checkClone() error {

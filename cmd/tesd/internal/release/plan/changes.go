@@ -43,6 +43,10 @@ type Changes struct {
 	// Old has the files that [Bases.OldFiles] names.
 	Old OldFiles
 
+	// ReadOld, if set, returns further old files. The releases decide which ones are needed, and
+	// reading all in advance would be slow. It skips what it cannot read, so only warnings use it.
+	ReadOld func(names []string) OldFiles
+
 	// Replaced has the section of [Base.Replaced] in the changelog of a package.
 	Replaced map[*Package]changelog.Body
 

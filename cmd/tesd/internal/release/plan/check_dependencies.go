@@ -73,7 +73,7 @@ func (p *planner) checkRequirements(r *Release, run map[*Base]*move) {
 		case d.Kind == workspace.Dev, on.Private:
 		case m == nil:
 			p.checkRange(r, d, on.current().String())
-			p.warnOfDependency(r, d)
+			p.warnOfPrereleaseDependency(r, d)
 		case !p.IsMerge && d.MovesAt(on.Standing):
 		case d.Excludes(m.version.String()):
 			p.checkRange(r, d, m.version.String())
@@ -136,20 +136,18 @@ func (p *planner) warnOfRange(d *workspace.Dependency, format string, args ...an
 	p.reported[d.Source()] = true
 }
 
-// warnOfDependency warns if a dependency that the run leaves out seems to have no release, or stays
-// a pre-release while its dependent becomes final.
-func (p *planner) warnOfDependency(r *Release, d *workspace.Dependency) {
+// warnOfPrereleaseDependency warns if a dependency that the run leaves out stays a pre-release
+// while its dependent becomes final.
+func (p *planner) warnOfPrereleaseDependency(r *Release, d *workspace.Dependency) {
 	switch on := p.target(d); {
-	case !on.Last.IsZero() && !on.Declared.IsPrerelease(): // the usual case needs no parsing
+	case !on.Declared.IsPrerelease(): // the usual case needs no parsing
+	case on.Last.IsZero(): // see [planner.warnOfMissingMembers]
 	case p.reported[d.Source()]:
 	case r.Base.Tags == nil && p.moves[on] == nil: // nothing shows what was released before tesd
 	case on.Excluded, p.held[on], !d.TiedAt(on.Standing): // no argument would help
-	case on.Declared.IsPrerelease() && r.Old.IsPrerelease() && !r.New.IsPrerelease():
+	case r.Old.IsPrerelease() && !r.New.IsPrerelease():
 		p.Warnings.add("%s depends on the pre-release %s@%s. To release both, pass %[2]s=%[4]s too",
 			r, on, on.Declared, on.Declared.Final())
-	case on.Last.IsZero():
-		p.Warnings.add("%s is a dependency of this release, but has no release tag. "+
-			"If it is new, first publish %[1]s=%s", on, on.Declared)
 	}
 }
 
@@ -157,7 +155,7 @@ func (p *planner) warnOfDependency(r *Release, d *workspace.Dependency) {
 // Only then is it safe to refuse the release of a dependent that needs such a version.
 func (p *planner) knowsAllReleases(b *Base) bool {
 	switch {
-	case p.Ancestry.Shallow, p.Clone.NoTags: // the clone may hide tags
+	case p.mayHideTags():
 		return false
 	case b.neverReleased(): // it may have been published without tesd and without tags
 		return false

@@ -217,6 +217,13 @@ func (s scenario) addLedgers(facts *plan.Facts) {
 
 func (s scenario) changes(bases *plan.Bases, repo *repository) (plan.Changes, error) {
 	changes := plan.Changes{Old: make(plan.OldFiles), Reverts: repo.files(bases.RevertDiffs())}
+	changes.ReadOld = func(names []string) plan.OldFiles {
+		files := make(plan.OldFiles)
+		for _, name := range names {
+			files[name] = changes.Old[name]
+		}
+		return files
+	}
 	if bases.Changesets != nil {
 		if text, ok := s.files[".changeset/x.md"]; ok && bases.NeedChangesets() {
 			changes.Changesets = append(changes.Changesets, intent.ParseChangeset(".changeset/x.md", []byte(text)))

@@ -21,6 +21,10 @@ type Plan struct {
 	// the rest of the plan. The merge must then release nothing.
 	Outdated error `json:"-"`
 
+	// MissingMembers has the warnings about needed members that may be unpublished, for the
+	// description of a release pull request. Warnings covers those members too.
+	MissingMembers Warnings `json:"-"`
+
 	changes       Changes
 	changesets    []*changeset
 	unpushedNotes map[*PastRelease][]changelog.Note
@@ -139,6 +143,7 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 		p.checkRequirements(r, run)
 		p.checkPrivateDependencies(r)
 	}
+	p.warnOfMissingMembers(run)
 	p.warnOfStuckRequirements()
 	p.warnOfCommits()
 	p.warnOfPins(run)

@@ -46,7 +46,7 @@ func (p *planner) newMembers(b *Base) []*Base {
 	since := p.newSince(b)
 	mayBePublished := func(member *Base) bool {
 		if member.Ecosystem == workspace.Go && member.TagsOnly { // its tags are its releases, if the clone has them
-			return p.Ancestry.Shallow || p.Clone.NoTags
+			return p.mayHideTags()
 		}
 		if since == nil {
 			return true

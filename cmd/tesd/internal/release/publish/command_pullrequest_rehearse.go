@@ -43,7 +43,7 @@ func (p *proposer) rehearseMerge(ctx context.Context, next *proposal) string {
 		return ""
 	}
 	p.Warnf("%s", strings.Join(f.describe(p.branches.Base, asText), "\n"))
-	return "> **Warning:** " + strings.Join(f.describe(p.branches.Base, asCode), "\n>\n> ") + "\n\n"
+	return quoteWarning(f.describe(p.branches.Base, asCode))
 }
 
 // planMerge plans a proposal as [mergedDelivery.decide] will, and prints nothing.

@@ -44,6 +44,18 @@ func (p *Package) PrivateDependencies() (found []PrivateDependency) {
 	return found
 }
 
+// HasBecomePublic reports whether an earlier content of the manifest is private, and today's is
+// not. A package that only the settings make public has not changed in that way.
+func (p *Package) HasBecomePublic(earlier []byte) bool {
+	for _, m := range p.members {
+		isUnchanged := m.at.File != nil && m.at.File.Text == string(earlier) // saves the parsing
+		if m.private || isUnchanged {
+			return false
+		}
+	}
+	return DeclaresPrivate(p.Manifest, earlier)
+}
+
 // meansMember reports whether a dependency refers to the member of the checkout, and not to a namesake in an index. If a
 // private example at 0.0.0 is called "vite", the range ^5.0.0 still means the public vite.
 func (d *Dependency) meansMember() bool {
