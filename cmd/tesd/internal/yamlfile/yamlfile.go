@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -44,7 +45,7 @@ func Parse(text []byte) (documents []*yaml.Node, err error) {
 		}
 	}
 	budget := maxSize(len(text))
-	loader, err := yaml.NewLoader(bytes.NewReader(text))
+	loader, err := yaml.NewLoader(bytes.NewReader(lowerDirective(text)))
 	for err == nil {
 		document := new(yaml.Node)
 		if err = loader.Load(document); err == io.EOF {
@@ -55,6 +56,15 @@ func Parse(text []byte) (documents []*yaml.Node, err error) {
 		documents = append(documents, document)
 	}
 	return nil, syntaxError(text, err)
+}
+
+// lowerDirective turns "%YAML 1.2" into "%YAML 1.1", which keeps all positions. The YAML library
+// rejects any other version, but the directive has no effect on how it reads a document.
+func lowerDirective(text []byte) []byte {
+	if !bytes.Contains(text, []byte("%YAML")) { // faster than the regexp, for a large lock file
+		return text
+	}
+	return regexp.MustCompile(`(?m)^(\x{FEFF}?%YAML[ \t]+)1\.2\b`).ReplaceAll(text, []byte("${1}1.1"))
 }
 
 // check walks n with its aliases expanded, and subtracts its size from budget. merged is set for the value of a merge key.

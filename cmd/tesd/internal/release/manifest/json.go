@@ -26,6 +26,15 @@ func (f *File) parseJSON(text string) (*Value, error) {
 	return root, nil
 }
 
+// parseDenoJSON parses settings as Deno does, which allows comments and a file without a value.
+func (f *File) parseDenoJSON() (*Value, error) {
+	text := standardJSON(f.Text)
+	if strings.TrimSpace(text) == "" {
+		return &Value{Kind: Object, Span: f.Span(0, 0)}, nil
+	}
+	return f.parseJSON(text)
+}
+
 func (f *File) jsonValue(d *jsontext.Decoder, v *Value) (err error) {
 	switch d.PeekKind() {
 	case '{':

@@ -99,7 +99,9 @@ func (f *File) Parse() (err error) {
 	}
 	var root *Value
 	switch base, ext := path.Base(f.Path), strings.ToLower(path.Ext(f.Path)); {
-	case ext == ".jsonc", base == "bun.lock", base == "deno.json", base == "lerna.json":
+	case base == "deno.json", base == "deno.jsonc", base == "jsr.json", base == "jsr.jsonc":
+		root, err = f.parseDenoJSON()
+	case ext == ".jsonc", base == "bun.lock", base == "lerna.json":
 		root, err = f.parseJSON(standardJSON(f.Text))
 	case ext == ".json":
 		root, err = f.parseJSON(f.Text)
