@@ -34,6 +34,13 @@ func (l *loader) noteBroken(name string, err error) {
 	}
 }
 
+// reportBroken adds the error of a file to [Workspace.Errors], unless that file is excluded.
+func (l *loader) reportBroken(name string, err error) {
+	if !l.tree.excludes(name) {
+		l.Errors = append(l.Errors, err)
+	}
+}
+
 // noteListed records that a workspace lists the member in dir, whose manifest has the name base.
 func (l *loader) noteListed(dir, base string) { l.listed[path.Join(dir, base)] = true }
 

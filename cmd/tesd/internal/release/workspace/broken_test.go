@@ -54,6 +54,14 @@ func TestBroken(t *testing.T) {
 		"excluded file": {files: files{"js/lerna.json": damaged}, exclude: []string{"js/lerna.json"}},
 		"empty YAML":    {files: files{"js/.yarnrc.yml": "", "js/pnpm-workspace.yaml": "# nothing"}},
 		"unusual JSON":  {files: files{"js/lerna.json": "\ufeff{\"version\": [], // comment\n}"}},
+
+		"empty deno.json":      {files: files{"js/deno.json": "", "js/deno.jsonc": "// nothing\n"}},
+		"comments in jsr.json": {files: files{"js/jsr.json": "{/* comment */}"}},
+		"empty lerna.json":     {files: files{"js/lerna.json": ""}, want: "oak"},
+		"YAML 1.2": {files: files{
+			"js/.yarnrc.yml":         "%YAML 1.2\n---\nnodeLinker: pnp",
+			"js/pnpm-workspace.yaml": "# members\r\n%YAML  1.2 # current\r\n---\r\npackages: [oak]",
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			all := maps.Clone(intact)
@@ -74,6 +82,26 @@ func TestBroken(t *testing.T) {
 			}
 			if got := strings.Join(stopped, " "); got != c.want {
 				t.Errorf("the files %q stop %q, want %q", c.files, got, c.want)
+			}
+		})
+	}
+}
+
+// TestExcludedBrokenFile checks that a broken file is not reported if it is excluded.
+func TestExcludedBrokenFile(t *testing.T) {
+	for _, name := range []string{"pnpm-workspace.yaml", "lerna.json", "elm/package.json", "Cargo.toml", "pyproject.toml", "go.mod"} {
+		t.Run(name, func(t *testing.T) {
+			dir := checkout(t, map[string]string{
+				"package.json":     `{"private": true, "workspaces": ["*"]}`,
+				"oak/package.json": `{"name": "oak", "version": "1.0.0"}`,
+				name:               `@: ["`,
+			})
+
+			w, err := workspace.Load(dir, workspace.Options{Exclude: []string{name}})
+			must(t, err)
+
+			if len(w.Errors) > 0 || len(w.Warnings) > 0 {
+				t.Errorf("got the errors %q and the warnings %q, want none", w.Errors, w.Warnings)
 			}
 		})
 	}

@@ -115,7 +115,7 @@ func (g golang) add(l *loader, dir string, shared []goReplace) {
 		l.noteBroken(name, err)
 	}
 	if err != nil && mustParse {
-		l.Errors = append(l.Errors, err)
+		l.reportBroken(name, err)
 		l.broken = append(l.broken, f)
 	}
 	if err != nil || mod.Module == nil { // an empty go.mod only cuts a directory out of the module around it

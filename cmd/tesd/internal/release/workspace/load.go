@@ -123,7 +123,8 @@ func (l *loader) parse(name string, required bool) *manifest.Value {
 		l.noteBroken(name, err)
 	}
 	if required && !l.failed[name] {
-		l.Errors, l.failed[name] = append(l.Errors, err), true
+		l.failed[name] = true
+		l.reportBroken(name, err)
 		if f != nil {
 			l.broken = append(l.broken, f)
 		}

@@ -140,8 +140,9 @@ func (npm) readMember(l *loader, dir string) *manifest.Value {
 	case l.tree.has(dir, "package.json"):
 		return l.parse(path.Join(dir, "package.json"), true)
 	case l.tree.has(dir, pnpmJSON5):
-		l.Errors = append(l.Errors, fmt.Errorf("%s: tesd cannot read JSON5; convert it to package.json, or add to tesd.yaml: exclude: [%q]",
-			path.Join(dir, pnpmJSON5), dir))
+		name := path.Join(dir, pnpmJSON5)
+		l.reportBroken(name, fmt.Errorf("%s: tesd cannot read JSON5; convert it to package.json, or add to tesd.yaml: exclude: [%q]",
+			name, dir))
 		return nil
 	}
 	return l.parse(path.Join(dir, pnpmYAML), true)
