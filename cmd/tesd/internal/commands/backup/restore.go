@@ -3,6 +3,8 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/restore"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/auth/signing"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -160,7 +163,7 @@ func (o *restoreOptions) complete(a *cli.App) {
 func restoreAndPrint(ctx context.Context, a *cli.App, o restore.Options, format string) error {
 	report, err := runRestore(ctx, a, o)
 	if err != nil {
-		return nothingRestored(err)
+		return nothingRestored(adviseOnDataDir(o.Backup, err))
 	}
 	if err := nodesettings.Save(o.DataDir, restoredSettings(o, report.View.Cluster())); err != nil {
 		return failedRestore(cli.ExitCode(err), `the data directory is usable, but "tesd serve" needs all settings as flags`, err)
@@ -169,6 +172,21 @@ func restoreAndPrint(ctx context.Context, a *cli.App, o restore.Options, format 
 		return failedRestore(cli.ExitCode(err), "the data directory is usable, but the report is incomplete", err)
 	}
 	return checkComplete(report)
+}
+
+// adviseOnDataDir adds the way out to the error of a restore whose source is not a backup, but a
+// node's data directory or its log.
+func adviseOnDataDir(source string, err error) error {
+	const logFile = "raft.db"
+	dir := source
+	if filepath.Base(source) == logFile {
+		dir = filepath.Dir(source)
+	}
+	if !isFile(filepath.Join(dir, logFile)) {
+		return err
+	}
+	return fmt.Errorf(`%w. A node's data directory is not a backup: stop the node, `+
+		`run "tesd backup FILE --data-dir %s", and restore that file`, err, phrase.ShellQuote(dir))
 }
 
 // nothingRestored returns the error for a restore that has written no data directory.
