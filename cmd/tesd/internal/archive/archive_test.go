@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -446,6 +447,93 @@ func TestPruningAtStart(t *testing.T) {
 			t.Errorf("got %q, want the last two of %q", got, before)
 		}
 		wantText(t, s.followerLog, "Removed "+before[0])
+	})
+}
+
+// TestPruningWithClockThatIsAhead checks that no generation expires because the cluster's clock
+// jumps ahead by more than Keep.
+func TestPruningWithClockThatIsAhead(t *testing.T) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
+		s.keep = time.Hour
+		s.setProxy(s.changePages(func(_ *clustertest.Node, p *client.LogPage) {
+			if p.CompleteUntil != 0 {
+				p.CompleteUntil += (2 * time.Hour).Milliseconds()
+			}
+		}))
+
+		// Each base now seems two hours old, so the follower keeps taking new ones, and prunes.
+		s.restartFollower()
+		advanceTime(10 * time.Second)
+		check(s.stopFollower())
+
+		all := s.generations()
+		if slices.Max(all) < s.path("000003") { // the last two are never pruned
+			t.Fatalf("the schedule was not reached: got the generations %q, want a third one", all)
+		}
+		if all[0] != s.path("000001") {
+			t.Errorf("got the generations %q, want all from 000001 on", all)
+		}
+	})
+}
+
+// TestPruningAfterRollback checks that the only record of an acknowledged write is not pruned if
+// the cluster's disks are rolled back while the follower starts a new generation.
+func TestPruningAfterRollback(t *testing.T) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
+		// Only the requests for the current generation report a time as stored.
+		isForDownload := func(r *http.Request) bool { return r.URL.Query().Get("stored") == "0" }
+		var downloadedPages atomic.Int64
+		s.setProxy(func(r *http.Request, w *httptest.ResponseRecorder) {
+			if isForDownload(r) && w.Code == http.StatusOK {
+				downloadedPages.Add(1)
+			}
+		})
+
+		// After its first page, the follower downloads a generation that ends with app 1.2.0. It
+		// cannot adopt that yet, because its next request is held.
+		check(s.stopFollower())
+		var polls atomic.Int64
+		releasePoll := s.hold(func(r *http.Request) bool {
+			return r.URL.Path == "/cluster/log" && !isForDownload(r) && polls.Add(1) > 1
+		})
+		defer releasePoll()
+		s.keep, s.baseEvery = 0, 3*time.Second
+		s.restartFollower()
+		s.Wait("no generation is downloaded", time.Minute, func() bool { return downloadedPages.Load() == 1 })
+
+		// The bump to 1.3.0 reaches generation 000001, but the download's request for it is held.
+		node := s.Leader()
+		lastKept := must(node.Log.LastIndex())
+		s.bumpEverySecond(1)
+		releaseDownload := s.hold(isForDownload)
+		defer releaseDownload()
+		releasePoll()
+		synctest.Wait()
+
+		// The disk loses that bump, and the download gets a bump to 2.0.0 instead.
+		s.crash(node)
+		check(node.Log.DeleteRange(lastKept+1, must(node.Log.LastIndex())))
+		s.startAll()
+		s.run("shop", fsm.Bump{EntityID: "app", Scope: fsm.Major})
+		releaseDownload()
+		synctest.Wait()
+		if got := downloadedPages.Load(); got != 2 {
+			t.Fatalf("the schedule was not reached: the download got %d pages, want one on each side of the rollback", got)
+		}
+
+		// Later generations come and expire.
+		advanceTime(25 * time.Second)
+		check(s.stopFollower())
+
+		wantText(t, s.followerLog, "Removed "+s.path("000002"))
+		r, err := archive.Replay(t.Context(), s.path("000001"), toTheEnd, quiet)
+		if err != nil {
+			t.Fatalf("replaying the generation with the lost bump: %v; the follower said:\n%s", err, s.followerLog)
+		}
+		shop, _ := r.View.Registry("shop")
+		if app, _ := shop.Entity("app"); app.CurrentVersion != "1.3.0" {
+			t.Errorf("generation 000001 ends with app %s, want 1.3.0", app.CurrentVersion)
+		}
 	})
 }
 

@@ -85,6 +85,7 @@ type site struct {
 
 	mu          sync.Mutex
 	routes      map[string]http.Handler                         // of the nodes that respond
+	gate        func(*http.Request)                             // may delay a request; may be nil
 	proxy       func(*http.Request, *httptest.ResponseRecorder) // may change a response; may be nil
 	followerLog string
 }
@@ -141,6 +142,7 @@ func (s *site) crash(nodes ...*clustertest.Node) {
 
 // RoundTrip answers a request without a network.
 func (s *site) RoundTrip(r *http.Request) (*http.Response, error) {
+	s.passGate(r)
 	s.mu.Lock()
 	routes := s.routes[r.URL.Host]
 	s.mu.Unlock()
@@ -166,6 +168,29 @@ func (s *site) setProxy(proxy func(*http.Request, *httptest.ResponseRecorder)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.proxy = proxy
+}
+
+// hold delays the matching requests before they reach a node, until release is called. A later
+// call replaces the rule, but releases nothing.
+func (s *site) hold(matches func(*http.Request) bool) (release func()) {
+	open := make(chan struct{})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.gate = func(r *http.Request) {
+		if matches(r) {
+			<-open
+		}
+	}
+	return sync.OnceFunc(func() { close(open) })
+}
+
+func (s *site) passGate(r *http.Request) {
+	s.mu.Lock()
+	gate := s.gate
+	s.mu.Unlock()
+	if gate != nil {
+		gate(r)
+	}
 }
 
 func (s *site) client() *client.Client {
