@@ -252,6 +252,24 @@ func TestUploadedVersionIsNeverFreed(t *testing.T) {
 	}
 }
 
+// TestReportNamesItsReservation checks that a report cannot mark an upload in another reservation
+// with the same number. A restored cluster reuses the numbers of the reservations that it has lost.
+func TestReportNamesItsReservation(t *testing.T) {
+	b := newBranch(t)
+	current := b.mustStart("c1")
+	lost := b.reservation(current)
+	lost.TransactionID = "00000000-0000-8000-8000-000000000000"
+	upload := client.Upload{EntityID: "a", Version: "1.0.1", Command: "x"}
+	progress := client.ProgressRequest{Commit: "r", Tree: "t", Uploads: []client.Upload{upload}}
+
+	err := b.ReportUploads(t.Context(), lost, progress)
+
+	if b.reservation(current).Release.IsUploaded("a") {
+		t.Error("a report for the lost reservation has marked an upload in the current one")
+	}
+	b.wantCode(err, client.CodeReservationNotFound)
+}
+
 // TestClaimsThatAreRefused checks each reason for which a release cannot start. The last argument of start is the revision on
 // which the plan is based.
 func TestClaimsThatAreRefused(t *testing.T) {
