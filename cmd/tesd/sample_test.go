@@ -45,6 +45,7 @@ func wideSample() []string {
 		"TestPublish/check_pull_request",
 		"TestPublish/failed_release_list",
 		"TestPublish/forged_mark",
+		"TestPublish/freed_before_push",
 		"TestPublish/go_program_major",
 		"TestPublish/guide_withdrawing",
 		"TestPublish/init_after_releases",
@@ -63,6 +64,7 @@ func wideSample() []string {
 		"TestUpload/late_changeset_counts_once",
 		"TestUpload/nested_publish_is_refused",
 		"TestUpload/pull_request_job",
+		"TestUpload/rehearsal_of_other_repository",
 		"TestUpload/snapshot",
 	}
 }
