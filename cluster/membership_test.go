@@ -333,6 +333,50 @@ func TestPromotionWaits(t *testing.T) {
 	})
 }
 
+// TestPromotionWaitsForLaggingVoter checks that no node becomes a voter while another voter
+// responds, but is far behind.
+func TestPromotionWaitsForLaggingVoter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var g clustertest.Gate
+		c := clustertest.New(t, 3, behindGate(&g))
+		c.Ready()
+		leader, lagging := c.Leader(), c.Follower()
+
+		// One voter gets only heartbeats, and misses more than the 64 entries that are tolerated.
+		release := g.Hold(func(_, to string, request clustertest.Request) bool {
+			return to == lagging.ID && !request.IsHeartbeat()
+		})
+		defer release()
+		for range 65 {
+			mustBump(t, leader, "api:a", "")
+		}
+
+		// A new node joins, and gets twice as long as a promotion takes.
+		added := c.Add()
+		c.Start(added)
+		if err := leader.Current().AddNode(t.Context(), added.ID, added.ID+":9000", noReplace); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(3 * time.Second)
+
+		if behind, ahead := revision(lagging), revision(added); behind != 1 || ahead != 66 {
+			t.Fatalf("the schedule was not reached: the voter is at revision %d and the new node at %d, want 1 and 66", behind, ahead)
+		}
+		member := added.Member()
+		if member == nil || member.Voter {
+			t.Fatalf("the new node is %+v, want a non-voter", member)
+		}
+		want := "it has no vote yet, because node " + lagging.ID + " is behind"
+		if !strings.Contains(member.Status.Warning, want) {
+			t.Errorf("the new node warns of %q, want %q", member.Status.Warning, want)
+		}
+
+		// The promotion follows once the voter has caught up.
+		release()
+		c.Wait("the new node is not promoted", time.Minute, func() bool { return added.Member().Voter })
+	})
+}
+
 // TestNodeMoves checks that a voter that restarts at another address is ready within two seconds of AddNode naming that
 // address, and can lead.
 func TestNodeMoves(t *testing.T) {
