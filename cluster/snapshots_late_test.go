@@ -10,29 +10,35 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// bumpAndCompact bumps five times, so that a follower that is down needs a snapshot.
+// bumpAndCompact bumps five times, so that a follower that is down or cut off needs a snapshot.
 //
-// It compacts after each bump, because the leader keeps a failed append until the follower returns. If the log ever held
-// all five bumps, that append could contain them all.
-func bumpAndCompact(t *testing.T, c *clustertest.Cluster) {
+// It compacts after each bump, because the leader keeps a failed append until the follower returns.
+// If the log ever held all five bumps, that append could contain them all.
+func bumpAndCompact(t *testing.T, c *clustertest.Cluster, absent *clustertest.Node) {
 	t.Helper()
+	leader := c.Leader()
 	for range 5 {
-		mustBump(t, c.Leader(), "api:a", "")
-		compactLogs(t, c)
+		mustBump(t, leader, "api:a", "")
+		for _, n := range nodesExcept(c, absent) {
+			c.Wait(n.ID+" does not apply the bump", time.Minute, func() bool { return revision(n) == revision(leader) })
+			if err := n.Current().Snapshot(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	first, _ := leader.Store.FirstIndex()
+	last, _ := absent.Store.LastIndex()
+	if first <= last+1 {
+		t.Fatalf("the schedule was not reached: the follower's log ends at %d and the leader's begins at %d, want a gap", last, first)
 	}
 }
 
-// compactLogs makes the running nodes drop their logs.
-func compactLogs(t *testing.T, c *clustertest.Cluster) {
+// mustHaveInstalledSnapshot ends the test if a follower has caught up without a snapshot.
+func mustHaveInstalledSnapshot(t *testing.T, follower *clustertest.Node) {
 	t.Helper()
-	c.Agree()
-	for _, n := range c.Nodes {
-		if !n.Running() {
-			continue
-		}
-		if err := n.Current().Snapshot(); err != nil {
-			t.Fatal(err)
-		}
+	synctest.Wait() // an install may still be finishing
+	if follower.Current().SnapshotsInstalled() == 0 {
+		t.Fatal("the schedule was not reached: the follower has installed no snapshot")
 	}
 }
 
@@ -53,7 +59,7 @@ func TestSnapshotComesTwice(t *testing.T) {
 		c.Ready()
 		leader, follower := c.Leader(), c.Follower()
 		c.Crash(follower)
-		bumpAndCompact(t, c) // api:a is then at 1.0.5
+		bumpAndCompact(t, c, follower) // api:a is then at 1.0.5
 		release := g.HoldFirst(follower, clustertest.Request.IsSnapshot)
 		defer release()
 		c.Start(follower)
@@ -85,7 +91,7 @@ func TestSnapshotOvertakesAnother(t *testing.T) {
 		c.Ready()
 		leader, follower := c.Leader(), c.Follower()
 		c.Crash(follower)
-		bumpAndCompact(t, c)
+		bumpAndCompact(t, c, follower)
 
 		// Hold the first snapshot in the network, and stall the follower's disk.
 		release := g.HoldFirst(follower, clustertest.Request.IsSnapshot)
@@ -185,9 +191,10 @@ func TestAppendWithinASnapshot(t *testing.T) {
 				follower := c.Follower()
 				<-time.After(time.Second)
 
-				// The follower catches up by a snapshot of the leader's whole log.
+				// The follower catches up by a snapshot of the leader's whole log. The second round
+				// of bumps makes that snapshot newer than the third node's.
 				c.Crash(follower)
-				bumpAndCompact(t, c)
+				bumpAndCompact(t, c, follower)
 				for range 5 {
 					mustBump(t, leader, "api:a", "")
 				}
@@ -197,9 +204,7 @@ func TestAppendWithinASnapshot(t *testing.T) {
 				c.Start(follower)
 				c.Agree()
 				c.Ready()
-				if follower.Current().SnapshotsInstalled() == 0 {
-					t.Fatal("the schedule was not reached: the follower has installed no snapshot")
-				}
+				mustHaveInstalledSnapshot(t, follower)
 
 				provoke(t, c, follower)
 				mustBump(t, c.Leader(), "api:a", "")
