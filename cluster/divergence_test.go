@@ -301,6 +301,7 @@ func TestSnapshotHeals(t *testing.T) {
 		c.Net.Isolate(f.ID)
 		for i := range 10 {
 			mustBump(t, leader, "api:a", fmt.Sprint("meanwhile ", i))
+			synctest.Wait() // so that the append in flight has only the first bump
 		}
 		if err := leader.Current().Snapshot(); err != nil {
 			t.Fatal(err)
@@ -308,6 +309,7 @@ func TestSnapshotHeals(t *testing.T) {
 		mustBump(t, leader, "api:a", "after")
 		c.Net.Rejoin(f.ID)
 		c.Wait("it is not given the state", time.Second, func() bool { return f.View().Index() == leader.View().Index() })
+		mustHaveInstalledSnapshot(t, f)
 		wantHealthy(t, c)
 		if w.differs.Load() != 0 {
 			t.Error("a state that is gone was found to differ")
@@ -332,6 +334,7 @@ func TestSnapshotHealsWhileItAsks(t *testing.T) {
 		c.Net.Cut(g.ID, f.ID)
 		for i := range 3 {
 			mustBump(t, leader, "api:a", fmt.Sprint("meanwhile ", i))
+			synctest.Wait() // so that the append in flight has only the first bump
 		}
 		if err := leader.Current().Snapshot(); err != nil {
 			t.Fatal(err)
@@ -345,6 +348,7 @@ func TestSnapshotHealsWhileItAsks(t *testing.T) {
 		// The snapshot arrives first, and then the outdated answer.
 		c.Net.Heal(leader.ID, f.ID)
 		c.Wait("it is not given the state", 300*time.Millisecond, func() bool { return f.View().Index() == leader.View().Index() })
+		mustHaveInstalledSnapshot(t, f)
 		c.Net.Heal(g.ID, f.ID)
 		wantHealthy(t, c)
 		if is := f.Status().Compared; is.Mismatches != 0 {
