@@ -38,7 +38,9 @@ func (e *editor) lockFile(root, base string) *manifest.Value {
 		err = f.Parse()
 	}
 	if err != nil {
-		e.needsCommand(root, base, fmt.Sprintf("is not updated (%v)", err))
+		if !e.tree.excludes(path.Join(root, base)) {
+			e.needsCommand(root, base, fmt.Sprintf("is not updated (%v)", err))
+		}
 		return nil
 	}
 	return f.Root
