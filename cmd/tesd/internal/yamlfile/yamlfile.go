@@ -45,7 +45,8 @@ func Parse(text []byte) (documents []*yaml.Node, err error) {
 		}
 	}
 	budget := maxSize(len(text))
-	loader, err := yaml.NewLoader(bytes.NewReader(lowerDirective(text)))
+	text = lowerDirective(text)
+	loader, err := yaml.NewLoader(bytes.NewReader(text))
 	for err == nil {
 		document := new(yaml.Node)
 		if err = loader.Load(document); err == io.EOF {
