@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
@@ -36,7 +37,10 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 		return changes, err
 	}
 	changes.ReadOld = func(names []string) plan.OldFiles {
-		files, _ := c.Repo.SiblingBlobs(ctx, names) // a partial clone may be unable to fetch them
+		// A partial clone fetches these files. Its remote may fail or hang, which must not stop the plan.
+		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+		defer cancel()
+		files, _ := c.Repo.SiblingBlobs(ctx, names)
 		return files
 	}
 	if changes.Reverts, err = c.readFiles(ctx, bases.RevertDiffs(), git.DiffOptions{}); err != nil {

@@ -94,14 +94,27 @@ func (p *planner) findMissing(run map[*Base]*move, dependents []*Base) (missing 
 // it, because the range pins another version, or accepts a release of another branch.
 func (n need) acceptsOtherVersion() bool {
 	d, on := n.dependency, n.member
+	meansMember := d.NeedsUnreleased(nil)
 	switch {
 	case on.TagsOnly: // only a release of this branch replaces a placeholder in the range
+		return !meansMember && !n.acceptsVersionFromTags()
 	case !d.TiedAt(on.Standing) && d.Excludes(on.current().String()):
 		return true
 	case on.Last.IsZero():
 		return !d.NeedsUnreleased(on.ReleasedVersions())
 	}
-	return !d.NeedsUnreleased(nil)
+	return !meansMember
+}
+
+// acceptsVersionFromTags reports whether the range accepts the member's last release, or else the
+// first one that it would get. So ^0.1.0 means the member, although its manifest says 0.0.0.
+func (n need) acceptsVersionFromTags() bool {
+	standing := n.member.Standing
+	standing.Released = "0.1.0"
+	if !n.member.Last.IsZero() {
+		standing.Released = n.member.Last.String()
+	}
+	return n.member.Ecosystem != workspace.Go && n.dependency.TiedAt(standing) // Go has no ranges
 }
 
 // findFormerlyPrivate returns the needed members whose manifest was private at their last release.
@@ -149,7 +162,7 @@ func (p *planner) describeMissing(missing []need) (warnings Warnings) {
 		}
 		release := p.adviseOnChange(sortedSet(packages))
 		if namesVersions {
-			release += ", or first publish " + phrase.ShellCommand(sortedSet(arguments)...)
+			release += ". Alternatively, first publish " + phrase.ShellCommand(sortedSet(arguments)...)
 		}
 		warnings = append(warnings, missingWarning(sortedSet(members), proof, release))
 	}
@@ -179,7 +192,7 @@ func (p *planner) adviseOnProof(member *Base) (advice string) {
 		return ""
 	case member.Untagged:
 		advice = "set its baseline in " + config.FileName
-	case p.mayHideTags():
+	case p.mayHideTags(), p.Clone.SingleBranch:
 		advice = "fetch the full history and all tags, or tag its last release"
 	case !member.neverReleased():
 		advice = "merge the branch that has released it"
@@ -194,7 +207,12 @@ func (p *planner) adviseOnProof(member *Base) (advice string) {
 
 // adviseOnChange says how to release some packages together, in a way that also works from CI.
 func (p *planner) adviseOnChange(packages []string) string {
-	advice := `add a "feat" commit that changes ` + phrase.AllOf(packages)
+	commitType := "feat"
+	isBackport := slices.ContainsFunc(p.Releases, func(r *Release) bool { return r.Backport })
+	if isBackport || IsMaintenanceBranch(p.Branch.Name) { // the next minor version may be taken
+		commitType = "fix"
+	}
+	advice := fmt.Sprintf("add a %q commit that changes %s", commitType, phrase.AllOf(packages))
 	if p.Changesets != nil {
 		advice = "add a changeset for " + phrase.AllOf(packages)
 	}
@@ -210,7 +228,9 @@ func (p *planner) adviseOnChange(packages []string) string {
 func (p *planner) canPublishDeclared(member *Base) bool {
 	v := member.Declared
 	isPlaceholder := member.TagsOnly || hasOnlyZeros(v) || IsDevelopment(v)
-	if isPlaceholder || v.IsPrerelease() || p.Preid != "" || member.Untagged || p.mayHideTags() {
+	isPrerelease := v.IsPrerelease() || p.Preid != ""
+	mayBeTaken := p.mayHideTags() || p.Clone.SingleBranch
+	if isPlaceholder || isPrerelease || mayBeTaken || member.Untagged {
 		return false
 	}
 	for _, b := range p.members(member.VersionGroup) {

@@ -52,23 +52,23 @@ func TestMissingMembers(t *testing.T) {
 		want      []string
 		onlyInLog bool // a release pull request does not repeat the warnings
 	}{
-		"first release": {given: firstRelease(), want: []string{tagIt + changeBoth + ", or first publish b=1.0.0"}},
-		"indirect need": {given: firstRelease(chain), want: []string{tagThem + changeAll + ", or first publish b=1.0.0 c=2.0.0"}},
+		"first release": {given: firstRelease(), want: []string{tagIt + changeBoth + ". Alternatively, first publish b=1.0.0"}},
+		"indirect need": {given: firstRelease(chain), want: []string{tagThem + changeAll + ". Alternatively, first publish b=1.0.0 c=2.0.0"}},
 		"cycle": {
 			given: firstRelease(setPackages("a 1.0.0 needs:b:*", "b 1.0.0 needs:c:*", "c 2.0.0 peer:b:*")),
-			want:  []string{tagThem + changeAll + ", or first publish b=1.0.0 c=2.0.0"},
+			want:  []string{tagThem + changeAll + ". Alternatively, first publish b=1.0.0 c=2.0.0"},
 		},
 		"two dependents": {
 			given: firstRelease(setPackages("a 1.0.0 needs:b:*", "b 1.0.0", "c 1.0.0 needs:b:*"), inGit("c/x|fix: x")),
-			want:  []string{tagIt + changeAll + ", or first publish b=1.0.0"},
+			want:  []string{tagIt + changeAll + ". Alternatively, first publish b=1.0.0"},
 		},
 		"changesets": {
 			given: firstRelease(writeFile(".changeset/x.md", "---\na: minor\n---\nx")),
-			want:  []string{tagIt + "add a changeset for a and b, or first publish b=1.0.0"},
+			want:  []string{tagIt + "add a changeset for a and b. Alternatively, first publish b=1.0.0"},
 		},
 		"arguments": {
 			given: firstRelease(pass("a=minor")),
-			want:  []string{tagIt + changeBoth + ", then publish without naming packages, or first publish b=1.0.0"},
+			want:  []string{tagIt + changeBoth + ", then publish without naming packages. Alternatively, first publish b=1.0.0"},
 		},
 
 		// No version is proposed unless it is certain to help.
@@ -103,6 +103,25 @@ func TestMissingMembers(t *testing.T) {
 			given: firstRelease(configure("version-from: tags"), taggedElsewhere("b@0.1.0")),
 			want: []string{noTag + "If it is published, merge the branch that has released it, " +
 				"and then make a new release of its dependents. Otherwise, " + changeBoth},
+		},
+
+		"range of the first version from tags": {
+			given: firstRelease(configure("version-from: tags"), setPackages("a 0.0.0 needs:b:^0.1.0", "b 0.0.0")),
+			want: []string{noTag + "If it is published, tag its last release, " +
+				"and then make a new release of its dependents. Otherwise, " + changeBoth},
+		},
+		"range of a private version from tags": {
+			given: firstRelease(configure("version-from: tags"), setPackages("a 0.0.0 needs:b:^1.0.0", "b 0.0.0"), released("b@1.0.0", private)),
+			want:  []string{wasPrivate},
+		},
+		"hotfix": {
+			given: firstRelease(released("a@1.0.0 b@1.0.0", private), taggedElsewhere("a@2.0.0"), func(s *scenario) { s.branch = "urgent" }),
+			want:  []string{strings.Replace(wasPrivate, "feat", "fix", 1)},
+		},
+		"single branch": {
+			given: firstRelease(func(s *scenario) { s.clone = plan.Clone{SingleBranch: true} }),
+			want: []string{noTag + "If it is published, fetch the full history and all tags, " +
+				"or tag its last release. Otherwise, " + changeBoth},
 		},
 
 		// With weak evidence, only a direct need of a dependent with tags counts.
