@@ -48,7 +48,8 @@ func (c *Checkout) followArchive(ctx context.Context, a *artifact, contents *arc
 	const keep = "Keep the registry in the publishConfig of the package.json that gets packed"
 	switch {
 	case packed.isInManifest(actual):
-		f.Warnings = append(f.Warnings, change+"Make the publishConfig in "+a.Manifest.File.Path+" name only that registry, so that tesd looks for existing versions there")
+		f.Warnings = append(f.Warnings, change+"Give "+a.Manifest.File.Path+" the same registry settings as the archive, "+
+			"so that tesd looks for existing versions in the right registry")
 	case actual.address == "": // npm has not answered, so its default may be the announced registry
 		f.Warnings = append(f.Warnings, change+keep)
 	default:

@@ -18,7 +18,7 @@ func TestRegistryOfTheArchive(t *testing.T) {
 			config: own, packed: none, wantRefusal: lost,
 		},
 
-		"an added registry":  {packed: own, want: house, wantWarning: "Make the publishConfig in packages/a/package.json"},
+		"an added registry":  {packed: own, want: house, wantWarning: "Give packages/a/package.json"},
 		"another registry":   {config: field("registry", mirror), packed: own, want: house, wantWarning: "instead of " + mirror},
 		"npm stages for Bun": {files: files{"bun.lockb": "", "home/.npmrc": ""}, stages: true, packed: own, want: house, wantWarning: house},
 		"an unknown default": {files: files{"home/.npmrc": ""}, config: own, packed: none, want: "the default registry", wantWarning: "Keep"},

@@ -60,8 +60,10 @@ func (p nodePackage) isInVariable(ctx context.Context, x index) bool {
 		return true
 	case !x.isAt(p.getenv("npm_config_registry")):
 		return false
-	case !p.isInScript(), p.runnerExportsNothing():
+	case !p.isInScript():
 		return true
+	case p.runnerExportsNothing():
+		return !x.isPublicNPM() // an outer script may have exported the default
 	}
 	return !p.mayComeFromScript(x) && !x.isAt(p.registryOfRunner(ctx))
 }
@@ -99,7 +101,7 @@ func (p nodePackage) adviseChoice(x index, loginFile string) string {
 		setting = fmt.Sprintf("%q in the publishConfig of %s", p.scopeKey(), p.Manifest.File.Path)
 	}
 	usersFile := "~/" + path.Base(loginFile)
-	if tool == "npm" || tool == "pnpm" { // a job often has another file than ~/.npmrc
+	if tool != "yarn" { // a job often has another file than ~/.npmrc
 		usersFile = cmp.Or(p.npmVariable("userconfig"), usersFile)
 	}
 	return fmt.Sprintf("Set %s to the registry that you mean. Put its login into %s or %s", setting, usersFile, loginFile)

@@ -91,7 +91,17 @@ func TestLernaSettings(t *testing.T) {
 			files: files{"lerna.json": "{}", ".yarnrc.yml": "", "home/.npmrc": "@co:registry=" + house}, wantRefusal: refusal,
 		},
 		"a job's login": {
-			files: files{"lerna.json": lerna}, environ: []string{"NPM_CONFIG_USERCONFIG=/job/npmrc"}, wantRefusal: "login into /job/npmrc or .npmrc",
+			files: files{"lerna.json": lerna, "bun.lockb": ""}, environ: []string{"NPM_CONFIG_USERCONFIG=/job/npmrc"}, wantRefusal: "login into /job/npmrc or .npmrc",
+		},
+		"the default of an outer script": {
+			files:       files{"lerna.json": lerna, "home/.npmrc": ""},
+			environ:     []string{"npm_lifecycle_event=release", "npm_config_user_agent=pnpm/12.0.0", "npm_config_registry=" + npmsPublic},
+			wantRefusal: refusal,
+		},
+		"the default of an outer script of Yarn 1": {
+			files:       files{"lerna.json": lerna, "home/.npmrc": ""},
+			environ:     []string{"npm_lifecycle_event=release", "npm_config_user_agent=pnpm/12.0.0", "npm_config_registry=" + yarnsPublic},
+			wantRefusal: refusal,
 		},
 		"two packages": {
 			files:       files{"lerna.json": lerna, "packages/b/package.json": `{"name": "b", "version": "1.0.0"}`},
