@@ -96,8 +96,10 @@ func (n need) acceptsOtherVersion() bool {
 	d, on := n.dependency, n.member
 	meansMember := d.NeedsUnreleased(nil)
 	switch {
+	case n.acceptsLaterRelease():
+		return true
 	case on.TagsOnly: // only a release of this branch replaces a placeholder in the range
-		return !meansMember && !n.acceptsVersionFromTags()
+		return !meansMember && !n.hasFixedRange()
 	case !d.TiedAt(on.Standing) && d.Excludes(on.current().String()):
 		return true
 	case on.Last.IsZero():
@@ -106,15 +108,24 @@ func (n need) acceptsOtherVersion() bool {
 	return !meansMember
 }
 
-// acceptsVersionFromTags reports whether the range accepts the member's last release, or else the
-// first one that it would get. So ^0.1.0 means the member, although its manifest says 0.0.0.
-func (n need) acceptsVersionFromTags() bool {
-	standing := n.member.Standing
-	standing.Released = "0.1.0"
+// acceptsLaterRelease reports whether the range accepts a release that is newer than this branch.
+func (n need) acceptsLaterRelease() bool {
+	on := n.member
+	return slices.ContainsFunc(on.ReleasedVersions(), func(v string) bool {
+		isLater := on.Last.IsZero() || on.Parse(v).Compare(on.Last) > 0
+		return isLater && n.dependency.Includes(v)
+	})
+}
+
+// hasFixedRange reports whether the range means a member whose version is in tags, but does not
+// follow its placeholder. Such a range accepts the member's last release, or else the first one that
+// it would get, as ^0.1.0 does. No release rewrites it.
+func (n need) hasFixedRange() bool {
+	v := "0.1.0"
 	if !n.member.Last.IsZero() {
-		standing.Released = n.member.Last.String()
+		v = n.member.Last.String()
 	}
-	return n.member.Ecosystem != workspace.Go && n.dependency.TiedAt(standing) // Go has no ranges
+	return n.member.TagsOnly && n.dependency.Includes(v)
 }
 
 // findFormerlyPrivate returns the needed members whose manifest was private at their last release.
@@ -161,6 +172,9 @@ func (p *planner) describeMissing(missing []need) (warnings Warnings) {
 			arguments = append(arguments, n.member.ID+"="+n.member.Declared.String())
 		}
 		release := p.adviseOnChange(sortedSet(packages))
+		if slices.ContainsFunc(byProof[proof], need.hasFixedRange) {
+			release += `. Before you release, make the ranges between them accept the versions that "tesd plan" shows`
+		}
 		if namesVersions {
 			release += ". Alternatively, first publish " + phrase.ShellCommand(sortedSet(arguments)...)
 		}

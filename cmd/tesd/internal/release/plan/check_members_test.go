@@ -42,6 +42,7 @@ func TestMissingMembers(t *testing.T) {
 		tagThem    = noTag + "The same goes for c. If one of them is published, tag its last release. Otherwise, "
 		changeBoth = `add a "feat" commit that changes a and b`
 		changeAll  = `add a "feat" commit that changes a, b and c`
+		editRanges = `. Before you release, make the ranges between them accept the versions that "tesd plan" shows`
 		wasPrivate = "b is a dependency of this release, but was private at its last release, " +
 			"so it may not be published. To release what is missing, " + changeBoth
 	)
@@ -108,12 +109,16 @@ func TestMissingMembers(t *testing.T) {
 		"range of the first version from tags": {
 			given: firstRelease(configure("version-from: tags"), setPackages("a 0.0.0 needs:b:^0.1.0", "b 0.0.0")),
 			want: []string{noTag + "If it is published, tag its last release, " +
-				"and then make a new release of its dependents. Otherwise, " + changeBoth},
+				"and then make a new release of its dependents. Otherwise, " + changeBoth + editRanges},
 		},
 		"range of a private version from tags": {
 			given: firstRelease(configure("version-from: tags"), setPackages("a 0.0.0 needs:b:^1.0.0", "b 0.0.0"), released("b@1.0.0", private)),
-			want:  []string{wasPrivate},
+			want:  []string{wasPrivate + editRanges},
 		},
+		"range of a version from another branch's tags": {
+			given: firstRelease(configure("version-from: tags"), setPackages("a 0.0.0 needs:b:^0.1.0", "b 0.0.0"), taggedElsewhere("b@0.1.0")),
+		},
+		"private, but released later on another branch": {given: firstRelease(released("b@1.0.0", private), taggedElsewhere("b@1.0.1"))},
 		"hotfix": {
 			given: firstRelease(released("a@1.0.0 b@1.0.0", private), taggedElsewhere("a@2.0.0"), func(s *scenario) { s.branch = "urgent" }),
 			want:  []string{strings.Replace(wasPrivate, "feat", "fix", 1)},

@@ -129,8 +129,18 @@ func (d *Dependency) Source() manifest.Span { return cmp.Or(d.catalog, d).at }
 // Excludes reports whether the range is uploaded as it is written, and does not accept v.
 func (d *Dependency) Excludes(v string) bool {
 	d = cmp.Or(d.catalog, d)
-	return !d.remote && !d.implicit && !d.followsPlaceholder() && !d.includes(d.Range, v)
+	return d.isLiteral() && !d.includes(d.Range, v)
 }
+
+// Includes reports whether the range is uploaded as it is written, and accepts v. A requirement of
+// Go is no such range.
+func (d *Dependency) Includes(v string) bool {
+	d = cmp.Or(d.catalog, d)
+	return d.isLiteral() && d.syntax != ranges.Go && d.includes(d.Range, v)
+}
+
+// isLiteral reports whether the dependency has a range that is uploaded as it is written.
+func (d *Dependency) isLiteral() bool { return !d.remote && !d.implicit && !d.followsPlaceholder() }
 
 // followsPlaceholder reports whether the upload moves the range along with a placeholder version.
 func (d *Dependency) followsPlaceholder() bool {
