@@ -93,6 +93,7 @@ func TestUnlistedPeerIsNoFounder(t *testing.T) {
 		<-time.After(time.Second)
 
 		c.Net.SetDNS(withoutName("n2"))
+		synctest.Wait() // a probe that has just found the name must fail before n2 listens
 		c.Start(n2)
 		<-time.After(10 * time.Second)
 
