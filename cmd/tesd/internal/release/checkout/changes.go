@@ -37,10 +37,10 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 		return changes, err
 	}
 	changes.ReadOld = func(names []string) plan.OldFiles {
-		// A partial clone fetches these files. Its remote may fail or hang, which must not stop the plan.
+		// A partial clone fetches these files, but a faulty remote must not stop the plan.
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 		defer cancel()
-		files, _ := c.Repo.SiblingBlobs(ctx, names)
+		files, _ := c.Repo.Unattended().SiblingBlobs(ctx, names)
 		return files
 	}
 	if changes.Reverts, err = c.readFiles(ctx, bases.RevertDiffs(), git.DiffOptions{}); err != nil {

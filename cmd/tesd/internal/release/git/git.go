@@ -43,6 +43,7 @@ type Repo struct {
 	env          []string
 	remote       string // its name
 	detachedFrom string // see OnBranch
+	unattended   bool   // see Unattended
 }
 
 // Open finds the work tree that contains dir. git runs with the environment env.
@@ -78,6 +79,14 @@ func (r Repo) with(env ...string) *Repo {
 // inEnglish returns the repository with untranslated messages. Unlike LC_ALL, the variable leaves the encoding of hooks alone.
 func (r *Repo) inEnglish() *Repo { return r.with("LANGUAGE=en") }
 
+// Unattended returns the repository for reads that the caller may abandon. A partial clone fetches
+// what it lacks, and such a fetch must neither prompt for a password nor outlive the read.
+func (r *Repo) Unattended() *Repo {
+	unattended := r.with("GIT_TERMINAL_PROMPT=0")
+	unattended.unattended = true
+	return unattended
+}
+
 // A failure is an unsuccessful exit of git.
 type failure struct {
 	command, message string
@@ -103,6 +112,9 @@ func (r *Repo) stream(ctx context.Context, stdin string, args []string, read fun
 	cmd.Stdin, cmd.Stderr = strings.NewReader(stdin), &stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // lets git remove its lock files
 	cmd.WaitDelay = 2 * time.Second
+	if r.unattended {
+		startInOwnSession(cmd)
+	}
 	stdout, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
