@@ -61,9 +61,12 @@ func TestParseNamesInvisibleCharacters(t *testing.T) {
 // TestParseDoesNotBlameHarmlessCharacters checks that a no-break space inside quotes is not named as the cause of an
 // unrelated error.
 func TestParseDoesNotBlameHarmlessCharacters(t *testing.T) {
-	_, err := Parse([]byte("a: \"Note\u00a0: x\"\nc: d: e"))
-	if err == nil || strings.Contains(err.Error(), "invisible") {
-		t.Errorf("Parse returned %v, want an error only about the colon", err)
+	for _, directive := range []string{"", "%YAML 1.2\n---\n"} {
+		text := directive + "a: \"Note\u00a0: x\"\nc: d: e"
+		_, err := Parse([]byte(text))
+		if err == nil || !strings.Contains(err.Error(), "unexpected colon") {
+			t.Errorf("Parse(%q) returned %v, want an error about the colon", text, err)
+		}
 	}
 }
 
