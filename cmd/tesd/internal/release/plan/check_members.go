@@ -118,8 +118,8 @@ func (n need) acceptsLaterRelease() bool {
 }
 
 // hasFixedRange reports whether the range means a member whose version is in tags, but does not
-// follow its placeholder. Such a range accepts the member's last release, or else the first one that
-// it would get, as ^0.1.0 does. No release rewrites it.
+// follow its placeholder. Such a range accepts the member's last release, or else the first one
+// that it would get, as ^0.1.0 does. No release rewrites it.
 func (n need) hasFixedRange() bool {
 	v := "0.1.0"
 	if !n.member.Last.IsZero() {
