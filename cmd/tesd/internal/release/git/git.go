@@ -80,7 +80,7 @@ func (r Repo) with(env ...string) *Repo {
 func (r *Repo) inEnglish() *Repo { return r.with("LANGUAGE=en") }
 
 // Unattended returns the repository for reads that the caller may abandon. A partial clone fetches
-// what it lacks, and such a fetch must neither prompt for a password nor outlive the read.
+// what it lacks, and such a fetch must neither prompt on the terminal nor outlive the read.
 func (r *Repo) Unattended() *Repo {
 	unattended := r.with("GIT_TERMINAL_PROMPT=0")
 	unattended.unattended = true
