@@ -36,12 +36,14 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 	if changes.Old, err = c.Repo.Blobs(ctx, bases.OldFiles(&changes)); err != nil {
 		return changes, err
 	}
-	changes.ReadOld = func(names []string) plan.OldFiles {
-		// A partial clone fetches these files, but a faulty remote must not stop the plan.
-		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-		defer cancel()
-		files, _ := c.Repo.Unattended().SiblingBlobs(ctx, names)
-		return files
+	if c.Repo != nil {
+		changes.ReadOld = func(names []string) plan.OldFiles {
+			// A partial clone fetches these files, but a faulty remote must not stop the plan.
+			ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+			defer cancel()
+			files, _ := c.Repo.Unattended().SiblingBlobs(ctx, names)
+			return files
+		}
 	}
 	if changes.Reverts, err = c.readFiles(ctx, bases.RevertDiffs(), git.DiffOptions{}); err != nil {
 		return changes, err
