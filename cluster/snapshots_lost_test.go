@@ -57,7 +57,8 @@ func TestLostSnapshotIsReplaced(t *testing.T) {
 			}
 			serve(t, n, func() {
 				waitFor(t, "the node does not start", func() bool { return n.Status().Term > 0 && (ready(n) || !test.stopsAtOnce) })
-				if err := os.RemoveAll(snapshots); err != nil {
+				// A rename is atomic, whereas RemoveAll would race with the node as it writes the new snapshot.
+				if err := os.Rename(snapshots, filepath.Join(t.TempDir(), "lost")); err != nil {
 					t.Fatal(err)
 				}
 				waitFor(t, "the node writes no snapshot", func() bool {
@@ -81,11 +82,18 @@ func TestLostSnapshotIsReplaced(t *testing.T) {
 // still serves reads, and ends with ErrDiskFailed. The test puts a file where the directory of snapshots belongs.
 func TestLostSnapshotCannotBeReplaced(t *testing.T) {
 	t.Parallel()
+	testenv.SkipOnWindows(t, "to replace a link to a directory with a file")
 	dir := restoredDir(t) // only its snapshot has the state, with api:a at 1.0.1
+
+	// Unlike a directory, a symbolic link can be replaced with a file atomically, so the node cannot recreate it in between.
+	snapshots, target := filepath.Join(dir, "snapshots"), filepath.Join(t.TempDir(), "snapshots")
+	if err := errors.Join(os.Rename(snapshots, target), os.Symlink(target, snapshots)); err != nil {
+		t.Fatal(err)
+	}
 	n, stop := startAlone(t, dir)
 
-	blocker, snapshots := filepath.Join(dir, "file"), filepath.Join(dir, "snapshots")
-	if err := errors.Join(os.WriteFile(blocker, nil, 0o600), os.RemoveAll(snapshots), os.Rename(blocker, snapshots)); err != nil {
+	blocker := filepath.Join(dir, "file")
+	if err := errors.Join(os.WriteFile(blocker, nil, 0o600), os.Rename(blocker, snapshots)); err != nil {
 		t.Fatal(err)
 	}
 	waitFor(t, "the node stays ready", func() bool { return strings.Contains(n.Status().Problem, "do not stop the node") })

@@ -24,7 +24,7 @@ type damage struct {
 
 func damages() []damage {
 	return []damage{
-		{"removed", func(file, _ string) error { return os.RemoveAll(file) }},
+		{"removed", func(file, _ string) error { return removeAtomically(file) }},
 		{"emptied", func(file, _ string) error { return os.Truncate(file, 0) }},
 		{"cut", func(file, _ string) error {
 			info, err := os.Stat(file)
@@ -46,6 +46,15 @@ func damages() []damage {
 			return errors.Join(err, f.Truncate(int64(len(content))), f.Close())
 		}},
 	}
+}
+
+// removeAtomically removes a file or a directory. RemoveAll alone would race with a node that replaces its lost snapshot.
+func removeAtomically(path string) error {
+	removed := path + ".removed"
+	if err := os.Rename(path, removed); err != nil {
+		return err
+	}
+	return os.RemoveAll(removed)
 }
 
 // A nodeFile is a file in a data directory.
@@ -176,7 +185,7 @@ func newDamageTrial(t *testing.T, file nodeFile) *damageTrial {
 func (d *damageTrial) run(damage damage, running bool) (result string) {
 	if d.file.isSnapshot() { // else the partner could have the very same snapshot as the victim
 		d.wantNextVersion()
-		d.awaitSnapshot(d.partner, func() { d.must(os.RemoveAll(filepath.Join(d.partner.DataDir, "snapshots"))) })
+		d.awaitSnapshot(d.partner, func() { d.must(removeAtomically(filepath.Join(d.partner.DataDir, "snapshots"))) })
 	}
 	d.Kill(d.absent)
 	d.wantNextVersion()
