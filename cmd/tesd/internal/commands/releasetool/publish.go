@@ -174,7 +174,7 @@ func (p *publisher) RunScript(ctx context.Context, dir, script string, j publish
 // Run implements [publish.Runner].
 func (p *publisher) Run(ctx context.Context, cmd *exec.Cmd, j publish.Job) error {
 	spec := reservation.JobSpec{Reserved: j.Reserved, Grace: p.grace, Parallel: j.Parallel, FilterEnv: publish.WithoutForgeToken}
-	if slices.ContainsFunc(j.Releases, func(r *plan.Release) bool { return r.Backport }) {
+	if slices.ContainsFunc(j.Releases, (*plan.Release).IsBelowLatest) {
 		spec.Env = []string{"TESD_BACKPORT=1"}
 	}
 	spec.Env = slices.Concat(spec.Env, j.Env, cmd.Env)

@@ -111,7 +111,7 @@ func (c *Checkout) readFacts(ctx context.Context, registry Registry) (*plan.Fact
 		return nil, err
 	}
 	c.warnOfOtherCase(s.Workspace, tracked)
-	return s, nil
+	return s, c.readModules(ctx, s)
 }
 
 // readPackages reads the packages that the settings describe, and the versions that the cluster has allocated to them.

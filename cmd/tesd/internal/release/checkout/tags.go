@@ -67,7 +67,7 @@ func (c *Checkout) ReadTaggedChangelogs(ctx context.Context, versions []TaggedVe
 // OwnTags returns the tags of a commit that "tesd publish" has made.
 func OwnTags(pr *plan.Project, commit string) (own []TaggedVersion) {
 	for _, pkg := range pr.Packages {
-		for _, tag := range pkg.Tags {
+		for _, tag := range pkg.TagsWithRetracted() {
 			if tag.Commit == commit && pkg.History.Get(tag.Version).IsByTesd() {
 				own = append(own, TaggedVersion{Package: pkg, Version: tag.Version.String(), Tag: tag.Name, Commit: commit})
 			}

@@ -24,7 +24,7 @@ func recentAllocations(pr *plan.Project) map[uint64]reservedVersions {
 				continue
 			}
 			isOld := a.Version.Compare(lastTags[p]) < 0
-			lacksTag := a.Is(plan.Released) && !p.Tags.Has(a.Version) && !p.Disowns(a.Version)
+			lacksTag := a.Is(plan.Released) && !p.HasTag(a.Version) && !p.Disowns(a.Version)
 			if isOld && !lacksTag {
 				continue
 			}

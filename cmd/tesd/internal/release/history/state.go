@@ -162,7 +162,7 @@ func (h *History) isAmended(r *Release) bool {
 // tags, so that a run has nothing to restore. A package that gets no tags, or has only tags, needs only the other.
 func (h *History) isWrittenAndTagged(r *Release) bool {
 	for p, v := range r.Versions {
-		tag, _ := p.Tags.Find(v)
+		tag, _ := p.FindTag(v)
 		isTagged := p.Untagged || h.Project.Ancestry.Contains(tag.Commit)
 		isWritten := p.TagsOnly || version.Adopt(p.Versioning, p.Version).Compare(v) == 0
 		if !isTagged || !isWritten {

@@ -197,7 +197,7 @@ func allocate(p *plan.Package, r *Release, hasEnded, isWithdrawn bool) {
 	a := p.History.Get(v) // somebody may have recorded it
 	if a == nil {
 		a = &plan.Allocation{Version: v, State: plan.Abandoned, Time: r.Time}
-		if p.Tags.Has(v) || (p.Untagged && hasEnded) {
+		if p.HasTag(v) || (p.Untagged && hasEnded) {
 			a.State = plan.Released
 		}
 		p.History[v.Key()] = a

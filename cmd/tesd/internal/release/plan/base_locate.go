@@ -61,9 +61,10 @@ func Locate(pr *Project, r Request, planned map[*Package]string) (*Bases, error)
 }
 
 // parsePlanned parses a version from a changelog. It returns zero if the text is empty, or if the package cannot have that version.
+// A retracted version that has its tag awaits no release either.
 func parsePlanned(p *Package, text string) version.Version {
 	v, err := p.Versioning.Parse(text)
-	if err != nil || p.CheckVersion(v.String()) != nil {
+	if err != nil || p.CheckVersion(v.String()) != nil || (p.IsRetracted(v) && p.IgnoredTags.Has(v)) {
 		return version.Version{}
 	}
 	return v
@@ -317,10 +318,10 @@ func (l *locator) addPredecessor() {
 	if b.Ecosystem != workspace.Go || b.Declared.Part(0) < 2 {
 		return
 	}
-	for _, tag := range l.Tags.Series(b.TagPrefix) {
+	for _, tag := range l.Tags.seriesOf(b.TagPrefix) {
 		commit := l.Ancestry.Get(tag.Commit)
 		isLower := tag.Version.Part(0) < b.Declared.Part(0) && !tag.Version.IsPrerelease()
-		if !isLower || commit == nil || l.IgnoresTag(tag.Name) {
+		if !isLower || commit == nil || l.IgnoresTag(tag.Name) || b.selfRetractions.withdraw(tag.Version) {
 			continue
 		}
 		b.Predecessor = tag.Version

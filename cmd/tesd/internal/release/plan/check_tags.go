@@ -95,7 +95,7 @@ func (bs *Bases) higherMajorTag(b *Base) (ReleaseTag, bool) {
 	if b.Ecosystem != workspace.Go || b.Untagged {
 		return ReleaseTag{}, false
 	}
-	for _, tag := range bs.Tags.Series(b.TagPrefix) {
+	for _, tag := range bs.Tags.seriesOf(b.TagPrefix) {
 		if tag.Version.Part(0) <= max(1, b.Declared.Part(0)) {
 			break
 		}
@@ -105,7 +105,7 @@ func (bs *Bases) higherMajorTag(b *Base) (ReleaseTag, bool) {
 		}
 		isLater := func(r *PastRelease) bool { return r.Commit != nil && r.Commit.Follows(commit) }
 		ownsTag := func(other *Package) bool {
-			own, _ := other.Tags.Find(other.Parse(tag.Version.String()))
+			own, _ := other.FindTag(other.Parse(tag.Version.String()))
 			return own.Name == tag.Name
 		}
 		if !slices.ContainsFunc(b.Past, isLater) && !slices.ContainsFunc(bs.Packages, ownsTag) {

@@ -66,6 +66,9 @@ func (p *planner) addCommit(v *verdict, origin changelog.Origin) {
 			continue
 		}
 		i := intent.Intent{Level: b.levelOf(change), Exact: change.Exact, Breaking: change.Breaking, Note: note}
+		if i.Exact != "" && b.selfRetractions.withdraw(b.Parse(i.Exact)) { // the footer has had its release
+			i.Exact = ""
+		}
 		// A commit cannot be corrected, so a bad footer must not block all releases.
 		if i.Exact != "" && !b.canReach(i.Exact) {
 			p.Warnings.add(`commit %.7s: ignoring "Release-As: %s", which is not a version above %s@%s`,

@@ -9,7 +9,7 @@
 //	Configure  applies the settings: groups, tags and changelogs   project*.go
 //	Locate     finds where each package stands, for a request      request.go, base*.go
 //	Make       reads what the changes ask for                      commits*.go, changesets*.go
-//	           chooses the versions                                version_*.go, withdrawn.go
+//	           chooses the versions                                version_*.go, withdrawn.go, retracted.go
 //	           describes and checks the releases                   release.go, check_*.go
 //
 // Between Configure and Locate, package history says what became of the earlier versions (facts_history.go).

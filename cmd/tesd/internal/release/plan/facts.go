@@ -19,6 +19,9 @@ type Facts struct {
 	Branch   Branch
 	Clone    Clone
 
+	// Modules has the go.mod of the tags that [Facts.UnreadModules] has asked for, by name.
+	Modules map[string]workspace.GoMod
+
 	Entities  map[string]Entity         // by id; empty without a cluster
 	Histories map[string]VersionHistory // by the id of the package
 }

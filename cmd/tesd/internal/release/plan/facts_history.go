@@ -82,8 +82,8 @@ func (p *Package) Allocation(v version.Version) *Allocation {
 	return cmp.Or(p.History.Get(v), p.Elsewhere.Get(v))
 }
 
-// LacksTag reports whether the releases of the package get tags, but a version has none that counts.
-func (p *Package) LacksTag(v version.Version) bool { return !p.Untagged && !p.Tags.Has(v) }
+// LacksTag reports whether the releases of the package get tags, but [Package.HasTag] finds none for a version.
+func (p *Package) LacksTag(v version.Version) bool { return !p.Untagged && !p.HasTag(v) }
 
 // Is reports whether the version is allocated and has a state.
 func (a *Allocation) Is(state string) bool { return a != nil && a.State == state }

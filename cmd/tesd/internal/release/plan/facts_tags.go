@@ -54,12 +54,14 @@ func (tags ReleaseTags) Highest() ReleaseTag {
 type TagIndex struct {
 	ByName   map[string]Tag
 	byPrefix map[string][]string // names, under each prefix that a number follows
+
+	series map[string][]ReleaseTag // the results of [TagIndex.seriesOf], by prefix
 }
 
 // NewTagIndex returns the index of tags, which are given by name. It cannot know where the version in a name starts, so
 // it lists ui2@1.0.0 under "ui", "ui2@" and every other start that a number follows.
 func NewTagIndex(tags map[string]Tag) TagIndex {
-	index := TagIndex{tags, make(map[string][]string)}
+	index := TagIndex{tags, make(map[string][]string), make(map[string][]ReleaseTag)}
 	isDigit := func(c byte) bool { return '0' <= c && c <= '9' }
 	for name := range tags {
 		for i := range len(name) {
@@ -137,6 +139,17 @@ func (index TagIndex) Series(prefixes ...string) (tags []ReleaseTag) {
 	}
 	slices.SortStableFunc(tags, func(a, b ReleaseTag) int { return b.Version.Compare(a.Version) })
 	return slices.CompactFunc(tags, func(a, b ReleaseTag) bool { return a.Version.Compare(b.Version) == 0 })
+}
+
+// seriesOf is [TagIndex.Series] for one prefix. It keeps the result, which the caller must not
+// change, because a plan asks several times for the tags of each Go module.
+func (index TagIndex) seriesOf(prefix string) []ReleaseTag {
+	tags, ok := index.series[prefix]
+	if !ok && index.HasPrefix(prefix) {
+		tags = index.Series(prefix)
+		index.series[prefix] = tags
+	}
+	return tags
 }
 
 // ValidTag reports whether git accepts a name for a tag. See git-check-ref-format(1).

@@ -150,6 +150,7 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	for _, r := range p.Releases {
 		p.warnOfJump(r.Base)
 		p.warnOfHigherMajor(r)
+		p.warnOfUnreadRetractions(r)
 	}
 	p.warnOfUnknownUploads()
 	p.warnOfWithdrawals()

@@ -53,6 +53,11 @@ type Package struct {
 	disowned       ReleaseTags // the tags that are named like that, unless the manifest still has their version
 	disownedInHead ReleaseTags // those of disowned that HEAD contains
 
+	// These are only for a Go module; see retracted.go.
+	retracted       ReleaseTags     // the IgnoredTags that are there only because they are retracted
+	selfRetractions selfRetractions // of all its major versions
+	laterMajor      version.Version // see [Project.highestOfLaterMajors]
+
 	index int // in Project.Packages
 }
 
@@ -159,7 +164,7 @@ func (pr *Project) LastTaggedCommit() *Commit {
 // TaggedCommits returns the commits of HEAD that have a release tag, newest first.
 func (pr *Project) TaggedCommits() (tagged []*Commit) {
 	for _, p := range pr.Packages {
-		for _, tag := range p.Tags {
+		for _, tag := range p.TagsWithRetracted() {
 			if c := pr.Ancestry.Get(tag.Commit); c != nil {
 				tagged = append(tagged, c)
 			}
@@ -181,14 +186,15 @@ func (pr *Project) unknownPackage(name string) string {
 // WasReleased reports whether any branch has released a version.
 func (p *Package) WasReleased(text string) bool {
 	v := p.Parse(text)
-	return p.Tags.Has(v) || p.History.Get(v).Is(Released)
+	return p.HasTag(v) || p.History.Get(v).Is(Released)
 }
 
 // HighestFinal returns the highest final release on any branch, below which a version is a backport. An upload of a
 // running release counts. A version that the package cannot have does not, such as 2.0.0 for a Go module without /v2.
+// Nor does a retracted one.
 func (p *Package) HighestFinal() (top version.Version) {
 	for _, tag := range p.Tags {
-		if !tag.Version.IsPrerelease() && !p.History.Get(tag.Version).Is(Reverted) {
+		if !tag.Version.IsPrerelease() && !p.History.Get(tag.Version).Is(Reverted) && !p.IsRetracted(tag.Version) {
 			top = tag.Version
 		}
 	}
@@ -197,11 +203,17 @@ func (p *Package) HighestFinal() (top version.Version) {
 		if !isInIndex || a.Version.IsPrerelease() || a.Version.Compare(top) <= 0 {
 			continue
 		}
-		if p.CheckVersion(a.Version.String()) == nil {
+		if p.CheckVersion(a.Version.String()) == nil && !p.IsRetracted(a.Version) {
 			top = a.Version
 		}
 	}
 	return top
+}
+
+// IsBelowLatest reports whether a version must not become the latest release. Besides a backport,
+// that is a version of a Go module that has gone on under the path of a higher major version.
+func (p *Package) IsBelowLatest(v version.Version) bool {
+	return v.Compare(version.Max(p.HighestFinal(), p.laterMajor)) < 0
 }
 
 // hasHigherFinalElsewhere reports whether [Package.Elsewhere] has a final version above v that is
@@ -217,6 +229,10 @@ func (p *Package) hasHigherFinalElsewhere(v version.Version) bool {
 
 // isRelease reports whether an allocation counts as a release. It does not if "ignore-tags" names its tag in full. A
 // pattern such as "v9.*" is weaker: it cancels a recorded version, but not one that tesd has released.
+// Nor does a retracted version count if the package passes over its tag.
 func (p *Package) isRelease(a *Allocation) bool {
-	return a.Is(Released) && !p.disowned.Has(a.Version) && (a.IsByTesd() || !p.IgnoredTags.Has(a.Version))
+	if !a.Is(Released) || p.disowned.Has(a.Version) || p.retracted.Has(a.Version) {
+		return false
+	}
+	return a.IsByTesd() || !p.IgnoredTags.Has(a.Version)
 }

@@ -35,6 +35,9 @@ func (pr *Project) assignTags() error {
 		for _, format := range slices.Concat([]config.TagFormat{p.TagFormat}, pr.oldFormats(p, owner)) {
 			prefixes = append(prefixes, format.For(p.ID, p.Dir).Prefix())
 		}
+		moduleTags := pr.moduleTags(p.Package)
+		p.selfRetractions = pr.selfRetractions(moduleTags)
+		p.laterMajor = pr.highestOfLaterMajors(p, moduleTags)
 		for _, tag := range pr.Tags.Of(p, prefixes...) {
 			pr.assignTag(p, tag)
 		}
@@ -74,6 +77,7 @@ func (pr *Project) warnOfOtherCase(p *Package, prefixes []string) {
 
 // assignTag files a tag as a release of a package, or as ignored. A tag is no release if the settings say so, if it
 // came from another repository, or if a group shares it but the upload of this member has failed.
+// A retracted tag is usually ignored too, but not while a file such as versions.yaml has its version.
 func (pr *Project) assignTag(p *Package, tag ReleaseTag) {
 	v := tag.Version
 	isNamed := slices.Contains(pr.Config.IgnoreTags, tag.Name) // in full, which withdraws the release
@@ -84,9 +88,13 @@ func (pr *Project) assignTag(p *Package, tag ReleaseTag) {
 	stands := isNamed && isDeclared && (!pr.ReleasedOutsideTesd(p, v) || slices.ContainsFunc(pr.Marks, isInMark))
 	isIgnored := pr.IgnoresTag(tag.Name) && !stands
 	isMissed := p.missedRelease(v) && !pr.IsMarkedFinished(p, v, p.History.Get(v).Ref)
-	if isIgnored || isMissed || pr.isUnrelated(tag.Commit, p) {
+	switch {
+	case isIgnored, isMissed, pr.isUnrelated(tag.Commit, p):
 		p.IgnoredTags = append(p.IgnoredTags, tag)
-	} else {
+	case !isDeclared && pr.passesOver(p, v):
+		p.IgnoredTags = append(p.IgnoredTags, tag)
+		p.retracted = append(p.retracted, tag)
+	default:
 		p.Tags = append(p.Tags, tag)
 	}
 	if isNamed && !isDeclared {

@@ -62,6 +62,9 @@ func (r *Release) Tag() string {
 	return r.Base.TagFormat.Tag(r.NewVersion)
 }
 
+// IsBelowLatest reports whether the release must not become the latest one; see [Package.IsBelowLatest].
+func (r *Release) IsBelowLatest() bool { return r.Backport || !r.Base.laterMajor.IsZero() }
+
 // WasPending reports whether the files already had a version that awaited its release.
 func (r *Release) WasPending() bool { return r.Base.isPending() }
 

@@ -89,7 +89,8 @@ func (p *planner) warnOfUnknownUploads() {
 				superseded[a.Ref] = true
 			}
 			// A merge that is reverted before it gets its tags counts as withdrawn, but it may have uploaded too.
-			isCanceled := a.Is(Reverted) && !a.IsInCluster() && !b.Disowns(a.Version) && p.Ancestry.HasReverted(a.Ref)
+			isTagged := b.Disowns(a.Version) || b.retracted.Has(a.Version)
+			isCanceled := a.Is(Reverted) && !a.IsInCluster() && !isTagged && p.Ancestry.HasReverted(a.Ref)
 			hasFailedSinceLast := (a.Is(Abandoned) || isCanceled) && a.Version.Compare(b.Last) > 0
 			if hasFailedSinceLast && !b.Untagged && p.mayHaveUnknownUpload(b.Package, a) {
 				untagged[a.Ref] = append(untagged[a.Ref], b.ID+"@"+a.Version.String())

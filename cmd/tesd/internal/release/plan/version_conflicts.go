@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
@@ -16,6 +17,9 @@ import (
 // commit has is a conflict, and so is a used-up version that an argument has named. --next-free skips those too: if
 // another commit has 1.1.0, a minor step gives 1.2.0.
 func (s *solver) firstFree(set []*Base, v version.Version, step version.Step, named bool) (version.Version, error) {
+	if !v.IsPrerelease() && !s.isExact(set, v) {
+		v = version.Max(v, maxVersion(set, s.retractedMinimum))
+	}
 	for {
 		var conflict error
 		skip := version.Step{Scope: version.Next, Time: step.Time}
@@ -34,7 +38,7 @@ func (s *solver) firstFree(set []*Base, v version.Version, step version.Step, na
 			}
 		}
 		if conflict == nil {
-			return v, nil
+			return v, s.checkNotRetracted(set, v)
 		}
 		if v.IsPrerelease() {
 			skip.Scope = version.Prerelease
@@ -47,13 +51,21 @@ func (s *solver) firstFree(set []*Base, v version.Version, step version.Step, na
 	}
 }
 
+// isExact reports whether a package of a set asks for the version v itself, and not for a level.
+func (s *solver) isExact(set []*Base, v version.Version) bool {
+	return slices.ContainsFunc(set, func(b *Base) bool { return s.moves[b].exact.Compare(v) == 0 })
+}
+
 // checkFree returns a [*ConflictError] if a tag or the history already has a version of a package. usedUp is set if
-// that release has failed or was withdrawn, so that there is nothing to pull or to wait for.
+// that release has failed, is retracted or was withdrawn, so that there is nothing to pull or to wait for.
 func (s *solver) checkFree(b *Base, v version.Version, step version.Step) (usedUp bool, err error) {
 	conflict := func(what, origin, advice string) error {
 		return Conflictf("%s@%s %s (%s).\n%s.", b, v, what, origin, advice)
 	}
 	chooseAnother := s.orNextFree("Choose another version with " + phrase.ShellQuote(b.ID+"=VERSION"))
+	if b.IsRetracted(v) && (b.Tags.Has(v) || b.IgnoredTags.Has(v)) {
+		return true, Conflictf("%s@%s is taken: its tag exists, although it is retracted.\n%s.", b, v, chooseAnother)
+	}
 	a := b.Allocation(v)
 	if tag, ok := b.IgnoredTags.Find(v); ok && (a == nil || a.IsRecorded()) {
 		err := Conflictf("%s@%s is taken: tag %s exists, although it is ignored.\n%s.", b, v, tag.Name, chooseAnother)

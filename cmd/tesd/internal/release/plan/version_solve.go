@@ -168,6 +168,9 @@ func (s *solver) assign(b *Base, v version.Version, err error) {
 		return
 	}
 	m.version = v
+	if b.IsRetracted(v) { // it only carries retractions, so no range moves to it
+		return
+	}
 	for _, d := range s.dependents[b] {
 		if s.moves[d.Base] == nil && s.follows(d, b, v) {
 			s.start(d.Base, &move{level: intent.Patch, cause: b, why: "depends on " + b.ID})

@@ -125,9 +125,15 @@ func withdrawnInLine(set []*Base, v version.Version) (highest withdrawal) {
 				consider(withdrawal{version: tag.Version})
 			}
 		}
+		for _, tag := range b.retracted {
+			if b.selfRetractions.withdraw(tag.Version) {
+				consider(withdrawal{version: tag.Version})
+			}
+		}
 		for _, a := range b.History {
 			if a.Is(Reverted) {
-				consider(withdrawal{version: a.Version, isDoubtful: !a.IsInCluster() && !b.disowned.Has(a.Version)})
+				isTagged := b.disowned.Has(a.Version) || b.retracted.Has(a.Version)
+				consider(withdrawal{version: a.Version, isDoubtful: !a.IsInCluster() && !isTagged})
 			}
 		}
 	}
@@ -162,6 +168,9 @@ func (p *planner) warnOfWithdrawals() {
 		case isTagged && p.IgnoresTag(tag.Name):
 			p.Warnings.add("%s: the tag %s still counts, because %s has that version. To withdraw it, revert the commit that wrote it; otherwise remove the entry",
 				p.Config.Position("ignore-tags"), tag.Name, b.versionFile())
+		case isTagged && b.selfRetractions.withdraw(current):
+			p.Warnings.add("%s@%s is withdrawn, but the next version counts from it, because %s has it. To go back, write the last good version there",
+				b, current, b.versionFile())
 		case !b.History.Get(current).Is(Reverted): // it is not withdrawn
 		case isTagged:
 			p.Warnings.add("%s@%s is withdrawn, but the next version counts from its tag. To go back, add %s to ignore-tags in %s", b, current, tag.Name, config.FileName)
@@ -181,7 +190,8 @@ func (p *planner) warnOfUnreverted() {
 	}
 	for _, b := range p.List {
 		for _, a := range b.History {
-			if !a.isWithdrawnOnlyInGit() || a.Version.Compare(b.Last) <= 0 {
+			// The cluster would not revert a version after the release that has retracted it.
+			if !a.isWithdrawnOnlyInGit() || a.Version.Compare(b.Last) <= 0 || b.selfRetractions.withdraw(a.Version) {
 				continue
 			}
 			if newest == nil || byAge(a, newest) > 0 {

@@ -91,7 +91,8 @@ func (p *pushDelivery) createPages(ctx context.Context, tags []checkout.TaggedVe
 		w.drafts = sync.OnceValues(func() (map[string]forge.Draft, error) { return drafter.Drafts(ctx) })
 	}
 	stands := func(t checkout.TaggedVersion) bool {
-		return !slices.Contains(ignored, t.Tag) && !t.Package.History.Get(t.Package.Parse(t.Version)).Is(plan.Reverted)
+		v := t.Package.Parse(t.Version)
+		return !slices.Contains(ignored, t.Tag) && !t.Package.History.Get(v).Is(plan.Reverted) && !t.Package.IsRetracted(v)
 	}
 	var refusals []error
 	for _, group := range groupTags(tags) {
@@ -199,7 +200,7 @@ func forgeRelease(group []checkout.TaggedVersion, bodies map[string]string) forg
 	v := first.Package.Parse(first.Version)
 	r := forge.Release{
 		Tag: first.Tag, Title: first.Tag, Notes: bodies[first.Tag],
-		Prerelease: v.IsPrerelease(), Backport: v.Compare(first.Package.HighestFinal()) < 0,
+		Prerelease: v.IsPrerelease(), Backport: first.Package.IsBelowLatest(v),
 	}
 	if len(group) == 1 {
 		return r

@@ -152,7 +152,7 @@ func (s *situation) unpushedTags(remote *git.Remote) (unpushed []plan.ReleaseTag
 			continue
 		}
 		last := s.lastTag(p, remote)
-		for _, tag := range p.Tags {
+		for _, tag := range p.TagsWithRetracted() {
 			if remote.Lacks(tag.Name) && tag.Version.Compare(last) > 0 && s.isToCatchUp(p, tag.Version) {
 				unpushed = append(unpushed, tag)
 			}

@@ -282,7 +282,7 @@ func (m *member) sameVersion(a, b string) bool {
 // moveRange rewrites a range if it resolves to a package and does not fit its new version.
 func (e *editor) moveRange(d *Dependency, raise bool) {
 	v := e.versions[d.On.ID]
-	if v == "" || !d.movable() {
+	if v == "" || !d.movable() || d.On.Retracts(v) { // nobody may require a version that retracts itself
 		return
 	}
 	e.checked[d.at] = true

@@ -35,17 +35,7 @@ func (golang) spell(m *member, v string) (string, error) {
 		}
 		return "", fmt.Errorf("this major version needs the module path %s", prefix)
 	}
-	if Retracts(m.retracted, v) {
-		return "", errors.New("go.mod retracts it")
-	}
 	return v, nil
-}
-
-// Retracts reports whether a directive such as "retract [v1.0.0, v1.0.5]" covers a version.
-func Retracts(directives []*modfile.Retract, v string) bool {
-	return slices.ContainsFunc(directives, func(r *modfile.Retract) bool {
-		return semver.Compare(r.Low, "v"+v) <= 0 && semver.Compare("v"+v, r.High) <= 0
-	})
 }
 
 // GoTagPrefix returns what precedes the version in the tags of a module, given its directory in the
@@ -93,7 +83,7 @@ func guessGoVersions(modules []*member, byName map[string]*member) {
 			if to == nil || m.outside || module.IsPseudoVersion(d.Range) || semver.Compare(d.Range, "v"+to.version) <= 0 {
 				continue
 			}
-			if v, err := to.spell(d.Range[1:]); err == nil {
+			if v, err := to.spell(d.Range[1:]); err == nil && !Retracts(to.retracted, v) {
 				to.version = v
 			}
 		}

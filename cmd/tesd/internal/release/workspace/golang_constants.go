@@ -45,11 +45,12 @@ func (e *editor) isLeftBehind(m *member, at manifest.Span) bool {
 }
 
 // isOwnGoVersion reports whether the value of a constant is the version of the module m. In one of the [goVersionDirs],
-// the value can also be ahead of the last release, as 1.3.0-dev or 1.2.4 is of 1.2.3.
+// the value can also be ahead of the last release, as 1.3.0-dev or 1.2.4 is of 1.2.3. A retracted value
+// counts as the last release, because the module may have gone back below it.
 func (m *member) isOwnGoVersion(at manifest.Span, last string) bool {
 	p := m.pkg
 	v, released := p.Parse(at.Text), p.Parse(last)
-	isLastRelease := strings.TrimSuffix(at.Text, "-dev") == last
+	isLastRelease := strings.TrimSuffix(at.Text, "-dev") == last || p.Retracts(at.Text)
 	isDeclared := at.Text == p.Version && at.Text != "0.0.0"
 	isSnapshot := strings.HasSuffix(at.Text, "-SNAPSHOT") && v.Part(0) > 0 && v.Part(0) == released.Part(0)
 	switch {
