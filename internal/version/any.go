@@ -25,3 +25,23 @@ func Max(a, b Version) Version {
 	}
 	return a
 }
+
+// HasPrereleases reports whether a scheme has versions that are not final.
+func HasPrereleases(s Scheme) bool {
+	_, err := s.Adapt(Step{Scope: Prerelease})
+	return err == nil
+}
+
+// IsCalendar reports whether the versions of a scheme depend on the clock.
+func IsCalendar(s Scheme) bool {
+	_, ok := s.(calendar)
+	return ok
+}
+
+// Development returns a pre-release of the final version v that has the given text, such as
+// 25.1.dev0 for 25.1. The scheme need not allow that text, so the result must not be incremented.
+func (v Version) Development(text string) Version {
+	d := newVersion(v.scheme, text, v.epoch, v.parts, suffixDev)
+	d.final = v.text
+	return d
+}

@@ -48,3 +48,12 @@ func (v Version) ParentLine() Line {
 func (l Line) Bounds() (low, high string) {
 	return newVersion(nil, "", l.epoch, l.parts, 0).key, string(append(appendParts(nil, l.epoch, l.parts), 0xff))
 }
+
+// Contains reports whether a version is in the line.
+func (l Line) Contains(v Version) bool {
+	low, high := l.Bounds()
+	return low < v.key && v.key < high
+}
+
+// Len returns how many numbers the versions of the line share: 2 for 1.4.x.
+func (l Line) Len() int { return len(l.parts) }
