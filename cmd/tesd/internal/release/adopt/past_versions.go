@@ -36,7 +36,7 @@ func DeclaredIn(p *plan.Package, at []manifest.Span, text, mark string) (v versi
 	before, after := at[0].File.Text[:at[0].Start], at[0].File.Text[at[0].End:]+"\n"
 	if _, rest, ok := strings.Cut("\n"+text, "\n"+mark+before[strings.LastIndex(before, "\n")+1:]); ok {
 		rest, _, _ = strings.Cut(rest, after[:1])
-		v, _ = p.Versioning.Parse(strings.TrimSpace(rest))
+		v, _ = p.ParseDeclared(p.Versioning, strings.TrimSpace(rest))
 	}
 	return v
 }

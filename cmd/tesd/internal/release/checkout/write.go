@@ -7,7 +7,6 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
-	"github.com/tesd/tesd/internal/version"
 )
 
 // A Prepare runs the script of the setting "prepare" in the root of the checkout, with additional variables.
@@ -57,14 +56,10 @@ func (c *Checkout) checkPrepared(p *plan.Plan) error {
 	if err != nil {
 		return fmt.Errorf("after prepare of %s: %w", config.FileName, err)
 	}
-	found := make(map[string]string)
-	for _, pkg := range prepared.Packages {
-		found[pkg.ID] = pkg.Version
-	}
 	for _, r := range p.Releases {
-		text, ok := found[r.EntityID]
-		if ok && !r.Base.TagsOnly && version.Adopt(r.Base.Versioning, text).Compare(r.New) != 0 {
-			return fmt.Errorf("prepare of %s has changed the version in %s from %s to %s", config.FileName, r.Base.Manifest, r.NewVersion, text)
+		pkg := prepared.Package(r.EntityID)
+		if pkg != nil && !r.Base.TagsOnly && !pkg.Declares(r.New) {
+			return fmt.Errorf("prepare of %s has changed the version in %s from %s to %s", config.FileName, r.Base.Manifest, r.NewVersion, pkg.Version)
 		}
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
-	"github.com/tesd/tesd/internal/version"
 )
 
 // A State says how a run relates to the last release of HEAD that has the same arguments. [History.Classify] finds it
@@ -164,7 +163,7 @@ func (h *History) isWrittenAndTagged(r *Release) bool {
 	for p, v := range r.Versions {
 		tag, _ := p.FindTag(v)
 		isTagged := p.Untagged || h.Project.Ancestry.Contains(tag.Commit)
-		isWritten := p.TagsOnly || version.Adopt(p.Versioning, p.Version).Compare(v) == 0
+		isWritten := p.TagsOnly || p.Declares(v)
 		if !isTagged || !isWritten {
 			return false
 		}

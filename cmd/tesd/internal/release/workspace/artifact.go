@@ -2,7 +2,6 @@ package workspace
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
@@ -76,11 +75,7 @@ func (p *Package) KeepsPlaceholder() bool {
 // are meant for an upload, and not for a commit.
 func (w *Workspace) FillPlaceholders(versions map[string]string) ([]FileEdit, error) {
 	options := w.options
-	options.VersionFrom, options.Packages = "", maps.Clone(options.Packages)
-	for id, o := range options.Packages {
-		o.VersionFrom = ""
-		options.Packages[id] = o
-	}
+	options.editsPlaceholders = true
 	now, err := Load(w.Root(), options)
 	if err != nil {
 		return nil, err

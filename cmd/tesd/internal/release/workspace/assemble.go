@@ -57,7 +57,13 @@ func (l *loader) assemble() {
 // releasable reports whether a member has a valid name and version, and notes why not.
 func (l *loader) releasable(m *member, schemeName string) bool {
 	scheme, _ := version.ParseScheme(cmp.Or(schemeName, m.scheme())) // configure has checked it
-	_, invalid := scheme.Parse(m.version)
+	if m.ecosystem == (python{}) {
+		m.version = unspellPython(scheme, m.version)
+	}
+	_, invalid := ParseDeclared(scheme, m.version)
+	if l.takesVersionFromTags(m) { // its manifest may have any text
+		invalid = nil
+	}
 	switch invalid = cmp.Or(fsm.CheckEntityID(cmp.Or(m.id, m.name)), invalid); {
 	case m.name == "" && m.dir == m.root && m.version == "": // only a workspace, or settings of tools
 	case m.unreadable && m.skip != "":

@@ -28,6 +28,8 @@ type Options struct {
 
 	// KnownIDs are in use already. If "cargo/x" is, that crate stays apart from an npm package x with the same version.
 	KnownIDs map[string]bool
+
+	editsPlaceholders bool // see [Workspace.FillPlaceholders]
 }
 
 // PackageOptions add to the package in Dir, or without Dir to the package whose name is the ID. If there is no such
@@ -107,11 +109,18 @@ func (l *loader) configure() error {
 		}
 	}
 	for _, m := range l.members {
-		if o := l.options.Packages[m.id]; cmp.Or(o.VersionFrom, l.options.VersionFrom) == FromTags && len(m.locations) > 0 && !m.outside {
-			m.keepPlaceholder(o.Scheme)
+		if l.takesVersionFromTags(m) && !l.options.editsPlaceholders {
+			m.keepPlaceholder(l.options.Packages[m.id].Scheme)
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// takesVersionFromTags reports whether the settings say that the version in the files of m is a
+// placeholder. It no longer does after [member.keepPlaceholder] has dropped that version.
+func (l *loader) takesVersionFromTags(m *member) bool {
+	from := cmp.Or(l.options.Packages[m.id].VersionFrom, l.options.VersionFrom)
+	return from == FromTags && len(m.locations) > 0 && !m.outside
 }
 
 // describeOtherPackage reports whether files define a second package in the directory of m. They do unless one of them

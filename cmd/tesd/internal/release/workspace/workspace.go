@@ -325,11 +325,16 @@ func (p *Package) Declaration() (spans []manifest.Span) {
 	return spans
 }
 
-// Parse parses a version in the scheme of the package. It returns the zero Version if the text is invalid.
+// Parse is like [Package.ParseDeclared] with the scheme of the package. It returns the zero Version
+// if the text is invalid.
 func (p *Package) Parse(text string) version.Version {
-	scheme, _ := version.ParseScheme(p.Scheme) // Load has checked it
-	v, _ := scheme.Parse(text)
+	v, _ := p.ParseDeclared(p.scheme(), text)
 	return v
+}
+
+func (p *Package) scheme() version.Scheme {
+	scheme, _ := version.ParseScheme(p.Scheme) // Load has checked it
+	return scheme
 }
 
 // IsInitial reports whether new packages usually start with this version, so that sharing it means nothing.
