@@ -48,6 +48,9 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 	if changes.Reverts, err = c.readFiles(ctx, bases.RevertDiffs(), git.DiffOptions{}); err != nil {
 		return changes, err
 	}
+	if changes.Ahead, err = c.readAhead(ctx, bases.CommitsAhead()); err != nil {
+		return changes, err
+	}
 	changes.Replaced, changes.Published = make(map[*plan.Package]changelog.Body), make(map[*plan.Package][]changelog.Note)
 	changes.News = make(map[*plan.Package]plan.News)
 	for _, b := range bases.List {
@@ -73,6 +76,24 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 		}
 	}
 	return changes, nil
+}
+
+// readAhead returns [plan.Changes.Ahead] for the commits of some releases.
+func (c *Checkout) readAhead(ctx context.Context, commits []string) (map[string]bool, error) {
+	if len(commits) == 0 || c.Repo == nil {
+		return nil, nil
+	}
+	branch, err := c.Branch(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ahead := make(map[string]bool)
+	for _, commit := range commits {
+		if ahead[commit], err = c.Repo.HeadLacksShared(ctx, commit, branch.DefaultTips); err != nil {
+			return nil, err
+		}
+	}
+	return ahead, nil
 }
 
 // readCommits takes the steps that [plan.Work] lists.

@@ -18,8 +18,9 @@ type Branch struct {
 	Fetched   string // the tip of the branch at the remote when it was last fetched
 	Triggered string // the tip for which the CI system has started this job
 
-	Default     string   // the name of the default branch; empty if the clone has no branch that could be it
-	DefaultTips []string // the commits of the default branch, here and at the remote
+	Default      string   // the name of the default branch; empty if the clone has no branch that could be it
+	DefaultNames []string // the names that count as the default branch
+	DefaultTips  []string // the commits of the default branch, here and at the remote
 }
 
 // Branch returns the branch of head, which is the commit of HEAD. If defaultName is empty, the
@@ -35,15 +36,15 @@ func (r *Repo) Branch(ctx context.Context, head, defaultName string) (Branch, er
 	if b.Name == ciBranch && r.remote == DefaultRemote {
 		b.Triggered = ciCommit
 	}
-	defaults := r.findDefault(&b, refs, defaultName)
+	r.findDefault(&b, refs, defaultName)
 	if b.Name == "" && head != "" {
-		b.Name, err = r.resolveDetached(ctx, head, refs, defaults)
+		b.Name, err = r.resolveDetached(ctx, head, refs, b.DefaultNames)
 		if err != nil {
 			return b, err
 		}
 	}
 	b.Fetched = refs.tips[r.trackingRefs()+b.Name]
-	b.IsDefault = slices.Contains(defaults, b.Name)
+	b.IsDefault = slices.Contains(b.DefaultNames, b.Name)
 	if b.IsDefault {
 		b.Default = b.Name
 	}
@@ -85,14 +86,14 @@ func (r *Repo) readBranchRefs(ctx context.Context) (branchRefs, error) {
 	return refs, nil
 }
 
-// findDefault sets b.Default and b.DefaultTips, and returns the names that count as the default.
-func (r *Repo) findDefault(b *Branch, refs branchRefs, defaultName string) []string {
+// findDefault sets b.Default, b.DefaultNames and b.DefaultTips.
+func (r *Repo) findDefault(b *Branch, refs branchRefs, defaultName string) {
 	b.Default = cmp.Or(defaultName, r.Getenv("CI_DEFAULT_BRANCH"), refs.remoteHead)
-	defaults := []string{"main", "master", "trunk"}
+	b.DefaultNames = []string{"main", "master", "trunk"}
 	if b.Default != "" {
-		defaults = []string{b.Default}
+		b.DefaultNames = []string{b.Default}
 	}
-	for _, name := range defaults {
+	for _, name := range b.DefaultNames {
 		for _, ref := range []string{"refs/heads/" + name, r.trackingRefs() + name} {
 			if tip := refs.tips[ref]; tip != "" {
 				b.Default = cmp.Or(b.Default, name)
@@ -100,7 +101,6 @@ func (r *Repo) findDefault(b *Branch, refs branchRefs, defaultName string) []str
 			}
 		}
 	}
-	return defaults
 }
 
 // resolveDetached returns the first of the defaults that the remote has, if head is detached from

@@ -134,6 +134,24 @@ func (r *Repo) Contains(ctx context.Context, tip, commit string) (bool, error) {
 	return err == nil, err
 }
 
+// HeadLacksShared reports whether a commit and one of the tips have an ancestor in common that is no
+// merge, and that HEAD lacks. They have none if the clone lacks the commit.
+func (r *Repo) HeadLacksShared(ctx context.Context, commit string, tips []string) (bool, error) {
+	count := func(revisions ...string) (string, error) {
+		return r.run(ctx, strings.Join(revisions, "\n^")+"\n", "rev-list", "--count", "--no-merges", "--stdin")
+	}
+	id, err := r.Resolve(ctx, commit)
+	if err != nil || id == "" {
+		return false, err
+	}
+	lacking, err := count(id, "HEAD")
+	if err != nil {
+		return false, err
+	}
+	unshared, err := count(append([]string{id, "HEAD"}, tips...)...)
+	return lacking != unshared, err
+}
+
 // meansUnrelated reports whether an error of "git merge-base" is the answer "no". That answer has the exit code 1. A commit
 // that the clone lacks is unrelated too, but gives the same exit code as any failure, so git must confirm that it is missing.
 func (r *Repo) meansUnrelated(ctx context.Context, err error, commits ...string) bool {

@@ -3,7 +3,6 @@ package plan
 import (
 	"slices"
 
-	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -86,17 +85,26 @@ func (b *Base) countsChangesAgain() bool {
 // countsFrom returns the version to which the next release applies its level. If a feature has led from 1.0.0 to a
 // failed 1.1.0, that is 1.0.0. Counting from 1.1.0 would apply the same feature twice, and give 1.2.0.
 func (b *Base) countsFrom() version.Version {
+	if b.hasForeignDevelopment() {
+		return orElse(b.Last, b.initial())
+	}
 	if b.countsChangesAgain() {
 		return orElse(b.LastFinal(), orElse(b.Last, b.Declared))
 	}
 	return b.current()
 }
 
+// hasForeignDevelopment reports whether the manifest has a development version from which its scheme
+// cannot count, such as 25.1.dev0 for a calendar. Its final version is only a [Base.minimum].
+func (b *Base) hasForeignDevelopment() bool {
+	return b.Declared.IsPrerelease() && !b.InScheme(b.Declared)
+}
+
 // minimum returns the lowest version that the next release may get from its level, or zero for no limit. After
 // 2.0.0-rc.0 or a failed 2.0.0, that is 2.0.0, even if only a fix is left. A version that was uploaded from a lost
 // commit is a limit too, because the index has it, and a lower one would look like a backport.
 func (b *Base) minimum() (v version.Version) {
-	if b.countsChangesAgain() {
+	if b.countsChangesAgain() || b.hasForeignDevelopment() {
 		v = b.current().Final()
 	}
 	for _, a := range b.History {
@@ -133,13 +141,23 @@ func (b *Base) neverReleased() bool {
 	return b.Past == nil && b.Tags == nil && b.HighestFinal().IsZero()
 }
 
-var developmentSuffix = lazyregexp.New(`(?i)[-.+]?(dev|development|snapshot|git)[.\d]*$|-pre$`)
-
 // IsDevelopment reports whether a version stands for the time between releases, as 1.3.0.dev0 and 1.3.0-SNAPSHOT do.
 func IsDevelopment(v version.Version) bool {
-	text := v.String()
-	hasLetter := slices.ContainsFunc([]byte(text), func(c byte) bool { return c > '9' }) // faster than the regexp
-	return hasLetter && developmentSuffix.MatchString(text)
+	_, found := workspace.CutDevelopment(v.String())
+	return found
+}
+
+// InScheme reports whether the package's scheme allows a version. A development version in the
+// manifest need not be one; see [workspace.ParseDeclared].
+func (p *Package) InScheme(v version.Version) bool {
+	_, err := p.Versioning.Parse(v.String())
+	return err == nil
+}
+
+// initial returns the version that stands for no release in the package's scheme, such as 0.0.0,
+// or 1970.1.0 for a calendar.
+func (p *Package) initial() version.Version {
+	return version.Adopt(p.Versioning, version.Initial(p.Versioning))
 }
 
 // hasOnlyZeros reports whether v is 0.0.0 or one of its pre-releases.

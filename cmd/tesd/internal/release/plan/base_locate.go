@@ -82,7 +82,7 @@ type locator struct {
 // then decides whether the declared version is pending, and whether the last release is a candidate.
 func (l *locator) locate() (err error) {
 	b := l.base
-	if b.Declared, err = b.Versioning.Parse(b.Version); err != nil {
+	if b.Declared, err = b.parseDeclared(); err != nil {
 		return fmt.Errorf("%s: %w", b.Manifest, err)
 	}
 	b.Standing.Version = b.Version
@@ -116,6 +116,28 @@ func (l *locator) locate() (err error) {
 		b.lastIsCandidate = isByTesd || isSquashed
 	}
 	return nil
+}
+
+// parseDeclared returns the version in the manifest. A Python manifest has the same text for
+// 1.5.0-b.0 and 1.5.0-beta.0, so a tag or the history says which one is meant.
+func (p *Package) parseDeclared() (version.Version, error) {
+	declared, err := p.ParseDeclared(p.Versioning, p.Version)
+	isKnown := p.Tags.Has(declared) || p.History.Get(declared) != nil
+	if err != nil || isKnown || p.Ecosystem != workspace.Python || !declared.IsPrerelease() {
+		return declared, err
+	}
+	var meant version.Version
+	for _, tag := range p.Tags {
+		if p.Declares(tag.Version) {
+			meant = tag.Version
+		}
+	}
+	for _, a := range p.History {
+		if p.Declares(a.Version) {
+			meant = version.Max(meant, a.Version)
+		}
+	}
+	return orElse(meant, declared), nil
 }
 
 // releaseCommit returns the commit in which tesd wrote a version of the package, or nil if HEAD contains none.
@@ -218,7 +240,8 @@ func (l *locator) addUnwritten(a *Allocation) {
 // a higher first release. If 0.0.0 counted as a release here, a declared 1.0.0 would look raised.
 func (l *locator) isPlaceholder(a *Allocation) bool {
 	b := l.base
-	if a.Ref != "" || !hasOnlyZeros(a.Version) || b.History.Get(b.Declared) != nil {
+	isInitial := hasOnlyZeros(a.Version) || a.Version.Compare(b.initial()) == 0
+	if a.Ref != "" || !isInitial || b.History.Get(b.Declared) != nil {
 		return false
 	}
 	for _, other := range b.History {

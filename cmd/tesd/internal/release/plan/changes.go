@@ -40,6 +40,10 @@ type Changes struct {
 	// Reverts has the files of [Bases.RevertDiffs].
 	Reverts map[Diff][]FileChange
 
+	// Ahead has those of [Bases.CommitsAhead] that contain a commit of the default branch which is
+	// no merge, and which HEAD lacks.
+	Ahead map[string]bool
+
 	// Old has the files that [Bases.OldFiles] names.
 	Old OldFiles
 

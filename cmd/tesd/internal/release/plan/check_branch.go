@@ -1,10 +1,12 @@
 package plan
 
 import (
+	"path"
 	"slices"
-	"strconv"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -34,8 +36,8 @@ func (p *Plan) CheckBranch() error {
 	}
 	settings, name := p.Bases.Config, p.Bases.Branch.Name
 	if name == "" && len(settings.Publish.Preid) > 0 {
-		return Conflictf("%s: the branch decides whether %s is a pre-release, but HEAD is detached from any branch.\n"+
-			"Switch to the branch, or pass --preid for a pre-release.", settings.Position("publish", "preid"), p.Releases[i].EntityID)
+		return Conflictf("%s: the branch decides whether %s is a pre-release, but HEAD is detached from any branch.\n%s.",
+			settings.Position("publish", "preid"), p.Releases[i].EntityID, p.orPreid("Switch to the branch"))
 	}
 	isListed := name != "" && matchesAny(settings.Branches, name)
 	if settings.Branches == nil || isListed {
@@ -45,9 +47,8 @@ func (p *Plan) CheckBranch() error {
 	if name == "" {
 		here = "HEAD is detached from any branch"
 	}
-	return Conflictf("%s: only %s may publish a final version such as %s, but %s.\n"+
-		"Switch to such a branch, or pass --preid for a pre-release.",
-		settings.Position("branches"), phrase.AnyOf(settings.Branches), p.Releases[i], here)
+	return Conflictf("%s: only %s may publish a final version such as %s, but %s.\n%s.",
+		settings.Position("branches"), phrase.AnyOf(settings.Branches), p.Releases[i], here, p.orPreid("Switch to such a branch"))
 }
 
 // WarnOfFinal returns a warning if the plan makes a candidate on a branch whose jobs release final versions. The push of
@@ -65,36 +66,48 @@ func (p *Plan) WarnOfFinal() (w Warnings) {
 	return w
 }
 
-// maintenanceName matches branches such as 1.x, 1.x.x and 1.2.x. Its groups are the major and the minor version.
-var maintenanceName = lazyregexp.New(`^(\d+)(?:\.(\d+)|\.x)?\.x$`)
+// maintenanceName matches branches such as 1.x, 1.x.x and 1.2.x.
+var maintenanceName = lazyregexp.New(`^\d+(\.\d+|\.x)?\.x$`)
 
 // IsMaintenanceBranch reports whether the name of a branch is a range of versions, such as 1.x or 1.2.x.
 func IsMaintenanceBranch(name string) bool { return maintenanceName.MatchString(name) }
 
+// lineOfBranch returns the line that a branch such as 5.9.0.x or release/2025.11.x names.
+func lineOfBranch(name string) (version.Line, bool) { return version.ParseLine(path.Base(name)) }
+
+// maintainsBuilds reports whether the branch names the first three numbers of the last numeric
+// release of a package. A patch would lead from 5.9.0.1003 to 5.9.1.0, and so out of 5.9.0.x.
+func (bs *Bases) maintainsBuilds(b *Base) bool {
+	line, ok := lineOfBranch(bs.Branch.Name)
+	return ok && b.Versioning == version.Numeric{} && line.Len() == 3 && line.Contains(b.Last)
+}
+
 // warnOfLeavingRange reports a final version outside the range that the name of the branch stands for, such as 1.1.0 on
 // 1.0.x. In a workspace, a package that is already at 3.0.0 is not what that branch maintains, and gets no warning.
 func (p *planner) warnOfLeavingRange() {
-	numbers := maintenanceName.FindStringSubmatch(p.Branch.Name)
-	if numbers == nil || p.Pinned != nil {
+	line, ok := lineOfBranch(p.Branch.Name)
+	if !ok || p.Pinned != nil {
 		return
 	}
-	isInside := func(v version.Version) bool {
-		major := strconv.FormatUint(v.Part(0), 10)
-		minor := strconv.FormatUint(v.Part(1), 10)
-		return !v.IsZero() && major == numbers[1] && (numbers[2] == "" || minor == numbers[2])
+	var whole []*Package
+	if !strings.Contains(p.Branch.Name, "/") { // a branch such as upgrade/2.x may be about another product
+		whole = p.Whole()
 	}
-	whole := p.Whole()
 	var leaving []*Release
 	for _, r := range p.Releases {
-		isMaintained := slices.Contains(whole, r.Base.Package) || isInside(r.Base.LastFinal())
-		if isMaintained && !r.New.IsPrerelease() && !isInside(r.New) {
+		isMaintained := slices.Contains(whole, r.Base.Package) || line.Contains(r.Base.LastFinal())
+		if isMaintained && !r.New.IsPrerelease() && !line.Contains(r.New) {
 			leaving = append(leaving, r)
 		}
 	}
-	if leaving != nil {
-		p.Warnings.add("the branch %s is named after a range that does not contain %s. For a patch, %s",
-			p.Branch.Name, phrase.List(leaving), p.patchAdvice(leaving[0].Base))
+	if leaving == nil {
+		return
 	}
+	advice := "For a patch, " + p.patchAdvice(leaving[0].Base)
+	if first := leaving[0]; !first.New.HasLines() || first.level == intent.Patch { // a patch would be no other version
+		advice = "To stay inside it, name a version with " + phrase.ShellQuote(first.EntityID+"=VERSION")
+	}
+	p.Warnings.add("the branch %s is named after a range that does not contain %s. %s", p.Branch.Name, phrase.List(leaving), advice)
 }
 
 // patchAdvice says how to give a package a patch, although its changes ask for more.

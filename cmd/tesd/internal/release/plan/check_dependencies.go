@@ -172,6 +172,9 @@ func (p *planner) knowsAllReleases(b *Base) bool {
 func (p *planner) uninstallableError(r *Release, d *workspace.Dependency) error {
 	on := p.target(d)
 	advice := fmt.Sprintf("Release the version that it needs first, with the argument %s=VERSION, or depend on a released version", on)
+	if p.waits(on) {
+		advice = fmt.Sprintf("%s has no pre-releases, so first release its final version in a run without a preid", on)
+	}
 	if on.Excluded {
 		advice = p.excludedBy(on.Package) + " leaves it out. " +
 			"Let tesd release it, tag the version if it is published, or remove the dependency"

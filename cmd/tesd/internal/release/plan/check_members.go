@@ -241,7 +241,7 @@ func (p *planner) adviseOnChange(packages []string) string {
 // real, final one, and free for the whole group.
 func (p *planner) canPublishDeclared(member *Base) bool {
 	v := member.Declared
-	isPlaceholder := member.TagsOnly || hasOnlyZeros(v) || IsDevelopment(v)
+	isPlaceholder := member.TagsOnly || hasOnlyZeros(v) || v.Compare(member.initial()) == 0 || IsDevelopment(v)
 	isPrerelease := v.IsPrerelease() || p.Preid != ""
 	mayBeTaken := p.mayHideTags() || p.Clone.SingleBranch
 	if isPlaceholder || isPrerelease || mayBeTaken || member.Untagged {

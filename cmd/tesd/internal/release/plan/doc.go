@@ -26,6 +26,7 @@
 //
 // A package with an intent gets a move (version_moves.go). The solver spreads the moves to groups and dependents
 // (version_solve.go), counts each version (version_next.go), and skips or refuses taken ones (version_conflicts.go).
+// Calendar versions also need a date (version_clock.go), and not every scheme has pre-releases (version_prerelease.go).
 //
 // [Plan.Actions] then says what to write into the checkout, and [Plan.Explain] accounts for each change. coverage.go
 // checks that a pull request describes its changes.

@@ -3,12 +3,14 @@ package plan
 import "fmt"
 
 // A ConflictError reports that the checkout wants a version that it cannot have.
-type ConflictError struct{ message string }
+type ConflictError struct{ err error }
 
-func (e *ConflictError) Error() string { return e.message }
+func (e *ConflictError) Error() string { return e.err.Error() }
+
+func (e *ConflictError) Unwrap() error { return e.err }
 
 // Conflictf returns a [*ConflictError].
-func Conflictf(format string, args ...any) error { return &ConflictError{fmt.Sprintf(format, args...)} }
+func Conflictf(format string, args ...any) error { return &ConflictError{fmt.Errorf(format, args...)} }
 
 // A UsageError reports a mistake on the command line.
 type UsageError struct {

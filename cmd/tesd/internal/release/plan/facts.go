@@ -28,11 +28,12 @@ type Facts struct {
 
 // A Branch describes what HEAD is on.
 type Branch struct {
-	Name            string // empty if unknown
-	Detached        bool   // HEAD is not on a local branch
-	Fetched         string // the tip at the remote when it was last fetched; empty if unknown
-	Upstream        string // the remote that it tracks; empty if none
-	Default         string // the name of the default branch; empty if unknown
+	Name            string   // empty if unknown
+	Detached        bool     // HEAD is not on a local branch
+	Fetched         string   // the tip at the remote when it was last fetched; empty if unknown
+	Upstream        string   // the remote that it tracks; empty if none
+	Default         string   // the name of the default branch; empty if unknown
+	DefaultNames    []string // Default, or else the usual names of a default branch
 	IsDefault       bool
 	ContainsDefault bool // it is the default branch or starts from its tip, as the branch of a pull request does
 }

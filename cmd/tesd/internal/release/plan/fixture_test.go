@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
@@ -33,11 +34,12 @@ type scenario struct {
 	shallow       bool     // the first commit lacks its parents
 	clone         plan.Clone
 
-	args     []string
-	preid    string
-	nextFree bool
-	uploads  bool
-	isMerge  bool
+	args       []string
+	preid      string
+	nextFree   bool
+	uploads    bool
+	isMerge    bool
+	isSnapshot bool
 
 	planned map[string]string // the version in the planned comment of a package's changelog
 	pinned  map[string]string // the version that an earlier run gave a package
@@ -154,7 +156,10 @@ func (s scenario) plan(t *testing.T) (*plan.Plan, error) {
 }
 
 func (s scenario) locate(pr *plan.Project, arguments plan.Arguments) (*plan.Bases, error) {
-	request := plan.Request{Arguments: arguments, NextFree: s.nextFree, Uploads: s.uploads, IsMerge: s.isMerge}
+	request := plan.Request{
+		Arguments: arguments, NextFree: s.nextFree, Uploads: s.uploads, ExpectsUploads: s.uploads,
+		IsMerge: s.isMerge, IsSnapshot: s.isSnapshot, Now: time.Date(2026, 2, 10, 12, 0, 0, 0, time.UTC),
+	}
 	if s.pinned != nil {
 		request.Pinned = make(map[*plan.Package]version.Version)
 	}

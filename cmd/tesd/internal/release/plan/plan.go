@@ -100,7 +100,7 @@ type planner struct {
 
 	// From [planner.chooseVersions]:
 	moves map[*Base]*move
-	held  map[*Base]bool // the packages that cannot get the version that their commits ask for
+	held  map[*Base]bool // the packages that cannot get the version that their changes ask for
 
 	reported map[manifest.Span]bool // the ranges that a check has named; the others skip them
 }
@@ -142,6 +142,9 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	for _, r := range p.Releases {
 		p.checkRequirements(r, run)
 		p.checkPrivateDependencies(r)
+		if err := p.checkNPMVersion(r); err != nil {
+			return nil, err
+		}
 	}
 	p.warnOfMissingMembers(run)
 	p.warnOfStuckRequirements()
@@ -157,6 +160,7 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	p.warnOfUnreverted()
 	p.warnOfPartialWithdrawals()
 	p.warnOfLeavingRange()
+	p.warnOfFinalUploads()
 	p.warnOfPeers()
 	p.warnOfRemainingPrereleases()
 	p.warnOfWaitingChangesets()

@@ -173,7 +173,7 @@ func (p *planner) takeOver(r *Release, m *move) {
 		return
 	}
 	// A person may have raised 1.0.0 to 1.0.1, although a change asks for 1.1.0.
-	needed, err := b.Last.Increment(version.Step{Scope: m.level.Scope()})
+	needed, err := b.Last.Increment(version.Step{Scope: p.step([]*Base{b}, m.level).Scope})
 	if err == nil && needed.Compare(r.New.Final()) > 0 {
 		p.Warnings.add("%s is released as %s, although it has a %s change", b, r.New, m.level)
 	}

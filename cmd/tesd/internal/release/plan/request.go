@@ -16,10 +16,15 @@ import (
 // A Request is what a run asks for.
 type Request struct {
 	Arguments
-	NextFree bool      // skips the versions of other commits instead of failing
-	Uploads  bool      // tesd itself uploads the release, so it knows what the users get
-	IsMerge  bool      // the run releases only [Plan.Written], and moves no range
-	Now      time.Time // for calendar versions
+	NextFree   bool      // skips the versions of other commits instead of failing
+	Uploads    bool      // tesd itself uploads the release, so it knows what the users get
+	IsMerge    bool      // the run releases only [Plan.Written], and moves no range
+	IsSnapshot bool      // the run uploads the packages under another version, and releases nothing
+	Now        time.Time // for calendar versions
+
+	// ExpectsUploads is set if tesd itself will upload the planned versions. For a command that only
+	// plans, the setting "publish.upload" says so.
+	ExpectsUploads bool
 
 	// Taken has the versions that a merged release pull request has written, but another branch has released, by id.
 	Taken map[string]version.Version

@@ -37,6 +37,8 @@ func (s *solver) releasedAdvice(b *Base, v version.Version, step version.Step) s
 		return fmt.Sprintf(`If this branch maintains an older line, leave the dependents out with "dependents: never" in its %s. `+
 			"Otherwise merge the default branch.\n"+
 			"A dependent that is left out keeps the unfixed version that it pins; to fix %s too, repeat the fix on %s", config.FileName, b, start)
+	case !v.HasLines() && isTagged: // every level gives the same version
+		return "If this branch maintains an older release, make the fix on " + start + ". Otherwise merge the default branch"
 	case step.Scope == version.Minor, step.Scope == version.Major:
 		return fmt.Sprintf("If this branch maintains an older line, release a patch: %s. Otherwise merge the default branch", s.patchAdvice(b))
 	case isTagged, b.Elsewhere.Get(v) != nil:
@@ -47,8 +49,10 @@ func (s *solver) releasedAdvice(b *Base, v version.Version, step version.Step) s
 
 // highestPatch returns the release that a further fix in the line of v must follow, such as a tagged 1.5.3 for 1.5.1.
 func (b *Base) highestPatch(v version.Version) version.Version {
+	line := v.ParentLine() // narrower than a patch for 2025.11.1 or 5.9.0.1004
 	for _, tag := range b.Tags {
-		if v.StepTo(tag.Version) == version.Patch && !tag.Version.IsPrerelease() && !b.History.Get(tag.Version).Is(Reverted) {
+		isPatch := v.StepTo(tag.Version) == version.Patch && line.Contains(tag.Version)
+		if isPatch && !tag.Version.IsPrerelease() && !b.History.Get(tag.Version).Is(Reverted) {
 			v = version.Max(v, tag.Version)
 		}
 	}

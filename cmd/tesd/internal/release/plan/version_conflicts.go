@@ -117,6 +117,8 @@ func (b *Base) accept(v version.Version) (version.Version, error) {
 	}
 	const refusal = "%s cannot get version %s, because "
 	switch {
+	case !version.HasPrereleases(b.Versioning) && own.Compare(b.initial()) <= 0: // the cluster needs a lower one to start from
+		return v, Conflictf(refusal+"%s stands for no release in its scheme. Name a higher version.", b, v, b.initial())
 	case own.Compare(b.Last) < 0 && isPrereleaseOf(b.Last, own.Final()): // such as 1.1.0-beta.0 after 1.1.0-rc.0
 		return v, Conflictf(refusal+"this branch has already released %s, and the names of pre-releases sort alphabetically.\n"+
 			"Choose a name that sorts later, as alpha, beta and rc do, or release the final version first.", b, v, b.Last)

@@ -148,7 +148,7 @@ func (p *planner) lateVersion(b *Base, level intent.Level) version.Version {
 	if level == intent.None {
 		return version.Version{}
 	}
-	v, _ := b.Last.Increment(p.step(level)) // zero with an error, and the declared version then stays
+	v, _ := b.Last.Increment(p.step([]*Base{b}, level)) // zero with an error, and the declared version then stays
 	v, _ = skipWithdrawnLines([]*Base{b}, v)
 	return v
 }

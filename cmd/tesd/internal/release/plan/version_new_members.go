@@ -5,6 +5,7 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // startNewMembers moves the new members of the workspace that the moving packages need, and reports whether there were
@@ -25,8 +26,9 @@ func (s *solver) startNewMembers() bool {
 // real one: the 0.0.0 of a package without a version becomes 0.1.0, and 0.2.0.dev0 becomes 0.2.0.
 func firstMove(member, dependent *Base) *move {
 	m := &move{cause: dependent, why: "new, and needed by " + dependent.ID}
+	canReleaseInitial := !member.TagsOnly && version.HasPrereleases(member.Versioning)
 	switch {
-	case member.TagsOnly && member.Declared.Compare(member.Parse("0.0.0")) == 0:
+	case member.Declared.Compare(member.initial()) == 0 && !canReleaseInitial:
 		m.level = intent.Minor
 	case IsDevelopment(member.Declared):
 		m.level = intent.Patch

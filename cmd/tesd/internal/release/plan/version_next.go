@@ -1,24 +1,29 @@
 package plan
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 )
 
 // nextVersion returns the version for a set of packages that share one. It takes their exact version or counts one,
 // skips what is taken, and applies --preid. For example, 1.0.0 counts to 1.1.0, skips to 1.1.1, and gives 1.1.1-rc.0.
-func (s *solver) nextVersion(set []*Base) (version.Version, error) {
+//
+// date is the time in Unix milliseconds for calendar versions. With 0, they stay in their period.
+func (s *solver) nextVersion(set []*Base, date int64) (version.Version, error) {
 	from := maxVersion(s.members(set[0].VersionGroup), (*Base).countsFrom)
 	want, err := s.combineMoves(set, from)
 	if err != nil {
 		return version.Version{}, err
 	}
-	v, step := want.exact, s.step(want.level)
+	v, step := want.exact, s.step(set, want.level)
+	step.Time = date
 	yieldsToNextFree := !want.named && v.Compare(s.nextFreeStart(set)) < 0 // only an argument may stay below that
 	if v.IsZero() || yieldsToNextFree {
 		if v, err = s.count(set, from, step); err != nil {
@@ -35,15 +40,10 @@ func (s *solver) nextVersion(set []*Base) (version.Version, error) {
 	return s.firstFree(set, v, step, false)
 }
 
-// step returns the step for a level. Calendar versions need its time.
-func (r Request) step(level intent.Level) version.Step {
-	return version.Step{Scope: level.Scope(), Time: r.Now.UnixMilli()}
-}
-
 // nextFreeStart returns the release above which --next-free puts the default branch, or zero. If another branch has
 // released 2.0.0, a fix on main then becomes 2.0.1 instead of 1.0.1. A hotfix on another branch may stay below it.
-func (s *solver) nextFreeStart(set []*Base) version.Version {
-	if !s.NextFree || !s.Branch.IsDefault {
+func (bs *Bases) nextFreeStart(set []*Base) version.Version {
+	if !bs.NextFree || !bs.Branch.IsDefault {
 		return version.Version{}
 	}
 	return maxVersion(set, (*Base).HighestFinal)
@@ -75,7 +75,7 @@ func (s *solver) remainingLevel(b *Base, from version.Version) intent.Level {
 	if !countsFromMissed {
 		return level
 	}
-	if asked, err := last.Increment(s.step(level)); err != nil || asked.Compare(missed) > 0 { // it needs a larger step
+	if asked, err := last.Increment(s.step([]*Base{b}, level)); err != nil || asked.Compare(missed) > 0 { // it needs a larger step
 		return level
 	}
 	return min(level, intent.Patch)
@@ -109,9 +109,17 @@ func (s *solver) count(set []*Base, from version.Version, step version.Step) (ve
 	if last.IsZero() && hasOnlyZeros(from) {
 		from = from.Final() // a placeholder such as 0.0.0-development does not announce a release of 0.0.0
 	}
-	v, err := version.Max(from, s.nextFreeStart(set)).Increment(step)
+	start := version.Max(from, s.nextFreeStart(set))
+	minimum := maxVersion(set, (*Base).minimum)
+	v, err := start.Increment(step)
+	if step.Time == 0 && last.IsZero() && start.Compare(set[0].initial()) == 0 {
+		err = version.ErrPeriodUsed // the period of 1970.1.0 only stands for no release
+	}
+	if errors.Is(err, version.ErrPeriodUsed) && minimum.Compare(start) > 0 {
+		v, err = minimum, nil
+	}
 	if err != nil {
-		return v, Conflictf("%s has no version after %s: %v", set[0], from, err)
+		return v, Conflictf("%s has no version after %s: %w", set[0], from, err)
 	}
 	if len(set) == 1 && set[0].startsMajorModule(from) {
 		v = from
@@ -119,7 +127,7 @@ func (s *solver) count(set []*Base, from version.Version, step version.Step) (ve
 	if s.Preid == "" {
 		v = orElse(announcedPrerelease(scheme, from, v), v)
 	}
-	v = version.Max(v, maxVersion(set, (*Base).minimum))
+	v = version.Max(v, minimum)
 	v, skipped := skipWithdrawnLines(set, v)
 	for _, b := range set {
 		s.moves[b].skipped = skipped
@@ -152,10 +160,11 @@ func (b *Base) startsMajorModule(v version.Version) bool {
 // announcedPrerelease returns the pre-release of final that the development version from leads to, or zero. A project
 // at 0.66b0.dev means to release 0.66b0 next, and not 0.66.
 func announcedPrerelease(scheme version.Scheme, from, final version.Version) version.Version {
-	if !IsDevelopment(from) {
+	text, isDevelopment := workspace.CutDevelopment(from.String())
+	if !isDevelopment {
 		return version.Version{}
 	}
-	aim, err := scheme.Parse(developmentSuffix.ReplaceAllString(from.String(), ""))
+	aim, err := scheme.Parse(text)
 	if err != nil || aim.Compare(from) <= 0 || !isPrereleaseOf(aim, final) {
 		return version.Version{}
 	}
@@ -173,7 +182,7 @@ func (s *solver) prereleaseOf(set []*Base, final version.Version) (version.Versi
 	scheme, last := sharedScheme(set)
 	step, err := scheme.Adapt(version.Step{Scope: version.Prerelease, Preid: s.Preid})
 	switch {
-	case !step.Scope.IsPre(): // the scheme has no pre-releases
+	case !version.HasPrereleases(scheme): // see [getsFinal]
 		return final, nil
 	case err != nil && s.Preid != "alpha" && s.Preid != "beta": // PEP 440 reads these two as a and b
 		return final, err

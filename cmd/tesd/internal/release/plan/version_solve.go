@@ -45,6 +45,7 @@ type solver struct {
 	dependents map[*Base][]dependent
 	queue      []*Group // the groups that need a version, because a member has started to move
 	queued     map[*Group]bool
+	waiting    map[*Base]bool // the packages that would move, but wait for the promotion
 }
 
 // A dependent is a package together with its dependency on another one.
@@ -58,7 +59,10 @@ type dependent struct {
 // It repeats two steps until nothing changes: a group with a moving member gets its version, and each new version moves
 // the dependents that need it. That ends, because a package starts to move at most once.
 func (p *planner) solve() (map[*Base]*move, error) {
-	s := solver{planner: p, moves: map[*Base]*move{}, dependents: map[*Base][]dependent{}, queued: map[*Group]bool{}}
+	s := solver{
+		planner: p, moves: map[*Base]*move{}, dependents: map[*Base][]dependent{},
+		queued: map[*Group]bool{}, waiting: map[*Base]bool{},
+	}
 	for _, b := range p.List {
 		for _, d := range b.Dependencies {
 			on := p.target(d)
@@ -81,6 +85,9 @@ func (p *planner) solve() (map[*Base]*move, error) {
 			return nil, m.err
 		}
 	}
+	if err := p.leaveToPromotion(s.waiting); err != nil {
+		return nil, err
+	}
 	return s.moves, nil
 }
 
@@ -90,6 +97,10 @@ func (p *planner) solve() (map[*Base]*move, error) {
 func (s *solver) start(b *Base, m *move) {
 	isOutsideRerun := s.Pinned != nil && s.Pinned[b.Package].IsZero()
 	if s.moves[b] != nil || isOutsideRerun {
+		return
+	}
+	if s.waits(b) {
+		s.waiting[b] = true
 		return
 	}
 	inheritsVersion := b.Group != "" && m.cause != nil && m.cause.VersionGroup == b.VersionGroup
@@ -110,7 +121,7 @@ func (s *solver) propagate() {
 		sets := s.versionSets(g)
 		s.queued[g] = false // only now, so that the members which came along do not queue the group again
 		for _, set := range sets {
-			v, err := s.nextVersion(set)
+			v, err := s.datedVersion(set)
 			for _, b := range set {
 				s.assign(b, v, err)
 			}
@@ -183,6 +194,7 @@ func (s *solver) assign(b *Base, v version.Version, err error) {
 func (s *solver) follows(d dependent, on *Base, v version.Version) bool {
 	setting := s.Config.Dependents
 	changesetsSayAlways := s.Changesets != nil && s.Changesets.Experimental.UpdateInternalDependents == "always"
+	isPromotion := on.lastIsCandidate && !v.IsPrerelease()
 	switch {
 	case setting == config.Never:
 		return false
@@ -192,7 +204,9 @@ func (s *solver) follows(d dependent, on *Base, v version.Version) bool {
 		return false
 	case setting == "" && changesetsSayAlways:
 		return true
-	case d.lastIsCandidate && on.lastIsCandidate && !v.IsPrerelease(): // the two end their pre-releases together
+	case isPromotion && d.lastIsCandidate: // the two end their pre-releases together
+		return true
+	case isPromotion && d.missedPrerelease(on):
 		return true
 	}
 	return !d.dependency.AcceptsAt(on.Standing, v.String())

@@ -151,13 +151,14 @@ func listVersions(versions []client.RecordedVersion) string {
 // startOf returns the version from which the cluster moves a package, and with which a new entity starts. That is
 // usually the old version. But the cluster counts it as released, and needs it to be below the new one. So it is a
 // placeholder such as 0.0.0 if a first release keeps the manifest's version, or if the old one has failed offline.
+// The same goes for a development version that the scheme does not allow.
 func startOf(r *plan.Release) version.Version {
 	old := r.Base.History.Get(r.Old)
 	hasFailedOffline := old.Is(plan.Abandoned) && !old.IsInCluster()
-	if r.Old.Compare(r.New) < 0 && !hasFailedOffline {
+	if r.Old.Compare(r.New) < 0 && !hasFailedOffline && r.Base.InScheme(r.Old) {
 		return r.Old
 	}
-	for _, text := range []string{"0.0.0", "0", "0.dev0", "0.0.0-0"} { // the first that the scheme allows
+	for _, text := range []string{version.Initial(r.Base.Versioning), "0.dev0", "0.0.0-0"} { // the first that the scheme allows
 		if v, err := r.Base.Versioning.Parse(text); err == nil && v.Compare(r.New) < 0 {
 			return v
 		}

@@ -92,8 +92,12 @@ func checkMerged(ctx context.Context, repo *git.Repo, d *decision) error {
 	if isMerged, err := repo.OriginContains(ctx, target, d.source()); isMerged || err != nil {
 		return err
 	}
+	flags := "--snapshot"
+	if d.CouldBePrerelease() {
+		flags += " or --preid"
+	}
 	return plan.Conflictf("this is the job of a pull request, and %s does not contain its commit, so it cannot publish the final version %s.\n"+
-		"Pass --snapshot or --preid, or publish from %[1]s after the merge.", target, d.Releases[final])
+		"Pass %s, or publish from %[1]s after the merge.", target, d.Releases[final], flags)
 }
 
 // checkBranch returns an error if the settings do not allow this branch to publish the plan. Any branch may restore the

@@ -20,6 +20,7 @@ func Preview(ctx context.Context, o Options) (*plan.Plan, error) {
 		return nil, err
 	}
 	p := newPlanner(c, o, readerOf(o.Client))
+	p.onlyPlans = true
 	found, err := p.read(ctx, remote)
 	if err != nil {
 		return nil, err
@@ -98,7 +99,9 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string, env 
 	if err != nil {
 		return nil, err
 	}
-	d, err := newPlanner(c, o, readerOf(o.Client)).decideNext(ctx, remote)
+	p := newPlanner(c, o, readerOf(o.Client))
+	p.onlyPlans = true
+	d, err := p.decideNext(ctx, remote)
 	if err != nil {
 		return nil, err
 	}

@@ -127,7 +127,8 @@ func (p planner) decide(ctx context.Context, s *situation) (*decision, error) {
 	}
 	request := plan.Request{
 		Arguments: s.arguments, NextFree: p.nextFree, Taken: p.taken,
-		Uploads: p.uploads, IsMerge: p.isMerge, Now: p.now,
+		Uploads: p.uploads, IsMerge: p.isMerge, IsSnapshot: p.isSnapshot, Now: p.now,
+		ExpectsUploads: p.uploads || p.onlyPlans && p.checkout.Config.Publish.Upload,
 	}
 	if s.earlier != nil {
 		request.Pinned = s.earlier.Versions

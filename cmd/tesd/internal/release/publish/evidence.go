@@ -23,6 +23,7 @@ type planner struct {
 	uploads    bool
 	isMerge    bool
 	isSnapshot bool
+	onlyPlans  bool // the command has no flag --upload, so the setting says what a release will do
 	now        time.Time
 	taken      map[string]version.Version // see [plan.Request.Taken]
 }

@@ -52,6 +52,9 @@ type Intent struct {
 // ParseArgument returns the intent of what follows "PACKAGE=" in an argument: a scope, or a version of the scheme.
 func ParseArgument(text string, scheme version.Scheme, hasPreid bool) (Intent, error) {
 	if scope, err := version.ParseScope(text); err == nil {
+		if scope.IsPre() && !hasPreid && !version.HasPrereleases(scheme) {
+			return Intent{}, fmt.Errorf("the scheme %s has no pre-releases; use major, minor, patch or a version", scheme)
+		}
 		if scope.IsPre() && !hasPreid {
 			return Intent{}, errors.New("a pre-release needs a name, such as --preid rc")
 		}
