@@ -20,7 +20,7 @@ func (f *Facts) UnreadModules(ignored []string) (names []string) {
 			continue
 		}
 		tags := f.moduleTags(p)
-		s := moduleSearch{Facts: f, ignored: ignored, retractions: f.selfRetractions(tags)}
+		s := moduleSearch{Facts: f, ignored: ignored, retractions: f.selfRetractions(p, tags)}
 		higher, rest := splitAtMajor(p, tags)
 		s.searchOwn(p, rest)
 		s.searchHigher(higher)
@@ -53,9 +53,12 @@ type selfRetraction struct {
 
 type selfRetractions []selfRetraction
 
-func (f *Facts) selfRetractions(tags []ReleaseTag) (found selfRetractions) {
+// selfRetractions returns the tags of a module that retract themselves. A tag with another module
+// path does not count: the last tag before a rename may retract all versions of the old path.
+func (f *Facts) selfRetractions(p *workspace.Package, tags []ReleaseTag) (found selfRetractions) {
 	for _, tag := range tags {
-		if mod, isRead := f.Modules[tag.Name]; isRead && mod.Retracts(tag.Version.String()) {
+		mod, text := f.Modules[tag.Name], tag.Version.String()
+		if mod.Retracts(text) && mod.Continues(p, text) {
 			found = append(found, selfRetraction{tag.Version, mod})
 		}
 	}

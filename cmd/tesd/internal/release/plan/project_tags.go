@@ -36,7 +36,7 @@ func (pr *Project) assignTags() error {
 			prefixes = append(prefixes, format.For(p.ID, p.Dir).Prefix())
 		}
 		moduleTags := pr.moduleTags(p.Package)
-		p.selfRetractions = pr.selfRetractions(moduleTags)
+		p.selfRetractions = pr.selfRetractions(p.Package, moduleTags)
 		p.laterMajor = pr.highestOfLaterMajors(p, moduleTags)
 		for _, tag := range pr.Tags.Of(p, prefixes...) {
 			pr.assignTag(p, tag)
