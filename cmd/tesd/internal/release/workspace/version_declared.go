@@ -45,26 +45,23 @@ func ParseDeclared(scheme version.Scheme, text string) (version.Version, error) 
 	return v, err
 }
 
-// pythonSuffix matches the end of a version that [python.spell] has rewritten. Its groups are the
-// label and the number.
-var pythonSuffix = lazyregexp.New(`\.?(a|b|rc|dev|post)(\d+)$`)
+// pythonPrerelease matches the end of a pre-release that [python.spell] has rewritten. Its groups are
+// the label and the number.
+var pythonPrerelease = lazyregexp.New(`\.?(a|b|rc|dev)(\d+)$`)
 
-// unspellPython undoes [python.spell] for a scheme that cannot read its result. For SemVer, 1.5.0b0
-// becomes 1.5.0-beta.0. For a calendar format with a hyphen, 2026.1.post2 becomes 2026.1-2. Any
-// other text stays.
+// unspellPython undoes [python.spell] for SemVer, so that 1.5.0b0 becomes 1.5.0-beta.0. Any other
+// text stays.
 func unspellPython(scheme version.Scheme, text string) string {
-	groups := pythonSuffix.FindStringSubmatch(text)
-	if _, err := scheme.Parse(text); err == nil || groups == nil {
+	if scheme != (version.SemVer{}) || strings.Contains(text, "-") {
 		return text
 	}
-	labels := map[string]string{"a": "-alpha.", "b": "-beta.", "post": "-"}
-	label := cmp.Or(labels[groups[1]], "-"+groups[1]+".")
-	original := strings.TrimSuffix(text, groups[0]) + label + groups[2]
-	v, err := scheme.Parse(original)
-	if err != nil {
+	groups := pythonPrerelease.FindStringSubmatch(text)
+	if groups == nil {
 		return text
 	}
-	if _, err := (python{}).spell(nil, v.String()); err != nil { // 1.5.0-2 is no post-release
+	label := cmp.Or(map[string]string{"a": "alpha", "b": "beta"}[groups[1]], groups[1])
+	original := strings.TrimSuffix(text, groups[0]) + "-" + label + "." + groups[2]
+	if _, err := scheme.Parse(original); err != nil {
 		return text
 	}
 	return original
