@@ -78,8 +78,8 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 	return changes, nil
 }
 
-// readAhead returns [plan.Changes.Ahead] for the commits of some releases.
-func (c *Checkout) readAhead(ctx context.Context, commits []string) (map[string]bool, error) {
+// readAhead returns [plan.Changes.Ahead] for the result of [plan.Bases.CommitsAhead].
+func (c *Checkout) readAhead(ctx context.Context, commits map[string]bool) (map[string]bool, error) {
 	if len(commits) == 0 || c.Repo == nil {
 		return nil, nil
 	}
@@ -88,8 +88,12 @@ func (c *Checkout) readAhead(ctx context.Context, commits []string) (map[string]
 		return nil, err
 	}
 	ahead := make(map[string]bool)
-	for _, commit := range commits {
-		if ahead[commit], err = c.Repo.HeadLacksShared(ctx, commit, branch.DefaultTips); err != nil {
+	for commit, isOfDefault := range commits {
+		tips := branch.DefaultTips
+		if isOfDefault {
+			tips = []string{commit}
+		}
+		if ahead[commit], err = c.Repo.HeadLacksShared(ctx, commit, tips); err != nil {
 			return nil, err
 		}
 	}

@@ -260,7 +260,11 @@ func (l *locator) isAfterFork(a *Allocation, lastTag version.Version) bool {
 	if !ok || l.Branch.IsDefault || fork.Commit != a.Ref || !l.base.Tags.Has(a.Version) {
 		return false
 	}
-	return a.Version.Compare(l.base.Declared) > 0 && lastTag.StepTo(a.Version) != version.Patch // a patch may be ours
+	mayBeOurs := lastTag.StepTo(a.Version) == version.Patch
+	if version.IsCalendar(l.base.Versioning) || l.maintainsBuilds(l.base) { // there, main's step can be a patch too
+		mayBeOurs = a.isFrom(l.Branch.Name)
+	}
+	return a.Version.Compare(l.base.Declared) > 0 && !mayBeOurs
 }
 
 // isPrereleaseElsewhere reports whether another branch has made a pre-release, while this run is for final versions. If

@@ -51,8 +51,9 @@ func (p *planner) maintainsPeriod(b *Base) bool {
 }
 
 // isBehind reports whether HEAD lacks work of the default branch that the highest release of a
-// package has. Lacking only the release itself is not enough: a release branch that is never merged
-// back leaves the next one without it, and so does the merge commit that git-flow tags.
+// package has. Lacking the tag is not enough: a release branch that is never merged back leaves the
+// next one without it, and so does the merge commit that git-flow tags. But a release commit on the
+// default branch counts as work.
 //
 // If the clone lacks the release, or its history is incomplete, only the cluster can tell. A release
 // that the default branch or this branch has made is then taken to have such work.
@@ -64,12 +65,16 @@ func (p *planner) isBehind(b *Base) bool {
 	if p.changes.Ahead[release.Commit] {
 		return true
 	}
-	a := b.History.Get(release.Version)
-	canGitTell := b.Tags.Has(release.Version) && !p.Ancestry.Shallow
-	if canGitTell || a == nil || a.Branch == "" {
+	if canGitTell := b.Tags.Has(release.Version) && !p.Ancestry.Shallow; canGitTell {
 		return false
 	}
-	return a.Branch == p.Branch.Name || slices.Contains(p.Branch.DefaultNames, a.Branch)
+	a := b.History.Get(release.Version)
+	return a.isFrom(p.Branch.Name) || a.isFrom(p.Branch.DefaultNames...)
+}
+
+// isFrom reports whether one of the branches is known to have released a version.
+func (a *Allocation) isFrom(branches ...string) bool {
+	return a != nil && a.Branch != "" && slices.Contains(branches, a.Branch)
 }
 
 // releaseAhead returns the highest final release of a package, if the clock may stop and the branch
@@ -84,7 +89,7 @@ func (bs *Bases) releaseAhead(b *Base) (release ReleaseTag, ok bool) {
 			highest = version.Max(highest, a.Version)
 		}
 	}
-	reached := version.Max(b.current().Final(), bs.nextFreeStart([]*Base{b}))
+	reached := version.Max(b.current(), bs.nextFreeStart([]*Base{b}))
 	if highest.Compare(reached) <= 0 {
 		return release, false
 	}
@@ -95,14 +100,18 @@ func (bs *Bases) releaseAhead(b *Base) (release ReleaseTag, ok bool) {
 }
 
 // CommitsAhead returns the commits of the releases that may show the code of HEAD to be old. Only a
-// complete history can show that.
-func (bs *Bases) CommitsAhead() (commits []string) {
+// complete history can show that. The value says whether the default branch is known to have made
+// the release, which matters if the clone has fetched the tag, but not that branch.
+func (bs *Bases) CommitsAhead() map[string]bool {
+	commits := make(map[string]bool)
 	for _, b := range bs.List {
-		if release, ok := bs.releaseAhead(b); ok && release.Commit != "" && !bs.Ancestry.Shallow {
-			commits = append(commits, release.Commit)
+		release, ok := bs.releaseAhead(b)
+		if ok && release.Commit != "" && !bs.Ancestry.Shallow {
+			isOfDefault := b.History.Get(release.Version).isFrom(bs.Branch.DefaultNames...)
+			commits[release.Commit] = commits[release.Commit] || isOfDefault
 		}
 	}
-	return sortedSet(commits)
+	return commits
 }
 
 // datedVersion returns the version for a set of packages, after it has chosen the date to count from.

@@ -112,7 +112,7 @@ func (s *solver) count(set []*Base, from version.Version, step version.Step) (ve
 	start := version.Max(from, s.nextFreeStart(set))
 	minimum := maxVersion(set, (*Base).minimum)
 	v, err := start.Increment(step)
-	if step.Time == 0 && last.IsZero() && start.Compare(set[0].initial()) == 0 {
+	if step.Time == 0 && start.Compare(set[0].initial()) == 0 {
 		err = version.ErrPeriodUsed // the period of 1970.1.0 only stands for no release
 	}
 	if errors.Is(err, version.ErrPeriodUsed) && minimum.Compare(start) > 0 {

@@ -79,6 +79,28 @@ func TestCalendarBranches(t *testing.T) {
 				p.t.Errorf("got the error %v and the uploads %v, want the backport 2025.11.1", err, p.uploads)
 			}
 		}},
+		{"the clone has fetched the tag, but not main", func(p *product) {
+			p.change("app", "feat: add wings")
+			p.expectRelease(name("2025.12.0"), "app@2025.12.0")
+			p.branch("stable", "app@2025.11.0")
+			p.git("branch", "--delete", "--force", "main")
+			p.change("app", "fix: close a leak")
+			p.expectRelease(bare, "app@2025.11.1")
+		}},
+		{"main has released from the commit where the branch starts", func(p *product) {
+			p.expectRelease(name("minor"), "app@2026.2.0")
+			p.branch("stable", "app@2025.11.0")
+			p.change("app", "fix: close a leak")
+			p.expectRelease(bare, "app@2025.11.1")
+		}},
+		{"main has released the development version of the branch", func(p *product) {
+			p.addApp("2025.12.0-SNAPSHOT")
+			p.commit("chore: go on")
+			p.release("2025.12.0")
+			p.branch("stable", "main^")
+			p.change("app", "fix: close a leak")
+			p.expectRefusal(bare, "app@2025.12.0 is already released")
+		}},
 		{"the next free version is the highest anyway", func(p *product) {
 			p.release("2025.11.1")
 			p.branch("stable", "app@2025.11.0")
@@ -102,6 +124,22 @@ func TestCalendarBranches(t *testing.T) {
 			w.play(p)
 		})
 	}
+}
+
+// TestBranchBeforeFirstRelease checks that old code does not count from the 1970.1.0 with which the
+// cluster has created the entity.
+func TestBranchBeforeFirstRelease(t *testing.T) {
+	p := newProduct(t, scheme{name: "calver:YYYY.MM.MICRO", manifest: packageJSON}, true)
+	p.startWithoutApp()
+	p.addApp("0.0.0")
+	p.commit("chore: add app")
+	p.git("branch", "old")
+	p.change("app", "feat: add wings")
+	p.expectRelease(publish.Options{}, "app@2026.2.0")
+
+	p.git("switch", "--quiet", "old")
+	p.change("app", "fix: close a leak")
+	p.expectRefusal(publish.Options{}, "lacks the release app@2026.2.0")
 }
 
 // TestShortPreidInPython checks that tesd knows its own candidate 1.5.0-b.0, although the manifest
