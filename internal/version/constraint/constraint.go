@@ -84,8 +84,8 @@ func npmTerms(text string, loose bool) (terms []predicate, err error) {
 	return terms, err
 }
 
-// otherTerms applies the same operators to a scheme that npm cannot read. Pre-releases match only if a term names one, or
-// if loose is set.
+// otherTerms applies the same operators to a scheme that npm cannot read. Pre-releases match only
+// if a term names one, if they lead to a bound that ends in -0, or if loose is set.
 func otherTerms(text string, scheme version.Scheme, loose bool) (predicates []predicate, _ error) {
 	terms, err := parseTerms(text, scheme)
 	if err != nil {
@@ -96,7 +96,11 @@ func otherTerms(text string, scheme version.Scheme, loose bool) (predicates []pr
 		predicates = append(predicates, t.matches)
 		prereleases = prereleases || t.bound.IsPrerelease()
 	}
-	return append(predicates, func(v version.Version) bool { return prereleases || !v.IsPrerelease() }), nil
+	isEligible := func(v version.Version) bool {
+		leadsToBound := func(t term) bool { return t.hasPrereleases && v.Final().Compare(t.bound) == 0 }
+		return prereleases || !v.IsPrerelease() || slices.ContainsFunc(terms, leadsToBound)
+	}
+	return append(predicates, isEligible), nil
 }
 
 // A term compares versions with a bound.
@@ -105,6 +109,9 @@ type term struct {
 	bound    version.Version
 	parts    int  // how many numbers of the bound were written
 	isPrefix bool // the bound equals every version that starts with it, as 1.4 does in npm
+
+	// hasPrereleases means that the bound equals its own pre-releases too; see [cutDashZero].
+	hasPrereleases bool
 }
 
 // parseTerms returns the terms of one alternative. With an error, it still returns those that it can read.
@@ -118,6 +125,10 @@ func parseTerms(text string, scheme version.Scheme) (terms []term, invalid error
 		if operator+operand == "*" {
 			continue
 		}
+		hasPrereleases := false
+		if (operator == ">=" || operator == "<") && !wildcard {
+			operand, hasPrereleases = cutDashZero(operand, scheme)
+		}
 		bound, err := scheme.Parse(operand)
 		if err != nil { // it may be a prefix, and PEP 440 reads any number of parts
 			if bound, err = (version.PEP440{}).Parse(operand); err != nil {
@@ -127,9 +138,23 @@ func parseTerms(text string, scheme version.Scheme) (terms []term, invalid error
 		}
 		parts := strings.Count(operand, ".") + 1
 		isPrefix := wildcard || operator != "==" && strings.Trim(operand, "v0123456789.") == ""
-		terms = append(terms, term{operator, bound, parts, isPrefix})
+		terms = append(terms, term{operator, bound, parts, isPrefix, hasPrereleases})
 	}
 	return terms, invalid
+}
+
+// cutDashZero removes the -0 from a bound such as 1.5.0-0, which is npm's way to write the lowest
+// pre-release of 1.5.0. PEP 440 would read it as 1.5.0.post0. SemVer needs no such help, and in a
+// calendar version, -0 can be the last number.
+func cutDashZero(operand string, scheme version.Scheme) (final string, found bool) {
+	switch scheme.(type) {
+	case version.PEP440, version.Numeric, version.Counter:
+		final, found = strings.CutSuffix(operand, "-0")
+		if found && strings.Trim(final, "v0123456789.!") == "" {
+			return final, true
+		}
+	}
+	return operand, false
 }
 
 // line returns the versions that share the fixed numbers of the bound: 1.x for ^1.4, and 1.4.x for both ~1.4.2 and 1.4.
@@ -151,6 +176,9 @@ func (t term) matches(v version.Version) bool {
 	isIn := func(line version.Line) bool {
 		low, high := line.Bounds()
 		return low < v.Key() && v.Key() < high
+	}
+	if t.hasPrereleases {
+		v = v.Final()
 	}
 	order := v.Compare(t.bound)
 	if t.isPrefix && isIn(t.bound.Line(t.parts)) && !v.IsPrerelease() {

@@ -1,6 +1,7 @@
 package constraint
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -116,6 +117,46 @@ func TestOtherSchemes(t *testing.T) {
 		if _, err := Parse(text, "pep440"); err == nil {
 			t.Errorf("%q is accepted", text)
 		}
+	}
+}
+
+// TestDashZero checks that >=V-0 admits V and its pre-releases, and that <V-0 excludes them. With
+// other operators, and in calendar versions, -0 is a part of an ordinary version.
+func TestDashZero(t *testing.T) {
+	const python = "1.4rc1 1.4 1.5.dev0 1.5.0rc1 1.5.0 1.5.post0 1.5.1rc1 1.6rc1 1.6"
+	const daily = "2025.2.9-0 2025.2.10-0 2025.2.10-1"
+	for _, c := range []struct{ scheme, versions, constraint, want string }{
+		{"pep440", python, ">=1.5.0-0", "1.5.dev0 1.5.0rc1 1.5.0 1.5.post0 1.6"},
+		{"pep440", python, ">= 1.5-0, <1.6", "1.5.dev0 1.5.0rc1 1.5.0 1.5.post0"},
+		{"pep440", python, ">=1.5.0-0 <1.5.0", "1.5.dev0 1.5.0rc1"},
+		{"pep440", python, "<1.5.0-0", "1.4"},
+		{"pep440", python, ">=1.4a1 <1.5.0-0", "1.4rc1 1.4"},
+		{"pep440", python, ">=1.5.0.post0", "1.5.post0 1.6"},
+		{"pep440", python, "=1.5.0-0", "1.5.post0"},
+		{"pep440", python, ">1.5.0-0", "1.6"},
+		{"pep440", python, "<=1.5.0-0", "1.4 1.5.0 1.5.post0"},
+		{"pep440", "1.0rc1 1.0rc1.post0", ">=1.0rc1-0", "1.0rc1.post0"},
+		{"pep440", "2.0 1!1.0rc1 1!1.0", ">=1!1.0-0", "1!1.0rc1 1!1.0"},
+		{"numeric", "1.4.9.9 1.5.0.0 1.5.0.7", ">=1.5.0-0", "1.5.0.0 1.5.0.7"},
+		{"numeric", "1.4.9.9 1.5.0.0 1.5.0.7", "<1.5.0-0", "1.4.9.9"},
+		{"numeric", "1.5.0.0 1.5.0.7 1.5.0.8", ">=1.5.0.7-0", "1.5.0.7 1.5.0.8"},
+		{"counter", "40 41 42", ">=41-0", "41 42"},
+		{"counter", "40 41 42", "<41-0", "40"},
+		{"calver:YYYY.MM.DD-MICRO", daily, ">=2025.2.10-0", "2025.2.10-0 2025.2.10-1"},
+		{"calver:YYYY.MM.DD-MICRO", daily, ">2025.2.10-0", "2025.2.10-1"},
+	} {
+		matches, err := Parse(c.constraint, c.scheme)
+		if err = cmp.Or(err, Contradiction(c.constraint, c.scheme)); err != nil {
+			t.Fatalf("%s: %v", c.constraint, err)
+		}
+		met := slices.DeleteFunc(strings.Fields(c.versions), func(v string) bool { return !matches(v) })
+		if got := strings.Join(met, " "); got != c.want {
+			t.Errorf("in %s, %s accepts %s, want %s", c.scheme, c.constraint, got, c.want)
+		}
+	}
+
+	if WindowContradiction(">=1.5.0 <1.5.0-0", "pep440") == nil {
+		t.Error("a window that ends below its start is accepted")
 	}
 }
 

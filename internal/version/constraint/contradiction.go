@@ -28,7 +28,9 @@ func boundsMeet(terms []term) bool {
 	}
 	isLower := func(t term) bool { return t.operator == ">" || t.operator == ">=" }
 	isUpper := func(t term) bool { return t.operator == "<" || t.operator == "<=" }
-	return slices.ContainsFunc(terms, isLower) && slices.ContainsFunc(terms, isUpper) && terms[0].bound.Compare(terms[1].bound) == 0
+	first, _ := terms[0].keys()
+	second, _ := terms[1].keys()
+	return slices.ContainsFunc(terms, isLower) && slices.ContainsFunc(terms, isUpper) && first == second
 }
 
 func findContradiction(text, schemeName string, contradict func([]term) bool) error {
@@ -46,7 +48,7 @@ func findContradiction(text, schemeName string, contradict func([]term) bool) er
 }
 
 func excludeEachOther(terms []term) bool {
-	if slices.ContainsFunc(terms, func(t term) bool { return t.bound.IsPrerelease() }) {
+	if slices.ContainsFunc(terms, func(t term) bool { return t.hasPrereleases || t.bound.IsPrerelease() }) {
 		for i, t := range terms { // pre-releases can match now, and excluding a line may leave those in it
 			terms[i].isPrefix = t.isPrefix && t.operator != "!=" && t.operator != ">"
 		}
@@ -77,6 +79,9 @@ func excludeEachOther(terms []term) bool {
 func (t term) keys() (start, end string) {
 	start = t.bound.Key()
 	end = start + "\x00"
+	if t.hasPrereleases {
+		start, _ = t.line().Bounds()
+	}
 	if t.isPrefix || t.operator == "~" || t.operator == "^" {
 		_, end = t.line().Bounds()
 	}
