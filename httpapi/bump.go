@@ -95,7 +95,10 @@ func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 	}
 	plan, refusal := view.WithTime(c.s.now().UnixMilli()).WithContext(c.r.Context()).Plan(cmd)
 	if refusal != nil {
-		return wire.Result{}, refusal
+		return wire.Result{}, c.withHotfixAdvice(refusal)
+	}
+	if err := checkNumericSteps(view, cmd, &plan); err != nil {
+		return wire.Result{}, err
 	}
 	done := wire.Result{
 		Kind: cmd.Kind(), DryRun: true, Registry: cmd.Registry, Revision: plan.Revision,
@@ -126,9 +129,12 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 	if err := c.refuseAmbiguousCorrection(cmd); err != nil {
 		return wire.Result{}, err
 	}
+	if err := c.refuseNumericSteps(cmd); err != nil {
+		return wire.Result{}, err
+	}
 	result, err := c.propose(cmd)
 	if err != nil {
-		return wire.Result{}, c.withoutHarmfulAdvice(cmd, err)
+		return wire.Result{}, c.withHotfixAdvice(c.withoutHarmfulAdvice(cmd, err))
 	}
 	done := wire.Result{Kind: cmd.Kind(), Registry: cmd.Registry, Entities: result.Entities}
 	t := result.Transaction

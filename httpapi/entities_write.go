@@ -35,7 +35,7 @@ func parsePut(in *input) (_ fsm.Op, dryRun bool) {
 func (c *call) putEntity(cmd command) (*response, error) {
 	op := cmd.Op.(fsm.Put)
 	if err := c.validate(op.Entity); err != nil {
-		return nil, err
+		return nil, c.withSwitchAdvice(err, op.Entity)
 	}
 	if err := c.checkIfMatchAny(op.Entity.ID); err != nil {
 		return nil, err
@@ -44,9 +44,12 @@ func (c *call) putEntity(cmd command) (*response, error) {
 	if refusal, ok := errors.AsType[*fsm.Refusal](err); ok && refusal.Code == fsm.CodeVersionConflict {
 		f := refusalOf(refusal)
 		f.details = []client.Detail{{Path: "currentVersion", Message: f.message}}
-		return nil, f
+		err = f
 	}
-	return resp, err
+	if err != nil {
+		return nil, c.withSwitchAdvice(err, op.Entity)
+	}
+	return resp, nil
 }
 
 func parseDelete(in *input) (_ fsm.Op, dryRun bool) {
@@ -118,7 +121,7 @@ func parseApply(in *input) (_ fsm.Op, dryRun bool) {
 func (c *call) apply(cmd command) (*response, error) {
 	op := cmd.Op.(fsm.Apply)
 	if err := c.validate(op.Entities...); err != nil {
-		return nil, err
+		return nil, c.withSwitchAdvice(err, op.Entities...)
 	}
 	var done wire.Result
 	var err error
@@ -128,7 +131,7 @@ func (c *call) apply(cmd command) (*response, error) {
 		done, err = c.execute(cmd.Command, fsm.VerbWrite)
 	}
 	if err != nil {
-		return nil, c.explainDeleted(op, err)
+		return nil, c.withSwitchAdvice(c.explainDeleted(op, err), op.Entities...)
 	}
 	resp := client.ApplyResponse{
 		Success: true, DryRun: cmd.dryRun, Warning: done.Warning, RegistryID: c.registry, Revision: done.Revision, HSL: wire.SuccessColour,

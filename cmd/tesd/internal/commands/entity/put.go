@@ -2,7 +2,9 @@ package entity
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
@@ -10,6 +12,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/commands/internal/render"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/version"
+	"github.com/tesd/tesd/internal/version/schemechange"
 )
 
 // Put returns the command that creates or replaces an entity.
@@ -36,7 +40,7 @@ other omitted fields are reset to their defaults.`,
 		var report registryfile.Report
 		entity, err := cli.ReadFile(a, args[0], "entity", func(text []byte) (entity client.Entity, err error) {
 			entity, report = registryfile.ReadEntity(text)
-			return entity, report.Err()
+			return entity, WithSwitchAdvice(report.Err(), entity)
 		})
 		if err != nil {
 			return err
@@ -64,6 +68,24 @@ other omitted fields are reset to their defaults.`,
 			writeEntityChange(p, entity.ID, resp)
 		})
 	})
+}
+
+// WithSwitchAdvice extends the error of a file in which an entity has a calendar scheme, but still
+// its version from SemVer. Such a file never reaches a node, which would give the same advice.
+func WithSwitchAdvice(err error, entities ...client.Entity) error {
+	if err == nil {
+		return nil
+	}
+	for _, e := range entities {
+		scheme, invalid := version.ParseScheme(e.Scheme)
+		if invalid != nil || !strings.HasPrefix(e.Scheme, "calver:") || !schemechange.CanRead(version.SemVer{}, e.CurrentVersion) {
+			continue
+		}
+		if advice := schemechange.SwitchAdvice(e.ID, e.CurrentVersion, version.SemVer{}, scheme); advice != "" {
+			return fmt.Errorf("%w%s", err, advice)
+		}
+	}
+	return err
 }
 
 // writeEntityChange writes the response to a put or a delete of the entity id.

@@ -13,6 +13,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/commands/internal/lookup"
 	"github.com/tesd/tesd/cmd/tesd/internal/commands/internal/render"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/version"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -269,14 +270,22 @@ func doubtText(v client.Containing) string {
 	switch {
 	case v.Doubt == client.DoubtTooLarge:
 		return "too many components to search"
-	case v.Doubt == client.DoubtPrerelease:
+	case v.Doubt == client.DoubtPrerelease && endsInPrerelease(v.Path):
 		return "the pin " + pathText(v.Path) + " is a pre-release, and constraints skip most pre-releases"
+	case v.Doubt == client.DoubtPrerelease:
+		return "the pin " + pathText(v.Path) + " does not fit the scheme that its entity has now, so constraints may miss it"
 	case v.Doubt == client.DoubtWithdrawn:
 		return "withdrawn with " + pathText(v.Path) + " inside, which customers may still run"
 	case len(v.Path) > 0:
 		return "no contents are stored for " + pathText(v.Path)
 	}
 	return "no contents are stored"
+}
+
+// endsInPrerelease reports whether the last pin of a path is a pre-release. A search gives the same
+// doubt to a pin that dates from another scheme.
+func endsInPrerelease(path []client.EntityVersion) bool {
+	return len(path) > 0 && version.ParseAny(path[len(path)-1].Version).IsPrerelease()
 }
 
 // pathLines returns a line for each path of a match, and one that says if there are more.

@@ -47,10 +47,14 @@ entities permanently. --dry-run names merges and removed labels.
 		entities, err := cli.ReadFile(r.App, args[0], "registry", func(text []byte) ([]fsm.Entity, error) {
 			source = text
 			entities, report := registryfile.ReadPartial(text)
-			if req.Prune {
-				return entities, report.Err()
+			err := report.Err()
+			if !req.Prune {
+				err = report.Err(fsm.FindingMissingParent, fsm.FindingDependency) // they may be in the registry
 			}
-			return entities, report.Err(fsm.FindingMissingParent, fsm.FindingDependency) // they may be in the registry
+			if err != nil {
+				return nil, entity.WithSwitchAdvice(err, wire.Entities(entities)...)
+			}
+			return entities, nil
 		})
 		if err != nil {
 			return err
