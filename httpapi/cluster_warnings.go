@@ -21,14 +21,19 @@ const tokenNotice = 7 * 24 * time.Hour
 func (c *call) clusterWarnings(members []cluster.Member, view fsm.View, room cluster.Room) []string {
 	isAdmin := c.may(fsm.VerbAdmin, wholeCluster) == nil
 	warnings := []string{
-		room.Warning(view, c.audience()), votersWarning(members), releasesWarning(members), tokensWarning(view, c.s.now(), isAdmin),
+		room.Warning(view, c.audience()), votersWarning(members, view), releasesWarning(members), tokensWarning(view, c.s.now(), isAdmin),
 		backupWarning(members, c.s.now()),
 	}
 	return slices.DeleteFunc(warnings, func(warning string) bool { return warning == "" })
 }
 
-// votersWarning warns if there are exactly two voters. A single voter is deliberate, and a voter that is down is reported separately.
-func votersWarning(members []cluster.Member) string {
+// votersWarning warns if there are exactly two voters. A single voter is deliberate, and a voter
+// that is down is reported separately. A node that is not part of a cluster yet lists only the
+// peers in its settings, so it cannot count the voters.
+func votersWarning(members []cluster.Member, view fsm.View) string {
+	if !view.Founded() {
+		return ""
+	}
 	voters, advice := 0, "Add a third voter."
 	for _, m := range members {
 		if m.Voter {

@@ -83,3 +83,14 @@ func TestUnknownGrantIsNamed(t *testing.T) {
 		}
 	}
 }
+
+// TestNoVotersWarningBeforeBootstrap checks that a node of a new cluster does not take its two
+// peers for the only voters.
+func TestNoVotersWarningBeforeBootstrap(t *testing.T) {
+	h := startEmpty(t, newUnfoundedNode())
+	h.node.members = []cluster.Member{{ID: "n1", Status: &cluster.Status{Role: cluster.Nonvoter}}, {ID: "n2", Voter: true}, {ID: "n3", Voter: true}}
+
+	if got := decodeAs[client.ClusterStatus](h.get("/cluster")).Warnings; len(got) > 0 {
+		t.Errorf("the warnings are %q, want none", got)
+	}
+}

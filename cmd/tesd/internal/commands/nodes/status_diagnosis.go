@@ -112,12 +112,13 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	})
 	d := &diagnosis{ClusterStatus: best, Problems: []string{}}
 	if best.ClusterID == "" {
-		for _, n := range best.Nodes {
+		d.Nodes = asEachSeesItself(best.Nodes, reports)
+		for _, n := range d.Nodes {
 			if n.Problem != "" {
 				d.say("%s is not part of a cluster yet: %s", n.ID, n.Problem)
 			}
 		}
-		if slices.ContainsFunc(best.Nodes, waitsToBeAdded) {
+		if slices.ContainsFunc(d.Nodes, waitsToBeAdded) {
 			d.say("No member of a cluster answers. If a restored node is about to start, wait, because it adds its peers by itself.")
 		}
 		return d

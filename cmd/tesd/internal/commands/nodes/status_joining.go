@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -39,4 +40,21 @@ func (d *diagnosis) problemOf(n client.NodeStatus) string {
 		return cause + readiness.AddAdvice + phrase.Tesd("node add", []string{moved.ID + "=" + moved.MovedTo}) + " && " + command
 	}
 	return n.Problem
+}
+
+// asEachSeesItself returns the nodes, sorted by id, with what each report says about its own node.
+// Before a cluster exists, a node does not poll its peers, and so lists them all as unreachable.
+func asEachSeesItself(nodes []client.NodeStatus, reports []*client.ClusterStatus) []client.NodeStatus {
+	byID := make(map[string]client.NodeStatus)
+	for _, n := range nodes {
+		byID[n.ID] = n
+	}
+	for _, report := range reports {
+		for _, n := range report.Nodes {
+			if n.ID == report.Node {
+				byID[n.ID] = n
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(byID), func(a, b client.NodeStatus) int { return strings.Compare(a.ID, b.ID) })
 }

@@ -80,3 +80,23 @@ func TestDiagnosisOfMixedReleases(t *testing.T) {
 		}
 	}
 }
+
+// TestDiagnosisBeforeBootstrap checks that a running endpoint counts as reachable before a cluster
+// exists, although each node then reports only on itself.
+func TestDiagnosisBeforeBootstrap(t *testing.T) {
+	const waiting = "waiting for n3 to answer"
+	ofN1 := &client.ClusterStatus{Node: "n1", Nodes: []client.NodeStatus{{ID: "n1", Reachable: true, Problem: waiting}, {ID: "n2"}, {ID: "n3"}}}
+	ofN2 := &client.ClusterStatus{Node: "n2", Nodes: []client.NodeStatus{{ID: "n1"}, {ID: "n2", Reachable: true, Problem: waiting}, {ID: "n3"}}}
+
+	d := newDiagnosis([]*client.ClusterStatus{ofN1, ofN2})
+
+	var unreachable []string
+	for _, n := range d.Nodes {
+		if !n.Reachable {
+			unreachable = append(unreachable, n.ID)
+		}
+	}
+	if !slices.Equal(unreachable, []string{"n3"}) {
+		t.Errorf("the unreachable nodes are %q, want only n3", unreachable)
+	}
+}
