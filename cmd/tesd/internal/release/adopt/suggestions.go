@@ -15,6 +15,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // Suggestions returns what only "tesd init" writes: facts about the clone that another clone may lack, and weak settings
@@ -167,11 +168,38 @@ func unreadPackages(w *workspace.Workspace) (settings []config.Setting) {
 // calendarSchemes suggests a calendar scheme for the packages whose last version starts with the year of its tag.
 func calendarSchemes(bases *plan.Bases) (settings []config.Setting) {
 	for _, b := range bases.List {
-		if tag, ok := b.Tags.Find(b.Last); ok && strings.HasPrefix(b.Last.String(), tag.Time.Format("2006.")) {
-			settings = append(settings, config.Setting{Key: keyOfPackage(b.ID, "scheme"), Value: "calver:YYYY.MM.MICRO", Evidence: "The tag " + tag.Name + " looks like a date."})
+		tag, ok := b.Tags.Find(b.Last)
+		if !ok || !strings.HasPrefix(b.Last.String(), tag.Time.Format("2006.")) {
+			continue
+		}
+		spellings := []string{b.Last.String(), tag.Version.String()}
+		if b.Declared.Compare(b.Last) == 0 { // for Python, 2025.8.9 equals 2025.08.09
+			spellings = append(spellings, b.Declared.String())
+		}
+		if scheme := calendarSchemeOf(spellings); scheme != "" {
+			settings = append(settings, config.Setting{Key: keyOfPackage(b.ID, "scheme"), Value: scheme, Evidence: "The tag " + tag.Name + " looks like a date."})
 		}
 	}
 	return settings
+}
+
+// calendarSchemeOf returns a usual calendar scheme that all the versions match, or "". A number
+// that can be a counter or a part of the date is taken for MICRO, which never refuses a release.
+func calendarSchemeOf(versions []string) string {
+	for _, format := range []string{
+		"YYYY.MM.MICRO", "YYYY.0M.MICRO", "YYYY.0M.0D",
+		"YYYY.MM.DD.MICRO", "YYYY.0M.0D.MICRO", "YYYY.MICRO", "YYYY.0M",
+	} {
+		scheme, _ := version.ParseScheme("calver:" + format)
+		isRejected := func(text string) bool {
+			_, err := scheme.Parse(text)
+			return err != nil
+		}
+		if !slices.ContainsFunc(versions, isRejected) {
+			return scheme.String()
+		}
+	}
+	return ""
 }
 
 // equalVersions suggests a group for the packages that had the same versions in most of the recent releases.
