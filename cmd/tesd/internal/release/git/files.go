@@ -31,13 +31,21 @@ func (r *Repo) FilesAt(ctx context.Context, commit string, wanted func(path stri
 }
 
 // Blobs returns the contents of files that are named as "COMMIT:PATH". It leaves out those that do
-// not exist. Without names it does not run git, and r may be nil. Git answers each name with a size
-// and the content, as in "5\nhello\n", or with "COMMIT:PATH missing\n".
+// not exist. Without names it does not run git, and r may be nil.
 func (r *Repo) Blobs(ctx context.Context, names []string) (map[string][]byte, error) {
 	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return strings.Contains(name, "\n") })
 	if len(names) == 0 {
 		return nil, nil
 	}
+	if len(names) > 1 && r.isPartial() {
+		r.prefetch(ctx, names)
+	}
+	return r.readObjects(ctx, names)
+}
+
+// readObjects is like [Repo.Blobs], but a partial clone fetches each missing object on its own.
+// Git answers each name with a size and the content, as in "5\nhello\n", or with "NAME missing\n".
+func (r *Repo) readObjects(ctx context.Context, names []string) (map[string][]byte, error) {
 	blobs := make(map[string][]byte)
 	return blobs, r.stream(ctx, strings.Join(names, "\n"), []string{"cat-file", "--batch=%(objectsize)", "--buffer"}, func(in *bufio.Reader) error {
 		for _, name := range names {
