@@ -14,6 +14,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
@@ -231,8 +232,12 @@ func (d *drafts) add(pattern, label string, e changelog.Entry) {
 	if pattern == "" {
 		return
 	}
-	if name := changelog.Page(pattern, e.Version); d.Read(name) == "" {
+	name := changelog.Page(pattern, e.Version)
+	if d.Read(name) == "" {
 		d.err = cmp.Or(d.err, d.checkout.checkFolderOf(name))
 	}
-	changelog.Add(d, pattern, label, e)
+	if lostDate := changelog.Add(d, pattern, label, e); lostDate {
+		d.warnings = append(d.warnings, fmt.Sprintf(`%s: the heading of %s has no date, because no earlier heading shows whether the day or the month comes first. `+
+			`To get dates, set changelog.heading in %s, for example to "{version} - {date}"`, name, e.Version, config.FileName))
+	}
 }

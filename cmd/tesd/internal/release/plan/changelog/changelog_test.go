@@ -2,6 +2,7 @@ package changelog
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -338,6 +339,55 @@ func TestBulletOfNewSection(t *testing.T) {
 				t.Errorf("got %q, and then %q; want %q, and no further change", got, again, c.want)
 			}
 		})
+	}
+}
+
+// pages implements [Drafts] for files in memory.
+type pages map[string]string
+
+func (p pages) Names() []string         { return slices.Sorted(maps.Keys(p)) }
+func (p pages) Read(name string) string { return p[name] }
+func (p pages) Write(name, text string) { p[name] = text }
+func (p pages) Rename(from, to string)  { p[to], p[from] = p[from], "" }
+
+// TestDatesThatEndWithTheYear checks that a new heading keeps such a date if the order of day and
+// month is known, and that Add reports it otherwise. The release is on March 4, 2026.
+func TestDatesThatEndWithTheYear(t *testing.T) {
+	e := Entry{Version: "1.1.0", Date: time.Date(2026, time.March, 4, 0, 0, 0, 0, time.UTC)}
+	for _, c := range []struct {
+		name, latest, older, want string
+		lostDate                  bool
+	}{
+		{name: "dots", latest: "[1.0.0] - 01.02.2025", want: "[1.1.0] - 04.03.2026"},
+		{name: "dots without padding", latest: "1.0.0 (31.1.2025)", want: "1.1.0 (4.3.2026)"},
+		{name: "dots before the version", latest: "31.12.2025 - v1.0.0", want: "04.03.2026 - v1.1.0"},
+		{name: "month first", latest: "1.0.0 - 12/31/2025", want: "1.1.0 - 03/04/2026"},
+		{name: "day first", latest: "1.0.0 - 31/12/2025", want: "1.1.0 - 04/03/2026"},
+		{name: "slashes before the version", latest: "12/31/2025: 1.0.0", want: "03/04/2026: 1.1.0"},
+		{name: "an older heading decides", latest: "1.0.0 - 1/2/2025", older: "0.9.0 - 13/1/2025", want: "1.1.0 - 4/3/2026"},
+		{name: "the latest heading wins", latest: "1.0.0 - 02/13/2025", older: "0.9.0 - 13/01/2025", want: "1.1.0 - 03/04/2026"},
+		{name: "no heading decides", latest: "1.0.0 - 01/02/2025", older: "0.9.0 - 01/01/2025", want: "1.1.0", lostDate: true},
+		{name: "a code name ends the style anyway", latest: "1.0.0 Otter 01/02/2025", want: "1.1.0"},
+		{
+			name:   "a link has a version that looks like a date",
+			latest: "[1.0.0](https://git.example/1.2.2024/1.0.0) 31.12.2025", want: "[1.1.0](https://git.example/1.2.2024/1.1.0) 04.03.2026",
+		},
+	} {
+		latest, older := "## "+c.latest+"\n\n- Fix it.\n\n", "## "+cmp.Or(c.older, "0.9.0")+"\n"
+		for pattern, files := range map[string]pages{
+			"NEWS.md":           {"NEWS.md": latest + older},
+			"news/{version}.md": {"news/1.0.0.md": latest, "news/0.9.0.md": older},
+		} {
+			t.Run(c.name+" in "+pattern, func(t *testing.T) {
+				lostDate := Add(files, pattern, "", e)
+				lostAgain := Add(files, pattern, "", e)
+
+				got, _, _ := strings.Cut(files[Page(pattern, e.Version)], "\n")
+				if got != "## "+c.want || lostDate != c.lostDate || lostAgain {
+					t.Errorf("got %q, with lostDate %t and then %t; want %q, with %t and then false", got, lostDate, lostAgain, c.want, c.lostDate)
+				}
+			})
+		}
 	}
 }
 

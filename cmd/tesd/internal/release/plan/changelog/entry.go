@@ -119,7 +119,7 @@ func noteItems(body string) []string {
 }
 
 // heading returns the new heading of the section that [Log.place] has chosen for an entry.
-func (l Log) heading(e Entry, s, example section) heading {
+func (l Log) heading(e Entry, s, example section, order dateOrder) heading {
 	h := s.heading
 	if s.version == "" {
 		if h = cmp.Or(example.heading, l.defaultHeading(2)); l.levelVaries(h) {
@@ -134,7 +134,7 @@ func (l Log) heading(e Entry, s, example section) heading {
 	case example.version == "" || l.isAboutAnotherPackage(example, e):
 		h.title = l.label + e.Version
 	default:
-		h.title = e.title(example)
+		h.title = e.title(example, order)
 	}
 	return h
 }
@@ -188,7 +188,7 @@ func (l Log) With(e Entry) string {
 		newline = "\r\n"
 	}
 	s, example := l.place(e)
-	h := l.heading(e, s, example)
+	h := l.heading(e, s, example, l.dateOrder(example))
 	old := strings.TrimRight("\n"+strings.ReplaceAll(l.body(s), "\r\n", "\n"), "\n") + "\n"
 	body := l.extendBody(e, old, h.level, withoutComments(l.body(example)), s.version == "" || l.isUnreleased(s))
 	body = l.withComments(e, s, body)

@@ -52,41 +52,55 @@ type Drafts interface {
 	Rename(from, to string)
 }
 
-// Add adds an entry to a changelog, and creates the file if necessary. label is the argument of [Log.For].
-func Add(d Drafts, pattern, label string, e Entry) {
+// Add adds an entry to a changelog, and creates the file if necessary. label is the argument
+// of [Log.For]. lostDate reports that the new heading has no date, because no earlier one shows
+// whether a date such as 03/04/2026 starts with the day or the month.
+func Add(d Drafts, pattern, label string, e Entry) (lostDate bool) {
 	name := Page(pattern, e.Version)
 	if d.Read(name) == "" {
-		startPage(d, pattern, e)
+		lostDate = startPage(d, pattern, e)
 	}
 	l := Parse(name, d.Read(name)).For(label)
 	if l.text == "" {
 		l.text = l.defaultHeading(1).format("Changelog") + "\n"
 	}
 	d.Write(name, l.With(e))
+	return e.Heading == "" && (lostDate || l.losesDate(e))
 }
 
 // startPage starts the page of an entry with a title like that of the previous page, and lists it beside that page in the
 // tables of contents. If the entry replaces a version, startPage renames the page of that version instead.
-func startPage(d Drafts, pattern string, e Entry) {
+func startPage(d Drafts, pattern string, e Entry) (lostDate bool) {
 	name := Page(pattern, e.Version)
 	if old := Page(pattern, e.Replaces); e.Replaces != "" && d.Read(old) != "" {
 		d.Rename(old, name)
 		editIndexes(d, old, strings.NewReplacer(e.Replaces, e.Version).Replace)
-		return
+		return false
 	}
 	earlier := slices.DeleteFunc(Pages(pattern, d.Names()), func(v version.Version) bool { return v.Compare(version.ParseAny(e.Version)) >= 0 })
 	if len(earlier) == 0 {
-		return
+		return false
 	}
 	previous := earlier[len(earlier)-1].String()
 	example := Page(pattern, previous)
 	if s, ok := Parse(example, d.Read(example)).find(previous); ok {
-		d.Write(name, s.heading.format(e.title(s))+"\n")
+		order := unknownOrder
+		for _, v := range slices.Backward(earlier) {
+			if order != unknownOrder || !slashDate.MatchString(s.heading.title) {
+				break
+			}
+			page := Page(pattern, v.String())
+			order = Parse(page, d.Read(page)).dateOrder(s)
+		}
+		title := e.title(s, order)
+		d.Write(name, s.heading.format(title)+"\n")
+		lostDate = order == unknownOrder && title != e.title(s, dayFirst)
 	}
 	if front := frontMatter.FindString(d.Read(example)); front != "" {
 		d.Write(name, strings.ReplaceAll(front, previous, e.Version)+"\n"+d.Read(name))
 	}
 	editIndexes(d, example, func(item string) string { return strings.ReplaceAll(item, previous, e.Version) + item })
+	return lostDate
 }
 
 // editIndexes edits the line that lists a page in each table of contents, such as

@@ -119,7 +119,7 @@ func (l Log) splitTitle(h heading) (label, version string) {
 	if !h.hasDigit() {
 		return "", ""
 	}
-	m := versionTitle.FindStringSubmatch(h.words())
+	m := versionTitle.FindStringSubmatch(withoutLeadingDate(h.words()))
 	if m == nil {
 		return "", ""
 	}

@@ -9,10 +9,12 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 )
 
+const urlPattern = `(?:https?://|\.\./)[^\s)>]+`
+
 const month = `(Jan|Feb|Ma[ry]|Apr|Ju[nl]|Aug|Sep|Oct|Nov|Dec)[a-z]*`
 
 var (
-	titleURL   = lazyregexp.New(`(?:https?://|\.\./)[^\s)>]+`)
+	titleURL   = lazyregexp.New(urlPattern)
 	comparison = lazyregexp.New(`/compare/\S+?(\.\.\.?)([^\s)>]+)`)
 	titleDate  = lazyregexp.New(`\b(\d{4}[-/]\d\d?[-/]\d\d?|` + month + `\.? \d\d?(st|nd|rd|th)?,? \d{4}|(\d\d?(st|nd|rd|th)?[ -])?` + month + `,?[ -]\d{4})\b`)
 	anchor     = lazyregexp.New(` *(</?a\b[^>]*>|<!--.*-->|(#+ )?\{:? *#.*\}|[^[:ascii:]\pL]+$)`) // or a final emoji
@@ -27,12 +29,13 @@ var (
 //
 //	[1.1.0] - 2026-01-02  →  [1.2.0] - 2026-03-04
 //	v1.1.0 "Otter"        →  v1.2.0
-func (e Entry) title(example section) string {
+func (e Entry) title(example section, order dateOrder) string {
 	if example.version == "" {
 		return e.Version
 	}
 	prefix, suffix, _ := strings.Cut(anchor.ReplaceAllString(withdrawn.ReplaceAllString(example.heading.title, ""), ""), example.version)
-	complete := decoration.MatchString(titleDate.ReplaceAllString(titleURL.ReplaceAllString(suffix, ""), ""))
+	rest := titleDate.ReplaceAllString(titleURL.ReplaceAllString(suffix, ""), "")
+	complete := decoration.MatchString(yearLastDate.ReplaceAllString(rest, ""))
 	suffix = titleURL.ReplaceAllStringFunc(suffix, func(url string) string {
 		url = e.link(url, example.version)
 		complete = complete && url != ""
@@ -40,6 +43,14 @@ func (e Entry) title(example section) string {
 	})
 	title := titleDate.ReplaceAllStringFunc(prefix+"\n"+suffix, func(date string) string {
 		date = formatLike(date, e.Date)
+		complete = complete && date != ""
+		return date
+	})
+	title = urlOrYearLastDate.ReplaceAllStringFunc(title, func(text string) string {
+		if titleURL.MatchString(text) { // in a link, 1.2.2024 is a version
+			return text
+		}
+		date := formatYearLast(text, order, e.Date)
 		complete = complete && date != ""
 		return date
 	})
