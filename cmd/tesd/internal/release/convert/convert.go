@@ -33,7 +33,7 @@ var harmlessOption = lazyregexp.New(`^\S*release-please|^\S+: (\S*\.)?` +
 
 // MayAffectUploads reports whether an unconverted line of [Settings] may be about an option that keeps a package private.
 func MayAffectUploads(line string) bool {
-	return !harmlessOption.MatchString(line) && !strings.HasSuffix(line, rangesNote)
+	return !harmlessOption.MatchString(line) && !strings.HasSuffix(line, rangesNote) && !strings.HasSuffix(line, fixedModeNote)
 }
 
 // A converter collects the settings that the options of other tools amount to.

@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
@@ -30,6 +31,7 @@ func (c *converter) lerna() error {
 	f.convertBranches()
 	f.convertIgnoredChanges()
 	f.convertMessage()
+	f.listFixedMode()
 	if o := f.option("conventionalCommits"); !o.is("true") {
 		c.noEquivalent(o)
 	}
@@ -65,6 +67,20 @@ func (f lernaFile) packages() (packages []*plan.Package) {
 		}
 	}
 	return packages
+}
+
+const fixedModeNote = "in fixed mode, Lerna releases only the changed packages and their dependents, but tesd releases all packages each time"
+
+// listFixedMode says how a group differs from Lerna's fixed mode, unless forcePublish already makes
+// Lerna release every package.
+func (f lernaFile) listFixedMode() {
+	releasesAll := slices.ContainsFunc(f.levels, func(level toolOption) bool {
+		o := level.get("forcePublish")
+		return o.is("true") || o.is("*")
+	})
+	if !f.independent() && !releasesAll && len(f.packages()) > 1 {
+		f.unconverted = append(f.unconverted, f.mode.file+": "+fixedModeNote)
+	}
 }
 
 // convertPrivate excludes the private packages from releases if lerna.json has "private": false.

@@ -7,17 +7,25 @@ import "testing"
 //
 // A case without want expects no settings, because tesd's defaults fit, or tesd.yaml or Changesets takes precedence.
 func TestConvertLerna(t *testing.T) {
+	const fixedMode = "in fixed mode, Lerna releases only the changed packages and their dependents, but tesd releases all packages each time"
 	runConversions(t, "lerna.json", npmToConvert(), []conversionTest{{
 		name: "defaults",
 		file: `{"$schema": "x", "version": "independent", "npmClient": "pnpm", "command": {"run": {"stream": true}, "version": {"conventionalCommits": true}}}`,
 	}, {
-		name: "shared version",
-		file: `{"version": "1.2.0", "message": "chore: publish %s (%v)"}`,
-		want: []string{`tag: "v{version}"`, `commit-message: "chore: publish v{version} ({version})"`},
+		name:        "shared version",
+		file:        `{"version": "1.2.0", "message": "chore: publish %s (%v)"}`,
+		want:        []string{`tag: "v{version}"`, `commit-message: "chore: publish v{version} ({version})"`},
+		unconverted: []string{fixedMode},
 	}, {
-		name: "empty tag prefix",
-		file: `{"version": "1.2.0", "tagVersionPrefix": "", "message": "publish %s"}`,
-		want: []string{`tag: "{version}"`, `commit-message: "publish {version}"`},
+		name:        "shared version, and every package is released",
+		file:        `{"version": "1.2.0", "command": {"version": {"forcePublish": true}}}`,
+		want:        []string{`tag: "v{version}"`},
+		unconverted: []string{"command.version.forcePublish has no equivalent"},
+	}, {
+		name:        "empty tag prefix",
+		file:        `{"version": "1.2.0", "tagVersionPrefix": "", "message": "publish %s"}`,
+		want:        []string{`tag: "{version}"`, `commit-message: "publish {version}"`},
+		unconverted: []string{fixedMode},
 	}, {
 		name: "tag separator",
 		file: `{"version": "independent", "tagVersionSeparator": "__"}`,
