@@ -25,6 +25,7 @@ type release struct {
 // releases returns the releases, newest first.
 func releases() []release {
 	return []release{
+		{"0.11.3", "8ac6898daa652f9baae9ae5376a6d1fa80b20b0b", 9},
 		{"0.11.2", "1fb8c807cbff09bb94bc26eb4592b4e9d7ea841c", 9},
 		{"0.11.1", "665aaadfdc8dd1077e205f6ec965ea0082593c43", 9},
 		{"0.11.0", "9923026c209c1e4e43374bbe6ca2d0b5f16f39c7", 9},
