@@ -194,7 +194,7 @@ func (s *numericStep) check(known knownReleases) *failure {
 	}
 	if _, isLine := version.ParseLine(from); !isLine && !known.has(s.members, from) {
 		release := known.highest(s.members, from, countNumbers(from))
-		if isInLine(release, numeric(from).Line(countNumbers(from))) && countNumbers(release.String()) > countNumbers(from) {
+		if numeric(from).Line(countNumbers(from)).Contains(release) && countNumbers(release.String()) > countNumbers(from) {
 			return refuse(client.CodeInvalidRequest, "%q has no release %s, only longer ones such as %v: "+
 				"to stay in that line, use next from %[2]s.x, or name the new version", id, from, release)
 		}
@@ -203,7 +203,7 @@ func (s *numericStep) check(known knownReleases) *failure {
 	if countNumbers(s.next) == 4 {
 		release := known.highest(s.members, s.next, 3)
 		start, _ := release.Line(3).Bounds()
-		if isInLine(release, numeric(s.next).Line(2)) && start > upperKey(from) {
+		if numeric(s.next).Line(2).Contains(release) && start > upperKey(from) {
 			return refuse(client.CodeVersionTaken, "a patch bump of %q from %s would be %s, but %v is released: "+
 				"to stay in the line, use next instead of patch, or name the new version", id, from, s.next, release)
 		}
@@ -272,9 +272,4 @@ func upperKey(from string) string {
 		return high
 	}
 	return numeric(from).Key()
-}
-
-func isInLine(v version.Version, line version.Line) bool {
-	low, high := line.Bounds()
-	return low < v.Key() && v.Key() < high
 }
