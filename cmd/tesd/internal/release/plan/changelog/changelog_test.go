@@ -391,6 +391,24 @@ func TestDatesThatEndWithTheYear(t *testing.T) {
 	}
 }
 
+// TestVersionBesideSimilarDate checks that a new heading does not confuse a date and a version.
+func TestVersionBesideSimilarDate(t *testing.T) {
+	for _, c := range []struct{ name, latest, version, want string }{
+		{name: "the date contains the version", latest: "31.12.2025 - 1.12.2", version: "1.12.3", want: "04.03.2026 - 1.12.3"},
+		{name: "the version looks like a date", latest: "10.12.2024 (2025.12.31)", version: "10.12.2025", want: "10.12.2025"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			files := pages{"NEWS.md": "## " + c.latest + "\n\n- Fix it.\n"}
+
+			Add(files, "NEWS.md", "", Entry{Version: c.version, Date: time.Date(2026, time.March, 4, 0, 0, 0, 0, time.UTC)})
+
+			if got, _, _ := strings.Cut(files["NEWS.md"], "\n"); got != "## "+c.want {
+				t.Errorf("got %q, want the heading %q", got, c.want)
+			}
+		})
+	}
+}
+
 // TestPaddingOfDates checks that a new date is padded as far as the previous one shows that it is.
 func TestPaddingOfDates(t *testing.T) {
 	date := time.Date(2027, time.March, 4, 0, 0, 0, 0, time.UTC)

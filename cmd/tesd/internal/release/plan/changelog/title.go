@@ -33,7 +33,7 @@ func (e Entry) title(example section, order dateOrder) string {
 	if example.version == "" {
 		return e.Version
 	}
-	prefix, suffix, _ := strings.Cut(anchor.ReplaceAllString(withdrawn.ReplaceAllString(example.heading.title, ""), ""), example.version)
+	prefix, suffix := cutAtVersion(anchor.ReplaceAllString(withdrawn.ReplaceAllString(example.heading.title, ""), ""), example.version)
 	rest := titleDate.ReplaceAllString(titleURL.ReplaceAllString(suffix, ""), "")
 	complete := decoration.MatchString(yearLastDate.ReplaceAllString(rest, ""))
 	suffix = titleURL.ReplaceAllStringFunc(suffix, func(url string) string {
@@ -58,6 +58,14 @@ func (e Entry) title(example section, order dateOrder) string {
 		return strings.NewReplacer("[", "", "*", "", "`", "").Replace(example.label+versionPrefix(prefix)) + e.Version
 	}
 	return strings.Replace(title, "\n", e.Version, 1)
+}
+
+// cutAtVersion returns the text of a title before and after its version. It skips a leading date,
+// because 31.12.2025 contains the version 1.12.2.
+func cutAtVersion(title, version string) (before, after string) {
+	rest := withoutLeadingDate(title)
+	before, after, _ = strings.Cut(rest, version)
+	return strings.TrimSuffix(title, rest) + before, after
 }
 
 func versionPrefix(text string) string { return text[len(strings.TrimSuffix(text, "v")):] }

@@ -18,14 +18,17 @@ const (
 
 var (
 	slashDate         = lazyregexp.New(slashDatePattern)
+	paddedDate        = lazyregexp.New(`^(?:19|20)\d\d\.\d\d\.\d\d\b`)
 	yearLastDate      = lazyregexp.New(dotDatePattern + `|` + slashDatePattern)
 	urlOrYearLastDate = lazyregexp.New(urlPattern + `|` + dotDatePattern + `|` + slashDatePattern)
 	dateBeforeVersion = lazyregexp.New(`^\[?(?:\d\d\.\d\d\.|\d\d?/\d\d?/)(?:19|20)\d\d[] :,(–—-]+(\[?(?:Version |Release )?v?\d+\.\d.*)`)
 )
 
-// withoutLeadingDate returns "1.2.0" for the title "31.12.2026 - 1.2.0".
+// withoutLeadingDate returns "1.2.0" for the title "31.12.2026 - 1.2.0". The start may be the version
+// itself if it is not padded, as in 1.2.2026, or if the rest can be a date.
 func withoutLeadingDate(title string) string {
-	if m := dateBeforeVersion.FindStringSubmatch(title); m != nil && !yearLastDate.MatchString(m[1]) {
+	m := dateBeforeVersion.FindStringSubmatch(title)
+	if m != nil && !yearLastDate.MatchString(m[1]) && !paddedDate.MatchString(m[1]) {
 		return m[1]
 	}
 	return title
