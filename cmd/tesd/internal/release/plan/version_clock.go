@@ -102,16 +102,16 @@ func (bs *Bases) releaseAhead(b *Base) (release ReleaseTag, ok bool) {
 // CommitsAhead returns the commits of the releases that may show the code of HEAD to be old. Only a
 // complete history can show that. The value says whether the default branch is known to have made
 // the release, which matters if the clone has fetched the tag, but not that branch.
-func (bs *Bases) CommitsAhead() map[string]bool {
-	commits := make(map[string]bool)
+func (bs *Bases) CommitsAhead() (isOfDefault map[string]bool) {
+	isOfDefault = make(map[string]bool)
 	for _, b := range bs.List {
 		release, ok := bs.releaseAhead(b)
 		if ok && release.Commit != "" && !bs.Ancestry.Shallow {
-			isOfDefault := b.History.Get(release.Version).isFrom(bs.Branch.DefaultNames...)
-			commits[release.Commit] = commits[release.Commit] || isOfDefault
+			a := b.History.Get(release.Version)
+			isOfDefault[release.Commit] = isOfDefault[release.Commit] || a.isFrom(bs.Branch.DefaultNames...)
 		}
 	}
-	return commits
+	return isOfDefault
 }
 
 // datedVersion returns the version for a set of packages, after it has chosen the date to count from.
