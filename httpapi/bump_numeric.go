@@ -193,15 +193,15 @@ func (s *numericStep) check(known knownReleases) *failure {
 		return f
 	}
 	if _, isLine := version.ParseLine(from); !isLine && !known.has(s.members, from) {
-		release := known.highest(s.members, from, countNumbers(from))
+		release := known.highest(s.members, from, countNumbers(from), fsm.VersionReleased, fsm.VersionReverted)
 		if numeric(from).Line(countNumbers(from)).Contains(release) && countNumbers(release.String()) > countNumbers(from) {
 			return refuse(client.CodeInvalidRequest, "%q has no release %s, only longer ones such as %v: "+
 				"to stay in that line, use next from %[2]s.x, or name the new version", id, from, release)
 		}
 	}
-	// Only a patch can change the third number and keep the first two.
+	// Only a patch can get past this way, because the state machine refuses a larger step that would.
 	if countNumbers(s.next) == 4 {
-		release := known.highest(s.members, s.next, 3)
+		release := known.highest(s.members, s.next, 3, fsm.VersionReleased)
 		start, _ := release.Line(3).Bounds()
 		if numeric(s.next).Line(2).Contains(release) && start > upperKey(from) {
 			return refuse(client.CodeVersionTaken, "a patch bump of %q from %s would be %s, but %v is released: "+
@@ -235,9 +235,9 @@ func (k knownReleases) has(ids []string, text string) bool {
 	return false
 }
 
-// highest returns the highest final release of the entities that is in or below the line of the
-// first n numbers of a version. It returns zero if there is none.
-func (k knownReleases) highest(ids []string, text string, n int) (highest version.Version) {
+// highest returns the highest final version of the entities that has one of the states, and is in or
+// below the line of the first n numbers of a version. It returns zero if there is none.
+func (k knownReleases) highest(ids []string, text string, n int, states ...fsm.VersionState) (highest version.Version) {
 	v := numeric(text)
 	_, end := v.Line(n).Bounds()
 	numbers := strings.Split(text, ".")[:n]
@@ -251,7 +251,7 @@ func (k knownReleases) highest(ids []string, text string, n int) (highest versio
 		}
 		for lower := range k.registry.Versions(fsm.VersionFilter{EntityID: id, After: id + "@" + nextLine}) {
 			release := numeric(lower.Version)
-			if lower.State == fsm.VersionReleased && !release.IsPrerelease() && release.Key() < end {
+			if slices.Contains(states, lower.State) && !release.IsPrerelease() && release.Key() < end {
 				highest = version.Max(highest, release)
 				break // the ledger lists the highest version first
 			}

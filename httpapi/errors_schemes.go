@@ -47,12 +47,15 @@ func rejectedVersion(message string) (text string, ok bool) {
 }
 
 // followsEarlierScheme reports whether the entity's scheme also rejects the version in the ledger
-// that equals text, or else the next lower one. If there is neither, any rejected version counts.
+// that equals text, or else the next lower one with the same first number. If the ledger has no lower
+// version at all, any rejected version counts.
 func followsEarlierScheme(r fsm.Registry, e fsm.Entity, text string) bool {
 	scheme := schemeOf(e)
 	for _, filter := range []fsm.VersionFilter{{EntityID: e.ID, Version: text}, {EntityID: e.ID, After: e.ID + "@" + text}} {
 		for v, err := range r.Versions(filter) {
-			return err == nil && !schemechange.CanRead(scheme, v.Version)
+			isRelated := version.Adopt(scheme, v.Version).Part(0) == version.Adopt(scheme, text).Part(0)
+			isCounter := !strings.Contains(text, ".")
+			return err == nil && (isRelated || isCounter) && !schemechange.CanRead(scheme, v.Version)
 		}
 	}
 	examined := 0

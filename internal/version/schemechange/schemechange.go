@@ -5,6 +5,7 @@ package schemechange
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/tesd/tesd/internal/version"
 )
@@ -17,6 +18,10 @@ func SwitchAdvice(id, current string, from, to version.Scheme) string {
 	if CanRead(to, current) || canWrite(from, example) {
 		return ""
 	}
+	hasShortYear := version.IsCalendar(to) && version.Adopt(to, example).Part(0) == 0
+	if hasShortYear && version.Adopt(from, current).Part(0) > 999 {
+		return fmt.Sprintf("; every version of %v is lower than %s, so create another entity for it", to, current)
+	}
 	way := "delete it, and create it again with that scheme and a version"
 	if scheme := schemeToReach(example, current); scheme != nil {
 		way = fmt.Sprintf("first change its scheme to %v, and bump it to a version in the new format", scheme)
@@ -24,11 +29,26 @@ func SwitchAdvice(id, current string, from, to version.Scheme) string {
 	return fmt.Sprintf("; to switch %q to %v, %s that is higher than %s", id, to, way, current)
 }
 
+// AdviceFromSemVer is like [SwitchAdvice] for a caller that does not know the entity, which may
+// still have SemVer. The version may just as well be a typo, so it never advises a deletion.
+func AdviceFromSemVer(id, current string, to version.Scheme) string {
+	isPossible := CanRead(version.SemVer{}, current) && schemeToReach(version.Initial(to), current) != nil
+	advice := SwitchAdvice(id, current, version.SemVer{}, to)
+	if !isPossible || advice == "" {
+		return ""
+	}
+	return advice + " (unless the entity is new, or already has that scheme)"
+}
+
 // HotfixAdvice says how an entity at a version makes a hotfix of old, which dates from an earlier
 // scheme.
 func HotfixAdvice(id, current, old string, scheme version.Scheme) string {
 	way := "create another entity with that scheme for its hotfixes"
-	if earlier := schemeToReach(old, current); earlier != nil {
+	earlier := schemeToReach(old, current)
+	if earlier == (version.Numeric{}) && strings.Count(old, ".") == 1 {
+		earlier = version.PEP440{} // 3.2 may come from either, and a numeric patch would be 3.3
+	}
+	if earlier != nil {
 		way = fmt.Sprintf("change the scheme to %v for the hotfix, and back to %v afterwards", earlier, scheme)
 	}
 	return fmt.Sprintf("; that line of %q dates from an earlier scheme, so %s", id, way)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
@@ -78,10 +77,10 @@ func WithSwitchAdvice(err error, entities ...client.Entity) error {
 	}
 	for _, e := range entities {
 		scheme, invalid := version.ParseScheme(e.Scheme)
-		if invalid != nil || !strings.HasPrefix(e.Scheme, "calver:") || !schemechange.CanRead(version.SemVer{}, e.CurrentVersion) {
+		if invalid != nil || !version.IsCalendar(scheme) {
 			continue
 		}
-		if advice := schemechange.SwitchAdvice(e.ID, e.CurrentVersion, version.SemVer{}, scheme); advice != "" {
+		if advice := schemechange.AdviceFromSemVer(e.ID, e.CurrentVersion, scheme); advice != "" {
 			return fmt.Errorf("%w%s", err, advice)
 		}
 	}
