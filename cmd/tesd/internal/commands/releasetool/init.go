@@ -140,15 +140,20 @@ func checkSettings(a *cli.App, p *checkout.Proposal) error {
 	return fmt.Errorf("%s lacks these settings:\n%sRun \"tesd init\" to add them. To decline one, comment it out afterwards", config.FileName, missing)
 }
 
-// describeUploads returns a line for each index if the proposal turns uploads on.
+// describeUploads returns a line for each index if the proposal turns uploads on. If they are on
+// already, it returns only the warnings.
 func describeUploads(ctx context.Context, a *cli.App, p *checkout.Proposal, isForJob bool) []string {
 	turnsOn := slices.ContainsFunc(p.Settings, func(s config.Setting) bool {
 		return slices.Equal(s.Key, []string{"publish", "upload"}) && s.Value == true && !s.Weak
 	})
-	if !turnsOn {
+	if !turnsOn && !p.Project.Config.Publish.Upload {
 		return nil
 	}
-	return pipeline.Destinations(ctx, p.Project, a.Environ, isForJob)
+	lines := pipeline.Destinations(ctx, p.Project, a.Environ, isForJob)
+	if turnsOn {
+		return lines
+	}
+	return slices.DeleteFunc(lines, func(line string) bool { return !strings.HasPrefix(line, "warning: ") })
 }
 
 // unconvertedAdvice follows the settings of other tools that tesd ignores, because an upload cannot be undone.
@@ -161,6 +166,7 @@ func describeProposal(p *checkout.Proposal, destinations []string) string {
 	fmt.Fprintf(&b, "Found %s: %s\n", cli.Count(len(p.Project.Packages), "package", "packages"), phrase.List(p.Project.Packages))
 	if len(p.Settings) == 0 {
 		b.WriteString(config.FileName + " is up to date.\n")
+		b.WriteString(cli.Indented(destinations))
 		return b.String()
 	}
 	unconverted := cli.Indented(p.Unconverted)

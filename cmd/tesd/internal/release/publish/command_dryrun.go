@@ -57,10 +57,11 @@ func DryRun(ctx context.Context, o Options, runner Runner) (*Rehearsal, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m, ok := r.uploader.(*packageManagers); ok {
+	rehearsal, err := r.build(ctx, d.Plan, d.head(), edits)
+	if m, ok := r.uploader.(*packageManagers); ok && err == nil {
 		r.nameIndexes(m.batch.Packages)
 	}
-	return r.build(ctx, d.Plan, d.head(), edits)
+	return rehearsal, err
 }
 
 // readOnlyAllocator returns the allocator of a dry run, which only reads. A dry run must work in a pull request
@@ -115,8 +116,11 @@ func (r *rehearser) rehearseLateUpload(ctx context.Context, d *decision) (*Rehea
 	if err := r.tolerateCredentials(r.checkLateUpload(ctx, late)); err != nil {
 		return nil, err
 	}
-	r.nameIndexes(late.missing)
-	return r.build(ctx, late.plan, d.head(), checkout.Edits{})
+	rehearsal, err := r.build(ctx, late.plan, d.head(), checkout.Edits{})
+	if err == nil {
+		r.nameIndexes(late.missing)
+	}
+	return rehearsal, err
 }
 
 // check is like [attempt.check], but tolerates what is wrong in every pull request: the branch and the credentials.
@@ -150,6 +154,7 @@ func (r *rehearser) tolerateCredentials(err error) error {
 }
 
 // nameIndexes says where the package managers would send each package, so that a wrong index shows before any upload.
+// It follows the build, because packing can correct an index.
 func (r *rehearser) nameIndexes(packages []*upload.Package) {
 	for _, p := range packages {
 		if p.HasUpload() {

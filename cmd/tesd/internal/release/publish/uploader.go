@@ -24,6 +24,10 @@ type uploader interface {
 	// else has uploaded, even together with an [upload.ErrCredentials].
 	checkIndexes(ctx context.Context, d *decision) ([]*upload.Package, error)
 
+	// setAside sets untracked files aside before the build, and finds out whether an upload of the
+	// plan would go to another index without them. It follows checkIndexes.
+	setAside(ctx context.Context, p *plan.Plan, l upload.Leftovers) error
+
 	// pack creates and inspects the archives that upload sends. It follows checkIndexes.
 	pack(ctx context.Context, c commands, uncommitted bool) ([]upload.Archive, error)
 

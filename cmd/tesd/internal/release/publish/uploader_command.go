@@ -32,6 +32,18 @@ func (userCommand) checkIndexes(context.Context, *decision) ([]*upload.Package, 
 	return nil, nil
 }
 
+// setAside treats the command as the script of each package, so it only warns.
+func (c userCommand) setAside(ctx context.Context, p *plan.Plan, l upload.Leftovers) error {
+	var packages []*upload.Package
+	for _, r := range p.Releases {
+		if script := commandOf(c, r); script != "" {
+			artifacts := r.Base.Artifacts(r.NewVersion)
+			packages = append(packages, &upload.Package{ID: r.EntityID, Version: r.NewVersion, Script: script, ScriptArtifacts: artifacts})
+		}
+	}
+	return upload.Open(c.checkout.Root, c.environ).SetAside(ctx, packages, l, c.checkout.Warnf)
+}
+
 func (userCommand) pack(context.Context, commands, bool) ([]upload.Archive, error) { return nil, nil }
 
 func (userCommand) close() {}

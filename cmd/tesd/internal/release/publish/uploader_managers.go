@@ -65,6 +65,7 @@ func (m *packageManagers) uploadOfVersion(p *plan.Package, version string) *uplo
 		u.Artifacts = p.Artifacts(version)
 	} else if script != config.Off {
 		u.Script = script
+		u.ScriptArtifacts = p.Artifacts(version)
 	}
 	for _, d := range p.Dependencies {
 		u.Needs = append(u.Needs, d.On.ID)
@@ -122,6 +123,10 @@ func (m *packageManagers) checkTaken(ctx context.Context, d *decision) error {
 		}
 	}
 	return nil
+}
+
+func (m *packageManagers) setAside(ctx context.Context, _ *plan.Plan, l upload.Leftovers) error {
+	return m.batch.SetAside(ctx, l)
 }
 
 // pack replaces the archives of an earlier attempt. Its error names the package that has failed, for the record of the release.

@@ -24,6 +24,7 @@ type Package struct {
 	ID, Version, Dir string
 	Artifacts        []workspace.Artifact // what its package managers upload
 	Script           string               // a shell command that replaces the package managers
+	ScriptArtifacts  []workspace.Artifact // what the script probably uploads
 	Needs            []string             // the IDs of its dependencies
 	MustNotNeed      []string             // the names of private members, which users cannot download
 	IsTaken          bool                 // an earlier run has failed with [ErrTaken], so a refusal is no sign of success
@@ -41,6 +42,13 @@ type artifact struct {
 	stager stager // the manager, if the upload is staged; otherwise nil
 
 	destination index // set by [Batch.Check]; [Batch.Pack] changes it if the archive leads elsewhere
+
+	isChosenInCheckout bool            // a file of the checkout has named the destination before the build
+	hidden             *hiddenSettings // set by [Batch.SetAside] if the destination depends on leftovers
+
+	// isUploaded is set if [Batch.Pack] has let a wrong destination pass because the right index
+	// has the version. The artifact must then not be sent.
+	isUploaded bool
 
 	folder string   // for its archives; set by [Batch.Pack]
 	files  []string // the archives; nil if packing has failed, or if the package manager cannot pack before the upload
@@ -131,6 +139,9 @@ func (b *Batch) Check(ctx context.Context) error {
 	loggedOut := make([]error, len(b.Packages))
 	err := b.eachArtifact(ctx, func(ctx context.Context, i int, a *artifact) (err error) {
 		a.destination, err = a.index(ctx)
+		if m, ok := a.manager.(nodeManager); ok {
+			a.isChosenInCheckout = m.node().isInCheckout(ctx, a.destination)
+		}
 		if a.destination.doubt != "" {
 			b.warnf("%s", a.destination.doubt)
 		}
@@ -142,6 +153,9 @@ func (b *Batch) Check(ctx context.Context) error {
 		}
 		if err == nil {
 			err = a.check(ctx, &a.destination)
+		}
+		if errors.Is(err, errForeignLogin) && a.pkg.SkipsUpload {
+			return nil
 		}
 		if errors.Is(err, ErrCredentials) {
 			loggedOut[i] = err

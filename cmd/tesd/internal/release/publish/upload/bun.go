@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
@@ -30,16 +31,44 @@ func (b bun) index(ctx context.Context) (index, error) {
 	if err != nil {
 		return x, err
 	}
-	chosen := []string{b.getenv("BUN_CONFIG_REGISTRY"), bunAddress(bunfig.Get("install", "registry"))}
-	for _, registry := range bunfig.All("install", "scopes") {
-		if strings.TrimPrefix(registry.Key.Text, "@") == strings.TrimPrefix(b.scope(), "@") {
-			chosen = append(chosen, bunAddress(registry))
-		}
-	}
+	x.lacksVariable = b.hasUnknownVariable(x)
+	chosen := append(b.registriesIn(bunfig), b.getenv("BUN_CONFIG_REGISTRY"))
 	if !x.isAt(chosen...) {
 		x.conflict = b.checkLerna(ctx, x, path.Join(dir, ".npmrc"))
 	}
 	return x, nil
+}
+
+// hasUnknownVariable reports whether the line of .npmrc behind x has a variable that is not set.
+// Bun also takes variables from files such as .env.
+func (b bun) hasUnknownVariable(x index) bool {
+	keys := []string{b.scopeKey()}
+	if x.isGeneral {
+		keys = append(keys, "registry")
+	}
+	for _, key := range keys {
+		text := cmp.Or(npmrcText(b.path(path.Join(b.settingsDir(), ".npmrc")), key), npmrcText(b.userNPMRC(), key))
+		if _, isComplete := b.expand(text); !isComplete && !b.isInManifest(x) {
+			return true
+		}
+	}
+	return false
+}
+
+// bunDotenvFiles returns the files from which Bun's package manager reads variables. A later one wins.
+func bunDotenvFiles() []string {
+	return []string{".env", ".env.production", ".env.local", ".env.production.local"}
+}
+
+// registriesIn returns the general registry of a bunfig.toml, and that of the package's scope.
+func (b bun) registriesIn(bunfig *manifest.Value) []string {
+	return []string{bunAddress(bunfig.Get("install", "registry")), bunAddress(b.scopeEntry(bunfig))}
+}
+
+// scopeEntry returns what a bunfig.toml has for the package's scope, or nil. The "@" is optional there.
+func (b bun) scopeEntry(bunfig *manifest.Value) *manifest.Value {
+	scopes := bunfig.Get("install", "scopes")
+	return cmp.Or(scopes.Get(b.scope()), scopes.Get(strings.TrimPrefix(b.scope(), "@")))
 }
 
 // bunfigRegistry returns the address at a key of the table "install", in the bunfig.toml of the
@@ -61,14 +90,19 @@ func (b bun) check(ctx context.Context, _ *index) error {
 	if err := b.refuseOwnDirectory(); err != nil {
 		return err
 	}
-	if b.scope() != "" {
-		return nil // the scope may have a registry of its own, which "bun pm whoami" cannot ask
+	whoami, err := b.registryCommand(ctx, b.settingsDir(), "pm", "whoami")
+	if err != nil || b.scope() != "" {
+		return err // the scope may have a registry of its own, which "bun pm whoami" cannot ask
 	}
-	return b.checkLogin(ctx, command{dir: b.settingsDir(), args: b.args("pm", "whoami")})
+	return b.checkLogin(ctx, whoami)
 }
 
 func (b bun) exists(ctx context.Context) (bool, error) {
-	return b.lookUp(ctx, command{dir: b.settingsDir(), args: b.args("info", b.spec(), "version", "--json", "--no-cache")})
+	info, err := b.registryCommand(ctx, b.settingsDir(), "info", b.spec(), "version", "--json", "--no-cache")
+	if err != nil {
+		return false, err
+	}
+	return b.lookUp(ctx, info)
 }
 
 func (b bun) hooks() hookRunner {
@@ -96,13 +130,24 @@ func (b bun) pack(ctx context.Context, dir string, o packing) error {
 }
 
 func (b bun) upload(ctx context.Context, files []string, o Options) error {
-	return b.publishAsking(ctx, o, command{dir: b.Dir, args: b.args("publish", files[0])})
+	c, err := b.publishCommand(ctx, files[0])
+	if err != nil {
+		return err
+	}
+	return b.publishAsking(ctx, o, c)
+}
+
+func (b bun) publishCommand(ctx context.Context, file string) (command, error) {
+	return b.registryCommand(ctx, b.Dir, "publish", file)
 }
 
 func (b bun) finish(ctx context.Context, o Options) error {
 	return b.hooks().afterUpload(ctx, o)
 }
 
-func (b bun) args(args ...string) []string {
-	return append(append([]string{"bun"}, args...), flag("registry", b.ownRegistry())...)
+// registryCommand returns a call of Bun that talks to the registry of the package. It returns an
+// error if that call would give a login away.
+func (b bun) registryCommand(ctx context.Context, dir string, args ...string) (command, error) {
+	c := command{dir: dir, args: slices.Concat([]string{"bun"}, args, flag("registry", b.ownRegistry()))}
+	return c, b.checkLoginStays(ctx)
 }

@@ -38,7 +38,7 @@ func (b stagingBun) checkSettings() error {
 	}
 	readByNPM := []string{filepath.Join(root, ".npmrc"), b.userNPMRC()}
 	files := append([]string{filepath.Join(filepath.Dir(b.userBunfig()), ".npmrc")}, readByNPM...)
-	for _, name := range []string{".env", ".env.local", ".env.production", ".env.production.local"} {
+	for _, name := range bunDotenvFiles() {
 		files = append(files, filepath.Join(root, name), filepath.Join(b.path(b.Dir), name))
 	}
 	namesRegistry := regexp.MustCompile(`(?im)^\s*(export\s+)?(\w+_config_|@\S+:)?registry\s*=`)
@@ -88,7 +88,7 @@ func (b stagingBun) upload(ctx context.Context, files []string, o Options) error
 		return err
 	}
 	args := append(b.publishArgs(files[0]), b.registryFlags(x)...)
-	return b.publishOrAsk(ctx, o, b.npmCommand(args...))
+	return b.publishOrAsk(ctx, o, allowingArchive(b.npmCommand(args...)))
 }
 
 // npmCommand returns a call of npm. Without --force, npm refuses to run in a project whose field devEngines names Bun.

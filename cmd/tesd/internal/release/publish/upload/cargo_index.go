@@ -21,20 +21,32 @@ func (c cargo) findRegistry() (string, error) {
 	if name := c.getenv(variable); name != "" {
 		return name, nil
 	}
+	name, err := c.setting("registry", "default")
+	if err != nil {
+		return "", c.unknownIndexError(err, variable)
+	}
+	return cmp.Or(name, cargoDefaultRegistry), nil
+}
+
+// registryAddress returns the address of the crate's registry, or "" if no setting has one.
+func (c cargo) registryAddress() string {
+	address, _ := c.setting("registries", c.registry, "index") // Cargo reports a broken file
+	return cmp.Or(c.getenv("CARGO_REGISTRIES_"+inVariable(c.registry)+"_INDEX"), address)
+}
+
+// setting returns the text at a key of Cargo's files, or "".
+func (c cargo) setting(key ...string) (string, error) {
 	for _, folder := range c.settingsFolders() {
 		file := filepath.Join(folder, "config") // the older name hides the newer one
 		if _, err := os.Stat(file); err != nil {
 			file += ".toml"
 		}
-		name, err := cargoFile{path: file, isOptional: true}.defaultRegistry()
-		if err != nil {
-			return "", c.unknownIndexError(err, variable)
-		}
-		if name != "" {
-			return name, nil
+		value, err := cargoFile{path: file, isOptional: true}.setting(key)
+		if value != "" || err != nil {
+			return value, err
 		}
 	}
-	return cargoDefaultRegistry, nil
+	return "", nil
 }
 
 // settingsFolders returns the folders in which Cargo looks for the settings of the crate. An earlier one wins.
@@ -67,11 +79,11 @@ type cargoFile struct {
 	depth      int // how many includes have led to it
 }
 
-// defaultRegistry returns the setting registry.default, or "". The file's own value wins, and then
+// setting returns the text at a key, or "". The file's own value wins, and then
 // that of its last include. An include is a path or a table:
 //
 //	include = ["shared.toml", {path = "local.toml", optional = true}]
-func (f cargoFile) defaultRegistry() (string, error) {
+func (f cargoFile) setting(key []string) (string, error) {
 	settings, err := parseSettings(f.path, "config.toml")
 	switch {
 	case err != nil:
@@ -81,9 +93,9 @@ func (f cargoFile) defaultRegistry() (string, error) {
 	case f.depth > maxIncludeDepth:
 		return "", fmt.Errorf("%s is in a cycle of includes", filepath.Clean(f.path))
 	}
-	if name := settings.Get("registry", "default"); name != nil {
+	if name := settings.Get(key...); name != nil {
 		if name.Str() == "" {
-			return "", fmt.Errorf("%s:%d: registry.default is not a name", f.path, name.Line())
+			return "", fmt.Errorf("%s:%d: %s is not a name", f.path, name.Line(), strings.Join(key, "."))
 		}
 		return name.Str(), nil
 	}
@@ -98,7 +110,7 @@ func (f cargoFile) defaultRegistry() (string, error) {
 			return "", fmt.Errorf("%s:%d: an include has no path", f.path, entry.Line())
 		}
 		included := cargoFile{path: resolvePath(dir, path), isOptional: entry.Str("optional") == "true", depth: f.depth + 1}
-		if name, err := included.defaultRegistry(); name != "" || err != nil {
+		if name, err := included.setting(key); name != "" || err != nil {
 			return name, err
 		}
 	}

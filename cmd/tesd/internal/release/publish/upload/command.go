@@ -111,14 +111,25 @@ func (c *Checkout) query(ctx context.Context, q command) (string, error) {
 
 // sharedQuery is like query, but runs the command only once for all packages.
 func (c *Checkout) sharedQuery(ctx context.Context, q command) (string, error) {
-	key := fmt.Sprintf("%#v", q)
+	return c.once(fmt.Sprintf("%#v", q), func() (string, error) { return c.query(ctx, q) })
+}
+
+// once calls ask only for the first caller with a key. The others get the same answer.
+func (c *Checkout) once(key string, ask func() (string, error)) (string, error) {
 	c.mu.Lock()
 	if c.answers[key] == nil {
-		c.answers[key] = sync.OnceValues(func() (string, error) { return c.query(ctx, q) })
+		c.answers[key] = sync.OnceValues(ask)
 	}
 	answer := c.answers[key]
 	c.mu.Unlock()
 	return answer()
+}
+
+// forgetAnswers makes the package managers answer again, because their files may have changed.
+func (c *Checkout) forgetAnswers() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	clear(c.answers)
 }
 
 // run runs a command that builds or uploads. Its output is shown only if it fails, because uploads run in parallel.

@@ -24,12 +24,13 @@ type index struct {
 	public         bool // it is the public index of its ecosystem
 	isGeneral      bool // it is the npm registry for all packages, and not that of a scope or a manifest
 	isOfScope      bool // it is the npm registry of a scope, which npm prefers to publishConfig.registry
+	lacksVariable  bool // its setting has a variable that tesd has had to leave out
 	addsProvenance bool // the trial of trusted publishing has shown that npm adds provenance by itself
 }
 
 // String describes the index for people, without credentials.
 func (x index) String() string {
-	address := redact.URLs(x.address)
+	address := redact.URLs(bunLoginSuffix.ReplaceAllString(x.address, ""))
 	if x.name != "" && address != "" {
 		address = " (" + address + ")"
 	}

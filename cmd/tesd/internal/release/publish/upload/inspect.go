@@ -47,7 +47,7 @@ func (b *Batch) inspect(ctx context.Context, o PackOptions) ([]Archive, error) {
 	g.SetLimit(b.jobs)
 	for i, a := range artifacts {
 		g.Go(func() error {
-			results[i] = tree.inspect(ctx, a)
+			results[i] = b.inspectArtifact(ctx, tree, a)
 			b.applyPublicRules(ctx, a, &results[i].Findings, o.DryRun)
 			b.refusePrivateMembers(a, &results[i].Findings)
 			return nil
@@ -132,7 +132,8 @@ func (c *Checkout) emptySubmodulesIn(ctx context.Context, dir string, warnf func
 	return empty, nil
 }
 
-func (t *workTree) inspect(ctx context.Context, a *artifact) (result inspection) {
+func (b *Batch) inspectArtifact(ctx context.Context, t *workTree, a *artifact) (result inspection) {
+	result.Findings = b.refuseHiddenSettings(ctx, a)
 	var packed []string
 	for _, file := range a.files {
 		contents, err := archive.Read(ctx, file)
@@ -141,7 +142,7 @@ func (t *workTree) inspect(ctx context.Context, a *artifact) (result inspection)
 			continue
 		}
 		findings := contents.Inspect(a.Name, a.Version)
-		t.followArchive(ctx, a, contents, &findings)
+		b.confirmDestination(ctx, a, file, contents, &findings)
 		result.Refusals = append(result.Refusals, findings.Refusals...)
 		result.Warnings = append(result.Warnings, findings.Warnings...)
 		result.URLRequirements = append(result.URLRequirements, findings.URLRequirements...)

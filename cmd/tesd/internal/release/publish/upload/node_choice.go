@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/url"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/text/redact"
 )
 
@@ -19,7 +21,7 @@ import (
 
 // isSameAs reports whether two npm registries are one, however their addresses are spelled.
 func (x index) isSameAs(other index) bool {
-	return x.isAt(other.address) || x.isPublicNPM() && other.isPublicNPM()
+	return x.isAt(other.address) || x.seemsPublic() && other.seemsPublic()
 }
 
 // isAt reports whether one of some addresses leads to the registry. An empty one leads nowhere.
@@ -29,11 +31,44 @@ func (x index) isAt(addresses ...string) bool {
 	})
 }
 
-// hostAndPath turns "https://ada:secret@NPM.example:443/house/" into "npm.example/house/".
+// isNestedWith reports whether one of two addresses continues the other by whole segments. Such
+// addresses often lead to one registry, as with GitHub's optional "/OWNER".
+func (x index) isNestedWith(other index) bool {
+	a, b := hostAndPath(x.address), hostAndPath(other.address)
+	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
+}
+
+// host returns the host and the port of a registry, or "" for the public one, which has several.
+func (x index) host() string {
+	if x.seemsPublic() {
+		return ""
+	}
+	host, _, _ := strings.Cut(hostAndPath(x.address), "/")
+	return host
+}
+
+// bunLoginSuffix matches the login that Bun accepts at the end of an address.
+var bunLoginSuffix = lazyregexp.New(`[:/](?:username=[^:/]*[:/])?_(?:authToken|auth|password)=(.*)`)
+
+// hostAndPath turns "https://ada:secret@NPM.example:443/./h%6Fuse" into "npm.example/house/".
 func hostAndPath(address string) string {
-	address = strings.TrimRight(strings.ToLower(redact.URLs(address)), "/") + "/"
-	address = strings.Replace(address, ":443/", "/", 1)
-	return strings.TrimPrefix(strings.TrimPrefix(address, "https://"), "http://")
+	address = redact.URLs(bunLoginSuffix.ReplaceAllString(address, ""))
+	parsed, err := url.Parse(address)
+	if err != nil { // it may have a variable
+		return strings.ToLower(strings.TrimRight(address, "/")) + "/"
+	}
+	defaultPort := map[string]string{"http": ":80", "https": ":443"}[parsed.Scheme]
+	place := strings.TrimSuffix(parsed.Host, defaultPort) + path.Clean("/"+parsed.Path)
+	return strings.ToLower(strings.TrimSuffix(place, "/")) + "/"
+}
+
+// npmsHost matches the result of [hostAndPath] for npm's own address of the public registry.
+var npmsHost = lazyregexp.New(`^registry\.npmjs\.\w+/$`)
+
+// seemsPublic is like [index.isPublicNPM], but also works if npm has not told its default. Many
+// machines with Bun have no npm.
+func (x index) seemsPublic() bool {
+	return x.isPublicNPM() || npmsHost.MatchString(hostAndPath(x.address))
 }
 
 // isPublicNPM reports whether x is the public npm registry, at npm's address or at Yarn's.

@@ -15,6 +15,12 @@ type lernaProject struct {
 	settings  *manifest.Value // nil if tesd cannot read the file
 }
 
+// registry returns the registry in the project's own settings, or "".
+func (l *lernaProject) registry() string {
+	commands := l.settings.Get("command")
+	return cmp.Or(commands.Str("publish", "registry"), commands.Str("version", "registry"), l.settings.Str("registry"))
+}
+
 // findLerna returns the nearest project at or above the package, whichever packages that project
 // lists. It returns nil if there is none.
 func (p nodePackage) findLerna() *lernaProject {
@@ -43,8 +49,7 @@ func (p nodePackage) lernaRegistry(l *lernaProject, x index) (address, file stri
 	npmrc := path.Join(l.dir, ".npmrc")
 	ofScope := npmrcText(p.path(npmrc), p.scopeKey())
 	ofUsersScope := npmrcText(p.userNPMRC(), p.scopeKey())
-	commands := l.settings.Get("command")
-	own := cmp.Or(commands.Str("publish", "registry"), commands.Str("version", "registry"), l.settings.Str("registry"))
+	own := l.registry()
 	switch {
 	case p.ownScopeRegistry() != "":
 		return p.ownScopeRegistry(), p.Manifest.File.Path

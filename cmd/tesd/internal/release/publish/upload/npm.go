@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path"
@@ -18,6 +19,7 @@ func (npm) tool() string { return "npm" }
 func (n npm) index(ctx context.Context) (index, error) {
 	x, err := n.askIndex(ctx, "npm", n.settingsDir())
 	x.conflict = n.checkLerna(ctx, x, path.Join(n.settingsDir(), ".npmrc"))
+	x.doubt = cmp.Or(x.doubt, n.doubtYarnrc(ctx, x))
 	return x, err
 }
 
@@ -120,7 +122,15 @@ func (n npm) selection(packed []string) selection {
 
 // upload must not run in the folder of a member, where npm 10 would ignore the archive and publish that folder.
 func (n npm) upload(ctx context.Context, files []string, o Options) error {
-	return n.publishOrAsk(ctx, o, command{dir: n.settingsDir(), args: append([]string{"npm"}, n.publishArgs(files[0])...)})
+	c := command{dir: n.settingsDir(), args: append([]string{"npm"}, n.publishArgs(files[0])...)}
+	return n.publishOrAsk(ctx, o, allowingArchive(c))
+}
+
+// allowingArchive lifts npm's setting "allow-file", which is meant for dependencies, but also stops
+// the upload of an archive. The command must run no hook, because a hook could install something.
+func allowingArchive(c command) command {
+	c.env = append(c.env, "npm_config_allow_file=all", "NPM_CONFIG_ALLOW_FILE=all")
+	return c
 }
 
 func (n npm) finish(ctx context.Context, o Options) error {

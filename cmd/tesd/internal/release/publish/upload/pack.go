@@ -94,6 +94,7 @@ func (b *Batch) Pack(ctx context.Context, o PackOptions) ([]Archive, error) {
 	for _, members := range b.groups() {
 		errs = append(errs, b.packGroup(ctx, members, o))
 	}
+	b.checkout.forgetAnswers() // the build can even choose another version of a package manager
 	archives, err := b.inspect(ctx, o)
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path"
 	"regexp"
+	"strings"
 
 	"github.com/tesd/tesd/internal/text/textfile"
 	"golang.org/x/mod/semver"
@@ -141,17 +142,26 @@ func (p pnpm) pack(ctx context.Context, dir string, o packing) error {
 	return p.run(ctx, o.run, command{dir: p.Dir, args: []string{"pnpm", "pack", "--pack-destination=" + dir}})
 }
 
-// upload turns off pnpm's checks of the branch, which fail on a detached HEAD.
 func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
-	c, err := p.registryCommand(ctx, append(p.publishArgs(files[0]), "--no-git-checks")...)
+	c, err := p.publishCommand(ctx, files[0])
 	if err != nil {
 		return err
 	}
+	// Version 10 hands the archive to npm. Earlier ones may run hooks, and later ones need no npm.
+	if version, _ := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "--version"}}); strings.HasPrefix(version, "10.") {
+		c = allowingArchive(c)
+	}
+	return p.publishOrAsk(ctx, o, c)
+}
+
+// publishCommand turns off pnpm's checks of the branch, which fail on a detached HEAD.
+func (p pnpm) publishCommand(ctx context.Context, file string) (command, error) {
+	c, err := p.registryCommand(ctx, append(p.publishArgs(file), "--no-git-checks")...)
 	// pnpm 12 does not apply every setting in the manifest of an archive.
 	if p.Manifest.Str("publishConfig", "provenance") == "true" {
 		c.args = append(c.args, "--provenance")
 	}
-	return p.publishOrAsk(ctx, o, c)
+	return c, err
 }
 
 // keepGlobalConfig returns the variable that names the global settings of npm, which --prefix would hide. They may choose

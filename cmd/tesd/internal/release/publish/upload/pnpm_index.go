@@ -31,10 +31,7 @@ func (p pnpm) index(ctx context.Context) (x index, err error) {
 	default:
 		x, err = p.askIndex(ctx, "pnpm", p.settingsDir())
 	}
-	isChosen := x.isAt(
-		p.getenv("pnpm_config_registry"), p.getenv("PNPM_CONFIG_REGISTRY"),
-		p.workspaceSetting(ctx, "registry"), p.workspaceSetting(ctx, p.scopeKey()), p.workspaceRegistry(),
-	)
+	isChosen := x.isAt(p.getenv("pnpm_config_registry"), p.getenv("PNPM_CONFIG_REGISTRY")) || x.isAt(p.registriesOfWorkspace(ctx)...)
 	if x.conflict == nil && !isChosen {
 		x.conflict = p.checkLerna(ctx, x, path.Join(dir, ".npmrc"))
 	}
@@ -107,6 +104,11 @@ func (p pnpm) missedByNPM(ctx context.Context, key string) string {
 		return ""
 	}
 	return answer
+}
+
+// registriesOfWorkspace returns the registries that pnpm-workspace.yaml names for the package.
+func (p pnpm) registriesOfWorkspace(ctx context.Context) []string {
+	return []string{p.workspaceSetting(ctx, "registry"), p.workspaceSetting(ctx, p.scopeKey()), p.workspaceRegistry()}
 }
 
 // workspaceRegistry returns the general registry that pnpm-workspace.yaml gives the package in pnpm

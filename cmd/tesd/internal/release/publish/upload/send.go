@@ -143,7 +143,12 @@ func (b *Batch) Finish(ctx context.Context, p *Package) error {
 
 // send uploads the archives of an artifact, and reports whether the index has lacked any.
 func (b *Batch) send(ctx context.Context, a *artifact, o Options) (sent bool, err error) {
-	if !o.Rerun {
+	switch {
+	case a.isUploaded && o.Rerun:
+		return false, nil
+	case a.isUploaded:
+		return false, ErrExists
+	case !o.Rerun:
 		return true, a.upload(ctx, a.files, o)
 	}
 	files := a.files

@@ -20,7 +20,7 @@ func TestRegistryOfTheArchive(t *testing.T) {
 
 		"an added registry":  {packed: own, want: house, wantWarning: "Give packages/a/package.json"},
 		"another registry":   {config: field("registry", mirror), packed: own, want: house, wantWarning: "instead of " + mirror},
-		"npm stages for Bun": {files: files{"bun.lockb": "", "home/.npmrc": ""}, stages: true, packed: own, want: house, wantWarning: house},
+		"npm stages for Bun": {files: files{"bun.lockb": "", "home/.npmrc": ""}, stages: true, packed: own, want: house},
 		"an unknown default": {files: files{"home/.npmrc": ""}, config: own, packed: none, want: "the default registry", wantWarning: "Keep"},
 
 		"the settings name it too": {files: files{".npmrc": "registry=" + house}, config: own, packed: none, want: house},
