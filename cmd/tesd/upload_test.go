@@ -21,7 +21,7 @@ import (
 // fakeNPM keeps its index in the folder $INDEX, with a copy of the manifest for each version, and logs each upload in
 // $UPLOADS. Uploads of the package $FAIL fail, and the script $DURING runs before each. The version
 // $UNPUBLISHED is refused, but not listed. The script $HOOK stands for each hook that tesd runs. "npm stage list" prints $STAGES,
-// and fails if that is an error code.
+// and fails if that is an error code. While the file $LISTED_WITH exists, every version is listed.
 const fakeNPM = `#!/bin/sh
 field() { sed -n "s/.*\"$1\": *\"\([^\"]*\)\".*/\1/p" "$manifest"; }
 if [ "$1" = stage ]; then shift; staged=staged; fi
@@ -31,7 +31,7 @@ case $1 in
   whoami) [ -z "$LOGGED_OUT" ] || { echo ENEEDAUTH; exit 1; } ;;
   view)
     [ -z "$INDEX_DOWN" ] || { echo E503; exit 1; }
-    [ -e "$INDEX/$4" ] || { echo E404; exit 1; }
+    [ -e "$INDEX/$4" ] || [ -e "$LISTED_WITH" ] || { echo E404; exit 1; }
     echo "\"${4##*@}\"" ;;
   pack)
     [ $# = 2 ] || exit 1 # tesd then packs each workspace alone

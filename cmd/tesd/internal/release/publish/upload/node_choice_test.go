@@ -29,8 +29,13 @@ const (
 
 // choiceTool stands in for each package manager. It prints only the settings that a case gives it
 // in variables, so tesd reads the others from the files. It packs $PACKED as the manifest.
+// The comment in it has the texts by which tesd recognizes pnpm and Bun.
 const choiceTool = `#!/bin/sh
+# ERR_PNPM_GIT_NOT_CORRECT_BRANCH, bunx npm login
 case "${0##*/} $*" in
+  *" --dry-run"*) echo "Registry: $ANSWER" ;;
+  *" view "* | "bun info"*) echo "$LISTED" ;;
+  "bun --version") echo "$BUN_VERSION" ;;
   "pnpm --version") echo "${PNPM_VERSION:-10.0.0}" ;;
   "pnpm config get registry"*) echo "${npm_config_registry:-$PNPM_REGISTRY}" ;;
   "pnpm config get @co:registry"*) echo "$PNPM_SCOPE" ;;
@@ -52,7 +57,8 @@ type choiceCase struct {
 	environ []string
 	stages  bool
 	config  string // the fields of publishConfig
-	packed  string // the same in the archive, if it differs
+	packed  string // the same in the archive; if it is empty, nothing is packed
+	isSpent bool   // it is a rerun
 
 	want        string // the registry in the line "uploaded"
 	wantWarning string // a part of it; empty if there must be none
@@ -68,12 +74,7 @@ func field(key, address string) string { return fmt.Sprintf("%q: %q", key, addre
 // runChoices finds the destination in each case with fake package managers. All cases have the
 // files of base.
 func runChoices(t *testing.T, base files, cases map[string]choiceCase) {
-	testenv.Need(t, "sh", "tar")
-	bin := t.TempDir()
-	for _, tool := range []string{"npm", "pnpm", "yarn", "bun"} {
-		writeFile(t, bin, tool, choiceTool)
-	}
-	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	useChoiceTool(t)
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			b := c.newBatch(t, base)
@@ -97,6 +98,15 @@ func runChoices(t *testing.T, base files, cases map[string]choiceCase) {
 	}
 }
 
+func useChoiceTool(t *testing.T) {
+	testenv.Need(t, "sh", "tar")
+	bin := t.TempDir()
+	for _, tool := range []string{"npm", "pnpm", "yarn", "bun"} {
+		writeFile(t, bin, tool, choiceTool)
+	}
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+}
+
 func (c choiceCase) newBatch(t *testing.T, base files) *batch {
 	root := t.TempDir()
 	all := files{"packages/a/package.json": manifestWith(c.config), "home/.npmrc": "registry=" + ofUser}
@@ -112,6 +122,7 @@ func (c choiceCase) newBatch(t *testing.T, base files) *batch {
 	b := newBatch(t, root, append(environ, c.environ...), nil)
 	b.checkout.Stages = c.stages
 	b.open(packagesOf(artifactsOf(t, root)))
+	b.IsSpent = c.isSpent
 	return b
 }
 
@@ -168,6 +179,29 @@ func TestChoiceWithRealTools(t *testing.T) {
 		},
 		{situation: "a lost registry", tool: "npm", name: "a", files: stripped, advice: "Keep the registry", cure: chooseOwn},
 		{situation: "a lost registry", tool: "pnpm", name: "@co/a", files: stripped, advice: "Keep the registry", cure: chooseOwn},
+		{situation: "a lost registry", tool: "yarn", name: "a", files: stripped, advice: "Keep the registry", cure: chooseOwn},
+		{
+			situation: "the setting scope", tool: "npm", name: "a",
+			files:  files{"a/package.json": withOwn, ".npmrc": "scope=co\n" + usersScope},
+			advice: "Remove that setting", cure: files{".npmrc": usersScope},
+		},
+		{
+			situation: "the setting scope", tool: "pnpm10", name: "@other/a",
+			files:  files{"a/package.json": withOwn, ".npmrc": "scope=@co\n" + usersScope},
+			advice: "Remove that setting", cure: files{".npmrc": usersScope},
+		},
+		{
+			situation: "a scope in publishConfig", tool: "pnpm11.22", name: "@co/a", files: chooseScope,
+			advice: `Set "@co:registry" in .npmrc`, cure: files{".npmrc": houseScope},
+		},
+		{
+			situation: "a scope in publishConfig", tool: "bun1.3", name: "@co/a", files: chooseScope,
+			advice: `Set "@co:registry" in .npmrc`, cure: files{".npmrc": houseScope},
+		},
+		{
+			situation: "bunfig.toml", tool: "bun1.3", name: "a", files: files{"bunfig.toml": "install.registry = 'URL/house/'"},
+			advice: `Set "registry" in .npmrc`, cure: files{".npmrc": "registry=URL/house/\n"},
+		},
 	} {
 		t.Run(c.situation+" with "+c.tool, func(t *testing.T) {
 			r := newRegistries(t, c.tool, c.name, c.usersNPMRC)
@@ -199,14 +233,7 @@ type registries struct {
 }
 
 func newRegistries(t *testing.T, tool, name, usersNPMRC string) *registries {
-	testenv.Need(t, tool)
-	if tool == "pnpm10" {
-		program, _ := exec.LookPath(tool)
-		bin := t.TempDir()
-		writeFile(t, bin, "pnpm", fmt.Sprintf("#!/bin/sh\nexec %q \"$@\"\n", program))
-		t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
-		tool = "pnpm"
-	}
+	tool = useVersion(t, tool)
 	r := &registries{fixture: &fixture{T: t, dir: t.TempDir(), index: indextest.EmptyNPM(t)}, name: name}
 	r.setUp = map[string]string{
 		"pnpm": "echo 'packages: [a]' >> pnpm-workspace.yaml",
@@ -224,6 +251,30 @@ func newRegistries(t *testing.T, tool, name, usersNPMRC string) *registries {
 	r.write(files{"../npmrc": "registry=URL/user/\nupdate-notifier=false\n" + usersNPMRC + logins})
 	r.sh(".", `mv npmrc ~/.npmrc; sed -i.old '/^npmRegistryServer/s|$|/user|' ~/.yarnrc.yml`)
 	return r
+}
+
+// useVersion puts a program such as pnpm10 or bun1.3 first into PATH, under the name of its tool,
+// and returns that name. Only the full run has other old versions than pnpm 10, and a Node.js that
+// is new enough for pnpm 11.
+func useVersion(t *testing.T, program string) (tool string) {
+	tool = strings.TrimRight(program, "0123456789.")
+	links := map[string]string{tool: program}
+	if program != tool && program != "pnpm10" {
+		testenv.SkipUnlessFull(t)
+	}
+	if strings.HasPrefix(program, "pnpm11") {
+		links["node"] = "node24"
+	}
+	bin := t.TempDir()
+	for name, target := range links {
+		testenv.Need(t, target)
+		file, _ := exec.LookPath(target)
+		if err := os.Symlink(file, filepath.Join(bin, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	return tool
 }
 
 func (r *registries) write(all files) {

@@ -1,7 +1,6 @@
 package upload
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -196,11 +195,13 @@ func (d mismatch) describe() string {
 	if d.source.scope() != "" {
 		key = d.source.scopeKey()
 	}
-	tool := d.artifact.tool()
-	others := cmp.Or(map[string]string{"bun": "bunfig.toml, .env"}[tool], "pnpm-workspace.yaml")
-	return change + fmt.Sprintf("%s reads its settings differently than tesd. Set %q in %s to the registry that you mean, "+
-		"and remove any other registry for this package from publishConfig, %s and the environment",
-		tool, key, path.Join(d.source.settingsDir(), ".npmrc"), others)
+	tool, dir, others := "pnpm", d.source.Root, "pnpm-workspace.yaml"
+	if d.artifact.tool() == "bun" {
+		tool, dir, others = "Bun", d.source.settingsDir(), "bunfig.toml, .env"
+	}
+	return change + fmt.Sprintf("%s reads its settings differently than tesd. Set %q in %s to the registry that you mean. "+
+		"Remove any other registry for this package from publishConfig, %s and the environment",
+		tool, key, path.Join(dir, ".npmrc"), others)
 }
 
 // adviseRerun says how to reach the announced registry without a commit, which would skip the version.

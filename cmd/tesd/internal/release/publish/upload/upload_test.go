@@ -86,6 +86,7 @@ func packagesOf(artifacts []workspace.Artifact) (packages []*upload.Package) {
 type batch struct {
 	*upload.Batch
 	t        *testing.T
+	root     string
 	checkout *upload.Checkout
 	environ  []string
 
@@ -99,7 +100,7 @@ func newBatch(t *testing.T, root string, environ []string, packages []*upload.Pa
 	if output, err := exec.Command("git", "init", "-q", root).CombinedOutput(); err != nil {
 		t.Fatalf("git init: %v\n%s", err, output)
 	}
-	b := &batch{t: t, checkout: upload.Open(root, environ), environ: environ}
+	b := &batch{t: t, root: root, checkout: upload.Open(root, environ), environ: environ}
 	b.open(packages)
 	return b
 }
