@@ -55,7 +55,8 @@ func (b bun) hasUnknownVariable(x index) bool {
 	return false
 }
 
-// bunDotenvFiles returns the files from which Bun's package manager reads variables. A later one wins.
+// bunDotenvFiles returns the files from which Bun's package manager reads variables. A later one
+// wins.
 func bunDotenvFiles() []string {
 	return []string{".env", ".env.production", ".env.local", ".env.production.local"}
 }
@@ -65,7 +66,8 @@ func (b bun) registriesIn(bunfig *manifest.Value) []string {
 	return []string{bunAddress(bunfig.Get("install", "registry")), bunAddress(b.scopeEntry(bunfig))}
 }
 
-// scopeEntry returns what a bunfig.toml has for the package's scope, or nil. The "@" is optional there.
+// scopeEntry returns what a bunfig.toml has for the package's scope, or nil. The "@" is optional
+// there.
 func (b bun) scopeEntry(bunfig *manifest.Value) *manifest.Value {
 	scopes := bunfig.Get("install", "scopes")
 	return cmp.Or(scopes.Get(b.scope()), scopes.Get(strings.TrimPrefix(b.scope(), "@")))

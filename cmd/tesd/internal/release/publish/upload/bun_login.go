@@ -27,8 +27,8 @@ const bunWithOwnLogins = "1.5"
 // errForeignLogin means that Bun would send the login of one registry to another host.
 var errForeignLogin = errors.New("Bun would send a login to the wrong host")
 
-// checkLoginStays returns an [errForeignLogin] if Bun, given the registry of the manifest as a flag,
-// would send it a token or a password that the files give only to another host.
+// checkLoginStays returns an [errForeignLogin] if Bun, given the registry of the manifest as a
+// flag, would send it a token or a password that the files give only to another host.
 func (b bun) checkLoginStays(ctx context.Context) error {
 	own := index{address: b.ownRegistry()}
 	if own.address == "" {
@@ -66,7 +66,8 @@ type oldBunSettings struct {
 	hasTokenVariable bool
 }
 
-// loginOfGeneral returns the login that Bun chooses. Up to version 1.3.0, any path of the host will do.
+// loginOfGeneral returns the login that Bun chooses. Up to version 1.3.0, any path of the host will
+// do.
 func (s oldBunSettings) loginOfGeneral() (chosen bunLogin) {
 	for _, l := range s.logins {
 		if l.isSameAs(s.general) {

@@ -56,8 +56,8 @@ func TestLoginOfOldBun(t *testing.T) {
 }
 
 // TestRealBunKeepsLoginsApart checks that the host in publishConfig never sees the login of the
-// general registry, whichever step comes first. The version that the refusal advises uploads with the
-// host's own login.
+// general registry, whichever step comes first. The version that the refusal advises uploads with
+// the host's own login.
 func TestRealBunKeepsLoginsApart(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	for program, isRefused := range map[string]bool{"bun1.2": true, "bun1.3": true, "bun": false} {

@@ -63,7 +63,8 @@ func (b *Batch) SetAside(ctx context.Context, l Leftovers) error {
 			h.files = likely
 		}
 		if a.pkg.Script != "" {
-			b.warnf("%s: unless the build or the upload command writes them again, %s", a.pkg, h.describe())
+			b.warnf("%s: %s. That does no harm if the build or the upload command writes them again. "+
+				"Otherwise, add them to .git/info/exclude, so that they stay in place", a.pkg, h)
 			continue
 		}
 		a.hidden = h
@@ -219,15 +220,14 @@ func (b *Batch) refuseHiddenSettings(ctx context.Context, a *artifact) (f archiv
 	a.isUploaded = h.hasVersion && !slices.ContainsFunc(a.files, isNew)
 	switch {
 	case !a.isUploaded:
-		f.Refusals = []string{h.describe()}
+		f.Refusals = []string{fmt.Sprintf("%s. Add them to .git/info/exclude, so that they stay in place, or remove them. Then run the command again", h)}
 	case h.archives == nil && len(a.files) > 1:
-		f.Warnings = []string{"the index has this version, so tesd does not upload files that it may lack, because " + h.describe()}
+		f.Warnings = []string{fmt.Sprintf("%s. The index has this version, so nothing is uploaded. If it lacks a file, upload that one yourself", h)}
 	}
 	return f
 }
 
-func (h *hiddenSettings) describe() string {
-	return fmt.Sprintf("the package would go to %s instead of %s, because tesd sets these untracked settings aside: %s. "+
-		"Add them to .git/info/exclude to keep them in place, or remove them. Then run the command again",
+func (h *hiddenSettings) String() string {
+	return fmt.Sprintf("the package would go to %s instead of %s, because tesd sets these untracked settings aside: %s",
 		cmp.Or(h.without.String(), "another index"), h.with, phrase.List(h.files))
 }

@@ -62,8 +62,9 @@ func (p nodePackage) hasRegistriesOf(other nodePackage) bool {
 	return p.ownRegistry() == other.ownRegistry() && p.ownScopeRegistry() == other.ownScopeRegistry()
 }
 
-// registryOfScopeSetting returns the registry that npm's setting "scope" selects instead of x, or "".
-// With "scope=@acme", npm sends a package to "@acme:registry" unless its own scope has a registry.
+// registryOfScopeSetting returns the registry that npm's setting "scope" selects instead of x, or
+// "". With "scope=@acme", npm sends a package to "@acme:registry" unless its own scope has a
+// registry.
 func (a *artifact) registryOfScopeSetting(ctx context.Context, x index, packed nodePackage) string {
 	ask := func(key string) string { return packed.askSetting(ctx, "npm", packed.settingsDir(), key) }
 	if p, ok := a.manager.(pnpm); ok {
@@ -204,7 +205,8 @@ func (d mismatch) describe() string {
 		tool, key, path.Join(dir, ".npmrc"), others)
 }
 
-// adviseRerun says how to reach the announced registry without a commit, which would skip the version.
+// adviseRerun says how to reach the announced registry without a commit, which would skip the
+// version.
 func (d mismatch) adviseRerun(ctx context.Context) string {
 	const again = "run the command again with "
 	var way string

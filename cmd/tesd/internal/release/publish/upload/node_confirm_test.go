@@ -45,7 +45,8 @@ func TestRegistryOfTheArchive(t *testing.T) {
 const unchanged = `"access": "public"`
 
 // TestAnswerThatDiffers checks what tesd does if Bun or pnpm names another registry than predicted.
-// It refuses only if the repository has chosen the predicted one, or if the package would become public.
+// It refuses only if the repository has chosen the predicted one, or if the package would become
+// public.
 func TestAnswerThatDiffers(t *testing.T) {
 	testenv.SkipUnlessWide(t)
 	bun := func(answer string, more ...string) []string {
@@ -116,8 +117,8 @@ func TestSettingScope(t *testing.T) {
 	})
 }
 
-// TestFinishingWithoutCommit checks, with the real tools, that the advice for a refused rerun brings
-// the package to the announced registry.
+// TestFinishingWithoutCommit checks, with the real tools, that the advice for a refused rerun
+// brings the package to the announced registry.
 func TestFinishingWithoutCommit(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	manifest := func(config, more string) string {

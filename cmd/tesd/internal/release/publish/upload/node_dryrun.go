@@ -10,10 +10,10 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// pnpm and Bun read their settings differently from one version to the next, so tesd asks them where
-// an archive will go. The question is a dry run of the upload, which not every tool makes harmless:
-// pnpm 7 really uploads, and pnpm 8 and Yarn run hooks. TestDryRunIsHarmless covers the versions
-// that tesd asks.
+// pnpm and Bun read their settings differently from one version to the next, so tesd asks them
+// where an archive will go. The question is a dry run of the upload, which not every tool makes
+// harmless: pnpm 7 really uploads, and pnpm 8 and Yarn run hooks. TestDryRunIsHarmless covers the
+// versions that tesd asks.
 
 // A dryRunner is a package manager whose dry run names the registry.
 type dryRunner struct {

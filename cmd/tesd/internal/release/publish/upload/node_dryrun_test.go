@@ -14,9 +14,9 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestDryRunIsHarmless checks, for the oldest and the newest version of each tool that tesd asks, that
-// the question sends no request, runs no hook and needs no input, and that tesd understands the
-// answer. It also checks that tesd leaves the older versions of pnpm alone.
+// TestDryRunIsHarmless checks, for the oldest and the newest version of each tool that tesd asks,
+// that the question sends no request, runs no hook and needs no input, and that tesd understands
+// the answer. It also checks that tesd leaves the older versions of pnpm alone.
 func TestDryRunIsHarmless(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	for _, c := range []struct {

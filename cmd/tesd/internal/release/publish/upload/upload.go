@@ -5,8 +5,8 @@
 //
 // The package managers find the credentials, say whether the index has a version, pack and upload. This package knows their
 // command lines and a few of their messages, and no address of any index. It works out each index from the settings, in order
-// to name it. The result must be the index that the package manager uses, so uv and Poetry are told which one it is, and
-// pnpm and Bun are asked after packing.
+// to name it. The result must be the index that the package manager uses, so uv and Poetry are told
+// which one it is, and pnpm and Bun are asked after packing.
 package upload
 
 import (

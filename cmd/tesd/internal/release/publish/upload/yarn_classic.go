@@ -49,7 +49,8 @@ func (n npm) mayUseYarnClassic() bool {
 // optional, and a colon may follow the key.
 var yarnrcLine = lazyregexp.New(`(?m)^[ \t]*["']?([^\s"'#]+?)["']?:?[ \t]+["']?([^\s"']+)`)
 
-// yarnrcSetting returns a setting from the nearest .yarnrc of the checkout that has it, and that file.
+// yarnrcSetting returns a setting from the nearest .yarnrc of the checkout that has it, and that
+// file.
 func (n npm) yarnrcSetting(key string) (value, file string) {
 	for dir := n.Dir; ; dir = path.Dir(dir) {
 		file = path.Join(dir, ".yarnrc")

@@ -6,7 +6,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestYarnrcIsPassedOver checks that tesd warns if Yarn 1 would upload to another registry than npm does.
+// TestYarnrcIsPassedOver checks that tesd warns if Yarn 1 would upload to another registry than npm
+// does.
 func TestYarnrcIsPassedOver(t *testing.T) {
 	testenv.SkipUnlessWide(t)
 	const (
