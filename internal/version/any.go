@@ -18,6 +18,20 @@ func WithoutBuild(text string) string {
 	return text
 }
 
+// WithoutPadding returns the text of a version without the leading zeros of its first numbers, as npm
+// stores it: 26.1.0 for 26.01.0.
+func WithoutPadding(text string) string {
+	rest := strings.TrimLeft(text, digits+".")
+	numbers := strings.Split(strings.TrimSuffix(text, rest), ".")
+	for i, number := range numbers {
+		for len(number) > 1 && number[0] == '0' {
+			number = number[1:]
+		}
+		numbers[i] = number
+	}
+	return strings.Join(numbers, ".") + rest
+}
+
 // Max returns the higher of two versions, or a if they are equal. The zero Version is below all others.
 func Max(a, b Version) Version {
 	if b.Compare(a) > 0 {

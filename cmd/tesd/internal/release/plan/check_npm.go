@@ -3,27 +3,23 @@ package plan
 import (
 	"slices"
 
-	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/version"
 )
 
-// leadingZeros matches the zeros that pad a number. Its groups are what stands before and after them.
-var leadingZeros = lazyregexp.New(`(^|[.-])0+(\d)`)
-
 // checkNPMVersion returns an error if tesd would upload a version that npm misreads. npm takes every
 // version for SemVer. It rejects 42 and 1.4.0.31, and takes the final 2026.1.3-0 for a pre-release.
 // It stores 26.01.0 as 26.1.0, which sorts the same, and so is only worth a warning.
 //
-// A release that has begun has its versions already, and must be able to finish.
+// A release that has begun has its versions already, and must be able to finish, so it gets a warning.
 func (p *planner) checkNPMVersion(r *Release) error {
 	isNPM := func(a workspace.Artifact) bool { return a.Ecosystem == workspace.NPM }
 	isUploaded := p.ExpectsUploads && !p.IsSnapshot && p.Config.Packages[r.EntityID].Upload == ""
 	if !isUploaded || r.Base.Versioning == (version.SemVer{}) || !slices.ContainsFunc(r.Base.Artifacts(r.NewVersion), isNPM) {
 		return nil
 	}
-	unpadded := leadingZeros.ReplaceAllString(r.NewVersion, "$1$2")
+	unpadded := version.WithoutPadding(r.NewVersion)
 	read, err := version.SemVer{}.Parse(unpadded)
 	var problem string
 	switch {
@@ -38,11 +34,12 @@ func (p *planner) checkNPMVersion(r *Release) error {
 	default:
 		return nil
 	}
-	if p.Pinned != nil {
-		p.Warnings.add("the upload of %s may go wrong, because %s", r, problem)
-		return nil
-	}
-	return Conflictf("%s cannot have version %s, because %s.\n"+
+	r.Misread = Conflictf("%s cannot have version %s, because %s.\n"+
 		"Give it a scheme and a version that npm can read, such as semver or calver:YYYY.MM.MICRO. "+
 		"If it needs no upload, set packages.%[1]s.upload to false in %[4]s.", r.Base, r.NewVersion, problem, config.FileName)
+	if p.Pinned == nil {
+		return r.Misread
+	}
+	p.Warnings.add("the upload of %s may go wrong, because %s", r, problem)
+	return nil
 }

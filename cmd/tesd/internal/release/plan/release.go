@@ -40,6 +40,9 @@ type Release struct {
 	// Unmet has the [Plan.Refusals] for its requirements on public members.
 	Unmet []error `json:"-"`
 
+	// Misread, if set, says why npm would misread the version of a release that is repeated.
+	Misread error `json:"-"`
+
 	// HasLateNotes is set if Entry has notes that the section of a merged pull request lacks. The tag gets them in any case.
 	HasLateNotes bool `json:"-"`
 

@@ -103,7 +103,8 @@ func (t tools) findLateUpload(ctx context.Context, p planner, s *situation) (*la
 		return nil, nil
 	}
 	// The warnings of this plan are not printed, because they are about versions that are released by now.
-	made, err := c.MakePlan(ctx, s.project, plan.Request{Arguments: plan.Arguments{Command: r.Command}, Pinned: r.Versions, Now: p.now})
+	request := plan.Request{Arguments: plan.Arguments{Command: r.Command}, Pinned: r.Versions, Now: p.now, ExpectsUploads: true}
+	made, err := c.MakePlan(ctx, s.project, request)
 	if err != nil {
 		return nil, err
 	}
@@ -155,10 +156,16 @@ func (late *lateUpload) addListings(pr *plan.Project, listings []upload.Listing,
 	return errors.Join(unanswered...)
 }
 
-// checkLateUpload returns an error if a late upload is certain to fail.
+// checkLateUpload returns an error if a late upload is certain to fail, or if npm would misread it.
 func (t tools) checkLateUpload(ctx context.Context, late *lateUpload) error {
 	if err := late.checkFiles(); err != nil {
 		return err
+	}
+	for _, r := range late.plan.Releases {
+		isMissing := slices.ContainsFunc(late.missing, func(p *upload.Package) bool { return p.ID == r.EntityID })
+		if isMissing && r.Misread != nil {
+			return r.Misread
+		}
 	}
 	if err := t.checkReleases(ctx, late.plan.Releases); err != nil {
 		return err

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"sync/atomic"
+
+	"github.com/tesd/tesd/internal/version"
 )
 
 // The dist-tags that keep a version away from "latest".
@@ -59,12 +61,11 @@ func (t target) nodeManager() manager {
 	return npm{p}
 }
 
-// spec returns NAME@VERSION as the registry lists it, without build metadata.
+// spec returns NAME@VERSION as the registry lists it, without padding and build metadata.
 func (p nodePackage) spec() string { return p.Name + "@" + p.listedVersion() }
 
 func (p nodePackage) listedVersion() string {
-	version, _, _ := strings.Cut(p.Version, "+")
-	return version
+	return version.WithoutPadding(version.WithoutBuild(p.Version))
 }
 
 // scope returns the "@scope" of the name, or "".
