@@ -2,6 +2,7 @@ package upload_test
 
 import (
 	"cmp"
+	"encoding/base64"
 	"fmt"
 	"net/http"
 	"os"
@@ -19,6 +20,8 @@ import (
 // the answer. It also checks that tesd leaves the older versions of pnpm alone.
 func TestDryRunIsHarmless(t *testing.T) {
 	testenv.SkipUnlessLong(t)
+	// pnpm only exchanges a token that is meant for the registry.
+	idToken := "e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"aud": "npm:127.0.0.1"}`)) + ".x"
 	for _, c := range []struct {
 		program string
 		stages  bool
@@ -42,7 +45,7 @@ func TestDryRunIsHarmless(t *testing.T) {
 			r := newRegistries(t, c.program, "@co/a", "")
 			r.index.Environ = append(r.index.Environ, // both forges offer an ID token
 				"GITHUB_ACTIONS=true", "ACTIONS_ID_TOKEN_REQUEST_URL="+r.index.URL+"/id", "ACTIONS_ID_TOKEN_REQUEST_TOKEN=t",
-				"GITLAB_CI=true", "NPM_ID_TOKEN=e30.e30.x")
+				"GITLAB_CI=true", "NPM_ID_TOKEN="+idToken)
 
 			r.wantHarmlessQuestion(c.stages, c.answers)
 		})
