@@ -25,7 +25,7 @@ import (
 const bunWithOwnLogins = "1.5"
 
 // errForeignLogin means that Bun would send the login of one registry to another host.
-var errForeignLogin = errors.New("Bun would send a login to the wrong host")
+var errForeignLogin = errors.New("a login would go to the wrong host")
 
 // checkLoginStays returns an [errForeignLogin] if Bun, given the registry of the manifest as a
 // flag, would send it a token or a password that the files give only to another host.
@@ -47,7 +47,7 @@ func (b bun) checkLoginStays(ctx context.Context) error {
 	if sent.secret == "" || slices.ContainsFunc(s.logins, isForOwn) {
 		return nil
 	}
-	return fmt.Errorf("%w: version %s gives the login of %s to %s, which publishConfig names for %s. "+
+	return fmt.Errorf("%w: Bun %s sends the login of %s to %s, which publishConfig names for %s. "+
 		"Use Bun %s or later, and put a login for that registry into ~/.npmrc",
 		errForeignLogin, version, cmp.Or(sent.host(), "the public registry"), own, b.Name, bunWithOwnLogins)
 }
