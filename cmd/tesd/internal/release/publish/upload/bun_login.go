@@ -115,7 +115,9 @@ func (b bun) readOldSettings() (s oldBunSettings) {
 			if i == 0 {
 				general = cmp.Or(general, address)
 			}
-			add(address, cmp.Or(entry.Str("token"), entry.Str("password"), secretIn(address)))
+			if address != "" { // a token without an address is for whichever host Bun calls
+				add(address, cmp.Or(entry.Str("token"), entry.Str("password"), secretIn(address)))
+			}
 		}
 	}
 	s.general = registryOrPublic(general)

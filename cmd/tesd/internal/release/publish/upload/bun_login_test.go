@@ -33,6 +33,8 @@ func TestLoginOfOldBun(t *testing.T) {
 		},
 		"from .env": {files: files{".npmrc": "//user.example/:_authToken=${T}", "home/.npmrc": general, ".env": "T=secret"}, wantRefusal: leak},
 
+		"a token without an address": {files: files{"home/.npmrc": "", "bunfig.toml": "install.registry = {token = 'secret'}"}, want: house},
+
 		"no login":                 {files: user(general), want: house},
 		"a login of a third host":  {files: user(general + "//mirror.example/:_authToken=secret"), want: house},
 		"one token for both hosts": {files: user(general + token + "//house.example/:_authToken=secret"), want: house},

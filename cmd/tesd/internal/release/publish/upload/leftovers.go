@@ -130,7 +130,7 @@ func (b *Batch) watchedArtifacts(leftovers []string) (watched []*artifact) {
 
 func (b *Batch) locateAll(ctx context.Context, artifacts []*artifact) (indexes []index, err error) {
 	for _, a := range artifacts {
-		if a.pkg.Script != "" { // nothing tells the script's package manager what tesd has read earlier
+		if a.pkg.Script != "" { // [Batch.Check] has found no package manager for it
 			a.manager = b.checkout.manager(a.Artifact)
 		}
 		x, err := a.locate(ctx)
@@ -203,7 +203,7 @@ func (b *Batch) refuseHiddenSettings(ctx context.Context, a *artifact) (f archiv
 	isMissing := func(file string) bool { return isAbsent(b.checkout.path(file)) }
 	now, err := a.locate(ctx)
 	switch {
-	case err != nil:
+	case err != nil: // in doubt, the settings are still hidden
 	case isOneIndex(now, h.with):
 		a.hidden = nil
 		return f
@@ -220,7 +220,7 @@ func (b *Batch) refuseHiddenSettings(ctx context.Context, a *artifact) (f archiv
 	a.isUploaded = h.hasVersion && !slices.ContainsFunc(a.files, isNew)
 	switch {
 	case !a.isUploaded:
-		f.Refusals = []string{fmt.Sprintf("%s. Add them to .git/info/exclude, so that they stay in place, or remove them. Then run the command again", h)}
+		f.Refusals = []string{fmt.Sprintf("%s. Add each such file to .git/info/exclude, so that it stays in place, or remove it. Then run the command again", h)}
 	case h.archives == nil && len(a.files) > 1:
 		f.Warnings = []string{fmt.Sprintf("%s. The index has this version, so nothing is uploaded. If it lacks a file, upload that one yourself", h)}
 	}

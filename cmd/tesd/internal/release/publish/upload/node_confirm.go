@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -76,6 +77,7 @@ func (a *artifact) registryOfScopeSetting(ctx context.Context, x index, packed n
 		}
 		return ask(key)
 	}
+	// The package's own scope beats the setting. When npm stages for Bun, a flag gives it a registry.
 	_, getsFlags := a.manager.(stagingBun)
 	hasOwn := x.isOfScope || getsFlags && x.address != "" && packed.scope() != ""
 	if hasOwn || !a.uploadsWithNPM(ctx) {
@@ -155,7 +157,7 @@ func (b *Batch) confirmDestination(ctx context.Context, a *artifact, file string
 // isGuess reports whether only the package manager can know the address, because it is an unknown
 // default or depends on a variable.
 func (x index) isGuess() bool {
-	return x.address == "" || x.lacksVariable || strings.Contains(x.address, "$")
+	return x.address == "" || x.lacksVariable || strings.Contains(hostAndPath(x.address), "$") // a password may have one too
 }
 
 // A mismatch is an answer that differs from the announced registry.
@@ -200,7 +202,8 @@ func (d mismatch) describe() string {
 	if d.artifact.tool() == "bun" {
 		tool, dir, others = "Bun", d.source.settingsDir(), "bunfig.toml, .env"
 	}
-	return change + fmt.Sprintf("%s reads its settings differently than tesd. Set %q in %s to the registry that you mean. "+
+	return change + fmt.Sprintf("%s reads its settings differently than tesd, or the build has changed them. "+
+		"Before you start tesd, set %q in %s to the registry that you mean. "+
 		"Remove any other registry for this package from publishConfig, %s and the environment",
 		tool, key, path.Join(dir, ".npmrc"), others)
 }
@@ -209,14 +212,18 @@ func (d mismatch) describe() string {
 // version.
 func (d mismatch) adviseRerun(ctx context.Context) string {
 	const again = "run the command again with "
+	const byHand = "upload the packages yourself, and run the command with --upload=false"
 	var way string
 	switch tool := d.artifact.tool(); {
 	case d.actual.isByScopeSetting:
 		way = again + "npm_config_scope=@none"
 	case tool == "yarn":
 		way = again + "YARN_NPM_PUBLISH_REGISTRY=" + d.announced.String()
+	case d.source.scope() != "" && d.source.isScopeInCheckout(d.actual.index): // that beats the user's file
+		return "To keep this version without a commit, " + byHand
 	case d.source.scope() != "":
-		way = fmt.Sprintf("put %s=%s and its login into ~/.npmrc, and run the command again", d.source.scopeKey(), d.announced)
+		file := cmp.Or(d.source.npmVariable("userconfig"), "~/.npmrc")
+		way = fmt.Sprintf("put %s=%s and its login into %s, and run the command again", d.source.scopeKey(), d.announced, file)
 	case d.artifact.uploadsWithNPM(ctx):
 		way = again + "npm_config_registry=" + d.announced.String()
 	case tool == "pnpm":
@@ -224,8 +231,14 @@ func (d mismatch) adviseRerun(ctx context.Context) string {
 	default: // older versions would send the login of the other registry
 		way = again + "Bun " + bunWithOwnLogins + " or later and BUN_CONFIG_REGISTRY=" + d.announced.String()
 	}
-	return "To keep this version without a commit, " + way + ". That can also move other packages, so try it with --dry-run first. " +
-		"If it does not help, upload the packages yourself, and run the command with --upload=false"
+	return "To keep this version without a commit, " + way + ". That can also move other packages, " +
+		"so first try it with --dry-run in a clean work tree. If it does not help, " + byHand
+}
+
+// isScopeInCheckout reports whether an .npmrc of the checkout gives the package's scope the registry x.
+func (p nodePackage) isScopeInCheckout(x index) bool {
+	in := func(dir string) string { return p.npmrcValue(p.path(path.Join(dir, ".npmrc")), p.scopeKey()) }
+	return x.isAt(in(p.Dir), in(p.Root))
 }
 
 // isInCheckout reports whether a file of the checkout names the registry x for the package.

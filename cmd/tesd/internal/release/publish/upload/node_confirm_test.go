@@ -21,7 +21,10 @@ func TestRegistryOfTheArchive(t *testing.T) {
 	own := field("registry", house)
 	runChoices(t, files{"package.json": `{"private": true, "workspaces": ["packages/*"]}`}, map[string]choiceCase{
 		"a lost registry": {config: own, packed: none, wantRefusal: lost},
-		"a lost scope":    {config: field("@co:registry", house), packed: none, wantRefusal: lost},
+		"a lost registry with a $ in its password": {
+			config: field("registry", "https://ada:pa$word@house.example/"), packed: none, wantRefusal: "would go to " + ofUser,
+		},
+		"a lost scope": {config: field("@co:registry", house), packed: none, wantRefusal: lost},
 		"a root that npm misses for pnpm": {
 			files:  files{"pnpm-lock.yaml": "", ".npmrc": "registry=" + house, "packages/a/.npmrc": ""},
 			config: own, packed: none, wantRefusal: lost,
@@ -76,14 +79,21 @@ func TestAnswerThatDiffers(t *testing.T) {
 		"chosen in lerna.json":  {files: files{"lerna.json": "{" + field("registry", ofUser) + "}"}, environ: bun(mirror), wantRefusal: differs},
 		"chosen in pnpm-workspace.yaml": {
 			files:   files{"package.json": `{"private": true}`, "pnpm-workspace.yaml": "packages: [packages/*]\nregistry: " + house},
-			environ: []string{"PNPM_VERSION=12.0.0", "ANSWER=" + mirror}, wantRefusal: `Set "@co:registry" in .npmrc`,
+			environ: []string{"PNPM_VERSION=12.0.0", "ANSWER=" + mirror}, wantRefusal: `set "@co:registry" in .npmrc`,
 		},
 		"the public registry":  {environ: bun(npmsPublic), wantRefusal: differs},
 		"public, without npm":  {environ: bun("https://registry.npmjs.example/", "NPM_DEFAULT="), wantRefusal: differs},
 		"chosen by the user":   {environ: bun(mirror), want: mirror, wantWarning: differs},
 		"named for other uses": {files: files{".npmrc": "# registry=" + ofUser + "\n@x:registry=" + ofUser}, environ: bun(mirror), want: mirror, wantWarning: differs},
 
-		"a rerun":          {files: chosen, isSpent: true, environ: bun(mirror), wantRefusal: "without a commit, put @co:registry=" + house},
+		"a rerun": {files: chosen, isSpent: true, environ: bun(mirror), wantRefusal: "without a commit, put @co:registry=" + house},
+		"a rerun with the job's file": {
+			files: chosen, isSpent: true, environ: bun(mirror, "NPM_CONFIG_USERCONFIG=job.npmrc"), wantRefusal: "its login into job.npmrc",
+		},
+		"a rerun whose checkout names the answer": {
+			files: files{".npmrc": "@co:registry=" + mirror}, config: field("@co:registry", house), packed: field("@co:registry", house),
+			isSpent: true, environ: bun(mirror), wantRefusal: "without a commit, upload the packages yourself",
+		},
 		"a listed version": {files: chosen, isSpent: true, environ: bun(mirror, `LISTED="1.0.0"`), want: house},
 	}
 	for _, version := range []string{"10.34.0", "11.0.0-rc.1", "13.0.0-rc.1", "13.0.0"} {

@@ -50,8 +50,13 @@ func dryRunEnv() []string {
 		"npm_config_dry_run=true", "NPM_CONFIG_DRY_RUN=true", // in case the flag gets lost
 		"ACTIONS_ID_TOKEN_REQUEST_URL=", "NPM_ID_TOKEN=", // pnpm would exchange the job's ID token
 		"pnpm_config_json=false", // pnpm 11 would name no registry
+		beBun,
 	}
 }
+
+// beBun makes an executable from "bun build --compile" act as Bun itself. Such a wrapper contains
+// Bun, and so looks like it.
+const beBun = "BUN_BE_BUN=1"
 
 // dryRunAnswer matches the line in which pnpm or Bun names its registry:
 //
@@ -96,7 +101,7 @@ func (d *dryRunner) safeProgram(ctx context.Context, c *Checkout, upload command
 	if program == "" {
 		return ""
 	}
-	version, err := c.sharedQuery(ctx, command{dir: upload.dir, args: []string{program, "--version"}})
+	version, err := c.sharedQuery(ctx, command{dir: upload.dir, args: []string{program, "--version"}, env: []string{beBun}})
 	release, _, _ := strings.Cut("v"+version, "-") // 13.0.0-rc.0 is too new, although it sorts below 13
 	if err != nil || semver.Compare("v"+version, d.oldest) < 0 || semver.Compare(release, d.tooNew) >= 0 {
 		return ""

@@ -60,6 +60,13 @@ func TestInstallations(t *testing.T) {
 		{situation: "a standalone pnpm", tool: "pnpm", install: standalone},
 		{situation: "a standalone Bun", tool: "bun", install: standalone},
 		{
+			situation: "a compiled wrapper, which must act as Bun", tool: "bun",
+			install: `echo 'const args = process.argv.slice(2)
+				if (args[0] === "publish") require("fs").appendFileSync(process.env.HOME + "/uploaded", "x")
+				process.exit(Bun.spawnSync(["'"$PROGRAM"'", ...args], {stdio: [0, 1, 2]}).exitCode)' > wrapper.js
+				bun build --compile wrapper.js --outfile "$BIN/bun"`,
+		},
+		{
 			situation: "a launcher that pnpm has written", tool: "pnpm",
 			install: `echo "{\"dependencies\": {\"pnpm\": \"link:${PROGRAM%/*}\"}}" > package.json
 				pnpm install --offline --config.prefer-symlinked-executables=false
@@ -75,6 +82,8 @@ func TestInstallations(t *testing.T) {
 			t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 
 			r.wantHarmlessQuestion(false, true)
+
+			r.sh(".", "test ! -e ~/uploaded")
 		})
 	}
 }
