@@ -155,6 +155,27 @@ esac
 	}
 }
 
+// TestLookUpOfPaddedVersion checks that a lookup finds 26.01.0 as npm stores it, without the zero,
+// and as Yarn does.
+func TestLookUpOfPaddedVersion(t *testing.T) {
+	testenv.Need(t, "sh")
+	bin, root := t.TempDir(), t.TempDir()
+	writeFile(t, bin, "yarn", "#!/bin/sh\n[ $1 != npm ] || echo \"$LISTING\"\n")
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	writeFile(t, root, "package.json", `{"name": "a", "version": "1.0.0", "packageManager": "yarn@4.0.0"}`)
+	artifacts := artifactsOf(t, root)
+	artifacts[0].Version = "26.01.0"
+	for listed, wantMissing := range map[string]bool{"26.1.0": false, "26.01.0": false, "26.10.0": true} {
+		b := newBatch(t, root, []string{`LISTING={"versions":["` + listed + `"]}`}, packagesOf(artifacts))
+
+		got := b.LookUp(t.Context())[0]
+
+		if got.Err != nil || got.Missing != wantMissing {
+			t.Errorf("with %s in the index, got Missing %t and the error %v, want %t", listed, got.Missing, got.Err, wantMissing)
+		}
+	}
+}
+
 // TestLookUpsAskTheIndexOfTheUpload checks that tesd looks a version up in the index to which it uploads. Asking
 // another would keep a rerun from finishing, and would give private names away.
 func TestLookUpsAskTheIndexOfTheUpload(t *testing.T) {

@@ -119,7 +119,8 @@ func (p nodePackage) lookUp(ctx context.Context, c command) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if strings.Contains(output, `"`+p.listedVersion()+`"`) {
+	padded := version.WithoutBuild(p.Version) // Yarn uploads that as it is
+	if strings.Contains(output, `"`+p.listedVersion()+`"`) || strings.Contains(output, `"`+padded+`"`) {
 		return true, nil
 	}
 	// For a missing version, older versions of npm print nothing. Yarn lists the other versions, after a warning.

@@ -212,7 +212,8 @@ func (d mismatch) describe() string {
 // version.
 func (d mismatch) adviseRerun(ctx context.Context) string {
 	const again = "run the command again with "
-	const byHand = "upload the packages yourself, and run the command with --upload=false"
+	byHand := fmt.Sprintf(`pack the packages yourself, and upload the archives with npm. Before that, make sure that `+
+		`"npm publish --dry-run" names %s. Then run the command with --upload=false`, d.announced)
 	var way string
 	switch tool := d.artifact.tool(); {
 	case d.actual.isByScopeSetting:

@@ -92,7 +92,7 @@ func TestAnswerThatDiffers(t *testing.T) {
 		},
 		"a rerun whose checkout names the answer": {
 			files: files{".npmrc": "@co:registry=" + mirror}, config: field("@co:registry", house), packed: field("@co:registry", house),
-			isSpent: true, environ: bun(mirror), wantRefusal: "without a commit, upload the packages yourself",
+			isSpent: true, environ: bun(mirror), wantRefusal: "without a commit, pack the packages yourself",
 		},
 		"a listed version": {files: chosen, isSpent: true, environ: bun(mirror, `LISTED="1.0.0"`), want: house},
 	}
