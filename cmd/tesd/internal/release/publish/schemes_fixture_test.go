@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -187,7 +188,12 @@ func (p *product) Run(_ context.Context, cmd *exec.Cmd, job publish.Job) error {
 // options completes the options for a run, and forgets the last one.
 func (p *product) options(o publish.Options) publish.Options {
 	p.printed, p.uploads = "", make(map[string]upload)
-	logf := func(format string, args ...any) { p.printed += fmt.Sprintf(format+"\n", args...) }
+	var mu sync.Mutex
+	logf := func(format string, args ...any) {
+		mu.Lock()
+		defer mu.Unlock()
+		p.printed += fmt.Sprintf(format+"\n", args...)
+	}
 	o.Options = checkout.Options{Dir: p.dir, Environ: p.environ(), Logf: logf}
 	o.Now, o.Client = p.now, p.cluster
 	return o
