@@ -194,9 +194,14 @@ func (s *numericStep) check(known knownReleases) *failure {
 	}
 	if _, isLine := version.ParseLine(from); !isLine && !known.has(s.members, from) {
 		release := known.highest(s.members, from, countNumbers(from), fsm.VersionReleased, fsm.VersionReverted)
-		if numeric(from).Line(countNumbers(from)).Contains(release) && countNumbers(release.String()) > countNumbers(from) {
-			return refuse(client.CodeInvalidRequest, "%q has no release %s, only longer ones such as %v: "+
-				"to stay in that line, use next from %[2]s.x, or name the new version", id, from, release)
+		line := numeric(from).Line(countNumbers(from))
+		if line.Contains(release) && countNumbers(release.String()) > countNumbers(from) {
+			advice := "name the new version"
+			if line.Contains(known.highest(s.members, from, countNumbers(from), fsm.VersionReleased)) {
+				advice = fmt.Sprintf("use next from %s.x, or %s", from, advice) // a line needs a release that is not reverted
+			}
+			return refuse(client.CodeInvalidRequest, "%q has no release %s, only longer ones such as %v: to stay in that line, %s",
+				id, from, release, advice)
 		}
 	}
 	// Only a patch can get past this way, because the state machine refuses a larger step that would.

@@ -101,6 +101,16 @@ func TestNumericStepsTogether(t *testing.T) {
 	}
 }
 
+// TestAdviceForRevertedNumericLine checks that a refusal does not advise counting from a line whose
+// only release is reverted, because that would fail too.
+func TestAdviceForRevertedNumericLine(t *testing.T) {
+	h := startNumeric(t, "5.9.0.7 5.10.0.3")
+	h.write("POST", "revert", `{"revision": 2}`)
+
+	h.wantStep("bump", `"entityId": "agent", "scope": "next", "from": "5.10"`, 400, "to stay in that line, name the new version")
+	h.wantStep("bump", `"entityId": "agent", "version": "5.10.0.4"`, 200, `"5.10.0.4"`)
+}
+
 // TestRepeatedNumericPatch checks that a repeat gets its earlier result, although a new patch would
 // now skip that version.
 func TestRepeatedNumericPatch(t *testing.T) {
