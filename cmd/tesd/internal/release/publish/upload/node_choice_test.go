@@ -192,15 +192,15 @@ func TestChoiceWithRealTools(t *testing.T) {
 		},
 		{
 			situation: "a scope in publishConfig", tool: "pnpm11.22", name: "@co/a", files: chooseScope,
-			advice: `Set "@co:registry" in .npmrc`, cure: files{".npmrc": houseScope},
+			advice: `set "@co:registry" in .npmrc`, cure: files{".npmrc": houseScope},
 		},
 		{
 			situation: "a scope in publishConfig", tool: "bun1.3", name: "@co/a", files: chooseScope,
-			advice: `Set "@co:registry" in .npmrc`, cure: files{".npmrc": houseScope},
+			advice: `set "@co:registry" in .npmrc`, cure: files{".npmrc": houseScope},
 		},
 		{
 			situation: "bunfig.toml", tool: "bun1.3", name: "a", files: files{"bunfig.toml": "install.registry = 'URL/house/'"},
-			advice: `Set "registry" in .npmrc`, cure: files{".npmrc": "registry=URL/house/\n"},
+			advice: `set "registry" in .npmrc`, cure: files{".npmrc": "registry=URL/house/\n"},
 		},
 	} {
 		t.Run(c.situation+" with "+c.tool, func(t *testing.T) {
