@@ -6,11 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
@@ -66,12 +67,15 @@ type response struct {
 	Error         client.ErrorBody
 }
 
-// call sends a request once.
+// call makes one attempt. If a reused connection breaks, net/http silently sends a request with an idempotency key
+// again. The result then describes only the last copy, so call counts the connections.
 func (w web) call(ctx context.Context, n *clustertest.Node, method, path string, header http.Header, body any) (r response, err error) {
 	content, err := json.Marshal(body)
 	if err != nil {
 		return r, err
 	}
+	var conns atomic.Int32
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { conns.Add(1) }})
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+n.ID+httpPort+"/version/"+path, bytes.NewReader(content))
 	if err != nil {
 		return r, err
@@ -86,11 +90,11 @@ func (w web) call(ctx context.Context, n *clustertest.Node, method, path string,
 		defer resp.Body.Close()
 		err = json.NewDecoder(resp.Body).Decode(&r)
 	}
-	dial, ok := errors.AsType[*net.OpError](err)
+	turnedAway := err == nil && r.Error.Outcome == client.OutcomeNotApplied
 	switch {
-	case ok && dial.Op == "dial", err == nil && r.Error.Outcome == client.OutcomeNotApplied:
+	case conns.Load() == 0, conns.Load() == 1 && turnedAway:
 		return r, cluster.ErrNoLeader
-	case err != nil, r.Error.Outcome == client.OutcomeUnknown:
+	case err != nil, turnedAway, r.Error.Outcome == client.OutcomeUnknown:
 		return r, cluster.ErrUnknownOutcome
 	}
 	return r, nil
