@@ -14,11 +14,11 @@ import (
 // openRecipe makes the folder of an ecosystem in testdata/recipes.txtar a repository with one commit. Its tesd.yaml is the recipe
 // below the heading of that ecosystem in the manual.
 func openRecipe(t *testing.T, ecosystem string, index *indextest.Index) *project {
-	page, err := os.ReadFile("../../docs/releasing/uploads.md")
+	page, err := os.ReadFile("../../docs/releasing/build-recipes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "\n### "+ecosystem+"\n")
+	_, section, _ := strings.Cut(string(page), "\n## "+ecosystem+"\n")
 	_, block, _ := strings.Cut(section, "```yaml\n")
 	recipe, _, found := strings.Cut(block, "```")
 	if !found {
