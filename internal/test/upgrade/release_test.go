@@ -25,6 +25,7 @@ type release struct {
 // releases returns the releases, newest first.
 func releases() []release {
 	return []release{
+		{"0.11.4", "48bcf0890bde6e191e0c63e1853964ac4c04fad7", 9},
 		{"0.11.3", "8ac6898daa652f9baae9ae5376a6d1fa80b20b0b", 9},
 		{"0.11.2", "1fb8c807cbff09bb94bc26eb4592b4e9d7ea841c", 9},
 		{"0.11.1", "665aaadfdc8dd1077e205f6ec965ea0082593c43", 9},
