@@ -163,7 +163,7 @@ func TestDescribeIndex(t *testing.T) {
 			environ: []string{"POETRY_REPOSITORIES_TESTING_URL=up"},
 			want:    "testing (up)",
 		},
-		"two repositories":      {files: twoRepositories, wantRefusal: "set POETRY_REPOSITORIES_NAME_URL for only one of them"},
+		"two repositories":      {files: twoRepositories, wantRefusal: "set POETRY_REPOSITORIES_NAME_URL for only that one"},
 		"the chosen one of two": {files: twoRepositories, environ: []string{"POETRY_REPOSITORIES_OWN_URL=up"}, want: "own (up)"},
 		"a token among the settings": {
 			files: files{"pyproject.toml": source, "home/.config/pypoetry/config.toml": "pypi-token.wheels = 't'"},

@@ -70,7 +70,7 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 		"two indexes": {
 			file: "pyproject.toml",
 			text: python + index + "name = 'one'\n" + index + "name = 'two'\n",
-			want: "to the one for a",
+			want: "Otherwise give a an upload command in tesd.yaml",
 		},
 		"the chosen one of two": {
 			file:    "pyproject.toml",

@@ -17,8 +17,8 @@ type index struct {
 	description string // replaces the name and the address in messages
 	doubt       string // a warning, if the user may have meant another index
 
-	// conflict is set if the settings of another tool name another npm registry. It forbids the upload,
-	// but no look-up, so that a release whose uploads have ended can still finish.
+	// conflict is set if settings that the upload does not read name another index. It forbids the
+	// upload, but no look-up, so that a release whose uploads have ended can still finish.
 	conflict error
 
 	public         bool // it is the public index of its ecosystem
@@ -49,7 +49,12 @@ func (t target) checkReadable(variable string, files ...string) error {
 
 // unknownIndexError says that the settings cannot be read, and which variable would choose an index without them.
 func (t target) unknownIndexError(cause error, variable string) error {
-	return fmt.Errorf("cannot tell to which index %s goes: %w.\nRepair that file, or set %s", t.Name, cause, variable)
+	return fmt.Errorf("cannot tell to which index %s goes: %w.\nRepair that file, or choose an index. %s", t.Name, cause, adviseVariable(variable))
+}
+
+// adviseVariable states a condition, because such a variable can make a private package public.
+func adviseVariable(variable string) string {
+	return "If all packages go to the same index, set " + variable + ". That applies to every package"
 }
 
 // DescribeIndex names the index of an artifact, as far as the files and the variables show it. It runs no program, because

@@ -45,8 +45,8 @@ func (p poetry) index(ctx context.Context) (index, error) {
 // onlyRepository returns the only one of some addresses by name, or the public index if there are none.
 func (p poetry) onlyRepository(addresses map[string]string) (index, error) {
 	if len(addresses) > 1 {
-		return index{}, fmt.Errorf("the settings of Poetry have the repositories %s; set POETRY_REPOSITORIES_NAME_URL for only one of them, "+
-			"or give %s an upload command in tesd.yaml", phrase.List(slices.Sorted(maps.Keys(addresses))), p.Name)
+		return index{}, fmt.Errorf("the settings of Poetry have the repositories %s. %s. Otherwise give %s an upload command in tesd.yaml",
+			phrase.List(slices.Sorted(maps.Keys(addresses))), adviseVariable("POETRY_REPOSITORIES_NAME_URL for only that one"), p.Name)
 	}
 	for name, address := range addresses {
 		return pythonIndex(name, address), nil

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -29,6 +30,18 @@ func pythonIndex(name, address string) index {
 	return index{name: name, address: address}
 }
 
+// isPublicPython goes by the address for uploads, because a private index can have any name.
+func (x index) isPublicPython() bool {
+	return regexp.MustCompile(`^upload\.pypi\.\w+/`).MatchString(hostAndPath(x.address))
+}
+
+// isForTrials reports whether the name or the host of a Python index starts with "test".
+func (x index) isForTrials() bool {
+	isTest := func(name string) bool { return strings.HasPrefix(strings.ToLower(name), "test") }
+	address, err := url.Parse(x.address)
+	return isTest(x.name) || err == nil && isTest(address.Host)
+}
+
 // A pythonPackage has what uv and Poetry have in common.
 type pythonPackage struct{ target }
 
@@ -45,10 +58,10 @@ func (t target) pythonManager() manager {
 // doubtInferred adds a warning to an index that tesd has inferred, if it seems to be for trials. Many projects list only such
 // an index, because the public one needs no setting. The public index cannot replace it, because the package may be private.
 func (p pythonPackage) doubtInferred(x index, variables string) index {
-	isTest := func(name string) bool { return strings.HasPrefix(strings.ToLower(name), "test") }
-	if address, err := url.Parse(x.address); isTest(x.name) || err == nil && isTest(address.Host) {
+	if x.isForTrials() {
 		x.doubt = fmt.Sprintf("%s goes to %s, the only index for uploads in its settings, although that looks like a test index. "+
-			"Choose an index with %s, or remove that one from the settings to upload to %s", p.Name, x, variables, pythonPublicIndex)
+			"To upload to %s, remove that one from the settings. %s. Otherwise give %[1]s an upload command in tesd.yaml",
+			p.Name, x, pythonPublicIndex, adviseVariable(variables))
 	}
 	return x
 }

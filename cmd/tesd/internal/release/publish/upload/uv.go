@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // What uv says when it cannot resolve a version. It breaks its lines anywhere.
@@ -40,6 +41,7 @@ func (u uv) index(context.Context) (index, error) {
 		if x.public {
 			err = u.checkReadable("UV_PUBLISH_URL", u.settingsFiles()...)
 		}
+		x.conflict = u.checkHiddenIndexes(x)
 		return x, err
 	}
 	x := pythonIndex(entry.Str("name"), entry.Str("publish-url"))
@@ -47,6 +49,33 @@ func (u uv) index(context.Context) (index, error) {
 		return x, nil
 	}
 	return u.doubtInferred(x, "UV_PUBLISH_INDEX or UV_PUBLISH_URL"), nil
+}
+
+// checkHiddenIndexes returns an error if an upload to x would miss the private indexes of
+// pyproject.toml. uv ignores all of [tool.uv] beside a uv.toml, whatever that file is about.
+func (u uv) checkHiddenIndexes(x index) error {
+	variable := cmp.Or(u.getenv("UV_PUBLISH_URL"), u.getenv("UV_PUBLISH_INDEX"), u.getenv("UV_CONFIG_FILE"))
+	if variable != "" || uvSettingsIn(u.path(u.Root)).Str("publish-url") != "" {
+		return nil
+	}
+	settings := u.settings(u.Root, "pyproject.toml").Get("tool", "uv")
+	var missed []index
+	for _, entry := range append([]*manifest.Value{settings}, settings.All("index")...) {
+		hidden := index{name: entry.Str("name"), address: entry.Str("publish-url")}
+		if x.isAt(hidden.address) {
+			return nil
+		}
+		if hidden.address != "" && !hidden.isPublicPython() && !hidden.isForTrials() {
+			missed = append(missed, hidden)
+		}
+	}
+	if missed == nil {
+		return nil
+	}
+	return fmt.Errorf("%s would go to %s instead of %s, because %s hides the settings in pyproject.toml. "+
+		`Copy the entry that you mean to uv.toml, without the prefix "tool.uv", or remove uv.toml. `+
+		"If you mean another index, set publish-url in uv.toml.\nThere is also a way without a commit. %s",
+		u.Name, x, phrase.List(missed), path.Join(u.Root, "uv.toml"), adviseVariable("UV_PUBLISH_URL to its address"))
 }
 
 // check relies on the fact that uv uploads nothing without credentials, even to an index that needs none.
@@ -155,8 +184,8 @@ func (u uv) pack(ctx context.Context, dir string, o packing) error {
 // upload makes one call for all files, because the index exchanges the ID token of a job only once.
 func (u uv) upload(ctx context.Context, files []string, o Options) error {
 	x, err := u.index(ctx)
-	if err != nil {
-		return err
+	if err != nil || x.conflict != nil { // the build may have written a uv.toml
+		return cmp.Or(err, x.conflict)
 	}
 	c := command{dir: u.Dir, args: slices.Concat([]string{"uv", "publish"}, files, flag("index", x.name))}
 	return asDuplicate(u.runUpload(ctx, o, c), pythonDuplicate)
@@ -233,7 +262,8 @@ func (u uv) namedIndex() (*manifest.Value, error) {
 	case 1:
 		return indexes[0], nil
 	}
-	return nil, fmt.Errorf("several indexes of uv have a publish-url; set UV_PUBLISH_INDEX to the one for %s", u.Name)
+	return nil, fmt.Errorf("several indexes of uv have a publish-url. %s. Otherwise give %s an upload command in tesd.yaml",
+		adviseVariable("UV_PUBLISH_INDEX to its name"), u.Name)
 }
 
 // lookUpIndex returns the index that lists the uploads. The address is "" for uv's default.
@@ -252,7 +282,7 @@ func (u uv) lookUpIndex() (name, address string, err error) {
 	if address := cmp.Or(u.getenv("UV_DEFAULT_INDEX"), u.setting("UV_INDEX_URL", "index-url")); sameServer(address, destination) {
 		return "", address, nil
 	}
-	return "", "", fmt.Errorf("%w; set UV_PUBLISH_CHECK_URL", ErrNoIndex)
+	return "", "", fmt.Errorf("%w; set UV_PUBLISH_CHECK_URL, which applies to every package", ErrNoIndex)
 }
 
 func sameServer(a, b string) bool {
