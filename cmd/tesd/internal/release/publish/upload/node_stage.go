@@ -69,9 +69,9 @@ func (a *artifact) awaitsApproval(ctx context.Context) (bool, error) {
 	return slices.Contains(stages, a.stager.spec()), nil
 }
 
-// requireForStaging returns an error unless a program has at least a version.
-func (p nodePackage) requireForStaging(ctx context.Context, tool, minimum string) error {
-	version, err := p.sharedQuery(ctx, command{dir: p.Root, args: []string{tool, "--version"}})
+// requireForStaging returns an error unless a program has at least a version when it runs in dir.
+func (p nodePackage) requireForStaging(ctx context.Context, tool, dir, minimum string) error {
+	version, err := p.sharedQuery(ctx, command{dir: dir, args: []string{tool, "--version"}})
 	if err != nil {
 		return fmt.Errorf("publish.stage needs %s %s or later: %w", tool, minimum, err)
 	}

@@ -40,7 +40,7 @@ func (n npm) exists(ctx context.Context) (bool, error) {
 }
 
 func (n npm) checkStaging(ctx context.Context) error {
-	return n.requireForStaging(ctx, "npm", "11.15")
+	return n.requireForStaging(ctx, "npm", n.Root, "11.15")
 }
 
 func (n npm) listStages(ctx context.Context, x index) ([]string, error) {

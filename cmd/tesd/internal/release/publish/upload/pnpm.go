@@ -90,7 +90,7 @@ func (p pnpm) exists(ctx context.Context) (bool, error) {
 
 // checkStaging must precede every call of "pnpm stage", for which an older pnpm would run the user's script of that name.
 func (p pnpm) checkStaging(ctx context.Context) error {
-	return p.requireForStaging(ctx, "pnpm", "11.3")
+	return p.requireForStaging(ctx, "pnpm", p.settingsDir(), "11.3") // a member can pin its own
 }
 
 // listStages chooses the registry as [pnpm.exists] does.
@@ -156,6 +156,11 @@ func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
 
 // publishCommand turns off pnpm's checks of the branch, which fail on a detached HEAD.
 func (p pnpm) publishCommand(ctx context.Context, file string) (command, error) {
+	if p.Stages { // [Batch.Check] skips a package with a script, but [Batch.SetAside] asks about it
+		if err := p.checkStaging(ctx); err != nil {
+			return command{}, err
+		}
+	}
 	c, err := p.registryCommand(ctx, append(p.publishArgs(file), "--no-git-checks")...)
 	// pnpm 12 does not apply every setting in the manifest of an archive.
 	if p.Manifest.Str("publishConfig", "provenance") == "true" {

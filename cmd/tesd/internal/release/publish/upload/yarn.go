@@ -150,7 +150,7 @@ func (y yarn) exists(ctx context.Context) (bool, error) {
 }
 
 func (y yarn) checkStaging(ctx context.Context) error {
-	return y.requireForStaging(ctx, "yarn", "4.16")
+	return y.requireForStaging(ctx, "yarn", y.Root, "4.16")
 }
 
 // yarnStatusPlugin makes Yarn print the status of a failed request as npm does, such as E403. "yarn npm stage list" only
