@@ -21,7 +21,7 @@ func (n npm) doubtYarnrc(ctx context.Context, x index) string {
 	address, file := n.yarnrcSetting(n.scopeKey())
 	if address == "" && x.isGeneral {
 		address, file = n.yarnrcSetting("registry")
-		if address != "" && n.isInVariable(ctx, x) {
+		if address != "" && (n.isInNPMRC(n.settingsDir(), x) || n.isInVariable(ctx, x)) {
 			return ""
 		}
 	}
