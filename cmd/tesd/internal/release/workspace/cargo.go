@@ -180,8 +180,11 @@ func (cargo) require(m *member, v, root *manifest.Value, d *Dependency) {
 func (c cargo) updateLock(e *editor, root string, _ []*member) {
 	lock := e.lockFile(root, "Cargo.lock")
 	for _, entry := range slices.Concat(lock.All("package"), lock.All("patch", "unused")) {
+		local := e.find(c, root, entry.Str("name"))
 		if entry.Get("source") == nil {
-			e.copyVersion(entry, e.find(c, root, entry.Str("name")))
+			e.copyVersion(entry, local)
+		} else if e.moved[local] != "" && entry.Str("version") == local.version && hasLocalCrate(lock, local) {
+			e.needsCommand(root, "Cargo.lock", "also has "+local.name+" "+local.version+" from a registry, so Cargo will reorder the file")
 		}
 		// An ambiguous name is followed by the version and, if that is not enough, by a remote source.
 		for _, v := range entry.All("dependencies") {
