@@ -122,15 +122,19 @@ func (c *Checkout) RequireCleanExcept(ctx context.Context, accepts func(git.Chan
 		return nil, err
 	}
 	var dirty []string
+	var caution string
 	for _, change := range changes {
 		if accepts(change) {
 			accepted = append(accepted, change.Path)
-		} else {
-			dirty = append(dirty, change.Path)
+			continue
+		}
+		dirty = append(dirty, change.Path)
+		if change.Untracked {
+			caution = "\nAn ignored file can still be packed, so keep secrets outside the checkout."
 		}
 	}
 	if dirty != nil {
-		return nil, fmt.Errorf("the work tree is not clean; commit, ignore or remove these uncommitted changes: %s", phrase.List(dirty))
+		return nil, fmt.Errorf("the work tree is not clean; commit, ignore or remove these uncommitted changes: %s%s", phrase.List(dirty), caution)
 	}
 	return accepted, nil
 }

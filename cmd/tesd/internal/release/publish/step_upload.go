@@ -25,7 +25,7 @@ func (a *attempt) upload(ctx context.Context) error {
 		return err
 	}
 	t := &reservationTracker{decision: a.decision, reservation: a.reservation, uploader: a.uploader, progress: progress}
-	u := uploads{releases: a.decision.Releases, tracker: t, uncommitted: a.stage.hasEdits()}
+	u := uploads{releases: a.decision.Releases, tracker: t, uncommitted: a.stage.hasEdits(), aside: a.work.leftovers}
 
 	// The command may call tesd, which needs the lock. But if the work tree has edits, it stays locked, because another run
 	// would undo them.
@@ -160,7 +160,7 @@ func (a *attempt) checkCommand(ctx context.Context) error {
 			continue
 		}
 		return plan.Conflictf("%s was published with another command (%s). Its commit and tags are restored, but this command did not run.\n"+
-			"If the packages are missing from their index, upload them from this commit without tesd, or release a new version.", own, originOf(now))
+			"If the packages are missing from their index, upload them from this commit without tesd, or release a new version.%s", own, originOf(now), adviseDistTag(own))
 	}
 	return nil
 }

@@ -87,7 +87,18 @@ func (late *lateUpload) scriptedError() error {
 		return nil
 	}
 	return plan.Conflictf("this commit was released without an upload, but tesd cannot tell whether %s is published, because it has an upload command of its own.\n"+
-		"If it is not, run that command yourself.", phrase.List(late.scripted))
+		"If it is not, run that command yourself.%s", phrase.List(late.scripted), adviseDistTag(late.plan.Releases...))
+}
+
+// adviseDistTag returns a line for the advice to upload by hand, or "" if no release is for npm.
+func adviseDistTag(releases ...*plan.Release) string {
+	for _, r := range releases {
+		artifacts := r.Base.Artifacts(r.NewVersion) // without any, a command can upload anywhere
+		if len(artifacts) == 0 || slices.ContainsFunc(artifacts, isNPM) {
+			return "\n" + upload.DistTagAdvice + "."
+		}
+	}
+	return ""
 }
 
 // findLateUpload returns what is left to upload of the release of HEAD, if that was finished without an upload and is neither
@@ -117,7 +128,8 @@ func (t tools) findLateUpload(ctx context.Context, p planner, s *situation) (*la
 	if known == history.UploadsUnknown {
 		if late.missing != nil {
 			return nil, plan.Conflictf("the index lacks %s, but tesd cannot tell whether this release has had an upload or a command, so nothing was uploaded.\n"+
-				"Run the command in the clone that has made the release, or upload the packages from this commit without tesd.", phrase.List(late.missing))
+				"Run the command in the clone that has made the release, or upload the packages from this commit without tesd.%s",
+				phrase.List(late.missing), adviseDistTag(made.Releases...))
 		}
 		if unanswered != nil { // probably the ordinary rerun of a job that has uploaded everything
 			c.Warnf("cannot tell whether this release was uploaded, so nothing is uploaded now: %v", unanswered)
@@ -195,7 +207,7 @@ func (a *attempt) sendLate(ctx context.Context, found *findings, late *lateUploa
 		return errors.Join(err, s.undo(ctx))
 	}
 	t := &lateTracker{run: a.run, late: late, reserved: commands.reserved}
-	err = a.uploader.upload(ctx, uploads{releases: late.plan.Releases, tracker: t, uncommitted: s.hasEdits()})
+	err = a.uploader.upload(ctx, uploads{releases: late.plan.Releases, tracker: t, uncommitted: s.hasEdits(), aside: s.aside})
 	err = errors.Join(err, s.leave(ctx))
 	if int(t.uploaded.Load()) == len(late.missing) { // even if a hook has failed afterwards
 		a.noteLateUpload(ctx, late)

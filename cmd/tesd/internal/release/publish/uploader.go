@@ -76,8 +76,9 @@ func historyUploader(u uploader) history.Uploader {
 type uploads struct {
 	releases    []*plan.Release
 	tracker     tracker
-	uncommitted bool   // the manifests have versions that the commit lacks
-	distTag     string // for all npm packages; empty to let each version choose its own
+	uncommitted bool     // the manifests have versions that the commit lacks
+	distTag     string   // for all npm packages; empty to let each version choose its own
+	aside       []string // the untracked files that are out of the way
 }
 
 // A tracker decides which uploads are still needed, and keeps a record of those that succeed. It is a

@@ -149,7 +149,7 @@ func (c userCommand) upload(ctx context.Context, u uploads) error {
 	for _, call := range c.calls(u.releases) {
 		err := u.tracker.track(ctx, call.releases, func(j Job, _ bool) error {
 			j.Env = c.distTagEnv(j.Releases)
-			return c.run(ctx, call.cmd, j)
+			return upload.NameMissingSettings(c.run(ctx, call.cmd, j), u.aside)
 		})
 		if err != nil {
 			return err

@@ -17,6 +17,7 @@ import (
 const (
 	cargoAbsent    = "could not find `[^`]+` in registry"
 	cargoDuplicate = `crate .* already (exists|uploaded)`
+	cargoDirty     = `not yet committed into git`
 	cargoLoggedOut = `no token found|provide a non-empty token`
 
 	cargoUnresolved = "(?:no matching package named|failed to select a version for the requirement) `([\\w-]+)"
@@ -86,7 +87,7 @@ func (c cargo) packGroup(ctx context.Context, members []*artifact, dir string, o
 		args = append(args, "--allow-dirty")
 	}
 	if err := c.run(ctx, o.run, command{dir: c.Dir, args: args}); err != nil {
-		return cmp.Or(awaitedDependency(err, members), err)
+		return cmp.Or(awaitedDependency(err, members), explainDirty(err))
 	}
 	for _, a := range members {
 		files, _ := os.ReadDir(filepath.Join(dir, "package")) // findArchives reports a missing archive
@@ -164,7 +165,16 @@ func (c cargo) upload(ctx context.Context, files []string, o Options) error {
 	if o.Uncommitted {
 		args = append(args, "--allow-dirty")
 	}
-	return asDuplicate(c.runUpload(ctx, o, command{dir: c.Dir, args: args}), cargoDuplicate)
+	return explainDirty(asDuplicate(c.runUpload(ctx, o, command{dir: c.Dir, args: args}), cargoDuplicate))
+}
+
+// explainDirty adds advice if Cargo refuses the build's files. Only the user knows their use.
+func explainDirty(err error) error {
+	if !failedWith(err, cargoDirty) {
+		return err
+	}
+	return &RefusalError{err, "If those files do not belong in the crate, remove them in the build. " +
+		`Otherwise let "prepare" write them, or set "upload: cargo publish --allow-dirty" for the crate in tesd.yaml.`}
 }
 
 // packageField returns a field of [package] in Cargo.toml. For an inherited field, such as

@@ -64,7 +64,8 @@ func (b *Batch) SetAside(ctx context.Context, l Leftovers) error {
 		}
 		if a.pkg.Script != "" {
 			b.warnf("%s: %s. That does no harm if the build or the upload command writes them again. "+
-				"Otherwise, add them to .git/info/exclude, so that they stay in place", a.pkg, h)
+				"Otherwise, add them to .git/info/exclude, so that they stay in place. "+
+				"An excluded file can still be packed, so keep secrets outside the checkout", a.pkg, h)
 			continue
 		}
 		a.hidden = h
@@ -109,6 +110,17 @@ func settingsAmong(files []string) (settings []string) {
 		}
 	}
 	return settings
+}
+
+// NameMissingSettings adds the leftovers that look like settings to the error of an upload, if any.
+// It does not advise excluding them, because the next archive could then contain a secret.
+func NameMissingSettings(err error, leftovers []string) error {
+	settings := settingsAmong(leftovers)
+	if err == nil || settings == nil || errors.Is(err, ErrTaken) {
+		return err
+	}
+	return fmt.Errorf("%w\nThese untracked settings were set aside during the upload: %s. "+
+		"If it needs a login from them, put that login outside the checkout, in your home folder or in a variable", err, phrase.List(settings))
 }
 
 // watchedArtifacts returns the artifacts that are still to be uploaded. A script may not use the
@@ -220,7 +232,8 @@ func (b *Batch) refuseHiddenSettings(ctx context.Context, a *artifact) (f archiv
 	a.isUploaded = h.hasVersion && !slices.ContainsFunc(a.files, isNew)
 	switch {
 	case !a.isUploaded:
-		f.Refusals = []string{fmt.Sprintf("%s. Add each such file to .git/info/exclude, so that it stays in place, or remove it. Then run the command again", h)}
+		f.Refusals = []string{fmt.Sprintf("%s. Add each such file to .git/info/exclude, so that it stays in place, or remove it. Then run the command again. "+
+			"An excluded file can still be packed, so keep secrets outside the checkout", h)}
 	case h.archives == nil && len(a.files) > 1:
 		f.Warnings = []string{fmt.Sprintf("%s. The index has this version, so nothing is uploaded. If it lacks a file, upload that one yourself", h)}
 	}

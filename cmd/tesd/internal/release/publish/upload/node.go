@@ -236,8 +236,9 @@ func (p nodePackage) explainFailure(err error) error {
 		return &RefusalError{err, "This job may not publish directly. To keep these versions, run the command with your own login, " +
 			`or as a trusted publisher that may run "npm publish". To stage from now on, set publish.stage to true in tesd.yaml.`}
 	case failedWith(err, nodeUnpaid):
-		return &RefusalError{err, "A new package with a scope is private by default. To publish this version for everyone, run the command again " +
-			`with npm_config_access=public in the environment. Afterwards, set publishConfig.access to "public".`}
+		return &RefusalError{err, "A new package with a scope is private by default. If the whole release is meant for everyone, run the command again " +
+			"with npm_config_access=public in the environment. That applies to every package. " +
+			`To make only this one public, set its publishConfig.access to "public", and commit that.`}
 	case failedWith(err, nodeSecondFactor):
 		return &RefusalError{err, "The index wants a second factor. To keep these versions, run the command on a terminal, or give npm the code " +
 			"in npm_config_otp. A CI job needs trusted publishing, or publish.stage in tesd.yaml."}
@@ -247,6 +248,10 @@ func (p nodePackage) explainFailure(err error) error {
 
 // LatestTag is the dist-tag of the version that npm installs by default.
 const LatestTag = "latest"
+
+// DistTagAdvice accompanies the advice to upload by hand, where tesd cannot choose the dist-tag.
+const DistTagAdvice = "A pre-release or a hotfix for npm needs its dist-tag, such as rc or backport, or it can become latest. " +
+	"Pass it with --tag, or to a script in npm_config_tag"
 
 // DistTag returns the npm dist-tag of a version, or "" if the version may become "latest". For
 // example, 1.2.0-rc.1 gets "rc", and 1.2.0-0 gets "next".

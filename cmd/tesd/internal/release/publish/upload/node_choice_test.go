@@ -183,12 +183,12 @@ func TestChoiceWithRealTools(t *testing.T) {
 		{
 			situation: "the setting scope", tool: "npm", name: "a",
 			files:  files{"a/package.json": withOwn, ".npmrc": "scope=co\n" + usersScope},
-			advice: "Remove that setting", cure: files{".npmrc": usersScope},
+			advice: "Then remove that setting", cure: files{".npmrc": usersScope},
 		},
 		{
 			situation: "the setting scope", tool: "pnpm10", name: "@other/a",
 			files:  files{"a/package.json": withOwn, ".npmrc": "scope=@co\n" + usersScope},
-			advice: "Remove that setting", cure: files{".npmrc": usersScope},
+			advice: "Then remove that setting", cure: files{".npmrc": usersScope},
 		},
 		{
 			situation: "a scope in publishConfig", tool: "pnpm11.22", name: "@co/a", files: chooseScope,

@@ -187,7 +187,8 @@ func (d mismatch) describe() string {
 	isChanged := !d.packed.hasRegistriesOf(d.source)
 	switch {
 	case d.actual.isByScopeSetting:
-		return change + `npm's setting "scope" selects that registry. Remove that setting, which is usually a line of an .npmrc`
+		return change + `npm's setting "scope" selects that registry. In every package that it covers, set publishConfig.registry ` +
+			"to the registry that you mean. Then remove that setting, which is usually a line of an .npmrc"
 	case isChanged && d.packed.isInManifest(d.actual.index):
 		return change + byBuild + "Give " + d.source.Manifest.File.Path + " the same registry settings as the archive, " +
 			"so that tesd looks for existing versions in the right registry"
@@ -208,12 +209,14 @@ func (d mismatch) describe() string {
 		tool, key, path.Join(dir, ".npmrc"), others)
 }
 
-// adviseRerun says how to reach the announced registry without a commit, which would skip the
-// version.
+// adviseRerun says how to reach either registry without a commit, which would skip the version. The
+// user may mean the actual one, because a hook that logs in can choose it.
 func (d mismatch) adviseRerun(ctx context.Context) string {
 	const again = "run the command again with "
+	start := fmt.Sprintf("If you mean %s, log in to it before you start tesd. "+
+		"To keep this version and send it to %s without a commit, ", d.actual, d.announced)
 	byHand := fmt.Sprintf(`pack the packages yourself, and upload the archives with npm. Before that, make sure that `+
-		`"npm publish --dry-run" names %s. Then run the command with --upload=false`, d.announced)
+		`"npm publish --dry-run" names %s. Then run the command with --upload=false. %s`, d.announced, DistTagAdvice)
 	var way string
 	switch tool := d.artifact.tool(); {
 	case d.actual.isByScopeSetting:
@@ -221,7 +224,7 @@ func (d mismatch) adviseRerun(ctx context.Context) string {
 	case tool == "yarn":
 		way = again + "YARN_NPM_PUBLISH_REGISTRY=" + d.announced.String()
 	case d.source.scope() != "" && d.source.isScopeInCheckout(d.actual.index): // that beats the user's file
-		return "To keep this version without a commit, " + byHand
+		return start + byHand
 	case d.source.scope() != "":
 		file := cmp.Or(d.source.npmVariable("userconfig"), "~/.npmrc")
 		way = fmt.Sprintf("put %s=%s and its login into %s, and run the command again", d.source.scopeKey(), d.announced, file)
@@ -232,7 +235,7 @@ func (d mismatch) adviseRerun(ctx context.Context) string {
 	default: // older versions would send the login of the other registry
 		way = again + "Bun " + bunWithOwnLogins + " or later and BUN_CONFIG_REGISTRY=" + d.announced.String()
 	}
-	return "To keep this version without a commit, " + way + ". That can also move other packages, " +
+	return start + way + ". That can affect every package, " +
 		"so first try it with --dry-run in a clean work tree. If it does not help, " + byHand
 }
 
