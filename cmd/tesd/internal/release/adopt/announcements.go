@@ -47,7 +47,10 @@ func announcedLevel(b *plan.Base, log changelog.Log) intent.Level {
 	versions := log.For(b.Changelog.Label).Announced(b.LastFinal())
 	for _, level := range []intent.Level{intent.Minor, intent.Major} {
 		next, err := b.LastFinal().Increment(version.Step{Scope: level.Scope()})
-		free := err == nil && b.HighestFinal().Compare(next) < 0 && b.CheckVersion(next.String()) == nil
+		if err != nil || b.IsRetracted(next) { // its section is that of a past release
+			continue
+		}
+		free := b.HighestFinal().Compare(next) < 0 && b.CheckVersion(next.String()) == nil
 		if free && slices.ContainsFunc(versions, func(v version.Version) bool { return v.Compare(next) == 0 }) {
 			return level
 		}
