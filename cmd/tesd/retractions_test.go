@@ -15,7 +15,8 @@ import (
 )
 
 // TestGoGetsIntendedVersion withdraws versions of a Go module in each way that the manual describes,
-// with and without a cluster. The go command is the judge of what users get as the latest version.
+// with and without a cluster, and with and without tesd.yaml. The go command is the judge of what
+// users get as the latest version.
 func TestGoGetsIntendedVersion(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	testenv.Need(t, "git", "go")
@@ -54,7 +55,7 @@ func TestGoGetsIntendedVersion(t *testing.T) {
 			r.commit("Rewrite everything")
 			r.tag("0.8.0")
 			r.commit("fix: retract", "retract v0.8.0")
-			warning := r.sh("$TESD publish")
+			warning := r.sh("$TESD publish $OFFLINE")
 			r.wantLatest("0.8.0")
 			r.follow(warning)
 			r.wantLatest("0.7.1")
@@ -66,7 +67,7 @@ func TestGoGetsIntendedVersion(t *testing.T) {
 			r.commit("feat: tides")
 			r.releases("1.0.0", "1.0.0")
 			r.withdraw("1.0.0")
-			r.follow(r.sh("$TESD plan"))
+			r.follow(r.sh("$TESD plan $OFFLINE"))
 			r.wantLatest("0.9.0")
 			r.releases("0.10.0")
 			r.commit("fix: waves")
@@ -77,7 +78,7 @@ func TestGoGetsIntendedVersion(t *testing.T) {
 			r.commit("fix: tides")
 			r.releases("1.0.0", "1.0.0")
 			r.commit("fix: retract", "retract [v1.0.0, v1.0.1]")
-			r.releases("1.0.1", "1.0.1")
+			r.releasesRetractions("1.0.1")
 			r.releases("", "1.0.1") // a rerun
 			r.wantLatest("0.9.0")
 			r.releases("0.9.1")
@@ -92,8 +93,8 @@ func TestGoGetsIntendedVersion(t *testing.T) {
 			r.commit("fix: bad")
 			r.releases("2.4.1")
 			r.commit("fix: retract", "retract [v2.4.1, v2.4.2]")
-			r.sh(`$TESD plan 2>&1 | grep 'unless you name it'`)
-			r.releases("2.4.2", "2.4.2")
+			r.sh(`$TESD plan $OFFLINE 2>&1 | grep 'because go.mod retracts it'`)
+			r.releasesRetractions("2.4.2")
 			r.wantLatest("2.4.0")
 			if !r.offline { // the manual's way to correct the current version
 				r.sh("$TESD revert " + r.path + "@2.4.2; $TESD revert " + r.path + "@2.4.1")
@@ -126,10 +127,10 @@ func TestGoGetsIntendedVersion(t *testing.T) {
 			r.wantLatest("1.5.0")
 		}},
 	} {
-		for _, offline := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s/offline=%v", story.name, offline), func(t *testing.T) {
+		for _, setup := range []goSetup{{}, {offline: true}, {infers: true}, {offline: true, infers: true}} {
+			t.Run(fmt.Sprintf("%s/offline=%v/infers=%v", story.name, setup.offline, setup.infers), func(t *testing.T) {
 				t.Parallel()
-				r := newGoRepository(t, story.module, offline)
+				r := newGoRepository(t, story.module, setup)
 				r.tag(story.start)
 				story.play(r)
 			})
@@ -139,21 +140,30 @@ func TestGoGetsIntendedVersion(t *testing.T) {
 
 type goModule struct{ path, dir, tagPrefix string }
 
+type goSetup struct {
+	offline bool
+	infers  bool // the repository starts without tesd.yaml
+}
+
 // A goRepository is a repository with one Go module.
 type goRepository struct {
 	goModule
-	t       *testing.T
-	root    string
-	env     []string
-	offline bool
+	goSetup
+	t    *testing.T
+	root string
+	env  []string
 }
 
-func newGoRepository(t *testing.T, module goModule, offline bool) *goRepository {
-	r := &goRepository{goModule: module, t: t, root: t.TempDir(), offline: offline}
+func newGoRepository(t *testing.T, module goModule, setup goSetup) *goRepository {
+	r := &goRepository{goModule: module, goSetup: setup, t: t, root: t.TempDir()}
 	r.env = slices.Concat(testenv.Confine(t, t.TempDir()), gitEnviron(), []string{
 		"TESD=" + commandName, "TESD_ENDPOINTS=" + clienttest.New(t).URL, "TESD_REGISTRY=default",
 	})
-	r.sh(fmt.Sprintf("git init -qb main; printf 'infer: false\\npublish: {offline: %v}\\n' > tesd.yaml", offline))
+	r.env = append(r.env, fmt.Sprintf("OFFLINE=--offline=%v", setup.offline))
+	r.sh("git init -qb main")
+	if !setup.infers {
+		r.sh("echo 'infer: false' > tesd.yaml")
+	}
 	r.sh("go telemetry off") // its process would outlive the test
 	r.commit("chore: start", "module "+module.path)
 	return r
@@ -186,7 +196,7 @@ func (r *goRepository) withdraw(version string) {
 	if !r.offline {
 		r.sh("$TESD revert " + r.path + "@" + version)
 	}
-	r.sh(fmt.Sprintf("git revert --no-edit %s; echo 'ignore-tags: [%[1]s]' >> tesd.yaml; git commit -qam 'chore: withdraw'",
+	r.sh(fmt.Sprintf("git revert --no-edit %s; echo 'ignore-tags: [%[1]s]' >> tesd.yaml; git add -A; git commit -qm 'chore: withdraw'",
 		r.tagPrefix+version))
 }
 
@@ -194,11 +204,20 @@ func (r *goRepository) withdraw(version string) {
 func (r *goRepository) releases(want string, args ...string) {
 	r.t.Helper()
 	before := strings.Fields(r.sh("git tag"))
-	said := r.sh("$TESD publish " + strings.Join(args, " "))
+	said := r.sh("$TESD publish $OFFLINE " + strings.Join(args, " "))
 	added := slices.DeleteFunc(strings.Fields(r.sh("git tag")), func(tag string) bool { return slices.Contains(before, tag) })
 	got := strings.TrimPrefix(strings.Join(added, " "), r.tagPrefix)
 	if got != want || strings.Contains(said, "warning") || strings.Contains(said, "failed") {
 		r.t.Fatalf("publish %v has tagged %q, want %q without a warning. It said:\n%s", args, got, want, said)
+	}
+}
+
+// releasesRetractions names a version that retracts itself, and expects the warning about that.
+func (r *goRepository) releasesRetractions(version string) {
+	r.t.Helper()
+	said := r.sh(fmt.Sprintf("$TESD publish $OFFLINE %s; git rev-parse %s%[1]s", version, r.tagPrefix))
+	if strings.Count(said, "warning") != 1 || !strings.Contains(said, "Go will never select it") {
+		r.t.Fatalf("publish %s has said the following, want only a warning that Go will never select it:\n%s", version, said)
 	}
 }
 
@@ -211,7 +230,7 @@ func (r *goRepository) follow(warning string) {
 		r.t.Fatalf("got no advice on retractions in:\n%s", warning)
 	}
 	r.commit("chore: retract", directives...)
-	r.sh("$TESD " + command[1])
+	r.sh("$TESD " + command[1] + " $OFFLINE")
 }
 
 // wantLatest puts all tags into a module proxy in a folder, and asks go for the latest version.

@@ -27,8 +27,8 @@ func (b *Base) ReleasedVersions() (versions []string) {
 	return versions
 }
 
-// Refusals returns the reasons for which a new release must not start, or nil. A public release may need a version of a
-// member that is unpublished, or newly need a private member.
+// Refusals returns the reasons for which a new release must not start, or nil. A public release may
+// need a version of a member that is unpublished, or newly need a private member or a pre-release.
 func (p *Plan) Refusals() error { return errors.Join(p.refusals...) }
 
 // movesOfRun returns the moves that the run really releases.

@@ -146,6 +146,7 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 			return nil, err
 		}
 	}
+	p.checkFinalsNeedNoPrerelease(run)
 	p.warnOfMissingMembers(run)
 	p.warnOfStuckRequirements()
 	p.warnOfCommits()
@@ -154,6 +155,8 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 		p.warnOfJump(r.Base)
 		p.warnOfHigherMajor(r)
 		p.warnOfUnreadRetractions(r)
+		p.warnOfSelfRetraction(r)
+		p.warnOfOldDate(r)
 	}
 	p.warnOfUnknownUploads()
 	p.warnOfWithdrawals()

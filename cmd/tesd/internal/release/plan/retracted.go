@@ -73,8 +73,27 @@ func (s *solver) checkNotRetracted(set []*Base, v version.Version) error {
 		return nil
 	}
 	b := set[i]
-	return &unfitError{b, fmt.Errorf("%s: %s cannot have version %s unless you name it, because go.mod retracts it",
-		b.Position, b, v)}
+	return &unfitError{b, fmt.Errorf("%s: %s cannot have version %s, because go.mod retracts it", b.Position, b, v)}
+}
+
+// warnOfSelfRetraction reports a release that is withdrawn as soon as it is made, and the members
+// of its group for which the same version is a real release.
+func (p *planner) warnOfSelfRetraction(r *Release) {
+	if !r.Base.IsRetracted(r.New) || p.Pinned != nil {
+		return
+	}
+	var selected []string
+	for _, member := range p.members(r.Base.VersionGroup) {
+		m := p.moves[member]
+		if m != nil && m.version.Compare(r.New) == 0 && !member.IsRetracted(m.version) {
+			selected = append(selected, member.ID)
+		}
+	}
+	warning := fmt.Sprintf("%s retracts itself, so Go will never select it. It only carries the retractions", r)
+	if selected != nil {
+		warning += ". In its group, that version is a real release of " + phrase.AllOf(selected)
+	}
+	p.Warnings.add("%s", warning)
 }
 
 // warnOfUnreadRetractions reports the retracted or withdrawn tags that Go would still prefer to a

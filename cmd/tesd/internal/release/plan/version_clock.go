@@ -171,3 +171,20 @@ func (s *solver) noOlderVersionError(set []*Base) error {
 	return Conflictf("today's date is outside the line of the branch %s, and the period of %s@%s has no next version.\n"+
 		"Release from another branch, or %s.", s.Branch.Name, set[0], set[0].Last, name)
 }
+
+// warnOfOldDate explains a calendar version of an earlier period, unless a person or the name of
+// the branch has asked for it. The branch may have newer code than the release that it lacks.
+func (p *planner) warnOfOldDate(r *Release) {
+	b := r.Base
+	if !r.Backport || p.Branch.IsDefault || p.Pinned != nil || !p.isBehind(b) {
+		return
+	}
+	line, namesLine := lineOfBranch(p.Branch.Name)
+	isNamed := slices.ContainsFunc(p.members(b.VersionGroup), p.hasExactVersion)
+	if isNamed || namesLine && line.Contains(r.New) {
+		return
+	}
+	release, _ := p.releaseAhead(b)
+	p.Warnings.add("%s keeps an old date, because this branch lacks the release %s@%s. "+
+		"That is right for a hotfix. For today's date, merge that release first", r, b, release.Version)
+}

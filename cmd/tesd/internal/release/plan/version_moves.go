@@ -24,6 +24,11 @@ type move struct {
 	err     error      // why the package can have no version; a higher level may still resolve that
 }
 
+// hasExactVersion reports whether a package asks for a version, and not only for a level.
+func (p *planner) hasExactVersion(b *Base) bool {
+	return p.moves[b] != nil && !p.moves[b].exact.IsZero()
+}
+
 // ownMove returns what a package asks for, or nil. An argument comes first, then a raised version, then an exact
 // version from a commit, and then the highest level. So a manifest that a person raises to 1.4.0 wins over "feat!".
 // Only a change that a release pull request has missed can lead above a raised version.

@@ -163,6 +163,23 @@ func (d *Dependency) MovesAt(s Standing) bool {
 	return cmp.Or(d.catalog, d).movableAt(s) || d.IsGoPlaceholder()
 }
 
+// MovesInUploadAt reports whether the upload writes the range, as it does for "workspace:^", and
+// the version v gives it a new text.
+func (d *Dependency) MovesInUploadAt(s Standing, v string) bool {
+	d = cmp.Or(d.catalog, d)
+	return !d.isLiteral() && d.TiedAt(s) && v != cmp.Or(s.Released, s.Version)
+}
+
+// RisesAt reports whether [EditOptions.Raise] changes a range that accepts the new version v, as it
+// changes ">=1.4.0" to ">=1.5.0".
+func (d *Dependency) RisesAt(s Standing, v string) bool {
+	if v == s.Version || !d.movableAt(s) || !d.raisable() {
+		return false
+	}
+	raised, ok := d.syntax.Move(d.Range, d.to.spellIfValid(s.Version), d.to.spellIfValid(v))
+	return ok && raised != d.Range
+}
+
 func (d *Dependency) acceptsCurrent(s Standing) bool {
 	switch {
 	case d.remote:
