@@ -188,7 +188,8 @@ func revisionOfRelease(ctx context.Context, r *cli.Remote, c *client.Client, id,
 	}
 	if others := len(render.EventVersions(e)) - 1; e.Kind == client.KindRecord && others > 0 {
 		return 0, cli.NewError(cli.ExitConflict, fmt.Sprintf("%s was recorded together with %s, which would be reverted too.\n"+
-			`If that is what you want, run "tesd revert %d". To withdraw only this version, add its tag to ignore-tags in %s.`,
+			`If that is what you want, run "tesd revert %d". To withdraw only this version, add its tag to ignore-tags in %s.`+
+			"\nIf that release was never pushed or uploaded, also delete its tag, or the next push sends it.",
 			name, cli.Count(others, "other version", "other versions"), v.Revision, config.FileName))
 	}
 	return v.Revision, nil

@@ -58,11 +58,12 @@ func gitSteps(w bump.Withdrawal, remote string) []string {
 	steps := []string{fileStep(w)}
 	ignored := tagsOf(w.Allocated)
 	inUse := tagsOf(w.Skipped) // a group shares its tag
-	var deleted, refs, quoted []string
+	var deleted, refs, kept, quoted []string
 	for _, tag := range tagsOf(w.Reverted) {
 		switch {
 		case slices.Contains(inUse, tag):
 		case slices.Contains(ignored, tag):
+			kept = append(kept, tag)
 			quoted = append(quoted, strconv.Quote(tag))
 		default: // the next release needs its name
 			deleted = append(deleted, tag)
@@ -75,6 +76,8 @@ func gitSteps(w bump.Withdrawal, remote string) []string {
 	}
 	if quoted != nil {
 		steps = append(steps, "add to "+config.FileName+": ignore-tags: ["+strings.Join(quoted, ", ")+"]")
+		steps = append(steps, "if the release was never pushed or uploaded, delete its tags, or the next push sends them: "+
+			"git tag --delete "+phrase.ShellCommand(kept...))
 	}
 	return append(steps, `correct the changesets or commits, which count again, and check "tesd plan" before you push`)
 }
@@ -125,15 +128,18 @@ func indexSteps(v client.ReleaseInfo, restored string) (steps []string) {
 	return steps
 }
 
-// distTagStep returns the step that takes npm's dist-tag away from a withdrawn version.
+// distTagStep returns the step that takes npm's dist-tag away from a withdrawn version. Its command
+// is only an example, because publishConfig may have chosen another dist-tag, and a later hotfix
+// may be higher than the restored version.
 func distTagStep(name, withdrawn, restored string) string {
 	tagOf := func(version string) string { return cmp.Or(upload.DistTag(version, false), upload.LatestTag) }
+	step := "if a dist-tag of " + name + " is at " + withdrawn + ", move it to the highest good version that is meant for it"
 	switch tag := tagOf(withdrawn); tag {
 	case tagOf(restored):
-		return phrase.ShellCommand("npm", "dist-tag", "add", name+"@"+restored, tag)
+		return step + ", for example: " + phrase.ShellCommand("npm", "dist-tag", "add", name+"@"+restored, tag)
 	case upload.LatestTag:
-		return "move the dist-tag latest of " + name + " to its previous final version"
+		return step + ", for example: " + phrase.ShellCommand("npm", "dist-tag", "add", name+"@VERSION", tag)
 	default:
-		return phrase.ShellCommand("npm", "dist-tag", "rm", name, tag)
+		return step + ", or remove it, for example: " + phrase.ShellCommand("npm", "dist-tag", "rm", name, tag)
 	}
 }
