@@ -97,7 +97,7 @@ func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 	if refusal != nil {
 		return wire.Result{}, c.withHotfixAdvice(refusal)
 	}
-	if err := checkNumericSteps(view, cmd, &plan); err != nil {
+	if err := c.checkNumericSteps(view, cmd, &plan); err != nil {
 		return wire.Result{}, err
 	}
 	done := wire.Result{

@@ -36,7 +36,7 @@ func (c *call) refuseNumericSteps(cmd fsm.Command) error {
 	if refusal != nil {
 		return c.r.Context().Err() // if the caller has gone, the plan was not finished
 	}
-	harm := checkNumericSteps(view, cmd, &plan)
+	harm := c.checkNumericSteps(view, cmd, &plan)
 	if harm == nil || cmd.Key == "" {
 		return harm
 	}
@@ -98,7 +98,7 @@ func targetsOf(b fsm.Bump) []fsm.Target {
 }
 
 // checkNumericSteps returns an error if the plan of a command has such a step.
-func checkNumericSteps(view fsm.View, cmd fsm.Command, plan *fsm.Plan) error {
+func (c *call) checkNumericSteps(view fsm.View, cmd fsm.Command, plan *fsm.Plan) error {
 	bumps := bumpsOf(cmd.Op)
 	if !slices.ContainsFunc(bumps, hasFrom) {
 		return nil
@@ -115,11 +115,12 @@ func checkNumericSteps(view fsm.View, cmd fsm.Command, plan *fsm.Plan) error {
 	}
 	r, _ := view.Registry(cmd.Registry)
 	known := knownReleases{registry: r, planned: make(map[string][]string)}
+	mayRead := c.may(fsm.VerbRead, c.registry) == nil
 	for i, b := range bumps {
 		own := changes[:counts[i]]
 		changes = changes[counts[i]:]
 		for _, step := range numericStepsOf(r, b, own) {
-			f := step.check(known)
+			f := step.check(known, mayRead)
 			if f == nil {
 				continue
 			}
@@ -184,11 +185,14 @@ func numericStepsOf(r fsm.Registry, b fsm.Bump, allocated []fsm.Change) (steps [
 	return steps
 }
 
-// check returns the refusal of a step, or nil.
-func (s *numericStep) check(known knownReleases) *failure {
+// check returns the refusal of a step, or nil. Only a caller that may read learns of any release.
+func (s *numericStep) check(known knownReleases, mayRead bool) *failure {
 	id, from := s.target.EntityID, s.target.From
-	refuse := func(code client.Code, format string, args ...any) *failure {
-		f := failureAt(code, s.path, fmt.Sprintf(format, args...))
+	refuse := func(code client.Code, problem, advice string) *failure {
+		if !mayRead {
+			problem = fmt.Sprintf("this step would take %q out of its line", id)
+		}
+		f := failureAt(code, s.path, problem+": "+advice)
 		f.entityID = id
 		return f
 	}
@@ -200,8 +204,8 @@ func (s *numericStep) check(known knownReleases) *failure {
 			if line.Contains(known.highest(s.members, from, countNumbers(from), fsm.VersionReleased)) {
 				advice = fmt.Sprintf("use next from %s.x, or %s", from, advice) // a line needs a release that is not reverted
 			}
-			return refuse(client.CodeInvalidRequest, "%q has no release %s, only longer ones such as %v: to stay in that line, %s",
-				id, from, release, advice)
+			problem := fmt.Sprintf("%q has no release %s, only longer ones such as %v", id, from, release)
+			return refuse(client.CodeInvalidRequest, problem, "to stay in that line, "+advice)
 		}
 	}
 	// Only a patch can get past this way, because the state machine refuses a larger step that would.
@@ -209,8 +213,8 @@ func (s *numericStep) check(known knownReleases) *failure {
 		release := known.highest(s.members, s.next, 3, fsm.VersionReleased)
 		start, _ := release.Line(3).Bounds()
 		if numeric(s.next).Line(2).Contains(release) && start > upperKey(from) {
-			return refuse(client.CodeVersionTaken, "a patch bump of %q from %s would be %s, but %v is released: "+
-				"to stay in the line, use next instead of patch, or name the new version", id, from, s.next, release)
+			problem := fmt.Sprintf("a patch bump of %q from %s would be %s, but %v is released", id, from, s.next, release)
+			return refuse(client.CodeVersionTaken, problem, "to stay in the line, use next instead of patch, or name the new version")
 		}
 	}
 	return nil

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/tesd/tesd/fsm"
 )
 
 // startNumeric creates the numeric entity agent with some releases, the lowest first. The entities
@@ -109,6 +111,40 @@ func TestAdviceForRevertedNumericLine(t *testing.T) {
 
 	h.wantStep("bump", `"entityId": "agent", "scope": "next", "from": "5.10"`, 400, "to stay in that line, name the new version")
 	h.wantStep("bump", `"entityId": "agent", "version": "5.10.0.4"`, 200, `"5.10.0.4"`)
+}
+
+// TestNumericRefusalNeedsRead checks that only a token that may read learns of a release from the
+// refusal of a hotfix, and that the others can still follow its advice.
+func TestNumericRefusalNeedsRead(t *testing.T) {
+	for _, c := range []struct {
+		name, step, advice, repaired string
+		status                       int
+	}{
+		{"short from", `"scope": "next", "from": "5.9"`, "use next from 5.9.x", `"scope": "next", "from": "5.9.x"`, 400},
+		{"patch", `"scope": "patch", "from": "5.9.0.x"`, "use next instead of patch", `"scope": "next", "from": "5.9.0.x"`, 409},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			h := startNumeric(t, "5.9.0.7 5.9.1.1003")
+			h.grant("root", "admin")
+			h.grant("job", "bump")
+			h.change(fsm.RevokeAccess{Name: fsm.Anonymous})
+			ask := func(token, step string) *reply {
+				return h.post("/version/bump", `{"entityId": "agent", `+step+`}`, bearer(token))
+			}
+
+			toReader, toJob, repaired := ask("root", c.step), ask("job", c.step), ask("job", c.repaired)
+
+			if toReader.status != c.status || !strings.Contains(toReader.body, "5.9.1.1003") {
+				t.Errorf("with read, got %d %s, want %d with 5.9.1.1003", toReader.status, toReader.body, c.status)
+			}
+			if toJob.status != c.status || strings.Contains(toJob.body, "5.9.1") || !strings.Contains(toJob.body, c.advice) {
+				t.Errorf("without read, got %d %s, want %d with %q and no release", toJob.status, toJob.body, c.status, c.advice)
+			}
+			if repaired.status != 200 {
+				t.Errorf("after the advice, got %d %s, want 200", repaired.status, repaired.body)
+			}
+		})
+	}
 }
 
 // TestRepeatedNumericPatch checks that a repeat gets its earlier result, although a new patch would
