@@ -281,7 +281,7 @@ func TestFollowingAdviceOnLookUps(t *testing.T) {
 
 	const uvUploads = "UV_PUBLISH_URL=http://127.0.0.1:1/upload"
 	_, err := lookUp(python, uvUploads)
-	wantError(t, err, "set UV_PUBLISH_CHECK_URL")
+	wantError(t, err, "set UV_PUBLISH_CHECK_URL, which applies to every package")
 	if asked, err := lookUp(python, uvUploads, "UV_PUBLISH_CHECK_URL="+address); err != nil || !strings.Contains(asked, address) {
 		t.Errorf("uv: got %v after\n%s", err, asked)
 	}

@@ -93,3 +93,42 @@ func TestHiddenSettingsOfRealTools(t *testing.T) {
 		})
 	}
 }
+
+// TestOnlyNewPNPMIsAskedToStage checks that a rerun with an upload command calls "pnpm stage" only if
+// pnpm has that command. An older one would run the user's script of that name.
+func TestOnlyNewPNPMIsAskedToStage(t *testing.T) {
+	testenv.Need(t, "sh")
+	bin := t.TempDir()
+	// The comment has the text by which tesd recognizes pnpm. The file "pinned" has its version.
+	writeFile(t, bin, "pnpm", "#!/bin/sh\n# ERR_PNPM_GIT_NOT_CORRECT_BRANCH\ncase $1 in --version) cat pinned ;; stage) : > \"$STAGED\" ;; esac\n")
+	writeFile(t, bin, "npm", "#!/bin/sh\n")
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	for name, c := range map[string]struct {
+		files     files
+		wantAsked bool
+	}{
+		"pnpm 11.2":               {files: files{"pinned": "11.2.0"}},
+		"pnpm 11.3":               {files: files{"pinned": "11.3.0"}, wantAsked: true},
+		"a member pins pnpm 11.2": {files: files{"pinned": "11.3.0", "a/pinned": "11.2.0", "a/.npmrc": ""}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root, staged := t.TempDir(), filepath.Join(t.TempDir(), "staged")
+			for name, text := range c.files {
+				writeFile(t, root, name, text)
+			}
+			writeFile(t, root, "pnpm-workspace.yaml", "packages: [a]")
+			writeFile(t, root, "a/package.json", `{"name": "a", "version": "1.0.0"}`)
+			writeFile(t, root, ".env.local", "")
+			scripted := &upload.Package{ID: "a", Version: "1.0.0", Script: "true", ScriptArtifacts: artifactsOf(t, root)}
+			b := newBatch(t, root, []string{"STAGED=" + staged, "HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH")}, []*upload.Package{scripted})
+			b.checkout.Stages = true
+
+			err := cmp.Or(b.setAside(".env.local"), b.upload(upload.Options{Rerun: true}))
+
+			_, statErr := os.Stat(staged)
+			if isAsked := statErr == nil; err != nil || isAsked != c.wantAsked {
+				t.Errorf("got the error %v and a call of pnpm stage: %t; want no error and %t", err, isAsked, c.wantAsked)
+			}
+		})
+	}
+}

@@ -118,7 +118,7 @@ func TestSettingScope(t *testing.T) {
 	const setting = "scope=@town\n@town:registry=" + mirror + "\n"
 	own := field("registry", house)
 	runChoices(t, files{"package.json": `{"private": true, "workspaces": ["packages/*"]}`, ".npmrc": setting}, map[string]choiceCase{
-		"the user's default":   {packed: unchanged, want: mirror, wantWarning: `setting "scope"`},
+		"the user's default":   {packed: unchanged, want: mirror, wantWarning: "In every package that it covers, set publishConfig.registry"},
 		"publishConfig":        {config: own, packed: own, wantRefusal: `setting "scope"`},
 		"a rerun":              {config: own, packed: own, isSpent: true, wantRefusal: "npm_config_scope=@none"},
 		"the package's scope":  {files: files{".npmrc": setting + "@co:registry=" + house}, packed: unchanged, want: house},

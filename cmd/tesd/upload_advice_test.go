@@ -1,0 +1,84 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/tesd/tesd/internal/test/indextest"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// startWithFix commits the current folder as the release 1.0.0, and then a fix of the file $CODE.
+const startWithFix = `git init -qb main; git add -A; git commit -qm 'chore: start'; git tag v1.0.0
+	echo >> $CODE; git commit -qam 'fix: one'
+`
+
+// TestAdviceForHiddenIndex checks, with the real uv, that a uv.toml which hides the index stops an
+// upload with exit code 1, and that each way out in the message then uploads the package.
+func TestAdviceForHiddenIndex(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	testenv.Need(t, "uv")
+	t.Parallel()
+	// The user's default stands for the public index. It is on the same server, but takes no upload.
+	const setUp = `mkdir -p ~/.config/uv repo/src/oak; cd repo; touch $CODE
+		echo "publish-url = '$INDEX/public/'" > ~/.config/uv/uv.toml
+		printf '%s\n' '[project]' 'name = "oak"' 'version = "1.0.0"' '[build-system]' 'requires = ["uv_build"]' 'build-backend = "uv_build"' \
+			'[[tool.uv.index]]' 'name = "house"' "url = '$INDEX/simple/'" "publish-url = '$INDEX/upload/'" > pyproject.toml
+	`
+	const (
+		ignore  = "mkdir -p .git/info; echo uv.toml > .git/info/exclude"
+		release = "tesd publish"
+		copyIt  = `sed -n '/tool.uv/,$p' pyproject.toml | sed s/tool.uv.// >> uv.toml`
+	)
+	for name, c := range map[string]struct{ before, advice string }{
+		"copy the entry":              {before: ignore, advice: copyIt},
+		"remove the file":             {before: ignore, advice: "rm uv.toml"},
+		"name an index":               {before: ignore, advice: `echo "publish-url = '$INDEX/upload/'" >> uv.toml`},
+		"copy it for a late upload":   {before: release, advice: copyIt},
+		"remove it for a late upload": {before: release, advice: "rm uv.toml"},
+		"a variable for a rerun":      {before: "! tesd publish -- false", advice: "export UV_PUBLISH_URL=$INDEX/upload/"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			index := indextest.Python(t)
+			p := newProject(t, index)
+			p.env = append(p.env, "INDEX="+index.URL, "CODE=src/oak/__init__.py")
+			const enter = "unset UV_PUBLISH_URL; cd repo\n"
+			p.sh(setUp + startWithFix + c.before + "\necho 'link-mode = \"copy\"' > uv.toml")
+
+			p.sh(enter+`tesd publish --upload || echo "exit code $?."`, "uv.toml hides", "exit code 1.")
+
+			p.sh(enter+c.advice+"; tesd publish --upload", "uploaded oak@1.0.1 with uv", "/upload/")
+		})
+	}
+}
+
+// TestAdviceForBuiltFiles checks, with the real Cargo, that a file which the build adds to a crate
+// stops the release, and that each way out in the message then uploads the same version.
+func TestAdviceForBuiltFiles(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	const setUp = `mkdir -p repo/src; cd repo; touch $CODE; echo target > .gitignore
+		printf '%s\n' '[package]' 'name = "wren"' 'version = "1.0.0"' 'edition = "2021"' > Cargo.toml
+		echo 'publish: {build: touch NOTICE}' > tesd.yaml; cargo generate-lockfile
+	`
+	for name, c := range map[string]struct{ settings, want string }{
+		"remove it in the build": {settings: "publish: {build: touch NOTICE; rm NOTICE}", want: "lacks NOTICE"},
+		"let prepare write it":   {settings: "prepare: touch NOTICE", want: "has NOTICE"},
+		"allow it": {
+			settings: "{publish: {build: touch NOTICE}, packages: {wren: {upload: cargo publish --allow-dirty}}}", want: "has NOTICE",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newProject(t, indextest.Cargo(t))
+			p.env = append(p.env, "CODE=src/lib.rs", "SETTINGS="+c.settings)
+			p.sh(setUp + startWithFix)
+
+			p.sh("cd repo; ! tesd publish --upload", "If those files do not belong in the crate")
+
+			p.sh(`cd repo; echo "$SETTINGS" > tesd.yaml; git commit -qam 'chore: follow the advice'; tesd publish --upload`, "uploaded wren@1.0.1")
+			p.sh(`cargo info wren@1.0.1 --registry local; crate=$(ls ~/.cargo/registry/cache/*/wren-1.0.1.crate)
+				if tar -tzf "$crate" | grep -q NOTICE; then echo has NOTICE; else echo lacks NOTICE; fi`, c.want)
+		})
+	}
+}
