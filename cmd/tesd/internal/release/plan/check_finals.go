@@ -36,20 +36,20 @@ func (p *planner) checkFinalsNeedNoPrerelease(run map[*Base]*move) {
 	if problems == nil {
 		return
 	}
-	advice := "Ask for a final version of each such dependency instead."
+	var advice string
 	if p.CouldBePrerelease() {
-		advice = "To make them all pre-releases, use a branch in publish.preid, or pass --preid. " +
-			"For a final release, ask for a final version of each such dependency."
+		advice = "To make them all pre-releases, use a branch in publish.preid, or pass --preid.\n"
 	}
 	slices.Sort(arguments)
-	p.refusals = append(p.refusals, Conflictf("%s.\n%s\n"+
-		"If users of a final version should get a pre-release, choose that final version too: in its manifest, "+
-		"with a Release-As footer if commits decide the release, or with the arguments %s.",
+	p.refusals = append(p.refusals, Conflictf("%s.\n%s"+
+		"For a final release, name a final version where you have named the pre-release.\n"+
+		"If users should get the pre-release, choose each final version yourself: in its manifest if that has the version, "+
+		"or with a Release-As footer if commits decide the release. To release only these packages, pass %s.",
 		strings.Join(problems, ", and\n"), advice, phrase.ShellCommand(slices.Compact(arguments)...)))
 }
 
 // newlyNeededPrereleases returns the public members whose pre-releases a public final release
-// starts to require. A package that is already final with a dependency in beta may stay so.
+// starts to require. A final package may follow a dependency from one beta to the next.
 func (p *planner) newlyNeededPrereleases(r *Release, run map[*Base]*move) (needed []*Base) {
 	if r.Private || r.New.IsPrerelease() || run[r.Base] == nil {
 		return nil

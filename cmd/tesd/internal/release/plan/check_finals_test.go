@@ -49,7 +49,7 @@ func TestFinalThatRequiresPrerelease(t *testing.T) {
 		},
 		{
 			name: "several packages", with: scenario{packages: []string{"cli 2.0.0 needs:core:1.4.0"}},
-			want: refusal, text: "the arguments cli=2.0.1 core=1.5.0-rc.0 ui=2.0.1.",
+			want: refusal, text: "pass cli=2.0.1 core=1.5.0-rc.0 ui=2.0.1.",
 		},
 		{name: "type of a commit", with: scenario{history: sinceTags(tags, candidate, fix)}, want: refusal},
 		{
@@ -140,7 +140,7 @@ func TestNoUselessPreid(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if got := fmt.Sprint(p.Refusals()); !strings.Contains(got, "Ask for a final version") || strings.Contains(got, "preid") {
+	if got := fmt.Sprint(p.Refusals()); !strings.Contains(got, "name a final version") || strings.Contains(got, "preid") {
 		t.Errorf("got the refusal %q, want one that advises a final version, and no preid", got)
 	}
 }

@@ -262,8 +262,9 @@ func (p *pushDelivery) unpushedTagsError(tags []checkout.TaggedVersion, cause er
 		return fmt.Errorf("%s; run the command again to push them: %w", problem, cause)
 	}
 	if !p.branch.remote.Lacks(missing[0]) {
-		return fmt.Errorf("%s: %w\nThe remote has %s at another commit. If that tag is a mistake, delete it there first. "+
-			"But never replace the tag of a Go module: retract that version, and release a higher one", problem, cause, missing[0])
+		return fmt.Errorf("%s: %w\nThe remote has %s at another commit. "+
+			"Never replace the tag of a Go module: retract that version, and release a higher one. "+
+			"If any other tag is a mistake, delete it there first", problem, cause, missing[0])
 	}
 	push := phrase.ShellCommand("git", "push", p.checkout.Repo.RemoteName(), tags[0].Commit+":refs/tags/"+missing[0])
 	return fmt.Errorf("%s: %w\nA job can only push them once the rule is lifted, or with a stronger token in %s.\n"+
