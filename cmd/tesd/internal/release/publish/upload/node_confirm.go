@@ -216,7 +216,7 @@ func (d mismatch) adviseRerun(ctx context.Context) string {
 	start := fmt.Sprintf("If you mean %s, log in to it before you start tesd. "+
 		"To keep this version and send it to %s without a commit, ", d.actual, d.announced)
 	byHand := fmt.Sprintf(`pack the packages yourself, and upload the archives with npm. Before that, make sure that `+
-		`"npm publish --dry-run" names %s. Then run the command with --upload=false. %s`, d.announced, DistTagAdvice)
+		`"npm publish --dry-run" names %s. %s. Then run the command with --upload=false`, d.announced, DistTagAdvice)
 	var way string
 	switch tool := d.artifact.tool(); {
 	case d.actual.isByScopeSetting:
