@@ -51,7 +51,11 @@
 //		if err != nil {
 //			log.Fatal(err)
 //		}
-//		for _, change := range event.Changes {
+//		changes := event.Allocated // unlike Changes, it includes a hotfix that does not become current
+//		if len(changes) == 0 {
+//			changes = event.Changes
+//		}
+//		for _, change := range changes {
 //			if change.NewVersion != nil { // it is nil for a deleted entity
 //				fmt.Println(event.Revision, change.EntityID, *change.NewVersion)
 //			}
