@@ -43,15 +43,13 @@ func Announcements(ctx context.Context, repo *git.Repo, p *plan.Plan) (map[*plan
 }
 
 // announcedLevel returns the step to the free version for which a changelog has notes, if there is one.
+// The section of a retracted version is that of a past release, so it announces nothing.
 func announcedLevel(b *plan.Base, log changelog.Log) intent.Level {
 	versions := log.For(b.Changelog.Label).Announced(b.LastFinal())
 	for _, level := range []intent.Level{intent.Minor, intent.Major} {
 		next, err := b.LastFinal().Increment(version.Step{Scope: level.Scope()})
-		if err != nil || b.IsRetracted(next) { // its section is that of a past release
-			continue
-		}
-		free := b.HighestFinal().Compare(next) < 0 && b.CheckVersion(next.String()) == nil
-		if free && slices.ContainsFunc(versions, func(v version.Version) bool { return v.Compare(next) == 0 }) {
+		free := err == nil && b.HighestFinal().Compare(next) < 0 && b.CheckVersion(next.String()) == nil
+		if free && !b.IsRetracted(next) && slices.ContainsFunc(versions, func(v version.Version) bool { return v.Compare(next) == 0 }) {
 			return level
 		}
 	}

@@ -170,8 +170,7 @@ func (d *Dependency) MovesInUploadAt(s Standing, v string) bool {
 	return !d.isLiteral() && d.TiedAt(s) && v != cmp.Or(s.Released, s.Version)
 }
 
-// RisesAt reports whether [EditOptions.Raise] changes a range that accepts the new version v, as it
-// changes ">=1.4.0" to ">=1.5.0".
+// RisesAt reports whether [EditOptions.Raise] lifts a bound such as ">=1.4.0" to the new version v.
 func (d *Dependency) RisesAt(s Standing, v string) bool {
 	if v == s.Version || !d.movableAt(s) || !d.raisable() {
 		return false
