@@ -107,7 +107,7 @@ func (a *attempt) warnOfDroppedUploads() {
 	if len(dropped.Releases) > 0 {
 		a.checkout.Warnf(`an earlier run may have failed to upload %s, and this run uploads nothing. `+
 			`To upload what the index lacks, check out the release commit. `+
-			`Run "tesd publish --upload" there if the earlier run had --upload, and otherwise run its command yourself.%s`,
-			phrase.List(dropped.Releases), adviseDistTag(dropped.Releases...))
+			`Run "tesd publish --upload" there if the earlier run had --upload, and otherwise run its command yourself. %s`,
+			phrase.List(dropped.Releases), upload.DistTagAdvice)
 	}
 }

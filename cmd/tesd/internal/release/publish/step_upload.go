@@ -11,6 +11,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
@@ -160,7 +161,8 @@ func (a *attempt) checkCommand(ctx context.Context) error {
 			continue
 		}
 		return plan.Conflictf("%s was published with another command (%s). Its commit and tags are restored, but this command did not run.\n"+
-			"If the packages are missing from their index, upload them from this commit without tesd, or release a new version.%s", own, originOf(now), adviseDistTag(own))
+			"If the packages are missing from their index, upload them from this commit without tesd, or release a new version.\n%s.",
+			own, originOf(now), upload.DistTagAdvice)
 	}
 	return nil
 }

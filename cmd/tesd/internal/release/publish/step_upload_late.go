@@ -87,18 +87,7 @@ func (late *lateUpload) scriptedError() error {
 		return nil
 	}
 	return plan.Conflictf("this commit was released without an upload, but tesd cannot tell whether %s is published, because it has an upload command of its own.\n"+
-		"If it is not, run that command yourself.%s", phrase.List(late.scripted), adviseDistTag(late.plan.Releases...))
-}
-
-// adviseDistTag returns a line for the advice to upload by hand, or "" if no release is for npm.
-func adviseDistTag(releases ...*plan.Release) string {
-	for _, r := range releases {
-		artifacts := r.Base.Artifacts(r.NewVersion) // without any, a command can upload anywhere
-		if len(artifacts) == 0 || slices.ContainsFunc(artifacts, isNPM) {
-			return "\n" + upload.DistTagAdvice + "."
-		}
-	}
-	return ""
+		"If it is not, run that command yourself.\n%s.", phrase.List(late.scripted), upload.DistTagAdvice)
 }
 
 // findLateUpload returns what is left to upload of the release of HEAD, if that was finished without an upload and is neither
@@ -128,8 +117,8 @@ func (t tools) findLateUpload(ctx context.Context, p planner, s *situation) (*la
 	if known == history.UploadsUnknown {
 		if late.missing != nil {
 			return nil, plan.Conflictf("the index lacks %s, but tesd cannot tell whether this release has had an upload or a command, so nothing was uploaded.\n"+
-				"Run the command in the clone that has made the release, or upload the packages from this commit without tesd.%s",
-				phrase.List(late.missing), adviseDistTag(made.Releases...))
+				"Run the command in the clone that has made the release, or upload the packages from this commit without tesd.\n%s.",
+				phrase.List(late.missing), upload.DistTagAdvice)
 		}
 		if unanswered != nil { // probably the ordinary rerun of a job that has uploaded everything
 			c.Warnf("cannot tell whether this release was uploaded, so nothing is uploaded now: %v", unanswered)

@@ -2,11 +2,9 @@ package publish
 
 import (
 	"errors"
-	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
@@ -60,30 +58,6 @@ func TestLateUploadSortsPackages(t *testing.T) {
 			expectError(t, late.addListings(f.project, []upload.Listing{c.listing}, c.known), c.err)
 			expect(t, late.missing != nil, c.isMissing)
 			expect(t, late.scripted != nil, c.isScripted)
-		})
-	}
-}
-
-// TestDistTagAdviceIsOnlyForNPM checks that the advice to upload by hand mentions the dist-tag only
-// if the package can be for npm.
-func TestDistTagAdviceIsOnlyForNPM(t *testing.T) {
-	f := scenario{files: map[string]string{
-		"b/package.json":   `{"name": "b", "version": "1.0.0", "private": true}`,
-		"crate/Cargo.toml": "package = {name = 'crate', version = '1.0.0'}",
-	}, settings: "packages: {crate: {dir: crate}}"}.open(t)
-	for _, c := range []struct {
-		name, id   string
-		wantAdvice bool
-	}{
-		{name: "an npm package", id: "a", wantAdvice: true},
-		{name: "a private package, whose command may upload its build", id: "b", wantAdvice: true},
-		{name: "a crate", id: "crate"},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			r := &plan.Release{Base: &plan.Base{Package: f.project.Package(c.id)}}
-			r.NewVersion = "1.1.0-rc.0"
-
-			expect(t, strings.Contains(adviseDistTag(r), "dist-tag"), c.wantAdvice)
 		})
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -28,11 +27,6 @@ func pythonIndex(name, address string) index {
 		return index{description: pythonPublicIndex, public: true}
 	}
 	return index{name: name, address: address}
-}
-
-// isPublicPython goes by the address for uploads, because a private index can have any name.
-func (x index) isPublicPython() bool {
-	return regexp.MustCompile(`^upload\.pypi\.\w+/`).MatchString(hostAndPath(x.address))
 }
 
 // isForTrials reports whether the name or the host of a Python index starts with "test".

@@ -65,7 +65,8 @@ func (u uv) checkHiddenIndexes(x index) error {
 		if x.isAt(hidden.address) {
 			return nil
 		}
-		if hidden.address != "" && !hidden.isPublicPython() && !hidden.isForTrials() {
+		isPublic := regexp.MustCompile(`^upload\.pypi\.\w+/`).MatchString(hostAndPath(hidden.address))
+		if hidden.address != "" && !isPublic && !hidden.isForTrials() {
 			missed = append(missed, hidden)
 		}
 	}
