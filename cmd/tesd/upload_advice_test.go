@@ -74,7 +74,7 @@ func TestAdviceForBuiltFiles(t *testing.T) {
 			p.env = append(p.env, "CODE=src/lib.rs", "SETTINGS="+c.settings)
 			p.sh(setUp + startWithFix)
 
-			p.sh("cd repo; ! tesd publish --upload", "If those files do not belong in the crate")
+			p.sh("cd repo; ! tesd publish --upload", "they do not belong in the crate")
 
 			p.sh(`cd repo; echo "$SETTINGS" > tesd.yaml; git commit -qam 'chore: follow the advice'; tesd publish --upload`, "uploaded wren@1.0.1")
 			p.sh(`cargo info wren@1.0.1 --registry local; crate=$(ls ~/.cargo/registry/cache/*/wren-1.0.1.crate)

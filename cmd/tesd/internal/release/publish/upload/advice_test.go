@@ -16,7 +16,7 @@ import (
 func TestAdvisedVariablesStateTheirReach(t *testing.T) {
 	const (
 		poetry     = pyproject + "[tool.poetry]\n"
-		ownCommand = "Otherwise give a an upload command in tesd.yaml"
+		ownCommand = "give a an upload command in tesd.yaml"
 	)
 	for name, c := range map[string]struct {
 		files              files
@@ -109,7 +109,7 @@ func TestCargoRefusesBuiltFiles(t *testing.T) {
 				err = b.upload(upload.Options{})
 			}
 
-			wantError(t, err, "If those files do not belong in the crate, remove them in the build")
+			wantError(t, err, "If your build adds those files, and they do not belong in the crate, remove them in the build")
 			wantError(t, err, `let "prepare" write them, or set "upload: cargo publish --allow-dirty"`)
 		})
 	}

@@ -173,8 +173,8 @@ func explainDirty(err error) error {
 	if !failedWith(err, cargoDirty) {
 		return err
 	}
-	return &RefusalError{err, "If those files do not belong in the crate, remove them in the build. " +
-		`Otherwise let "prepare" write them, or set "upload: cargo publish --allow-dirty" for the crate in tesd.yaml.`}
+	return &RefusalError{err, "If your build adds those files, and they do not belong in the crate, remove them in the build. " +
+		`If they do belong, let "prepare" write them, or set "upload: cargo publish --allow-dirty" for the crate in tesd.yaml.`}
 }
 
 // packageField returns a field of [package] in Cargo.toml. For an inherited field, such as

@@ -54,7 +54,7 @@ func (t target) unknownIndexError(cause error, variable string) error {
 
 // adviseVariable states a condition, because such a variable can make a private package public.
 func adviseVariable(variable string) string {
-	return "If all packages go to the same index, set " + variable + ". That applies to every package"
+	return "If all packages go to the same index, set " + variable + "; the variable applies to every package"
 }
 
 // DescribeIndex names the index of an artifact, as far as the files and the variables show it. It runs no program, because

@@ -251,7 +251,7 @@ const LatestTag = "latest"
 
 // DistTagAdvice accompanies the advice to upload by hand, where tesd cannot choose the dist-tag.
 const DistTagAdvice = "A pre-release or a hotfix for npm needs its dist-tag, such as rc or backport, or it can become latest. " +
-	"Pass it with --tag, or to a script in npm_config_tag"
+	"Give it to your package manager with --tag"
 
 // DistTag returns the npm dist-tag of a version, or "" if the version may become "latest". For
 // example, 1.2.0-rc.1 gets "rc", and 1.2.0-0 gets "next".

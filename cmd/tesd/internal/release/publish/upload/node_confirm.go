@@ -213,7 +213,7 @@ func (d mismatch) describe() string {
 // user may mean the actual one, because a hook that logs in can choose it.
 func (d mismatch) adviseRerun(ctx context.Context) string {
 	const again = "run the command again with "
-	start := fmt.Sprintf("If you mean %s, log in to it before you start tesd. "+
+	start := fmt.Sprintf("If you mean %s, log in to it before you start tesd, and not in a hook. "+
 		"To keep this version and send it to %s without a commit, ", d.actual, d.announced)
 	byHand := fmt.Sprintf(`pack the packages yourself, and upload the archives with npm. Before that, make sure that `+
 		`"npm publish --dry-run" names %s. %s. Then run the command with --upload=false`, d.announced, DistTagAdvice)

@@ -54,7 +54,7 @@ func (t target) pythonManager() manager {
 func (p pythonPackage) doubtInferred(x index, variables string) index {
 	if x.isForTrials() {
 		x.doubt = fmt.Sprintf("%s goes to %s, the only index for uploads in its settings, although that looks like a test index. "+
-			"To upload to %s, remove that one from the settings. %s. Otherwise give %[1]s an upload command in tesd.yaml",
+			"To upload to %s, remove that one from the settings. For another index, give %[1]s an upload command in tesd.yaml. %[4]s",
 			p.Name, x, pythonPublicIndex, adviseVariable(variables))
 	}
 	return x

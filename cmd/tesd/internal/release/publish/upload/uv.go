@@ -75,7 +75,7 @@ func (u uv) checkHiddenIndexes(x index) error {
 	}
 	return fmt.Errorf("%s would go to %s instead of %s, because %s hides the settings in pyproject.toml. "+
 		`Copy the entry that you mean to uv.toml, without the prefix "tool.uv", or remove uv.toml. `+
-		"If you mean another index, set publish-url in uv.toml.\nThere is also a way without a commit. %s",
+		"If you mean another index, set publish-url in uv.toml. There is also a way without a commit. %s",
 		u.Name, x, phrase.List(missed), path.Join(u.Root, "uv.toml"), adviseVariable("UV_PUBLISH_URL to its address"))
 }
 
