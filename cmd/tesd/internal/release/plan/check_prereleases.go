@@ -146,7 +146,7 @@ func (p *planner) movesRange(r *Release, d *workspace.Dependency, v string) bool
 	return raisesBounds && d.RisesAt(standing, v)
 }
 
-// hasChosenFinal reports whether an argument, a footer or a manifest gives a package a final version.
+// hasChosenFinal reports whether an argument, a footer or a manifest gives b a final version.
 func (p *planner) hasChosenFinal(b *Base) bool {
 	isChosen := p.hasExactVersion(b) || p.Arguments.intents[b.Package] != nil
 	return isChosen && p.moves[b] != nil && !p.moves[b].version.IsPrerelease()
