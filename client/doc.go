@@ -45,20 +45,25 @@
 //
 // [Client.Watch] yields each transaction once and in order. It resumes at another endpoint if its node fails, hangs or has no
 // leader. To miss nothing when your program restarts, store the ClusterID of [Client.Health] and the revision of each event, and
-// start from there. The error [ErrGap] then tells you to read the registry again, for example after a restore:
+// start from there. The error [ErrGap] then tells you to read the registry again, for example after a restore.
+// This loop prints the new versions of bumps and releases, but not created or recorded ones:
 //
+//	releaseKinds := []string{client.KindBump, client.KindBatch, client.KindCommit}
 //	for event, err := range c.Watch(ctx, client.WatchOptions{ClusterID: clusterID, Since: lastRevision}) {
 //		if err != nil {
 //			log.Fatal(err)
 //		}
-//		changes := event.Allocated // unlike Changes, it includes a hotfix that does not become current
-//		if len(changes) == 0 {
-//			changes = event.Changes
+//		versions := event.Changes
+//		switch {
+//		case !slices.Contains(releaseKinds, event.Kind):
+//			continue // an edit or a revert would repeat a version
+//		case len(event.Allocated) > 0:
+//			versions = event.Allocated // Changes lacks a hotfix of an older line
+//		case len(event.Reserved) > 0:
+//			versions = event.Reserved // Changes lacks a release that was overtaken
 //		}
-//		for _, change := range changes {
-//			if change.NewVersion != nil { // it is nil for a deleted entity
-//				fmt.Println(event.Revision, change.EntityID, *change.NewVersion)
-//			}
+//		for _, v := range versions {
+//			fmt.Println(event.Revision, v.EntityID, *v.NewVersion)
 //		}
 //		break // remove this line to keep watching
 //	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -310,41 +311,88 @@ func ExampleClient_Backup() {
 	// complete: true
 }
 
-// Watch the registry: first older transactions, then new ones. To miss nothing after a restart of the program, store the
-// cluster's id and the last revision. After [client.ErrGap], read the registry again, and watch from its revision on.
+// Print the new versions of bumps and releases, each of them once. To miss nothing after a restart
+// of the program, store the cluster's id and the last revision.
 func ExampleClient_Watch() {
 	srv := startShop()
 	defer srv.Close()
 	c, ctx := srv.Client(), context.Background()
-	if _, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Minor, EntityID: "component:search"}); err != nil {
+	health, err := c.Health(ctx)
+	if err != nil {
 		log.Fatal(err)
+	}
+	clusterID, lastRevision := health.ClusterID, health.Revision
+
+	// Somebody edits the search, which leaves it at 2.0.1, and then bumps it.
+	search := client.Entity{ID: "component:search", CurrentVersion: "2.0.1", DisplayName: "Find"}
+	if _, err := c.Put(ctx, search); err != nil {
+		log.Fatal(err)
+	}
+	req := client.BumpRequest{Scope: client.Minor, EntityID: "component:search"}
+	if _, err := c.BumpEntity(ctx, req); err != nil {
+		log.Fatal(err)
+	}
+
+	releaseKinds := []string{client.KindBump, client.KindBatch, client.KindCommit}
+	for event, err := range c.Watch(ctx, client.WatchOptions{ClusterID: clusterID, Since: lastRevision}) {
+		if err != nil {
+			log.Fatal(err)
+		}
+		versions := event.Changes
+		switch {
+		case !slices.Contains(releaseKinds, event.Kind):
+			continue // an edit or a revert would repeat a version
+		case len(event.Allocated) > 0:
+			versions = event.Allocated // Changes lacks a hotfix of an older line
+		case len(event.Reserved) > 0:
+			versions = event.Reserved // Changes lacks a release that was overtaken
+		}
+		for _, v := range versions {
+			fmt.Println(event.Revision, v.EntityID, *v.NewVersion)
+		}
+		break // remove this line to keep watching
+	}
+
+	// Output:
+	// 3 component:search 2.1.0
+}
+
+// Recover from a gap, such as a restore: take a new position, and then list the released versions.
+// In that order, nothing is missed, but a version can be both in the list and in the next watch.
+func ExampleClient_Watch_gap() {
+	srv := startShop()
+	defer srv.Close()
+	c, ctx := srv.Client(), context.Background()
+	position := client.WatchOptions{ClusterID: "0123456789abcdef", Since: 7} // of a lost cluster
+	handled := map[string]bool{"global:shop 1.4.2": true, "component:cart 0.3.0": true}
+
+	for _, err := range c.Watch(ctx, position) {
+		if errors.Is(err, client.ErrGap) {
+			break
+		} else if err != nil {
+			log.Fatal(err)
+		}
 	}
 
 	health, err := c.Health(ctx)
 	if err != nil {
 		log.Fatal(err)
 	}
-	clusterID := health.ClusterID
-	const lastRevision = 1
-
-	for event, err := range c.Watch(ctx, client.WatchOptions{ClusterID: clusterID, Since: lastRevision}) {
+	position = client.WatchOptions{ClusterID: health.ClusterID, Since: health.Revision}
+	for release, err := range c.Releases(ctx, client.ReleasesOptions{}) { // including hotfixes
 		if err != nil {
 			log.Fatal(err)
 		}
-		changes := event.Allocated // unlike Changes, it includes a hotfix that does not become current
-		if len(changes) == 0 {
-			changes = event.Changes
+		if name := release.EntityID + " " + release.Version; !handled[name] {
+			handled[name] = true
+			fmt.Println("missed", name)
 		}
-		for _, change := range changes {
-			if change.NewVersion != nil { // it is nil for a deleted entity
-				fmt.Println(event.Revision, change.EntityID, *change.NewVersion)
-			}
-		}
-		break // remove this line to keep watching
 	}
+	fmt.Println("watch again after revision", position.Since)
 
 	// Output:
-	// 2 component:search 2.1.0
+	// missed component:search 2.0.1
+	// watch again after revision 1
 }
 
 // Use the class of an error, or its code.
