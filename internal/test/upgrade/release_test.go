@@ -25,6 +25,7 @@ type release struct {
 // releases returns the releases, newest first.
 func releases() []release {
 	return []release{
+		{"0.11.5", "1a883287bb294a760db4d5142c49422541b7d7a9", 9},
 		{"0.11.4", "48bcf0890bde6e191e0c63e1853964ac4c04fad7", 9},
 		{"0.11.3", "8ac6898daa652f9baae9ae5376a6d1fa80b20b0b", 9},
 		{"0.11.2", "1fb8c807cbff09bb94bc26eb4592b4e9d7ea841c", 9},
