@@ -140,8 +140,12 @@ func TestRequirements(t *testing.T) {
 		},
 		{
 			name: "made a pre-release beside an idle dependent", a: "needs:b:^1.1.0-rc.0", b: "1.1.0-rc.0",
-			with:   scenario{packages: []string{"c 1.0.0 needs:b:*"}},
+			with:   scenario{packages: []string{"c 1.0.0 needs:b:*"}, settings: "packages: {a: {private: true}}"},
 			direct: refusal, text: "the final c@1.0.1 would require the pre-release b@1.1.0-rc.0",
+		},
+		{
+			name: "made a pre-release together with the range", a: "needs:b:^1.1.0-rc.0", b: "1.1.0-rc.0",
+			direct: warning, merge: warning, text: "the final a@1.1.0 would require the pre-release b@1.1.0-rc.0",
 		},
 		{name: "peer ahead", a: "peer:b:^3.0.0", b: "1.1.0"},
 		{name: "pin of a snapshot", a: "needs:b:1.0.1-next.3", b: "1.1.0", direct: warning, merge: warning},

@@ -27,6 +27,13 @@ func TestFinalThatRequiresPrerelease(t *testing.T) {
 				"[tool.uv.sources]\na = {workspace = true}",
 		}
 	}
+	inCatalog := func(text string) map[string]string {
+		return map[string]string{"pnpm-workspace.yaml": "packages: ['*']\ncatalog: {core: '" + text + "'}"}
+	}
+	afterCoresCandidate := func(commits ...string) []string {
+		return sinceTags(tags, append([]string{"core/x|feat: x", "release core@1.5.0-rc.0", "tag core@1.5.0-rc.0"}, commits...)...)
+	}
+	onlyUI := scenario{history: afterCoresCandidate(fix), args: []string{"ui=patch"}}
 	inPython := sinceTags(tags+" a@1.4.0 b@2.0.0", "py/a/x|feat: x\n\nRelease-As: 1.5.0rc0", "py/b/x|fix: x")
 	for _, c := range []struct {
 		name     string
@@ -43,7 +50,7 @@ func TestFinalThatRequiresPrerelease(t *testing.T) {
 		{
 			name: "catalog", ui: "2.0.0 needs:core:catalog:", want: refusal,
 			with: scenario{
-				files:   map[string]string{"pnpm-workspace.yaml": "packages: ['*']\ncatalog: {core: ^1.4.0}"},
+				files:   inCatalog("^1.4.0"),
 				history: sinceTags(tags, candidate, fix),
 			},
 		},
@@ -85,6 +92,39 @@ func TestFinalThatRequiresPrerelease(t *testing.T) {
 			want: warning, text: "ui stays at core ^1.4.0",
 		},
 
+		{
+			name: "second candidate", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:^1.5.0-rc.0",
+			with: scenario{history: afterCoresCandidate(nextCandidate, fix)},
+			want: warning, text: "the final ui@2.0.1 would require the pre-release core@1.5.0-rc.1, so its users get that too",
+		},
+		{
+			name: "second candidate of a peer", core: "1.5.0-rc.0", ui: "2.0.0 peer:core:^1.5.0-rc.0",
+			with: scenario{history: afterCoresCandidate(nextCandidate, fix)}, want: warning, text: "core@1.5.0-rc.1",
+		},
+		{name: "range that a person has written", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:^1.5.0-rc.0", with: scenario{history: sinceTags(tags, fix)}, want: warning},
+		{name: "member that the run leaves out", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:^1.5.0-rc.0", with: onlyUI, want: warning},
+		{name: "left out, and the upload writes the range", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:workspace:*", with: onlyUI, want: warning},
+		{
+			name: "left out, and a catalog has the range", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:catalog:", want: warning,
+			with: scenario{files: inCatalog("^1.5.0-rc.0"), history: onlyUI.history, args: onlyUI.args},
+		},
+		{
+			name: "pin of an older candidate", ui: "2.0.0 needs:core:1.4.0-rc.2",
+			with: scenario{history: sinceTags("core@1.4.0-rc.2 "+tags, fix)}, want: warning, text: "core@1.4.0-rc.2",
+		},
+		{
+			name: "two ranges for one member", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:^1.5.0-rc.0 peer:core:^1.5.0-rc.0",
+			with: onlyUI, want: warning,
+		},
+
+		{name: "left out, and the range accepts a final version", core: "1.5.0-rc.0", with: onlyUI},
+		{name: "left out, and only for development", core: "1.5.0-rc.0", ui: "2.0.0 dev:core:^1.5.0-rc.0", with: onlyUI},
+		{name: "candidate that becomes final", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:^1.5.0-rc.0", with: scenario{history: afterCoresCandidate(fix)}},
+		{name: "range with alternatives", ui: "2.0.0 peer:core:^0.9.0||^1.0.0"},
+		{
+			name: "alternatives in a catalog", ui: "2.0.0 needs:core:catalog:",
+			with: scenario{files: inCatalog("^0.9.0 || ^1.0.0"), history: sinceTags(tags, candidate, fix)},
+		},
 		{name: "pre-releases of both", with: scenario{preid: "rc"}},
 		{name: "development dependency", ui: "2.0.0 dev:core:^1.4.0", with: scenario{history: sinceTags(tags, candidate, fix)}},
 		{name: "private dependent", with: scenario{settings: "packages: {ui: {private: true}}"}},
