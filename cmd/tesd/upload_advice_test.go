@@ -1,6 +1,9 @@
 package main
 
 import (
+	"io"
+	"net/http"
+	"sync/atomic"
 	"testing"
 
 	"github.com/tesd/tesd/internal/test/indextest"
@@ -52,6 +55,79 @@ func TestAdviceForHiddenIndex(t *testing.T) {
 	}
 }
 
+// TestIndexOfUV checks, with the real uv, that a package reaches the private index of its settings
+// or is refused, and that each way out in a refusal sends it where the user means it to go.
+func TestIndexOfUV(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	testenv.Need(t, "uv")
+	t.Parallel()
+	// The user's default stands for the public index. The function entry prints the private one.
+	const setUp = `unset UV_PUBLISH_URL; mkdir -p ~/.config/uv repo/packages/oak/src/oak; cd repo; touch $CODE
+		echo "publish-url = '$INDEX/public/'" > ~/.config/uv/uv.toml
+		own=packages/oak/pyproject.toml
+		printf '%s\n' '[project]' 'name = "oak"' 'version = "1.0.0"' '[build-system]' 'requires = ["uv_build"]' 'build-backend = "uv_build"' > $own
+		entry() { printf '%s\n' '[[tool.uv.index]]' 'name = "house"' "url = '$INDEX/simple/'" "publish-url = '$INDEX/upload/'"; }
+	`
+	const (
+		private, public = "/upload/", "/public/"
+		inMember        = `printf '%s\n' '[tool.uv.workspace]' 'members = ["packages/*"]' > pyproject.toml; entry >> $own`
+		inParent        = "entry | sed s/tool.uv.// > uv.toml"
+		ofMember        = "uv ignores the settings in packages/oak"
+		ofParent        = "above the project"
+		commit          = "; git commit -qam 'chore: follow the advice'"
+	)
+	for name, c := range map[string]struct {
+		settings        string
+		refusal, advice string // empty if tesd must upload at once
+		want            string // the path that receives the package
+	}{
+		"an entry without a name": {settings: "entry | grep -v ^name >> $own", want: private},
+		"a table with an unknown key": {
+			settings: `printf '%s\n' '[tool.uv]' "publish-url = '$INDEX/upload/'" 'typo = true' >> $own`, want: private,
+		},
+		"UV_CONFIG_FILE beats an entry without a name": {
+			settings: "entry | grep -v ^name >> $own; export UV_CONFIG_FILE=~/.config/uv/uv.toml", want: public,
+		},
+		"a member's index is meant for all": {settings: inMember, refusal: ofMember, advice: "entry >> pyproject.toml" + commit, want: private},
+		"a member's index is not meant": {
+			settings: inMember, refusal: ofMember, advice: "grep -v publish-url $own > ../rest; cp ../rest $own" + commit, want: public,
+		},
+		"a member's index by its address": {settings: inMember, refusal: ofMember, advice: "export UV_PUBLISH_URL=$INDEX/upload/", want: private},
+		"a parent's index by its name":    {settings: inParent, refusal: ofParent, advice: "export UV_PUBLISH_INDEX=house", want: private},
+		"a parent's index by its address": {settings: inParent, refusal: ofParent, advice: "export UV_PUBLISH_URL=$INDEX/upload/", want: private},
+		"a parent's index is not meant":   {settings: inParent, refusal: ofParent, advice: "export UV_PUBLISH_URL=$INDEX/public/", want: public},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			index := indextest.Python(t)
+			var reachedRight, reachedWrong atomic.Bool
+			index.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+				if r.Method == http.MethodPost && r.URL.Path == c.want {
+					reachedRight.Store(true)
+				} else if r.Method == http.MethodPost {
+					reachedWrong.Store(true)
+				}
+				if r.URL.Path == public {
+					io.Copy(io.Discard, r.Body)
+				}
+				return r.URL.Path == public
+			})
+			p := newProject(t, index)
+			p.env = append(p.env, "INDEX="+index.URL, "CODE=packages/oak/src/oak/__init__.py")
+			script := setUp + c.settings + "\n" + startWithFix
+			if c.refusal != "" {
+				script += "if tesd publish --upload; then exit 1; fi\n" + c.advice + "\n"
+			}
+
+			p.sh(script+"tesd publish --upload", c.refusal, "uploaded oak@1.0.1 with uv")
+
+			if !reachedRight.Load() || reachedWrong.Load() {
+				t.Errorf("%s got an upload: %t; another path got one: %t", c.want, reachedRight.Load(), reachedWrong.Load())
+			}
+		})
+	}
+}
+
 // TestAdviceForBuiltFiles checks, with the real Cargo, that a file which the build adds to a crate
 // stops the release, and that each way out in the message then uploads the same version.
 func TestAdviceForBuiltFiles(t *testing.T) {
@@ -65,7 +141,7 @@ func TestAdviceForBuiltFiles(t *testing.T) {
 		"remove it in the build": {settings: "publish: {build: touch NOTICE; rm NOTICE}", want: "lacks NOTICE"},
 		"let prepare write it":   {settings: "prepare: touch NOTICE", want: "has NOTICE"},
 		"allow it": {
-			settings: "{publish: {build: touch NOTICE}, packages: {wren: {upload: cargo publish --allow-dirty}}}", want: "has NOTICE",
+			settings: "{publish: {build: touch NOTICE}, packages: {wren: {upload: cargo publish -p wren --allow-dirty}}}", want: "has NOTICE",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -110,7 +110,7 @@ func TestCargoRefusesBuiltFiles(t *testing.T) {
 			}
 
 			wantError(t, err, "If your build adds those files, and they do not belong in the crate, remove them in the build")
-			wantError(t, err, `let "prepare" write them, or set "upload: cargo publish --allow-dirty"`)
+			wantError(t, err, `let "prepare" write them, or set "upload: cargo publish -p a --allow-dirty"`)
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -41,6 +42,8 @@ func TestIndexHiddenByUVTOML(t *testing.T) {
 		"a copy with its prefix":   {entries: private, uvTOML: private, wantRefusal: `without the prefix "tool.uv", or remove uv.toml`},
 		"an address without entry": {entries: "[tool.uv]\npublish-url = '" + house + "'", wantRefusal: "instead of " + house},
 		"a public entry beside it": {entries: uvEntry("public", public) + private, wantRefusal: missed},
+		"a test name":              {entries: uvEntry("TestPyPI", house), wantRefusal: "instead of TestPyPI"},
+		"a test host":              {entries: uvEntry("trial", "https://test.pypi.acme.example/"), wantRefusal: "instead of trial"},
 		"a private index named pypi": {
 			entries: uvEntry("pypi", house), wantRefusal: "instead of pypi (" + house + ")",
 		},
@@ -50,17 +53,17 @@ func TestIndexHiddenByUVTOML(t *testing.T) {
 
 		"an entry for downloads": {entries: "[[tool.uv.index]]\nurl = '" + mirror + "'", want: "PyPI"},
 		"the public index":       {entries: uvEntry("public", public), want: "PyPI"},
-		"a test name":            {entries: uvEntry("TestPyPI", house), want: "PyPI"},
-		"a test host":            {entries: uvEntry("trial", "https://test.example/"), want: "PyPI"},
+		"its test index":         {entries: uvEntry("trial", "https://test.pypi.example/legacy/"), want: "PyPI"},
 		"the user's default is one of the entries": {
 			entries: uvEntry("mirror", mirror) + private, usersUVTOML: "publish-url = 'https://house.example'", want: "https://house.example",
 		},
 
-		"a copied entry":        {entries: private, uvTOML: strings.Replace(private, "tool.uv.", "", 1), want: "house (" + house + ")"},
-		"an address in uv.toml": {entries: private, uvTOML: "publish-url = '" + mirror + "'", want: mirror},
-		"UV_PUBLISH_URL":        {entries: private, variable: "UV_PUBLISH_URL=" + mirror, want: mirror},
-		"UV_PUBLISH_INDEX":      {entries: private, variable: "UV_PUBLISH_INDEX=other", want: "other"},
-		"UV_CONFIG_FILE":        {entries: private, variable: "UV_CONFIG_FILE=" + os.DevNull, want: "PyPI"},
+		"a copied entry":                          {entries: private, uvTOML: strings.Replace(private, "tool.uv.", "", 1), want: "house (" + house + ")"},
+		"an address in uv.toml":                   {entries: private, uvTOML: "publish-url = '" + mirror + "'", want: mirror},
+		"UV_PUBLISH_URL":                          {entries: private, variable: "UV_PUBLISH_URL=" + mirror, want: mirror},
+		"UV_PUBLISH_INDEX":                        {entries: private, variable: "UV_PUBLISH_INDEX=other", want: "other"},
+		"an address in uv.toml, and UV_NO_CONFIG": {uvTOML: "publish-url = '" + mirror + "'", variable: "UV_NO_CONFIG=1", want: "PyPI"},
+		"UV_CONFIG_FILE":                          {entries: private, variable: "UV_CONFIG_FILE=" + os.DevNull, want: "PyPI"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root, home := t.TempDir(), t.TempDir()
@@ -69,6 +72,69 @@ func TestIndexHiddenByUVTOML(t *testing.T) {
 			writeFile(t, home, ".config/uv/uv.toml", c.usersUVTOML)
 
 			got, _, err := upload.DescribeIndex(t.Context(), root, []string{"HOME=" + home, c.variable}, artifactsOf(t, root)[0], false)
+
+			if c.wantRefusal != "" {
+				wantError(t, err, c.wantRefusal)
+			} else if got != c.want || err != nil {
+				t.Errorf("got the index %q and the error %v; want %q", got, err, c.want)
+			}
+		})
+	}
+}
+
+// TestIndexHiddenInOtherFolder checks that tesd refuses an upload that would miss a private index
+// in the folder of a workspace's member, or in the nearest folder with settings above a project.
+func TestIndexHiddenInOtherFolder(t *testing.T) {
+	const (
+		workspace = "[tool.uv.workspace]\nmembers = ['packages/*']\n"
+		inMember  = "instead of house (" + house + "), because uv ignores the settings in packages/a,"
+		inParent  = "instead of house (" + house + "), because tesd does not choose an index"
+	)
+	private := uvEntry("house", house)
+	privateInUVTOML := strings.Replace(private, "tool.uv.", "", 1)
+	for name, c := range map[string]struct {
+		files    map[string]string
+		own      string // the end of packages/a/pyproject.toml
+		variable string
+
+		want        string // the index
+		wantRefusal string // a part of the error, if there must be one
+	}{
+		"a member's entry": {files: map[string]string{"pyproject.toml": workspace}, own: private, wantRefusal: inMember},
+		"a member's uv.toml": {
+			files: map[string]string{"pyproject.toml": workspace, "packages/a/uv.toml": privateInUVTOML}, wantRefusal: inMember,
+		},
+		"the root chooses another entry": {
+			files: map[string]string{"pyproject.toml": workspace + uvEntry("mirror", mirror)}, own: private, wantRefusal: inMember,
+		},
+		"the root chooses the same entry": {
+			files: map[string]string{"pyproject.toml": workspace + private}, own: private, want: "house (" + house + ")",
+		},
+		"a variable overrides a member": {
+			files: map[string]string{"pyproject.toml": workspace}, own: private, variable: "UV_PUBLISH_URL=" + mirror, want: mirror,
+		},
+
+		"an entry above the project": {files: map[string]string{"uv.toml": privateInUVTOML}, wantRefusal: inParent},
+		"UV_PUBLISH_INDEX finds that entry": {
+			files: map[string]string{"uv.toml": privateInUVTOML}, variable: "UV_PUBLISH_INDEX=house", want: "house (" + house + ")",
+		},
+		"an address above the project": {files: map[string]string{"uv.toml": "publish-url = '" + house + "'"}, want: house},
+		"the project has settings": {
+			files: map[string]string{"uv.toml": privateInUVTOML}, own: "[tool.uv]\nlink-mode = 'copy'", want: "PyPI",
+		},
+		"a nearer folder has settings": {
+			files: map[string]string{"uv.toml": privateInUVTOML, "packages/uv.toml": "link-mode = 'copy'"}, want: "PyPI",
+		},
+		"an entry above the checkout": {files: map[string]string{"../uv.toml": privateInUVTOML}, want: "PyPI"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root := filepath.Join(t.TempDir(), "checkout")
+			writeFile(t, root, "packages/a/pyproject.toml", pyproject+c.own)
+			for file, text := range c.files {
+				writeFile(t, root, file, text)
+			}
+
+			got, _, err := upload.DescribeIndex(t.Context(), root, []string{"HOME=" + t.TempDir(), c.variable}, artifactsOf(t, root)[0], false)
 
 			if c.wantRefusal != "" {
 				wantError(t, err, c.wantRefusal)
