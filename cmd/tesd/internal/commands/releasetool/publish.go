@@ -58,6 +58,9 @@ COMMAND gets these environment variables:
                     treat "already published" as success
   TESD_BACKPORT     1 if a higher final version is released;
                     leave "latest" alone
+  npm_config_tag    the dist-tag of a pre-release or a hotfix, if the npm
+                    packages agree; give it to Yarn, Bun and Changesets as --tag
+  pnpm_config_tag   the same for pnpm 11 and later
 
 With --each, or if only one package moves, it also gets TESD_ENTITY,
 TESD_VERSION, TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,

@@ -137,6 +137,7 @@ func (r *rehearser) check(ctx context.Context, d *decision) error {
 	if err := r.checkReleases(ctx, d.Releases); err != nil {
 		return err
 	}
+	r.uploader.explainDistTags(d.Releases)
 	existing, err := r.uploader.checkIndexes(ctx, d)
 	if err := r.tolerateCredentials(err); err != nil || len(existing) == 0 {
 		return err

@@ -50,6 +50,7 @@ func (a *attempt) check(ctx context.Context) (err error) {
 		c.Warn(d.WarnOfFinal())
 	}
 	a.warnOfDroppedUploads()
+	a.uploader.explainDistTags(d.Releases)
 	return a.checkIndexes(ctx)
 }
 

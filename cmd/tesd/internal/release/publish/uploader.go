@@ -20,6 +20,9 @@ type uploader interface {
 	// check returns an error if the releases cannot be uploaded in this way.
 	check(releases []*plan.Release) error
 
+	// explainDistTags says which dist-tags the user's own upload commands must use.
+	explainDistTags(releases []*plan.Release)
+
 	// checkIndexes returns an error if an upload is certain to fail. It also returns the planned versions that somebody
 	// else has uploaded, even together with an [upload.ErrCredentials].
 	checkIndexes(ctx context.Context, d *decision) ([]*upload.Package, error)
@@ -77,7 +80,6 @@ type uploads struct {
 	releases    []*plan.Release
 	tracker     tracker
 	uncommitted bool     // the manifests have versions that the commit lacks
-	distTag     string   // for all npm packages; empty to let each version choose its own
 	aside       []string // the untracked files that are out of the way
 }
 

@@ -55,10 +55,12 @@ func TestDigestOfCommandIsStable(t *testing.T) {
 	expect(t, commandDigest("id", command), "1362016cf56605607ab9fec388777f223af868e03eb5527d8c99dea3475499a3") // from "openssl dgst -sha256 -hmac id"
 }
 
-// TestDistTagOfCommand checks that an upload command gets npm_config_tag if all public npm packages need the same
-// dist-tag, and the user has not chosen one.
+// TestDistTagOfCommand checks that an upload command gets the variables of npm and pnpm if all
+// public npm packages need the same dist-tag, and that the user's own choice stays.
 func TestDistTagOfCommand(t *testing.T) {
+	const candidate = "npm_config_tag=rc pnpm_config_tag=rc"
 	repo := newRepository(t)
+	rc := scenario{args: "a=minor", preid: "rc"}
 	crate := map[string]string{"Cargo.toml": "[package]\nname = \"c\"\nversion = \"1.0.0\"\n"}
 	for _, c := range []struct {
 		name string
@@ -66,8 +68,8 @@ func TestDistTagOfCommand(t *testing.T) {
 		env, want string
 	}{
 		{name: "the highest version", scenario: scenario{args: "a=minor"}, want: ""},
-		{name: "pre-releases", scenario: scenario{args: "a=minor b=patch", preid: "rc"}, want: "npm_config_tag=rc"},
-		{name: "backport", scenario: scenario{args: "a=patch", tags: "a@2.0.0=side"}, want: "npm_config_tag=backport"},
+		{name: "pre-releases", scenario: scenario{args: "a=minor b=patch", preid: "rc"}, want: candidate},
+		{name: "backport", scenario: scenario{args: "a=patch", tags: "a@2.0.0=side"}, want: "npm_config_tag=backport pnpm_config_tag=backport"},
 		{
 			// Below a higher version, npm moves "latest" only if it is told to.
 			name:     "below a withdrawn version",
@@ -78,10 +80,14 @@ func TestDistTagOfCommand(t *testing.T) {
 		{
 			name:     "a private package differs",
 			scenario: scenario{args: "a=1.1.0-rc.0 b=minor", settings: "packages: {b: {private: true}}"},
-			want:     "npm_config_tag=rc",
+			want:     candidate,
 		},
-		{name: "another ecosystem differs", scenario: scenario{args: "a=1.1.0-rc.0 c=minor", files: crate}, want: "npm_config_tag=rc"},
-		{name: "the user has chosen", scenario: scenario{args: "a=minor", preid: "rc"}, env: "npm_config_tag=next", want: ""},
+		{name: "another ecosystem differs", scenario: scenario{args: "a=1.1.0-rc.0 c=minor", files: crate}, want: candidate},
+		{name: "only another ecosystem", scenario: scenario{args: "c=1.1.0-rc.0", files: crate}, env: "npm_config_tag=next", want: ""},
+		{name: "the user has chosen", scenario: rc, env: "npm_config_tag=next", want: "npm_config_tag=next pnpm_config_tag=next"},
+		{name: "the user has chosen latest", scenario: rc, env: "NPM_CONFIG_TAG=latest", want: "npm_config_tag=latest"},
+		{name: "the user has chosen for pnpm", scenario: rc, env: "pnpm_config_tag=next", want: "npm_config_tag=rc"},
+		{name: "the same in capitals", scenario: rc, env: "PNPM_CONFIG_TAG=next", want: "npm_config_tag=rc"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := c.open(t)
