@@ -92,6 +92,11 @@ func TestIndexOfUV(t *testing.T) {
 		"a member's index is not meant": {
 			settings: inMember, refusal: ofMember, advice: "grep -v publish-url $own > ../rest; cp ../rest $own" + commit, want: public,
 		},
+		"a member's index is meant only for it": {
+			settings: inMember, refusal: ofMember, want: private,
+			advice: `echo "packages: {oak: {upload: uv build --clear -o dist && uv publish --publish-url $INDEX/upload/}}" > tesd.yaml
+				git add tesd.yaml` + commit,
+		},
 		"a member's index by its address": {settings: inMember, refusal: ofMember, advice: "export UV_PUBLISH_URL=$INDEX/upload/", want: private},
 		"a parent's index by its name":    {settings: inParent, refusal: ofParent, advice: "export UV_PUBLISH_INDEX=house", want: private},
 		"a parent's index by its address": {settings: inParent, refusal: ofParent, advice: "export UV_PUBLISH_URL=$INDEX/upload/", want: private},
@@ -119,7 +124,7 @@ func TestIndexOfUV(t *testing.T) {
 				script += "if tesd publish --upload; then exit 1; fi\n" + c.advice + "\n"
 			}
 
-			p.sh(script+"tesd publish --upload", c.refusal, "uploaded oak@1.0.1 with uv")
+			p.sh(script+"tesd publish --upload", c.refusal, "uploaded oak@1.0.1")
 
 			if !reachedRight.Load() || reachedWrong.Load() {
 				t.Errorf("%s got an upload: %t; another path got one: %t", c.want, reachedRight.Load(), reachedWrong.Load())
