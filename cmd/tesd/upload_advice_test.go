@@ -56,7 +56,7 @@ func TestAdviceForHiddenIndex(t *testing.T) {
 }
 
 // TestIndexOfUV checks, with the real uv, that a package reaches the private index of its settings
-// or is refused, and that each way out in a refusal sends it where the user means it to go.
+// or is refused. After a refusal, each way out must send the package to the intended index.
 func TestIndexOfUV(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	testenv.Need(t, "uv")
