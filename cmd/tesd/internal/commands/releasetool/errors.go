@@ -56,7 +56,7 @@ func (p *publisher) remedyOf(err error) string {
 	switch {
 	case errors.Is(err, publish.ErrLaterDependencies):
 		return "Rerun the job of the merge itself, which installs the dependencies of that commit."
-	case errors.Is(err, upload.ErrTaken) && p.pullRequest: // the job of any later commit would retry the merge
+	case errors.Is(err, upload.ErrTaken) && p.options.PullRequest: // the job of any later commit would retry the merge
 		return "To release the next version instead, revert the merge, and then merge the next release pull request."
 	case errors.Is(err, upload.ErrTaken):
 		return "To release the next version instead, add another commit, which may be empty, and publish that one."
@@ -82,7 +82,7 @@ func (p *publisher) tellHowToCommit(failed *client.ReleaseError) {
 func (p *publisher) retryAdvice(failed *client.ReleaseError) string {
 	free := "Nothing was published, and the versions are free again."
 	later := "A later commit will release what is missing with the next versions."
-	if p.pullRequest { // a later job releases the merge as it is
+	if p.options.PullRequest { // a later job releases the merge as it is
 		free += "\nIf the cause is in the repository, push a repair, and merge the next release pull request. Otherwise run the command again."
 		later = "The job of a later commit retries them too, with the files of the merged pull request."
 	}

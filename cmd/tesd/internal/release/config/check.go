@@ -44,6 +44,8 @@ func checkString(test, text string) (string, error) {
 		err = checkGlob(text)
 	case "heading":
 		err = checkHeading(text)
+	case "index":
+		err = CheckIndex(text)
 	case "line":
 		err = checkSingleLine(text)
 	case "message":
@@ -75,6 +77,18 @@ func checkString(test, text string) (string, error) {
 }
 
 var commitID = lazyregexp.New(`^[0-9a-f]{7,64}$`)
+
+// index matches a name or a host, an address, and anything that starts with a variable.
+var index = lazyregexp.New(`^([^/\s]+|[\w+]+://[^/\s]\S*|\$\S+)$`)
+
+// CheckIndex returns an error unless a text can name a package index. The error does not repeat the
+// text, which may contain a token.
+func CheckIndex(text string) error {
+	if !index.MatchString(text) {
+		return errors.New("an index is public, a name, a host, or an address such as https://npm.example/house/")
+	}
+	return nil
+}
 
 func checkGlob(text string) error {
 	if !doublestar.ValidatePattern(text) {

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -25,6 +26,9 @@ func (s *Section) add(format string, args ...any) {
 // checklist returns what a person has to set up before the first run of the pipeline in a file.
 func (v values) checklist(file string) []Section {
 	last := Section{Place: "Finally"} // the steps for the index can change the settings, and a push starts the first run
+	if v.Publish.Upload {
+		last.add(`Run "tesd init --check", which fails until a committed file names the index of each package.`)
+	}
 	last.add("Commit %s and %s.", config.FileName, file)
 	sections := []Section{v.repositorySteps(file), v.forgeSteps(), v.indexSteps(file), last}
 	return slices.DeleteFunc(sections, func(s Section) bool { return s.Steps == nil })
@@ -108,8 +112,8 @@ func (v values) forgeSteps() Section {
 	} else {
 		v.addActionsSteps(&s)
 	}
-	if v.InstallVariables() != nil {
-		s.add("If you have private dependencies, add the secret NPM_READ_TOKEN: a token that may only read them.")
+	for _, secret := range slices.Sorted(maps.Values(v.InstallVariables())) {
+		s.add("If you have private dependencies, add the secret %s: a token that may only read them.", secret)
 	}
 	if v.read(".", ".gitmodules") != "" {
 		s.add("If a submodule is private, give the checkout of the release job access to it.")

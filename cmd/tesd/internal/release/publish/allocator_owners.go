@@ -36,7 +36,7 @@ func newOwners(ctx context.Context, c *checkout.Checkout, takeOver bool) (*owner
 		return nil, err
 	}
 	// The remote comes before the settings, because a new repository may have copied those.
-	o := &owners{checkout: c, takeOver: takeOver, repository: cmp.Or(git.WebAddress(remote), c.Config.Repository)}
+	o := &owners{checkout: c, takeOver: takeOver, repository: cmp.Or(git.WebAddress(cmp.Or(remote, origin.URL)), c.Config.Repository)}
 	o.alias = git.WebAddress(origin.URL)
 	if path := strings.TrimPrefix(origin.URL, "file://"); o.repository == "" && filepath.IsAbs(path) {
 		o.repository = filepath.Clean(path)

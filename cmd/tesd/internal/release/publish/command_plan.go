@@ -38,6 +38,7 @@ func Preview(ctx context.Context, o Options) (*plan.Plan, error) {
 		return nil, err
 	}
 	warnOfEdits(ctx, c, d, o.Now)
+	warnOfIndexes(ctx, c, o, d.project)
 	details.WarnOfDependents(ctx, o.Client, c, d.project, d.Plan)
 	return d.released(), nil
 }
@@ -75,6 +76,12 @@ func warnOfEdits(ctx context.Context, c *checkout.Checkout, d *decision, date ti
 	}
 }
 
+func warnOfIndexes(ctx context.Context, c *checkout.Checkout, o Options, pr *plan.Project) {
+	if err := CheckStated(ctx, pr, o.Environ, o.Indexes); err != nil {
+		c.Warnf("%v", err)
+	}
+}
+
 // situationOfWorkTree returns the situation that "tesd publish" would find once the changes of the work tree are committed.
 // Such changes make another commit, and so another release than any that HEAD has had.
 func situationOfWorkTree(ctx context.Context, c *checkout.Checkout, found *findings) (*situation, error) {
@@ -106,6 +113,7 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string, env 
 		return nil, err
 	}
 	warnOfAllocator(ctx, c, o, d.project, d)
+	warnOfIndexes(ctx, c, o, d.project)
 	details.WarnOfDependents(ctx, o.Client, c, d.project, d.Plan)
 	edits, err := c.Edits(ctx, d.Plan, plan.ForPullRequest, o.Now)
 	if err = cmp.Or(runChecks(ctx, c, d, forWrite), err); err != nil || len(edits.Files) == 0 {

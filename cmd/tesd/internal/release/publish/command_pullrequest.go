@@ -266,6 +266,7 @@ func (p *proposer) publishMerge(ctx context.Context, merge string) (_ *Result, e
 		defer func() { err = errors.Join(err, back()) }()
 	}
 	o := p.options
+	o.isMerge = true
 	o.Args = nil                                      // they are for the next pull request
 	c, err := checkout.OpenRepository(ctx, o.Options) // with the settings of that commit
 	if err != nil {

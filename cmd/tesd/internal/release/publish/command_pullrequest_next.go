@@ -131,6 +131,10 @@ func (p *proposer) commitProposal(ctx context.Context) (*proposal, error) {
 	if err = cmp.Or(runChecks(ctx, p.Checkout, d, forProposal), err, p.RequireClean(ctx)); err != nil {
 		return nil, err
 	}
+	u := newUploader(p.Checkout, p.options, p.runner)
+	if err := cmp.Or(u.checkDistTags(d.Releases), u.checkProposal(ctx, d)); err != nil {
+		return nil, err
+	}
 	back, err := p.Repo.Visit(ctx, p.head)
 	if err != nil {
 		return nil, err

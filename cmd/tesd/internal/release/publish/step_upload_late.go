@@ -108,12 +108,20 @@ func (t tools) findLateUpload(ctx context.Context, p planner, s *situation) (*la
 	if err != nil {
 		return nil, err
 	}
-	if err := m.openBatch(mapSlice(made.Releases, m.uploadOf)); err != nil {
+	if err := m.openBatch(ctx, s.project, mapSlice(made.Releases, m.uploadOf)); err != nil {
 		return nil, err
 	}
 	m.batch.IsSpent = true
 	late := &lateUpload{release: r, plan: made}
-	unanswered := late.addListings(s.project, m.batch.LookUp(ctx), known)
+	for _, p := range m.batch.Packages {
+		p.SkipsUpload = r.IsUploaded(s.project.Package(p.ID))
+	}
+	unanswered := m.batch.Locate(ctx)
+	if unanswered == nil {
+		unanswered = late.addListings(m.batch.LookUp(ctx), known)
+	} else if known != history.UploadsUnknown {
+		return nil, unanswered
+	}
 	if known == history.UploadsUnknown {
 		if late.missing != nil {
 			return nil, plan.Conflictf("the index lacks %s, but tesd cannot tell whether this release has had an upload or a command, so nothing was uploaded.\n"+
@@ -137,7 +145,7 @@ func (t tools) findLateUpload(ctx context.Context, p planner, s *situation) (*la
 }
 
 // addListings fills late.missing and late.scripted from the answers of the indexes. Its error says which gave none.
-func (late *lateUpload) addListings(pr *plan.Project, listings []upload.Listing, known history.Uploads) error {
+func (late *lateUpload) addListings(listings []upload.Listing, known history.Uploads) error {
 	// A Python index lists a version as soon as it has one of its files, so its answer does not show that all have arrived.
 	hasSeveralFiles := func(a workspace.Artifact) bool { return a.Ecosystem == workspace.Python }
 	var unanswered []error
@@ -145,7 +153,7 @@ func (late *lateUpload) addListings(pr *plan.Project, listings []upload.Listing,
 		p := listing.Package
 		mayLackFiles := known == history.UploadsForgotten && slices.ContainsFunc(p.Artifacts, hasSeveralFiles)
 		switch {
-		case late.release.IsUploaded(pr.Package(p.ID)): // if the index lacks it, somebody has removed it on purpose
+		case p.SkipsUpload: // if the index lacks it, somebody has removed it on purpose
 		case p.Script != "":
 			late.scripted = append(late.scripted, p)
 		case listing.Err != nil:

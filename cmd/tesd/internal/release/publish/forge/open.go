@@ -33,6 +33,7 @@ var ErrNoForge error = unavailableError("is not on a forge")
 type Options struct {
 	Remote     string // the URL of the remote, in any form that git accepts
 	RemoteName string // for messages; empty for origin
+	MayBeAlias bool   // nobody has stated that the host of Remote is also that of the forge's API
 	Repository string // its web address, if known; it supplies the scheme and the port for a remote that uses SSH
 	Kind       string // empty if the CI environment or the address tells
 	NoReleases bool   // the caller needs only pull requests
@@ -48,6 +49,9 @@ func Open(o Options) (Forge, error) {
 	remote, ok := parseRemote(o.Remote)
 	if !ok {
 		return nil, fmt.Errorf("the remote %q %w", cmp.Or(o.RemoteName, "origin"), ErrNoForge)
+	}
+	if o.MayBeAlias {
+		return nil, aliasError(remote, strings.TrimSpace(o.Getenv(TokenVariable)) != "")
 	}
 	ci := currentCI(o.Getenv)
 	if !remote.isOn(ci.server) {
@@ -81,6 +85,18 @@ func Open(o Options) (Forge, error) {
 		return newGitLab(a, project, token == o.Getenv("CI_JOB_TOKEN"), o.NoReleases), nil
 	}
 	return newGitea(a, project), nil
+}
+
+// aliasError refuses to call the host of an SSH remote. Without a token, nobody has asked for that
+// call, so the error is only [ErrUnavailable].
+func aliasError(r remote, hasToken bool) error {
+	problem := fmt.Sprintf(`the host %s of the remote may be an SSH alias; set "repository" in tesd.yaml to the repository's web address, `+
+		"which must have that host or its HostName", r.Hostname())
+	if !hasToken {
+		return unavailableError(problem)
+	}
+	return fmt.Errorf("tesd sends %s nowhere, because %s.\n"+
+		"To release without a commit, give the remote its HTTPS address, or unset %[1]s and use --push", TokenVariable, problem)
 }
 
 // A ciSystem is what the environment of a job says about the server that runs it.

@@ -3,63 +3,32 @@ package upload
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
-
-	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // stagingBun packs with Bun, and lets npm stage the archive, because Bun cannot stage. So npm needs the credentials.
 type stagingBun struct{ bun }
 
-// index decides where the archive goes, so it refuses settings that it cannot read. It also refuses an address that npm
+// index returns the registry in Bun's settings, or else npm's own. It refuses an address that npm
 // cannot be given. npm would replace an invalid one with the public registry, and a command line would show a password.
 func (b stagingBun) index(ctx context.Context) (index, error) {
-	if err := b.checkSettings(); err != nil {
-		return index{}, fmt.Errorf("cannot tell to which index %s goes: %w", b.Name, err)
+	x := b.readIndex(ctx)
+	if x.address == "" {
+		x, _ = npm{b.nodePackage}.index(ctx) // it never fails
 	}
-	x, err := b.bun.index(ctx)
-	isPlain := regexp.MustCompile(`^https?://[\w.:\[\]-]+(/[^$]*)?$`).MatchString(x.address)
-	if err == nil && x.address != "" && !isPlain {
+	if x.address != "" && !matches(`^https?://[\w.:\[\]-]+(/[^$]*)?$`, x.address) {
 		return x, fmt.Errorf("npm stages %s for Bun, but cannot use the registry %s. Name it by a plain URL, and put its credentials into .npmrc", b.Name, x)
 	}
-	return x, err
+	return x, nil
 }
 
-// checkSettings returns an error if Bun may take its registry from a file that [bun.index] cannot or does not read.
-func (b stagingBun) checkSettings() error {
-	root := b.path(b.settingsDir())
-	for _, file := range []string{filepath.Join(root, "bunfig.toml"), b.userBunfig()} {
-		if _, err := parseSettings(file, "bunfig.toml"); err != nil {
-			return err
-		}
+// exists asks npm too, because Bun may read other settings than [stagingBun.index] does.
+func (b stagingBun) exists(ctx context.Context) (bool, error) {
+	x, err := b.index(ctx)
+	if err != nil {
+		return false, err
 	}
-	readByNPM := []string{filepath.Join(root, ".npmrc"), b.userNPMRC()}
-	files := append([]string{filepath.Join(filepath.Dir(b.userBunfig()), ".npmrc")}, readByNPM...)
-	for _, name := range bunDotenvFiles() {
-		files = append(files, filepath.Join(root, name), filepath.Join(b.path(b.Dir), name))
-	}
-	namesRegistry := regexp.MustCompile(`(?im)^\s*(export\s+)?(\w+_config_|@\S+:)?registry\s*=`)
-	for _, file := range files {
-		if isAbsent(file) || isFolder(file) { // a virtual environment of Python is often called .env
-			continue
-		}
-		text, err := textfile.Read(file)
-		if err != nil {
-			return err
-		}
-		if !slices.Contains(readByNPM, file) && namesRegistry.Match(text) {
-			return fmt.Errorf("%s names a registry, but npm stages for Bun and does not read that file. Move the setting to the project's .npmrc", file)
-		}
-	}
-	return nil
-}
-
-func isFolder(name string) bool {
-	info, err := os.Stat(name)
-	return err == nil && info.IsDir()
+	return b.lookUp(ctx, b.npmCommand(append([]string{"view", "--json", b.spec(), "version"}, b.registryFlags(x)...)...))
 }
 
 func (b stagingBun) asksForProvenance(ctx context.Context) bool {

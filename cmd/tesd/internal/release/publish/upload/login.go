@@ -26,6 +26,9 @@ type Login struct {
 	// general setting decides, which the job's machine can override.
 	Registry string
 
+	// NPMHost is the host of the registry to which npm, pnpm or Bun uploads, if the checkout names it.
+	NPMHost string
+
 	// UsesNPM is set if npm itself may upload the package, as it does for pnpm up to version 10.
 	UsesNPM bool
 
@@ -37,10 +40,9 @@ type Login struct {
 // alone, because a job lacks the variables and the settings of this user. It runs no program.
 func JobLogin(ctx context.Context, root string, a workspace.Artifact) Login {
 	c := Open(root, []string{"CI=true", "HOME=" + os.DevNull})
-	c.runsNoQueries, c.keepsVariables = true, true
 	c.isForJob = true
 	m := c.manager(a)
-	x, _ := m.index(ctx) // [DescribeIndex] and the job report an error
+	x, _ := m.index(ctx) // the job reports an error
 	l := m.login(x)
 	l.NamesIndex = !x.public
 	l.UsesNPM = m.tool() == "npm"
@@ -55,6 +57,7 @@ func JobLogin(ctx context.Context, root string, a workspace.Artifact) Login {
 
 func (p nodePackage) login(x index) Login {
 	l := Login{TokenVariable: "NPM_TOKEN"}
+	l.NPMHost, _, _ = strings.Cut(regexp.MustCompile(`^.*//([^/]*@)?`).ReplaceAllString(x.address, ""), "/")
 	if dir := p.settingsDir(); dir == p.Root || p.has(dir, ".npmrc") {
 		l.NPMRC = path.Join(dir, ".npmrc")
 	}
@@ -86,7 +89,7 @@ func (u uv) login(index) Login {
 	return l
 }
 
-// login leaves out the sources of a public package; see [poetry.skipSources].
+// login leaves out the sources of a public package, which its look-up does not ask.
 func (p poetry) login(x index) Login {
 	l := Login{TokenVariable: poetryTokenVariable(x.name)}
 	for _, source := range p.Manifest.All("tool", "poetry", "source") {

@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload/archive"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -35,30 +38,63 @@ const (
 type nodePackage struct {
 	target
 	isNew *atomic.Bool // a look-up has shown that the registry has no version of it
+
+	// registries is the publishConfig from which the upload takes its registry. After packing, it is
+	// that of the archive.
+	registries *manifest.Value
 }
 
-// nodeManager chooses the package manager that the workspace declares, or else the one whose files it has. Yarn 1 shares
+// A nodeManager is npm, pnpm, Yarn or Bun.
+type nodeManager interface{ node() nodePackage }
+
+func (p nodePackage) node() nodePackage { return p }
+
+// manager chooses the package manager that the workspace declares, or else the one whose files it has. Yarn 1 shares
 // its settings with npm and cannot publish without editing the manifest, so npm stands in for it.
-func (t target) nodeManager() manager {
-	p := nodePackage{target: t, isNew: new(atomic.Bool)}
-	name, version, _ := strings.Cut(t.settings(t.Root, "package.json").Str("packageManager"), "@")
+func (p nodePackage) manager() manager {
+	var ofBun manager = bun{p}
+	if p.Stages {
+		ofBun = stagingBun{bun{p}}
+	}
+	name, version, _ := strings.Cut(p.PackageJSON(p.Root).Str("packageManager"), "@")
 	switch {
 	case name == "pnpm":
 		return pnpm{p}
 	case name == "bun":
-		return bun{p}
+		return ofBun
 	case name == "yarn" && !strings.HasPrefix(version, "1."):
 		return yarn{p}
 	case name != "":
 		return npm{p}
-	case t.has(t.Root, "pnpm-workspace.yaml"), t.has(t.Root, "pnpm-lock.yaml"):
+	case p.has(p.Root, "pnpm-workspace.yaml"), p.has(p.Root, "pnpm-lock.yaml"):
 		return pnpm{p}
-	case t.has(t.Root, "bun.lock"), t.has(t.Root, "bun.lockb"):
-		return bun{p}
-	case t.has(t.Root, ".yarnrc.yml"), t.hasModernYarnLock():
+	case p.has(p.Root, "bun.lock"), p.has(p.Root, "bun.lockb"):
+		return ofBun
+	case p.has(p.Root, ".yarnrc.yml"), p.hasModernYarnLock():
 		return yarn{p}
 	}
 	return npm{p}
+}
+
+// followArchive makes an npm package take its registry from the manifest that its upload reads,
+// which a hook or the build may have changed. Yarn packs again, so it reads the one that the
+// hooks have left behind. Bun gets the registry of the source as a flag, if that has one.
+func (a *artifact) followArchive(contents *archive.Archive) {
+	m, isNode := a.manager.(nodeManager)
+	file, err := manifest.Decode("package.json", contents.Manifest())
+	if !isNode || err != nil || file.Parse() != nil { // [archive.Archive.Inspect] refuses an invalid one
+		return
+	}
+	p := m.node()
+	switch {
+	case a.tool() == "yarn":
+		p.registries = p.PackageJSON(p.Dir).Get("publishConfig")
+	case a.tool() != "bun" || p.ownRegistry() == "":
+		p.registries = file.Root.Get("publishConfig")
+	}
+	if a.manager = p.manager(); a.stager != nil {
+		a.stager = a.manager.(stager)
+	}
 }
 
 // spec returns NAME@VERSION as the registry lists it, without padding and build metadata.
@@ -89,7 +125,7 @@ func (p nodePackage) settingsDir() string {
 }
 
 // ownRegistry returns the registry that the manifest names for uploads, or "". Look-ups do not read it by themselves.
-func (p nodePackage) ownRegistry() string { return p.Manifest.Str("publishConfig", "registry") }
+func (p nodePackage) ownRegistry() string { return p.registries.Str("registry") }
 
 // flag returns a flag with its value, or nothing if the value is empty.
 func flag(name, value string) []string {
@@ -128,7 +164,7 @@ func (p nodePackage) lookUp(ctx context.Context, c command) (bool, error) {
 	if output == "" || json.Valid([]byte(output)) || json.Valid([]byte(lastLine)) {
 		return false, nil
 	}
-	return false, fmt.Errorf("%s has printed %.200q, which is not a list of versions", c.args[0], output)
+	return false, fmt.Errorf("%s has printed %.200q, which is not a list of versions", c.args[0], p.printable(output))
 }
 
 // checkLogin runs a "whoami" command. Many registries lack that route, so only a clear refusal is an error.
@@ -157,9 +193,14 @@ func (p nodePackage) refuseOwnDirectory() error {
 // package.json, or else all that the top ignore file allows. Those in subfolders apply either way.
 func (p nodePackage) selection([]string) selection {
 	s := selection{dir: path.Join(p.Dir, p.ownDirectory()), excludeIn: p.ignoreFile}
-	s.include = patternsIn(p.settings(s.dir, "package.json").Get("files"))
+	packageJSON := p.PackageJSON(s.dir)
+	s.include = patternsIn(packageJSON.Get("files"))
 	if s.include == nil {
 		s.exclude = p.ignoreFile(s.dir)
+	}
+	s.named = append(s.named, ".") // publishConfig.directory can be an ignored folder
+	for _, field := range []string{"files", "main", "module", "types", "typings", "browser", "bin", "man", "exports"} {
+		s.named = slices.Concat(s.named, textsIn(packageJSON.Get(field)), textsIn(p.Manifest.Get("publishConfig", field)))
 	}
 	return s
 }

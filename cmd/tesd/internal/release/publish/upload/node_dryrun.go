@@ -1,17 +1,26 @@
 package upload
 
 import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"golang.org/x/mod/semver"
 )
 
 // pnpm and Bun read their settings differently from one version to the next, so tesd asks them
-// where an archive will go. The question is a dry run of the upload, which not every tool makes
+// where a package will go. The question is a dry run of the upload, which not every tool makes
 // harmless: pnpm 7 really uploads, and pnpm 8 and Yarn run hooks. TestDryRunIsHarmless covers the
 // versions that tesd asks.
 
@@ -50,6 +59,7 @@ func dryRunEnv() []string {
 		"npm_config_dry_run=true", "NPM_CONFIG_DRY_RUN=true", // in case the flag gets lost
 		"ACTIONS_ID_TOKEN_REQUEST_URL=", "NPM_ID_TOKEN=", // pnpm would exchange the job's ID token
 		"pnpm_config_json=false", // pnpm 11 would name no registry
+		"BUN_CONFIG_TOKEN=none",  // without a login, Bun would name no registry
 		beBun,
 	}
 }
@@ -64,10 +74,54 @@ const beBun = "BUN_BE_BUN=1"
 //	Registry: https://npm.acme.example/
 var dryRunAnswer = lazyregexp.New(`(?m)(?:📦 \S+ →|^Registry:) (https?://[^\s\x1b]+)`)
 
-// ask returns the registry to which the package manager would upload an archive, whose manifest p
-// has. It returns "" if the tool may not be asked, or gives no complete answer. The error says why
-// tesd would not start the upload itself.
-func (d *dryRunner) ask(ctx context.Context, p nodePackage, file string) (address string, err error) {
+// askIndex returns the registry that pnpm or Bun names. Without an answer, it returns the one that
+// predict reads from the settings.
+func (p nodePackage) askIndex(ctx context.Context, predict func() index) (index, error) {
+	address, err := p.dryRun(ctx)
+	if address == "" {
+		x := predict()
+		x.isUnconfirmed = !errors.Is(err, ErrCredentials) // without a login, nothing is uploaded anywhere
+		if errors.Is(err, ErrCredentials) {
+			err = nil
+		}
+		return x, err
+	}
+	x := p.indexAt(ctx, address)
+	for _, written := range []string{p.ownRegistry(), p.readSetting(p.Root, p.scopeKey()), p.readSetting(p.Root, "registry")} {
+		if x.isAt(written) { // the answer lacks a login that is part of the address
+			x.address = written
+		}
+	}
+	return x, nil
+}
+
+// askWithoutSettings returns the registry that pnpm or Bun names in an empty folder, or "".
+func (p nodePackage) askWithoutSettings(ctx context.Context) string {
+	dir, err := temporaryFolder(map[string]string{"package.json": fmt.Sprintf(`{"packageManager": %q}`, p.manager().tool())})
+	if err != nil {
+		return ""
+	}
+	defer os.RemoveAll(dir)
+	empty := Open(dir, []string{"PATH=" + p.getenv("PATH"), "HOME=" + dir, "COREPACK_ENABLE_NETWORK=0"})
+	a := workspace.Artifact{Name: "a", Version: "1.0.0", Dir: ".", Root: "."}
+	address, _ := nodePackage{target: target{empty, a}}.dryRun(ctx)
+	return address
+}
+
+// dryRun returns the registry to which pnpm or Bun would upload the package. It returns "" if the
+// tool may not be asked, or gives no complete answer. The error is [ErrCredentials] if Bun has no
+// login for the registry of a scope. Any other says why tesd would not start the upload itself.
+func (p nodePackage) dryRun(ctx context.Context) (address string, err error) {
+	d := dryRunnerOf(p.manager())
+	if d == nil || p.isForJob {
+		return "", nil
+	}
+	dir, err := temporaryFolder(nil)
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(dir)
+	file := filepath.Join(dir, "empty.tgz")
 	c, err := d.publishCommand(ctx, file)
 	if err != nil {
 		return "", err
@@ -76,21 +130,41 @@ func (d *dryRunner) ask(ctx context.Context, p nodePackage, file string) (addres
 	if program == "" {
 		return "", nil
 	}
-	c.args = slices.Concat([]string{program}, c.args[1:], []string{"--dry-run"}, p.publishFlags(Options{}))
+	c.args = slices.Concat([]string{program}, c.args[1:], []string{"--dry-run"})
 	c.env = append(c.env, dryRunEnv()...)
 	c.withStderr = true
 
 	// The name and the contents do not matter, so members with the same settings share the answer.
-	key := fmt.Sprintf("dry run of %s in %q for %q", program, c.dir, p.scope())
-	for _, setting := range p.Manifest.All("publishConfig") {
-		key += fmt.Sprintf(" %q=%q", setting.Key.Text, setting.Text)
+	registries := map[string]string{"registry": p.ownRegistry(), p.scopeKey(): p.ownScopeRegistry()}
+	output, _ := p.once(fmt.Sprint("dry run of ", program, " in ", c.dir, registries), func() (string, error) {
+		if err := p.writeEmptyArchive(file, registries); err != nil {
+			return "", err
+		}
+		return p.query(ctx, c)
+	})
+	if match := dryRunAnswer.FindStringSubmatch(output); match != nil && !strings.Contains(match[1], "***") {
+		return match[1], nil
 	}
-	output, _ := p.once(key, func() (string, error) { return p.query(ctx, c) }) // the upload reports a failure
-	match := dryRunAnswer.FindStringSubmatch(output)
-	if match == nil || strings.Contains(match[1], "***") {
-		return "", nil
+	if strings.Contains(output, "missing authentication") {
+		return "", ErrCredentials
 	}
-	return match[1], nil
+	return "", nil
+}
+
+// writeEmptyArchive writes an archive that has only the name and the registries of the package,
+// so that the question can precede the build.
+func (p nodePackage) writeEmptyArchive(file string, registries map[string]string) error {
+	maps.DeleteFunc(registries, func(_, address string) bool { return address == "" })
+	text, err := json.Marshal(map[string]any{"name": p.Name, "version": "1.0.0", "publishConfig": registries})
+	if err != nil {
+		return err
+	}
+	var b bytes.Buffer
+	compressed := gzip.NewWriter(&b)
+	w := tar.NewWriter(compressed)
+	headerErr := w.WriteHeader(&tar.Header{Name: "package/package.json", Mode: 0o644, Size: int64(len(text))})
+	_, err = w.Write(text)
+	return errors.Join(headerErr, err, w.Close(), compressed.Close(), os.WriteFile(file, b.Bytes(), 0o600))
 }
 
 // safeProgram returns the program that can safely make a dry run of an upload, or "". It asks for

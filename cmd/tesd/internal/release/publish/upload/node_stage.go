@@ -41,6 +41,9 @@ func (p *Package) IsStaged() bool {
 
 // exists reports whether the index has the version. If the upload is staged, a version that awaits approval counts too.
 func (a *artifact) exists(ctx context.Context) (bool, error) {
+	if a.refusal != nil {
+		return false, a.refusal
+	}
 	// The stages come first, so that an approval between the two questions hides nothing.
 	if staged, err := a.awaitsApproval(ctx); staged || err != nil {
 		return staged, err
@@ -57,14 +60,10 @@ func (a *artifact) awaitsApproval(ctx context.Context) (bool, error) {
 	if err := a.stager.checkStaging(ctx); err != nil { // a look-up can precede [Batch.Check]
 		return false, err
 	}
-	x, err := a.index(ctx)
-	if err != nil {
-		return false, err
-	}
-	stages, err := a.stager.listStages(ctx, x)
+	stages, err := a.stager.listStages(ctx, a.destination)
 	if err != nil && !failedWith(err, nodeMayNotList) {
 		return false, fmt.Errorf("cannot list the staged versions: %w\n"+
-			"Unless that is an outage, %s may not offer staging. In that case, give %s an upload command in tesd.yaml", err, x, a.pkg.ID)
+			"Unless that is an outage, %s may not offer staging. In that case, give %s an upload command in tesd.yaml", err, a.destination, a.pkg.ID)
 	}
 	return slices.Contains(stages, a.stager.spec()), nil
 }
@@ -103,7 +102,7 @@ func (p nodePackage) queryStages(ctx context.Context, list command) (specs []str
 	var stages []stage
 	err = json.Unmarshal([]byte(output), &stages)
 	if err != nil || slices.ContainsFunc(stages, func(s stage) bool { return s.PackageName == "" || s.Version == "" }) {
-		return nil, fmt.Errorf("%s has printed %.200q, which is not a list of stages", list.args[0], output)
+		return nil, fmt.Errorf("%s has printed %.200q, which is not a list of stages", list.args[0], p.printable(output))
 	}
 	for _, s := range stages {
 		specs = append(specs, s.PackageName+"@"+s.Version)

@@ -21,7 +21,7 @@ func (pnpm) tool() string { return "pnpm" }
 // usesNPM reports whether pnpm leaves the registry to npm, as it does up to version 10.
 func (p pnpm) usesNPM(ctx context.Context) (bool, error) {
 	version, err := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "--version"}})
-	if p.runsNoQueries {
+	if p.isForJob {
 		version = regexp.MustCompile(`\d+`).FindString(p.declaredVersion())
 	}
 	return semver.Compare("v"+version, "v11") < 0, err
@@ -71,7 +71,7 @@ func (p pnpm) check(ctx context.Context, to *index) error {
 }
 
 func (p pnpm) asksForProvenance(ctx context.Context) bool {
-	return p.askSetting(ctx, "pnpm", p.settingsDir(), "provenance") == "true"
+	return p.setting(ctx, p.settingsDir(), "provenance") == "true"
 }
 
 // exists names only the registry of the manifest. Whether a setting for the scope beats that one depends on the version of
@@ -156,7 +156,7 @@ func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
 
 // publishCommand turns off pnpm's checks of the branch, which fail on a detached HEAD.
 func (p pnpm) publishCommand(ctx context.Context, file string) (command, error) {
-	if p.Stages { // [Batch.Check] skips a package with a script, but [Batch.SetAside] asks about it
+	if p.Stages { // [Batch.Locate] makes a dry run before [Batch.Check] gets to this
 		if err := p.checkStaging(ctx); err != nil {
 			return command{}, err
 		}

@@ -78,6 +78,7 @@ func (p poetry) exists(ctx context.Context) (bool, error) {
 		if i < 0 {
 			return false, fmt.Errorf("%w; add a source named %q to pyproject.toml", ErrNoIndex, x.name)
 		}
+		p.notePath(sources[i].Str("url"))
 		project += fmt.Sprintf("source = [{name = %q, url = %q, priority = 'primary'}]\n", x.name, sources[i].Str("url"))
 	}
 	localSettings, _ := os.ReadFile(p.path(path.Join(p.Dir, "poetry.toml"))) // most projects have none

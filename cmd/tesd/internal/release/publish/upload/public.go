@@ -16,7 +16,9 @@ import (
 // because the job that releases often has other settings than the one that rehearses. If the versions are spent, the
 // rules only warn, because the artifact may be one that is already uploaded.
 func (b *Batch) applyPublicRules(ctx context.Context, a *artifact, f *archive.Findings, isDryRun bool) {
-	refuses := a.destination.public && !b.IsSpent
+	// Only the public registry adds provenance, whichever address leads there.
+	isPublic := a.destination.public || a.destination.addsProvenance
+	refuses := isPublic && !b.IsSpent
 	for _, mistake := range b.publicMistakes(ctx, a, *f) {
 		finding := "the public index refuses " + mistake
 		switch {
@@ -24,7 +26,7 @@ func (b *Batch) applyPublicRules(ctx context.Context, a *artifact, f *archive.Fi
 			f.Warnings = append(f.Warnings, "a real run would stop here, because "+finding)
 		case refuses:
 			f.Refusals = append(f.Refusals, finding)
-		case isDryRun, a.destination.public:
+		case isDryRun, isPublic:
 			f.Warnings = append(f.Warnings, finding)
 		}
 	}

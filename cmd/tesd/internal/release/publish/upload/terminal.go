@@ -36,5 +36,5 @@ func (c *Checkout) runOnTerminal(ctx context.Context, o Options, q command) erro
 	cmd.Stdin = o.Terminal.in
 	cmd.Stdout = o.Terminal.out
 	cmd.Stderr = o.Terminal.out
-	return q.failure(o.Run(ctx, cmd), "")
+	return c.failure(q, o.Run(ctx, cmd), "")
 }

@@ -53,7 +53,6 @@ func (p nodePackage) checkTrustedPublisher(ctx context.Context, tool, settingsDi
 	output, _ := p.query(ctx, command{dir: settingsDir, args: args, withStderr: true})
 	says := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(output) }
 	to.addsProvenance = says(npmAddsProvenance)
-	to.public = to.public || to.addsProvenance // only the public registry offers that, whichever address leads there
 
 	refused := says(npmNotTrusted) && !says(npmNoReason)
 	if tool == "npm" {
@@ -63,5 +62,5 @@ func (p nodePackage) checkTrustedPublisher(ctx context.Context, tool, settingsDi
 		return ctx.Err()
 	}
 	return noCredentials("%s has no valid token for the registry of %s, and gets none by trusted publishing. Set a token, or add this job "+
-		"to the trusted publishers of the package; npm supports them from version 11.5.1%s", tool, p.Name, regexp.MustCompile(npmExchangeLine).FindString(output))
+		"to the trusted publishers of the package; npm supports them from version 11.5.1%s", tool, p.Name, p.printable(regexp.MustCompile(npmExchangeLine).FindString(output)))
 }

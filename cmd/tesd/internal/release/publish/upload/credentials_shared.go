@@ -1,0 +1,118 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// sharedTokens returns a refusal for each variable whose token the uploads would send to several
+// hosts. Each of those hosts could then publish to the others.
+func sharedTokens(ctx context.Context, artifacts []*artifact) (refusals []string) {
+	if len(hostsOf(artifacts)) < 2 {
+		return nil
+	}
+	readers := make(map[string][]*artifact)
+	for _, a := range artifacts {
+		if name := a.secretVariable(ctx, a.destination); name != "" {
+			readers[name] = append(readers[name], a)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(readers)) {
+		if hosts := hostsOf(readers[name]); len(hosts) > 1 {
+			refusals = append(refusals, fmt.Sprintf("the uploads of %s would send the token in %s to both %s.\nGive each host a login of its own %s, and unset %[2]s.",
+				phrase.AllOf(namesOf(readers[name])), name, phrase.AllOf(hosts), loginPlace(readers[name][0].tool())))
+		}
+	}
+	return refusals
+}
+
+func hostsOf(artifacts []*artifact) (hosts []string) {
+	for _, a := range artifacts {
+		hosts = append(hosts, cmp.Or(a.destination.host(), a.destination.String()))
+	}
+	return distinct(hosts)
+}
+
+func namesOf(artifacts []*artifact) (names []string) {
+	for _, a := range artifacts {
+		names = append(names, a.Name)
+	}
+	return names
+}
+
+// loginPlace says where a package manager keeps a login that is only for one host.
+func loginPlace(tool string) string {
+	switch tool {
+	case "uv":
+		return `with "uv auth login ADDRESS" or in ~/.netrc`
+	case "yarn":
+		return "under npmRegistries in .yarnrc.yml"
+	case "cargo", "poetry":
+		return "under a name of its own"
+	}
+	return "in .npmrc"
+}
+
+// firstSet returns the first of some variables that has a value, or "".
+func (c *Checkout) firstSet(names ...string) string {
+	for _, name := range names {
+		if name != "" && c.getenv(name) != "" {
+			return name
+		}
+	}
+	return ""
+}
+
+// variableIn returns NAME for a setting that has ${NAME}, and otherwise "".
+func variableIn(setting string) string {
+	if match := regexp.MustCompile(`\$\{(\w+)`).FindStringSubmatch(setting); match != nil {
+		return match[1]
+	}
+	return ""
+}
+
+func (c cargo) secretVariable(context.Context, index) string { return c.firstSet(c.tokenVariable()) }
+
+func (u uv) secretVariable(context.Context, index) string {
+	return u.firstSet(u.tokenVariable(), "UV_PUBLISH_PASSWORD")
+}
+
+func (p poetry) secretVariable(_ context.Context, to index) string {
+	name := cmp.Or(to.name, poetryDefaultRepository)
+	return p.firstSet(poetryTokenVariable(name), "POETRY_HTTP_BASIC_"+inVariable(name)+"_PASSWORD")
+}
+
+func (p nodePackage) secretVariable(_ context.Context, to index) string {
+	return p.firstSet(variableIn(p.npmrcToken(to)))
+}
+
+func (b bun) secretVariable(ctx context.Context, to index) string {
+	if own := b.tokenVariable(); own != "" && !to.isAt(b.scopeRegistry()) {
+		return own
+	}
+	return b.nodePackage.secretVariable(ctx, to)
+}
+
+// secretVariable returns the variable of Yarn's general token, unless the scope or the registry has
+// a login of its own.
+func (y yarn) secretVariable(ctx context.Context, to index) string {
+	var registries map[string]yarnLogin
+	y.setting(ctx, "npmRegistries", &registries) // after an error, the general token counts
+	scope, _ := y.scopeSettings(ctx)
+	if scope != nil && scope.yarnLogin != (yarnLogin{}) {
+		return ""
+	}
+	for address := range registries {
+		if to.isAt(address) || to.isAt(parseAddress(to.address).Scheme+":"+address) { // the key can be //HOST
+			return ""
+		}
+	}
+	inFile := variableIn(y.settings(y.Root, ".yarnrc.yml").Str("npmAuthToken"))
+	return y.firstSet("YARN_NPM_AUTH_TOKEN", inFile, "YARN_NPM_AUTH_IDENT")
+}

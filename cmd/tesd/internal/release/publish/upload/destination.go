@@ -1,0 +1,95 @@
+package upload
+
+import (
+	"context"
+	"errors"
+	"path"
+	"slices"
+)
+
+// An artifact may only go to an index that somebody has stated. tesd asks the package manager where
+// it would upload, before the build and again after packing, and compares the answer with the
+// statements. It never passes a stated address to the package manager, which could then send the
+// token of one host to another.
+
+// The reasons for which a destination is refused.
+var (
+	errNotLocated  = errors.New("tesd has not checked its index")
+	errUnstated    = errors.New("no committed file names its index")
+	errOtherIndex  = errors.New("the repository names another index for it")
+	errUnconfirmed = errors.New("tesd cannot ask the package manager for its index")
+)
+
+// Locate finds the index of each package, and returns an error unless all of them are stated. It
+// sends no request. A package is neither looked up nor uploaded before Locate has accepted its index.
+func (b *Batch) Locate(ctx context.Context) error {
+	err := b.eachArtifact(ctx, func(ctx context.Context, _ int, a *artifact) error {
+		b.locate(ctx, a)
+		return context.Cause(ctx)
+	})
+	if err != nil {
+		return err
+	}
+	return b.destinationError(ctx)
+}
+
+// locate sets the destination of an artifact and its refusal, as the settings are now.
+func (b *Batch) locate(ctx context.Context, a *artifact) {
+	x, err := a.index(ctx)
+	if err != nil {
+		a.refusal = err
+		return
+	}
+	b.checkout.notePath(x.address)
+	x.addsProvenance = a.destination.addsProvenance && x.isAt(a.destination.address)
+	a.destination = x
+	a.refusal = b.checkStated(a)
+	if m, isBun := a.manager.(bun); isBun && a.refusal == nil {
+		_, a.refusal = m.loginEnv(ctx, x)
+	}
+}
+
+// checkStated returns an error unless the destination of an artifact is stated.
+func (b *Batch) checkStated(a *artifact) error {
+	c, x := b.checkout, &a.destination
+	i := slices.IndexFunc(a.statements, func(s statement) bool { return s.allows(c, *x) })
+	// A begun release must be able to finish even if its commit names an index that has moved.
+	overrides := func(text string) bool { return b.IsSpent && isAddress(text) && x.is(text) }
+	switch {
+	case i >= 0 && isAddress(a.statements[i].index):
+		x.committed = a.statements[i].index
+	case i >= 0, slices.ContainsFunc(c.OtherIndexes, overrides):
+	case len(a.statements) > 0:
+		return errOtherIndex
+	case !slices.ContainsFunc(c.OtherIndexes, x.is):
+		return errUnstated
+	}
+	if x.isUnconfirmed && !x.public && !b.IsSpent && !a.isObeyedByEveryVersion() {
+		return errUnconfirmed
+	}
+	return nil
+}
+
+// isObeyedByEveryVersion reports whether publishConfig.registry or a scope's line in the workspace's
+// .npmrc names the destination. The versions of pnpm and Bun disagree about other settings.
+func (a *artifact) isObeyedByEveryVersion() bool {
+	p := a.manager.(nodeManager).node()
+	ofScope := p.npmrcValue(p.path(path.Join(p.Root, ".npmrc")), p.scopeKey())
+	return a.destination.isAt(p.ownRegistry()) || a.destination.isAt(ofScope)
+}
+
+// WithoutIndex returns the names of those of [Checkout.Artifacts] for which no committed file names
+// an index.
+func (c *Checkout) WithoutIndex(ctx context.Context) ([]string, error) {
+	artifacts, err := c.withoutIndex(ctx)
+	return namesOf(artifacts), err
+}
+
+func (c *Checkout) withoutIndex(ctx context.Context) ([]*artifact, error) {
+	var all []*artifact
+	for _, a := range c.Artifacts {
+		all = append(all, &artifact{Artifact: a, manager: c.manager(a)})
+	}
+	err := c.readStatements(ctx, all)
+	return slices.DeleteFunc(all, func(a *artifact) bool { return len(a.statements) > 0 }), err
+}

@@ -1,0 +1,169 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// destinationError returns the refusals of all packages that are still to be uploaded, or nil.
+func (b *Batch) destinationError(ctx context.Context) error {
+	var accepted, unstated []*artifact
+	var refusals []string
+	for _, a := range b.artifacts() {
+		switch {
+		case a.pkg.SkipsUpload:
+		case a.refusal == nil:
+			accepted = append(accepted, a)
+		case errors.Is(a.refusal, errUnstated):
+			unstated = append(unstated, a)
+		default:
+			refusals = append(refusals, b.explainRefusal(a))
+		}
+	}
+	if unstated != nil {
+		refusals = append(refusals, b.explainUnstated(ctx, unstated))
+	}
+	refusals = append(distinct(refusals), sharedTokens(ctx, accepted)...)
+	if len(refusals) == 0 {
+		return nil
+	}
+	return errors.New(strings.Join(refusals, "\n"))
+}
+
+func (b *Batch) explainRefusal(a *artifact) string {
+	if errors.Is(a.refusal, errUnconfirmed) {
+		return fmt.Sprintf("tesd cannot ask this %s where it would send %s, because it may be a wrapper or a version that tesd does not know.\n"+
+			"Name the index in publishConfig.registry, or for a scope in the workspace's .npmrc.", a.tool(), a.Name)
+	}
+	if !errors.Is(a.refusal, errOtherIndex) {
+		return a.refusal.Error()
+	}
+	var stated []string
+	for _, s := range a.statements {
+		stated = append(stated, withoutLogin(s.index))
+	}
+	file := a.statements[0].file
+	meant := "change " + file
+	if b.IsSpent {
+		meant = "pass its whole address with --index, or in TESD_INDEX"
+	}
+	return fmt.Sprintf("%s would send %s to %s, but %s names %s for it.\n"+
+		"Point %[1]s at that index with %[6]s, and make sure that neither a hook nor the build changes it. If %[2]s does belong in %[3]s, %[7]s.",
+		a.tool(), a.Name, a.destination, file, phrase.AnyOf(distinct(stated)), a.indexSettings(), meant)
+}
+
+// indexSettings names the settings that choose the index of an artifact. The last needs no commit.
+func (a *artifact) indexSettings() string {
+	switch m := a.manager.(type) {
+	case cargo:
+		return "publish in Cargo.toml or CARGO_REGISTRY_DEFAULT"
+	case uv:
+		return "publish-url in the uv.toml or pyproject.toml of the workspace's root, or UV_PUBLISH_URL"
+	case poetry:
+		return "repositories.NAME.url in poetry.toml or POETRY_REPOSITORIES_NAME_URL"
+	case yarn:
+		return "publishConfig.registry or YARN_NPM_PUBLISH_REGISTRY"
+	case nodeManager:
+		if p := m.node(); p.scope() != "" {
+			return p.scopeKey() + " in the workspace's .npmrc or in ~/.npmrc"
+		}
+	}
+	return "publishConfig.registry, or registry in ~/.npmrc"
+}
+
+// explainUnstated advises a commit if one can still reach the release, and otherwise --index.
+func (b *Batch) explainUnstated(ctx context.Context, artifacts []*artifact) string {
+	if !b.isFixed() && len(b.checkout.OtherIndexes) == 0 {
+		if err := b.checkout.CheckStated(ctx); err != nil {
+			return err.Error()
+		}
+	}
+	u := groupUnstated(artifacts)
+	var flags []string
+	indexes := slices.Sorted(maps.Keys(u.names))
+	for _, index := range indexes {
+		flags = append(flags, "--index", index)
+	}
+	return fmt.Sprintf("%s, add %s to the command, or add %s to the variable TESD_INDEX.",
+		u, phrase.ShellCommand(flags...), strings.Join(indexes, ","))
+}
+
+// CheckStated returns an error unless a committed file or [Permissions.OtherIndexes] names the
+// index of each of [Checkout.Artifacts]. It asks only the package managers of those that no
+// file covers, and the error says how to state what they answer.
+func (c *Checkout) CheckStated(ctx context.Context) error {
+	artifacts, err := c.withoutIndex(ctx)
+	if err != nil {
+		return err
+	}
+	b := &Batch{checkout: c}
+	for _, a := range artifacts {
+		b.locate(ctx, a)
+	}
+	if !slices.ContainsFunc(artifacts, func(a *artifact) bool { return a.refusal != nil }) {
+		return nil
+	}
+	u := groupUnstated(artifacts)
+	indexes := slices.Sorted(maps.Keys(u.names))
+	if len(indexes) == 1 { // that command lists every package which lacks an index
+		return fmt.Errorf(`%s, run "tesd init --index %s", and commit tesd.yaml`, u, phrase.ShellQuote(indexes[0]))
+	}
+	var entries []string
+	for _, index := range distinct(slices.AppendSeq(indexes, maps.Keys(c.Indexes))) {
+		entries = append(entries, strconv.Quote(index)+": "+inYAML(slices.Concat(c.Indexes[index], u.names[index])))
+	}
+	return fmt.Errorf("%s, commit this in the block \"publish\" of tesd.yaml:\n  indexes: {%s}", u, strings.Join(entries, ", "))
+}
+
+// unstated describes the artifacts that lack a statement.
+type unstated struct {
+	names    map[string][]string // by the short name of their destination
+	routes   map[string][]string // the same names, by a text such as "npm would upload to …"
+	settings []string            // that choose other destinations
+}
+
+func groupUnstated(artifacts []*artifact) unstated {
+	u := unstated{names: make(map[string][]string), routes: make(map[string][]string)}
+	for _, a := range artifacts {
+		index := cmp.Or(a.destination.shortName(), "INDEX")
+		route := fmt.Sprintf("%s would upload to %s", a.tool(), a.destination)
+		if a.destination.String() == "" {
+			route = a.tool() + " cannot tell its index"
+		}
+		u.names[index] = append(u.names[index], a.Name)
+		u.routes[route] = append(u.routes[route], a.Name)
+		u.settings = append(u.settings, a.indexSettings())
+	}
+	return u
+}
+
+// String ends with the condition under which the user may state the destinations.
+func (u unstated) String() string {
+	var b strings.Builder
+	b.WriteString("no committed file names the index of these packages:\n")
+	for _, route := range slices.Sorted(maps.Keys(u.routes)) {
+		fmt.Fprintf(&b, "  %s (%s)\n", strings.Join(u.routes[route], ", "), route)
+	}
+	fmt.Fprintf(&b, "If a package belongs in another index, first choose that one with %s.\n", strings.Join(distinct(u.settings), "; or "))
+	if public := u.names[PublicIndex]; public != nil {
+		return b.String() + "If the indexes are right, and everybody may see " + phrase.AllOf(public)
+	}
+	return b.String() + "If the indexes are right"
+}
+
+// inYAML returns a list such as ["a", "b"].
+func inYAML(texts []string) string {
+	var quoted []string
+	for _, text := range texts {
+		quoted = append(quoted, strconv.Quote(text))
+	}
+	return "[" + strings.Join(quoted, ", ") + "]"
+}

@@ -1,0 +1,69 @@
+package upload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
+)
+
+// A workTree is what git says about the checkout and its submodules. Paths start at the root.
+type workTree struct {
+	*Checkout
+	tracked         map[string]bool
+	documents       []string        // the tracked files that match [document]
+	ignored         map[string]bool // files and folders
+	emptySubmodules []string        // they are not checked out
+}
+
+func (c *Checkout) newWorkTree() *workTree {
+	return &workTree{Checkout: c, tracked: make(map[string]bool), ignored: make(map[string]bool)}
+}
+
+// add reads the repository in a folder, and its submodules at any depth.
+func (t *workTree) add(ctx context.Context, dir string, warnf func(format string, args ...any)) error {
+	repo, err := git.Open(ctx, t.path(dir), t.environ)
+	if err != nil {
+		return err
+	}
+	ignored, err := repo.Ignored(ctx)
+	if err != nil {
+		return err
+	}
+	for name := range ignored {
+		t.ignored[path.Join(dir, name)] = true
+	}
+	tracked, err := repo.Tracked(ctx)
+	for _, name := range tracked {
+		t.tracked[path.Join(dir, name)] = true
+		if document.MatchString(path.Base(name)) {
+			t.documents = append(t.documents, path.Join(dir, name))
+		}
+	}
+	if err != nil || !t.has(dir, ".gitmodules") {
+		return err
+	}
+	names, err := repo.Submodules(ctx)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		submodule := path.Join(dir, name)
+		if entries, _ := os.ReadDir(t.path(submodule)); len(entries) == 0 {
+			t.emptySubmodules = append(t.emptySubmodules, submodule)
+		} else if t.has(submodule, ".git") {
+			err := t.add(ctx, submodule, warnf)
+			// Git never reads a submodule of another user, or a copy without its repository, as containers often have.
+			// Such a checkout could not be released at all, although nothing suggests that it lacks a file.
+			if errors.Is(err, git.ErrOtherOwner) || errors.Is(err, git.ErrNoRepository) {
+				warnf("cannot check the files within %s: %v", submodule, err)
+			} else if err != nil {
+				return fmt.Errorf("checking the files within %s: %w", submodule, err)
+			}
+		}
+	}
+	return nil
+}
