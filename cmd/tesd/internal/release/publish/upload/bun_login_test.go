@@ -3,6 +3,7 @@ package upload_test
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,79 +13,111 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestLoginOfOldBun checks when tesd expects Bun 1.3 to send the general registry's login to the
-// host in publishConfig.
+// TestLoginOfOldBun checks that Bun 1.3, which keeps the login of the general registry, is given
+// the token of the package's own registry, or is not started. The manifest names house.
 func TestLoginOfOldBun(t *testing.T) {
-	testenv.SkipUnlessWide(t)
 	const (
-		leak    = "Use Bun 1.5 or later"
-		general = "registry=" + ofUser + "\n"
-		token   = "//user.example/:_authToken=secret\n"
+		general = "registry=" + mirror + "\n//mirror.example/:_authToken=general\n"
+		refusal = "would go to " + house + " with the login of another registry"
 	)
-	user := func(npmrc string) files { return files{"home/.npmrc": npmrc} }
-	cases := map[string]choiceCase{
-		"a token":             {wantRefusal: leak},
-		"a login of its own":  {files: user(general + token + "//house.example/:_authToken=other"), wantRefusal: leak},
-		"a password":          {files: user(general + "//user.example/:_auth=c2VjcmV0"), wantRefusal: leak},
-		"in the address":      {files: user("registry=https://ada:secret@user.example/"), wantRefusal: leak},
-		"the public registry": {files: user("//registry.npmjs.example/:_authToken=secret"), wantRefusal: leak},
-		"in bunfig.toml": {
-			files: files{"home/.npmrc": "", "bunfig.toml": "install.registry = {url = '" + mirror + "', token = 'secret'}"}, wantRefusal: leak,
-		},
-		"from .env": {files: files{".npmrc": "//user.example/:_authToken=${T}", "home/.npmrc": general, ".env": "T=secret"}, wantRefusal: leak},
+	useFakeManagers(t)
+	for name, c := range map[string]struct {
+		files       files
+		environ     []string
+		wantToken   string // in BUN_CONFIG_TOKEN
+		wantRefusal string
+	}{
+		"no token of its own":      {wantRefusal: refusal},
+		"a token of another path":  {files: files{".npmrc": "//house.example/lab/:_authToken=lab"}, wantRefusal: refusal},
+		"an unset variable":        {files: files{".npmrc": "//house.example/:_authToken=${T}"}, wantRefusal: refusal},
+		".npmrc beats bunfig.toml": {files: files{"bunfig.toml": "install.registry = '" + house + "'"}, wantRefusal: refusal},
+		"a token of its own":       {files: files{"~/.npmrc": general + "//house.example/:_authToken=own"}, wantToken: "own"},
+		"one in a variable":        {files: files{".npmrc": "//house.example/:_authToken=${T}"}, environ: []string{"T=own"}, wantToken: "own"},
 
-		"a token without an address": {files: files{"home/.npmrc": "", "bunfig.toml": "install.registry = {token = 'secret'}"}, want: house},
+		"the general registry":      {files: files{".npmrc": "registry=" + house}},
+		"the same in bunfig.toml":   {files: files{"~/.npmrc": "", "bunfig.toml": "install.registry = '" + house + "'"}},
+		"the registry of the scope": {files: files{".npmrc": "@co:registry=" + house}},
+		"the user's token variable": {environ: []string{"NPM_CONFIG_TOKEN=t"}},
+		"a newer Bun":               {environ: []string{"BUN_VERSION=1.4.0"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := checkoutCase{files: c.files, environ: append([]string{"BUN_VERSION=1.3.14", "ANSWER=" + house}, c.environ...)}.
+				open(t, files{"package.json": publishing("registry", house), "bun.lockb": "", "~/.npmrc": general})
 
-		"no login":                 {files: user(general), want: house},
-		"a login of a third host":  {files: user(general + "//mirror.example/:_authToken=secret"), want: house},
-		"one token for both hosts": {files: user(general + token + "//house.example/:_authToken=secret"), want: house},
-		"one host":                 {files: user("registry=" + house + "all/\n//house.example/all/:_authToken=secret"), want: house},
-		"the project's registry":   {files: files{".npmrc": "registry=" + house}, want: house},
-		"a scope's registry":       {files: files{".npmrc": "@co:registry=" + house}, want: house},
-		"a token variable":         {environ: []string{"NPM_CONFIG_TOKEN=t"}, want: house},
-		"a token variable in .env": {files: files{".env": "BUN_CONFIG_TOKEN=t"}, want: house},
-		"a newer Bun":              {environ: []string{"BUN_VERSION=1.4.0"}, want: house},
-		"the default, spelled out": {
-			files:  user("//registry.npmjs.example/:_authToken=secret"),
-			config: field("registry", "https://registry.npmjs.example"), want: "https://registry.npmjs.example",
-		},
+			errs := []error{b.Check(t.Context()), b.LookUp(t.Context())[0].Err, b.pack(), b.upload(upload.Options{})}
+
+			if c.wantRefusal != "" {
+				for _, err := range errs {
+					wantError(t, err, c.wantRefusal)
+				}
+				if got := b.requests(); got != "" {
+					t.Errorf("got the calls\n%swant none", got)
+				}
+				return
+			}
+			must(t, cmp.Or(errs...))
+			token := ""
+			if i := slices.IndexFunc(b.lastEnv, func(pair string) bool { return strings.HasPrefix(pair, "BUN_CONFIG_TOKEN=") }); i >= 0 {
+				_, token, _ = strings.Cut(b.lastEnv[i], "=")
+			}
+			if token != c.wantToken {
+				t.Errorf("the upload gets the token %q, want %q", token, c.wantToken)
+			}
+		})
 	}
-	for name, c := range cases {
-		c.config = cmp.Or(c.config, field("registry", house))
-		c.environ = append([]string{"BUN_VERSION=1.3.14"}, c.environ...)
-		cases[name] = c
-	}
-	runChoices(t, files{"package.json": `{"private": true, "workspaces": ["packages/*"]}`, "bun.lockb": "", "home/.npmrc": general + token}, cases)
 }
 
-// TestRealBunKeepsLoginsApart checks that the host in publishConfig never sees the login of the
-// general registry, whichever step comes first. The version that the refusal advises uploads with
-// the host's own login.
+// TestRealBunKeepsLoginsApart checks that the package's registry never sees the login of the
+// general one, whichever step comes first. With a token of its own, it gets the upload.
 func TestRealBunKeepsLoginsApart(t *testing.T) {
 	testenv.SkipUnlessLong(t)
-	for program, isRefused := range map[string]bool{"bun1.2": true, "bun1.3": true, "bun": false} {
-		t.Run(program, func(t *testing.T) {
-			other := indextest.EmptyNPM(t)
+	for name, c := range map[string]struct {
+		program                        string
+		byVariable, sameHost, hasToken bool
+	}{
+		"Bun 1.2":                              {program: "bun1.2", hasToken: true},
+		"Bun 1.3":                              {program: "bun1.3", hasToken: true},
+		"Bun 1.3 without a token":              {program: "bun1.3"},
+		"Bun 1.3 with a variable":              {program: "bun1.3", byVariable: true, hasToken: true},
+		"Bun 1.3 with a variable and no token": {program: "bun1.3", byVariable: true},
+		"Bun 1.3 with another path":            {program: "bun1.3", sameHost: true, hasToken: true},
+		"Bun 1.3 with a path and no token":     {program: "bun1.3", sameHost: true},
+		"the current Bun":                      {program: "bun", hasToken: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRegistries(t, c.program, "a", "")
+			server := r.index
+			if !c.sameHost {
+				server = indextest.EmptyNPM(t)
+			}
 			var uploads atomic.Int32
-			other.Intercept(func(_ http.ResponseWriter, r *http.Request) (answered bool) {
-				if login := r.Header.Get("Authorization"); login != "Bearer own" {
-					t.Errorf("%s %s has the login %q", r.Method, r.URL, login)
+			server.Intercept(func(_ http.ResponseWriter, request *http.Request) (answered bool) {
+				if login := request.Header.Get("Authorization"); login != "Bearer own" {
+					t.Errorf("%s %s has the login %q", request.Method, request.URL, login)
 				}
-				if r.Method == http.MethodPut {
+				if request.Method == http.MethodPut {
 					uploads.Add(1)
 				}
 				return false
 			})
-			r := newRegistries(t, program, "a", strings.TrimPrefix(other.URL, "http:")+"/:_authToken=own\n")
-			r.write(files{"package.json": `{"name": "a", "version": "1.0.0", "publishConfig": {` + field("registry", other.URL) + `}}`})
+			address, config := server.URL+"/own/", ""
+			if c.byVariable {
+				r.index.Environ = append(r.index.Environ, "NPM_CONFIG_REGISTRY="+address)
+			} else {
+				config = field("registry", address)
+			}
+			if c.hasToken {
+				r.sh(".", "echo "+strings.TrimPrefix(address, "http:")+":_authToken=own >> ~/.npmrc")
+			}
+			r.write(files{"package.json": `{"name": "a", "version": "1.0.0", "publishConfig": {` + config + `}}`})
 			r.sh("repo", r.setUp)
 			b := r.batch(r.index.Environ, artifactsOf(t, r.dir+"/repo")...)
 
 			errs := []error{b.LookUp(t.Context())[0].Err, b.Check(t.Context()), b.pack(), b.upload(upload.Options{})}
 
-			if isRefused {
+			if !c.hasToken {
 				for _, err := range errs {
-					wantError(t, err, "Use Bun 1.5 or later")
+					wantError(t, err, "with the login of another registry")
 				}
 			} else if err := cmp.Or(errs...); err != nil || uploads.Load() != 1 {
 				t.Errorf("got %d uploads and the error %v; want one", uploads.Load(), err)

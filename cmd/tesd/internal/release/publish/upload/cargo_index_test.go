@@ -1,11 +1,11 @@
 package upload_test
 
 import (
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
 
-	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
@@ -28,28 +28,24 @@ func TestCargoIncludes(t *testing.T) {
 		{name: "unknown form", settings: "include = [{glob = '*.toml'}]", wantErr: "config.toml:1: an include has no path"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			root := t.TempDir()
-			for name, text := range (files{
-				"Cargo.toml":              "[package]\nname = 'a'\nversion = '1.0.0'\n",
+			realPATH := os.Getenv("PATH")
+			useFakeManagers(t)
+			one := checkoutCase{flags: []string{"one", "two", "own"}, want: c.want, wantRefusal: c.wantErr}
+			b := one.open(t, files{
+				"Cargo.toml":              cargoTOML,
 				".cargo/config.toml":      c.settings,
 				".cargo/one.toml":         "registry.default = 'one'",
 				".cargo/more/two.toml":    "registry.default = 'two'",
 				".cargo/more/nested.toml": "include = ['two.toml']",
 				".cargo/empty.toml":       "",
 				".cargo/broken.toml":      "[registry",
-			}) {
-				writeFile(t, root, name, text)
-			}
-			got, _, err := upload.DescribeIndex(t.Context(), root, []string{"HOME=" + t.TempDir()}, artifactsOf(t, root)[0], false)
-			if c.wantErr != "" {
-				wantError(t, err, c.wantErr)
-				return
-			}
-			if got != c.want || err != nil {
-				t.Errorf("the registry is %q (%v), want %q", got, err, c.want)
-			}
-			if testenv.Long() {
-				wantCargoToChoose(t, root, c.want)
+			})
+
+			one.check(t, b)
+
+			if c.wantErr == "" && testenv.Long() {
+				t.Setenv("PATH", realPATH)
+				wantCargoToChoose(t, b.root, c.want)
 			}
 		})
 	}

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -17,272 +15,83 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-type files = map[string]string
-
-// TestDescribeIndex checks which index tesd derives from the files and variables of each package manager. It warns if
-// the choice may be a mistake, and refuses if the settings conflict or could make a private package public.
-func TestDescribeIndex(t *testing.T) {
-	const (
-		node   = `{"name": "@co/a", "version": "1.0.0"}`
-		python = "[project]\nname = 'a'\nversion = '1.0.0'\n"
-		poetry = python + "[tool.poetry]\n"
-		source = poetry + "[[tool.poetry.source]]\nname = 'wheels'\nurl = 'https://wheels.example/'\n"
-		trial  = "[repositories.testing]\nurl = 'https://trial.example/'\n"
-		inRoot = "npm_package_json=ROOT/package.json"
-		// A package manager sets this variable when it runs a script, and may then export its own registry too.
-		script = "npm_lifecycle_event=release"
-
-		auth         = "home/.config/pypoetry/auth.toml"
-		password     = "POETRY_HTTP_BASIC_WHEELS_PASSWORD=p"
-		job          = "CI=true" // which has no keyring
-		skipped      = "PyPI (sources without a token for uploads: wheels)"
-		mayBePrivate = "set repositories.wheels.url in its poetry.toml to the address for uploads. To make it public on PyPI, give it the upload command"
-	)
-	uvIndex := func(name, host string) files {
-		return files{"pyproject.toml": fmt.Sprintf("%s[[tool.uv.index]]\nname = '%s'\npublish-url = 'https://%s/'\n", python, name, host)}
+// runDestinations is [runCases] with every index of the table tests allowed.
+func runDestinations(t *testing.T, base files, cases map[string]checkoutCase) {
+	for name, c := range cases {
+		c.flags = []string{"public", "house.example", "mirror.example"}
+		cases[name] = c
 	}
-	withUserAddress := uvIndex("corp", "own.example")
-	withUserAddress["home/.config/uv/uv.toml"] = "publish-url = 'other'"
-	withUserUV := files{"pyproject.toml": python, "home/.config/uv/uv.toml": "publish-url = 'own'"}
-	withSource := files{"pyproject.toml": source}
-	twoRepositories := files{"pyproject.toml": poetry, "poetry.toml": trial + "[repositories.own]\nurl = 'up'\n"}
-	own := files{"package.json": node, ".npmrc": "registry = 'https://own.example/' # ours\n"}
-	for name, c := range map[string]struct {
-		files   files    // the home folder is "home"
-		environ []string // ROOT stands for the checkout
-
-		want        string // the index
-		wantDoubt   string // a part of the warning; empty if there must be none
-		wantRefusal string // a part of the error, if there must be one
-	}{
-		"npm's default": {files: files{"package.json": node}, want: "the default registry"},
-		"a password": {
-			files:   files{"package.json": node, ".npmrc": "registry=https://ada:${PW}@own.example/"},
-			environ: []string{"PW=secret"},
-			want:    "https://own.example/",
-		},
-		"the user's scope": {
-			files: files{"package.json": node, ".npmrc": "registry=general", "home/.npmrc": "@co:registry=scoped"},
-			want:  "scoped",
-		},
-		"a variable": {files: own, environ: []string{"npm_config_registry=chosen"}, want: "chosen"},
-		"a script's variable": {
-			files:       own,
-			environ:     []string{script, "npm_config_registry=exported"},
-			wantRefusal: ".npmrc names the registry https://own.example/",
-		},
-		"the user's variable in a script": {
-			files:     own,
-			environ:   []string{script, inRoot, "npm_config_registry=chosen"},
-			want:      "chosen",
-			wantDoubt: ".npmrc names the registry",
-		},
-		"a script of Yarn": {
-			files:       own,
-			environ:     []string{script, inRoot, "npm_config_user_agent=yarn/1.22.22", "npm_config_registry=exported"},
-			wantRefusal: ".npmrc names",
-		},
-		"a script of another folder": {
-			files:       files{"lib/package.json": node, "lib/.npmrc": "registry=own", ".npmrc": "registry=exported"},
-			environ:     []string{script, inRoot, "npm_config_registry=exported"},
-			wantRefusal: "lib/.npmrc names",
-		},
-		"a script outside the workspace": {
-			files:       files{"lib/package.json": node, "lib/.npmrc": "registry=own", "home/.npmrc": "registry=exported"},
-			environ:     []string{script, inRoot, "npm_config_registry=exported"},
-			wantRefusal: "lib/.npmrc names",
-		},
-		"a script that agrees": {
-			files: own, environ: []string{script, "npm_config_registry=https://own.example"}, want: "https://own.example",
-		},
-		"Yarn's file": {
-			files: files{"package.json": node, ".yarnrc.yml": "npmRegistryServer: down\nnpmPublishRegistry: up"}, want: "up",
-		},
-		"pnpm's file": {
-			files: files{"package.json": node, ".npmrc": "registry=other", "pnpm-workspace.yaml": "registry: own"},
-			want:  "own",
-		},
-		"Bun's file": {files: files{"package.json": node, "bun.lockb": "", "bunfig.toml": "install.registry.url = 'own'"}, want: "own"},
-		"a crate": {
-			files: files{"Cargo.toml": "[package]\nname = 'a'\nversion = '1.0.0'\npublish = ['testing']\n"}, want: "testing",
-		},
-
-		"uv's default":         {files: files{"pyproject.toml": python}, want: "PyPI"},
-		"the user's uv":        {files: withUserUV, want: "own"},
-		"uv with another file": {files: withUserUV, environ: []string{"UV_CONFIG_FILE=" + os.DevNull}, want: "PyPI"},
-		"uv without files":     {files: withUserUV, environ: []string{"UV_NO_CONFIG=1"}, want: "PyPI"},
-		"uv with files":        {files: withUserUV, environ: []string{"UV_NO_CONFIG=0"}, want: "own"},
-		"uv's file further up": {files: files{"lib/pyproject.toml": python, "uv.toml": "publish-url = 'own'"}, want: "own"},
-		"uv's nearer table": {
-			files: files{"lib/pyproject.toml": python + "[tool.uv]\npackage = true", "uv.toml": "publish-url = 'own'"},
-			want:  "PyPI",
-		},
-		"uv's only index": {files: uvIndex("latest", "ada:secret@own.example"), want: "latest (https://own.example/)"},
-		"a test name": {
-			files:     uvIndex("TestPyPI", "own.example"),
-			want:      "TestPyPI (https://own.example/)",
-			wantDoubt: "UV_PUBLISH_INDEX",
-		},
-		"a test host": {
-			files:     uvIndex("trial", "ada:secret@test.example"),
-			want:      "trial (https://test.example/)",
-			wantDoubt: "trial (https://test.example/)",
-		},
-		"a chosen test index": {
-			files:   uvIndex("testing", "own.example"),
-			environ: []string{"UV_PUBLISH_INDEX=testing"},
-			want:    "testing (https://own.example/)",
-		},
-		"an address beside it": {
-			files: uvIndex("testing", "own.example"), environ: []string{"UV_PUBLISH_URL=chosen"}, want: "chosen",
-		},
-		"the project before the user": {files: withUserAddress, want: "corp (https://own.example/)"},
-
-		"a source with a token": {
-			files: withSource, environ: []string{"POETRY_PYPI_TOKEN_WHEELS=t"}, want: "wheels (https://wheels.example/)",
-		},
-		"a source with a login": {
-			files: files{"pyproject.toml": source, auth: "pypi-token.wheels = 't'"},
-			want:  "wheels (https://wheels.example/)",
-		},
-		"a source for look-ups": {
-			files: files{"pyproject.toml": source, "poetry.toml": "repositories.wheels.url = 'up'"}, want: "wheels (up)",
-		},
-		"a test repository": {
-			files:     files{"pyproject.toml": poetry, "poetry.toml": trial},
-			want:      "testing (https://trial.example/)",
-			wantDoubt: "POETRY_REPOSITORIES_NAME_URL",
-		},
-		"a repository beside it": {
-			files:   files{"pyproject.toml": poetry, "poetry.toml": trial},
-			environ: []string{"POETRY_REPOSITORIES_OWN_URL=up"},
-			want:    "own (up)",
-		},
-		"a chosen one for trials": {
-			files:   files{"pyproject.toml": poetry, "poetry.toml": trial},
-			environ: []string{"POETRY_REPOSITORIES_TESTING_URL=up"},
-			want:    "testing (up)",
-		},
-		"two repositories":      {files: twoRepositories, wantRefusal: "set POETRY_REPOSITORIES_NAME_URL for only that one"},
-		"the chosen one of two": {files: twoRepositories, environ: []string{"POETRY_REPOSITORIES_OWN_URL=up"}, want: "own (up)"},
-		"a token among the settings": {
-			files: files{"pyproject.toml": source, "home/.config/pypoetry/config.toml": "pypi-token.wheels = 't'"},
-			want:  "wheels (https://wheels.example/)",
-		},
-
-		"a source for downloads": {files: withSource, environ: []string{job, "POETRY_PYPI_TOKEN_WHEELS="}, want: skipped},
-		"a source and a stored token": {
-			files:   files{"pyproject.toml": source, auth: "pypi-token.pypi = 't'"},
-			environ: []string{"POETRY_KEYRING_ENABLED=false"},
-			want:    skipped,
-		},
-		"a source and a keyring": {files: withSource, wantRefusal: mayBePrivate},
-		"a source with a password": {
-			files:       files{"pyproject.toml": source, auth: "pypi-token.pypi = 't'"},
-			environ:     []string{job, password},
-			wantRefusal: mayBePrivate,
-		},
-		"a stored password": {
-			files:     files{"pyproject.toml": source, auth: "[http-basic.wheels]\nusername = 'ada'"},
-			environ:   []string{job},
-			want:      "wheels (https://wheels.example/)",
-			wantDoubt: "set repositories.wheels.url",
-		},
-		"the only login": {
-			files:     withSource,
-			environ:   []string{job, password},
-			want:      "wheels (https://wheels.example/)",
-			wantDoubt: "set repositories.wheels.url",
-		},
-		"a login and a keyring": {files: withSource, environ: []string{password}, wantRefusal: mayBePrivate},
-		"two logins": {
-			files: withSource, environ: []string{job, password, "POETRY_HTTP_BASIC_PYPI_PASSWORD=p"}, wantRefusal: mayBePrivate,
-		},
-		"a password in the address": {
-			files:       files{"pyproject.toml": strings.Replace(source, "//", "//ada:secret@", 1)},
-			environ:     []string{job},
-			wantRefusal: mayBePrivate,
-		},
-		"the public index by name": {
-			files:       files{"pyproject.toml": source, "poetry.toml": "repositories.pypi.url = 'up'"},
-			environ:     []string{job, password},
-			wantRefusal: mayBePrivate,
-		},
-		"broken settings of uv": {files: files{"pyproject.toml": python, "uv.toml": "[[index"}, wantRefusal: "set UV_PUBLISH_URL"},
-		"broken settings and a variable": {
-			files: files{"pyproject.toml": python, "uv.toml": "[[index"}, environ: []string{"UV_PUBLISH_URL=own"}, want: "own",
-		},
-		"broken settings of Bun":    {files: files{"package.json": node, "bun.lock": "{}", "bunfig.toml": "[install"}, wantRefusal: "bunfig.toml:1"},
-		"broken settings of Poetry": {files: files{"pyproject.toml": poetry, "poetry.toml": "[repositories"}, wantRefusal: "poetry.toml:1"},
-		"a source that is chosen": {
-			files: withSource, environ: []string{password, "POETRY_REPOSITORIES_WHEELS_URL=up"}, want: "wheels (up)",
-		},
-		"a password and a public token": {
-			files: withSource, environ: []string{job, password, "POETRY_PYPI_TOKEN_PYPI=t"}, wantRefusal: mayBePrivate,
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			root := t.TempDir()
-			for name, text := range c.files {
-				writeFile(t, root, name, text)
-			}
-			environ := []string{"HOME=" + filepath.Join(root, "home")}
-			for _, pair := range c.environ {
-				environ = append(environ, strings.Replace(pair, "=ROOT", "="+root, 1))
-			}
-			got, doubt, err := upload.DescribeIndex(t.Context(), root, environ, artifactsOf(t, root)[0], false)
-			if c.wantRefusal != "" {
-				wantError(t, err, c.wantRefusal)
-				return
-			}
-			if got != c.want || err != nil {
-				t.Errorf("got the index %q and the error %v; want %q", got, err, c.want)
-			}
-			if (doubt == "") != (c.wantDoubt == "") || !strings.Contains(doubt, c.wantDoubt) {
-				t.Errorf("got the warning %q; want %q", doubt, c.wantDoubt)
-			}
-		})
-	}
+	runCases(t, base, cases)
 }
 
-// TestPoetryTokenOfAnotherPackage checks that a token for the public index does not make b public by accident, when the
-// job also has a password for b's private source. Both remedies in the refusal must work.
-func TestPoetryTokenOfAnotherPackage(t *testing.T) {
-	usePackingTool(t)
-	const (
-		project = "[project]\nname = '%s'\nversion = '1.0.0'\n[tool.poetry]\n"
-		source  = "[[tool.poetry.source]]\nname = 'corp'\nurl = 'http://127.0.0.1:1/'\n"
-		public  = "with poetry to PyPI"
-	)
-	for name, c := range map[string]struct {
-		settingsOfB, scriptOfB string
-		want                   []string // the routes of a and b; nil for a refusal
-	}{
-		"no setting":          {},
-		"the advised setting": {settingsOfB: "repositories.corp.url = 'up'", want: []string{public, "with poetry to corp (up)"}},
-		"the advised command": {scriptOfB: "poetry publish --build", want: []string{public, "with its command"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			root := t.TempDir()
-			writeFile(t, root, "a/pyproject.toml", fmt.Sprintf(project, "a"))
-			writeFile(t, root, "b/pyproject.toml", fmt.Sprintf(project, "b")+source)
-			writeFile(t, root, "b/poetry.toml", c.settingsOfB)
-			packages := packagesOf(artifactsOf(t, root))
-			packages[1].Script = c.scriptOfB
-			environ := []string{"HOME=" + root, "CI=true", "POETRY_PYPI_TOKEN_PYPI=t", "POETRY_HTTP_BASIC_CORP_PASSWORD=p"}
-			err := newBatch(t, root, environ, packages).Check(t.Context())
-			if c.want == nil {
-				wantError(t, err, "set repositories.corp.url in its poetry.toml")
-				wantError(t, err, `public on PyPI, give it the upload command "poetry publish --build"`)
-			} else if got := []string{packages[0].Route(), packages[1].Route()}; err != nil || !slices.Equal(got, c.want) {
-				t.Errorf("got %q, %v; want %q", got, err, c.want)
-			}
-		})
-	}
+// TestDestinationOfNodePackage checks that tesd finds the registry to which npm, pnpm, Yarn or Bun
+// would upload. The user's .npmrc names mirror.
+func TestDestinationOfNodePackage(t *testing.T) {
+	const ofTown = "scope=@town\n@town:registry=" + house + "\n"
+	pnpm10 := []string{"PNPM_VERSION=10.0.0"}
+	runDestinations(t, files{"package.json": packageJSON, "~/.npmrc": "registry=" + mirror}, map[string]checkoutCase{
+		"npm's default":    {files: files{"~/.npmrc": ""}, want: "the default registry"},
+		"the project":      {files: files{".npmrc": "registry = '" + house + "' # ours"}, want: house},
+		"a variable":       {files: files{".npmrc": "registry=" + mirror}, environ: []string{"npm_config_registry=" + house}, want: house},
+		"the user's scope": {files: files{".npmrc": "registry=" + mirror, "~/.npmrc": "@co:registry=" + house}, want: house},
+
+		"the setting scope":             {files: files{".npmrc": ofTown}, want: house},
+		"the package's scope beats it":  {files: files{".npmrc": ofTown + "@co:registry=" + mirror}, want: mirror},
+		"that scope without a registry": {files: files{".npmrc": "scope=@town"}, want: mirror},
+		"that scope beats the manifest": {
+			files: files{".npmrc": ofTown, "package.json": publishing("registry", mirror)}, wantRefusal: "would send @co/a to " + house,
+		},
+
+		"Yarn's file":    {files: files{".yarnrc.yml": "npmRegistryServer: " + mirror + "\nnpmPublishRegistry: " + house}, want: house},
+		"Yarn's default": {files: files{".yarnrc.yml": "npmRegistryServer: " + yarnsPublic}, want: yarnsPublic},
+		"npm ignores the file of Yarn 1": {
+			files: files{"yarn.lock": "# yarn lockfile v1\n", ".yarnrc": `registry "` + house + `"`}, want: mirror,
+		},
+
+		"pnpm 10 reads .npmrc":       {files: files{"pnpm-lock.yaml": "", ".npmrc": "registry=" + house}, environ: pnpm10, want: house},
+		"pnpm 10 skips its own file": {files: files{"pnpm-workspace.yaml": "registry: " + house}, environ: pnpm10, want: mirror},
+		"pnpm's file without an answer": {
+			files: files{"pnpm-workspace.yaml": "registry: " + house}, environ: []string{"ANSWER="}, isSpent: true, want: house,
+		},
+		"Bun's file without an answer": {
+			files: files{"bun.lockb": "", "bunfig.toml": "install.registry.url = '" + house + "'"}, environ: []string{"ANSWER="}, isSpent: true, want: house,
+		},
+		"a login in Bun's address": {
+			files:   files{"bun.lockb": "", "bunfig.toml": "install.scopes.co = '" + house + ":_authToken=secret'"},
+			environ: []string{"ANSWER="}, isSpent: true, want: house,
+		},
+		"broken settings of Bun": {files: files{"bun.lockb": "", "bunfig.toml": "[install"}, wantRefusal: "bunfig.toml:1"},
+	})
 }
 
-// TestNamedRegistryGetsTheUpload checks that the registry that tesd names in its log is the one that receives the upload. The
-// real tools choose between up to two registries, and need not agree, so a case does not say which one wins.
+// TestDestinationOfPoetry checks that tesd chooses the only repository that could receive uploads,
+// and that only the user chooses between two.
+func TestDestinationOfPoetry(t *testing.T) {
+	const (
+		source = withPoetry + "[[tool.poetry.source]]\nname = 'wheels'\nurl = '" + house + "'\n"
+		wheels = "wheels (" + house + ")"
+	)
+	two := files{"poetry.toml": "repositories = {lab.url = '" + mirror + "', own.url = '" + mirror + "'}"}
+	runDestinations(t, files{"pyproject.toml": source}, map[string]checkoutCase{
+		"a source for downloads":     {environ: []string{"POETRY_PYPI_TOKEN_WHEELS="}, want: "PyPI"},
+		"a source with a token":      {environ: []string{"POETRY_PYPI_TOKEN_WHEELS=t"}, want: wheels},
+		"a stored token":             {files: files{"~/.config/pypoetry/auth.toml": "pypi-token.wheels = 't'"}, want: wheels},
+		"a token among the settings": {files: files{"~/.config/pypoetry/config.toml": "pypi-token.wheels = 't'"}, want: wheels},
+		"a repository":               {files: files{"poetry.toml": "repositories.wheels.url = '" + mirror + "'"}, want: "wheels (" + mirror + ")"},
+		"the chosen one of two":      {files: two, environ: []string{"POETRY_REPOSITORIES_OWN_URL=" + house}, want: "own (" + house + ")"},
+		"two repositories": {
+			files: two,
+			wantRefusal: "If all packages go to the same index, set POETRY_REPOSITORIES_NAME_URL for only that one; " +
+				"the variable applies to every package",
+		},
+		"the listed one of two": {files: two, indexes: indexes{"own": {"a"}}, want: "own (" + mirror + ")"},
+		"listed as public":      {files: two, indexes: indexes{"public": {"a"}}, want: "PyPI"},
+	})
+}
+
+// TestNamedRegistryGetsTheUpload checks that the registry that tesd names in its log is the one
+// that receives the upload. The real tools choose between up to two registries, and need not agree,
+// so a case does not say which one wins.
 func TestNamedRegistryGetsTheUpload(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -312,10 +121,23 @@ func TestNamedRegistryGetsTheUpload(t *testing.T) {
 				f.sh("repo", command)
 				receiver := f.acceptOneUpload()
 
-				b := f.batch(slices.Concat(f.index.Environ, noise), artifactsOf(t, f.dir+"/repo")...)
-				if err := cmp.Or(b.Check(t.Context()), b.pack(), b.upload(upload.Options{})); err != nil {
-					t.Fatal(err)
+				b := f.batch(slices.Concat(f.index.Environ, noise))
+				b.checkout.Indexes = make(indexes) // tesd prints the path only of a stated address
+				for _, folder := range []string{"", "member", "scope", "own"} {
+					b.checkout.Indexes[f.index.URL+"/"+folder] = []string{"*"}
 				}
+				b.open(packagesOf(artifactsOf(t, b.root)))
+				err := b.Check(t.Context())
+				if err != nil && name == "scope and manifest" { // only the manifest's registry is stated
+					wantError(t, err, "but a/package.json names")
+					b.IsSpent, b.checkout.OtherIndexes = true, []string{f.index.URL + "/scope"}
+					must(t, cmp.Or(b.Check(t.Context()), b.pack(), b.upload(upload.Options{})))
+					if got := receiver.Load(); got != f.index.URL+"/scope" {
+						t.Errorf("tesd has refused the scope's registry, but the upload goes to %s", got)
+					}
+					return
+				}
+				must(t, cmp.Or(err, b.pack(), b.upload(upload.Options{})))
 				want := fmt.Sprintf("uploaded @co/a@1.0.0 with %s to %s", tool, receiver.Load())
 				if strings.TrimRight(b.log, "/\n") != want {
 					t.Errorf("got the log %q, want %q", b.log, want)

@@ -1,6 +1,7 @@
 package upload_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -37,7 +38,6 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 	const (
 		python = "[project]\nname = 'a'\nversion = '1.0.0'\n"
 		poetry = python + "[tool.poetry]\n"
-		crate  = "[package]\nname = 'a'\nversion = '1.0.0'\n"
 		// The fake Poetry prints SETTINGS as its configuration.
 		listed = `SETTINGS=repositories.listed.url = "http://127.0.0.1:1/"`
 		set    = "POETRY_REPOSITORIES_IN_HOUSE_URL=http://127.0.0.1:1/"
@@ -61,7 +61,7 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 			file:    "pyproject.toml",
 			text:    poetry,
 			environ: []string{set, "POETRY_REPOSITORIES_OTHER_URL=u"},
-			want:    "an upload command in tesd.yaml",
+			want:    "the variable applies to every package",
 		},
 		"a variable first": {file: "pyproject.toml", text: poetry, environ: []string{listed, set}, want: "--repository=in-house"},
 		// The call ends in the archive, so it names no index.
@@ -70,7 +70,7 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 		"two indexes": {
 			file: "pyproject.toml",
 			text: python + index + "name = 'one'\n" + index + "name = 'two'\n",
-			want: "Otherwise give a an upload command in tesd.yaml",
+			want: "the variable applies to every package",
 		},
 		"the chosen one of two": {
 			file:    "pyproject.toml",
@@ -78,13 +78,13 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 			environ: []string{"UV_PUBLISH_INDEX=two"},
 			want:    "--index=two",
 		},
-		"Cargo's default": {file: "Cargo.toml", text: crate, want: "--registry=crates-io --no-verify --allow-dirty"},
+		"Cargo's default": {file: "Cargo.toml", text: cargoTOML, want: "--registry=crates-io --no-verify --allow-dirty"},
 		"Cargo's variable": {
-			file: "Cargo.toml", text: crate, environ: []string{"CARGO_REGISTRY_DEFAULT=set"}, want: "--registry=set .*",
+			file: "Cargo.toml", text: cargoTOML, environ: []string{"CARGO_REGISTRY_DEFAULT=set"}, want: "--registry=set .*",
 		},
 		"the crate's only registry": {
 			file:    "Cargo.toml",
-			text:    crate + "publish = ['own']\n",
+			text:    cargoTOML + "publish = ['own']\n",
 			environ: []string{"CARGO_REGISTRY_DEFAULT=set"},
 			want:    "--registry=own .*",
 		},
@@ -94,10 +94,7 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 			writeFile(t, root, c.file, c.text)
 			environ := append(c.environ, "CALLS="+calls, "HOME="+t.TempDir(), "PATH="+os.Getenv("PATH"))
 			b := newBatch(t, root, environ, packagesOf(artifactsOf(t, root)))
-			if err := b.pack(); err != nil {
-				t.Fatal(err)
-			}
-			err := b.upload(upload.Options{})
+			err := cmp.Or(b.pack(), b.upload(upload.Options{}))
 			log, _ := os.ReadFile(calls)
 			got := strings.TrimSpace(string(log))
 			if err != nil {
@@ -188,7 +185,7 @@ func TestLookUpsAskTheIndexOfTheUpload(t *testing.T) {
 case $* in
   "config get npmScopes --json") echo "$SCOPES" ;;
   "config get npmPublishRegistry --json") echo null ;;
-  "config get npmRegistryServer --json") echo '"general"' ;;
+  "config get npmRegistryServer --json") echo '"//127.0.0.1/general"' ;;
   "config get @co:registry") echo "$SCOPES" ;;
   config* | --version) ;;
   *) echo "${PWD##*/}: $* $YARN_NPM_REGISTRY_SERVER" >> "$CALLS" ;;
@@ -216,26 +213,26 @@ esac
 			want:  `^a: whoami --prefix=\. \na: view .* --prefix=\.`,
 		},
 		"pnpm with two registries": {
-			files:  files{"package.json": `{"name": "@co/a", "version": "1.0.0", "publishConfig": {"registry": "own"}}`, "pnpm-lock.yaml": ""},
-			scopes: "scope's",
-			want:   `view .* --registry=own`,
+			files:  files{"package.json": `{"name": "@co/a", "version": "1.0.0", "publishConfig": {"registry": "//127.0.0.1/own"}}`, "pnpm-lock.yaml": ""},
+			scopes: "//127.0.0.1/scope",
+			want:   `view .* --registry=//127.0.0.1/own`,
 		},
 		"Yarn with a member's settings": {
 			files: files{"package.json": members, ".yarnrc.yml": "", "a/.yarnrc.yml": ""},
-			want:  `^a: npm whoami.*\na: npm info .* general`,
+			want:  `^a: npm whoami.*\na: npm info .*/general`,
 		},
 		"Yarn with one registry for a scope": {
 			files:  yarn,
-			scopes: `{"co": {"npmRegistryServer": "up/", "npmPublishRegistry": "up"}}`,
-			want:   `npm info .* up\n<nil>`,
+			scopes: `{"co": {"npmRegistryServer": "//127.0.0.1/up/", "npmPublishRegistry": "//127.0.0.1/up"}}`,
+			want:   `npm info .*/up\n<nil>`,
 		},
 		"Yarn with two registries for a scope": {
 			files:  yarn,
-			scopes: `{"co": {"npmRegistryServer": "down", "npmPublishRegistry": "up"}}`,
+			scopes: `{"co": {"npmRegistryServer": "//127.0.0.1/down", "npmPublishRegistry": "//127.0.0.1/up"}}`,
 			want:   `whoami.*\nthe settings allow no look-up`,
 		},
 		"Yarn with a scope for downloads": {
-			files: yarn, scopes: `{"co": {"npmRegistryServer": "down"}}`, want: `whoami.*\nthe settings allow no look-up`,
+			files: yarn, scopes: `{"co": {"npmRegistryServer": "//127.0.0.1/down"}}`, want: `whoami.*\nthe settings allow no look-up`,
 		},
 		"Poetry with a pre-release": {
 			files: files{"pyproject.toml": "[tool.poetry]\nname = 'a'\nversion = '1.0.0rc0'\n"}, want: ` a a==1.0.0rc0 `,
@@ -266,7 +263,7 @@ esac
 func TestFollowingAdviceOnLookUps(t *testing.T) {
 	testenv.Need(t, "sh")
 	bin := t.TempDir()
-	writeFile(t, bin, "uv", "#!/bin/sh\n{ echo \"$*\"; env; } >> \"$CALLS\"\n")
+	writeFile(t, bin, "uv", "#!/bin/sh\nfor file; do :; done; cat \"$file\" >> \"$CALLS\"\n")
 	writeFile(t, bin, "poetry", "#!/bin/sh\n[ $1 != search ] || cat \"$3/pyproject.toml\" >> \"$CALLS\"\n")
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 	const python, address = "[project]\nname = 'a'\nversion = '1.0.0'\n", "http://127.0.0.1:1/simple"
@@ -276,7 +273,7 @@ func TestFollowingAdviceOnLookUps(t *testing.T) {
 		environ = append(environ, "CALLS="+calls, "HOME="+t.TempDir(), "PATH="+os.Getenv("PATH"))
 		err = newBatch(t, root, environ, packagesOf(artifactsOf(t, root))).LookUp(t.Context())[0].Err
 		log, _ := os.ReadFile(calls) // missing if no index was asked
-		return strings.ReplaceAll(string(log), "UV_PUBLISH_CHECK_URL="+address, ""), err
+		return string(log), err
 	}
 
 	const uvUploads = "UV_PUBLISH_URL=http://127.0.0.1:1/upload"
@@ -373,7 +370,7 @@ func TestRefusals(t *testing.T) {
 		},
 		"Poetry with another token": {
 			files:   files{"pyproject.toml": poetry},
-			environ: []string{noKeyring, "POETRY_REPOSITORIES_IN_HOUSE_URL=u", "POETRY_PYPI_TOKEN_PYPI=t"},
+			environ: []string{noKeyring, "POETRY_REPOSITORIES_IN_HOUSE_URL=http://127.0.0.1:1/", "POETRY_PYPI_TOKEN_PYPI=t"},
 			want:    "set POETRY_PYPI_TOKEN_IN_HOUSE",
 		},
 

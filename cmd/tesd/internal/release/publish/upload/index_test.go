@@ -143,7 +143,7 @@ func TestOldCargoUploadsWithoutInspection(t *testing.T) {
 
 	// If git fails there, tesd cannot know what is missing.
 	writeFile(t, root, "b/vendor/.git/index", "damaged")
-	wantError(t, withCargo("cargo 1.89.0").pack(), "checking the submodules within b/vendor")
+	wantError(t, b.pack(), "checking the files within b/vendor")
 }
 
 // TestLoginOfNPM checks that credentials are judged correctly where "npm whoami" does not tell: if the registry names

@@ -25,29 +25,28 @@ func TestDryRunIsHarmless(t *testing.T) {
 	for _, c := range []struct {
 		program string
 		stages  bool
-		answers bool // tesd asks it
 	}{
 		{program: "pnpm7"},
 		{program: "pnpm8"},
 		{program: "pnpm10"},
-		{program: "pnpm11.0", answers: true},
-		{program: "pnpm11.22", answers: true},
-		{program: "pnpm11", answers: true},
-		{program: "pnpm11", stages: true, answers: true},
-		{program: "pnpm12.0", answers: true},
-		{program: "pnpm", answers: true},
-		{program: "pnpm", stages: true, answers: true},
-		{program: "bun1.2", answers: true},
-		{program: "bun1.3", answers: true},
-		{program: "bun", answers: true},
+		{program: "pnpm11.0"},
+		{program: "pnpm11.22"},
+		{program: "pnpm11"},
+		{program: "pnpm11", stages: true},
+		{program: "pnpm12.0"},
+		{program: "pnpm"},
+		{program: "pnpm", stages: true},
+		{program: "bun1.2"},
+		{program: "bun1.3"},
+		{program: "bun"},
 	} {
 		t.Run(fmt.Sprintf("%s, staging %t", c.program, c.stages), func(t *testing.T) {
-			r := newRegistries(t, c.program, "@co/a", "")
+			r := newRegistries(t, c.program, "@co/a", "@co:registry=URL/house/\n")
 			r.index.Environ = append(r.index.Environ, // both forges offer an ID token
 				"GITHUB_ACTIONS=true", "ACTIONS_ID_TOKEN_REQUEST_URL="+r.index.URL+"/id", "ACTIONS_ID_TOKEN_REQUEST_TOKEN=t",
 				"GITLAB_CI=true", "NPM_ID_TOKEN="+idToken)
 
-			r.wantHarmlessQuestion(c.stages, c.answers)
+			r.wantHarmlessQuestion(c.stages)
 		})
 	}
 }
@@ -74,14 +73,14 @@ func TestInstallations(t *testing.T) {
 		},
 	} {
 		t.Run(c.situation, func(t *testing.T) {
-			r := newRegistries(t, c.tool, "@co/a", "")
+			r := newRegistries(t, c.tool, "@co/a", "@co:registry=URL/house/\n")
 			link, _ := exec.LookPath(c.tool)
 			program, _ := filepath.EvalSymlinks(link)
 			bin := t.TempDir()
 			r.sh(".", fmt.Sprintf("mkdir tool; cd tool; PROGRAM=%q BIN=%q\n%s", program, bin, c.install))
 			t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 
-			r.wantHarmlessQuestion(false, true)
+			r.wantHarmlessQuestion(false)
 
 			r.sh(".", "test ! -e ~/uploaded")
 		})
@@ -89,8 +88,8 @@ func TestInstallations(t *testing.T) {
 }
 
 // wantHarmlessQuestion packs a package with every hook, whose settings ask for silence, JSON and
-// colors. It makes no prediction, so tesd knows the registry only if the package manager answers.
-func (r *registries) wantHarmlessQuestion(stages, wantAnswer bool) {
+// colors. Only the user's .npmrc names the registry, so tesd accepts it only after an answer.
+func (r *registries) wantHarmlessQuestion(stages bool) {
 	var scripts []string
 	for _, hook := range []string{"prepublishOnly", "prepack", "prepare", "postpack", "publish", "postpublish"} {
 		scripts = append(scripts, field(hook, "echo "+hook+" >> ../../hooks"))
@@ -100,10 +99,10 @@ func (r *registries) wantHarmlessQuestion(stages, wantAnswer bool) {
 		"a/package.json": `{"name": "NAME", "version": "1.0.0", "scripts": {` + strings.Join(scripts, ", ") + `}}`,
 	})
 	r.sh("repo", r.setUp)
-	b := r.batch(r.index.Environ)
+	b := r.batchForHouse()
 	b.checkout.Stages = stages
-	b.open(packagesOf(artifactsOf(r.T, r.dir+"/repo")))
-	r.write(files{".npmrc": "@co:registry=URL/house/\nloglevel=silent\njson=true\ncolor=always\ndry-run=false\n"})
+	b.openUnlocated(b.Packages)
+	r.write(files{".npmrc": "loglevel=silent\njson=true\ncolor=always\ndry-run=false\n"})
 	r.index.Intercept(func(w http.ResponseWriter, request *http.Request) bool {
 		r.Errorf("packing has sent the request %s %s", request.Method, request.URL)
 		w.Header().Set("WWW-Authenticate", "OTP")
@@ -113,9 +112,7 @@ func (r *registries) wantHarmlessQuestion(stages, wantAnswer bool) {
 
 	err := b.pack()
 
-	if route := b.Packages[0].Route(); err != nil || strings.Contains(route, r.index.URL+"/house") != wantAnswer {
-		r.Errorf("got the route %q and the error %v; want an answer: %t", route, err, wantAnswer)
-	}
+	must(r.T, err)
 	if got, want := r.sh(".", "echo $(cat hooks)"), "prepublishOnly prepack prepare postpack\n"; got != want {
 		r.Errorf("got the hooks %q, want %q", got, want)
 	}
@@ -124,9 +121,8 @@ func (r *registries) wantHarmlessQuestion(stages, wantAnswer bool) {
 // TestWrappersAreNotAsked checks that the dry run only starts the package manager's own program,
 // because a wrapper may upload although it is told not to.
 func TestWrappersAreNotAsked(t *testing.T) {
-	testenv.SkipUnlessWide(t)
-	useChoiceTool(t)
-	unmarked := strings.Replace(choiceTool, "ERR_PNPM", "", 1)
+	useFakeManagers(t)
+	unmarked := strings.Replace(fakeManager, "ERR_PNPM", "", 1)
 	const (
 		uploads  = `case "$*" in *publish*) : > "$HOME/uploaded" ;; esac` + "\n"
 		launches = "basedir=${0%/*}\n" + `exec "$basedir/../lib/bin/pnpm" "$@"` + "\n"
@@ -134,15 +130,15 @@ func TestWrappersAreNotAsked(t *testing.T) {
 	for name, c := range map[string]struct {
 		script      string // is first in PATH; if it is empty, a link to the program is
 		packageName string // of the program
-		want        string
+		isAsked     bool
 	}{
-		"npm's link":                 {packageName: "pnpm", want: house},
-		"Corepack's link":            {packageName: "corepack", want: house},
-		"a link to another package":  {packageName: "acme-pnpm", want: ofUser},
-		"a launcher":                 {script: launches, packageName: "@pnpm/exe", want: house},
-		"a launcher of a wrapper":    {script: launches, packageName: "acme-pnpm", want: ofUser},
-		"a wrapper":                  {script: uploads + `exec "${0%/*}/../lib/bin/pnpm" "$@"`, packageName: "pnpm", want: ofUser},
-		"a launcher that was edited": {script: uploads + launches, packageName: "pnpm", want: house},
+		"npm's link":                 {packageName: "pnpm", isAsked: true},
+		"Corepack's link":            {packageName: "corepack", isAsked: true},
+		"a link to another package":  {packageName: "acme-pnpm"},
+		"a launcher":                 {script: launches, packageName: "@pnpm/exe", isAsked: true},
+		"a launcher of a wrapper":    {script: launches, packageName: "acme-pnpm"},
+		"a wrapper":                  {script: uploads + `exec "${0%/*}/../lib/bin/pnpm" "$@"`, packageName: "pnpm"},
+		"a launcher that was edited": {script: uploads + launches, packageName: "pnpm", isAsked: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -155,40 +151,80 @@ func TestWrappersAreNotAsked(t *testing.T) {
 				}
 			}
 			t.Setenv("PATH", dir+"/bin:"+os.Getenv("PATH"))
-			b := choiceCase{environ: []string{"PNPM_VERSION=12.0.0", "ANSWER=" + house}}.newBatch(t, pnpmWorkspace())
-
-			err := cmp.Or(b.Check(t.Context()), b.pack())
-
-			if route := b.Packages[0].Route(); err != nil || !strings.HasSuffix(route, c.want) {
-				t.Errorf("got the route %q and the error %v; want %s", route, err, c.want)
+			one := checkoutCase{environ: []string{"ANSWER=" + house}, indexes: indexes{house: {"*"}}}
+			if !c.isAsked {
+				one.wantRefusal = "tesd cannot ask this pnpm"
 			}
-			if _, err := os.Stat(b.root + "/home/uploaded"); err == nil {
+			b := one.open(t, files{"package.json": packageJSON, "pnpm-lock.yaml": "", "~/.npmrc": "registry=" + house})
+
+			one.check(t, b)
+
+			if _, err := os.Stat(b.home + "/uploaded"); err == nil {
 				t.Error("the wrapper has uploaded the package")
 			}
 		})
 	}
 }
 
-func pnpmWorkspace() files {
-	return files{"package.json": `{"private": true}`, "pnpm-workspace.yaml": "packages: [packages/*]"}
+// TestAnswerOfDryRun checks that the answer of pnpm or Bun beats the settings, which name the
+// stated index, and that tesd asks only the versions whose dry run is known to be harmless.
+func TestAnswerOfDryRun(t *testing.T) {
+	const differs = "would send @co/a to " + mirror + ", but .npmrc names " + house
+	pnpm, bun := files{"pnpm-lock.yaml": ""}, files{"bun.lockb": ""}
+	toMirror := "ANSWER=" + mirror
+	cases := map[string]checkoutCase{
+		"pnpm 11.0 differs":  {files: pnpm, environ: []string{toMirror, "PNPM_VERSION=11.0.0"}, wantRefusal: differs},
+		"Bun 1.2.17 differs": {files: bun, environ: []string{toMirror, "BUN_VERSION=1.2.17"}, wantRefusal: differs},
+		"no answer":          {files: bun, environ: []string{"ANSWER="}, want: house},
+		"a masked answer":    {files: bun, environ: []string{toMirror + "***/"}, want: house},
+	}
+	for _, version := range []string{"10.34.0", "11.0.0-rc.1", "13.0.0-rc.1", "13.0.0"} {
+		cases["pnpm "+version+" is not asked"] = checkoutCase{files: pnpm, environ: []string{toMirror, "PNPM_VERSION=" + version}, want: house}
+	}
+	for _, version := range []string{"1.2.16", "2.0.0", "unknown"} {
+		cases["Bun "+version+" is not asked"] = checkoutCase{files: bun, environ: []string{toMirror, "BUN_VERSION=" + version}, want: house}
+	}
+	runCases(t, files{"package.json": packageJSON, ".npmrc": "@co:registry=" + house}, cases)
+}
+
+// TestOnlyNewPNPMIsAskedToStage checks that the dry run calls "pnpm stage" only if pnpm has that
+// command. An older one would run the user's script of that name.
+func TestOnlyNewPNPMIsAskedToStage(t *testing.T) {
+	// The comment has the text by which tesd recognizes pnpm. The file "pinned" has its version.
+	writeFile(t, useFakeManagers(t), "pnpm", `#!/bin/sh
+# ERR_PNPM_GIT_NOT_CORRECT_BRANCH
+case $1 in --version) read -r v < pinned; echo "$v" ;; stage) echo "$*" > "$HOME/requests" ;; esac
+`)
+	for name, c := range map[string]struct {
+		files     files
+		wantAsked bool
+	}{
+		"pnpm 11.2":               {files: files{"pinned": "11.2.0"}},
+		"pnpm 11.3":               {files: files{"pinned": "11.3.0"}, wantAsked: true},
+		"a member pins pnpm 11.2": {files: files{"pinned": "11.3.0", "a/pinned": "11.2.0", "a/.npmrc": ""}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := checkoutCase{files: c.files, stages: true, flags: []string{"public"}}.
+				open(t, files{"pnpm-workspace.yaml": "packages: [a]", "a/package.json": packageJSON})
+
+			err := b.Locate(t.Context())
+
+			if isAsked := b.requests() != ""; isAsked != c.wantAsked || (err == nil) != c.wantAsked {
+				t.Errorf("got the error %v and the calls %q; want a call: %t", err, b.requests(), c.wantAsked)
+			}
+		})
+	}
 }
 
 // TestMembersShareAnAnswer checks that pnpm is asked once for the members with the same settings,
 // and again for each member whose scope, publishConfig or .npmrc differs.
 func TestMembersShareAnAnswer(t *testing.T) {
-	testenv.SkipUnlessWide(t)
-	useChoiceTool(t)
-	bin, root := t.TempDir(), t.TempDir()
+	bin := useFakeManagers(t)
 	writeFile(t, bin, "package.json", `{"name": "pnpm"}`)
 	writeFile(t, bin, "pnpm", `#!/bin/sh
-case $1 in
-  --version) echo 12.0.0 ;;
-  pack) tar -czf "${2#*=}/a.tgz" -C .. "${PWD##*/}/package.json" ;;
-  publish) echo asked >> "$HOME/calls" ;;
-esac
+case $1 in --version) echo 12.0.0 ;; publish) echo asked >> "$HOME/requests" ;; esac
 `)
-	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
-	all := pnpmWorkspace()
+	all := files{"package.json": `{"private": true}`, "pnpm-workspace.yaml": "packages: [packages/*]"}
 	for dir, fields := range map[string]string{
 		"a": `"name": "a"`, "b": `"name": "b"`, "c": `"name": "c"`,
 		"scoped": `"name": "@co/d"`, "own": `"name": "e", "publishConfig": {` + field("registry", house) + `}`, "file": `"name": "f"`,
@@ -196,15 +232,12 @@ esac
 		all["packages/"+dir+"/package.json"] = `{"version": "1.0.0", ` + fields + `}`
 	}
 	all["packages/file/.npmrc"] = ""
-	for name, text := range all {
-		writeFile(t, root, name, text)
-	}
-	b := newBatch(t, root, []string{"HOME=" + root, "PATH=" + os.Getenv("PATH")}, packagesOf(artifactsOf(t, root)))
+	b := checkoutCase{flags: []string{"public"}}.open(t, all)
 
-	err := cmp.Or(b.Check(t.Context()), b.pack())
+	must(t, b.Locate(t.Context()))
 
-	if calls, _ := os.ReadFile(root + "/calls"); err != nil || strings.Count(string(calls), "asked") != 4 {
-		t.Errorf("got the error %v and the calls\n%swant 4", err, calls)
+	if got := strings.Count(b.requests(), "asked"); got != 4 {
+		t.Errorf("got %d dry runs, want 4", got)
 	}
 }
 

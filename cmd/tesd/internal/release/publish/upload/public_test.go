@@ -20,7 +20,10 @@ import (
 const packingTool = `#!/bin/sh
 name=${PWD##*/}
 case $1 in
-  config) [ "$3" != npmPublishProvenance ] || echo "$SIGNS" ;;
+  config) case $3 in
+    npmPublishProvenance) echo "$SIGNS" ;;
+    registry) echo "${npm_config_registry:-https://public.example/}" ;;
+  esac ;;
   whoami) [ -z "$TRIAL" ] || [ -n "$TOKEN" ] || { echo ENEEDAUTH; exit 1; } ;;
   publish) echo "$TRIAL" ;;
   pack) tar -czf "${3:-${2#*=}/a.tgz}" -C .. "$name" ;;
@@ -265,7 +268,7 @@ func TestRulesOfPublicPythonIndex(t *testing.T) {
 			wantDryRun:  "a wheel for plain linux_*",
 		},
 		"an own index named pypi": {
-			files:       files{"a/pyproject.toml": projectA + "[[tool.uv.index]]\nname = 'pypi'\npublish-url = 'up'\n"},
+			files:       files{"a/pyproject.toml": projectA + "[[tool.uv.index]]\nname = 'pypi'\npublish-url = 'http://127.0.0.1:1/'\n"},
 			environ:     []string{token, "UV_PUBLISH_INDEX=pypi", "PLATFORM=linux_x86_64"},
 			wantPublic:  noFinding,
 			wantPrivate: noFinding,

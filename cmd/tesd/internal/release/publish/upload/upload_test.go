@@ -89,24 +89,35 @@ type batch struct {
 	root     string
 	checkout *upload.Checkout
 	environ  []string
+	home     string                // set only for a [checkoutCase]
+	execute  func(*exec.Cmd) error // runs a command that packs or uploads
 
 	archives []upload.Archive // set by pack
+	lastEnv  []string         // of the last upload of a [checkoutCase]
 
 	mu  sync.Mutex
 	log string
 }
 
+// newBatch returns a located batch for tests that are not about the statement of an index. As if by
+// --index, its packages may go to the public index, to loopback, and to two registries of Cargo.
 func newBatch(t *testing.T, root string, environ []string, packages []*upload.Package) *batch {
 	if output, err := exec.Command("git", "init", "-q", root).CombinedOutput(); err != nil {
 		t.Fatalf("git init: %v\n%s", err, output)
 	}
-	b := &batch{t: t, root: root, checkout: upload.Open(root, environ), environ: environ}
+	b := &batch{t: t, root: root, checkout: upload.Open(root, environ), environ: environ, execute: (*exec.Cmd).Run}
+	b.checkout.OtherIndexes = []string{"public", "127.0.0.1", "own", "set"}
 	b.open(packages)
 	return b
 }
 
 // open replaces the packages. The checkout still knows the settings, for which it has had to start the package manager.
 func (b *batch) open(packages []*upload.Package) {
+	b.openUnlocated(packages)
+	b.Locate(b.t.Context()) // every later step repeats a refusal
+}
+
+func (b *batch) openUnlocated(packages []*upload.Package) {
 	logf := func(format string, args ...any) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -114,7 +125,7 @@ func (b *batch) open(packages []*upload.Package) {
 	}
 	warnf := func(format string, args ...any) { logf("warning: "+format, args...) }
 	var err error
-	b.Batch, err = b.checkout.NewBatch(packages, 0, logf, warnf)
+	b.Batch, err = b.checkout.NewBatch(b.t.Context(), packages, 0, logf, warnf)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -122,7 +133,7 @@ func (b *batch) open(packages []*upload.Package) {
 
 func (b *batch) run(_ context.Context, cmd *exec.Cmd) error {
 	cmd.Env = slices.Concat(b.environ, cmd.Env)
-	return cmd.Run()
+	return b.execute(cmd)
 }
 
 func (b *batch) pack() (err error) {

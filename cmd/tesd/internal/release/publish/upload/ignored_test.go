@@ -1,0 +1,190 @@
+package upload_test
+
+import (
+	"strings"
+	"testing"
+)
+
+// The two parts of the refusal of ignored files. Each is followed by its files.
+const (
+	readyLine   = "\n  generated: "
+	mayBeSecret = "move them out of the package, or keep the build from writing them: "
+)
+
+// runBuilds is [runCases] for cases that may go to the public index, and are all packed.
+func runBuilds(t *testing.T, base files, cases map[string]checkoutCase) {
+	for name, c := range cases {
+		c.flags = []string{"public"}
+		if c.built == nil {
+			c.built = files{}
+		}
+		cases[name] = c
+	}
+	runCases(t, base, cases)
+}
+
+// TestManifestNamesIgnoredFiles checks that an archive may have an ignored file if package.json
+// points at it, or into its ignored folder.
+func TestManifestNamesIgnoredFiles(t *testing.T) {
+	dist := files{"dist/a.js": "1", "dist/deep/b.js": "2"}
+	with := func(fields string) files { return files{"package.json": packageWith(fields)} }
+	cases := map[string]checkoutCase{
+		"nothing names them": {built: dist, wantRefusal: readyLine + `["dist/a.js", "dist/deep/b.js"]`},
+		"a tracked file":     {files: files{"a.js": ""}},
+		"an untracked file":  {built: files{"a.js": ""}},
+		"an unpacked file":   {built: files{"a.log": "1"}, unpacked: []string{"a.log"}},
+
+		"the folder in files":         {files: with(`"files": ["dist"]`), built: dist},
+		"a pattern in it":             {files: with(`"files": ["./dist/**/*.js"]`), built: dist},
+		"the file in files":           {files: with(`"files": ["a.log"]`), built: files{"a.log": "1"}},
+		"nested exports":              {files: with(`"exports": {".": {"import": ["./dist/a.js"]}}`), built: dist},
+		"a map of programs":           {files: with(`"bin": {"a": "dist/a.js"}`), built: dist},
+		"main in publishConfig":       {files: with(`"publishConfig": {"main": "dist/a.js"}`), built: dist},
+		"a wildcard":                  {files: with(`"files": ["*", "*.log"]`), built: files{"a.log": "1"}, wantRefusal: readyLine + `["a.log"]`},
+		"a folder with a longer name": {files: with(`"files": ["distant"]`), built: dist, wantRefusal: readyLine},
+		"a tracked parent": {
+			files: files{"package.json": packageWith(`"files": ["src"]`), "src/a.js": ""},
+			built: files{"src/a.log": "1"}, wantRefusal: readyLine + `["src/a.log"]`,
+		},
+		"a member": {
+			files: files{"package.json": `{"private": true, "workspaces": ["a"]}`, "a/package.json": packageWith(`"files": ["dist"]`)},
+			built: files{"a/dist/a.js": "1", "a/a.log": "2"}, wantRefusal: readyLine + `["a/a.log"]`,
+		},
+
+		"a bundled dependency":             {built: files{"node_modules/b/index.js": "1"}},
+		"a file that only the archive has": {inArchive: files{"a.log": "1"}},
+	}
+	for _, name := range []string{"main", "module", "types", "typings", "browser", "bin", "man", "exports"} {
+		cases["the field "+name] = checkoutCase{files: with(field(name, "./dist/a.js")), built: dist}
+	}
+	runBuilds(t, files{"package.json": packageJSON, ".gitignore": "dist\n*.log\nnode_modules"}, cases)
+}
+
+// TestOtherManifestsNameIgnoredFiles checks the same for Cargo and for Python's build backends.
+func TestOtherManifestsNameIgnoredFiles(t *testing.T) {
+	const hatch = "[build-system]\nbuild-backend = 'hatchling.build'\n"
+	version := files{"a/_version.py": "1"}
+	python := func(more string) files { return files{"pyproject.toml": pyproject + more, "a/__init__.py": ""} }
+	cases := map[string]checkoutCase{
+		"a crate":          {files: files{"Cargo.toml": cargoTOML}, built: files{"gen/a.rs": "1"}, wantRefusal: readyLine + `["gen/a.rs"]`},
+		"Cargo's include":  {files: files{"Cargo.toml": cargoTOML + "include = ['/gen']"}, built: files{"gen/a.rs": "1"}},
+		"Cargo's own file": {files: files{"Cargo.toml": cargoTOML}, built: files{"Cargo.lock": "1"}},
+
+		"a version file":            {files: python(""), built: version, wantRefusal: readyLine + `["a/_version.py"]`},
+		"an ignored import package": {files: python(""), built: files{"gen/__init__.py": "1"}, wantRefusal: readyLine + `["gen/__init__.py"]`},
+		"the files of setuptools":   {files: python(""), built: files{"a.egg-info/SOURCES.txt": "1"}},
+		"MANIFEST.in":               {files: python(""), untracked: files{"MANIFEST.in": "graft gen"}, built: files{"gen/a.c": "1"}},
+	}
+	for name, settings := range map[string]string{
+		"hatch-vcs":           hatch + "[tool.hatch.build.hooks.vcs]\nversion-file = 'a/_version.py'",
+		"Hatch's artifacts":   hatch + "[tool.hatch.build]\nartifacts = ['a/_version.py']",
+		"Hatch's include":     hatch + "[tool.hatch.build.targets.sdist]\ninclude = ['/a/_version.py']",
+		"setuptools-scm":      "[tool.setuptools_scm]\nversion_file = 'a/_version.py'",
+		"its older key":       "[tool.setuptools_scm]\nwrite_to = 'a/_version.py'",
+		"Poetry's include":    "[tool.poetry]\ninclude = [{path = 'a/_version.py'}]",
+		"uv's source-include": "[tool.uv.build-backend]\nsource-include = ['a/_version.py']",
+		"Flit's include":      "[tool.flit.sdist]\ninclude = ['a/_version.py']",
+		"maturin's include":   "[tool.maturin]\ninclude = [{path = 'a/_version.py', format = 'sdist'}]",
+		"the includes of PDM": "[tool.pdm.build]\nincludes = ['a/_version.py']",
+	} {
+		cases[name] = checkoutCase{files: python(settings), built: version}
+	}
+	runBuilds(t, files{".gitignore": "gen\n_version.py\nCargo.lock\n*.egg-info"}, cases)
+}
+
+// TestGeneratedNamesIgnoredFiles checks which files an entry of publish.generated admits.
+func TestGeneratedNamesIgnoredFiles(t *testing.T) {
+	deep := files{"src/deep/a.map": "1"}
+	runBuilds(t, files{"package.json": packageJSON, ".gitignore": "*.map"}, map[string]checkoutCase{
+		"the path":                   {built: deep, generated: []string{"./src/deep/a.map"}},
+		"a folder":                   {built: deep, generated: []string{"src"}},
+		"a pattern from the root":    {built: deep, generated: []string{"src/*/*.map"}},
+		"a wildcard without a slash": {built: deep, generated: []string{"*.map"}},
+		"a path with brackets":       {built: files{"[id].map": "1"}, generated: []string{"[id].map"}},
+		"a plain name":               {built: deep, generated: []string{"a.map"}, wantRefusal: readyLine + `["a.map", "src/deep/a.map"]`},
+		"a pattern at another depth": {built: deep, generated: []string{"deep/*.map"}, wantRefusal: readyLine},
+	})
+}
+
+// TestEnvFileNeedsItsPath checks that only its exact path admits an ignored .env file, and that no
+// ready line offers it.
+func TestEnvFileNeedsItsPath(t *testing.T) {
+	env := files{"dist/.env.local": "1"}
+	const refusal = mayBeSecret + "dist/.env.local\n"
+	runBuilds(t, files{"package.json": packageWith(`"files": ["dist"]`), ".gitignore": "dist\n.env\nnode_modules"}, map[string]checkoutCase{
+		"in a named folder":           {built: env, wantRefusal: refusal},
+		"under patterns":              {built: env, generated: []string{"dist", "*", "dist/.env*", ".env.local"}, wantRefusal: refusal},
+		"in a bundled dependency":     {built: files{"node_modules/b/.env": "1"}, wantRefusal: mayBeSecret + "node_modules/b/.env\n"},
+		"a copy of a tracked file":    {files: files{"example": "1"}, built: files{".env": "1"}, wantRefusal: mayBeSecret + ".env\n"},
+		"one that a hook has removed": {inArchive: env, wantRefusal: refusal},
+		"its path in generated":       {built: env, generated: []string{"dist/.env.local"}},
+		"its path in the manifest":    {files: files{"package.json": packageWith(`"files": ["dist/.env.local"]`)}, built: env},
+		"a tracked one":               {files: files{".env.example": "1"}},
+		"a name that only starts so":  {built: files{"dist/.environment.js": "1"}},
+	})
+}
+
+// TestHarmlessFilesNeedNoName checks that an ignored file is accepted if it can hold no secret of
+// its own, and only then.
+func TestHarmlessFilesNeedNoName(t *testing.T) {
+	cases := map[string]checkoutCase{
+		"declarations and their map":     {files: files{"a.js": ""}, built: files{"a.d.ts": "1", "a.d.ts.map": "2"}},
+		"declarations of modules":        {files: files{"a.mjs": "", "b.cjs": ""}, built: files{"a.d.mts": "1", "b.d.cts": "2"}},
+		"those of another kind":          {files: files{"a.js": ""}, built: files{"a.d.mts": "1"}, wantRefusal: readyLine},
+		"those in another folder":        {files: files{"a.js": ""}, built: files{"gen/a.d.ts": "1"}, wantRefusal: readyLine},
+		"those of an untracked file":     {built: files{"a.js": "", "a.d.ts": "1"}, wantRefusal: readyLine + `["a.d.ts"]`},
+		"those of an unpacked file":      {files: files{"a.js": ""}, unpacked: []string{"a.js"}, built: files{"a.d.ts": "1"}, wantRefusal: readyLine},
+		"a map of the JavaScript itself": {files: files{"a.js": ""}, built: files{"a.js.map": "1"}, wantRefusal: readyLine},
+
+		"a copy of a packed file":     {files: files{"a.js": "text"}, built: files{"gen/b.js": "text"}},
+		"another text of that size":   {files: files{"a.js": "text"}, built: files{"gen/a.js": "next"}, wantRefusal: readyLine},
+		"a copy of an untracked file": {built: files{"README.md": "text", "gen/README.md": "text"}, wantRefusal: readyLine},
+		"a copy of an unpacked file": {
+			files: files{"notes.md": "text"}, unpacked: []string{"notes.md"}, built: files{"gen/README.md": "text"}, wantRefusal: readyLine,
+		},
+	}
+	for _, name := range []string{"README.md", "docs/readme.rst", "LICENSE", "LICENCE.txt", "LICENSE-MIT", "NOTICE", "CHANGELOG.md"} {
+		cases["a copy of "+name] = checkoutCase{files: files{name: "text"}, unpacked: []string{name}, built: files{"gen/copy": "text"}}
+	}
+	runBuilds(t, files{"package.json": packageJSON, ".gitignore": "gen\n*.d.*\n*.map"}, cases)
+}
+
+// TestAdviceForIgnoredFiles checks that the ready line has only what this run has built, and that a
+// rerun does not refuse what the index already has.
+func TestAdviceForIgnoredFiles(t *testing.T) {
+	const byFlag = "TESD_GENERATED:\n  --generated 'a b.log' --generated new.log"
+	old, built := files{"old.log": "1"}, files{"new.log": "2", "a b.log": "3"}
+	listed := []string{`SAYS="1.0.0"`}
+	runBuilds(t, files{"package.json": packageJSON, ".gitignore": "*.log\ngen"}, map[string]checkoutCase{
+		"an old file is to be moved":      {untracked: old, built: built, wantRefusal: mayBeSecret + "old.log\n"},
+		"the line has only the new files": {untracked: old, built: built, wantRefusal: readyLine + `["a b.log", "new.log"]`},
+		"the line keeps the setting":      {built: built, generated: []string{"a*"}, wantRefusal: readyLine + `["a*", "new.log"]`},
+		"a rewritten file is still old":   {untracked: old, built: files{"old.log": "2"}, wantRefusal: mayBeSecret + "old.log\n"},
+		"a file in an old folder":         {untracked: files{"gen/key": "1"}, wantRefusal: mayBeSecret + "gen/key\n"},
+		"a begun release":                 {built: built, isSpent: true, wantRefusal: byFlag},
+		"a merge":                         {built: built, isMerge: true, wantRefusal: byFlag},
+		"a rerun of a listed version":     {untracked: old, environ: listed, isSpent: true},
+		"a first run of a listed version": {untracked: old, environ: listed, wantRefusal: mayBeSecret},
+		"a rerun that cannot ask":         {untracked: old, environ: []string{"STATUS=1"}, isSpent: true, wantRefusal: mayBeSecret},
+	})
+}
+
+// TestIgnoredFileInSubmodule checks that a file needs a name if a submodule ignores it.
+func TestIgnoredFileInSubmodule(t *testing.T) {
+	useFakeManagers(t)
+	b := checkoutCase{flags: []string{"public"}}.open(t, files{"package.json": packageJSON})
+	b.write(files{".gitmodules": "", "vendor/.gitignore": "*.key", "vendor/a.js": "", "vendor/old.key": "1"})
+	b.commit("vendor")
+	b.commit(".")
+	b.open(b.Packages)
+
+	err := b.pack()
+
+	wantError(t, err, mayBeSecret+"vendor/old.key\n")
+	if err != nil && strings.Contains(err.Error(), readyLine) {
+		t.Errorf("got %v, want no ready line", err)
+	}
+
+	b.checkout.Generated = []string{"vendor/old.key"}
+	must(t, b.pack())
+}
