@@ -203,6 +203,7 @@ func (p *product) options(o publish.Options) publish.Options {
 func (p *product) run(o publish.Options) (*publish.Result, error) {
 	o = p.options(o)
 	o.Each, o.Command = true, []string{"git"} // any program that exists, because Run does not start it
+	o.CommandSetsDistTags = true
 	if p.cluster == nil {
 		o.Offline, o.Client = true, clienttest.New(p.t).Client()
 	}

@@ -50,12 +50,9 @@ func TestLateUploadSortsPackages(t *testing.T) {
 		{name: "no answer is needed", listing: upload.Listing{Package: npm, Err: down}, known: forgotten, isReported: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			f := scenario{}.open(t)
-			late := &lateUpload{release: f.release("a@1.1.0")}
-			if c.isReported {
-				late.release.Digests = map[string]string{"a": "digest"}
-			}
-			expectError(t, late.addListings(f.project, []upload.Listing{c.listing}, c.known), c.err)
+			late := &lateUpload{}
+			c.listing.Package.SkipsUpload = c.isReported
+			expectError(t, late.addListings([]upload.Listing{c.listing}, c.known), c.err)
 			expect(t, late.missing != nil, c.isMissing)
 			expect(t, late.scripted != nil, c.isScripted)
 		})

@@ -55,10 +55,9 @@ func TestDigestOfCommandIsStable(t *testing.T) {
 	expect(t, commandDigest("id", command), "1362016cf56605607ab9fec388777f223af868e03eb5527d8c99dea3475499a3") // from "openssl dgst -sha256 -hmac id"
 }
 
-// TestDistTagOfCommand checks that an upload command gets the variables of npm and pnpm if all
-// public npm packages need the same dist-tag, and that the user's own choice stays.
+// TestDistTagOfCommand checks that an upload command gets a dist-tag in its variables if all
+// public npm packages need the same one, and that the user's own choice stays.
 func TestDistTagOfCommand(t *testing.T) {
-	const candidate = "npm_config_tag=rc pnpm_config_tag=rc"
 	repo := newRepository(t)
 	rc := scenario{args: "a=minor", preid: "rc"}
 	crate := map[string]string{"Cargo.toml": "[package]\nname = \"c\"\nversion = \"1.0.0\"\n"}
@@ -68,32 +67,30 @@ func TestDistTagOfCommand(t *testing.T) {
 		env, want string
 	}{
 		{name: "the highest version", scenario: scenario{args: "a=minor"}, want: ""},
-		{name: "pre-releases", scenario: scenario{args: "a=minor b=patch", preid: "rc"}, want: candidate},
-		{name: "backport", scenario: scenario{args: "a=patch", tags: "a@2.0.0=side"}, want: "npm_config_tag=backport pnpm_config_tag=backport"},
+		{name: "pre-releases", scenario: scenario{args: "a=minor b=patch", preid: "rc"}, want: "rc"},
+		{name: "backport", scenario: scenario{args: "a=patch", tags: "a@2.0.0=side"}, want: "backport"},
 		{
 			// Below a higher version, npm moves "latest" only if it is told to.
 			name:     "below a withdrawn version",
 			scenario: scenario{args: "a=minor b=minor", ledger: []string{"b@2.0.0 withdrawn from one"}},
-			want:     "npm_config_tag=latest",
+			want:     "latest",
 		},
 		{name: "the packages differ", scenario: scenario{args: "a=1.1.0-rc.0 b=minor"}, want: ""},
 		{
 			name:     "a private package differs",
 			scenario: scenario{args: "a=1.1.0-rc.0 b=minor", settings: "packages: {b: {private: true}}"},
-			want:     candidate,
+			want:     "rc",
 		},
-		{name: "another ecosystem differs", scenario: scenario{args: "a=1.1.0-rc.0 c=minor", files: crate}, want: candidate},
+		{name: "another ecosystem differs", scenario: scenario{args: "a=1.1.0-rc.0 c=minor", files: crate}, want: "rc"},
 		{name: "only another ecosystem", scenario: scenario{args: "c=1.1.0-rc.0", files: crate}, env: "npm_config_tag=next", want: ""},
-		{name: "the user has chosen", scenario: rc, env: "npm_config_tag=next", want: "npm_config_tag=next pnpm_config_tag=next"},
-		{name: "the user has chosen latest", scenario: rc, env: "NPM_CONFIG_TAG=latest", want: "npm_config_tag=latest"},
-		{name: "the user has chosen for pnpm", scenario: rc, env: "pnpm_config_tag=next", want: "npm_config_tag=rc"},
-		{name: "the same in capitals", scenario: rc, env: "PNPM_CONFIG_TAG=next", want: "npm_config_tag=rc"},
+		{name: "the user has chosen", scenario: rc, env: "npm_config_tag=next", want: "next"},
+		{name: "latest never replaces a needed one", scenario: rc, env: "NPM_CONFIG_TAG=latest", want: "rc"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := c.open(t)
 			releases := f.decide(t).Releases
 			f.checkout.Repo = repo.open(t, strings.Fields(c.env)...)
-			expect(t, strings.Join(f.uploader("upload").distTagEnv(releases), " "), c.want)
+			expect(t, f.uploader("upload").distTagEnv(releases)[0], "TESD_DIST_TAG="+c.want)
 		})
 	}
 }

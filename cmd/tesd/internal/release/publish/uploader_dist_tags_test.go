@@ -4,58 +4,65 @@ import (
 	"cmp"
 	"strings"
 	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
 )
 
-// TestExplainDistTags checks when an upload command gets a warning about its dist-tags, when it
-// gets a plain line, and when it gets neither. By default, the run releases a@1.1.0-rc.0.
-func TestExplainDistTags(t *testing.T) {
+// TestCommandMustPassDistTag checks that an upload command is refused if a version needs a dist-tag
+// which the command may not pass on. By default, the run releases a@1.1.0-rc.0. TestPassesDistTag
+// in package upload has the ways to read a command.
+func TestCommandMustPassDistTag(t *testing.T) {
 	const (
-		line         = "the upload command must use the dist-tag rc for a@1.1.0-rc.0,"
-		warning      = "warning: " + line
-		mixed        = "a=1.1.0-rc.0 b=minor"
-		mixedLine    = "the npm packages need different dist-tags (rc for a@1.1.0-rc.0)"
-		mixedWarning = "warning: " + mixedLine
-		advised      = "sh -c yarn npm publish ${npm_config_tag:+--tag $npm_config_tag}"
+		refusal   = "must pass the dist-tag rc for a@1.1.0-rc.0,"
+		different = "the npm packages need different dist-tags (rc for a@1.1.0-rc.0)"
+		advised   = "pnpm publish ${TESD_DIST_TAG:+--tag $TESD_DIST_TAG}"
 	)
 	repo := newRepository(t)
-	withTag := func(tag string) map[string]string {
-		return map[string]string{"a/package.json": `{"name": "a", "version": "1.0.0", "publishConfig": {"tag": "` + tag + `"}}`}
+	mixed := scenario{args: "a=1.1.0-rc.0 b=minor"}
+	withField := func(field string) scenario {
+		return scenario{files: map[string]string{"a/package.json": `{"name": "a", "version": "1.0.0", ` + field + `}`}}
 	}
+	withScript := withField(`"scripts": {"up": "npm publish"}`)
 	for _, c := range []struct {
 		name, command, env string
-		each               bool
+		script             string // one more argument
+		each, setsDistTags bool
 		scenario
-		want string // the start of the only message, or "" for none
+		want string // a part of the error, or "" for none
 	}{
-		{name: "npm", command: "npm publish", want: line},
-		{name: "an unknown script", command: "./release.sh", want: line},
-		{name: "Yarn only builds", command: "sh -c yarn build && npm publish", want: line},
-		{name: "a script that Yarn runs", command: "yarn publish:all", want: line},
-		{name: "Yarn 1", command: "yarn publish", want: warning},
-		{name: "Yarn 4", command: "yarn workspaces foreach -A npm publish --access public", want: warning},
-		{name: "Bun", command: "bun publish", want: warning},
-		{name: "Changesets", command: "pnpm changeset publish", want: warning},
-		{name: "Changesets by its package", command: "npx @changesets/cli@2 publish", want: warning},
-		{name: "the manifest asks for latest", command: "npm publish", scenario: scenario{files: withTag("latest")}, want: warning},
-		{
-			name: "one line for --each", command: "npm publish", each: true,
-			scenario: scenario{args: "a=1.1.0-rc.0 b=patch", tags: "b@2.0.0=side"},
-			want:     "the upload command must use the dist-tag rc for a@1.1.0-rc.0 and backport for b@1.0.1,",
-		},
+		{name: "npm", command: "npm publish"},
+		{name: "pnpm", command: "pnpm publish", want: "Run it as: sh -c '" + advised + "'"},
+		{name: "the advice", command: "sh -c", script: advised},
+		{name: "a shell with options", command: "/bin/bash -eo pipefail -c", script: "npm publish"},
+		{name: "no whole command as advice", command: "npm run release", want: "Give the tool that publishes the flag"},
+		{name: "the manifest asks for latest", command: "npm publish", scenario: withField(`"publishConfig": {"tag": "latest"}`), want: refusal},
+		{name: "the user asks for latest", command: "pnpm publish", env: "npm_config_tag=latest", want: refusal},
+		{name: "the user asks for another", command: "pnpm publish", env: "npm_config_tag=next", want: "dist-tag next for a@1.1.0-rc.0"},
+		{name: "a hotfix", command: "pnpm publish", scenario: scenario{args: "a=patch", tags: "a@2.0.0=side"}, want: "backport for a@1.0.1"},
+		{name: "a member's script with --each", command: "npm run up", each: true, scenario: withScript},
+		{name: "the root lacks that script", command: "npm run up", scenario: withScript, want: refusal},
 
 		{name: "no command"},
-		{name: "a final version", command: "yarn publish", scenario: scenario{args: "a=minor"}},
-		{name: "a private package", command: "yarn publish", scenario: scenario{settings: "packages: {a: {private: true}}"}},
-		{name: "a flag", command: "yarn publish --tag next"},
-		{name: "Lerna's flag", command: "yarn lerna publish --dist-tag=next"},
-		{name: "the advice", command: advised},
-		{name: "the user's variable", command: "yarn publish", env: "npm_config_tag=next"},
+		{name: "true", command: "true"},
+		{name: "the setting", command: "./release.sh", setsDistTags: true},
+		{name: "a final version", command: "pnpm publish", scenario: scenario{args: "a=minor"}},
+		{name: "a private package", command: "pnpm publish", scenario: scenario{settings: "packages: {a: {private: true}}"}},
+		{
+			name: "another ecosystem", command: "cargo publish",
+			scenario: scenario{args: "c=1.1.0-rc.0", files: map[string]string{"Cargo.toml": "[package]\nname = 'c'\nversion = '1.0.0'\n"}},
+		},
 
-		{name: "mixed", command: "pnpm -r publish", scenario: scenario{args: mixed}, want: mixedWarning},
-		{name: "mixed, and the command reads the variable", command: advised, scenario: scenario{args: mixed}, want: mixedWarning},
-		{name: "mixed, with a flag", command: "pnpm -r publish --tag next", scenario: scenario{args: mixed}, want: mixedLine},
-		{name: "mixed, and the command sets the variable", command: "env npm_config_tag=next npm publish", scenario: scenario{args: mixed}, want: mixedLine},
-		{name: "mixed, with a setting", command: "npm publish", scenario: scenario{args: mixed, files: withTag("next")}, want: mixedLine},
+		{name: "mixed", command: "npm publish", scenario: mixed, want: different},
+		{name: "mixed, with the advice", command: "sh -c", script: advised, scenario: mixed, want: different},
+		{name: "mixed, with a literal dist-tag", command: "pnpm -r publish --tag next", scenario: mixed, want: different},
+		{name: "mixed, with true", command: "true", scenario: mixed},
+		{name: "mixed, with the setting", command: "./release.sh", setsDistTags: true, scenario: mixed},
+		{name: "mixed, with --each", command: "npm publish", each: true, scenario: mixed},
+		{
+			name: "--each names all packages", command: "bun publish", each: true,
+			scenario: scenario{args: "a=1.1.0-rc.0 b=patch", tags: "b@2.0.0=side"},
+			want:     refusal + " or it can move \"latest\".\nthe upload command must pass the dist-tag backport for b@1.0.1,",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			c.args = cmp.Or(c.args, "a=1.1.0-rc.0")
@@ -63,16 +70,40 @@ func TestExplainDistTags(t *testing.T) {
 			releases := f.decide(t).Releases
 			f.checkout.Repo = repo.open(t, strings.Fields(c.env)...)
 			u := f.uploader(c.command)
-			u.each = c.each
-			f.printed = nil
-
-			u.explainDistTags(releases)
-
-			if c.want == "" {
-				expect(t, strings.Join(f.printed, "\n"), "")
-			} else if len(f.printed) != 1 || !strings.HasPrefix(f.printed[0], c.want) {
-				t.Errorf("got %q, want one message that starts with %q", f.printed, c.want)
+			if c.script != "" {
+				u.args = append(u.args, c.script)
 			}
+			u.each, u.setsDistTags = c.each, c.setsDistTags
+
+			expectError(t, u.checkDistTags(releases), c.want)
+		})
+	}
+}
+
+// TestScriptMustPassDistTag checks the same for the setting "upload" of a package.
+func TestScriptMustPassDistTag(t *testing.T) {
+	repo := newRepository(t)
+	for _, c := range []struct {
+		name, script, args, snapshot string
+		setsDistTags                 bool
+		want                         string // a part of the error, or "" for none
+	}{
+		{
+			name: "a pre-release", script: "pnpm publish", args: "a=1.1.0-rc.0",
+			want: "Set packages.a.upload in tesd.yaml to: pnpm publish ${TESD_DIST_TAG:+--tag $TESD_DIST_TAG}",
+		},
+		{name: "the advice", script: "pnpm publish " + upload.DistTagFlag, args: "a=1.1.0-rc.0 b=minor"},
+		{name: "the setting", script: "pnpm publish", args: "a=1.1.0-rc.0", setsDistTags: true},
+		{name: "only another package needs one", script: "pnpm publish", args: "a=minor b=1.1.0-rc.0"},
+		{name: "a snapshot", script: "pnpm publish", args: "a=minor", snapshot: "canary", want: "dist-tag canary for a@1.1.0"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := scenario{args: c.args, settings: "packages: {a: {upload: '" + c.script + "'}}"}.open(t)
+			releases := f.decide(t).Releases
+			f.checkout.Repo = repo.open(t)
+			m := &packageManagers{checkout: f.checkout, snapshot: c.snapshot, setsDistTags: c.setsDistTags}
+
+			expectError(t, m.checkDistTags(releases), c.want)
 		})
 	}
 }
