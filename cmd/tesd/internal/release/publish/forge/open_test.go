@@ -1,6 +1,7 @@
 package forge
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -99,5 +100,29 @@ func TestOpen(t *testing.T) {
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%s with %s:\n got %s\nwant %s", c.remote, c.env, got, c.want)
 		}
+	}
+}
+
+// TestOpenRefusesPossibleAlias checks that no token goes to a host that may be an SSH alias. Only
+// with TESD_FORGE_TOKEN is that more than a missing forge.
+func TestOpenRefusesPossibleAlias(t *testing.T) {
+	for name, c := range map[string]struct {
+		env             map[string]string
+		wantUnavailable bool
+	}{
+		"a token":         {env: map[string]string{"TESD_FORGE_TOKEN": "own"}},
+		"no token":        {wantUnavailable: true},
+		"a blank token":   {env: map[string]string{"TESD_FORGE_TOKEN": " \n"}, wantUnavailable: true},
+		"the job's token": {env: map[string]string{"GITHUB_ACTIONS": "true", "GITHUB_TOKEN": "job"}, wantUnavailable: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			const want = `the host gitlab.example of the remote may be an SSH alias; set "repository"`
+
+			_, err := Open(Options{Remote: "git@gitlab.example:acme/ui", MayBeAlias: true, Getenv: func(name string) string { return c.env[name] }})
+
+			if !strings.Contains(fmt.Sprint(err), want) || errors.Is(err, ErrUnavailable) != c.wantUnavailable {
+				t.Errorf("got %v; want %q, and ErrUnavailable: %t", err, want, c.wantUnavailable)
+			}
+		})
 	}
 }
