@@ -117,7 +117,10 @@ func TestErrorsNameTheLineAndAWayOut(t *testing.T) {
 		"packages: {a: {files: [{path: x.json}]}}":         "key",
 		"packages: {a: {copies: [{path: x, pattern: x}]}}": "write {version} there",
 		"packages: {a: {copies: [{path: x, pattern: '[{version}'}]}}": "missing closing ]",
-		"--- {}": "more than one document",
+		"publish: {indexes: {npm.example/house: [a]}}":                "an index is public, a name, a host, or an address",
+		"publish: {indexes: {public: ['!a']}}":                        "cannot be negated",
+		"publish: {generated: ['[']}":                                 "close each [",
+		"--- {}":                                                      "more than one document",
 	} {
 		// Line 1 is always the same, which makes the case "registry: b" a duplicate.
 		_, err := config.Load(dirWithSettings(t, "registry: a\n"+text))
@@ -193,5 +196,31 @@ func TestTagFormat(t *testing.T) {
 		if got := format.For("@acme/ui", "libs/web").Tag("1.2.3+7"); got != want {
 			t.Errorf("%s gives %s, want %s", format, got, want)
 		}
+	}
+}
+
+// TestCheckIndex checks which texts can name an index, and that the error does not repeat one,
+// because it may hold a token.
+func TestCheckIndex(t *testing.T) {
+	for name, c := range map[string]struct {
+		text    string
+		isValid bool
+	}{
+		"a name":             {text: "public", isValid: true},
+		"a host with a port": {text: "npm.example:8443", isValid: true},
+		"an address":         {text: "sparse+https://crates.example/house/", isValid: true},
+		"a variable first":   {text: "${SERVER}/house/", isValid: true},
+		"nothing":            {text: ""},
+		"no scheme":          {text: "npm.example/secret/"},
+		"no host":            {text: "https:///secret/"},
+		"two words":          {text: "public secret"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			err := config.CheckIndex(c.text)
+
+			if (err == nil) != c.isValid || err != nil && strings.Contains(err.Error(), "secret") {
+				t.Errorf("%q: got %v; want it to be valid: %t", c.text, err, c.isValid)
+			}
+		})
 	}
 }
