@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path"
@@ -193,6 +194,7 @@ func (v values) indexSteps(file string) Section {
 // loginStep says how a package manager gets the right to upload.
 func (v values) loginStep(l login, publisher string) string {
 	index := map[string]string{workspace.NPM: "the npm registry", workspace.Cargo: "Cargo's registry", workspace.Python: "the Python index"}[l.ecosystem]
+	index = cmp.Or(l.host, index)
 	if !v.canBeTrusted(l) {
 		return fmt.Sprintf("On %s, %s", index, v.tokenStep(l))
 	}

@@ -23,6 +23,7 @@ type login struct {
 	tool      string
 	ecosystem string
 	secret    string // the variable for a token
+	host      string // empty unless the job uploads npm packages to several hosts
 
 	namesIndex bool // see [upload.Login]
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"slices"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 func permissionsOf(settings *config.Config, o Options) upload.Permissions {
@@ -28,20 +30,30 @@ func openUploads(pr *plan.Project, environ []string, permissions upload.Permissi
 	return c
 }
 
-// WithoutIndex returns the names of what the package managers would upload of a project, although
-// no committed file names its index.
-func WithoutIndex(ctx context.Context, pr *plan.Project, environ []string) ([]string, error) {
-	return openUploads(pr, environ, permissionsOf(pr.Config, Options{})).WithoutIndex(ctx)
+// ListUnder adds each package that lacks an index to a proposal, under the index that the user has named.
+func ListUnder(ctx context.Context, p *checkout.Proposal, environ []string, index string) error {
+	names, elsewhere, err := openOffline(p.Project, environ, nil).WithoutIndex(ctx, index)
+	if elsewhere != nil {
+		p.Caveats = append(p.Caveats, "these are not listed as public, because their settings choose another index: "+phrase.AllOf(elsewhere)+
+			". If everybody may see one, add it to publish.indexes yourself")
+	}
+	p.AddIndex(index, names)
+	return err
 }
 
 // CheckStated returns an error if the settings turn uploads on, and neither a committed file nor
-// otherIndexes names the index of a package. It needs no network, so it keeps the package
-// managers from downloading the version of themselves that the project pins.
+// otherIndexes names the index of a package.
 func CheckStated(ctx context.Context, pr *plan.Project, environ, otherIndexes []string) error {
 	if !pr.Config.Publish.Upload {
 		return nil
 	}
+	return openOffline(pr, environ, otherIndexes).CheckStated(ctx)
+}
+
+// openOffline is like [openUploads] for the commands that need no network. It keeps the package
+// managers from downloading the version of themselves that the project pins.
+func openOffline(pr *plan.Project, environ, otherIndexes []string) *upload.Checkout {
 	environ = append(WithoutForgeToken(environ), "COREPACK_ENABLE_NETWORK=0", "npm_config_update_notifier=false",
 		"npm_config_manage_package_manager_versions=false", "pnpm_config_pm_on_fail=ignore")
-	return openUploads(pr, environ, permissionsOf(pr.Config, Options{Indexes: otherIndexes})).CheckStated(ctx)
+	return openUploads(pr, environ, permissionsOf(pr.Config, Options{Indexes: otherIndexes}))
 }

@@ -40,7 +40,7 @@ func (b bun) loginEnv(ctx context.Context, to index) ([]string, error) {
 	if to.isAt(general) || to.isAt(cmp.Or(inNPMRC(project, b.scopeKey()), inNPMRC(home, b.scopeKey()))) {
 		return nil, nil
 	}
-	if token, _ := b.expand(b.npmrcToken(to)); token != "" {
+	if token, _ := b.expand(b.npmrcLogin(to, "_authToken")); token != "" {
 		return []string{"BUN_CONFIG_TOKEN=" + token}, nil
 	}
 	return nil, fmt.Errorf("with Bun %s, %s would go to %s with the login of another registry. "+

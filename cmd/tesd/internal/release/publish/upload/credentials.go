@@ -82,8 +82,10 @@ func (c *Checkout) userFiles(names ...string) (files []string) {
 		files = append(files,
 			filepath.Join(cmp.Or(c.getenv("XDG_CONFIG_HOME"), c.getenv("APPDATA"), filepath.Join(c.home(), ".config")), name),
 			filepath.Join(cmp.Or(c.getenv("XDG_DATA_HOME"), filepath.Join(c.home(), ".local", "share")), name),
-			filepath.Join(c.home(), "Library", "Application Support", name),
-			filepath.Join("/etc", name))
+			filepath.Join(c.home(), "Library", "Application Support", name))
+		for _, dir := range append(filepath.SplitList(cmp.Or(c.getenv("XDG_CONFIG_DIRS"), "/etc/xdg")), "/etc") {
+			files = append(files, filepath.Join(dir, name))
+		}
 	}
 	return files
 }

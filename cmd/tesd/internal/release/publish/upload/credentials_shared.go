@@ -7,6 +7,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/internal/text/phrase"
 )
@@ -25,7 +26,7 @@ func sharedTokens(ctx context.Context, artifacts []*artifact) (refusals []string
 	}
 	for _, name := range slices.Sorted(maps.Keys(readers)) {
 		if hosts := hostsOf(readers[name]); len(hosts) > 1 {
-			refusals = append(refusals, fmt.Sprintf("the uploads of %s would send the token in %s to both %s.\nGive each host a login of its own %s, and unset %[2]s.",
+			refusals = append(refusals, fmt.Sprintf("the uploads of %s would send the token in %s to both %s.\nGive each host a login of its own %s, in place of %[2]s.",
 				phrase.AllOf(namesOf(readers[name])), name, phrase.AllOf(hosts), loginPlace(readers[name][0].tool())))
 		}
 	}
@@ -56,7 +57,7 @@ func loginPlace(tool string) string {
 	case "cargo", "poetry":
 		return "under a name of its own"
 	}
-	return "in .npmrc"
+	return `in .npmrc, or for one run with "env npm_config_//HOST/PATH/:_authToken=TOKEN"`
 }
 
 // firstSet returns the first of some variables that has a value, or "".
@@ -89,7 +90,7 @@ func (p poetry) secretVariable(_ context.Context, to index) string {
 }
 
 func (p nodePackage) secretVariable(_ context.Context, to index) string {
-	return p.firstSet(variableIn(p.npmrcToken(to)))
+	return p.firstSet(variableIn(cmp.Or(p.npmrcLogin(to, "_authToken"), p.npmrcLogin(to, "_auth"), p.npmrcLogin(to, "_password"))))
 }
 
 func (b bun) secretVariable(ctx context.Context, to index) string {
@@ -99,20 +100,20 @@ func (b bun) secretVariable(ctx context.Context, to index) string {
 	return b.nodePackage.secretVariable(ctx, to)
 }
 
-// secretVariable returns the variable of Yarn's general token, unless the scope or the registry has
-// a login of its own.
+// secretVariable returns the variable in the token of the scope, of the registry, or else in
+// Yarn's general token. Yarn shows which of them has a login, but only the file shows a variable.
 func (y yarn) secretVariable(ctx context.Context, to index) string {
+	file := y.settings(y.Root, ".yarnrc.yml")
+	if scope, _ := y.scopeSettings(ctx); scope != nil && scope.yarnLogin != (yarnLogin{}) {
+		return y.firstSet(variableIn(file.Str("npmScopes", strings.TrimPrefix(y.scope(), "@"), "npmAuthToken")))
+	}
 	var registries map[string]yarnLogin
 	y.setting(ctx, "npmRegistries", &registries) // after an error, the general token counts
-	scope, _ := y.scopeSettings(ctx)
-	if scope != nil && scope.yarnLogin != (yarnLogin{}) {
-		return ""
-	}
-	for address := range registries {
-		if to.isAt(address) || to.isAt(parseAddress(to.address).Scheme+":"+address) { // the key can be //HOST
-			return ""
+	for key := range registries {
+		if to.isAt(key) || to.isAt(parseAddress(to.address).Scheme+":"+key) { // the key can be //HOST
+			entry := cmp.Or(file.Get("npmRegistries", key), file.Get("npmRegistries", key+"/"))
+			return y.firstSet(variableIn(entry.Str("npmAuthToken")))
 		}
 	}
-	inFile := variableIn(y.settings(y.Root, ".yarnrc.yml").Str("npmAuthToken"))
-	return y.firstSet("YARN_NPM_AUTH_TOKEN", inFile, "YARN_NPM_AUTH_IDENT")
+	return y.firstSet("YARN_NPM_AUTH_TOKEN", variableIn(file.Str("npmAuthToken")), "YARN_NPM_AUTH_IDENT")
 }

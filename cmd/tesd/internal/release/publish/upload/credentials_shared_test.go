@@ -1,6 +1,9 @@
 package upload_test
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // TestOneVariableForTwoHosts checks that no package manager gives the token in one variable to two
 // hosts in a run. Package a goes to house, and b to mirror, unless a case says otherwise.
@@ -41,6 +44,7 @@ func TestOneVariableForTwoHosts(t *testing.T) {
 	cases := map[string]checkoutCase{
 		"npm":                     {files: node(mirror, ".npmrc", shared), wantRefusal: refusal("T")},
 		"npm, in the user's file": {files: node(mirror, "~/.npmrc", shared), wantRefusal: refusal("T")},
+		"npm with a password":     {files: node(mirror, ".npmrc", strings.ReplaceAll(shared, "_authToken", "_auth")), wantRefusal: refusal("T")},
 		"npm with two variables":  {files: node(mirror, ".npmrc", separate)},
 		"npm with one host":       {files: node(house+"other/", ".npmrc", shared)},
 		"pnpm":                    {files: node(mirror, ".npmrc", shared), untracked: files{"pnpm-lock.yaml": ""}, wantRefusal: refusal("T")},
@@ -53,6 +57,11 @@ func TestOneVariableForTwoHosts(t *testing.T) {
 			files: node(mirror, ".yarnrc.yml", ""), environ: []string{"YARN_NPM_AUTH_TOKEN=t"}, wantRefusal: refusal("YARN_NPM_AUTH_TOKEN"),
 		},
 		"Yarn, in its file": {files: node(mirror, ".yarnrc.yml", "npmAuthToken: ${T}"), wantRefusal: refusal("T")},
+		"Yarn with one variable for each host": {
+			files:       node(mirror, ".yarnrc.yml", `npmRegistries: {//house.example: {npmAuthToken: "${T}"}, //mirror.example/: {npmAuthToken: "${T}"}}`),
+			environ:     []string{`YARN_REGISTRIES={"//house.example": {}, "//mirror.example": {}}`},
+			wantRefusal: refusal("T"),
+		},
 		"Yarn with a login for one host": {
 			files:   node(mirror, ".yarnrc.yml", ""),
 			environ: []string{"YARN_NPM_AUTH_TOKEN=t", `YARN_REGISTRIES={"//mirror.example": {"npmAuthToken": "********"}}`},

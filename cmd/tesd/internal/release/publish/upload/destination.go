@@ -5,6 +5,8 @@ import (
 	"errors"
 	"path"
 	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 )
 
 // An artifact may only go to an index that somebody has stated. tesd asks the package manager where
@@ -79,17 +81,37 @@ func (a *artifact) isObeyedByEveryVersion() bool {
 }
 
 // WithoutIndex returns the names of those of [Checkout.Artifacts] for which no committed file names
-// an index.
-func (c *Checkout) WithoutIndex(ctx context.Context) ([]string, error) {
+// an index, and which may be listed under one.
+//
+// For the public index, elsewhere has those whose settings choose another one. Listed as public,
+// they would leak from the first machine that lacks those settings. npm's general registry is no
+// such choice, because it may be a mirror.
+func (c *Checkout) WithoutIndex(ctx context.Context, index string) (names, elsewhere []string, err error) {
 	artifacts, err := c.withoutIndex(ctx)
-	return namesOf(artifacts), err
+	for _, a := range artifacts {
+		if index == PublicIndex {
+			if x, err := a.index(ctx); err == nil && !x.public && !x.isGeneral {
+				elsewhere = append(elsewhere, a.Name)
+				continue
+			}
+		}
+		names = append(names, a.Name)
+	}
+	return names, elsewhere, err
 }
 
-func (c *Checkout) withoutIndex(ctx context.Context) ([]*artifact, error) {
-	var all []*artifact
-	for _, a := range c.Artifacts {
-		all = append(all, &artifact{Artifact: a, manager: c.manager(a)})
+// withoutIndex counts each file that git does not ignore, because the user may be about to commit it.
+func (c *Checkout) withoutIndex(ctx context.Context) (unstated []*artifact, err error) {
+	tree := c.newWorkTree()
+	err = tree.add(ctx, ".", func(string, ...any) {})
+	if err != nil && !errors.Is(err, git.ErrNoRepository) { // "tesd plan" works without git
+		return nil, err
 	}
-	err := c.readStatements(ctx, all)
-	return slices.DeleteFunc(all, func(a *artifact) bool { return len(a.statements) > 0 }), err
+	for _, own := range c.Artifacts {
+		a := &artifact{Artifact: own, manager: c.manager(own)}
+		if len(c.statementsOf(a, func(file string) bool { return topmostIn(tree.ignored, file) == "" })) == 0 {
+			unstated = append(unstated, a)
+		}
+	}
+	return unstated, nil
 }

@@ -1,7 +1,6 @@
 package upload
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,7 +51,7 @@ func (b *Batch) explainRefusal(a *artifact) string {
 	}
 	file := a.statements[0].file
 	meant := "change " + file
-	if b.IsSpent {
+	if b.IsSpent && a.destination.address != "" {
 		meant = "pass its whole address with --index, or in TESD_INDEX"
 	}
 	return fmt.Sprintf("%s would send %s to %s, but %s names %s for it.\n"+
@@ -66,17 +65,20 @@ func (a *artifact) indexSettings() string {
 	case cargo:
 		return "publish in Cargo.toml or CARGO_REGISTRY_DEFAULT"
 	case uv:
-		return "publish-url in the uv.toml or pyproject.toml of the workspace's root, or UV_PUBLISH_URL"
+		return "publish-url in the workspace's root or UV_PUBLISH_URL"
 	case poetry:
 		return "repositories.NAME.url in poetry.toml or POETRY_REPOSITORIES_NAME_URL"
 	case yarn:
 		return "publishConfig.registry or YARN_NPM_PUBLISH_REGISTRY"
 	case nodeManager:
 		if p := m.node(); p.scope() != "" {
-			return p.scopeKey() + " in the workspace's .npmrc or in ~/.npmrc"
+			return p.scopeKey() + " in .npmrc or in ~/.npmrc"
 		}
 	}
-	return "publishConfig.registry, or registry in ~/.npmrc"
+	if a.tool() == "pnpm" {
+		return "publishConfig.registry or pnpm_config_registry (up to pnpm 10, npm_config_registry)"
+	}
+	return "publishConfig.registry or npm_config_registry"
 }
 
 // explainUnstated advises a commit if one can still reach the release, and otherwise --index.
@@ -87,9 +89,12 @@ func (b *Batch) explainUnstated(ctx context.Context, artifacts []*artifact) stri
 		}
 	}
 	u := groupUnstated(artifacts)
-	var flags []string
-	indexes := slices.Sorted(maps.Keys(u.names))
-	for _, index := range indexes {
+	var indexes, flags []string
+	for _, index := range slices.Sorted(maps.Keys(u.names)) {
+		if isAddress(index) { // a whole address would also override the statements of other packages
+			index = parseAddress(index).Host
+		}
+		indexes = append(indexes, index)
 		flags = append(flags, "--index", index)
 	}
 	return fmt.Sprintf("%s, add %s to the command, or add %s to the variable TESD_INDEX.",
@@ -107,8 +112,12 @@ func (c *Checkout) CheckStated(ctx context.Context) error {
 	b := &Batch{checkout: c}
 	for _, a := range artifacts {
 		b.locate(ctx, a)
+		if a.destination == (index{}) {
+			return fmt.Errorf("no committed file names the index of %s. List each under its index in publish.indexes of tesd.yaml.\n"+
+				"tesd cannot tell which one %s would use: %w", phrase.AllOf(namesOf(artifacts)), a.tool(), a.refusal)
+		}
 	}
-	if !slices.ContainsFunc(artifacts, func(a *artifact) bool { return a.refusal != nil }) {
+	if !slices.ContainsFunc(artifacts, func(a *artifact) bool { return errors.Is(a.refusal, errUnstated) }) {
 		return nil
 	}
 	u := groupUnstated(artifacts)
@@ -133,11 +142,8 @@ type unstated struct {
 func groupUnstated(artifacts []*artifact) unstated {
 	u := unstated{names: make(map[string][]string), routes: make(map[string][]string)}
 	for _, a := range artifacts {
-		index := cmp.Or(a.destination.shortName(), "INDEX")
+		index := a.destination.shortName()
 		route := fmt.Sprintf("%s would upload to %s", a.tool(), a.destination)
-		if a.destination.String() == "" {
-			route = a.tool() + " cannot tell its index"
-		}
 		u.names[index] = append(u.names[index], a.Name)
 		u.routes[route] = append(u.routes[route], a.Name)
 		u.settings = append(u.settings, a.indexSettings())
@@ -152,7 +158,7 @@ func (u unstated) String() string {
 	for _, route := range slices.Sorted(maps.Keys(u.routes)) {
 		fmt.Fprintf(&b, "  %s (%s)\n", strings.Join(u.routes[route], ", "), route)
 	}
-	fmt.Fprintf(&b, "If a package belongs in another index, first choose that one with %s.\n", strings.Join(distinct(u.settings), "; or "))
+	fmt.Fprintf(&b, "If a package belongs in another index, first choose that one with %s.\n", strings.Join(distinct(u.settings), ", or with "))
 	if public := u.names[PublicIndex]; public != nil {
 		return b.String() + "If the indexes are right, and everybody may see " + phrase.AllOf(public)
 	}

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
@@ -20,7 +22,7 @@ import (
 
 // unnamedFiles returns the ignored files that an archive must not have. packed lists its files from
 // the folder of the selection, and the result from the root of the checkout.
-func (t *workTree) unnamedFiles(s selection, packed []string) (unnamed []string) {
+func (t *workTree) unnamedFiles(ecosystem string, s selection, packed []string) (unnamed []string) {
 	var named, tracked []string
 	for _, entry := range s.named {
 		named = append(named, path.Join(s.dir, entry))
@@ -32,9 +34,11 @@ func (t *workTree) unnamedFiles(s selection, packed []string) (unnamed []string)
 	}
 	originals := t.bySize(slices.Concat(tracked, t.documents))
 	for _, name := range packed {
-		file := path.Join(s.dir, name)
+		file := t.sourceOf(s.dir, name)
 		top := topmostIn(t.ignored, file)
-		if top == "" || isAbsent(t.path(file)) { // the package manager has generated an absent one
+		// The package manager generates some files, but a hook can also remove what it has packed.
+		isRemovedSecret := ecosystem == workspace.NPM && isEnvFile(file) && !t.tracked[file] && isAbsent(t.path(file))
+		if !isRemovedSecret && (top == "" || isAbsent(t.path(file))) {
 			continue
 		}
 		isExact := func(entry string) bool { return path.Join(".", entry) == file }
@@ -43,7 +47,7 @@ func (t *workTree) unnamedFiles(s selection, packed []string) (unnamed []string)
 		case isNamed:
 		case isEnvFile(file):
 			unnamed = append(unnamed, file)
-		case isFromPackageManager(name):
+		case isFromPackageManager(name) && file == path.Join(s.dir, name):
 		case slices.ContainsFunc(named, func(entry string) bool { return strings.HasPrefix(entry+"/", top+"/") }):
 		case slices.ContainsFunc(t.Generated, func(pattern string) bool { return isGenerated(pattern, file) }):
 		case !declaresOneOf(file, tracked) && !t.isCopy(file, originals):
@@ -51,6 +55,22 @@ func (t *workTree) unnamedFiles(s selection, packed []string) (unnamed []string)
 		}
 	}
 	return unnamed
+}
+
+// sourceOf returns the file of the checkout from which a file was packed. A bundled dependency can be
+// a link from node_modules to another folder of the checkout.
+func (t *workTree) sourceOf(dir, name string) string {
+	file := path.Join(dir, name)
+	if !strings.HasPrefix(name, "node_modules/") {
+		return file
+	}
+	root, _ := filepath.EvalSymlinks(t.root)
+	target, _ := filepath.EvalSymlinks(t.path(file))
+	source, err := filepath.Rel(root, target)
+	if err != nil || !filepath.IsLocal(source) || strings.Contains(source, "node_modules") {
+		return file
+	}
+	return filepath.ToSlash(source)
 }
 
 // topmostIn returns the highest of a file and its folders that a set has, or "".
@@ -129,7 +149,7 @@ func (b *Batch) unnamedError(artifacts []*artifact, files []string) error {
 	if others != nil {
 		// The field "files" is no advice, because it would turn off .npmignore.
 		lines = append(lines, "These may hold secrets, so move them out of the package, or keep the build from writing them: "+strings.Join(others, ", "),
-			"If one belongs in the package, and all its users may see it, add its path to publish.generated in tesd.yaml, or pass it with --generated.")
+			"If one belongs in the package, and all its users may see it, add its path to publish.generated in tesd.yaml, or pass it with --generated or in TESD_GENERATED.")
 	}
 	const condition = "The build has written the following files. If all users of the package may see them, "
 	switch {

@@ -42,7 +42,10 @@ func JobLogin(ctx context.Context, root string, a workspace.Artifact) Login {
 	c := Open(root, []string{"CI=true", "HOME=" + os.DevNull})
 	c.isForJob = true
 	m := c.manager(a)
-	x, _ := m.index(ctx) // the job reports an error
+	x, _ := m.index(ctx)                          // the job reports an error
+	if isInIgnoredFile(ctx, root, a, x.address) { // the job lacks that file, and the address may hold a token
+		x = index{}
+	}
 	l := m.login(x)
 	l.NamesIndex = !x.public
 	l.UsesNPM = m.tool() == "npm"
@@ -53,6 +56,22 @@ func JobLogin(ctx context.Context, root string, a workspace.Artifact) Login {
 	// A job prints its commands, so https://user:password@host becomes https://host.
 	l.Registry = regexp.MustCompile(`://[^/]*@`).ReplaceAllString(l.Registry, "://")
 	return l
+}
+
+// isInIgnoredFile reports whether git ignores a file with settings of npm, Yarn or Bun that has an address.
+func isInIgnoredFile(ctx context.Context, root string, a workspace.Artifact, address string) bool {
+	c := Open(root, os.Environ())
+	for _, dir := range []string{a.Dir, a.Root} {
+		for _, base := range []string{".npmrc", ".yarnrc.yml", "bunfig.toml"} {
+			if address == "" || !strings.Contains(strings.Join(c.lines(dir, base), "\n"), address) {
+				continue
+			}
+			if _, err := c.query(ctx, command{dir: dir, args: []string{"git", "check-ignore", base}}); err == nil {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (p nodePackage) login(x index) Login {

@@ -87,6 +87,7 @@ func (p nodePackage) askIndex(ctx context.Context, predict func() index) (index,
 		return x, err
 	}
 	x := p.indexAt(ctx, address)
+	x.isGeneral = p.scope() == "" || x.isAt(p.readSetting(p.Root, "registry"))
 	for _, written := range []string{p.ownRegistry(), p.readSetting(p.Root, p.scopeKey()), p.readSetting(p.Root, "registry")} {
 		if x.isAt(written) { // the answer lacks a login that is part of the address
 			x.address = written
@@ -109,7 +110,7 @@ func (p nodePackage) askWithoutSettings(ctx context.Context) string {
 }
 
 // dryRun returns the registry to which pnpm or Bun would upload the package. It returns "" if the
-// tool may not be asked, or gives no complete answer. The error is [ErrCredentials] if Bun has no
+// tool may not be asked, or gives no complete answer. The error matches [ErrCredentials] if Bun has no
 // login for the registry of a scope. Any other says why tesd would not start the upload itself.
 func (p nodePackage) dryRun(ctx context.Context) (address string, err error) {
 	d := dryRunnerOf(p.manager())
@@ -146,7 +147,7 @@ func (p nodePackage) dryRun(ctx context.Context) (address string, err error) {
 		return match[1], nil
 	}
 	if strings.Contains(output, "missing authentication") {
-		return "", ErrCredentials
+		return "", noCredentials("bun has no login for the registry of %s. Put that registry and its token into .npmrc or bunfig.toml", p.Name)
 	}
 	return "", nil
 }

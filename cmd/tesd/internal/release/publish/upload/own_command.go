@@ -22,8 +22,8 @@ type OwnCommand struct {
 }
 
 var (
-	// callSeparator matches what lies between two simple commands.
-	callSeparator = lazyregexp.New(`[;&|\n()]+`)
+	// callSeparator matches what lies between two simple commands, including a comment.
+	callSeparator = lazyregexp.New(`[;&|\n()]|(?m:^| )#.*`)
 
 	// callPrefix matches the words of the shell, and the assignments, that precede a program.
 	callPrefix = lazyregexp.New(`^\s*(?:(?:if|then|else|do|exec|time|!|\{|\w+=\S*)\s+)*`)
@@ -44,7 +44,7 @@ func (c *Checkout) OwnCommand(dir, text string) *OwnCommand {
 	for pending := []string{text}; len(pending) > 0; pending = pending[1:] {
 		for _, whole := range callSeparator.Split(strings.ReplaceAll(pending[0], "\\\n", " "), -1) {
 			call := strings.Join(strings.Fields(callPrefix.ReplaceAllString(whole, "")), " ")
-			if matches(`^(#|echo |printf )`, call) && !strings.Contains(call, ">") {
+			if matches(`^(echo|printf) `, call) && !strings.Contains(call, ">") {
 				continue
 			}
 			own.calls = append(own.calls, whole)

@@ -76,6 +76,7 @@ func TestPassesDistTag(t *testing.T) {
 		"pnpm's publish is no script": {text: "pnpm publish", scripts: scripts{"publish": "npm publish"}},
 		"the script's hook":           {text: "npm run release", scripts: scripts{"release": "npm publish", "postrelease": "bun publish"}},
 		"a script that is not run":    {text: "pnpm publish", scripts: scripts{"release": "pnpm publish" + tagFlag}},
+		"the flag in a comment":       {text: "pnpm publish # --tag rc, or $TESD_DIST_TAG"},
 		"a script that runs itself":   {text: "npm run release", scripts: scripts{"release": "npm run release"}},
 		"latest for a script":         {text: "npm run release -- --tag latest", scripts: scripts{"release": "npm publish"}},
 		"npm run swallows the flag":   {text: "npm run release" + tagFlag, scripts: changesets},

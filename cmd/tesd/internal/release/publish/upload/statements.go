@@ -2,8 +2,6 @@ package upload
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"maps"
 	"math"
 	"path"
@@ -12,10 +10,7 @@ import (
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
-	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // Permissions say what may leave the checkout, and where it may go.
@@ -50,48 +45,26 @@ func (s statement) allows(c *Checkout, x index) bool {
 	return isComplete && x.is(text)
 }
 
-// readStatements sets the statements of each artifact. It must precede the build, which could
-// otherwise choose an index and state it too.
-//
-// Only the most specific statements count. So {public: ["*"]} does not cover a package for which
-// something else names a private index.
-func (c *Checkout) readStatements(ctx context.Context, artifacts []*artifact) error {
-	committed, err := c.committedSettings(ctx, artifacts)
-	if err != nil {
-		return err
-	}
-	for _, a := range artifacts {
-		all := append(a.ownStatements(committed), c.listedStatements(a.Artifact)...)
-		all = slices.DeleteFunc(all, func(s statement) bool { return s.index == "" })
-		best := 0
-		for _, s := range all {
-			best = max(best, s.rank)
-		}
-		a.statements = slices.DeleteFunc(all, func(s statement) bool { return s.rank < best })
-	}
-	return nil
+// statementsOf returns the statements about an artifact. isCommitted says which files of the work
+// tree count.
+func (c *Checkout) statementsOf(a *artifact, isCommitted func(file string) bool) []statement {
+	return mostSpecific(append(a.ownStatements(isCommitted), c.listedStatements(a.Artifact)...))
 }
 
-// committedSettings returns the files of HEAD that can state the index of an artifact, by path.
-func (c *Checkout) committedSettings(ctx context.Context, artifacts []*artifact) (map[string][]byte, error) {
-	repo, err := git.Open(ctx, c.root, c.environ)
-	if errors.Is(err, git.ErrNoRepository) { // "tesd plan" works without git
-		return nil, nil
-	} else if err != nil {
-		return nil, err
+// mostSpecific returns the statements that count. So {public: ["*"]} does not cover a package for
+// which something else names a private index.
+func mostSpecific(all []statement) []statement {
+	all = slices.DeleteFunc(all, func(s statement) bool { return s.index == "" })
+	best := 0
+	for _, s := range all {
+		best = max(best, s.rank)
 	}
-	var names []string
-	for _, a := range artifacts {
-		for _, dir := range foldersUp(a.Dir) {
-			names = append(names, "HEAD:"+path.Join(dir, ".npmrc"), "HEAD:"+path.Join(dir, "uv.toml"))
-		}
+	all = slices.DeleteFunc(all, func(s statement) bool { return s.rank < best })
+	private := slices.DeleteFunc(slices.Clone(all), func(s statement) bool { return s.index == PublicIndex })
+	if best < rankOfName && len(private) > 0 { // two patterns can tie by accident
+		return private
 	}
-	blobs, err := repo.Blobs(ctx, distinct(names))
-	files := make(map[string][]byte)
-	for name, text := range blobs {
-		files[strings.TrimPrefix(name, "HEAD:")] = text
-	}
-	return files, err
+	return all
 }
 
 // foldersUp returns a folder of the checkout, and all folders above it.
@@ -105,30 +78,29 @@ func foldersUp(dir string) []string {
 // ownStatements returns the statements in the files of the artifact's package manager. A general
 // "registry" is none, because it may be a mirror. Nor is an entry of [[tool.uv.index]], which may
 // be for trials.
-func (a *artifact) ownStatements(committed map[string][]byte) (all []statement) {
+func (a *artifact) ownStatements(isCommitted func(file string) bool) (all []statement) {
 	file := a.Manifest.File.Path
 	switch m := a.manager.(type) {
 	case nodeManager:
 		p := m.node()
 		own := statement{index: cmp.Or(p.ownScopeRegistry(), p.ownRegistry()), file: file, rank: rankOfManifest}
-		return []statement{own, p.scopeStatement(committed)}
+		return []statement{own, p.scopeStatement(isCommitted)}
 	case cargo:
 		for _, name := range m.packageField("publish").All() {
 			all = append(all, statement{index: name.Text, file: file, rank: rankOfManifest, isName: true})
 		}
 	case uv:
-		return append(m.statementsIn(m.Dir, rankOfManifest, committed), m.statementsIn(m.Root, rankOfWorkspace, committed)...)
+		return append(m.statementsIn(m.Dir, rankOfManifest, isCommitted), m.statementsIn(m.Root, rankOfWorkspace, isCommitted)...)
 	}
 	return all
 }
 
 // scopeStatement returns the registry of the package's scope in the nearest committed .npmrc that
 // has one. It counts as the pattern "@scope/*".
-func (p nodePackage) scopeStatement(committed map[string][]byte) statement {
+func (p nodePackage) scopeStatement(isCommitted func(file string) bool) statement {
 	for _, dir := range foldersUp(p.Dir) {
 		file := path.Join(dir, ".npmrc")
-		text, _, _ := textfile.Decode(committed[file]) // npm cannot read such a file either
-		if address := npmrcSetting(text, p.scopeKey()); address != "" {
+		if address := npmrcText(p.path(file), p.scopeKey()); address != "" && isCommitted(file) {
 			return statement{index: address, file: file, rank: len(p.scope() + "/*")}
 		}
 	}
@@ -136,14 +108,12 @@ func (p nodePackage) scopeStatement(committed map[string][]byte) statement {
 }
 
 // statementsIn returns the top-level publish-url of the files in a folder.
-func (u uv) statementsIn(dir string, rank int, committed map[string][]byte) []statement {
-	inProject := u.settings(dir, "pyproject.toml").Str("tool", "uv", "publish-url")
-	all := []statement{{index: inProject, file: path.Join(dir, "pyproject.toml"), rank: rank}}
-	file, err := manifest.Decode("uv.toml", committed[path.Join(dir, "uv.toml")])
-	if err != nil || file.Parse() != nil { // uv reports that
-		return all
+func (u uv) statementsIn(dir string, rank int, isCommitted func(file string) bool) []statement {
+	all := []statement{
+		{index: u.settings(dir, "pyproject.toml").Str("tool", "uv", "publish-url"), file: path.Join(dir, "pyproject.toml"), rank: rank},
+		{index: u.settings(dir, "uv.toml").Str("publish-url"), file: path.Join(dir, "uv.toml"), rank: rank},
 	}
-	return append(all, statement{index: file.Root.Str("publish-url"), file: path.Join(dir, "uv.toml"), rank: rank})
+	return slices.DeleteFunc(all, func(s statement) bool { return !isCommitted(s.file) })
 }
 
 // listedStatements returns the entries of publish.indexes that cover an artifact.

@@ -28,6 +28,7 @@ func TestOrderOfStatements(t *testing.T) {
 		"only another package":    {indexes: indexes{"public": {"@co/ab", "a"}}, wantRefusal: unstated},
 		"a star across the scope": {indexes: indexes{"public": {"*"}}, want: npmsPublic},
 		"a star within the scope": {indexes: indexes{"public": {"@c*"}}, want: npmsPublic},
+		"two patterns that tie":   {indexes: indexes{"public": {"@co*"}, house: {"*o/a"}}, wantRefusal: "names " + house},
 		"two equal statements":    {indexes: indexes{"public": {"@co/a"}, house: {"@co/a"}}, want: npmsPublic},
 
 		"the manifest alone": {files: files{"package.json": publishing("registry", house)}, want: house},
@@ -224,7 +225,7 @@ func TestBuildCannotStateAnIndex(t *testing.T) {
 		"the build edits the manifest":   {indexes: allPublic, built: own, wantRefusal: added},
 		"the build writes a scope":       {indexes: allPublic, built: files{".npmrc": "@co:registry=" + house}, wantRefusal: added},
 		"--index does not cover that":    {flags: []string{"public"}, built: own, wantRefusal: unstated},
-		"the build chooses a stated one": {indexes: indexes{"public": {"*"}, house: {"*"}}, built: own, want: house},
+		"the build chooses a stated one": {indexes: indexes{"public": {"@co/a"}, house: {"@co/a"}}, built: own, want: house},
 		"Yarn reads what the hooks have left": {
 			files: files{".yarnrc.yml": ""}, indexes: allPublic, built: own, inArchive: plain, wantRefusal: added,
 		},

@@ -66,8 +66,8 @@ func firstValue(tables []*manifest.Value, key string) (v *manifest.Value) {
 	return v
 }
 
-// namedIndex returns the entry of [[tool.uv.index]] that receives uploads: the one in UV_PUBLISH_INDEX, or else the project's only
-// one with a publish-url. It returns nil if there is none, or if a variable or the workspace sets the address for uploads.
+// namedIndex returns the entry of [[tool.uv.index]] that receives uploads: the one in UV_PUBLISH_INDEX, or else one of the
+// project's with a publish-url. It returns nil if the usual index does, as if a variable or the workspace sets the address for uploads.
 // An address in the user's files is only a default for all projects, so it does not compete with an entry.
 func (u uv) namedIndex() (*manifest.Value, error) {
 	takesUploads := func(entry *manifest.Value) bool { return entry.Str("publish-url") != "" }
@@ -86,16 +86,32 @@ func (u uv) namedIndex() (*manifest.Value, error) {
 	if u.ignoresFiles() || cmp.Or(u.getenv("UV_PUBLISH_URL"), u.getenv("UV_CONFIG_FILE"), project.Str("publish-url")) != "" {
 		return nil, nil
 	}
-	var found *manifest.Value
+	entries := make(map[index]*manifest.Value)
+	var indexes []index
 	for _, entry := range project.All("index") {
-		if takesUploads(entry) && found != nil {
-			return nil, fmt.Errorf("several indexes of uv have a publish-url. %s. Otherwise give %s an upload command in tesd.yaml",
-				adviseVariable("UV_PUBLISH_INDEX to its name"), u.Name)
-		} else if takesUploads(entry) {
-			found = entry
+		if x := pythonIndex(entry.Str("name"), entry.Str("publish-url")); takesUploads(entry) {
+			entries[x] = entry
+			indexes = append(indexes, x)
 		}
 	}
-	return found, nil
+	x, err := u.chooseIndex(indexes, u.usualIndex(), "UV_PUBLISH_INDEX to its name")
+	return entries[x], err
+}
+
+// usualIndex returns the index to which uv uploads unless it is given the name of an entry.
+func (u uv) usualIndex() index { return pythonIndex("", u.setting("UV_PUBLISH_URL", "publish-url")) }
+
+// checkURL returns the address that lists the files of the usual index, or "". A check-url that stands
+// beside another publish-url is for that index, and must not learn the name of this package.
+func (u uv) checkURL() string {
+	address, to := u.getenv("UV_PUBLISH_CHECK_URL"), u.usualIndex()
+	for _, table := range u.tables() {
+		beside := table.Str("publish-url")
+		if beside == "" || to.isAt(beside) || sameServer(table.Str("check-url"), to.address) {
+			address = cmp.Or(address, table.Str("check-url"))
+		}
+	}
+	return address
 }
 
 // lookUpSettings returns a uv.toml that has only one index, and the settings that say how to reach it.
