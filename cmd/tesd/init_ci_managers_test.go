@@ -98,7 +98,7 @@ func (c managerCase) newProjects(t *testing.T, gitea *forgetest.Gitea, index *in
 	}
 	maintainer.sh(maintainer.unpack(cmp.Or(c.workspace, c.name)) + `echo machine 127.0.0.1 login ada password ` + index.Token + ` > ../netrc
 		(. ../setup.sh); echo 'forge: gitea' > tesd.yaml; git add -A; git commit -q --amend --no-edit
-		git remote add origin $PROJECT.git; tesd init ` + flags + ` > ../checklist`)
+		git remote add origin $PROJECT.git; tesd init ` + flags + ` > ../checklist` + nameIndex)
 	maintainer.env = append(maintainer.env, "NETRC="+maintainer.dir+"/netrc") // for uv, which installs the Python packages
 	return maintainer, runner
 }

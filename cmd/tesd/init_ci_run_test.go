@@ -137,9 +137,13 @@ func (c pipelineCase) newProject(t *testing.T, gitea *forgetest.Gitea, token str
 		npm pkg set "scripts.preinstall=$spy && ! env | grep -v ^npm_ | grep -qF -e secret-request -e secret-identity -f $WORK/secrets/NPM_TOKEN"
 		npm pkg set "scripts.prepublishOnly=$spy" --workspaces
 		echo 'forge: gitea' > tesd.yaml; git remote add origin $PROJECT.git
-		tesd init ` + flags + ` > ../checklist`)
+		tesd init ` + flags + ` > ../checklist` + nameIndex)
 	return p
 }
+
+// nameIndex continues a script with the step that "tesd init" has printed, if it has printed one.
+const nameIndex = `
+	eval "$(sed -n 's/.*, run "\(tesd init --index .*\)", and commit.*/\1/p' ../checklist)"; tesd init --check`
 
 // useOldNPM makes npm one that cannot stage, as in some releases of Node 24. Installing npm@11 from the index brings the
 // real one back.

@@ -161,8 +161,8 @@ func planOf(publish []string) (args []string, isPredictable bool) {
 		switch arg := publish[i]; arg {
 		case "--snapshot", "--pull-request", "--wait", "--dry-run":
 			return nil, false
-		case "--push", "--push=false", "--upload", "--upload=false", "--each", "--take-over":
-		case "--build", "--lease", "--jobs", "--kill-after", "-o":
+		case "--push", "--push=false", "--upload", "--upload=false", "--each", "--take-over", "--command-sets-dist-tags":
+		case "--build", "--index", "--lease", "--jobs", "--kill-after", "-o":
 			i++
 		default:
 			args = append(args, arg)

@@ -104,7 +104,11 @@ func checkoutReaders() []readingCommand {
 			files: "-- pyproject.toml --\n[project]\nname = 'app'\nversion = '1.0.0'\n[tool.towncrier]\ndirectory = 'news'\n-- news/+a.bugfix.md --\nCafé\n",
 		},
 		{name: "settings of another tool", files: savedPackage + "-- .releaserc.json --\n" + `{"tagFormat": "app-${version}"}`, command: "init", prints: "app-{version}"},
-		{name: "npmrc", files: savedPackage + "-- .npmrc --\nregistry=http://127.0.0.1:1/\n", command: "init --upload", prints: "127.0.0.1:1"},
+		{
+			name: "npmrc", command: "init --check", prints: "covers this checkout",
+			files: "-- package.json --\n" + `{"name": "@co/app", "version": "1.0.0"}` + "\n-- .npmrc --\n@co:registry=http://127.0.0.1:1/\n" +
+				"-- tesd.yaml --\ninfer: false\ntag: v{version}\npublish: {upload: true}\n",
+		},
 		{
 			name: "scan", command: "scan $DIR --update $DIR/r.json", writes: map[string]string{"r.json": "package.json"},
 			files: savedPackage + "-- r.json --\n[\n" + `{"id": "app", "type": "component", "currentVersion": "1.0.0"}` + "\n]\n",

@@ -15,46 +15,6 @@ const startWithFix = `git init -qb main; git add -A; git commit -qm 'chore: star
 	echo >> $CODE; git commit -qam 'fix: one'
 `
 
-// TestAdviceForHiddenIndex checks, with the real uv, that a uv.toml which hides the index stops an
-// upload with exit code 1, and that each way out in the message then uploads the package.
-func TestAdviceForHiddenIndex(t *testing.T) {
-	testenv.SkipUnlessLong(t)
-	testenv.Need(t, "uv")
-	t.Parallel()
-	// The user's default stands for the public index. It is on the same server, but takes no upload.
-	const setUp = `mkdir -p ~/.config/uv repo/src/oak; cd repo; touch $CODE
-		echo "publish-url = '$INDEX/public/'" > ~/.config/uv/uv.toml
-		printf '%s\n' '[project]' 'name = "oak"' 'version = "1.0.0"' '[build-system]' 'requires = ["uv_build"]' 'build-backend = "uv_build"' \
-			'[[tool.uv.index]]' 'name = "house"' "url = '$INDEX/simple/'" "publish-url = '$INDEX/upload/'" > pyproject.toml
-	`
-	const (
-		ignore  = "mkdir -p .git/info; echo uv.toml > .git/info/exclude"
-		release = "tesd publish"
-		copyIt  = `sed -n '/tool.uv/,$p' pyproject.toml | sed s/tool.uv.// >> uv.toml`
-	)
-	for name, c := range map[string]struct{ before, advice string }{
-		"copy the entry":              {before: ignore, advice: copyIt},
-		"remove the file":             {before: ignore, advice: "rm uv.toml"},
-		"name an index":               {before: ignore, advice: `echo "publish-url = '$INDEX/upload/'" >> uv.toml`},
-		"copy it for a late upload":   {before: release, advice: copyIt},
-		"remove it for a late upload": {before: release, advice: "rm uv.toml"},
-		"a variable for a rerun":      {before: "! tesd publish -- false", advice: "export UV_PUBLISH_URL=$INDEX/upload/"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			index := indextest.Python(t)
-			p := newProject(t, index)
-			p.env = append(p.env, "INDEX="+index.URL, "CODE=src/oak/__init__.py")
-			const enter = "unset UV_PUBLISH_URL; cd repo\n"
-			p.sh(setUp + startWithFix + c.before + "\necho 'link-mode = \"copy\"' > uv.toml")
-
-			p.sh(enter+`tesd publish --upload || echo "exit code $?."`, "uv.toml hides", "exit code 1.")
-
-			p.sh(enter+c.advice+"; tesd publish --upload", "uploaded oak@1.0.1 with uv", "/upload/")
-		})
-	}
-}
-
 // TestIndexOfUV checks, with the real uv, that a package reaches the private index of its settings
 // or is refused. After a refusal, each way out must send the package to the intended index.
 func TestIndexOfUV(t *testing.T) {
@@ -70,10 +30,11 @@ func TestIndexOfUV(t *testing.T) {
 	`
 	const (
 		private, public = "/upload/", "/public/"
-		inMember        = `printf '%s\n' '[tool.uv.workspace]' 'members = ["packages/*"]' > pyproject.toml; entry >> $own`
-		inParent        = "entry | sed s/tool.uv.// > uv.toml"
-		ofMember        = "uv ignores the settings in packages/oak"
-		ofParent        = "above the project"
+		atTop           = `printf '%s\n' '[tool.uv]' "publish-url = '$INDEX/upload/'"`
+		inMember        = `printf '%s\n' '[tool.uv.workspace]' 'members = ["packages/*"]' > pyproject.toml; ` + atTop + " >> $own"
+		inParent        = `entry | sed s/tool.uv.// > uv.toml; echo "publish: {indexes: {'$INDEX/upload/': [oak]}}" > tesd.yaml`
+		ofMember        = "but packages/oak/pyproject.toml names"
+		ofParent        = "but tesd.yaml names"
 		commit          = "; git commit -qam 'chore: follow the advice'"
 	)
 	for name, c := range map[string]struct {
@@ -88,7 +49,7 @@ func TestIndexOfUV(t *testing.T) {
 		"UV_CONFIG_FILE beats an entry without a name": {
 			settings: "entry | grep -v ^name >> $own; export UV_CONFIG_FILE=~/.config/uv/uv.toml", want: public,
 		},
-		"a member's index is meant for all": {settings: inMember, refusal: ofMember, advice: "entry >> pyproject.toml" + commit, want: private},
+		"a member's index is meant for all": {settings: inMember, refusal: ofMember, advice: atTop + " >> pyproject.toml" + commit, want: private},
 		"a member's index is not meant": {
 			settings: inMember, refusal: ofMember, advice: "grep -v publish-url $own > ../rest; cp ../rest $own" + commit, want: public,
 		},
@@ -100,7 +61,9 @@ func TestIndexOfUV(t *testing.T) {
 		"a member's index by its address": {settings: inMember, refusal: ofMember, advice: "export UV_PUBLISH_URL=$INDEX/upload/", want: private},
 		"a parent's index by its name":    {settings: inParent, refusal: ofParent, advice: "export UV_PUBLISH_INDEX=house", want: private},
 		"a parent's index by its address": {settings: inParent, refusal: ofParent, advice: "export UV_PUBLISH_URL=$INDEX/upload/", want: private},
-		"a parent's index is not meant":   {settings: inParent, refusal: ofParent, advice: "export UV_PUBLISH_URL=$INDEX/public/", want: public},
+		"an entry for trials is not listed": {
+			settings: `entry >> $own; echo "publish: {indexes: {'$INDEX/public/': [oak]}}" > tesd.yaml`, want: public,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -40,7 +40,7 @@ func recordDistTags(t *testing.T, index *indextest.Index) func() map[string]stri
 
 // TestDistTagsOfOwnCommand checks, with the real package managers, that one upload command gives a
 // final version, a candidate and a hotfix their dist-tags. A tool that does not take them from the
-// environment gets a warning, whose advice the test types into a shell.
+// environment is refused, and the test types the advice into a shell.
 func TestDistTagsOfOwnCommand(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -49,9 +49,8 @@ func TestDistTagsOfOwnCommand(t *testing.T) {
 			echo '{"name": "oak", "version": "1.0.0", "publishConfig": {'"$PUBLISH_CONFIG"'}}' > package.json
 			case $COMMAND in yarn*) touch yarn.lock; yarn install --no-immutable ;; esac
 		`
-		takeAdvice = `tesd publish --dry-run --preid rc -- $COMMAND 2> ../said
-			COMMAND=$(grep '^tesd: warning' ../said | grep -o "sh -c '.*'" | sed "s/COMMAND/$COMMAND/")
-			[ -n "$COMMAND" ]
+		takeAdvice = `if tesd publish --dry-run --preid rc -- $COMMAND 2> ../said; then exit 1; fi
+			COMMAND=$(grep -o "sh -c '.*'" ../said)
 		`
 		afterDashes = `release() { eval "tesd publish $* -- $COMMAND"; }` + "\n"
 		withEach    = `release() { eval "tesd publish $* --each -- $COMMAND"; }` + "\n"
@@ -71,9 +70,10 @@ func TestDistTagsOfOwnCommand(t *testing.T) {
 	}{
 		{name: "npm", command: "npm publish", way: afterDashes},
 		{name: "npm against the manifest", command: "npm publish", publishConfig: `"tag": "latest"`, needsAdvice: true, way: afterDashes},
-		{name: "pnpm", command: "pnpm publish --no-git-checks", way: afterDashes},
-		{name: "pnpm with --each", command: "pnpm publish --no-git-checks", way: withEach},
-		{name: "pnpm in the settings", command: "pnpm publish --no-git-checks", way: inSettings},
+		{name: "pnpm", command: "pnpm publish --no-git-checks", needsAdvice: true, way: afterDashes},
+		{name: "pnpm with --each", command: "pnpm publish --no-git-checks", needsAdvice: true, way: withEach},
+		{name: "pnpm in the settings", command: "pnpm publish --no-git-checks", needsAdvice: true, way: inSettings},
+		{name: "Bun", command: "bun publish", needsAdvice: true, way: afterDashes},
 		{name: "Yarn", command: "yarn npm publish", needsAdvice: true, way: afterDashes},
 		{name: "Yarn in the settings", command: "yarn npm publish", needsAdvice: true, way: inSettings},
 	} {

@@ -151,23 +151,15 @@ func TestStagingInAnotherIndex(t *testing.T) {
 	}
 }
 
-// TestStagingNeedsBunsRegistry checks that npm stages nothing in its own registry if tesd cannot tell it that of Bun.
+// TestStagingNeedsBunsRegistry checks that npm stages nothing if Bun's registry is unusable or unstated.
 func TestStagingNeedsBunsRegistry(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	p := newStagingProject(t, "bun", indextest.EmptyNPM(t))
-	p.sh(`echo '[install' > ~/.bunfig.toml; cd repo; ! tesd publish --offline`, "cannot tell to which index")
 	p.sh(`echo 'install.scopes.bun = "$OWN"' > ~/.bunfig.toml; cd repo; ! tesd publish --offline`, "Name it by a plain URL")
-	p.sh(`rm ~/.bunfig.toml; cd repo; echo NPM_CONFIG_REGISTRY=$npm_config_registry > .env; git add .env; git commit -qm "chore: add .env"
-		! tesd publish --offline`, ".env names a registry")
-	p.sh(`cd repo; git rm -q .env; printf '%s\n' .env .npmrc >> .gitignore; git commit -qam "chore: ignore settings"`)
-
-	// Nobody can read a link to itself, not even root.
-	for _, name := range []string{".env", ".npmrc"} {
-		p.sh("cd repo; ln -s "+name+" "+name+"; ! tesd publish --offline; rm "+name, "cannot tell to which index", name+": too many")
-	}
+	p.sh(`echo 'install.scopes.bun = "https://other.example/"' > ~/.bunfig.toml; cd repo; ! tesd publish --offline`, "no committed file names the index")
 	p.wantPending()
 
-	p.sh("cd repo; mkdir .env; tesd publish --offline") // a folder has no settings
+	p.sh("rm ~/.bunfig.toml; cd repo; tesd publish --offline")
 	p.wantPending(p.kelp+"@2.0.0", p.reef+"@2.0.0")
 }

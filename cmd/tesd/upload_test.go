@@ -86,7 +86,8 @@ func TestUpload(t *testing.T) {
 		e.Values["state"] = &uploadState{tb: tb}
 		e.Vars = append(append(e.Vars, testenv.Confine(tb, e.WorkDir)...), gitEnviron()...)
 		e.Vars = append(e.Vars, "PATH="+bin+":"+os.Getenv("PATH"), "TESD="+commandName, "GORACE=atexit_sleep_ms=0",
-			"TESD_ENDPOINTS="+clienttest.New(tb).URL, "INDEX="+tb.TempDir(), "UPLOADS="+filepath.Join(e.WorkDir, "uploads"))
+			"TESD_ENDPOINTS="+clienttest.New(tb).URL, "INDEX="+tb.TempDir(), "UPLOADS="+filepath.Join(e.WorkDir, "uploads"),
+			"TESD_INDEX=public,127.0.0.1") // the scripts about indexes clear it
 		return txtar.Write(txtar.Parse([]byte(npmCheckout)), e.WorkDir)
 	}})
 }

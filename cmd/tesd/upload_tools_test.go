@@ -20,6 +20,7 @@ import (
 )
 
 // A project is a folder in which scripts run with tesd, a node of their own, and package managers that reach only one index.
+// TESD_INDEX allows that one.
 type project struct {
 	tb  testing.TB
 	dir string
@@ -28,7 +29,8 @@ type project struct {
 
 func newProject(tb testing.TB, index *indextest.Index) *project {
 	testenv.Need(tb, "git", "sh")
-	return &project{tb, tb.TempDir(), slices.Concat(index.Environ, gitEnviron(), []string{"TESD_ENDPOINTS=" + clienttest.New(tb).URL})}
+	own := []string{"TESD_ENDPOINTS=" + clienttest.New(tb).URL, "TESD_INDEX=127.0.0.1"}
+	return &project{tb, tb.TempDir(), slices.Concat(index.Environ, gitEnviron(), own)}
 }
 
 // sh runs a script that must succeed, and checks that its output contains the texts.

@@ -44,7 +44,7 @@ func newWorld(t *testing.T, binary string) *world {
 	w.forge.Intercept(w.refusePage)
 	w.environ = append(testenv.Confine(t, w.dir),
 		"W="+w.dir, "TESD="+binary, "TESD_ENDPOINTS="+w.cluster.URL, "TESD_REGISTRY="+registry,
-		"FORGE="+w.forge.URL, "TESD_FORGE_TOKEN="+forgetest.Token)
+		"FORGE="+w.forge.URL, "TESD_FORGE_TOKEN="+forgetest.Token, "TESD_COMMAND_SETS_DIST_TAGS=true")
 	return w
 }
 
@@ -132,6 +132,7 @@ func (w *world) script(comment string) string {
 # "go test ./internal/test/histories -run Script -v -histories.script FILE".
 : "${TESD_ENDPOINTS:?}"
 export W="${W:-$(mktemp -d)}" TESD_REGISTRY="${TESD_REGISTRY:-team-$$}"
+export TESD_COMMAND_SETS_DIST_TAGS=true # the upload command only writes a file
 
 %s
 # The history.

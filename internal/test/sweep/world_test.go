@@ -107,6 +107,7 @@ func newWorld(t *testing.T, bin string, s scenario) *world {
 		"PATH=" + bin + ":" + os.Getenv("PATH"), "HOME=" + w.dir, "TMPDIR=" + w.dir, "GIT_CONFIG_NOSYSTEM=1", "GIT_TEMPLATE_DIR=",
 		"BIN=" + bin, "WORLD=" + w.dir, "ORIGIN=" + origin, "ARGS=" + s.args,
 		"TESD_ENDPOINTS=" + cluster, "TESD_FORGE_TOKEN=" + forgetest.Token,
+		"TESD_INDEX=public", "TESD_COMMAND_SETS_DIST_TAGS=true", // the fake npm names no registry, and the command is a file
 	}
 	must(t, os.WriteFile(w.path(".gitconfig"), fmt.Appendf(nil, gitSettings, "file://"+w.path("remote"), origin), 0o666))
 	must(t, os.Mkdir(w.path("dev"), 0o777))
