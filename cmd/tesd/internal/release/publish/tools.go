@@ -46,6 +46,8 @@ type commands struct {
 	plan     *plan.Plan
 	reserved *client.ReserveResponse
 	isDryRun bool
+
+	hasLeftovers bool // see [upload.PackOptions.HasLeftovers]
 }
 
 func (a *attempt) commands() commands {

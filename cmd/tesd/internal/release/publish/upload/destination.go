@@ -43,7 +43,7 @@ func (b *Batch) locate(ctx context.Context, a *artifact) {
 		return
 	}
 	b.checkout.notePath(x.address)
-	x.addsProvenance = a.destination.addsProvenance && x.isAt(a.destination.address)
+	x.addsProvenance = a.destination.addsProvenance && x.isSameAs(a.destination)
 	a.destination = x
 	a.refusal = b.checkStated(a)
 	if m, isBun := a.manager.(bun); isBun && a.refusal == nil {
