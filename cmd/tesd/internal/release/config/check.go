@@ -79,7 +79,7 @@ func checkString(test, text string) (string, error) {
 var commitID = lazyregexp.New(`^[0-9a-f]{7,64}$`)
 
 // index matches a name or a host, an address, and anything that starts with a variable.
-var index = lazyregexp.New(`^([^/\s]+|[\w+]+://[^/\s]\S*|\$\S+)$`)
+var index = lazyregexp.New(`^([^/\s,"]+|[\w+]+://[^/\s]\S*|\$\S+)$`)
 
 // CheckIndex returns an error unless a text can name a package index. The error does not repeat the
 // text, which may contain a token.

@@ -31,7 +31,7 @@ func TestCommandMustPassDistTag(t *testing.T) {
 		want string // a part of the error, or "" for none
 	}{
 		{name: "npm", command: "npm publish"},
-		{name: "pnpm", command: "pnpm publish", want: "Run it as: sh -c '" + advised + "'"},
+		{name: "pnpm", command: "pnpm publish", want: "Give tesd this command instead: -- sh -c '" + advised + "'"},
 		{name: "the advice", command: "sh -c", script: advised},
 		{name: "a shell with options", command: "/bin/bash -eo pipefail -c", script: "npm publish"},
 		{name: "no whole command as advice", command: "npm run release", want: "Give the tool that publishes the flag"},

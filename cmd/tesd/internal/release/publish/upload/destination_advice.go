@@ -97,8 +97,15 @@ func (b *Batch) explainUnstated(ctx context.Context, artifacts []*artifact) stri
 		indexes = append(indexes, index)
 		flags = append(flags, "--index", index)
 	}
-	return fmt.Sprintf("%s, add %s to the command, or add %s to the variable TESD_INDEX.",
+	advice := fmt.Sprintf("%s, add %s to the command, or add %s to the variable TESD_INDEX.",
 		u, phrase.ShellCommand(flags...), strings.Join(indexes, ","))
+	if len(indexes) > 1 {
+		advice += " That allows each of these indexes for all of these packages, so use it only with the settings of this run."
+	}
+	if b.IsSpent {
+		advice += "\nThis release has begun, so finish it before you commit a setting."
+	}
+	return advice
 }
 
 // CheckStated returns an error unless a committed file or [Permissions.OtherIndexes] names the
@@ -129,7 +136,7 @@ func (c *Checkout) CheckStated(ctx context.Context) error {
 	for _, index := range distinct(slices.AppendSeq(indexes, maps.Keys(c.Indexes))) {
 		entries = append(entries, strconv.Quote(index)+": "+inYAML(slices.Concat(c.Indexes[index], u.names[index])))
 	}
-	return fmt.Errorf("%s, commit this in the block \"publish\" of tesd.yaml:\n  indexes: {%s}", u, strings.Join(entries, ", "))
+	return fmt.Errorf("%s, %s\n  indexes: {%s}", u, commitSetting, strings.Join(entries, ", "))
 }
 
 // unstated describes the artifacts that lack a statement.
@@ -164,6 +171,9 @@ func (u unstated) String() string {
 	}
 	return b.String() + "If the indexes are right"
 }
+
+// commitSetting precedes a line for tesd.yaml that includes the present values of its key.
+const commitSetting = `commit this line in the block "publish" of tesd.yaml, in place of any earlier value:`
 
 // inYAML returns a list such as ["a", "b"].
 func inYAML(texts []string) string {

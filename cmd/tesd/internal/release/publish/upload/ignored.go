@@ -2,7 +2,6 @@ package upload
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -145,11 +144,12 @@ func (b *Batch) unnamedError(artifacts []*artifact, files []string) error {
 			flags = append(flags, "--generated", file)
 		}
 	}
-	lines := []string{fmt.Sprintf("cannot upload %s with files that git ignores, and that nothing names.", phrase.AllOf(namesOf(artifacts)))}
+	var lines []string
 	if others != nil {
 		// The field "files" is no advice, because it would turn off .npmignore.
-		lines = append(lines, "These may hold secrets, so move them out of the package, or keep the build from writing them: "+strings.Join(others, ", "),
-			"If one belongs in the package, and all its users may see it, add its path to publish.generated in tesd.yaml, or pass it with --generated or in TESD_GENERATED.")
+		lines = append(lines, "These may hold secrets, so move them out of the package: "+strings.Join(others, ", "),
+			"If one belongs in the package, as the output of an earlier build can, and all its users may see it, "+
+				"add its path to publish.generated in tesd.yaml, or pass it with --generated or in TESD_GENERATED.")
 	}
 	const condition = "The build has written the following files. If all users of the package may see them, "
 	switch {
@@ -157,7 +157,8 @@ func (b *Batch) unnamedError(artifacts []*artifact, files []string) error {
 	case b.isFixed():
 		lines = append(lines, condition+"add this to the command, or their paths to the variable TESD_GENERATED:", "  "+phrase.ShellCommand(flags...))
 	default:
-		lines = append(lines, condition+`commit this in the block "publish" of tesd.yaml:`, "  generated: "+inYAML(slices.Concat(b.checkout.Generated, built)))
+		lines = append(lines, condition+commitSetting, "  generated: "+inYAML(slices.Concat(b.checkout.Generated, built)))
 	}
-	return &PackError{artifacts[0].pkg, errors.New(strings.Join(lines, "\n"))}
+	cause := fmt.Errorf("cannot upload %s with files that git ignores, and that nothing names", phrase.AllOf(namesOf(artifacts)))
+	return &PackError{artifacts[0].pkg, &RefusalError{cause, strings.Join(lines, "\n")}}
 }

@@ -8,7 +8,7 @@ import (
 // The two parts of the refusal of ignored files. Each is followed by its files.
 const (
 	readyLine   = "\n  generated: "
-	mayBeSecret = "move them out of the package, or keep the build from writing them: "
+	mayBeSecret = "move them out of the package: "
 )
 
 // runBuilds is [runCases] for cases that may go to the public index, and are all packed.
