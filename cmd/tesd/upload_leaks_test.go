@@ -104,8 +104,8 @@ func TestIndexMustBeStated(t *testing.T) {
 	}
 }
 
-// TestTwoIndexes checks, with the real npm, that the advice for one workspace with two indexes sends
-// each package to its own, with its own token, and that no message has the token in a path.
+// TestTwoIndexes checks, with the real npm, that the advice for one workspace with two indexes
+// sends each package to its own, with its own token, and that no message has the token in a path.
 func TestTwoIndexes(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	testenv.Need(t, "npm")
@@ -191,8 +191,8 @@ func TestSecretsThatLeaveNoTrace(t *testing.T) {
 	}
 }
 
-// TestCheckURLOfAnotherIndex checks, with the real uv, that the index in the user's settings does not
-// learn the name of a package that goes elsewhere.
+// TestCheckURLOfAnotherIndex checks, with the real uv, that the index in the user's settings does
+// not learn the name of a package that goes elsewhere.
 func TestCheckURLOfAnotherIndex(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

@@ -151,7 +151,8 @@ func TestStagingInAnotherIndex(t *testing.T) {
 	}
 }
 
-// TestStagingNeedsBunsRegistry checks that npm stages nothing if Bun's registry is unusable or unstated.
+// TestStagingNeedsBunsRegistry checks that npm stages nothing if Bun's registry is unusable or
+// unstated.
 func TestStagingNeedsBunsRegistry(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
@@ -24,16 +23,6 @@ func Settings(pr *plan.Project) (settings []config.Setting, unconverted []string
 	}
 	c.listUnreadTools()
 	return c.settings, c.unconverted, nil
-}
-
-// harmlessOption matches the unconverted options that cannot keep a package private. release-please uploads nothing, and the
-// keys of the other tools are about branches, commits or notes.
-var harmlessOption = lazyregexp.New(`^\S*release-please|^\S+: (\S*\.)?` +
-	`(branches|releaseRules|preset|presetConfig|parserOpts|writerOpts|changelog\w*|conventionalCommits|message|assets|pr_\w+)[ .\[]`)
-
-// MayAffectUploads reports whether an unconverted line of [Settings] may be about an option that keeps a package private.
-func MayAffectUploads(line string) bool {
-	return !harmlessOption.MatchString(line) && !strings.HasSuffix(line, rangesNote) && !strings.HasSuffix(line, fixedModeNote)
 }
 
 // A converter collects the settings that the options of other tools amount to.

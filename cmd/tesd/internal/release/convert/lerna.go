@@ -69,8 +69,6 @@ func (f lernaFile) packages() (packages []*plan.Package) {
 	return packages
 }
 
-const fixedModeNote = "in fixed mode, Lerna releases only the changed packages and their dependents, but tesd releases all packages each time"
-
 // listFixedMode says how a group differs from Lerna's fixed mode, unless forcePublish already makes
 // Lerna release every package.
 func (f lernaFile) listFixedMode() {
@@ -79,7 +77,7 @@ func (f lernaFile) listFixedMode() {
 		return o.is("true") || o.is("*")
 	})
 	if !f.independent() && !releasesAll && len(f.packages()) > 1 {
-		f.unconverted = append(f.unconverted, f.mode.file+": "+fixedModeNote)
+		f.unconverted = append(f.unconverted, f.mode.file+": in fixed mode, Lerna releases only the changed packages and their dependents, but tesd releases all packages each time")
 	}
 }
 

@@ -131,11 +131,9 @@ func (f semanticReleaseFile) convertBranches() {
 	}
 }
 
-const rangesNote = "a version outside the range of a branch such as 1.x gets a warning, and is not refused"
-
 // listRanges says that tesd does not enforce the range of a maintenance branch.
 func (f semanticReleaseFile) listRanges() {
-	f.unconverted = append(f.unconverted, f.root.file+": "+rangesNote)
+	f.unconverted = append(f.unconverted, f.root.file+": a version outside the range of a branch such as 1.x gets a warning, and is not refused")
 }
 
 // convertPrerelease converts a branch such as {"name": "next", "prerelease": "rc"} to

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/cmd/tesd/internal/shell"
 )
@@ -67,7 +66,7 @@ func (v values) gitlabIDTokens(ctx context.Context) (tokens []idToken) {
 
 // npmHost returns the host to which a job uploads the first npm package, or else a reference to [npmHostVariable].
 func (v values) npmHost(ctx context.Context) string {
-	registry := upload.JobLogin(ctx, v.root, v.firstNPM).Registry
+	registry := v.jobLogin(ctx, v.firstNPM).Registry
 	if registry == "" {
 		registry = v.npmSetting(ctx, v.firstNPM.Root, "registry")
 	}

@@ -26,7 +26,7 @@ func (a *attempt) upload(ctx context.Context) error {
 		return err
 	}
 	t := &reservationTracker{decision: a.decision, reservation: a.reservation, uploader: a.uploader, progress: progress}
-	u := uploads{releases: a.decision.Releases, tracker: t, uncommitted: a.stage.hasEdits(), aside: a.work.leftovers}
+	u := uploads{releases: a.decision.Releases, tracker: t, uncommitted: a.stage.hasEdits()}
 
 	// The command may call tesd, which needs the lock. But if the work tree has edits, it stays locked, because another run
 	// would undo them.

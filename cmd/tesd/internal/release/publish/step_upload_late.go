@@ -204,7 +204,7 @@ func (a *attempt) sendLate(ctx context.Context, found *findings, late *lateUploa
 		return errors.Join(err, s.undo(ctx))
 	}
 	t := &lateTracker{run: a.run, late: late, reserved: commands.reserved}
-	err = a.uploader.upload(ctx, uploads{releases: late.plan.Releases, tracker: t, uncommitted: s.hasEdits(), aside: s.aside})
+	err = a.uploader.upload(ctx, uploads{releases: late.plan.Releases, tracker: t, uncommitted: s.hasEdits()})
 	err = errors.Join(err, s.leave(ctx))
 	if int(t.uploaded.Load()) == len(late.missing) { // even if a hook has failed afterwards
 		a.noteLateUpload(ctx, late)

@@ -30,11 +30,12 @@ func openUploads(pr *plan.Project, environ []string, permissions upload.Permissi
 	return c
 }
 
-// ListUnder adds each package that lacks an index to a proposal, under the index that the user has named.
+// ListUnder adds each package that lacks an index to a proposal, under the index that the user has
+// named.
 func ListUnder(ctx context.Context, p *checkout.Proposal, environ []string, index string) error {
 	names, elsewhere, err := openOffline(p.Project, environ, nil).WithoutIndex(ctx, index)
 	if elsewhere != nil {
-		p.Caveats = append(p.Caveats, "these are not listed as public, because their settings choose another index: "+phrase.AllOf(elsewhere)+
+		p.Caveats = append(p.Caveats, "these are not listed as public, because their settings may choose another index: "+phrase.AllOf(elsewhere)+
 			". If everybody may see one, add it to publish.indexes yourself")
 	}
 	p.AddIndex(index, names)

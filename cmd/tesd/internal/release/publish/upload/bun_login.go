@@ -24,15 +24,16 @@ func (b bun) tokenVariable() string {
 
 // loginEnv returns the variable that makes Bun send a registry its own token, if Bun needs one.
 //
-// Before version 1.4, Bun chooses the login of the general registry in its files, and keeps it when a
-// flag or a variable names another registry. The error says that tesd cannot prevent that.
+// Before version 1.4, Bun chooses the login of the general registry in its files, and keeps it when
+// a flag or a variable names another registry. The error says that tesd cannot prevent that.
 func (b bun) loginEnv(ctx context.Context, to index) ([]string, error) {
 	version, _ := b.sharedQuery(ctx, command{dir: b.Root, args: []string{"bun", "--version"}})
 	isOld := semver.IsValid("v"+version) && semver.Compare("v"+version, "v1.4") < 0
 	if !isOld || b.tokenVariable() != "" || to.address == "" || to.isAt(b.scopeRegistry()) {
 		return nil, nil
 	}
-	// In those versions, each .npmrc beats each bunfig.toml, and npm's setting "userconfig" has no effect.
+	// In those versions, each .npmrc beats each bunfig.toml, and npm's setting "userconfig" has no
+	// effect.
 	inNPMRC := func(dir, key string) string { return b.npmrcValue(filepath.Join(dir, ".npmrc"), key) }
 	project, home := b.path(b.settingsDir()), filepath.Dir(b.userBunfig())
 	inBunfig, _ := b.expand(b.bunfigRegistry("registry"))

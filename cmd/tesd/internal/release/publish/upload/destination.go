@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
 
 // An artifact may only go to an index that somebody has stated. tesd asks the package manager where
@@ -23,7 +24,8 @@ var (
 )
 
 // Locate finds the index of each package, and returns an error unless all of them are stated. It
-// sends no request. A package is neither looked up nor uploaded before Locate has accepted its index.
+// sends no request. A package is neither looked up nor uploaded before Locate has accepted its
+// index.
 func (b *Batch) Locate(ctx context.Context) error {
 	err := b.eachArtifact(ctx, func(ctx context.Context, _ int, a *artifact) error {
 		b.locate(ctx, a)
@@ -72,8 +74,9 @@ func (b *Batch) checkStated(a *artifact) error {
 	return nil
 }
 
-// isObeyedByEveryVersion reports whether publishConfig.registry or a scope's line in the workspace's
-// .npmrc names the destination. The versions of pnpm and Bun disagree about other settings.
+// isObeyedByEveryVersion reports whether publishConfig.registry or a scope's line in the
+// workspace's .npmrc names the destination. The versions of pnpm and Bun disagree about other
+// settings.
 func (a *artifact) isObeyedByEveryVersion() bool {
 	p := a.manager.(nodeManager).node()
 	ofScope := p.npmrcValue(p.path(path.Join(p.Root, ".npmrc")), p.scopeKey())
@@ -90,7 +93,10 @@ func (c *Checkout) WithoutIndex(ctx context.Context, index string) (names, elsew
 	artifacts, err := c.withoutIndex(ctx)
 	for _, a := range artifacts {
 		if index == PublicIndex {
-			if x, err := a.index(ctx); err == nil && !x.public && !x.isGeneral {
+			// For Python, the list also chooses the index, so there an unknown one must not become
+			// public.
+			x, err := a.index(ctx)
+			if err == nil && !x.public && !x.isGeneral || err != nil && a.Ecosystem == workspace.Python {
 				elsewhere = append(elsewhere, a.Name)
 				continue
 			}
@@ -100,7 +106,8 @@ func (c *Checkout) WithoutIndex(ctx context.Context, index string) (names, elsew
 	return names, elsewhere, err
 }
 
-// withoutIndex counts each file that git does not ignore, because the user may be about to commit it.
+// withoutIndex counts each file that git does not ignore, because the user may be about to commit
+// it.
 func (c *Checkout) withoutIndex(ctx context.Context) (unstated []*artifact, err error) {
 	tree := c.newWorkTree()
 	err = tree.add(ctx, ".", func(string, ...any) {})

@@ -65,7 +65,7 @@ func (a *artifact) indexSettings() string {
 	case cargo:
 		return "publish in Cargo.toml or CARGO_REGISTRY_DEFAULT"
 	case uv:
-		return "publish-url in the workspace's root or UV_PUBLISH_URL"
+		return "publish-url in the workspace's pyproject.toml or uv.toml, or UV_PUBLISH_URL"
 	case poetry:
 		return "repositories.NAME.url in poetry.toml or POETRY_REPOSITORIES_NAME_URL"
 	case yarn:

@@ -219,7 +219,7 @@ func TestRegistriesOfPNPM(t *testing.T) {
 			writeFile(t, root, "pnpm-workspace.yaml", c.settings)
 			writeFile(t, root, "pnpm-lock.yaml", c.lock)
 
-			got := upload.JobLogin(t.Context(), root, artifactsOf(t, root)[0]).Registry
+			got := upload.JobLogin(t.Context(), root, nil, artifactsOf(t, root)[0]).Registry
 
 			if got != c.want {
 				t.Errorf("the job logs in to %q; want %q", got, c.want)

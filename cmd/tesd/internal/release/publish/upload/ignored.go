@@ -56,8 +56,8 @@ func (t *workTree) unnamedFiles(ecosystem string, s selection, packed []string) 
 	return unnamed
 }
 
-// sourceOf returns the file of the checkout from which a file was packed. A bundled dependency can be
-// a link from node_modules to another folder of the checkout.
+// sourceOf returns the file of the checkout from which a file was packed. A bundled dependency can
+// be a link from node_modules to another folder of the checkout.
 func (t *workTree) sourceOf(dir, name string) string {
 	file := path.Join(dir, name)
 	if !strings.HasPrefix(name, "node_modules/") {
@@ -109,8 +109,8 @@ func declaresOneOf(file string, sorted []string) bool {
 	return found
 }
 
-// document matches the name of a README, a license, a notice or a changelog, which are meant for the
-// users of a package. Any other tracked file may be private.
+// document matches the name of a README, a license, a notice or a changelog, which are meant for
+// the users of a package. Any other tracked file may be private.
 var document = lazyregexp.New(`(?i)^(readme|licen[cs]e(-mit|-apache)?|copying|notice|changelog|changes|history)(\.(md|markdown|rst|txt))?$`)
 
 func (t *workTree) bySize(files []string) map[int64][]string {
@@ -123,7 +123,8 @@ func (t *workTree) bySize(files []string) map[int64][]string {
 	return sizes
 }
 
-// isCopy reports whether a file has the same bytes as one of some originals, which are listed by size.
+// isCopy reports whether a file has the same bytes as one of some originals, which are listed by
+// size.
 func (t *workTree) isCopy(file string, originals map[int64][]string) bool {
 	text, err := os.ReadFile(t.path(file))
 	return err == nil && slices.ContainsFunc(originals[int64(len(text))], func(name string) bool {

@@ -26,7 +26,8 @@ type Login struct {
 	// general setting decides, which the job's machine can override.
 	Registry string
 
-	// NPMHost is the host of the registry to which npm, pnpm or Bun uploads, if the checkout names it.
+	// NPMHost is the host of the registry to which npm, pnpm or Bun uploads, if the checkout names
+	// it.
 	NPMHost string
 
 	// UsesNPM is set if npm itself may upload the package, as it does for pnpm up to version 10.
@@ -37,10 +38,12 @@ type Login struct {
 }
 
 // JobLogin finds the index of an artifact as its upload will, but from the files of the checkout
-// alone, because a job lacks the variables and the settings of this user. It runs no program.
-func JobLogin(ctx context.Context, root string, a workspace.Artifact) Login {
+// alone, because a job lacks the variables and the settings of this user. It runs no package
+// manager. indexes is the setting publish.indexes.
+func JobLogin(ctx context.Context, root string, indexes map[string][]string, a workspace.Artifact) Login {
 	c := Open(root, []string{"CI=true", "HOME=" + os.DevNull})
 	c.isForJob = true
+	c.Indexes = indexes
 	m := c.manager(a)
 	x, _ := m.index(ctx)                          // the job reports an error
 	if isInIgnoredFile(ctx, root, a, x.address) { // the job lacks that file, and the address may hold a token
@@ -58,7 +61,8 @@ func JobLogin(ctx context.Context, root string, a workspace.Artifact) Login {
 	return l
 }
 
-// isInIgnoredFile reports whether git ignores a file with settings of npm, Yarn or Bun that has an address.
+// isInIgnoredFile reports whether an address comes from a settings file of npm, Yarn or Bun that
+// git ignores.
 func isInIgnoredFile(ctx context.Context, root string, a workspace.Artifact, address string) bool {
 	c := Open(root, os.Environ())
 	for _, dir := range []string{a.Dir, a.Root} {

@@ -39,8 +39,8 @@ type nodePackage struct {
 	target
 	isNew *atomic.Bool // a look-up has shown that the registry has no version of it
 
-	// registries is the publishConfig from which the upload takes its registry. After packing, it is
-	// that of the archive.
+	// registries is the publishConfig from which the upload takes its registry. After packing, it
+	// is that of the archive.
 	registries *manifest.Value
 }
 
@@ -49,8 +49,9 @@ type nodeManager interface{ node() nodePackage }
 
 func (p nodePackage) node() nodePackage { return p }
 
-// manager chooses the package manager that the workspace declares, or else the one whose files it has. Yarn 1 shares
-// its settings with npm and cannot publish without editing the manifest, so npm stands in for it.
+// manager chooses the package manager that the workspace declares, or else the one whose files it
+// has. Yarn 1 shares its settings with npm and cannot publish without editing the manifest, so npm
+// stands in for it.
 func (p nodePackage) manager() manager {
 	var ofBun manager = bun{p}
 	if p.Stages {

@@ -110,8 +110,8 @@ func (p nodePackage) askWithoutSettings(ctx context.Context) string {
 }
 
 // dryRun returns the registry to which pnpm or Bun would upload the package. It returns "" if the
-// tool may not be asked, or gives no complete answer. The error matches [ErrCredentials] if Bun has no
-// login for the registry of a scope. Any other says why tesd would not start the upload itself.
+// tool may not be asked, or gives no complete answer. The error matches [ErrCredentials] if Bun has
+// no login for the registry of a scope. Any other says why tesd would not start the upload itself.
 func (p nodePackage) dryRun(ctx context.Context) (address string, err error) {
 	d := dryRunnerOf(p.manager())
 	if d == nil || p.isForJob {

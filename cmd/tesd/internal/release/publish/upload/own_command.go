@@ -112,7 +112,8 @@ func hasLiteralTag(call string) bool {
 	return tag != LatestTag && matches(`^\w[\w.-]*$`, tag)
 }
 
-// TakesFlag reports whether [DistTagFlag] at the end of the command reaches the tool that publishes.
+// TakesFlag reports whether [DistTagFlag] at the end of the command reaches the tool that
+// publishes.
 func (c *OwnCommand) TakesFlag() bool {
 	const tool = `((npx|bunx|pnpm( exec)?|yarn) )?(npm|pnpm|yarn( npm)?|bun|changeset)`
 	return matches(`^`+tool+`( -r| --recursive)? publish( [\w@/.:=-]+)*$`, c.Text) && !tagFlag.MatchString(c.Text)
@@ -120,9 +121,9 @@ func (c *OwnCommand) TakesFlag() bool {
 
 // Env returns the variables that give the command a dist-tag, which can be empty.
 //
-// npm_config_tag makes the "npm info" of Changesets miss every package, so that it sends old versions
-// again. So Changesets does not get that variable once it has a flag. pnpm 11 and later have
-// their own variable, in which "latest" would only override the user's settings.
+// npm_config_tag makes the "npm info" of Changesets miss every package, so that it sends old
+// versions again. So Changesets does not get that variable once it has a flag. pnpm 11 and later
+// have their own variable, in which "latest" would only override the user's settings.
 func (c *OwnCommand) Env(tag string, getenv func(string) string) []string {
 	env := []string{"TESD_DIST_TAG=" + tag}
 	hasFlag := func(call string) bool { return isChangesets(call) && (c.reads("TESD_DIST_TAG") || hasLiteralTag(call)) }

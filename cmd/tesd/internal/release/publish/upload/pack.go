@@ -21,8 +21,9 @@ type PackOptions struct {
 	HasBuild    bool      // the user has said what builds the packages, so old ignored files deserve no warning
 	DryRun      bool      // nothing will be uploaded, so the rules of the public indexes only warn
 
-	// HasLeftovers is set if untracked files were set aside after [Batch.Check]. One of them may have
-	// chosen an index, so a package must then keep its destination, even if another one is allowed too.
+	// HasLeftovers is set if untracked files were set aside after [Batch.Check]. One of them may
+	// have chosen an index, so a package must then keep its destination, even if another one is
+	// allowed too.
 	HasLeftovers bool
 
 	// Run runs a command that packs, or a hook. It adds the environment of the release to the variables in cmd.Env. The

@@ -378,3 +378,16 @@ func TestWithoutIndex(t *testing.T) {
 		}
 	}
 }
+
+// TestUnknownIndexIsNotListedAsPublic checks that a project with two indexes for uploads is not
+// listed as public, which would send it to neither.
+func TestUnknownIndexIsNotListedAsPublic(t *testing.T) {
+	useFakeManagers(t)
+	b := checkoutCase{}.open(t, files{"pyproject.toml": pyproject + uvEntry("lab", mirror) + uvEntry("own", house)})
+
+	names, elsewhere, err := b.checkout.WithoutIndex(t.Context(), "public")
+
+	if err != nil || names != nil || !slices.Equal(elsewhere, []string{"a"}) {
+		t.Errorf("got %q, %q and the error %v; want a to be left out", names, elsewhere, err)
+	}
+}

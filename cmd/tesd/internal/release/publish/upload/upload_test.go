@@ -287,7 +287,7 @@ func TestTokenVariable(t *testing.T) {
 		for name, text := range files {
 			writeFile(t, root, name, text)
 		}
-		if got := upload.JobLogin(t.Context(), root, artifactsOf(t, root)[0]).TokenVariable; got != want {
+		if got := upload.JobLogin(t.Context(), root, nil, artifactsOf(t, root)[0]).TokenVariable; got != want {
 			t.Errorf("%v: got %s, want %s", files, got, want)
 		}
 	}

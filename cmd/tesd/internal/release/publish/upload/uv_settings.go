@@ -66,9 +66,11 @@ func firstValue(tables []*manifest.Value, key string) (v *manifest.Value) {
 	return v
 }
 
-// namedIndex returns the entry of [[tool.uv.index]] that receives uploads: the one in UV_PUBLISH_INDEX, or else one of the
-// project's with a publish-url. It returns nil if the usual index does, as if a variable or the workspace sets the address for uploads.
-// An address in the user's files is only a default for all projects, so it does not compete with an entry.
+// namedIndex returns the entry of [[tool.uv.index]] that receives uploads: the one in
+// UV_PUBLISH_INDEX, or else one of the project's with a publish-url. It returns nil if the usual
+// index receives them, for example because a variable or the workspace sets the address for
+// uploads. An address in the user's files is only a default for all projects, so it does not
+// compete with an entry.
 func (u uv) namedIndex() (*manifest.Value, error) {
 	takesUploads := func(entry *manifest.Value) bool { return entry.Str("publish-url") != "" }
 	if wanted := u.getenv("UV_PUBLISH_INDEX"); wanted != "" {
@@ -101,8 +103,8 @@ func (u uv) namedIndex() (*manifest.Value, error) {
 // usualIndex returns the index to which uv uploads unless it is given the name of an entry.
 func (u uv) usualIndex() index { return pythonIndex("", u.setting("UV_PUBLISH_URL", "publish-url")) }
 
-// checkURL returns the address that lists the files of the usual index, or "". A check-url that stands
-// beside another publish-url is for that index, and must not learn the name of this package.
+// checkURL returns the address that lists the files of the usual index, or "". A check-url that
+// stands beside another publish-url is for that index, and must not learn the name of this package.
 func (u uv) checkURL() string {
 	address, to := u.getenv("UV_PUBLISH_CHECK_URL"), u.usualIndex()
 	for _, table := range u.tables() {
@@ -114,7 +116,8 @@ func (u uv) checkURL() string {
 	return address
 }
 
-// lookUpSettings returns a uv.toml that has only one index, and the settings that say how to reach it.
+// lookUpSettings returns a uv.toml that has only one index, and the settings that say how to reach
+// it.
 func (u uv) lookUpSettings(name, address string) string {
 	var b strings.Builder
 	keep := func(tables []*manifest.Value, keys ...string) {

@@ -50,6 +50,7 @@ func TestDestinationOfUV(t *testing.T) {
 			wantRefusal: "If all packages go to the same index, set UV_PUBLISH_INDEX to its name; the variable applies to every package",
 		},
 		"the listed one of two": {files: two, indexes: indexes{"own": {"a"}, "lab": {"*"}}, want: named},
+		"a pattern is too weak": {files: one, indexes: indexes{"public": {"*"}}, wantRefusal: "uv would send a to " + named},
 		"listed as public":      {files: two, indexes: indexes{"public": {"a"}}, want: "PyPI"},
 	})
 }
