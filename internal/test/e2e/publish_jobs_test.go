@@ -201,7 +201,11 @@ func (p *project) start(c checkout, f *fault) *publishJob {
 	}
 	j.output.waiting = sync.OnceFunc(func() { close(j.waiting) })
 	p.jobs.Store(j.name, j)
-	args := []string{"publish", "--wait=2m", fmt.Sprint("--push=", p.push), "--each", "--", "bash", "-c", uploadScript}
+	args := []string{
+		"publish", "--wait=2m", fmt.Sprint("--push=", p.push),
+		"--command-sets-dist-tags", // the stand-in index has none
+		"--each", "--", "bash", "-c", uploadScript,
+	}
 	j.cmd = exec.CommandContext(p.t.Context(), cmp.Or(*publishBinary, binary), args...)
 	j.cmd.Dir, j.cmd.Stdout, j.cmd.Stderr = filepath.Join(p.dir, c.dir), &j.output, &j.output
 	j.cmd.Env = append([]string{"JOB=" + j.name, "TESD_TOKEN=" + j.name, "TESD_REGISTRY=" + p.name}, p.env...)
