@@ -92,18 +92,23 @@ func (a *artifact) isObeyedByEveryVersion() bool {
 func (c *Checkout) WithoutIndex(ctx context.Context, index string) (names, elsewhere []string, err error) {
 	artifacts, err := c.withoutIndex(ctx)
 	for _, a := range artifacts {
-		if index == PublicIndex {
-			// For Python, the list also chooses the index, so there an unknown one must not become
-			// public.
-			x, err := a.index(ctx)
-			if err == nil && !x.public && !x.isGeneral || err != nil && a.Ecosystem == workspace.Python {
-				elsewhere = append(elsewhere, a.Name)
-				continue
-			}
+		if index == PublicIndex && a.mayBelongElsewhere(ctx) {
+			elsewhere = append(elsewhere, a.Name)
+		} else {
+			names = append(names, a.Name)
 		}
-		names = append(names, a.Name)
 	}
 	return names, elsewhere, err
+}
+
+// mayBelongElsewhere reports whether the settings keep an artifact from being listed as public.
+func (a *artifact) mayBelongElsewhere(ctx context.Context) bool {
+	x, err := a.index(ctx)
+	if err != nil {
+		// For Python, the list also chooses the index, so an unknown one must not become public.
+		return a.Ecosystem == workspace.Python
+	}
+	return !x.public && !x.isGeneral
 }
 
 // withoutIndex counts each file that git does not ignore, because the user may be about to commit
