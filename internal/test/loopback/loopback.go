@@ -18,8 +18,9 @@ type Ports struct {
 // Claim finds n free ports. A UDP socket with the same number marks each port as taken, since the process that it is
 // for has to listen on the port itself.
 func Claim(n int) (*Ports, error) {
-	// Linux gives higher ports to connections (ip_local_port_range).
-	const lowest, highest = 10_000, 32_000
+	// Browsers and Node's fetch refuse some ports, of which 10080 is the highest. Linux gives ports
+	// above this range to connections (ip_local_port_range).
+	const lowest, highest = 10_081, 32_000
 	p := &Ports{}
 	for range 1000 {
 		address := fmt.Sprintf("127.0.0.1:%d", lowest+rand.IntN(highest-lowest))
