@@ -194,6 +194,7 @@ func (c *Checkout) readAncestry(ctx context.Context, s *plan.Facts) error {
 	s.Branch = plan.Branch{
 		Name: b.Name, Detached: b.Detached, Fetched: b.Fetched, Upstream: b.Upstream, Default: b.Default, IsDefault: b.IsDefault,
 		DefaultNames:    b.DefaultNames,
+		HasDefault:      b.IsDefault || b.DefaultTips != nil,
 		ContainsDefault: b.IsDefault || slices.ContainsFunc(b.DefaultTips, h.Contains),
 	}
 	return c.checkDefaultBranch(ctx, h.Head(), b)

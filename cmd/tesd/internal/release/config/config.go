@@ -96,19 +96,20 @@ type Commits struct {
 
 // A Package adds to what tesd finds about a package, or describes one that it cannot find.
 type Package struct {
-	Dir         string      `key:"dir" check:"path" doc:"Its folder."`
-	Release     *bool       `key:"release" doc:"With false, it is released only with a group whose version it inherits. Its ranges still move."`
-	Private     *bool       `key:"private" doc:"With true, it gets versions but is not uploaded."`
-	Upload      string      `key:"upload" or:"false" doc:"For --upload: a shell command that runs in its folder instead of the package manager, also if it is private; or false for no upload."`
-	Scheme      string      `key:"scheme" check:"scheme" doc:"A version scheme other than that of its ecosystem."`
-	VersionFrom string      `key:"version-from" enum:"files tags" doc:"As at the top level, for this package."`
-	Files       []File      `key:"files" doc:"More places that define its version. A new package without files has its version only in tags."`
-	Tag         TagFormat   `key:"tag" or:"false" doc:"As at the top level, for this package, even if it is a Go module."`
-	OldTags     []TagFormat `key:"old-tags" doc:"More earlier formats of its tags."`
-	Baseline    Baseline    `key:"baseline" doc:"A release that has no tag. It has no effect once a later release is known."`
-	Paths       []string    `key:"paths" check:"files" doc:"Patterns of files that count or, with a leading !, do not count as a change of this package. They start at the root of the checkout, and follow the patterns at the top level."`
-	Changelog   Changelog   `key:"changelog" doc:"As at the top level. It also applies to members of its group that have no CHANGELOG.md."`
-	Copies      []Copy      `key:"copies" doc:"Places that repeat its version. tesd writes them, but never reads the version from them."`
+	Dir                   string      `key:"dir" check:"path" doc:"Its folder."`
+	Release               *bool       `key:"release" doc:"With false, it is released only with a group whose version it inherits. Its ranges still move."`
+	Private               *bool       `key:"private" doc:"With true, it gets versions but is not uploaded."`
+	Upload                string      `key:"upload" or:"false" doc:"For --upload: a shell command that runs in its folder instead of the package manager, also if it is private; or false for no upload."`
+	UncheckedDependencies []string    `key:"unchecked-dependencies" doc:"Members that its users can install, although tesd finds no fitting release of them."`
+	Scheme                string      `key:"scheme" check:"scheme" doc:"A version scheme other than that of its ecosystem."`
+	VersionFrom           string      `key:"version-from" enum:"files tags" doc:"As at the top level, for this package."`
+	Files                 []File      `key:"files" doc:"More places that define its version. A new package without files has its version only in tags."`
+	Tag                   TagFormat   `key:"tag" or:"false" doc:"As at the top level, for this package, even if it is a Go module."`
+	OldTags               []TagFormat `key:"old-tags" doc:"More earlier formats of its tags."`
+	Baseline              Baseline    `key:"baseline" doc:"A release that has no tag. It has no effect once a later release is known."`
+	Paths                 []string    `key:"paths" check:"files" doc:"Patterns of files that count or, with a leading !, do not count as a change of this package. They start at the root of the checkout, and follow the patterns at the top level."`
+	Changelog             Changelog   `key:"changelog" doc:"As at the top level. It also applies to members of its group that have no CHANGELOG.md."`
+	Copies                []Copy      `key:"copies" doc:"Places that repeat its version. tesd writes them, but never reads the version from them."`
 }
 
 // A File is a place that defines the version of a package.

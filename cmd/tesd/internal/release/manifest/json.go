@@ -26,6 +26,19 @@ func (f *File) parseJSON(text string) (*Value, error) {
 	return root, nil
 }
 
+// parsePackageJSON allows comments and trailing commas if the file says that it is for Bun, which
+// does so too.
+func (f *File) parsePackageJSON() (*Value, error) {
+	root, err := f.parseJSON(f.Text)
+	if err == nil {
+		return root, nil
+	}
+	if root, _ := f.parseJSON(standardJSON(f.Text)); strings.HasPrefix(root.Str("packageManager"), "bun@") {
+		return root, nil
+	}
+	return nil, err
+}
+
 // parseDenoJSON parses settings as Deno does, which allows comments and a file without a value.
 func (f *File) parseDenoJSON() (*Value, error) {
 	text := standardJSON(f.Text)

@@ -103,6 +103,8 @@ func (f *File) Parse() (err error) {
 		root, err = f.parseDenoJSON()
 	case ext == ".jsonc", base == "bun.lock", base == "lerna.json":
 		root, err = f.parseJSON(standardJSON(f.Text))
+	case base == "package.json":
+		root, err = f.parsePackageJSON()
 	case ext == ".json":
 		root, err = f.parseJSON(f.Text)
 	case ext == ".yaml", ext == ".yml", ext == ".cff", base == "yarn.lock":

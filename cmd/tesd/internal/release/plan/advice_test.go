@@ -289,27 +289,6 @@ func TestFollowingAdviceOnChanges(t *testing.T) {
 // TestFollowingAdviceOnDependencies checks that the advice in each warning about a dependency works. followAdvice does
 // what the scenario's warning says, and then expects the tags in its last argument and no warning.
 func TestFollowingAdviceOnDependencies(t *testing.T) {
-	candidates := scenario{
-		name: "final version that needs a candidate", packages: []string{"a 1.0.0-rc.1 needs:b:1.0.0-rc.1", "b 1.0.0-rc.1"},
-		history: sinceTags("a@1.0.0-rc.1 b@1.0.0-rc.1"), args: []string{"a=minor"}, want: "a@1.0.0", warning: "pass b=1.0.0 too",
-	}
-	followAdvice(t, candidates, pass("b=1.0.0"), "b@1.0.0 a@1.0.0")
-
-	untagged := scenario{
-		name: "dependency without a tag", packages: []string{"a 1.0.0 needs:b:^0.2.0", "b 0.2.0"},
-		history:       sinceTags("a@1.0.0", "a/x|feat: x"),
-		adjustChanges: fileAtCommit(0, "b/package.json", "{}"), want: "a@1.1.0", warning: "first publish b=0.2.0",
-	}
-	followAdvice(t, untagged, pass("b=0.2.0"), "b@0.2.0")
-
-	peer := scenario{
-		name: "new major version of a peer", packages: []string{"a 1.0.0", "b 1.0.0 peer:a:^1.0.0"},
-		history: sinceTags("a@1.0.0 b@1.0.0", "a/x|feat!: x"), want: "a@2.0.0 b@1.0.1",
-		warning: "Give b a breaking change too, or widen the range",
-	}
-	followAdvice(t, peer, inGit("|feat(b)!: require a 2"), "a@2.0.0 b@2.0.0")
-	followAdvice(t, peer, setPackages("a 1.0.0", "b 1.0.0 peer:a:^1.0.0||^2.0.0"), "a@2.0.0")
-
 	const lock = "lockfileVersion: '9.0'\nimporters:\n  b:\n    dependencies:\n      a: {specifier: ^1.0.0, version: 1.0.0}\n"
 	pinned := scenario{
 		name: "sibling from the index", packages: []string{"a 1.0.0", "b 1.0.0 needs:a:^1.0.0"},
@@ -332,7 +311,7 @@ func TestFollowingAdviceOnUninstallableRelease(t *testing.T) {
 	}{
 		"not followed": {
 			follow:  func(*scenario) {},
-			refusal: "Let tesd release it, tag the version if it is published, or remove the dependency",
+			refusal: "tesd.yaml:1 excludes b from releases. If tesd should release it, remove that setting.\nIf such a version is published, fetch all tags, tag that release",
 		},
 		"released":      {follow: configure(""), refusal: ""},
 		"tagged":        {follow: inGit("tag b@1.1.0"), refusal: ""},
@@ -380,7 +359,7 @@ func TestFollowingAdviceOnUnreleasedRequirement(t *testing.T) {
 		}
 		return p.Refusals()
 	}
-	const app, advice = "example.com/m/app@1.1.0", "first, with the argument example.com/m/lib=VERSION, or depend on a released version"
+	const app, advice = "example.com/m/app@1.1.0", `add a "feat" commit that changes example.com/m/lib`
 	if err := check(pass(), app); err == nil || !strings.Contains(err.Error(), advice) {
 		t.Fatalf("got the refusal %v, want %q", err, advice)
 	}
@@ -388,6 +367,7 @@ func TestFollowingAdviceOnUnreleasedRequirement(t *testing.T) {
 	// Releasing lib, tagging it, or requiring its released version each end the refusal.
 	err := errors.Join(
 		check(pass("example.com/m/lib=1.1.0"), "example.com/m/lib@1.1.0"),
+		check(inGit("lib/x|feat: x"), "example.com/m/lib@1.1.0 "+app),
 		check(inGit("tag lib/v1.1.0"), app),
 		check(writeFile("app/go.mod", requiring("v1.0.0")), app))
 	if err != nil {

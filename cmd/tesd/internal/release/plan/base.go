@@ -49,6 +49,27 @@ type PastRelease struct {
 // LastFinal returns the highest past release that is not a pre-release.
 func (b *Base) LastFinal() version.Version { return b.lastFinal }
 
+// ReleasedVersions returns the versions of a package that any branch has released, lowest first.
+func (b *Base) ReleasedVersions() (texts []string) {
+	var versions []version.Version
+	for _, r := range b.Past {
+		versions = append(versions, r.Version)
+	}
+	for _, tag := range b.Tags {
+		versions = append(versions, tag.Version)
+	}
+	for _, a := range b.History {
+		if b.isRelease(a) {
+			versions = append(versions, a.Version)
+		}
+	}
+	slices.SortFunc(versions, version.Version.Compare)
+	for _, v := range versions {
+		texts = append(texts, v.String())
+	}
+	return slices.Compact(texts)
+}
+
 // lastCommit returns the commit of the last release, or nil if that is unknown or there is no release.
 func (b *Base) lastCommit() *Commit {
 	if len(b.Past) == 0 {

@@ -130,7 +130,7 @@ func (bs *Bases) RevertDiffs() (diffs []Diff) {
 func (bs *Bases) OldFiles(c *Changes) []string {
 	names := slices.Concat(
 		bs.oldChangesets(c), c.changesetsOfCandidates(), bs.manifestsAtJumps(), c.Work.filesOfPairs(c),
-		bs.oldManifestsOfNewMembers(), bs.oldManifestsWithPrivateDependencies())
+		bs.oldManifestsOfNewMembers())
 	slices.Sort(names)
 	return slices.Compact(names)
 }

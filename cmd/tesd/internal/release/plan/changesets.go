@@ -185,27 +185,27 @@ func (s *changeset) isUsedUp(released map[*Base]*Release) bool {
 
 // warnOfWaitingChangesets reports the changesets of the packages that arguments release. "publish ui=minor" does not
 // use the changesets of ui, so its changelog lacks notes that the user may expect.
-func (p *planner) warnOfWaitingChangesets() {
-	if !p.NamePackages() {
+func (ch *checker) warnOfWaitingChangesets() {
+	if !ch.NamePackages() {
 		return
 	}
-	waiting := slices.Clone(p.changes.Waiting)
-	for _, s := range p.changesets {
+	waiting := slices.Clone(ch.changes.Waiting)
+	for _, s := range ch.changesets {
 		if !s.consumed {
 			waiting = append(waiting, s.Changeset)
 		}
 	}
 	var paths []string
 	for _, s := range waiting {
-		for b, level := range p.levelsOf(s) {
-			if level != intent.None && p.Arguments.intents[b.Package] != nil {
+		for b, level := range ch.levelsOf(s) {
+			if level != intent.None && ch.Arguments.intents[b.Package] != nil {
 				paths = append(paths, s.Path)
 				break
 			}
 		}
 	}
 	if paths != nil {
-		p.Warnings.add("the arguments decide, so the notes in %s stay for a later release. "+
+		ch.Warnings.add("the arguments decide, so the notes in %s stay for a later release. "+
 			"To use the changesets, leave out the arguments", phrase.List(paths))
 	}
 }

@@ -84,17 +84,17 @@ func (bs *Bases) maintainsBuilds(b *Base) bool {
 
 // warnOfLeavingRange reports a final version outside the range that the name of the branch stands for, such as 1.1.0 on
 // 1.0.x. In a workspace, a package that is already at 3.0.0 is not what that branch maintains, and gets no warning.
-func (p *planner) warnOfLeavingRange() {
-	line, ok := lineOfBranch(p.Branch.Name)
-	if !ok || p.Pinned != nil {
+func (ch *checker) warnOfLeavingRange() {
+	line, ok := lineOfBranch(ch.Branch.Name)
+	if !ok || ch.Pinned != nil {
 		return
 	}
 	var whole []*Package
-	if !strings.Contains(p.Branch.Name, "/") { // a branch such as upgrade/2.x may be about another product
-		whole = p.Whole()
+	if !strings.Contains(ch.Branch.Name, "/") { // a branch such as upgrade/2.x may be about another product
+		whole = ch.Whole()
 	}
 	var leaving []*Release
-	for _, r := range p.Releases {
+	for _, r := range ch.Releases {
 		isMaintained := slices.Contains(whole, r.Base.Package) || line.Contains(r.Base.LastFinal())
 		if isMaintained && !r.New.IsPrerelease() && !line.Contains(r.New) {
 			leaving = append(leaving, r)
@@ -103,11 +103,11 @@ func (p *planner) warnOfLeavingRange() {
 	if leaving == nil {
 		return
 	}
-	advice := "For a patch, " + p.patchAdvice(leaving[0].Base)
+	advice := "For a patch, " + ch.patchAdvice(leaving[0].Base)
 	if first := leaving[0]; !first.New.HasLines() || first.level == intent.Patch { // a patch would be no other version
 		advice = "To stay inside it, name a version with " + phrase.ShellQuote(first.EntityID+"=VERSION")
 	}
-	p.Warnings.add("the branch %s is named after a range that does not contain %s. %s", p.Branch.Name, phrase.List(leaving), advice)
+	ch.Warnings.add("the branch %s is named after a range that does not contain %s. %s", ch.Branch.Name, phrase.List(leaving), advice)
 }
 
 // patchAdvice says how to give a package a patch, although its changes ask for more.

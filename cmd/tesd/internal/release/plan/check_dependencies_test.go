@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 )
 
 // checkFindings expects a plan to have one finding of a kind, with the text, or none if kind is "".
@@ -34,9 +32,8 @@ func checkFindings(t *testing.T, s scenario, kind, text string) {
 	}
 }
 
-// TestRequirements checks that a run which would leave a range unmet is stopped if that is certain,
-// and otherwise gets at most one warning. Both packages have released 1.0.0, b has a feature, and
-// a pull request has written a@1.1.0.
+// TestRequirements checks that a run which would leave a range unmet is stopped. Both packages have
+// released 1.0.0, b has a feature, and a pull request has written a@1.1.0.
 func TestRequirements(t *testing.T) {
 	const refusal, replacement, warning = "refusal", "replacement", "warning"
 	catalog := func(text string) map[string]string {
@@ -44,53 +41,47 @@ func TestRequirements(t *testing.T) {
 	}
 	const fromTags = "packages: {b: {version-from: tags, changelog: false}}"
 	for _, c := range []struct {
-		name  string
-		a     string // its dependency
-		b     string // the version in its manifest
-		noted string // the version of b in the notes of a
-		with  scenario
+		name string
+		a    string // its dependency
+		b    string // the version in its manifest
+		with scenario
 
 		direct, merge string // the finding of a run that moves ranges, and that of a merge
 		text          string
 	}{
-		{name: "as proposed", a: "needs:b:^1.1.0", b: "1.1.0", noted: "1.1.0"},
+		{name: "as proposed", a: "needs:b:^1.1.0", b: "1.1.0"},
 		{
-			name: "lowered", a: "needs:b:^2.0.0", b: "1.1.0", noted: "2.0.0",
-			direct: refusal, merge: refusal, text: "Make the range accept 1.1.0, or tag the version",
+			name: "lowered", a: "needs:b:^2.0.0", b: "1.1.0",
+			direct: refusal, merge: refusal, text: "a@1.1.0 needs b ^2.0.0, which neither this run nor a known release provides",
 		},
-		{name: "lowered with the range", a: "needs:b:^1.1.0", b: "1.1.0", noted: "2.0.0"},
+		{name: "lowered with the range", a: "needs:b:^1.1.0", b: "1.1.0"},
 		{
-			name: "lowered, but the proposal is tagged", a: "needs:b:^2.0.0", b: "1.1.0", noted: "2.0.0",
+			name: "lowered, but the proposal is tagged", a: "needs:b:^2.0.0", b: "1.1.0",
 			with: scenario{tagsElsewhere: []string{"b@2.0.0"}, branch: "1.x"},
 		},
 		{
-			name: "lowered, but the cluster has the proposal", a: "needs:b:^2.0.0", b: "1.1.0", noted: "2.0.0",
+			name: "lowered, but the cluster has the proposal", a: "needs:b:^2.0.0", b: "1.1.0",
 			with: scenario{ledger: []string{"b 2.0.0 released"}, branch: "1.x"},
 		},
 		{
-			name: "lowered with the note", a: "needs:b:^2.0.0", b: "1.1.0", noted: "1.1.0",
-			direct: warning, merge: warning, text: "a@1.1.0 needs b ^2.0.0",
+			name: "lowered in a shallow clone", a: "needs:b:^2.0.0", b: "1.1.0",
+			with: scenario{shallow: true}, direct: refusal, merge: refusal, text: "fetch all tags",
 		},
 		{
-			name: "lowered in a shallow clone", a: "needs:b:^2.0.0", b: "1.1.0", noted: "2.0.0",
-			with: scenario{shallow: true}, direct: warning, merge: warning,
+			name: "lowered in a rerun", a: "needs:b:^2.0.0", b: "1.1.0",
+			with: scenario{pinned: map[string]string{"a": "1.1.0", "b": "1.1.0"}},
 		},
-		{
-			name: "lowered in a rerun", a: "needs:b:^2.0.0", b: "1.1.0", noted: "2.0.0",
-			with:   scenario{pinned: map[string]string{"a": "1.1.0", "b": "1.1.0"}},
-			direct: warning, merge: warning,
-		},
-		{name: "lowered peer", a: "peer:b:2.x", b: "1.1.0", noted: "2.0.0", direct: refusal, merge: refusal},
-		{name: "lowered for development", a: "dev:b:^2.0.0", b: "1.1.0", noted: "2.0.0"},
+		{name: "lowered peer", a: "peer:b:2.x", b: "1.1.0", direct: refusal, merge: refusal},
+		{name: "lowered for development", a: "dev:b:^2.0.0", b: "1.1.0"},
 		{name: "lowered with a link", a: "needs:b:workspace:^2.0.0", b: "1.1.0", merge: replacement},
-		{name: "lowered without a number", a: "needs:b:workspace:^", b: "1.1.0", noted: "2.0.0"},
+		{name: "lowered without a number", a: "needs:b:workspace:^", b: "1.1.0"},
 		{
 			name: "lowered with a shared catalog", a: "needs:b:catalog:", b: "1.1.0",
 			with:   scenario{files: catalog("^2.0.0"), packages: []string{"c 1.0.1 needs:b:catalog:"}},
-			direct: warning, merge: warning, text: "pnpm-workspace.yaml:2: a@1.1.0 needs b ^2.0.0",
+			direct: refusal, merge: refusal, text: "pnpm-workspace.yaml:2: a@1.1.0 needs b ^2.0.0",
 		},
 		{
-			name: "made a pre-release", a: "needs:b:^1.1.0", b: "1.1.0-rc.0", noted: "1.1.0",
+			name: "made a pre-release", a: "needs:b:^1.1.0", b: "1.1.0-rc.0",
 			direct: refusal, merge: refusal,
 		},
 		{name: "raised", a: "needs:b:^1.0.0", b: "2.0.0", merge: warning, text: "a stays at b ^1.0.0"},
@@ -99,18 +90,18 @@ func TestRequirements(t *testing.T) {
 			name: "raised past a catalog", a: "needs:b:catalog:", b: "2.0.0",
 			with: scenario{files: catalog("^1.0.0")}, merge: warning, text: "Make the range accept 2.0.0",
 		},
-		{name: "taken out", a: "needs:b:^1.1.0", b: "1.0.0", noted: "1.1.0", merge: replacement},
-		{name: "taken out with the range", a: "needs:b:^1.0.0", b: "1.0.0", noted: "1.1.0"},
+		{name: "taken out", a: "needs:b:^1.1.0", b: "1.0.0", merge: replacement},
+		{name: "taken out with the range", a: "needs:b:^1.0.0", b: "1.0.0"},
 		{
 			name: "taken out in a shallow clone", a: "needs:b:^1.1.0", b: "1.0.0",
-			with: scenario{shallow: true}, merge: warning, text: "Make the range accept 1.0.0",
+			with: scenario{shallow: true}, merge: replacement,
 		},
 		{
-			name: "taken out in a rerun", a: "needs:b:^1.1.0", b: "1.0.0", noted: "1.1.0",
-			with: scenario{pinned: map[string]string{"a": "1.1.0"}}, direct: warning, merge: warning,
+			name: "taken out in a rerun", a: "needs:b:^1.1.0", b: "1.0.0",
+			with: scenario{pinned: map[string]string{"a": "1.1.0"}},
 		},
 		{
-			name: "taken out, and the plan would not help", a: "needs:b:^2.0.0", b: "1.0.0", noted: "2.0.0",
+			name: "taken out, and the plan would not help", a: "needs:b:^2.0.0", b: "1.0.0",
 			direct: refusal, merge: refusal,
 		},
 		{
@@ -118,8 +109,8 @@ func TestRequirements(t *testing.T) {
 			with: scenario{packages: []string{"d 0.1.0"}}, merge: replacement, text: "a version of d",
 		},
 		{
-			name: "late new member with a placeholder", a: "needs:d:^9.9.9", b: "1.1.0", merge: replacement,
-			with: scenario{packages: []string{"d 9.9.9"}, settings: "packages: {d: {version-from: tags}}"},
+			name: "late new member with a placeholder", a: "needs:d:0.0.0", b: "1.1.0", merge: replacement,
+			with: scenario{packages: []string{"d 0.0.0"}, settings: "packages: {d: {version-from: tags}}"},
 		},
 		{
 			name: "new member in the next pull request", a: "needs:d:^0.1.0", b: "1.1.0",
@@ -127,17 +118,13 @@ func TestRequirements(t *testing.T) {
 		},
 		{
 			name: "ahead of a member without a release", a: "needs:d:^3.0.0", b: "1.1.0",
-			with: scenario{packages: []string{"d 0.1.0"}},
+			with: scenario{packages: []string{"d 0.1.0"}}, direct: refusal, merge: refusal,
 		},
 		{
 			name: "published by another tool", a: "needs:b:^1.5.0", b: "1.5.0",
-			with: scenario{settings: "packages: {b: {release: false}}"},
+			with: scenario{settings: "packages: {b: {release: false}}"}, direct: refusal, merge: refusal, text: "excludes b",
 		},
 		{name: "older pin", a: "needs:b:0.9.0", b: "1.1.0"},
-		{
-			name: "older pin of another tool's release", a: "needs:b:~1.2.0", b: "1.5.0",
-			with: scenario{settings: "packages: {b: {release: false}}"},
-		},
 		{
 			name: "made a pre-release beside an idle dependent", a: "needs:b:^1.1.0-rc.0", b: "1.1.0-rc.0",
 			with:   scenario{packages: []string{"c 1.0.0 needs:b:*"}, settings: "packages: {a: {private: true}}"},
@@ -145,24 +132,20 @@ func TestRequirements(t *testing.T) {
 		},
 		{
 			name: "made a pre-release together with the range", a: "needs:b:^1.1.0-rc.0", b: "1.1.0-rc.0",
-			direct: warning, merge: warning, text: "the final a@1.1.0 would require the pre-release b@1.1.0-rc.0",
+			direct: refusal, merge: refusal, text: "the final a@1.1.0 would require the pre-release b@1.1.0-rc.0",
 		},
-		{name: "peer ahead", a: "peer:b:^3.0.0", b: "1.1.0"},
-		{name: "pin of a snapshot", a: "needs:b:1.0.1-next.3", b: "1.1.0", direct: warning, merge: warning},
+		{name: "peer ahead", a: "peer:b:^3.0.0", b: "1.1.0", direct: refusal, merge: refusal},
+		{name: "pin of a snapshot", a: "needs:b:1.0.1-next.3", b: "1.1.0", direct: refusal, merge: refusal},
 		{name: "range for a placeholder", a: "needs:b:^9.9.9", b: "9.9.9", with: scenario{settings: fromTags}},
 		{
 			name: "ahead of the tags", a: "needs:b:^2.0.0", b: "0.0.0",
-			with: scenario{settings: fromTags}, direct: warning, merge: warning,
+			with: scenario{settings: fromTags}, direct: refusal, merge: refusal,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := c.with
 			s.packages = slices.Concat([]string{"a 1.1.0 " + c.a, "b " + c.b}, s.packages)
 			s.history = sinceTags("a@1.0.0 b@1.0.0 c@1.0.0", "b/x|feat: x")
-			if c.noted != "" {
-				note := changelog.Note{Heading: changelog.HeadingDependencies, Text: "`b` " + c.noted}
-				s.adjustChanges = changelogHas(note)
-			}
 
 			checkFindings(t, s, c.direct, c.text)
 			s.isMerge = true
@@ -171,7 +154,7 @@ func TestRequirements(t *testing.T) {
 	}
 }
 
-// TestDependencyTakenOutOfFirstRelease checks that a merge warns although no package has tags yet.
+// TestDependencyTakenOutOfFirstRelease checks that a merge is replaced although no package has tags yet.
 func TestDependencyTakenOutOfFirstRelease(t *testing.T) {
 	s := scenario{
 		packages: []string{"a 1.1.0 needs:b:workspace:*", "b 1.0.0"},
@@ -179,14 +162,7 @@ func TestDependencyTakenOutOfFirstRelease(t *testing.T) {
 		planned:  map[string]string{"a": "1.1.0"},
 		isMerge:  true,
 	}
-	p, err := s.plan(t)
-	if err != nil {
-		t.Fatal(err)
-	}
-	const want = "b is a dependency of this release, but has no release tag"
-	if !strings.Contains(strings.Join(p.Warnings, "\n"), want) {
-		t.Errorf("the warnings are %q, want %q", p.Warnings, want)
-	}
+	checkFindings(t, s, "replacement", "a version of b")
 }
 
 // TestMergedGoRequirements checks that a merge of Go modules is replaced only if the next pull
@@ -207,8 +183,8 @@ func TestMergedGoRequirements(t *testing.T) {
 		{name: "dependent taken out", requires: "v1.0.0" + local, written: map[string]string{lib: "1.1.0"}},
 		{name: "left behind", requires: "v1.0.0" + local, written: both, kind: "warning", text: "stays at"},
 		{name: "commit", requires: "v1.0.1-0.20260102030405-abcdefabcdef" + local, written: onlyApp},
-		{name: "ahead", requires: "v1.2.0", written: both, kind: "warning", text: "accept 1.1.0"},
-		{name: "older pin", requires: "v0.9.0", written: onlyApp, kind: "warning", text: "older siblings"},
+		{name: "ahead", requires: "v1.2.0", written: both, kind: "refusal", text: "lib v1.2.0"},
+		{name: "version without a tag", requires: "v0.9.0", written: onlyApp, kind: "refusal", text: "lib v0.9.0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := scenario{
@@ -220,6 +196,82 @@ func TestMergedGoRequirements(t *testing.T) {
 				planned: c.written, isMerge: true,
 			}
 			checkFindings(t, s, c.kind, c.text)
+		})
+	}
+}
+
+// TestStuckGoRequirements checks that a Go module gets a warning if it is released together with a sibling, but its
+// go.mod keeps requiring an older version of that sibling.
+func TestStuckGoRequirements(t *testing.T) {
+	app := func(requirement, sum string) map[string]string {
+		return map[string]string{
+			"lib/go.mod": "module example.com/m/lib",
+			"app/go.mod": "module example.com/m/app\nrequire example.com/m/lib " + requirement,
+			"app/go.sum": sum,
+		}
+	}
+	const sum, both, stuck = "example.com/m/lib v1.0.0 h1:x", "lib/v1.1.0 app/v1.1.0", "may not compile for their users: app/go.mod:2"
+	const tags, replace = "a@1.0.0 lib/v0.9.0 lib/v1.0.0 app/v1.0.0", "\nreplace example.com/m/lib => ../lib"
+	history := sinceTags(tags, "lib/x app/x|feat: x")
+	several := app("v1.0.0", sum)
+	several["cli/go.mod"] = "module example.com/m/cli\nrequire example.com/m/lib v0.9.0"
+	checkPlans(t, []scenario{
+		{
+			name: "go.sum has a checksum of the old version", files: app("v1.0.0", sum), history: history, want: both,
+			warning: stuck + " (example.com/m/lib v1.0.0). ",
+		},
+		{
+			name: "several modules", files: several, history: sinceTags(tags+" cli/v1.0.0", "lib/x app/x cli/x|feat: x"),
+			want:    both + " cli/v1.1.0",
+			warning: stuck + " (example.com/m/lib v1.0.0), cli/go.mod:2 (example.com/m/lib v0.9.0). ",
+		},
+		{name: "older version", files: app("v0.9.0", ""), history: history, want: both, warning: stuck},
+		{name: "setting", settings: "go-requirements: move", files: app("v1.0.0", sum), history: history, want: both},
+		{name: "older version despite the setting", settings: "go-requirements: move", files: app("v0.9.0", ""), history: history, want: both,
+			warning: "require the last release of each sibling"},
+		{name: "replaced", files: app("v1.0.0"+replace, sum), history: history, want: both},
+		{name: "placeholder", files: app("v0.0.0"+replace, ""), history: history, want: both},
+		{name: "raised by hand", files: app("v1.1.0", sum), history: history, want: both},
+		{name: "only the sibling", files: app("v1.0.0", sum), history: sinceTags(tags, "lib/x|feat: x"), want: "lib/v1.1.0"},
+	})
+}
+
+// TestMajorVersionOfPeer checks that a compatible version cannot start to require a new major
+// version of its peer, unless somebody has asked for that. core gets 2.0.0, and ui has 3.1.0.
+func TestMajorVersionOfPeer(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		peer      string // the range; the default is ^1.2.0
+		change    action
+		isRefused bool
+	}{
+		{name: "follows", isRefused: true},
+		{name: "range that the upload writes", peer: "workspace:^", isRefused: true},
+		{name: "unrelated feature", change: inGit("ui/x|feat: y"), isRefused: true},
+		{name: "candidates", change: passPreid("rc"), isRefused: true},
+		{name: "argument for the peer", change: pass("core=major"), isRefused: true},
+		{name: "argument for the dependent", change: pass("core=major", "ui=patch")},
+		{name: "breaking change", change: inGit("ui/x|feat!: y")},
+		{name: "alternatives", peer: "^1.2.0||^2.0.0"},
+		{name: "no upper bound", peer: ">=1.2.0"},
+		{name: "candidates without an upper bound", peer: ">=1.2.0", change: passPreid("rc")},
+		{name: "setting", change: configure("packages: {ui: {unchecked-dependencies: [core]}}")},
+		{name: "private dependent", change: configure("packages: {ui: {private: true}}")},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := scenario{
+				packages: []string{"core 1.2.0", "ui 3.1.0 peer:core:" + cmp.Or(c.peer, "^1.2.0")},
+				history:  sinceTags("core@1.2.0 ui@3.1.0", "core/x|feat!: x"),
+			}
+			if c.change != nil {
+				c.change(&s)
+			}
+
+			want := ""
+			if c.isRefused {
+				want = "refusal"
+			}
+			checkFindings(t, s, want, "looks compatible, but would require the new major version 2.0.0")
 		})
 	}
 }

@@ -13,9 +13,9 @@ import (
 // It stores 26.01.0 as 26.1.0, which sorts the same, and so is only worth a warning.
 //
 // A release that has begun has its versions already, and must be able to finish, so it gets a warning.
-func (p *planner) checkNPMVersion(r *Release) error {
+func (ch *checker) checkNPMVersion(r *Release) error {
 	isNPM := func(a workspace.Artifact) bool { return a.Ecosystem == workspace.NPM }
-	isUploaded := p.ExpectsUploads && !p.IsSnapshot && p.Config.Packages[r.EntityID].Upload == ""
+	isUploaded := ch.ExpectsUploads && !ch.IsSnapshot && ch.Config.Packages[r.EntityID].Upload == ""
 	if !isUploaded || r.Base.Versioning == (version.SemVer{}) || !slices.ContainsFunc(r.Base.Artifacts(r.NewVersion), isNPM) {
 		return nil
 	}
@@ -28,7 +28,7 @@ func (p *planner) checkNPMVersion(r *Release) error {
 	case read.IsPrerelease() != r.New.IsPrerelease():
 		problem = "npm would take that final version for a pre-release"
 	case unpadded != r.NewVersion:
-		p.Warnings.add("npm drops leading zeros, so its index will list %s as %s. "+
+		ch.Warnings.add("npm drops leading zeros, so its index will list %s as %s. "+
 			"To keep them the same, choose a format without padding, such as YY.MM.MICRO", r, unpadded)
 		return nil
 	default:
@@ -37,9 +37,9 @@ func (p *planner) checkNPMVersion(r *Release) error {
 	r.Misread = Conflictf("%s cannot have version %s, because %s.\n"+
 		"Give it a scheme and a version that npm can read, such as semver or calver:YYYY.MM.MICRO. "+
 		"If it needs no upload, set packages.%[1]s.upload to false in %[4]s.", r.Base, r.NewVersion, problem, config.FileName)
-	if p.Pinned == nil {
+	if ch.Pinned == nil {
 		return r.Misread
 	}
-	p.Warnings.add("the upload of %s may go wrong, because %s", r, problem)
+	ch.Warnings.add("the upload of %s may go wrong, because %s", r, problem)
 	return nil
 }

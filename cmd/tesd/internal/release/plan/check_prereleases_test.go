@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestFinalThatRequiresPrerelease checks when a final version of ui may start to require a
+// TestFinalThatRequiresPrerelease checks when a final version of ui may require a
 // pre-release of core. By default, core has released 1.4.0, and ui has released 2.0.0 with ^1.4.0.
 func TestFinalThatRequiresPrerelease(t *testing.T) {
 	const (
@@ -45,7 +45,7 @@ func TestFinalThatRequiresPrerelease(t *testing.T) {
 		{name: "footer", want: refusal, text: "the final ui@2.0.1 would require the pre-release core@1.5.0-rc.0."},
 		{name: "argument", with: scenario{args: []string{"core=1.5.0-rc.0"}}, want: refusal},
 		{name: "manifest", core: "1.5.0-rc.0", with: scenario{history: sinceTags(tags)}, want: refusal},
-		{name: "peer", ui: "2.0.0 peer:core:^1.4.0", want: refusal},
+		{name: "pinned peer", ui: "2.0.0 peer:core:1.4.0", want: refusal},
 		{name: "range that the upload writes", ui: "2.0.0 needs:core:workspace:^", want: refusal},
 		{
 			name: "catalog", ui: "2.0.0 needs:core:catalog:", want: refusal,
@@ -56,7 +56,7 @@ func TestFinalThatRequiresPrerelease(t *testing.T) {
 		},
 		{
 			name: "several packages", with: scenario{packages: []string{"cli 2.0.0 needs:core:1.4.0"}},
-			want: refusal, text: "pass cli=2.0.1 core=1.5.0-rc.0 ui=2.0.1.",
+			want: refusal, text: "add core to packages.cli.unchecked-dependencies and core to packages.ui.unchecked-dependencies",
 		},
 		{name: "type of a commit", with: scenario{history: sinceTags(tags, candidate, fix)}, want: refusal},
 		{
@@ -76,16 +76,16 @@ func TestFinalThatRequiresPrerelease(t *testing.T) {
 			want: refusal, text: "b@2.0.1 would require the pre-release a@1.5.0rc0",
 		},
 
-		{name: "chosen by a scope", with: scenario{args: []string{"core=1.5.0-rc.0", "ui=patch"}}, want: warning},
-		{name: "chosen by a footer", with: scenario{history: sinceTags(tags, candidate, fix+"\n\nRelease-As: 2.1.0")}, want: warning},
-		{name: "chosen in the manifest", ui: "2.0.1 needs:core:^1.4.0", want: warning},
+		{name: "chosen by a scope", with: scenario{args: []string{"core=1.5.0-rc.0", "ui=patch"}}},
+		{name: "chosen by a footer", with: scenario{history: sinceTags(tags, candidate, fix+"\n\nRelease-As: 2.1.0")}, want: refusal},
+		{name: "chosen in the manifest", ui: "2.0.1 needs:core:^1.4.0", want: refusal},
 		{
-			name: "chosen for the group", want: warning,
+			name: "chosen for the group",
 			with: scenario{packages: []string{"cli 2.0.0"}, settings: "groups: [[cli, ui]]", args: []string{"core=1.5.0-rc.0", "cli=2.1.0"}},
 		},
 		{
 			name: "merge", core: "1.5.0-rc.0", ui: "2.0.1 needs:core:workspace:^", with: scenario{isMerge: true},
-			want: warning, text: "ui@2.0.1 would require the pre-release",
+			want: refusal, text: "ui@2.0.1 would require the pre-release",
 		},
 		{
 			name: "merge that leaves the range behind", core: "1.5.0-rc.0", ui: "2.0.1 needs:core:^1.4.0", with: scenario{isMerge: true},
@@ -95,26 +95,26 @@ func TestFinalThatRequiresPrerelease(t *testing.T) {
 		{
 			name: "second candidate", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:^1.5.0-rc.0",
 			with: scenario{history: afterCoresCandidate(nextCandidate, fix)},
-			want: warning, text: "the final ui@2.0.1 would require the pre-release core@1.5.0-rc.1, so its users get that too",
+			want: refusal, text: "the final ui@2.0.1 would require the pre-release core@1.5.0-rc.1",
 		},
 		{
 			name: "second candidate of a peer", core: "1.5.0-rc.0", ui: "2.0.0 peer:core:^1.5.0-rc.0",
-			with: scenario{history: afterCoresCandidate(nextCandidate, fix)}, want: warning, text: "core@1.5.0-rc.1",
+			with: scenario{history: afterCoresCandidate(nextCandidate, fix)}, want: refusal, text: "core@1.5.0-rc.1",
 		},
-		{name: "range that a person has written", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:^1.5.0-rc.0", with: scenario{history: sinceTags(tags, fix)}, want: warning},
-		{name: "member that the run leaves out", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:^1.5.0-rc.0", with: onlyUI, want: warning},
-		{name: "left out, and the upload writes the range", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:workspace:*", with: onlyUI, want: warning},
+		{name: "range that a person has written", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:^1.5.0-rc.0", with: scenario{history: sinceTags(tags, fix)}, want: refusal},
+		{name: "member that the run leaves out", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:^1.5.0-rc.0", with: onlyUI, want: refusal},
+		{name: "left out, and the upload writes the range", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:workspace:*", with: onlyUI, want: refusal},
 		{
-			name: "left out, and a catalog has the range", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:catalog:", want: warning,
+			name: "left out, and a catalog has the range", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:catalog:", want: refusal,
 			with: scenario{files: inCatalog("^1.5.0-rc.0"), history: onlyUI.history, args: onlyUI.args},
 		},
 		{
 			name: "pin of an older candidate", ui: "2.0.0 needs:core:1.4.0-rc.2",
-			with: scenario{history: sinceTags("core@1.4.0-rc.2 "+tags, fix)}, want: warning, text: "core@1.4.0-rc.2",
+			with: scenario{history: sinceTags("core@1.4.0-rc.2 "+tags, fix)}, want: refusal, text: "core@1.4.0-rc.2",
 		},
 		{
 			name: "two ranges for one member", core: "1.5.0-rc.0", ui: "2.0.0 needs:core:^1.5.0-rc.0 peer:core:^1.5.0-rc.0",
-			with: onlyUI, want: warning,
+			with: onlyUI, want: refusal,
 		},
 
 		{name: "left out, and the range accepts a final version", core: "1.5.0-rc.0", with: onlyUI},
@@ -125,6 +125,8 @@ func TestFinalThatRequiresPrerelease(t *testing.T) {
 			name: "alternatives in a catalog", ui: "2.0.0 needs:core:catalog:",
 			with: scenario{files: inCatalog("^0.9.0 || ^1.0.0"), history: sinceTags(tags, candidate, fix)},
 		},
+		{name: "peer that accepts the final version", ui: "2.0.0 peer:core:^1.4.0"},
+		{name: "setting", with: scenario{settings: "packages: {ui: {unchecked-dependencies: [core]}}"}},
 		{name: "pre-releases of both", with: scenario{preid: "rc"}},
 		{name: "development dependency", ui: "2.0.0 dev:core:^1.4.0", with: scenario{history: sinceTags(tags, candidate, fix)}},
 		{name: "private dependent", with: scenario{settings: "packages: {ui: {private: true}}"}},
@@ -136,10 +138,12 @@ func TestFinalThatRequiresPrerelease(t *testing.T) {
 		{
 			name: "lasting beta", core: "3.0.0-beta.7", ui: "2.0.0 needs:core:3.0.0-beta.7",
 			with: scenario{history: sinceTags("core@3.0.0-beta.7 ui@2.0.0", "core/x|fix: x"), args: []string{"core=3.0.0-beta.8"}},
+			want: refusal,
 		},
 		{
 			name: "lasting beta without tags", core: "3.0.0-beta.7", ui: "2.0.0 needs:core:3.0.0-beta.7",
 			with: scenario{history: []string{"core/x|fix: x"}, args: []string{"core=3.0.0-beta.8"}},
+			want: refusal,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -154,21 +158,6 @@ func TestFinalThatRequiresPrerelease(t *testing.T) {
 	}
 }
 
-// TestPrivatePrerelease checks that a private dependency's pre-release stops nothing.
-func TestPrivatePrerelease(t *testing.T) {
-	p, err := scenario{
-		packages: []string{"core 1.4.0", "ui 2.0.0 needs:core:^1.4.0"}, settings: "packages: {core: {private: true}}",
-		history: sinceTags("core@1.4.0 ui@2.0.0", "core/x|feat: x"), args: []string{"core=1.5.0-rc.0"},
-	}.plan(t)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	if got := fmt.Sprint(p.Names(), p.Refusals(), p.Warnings); strings.Contains(got, "pre-release") || len(p.Releases) != 2 {
-		t.Errorf("got %s, want two releases, and nothing about a pre-release", got)
-	}
-}
-
 // TestNoUselessPreid checks that the refusal does not suggest --preid if a version would stay final.
 func TestNoUselessPreid(t *testing.T) {
 	p, err := scenario{
@@ -180,7 +169,7 @@ func TestNoUselessPreid(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if got := fmt.Sprint(p.Refusals()); !strings.Contains(got, "name a final version") || strings.Contains(got, "preid") {
+	if got := fmt.Sprint(p.Refusals()); !strings.Contains(got, "Release a final version") || strings.Contains(got, "preid") {
 		t.Errorf("got the refusal %q, want one that advises a final version, and no preid", got)
 	}
 }

@@ -75,18 +75,18 @@ func (bs *Bases) manifestsAtJumps() (names []string) {
 // warnOfJump reports a [Bases.jumpTag] at whose commit the manifest had another version, because a real release would
 // have changed the manifest. An argument with an exact version makes the tag irrelevant. So does a member of the group that
 // has reached the tag, as when Lerna leaves an unchanged package at 5.4.1 and tags the others as v5.6.1.
-func (p *planner) warnOfJump(b *Base) {
-	tag, jumps := p.jumpTag(b)
-	old := p.changes.Old[tag.Commit+":"+b.versionFile()]
-	hasReachedTag := func(member *Package) bool { return p.Of(member).Declared.Compare(b.Last) >= 0 }
-	if !jumps || old == nil || b.declares(old, b.Last.String()) || p.moves[b].named || slices.ContainsFunc(b.VersionGroup.Members, hasReachedTag) {
+func (ch *checker) warnOfJump(b *Base) {
+	tag, jumps := ch.jumpTag(b)
+	old := ch.changes.Old[tag.Commit+":"+b.versionFile()]
+	hasReachedTag := func(member *Package) bool { return ch.Of(member).Declared.Compare(b.Last) >= 0 }
+	if !jumps || old == nil || b.declares(old, b.Last.String()) || ch.moves[b].named || slices.ContainsFunc(b.VersionGroup.Members, hasReachedTag) {
 		return
 	}
 	advice := "If the tag is no release, add it to ignore-tags in " + config.FileName
 	if len(b.VersionGroup.Members) == 1 { // the setting can take a package out of its group, and so away from the shared tags
 		advice += `. If the version exists only in tags, set "version-from: tags" under packages.` + b.ID
 	}
-	p.Warnings.add("%s counts from the tag %s, although %s has another version there. %s", b, tag.Name, b.versionFile(), advice)
+	ch.Warnings.add("%s counts from the tag %s, although %s has another version there. %s", b, tag.Name, b.versionFile(), advice)
 }
 
 // higherMajorTag returns a tag that has come after the last release of a Go module, but has a higher major version than
@@ -117,10 +117,10 @@ func (bs *Bases) higherMajorTag(b *Base) (ReleaseTag, bool) {
 
 // warnOfHigherMajor reports a release that goes back below a [Bases.higherMajorTag]. That is right for those who import
 // or install the module, because they go by its path. But those who download a program get the code of version 2 as 1.6.1.
-func (p *planner) warnOfHigherMajor(r *Release) {
+func (ch *checker) warnOfHigherMajor(r *Release) {
 	b := r.Base
-	if tag, ok := p.higherMajorTag(b); ok {
-		p.Warnings.add("%s is below the tag %s, whose major version the module path does not allow. "+
+	if tag, ok := ch.higherMajorTag(b); ok {
+		ch.Warnings.add("%s is below the tag %s, whose major version the module path does not allow. "+
 			"Correct go.mod, or add the tag to ignore-tags in %s.\n"+
 			"To count from that tag, release a program as a plain package, with these entries under packages:\n"+
 			"  %s: {release: false}\n  %s-cli: {dir: %q, tag: %q}",
@@ -130,17 +130,17 @@ func (p *planner) warnOfHigherMajor(r *Release) {
 
 // warnOfPresumedReleases reports the versions that count as published only because of an inferred baseline. If that
 // guess is wrong, a version is never released. A version that is tagged under another name, such as v1.2.0, is no guess.
-func (p *planner) warnOfPresumedReleases() {
+func (ch *checker) warnOfPresumedReleases() {
 	var names, arguments []string
-	for _, b := range p.List {
-		isInferred := b.Baseline != nil && p.Config.Line("packages", b.ID, "baseline") == 0
-		if isInferred && !b.Private && b.Baseline.Version.Compare(b.Declared) == 0 && !p.hasOtherTag(b.Baseline) {
+	for _, b := range ch.List {
+		isInferred := b.Baseline != nil && ch.Config.Line("packages", b.ID, "baseline") == 0
+		if isInferred && !b.Private && b.Baseline.Version.Compare(b.Declared) == 0 && !ch.hasOtherTag(b.Baseline) {
 			names = append(names, b.ID+"@"+b.Declared.String())
 			arguments = append(arguments, phrase.ShellQuote(b.ID+"="+b.Declared.String()))
 		}
 	}
 	if names != nil {
-		p.Warnings.add(`assuming that these versions were published, although they have no tag: %s. `+
+		ch.Warnings.add(`assuming that these versions were published, although they have no tag: %s. `+
 			`Run "tesd init" to record that, or release one with an argument such as %s`, phrase.List(names), arguments[0])
 	}
 }
@@ -159,15 +159,14 @@ func (pr *Project) hasOtherTag(r *PastRelease) bool {
 
 // suggestFirstRelease says how to release the public packages that were never released, if the plan is empty. A version
 // in a manifest does not ask for a first release by itself, because it may have been published without tesd.
-func (p *planner) suggestFirstRelease() {
-	if len(p.Releases) > 0 {
+func (ch *checker) suggestFirstRelease() {
+	if len(ch.Releases) > 0 {
 		return
 	}
-	isNewRepository := !slices.ContainsFunc(p.List, func(b *Base) bool { return !b.neverReleased() })
-	const shown = 3
+	isNewRepository := !slices.ContainsFunc(ch.List, func(b *Base) bool { return !b.neverReleased() })
 	var unreleased []*Base
 	var arguments []string
-	for _, b := range p.List {
+	for _, b := range ch.List {
 		isWaiting := b.neverReleased() && (isNewRepository || !b.Untagged) // without tags, a release may not show
 		if isWaiting && !b.Excluded && !b.Private {
 			unreleased = append(unreleased, b)
@@ -175,15 +174,12 @@ func (p *planner) suggestFirstRelease() {
 			arguments = append(arguments, b.ID+"="+first.String())
 		}
 	}
-	if len(arguments) > shown {
-		arguments = append(arguments[:shown], "...")
-	}
 	switch command := phrase.Tesd("publish", arguments); {
 	case unreleased == nil:
 	case isNewRepository:
-		p.Warnings.add(`no package has a release yet. To release the versions in the manifests, run "%s"`, command)
+		ch.Warnings.add(`no package has a release yet. To release the versions in the manifests, run "%s"`, command)
 	default:
-		p.Warnings.add(`found no release of %s, and no change asks for one. Run "%s", or set baseline or release under packages.%s in %s`,
+		ch.Warnings.add(`found no release of %s, and no change asks for one. Run "%s", or set baseline or release under packages.%s in %s`,
 			phrase.List(unreleased), command, unreleased[0], config.FileName)
 	}
 }

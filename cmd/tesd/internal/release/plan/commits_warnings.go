@@ -31,18 +31,18 @@ func (p *planner) warnOfMissingTags() {
 
 // warnOfCommits reports the commits that count for less than their authors may expect. It is silent if the commits do
 // not decide the versions, because changesets, arguments or an earlier run do.
-func (p *planner) warnOfCommits() {
-	w := p.changes.Work
-	if w == nil || p.NamePackages() || p.Pinned != nil {
+func (ch *checker) warnOfCommits() {
+	w := ch.changes.Work
+	if w == nil || ch.NamePackages() || ch.Pinned != nil {
 		return
 	}
 	unclear := 0
 	corrected := make(map[*Base]intent.Level) // by later empty commits, such as "feat(ui)!: ..."
 	for _, c := range w.commits {
 		if c.lacksPackage && c.hasChanges() && c.imported == nil {
-			p.warnOfNoPackage(c)
+			ch.warnOfNoPackage(c)
 		}
-		bases := p.countsFor(c.Commit)
+		bases := ch.countsFor(c.Commit)
 		if bases == nil {
 			continue
 		}
@@ -54,30 +54,30 @@ func (p *planner) warnOfCommits() {
 				corrected[b] = max(corrected[b], c.Intent.Changes[0].Level)
 			}
 		}
-		if p.Ancestry.Shallow && w.reappliesMissing(c.Commit) {
-			p.Warnings.add("commit %.7s brings back a commit that this shallow clone lacks, so the plan may miss a breaking change. "+
+		if ch.Ancestry.Shallow && w.reappliesMissing(c.Commit) {
+			ch.Warnings.add("commit %.7s brings back a commit that this shallow clone lacks, so the plan may miss a breaking change. "+
 				`Run "git fetch --unshallow --tags"`, c.ID)
 		}
-		p.warnOfCanceledBreak(c, bases, corrected)
+		ch.warnOfCanceledBreak(c, bases, corrected)
 		if line := c.Intent.Uncounted; line != nil {
 			isCorrected := func(b *Base) bool { return corrected[b] >= line.Level }
 			if bases = slices.DeleteFunc(bases, isCorrected); len(bases) > 0 {
-				p.warnOfUncounted(c.Commit, bases)
+				ch.warnOfUncounted(c.Commit, bases)
 			}
 		}
 	}
 	const advice = `no conventional title, and will not start a release; "tesd plan --explain" lists all commits. ` +
 		`If that is normal here, set commits.types to {"*": none} in ` + config.FileName
 	if unclear == 1 {
-		p.Warnings.add("1 commit has %s", advice)
+		ch.Warnings.add("1 commit has %s", advice)
 	} else if unclear > 1 {
-		p.Warnings.add("%d commits have %s", unclear, advice)
+		ch.Warnings.add("%d commits have %s", unclear, advice)
 	}
 }
 
 // countsFor returns the packages for which a commit counts, except those that the settings never release.
-func (p *planner) countsFor(c *Commit) (bases []*Base) {
-	for _, v := range p.verdicts[c] {
+func (ch *checker) countsFor(c *Commit) (bases []*Base) {
+	for _, v := range ch.verdicts[c] {
 		if v.counts() && !v.base.Excluded {
 			bases = append(bases, v.base)
 		}
@@ -87,12 +87,12 @@ func (p *planner) countsFor(c *Commit) (bases []*Base) {
 
 // warnOfNoPackage reports a commit that counts for no package, if its author has clearly expected a release. That holds
 // for an empty "fix: ...", and for a footer Release-As. A fix to the files of CI, however, is normal.
-func (p *planner) warnOfNoPackage(c *workCommit) {
+func (ch *checker) warnOfNoPackage(c *workCommit) {
 	if c.isEmpty && slices.ContainsFunc(c.Intent.Changes, intent.Change.StartsRelease) {
-		p.Warnings.add("commit %.7s changes no file, so it counts for no package. "+
-			`Name the package as its scope, as in "fix(%s): ..."`, c.ID, p.List[0])
+		ch.Warnings.add("commit %.7s changes no file, so it counts for no package. "+
+			`Name the package as its scope, as in "fix(%s): ..."`, c.ID, ch.List[0])
 	} else if slices.ContainsFunc(c.Intent.Changes, func(change intent.Change) bool { return change.Exact != "" }) {
-		p.Warnings.add("commit %.7s: ignoring Release-As, because the commit touches no package", c.ID)
+		ch.Warnings.add("commit %.7s: ignoring Release-As, because the commit touches no package", c.ID)
 	}
 }
 
@@ -109,9 +109,9 @@ func (w *Work) describingMerge(c *Commit) *Commit {
 // warnOfUncounted reports a line of a commit that asks for more than the commit gives its packages, such as "feat: x"
 // in the body of a squash "fix: y". It is silent if all of the packages get that level anyway, unless the line is a
 // breaking change, which the notes should announce.
-func (p *planner) warnOfUncounted(c *Commit, bases []*Base) {
+func (ch *checker) warnOfUncounted(c *Commit, bases []*Base) {
 	uncounted := c.Intent.Uncounted
-	getsLess := func(b *Base) bool { return p.moves[b] == nil || p.moves[b].level < uncounted.Level }
+	getsLess := func(b *Base) bool { return ch.moves[b] == nil || ch.moves[b].level < uncounted.Level }
 	example := bases[0]
 	if i := slices.IndexFunc(bases, getsLess); i >= 0 {
 		example = bases[i]
@@ -121,25 +121,25 @@ func (p *planner) warnOfUncounted(c *Commit, bases []*Base) {
 	titles := map[intent.Level]string{intent.Patch: "fix(%s)", intent.Minor: "feat(%s)", intent.Major: "feat(%s)!"}
 	advice := fmt.Sprintf(`add an empty commit such as "`+titles[uncounted.Level]+`: ..."`, example)
 	if uncounted.Squashed {
-		p.Warnings.add("commit %.7s counts by its title, but its body has %.80q. If that should count, %s",
+		ch.Warnings.add("commit %.7s counts by its title, but its body has %.80q. If that should count, %s",
 			c.ID, uncounted.Line, advice)
 	} else {
-		p.Warnings.add("commit %.7s looks like a breaking change, but %.80q does not mark one. If it is one, %s",
+		ch.Warnings.add("commit %.7s looks like a breaking change, but %.80q does not mark one. If it is one, %s",
 			c.ID, uncounted.Line, advice)
 	}
 }
 
 // warnOfCanceledBreak reports a squash that lists a breaking change and its revert. Their separate
 // diffs are lost, so nothing shows whether the revert was complete.
-func (p *planner) warnOfCanceledBreak(c *workCommit, bases []*Base, corrected map[*Base]intent.Level) {
+func (ch *checker) warnOfCanceledBreak(c *workCommit, bases []*Base, corrected map[*Base]intent.Level) {
 	if c.Intent.CanceledBreak == "" || c.isEmpty {
 		return
 	}
 	getsLess := func(b *Base) bool {
-		return corrected[b] < intent.Major && (p.moves[b] == nil || p.moves[b].level < intent.Major)
+		return corrected[b] < intent.Major && (ch.moves[b] == nil || ch.moves[b].level < intent.Major)
 	}
 	if i := slices.IndexFunc(bases, getsLess); i >= 0 {
-		p.Warnings.add("commit %.7s squashes the breaking change %.80q with its revert, so neither counts. "+
+		ch.Warnings.add("commit %.7s squashes the breaking change %.80q with its revert, so neither counts. "+
 			`If a part of that change remains, add an empty commit such as "feat(%s)!: ..."`, c.ID, c.Intent.CanceledBreak, bases[i])
 	}
 }

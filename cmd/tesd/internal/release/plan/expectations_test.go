@@ -246,10 +246,6 @@ func TestNotices(t *testing.T) {
 	released := sinceTags("a@1.0.0 b@1.0.0")
 	peers := []string{"a 1.0.0", "b 1.0.0 peer:a:^1.0.0"}
 	checkPlans(t, []scenario{
-		{
-			name: "new major of a peer", packages: peers, history: sinceTags("a@1.0.0 b@1.0.0", "a/x|feat!: x"),
-			want: "a@2.0.0 b@1.0.1", warning: "b@1.0.1 will require the new major version 2.0.0 of its peer a",
-		},
 		{name: "both break", packages: peers, history: sinceTags("a@1.0.0 b@1.0.0", "a/x b/x|feat!: x"), want: "a@2.0.0 b@2.0.0"},
 		{name: "excluded package", settings: "exclude: [b, b/docs]", packages: two, history: sinceTags("v1.0.0"), want: noRelease},
 		{name: "excluded installation", settings: `exclude: ["**/node_modules"]`, history: sinceTags("v1.0.0"), want: noRelease},

@@ -35,6 +35,7 @@ type Branch struct {
 	Default         string   // the name of the default branch; empty if unknown
 	DefaultNames    []string // Default, or else the usual names of a default branch
 	IsDefault       bool
+	HasDefault      bool // the clone has the default branch
 	ContainsDefault bool // it is the default branch or starts from its tip, as the branch of a pull request does
 }
 

@@ -112,7 +112,7 @@ func (s scenario) plan(t *testing.T) (*plan.Plan, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	facts := &plan.Facts{Clone: s.clone, Branch: plan.Branch{Name: cmp.Or(s.branch, "main"), IsDefault: s.branch == "", ContainsDefault: s.branch == ""}}
+	facts := &plan.Facts{Clone: s.clone, Branch: plan.Branch{Name: cmp.Or(s.branch, "main"), IsDefault: s.branch == "", HasDefault: true, ContainsDefault: s.branch == ""}}
 	if facts.Workspace, err = workspace.Load(s.write(t), c.Workspace()); err != nil {
 		return nil, err
 	}
@@ -157,7 +157,7 @@ func (s scenario) plan(t *testing.T) (*plan.Plan, error) {
 
 func (s scenario) locate(pr *plan.Project, arguments plan.Arguments) (*plan.Bases, error) {
 	request := plan.Request{
-		Arguments: arguments, NextFree: s.nextFree, Uploads: s.uploads, ExpectsUploads: s.uploads,
+		Arguments: arguments, NextFree: s.nextFree, ExpectsUploads: s.uploads,
 		IsMerge: s.isMerge, IsSnapshot: s.isSnapshot, Now: time.Date(2026, 2, 10, 12, 0, 0, 0, time.UTC),
 	}
 	if s.pinned != nil {

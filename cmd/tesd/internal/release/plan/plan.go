@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 )
@@ -20,10 +19,6 @@ type Plan struct {
 	// Outdated, if set, says why users could not install the written releases of a merge without
 	// the rest of the plan. The merge must then release nothing.
 	Outdated error `json:"-"`
-
-	// MissingMembers has the warnings about needed members that may be unpublished, for the
-	// description of a release pull request. Warnings covers those members too.
-	MissingMembers Warnings `json:"-"`
 
 	changes       Changes
 	changesets    []*changeset
@@ -91,7 +86,6 @@ type planner struct {
 	*Plan
 	links       changelog.Links
 	mergedFinal map[*Base]bool // see [Bases.mergedFinals]
-	movedIn     map[*Base]bool // see [Bases.findMovedIn]
 
 	// From the commits, the changesets or the arguments:
 	intents               map[*Base][]intent.Intent  // newest first
@@ -101,8 +95,6 @@ type planner struct {
 	// From [planner.chooseVersions]:
 	moves map[*Base]*move
 	held  map[*Base]bool // the packages that cannot get the version that their changes ask for
-
-	reported map[manifest.Span]bool // the ranges that a check has named; the others skip them
 }
 
 // Make returns the plan for the changes since the bases. It reads what the changes ask for, chooses the versions,
@@ -113,12 +105,10 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 		Plan:                  &Plan{Releases: []*Release{}, Bases: bases, changes: changes},
 		links:                 changelog.NewLinks(bases.Config.Repository, bases.Config.Forge),
 		mergedFinal:           bases.mergedFinals(),
-		movedIn:               bases.findMovedIn(changes),
 		intents:               make(map[*Base][]intent.Intent),
 		inCandidate:           make(map[*Base][]changelog.Note),
 		changedSinceCandidate: make(map[*Base]bool),
 		held:                  make(map[*Base]bool),
-		reported:              make(map[manifest.Span]bool),
 	}
 	p.unpushedNotes = make(map[*PastRelease][]changelog.Note)
 	if err := p.readIntents(); err != nil {
@@ -135,40 +125,9 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 			p.Releases = append(p.Releases, p.newRelease(b))
 		}
 	}
-	if err := p.checkHabits(); err != nil {
+	if err := newChecker(p.Plan, p.moves).check(); err != nil {
 		return nil, err
 	}
-	run := p.movesOfRun()
-	for _, r := range p.Releases {
-		p.checkRequirements(r, run)
-		p.checkPrivateDependencies(r)
-		if err := p.checkNPMVersion(r); err != nil {
-			return nil, err
-		}
-	}
-	p.checkFinalsNeedNoPrerelease(run)
-	p.warnOfMissingMembers(run)
-	p.warnOfStuckRequirements()
-	p.warnOfCommits()
-	p.warnOfPins(run)
-	for _, r := range p.Releases {
-		p.warnOfJump(r.Base)
-		p.warnOfHigherMajor(r)
-		p.warnOfUnreadRetractions(r)
-		p.warnOfSelfRetraction(r)
-		p.warnOfOldDate(r)
-	}
-	p.warnOfUnknownUploads()
-	p.warnOfWithdrawals()
-	p.warnOfUnreverted()
-	p.warnOfPartialWithdrawals()
-	p.warnOfLeavingRange()
-	p.warnOfFinalUploads()
-	p.warnOfPeers()
-	p.warnOfRemainingPrereleases()
-	p.warnOfWaitingChangesets()
-	p.warnOfPresumedReleases()
-	p.suggestFirstRelease()
 	return p.Plan, nil
 }
 

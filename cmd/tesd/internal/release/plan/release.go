@@ -34,12 +34,6 @@ type Release struct {
 	Entry    []changelog.Note `json:"-"` // all notes for the changelog, including those about dependencies
 	Updated  []string         `json:"-"` // the dependencies that move with it
 
-	// MustNotNeed has the private members that a hook must remove from the manifest. Only the archive shows whether it does.
-	MustNotNeed []string `json:"-"`
-
-	// Unmet has the [Plan.Refusals] for its requirements on public members.
-	Unmet []error `json:"-"`
-
 	// Misread, if set, says why npm would misread the version of a release that is repeated.
 	Misread error `json:"-"`
 
@@ -49,6 +43,7 @@ type Release struct {
 	inherited []changelog.Note // the notes in Entry that come from the section of a version that was never released
 	level     intent.Level     // of its biggest change
 	isLate    bool             // its merged release pull request lacks some of the notes
+	isStated  bool             // an argument, a footer or the files have stated the version
 
 	// isBelowMark is set for a hotfix below a version that only the mark of another branch shows.
 	// The default branch ignores such marks, because a backport there would be refused.
@@ -115,6 +110,7 @@ func (p *planner) newRelease(b *Base) *Release {
 	r := &Release{
 		EntityID: b.ID, Dir: b.Dir, Private: !b.IsDistributed(), Notes: []string{},
 		Base: b, Old: b.current(), New: m.version, level: m.level, isLate: m.isLate,
+		isStated: slices.ContainsFunc(p.members(b.VersionGroup), p.hasStatedVersion),
 	}
 	if b.Replaced() != "" {
 		p.takeOver(r, m)

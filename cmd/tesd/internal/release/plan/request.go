@@ -17,7 +17,6 @@ import (
 type Request struct {
 	Arguments
 	NextFree   bool      // skips the versions of other commits instead of failing
-	Uploads    bool      // tesd itself uploads the release, so it knows what the users get
 	IsMerge    bool      // the run releases only [Plan.Written], and moves no range
 	IsSnapshot bool      // the run uploads the packages under another version, and releases nothing
 	Now        time.Time // for calendar versions
@@ -25,6 +24,9 @@ type Request struct {
 	// ExpectsUploads is set if tesd itself will upload the planned versions. For a command that only
 	// plans, the setting "publish.upload" says so.
 	ExpectsUploads bool
+
+	// Unchecked has the IDs of the members that count as "unchecked-dependencies" of every package.
+	Unchecked []string
 
 	// Taken has the versions that a merged release pull request has written, but another branch has released, by id.
 	Taken map[string]version.Version
@@ -119,3 +121,8 @@ func (pr *Project) SplitArgument(arg string) (p *Package, how string, err error)
 
 // NamePackages reports whether the arguments say what to release.
 func (a Arguments) NamePackages() bool { return len(a.intents) > 0 }
+
+// isNamed reports whether an argument names a package or its group.
+func (p *Plan) isNamed(b *Base) bool {
+	return slices.ContainsFunc(b.VersionGroup.Members, func(member *Package) bool { return p.Bases.Arguments.intents[member] != nil })
+}

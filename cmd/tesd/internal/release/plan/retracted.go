@@ -78,13 +78,13 @@ func (s *solver) checkNotRetracted(set []*Base, v version.Version) error {
 
 // warnOfSelfRetraction reports a release that is withdrawn as soon as it is made, and the members
 // of its group for which the same version is a real release.
-func (p *planner) warnOfSelfRetraction(r *Release) {
-	if !r.Base.IsRetracted(r.New) || p.Pinned != nil {
+func (ch *checker) warnOfSelfRetraction(r *Release) {
+	if !r.Base.IsRetracted(r.New) || ch.Pinned != nil {
 		return
 	}
 	var selected []string
-	for _, member := range p.members(r.Base.VersionGroup) {
-		m := p.moves[member]
+	for _, member := range ch.members(r.Base.VersionGroup) {
+		m := ch.moves[member]
 		if m != nil && m.version.Compare(r.New) == 0 && !member.IsRetracted(m.version) {
 			selected = append(selected, member.ID)
 		}
@@ -93,17 +93,17 @@ func (p *planner) warnOfSelfRetraction(r *Release) {
 	if selected != nil {
 		warning += ". In its group, that version is a real release of " + phrase.AllOf(selected)
 	}
-	p.Warnings.add("%s", warning)
+	ch.Warnings.add("%s", warning)
 }
 
 // warnOfUnreadRetractions reports the retracted or withdrawn tags that Go would still prefer to a
 // release of the default branch. Go reads retractions only from the highest final version.
-func (p *planner) warnOfUnreadRetractions(r *Release) {
-	b, above := r.Base, p.finalModuleTagsAbove(r.Base.Package, r.New)
-	if !p.Branch.IsDefault || above == nil {
+func (ch *checker) warnOfUnreadRetractions(r *Release) {
+	b, above := r.Base, ch.finalModuleTagsAbove(r.Base.Package, r.New)
+	if !ch.Branch.IsDefault || above == nil {
 		return
 	}
-	highest, isRead := p.Modules[above[0].Name]
+	highest, isRead := ch.Modules[above[0].Name]
 	var offered, directives []string
 	for _, tag := range slices.Backward(above) {
 		v := tag.Version
@@ -119,7 +119,7 @@ func (p *planner) warnOfUnreadRetractions(r *Release) {
 	if !isRead || offered == nil || err != nil {
 		return
 	}
-	p.Warnings.add("%s is below %s, which Go still offers, because it reads retractions only from the highest version.\n"+
+	ch.Warnings.add("%s is below %s, which Go still offers, because it reads retractions only from the highest version.\n"+
 		`Make sure that go.mod has %s, commit that, and run "%s". That version only carries the retractions`,
 		r, phrase.List(offered), phrase.AllOf(append(directives, retractDirective(next))),
 		phrase.Tesd("publish", []string{b.ID + "=" + next.String()}))

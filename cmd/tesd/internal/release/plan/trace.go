@@ -76,23 +76,23 @@ func TraceAt(c *Commit, p *Package) Trace {
 
 // warnOfUnknownUploads names the versions of the failed offline releases that the plan supersedes, which may be in the
 // index without a tag. The list is never shortened, because no command can show the rest.
-func (p *planner) warnOfUnknownUploads() {
-	if p.Pinned != nil {
+func (ch *checker) warnOfUnknownUploads() {
+	if ch.Pinned != nil {
 		return
 	}
 	untagged := make(map[string][]string) // by the source
 	superseded := make(map[string]bool)   // the sources of which the plan releases a package again
-	for _, b := range p.List {
+	for _, b := range ch.List {
 		for _, a := range b.History {
 			// The version may have its tag, while another package of the same release has none and does not move again.
-			if p.moves[b] != nil && a.IsByTesd() && a.Version.Compare(b.Last) >= 0 {
+			if ch.moves[b] != nil && a.IsByTesd() && a.Version.Compare(b.Last) >= 0 {
 				superseded[a.Ref] = true
 			}
 			// A merge that is reverted before it gets its tags counts as withdrawn, but it may have uploaded too.
 			isTagged := b.Disowns(a.Version) || b.retracted.Has(a.Version)
-			isCanceled := a.Is(Reverted) && !a.IsInCluster() && !isTagged && p.Ancestry.HasReverted(a.Ref)
+			isCanceled := a.Is(Reverted) && !a.IsInCluster() && !isTagged && ch.Ancestry.HasReverted(a.Ref)
 			hasFailedSinceLast := (a.Is(Abandoned) || isCanceled) && a.Version.Compare(b.Last) > 0
-			if hasFailedSinceLast && !b.Untagged && p.mayHaveUnknownUpload(b.Package, a) {
+			if hasFailedSinceLast && !b.Untagged && ch.mayHaveUnknownUpload(b.Package, a) {
 				untagged[a.Ref] = append(untagged[a.Ref], b.ID+"@"+a.Version.String())
 			}
 		}
@@ -103,6 +103,6 @@ func (p *planner) warnOfUnknownUploads() {
 	}
 	if names != nil {
 		slices.Sort(names)
-		p.Warnings.add("a failed release may have uploaded %s, but git cannot tell. If the index has such a version, tag the commit that it came from", strings.Join(names, ", "))
+		ch.Warnings.add("a failed release may have uploaded %s, but git cannot tell. If the index has such a version, tag the commit that it came from", strings.Join(names, ", "))
 	}
 }

@@ -57,19 +57,20 @@ func (p *planner) maintainsPeriod(b *Base) bool {
 //
 // If the clone lacks the release, or its history is incomplete, only the cluster can tell. A release
 // that the default branch or this branch has made is then taken to have such work.
-func (p *planner) isBehind(b *Base) bool {
-	release, ok := p.releaseAhead(b)
+func (p *Plan) isBehind(b *Base) bool {
+	bs := p.Bases
+	release, ok := bs.releaseAhead(b)
 	if !ok {
 		return false
 	}
 	if p.changes.Ahead[release.Commit] {
 		return true
 	}
-	if canGitTell := b.Tags.Has(release.Version) && !p.Ancestry.Shallow; canGitTell {
+	if canGitTell := b.Tags.Has(release.Version) && !bs.Ancestry.Shallow; canGitTell {
 		return false
 	}
 	a := b.History.Get(release.Version)
-	return a.isFrom(p.Branch.Name) || a.isFrom(p.Branch.DefaultNames...)
+	return a.isFrom(bs.Branch.Name) || a.isFrom(bs.Branch.DefaultNames...)
 }
 
 // isFrom reports whether one of the branches is known to have released a version.
@@ -174,17 +175,35 @@ func (s *solver) noOlderVersionError(set []*Base) error {
 
 // warnOfOldDate explains a calendar version of an earlier period, unless a person or the name of
 // the branch has asked for it. The branch may have newer code than the release that it lacks.
-func (p *planner) warnOfOldDate(r *Release) {
+func (ch *checker) warnOfOldDate(r *Release) {
 	b := r.Base
-	if !r.Backport || p.Branch.IsDefault || p.Pinned != nil || !p.isBehind(b) {
+	if !r.Backport || ch.Branch.IsDefault || ch.Pinned != nil || !ch.isBehind(b) {
 		return
 	}
-	line, namesLine := lineOfBranch(p.Branch.Name)
-	isNamed := slices.ContainsFunc(p.members(b.VersionGroup), p.hasExactVersion)
-	if isNamed || namesLine && line.Contains(r.New) {
+	line, namesLine := lineOfBranch(ch.Branch.Name)
+	if r.isStated || namesLine && line.Contains(r.New) {
 		return
 	}
-	release, _ := p.releaseAhead(b)
-	p.Warnings.add("%s keeps an old date, because this branch lacks the release %s@%s. "+
+	release, _ := ch.releaseAhead(b)
+	ch.Warnings.add("%s keeps an old date, because this branch lacks the release %s@%s. "+
 		"That is right for a hotfix. For today's date, merge that release first", r, b, release.Version)
+}
+
+// checkDates refuses today's date if the branch lacks a higher release, and neither the default
+// branch nor the cluster can show which code is older.
+func (ch *checker) checkDates() {
+	if ch.Branch.HasDefault {
+		return
+	}
+	var lacking []string
+	for _, r := range ch.run.Releases {
+		release, isAhead := ch.releaseAhead(r.Base)
+		if isAhead && r.Base.History.Get(release.Version) == nil && !r.isStated && r.New.Compare(release.Version) > 0 {
+			lacking = append(lacking, r.EntityID+"@"+release.Version.String())
+		}
+	}
+	if lacking != nil {
+		ch.refuse("this branch lacks %s, and this clone cannot tell whether today's date would put older code above that.\n"+
+			"Fetch the default branch, or state each version with an argument of the form PACKAGE=VERSION.", phrase.AllOf(lacking))
+	}
 }

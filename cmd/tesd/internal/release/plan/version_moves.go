@@ -29,6 +29,11 @@ func (p *planner) hasExactVersion(b *Base) bool {
 	return p.moves[b] != nil && !p.moves[b].exact.IsZero()
 }
 
+// hasStatedVersion reports whether an argument, a footer or the files give a package its version.
+func (p *planner) hasStatedVersion(b *Base) bool {
+	return b.raised || slices.ContainsFunc(p.intents[b], func(i intent.Intent) bool { return i.Exact != "" })
+}
+
 // ownMove returns what a package asks for, or nil. An argument comes first, then a raised version, then an exact
 // version from a commit, and then the highest level. So a manifest that a person raises to 1.4.0 wins over "feat!".
 // Only a change that a release pull request has missed can lead above a raised version.

@@ -5,7 +5,6 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
-	"github.com/tesd/tesd/internal/version"
 )
 
 // startNewMembers moves the new members of the workspace that the moving packages need, and reports whether there were
@@ -23,12 +22,11 @@ func (s *solver) startNewMembers() bool {
 }
 
 // firstMove returns the move of a new member that a dependent needs. It gets its declared version, unless that is no
-// real one: the 0.0.0 of a package without a version becomes 0.1.0, and 0.2.0.dev0 becomes 0.2.0.
+// real one: 0.0.0 becomes 0.1.0, and 0.2.0.dev0 becomes 0.2.0.
 func firstMove(member, dependent *Base) *move {
 	m := &move{cause: dependent, why: "new, and needed by " + dependent.ID}
-	canReleaseInitial := !member.TagsOnly && version.HasPrereleases(member.Versioning)
 	switch {
-	case member.Declared.Compare(member.initial()) == 0 && !canReleaseInitial:
+	case member.Declared.Compare(member.initial()) == 0:
 		m.level = intent.Minor
 	case IsDevelopment(member.Declared):
 		m.level = intent.Patch
@@ -41,7 +39,7 @@ func firstMove(member, dependent *Base) *move {
 // newMembers returns the members that a package needs, and that are known to be unpublished. A member without tags may
 // have been published without tesd, so its manifest must also be newer than the package's last release.
 func (p *planner) newMembers(b *Base) []*Base {
-	needed := p.unreleasedDependencies(b, p.movedIn)
+	needed := p.unreleasedDependencies(b)
 	if needed == nil {
 		return nil
 	}
@@ -50,7 +48,7 @@ func (p *planner) newMembers(b *Base) []*Base {
 		if member.Ecosystem == workspace.Go && member.TagsOnly { // its tags are its releases, if the clone has them
 			return p.mayHideTags()
 		}
-		if since == nil {
+		if since == nil || p.wasNamedBefore(member) {
 			return true
 		}
 		_, existed := p.changes.Old[since.ID+":"+member.Manifest]
@@ -60,8 +58,8 @@ func (p *planner) newMembers(b *Base) []*Base {
 }
 
 // unreleasedDependencies returns the public members without any release that a public package needs at run time,
-// directly or through each other. It skips those that have moved in, whose index has a release.
-func (bs *Bases) unreleasedDependencies(b *Base, movedIn map[*Base]bool) (found []*Base) {
+// directly or through each other.
+func (bs *Bases) unreleasedDependencies(b *Base) (found []*Base) {
 	if b.Private {
 		return nil
 	}
@@ -69,10 +67,7 @@ func (bs *Bases) unreleasedDependencies(b *Base, movedIn map[*Base]bool) (found 
 	for queue := []*Base{b}; len(queue) > 0; queue = queue[1:] {
 		for _, d := range queue[0].Dependencies {
 			on := bs.target(d)
-			if movedIn[on] && d.MayMeanPublished() {
-				continue
-			}
-			if !seen[on] && !on.Private && on.neverReleased() && d.NeedsUnreleased(nil) {
+			if !seen[on] && !on.Private && on.neverReleased() && d.MeansCheckout() {
 				seen[on] = true
 				queue = append(queue, on)
 				found = append(found, on)
@@ -82,37 +77,29 @@ func (bs *Bases) unreleasedDependencies(b *Base, movedIn map[*Base]bool) (found 
 	return found
 }
 
-// findMovedIn returns the members with a placeholder that the last release of a dependent has taken
-// from the index. If app@1.0.0 required icons ^3.2.0 before icons was in this repository, then
-// icons is published, and must not start again at 0.1.0.
-func (bs *Bases) findMovedIn(changes Changes) map[*Base]bool {
-	movedIn := make(map[*Base]bool)
-	for b, d := range bs.mayHaveMovedIn {
-		at := b.lastCommit().ID + ":"
-		_, memberExisted := changes.Old[at+d.On.Manifest]
-		dependentWasPrivate := b.Private || workspace.DeclaresPrivate(b.Manifest, changes.Old[at+b.Manifest])
-		if memberExisted || dependentWasPrivate {
-			continue // the release may have used the copy in the checkout
-		}
-		downloads := func(file string) bool { return d.WasDownloadedIn(file, changes.Old[at+file]) }
-		if downloads(b.Manifest) || downloads(d.File()) {
-			movedIn[bs.target(d)] = true
-		}
-	}
-	return movedIn
+// wasNamedBefore reports whether a released manifest mentions a member with a placeholder. If
+// app@1.0.0 required icons before icons was in this repository, then icons is published, and must
+// not start again at 0.1.0. A wrong yes does no harm, because [Plan.CheckNeeds] then refuses.
+func (p *planner) wasNamedBefore(member *Base) bool {
+	return slices.ContainsFunc(p.manifestsOfDependents(member), func(name string) bool {
+		return member.IsMentionedIn(p.changes.Old[name])
+	})
 }
 
-// mayHaveMovedIn yields each dependency of a released package on a member that has a placeholder
-// and no known release.
-func (bs *Bases) mayHaveMovedIn(yield func(*Base, *workspace.Dependency) bool) {
+// manifestsOfDependents names the manifests that the dependents of a member with a placeholder had
+// at their last releases, as COMMIT:PATH.
+func (bs *Bases) manifestsOfDependents(member *Base) (names []string) {
+	if !member.KeepsPlaceholder() {
+		return nil
+	}
 	for _, b := range bs.List {
 		for _, d := range b.Dependencies {
-			isCandidate := d.On.KeepsPlaceholder() && bs.target(d).neverReleased() && b.lastCommit() != nil
-			if isCandidate && !yield(b, d) {
-				return
+			if last := b.lastCommit(); last != nil && bs.target(d) == member {
+				names = append(names, last.ID+":"+b.Manifest, last.ID+":"+d.Source().File.Path)
 			}
 		}
 	}
+	return names
 }
 
 // newSince returns the commit after which a member counts as new to a package, or nil if that is unknown. It is the
@@ -131,18 +118,15 @@ func (bs *Bases) newSince(b *Base) (latest *Commit) {
 
 // oldManifestsOfNewMembers names the files from earlier commits that [planner.newMembers] looks for, as COMMIT:PATH.
 func (bs *Bases) oldManifestsOfNewMembers() (names []string) {
-	for b, d := range bs.mayHaveMovedIn {
-		at := b.lastCommit().ID + ":"
-		names = append(names, at+d.On.Manifest, at+b.Manifest, at+d.File())
-	}
 	for _, b := range bs.List {
-		needed := bs.unreleasedDependencies(b, nil)
+		needed := bs.unreleasedDependencies(b)
 		if needed == nil {
 			continue
 		}
 		if since := bs.newSince(b); since != nil {
 			for _, member := range needed {
 				names = append(names, since.ID+":"+member.Manifest)
+				names = append(names, bs.manifestsOfDependents(member)...)
 			}
 		}
 	}

@@ -91,19 +91,19 @@ func (d dependent) missedPrerelease(on *Base) bool {
 }
 
 // warnOfFinalUploads reports the packages that a run for pre-releases uploads with a final version.
-func (p *planner) warnOfFinalUploads() {
-	if p.Preid == "" {
+func (ch *checker) warnOfFinalUploads() {
+	if ch.Preid == "" {
 		return
 	}
 	var uploaded []*Release
-	for _, r := range p.Releases {
-		command := p.Config.Packages[r.EntityID].Upload
+	for _, r := range ch.Releases {
+		command := ch.Config.Packages[r.EntityID].Upload
 		if !r.New.IsPrerelease() && command != "" && command != config.Off {
 			uploaded = append(uploaded, r)
 		}
 	}
 	if uploaded != nil {
-		p.Warnings.add("this run is for pre-releases, but an upload command gets the final version %s, whose scheme has none. "+
+		ch.Warnings.add("this run is for pre-releases, but an upload command gets the final version %s, whose scheme has none. "+
 			"If that must not reach users, make the command check the branch", phrase.List(uploaded))
 	}
 }

@@ -38,11 +38,12 @@ func TestNewMembers(t *testing.T) {
 	checkPlans(t, []scenario{
 		{name: "needed", packages: packages, history: history, want: "b@0.2.0 a@1.1.0"},
 		{name: "through another", packages: []string{packages[0], "b 0.2.0 needs:c:0.1.0", "c 0.1.0"}, history: history, want: "c@0.1.0 b@0.2.0 a@1.1.0"},
+		{name: "at 0.0.0", packages: []string{"a 1.0.0 needs:b:0.0.0", "b 0.0.0"}, history: history, want: "b@0.1.0 a@1.1.0"},
 		{name: "for development", packages: []string{"a 1.0.0 dev:b:^0.2.0", packages[1]}, history: history, want: "a@1.1.0"},
 		{
 			name: "older than the last release", packages: packages, history: history,
 			adjustChanges: fileAtCommit(0, "b/package.json", "{}"),
-			want:          "a@1.1.0", warning: "first publish b=0.2.0",
+			want:          "a@1.1.0",
 		},
 	})
 
@@ -51,7 +52,7 @@ func TestNewMembers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := p.Refusals(); err == nil || !strings.Contains(err.Error(), "nobody could install a@1.1.0") {
+	if err := p.Refusals(); err == nil || !strings.Contains(err.Error(), "a@1.1.0 needs b") {
 		t.Errorf("got %v for a member that is left out, want a refusal", err)
 	}
 }

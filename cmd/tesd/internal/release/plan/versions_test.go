@@ -205,11 +205,6 @@ func TestPrereleases(t *testing.T) {
 		{name: "group", settings: "groups: [[a, b]]", packages: two, history: oneChanged, ledger: both, preid: "rc", want: "a@1.1.0-rc.1 b@1.1.0-rc.1"},
 		{name: "development version", packages: []string{"a 1.1.0-pre"}, history: sinceTags("v1.0.0"), want: noRelease},
 		{
-			name: "final that depends on a candidate", packages: []string{"a 1.0.0-rc.1 needs:b:1.0.0-rc.1", "b 1.0.0-rc.1"},
-			history: sinceTags("a@1.0.0-rc.1 b@1.0.0-rc.1"), args: []string{"a=minor"}, want: "a@1.0.0",
-			warning: "a@1.0.0 depends on the pre-release b@1.0.0-rc.1",
-		},
-		{
 			name: "development version beside an argument", packages: []string{"a 1.0.0", "b 1.1.0-pre"},
 			history: sinceTags("a@1.0.0 b@1.0.0"), args: []string{"a=minor"}, want: "a@1.1.0",
 		},

@@ -159,36 +159,36 @@ func (p *Package) hasStandingTag(v version.Version) bool {
 
 // warnOfWithdrawals reports the withdrawals that are only half done. A complete one reverts the commit that wrote the
 // version, and adds its tag to "ignore-tags". If either is missing, the withdrawn version still counts.
-func (p *planner) warnOfWithdrawals() {
-	for _, b := range p.List {
+func (ch *checker) warnOfWithdrawals() {
+	for _, b := range ch.List {
 		current := b.current()
 		tag, isTagged := b.Tags.Find(current)
 		switch {
 		case b.Excluded:
-		case isTagged && p.IgnoresTag(tag.Name):
-			p.Warnings.add("%s: the tag %s still counts, because %s has that version. To withdraw it, revert the commit that wrote it; otherwise remove the entry",
-				p.Config.Position("ignore-tags"), tag.Name, b.versionFile())
+		case isTagged && ch.IgnoresTag(tag.Name):
+			ch.Warnings.add("%s: the tag %s still counts, because %s has that version. To withdraw it, revert the commit that wrote it; otherwise remove the entry",
+				ch.Config.Position("ignore-tags"), tag.Name, b.versionFile())
 		case isTagged && b.selfRetractions.withdraw(current):
-			p.Warnings.add("%s@%s is withdrawn, but the next version counts from it, because %s has it. To go back, write the last good version there",
+			ch.Warnings.add("%s@%s is withdrawn, but the next version counts from it, because %s has it. To go back, write the last good version there",
 				b, current, b.versionFile())
 		case !b.History.Get(current).Is(Reverted): // it is not withdrawn
 		case isTagged:
-			p.Warnings.add("%s@%s is withdrawn, but the next version counts from its tag. To go back, add %s to ignore-tags in %s", b, current, tag.Name, config.FileName)
+			ch.Warnings.add("%s@%s is withdrawn, but the next version counts from its tag. To go back, add %s to ignore-tags in %s", b, current, tag.Name, config.FileName)
 		case !b.TagsOnly:
-			p.Warnings.add("%s@%s is withdrawn, but the next version counts from it, because %s has it. To go back, revert the commit that wrote it", b, current, b.versionFile())
+			ch.Warnings.add("%s@%s is withdrawn, but the next version counts from it, because %s has it. To go back, revert the commit that wrote it", b, current, b.versionFile())
 		}
 	}
 }
 
 // warnOfUnreverted reports a release that is withdrawn in git, but that the cluster still shows to everybody as
 // released. It names only the newest, because the cluster reverts an older one only after that.
-func (p *planner) warnOfUnreverted() {
+func (ch *checker) warnOfUnreverted() {
 	var newest *Allocation
 	var name string
 	byAge := func(a, b *Allocation) int {
 		return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Version.Compare(b.Version))
 	}
-	for _, b := range p.List {
+	for _, b := range ch.List {
 		for _, a := range b.History {
 			// The cluster would not revert a version after the release that has retracted it.
 			if !a.isWithdrawnOnlyInGit() || a.Version.Compare(b.Last) <= 0 || b.selfRetractions.withdraw(a.Version) {
@@ -201,7 +201,7 @@ func (p *planner) warnOfUnreverted() {
 		}
 	}
 	if newest != nil {
-		p.Warnings.add(`%s ignores the tag of %s, but the registry lists it as released; run "%s"`,
+		ch.Warnings.add(`%s ignores the tag of %s, but the registry lists it as released; run "%s"`,
 			config.FileName, name, phrase.Tesd("revert", []string{name}, "--rest"))
 	}
 }
@@ -209,19 +209,19 @@ func (p *planner) warnOfUnreverted() {
 // warnOfPartialWithdrawals reports a tag that was forgotten in "ignore-tags". Say that a@2.0.0 and b@1.0.1 were
 // released together, their commit is reverted, and only a@2.0.0 is listed. b@1.0.1 then stays the last release of b,
 // although it may require the withdrawn a@2.0.0.
-func (p *planner) warnOfPartialWithdrawals() {
+func (ch *checker) warnOfPartialWithdrawals() {
 	withdrawn := make(map[string]string) // the name of a tag, by its commit
-	for _, b := range p.List {
+	for _, b := range ch.List {
 		for _, tag := range b.disownedInHead {
 			withdrawn[tag.Commit] = tag.Name
 		}
 	}
-	for _, b := range p.List {
+	for _, b := range ch.List {
 		tag, isTagged := b.Tags.Find(b.Last)
 		wentBack := !b.Excluded && b.Declared.Compare(b.Last) < 0
 		isReported := b.History.Get(b.Last).Is(Reverted) // by warnOfWithdrawals
 		if other := withdrawn[tag.Commit]; isTagged && other != "" && wentBack && !isReported {
-			p.Warnings.add("the tag %s still counts, although it was released together with the withdrawn %s. Add it to ignore-tags in %s", tag.Name, other, config.FileName)
+			ch.Warnings.add("the tag %s still counts, although it was released together with the withdrawn %s. Add it to ignore-tags in %s", tag.Name, other, config.FileName)
 		}
 	}
 }

@@ -1,14 +1,27 @@
 package publish
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
+
+// checkManifests returns an error if a new release would start while a manifest is invalid. Its
+// member is left out, which can change any version, so even an empty plan proves nothing.
+func (s *situation) checkManifests() error {
+	errs := s.project.Workspace.Errors
+	if s.state != history.StateNew || errs == nil {
+		return nil
+	}
+	return &checkout.PlanError{Err: fmt.Errorf("%w\nAn invalid manifest can change what is released. Repair it, and commit the repair. "+
+		"If it is a template or a fixture, add its path to exclude in %s.", errors.Join(errs...), config.FileName)}
+}
 
 // checkFiles returns an error if a new release depends on a file that cannot be parsed. Such a plan
 // is a guess, so no command may show it, write it or carry it out.

@@ -46,7 +46,7 @@ func mistakes() []mistake {
 			refusedBy: "proposal publish write", warnedOfBy: "dry-run plan", allowedReruns: "restoring superseded",
 		},
 		{
-			name: "not installable", scenario: needsUnreleased, message: "nobody could install a@1.1.0", isPlainError: true,
+			name: "not installable", scenario: needsUnreleased, message: "a@1.1.0 needs b ^1.5.0",
 			refusedBy: "dry-run proposal publish write", warnedOfBy: "plan", allowedReruns: "continued restoring superseded",
 		},
 		{

@@ -112,6 +112,9 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string, env 
 	if err != nil {
 		return nil, err
 	}
+	if err := d.checkManifests(); err != nil {
+		return nil, err
+	}
 	warnOfAllocator(ctx, c, o, d.project, d)
 	warnOfIndexes(ctx, c, o, d.project)
 	details.WarnOfDependents(ctx, o.Client, c, d.project, d.Plan)

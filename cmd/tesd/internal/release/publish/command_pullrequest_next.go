@@ -183,7 +183,7 @@ func (p *proposer) title(next *decision) string {
 
 // savePullRequest updates the open pull request, or opens one, and returns its URL. isEmpty is set if no file changes.
 func (p *proposer) savePullRequest(ctx context.Context, open *forge.PullRequest, next *proposal, isEmpty bool) (url string, err error) {
-	body := next.warning + quoteMissingMembers(next.Plan) + "Merge this pull request to release these versions."
+	body := next.warning + "Merge this pull request to release these versions."
 	if isEmpty {
 		body += " It changes no file, because the branch already has them, but its merge chooses the commit that is released."
 	}
@@ -200,15 +200,6 @@ func (p *proposer) savePullRequest(ctx context.Context, open *forge.PullRequest,
 	}
 	p.Logf("%s the release pull request for %s", verb, phrase.List(next.Releases))
 	return open.URL, nil
-}
-
-// quoteMissingMembers returns the warning of a description about unpublished members, or "".
-func quoteMissingMembers(p *plan.Plan) string {
-	if len(p.MissingMembers) == 0 {
-		return ""
-	}
-	const problem = "users may be unable to install this release."
-	return quoteWarning(append([]string{problem}, mapSlice(p.MissingMembers, asCode)...))
 }
 
 // quoteWarning formats paragraphs as a warning at the top of a description.

@@ -125,9 +125,12 @@ func (p planner) decide(ctx context.Context, s *situation) (*decision, error) {
 		p.checkout.Logf("%s", canceled)
 		return s.releaseNothing(), nil
 	}
+	if err := s.checkManifests(); err != nil && !p.onlyPlans {
+		return nil, err
+	}
 	request := plan.Request{
 		Arguments: s.arguments, NextFree: p.nextFree, Taken: p.taken,
-		Uploads: p.uploads, IsMerge: p.isMerge, IsSnapshot: p.isSnapshot, Now: p.now,
+		Unchecked: p.unchecked, IsMerge: p.isMerge, IsSnapshot: p.isSnapshot, Now: p.now,
 		ExpectsUploads: p.uploads || p.onlyPlans && p.checkout.Config.Publish.Upload,
 	}
 	if s.earlier != nil {

@@ -21,6 +21,7 @@ type planner struct {
 	preid      string
 	nextFree   bool
 	uploads    bool
+	unchecked  []string
 	isMerge    bool
 	isSnapshot bool
 	onlyPlans  bool // the command has no flag --upload, so the setting says what a release will do
@@ -29,7 +30,10 @@ type planner struct {
 }
 
 func newPlanner(c *checkout.Checkout, o Options, r clusterReader) planner {
-	return planner{checkout: c, cluster: r, args: o.Args, preid: o.Preid, nextFree: o.NextFree, uploads: o.Upload, now: o.Now}
+	return planner{
+		checkout: c, cluster: r, args: o.Args, preid: o.Preid, nextFree: o.NextFree,
+		uploads: o.Upload, unchecked: o.UncheckedDependencies, now: o.Now,
+	}
 }
 
 // findings are what a command has read about its checkout and its arguments. Nobody changes them.

@@ -38,7 +38,6 @@ func TestFollowingAdvice(t *testing.T) {
 		crateB  = "package = {name = 'b', version = '1.0.0'}\n"
 		pythonB = "[project]\nname = 'b'\nversion = '1.0.0'\n"
 	)
-	broken := files{"Cargo.toml": crates, "a/Cargo.toml": crateA, "b/Cargo.toml": crateB + "[dependencies]\na = {path = '../a', version = '1']"}
 	json5 := files{"pnpm-workspace.yaml": "packages: ['*']", "a/package.json": a, "b/package.json5": `{name: "b", version: "1.0.0"}`}
 	for name, c := range map[string]struct {
 		files   files
@@ -60,13 +59,6 @@ func TestFollowingAdvice(t *testing.T) {
 			files:  files{"package.json": a, "java/pom.xml": "<project><artifactId>lib</artifactId><version>1.2.0</version></project>"},
 			advice: "to release this version",
 			want:   "a 1.0.0\nlib 1.2.0",
-		},
-		"broken manifest, excluded": {files: broken, advice: "fix it, or add", want: "a 1.0.0"},
-		"broken manifest, fixed": {
-			files:   broken,
-			advice:  "fix it, or add",
-			rewrite: files{"b/Cargo.toml": crateB + "[dependencies]\na = {path = '../a', version = '1'}"},
-			want:    "a 1.0.0\nb 1.0.0, follows a",
 		},
 		"JSON5, excluded": {files: json5, advice: "convert it to package.json, or add", want: "a 1.0.0"},
 		"JSON5, converted": {

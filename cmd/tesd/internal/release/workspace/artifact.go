@@ -71,6 +71,9 @@ func (p *Package) KeepsPlaceholder() bool {
 	return slices.ContainsFunc(p.members, func(m *member) bool { return m.placeholder })
 }
 
+// Placeholder returns that version, or "".
+func (p *Package) Placeholder() string { return p.members[0].written }
+
 // FillPlaceholders computes the files in which the packages that keep a placeholder have the given versions, by ID. They
 // are meant for an upload, and not for a commit.
 func (w *Workspace) FillPlaceholders(versions map[string]string) ([]FileEdit, error) {

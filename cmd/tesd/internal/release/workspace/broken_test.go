@@ -38,14 +38,6 @@ func TestBroken(t *testing.T) {
 		"binary go.work":   {files: files{"go/go.work": "\xff\xfe\x00"}, want: "yew"},
 		"release-please":   {files: files{"release-please-config.json": damaged}, want: "ash fir oak yew"},
 
-		"named npm member": {files: files{"js/elm/package.json": damaged}, named: "js/elm", want: "elm"},
-		"named crate":      {files: files{"rs/elm/Cargo.toml": damaged}, named: "rs/elm", want: "elm"},
-		"named uv member":  {files: files{"py/elm/pyproject.toml": damaged}, named: "py/elm", want: "elm"},
-		"named Go module":  {files: files{"go/elm/go.mod": damaged}, named: "go/elm", want: "elm"},
-		"named member and root": {
-			files: files{"js/elm/package.json": damaged, "js/package.json": damaged}, named: "js/elm", want: "elm oak",
-		},
-
 		"template":      {files: files{"js/starter/package.json": damaged}, named: "js/starter"},
 		"other member":  {files: files{"js/elm/package.json": damaged}},
 		"module above":  {files: files{"go/go.mod": damaged}},
@@ -54,6 +46,9 @@ func TestBroken(t *testing.T) {
 		"excluded file": {files: files{"js/lerna.json": damaged}, exclude: []string{"js/lerna.json"}},
 		"empty YAML":    {files: files{"js/.yarnrc.yml": "", "js/pnpm-workspace.yaml": "# nothing"}},
 		"unusual JSON":  {files: files{"js/lerna.json": "\ufeff{\"version\": [], // comment\n}"}},
+
+		"comment for Bun": {files: files{"js/package.json": `{/* x */ "packageManager": "bun@1.3.0", "private": true, "workspaces": ["oak"]}`}},
+		"comment for npm": {files: files{"js/package.json": `{/* x */ "private": true, "workspaces": ["oak"]}`}, want: "oak"},
 
 		"empty deno.json":      {files: files{"js/deno.json": "", "js/deno.jsonc": "// nothing\n"}},
 		"comments in jsr.json": {files: files{"js/jsr.json": "{/* comment */}"}},

@@ -74,9 +74,6 @@ func (c cargo) loadWorkspace(l *loader, top string, root *manifest.Value, seen m
 	}
 	for i := 0; i < len(dirs); i++ {
 		dir := dirs[i]
-		if workspace != nil {
-			l.noteListed(dir, "Cargo.toml")
-		}
 		if seen[dir] {
 			continue
 		}

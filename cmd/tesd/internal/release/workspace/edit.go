@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
@@ -232,9 +231,6 @@ func (e *editor) setVersions() {
 	}
 }
 
-// notInNames has the characters that surround the name of a dependency in a manifest.
-const notInNames = " \t\n\"'=<>~![];"
-
 // noteMove records whether the version of a member changes.
 func (e *editor) noteMove(m *member) {
 	v := e.versions[m.pkg.ID]
@@ -242,12 +238,6 @@ func (e *editor) noteMove(m *member) {
 		return
 	}
 	e.moved[m], _ = m.spell(v) // Edit has checked it
-	for _, f := range e.broken {
-		words := strings.FieldsFunc(f.Text, func(r rune) bool { return strings.ContainsRune(notInNames, r) })
-		if path.Base(f.Path) == path.Base(m.at.File.Path) && slices.Contains(words, m.name) {
-			e.errs = append(e.errs, fmt.Errorf("%s: mentions %s but does not parse; fix it, or add to tesd.yaml: exclude: [%q]", f.Path, m.name, path.Dir(f.Path)))
-		}
-	}
 }
 
 // textAt returns what a location of m must contain.
@@ -282,28 +272,15 @@ func (m *member) sameVersion(a, b string) bool {
 // moveRange rewrites a range if it resolves to a package and does not fit its new version.
 func (e *editor) moveRange(d *Dependency, raise bool) {
 	v := e.versions[d.On.ID]
-	if v == "" || !d.movable() || d.On.Retracts(v) { // nobody may require a version that retracts itself
+	if v == "" || !d.movable() {
 		return
 	}
 	e.checked[d.at] = true
-	v = d.to.spellIfValid(v)
-	accepted := d.syntax.Accepts(d.Range, v)
-	if accepted && e.moved[d.to] == "" {
-		return
-	}
-	// Even without raise, ^1.0.0-rc.1 becomes ^1.0.0, so that it does not go on accepting the candidates.
-	raise = raise && d.raisable()
-	if accepted && !raise && !d.syntax.NamesPrereleaseOf(d.Range, v) {
-		return
-	}
-	old := d.to.spellIfValid(d.On.Version)
-	if !d.syntax.Accepts(d.Range, old) && d.On.Released != "" {
-		old = d.to.spellIfValid(d.On.Released)
-	}
-	if text, ok := d.syntax.Move(d.Range, old, v); ok {
+	switch text, ok := d.moved(d.On.standing(), v, raise); {
+	case !ok:
+		e.errs = append(e.errs, d.at.Errorf("cannot rewrite the range %q to accept %s %s; edit it by hand", d.Range, d.On.ID, d.to.spellIfValid(v)))
+	case text != d.Range:
 		e.setRange(d, text)
-	} else if !accepted {
-		e.errs = append(e.errs, d.at.Errorf("cannot rewrite the range %q to accept %s %s; edit it by hand", d.Range, d.On.ID, v))
 	}
 }
 

@@ -106,7 +106,7 @@ func (g golang) add(l *loader, dir string, shared []goReplace) {
 	}
 	if err != nil && mustParse {
 		l.reportBroken(name, err)
-		l.broken = append(l.broken, f)
+		l.broken = cmp.Or(l.broken, f)
 	}
 	if err != nil || mod.Module == nil { // an empty go.mod only cuts a directory out of the module around it
 		return
@@ -189,9 +189,6 @@ func loadGoWork(l *loader, dir string, f *manifest.File) []goReplace {
 	if err != nil {
 		l.noteBroken(path.Join(dir, "go.work"), err)
 		return nil
-	}
-	for _, use := range work.Use {
-		l.noteListed(path.Join(dir, use.Path), "go.mod")
 	}
 	return goReplaces(f, dir, work.Replace)
 }

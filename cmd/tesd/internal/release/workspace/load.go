@@ -35,7 +35,7 @@ func LoadDir(dir *manifest.Dir, opts Options) (*Workspace, error) {
 		return nil, err
 	}
 	w := &Workspace{dir: dir, options: opts, tree: t, byID: make(map[string]*Package), patterns: make(map[*manifest.File][]pattern)}
-	l := &loader{Workspace: w, wanted: make(map[string]bool), failed: make(map[string]bool), listed: make(map[string]bool)}
+	l := &loader{Workspace: w, wanted: make(map[string]bool), failed: make(map[string]bool)}
 	l.Notes, l.Warnings, l.Documents = t.notes, slices.Clone(t.notes), t.documents
 	for _, p := range opts.Packages {
 		if p.Dir != "" {
@@ -75,7 +75,6 @@ type loader struct {
 	failed    map[string]bool                       // files that have been reported
 
 	brokenFiles []BrokenFile
-	listed      map[string]bool // the manifests of the members that a workspace lists
 }
 
 // note records something that needs no action.
@@ -126,7 +125,7 @@ func (l *loader) parse(name string, required bool) *manifest.Value {
 		l.failed[name] = true
 		l.reportBroken(name, err)
 		if f != nil {
-			l.broken = append(l.broken, f)
+			l.broken = cmp.Or(l.broken, f)
 		}
 	}
 	return nil
@@ -173,7 +172,7 @@ func (l *loader) expand(top string, pattern *manifest.Value, bases ...string) []
 		l.fail(pattern.Span, "invalid member pattern %q", pattern.Text)
 		return nil
 	case !filepath.IsLocal(full) || path.IsAbs(pattern.Text):
-		l.fail(pattern.Span, "%q leaves the root", pattern.Text)
+		l.warn(pattern.Span, "%q leaves the root", pattern.Text)
 		return nil
 	}
 	dirs := l.tree.match(top, pattern.Text, bases...)
@@ -184,7 +183,7 @@ func (l *loader) expand(top string, pattern *manifest.Value, bases ...string) []
 		if dir, _, err := l.dir.Resolve(link); err == nil && l.tree.has(dir, bases...) {
 			dirs = append(dirs, dir)
 		} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			l.fail(pattern.Span, "the link %s %v", link, err)
+			l.warn(pattern.Span, "the link %s %v", link, err)
 		}
 	}
 	if len(dirs) == 0 && !isGlob(pattern.Text) && !l.tree.excludes(full) {

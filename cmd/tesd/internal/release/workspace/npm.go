@@ -93,8 +93,6 @@ func (n npm) addMembers(l *loader, w npmWorkspace, dirs []string, seen map[strin
 	followsNested := mayUseYarn && w.pnpm == nil && !l.tree.has(w.top, "package-lock.json", "bun.lock")
 	for i := 0; i < len(dirs); i++ {
 		dir := dirs[i]
-		l.noteListed(dir, "package.json")
-		l.noteListed(dir, pnpmYAML)
 		if seen[dir] {
 			continue
 		}

@@ -113,7 +113,7 @@ func (l *loader) pnpmDownloads(m *member, d *Dependency) bool {
 	} else if !l.tree.has(dir, pnpmLock) {
 		return false
 	}
-	lock := l.parse(path.Join(dir, pnpmLock), false)
+	lock := l.parse(path.Join(dir, pnpmLock), true)
 	catalog, inCatalog := strings.CutPrefix(d.field, catalogField)
 	if !inCatalog {
 		entry := importerEntry(lock.Get("importers", relative(dir, m.dir)), d)

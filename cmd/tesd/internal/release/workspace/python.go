@@ -58,7 +58,6 @@ func (p python) load(l *loader) {
 		l.covered[dir] = workspace != nil || isPublic
 		for _, found := range p.expand(l, dir, root, workspace) {
 			roots[found] = dir
-			l.noteListed(found, "pyproject.toml")
 		}
 		for _, d := range m.requires {
 			if d.hasPath() && !auxiliary(d.dir) {

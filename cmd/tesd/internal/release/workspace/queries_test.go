@@ -1,6 +1,7 @@
 package workspace_test
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -56,32 +57,39 @@ func TestAffected(t *testing.T) {
 	}
 }
 
-// TestNeedsUnreleased checks when users could not install b, because no released version of a meets its requirement. In
-// the checkout, a has 1.1.0.
-func TestNeedsUnreleased(t *testing.T) {
+// TestRangeAfter checks which range the users of b get for a, which has released 1.1.0.
+func TestRangeAfter(t *testing.T) {
+	raise, keep := workspace.RangeOptions{Raise: true}, workspace.RangeOptions{KeepFiles: true}
 	for _, c := range []struct {
-		name                  string
-		field, text, released string
-		want                  bool
+		name, field, text string
+		next              string // the new version of a
+		options           workspace.RangeOptions
+		want              string
 	}{
-		{name: "nothing is released", field: "dependencies", text: "^1.0.0", want: true},
-		{name: "a release is in the range", field: "dependencies", text: "^1.0.0", released: "1.0.0", want: false},
-		{name: "the release is too old", field: "dependencies", text: "^1.1.0", released: "1.0.0", want: true},
-		{name: "workspace:^ needs the checkout's version", field: "dependencies", text: "workspace:^", released: "1.0.0", want: true},
-		{name: "workspace:* needs the checkout's version", field: "dependencies", text: "workspace:*", released: "1.0.0", want: true},
-		{name: "the checkout's version is released", field: "dependencies", text: "workspace:*", released: "1.0.0 1.1.0", want: false},
-		{name: "the catalog's range counts", field: "dependencies", text: "catalog:", released: "1.0.0", want: true},
-		{name: "a pin that the checkout does not meet", field: "dependencies", text: "0.5.0", want: false},
-		{name: "only for development", field: "devDependencies", text: "^1.0.0", want: false},
+		{name: "not released", text: "^1.0.0", options: raise, want: "^1.0.0"},
+		{name: "within the range", text: "^1.0.0", next: "1.2.0", want: "^1.0.0"},
+		{name: "raised", text: "^1.0.0", next: "1.2.0", options: raise, want: "^1.2.0"},
+		{name: "outside the range", text: "^1.0.0", next: "2.0.0", want: "^2.0.0"},
+		{name: "merged as it is", text: "^1.0.0", next: "2.0.0", options: keep, want: "^1.0.0"},
+		{name: "written by the upload", text: "workspace:^", next: "2.0.0", options: keep, want: "^2.0.0"},
+		{name: "written by the upload, not released", text: "workspace:*", want: "1.1.0"},
+		{name: "catalog", text: "catalog:", next: "1.2.0", options: raise, want: "^1.1.0"},
+		{name: "older pin", text: "0.5.0", next: "2.0.0", want: "0.5.0"},
+		{name: "candidate of a peer", field: "peerDependencies", text: "^1.0.0", next: "1.2.0-rc.0", want: "^1.0.0 || ^1.2.0-rc.0"},
+		{name: "next candidate of a peer", field: "peerDependencies", text: "^1.0.0 || ^1.2.0-rc.0", next: "1.2.0-rc.1", want: "^1.0.0 || ^1.2.0-rc.1"},
+		{name: "promotion of a peer", field: "peerDependencies", text: "^1.0.0 || ^1.2.0-rc.1", next: "1.2.0", want: "^1.0.0"},
+		{name: "major candidate of a peer", field: "peerDependencies", text: "^1.0.0", next: "2.0.0-rc.0", want: "^2.0.0-rc.0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := load(t, map[string]string{
 				"pnpm-workspace.yaml": "packages: [a, b]\ncatalog: {a: ^1.1.0}\n",
 				"a/package.json":      `{"name": "a", "version": "1.1.0"}`,
-				"b/package.json":      fmt.Sprintf(`{"name": "b", "version": "1.0.0", %q: {"a": %q}}`, c.field, c.text),
+				"b/package.json":      fmt.Sprintf(`{"name": "b", "version": "1.0.0", %q: {"a": %q}}`, cmp.Or(c.field, "dependencies"), c.text),
 			})
-			if got := w.Package("b").Dependencies[0].NeedsUnreleased(strings.Fields(c.released)); got != c.want {
-				t.Errorf("%+v: got %v", c, got)
+			standing := workspace.Standing{Version: "1.1.0", Released: "1.1.0"}
+
+			if got := w.Package("b").Dependencies[0].RangeAfter(standing, c.next, c.options); got != c.want {
+				t.Errorf("%q becomes %q, want %q", c.text, got, c.want)
 			}
 		})
 	}

@@ -61,7 +61,7 @@ type Workspace struct {
 	members  []*member
 	index    map[memberKey]*member
 	byID     map[string]*Package
-	broken   []*manifest.File // manifests of members that do not parse
+	broken   *manifest.File // the first manifest of a member that does not parse
 	patterns map[*manifest.File][]pattern
 }
 
@@ -330,6 +330,14 @@ func (p *Package) Declaration() (spans []manifest.Span) {
 func (p *Package) Parse(text string) version.Version {
 	v, _ := p.ParseDeclared(p.scheme(), text)
 	return v
+}
+
+// ParseListed is like [Package.Parse], for a version as an index spells it.
+func (p *Package) ParseListed(text string) version.Version {
+	if v := p.Parse(text); !v.IsZero() {
+		return v
+	}
+	return p.Parse(unspellPython(p.scheme(), text))
 }
 
 func (p *Package) scheme() version.Scheme {

@@ -1,0 +1,126 @@
+package plan
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// Users can install a release only if each of its needs is met: the range that they get must accept
+// a version of the member that this run releases, or that is published. For a final release, that
+// version must be final too. A private member meets nothing, even if an index has its name.
+//
+// Only the index knows what is published, and only the archive has the ranges that users get. So if
+// tesd uploads, [Make] refuses only what neither can change, and [Plan.CheckNeeds] has the last
+// word. Otherwise the known releases and the manifests stand in for them.
+
+// Evidence is what the package managers know of a release.
+type Evidence struct {
+	// Ask returns the versions that the indexes have of some artifacts, under the same keys. It
+	// leaves out the artifacts whose index cannot list versions.
+	Ask func(map[string]workspace.Artifact) map[string][]string
+
+	// Packed has the requirements in the archives of npm packages, by the ID of the package.
+	Packed map[string]workspace.Packed
+
+	// TrustsKnown lets a known release count even if the index does not show it, as it may not to
+	// a job that has no login.
+	TrustsKnown bool
+}
+
+// CheckNeeds returns an error if users could not install a release of the plan.
+func (p *Plan) CheckNeeds(e Evidence) error { return p.unmetError(p.findUnmet(e)) }
+
+// checkNeeds is like [Plan.CheckNeeds], without evidence. A merge that lacks what the whole plan
+// would provide is not refused, but [Plan.Outdated].
+func (ch *checker) checkNeeds() {
+	if ch.Pinned != nil || len(ch.run.Releases) == 0 {
+		return
+	}
+	whole := ch.byBase()
+	var unmet []need
+	for _, n := range ch.run.findUnmet(Evidence{}) {
+		ch.reported[n.Source()] = true
+		if ch.IsMerge && n.isMetByPlan(whole) {
+			ch.Outdated = fmt.Errorf("%s is not released, because %s needs a version of %s "+
+				"that the merged commit does not release", n.release, n.Position(), n.member)
+		} else {
+			unmet = append(unmet, n)
+		}
+	}
+	if err := ch.run.unmetError(unmet); err != nil {
+		ch.refusals = append(ch.refusals, err)
+	}
+}
+
+// A need is a [workspace.Need] within a run.
+type need struct {
+	workspace.Need
+	dependent *Base
+	release   *Release // of the dependent; nil if the dependent is itself a missing member
+	member    *Base    // nil if the member is no package
+
+	// These are set if the need is unmet.
+	cause    cause
+	version  string // that the cause is about, if any
+	mayBeMet bool   // evidence that is still to come may show otherwise
+}
+
+// A cause says why a need is unmet.
+type cause int
+
+const (
+	isMet        cause = iota
+	isPrivate          // the member is never uploaded
+	wasPrivate         // its last release was not
+	isUnknown          // no known release is in the range
+	isUnlisted         // the index has no version in the range
+	isAwaited          // the index lacks a known release that is in the range
+	isPrerelease       // only a pre-release is in the range
+)
+
+// isMetByPlan reports whether the run lacks a member that a pull request with all the planned
+// releases would provide.
+func (n need) isMetByPlan(planned map[*Base]*Release) bool {
+	next := planned[n.member]
+	if next == nil || n.release == nil || !n.isMissing() {
+		return false
+	}
+	return n.RangeAccepts(n.RangeAfter(n.member.Standing, next.NewVersion, workspace.RangeOptions{}), next.NewVersion)
+}
+
+// isMissing reports whether a release of the member could meet the need.
+func (n need) isMissing() bool {
+	return n.cause == wasPrivate || n.cause == isUnknown || n.cause == isUnlisted
+}
+
+// checkCompanions refuses a release whose [workspace.Workspace.Companions] stay at its old version.
+// Its users would get the new JavaScript with the old binary.
+func (ch *checker) checkCompanions() {
+	if ch.Config.Prepare != "" { // it may move them
+		return
+	}
+	for _, r := range ch.run.Releases {
+		if r.Private || r.New.Compare(r.Base.Declared) == 0 {
+			continue
+		}
+		var entries []string
+		var lifts []need
+		ids := []string{r.EntityID}
+		for _, a := range ch.Workspace.Companions(r.Base.Package.Package) {
+			if !ch.isUnchecked(r.Base, a.Name) {
+				ids = append(ids, a.Name)
+				entries = append(entries, fmt.Sprintf("  %q: {dir: %q}", a.Name, a.Dir))
+				lifts = append(lifts, need{dependent: r.Base, Need: workspace.Need{Member: a.Name}})
+			}
+		}
+		if entries != nil {
+			ch.refuse("%s would still require version %s of %s, which no workspace lists.\n"+
+				"To release them together, put them into one group in %s, and add this under packages:\n%s\nIf that version is right, %s.",
+				r, r.Base.Declared, phrase.AllOf(ids[1:]), config.FileName, strings.Join(entries, "\n"), adviseUnchecked(lifts))
+		}
+	}
+}

@@ -1,0 +1,152 @@
+package workspace
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+	"github.com/tesd/tesd/internal/version/ranges"
+)
+
+// A Need says that the users of a package must download a member of the checkout.
+type Need struct {
+	*Dependency
+	Member    string   // the ID of the member, or its name if it is no package
+	Artifact  Artifact // what an index has of the member; zero if no package manager uploads it
+	IsPrivate bool     // nobody uploads the member
+
+	Text     string // the range that users get; see [Dependency.RangeAfter]
+	IsPacked bool   // Text comes from the archive
+	HasHook  bool   // a script of npm runs before the packing, and may remove the dependency
+}
+
+// Key identifies the artifact of the member.
+func (n Need) Key() string { return n.to.qualifiedName() }
+
+// Packed has the ranges that the archive of an npm package has for what its users download, by name.
+type Packed map[string][]string
+
+// Needs returns the members that the users of a package download. For npm, the archive decides,
+// unless packed is nil.
+func (p *Package) Needs(packed Packed) (needs []Need) {
+	for _, m := range p.members {
+		if m.private && len(p.members) > 1 { // only its twin in another ecosystem is uploaded
+			continue
+		}
+		if packed != nil && m.ecosystem == (npm{}) {
+			needs = append(needs, m.packedNeeds(packed)...)
+			continue
+		}
+		for _, d := range m.declared {
+			if m.refersToOther(d) && m.mustDownload(d) {
+				needs = append(needs, m.needOf(d))
+			}
+		}
+	}
+	return needs
+}
+
+// packedNeeds returns the needs in the archive of m. The manifest only tells which names mean members.
+func (m *member) packedNeeds(packed Packed) (needs []Need) {
+	byName := make(map[string]*Dependency)
+	for _, d := range m.declared {
+		if m.refersToOther(d) && (d.Kind != Dev || byName[d.to.name] == nil) {
+			byName[d.to.name] = d
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		for _, text := range packed[name] {
+			n := m.needOf(byName[name])
+			n.Text = text
+			n.IsPacked = true
+			needs = append(needs, n)
+		}
+	}
+	return needs
+}
+
+func (m *member) needOf(d *Dependency) Need {
+	n := Need{Dependency: d, Member: d.to.name, IsPrivate: d.to.isPrivate(), HasHook: m.hasPackHook()}
+	if d.On != nil {
+		n.Member = d.On.ID
+	}
+	if d.to.hasPackageManager() {
+		n.Artifact = d.to.artifact("")
+	}
+	return n
+}
+
+// refersToOther reports whether d refers to another member of the checkout, and not to a namesake in
+// an index. If a private example at 0.0.0 is called "vite", the range ^5.0.0 means the public vite.
+func (m *member) refersToOther(d *Dependency) bool {
+	to := d.to
+	switch {
+	case to == nil, to.pkg == m.pkg:
+		return false
+	case !to.isPrivate():
+		return to.pkg != nil && !d.isUnversioned()
+	}
+	d = cmp.Or(d.catalog, d)
+	return d.linked || d.hasPath() || !d.remote && !to.outside && d.includes(d.Range, cmp.Or(to.written, to.version, "0.0.0"))
+}
+
+// isPrivate reports whether nobody uploads a member. A tag publishes even a private Go module, and
+// another tool may release a member that tesd leaves out, unless npm finds no version either.
+func (m *member) isPrivate() bool {
+	if m.pkg == nil {
+		lacksVersion := m.ecosystem == npm{} && m.version == "" && !m.outside
+		return m.hasPackageManager() && (m.private || lacksVersion)
+	}
+	return m.hasPackageManager() && (m.private || !m.pkg.IsDistributed())
+}
+
+// mustDownload reports whether an installation of m downloads a dependency. npm also installs peers.
+// A package that is uploaded from another folder has another manifest there, so its own manifest
+// proves nothing. Either of these fields makes the download of core unnecessary:
+//
+//	"bundleDependencies": ["core"]
+//	"peerDependenciesMeta": {"core": {"optional": true}}
+func (m *member) mustDownload(d *Dependency) bool {
+	root := m.at.File.Root
+	isInWheel := d.build && d.syntax == ranges.Python
+	hasOtherManifest := root.Get("publishConfig", "directory") != nil
+	isOptionalPeer := d.Kind == Peer && root.Str("peerDependenciesMeta", d.key, "optional") == "true"
+	return d.Kind != Dev && !isInWheel && !hasOtherManifest && !isOptionalPeer && !bundles(root, d.key)
+}
+
+// bundles reports whether a package.json puts the named dependency into its own upload.
+func bundles(root *manifest.Value, name string) bool {
+	bundle := cmp.Or(root.Get("bundleDependencies"), root.Get("bundledDependencies"))
+	isListed := slices.ContainsFunc(bundle.All(), func(v *manifest.Value) bool { return v.Text == name })
+	return isListed || bundle.Str() == "true"
+}
+
+func (m *member) hasPackHook() bool {
+	scripts := m.at.File.Root.Get("scripts")
+	return cmp.Or(scripts.Get("prepublishOnly"), scripts.Get("prepublish"), scripts.Get("prepack"), scripts.Get("prepare")) != nil
+}
+
+// Companions returns the npm packages that no workspace lists, but that p pins at its own version,
+// as a native module pins its binary for each platform. It returns none if a hook may move the pins.
+func (w *Workspace) Companions(p *Package) (found []Artifact) {
+	own := p.members[0]
+	if own.ecosystem != (npm{}) || len(w.Undeclared) == 0 || own.hasPackHook() {
+		return nil
+	}
+	for _, m := range w.members {
+		if w.Undeclared[m.dir] == m.name && own.at.File.Root.Str("optionalDependencies", m.name) == p.Version {
+			found = append(found, m.artifact(m.version))
+		}
+	}
+	return found
+}
+
+// IsMentionedIn reports whether the content of a manifest has the name of the package as a word.
+func (p *Package) IsMentionedIn(content []byte) bool {
+	const separators = " \t\r\n\"'=<>~![];,"
+	m := p.members[0]
+	words := strings.FieldsFunc(string(content), func(r rune) bool { return strings.ContainsRune(separators, r) })
+	return slices.ContainsFunc(words, func(word string) bool { return m.canonical(word) == m.canonical(m.name) })
+}
