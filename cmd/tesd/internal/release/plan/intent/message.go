@@ -103,10 +103,12 @@ func (r *CommitRules) parseMessage(text string, isMerge bool) *message {
 	if strings.TrimSpace(body) != "" {
 		b := bodyParser{rules: r, message: m, current: m.title, isMerge: isMerge}
 		b.parse(body)
+		m.title.applyFooters()
 		if b.logged != "" { // "git log" starts with the newest commit
 			slices.Reverse(m.squashed)
 		}
 		for _, t := range m.squashed {
+			t.applyFooters()
 			m.sources = append(m.sources, t.source)
 		}
 		m.squashed, m.canceled = withoutReverted(m.squashed)
@@ -278,7 +280,7 @@ func (b *bodyParser) readFooter(text string) bool {
 		if n := len(b.current.migration); n > 0 && b.current.migration[n-1].text != "" {
 			b.current.migration = append(b.current.migration, line{})
 		}
-		b.current.breaking, b.inMigration = true, true
+		b.inMigration = true
 		b.current.migration = append(b.current.migration, line{text: found[1] + text[len(found[0]):]})
 		return true
 	}

@@ -47,6 +47,16 @@ func TestWhatAMessageAsksFor(t *testing.T) {
 		"feat!(ui): a":                                 "none feat!(ui): a ? feat!(ui): a",
 		"BREAKING CHANGE: a":                           "none BREAKING CHANGE: a ? BREAKING CHANGE: a",
 		"fix: a non-breaking space":                    "patch a non-breaking space",
+
+		// A footer that only says "None" marks nothing.
+		"fix: a\n\nBREAKING CHANGE: None":                       "patch a",
+		"fix: a\n\nBREAKING CHANGE:\nN/A.\n\nCloses #3":         "patch a",
+		"Topic\n\n* fix: a\n\nBREAKING CHANGE: no\n\n* feat: b": "patch a, minor b",
+		"fix!: a\n\nBREAKING CHANGE: None":                      "major a",
+		"fix: a\n\nBREAKING CHANGE:":                            "major a",
+		"fix: a\n\nBREAKING CHANGE: None of the flags work":     "major a",
+		"fix: a\n\nBREAKING CHANGE: No\nflag works":             "major a",
+		"fix: a\n\nBREAKING CHANGE: b\nBREAKING CHANGE: None":   "major a",
 	} {
 		c := rules(t, "").Parse(message, 1)
 		var changes []string

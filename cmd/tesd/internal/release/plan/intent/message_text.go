@@ -13,7 +13,23 @@ var (
 	midSentence = lazyregexp.New(`^ ?(\x60[^\x60]|[\p{Ll}\p{Lo}][^\s:]*(\s|$))`)
 	issueFooter = lazyregexp.New(`^(refs?|close[sd]?|fix(e[sd])?|resolve[sd]?) #`)
 	listMarker  = lazyregexp.New(`^ *([-*+]|\d+[.)]) +`)
+
+	// denial matches the text of footers that only fill in a template, such as "None." or "n/a".
+	denial = lazyregexp.New(`^(?i:[\s*_-]*(?:none|no|n/a)[*_.]*\s+)+$`)
 )
+
+// applyFooters marks a title as breaking if it has a footer BREAKING CHANGE. A footer whose whole
+// text is "None" does not count, whereas "None of the old flags work" does.
+func (t *title) applyFooters() {
+	var text strings.Builder
+	for _, l := range t.migration {
+		text.WriteString(l.text + "\n")
+	}
+	if denial.MatchString(text.String()) {
+		t.migration = nil
+	}
+	t.breaking = t.breaking || t.migration != nil
+}
 
 // continuesSentence reports whether a line looks like the rest of the sentence in the line above.
 func continuesSentence(text string) bool {
