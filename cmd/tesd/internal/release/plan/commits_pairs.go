@@ -98,13 +98,32 @@ func (w *Work) comparesSpan(p *pair) bool {
 }
 
 // Spans returns the diffs from before an original to after its revert, for the pairs that may not cancel.
+// It adds the [Work.sinceRelease] of each package that has a revert.
 func (w *Work) Spans() (diffs []Diff) {
 	for _, p := range w.allPairs() {
 		if len(p.trails) > 0 && w.comparesSpan(p) {
 			diffs = append(diffs, p.span())
 		}
 	}
+	for _, c := range w.commits {
+		for _, v := range c.newTo {
+			d, ok := w.sinceRelease(v.base)
+			if ok && w.pairs[c.Commit] != nil && !slices.Contains(diffs, d) {
+				diffs = append(diffs, d)
+			}
+		}
+	}
 	return diffs
+}
+
+// sinceRelease returns the diff from the last release of a package to HEAD, if one release
+// contains all the others.
+func (w *Work) sinceRelease(b *Base) (Diff, bool) {
+	tips := w.byPackage[b.index].released.tips
+	if len(tips) != 1 {
+		return Diff{}, false
+	}
+	return Diff{tips[0].ID, w.ancestry.Head()}, true
 }
 
 func (w *Work) allPairs() []*pair { return slices.Concat(slices.Collect(maps.Values(w.pairs))...) }

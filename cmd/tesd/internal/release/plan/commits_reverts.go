@@ -173,6 +173,42 @@ func (j *judge) cancelRevert(revert *verdict, set counted, isSettled map[*Commit
 	set.drop(revert, fmt.Sprintf("reverts %.7s, which was not released", settled[0].ID))
 }
 
+// keepRemaining lets the files correct the dropped verdicts of one package. A merge can apply a
+// picked revert again, although the revert's own branch has undone it. So a dropped commit counts
+// if HEAD differs from the last release by its change to a file, which no other commit explains.
+func (j *judge) keepRemaining(verdicts []*verdict, set counted) {
+	if len(set) == len(verdicts) {
+		return
+	}
+	b := verdicts[0].base
+	since, _ := j.sinceRelease(b)
+	unexplained := make(map[string]FileChange)
+	for _, f := range j.spans[since] {
+		unexplained[f.Path] = f
+	}
+	explain := func(v *verdict) {
+		for _, f := range j.files[v.Diff()] {
+			delete(unexplained, f.Path)
+			delete(unexplained, f.OldPath)
+		}
+	}
+	for _, v := range verdicts {
+		if !v.isMerge() && (v.counts() || len(v.changes) == 0 || j.byPackage[b.index].copies[v.ID]) {
+			explain(v)
+		}
+	}
+	for _, v := range verdicts {
+		i := slices.IndexFunc(j.files[v.Diff()], func(f FileChange) bool {
+			return f == unexplained[f.Path] && slices.Contains(j.packagesOf(v.Commit, []FileChange{f}), b.Package)
+		})
+		if i >= 0 && !v.isMerge() {
+			v.reason, v.remark = "", "its change to "+j.files[v.Diff()][i].Path+" remains"
+			set[v.Commit] = v
+			explain(v)
+		}
+	}
+}
+
 // besidesRevert returns the changes that a squash lists in addition to a revert.
 func (c *Commit) besidesRevert() []intent.Change {
 	return slices.DeleteFunc(slices.Clone(c.Intent.Changes), describesRevert)

@@ -39,6 +39,7 @@ func (set counted) drop(v *verdict, reason string) {
 type judge struct {
 	*Work
 	fingerprints map[Diff]Fingerprint
+	spans        map[Diff][]FileChange
 
 	revertedBy map[*Commit][]*pair           // the reverts of each commit, except those that were reverted too
 	restored   map[commitFor][]intent.Change // the results of [judge.restoredChanges]
@@ -51,7 +52,7 @@ type judge struct {
 // newJudge finds the reverts, squashes and copies, which are the same for all packages.
 func newJudge(w *Work, changes *Changes) *judge {
 	j := &judge{
-		Work: w, fingerprints: changes.Fingerprints,
+		Work: w, fingerprints: changes.Fingerprints, spans: changes.Spans,
 		revertedBy: make(map[*Commit][]*pair),
 		restored:   make(map[commitFor][]intent.Change),
 		squashes:   make(map[string][]*Commit),
@@ -113,6 +114,7 @@ func (j *judge) cancel(verdicts []*verdict) {
 			j.cancelRevert(v, set, isSettled)
 		}
 	}
+	j.keepRemaining(verdicts, set)
 	for _, v := range slices.Backward(verdicts) { // inner merges first
 		if v.isMerge() && v.counts() {
 			j.reduceMerge(v, set)
