@@ -66,6 +66,12 @@ func (s *solver) checkFree(b *Base, v version.Version, step version.Step) (usedU
 	if b.IsRetracted(v) && (b.Tags.Has(v) || b.IgnoredTags.Has(v)) {
 		return true, Conflictf("%s@%s is taken: its tag exists, although it is retracted.\n%s.", b, v, chooseAnother)
 	}
+	for _, tag := range b.Tags {
+		isSibling := v.IsPrerelease() && isPrereleaseOf(tag.Version, v.Final()) && tag.Version.Compare(v) != 0
+		if isSibling && b.SpellsAlike(tag.Version.String(), v.String()) {
+			return true, Conflictf("%s@%s is taken: Python cannot tell it from %s.\n%s.", b, v, tag.Version, chooseAnother)
+		}
+	}
 	a := b.Allocation(v)
 	if tag, ok := b.IgnoredTags.Find(v); ok && (a == nil || a.IsRecorded()) {
 		err := Conflictf("%s@%s is taken: tag %s exists, although it is ignored.\n%s.", b, v, tag.Name, chooseAnother)

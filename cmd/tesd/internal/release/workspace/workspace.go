@@ -254,6 +254,12 @@ func (m *member) spellIfValid(v string) string {
 	return v
 }
 
+// SpellsAlike reports whether an ecosystem of the package writes two versions in the same way, as
+// Python does with 1.1.0-preview.0 and 1.1.0-rc.0.
+func (p *Package) SpellsAlike(a, b string) bool {
+	return slices.ContainsFunc(p.members, func(m *member) bool { return m.spellIfValid(a) == m.spellIfValid(b) })
+}
+
 // CheckVersion returns an error if an ecosystem of the package would reject the version.
 func (p *Package) CheckVersion(v string) error {
 	if !version.Plausible(v) {
