@@ -56,6 +56,9 @@ func (in *inference) inferChangelogs(context.Context) (err error) {
 		default:
 			paths[p.ID] = path.Join(p.Dir, changelog.DefaultName)
 		}
+		if p.Changelog.Path != "" && strings.EqualFold(paths[p.ID], p.Changelog.Path) && own[p.ID] == "" {
+			paths[p.ID] = p.Changelog.Path // it is spelled like the existing file
+		}
 	}
 	if err := in.statePaths(paths); err != nil {
 		return err

@@ -24,13 +24,21 @@ type Changelog struct {
 // of its group, or of the top level. A package that already has a CHANGELOG.md does not follow its group.
 func (pr *Project) assignChangelogs() {
 	top, ofGroup := pr.Config.Changelog, pr.groupChangelogs()
-	exists := make(map[string]bool)
+	// On macOS and Windows, CHANGELOG.md and Changelog.md are one file, so the existing one is used.
+	exists, byLowerCase := make(map[string]bool), make(map[string]string)
 	for _, name := range pr.Workspace.Documents {
 		exists[name] = true
+		byLowerCase[strings.ToLower(name)] = name
+	}
+	spell := func(name string) string {
+		if exists[name] {
+			return name
+		}
+		return cmp.Or(byLowerCase[strings.ToLower(name)], name)
 	}
 	labels := make(map[*Package]*bool)
 	for _, p := range pr.Packages {
-		own, defaultPath := pr.Config.Packages[p.ID].Changelog, path.Join(p.Dir, changelog.DefaultName)
+		own, defaultPath := pr.Config.Packages[p.ID].Changelog, spell(path.Join(p.Dir, changelog.DefaultName))
 		source := own // the setting that has the path
 		if source.Path == "" && !exists[defaultPath] {
 			source = ofGroup[p.VersionGroup]
@@ -39,11 +47,11 @@ func (pr *Project) assignChangelogs() {
 			source = top
 		}
 		p.Changelog = Changelog{
-			Path:        p.expand(cmp.Or(source.Path, defaultPath)),
+			Path:        spell(p.expand(cmp.Or(source.Path, defaultPath))),
 			Heading:     cmp.Or(own.Heading, source.Heading, top.Heading),
 			MarkersOnly: own.MarkersOnly || source.MarkersOnly,
 		}
-		summary := p.expand(cmp.Or(own.Summary, source.Summary, top.Summary))
+		summary := spell(p.expand(cmp.Or(own.Summary, source.Summary, top.Summary)))
 		if p.Changelog.Path != "" && summary != p.Changelog.Path {
 			p.Changelog.Summary = summary
 		}
