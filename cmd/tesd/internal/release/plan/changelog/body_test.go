@@ -223,6 +223,13 @@ func TestUnusedHeadings(t *testing.T) {
 		{name: "above only unused ones", section: "- A\n\n### Changed\n#### Docs", want: "- A"},
 		{name: "above news", section: "### Added\n#### Docs\n#### Windows support", want: "### Added\n#### Windows support"},
 		{name: "news", section: "### Removed IE11\n### Security release\n### Yanked", want: "### Removed IE11\n### Security release\n### Yanked"},
+		{name: "the whole text", section: "### Bug fixes", want: "### Bug fixes"},
+		{name: "only nested", section: "### Added\n#### Under the hood", want: "### Added\n#### Under the hood"},
+		{name: "only underlined", section: "Under the hood\n---", want: "Under the hood\n---"},
+		{name: "above a topic", section: "### Added\n### Breaking\n### No IE\nUse Edge.", want: "### Breaking\n### No IE\nUse Edge."},
+		{name: "above a topic with a list", section: "### Breaking\n### No IE\n- A", want: "### Breaking\n### No IE\n- A"},
+		{name: "above a list of the project", section: "### Added\n### Under the hood\n- A", want: "### Under the hood\n- A"},
+		{name: "above a list of tesd", section: "### Added\n### Updated Dependencies\n- A", want: "### Updated Dependencies\n- A"},
 		{name: "text between hints", section: "### Added\n<!-- a -->\nA\n<!-- b -->", want: "### Added\n<!-- a -->\nA\n<!-- b -->"},
 		{name: "in code", section: "```\n### Added\n### Fixed\n```", want: "```\n### Added\n### Fixed\n```"},
 	} {

@@ -170,6 +170,32 @@ func (l Log) Latest() string {
 	return ""
 }
 
+// IsOldestFirst reports whether the second release is higher than the first, and most of the others
+// go on like that. A hotfix at the top is therefore no sign of that order.
+func (l Log) IsOldestFirst() bool {
+	var above version.Version
+	label, rises := "", 0
+	for s := range l.sections {
+		v := version.ParseAny(s.version)
+		switch {
+		case v.IsZero(), strings.TrimSpace(l.body(s)) == "": // such as the heading of a series
+			continue
+		case above.IsZero():
+			label = s.label
+		case s.label != label: // another package
+			continue
+		case v.Compare(above) > 0:
+			rises++
+		case rises == 0:
+			return false
+		default:
+			rises--
+		}
+		above = v
+	}
+	return rises > 0
+}
+
 // Unreleased returns the lines of the notes between the heading "Unreleased" and the first release.
 func (l Log) Unreleased() []string {
 	start, end := l.unreleasedPart()

@@ -363,6 +363,8 @@ func TestDatesThatEndWithTheYear(t *testing.T) {
 		{name: "dots before the version", latest: "31.12.2025 - v1.0.0", want: "04.03.2026 - v1.1.0"},
 		{name: "month first", latest: "1.0.0 - 12/31/2025", want: "1.1.0 - 03/04/2026"},
 		{name: "day first", latest: "1.0.0 - 31/12/2025", want: "1.1.0 - 04/03/2026"},
+		{name: "hyphens", latest: "1.0.0 - 31-12-2025", want: "1.1.0 - 04-03-2026"},
+		{name: "hyphens before the version", latest: "12-31-2025: 1.0.0", want: "03-04-2026: 1.1.0"},
 		{name: "slashes before the version", latest: "12/31/2025: 1.0.0", want: "03/04/2026: 1.1.0"},
 		{name: "an older heading decides", latest: "1.0.0 - 1/2/2025", older: "0.9.0 - 13/1/2025", want: "1.1.0 - 4/3/2026"},
 		{name: "the latest heading wins", latest: "1.0.0 - 02/13/2025", older: "0.9.0 - 13/01/2025", want: "1.1.0 - 03/04/2026"},
@@ -450,6 +452,63 @@ func TestFormOfComments(t *testing.T) {
 	} {
 		if got := Parse(DefaultName, c.text).With(e); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q in it", c.name, got, c.want)
+		}
+	}
+}
+
+// TestForgottenLink checks that a new heading gets a link although the previous one has none.
+func TestForgottenLink(t *testing.T) {
+	const older = "## [1.1.0]\n\n## [1.0.0]\n\n[3.14]: https://python.example/3.14\n"
+	for _, c := range []struct{ name, link, want string }{
+		{name: "a tag", link: "https://git.example/tag/v1.0.0", want: "https://git.example/tag/v1.2.0"},
+		{name: "a comparison", link: "https://git.example/compare/v0.9.0...v1.0.0", want: "https://git.example/compare/v1.1.0...v1.2.0"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			defined := "[1.0.0]: " + c.link + "\n"
+
+			got := Parse(DefaultName, older+defined).With(Entry{Version: "1.2.0", Tag: "v1.2.0"})
+
+			if want := "## [1.2.0]\n\n" + older + "[1.2.0]: " + c.want + "\n" + defined; got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+// TestIsOldestFirst checks that only a changelog that mostly rises counts as oldest first.
+func TestIsOldestFirst(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		titles []string
+		want   bool
+	}{
+		{name: "rising", titles: []string{"1.0.0", "1.1.0"}, want: true},
+		{name: "rising with a hotfix", titles: []string{"1.0.0", "1.1.0", "2.0.0", "1.1.1"}, want: true},
+		{name: "one release", titles: []string{"1.0.0"}},
+		{name: "falling", titles: []string{"1.1.0", "1.0.0"}},
+		{name: "a hotfix at the top", titles: []string{"1.0.1", "2.0.0", "1.0.0"}},
+		{name: "several packages", titles: []string{"ui 1.0.0", "core 2.0.0"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			text := "## " + strings.Join(c.titles, "\n- A\n## ") + "\n- A\n"
+
+			if got := Parse(DefaultName, text).IsOldestFirst(); got != c.want {
+				t.Errorf("for %q, got %t, want %t", c.titles, got, c.want)
+			}
+		})
+	}
+}
+
+// TestNotesOfChangesets checks that a summary is recognized as the tool Changesets has listed it.
+func TestNotesOfChangesets(t *testing.T) {
+	for _, prefix := range []string{
+		"abc1234: ",
+		"[#7](https://git.example/7) [`abc1234`](https://git.example/abc1234) Thanks [@ada](https://git.example/ada)! - ",
+	} {
+		got := Lacking([]Note{{Text: prefix + "Drop it."}}, []Note{{Text: "Drop it."}, {Text: "Add it."}})
+
+		if want := []Note{{Text: "Add it."}}; !slices.Equal(got, want) {
+			t.Errorf("after %q, the changelog lacks %v, want %v", prefix, got, want)
 		}
 	}
 }

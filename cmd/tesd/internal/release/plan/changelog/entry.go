@@ -201,7 +201,7 @@ func (l Log) With(e Entry) string {
 	}
 	text := before + strings.ReplaceAll(h.format(h.title)+body, "\n", newline) + after
 	if example.version != "" && strings.ContainsAny(h.title, "]_") {
-		text = e.defineLink(text, example, newline)
+		text = l.defineLink(text, e, example, newline)
 	}
 	return text
 }

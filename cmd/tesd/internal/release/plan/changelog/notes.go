@@ -67,6 +67,10 @@ func (n Note) key() string {
 	return strings.Join(strings.Fields(n.Text), " ")
 }
 
+// changesetsPrefix matches what Changesets writes before a summary: "abc1234: ", or
+// "[#12](URL) Thanks [@ada](URL)! - ".
+var changesetsPrefix = lazyregexp.New(`^(?:[0-9a-f]{7,40}: |(?:\[\S+\]\(\S+\) |Thanks \[@.*?! )+- )`)
+
 // Lacking returns the notes that are not among those that a changelog lists. It recognizes the note of a commit even if a
 // person has reworded it, and any other note with or without its links.
 func Lacking(listed, notes []Note) []Note {
@@ -77,6 +81,7 @@ func Lacking(listed, notes []Note) []Note {
 	commits, texts := make(map[string]bool), make(map[string]bool)
 	for _, n := range listed {
 		commits[n.commitInText()], texts[unlinked(n)] = true, true
+		texts[changesetsPrefix.ReplaceAllString(unlinked(n), "")] = true
 	}
 	return slices.DeleteFunc(slices.Clone(notes), func(n Note) bool {
 		if n.Commit != "" {

@@ -29,23 +29,42 @@ var (
 //	### Windows support
 //
 // A heading belongs to a template if it has a usual title, or if the changelog lists changes under
-// that title elsewhere. A heading of the second kind stays if it is all that the notes say.
+// that title elsewhere. A heading of the second kind stays if the notes would otherwise be empty,
+// and so does any heading that is the whole text.
 func (l Log) withoutUnusedHeadings(notes string) string {
-	listTitles := sync.OnceValue(l.listTitles)
-	isUsual := func(h heading) bool { return categoryTitle.MatchString(h.words()) }
-	if rest := withoutEmptyHeadings(notes, isUsual); !strings.Contains(rest, "\n") {
+	if !strings.Contains(notes, "\n") {
+		return notes
+	}
+	lists := sync.OnceValue(l.countLists)
+	isTopic := func(h heading) bool { return !h.isUsual() && lists()[h.title] <= 1 }
+	isOfTemplate := func(h heading, _ string) bool { return h.isUsual() || lists()[h.title] > 0 }
+	if rest := withoutEmptyHeadings(notes, isOfTemplate, isTopic); rest != "" {
 		return rest
 	}
-	return withoutEmptyHeadings(notes, func(h heading) bool { return isUsual(h) || listTitles()[h.title] })
+	isNoNews := func(h heading, hints string) bool { return h.isUsual() || strings.TrimSpace(hints) != "" }
+	return withoutEmptyHeadings(notes, isNoNews, isTopic)
+}
+
+// isUsual reports whether a title names a kind of change, as templates and tesd itself do.
+func (h heading) isUsual() bool {
+	return categoryTitle.MatchString(h.words()) || slices.Contains(headingOrder(), h.title)
 }
 
 // withoutEmptyHeadings removes the headings that have nothing below them, and that canGo accepts.
-func withoutEmptyHeadings(notes string, canGo func(heading) bool) string {
-	var kept []string // from the bottom
+// A heading is not empty if a topic with a text follows at the same level, as when "Node 18 is
+// gone" follows "Breaking changes".
+func withoutEmptyHeadings(notes string, canGo func(h heading, text string) bool, isTopic func(heading) bool) string {
+	var kept []string  // from the bottom
+	var filled heading // the last one seen that has a text
 	end, levelBelow := len(notes), 0
 	for _, h := range slices.Backward(slices.Collect(markdownHeadings(notes))) {
-		isEmpty := levelBelow <= h.level && unfilled.MatchString(notes[h.end:end])
-		if !isEmpty || !canGo(h) {
+		text := notes[h.end:end]
+		if !unfilled.MatchString(text) {
+			filled = h
+		}
+		isEmpty := levelBelow <= h.level && filled != h
+		hasTopic := isEmpty && filled.start == end && filled.level == h.level && isTopic(filled)
+		if !isEmpty || hasTopic || !canGo(h, text) {
 			kept = append(kept, notes[h.start:end])
 			levelBelow = h.level
 		}
@@ -55,13 +74,13 @@ func withoutEmptyHeadings(notes string, canGo func(heading) bool) string {
 	return TrimBlankLines(notes[:end] + strings.Join(kept, ""))
 }
 
-// listTitles returns the titles of the headings that a list follows directly.
-func (l Log) listTitles() map[string]bool {
-	titles := make(map[string]bool)
+// countLists returns how often a list directly follows each title.
+func (l Log) countLists() map[string]int {
+	counts := make(map[string]int)
 	for h := range l.headings() {
 		if firstBullet.MatchString(strings.TrimLeft(l.text[h.end:], "\r\n")) {
-			titles[h.title] = true
+			counts[h.title]++
 		}
 	}
-	return titles
+	return counts
 }

@@ -101,14 +101,38 @@ func (e Entry) link(example, version string) string {
 	return next(example[:at[0]]) + "/compare/" + tag + dots + cmp.Or(e.Tag, next(tag)) + example[at[1]:]
 }
 
-// defineLink returns a changelog with the link definition that the title of e needs, above that of the example.
-func (e Entry) defineLink(text string, example section, newline string) string {
-	if at := linkDefinition(example.version).FindStringIndex(text); at != nil && !linkDefinition(e.Version).MatchString(text) {
-		if line := e.link(text[at[0]:at[1]], example.version); line != "" {
-			return text[:at[0]] + line + newline + text[at[0]:]
+// defineLink returns text with the link definition that the title of e needs, above that of the
+// example. If somebody has forgotten that one, it is derived from that of an older release.
+func (l Log) defineLink(text string, e Entry, example section, newline string) string {
+	model := example.version
+	if !linkDefinition(model).MatchString(text) && !titleURL.MatchString(example.heading.title) {
+		model = l.firstLinkedVersion()
+	}
+	at := linkDefinition(model).FindStringIndex(text)
+	if model == "" || at == nil || linkDefinition(e.Version).MatchString(text) {
+		return text
+	}
+	line := text[at[0]:at[1]]
+	if model != example.version {
+		line = Entry{Version: example.version}.link(line, model)
+	}
+	line = e.link(line, example.version)
+	if line == "" {
+		return text
+	}
+	return text[:at[0]] + line + newline + text[at[0]:]
+}
+
+var versionDefinition = lazyregexp.New(`(?m)^(?:\[|\.\. _\x60?)v?(\d+\.[\w.+-]+)[\]\x60]?: `)
+
+// firstLinkedVersion returns the first release among the link definitions, or "".
+func (l Log) firstLinkedVersion() string {
+	for _, m := range versionDefinition.FindAllStringSubmatch(l.text, -1) {
+		if l.Has(m[1]) {
+			return m[1]
 		}
 	}
-	return text
+	return ""
 }
 
 // linkDefinition returns a pattern for the line that defines the link of a version: "[1.2.0]: URL"

@@ -9,11 +9,12 @@ import (
 )
 
 // This file handles the dates in titles that end with the year: 31.12.2026, 31/12/2026 and
-// 12/31/2026. They stay apart from titleDate, because a version such as 1.2.2026 looks the same.
+// 12/31/2026. A hyphen counts as a slash. These dates stay apart from titleDate, because a version
+// such as 1.2.2026 looks the same.
 
 const (
 	dotDatePattern   = `\b\d\d?\.\d\d?\.(?:19|20)\d\d\b`
-	slashDatePattern = `\b(\d\d?)/(\d\d?)/(?:19|20)\d\d\b`
+	slashDatePattern = `\b(\d\d?)[/-](\d\d?)[/-](?:19|20)\d\d\b`
 )
 
 var (
@@ -21,7 +22,7 @@ var (
 	paddedDate        = lazyregexp.New(`^(?:19|20)\d\d\.\d\d\.\d\d\b`)
 	yearLastDate      = lazyregexp.New(dotDatePattern + `|` + slashDatePattern)
 	urlOrYearLastDate = lazyregexp.New(urlPattern + `|` + dotDatePattern + `|` + slashDatePattern)
-	dateBeforeVersion = lazyregexp.New(`^\[?(?:\d\d\.\d\d\.|\d\d?/\d\d?/)(?:19|20)\d\d[] :,(–—-]+(\[?(?:Version |Release )?v?\d+\.\d.*)`)
+	dateBeforeVersion = lazyregexp.New(`^\[?(?:\d\d\.\d\d\.|\d\d?[/-]\d\d?[/-])(?:19|20)\d\d[] :,(–—-]+(\[?(?:Version |Release )?v?\d+\.\d.*)`)
 )
 
 // withoutLeadingDate returns "1.2.0" for the title "31.12.2026 - 1.2.0". The start may be the version
@@ -89,9 +90,9 @@ func (l Log) losesDate(e Entry) bool {
 // formatYearLast is like [formatLike] for an example that ends with the year. With dots, the day
 // comes first. It returns "" for an example with slashes if the order is unknown.
 func formatYearLast(example string, order dateOrder, date time.Time) string {
-	separator := "/"
-	if strings.Contains(example, ".") {
-		separator, order = ".", dayFirst
+	separator := strings.TrimLeft(example, "0123456789")[:1]
+	if separator == "." {
+		order = dayFirst
 	}
 	fields := strings.Split(example, separator)
 	first, second := "2", "1" // the day and the month, as package time names them
