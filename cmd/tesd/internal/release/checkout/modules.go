@@ -2,7 +2,7 @@ package checkout
 
 import (
 	"context"
-	"slices"
+	"fmt"
 	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
@@ -14,7 +14,7 @@ import (
 const moduleTimeout = 10 * time.Second
 
 // readModules reads the go.mod of each tag that [plan.Facts.UnreadModules] asks for. A faulty
-// remote must not stop the plan, which then goes by the go.mod of the checkout alone.
+// remote stops only a new release of a Go module, so the error goes into the facts.
 func (c *Checkout) readModules(ctx context.Context, s *plan.Facts) error {
 	s.Modules = make(map[string]workspace.GoMod)
 	for {
@@ -24,10 +24,8 @@ func (c *Checkout) readModules(ctx context.Context, s *plan.Facts) error {
 		}
 		files, err := c.readGoMods(ctx, s, tags)
 		if err != nil {
-			if ctx.Err() == nil && slices.ContainsFunc(s.Workspace.Packages, (*workspace.Package).HasRetractions) {
-				c.Warnf("cannot read the go.mod of %s, so the plan may count from a withdrawn version. "+
-					"If this is a partial clone, make sure that it can reach its remote: %v", phrase.List(tags), err)
-			}
+			s.ModulesErr = fmt.Errorf("cannot read the go.mod of %s, so the plan may count from a withdrawn version: %v\n"+
+				"If this is a partial clone, make sure that it can reach its remote, or use a full clone", phrase.List(tags), err)
 			return ctx.Err()
 		}
 		for _, tag := range tags {

@@ -20,7 +20,9 @@ type Facts struct {
 	Clone    Clone
 
 	// Modules has the go.mod of the tags that [Facts.UnreadModules] has asked for, by name.
-	Modules map[string]workspace.GoMod
+	// ModulesErr is set if some of them could not be read.
+	Modules    map[string]workspace.GoMod
+	ModulesErr error
 
 	Entities  map[string]Entity         // by id; empty without a cluster
 	Histories map[string]VersionHistory // by the id of the package
