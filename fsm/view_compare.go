@@ -212,9 +212,9 @@ func (c *comparison) addVersions(d *Difference, old, next *ledgerEntry) {
 		case onOld && onNew, c.mustStop():
 			return
 		case onOld:
-			d.Missing = c.appendVersion(d.Missing, &e)
+			d.Missing = c.appendVersion(d.Missing, r.releaseFor(&e, old.id))
 		case onNew:
-			d.Releases = c.appendVersion(d.Releases, &e)
+			d.Releases = c.appendVersion(d.Releases, r.releaseFor(&e, next.id))
 			if e.is(next) {
 				continue
 			}
@@ -228,6 +228,19 @@ func (c *comparison) addVersions(d *Difference, old, next *ledgerEntry) {
 			d.Later = append(d.Later, e.text)
 		}
 	}
+}
+
+// releaseFor returns the entry whose notes describe e on the line of an id. That is e itself, unless
+// e is only the version at which a merged entity was created, and the id has released that number.
+func (r *registry) releaseFor(e *ledgerEntry, id string) *ledgerEntry {
+	if !e.initial || e.recorded || e.details.commit != "" || e.id == id {
+		return e
+	}
+	own := r.own(&ledgerEntry{id: id, text: e.text})
+	if own.state == VersionReleased && !own.initial {
+		return &own
+	}
+	return e
 }
 
 func (c *comparison) appendVersion(list []VersionInfo, e *ledgerEntry) []VersionInfo {
