@@ -117,7 +117,9 @@ func (RevokeAccess) kind() Kind { return kindRevokeAccess }
 // check requires a secret for each token, and none for a trust or for [Anonymous].
 func (o AllowAccess) check(c *checker) {
 	g := &o.Grant
-	c.err("name", CheckRegistryID(g.Name)) // names follow the rules of registry ids
+	if CheckRegistryID(g.Name) != nil { // names follow the rules of registry ids
+		c.add("name", "must be 1 to %d letters, digits, and after the first character . _ -", MaxRegistryID)
+	}
 	c.require(g.Name != System.Actor, "name", "is reserved for the cluster itself")
 	if g.Name == Anonymous && g.Trust != nil {
 		c.add("name", "is reserved for requests without a token")

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -121,6 +122,8 @@ func (o *backupOptions) check(r *cli.Remote) error {
 		return cli.Usagef("--base-every must be positive, and --keep must not be negative")
 	case r.Given("max-age") && (!mayCheckDir || o.maxAge <= 0):
 		return cli.Usagef("--max-age needs --check, a directory, and a positive duration")
+	case !o.follow && !o.checkOnly && o.path != "-" && (isDir(o.path) || strings.HasSuffix(o.path, "/")):
+		return cli.Usagef("%s is a directory; name a file in it, or pass --follow to keep a continuous backup there", o.path)
 	}
 	return nil
 }

@@ -72,6 +72,8 @@ func TestEditErrors(t *testing.T) {
 		{"a.json", `{"v": 1}`, "the edit would break a.json"},
 		{"a.json", `{"v": "1"} x`, "a.json:1: is not valid JSON"},
 		{"a.toml", "\nv = \"1", "a.toml:2: is not valid TOML"},
+		{"a.toml", "\nv =\u00a0\"1\"", "a.toml:2: is not valid TOML: unexpected character U+00A0"},
+		{"a.toml", "v = “1”", "unexpected character U+201C"},
 		{"a.yaml", "v: >-\n  1.0\n", "a.yaml:1: cannot edit"},
 		{"a.yaml", bomb, "alias"},
 		{"a.xml", "<v>1<!-- -->.0</v>", "cannot edit"},

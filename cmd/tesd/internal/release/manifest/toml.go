@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
@@ -28,6 +29,14 @@ func (f *File) parseTOML() (*Value, error) {
 	}
 	if p.Error() == nil {
 		return root, nil
+	}
+	if e, ok := errors.AsType[*unstable.ParserError](p.Error()); ok && len(e.Highlight) > 0 {
+		// The parser names only the first byte of an unexpected character.
+		at := int(p.Range(e.Highlight).Offset)
+		r, size := utf8.DecodeRuneInString(f.Text[at:])
+		if size > 1 {
+			return nil, f.Span(at, at).Errorf("is not valid TOML: unexpected character %#U", r)
+		}
 	}
 	line := 1 // only the decoder knows the position
 	if e, ok := errors.AsType[*toml.DecodeError](toml.Unmarshal(p.Data(), &struct{}{})); ok {
