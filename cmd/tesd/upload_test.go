@@ -21,7 +21,8 @@ import (
 // fakeNPM keeps its index in the folder $INDEX, with a copy of the manifest for each version, and logs each upload in
 // $UPLOADS. Uploads of the package $FAIL fail, and the script $DURING runs before each. The version
 // $UNPUBLISHED is refused, but not listed. The script $HOOK stands for each hook that tesd runs. "npm stage list" prints $STAGES,
-// and fails if that is an error code. While the file $LISTED_WITH exists, every version is listed.
+// and fails if that is an error code. The dist-tag "latest" is the highest final version, or the text of
+// the file $INDEX/NAME.latest.
 const fakeNPM = `#!/bin/sh
 field() { sed -n "s/.*\"$1\": *\"\([^\"]*\)\".*/\1/p" "$manifest"; }
 if [ "$1" = stage ]; then shift; staged=staged; fi
@@ -31,8 +32,11 @@ case $1 in
   whoami) [ -z "$LOGGED_OUT" ] || { echo ENEEDAUTH; exit 1; } ;;
   view)
     [ -z "$INDEX_DOWN" ] || { echo E503; exit 1; }
-    [ -e "$INDEX/$4" ] || [ -e "$LISTED_WITH" ] || { echo E404; exit 1; }
-    echo "\"${4##*@}\"" ;;
+    name=${4%@*}
+    versions=$(for file in "$INDEX/$name"@*; do [ ! -e "$file" ] || echo "${file##*@}"; done | sort -t. -k1,1n -k2,2n -k3,3n)
+    [ -n "$versions" ] || { echo E404; exit 1; }
+    latest=$(cat "$INDEX/$name.latest" 2> /dev/null || echo "$versions" | grep -v -- - | tail -n 1)
+    echo "{\"versions\": [$(printf '"%s"\n' $versions | paste -sd, -)], \"dist-tags\": {\"latest\": \"$latest\"}}" ;;
   pack)
     [ $# = 2 ] || exit 1 # tesd then packs each workspace alone
     cp package.json "${2#*=}"

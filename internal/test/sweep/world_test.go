@@ -26,7 +26,10 @@ line=$(echo upload $TESD_ENTITY@$TESD_VERSION $npm_config_tag $(cat index.js))
 // fakeNPM keeps its index in the same log. It accepts duplicates, so that only tesd can prevent them.
 const fakeNPM = `#!/bin/sh
 case $1 in
-view) grep -q "^upload $4 " "$WORLD/uploads" || { echo E404; exit 1; }; echo "\"${4#*@}\"" ;;
+view)
+	versions=$(sed -n "s/^upload ${4%@*}@\([^ ]*\).*/\"\1\"/p" "$WORLD/uploads" | paste -sd, -)
+	[ -n "$versions" ] || { echo E404; exit 1; }
+	echo "{\"versions\": [$versions]}" ;;
 pack) [ $# = 2 ] && tar -czf "${2#*=}/package.tgz" -C .. "${PWD##*/}" ;;
 publish) echo "upload $TESD_ENTITY@$TESD_VERSION $3" $(tar -xzOf "$2" "$TESD_ENTITY/index.js") >> "$WORLD/uploads" ;;
 esac

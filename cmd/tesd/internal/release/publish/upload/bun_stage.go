@@ -22,13 +22,16 @@ func (b stagingBun) index(ctx context.Context) (index, error) {
 	return x, nil
 }
 
-// exists asks npm too, because Bun may read other settings than [stagingBun.index] does.
-func (b stagingBun) exists(ctx context.Context) (bool, error) {
+func (b stagingBun) offer(ctx context.Context) (Offer, error) { return b.offerBy(ctx, b) }
+
+// view asks npm too, because Bun may read other settings than [stagingBun.index] does.
+func (b stagingBun) view(ctx context.Context, selector string, fields ...string) (string, error) {
 	x, err := b.index(ctx)
 	if err != nil {
-		return false, err
+		return "", err
 	}
-	return b.lookUp(ctx, b.npmCommand(append([]string{"view", "--json", b.spec(), "version"}, b.registryFlags(x)...)...))
+	args := slices.Concat([]string{"view", "--json", b.Name + "@" + selector}, fields, b.registryFlags(x))
+	return b.query(ctx, withShortRetries(b.npmCommand(args...)))
 }
 
 func (b stagingBun) asksForProvenance(ctx context.Context) bool {

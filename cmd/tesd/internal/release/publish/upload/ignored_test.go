@@ -154,7 +154,7 @@ func TestHarmlessFilesNeedNoName(t *testing.T) {
 func TestAdviceForIgnoredFiles(t *testing.T) {
 	const byFlag = "TESD_GENERATED:\n  --generated 'a b.log' --generated new.log"
 	old, built := files{"old.log": "1"}, files{"new.log": "2", "a b.log": "3"}
-	listed := []string{`SAYS="1.0.0"`}
+	listed := []string{`SAYS=["1.0.0"]`}
 	runBuilds(t, files{"package.json": packageJSON, ".gitignore": "*.log\ngen"}, map[string]checkoutCase{
 		"an old file is to be moved":      {untracked: old, built: built, wantRefusal: mayBeSecret + "old.log\n"},
 		"the line has only the new files": {untracked: old, built: built, wantRefusal: readyLine + `["a b.log", "new.log"]`},

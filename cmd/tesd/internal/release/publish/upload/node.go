@@ -3,13 +3,11 @@ package upload
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload/archive"
@@ -24,7 +22,7 @@ const (
 
 // What the package managers and the npm registries say.
 const (
-	nodeAbsent    = `E404|FETCH_404|404 Not Found|Response Code: 404|No matching version`
+	nodeAbsent    = `E404|FETCH_404|404 Not Found|Response Code: 404`
 	nodeDuplicate = `(?i)EPUBLISHCONFLICT|cannot\s+publish\s+over|package is already present|package version already exists`
 	nodeLoggedOut = `ENEEDAUTH|E401|WHOAMI_UNAUTHORIZED|401 Unauthorized|YN0033|YN0041|missing authentication`
 
@@ -37,7 +35,6 @@ const (
 // A nodePackage has what npm, pnpm, Yarn and Bun have in common.
 type nodePackage struct {
 	target
-	isNew *atomic.Bool // a look-up has shown that the registry has no version of it
 
 	// registries is the publishConfig from which the upload takes its registry. After packing, it
 	// is that of the archive.
@@ -145,29 +142,6 @@ func withShortRetries(c command) command {
 	return c
 }
 
-// lookUp reports whether the registry has the version. If it does, the command c prints the version
-// in JSON: as "1.2.0", or with Yarn, in a list such as {"versions":["1.1.0","1.2.0"]}.
-func (p nodePackage) lookUp(ctx context.Context, c command) (bool, error) {
-	output, err := p.query(ctx, withShortRetries(c))
-	if failedWith(err, nodeAbsent) {
-		p.isNew.Store(!failedWith(err, nodeOtherVersions))
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	padded := version.WithoutBuild(p.Version) // Yarn uploads that as it is
-	if strings.Contains(output, `"`+p.listedVersion()+`"`) || strings.Contains(output, `"`+padded+`"`) {
-		return true, nil
-	}
-	// For a missing version, older versions of npm print nothing. Yarn lists the other versions, after a warning.
-	lastLine := output[strings.LastIndexByte(output, '\n')+1:]
-	if output == "" || json.Valid([]byte(output)) || json.Valid([]byte(lastLine)) {
-		return false, nil
-	}
-	return false, fmt.Errorf("%s has printed %.200q, which is not a list of versions", c.args[0], p.printable(output))
-}
-
 // checkLogin runs a "whoami" command. Many registries lack that route, so only a clear refusal is an error.
 func (p nodePackage) checkLogin(ctx context.Context, c command) error {
 	// npm, to which pnpm 10 leaves this command, has one message for a missing token and for an answer without a name.
@@ -227,10 +201,9 @@ func (p nodePackage) access() string {
 	return access
 }
 
-// mayBecomePrivate reports whether the upload creates a package with a scope, and tesd knows of no access for it.
-func (p nodePackage) mayBecomePrivate() bool {
-	hasAccess := p.Manifest.Get("publishConfig", "access") != nil || p.access() != ""
-	return p.isNew.Load() && p.scope() != "" && !hasAccess
+// lacksAccess reports whether the package has a scope, and tesd knows of no access for it.
+func (p nodePackage) lacksAccess() bool {
+	return p.scope() != "" && p.Manifest.Get("publishConfig", "access") == nil && p.access() == ""
 }
 
 // distTag prefers the choice of the manifest to that of the environment, as npm does.

@@ -39,18 +39,6 @@ func (p *Package) IsStaged() bool {
 	return slices.ContainsFunc(p.artifacts, func(a *artifact) bool { return a.stager != nil })
 }
 
-// exists reports whether the index has the version. If the upload is staged, a version that awaits approval counts too.
-func (a *artifact) exists(ctx context.Context) (bool, error) {
-	if a.refusal != nil {
-		return false, a.refusal
-	}
-	// The stages come first, so that an approval between the two questions hides nothing.
-	if staged, err := a.awaitsApproval(ctx); staged || err != nil {
-		return staged, err
-	}
-	return a.manager.exists(ctx)
-}
-
 // awaitsApproval reports whether the index lists the version as staged. A job that may not list, such as a trusted
 // publisher, gets false. That is safe, because the index refuses a second stage, and that refusal never counts as success.
 func (a *artifact) awaitsApproval(ctx context.Context) (bool, error) {

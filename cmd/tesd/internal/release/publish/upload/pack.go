@@ -47,6 +47,9 @@ type Archive struct {
 	Name    string // of the file, without its folder
 	Size    int64  // in bytes
 	Files   int    // how many it contains
+
+	IsNPM bool           // only then does Needs say what the archive needs
+	Needs []archive.Need // what its users download
 }
 
 // A PackError says why a package cannot be uploaded: its package manager could not pack it, or its archive is refused.

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/internal/text/textfile"
@@ -74,18 +75,21 @@ func (p pnpm) asksForProvenance(ctx context.Context) bool {
 	return p.setting(ctx, p.settingsDir(), "provenance") == "true"
 }
 
-// exists names only the registry of the manifest. Whether a setting for the scope beats that one depends on the version of
+func (p pnpm) offer(ctx context.Context) (Offer, error) { return p.offerBy(ctx, p) }
+
+// view names only the registry of the manifest. Whether a setting for the scope beats that one depends on the version of
 // pnpm, which decides for --registry as it does for the upload.
-func (p pnpm) exists(ctx context.Context) (bool, error) {
-	args := append([]string{"view", p.spec(), "version", "--json"}, flag("registry", cmp.Or(p.ownScopeRegistry(), p.ownRegistry()))...)
+func (p pnpm) view(ctx context.Context, selector string, fields ...string) (string, error) {
+	args := slices.Concat([]string{"view", p.Name + "@" + selector}, fields, []string{"--json"})
+	args = append(args, flag("registry", cmp.Or(p.ownScopeRegistry(), p.ownRegistry()))...)
 	if p.ownScopeRegistry() != "" && p.isKnownToUseNPM(ctx) {
 		args = append(args, flag(p.scopeKey(), p.ownScopeRegistry())...)
 	}
 	view, err := p.registryCommand(ctx, args...)
 	if err != nil {
-		return false, err
+		return "", err
 	}
-	return p.lookUp(ctx, view)
+	return p.query(ctx, withShortRetries(view))
 }
 
 // checkStaging must precede every call of "pnpm stage", for which an older pnpm would run the user's script of that name.
@@ -93,7 +97,7 @@ func (p pnpm) checkStaging(ctx context.Context) error {
 	return p.requireForStaging(ctx, "pnpm", p.settingsDir(), "11.3") // a member can pin its own
 }
 
-// listStages chooses the registry as [pnpm.exists] does.
+// listStages chooses the registry as [pnpm.view] does.
 func (p pnpm) listStages(ctx context.Context, _ index) ([]string, error) {
 	args := append([]string{"stage", "list", p.Name, "--json"}, flag("registry", cmp.Or(p.ownScopeRegistry(), p.ownRegistry()))...)
 	list, err := p.registryCommand(ctx, args...)

@@ -14,6 +14,7 @@ import (
 
 	"deps.dev/util/pypi"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+	"github.com/tesd/tesd/internal/version"
 )
 
 type poetry struct{ pythonPackage }
@@ -62,21 +63,26 @@ func (p poetry) mayUseKeyring(ctx context.Context) bool {
 	return !strings.Contains(settings, "keyring.enabled = false")
 }
 
-// exists searches the source that has the name of the repository. Poetry keeps the two addresses apart.
+func (p poetry) exists(ctx context.Context) (bool, error) {
+	offer, err := p.offer(ctx)
+	return slices.ContainsFunc(offer.Versions, p.isVersion), err
+}
+
+// offer searches the source that has the name of the repository. Poetry keeps the two addresses apart.
 //
 // Poetry would search all sources of the project and its default index, which must not learn the name of a private package.
 // So the search runs in an empty project with only that source.
-func (p poetry) exists(ctx context.Context) (bool, error) {
+func (p poetry) offer(ctx context.Context) (Offer, error) {
 	x, err := p.index(ctx)
 	if err != nil {
-		return false, err
+		return Offer{}, err
 	}
 	project := "[tool.poetry]\npackage-mode = false\n"
 	if x.name != "" {
 		sources := p.Manifest.All("tool", "poetry", "source")
 		i := slices.IndexFunc(sources, func(v *manifest.Value) bool { return v.Str("name") == x.name })
 		if i < 0 {
-			return false, fmt.Errorf("%w; add a source named %q to pyproject.toml", ErrNoIndex, x.name)
+			return Offer{}, fmt.Errorf("%w; add a source named %q to pyproject.toml", ErrNoIndex, x.name)
 		}
 		p.notePath(sources[i].Str("url"))
 		project += fmt.Sprintf("source = [{name = %q, url = %q, priority = 'primary'}]\n", x.name, sources[i].Str("url"))
@@ -84,24 +90,28 @@ func (p poetry) exists(ctx context.Context) (bool, error) {
 	localSettings, _ := os.ReadFile(p.path(path.Join(p.Dir, "poetry.toml"))) // most projects have none
 	dir, err := temporaryFolder(map[string]string{"pyproject.toml": project, "poetry.toml": string(localSettings)})
 	if err != nil {
-		return false, err
+		return Offer{}, err
 	}
 	defer os.RemoveAll(dir)
 	// A source of the project is searched by name. The default index shows a pre-release only for an exact requirement.
 	args := []string{"poetry", "search", "--directory", dir, "--no-cache", "--no-ansi", p.Name, p.Name + "==" + p.Version}
 	table, err := p.query(ctx, command{dir: p.Dir, args: args, withStderr: true})
+	var versions []string
 	for line := range strings.Lines(table) {
 		row := strings.Fields(line) // name, version, source and description
-		if len(row) >= 2 && pypi.CanonPackageName(row[0]) == pypi.CanonPackageName(p.Name) && p.isVersion(row[1]) {
-			return true, nil
+		if len(row) >= 2 && pypi.CanonPackageName(row[0]) == pypi.CanonPackageName(p.Name) {
+			versions = append(versions, row[1])
 		}
 	}
+	if versions != nil {
+		return Offer{Versions: distinct(versions), Latest: highestFinal(version.PEP440{}, versions)}, nil
+	}
 	if err == nil && regexp.MustCompile(poetryUnanswered).MatchString(table) {
-		return false, fmt.Errorf("%w; the source %q wants other credentials for reading, or has no list of its projects", ErrNoIndex, x.name)
+		return Offer{}, fmt.Errorf("%w; the source %q wants other credentials for reading, or has no list of its projects", ErrNoIndex, x.name)
 	}
 	// Any other successful search counts as "absent", because its wording differs between versions of Poetry. If that is wrong,
 	// the index refuses the upload as a duplicate, and no rerun accepts a refusal of something that it cannot find.
-	return false, err
+	return Offer{}, err
 }
 
 // listedFiles can only say that the index has no files, because Poetry lists versions.

@@ -194,6 +194,14 @@ func TestRealPackageManagers(t *testing.T) {
 			artifact.Version = "1.0.1"
 			b.open(packagesOf([]workspace.Artifact{artifact}))
 			b.wantMissing(true)
+			offer, err := b.Offer(t.Context(), artifact)
+			if tool == "uv" || tool == "cargo" {
+				if offer.Latest != "1.0.0" || !errors.Is(err, upload.ErrOnlyLatest) {
+					t.Errorf("Offer() = %+v, %v; want only the latest version, 1.0.0", offer, err)
+				}
+			} else if offer.Latest != "1.0.0" || !slices.Equal(offer.Versions, []string{"1.0.0"}) || err != nil {
+				t.Errorf("Offer() = %+v, %v; want 1.0.0 as the only and the latest version", offer, err)
+			}
 			f.index.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
 				http.Error(w, "{}", http.StatusUnauthorized)
 				return true

@@ -194,7 +194,8 @@ type Findings struct {
 	URLRequirements []string // the names of the Python requirements that are URLs
 	LacksRepository bool     // an npm package has no field "repository"
 
-	Needs []string // the dependencies and peers of an npm package
+	Needs     []Need   // what the users of an npm package download
+	Unbundled []string // the bundleDependencies that it lacks
 }
 
 func (f *Findings) refuse(format string, args ...any) {

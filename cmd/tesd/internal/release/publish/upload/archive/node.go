@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"maps"
 	"path"
@@ -37,7 +38,7 @@ func inspectNode(a *Archive, name, want string) (f Findings) {
 	}
 	a.inspectEntryPoints(m, &f)
 	a.inspectRanges(m, &f)
-	f.Needs = slices.AppendSeq(slices.Collect(maps.Keys(m.object("dependencies"))), maps.Keys(m.object("peerDependencies")))
+	a.inspectNeeds(m, &f)
 	f.LacksRepository = textsIn(m["repository"]) == nil
 	return f
 }
@@ -155,4 +156,39 @@ func (a *Archive) inspectRanges(m nodeManifest, f *Findings) {
 func (a *Archive) hasDependency(spec string) bool {
 	target := path.Clean(strings.TrimPrefix(spec, "file:"))
 	return target == "." || a.has(target) || a.hasFolder(target)
+}
+
+// A Need is a package that the users of an npm package download.
+type Need struct {
+	Name, Range string
+	IsOptional  bool // the installation succeeds without it
+}
+
+// inspectNeeds lists the dependencies that are not bundled, and the peers that are not optional.
+// The alias "old": "npm:ui@^1.0.0" gives ui with the range ^1.0.0.
+func (a *Archive) inspectNeeds(m nodeManifest, f *Findings) {
+	bundle := m["bundleDependencies"] // names, or true for all
+	if bundle == nil {
+		bundle = m["bundledDependencies"]
+	}
+	alias := regexp.MustCompile(`^npm:(@?[^@]+)@?(.*)`)
+	for _, field := range []string{"dependencies", "optionalDependencies", "peerDependencies"} {
+		ranges := m.object(field)
+		for _, name := range slices.Sorted(maps.Keys(ranges)) {
+			need := Need{Name: name, Range: ranges.text(name), IsOptional: field == "optionalDependencies"}
+			if match := alias.FindStringSubmatch(need.Range); match != nil {
+				need.Name = match[1]
+				need.Range = cmp.Or(match[2], "*")
+			}
+			switch {
+			case a.hasFolder("node_modules/" + name):
+			case field == "peerDependencies" && m.object("peerDependenciesMeta").object(name)["optional"] == true:
+			case field == "dependencies" && m.object("optionalDependencies")[name] != nil: // that entry wins
+			case field == "dependencies" && (bundle == true || slices.Contains(textsIn(bundle), name)):
+				f.Unbundled = append(f.Unbundled, name)
+			default:
+				f.Needs = append(f.Needs, need)
+			}
+		}
+	}
 }

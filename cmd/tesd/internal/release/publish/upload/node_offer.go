@@ -1,0 +1,72 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/tesd/tesd/internal/version"
+)
+
+// errOtherPrereleases means that a registry has the package, but neither the version of the
+// artifact nor one through which the package manager could list the others.
+var errOtherPrereleases = errors.New("the index has only pre-releases, which the package manager cannot list")
+
+// A viewer is a [nodeManager], seen as a client of its registry.
+type viewer interface {
+	// view returns some fields of the version that a dist-tag or a range selects, in JSON.
+	view(ctx context.Context, selector string, fields ...string) (string, error)
+}
+
+// A nodeView is what the package managers print about a version:
+//
+//	{"versions": ["1.1.0", "1.2.0"], "dist-tags": {"latest": "1.2.0"}}
+type nodeView struct {
+	Version  string            // only Bun prints it
+	Versions []string          // of the whole package
+	Tags     map[string]string `json:"dist-tags"`
+}
+
+// offerBy lists the versions of the package. The package managers describe a package only through
+// one of its versions, so one without the dist-tag "latest" takes a second question.
+func (p nodePackage) offerBy(ctx context.Context, v viewer) (Offer, error) {
+	found, err := p.readView(v.view(ctx, LatestTag, "versions", "dist-tags"))
+	latest := cmp.Or(found.Tags[LatestTag], found.Version) // Bun 1.3 prints no dist-tags
+	if errors.Is(err, errOtherPrereleases) {
+		// A range accepts only the pre-releases of the final versions that it mentions.
+		final, _, _ := strings.Cut(p.listedVersion(), "-")
+		found, err = p.readView(v.view(ctx, ">=0.0.0-0 || >="+final+"-0", "versions", "dist-tags"))
+	}
+	return Offer{Versions: found.Versions, Latest: cmp.Or(latest, highestFinal(version.SemVer{}, found.Versions))}, err
+}
+
+// readView decodes the result of [viewer.view]. The view is empty if the registry lacks the package.
+func (p nodePackage) readView(output string, err error) (nodeView, error) {
+	switch {
+	case failedWith(err, nodeOtherVersions), err == nil && output == "": // npm can print nothing
+		return nodeView{}, errOtherPrereleases
+	case failedWith(err, nodeAbsent):
+		return nodeView{}, nil
+	case err != nil:
+		return nodeView{}, err
+	}
+	// npm prints a list if several versions match, and a bare value if it finds only one field.
+	// Yarn can print a warning first.
+	lastLine := output[strings.LastIndexByte(output, '\n')+1:]
+	for _, list := range []string{output, "[" + output + "]", `[{"versions":` + output + "}]", "[" + lastLine + "]"} {
+		var views []nodeView
+		if json.Unmarshal([]byte(list), &views) == nil && len(views) > 0 && views[0].Versions != nil {
+			return views[0], nil
+		}
+	}
+	return nodeView{}, fmt.Errorf("%s has printed %.200q, which is not a list of versions", p.manager().tool(), p.printable(output))
+}
+
+// isVersion reports whether a version in the registry is that of the package. Yarn uploads a
+// version with its padding.
+func (p nodePackage) isVersion(text string) bool {
+	return version.WithoutPadding(version.WithoutBuild(text)) == p.listedVersion()
+}

@@ -1,0 +1,126 @@
+package upload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// An Offer is what an index has of a package.
+type Offer struct {
+	// Versions are spelled as in the index, and lack those that are yanked or await approval. They
+	// are nil if the index has no such package.
+	Versions []string
+
+	// Latest is what a plain install gets: npm's dist-tag "latest", or else the highest final
+	// version. It can be empty.
+	Latest string
+}
+
+// ErrOnlyLatest means that the package manager cannot list versions, as uv and Cargo cannot. The
+// [Offer] that comes with this error has a valid Latest.
+var ErrOnlyLatest = errors.New("the package manager can only name the latest version")
+
+// A versionFinder is a [manager] that needs a question of its own to find the version of its
+// artifact, because its offer is incomplete or lacks yanked versions.
+type versionFinder interface {
+	// exists reports whether the index has the version. The error can be [ErrNoIndex].
+	exists(ctx context.Context) (bool, error)
+}
+
+// A keptOffer is an answer that the checks before the upload share.
+type keptOffer struct {
+	Offer
+	err  error
+	from index
+}
+
+// Offer asks the index of an artifact, which need not be part of the batch. It returns an error if
+// that index is not stated or cannot list versions, and for an artifact that no package manager
+// uploads. Each index is asked once for each name. Offer is safe for concurrent use with itself.
+func (b *Batch) Offer(ctx context.Context, wanted workspace.Artifact) (Offer, error) {
+	a := withName(slices.Concat(b.artifacts(), b.others), wanted)
+	if a == nil {
+		return Offer{}, fmt.Errorf("%w; no package manager uploads %s", ErrNoIndex, wanted.Name)
+	}
+	return b.offerOf(ctx, a)
+}
+
+// withName returns the artifact that has the name and the ecosystem of another one, or nil.
+func withName(artifacts []*artifact, wanted workspace.Artifact) *artifact {
+	for _, a := range artifacts {
+		if a.Name == wanted.Name && a.Ecosystem == wanted.Ecosystem {
+			return a
+		}
+	}
+	return nil
+}
+
+func (b *Batch) offerOf(ctx context.Context, a *artifact) (Offer, error) {
+	a.asking.Lock()
+	defer a.asking.Unlock()
+	if errors.Is(a.refusal, errNotLocated) && slices.Contains(b.others, a) {
+		b.locateOther(ctx, a)
+	}
+	if a.refusal != nil {
+		return Offer{}, a.refusal
+	}
+	if a.kept == nil || !a.kept.from.isSameAs(a.destination) { // the build can choose another index
+		kept := &keptOffer{from: a.destination}
+		kept.err = b.patiently(ctx, a.pkg, func() (err error) {
+			kept.Offer, err = a.offer(ctx)
+			return err
+		})
+		a.kept = kept
+	}
+	return Offer{Versions: slices.Clone(a.kept.Versions), Latest: a.kept.Latest}, a.kept.err
+}
+
+// locateOther is like [Batch.locate] for an artifact outside the batch. Its index must not get a
+// token that the batch sends to another host.
+func (b *Batch) locateOther(ctx context.Context, a *artifact) {
+	b.locate(ctx, a)
+	if a.refusal == nil && sharedTokens(ctx, append(b.artifacts(), a)) != nil {
+		a.refusal = fmt.Errorf("%w; the index of %s would get the token of another host", ErrNoIndex, a.Name)
+	}
+}
+
+// exists reports whether the index has the version now. If the upload is staged, a version that
+// awaits approval counts too.
+func (a *artifact) exists(ctx context.Context) (bool, error) {
+	return a.existsIn(ctx, func() (Offer, error) { return a.offer(ctx) })
+}
+
+// existsIn is like exists, but takes the offer of an npm index from a function.
+func (a *artifact) existsIn(ctx context.Context, ask func() (Offer, error)) (bool, error) {
+	if a.refusal != nil {
+		return false, a.refusal
+	}
+	// The stages come first, so that an approval between the two questions hides nothing.
+	if staged, err := a.awaitsApproval(ctx); staged || err != nil {
+		return staged, err
+	}
+	if finder, ok := a.manager.(versionFinder); ok {
+		return finder.exists(ctx)
+	}
+	offer, err := ask()
+	if errors.Is(err, errOtherPrereleases) {
+		return false, nil
+	}
+	return slices.ContainsFunc(offer.Versions, a.manager.(nodeManager).node().isVersion), err
+}
+
+// highestFinal returns the highest of some versions that is no pre-release, or "".
+func highestFinal(scheme version.Scheme, versions []string) (highest string) {
+	for _, text := range versions {
+		v := version.Adopt(scheme, text)
+		if !v.IsPrerelease() && (highest == "" || v.Compare(version.Adopt(scheme, highest)) > 0) {
+			highest = text
+		}
+	}
+	return highest
+}
