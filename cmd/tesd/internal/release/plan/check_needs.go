@@ -19,9 +19,9 @@ import (
 
 // Evidence is what the package managers know of a release.
 type Evidence struct {
-	// Ask returns the versions that the indexes have of some artifacts, under the same keys. It
-	// leaves out the artifacts whose index cannot list versions.
-	Ask func(map[string]workspace.Artifact) map[string][]string
+	// Ask returns what the indexes have of some artifacts, under the same keys. It leaves out the
+	// artifacts whose index cannot be asked.
+	Ask func(map[string]workspace.Artifact) map[string]Offer
 
 	// Packed has the requirements in the archives of npm packages, by the ID of the package.
 	Packed map[string]workspace.Packed
@@ -29,6 +29,15 @@ type Evidence struct {
 	// TrustsKnown lets a known release count even if the index does not show it, as it may not to
 	// a job that has no login.
 	TrustsKnown bool
+}
+
+// An Offer is what an index has of a package.
+type Offer struct {
+	Versions []string // lowest first
+	Latest   string   // what a plain install gets; it can be empty
+
+	// IsPartial is set if Versions is unknown, and Latest is the highest final version.
+	IsPartial bool
 }
 
 // CheckNeeds returns an error if users could not install a release of the plan.

@@ -95,14 +95,14 @@ func (f needFinder) rangeOf(n need) string {
 // judge returns those of the needs that no published version meets either.
 func (f needFinder) judge(needs []need) (unmet []need) {
 	known := f.knownReleases(needs)
-	listed := f.askIndexes(needs, known)
+	offers := f.askIndexes(needs, known)
 	for _, n := range needs {
-		versions, isListed := listed[n.Key()]
+		offer, hasOffer := offers[n.Artifact.Key()]
 		switch {
 		case n.IsPrivate:
 			n.cause = isPrivate
-		case isListed:
-			n.cause, n.version = f.judgeByIndex(n, versions, known[n.member])
+		case hasOffer:
+			n.cause, n.version = f.judgeByIndex(n, offer, known[n.member])
 		default:
 			n.cause, n.version = f.judgeByReleases(n, known[n.member])
 		}
@@ -114,8 +114,20 @@ func (f needFinder) judge(needs []need) (unmet []need) {
 	return unmet
 }
 
-func (f needFinder) judgeByIndex(n need, listed, known []string) (cause, string) {
-	if f.lastMeeting(n, listed) != "" {
+// judgeByIndex completes a partial offer with the known releases that it does not rule out.
+func (f needFinder) judgeByIndex(n need, offer Offer, known []string) (cause, string) {
+	listed := offer.Versions
+	if offer.IsPartial {
+		latest := n.member.ParseListed(offer.Latest)
+		listed = slices.DeleteFunc(slices.Clone(known), func(text string) bool {
+			v := n.member.Parse(text)
+			return !v.IsPrerelease() && v.Compare(latest) > 0
+		})
+		if offer.Latest != "" {
+			listed = append(listed, offer.Latest)
+		}
+	}
+	if f.lastMeeting(n, listed) != "" || offer.IsPartial && f.predatesReleases(n, known) {
 		return isMet, ""
 	}
 	if v := f.lastMeeting(n, known); v != "" {
@@ -207,15 +219,15 @@ func (f needFinder) knownReleases(needs []need) map[*Base][]string {
 	return known
 }
 
-// askIndexes returns the versions that the indexes have of the needed members, by [workspace.Need.Key].
-func (f needFinder) askIndexes(needs []need, known map[*Base][]string) map[string][]string {
+// askIndexes returns what the indexes have of the needed members, by [workspace.Artifact.Key].
+func (f needFinder) askIndexes(needs []need, known map[*Base][]string) map[string]Offer {
 	if f.Ask == nil {
 		return nil
 	}
 	artifacts := make(map[string]workspace.Artifact)
 	for _, n := range needs {
 		if f.hasIndex(n) && !(f.TrustsKnown && f.lastMeeting(n, known[n.member]) != "") {
-			artifacts[n.Key()] = n.Artifact
+			artifacts[n.Artifact.Key()] = n.Artifact
 		}
 	}
 	return f.Ask(artifacts)

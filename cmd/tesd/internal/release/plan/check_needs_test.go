@@ -3,7 +3,6 @@ package plan_test
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"strings"
 	"testing"
 
@@ -181,6 +180,7 @@ func TestNeedsWithEvidence(t *testing.T) {
 	for name, c := range map[string]struct {
 		given       scenario
 		index       map[string][]string // nil if it cannot be asked
+		latest      *string             // replaces index if only the latest version can be asked
 		packed      workspace.Packed
 		trustsKnown bool
 		want        string // a part of the refusal
@@ -209,7 +209,11 @@ func TestNeedsWithEvidence(t *testing.T) {
 			given: firstRelease(), index: map[string][]string{"npm/b": {"1.0.0"}}, packed: workspace.Packed{"b": {"^1.5.0"}},
 			want: "needs b ^1.5.0",
 		},
-		"hook has removed a private member": {given: firstRelease(hasHook, isPrivate), packed: workspace.Packed{}},
+		"only the latest, which fits":          {given: firstRelease(), latest: new("1.2.0")},
+		"only the latest, above a fitting tag": {given: firstRelease(tagged), latest: new("2.0.0")},
+		"only the latest, below a fitting tag": {given: firstRelease(tagged), latest: new("0.9.0"), want: "b@1.0.0 is released"},
+		"no latest":                            {given: firstRelease(tagged), latest: new(""), want: "b@1.0.0 is released"},
+		"hook has removed a private member":    {given: firstRelease(hasHook, isPrivate), packed: workspace.Packed{}},
 		"hook has kept a private member": {
 			given: firstRelease(hasHook, isPrivate), index: map[string][]string{"npm/b": {"1.0.0"}}, packed: workspace.Packed{"b": {"*"}},
 			want: "which is private",
@@ -221,10 +225,16 @@ func TestNeedsWithEvidence(t *testing.T) {
 			checkRefusal(t, p.Refusals(), "")
 
 			err := p.CheckNeeds(plan.Evidence{
-				Ask: func(artifacts map[string]workspace.Artifact) map[string][]string {
-					answers := maps.Clone(c.index)
-					maps.DeleteFunc(answers, func(key string, _ []string) bool { return artifacts[key].Name == "" })
-					return answers
+				Ask: func(artifacts map[string]workspace.Artifact) map[string]plan.Offer {
+					offers := make(map[string]plan.Offer)
+					for key := range artifacts {
+						if c.latest != nil {
+							offers[key] = plan.Offer{Latest: *c.latest, IsPartial: true}
+						} else if c.index != nil {
+							offers[key] = plan.Offer{Versions: c.index[key]}
+						}
+					}
+					return offers
 				},
 				Packed: map[string]workspace.Packed{"a": c.packed}, TrustsKnown: c.trustsKnown,
 			})

@@ -24,6 +24,9 @@ type Artifact struct {
 	Unpackaged bool
 }
 
+// Key identifies an artifact among those of all ecosystems, as in "cargo/core".
+func (a Artifact) Key() string { return a.Ecosystem + "/" + a.Name }
+
 // IsDistributed reports whether users can download the package, as far as its manifest tells.
 func (p *Package) IsDistributed() bool { return !p.Private && !p.Virtual }
 

@@ -22,9 +22,6 @@ type Need struct {
 	HasHook  bool   // a script of npm runs before the packing, and may remove the dependency
 }
 
-// Key identifies the artifact of the member.
-func (n Need) Key() string { return n.to.qualifiedName() }
-
 // Packed has the ranges that the archive of an npm package has for what its users download, by name.
 type Packed map[string][]string
 
