@@ -23,6 +23,8 @@ import (
 func addPlanFlags(c *cobra.Command, o *publish.Options) {
 	c.Flags().StringVar(&o.Preid, "preid", "", "make every version a pre-release with this `name`, such as rc, and keep the changesets")
 	c.Flags().BoolVar(&o.NextFree, "next-free", false, "if another commit has a wanted version, take the next free one instead of failing")
+	c.Flags().StringArrayVar(&o.UncheckedDependencies, "unchecked-dependency", nil,
+		"do not check whether users can install this `MEMBER` where a released package requires it ($TESD_UNCHECKED_DEPENDENCY)")
 }
 
 func addTakeOverFlag(c *cobra.Command, takeOver *bool) {

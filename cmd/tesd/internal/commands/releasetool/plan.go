@@ -97,7 +97,7 @@ func completePlanOptions(ctx context.Context, r *cli.Remote, o *publish.Options,
 	useSetting(r, "offline", &offline, defaults.Offline)
 	useSetting(r, "preid", &o.Preid, defaults.preid)
 	o.Indexes = listIn(r, "TESD_INDEX")
-	o.UncheckedDependencies = listIn(r, "TESD_UNCHECKED_DEPENDENCY")
+	useSetting(r, "unchecked-dependency", &o.UncheckedDependencies, listIn(r, "TESD_UNCHECKED_DEPENDENCY"))
 	if defaults.lacksBranch {
 		r.Tell("tesd: warning: HEAD is detached from any branch, so publish.preid does not apply, and \"tesd publish\" refuses final versions\n")
 	}

@@ -41,7 +41,7 @@ func writeFile(name, text string) action {
 func followAdvice(t *testing.T, s scenario, follow action, want string) {
 	followed := s
 	followed.name += ", followed"
-	followed.warning, followed.err, followed.want = "", "", want
+	followed.warning, followed.refusal, followed.err, followed.want = "", "", "", want
 	follow(&followed)
 	checkPlans(t, []scenario{s, followed})
 }
@@ -119,12 +119,13 @@ func TestFollowingAdviceOnVersions(t *testing.T) {
 	}
 	followAdvice(t, sharedLine, pass("a=1.1.0"), "v1.1.0")
 
-	leavesRange := scenario{name: "commit leaves the range", branch: "1.0.x", history: feature, want: "v1.1.0", warning: "pass a=patch"}
+	leavesRange := scenario{name: "commit leaves the range", branch: "1.0.x", history: feature, want: "v1.1.0", refusal: "pass a=patch"}
+	followAdvice(t, leavesRange, pass("a=1.1.0"), "v1.1.0")
 	followAdvice(t, leavesRange, pass("a=patch"), "v1.0.1")
 
 	changeset := scenario{
 		name: "changeset leaves the range", branch: "1.0.x", history: sinceTags("v1.0.0"),
-		files: map[string]string{".changeset/x.md": "---\na: minor\n---\nx\n"}, want: "v1.1.0", warning: "lower the changesets of a",
+		files: map[string]string{".changeset/x.md": "---\na: minor\n---\nx\n"}, want: "v1.1.0", refusal: "lower the changesets of a",
 	}
 	followAdvice(t, changeset, writeFile(".changeset/x.md", "---\na: patch\n---\nx\n"), "v1.0.1")
 

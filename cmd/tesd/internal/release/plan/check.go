@@ -41,12 +41,13 @@ func (ch *checker) check() error {
 	ch.checkCompanions()
 	ch.checkFirstVersions()
 	ch.checkDates()
+	ch.checkLeavingRange()
 
 	ch.warnOfStuckRequirements()
 	ch.warnOfCommits()
 	ch.warnOfPins()
 	for _, r := range ch.Releases {
-		ch.warnOfJump(r.Base)
+		ch.checkJump(r.Base)
 		ch.warnOfHigherMajor(r)
 		ch.warnOfUnreadRetractions(r)
 		ch.warnOfSelfRetraction(r)
@@ -56,7 +57,6 @@ func (ch *checker) check() error {
 	ch.warnOfWithdrawals()
 	ch.warnOfUnreverted()
 	ch.warnOfPartialWithdrawals()
-	ch.warnOfLeavingRange()
 	ch.warnOfFinalUploads()
 	ch.warnOfRemainingPrereleases()
 	ch.warnOfWaitingChangesets()

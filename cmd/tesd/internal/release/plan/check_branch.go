@@ -82,11 +82,12 @@ func (bs *Bases) maintainsBuilds(b *Base) bool {
 	return ok && b.Versioning == version.Numeric{} && line.Len() == 3 && line.Contains(b.Last)
 }
 
-// warnOfLeavingRange reports a final version outside the range that the name of the branch stands for, such as 1.1.0 on
-// 1.0.x. In a workspace, a package that is already at 3.0.0 is not what that branch maintains, and gets no warning.
-func (ch *checker) warnOfLeavingRange() {
+// checkLeavingRange refuses a final version outside the range that the name of the branch stands for, such as 1.1.0 on
+// 1.0.x, unless somebody has asked for it. In a workspace, a package that is already at 3.0.0 is not
+// what that branch maintains.
+func (ch *checker) checkLeavingRange() {
 	line, ok := lineOfBranch(ch.Branch.Name)
-	if !ok || ch.Pinned != nil {
+	if !ok {
 		return
 	}
 	var whole []*Package
@@ -94,9 +95,10 @@ func (ch *checker) warnOfLeavingRange() {
 		whole = ch.Whole()
 	}
 	var leaving []*Release
-	for _, r := range ch.Releases {
+	for _, r := range ch.run.Releases {
 		isMaintained := slices.Contains(whole, r.Base.Package) || line.Contains(r.Base.LastFinal())
-		if isMaintained && !r.New.IsPrerelease() && !line.Contains(r.New) {
+		isAskedFor := r.isStated || ch.isNamed(r.Base)
+		if isMaintained && !isAskedFor && !r.New.IsPrerelease() && !line.Contains(r.New) {
 			leaving = append(leaving, r)
 		}
 	}
@@ -107,7 +109,12 @@ func (ch *checker) warnOfLeavingRange() {
 	if first := leaving[0]; !first.New.HasLines() || first.level == intent.Patch { // a patch would be no other version
 		advice = "To stay inside it, name a version with " + phrase.ShellQuote(first.EntityID+"=VERSION")
 	}
-	ch.Warnings.add("the branch %s is named after a range that does not contain %s. %s", ch.Branch.Name, phrase.List(leaving), advice)
+	var arguments []string
+	for _, r := range leaving {
+		arguments = append(arguments, r.EntityID+"="+r.NewVersion)
+	}
+	ch.refuse("the branch %s is named after a range that does not contain %s.\n%s. If it should leave that range, pass %s.",
+		ch.Branch.Name, phrase.List(leaving), advice, phrase.ShellCommand(arguments...))
 }
 
 // patchAdvice says how to give a package a patch, although its changes ask for more.

@@ -139,12 +139,18 @@ func (p *Plan) adviseOnChange(packages []string) string {
 
 // adviseUnchecked says how to lift the checks of some needs: for good, or for one run.
 func adviseUnchecked(needs []need) string {
-	var settings, flags []string
+	var settings, members []string
 	for _, n := range needs {
 		settings = append(settings, fmt.Sprintf("%s to packages.%s.unchecked-dependencies", n.Member, n.dependent))
-		flags = append(flags, phrase.ShellCommand("--unchecked-dependency", n.Member))
+		members = append(members, n.Member)
 	}
-	return fmt.Sprintf("add %s in %s, or pass %s", phrase.AllOf(sortedSet(settings)), config.FileName, strings.Join(sortedSet(flags), " "))
+	members = sortedSet(members)
+	var flags []string
+	for _, member := range members {
+		flags = append(flags, "--unchecked-dependency", member)
+	}
+	return fmt.Sprintf("add %s in %s. For one run, pass %s, or in a pipeline set TESD_UNCHECKED_DEPENDENCY=%s",
+		phrase.AllOf(sortedSet(settings)), config.FileName, phrase.ShellCommand(flags...), strings.Join(members, ","))
 }
 
 func sortedSet(texts []string) []string { return slices.Compact(slices.Sorted(slices.Values(texts))) }

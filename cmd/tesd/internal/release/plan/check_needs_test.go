@@ -72,7 +72,8 @@ func TestMissingMembers(t *testing.T) {
 			given: firstRelease(chain),
 			want: lacksB + lacksC + "If such a version is published, fetch all tags, tag that release, or set a baseline in tesd.yaml.\n" +
 				`To release what is missing, add a "feat" commit that changes b and c, or first publish b=1.0.0 c=2.0.0.` + "\n" +
-				"If that is right for your users, add b to packages.a.unchecked-dependencies in tesd.yaml, or pass --unchecked-dependency b.",
+				"If that is right for your users, add b to packages.a.unchecked-dependencies in tesd.yaml. " +
+				"For one run, pass --unchecked-dependency b, or in a pipeline set TESD_UNCHECKED_DEPENDENCY=b.",
 		},
 		"cycle": {
 			given: firstRelease(setPackages("a 1.0.0 needs:b:*", "b 1.0.0 needs:c:*", "c 2.0.0 peer:b:*")),

@@ -55,7 +55,7 @@ func (ch *checker) warnOfCommits() {
 			}
 		}
 		if ch.Ancestry.Shallow && w.reappliesMissing(c.Commit) {
-			ch.Warnings.add("commit %.7s brings back a commit that this shallow clone lacks, so the plan may miss a breaking change. "+
+			ch.refuse("commit %.7s brings back a commit that this shallow clone lacks, so the plan may miss a breaking change. "+
 				`Run "git fetch --unshallow --tags"`, c.ID)
 		}
 		ch.warnOfCanceledBreak(c, bases, corrected)

@@ -91,24 +91,24 @@ func TestWithdrawnLines(t *testing.T) {
 	})
 }
 
-// TestMaintenanceBranches checks that a branch such as 1.0.x gets a warning for a final version outside its range, and
+// TestMaintenanceBranches checks that a branch such as 1.0.x gets a refusal for a final version outside its range, and
 // an error for a version that another branch has released.
 func TestMaintenanceBranches(t *testing.T) {
 	feature := sinceTags("v1.0.0", "a/x|feat: x")
 	two := []string{"a 1.0.0", "b 3.0.0"}
 	checkPlans(t, []scenario{
 		{name: "inside", branch: "1.x", history: feature, want: "v1.1.0"},
-		{name: "minor", branch: "1.0.x", history: feature, want: "v1.1.0", warning: "1.0.x is named after a range that does not contain a@1.1.0. For a patch, pass a=patch"},
+		{name: "minor", branch: "1.0.x", history: feature, want: "v1.1.0", refusal: "1.0.x is named after a range that does not contain a@1.1.0.\nFor a patch, pass a=patch"},
 		{
 			name: "changeset", branch: "1.0.x", history: sinceTags("v1.0.0"),
 			files: map[string]string{".changeset/x.md": "---\na: minor\n---\n\nx\n"},
-			want:  "v1.1.0", warning: "For a patch, lower the changesets of a",
+			want:  "v1.1.0", refusal: "For a patch, lower the changesets of a",
 		},
-		{name: "major", branch: "1.x", history: sinceTags("v1.0.0", "a/x|feat!: x"), want: "v2.0.0", warning: "does not contain a@2.0.0"},
+		{name: "major", branch: "1.x", history: sinceTags("v1.0.0", "a/x|feat!: x"), want: "v2.0.0", refusal: "does not contain a@2.0.0"},
 		{name: "pre-release", branch: "1.0.x", history: feature, preid: "rc", want: "v1.1.0-rc.0"},
 		{
 			name: "package of the branch", branch: "1.0.x", packages: two, history: sinceTags("a@1.0.0 b@3.0.0", "a/x b/x|feat: x"),
-			want: "a@1.1.0 b@3.1.0", warning: "contain a@1.1.0. For",
+			want: "a@1.1.0 b@3.1.0", refusal: "contain a@1.1.0.\nFor",
 		},
 		{name: "other package", branch: "1.0.x", packages: two, history: sinceTags("a@1.0.0 b@3.0.0", "b/x|feat: x"), want: "b@3.1.0"},
 		{name: "tagged", branch: "1.0.x", history: feature, tagsElsewhere: []string{"v1.1.0"}, err: "release a patch: pass a=patch"},

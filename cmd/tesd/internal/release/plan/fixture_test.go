@@ -50,6 +50,7 @@ type scenario struct {
 
 	want    string // the tags of the releases in their order; a release without one is "NAME@VERSION (no tag)"
 	warning string // a part of the warnings, or "" for none
+	refusal string // a part of the refusals, or "" for none
 	err     string // a part of the error
 	notes   string // if set, the notes of all releases, separated by "; "
 	explain string // if set, what each commit means, newest first, as in "commit 2 (a): patch; commit 1 (a b): minor"
@@ -80,6 +81,7 @@ func checkPlans(t *testing.T, scenarios []scenario) {
 			if got := explain(p); s.explain != "" && got != s.explain {
 				t.Errorf("got the explanation %q, want %q", got, s.explain)
 			}
+			checkRefusal(t, p.Refusals(), s.refusal)
 			warnings := strings.Join(slices.Concat(p.Bases.Warnings, p.Warnings), "\n")
 			if !strings.Contains(warnings, s.warning) || s.warning == "" && warnings != "" {
 				t.Errorf("got the warnings %q, want %q", warnings, s.warning)

@@ -120,10 +120,10 @@ func TestVersionsForNPM(t *testing.T) {
 
 // TestNumericLines checks that only a branch with three numbers of the last release keeps the third.
 func TestNumericLines(t *testing.T) {
-	on := func(branch, title, want, warning string) scenario {
+	on := func(branch, title, want, refusal string) scenario {
 		return scenario{
 			name: title + " on " + branch, settings: "packages: {a: {scheme: numeric}}", packages: []string{"a 5.9.0.1003"},
-			history: sinceTags("v5.9.0.1003", "a/x|"+title+": x"), branch: branch, want: want, warning: warning,
+			history: sinceTags("v5.9.0.1003", "a/x|"+title+": x"), branch: branch, want: want, refusal: refusal,
 		}
 	}
 	checkPlans(t, []scenario{

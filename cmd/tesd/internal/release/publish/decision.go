@@ -125,9 +125,6 @@ func (p planner) decide(ctx context.Context, s *situation) (*decision, error) {
 		p.checkout.Logf("%s", canceled)
 		return s.releaseNothing(), nil
 	}
-	if err := s.checkManifests(); err != nil && !p.onlyPlans {
-		return nil, err
-	}
 	request := plan.Request{
 		Arguments: s.arguments, NextFree: p.nextFree, Taken: p.taken,
 		Unchecked: p.unchecked, IsMerge: p.isMerge, IsSnapshot: p.isSnapshot, Now: p.now,
@@ -144,6 +141,9 @@ func (p planner) decide(ctx context.Context, s *situation) (*decision, error) {
 		if err := p.checkFiles(made); err != nil {
 			return nil, err
 		}
+	}
+	if err := s.checkManifests(); err != nil && !p.onlyPlans {
+		return nil, err
 	}
 	p.checkout.Warn(made.Warnings)
 	for _, remark := range made.Remarks {

@@ -35,11 +35,21 @@ func findRemoteBranch(ctx context.Context, c *checkout.Checkout, o Options, flag
 	if b.Name == "" {
 		return nil, fmt.Errorf(`%s needs a branch, but HEAD is detached and the CI system names none; switch to it, or create it with "git switch -c BRANCH"`, flag)
 	}
-	if o.Remote == "" && b.Upstream != "" && b.Upstream != git.DefaultRemote {
-		c.Warnf("%s tracks the remote %s, but the release goes to %s; to change that, pass --remote %s",
-			b.Name, b.Upstream, git.DefaultRemote, phrase.ShellQuote(b.Upstream))
+	if err := checkUpstream(o, b.Name, b.Upstream); err != nil {
+		return nil, err
 	}
 	return &remoteBranch{repo: c.Repo, logf: c.Logf, name: b.Name, seen: []string{b.Fetched, b.Triggered}}, nil
+}
+
+// checkUpstream returns an error if a branch tracks another remote than origin, and nobody has said
+// which of the two gets the release. One of them may be a fork, or a public mirror.
+func checkUpstream(o Options, branch, upstream string) error {
+	const local = "." // it tracks another branch of the clone
+	if o.Remote != "" || upstream == "" || upstream == local || upstream == git.DefaultRemote {
+		return nil
+	}
+	return plan.Conflictf("%s tracks the remote %s, but the release would go to %s.\nChoose with --remote %s or --remote %[3]s, or set publish.remote.",
+		branch, upstream, git.DefaultRemote, phrase.ShellQuote(upstream))
 }
 
 func (b *remoteBranch) fetch(ctx context.Context) (*git.Remote, error) {

@@ -3,6 +3,7 @@ package workspace
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -140,10 +141,10 @@ func (w *Workspace) Companions(p *Package) (found []Artifact) {
 	return found
 }
 
-// IsMentionedIn reports whether the content of a manifest has the name of the package as a word.
+// IsMentionedIn reports whether the content of a manifest has the name of the package as a word, in
+// any spelling that Python would accept.
 func (p *Package) IsMentionedIn(content []byte) bool {
-	const separators = " \t\r\n\"'=<>~![];,"
-	m := p.members[0]
-	words := strings.FieldsFunc(string(content), func(r rune) bool { return strings.ContainsRune(separators, r) })
-	return slices.ContainsFunc(words, func(word string) bool { return m.canonical(word) == m.canonical(m.name) })
+	name := strings.NewReplacer("-", "[-_.]", "_", "[-_.]", `\.`, "[-_.]").Replace(regexp.QuoteMeta(p.Name))
+	found, _ := regexp.Match(`(?i)[^\w/-]`+name+`[^\w/-]`, content) // fails only for invalid UTF-8
+	return found
 }
