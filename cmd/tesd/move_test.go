@@ -76,8 +76,8 @@ func TestMoveAndRelease(t *testing.T) {
 	p.sh(`cd copy; git push -qu --tags origin main`)
 	// A release has one heading in the changelog, even if its edits were committed in advance. The old version is gone from
 	// the action and the image, which the last move has named "numbers" and "versions".
-	const prepare = `tesd plan --write; git commit -qam 'all: prepare the release'; git push -q`
-	const addNotes = `perl -0777 -pi -e 's/^(?=## \[)/## [Unreleased]\n\nMore notes.\n\n/m' CHANGELOG.md; git commit -qam 'docs: add notes'; git push -q`
+	const prepare = `tesd plan --write; git add -A; git commit -qm 'all: prepare the release'; git push -q`
+	const addNotes = `perl -0777 -pi -e 's/^(?=## \[)/## [Unreleased]\n\nMore notes.\n\n/m' CHANGELOG.md; git rm -q .tesd-proposal.json; git commit -qam 'docs: add notes'; git push -q`
 	for _, before := range []string{"", prepare, prepare + "\n" + addNotes} {
 		p.sh(`cd copy; old=$(sed -n 's/^const releaseVersion = "\(.*\)"/\1/p' cmd/tesd/internal/cli/app_version.go)
 			git commit -q --allow-empty -m 'cli: change something'; git push -q

@@ -51,7 +51,7 @@ func wideSample() []string {
 		"TestPublish/init_after_releases",
 		"TestPublish/init_ci",
 		"TestPublish/mistakes",
-		"TestPublish/planned_comment_lasts",
+		"TestPublish/proposal_of_a_module",
 		"TestPublish/record_stores_details",
 		"TestPublish/refused_tag",
 		"TestPublish/repeated_work",

@@ -38,7 +38,7 @@
 //
 // TestProposals also has histories of its own, with Go modules, Python projects, crates and
 // packages without changelogs. It checks that a merge releases every proposed version that is not
-// exempt, exactly if its pull request had no warning, and that the advice of a warning works.
+// exempt, and that the advice of a job which refuses to propose works.
 //
 // Read history_test.go first, then team_test.go with testdata/team.sh, then properties_test.go.
 package histories

@@ -11,9 +11,8 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// TestProposals checks that a merge releases every proposed version that is not exempt, exactly if
-// its pull request had no warning. It also checks that the advice of a warning leads to a release,
-// whether the team follows it before the merge, or afterwards as the guide describes.
+// TestProposals checks that a merge releases every proposed version that is not exempt. It also
+// checks that the advice of a job which refuses to propose leads to a release.
 //
 // The promise holds only if nothing comes between a proposal and its merge, so these histories have
 // no edits, late commits or faults. Instead, they are rich in packages whose version is in no file.
@@ -82,26 +81,7 @@ func (r *reviewer) work() {
 
 // release takes the changes through a release pull request.
 func (r *reviewer) release() {
-	pull := r.propose()
-	if pull.hasWarning && r.chance(40) {
-		r.t.Log("the team follows a warning")
-		r.follow(pull)
-		r.finish()
-		return
-	}
-	missing := r.merge(pull)
-	switch {
-	case len(missing) == 0:
-	case len(missing) == len(pull.versions):
-		r.t.Log("the team reverts a merge that has released nothing")
-		r.do(`git -C "$W/dev" diff --quiet main^ main || revert main`)
-		r.follow(pull)
-		r.finish()
-	default:
-		r.t.Log("the team completes a merge that has released a part")
-		r.follow(pull)
-		r.finish(strings.ReplaceAll(strings.Join(missing, " "), "@", "="))
-	}
+	r.merge(r.propose())
 }
 
 // A pullRequest is what a reviewer reads on the forge.
@@ -109,26 +89,27 @@ type pullRequest struct {
 	number             int
 	title, description string
 	versions           []string // as ID@VERSION, without the exempt ones
-	hasWarning         bool
 }
 
-func (r *reviewer) runJob(args ...string) result {
+func (r *reviewer) runJob() result {
 	r.do("checkout main")
-	return r.try("job publish --pull-request " + strings.Join(args, " "))
+	return r.try("job publish --pull-request")
 }
 
 // propose runs a job, and returns the pull request that is open afterwards.
-func (r *reviewer) propose(args ...string) pullRequest {
-	job := r.runJob(args...)
+func (r *reviewer) propose() pullRequest {
+	job := r.runJob()
+	if job.exit != 0 && r.openPullRequest() == 0 {
+		r.t.Log("the team follows the advice of a refusal")
+		r.follow(job.stderr)
+		job = r.runJob()
+	}
 	number := r.openPullRequest()
 	if job.exit != 0 || number == 0 {
 		r.failf("The job should propose a release, but exits with %d:\n%s", job.exit, job.stderr)
 	}
 	open := r.forge.Pulls()[number-1]
-	pull := pullRequest{number: number, title: open.Title, description: open.Body, hasWarning: strings.HasPrefix(open.Body, "> ")}
-	if pull.hasWarning != strings.Contains(job.stderr, "would not release") {
-		r.failf("The job and the description should agree on the warning:\n%s\n%s", job.stderr, open.Body)
-	}
+	pull := pullRequest{number: number, title: open.Title, description: open.Body}
 	for _, row := range pull.find(`(?m)^\| CODE \|[^|]*\| (\S+) \|`) {
 		if !r.isExempt(row[1]) {
 			pull.versions = append(pull.versions, row[1]+"@"+row[2])
@@ -145,42 +126,24 @@ func (p pullRequest) find(pattern string) [][]string {
 	return regexp.MustCompile(strings.ReplaceAll(pattern, "CODE", "`([^`]+)`")).FindAllStringSubmatch(p.description, -1)
 }
 
-// merge merges a pull request, runs its job, and returns the proposed versions that have no tag.
-func (r *reviewer) merge(pull pullRequest) (missing []string) {
+// merge merges a pull request, runs its job, and checks that the proposed versions have tags.
+func (r *reviewer) merge(pull pullRequest) {
 	message := fmt.Sprintf("%s (#%d)\n\n%s", pull.title, pull.number, pick(r.dice, "", pull.description))
 	r.do("merge_pull_request %d %s %s", pull.number, pick(r.dice, "--squash", "--no-ff"), phrase.ShellQuote(message))
 	job := r.runJob()
 	tags := r.remote().tags
-	missing = slices.DeleteFunc(slices.Clone(pull.versions), func(v string) bool { return tags[r.tag(v)] != "" })
-	if pull.hasWarning != (len(missing) > 0) {
-		r.failf("The merge leaves out %v, which its description should have foretold:\n%s\n%s", missing, pull.description, job.stderr)
+	missing := slices.DeleteFunc(slices.Clone(pull.versions), func(v string) bool { return tags[r.tag(v)] != "" })
+	if len(missing) > 0 {
+		r.failf("The merge leaves out %v of this pull request:\n%s\n%s", missing, pull.description, job.stderr)
 	}
-	return missing
 }
 
-// follow commits to main what the warning of a pull request advises.
-func (r *reviewer) follow(pull pullRequest) {
-	for _, advice := range pull.find(`> CODE .* Set CODE for it`) {
-		key, value, _ := strings.Cut(advice[2], ": ")
-		r.member(advice[1]).settings[key] = value
+// follow commits to main what a refusal advises.
+func (r *reviewer) follow(refusal string) {
+	advice := regexp.MustCompile(`(?m)^(\S+) is set not to be released.* Set "release: true" for it`)
+	for _, match := range advice.FindAllStringSubmatch(refusal, -1) {
+		r.member(match[1]).settings["release"] = "true"
 	}
 	r.writeFiles([]file{r.settingsFile()})
-	for _, advice := range pull.find(`Make CODE the first version in CODE, with CODE`) {
-		r.do("write %s '# Changelog' '' '## %s' '' '%s'", advice[2], advice[1], advice[3])
-	}
 	r.do("commit main 'chore: follow the advice'")
-}
-
-// finish merges a pull request without a warning. That can take a second piece of advice: once a
-// package has a changelog, tesd no longer marks its "markers-only" dependencies by itself.
-func (r *reviewer) finish(args ...string) {
-	pull := r.propose(args...)
-	if pull.find("is not marked as planned") != nil {
-		r.follow(pull)
-		pull = r.propose(args...)
-	}
-	if pull.hasWarning {
-		r.failf("The advice should end the warning, but the description is:\n%s", pull.description)
-	}
-	r.merge(pull)
 }

@@ -57,7 +57,7 @@ all packages.`,
 	r := a.Remote(c)
 	r.AllowFormat(c, cli.FormatMarkdown)
 	addPlanFlags(c, &o)
-	c.Flags().BoolVar(&write, "write", false, "write versions, ranges and changelogs, remove the changesets, and run prepare; do not commit")
+	c.Flags().BoolVar(&write, "write", false, "write versions, ranges, changelogs and .tesd-proposal.json, remove the changesets, and run prepare; do not commit")
 	c.Flags().BoolVar(&offline, "offline", false, "do not ask the cluster which versions are allocated")
 	c.Flags().StringVar(&o.Remote, "remote", "", "first fetch the tags and the marks of releases from the remote with this `name`, as publish --push does")
 	c.Flags().BoolVar(&explain, "explain", false, "also list each commit or changeset, with its scope or the reason why it does not count")

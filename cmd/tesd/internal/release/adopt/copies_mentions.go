@@ -31,6 +31,10 @@ var (
 	// annotation matches the comments with which other release tools mark a copy.
 	annotation = lazyregexp.New(`x-releaser?-pleaser?-version`)
 
+	// historyMarker matches the lines that say in which version something has happened, such as
+	// ".. versionchanged:: 8.4.0", "@since 8.4.0" or #[deprecated(since = "8.4.0")].
+	historyMarker = lazyregexp.New(`\b(version-?(added|changed|removed|deprecated)|deprecated)(::|\})|[@\\](since|deprecated)\b|\bsince *=`)
+
 	// toolingFile matches the files that usually pin the versions of other programs.
 	toolingFile = lazyregexp.New(`(^|/)(\.[\w-]*(versions?|rc)|\.?mise\.toml|Dockerfile[^/]*|[^/]*\.tf)$`)
 
@@ -122,8 +126,9 @@ func (s *copySearch) findMentions(ctx context.Context) (mentions []mention, err 
 		isNamedLikeChangelog := usualName.MatchString(path.Base(name)) && workspace.IsDocument(name)
 		hasNotes := changelogs[pages] || s.Changesets.Contains(name) || isNamedLikeChangelog
 		// The manifest of release-please goes away with that tool.
-		isSettings := slices.Contains([]string{".gitmodules", config.FileName, ".release-please-manifest.json"}, name)
-		if skipped := hasNotes || isSettings || workspace.IsGenerated(name); !skipped && len(line) <= maxCopyLine {
+		isSettings := slices.Contains([]string{".gitmodules", config.FileName, plan.ProposalFile, ".release-please-manifest.json"}, name)
+		isSkipped := hasNotes || isSettings || workspace.IsGenerated(name)
+		if !isSkipped && len(line) <= maxCopyLine && !historyMarker.MatchString(line) {
 			mentions = append(mentions, s.mentionsIn(name, number, strings.TrimPrefix(line, textfile.ByteOrderMark))...)
 		}
 	})

@@ -40,7 +40,7 @@ func (in *inference) inferInternal(ctx context.Context, args []string) error {
 		looksLikeTool := len(latest) == precedents && (p.InAuxiliaryDir() || isHelperCrate)
 		var evidence string
 		switch {
-		case in.changelogOf(p).Planned() != "": // a pull request has planned its release
+		case in.Proposal[p.ID].To != "": // a pull request has planned its release
 			continue
 		case wasSkipped:
 			evidence = "The latest releases left this package out."

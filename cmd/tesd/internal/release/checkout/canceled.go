@@ -78,7 +78,8 @@ func (c *Checkout) IsCanceled(ctx context.Context, pr *plan.Project, branch *pla
 //
 // The manifest decides if the release has raised it, and it can still be read. Otherwise the section in the changelog
 // does, as for a Go module, or for a first release whose version the manifest already had. A missing changelog may only have
-// moved, so it counts only if the release has created it.
+// moved, so it counts only if the release has created it. Without a section, the
+// proposal decides.
 //
 // A lower manifest says nothing if the package has no part in the release, as when a new package goes from 1.0.0 to 0.1.0.
 func (f pastFiles) hasLost(p *plan.Package, v version.Version, release, later string) bool {
@@ -90,6 +91,11 @@ func (f pastFiles) hasLost(p *plan.Package, v version.Version, release, later st
 			wasPending := p.Tags != nil && !p.Excluded // an earlier commit may have raised it
 			return isLower && (wasRaised || wasAdded || wasPending)
 		}
+	}
+	if !hasSection(release) {
+		isProposed := func(commit string) bool { return p.Parse(f.proposed(p, commit).To).Compare(v) >= 0 }
+		mayBeDropped := p.WasReleased(v.String()) // by the next pull request
+		return isProposed(release) && !isProposed(later) && !mayBeDropped
 	}
 	mayHaveMoved := !f.hasChangelog(p, later) && f.hasChangelog(p, parentOf(release))
 	return wasAdded && !hasSection(later) && !mayHaveMoved

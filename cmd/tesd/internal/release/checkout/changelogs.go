@@ -19,7 +19,6 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/textfile"
-	"github.com/tesd/tesd/internal/version"
 )
 
 // A Section is a changelog as one package sees it. The members of a group can share one.
@@ -71,33 +70,6 @@ func (c *Checkout) readNotes(p *plan.Package, versions ...string) (notes []chang
 	return notes, nil
 }
 
-// readPlannedVersions returns the versions that have the planned comment in their changelogs. If a package has its
-// version only in tags, the section that a release commit has added needs no such comment.
-func (c *Checkout) readPlannedVersions(pr *plan.Project) (map[*plan.Package]string, error) {
-	planned := make(map[*plan.Package]string)
-	for _, p := range pr.Packages {
-		if !pr.MayHavePlannedComment(p) {
-			continue
-		}
-		// If each release has a page, there can be drafts of higher pages.
-		pages := changelog.Pages(p.Changelog.Path, pr.Workspace.Documents)
-		for _, v := range slices.Backward(append([]version.Version{{}}, pages...)) {
-			log, err := c.ReadChangelog(p, v.String())
-			if err != nil {
-				return nil, err
-			}
-			planned[p] = log.PlannedOr(func(text string) bool {
-				listed := p.Parse(text)
-				return p.TagsOnly && (!pr.ReleasedOutsideTesd(p, listed) || pr.HasStrayPrerelease(p, listed))
-			})
-			if planned[p] != "" || p.WasReleased(v.String()) {
-				break
-			}
-		}
-	}
-	return planned, nil
-}
-
 // withChangelogs returns the edits, followed by those that add the entries to the changelogs.
 func (p editor) withChangelogs(ctx context.Context, files []workspace.FileEdit, entries map[*plan.Package][]changelog.Entry) ([]workspace.FileEdit, error) {
 	d := &drafts{checkout: p.checkout, workspace: p.project.Workspace, files: files, index: make(map[string]int)}
@@ -125,7 +97,6 @@ func (p editor) withChangelogs(ctx context.Context, files []workspace.FileEdit, 
 				e.Stale = stale[pkg]
 				d.add(pkg.Changelog.Path, pkg.Changelog.Label, e)
 				e.Notes = slices.DeleteFunc(slices.Clone(e.Notes), changelog.Note.IsAboutOthers)
-				e.Proposed, e.Scope = false, "" // the summary can be the changelog of another package, with its scope
 				d.add(pkg.Changelog.Summary, "", e)
 			}
 		}

@@ -247,7 +247,7 @@ func (c *Checkout) readChangesetFolder(folder string) (sets []*intent.Changeset,
 func (c *Checkout) filesForGit(w *workspace.Workspace, folder string) (files []string) {
 	names, _ := doublestar.Glob(os.DirFS(filepath.Join(c.Root, folder)), "**", doublestar.WithNoFollow(), doublestar.WithFilesOnly())
 	for _, name := range names {
-		if file := path.Join(folder, name); !w.IsIgnored(file) || name == ".gitkeep" {
+		if file := path.Join(folder, name); !w.IsIgnored(file) || name == plan.KeepFile {
 			files = append(files, file)
 		}
 	}

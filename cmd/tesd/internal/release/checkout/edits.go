@@ -39,10 +39,7 @@ type editor struct {
 // Edits computes the files that a plan changes. date is that of the new entries in the changelogs.
 func (c *Checkout) Edits(ctx context.Context, p *plan.Plan, target plan.Target, date time.Time) (Edits, error) {
 	edits := Edits{Plan: p}
-	actions, err := p.Actions(target, date)
-	if err != nil {
-		return edits, err
-	}
+	actions := p.Actions(target, date)
 	c.Warn(actions.Warnings)
 	if len(actions.Versions) == 0 && len(actions.Entries) == 0 {
 		return edits, nil
@@ -62,22 +59,27 @@ func (c *Checkout) Edits(ctx context.Context, p *plan.Plan, target plan.Target, 
 	}
 	files, err = e.withChangelogs(ctx, append(files, actions.Removed...), actions.Entries)
 	edits.Files = append(files, actions.Restored...)
+	if target == plan.ForCommit || err != nil {
+		return edits, err
+	}
+	record, err := c.proposalEdit(p)
+	edits.Files = append(edits.Files, record...)
 	return edits, err
 }
 
 // CheckEdits returns the error that [Checkout.Edits] would return for a release commit. It prints nothing, and takes a
 // fraction of the time, because it computes only the edits that can fail.
 func (c *Checkout) CheckEdits(ctx context.Context, p *plan.Plan, date time.Time) error {
-	actions, err := p.Actions(plan.ForCommit, date)
-	if err != nil || len(actions.Versions) == 0 && len(actions.Entries) == 0 {
-		return err
+	actions := p.Actions(plan.ForCommit, date)
+	if len(actions.Versions) == 0 && len(actions.Entries) == 0 {
+		return nil
 	}
 	e := editor{Plan: p, checkout: c, project: p.Bases.Project, onlyCheck: true}
 	if _, err := e.versionEdits(ctx, actions); err != nil {
 		return err
 	}
 	maps.DeleteFunc(actions.Entries, e.takesAnyEntry)
-	_, err = e.withChangelogs(ctx, nil, actions.Entries)
+	_, err := e.withChangelogs(ctx, nil, actions.Entries)
 	return err
 }
 

@@ -139,7 +139,7 @@ func (u UndoLog) apply(ctx context.Context, source string, e Edits, prepare Prep
 	}
 	written := false // until then, any other change is a person's
 	stop := func() {}
-	err = u.checkout.apply(e, prepare, func() {
+	err = u.checkout.apply(ctx, e, prepare, func() {
 		written = true
 		stop = u.beat()
 	})

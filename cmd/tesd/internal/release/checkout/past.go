@@ -9,7 +9,7 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// pastFiles has manifests and changelogs as other commits have them, by "COMMIT:PATH".
+// pastFiles has [filesWithVersions] as other commits have them, by "COMMIT:PATH".
 type pastFiles map[string][]byte
 
 // readPast reads the [filesWithVersions] of some packages at a commit, and at its first parent.
@@ -24,8 +24,9 @@ func (c *Checkout) readPast(ctx context.Context, packages []*plan.Package, commi
 // parentOf returns git's name for the first parent of a commit.
 func parentOf(commit string) string { return commit + "^" }
 
-// filesWithVersions returns the paths of the manifests and changelogs into which a release writes the versions of packages.
-func filesWithVersions(packages []*plan.Package) (paths []string) {
+// filesWithVersions returns the files into which a release writes the versions of packages.
+func filesWithVersions(packages []*plan.Package) []string {
+	paths := []string{plan.ProposalFile}
 	for _, p := range packages {
 		if at := p.Declaration(); at != nil {
 			paths = append(paths, at[0].File.Path)
@@ -38,12 +39,23 @@ func filesWithVersions(packages []*plan.Package) (paths []string) {
 }
 
 // version returns the version in the manifest of a package at a commit, or zero if it cannot be read. If only tags have the
-// version, or the manifest splits it into numbers, it returns the latest one in the changelog.
+// version, or the manifest splits it into numbers, it returns the latest one in the changelog,
+// or the proposed one if that gets no section.
 func (f pastFiles) version(p *plan.Package, commit string) version.Version {
 	if at := p.Declaration(); len(at) == 1 && !p.TagsOnly {
 		return adopt.DeclaredIn(p, at, string(f[commit+":"+at[0].File.Path]), "")
 	}
-	return p.Parse(f.changelog(p, commit).Latest())
+	latest, entry := p.Parse(f.changelog(p, commit).Latest()), f.proposed(p, commit)
+	getsNoSection := p.Changelog.Path == "" || p.Changelog.MarkersOnly
+	if getsNoSection && latest.Compare(p.Parse(entry.From)) <= 0 {
+		return p.Parse(entry.To)
+	}
+	return latest
+}
+
+func (f pastFiles) proposed(p *plan.Package, commit string) plan.Proposed {
+	proposal, _ := plan.ParseProposal(f[commit+":"+plan.ProposalFile]) // a damaged one has no entries
+	return proposal[p.ID]
 }
 
 func (f pastFiles) changelog(p *plan.Package, commit string) changelog.Log {

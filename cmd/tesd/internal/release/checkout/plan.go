@@ -7,14 +7,6 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
-// A PlanError says that a checkout cannot be released as it is. Unlike a failure of git or of the
-// cluster, it would occur in every job for that commit.
-type PlanError struct{ Err error }
-
-func (e *PlanError) Error() string { return e.Err.Error() }
-
-func (e *PlanError) Unwrap() error { return e.Err }
-
 // MakePlan returns the plan for a request.
 func (c *Checkout) MakePlan(ctx context.Context, pr *plan.Project, r plan.Request) (*plan.Plan, error) {
 	p, err := c.decide(ctx, pr, r)
@@ -31,7 +23,7 @@ func (c *Checkout) MakePlan(ctx context.Context, pr *plan.Project, r plan.Reques
 
 // decide takes the steps of package plan, and reads what each of them asks for.
 func (c *Checkout) decide(ctx context.Context, pr *plan.Project, r plan.Request) (*plan.Plan, error) {
-	bases, err := c.locate(pr, r)
+	bases, err := c.locate(ctx, pr, r)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +39,7 @@ func (c *Checkout) decide(ctx context.Context, pr *plan.Project, r plan.Request)
 		err = pr.Workspace.AdviseRepair(err)
 	}
 	if err != nil {
-		return nil, &PlanError{err}
+		return nil, err
 	}
 	if !c.Config.Infers() || r.Pinned != nil {
 		return p, nil
@@ -61,8 +53,12 @@ func (c *Checkout) decide(ctx context.Context, pr *plan.Project, r plan.Request)
 	return plan.Make(bases, changes)
 }
 
-func (c *Checkout) locate(pr *plan.Project, r plan.Request) (*plan.Bases, error) {
-	planned, err := c.readPlannedVersions(pr)
+func (c *Checkout) locate(ctx context.Context, pr *plan.Project, r plan.Request) (_ *plan.Bases, err error) {
+	r.OpenProposal, err = c.readOpenProposal(ctx, pr, r.Pinned)
+	if err != nil {
+		return nil, err
+	}
+	planned, err := c.readPlannedVersions(pr, r.OpenProposal)
 	if err != nil {
 		return nil, err
 	}

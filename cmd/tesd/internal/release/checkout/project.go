@@ -87,8 +87,12 @@ func (c *Checkout) readFacts(ctx context.Context, registry Registry) (*plan.Fact
 	if err := c.checkSparse(ctx); err != nil {
 		return nil, err
 	}
+	proposal, err := c.readProposal()
+	if err != nil {
+		return nil, err
+	}
 	var (
-		s       = new(plan.Facts)
+		s       = &plan.Facts{Proposal: proposal}
 		g       errgroup.Group
 		tracked []string
 	)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
@@ -19,7 +20,7 @@ func (c *Checkout) checkSparse(ctx context.Context) error {
 	hidden, err := c.Repo.Hidden(ctx)
 	options := c.Config.Workspace()
 	hidden = slices.DeleteFunc(hidden, func(name string) bool {
-		matters := workspace.IsManifest(name) || name == config.FileName || path.Base(path.Dir(name)) == ".changeset"
+		matters := workspace.IsManifest(name) || name == config.FileName || name == plan.ProposalFile || path.Base(path.Dir(name)) == ".changeset"
 		return !matters || options.Excludes(name)
 	})
 	if len(hidden) == 0 {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 )
 
 // A mark is the ref refs/tesd/started/COMMIT. It is the trace of a release that has no commit of its own, and it outlives
@@ -141,21 +140,19 @@ func (c *Checkout) ReadTraces(ctx context.Context, pr *plan.Project, tip string)
 	return traces, nil
 }
 
-// firstTaggedWith returns the first tagged commit whose changelog marks the current version of a package as planned, or nil.
-// A release takes all planned versions along. So that commit has released a package without tags, even if the clone lacks
-// its mark.
+// firstTaggedWith returns the first tagged commit whose proposal has the current version of a
+// package, or nil. A release takes all proposed versions along. So that commit has released a
+// package without tags, even if the clone lacks its mark.
 func (c *Checkout) firstTaggedWith(ctx context.Context, pr *plan.Project, p *plan.Package) (_ *plan.Commit, err error) {
-	isPlannedIn := func(log changelog.Log) bool { return log.PlannedOr(func(string) bool { return false }) == p.Version }
-	if log, err := c.ReadChangelog(p, p.Version); err != nil || !isPlannedIn(log) {
-		return nil, err
+	entry := pr.Proposal[p.ID]
+	if entry.To == "" || !p.Declares(p.Parse(entry.To)) {
+		return nil, nil
 	}
-	page := changelog.Page(p.Changelog.Path, p.Version)
 	tagged := pr.TaggedCommits()
 	count := sort.Search(len(tagged), func(i int) bool {
-		name := tagged[i].ID + ":" + page
-		files, readErr := c.Repo.Blobs(ctx, []string{name})
+		then, readErr := c.readPastEntry(ctx, p, tagged[i].ID)
 		err = cmp.Or(err, readErr)
-		return !isPlannedIn(changelog.ParseFile(page, files[name]).For(p.Changelog.Label))
+		return then.To != entry.To
 	})
 	if count == 0 {
 		return nil, err

@@ -1,7 +1,9 @@
 package checkout
 
 import (
+	"context"
 	"fmt"
+	"path"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
@@ -16,9 +18,9 @@ type Prepare func(script string, env []string) error
 func ScriptEnv(p *plan.Plan) []string { return []string{"TESD_VERSION=" + p.CommonVersion()} }
 
 // Write applies edits to the work tree, and leaves them there even if prepare fails.
-func (c *Checkout) Write(e Edits, prepare Prepare) error {
+func (c *Checkout) Write(ctx context.Context, e Edits, prepare Prepare) error {
 	written := false
-	err := c.apply(e, prepare, func() {
+	err := c.apply(ctx, e, prepare, func() {
 		written = true
 		var paths []string
 		for _, f := range e.Files {
@@ -33,21 +35,36 @@ func (c *Checkout) Write(e Edits, prepare Prepare) error {
 }
 
 // apply writes the files, calls written, runs prepare, and checks that the manifests still have the new versions.
-func (c *Checkout) apply(e Edits, prepare Prepare, written func()) error {
+func (c *Checkout) apply(ctx context.Context, e Edits, prepare Prepare, written func()) error {
 	if err := workspace.Write(c.Root, e.Files); err != nil {
 		return err
 	}
 	written()
+	if err := c.trackRecords(ctx, e); err != nil {
+		return err
+	}
 	if !c.Config.Prepares() {
 		return nil
 	}
 	if err := prepare(c.Config.Prepare, ScriptEnv(e.Plan)); err != nil {
 		return err
 	}
-	if _, err := c.RestoreComments(e); err != nil {
-		return err
-	}
 	return c.checkPrepared(e.Plan)
+}
+
+// trackRecords makes git track the new files that later plans depend on, even if it would ignore
+// them.
+func (c *Checkout) trackRecords(ctx context.Context, e Edits) error {
+	for _, f := range e.Files {
+		isRecord := f.Path == plan.ProposalFile || path.Base(f.Path) == plan.KeepFile
+		if !isRecord || c.Repo == nil || !e.Plan.Bases.Workspace.WouldIgnore(f.Path) {
+			continue
+		}
+		if err := c.Repo.Track(ctx, f.Path); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkPrepared returns an error if a manifest has another version than the plan.

@@ -154,7 +154,7 @@ type Changelog struct {
 	Label       *bool  `key:"label" doc:"Whether headings name the package. By default they do if packages with different versions share the file."`
 	Summary     string `key:"summary" check:"changelog" or:"false" doc:"A second file that also gets the notes, such as the changelog of a whole group."`
 	Heading     string `key:"heading" check:"heading" doc:"The title of a release, with {version}, {tag} and {date}. By default it follows the latest title."`
-	MarkersOnly bool   `key:"markers-only" doc:"With true, tesd writes to the file only when a pull request needs the planned comment."`
+	MarkersOnly bool   `key:"markers-only" doc:"With true, tesd only reads the file, because another tool writes it."`
 }
 
 // Infers reports whether the settings are to be completed from the history.

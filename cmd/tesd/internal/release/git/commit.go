@@ -63,14 +63,10 @@ func (r *Repo) CommitAll(ctx context.Context, message string) (string, error) {
 	return r.run(ctx, "", "rev-parse", "HEAD")
 }
 
-// Amend adds the changes of tracked files to HEAD, and returns the new commit. It skips the hooks
-// that check a commit.
-func (r *Repo) Amend(ctx context.Context) (string, error) {
-	_, err := r.run(ctx, "", "-c", "core.safecrlf=false", "commit", "--quiet", "--amend", "--all", "--allow-empty", "--no-edit", "--no-verify")
-	if err != nil {
-		return "", err
-	}
-	return r.run(ctx, "", "rev-parse", "HEAD")
+// Track makes the next commit of all changes include a file, even if git ignores it.
+func (r *Repo) Track(ctx context.Context, name string) error {
+	_, err := r.run(ctx, "", "add", "--force", "--intent-to-add", "--", ":(literal)"+name)
+	return err
 }
 
 // CommitNothing makes a commit with the tree of HEAD, whatever the work tree and the index have, and returns it.

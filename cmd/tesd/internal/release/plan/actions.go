@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
@@ -33,30 +32,25 @@ type Target int
 const (
 	ForCommit      Target = iota // the release commit of "tesd publish"
 	ForPullRequest               // a pull request, after whose merge "tesd publish" must find the same versions
-	ForProposal                  // a pull request of tesd's own, whose merge releases only [Plan.Written]
 )
 
 // Actions returns what the plan writes. date is that of the new entries in the changelogs.
-func (p *Plan) Actions(target Target, date time.Time) (*Actions, error) {
+func (p *Plan) Actions(target Target, date time.Time) *Actions {
 	a := &Actions{
 		Versions: make(map[string]string),
 		Copies:   make(map[*Package]version.Version),
 		Entries:  make(map[*Package][]changelog.Entry),
 	}
 	if p.Bases == nil {
-		return a, nil
+		return a
 	}
 	for _, b := range p.Bases.List {
 		p.catchUp(a, b)
 	}
-	var scopes map[sectionID]string
-	if target != ForCommit {
-		scopes = p.scopesToRecord()
-	}
 	released := make(map[*Base]*Release)
 	for _, r := range p.Releases {
-		if err := p.addEntry(a, r, target, date, scopes[r.section()]); err != nil {
-			return nil, err
+		if !r.Base.Changelog.MarkersOnly {
+			a.Entries[r.Base.Package] = append(a.Entries[r.Base.Package], p.entryOf(r, date))
 		}
 		released[r.Base] = r
 		a.Versions[r.EntityID] = r.NewVersion
@@ -64,7 +58,7 @@ func (p *Plan) Actions(target Target, date time.Time) (*Actions, error) {
 		a.Changed = a.Changed || !isInFiles
 	}
 	if len(a.Entries) == 0 && len(a.Versions) == 0 {
-		return a, nil
+		return a
 	}
 	for id, text := range a.Versions {
 		b := p.Bases.Of(p.Bases.Package(id))
@@ -76,7 +70,7 @@ func (p *Plan) Actions(target Target, date time.Time) (*Actions, error) {
 	a.Removed = append(p.usedChangesets(released), p.usedFragments()...)
 	a.Restored = p.restoredNotes()
 	a.Changed = a.Changed || len(a.Removed) > 0 || p.Bases.NamePackages()
-	return a, nil
+	return a
 }
 
 // catchUp adds the version and the changelog entries that the lost commits of a package's unpushed releases had. If
@@ -122,66 +116,15 @@ func (p *Plan) unpushedEntry(b *Base, r *PastRelease) changelog.Entry {
 	return e
 }
 
-// addEntry adds the changelog entry of a release. If another tool writes the changelog, the package gets an entry only
-// when a pull request needs a place for the planned comment.
-func (p *Plan) addEntry(a *Actions, r *Release, target Target, date time.Time, scope string) error {
+// entryOf returns the changelog entry of a release.
+func (p *Plan) entryOf(r *Release, date time.Time) changelog.Entry {
 	b := r.Base
 	_, hasNews := p.changes.News[b.Package]
-	e := changelog.Entry{
+	return changelog.Entry{
 		Version: r.NewVersion, Replaces: b.Replaced(), Previous: r.Old, Released: b.WasReleased,
 		Date: date, Tag: r.Tag(), Heading: b.Changelog.Heading, Notes: r.Entry, Verbatim: hasNews,
-		Planned: b.TagsOnly && target != ForCommit, Proposed: target != ForCommit, Scope: scope,
+		Extends: p.Bases.proposed(b).Scope != "",
 	}
-	needsComment := target != ForCommit && p.needsPlannedComment(r, target)
-	switch {
-	case needsComment && b.Changelog.Path == "":
-		return fmt.Errorf(`%s needs a changelog to mark %s as planned; `+
-			`remove its "changelog: false" from %s, or run "tesd publish" directly`, b, r.New, config.FileName)
-	case needsComment:
-		e.Planned = true
-	case b.Changelog.MarkersOnly:
-		return nil
-	}
-	a.Entries[b.Package] = append(a.Entries[b.Package], e)
-	return nil
-}
-
-// needsPlannedComment reports whether "tesd publish" could not tell, after the merge of a pull request, that the new
-// version awaits its release. Usually it can, because the manifest has 1.1.0 and the last tag is v1.0.0.
-func (p *Plan) needsPlannedComment(r *Release, target Target) bool {
-	b := r.Base
-	if target == ForProposal && p.mayBlockMerge(r) {
-		return true
-	}
-	if b.TagsOnly { // from commits alone, publish derives the same version again
-		return p.Bases.Changesets != nil || p.Bases.Command != BareCommand
-	}
-	// The tag of a squashed candidate counts only while the manifest has that candidate.
-	hasOnlyStrayTags := p.Bases.HasStrayPrerelease(b.Package, b.Last) && !p.Bases.containsTagOf(b.Package)
-	noTagToCompare := b.Untagged || b.Tags == nil || hasOnlyStrayTags || b.Baseline != nil || b.Last.IsZero()
-	return noTagToCompare || IsDevelopment(r.New)
-}
-
-// mayBlockMerge reports whether a merge would leave out r, because no file gets its version, while
-// it keeps an already written release that depends on r. Each such merge can be [Plan.Outdated].
-func (p *Plan) mayBlockMerge(r *Release) bool {
-	b := r.Base
-	leavesNoTrace := b.TagsOnly && b.Changelog.MarkersOnly && b.Changelog.Path != ""
-	isMarked := r.WasPending() && r.New.Compare(b.Declared) == 0
-	return leavesNoTrace && !isMarked && p.neededByWritten()[b]
-}
-
-// neededByWritten returns what the written releases need, directly or through other releases.
-func (p *Plan) neededByWritten() map[*Base]bool {
-	needed := make(map[*Base]bool)
-	for _, r := range slices.Backward(p.Releases) { // dependents first
-		for _, d := range r.Base.Dependencies {
-			if d.Kind != workspace.Dev && (r.isWritten() || needed[r.Base]) {
-				needed[p.Bases.target(d)] = true
-			}
-		}
-	}
-	return needed
 }
 
 // usedChangesets returns the edits that delete the changesets which this release or an unpushed one has used up. A run
@@ -212,9 +155,12 @@ func removesAll(edits []workspace.FileEdit, files []string) bool {
 	return len(files) > 0 && !slices.ContainsFunc(files, func(name string) bool { return !isRemoved[name] })
 }
 
+// KeepFile is the name of a file that only keeps git from dropping its folder.
+const KeepFile = ".gitkeep"
+
 // keepFolder returns the edit that keeps git from dropping an empty folder.
 func keepFolder(dir string) workspace.FileEdit {
-	return workspace.FileEdit{Path: dir + "/.gitkeep", New: []byte("\n")}
+	return workspace.FileEdit{Path: dir + "/" + KeepFile, New: []byte("\n")}
 }
 
 // usedFragments returns the removal of the news fragments of final releases. A pre-release leaves them, because

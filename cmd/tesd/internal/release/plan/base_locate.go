@@ -25,9 +25,9 @@ func (bs *Bases) Of(p *Package) *Base { return bs.List[p.index] }
 // target returns the base of the package that a dependency refers to.
 func (bs *Bases) target(d *workspace.Dependency) *Base { return bs.Of(bs.byID[d.On.ID]) }
 
-// MayHavePlannedComment reports whether [Locate] needs to know of a planned comment in the changelog of a package.
-// Usually it does not: if the last tag is v1.0.0 and the manifest has 1.1.0, then 1.1.0 plainly awaits its release.
-func (pr *Project) MayHavePlannedComment(p *Package) bool {
+// NeedsPlannedVersion reports whether [Locate] must be told which version is planned for a package.
+// Usually it need not: if the last tag is v1.0.0 and the manifest has 1.1.0, 1.1.0 is plainly due.
+func (pr *Project) NeedsPlannedVersion(p *Package) bool {
 	if p.TagsOnly || p.Untagged || pr.Config.Packages[p.ID].Baseline.Version != "" {
 		return true
 	}
@@ -42,9 +42,9 @@ func (pr *Project) containsTagOf(p *Package) bool {
 // Locate finds the base of each package: its past releases, and whether the version in its files still awaits its release.
 // For a rerun, that is the base which the first run saw.
 //
-// Where manifests and tags cannot show that a version awaits its release, the release pull request writes the "planned comment",
-// "version planned by tesd", below that version in the changelog. planned has the version with that comment, if there is
-// one, for each package for which [Project.MayHavePlannedComment] holds.
+// Manifests and tags cannot always show that a version awaits its release. So planned has the
+// version of the [Proposal] or of a release commit for each package for which
+// [Project.NeedsPlannedVersion] holds.
 func Locate(pr *Project, r Request, planned map[*Package]string) (*Bases, error) {
 	if err := pr.checkClone(); err != nil {
 		return nil, err
@@ -60,8 +60,8 @@ func Locate(pr *Project, r Request, planned map[*Package]string) (*Bases, error)
 	return bs, nil
 }
 
-// parsePlanned parses a version from a changelog. It returns zero if the text is empty, or if the package cannot have that version.
-// A retracted version that has its tag awaits no release either.
+// parsePlanned parses a planned version. It returns zero if the text is empty, or if the package
+// cannot have that version. A retracted version with its tag awaits no release either.
 func parsePlanned(p *Package, text string) version.Version {
 	v, err := p.Versioning.Parse(text)
 	if err != nil || p.CheckVersion(v.String()) != nil || (p.IsRetracted(v) && p.IgnoredTags.Has(v)) {
@@ -75,7 +75,7 @@ type locator struct {
 	*Bases
 	base    *Base
 	pinned  version.Version // what the run that is being repeated has given the package, or zero
-	planned version.Version // the version with the planned comment in the changelog, or zero
+	planned version.Version // see [Locate]; can be zero
 }
 
 // locate fills in the base. It collects the past releases from tags, allocations, the manifest and the baseline. It
@@ -375,7 +375,7 @@ func (b *Base) knowsLastRelease() bool {
 }
 
 // awaitsRelease reports whether the declared version is pending. 1.1.0 is if the last release is 1.0.0, but 1.1.0.dev0
-// is not. Without an earlier release to compare with, only a release commit or the planned comment can show it.
+// is not. Without an earlier release, only a release commit or a proposal can show it.
 func (l *locator) awaitsRelease() bool {
 	b := l.base
 	if b.Excluded || b.Declared.Compare(b.Last) <= 0 || b.History.Get(b.Declared).Is(Reverted) {

@@ -290,7 +290,7 @@ func TestSquashedCandidates(t *testing.T) {
 }
 
 // TestPendingVersions checks that a version which the manifest has, but no tag, is released as it stands if it is above the last
-// tag, or if a comment in the changelog says that tesd has planned it. It is raised further if its section in the changelog lacks
+// tag, or if a proposal says that tesd has planned it. It is raised further if its section in the changelog lacks
 // a change of a higher level. By default, the manifest has 1.0.0.
 func TestPendingVersions(t *testing.T) {
 	patch := []string{"a 1.0.1"}
@@ -318,8 +318,8 @@ func TestPendingVersions(t *testing.T) {
 			adjustChanges: listed, want: "v2.0.0",
 		},
 		{name: "nothing to compare with", warning: `run "tesd publish a=1.0.0"`, want: noRelease},
-		{name: "planned comment", planned: planned, want: "v1.0.0"},
-		{name: "planned comment beats the baseline", settings: "packages: {a: {baseline: {version: 1.0.0}}}", planned: planned, want: "v1.0.0"},
+		{name: "proposed", planned: planned, want: "v1.0.0"},
+		{name: "a proposal beats the baseline", settings: "packages: {a: {baseline: {version: 1.0.0}}}", planned: planned, want: "v1.0.0"},
 		// If a package gets no tags, a missing one does not mean that the version is unreleased.
 		{name: "outdated tags", settings: untagged, packages: []string{"a 1.4.0"}, history: sinceTags("a@1.0.0"), want: noRelease},
 		{

@@ -94,6 +94,9 @@ func (l *Layout) innermost(name string, precedes func(move *Commit) bool) []*Pac
 // withPaths applies the settings "paths" to the owners of a file. At the top level, a pattern makes a file count for
 // all packages, or with "!" for none. The patterns of a package then decide for that package alone.
 func (l *Layout) withPaths(name string, owners []*Package) []*Package {
+	if name == ProposalFile {
+		return nil
+	}
 	settings := l.project.Config
 	if included, matched := lastMatch(settings.Paths, name); included {
 		owners = l.project.Packages

@@ -62,17 +62,15 @@ func (r *PullRequest) Diffs() []Diff {
 
 // OldFiles returns the names, as COMMIT:PATH, of the files that the caller has to read for the check. They show which
 // shared declarations and changesets the pull request edits, and whether it raises a version. A package without a version
-// in its files shows that by a new planned comment, so its changelog is needed from both ends of the pull request.
+// in its files shows that by a new entry in the proposal.
 func (r *PullRequest) OldFiles() []string {
-	names := r.layout.OldSharedFiles(r.Files)
+	names := append(r.layout.OldSharedFiles(r.Files), r.whole.From+":"+ProposalFile)
 	for _, s := range r.Changesets {
 		names = append(names, r.whole.From+":"+s.Path)
 	}
 	for _, p := range r.layout.packages(r.whole, r.Files[r.whole], nil, nil) {
 		if name := p.versionFile(); name != "" {
 			names = append(names, r.whole.From+":"+name)
-		} else if name := p.Changelog.Path; name != "" {
-			names = append(names, r.whole.From+":"+name, r.whole.To+":"+name)
 		}
 	}
 	return names
@@ -139,18 +137,15 @@ func (r *PullRequest) described() map[*Package]bool {
 func withoutCR(text []byte) []byte { return bytes.ReplaceAll(text, []byte("\r"), nil) }
 
 // raises reports whether the pull request changes the version of a package, which is then released without a
-// description. If no file has that version, a new planned comment in the changelog shows the change.
+// description. If no file has that version, a new entry in the proposal shows the change.
 func (r *PullRequest) raises(p *Package) bool {
 	if name := p.versionFile(); name != "" {
 		old, existed := r.Old[r.whole.From+":"+name]
 		return existed && !p.declares(old, p.Version)
 	}
-	planned := func(commit string) string {
-		name := p.Changelog.Path
-		return changelog.ParseFile(name, r.Old[commit+":"+name]).For(p.Changelog.Label).Planned()
-	}
-	now := planned(r.whole.To)
-	return now != "" && now != planned(r.whole.From)
+	before, _ := ParseProposal(r.Old[r.whole.From+":"+ProposalFile]) // a damaged one has no entries
+	now, isListed := r.project.Proposal[p.ID]
+	return isListed && now.To != before[p.ID].To
 }
 
 // substantialFiles returns the changed files that need a description. Changelogs and changesets need none. Nor do the

@@ -19,6 +19,9 @@ type Facts struct {
 	Branch   Branch
 	Clone    Clone
 
+	// Proposal is that of the last release pull request, or nil.
+	Proposal Proposal
+
 	// Modules has the go.mod of the tags that [Facts.UnreadModules] has asked for, by name.
 	// ModulesErr is set if some of them could not be read.
 	Modules    map[string]workspace.GoMod

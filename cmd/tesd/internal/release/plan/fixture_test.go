@@ -41,7 +41,7 @@ type scenario struct {
 	isMerge    bool
 	isSnapshot bool
 
-	planned map[string]string // the version in the planned comment of a package's changelog
+	planned map[string]string // the version that a pull request has planned for a package
 	pinned  map[string]string // the version that an earlier run gave a package
 
 	// These can be nil. They add what the other fields cannot describe.

@@ -2,28 +2,16 @@ package plan
 
 import "slices"
 
-// An Omission is a proposed release that the merge of its pull request would not make.
-type Omission struct {
-	*Release
-
-	// IsPending is set if the merge does find the version in the files, but needs a higher one.
-	IsPending bool
-}
-
 // Omissions compares a proposal with the plan of its merge, and returns the proposed releases that
 // are not written in that plan. It leaves out the excluded packages that nothing needs, which are
 // only proposed because they inherit their version.
-func (p *Plan) Omissions(merge *Plan) (omissions []Omission) {
-	written := merge.Only((*Release).isWritten).Names()
+func (p *Plan) Omissions(merge *Plan) (omissions []*Release) {
+	written := merge.Only(merge.isWritten).Names()
 	wanted := p.Bases.wanted()
 	for _, r := range p.Releases {
-		if !wanted[r.Base] || slices.Contains(written, r.String()) {
-			continue
+		if wanted[r.Base] && !slices.Contains(written, r.String()) {
+			omissions = append(omissions, r)
 		}
-		isPending := slices.ContainsFunc(merge.Releases, func(m *Release) bool {
-			return m.EntityID == r.EntityID && m.WasPending() && m.Base.Declared.Compare(r.New) == 0
-		})
-		omissions = append(omissions, Omission{Release: r, IsPending: isPending})
 	}
 	return omissions
 }

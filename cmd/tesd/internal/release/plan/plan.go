@@ -42,7 +42,7 @@ func (p *Plan) Only(keep func(*Release) bool) *Plan {
 }
 
 // Written returns the part of the plan that the merge of a pull request releases: the versions that
-// the files have, and those that have no file. It returns an error and an empty plan if a package
+// the files or the proposal have. It returns an error and an empty plan if a package
 // needs a higher version than its files have, as after a late feature.
 func (p *Plan) Written() (*Plan, error) {
 	for _, r := range p.Releases {
@@ -51,13 +51,13 @@ func (p *Plan) Written() (*Plan, error) {
 				r.EntityID, r.Base.Declared, r.NewVersion)
 		}
 	}
-	return p.Only((*Release).isWritten), nil
+	return p.Only(p.isWritten), nil
 }
 
-// isWritten reports whether a merge would release r without any further edit.
-func (r *Release) isWritten() bool {
-	hasNoFile := r.Base.TagsOnly && r.Base.Changelog.Path == ""
-	return r.WasPending() || hasNoFile
+// isWritten reports whether a merge would release r without any further edit. A rerun releases
+// what the first run did.
+func (p *Plan) isWritten(r *Release) bool {
+	return r.WasPending() || !p.Bases.Pinned[r.Base.Package].IsZero()
 }
 
 // Names returns each release as "ID@VERSION".

@@ -17,7 +17,7 @@ type Changelog struct {
 	Summary     string // empty for none
 	Label       string // the name before the version in a heading, or ""
 	Heading     string
-	MarkersOnly bool // tesd writes only the planned comment, because another tool writes the notes
+	MarkersOnly bool // tesd only reads it, because another tool writes the notes
 }
 
 // assignChangelogs gives each package its changelog. The path comes from the settings of the package, of another member

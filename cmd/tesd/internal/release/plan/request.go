@@ -31,6 +31,9 @@ type Request struct {
 	// Taken has the versions that a merged release pull request has written, but another branch has released, by id.
 	Taken map[string]version.Version
 
+	// OpenProposal has the entries of [Facts.Proposal] that no release has used up.
+	OpenProposal Proposal
+
 	// Pinned has the versions of an earlier run that this one repeats, by package. It is nil for a first run.
 	Pinned map[*Package]version.Version
 }
@@ -121,8 +124,3 @@ func (pr *Project) SplitArgument(arg string) (p *Package, how string, err error)
 
 // NamePackages reports whether the arguments say what to release.
 func (a Arguments) NamePackages() bool { return len(a.intents) > 0 }
-
-// isNamed reports whether an argument names a package or its group.
-func (p *Plan) isNamed(b *Base) bool {
-	return slices.ContainsFunc(b.VersionGroup.Members, func(member *Package) bool { return p.Bases.Arguments.intents[member] != nil })
-}

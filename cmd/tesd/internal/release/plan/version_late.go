@@ -10,50 +10,15 @@ import (
 
 // A change is late if it reaches the branch between the last update of a release pull request and its merge. After a
 // squash, git cannot tell which changes those are, and people may rewrite the notes. So the pull request records the level
-// of its biggest change in a comment of the changelog. If that says "patch" and the merge has a feature, the feature is late.
+// of its biggest change in its [Proposal]. If that says "patch", a feature in the merge is late.
 
 // proposedLevel returns the level that a pull request has recorded for the declared version, or None.
 func (p *Plan) proposedLevel(b *Base) intent.Level {
 	if !b.raised || b.Last.IsZero() || b.Declared.IsPrerelease() {
 		return intent.None
 	}
-	level, _ := intent.ParseLevel(p.changes.Replaced[b.Package].Scope()) // a damaged comment counts as none
+	level, _ := intent.ParseLevel(p.Bases.proposed(b).Scope) // a damaged scope counts as none
 	return level
-}
-
-// A sectionID names the section of a release, which the members of a group can share.
-type sectionID struct{ path, label, version string }
-
-func (r *Release) section() sectionID {
-	return sectionID{r.Base.Changelog.Path, r.Base.Changelog.Label, r.NewVersion}
-}
-
-// scopesToRecord returns the [changelog.Entry.Scope] of each section of a pull request.
-func (p *Plan) scopesToRecord() map[sectionID]string {
-	levels, scopes := make(map[sectionID]intent.Level), make(map[sectionID]string)
-	for _, r := range p.Releases {
-		canBeRaised := !r.Base.Last.IsZero() && !r.New.IsPrerelease()
-		if !canBeRaised || r.Base.Changelog.MarkersOnly || p.isChosenByPerson(r) {
-			continue
-		}
-		levels[r.section()] = max(levels[r.section()], p.proposedLevel(r.Base), r.level, intent.Patch)
-		scopes[r.section()] = levels[r.section()].String()
-	}
-	return scopes
-}
-
-// isChosenByPerson reports whether an argument or an edit of the files has chosen the version of a release.
-func (p *Plan) isChosenByPerson(r *Release) bool {
-	b := r.Base
-	hasArgument := func(member *Package) bool { return p.Bases.Arguments.intents[member] != nil }
-	switch {
-	case slices.ContainsFunc(SoleGroup([]*Package{b.Package}), hasArgument):
-		return true
-	case p.proposedLevel(b) != intent.None: // an earlier pull request has raised the files
-		return false
-	}
-	isRaisedByHand := b.raised && r.New.Compare(b.Declared) == 0
-	return isRaisedByHand || p.Bases.NamePackages()
 }
 
 // lateLevel returns the highest level of the late changes that may need a higher version. highest is that of all changes.
@@ -67,8 +32,8 @@ func (p *planner) lateLevel(b *Base, highest intent.Level) intent.Level {
 	return intent.None
 }
 
-// unlistedLevel finds the late changes of a pull request that has recorded no level, because a person chose its version or
-// tesd 0.9.0 opened it. They are the ones that its section does not list.
+// unlistedLevel finds the late changes of a pull request that has recorded no level, because a
+// person chose its version. They are the ones that its section does not list.
 func (p *planner) unlistedLevel(b *Base) (level intent.Level) {
 	section := p.changes.Replaced[b.Package].Notes()
 	if !p.comesFromPullRequest(b, section) {

@@ -122,7 +122,7 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string, env 
 	if err = cmp.Or(runChecks(ctx, c, d, forWrite), err); err != nil || len(edits.Files) == 0 {
 		return d.Plan, err
 	}
-	return d.Plan, c.Write(edits, func(script string, env []string) error { return prepare(c.Root, script, env) })
+	return d.Plan, c.Write(ctx, edits, func(script string, env []string) error { return prepare(c.Root, script, env) })
 }
 
 // openToPlan opens a checkout for a command that only plans. Such a command uses the network for git only if the options

@@ -22,7 +22,8 @@ const releaseBranchPrefix = "tesd/release/"
 // A proposer is a job that releases through pull requests.
 type proposer struct {
 	*checkout.Checkout
-	options   Options
+	options   Options // for the next release; see [Options.WithoutFlags]
+	given     Options // for the release of a merge
 	allocator allocator
 	runner    Runner
 	branch    *remoteBranch
@@ -102,7 +103,10 @@ func newProposer(ctx context.Context, o Options, runner Runner) (*proposer, erro
 		return nil, err
 	}
 	defer unlock()
-	p := &proposer{Checkout: c, options: o, runner: runner}
+	p := &proposer{Checkout: c, options: o, given: o, runner: runner}
+	if o.WithoutFlags != nil {
+		p.options = o.WithoutFlags(o)
+	}
 	if p.head, err = c.Repo.Resolve(ctx, "HEAD"); err != nil {
 		return nil, err
 	}
@@ -177,6 +181,8 @@ func (p *proposer) unpublishedMerge(ctx context.Context, merged *forge.PullReque
 			"the next release pull request replaces the merged one.\n"+
 			"To keep the changes of that branch in the next version, merge its tag first.", merge.ID)
 		return "", nil
+	case h.Project.Proposal == nil:
+		return merge.ID, p.PresumeProposal(ctx, h.Project, merge.ID)
 	}
 	return merge.ID, nil
 }
@@ -265,7 +271,7 @@ func (p *proposer) publishMerge(ctx context.Context, merge string) (_ *Result, e
 		}
 		defer func() { err = errors.Join(err, back()) }()
 	}
-	o := p.options
+	o := p.given
 	o.isMerge = true
 	o.Args = nil                                      // they are for the next pull request
 	c, err := checkout.OpenRepository(ctx, o.Options) // with the settings of that commit

@@ -43,6 +43,8 @@ func (p *proposer) propose(ctx context.Context) (url string, err error) {
 	}
 	next, err := p.commitProposal(ctx)
 	switch {
+	case err != nil && p.given.WithoutFlags != nil:
+		return "", fmt.Errorf("%w\nA flag lifts no refusal of a proposal, because the job of the merge may lack it. Use its setting or its variable.", err)
 	case err != nil:
 		return "", err
 	case next == nil && open == nil:
@@ -111,8 +113,7 @@ func (p *proposer) isEdited(ctx context.Context, tip string) (bool, error) {
 // A proposal is the next release, as its pull request has it.
 type proposal struct {
 	*decision
-	commit  string
-	warning string // see [proposer.rehearseMerge]
+	commit string
 }
 
 // commitProposal commits the next release on top of HEAD, rehearses its merge, and then returns to
@@ -127,7 +128,7 @@ func (p *proposer) commitProposal(ctx context.Context) (*proposal, error) {
 	if err != nil || len(d.Releases) == 0 {
 		return nil, err
 	}
-	edits, err := p.Edits(ctx, d.Plan, plan.ForProposal, p.options.Now)
+	edits, err := p.Edits(ctx, d.Plan, plan.ForPullRequest, p.options.Now)
 	if err = cmp.Or(runChecks(ctx, p.Checkout, d, forProposal), err, p.RequireClean(ctx)); err != nil {
 		return nil, err
 	}
@@ -144,7 +145,9 @@ func (p *proposer) commitProposal(ctx context.Context) (*proposal, error) {
 		return nil, errors.Join(err, back())
 	}
 	next := &proposal{decision: d, commit: commit}
-	next.warning = p.rehearseMerge(ctx, next)
+	if err := p.rehearseMerge(ctx, next); err != nil {
+		return nil, errors.Join(fmt.Errorf("proposed nothing, because the merge would not release it: %w", err), back())
+	}
 	return next, back()
 }
 
@@ -156,14 +159,6 @@ func (p *proposer) commitFiles(ctx context.Context, next *decision, edits checko
 	prepare := newTools(p.Checkout, p.options, p.runner).unreserved(next.Plan).prepare(ctx)
 	err = p.UndoLog().Commit(ctx, p.head, edits, prepare, func() (err error) {
 		commit, err = p.Repo.CommitAll(ctx, subject+body)
-		if err != nil {
-			return err
-		}
-		changed, err := p.RestoreComments(edits) // a hook may have run a formatter
-		if !changed || err != nil {
-			return err
-		}
-		commit, err = p.Repo.Amend(ctx)
 		return err
 	})
 	if err != nil {
@@ -183,7 +178,7 @@ func (p *proposer) title(next *decision) string {
 
 // savePullRequest updates the open pull request, or opens one, and returns its URL. isEmpty is set if no file changes.
 func (p *proposer) savePullRequest(ctx context.Context, open *forge.PullRequest, next *proposal, isEmpty bool) (url string, err error) {
-	body := next.warning + "Merge this pull request to release these versions."
+	body := "Merge this pull request to release these versions."
 	if isEmpty {
 		body += " It changes no file, because the branch already has them, but its merge chooses the commit that is released."
 	}
@@ -200,11 +195,6 @@ func (p *proposer) savePullRequest(ctx context.Context, open *forge.PullRequest,
 	}
 	p.Logf("%s the release pull request for %s", verb, phrase.List(next.Releases))
 	return open.URL, nil
-}
-
-// quoteWarning formats paragraphs as a warning at the top of a description.
-func quoteWarning(paragraphs []string) string {
-	return "> **Warning:** " + strings.Join(paragraphs, "\n>\n> ") + "\n\n"
 }
 
 // openPullRequest opens the release pull request. A request can fail after it has had its effect,

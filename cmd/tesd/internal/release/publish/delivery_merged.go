@@ -7,6 +7,7 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
 // A mergedDelivery publishes the merge of a release pull request as it is. It commits nothing, and pushes only tags.
@@ -15,17 +16,17 @@ type mergedDelivery struct{ *pushDelivery }
 // decide plans the versions that the pull request has written, and no others, because nobody has
 // reviewed others. If one of them is too low, or needs the rest of the plan, nothing is released.
 func (m mergedDelivery) decide(ctx context.Context, p planner, s *situation) (*decision, error) {
+	if s.state == history.StateNew && s.project.Proposal == nil {
+		m.checkout.Warnf("commit %.7s is not released, because it lacks %s; "+
+			"the next release pull request replaces the merged one", s.head(), plan.ProposalFile)
+		return s.releaseNothing(), nil
+	}
 	p.isMerge = true
 	d, err := p.decide(ctx, s)
 	if err != nil {
 		return nil, err
 	}
 	merged, tooLow := d.Written()
-	if tooLow == nil && s.state == history.StateNew {
-		if err := m.checkout.WarnOfLostComments(ctx, s.project, s.head(), merged); err != nil {
-			return nil, err
-		}
-	}
 	if reason := cmp.Or(tooLow, d.Outdated); reason != nil {
 		m.checkout.Warnf("%v; the next release pull request replaces the merged one", reason)
 		return s.releaseNothing(), nil

@@ -1,6 +1,10 @@
 package publish
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+)
 
 // TestMergeIsPublishedAsItIs checks that a merged release pull request releases only what needs no further commit. The
 // test uses arguments in place of the changes that have landed since the pull request was updated.
@@ -34,9 +38,9 @@ func TestMergeIsPublishedAsItIs(t *testing.T) {
 			warning: "a@1.1.0 is not released, because the merged commit needs 2.0.0", hasLateNotes: false,
 		},
 		{
-			name:         "a package without a file to write",
+			name:         "a package with only the proposal to write",
 			scenario:     scenario{files: oneRaised, args: "a=1.1.0 b=patch", settings: "packages: {b: {version-from: tags, changelog: false}}"},
-			want:         "a@1.1.0 b@1.0.1",
+			want:         "a@1.1.0",
 			hasLateNotes: true,
 		},
 		{
@@ -61,6 +65,7 @@ func TestMergeIsPublishedAsItIs(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			f := c.open(t)
 			f.checkout.Repo = repo
+			f.project.Proposal = plan.Proposal{"a": {From: "1.0.0", To: "1.1.0"}}
 			delivery := mergedDelivery{&pushDelivery{localDelivery: localDelivery{f.checkout}}}
 			d, err := delivery.decide(t.Context(), planner{checkout: f.checkout}, f.situation)
 			must(t, err)

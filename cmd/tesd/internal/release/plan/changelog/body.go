@@ -9,16 +9,15 @@ import (
 
 // A Body is the text below the heading of a version. The zero value is that of a version without a section.
 type Body struct {
-	log     Log
-	version string
-	text    string // with line feeds only
-	level   int    // of the heading
+	log   Log
+	text  string // with line feeds only
+	level int    // of the heading
 }
 
 // Body returns the body of the section of a version.
 func (l Log) Body(version string) Body {
 	s, _ := l.find(version)
-	return Body{log: l, version: version, text: strings.ReplaceAll(l.body(s), "\r\n", "\n"), level: s.heading.level}
+	return Body{log: l, text: strings.ReplaceAll(l.body(s), "\r\n", "\n"), level: s.heading.level}
 }
 
 // Notes returns the list items.
@@ -49,14 +48,22 @@ var (
 
 // Lacking is like the function [Lacking]. It also leaves out the note of a commit if a handwritten note describes its pull
 // request, or if a reviewer has rewritten it into any text that still cites the commit.
-func (b Body) Lacking(notes []Note) []Note {
+func (b Body) Lacking(notes []Note) []Note { return b.unlisted(withoutCited(notes, b.text)) }
+
+// withoutCited returns the notes whose commits a text does not cite.
+func withoutCited(notes []Note, text string) []Note {
+	cited := make(map[string]bool)
+	for _, m := range citedCommit.FindAllStringSubmatch(text, -1) {
+		cited[m[1]] = true
+	}
+	return slices.DeleteFunc(slices.Clone(notes), func(n Note) bool { return cited[n.Commit] })
+}
+
+// unlisted is like [Body.Lacking] for a body that tesd may not have written yet. A citation is then
+// only a mention.
+func (b Body) unlisted(notes []Note) []Note {
 	listed := b.Notes()
 	described := make(map[string]bool)
-	if scopeParagraph.MatchString(b.text) { // before tesd has written the section, a citation is only a mention
-		for _, m := range citedCommit.FindAllStringSubmatch(b.text, -1) {
-			described[m[1]] = true
-		}
-	}
 	for _, n := range listed {
 		if !n.IsFromCommit() {
 			for _, number := range pullNumber.FindAllString(n.Text, -1) {
@@ -64,7 +71,7 @@ func (b Body) Lacking(notes []Note) []Note {
 			}
 		}
 	}
-	isDescribed := func(n Note) bool { return described[n.Commit] || described[n.Pull] }
+	isDescribed := func(n Note) bool { return described[n.Pull] }
 	return Lacking(listed, slices.DeleteFunc(slices.Clone(notes), isDescribed))
 }
 

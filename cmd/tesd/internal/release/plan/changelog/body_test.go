@@ -67,7 +67,7 @@ func TestNotesRenderAsTheirSection(t *testing.T) {
 				for name, text := range map[string]string{
 					"complete":  complete,
 					"CRLF":      strings.ReplaceAll(complete, "\n", "\r\n"),
-					"late note": log.With(Entry{Version: "2.0.0", Planned: true, Proposed: true, Scope: "major"}),
+					"late note": log.With(Entry{Version: "2.0.0"}),
 				} {
 					notes := Merge([]string{Parse(DefaultName, text).Body("2.0.0").Markdown(fix)})
 					if got := render(t, notes); got != want {
@@ -150,23 +150,15 @@ func TestHeadline(t *testing.T) {
 	}
 }
 
-// TestCitedCommit checks that the id of a commit stands for its note only in a section that tesd has proposed.
+// TestCitedCommit checks that the id of a commit stands for its note only in a section that tesd
+// has written.
 func TestCitedCommit(t *testing.T) {
 	notes := []Note{{Heading: HeadingBreaking, Text: "drop XML (abc1234)", Commit: "abc1234"}}
-	for comment, want := range map[string]int{"": 1, "<!-- tesd chose 2.0.0 for the scope major -->": 0} {
-		body := Parse(DefaultName, "## 2.0.0\n\n"+comment+"\n\nThe new format (abc1234) has a guide.\n").Body("2.0.0")
-		if got := len(body.Lacking(notes)); got != want {
-			t.Errorf("with the comment %q, the section lacks %d notes, want %d", comment, got, want)
-		}
-	}
-}
-
-// TestScopeEndsWithItsVersion checks that the comment no longer counts after a person has changed the heading.
-func TestScopeEndsWithItsVersion(t *testing.T) {
-	for version, want := range map[string]string{"1.0.1": "patch", "1.1.0": ""} {
-		log := Parse(DefaultName, "## "+version+"\n\n<!-- tesd chose 1.0.1 for the scope patch -->\n")
-		if got := log.Body(version).Scope(); got != want {
-			t.Errorf("the scope of %s is %q, want %q", version, got, want)
+	log := Parse(DefaultName, "## 2.0.0\n\nThe new format (abc1234) has a guide.\n")
+	for extends, wantsNote := range map[bool]bool{false: true, true: false} {
+		text := log.With(Entry{Version: "2.0.0", Notes: notes, Extends: extends})
+		if hasNote := strings.Contains(text, "drop XML"); hasNote != wantsNote {
+			t.Errorf("with Extends %t, got %q; want the note: %t", extends, text, wantsNote)
 		}
 	}
 }
@@ -181,13 +173,10 @@ func TestFenceBelowAPlainHeading(t *testing.T) {
 	}
 }
 
-// TestCommentForms checks that tesd writes its comments without HTML, and reads them as older
-// releases and formatters leave them. No form reaches the notes or outlasts the next release.
-func TestCommentForms(t *testing.T) {
-	written := Parse(DefaultName, "## 1.0.1\n\n- A\n").With(Entry{Version: "1.0.1", Planned: true, Proposed: true, Scope: "patch"})
-	if got, want := render(t, written), render(t, "## 1.0.1\n\n- A\n"); got != want {
-		t.Errorf("the changelog renders as %q, want %q", got, want)
-	}
+// TestOldComments checks that no form of the comments of earlier releases reaches the notes, or
+// outlasts the next release.
+func TestOldComments(t *testing.T) {
+	const written = "## 1.0.1\n\n[//]: # \"version planned by tesd\"\n\n[//]: # \"tesd chose 1.0.1 for the scope patch\"\n\n- A\n"
 	for name, text := range map[string]string{
 		"as written":    written,
 		"HTML":          "## 1.0.1\n\n<!-- version planned by tesd -->\n\n<!-- tesd chose 1.0.1 for the scope patch -->\n\n- A\n",
@@ -198,9 +187,8 @@ func TestCommentForms(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			log := Parse(DefaultName, text)
-			body := log.Body("1.0.1")
-			if log.Planned() != "1.0.1" || body.Scope() != "patch" || body.Markdown(nil) != "- A" {
-				t.Errorf("got version %q, scope %q and notes %q from\n%s", log.Planned(), body.Scope(), body.Markdown(nil), text)
+			if notes := log.Body("1.0.1").Markdown(nil); notes != "- A" {
+				t.Errorf("got the notes %q from\n%s", notes, text)
 			}
 			if next := log.With(Entry{Version: "1.0.2"}); strings.Contains(next, "tesd") {
 				t.Errorf("the next release leaves a comment:\n%s", next)

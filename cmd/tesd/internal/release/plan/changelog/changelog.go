@@ -268,15 +268,13 @@ func (l Log) Announced(last version.Version) (versions []version.Version) {
 // Notes returns the list items of a version.
 func (l Log) Notes(version string) []Note { return l.Body(version).Notes() }
 
-// Planned returns the newest version if [Entry.Planned] was set for it, and otherwise "".
-func (l Log) Planned() string { return l.PlannedOr(func(string) bool { return false }) }
-
-// PlannedOr is like [Log.Planned], but also accepts a version for which written holds.
-func (l Log) PlannedOr(written func(version string) bool) string {
+// Newest returns the first version that accepts holds for, or "". It only looks below drafts, such
+// as "## 2.0.0 (unreleased)".
+func (l Log) Newest(accepts func(version string, isDraft bool) bool) string {
 	for s := range l.sections {
 		switch {
 		case s.version == "":
-		case plannedParagraph.MatchString(l.body(s)), written(s.version):
+		case accepts(s.version, l.isUnreleased(s)):
 			return s.version
 		case !l.isUnreleased(s):
 			return ""

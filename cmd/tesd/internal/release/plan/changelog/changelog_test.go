@@ -149,8 +149,9 @@ func TestCombinedPlansKeepTheOrderOfHeadings(t *testing.T) {
 // TestPlannedVersionBelowAFutureOne checks that the planned version is found although a section for a future version
 // appears above it.
 func TestPlannedVersionBelowAFutureOne(t *testing.T) {
-	text := Log{text: "## 2.0.0 - TBD\n\n## 1.0.0\n"}.With(Entry{Version: "1.1.0", Planned: true})
-	if got := (Log{text: text}).Planned(); got != "1.1.0" {
+	text := Log{text: "## 2.0.0 - TBD\n\n## 1.0.0\n"}.With(Entry{Version: "1.1.0"})
+	isFinished := func(_ string, isDraft bool) bool { return !isDraft }
+	if got := (Log{text: text}).Newest(isFinished); got != "1.1.0" {
 		t.Errorf("got %q from %q, want 1.1.0", got, text)
 	}
 }
@@ -195,24 +196,24 @@ func TestChangelogFollowsTheStyleOfTheFile(t *testing.T) {
 	}
 }
 
-// TestChangelogInRST checks that a planned section in reStructuredText follows the file's underlines, is written only
+// TestChangelogInRST checks that a section in reStructuredText follows the file's underlines, is written only
 // once, and is found again.
 func TestChangelogInRST(t *testing.T) {
-	const body = "\n\n.. version planned by tesd\n\n**Features**\n\n- Add ``x``\n\n"
-	e := Entry{Version: "1.10.0", Planned: true, Notes: []Note{{Heading: HeadingFeatures, Text: "Add `x`"}}}
+	const body = "\n\n**Features**\n\n- Add ``x``\n\n"
+	e := Entry{Version: "1.10.0", Notes: []Note{{Heading: HeadingFeatures, Text: "Add `x`"}}}
 	for text, want := range map[string]string{
 		"Log\n===\n\n.. _v1:\n\n1.9.0\n~~~~~\n":         "Log\n===\n\n1.10.0\n~~~~~~" + body + ".. _v1:\n\n1.9.0\n~~~~~\n",
 		"=====\n1.9.0\n=====\n":                         "======\n1.10.0\n======" + body + "=====\n1.9.0\n=====\n",
 		"1.10.0\n------\n\nUnreleased\n\n1.9\n------\n": "1.10.0\n------" + body + "1.9\n------\n",
-		"1.10.0\n------\n\n * A\n":                      "1.10.0\n------\n\n * A\n\n**Features**\n\n* Add ``x``\n\n.. version planned by tesd\n",
+		"1.10.0\n------\n\n * A\n":                      "1.10.0\n------\n\n * A\n\n**Features**\n\n* Add ``x``\n",
 	} {
 		for range 2 {
 			if text = (Log{text: text, rst: true}).With(e); text != want {
 				t.Errorf("got %q, want %q", text, want)
 			}
 		}
-		if got := (Log{text: text, rst: true}).Planned(); got != e.Version {
-			t.Errorf("%q plans %q", text, got)
+		if got := (Log{text: text, rst: true}).Latest(); got != e.Version {
+			t.Errorf("%q starts with %q", text, got)
 		}
 	}
 }
@@ -425,33 +426,6 @@ func TestPaddingOfDates(t *testing.T) {
 	} {
 		if got := formatLike(example, date); got != want {
 			t.Errorf("after %s: got %s, want %s", example, got, want)
-		}
-	}
-}
-
-// TestFormOfComments checks that tesd writes its comments as HTML only in a file that already has
-// an HTML comment on a line of its own below the title.
-func TestFormOfComments(t *testing.T) {
-	const (
-		head        = "# Changelog\n\n## 1.0.0\n\n"
-		html        = "<!-- version planned by tesd -->\n\n<!-- tesd chose 1.1.0 for the scope minor -->\n"
-		definitions = "[//]: # \"version planned by tesd\"\n\n[//]: # \"tesd chose 1.1.0 for the scope minor\"\n"
-	)
-	e := Entry{Version: "1.1.0", Planned: true, Proposed: true, Scope: "minor"}
-	for _, c := range []struct{ name, text, want string }{
-		{name: "no comment", text: head, want: definitions},
-		{name: "tesd's last comment", text: head + "<!-- version planned by tesd -->\n", want: html},
-		{name: "below the title", text: "# Changelog\n\n<!-- old -> new --> \n\n## 1.0.0\n", want: html},
-		{name: "in an item", text: head + "- A\n  <!-- note -->\n", want: html},
-		{name: "above the title", text: "<!-- note -->\n" + head, want: definitions},
-		{name: "after text", text: head + "- A <!-- note -->\n", want: definitions},
-		{name: "around text", text: head + "<!-- a --> A <!-- b -->\n", want: definitions},
-		{name: "in a fence", text: head + "```\n<!-- note -->\n```\n", want: definitions},
-		{name: "in the fence of an item", text: head + "- A\n\n  ~~~\n  <!-- note -->\n  ~~~\n", want: definitions},
-		{name: "in indented code", text: head + "    <!-- note -->\n", want: definitions},
-	} {
-		if got := Parse(DefaultName, c.text).With(e); !strings.Contains(got, c.want) {
-			t.Errorf("%s: got %q, want %q in it", c.name, got, c.want)
 		}
 	}
 }

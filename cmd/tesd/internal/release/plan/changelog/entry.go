@@ -39,9 +39,7 @@ type Entry struct {
 	Heading string
 
 	Verbatim bool     // the notes that people wrote are already in the format of the changelog
-	Planned  bool     // the section gets a comment that [Log.Planned] finds
-	Proposed bool     // the entry is for a pull request
-	Scope    string   // of the biggest change, if tesd has chosen the version that is Proposed; see [Body.Scope]
+	Extends  bool     // tesd has written the section before, so a commit that it cites has its note
 	Stale    []string // the result of [Log.Unreleased] at the last final release; these lines do not describe this one
 }
 
@@ -191,7 +189,6 @@ func (l Log) With(e Entry) string {
 	h := l.heading(e, s, example, l.dateOrder(example))
 	old := strings.TrimRight("\n"+strings.ReplaceAll(l.body(s), "\r\n", "\n"), "\n") + "\n"
 	body := l.extendBody(e, old, h.level, withoutComments(l.body(example)), s.version == "" || l.isUnreleased(s))
-	body = l.withComments(e, s, body)
 	if s.version == e.Version && body == old && !l.isUnreleased(s) {
 		return l.text
 	}
@@ -210,6 +207,9 @@ func (l Log) With(e Entry) string {
 // section. undated is set unless the section was written for a release.
 func (l Log) extendBody(e Entry, old string, level int, example string, undated bool) string {
 	body := unreleasedLine.ReplaceAllString(old, "\n")
+	if e.Extends {
+		e.Notes = withoutCited(e.Notes, body)
+	}
 	style := boldNotes
 	switch {
 	case l.rst:

@@ -234,7 +234,7 @@ func addNotes(body string, notes []Note, style noteStyle, bullet string) string 
 	}
 	var rest []Note
 	headings := make(map[string]string)
-	for _, n := range SortNotes(section.Lacking(notes)) {
+	for _, n := range SortNotes(section.unlisted(notes)) {
 		heading, known := headings[n.Heading]
 		if !known {
 			heading = style.find(body, n.Heading)
