@@ -162,7 +162,7 @@ func planOf(publish []string) (args []string, isPredictable bool) {
 		case "--snapshot", "--pull-request", "--wait", "--dry-run":
 			return nil, false
 		case "--push", "--push=false", "--upload", "--upload=false", "--each", "--take-over", "--command-sets-dist-tags":
-		case "--build", "--index", "--lease", "--jobs", "--kill-after", "-o":
+		case "--accept-upload", "--build", "--index", "--lease", "--jobs", "--kill-after", "-o":
 			i++
 		default:
 			args = append(args, arg)

@@ -22,7 +22,7 @@ import (
 // $UPLOADS. Uploads of the package $FAIL fail, and the script $DURING runs before each. The version
 // $UNPUBLISHED is refused, but not listed. The script $HOOK stands for each hook that tesd runs. "npm stage list" prints $STAGES,
 // and fails if that is an error code. The dist-tag "latest" is the highest final version, or the text of
-// the file $INDEX/NAME.latest.
+// the file $INDEX/NAME.latest. It serves the archives that were uploaded to it.
 const fakeNPM = `#!/bin/sh
 field() { sed -n "s/.*\"$1\": *\"\([^\"]*\)\".*/\1/p" "$manifest"; }
 if [ "$1" = stage ]; then shift; staged=staged; fi
@@ -38,6 +38,7 @@ case $1 in
     latest=$(cat "$INDEX/$name.latest" 2> /dev/null || echo "$versions" | grep -v -- - | tail -n 1)
     echo "{\"versions\": [$(printf '"%s"\n' $versions | paste -sd, -)], \"dist-tags\": {\"latest\": \"$latest\"}}" ;;
   pack)
+    [ "$3" != --ignore-scripts ] || exec cp "$INDEX/archives/$2" ./package.tgz
     [ $# = 2 ] || exit 1 # tesd then packs each workspace alone
     cp package.json "${2#*=}"
     tar -czf "${2#*=}/package.tgz" --exclude .git -C .. "${PWD##*/}" ;;
@@ -49,6 +50,8 @@ case $1 in
     [ "$name" != "$FAIL" ] || { echo "over quota"; exit 42; }
     [ ! -e "$INDEX/$spec" ] && [ "$spec" != "$UNPUBLISHED" ] || { echo EPUBLISHCONFLICT; exit 1; }
     cp "$manifest" "$INDEX/$spec"
+    mkdir -p "$(dirname "$INDEX/archives/$spec")"
+    cp "$2" "$INDEX/archives/$spec"
     echo $spec $staged $3 $TESD_FORGE_TOKEN >> "$UPLOADS" ;;
 esac
 `

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -31,7 +32,8 @@ type stage struct {
 	Tag     string `json:"tag"`
 	Created string `json:"createdAt"` // Yarn insists on it
 
-	upload *http.Request // that publishes it
+	archive []byte
+	upload  *http.Request // that publishes it
 }
 
 func (s stage) spec() string { return s.Name + "@" + s.Version }
@@ -49,6 +51,8 @@ func (s *Stages) Serve(w http.ResponseWriter, r *http.Request) bool {
 		Refuse(w, r, http.StatusUnauthorized, "You must be logged in.")
 	case r.Method == http.MethodPost:
 		s.add(w, r)
+	case strings.HasSuffix(r.URL.Path, "/tarball"):
+		s.download(w, path.Base(path.Dir(r.URL.Path)))
 	default:
 		s.list(w, r.URL.Query().Get("package"))
 	}
@@ -63,6 +67,14 @@ func (s *Stages) list(w http.ResponseWriter, name string) {
 		}
 	}
 	respond(w, http.StatusOK, map[string]any{"items": items, "total": len(items)})
+}
+
+func (s *Stages) download(w http.ResponseWriter, id string) {
+	for _, item := range s.pending {
+		if item.ID == id {
+			w.Write(item.archive)
+		}
+	}
 }
 
 func (s *Stages) add(w http.ResponseWriter, r *http.Request) {
@@ -88,8 +100,9 @@ func readStage(r *http.Request) (stage, error) {
 		return stage{}, err
 	}
 	var document struct {
-		Name string
-		Tags map[string]string `json:"dist-tags"`
+		Name        string
+		Tags        map[string]string                `json:"dist-tags"`
+		Attachments map[string]struct{ Data []byte } `json:"_attachments"`
 	}
 	if err := json.Unmarshal(body, &document); err != nil {
 		return stage{}, err
@@ -103,6 +116,9 @@ func readStage(r *http.Request) (stage, error) {
 	item := stage{Name: document.Name, Created: "2027-01-01T00:00:00Z", upload: upload}
 	for tag, version := range document.Tags {
 		item.Tag, item.Version = tag, version
+	}
+	for _, attachment := range document.Attachments {
+		item.archive = attachment.Data
 	}
 	return item, nil
 }

@@ -30,8 +30,12 @@ view)
 	versions=$(sed -n "s/^upload ${4%@*}@\([^ ]*\).*/\"\1\"/p" "$WORLD/uploads" | paste -sd, -)
 	[ -n "$versions" ] || { echo E404; exit 1; }
 	echo "{\"versions\": [$versions]}" ;;
-pack) [ $# = 2 ] && tar -czf "${2#*=}/package.tgz" -C .. "${PWD##*/}" ;;
-publish) echo "upload $TESD_ENTITY@$TESD_VERSION $3" $(tar -xzOf "$2" "$TESD_ENTITY/index.js") >> "$WORLD/uploads" ;;
+pack)
+	[ "$3" != --ignore-scripts ] || exec cp "$WORLD/$2.tgz" .
+	[ $# = 2 ] && tar -czf "${2#*=}/package.tgz" -C .. "${PWD##*/}" ;;
+publish)
+	cp "$2" "$WORLD/$TESD_ENTITY@$TESD_VERSION.tgz"
+	echo "upload $TESD_ENTITY@$TESD_VERSION $3" $(tar -xzOf "$2" "$TESD_ENTITY/index.js") >> "$WORLD/uploads" ;;
 esac
 `
 

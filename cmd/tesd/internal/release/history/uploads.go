@@ -99,21 +99,11 @@ func (r *Release) HasTriedUploads() bool {
 		return false
 	}
 	failure := r.Reservation.Release.Failure
-	return failure != nil && (failure.Step == "upload" || failure.Step == StepDuplicate)
+	return failure != nil && (failure.Step == "upload" || failure.Step == stepDuplicate)
 }
 
-// StepDuplicate is the step in the record of a failure if an index has refused a first upload as a duplicate. The record
-// names the package, unless there are several.
-const StepDuplicate = "duplicate-upload"
-
-// MayBeTaken reports whether the last run has failed in [StepDuplicate], possibly for a package. r can be nil.
-func (r *Release) MayBeTaken(p *plan.Package) bool {
-	if r == nil || !r.HasClaim() || r.IsUploaded(p) {
-		return false
-	}
-	failure := r.Reservation.Release.Failure
-	return failure != nil && failure.Step == StepDuplicate && (failure.EntityID == "" || failure.EntityID == p.ID)
-}
+// stepDuplicate is in older records, for an upload that an index has refused as a duplicate.
+const stepDuplicate = "duplicate-upload"
 
 // IsPublishCommand reports whether the reason of a transaction starts with a command line of "tesd publish".
 func IsPublishCommand(reason string) bool { return strings.HasPrefix(reason, string(plan.BareCommand)) }

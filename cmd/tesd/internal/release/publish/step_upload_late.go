@@ -179,8 +179,14 @@ func (t tools) checkLateUpload(ctx context.Context, late *lateUpload) error {
 	if err := t.checkReleases(ctx, late.plan.Releases); err != nil {
 		return err
 	}
-	for _, p := range t.lateUploader.batch.Packages {
-		p.SkipsUpload = !slices.Contains(late.missing, p)
+	// What the index has must still prove to be this release's, if a missing package needs it.
+	var needed []string
+	for _, p := range slices.Backward(t.lateUploader.batch.Packages) {
+		matters := slices.Contains(late.missing, p) || slices.Contains(needed, p.ID)
+		if matters {
+			needed = append(needed, p.Needs...)
+		}
+		p.SkipsUpload = p.SkipsUpload || !matters
 	}
 	return t.lateUploader.batch.Check(ctx)
 }

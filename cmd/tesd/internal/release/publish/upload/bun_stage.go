@@ -24,6 +24,8 @@ func (b stagingBun) index(ctx context.Context) (index, error) {
 
 func (b stagingBun) offer(ctx context.Context) (Offer, error) { return b.offerBy(ctx, b) }
 
+func (b stagingBun) stored(ctx context.Context) ([]storedArchive, error) { return b.storedBy(ctx, b) }
+
 // view asks npm too, because Bun may read other settings than [stagingBun.index] does.
 func (b stagingBun) view(ctx context.Context, selector string, fields ...string) (string, error) {
 	x, err := b.index(ctx)
@@ -49,7 +51,7 @@ func (b stagingBun) checkStaging(ctx context.Context) error {
 	return npm{b.nodePackage}.checkStaging(ctx)
 }
 
-func (b stagingBun) listStages(ctx context.Context, x index) ([]string, error) {
+func (b stagingBun) listStages(ctx context.Context, x index) ([]stage, error) {
 	return b.queryStages(ctx, withRegistry(b.npmCommand("stage", "list", b.Name, "--json"), x))
 }
 

@@ -94,13 +94,14 @@ type checkoutCase struct {
 	inArchive files // replaces files in the archive; if it is set, the case is packed
 	unpacked  []string
 
-	environ   []string
-	indexes   indexes
-	flags     []string // the values of --index
-	generated []string
-	isSpent   bool // the release has begun
-	isMerge   bool
-	stages    bool
+	environ    []string
+	indexes    indexes
+	flags      []string // the values of --index
+	generated  []string
+	isSpent    bool // the release has begun
+	isMerge    bool
+	isAccepted bool // by --accept-upload
+	stages     bool
 
 	want        string // the destination of the first package, as tesd prints it; can be empty
 	wantRefusal string // a part of the error; empty if there must be none
@@ -115,6 +116,9 @@ func runCases(t *testing.T, base files, cases map[string]checkoutCase) {
 }
 
 func (c checkoutCase) check(t *testing.T, b *batch) {
+	for _, p := range b.Packages {
+		p.IsAccepted = c.isAccepted
+	}
 	err := b.Locate(t.Context())
 	if c.built != nil || c.inArchive != nil {
 		must(t, err)

@@ -163,7 +163,7 @@ func TestAdviceForIgnoredFiles(t *testing.T) {
 		"a file in an old folder":         {untracked: files{"gen/key": "1"}, wantRefusal: mayBeSecret + "gen/key\n"},
 		"a begun release":                 {built: built, isSpent: true, wantRefusal: byFlag},
 		"a merge":                         {built: built, isMerge: true, wantRefusal: byFlag},
-		"a rerun of a listed version":     {untracked: old, environ: listed, isSpent: true},
+		"a rerun of a listed version":     {untracked: old, environ: listed, isSpent: true, isAccepted: true},
 		"a first run of a listed version": {untracked: old, environ: listed, wantRefusal: mayBeSecret},
 		"a rerun that cannot ask":         {untracked: old, environ: []string{"STATUS=1"}, isSpent: true, wantRefusal: mayBeSecret},
 	})

@@ -6,6 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/internal/version"
@@ -19,15 +22,19 @@ var errOtherPrereleases = errors.New("the index has only pre-releases, which the
 type viewer interface {
 	// view returns some fields of the version that a dist-tag or a range selects, in JSON.
 	view(ctx context.Context, selector string, fields ...string) (string, error)
+
+	index(ctx context.Context) (index, error)
+	settingsDir() string
 }
 
 // A nodeView is what the package managers print about a version:
 //
 //	{"versions": ["1.1.0", "1.2.0"], "dist-tags": {"latest": "1.2.0"}}
 type nodeView struct {
-	Version  string            // only Bun prints it
-	Versions []string          // of the whole package
-	Tags     map[string]string `json:"dist-tags"`
+	Version  string                             // only Bun prints it
+	Versions []string                           // of the whole package
+	Tags     map[string]string                  `json:"dist-tags"`
+	Dist     struct{ Integrity, Shasum string } // the digests of the archive
 }
 
 // offerBy lists the versions of the package. The package managers describe a package only through
@@ -63,6 +70,36 @@ func (p nodePackage) readView(output string, err error) (nodeView, error) {
 		}
 	}
 	return nodeView{}, fmt.Errorf("%s has printed %.200q, which is not a list of versions", p.manager().tool(), p.printable(output))
+}
+
+// storedBy returns the archive of the version. The package manager names its digest, which is enough
+// for most reruns. Only npm can download it.
+func (p nodePackage) storedBy(ctx context.Context, v viewer) ([]storedArchive, error) {
+	found, err := p.readView(v.view(ctx, p.listedVersion(), "versions", "dist"))
+	download := func(ctx context.Context, dir string) (string, error) {
+		return p.download(ctx, v, dir, "pack", p.spec(), "--ignore-scripts", "--prefer-online")
+	}
+	return []storedArchive{{digest: cmp.Or(found.Dist.Integrity, found.Dist.Shasum), download: download}}, err
+}
+
+// download runs a command of npm that writes an archive from the index of the upload into the empty
+// folder dir. The command line lacks a login in the address, which every user could see there.
+func (p nodePackage) download(ctx context.Context, v viewer, dir string, args ...string) (string, error) {
+	x, err := v.index(ctx)
+	if err != nil {
+		return "", err
+	}
+	args = slices.Concat([]string{"npm"}, args, p.registryFlags(index{address: withoutLogin(x.address)}))
+	args = append(args, "--force", "--prefix="+p.path(v.settingsDir()))
+	env := []string{"npm_config_min_release_age=0", "npm_config_pack_destination=" + dir}
+	if _, err := p.query(ctx, withShortRetries(command{dir: dir, args: args, env: env})); err != nil {
+		return "", err
+	}
+	files, err := os.ReadDir(dir)
+	if len(files) != 1 {
+		return "", cmp.Or(err, errors.New("npm has written no archive"))
+	}
+	return filepath.Join(dir, files[0].Name()), nil
 }
 
 // isVersion reports whether a version in the registry is that of the package. Yarn uploads a

@@ -18,20 +18,28 @@ const (
 	nodeMayNotList    = nodeLoggedOut + `|` + accessDenied + `|No authentication configured|Invalid authentication`
 )
 
-// errStaged is a refusal as a duplicate that, unlike [ErrExists], never counts as the upload of an earlier run. Somebody else
-// may have staged the version, and a maintainer can still reject it.
+// errStaged is a refusal as a duplicate that, unlike [ErrExists], has its own advice, because a
+// maintainer can still reject or approve the version.
 var errStaged = errors.New("the version is already staged, or was published before")
 
 // A stager is a [manager] that can stage a version, which the index then hides until a maintainer approves it.
 type stager interface {
+	viewer
+
 	// spec returns NAME@VERSION as the index lists it.
 	spec() string
 
 	// checkStaging returns an error if the program that stages is missing or too old.
 	checkStaging(ctx context.Context) error
 
-	// listStages returns NAME@VERSION for the versions of the package that await approval in an index.
-	listStages(ctx context.Context, x index) ([]string, error)
+	// listStages returns the versions of the package that await approval in an index.
+	listStages(ctx context.Context, x index) ([]stage, error)
+}
+
+// A stage is a version that awaits approval.
+type stage struct {
+	spec, id string
+	digest   string // of its archive; it can be empty
 }
 
 // IsStaged reports whether an upload of the package needs an approval.
@@ -39,21 +47,41 @@ func (p *Package) IsStaged() bool {
 	return slices.ContainsFunc(p.artifacts, func(a *artifact) bool { return a.stager != nil })
 }
 
-// awaitsApproval reports whether the index lists the version as staged. A job that may not list, such as a trusted
-// publisher, gets false. That is safe, because the index refuses a second stage, and that refusal never counts as success.
-func (a *artifact) awaitsApproval(ctx context.Context) (bool, error) {
+// findStage returns the stage of the version, or nil. A job that may not list, such as a trusted
+// publisher, gets nil. That is safe, because the index refuses a second stage.
+func (a *artifact) findStage(ctx context.Context) (*stage, error) {
 	if a.stager == nil {
-		return false, nil
+		return nil, nil
 	}
 	if err := a.stager.checkStaging(ctx); err != nil { // a look-up can precede [Batch.Check]
-		return false, err
+		return nil, err
 	}
 	stages, err := a.stager.listStages(ctx, a.destination)
 	if err != nil && !failedWith(err, nodeMayNotList) {
-		return false, fmt.Errorf("cannot list the staged versions: %w\n"+
+		return nil, fmt.Errorf("cannot list the staged versions: %w\n"+
 			"Unless that is an outage, %s may not offer staging. In that case, give %s an upload command in tesd.yaml", err, a.destination, a.pkg.ID)
 	}
-	return slices.Contains(stages, a.stager.spec()), nil
+	for _, s := range stages {
+		if s.spec == a.stager.spec() {
+			return &s, nil
+		}
+	}
+	return nil, nil
+}
+
+// storedArchives is like [manager.stored], but also finds the archive of a stage.
+func (a *artifact) storedArchives(ctx context.Context) ([]storedArchive, error) {
+	s, err := a.findStage(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if s == nil {
+		return a.stored(ctx)
+	}
+	download := func(ctx context.Context, dir string) (string, error) {
+		return a.manager.(nodeManager).node().download(ctx, a.stager, dir, "stage", "download", s.id)
+	}
+	return []storedArchive{{digest: s.digest, download: download}}, nil
 }
 
 // requireForStaging returns an error unless a program has at least a version when it runs in dir.
@@ -79,23 +107,24 @@ func withRegistry(list command, x index) command {
 	return list
 }
 
-// queryStages runs "stage list --json" of npm or pnpm, and returns the staged versions:
-// [{"packageName":"ui","version":"1.2.0"}] gives ui@1.2.0.
-func (p nodePackage) queryStages(ctx context.Context, list command) (specs []string, err error) {
+// queryStages runs "stage list --json" of npm or pnpm, which prints a list such as:
+//
+//	[{"id": "1de6f3db", "packageName": "ui", "version": "1.2.0", "shasum": "a94a"}]
+func (p nodePackage) queryStages(ctx context.Context, list command) (stages []stage, err error) {
 	output, err := p.query(ctx, withShortRetries(list))
 	if err != nil {
 		return nil, err
 	}
-	type stage struct{ PackageName, Version string }
-	var stages []stage
-	err = json.Unmarshal([]byte(output), &stages)
-	if err != nil || slices.ContainsFunc(stages, func(s stage) bool { return s.PackageName == "" || s.Version == "" }) {
+	type item struct{ ID, PackageName, Version, Shasum string }
+	var items []item
+	err = json.Unmarshal([]byte(output), &items)
+	if err != nil || slices.ContainsFunc(items, func(s item) bool { return s.PackageName == "" || s.Version == "" }) {
 		return nil, fmt.Errorf("%s has printed %.200q, which is not a list of stages", list.args[0], p.printable(output))
 	}
-	for _, s := range stages {
-		specs = append(specs, s.PackageName+"@"+s.Version)
+	for _, s := range items {
+		stages = append(stages, stage{spec: s.PackageName + "@" + s.Version, id: s.ID, digest: s.Shasum})
 	}
-	return specs, nil
+	return stages, nil
 }
 
 // publishArgs returns the arguments with which npm or pnpm uploads an archive.

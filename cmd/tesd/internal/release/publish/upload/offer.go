@@ -101,8 +101,8 @@ func (a *artifact) existsIn(ctx context.Context, ask func() (Offer, error)) (boo
 		return false, a.refusal
 	}
 	// The stages come first, so that an approval between the two questions hides nothing.
-	if staged, err := a.awaitsApproval(ctx); staged || err != nil {
-		return staged, err
+	if s, err := a.findStage(ctx); s != nil || err != nil {
+		return s != nil, err
 	}
 	if finder, ok := a.manager.(versionFinder); ok {
 		return finder.exists(ctx)

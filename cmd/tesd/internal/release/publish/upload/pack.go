@@ -93,6 +93,7 @@ func (b *Batch) Pack(ctx context.Context, o PackOptions) ([]Archive, error) {
 	for i, a := range b.artifacts() {
 		a.folder = filepath.Join(o.Dir, fmt.Sprint(i))
 		a.files = nil
+		a.isUploaded = false
 		if err := os.Mkdir(a.folder, 0o777); err != nil {
 			return nil, err
 		}

@@ -77,6 +77,8 @@ func (p pnpm) asksForProvenance(ctx context.Context) bool {
 
 func (p pnpm) offer(ctx context.Context) (Offer, error) { return p.offerBy(ctx, p) }
 
+func (p pnpm) stored(ctx context.Context) ([]storedArchive, error) { return p.storedBy(ctx, p) }
+
 // view names only the registry of the manifest. Whether a setting for the scope beats that one depends on the version of
 // pnpm, which decides for --registry as it does for the upload.
 func (p pnpm) view(ctx context.Context, selector string, fields ...string) (string, error) {
@@ -98,7 +100,7 @@ func (p pnpm) checkStaging(ctx context.Context) error {
 }
 
 // listStages chooses the registry as [pnpm.view] does.
-func (p pnpm) listStages(ctx context.Context, _ index) ([]string, error) {
+func (p pnpm) listStages(ctx context.Context, _ index) ([]stage, error) {
 	args := append([]string{"stage", "list", p.Name, "--json"}, flag("registry", cmp.Or(p.ownScopeRegistry(), p.ownRegistry()))...)
 	list, err := p.registryCommand(ctx, args...)
 	if err != nil {

@@ -3,7 +3,6 @@ package upload
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -13,7 +12,6 @@ import (
 	"strings"
 
 	"deps.dev/util/pypi"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -68,27 +66,40 @@ func (p poetry) exists(ctx context.Context) (bool, error) {
 	return slices.ContainsFunc(offer.Versions, p.isVersion), err
 }
 
-// offer searches the source that has the name of the repository. Poetry keeps the two addresses apart.
-//
-// Poetry would search all sources of the project and its default index, which must not learn the name of a private package.
-// So the search runs in an empty project with only that source.
-func (p poetry) offer(ctx context.Context) (Offer, error) {
+// source returns the source that has the name of the repository, or nothing for the default index.
+// Poetry keeps the two addresses apart.
+func (p poetry) source(ctx context.Context) (name, address string, err error) {
 	x, err := p.index(ctx)
-	if err != nil {
-		return Offer{}, err
+	if err != nil || x.name == "" {
+		return "", "", err
 	}
-	project := "[tool.poetry]\npackage-mode = false\n"
-	if x.name != "" {
-		sources := p.Manifest.All("tool", "poetry", "source")
-		i := slices.IndexFunc(sources, func(v *manifest.Value) bool { return v.Str("name") == x.name })
-		if i < 0 {
-			return Offer{}, fmt.Errorf("%w; add a source named %q to pyproject.toml", ErrNoIndex, x.name)
+	for _, source := range p.Manifest.All("tool", "poetry", "source") {
+		if source.Str("name") == x.name {
+			p.notePath(source.Str("url"))
+			return x.name, source.Str("url"), nil
 		}
-		p.notePath(sources[i].Str("url"))
-		project += fmt.Sprintf("source = [{name = %q, url = %q, priority = 'primary'}]\n", x.name, sources[i].Str("url"))
+	}
+	return "", "", fmt.Errorf("%w; add a source named %q to pyproject.toml", ErrNoIndex, x.name)
+}
+
+// emptyProject creates a folder for a look-up, with more lines for the table [tool.poetry]. In the
+// real project, Poetry would ask all sources and its default index, which must not learn the name
+// of a private package. The caller removes the folder.
+func (p poetry) emptyProject(ctx context.Context, lines string) (string, error) {
+	name, address, err := p.source(ctx)
+	if err != nil {
+		return "", err
+	}
+	project := "[tool.poetry]\npackage-mode = false\n" + lines
+	if name != "" {
+		project += fmt.Sprintf("source = [{name = %q, url = %q, priority = 'primary'}]\n", name, address)
 	}
 	localSettings, _ := os.ReadFile(p.path(path.Join(p.Dir, "poetry.toml"))) // most projects have none
-	dir, err := temporaryFolder(map[string]string{"pyproject.toml": project, "poetry.toml": string(localSettings)})
+	return temporaryFolder(map[string]string{"pyproject.toml": project, "poetry.toml": string(localSettings)})
+}
+
+func (p poetry) offer(ctx context.Context) (Offer, error) {
+	dir, err := p.emptyProject(ctx, "")
 	if err != nil {
 		return Offer{}, err
 	}
@@ -107,20 +118,11 @@ func (p poetry) offer(ctx context.Context) (Offer, error) {
 		return Offer{Versions: distinct(versions), Latest: highestFinal(version.PEP440{}, versions)}, nil
 	}
 	if err == nil && regexp.MustCompile(poetryUnanswered).MatchString(table) {
-		return Offer{}, fmt.Errorf("%w; the source %q wants other credentials for reading, or has no list of its projects", ErrNoIndex, x.name)
+		return Offer{}, fmt.Errorf("%w; the source of %s wants other credentials for reading, or has no list of its projects", ErrNoIndex, p.Name)
 	}
 	// Any other successful search counts as "absent", because its wording differs between versions of Poetry. If that is wrong,
 	// the index refuses the upload as a duplicate, and no rerun accepts a refusal of something that it cannot find.
 	return Offer{}, err
-}
-
-// listedFiles can only say that the index has no files, because Poetry lists versions.
-func (p poetry) listedFiles(ctx context.Context) ([]string, error) {
-	exists, err := p.exists(ctx)
-	if exists {
-		return nil, errors.ErrUnsupported
-	}
-	return nil, err
 }
 
 func (p poetry) pack(ctx context.Context, dir string, o packing) error {

@@ -90,6 +90,9 @@ func checkRuns(t *testing.T, root string, environ []string, want, wantDryRun str
 	})
 	t.Run("rerun", func(t *testing.T) {
 		b.IsSpent, b.log = true, ""
+		for _, p := range b.Packages {
+			p.IsAccepted = true // a fake tool lists every version
+		}
 		if err := b.pack(); err != nil {
 			t.Fatalf("got %v, want no error", err)
 		}

@@ -74,36 +74,46 @@ type Archive struct {
 }
 
 // Read reads a whole archive, and verifies its checksums.
-func Read(ctx context.Context, file string) (*Archive, error) {
-	format, ok := formatOf(file)
-	if !ok {
-		return nil, fmt.Errorf("%s is not a known kind of archive", filepath.Base(file))
-	}
-	f, err := os.Open(file)
-	if err != nil {
+func Read(ctx context.Context, file string) (_ *Archive, err error) {
+	a := &Archive{}
+	a.format, _ = formatOf(file) // walk reports an unknown one
+	if a.Size, err = walk(ctx, file, a.add); err != nil {
 		return nil, err
 	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return nil, err
-	}
-	stop := context.AfterFunc(ctx, func() { f.Close() }) // interrupts a long read
-	defer stop()
-
-	a := &Archive{Size: info.Size(), format: format}
-	err = format.walk(f, a.Size, a.add)
-	switch {
-	case ctx.Err() != nil:
-		return nil, context.Cause(ctx)
-	case err != nil:
-		return nil, fmt.Errorf("the archive %s is damaged: %w", filepath.Base(file), err)
-	case a.manifest == nil:
-		return nil, fmt.Errorf("the archive %s has no %s", filepath.Base(file), format.manifest)
+	if a.manifest == nil {
+		return nil, fmt.Errorf("the archive %s has no %s", filepath.Base(file), a.format.manifest)
 	}
 	slices.Sort(a.Files)
 	a.Files = slices.Compact(a.Files)
 	return a, nil
+}
+
+// walk visits the files of an archive, and returns its size.
+func walk(ctx context.Context, file string, visit visitor) (int64, error) {
+	format, ok := formatOf(file)
+	if !ok {
+		return 0, fmt.Errorf("%s is not a known kind of archive", filepath.Base(file))
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return 0, err
+	}
+	stop := context.AfterFunc(ctx, func() { f.Close() }) // interrupts a long read
+	defer stop()
+
+	err = format.walk(f, info.Size(), visit)
+	switch {
+	case ctx.Err() != nil:
+		return 0, context.Cause(ctx)
+	case err != nil:
+		return 0, fmt.Errorf("the archive %s is damaged: %w", filepath.Base(file), err)
+	}
+	return info.Size(), nil
 }
 
 // Manifest returns the text of the manifest in the archive.
