@@ -9,7 +9,7 @@ import (
 
 // TestScaffoldsUploadAsTheirTools checks that tesd uploads the packages that a package manager
 // would build or publish, in a workspace that the package manager has created itself. Where
-// tesd cannot tell whether an upload is meant, it warns, and its advice ends the warning.
+// tesd cannot tell whether an upload is meant, it refuses, and its advice ends that.
 //
 // Each workspace has the root shore, the library kelp, and the member vault, which is private.
 func TestScaffoldsUploadAsTheirTools(t *testing.T) {
@@ -29,8 +29,8 @@ func TestScaffoldsUploadAsTheirTools(t *testing.T) {
 		index      func(testing.TB) *indextest.Index
 		scaffold   string
 		judge      string // prints the packages
-		warning    string // if tesd has one for the scaffold
-		remedy     string // follows the advice of that warning
+		refusal    string // if tesd has one for the scaffold
+		remedy     string // follows the advice of that refusal
 	}{
 		{name: "bare root", tool: "uv", index: indextest.Python, scaffold: "uv init --bare" + uvMembers, judge: uvJudge},
 		{name: "root with a script", tool: "uv", index: indextest.Python, scaffold: "uv init --no-package" + uvMembers, judge: uvJudge},
@@ -40,7 +40,7 @@ func TestScaffoldsUploadAsTheirTools(t *testing.T) {
 			scaffold: "uv init --package" + uvMembers + `
 				printf '[tool.uv.build-backend]\nsource-include = ["p/**"]\n' >> pyproject.toml`,
 			judge:   uvJudge,
-			warning: "p/vault. Exclude those folders", remedy: `echo 'source-exclude = ["p/vault"]' >> pyproject.toml`,
+			refusal: "p/vault. Exclude those folders", remedy: `echo 'source-exclude = ["p/vault"]' >> pyproject.toml`,
 		},
 		{name: "virtual root", tool: "cargo", index: indextest.Cargo, scaffold: "touch Cargo.toml" + cargoMembers, judge: cargoJudge},
 		{name: "crate in the root", tool: "cargo", index: indextest.Cargo, scaffold: "cargo init --lib" + cargoMembers, judge: cargoJudge},
@@ -55,7 +55,7 @@ func TestScaffoldsUploadAsTheirTools(t *testing.T) {
 			scaffold: `npm init -y; npm init -y -w p/kelp -w p/vault; npm pkg set private=true --json -w vault
 				touch p/kelp/index.js p/vault/index.js`,
 			judge:   `npm publish --workspaces --dry-run | grep '^+'`,
-			warning: "the files of private packages: p/vault", remedy: "npm pkg set private=true --json",
+			refusal: "the files of private packages: p/vault", remedy: "npm pkg set private=true --json",
 		},
 		{
 			name: "workspace", tool: "pnpm", index: indextest.EmptyNPM,
@@ -63,7 +63,7 @@ func TestScaffoldsUploadAsTheirTools(t *testing.T) {
 				for dir in p/kelp p/vault; do (mkdir -p $dir; cd $dir; pnpm init --no-init-package-manager; touch index.js); done
 				(cd p/vault; npm pkg set private=true --json)`,
 			judge:   `pnpm publish --recursive --dry-run --no-git-checks`,
-			warning: "the files of private packages: p/vault", remedy: "npm pkg set 'files[]=index.js'",
+			refusal: "the files of private packages: p/vault", remedy: "npm pkg set 'files[]=index.js'",
 		},
 	} {
 		t.Run(c.tool+"/"+c.name, func(t *testing.T) {
@@ -72,8 +72,8 @@ func TestScaffoldsUploadAsTheirTools(t *testing.T) {
 			p := newProject(t, c.index(t))
 			p.sh("git init -qb main shore; cd shore\n" + c.scaffold + `
 				printf '%s\n' node_modules target >> .gitignore; git add -A; git commit -qm 'feat: start'`)
-			if c.warning != "" {
-				p.sh("cd shore; tesd publish --upload --dry-run; "+c.remedy+"; git commit -qam 'chore: repair'", c.warning)
+			if c.refusal != "" {
+				p.sh("cd shore; if tesd publish --upload --dry-run; then exit 1; fi; "+c.remedy+"; git commit -qam 'chore: repair'", c.refusal)
 			}
 
 			p.sh(`cd shore; tesd publish --upload --dry-run -o table > ../ours 2> ../log || { cat ../log; exit 1; }

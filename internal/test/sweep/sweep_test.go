@@ -66,7 +66,7 @@ func TestPlantedBugs(t *testing.T) {
 		},
 		{
 			name: "a failed look-up means absent",
-			file: "publish/upload/node_offer.go", right: "failedWith(err, nodeAbsent)", wrong: "err != nil",
+			file: "publish/upload/node_catalog.go", right: "failedWith(err, nodeAbsent)", wrong: "err != nil",
 			scenario: "version in the index", kind: "npm view --json", verdict: "upload ui@1.1.0",
 		},
 	} {

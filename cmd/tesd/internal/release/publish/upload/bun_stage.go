@@ -22,10 +22,6 @@ func (b stagingBun) index(ctx context.Context) (index, error) {
 	return x, nil
 }
 
-func (b stagingBun) offer(ctx context.Context) (Offer, error) { return b.offerBy(ctx, b) }
-
-func (b stagingBun) stored(ctx context.Context) ([]storedArchive, error) { return b.storedBy(ctx, b) }
-
 // view asks npm too, because Bun may read other settings than [stagingBun.index] does.
 func (b stagingBun) view(ctx context.Context, selector string, fields ...string) (string, error) {
 	x, err := b.index(ctx)

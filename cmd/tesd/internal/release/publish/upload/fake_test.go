@@ -424,14 +424,14 @@ func writeFile(t *testing.T, dir, name, text string) {
 	}
 }
 
-// TestUnpackagedMember checks that a member of a uv workspace that uv would not build gets a warning.
+// TestUnpackagedMember checks that a member of a uv workspace that uv would not build is refused.
 // The real uv would have to download setuptools.
 func TestUnpackagedMember(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("the fake package managers are shell scripts")
 	}
 	bin := t.TempDir()
-	writeFile(t, bin, "uv", fakeTool)
+	writeFile(t, bin, "uv", strings.Replace(fakeTool, "mkdir a;", "mkdir a; touch a/main.py;", 1))
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 	for settings, want := range map[string]bool{"": true, "[build-system]\nrequires = ['uv_build']\n": false} {
 		root := t.TempDir()
@@ -442,8 +442,8 @@ func TestUnpackagedMember(t *testing.T) {
 
 		err := b.pack()
 
-		if err != nil || strings.Contains(b.log, "has no build system") != want {
-			t.Errorf("with %q: got %v and the log %q; want a warning: %t", settings, err, b.log, want)
+		if (err != nil) != want || want && !strings.Contains(err.Error(), "has no build system") {
+			t.Errorf("with %q: got %v; want a refusal: %t", settings, err, want)
 		}
 	}
 }

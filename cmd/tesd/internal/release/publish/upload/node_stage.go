@@ -24,8 +24,6 @@ var errStaged = errors.New("the version is already staged, or was published befo
 
 // A stager is a [manager] that can stage a version, which the index then hides until a maintainer approves it.
 type stager interface {
-	viewer
-
 	// spec returns NAME@VERSION as the index lists it.
 	spec() string
 
@@ -69,17 +67,17 @@ func (a *artifact) findStage(ctx context.Context) (*stage, error) {
 	return nil, nil
 }
 
-// storedArchives is like [manager.stored], but also finds the archive of a stage.
+// storedArchives is like [catalog.stored], but also finds the archive of a stage.
 func (a *artifact) storedArchives(ctx context.Context) ([]storedArchive, error) {
 	s, err := a.findStage(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if s == nil {
-		return a.stored(ctx)
+		return a.catalog().stored(ctx)
 	}
 	download := func(ctx context.Context, dir string) (string, error) {
-		return a.manager.(nodeManager).node().download(ctx, a.stager, dir, "stage", "download", s.id)
+		return a.catalog().(nodeCatalog).download(ctx, dir, "stage", "download", s.id)
 	}
 	return []storedArchive{{digest: s.digest, download: download}}, nil
 }

@@ -19,17 +19,32 @@ type Offer struct {
 	// Latest is what a plain install gets: npm's dist-tag "latest", or else the highest final
 	// version. It can be empty.
 	Latest string
+
+	lacksDistTag bool // an npm package has no dist-tag "latest"
 }
 
 // ErrOnlyLatest means that the package manager cannot list versions, as uv and Cargo cannot. The
 // [Offer] that comes with this error has a valid Latest.
 var ErrOnlyLatest = errors.New("the package manager can only name the latest version")
 
-// A versionFinder is a [manager] that needs a question of its own to find the version of its
-// artifact, because its offer is incomplete or lacks yanked versions.
-type versionFinder interface {
-	// exists reports whether the index has the version. The error can be [ErrNoIndex].
+// A catalog is the index of one artifact, as its package manager sees it. Each error can be
+// [ErrNoIndex].
+type catalog interface {
+	// offer returns what the index has of the package.
+	offer(ctx context.Context) (Offer, error)
+
+	// exists reports whether the index has the version, even if that is yanked.
 	exists(ctx context.Context) (bool, error)
+
+	// stored returns at least the archives of the version, which the index is known to have.
+	stored(ctx context.Context) ([]storedArchive, error)
+}
+
+func (a *artifact) catalog() catalog {
+	if v, isNode := a.manager.(viewer); isNode {
+		return nodeCatalog{v.node(), v}
+	}
+	return a.manager.(catalog)
 }
 
 // A keptOffer is an answer that the checks before the upload share.
@@ -70,12 +85,11 @@ func (b *Batch) offerOf(ctx context.Context, a *artifact) (Offer, error) {
 		return Offer{}, a.refusal
 	}
 	if a.kept == nil || !a.kept.from.isSameAs(a.destination) { // the build can choose another index
-		kept := &keptOffer{from: a.destination}
-		kept.err = b.patiently(ctx, a.pkg, func() (err error) {
-			kept.Offer, err = a.offer(ctx)
+		a.kept = &keptOffer{from: a.destination}
+		a.kept.err = b.patiently(ctx, a.pkg, func() (err error) {
+			a.kept.Offer, err = a.catalog().offer(ctx)
 			return err
 		})
-		a.kept = kept
 	}
 	return Offer{Versions: slices.Clone(a.kept.Versions), Latest: a.kept.Latest}, a.kept.err
 }
@@ -89,14 +103,15 @@ func (b *Batch) locateOther(ctx context.Context, a *artifact) {
 	}
 }
 
-// exists reports whether the index has the version now. If the upload is staged, a version that
-// awaits approval counts too.
-func (a *artifact) exists(ctx context.Context) (bool, error) {
-	return a.existsIn(ctx, func() (Offer, error) { return a.offer(ctx) })
-}
+// The ages that the answer of [Batch.exists] may have.
+const (
+	fresh = true
+	kept  = false
+)
 
-// existsIn is like exists, but takes the offer of an npm index from a function.
-func (a *artifact) existsIn(ctx context.Context, ask func() (Offer, error)) (bool, error) {
+// exists reports whether the index has the version. If the upload is staged, a version that awaits
+// approval counts too. Unless isFresh is set, an npm index is asked through [Batch.Offer].
+func (b *Batch) exists(ctx context.Context, a *artifact, isFresh bool) (bool, error) {
 	if a.refusal != nil {
 		return false, a.refusal
 	}
@@ -104,14 +119,10 @@ func (a *artifact) existsIn(ctx context.Context, ask func() (Offer, error)) (boo
 	if s, err := a.findStage(ctx); s != nil || err != nil {
 		return s != nil, err
 	}
-	if finder, ok := a.manager.(versionFinder); ok {
-		return finder.exists(ctx)
+	if c, isNode := a.catalog().(nodeCatalog); isNode && !isFresh {
+		return c.isIn(b.offerOf(ctx, a))
 	}
-	offer, err := ask()
-	if errors.Is(err, errOtherPrereleases) {
-		return false, nil
-	}
-	return slices.ContainsFunc(offer.Versions, a.manager.(nodeManager).node().isVersion), err
+	return a.catalog().exists(ctx)
 }
 
 // highestFinal returns the highest of some versions that is no pre-release, or "".

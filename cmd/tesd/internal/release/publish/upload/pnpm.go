@@ -75,10 +75,6 @@ func (p pnpm) asksForProvenance(ctx context.Context) bool {
 	return p.setting(ctx, p.settingsDir(), "provenance") == "true"
 }
 
-func (p pnpm) offer(ctx context.Context) (Offer, error) { return p.offerBy(ctx, p) }
-
-func (p pnpm) stored(ctx context.Context) ([]storedArchive, error) { return p.storedBy(ctx, p) }
-
 // view names only the registry of the manifest. Whether a setting for the scope beats that one depends on the version of
 // pnpm, which decides for --registry as it does for the upload.
 func (p pnpm) view(ctx context.Context, selector string, fields ...string) (string, error) {

@@ -65,7 +65,7 @@ func (b *Batch) proveEarlierUpload(ctx context.Context, a *artifact, o PackOptio
 		return nil
 	}
 	return b.patiently(ctx, a.pkg, func() error {
-		if exists, _ := a.exists(ctx); !exists {
+		if exists, _ := b.exists(ctx, a, fresh); !exists {
 			return nil
 		}
 		if a.files == nil { // its dependencies are uploaded, so every Cargo can pack it now

@@ -198,18 +198,22 @@ func walkZip(f *os.File, size int64, visit visitor) error {
 // Findings are the mistakes in an archive. Each refusal and warning is a sentence, often followed by advice.
 type Findings struct {
 	Refusals []string // the archive must not be uploaded
+	Defects  []string // like refusals, but a release that has begun may still finish
 	Warnings []string
 
 	// Only the public indexes refuse these, so the caller decides, which knows the index.
 	URLRequirements []string // the names of the Python requirements that are URLs
 	LacksRepository bool     // an npm package has no field "repository"
 
-	Needs     []Need   // what the users of an npm package download
-	Unbundled []string // the bundleDependencies that it lacks
+	Needs []Need // what the users of an npm package download
 }
 
 func (f *Findings) refuse(format string, args ...any) {
 	f.Refusals = append(f.Refusals, fmt.Sprintf(format, args...))
+}
+
+func (f *Findings) defect(format string, args ...any) {
+	f.Defects = append(f.Defects, fmt.Sprintf(format, args...))
 }
 
 func (f *Findings) warn(format string, args ...any) {

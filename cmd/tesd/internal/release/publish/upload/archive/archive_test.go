@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -59,7 +60,7 @@ func read(t *testing.T, name string, data []byte) (*archive.Archive, error) {
 
 const noFindings = ""
 
-// wantFindings inspects an archive of kelp 1.0.0. want matches all findings, each after "refusal: " or "warning: ".
+// wantFindings inspects an archive of kelp 1.0.0. want matches all findings, each after its kind, such as "refusal: ".
 func wantFindings(t *testing.T, want, name string, files ...string) {
 	t.Helper()
 	a, err := read(t, name, pack(t, name, files...))
@@ -70,6 +71,9 @@ func wantFindings(t *testing.T, want, name string, files ...string) {
 	var lines []string
 	for _, text := range findings.Refusals {
 		lines = append(lines, "refusal: "+text)
+	}
+	for _, text := range findings.Defects {
+		lines = append(lines, "defect: "+text)
 	}
 	for _, text := range findings.Warnings {
 		lines = append(lines, "warning: "+text)
@@ -94,6 +98,13 @@ func TestNodePackages(t *testing.T) {
 		// An archive without any of its entry points is refused. It gets a warning if it may still work.
 		{`"main": "dist/a.js"`, "src/a.ts", noCode + "dist/a.js"},
 		{`"main": "./dist/a"`, "dist/a.js", good},
+		{`"exports": {"import": "./a.mjs", "require": "./a.cjs"}`, "a.mjs", "defect: .*: a.cjs"},
+		{`"exports": {".": {"source": "./a.ts", "default": "./a.js"}, "./b": "./b.js"}`, "a.js", partial + "a.ts, b.js"},
+		{`"main": "a.ts", "publishConfig": {"main": "a.js"}`, "a.ts a.js", "defect: .* has ignored publishConfig.main"},
+		{`"main": "a.js", "publishConfig": {"main": "a.js"}`, "a.js", good},
+		{`"dependencies": {"reef": "1"}, "bundleDependencies": ["reef"]`, "", "defect: the archive lacks reef"},
+		{`"dependencies": {"reef": "1"}, "bundledDependencies": true`, "", "defect: the archive lacks reef"},
+		{`"dependencies": {"reef": "1"}, "bundleDependencies": true`, "node_modules/reef/index.js", good},
 		{`"main": "dist/"`, "dist/index.json", good},
 		{`"main": "dist"`, "dist/a.js", noCode + "dist"},
 		{`"main": "."`, "index.js", good},
@@ -162,10 +173,10 @@ func TestPythonPackages(t *testing.T) {
 	}
 }
 
-// TestWheelsWithoutCode checks that a wheel gets a warning if it declares a program, but has neither code nor a
+// TestWheelsWithoutCode checks that a wheel has a defect if it declares a program, but has neither code nor a
 // dependency that could provide it.
 func TestWheelsWithoutCode(t *testing.T) {
-	const program, noCode = "[console_scripts]\nkelp = kelp:main\n", "warning: the wheel has no code"
+	const program, noCode = "[console_scripts]\nkelp = kelp:main\n", "defect: the wheel has no code"
 	for _, c := range []struct{ name, entryPoints, requirement, file, want string }{
 		{name: "a console program", entryPoints: program, file: "kelp/py.typed", want: noCode},
 		{name: "a graphical program", entryPoints: "[gui_scripts]\r\nkelp=kelp:main", file: "kelp/py.typed", want: noCode},
@@ -226,5 +237,30 @@ func TestLargeFilesAreNotKept(t *testing.T) {
 		if allocated := after.TotalAlloc - before.TotalAlloc; err != nil || allocated > size/16 {
 			t.Errorf("reading %s allocates %d bytes, and gives %v", name, allocated, err)
 		}
+	}
+}
+
+// TestNeeds checks that the needs of an npm archive are what its users download.
+func TestNeeds(t *testing.T) {
+	const manifest = `{"name": "kelp", "version": "1.0.0",
+		"dependencies": {"bundled": "1", "old": "npm:@sea/reef@^1.0.0", "plain": "~2.0.0", "twice": "3"},
+		"optionalDependencies": {"twice": "4"},
+		"peerDependencies": {"host": "5", "maybe": "6"}, "peerDependenciesMeta": {"maybe": {"optional": true}},
+		"devDependencies": {"tool": "7"}}`
+	a, err := read(t, "a.tgz", pack(t, "a.tgz", "package.json", manifest, "node_modules/bundled/index.js", ""))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	got := a.Inspect("kelp", "1.0.0").Needs
+
+	want := []archive.Need{
+		{Name: "@sea/reef", Range: "^1.0.0"},
+		{Name: "plain", Range: "~2.0.0"},
+		{Name: "twice", Range: "4", IsOptional: true},
+		{Name: "host", Range: "5"},
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

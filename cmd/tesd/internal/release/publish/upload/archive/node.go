@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"maps"
 	"path"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -38,6 +39,7 @@ func inspectNode(a *Archive, name, want string) (f Findings) {
 	}
 	a.inspectEntryPoints(m, &f)
 	a.inspectRanges(m, &f)
+	inspectOverrides(m, &f)
 	a.inspectNeeds(m, &f)
 	f.LacksRepository = textsIn(m["repository"]) == nil
 	return f
@@ -77,14 +79,45 @@ func (a *Archive) inspectEntryPoints(m nodeManifest, f *Findings) {
 		note(path.Clean(program), a.has(path.Join(".", program)))
 	}
 
+	isMissing := func(name string) bool { return slices.Contains(missing, path.Clean(name)) }
 	switch {
 	case missing == nil:
+	case usable && !a.hasInstallScript(m) && slices.ContainsFunc(essentialFiles(m), isMissing):
+		f.defect("the archive lacks these files, which main, exports or bin name: %s. "+
+			`Build them with --build SCRIPT or the setting publish.build, add them to "files", or remove their entries`, phrase.List(missing))
 	case usable || a.hasInstallScript(m):
 		f.warn("the archive lacks these files, which main, exports or bin name: %s", phrase.List(missing))
 	default:
 		f.refuse("the archive has no code, because it lacks every file that main, exports or bin name: %s. "+
 			`Build them with --build SCRIPT or the setting publish.build, or add them to "files". `+
 			"If the build writes the package to another folder, give it an upload command in tesd.yaml that publishes that folder", phrase.List(missing))
+	}
+}
+
+// essentialFiles returns the programs of a package, and the files that Node.js loads for its bare
+// name. Other exports can be meant only for the workspace, as with the condition "source".
+func essentialFiles(m nodeManifest) []string {
+	files := textsIn(m["bin"])
+	for pending := []any{m["exports"]}; len(pending) > 0; pending = pending[1:] {
+		switch target := pending[0].(type) {
+		case string:
+			files = append(files, target)
+		case map[string]any:
+			pending = append(pending, target["."], target["node"], target["import"], target["require"], target["default"])
+		}
+	}
+	return files
+}
+
+// inspectOverrides finds entry points in publishConfig that the package manager has not applied.
+// pnpm, Yarn and Lerna copy them to the top of the manifest, but npm does not.
+func inspectOverrides(m nodeManifest, f *Findings) {
+	for _, field := range []string{"main", "exports", "bin"} {
+		wanted := m.object("publishConfig")[field]
+		if wanted != nil && !reflect.DeepEqual(wanted, m[field]) {
+			f.defect("the package manager has ignored publishConfig.%s, so users would get the field %[1]s of the sources. "+
+				"Move that value to the top of package.json, or upload with pnpm or Yarn", field)
+		}
 	}
 }
 
@@ -185,7 +218,8 @@ func (a *Archive) inspectNeeds(m nodeManifest, f *Findings) {
 			case field == "peerDependencies" && m.object("peerDependenciesMeta").object(name)["optional"] == true:
 			case field == "dependencies" && m.object("optionalDependencies")[name] != nil: // that entry wins
 			case field == "dependencies" && (bundle == true || slices.Contains(textsIn(bundle), name)):
-				f.Unbundled = append(f.Unbundled, name)
+				f.defect("the archive lacks %s, which bundleDependencies names, so users would not get it. "+
+					"Remove it from that field, or install it in the package's own node_modules", name)
 			default:
 				f.Needs = append(f.Needs, need)
 			}

@@ -25,7 +25,7 @@ func inspectPython(a *Archive, name, version string) (f Findings) {
 		}
 	}
 	if a.declaresPrograms() && !a.hasModules() && fields["requires-dist"] == nil {
-		f.warn("the wheel has no code, because it declares programs but has neither modules nor dependencies. " +
+		f.defect("the wheel has no code, because it declares programs but has neither modules nor dependencies. " +
 			"Correct the settings that tell the build backend which files to include")
 	}
 	return f

@@ -20,11 +20,19 @@ var errOtherPrereleases = errors.New("the index has only pre-releases, which the
 
 // A viewer is a [nodeManager], seen as a client of its registry.
 type viewer interface {
+	nodeManager
+
 	// view returns some fields of the version that a dist-tag or a range selects, in JSON.
 	view(ctx context.Context, selector string, fields ...string) (string, error)
 
 	index(ctx context.Context) (index, error)
 	settingsDir() string
+}
+
+// A nodeCatalog is the [catalog] of an npm package.
+type nodeCatalog struct {
+	nodePackage
+	client viewer
 }
 
 // A nodeView is what the package managers print about a version:
@@ -37,21 +45,22 @@ type nodeView struct {
 	Dist     struct{ Integrity, Shasum string } // the digests of the archive
 }
 
-// offerBy lists the versions of the package. The package managers describe a package only through
+// offer lists the versions of the package. The package managers describe a package only through
 // one of its versions, so one without the dist-tag "latest" takes a second question.
-func (p nodePackage) offerBy(ctx context.Context, v viewer) (Offer, error) {
-	found, err := p.readView(v.view(ctx, LatestTag, "versions", "dist-tags"))
+func (c nodeCatalog) offer(ctx context.Context) (Offer, error) {
+	found, err := c.readView(c.client.view(ctx, LatestTag, "versions", "dist-tags"))
 	latest := cmp.Or(found.Tags[LatestTag], found.Version) // Bun 1.3 prints no dist-tags
 	if errors.Is(err, errOtherPrereleases) {
 		// A range accepts only the pre-releases of the final versions that it mentions.
-		final, _, _ := strings.Cut(p.listedVersion(), "-")
-		found, err = p.readView(v.view(ctx, ">=0.0.0-0 || >="+final+"-0", "versions", "dist-tags"))
+		final, _, _ := strings.Cut(c.listedVersion(), "-")
+		found, err = c.readView(c.client.view(ctx, ">=0.0.0-0 || >="+final+"-0", "versions", "dist-tags"))
 	}
-	return Offer{Versions: found.Versions, Latest: cmp.Or(latest, highestFinal(version.SemVer{}, found.Versions))}, err
+	highest := highestFinal(version.SemVer{}, found.Versions)
+	return Offer{Versions: found.Versions, Latest: cmp.Or(latest, highest), lacksDistTag: latest == ""}, err
 }
 
 // readView decodes the result of [viewer.view]. The view is empty if the registry lacks the package.
-func (p nodePackage) readView(output string, err error) (nodeView, error) {
+func (c nodeCatalog) readView(output string, err error) (nodeView, error) {
 	switch {
 	case failedWith(err, nodeOtherVersions), err == nil && output == "": // npm can print nothing
 		return nodeView{}, errOtherPrereleases
@@ -69,30 +78,30 @@ func (p nodePackage) readView(output string, err error) (nodeView, error) {
 			return views[0], nil
 		}
 	}
-	return nodeView{}, fmt.Errorf("%s has printed %.200q, which is not a list of versions", p.manager().tool(), p.printable(output))
+	return nodeView{}, fmt.Errorf("%s has printed %.200q, which is not a list of versions", c.manager().tool(), c.printable(output))
 }
 
-// storedBy returns the archive of the version. The package manager names its digest, which is enough
+// stored returns the archive of the version. The package manager names its digest, which is enough
 // for most reruns. Only npm can download it.
-func (p nodePackage) storedBy(ctx context.Context, v viewer) ([]storedArchive, error) {
-	found, err := p.readView(v.view(ctx, p.listedVersion(), "versions", "dist"))
+func (c nodeCatalog) stored(ctx context.Context) ([]storedArchive, error) {
+	found, err := c.readView(c.client.view(ctx, c.listedVersion(), "versions", "dist"))
 	download := func(ctx context.Context, dir string) (string, error) {
-		return p.download(ctx, v, dir, "pack", p.spec(), "--ignore-scripts", "--prefer-online")
+		return c.download(ctx, dir, "pack", c.spec(), "--ignore-scripts", "--prefer-online")
 	}
 	return []storedArchive{{digest: cmp.Or(found.Dist.Integrity, found.Dist.Shasum), download: download}}, err
 }
 
 // download runs a command of npm that writes an archive from the index of the upload into the empty
 // folder dir. The command line lacks a login in the address, which every user could see there.
-func (p nodePackage) download(ctx context.Context, v viewer, dir string, args ...string) (string, error) {
-	x, err := v.index(ctx)
+func (c nodeCatalog) download(ctx context.Context, dir string, args ...string) (string, error) {
+	x, err := c.client.index(ctx)
 	if err != nil {
 		return "", err
 	}
-	args = slices.Concat([]string{"npm"}, args, p.registryFlags(index{address: withoutLogin(x.address)}))
-	args = append(args, "--force", "--prefix="+p.path(v.settingsDir()))
+	args = slices.Concat([]string{"npm"}, args, c.registryFlags(index{address: withoutLogin(x.address)}))
+	args = append(args, "--force", "--prefix="+c.path(c.client.settingsDir()))
 	env := []string{"npm_config_min_release_age=0", "npm_config_pack_destination=" + dir}
-	if _, err := p.query(ctx, withShortRetries(command{dir: dir, args: args, env: env})); err != nil {
+	if _, err := c.query(ctx, withShortRetries(command{dir: dir, args: args, env: env})); err != nil {
 		return "", err
 	}
 	files, err := os.ReadDir(dir)
@@ -102,8 +111,13 @@ func (p nodePackage) download(ctx context.Context, v viewer, dir string, args ..
 	return filepath.Join(dir, files[0].Name()), nil
 }
 
-// isVersion reports whether a version in the registry is that of the package. Yarn uploads a
-// version with its padding.
-func (p nodePackage) isVersion(text string) bool {
-	return version.WithoutPadding(version.WithoutBuild(text)) == p.listedVersion()
+func (c nodeCatalog) exists(ctx context.Context) (bool, error) { return c.isIn(c.offer(ctx)) }
+
+// isIn reports whether an offer has the version, which Yarn uploads with its padding.
+func (c nodeCatalog) isIn(offer Offer, err error) (bool, error) {
+	if errors.Is(err, errOtherPrereleases) {
+		return false, nil
+	}
+	isOurs := func(v string) bool { return version.WithoutPadding(version.WithoutBuild(v)) == c.listedVersion() }
+	return slices.ContainsFunc(offer.Versions, isOurs), err
 }
