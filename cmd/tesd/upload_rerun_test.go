@@ -20,7 +20,7 @@ func TestRerunWithRealTools(t *testing.T) {
 		"npm":    {index: npm},
 		"pnpm":   {index: npm, install: "pnpm install"},
 		"yarn":   {index: npm, install: "yarn install"},
-		"bun":    {index: npm},
+		"bun":    {index: npm, install: "bun install"},
 		"cargo":  {index: indextest.Cargo},
 		"uv":     {index: indextest.Python},
 		"poetry": {index: indextest.Python},
@@ -35,6 +35,7 @@ func TestRerunWithRealTools(t *testing.T) {
 
 			// The remote refuses the tags, so the run fails after its uploads.
 			p.sh(prepare+`git init -q --bare -b main ../origin; git remote add origin ../origin; git push -q origin main
+				mkdir -p ../origin/hooks
 				printf '#!/bin/sh\ncase $1 in refs/tags/*) exit 1; esac\n' > ../origin/hooks/update; chmod +x ../origin/hooks/update
 				if tesd publish --offline --upload --push; then exit 1; fi`, "@2.0.0 with "+tool)
 
