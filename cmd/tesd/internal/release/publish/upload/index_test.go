@@ -217,8 +217,8 @@ func TestEmptyPasswordOfUV(t *testing.T) {
 	}
 }
 
-// TestPythonIndexThatCannotBeAsked checks that a rerun uploads the missing source archive, with a warning, although it
-// cannot look up which files the index has.
+// TestPythonIndexThatCannotBeAsked checks that a rerun which cannot compare the wheel in the index
+// uploads the missing source archive, once a person has accepted the version.
 func TestPythonIndexThatCannotBeAsked(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -229,9 +229,9 @@ func TestPythonIndexThatCannotBeAsked(t *testing.T) {
 	if err := b.pack(); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.upload(upload.Options{Rerun: true}); err != nil || !strings.Contains(b.log, "cannot confirm") || !strings.Contains(b.log, "warning: ") {
-		t.Fatalf("got %v after\n%s", err, b.log)
-	}
+	wantError(t, b.upload(upload.Options{Rerun: true}), "--accept-upload kelp@1.0.0")
+	b.Packages[0].IsAccepted = true
+	must(t, b.upload(upload.Options{Rerun: true}))
 	// This succeeds only if the index has the source archive.
 	f.sh("user", "echo kelp | uv pip compile --no-deps --no-binary kelp -")
 }

@@ -176,7 +176,11 @@ func (d *dryRunner) safeProgram(ctx context.Context, c *Checkout, upload command
 	if program == "" {
 		return ""
 	}
-	version, err := c.sharedQuery(ctx, command{dir: upload.dir, args: []string{program, "--version"}, env: []string{beBun}})
+	dir := upload.dir
+	if tool == "bun" { // it never switches, so all packages share the answer
+		dir = "."
+	}
+	version, err := c.sharedQuery(ctx, command{dir: dir, args: []string{program, "--version"}, env: []string{beBun}})
 	release, _, _ := strings.Cut("v"+version, "-") // 13.0.0-rc.0 is too new, although it sorts below 13
 	if err != nil || semver.Compare("v"+version, d.oldest) < 0 || semver.Compare(release, d.tooNew) >= 0 {
 		return ""
