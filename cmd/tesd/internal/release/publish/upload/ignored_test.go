@@ -39,7 +39,7 @@ func TestManifestNamesIgnoredFiles(t *testing.T) {
 		"the file in files":           {files: with(`"files": ["a.log"]`), built: files{"a.log": "1"}},
 		"nested exports":              {files: with(`"exports": {".": {"import": ["./dist/a.js"]}}`), built: dist},
 		"a map of programs":           {files: with(`"bin": {"a": "dist/a.js"}`), built: dist},
-		"module in publishConfig":       {files: with(`"publishConfig": {"module": "dist/a.js"}`), built: dist},
+		"module in publishConfig":     {files: with(`"publishConfig": {"module": "dist/a.js"}`), built: dist},
 		"a wildcard":                  {files: with(`"files": ["*", "*.log"]`), built: files{"a.log": "1"}, wantRefusal: readyLine + `["a.log"]`},
 		"a folder with a longer name": {files: with(`"files": ["distant"]`), built: dist, wantRefusal: readyLine},
 		"a tracked parent": {

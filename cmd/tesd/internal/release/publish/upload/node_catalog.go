@@ -56,10 +56,10 @@ func (c nodeCatalog) offer(ctx context.Context) (Offer, error) {
 		found, err = c.readView(c.client.view(ctx, ">=0.0.0-0 || >="+final+"-0", "versions", "dist-tags"))
 	}
 	highest := highestFinal(version.SemVer{}, found.Versions)
-	return Offer{Versions: found.Versions, Latest: cmp.Or(latest, highest), lacksDistTag: latest == ""}, err
+	return Offer{Versions: found.Versions, Latest: cmp.Or(latest, highest)}, err
 }
 
-// readView decodes the result of [viewer.view]. The view is empty if the registry lacks the package.
+// readView decodes the result of [viewer.view]. It is empty if the registry lacks the package.
 func (c nodeCatalog) readView(output string, err error) (nodeView, error) {
 	switch {
 	case failedWith(err, nodeOtherVersions), err == nil && output == "": // npm can print nothing

@@ -19,8 +19,6 @@ type Offer struct {
 	// Latest is what a plain install gets: npm's dist-tag "latest", or else the highest final
 	// version. It can be empty.
 	Latest string
-
-	lacksDistTag bool // an npm package has no dist-tag "latest"
 }
 
 // ErrOnlyLatest means that the package manager cannot list versions, as uv and Cargo cannot. The
