@@ -16,7 +16,7 @@ import (
 // readProposal reads [plan.ProposalFile]. It returns nil if there is no proposal.
 func (c *Checkout) readProposal() (plan.Proposal, error) {
 	content, err := c.readFile(plan.ProposalFile)
-	if content == nil || err != nil {
+	if len(content) == 0 || err != nil { // "git restore" empties a file that was only marked for adding
 		return c.presumed, err
 	}
 	return plan.ParseProposal(content)
@@ -57,13 +57,14 @@ func (c *Checkout) readOpenProposal(ctx context.Context, pr *plan.Project, pinne
 	open := make(plan.Proposal)
 	for _, p := range pr.Packages {
 		entry, isListed := pr.Proposal[p.ID]
-		if !isListed {
+		to := p.Parse(entry.To)
+		if !isListed || p.IgnoredTags.Has(to) || p.Disowns(to) { // it was released, and then withdrawn
 			continue
 		}
 		switch last := lastTag(pr, p, pinned[p]); {
 		case last.Version.Compare(p.Parse(entry.From)) <= 0:
 			open[p.ID] = entry
-		case last.Version.Compare(p.Parse(entry.To)) < 0:
+		case last.Version.Compare(to) < 0:
 			then, err := c.readPastEntry(ctx, p, last.Commit)
 			if err != nil {
 				return nil, err

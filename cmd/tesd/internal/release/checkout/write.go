@@ -52,12 +52,12 @@ func (c *Checkout) apply(ctx context.Context, e Edits, prepare Prepare, written 
 	return c.checkPrepared(e.Plan)
 }
 
-// trackRecords makes git track the new files that later plans depend on, even if it would ignore
-// them.
+// trackRecords makes git track the new files that later plans depend on, so that neither
+// an ignore rule nor "git commit -a" leaves them out.
 func (c *Checkout) trackRecords(ctx context.Context, e Edits) error {
 	for _, f := range e.Files {
 		isRecord := f.Path == plan.ProposalFile || path.Base(f.Path) == plan.KeepFile
-		if !isRecord || c.Repo == nil || !e.Plan.Bases.Workspace.WouldIgnore(f.Path) {
+		if !isRecord || c.Repo == nil || f.Old != nil {
 			continue
 		}
 		if err := c.Repo.Track(ctx, f.Path); err != nil {

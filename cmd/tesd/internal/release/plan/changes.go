@@ -48,7 +48,7 @@ type Changes struct {
 	Old OldFiles
 
 	// ReadOld, if set, returns further old files. The releases decide which ones are needed, and
-	// reading all in advance would be slow. It skips what it cannot read, so only warnings use it.
+	// reading all in advance would be slow. It skips what it cannot read.
 	ReadOld func(names []string) OldFiles
 
 	// Replaced has the section of [Base.Replaced] in the changelog of a package.

@@ -90,7 +90,7 @@ func (ch *checker) checkPeers() {
 	if problems != nil {
 		ch.refuse("%s.\nThat breaks the updates of users who have the old peer. Give %s a breaking change too. "+
 			"If the old peer still works, add the new major version to the range with \"||\".\n"+
-			"If users expect such updates, name both packages in the arguments, or %s.",
+			"If users expect such updates, name every package in the arguments, or %s.",
 			strings.Join(problems, ", and\n"), phrase.AllOf(sortedSet(dependents)), adviseUnchecked(lifts))
 	}
 }

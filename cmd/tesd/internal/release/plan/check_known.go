@@ -55,6 +55,7 @@ func (p *Plan) CheckLatest(all []Latest) error {
 		leavesLatest := r.New.IsPrerelease() || isHotfix || l.HasOwnTag
 		switch {
 		case r.knows(latest):
+		case latest.IsPrerelease() && !l.HasDistTags && !b.Last.IsZero(): // no plain install gets it
 		case r.isStated && !isBelow:
 		case leavesLatest && (r.isStated || !b.Last.IsZero()):
 		default:
@@ -67,7 +68,8 @@ func (p *Plan) CheckLatest(all []Latest) error {
 	}
 	return Conflictf("the latest version in the index is no release that this clone knows: %s.\n"+
 		"Fetch all branches and tags. If that release has no tag, tag the commit that has its code, and push the tag:\n  %s\n"+
-		"If the code of this commit should replace it, state a higher version with an argument of the form PACKAGE=VERSION.",
+		"If the code of this commit should replace it, state a higher version: in the manifest, in a Release-As footer, "+
+		"or with an argument of the form PACKAGE=VERSION.",
 		phrase.AllOf(sortedSet(problems)), strings.Join(sortedSet(tags), "\n  "))
 }
 
@@ -76,7 +78,8 @@ func (p *Plan) CheckLatest(all []Latest) error {
 func (r *Release) knows(v version.Version) bool {
 	b := r.Base
 	reservesName := b.Last.IsZero() && v.Part(0) == 0 && v.Part(1) == 0 && v.Compare(r.New) < 0
-	if v.IsZero() || reservesName || v.Compare(b.current()) <= 0 {
+	isInFiles := !b.raised && v.Compare(b.Declared) <= 0
+	if v.IsZero() || reservesName || isInFiles || v.Compare(b.Last) <= 0 {
 		return true
 	}
 	return b.Tags.Has(v) || b.Allocation(v) != nil || b.IgnoredTags.Has(v) || b.Disowns(v)

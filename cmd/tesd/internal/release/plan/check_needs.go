@@ -33,10 +33,10 @@ type Evidence struct {
 
 // An Offer is what an index has of a package.
 type Offer struct {
-	Versions []string // lowest first
-	Latest   string   // what a plain install gets; it can be empty
+	Versions []string
+	Latest   string // what a plain install gets; it can be empty
 
-	// IsPartial is set if Versions is unknown, and Latest is the highest final version.
+	// IsPartial is set if Versions is unknown, and no final version is above Latest.
 	IsPartial bool
 }
 

@@ -65,7 +65,7 @@ func (p *Plan) adviseOn(n need) string {
 		return fmt.Sprintf("If your build copies %s into %s, make it a development dependency. If %[2]s goes to no index, mark it as private too. "+
 			"If everybody may see %[1]s, make it public, and release it.", n.Member, n.dependent)
 	case n.cause == isAwaited:
-		return fmt.Sprintf("%s@%s is released. If it is staged, approve it first, and if it was only just uploaded, wait for the index. "+
+		return fmt.Sprintf("%s@%s is tagged or recorded. If it is staged, approve it first, and if it was only just uploaded, wait for the index. "+
 			"If it was never uploaded, %s.", on, n.version, p.adviseOnChange([]string{on.ID}))
 	case n.cause == isPrerelease && p.CouldBePrerelease():
 		return "Release a final version of " + on.ID + " first. To make them all pre-releases instead, use a branch in publish.preid, or pass --preid."
@@ -98,7 +98,7 @@ func (p *Plan) adviseOnMissing(missing []need) string {
 	if members != nil {
 		release := "To release what is missing, " + p.adviseOnChange(sortedSet(members))
 		if !slices.Contains(arguments, "") {
-			release += ", or first publish " + phrase.ShellCommand(sortedSet(arguments)...)
+			release += ", or first run your command with the arguments " + phrase.ShellCommand(sortedSet(arguments)...)
 		}
 		advice = append(advice, release+".")
 	}

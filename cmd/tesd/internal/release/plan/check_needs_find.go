@@ -44,7 +44,7 @@ func (p *Plan) findUnmet(e Evidence) (unmet []need) {
 
 // openNeeds returns the needs of a package that the run does not meet by itself.
 func (f needFinder) openNeeds(b *Base) (open []need) {
-	for _, own := range b.Needs(f.Packed[b.ID]) {
+	for _, own := range f.Workspace.Needs(b.Package.Package, f.Packed[b.ID]) {
 		n := need{Need: own, dependent: b, release: f.run[b]}
 		if n.On != nil {
 			n.member = f.target(n.Dependency)

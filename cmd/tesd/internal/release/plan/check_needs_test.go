@@ -71,20 +71,32 @@ func TestMissingMembers(t *testing.T) {
 		"chain": {
 			given: firstRelease(chain),
 			want: lacksB + lacksC + "If such a version is published, fetch all tags, tag that release, or set a baseline in tesd.yaml.\n" +
-				`To release what is missing, add a "feat" commit that changes b and c, or first publish b=1.0.0 c=2.0.0.` + "\n" +
+				`To release what is missing, add a "feat" commit that changes b and c, or first run your command with the arguments b=1.0.0 c=2.0.0.` + "\n" +
 				"If that is right for your users, add b to packages.a.unchecked-dependencies in tesd.yaml. " +
 				"For one run, pass --unchecked-dependency b, or in a pipeline set TESD_UNCHECKED_DEPENDENCY=b.",
 		},
 		"cycle": {
 			given: firstRelease(setPackages("a 1.0.0 needs:b:*", "b 1.0.0 needs:c:*", "c 2.0.0 peer:b:*")),
-			want:  "first publish b=1.0.0 c=2.0.0",
+			want:  "with the arguments b=1.0.0 c=2.0.0",
 		},
 		"changesets":       {given: firstRelease(writeFile(".changeset/x.md", "---\na: minor\n---\nx")), want: "add a changeset for b,"},
 		"arguments":        {given: firstRelease(pass("a=minor")), want: "changes b and publish without naming packages"},
 		"formerly private": {given: firstRelease(released("b@1.0.0", private)), want: "needs b, which was private at its last release"},
-		"only zeros":       {given: firstRelease(setPackages("a 1.0.0 needs:b:0.0.0", "b 0.0.0")), want: onlyChange},
-		"ignored tag":      {given: firstRelease(taggedElsewhere("b@1.0.0"), configure(`ignore-tags: ["b@*"]`)), want: lacksB},
-		"placeholder":      {given: firstRelease(configure("version-from: tags")), want: onlyChange},
+		"formerly private crate": {
+			given: scenario{
+				files: map[string]string{
+					"Cargo.toml":   "workspace.members = ['x', 'y']",
+					"x/Cargo.toml": "package = {name = 'x', version = '1.0.0'}\ndependencies.y = {path = '../y', version = '1'}",
+					"y/Cargo.toml": "package = {name = 'y', version = '1.0.0'}",
+				},
+				history:       sinceTags("x@1.0.0 y@1.0.0", "x/x|feat: x"),
+				adjustChanges: fileAtCommit(0, "y/Cargo.toml", "package.publish = false"),
+			},
+			want: "needs y, which was private at its last release",
+		},
+		"only zeros":  {given: firstRelease(setPackages("a 1.0.0 needs:b:0.0.0", "b 0.0.0")), want: onlyChange},
+		"ignored tag": {given: firstRelease(taggedElsewhere("b@1.0.0"), configure(`ignore-tags: ["b@*"]`)), want: lacksB},
+		"placeholder": {given: firstRelease(configure("version-from: tags")), want: onlyChange},
 		"range that does not follow a placeholder": {
 			given: firstRelease(configure("version-from: tags"), setPackages("a 0.0.0 needs:b:^2.0.0", "b 0.0.0")),
 			want:  `Make sure that each range accepts the version that "tesd plan" shows`,
@@ -193,7 +205,7 @@ func TestNeedsWithEvidence(t *testing.T) {
 		},
 		"tagged, but not listed": {
 			given: firstRelease(tagged), index: map[string][]string{"npm/b": nil},
-			want: "b@1.0.0 is released. If it is staged, approve it first",
+			want: "b@1.0.0 is tagged or recorded. If it is staged, approve it first",
 		},
 		"tagged, and the job has no login": {given: firstRelease(tagged), index: map[string][]string{"npm/b": nil}, trustsKnown: true},
 		"tagged, and no listing":           {given: firstRelease(tagged)},
@@ -212,9 +224,12 @@ func TestNeedsWithEvidence(t *testing.T) {
 		},
 		"only the latest, which fits":          {given: firstRelease(), latest: new("1.2.0")},
 		"only the latest, above a fitting tag": {given: firstRelease(tagged), latest: new("2.0.0")},
-		"only the latest, below a fitting tag": {given: firstRelease(tagged), latest: new("0.9.0"), want: "b@1.0.0 is released"},
-		"no latest":                            {given: firstRelease(tagged), latest: new(""), want: "b@1.0.0 is released"},
+		"only the latest, below a fitting tag": {given: firstRelease(tagged), latest: new("0.9.0"), want: "b@1.0.0 is tagged"},
+		"no latest":                            {given: firstRelease(tagged), latest: new(""), want: "b@1.0.0 is tagged"},
 		"hook has removed a private member":    {given: firstRelease(hasHook, isPrivate), packed: workspace.Packed{}},
+		"hook has added a private member": {
+			given: firstRelease(setPackages("a 1.0.0", "b 1.0.0"), isPrivate), packed: workspace.Packed{"b": {"^1.0.0"}}, want: "which is private",
+		},
 		"hook has kept a private member": {
 			given: firstRelease(hasHook, isPrivate), index: map[string][]string{"npm/b": {"1.0.0"}}, packed: workspace.Packed{"b": {"*"}},
 			want: "which is private",

@@ -24,14 +24,11 @@ type move struct {
 	err     error      // why the package can have no version; a higher level may still resolve that
 }
 
-// hasExactVersion reports whether a package asks for a version, and not only for a level.
-func (p *planner) hasExactVersion(b *Base) bool {
-	return p.moves[b] != nil && !p.moves[b].exact.IsZero()
-}
-
 // hasStatedVersion reports whether an argument, a footer or the files give a package its version.
+// A version that tesd has counted for a pull request is not stated.
 func (p *planner) hasStatedVersion(b *Base) bool {
-	return b.raised || slices.ContainsFunc(p.intents[b], func(i intent.Intent) bool { return i.Exact != "" })
+	isExact := func(i intent.Intent) bool { return i.Exact != "" }
+	return b.raised && p.proposedLevel(b) == intent.None || slices.ContainsFunc(p.intents[b], isExact)
 }
 
 // ownMove returns what a package asks for, or nil. An argument comes first, then a raised version, then an exact

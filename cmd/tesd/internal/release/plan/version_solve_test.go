@@ -43,7 +43,7 @@ func TestNewMembers(t *testing.T) {
 		{
 			name: "older than the last release", packages: packages, history: history,
 			adjustChanges: fileAtCommit(0, "b/package.json", "{}"),
-			want:          "a@1.1.0", refusal: "first publish b=0.2.0",
+			want:          "a@1.1.0", refusal: "with the arguments b=0.2.0",
 		},
 	})
 

@@ -41,10 +41,11 @@ func (p *proposer) propose(ctx context.Context) (url string, err error) {
 		p.Logf("the release pull request has been edited, so it is not updated. Merge it, or close it to get a new one")
 		return open.URL, nil
 	}
+	if p.given.WithoutFlags != nil {
+		p.Logf("a flag lifts no refusal of a proposal, because the job of the merge may lack it; use its setting or its variable")
+	}
 	next, err := p.commitProposal(ctx)
 	switch {
-	case err != nil && p.given.WithoutFlags != nil:
-		return "", fmt.Errorf("%w\nA flag lifts no refusal of a proposal, because the job of the merge may lack it. Use its setting or its variable.", err)
 	case err != nil:
 		return "", err
 	case next == nil && open == nil:

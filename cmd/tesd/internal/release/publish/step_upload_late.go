@@ -103,7 +103,10 @@ func (t tools) findLateUpload(ctx context.Context, p planner, s *situation) (*la
 		return nil, nil
 	}
 	// The warnings of this plan are not printed, because they are about versions that are released by now.
-	request := plan.Request{Arguments: plan.Arguments{Command: r.Command}, Pinned: r.Versions, Now: p.now, ExpectsUploads: true}
+	request := plan.Request{
+		Arguments: plan.Arguments{Command: r.Command}, Pinned: r.Versions, Now: p.now,
+		ExpectsUploads: true, Unchecked: p.unchecked,
+	}
 	made, err := c.MakePlan(ctx, s.project, request)
 	if err != nil {
 		return nil, err

@@ -3,8 +3,6 @@ package publish
 import (
 	"cmp"
 	"context"
-	"errors"
-	"strings"
 	"sync"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
@@ -25,25 +23,17 @@ func (m *packageManagers) ask(ctx context.Context, artifacts map[string]workspac
 	for key, a := range artifacts {
 		g.Go(func() error {
 			offer, err := m.batch.Offer(ctx, a)
-			isAbsent := err == nil && offer.Versions == nil
-			if err != nil && !errors.Is(err, upload.ErrOnlyLatest) || isAbsent && m.mayBeHidden(a) {
+			if err != nil {
 				return nil
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			offers[key] = plan.Offer{Versions: offer.Versions, Latest: offer.Latest, IsPartial: !isNPM(a) && offer.Versions == nil}
+			offers[key] = plan.Offer(offer)
 			return nil
 		})
 	}
 	g.Wait()
 	return offers
-}
-
-// mayBeHidden reports whether an index may deny a package only because the job cannot log in for
-// reading. Trusted publishing gives a token only for uploads, and only a scope can be restricted.
-func (m *packageManagers) mayBeHidden(a workspace.Artifact) bool {
-	mayBeRestricted := strings.HasPrefix(a.Name, "@") && a.Manifest.Str("publishConfig", "access") != "public"
-	return m.lacksLogin || mayBeRestricted && upload.HasIDToken(m.checkout.Repo.Getenv)
 }
 
 // checkLatest returns an error if a new release would ignore the latest version of its index.
@@ -78,14 +68,9 @@ func (m *packageManagers) evidence(ctx context.Context, archives []upload.Archiv
 		Packed: make(map[string]workspace.Packed),
 	}
 	for _, a := range archives {
-		if !a.IsNPM {
-			continue
+		if a.Needs != nil {
+			e.Packed[a.Package.ID] = a.Needs
 		}
-		packed := make(workspace.Packed)
-		for _, n := range a.Needs {
-			packed[n.Name] = append(packed[n.Name], n.Range)
-		}
-		e.Packed[a.Package.ID] = packed
 	}
 	return e
 }

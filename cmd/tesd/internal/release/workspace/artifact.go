@@ -74,7 +74,7 @@ func (p *Package) KeepsPlaceholder() bool {
 	return slices.ContainsFunc(p.members, func(m *member) bool { return m.placeholder })
 }
 
-// Placeholder returns that version, or "".
+// Placeholder returns the version that the manifest keeps if only the tags count, or "".
 func (p *Package) Placeholder() string { return p.members[0].written }
 
 // FillPlaceholders computes the files in which the packages that keep a placeholder have the given versions, by ID. They

@@ -111,9 +111,7 @@ func (c cargo) add(l *loader, dir, top string, content, root *manifest.Value) *m
 	}
 	m := l.add(dir, top, content.File, field("name"))
 	m.setVersion(field("version"))
-	publish := field("publish")
-	hasNoRegistry := publish != nil && publish.Text != "true" && len(publish.All()) == 0 // false, or an empty list
-	m.private = m.version == "" || hasNoRegistry
+	m.private = m.version == "" || namesNoRegistry(field("publish"))
 	for _, v := range content.All("package") {
 		if v.Str("workspace") == "true" && v.Key.Text != "version" {
 			m.inherits = append(m.inherits, declaration{root.File.Path, []string{"workspace", "package", v.Key.Text}})
@@ -137,6 +135,11 @@ func (c cargo) add(l *loader, dir, top string, content, root *manifest.Value) *m
 		}
 	}
 	return m
+}
+
+// namesNoRegistry reports whether the field "publish" of a crate is false, or an empty list.
+func namesNoRegistry(publish *manifest.Value) bool {
+	return publish != nil && publish.Text != "true" && len(publish.All()) == 0
 }
 
 // require fills in d from v, an entry of a dependency table, and adds d to m.

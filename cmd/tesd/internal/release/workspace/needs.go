@@ -28,13 +28,13 @@ type Packed map[string][]string
 
 // Needs returns the members that the users of a package download. For npm, the archive decides,
 // unless packed is nil.
-func (p *Package) Needs(packed Packed) (needs []Need) {
+func (w *Workspace) Needs(p *Package, packed Packed) (needs []Need) {
 	for _, m := range p.members {
 		if m.private && len(p.members) > 1 { // only its twin in another ecosystem is uploaded
 			continue
 		}
 		if packed != nil && m.ecosystem == (npm{}) {
-			needs = append(needs, m.packedNeeds(packed)...)
+			needs = append(needs, w.packedNeeds(m, packed)...)
 			continue
 		}
 		for _, d := range m.declared {
@@ -46,20 +46,27 @@ func (p *Package) Needs(packed Packed) (needs []Need) {
 	return needs
 }
 
-// packedNeeds returns the needs in the archive of m. The manifest only tells which names mean members.
-func (m *member) packedNeeds(packed Packed) (needs []Need) {
-	byName := make(map[string]*Dependency)
+// packedNeeds returns the needs in the archive of m. The manifest tells whether a name means a
+// member, unless a hook has added that name.
+func (w *Workspace) packedNeeds(m *member, packed Packed) (needs []Need) {
+	declared := make(map[string]*Dependency)
 	for _, d := range m.declared {
-		if m.refersToOther(d) && (d.Kind != Dev || byName[d.to.name] == nil) {
-			byName[d.to.name] = d
+		if d.to != nil && (d.Kind != Dev || declared[d.to.name] == nil) {
+			declared[d.to.name] = d
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(byName)) {
+	for _, name := range slices.Sorted(maps.Keys(packed)) {
 		for _, text := range packed[name] {
-			n := m.needOf(byName[name])
-			n.Text = text
-			n.IsPacked = true
-			needs = append(needs, n)
+			d := declared[name]
+			if to := w.find(m.ecosystem, m.root, name); d == nil && to != nil {
+				d = &Dependency{On: to.pkg, Range: text, at: m.at, to: to, remote: !ranges.NPM.Valid(text)}
+			}
+			if d != nil && m.refersToOther(d) {
+				n := m.needOf(d)
+				n.Text = text
+				n.IsPacked = true
+				needs = append(needs, n)
+			}
 		}
 	}
 	return needs

@@ -10,7 +10,7 @@ func (p *Package) HasBecomePublic(earlier []byte) bool {
 		}
 	}
 	project := pythonProject{root: parseContent(p.Manifest, earlier)}
-	return project.root.Str("private") == "true" || project.isPrivate()
+	return project.root.Str("private") == "true" || project.isPrivate() || namesNoRegistry(project.root.Get("package", "publish"))
 }
 
 // findPrivateDirs tells the root of each workspace where its private members are.

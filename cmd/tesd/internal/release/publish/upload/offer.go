@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/version"
@@ -19,11 +20,10 @@ type Offer struct {
 	// Latest is what a plain install gets: npm's dist-tag "latest", or else the highest final
 	// version. It can be empty.
 	Latest string
-}
 
-// ErrOnlyLatest means that the package manager cannot list versions, as uv and Cargo cannot. The
-// [Offer] that comes with this error has a valid Latest.
-var ErrOnlyLatest = errors.New("the package manager can only name the latest version")
+	// IsPartial is set if Versions is unknown, because uv and Cargo can only name one version.
+	IsPartial bool
+}
 
 // A catalog is the index of one artifact, as its package manager sees it. Each error can be
 // [ErrNoIndex].
@@ -60,7 +60,18 @@ func (b *Batch) Offer(ctx context.Context, wanted workspace.Artifact) (Offer, er
 	if a == nil {
 		return Offer{}, fmt.Errorf("%w; no package manager uploads %s", ErrNoIndex, wanted.Name)
 	}
-	return b.offerOf(ctx, a)
+	offer, err := b.offerOf(ctx, a)
+	if err == nil && offer.Versions == nil && !offer.IsPartial && a.mayBeHidden(b.checkout) {
+		return Offer{}, fmt.Errorf("%w; without a login, the index may hide %s", ErrNoIndex, a.Name)
+	}
+	return offer, err
+}
+
+// mayBeHidden reports whether an index may deny a package only because the job has no login for
+// reading. With trusted publishing, only an npm package with a scope can be restricted.
+func (a *artifact) mayBeHidden(c *Checkout) bool {
+	mayBeRestricted := strings.HasPrefix(a.Name, "@") && a.Manifest.Str("publishConfig", "access") != "public"
+	return c.isLoggedOut.Load() || c.reliesOnTrust.Load() && mayBeRestricted
 }
 
 // withName returns the artifact that has the name and the ecosystem of another one, or nil.
@@ -89,7 +100,7 @@ func (b *Batch) offerOf(ctx context.Context, a *artifact) (Offer, error) {
 			return err
 		})
 	}
-	return Offer{Versions: slices.Clone(a.kept.Versions), Latest: a.kept.Latest}, a.kept.err
+	return Offer{Versions: slices.Clone(a.kept.Versions), Latest: a.kept.Latest, IsPartial: a.kept.IsPartial}, a.kept.err
 }
 
 // locateOther is like [Batch.locate] for an artifact outside the batch. Its index must not get a

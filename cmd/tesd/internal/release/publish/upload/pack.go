@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload/archive"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
 
 // PackOptions configure [Batch.Pack].
@@ -48,8 +49,7 @@ type Archive struct {
 	Size    int64  // in bytes
 	Files   int    // how many it contains
 
-	IsNPM bool           // only then does Needs say what the archive needs
-	Needs []archive.Need // what its users download
+	Needs workspace.Packed // nil unless it is an npm package
 }
 
 // A PackError says why a package cannot be uploaded: its package manager could not pack it, or its archive is refused.

@@ -16,9 +16,9 @@ const (
 	npmExchangeLine   = `\nnpm verbose oidc .*`
 )
 
-// HasIDToken reports whether the job can use npm's trusted publishing, with which the upload itself obtains a token.
-func HasIDToken(getenv func(string) string) bool {
-	return getenv("ACTIONS_ID_TOKEN_REQUEST_URL") != "" || getenv("NPM_ID_TOKEN") != ""
+// hasIDToken reports whether the job can use trusted publishing, with which the upload itself obtains a token.
+func (p nodePackage) hasIDToken() bool {
+	return p.getenv("ACTIONS_ID_TOKEN_REQUEST_URL") != "" || p.getenv("NPM_ID_TOKEN") != ""
 }
 
 // checkLoginOrTrust returns an error if npm or pnpm has neither a valid token nor the trust of the registry. Both prefer
@@ -29,13 +29,14 @@ func (p nodePackage) checkLoginOrTrust(ctx context.Context, whoami command, tria
 	}
 	whoami.args = append(whoami.args, flag("registry", to.address)...)
 	loggedOut := p.checkLogin(ctx, whoami)
-	if !HasIDToken(p.getenv) {
+	if !p.hasIDToken() {
 		return loggedOut
 	}
 	untrusted := p.checkTrustedPublisher(ctx, whoami.args[0], trialDir, to)
 	if loggedOut == nil {
 		return nil
 	}
+	p.reliesOnTrust.Store(true)
 	return untrusted
 }
 

@@ -196,7 +196,7 @@ func TestRealPackageManagers(t *testing.T) {
 			b.wantMissing(true)
 			offer, err := b.Offer(t.Context(), artifact)
 			if tool == "uv" || tool == "cargo" {
-				if offer.Latest != "1.0.0" || !errors.Is(err, upload.ErrOnlyLatest) {
+				if offer.Latest != "1.0.0" || !offer.IsPartial || err != nil {
 					t.Errorf("Offer() = %+v, %v; want only the latest version, 1.0.0", offer, err)
 				}
 			} else if offer.Latest != "1.0.0" || !slices.Equal(offer.Versions, []string{"1.0.0"}) || err != nil {

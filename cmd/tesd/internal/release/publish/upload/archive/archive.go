@@ -205,7 +205,7 @@ type Findings struct {
 	URLRequirements []string // the names of the Python requirements that are URLs
 	LacksRepository bool     // an npm package has no field "repository"
 
-	Needs []Need // what the users of an npm package download
+	Needs map[string][]string // the ranges of what the users of an npm package download, by name
 }
 
 func (f *Findings) refuse(format string, args ...any) {

@@ -7,6 +7,7 @@ import (
 	"compress/gzip"
 	"errors"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -254,13 +255,8 @@ func TestNeeds(t *testing.T) {
 
 	got := a.Inspect("kelp", "1.0.0").Needs
 
-	want := []archive.Need{
-		{Name: "@sea/reef", Range: "^1.0.0"},
-		{Name: "plain", Range: "~2.0.0"},
-		{Name: "twice", Range: "4", IsOptional: true},
-		{Name: "host", Range: "5"},
-	}
-	if !slices.Equal(got, want) {
+	want := map[string][]string{"@sea/reef": {"^1.0.0"}, "plain": {"~2.0.0"}, "twice": {"4"}, "host": {"5"}}
+	if !maps.EqualFunc(got, want, slices.Equal) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -191,12 +191,6 @@ func (a *Archive) hasDependency(spec string) bool {
 	return target == "." || a.has(target) || a.hasFolder(target)
 }
 
-// A Need is a package that the users of an npm package download.
-type Need struct {
-	Name, Range string
-	IsOptional  bool // the installation succeeds without it
-}
-
 // inspectNeeds lists the dependencies that are not bundled, and the peers that are not optional.
 // The alias "old": "npm:ui@^1.0.0" gives ui with the range ^1.0.0.
 func (a *Archive) inspectNeeds(m nodeManifest, f *Findings) {
@@ -204,14 +198,14 @@ func (a *Archive) inspectNeeds(m nodeManifest, f *Findings) {
 	if bundle == nil {
 		bundle = m["bundledDependencies"]
 	}
+	f.Needs = make(map[string][]string)
 	alias := regexp.MustCompile(`^npm:(@?[^@]+)@?(.*)`)
 	for _, field := range []string{"dependencies", "optionalDependencies", "peerDependencies"} {
 		ranges := m.object(field)
 		for _, name := range slices.Sorted(maps.Keys(ranges)) {
-			need := Need{Name: name, Range: ranges.text(name), IsOptional: field == "optionalDependencies"}
-			if match := alias.FindStringSubmatch(need.Range); match != nil {
-				need.Name = match[1]
-				need.Range = cmp.Or(match[2], "*")
+			needed, text := name, ranges.text(name)
+			if match := alias.FindStringSubmatch(text); match != nil {
+				needed, text = match[1], cmp.Or(match[2], "*")
 			}
 			switch {
 			case a.hasFolder("node_modules/" + name):
@@ -221,7 +215,7 @@ func (a *Archive) inspectNeeds(m nodeManifest, f *Findings) {
 				f.defect("the archive lacks %s, which bundleDependencies names, so users would not get it. "+
 					"Remove it from that field, or install it in the package's own node_modules", name)
 			default:
-				f.Needs = append(f.Needs, need)
+				f.Needs[needed] = append(f.Needs[needed], text)
 			}
 		}
 	}
