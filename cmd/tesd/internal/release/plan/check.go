@@ -47,7 +47,7 @@ func (ch *checker) check() error {
 	ch.warnOfCommits()
 	ch.warnOfPins()
 	for _, r := range ch.Releases {
-		ch.checkJump(r.Base)
+		ch.warnOfJump(r.Base)
 		ch.warnOfHigherMajor(r)
 		ch.warnOfUnreadRetractions(r)
 		ch.warnOfSelfRetraction(r)

@@ -36,7 +36,7 @@ type Offer struct {
 	Versions []string
 	Latest   string // what a plain install gets; it can be empty
 
-	// IsPartial is set if Versions is unknown, and no final version is above Latest.
+	// IsPartial is set if Versions may lack some, but no final version is above Latest.
 	IsPartial bool
 }
 

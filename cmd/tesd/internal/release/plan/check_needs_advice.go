@@ -102,7 +102,7 @@ func (p *Plan) adviseOnMissing(missing []need) string {
 		}
 		advice = append(advice, release+".")
 	}
-	if slices.ContainsFunc(missing, func(n need) bool { return !n.MovesAt(n.member.Standing) }) {
+	if slices.ContainsFunc(missing, func(n need) bool { return !n.MeansCheckout() }) {
 		advice = append(advice, `Make sure that each range accepts the version that "tesd plan" shows for its member.`)
 	}
 	return strings.Join(advice, "\n")

@@ -72,10 +72,10 @@ func (bs *Bases) manifestsAtJumps() (names []string) {
 	return names
 }
 
-// checkJump refuses to count from a [Bases.jumpTag] at whose commit the manifest had another version, because a real release would
+// warnOfJump reports a [Bases.jumpTag] at whose commit the manifest had another version, because a real release would
 // have changed the manifest. An argument with an exact version makes the tag irrelevant. So does a member of the group that
 // has reached the tag, as when Lerna leaves an unchanged package at 5.4.1 and tags the others as v5.6.1.
-func (ch *checker) checkJump(b *Base) {
+func (ch *checker) warnOfJump(b *Base) {
 	tag, jumps := ch.jumpTag(b)
 	old := ch.changes.Old[tag.Commit+":"+b.versionFile()]
 	hasReachedTag := func(member *Package) bool { return ch.Of(member).Declared.Compare(b.Last) >= 0 }
@@ -86,8 +86,7 @@ func (ch *checker) checkJump(b *Base) {
 	if len(b.VersionGroup.Members) == 1 { // the setting can take a package out of its group, and so away from the shared tags
 		advice += `. If the version exists only in tags, set "version-from: tags" under packages.` + b.ID
 	}
-	ch.refuse("%s would count from the tag %s, although %s has another version there.\n%s. Otherwise, write %s into that file.",
-		b, tag.Name, b.versionFile(), advice, b.Last)
+	ch.Warnings.add("%s counts from the tag %s, although %s has another version there. %s", b, tag.Name, b.versionFile(), advice)
 }
 
 // higherMajorTag returns a tag that has come after the last release of a Go module, but has a higher major version than

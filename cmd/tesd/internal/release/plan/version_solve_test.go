@@ -57,8 +57,8 @@ func TestNewMembers(t *testing.T) {
 	}
 }
 
-// TestTagAboveTheManifest checks that a tag far above the manifest's version counts as the last release only
-// if the manifest had that version at the tagged commit.
+// TestTagAboveTheManifest checks that a tag far above the manifest's version counts as the last release, with a warning
+// unless the manifest had that version at the tagged commit.
 func TestTagAboveTheManifest(t *testing.T) {
 	history := sinceTags("v1.0.0", "a/x|chore: x", "tag v2024.1.5", "a/x|fix: y")
 	then := func(content string) func(*plan.Bases, *plan.Changes) {
@@ -67,7 +67,7 @@ func TestTagAboveTheManifest(t *testing.T) {
 	checkPlans(t, []scenario{
 		{name: "manifest had it", history: history, adjustChanges: then(`{"name": "a", "version": "2024.1.5"}`), want: "v2024.1.6"},
 		{
-			name: "only a dependency had it", history: history, want: "v2024.1.6", refusal: "count from the tag v2024.1.5",
+			name: "only a dependency had it", history: history, want: "v2024.1.6", warning: "counts from the tag v2024.1.5",
 			adjustChanges: then(`{"name": "a", "version": "1.0.0", "dependencies": {"zones": "2024.1.5"}}`),
 		},
 	})

@@ -23,7 +23,11 @@ func openUploads(pr *plan.Project, environ []string, permissions upload.Permissi
 	c := upload.Open(pr.Workspace.Root(), environ)
 	c.Permissions = permissions
 	for _, p := range pr.Packages {
-		if !p.Excluded && pr.Config.Packages[p.ID].Upload == "" {
+		switch {
+		case pr.Config.Packages[p.ID].Upload != "":
+		case p.Excluded:
+			c.Others = append(c.Others, p.Artifacts(p.Version)...)
+		default:
 			c.Artifacts = append(c.Artifacts, p.Artifacts(p.Version)...)
 		}
 	}

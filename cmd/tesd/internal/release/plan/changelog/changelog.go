@@ -180,6 +180,8 @@ func (l Log) IsOldestFirst() bool {
 		switch {
 		case v.IsZero(), strings.TrimSpace(l.body(s)) == "": // such as the heading of a series
 			continue
+		case v.IsPrerelease(): // a change of its name need not go up
+			continue
 		case above.IsZero():
 			label = s.label
 		case s.label != label: // another package

@@ -458,6 +458,7 @@ func TestIsOldestFirst(t *testing.T) {
 	}{
 		{name: "rising", titles: []string{"1.0.0", "1.1.0"}, want: true},
 		{name: "rising with a hotfix", titles: []string{"1.0.0", "1.1.0", "2.0.0", "1.1.1"}, want: true},
+		{name: "pre-releases with two names", titles: []string{"1.0.0-beta.1", "1.0.0-next.3"}},
 		{name: "one release", titles: []string{"1.0.0"}},
 		{name: "falling", titles: []string{"1.1.0", "1.0.0"}},
 		{name: "a hotfix at the top", titles: []string{"1.0.1", "2.0.0", "1.0.0"}},

@@ -21,7 +21,7 @@ type Offer struct {
 	// version. It can be empty.
 	Latest string
 
-	// IsPartial is set if Versions is unknown, because uv and Cargo can only name one version.
+	// IsPartial is set if Versions may lack some. For example, uv and Cargo only name the latest.
 	IsPartial bool
 }
 

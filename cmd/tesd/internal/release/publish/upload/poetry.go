@@ -98,14 +98,42 @@ func (p poetry) emptyProject(ctx context.Context, lines string) (string, error) 
 	return temporaryFolder(map[string]string{"pyproject.toml": project, "poetry.toml": string(localSettings)})
 }
 
+// offer prefers the page of the project, because Poetry's search misses some names in some indexes.
 func (p poetry) offer(ctx context.Context) (Offer, error) {
+	archives, err := p.listSource(ctx)
+	if err != nil {
+		return p.search(ctx)
+	}
+	var versions []string
+	for _, a := range archives {
+		if wheel, err := pypi.ParseWheelName(a.name); err == nil {
+			versions = append(versions, wheel.Version)
+		} else if _, v, err := pypi.SdistVersion(pypi.CanonPackageName(p.Name), a.name); err == nil {
+			versions = append(versions, v)
+		}
+	}
+	return Offer{Versions: distinct(versions), Latest: highestFinal(version.PEP440{}, versions)}, nil
+}
+
+// listSource reads the page of the project in its source. That fails for the default index, and
+// with a login that only Poetry can read.
+func (p poetry) listSource(ctx context.Context) ([]storedArchive, error) {
+	name, address, err := p.source(ctx)
+	if err != nil || address == "" {
+		return nil, cmp.Or(err, ErrNoIndex)
+	}
+	return pythonReader{address, p.loginIn("POETRY_HTTP_BASIC_", name)}.list(ctx, p.Name)
+}
+
+// search asks Poetry, which may only name the latest version and that of the artifact.
+func (p poetry) search(ctx context.Context) (Offer, error) {
 	dir, err := p.emptyProject(ctx, "")
 	if err != nil {
 		return Offer{}, err
 	}
 	defer os.RemoveAll(dir)
 	// A source of the project is searched by name. The default index shows a pre-release only for an exact requirement.
-	args := []string{"poetry", "search", "--directory", dir, "--no-cache", "--no-ansi", p.Name, p.Name + "==" + p.Version}
+	args := []string{"poetry", "search", "--directory", dir, "--no-cache", "--no-ansi", p.Name, pypi.CanonPackageName(p.Name), p.Name + "==" + p.Version}
 	table, err := p.query(ctx, command{dir: p.Dir, args: args, withStderr: true})
 	var versions []string
 	for line := range strings.Lines(table) {
@@ -115,7 +143,7 @@ func (p poetry) offer(ctx context.Context) (Offer, error) {
 		}
 	}
 	if versions != nil {
-		return Offer{Versions: distinct(versions), Latest: highestFinal(version.PEP440{}, versions)}, nil
+		return Offer{Versions: distinct(versions), Latest: highestFinal(version.PEP440{}, versions), IsPartial: true}, nil
 	}
 	if err == nil && regexp.MustCompile(poetryUnanswered).MatchString(table) {
 		return Offer{}, fmt.Errorf("%w; the source of %s wants other credentials for reading, or has no list of its projects", ErrNoIndex, p.Name)

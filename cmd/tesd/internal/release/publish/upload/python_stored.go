@@ -26,32 +26,27 @@ const downloadTimeout = 5 * time.Minute
 //
 //	{ url = "https://example.com/ui-1.2.0.tar.gz", size = 7, hashes = { sha256 = "9f86" } }
 func (u uv) stored(ctx context.Context) (archives []storedArchive, err error) {
-	lock, err := u.resolve(ctx, u.Name+"=="+u.Version, "--format=pylock.toml")
-	if err != nil {
-		return nil, err
-	}
-	name, address, _ := u.lookUpIndex() // resolve has reported an error
+	name, address, _ := u.lookUpIndex() // resolve reports an error
 	name = cmp.Or(name, uvLookUpName)
 	forUploads := Checkout{environ: u.uploadLogin(ctx, name, address)}
 	reader := pythonReader{address, cmp.Or(u.loginIn("UV_INDEX_", name), forUploads.loginIn("UV_INDEX_", name))}
+	lock, err := u.resolve(ctx, u.Name+"=="+u.Version, "--format=pylock.toml")
+	if failedWith(err, uvUnsuitable) && address != "" { // the version needs a newer Python
+		return reader.list(ctx, u.Name)
+	}
+	if err != nil {
+		return nil, err
+	}
 	for _, match := range regexp.MustCompile(`url = "([^"]+)"(?:[^}\n]*sha256 = "(\w+)")?`).FindAllStringSubmatch(lock, -1) {
 		archives = append(archives, reader.archiveAt(match[1], match[2]))
 	}
 	return archives, nil
 }
 
-// stored reads the page of the project in its source. For the default index, or with a login that
-// only Poetry can read, it falls back to the digests in a lock file.
+// stored falls back to the digests in a lock file if it cannot read the page of the project.
 func (p poetry) stored(ctx context.Context) ([]storedArchive, error) {
-	name, address, err := p.source(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if address != "" {
-		reader := pythonReader{address, p.loginIn("POETRY_HTTP_BASIC_", name)}
-		if archives, err := reader.list(ctx, p.Name); err == nil {
-			return archives, nil
-		}
+	if archives, err := p.listSource(ctx); err == nil {
+		return archives, nil
 	}
 	python := cmp.Or(p.Manifest.Str("tool", "poetry", "dependencies", "python"), p.Manifest.Str("project", "requires-python"), "*")
 	dir, err := p.emptyProject(ctx, fmt.Sprintf("dependencies = {python = %q, %q = %q}\n", python, p.Name, p.Version))

@@ -114,7 +114,8 @@ func essentialFiles(m nodeManifest) []string {
 func inspectOverrides(m nodeManifest, f *Findings) {
 	for _, field := range []string{"main", "exports", "bin"} {
 		wanted := m.object("publishConfig")[field]
-		if wanted != nil && !reflect.DeepEqual(wanted, m[field]) {
+		isSameFile := m.text(field) != "" && path.Clean(m.text(field)) == path.Clean(m.object("publishConfig").text(field))
+		if wanted != nil && !isSameFile && !reflect.DeepEqual(wanted, m[field]) {
 			f.defect("the package manager has ignored publishConfig.%s, so users would get the field %[1]s of the sources. "+
 				"Move that value to the top of package.json, or upload with pnpm or Yarn", field)
 		}
