@@ -160,7 +160,8 @@ func newRandomWorkspace(t *testing.T, tool string, seed uint64) *randomWorkspace
 		Rand: rand.New(rand.NewPCG(seed, 0)), packageManager: packageManagers()[tool], t: t, dir: t.TempDir(),
 		versions: map[string]string{}, seen: map[string]bool{},
 		env: slices.Concat(testenv.Confine(t, t.TempDir()), gitEnviron(), []string{
-			"TESD_ENDPOINTS=" + clienttest.New(t).URL, "TESD_REGISTRY=default", "GOPROXY=off", "GOFLAGS=-buildvcs=false", "GOWORK=off",
+			"TESD_ENDPOINTS=" + clienttest.New(t).URL, "TESD_REGISTRY=default", "TESD_UNCHECKED_DEPENDENCY=pz",
+			"GOPROXY=off", "GOFLAGS=-buildvcs=false", "GOWORK=off",
 			"npm_config_registry=" + emptyIndex.URL, "BUN_CONFIG_REGISTRY=" + emptyIndex.URL, "npm_config_update_notifier=false",
 		}),
 	}

@@ -61,7 +61,7 @@ func (a amendment) play(t *team) {
 	t.effects = append(t.effects, string(a.edit))
 
 	first := final
-	first.mayRefuse = a.edit == lowered || a.edit == raised
+	first.mayRefuse = a.edit == lowered || a.edit == loweredWithNote || a.edit == raised
 	first.proposes = a.way != byOwnPullRequest && a.edit != loweredWithRange
 	j := t.runJob(first, conditions)
 	if strings.Contains(j.publish.stderr, "Make the range accept") {

@@ -224,7 +224,7 @@ func (p past) rightExits(j *job) []int {
 	case j.buildHasFailed():
 		return []int{exitOfBuild}
 	case j.mayRefuse: // property 10 decides whether 0 is right
-		return []int{0, exitFailure}
+		return []int{0, exitConflict}
 	case j.wasRefusedItsOwn():
 		return []int{exitFailure}
 	case j.fault.changesBranch() && j.isHotfix(): // no other job knows the arguments of a hotfix

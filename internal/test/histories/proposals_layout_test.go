@@ -133,7 +133,8 @@ func pythonProject(m *member) file {
 	const format = `project = {name = %q, dynamic = ["version"], dependencies = [%s]}
 build-system = {requires = ["hatchling", "hatch-vcs"], build-backend = "hatchling.build"}
 tool.hatch.version = {source = "vcs", tag-pattern = "%[1]s@(?P<version>.*)"}`
-	return file{"pyproject.toml", fmt.Sprintf(format, m.name, m.listNeeds(`"%s==1.0.0"`))}
+	needs := strings.Replace(m.listNeeds(`"%s==1.0.0"`), "forms==1.0.0", "forms", 1) // it starts at 0.1.0
+	return file{"pyproject.toml", fmt.Sprintf(format, m.name, needs)}
 }
 
 func crate(m *member) file {

@@ -71,6 +71,8 @@ func (p *Plan) adviseOn(n need) string {
 		return "Release a final version of " + on.ID + " first. To make them all pre-releases instead, use a branch in publish.preid, or pass --preid."
 	case n.cause == isPrerelease:
 		return "Release a final version of " + on.ID + " first."
+	case p.byBase()[on] != nil:
+		return fmt.Sprintf("Make the range accept %s, which this run releases.", p.byBase()[on])
 	case on.Excluded:
 		return fmt.Sprintf("%s excludes %s from releases. If tesd should release it, remove that setting.", bs.excludedBy(on.Package), on)
 	case bs.waits(on):
@@ -102,7 +104,7 @@ func (p *Plan) adviseOnMissing(missing []need) string {
 		}
 		advice = append(advice, release+".")
 	}
-	if slices.ContainsFunc(missing, func(n need) bool { return !n.MeansCheckout() }) {
+	if slices.ContainsFunc(missing, func(n need) bool { return run[n.member] == nil && !n.MeansCheckout() }) {
 		advice = append(advice, `Make sure that each range accepts the version that "tesd plan" shows for its member.`)
 	}
 	return strings.Join(advice, "\n")

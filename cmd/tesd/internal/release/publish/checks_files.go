@@ -96,7 +96,8 @@ func checkChangelogOrder(_ context.Context, _ *git.Repo, d *decision) error {
 			continue
 		}
 		log := changelog.ParseFile(settings.Path, f.Raw).For(settings.Label)
-		if log.IsOldestFirst() && !log.Has(r.NewVersion) {
+		startsWithLast := log.Latest() == r.Base.Last.String() // which may follow a higher, withdrawn one
+		if log.IsOldestFirst() && !startsWithLast && !log.Has(r.NewVersion) {
 			names = append(names, settings.Path)
 		}
 	}
