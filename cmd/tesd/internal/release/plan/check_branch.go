@@ -98,8 +98,7 @@ func (ch *checker) checkLeavingRange() {
 	for _, r := range ch.run.Releases {
 		isMaintained := slices.Contains(whole, r.Base.Package) || line.Contains(r.Base.LastFinal())
 		isAskedFor := r.isStated || ch.isNamed(r.Base)
-		isDated := version.IsCalendar(r.Base.Versioning) // it leaves the line only after a merge of a later release
-		if isMaintained && !isAskedFor && !isDated && !r.New.IsPrerelease() && !line.Contains(r.New) {
+		if isMaintained && !isAskedFor && !r.New.IsPrerelease() && !line.Contains(r.New) {
 			leaving = append(leaving, r)
 		}
 	}

@@ -156,7 +156,7 @@ func (s *solver) noOlderVersionError(set []*Base) error {
 	name := "name a version with " + phrase.ShellQuote(set[0].ID+"=VERSION")
 	for _, b := range set {
 		release, isAhead := s.releaseAhead(b)
-		if !isAhead {
+		if !isAhead || s.maintainsPeriod(b) { // merging that release would take the branch out of its line
 			continue
 		}
 		catchUp := pullAdvice
