@@ -88,6 +88,16 @@ func TestSnapshotInUsedPeriod(t *testing.T) {
 	})
 }
 
+// TestHotfixInUsedPeriod checks that a branch which is named after a line is not told to merge a
+// later release, because its next version would then leave that line.
+func TestHotfixInUsedPeriod(t *testing.T) {
+	checkPlans(t, []scenario{{
+		name: "one version a day", settings: `packages: {a: {scheme: "calver:YYYY.MM.DD"}}`, packages: []string{"a 2025.3.4"},
+		branch: "2025.3.x", history: sinceTags("v2025.3.4", "a/x|fix: x"), tagsElsewhere: []string{"v2025.5.8"},
+		err: "Release from another branch",
+	}})
+}
+
 // TestVersionsForNPM checks that tesd uploads no version that npm would misread.
 func TestVersionsForNPM(t *testing.T) {
 	fix := func(name, scheme, last string) scenario {

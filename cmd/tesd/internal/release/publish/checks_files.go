@@ -23,7 +23,7 @@ func (s *situation) checkManifests() error {
 		return nil
 	}
 	return fmt.Errorf("%w\nAn invalid manifest can change what is released. Repair it, and commit the repair. "+
-		"If it is a template or a fixture, add its path to exclude in %s.", errors.Join(errs...), config.FileName)
+		"If it is a template or a fixture, add its path to exclude in %s", errors.Join(errs...), config.FileName)
 }
 
 // checkFiles returns an error if a new release depends on a file that cannot be parsed. Such a plan

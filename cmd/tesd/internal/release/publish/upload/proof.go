@@ -42,7 +42,7 @@ func (b *Batch) doubtError(doubts ...doubt) error {
 	if len(doubts) == 0 {
 		return nil
 	}
-	errs := []error{errors.New("somebody else may have uploaded these versions, so they get no tags, and their dependents are not uploaded:")}
+	var errs []error
 	var flags []string
 	for _, d := range doubts {
 		errs = append(errs, fmt.Errorf("  %s: %w", d.pkg, d.reason))
@@ -52,7 +52,8 @@ func (b *Batch) doubtError(doubts ...doubt) error {
 	if b.IsMerge {
 		next = "revert the merge, and then merge the next release pull request"
 	}
-	return &RefusalError{errors.Join(errs...), fmt.Sprintf("After an outage, run the command again. To release the next versions instead, %s.\n"+
+	cause := fmt.Errorf("somebody else may have uploaded these versions, so they get no tags, and their dependents are not uploaded:\n%w", errors.Join(errs...))
+	return &RefusalError{cause, fmt.Sprintf("After an outage, run the command again. To release the next versions instead, %s.\n"+
 		"If you have checked that they come from this release, whose build may not be reproducible, pass %s, or list them in TESD_ACCEPT_UPLOAD.",
 		next, strings.Join(slices.Compact(flags), " "))}
 }
