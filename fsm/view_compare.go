@@ -230,8 +230,9 @@ func (c *comparison) addVersions(d *Difference, old, next *ledgerEntry) {
 	}
 }
 
-// releaseFor returns the entry whose notes describe e on the line of an id. That is e itself, unless
-// e is only the version at which a merged entity was created, and the id has released that number.
+// releaseFor returns the entry whose notes describe e on the line of an id. That is e itself,
+// unless e is only the version at which a merged entity was created, and the id has released that
+// number.
 func (r *registry) releaseFor(e *ledgerEntry, id string) *ledgerEntry {
 	if !e.initial || e.recorded || e.details.commit != "" || e.id == id {
 		return e

@@ -18,11 +18,12 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// fakeNPM keeps its index in the folder $INDEX, with a copy of the manifest for each version, and logs each upload in
-// $UPLOADS. Uploads of the package $FAIL fail, and the script $DURING runs before each. The version
-// $UNPUBLISHED is refused, but not listed. The script $HOOK stands for each hook that tesd runs. "npm stage list" prints $STAGES,
-// and fails if that is an error code. The dist-tag "latest" is the highest final version, or the text of
-// the file $INDEX/NAME.latest. It serves the archives that were uploaded to it.
+// fakeNPM keeps its index in the folder $INDEX, with a copy of the manifest for each version, and
+// logs each upload in $UPLOADS. Uploads of the package $FAIL fail, and the script $DURING runs
+// before each. The version $UNPUBLISHED is refused, but not listed. The script $HOOK stands for
+// each hook that tesd runs. "npm stage list" prints $STAGES, and fails if that is an error code.
+// The dist-tag "latest" is the highest final version, or the text of the file $INDEX/NAME.latest.
+// It serves the archives that were uploaded to it.
 const fakeNPM = `#!/bin/sh
 field() { sed -n "s/.*\"$1\": *\"\([^\"]*\)\".*/\1/p" "$manifest"; }
 if [ "$1" = stage ]; then shift; staged=staged; fi

@@ -16,7 +16,7 @@ import (
 // readProposal reads [plan.ProposalFile]. It returns nil if there is no proposal.
 func (c *Checkout) readProposal() (plan.Proposal, error) {
 	content, err := c.readFile(plan.ProposalFile)
-	if len(content) == 0 || err != nil { // "git restore" empties a file that was only marked for adding
+	if content == nil || err != nil {
 		return c.presumed, err
 	}
 	return plan.ParseProposal(content)

@@ -63,9 +63,9 @@ func (r *Repo) CommitAll(ctx context.Context, message string) (string, error) {
 	return r.run(ctx, "", "rev-parse", "HEAD")
 }
 
-// Track makes the next commit of all changes include a file, even if git ignores it.
+// Track stages a new file, even if git ignores it. A mere intent to add it would break "git stash".
 func (r *Repo) Track(ctx context.Context, name string) error {
-	_, err := r.run(ctx, "", "add", "--force", "--intent-to-add", "--", ":(literal)"+name)
+	_, err := r.run(ctx, "", "-c", "core.safecrlf=false", "add", "--force", "--", ":(literal)"+name)
 	return err
 }
 

@@ -289,9 +289,10 @@ func TestSquashedCandidates(t *testing.T) {
 	})
 }
 
-// TestPendingVersions checks that a version which the manifest has, but no tag, is released as it stands if it is above the last
-// tag, or if a proposal says that tesd has planned it. It is raised further if its section in the changelog lacks
-// a change of a higher level. By default, the manifest has 1.0.0.
+// TestPendingVersions checks that a version which the manifest has, but no tag, is released as it
+// stands if it is above the last tag, or if a proposal says that tesd has planned it. It is raised
+// further if its section in the changelog lacks a change of a higher level. By default, the
+// manifest has 1.0.0.
 func TestPendingVersions(t *testing.T) {
 	patch := []string{"a 1.0.1"}
 	// The changelog already lists the first fix.

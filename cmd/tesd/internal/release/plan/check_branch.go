@@ -82,9 +82,9 @@ func (bs *Bases) maintainsBuilds(b *Base) bool {
 	return ok && b.Versioning == version.Numeric{} && line.Len() == 3 && line.Contains(b.Last)
 }
 
-// checkLeavingRange refuses a final version outside the range that the name of the branch stands for, such as 1.1.0 on
-// 1.0.x, unless somebody has asked for it. In a workspace, a package that is already at 3.0.0 is not
-// what that branch maintains.
+// checkLeavingRange refuses a final version outside the range that the name of the branch stands
+// for, such as 1.1.0 on 1.0.x, unless somebody has asked for it. In a workspace, a package that is
+// already at 3.0.0 is not what that branch maintains.
 func (ch *checker) checkLeavingRange() {
 	line, ok := lineOfBranch(ch.Branch.Name)
 	if !ok {

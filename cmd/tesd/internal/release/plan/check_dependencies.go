@@ -63,9 +63,9 @@ func (ch *checker) warnOfStuckRequirements() {
 		"To let tesd move these requirements, %s", phrase.List(stuck), advice)
 }
 
-// checkPeers refuses the releases that look compatible, but whose users must upgrade a peer to a new
-// major version. An example is a plugin that gets 1.0.1 only because its range for the peer core
-// moves from ^1.0.0 to ^2.0.0.
+// checkPeers refuses the releases that look compatible, but whose users must upgrade a peer to a
+// new major version. An example is a plugin that gets 1.0.1 only because its range for the peer
+// core moves from ^1.0.0 to ^2.0.0.
 func (ch *checker) checkPeers() {
 	run := ch.run.byBase()
 	var problems, dependents []string

@@ -154,7 +154,8 @@ func TestRequirements(t *testing.T) {
 	}
 }
 
-// TestDependencyTakenOutOfFirstRelease checks that a merge is replaced although no package has tags yet.
+// TestDependencyTakenOutOfFirstRelease checks that a merge is replaced although no package has tags
+// yet.
 func TestDependencyTakenOutOfFirstRelease(t *testing.T) {
 	s := scenario{
 		packages: []string{"a 1.1.0 needs:b:workspace:*", "b 1.0.0"},

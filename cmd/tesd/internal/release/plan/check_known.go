@@ -13,7 +13,8 @@ import (
 // later one: a package may have been published by hand, or have moved here without its tags.
 
 // checkFirstVersions refuses to start a package below the placeholder in its manifest, which may be
-// the version of its last release elsewhere. A placeholder that another member has too means nothing.
+// the version of its last release elsewhere. A placeholder that another member has too means
+// nothing.
 func (ch *checker) checkFirstVersions() {
 	isReleased := func(b *Base) bool { return !b.neverReleased() }
 	if !slices.ContainsFunc(ch.List, isReleased) {

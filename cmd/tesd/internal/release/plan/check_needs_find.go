@@ -233,7 +233,8 @@ func (f needFinder) askIndexes(needs []need, known map[*Base][]string) map[strin
 	return f.Ask(artifacts)
 }
 
-// hasIndex reports whether tesd uploads a needed member with a package manager, and so knows its index.
+// hasIndex reports whether tesd uploads a needed member with a package manager, and so knows its
+// index.
 func (f needFinder) hasIndex(n need) bool {
 	return !n.IsPrivate && n.Artifact.Name != "" && f.usesPackageManager(n.member)
 }

@@ -91,8 +91,8 @@ func TestWithdrawnLines(t *testing.T) {
 	})
 }
 
-// TestMaintenanceBranches checks that a branch such as 1.0.x gets a refusal for a final version outside its range, and
-// an error for a version that another branch has released.
+// TestMaintenanceBranches checks that a branch such as 1.0.x gets a refusal for a final version
+// outside its range, and an error for a version that another branch has released.
 func TestMaintenanceBranches(t *testing.T) {
 	feature := sinceTags("v1.0.0", "a/x|feat: x")
 	two := []string{"a 1.0.0", "b 3.0.0"}

@@ -24,7 +24,8 @@ type Changelog struct {
 // of its group, or of the top level. A package that already has a CHANGELOG.md does not follow its group.
 func (pr *Project) assignChangelogs() {
 	top, ofGroup := pr.Config.Changelog, pr.groupChangelogs()
-	// On macOS and Windows, CHANGELOG.md and Changelog.md are one file, so the existing one is used.
+	// On macOS and Windows, CHANGELOG.md and Changelog.md are one file, so the existing one is
+	// used.
 	exists, byLowerCase := make(map[string]bool), make(map[string]string)
 	for _, name := range pr.Workspace.Documents {
 		exists[name] = true

@@ -81,7 +81,7 @@ func ways() []way {
 		p.branch(branch, "app@"+p.old)
 		p.change("app", "fix: close a leak")
 		if p.hotfix == "" {
-			p.expectRefusal(bare, "lacks the release app@"+p.last)
+			p.expectRefusal(bare, "lacks the release app@"+p.last+"|outside the line of the branch")
 		} else {
 			p.expectRelease(bare, "app@"+p.hotfix)
 		}

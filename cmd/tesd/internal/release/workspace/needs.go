@@ -23,7 +23,8 @@ type Need struct {
 	HasHook  bool   // a script of npm runs before the packing, and may remove the dependency
 }
 
-// Packed has the ranges that the archive of an npm package has for what its users download, by name.
+// Packed has the ranges that the archive of an npm package has for what its users download, by
+// name.
 type Packed map[string][]string
 
 // Needs returns the members that the users of a package download. For npm, the archive decides,
@@ -83,8 +84,9 @@ func (m *member) needOf(d *Dependency) Need {
 	return n
 }
 
-// refersToOther reports whether d refers to another member of the checkout, and not to a namesake in
-// an index. If a private example at 0.0.0 is called "vite", the range ^5.0.0 means the public vite.
+// refersToOther reports whether d refers to another member of the checkout, and not to a namesake
+// in an index. If a private example at 0.0.0 is called "vite", the range ^5.0.0 means the public
+// vite.
 func (m *member) refersToOther(d *Dependency) bool {
 	to := d.to
 	switch {
@@ -107,9 +109,9 @@ func (m *member) isPrivate() bool {
 	return m.hasPackageManager() && (m.private || !m.pkg.IsDistributed())
 }
 
-// mustDownload reports whether an installation of m downloads a dependency. npm also installs peers.
-// A package that is uploaded from another folder has another manifest there, so its own manifest
-// proves nothing. Either of these fields makes the download of core unnecessary:
+// mustDownload reports whether an installation of m downloads a dependency. npm also installs
+// peers. A package that is uploaded from another folder has another manifest there, so its own
+// manifest proves nothing. Either of these fields makes the download of core unnecessary:
 //
 //	"bundleDependencies": ["core"]
 //	"peerDependenciesMeta": {"core": {"optional": true}}
@@ -134,7 +136,8 @@ func (m *member) hasPackHook() bool {
 }
 
 // Companions returns the npm packages that no workspace lists, but that p pins at its own version,
-// as a native module pins its binary for each platform. It returns none if a hook may move the pins.
+// as a native module pins its binary for each platform. It returns none if a hook may move the
+// pins.
 func (w *Workspace) Companions(p *Package) (found []Artifact) {
 	own := p.members[0]
 	if own.ecosystem != (npm{}) || len(w.Undeclared) == 0 || own.hasPackHook() {

@@ -196,8 +196,8 @@ func TestChangelogFollowsTheStyleOfTheFile(t *testing.T) {
 	}
 }
 
-// TestChangelogInRST checks that a section in reStructuredText follows the file's underlines, is written only
-// once, and is found again.
+// TestChangelogInRST checks that a section in reStructuredText follows the file's underlines, is
+// written only once, and is found again.
 func TestChangelogInRST(t *testing.T) {
 	const body = "\n\n**Features**\n\n- Add ``x``\n\n"
 	e := Entry{Version: "1.10.0", Notes: []Note{{Heading: HeadingFeatures, Text: "Add `x`"}}}

@@ -10,8 +10,9 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// offerBatch returns a batch of a, whose workspace also has b and c. Only the indexes of a and b are
-// stated. npm prints $LATEST for the dist-tag, and $RANGE for a range. It logs what it is asked.
+// offerBatch returns a batch of a, whose workspace also has b and c. Only the indexes of a and b
+// are stated. npm prints $LATEST for the dist-tag, and $RANGE for a range. It logs what it is
+// asked.
 func offerBatch(t *testing.T, environ ...string) (b *batch, asked func() string) {
 	testenv.Need(t, "sh")
 	bin, root := t.TempDir(), t.TempDir()
@@ -72,8 +73,8 @@ func TestOffer(t *testing.T) {
 	}
 }
 
-// TestOfferAsksOnlyStatedIndexesOnce checks that the checks of a release share one question for each
-// member, and that an index learns no name unless a file states it.
+// TestOfferAsksOnlyStatedIndexesOnce checks that the checks of a release share one question for
+// each member, and that an index learns no name unless a file states it.
 func TestOfferAsksOnlyStatedIndexesOnce(t *testing.T) {
 	b, asked := offerBatch(t, "LATEST=E404")
 	_, err := b.Existing(t.Context())

@@ -75,8 +75,8 @@ func (p pnpm) asksForProvenance(ctx context.Context) bool {
 	return p.setting(ctx, p.settingsDir(), "provenance") == "true"
 }
 
-// view names only the registry of the manifest. Whether a setting for the scope beats that one depends on the version of
-// pnpm, which decides for --registry as it does for the upload.
+// view names only the registry of the manifest. Whether a setting for the scope beats that one
+// depends on the version of pnpm, which decides for --registry as it does for the upload.
 func (p pnpm) view(ctx context.Context, selector string, fields ...string) (string, error) {
 	args := slices.Concat([]string{"view", p.Name + "@" + selector}, fields, []string{"--json"})
 	args = append(args, flag("registry", cmp.Or(p.ownScopeRegistry(), p.ownRegistry()))...)

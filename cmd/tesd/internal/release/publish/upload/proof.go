@@ -58,8 +58,8 @@ func (b *Batch) doubtError(doubts ...doubt) error {
 		next, strings.Join(slices.Compact(flags), " "))}
 }
 
-// proveEarlierUpload returns the reason for a doubt if the index has the version of an artifact that
-// is packed. If the index cannot be asked, the upload finds out.
+// proveEarlierUpload returns the reason for a doubt if the index has the version of an artifact
+// that is packed. If the index cannot be asked, the upload finds out.
 func (b *Batch) proveEarlierUpload(ctx context.Context, a *artifact, o PackOptions) error {
 	_, isCrate := a.manager.(cargo)
 	if a.files == nil && !isCrate { // packing has failed

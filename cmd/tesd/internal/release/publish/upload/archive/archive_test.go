@@ -61,7 +61,8 @@ func read(t *testing.T, name string, data []byte) (*archive.Archive, error) {
 
 const noFindings = ""
 
-// wantFindings inspects an archive of kelp 1.0.0. want matches all findings, each after its kind, such as "refusal: ".
+// wantFindings inspects an archive of kelp 1.0.0. want matches all findings, each after its kind,
+// such as "refusal: ".
 func wantFindings(t *testing.T, want, name string, files ...string) {
 	t.Helper()
 	a, err := read(t, name, pack(t, name, files...))
@@ -174,8 +175,8 @@ func TestPythonPackages(t *testing.T) {
 	}
 }
 
-// TestWheelsWithoutCode checks that a wheel has a defect if it declares a program, but has neither code nor a
-// dependency that could provide it.
+// TestWheelsWithoutCode checks that a wheel has a defect if it declares a program, but has neither
+// code nor a dependency that could provide it.
 func TestWheelsWithoutCode(t *testing.T) {
 	const program, noCode = "[console_scripts]\nkelp = kelp:main\n", "defect: the wheel has no code"
 	for _, c := range []struct{ name, entryPoints, requirement, file, want string }{

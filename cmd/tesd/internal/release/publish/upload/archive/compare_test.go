@@ -9,7 +9,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload/archive"
 )
 
-// TestDifferences checks that two archives differ only in the files that users get from the sources.
+// TestDifferences checks that two archives differ only in the files that users get from the
+// sources.
 func TestDifferences(t *testing.T) {
 	for name, c := range map[string]struct {
 		file         string
