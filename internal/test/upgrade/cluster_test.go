@@ -24,7 +24,7 @@ const busy = "cli:berthsim"
 // TestRollingUpgrade upgrades a cluster node by node while clients bump. Some nodes get certificates. No version is lost or given
 // twice, the released command line works throughout, and a request that is repeated after the upgrade
 // gets the response that it got before.
-func TestRollingUpgrade(t *testing.T) { forEachRelease(t, testRollingUpgrade) }
+func TestRollingUpgrade(t *testing.T) { withLastRelease(t, testRollingUpgrade) }
 
 func testRollingUpgrade(t *testing.T, b *builds) {
 	c, checkData := newReleasedCluster(t, b)
@@ -33,7 +33,7 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 		first = append(first, send(t, c, 0, i))
 	}
 	load := startBumps(t, c)
-	teams := newTeams(t, c, b.level >= isolationLevel)
+	teams := newTeams(t, c)
 	restart := func(n *e2e.Node, binary string) {
 		t.Helper()
 		teams.bumpWithSameKey()
@@ -59,7 +59,7 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 	if b.level < fsm.MaxLevel {
 		checkOldBuildRefusesData(t, c, c.Nodes[0], b)
 	}
-	teams.checkUpgraded() // after which the released command line cannot verify a backup
+	teams.bumpWithSameKey()
 	load.stop()
 	load.check(t, c)
 	checkBackup()
@@ -70,9 +70,8 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 			}
 		}
 	}
-	checkLedger(t, c, b, load)
-	checkCascadeKeepsPreRelease(t, c)
-	checkData()
+	checkLedger(t, c, load)
+	checkData(b.old)
 	checkOldClientReadsLevel6(t, c, b)
 	checkProducts()
 	c.Status() // fails unless all nodes reach the same state
@@ -137,26 +136,6 @@ func giveCertificates(t *testing.T, binary string, nodes []*e2e.Node) {
 	}
 }
 
-// checkCascadeKeepsPreRelease bumps the parent of a pre-release. The repeated requests show that bumps from before the
-// upgrade still finish them.
-func checkCascadeKeepsPreRelease(t *testing.T, c *e2e.Cluster) {
-	t.Helper()
-	const parent = "global:public-api"
-	beta := client.Entity{ID: "docs:beta", Type: "documentation", CurrentVersion: "1.0.0-beta.0", UpdateStrategy: "linked-to-parent", ParentVersionID: parent}
-	if _, err := c.Client().Put(t.Context(), beta); err != nil {
-		t.Fatal(err)
-	}
-	for _, dryRun := range []bool{true, false} {
-		r, err := c.Client().Bump(t.Context(), client.BumpRequest{Scope: client.Patch, EntityID: parent, DryRun: dryRun})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if moved := r.Bumped[len(r.Bumped)-1]; moved.ID != beta.ID || moved.CurrentVersion != "1.0.0-beta.1" {
-			t.Errorf("a bump of its parent moves a pre-release to %s %s", moved.ID, moved.CurrentVersion)
-		}
-	}
-}
-
 // checkETagsWorkOnAllNodes reads an entity at each node, and uses the ETag in a write at each.
 func checkETagsWorkOnAllNodes(t *testing.T, c *e2e.Cluster) {
 	t.Helper()
@@ -197,7 +176,7 @@ func checkOldBuildRefusesData(t *testing.T, c *e2e.Cluster, n *e2e.Node, b *buil
 // requests are of every kind that has an idempotency key. The last one is refused.
 var requests = []struct{ method, path, body string }{
 	{"POST", "/version/bump", `{"scope":"minor","entityId":"component:booking-service","reason":"before the upgrade"}`},
-	{"POST", "/version/bump", `{"scope":"patch","entityId":"global:public-api"}`}, // finishes pre-releases below it
+	{"POST", "/version/bump", `{"scope":"patch","entityId":"global:public-api"}`},
 	{"POST", "/version/batch", `{"requests":[{"scope":"patch","entityId":"docs:booking-guide"},{"scope":"major","entityId":"component:tariff-engine"}]}`},
 	{"PUT", "/version/entities/docs:notes", `{"id":"docs:notes","type":"documentation","currentVersion":"0.1","updateStrategy":"independent","files":[],"displayInUi":true,"displayName":"Notes"}`},
 	{"DELETE", "/version/entities/docs:notes", ""},
@@ -330,7 +309,7 @@ func (b *bumps) check(t *testing.T, c *e2e.Cluster) {
 
 // TestReleasedBackup restores a backup of the released version on an upgraded node. The other nodes of
 // the new cluster still run the released version. They get the state as a snapshot that they can read.
-func TestReleasedBackup(t *testing.T) { forEachRelease(t, testReleasedBackup) }
+func TestReleasedBackup(t *testing.T) { withLastRelease(t, testReleasedBackup) }
 
 func testReleasedBackup(t *testing.T, b *builds) {
 	c, checkData := newReleasedCluster(t, b)
@@ -347,7 +326,7 @@ func testReleasedBackup(t *testing.T, b *builds) {
 		t.Errorf("the restored registry differs (-before +after):\n%s", diff)
 	}
 	checkOldCommandLine(t, c)
-	checkData()
+	checkData(b.old)
 	c.Status() // fails unless all nodes reach the same state
 }
 

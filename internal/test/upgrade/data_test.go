@@ -4,6 +4,7 @@ import (
 	"errors"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,14 +29,24 @@ func runOld(t *testing.T, c *e2e.Cluster, args string) string {
 	return strings.TrimSpace(out)
 }
 
+// run runs a command of either build at the first node. It must succeed.
+func run(t *testing.T, c *e2e.Cluster, binary, args string) string {
+	t.Helper()
+	out, err := output(".", slices.Concat([]string{binary}, strings.Fields(args), []string{"--endpoints", c.Nodes[0].URL})...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.TrimSpace(out)
+}
+
 // newReleasedCluster starts a cluster of the release. If the release supports them, the cluster gets
 // a dependency, a token, a rotated key, and versions in every state. The returned function checks
-// that all of this still works.
-func newReleasedCluster(t *testing.T, b *builds) (*e2e.Cluster, func()) {
+// that all of this still works, with the command line of either build.
+func newReleasedCluster(t *testing.T, b *builds) (*e2e.Cluster, func(binary string)) {
 	t.Helper()
 	c := e2e.New(t, b.old, "--signing-key-env", keyEnv, "--registry-file", filepath.Join(b.source, "cmd/tesd/example-registry.json"))
 	if b.level < 5 {
-		return c, func() {}
+		return c, func(string) {}
 	}
 	shop := func(args string) string { t.Helper(); return runOld(t, c, args+" --registry shop") }
 	shop("apply testdata/shop.yaml")
@@ -48,11 +59,12 @@ func newReleasedCluster(t *testing.T, b *builds) (*e2e.Cluster, func()) {
 	const reserve = "reserve patch lib --idempotency-key open -o version" // 1.0.4
 	shop(reserve)
 	token := regexp.MustCompile(`tesd_\w+`).FindString(runOld(t, c, "token create ci --allow read --allow bump:lib"))
-	keys := runOld(t, c, "key list")
+	keys := run(t, c, b.current, "key list")
 
-	return c, func() {
+	return c, func(binary string) {
 		t.Helper()
-		if got := runOld(t, c, "key list"); got != keys {
+		shop := func(args string) string { t.Helper(); return run(t, c, binary, args+" --registry shop") }
+		if got := run(t, c, b.current, "key list"); got != keys {
 			t.Errorf("the signing keys are\n%s\nwant\n%s", got, keys)
 		}
 		if got := shop(reserve); got != "1.0.4" {

@@ -1,3 +1,4 @@
-// Package upgrade holds the tests that a release keeps what an earlier release promised. They take
-// the earlier release from the git history and build it, so every later release can run them.
+// Package upgrade holds the tests that a release keeps what earlier ones promised. The data of every
+// release must open. The last release must also share a cluster with this one, and its programs must
+// keep working. The tests take a release from the git history, and build it.
 package upgrade

@@ -33,15 +33,12 @@ func ledger(t *testing.T, n *e2e.Node, registry, entity string) (all []client.Re
 
 // checkLedger checks that all nodes have the same ledger, with every version that was allocated
 // before and during the upgrade.
-func checkLedger(t *testing.T, c *e2e.Cluster, b *builds, load *bumps) {
+func checkLedger(t *testing.T, c *e2e.Cluster, load *bumps) {
 	t.Helper()
 	first := ledger(t, c.Nodes[0], "", "")
 	for _, n := range c.Nodes {
 		if diff := cmp.Diff(first, ledger(t, n, "", "")); diff != "" {
 			t.Errorf("the ledgers differ (-n1 +%s):\n%.2000s", n.ID, diff)
-		}
-		if b.level < 5 {
-			continue
 		}
 		var got []string
 		for _, r := range ledger(t, n, "shop", "lib") {
@@ -70,10 +67,7 @@ func checkOldClientReadsLevel6(t *testing.T, c *e2e.Cluster, b *builds) {
 	defer cancel()
 	old := func(args string) *exec.Cmd {
 		cmd := exec.CommandContext(ctx, b.old, strings.Fields(args+" --registry new --endpoints "+c.Nodes[1].URL)...)
-		cmd.Env, cmd.Stderr = []string{"VERSION_SIGNING_KEY=" + firstKey}, t.Output()
-		if b.level >= 5 { // the key was rotated
-			cmd.Env = []string{"VERSION_SIGNING_KEY=" + secondKey}
-		}
+		cmd.Env, cmd.Stderr = []string{"VERSION_SIGNING_KEY=" + secondKey}, t.Output()
 		return cmd
 	}
 	post := func(route, body string) {

@@ -6,18 +6,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
-// TestRerunWithLongerNotes checks that this build can repeat a job of the released build, although it finds more text in the
-// changelog. What that job has stored stays as it is.
-func TestRerunWithLongerNotes(t *testing.T) { forEachRelease(t, testRerunWithLongerNotes) }
+// TestRerunKeepsNotes checks that this build can repeat a job of the last release. What that job has
+// stored stays as it is.
+func TestRerunKeepsNotes(t *testing.T) { withLastRelease(t, testRerunKeepsNotes) }
 
-func testRerunWithLongerNotes(t *testing.T, b *builds) {
-	if b.level < fsm.ReleaseLevel {
-		t.Skip("the release stores no notes")
-	}
+func testRerunKeepsNotes(t *testing.T, b *builds) {
 	c := e2e.New(t, b.current)
 	prepare := func(t *testing.T, registry string) *repository {
 		r := newRepository(t, c, registry)
@@ -65,9 +61,6 @@ func testRerunWithLongerNotes(t *testing.T, b *builds) {
 	}
 
 	t.Run("failed publish", func(t *testing.T) {
-		if b.version == "0.3.0" || b.version == "0.4.0" {
-			t.Skip("the release writes another changelog, so only a clone that has its commit can finish its job")
-		}
 		r := prepare(t, "failed")
 		if out, err := r.publish(b.old, "exit 1"); err == nil {
 			t.Fatalf("the interrupted run succeeded:\n%s", out)

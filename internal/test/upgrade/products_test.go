@@ -8,16 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
 // storeContentsDuringUpgrade stores contents through the first node, which is upgraded, and the second, which is not. The returned
 // function checks them after the upgrade, and that the released command line erases neither labels nor former ids.
 func storeContentsDuringUpgrade(t *testing.T, c *e2e.Cluster, b *builds) (check func()) {
-	if b.level < fsm.ReleaseLevel { // versions have no details
-		return func() {}
-	}
 	dir := t.TempDir()
 	for name, text := range map[string]string{"pins": "auth@1.0.0", "entity": `{"id": "identity", "description": "edited"}`, "registry": `[{"id": "identity"}]`} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {

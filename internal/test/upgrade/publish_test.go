@@ -16,8 +16,8 @@ import (
 )
 
 // TestPublishAcrossUpgrade checks that this build finishes a "tesd publish" that the released build has left unfinished, with the
-// same version and without a second release commit. It does so while the cluster has nodes of both builds, and after the upgrade.
-// Each repository starts at 1.0.0 with an unreleased fix, so that version is 1.0.1.
+// same version and without a second release commit. It does so after the upgrade, and for the last release also while the
+// cluster has nodes of both builds. Each repository starts at 1.0.0 with an unreleased fix, so that version is 1.0.1.
 func TestPublishAcrossUpgrade(t *testing.T) { forEachRelease(t, testPublishAcrossUpgrade) }
 
 func testPublishAcrossUpgrade(t *testing.T, b *builds) {
@@ -46,34 +46,33 @@ func testPublishAcrossUpgrade(t *testing.T, b *builds) {
 		}
 		return all
 	}
-	duringUpgrade, afterUpgrade := interrupt("mixed"), interrupt("upgraded")
+	afterUpgrade := interrupt("upgraded")
 
-	restartWith(t, c, c.Nodes[0], b.current)
-	for _, r := range duringUpgrade {
-		r.release(b.current, "1.0.1")
-	}
-	duringUpgrade[0].fix()
-	duringUpgrade[0].release(b.current, "1.0.2")
-	c.Status() // fails unless all nodes reach the same state
+	if b.isLast() {
+		duringUpgrade := interrupt("mixed")
+		restartWith(t, c, c.Nodes[0], b.current)
+		for _, r := range duringUpgrade {
+			r.release(b.current, "1.0.1")
+		}
 
-	for _, n := range c.Nodes[1:] {
-		restartWith(t, c, n, b.current)
+		// The two builds take turns in one repository.
+		r := duringUpgrade[0]
+		r.fix()
+		r.release(b.old, "1.0.2")
+		r.fix()
+		r.release(b.current, "1.0.3")
+		runOld(t, c, "verify --history --registry "+r.registry)
 	}
-	awaitMaxLevel(t, c)
+
+	stopAll(t, c)
+	startAll(t, c, b.current)
 	for _, r := range afterUpgrade {
 		r.release(b.current, "1.0.1")
 	}
-
-	// The two builds take turns in one repository.
 	r := afterUpgrade[0]
 	r.fix()
 	r.release(b.current, "1.0.2")
-	r.fix()
-	r.release(b.old, "1.0.3")
-	r.fix()
-	r.release(b.current, "1.0.4")
-	runOld(t, c, "verify --history --registry "+r.registry)
-	runOld(t, c, "history --registry "+r.registry)
+	run(t, c, b.current, "verify --history --registry "+r.registry)
 	c.Status() // fails unless all nodes reach the same state
 }
 

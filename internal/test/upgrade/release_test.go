@@ -25,6 +25,7 @@ type release struct {
 // releases returns the releases, newest first.
 func releases() []release {
 	return []release{
+		{"0.11.6", "c6259947863fbc21677439164c98dc502db99844", 9},
 		{"0.11.5", "1a883287bb294a760db4d5142c49422541b7d7a9", 9},
 		{"0.11.4", "48bcf0890bde6e191e0c63e1853964ac4c04fad7", 9},
 		{"0.11.3", "8ac6898daa652f9baae9ae5376a6d1fa80b20b0b", 9},
@@ -52,8 +53,11 @@ type builds struct {
 	old, current string // paths of the binaries
 }
 
-// buildOnce has a function for each release that builds it on first use. TestMain sets it.
-var buildOnce map[release]func() (*builds, error)
+// TestMain sets these.
+var (
+	currentBuild string                              // the path of the binary of this checkout
+	buildOnce    map[release]func() (*builds, error) // builds a release on first use
+)
 
 // The nodes' signing keys, and the variable that holds them. Clients do not read it.
 const (
@@ -62,14 +66,24 @@ const (
 	secondKey = "the second signing key of the test"
 )
 
-// forEachRelease runs test for each release. Building a release is slow, so a long run takes only the newest one.
-func forEachRelease(t *testing.T, test func(*testing.T, *builds)) {
+// isLast reports whether r is the newest release.
+func (r release) isLast() bool { return r == releases()[0] }
+
+// withLastRelease runs test for the newest release.
+func withLastRelease(t *testing.T, test func(*testing.T, *builds)) {
+	forReleases(t, releases()[:1], test)
+}
+
+// forEachRelease runs test for each release. Building one is slow, so a long run takes only the newest.
+func forEachRelease(t *testing.T, test func(*testing.T, *builds)) { forReleases(t, releases(), test) }
+
+func forReleases(t *testing.T, list []release, test func(*testing.T, *builds)) {
 	testenv.SkipUnlessLong(t)
 	testenv.DependOnSources(t)
 	t.Parallel()
-	for age, r := range releases() {
+	for _, r := range list {
 		t.Run(r.version+"_"+r.commit[:7], func(t *testing.T) {
-			if age > 0 {
+			if !r.isLast() {
 				testenv.SkipUnlessFull(t)
 			}
 			t.Parallel()
@@ -100,6 +114,7 @@ func TestMain(m *testing.M) {
 	os.Setenv(keyEnv+"_NEXT", secondKey)
 	current, cleanup := testenv.Command()
 	defer cleanup()
+	currentBuild = current
 	buildOnce = make(map[release]func() (*builds, error))
 	for _, r := range releases() {
 		buildOnce[r] = sync.OnceValues(func() (*builds, error) {

@@ -8,16 +8,18 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// TestRollback checks that an upgraded cluster can go back to a release of the same feature level, node by node, without losing a
-// bump. The release must also restore both a backup file and a continuous backup of the upgraded cluster.
-func TestRollback(t *testing.T) { forEachRelease(t, testRollback) }
+// TestRollback checks that a cluster can go back to the last release, node by node, without losing
+// a bump. If this build has a higher feature level, that holds until the last node is upgraded. The
+// release must also restore both a backup file and a continuous backup from before the way back.
+func TestRollback(t *testing.T) { withLastRelease(t, testRollback) }
 
 func testRollback(t *testing.T, b *builds) {
-	if b.level < fsm.MaxLevel {
-		t.Skip("a cluster cannot go back to a lower feature level")
-	}
 	c, checkData := newReleasedCluster(t, b)
-	for _, n := range c.Nodes {
+	upgraded := c.Nodes
+	if b.level < fsm.MaxLevel {
+		upgraded = c.Nodes[:len(c.Nodes)-1]
+	}
+	for _, n := range upgraded {
 		restartWith(t, c, n, b.current)
 	}
 	file, dir := filepath.Join(t.TempDir(), "backup"), t.TempDir()
@@ -35,13 +37,13 @@ func testRollback(t *testing.T, b *builds) {
 
 	load := startBumps(t, c)
 	load.awaitMoreBumps(c)
-	for _, n := range c.Nodes {
+	for _, n := range upgraded {
 		restartWith(t, c, n, b.old)
 		load.awaitMoreBumps(c)
 	}
 	load.stop()
 	load.check(t, c)
-	checkData()
+	checkData(b.old)
 	c.Status() // fails unless all nodes reach the same state
 
 	for _, backup := range []string{file, dir} {
