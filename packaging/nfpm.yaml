@@ -28,6 +28,7 @@ contents:
   - {src: "*.md", dst: /usr/share/doc/tesd/}
   - {src: docs, dst: /usr/share/doc/tesd/docs, type: tree}
 scripts:
+  preinstall: packaging/preinst
   postinstall: packaging/postinst
   preremove: packaging/prerm
   postremove: packaging/postrm

@@ -84,7 +84,6 @@ TESD_ENDPOINTS, or to that local cluster by default.`,
 		nodes.Key(a),
 		nodes.Cert(a),
 		backup.Backup(a),
-		graceful(backup.Journal(a)),
 		graceful(backup.Restore(a)),
 	)
 	group("Bump and read versions:",

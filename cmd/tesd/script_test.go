@@ -36,6 +36,10 @@ import (
 //	alter FROM TO OLD NEW  copies a file, and replaces the first OLD in it with NEW
 func TestScripts(t *testing.T) {
 	t.Parallel()
+	journal, err := filepath.Abs("testdata/journal-0.11.6")
+	if err != nil {
+		t.Fatal(err)
+	}
 	continuous, err := filepath.Abs("internal/archive/testdata/format1")
 	if err != nil {
 		t.Fatal(err)
@@ -63,6 +67,7 @@ func TestScripts(t *testing.T) {
 			e.Setenv("OTHER", newOther(tb))
 			e.Setenv("TESD_ENDPOINTS", up.URL)
 			e.Setenv("CONTINUOUS", continuous)
+			e.Setenv("JOURNAL", journal)
 			e.Setenv("KEY", fakeKey)
 			e.Setenv("CR", "\r")
 			e.Setenv("WATCHED", newWatched(tb))

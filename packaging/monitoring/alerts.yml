@@ -85,16 +85,6 @@ groups:
           summary: "The continuous backup has not passed its check for {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdbackupunverified
 
-      # tesd-journal-check.service touches this file after each good check, and the node exporter reports its time.
-      # The range covers a journal's machine that no longer reports. A cluster that has never had a journal raises no alert.
-      - alert: TesdOldJournal
-        expr: time() - max_over_time(node_textfile_mtime_seconds{file=~".*tesd-journal.prom"}[7d]) > 600
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: "The journal is old or damaged, so a restore would lack versions"
-          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdoldjournal
-
       # Only the leader knows the tolerance, and it also counts the members that Prometheus does not scrape.
       - alert: TesdNoSpareVoter
         expr: max by (job) (tesd_failure_tolerance) == 0 and max by (job) (tesd_voters) > 1
@@ -144,9 +134,9 @@ groups:
           summary: "{{ $labels.job }}: the state takes {{ $value | humanizePercentage }} of its limit"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdmemorynearlyfull
 
-      # The limit of a node without a vote stops no writes. Nodes before 0.7.0 lack tesd_state_full.
+      # The limit of a node without a vote stops no writes.
       - alert: TesdMemoryNearlyFull
-        expr: max by (job) (tesd_state_full or tesd_state_bytes / (tesd_state_limit_bytes > 0)) >= 1
+        expr: max by (job) (tesd_state_full) == 1
         for: 1m
         labels: {severity: page}
         annotations:

@@ -26,7 +26,6 @@ tests:
       - {series: 'tesd_token_expires_timestamp_seconds{job="tesd", instance="n1"}', values: '700000x60'}
       - {series: 'tesd_clock_ahead_seconds{job="tesd", instance="n1"}', values: '-2x60'}
       - {series: 'tesd_state_time_ahead_seconds{job="tesd", instance="n1"}', values: '0x60'}
-      - {series: 'node_textfile_mtime_seconds{instance="j1", file="tesd-journal.prom"}', values: '-360+60x60'}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 59m}
@@ -109,24 +108,6 @@ tests:
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdBackupUnverified", severity="ticket", instance="damaged", file="/dir/tesd-backup.prom"}'}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 3h5m}
 
-  - name: journals
-    interval: 1m
-    input_series:
-      - {series: 'node_textfile_mtime_seconds{instance="good", file="tesd-journal.prom"}', values: '0+60x60'}
-      - {series: 'node_textfile_mtime_seconds{instance="good", file="other.prom"}', values: '0x60'}
-      - {series: 'node_textfile_mtime_seconds{instance="old", file="/dir/tesd-journal.prom"}', values: '0x29 1800x10'} # repaired at 30m
-    promql_expr_test:
-      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 15m}
-      - expr: ALERTS{alertstate="firing"}
-        eval_time: 16m
-        exp_samples:
-          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldJournal", severity="ticket", instance="old", file="/dir/tesd-journal.prom"}'}
-      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 31m}
-      - expr: ALERTS{alertstate="firing"} # the machine has not reported since 40m
-        eval_time: 59m
-        exp_samples:
-          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldJournal", severity="ticket", instance="old", file="/dir/tesd-journal.prom"}'}
-
   - name: dangers to a cluster that works
     interval: 5m
     input_series:
@@ -161,6 +142,7 @@ tests:
       - {series: 'tesd_state_limit_bytes{job="tesd-close"}', values: '100x10'}
       - {series: 'tesd_state_bytes{job="tesd-full"}', values: '100x10'}
       - {series: 'tesd_state_limit_bytes{job="tesd-full"}', values: '100x10'}
+      - {series: 'tesd_state_full{job="tesd-full"}', values: '1x10'}
       - {series: 'tesd_state_bytes{job="tesd-close", instance="nonvoter"}', values: '80x10'}
       - {series: 'tesd_state_limit_bytes{job="tesd-close", instance="nonvoter"}', values: '10x10'}
       - {series: 'tesd_state_full{job="tesd-close", instance="nonvoter"}', values: '0x10'}

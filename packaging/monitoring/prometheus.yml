@@ -12,7 +12,3 @@ scrape_configs:
   - job_name: backup
     static_configs:
       - targets: [10.0.0.8:9100]
-  # Only if you still run a journal: the node exporter on its machine, for the alert TesdOldJournal.
-  - job_name: journal
-    static_configs:
-      - targets: [10.0.0.9:9100]

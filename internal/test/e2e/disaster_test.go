@@ -242,14 +242,6 @@ func TestRunbookDisaster(t *testing.T) {
 			d.shell(rename)
 		})
 	}
-	t.Run("with a journal", func(t *testing.T) {
-		testenv.SkipUnlessFull(t)
-		t.Parallel()
-		d := newDisaster(t)
-		d.shell("tesd journal tesd.journal --once")
-		d.restore(step3, continuous, "tesd.backup --journal tesd.journal")
-		d.resumeWithoutDuplicates()
-	})
 	t.Run("with only a file", func(t *testing.T) {
 		t.Parallel()
 		d := newDisaster(t)

@@ -66,7 +66,6 @@ func TestFullCluster(t *testing.T) {
 		{"get", hot},
 		{"record", hot, "1.0.0"}, // which the registry has
 		{"backup", filepath.Join(c.Dir(), "backup")},
-		{"journal", filepath.Join(c.Dir(), "journal"), "--once"},
 		{"registry", "delete", "large", "--yes"},
 	} {
 		if _, code := c.Run(command...); code != 0 {

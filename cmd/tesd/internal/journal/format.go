@@ -1,9 +1,8 @@
-// Package journal is legacy: it exists only for the journals of release 0.6.0, which package archive replaces. It keeps a copy of
-// a cluster's transactions in a file, so that a restore can enter those that its backup lacks. See
-// docs/decisions/0034-the-journal.md.
+// Package journal reads an older stored format: the journals that "tesd journal" wrote from release
+// 0.6.0 to 0.11.6. Nothing new may depend on it. A journal is a copy of a cluster's transactions,
+// and [Replay] enters those that a backup lacks. See docs/decisions/0034-the-journal.md.
 //
-// A [Follower] writes the file, [Check] verifies it, and [Replay] enters it into the state of a backup. The file has one
-// JSON object on each line, and only the values matter:
+// The file has one JSON object on each line, and only the values matter:
 //
 //	{"journal":1,"listed":{"shop":1},"clusterId":"e883…"}                  the header
 //	{"registryId":"shop","entities":[{"id":"build","scheme":"counter"}]}   definitions
@@ -34,11 +33,9 @@ import (
 type line struct {
 	damaged bool // the line could not be read, and has no other field
 
-	// A header has After if the journal follows a backup. Otherwise it has Listed, the revisions that the cluster had at
-	// the time, and a registry begins with as much of the history up to there as the cluster has kept.
-	Journal uint              `json:"journal,omitzero"` // the version of the format
-	After   map[string]head   `json:"after,omitzero"`
-	Listed  map[string]uint64 `json:"listed,omitzero"`
+	// A header has After if the journal follows a backup.
+	Journal uint            `json:"journal,omitzero"` // the version of the format
+	After   map[string]head `json:"after,omitzero"`
 
 	RegistryID string       `json:"registryId,omitzero"`
 	Entities   []fsm.Entity `json:"entities,omitzero"` // because the receipt of an apply has only their hash
@@ -103,34 +100,33 @@ func (l *line) decodeReceipt() bool {
 	return p.Revision == r.Revision && p.Revision > 0 && p.RegistryID == r.RegistryID && fsm.CheckRegistryID(p.RegistryID) == nil
 }
 
-// scan calls visit for each whole line, even a damaged one, and returns the size of those lines. It ignores an
-// unfinished last line, which a crash can leave behind.
-func scan(r io.Reader, visit func(*line) error) (size int64, _ error) {
+// scan calls visit for each whole line, even a damaged one. It ignores an unfinished last line,
+// which a crash can leave behind.
+func scan(r io.Reader, visit func(*line) error) error {
 	lines := bufio.NewReaderSize(r, 1<<16)
 	if start, err := lines.Peek(lines.Size()); err == nil && !bytes.Contains(start, []byte("{")) { // it may have no line break at all
-		return 0, errNotJournal()
+		return errNotJournal()
 	}
-	for {
+	for isFirst := true; ; isFirst = false {
 		text, err := lines.ReadBytes('\n')
 		if errors.Is(err, io.EOF) {
-			if size == 0 && !bytes.HasPrefix([]byte(headerStart), text[:min(len(text), len(headerStart))]) {
-				return 0, errNotJournal()
+			if isFirst && !bytes.HasPrefix([]byte(headerStart), text[:min(len(text), len(headerStart))]) {
+				return errNotJournal()
 			}
-			return size, nil
+			return nil
 		}
 		if err != nil {
-			return 0, err
+			return err
 		}
 		l := new(line)
 		if json.Unmarshal(text, l) != nil || !l.decode() {
 			l = &line{damaged: true}
 		} else if l.Journal > formatVersion {
-			return 0, errNotJournal()
+			return errNotJournal()
 		}
 		if err := visit(l); err != nil {
-			return 0, err
+			return err
 		}
-		size += int64(len(text))
 	}
 }
 

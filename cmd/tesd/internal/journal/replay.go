@@ -65,20 +65,20 @@ func Replay(m *fsm.Machine, journal io.Reader, secrets ...[]byte) (*Replayed, er
 		return nil, err
 	}
 	r.recovery = m.Recover()
-	_, err := scan(journal, func(l *line) error {
+	err := scan(journal, func(l *line) error {
 		if err := r.enter(l); err != nil {
 			return errOtherHistory(err)
 		}
 		return nil
 	})
 	switch {
-	case r.ClusterID != "" && r.ClusterID != r.backupID && !r.related:
-		return nil, fail(client.ErrVerification, "it belongs to cluster %s, but the backup belongs to cluster %s", r.ClusterID, r.backupID)
+	case r.clusterID != "" && r.clusterID != r.backupID && !r.related:
+		return nil, fail(client.ErrVerification, "it belongs to cluster %s, but the backup belongs to cluster %s", r.clusterID, r.backupID)
 	case err != nil:
 		return nil, err
 	case r.lines == 0:
 		return nil, fail(client.ErrVerification, "it is empty")
-	case r.ClusterID == "" && !r.related:
+	case r.clusterID == "" && !r.related:
 		return nil, errNotJournal()
 	}
 	if err := r.compareOverlap(); err != nil {
@@ -170,11 +170,11 @@ func (r *replayer) finish() *Replayed {
 		gaps = append(gaps, fmt.Sprintf("registry %s has the versions of %s, but needs \"tesd apply\" for their definitions",
 			id, strings.Join(undefined[id], ", ")))
 	}
-	if r.ClusterID != "" && r.ClusterID != r.backupID {
+	if r.clusterID != "" && r.clusterID != r.backupID {
 		gaps = append(gaps, "the journal began after an earlier restore, and lacks the unreleased versions which that restore added")
 	}
-	if r.CompleteUntil.IsZero() {
+	if r.completeUntil.IsZero() {
 		gaps = append(gaps, "the journal had not yet caught up with the cluster")
 	}
-	return &Replayed{r.CompleteUntil, r.recovery.Versions, gaps, r.unverified, slices.Compact(r.recovery.Dropped)}
+	return &Replayed{r.completeUntil, r.recovery.Versions, gaps, r.unverified, slices.Compact(r.recovery.Dropped)}
 }

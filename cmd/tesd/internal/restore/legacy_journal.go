@@ -1,4 +1,4 @@
-// This file exists only for the journal of release 0.6.0, which the continuous backup has replaced.
+// This file reads an older stored format: the journals of releases 0.6.0 to 0.11.6.
 
 package restore
 

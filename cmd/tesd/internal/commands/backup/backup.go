@@ -1,4 +1,4 @@
-// Package backup implements the commands backup, journal and restore.
+// Package backup implements the commands backup and restore.
 package backup
 
 import (

@@ -93,7 +93,6 @@ func writeLostKey(p *cli.Page, oldID, newID string) {
 	p.Line("The key %s replaces the lost key %s. Versions, history and tokens are kept. Save the new key outside the cluster.", newID, oldID)
 	p.Line("Lost: the signatures of all existing receipts, which now read as zeros, and the old public keys. Saved receipts stay valid.")
 	p.Line("Give verifiers the new key. It vouches for the history of a registry after the next write there.")
-	p.Line("Nodes of 0.8.0 or older cannot show the existing receipts and their transactions, or answer retries of them.")
 }
 
 // warnOfRestoredFile says what the state of a backup file may lack. replayed is nil without a journal.
@@ -135,6 +134,13 @@ func warnOfClock(a *cli.App, before, after int64) {
 	case time.Until(time.UnixMilli(after)) > time.Hour:
 		a.Tell("tesd: warning: the backup is dated %s, which is in the future. "+
 			"If this machine's clock is right, restore it again with --reset-clock.\n", cli.TimeText(after))
+	}
+}
+
+func warnOfFutureCheckpoint(a *cli.App, t time.Time) {
+	if time.Until(t) > time.Minute {
+		a.Tell("tesd: warning: the journal's time %s is in the future, so the journal ends earlier than it says. "+
+			"Compare this machine's clock with the clock of the machine that wrote the journal, and subtract the difference.\n", cli.TimeText(t.UnixMilli()))
 	}
 }
 
