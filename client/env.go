@@ -1,7 +1,6 @@
 package client
 
 import (
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
@@ -9,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/internal/auth/jobtoken"
-	"github.com/tesd/tesd/internal/text/textfile"
+	"github.com/tesd/tesd/internal/text/pemfile"
 	"github.com/tesd/tesd/internal/transport"
 )
 
@@ -57,7 +56,7 @@ func NewFromEnv(options ...Option) (*Client, error) {
 	}
 	hasTransport := explicit.http != nil || explicit.tls != nil
 	if file := os.Getenv("TESD_CA_FILE"); file != "" && !hasTransport {
-		pool, err := readAuthorities(file)
+		pool, err := pemfile.ReadAuthorities(file)
 		if err != nil {
 			return nil, fmt.Errorf("making a tesd client: TESD_CA_FILE: %w", err)
 		}
@@ -76,16 +75,4 @@ func (c *Client) explainToken(e *Error) {
 	if e.Code == CodeUnauthenticated || e.Code == CodeForbidden {
 		e.Message += c.tokenNote
 	}
-}
-
-func readAuthorities(file string) (*x509.CertPool, error) {
-	pem, err := textfile.ReadPEM(file)
-	if err != nil {
-		return nil, err
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("%s contains no PEM certificate", file)
-	}
-	return pool, nil
 }

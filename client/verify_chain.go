@@ -1,14 +1,12 @@
 package client
 
 import (
-	"bytes"
 	"crypto/ed25519"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
-	"fmt"
 	"reflect"
 
 	"github.com/tesd/tesd/internal/auth/signing"
@@ -143,7 +141,11 @@ func (c *chain) checkSignatures(r Receipt) error {
 	case r.Signature == signing.Unsigned:
 		fault = unverified(r.Revision, "it has no signature; if the cluster has lost key %q, write to the registry and then verify its history", r.KeyID)
 	case len(c.keys) > 0:
-		fault = unverified(r.Revision, "it names key %q, but the given key is %q%s", r.KeyID, c.keys[0].ID, keyHint(c.Key, r.KeyID))
+		hint := signing.NearMatch(c.Key, r.KeyID)
+		if hint != "" {
+			hint = "; it would match " + hint
+		}
+		fault = unverified(r.Revision, "it names key %q, but the given key is %q%s", r.KeyID, c.keys[0].ID, hint)
 	case len(c.PublicKeys) == 0: // without any key, signatures are not checked
 		c.unproven = nil
 		return nil
@@ -162,27 +164,6 @@ func (c *chain) checkSignatures(r Receipt) error {
 		c.proven, c.unproven = c.verified, fault
 	}
 	return nil
-}
-
-// keyHint returns a hint if key fails to match id only because of what an editor or a .env file would add, and otherwise "".
-func keyHint(key []byte, id string) string {
-	for _, other := range []struct {
-		key  []byte
-		hint string
-	}{
-		{bytes.TrimRight(key, "\r\n"), "without its last line break"},
-		{fmt.Appendf(nil, "%s\n", key), "with a line break at its end"},
-		{bytes.Trim(key, "\uFEFF \r\n\"'"), "without the byte-order mark, spaces or quotes around it"},
-		{fmt.Appendf(nil, `"%s"`, key), "with double quotes around it"},
-	} {
-		if KeyID(other.key) == id {
-			return "; it would match " + other.hint
-		}
-	}
-	if bytes.HasPrefix(key, []byte("\xff\xfe")) {
-		return "; it seems to be text in UTF-16"
-	}
-	return ""
 }
 
 // link checks that a payload continues the chain and agrees with Seen, and then makes it the head of the chain.
@@ -232,7 +213,7 @@ func differing(e Event, p *signed) string {
 		return "timestamp"
 	case e.Actor != p.Actor:
 		return "actor"
-	case e.Reason != "" && e.Reason != ReasonOf(p.Request): // older nodes do not send it
+	case e.Reason != "" && e.Reason != ReasonOf(p.Request): // an event that was saved earlier may lack it
 		return "reason"
 	case e.Ref != RefOf(p.Request):
 		return "ref"

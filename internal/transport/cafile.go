@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/tesd/tesd/internal/text/textfile"
+	"github.com/tesd/tesd/internal/text/pemfile"
 )
 
 // NewClientForCAFile returns a client that trusts roots, which the caller has read from a file. When that file changes, the
@@ -46,8 +46,7 @@ func (f *caFollower) current() *http.Transport {
 	if err != nil || !info.Mode().IsRegular() || unchanged(f.loaded, info) {
 		return f.transport
 	}
-	roots := x509.NewCertPool()
-	if pem, err := textfile.ReadPEM(f.path); err == nil && roots.AppendCertsFromPEM(pem) {
+	if roots, err := pemfile.ReadAuthorities(f.path); err == nil {
 		f.transport.CloseIdleConnections()
 		f.transport, f.loaded = newTransport(&tls.Config{RootCAs: roots}), info
 	}

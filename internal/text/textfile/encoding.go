@@ -2,24 +2,25 @@ package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"io/fs"
 	"os"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// The byte order marks of UTF-16, as they are stored.
+const (
+	markLittleEndian = "\xFF\xFE"
+	markBigEndian    = "\xFE\xFF"
 )
 
 // A Format is the way in which a text is stored. The zero value stores a text as it is.
 type Format struct {
-	utf16 byteOrder // nil unless the file is in UTF-16
-	mark  bool      // the file starts with a byte order mark
-	crlf  bool      // every line of the file ends with \r\n
-}
-
-type byteOrder interface {
-	binary.ByteOrder
-	binary.AppendByteOrder
+	mark string // the byte order mark with which the file starts, if any
+	crlf bool   // every line of the file ends with \r\n
 }
 
 // Read returns the text of a file, as [Decode] does. The error names the file.
@@ -35,22 +36,26 @@ func Read(path string) ([]byte, error) {
 	return text, nil
 }
 
-// Decode returns the text of a file, and the format in which [Format.Encode] restores exactly the same bytes. It converts
-// UTF-16 to UTF-8, removes a byte order mark, and replaces \r\n with \n. Mixed line endings stay as they are, and so do
-// other encodings such as Latin-1, because an edit must not change the rest of a file.
+// Decode returns the text of a file, and the format in which [Format.Encode] restores exactly the
+// same bytes. It follows and removes a byte order mark, and replaces \r\n with \n. Mixed line
+// endings stay as they are, and so do other encodings such as Latin-1, because an edit must not
+// change the rest of a file.
 //
 // The error reads as a predicate of the file.
 func Decode(raw []byte) ([]byte, Format, error) {
 	var f Format
-	text := raw
-	if order, marked := guessUTF16(raw); order != nil {
-		if converted, ok := fromUTF16(raw, order); ok {
-			text, f.utf16 = converted, order
-		} else if marked {
-			return nil, Format{}, errors.New("has the byte order mark of UTF-16, but is not valid UTF-16; save it as UTF-8")
+	for _, mark := range []string{ByteOrderMark, markLittleEndian, markBigEndian} {
+		if bytes.HasPrefix(raw, []byte(mark)) {
+			f.mark = mark
 		}
 	}
-	text, f.mark = bytes.CutPrefix(text, []byte(ByteOrderMark))
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), raw)
+	if err != nil || !bytes.Equal(f.Encode(text), raw) { // the library replaces what is invalid
+		return nil, Format{}, errors.New("has the byte order mark of UTF-16, but is not valid UTF-16; save it as UTF-8")
+	}
+	if bytes.IndexByte(text, 0) >= 0 {
+		return nil, Format{}, errors.New("has a zero byte, as UTF-32 does, or UTF-16 without a byte order mark; save it as UTF-8")
+	}
 	if n := bytes.Count(text, []byte("\r\n")); n > 0 && n == bytes.Count(text, []byte("\n")) {
 		text, f.crlf = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), true
 	}
@@ -62,13 +67,15 @@ func (f Format) Encode(text []byte) []byte {
 	if f.crlf {
 		text = bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))
 	}
-	if f.mark {
-		text = append([]byte(ByteOrderMark), text...)
-	}
-	if f.utf16 == nil {
+	switch f.mark { // the encoders cannot fail
+	case "":
 		return text
+	case markLittleEndian:
+		text, _ = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewEncoder().Bytes(text)
+	case markBigEndian:
+		text, _ = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewEncoder().Bytes(text)
 	}
-	return toUTF16(text, f.utf16)
+	return append([]byte(f.mark), text...)
 }
 
 // CheckEdit returns an error if an edit adds UTF-8 to a text in another encoding, such as Latin-1. No program could read
@@ -99,39 +106,4 @@ func countNonASCII(text []byte) (invalid, wide int) {
 		text = text[size:]
 	}
 	return invalid, wide
-}
-
-// guessUTF16 returns the byte order that the first two bytes suggest, or nil. Without a mark, UTF-16 shows in the zero
-// byte of an ASCII character.
-func guessUTF16(raw []byte) (order byteOrder, marked bool) {
-	switch {
-	case len(raw) < 2:
-	case raw[0] == 0xFF && raw[1] == 0xFE:
-		return binary.LittleEndian, true
-	case raw[0] == 0xFE && raw[1] == 0xFF:
-		return binary.BigEndian, true
-	case raw[1] == 0:
-		return binary.LittleEndian, false
-	case raw[0] == 0:
-		return binary.BigEndian, false
-	}
-	return nil, false
-}
-
-// fromUTF16 converts a text to UTF-8. It fails if that would lose anything, or if the result has a zero byte, as that of
-// UTF-32 or binary data does.
-func fromUTF16(raw []byte, order byteOrder) (text []byte, ok bool) {
-	units := make([]uint16, len(raw)/2)
-	for i := range units {
-		units[i] = order.Uint16(raw[2*i:])
-	}
-	text = []byte(string(utf16.Decode(units)))
-	return text, bytes.IndexByte(text, 0) < 0 && bytes.Equal(toUTF16(text, order), raw)
-}
-
-func toUTF16(text []byte, order byteOrder) (raw []byte) {
-	for _, unit := range utf16.Encode(bytes.Runes(text)) {
-		raw = order.AppendUint16(raw, unit)
-	}
-	return raw
 }

@@ -20,16 +20,13 @@ var formats = []struct{ name, raw, text, edited string }{ // edited has the line
 	{"Latin-1", "\xe9\n", "\xe9\n", "\xe9\né\n"},
 	{"UTF-16LE", "\xff\xfea\x00\r\x00\n\x00", "a\n", "\xff\xfea\x00\r\x00\n\x00\xe9\x00\r\x00\n\x00"},
 	{"UTF-16BE", "\xfe\xff\xd8\x3d\xde\x00", "😀", "\xfe\xff\xd8\x3d\xde\x00\x00\xe9\x00\n"},
-	{"UTF-16LE without a mark", "a\x00\n\x00", "a\n", "a\x00\n\x00\xe9\x00\n\x00"},
-	{"UTF-16BE without a mark", "\x00a", "a", "\x00a\x00\xe9\x00\n"},
-	{"binary data", "\x00\x01\x00\x00", "\x00\x01\x00\x00", "\x00\x01\x00\x00é\n"},
 }
 
 // TestAnEditKeepsTheFormat checks that a line added to a decoded file is written back in the file's own encoding and
 // line endings.
 //
 // A case has the bytes of a file, the text that they decode to, and the bytes after "é\n" is appended. Decoding drops a byte order mark,
-// converts UTF-16, and turns CRLF into LF if all lines have it. Other bytes pass through, so Latin-1 and binary data get é in UTF-8.
+// converts UTF-16, and turns CRLF into LF if all lines have it. Other bytes pass through, so Latin-1 gets é in UTF-8.
 // In UTF-16LE, the mark is \xff\xfe and é is \xe9\x00. UTF-16BE swaps each pair.
 func TestAnEditKeepsTheFormat(t *testing.T) {
 	for _, c := range formats {
@@ -43,19 +40,21 @@ func TestAnEditKeepsTheFormat(t *testing.T) {
 	}
 }
 
-// TestReadNamesADamagedFile checks that a file which only begins like UTF-16 gives an error with its name.
-func TestReadNamesADamagedFile(t *testing.T) {
-	for name, raw := range map[string]string{
-		"odd length":                         "\xff\xfea\x00b",
-		"half of a surrogate pair":           "\xff\xfe\x3d\xd8",
-		"UTF-32, whose mark starts the same": "\xff\xfe\x00\x00a\x00\x00\x00",
+// TestReadNamesTheCause checks that a file which an edit would damage gives an error with its name and the cause.
+func TestReadNamesTheCause(t *testing.T) {
+	const invalid, zero = "has the byte order mark of UTF-16", "has a zero byte"
+	for _, c := range []struct{ name, raw, want string }{
+		{name: "odd length", raw: "\xff\xfea\x00b", want: invalid},
+		{name: "half of a surrogate pair", raw: "\xff\xfe\x3d\xd8", want: invalid},
+		{name: "UTF-32, whose mark starts the same", raw: "\xff\xfe\x00\x00a\x00\x00\x00", want: zero},
+		{name: "UTF-16 without a mark", raw: "a\x00\n\x00", want: zero},
 	} {
 		path := filepath.Join(t.TempDir(), "notes.txt")
-		if err := os.WriteFile(path, []byte(raw), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(c.raw), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := textfile.Read(path); err == nil || !strings.Contains(err.Error(), "notes.txt: has the byte order mark of UTF-16") {
-			t.Errorf("%s: got the error %v", name, err)
+		if _, err := textfile.Read(path); err == nil || !strings.Contains(err.Error(), "notes.txt: "+c.want) {
+			t.Errorf("%s: got the error %v, want %q", c.name, err, c.want)
 		}
 	}
 }

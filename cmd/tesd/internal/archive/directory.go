@@ -11,8 +11,8 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/gofrs/flock"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/filelock"
 	"github.com/tesd/tesd/internal/durable"
 )
 
@@ -87,8 +87,8 @@ func checkOwn(dir string) error {
 	return err
 }
 
-// lockDir creates the directory if necessary, and keeps other followers out until the returned file is closed.
-func lockDir(dir string) (*os.File, error) {
+// lockDir creates the directory if necessary, and keeps other followers out until the lock is closed.
+func lockDir(dir string) (*flock.Flock, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -98,19 +98,15 @@ func lockDir(dir string) (*os.File, error) {
 	if err := durable.SyncParents(dir); err != nil {
 		return nil, err
 	}
-	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
+	lock := flock.New(filepath.Join(dir, lockFile), flock.SetFlag(os.O_RDWR|os.O_CREATE)) // NFS locks only for writers
+	locked, err := lock.TryLock()
 	if err != nil {
 		return nil, err
 	}
-	locked, err := filelock.Try(f)
-	if locked {
-		return f, nil
+	if !locked {
+		return nil, fail(client.ErrConflict, "another process is writing %s", dir)
 	}
-	f.Close()
-	if err != nil {
-		return nil, err
-	}
-	return nil, fail(client.ErrConflict, "another process is writing %s", dir)
+	return lock, nil
 }
 
 // checkRemovable returns an error unless a path is a directory that has only the files of a generation.

@@ -14,6 +14,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/auth/certs"
 	"github.com/tesd/tesd/internal/auth/jobtoken"
+	"github.com/tesd/tesd/internal/text/pemfile"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/text/textfile"
 	"github.com/tesd/tesd/internal/transport"
@@ -81,7 +82,7 @@ func (r *Remote) Settings() (c Connection, err error) {
 		if err != nil {
 			return c, err
 		}
-		c.CA = string(textfile.SeparatePEM(pem))
+		c.CA = string(pemfile.Separate(pem))
 	}
 	c.Token, c.Identity, err = r.credentials()
 	return c, err

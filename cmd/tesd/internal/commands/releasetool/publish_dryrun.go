@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
@@ -41,7 +42,7 @@ func (p *publisher) dryRun(ctx context.Context) error {
 	var rows [][]string
 	for _, a := range rehearsal.Archives {
 		result.Archives = append(result.Archives, packedArchive{a.Package.ID, a.Name, a.Size, a.Files})
-		rows = append(rows, []string{a.Package.ID, a.Name, byteSize(a.Size), fmt.Sprint(a.Files)})
+		rows = append(rows, []string{a.Package.ID, a.Name, humanize.Bytes(uint64(a.Size)), fmt.Sprint(a.Files)})
 	}
 	err = p.Print(p.Format, result, func(page *cli.Page) {
 		writePlan(p.Remote, page, rehearsal.Plan)
@@ -68,17 +69,6 @@ func (p *publisher) uncheckedByDryRun() string {
 		return "; to pack and inspect the packages too, add --upload"
 	}
 	return ""
-}
-
-// byteSize formats the size of a file as package managers do, in powers of 1,000.
-func byteSize(n int64) string {
-	switch {
-	case n >= 1e6:
-		return fmt.Sprintf("%.1f MB", float64(n)/1e6)
-	case n >= 1e3:
-		return fmt.Sprintf("%.1f kB", float64(n)/1e3)
-	}
-	return fmt.Sprintf("%d B", n)
 }
 
 // warnIfFull is for a dry run that plans new versions without asking the cluster. It stays silent if the cluster does not

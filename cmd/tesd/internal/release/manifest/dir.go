@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/gofrs/flock"
 )
 
 // A Dir reads and writes the files below a root directory. It refuses paths that leave the root or enter the data of a
@@ -146,4 +148,12 @@ func withoutPath(err error) error {
 		return e.Err
 	}
 	return err
+}
+
+// Lock waits until no other process has locked the directory. It does nothing where a directory
+// cannot be locked, as on Windows and on some network file systems.
+func (d *Dir) Lock() (unlock func()) {
+	lock := flock.New(d.Path, flock.SetFlag(os.O_RDONLY))
+	_ = lock.Lock()
+	return func() { lock.Close() }
 }

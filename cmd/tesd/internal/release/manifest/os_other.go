@@ -7,7 +7,4 @@ import (
 	"os"
 )
 
-// Lock does nothing, because this system cannot lock a directory.
-func (d *Dir) Lock() (unlock func()) { return func() {} }
-
 func keepOwner(*os.File, fs.FileInfo) {}
