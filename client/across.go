@@ -38,7 +38,7 @@ type AllEntitiesOptions struct {
 	Limit int
 }
 
-// AllEntities iterates over the entities that o selects, best matches first. Older nodes respond with [CodeNotFound].
+// AllEntities iterates over the entities that o selects, best matches first.
 func (c *Client) AllEntities(ctx context.Context, o AllEntitiesOptions, options ...ReadOption) iter.Seq2[EntityMatch, error] {
 	fetch := func(after string, limit int) (*AllEntitiesResponse, error) {
 		q := url.Values{}
@@ -61,11 +61,11 @@ type AllReleasesOptions struct {
 	// SkipInitial omits versions that are known only as an entity's initial version.
 	SkipInitial bool
 
-	// Registry, if set, selects only versions in this registry. Older nodes refuse it as invalid.
+	// Registry, if set, selects only versions in this registry.
 	Registry string
 
 	// Scheme, if set, selects only versions of entities that have one of these comma-separated
-	// schemes: semver, counter, numeric, pep440 or calver. Older nodes refuse it as invalid.
+	// schemes: semver, counter, numeric, pep440 or calver.
 	Scheme string
 }
 

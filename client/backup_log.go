@@ -43,7 +43,7 @@ type LogPage struct {
 // leaderSearchEvery is how often a [LogReader] tries all endpoints if none of them was the leader.
 const leaderSearchEvery = time.Minute
 
-// A LogReader reads what "tesd backup --follow" stores. It skips nodes before 0.7.0, and asks each endpoint at most once in a
+// A LogReader reads what "tesd backup --follow" stores. It asks each endpoint at most once in a
 // call. It is not safe for concurrent use.
 type LogReader struct {
 	c *Client // a copy, so that other calls do not change its endpoint
@@ -64,7 +64,7 @@ func (c *Client) LogReader() *LogReader {
 // both. Discard the output on error. Each call begins at another endpoint, so a retry avoids a node that sent a bad copy.
 func (r *LogReader) Base(ctx context.Context, w io.Writer) error {
 	defer r.moveOn()
-	call := call{path: "/cluster/backup", query: url.Values{"base": {"true"}}, once: true, onRefusal: skipOlderNode}
+	call := call{path: "/cluster/backup", query: url.Values{"base": {"true"}}, once: true}
 	call.stream = func(body io.Reader) error {
 		_, err := io.Copy(w, body)
 		return err
@@ -84,7 +84,6 @@ func (r *LogReader) Next(ctx context.Context, from LogPosition, stored int64) (*
 	}}
 	var gone *Error
 	call.onRefusal = func(e *Error) {
-		skipOlderNode(e)
 		if e.Status == http.StatusGone {
 			e.retry = e.Code == CodeRevisionCompacted // another node may have kept more
 			gone = e
@@ -101,7 +100,7 @@ func (r *LogReader) Next(ctx context.Context, from LogPosition, stored int64) (*
 }
 
 // preferLeader moves on to the next endpoint if a page came from a follower, because the leader has new entries first. It makes only
-// one pass per leaderSearchEvery, since the leader may run an older release, or may not be among the endpoints.
+// one pass per leaderSearchEvery, since the leader may not be among the endpoints.
 func (r *LogReader) preferLeader(page *LogPage) {
 	if page.FromLeader {
 		r.searchBegan = time.Time{}
@@ -119,12 +118,4 @@ func (r *LogReader) preferLeader(page *LogPage) {
 
 func (r *LogReader) moveOn() {
 	r.c.preferred.Store((r.c.preferred.Load() + 1) % int64(len(r.c.endpoints)))
-}
-
-// skipOlderNode makes a call continue with the next endpoint if a node does not know the route or a parameter.
-func skipOlderNode(e *Error) {
-	if e.Code == CodeNotFound || e.Code == CodeInvalidRequest {
-		message := "this node cannot send its log, which needs tesd 0.7.0 or later (" + e.Message + ")"
-		*e = Error{Endpoint: e.Endpoint, Message: message, Outcome: OutcomeNotApplied, retry: true}
-	}
 }

@@ -76,16 +76,15 @@ func TestBackupThatStalls(t *testing.T) {
 	})
 }
 
-// TestLogReaderSkipsNodes checks that the reader passes over a node that lacks the route or has compacted the entries.
+// TestLogReaderSkipsNodes checks that the reader passes over a node that has compacted the entries.
 // If no node can serve them, it reports the compaction.
 func TestLogReaderSkipsNodes(t *testing.T) {
-	older := answer(404, `{"error":{"code":"NOT_FOUND","message":"no such route"}}`)
 	compacted := answer(410, `{"error":{"code":"REVISION_COMPACTED","message":"why"}}`)
-	c, _ := scriptedClient(t, threeEndpoints, older, compacted, answer(200, `{"index":7}`))
+	c, _ := scriptedClient(t, threeEndpoints, noLeader, compacted, answer(200, `{"index":7}`))
 	if page, err := c.LogReader().Next(t.Context(), client.LogPosition{}, 0); err != nil || page.Index != 7 {
 		t.Errorf("got %+v and %v, want the page of the third node", page, err)
 	}
-	c, _ = scriptedClient(t, threeEndpoints, compacted, older, noLeader)
+	c, _ = scriptedClient(t, threeEndpoints, compacted, noLeader, noLeader)
 	if _, err := c.LogReader().Next(t.Context(), client.LogPosition{}, 0); err == nil || !strings.Contains(err.Error(), "REVISION_COMPACTED") {
 		t.Errorf("got %v, want the refusal of the first node", err)
 	}

@@ -43,7 +43,7 @@ func (c *Client) clusterIDs(ctx context.Context, skip string) []string {
 	for i, endpoint := range c.endpoints {
 		if endpoint != skip {
 			group.Go(func() {
-				header, _ := c.probe(ctx, endpoint, "/livez")
+				header := c.probe(ctx, endpoint)
 				ids[i] = header.Get("Tes-Cluster")
 			})
 		}

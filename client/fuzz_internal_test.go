@@ -41,7 +41,7 @@ func FuzzWatch(f *testing.F) {
 			w.o.Entity = "a"
 		}
 		var last uint64
-		err = w.stream(t.Context(), func(string, func()) {}, func(e Event, _ error) bool {
+		err = w.stream(t.Context(), func(e Event, _ error) bool {
 			if e.Revision <= last {
 				t.Errorf("revision %d came after revision %d", e.Revision, last)
 			}

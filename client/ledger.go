@@ -44,7 +44,7 @@ type ReleaseInfo struct {
 	Reason           string `json:"reason,omitzero" doc:"The reason that was given in the request. It expires with the history."`
 	Cause            string `json:"cause,omitzero" doc:"The entity whose bump cascaded to this one."`
 	Uploaded         bool   `json:"uploaded,omitzero" doc:"Whether its release has reported the upload."`
-	Corrected        bool   `json:"corrected,omitzero" doc:"Whether its contents were replaced after its release. Absent for older nodes."`
+	Corrected        bool   `json:"corrected,omitzero" doc:"Whether its contents were replaced after its release."`
 	Initial          bool   `json:"initial,omitzero" doc:"Only in a list of all registries: the entity was created with this version."`
 	Scheme           string `json:"scheme,omitzero" format:"semver|counter|numeric|pep440|calver" doc:"Only in a list of all registries: the scheme that the entity has now."`
 	Prerelease       bool   `json:"prerelease,omitzero" doc:"Only in a list of all registries: the version is a pre-release."`
@@ -79,11 +79,11 @@ type ReleasesOptions struct {
 	// Limit is the maximum number of versions. Zero means no limit.
 	Limit int
 
-	// Details requests all details of each version. Older nodes refuse it as invalid.
+	// Details requests all details of each version.
 	Details bool
 
 	// Range selects the versions of EntityID that satisfy a constraint, such as "^1.4" or ">=2 <3", unless it is empty.
-	// Older nodes and [Client.AllReleases] refuse it as invalid.
+	// [Client.AllReleases] refuses it as invalid.
 	Range string
 }
 

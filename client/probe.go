@@ -2,15 +2,13 @@ package client
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"net/http/httptrace"
-	"strings"
 	"sync"
 	"time"
 
-	"github.com/tesd/tesd/internal/node/readiness"
+	"github.com/gorilla/websocket"
 )
 
 // A slow response means either a stalled node or a busy cluster. Sending the request again helps in the first case and
@@ -20,25 +18,24 @@ const (
 	probeGrace = 100 * time.Millisecond // how long a probe may take before it counts as slow
 )
 
-// probe sends a GET request, and returns the response's header and up to 4 KiB of its body. The header is nil if the request fails.
-func (c *Client) probe(ctx context.Context, endpoint, route string) (http.Header, string) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+route, nil)
+// probe asks whether an endpoint is alive, and returns the header of the response. It is nil if the request fails.
+func (c *Client) probe(ctx context.Context, endpoint string) http.Header {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+"/livez", nil)
 	if err != nil {
-		return nil, ""
+		return nil
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return nil, ""
+		return nil
 	}
 	defer resp.Body.Close()
-	body, _ := io.ReadAll(io.LimitReader(resp.Body, 4<<10))
-	return resp.Header, string(body)
+	io.CopyN(io.Discard, resp.Body, 4<<10) // so that the connection can be used again
+	return resp.Header
 }
 
 // isAlive reports whether tesd answers at an endpoint.
 func (c *Client) isAlive(ctx context.Context, endpoint string) bool {
-	header, _ := c.probe(ctx, endpoint, "/livez")
-	return header.Get(requestIDHeader) != ""
+	return c.probe(ctx, endpoint).Get(requestIDHeader) != ""
 }
 
 // stalled reports whether an endpoint ignores a probe that another one answers. A probe that fails is not a stall: a node
@@ -127,50 +124,21 @@ func (c *Client) openOrSkip(ctx context.Context, endpoint string, call *call, ab
 	return c.open(ctx, endpoint, call)
 }
 
-// A quiet watch means either that nothing is being written, or that the node does not learn of it. The node's heartbeat is too
-// slow to tell them apart in time.
+// A quiet watch means either that nothing is being written, or that the node hangs. The node's
+// heartbeat is too slow to tell them apart in time. A node that runs, but no longer gets new
+// transactions, closes its watches itself.
 const (
 	pingEvery    = 3 * time.Second
 	silenceLimit = 10 * time.Second // how long a connection may deliver nothing, not even a pong or a comment
 )
 
-// monitor calls ping regularly while the watch is connected to a node, and checks the node's readiness if no message has come.
-// It returns why the watch should leave the node, or the error of ctx.
-func (w *watcher) monitor(ctx context.Context, node string, ping func()) error {
-	ticker := time.NewTicker(pingEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-		ping()
-		if w.heard.Swap(false) {
-			continue
-		}
-		if err := w.c.checkReady(ctx, w.endpoint(), node); err != nil {
-			return err
-		}
+// keepPinging pings a WebSocket regularly until ctx ends.
+func keepPinging(ctx context.Context, ws *websocket.Conn) {
+	for pause(ctx, pingEvery) == nil {
+		sendControl(ws, websocket.PingMessage, nil)
 	}
 }
 
-// checkReady returns an error if a node says that it does not get new transactions. Nodes up to 0.4.0 keep their watchers for a
-// minute or longer in that state. A node that is not ready for another reason, such as a full disk, still serves its watchers.
-// Only a response from that same node counts, because a load balancer may send the probe elsewhere.
-func (c *Client) checkReady(ctx context.Context, endpoint, node string) error {
-	ctx, cancel := context.WithTimeout(ctx, pingEvery)
-	defer cancel()
-	header, checks := c.probe(ctx, endpoint, "/readyz?verbose")
-	if header.Get("Tes-Node") != node {
-		return nil
-	}
-	for line := range strings.Lines(checks) { // a check that fails has the line "[-]NAME: REASON"
-		name, reason, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		name, fails := strings.CutPrefix(name, "[-]")
-		if fails && (name == readiness.Leader || name == readiness.Applied || name == readiness.Member) {
-			return errors.New(reason)
-		}
-	}
-	return nil
+func sendControl(ws *websocket.Conn, kind int, data []byte) {
+	_ = ws.WriteControl(kind, data, time.Now().Add(time.Second)) // the next read notices a broken connection
 }

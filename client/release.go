@@ -47,17 +47,8 @@ func ReservationID(id string) WriteOption {
 	}
 }
 
-// endReservation commits or abandons. Older nodes ignore the ID, so the client checks it too, if its token may read.
+// endReservation commits or abandons.
 func (c *Client) endReservation(ctx context.Context, number uint64, route string, req any, options []WriteOption) (*BumpResponse, error) {
-	configured := call{header: http.Header{}} // never sent; it reveals the id that the options set
-	for _, option := range options {
-		option(&configured)
-	}
-	if id := configured.header.Get(reservationIDHeader); id != "" {
-		if _, err := c.VerifyReservation(ctx, number, id); err != nil && !errors.Is(err, ErrNotAllowed) {
-			return nil, err
-		}
-	}
 	replayed := func(r *BumpResponse) *bool { return &r.Replayed }
 	return write(ctx, c, http.MethodPost, reservationPath(number)+route, req, notDryRun, options, replayed)
 }
@@ -80,15 +71,6 @@ func (c *Client) VerifyReservation(ctx context.Context, number uint64, id string
 	r, err := c.Reservation(ctx, number, options...)
 	if err != nil || id == "" {
 		return r, err
-	}
-	if r.TransactionID == "" { // older nodes have it only in the history
-		page, err := c.History(ctx, HistoryOptions{After: number - 1, All: true, Limit: 1}, options...)
-		if errors.Is(err, ErrNotFound) || err == nil && len(page.Events) == 0 {
-			return r, nil // compacted, so there is nothing to compare
-		} else if err != nil {
-			return nil, err
-		}
-		r.TransactionID = page.Events[0].TransactionID
 	}
 	if r.TransactionID != id {
 		message := fmt.Sprintf("reservation %d has the id %s, not %s: the cluster was restored, or this is another registry", number, r.TransactionID, id)

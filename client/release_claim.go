@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
-	"net/http"
 	"net/url"
 )
 
@@ -69,7 +67,7 @@ type ReleaseState struct {
 	SupersededBy uint64   `json:"supersededBy,omitzero" doc:"The reservation that has taken its place on the branch."`
 	Runs         []string `json:"runs,omitzero" doc:"The runs that hold a lease, oldest lease first."`
 
-	Status  ReleaseStatus `json:"status,omitzero" format:"running|failed|overtaken|abandoned|superseded|freed|committed" doc:"A failed release still needs somebody. It is overtaken once each version was recorded or a higher one was released, and abandoned once a person has abandoned it. Older nodes omit the status."`
+	Status  ReleaseStatus `json:"status,omitzero" format:"running|failed|overtaken|abandoned|superseded|freed|committed" doc:"A failed release still needs somebody. It is overtaken once each version was recorded or a higher one was released, and abandoned once a person has abandoned it."`
 	Failure *Failure      `json:"failure,omitzero" doc:"Where a run has failed since the last join. Absent if the job was killed, and after the commit."`
 	URL     string        `json:"url,omitzero" doc:"The CI job that has the failure, or else that of the latest run. Absent after the commit."`
 }
@@ -89,11 +87,7 @@ type OwnersResponse struct {
 	Owners    []Owner `json:"owners" doc:"One item for each transaction that has set an owner, so a repository can appear repeatedly."`
 }
 
-// Owners lists the repositories that own entities. For a node that is too old to know any, the response is empty.
+// Owners lists the repositories that own entities.
 func (c *Client) Owners(ctx context.Context, options ...ReadOption) (*OwnersResponse, error) {
-	resp, err := read[OwnersResponse](ctx, c, c.path("/owners"), url.Values{}, options)
-	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusNotFound && e.Code == CodeNotFound {
-		return &OwnersResponse{}, nil
-	}
-	return resp, err
+	return read[OwnersResponse](ctx, c, c.path("/owners"), url.Values{}, options)
 }

@@ -74,22 +74,12 @@ const (
 	StatusCommitted ReleaseStatus = "committed"
 )
 
-// Status returns the status of a release, or "" if the reservation is not a release. Older nodes send no status, so it
-// is derived from the state: an abandoned release counts as failed unless it was superseded.
+// Status returns the status of a release, or "" if the reservation is not a release.
 func (r *Reservation) Status() ReleaseStatus {
-	switch {
-	case r.Release == nil:
+	if r.Release == nil {
 		return ""
-	case r.Release.Status != "":
-		return r.Release.Status
-	case r.State == StateOpen:
-		return StatusRunning
-	case r.State != StateAbandoned:
-		return StatusCommitted
-	case r.Release.SupersededBy != 0:
-		return StatusSuperseded
 	}
-	return StatusFailed
+	return r.Release.Status
 }
 
 // IsUploaded reports whether a run has reported the upload of the release's version of an entity.

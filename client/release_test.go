@@ -144,19 +144,6 @@ func TestReleaseKeepsVersionInDoubt(t *testing.T) {
 	}
 }
 
-// TestReservationIDWithOlderNode checks that the client itself refuses to commit a reservation with another id, if the node
-// neither checks nor returns ids. It reads the reservation, then finds the id "ours" in the history, and commits only if that
-// matches.
-func TestReservationIDWithOlderNode(t *testing.T) {
-	for id, want := range map[string]error{"ours": nil, "lost": client.ErrNotFound} {
-		c, _ := scriptedClient(t, oneEndpoint,
-			answer(200, `{"reservation":7}`), answer(200, `{"events":[{"revision":7,"transactionId":"ours"}]}`), done)
-		if _, err := c.Commit(t.Context(), 7, client.CommitRequest{}, client.ReservationID(id)); !errors.Is(err, want) {
-			t.Errorf("the commit of %q returned %v, want %v", id, err, want)
-		}
-	}
-}
-
 // TestReleaseOfFamily checks that linked children follow their parent a from 1.0.0 through two release candidates to the final
 // release. A deleted child drops out, and a new child that already has a final version keeps it.
 func TestReleaseOfFamily(t *testing.T) {

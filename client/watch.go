@@ -17,7 +17,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -122,8 +121,6 @@ type watcher struct {
 	// lookupTime is added to the time for a handshake. It grows with each lookup that times out,
 	// until the watch is connected.
 	lookupTime time.Duration
-
-	heard atomic.Bool // a message has arrived since the last check; see [watcher.monitor]
 }
 
 // run uses one connection after the other until something ends the watch.
@@ -135,7 +132,7 @@ func (w *watcher) run(ctx context.Context, yield func(Event, error) bool) error 
 			return err
 		} else if ctx.Err() != nil {
 			return ctx.Err()
-		} else if w.o.Trouble != nil && !errors.Is(failure.err, errIdle) {
+		} else if w.o.Trouble != nil {
 			w.o.Trouble(failure.err)
 		}
 		if !w.started && w.notTesd >= len(w.c.endpoints) { // the endpoints are wrong, so retrying is pointless
@@ -166,49 +163,34 @@ func (w *watcher) lost(format string, args ...any) error {
 
 func (w *watcher) endpoint() string { return w.c.endpoints[w.at] }
 
-// connect yields the events of one connection until it ends. It tries a WebSocket first, and then server-sent events. Once the
-// connection is open, a monitor closes it if the node stops receiving transactions.
+// connect yields the events of one connection until it ends. It tries a WebSocket first, and then
+// server-sent events.
 func (w *watcher) connect(ctx context.Context, yield func(Event, error) bool) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	var monitors sync.WaitGroup
-	defer monitors.Wait()
-	defer cancel(nil)
-	opened := func(node string, ping func()) {
-		monitors.Go(func() { cancel(w.monitor(ctx, node, ping)) })
-	}
-	err := w.read(ctx, opened, yield)
+	err := w.read(ctx, yield)
 	if errors.Is(err, errNoUpgrade) {
-		err = w.stream(ctx, opened, yield)
-	}
-	_, isLost := errors.AsType[*lostConnection](err)
-	if isLost && ctx.Err() != nil { // the monitor has closed the connection, and knows why
-		return w.lost("%w", context.Cause(ctx))
+		return w.stream(ctx, yield)
 	}
 	return err
 }
 
-var (
-	// errNoUpgrade says that a proxy does not support WebSockets.
-	errNoUpgrade = errors.New("no WebSocket")
+// errNoUpgrade says that a proxy does not support WebSockets.
+var errNoUpgrade = errors.New("no WebSocket")
 
-	// errIdle means that an older node's stream was quiet. That is probably harmless, but only reconnecting can show it.
-	errIdle = errors.New("the event stream is idle")
-)
-
-// read opens a WebSocket, calls opened, and reads the WebSocket until it ends.
-func (w *watcher) read(ctx context.Context, opened func(node string, ping func()), yield func(Event, error) bool) error {
-	ws, node, err := w.dial(ctx)
+// read opens a WebSocket, and reads it until it ends.
+func (w *watcher) read(ctx context.Context, yield func(Event, error) bool) error {
+	ws, err := w.dial(ctx)
 	if err != nil {
 		return err
 	}
-	control := func(kind int, data []byte) {
-		_ = ws.WriteControl(kind, data, time.Now().Add(time.Second)) // the next read notices a broken connection
-	}
+	ctx, cancel := context.WithCancel(ctx)
+	var pings sync.WaitGroup
+	pings.Go(func() { keepPinging(ctx, ws) })
+	defer pings.Wait()
+	defer cancel()
 	defer ws.Close()
-	defer control(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""))
+	defer sendControl(ws, websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""))
 	stop := context.AfterFunc(ctx, func() { ws.Close() })
 	defer stop()
-	opened(node, func() { control(websocket.PingMessage, nil) })
 	extend := func() { ws.SetReadDeadline(time.Now().Add(silenceLimit)) }
 	ws.SetPongHandler(func(string) error {
 		extend()
@@ -234,11 +216,10 @@ func (w *watcher) read(ctx context.Context, opened func(node string, ping func()
 
 // stream watches with server-sent events. They carry the same messages, but headers instead of the hello, and comments
 // instead of pongs.
-func (w *watcher) stream(ctx context.Context, opened func(node string, ping func()), yield func(Event, error) bool) error {
+func (w *watcher) stream(ctx context.Context, yield func(Event, error) bool) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	limit := silenceLimit
-	silence := time.AfterFunc(limit, cancel)
+	silence := time.AfterFunc(silenceLimit, cancel)
 	defer silence.Stop()
 	call := w.call("/events")
 	call.header = http.Header{"Accept": {"text/event-stream"}}
@@ -250,28 +231,14 @@ func (w *watcher) stream(ctx context.Context, opened func(node string, ping func
 	if revision, err := strconv.ParseUint(resp.Header.Get("Tes-Revision"), 10, 64); err == nil { // else an error follows
 		w.hello(resp.Header.Get("Tes-Cluster"), revision)
 	}
-	opened(resp.Header.Get("Tes-Node"), func() {})
-	lines := bufio.NewReader(timedReader{resp.Body, func() { silence.Reset(limit) }})
-	timedOut := errors.New("the event stream timed out; the node may be hung, or a proxy may be buffering the stream")
-	// Nodes up to 0.4.0 send a heartbeat only every 30 s, and none before the first id. The silence of such a node proves
-	// nothing, so the watch reconnects without reporting trouble. A watch with a filter has to wait for its bookmarks instead.
-	olderNode := true
+	lines := bufio.NewReader(timedReader{resp.Body, func() { silence.Reset(silenceLimit) }})
 	for {
 		line, err := lines.ReadBytes('\n')
 		silence.Stop()
-		switch {
-		case err != nil && ctx.Err() != nil:
-			return w.lost("%w", timedOut)
-		case err != nil:
+		if err != nil && ctx.Err() != nil {
+			return w.lost("the event stream timed out; the node may be hung, or a proxy may be buffering the stream")
+		} else if err != nil {
 			return w.lost("%w", err)
-		case string(line) == ": heartbeat\n":
-			olderNode = false
-		case olderNode && bytes.HasPrefix(line, []byte("id: ")):
-			if w.filtered() {
-				limit = 75 * time.Second // two and a half heartbeats
-			} else {
-				timedOut = errIdle
-			}
 		}
 		if text, ok := bytes.CutPrefix(line, []byte("data: ")); ok {
 			if err := w.receive(text, yield); err != nil {
@@ -309,11 +276,11 @@ func (w *watcher) call(route string) call {
 }
 
 // dial opens a WebSocket to the current endpoint, and returns the id of the node that accepted it.
-func (w *watcher) dial(ctx context.Context) (_ *websocket.Conn, node string, _ error) {
+func (w *watcher) dial(ctx context.Context) (*websocket.Conn, error) {
 	call := w.call("/ws")
 	target := strings.Replace(w.endpoint(), "http", "ws", 1) + call.path + "?" + call.query.Encode()
 	if err := w.c.authorize(ctx, &call); err != nil {
-		return nil, "", w.lost("%w", err)
+		return nil, w.lost("%w", err)
 	}
 	if w.failures < len(w.c.endpoints)-1 { // there are untried endpoints, so give up on this one if it stalls
 		// The dialer ignores cancellation once it is connected, so a stall also closes the connection.
@@ -338,15 +305,15 @@ func (w *watcher) dial(ctx context.Context) (_ *websocket.Conn, node string, _ e
 		w.notTesd = 0
 		switch {
 		case ctx.Err() != nil:
-			return nil, "", w.lost("no response")
+			return nil, w.lost("no response")
 		case transport.Proxy(w.c.http, w.endpoint()) != "":
 			// The proxy may refuse only tunnels. If it refuses the stream too, that error describes the refusal.
-			return nil, "", errNoUpgrade
+			return nil, errNoUpgrade
 		}
-		return nil, "", w.lost("%w", err)
+		return nil, w.lost("%w", err)
 	}
 	if err == nil {
-		return ws, resp.Header.Get("Tes-Node"), nil
+		return ws, nil
 	}
 	body := make([]byte, 4<<10) // the library keeps no more than this
 	n, _ := resp.Body.Read(body)
@@ -356,7 +323,7 @@ func (w *watcher) dial(ctx context.Context) (_ *websocket.Conn, node string, _ e
 	if !refused.notTesd || resp.StatusCode >= 500 { // a gateway responds with 5xx while no node is up
 		w.notTesd = 0
 	}
-	return nil, "", w.refused(refused)
+	return nil, w.refused(refused)
 }
 
 // handshake opens a WebSocket. It recovers from a panic of the library, which a proxy causes by refusing the connection with
@@ -419,7 +386,6 @@ func (w *watcher) hello(clusterID string, revision uint64) {
 
 // receive handles one message from the server.
 func (w *watcher) receive(text []byte, yield func(Event, error) bool) error {
-	w.heard.Store(true)
 	var m message
 	if err := json.Unmarshal(text, &m); err != nil {
 		return w.lost("reading a message: %w", err)

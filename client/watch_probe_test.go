@@ -66,45 +66,26 @@ func eventStream(start string, interval time.Duration) fakeWatch {
 	}
 }
 
-func notReady(node, checks string) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Tes-Node", node)
-		http.Error(w, checks, http.StatusServiceUnavailable)
-	}
-}
-
-// TestWatchLeavesUselessNode checks that a watch reconnects within 15 seconds if its node hangs, has no leader or falls behind,
-// and stays if it is only idle or slow. The watch goes through a load balancer and reaches n1, which has only revision 1. Probes
-// can reach another node, whose problems must not count.
-//
-// An older node starts its stream without a heartbeat, so its silence proves nothing. The watch then leaves quietly, without
-// calling Trouble. With a filter, it waits for 75 seconds, which is longer than the test.
+// TestWatchLeavesUselessNode checks that a watch reconnects within 15 seconds if its node hangs,
+// and stays if it is only idle or slow. The first connection has only revision 1.
 func TestWatchLeavesUselessNode(t *testing.T) {
 	const never, heartbeat = time.Hour, ": heartbeat\n"
 	for _, test := range []struct {
-		name            string
-		socket, stream  fakeWatch
-		readyz          http.HandlerFunc
-		filter          string
-		busy            time.Duration // how long the caller handles the first event
-		leaves, quietly bool
+		name           string
+		socket, stream fakeWatch
+		filter         string
+		busy           time.Duration // how long the caller handles the first event
+		leaves         bool
 	}{
 		{name: "idle", socket: socketThen(answerPings)},
 		{name: "frozen", socket: socketThen(freeze), leaves: true},
 		{name: "slow caller", socket: socketThen(answerPings), busy: 40 * time.Second},
 		{name: "slow message", socket: socketThen(sendSlowly)},
-		{name: "no leader", socket: socketThen(answerPings), readyz: notReady("n1", "[+]member ok\n[-]leader: unknown\n"), leaves: true},
-		{name: "behind", socket: socketThen(answerPings), readyz: notReady("n1", "[-]applied: too slow\n"), leaves: true},
-		{name: "full disk", socket: socketThen(answerPings), readyz: notReady("n1", "[+]leader ok\n[-]storage: nearly full\n")},
-		{name: "another node without a leader", socket: socketThen(answerPings), readyz: notReady("n2", "[-]leader: unknown\n")},
-		{name: "another node frozen", socket: socketThen(answerPings), readyz: func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }},
 
 		{name: "idle stream", stream: eventStream(heartbeat, 3*time.Second)},
 		{name: "frozen stream", stream: eventStream(heartbeat, never), leaves: true},
 		{name: "frozen stream with a filter", stream: eventStream(heartbeat, never), filter: "app", leaves: true},
 		{name: "slow caller of a stream", stream: eventStream(heartbeat, 3*time.Second), busy: 40 * time.Second},
-		{name: "stream of an older node", stream: eventStream("", never), leaves: true, quietly: true},
-		{name: "stream of an older node with a filter", stream: eventStream("", never), filter: "app"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -127,9 +108,6 @@ func TestWatchLeavesUselessNode(t *testing.T) {
 				mux := http.NewServeMux()
 				mux.Handle("/version/ws", serve(test.socket))
 				mux.Handle("/version/events", serve(test.stream))
-				if test.readyz != nil {
-					mux.Handle("/readyz", test.readyz)
-				}
 				c := clientInMemory(t, mux)
 
 				ctx, cancel := context.WithTimeout(t.Context(), 70*time.Second)
@@ -145,7 +123,7 @@ func TestWatchLeavesUselessNode(t *testing.T) {
 				if took, left := time.Since(start), connections.Load() > 1; left != test.leaves || left && took > 15*time.Second {
 					t.Errorf("after %v, the watch has left the node: %v", took, left)
 				}
-				if (trouble != nil) != (test.leaves && !test.quietly) {
+				if (trouble != nil) != test.leaves {
 					t.Errorf("the reported trouble is %v", trouble)
 				}
 			})

@@ -13,7 +13,7 @@ import (
 // TestPoisonStops: a node that cannot read an entry stops with the reason, and stops again after a
 // restart. It never skips the entry.
 func TestPoisonStops(t *testing.T) {
-	damaged, err := fsm.EncodeEntry(fsm.Entry{Stamp: 1})
+	damaged, err := fsm.JoinEntry(1, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

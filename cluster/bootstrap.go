@@ -101,7 +101,7 @@ func (b *bootstrapper) reply(call probeCall) probeReply {
 	wantsToBootstrap := call.Decider.ID != ""
 	if !b.identity.initialised() && wantsToBootstrap {
 		if b.mustJoin() {
-			return probeReply{Joining: b.identity.NodeID} // older releases treat it as no response
+			return probeReply{Joining: b.identity.NodeID}
 		} else if call.Decider.ID == b.coordinatorID() {
 			b.lastCoordinator = call.Decider
 		}

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -18,25 +17,14 @@ import (
 // new id. That node adds the other peers, which start empty, and serves nothing until they are voters,
 // because its writes would be on only one disk. See decision 0012.
 
-// RestoreDir creates the data directory of the first node of a new cluster from a backup, and returns the
-// restored state. dir must be empty or missing; no node starts from a partial result. peers must include
-// nodeID. A corrupt backup returns [fsm.ErrBadSnapshot], and an I/O error [ErrDiskFailed].
-func RestoreDir(dir, nodeID string, peers []Peer, backup io.Reader, logger hclog.Logger) (fsm.View, error) {
-	if err := CheckRestoreDir(dir); err != nil {
-		return fsm.View{}, err
-	}
-	machine, err := fsm.Restore(backup)
-	if err != nil {
-		return fsm.View{}, fmt.Errorf("reading the backup: %w", err)
-	}
-	return RestoreDirFrom(dir, nodeID, peers, machine, logger)
-}
-
-// RestoreDirFrom is like [RestoreDir] for a backup that has been loaded, and perhaps edited. The machine must not be used afterwards.
-func RestoreDirFrom(dir, nodeID string, peers []Peer, machine *fsm.Machine, logger hclog.Logger) (fsm.View, error) {
+// RestoreDir creates the data directory of the first node of a new cluster from a backup that has
+// been loaded, and returns the restored state. The machine must not be used afterwards. dir must be
+// empty or missing; no node starts from a partial result. peers must include nodeID. An I/O error
+// is [ErrDiskFailed].
+func RestoreDir(dir, nodeID string, peers []Peer, machine *fsm.Machine, logger hclog.Logger) (fsm.View, error) {
 	var view fsm.View
 	err := disk.CreateDir(dir, logger, func(storage *disk.Storage) (err error) {
-		view, err = restoreFrom((*Storage)(storage), nodeID, peers, machine)
+		view, err = Restore((*Storage)(storage), nodeID, peers, machine)
 		return err
 	})
 	if err != nil {
@@ -49,15 +37,7 @@ func RestoreDirFrom(dir, nodeID string, peers []Peer, machine *fsm.Machine, logg
 func CheckRestoreDir(dir string) error { return disk.CheckEmpty(dir) }
 
 // Restore is like [RestoreDir] for open, empty storage. After an error, the storage is unusable.
-func Restore(storage *Storage, nodeID string, peers []Peer, backup io.Reader) (fsm.View, error) {
-	machine, err := fsm.Restore(backup)
-	if err != nil {
-		return fsm.View{}, fmt.Errorf("reading the backup: %w", err)
-	}
-	return restoreFrom(storage, nodeID, peers, machine)
-}
-
-func restoreFrom(storage *Storage, nodeID string, peers []Peer, machine *fsm.Machine) (fsm.View, error) {
+func Restore(storage *Storage, nodeID string, peers []Peer, machine *fsm.Machine) (fsm.View, error) {
 	if err := machine.Refound(newClusterID()); err != nil {
 		return fsm.View{}, fmt.Errorf("reading the backup: %w", err)
 	}

@@ -38,7 +38,7 @@ func mustRestore(t *testing.T, n *clustertest.Node, peers []cluster.Peer, from [
 	t.Helper()
 	n.Wipe()
 	storage := &cluster.Storage{Log: n.Log, Stable: n.Store, Snapshots: n.Snapshots}
-	if _, err := cluster.Restore(storage, n.ID, peers, bytes.NewReader(from)); err != nil {
+	if _, err := cluster.Restore(storage, n.ID, peers, load(t, from)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -111,7 +111,7 @@ func TestRestoreVerifiesWhatItWrote(t *testing.T) {
 	m.Apply(1, fsm.Entry{Commands: []fsm.Command{{Op: fsm.Genesis{ClusterID: "old", RegistryID: clustertest.Registry}}}})
 	store := raft.NewInmemStore()
 	storage := &cluster.Storage{Log: store, Stable: store, Snapshots: truncatingStore{raft.NewInmemSnapshotStore()}}
-	_, err := cluster.Restore(storage, "n1", threePeers(), bytes.NewReader(backup(t, m.View())))
+	_, err := cluster.Restore(storage, "n1", threePeers(), load(t, backup(t, m.View())))
 	if !errors.Is(err, fsm.ErrBadSnapshot) || !strings.Contains(err.Error(), "verifying the restored state") {
 		t.Errorf("a restore whose snapshot was truncated returned %v", err)
 	}
@@ -223,7 +223,10 @@ func TestRestoreRefuses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			home := t.TempDir()
-			_, err := cluster.RestoreDir(filepath.Join(home, "data"), c.nodeID, c.peers, bytes.NewReader(c.backup), nil)
+			m, err := fsm.Restore(bytes.NewReader(c.backup))
+			if err == nil {
+				_, err = cluster.RestoreDir(filepath.Join(home, "data"), c.nodeID, c.peers, m, nil)
+			}
 			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("error is %v, want %q", err, c.want)
 			}
@@ -235,11 +238,11 @@ func TestRestoreRefuses(t *testing.T) {
 
 	// A good backup is restored, but not a second time into the same directory or storage.
 	dir := filepath.Join(t.TempDir(), "data")
-	view, err := cluster.RestoreDir(dir, "n1", peers, bytes.NewReader(good), nil)
+	view, err := cluster.RestoreDir(dir, "n1", peers, load(t, good), nil)
 	if err != nil || !view.Founded() {
 		t.Fatalf("a good backup was not restored: %v", err)
 	}
-	if _, err := cluster.RestoreDir(dir, "n1", peers, bytes.NewReader(good), nil); err == nil || !strings.Contains(err.Error(), "not empty") {
+	if _, err := cluster.RestoreDir(dir, "n1", peers, load(t, good), nil); err == nil || !strings.Contains(err.Error(), "not empty") {
 		t.Errorf("a directory in use was restored to: %v", err)
 	}
 	if info, err := os.Stat(dir); err != nil || !testenv.HasMode(info, 0o700) {
@@ -248,7 +251,7 @@ func TestRestoreRefuses(t *testing.T) {
 
 	used := &cluster.Storage{Log: raft.NewInmemStore(), Stable: raft.NewInmemStore(), Snapshots: raft.NewInmemSnapshotStore()}
 	for i := range 2 {
-		if _, err := cluster.Restore(used, "n1", peers, bytes.NewReader(good)); (err != nil) != (i == 1) {
+		if _, err := cluster.Restore(used, "n1", peers, load(t, good)); (err != nil) != (i == 1) {
 			t.Errorf("restoration %d into one storage: %v", i, err)
 		}
 	}
@@ -300,4 +303,14 @@ func TestSalvage(t *testing.T) {
 			t.Errorf("a log without its beginning: %v", err)
 		}
 	})
+}
+
+// load reads a backup.
+func load(t *testing.T, backup []byte) *fsm.Machine {
+	t.Helper()
+	m, err := fsm.Restore(bytes.NewReader(backup))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
 }

@@ -60,19 +60,9 @@ func (b *stateBound) ownLimit(view fsm.View) stateLimit {
 	return stateLimit{node: b.cfg.NodeID, bytes: b.cfg.StateLimit, history: view.HistoryInMemory()}
 }
 
-// limitOf returns the limit of another node, given its status and the status of this node at about the same time. Releases
-// before 0.6.0 report none.
-// The history of a node of 0.6.0 that is ahead of this one cannot be estimated, and counts as 0.
-func limitOf(other, own Status) stateLimit {
-	limit := stateLimit{node: other.NodeID, bytes: other.StateLimit}
-	switch {
-	case other.SharedBytes > 0:
-		limit.history = other.StateBytes - other.SharedBytes
-	case other.AppliedIndex <= own.AppliedIndex:
-		// Release 0.6.0 reports only its total. This node is not behind, so any excess is history.
-		limit.history = max(other.StateBytes-own.SharedBytes, 0)
-	}
-	return limit
+// limitOf returns the limit of another node.
+func limitOf(other Status) stateLimit {
+	return stateLimit{node: other.NodeID, bytes: other.StateLimit, history: other.StateBytes - other.SharedBytes}
 }
 
 // update records the limits of the other voters, and whether this node is a voter itself.
@@ -179,8 +169,7 @@ func (b *stateBound) logChange(log hclog.Logger) {
 
 // warnings returns what is wrong with this node's own memory. [Room.Warning] has the consequences for the cluster.
 //
-// The command line looks for two phrases: "tesd node add" prints the lines with "state-limit", and "tesd status" recognizes
-// a full cluster by "new versions are refused" if its report comes from a node of 0.6.0.
+// "tesd node add" prints the lines that contain "state-limit".
 func (b *stateBound) warnings(view fsm.View) []string {
 	var lines []string
 	own := b.ownLimit(view).roomFor(view)

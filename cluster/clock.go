@@ -75,14 +75,12 @@ func (g *clockGuard) doubt() ClockDoubt {
 
 func (g *clockGuard) isChecked() bool { return g.checked.Load() != nil }
 
-// check compares the clock with the times that the other voters have reported. Older releases report none.
+// check compares the clock with the times that the other voters have reported.
 // The node goes on trusting its own clock, unless that is more than clockTolerance ahead of the latest other one.
 func (g *clockGuard) check(reports map[raft.ServerID]report) {
 	var theirs []time.Time
 	for _, r := range reports {
-		if r.Time != 0 {
-			theirs = append(theirs, time.UnixMilli(r.Time).Add(time.Since(r.received)))
-		}
+		theirs = append(theirs, time.UnixMilli(r.Time).Add(time.Since(r.received)))
 	}
 	if len(theirs) == 0 {
 		g.checked.Store(&clockCheck{})

@@ -90,31 +90,6 @@ func TestWrongClocks(t *testing.T) {
 	}
 }
 
-// TestWrongClockBesideOlderNodes lets a node lead whose clock is a year ahead. Older releases report no time, which the
-// test imitates with a clock that stands at zero. The node relies on its own clock only if no other voter reports one.
-func TestWrongClockBesideOlderNodes(t *testing.T) {
-	for older, inFuture := range map[string]bool{"n3": false, "n2 n3": true} {
-		t.Run(older, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := clustertest.New(t, 3, func(cfg *cluster.Config) {
-					seeded(cfg)
-					switch {
-					case cfg.NodeID == "n1":
-						cfg.Clock = func() time.Time { return time.Now().Add(year) }
-					case strings.Contains(older, cfg.NodeID):
-						cfg.Clock = func() time.Time { return time.UnixMilli(0) }
-					}
-				})
-				c.Ready()
-				awaitSurvey()
-				if ahead := leadAndBump(t, c, c.Nodes[0]); (ahead > time.Minute) != inFuture || ahead < -time.Second {
-					t.Errorf("a bump is %v ahead of the right time", ahead)
-				}
-			})
-		})
-	}
-}
-
 // TestLeadersClockJumps checks that timestamps stay right when the leader's clock jumps a year ahead, and that its
 // status reports the error.
 func TestLeadersClockJumps(t *testing.T) {

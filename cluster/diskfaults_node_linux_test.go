@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
 	"github.com/tesd/tesd/internal/test/memnet"
 )
@@ -133,7 +134,11 @@ func (l life) restore() error {
 		return err
 	}
 	defer backup.Close()
-	v, err := cluster.RestoreDir(l.Data, "n1", []cluster.Peer{{ID: "n1", Address: "n1:9000"}}, backup, nil)
+	m, err := fsm.Restore(backup)
+	if err != nil {
+		return err
+	}
+	v, err := cluster.RestoreDir(l.Data, "n1", []cluster.Peer{{ID: "n1", Address: "n1:9000"}}, m, nil)
 	if err == nil {
 		fmt.Printf("restored %d %x\n", v.Index(), v.StateHash())
 	}

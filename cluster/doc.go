@@ -1,6 +1,5 @@
-// Package cluster replicates the registry with Raft. Most programs want package
-// [github.com/tesd/tesd/client], which calls a running cluster. Import cluster only to run a node
-// inside your own program.
+// Package cluster replicates the registry with Raft. It is a part of the server, and its API
+// changes freely. Other programs use [github.com/tesd/tesd/client].
 //
 // The package hides hashicorp/raft from the rest of tesd. Decision 0001 explains why tesd uses that
 // library, and what it costs: docs/decisions/0001-versions-of-the-consensus-library.md.

@@ -120,7 +120,7 @@ func TestEveryWriteOfARestoreFails(t *testing.T) {
 			disk := node.Disk
 			disk.FailAt(n, writeIsLost, syscall.EIO)
 			storage := &cluster.Storage{Log: node.Log, Stable: node.Stable, Snapshots: node.Snapshots}
-			_, err := cluster.Restore(storage, "n1", []cluster.Peer{{ID: "n1", Address: "n1:9000"}}, bytes.NewReader(backup.Bytes()))
+			_, err := cluster.Restore(storage, "n1", []cluster.Peer{{ID: "n1", Address: "n1:9000"}}, load(t, backup.Bytes()))
 			if disk.Failed() == "" {
 				if err != nil {
 					t.Fatal(err)

@@ -49,29 +49,17 @@ func TestBumpThroughEveryNode(t *testing.T) {
 // TestCallerWhoGoes: if the caller leaves before its command is proposed, the command is never
 // applied. If it leaves later, the outcome is unknown.
 //
-// A case is a way to signal that the caller has left. Three callers leave in each. The one whose bump is being replicated gets
-// ErrUnknownOutcome, and the bump is applied. The two whose bumps are queued or wait for a leader get ErrNotReady, and theirs are
+// Three callers leave. The one whose bump is being replicated gets ErrUnknownOutcome, and the bump
+// is applied. The two whose bumps are queued or wait for a leader get ErrNotReady, and theirs are
 // not. All three calls must return within 50 ms.
 func TestCallerWhoGoes(t *testing.T) {
-	for name, as := range map[string]func(caller context.Context) context.Context{
-		"the context ends": func(caller context.Context) context.Context { return caller },
-		"the origin is gone": func(caller context.Context) context.Context {
-			return cluster.WithOrigin(context.WithoutCancel(caller), cluster.Origin{Gone: caller.Done()})
-		},
-	} {
-		t.Run(name, func(t *testing.T) { testCallerWhoGoes(t, as) })
-	}
-}
-
-// testCallerWhoGoes proposes with a context that stands for a caller.
-func testCallerWhoGoes(t *testing.T, as func(caller context.Context) context.Context) {
 	synctest.Test(t, func(t *testing.T) {
 		c, leader := clusterWith10msRoundTrip(t)
 		follower := c.Follower()
 		proposed := func(n *clustertest.Node, caller context.Context) chan error {
 			failed := make(chan error, 1)
 			go func() {
-				_, err := n.Current().Propose(as(caller), patch("api:a"))
+				_, err := n.Current().Propose(caller, patch("api:a"))
 				failed <- err
 			}()
 			synctest.Wait()

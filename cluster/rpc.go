@@ -60,7 +60,7 @@ type (
 		Term uint64
 	}
 
-	// statusCall names the server that the caller expects. Releases up to 0.8.0 omit To and Supersedes.
+	// statusCall names the server that the caller expects.
 	statusCall struct {
 		To raft.ServerID `json:",omitempty"`
 	}
@@ -68,9 +68,9 @@ type (
 		ID         raft.ServerID
 		Status     Status
 		Supersedes []string `json:",omitempty"` // see [Node.supersededClusters]; only if the caller expects another server
-		Lineage    lineage  `json:",omitzero"`  // likewise; releases up to 0.9.0 omit it
+		Lineage    lineage  `json:",omitzero"`  // likewise
 
-		Stalled time.Duration `json:",omitzero"` // see [writePath]; releases up to 0.11.0 omit it
+		Stalled time.Duration `json:",omitzero"` // see [writePath]
 	}
 
 	// probeCall asks for a node's identity. Decider is the caller if it is trying to bootstrap.

@@ -30,7 +30,7 @@ func restoredDir(t *testing.T) string {
 		t.Fatal(err)
 	}
 	dir := filepath.Join(t.TempDir(), "data")
-	if _, err := cluster.RestoreDir(dir, "n1", []cluster.Peer{{ID: "n1", Address: "127.0.0.1:1"}}, &backup, nil); err != nil {
+	if _, err := cluster.RestoreDir(dir, "n1", []cluster.Peer{{ID: "n1", Address: "127.0.0.1:1"}}, load(t, backup.Bytes()), nil); err != nil {
 		t.Fatal(err)
 	}
 	return dir

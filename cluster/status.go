@@ -72,10 +72,10 @@ type Status struct {
 	// KeyIDs lists the ids of the configured signing keys.
 	KeyIDs string
 
-	// MaxLevel is the node's [fsm.MaxLevel]. The first release reports 0.
+	// MaxLevel is the node's [fsm.MaxLevel].
 	MaxLevel uint64
 
-	// Version is the release of tesd that the node runs. It is empty before 0.4.0.
+	// Version is the release of tesd that the node runs.
 	Version string
 
 	// DiskFree is the free space for the data directory in bytes, or 0 if it is unknown.
@@ -88,8 +88,6 @@ type Status struct {
 	// BackupComplete is the time up to which a continuous backup is complete, in Unix milliseconds,
 	// or 0. See [Node.LogStored].
 	BackupComplete int64
-
-	// The fields from Time to StateLimit are zero before 0.6.0.
 
 	// Time is the time on the node's own clock, in Unix milliseconds.
 	Time int64
@@ -114,10 +112,10 @@ type Status struct {
 	// StateLimit is the node's [Config.StateLimit].
 	StateLimit int64
 
-	// SharedBytes is StateBytes without [fsm.View.HistoryInMemory]. It is zero before 0.7.0.
+	// SharedBytes is StateBytes without [fsm.View.HistoryInMemory].
 	SharedBytes int64
 
-	RaftAddress string // RaftAddress is the node's [Config.RaftAddress]. It is empty before 0.9.0.
+	RaftAddress string // RaftAddress is the node's [Config.RaftAddress].
 
 	// ClockDoubt says in which direction [Node.Now] may be wrong. It is not sent to other nodes.
 	ClockDoubt ClockDoubt `json:"-"`

@@ -117,7 +117,6 @@ func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration)
 	}
 	replies := s.ask(ctx, others, timeout)
 	allAreUp := slices.ContainsFunc(replies, func(r *report) bool { return r.vouchesFor(len(voters)) })
-	own := s.roster.ownStatus() // without the lock, because it calls tolerance
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -128,7 +127,7 @@ func (s *survey) round(ctx context.Context, c *consensus, timeout time.Duration)
 	s.isAlone = len(voters) == 1 && voters[0].ID == c.self
 	for i, voter := range others {
 		if reply := replies[i]; reply != nil {
-			reply.limit = limitOf(reply.Status, own)
+			reply.limit = limitOf(reply.Status)
 			s.reports[voter.ID] = *reply
 			if reply.Ready() {
 				s.ready++

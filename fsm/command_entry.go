@@ -48,16 +48,7 @@ var (
 	ErrBadEntry    = errors.New("entry is not well-formed")
 )
 
-// EncodeEntry encodes an entry for the log.
-func EncodeEntry(entry Entry) ([]byte, error) {
-	commands := make([][]byte, len(entry.Commands))
-	for i := range entry.Commands {
-		commands[i] = EncodeCommand(nil, entry.Commands[i])
-	}
-	return JoinEntry(entry.Stamp, commands)
-}
-
-// JoinEntry is [EncodeEntry] for commands that [EncodeCommand] has encoded.
+// JoinEntry returns the entry of the log for commands that [EncodeCommand] has encoded.
 func JoinEntry(stamp int64, commands [][]byte) ([]byte, error) {
 	if len(commands) > MaxCommands {
 		return nil, fmt.Errorf("entry of %d commands, the limit is %d", len(commands), MaxCommands)
@@ -87,7 +78,7 @@ func JoinEntry(stamp int64, commands [][]byte) ([]byte, error) {
 	return e.Buf, nil
 }
 
-// DecodeEntry reads what [EncodeEntry] wrote. It returns [ErrChecksum], [ErrNewerFormat] or [ErrBadEntry].
+// DecodeEntry reads what [JoinEntry] wrote. It returns [ErrChecksum], [ErrNewerFormat] or [ErrBadEntry].
 // If the checksum matches but a command or the body is malformed, it returns no error: every node sees the same bytes, so stopping
 // would halt the whole cluster permanently. Instead, the entry contains a placeholder that the machine refuses and counts.
 func DecodeEntry(b []byte) (Entry, error) {

@@ -34,7 +34,11 @@ func fixChecksum(b []byte) []byte {
 }
 
 func encodeEntry(t interface{ Fatal(...any) }, entry fsm.Entry) []byte {
-	b, err := fsm.EncodeEntry(entry)
+	var commands [][]byte
+	for _, c := range entry.Commands {
+		commands = append(commands, fsm.EncodeCommand(nil, c))
+	}
+	b, err := fsm.JoinEntry(entry.Stamp, commands)
 	if err != nil {
 		t.Fatal(err)
 	}

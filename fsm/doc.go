@@ -1,6 +1,5 @@
-// Package fsm implements the registries as a state machine. Most programs want package
-// [github.com/tesd/tesd/client], which calls a running cluster. Import fsm only to apply commands
-// or read the state inside your own program, with or without a node of package cluster.
+// Package fsm implements the registries as a state machine. It is a part of the server, and
+// its API changes freely. Other programs use [github.com/tesd/tesd/client].
 //
 // The machine applies a replicated log of commands and produces versions, transactions
 // and receipts.

@@ -105,13 +105,13 @@ func (s *stage) checkEntities(changes []fsm.Change, entities []fsm.Entity) {
 func (s *stage) plan(c fsm.Command) {
 	before := s.machine.View().StateHash()
 	if _, ok := c.Op.(fsm.Apply); ok {
-		revision, changes, refusal := s.machine.View().PlanApply(c)
+		plan, refusal := s.machine.View().Plan(c)
 		if refusal != nil {
 			s.refusal("", refusal)
 			return
 		}
-		s.print("at revision %d this would be", revision)
-		s.changes(changes, nil)
+		s.print("at revision %d this would be", plan.Revision)
+		s.changes(plan.Changes, nil)
 	} else if plan, refusal := s.machine.View().Plan(c); refusal != nil {
 		s.refusal("", refusal)
 	} else {

@@ -99,11 +99,7 @@ func TestSplitAndRestore(t *testing.T) {
 
 // throughCodec encodes an entry and decodes it again.
 func throughCodec(t interface{ Fatal(...any) }, entry fsm.Entry) fsm.Entry {
-	b, err := fsm.EncodeEntry(entry)
-	if err != nil {
-		t.Fatal(err)
-	}
-	entry, err = fsm.DecodeEntry(b)
+	entry, err := fsm.DecodeEntry(encodeEntry(t, entry))
 	if err != nil {
 		t.Fatal(err)
 	}

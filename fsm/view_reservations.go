@@ -24,11 +24,6 @@ const (
 	Reverted
 )
 
-// Released is the former name of [Freed].
-//
-// Deprecated: Use [Freed]. Such a reservation has released nothing, unlike a version with [VersionReleased].
-const Released = Freed
-
 // String returns the name of the state in the API.
 func (s ReservationState) String() string {
 	switch s {

@@ -175,7 +175,7 @@ func (c *call) allReleases(registries []fsm.Registry, p newestFilter) (*response
 		if err = cmp.Or(err, c.r.Context().Err()); err != nil {
 			return nil, fmt.Errorf("reading the ledgers: %w", err)
 		}
-		if p.cursor.hasListed(v.Position()) { // a node of an older release served it on an earlier page
+		if p.cursor.hasListed(v.Position()) {
 			continue
 		}
 		if page.full() {

@@ -13,13 +13,12 @@ import (
 // A releaseCursor tells where a page of the newest versions starts. It points into a tie: the versions that share a registry
 // and a millisecond. Its text is TIME,REGISTRY,ENTITY,VERSION, optionally followed by *REVISION*ENTITY*VERSION.
 //
-// Nodes up to 0.5.0 order a tie by entity and version, as text, and write only the first part. A client may get
-// successive pages from older and newer nodes, so each must read the other's cursors. An older node treats the second
-// part as the end of VERSION. It then repeats some versions of the tie, but omits none.
+// A client may build the first part itself. It then skips the versions of the tie whose entity and
+// version, as text, are not above those of the cursor. The page skips a whole tie in that way.
 type releaseCursor struct {
-	// listed is the last version of the tie that an older node has listed. Its entity and version are empty if there is none.
+	// listed is the end of what the first part skips. Its entity and version are empty if that is nothing.
 	listed fsm.Position
-	// after is the last version that a newer node has listed, or else the start of the tie.
+	// after is the last version that a node has listed, or else the start of the tie.
 	after fsm.Position
 }
 
@@ -46,7 +45,7 @@ func (in *input) releaseCursor() (c releaseCursor) {
 	return c
 }
 
-// hasListed reports whether an older node has listed a version on an earlier page.
+// hasListed reports whether the first part of the cursor skips a version.
 func (c releaseCursor) hasListed(p fsm.Position) bool {
 	return isTie(p, c.listed) && cmp.Or(strings.Compare(p.EntityID, c.listed.EntityID), strings.Compare(p.Version, c.listed.Version)) <= 0
 }

@@ -1,5 +1,6 @@
 // Package httpapi serves the HTTP API of a node. It turns requests into commands and reads of the cluster,
-// and their results into responses.
+// and their results into responses. It is a part of the server, and its Go API changes freely.
+// Other programs use [github.com/tesd/tesd/client].
 //
 //   - Ambiguous requests are rejected. Bodies are parsed strictly: unknown, repeated and differently
 //     cased names, null, trailing data and invalid UTF-8 are INVALID_REQUEST, and so are unknown or repeated

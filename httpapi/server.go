@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -230,13 +229,3 @@ func (s *Server) Close() {
 	s.connections.end()
 	s.encodings.close()
 }
-
-// Listener returns l.
-//
-// Deprecated: a [Server] needs no listener of its own.
-func Listener(l net.Listener) net.Listener { return l }
-
-// ConnContext returns ctx.
-//
-// Deprecated: a [Server] needs no context of its connections.
-func ConnContext(ctx context.Context, _ net.Conn) context.Context { return ctx }

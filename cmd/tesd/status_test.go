@@ -315,22 +315,3 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		})
 	}
 }
-
-// TestStatusShowsStateOfOlderNodes checks that the status shows the size and the limit of the fullest voter if a node of 0.6.0
-// reports them only for each node. That voter is n2, because n3 has no limit and n4 has no vote.
-func TestStatusShowsStateOfOlderNodes(t *testing.T) {
-	report := reportBy("n1", ourCluster, "leader", "follower", "follower", "nonvoter")
-	for i, limit := range []int64{900, 500, 0, 200} {
-		report.Nodes[i].StateBytes = 100
-		report.Nodes[i].StateLimit = limit
-	}
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Tes-Request-Id", "r1")
-		answer(w, report)
-	}))
-	defer node.Close()
-	const want = "100 B, with a state-limit of 500 B"
-	if got := tesd(t, nil, "status", "--endpoints", node.URL); !strings.Contains(got, want) {
-		t.Errorf("status says\n%s\nwant %q", got, want)
-	}
-}

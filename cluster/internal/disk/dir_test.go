@@ -72,7 +72,7 @@ func usedDataDirWithPages(t testing.TB, pageSize int) (dir string, state fsm.Vie
 			command.Op = fsm.Migrate{Source: "test", Entities: []fsm.Entity{api}}
 		}
 		entry := fsm.Entry{Stamp: int64(index), Commands: []fsm.Command{command}}
-		data, encodeErr := fsm.EncodeEntry(entry)
+		data, encodeErr := fsm.JoinEntry(entry.Stamp, [][]byte{fsm.EncodeCommand(nil, command)})
 		err = errors.Join(err, encodeErr, d.StoreLog(&raft.Log{Index: index, Term: 1, Data: data}))
 		if result := machine.Apply(index, entry)[0]; result.Refusal != nil {
 			t.Fatal(result.Refusal)

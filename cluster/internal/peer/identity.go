@@ -61,7 +61,7 @@ func redirectClient(conn net.Conn, first byte) bool {
 // methodHello is the empty call with which a connection begins.
 const methodHello Method = 0
 
-// A helloReply names the server that was reached. Releases up to 0.10.0 reply with an error instead.
+// A helloReply names the server that was reached.
 type helloReply struct{ ID raft.ServerID }
 
 // strayLife is how long an RPC connection stays open if it has reached another node than intended.

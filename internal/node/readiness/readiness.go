@@ -10,7 +10,7 @@ const (
 	Reads   = "reads"   // it has caught up at least once since it started
 )
 
-// "tesd status" recognizes these parts of a node's problem, also in the reports of older releases.
+// "tesd status" recognizes these parts of a node's problem.
 const (
 	Starting     = "the node is starting"
 	LostSnapshot = "the newest snapshot was removed or damaged"

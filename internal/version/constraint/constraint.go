@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"deps.dev/util/semver"
-	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -53,15 +52,6 @@ func parse(text, schemeName string, loose bool) (func(string) bool, error) {
 		v := version.Adopt(scheme, text)
 		return matches(v) || loose && matches(v.Final())
 	}, nil
-}
-
-// SchemeFor guesses the scheme of a deleted entity from its highest version, for nodes that are too old to apply a constraint.
-// PEP 440 can read the versions of every scheme but semver.
-func SchemeFor(highest string) string {
-	if fsm.IsStrict(highest) {
-		return "semver"
-	}
-	return "pep440"
 }
 
 func npmTerms(text string, loose bool) (terms []predicate, err error) {

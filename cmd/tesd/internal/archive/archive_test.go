@@ -570,8 +570,11 @@ func TestEntriesFromTheFuture(t *testing.T) {
 			p.StateHash = ""
 			for i, e := range p.Entries {
 				entry := must(fsm.DecodeEntry(e.Data))
-				entry.Stamp += time.Hour.Milliseconds()
-				p.Entries[i].Data = must(fsm.EncodeEntry(entry))
+				var commands [][]byte
+				for _, c := range entry.Commands {
+					commands = append(commands, fsm.EncodeCommand(nil, c))
+				}
+				p.Entries[i].Data = must(fsm.JoinEntry(entry.Stamp+time.Hour.Milliseconds(), commands))
 			}
 		}))
 		s.bumpEverySecond(1)

@@ -71,12 +71,24 @@ func Read(ctx context.Context, c *client.Client, product, path string, raw []byt
 	} else if wrong != nil {
 		return nil, nil, &refusal{wrong[0].class, describeWrong(path, wrong)}
 	}
-	// The version and the commit of the product may be unknown so far, so assume long ones.
-	long := strings.Repeat("0", fsm.MaxRef)
-	if len(list) > fsm.MaxRequirements || new(wire.Described(list.describe(product, long, long))).Size() > fsm.MaxDescribeSize {
+	if list.isTooLarge(product) {
 		return nil, nil, fmt.Errorf("%s: a version can contain %d components at most, with %d KiB of text", path, fsm.MaxRequirements, fsm.MaxDescribeSize>>10)
 	}
 	return list, remarks, nil
+}
+
+// isTooLarge reports whether the list exceeds the limits for the details of a version, among which
+// the cluster stores it.
+func (l List) isTooLarge(product string) bool {
+	var requires []client.Requirement
+	for name, version := range l {
+		component := client.Package{Ecosystem: wire.ContentsEcosystem, Name: name}
+		requires = append(requires, client.Requirement{Package: component, Range: version})
+	}
+	// The version and the commit of the product may be unknown so far, so assume long ones.
+	long := strings.Repeat("0", fsm.MaxRef)
+	described := wire.Described(client.DescribedVersion{EntityID: product, Version: long, Details: client.Details{Commit: long, Requires: &requires}})
+	return len(l) > fsm.MaxRequirements || described.Size() > fsm.MaxDescribeSize
 }
 
 // Parse returns the contents that a file lists, as they are written. It is for a token that cannot read the registry, and leaves the

@@ -24,7 +24,7 @@
 //	allocation  one version of a package in that history
 //	ancestry    the commits that HEAD contains
 //	base        where a package stands before the plan: its declared version and its last release
-//	allocator   who gives out the versions of a run: a cluster, an older cluster, or nobody
+//	allocator   who gives out the versions of a run: a cluster, or nobody
 //	canceled    of a release: the branch has reverted its commit, so no run that starts afterwards uploads it
 //	taken       of a version: another branch or an ignored tag has it, as when a hotfix overtakes a release pull request
 //	stray       of a release: its tag is on another branch, as after a squash

@@ -57,7 +57,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		return nil, err
 	}
 	o.Progress("Writing and verifying the data directory.")
-	r.View, err = cluster.RestoreDirFrom(o.DataDir, o.NodeID, o.Peers, m, nil)
+	r.View, err = cluster.RestoreDir(o.DataDir, o.NodeID, o.Peers, m, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -38,8 +38,7 @@ func CheckArguments(args []string) error {
 	return nil
 }
 
-// ParseArguments adds the arguments to a request, and validates it. A single target becomes a plain request, which nodes of
-// earlier releases understand.
+// ParseArguments adds the arguments to a request, and validates it. A single target becomes a plain request.
 func ParseArguments(req *client.BumpRequest, first string, rest []string) error {
 	targets, err := parseTargets(append([]string{first}, rest...))
 	switch {

@@ -14,10 +14,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/commands/internal/lookup"
 	"github.com/tesd/tesd/cmd/tesd/internal/commands/internal/product"
 	"github.com/tesd/tesd/cmd/tesd/internal/commands/internal/render"
-	"github.com/tesd/tesd/cmd/tesd/internal/contents"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/version"
-	"github.com/tesd/tesd/internal/wire"
 )
 
 // Bump returns the command that increments a version.
@@ -69,20 +67,12 @@ ENTITY=VERSION or ENTITY=SCOPE@FROM.`,
 		case req.EntityID == "" && r.Format == cli.FormatVersion:
 			return cli.Usagef("-o version needs a single entity")
 		}
-		list, err := product.AddContents(ctx, r, &req, contentsFile)
-		if err != nil {
+		if _, err := product.AddContents(ctx, r, &req, contentsFile); err != nil {
 			return err
 		}
 		return cli.WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
 			lookup.CheckBuilds(ctx, r, c, req.EntityID+"@"+req.From)
 			resp, err := c.Bump(ctx, req, key)
-			// An earlier attempt with the same key may have taken two steps, before the cluster was upgraded.
-			if list != nil && (contents.IsUnsupported(err) || wire.HasCode(err, client.CodeIdempotencyKeyReused)) {
-				resp, err = bumpThenStore(ctx, r, c, req, key, contentsFile, list)
-			}
-			if err == nil && contentsFile != "" {
-				resp.MissingContents = product.OtherVersions(resp.MissingContents, product.ID(req))
-			}
 			if err == nil && req.Once {
 				warnOfSecondNumbers(ctx, r, c, req, resp)
 			}
@@ -176,15 +166,4 @@ func WriteResponse(p *cli.Page, resp *client.BumpResponse) {
 	}
 	render.NotCurrent(p, resp.Allocated, resp.Changes)
 	p.Outcome(resp, cli.Count(len(resp.Changes), "entity would move", "entities would move"))
-}
-
-// bumpThenStore makes a bump with contents in two steps, for a cluster below feature level 9.
-func bumpThenStore(ctx context.Context, r *cli.Remote, c *client.Client, req client.BumpRequest, key client.WriteOption, path string, list contents.List) (*client.BumpResponse, error) {
-	req.Contents = nil
-	resp, err := c.Bump(ctx, req, key)
-	if err != nil || req.DryRun {
-		return resp, err
-	}
-	version := render.NewVersion(cli.AllVersions(resp.Allocated, resp.Changes), product.ID(req))
-	return resp, product.StoreAfterRelease(ctx, r, c, req, version, path, list)
 }

@@ -69,7 +69,7 @@ func (df differ) findVersions(ctx context.Context) (versions [2]client.ReleaseIn
 func (df differ) diffContents(ctx context.Context, versions [2]client.ReleaseInfo) (*pointDiff, error) {
 	resp, err := df.c.Compare(ctx, df.points[0], df.points[1], df.listsReleases, df.r.Freshness()...)
 	if err != nil {
-		return nil, lookup.ExplainOldNode(err)
+		return nil, err
 	}
 	d := &pointDiff{From: versions[0].Revision, To: versions[1].Revision, Changes: []client.PinChange{}, Contents: true, Truncated: resp.Truncated}
 	all := resp.Changes

@@ -295,7 +295,8 @@ func (df differ) addReleasesOfPeriod(ctx context.Context, d *pointDiff, change *
 		return (includesEarlier || v.Revision > d.From) && v.Revision <= max(d.From, d.To)
 	}
 	reached := false // whether the list has come down to the new version
-	for v, err := range lookup.DetailedReleases(ctx, df.r, df.c, client.ReleasesOptions{EntityID: change.EntityID, State: client.StateAll}) {
+	o := client.ReleasesOptions{EntityID: change.EntityID, State: client.StateAll, Details: true}
+	for v, err := range df.c.Releases(ctx, o, df.r.Freshness()...) {
 		if err != nil || v.Version == cli.OrDash(change.OldVersion) {
 			return err
 		}

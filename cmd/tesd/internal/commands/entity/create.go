@@ -66,7 +66,7 @@ change only its labels, use "tesd label".`,
 	})
 }
 
-// parseLabels reads the values of --label. It returns nil for none, because an older cluster refuses even an empty set.
+// parseLabels reads the values of --label. It returns nil for none.
 func parseLabels(r *cli.Remote, flags []string) (map[string]string, error) {
 	if len(flags) == 0 {
 		return nil, nil

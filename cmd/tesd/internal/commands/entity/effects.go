@@ -65,7 +65,7 @@ func haveOtherContents(a, b client.ReleaseInfo) bool {
 // have a version, the highest id wins, so that the result is the same under each id.
 func ownVersions(ctx context.Context, r *cli.Remote, c *client.Client, id string) (map[string]client.ReleaseInfo, error) {
 	versions := make(map[string]client.ReleaseInfo)
-	for v, err := range lookup.DetailedReleases(ctx, r, c, client.ReleasesOptions{EntityID: id, State: client.StateAll}) {
+	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: id, State: client.StateAll, Details: true}, r.Freshness()...) {
 		if cli.ExitCode(err) == cli.ExitNotFound {
 			break
 		} else if err != nil {

@@ -90,7 +90,7 @@ func (r *renamer) run(ctx context.Context) error {
 // checkUnused refuses an id under which another entity has versions. The two would be merged, which cannot be undone.
 func (r *renamer) checkUnused(ctx context.Context, c *client.Client, old client.Entity) error {
 	leftByUndo := false
-	for v, err := range lookup.DetailedReleases(ctx, r.Remote, c, client.ReleasesOptions{EntityID: r.newID, State: "all"}) {
+	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: r.newID, State: client.StateAll, Details: true}, r.Freshness()...) {
 		if cli.ExitCode(err) == cli.ExitNotFound {
 			return nil
 		} else if err != nil {

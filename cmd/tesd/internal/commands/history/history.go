@@ -137,7 +137,7 @@ func writeTransactions(p *cli.Page, events []renamingEvent, o client.HistoryOpti
 }
 
 // releasesByRevision returns an entity's highest versions, for what events omit: a parent as the cause, and a commit's inherited ref
-// and reason. It is best effort, because older nodes have no ledger.
+// and reason. It is best effort.
 func releasesByRevision(ctx context.Context, r *cli.Remote, c *client.Client, entity string) map[uint64]client.ReleaseInfo {
 	if entity == "" {
 		return nil

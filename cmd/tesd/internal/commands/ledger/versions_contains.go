@@ -40,11 +40,8 @@ func printContaining(ctx context.Context, r *cli.Remote, q versionQuery, compone
 		return err
 	}
 	warnOfDoubts(r, found.Unknown)
-	if r.Format == cli.FormatVersion { // it needs neither paths nor labels
+	if r.Format == cli.FormatVersion {
 		return printReleases(r, releasesIn(found), q.ReleasesOptions, found.Releases)
-	}
-	if err := completeOlderResults(ctx, r, c, found); err != nil {
-		return err
 	}
 	if r.Format == cli.FormatJSON {
 		return r.Print(r.Format, found, nil)
@@ -83,10 +80,6 @@ func printMatches(r *cli.Remote, q versionQuery, found *client.ContainingRespons
 func printAffected(ctx context.Context, r *cli.Remote, c *client.Client, q versionQuery, found *client.ContainingResponse) error {
 	lines := make(map[string]string)                                 // by the id that the entity has now
 	for _, v := range slices.Concat(found.Unknown, found.Releases) { // after a merge, a match replaces the doubt of an equal version
-		if v.Current == nil {
-			r.WarnOnce("the node is too old to mark current versions. Upgrade the nodes, or compare the result with \"tesd list\".")
-			return nil
-		}
 		if !isCurrent(v) {
 			continue
 		}
@@ -114,29 +107,6 @@ func printAffected(ctx context.Context, r *cli.Remote, c *client.Client, q versi
 }
 
 func isCurrent(v client.Containing) bool { return v.Current != nil && *v.Current }
-
-// completeOlderResults exists only for nodes of 0.7.0, which return neither paths nor labels. It looks up the labels. Only a match
-// shows that the node is old, so a result that has only doubts stays without labels.
-func completeOlderResults(ctx context.Context, r *cli.Remote, c *client.Client, found *client.ContainingResponse) error {
-	if !slices.ContainsFunc(found.Releases, func(v client.Containing) bool { return v.Paths == nil }) {
-		return nil
-	}
-	r.TellWarning("the node is too old to list more than one path for each version. To see if there are others, upgrade the nodes.")
-	entities := make(map[string]*client.EntityResponse)
-	for _, list := range [][]client.Containing{found.Releases, found.Unknown} {
-		for i, v := range list {
-			if entities[v.EntityID] == nil {
-				resp, err := lookup.LatestEntity(ctx, r, c, v.EntityID)
-				if err != nil {
-					return err
-				}
-				entities[v.EntityID] = resp
-			}
-			list[i].Labels = entities[v.EntityID].Entity.Labels
-		}
-	}
-	return nil
-}
 
 // findContaining searches for any number of components, although one request takes only a few.
 func findContaining(ctx context.Context, r *cli.Remote, c *client.Client, q versionQuery, components []string) (*client.ContainingResponse, error) {
@@ -216,24 +186,14 @@ func search(ctx context.Context, r *cli.Remote, c *client.Client, q versionQuery
 	if !q.since.IsZero() || q.within != "" {
 		o.Limit = 0 // this command applies these filters
 	}
-	findsWithdrawn := o.State == "" && o.Limit == 0 // nodes of 0.8.0 and older do not, and an empty page does not show a node's age
-	if findsWithdrawn {
-		o.State = client.StateAll
-	}
 	selects := newSelector(ctx, r, c, q)
 	for page, err := range c.Containing(ctx, o, components, r.Freshness()...) {
 		if refused, ok := errors.AsType[*client.Error](err); ok && len(refused.Details) == 1 && refused.Details[0].Path == "?component" {
 			return nil, cli.Usagef("--contains %s", strings.TrimSuffix(refused.Details[0].Message, wire.PlusAdvice))
 		} else if err != nil {
-			return nil, lookup.ExplainOldNode(err)
+			return nil, err
 		}
 		for _, v := range slices.Concat(page.Releases, page.Unknown) {
-			if findsWithdrawn && (v.State == client.StateReserved || v.State == client.StateAbandoned) {
-				continue
-			}
-			if findsWithdrawn && v.State == client.StateReverted && v.Doubt == "" {
-				v.Doubt, v.Paths, v.MorePaths = client.DoubtWithdrawn, nil, false
-			}
 			selected, err := selects(v.ReleaseInfo)
 			if err != nil {
 				return nil, err

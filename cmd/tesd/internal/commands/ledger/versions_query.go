@@ -3,6 +3,7 @@ package ledger
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/tesd/tesd/client"
@@ -54,13 +55,11 @@ func eachRelease(ctx context.Context, r *cli.Remote, c *client.Client, q version
 	o := q.ReleasesOptions
 	filtersByTime := !q.since.IsZero() && !r.AllRegistries
 	if filtersByTime || q.within != "" {
-		o.Limit = 0 // not all nodes can apply these filters, so this command does
+		o.Limit = 0 // this command applies these filters
 	}
 	versions := c.Releases(ctx, o, r.Freshness()...)
 	if r.AllRegistries {
 		versions = c.AllReleases(ctx, client.AllReleasesOptions{ReleasesOptions: o, Since: q.since, SkipInitial: o.State == ""}, r.Freshness()...)
-	} else if o.Details {
-		versions = lookup.DetailedReleases(ctx, r, c, o)
 	}
 	selects := newSelector(ctx, r, c, q)
 	visited := 0
@@ -117,8 +116,8 @@ func rangeFor(ctx context.Context, r *cli.Remote, c *client.Client, v client.Rel
 	// Only the cluster knows the scheme of a deleted entity, so it selects the versions.
 	matches := make(map[string]bool)
 	for match, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: v.EntityID, State: client.StateAll, Range: q.within}, r.Freshness()...) {
-		if errors.Is(err, client.ErrInvalid) { // the constraint is wrong, or the node is too old for it
-			return lookup.ParseConstraint("--range", q.within, constraint.SchemeFor(v.Version))
+		if refused, ok := errors.AsType[*client.Error](err); ok && len(refused.Details) == 1 && refused.Details[0].Path == "?range" {
+			return nil, cli.Usagef("--range %s", strings.TrimSuffix(refused.Details[0].Message, wire.PlusAdvice))
 		} else if err != nil {
 			return nil, err
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"strings"
 
@@ -179,21 +178,7 @@ func (d *diagnosis) warnings() []string {
 	return slices.Concat(d.Warnings, lines)
 }
 
-// fullestVoter is only for nodes of 0.6.0, which report their own sizes but not the cluster's. It returns the state of the voter
-// with the least room, or nil if no voter reports a size.
-func fullestVoter(nodes []client.NodeStatus) *client.StateStatus {
-	room := func(s *client.StateStatus) int64 { return cmp.Or(s.Limit, math.MaxInt64) - s.Bytes }
-	var fullest *client.StateStatus
-	for _, n := range nodes {
-		s := &client.StateStatus{Bytes: n.StateBytes, Limit: n.StateLimit}
-		if n.Voter && s.Bytes > 0 && (fullest == nil || room(s) < room(fullest)) {
-			fullest = s
-		}
-	}
-	return fullest
-}
-
-// roomText returns the size of the state beside its limit, or "" if the node is too old to tell.
+// roomText returns the size of the state beside its limit, or "" if the report lacks it.
 func roomText(s *client.StateStatus) string {
 	switch {
 	case s == nil:
@@ -218,7 +203,7 @@ func writeStatus(p *cli.Page, s *client.ClusterStatus) {
 		backup = "continuous, complete until " + cli.TimeText(s.BackupCompleteUntil)
 	}
 	p.Facts("cluster", cmp.Or(s.ClusterID, "-"), "leader", cmp.Or(s.Leader, "-"), "term", cli.Number(s.Term), "level", level,
-		"history-keep", historyKeep, "state", roomText(cmp.Or(s.State, fullestVoter(s.Nodes))), "backup", backup)
+		"history-keep", historyKeep, "state", roomText(s.State), "backup", backup)
 	p.Gap()
 	var rows [][]string
 	for _, n := range s.Nodes {

@@ -105,10 +105,10 @@ func addFrozen(ctx context.Context, r *cli.Remote, d *diagnosis) {
 	}
 }
 
-// newDiagnosis merges reports. Those from the first release have neither a node id nor problems.
+// newDiagnosis merges reports.
 func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	best := slices.MaxFunc(reports, func(a, b *client.ClusterStatus) int {
-		return cmp.Or(cmp.Compare(knowledge(a), knowledge(b)), cmp.Compare(a.Term, b.Term), cmp.Compare(generation(a), generation(b)))
+		return cmp.Or(cmp.Compare(knowledge(a), knowledge(b)), cmp.Compare(a.Term, b.Term))
 	})
 	d := &diagnosis{ClusterStatus: best, Problems: []string{}}
 	if best.ClusterID == "" {
@@ -169,15 +169,8 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	return d
 }
 
-// isFull reports whether the cluster says that it is full. Release 0.6.0 says so only in the text of a node's warning.
-func (d *diagnosis) isFull() bool {
-	if d.State != nil {
-		return d.State.Full
-	}
-	return slices.ContainsFunc(d.Nodes, func(n client.NodeStatus) bool {
-		return n.Voter && strings.Contains(n.Warning, "new versions are refused")
-	})
-}
+// isFull reports whether the cluster says that it is full.
+func (d *diagnosis) isFull() bool { return d.State != nil && d.State.Full }
 
 // hasLostSpareVoters reports whether a majority of the voters answers, but so many are silent or
 // lastingly impaired that writes depend on each of the others.
@@ -282,18 +275,6 @@ func knowledge(s *client.ClusterStatus) (points int) {
 		}
 	}
 	return points
-}
-
-// generation is 2 for a report of release 0.7.0 or later, 1 for one of 0.6.0, and 0 for an older one. Each generation says
-// more about the size of the state, and has more warnings.
-func generation(s *client.ClusterStatus) int {
-	if s.State != nil {
-		return 2
-	}
-	if slices.ContainsFunc(s.Nodes, func(n client.NodeStatus) bool { return n.StateBytes > 0 }) {
-		return 1
-	}
-	return 0
 }
 
 // add adds what a node says about itself, if the others do not know it.

@@ -36,10 +36,7 @@ func writeRegistries(p *cli.Page, resp *client.RegistriesResponse) {
 	header := []string{"REGISTRY", "REVISION", "ENTITIES", "LIFECYCLE", "SIZE"}
 	var rows [][]string
 	for _, r := range resp.Registries {
-		size := "-" // older nodes report none
-		if r.StateBytes > 0 {
-			size = humanize.IBytes(uint64(r.StateBytes))
-		}
+		size := humanize.IBytes(uint64(r.StateBytes))
 		row := []string{r.RegistryID, cli.Number(r.Revision), strconv.Itoa(r.Entities), render.LifecycleText(r.Lifecycle), size}
 		if r.Frozen {
 			header, row = append(header[:len(row)], "FROZEN"), append(row, cmp.Or(r.FrozenReason, "yes"))

@@ -2,7 +2,6 @@ package releasetool
 
 import (
 	"context"
-	"errors"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
@@ -78,11 +77,7 @@ func replaceContents(ctx context.Context, r *cli.Remote, o recordOptions) error 
 		if err := completeCorrection(ctx, r, c, o.contentsFile, &req); err != nil {
 			return nil, err
 		}
-		resp, err := c.SetContents(ctx, req, key)
-		if contents.IsUnsupported(err) {
-			return nil, errors.New("contents can be corrected only once all nodes run a newer tesd")
-		}
-		return resp, err
+		return c.SetContents(ctx, req, key)
 	}, func(p *cli.Page, resp *client.BumpResponse) {
 		switch {
 		case len(resp.Allocated) == 0:

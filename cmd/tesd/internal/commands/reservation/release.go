@@ -108,8 +108,7 @@ func Release(a *cli.App) *cobra.Command {
 			return err
 		}
 		if r.req.DryRun {
-			r.req.Contents = nil // they have been checked, and an older cluster would refuse them
-			return reserve(ctx, r.Remote, r.req, r.contentsFile != "")
+			return reserve(ctx, r.Remote, r.req)
 		}
 		r.options.Key = cmp.Or(r.IdempotencyKey, r.Getenv("TESD_IDEMPOTENCY_KEY"))
 		return r.release(ctx)
@@ -161,9 +160,9 @@ func (r *releaser) readContents(ctx context.Context) (err error) {
 	return err
 }
 
-// mayLackContents reports whether the reserved version may lack the contents of this run. An older cluster does not take them with
-// the reservation, and another run with the same key may have replaced them.
-func (r *releaser) mayLackContents() bool { return r.req.Contents == nil || r.options.Key != "" }
+// mayLackContents reports whether the reserved version may lack the contents of this run, because
+// another run with the same key may have replaced them.
+func (r *releaser) mayLackContents() bool { return r.options.Key != "" }
 
 // finishContents makes sure that a committed version has the contents of this run, unless they were corrected.
 func (r *releaser) finishContents(ctx context.Context, c *client.Client, id, version string) error {
@@ -217,10 +216,6 @@ func (r *releaser) release(ctx context.Context) error {
 		return nil
 	}
 	resp, err := c.Release(ctx, r.req, r.options, publish)
-	if r.contents != nil && r.spec.Reserved == nil && contents.IsUnsupported(err) {
-		r.req.Contents = nil
-		resp, err = c.Release(ctx, r.req, r.options, publish)
-	}
 	if late != nil {
 		late.Stop()
 	}
@@ -265,11 +260,7 @@ func (r *releaser) run(ctx context.Context, c *client.Client, named []string) er
 			r.Tell("tesd: %s gets version %s, reservation %d.\n", change.EntityID, cli.OrDash(change.NewVersion), r.spec.Reserved.Reservation)
 		}
 	}
-	missing := r.spec.Reserved.MissingContents
-	if r.contentsFile != "" {
-		missing = product.OtherVersions(missing, product.ID(r.req))
-	}
-	r.WarnOfMissingContents(missing)
+	r.WarnOfMissingContents(r.spec.Reserved.MissingContents)
 	current, err := c.Entity(ctx, named[0])
 	if err != nil {
 		return fmt.Errorf("not started: %w", err)

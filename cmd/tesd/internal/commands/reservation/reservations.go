@@ -3,7 +3,6 @@ package reservation
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
@@ -49,11 +48,7 @@ version was published, or "tesd abandon" if it was not.`,
 			if all {
 				return listReservations(ctx, r, c, entity, "all")
 			}
-			list, err := listReservations(ctx, r, c, entity, client.StateUnfinished)
-			if errors.Is(err, client.ErrInvalid) { // older nodes lack that filter
-				return listReservations(ctx, r, c, entity, client.StateOpen)
-			}
-			return list, err
+			return listReservations(ctx, r, c, entity, client.StateUnfinished)
 		}, func(p *cli.Page, list *client.ReservationsResponse) {
 			writeReservations(p, list.Reservations, entity, r.AllRegistries)
 		})

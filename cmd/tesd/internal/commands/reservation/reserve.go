@@ -2,7 +2,6 @@ package reservation
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -46,7 +45,7 @@ repeating the command replaces its contents, or removes them without --contents.
 		if _, err := product.AddContents(ctx, r, &req, contentsFile); err != nil {
 			return err
 		}
-		return reserve(ctx, r, req, contentsFile != "")
+		return reserve(ctx, r, req)
 	})
 	c.Args = func(c *cobra.Command, args []string) error {
 		if len(args) > 0 && strings.Contains(args[0], "=") {
@@ -57,9 +56,8 @@ repeating the command replaces its contents, or removes them without --contents.
 	return c
 }
 
-// reserve makes or previews a reservation, and prints it. hasContents says that the user has
-// passed --contents, although req may lack them.
-func reserve(ctx context.Context, r *cli.Remote, req client.BumpRequest, hasContents bool) error {
+// reserve makes or previews a reservation, and prints it.
+func reserve(ctx context.Context, r *cli.Remote, req client.BumpRequest) error {
 	if req.Targets != nil && r.Format == cli.FormatVersion {
 		return cli.Usagef("-o version needs a single entity; use -o json")
 	}
@@ -68,10 +66,6 @@ func reserve(ctx context.Context, r *cli.Remote, req client.BumpRequest, hasCont
 		return err
 	}
 	resp, err := c.Reserve(ctx, req, key)
-	if req.Contents != nil && contents.IsUnsupported(err) {
-		return errors.New(`a reservation can have contents only once all nodes run a newer tesd; ` +
-			`until then, use "tesd release --contents", or "tesd record --contents" after the commit`)
-	}
 	if err != nil {
 		return bump.ExplainConflict(ctx, c, req, err)
 	}
@@ -84,9 +78,6 @@ func reserve(ctx context.Context, r *cli.Remote, req client.BumpRequest, hasCont
 		if changed {
 			replayNote = "This reservation already existed, and now has the contents that you passed."
 		}
-	}
-	if hasContents {
-		resp.MissingContents = product.OtherVersions(resp.MissingContents, product.ID(req))
 	}
 	return cli.ReportWrite(r, resp, replayNote, writeReservation)
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
-// An allocator decides who gets a version, and remembers what git cannot. It is a [clusterAllocator], an
-// [olderAllocator] or an [offlineAllocator].
+// An allocator decides who gets a version, and remembers what git cannot. It is a [clusterAllocator] or an
+// [offlineAllocator].
 type allocator interface {
 	clusterReader
 
@@ -51,8 +51,6 @@ func openAllocator(ctx context.Context, c *checkout.Checkout, o Options) (alloca
 	case o.Offline:
 		alloc.isTemporary = true
 		return offlineAllocator{temporary: alloc}, nil
-	case !alloc.owners.Available: // the cluster is below feature level 7
-		return &olderAllocator{clusterAllocator: alloc}, nil
 	}
 	return alloc, nil
 }

@@ -63,9 +63,6 @@ func (alloc *clusterAllocator) storeEarlierDetails(ctx context.Context, pr *plan
 
 // storeTagDetails stores the details of all tagged versions that have none.
 func (alloc *clusterAllocator) storeTagDetails(ctx context.Context, pr *plan.Project) error {
-	if !alloc.owners.Available { // a cluster below feature level 7 gets no details
-		return nil
-	}
 	versions, err := alloc.findMissingDetails(ctx, pr, nil, func(*plan.Allocation, bool) bool { return true })
 	if err != nil || len(versions) == 0 {
 		return err

@@ -45,9 +45,9 @@ func newOwners(ctx context.Context, c *checkout.Checkout, takeOver bool) (*owner
 }
 
 // source returns what a request says about its repository, branch and commit. It claims that the owners were checked,
-// so call [owners.check] first. It returns nil if the cluster accepts no source, or if there is no commit yet.
+// so call [owners.check] first. It returns nil if there is no commit yet.
 func (o *owners) source(pr *plan.Project) *client.Source {
-	if !o.Available || pr.Ancestry.Head() == "" {
+	if pr.Ancestry.Head() == "" {
 		return nil
 	}
 	return &client.Source{

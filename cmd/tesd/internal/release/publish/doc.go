@@ -12,7 +12,7 @@
 // Every run takes the same steps, and its [history.State] says how much each has to do. Three choices are made before the
 // first step, and the steps see only their interfaces:
 //
-//	allocator  who gives out the versions: a cluster, an older cluster, or nobody (offline)   allocator*.go
+//	allocator  who gives out the versions: a cluster, or nobody (offline)                     allocator*.go
 //	delivery   how git gets the release: by hand, by a push, or by a merged pull request      delivery*.go
 //	uploader   who uploads: the user's command, or the package managers                       uploader*.go
 //

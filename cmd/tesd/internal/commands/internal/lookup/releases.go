@@ -2,9 +2,7 @@ package lookup
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"iter"
 	"strings"
 	"time"
 
@@ -16,31 +14,12 @@ import (
 
 // FindRelease returns one version with its details, in whatever state it is. An empty version means the highest.
 func FindRelease(ctx context.Context, r *cli.Remote, c *client.Client, id, version string) (client.ReleaseInfo, error) {
-	for v, err := range DetailedReleases(ctx, r, c, client.ReleasesOptions{EntityID: id, Version: version, State: client.StateAll, Limit: 1}) {
+	o := client.ReleasesOptions{EntityID: id, Version: version, State: client.StateAll, Details: true, Limit: 1}
+	for v, err := range c.Releases(ctx, o, r.Freshness()...) {
 		WarnOfOtherBuild(r.App, version, v)
 		return v, err
 	}
 	return client.ReleaseInfo{}, cli.NewError(cli.ExitNotFound, fmt.Sprintf("%q has no version %q", id, version))
-}
-
-// DetailedReleases is [client.Client.Releases] with all details. A node that is too old for details lists the versions
-// without them.
-func DetailedReleases(ctx context.Context, r *cli.Remote, c *client.Client, o client.ReleasesOptions) iter.Seq2[client.ReleaseInfo, error] {
-	return func(yield func(client.ReleaseInfo, error) bool) {
-		detailed, plain := o, o
-		detailed.Details, plain.Details = true, false
-		first := true
-		for v, err := range c.Releases(ctx, detailed, r.Freshness()...) {
-			if first && errors.Is(err, client.ErrInvalid) {
-				c.Releases(ctx, plain, r.Freshness()...)(yield)
-				return
-			}
-			if !yield(v, err) {
-				return
-			}
-			first = false
-		}
-	}
 }
 
 // CheckBuilds warns of each ENTITY@VERSION that names another build than the registry knows. It ignores other points, and errors.
@@ -81,12 +60,4 @@ func LastCorrection(ctx context.Context, r *cli.Remote, c *client.Client, v clie
 		}
 	}
 	return text
-}
-
-// ExplainOldNode replaces the error of a node that lacks a route, because its exit code would mean that no version matches.
-func ExplainOldNode(err error) error {
-	if wire.HasCode(err, client.CodeNotFound) {
-		return errors.New("the node is too old to search or compare contents: upgrade the nodes, or use tesd 0.6 until then")
-	}
-	return err
 }

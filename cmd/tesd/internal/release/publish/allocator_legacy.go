@@ -1,3 +1,8 @@
+// This file reads an older stored format: legacy reservations, which releases before 0.3.0 made, as
+// did later ones on a cluster below feature level 7. A rerun must still finish them. They have no
+// claim, and so neither leases nor progress. Their ref is the source commit, and their reason the
+// command.
+
 package publish
 
 import (
@@ -7,56 +12,10 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/wire"
 )
-
-// This file handles legacy reservations, which have no claim: those of an older tesd, and those on a cluster below
-// feature level 7. They have neither leases nor progress. Their ref is the source commit, and their reason the command.
-
-// An olderAllocator is the [allocator] for a cluster below feature level 7.
-type olderAllocator struct {
-	*clusterAllocator
-	hasUsedKey bool // an earlier attempt has sent the idempotency key
-}
-
-func (*olderAllocator) storeDetails(_ context.Context, _ *decision, _, _ []checkout.TaggedVersion) {}
-
-// reserve makes a reservation without a lease. All runs of a release derive the same idempotency key, so a replayed
-// response means that another run was faster.
-//
-// For example, two jobs start on the same commit, and neither finds a reservation. Both send the same key. The first
-// gets the reservation. The second gets a replay and returns errPlanAgain, and its next call joins that reservation.
-func (alloc *olderAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
-	if d.earlier.IsReserved() {
-		return alloc.join(ctx, d)
-	}
-	isRerun, err := alloc.prepareStart(ctx, d)
-	if err != nil {
-		return nil, err
-	}
-	alloc.checkout.Warnf("not all nodes of the cluster run this version of tesd, so the release has no lease, and its progress is not kept")
-	req, key, err := alloc.legacyRequest(ctx, d)
-	if err != nil {
-		return nil, err
-	}
-	if alloc.hasUsedKey { // that attempt was refused, and the cluster would repeat its answer for the same key
-		key = ""
-	}
-	alloc.hasUsedKey = true
-	response, err := alloc.client.Reserve(ctx, req, client.IdempotencyKey(key))
-	if err != nil {
-		return nil, err
-	}
-	if response.Replayed {
-		return nil, errPlanAgain // the next attempt finds the other run's reservation, and joins it
-	}
-	r := alloc.hold(d, legacyLease{alloc.client, *response, key}, *response)
-	r.response.Replayed = isRerun // from here on, the field tells the upload command whether this is a rerun
-	return r, nil
-}
 
 // legacyCommand returns the command of a legacy reservation, or "" unless "tesd publish" has made it. isCompacted is set
 // if the cluster no longer has the transaction that would tell.
@@ -122,17 +81,13 @@ func (alloc *clusterAllocator) joinLegacy(ctx context.Context, d *decision) (*re
 		return alloc.restore(d), nil
 	}
 	response := client.ReserveResponse{Reservation: number, TransactionID: r.TransactionID, Timestamp: r.Since, Reserved: r.Reserved, Replayed: true}
-	return alloc.hold(d, legacyLease{alloc.client, response, ""}, response), nil
+	return alloc.hold(d, legacyLease{alloc.client, response}, response), nil
 }
 
 // A legacyLease stands in for the [lease] that a legacy reservation lacks.
 type legacyLease struct {
 	client   *client.Client
 	reserved client.ReserveResponse
-
-	// key is set if this run has made the reservation with the key that other runs replay. Only then can the cluster tell
-	// whether another run shares the versions, so only then may they be freed.
-	key string
 }
 
 func (legacyLease) Confirm(context.Context) error                        { return nil }
@@ -141,7 +96,6 @@ func (legacyLease) IsFirst(context.Context) (bool, error)                { retur
 func (legacyLease) Report(context.Context, client.ProgressRequest) error { return nil }
 
 func (legacy legacyLease) Finish(ctx context.Context, req client.CommitRequest, o client.ReleaseOptions, failed error) (*client.BumpResponse, error) {
-	o.Key = legacy.key
-	o.Reuse = o.Reuse && legacy.key != ""
+	o.Key, o.Reuse = "", false // the cluster cannot tell whether another run shares the versions
 	return legacy.client.FinishRelease(ctx, &legacy.reserved, req, o, failed)
 }
