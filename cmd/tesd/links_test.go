@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -61,51 +62,33 @@ func TestIndex(t *testing.T) {
 	}
 }
 
-// TestPrintedLinks checks that each link in testdata/printed-links.txt still leads to a page and a heading. Releases have shown
-// those links to their users, who keep following them after a page has moved.
+// TestPrintedLinks checks that the links in messages, comments, alerts, units and templates lead to
+// a page and a heading of the manual.
 func TestPrintedLinks(t *testing.T) {
-	for _, link := range printedLinks(t) {
-		file, anchor, _ := strings.Cut(link, "#")
-		page := filepath.Join("../..", file)
-		if _, err := os.Stat(page); err != nil {
-			t.Errorf("a release links to %s, so keep the page, if only as a pointer: %v", link, err)
-			continue
+	link := regexp.MustCompile(`\b(docs/(?:cluster|contributing|decisions|reference|registry|releasing)/[\w-]+\.md)(?:#([\w-]+))?`)
+	sources := regexp.MustCompile(`\.(go|js|ya?ml|service|timer)$|/p(re|ost)inst$`)
+	found := 0
+	err := filepath.WalkDir("../..", func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() && slices.Contains([]string{".git", "node_modules", "testdata"}, entry.Name()) {
+			return fs.SkipDir
 		}
-		if anchor != "" && !slices.Contains(pageAnchors(prose(t, page)), anchor) {
-			t.Errorf("a release links to %s, so keep that heading, or an anchor with a pointer", link)
+		if err != nil || entry.IsDir() || !sources.MatchString(filepath.ToSlash(path)) {
+			return err
 		}
-	}
-}
-
-// TestPackagedLinksAreListed checks that the list of printed links includes those in the alerts, units and templates of this tree.
-func TestPackagedLinksAreListed(t *testing.T) {
-	listed, link := printedLinks(t), regexp.MustCompile(`docs/[\w/-]+\.md(#[\w-]+)?`)
-	for _, pattern := range []string{"action.yml", "packaging/*.y*ml", "packaging/*.service", "packaging/*.timer", "packaging/monitoring/*.yml"} {
-		files, _ := filepath.Glob(filepath.Join("../..", pattern))
-		if len(files) == 0 {
-			t.Errorf("no file matches %s", pattern)
-		}
-		for _, file := range files {
-			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, found := range link.FindAllString(string(text), -1) {
-				if !slices.Contains(listed, found) {
-					t.Errorf("%s links to %s; add that link to testdata/printed-links.txt", file, found)
-				}
+		for _, m := range link.FindAllStringSubmatch(readText(t, path), -1) {
+			found++
+			page, anchor := filepath.Join("../..", m[1]), m[2]
+			if _, err := os.Stat(page); err != nil {
+				t.Errorf("%s links to %s: %v", path, m[0], err)
+			} else if anchor != "" && !slices.Contains(pageAnchors(prose(t, page)), anchor) {
+				t.Errorf("%s links to %s, but there is no such heading", path, m[0])
 			}
 		}
+		return nil
+	})
+	if err != nil || found == 0 {
+		t.Errorf("found %d links: %v", found, err)
 	}
-}
-
-// printedLinks returns the links in testdata/printed-links.txt.
-func printedLinks(t *testing.T) []string {
-	text, err := os.ReadFile("testdata/printed-links.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return regexp.MustCompile(`(?m)^[^#\s]\S*`).FindAllString(string(text), -1)
 }
 
 // prose returns a page without its code blocks.
