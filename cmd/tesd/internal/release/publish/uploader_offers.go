@@ -3,6 +3,8 @@ package publish
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"sync"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
@@ -14,8 +16,9 @@ import (
 // This file gives the checks of package plan what the indexes and the archives say.
 
 // ask returns what the indexes offer of some artifacts, under the same keys. It leaves out those
-// whose index gives no answer, because the checks then rely on what the checkout knows.
-func (m *packageManagers) ask(ctx context.Context, artifacts map[string]workspace.Artifact) map[string]plan.Offer {
+// whose index gives no answer. The error names a question that has failed, but not one that the
+// settings or the package manager rule out.
+func (m *packageManagers) ask(ctx context.Context, artifacts map[string]workspace.Artifact) (map[string]plan.Offer, error) {
 	var mu sync.Mutex
 	offers := make(map[string]plan.Offer)
 	var g errgroup.Group
@@ -23,8 +26,10 @@ func (m *packageManagers) ask(ctx context.Context, artifacts map[string]workspac
 	for key, a := range artifacts {
 		g.Go(func() error {
 			offer, err := m.batch.Offer(ctx, a)
-			if err != nil {
+			if errors.Is(err, upload.ErrNoIndex) {
 				return nil
+			} else if err != nil {
+				return fmt.Errorf("asking the index for the latest version of %s: %w", a.Name, err)
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -32,19 +37,20 @@ func (m *packageManagers) ask(ctx context.Context, artifacts map[string]workspac
 			return nil
 		})
 	}
-	g.Wait()
-	return offers
+	err := g.Wait()
+	return offers, err
 }
 
 // checkLatest returns an error if a new release would ignore the latest version of its index.
-func (m *packageManagers) checkLatest(ctx context.Context, p *plan.Plan) error {
+// askErr says that an index has failed to answer, so that its packages are unchecked.
+func (m *packageManagers) checkLatest(ctx context.Context, p *plan.Plan) (ignored, askErr error) {
 	artifacts := make(map[string]workspace.Artifact)
 	for _, r := range p.Releases {
 		for _, a := range m.uploadOf(r).Artifacts {
 			artifacts[a.Key()] = a
 		}
 	}
-	offers := m.ask(ctx, artifacts)
+	offers, askErr := m.ask(ctx, artifacts)
 	settings := upload.Open(m.checkout.Root, m.environ)
 	var all []plan.Latest
 	for _, r := range p.Releases {
@@ -58,13 +64,16 @@ func (m *packageManagers) checkLatest(ctx context.Context, p *plan.Plan) error {
 			all = append(all, l)
 		}
 	}
-	return p.CheckLatest(all)
+	return p.CheckLatest(all), askErr
 }
 
 // evidence returns what the indexes and some archives show about the needs of a release.
 func (m *packageManagers) evidence(ctx context.Context, archives []upload.Archive) plan.Evidence {
 	e := plan.Evidence{
-		Ask:    func(artifacts map[string]workspace.Artifact) map[string]plan.Offer { return m.ask(ctx, artifacts) },
+		Ask: func(artifacts map[string]workspace.Artifact) map[string]plan.Offer {
+			offers, _ := m.ask(ctx, artifacts) // without an answer, only the known releases count
+			return offers
+		},
 		Packed: make(map[string]workspace.Packed),
 	}
 	for _, a := range archives {

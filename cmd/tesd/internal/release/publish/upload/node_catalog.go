@@ -16,7 +16,7 @@ import (
 
 // errOtherPrereleases means that a registry has the package, but neither the version of the
 // artifact nor one through which the package manager could list the others.
-var errOtherPrereleases = errors.New("the index has only pre-releases, which the package manager cannot list")
+var errOtherPrereleases = fmt.Errorf("%w; the index has only pre-releases, which the package manager cannot list", ErrNoIndex)
 
 // A viewer is a [nodeManager], seen as a client of its registry.
 type viewer interface {
