@@ -80,7 +80,7 @@ func TestBackupBeforeRotation(t *testing.T) {
 			after := []string{"VERSION_SIGNING_KEY=" + newKey}
 			warning := "needs the signing key " + keyID + ", but VERSION_SIGNING_KEY contains the key " + client.KeyID([]byte(newKey))
 			wantOutput(t, after, check, cli.ExitDone, warning, c.warning)
-			restore := []string{"restore", backup, "--data-dir", data, "--node-id", "n1", "--peers", "n1=" + freeAddress(t)}
+			restore := []string{"restore", backup, "--frozen=false", "--data-dir", data, "--node-id", "n1", "--peers", "n1=" + freeAddress(t)}
 			wantOutput(t, after, restore, cli.ExitDone, c.summary, warning)
 
 			// The node is not ready with that key.

@@ -88,6 +88,7 @@ func TestLostSigningKey(t *testing.T) {
 		node.stop()
 		report = tesd(t, keys, append([]string{"restore", backup, "--data-dir", data, "--node-id", "n1", "--peers", "n1=" + freeAddress(t)}, flags...)...)
 		node, env = serveAlone(t, keys, "--data-dir", data)
+		tesd(t, env, "registry", "unfreeze", "-A")
 		return report
 	}
 	signatures := func() []string {
@@ -127,19 +128,19 @@ func TestLostSigningKey(t *testing.T) {
 	}
 }
 
-// TestRestoreNamesReplacedFreezes checks that an operator's freeze is not silently lost. With --frozen, a restore replaces it
-// with its own freeze, so the advice to unfreeze must be followed by the command that brings it back. Without that flag, the
-// freeze is kept, and no command is needed.
+// TestRestoreNamesReplacedFreezes checks that an operator's freeze is not silently lost. A restore
+// replaces it with its own freeze, so the advice to unfreeze must be followed by the command that
+// brings it back. With --frozen=false, the freeze is kept, and no command is needed.
 func TestRestoreNamesReplacedFreezes(t *testing.T) {
 	backup := backupAfter(t, fsm.Freeze{Frozen: true, Reason: "moved away"})
 	const command = "tesd registry freeze --registry tes-registry-v1 --reason 'moved away'"
 
-	out := tesd(t, nil, restoreCommand(t, backup, "--frozen")...)
+	out := tesd(t, nil, restoreCommand(t, backup)...)
 	if _, after, _ := strings.Cut(out, "unfreeze -A\n"); !strings.Contains(after, "run: "+command+"\n") {
 		t.Errorf("the advice to unfreeze is not followed by %q:\n%s", command, out)
 	}
-	wantOutput(t, nil, restoreCommand(t, backup, "--frozen", "-o", "json"), cli.ExitDone, `"command": "`+command)
-	if out := tesd(t, nil, restoreCommand(t, backup)...); strings.Contains(out, command) {
+	wantOutput(t, nil, restoreCommand(t, backup, "-o", "json"), cli.ExitDone, `"command": "`+command)
+	if out := tesd(t, nil, restoreCommand(t, backup, "--frozen=false")...); strings.Contains(out, command) {
 		t.Errorf("the restore names a freeze that it has kept:\n%s", out)
 	}
 }

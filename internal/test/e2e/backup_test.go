@@ -27,7 +27,7 @@ func decode(t *testing.T, out string) (b backup) {
 	return b
 }
 
-// wipeAndRestore kills and wipes all nodes, restores a backup on one of them and starts them.
+// wipeAndRestore kills and wipes all nodes, restores the exact state of a backup on one of them and starts them.
 func wipeAndRestore(t *testing.T, c *e2e.Cluster, on *e2e.Node, file string) backup {
 	t.Helper()
 	c.Kill(c.Nodes...)
@@ -36,7 +36,7 @@ func wipeAndRestore(t *testing.T, c *e2e.Cluster, on *e2e.Node, file string) bac
 			t.Fatal(err)
 		}
 	}
-	restored := decode(t, run(t, c, "restore", file, "--node-id", on.ID, "--data-dir", on.DataDir, "--peers", c.Peers(), "-o", "json"))
+	restored := decode(t, run(t, c, "restore", file, "--frozen=false", "--node-id", on.ID, "--data-dir", on.DataDir, "--peers", c.Peers(), "-o", "json"))
 	for _, n := range c.Nodes {
 		c.Start(n)
 	}

@@ -142,7 +142,7 @@ func TestAllLogsLost(t *testing.T) {
 
 	restored := c.Nodes[0]
 	d.must(os.RemoveAll(restored.DataDir))
-	d.mustRun("restore", backup, "--data-dir", restored.DataDir, "--node-id", restored.ID, "--peers", c.Peers())
+	d.mustRun("restore", backup, "--frozen=false", "--data-dir", restored.DataDir, "--node-id", restored.ID, "--peers", c.Peers())
 	for range 2 {
 		for _, n := range c.Nodes {
 			c.Start(n)
@@ -173,7 +173,7 @@ func newDamageTrial(t *testing.T, file nodeFile) *damageTrial {
 	for _, n := range c.Nodes {
 		d.must(os.RemoveAll(n.DataDir))
 	}
-	d.mustRun("restore", backup, "--data-dir", d.partner.DataDir, "--node-id", d.partner.ID, "--peers", c.Peers())
+	d.mustRun("restore", backup, "--frozen=false", "--data-dir", d.partner.DataDir, "--node-id", d.partner.ID, "--peers", c.Peers())
 	for _, n := range c.Nodes {
 		c.Start(n)
 	}

@@ -245,7 +245,7 @@ func TestRunbookDisaster(t *testing.T) {
 	t.Run("with only a file", func(t *testing.T) {
 		t.Parallel()
 		d := newDisaster(t)
-		d.restore(step3, continuous, "tesd.backup --frozen")
+		d.restore(step3, continuous, "tesd.backup")
 		d.recordMissing()
 		d.resumeWithoutDuplicates()
 	})

@@ -340,7 +340,7 @@ func restoreCluster(t *testing.T, c *e2e.Cluster, binary, backup string) {
 		}
 	}
 	first := c.Nodes[0]
-	if _, err := output(".", binary, "restore", backup, "--node-id", first.ID, "--data-dir", first.DataDir, "--peers", c.Peers()); err != nil {
+	if _, err := output(".", binary, "restore", backup, "--frozen=false", "--node-id", first.ID, "--data-dir", first.DataDir, "--peers", c.Peers()); err != nil {
 		t.Fatal(err)
 	}
 	first.Binary = binary

@@ -24,6 +24,7 @@ import (
 type Report struct {
 	View        fsm.View // the restored state
 	BackupStamp int64    // the time of the state before the edits, in Unix milliseconds
+	BackupHash  fsm.Hash // the hash of the state before the edits
 	Freezes     []Freeze // those that somebody set on purpose, and that the restore has replaced or undone; the latest come last
 	Deleted     []string // the registries that stay deleted, although the backup could bring them back
 	LostKeyID   string   // of the key that Options.NewKey has replaced
@@ -117,6 +118,7 @@ func (r *Report) applyOptions(m *fsm.Machine, o Options) (err error) {
 	defer catchReadFailure(&err)
 	now := time.Now().UnixMilli()
 	r.BackupStamp = m.View().Stamp()
+	r.BackupHash = m.View().StateHash()
 	r.Freezes = freezesOf(m.View())
 	if o.ResetClock {
 		m.ResetClock(now)

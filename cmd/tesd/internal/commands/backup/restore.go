@@ -32,19 +32,19 @@ requests once every node has the data. Without --node-id and --peers, the result
 is a single-node cluster.
 
 You can also restore from a DIR written by "tesd backup --follow". This recovers
-the exact state up to the time shown in the output, and implies --frozen. Use
---until to go back to an earlier time. Versions that were allocated after that
-time stay allocated, and later revocations stay in effect.
+the exact state up to the time shown in the output. Use --until to go back to an
+earlier time. Versions that were allocated after that time stay allocated, and
+later revocations stay in effect.
 
 With --only, just the named registries go back, and everything else is as it was
 at the end of the backup. To bring back a deleted registry in its last state,
 use --only without --until.
 
-Warning: versions that were allocated after the end of the backup can be handed
-out a second time. Before releases resume, record them with "tesd record --tags"
-in each checkout, or with "tesd record ENTITY VERSION", and raise each counter.
-With --frozen, all registries, including new ones, reject bumps and reservations
-until you run "tesd registry unfreeze -A".
+The backup lacks the versions that were allocated after its end. So all
+registries, including new ones, start frozen: they reject bumps and reservations
+until you run "tesd registry unfreeze -A". First record those versions with
+"tesd record --tags" in each checkout, or with "tesd record ENTITY VERSION", and
+raise each counter. If no version can be missing, pass --frozen=false.
 
 Exit code 3 means that something is missing from the backup. If a restore fails,
 its last line says whether it wrote a usable data directory.
@@ -57,7 +57,7 @@ everything except the signatures of the existing receipts.`
 const restoreExamples = `  tesd restore /var/backups/tesd --data-dir data
   tesd restore /var/backups/tesd --only team --data-dir data
   tesd restore /var/backups/tesd --until 2026-12-01T09:00:00Z --data-dir data
-  tesd restore tesd.backup --frozen --node-id n1 --data-dir /var/lib/tesd \
+  tesd restore tesd.backup --node-id n1 --data-dir /var/lib/tesd \
     --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003`
 
 // restoreOptions holds the flags and the argument of "tesd restore".
@@ -86,8 +86,8 @@ func Restore(a *cli.App) *cobra.Command {
 	c.Flags().StringVar(&o.NodeID, "node-id", "", "`id` of the node to restore")
 	c.Flags().StringVar(&o.DataDir, "data-dir", "", "data `dir` of the node, which must be empty or not exist yet")
 	c.Flags().StringVar(&o.peersFlag, "peers", "", "all `nodes` of the new cluster and their raft addresses, as for \"tesd serve\"")
-	c.Flags().BoolVar(&o.Freeze, "frozen", false, "freeze all registries, so that you can record lost versions first")
-	c.Flags().StringVar(&o.Journal, "journal", "", "also restore the versions in this journal `file`, and freeze all registries; prefer \"tesd backup --follow\"")
+	c.Flags().BoolVar(&o.Freeze, "frozen", true, "freeze all registries, so that you can record lost versions first")
+	c.Flags().StringVar(&o.Journal, "journal", "", "also restore the versions in this journal `file`; prefer \"tesd backup --follow\"")
 	c.Flags().StringVar(&o.untilFlag, "until", "", "with DIR, undo the changes made after this `time`, such as 2026-12-01T09:00:00Z")
 	c.Flags().StringArrayVar(&o.Only, "only", nil, "with DIR, take back only this `registry` (repeatable); without --until, undo its deletion")
 	c.Flags().BoolVar(&o.ResetClock, "reset-clock", false, "reset the cluster's time to now; use this if a node's clock was running ahead")
@@ -147,8 +147,7 @@ func (o *restoreOptions) check(a *cli.App) (err error) {
 // complete adds what the checked options imply, and the signing keys from the environment.
 func (o *restoreOptions) complete(a *cli.App) {
 	o.Only = slices.Compact(slices.Sorted(slices.Values(o.Only)))
-	frozenByDefault := isDir(o.Backup) && !o.given("frozen")
-	o.Freeze = o.Freeze || frozenByDefault || o.Journal != ""
+	o.Freeze = o.Freeze || o.Journal != ""
 	if o.given("history-keep") {
 		o.HistoryKeep = &o.historyKeepFlag
 	}

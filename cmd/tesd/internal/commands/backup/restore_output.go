@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"encoding/hex"
 	"fmt"
 	"strings"
 	"time"
@@ -16,6 +17,11 @@ import (
 // restoredState is the result of a restore as JSON.
 type restoredState struct {
 	backupState
+
+	// BackupStateHash is the hash of a backup file. StateHash differs from it, because it also
+	// covers the freeze and the other edits.
+	BackupStateHash string `json:"backupStateHash,omitzero"`
+
 	Journal *journal.Replayed `json:"journal,omitzero"`
 	Log     *restoredLog      `json:"log,omitzero"`
 
@@ -56,6 +62,7 @@ func printRestore(a *cli.App, format string, o restore.Options, r *restore.Repor
 		state.Log = &restoredLog{r.Log, r.Undone}
 		warnOfRestoredLog(a, state.Log)
 	} else {
+		state.BackupStateHash = hex.EncodeToString(r.BackupHash[:])
 		warnOfRestoredFile(a, r.Journal)
 	}
 	warnOfFreezes(a, r.Freezes)
@@ -66,6 +73,8 @@ func printRestore(a *cli.App, format string, o restore.Options, r *restore.Repor
 		p.Gap()
 		if r.Log != nil {
 			writeRestoredLog(p, r)
+		} else {
+			p.Line("The backup itself has the state hash %s.", state.BackupStateHash)
 		}
 		if r.Journal != nil {
 			writeRestoredJournal(p, r.Journal)
