@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"iter"
 	"time"
 
 	"github.com/tesd/tesd/fsm"
@@ -44,8 +45,20 @@ func (n *Node) expireLeases(ctx context.Context, c *consensus) {
 		if now.Sub(lastOutage) < leaseGrace {
 			continue
 		}
-		if due := timers.Advance(view, elapsed); len(due) > 0 {
+		if due := timers.Advance(runningLeases(view), elapsed); len(due) > 0 {
 			n.proposeExpiries(ctx, c, due[:min(len(due), expiriesPerEntry)])
+		}
+	}
+}
+
+// runningLeases iterates over the leases of the registries that no restore has frozen. An expiry is
+// a transaction, so it would make an untouched copy take over; see [Node.supersededClusters].
+func runningLeases(view fsm.View) iter.Seq[fsm.HeldLease] {
+	return func(yield func(fsm.HeldLease) bool) {
+		for held := range view.Leases() {
+			if !isFrozenByRestore(view, held.Registry) && !yield(held) {
+				return
+			}
 		}
 	}
 }

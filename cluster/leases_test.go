@@ -68,6 +68,19 @@ func TestLeaseExpiresWithoutRenewals(t *testing.T) {
 	})
 }
 
+// TestNoLeaseExpiresWhileRestoreFreezes checks that an untouched copy makes no transaction, with which it would take over.
+// The freeze of an operator does not stop a lease.
+func TestNoLeaseExpiresWhileRestoreFreezes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := startLeased(t)
+		l.send(fsm.Freeze{Frozen: true, Reason: cluster.RestoredReason})
+		l.wantAfter(3*testLease, fsm.Open, 0)
+		l.send(fsm.Freeze{Frozen: true, Reason: "an incident"})
+		l.wantAfter(testLease-time.Second, fsm.Open, 0) // the lease has started over
+		l.wantAfter(2*time.Second, fsm.Abandoned, 1)
+	})
+}
+
 // TestClockJumpExpiresNoLease checks that a lease runs on elapsed time, so that a clock which jumps a year ahead does
 // not end it.
 func TestClockJumpExpiresNoLease(t *testing.T) {

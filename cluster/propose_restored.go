@@ -17,7 +17,7 @@ const RestoredReason = "restored from a backup; later versions must be recorded 
 // The freezes are ordinary commands in the same entry, so they need no feature level.
 func (c *consensus) commitRequests(ctx context.Context, requests [][]byte) ([]fsm.Result, error) {
 	view := c.view()
-	if !isFrozenByRestore(view) {
+	if !isFrozenByRestore(view, view.Cluster().RegistryID) {
 		return c.commitEntry(ctx, requests)
 	}
 	var commands [][]byte
@@ -45,8 +45,8 @@ func (c *consensus) commitRequests(ctx context.Context, requests [][]byte) ([]fs
 	return results, err
 }
 
-func isFrozenByRestore(view fsm.View) bool {
-	r, exists := view.Registry(view.Cluster().RegistryID)
+func isFrozenByRestore(view fsm.View, registryID string) bool {
+	r, exists := view.Registry(registryID)
 	if !exists {
 		return false
 	}

@@ -3,6 +3,7 @@
 package lease
 
 import (
+	"iter"
 	"time"
 
 	"github.com/tesd/tesd/fsm"
@@ -21,11 +22,11 @@ type Timers struct {
 	idle map[fsm.HeldLease]time.Duration // a renewal changes the key, and so restarts the timer
 }
 
-// Advance adds the time since the previous call to the leases that were not renewed meanwhile. It returns the commands
-// that end those whose time is up.
-func (t *Timers) Advance(view fsm.View, elapsed time.Duration) (due []fsm.Command) {
+// Advance adds the time since the previous call to the leases that were not renewed meanwhile. It
+// returns the commands that end those whose time is up. A lease that a call omits starts over.
+func (t *Timers) Advance(leases iter.Seq[fsm.HeldLease], elapsed time.Duration) (due []fsm.Command) {
 	idle := make(map[fsm.HeldLease]time.Duration, len(t.idle))
-	for held := range view.Leases() {
+	for held := range leases {
 		before, known := t.idle[held]
 		if !known {
 			idle[held] = 0

@@ -89,7 +89,7 @@ func (n *Node) advanceLeases() {
 		return
 	}
 	now := n.cfg.Now()
-	due := n.leases.Advance(view, now.Sub(cmp.Or(n.timed, now)))
+	due := n.leases.Advance(view.Leases(), now.Sub(cmp.Or(n.timed, now)))
 	n.timed = now
 	if len(due) > 0 {
 		n.apply(fsm.Entry{Stamp: now.UnixMilli(), Commands: due})
