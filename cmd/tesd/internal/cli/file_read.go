@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -14,12 +13,27 @@ import (
 	"github.com/tesd/tesd/internal/text/textfile"
 )
 
+// maxInput limits the files that are read into memory, so that a disk image given by mistake does
+// not exhaust it. Backups are streamed, and have no limit.
+const maxInput = 128 << 20
+
+// An inputBuffer collects up to maxInput bytes.
+type inputBuffer []byte
+
+func (b *inputBuffer) Write(p []byte) (int, error) {
+	if len(*b)+len(p) > maxInput {
+		return 0, fmt.Errorf("the file is larger than %d MiB", maxInput>>20)
+	}
+	*b = append(*b, p...)
+	return len(p), nil
+}
+
 // ReadInput reads the bytes of a file, or standard input for "-". kind describes the content in errors.
 func (a *App) ReadInput(path, kind string) (text []byte, err error) {
 	text, err = a.Interruptible(func() ([]byte, error) {
-		var content bytes.Buffer
+		content := inputBuffer{} // not nil, even for an empty file
 		err := a.CopyInput(&content, path)
-		return content.Bytes(), err
+		return content, err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("reading the %s: %w", kind, err)

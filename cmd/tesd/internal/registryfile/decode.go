@@ -69,6 +69,10 @@ func (f *file) parse(text []byte) bool {
 		f.faults.Add("", "%s", what)
 		return false
 	}
+	if isTooLongForYAML(text) {
+		f.faults.Add("", "has too many lines or values for YAML (the limit is 1,500,000); use JSON")
+		return false
+	}
 	documents, err := parseYAML(text)
 	switch invalid, _ := errors.AsType[*yamlfile.Error](err); {
 	case err != nil:

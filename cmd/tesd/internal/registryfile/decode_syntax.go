@@ -28,11 +28,25 @@ func isJSON(text []byte) bool {
 		return true
 	case start[0] != '{' && start[0] != '[', bareFirstKey.MatchString(string(start[:min(len(start), 1024)])):
 		return false
-	case jsontext.Value(text).IsValid(jsontext.AllowDuplicateNames(true)):
+	case isTooLongForYAML(text), jsontext.Value(text).IsValid(jsontext.AllowDuplicateNames(true)):
 		return true
 	}
 	documents, err := yamlfile.Parse(text)
 	return err != nil || !slices.ContainsFunc(documents, hasBareKey)
+}
+
+// isTooLongForYAML estimates the number of values without parsing, because the parser needs up to
+// a kilobyte for each. A value follows a line break or a comma, or begins a list or a mapping.
+func isTooLongForYAML(text []byte) bool {
+	const maxValues = 1_500_000
+	count := func(marks ...string) (n int) {
+		for _, mark := range marks {
+			n += bytes.Count(text, []byte(mark))
+		}
+		return n
+	}
+	separators := count(",", "\n", "\r", "\u0085", "\u2028", "\u2029") - count("\r\n")
+	return separators > maxValues || count("- ", "? ", "[", "{") > maxValues
 }
 
 // hasBareKey reports whether a value has a key without double quotes.
