@@ -32,14 +32,14 @@ func TestClusterIDChanges(t *testing.T) {
 			// The first bump teaches the client the id a.
 			nodes := hosts{"n1": a}
 			c := newClient(t, []string{"http://n1", "http://n2", "http://n3"}, client.WithHTTPClient(&http.Client{Transport: nodes}))
-			if _, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}); err != nil {
+			if _, err := c.BumpAll(t.Context(), client.BumpRequest{Scope: client.Patch}); err != nil {
 				t.Fatal(err)
 			}
 
 			// Then the endpoints change.
 			nodes["n1"], nodes["n2"], nodes["n3"] = tc.n1, tc.n2, tc.n3
 			for range 2 {
-				_, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch})
+				_, err := c.BumpAll(t.Context(), client.BumpRequest{Scope: client.Patch})
 				if (err != nil) != tc.refused || tc.refused && !strings.Contains(err.Error(), "different clusters") {
 					t.Errorf("got %v, want refused = %v", err, tc.refused)
 				}

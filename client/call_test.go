@@ -20,7 +20,7 @@ import (
 )
 
 func bump(t *testing.T, c *client.Client) (*client.BumpResponse, error) {
-	return c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch})
+	return c.BumpAll(t.Context(), client.BumpRequest{Scope: client.Patch})
 }
 
 // TestOutcome checks what a write reports after several attempts. Once an attempt may have been applied, the outcome is unknown
@@ -228,7 +228,7 @@ func TestErrorClasses(t *testing.T) {
 func TestErrorHasAllFields(t *testing.T) {
 	// Each scripted refusal has the message "why", the request id r1, and one detail with the path p and the message m.
 	c, _ := scriptedClient(t, oneEndpoint, conflict)
-	_, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}, client.IdempotencyKey("mine"))
+	_, err := c.BumpAll(t.Context(), client.BumpRequest{Scope: client.Patch}, client.IdempotencyKey("mine"))
 	got, ok := errors.AsType[*client.Error](err)
 	if !ok {
 		t.Fatalf("got %v, want a *client.Error", err)
@@ -247,7 +247,7 @@ func TestErrorHasAllFields(t *testing.T) {
 
 	// If the outcome is unknown, the text names the key for a retry.
 	c, _ = scriptedClient(t, oneEndpoint, answer(500, " oops\n"))
-	_, err = c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}, client.IdempotencyKey("mine"))
+	_, err = c.BumpAll(t.Context(), client.BumpRequest{Scope: client.Patch}, client.IdempotencyKey("mine"))
 	if got, want := err.Error(), `tesd at http://n1: status 500: oops (outcome unknown; idempotency key "mine")`; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -319,7 +319,7 @@ func TestErrorOfEndedCall(t *testing.T) {
 				} else if test.after > 0 {
 					defer time.AfterFunc(test.after, cancel).Stop()
 				}
-				_, err := c.Bump(ctx, client.BumpRequest{Scope: client.Patch}, client.IdempotencyKey("k"))
+				_, err := c.BumpAll(ctx, client.BumpRequest{Scope: client.Patch}, client.IdempotencyKey("k"))
 				got, ok := errors.AsType[*client.Error](err)
 				if !ok || got.Error() != test.want {
 					t.Errorf("got  %v\nwant %s", err, test.want)
@@ -346,7 +346,7 @@ func TestReadsHaveNoUnknownOutcome(t *testing.T) {
 			c, s := scriptedClient(t, twoEndpoints, n)
 			_, err := c.Entity(t.Context(), "a")
 			checkClass(t, err, client.ErrUnavailable)
-			_, err = c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch, DryRun: true})
+			_, err = c.BumpAll(t.Context(), client.BumpRequest{Scope: client.Patch, DryRun: true})
 			checkClass(t, err, client.ErrUnavailable)
 			for _, a := range s.attempts {
 				if a.Key != "" {
@@ -527,14 +527,14 @@ func TestContextEndsCall(t *testing.T) {
 		c, s := scriptedClient(t, threeEndpoints, hang)
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(3*time.Second, cancel)
-		_, err := c.Bump(ctx, client.BumpRequest{Scope: client.Patch})
+		_, err := c.BumpAll(ctx, client.BumpRequest{Scope: client.Patch})
 		if took := time.Since(s.start); took != 3*time.Second || !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v after %v", err, took)
 		}
 		checkClass(t, err, client.ErrUnknownOutcome)
 
 		// With a context that is already canceled, nothing is sent, so the outcome is certain.
-		_, err = c.Bump(ctx, client.BumpRequest{Scope: client.Patch})
+		_, err = c.BumpAll(ctx, client.BumpRequest{Scope: client.Patch})
 		if len(s.attempts) != 1 || !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v after %d attempts", err, len(s.attempts))
 		}
@@ -646,7 +646,7 @@ func TestSlowCall(t *testing.T) {
 				reports = append(reports, endpoint+" "+string(last.Code))
 			}))
 		for range 2 { // the second call starts at n3, and is fast
-			if _, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}); err != nil {
+			if _, err := c.BumpAll(t.Context(), client.BumpRequest{Scope: client.Patch}); err != nil {
 				t.Fatal(err)
 			}
 		}

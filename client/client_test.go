@@ -91,8 +91,17 @@ func TestWrongCallsAreNotSent(t *testing.T) {
 		"id is empty":            func() error { _, err := c.Delete(ctx, ""); return err },
 		"the entity id is":       func() error { _, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Patch}); return err },
 		"the node id is empty":   func() error { _, err := c.RemoveNode(ctx, ""); return err },
+		"entity id is":           func() error { _, err := c.Bump(ctx, client.BumpRequest{Scope: client.Patch}); return err },
+		"entity id": func() error {
+			_, err := c.Batch(ctx, client.BatchRequest{Requests: []client.BumpRequest{{Scope: client.Patch, EntityID: "app"}, {Scope: client.Patch}}})
+			return err
+		},
+		"a bump of all entities cannot name one": func() error {
+			_, err := c.BumpAll(ctx, client.BumpRequest{Scope: client.Patch, EntityID: "app"})
+			return err
+		},
 		"CreateOnly applies only to Put": func() error {
-			_, err := c.Bump(ctx, client.BumpRequest{Scope: client.Patch}, client.CreateOnly())
+			_, err := c.BumpAll(ctx, client.BumpRequest{Scope: client.Patch}, client.CreateOnly())
 			return err
 		},
 	} {
@@ -130,7 +139,7 @@ func TestRequests(t *testing.T) {
 		want     request
 	}{
 		{"bump", "", func(c *client.Client) error {
-			_, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}, key, client.IfMatch(7))
+			_, err := c.BumpAll(t.Context(), client.BumpRequest{Scope: client.Patch}, key, client.IfMatch(7))
 			return err
 		}, request{Line: "POST /version/bump", Body: `{"scope":"patch"}`, Key: "k", IfMatch: `"7"`, ContentType: jsonType}},
 		{"dry run has no key", "", func(c *client.Client) error {
@@ -264,7 +273,7 @@ func TestReady(t *testing.T) {
 func TestBadKeyIsNotSent(t *testing.T) {
 	c := newClient(t, []string{"http://127.0.0.1:1"})
 	for _, key := range []string{" a", "a ", "a\n", "é", strings.Repeat("k", 256)} {
-		_, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}, client.IdempotencyKey(key))
+		_, err := c.BumpAll(t.Context(), client.BumpRequest{Scope: client.Patch}, client.IdempotencyKey(key))
 		if !errors.Is(err, client.ErrInvalid) {
 			t.Errorf("key %q: got %v, want %v", key, err, client.ErrInvalid)
 		}
@@ -302,7 +311,7 @@ func TestConcurrentUse(t *testing.T) {
 	for range 8 {
 		callers.Go(func() {
 			for range 10 {
-				if _, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}); err != nil {
+				if _, err := c.BumpAll(t.Context(), client.BumpRequest{Scope: client.Patch}); err != nil {
 					t.Error(err)
 				}
 				if _, err := c.Entity(t.Context(), "a"); !errors.Is(err, client.ErrNotFound) {

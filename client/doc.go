@@ -5,14 +5,14 @@
 //
 // # Bumping
 //
-// Create a client with the URLs of the nodes, such as "http://127.0.0.1:8001". [Client.BumpEntity] then gives an entity, and
+// Create a client with the URLs of the nodes, such as "http://127.0.0.1:8001". [Client.Bump] then gives an entity, and
 // everything that is linked to it, its next version:
 //
 //	c, err := client.New(endpoints)
 //	if err != nil {
 //		log.Fatal(err)
 //	}
-//	resp, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Minor, EntityID: "global:shop"})
+//	resp, err := c.Bump(ctx, client.BumpRequest{Scope: client.Minor, EntityID: "global:shop"})
 //	if err != nil {
 //		log.Fatal(err)
 //	}
@@ -20,8 +20,8 @@
 //		fmt.Println(entity.ID, entity.CurrentVersion)
 //	}
 //
-// Prefer BumpEntity to [Client.Bump], which bumps every entity if the id is empty. [Client.Put] creates an entity, [Client.Entity]
-// reads one, and [Client.Revert] undoes a bump.
+// An empty id is an error; [Client.BumpAll] bumps every entity. [Client.Put] creates an entity,
+// [Client.Entity] reads one, and [Client.Revert] undoes a bump.
 //
 // # Releases
 //
@@ -48,24 +48,17 @@
 // start from there. The error [ErrGap] then tells you to read the registry again, for example after a restore.
 // This loop prints the new versions of bumps and releases, but not created or recorded ones:
 //
-//	releaseKinds := []string{client.KindBump, client.KindBatch, client.KindCommit}
 //	for event, err := range c.Watch(ctx, client.WatchOptions{ClusterID: clusterID, Since: lastRevision}) {
 //		if err != nil {
 //			log.Fatal(err)
 //		}
-//		versions := event.Changes
-//		switch {
-//		case !slices.Contains(releaseKinds, event.Kind):
-//			continue // an edit or a revert would repeat a version
-//		case len(event.Allocated) > 0:
-//			versions = event.Allocated // Changes lacks a hotfix of an older line
-//		case len(event.Reserved) > 0:
-//			versions = event.Reserved // Changes lacks a release that was overtaken
-//		}
+//		versions := event.NewVersions()
 //		for _, v := range versions {
 //			fmt.Println(event.Revision, v.EntityID, *v.NewVersion)
 //		}
-//		break // remove this line to keep watching
+//		if len(versions) > 0 {
+//			break // remove this line to keep watching
+//		}
 //	}
 //
 // # Retries
@@ -86,9 +79,9 @@
 // what happened. If the cluster can no longer return the first result, as in a deleted registry, the outcome stays unknown.
 // The exception is [Client.Reserve], whose key is deleted with its registry, so that a new call is rejected.
 //
-//	resp, err := c.BumpEntity(ctx, req)
+//	resp, err := c.Bump(ctx, req)
 //	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Outcome == client.OutcomeUnknown {
-//		resp, err = c.BumpEntity(ctx, req, client.IdempotencyKey(failed.IdempotencyKey))
+//		resp, err = c.Bump(ctx, req, client.IdempotencyKey(failed.IdempotencyKey))
 //	}
 //	if err != nil {
 //		log.Fatal(err)

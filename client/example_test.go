@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"slices"
 	"testing"
 	"time"
 
@@ -48,7 +47,7 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	resp, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Minor, EntityID: "global:shop"})
+	resp, err := c.Bump(ctx, client.BumpRequest{Scope: client.Minor, EntityID: "global:shop"})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -95,9 +94,9 @@ func ExampleClient_BumpEntity_unknownOutcome() {
 	c, ctx := srv.Client(client.WithTimeout(900*time.Millisecond)), context.Background()
 	req := client.BumpRequest{Scope: client.Minor, EntityID: "global:shop"}
 
-	resp, err := c.BumpEntity(ctx, req)
+	resp, err := c.Bump(ctx, req)
 	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Outcome == client.OutcomeUnknown {
-		resp, err = c.BumpEntity(ctx, req, client.IdempotencyKey(failed.IdempotencyKey))
+		resp, err = c.Bump(ctx, req, client.IdempotencyKey(failed.IdempotencyKey))
 	}
 	if err != nil {
 		log.Fatal(err)
@@ -117,7 +116,7 @@ func ExampleClient_BumpEntity_dryRun() {
 	c, ctx := srv.Client(), context.Background()
 
 	req := client.BumpRequest{Scope: client.Major, EntityID: "global:shop", DryRun: true}
-	plan, err := c.BumpEntity(ctx, req)
+	plan, err := c.Bump(ctx, req)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -126,7 +125,7 @@ func ExampleClient_BumpEntity_dryRun() {
 	}
 
 	req.DryRun = false
-	resp, err := c.BumpEntity(ctx, req, client.IfMatch(plan.Revision))
+	resp, err := c.Bump(ctx, req, client.IfMatch(plan.Revision))
 	if err != nil {
 		log.Fatal(err) // errors.Is(err, client.ErrConflict): the plan is out of date
 	}
@@ -183,7 +182,7 @@ func ExampleClient_Entity() {
 	defer srv.Close()
 	c, ctx := srv.Client(), context.Background()
 
-	bumped, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Patch, EntityID: "component:search"})
+	bumped, err := c.Bump(ctx, client.BumpRequest{Scope: client.Patch, EntityID: "component:search"})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -230,7 +229,7 @@ func ExampleClient_Events() {
 	srv := startShop()
 	defer srv.Close()
 	c, ctx := srv.Client(), context.Background()
-	if _, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Patch, EntityID: "component:search"}); err != nil {
+	if _, err := c.Bump(ctx, client.BumpRequest{Scope: client.Patch, EntityID: "component:search"}); err != nil {
 		log.Fatal(err)
 	}
 
@@ -329,28 +328,21 @@ func ExampleClient_Watch() {
 		log.Fatal(err)
 	}
 	req := client.BumpRequest{Scope: client.Minor, EntityID: "component:search"}
-	if _, err := c.BumpEntity(ctx, req); err != nil {
+	if _, err := c.Bump(ctx, req); err != nil {
 		log.Fatal(err)
 	}
 
-	releaseKinds := []string{client.KindBump, client.KindBatch, client.KindCommit}
 	for event, err := range c.Watch(ctx, client.WatchOptions{ClusterID: clusterID, Since: lastRevision}) {
 		if err != nil {
 			log.Fatal(err)
 		}
-		versions := event.Changes
-		switch {
-		case !slices.Contains(releaseKinds, event.Kind):
-			continue // an edit or a revert would repeat a version
-		case len(event.Allocated) > 0:
-			versions = event.Allocated // Changes lacks a hotfix of an older line
-		case len(event.Reserved) > 0:
-			versions = event.Reserved // Changes lacks a release that was overtaken
-		}
+		versions := event.NewVersions()
 		for _, v := range versions {
 			fmt.Println(event.Revision, v.EntityID, *v.NewVersion)
 		}
-		break // remove this line to keep watching
+		if len(versions) > 0 {
+			break // remove this line to keep watching
+		}
 	}
 
 	// Output:
@@ -406,7 +398,7 @@ func ExampleError() {
 		{Scope: client.Patch, EntityID: "global:shop", ExpectedVersion: "1.4.1"},
 		{Scope: "huge", EntityID: "global:shop"},
 	} {
-		_, err := c.BumpEntity(ctx, req)
+		_, err := c.Bump(ctx, req)
 		if errors.Is(err, client.ErrConflict) {
 			fmt.Println("somebody was faster")
 		}
@@ -443,7 +435,7 @@ func ExampleIdempotencyKey() {
 	run := func() (*client.BumpResponse, error) {
 		c := srv.Client(client.WithTimeout(900 * time.Millisecond))
 		req := client.BumpRequest{Scope: client.Minor, EntityID: "global:shop"}
-		return c.BumpEntity(context.Background(), req, client.IdempotencyKey(job))
+		return c.Bump(context.Background(), req, client.IdempotencyKey(job))
 	}
 
 	srv.LoseAnswers(1)
@@ -496,7 +488,7 @@ func ExampleVerifier_VerifyHistory() {
 	defer srv.Close()
 	c, ctx := srv.Client(), context.Background()
 	for range 3 {
-		if _, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Patch, EntityID: "global:shop"}); err != nil {
+		if _, err := c.Bump(ctx, client.BumpRequest{Scope: client.Patch, EntityID: "global:shop"}); err != nil {
 			log.Fatal(err)
 		}
 	}

@@ -24,7 +24,7 @@ func TestSlowLookups(t *testing.T) {
 	dnstest.Install(t, func(label string) { <-time.After(delays[label]) })
 	calls := map[string]func(context.Context, *client.Client) error{
 		"bump": func(ctx context.Context, c *client.Client) error {
-			_, err := c.Bump(ctx, client.BumpRequest{Scope: client.Patch})
+			_, err := c.BumpAll(ctx, client.BumpRequest{Scope: client.Patch})
 			return err
 		},
 		"watch": func(ctx context.Context, c *client.Client) error {
@@ -76,7 +76,7 @@ func TestLostDNSQuery(t *testing.T) {
 		c := clientBehindDNS(t, []string{"http://tesd.test"}, leaderlessFor(0))
 		began := time.Now()
 
-		_, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch})
+		_, err := c.BumpAll(t.Context(), client.BumpRequest{Scope: client.Patch})
 
 		if took := time.Since(began); err != nil || took != time.Second {
 			t.Errorf("got %v after %v, want a success after 1s", err, took)
@@ -98,7 +98,7 @@ func TestCallsShareRepeatedQueries(t *testing.T) {
 		var calls sync.WaitGroup
 		for range 20 {
 			calls.Go(func() {
-				if _, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}); err != nil {
+				if _, err := c.BumpAll(t.Context(), client.BumpRequest{Scope: client.Patch}); err != nil {
 					t.Error(err)
 				}
 			})

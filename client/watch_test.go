@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -315,5 +316,38 @@ func TestWatchOfOtherServers(t *testing.T) {
 			t.Errorf("after %d requests: %v", requests.Load(), err)
 		}
 		break
+	}
+}
+
+// TestNewVersionsComeOnce checks that a watcher gets each new version once, also a hotfix and a release that was overtaken.
+func TestNewVersionsComeOnce(t *testing.T) {
+	srv := clienttest.New(t)
+	srv.Seed(client.Entity{ID: "app", CurrentVersion: "1.0.0"})
+	c, ctx := srv.Client(), t.Context()
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	reserved, err := c.Reserve(ctx, client.BumpRequest{Scope: client.Minor, EntityID: "app"})
+	must(reserved, err)
+	must(c.Bump(ctx, client.BumpRequest{Scope: client.Major, EntityID: "app"}))
+	must(c.Commit(ctx, reserved.Reservation, client.CommitRequest{}))
+	must(c.Bump(ctx, client.BumpRequest{Scope: client.Patch, EntityID: "app", From: "1.0.x"}))
+	must(c.Put(ctx, client.Entity{ID: "app", Description: "edited"}))
+	batch, err := c.Batch(ctx, client.BatchRequest{Requests: []client.BumpRequest{{Scope: client.Patch, EntityID: "app"}}})
+	must(batch, err)
+	must(c.Revert(ctx, client.RevertRequest{Revision: batch.Revision}))
+
+	var got []string
+	for event, err := range c.Events(ctx, client.HistoryOptions{All: true}) {
+		must(event, err)
+		for _, v := range event.NewVersions() {
+			got = append(got, *v.NewVersion)
+		}
+	}
+	if want := []string{"2.0.0", "1.1.0", "1.0.1", "2.0.1"}; !slices.Equal(got, want) {
+		t.Errorf("the new versions are %v, want %v", got, want)
 	}
 }

@@ -87,13 +87,13 @@ func TestOtherRequestsDoNotCount(t *testing.T) {
 	srv := startShop(t)
 	srv.FailNext(1, client.CodeForbidden)
 	c := srv.Client()
-	if _, err := c.Bump(t.Context(), client.BumpRequest{Scope: "huge"}); !errors.Is(err, client.ErrInvalid) {
+	if _, err := c.BumpAll(t.Context(), client.BumpRequest{Scope: "huge"}); !errors.Is(err, client.ErrInvalid) {
 		t.Errorf("a malformed bump returned %v", err)
 	}
 	if _, err := c.Health(t.Context()); err != nil {
 		t.Errorf("health returned %v", err)
 	}
-	if _, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch, DryRun: true}); !errors.Is(err, client.ErrNotAllowed) {
+	if _, err := c.BumpAll(t.Context(), client.BumpRequest{Scope: client.Patch, DryRun: true}); !errors.Is(err, client.ErrNotAllowed) {
 		t.Errorf("a dry run returned %v", err)
 	}
 }

@@ -38,7 +38,7 @@ such as "from", "cascade", "expectedVersion" and "reason".`,
 		}
 		req.DryRun = req.DryRun || dryRun
 		return cli.WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.BatchResponse, error) {
-			return c.Batch(ctx, req, key)
+			return c.BatchAll(ctx, req, key)
 		}, func(p *cli.Page, resp *client.BatchResponse) { writeBatch(p, req, resp) })
 	})
 }

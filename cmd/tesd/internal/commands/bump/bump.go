@@ -72,7 +72,11 @@ ENTITY=VERSION or ENTITY=SCOPE@FROM.`,
 		}
 		return cli.WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
 			lookup.CheckBuilds(ctx, r, c, req.EntityID+"@"+req.From)
-			resp, err := c.Bump(ctx, req, key)
+			send := c.Bump
+			if all {
+				send = c.BumpAll
+			}
+			resp, err := send(ctx, req, key)
 			if err == nil && req.Once {
 				warnOfSecondNumbers(ctx, r, c, req, resp)
 			}
