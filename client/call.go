@@ -18,6 +18,7 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -481,6 +482,9 @@ func (c *Client) exchange(ctx context.Context, endpoint string, call *call) (*ht
 			return nil, call.failure(endpoint, err.Error(), OutcomeUnknown, err)
 		}
 		if resp.StatusCode/100 == 2 {
+			if revision, err := strconv.ParseUint(resp.Header.Get("Tes-Revision"), 10, 64); err == nil {
+				c.received.Store(&position{resp.Header.Get("Tes-Cluster"), revision})
+			}
 			return resp, nil
 		}
 		bodyLimit = math.MaxInt64

@@ -52,6 +52,15 @@ type Client struct {
 
 	// clusterID is the cluster that has served this client; nil before the first response.
 	clusterID atomic.Pointer[string]
+
+	// received is from the last response or event that had a revision; nil before the first.
+	received atomic.Pointer[position]
+}
+
+// A position is a revision together with the cluster that it belongs to.
+type position struct {
+	clusterID string
+	revision  uint64
 }
 
 // An Option changes how [New] creates a client.

@@ -15,7 +15,7 @@ import (
 // Reserve allocates the versions of a bump without making them current; [Client.Commit] does that. The request needs an
 // EntityID or Targets. The cluster remembers the idempotency key as long as the reservation.
 func (c *Client) Reserve(ctx context.Context, req BumpRequest, options ...WriteOption) (*ReserveResponse, error) {
-	if req.EntityID == "" && req.Targets == nil {
+	if req.namesNoEntity() {
 		return nil, errNoEntity()
 	}
 	replayed := func(r *ReserveResponse) *bool { return &r.Replayed }
@@ -66,9 +66,15 @@ func (c *Client) Reservation(ctx context.Context, number uint64, options ...Read
 	return read[Reservation](ctx, c, c.path(reservationPath(number)), url.Values{}, options)
 }
 
-// VerifyReservation is [Client.Reservation] with the check of [ReservationID].
+// VerifyReservation is [Client.Reservation] with the check of [ReservationID]. Like a write, it
+// needs the id or the long number if the cluster may have reused the number.
 func (c *Client) VerifyReservation(ctx context.Context, number uint64, id string, options ...ReadOption) (*Reservation, error) {
 	r, err := c.Reservation(ctx, number, options...)
+	if err == nil && id == "" && r.LongNumber != 0 && r.LongNumber != number {
+		message := fmt.Sprintf("the cluster was restored, and has made a new reservation %d since. "+
+			"If yours is older, it is lost. If you mean the new one, use the number %d", number, r.LongNumber)
+		return nil, &Error{Status: http.StatusNotFound, Code: CodeReservationNotFound, Message: message, Outcome: OutcomeRejected}
+	}
 	if err != nil || id == "" {
 		return r, err
 	}

@@ -38,8 +38,9 @@ type WatchOptions struct {
 	// Type, if set, selects only changes of entities of this type.
 	Type string
 
-	// ClusterID is the cluster that Since belongs to. If it is empty, it is the first cluster that the watch
-	// finds. The watch ends if it finds another cluster.
+	// ClusterID is the cluster that Since belongs to. The watch ends if it finds another cluster.
+	// It may be empty if Since is the last revision that this client has received. Otherwise an
+	// empty id accepts any cluster, except one that has reused that revision after a recent restore.
 	ClusterID string
 
 	// Verifier checks each event before Watch returns it, and their chain unless a filter leaves some out. Events
@@ -89,6 +90,10 @@ func (e *GapError) Is(target error) bool { return target == ErrGap }
 // rejects the watch or no endpoint turns out to be tesd. Watch keeps retrying unreachable nodes, and falls back to
 // server-sent events if a proxy does not support WebSockets.
 func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[Event, error] {
+	last := c.received.Load()
+	if last != nil && !o.Now && o.Since > 0 && o.Since == last.revision {
+		o.ClusterID = cmp.Or(o.ClusterID, last.clusterID)
+	}
 	return func(yield func(Event, error) bool) {
 		w := &watcher{c: c, o: o, after: o.Since, cluster: o.ClusterID, registry: c.registry, at: int(c.preferred.Load())}
 		if o.Verifier != nil {
@@ -440,6 +445,7 @@ func (w *watcher) event(e Event, yield func(Event, error) bool) error {
 	}
 	w.after = e.Revision
 	w.failures = 0
+	w.c.received.Store(&position{w.cluster, w.after})
 	if !yield(e, nil) {
 		return errCallerStopped
 	}
@@ -448,6 +454,7 @@ func (w *watcher) event(e Event, yield func(Event, error) bool) error {
 }
 
 func (w *watcher) progress() {
+	w.c.received.Store(&position{w.cluster, w.after})
 	if w.o.Progress != nil {
 		w.o.Progress(w.after)
 	}

@@ -45,6 +45,11 @@ func (c *call) bump(cmd command) (*response, error) {
 	if err != nil {
 		return nil, err
 	}
+	// A run with a claim always sends the reservation's id, and writes the short number into git.
+	op, isReserve := cmd.Op.(fsm.Reserve)
+	if isReserve && op.Claim == nil && !cmd.dryRun && c.needsLongNumber(done.Revision) {
+		done.LongNumber = wire.LongNumber(done.Revision, done.TransactionID)
+	}
 	c.setRevision(done.Revision)
 	c.noteMissingContents(cmd.Op, &done)
 	if done.Len() <= maxPage {

@@ -35,20 +35,32 @@ func parseReservation(in *input) uint64 {
 	return number
 }
 
-// parseCheckedReservation returns the number of the reservation that a write changes. It also verifies the reservation's
-// id, if the request has one.
+// parseCheckedReservation returns the short number of the reservation that a write changes. It
+// makes sure that this is the reservation that the caller means.
 func parseCheckedReservation(in *input) uint64 {
 	number := parseReservation(in)
-	parseReservationID(in, number)
-	return number
+	isProven := parseReservationID(in, number)
+	if !isProven && in.err == nil && in.describing == nil && in.c.needsLongNumber(number) {
+		in.err = in.c.refuseShortNumber(number)
+	}
+	return wire.ShortNumber(number)
 }
 
-// parseReservationID verifies the id of a reservation, if the request has one.
-func parseReservationID(in *input, number uint64) {
-	id, given := in.header("Tes-Reservation-Id", "string", "The transactionId that the reservation must have. A restored cluster can reuse its number.")
-	if given && in.err == nil {
-		in.err = in.c.checkReservationID(number, id)
+// parseReservationID verifies the id of a reservation and a long number. It reports whether the
+// request has either.
+func parseReservationID(in *input, number uint64) (given bool) {
+	id, hasID := in.header("Tes-Reservation-Id", "string", "The transactionId that the reservation must have. A restored cluster can reuse its number.")
+	given = hasID || number != wire.ShortNumber(number)
+	if !given || in.err != nil {
+		return given
 	}
+	actual, err := in.c.reservationID(number)
+	if err == nil && hasID && actual != id {
+		message := fmt.Sprintf("reservation %d does not have the id %q: the cluster was restored, or this is another registry", number, wire.Shorten(id))
+		err = &failure{code: client.CodeReservationNotFound, message: message}
+	}
+	in.err = err
+	return true
 }
 
 func parseCommit(in *input) (_ fsm.Op, dryRun bool) {
@@ -81,32 +93,35 @@ func (c *call) explainMissingReservation(err error) error {
 	return err
 }
 
-// checkReservationID compares id with the transaction that made the reservation.
-// Within a cluster a number never gets another id, so the check need not be atomic with the write.
-func (c *call) checkReservationID(number uint64, id string) error {
+// reservationID returns the id of the transaction that made a reservation, for a write.
+// Within a cluster a number never gets another id, so the lookup need not be atomic with the write.
+func (c *call) reservationID(number uint64) (string, error) {
 	if err := c.may(fsm.VerbBump, c.registry); err != nil {
-		return err
+		return "", err
 	}
 	r, ok := c.s.node.View().Registry(c.registry)
-	if !ok || r.Revision() < number { // a reservation's number is its revision, so this node may be lagging
+	if !ok || r.Revision() < wire.ShortNumber(number) { // this node may be lagging
 		view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})
 		if err != nil {
-			return err
+			return "", err
 		}
 		r, ok = view.Registry(c.registry)
 		if !ok {
-			return unknownRegistry(c.registry)
+			return "", unknownRegistry(c.registry)
 		}
 	}
-	actual, exists := r.ReservationID(number)
-	switch {
-	case !exists:
-		return c.noReservation(strconv.FormatUint(number, 10))
-	case actual != id:
-		message := fmt.Sprintf("reservation %d does not have the id %q: the cluster was restored, or this is another registry", number, wire.Shorten(id))
-		return &failure{code: client.CodeReservationNotFound, message: message}
+	id, exists := findReservation(r, number)
+	if !exists {
+		return "", c.noReservation(strconv.FormatUint(number, 10))
 	}
-	return nil
+	return id, nil
+}
+
+// findReservation returns the id of the reservation that has a short or a long number.
+func findReservation(r fsm.Registry, number uint64) (id string, exists bool) {
+	short := wire.ShortNumber(number)
+	id, exists = r.ReservationID(short)
+	return id, exists && (number == short || number == wire.LongNumber(short, id))
 }
 
 // unknownReservation is noReservation for the number in the path of the request.
@@ -119,7 +134,7 @@ func (c *call) noReservation(text string) error {
 	hint := ": list the reservations to find yours"
 	if number, ok := parseRevision(text); ok {
 		for r := range c.s.node.View().Registries() {
-			if _, exists := r.ReservationID(number); exists && r.ID() != c.registry && c.may(fsm.VerbRead, r.ID()) == nil {
+			if _, exists := findReservation(r, number); exists && r.ID() != c.registry && c.may(fsm.VerbRead, r.ID()) == nil {
 				hint = fmt.Sprintf("; registry %q has one", r.ID())
 				break
 			}
@@ -129,16 +144,23 @@ func (c *call) noReservation(text string) error {
 }
 
 func (c *call) reservation(r fsm.Registry, number uint64) (*response, error) {
-	found, err := r.Reservation(number)
-	switch {
-	case errors.Is(err, fsm.ErrNoReservation):
+	id, exists := findReservation(r, number)
+	if !exists {
 		return nil, c.unknownReservation()
+	}
+	short := wire.ShortNumber(number)
+	found, err := r.Reservation(short)
+	switch {
 	case err != nil:
 		return nil, fmt.Errorf("reading a reservation: %w", err)
 	case c.clientHasReservations(r):
 		return notModified(), nil
 	}
-	return jsonResponse(reservationOf(&found))
+	reservation := reservationOf(&found)
+	if c.needsLongNumber(short) {
+		reservation.LongNumber = wire.LongNumber(short, id)
+	}
+	return jsonResponse(reservation)
 }
 
 // clientHasReservations reports whether the client has the current reservations. The revision cannot tell that while there

@@ -159,6 +159,7 @@ type Server struct {
 	reader           wire.Reader
 	encodings        *encodings
 	timelines        timelines
+	pastProof        sync.Map // the ids of the registries for which needsProof stays false
 	quotas           *quotas
 	memory           *admission.Budget
 	issuers          *oidc.Issuers       // may be nil

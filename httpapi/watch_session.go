@@ -106,6 +106,9 @@ func (n *session) begin() (view fsm.View, err error) {
 			return view, err
 		}
 	}
+	if err := n.checkSinceIsProven(view); err != nil {
+		return view, err
+	}
 	if !w.sinceGiven {
 		w.since = r.Revision()
 	}

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"strconv"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -29,6 +30,8 @@ type Result struct {
 
 	Allocated      []fsm.Change // every allocated version, or nil if Changes has them all
 	AllocatedItems []int        // as Items
+
+	LongNumber uint64 // if not 0, the job gets this number for its reservation; see [LongNumber]
 }
 
 // Len returns the number of versions in the response.
@@ -69,7 +72,7 @@ func (b *Result) JSON(send Sender) []byte {
 func (b *Result) reserveJSON(send Sender) []byte {
 	dst := b.appendHead(send)
 	if b.TransactionID != "" {
-		dst = strconv.AppendUint(append(dst, `,"reservation":`...), b.Revision, 10)
+		dst = strconv.AppendUint(append(dst, `,"reservation":`...), cmp.Or(b.LongNumber, b.Revision), 10)
 	}
 	return append(b.appendSeal(b.appendReserved(dst, send)), '}')
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -63,6 +64,10 @@ type explanation struct {
 }
 
 func explainPoint(ctx context.Context, r *cli.Remote, c *client.Client, point string) (*explanation, error) {
+	number, err := strconv.ParseUint(point, 10, 64)
+	if err == nil { // it may be the long number of a reservation
+		point = cli.Number(wire.ShortNumber(number))
+	}
 	e, historyErr := explainTransaction(ctx, r, c, point)
 	expired := wire.HasCode(historyErr, client.CodeRevisionCompacted)
 	if historyErr != nil && !expired {

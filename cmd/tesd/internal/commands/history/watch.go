@@ -44,8 +44,8 @@ follow a rename, so the watch warns if its entity gets a new id.
 
 --exec runs a shell command for each transaction, one at a time, with JSON on
 standard input and the revision in TESD_REVISION. If the command fails, the
-watch stops and prints the --since value to retry from. After SIGINT or SIGTERM,
-the watch waits for a running command to finish; a second signal ends the wait.
+watch stops and prints the flags to retry with. After SIGINT or SIGTERM, the
+watch waits for a running command to finish; a second signal ends the wait.
 
 The exit code is 5 if --timeout expires, 8 if --verify fails, and 3 if the watch
 would miss transactions. That happens if the --since revision has been compacted
@@ -53,11 +53,12 @@ or is in the future, or if the cluster is replaced during the watch.
 
 A restored cluster gets a new id, and reuses the revision numbers that came
 after its backup. Whenever you save a revision, also save the cluster id from
-"tesd status", and pass it to --cluster when you resume.`,
+"tesd status", and pass it to --cluster when you resume. For a day after a
+restore, --since needs --cluster for such a revision.`,
 		Example: `  tesd watch
   tesd watch --since 0 -o json
   tesd watch --filter 'component:*' --exec 'jq -r .changes[].newVersion'
-  tesd watch --since 41 --limit 1 --timeout 10m
+  tesd watch --cluster "$CLUSTER" --since 41 --limit 1 --timeout 10m
   tesd watch --cluster "$(cat cluster)" --since "$(cat seen)" \
     --exec 'notify && echo $TESD_REVISION > seen'`,
 		Annotations: map[string]string{cli.ForEntity: "tesd watch --filter"},
@@ -138,10 +139,12 @@ func watch(ctx context.Context, r *cli.Remote, o watchOptions) error {
 		ctx, cancel = context.WithTimeout(ctx, r.Timeout)
 		defer cancel()
 	}
+	// This comes before any lookup, whose revision the client could take for the source of --since.
+	events := c.Watch(ctx, o.WatchOptions)
 	if fsm.CheckEntityID(o.Entity) == nil { // it is not a pattern
 		warnOfOutdatedFilter(ctx, r, c, o.Entity, rename{EntityID: o.Entity, FormerID: o.Entity})
 	}
-	for event, err := range c.Watch(ctx, o.WatchOptions) {
+	for event, err := range events {
 		switch {
 		case err != nil && interrupted.Err() != nil:
 			return nil
@@ -162,7 +165,10 @@ func watch(ctx context.Context, r *cli.Remote, o watchOptions) error {
 		if len(o.kinds) > 0 && !slices.Contains(o.kinds, e.Kind) {
 			continue
 		}
-		if err := showEvent(r, e, o); err != nil {
+		err = showEvent(r, e, o)
+		if err != nil && o.exec != "" {
+			return fmt.Errorf("%w; to retry it, use %s", err, retryFlags(interrupted, c, e.Revision))
+		} else if err != nil {
 			return err
 		}
 		if shown++; shown == o.limit || interrupted.Err() != nil {
@@ -170,6 +176,16 @@ func watch(ctx context.Context, r *cli.Remote, o watchOptions) error {
 		}
 	}
 	return nil
+}
+
+// retryFlags returns the flags with which a watch begins at a revision.
+func retryFlags(ctx context.Context, c *client.Client, revision uint64) string {
+	since := fmt.Sprint("--since ", revision-1)
+	health, err := c.Health(ctx)
+	if err != nil {
+		return since
+	}
+	return since + " --cluster " + cli.Printable(health.ClusterID)
 }
 
 // warnOfOutdatedFilter warns if a filter matches the former id of an entity, but not the one that it has now. The entity may have
@@ -220,7 +236,7 @@ func execute(a *cli.App, command string, revision uint64, event []byte) error {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(event), a.Stdout, a.Stderr
 	a.Graceful()
 	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("the command for revision %d failed: %w; to retry it, use --since %d", revision, err, revision-1)
+		return fmt.Errorf("the command for revision %d failed: %w", revision, err)
 	}
 	return nil
 }

@@ -131,6 +131,7 @@ func (resp *signedResponse) differing(receipt *client.Receipt, p *signedPayload)
 	if p.Kind == client.KindReserve {
 		reservation = receipt.Revision
 	}
+	hasLongNumber := reservation != 0 && resp.Reservation == wire.LongNumber(reservation, p.TransactionID)
 	bumped, changes, allocated := resp.versions()
 	isBumped := func(e client.Entity, c client.Change) bool {
 		return e.ID == c.EntityID && e.CurrentVersion == cli.OrDash(c.NewVersion)
@@ -146,7 +147,7 @@ func (resp *signedResponse) differing(receipt *client.Receipt, p *signedPayload)
 		{"timestamp", resp.Timestamp == p.Timestamp},
 		{"signature", resp.Signature == receipt.Signature},
 		{"keyId", resp.KeyID == receipt.KeyID},
-		{"reservation", resp.Reservation == reservation},
+		{"reservation", resp.Reservation == reservation || hasLongNumber},
 		{"results", slices.EqualFunc(resp.Results, p.Request.Requests, answers)},
 		{"changes", equalChanges(changes, p.Changes)},
 		{"allocated", equalChanges(allocated, cli.AllVersions(p.Allocated, p.Changes))},

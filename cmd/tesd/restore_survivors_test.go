@@ -1,0 +1,158 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+)
+
+// An outage is a single node that is about to be lost, and later its restored successor.
+type outage struct {
+	t      *testing.T
+	node   *running
+	env    []string
+	backup string
+}
+
+func startBeforeOutage(t *testing.T, flags ...string) *outage {
+	t.Parallel()
+	o := &outage{t: t, backup: filepath.Join(t.TempDir(), "backup")}
+	flags = append(flags, "--init", "--data-dir", t.TempDir(), "--raft", freeAddress(t), "--election-timeout", "200ms")
+	o.node, o.env = serveAlone(t, nil, flags...)
+	o.want(cli.ExitDone, "create app 1.0.0")
+	return o
+}
+
+func (o *outage) want(code int, command string, texts ...string) string {
+	o.t.Helper()
+	return wantOutput(o.t, o.env, strings.Fields(command), code, texts...)
+}
+
+// restore replaces the node with one that has only the backup, and returns the report.
+func (o *outage) restore() string {
+	o.node.stop()
+	data := o.t.TempDir()
+	report := tesd(o.t, nil, "restore", o.backup, "--data-dir", data, "--node-id", "n1", "--peers", "n1="+freeAddress(o.t))
+	o.node, o.env = serveAlone(o.t, nil, "--data-dir", data, "--election-timeout", "200ms")
+	return report
+}
+
+// field runs a command, and returns one field of its result.
+func (o *outage) field(name, command string) string {
+	var result map[string]json.RawMessage
+	mustDo(o.t, json.Unmarshal([]byte(tesd(o.t, o.env, strings.Fields(command+" -o json")...)), &result))
+	return strings.Trim(string(result[name]), `"`)
+}
+
+// TestRestoreOfAFileFreezes checks that a restored cluster does not repeat a version that came after
+// its backup, and that the restore still shows which backup it has read.
+func TestRestoreOfAFileFreezes(t *testing.T) {
+	o := startBeforeOutage(t)
+	hash := o.field("stateHash", "backup "+o.backup)
+	o.want(cli.ExitDone, "bump patch app", "1.0.1")
+
+	if report := o.restore(); !strings.Contains(report, hash) {
+		t.Errorf("the restore does not print the backup's state hash %s:\n%s", hash, report)
+	}
+	o.want(cli.ExitConflict, "bump patch app", "frozen")
+	o.want(cli.ExitDone, "record app 1.0.1")
+	o.want(cli.ExitDone, "registry unfreeze -A")
+	o.want(cli.ExitDone, "bump patch app", "1.0.2")
+}
+
+// TestOldJobLeavesNewReservationAlone checks that a job whose reservation was lost cannot use the
+// new one with the same number, whereas a new job needs no change.
+func TestOldJobLeavesNewReservationAlone(t *testing.T) {
+	o := startBeforeOutage(t, "--history-keep", "1")
+	kept := o.field("reservation", "reserve patch app")
+	o.want(cli.ExitDone, "backup "+o.backup)
+	lost := o.field("reservation", "reserve minor app")
+	o.want(cli.ExitDone, "create tool 1.0.0 --registry later")
+	lostWithRegistry := o.field("reservation", "reserve minor tool --registry later")
+	o.restore()
+	o.want(cli.ExitDone, "registry unfreeze -A")
+
+	// New jobs get the same revisions, and the history drops the first of them.
+	fresh := o.field("reservation", "reserve major app")
+	o.want(cli.ExitDone, "create other 1.0.0")
+	o.want(cli.ExitDone, "create tool 1.0.0 --registry later")
+	freshWithRegistry := o.field("reservation", "reserve major tool --registry later")
+
+	stamp := "stamp --root " + t.TempDir() + " --reservation "
+	o.want(cli.ExitNotFound, "commit "+lost, "use the number "+fresh)
+	o.want(cli.ExitNotFound, "abandon --reuse "+lost, "use the number "+fresh)
+	o.want(cli.ExitNotFound, stamp+lost, "use the number "+fresh)
+	o.want(cli.ExitNotFound, "commit --registry later "+lostWithRegistry, "use the number "+freshWithRegistry)
+
+	o.want(cli.ExitDone, "commit "+kept, "1.0.1")
+	o.want(cli.ExitDone, stamp+fresh)
+	o.want(cli.ExitDone, "commit "+fresh, "2.0.0")
+	o.want(cli.ExitDone, "commit --registry later "+freshWithRegistry, "2.0.0")
+
+	// A response with a long number can be verified and shown. Its id makes the short number work.
+	text := tesd(t, o.env, "reserve", "major", "app", "-o", "json")
+	var reserved client.ReserveResponse
+	mustDo(t, json.Unmarshal([]byte(text), &reserved))
+	file := filepath.Join(t.TempDir(), "response.json")
+	mustDo(t, os.WriteFile(file, []byte(text), 0o600))
+	o.want(cli.ExitDone, "verify "+file)
+	o.want(cli.ExitDone, fmt.Sprint("show ", reserved.Reservation), "3.0.0")
+	o.want(cli.ExitDone, fmt.Sprintf("abandon %d --reservation-id %s", reserved.Revision, reserved.TransactionID))
+
+	// After another restore of the same backup, the long number is lost too.
+	o.restore()
+	o.want(cli.ExitDone, "registry unfreeze -A")
+	o.want(cli.ExitDone, "reserve major app")
+	o.want(cli.ExitNotFound, "commit "+fresh)
+}
+
+// TestOldWatcherNoticesRestore checks that a watch does not resume from a revision that a restore has
+// reused, unless the watcher has it from the new cluster.
+func TestOldWatcherNoticesRestore(t *testing.T) {
+	o := startBeforeOutage(t)
+	o.want(cli.ExitDone, "backup "+o.backup)
+	o.restore()
+	o.want(cli.ExitDone, "registry unfreeze -A")
+	o.want(cli.ExitDone, "bump minor app") // revision 2
+	id := o.field("clusterId", "status")
+	endpoints := []string{strings.TrimPrefix(o.env[0], "TESD_ENDPOINTS=")}
+	reader, err := client.New(endpoints)
+	mustDo(t, err)
+	read, err := reader.Entity(t.Context(), "app")
+	mustDo(t, err)
+
+	// The filter makes the command read revision 2, which proves nothing about --since.
+	const watch = "watch --limit 1 --timeout 1m "
+	o.want(cli.ExitNotFound, watch+"--since 2 --filter app", id)
+	o.want(cli.ExitDone, "bump minor app")
+	o.want(cli.ExitDone, watch+"--since 1", "1.1.0")
+	o.want(cli.ExitDone, watch+"--since 2 --cluster "+id, "1.2.0")
+
+	stranger, err := client.New(endpoints)
+	mustDo(t, err)
+	if err := watchOnce(t.Context(), stranger, read.Revision); !errors.Is(err, client.ErrGap) {
+		t.Errorf("a client that has not read the revision gets %v, want a gap", err)
+	}
+	if err := watchOnce(t.Context(), reader, read.Revision); err != nil {
+		t.Errorf("the client that has read the revision gets %v, want an event", err)
+	}
+	o.want(cli.ExitDone, "bump minor app")
+	if err := watchOnce(t.Context(), reader, read.Revision+1); err != nil {
+		t.Errorf("the client that resumes after its last event gets %v, want the next one", err)
+	}
+}
+
+func watchOnce(ctx context.Context, c *client.Client, since uint64) error {
+	for _, err := range c.Watch(ctx, client.WatchOptions{Since: since}) {
+		return err
+	}
+	return nil
+}
