@@ -35,7 +35,7 @@ func TestWrittenFilesSurviveAPowerLoss(t *testing.T) {
 		{"backup", "tesd backup tesd.backup", "tesd.backup"},
 		{"cert", "tesd cert ca --dir new/certs", "new/certs/ca.crt new/certs/ca.key"},
 		{"restore", `tesd restore "$CONTINUOUS" --data-dir new/data`, "new/data/raft.db new/data/settings.json"},
-		{"stamp", "echo 0.1.0 > VERSION && tesd stamp", "VERSION"},
+		{"stamp", "echo 0.0.0 > VERSION && tesd stamp", "VERSION"},
 		{"init", repository + "tesd init --offline", "tesd.yaml"},
 		{"pipeline", repository + "tesd init --offline --upload --push --ci github --action example/tesd@main", ".github/workflows/tesd.yml"},
 	} {

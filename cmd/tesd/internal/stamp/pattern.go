@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/version"
@@ -70,7 +70,7 @@ func (s *stamper) applyPatterns(ctx context.Context, edits *workspace.Edits) ([]
 		for _, p := range s.locate(ctx, e) {
 			if p.file == nil {
 				errs = append(errs, p.err)
-			} else if p.err != nil || s.claim(p, claims) {
+			} else if p.err != nil || s.claim(ctx, p, claims) {
 				if sites[p.file] = append(sites[p.file], p); len(sites[p.file]) == 1 {
 					files = append(files, p.file)
 				}
@@ -188,15 +188,25 @@ func (p *site) checkManifest() error {
 	return p.errorf("matches something other than the version of the crate")
 }
 
-// claim reports whether the pattern is to be applied. It is not if it finds the version of another entity.
-func (s *stamper) claim(p *site, claims map[*manifest.File][]claim) bool {
+// claim reports whether the pattern is to be applied. It is not if it finds something that its
+// entity may not replace, or the version of another entity.
+func (s *stamper) claim(ctx context.Context, p *site, claims map[*manifest.File][]claim) bool {
 	var owner *entity
 	for _, c := range claims[p.file] {
 		if c.Overlaps(p.found[1]) && owner != p.entity {
 			owner = c.entity
 		}
 	}
+	isAllowed := owner == p.entity
+	if !isAllowed {
+		isAllowed, p.err = s.mayWriteSite(ctx, p)
+	}
 	switch {
+	case p.err != nil: // stampFile reports it
+	case !isAllowed:
+		s.noteSkipped(p.position(), p.entity)
+		s.result.Places++
+		return false
 	case owner == nil:
 		claims[p.file] = append(claims[p.file], claim{p.found[1], p.entity})
 	case owner.selected && owner.version == p.entity.version:
@@ -271,8 +281,8 @@ func (s *stamper) set(ctx context.Context, f *manifest.File, p *site) (*manifest
 	if err := s.checkRivals(ctx, p); err != nil {
 		return nil, err
 	}
-	placeholder := !strings.Contains(old.Text, ".") && strings.Contains(p.want, ".")
-	if !placeholder && !p.repeat {
+	isShort := !strings.Contains(old.Text, ".") && strings.Contains(p.want, ".")
+	if !isShort && !p.repeat {
 		if err := s.checkLowering(ctx, e, p.position(), old.Text, e.parse); err != nil {
 			return nil, err
 		}
@@ -309,6 +319,8 @@ func (p *site) keeps(old string) bool {
 	return err == nil && !was.IsZero() && !now.IsZero() && was.Final().StepTo(now) > from
 }
 
+var versionLike = lazyregexp.New(`(?i)^v?\d+\.\d[\w.+~-]*$`)
+
 // isVersionOrPlaceholder reports whether a span is a whole version, or stands for one: "dev", "@VERSION@", or an empty value.
 func isVersionOrPlaceholder(at manifest.Span) bool {
 	before := cmp.Or(at.File.Text[max(at.Start-1, 0):at.Start], "\n")
@@ -319,6 +331,5 @@ func isVersionOrPlaceholder(at manifest.Span) bool {
 	case strings.ContainsAny(before+after, "0123456789"):
 		return false
 	}
-	const words = `dev(el(opment)?)?|latest|local|snapshot|unknown|unreleased|x\.[xy]\.[xz]|[_@%<{]*(version|placeholder)[_@%>}]*`
-	return version.Plausible(at.Text) || regexp.MustCompile(`(?i)^(v?\d+\.\d[\w.+~-]*|`+words+`)$`).MatchString(at.Text)
+	return placeholder.MatchString(at.Text) || version.Plausible(at.Text) || versionLike.MatchString(at.Text)
 }

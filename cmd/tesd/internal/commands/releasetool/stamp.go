@@ -32,6 +32,9 @@ For a package that "tesd scan" finds, it parses the manifests as they are now.
 It updates the version, the lock files, and each range that the version leaves.
 A pin of an older version stays.
 
+Unless you or the release name an entity, it only replaces a placeholder such as
+0.0.0, or a version that it has had. Other places are skipped with a note.
+
 Other "files" of an entity have a "pattern", which must match once. The version
 replaces its first group. A "replacement" replaces the whole match instead, with
 $1 for the version; it can change more than versions only for an ENTITY or the
