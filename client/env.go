@@ -60,7 +60,7 @@ func NewFromEnv(options ...Option) (*Client, error) {
 		if err != nil {
 			return nil, fmt.Errorf("making a tesd client: TESD_CA_FILE: %w", err)
 		}
-		defaults = append(defaults, WithHTTPClient(transport.NewClientForCAFile(file, pool)))
+		defaults = append(defaults, WithHTTPClient(transport.NewClientForCAFile(file, pool, pemfile.ReadAuthorities)))
 	}
 	return New(endpoints, append(defaults, options...)...)
 }

@@ -280,7 +280,7 @@ func (w *watcher) call(route string) call {
 	return call{path: w.c.path(route), query: q}
 }
 
-// dial opens a WebSocket to the current endpoint, and returns the id of the node that accepted it.
+// dial opens a WebSocket to the current endpoint.
 func (w *watcher) dial(ctx context.Context) (*websocket.Conn, error) {
 	call := w.call("/ws")
 	target := strings.Replace(w.endpoint(), "http", "ws", 1) + call.path + "?" + call.query.Encode()

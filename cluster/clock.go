@@ -80,7 +80,9 @@ func (g *clockGuard) isChecked() bool { return g.checked.Load() != nil }
 func (g *clockGuard) check(reports map[raft.ServerID]report) {
 	var theirs []time.Time
 	for _, r := range reports {
-		theirs = append(theirs, time.UnixMilli(r.Time).Add(time.Since(r.received)))
+		if r.Time != 0 { // trusting a missing time would make expired tokens valid
+			theirs = append(theirs, time.UnixMilli(r.Time).Add(time.Since(r.received)))
+		}
 	}
 	if len(theirs) == 0 {
 		g.checked.Store(&clockCheck{})

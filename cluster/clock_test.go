@@ -90,6 +90,31 @@ func TestWrongClocks(t *testing.T) {
 	}
 }
 
+// TestWrongClockWithoutWitnesses lets a node lead whose clock is a year ahead. A clock that stands at
+// zero counts as no time. The node relies on its own clock only if no other voter reports one.
+func TestWrongClockWithoutWitnesses(t *testing.T) {
+	for silent, inFuture := range map[string]bool{"n3": false, "n2 n3": true} {
+		t.Run(silent, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+					seeded(cfg)
+					switch {
+					case cfg.NodeID == "n1":
+						cfg.Clock = func() time.Time { return time.Now().Add(year) }
+					case strings.Contains(silent, cfg.NodeID):
+						cfg.Clock = func() time.Time { return time.UnixMilli(0) }
+					}
+				})
+				c.Ready()
+				awaitSurvey()
+				if ahead := leadAndBump(t, c, c.Nodes[0]); (ahead > time.Minute) != inFuture || ahead < -time.Second {
+					t.Errorf("a bump is %v ahead of the right time", ahead)
+				}
+			})
+		})
+	}
+}
+
 // TestLeadersClockJumps checks that timestamps stay right when the leader's clock jumps a year ahead, and that its
 // status reports the error.
 func TestLeadersClockJumps(t *testing.T) {

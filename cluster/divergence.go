@@ -136,7 +136,7 @@ func (d *divergence) serve(ctx context.Context, c *consensus, call stateCall) st
 		view = d.state.view() // reply anyway, and let Known tell whether there is a hash
 	}
 	hash, known := d.state.checkpoints.at(index)
-	if known && call.From != "" { // the first release sends neither From nor Hash
+	if known {
 		d.mu.Lock()
 		d.differed[call.From] = hash != call.Hash
 		d.mu.Unlock()

@@ -129,7 +129,7 @@ func (n *Node) proposeForwarded(from string, call proposeCall) []forwardedOutcom
 		} else {
 			outcomes[i] = forwardedOutcome{Code: codeOf(p.err), Detail: p.err.Error()}
 		}
-		if p.err != nil && !errors.Is(p.err, ErrStateFull) { // an older follower retries ErrStateFull, which would flood the log
+		if p.err != nil && !errors.Is(p.err, ErrStateFull) { // a full cluster would flood the log
 			n.log.Warn("a forwarded command failed", "from", call.From, "requestId", p.requestID, "error", p.err)
 		}
 	}

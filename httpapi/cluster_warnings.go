@@ -55,7 +55,7 @@ func releasesWarning(members []cluster.Member) string {
 	for _, m := range members {
 		if m.Status != nil {
 			releases[m.Status.Version] = true
-			phrases = append(phrases, m.ID+" runs "+cmp.Or(m.Status.Version, "a release before 0.4.0"))
+			phrases = append(phrases, m.ID+" runs "+m.Status.Version)
 		}
 	}
 	if len(releases) < 2 {

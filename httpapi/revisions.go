@@ -13,16 +13,11 @@ import (
 )
 
 // entityTag returns the value of the ETag header: "REVISION-CLUSTER", or "REVISION-CLUSTER-VARIANT". The cluster id is
-// needed because a restored cluster can have different content at the same revision. Nodes of the first release accept
-// only a revision in If-Match, so the tag is just "REVISION" until the feature level rules them out.
+// needed because a restored cluster can have different content at the same revision.
 func (c *call) entityTag(revision uint64) string {
-	const clusterInTagLevel = 3
-	tag := strconv.FormatUint(revision, 10)
-	if view := c.s.node.View(); view.Level() >= clusterInTagLevel {
-		tag += "-" + view.Cluster().ClusterID
-		if c.etagVariant != "" {
-			tag += "-" + c.etagVariant
-		}
+	tag := strconv.FormatUint(revision, 10) + "-" + c.s.node.View().Cluster().ClusterID
+	if c.etagVariant != "" {
+		tag += "-" + c.etagVariant
 	}
 	return `"` + tag + `"`
 }

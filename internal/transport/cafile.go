@@ -7,18 +7,17 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-
-	"github.com/tesd/tesd/internal/text/pemfile"
 )
 
-// NewClientForCAFile returns a client that trusts roots, which the caller has read from a file. When that file changes, the
-// client trusts the new certificates instead, so that a program such as a watcher survives a new CA.
-func NewClientForCAFile(path string, roots *x509.CertPool) *http.Client {
+// NewClientForCAFile returns a client that trusts roots, which the caller has read from a file.
+// When that file changes, the client calls read and trusts the new certificates instead, so that a
+// program such as a watcher survives a new CA.
+func NewClientForCAFile(path string, roots *x509.CertPool, read func(path string) (*x509.CertPool, error)) *http.Client {
 	if absolute, err := filepath.Abs(path); err == nil { // the program may change its directory
 		path = absolute
 	}
 	h := NewClient(&tls.Config{RootCAs: roots})
-	h.Transport = &caFollower{path: path, transport: Of(h)}
+	h.Transport = &caFollower{path: path, read: read, transport: Of(h)}
 	return h
 }
 
@@ -26,6 +25,7 @@ func NewClientForCAFile(path string, roots *x509.CertPool) *http.Client {
 // because such a callback does not learn which IP address was dialed.
 type caFollower struct {
 	path string
+	read func(path string) (*x509.CertPool, error)
 
 	mu        sync.Mutex
 	transport *http.Transport
@@ -46,7 +46,7 @@ func (f *caFollower) current() *http.Transport {
 	if err != nil || !info.Mode().IsRegular() || unchanged(f.loaded, info) {
 		return f.transport
 	}
-	if roots, err := pemfile.ReadAuthorities(f.path); err == nil {
+	if roots, err := f.read(f.path); err == nil {
 		f.transport.CloseIdleConnections()
 		f.transport, f.loaded = newTransport(&tls.Config{RootCAs: roots}), info
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/e2e"
 	"github.com/tesd/tesd/internal/test/testenv"
 	"golang.org/x/mod/semver"
@@ -45,6 +46,9 @@ func testStoredData(t *testing.T, b *builds) {
 	}
 	checkStoredFiles(t, b.current, dir)
 
+	if b.level == fsm.OutcomeLevel {
+		checkLowLevelRefuses(t, c, b)
+	}
 	startAll(t, c, b.current)
 	wantRegistry(t, want, run(t, c, b.current, "export"))
 	checkData(b.current)
@@ -75,6 +79,29 @@ func TestRecordedData(t *testing.T) {
 			must(t, os.CopyFS(dir, files))
 			checkStoredFiles(t, currentBuild, dir)
 		})
+	}
+}
+
+// checkLowLevelRefuses starts only two of the stopped nodes, so that the level cannot rise. A record
+// with contents must then name the missing node, and must not record the version without them.
+func checkLowLevelRefuses(t *testing.T, c *e2e.Cluster, b *builds) {
+	pins := filepath.Join(t.TempDir(), "pins")
+	must(t, os.WriteFile(pins, []byte("lib@1.0.0"), 0o600))
+	for _, n := range c.Nodes[:2] {
+		n.Binary = b.current
+		c.Start(n)
+		defer func() { must(t, c.Stop(n)) }()
+	}
+	c.Ready()
+
+	_, err := output(".", b.current, "record", "app", "9.0.0", "--ref", "abc", "--contents", pins,
+		"--registry", "shop", "--timeout", "15s", "--endpoints", c.Nodes[0].URL)
+
+	if err == nil || !strings.Contains(err.Error(), "n3") {
+		t.Errorf("the record ends with %v, want a refusal that names n3", err)
+	}
+	if got := run(t, c, b.current, "get app -o version --registry shop"); got == "9.0.0" {
+		t.Error("the version is recorded without its contents")
 	}
 }
 

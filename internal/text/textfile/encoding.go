@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"slices"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
@@ -53,8 +54,8 @@ func Decode(raw []byte) ([]byte, Format, error) {
 	if err != nil || !bytes.Equal(f.Encode(text), raw) { // the library replaces what is invalid
 		return nil, Format{}, errors.New("has the byte order mark of UTF-16, but is not valid UTF-16; save it as UTF-8")
 	}
-	if bytes.IndexByte(text, 0) >= 0 {
-		return nil, Format{}, errors.New("has a zero byte, as UTF-32 does, or UTF-16 without a byte order mark; save it as UTF-8")
+	if slices.Contains(text[:min(len(text), 2)], 0) { // a later one may be a part of the text
+		return nil, Format{}, errors.New("starts with a zero byte, as UTF-32 does, or UTF-16 without a byte order mark; save it as UTF-8")
 	}
 	if n := bytes.Count(text, []byte("\r\n")); n > 0 && n == bytes.Count(text, []byte("\n")) {
 		text, f.crlf = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), true

@@ -17,6 +17,7 @@ var formats = []struct{ name, raw, text, edited string }{ // edited has the line
 	{"mark", "\ufeffa\n", "a\n", "\ufeffa\né\n"},
 	{"CRLF", "a\r\nb\r\n", "a\nb\n", "a\r\nb\r\né\r\n"},
 	{"mixed line endings", "a\r\nb\n", "a\r\nb\n", "a\r\nb\né\n"},
+	{"zero byte", "a = '\x00'\n", "a = '\x00'\n", "a = '\x00'\né\n"},
 	{"Latin-1", "\xe9\n", "\xe9\n", "\xe9\né\n"},
 	{"UTF-16LE", "\xff\xfea\x00\r\x00\n\x00", "a\n", "\xff\xfea\x00\r\x00\n\x00\xe9\x00\r\x00\n\x00"},
 	{"UTF-16BE", "\xfe\xff\xd8\x3d\xde\x00", "😀", "\xfe\xff\xd8\x3d\xde\x00\x00\xe9\x00\n"},
@@ -42,7 +43,7 @@ func TestAnEditKeepsTheFormat(t *testing.T) {
 
 // TestReadNamesTheCause checks that a file which an edit would damage gives an error with its name and the cause.
 func TestReadNamesTheCause(t *testing.T) {
-	const invalid, zero = "has the byte order mark of UTF-16", "has a zero byte"
+	const invalid, zero = "has the byte order mark of UTF-16", "starts with a zero byte"
 	for _, c := range []struct{ name, raw, want string }{
 		{name: "odd length", raw: "\xff\xfea\x00b", want: invalid},
 		{name: "half of a surrogate pair", raw: "\xff\xfe\x3d\xd8", want: invalid},

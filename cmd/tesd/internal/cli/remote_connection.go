@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -176,7 +177,16 @@ func (r *Remote) SecurityOptions() (options []client.Option, err error) {
 	if c.caFile == "" || c.caFile == "-" {
 		return append(options, client.WithTLS(&tls.Config{RootCAs: pool})), nil
 	}
-	return append(options, client.WithHTTPClient(transport.NewClientForCAFile(c.caFile, pool))), nil
+	return append(options, client.WithHTTPClient(transport.NewClientForCAFile(c.caFile, pool, readAuthorities))), nil
+}
+
+// readAuthorities reads a CA file again, in any encoding.
+func readAuthorities(path string) (*x509.CertPool, error) {
+	pem, err := textfile.ReadPEM(path)
+	if err != nil {
+		return nil, err
+	}
+	return certs.Authorities(pem)
 }
 
 // describeToken says where the token of a connection came from, in complete sentences. It returns "" if there is no token.

@@ -26,7 +26,7 @@ func nameOneEntity(ctx context.Context, r *cli.Remote, c *client.Client, points 
 	// Unlike a lookup, a comparison also knows the ids of a deleted entity.
 	resp, err := c.Compare(ctx, points[0], points[1], false, r.Freshness()...)
 	if cli.ExitCode(err) == cli.ExitNotFound {
-		// The node is too old to know renames, or the comparison of points will say what is missing.
+		// The comparison of points will say what is missing.
 		return false, nil
 	} else if err != nil {
 		return false, err
@@ -158,11 +158,11 @@ func (df differ) compareOwn(ctx context.Context, d *pointDiff) (*client.PinChang
 }
 
 // compareVersions returns what lies between two versions of one entity, whatever their contents, and warns of a lost hotfix. It
-// returns nil if the node is too old to tell, or if the ledger lacks one of the versions. It also returns nil if there are too many
+// returns nil if the ledger lacks one of the versions. It also returns nil if there are too many
 // versions to compare, and then marks d as truncated.
 func (df differ) compareVersions(ctx context.Context, d *pointDiff, from, to string) (*client.PinChange, error) {
 	resp, err := df.c.Compare(ctx, from, to, df.listsReleases, df.r.Freshness()...)
-	if wire.HasCode(err, client.CodeNotFound) || wire.HasCode(err, client.CodeRevisionNotFound) {
+	if wire.HasCode(err, client.CodeRevisionNotFound) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err

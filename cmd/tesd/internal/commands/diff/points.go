@@ -319,7 +319,7 @@ func (df differ) leaveOutHotfixes(ctx context.Context, d *pointDiff, change *cli
 		from = cmp.Or(change.OldEntityID, change.EntityID) + "@" + *change.OldVersion
 	}
 	resp, err := df.c.Compare(ctx, from, change.EntityID+"@"+*change.NewVersion, false, df.r.Freshness()...)
-	if cli.ExitCode(err) == cli.ExitNotFound { // the node is too old to tell, or a version was freed
+	if cli.ExitCode(err) == cli.ExitNotFound { // a version was freed
 		return nil
 	} else if err != nil {
 		return err

@@ -41,10 +41,10 @@ func recordAndStore(ctx context.Context, r *cli.Remote, c *client.Client, req cl
 	}
 	set := client.ContentsRequest{EntityID: v.EntityID, Version: v.Version, Ref: v.Ref, Reservation: contents.PendingReservation(stored)}
 	storeFirst := stored.Commit != "" // the contents of a failed release can be replaced only before it is recorded
-	if req.DryRun {
-		err = list.Check(ctx, c, set, stored)
-	} else if storeFirst {
+	if storeFirst && !req.DryRun {
 		err = list.Store(ctx, c, set)
+	} else {
+		err = list.Check(ctx, c, set, stored)
 	}
 	if err != nil {
 		return nil, err

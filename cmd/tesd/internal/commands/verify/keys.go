@@ -11,7 +11,6 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/internal/auth/signing"
-	"github.com/tesd/tesd/internal/wire"
 )
 
 // A verifier is a [client.Verifier] that knows where its keys come from.
@@ -107,12 +106,11 @@ func completeKeys(ctx context.Context, r *cli.Remote, c *client.Client, v *verif
 	if v.hasKeys() {
 		return nil
 	}
-	var keys []client.PublicKey
-	if resp, err := c.Keys(ctx, r.Freshness()...); err == nil {
-		keys = resp.Keys
-	} else if !wire.HasCode(err, client.CodeNotFound) { // the first release has no such route
+	resp, err := c.Keys(ctx, r.Freshness()...)
+	if err != nil {
 		return err
 	}
+	keys := resp.Keys
 	signer := slices.IndexFunc(keys, func(k client.PublicKey) bool { return k.KeyID == last.KeyID })
 	hasOnlyHMAC := last.PublicSignature == "" && last.Signature != signing.Unsigned
 	if len(keys) == 0 || signer < 0 && hasOnlyHMAC { // as with a signing key of less than 32 bytes

@@ -10,15 +10,12 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version/ranges"
-	"github.com/tesd/tesd/internal/wire"
 )
 
 // WarnOfDependents names the dependents in other repositories whose ranges the planned versions would leave.
 func WarnOfDependents(ctx context.Context, api *client.Client, c *checkout.Checkout, pr *plan.Project, p *plan.Plan) {
 	left, err := findLeftBehind(ctx, api, pr, p)
-	if wire.HasCode(err, client.CodeNotFound) {
-		return // the node is too old to know any
-	} else if err != nil {
+	if err != nil {
 		c.Warnf("cannot look for dependents in other repositories: %v", err)
 		return
 	}

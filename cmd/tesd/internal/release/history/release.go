@@ -60,8 +60,7 @@ func (r *Release) IsOnlyInGit() bool { return r != nil && r.Reservation == nil }
 // HasClaim reports whether the cluster keeps the leases, the tree and the uploads of the release.
 func (r *Release) HasClaim() bool { return r.IsReserved() && r.Reservation.Release != nil }
 
-// IsLegacy reports whether the release has a reservation without a claim. An older tesd makes those, and so does a
-// cluster below feature level 7.
+// IsLegacy reports whether the release has a reservation without a claim. Only older releases made those.
 func (r *Release) IsLegacy() bool { return r.IsReserved() && !r.HasClaim() }
 
 // Number returns the number of the reservation, or 0 if there is none.

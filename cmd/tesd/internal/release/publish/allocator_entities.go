@@ -88,7 +88,7 @@ func highestReleasedInCluster(h plan.VersionHistory) (last version.Version) {
 	return last
 }
 
-// record adds released versions to the ledger, in batches. source is nil if the cluster accepts none.
+// record adds released versions to the ledger, in batches. source can be nil.
 func (reg *registry) record(ctx context.Context, versions []client.RecordedVersion, source *client.Source) error {
 	for batch := range slices.Chunk(versions, recordBatch) {
 		if _, err := reg.client.Record(ctx, client.RecordRequest{Versions: batch, Source: source}); err != nil {

@@ -131,6 +131,15 @@ func (l *loader) parse(name string, required bool) *manifest.Value {
 	return nil
 }
 
+// read returns a file that has no syntax of its own, or nil. It notes why, unless the file is missing.
+func (l *loader) read(name string) *manifest.File {
+	f, err := l.dir.Read(name)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		l.noteBroken(name, fmt.Errorf("%s: %w", name, err))
+	}
+	return f
+}
+
 // add adds a member of the current ecosystem. The name can be nil.
 func (l *loader) add(dir, root string, file *manifest.File, name *manifest.Value) *member {
 	m := &member{ecosystem: l.ecosystem, dir: dir, root: root, at: file.Span(0, 0)}

@@ -85,8 +85,11 @@ func (p *pythonProject) requireListedFiles() {
 var requirementLine = lazyregexp.New(`(?m)^[ \t]*(\w[^#\\\n]*)`)
 
 func (p *pythonProject) requireFile(name string, kind Kind) {
-	f, err := p.loader.dir.Read(path.Join(p.member.dir, name))
-	if err != nil { // the build may generate it
+	if name == "" { // the setting has another form
+		return
+	}
+	f := p.loader.read(path.Join(p.member.dir, name))
+	if f == nil { // the build may generate it
 		return
 	}
 	for _, m := range requirementLine.FindAllStringSubmatchIndex(f.Text, -1) {
