@@ -39,6 +39,8 @@ type Node struct {
 	survey     *survey
 	sightings  *sightings
 
+	grantsInLog func() (fsm.View, error) // calls readGrantsInLog once
+
 	consensus      atomic.Pointer[consensus] // nil until this node is a member; serve sets it once
 	lastBackup     atomic.Int64              // see BackupSent
 	backupComplete atomic.Int64              // see LogStored
@@ -118,6 +120,7 @@ func (n *Node) assemble() {
 		sightings: n.sightings, bootstrap: n.bootstrap, firstRound: make(chan struct{}),
 	}
 	n.bootstrap.probe = n.roster.probe
+	n.grantsInLog = sync.OnceValues(n.readGrantsInLog)
 }
 
 // Run bootstraps or joins the cluster and serves until ctx is done. It then transfers leadership, closes

@@ -390,6 +390,35 @@ func (v View) Authorize(who Caller, now int64, verb Verb, registry string) *Refu
 	return refusal
 }
 
+// AuthorizeCommand refuses a command that the machine would not let its caller run. It returns nil
+// if the history that would decide this cannot be read.
+func (v View) AuthorizeCommand(c Command) (refusal *Refusal) {
+	if err := catchReadFailure(func() { refusal = v.s.authorize(&c) }); err != nil || refusal == nil {
+		return nil
+	}
+	return refusal.about(&c)
+}
+
+// GrantsAfter returns a view that has nothing but the grants, as the next entry will leave them.
+func (v View) GrantsAfter(entry Entry) View {
+	m := &Machine{state: state{access: v.s.access, stamp: max(v.s.stamp, entry.Stamp)}}
+	for i := range entry.Commands {
+		switch c := &entry.Commands[i]; c.Op.(type) {
+		case AllowAccess, RevokeAccess:
+			if m.authorize(c) == nil {
+				m.changeAccess(c) // a refusal changes nothing
+			}
+		}
+	}
+	return View{&m.state}
+}
+
+// HasGrant reports whether a token or a trust has this name.
+func (v View) HasGrant(name string) bool {
+	_, found := v.s.access.find(name)
+	return found
+}
+
 // Grants returns the grants, ordered by name. The caller must not modify them.
 func (v View) Grants() []*Grant {
 	if v.s.access == nil {

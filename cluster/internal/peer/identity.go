@@ -130,7 +130,8 @@ func (p *Port) dial(ctx context.Context, to route, hello []byte) (net.Conn, erro
 	case !isClosed(err):
 		return conn, err
 	case p.config.RequireTLS:
-		return nil, fmt.Errorf("%w: it closed the connection, perhaps because it has no certificate", ErrUntrusted)
+		return nil, fmt.Errorf("%w: it closed the connection, perhaps because it has no certificate; "+
+			"if so, give it one, or start this node with --raft-tls-required=false", ErrUntrusted)
 	}
 	return p.connect(ctx, to, hello, withoutTLS)
 }
