@@ -1,6 +1,7 @@
 // Package oidc authenticates callers by their tokens from an OIDC issuer, such as GitHub Actions or GitLab.
 //
 //	identify.go  checking a token, and choosing the trust that accepts it
+//	owner.go     which trusts would admit strangers
 //	issuer.go    fetching and keeping the keys of an issuer
 package oidc
 
@@ -70,6 +71,10 @@ func (s *Issuers) Identify(ctx context.Context, token string, grants []*fsm.Gran
 	}
 	if len(trusts) == 0 { // contact only hosts that an administrator has configured
 		return fsm.Caller{}, refuse("the cluster does not trust the issuer of the token, %.200q", url)
+	}
+	trusts = slices.DeleteFunc(trusts, func(g *fsm.Grant) bool { return CheckOwner(g.Trust) != nil })
+	if len(trusts) == 0 {
+		return fsm.Caller{}, refuse(`the trust for %s names no owner, so it admits nobody; "tesd trust list" tells an administrator what to do`, url)
 	}
 	verified, err := s.verify(ctx, url, token)
 	if err != nil {
