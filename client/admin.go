@@ -16,7 +16,7 @@ type FreezeRequest struct {
 type RegistryWriteResponse struct {
 	Success    bool   `json:"success" format:"true"`
 	RegistryID string `json:"registryId" doc:"The registry that the request was for."`
-	Revision   uint64 `json:"revision" doc:"That of the registry's latest transaction. This request makes none."`
+	Revision   uint64 `json:"revision" doc:"That of the registry's latest transaction. This request makes none. It can be 0 if the request repeats a deletion."`
 
 	// Replayed reports that this is the stored response to an earlier request with the same
 	// idempotency key.

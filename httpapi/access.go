@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"net/http"
@@ -25,6 +26,10 @@ const tokenProtocol = "tes-token."
 // maxTokenLookups limits how many unknown tokens are looked up at the leader at once.
 const maxTokenLookups = 4
 
+// needsFirstToken names the way in to a cluster that was open until its nodes became public.
+const needsFirstToken = "the request needs a token, because other machines can reach this node; if no administrator has one, " +
+	"restart a node with --new-admin-token, which writes one to the file admin-token in its data directory"
+
 // authorize authenticates the caller and checks its permission for a route.
 func (c *call) authorize(r *route) error {
 	c.caller = fsm.Caller{Actor: fsm.Anonymous}
@@ -39,16 +44,12 @@ func (c *call) authorize(r *route) error {
 	// change again.
 	isAdminChange := verb == fsm.VerbAdmin && r.method != http.MethodGet
 	needsCurrentGrants := !r.traits.has(local) && !isAdminChange
-	if err := c.s.awaitGrants(c.r.Context()); err != nil && needsCurrentGrants {
-		return err
+	behind := c.s.awaitGrants(c.r.Context())
+	if behind != nil && needsCurrentGrants {
+		return behind
 	}
-	// Until access control is configured, a token is ignored, because it is probably meant for a proxy.
-	if token := tokenOf(c.r); token != "" && c.s.node.View().AccessChanges() > 0 {
-		caller, err := c.s.identify(c.r.Context(), token)
-		if err != nil {
-			return err
-		}
-		c.caller = caller
+	if err := c.authenticate(behind); err != nil {
+		return err
 	}
 	registry := c.registry
 	if !strings.HasPrefix(r.pattern, "/version/") && !strings.HasSuffix(r.pattern, "{registry}") {
@@ -64,6 +65,31 @@ func (c *call) authorize(r *route) error {
 	}
 	if r.traits.has(anyValidToken) && failureOf(err).code == client.CodeForbidden {
 		return nil
+	}
+	return err
+}
+
+// authenticate finds out who the caller is, and turns away one without a token unless this node may
+// serve such callers. behind says why the node has not caught up yet, or is nil.
+func (c *call) authenticate(behind error) error {
+	grants, err := c.s.grants()
+	if err != nil {
+		return err
+	}
+	token := tokenOf(c.r)
+	// Until access control is configured, a token is ignored, because it is probably meant for a proxy.
+	if token != "" && grants.AccessChanges() > 0 {
+		c.caller, err = c.s.identify(c.r.Context(), grants, token)
+		return err
+	}
+	// A node that is behind may not know the token or the grant yet. Its error sends the client to
+	// another node, whereas a refusal would make it give up.
+	if c.s.needsGrant && !grants.HasGrant(fsm.Anonymous) {
+		return cmp.Or[error](behind, &failure{code: client.CodeUnauthenticated, message: needsFirstToken})
+	}
+	err = c.checkHost()
+	if err != nil && token != "" {
+		return cmp.Or(behind, err)
 	}
 	return err
 }
@@ -101,6 +127,21 @@ func (s *Server) awaitGrants(ctx context.Context) error {
 	return nil
 }
 
+// A loggingNode is a [Node] that knows grants which it has not applied yet, as [cluster.Node] does.
+type loggingNode interface {
+	LoggedGrants() (fsm.View, error)
+}
+
+var _ loggingNode = (*cluster.Node)(nil)
+
+// grants returns a view with the newest grants that this node has. It may have nothing else.
+func (s *Server) grants() (fsm.View, error) {
+	if node, ok := s.node.(loggingNode); ok && !s.knowsGrants.Load() {
+		return node.LoggedGrants()
+	}
+	return s.node.View(), nil
+}
+
 // readNewest returns a state with all grants that are in force.
 func (s *Server) readNewest(ctx context.Context) (fsm.View, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -113,7 +154,10 @@ const wholeCluster = ""
 
 // may returns an error if the caller may not use a verb in a registry, which can be wholeCluster.
 func (c *call) may(verb fsm.Verb, registry string) error {
-	view := c.s.node.View()
+	view, err := c.s.grants()
+	if err != nil {
+		return err
+	}
 	refusal := view.Authorize(c.caller, c.s.now().UnixMilli(), verb, registry)
 	switch {
 	case refusal == nil:
@@ -139,10 +183,10 @@ func tokenOf(r *http.Request) string {
 	return ""
 }
 
-// identify authenticates a token. If the local state does not know the token, identify tries again after a linearizable
+// identify authenticates a token. If grants does not know the token, identify tries again after a linearizable
 // read. Anyone can trigger such a read, so only a few may run at once.
-func (s *Server) identify(ctx context.Context, token string) (fsm.Caller, error) {
-	caller, err := s.find(ctx, s.node.View(), token)
+func (s *Server) identify(ctx context.Context, grants fsm.View, token string) (fsm.Caller, error) {
+	caller, err := s.find(ctx, grants, token)
 	if err == nil || failureOf(err).code != client.CodeUnauthenticated {
 		return caller, err
 	}

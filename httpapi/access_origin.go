@@ -14,6 +14,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // Pages from this node, the other nodes and the allowed origins may use the API. CORS stops other pages from reading
@@ -22,6 +23,7 @@ import (
 // origins tracks the origins, other than this node's own, whose pages may use the API.
 type origins struct {
 	allowed []string // see Config.AllowedOrigins
+	hosts   []string // the hosts of allowed, and of this node's advertised address
 
 	mu        sync.Mutex
 	nodes     map[string]string // the advertised origin of each member by node id, even if it is now down
@@ -50,18 +52,27 @@ func (c *call) ownPage(origin string) bool {
 	return strings.EqualFold(strings.TrimSuffix(host, port), strings.TrimSuffix(c.r.Host, port))
 }
 
-// checkHost prevents DNS rebinding: a server for local use rejects requests for public host names.
+// checkHost prevents DNS rebinding, in which a website points its own name at this node and so
+// becomes the node's own page. That cannot work with TLS, a token or a name that nobody can register.
 func (c *call) checkHost() error {
-	if !c.s.onlyLocal {
+	if c.r.TLS != nil {
 		return nil
 	}
-	host := strings.ToLower((&url.URL{Host: c.r.Host}).Hostname())
+	host := hostOf(c.r.Host)
 	isPrivate := !strings.Contains(host, ".") || strings.HasSuffix(host, ".localhost") || strings.HasSuffix(host, ".internal")
-	if isPrivate || net.ParseIP(host) != nil {
+	if isPrivate || net.ParseIP(host) != nil || slices.Contains(c.s.origins.hosts, host) {
 		return nil
 	}
-	message := fmt.Sprintf("the request is for the host %q, but only this machine may use the node; use localhost or 127.0.0.1", host)
+	message := fmt.Sprintf("a request for the host %q needs a valid token, because a website could point that name at this node; "+
+		"send one, or use the node's IP address; if the name is yours, start the nodes with --allowed-origins http://%s",
+		wire.Shorten(host), wire.Shorten(c.r.Host))
 	return failureAt(client.CodeForbidden, "Host", message)
+}
+
+// hostOf returns the host of an address in lower case, without the port and a final dot.
+func hostOf(address string) string {
+	host := (&url.URL{Host: address}).Hostname()
+	return strings.ToLower(strings.TrimSuffix(host, "."))
 }
 
 // allowsOrigin reports whether the pages of another origin may use this node: the origin must be configured, or belong to a

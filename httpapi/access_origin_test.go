@@ -86,27 +86,48 @@ func TestPagesOfFormerMembers(t *testing.T) {
 	})
 }
 
-// TestPublicNamesOfThisMachine checks that a node on loopback refuses a public name in the Host header. The owner of
-// such a name could point it to this machine, and read the node from a page (DNS rebinding).
-func TestPublicNamesOfThisMachine(t *testing.T) {
-	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.OnlyLocal = true })
-	h.http = http.DefaultClient // the OpenAPI document leaves out what is between browsers and servers
-	for host, allowed := range map[string]bool{
-		"localhost:8001": true, "LOCALHOST": true, "tesd.localhost:8001": true, "127.0.0.1:8001": true, "[::1]:8001": true,
-		"laptop:8001": true, "host.docker.internal:8001": true,
-		"evil.example:8001": false, "evil.example": false, "127.0.0.1.evil.example:8001": false,
-		"a.localhost.example": false, "a.internal.example": false,
+// getAt sends a GET request that names a host.
+func (h *harness) getAt(host, path string, headers ...string) *reply {
+	h.t.Helper()
+	req, err := http.NewRequestWithContext(h.t.Context(), "GET", h.url+path, nil)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	req.Host = host
+	return h.send(req, headers)
+}
+
+// TestHostNames checks that a plain request without a token cannot name a host that a stranger may
+// own, and point at this node (DNS rebinding).
+func TestHostNames(t *testing.T) {
+	node := start(t).node
+	node.status.HTTPAddress = "n1.corp.example:8001"
+	h := startWith(t, node, func(cfg *httpapi.Config) { cfg.AllowedOrigins = []string{"https://Versions.example"} })
+	for host, want := range map[string]int{
+		"localhost:8001": 200, "LOCALHOST.": 200, "tesd.localhost:8001": 200, "127.0.0.1:8001": 200, "[::1]:8001": 200,
+		"laptop:8001": 200, "host.docker.internal:8001": 200, "n1.corp.example": 200, "versions.example:8001": 200,
+		"evil.example:8001": 403, "evil.example.": 403, "127.0.0.1.evil.example:8001": 403, "a.localhost.example": 403,
+		"a.internal.example": 403, "a.versions.example": 403, "tesd.default.svc.cluster.local": 403,
 	} {
-		req, err := http.NewRequestWithContext(t.Context(), "GET", h.url+"/version/health", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		req.Host = host
-		r := h.send(req, nil)
-		if allowed && r.status != 200 {
-			t.Errorf("a request for %s gets %d", host, r.status)
-		} else if !allowed {
-			r.wantFailure(403, client.CodeForbidden)
+		if r := h.getAt(host, "/version/registry"); r.status != want {
+			t.Errorf("a request for %s gets %d, want %d", host, r.status, want)
 		}
 	}
+}
+
+// TestOtherHostNamesNeedAToken checks what passes under any name: probes, the page, from which a
+// user signs in, and a valid token.
+func TestOtherHostNamesNeedAToken(t *testing.T) {
+	const host = "proxy.example"
+	h := start(t)
+	for _, path := range []string{"/livez", "/readyz", "/version/health", "/"} {
+		if r := h.getAt(host, path, "Accept: text/html"); r.status != 200 {
+			t.Errorf("%s gets %d, want 200", path, r.status)
+		}
+	}
+	h.getAt(host, "/version/ws", upgradeHeaders()...).wantFailure(403, client.CodeForbidden)
+	h.getAt(host, "/cluster", bearer("made-up")).wantFailure(403, client.CodeForbidden)
+
+	h.grant("ci", "read")
+	decodeAs[client.RegistryResponse](h.getAt(host, "/version/registry", bearer("ci")))
 }

@@ -14,7 +14,7 @@ import (
 // tokens returns all tokens. Until somebody limits anonymous, it has no grant and may do everything.
 func (c *call) tokens(view fsm.View) (*response, error) {
 	list := client.TokensResponse{Tokens: []client.Token{}}
-	if !slices.ContainsFunc(view.Grants(), func(g *fsm.Grant) bool { return g.Name == fsm.Anonymous }) {
+	if !view.HasGrant(fsm.Anonymous) {
 		list.Tokens = append(list.Tokens, client.Token{Name: fsm.Anonymous, Allow: []string{string(fsm.VerbAdmin)}})
 	}
 	for _, g := range view.Grants() {
@@ -62,6 +62,9 @@ func (c *call) trusts(view fsm.View) (*response, error) {
 		for _, claim := range g.Trust.Claims {
 			t.Claims = append(t.Claims, claim.Name+"="+claim.Glob)
 		}
+		if err := oidc.CheckOwner(g.Trust); err != nil {
+			t.Problem = err.Error()
+		}
 		list.Trusts = append(list.Trusts, t)
 	}
 	return jsonResponse(list)
@@ -80,6 +83,7 @@ func parseTrust(in *input) fsm.AllowAccess {
 		}
 		trust.Claims = append(trust.Claims, fsm.Claim{Name: name, Glob: pattern})
 	}
+	in.check("claims", oidc.CheckOwner(trust))
 	return in.checkGrant(fsm.Grant{Name: r.Name, Rules: in.rules(r.Allow), Registries: r.Registry, Trust: trust})
 }
 
@@ -120,20 +124,22 @@ func (c *call) grant(op fsm.AllowAccess) (*response, error) {
 func parseName(in *input) string { return in.path("name", "name", "The name of the token or trust.") }
 
 func (c *call) revokeToken(name string) (*response, error) {
-	return c.revoke(fsm.RevokeAccess{Name: name}, "token", c.tokens)
+	return c.revoke(fsm.RevokeAccess{Name: name}, "token", "token.revoke", c.tokens)
 }
 
 func (c *call) removeTrust(name string) (*response, error) {
-	return c.revoke(fsm.RevokeAccess{Name: name, Trust: true}, "trust", c.trusts)
+	return c.revoke(fsm.RevokeAccess{Name: name, Trust: true}, "trust", "trust.remove", c.trusts)
 }
 
-// revoke removes a token or a trust. If there is none of that name, the error says which kind was looked for.
-func (c *call) revoke(op fsm.RevokeAccess, kind string, list func(fsm.View) (*response, error)) (*response, error) {
+// revoke removes a token or a trust, which the audit log calls action. If there is none of that
+// name, the error says which kind was looked for.
+func (c *call) revoke(op fsm.RevokeAccess, kind, action string, list func(fsm.View) (*response, error)) (*response, error) {
 	resp, err := c.changeAccess(op, op.Name, list)
-	if err != nil && failureOf(err).code == client.CodeNotFound {
-		return nil, &failure{code: client.CodeNotFound, message: fmt.Sprintf("there is no %s %q", kind, op.Name)}
+	if err == nil || failureOf(err).code != client.CodeNotFound {
+		return resp, err
 	}
-	return resp, err
+	notFound := &failure{code: client.CodeNotFound, message: fmt.Sprintf("there is no %s %q", kind, op.Name)}
+	return c.answerRepeat(fsm.Audit{Action: action, Subject: op.Name}, list, notFound)
 }
 
 func (c *call) changeAccess(op fsm.Op, name string, list func(fsm.View) (*response, error)) (*response, error) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/httpapi"
 )
 
@@ -96,4 +97,57 @@ func TestLookupOfUnknownTokens(t *testing.T) {
 		h.get("/cluster", bearer("unknown")).wantFailure(429, client.CodeTooManyRequests)
 		decodeAs[client.ClusterStatus](h.get("/cluster", bearer("root")))
 	})
+}
+
+// TestTrustsWithoutAnOwner checks that such a trust for a public issuer is refused, and that the
+// list says why a stored one admits nobody.
+func TestTrustsWithoutAnOwner(t *testing.T) {
+	h := start(t)
+	const request = `{"name":"new","issuer":"https://gitlab.com","audience":"tesd","claims":[%q],"allow":["bump"]}`
+	h.post("/cluster/trusts", fmt.Sprintf(request, "ref=main")).wantFailure(400, client.CodeInvalidRequest)
+
+	stored := &fsm.Trust{Issuer: "https://gitlab.com", Audience: "tesd", Claims: []fsm.Claim{{Name: "ref", Glob: "main"}}}
+	h.change(fsm.AllowAccess{Grant: fsm.Grant{Name: "old", Rules: []fsm.Rule{{Verb: fsm.VerbBump}}, Trust: stored}})
+	got := decodeAs[client.TrustsResponse](h.post("/cluster/trusts", fmt.Sprintf(request, "project_id=815"))).Trusts
+	if len(got) != 2 || got[0].Problem != "" || !strings.Contains(got[1].Problem, "owner") {
+		t.Errorf("got the trusts %+v, want a problem only for the old one", got)
+	}
+}
+
+// TestRepeatedRemovals checks that a caller can repeat its own removal for a minute. Any other
+// removal of something that is not there gets a 404.
+func TestRepeatedRemovals(t *testing.T) {
+	for _, path := range []string{"/cluster/tokens/old", "/cluster/trusts/gh", "/cluster/registries/old"} {
+		t.Run(path, func(t *testing.T) {
+			h := start(t)
+			h.migrate("/registries/old", example())
+			h.grant("old", "read")
+			h.post("/cluster/trusts", routeRequests["addTrust"].body)
+			h.grant("ada", "admin")
+			h.grant("bob", "admin")
+			remove := func(what, path, token string, want int) {
+				t.Helper()
+				if r := h.do("DELETE", path, "", bearer(token)); r.status != want {
+					t.Errorf("%s: got %d %s, want %d", what, r.status, r.body, want)
+				}
+			}
+
+			remove("the removal", path, "ada", 200)
+			remove("its repeat", path, "ada", 200)
+			remove("a typo", path+"x", "ada", 404)
+			remove("another caller", path, "bob", 404)
+			h.node.set(func() { h.node.stamp += 60_000 })
+			remove("a minute later", path, "ada", 404)
+		})
+	}
+}
+
+// TestPublicNodeThatIsBehind checks that a public node which knows no grants yet serves no caller,
+// and sends the client on to another node, because its token may be valid.
+func TestPublicNodeThatIsBehind(t *testing.T) {
+	node := newUnfoundedNode()
+	node.readErr = cluster.ErrNoLeader
+	h := startWith(t, node, func(cfg *httpapi.Config) { cfg.NeedsGrant = true })
+	h.get("/cluster", bearer("root")).wantFailure(503, client.CodeNoLeader)
+	h.post("/cluster/transfer", "").wantFailure(503, client.CodeNoLeader)
 }

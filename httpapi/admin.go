@@ -3,6 +3,8 @@ package httpapi
 import (
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
@@ -35,6 +37,38 @@ func (c *call) changeRegistry(cmd command) (*response, error) {
 	}
 	c.setRevision(done.Revision)
 	return jsonResponse(client.RegistryWriteResponse{Success: true, RegistryID: c.registry, Revision: done.Revision})
+}
+
+// deleteRegistry deletes a registry. A repeat reports revision 0, because the history is gone.
+func (c *call) deleteRegistry(cmd command) (*response, error) {
+	resp, err := c.changeRegistry(cmd)
+	if err == nil || failureOf(err).code != client.CodeRegistryNotFound {
+		return resp, err
+	}
+	deleted := func(fsm.View) (*response, error) {
+		c.setRevision(0)
+		return jsonResponse(client.RegistryWriteResponse{Success: true, RegistryID: c.registry})
+	}
+	return c.answerRepeat(fsm.Audit{Action: "registry.delete", Subject: c.registry}, deleted, err)
+}
+
+// repeatWindow is how long a caller can repeat a removal, as a proxy does if it gets no response.
+const repeatWindow = time.Minute
+
+// answerRepeat answers a removal that has found nothing. It renders a success if the same caller
+// has just made that removal, and otherwise returns notFound, so that a typo shows.
+func (c *call) answerRepeat(removal fsm.Audit, render func(fsm.View) (*response, error), notFound error) (*response, error) {
+	view, err := c.s.readNewest(c.r.Context())
+	if err != nil {
+		return nil, err
+	}
+	isRepeated := slices.ContainsFunc(view.AuditLog(), func(e fsm.AuditEntry) bool {
+		return e.Audit == removal && e.Actor == c.caller.Actor && view.Stamp()-e.Timestamp <= repeatWindow.Milliseconds()
+	})
+	if !isRepeated {
+		return nil, notFound
+	}
+	return render(view)
 }
 
 func (c *call) auditLog(view fsm.View) (*response, error) {

@@ -67,7 +67,7 @@ func TestBackupThatBreaks(t *testing.T) {
 			t.Errorf("the handler ended with %v, want %v", p, http.ErrAbortHandler)
 		}
 	}()
-	h.server.Handler().ServeHTTP(brokenPipe{httptest.NewRecorder()}, httptest.NewRequest("GET", "/cluster/backup", nil))
+	h.server.Handler().ServeHTTP(brokenPipe{httptest.NewRecorder()}, httptest.NewRequest("GET", "http://n1/cluster/backup", nil))
 }
 
 // brokenPipe accepts headers, but no body.

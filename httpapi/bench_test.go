@@ -63,7 +63,7 @@ func benchServer(b *testing.B, entities string) (send func(method, path, body st
 	}
 	b.Cleanup(s.Close)
 	send = func(method, path, body string) {
-		r := httptest.NewRequest(method, path, strings.NewReader(body))
+		r := httptest.NewRequest(method, "http://n1"+path, strings.NewReader(body))
 		if body != "" {
 			r.Header.Set("Content-Type", "application/json")
 		}

@@ -114,7 +114,7 @@ func TestAdviceForRevertedNumericLine(t *testing.T) {
 }
 
 // TestNumericRefusalNeedsRead checks that only a token that may read learns of a release from the
-// refusal of a hotfix, and that the others can still follow its advice.
+// refusal of a hotfix, and that its advice works.
 func TestNumericRefusalNeedsRead(t *testing.T) {
 	for _, c := range []struct {
 		name, step, advice, repaired string
@@ -134,11 +134,11 @@ func TestNumericRefusalNeedsRead(t *testing.T) {
 
 			toReader, toJob, repaired := ask("root", c.step), ask("job", c.step), ask("job", c.repaired)
 
-			if toReader.status != c.status || !strings.Contains(toReader.body, "5.9.1.1003") {
-				t.Errorf("with read, got %d %s, want %d with 5.9.1.1003", toReader.status, toReader.body, c.status)
+			if toReader.status != c.status || !strings.Contains(toReader.body, "5.9.1.1003") || !strings.Contains(toReader.body, c.advice) {
+				t.Errorf("with read, got %d %s, want %d with 5.9.1.1003 and %q", toReader.status, toReader.body, c.status, c.advice)
 			}
-			if toJob.status != c.status || strings.Contains(toJob.body, "5.9.1") || !strings.Contains(toJob.body, c.advice) {
-				t.Errorf("without read, got %d %s, want %d with %q and no release", toJob.status, toJob.body, c.status, c.advice)
+			if toJob.status != c.status || strings.Contains(toJob.body, "5.9.1") {
+				t.Errorf("without read, got %d %s, want %d with no release", toJob.status, toJob.body, c.status)
 			}
 			if repaired.status != 200 {
 				t.Errorf("after the advice, got %d %s, want 200", repaired.status, repaired.body)

@@ -190,7 +190,11 @@ func (c *call) validate(entities ...fsm.Entity) error {
 				return err
 			}
 			if r, ok := view.Registry(c.registry); ok {
+				asSent := report
 				report = fsm.ValidateEntity(new(r.Inherit(e)))
+				if c.writesBlindly() {
+					report = withoutInherited(report, asSent)
+				}
 			}
 		}
 		if !report.Valid() {
@@ -214,5 +218,5 @@ func invalidRegistry(report fsm.Report) error {
 	if first.EntityID != "" {
 		message = fmt.Sprintf("the registry is invalid: entity %q: %s", first.EntityID, first.Message)
 	}
-	return &failure{code: client.CodeRegistryInvalid, message: message, validation: wire.Validation(shortenReport(report))}
+	return &failure{code: client.CodeRegistryInvalid, message: message, validation: wire.Validation(shortenReport(report)), fromRequest: true}
 }

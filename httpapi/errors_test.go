@@ -179,7 +179,7 @@ func TestAbort(t *testing.T) {
 			t.Errorf("recovered %v", p)
 		}
 	}()
-	h.server.Handler().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/version/registry", nil))
+	h.server.Handler().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "http://n1/version/registry", nil))
 }
 
 // TestUnsignedResponse checks that a bump which was applied but cannot be signed has an unknown outcome, and that a retry
@@ -281,7 +281,7 @@ func TestReadyz(t *testing.T) {
 // TestBrokenBody checks that a body whose reading fails halfway gets a 400.
 func TestBrokenBody(t *testing.T) {
 	h := start(t)
-	req := httptest.NewRequest("POST", "/version/bump", io.MultiReader(strings.NewReader(`{"scope":`), failing{}))
+	req := httptest.NewRequest("POST", "http://n1/version/bump", io.MultiReader(strings.NewReader(`{"scope":`), failing{}))
 	req.Header.Set("Content-Type", "application/json")
 	w := httptest.NewRecorder()
 	h.server.Handler().ServeHTTP(w, req)
@@ -390,7 +390,7 @@ func FuzzHandler(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	migrate := httptest.NewRequest("POST", "/version/migrate", strings.NewReader(`{"source":"s","entities":`+example()+`}`))
+	migrate := httptest.NewRequest("POST", "http://n1/version/migrate", strings.NewReader(`{"source":"s","entities":`+example()+`}`))
 	migrate.Header.Set("Content-Type", "application/json")
 	migrated := httptest.NewRecorder()
 	s.Handler().ServeHTTP(migrated, migrate)
@@ -400,7 +400,7 @@ func FuzzHandler(f *testing.F) {
 	f.Fuzz(func(t *testing.T, method, path, query, body, header string) {
 		ctx, leave := context.WithCancel(t.Context())
 		defer leave()
-		req := httptest.NewRequestWithContext(ctx, "GET", "/", strings.NewReader(body))
+		req := httptest.NewRequestWithContext(ctx, "GET", "http://n1/", strings.NewReader(body))
 		req.Method = method
 		req.URL.Path, req.URL.RawPath, req.URL.RawQuery = path, path, query
 		req.Header.Set("Content-Type", "application/json")

@@ -69,7 +69,13 @@ func writeRegistry[Resp any](parse func(*input) (op fsm.Op, dryRun bool), serve 
 		in.checkCommand(&cmd.Command)
 		in.noteWrite(cmd)
 		return cmd
-	}, serve)
+	}, func(c *call, cmd command) (*response, error) {
+		resp, err := serve(c, cmd)
+		if err != nil {
+			return nil, c.preferForbidden(cmd, err)
+		}
+		return resp, nil
+	})
 }
 
 // readRegistry handles a read of a registry, at the consistency that the request asks for.
@@ -155,7 +161,7 @@ func (s *Server) describe(version string) ([]byte, error) {
 		in := &input{c: &call{s: s, r: &http.Request{}}, describing: &o}
 		r.parse(in)
 		in.declare("header", "X-Request-Id", "string", "Identifies the request in the log. Replaced if it has unusual characters.")
-		o.Errors += " INVALID_REQUEST FORBIDDEN INTERNAL " + r.errors // any request can have a forbidden Host
+		o.Errors += " INVALID_REQUEST INTERNAL " + r.errors
 		if strings.HasPrefix(r.pattern, "/version/") {
 			o.Errors += " REGISTRY_NOT_FOUND" // below /registries, the id can be malformed
 		}
@@ -163,7 +169,7 @@ func (s *Server) describe(version string) ([]byte, error) {
 			o.Errors += " PAYLOAD_TOO_LARGE UNSUPPORTED_MEDIA_TYPE"
 		}
 		if r.verb != open {
-			o.Errors += " UNAUTHENTICATED TOO_MANY_REQUESTS NO_LEADER NOT_READY"
+			o.Errors += " UNAUTHENTICATED FORBIDDEN TOO_MANY_REQUESTS NO_LEADER NOT_READY"
 		}
 		operations = append(operations, o)
 	}

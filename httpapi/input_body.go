@@ -47,7 +47,7 @@ func listBody[T any](in *input) *T {
 }
 
 func tooLarge(limit int64) error {
-	return &failure{code: client.CodePayloadTooLarge, message: fmt.Sprintf("the body exceeds the limit of %d bytes", limit)}
+	return &failure{code: client.CodePayloadTooLarge, message: fmt.Sprintf("the body exceeds the limit of %d bytes", limit), fromRequest: true}
 }
 
 // decode reads a JSON body of up to limit bytes into v. While the OpenAPI document is generated, it only records the type of v.
@@ -124,7 +124,7 @@ func (c *call) readBody(limit int64) ([]byte, error) {
 		return nil, refusal
 	} else if err != nil {
 		// The deadline stays: net/http reads the rest of the body up to it, and closes the connection.
-		return nil, &failure{code: client.CodeInvalidRequest, message: "the body was truncated or timed out"}
+		return nil, &failure{code: client.CodeInvalidRequest, message: "the body was truncated or timed out", fromRequest: true}
 	}
 	controller.SetReadDeadline(time.Time{})
 	c.bodyBytes = len(body)
@@ -138,7 +138,7 @@ func (c *call) readBody(limit int64) ([]byte, error) {
 func (c *call) prepareDiscard() {
 	mayBeLarge := c.r.ContentLength < 0 || c.r.ContentLength > smallBody
 	isComing := !c.bodyRead && c.r.Header.Get("Expect") == "" // a client that expects 100 Continue reads first
-	c.discarding = c.authorized && isComing && mayBeLarge && c.r.ProtoMajor == 1
+	c.discarding = c.admittedTo != open && isComing && mayBeLarge && c.r.ProtoMajor == 1
 	if c.discarding {
 		http.NewResponseController(c.w).EnableFullDuplex() // fails only in tests without a connection
 		c.w.Header().Set("Connection", "close")            // the body may exceed the limits of discardBody

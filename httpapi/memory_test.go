@@ -147,7 +147,7 @@ func TestLargeRequestsTakeTurns(t *testing.T) {
 
 	// This body has no Content-Length, and stalls before its end.
 	body, sender := io.Pipe()
-	r, first, done := httptest.NewRequest("PUT", "/version/registry", body), httptest.NewRecorder(), make(chan struct{})
+	r, first, done := httptest.NewRequest("PUT", "http://n1/version/registry", body), httptest.NewRecorder(), make(chan struct{})
 	r.Header.Set("Content-Type", "application/json")
 	go func() {
 		defer close(done)

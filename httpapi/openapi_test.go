@@ -16,7 +16,6 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/httpapi"
 	"github.com/tesd/tesd/internal/test/apicheck"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
@@ -320,19 +319,20 @@ func TestTypeScriptClient(t *testing.T) {
 // TestOpenAPIHasEarlyRefusals sends each route a request that is refused before its handler runs. The harness checks that the
 // document lists the code.
 func TestOpenAPIHasEarlyRefusals(t *testing.T) {
-	h := startWith(t, newFakeNode(keepAll), func(cfg *httpapi.Config) { cfg.OnlyLocal = true })
+	h := startEmpty(t, newFakeNode(keepAll))
 	document := openAPIDocument(t)
 	for pattern, item := range document.Paths.Map() {
 		if strings.HasSuffix(pattern, "/version/") { // it exists only for WebSockets
 			continue
 		}
 		path := strings.NewReplacer("{registry}", "not%20an%20id", "{", "", "}", "").Replace(pattern)
-		for method := range item.Operations() {
-			req, _ := http.NewRequest(method, h.url+path, nil)
-			req.Host = "tesd.example"
-			h.send(req, nil).wantFailure(403, client.CodeForbidden)
+		for method, operation := range item.Operations() {
 			if strings.Contains(pattern, "{registry}") {
 				h.do(method, path, "").wantFailure(404, client.CodeRegistryNotFound)
+			} else if !slices.Contains(verbs[""], operation.OperationID) {
+				req, _ := http.NewRequest(method, h.url+path, nil)
+				req.Host = "tesd.example"
+				h.send(req, nil).wantFailure(403, client.CodeForbidden)
 			}
 		}
 	}

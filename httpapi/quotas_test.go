@@ -45,7 +45,7 @@ func TestFairShare(t *testing.T) {
 			for range clients {
 				all.Go(func() {
 					for range each {
-						r, w := httptest.NewRequest("POST", "/version/"+route, strings.NewReader(body)), httptest.NewRecorder()
+						r, w := httptest.NewRequest("POST", "http://n1/version/"+route, strings.NewReader(body)), httptest.NewRecorder()
 						r.Header = http.Header{"Content-Type": {"application/json"}, "Authorization": {"Bearer " + token}}
 						if s.Handler().ServeHTTP(w, r); w.Code != http.StatusOK {
 							t.Errorf("status %d: %s", w.Code, w.Body)

@@ -43,18 +43,18 @@ type call struct {
 	traits      traits // the traits of that route
 	registry    string // the registry that the request is about
 	caller      fsm.Caller
-	entityID    string // the entity that the request is about; "" for none
-	etagVariant string // for the ETag: what the response depends on besides the revision
-	protocol    string // HTTP or WEBSOCKET, for errors
-	minLevel    uint64 // the feature level that reads need
-	authorized  bool   // the route needs a permission, and the caller has it
-	bodyBytes   int    // the length of the body that was read
-	bodyRead    bool   // the body was read, or the client was too slow
-	discarding  bool   // the body is to be discarded after the response
-	proposed    bool   // a command was given to the cluster, so that its outcome may be unknown
-	replayed    bool   // the cluster returned the stored result of an earlier request with the same idempotency key
-	wasSlow     bool   // the request has had a place for a slow query
-	afterWrite  func() // called when the response is written, or has failed
+	entityID    string   // the entity that the request is about; "" for none
+	etagVariant string   // for the ETag: what the response depends on besides the revision
+	protocol    string   // HTTP or WEBSOCKET, for errors
+	minLevel    uint64   // the feature level that reads need
+	admittedTo  fsm.Verb // the permission of the route, once the caller has passed its check
+	bodyBytes   int      // the length of the body that was read
+	bodyRead    bool     // the body was read, or the client was too slow
+	discarding  bool     // the body is to be discarded after the response
+	proposed    bool     // a command was given to the cluster, so that its outcome may be unknown
+	replayed    bool     // the cluster returned the stored result of an earlier request with the same idempotency key
+	wasSlow     bool     // the request has had a place for a slow query
+	afterWrite  func()   // called when the response is written, or has failed
 
 	// These describe a write to a registry; see retries.go.
 	command       fsm.Command // zero for a dry run; Op is nil if the body was not read
@@ -151,9 +151,6 @@ func (c *call) run(routes []route) (resp *response, err error) {
 		}
 		resp, err = nil, &failure{code: client.CodeInternal, cause: fmt.Errorf("panic: %v\n%s", p, debug.Stack())}
 	}()
-	if err := c.checkHost(); err != nil {
-		return nil, err
-	}
 	r, err := c.matchMethod(routes)
 	if err != nil {
 		return nil, err
@@ -169,7 +166,7 @@ func (c *call) run(routes []route) (resp *response, err error) {
 	if err := c.authorize(r); err != nil {
 		return nil, err
 	}
-	c.authorized = r.verb != open
+	c.admittedTo = r.verb
 	if r.verb != open && !r.traits.has(ownQuota) {
 		leave, err := c.enterQuota()
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -83,12 +84,12 @@ type Config struct {
 	Issuers *oidc.Issuers
 
 	// AllowedOrigins lists the origins of other servers whose web pages may use this one, such as
-	// "https://ci.example".
+	// "https://ci.example". Requests without a token may also name their hosts.
 	AllowedOrigins []string
 
-	// OnlyLocal refuses requests for public host names. Set it if only this machine uses
-	// the server.
-	OnlyLocal bool
+	// NeedsGrant gives callers without a token only what a grant for anonymous allows. Otherwise
+	// they may do everything until there is such a grant.
+	NeedsGrant bool
 
 	// BackupSent, if not nil, is called after each complete backup; see [cluster.Node.BackupSent].
 	BackupSent func(at time.Time)
@@ -153,7 +154,7 @@ type Server struct {
 	watchBudget *feed.Budget
 
 	origins          origins
-	onlyLocal        bool
+	needsGrant       bool
 	headers          http.Header // of every response; never changed
 	mux              *http.ServeMux
 	reader           wire.Reader
@@ -196,12 +197,16 @@ func New(cfg Config) (*Server, error) {
 		quotas:           newQuotas(cmp.Or(cfg.TokenRate, defaultTokenRate), cmp.Or(cfg.TokenAtOnce, defaultTokenAtOnce)),
 		memory:           cmp.Or(cfg.Memory, new(admission.Budget)),
 		issuers:          cfg.Issuers,
-		onlyLocal:        cfg.OnlyLocal,
+		needsGrant:       cfg.NeedsGrant,
 		tokenLookupSlots: make(chan struct{}, maxTokenLookups),
 		slow:             semaphore.NewWeighted(slowQueries),
 	}
 	for _, origin := range cfg.AllowedOrigins {
 		s.origins.allowed = append(s.origins.allowed, originOf(origin))
+	}
+	for _, origin := range append([]string{originOf(cfg.Node.Status().HTTPAddress)}, s.origins.allowed...) {
+		_, address, _ := strings.Cut(origin, "://")
+		s.origins.hosts = append(s.origins.hosts, hostOf(address))
 	}
 	s.headers = http.Header{"Tes-Node": {s.nodeID}, "Cache-Control": {"no-cache"}}
 	s.watchBudget = feed.NewBudget(func() int64 { return s.memory.SoftRoom(s.node.View().Size()) })

@@ -35,7 +35,7 @@ func (n stallingNode) SigningKey(id string) (*signing.Key, error) {
 
 // serveAs serves a request without a network, so that it can run in virtual time.
 func serveAs(ctx context.Context, s *httpapi.Server, token, method, path, body string) *httptest.ResponseRecorder {
-	r, w := httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(body)), httptest.NewRecorder()
+	r, w := httptest.NewRequestWithContext(ctx, method, "http://n1"+path, strings.NewReader(body)), httptest.NewRecorder()
 	r.Header.Set("Content-Type", "application/json")
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)

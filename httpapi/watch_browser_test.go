@@ -10,12 +10,13 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/httpapi"
 )
 
 // TestOrigins checks that a page may open a WebSocket if its origin matches the Host header, apart from case and a default
 // port. A refusal names both, because a proxy may have changed the host.
 func TestOrigins(t *testing.T) {
-	h := start(t)
+	h := startWith(t, start(t).node, func(cfg *httpapi.Config) { cfg.AllowedOrigins = []string{"http://tesd.example:1"} })
 	for _, c := range []struct {
 		origin, host string
 		status       int

@@ -150,7 +150,7 @@ func (n *socket) sendParts(next nextPart) error {
 func (n *socket) bump(m *wire.Message) error {
 	c := &call{
 		s: n.server, w: noResponse{}, r: n.call.r, id: n.server.newRequestID(), operation: "bump", traits: failsAsBump, registry: n.call.registry,
-		entityID: m.Bump.EntityID, protocol: "WEBSOCKET", caller: n.call.caller,
+		entityID: m.Bump.EntityID, protocol: "WEBSOCKET", caller: n.call.caller, admittedTo: fsm.VerbBump,
 	}
 	defer c.releaseMemory()
 	cmd := command{

@@ -53,7 +53,7 @@ func TestSwitchToTLS(t *testing.T) {
 
 	// In the first round, the nodes get certificates but still accept plain connections.
 	for _, n := range c.Nodes {
-		restart(n, "http://", "--insecure")
+		restart(n, "http://", "--insecure", "--raft-tls-required=false")
 	}
 	const warning = "Warning: n1, n2 and n3: "
 	if status := run(t, c, "status"); !strings.Contains(status, warning+"the HTTP port accepts plain requests") ||

@@ -127,7 +127,8 @@ func giveCertificates(t *testing.T, binary string, nodes []*e2e.Node) {
 	for _, n := range nodes {
 		commands = append(commands, []string{binary, "cert", "node", n.ID, "--dir", dir, "--host", "127.0.0.1"})
 		file := filepath.Join(dir, n.ID)
-		n.Args = []string{"--raft-tls-cert", file + ".crt", "--raft-tls-key", file + ".key", "--raft-tls-ca", filepath.Join(dir, "ca.crt")}
+		n.Args = []string{"--raft-tls-cert", file + ".crt", "--raft-tls-key", file + ".key", "--raft-tls-ca", filepath.Join(dir, "ca.crt"),
+			"--raft-tls-required=false"}
 	}
 	for _, args := range commands {
 		if _, err := output(".", args...); err != nil {

@@ -84,7 +84,6 @@ func (f devFlags) nodes(key, nextKey []byte) ([]options, error) {
 		if *o, err = defaultOptions(); err != nil {
 			return nil, err
 		}
-		o.api.OnlyLocal = true
 		if err := f.choosePorts(o, i); err != nil {
 			return nil, err
 		}

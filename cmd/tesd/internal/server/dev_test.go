@@ -32,20 +32,6 @@ func TestFreePortsStayTaken(t *testing.T) {
 	}
 }
 
-// TestDevIsOnlyLocal checks that the nodes of "tesd dev", which need no token, are set to refuse
-// requests for public host names.
-func TestDevIsOnlyLocal(t *testing.T) {
-	nodes, err := devFlags{portBase: 8000}.nodes(nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, o := range nodes {
-		if !o.api.OnlyLocal {
-			t.Errorf("%s serves any host name, want only local ones", o.cluster.NodeID)
-		}
-	}
-}
-
 // An unsteadyNode goes through a change of leader during each command. The command is applied, but its result is lost, and the
 // next two attempts are turned away.
 type unsteadyNode struct {

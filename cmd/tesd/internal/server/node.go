@@ -61,7 +61,7 @@ func openMember(o options, log hclog.Logger) (*member, error) {
 	var node *cluster.Node
 	o.cluster.HTTPAddress = cmp.Or(o.httpAdvertise, address)
 	o.cluster.Warning = func() string {
-		return strings.Trim(o.warning()+"\n"+o.security.openWarning(node.View()), "\n")
+		return strings.Trim(o.warning()+"\n"+o.openWarning(node.View()), "\n")
 	}
 	stopping := new(atomic.Bool)
 	o.cluster.Storage = storage

@@ -62,8 +62,9 @@ in the data directories.
 Non-loopback addresses require TLS or --insecure; "tesd cert" creates the files
 for --tls-dir. A cluster that is bootstrapped with TLS requires tokens: one node
 writes the admin token to admin-token in its data directory and logs that it did
-so. Any other cluster is open to everyone who can reach it until you run
-"tesd token revoke anonymous".
+so. Any other cluster needs no token on loopback or with --insecure, until you
+run "tesd token revoke anonymous". To get a first token at a node that requires
+one, start it with --new-admin-token.
 
 SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level.
 SIGHUP is ignored.`,
@@ -77,7 +78,7 @@ SIGHUP is ignored.`,
 	addFlags(c.Flags())
 	c.Flags().BoolVar(&show, "print-config", false, "print each setting with its value and origin, and exit")
 	c.Flags().BoolVar(&newAdminToken, "new-admin-token", false,
-		"recover from a lost admin token: write a new one to admin-token in the data directory")
+		"if nobody has an admin token: write a new one to admin-token in the data directory")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
 		o := options{newAdminToken: newAdminToken}
 		all := o.settings()
@@ -163,7 +164,9 @@ func warnings(log hclog.Logger, o options) {
 	for _, warning := range o.misspelled {
 		log.Warn(warning)
 	}
-	if o.security.keepers["http"] == nil {
+	if o.api.NeedsGrant {
+		log.Info("callers without a token have only what was granted to anonymous; if nobody has an admin token, restart with --new-admin-token")
+	} else if o.security.keepers["http"] == nil {
 		log.Warn("any program that reaches the HTTP port can change the registry, until the token \"anonymous\" is revoked", "http", o.http)
 	}
 	if warning := o.warning(); warning != "" {

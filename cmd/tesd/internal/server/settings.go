@@ -72,7 +72,7 @@ func (o *options) settings() settings {
 		{name: "http-advertise", kind: "address|URL", remember: true, set: store(&o.httpAdvertise, advertisedHTTP),
 			help: "advertised address of the HTTP API, such as https://n1.example; derived from http by default"},
 		{name: "allowed-origins", kind: "URL,...", set: store(&o.api.AllowedOrigins, origins),
-			help: "browser origins to allow besides the cluster's own nodes, such as https://ci.example"},
+			help: "browser origins to allow besides the cluster's own nodes, such as https://ci.example; plain HTTP without a token may also use their host names"},
 		{name: "raft", kind: "address", fallback: nodesettings.DefaultRaftAddress, remember: true, set: store(&o.cluster.RaftListen, text),
 			help: "host:port for peer connections"},
 		{name: "raft-advertise", kind: "address", remember: true, set: store(&o.cluster.RaftAddress, advertisedRaft),
@@ -95,8 +95,8 @@ func (o *options) settings() settings {
 			help: "private key for raft-tls-cert"},
 		{name: "raft-tls-ca", kind: "file", remember: true, set: store(&o.security.raft.CA, text),
 			help: "CA certificates for verifying peers"},
-		{name: "raft-tls-required", kind: "bool", fallback: "false", remember: true, set: store(&o.cluster.RequireTLS, trueOrFalse),
-			help: "refuse nodes without a certificate; enable it once all nodes have one"},
+		{name: "raft-tls-required", kind: "bool", remember: true, set: store(&o.cluster.RequireTLS, trueOrFalse),
+			help: "refuse nodes without a certificate; raft-tls-cert implies it, so set it to false until all nodes have one"},
 		{name: "registry-file", kind: "file", set: store(&o.registryFile, text),
 			help: "registry to import into a new cluster"},
 		{name: "registry-id", kind: "id", fallback: "tes-registry-v1", remember: true, set: store(&o.cluster.RegistryID, text),
@@ -125,7 +125,7 @@ func (o *options) settings() settings {
 		{name: "log-level", kind: "trace|debug|info|warn|error", fallback: "info", set: store(&o.logLevel, logLevel),
 			help: "lowest level to log"},
 		{name: "insecure", kind: "bool", fallback: "false", set: store(&o.insecure, trueOrFalse),
-			help: "allow non-loopback addresses without TLS; with tls-cert, also accept plain HTTP"},
+			help: "allow non-loopback addresses without TLS; with tls-cert, also accept plain HTTP; leave anonymous its full access on such addresses"},
 		{name: configName, kind: "file", set: func(string) error { return nil },
 			help: "configuration file: a JSON or YAML object whose keys are the names of these flags"},
 	}
@@ -171,6 +171,7 @@ func (o *options) parse(ctx context.Context, all settings, getenv func(string) s
 			o.security.public = true
 		}
 	}
+	o.api.NeedsGrant = o.security.public && !o.insecure
 	errs = append(errs, o.checkStart(all))
 	for _, s := range all {
 		if s.text == "" && s.required {

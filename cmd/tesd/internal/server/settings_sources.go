@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -91,6 +92,9 @@ func resolve(a *cli.App, all settings, flags *pflag.FlagSet) error {
 	given := slices.Clone(all)
 	err = errors.Join(err, all.recall(a))
 	all.expandTLSDir(given)
+	if s := all.named("raft-tls-required"); s.text == "" {
+		s.text = strconv.FormatBool(all.named("raft-tls-cert").text != "")
+	}
 	return err
 }
 
@@ -168,7 +172,7 @@ func (o *options) remembered(all settings) map[string]string {
 		values["raft-advertise"] = o.cluster.RaftAddress
 	}
 	for _, s := range all {
-		if !s.remember || s.text == s.fallback {
+		if !s.remember || s.origin == "default" || s.text == s.fallback {
 			continue
 		}
 		values[s.name] = s.text

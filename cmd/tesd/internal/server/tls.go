@@ -113,8 +113,9 @@ func (o *options) warning() string {
 }
 
 // openWarning returns a warning if remote anonymous callers have admin rights.
-func (s *security) openWarning(view fsm.View) string {
-	if !s.public || !view.Founded() || view.Authorize(fsm.Caller{Actor: fsm.Anonymous}, 0, fsm.VerbAdmin, "") != nil {
+func (o *options) openWarning(view fsm.View) string {
+	isShutOut := o.api.NeedsGrant && !view.HasGrant(fsm.Anonymous)
+	if !o.security.public || isShutOut || !view.Founded() || view.Authorize(fsm.Caller{Actor: fsm.Anonymous}, 0, fsm.VerbAdmin, "") != nil {
 		return ""
 	}
 	return "callers without a token may do everything; create a token that allows admin, and then revoke the token anonymous"

@@ -15,7 +15,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/cmd/tesd/internal/nodesettings"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/httpapi"
 	"github.com/tesd/tesd/internal/auth/certs"
 	"github.com/tesd/tesd/internal/node/solo"
 )
@@ -23,9 +25,10 @@ import (
 // TestOpenWarning checks that a node warns as long as other machines can change everything without a token.
 func TestOpenWarning(t *testing.T) {
 	n := solo.New(solo.Config{ClusterID: "c", Registry: "r", Key: make([]byte, 32), Now: time.Now})
-	public, local := security{public: true}, security{}
-	if public.openWarning(n.View()) == "" || local.openWarning(n.View()) != "" {
-		t.Error("an open cluster: want a warning if other machines reach it, and only then")
+	public, local := options{security: security{public: true}}, options{}
+	guarded := options{security: security{public: true}, api: httpapi.Config{NeedsGrant: true}}
+	if public.openWarning(n.View()) == "" || local.openWarning(n.View()) != "" || guarded.openWarning(n.View()) != "" {
+		t.Error("an open cluster: want a warning if other machines can use it, and only then")
 	}
 
 	// Close the cluster, so that every caller needs a token.
@@ -83,6 +86,13 @@ func enterTLSDir(t *testing.T) {
 // parseFlags returns the options of the node n1 with more flags. It opens no port.
 func parseFlags(t *testing.T, more string) (*options, error) {
 	t.Helper()
+	o, _, err := resolveFlags(t, more)
+	return o, err
+}
+
+// resolveFlags is like parseFlags, but also returns the settings.
+func resolveFlags(t *testing.T, more string) (*options, settings, error) {
+	t.Helper()
 	flags := new(cobra.Command).Flags()
 	addFlags(flags)
 	o, app := new(options), new(cli.App)
@@ -93,7 +103,7 @@ func parseFlags(t *testing.T, more string) (*options, error) {
 	if err := resolve(app, all, flags); err != nil {
 		t.Fatal(err)
 	}
-	return o, o.parse(t.Context(), all, app.Getenv)
+	return o, all, o.parse(t.Context(), all, app.Getenv)
 }
 
 // TestUnprotectedSettings checks that a node refuses settings that would leave a port with less
@@ -111,6 +121,38 @@ func TestUnprotectedSettings(t *testing.T) {
 		if _, err := parseFlags(t, c.flags); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got the error %v, want %q", name, err, c.want)
 		}
+	}
+}
+
+// TestRaftCertificateRequiresTLS checks that a node with a raft certificate refuses plain peers,
+// unless it was told otherwise at this start or an earlier one.
+func TestRaftCertificateRequiresTLS(t *testing.T) {
+	const files, optional = "--raft-tls-cert n1.crt --raft-tls-key n1.key --raft-tls-ca ca.crt", " --raft-tls-required=false"
+	for name, c := range map[string]struct {
+		earlier, flags string
+		want           bool
+	}{
+		"no certificate":                {want: false},
+		"a certificate":                 {flags: files, want: true},
+		"a remembered certificate":      {earlier: files, want: true},
+		"turned off":                    {earlier: files, flags: optional, want: false},
+		"remembered as turned off":      {earlier: files + optional, want: false},
+		"turned on again":               {earlier: files + optional, flags: "--raft-tls-required", want: true},
+		"turned on again by the folder": {earlier: files + optional, flags: "--tls-dir .", want: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			enterTLSDir(t)
+			earlier, all, err := resolveFlags(t, c.earlier)
+			if err := errors.Join(err, os.Mkdir("data", 0o700), nodesettings.Save("data", earlier.remembered(all))); err != nil {
+				t.Fatal(err)
+			}
+
+			o, err := parseFlags(t, c.flags)
+
+			if err != nil || o.cluster.RequireTLS != c.want {
+				t.Errorf("TLS is required: %t, want %t; error %v", o.cluster.RequireTLS, c.want, err)
+			}
+		})
 	}
 }
 

@@ -37,8 +37,8 @@ func trustAdd(a *cli.App) *cobra.Command {
 match, the one whose name sorts first applies. See "tesd token create --help"
 for the syntax of --allow.
 
-Warning: anyone can get a token from a public issuer. Always require a claim
-that identifies your repository or group.`,
+Anyone can get a token from GitHub or gitlab.com, so a trust for them needs a
+claim that names your repository or its owner.`,
 		Example: `  tesd trust add github --issuer https://token.actions.githubusercontent.com \
     --claim repository_id=4711 --claim ref=refs/heads/main \
     --allow read --allow 'bump:@harbor/ui'
@@ -97,4 +97,9 @@ func writeTrusts(p *cli.Page, list *client.TrustsResponse) {
 		})
 	}
 	p.Table([]string{"NAME", "ISSUER", "AUDIENCE", "CLAIMS", "ALLOWS", "REGISTRIES", "CREATED"}, rows, "CREATED", "AUDIENCE")
+	for _, t := range list.Trusts {
+		if t.Problem != "" {
+			p.Line(`The trust %s admits nobody: %s. Run "tesd trust remove %[1]s", and add it again.`, t.Name, t.Problem)
+		}
+	}
 }

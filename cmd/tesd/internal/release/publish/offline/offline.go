@@ -28,7 +28,7 @@ func Start() (url string, stop func() error, err error) {
 		ClusterID: hex.EncodeToString(id), Registry: client.DefaultRegistry, Key: []byte(rand.Text() + rand.Text()),
 	})
 	api, err := httpapi.New(httpapi.Config{
-		Node: node, DefaultRegistry: client.DefaultRegistry, Log: hclog.NewNullLogger(), OnlyLocal: true,
+		Node: node, DefaultRegistry: client.DefaultRegistry, Log: hclog.NewNullLogger(),
 		AlarmTimeout: time.Hour, MaxConnections: 100,
 	})
 	if err != nil {

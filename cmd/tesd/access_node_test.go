@@ -1,0 +1,86 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// TestPublicNodeNeedsAToken checks that an open cluster does not stay open when its node becomes
+// public, and that the refusal names a way in that works.
+func TestPublicNodeNeedsAToken(t *testing.T) {
+	t.Parallel()
+	dir, address, raft := t.TempDir(), freeAddress(t), freeAddress(t)
+	env := []string{"TESD_ENDPOINTS=http://" + address}
+	serve := func(more ...string) *running {
+		node := start(t, nil, append([]string{"serve", "--init", "--data-dir", dir, "--http", address, "--raft", raft,
+			"--election-timeout", "100ms", "--http-advertise", "https://n1.example"}, more...)...)
+		node.log.await(t, `"@message":"ready"`)
+		return node
+	}
+
+	// With --insecure, the cluster is open.
+	node := serve("--insecure")
+	tesd(t, env, "create", "app", "1.0.0")
+	node.stop()
+
+	// Without it, a caller needs a token, which --new-admin-token provides.
+	node = serve("--new-admin-token")
+	var told bytes.Buffer
+	code := run(t.Context(), []string{"get", "app"}, env, strings.NewReader(""), &told, &told)
+	if code != cli.ExitNotAllowed || !strings.Contains(told.String(), "--new-admin-token") {
+		t.Errorf("without a token, get exited with %d:\n%s", code, &told)
+	}
+	node.log.await(t, `"admin_added"`)
+
+	// What an administrator grants to anonymous counts.
+	tesd(t, env, "token", "create", "anonymous", "--allow", "read", "--token-file", filepath.Join(dir, "admin-token"))
+	tesd(t, env, "get", "app")
+}
+
+// TestRestartWithoutAQuorum checks that a node which has not applied its log yet shows its status
+// and metrics to the cluster's tokens, and to nobody else.
+func TestRestartWithoutAQuorum(t *testing.T) {
+	testenv.SkipUnlessWide(t)
+	t.Parallel()
+	dir, address := t.TempDir(), freeAddress(t)
+	raft1, raft2 := freeAddress(t), freeAddress(t)
+	serve := func(id, http, raft string) *running {
+		return start(t, nil, "serve", "--node-id", id, "--data-dir", filepath.Join(dir, id), "--http", http, "--raft", raft,
+			"--peers", fmt.Sprintf("n1=%s,n2=%s", raft1, raft2))
+	}
+
+	// Two nodes get a token, revoke anonymous, and stop before they take a snapshot.
+	n1, n2 := serve("n1", address, raft1), serve("n2", freeAddress(t), raft2)
+	n1.log.await(t, `"@message":"ready"`)
+	env := []string{"TESD_ENDPOINTS=http://" + address}
+	admin := strings.TrimSpace(tesd(t, env, "token", "create", "admin", "--allow", "admin"))
+	tesd(t, env, "token", "revoke", "anonymous")
+	n2.stop()
+	n1.stop()
+
+	// One starts again.
+	n1 = serve("n1", address, raft1)
+	n1.log.await(t, `"loaded the data directory".*"snapshot":0,`)
+	tesd(t, append(env, "TESD_TOKEN="+admin), "status")
+	for _, path := range []string{"/cluster", "/metrics"} {
+		for token, want := range map[string]int{"": 401, "made-up": 503, admin: 200} {
+			request, err := http.NewRequestWithContext(t.Context(), "GET", "http://"+address+path, nil)
+			mustDo(t, err)
+			request.Header.Set("Authorization", "Bearer "+token)
+			request.Close = true
+			resp, err := http.DefaultClient.Do(request)
+			mustDo(t, err)
+			resp.Body.Close()
+			if resp.StatusCode != want {
+				t.Errorf("%s with the token %q: got %s, want %d", path, token, resp.Status, want)
+			}
+		}
+	}
+}

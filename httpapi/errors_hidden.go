@@ -1,0 +1,77 @@
+package httpapi
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+)
+
+// A caller who may bump or write, but not read, must not learn about the registry from errors. So
+// this file lists the errors that are safe to tell. Any other keeps only its code and its outcome.
+
+const hiddenReason = "only a token that may also read the registry is told why"
+
+// writesBlindly reports whether the caller was admitted to a write, but may not read the registry.
+func (c *call) writesBlindly() bool {
+	isWrite := c.admittedTo == fsm.VerbBump || c.admittedTo == fsm.VerbWrite
+	return isWrite && c.may(fsm.VerbRead, c.registry) != nil
+}
+
+// isBesideRegistry reports whether the errors with a code are about the caller, the headers or the
+// node, and never about the content of a registry.
+func isBesideRegistry(code client.Code) bool {
+	switch code {
+	case client.CodeUnauthenticated, client.CodeUnsupportedMediaType, client.CodeIdempotencyKeyReused,
+		client.CodeTooManyRequests, client.CodeNoLeader, client.CodeNotReady, client.CodeShuttingDown,
+		client.CodeStorageFull, client.CodeOutcomeUnknown:
+		return true
+	}
+	return code == "" // an internal error, which only the log explains
+}
+
+// withoutState returns what a caller who may not read is told of a failure.
+func (c *call) withoutState(f failure) *failure {
+	namesNoOther := f.entityID == "" || f.entityID == c.entityID
+	f.entityID = ""
+	if f.fromRequest || isBesideRegistry(f.code) || f.code == client.CodeForbidden && namesNoOther {
+		return &f
+	}
+	hidden := &failure{code: f.code, message: "the request was refused; " + hiddenReason}
+	if len(f.details) > 0 { // a path names a part of the request
+		hidden.details = []client.Detail{{Path: f.details[0].Path, Message: hidden.message}}
+	}
+	if f.outcome == client.OutcomeUnknown {
+		return hidden.afterEarlierAttempt()
+	}
+	return hidden
+}
+
+// withoutInherited returns the errors of an entity that has inherited from the registry. Each is
+// explained only if it is also among those of the entity as it was sent.
+func withoutInherited(report, asSent fsm.Report) fsm.Report {
+	for i, finding := range report.Errors {
+		if !slices.Contains(asSent.Errors, finding) {
+			report.Errors[i].Message = fmt.Sprintf("%s; %s", finding.Code, hiddenReason)
+		}
+	}
+	return fsm.Report{Errors: report.Errors}
+}
+
+// preferForbidden returns the error of a write, or the refusal of its caller. The node checks some
+// things before the state machine authorizes a command, and even the code of such an error can show
+// that somebody else's entity exists.
+func (c *call) preferForbidden(cmd command, err error) error {
+	if f := failureOf(err); c.proposed || f.outcome != "" || isBesideRegistry(f.code) {
+		return err
+	}
+	if cmd.dryRun {
+		return cmp.Or(c.may(fsm.VerbRead, c.registry), err)
+	}
+	if refusal := c.s.node.View().AuthorizeCommand(cmd.Command); refusal != nil {
+		return refusal
+	}
+	return err
+}
