@@ -127,3 +127,31 @@ func TestFirstAdminIsCreatedOnce(t *testing.T) {
 		}
 	})
 }
+
+// TestGrantsBeforeTheStateIsLoaded checks that a member does not claim to have no grants while it
+// is still loading its data directory.
+func TestGrantsBeforeTheStateIsLoaded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var config cluster.Config
+		c := clustertest.New(t, 1, func(cfg *cluster.Config) {
+			cfg.Admin = firstAdmin
+			config = *cfg
+		})
+		c.Ready()
+
+		// A second process opens the same stores, but does not run yet.
+		config.RaftListen = "n1:9001"
+		n, err := cluster.Open(config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = n.LoggedGrants()
+		wantError(t, err, cluster.ErrNotReady, "starting")
+
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		if err := n.Run(ended); err != nil {
+			t.Error(err)
+		}
+	})
+}

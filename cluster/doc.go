@@ -11,7 +11,7 @@
 //	snapshots.go                 taking, sending and restoring snapshots
 //	log_reader.go                serving committed entries to a continuous backup
 //	apply.go                     applying committed entries and publishing views
-//	grants.go                    knowing who may do what after a restart, before the log is applied
+//	grants.go                    who may do what after a restart, before the log is applied
 //	health.go                    what a node knows about itself; health_readiness.go has the reasons for not serving
 //	signing.go                   receipt signatures
 //	leases.go                    ending the leases of releases that nobody renews

@@ -77,7 +77,7 @@ func (c *call) authenticate(behind error) error {
 		return err
 	}
 	token := tokenOf(c.r)
-	// Until access control is configured, a token is ignored, because it is probably meant for a proxy.
+	// Until access control is configured, a token is ignored: it is probably meant for a proxy.
 	if token != "" && grants.AccessChanges() > 0 {
 		c.caller, err = c.s.identify(c.r.Context(), grants, token)
 		return err
@@ -183,7 +183,7 @@ func tokenOf(r *http.Request) string {
 	return ""
 }
 
-// identify authenticates a token. If grants does not know the token, identify tries again after a linearizable
+// identify authenticates a token. If grants lacks it, identify tries again after a linearizable
 // read. Anyone can trigger such a read, so only a few may run at once.
 func (s *Server) identify(ctx context.Context, grants fsm.View, token string) (fsm.Caller, error) {
 	caller, err := s.find(ctx, grants, token)

@@ -53,7 +53,7 @@ func (c *call) ownPage(origin string) bool {
 }
 
 // checkHost prevents DNS rebinding, in which a website points its own name at this node and so
-// becomes the node's own page. That cannot work with TLS, a token or a name that nobody can register.
+// becomes the node's own page. TLS prevents that too, and so does a name that nobody can register.
 func (c *call) checkHost() error {
 	if c.r.TLS != nil {
 		return nil

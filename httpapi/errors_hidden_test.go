@@ -26,8 +26,8 @@ func startWithSecrets(t *testing.T) *harness {
 	return h
 }
 
-// TestErrorsWithoutRead checks that a token without read gets the code of an error, but nothing from
-// the registry, also in a replay. A token with read is told the reason.
+// TestErrorsWithoutRead checks that a token without read gets the code of an error, but nothing
+// from the registry, also in a replay. A token with read is told the reason.
 func TestErrorsWithoutRead(t *testing.T) {
 	for _, c := range []struct {
 		name, request, body string

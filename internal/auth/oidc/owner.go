@@ -26,9 +26,9 @@ func CheckOwner(t *fsm.Trust) error {
 	return errors.New("no claim names a whole owner, and anyone can get a token from this issuer; require a claim such as " + example)
 }
 
-// namesOwner reports whether a claim spells out a whole owner before any wildcard. So harbor/* does,
-// but harbor* does not, because it also matches harbor-fans. The claim job_workflow_ref never does,
-// because strangers can call a reusable workflow.
+// namesOwner reports whether a claim spells out a whole owner before any wildcard. So harbor/*
+// does, but harbor* also matches harbor-fans. The claim job_workflow_ref never counts, because
+// strangers can call a reusable workflow.
 func namesOwner(c fsm.Claim) bool {
 	name, pattern := c.Name, c.Glob
 	if name == "sub" { // it begins with another claim, as in repo:harbor@42/ui@4711:ref:refs/heads/main
