@@ -122,6 +122,9 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 	if err := c.may(verb, c.registry); err != nil { // otherwise a read-only caller could fill the log
 		return wire.Result{}, err
 	}
+	if err := c.refuseForbiddenBatch(cmd); err != nil {
+		return wire.Result{}, err
+	}
 	if err := c.refuseOversized(cmd); err != nil {
 		return wire.Result{}, err
 	}

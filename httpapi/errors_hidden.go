@@ -75,3 +75,19 @@ func (c *call) preferForbidden(cmd command, err error) error {
 	}
 	return err
 }
+
+// refuseForbiddenBatch authorizes a batch before the node measures it. That can take seconds, which
+// would show how large the cascade of somebody else's entity is.
+func (c *call) refuseForbiddenBatch(cmd fsm.Command) error {
+	if cmd.Kind() != fsm.KindBatch || c.s.node.View().AuthorizeCommand(cmd) == nil {
+		return nil
+	}
+	view, err := c.s.readNewest(c.r.Context()) // this node may not know of a rename yet
+	if err != nil {
+		return err
+	}
+	if refusal := view.AuthorizeCommand(cmd); refusal != nil {
+		return refusal
+	}
+	return nil
+}

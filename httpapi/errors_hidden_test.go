@@ -106,3 +106,13 @@ func TestForeignEntitiesAreForbiddenFirst(t *testing.T) {
 		}
 	}
 }
+
+// TestForeignBatchIsNotProposed checks that the node itself refuses a batch with a foreign entity.
+func TestForeignBatchIsNotProposed(t *testing.T) {
+	h := startWithSecrets(t)
+	before := h.node.proposals
+	h.post("/version/batch", `{"requests":[{"scope":"patch","entityId":"secret"}]}`, bearer("blind")).wantFailure(403, client.CodeForbidden)
+	if h.node.proposals != before {
+		t.Error("the batch went into the log")
+	}
+}
