@@ -101,3 +101,20 @@ func TestExcludedBrokenFile(t *testing.T) {
 		})
 	}
 }
+
+// TestUnreadableRequirements checks that a file of requirements that cannot be read is an error,
+// since a release would otherwise miss the project's dependencies.
+func TestUnreadableRequirements(t *testing.T) {
+	dir := checkout(t, map[string]string{
+		"pyproject.toml": `project = {name = "fir", version = "1.0.0", dynamic = ["dependencies"]}
+			tool.setuptools.dynamic.dependencies.file = ["requirements.txt", "generated.txt"]`,
+		"requirements.txt": "o\x00a\x00k\x00",
+	})
+
+	w, err := workspace.Load(dir, workspace.Options{})
+	must(t, err)
+
+	if len(w.Errors) != 1 || !strings.Contains(w.Errors[0].Error(), "requirements.txt: starts with a zero byte") {
+		t.Errorf("got the errors %q, want one that names the file and the cause", w.Errors)
+	}
+}

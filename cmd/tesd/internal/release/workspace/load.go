@@ -131,11 +131,11 @@ func (l *loader) parse(name string, required bool) *manifest.Value {
 	return nil
 }
 
-// read returns a file that has no syntax of its own, or nil. It notes why, unless the file is missing.
+// read returns a file that has no syntax of its own, or nil. It reports why, unless the file is missing.
 func (l *loader) read(name string) *manifest.File {
 	f, err := l.dir.Read(name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		l.noteBroken(name, fmt.Errorf("%s: %w", name, err))
+		l.reportBroken(name, fmt.Errorf("%s: %w", name, err))
 	}
 	return f
 }
