@@ -92,7 +92,6 @@ func (f semanticReleaseFile) convertBranches() {
 		f.add(all, all.setting([]string{"main", "master", "*.x"}, "branches"))
 		f.add(all, all.setting("alpha", "publish", "preid", "alpha"))
 		f.add(all, all.setting("beta", "publish", "preid", "beta"))
-		f.listRanges()
 		return
 	}
 	var patterns []string
@@ -126,14 +125,6 @@ func (f semanticReleaseFile) convertBranches() {
 	if patterns != nil {
 		f.add(all, all.setting(patterns, "branches"))
 	}
-	if slices.Contains(patterns, "*.x") || slices.ContainsFunc(patterns, plan.IsMaintenanceBranch) {
-		f.listRanges()
-	}
-}
-
-// listRanges says that tesd does not enforce the range of a maintenance branch.
-func (f semanticReleaseFile) listRanges() {
-	f.unconverted = append(f.unconverted, f.root.file+": a version outside the range of a branch such as 1.x gets a warning, and is not refused")
 }
 
 // convertPrerelease converts a branch such as {"name": "next", "prerelease": "rc"} to

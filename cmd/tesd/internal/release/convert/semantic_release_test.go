@@ -24,15 +24,12 @@ func TestConvertListsAnInvalidReleaserc(t *testing.T) {
 // package that has tags takes its version from them. The default plugins include neither.
 func TestConvertSemanticRelease(t *testing.T) {
 	const usual = `"@semantic-release/changelog", "@semantic-release/npm", "@semantic-release/git", "@semantic-release/github"`
-	const ranges = "a version outside the range of a branch such as 1.x gets a warning, and is not refused"
 	one := map[string]string{"package.json": `{"name": "kelp", "version": "1.0.0"}`}
 	runConversions(t, ".releaserc.json", one, []conversionTest{{
 		name: "defaults",
 		file: `{}`,
 		tags: []string{"v1.1.0"},
 		want: []string{`branches: [main, master, "*.x"]`, "publish.preid.alpha: alpha", "publish.preid.beta: beta", "changelog: false", "version-from: tags"},
-
-		unconverted: []string{ranges},
 	}, {
 		name: "branches",
 		file: `{"plugins": [` + usual + `], "branches": ["+([0-9])?(.{+([0-9]),x}).x", "main", "next", {"name": "beta", "prerelease": true},
@@ -41,7 +38,6 @@ func TestConvertSemanticRelease(t *testing.T) {
 		unconverted: []string{
 			"branches[2] is not converted: tesd has no channels for final versions; to release pre-releases from next, add it to publish.preid",
 			"branches[4].channel has no equivalent", "branches[5].range has no equivalent", "branches[6] is not converted: tesd has no patterns like @(a|b)",
-			ranges,
 		},
 	}, {
 		name: "plugins",
