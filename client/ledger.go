@@ -20,7 +20,7 @@ type RecordedVersion struct {
 	EntityID   string    `json:"entityId" doc:"The entity that has the version. It must exist."`
 	Version    string    `json:"version" doc:"A version that was released elsewhere, and that tesd must not allocate again."`
 	Ref        string    `json:"ref,omitzero" doc:"The git commit or artifact digest, up to 256 bytes."`
-	ReleasedAt time.Time `json:"releasedAt,omitzero" doc:"An RFC 3339 time, a date, or Unix milliseconds. Default: now."`
+	ReleasedAt time.Time `json:"releasedAt,omitzero" doc:"An RFC 3339 time, a date, or Unix milliseconds, at most 24 hours ahead. Default: now."`
 }
 
 // Record marks versions as released. The highest version of each entity becomes current, and nothing cascades.

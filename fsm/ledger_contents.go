@@ -42,6 +42,13 @@ func (l *ledger) hasContents(e *ledgerEntry) bool {
 	return false
 }
 
+// isPinned reports whether any contents have ever named an entity, under any of its ids.
+func (l *ledger) isPinned(id string) bool {
+	return slices.ContainsFunc(l.family(id), func(member string) bool {
+		return l.ordinal(Package{ContentsEcosystem, member}.key()) != 0
+	})
+}
+
 // products returns all ids of the entities that have ever had contents.
 func (l *ledger) products() map[string]bool {
 	ids := make(map[string]bool)

@@ -56,6 +56,10 @@ func (v *violations) keys(m *Machine) (living map[uint32]uint64) {
 		born = k.Born
 		held := ofToken[k.Token]
 		ofToken[k.Token] = keyTally{count: held.count + 1, size: held.size + keySize(&k), newest: k.Born}
+		if k.Saved.repeats() && k.Saved.readsHistory() {
+			count, _ := m.repeatedEnds[k.Registry].Get(k.Revision)
+			v.check(count > 0 && m.hasResult(&k), "the history keeps the transaction of a repeat", n)
+		}
 		if k.Saved == nil {
 			living[k.Registry]++
 			r, _ := m.registries.Get(m.names[k.Registry])

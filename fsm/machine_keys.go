@@ -122,7 +122,8 @@ func (m *Machine) noteScopedKey() {
 //
 //   - Request is the result of [Command.requestHash], and Born is on the age clock.
 //   - Registry is the ordinal of the registry, or noRegistry if that did not exist.
-//   - Revision is that of the transaction, or of the registry if there was none.
+//   - Revision is that of the transaction, or of the registry if there was none. For a [repeat], it
+//     is that of the earlier transaction.
 //   - Saved is nil if the command made a transaction, from which the result is built again.
 type keyEntry = keylog.Entry[savedResult]
 
@@ -154,7 +155,15 @@ const noRegistry = ^uint32(0)
 type savedResult struct {
 	refusal *Refusal // nil if the command succeeded without a change
 	version string   // of the entity, after such a put
+	repeat  *repeat  // nil unless the command found its work already done
 }
+
+// The forms of an encoded savedResult.
+const (
+	savedSuccess = 0
+	savedRefusal = 1
+	savedRepeat  = 2 // from repeatsKeepTheirKeys on
+)
 
 func (r *savedResult) refused() bool { return r != nil && r.refusal != nil }
 
@@ -164,10 +173,15 @@ func (r *savedResult) encode(e *codec.Encoder, withMessages bool) {
 	if r == nil {
 		return
 	}
-	e.Bool(r.refusal != nil)
-	if r.refusal != nil {
+	switch {
+	case r.refusal != nil:
+		e.Byte(savedRefusal)
 		r.refusal.encode(e, withMessages)
-	} else {
+	case r.repeat != nil:
+		e.Byte(savedRepeat)
+		encodeChanges(e, r.repeat.allocated, allocatedHasCauses)
+	default:
+		e.Byte(savedSuccess)
 		e.String(r.version)
 	}
 }
@@ -176,10 +190,16 @@ func decodeSavedResult(d *codec.Decoder) *savedResult {
 	if isSaved := d.Bool(); !isSaved {
 		return nil
 	}
-	if isRefused := d.Bool(); isRefused {
+	switch d.Byte() {
+	case savedSuccess:
+		return &savedResult{version: d.String()}
+	case savedRefusal:
 		return &savedResult{refusal: decodeRefusal(d)}
+	case savedRepeat:
+		return &savedResult{repeat: &repeat{allocated: decodeChanges(d, allocatedHasCauses)}}
 	}
-	return &savedResult{version: d.String()}
+	d.Fail()
+	return nil
 }
 
 // hashKey returns what an entry adds to the state hash.
@@ -214,7 +234,7 @@ func (m *Machine) remember(name keyName, isScoped bool, requestHash [16]byte, c 
 	switch {
 	case succeeded && c.Kind() == KindReserve:
 		m.keepReservationKey(name, requestHash, c.Registry, result.Revision)
-	case succeeded && result.Replayed: // the reservation or the ledger remembers the result, as for a bump with Once
+	case succeeded && result.Replayed && !m.has(repeatsKeepTheirKeys):
 	case !succeeded && !refusal.kept(): // the caller may retry with the same key
 	case !registryExists && m.has(keysBelongToRegistries):
 		// Only a scoped name can tie the key to a registry that does not exist. It does not raise the level of backups,
@@ -238,6 +258,8 @@ func (m *Machine) keepKey(name keyName, requestHash [16]byte, c *Command, result
 	switch {
 	case refusal != nil:
 		k.Saved = &savedResult{refusal: refusal.slim(c)}
+	case result.Replayed:
+		k.Saved = &savedResult{repeat: &repeat{allocated: result.Allocated}}
 	case result.Transaction == nil && len(result.Entities) == 1: // a put that changed nothing
 		k.Saved = &savedResult{version: result.Entities[0].CurrentVersion}
 	case result.Transaction == nil:
@@ -263,6 +285,7 @@ func (m *Machine) addKey(k keyEntry) {
 	held, _ := m.keysOf.Get(k.Token)
 	m.keysOf.Set(k.Token, keyTally{count: held.count + 1, size: held.size + keySize(&k), newest: k.Born})
 	m.keys.Append(k)
+	m.countRepeat(&k, +1)
 	m.sum.Add(hashKey(&k))
 	m.size += keySize(&k)
 }
@@ -286,6 +309,7 @@ func (m *Machine) expireKey() bool {
 	m.sum.Sub(hashKey(&k))
 	m.size -= keySize(&k)
 	delete(m.keyNumbers, k.Name)
+	m.countRepeat(&k, -1)
 	if held, _ := m.keysOf.Get(k.Token); held.count > 1 {
 		m.keysOf.Set(k.Token, keyTally{count: held.count - 1, size: held.size - keySize(&k), newest: held.newest})
 	} else {
@@ -309,7 +333,10 @@ func (m *Machine) replay(c *Command, number uint64, requestHash [16]byte) (Resul
 	if r.deleted && c.Kind() != kindDeleteRegistry { // the result is gone with the history; only the deletion can be repeated
 		return Result{}, refuseDeleted()
 	}
-	if k.Saved != nil { // the command succeeded without a transaction
+	if k.Saved.repeats() && !k.Saved.readsHistory() {
+		return r.replayOnce(&k)
+	}
+	if !k.Saved.readsHistory() { // the command succeeded without a transaction
 		if put, ok := c.Op.(Put); ok {
 			put.Entity.CurrentVersion = k.Saved.version
 			result.Entities = []Entity{r.inherit(put.Entity)}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/grow"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
@@ -370,4 +371,44 @@ func TestMemoryOfBatch(t *testing.T) {
 	if took := after.TotalAlloc - before.TotalAlloc; took > 3*uint64(result) {
 		t.Errorf("the plan took %d bytes, and has %d", took, result)
 	}
+}
+
+// TestSearchForCircleIsBounded checks that a long circle is found, and that contents with too many
+// nested pins are refused for an earlier version, but never block a new release.
+func TestSearchForCircleIsBounded(t *testing.T) {
+	testenv.SkipUnlessWide(t)
+	g := grow.New(t, fsm.New(), keepAll)
+	create := func(id string) fsm.EntityVersion {
+		g.Do(grow.Registry, noKey, fsm.Put{Entity: plainEntity(id, "1.0.0")})
+		return fsm.EntityVersion{EntityID: id, Version: "1.0.0"}
+	}
+	fill := func(v fsm.EntityVersion, pins ...fsm.EntityVersion) fsm.Op {
+		return fsm.SetContents{EntityID: v.EntityID, Version: v.Version, Ref: "c", Contents: pins}
+	}
+	refusalOf := func(op fsm.Op) string {
+		return fmt.Sprint(g.Try(fsm.Command{Registry: grow.Registry, Actor: "anonymous", Op: op}).Refusal)
+	}
+
+	// The parts form a chain, and each of 101 products contains all of them.
+	var parts, products fsm.Contents
+	for i := range fsm.MaxRequirements {
+		parts = append(parts, create(fmt.Sprint("part", i)))
+		if i > 0 {
+			g.Do(grow.Registry, noKey, fill(parts[i], parts[i-1]))
+		}
+	}
+	for i := range 101 {
+		products = append(products, create(fmt.Sprint("product", i)))
+		g.Do(grow.Registry, noKey, fill(products[i], parts...))
+	}
+	suite := create("suite")
+	g.Do(grow.Registry, noKey, fill(create("box"), suite))
+
+	if got := refusalOf(fill(parts[0], parts[len(parts)-1])); !strings.Contains(got, "would contain itself") {
+		t.Errorf("closing the chain gives %s", got)
+	}
+	if got := refusalOf(fill(suite, products...)); !strings.Contains(got, "too many nested pins") {
+		t.Errorf("contents with all products give %s", got)
+	}
+	g.Do(grow.Registry, noKey, fsm.Bump{EntityID: "suite", Scope: fsm.Minor, Ref: "c", Contents: &products})
 }

@@ -5,9 +5,15 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
+	"flag"
 	"fmt"
 	"io/fs"
+	"maps"
+	"os"
 	"path"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,9 +25,9 @@ import (
 type historyTest func(t *testing.T, read func(name string) []byte)
 
 // forEachReleasedHistory runs test on the histories of the releases 8bf4fea (level 5), 7c0d1d6 (level 6),
-// 927ed27 (level 7), af54249 (level 8) and 9be915e3 (level 9).
+// 927ed27 (level 7), af54249 (level 8), 9be915e3 (level 9) and 0.12.0 (level 10).
 func forEachReleasedHistory(t *testing.T, test historyTest) {
-	for _, level := range []string{"level-5", "level-6", "level-7", "level-8", "level-9"} {
+	for _, level := range []string{"level-5", "level-6", "level-7", "level-8", "level-9", "level-10"} {
 		t.Run(level, func(t *testing.T) { forEachHistory(t, level, test) })
 	}
 }
@@ -35,6 +41,7 @@ func forEachReleasedHistory(t *testing.T, test historyTest) {
 //	backup    the same state as a backup; from level 8 on
 //
 // The history "kept" of level 9 is not random, because random ones rarely revert a pinned or recorded version with Reuse.
+// From level 10 on, [TestRecordHistories] writes the archive.
 func forEachHistory(t *testing.T, level string, test historyTest) {
 	archive, err := zip.OpenReader(path.Join("testdata", level, "histories.zip"))
 	if err != nil {
@@ -62,6 +69,72 @@ func forEachHistory(t *testing.T, level string, test historyTest) {
 func resultLine(m *fsm.Machine, results string) string {
 	sum, state := sha256.Sum256([]byte(results)), m.StateHash()
 	return fmt.Sprintf("%d results %x state %x", m.View().Index(), sum[:3], state[:3])
+}
+
+var record = flag.Bool("record", false, "write the histories of the highest level, until that is released")
+
+// TestRecordHistories writes the archive of the highest level, if -record is set. Random histories
+// rarely meet a special rule, so the archive also has the log of each script that reaches the level.
+func TestRecordHistories(t *testing.T) {
+	if !*record {
+		t.Skip("needs -record")
+	}
+	var file bytes.Buffer
+	archive := zip.NewWriter(&file)
+	for seed, found := uint64(0), 0; found < 3; seed++ {
+		var log []fsm.Entry
+		m := fsm.New()
+		seededDice(seed).runLog(m, 1000, func(s step, _ fsm.View, _ fsm.Result) { log = append(log, s.entry()) })
+		if m.View().Level() == fsm.MaxLevel {
+			addHistory(t, archive, fmt.Sprint(seed), log)
+			found++
+		}
+	}
+	scripts, _ := filepath.Glob("testdata/*.txt")
+	for _, script := range scripts {
+		s := newStage(t)
+		for _, b := range readScript(t, string(readFile(t, script))) {
+			for _, directive := range b.directives {
+				s.run(directive)
+			}
+		}
+		if s.machine.View().Level() == fsm.MaxLevel {
+			addHistory(t, archive, strings.TrimSuffix(filepath.Base(script), ".txt"), s.log)
+		}
+	}
+	dir := fmt.Sprint("testdata/level-", fsm.MaxLevel)
+	err := errors.Join(archive.Close(), os.MkdirAll(dir, 0o755), os.WriteFile(dir+"/histories.zip", file.Bytes(), 0o644))
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// addHistory applies a log, and adds the files that [forEachHistory] describes.
+func addHistory(t *testing.T, archive *zip.Writer, dir string, entries []fsm.Entry) {
+	var log, results []byte
+	m := fsm.New()
+	for _, entry := range entries {
+		encoded := encodeEntry(t, entry)
+		log = append(binary.AppendUvarint(log, uint64(len(encoded))), encoded...)
+		text := applyText(m, throughCodec(t, entry))
+		if len(entry.Commands) > 0 {
+			results = fmt.Appendln(results, resultLine(m, text))
+		}
+	}
+	var backup bytes.Buffer
+	if _, err := m.View().WriteTo(&backup); err != nil {
+		t.Fatal(err)
+	}
+	files := map[string][]byte{"log": log, "results": results, "snapshot": snapshot(t, m.View()), "backup": backup.Bytes()}
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		w, err := archive.Create(path.Join(dir, name))
+		if err == nil {
+			_, err = w.Write(files[name])
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // TestReleasedLogs checks that the logs of each release still give the recorded results and states, and are encoded to
@@ -119,7 +192,7 @@ func TestReleasedSnapshots(t *testing.T) {
 // A case is a directory in testdata/LEVEL/histories.zip, with a backup and a snapshot that an earlier release wrote of one state.
 // Each of the two is restored and written as a backup, which must equal the stored one byte for byte.
 func TestReleasedBackups(t *testing.T) {
-	for _, level := range []string{"level-8", "level-9"} {
+	for _, level := range []string{"level-8", "level-9", "level-10"} {
 		t.Run(level, func(t *testing.T) { forEachHistory(t, level, testReleasedBackup) })
 	}
 }

@@ -36,6 +36,7 @@ func (m *Machine) dropKeys(drop func(*keyEntry) bool) {
 	m.keys = keylog.StartAt[savedResult](old.Oldest())
 	m.keyNumbers = make(map[keyName]uint64)
 	m.keysOf = tree.New[keyToken, keyTally]()
+	clear(m.repeatedEnds)
 	living := make(map[uint32]uint64) // by the ordinal of the registry
 	for n := old.Oldest(); n < old.End(); n++ {
 		k := old.At(n)

@@ -123,5 +123,8 @@ func (u *Undo) dropClosedKeys(m *Machine) {
 	if len(u.closed) == 0 {
 		return
 	}
-	m.dropKeys(func(k *keyEntry) bool { return k.Saved == nil && u.closed[transactionName{k.Registry, k.Revision}] })
+	m.dropKeys(func(k *keyEntry) bool {
+		namesTransaction := k.Saved == nil || k.Saved.repeats()
+		return namesTransaction && u.closed[transactionName{k.Registry, k.Revision}]
+	})
 }

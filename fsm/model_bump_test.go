@@ -2,6 +2,7 @@ package fsm_test
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -26,6 +27,7 @@ type modelUnit struct {
 	members     []string
 	named       bool
 	exact, from string
+	written     string // from, as the request has it
 	fromLine    bool
 	follower    bool // it moves because of a dependency
 }
@@ -130,6 +132,7 @@ func (b *modelBump) addTarget(t fsm.Target) fsm.Code {
 	if partial, _ := regexp.MatchString(`^v?\d+(\.\d+)?$`, t.From); partial && e.Scheme == "" && t.Version == "" && !b.allocated(e.ID, t.From) {
 		return fsm.CodeInvalidRequest
 	}
+	written := t.From
 	if strings.HasSuffix(t.From, ".x") {
 		if t.From, u.fromLine = b.highestRelease(u.members, numbers(t.From), numbers(t.From)), true; t.From == "" {
 			return fsm.CodeLineNotFound
@@ -138,7 +141,7 @@ func (b *modelBump) addTarget(t fsm.Target) fsm.Code {
 	if from, ok := b.read(e.ID, t.From); t.From != "" && !ok {
 		return fsm.CodeInvalidRequest
 	} else if u.from == "" || b.compare(e.ID, from, u.from) > 0 {
-		u.from = from
+		u.from, u.written = from, written
 	}
 	step := modelStep{t.Scope, t.Preid}
 	switch exact, ok := b.read(e.ID, t.Version); {
@@ -278,6 +281,9 @@ func (b *modelBump) decide(id string, step modelStep) outcome {
 	if code == "" && b.horizons != nil && slices.ContainsFunc(u.members, func(id string) bool { return b.mayBeLost(id, next) }) {
 		code = fsm.CodeVersionTaken
 	}
+	if code == "" && b.level >= fsm.GuardLevel && b.entities[id].Scheme == "numeric" && u.from != "" && u.exact == "" {
+		next, code = b.checkNumeric(u, step, next)
+	}
 	if code != "" {
 		return outcome{Code: code, EntityID: id, Actual: next}
 	}
@@ -310,7 +316,7 @@ func (b *modelBump) choose(e fsm.Entity, u *modelUnit, step modelStep) (string, 
 	if u.fromLine || b.compare(e.ID, base, current) < 0 {
 		now = 0 // a calendar version stays in its period
 	}
-	next, code := nextFree(e.Scheme, base, step.in(e.Scheme), now, taken)
+	next, code := nextFree(e.Scheme, b.endOfLine(e, u, base, step), step.in(e.Scheme), now, taken)
 	if code != "" {
 		return base, code
 	} else if b.compare(e.ID, next, base) <= 0 {
@@ -321,6 +327,60 @@ func (b *modelBump) choose(e fsm.Entity, u *modelUnit, step modelStep) (string, 
 		if b.highestRelease(u.members, line(b.parse(e.ID, first), depth), line(b.parse(e.ID, next), depth)) != "" {
 			return first, fsm.CodeVersionTaken
 		}
+	}
+	return next, ""
+}
+
+// endOfLine returns what a step really counts from. A hotfix that raises the last number continues
+// after the highest release of its line.
+func (b *modelBump) endOfLine(e fsm.Entity, u *modelUnit, base string, step modelStep) string {
+	if u.from == "" || b.level < fsm.GuardLevel {
+		return base
+	}
+	from, scope := b.parse(e.ID, base), step.in(e.Scheme).scope
+	if hasPrereleases(e.Scheme) {
+		continuesPre := from.IsPrerelease() && (scope == fsm.Prerelease || scope == fsm.Release)
+		highest := b.highestRelease(u.members, line(from, 2), line(from, 2))
+		if step.depth() < 3 || continuesPre || highest == "" || b.compare(e.ID, highest, base) <= 0 {
+			return base
+		}
+		return fmt.Sprintf("%d.%d.%d", from.Part(0), from.Part(1), b.parse(e.ID, highest).Part(2))
+	}
+	last := len(numbers(base)) - 1
+	if e.Scheme != monthly && (e.Scheme != "numeric" || scope != fsm.Next && (scope != fsm.Patch || last > 2)) {
+		return base
+	}
+	highest := b.highestRelease(u.members, line(from, last), line(from, last))
+	if highest == "" {
+		return base
+	}
+	return base[:strings.LastIndex(base, ".")+1] + decimal(max(from.Part(last), b.parse(e.ID, highest).Part(last)))
+}
+
+// checkNumeric returns next, and a code if a numeric hotfix would leave its line.
+func (b *modelBump) checkNumeric(u *modelUnit, step modelStep, next string) (string, fsm.Code) {
+	id, isLine := u.members[0], strings.HasSuffix(u.written, ".x")
+	from, length := b.parse(id, u.from), len(numbers(u.from))
+	longest, hasFrom, passes := "", false, false
+	for _, e := range b.ledger {
+		v := b.parse(id, e.Version)
+		if e.lost || v.IsPrerelease() || !slices.ContainsFunc(u.members, func(member string) bool { return b.same(member, e.EntityID) }) {
+			continue
+		}
+		if !e.pending() && slices.Equal(line(v, length), line(from, length)) {
+			hasFrom = hasFrom || v.Compare(from) == 0 && strings.Count(e.Version, ".") < length
+			if longest == "" || b.compare(id, e.Version, longest) > 0 {
+				longest = e.Version
+			}
+		}
+		isBetween := slices.Compare(line(from, 3), line(v, 3)) < 0 && slices.Compare(line(v, 3), line(b.parse(id, next), 3)) <= 0
+		passes = passes || isBetween && (e.State == fsm.VersionReleased || e.State == fsm.VersionReserved)
+	}
+	switch {
+	case !isLine && !hasFrom && strings.Count(longest, ".") >= length:
+		return "", fsm.CodeInvalidRequest
+	case step.scope == fsm.Patch && length == 4 && passes && (!isLine || len(numbers(u.written)) > 2):
+		return next, fsm.CodeVersionTaken
 	}
 	return next, ""
 }

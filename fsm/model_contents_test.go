@@ -76,6 +76,21 @@ func (r *modelRegistry) pin(product string, pins fsm.Contents) (requires []fsm.R
 	return requires
 }
 
+// isCircle reports whether requirements are refused because their pins lead to a version.
+func (r *modelRegistry) isCircle(id, text string, requires []fsm.Requirement) bool {
+	goal, seen := r.find(id, text), make(map[*modelEntry]bool)
+	var leadsThere func(fsm.Requirement) bool
+	leadsThere = func(pin fsm.Requirement) bool {
+		e := r.find(pin.Name, pin.Range)
+		if pin.Ecosystem != "tesd" || e == nil || seen[e] {
+			return false
+		}
+		seen[e] = true
+		return e == goal || e.details != nil && slices.ContainsFunc(e.details.Requires, leadsThere)
+	}
+	return r.level >= fsm.GuardLevel && slices.ContainsFunc(requires, leadsThere)
+}
+
 func (r *modelRegistry) bumpWithContents(b fsm.Bump) outcome {
 	if b.Contents == nil {
 		return r.bump(b)
@@ -85,7 +100,7 @@ func (r *modelRegistry) bumpWithContents(b fsm.Bump) outcome {
 	if o.Code != "" {
 		return o
 	}
-	if requires == nil {
+	if requires == nil || r.isCircle(b.EntityID, o.Allocated[0].NewVersion, requires) {
 		return outcome{Code: fsm.CodeInvalidRequest}
 	}
 	r.find(b.EntityID, o.Allocated[0].NewVersion).details = &fsm.Details{Commit: b.Ref, Requires: requires}
@@ -110,6 +125,9 @@ func (r *modelRegistry) setContents(op fsm.SetContents) outcome {
 	details := *cmp.Or(e.details, &fsm.Details{Commit: op.Ref})
 	if maps.Equal(asSet(details.Requires), asSet(requires)) {
 		return outcome{}
+	}
+	if r.isCircle(op.EntityID, e.Version, requires) {
+		return outcome{Code: fsm.CodeInvalidRequest}
 	}
 	reserved, exists := r.reservations[op.Reservation]
 	awaitsCommit := exists && reserved.state != fsm.Committed && reserved.state != fsm.Freed

@@ -19,7 +19,7 @@ func (d dice) releaseCommand(view fsm.View) fsm.Command {
 	case view.Level() < 5:
 		return fsm.Command{Op: fsm.Upgrade{Level: pick[uint64](d, fsm.MaxLevel, 5)}}
 	case view.Level() < fsm.MaxLevel && d.rarely(25):
-		return fsm.Command{Op: fsm.Upgrade{Level: pick[uint64](d, fsm.MaxLevel, fsm.MaxLevel, fsm.ReleaseLevel, fsm.LedgerLevel)}}
+		return fsm.Command{Op: fsm.Upgrade{Level: pick[uint64](d, fsm.MaxLevel, fsm.MaxLevel, fsm.ProductLevel, fsm.ReleaseLevel, fsm.LedgerLevel)}}
 	case len(view.Grants()) == 0:
 		rules := []fsm.Rule{{Verb: fsm.VerbBump, Entities: "?"}, {Verb: fsm.VerbWrite, Entities: "?"}}
 		return fsm.Command{Actor: "ci", Op: fsm.AllowAccess{Grant: fsm.Grant{Name: "team", Rules: rules, Secret: fsm.Hash{2}}}}

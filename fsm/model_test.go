@@ -69,6 +69,7 @@ type modelKey struct {
 	born     int64
 	answer   outcome
 	reserves bool // the key lives as long as its reservation
+	repeats  bool // the command found its work already done
 
 	registryExisted bool
 }
@@ -143,7 +144,7 @@ func (m *model) advance(stamp int64) {
 			continue
 		}
 		delete(m.keys, name)
-		if r := m.registries[k.registry]; r != nil && k.answer.Kind != "" {
+		if r := m.registries[k.registry]; r != nil && k.answer.Kind != "" && !k.repeats {
 			r.released = max(r.released, k.answer.Revision)
 		}
 	}
@@ -225,6 +226,12 @@ func (m *model) executeOnce(c fsm.Command) outcome {
 				return outcome{Code: fsm.CodeReverted, EntityID: c.EntityID(), Actual: decimal(revision), Replayed: true}
 			}
 		}
+		if k.repeats && k.answer.Kind == "" { // a bump with Once
+			e := m.registries[k.registry].find(c.EntityID(), k.answer.Allocated[0].NewVersion)
+			if e == nil || e.Revision != k.answer.Revision || e.State != fsm.VersionReleased {
+				return outcome{Code: fsm.CodeReverted, EntityID: c.EntityID(), Actual: decimal(k.answer.Revision), Replayed: true}
+			}
+		}
 		return k.answer
 	}
 	answer := m.execute(c)
@@ -233,12 +240,12 @@ func (m *model) executeOnce(c fsm.Command) outcome {
 		fsm.CodeCompacted, fsm.CodeReservationShared, fsm.CodeRegistryFrozen, fsm.CodeOtherRepository, fsm.CodeBranchBusy, fsm.CodePlanOutdated, fsm.CodeTreeMismatch,
 	}, answer.Code) ||
 		answer.Code == fsm.CodeInvalidRequest && !put
-	if !answer.Replayed && !forgotten {
+	if (!answer.Replayed || m.level >= fsm.GuardLevel) && !forgotten {
 		exists := m.registries[c.Registry] != nil || slices.Contains(m.deleted, c.Registry)
 		if !exists && m.level >= 8 {
 			name = c.Registry + "\n" + c.Key
 		}
-		m.keys[name] = modelKey{c.Registry, request, m.age, answer, answer.Kind == "reserve", exists}
+		m.keys[name] = modelKey{c.Registry, request, m.age, answer, answer.Kind == "reserve", answer.Replayed, exists}
 	}
 	return answer
 }
@@ -327,7 +334,9 @@ func (m *model) trim(id string, r *modelRegistry) {
 	oldest := r.revision() - m.cluster.HistoryKeep + 1
 	loose := oldest
 	for _, k := range m.keys {
-		if k.registry == id && k.answer.Kind != "" && !k.reserves {
+		if k.registry == id && k.answer.Kind != "" && k.repeats {
+			oldest, loose = min(oldest, k.answer.Revision), min(loose, k.answer.Revision)
+		} else if k.registry == id && k.answer.Kind != "" && !k.reserves {
 			oldest, loose = min(oldest, k.answer.Revision), min(loose, r.released+1)
 		}
 	}

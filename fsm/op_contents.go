@@ -174,32 +174,44 @@ func (r *registry) sameContents(a, b Contents) bool {
 }
 
 // resolve returns the version and its new contents, which are nil if it already has them.
-func (op SetContents) resolve(r *registry) (ledgerEntry, Contents, *Refusal) {
-	e := r.findNamed(op.version())
+func (op SetContents) resolve(view Registry) (namedRelease, Contents, *Refusal) {
+	r, named := view.registry, view.namedRelease(op.version(), op.Ref)
+	e := named.original()
 	s := r.slot(op.EntityID)
 	switch {
 	case s == nil:
-		return e, nil, refuseEntity(CodeEntityNotFound, op.EntityID)
+		return named, nil, refuseEntity(CodeEntityNotFound, op.EntityID)
 	case op.Reservation != 0 && op.Reservation != e.reservation:
-		return e, nil, refuseField(s, "reservation", fmt.Errorf("reservation %d does not have version %s", op.Reservation, quoteShort(op.Version)))
+		return named, nil, refuseField(s, "reservation", fmt.Errorf("reservation %d does not have version %s", op.Reservation, quoteShort(op.Version)))
 	case op.Reservation == 0 && e.pending():
-		return e, nil, refuseField(s, "version", fmt.Errorf("%s has not been released", quoteShort(op.Version)))
+		return named, nil, refuseField(s, "version", fmt.Errorf("%s has not been released", quoteShort(op.Version)))
 	}
 	list, refusal := op.Contents.resolve(r, op.EntityID)
 	stored := r.ledger.contents(&e)
 	if refusal != nil || r.sameContents(stored, list) {
-		return e, nil, refusal
+		return named, nil, refusal
+	}
+	if view.state.has(circlesAreRefused) && r.ledger.isPinned(op.EntityID) {
+		if err := r.findCircle([]filling{{op.version(), op.Contents}}); err != nil {
+			return named, nil, refuseField(s, "contents", err)
+		}
 	}
 	reserved := r.holds.reservation(op.Reservation)
 	rerunMayReplace := reserved != nil && !reserved.final() && !e.corrected
-	if e.pending() || rerunMayReplace || e.details.commit == "" || op.Replace {
-		return e, list, nil
+	isRerun := e.pending() || rerunMayReplace && !op.Replace
+	if !isRerun && view.state.checks(contentsStayWithRelease) {
+		if refusal := named.checkAmbiguity(); refusal != nil {
+			return named, nil, refusal
+		}
+	}
+	if isRerun || e.details.commit == "" || op.Replace {
+		return named, list, nil
 	}
 	has := "other contents"
 	if stored == nil {
 		has = "details without contents"
 	}
-	return e, nil, refuseVersion(CodeVersionTaken, op.EntityID, e.text).
+	return named, nil, refuseVersion(CodeVersionTaken, op.EntityID, e.text).
 		because("%s already has %s: to correct that, record them with --replace and --reason", op.version().name(), has)
 }
 
@@ -211,15 +223,15 @@ func (SetContents) planOf(r *registry, e *ledgerEntry) *Plan {
 }
 
 func (op SetContents) plan(r Registry) (*Plan, *Refusal) {
-	e, list, refusal := op.resolve(r.registry)
+	named, list, refusal := op.resolve(r)
 	if list == nil {
 		return &Plan{}, refusal
 	}
-	return op.planOf(r.registry, &e), nil
+	return op.planOf(r.registry, &named.entry), nil
 }
 
 func (op SetContents) execute(d *draft) (Result, *Refusal) {
-	e, list, refusal := op.resolve(d.r)
+	named, list, refusal := op.resolve(d.view())
 	if refusal != nil {
 		return Result{}, refusal
 	}
@@ -229,15 +241,13 @@ func (op SetContents) execute(d *draft) (Result, *Refusal) {
 	d.begin()
 	d.r.ledger.noteContentsSet(d.t.Revision)
 	// A copy under another id gets the contents too, or it would count as a release of its own from now on.
-	for _, entry := range d.r.findAll(e.id, e.text) {
-		if entry.is(&e) || !entry.pending() && d.r.ledger.sameRelease(&entry, &e) {
-			if op.Replace && !entry.pending() {
-				entry.corrected = true
-			}
-			d.r.storeContents(entry, op.Ref, list)
+	for _, entry := range named.copies() {
+		if op.Replace && !entry.pending() {
+			entry.corrected = true
 		}
+		d.r.storeContents(entry, op.Ref, list)
 	}
-	return d.commitPlan(op.planOf(d.r, &e)), nil
+	return d.commitPlan(op.planOf(d.r, &named.entry)), nil
 }
 
 // storeContentsOf gives the contents of a bump or a reservation to the version that the transaction has just entered into the

@@ -163,7 +163,7 @@ func (p *planner) countFrom(u *unit, from, path string) *Refusal {
 		return refuseField(s, path+"from", err)
 	}
 	if base.Compare(u.from) > 0 {
-		u.from = base
+		u.from, u.fromText, u.fromPath = base, from, path+"from"
 	}
 	return nil
 }

@@ -20,6 +20,7 @@ type stage struct {
 	out     strings.Builder
 	words   []string          // of the directive that have not been read
 	tokens  map[string]uint64 // the grants of those that were allowed last, by name
+	log     []fsm.Entry       // all that were applied
 }
 
 const scriptStart = 1_700_000_000_000
@@ -115,6 +116,7 @@ func (s *stage) apply(commands ...fsm.Command) {
 
 func (s *stage) applyEntry(entry fsm.Entry) {
 	s.index++
+	s.log = append(s.log, entry)
 	for _, result := range s.machine.Apply(s.index, entry) {
 		s.answer(result)
 	}

@@ -532,6 +532,9 @@ func (s *snapshotReader) keys(d *codec.Decoder) error {
 		if _, twice := m.keyNumbers[k.Name]; twice {
 			return errors.New("an idempotency key is duplicated")
 		}
+		if k.Saved.repeats() && !m.has(repeatsKeepTheirKeys) {
+			return errors.New("an idempotency key needs a higher level")
+		}
 		hasRegistry := uint64(k.Registry) < uint64(len(m.names))
 		if !hasRegistry && k.Registry != noRegistry {
 			return errors.New("an idempotency key belongs to an unknown registry")
@@ -553,11 +556,11 @@ func (m *Machine) hasResult(k *keyEntry) bool {
 	if !ok {
 		return false
 	}
-	if k.Saved != nil || r.deleted { // a replay reads no transaction
+	if !k.Saved.readsHistory() || r.deleted { // a replay reads no transaction
 		return true
 	}
 	isInHistory := k.Revision >= r.oldest && k.Revision <= r.revision
-	return isInHistory && k.Revision > r.keys.floor
+	return isInHistory && (k.Saved.repeats() || k.Revision > r.keys.floor)
 }
 
 // end checks that nothing is missing, and that the state has the hash that its writer had.

@@ -52,13 +52,16 @@ func (v *catalogRelease) line() []string {
 
 func newCatalog(t *testing.T, seed uint64) *catalog {
 	d := seededDice(seed)
-	c := &catalog{Grower: grow.New(t, fsm.New(), pick[uint64](d, 0, 5)), dice: d}
+	c := &catalog{Grower: grow.NewAt(t, fsm.New(), pick[uint64](d, 0, 5), fsm.ProductLevel), dice: d}
 	for n := range c.ids {
 		c.ids[n] = []string{fmt.Sprint(n, "-0")}
 		c.add(n, fsm.Put{Entity: plainEntity(c.ids[n][0], "1.0.0")})
 	}
-	for range 90 {
-		c.step()
+	for i := range 110 {
+		if i == 80 { // the circles that exist by now must stay readable and correctable
+			c.Try(fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}})
+		}
+		c.step(t)
 	}
 	return c
 }
@@ -80,7 +83,7 @@ func (c *catalog) add(entity int, op fsm.Op) *catalogRelease {
 }
 
 // step releases, corrects or renames an entity. The first four are products, which can contain each other.
-func (c *catalog) step() {
+func (c *catalog) step(t *testing.T) {
 	d := c.dice
 	n := d(len(c.ids))
 	id, earlier := c.ids[n][len(c.ids[n])-1], pick(d, c.of(n)...)
@@ -100,7 +103,13 @@ func (c *catalog) step() {
 		c.ids[n] = append(c.ids[n], e.ID)
 	case pins != nil && d.rarely(2):
 		op := fsm.SetContents{EntityID: id, Version: earlier.Version, Ref: "c", Contents: contents, Replace: true, Reason: "wrong"}
-		if c.Do(grow.Registry, noKey, op).Transaction != nil {
+		result := c.Try(fsm.Command{Registry: grow.Registry, Actor: "anonymous", Op: op})
+		isNew := !slices.EqualFunc(pins, earlier.pins, func(a, b catalogPin) bool { return a.catalogRelease == b.catalogRelease })
+		isCircle := (&catalogRelease{pins: pins}).inside(map[*catalogRelease]bool{})[earlier]
+		if want := isNew && isCircle && c.Machine.View().Level() >= fsm.GuardLevel; want != (result.Refusal != nil) {
+			t.Fatalf("%+v has the refusal %v, but whether it needs one is %t", op, result.Refusal, want)
+		}
+		if result.Transaction != nil {
 			earlier.pins = pins
 		}
 	default:

@@ -95,15 +95,13 @@ func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 	if err := c.holdChanges(view, cmd); err != nil {
 		return wire.Result{}, err
 	}
-	if refusal := view.CheckCorrection(asPlanned(cmd)); refusal != nil {
+	now := view.WithTime(c.s.now().UnixMilli()).WithContext(c.r.Context())
+	if refusal := now.Precheck(asPlanned(cmd)); refusal != nil {
 		return wire.Result{}, refusal
 	}
-	plan, refusal := view.WithTime(c.s.now().UnixMilli()).WithContext(c.r.Context()).Plan(cmd)
+	plan, refusal := now.Plan(cmd)
 	if refusal != nil {
 		return wire.Result{}, c.withHotfixAdvice(refusal)
-	}
-	if err := c.checkNumericSteps(view, cmd, &plan); err != nil {
-		return wire.Result{}, err
 	}
 	done := wire.Result{
 		Kind: cmd.Kind(), DryRun: true, Registry: cmd.Registry, Revision: plan.Revision,
@@ -134,15 +132,12 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 	if err := c.refuseCostlyBatch(cmd); err != nil {
 		return wire.Result{}, err
 	}
-	if err := c.refuseAmbiguousCorrection(cmd); err != nil {
-		return wire.Result{}, err
-	}
-	if err := c.refuseNumericSteps(cmd); err != nil {
+	if err := c.precheck(cmd); err != nil {
 		return wire.Result{}, err
 	}
 	result, err := c.propose(cmd)
 	if err != nil {
-		return wire.Result{}, c.withHotfixAdvice(c.withoutHarmfulAdvice(cmd, err))
+		return wire.Result{}, c.withHotfixAdvice(err)
 	}
 	done := wire.Result{Kind: cmd.Kind(), Registry: cmd.Registry, Entities: result.Entities}
 	t := result.Transaction

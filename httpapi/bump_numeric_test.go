@@ -10,8 +10,8 @@ import (
 
 // startNumeric creates the numeric entity agent with some releases, the lowest first. The entities
 // left and right get the same releases, and form a group.
-func startNumeric(t *testing.T, releases string) productHistory {
-	h := productHistory{startEmpty(t, newFakeNode(keepAll))}
+func startNumeric(t *testing.T, level uint64, releases string) productHistory {
+	h := productHistory{startEmpty(t, newNodeAtLevel(level))}
 	versions := strings.Fields(releases)
 	h.write("PUT", "registry", `{"entities": [{"id": "agent", "scheme": "numeric", "currentVersion": %q},
 		{"id": "left", "group": "pair", "scheme": "numeric", "currentVersion": %[1]q},
@@ -22,8 +22,15 @@ func startNumeric(t *testing.T, releases string) productHistory {
 	return h
 }
 
+// atBothLevels runs a test where the node checks a rule, and where the state machine does.
+func atBothLevels(t *testing.T, name string, test func(t *testing.T, level uint64)) {
+	for _, level := range []uint64{fsm.GuardLevel - 1, fsm.GuardLevel} {
+		t.Run(fmt.Sprint(name, "/level ", level), func(t *testing.T) { test(t, level) })
+	}
+}
+
 // wantStep posts a request as a dry run, and then for real. Both must have the status, and a body
-// that contains want. A refusal must not reach the log.
+// that contains want. Below GuardLevel, a refusal must not reach the log.
 func (h productHistory) wantStep(route, fields string, status int, want string) {
 	h.t.Helper()
 	for _, body := range []string{`{"dryRun": true, ` + fields + `}`, `{` + fields + `}`} {
@@ -32,7 +39,7 @@ func (h productHistory) wantStep(route, fields string, status int, want string) 
 		if got.status/100 != status/100 || status >= 400 && got.status != status || !strings.Contains(got.body, want) {
 			h.t.Errorf("%s %s: got %d %s, want %d with %s", route, body, got.status, got.body, status, want)
 		}
-		if status >= 400 && h.node.proposals != proposals {
+		if status >= 400 && h.node.View().Level() < fsm.GuardLevel && h.node.proposals != proposals {
 			h.t.Errorf("%s %s was proposed", route, body)
 		}
 	}
@@ -69,8 +76,8 @@ func TestNumericHotfixStaysInItsLine(t *testing.T) {
 			"reservation":  {"reservations", `"entityId": "agent", ` + step},
 			"batch":        {"batch", `"requests": [{"entityId": "left", "scope": "major"}, {"entityId": "agent", ` + step + `}]`},
 		} {
-			t.Run(c.name+"/"+form, func(t *testing.T) {
-				startNumeric(t, c.releases).wantStep(request.route, request.fields, c.status, c.want)
+			atBothLevels(t, c.name+"/"+form, func(t *testing.T, level uint64) {
+				startNumeric(t, level, c.releases).wantStep(request.route, request.fields, c.status, c.want)
 			})
 		}
 	}
@@ -94,11 +101,11 @@ func TestNumericStepsTogether(t *testing.T) {
 		},
 		{
 			"a batch releases the line that it then skips", "batch",
-			`"requests": [{"entityId": "agent", "scope": "patch"}, {"entityId": "agent", "scope": "patch", "from": "5.9.1.0"}]`, 409, `"requests[1].from"`,
+			`"requests": [{"entityId": "agent", "scope": "patch"}, {"entityId": "agent", "scope": "patch", "from": "5.9.1.0"}]`, 409, `"requests[1]"`,
 		},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			startNumeric(t, "5.9.0.7 5.9.1.0").wantStep(c.route, c.fields, c.status, c.want)
+		atBothLevels(t, c.name, func(t *testing.T, level uint64) {
+			startNumeric(t, level, "5.9.0.7 5.9.1.0").wantStep(c.route, c.fields, c.status, c.want)
 		})
 	}
 }
@@ -106,7 +113,7 @@ func TestNumericStepsTogether(t *testing.T) {
 // TestAdviceForRevertedNumericLine checks that a refusal does not advise counting from a line whose
 // only release is reverted, because that would fail too.
 func TestAdviceForRevertedNumericLine(t *testing.T) {
-	h := startNumeric(t, "5.9.0.7 5.10.0.3")
+	h := startNumeric(t, fsm.MaxLevel, "5.9.0.7 5.10.0.3")
 	h.write("POST", "revert", `{"revision": 2}`)
 
 	h.wantStep("bump", `"entityId": "agent", "scope": "next", "from": "5.10"`, 400, "to stay in that line, name the new version")
@@ -123,8 +130,8 @@ func TestNumericRefusalNeedsRead(t *testing.T) {
 		{"short from", `"scope": "next", "from": "5.9"`, "use next from 5.9.x", `"scope": "next", "from": "5.9.x"`, 400},
 		{"patch", `"scope": "patch", "from": "5.9.0.x"`, "use next instead of patch", `"scope": "next", "from": "5.9.0.x"`, 409},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			h := startNumeric(t, "5.9.0.7 5.9.1.1003")
+		atBothLevels(t, c.name, func(t *testing.T, level uint64) {
+			h := startNumeric(t, level, "5.9.0.7 5.9.1.1003")
 			h.grant("root", "admin")
 			h.grant("job", "bump")
 			h.change(fsm.RevokeAccess{Name: fsm.Anonymous})
@@ -147,6 +154,21 @@ func TestNumericRefusalNeedsRead(t *testing.T) {
 	}
 }
 
+// TestNumericPatchPassesNoReservedLine checks that a reserved line counts like a released one, until
+// its job has failed.
+func TestNumericPatchPassesNoReservedLine(t *testing.T) {
+	const patch = `"entityId": "agent", "scope": "patch", "from": "5.9.0.x"`
+	atBothLevels(t, "reserved", func(t *testing.T, level uint64) {
+		h := startNumeric(t, level, "5.9.0.7")
+		h.write("POST", "reservations", `{"entityId": "agent", "scope": "patch"}`)
+
+		h.wantStep("bump", patch, 409, "would be 5.9.2.0, but 5.9.1.0 is reserved")
+		h.wantStep("bump", `"entityId": "agent", "scope": "next", "from": "5.9.0.x"`, 200, `"5.9.0.8"`)
+		h.write("POST", "reservations/2/abandon", `{}`)
+		h.wantStep("bump", patch, 200, `"5.9.2.0"`)
+	})
+}
+
 // TestRepeatedNumericPatch checks that a repeat gets its earlier result, although a new patch would
 // now skip that version.
 func TestRepeatedNumericPatch(t *testing.T) {
@@ -156,8 +178,8 @@ func TestRepeatedNumericPatch(t *testing.T) {
 		"with once":   {route: "bump", more: `, "once": true, "ref": "abc"`, firstKey: "a", secondKey: "b"},
 		"reservation": {route: "reservations", firstKey: "a", secondKey: "a"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			h := startNumeric(t, "5.9.0.7 6.0.0.0")
+		atBothLevels(t, name, func(t *testing.T, level uint64) {
+			h := startNumeric(t, level, "5.9.0.7 6.0.0.0")
 			h.post("/version/"+c.route, fmt.Sprintf(patch, c.more), "Idempotency-Key: "+c.firstKey)
 			h.write("POST", "bump", `{"entityId": "agent", "version": "5.9.2.0", "from": "5.9.0.x"}`)
 
@@ -171,15 +193,13 @@ func TestRepeatedNumericPatch(t *testing.T) {
 	}
 }
 
-// TestNumericCheckReadsOnlyForItsSteps checks that other bumps do not pay for the check.
-func TestNumericCheckReadsOnlyForItsSteps(t *testing.T) {
-	h := startNumeric(t, "5.9.0.7 6.0.0.0")
-	h.create("api", "1.0.0")
+// TestBumpsNeedNoRead checks that a bump goes straight to the log, even if it is a numeric hotfix.
+func TestBumpsNeedNoRead(t *testing.T) {
+	h := startNumeric(t, fsm.MaxLevel, "5.9.0.7 6.0.0.0")
 	h.node.reads = nil
 
 	h.write("POST", "bump", `{"entityId": "agent", "scope": "patch"}`)
-	h.write("POST", "bump", `{"entityId": "agent", "version": "5.9.0.8", "from": "5.9.0.7"}`)
-	h.write("POST", "bump", `{"entityId": "api", "scope": "patch", "from": "1.0.x"}`)
+	h.write("POST", "bump", `{"entityId": "agent", "scope": "next", "from": "5.9.0.7"}`)
 
 	if len(h.node.reads) > 0 {
 		t.Errorf("the bumps have made the reads %v, want none", h.node.reads)

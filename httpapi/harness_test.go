@@ -81,6 +81,17 @@ func newFakeNode(keep keepLast) *fakeNode {
 	return n
 }
 
+// newNodeAtLevel returns a node whose cluster stays at a feature level.
+func newNodeAtLevel(level uint64) *fakeNode {
+	node := newFakeNode(keepAll)
+	node.Node = solo.New(solo.Config{Key: signingKey(), Now: node.tick})
+	node.Apply(fsm.Entry{Commands: []fsm.Command{
+		{Op: fsm.Genesis{ClusterID: clusterID, RegistryID: defaultRegistry, KeyID: client.KeyID(signingKey())}},
+		{Op: fsm.Upgrade{Level: level}},
+	}})
+	return node
+}
+
 // newUnfoundedNode returns a node whose cluster has not been founded.
 func newUnfoundedNode() *fakeNode {
 	return &fakeNode{Node: solo.New(solo.Config{Now: time.Now}), status: cluster.Status{NodeID: "n1", Role: cluster.Nonvoter}}

@@ -20,6 +20,9 @@ func parseRecord(in *input) (_ fsm.Op, dryRun bool) {
 	}
 	for i, v := range r.Versions {
 		op.Versions[i] = fsm.Recorded{EntityID: v.EntityID, Version: v.Version, Ref: v.Ref}
+		if v.ReleasedAt.After(in.c.s.now().Add(wire.MaxDateLead)) {
+			in.Add(fmt.Sprintf("versions[%d].releasedAt", i), "is more than 24 hours in the future")
+		}
 		if !v.ReleasedAt.IsZero() {
 			op.Versions[i].ReleasedAt = v.ReleasedAt.UnixMilli()
 		}

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
@@ -354,5 +355,23 @@ func TestBadVersionsAndPoints(t *testing.T) {
 	}
 	if h.stateHash() != before {
 		t.Error("a refused request changed the state")
+	}
+}
+
+// TestRecordRefusesFutureDate checks that a date may be a day ahead, and that a later one never
+// reaches the log.
+func TestRecordRefusesFutureDate(t *testing.T) {
+	h := startProducts(t, fsm.MaxLevel)
+	record := func(lead time.Duration) *reply {
+		const body = `{"versions": [{"entityId": "a", "version": "1.1.0", "releasedAt": %d}]}`
+		return h.post("/version/record", fmt.Sprintf(body, h.now.Add(lead).UnixMilli()))
+	}
+	before := h.node.proposals
+
+	if r := record(24*time.Hour + time.Millisecond); r.status != 400 || h.node.proposals != before {
+		t.Errorf("a date after more than a day got %d %s, want 400 without a proposal", r.status, r.body)
+	}
+	if r := record(24 * time.Hour); r.status != 200 {
+		t.Errorf("a date in a day got %d %s, want 200", r.status, r.body)
 	}
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/node/solo"
 )
 
 // TestReservationID checks that a request with Tes-Reservation-Id acts only if both the id and the number are those of
@@ -44,13 +43,7 @@ func TestOutcomeOfRelease(t *testing.T) {
 		{level: fsm.ReleaseLevel, url: "", failure: nil},
 		{level: fsm.OutcomeLevel, url: "https://ci.example/2", failure: &client.Failure{Step: "build"}},
 	} {
-		node := newFakeNode(keepAll)
-		node.Node = solo.New(solo.Config{Key: signingKey(), Now: node.tick})
-		node.Apply(fsm.Entry{Commands: []fsm.Command{
-			{Op: fsm.Genesis{ClusterID: clusterID, RegistryID: defaultRegistry, KeyID: client.KeyID(signingKey())}},
-			{Op: fsm.Upgrade{Level: c.level}},
-		}})
-		h := startEmpty(t, node)
+		h := startEmpty(t, newNodeAtLevel(c.level))
 		h.migrate("", example())
 		api, err := client.New([]string{h.url})
 		if err != nil {

@@ -44,6 +44,22 @@ func (v Version) ParentLine() Line {
 	return v.Line(n)
 }
 
+// StepLine returns the line whose last number a step from v raises: 1.4.x for a patch from 1.4.2.
+// It reports false for a step that starts another line, or that continues a pre-release.
+func (v Version) StepLine(scope Scope) (_ Line, ok bool) {
+	last := len(v.parts) - 1
+	switch v.scheme.(type) {
+	case Counter:
+		return Line{}, false
+	case calendar:
+		return v.Line(last), true
+	case Numeric:
+		return v.Line(last), scope == Next || scope == Patch && last <= 2
+	}
+	continuesPrerelease := v.IsPrerelease() && (scope == Prerelease || scope == Release)
+	return v.Line(2), !continuesPrerelease && (scope.Part() == Patch || scope == Next)
+}
+
 // Bounds returns two strings between which lie the keys of exactly the versions in the line. Neither is a key.
 func (l Line) Bounds() (low, high string) {
 	return newVersion(nil, "", l.epoch, l.parts, 0).key, string(append(appendParts(nil, l.epoch, l.parts), 0xff))

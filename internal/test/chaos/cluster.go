@@ -125,7 +125,7 @@ func (r *run) configure(cfg *cluster.Config) {
 		cfg.HistoryKeep = 50
 	}
 	if r.o.Upgrade && !r.rollout.Load() {
-		cfg.MaxLevel = fsm.LedgerLevel - 1 + r.o.Seed%3 // the level of one of the last three releases
+		cfg.MaxLevel = fsm.LedgerLevel - 1 + r.o.Seed%5 // any level from before the ledger to the last release
 	}
 	if !r.o.DefaultTiming {
 		cfg.Timing = cluster.Timing{

@@ -27,10 +27,13 @@ type Grower struct {
 }
 
 // New bootstraps a new machine at the highest feature level. keep is its history-keep.
-func New(t testing.TB, m *fsm.Machine, keep uint64) *Grower {
+func New(t testing.TB, m *fsm.Machine, keep uint64) *Grower { return NewAt(t, m, keep, fsm.MaxLevel) }
+
+// NewAt is New for any feature level.
+func NewAt(t testing.TB, m *fsm.Machine, keep, level uint64) *Grower {
 	g := &Grower{Machine: m, t: t, random: rand.New(rand.NewPCG(1, 2)), stamp: 1_700_000_000_000}
 	g.Try(fsm.Command{Op: fsm.Genesis{ClusterID: "0123456789abcdef", RegistryID: Registry, KeyID: "key", HistoryKeep: keep}})
-	g.Try(fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}})
+	g.Try(fsm.Command{Op: fsm.Upgrade{Level: level}})
 	return g
 }
 

@@ -197,6 +197,7 @@ func (p *Plan) add(old, own client.ReleaseInfo, isInitial bool) {
 		return
 	}
 	releasedAt, _ := time.Parse(time.RFC3339, old.ReleaseTimestamp) // zero if it is unknown
+	releasedAt = wire.RecordableDate(releasedAt)
 	ownDate, _ := time.Parse(time.RFC3339, own.ReleaseTimestamp)
 	// An initial version takes a ref only together with a date. A date alone matters only if there are lower versions to order it by.
 	gainsRef := own.Ref == "" && old.Ref != ""

@@ -25,7 +25,7 @@ func parseDate(text string) (time.Time, error) {
 	switch {
 	case !ok || t.Year() < 1971:
 		return t, cli.Usagef("--date %q is not a date (2026-12-01) or a time with a zone (2026-12-01T09:00:00Z), from 1971 on", text)
-	case time.Until(t) > 24*time.Hour: // today's date may not have begun in UTC
+	case time.Until(t) > wire.MaxDateLead:
 		return t, cli.Usagef("--date %q is in the future", text)
 	}
 	return t, nil

@@ -10,6 +10,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // recordBatch keeps a request below the cluster's limit of 1 MiB.
@@ -30,7 +31,7 @@ func unrecordedTags(packages []*plan.Package, counts func(*plan.Package, plan.Re
 			}
 			previous = tag.Version
 			versions = append(versions, client.RecordedVersion{
-				EntityID: p.ID, Version: tag.Version.String(), Ref: tag.Commit, ReleasedAt: tag.Time,
+				EntityID: p.ID, Version: tag.Version.String(), Ref: tag.Commit, ReleasedAt: wire.RecordableDate(tag.Time),
 			})
 		}
 	}
@@ -124,7 +125,10 @@ func (alloc *clusterAllocator) registerPackages(ctx context.Context, d *decision
 	// they would infer another one.
 	for _, r := range d.Releases {
 		if past := r.Base.Baseline; past != nil && past.Commit != nil {
-			versions = append(versions, client.RecordedVersion{EntityID: r.EntityID, Version: past.Version.String(), Ref: past.Commit.ID, ReleasedAt: time.Unix(past.Commit.Time, 0)})
+			versions = append(versions, client.RecordedVersion{
+				EntityID: r.EntityID, Version: past.Version.String(), Ref: past.Commit.ID,
+				ReleasedAt: wire.RecordableDate(time.Unix(past.Commit.Time, 0)),
+			})
 		}
 	}
 	if err := alloc.record(ctx, versions, alloc.owners.source(d.project)); err != nil || len(tagged) == 0 {
