@@ -86,6 +86,8 @@ func compareWithModel(t rapid.TB, throws dice, commands int) {
 		}
 		if k, known := m.keys[key]; !known || want.Code != "" && k.answer.Code == "" {
 			// the result depends on the state
+		} else if k.repeats {
+			// even its first result is replayed, and no refusal
 		} else if d := diff(refusals[key], result.Refusal); result.Replayed && d != "" {
 			t.Fatalf("the first refusal (-) and the repeated one (+) differ:\n%s", d)
 		} else if reflect.DeepEqual(k.answer, want) { // the key is new

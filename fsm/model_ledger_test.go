@@ -277,7 +277,7 @@ func (r *modelRegistry) mayBeLost(id, text string) bool {
 
 // line returns the first numbers of a version.
 func line(v version.Version, depth int) []uint64 {
-	return []uint64{v.Part(0), v.Part(1), v.Part(2)}[:depth]
+	return []uint64{v.Part(0), v.Part(1), v.Part(2), v.Part(3)}[:depth]
 }
 
 // highestRelease returns the highest released final version of any member in the lines from low to high, or "".
