@@ -194,6 +194,9 @@ func (c *call) holdChanges(view fsm.View, cmd fsm.Command) error {
 		fewChanges   = 256                                      // as many as [fsm.View.Reach] assumes for a commit
 		ordinaryCost = maxCostPerByte * admission.OrdinaryBytes // about what a dense ordinary body costs
 	)
+	if r, ok := view.Registry(c.registry); ok && cmd.Kind() == fsm.KindBump && r.Len() <= fewChanges {
+		return nil // a bump moves each entity at most once, so its cascade need not be followed
+	}
 	changes := int64(view.Reach(cmd))
 	if changes <= fewChanges {
 		return nil
