@@ -51,7 +51,7 @@ func (p *planner) checkShortFrom(u *unit) *Refusal {
 	if !released.IsZero() { // a line needs a release that is not reverted
 		advice = fmt.Sprintf("use next from %v.x, or %s", u.from, advice)
 	}
-	err := fmt.Errorf("%s has no release %v, only longer ones: to stay in that line, %s", u, u.from, advice)
+	err := fmt.Errorf("%s has no release %v, only longer ones such as %v: to stay in that line, %s", u, u.from, highest, advice)
 	return refuseField(u.members[0], u.fromPath, err)
 }
 
