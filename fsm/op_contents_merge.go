@@ -122,8 +122,8 @@ func shareRef(a, b *ledgerEntry) bool {
 	return a.ref != "" && b.hasRef(a.ref) || b.ref != "" && a.hasRef(b.ref)
 }
 
-// continues reports whether the id of a duplicate was created at the release with which the id of the
-// original ended, and has no ref of its own for that version.
+// continues reports whether the id of a duplicate was created at the release with which the id of
+// the original ended, and has no ref of its own for that version.
 func (r *registry) continues(original, duplicate *ledgerEntry) bool {
 	former := r.slot(original.id)
 	endedThere := former.gone && former.version == original.text && !original.initial

@@ -218,8 +218,8 @@ func TestCorrectionIsRetriedAfterMerge(t *testing.T) {
 	}
 }
 
-// TestCorrectionAtALaggingNode checks that below GuardLevel, a node proposes no ambiguous correction,
-// even if it has not applied the merge yet.
+// TestCorrectionAtALaggingNode checks that below GuardLevel, a node proposes no ambiguous
+// correction, even if it has not applied the merge yet.
 func TestCorrectionAtALaggingNode(t *testing.T) {
 	leader, lagging := startProducts(t, fsm.GuardLevel-1), startProducts(t, fsm.GuardLevel-1)
 	onlyNewHasContents(leader)
@@ -332,7 +332,7 @@ func TestContentsStayWithTheirRelease(t *testing.T) {
 	}
 }
 
-// TestProvenCopiesShareContents checks that a correction under either id changes both copies of a build.
+// TestProvenCopiesShareContents checks that a correction changes both copies of a build.
 func TestProvenCopiesShareContents(t *testing.T) {
 	h := startProducts(t, fsm.MaxLevel)
 	h.create("new", "1.0.0")
