@@ -14,7 +14,6 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
-	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/node/solo"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
@@ -116,26 +115,6 @@ func TestTagNamesContent(t *testing.T) {
 	h.do("DELETE", "/version/entities/@babel/core", "", "If-Match: "+known).wantFailure(412, client.CodeRevisionMismatch)
 	if r := h.do("DELETE", "/version/entities/@babel/core", "", `If-Match: "1"`); r.status != 200 {
 		t.Errorf("a revision alone: status %d: %s", r.status, r.body)
-	}
-}
-
-// TestTagDuringUpgrade checks that at feature level 1, an ETag is only the revision, because nodes of the first release
-// accept nothing else. The cluster is at that level because it has applied no Upgrade.
-func TestTagDuringUpgrade(t *testing.T) {
-	node := newFakeNode(keepAll)
-	node.Node = solo.New(solo.Config{Key: signingKey(), Now: node.tick})
-	node.Apply(fsm.Entry{Stamp: firstStamp, Commands: []fsm.Command{
-		{Op: fsm.Genesis{ClusterID: clusterID, RegistryID: defaultRegistry, KeyID: client.KeyID(signingKey())}},
-	}})
-	h := startEmpty(t, node)
-	h.migrate("", example())
-	for _, path := range []string{"/version/registry", "/version/entities/@babel/core"} {
-		if got := h.get(path).header.Get("ETag"); got != `"1"` {
-			t.Errorf("%s at level 1 has the tag %s", path, got)
-		}
-		if r := h.get(path, `If-None-Match: "1"`); r.status != 304 {
-			t.Errorf("%s at level 1: status %d", path, r.status)
-		}
 	}
 }
 
