@@ -48,7 +48,7 @@ type ReleaseInfo struct {
 	Initial          bool   `json:"initial,omitzero" doc:"Only in a list of all registries: the entity was created with this version."`
 	Scheme           string `json:"scheme,omitzero" format:"semver|counter|numeric|pep440|calver" doc:"Only in a list of all registries: the scheme that the entity has now."`
 	Prerelease       bool   `json:"prerelease,omitzero" doc:"Only in a list of all registries: the version is a pre-release."`
-	PreviousVersion  string `json:"previousVersion,omitzero" doc:"Only in a list of all registries: the highest lower version that was released before."`
+	PreviousVersion  string `json:"previousVersion,omitzero" doc:"Only with previous, or in a list of all registries: the highest lower version that was released before."`
 	Step             string `json:"step,omitzero" format:"major|minor|patch" doc:"The size of the step from previousVersion."`
 
 	Details // Details has only the commit and the tag, unless [ReleasesOptions.Details] was set.

@@ -135,19 +135,22 @@ func TestQueriesAcrossRegistries(t *testing.T) {
 	// One patch each is reserved for shop and vault, and two for ui.
 	h := startWithRepositories(t)
 	wantPages(h, map[string]string{
-		"/releases?since=2020-12-04":              "hidden vault@7.1.0, apps shop@1.1.0, libs charts@1.0.0, libs ui@2.0.0",
-		"/releases?entityId=ui":                   "libs ui@2.0.0, libs ui@1.0.0",
-		"/releases?registry=libs":                 "libs charts@1.0.0, libs ui@2.0.0, libs ui@1.0.0",
-		"/releases?ref=c0ffee02":                  "hidden vault@7.0.0",
-		"/releases?ref=shop@1.0.0":                "apps shop@1.0.0",
-		"/releases?state=reserved&entityId=shop":  "apps shop@1.1.1",
-		"/reservations?":                          "apps 1.1.1, hidden 7.1.1, libs 2.0.1, libs 2.0.2",
-		"/reservations?entityId=shop&state=all":   "apps 1.1.1",
-		"/dependents?name=ui":                     "apps shop@1.1.0 ^1.0.0 false, hidden vault@7.1.0 ^2.0.0 true, libs charts@1.0.0 ^2.0.0 true, libs charts@1.0.0 github:acme/ui unknown",
-		"/dependents?name=vault,react,gone":       "apps shop@1.1.0 ^19 unknown, apps shop@1.1.0 ^6.0.0 false",
-		"/dependents?name=ui,vault&entityId=shop": "apps shop@1.1.0 ^1.0.0 false, apps shop@1.1.0 ^6.0.0 false",
-		"/dependents?name=ui&registryId=hidden":   "hidden vault@7.1.0 ^2.0.0 true",
-		"/dependents?name=UI":                     "",
+		"/releases?since=2020-12-04":               "hidden vault@7.1.0, apps shop@1.1.0, libs charts@1.0.0, libs ui@2.0.0",
+		"/releases?entityId=ui":                    "libs ui@2.0.0, libs ui@1.0.0",
+		"/releases?registry=libs":                  "libs charts@1.0.0, libs ui@2.0.0, libs ui@1.0.0",
+		"/releases?ref=c0ffee02":                   "hidden vault@7.0.0",
+		"/releases?ref=shop@1.0.0":                 "apps shop@1.0.0",
+		"/releases?state=reserved&entityId=shop":   "apps shop@1.1.1",
+		"/reservations?":                           "apps 1.1.1, hidden 7.1.1, libs 2.0.1, libs 2.0.2",
+		"/reservations?entityId=shop&state=all":    "apps 1.1.1",
+		"/dependents?name=ui":                      "apps shop@1.1.0 ^1.0.0 false, hidden vault@7.1.0 ^2.0.0 true, libs charts@1.0.0 ^2.0.0 true, libs charts@1.0.0 github:acme/ui unknown",
+		"/dependents?name=vault,react,gone":        "apps shop@1.1.0 ^19 unknown, apps shop@1.1.0 ^6.0.0 false",
+		"/dependents?name=ui,vault&entityId=shop":  "apps shop@1.1.0 ^1.0.0 false, apps shop@1.1.0 ^6.0.0 false",
+		"/dependents?name=ui&registryId=hidden":    "hidden vault@7.1.0 ^2.0.0 true",
+		"/dependents?name=UI":                      "",
+		"/dependents?provider=hidden/vault":        "apps shop@1.1.0 ^6.0.0 false",
+		"/dependents?provider=apps/ui,libs/charts": "",
+		"/dependents?provider=*&entityId=shop":     "apps shop@1.1.0 ^1.0.0 false, apps shop@1.1.0 ^6.0.0 false", // no entity provides react
 	})
 
 	// A later bump is listed, and a revert makes the requirements of the earlier version current again.
@@ -167,6 +170,7 @@ func TestQueriesAcrossRegistries(t *testing.T) {
 		"/releases?version=1.0.0",
 		"/releases?registry=", "/releases?scheme=", "/releases?scheme=semver,builds", "/entities?after=x", "/entities?limit=0",
 		"/reservations?after=apps", "/dependents", "/dependents?name=", "/dependents?name=a%20b", "/dependents?name=a" + strings.Repeat(",a", 100),
+		"/dependents?provider=", "/dependents?provider=ui", "/dependents?provider=*&name=ui", "/dependents?provider=a/a" + strings.Repeat(",a/a", 100),
 	} {
 		h.get(path).wantFailure(400, client.CodeInvalidRequest)
 	}
@@ -290,6 +294,8 @@ func TestQueriesHideOtherRegistries(t *testing.T) {
 		"/dependents?name=ui":                   "apps shop@1.1.0 ^1.0.0 false, libs charts@1.0.0 ^2.0.0 true, libs charts@1.0.0 github:acme/ui unknown",
 		"/dependents?name=vault":                "apps shop@1.1.0 ^6.0.0 unknown",
 		"/dependents?name=ui&registryId=hidden": "",
+		"/dependents?provider=hidden/vault":     "",
+		"/dependents?provider=*&entityId=shop":  "apps shop@1.1.0 ^1.0.0 false",
 	}, bearer("team"))
 	for _, secret := range []string{"hidden", `"7.`} {
 		if strings.Contains(sent, secret) {

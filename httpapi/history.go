@@ -24,6 +24,7 @@ type page struct {
 	last       int    // only this many of the newest; 0 for all
 	entityID   string // "" for any
 	receipts   bool
+	related    bool
 
 	since, until *point // or nil
 	end          uint64 // the last revision that the page may contain
@@ -43,6 +44,7 @@ func parsePage(in *input) (p page) {
 	}
 	p.until = in.point("until", "Only transactions up to this point")
 	p.receipts, _ = in.bool("receipts", "Include the payload and hash of each transaction.")
+	p.related, _ = in.bool("related", "Include reverted and previousRequest, which depend on other transactions.")
 	return p
 }
 
@@ -58,10 +60,24 @@ func (c *call) history(r fsm.Registry, p page) (*response, error) {
 		items: func(after uint64) iter.Seq2[fsm.Transaction, error] { return p.transactions(r, after) },
 		encode: func(t *fsm.Transaction) (uint64, any, error) {
 			event, err := c.s.eventOf(t, p.receipts)
+			if err == nil && p.related {
+				err = addRelated(r, t, &event)
+			}
 			return t.Revision, event, err
 		},
 		head: `{"events":[`, tail: fmt.Sprintf(`],"revision":%d,"oldestRevision":%d`, r.Revision(), r.OldestRevision()),
 	}.page(c)
+}
+
+// addRelated adds to the event of a transaction what only other transactions can tell.
+func addRelated(r fsm.Registry, t *fsm.Transaction, event *client.Event) error {
+	event.Reverted = r.IsReverted(t.Revision)
+	if t.Kind != fsm.KindPut {
+		return nil
+	}
+	request, err := r.PreviousPut(t.Changes[0].EntityID, t.Revision)
+	event.PreviousRequest = string(request)
+	return err
 }
 
 // numbered is a list of items in ascending order of their numbers, such as transactions or reservations.

@@ -34,6 +34,9 @@ type releaseFilter struct {
 	fsm.VersionFilter
 	within string // a constraint; "" for any version
 	limit  int
+
+	since, until *point // or nil
+	previous     bool
 }
 
 // onlyReleased reports whether the filter selects only released versions, which cannot change without a new revision.
@@ -45,6 +48,13 @@ func parseReleases(in *input) (p releaseFilter) {
 		"A page can then be empty and have next.", checkRange)
 	if p.within != "" && p.EntityID == "" {
 		in.Add("?range", "requires entityId")
+	}
+	p.Prefix = in.checked("prefix", "string", "Only versions that start with this text, such as 1.2. A leading v is ignored.", notEmpty)
+	p.since = in.point("since", "Only versions after this point, or from this time on")
+	p.until = in.point("until", "Only versions up to this point")
+	p.previous, _ = in.bool("previous", "Include the previousVersion of each version of entityId.")
+	if p.previous && p.EntityID == "" {
+		in.Add("?previous", "requires entityId")
 	}
 	p.After = in.checked("after", "string", "The value of next in the previous page.", func(after string) error {
 		_, version, ok := parseRelease(after)
@@ -93,6 +103,11 @@ func (c *call) releases(r fsm.Registry, p releaseFilter) (*response, error) {
 	if p.EntityID != "" && !r.Knows(p.EntityID) {
 		return nil, unknownEntity(p.EntityID, r.ID())
 	}
+	period, err := resolvePeriod(r, p.since, p.until)
+	if err != nil {
+		return nil, err
+	}
+	p.Period = period
 	if p.within != "" {
 		return c.releasesInRange(r, p)
 	}
@@ -120,6 +135,11 @@ func (c *call) releases(r fsm.Registry, p releaseFilter) (*response, error) {
 }
 
 func (c *call) releasesResponse(r fsm.Registry, p releaseFilter, page *releasePage) (*response, error) {
+	if p.previous {
+		if err := page.addPrevious(r); err != nil {
+			return nil, fmt.Errorf("reading the ledger: %w", err)
+		}
+	}
 	if p.onlyReleased() {
 		return jsonResponse(page.ReleasesResponse)
 	}
@@ -142,6 +162,19 @@ func (p *releasePage) add(v *fsm.VersionInfo) *client.ReleaseInfo {
 	}
 	p.Releases = append(p.Releases, releaseInfo(v))
 	return &p.Releases[len(p.Releases)-1]
+}
+
+// addPrevious gives each version its predecessor. The page must be that of one entity.
+func (p *releasePage) addPrevious(r fsm.Registry) error {
+	versions := make([]fsm.EntityVersion, len(p.Releases))
+	for i, v := range p.Releases {
+		versions[i] = fsm.EntityVersion{EntityID: v.EntityID, Version: v.Version}
+	}
+	previous, err := r.PreviousReleases(versions)
+	for i, version := range previous {
+		p.Releases[i].PreviousVersion = version
+	}
+	return err
 }
 
 func releaseInfo(v *fsm.VersionInfo) client.ReleaseInfo {

@@ -93,3 +93,38 @@ func serveOnLoopback(b *testing.B, node httpapi.Node) (send func(method, route, 
 		}
 	}
 }
+
+// BenchmarkVersionSearch sends the web page's search to an entity with 100,000 versions, from 1.0.0 to
+// 100.0.999. The first line has the oldest dates. The last has older ones than all in between, so the
+// search for its predecessors passes those too.
+func BenchmarkVersionSearch(b *testing.B) {
+	const lines, patches = 100, 1000
+	node := solo.New(solo.Config{NodeID: "n1", ClusterID: clusterID, Registry: defaultRegistry, Key: signingKey(), Now: time.Now})
+	send := serveOnLoopback(b, node)
+	send("PUT", "entities/app", `{"id":"app","currentVersion":"0.1.0"}`)
+	for major := 1; major <= lines; major++ {
+		var op fsm.Record
+		for patch := range patches {
+			releasedAt := time.Date(2020, 1, major, 0, 0, patch, 0, time.UTC)
+			if major == lines { // in descending order, so that no version precedes another of its line
+				releasedAt = time.Date(2020, 1, 1, 12, 0, -patch, 0, time.UTC)
+			}
+			op.Versions = append(op.Versions, fsm.Recorded{EntityID: "app", Version: fmt.Sprintf("%d.0.%d", major, patch), ReleasedAt: releasedAt.UnixMilli()})
+		}
+		entry := fsm.Entry{Stamp: time.Now().UnixMilli(), Commands: []fsm.Command{{Registry: defaultRegistry, Actor: fsm.Anonymous, Op: op}}}
+		if refusal := node.Apply(entry)[0].Refusal; refusal != nil {
+			b.Fatal(refusal)
+		}
+	}
+	for _, search := range []struct{ name, prefix string }{
+		{name: "newest", prefix: "99."},
+		{name: "oldest", prefix: "1.0.999"},
+		{name: "distant predecessors", prefix: "100."},
+	} {
+		b.Run(search.name, func(b *testing.B) {
+			for b.Loop() {
+				send("GET", "releases?entityId=app&state=all&details=true&previous=true&limit=200&prefix="+search.prefix, "")
+			}
+		})
+	}
+}
