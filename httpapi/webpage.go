@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"net/http"
 	"path"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -46,13 +47,13 @@ func (s *Server) page(c *call) (*response, error) {
 	if c.r.URL.Path == "/" {
 		name = "index.html"
 	}
-	body, err := web.Files.ReadFile(name)
-	if err != nil {
-		return nil, &failure{code: client.CodeNotFound, message: "there is no such route"}
-	}
 	assets, err := s.pageAssets()
 	if err != nil {
 		return nil, err
+	}
+	body, exists := assets.plain[name]
+	if !exists {
+		return nil, &failure{code: client.CodeNotFound, message: "there is no such route"}
 	}
 	scripts := "'self'"
 	if name == "index.html" {
@@ -90,12 +91,12 @@ type pageAssets struct {
 	// releases. The browser then refuses the modules that differ, so it never runs a mixture.
 	importMap []byte
 
-	compressed map[string][]byte // by name; only index.html differs between responses
+	plain, compressed map[string][]byte // by name; only index.html differs between responses
 }
 
 // newPageAssets hashes and compresses the files of the page.
 func newPageAssets() (*pageAssets, error) {
-	assets := &pageAssets{compressed: make(map[string][]byte)}
+	assets := &pageAssets{plain: make(map[string][]byte), compressed: make(map[string][]byte)}
 	integrity := make(map[string]string)
 	err := fs.WalkDir(web.Files, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
@@ -105,6 +106,10 @@ func newPageAssets() (*pageAssets, error) {
 		if err != nil {
 			return err
 		}
+		if path.Ext(name) == ".js" && path.Dir(name) != "libraries" {
+			body = withoutComments(body)
+		}
+		assets.plain[name] = body
 		assets.compressed[name] = compress(body)
 		if path.Ext(name) == ".js" {
 			hash := sha256.Sum256(body)
@@ -117,6 +122,17 @@ func newPageAssets() (*pageAssets, error) {
 	}
 	assets.importMap, err = json.Marshal(map[string]any{"integrity": integrity})
 	return assets, err
+}
+
+// lineComments matches the comments that have their lines to themselves.
+var lineComments = regexp.MustCompile(`(?m)^ *(//.*|/\*\*([^*]|\*+[^*/])*\*+/)$`)
+
+// withoutComments empties the lines of a script that have only a comment, which are a quarter of
+// the page. The other lines keep their numbers, so that the browser's errors match the source.
+func withoutComments(script []byte) []byte {
+	return lineComments.ReplaceAllFunc(script, func(comment []byte) []byte {
+		return bytes.Repeat([]byte("\n"), bytes.Count(comment, []byte("\n")))
+	})
 }
 
 // compress returns data in the format of gzip.

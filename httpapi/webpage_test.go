@@ -60,12 +60,12 @@ func TestPage(t *testing.T) {
 // TestPageIsCompressedOnRequest checks that a file is sent with gzip if and only if Accept-Encoding allows it.
 func TestPageIsCompressedOnRequest(t *testing.T) {
 	h := start(t)
-	want, err := web.Files.ReadFile("app.js")
+	want, err := web.Files.ReadFile("page.css")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for accepted, encoding := range map[string]string{"br, GZIP": "gzip", "gzip;q=0.5": "gzip", "gzip; q=0, br": "", "identity": ""} {
-		r := h.get("/web/app.js", "Accept-Encoding: "+accepted)
+		r := h.get("/web/page.css", "Accept-Encoding: "+accepted)
 		if r.header.Get("Content-Encoding") != encoding || r.header.Get("Vary") != "Accept-Encoding" {
 			t.Fatalf("%s: headers %v", accepted, r.header)
 		}
@@ -77,6 +77,29 @@ func TestPageIsCompressedOnRequest(t *testing.T) {
 		}
 		if got, err := io.ReadAll(body); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%s: the body differs from the file; error: %v", accepted, err)
+		}
+	}
+}
+
+// TestPageHasNoComments checks that a script loses only comments, and that its lines keep their numbers.
+func TestPageHasNoComments(t *testing.T) {
+	h := start(t)
+	names, _ := fs.Glob(web.Files, "[dpv]*/*.js")
+	for _, name := range append(names, "app.js") {
+		source, err := web.Files.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		want, got := strings.Split(string(source), "\n"), strings.Split(h.get("/web/"+name).body, "\n")
+		if len(got) != len(want) || got[0] != "" {
+			t.Fatalf("%s has %d lines and starts with %q, want %d and no comment", name, len(got), got[0], len(want))
+		}
+		for i, line := range want {
+			text := strings.TrimSpace(line)
+			isComment := strings.HasPrefix(text, "//") || strings.HasPrefix(text, "*") || strings.HasPrefix(text, "/**") && !strings.Contains(text, "*/ ")
+			if got[i] != line && !isComment {
+				t.Errorf("%s:%d is %q, want %q", name, i+1, got[i], line)
+			}
 		}
 	}
 }
