@@ -83,7 +83,7 @@ function navigate() {
   const home = query.registry || query.entity ? 'registry' : 'start'
   route = Object.hasOwn(routes, path) ? path : home
   if (route === 'registry' && query.entity) route = 'entity' // links shared by earlier releases
-  const { tab, unnamed = '' } = routes[route]
+  const { unnamed = '' } = routes[route]
   query.registry ||= unnamed
   const wasOpen = showsOneRegistry ? api.registry : all
   showsOneRegistry = query.registry !== all
@@ -100,14 +100,19 @@ function navigate() {
   visits.set(current, visit)
   if (visits.size > maxVisits) visits.delete([...visits.keys()][0])
 
-  const subject = query.entity ?? query.point ?? query.revision ?? query.reservation
-  document.title = [subject, route === 'version' && query.version, tabs[tab], 'tesd'].filter(Boolean).join(' · ')
+  showTitle(query)
   showShell()
   Object.assign(visit.view, { route, query })
   find('#view').replaceChildren(visit.view)
   scrollTo(0, visit.scroll)
   visit.focus?.focus({ preventScroll: true })
   if (previous && document.activeElement === document.body) find('main').focus({ preventScroll: true })
+}
+
+/** @param {View['query']} query */
+function showTitle(query) {
+  const subject = query.entity || query.point || query.revision || query.reservation
+  document.title = [subject, route === 'version' && query.version, tabs[routes[route].tab], 'tesd'].filter(Boolean).join(' · ')
 }
 
 /** Creates the view of the current route. @returns {View} */
@@ -156,6 +161,7 @@ addEventListener('hashchange', () => { find('#unconfirmed').hidden = true })
 
 history.scrollRestoration = 'manual'
 addEventListener('hashchange', navigate)
+addEventListener('addresschange', (event) => showTitle(/** @type {View} */ (event.target).query))
 store.addEventListener('change', showShell)
 setInterval(() => document.hidden || updateTimes(), 10_000)
 navigate()

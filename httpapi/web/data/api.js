@@ -21,12 +21,15 @@ export class APIError extends Error {
     this.renamedTo = error.context?.renamedTo
     /** Whether the same request would fail again. */
     this.rejected = error.outcome === 'rejected'
-    /** Whether this attempt may have been applied. */
-    this.uncertain = error.outcome === 'unknown'
-    /** Whether a retry would not learn the outcome either. */
-    this.staysUncertain = this.uncertain && status < 500
+    /** Whether this attempt may have been applied, and a retry would not learn the outcome either. */
+    this.staysUncertain = error.outcome === 'unknown' && status < 500
     /** Whether earlier attempts with the same idempotency key have failed too. Only the state machine's stored refusals prove that. */
     this.settles = this.rejected && (headers.has('Idempotency-Replayed') || settlingCodes.includes(error.code))
+    /**
+     * Whether an earlier copy of the request may have got another answer. A browser silently repeats a request
+     * whose connection breaks. The cluster looks for that copy's result, unless it refuses the caller or is unavailable.
+     */
+    this.mayHideCopy = !this.rejected || status === 401 || (status === 403 && !sessionStorage.getItem('token'))
     /** What is wrong with an entity. Each finding is about a field of the request, or else has the code of a validation. */
     this.findings = [...error.details ?? [], ...error.validation?.errors ?? []]
       .map((problem) => ({ about: 'path' in problem ? problem.path : problem.code, text: sentence(problem.message) }))
@@ -201,9 +204,9 @@ class API {
     }
   }
 
-  /** Remembers a write unless a node has refused this attempt. @param {string | null | undefined} key none for a read @param {unknown} error */
+  /** Remembers a write unless all copies of this attempt have failed. @param {string | null | undefined} key none for a read @param {unknown} error */
   #noteFailure(key, error) {
-    const isRefusal = error instanceof APIError && !error.uncertain
+    const isRefusal = error instanceof APIError && !error.mayHideCopy
     if (key && !isRefusal) this.#unanswered.add(key)
   }
 

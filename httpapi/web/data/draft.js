@@ -1,38 +1,17 @@
 // The unsaved changes to one entity, and the conditional writes that save or delete it.
 
 import { api, APIError, fitsInPath } from './api.js'
+import { blank, differences, fieldsOf, mergeLists, same } from './definition.js'
 import { Writer } from './writer.js'
 
-/**
- * What the form edits: an entity with "" for what it lacks. Only a new one has currentVersion. Fields that the form does
- * not know, such as files, pass through.
- * @typedef {Required<Omit<import('./entities.js').Entity, 'currentVersion' | 'formerly'>> & {currentVersion?: string} & Record<string, any>} Fields
- */
-
-/** @type {Fields} */
-const blank = {
-  id: '', displayName: '', description: '', type: 'component', scheme: '', displayInUi: true,
-  parentVersionId: '', updateStrategy: 'linked-to-parent', dependsOn: [], group: '', labels: {},
-}
+/** @typedef {import('./definition.js').Fields} Fields */
 
 const maxTries = 10 // of one write, while other entities keep changing
 
-/** @param {unknown} a @param {unknown} b */
-const same = (a, b) => JSON.stringify(a) === JSON.stringify(b)
-
-/** @param {import('./entities.js').Entity} entity @returns {Fields} */
-function fieldsOf(entity) {
-  const fields = { ...blank, ...entity, currentVersion: undefined }
-  if (!fields.parentVersionId) fields.updateStrategy = blank.updateStrategy // for the parent that it may get
-  return fields
-}
-
-/** Returns the body of a put. @param {Draft} draft */
-const requestOf = ({ fields, changes }) => ({
+/** Returns the body of a put. @param {Fields} fields */
+const requestOf = (fields) => ({
   ...fields,
   formerly: undefined, // an omitted one stays as it is
-  // An empty object removes all labels. It is sent only for that purpose, because an older node rejects the field.
-  labels: changes.labels ?? (same(fields.labels, {}) ? undefined : fields.labels),
   displayName: fields.displayName || fields.id,
   scheme: fields.scheme || 'semver', // an omitted scheme would stay as it is
   parentVersionId: fields.parentVersionId || undefined,
@@ -40,13 +19,7 @@ const requestOf = ({ fields, changes }) => ({
 })
 
 /** Somebody else has changed or deleted the entity. The draft continues from their state, and keeps its own changes. */
-export class Conflict extends Error {
-  /** @param {string[]} changed the names of the fields that they have changed; none if they have deleted the entity */
-  constructor(changed) {
-    super(`Someone else ${changed.length > 0 ? 'changed' : 'deleted'} this entity in the meantime.`)
-    this.changed = changed
-  }
-}
+export class Conflict extends Error {}
 
 /** The id cannot be part of a URL. */
 export class BadID extends Error {}
@@ -61,24 +34,42 @@ export class Draft {
   clusterId = ''
   /** The fields that the user has set to other values than those of base. @type {Partial<Fields>} */
   changes = {}
+  /**
+   * The paths of the parts that others have changed since the draft began. The next save is not
+   * refused for them again, so the form must show them for as long as the draft exists.
+   * @type {string[]}
+   */
+  theirChanges = []
   /** The page may show another registry by the time that a write is repeated. */
   #entities = api.path('entities/')
-  #storageKey = ''
+  #id = ''
+  #parent = ''
   #writer = new Writer()
 
   /** Returns the draft of an entity, or of a new one if id is "". @param {string} id @param {string} parent of a new entity */
   static async open(id, parent) {
     const draft = new Draft()
-    draft.#storageKey = `draft ${draft.#entities}${id} ${parent}`
-    const stored = sessionStorage.getItem(draft.#storageKey)
-    if (stored) Object.assign(draft, JSON.parse(stored))
-    else if (id) Object.assign(draft, await draft.#read(id))
-    else draft.base = { ...blank, parentVersionId: parent }
+    draft.#id = id
+    draft.#parent = parent
+    draft.base = { ...blank, parentVersionId: parent }
+    if (draft.#restore(id) || !id) return draft
+    const ids = await draft.#read(id)
+    ids.some((known) => draft.#restore(known)) // a draft may have begun before a rename
     return draft
+  }
+
+  /** The latest id of the entity that the draft knows, or "" if it began as that of a new one. */
+  get id() {
+    return this.#id
   }
 
   get isNew() {
     return this.revision === 0
+  }
+
+  /** Whether somebody else has deleted the entity, so that saving creates it again. */
+  get wasDeleted() {
+    return this.isNew && this.#id !== ''
   }
 
   /** Says whether a failed write may have been applied; see Writer. */
@@ -99,24 +90,48 @@ export class Draft {
   change(fields) {
     const changes = Object.entries({ ...this.changes, ...fields })
     this.changes = Object.fromEntries(changes.filter(([name, value]) => !same(value, this.base[name])))
-    if (this.hasChanges) sessionStorage.setItem(this.#storageKey, JSON.stringify(this))
+    if (this.hasChanges) sessionStorage.setItem(this.#storageKey(), JSON.stringify(this))
     else this.discard()
   }
 
   discard() {
-    sessionStorage.removeItem(this.#storageKey)
+    sessionStorage.removeItem(this.#storageKey())
   }
 
   async save() {
-    const body = requestOf(this)
-    if (this.isNew) await this.#send('PUT', body, { 'If-None-Match': '*' })
-    else await this.#sendIfUnchanged('PUT', body)
+    const body = requestOf(this.fields)
+    try {
+      if (this.isNew) await this.#send('PUT', body, { 'If-None-Match': '*' })
+      else await this.#sendIfUnchanged('PUT', body)
+    } catch (error) {
+      // The entity may already have all the edits, as it does after a save whose response was lost.
+      const isSaved = error instanceof Conflict && !this.isNew && !this.hasChanges
+      if (!isSaved) throw error
+    }
     this.discard()
   }
 
   async delete() {
-    await this.#sendIfUnchanged('DELETE')
+    try {
+      await this.#sendIfUnchanged('DELETE')
+    } catch (error) {
+      if (!(error instanceof Conflict && this.wasDeleted)) throw error
+    }
     this.discard()
+  }
+
+  #storageKey(id = this.#id) {
+    return `draft ${this.#entities}${id} ${this.#parent}`
+  }
+
+  /** Continues with the draft that is stored under an id, and reports whether there is one. @param {string} id */
+  #restore(id) {
+    const stored = sessionStorage.getItem(this.#storageKey(id))
+    if (!stored) return false
+    sessionStorage.removeItem(this.#storageKey(id))
+    Object.assign(this, JSON.parse(stored))
+    this.change({}) // stores it under the latest id
+    return true
   }
 
   /** @param {string} id */
@@ -125,10 +140,17 @@ export class Draft {
     return this.#entities + id.split('/').map(encodeURIComponent).join('/')
   }
 
-  /** @param {string} id */
+  /** Reads base under the entity's latest id, and returns all its ids. @param {string} id @returns {Promise<string[]>} */
   async #read(id) {
-    const { entity, revision } = await api.json(this.#path(id))
-    return { base: fieldsOf(entity), revision, clusterId: api.clusterId }
+    try {
+      const { entity, revision, formerIds = [] } = await api.json(this.#path(id))
+      Object.assign(this, { base: fieldsOf(entity), revision, clusterId: api.clusterId })
+      this.#id = id
+      return [id, ...formerIds]
+    } catch (error) {
+      if (error instanceof APIError && error.renamedTo) return this.#read(error.renamedTo)
+      throw error
+    }
   }
 
   /**
@@ -151,15 +173,17 @@ export class Draft {
 
   /** Reads the entity again, and throws a Conflict if it differs from base. */
   async #catchUp() {
-    const old = this.base
-    const current = await this.#read(old.id).catch((error) => {
-      if (error.code !== 'ENTITY_NOT_FOUND' || error.renamedTo) throw error
-      return { revision: 0 }
+    const { base: old, fields: mine } = this
+    const oldKey = this.#storageKey()
+    await this.#read(old.id).catch((error) => {
+      if (error.code !== 'ENTITY_NOT_FOUND') throw error
+      this.revision = 0
     })
-    Object.assign(this, current)
-    this.change({}) // drops the changes that base now has, and stores the draft
-    const changed = Object.keys({ ...old, ...this.base }).filter((name) => !same(old[name], this.base[name]))
-    if (this.isNew || changed.length > 0) throw new Conflict(changed)
+    sessionStorage.removeItem(oldKey) // a rename changes the key
+    const changed = differences(old, this.base)
+    this.theirChanges = [...new Set([...this.theirChanges, ...changed])]
+    this.change(mergeLists(old, mine, this.base)) // also drops the changes that base now has
+    if (this.isNew || changed.length > 0) throw new Conflict()
   }
 
   /** @param {string} method @param {object | undefined} body @param {Record<string, string>} condition */

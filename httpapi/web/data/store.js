@@ -212,7 +212,9 @@ class Store extends EventTarget {
 
   /** Prompts for a token, and starts over with it: the page may hold data that the token may not read. */
   async signIn() {
+    const { declined } = api
     if (await api.newToken(sessionStorage.getItem('token'), '')) location.reload()
+    api.declined = declined // no request has needed this token
   }
 
   /** @param {AbortSignal} signal */

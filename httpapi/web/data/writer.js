@@ -10,16 +10,7 @@ export function doubtAfter(error, retryAdvice = 'Sending it again is safe.') {
   return `The change may have been applied. ${advice}`
 }
 
-/**
- * Reports whether a refused write needs the same key when the user sends it again. A browser
- * silently repeats a request whose connection breaks, so a temporary refusal may be that of a copy.
- * @param {unknown} error
- */
-export const keepsKey = (error) => error instanceof APIError && !error.rejected
-
 export class Writer {
-  /** The idempotency key of each request that was refused for now. @type {Map<string, string>} */
-  #refused = new Map()
   /** The idempotency key of each request that may have been applied. @type {Map<string, string>} */
   #unconfirmed = new Map()
   /** What the form must add to the message of an error, or "" if nothing can have been applied. */
@@ -31,19 +22,16 @@ export class Writer {
    */
   async send(method, path, body, headers) {
     const request = JSON.stringify([method, path, body, headers])
-    const key = this.#unconfirmed.get(request) ?? this.#refused.get(request) ?? newKey()
-    this.#refused.delete(request)
+    const key = this.#unconfirmed.get(request) ?? newKey()
     try {
       await api.request(method, path, body, { ...headers, 'Idempotency-Key': key })
       this.#unconfirmed.clear()
-      this.#refused.clear()
       this.doubt = ''
     } catch (error) {
       if (api.mayHaveApplied(key, error)) {
         this.#unconfirmed.set(request, key)
         this.doubt = doubtAfter(error)
       } else {
-        if (keepsKey(error)) this.#refused.set(request, key)
         this.#unconfirmed.delete(request)
         this.doubt = this.#unconfirmed.size > 0 ? earlierDoubt : ''
       }

@@ -2,7 +2,7 @@
 
 import { store } from '../data/store.js'
 import { el, entityLink } from './dom.js'
-import { List } from './list.js'
+import { List, versionCell } from './list.js'
 
 /** @typedef {import('../data/entities.js').Change} Change */
 /** @typedef {import('../data/renames.js').Rename} Rename */
@@ -94,6 +94,6 @@ export const changeList = (label) => new List(label, ['Name', 'Old', 'New'],
     return el('tr', {},
       el('th', { scope: 'row' }, el('div', { class: 'tree' }, Array.from({ length: Math.min(depth, 6) }, () => el('i')),
         el('div', {}, link, remark || id))),
-      el('td', { class: 'old', title: oldVersion ?? undefined }, oldVersion ?? '–'),
-      el('td', { class: 'new version', title: newVersion ?? undefined }, newVersion ?? '–', note && el('small', {}, note)))
+      versionCell('old', oldVersion),
+      versionCell('new version', newVersion, note && el('small', {}, note)))
   })

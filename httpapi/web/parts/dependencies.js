@@ -11,17 +11,21 @@ import { el, href } from './dom.js'
  * @typedef {Resolved & Current} Dependent
  */
 
-const namesPerRequest = 25
+const valuesPerRequest = 25
 
-/** Returns the current versions that require one of the names. @param {string[]} names @param {Record<string, string>} [filter] */
-export async function search(names, filter = {}) {
+/**
+ * Returns the current versions that require some packages.
+ * @param {'name' | 'provider'} by what the values are: names of packages, or keys of the entities that provide them
+ * @param {string[]} values @param {Record<string, string>} [filter]
+ */
+export async function search(by, values, filter = {}) {
   /** @type {Dependent[]} */
   const found = []
-  const distinct = [...new Set(names)]
-  for (let i = 0; i < distinct.length; i += namesPerRequest) {
-    const name = distinct.slice(i, i + namesPerRequest).join(',')
+  const distinct = [...new Set(values)]
+  for (let i = 0; i < distinct.length; i += valuesPerRequest) {
+    const list = distinct.slice(i, i + valuesPerRequest).join(',')
     for (let after = ''; ;) {
-      const page = await api.json('/dependents' + queryString({ name, after, ...filter }))
+      const page = await api.json('/dependents' + queryString({ [by]: list, after, ...filter }))
       found.push(...page.dependents)
       if (!page.next) break
       after = page.next
@@ -42,17 +46,13 @@ export const isBehind = ({ accepts }) => accepts === false
  */
 export async function requirementsOf(registryId, entityId, names) {
   const rank = (/** @type {Resolved} */ r) => (isBehind(r) ? 0 : providersOf(r).length > 0 ? 1 : 2)
-  return (await search(names, { registryId, entityId })).sort((a, b) => rank(a) - rank(b))
+  return (await search('name', names, { registryId, entityId })).sort((a, b) => rank(a) - rank(b))
 }
 
-/**
- * Returns the dependents of an entity, those that are behind first.
- * @param {string} registryId @param {string} entityId @param {string[]} names of its packages, besides its id
- */
-export async function dependentsOf(registryId, entityId, names) {
-  const all = await search([entityId, ...names])
-  return all.filter((d) => providersOf(d).some((provider) => provider.registryId === registryId && provider.entityId === entityId))
-    .sort((a, b) => Number(isBehind(b)) - Number(isBehind(a)))
+/** Returns the dependents of an entity, those that are behind first. @param {string} registryId @param {string} entityId */
+export async function dependentsOf(registryId, entityId) {
+  const all = await search('provider', [`${registryId}/${entityId}`])
+  return all.sort((a, b) => Number(isBehind(b)) - Number(isBehind(a)))
 }
 
 /** @param {Current} entity @param {string} text */

@@ -2,20 +2,19 @@
 
 import { types } from '../data/entities.js'
 import { store } from '../data/store.js'
+import { labels, partName, steps } from './definition.js'
 import { el, patch } from './dom.js'
 import { LabelRows } from './label-rows.js'
 
-/** @typedef {import('../data/draft.js').Fields} Fields */
+/** @typedef {import('../data/definition.js').Fields} Fields */
 
-/** The label of each field. @type {Record<string, string>} */
-export const labels = {
-  id: 'Id', currentVersion: 'Current version', displayName: 'Name', description: 'Description', scheme: 'Scheme', type: 'Type',
-  displayInUi: 'Show it in the list of entities', parentVersionId: 'Parent', updateStrategy: 'Moves with its parent',
-  dependsOn: 'Depends on', group: 'Group', labels: 'Labels',
+/** The field that an error or a finding without a path is about, by its code. @type {Record<string, string>} */
+const fieldOfCode = {
+  ENTITY_EXISTS: 'id', BAD_VERSION: 'currentVersion', VERSION_TAKEN: 'currentVersion', MIXED_SCHEMES: 'group',
+  MISSING_PARENT: 'parentVersionId', CYCLE: 'parentVersionId', BAD_DEPENDENCY: 'dependsOn',
 }
 
 const schemes = ['semver', 'counter', 'numeric', 'pep440', 'calver:YYYY.MM.MICRO']
-const steps = { patch: 'any bump', minor: 'minor or major', major: 'major only' }
 const maxSuggestions = 30
 
 /** @param {Record<string, any>} [attributes] */
@@ -23,6 +22,18 @@ const textInput = (attributes) => el('input', { autocomplete: 'off', autocapital
 
 /** @param {Record<string, string>} titles by value */
 const options = (titles) => Object.entries(titles).map(([value, title]) => el('option', { value }, title))
+
+/**
+ * Marks controls as invalid and adds a line to their message. It reports whether there are any.
+ * @param {Element[]} controls @param {Element} message @param {string} text
+ */
+function mark(controls, message, text) {
+  if (controls.length === 0) return false
+  for (const control of controls) control.setAttribute('aria-invalid', 'true')
+  const line = el('span', {}, text)
+  if (!message.textContent.includes(line.textContent)) message.append(line)
+  return true
+}
 
 export class EntityForm extends HTMLElement {
   #onChange
@@ -46,6 +57,8 @@ export class EntityForm extends HTMLElement {
   #add = el('button', { type: 'button', class: 'more', onclick: () => this.#addDependency('', 'patch').focus() }, 'Add a dependency')
   #labelRows = new LabelRows((edited) => this.#onChange({ labels: edited }))
   #ids = el('datalist', { id: 'ids' })
+  /** What is wrong with each list. */
+  #listErrors = { labels: el('p', { id: 'labels-error', class: 'bad' }), dependsOn: el('p', { id: 'dependsOn-error', class: 'bad' }) }
   #onlyNew = el('div', { class: 'form' },
     this.#field('id', 'Commands refer to the entity by its id, such as shop or shop/api. To change it later, use tesd rename.'),
     this.#field('currentVersion', 'The last version that you used, or 0.0.0. The entity can never go below it.'))
@@ -56,7 +69,7 @@ export class EntityForm extends HTMLElement {
     this.#onChange = onChange
     this.append(
       el('div', { class: 'form' }, this.#onlyNew, this.#field('displayName'), this.#field('description'),
-        el('div', { class: 'field', role: 'group', 'aria-label': labels.labels }, labels.labels, this.#labelRows,
+        el('div', { class: 'field', role: 'group', 'aria-label': labels.labels }, labels.labels, this.#labelRows, this.#listErrors.labels,
           el('small', {}, 'For example, its owner or the URL of its runbook. Keys must be lowercase.')),
         this.#field('scheme', 'What its versions look like: semver, counter, numeric, pep440 or calver:FORMAT.'),
         this.#field('type', 'The list of entities is grouped by type. The type has no effect on versions. Use global for a whole product.'),
@@ -64,7 +77,7 @@ export class EntityForm extends HTMLElement {
       el('div', { class: 'form links-to' }, el('h3', {}, 'What moves this entity'),
         this.#field('parentVersionId', 'The entity gets the same kind of bump as its parent. Having a parent does not add it to the contents of a product.'),
         this.#linkedLabel,
-        el('div', { class: 'field', role: 'group', 'aria-label': labels.dependsOn }, labels.dependsOn, this.#dependencies, this.#add,
+        el('div', { class: 'field', role: 'group', 'aria-label': labels.dependsOn }, labels.dependsOn, this.#dependencies, this.#listErrors.dependsOn, this.#add,
           el('small', {}, 'What the entity uses, such as libraries. Bumping one of them gives it only a patch bump, even for a major release.')),
         this.#field('group', 'Entities in the same group share one version.')),
       this.#ids, el('datalist', { id: 'schemes' }, schemes.map((value) => el('option', { value }))))
@@ -84,26 +97,54 @@ export class EntityForm extends HTMLElement {
     for (const { id, from } of fields.dependsOn) this.#addDependency(id, from)
   }
 
-  /** Shows an error below a field, and reports whether the form shows such a field. @param {string} name @param {string} text */
-  showError(name, text) {
+  /**
+   * Shows an error below its field, marks the control, and reports whether the form has one.
+   * @param {string} about a path such as "dependsOn[1].id", or a code @param {string} text
+   */
+  showError(about, text) {
+    const path = fieldOfCode[about] ?? about
+    if (path.startsWith('labels')) return this.#showLabelError(path.slice('labels.'.length), text)
+    if (path.startsWith('dependsOn')) return this.#showDependencyErrors(text)
+    // The version of an existing entity cannot be edited, so it is the new scheme that does not suit it.
+    const name = path === 'currentVersion' && this.#onlyNew.hidden ? 'scheme' : path
     const [, control] = Object.entries(this.#texts).find(([field]) => field === name) ?? []
-    if (!control || control.disabled || control.hasAttribute('aria-invalid')) return false
-    control.setAttribute('aria-invalid', 'true')
-    patch(/** @type {Element} */ (control.nextElementSibling), text)
-    return true
+    if (!control || control.disabled) return false
+    return mark([control], /** @type {Element} */ (control.nextElementSibling), `${labels[name]}: ${text}`)
+  }
+
+  /** @param {string} key of the label whose value is wrong, or "" for an error about the keys @param {string} text */
+  #showLabelError(key, text) {
+    const name = key ? partName(`labels.${key}`) : labels.labels
+    return mark(this.#labelRows.inputsAtFault(key), this.#listErrors.labels, `${name}: ${text}`)
+  }
+
+  /**
+   * Marks each dependency that is wrong. Not all errors have a row in their path, but the page knows all entities.
+   * @param {string} text is shown only if no row explains the error
+   */
+  #showDependencyErrors(text) {
+    const inputs = Array.from(this.#dependencies.querySelectorAll('input')).filter((input) => input.value.trim())
+    const ids = inputs.map((input) => input.value.trim())
+    const problemAt = (/** @type {number} */ i) => {
+      if (ids[i] === this.#texts.id.value.trim()) return `"${ids[i]}" is this entity itself.`
+      if (!store.entities.has(ids[i])) return `No entity has the id "${ids[i]}".`
+      return ids.indexOf(ids[i]) < i ? `"${ids[i]}" is listed twice.` : ''
+    }
+    const wrong = [...ids.keys()].filter(problemAt)
+    for (const i of wrong) mark([inputs[i]], this.#listErrors.dependsOn, `${labels.dependsOn}: ${problemAt(i)}`)
+    return wrong.length > 0 || mark(inputs, this.#listErrors.dependsOn, `${labels.dependsOn}: ${text}`)
   }
 
   clearErrors() {
-    for (const control of Object.values(this.#texts)) {
-      control.removeAttribute('aria-invalid')
-      control.nextElementSibling?.replaceChildren()
-    }
+    for (const control of this.querySelectorAll('[aria-invalid]')) control.removeAttribute('aria-invalid')
+    for (const message of this.querySelectorAll('.bad')) message.replaceChildren()
   }
 
-  /** Moves the focus to the first field that has an error. */
+  /** Moves the focus to the first field that has an error, and reports whether there is one. */
   focusError() {
     const control = /** @type {HTMLElement | null} */ (this.querySelector('[aria-invalid]'))
     control?.focus()
+    return control !== null
   }
 
   /** @param {'id' | 'currentVersion' | 'displayName' | 'description' | 'scheme' | 'type' | 'parentVersionId' | 'group'} name @param {string} [hint] */
@@ -118,7 +159,7 @@ export class EntityForm extends HTMLElement {
 
   /** Adds a row to the dependencies, and returns its input. @param {string} id @param {string} from */
   #addDependency(id, from) {
-    const input = textInput({ list: 'ids', value: id, placeholder: 'The id of an entity', 'aria-label': 'Dependency' })
+    const input = textInput({ list: 'ids', value: id, placeholder: 'The id of an entity', 'aria-label': 'Dependency', 'aria-describedby': 'dependsOn-error' })
     const step = Object.assign(el('select', { 'aria-label': 'The bumps that it follows' }, options(steps)), { value: from })
     const remove = () => {
       row.remove()

@@ -34,8 +34,7 @@ function summary() {
 keepCurrent('#health', () => {
   const [text, tone] = summary()
   const token = sessionStorage.getItem('token')
-  const limited = store.access?.actor && !store.access.allow.includes('admin')
-  const signIn = (api.declined || limited) && el('button', { type: 'button', onclick: () => store.signIn() }, 'Sign in')
+  const signIn = (api.declined || store.access) && el('button', { type: 'button', onclick: () => store.signIn() }, 'Sign in')
   return [
     text && el('a', { class: `dot ${tone}`, href: choice.href('nodes'), title: concerns()[0] ?? 'All nodes are ready' }, text),
     token ? el('button', { type: 'button', onclick: () => api.signOut() }, 'Sign out') : signIn,

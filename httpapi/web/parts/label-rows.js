@@ -1,8 +1,12 @@
 // The control that edits the labels of an entity, with a row for each label.
 
+import { sortedLabels } from '../data/definition.js'
 import { el } from './dom.js'
 
-const plainText = { autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false' }
+const plainText = { autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false', 'aria-describedby': 'labels-error' }
+
+/** The keys that the cluster accepts. Its error about a key has the path of the whole list. */
+const validKey = /^[a-z0-9][a-z0-9._/-]{0,62}$/
 
 export class LabelRows extends HTMLElement {
   #onChange
@@ -20,6 +24,16 @@ export class LabelRows extends HTMLElement {
   fill(labels = {}) {
     this.#rows.replaceChildren()
     for (const [key, value] of Object.entries(labels)) this.#addRow(key, value)
+  }
+
+  /** Returns the input of a label's value, or without a key the inputs of all invalid keys. @param {string} key */
+  inputsAtFault(key) {
+    return Array.from(this.#rows.children).flatMap((row) => {
+      const [keyInput, valueInput] = row.querySelectorAll('input')
+      const own = keyInput.value.trim()
+      if (key) return own === key ? [valueInput] : []
+      return own && !validKey.test(own) ? [keyInput] : []
+    })
   }
 
   /** Adds a row, and returns the input of its key. @param {string} key @param {string} value */
@@ -51,8 +65,7 @@ export class LabelRows extends HTMLElement {
       else if (key) labels.set(key, value)
       else if (value) keyInput.setCustomValidity('Enter a key, such as owner.')
     }
-    const sorted = [...labels].sort(([a], [b]) => (a < b ? -1 : 1)) // as in a response, because drafts are compared as JSON
-    this.#onChange(Object.fromEntries(sorted))
+    this.#onChange(sortedLabels(labels))
   }
 }
 customElements.define('tes-label-rows', LabelRows)

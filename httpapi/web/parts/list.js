@@ -5,6 +5,15 @@ import { columns, el, patch, update } from './dom.js'
 const height = 56 // row height in pixels, as in page.css
 const spare = 4 // rows rendered beyond each edge of the viewport, so that the next row is always focusable
 
+/**
+ * Returns the cell for a version in a list. A long one wraps, and is smaller on a phone, so that it fits into its row.
+ * @param {string} classes @param {string | null} version @param {...any} notes
+ */
+export function versionCell(classes, version, ...notes) {
+  const isLong = version !== null && version.length > 9
+  return el('td', { class: isLong ? `${classes} long` : classes, title: version ?? undefined }, version ?? '–', notes)
+}
+
 /** @template T */
 export class List extends HTMLElement {
   /** @type {T[]} */

@@ -4,7 +4,6 @@
 // versions, and can cross registries.
 
 import { api } from '../data/api.js'
-import { readFeed } from '../data/feed.js'
 import { isComponent } from '../data/products.js'
 import { store } from '../data/store.js'
 import { isBehind, providersOf, search } from './dependencies.js'
@@ -32,7 +31,6 @@ export const maxWhole = 60
 const maxLinked = 20 // packages that are drawn at first because they use, or are used by, the others
 const maxUsers = 5 // of one package among those, so that a popular one leaves room
 const expandBy = 12 // neighbors
-const recentPackages = 25 // whose users the graph of all registries shows
 
 /** Identifies an entity among all registries, whose ids have no slash. @param {string} registryId @param {string} id */
 export const keyOf = (registryId, id) => `${registryId}/${id}`
@@ -43,12 +41,8 @@ export function splitKey(key) {
   return { registryId: key.slice(0, slash), id: key.slice(slash + 1) }
 }
 
-/** Returns the users of the packages that were released last, in all registries. */
-export async function readRecentUses() {
-  const { entries } = await readFeed({ kind: 'versions' }).then((feed) => (feed.olderNode ? readFeed({}) : feed))
-  const names = entries.flatMap((entry) => entry.versions).flatMap((r) => r.packages ?? []).map((p) => p.name)
-  return search([...new Set(names)].slice(0, recentPackages))
-}
+/** Returns each requirement in all registries whose package an entity provides. */
+export const readAllUses = () => search('provider', ['*'])
 
 /** Reads what entities of the open registry require and who requires them. It caches details until they may have changed. */
 export class Uses {
@@ -59,10 +53,9 @@ export class Uses {
   async read(ids) {
     const releases = await Promise.all(ids.map((id) => this.#current(id)))
     const required = releases.flatMap((r) => r?.requires ?? []).map((p) => p.name)
-    const provided = releases.flatMap((r) => r?.packages ?? []).map((p) => p.name)
     const { registryId } = store
-    const [requirements, dependents] = await Promise.all([search(required, { registryId }), search([...ids, ...provided])])
-    return [...requirements, ...dependents.filter((d) => providersOf(d).some((p) => p.registryId === registryId))]
+    const keys = ids.filter((id) => store.entities.has(id)).map((id) => keyOf(registryId, id))
+    return (await Promise.all([search('name', required, { registryId }), search('provider', keys)])).flat()
   }
 
   /** Reports whether the current version of an entity was released as a package. @param {string} id */

@@ -2,10 +2,11 @@
 
 import { api, APIError, backoff, newKey } from '../data/api.js'
 import { store } from '../data/store.js'
-import { doubtAfter, earlierDoubt, keepsKey } from '../data/writer.js'
+import { doubtAfter, earlierDoubt } from '../data/writer.js'
 import { byCause, changeList, versionsOf } from './changes.js'
 import { copyButtons } from './command.js'
 import { count, el, entities, href, patch } from './dom.js'
+import { explainRefusal } from './refusals.js'
 
 /** @typedef {import('../data/entities.js').Change} Change */
 /** @typedef {{revision: number, changes: Change[], allocated?: Change[], warning?: string}} Plan */
@@ -22,7 +23,7 @@ import { count, el, entities, href, patch } from './dom.js'
  * @property {string} [key] the idempotency key, kept until a refusal proves that the write was not applied
  * @property {object} [unconfirmed] the body that may have been applied under that key, which a retry must repeat exactly
  * @property {'previewing' | 'ready' | 'sending' | 'done'} state
- * @property {string} [problem]
+ * @property {Error} [problem] why there is no plan
  */
 
 /** The part of a request that determines its plan. @param {Write} [write] */
@@ -53,7 +54,7 @@ async function dryRun({ path, write }) {
     return { basis: { revision: plan.revision, freeze }, plan, problem: undefined }
   } catch (error) {
     const isAnswer = error instanceof APIError && error.rejected
-    return { basis: isAnswer ? { revision, freeze } : undefined, plan: undefined, problem: /** @type {Error} */ (error).message }
+    return { basis: isAnswer ? { revision, freeze } : undefined, plan: undefined, problem: /** @type {Error} */ (error) }
   }
 }
 
@@ -71,6 +72,7 @@ const onSingleClick = (act) => (/** @type {MouseEvent} */ click) => click.detail
 
 export class Preview extends HTMLElement {
   #verb
+  #controls
   /** @type {Attempt | undefined} */
   #attempt
   /** @type {Plan | undefined} */
@@ -89,9 +91,10 @@ export class Preview extends HTMLElement {
   /** The attempts that have failed since the last successful write. @type {Set<Attempt>} */
   #failed = new Set()
 
-  /** @param {'Bump' | 'Revert'} verb */
-  constructor(verb) {
+  /** @param {'Bump' | 'Revert'} verb @param {Record<string, HTMLElement>} controls of the form; see explainRefusal */
+  constructor(verb, controls) {
     super()
+    this.#controls = controls
     this.#verb = verb
     this.tabIndex = -1
     this.#tree.hidden = true
@@ -100,7 +103,9 @@ export class Preview extends HTMLElement {
 
   /** Previews a write. The previous plan is withdrawn before this returns, unless it still applies. @param {Write} [write] */
   show(write) {
-    if (effect(write) !== effect(this.#attempt?.write)) this.#preview(write)
+    const old = this.#attempt?.write
+    const mayBeRepaired = this.#attempt?.problem && JSON.stringify(write?.body) !== JSON.stringify(old?.body) // as by a shorter reason
+    if (mayBeRepaired || effect(write) !== effect(old)) this.#preview(write)
     else if (write && this.#attempt) this.#attempt.write = write
     this.#render()
   }
@@ -146,7 +151,8 @@ export class Preview extends HTMLElement {
     this.#shown = plan
     this.#shownIndex = store.index
     patch(this.#doubt, [...this.#failed].some((other) => other !== attempt && other.unconfirmed) && earlierDoubt)
-    patch(this.#message, attempt?.state === 'previewing' && 'Previewing…', attempt?.problem && el('span', { class: 'bad' }, attempt.problem),
+    const problem = explainRefusal(attempt?.problem, this.#controls)
+    patch(this.#message, attempt?.state === 'previewing' && 'Previewing…', attempt?.problem && el('span', { class: 'bad' }, problem),
       plan?.warning && el('span', { class: 'warn' }, `Warning: ${plan.warning}.`))
     patch(this.#actions, attempt && attempt.state !== 'previewing' && this.#buttons(attempt))
   }
@@ -162,7 +168,7 @@ export class Preview extends HTMLElement {
       const back = entity && el('a', { class: 'button', href: href('entity', { entity }) }, 'Show entity')
       return [this.#verb === 'Bump' && again('Bump again'), link, back]
     }
-    if (!plan) return again('Retry')
+    if (!plan) return !attempt.basis && again('Retry') // only a change of the form or the registry can lift a refusal
     const expected = !write.body.from && plan.changes.find((c) => c.entityId === write.body.entityId)?.oldVersion
     return [
       store.mayBump(write.entities)
@@ -192,9 +198,11 @@ export class Preview extends HTMLElement {
       this.#failed.add(attempt)
       const advice = attempt === this.#attempt && attempt.unconfirmed &&
         doubtAfter(error, 'Sending it again is safe, and keeps its original reason and ref.')
-      patch(this.#result, el('span', { class: 'bad' }, /** @type {Error} */ (error).message, ' ', advice))
+      patch(this.#result, el('span', { class: 'bad' }, explainRefusal(/** @type {Error} */ (error), this.#controls), ' ', advice))
       attempt.state = 'ready'
     }
+    // A second Enter must neither erase the result nor confirm a changed preview.
+    if (this.#actions.contains(document.activeElement)) this.focus({ preventScroll: true })
     this.#render()
   }
 
@@ -215,7 +223,6 @@ export class Preview extends HTMLElement {
           attempt.unconfirmed = body
           throw error
         }
-        if (keepsKey(error)) throw error
         Object.assign(attempt, { key: undefined, unconfirmed: undefined })
         if (!(error instanceof APIError && error.code === 'REVISION_MISMATCH')) throw error
       }

@@ -7,7 +7,7 @@ import { el, tag } from './dom.js'
  * @typedef {{source: {repository?: string, branch?: string, commit: string}, commit?: string, uploads?: {entityId: string}[],
  *   status?: string, failure?: Failure, url?: string, supersededBy?: number}} ReleaseState
  * @typedef {{reservation: number, transactionId?: string, actor: string, reason: string, ref: string, since: number, endedAt?: number,
- *   reserved: import('../data/entities.js').Change[], state: string, release?: ReleaseState}} Reservation
+ *   reserved: import('../data/entities.js').Change[], state: string, freed?: boolean, release?: ReleaseState}} Reservation
  */
 
 /**
@@ -15,7 +15,8 @@ import { el, tag } from './dom.js'
  * only the state, and a reservation that no job holds has only that.
  * @param {Reservation} r
  */
-export function statusOf({ state, release }) {
+export function statusOf({ state, freed, release }) {
+  if (freed) return 'freed'
   if (!release || state === 'reverted') return state === 'open' ? 'reserved' : state
   if (release.status) return release.status
   if (state === 'abandoned') return release.supersededBy ? 'superseded' : 'failed'

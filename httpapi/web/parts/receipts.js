@@ -22,9 +22,13 @@ import { statusOf } from './progress.js'
  * @property {Change[]} [reserved]
  * @property {import('../data/renames.js').Rename[]} [renames]
  * @property {string} problem why it is not verified, or ""
+ * @property {boolean} [reverted] like previousRequest, it is known only for a transaction from the history
+ * @property {string} [previousRequest] of the put that this one has replaced
  * @property {string} [state] of the reservation, if the transaction opened or abandoned one
  * @property {string} [status] of the same; see statusOf
  */
+
+/** @typedef {Pick<Transaction, 'reverted' | 'previousRequest'>} Related what only other transactions can tell about one */
 
 /** @type {Record<string, string>} */
 const titles = {
@@ -61,10 +65,10 @@ function expired(error) {
   if (!(error instanceof APIError && ['REVISION_COMPACTED', 'RESERVATION_NOT_FOUND'].includes(error.code))) throw error
 }
 
-/** @param {import('../data/verify.js').Receipt[]} receipts @returns {Promise<Transaction[]>} */
+/** @param {(import('../data/verify.js').Receipt & Related)[]} receipts @returns {Promise<Transaction[]>} */
 async function parse(receipts) {
   const problems = receipts.length > 0 ? await verify(receipts) : []
-  return receipts.map(({ payload }, i) => ({ ...JSON.parse(payload), problem: problems[i] }))
+  return receipts.map(({ payload, reverted, previousRequest }, i) => ({ ...JSON.parse(payload), reverted, previousRequest, problem: problems[i] }))
 }
 
 /** Parses receipts and completes each with its renames and its reservation. @param {import('../data/verify.js').Receipt[]} receipts */
@@ -92,6 +96,26 @@ export async function transactionsOf(receipts) {
 /** @param {Transaction} t @returns {number | undefined} */
 export const reservationOf = (t) => (t.kind === 'reserve' ? t.revision : t.request.reservation)
 
+/** @param {number} revision @returns {Promise<Related>} */
+export async function readRelated(revision) {
+  const { events: [{ reverted, previousRequest }] } = await api.get('history', { after: revision - 1, limit: 1, related: true })
+  return { reverted, previousRequest }
+}
+
+/**
+ * Returns the entities for which the cluster requires permission to revert a transaction, or to end its reservation: those
+ * that the original request has named. The id "*" stands for all, because only a pattern for all matches it.
+ * @param {number} revision @param {Transaction} [t] that transaction, if it is known @returns {Promise<string[]>}
+ */
+export async function readNamed(revision, t) {
+  const { kind, request } = t ?? await api.get(`receipts/${revision}`).then((receipt) => JSON.parse(receipt.payload), expired) ?? {}
+  if (!request) return ['*']
+  if (kind === 'revert') return readNamed(request.revision)
+  if (kind === 'commit') return readNamed(request.reservation)
+  const bumps = parts(request).filter((part) => !part.requests && !part.targets)
+  return (request.versions ?? bumps).map((/** @type {{entityId?: string}} */ part) => part.entityId ?? '*')
+}
+
 export const pageSize = 100
 
 /**
@@ -106,7 +130,7 @@ export const pageSize = 100
  * @param {Record<string, any>} filter @returns {Promise<HistoryPage>}
  */
 export async function readHistory(filter) {
-  const read = (/** @type {number | undefined} */ after) => api.get('history', { ...filter, after, receipts: true, last: pageSize })
+  const read = (/** @type {number | undefined} */ after) => api.get('history', { ...filter, after, receipts: true, related: true, last: pageSize })
   let response = await read(filter.after)
   const { events: receipts, revision, oldestRevision } = response
   while (response.next && receipts.length < pageSize) { // a response ends early if it gets too large

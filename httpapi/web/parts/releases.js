@@ -10,7 +10,7 @@ import { commitLink } from './source.js'
 
 /**
  * @typedef {{entityId: string, version: string, state: string, revision: number, releaseTimestamp?: string, ref?: string,
- *   actor?: string, reason?: string, cause?: string, registryId?: string, commit?: string, tag?: string, repository?: string,
+ *   actor?: string, reason?: string, cause?: string, registryId?: string, previousVersion?: string, commit?: string, tag?: string, repository?: string,
  *   corrected?: boolean, url?: string, notes?: string, packages?: {ecosystem: string, name: string}[], requires?: import('./dependencies.js').Requirement[]}} Release
  */
 
@@ -28,11 +28,9 @@ export function summaryOf({ notes, reason, cause }) {
 
 export const releaseColumns = ['Version', 'Date (UTC)', 'Ref', 'Reason', 'Links']
 
-/**
- * Returns the cells for releaseColumns.
- * @param {Release} r @param {Release} [previous] the release to compare it with @param {string} [id] under which it is listed
- */
-export function releaseCells(r, previous, id = r.entityId) {
+/** Returns the cells for releaseColumns. @param {Release} r @param {string} [id] under which it is listed */
+export function releaseCells(r, id = r.entityId) {
+  const previous = r.previousVersion && { entityId: r.entityId, version: r.previousVersion }
   const released = r.state === 'released'
   const point = pointOf(r)
   const time = r.releaseTimestamp && utc(r.releaseTimestamp)

@@ -4,6 +4,7 @@ import { api, APIError, backoff } from '../data/api.js'
 import { store } from '../data/store.js'
 import { el, href, patch } from './dom.js'
 import { loadParser } from './markdown.js'
+import { explainRefusal } from './refusals.js'
 
 /**
  * A View shows one route. Its state lives in the URL, so every view can be shared as a link. Subclasses implement
@@ -20,6 +21,10 @@ export class View extends HTMLElement {
   status = el('p', { class: 'empty', role: 'status' })
   /** Whether render needs the parser of Markdown. */
   showsNotes = false
+  /** Whether load can keep a node busy. The view then rests four times as long as each load has taken. */
+  isCostly = false
+  /** The parameters that only render reads, so that changing them needs no load. @type {string[]} */
+  filters = []
   /** The inputs of the last load whose result was final. */
   #loaded = ''
   /** @type {unknown[]} */
@@ -71,7 +76,7 @@ export class View extends HTMLElement {
    */
   input(name, attributes, event = 'oninput') {
     const input = el('input', { name, id: name, autocomplete: 'off', spellcheck: 'false', ...attributes })
-    input[event] = () => this.set({ [name]: input.value.trim(), page: '' })
+    input[event] = () => this.set({ [name]: input.value.trim(), ...(this.query.page && { page: '' }) })
     return input
   }
 
@@ -89,6 +94,8 @@ export class View extends HTMLElement {
     this.query = { ...this.query, ...parameters }
     history.replaceState(history.state, '', this.href({}))
     this.#hash = location.hash
+    this.dispatchEvent(new Event('addresschange', { bubbles: true }))
+    if (Object.keys(parameters).some((name) => this.filters.includes(name))) return this.render()
     if (!keepData) this.data = undefined
     this.reload()
   }
@@ -124,7 +131,14 @@ export class View extends HTMLElement {
   #inputs() {
     const others = this.across && store.registries.map((r) => [r.registryId, r.revision, r.frozen, r.frozenReason])
     const own = [store.revision, store.freeze, store.complete] // after a large edit, the entities arrive later than their revision
-    return JSON.stringify([this.query, api.registry, api.stale, sessionStorage.getItem('token'), own, others])
+    const query = Object.entries(this.query).filter(([name]) => !this.filters.includes(name))
+    return JSON.stringify([query, api.registry, api.stale, sessionStorage.getItem('token'), own, others])
+  }
+
+  /** Returns the message for a failed load, and marks the input of the point that has caused it. @param {Error} [error] */
+  #explain(error) {
+    const inputs = Array.from(this.querySelectorAll('input')).filter((input) => input.name && input.onchange)
+    return explainRefusal(error, Object.fromEntries(inputs.map((input) => [`?${input.name}`, input])))
   }
 
   /** Loads until the data is current: one request at a time, at most twice a second, and less often after failures. */
@@ -134,9 +148,11 @@ export class View extends HTMLElement {
     while (this.isConnected && this.#loaded !== this.#inputs()) {
       const inputs = this.#inputs()
       const generation = this.#generation
+      const started = performance.now()
       if (!this.data && this.#failures === 0) patch(this.status, 'Loading…')
       const [result] = await Promise.allSettled([this.load(), this.showsNotes && loadParser()])
       if (generation !== this.#generation) continue
+      const problem = this.#explain(result.status === 'rejected' ? result.reason : undefined)
       if (result.status === 'fulfilled') {
         this.data = result.value
         this.#loaded = inputs
@@ -149,10 +165,11 @@ export class View extends HTMLElement {
         }
         this.#failures++
         const needsToken = result.reason.code === 'UNAUTHENTICATED' // nothing is wrong, and the page offers to sign in
-        patch(this.status, el('span', { class: !needsToken && 'bad' }, result.reason.message))
+        patch(this.status, el('span', { class: !needsToken && 'bad' }, problem))
       }
       this.render()
-      await Promise.race([backoff(this.#failures), new Promise((resolve) => { this.#wake = resolve })])
+      const rest = this.isCostly && new Promise((resolve) => setTimeout(resolve, 4 * (performance.now() - started)))
+      await Promise.race([Promise.all([backoff(this.#failures), rest]), new Promise((resolve) => { this.#wake = resolve })])
     }
     this.#loading = false
   }

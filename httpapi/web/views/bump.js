@@ -13,6 +13,29 @@ import { View } from '../parts/view.js'
 
 /** @typedef {{id: string, lines: string[], isProduct: boolean, owner?: import('../parts/source.js').Owner}} Data about the chosen entity */
 
+const maxLines = 20 // that "Hotfix from" suggests
+
+/**
+ * Returns the highest release lines of an entity that start with a text, apart from the current one.
+ * @param {Entity} entity @param {string} [text]
+ */
+async function readLines(entity, text = '') {
+  /** @type {Set<string>} */
+  const lines = new Set()
+  const prefix = text.replace(/x$/, '')
+  for (let after = ''; lines.size <= maxLines;) {
+    /** @type {{releases: {version: string}[], next?: string}} */
+    const { releases, next } = await api.get('releases', { entityId: entity.id, prefix, after, limit: 200 })
+    const found = releases.map((r) => lineOf(r.version, entity))
+    const last = found.at(-1) ?? ''
+    const isNew = last !== '' && !lines.has(last)
+    for (const line of found) lines.add(line)
+    if (!next) break
+    after = isNew ? `${entity.id}@${last.replace(/x$/, '0')}` : next // skips the rest of a long line
+  }
+  return [...lines].filter((line) => line && line !== lineOf(entity.currentVersion, entity))
+}
+
 /** @extends {View<Data>} */
 export class Bump extends View {
   #entities = el('datalist', { id: 'entities' })
@@ -20,16 +43,24 @@ export class Bump extends View {
   #preids = el('datalist', { id: 'preids' })
   #about = el('small')
   #scopes = el('div', { class: 'choice', role: 'group', 'aria-label': 'Scope' })
-  #version = field('Version', this.input('version', {}))
-  #preid = field('Pre-release identifier', this.input('preid', { list: 'preids', placeholder: 'For example, rc' }), this.#preids)
-  #from = field('Hotfix from', this.input('from', { list: 'lines', placeholder: 'Optional: an older line, such as 1.4.x' }), this.#lines)
+  #inputs = {
+    version: this.input('version', {}),
+    preid: this.input('preid', { list: 'preids', placeholder: 'For example, rc' }),
+    from: this.input('from', { list: 'lines', placeholder: 'Optional: an older line, such as 1.4.x' }),
+  }
+  #version = field('Version', this.#inputs.version)
+  #preid = field('Pre-release identifier', this.#inputs.preid, this.#preids)
+  #from = field('Hotfix from', this.#inputs.from, this.#lines)
   // These two are not in the URL, so that a link cannot put words into somebody's receipt.
   #reason = el('input', { id: 'reason', maxlength: 1000, placeholder: 'Optional', oninput: () => this.render() })
   #ref = el('input', { id: 'ref', maxlength: 256, placeholder: 'Optional: a commit or digest', oninput: () => this.render() })
   #hint = el('p', { class: 'hint' })
   #productNotice = el('p', { class: 'notice warn', hidden: true },
     'The current version has contents, but a version created with this form will have none. To include them, use ', el('code', {}, 'tesd bump --contents'), '.')
-  #preview = new Preview('Bump')
+  #preview = new Preview('Bump', {
+    ...this.#inputs, scope: this.#scopes, reason: this.#reason, ref: this.#ref,
+    LINE_NOT_FOUND: this.#inputs.from, NOT_A_PRERELEASE: this.#scopes, VERSION_TAKEN: this.#inputs.version,
+  })
 
   constructor() {
     super()
@@ -40,7 +71,7 @@ export class Bump extends View {
         field('Entity', this.input('entity', { list: 'entities', placeholder: 'Name or id' }), this.#entities, this.#about),
         el('div', { class: 'field' }, 'Scope', this.#scopes), this.#version, this.#preid, this.#from,
         field('Reason', this.#reason), field('Ref', this.#ref)),
-      el('section', { 'aria-label': 'Preview' }, this.#productNotice, this.#hint, this.#preview))
+      el('section', { 'aria-label': 'Preview' }, this.status, this.#productNotice, this.#hint, this.#preview))
     this.#preview.addEventListener('done', () => {
       this.#reason.value = this.#ref.value = ''
       this.render()
@@ -50,11 +81,13 @@ export class Bump extends View {
   async load() {
     const [entity] = this.#matches()
     if (!entity) return undefined
-    /** @type {[{releases: {version: string}[]}, Data['owner']]} */
-    const [{ releases }, owner] = await Promise.all([
-      hasLines(entity) ? api.get('releases', { entityId: entity.id, limit: 200 }) : { releases: [] }, ownerOf(entity.id)])
-    const isProduct = hasContents(await releaseAt(`${entity.id}@${entity.currentVersion}`))
-    return { id: entity.id, isProduct, lines: [...new Set(releases.map((r) => lineOf(r.version, entity)))].slice(1), owner }
+    const reads = Promise.all([
+      hasLines(entity) ? readLines(entity, this.query.from) : [], ownerOf(entity.id), releaseAt(`${entity.id}@${entity.currentVersion}`)])
+    const [lines, owner, current] = await reads.catch((error) => {
+      error.message = `The hints about this entity's hotfixes, contents and owner could not be read. ${error.message}`
+      throw error
+    })
+    return { id: entity.id, isProduct: hasContents(current), lines, owner }
   }
 
   /** Returns the entity with the typed id, or else those with that name. */

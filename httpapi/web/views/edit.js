@@ -1,16 +1,14 @@
 // The form that creates, edits or deletes an entity.
 
 import { APIError } from '../data/api.js'
+import { differences, partsOf } from '../data/definition.js'
 import { BadID, Conflict, Draft } from '../data/draft.js'
-import { labelTexts } from '../data/entities.js'
 import { store } from '../data/store.js'
 import { confirmRemoval } from '../parts/confirm.js'
+import { partName, partValue } from '../parts/definition.js'
 import { el, href, patch } from '../parts/dom.js'
-import { EntityForm, labels } from '../parts/entity-form.js'
+import { EntityForm } from '../parts/entity-form.js'
 import { View } from '../parts/view.js'
-
-/** The field that an error or a finding is about, by its code. @type {Record<string, string>} */
-const fieldOfCode = { ENTITY_EXISTS: 'id', BAD_VERSION: 'currentVersion', MISSING_PARENT: 'parentVersionId' }
 
 /** @extends {View<Draft>} */
 export default class Edit extends View {
@@ -28,6 +26,10 @@ export default class Edit extends View {
   /** The draft that the form was filled from. @type {Draft | undefined} */
   #filled
   #saving = false
+  /** The errors of the last write that no field shows. @type {string[]} */
+  #errors = []
+  /** Whether the last write was a deletion that met a conflict. */
+  #notDeleted = false
 
   constructor() {
     super()
@@ -54,18 +56,23 @@ export default class Edit extends View {
     this.#form.hidden = !draft || !allowed
     this.#fields.inert = this.#saving // what is typed now would not be saved
     if (!draft) return
-    if (draft !== this.#filled) {
+    if (draft.id !== (id ?? '') && this.isCurrent) return this.set({ entity: draft.id }, { keepData: true }) // it was renamed
+    const isOpening = draft !== this.#filled && !this.#form.hidden
+    if (isOpening) {
       this.#filled = draft
       this.#fields.fill(draft.fields, draft.isNew)
       this.#restored.hidden = !draft.hasChanges
-      patch(this.#problem)
+      this.#clearErrors()
     }
+    patch(this.#problem, this.#errors.map((text) => el('p', { class: 'bad' }, text)), this.#conflictNotice(draft))
+    // The notice of a restored draft must be seen before the next save. The router moves the focus after this.
+    if (isOpening && this.#problem.hasChildNodes()) queueMicrotask(() => this.#problem.focus())
     const cancel = () => {
       draft.discard()
       leaveFor(id ?? this.query.parent)
     }
     patch(this.#actions,
-      el('button', { class: 'main', 'aria-disabled': String(this.#saving) }, draft.isNew ? 'Create' : 'Save'),
+      el('button', { class: 'main', 'aria-disabled': String(this.#saving), onclick: ignoreDoubleClick }, draft.isNew ? 'Create' : 'Save'),
       el('button', { type: 'button', onclick: cancel }, 'Cancel'),
       !draft.isNew && el('button', { type: 'button', class: 'danger', onclick: () => this.#confirmDeletion(draft) }, 'Delete…'))
   }
@@ -76,19 +83,17 @@ export default class Edit extends View {
     const draft = this.data
     if (!draft || this.#saving) return
     this.#saving = true
-    patch(this.#problem)
-    this.#fields.clearErrors()
+    this.#clearErrors()
     this.render()
     try {
       await draft.save()
       if (this.isCurrent) leaveFor(draft.fields.id)
     } catch (error) {
       this.#report(draft, /** @type {Error} */ (error))
-      this.#problem.focus()
     }
     this.#saving = false
     this.render()
-    if (!this.#problem.hasChildNodes()) this.#fields.focusError() // the fields were inert until now
+    if (!this.#fields.focusError()) this.#problem.focus() // the fields were inert until now
   }
 
   /** @param {Draft} draft */
@@ -99,29 +104,47 @@ export default class Edit extends View {
         if (this.isCurrent) leaveFor()
       } catch (error) {
         if (!(error instanceof Conflict)) throw error
+        this.#clearErrors()
+        this.#notDeleted = true
         this.#report(draft, error)
         this.render()
+        this.#problem.scrollIntoView({ block: 'center' })
       }
     }
     const effect = 'Its history is kept. Its versions stay allocated, and products still list them. The id can be recreated only at a higher version.'
     confirmRemoval(this, { verb: 'Delete', subject: draft.base.id, effect, act, writer: draft })
   }
 
+  #clearErrors() {
+    this.#errors = []
+    this.#notDeleted = false
+    this.#fields.clearErrors()
+  }
+
   /** @param {Draft} draft @param {Error} error */
   #report(draft, error) {
-    if (!(error instanceof Conflict)) {
-      const others = []
-      for (const { about, text } of findingsOf(error)) {
-        if (!this.#fields.showError(fieldOfCode[about] ?? about, text)) others.push(el('p', { class: 'bad' }, about.startsWith('labels') && `${about}: `, text))
-      }
-      return patch(this.#problem, others, draft.doubt && el('p', { class: 'bad' }, draft.doubt))
+    if (error instanceof Conflict) return this.#fields.fill(draft.fields, draft.isNew)
+    for (const { about, text } of findingsOf(error)) {
+      if (!this.#fields.showError(about, text)) this.#errors.push(text)
     }
-    this.#fields.fill(draft.fields, draft.isNew)
-    patch(this.#problem,
-      draft.doubt ? el('p', {}, el('strong', {}, 'This entity has changed in the meantime.'), ` ${draft.doubt} Your edits are still in the form.`)
-        : el('p', {}, el('strong', {}, error.message), ' Nothing was applied, and your edits are still in the form.'),
-      draft.isNew ? el('p', {}, 'To create it again, enter a version above its last one.')
-        : el('ul', {}, error.changed.map((name) => el('li', {}, theirChange(draft, name)))))
+    if (draft.doubt) this.#errors.push(draft.doubt)
+  }
+
+  /** Says what others have done to the entity since the draft began, and what saving would do to that. @param {Draft} draft */
+  #conflictNotice(draft) {
+    if (!draft.wasDeleted && draft.theirChanges.length === 0) return undefined
+    const change = draft.wasDeleted ? 'deleted' : 'changed'
+    const headline = draft.doubt ? 'This entity has changed in the meantime.' : `Someone else ${change} this entity in the meantime.`
+    return [
+      el('p', {}, el('strong', {}, headline), ' ', this.#outcome(draft)),
+      draft.wasDeleted ? el('p', {}, 'To create it again, enter a version above its last one.') : theirChanges(draft),
+    ]
+  }
+
+  /** Says what has become of the write that met a conflict. @param {Draft} draft */
+  #outcome({ doubt }) {
+    if (this.#notDeleted) return doubt || 'Nothing was deleted. Review the changes before you delete it.'
+    return doubt ? `${doubt} Your edits are still in the form.` : 'Nothing was applied, and your edits are still in the form.'
   }
 }
 customElements.define('tes-edit', Edit)
@@ -132,23 +155,25 @@ function findingsOf(error) {
   return error.findings.length > 0 ? error.findings : [{ about: error.code, text: error.message }]
 }
 
+/** The second half of a double click would overwrite what the first has found. @param {MouseEvent} click */
+function ignoreDoubleClick(click) {
+  if (click.detail > 1) click.preventDefault()
+}
+
 /** Replaces the form in the browser's history with an entity, or with the list of all. @param {string} [entity] */
 function leaveFor(entity) {
   store.check()
   location.replace(entity ? href('entity', { entity }) : href('registry', { registry: store.registryId }))
 }
 
-/** @param {import('../data/draft.js').Fields} fields @param {string} name */
-function valueText(fields, name) {
-  if (name === 'dependsOn') return fields.dependsOn.map(({ id, from }) => `${id} (${from})`).join(', ')
-  if (name === 'labels') return labelTexts(fields.labels).join(', ')
-  return String(fields[name])
-}
-
-/** Says what somebody else has done to a field, and what saving would do to that. @param {Draft} draft @param {string} name */
-function theirChange({ base, changes }, name) {
-  const label = el('strong', {}, labels[name] ?? name)
-  if (!(name in changes)) return [label, ' has changed. Saving keeps that change.']
-  const value = valueText(base, name)
-  return [label, ' is now ', value ? el('q', {}, el('bdi', {}, value)) : 'empty', '. Saving replaces that with yours.']
+/** Lists what somebody else has done to each part, and what saving would do to that. @param {Draft} draft */
+function theirChanges({ base, fields, theirChanges: paths, hasChanges }) {
+  const theirs = partsOf(base)
+  const edited = new Set(differences(base, fields))
+  return el('ul', {}, paths.map((path) => {
+    if (path === 'id') return el('li', {}, 'It was renamed to ', el('a', { class: 'link', href: href('entity', { entity: base.id }) }, base.id), '. This form now edits that.')
+    const name = el('strong', {}, partName(path))
+    if (!edited.has(path)) return el('li', {}, name, ' has changed.', hasChanges && ' Saving keeps that change.')
+    return el('li', {}, name, ' is now ', partValue(path, theirs.get(path)), '. Saving replaces that with yours.')
+  }))
 }

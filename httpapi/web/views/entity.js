@@ -1,6 +1,6 @@
 // One entity: its versions by release line, and its neighbors in the dependency graph.
 
-import { api, APIError } from '../data/api.js'
+import { api } from '../data/api.js'
 import { isComponent, releaseAt } from '../data/products.js'
 import { identify } from '../data/renames.js'
 import { hasLines, lineOf } from '../data/schemes.js'
@@ -15,10 +15,9 @@ import { View } from '../parts/view.js'
 /** @typedef {import('../parts/releases.js').Release} Release */
 
 const pageSize = 200
-const recentVersions = 20 // whose details name the packages to look up
 
 /**
- * @typedef {{releases: Release[], next?: string, below: Release[]}} Versions below starts the next page
+ * @typedef {{releases: Release[], next?: string}} Versions
  * @typedef {{requirements: import('../parts/dependencies.js').Dependent[], dependents: import('../parts/dependencies.js').Dependent[]}} Packages
  * @typedef {Versions & Packages & {identity: import('../data/renames.js').Identity, owner?: import('../parts/source.js').Owner}} Data
  */
@@ -34,6 +33,7 @@ export class EntityView extends View {
   constructor() {
     super()
     const search = this.input('version', { type: 'search', placeholder: 'Find a version', 'aria-label': 'Find a version' })
+    search.oninput = () => this.set({ version: search.value.trim(), page: '' }, { keepData: true }) // the rest of the view stays
     this.append(this.#head, el('section', { 'aria-label': 'Versions' }, search, this.status, this.#versions), this.#graph)
   }
 
@@ -53,29 +53,17 @@ export class EntityView extends View {
    * @param {Data['identity']} identity @returns {Promise<Packages>}
    */
   async #loadPackages({ id: entityId, entity }) {
-    /** @type {[{registryId: string}, {releases: Release[]}]} */
-    const [{ registryId }, { releases }] = await Promise.all([
-      api.get('registry', { limit: 1 }), api.get('releases', { entityId, limit: recentVersions, details: true })])
-    const current = entity && await releaseAt(`${entityId}@${entity.currentVersion}`) // it need not be among the highest
+    if (!entity) return { requirements: [], dependents: [] }
+    const [{ registryId }, current] = await Promise.all([api.get('registry', { limit: 1 }), releaseAt(`${entityId}@${entity.currentVersion}`)])
     const required = (current?.requires ?? []).map((p) => p.name)
-    const provided = releases.flatMap((r) => r.packages ?? []).map((p) => p.name)
-    const [requirements, dependents] = await Promise.all([
-      requirementsOf(registryId, entityId, required), dependentsOf(registryId, entityId, provided)])
+    const [requirements, dependents] = await Promise.all([requirementsOf(registryId, entityId, required), dependentsOf(registryId, entityId)])
     return { requirements, dependents }
   }
 
   /** @returns {Promise<Versions>} */
-  async #loadVersions() {
-    const { entity: entityId, page, version } = this.query
-    const { releases, next } = await api.get('releases', { entityId, state: 'all', details: true, limit: pageSize, after: page })
-    if (!next) return { releases, below: [] }
-    if (version && !releases.some((/** @type {Release} */ r) => r.version === version)) { // it may be on a later page
-      const exact = await api.get('releases', { entityId, version, state: 'all', details: true }).catch((error) => {
-        if (!(error instanceof APIError && error.rejected)) throw error // else the text is only the start of a version
-      })
-      if (exact?.releases.length > 0) return { releases: exact.releases, below: [] }
-    }
-    return { releases, next, below: (await api.get('releases', { entityId, limit: 1, after: next })).releases }
+  #loadVersions() {
+    const { entity: entityId, page: after, version: prefix } = this.query
+    return api.get('releases', { entityId, prefix, state: 'all', details: true, previous: true, limit: pageSize, after })
   }
 
   render() {
@@ -114,11 +102,8 @@ export class EntityView extends View {
   #table(entity) {
     const schemeKnown = entity || store.complete
     if (!this.data || !schemeKnown) return undefined
-    const { releases, next, below } = this.data
-    const released = [...releases, ...below].filter((r) => r.state === 'released')
-    // The next lower version may be a hotfix that came later.
-    const previous = (/** @type {Release} */ r) => released.slice(released.indexOf(r) + 1).find((lower) => lower.revision < r.revision)
-    const lines = Map.groupBy(releases.filter((r) => r.version.startsWith(this.query.version ?? '')), (r) => lineOf(r.version, entity))
+    const { releases, next } = this.data
+    const lines = Map.groupBy(releases, (r) => lineOf(r.version, entity))
     const hotfix = (/** @type {string} */ line, /** @type {Release[]} */ versions) =>
       entity && hasLines(entity) && line !== lineOf(entity.currentVersion, entity) && this.#mayBump(entity) &&
       versions.some((r) => r.state === 'released' && /^v?[\d.]+$/.test(r.version)) &&
@@ -127,7 +112,7 @@ export class EntityView extends View {
       lines.size === 0 ? el('p', { class: 'empty' }, 'No versions match.')
         : el('table', { class: 'releases' }, columns(...releaseColumns), Array.from(lines, ([line, versions]) => el('tbody', { id: `line-${line}` },
           line && el('tr', { class: 'line' }, el('th', { scope: 'rowgroup', colspan: 4 }, line), el('td', { class: 'links' }, hotfix(line, versions))),
-          versions.map((r) => el('tr', { id: `version-${r.version}` }, releaseCells(r, previous(r), this.query.entity)))))),
+          versions.map((r) => el('tr', { id: `version-${r.version}` }, releaseCells(r, this.query.entity)))))),
       next && el('div', { class: 'actions pager' }, el('a', { class: 'button', href: this.href({ page: next }) }, 'Older')),
     ]
   }

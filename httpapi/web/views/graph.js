@@ -1,7 +1,7 @@
 // What moves with what: the graph of a registry with a preview of a bump, or that of the packages of all registries.
 
 import { api, APIError, backoff } from '../data/api.js'
-import { keyOf, maxWhole, Network, readRecentUses, splitKey, Uses } from '../parts/network.js'
+import { keyOf, maxWhole, Network, readAllUses, splitKey, Uses } from '../parts/network.js'
 import { scopesOf } from '../data/schemes.js'
 import { store } from '../data/store.js'
 import { all } from '../parts/choice.js'
@@ -88,12 +88,13 @@ export class GraphView extends View {
   }
 
   async load() {
+    this.isCostly = this.#ofAll
     const [network, owners] = await Promise.all([this.#loadNetwork(), this.#ofAll ? [] : readOwners()])
     return { network, owned: new Set(owners.flatMap((owner) => owner.entities)) }
   }
 
   async #loadNetwork() {
-    if (this.#ofAll) return new Network('', await readRecentUses())
+    if (this.#ofAll) return new Network('', await readAllUses())
     await store.whenComplete()
     if (!this.isConnected) throw new Error('Another registry may be open by now.')
     const { registryId } = store
@@ -172,7 +173,7 @@ export class GraphView extends View {
   }
 
   #whyEmpty() {
-    if (this.#ofAll) return 'None of the recently released packages has any known users.'
+    if (this.#ofAll) return 'No package has any known users.'
     return store.entities.size === 0 ? 'This registry is empty.' : 'The registry has no such entity.'
   }
 
@@ -192,7 +193,7 @@ export class GraphView extends View {
     if (this.#ofAll) {
       const total = this.data?.network.packages ?? 0
       const part = vertices.length < total ? ` The graph shows ${vertices.length} of ${count(total, 'package')}, and the list shows all of them.` : ''
-      return `Recently released packages that others use, and their users.${part} Select one to follow it.`
+      return `Packages that others use, and their users.${part} Select one to follow it.`
     }
     if (this.#whole) return 'Select an entity to see what its bump would move.'
     const own = vertices.filter((vertex) => vertex.own).length

@@ -3,9 +3,11 @@
 import { api } from '../data/api.js'
 import { abridge, causesFirst, isBreaking } from '../data/causes.js'
 import { readByRef, readSteps } from '../data/feed.js'
+import { endOf, isDate, startOf } from '../data/points.js'
 import { allIds } from '../data/renames.js'
 import { store } from '../data/store.js'
 import { becauseOf, renamedFrom, versionsOf } from '../parts/changes.js'
+import { editsOf } from '../parts/definition.js'
 import { el, field, href, patch, refLink, tag, utc } from '../parts/dom.js'
 import { extendHistory, isFailure, pageSize, proof, readHistory, reservationOf, titleOf, valuesOf } from '../parts/receipts.js'
 import { releaseTable, summaryOf, versionHref } from '../parts/releases.js'
@@ -16,6 +18,7 @@ import { View } from '../parts/view.js'
 /** @typedef {import('../data/feed.js').Release} Release */
 
 const maxLines = 3 // versions in a row
+const maxEdits = 5 // parts of a definition in a row
 const stepKinds = ['join', 'progress', 'describe'] // kinds that belong to the row of their release
 
 const maxDescribed = 24 // releases, and entities, whose details are loaded, with one request each
@@ -57,7 +60,8 @@ export async function readDetails(transactions, ids, earlier) {
   const missing = transactions.filter((t) => t.revision > askedUpTo && mayHaveDetails(t))
   const releasesOf = Object.groupBy(missing.filter((t) => t.kind === 'commit' && t.request.ref), (t) => (size(t) > 1 ? 'several' : 'one'))
   const whole = [...releasesOf.several ?? [], ...releasesOf.one ?? []].slice(0, maxDescribed) // a single version can be read by its entity
-  const others = Map.groupBy(missing.filter((t) => !whole.includes(t)).flatMap((t) => listed(t, [], ids)), (c) => c.entityId)
+  const single = missing.filter((t) => !whole.includes(t)).flatMap((t) => listed(t, [], ids).map((c) => ({ ...c, revision: t.revision })))
+  const others = Map.groupBy(single, (c) => c.entityId)
   const pages = await Promise.all([
     ...whole.map((t) => readByRef(t.request.ref, ids?.[0])),
     ...[...others.values()].slice(0, maxDescribed).map(readVersions),
@@ -69,13 +73,13 @@ export async function readDetails(transactions, ids, earlier) {
 }
 
 /**
- * Reads versions of one entity with one request, which can name a single version or else returns the highest ones.
- * @param {import('../data/entities.js').Change[]} changes @returns {Promise<Release[]>}
+ * Reads versions of one entity with one request, which names a single version or else the revisions that have released them.
+ * @param {(import('../data/entities.js').Change & {revision: number})[]} changes newest first @returns {Promise<Release[]>}
  */
 async function readVersions(changes) {
-  const [{ entityId, newVersion }] = changes
-  const version = changes.length === 1 && newVersion
-  return (await api.get('releases', { entityId, version, state: 'all', details: true, limit: pageSize })).releases
+  const [{ entityId, newVersion, revision: until }] = changes
+  const which = changes.length === 1 ? { version: newVersion } : { since: changes[changes.length - 1].revision - 1, until }
+  return (await api.get('releases', { entityId, ...which, state: 'all', details: true, limit: pageSize })).releases
 }
 
 /**
@@ -119,11 +123,12 @@ function row(t, described, steps, ids) {
   const oneCommit = shown.every((c) => c.details?.commit === shown[0].details?.commit) // a record can have many
   const first = (t.kind !== 'record' || oneCommit) && shown[0]?.details
   const reasons = shown.some((c) => c.details?.notes) ? [] : valuesOf(t, 'reason').slice(0, maxLines)
+  const edits = editsOf(t)
   return el('li', { id: `revision-${t.revision}` },
     el('div', { class: 'who' }, utc(t.timestamp), el('small', {}, t.actor)),
     el('div', { class: 'what' },
       el('p', { class: 'summary' }, el('a', { class: isFailure(t) ? 'kind bad' : 'kind', href: unfinished || link }, titleOf(t), t.kind === 'revert' && ` of revision ${t.request.revision}`),
-        reasons.map((reason) => el('bdi', {}, reason)), first ? commitLink(first) : valuesOf(t, 'ref').slice(0, maxLines).map((ref) => refLink(ref))),
+        tag(t.reverted && 'reverted'), reasons.map((reason) => el('bdi', {}, reason)), first ? commitLink(first) : valuesOf(t, 'ref').slice(0, maxLines).map((ref) => refLink(ref))),
       shown.map((c) => el('div', { class: 'change' },
         el('a', { class: 'name', href: href('entity', { entity: c.entityId }) }, c.displayName),
         el('span', { class: 'step' }, c.oldVersion && c.oldVersion !== c.newVersion && el('span', { class: 'old' }, `${c.oldVersion} → `),
@@ -131,21 +136,11 @@ function row(t, described, steps, ids) {
             : el('span', { class: 'version' }, c.newVersion ?? 'deleted')),
         el('div', { class: 'why' }, tag(c.breaking && 'breaking', 'bad'), tag(c.prerelease && 'pre-release', 'warn'), tag(t.kind !== 'record' && c.note), ' ',
           c.details?.notes ? summaryOf(c.details) : c.cause && becauseOf(store.name(c.cause)), c.formerId && renamedFrom(c.formerId)))),
+      edits.slice(0, maxEdits).map((line) => el('small', { class: 'edit' }, line)),
+      edits.length > maxEdits && el('a', { class: 'quiet', href: link }, `and ${edits.length - maxEdits} more`),
       all.length > shown.length && el('a', { class: 'quiet', href: link }, `and ${all.length - shown.length} more`)),
     el('div', { class: 'proof' }, el('a', { class: 'link', href: link }, `revision ${t.revision}`),
       t.request.reservation && el('small', {}, `reserved in ${t.request.reservation}`), proof(t)))
-}
-
-/**
- * Returns a test for whether a release came after a point. Times are compared directly, because a recorded version can
- * be much older than its transaction.
- * @param {string} point @returns {Promise<(r: Release) => boolean>}
- */
-async function after(point) {
-  const time = /^\d{4}-\d\d-\d\d(T|$)/.test(point) && Date.parse(point)
-  if (time) return (r) => Date.parse(r.releaseTimestamp ?? '') >= time
-  const { events } = await api.get('history', { until: point, last: 1 })
-  return (r) => r.revision > (events[0]?.revision ?? 0)
 }
 
 /**
@@ -177,15 +172,11 @@ export class History extends View {
   }
 
   async load() {
-    const { entity: entityId, ref, since, page } = this.query
-    const until = this.query.until?.replace(/^\d{4}-\d\d-\d\d$/, '$&T23:59:59.999Z') // include that day
-    if (ref) { // the ledger knows refs for longer than the history, and also those of recorded versions
-      const afterStart = since ? await after(since) : () => true
-      const afterEnd = until ? await after(until) : () => false
-      /** @type {{releases: Release[], next?: string}} */
-      const { releases, next } = await api.get('releases', { entityId, ref, state: 'all', details: true, limit: pageSize, after: page })
-      return { releases: releases.filter((r) => afterStart(r) && !afterEnd(r)), next }
-    }
+    const { entity: entityId, ref, page } = this.query
+    const since = startOf(this.query.since)
+    const until = endOf(isDate(this.query.until) ? `${this.query.until} 23:59` : this.query.until) // include that day
+    // The ledger knows refs for longer than the history, and also those of recorded versions.
+    if (ref) return api.get('releases', { entityId, ref, since, until, state: 'all', details: true, limit: pageSize, after: page })
     const ids = entityId ? await allIds(entityId) : undefined
     const filter = { entityId, since, until: page || until }
     const earlier = this.data?.history

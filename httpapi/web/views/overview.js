@@ -2,6 +2,7 @@
 
 import { abridge, causesFirst, isBreaking } from '../data/causes.js'
 import { readFeed } from '../data/feed.js'
+import { startOf } from '../data/points.js'
 import { store } from '../data/store.js'
 import { becauseOf } from '../parts/changes.js'
 import { all } from '../parts/choice.js'
@@ -13,7 +14,7 @@ import { readUnfinished, unfinishedCards } from './reservations.js'
 
 /** @typedef {import('../data/feed.js').Release} Release */
 /** @typedef {import('../data/feed.js').Entry} Entry */
-/** @typedef {{feed: import('../data/feed.js').Feed, unfinished: import('./reservations.js').Page}} Data */
+/** @typedef {{feed: import('../data/feed.js').Feed, unfinished: import('./reservations.js').Reservation[]}} Data */
 
 const maxUnfinished = 4 // cards
 const minLines = 6 // of a release that is not expanded
@@ -45,7 +46,8 @@ export class Overview extends View {
 
   async load() {
     const registry = this.across ? '' : this.query.registry
-    const [feed, unfinished] = await Promise.all([readFeed({ ...this.query, registry }), readUnfinished(registry)])
+    const since = startOf(this.query.since)
+    const [feed, unfinished] = await Promise.all([readFeed({ ...this.query, registry, since }), readUnfinished(registry)])
     return { feed, unfinished }
   }
 
@@ -58,14 +60,14 @@ export class Overview extends View {
     this.#renderFeed()
   }
 
-  /** @param {import('./reservations.js').Page} page */
-  #renderUnfinished({ reservations, next }) {
-    const more = Boolean(next) || reservations.length > maxUnfinished
+  /** @param {Data['unfinished']} reservations */
+  #renderUnfinished(reservations) {
+    const more = reservations.length > maxUnfinished
     this.#unfinished.hidden = reservations.length === 0
     patch(this.#unfinished,
       el('div', { class: 'title' }, el('h2', {}, 'Running and failed'),
         more && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('reservations', { registry: this.query.registry }) }, 'Show all'))),
-      unfinishedCards(reservations, maxUnfinished))
+      unfinishedCards(reservations.slice(0, maxUnfinished)))
   }
 
   #renderFeed() {

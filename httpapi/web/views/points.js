@@ -1,14 +1,15 @@
 // The registry at a point in its history, and two points compared. A point is a revision, a time or a release.
 // Two versions of a product are compared by their contents instead.
 
-import { api } from '../data/api.js'
+import { api, APIError } from '../data/api.js'
 import { readSteps } from '../data/feed.js'
+import { endOf, isDate } from '../data/points.js'
 import { compareVersions, hasContents, pointOf, releaseAt } from '../data/products.js'
 import { joinRenames } from '../data/renames.js'
 import { store } from '../data/store.js'
 import { byCause, changeList } from '../parts/changes.js'
 import { el, entities, entityLink, field, href, patch } from '../parts/dom.js'
-import { List } from '../parts/list.js'
+import { List, versionCell } from '../parts/list.js'
 import { pinSummary, pinTable } from '../parts/pin-changes.js'
 import { pageSize, readHistory } from '../parts/receipts.js'
 import { pinLink } from '../parts/releases.js'
@@ -20,8 +21,18 @@ import { historyRows, readDetails } from './history.js'
 
 const pointHint = 'id@1.2.3, date or revision'
 
-/** @param {string} [point] defaults to now @returns {Promise<State>} */
-const stateAt = async (point) => api.get('at', { point: point || String((await api.get('registry', { limit: 1 })).revision) })
+/** @param {string | undefined} point defaults to now @param {string} input the name of its input @returns {Promise<State>} */
+async function stateAt(point, input) {
+  try {
+    return await api.get('at', { point: endOf(point) || String((await api.get('registry', { limit: 1 })).revision) })
+  } catch (error) {
+    if (error instanceof APIError && error.findings.length > 0) error.findings[0].about = `?${input}`
+    throw error
+  }
+}
+
+/** @param {string} [point] */
+const dateNote = (point) => isDate(point) && `${point} means the start of that day, 00:00 UTC. For a later moment, add a time such as 23:59.`
 
 /** @param {number} revision */
 const revisionLink = (revision) =>
@@ -64,35 +75,37 @@ function nowOf(id) {
 
 /** @extends {View<StateOfPoint>} */
 export class Snapshot extends View {
+  filters = ['q']
   #title = el('div', { class: 'title' })
   #summary = el('p', { class: 'count' })
   #notice = el('div')
-  #search = el('input', { type: 'search', placeholder: 'Name or id', oninput: () => this.render() })
   /** @type {List<State['versions'][number]>} */
   #list = new List('Versions', ['Name', 'Version', 'Now'],
     ({ entityId, version }) => [entityId, store.name(entityId), version, nowOf(entityId)],
     ([id, name, version, now]) => el('tr', {}, el('th', { scope: 'row' }, entityLink(id, name)),
-      el('td', { class: 'version', title: version }, version), now === version ? el('td', { class: 'now quiet' }, 'same') : el('td', { class: 'now' }, now)))
+      versionCell('version', version), now === version ? el('td', { class: 'now quiet' }, 'same') : versionCell('now', now)))
 
   constructor() {
     super()
     const point = this.input('point', { placeholder: pointHint }, 'onchange')
-    this.append(this.#title, el('div', { class: 'tools' }, field('As of', point), field('Search', this.#search)),
+    const search = this.input('q', { type: 'search', placeholder: 'Name or id' })
+    this.append(this.#title, el('div', { class: 'tools' }, field('As of', point), field('Search', search)),
       this.status, this.#notice, this.#summary, this.#list)
   }
 
   async load() {
-    const [state, release] = await Promise.all([stateAt(this.query.point), releaseAt(this.query.point)])
+    const [state, release] = await Promise.all([stateAt(this.query.point, 'point'), releaseAt(this.query.point)])
     return { ...state, release }
   }
 
   render() {
-    const { data, query: { point } } = this
+    const { data, query: { point, q = '' } } = this
     patch(this.#title, el('h2', {}, 'Registry snapshot'),
       data && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('compare', { from: point }) }, 'Compare with now')))
-    const text = this.#search.value.trim().toLowerCase()
+    const text = q.toLowerCase()
     const versions = data?.versions.filter(({ entityId }) => !text || `${entityId} ${store.name(entityId)}`.toLowerCase().includes(text)) ?? []
-    patch(this.#summary, data && [`${entities(versions.length)} at `, revisionLink(data.revision), el('small', {}, caveat(data.release, data))])
+    patch(this.#summary, data && [`${entities(versions.length)} at `, revisionLink(data.revision),
+      el('small', {}, dateNote(point) || caveat(data.release, data))])
     patch(this.#notice, data?.release && contentsNotice([data.release]))
     this.#list.show(versions)
   }
@@ -111,7 +124,8 @@ function difference(from, to) {
  *   transactions: import('../parts/receipts.js').Transaction[], described: import('../data/feed.js').Release[], steps: import('../data/feed.js').Release[],
  *   caveats: ReturnType<typeof caveat>[]}} Comparison
  * @typedef {{versions?: import('../data/products.js').VersionComparison, points?: Comparison, releases: Release[]}} Data
- *   points is absent if contents were compared. releases are the versions that the two sides name.
+ *   points is absent if contents were compared, or if it would not be about the two versions.
+ *   releases are the versions that the two sides name.
  */
 
 /** @extends {View<Data>} */
@@ -137,19 +151,24 @@ export class Compare extends View {
     const releases = [from, to].filter((r) => r !== undefined)
     const versions = from && to && await compareVersions(from, to)
     if (versions && !versions.lacking) return { versions, releases }
-    return { versions, points: await this.#comparePoints(from, to), releases }
+    const states = await Promise.all([stateAt(this.query.from, 'from'), stateAt(this.query.to, 'to')]).catch((error) => {
+      if (!versions || error.code !== 'REVISION_COMPACTED') throw error // versions outlive the history
+    })
+    if (!states) return { versions, releases }
+    const caveats = [caveat(from, states[0]), caveat(to, states[1])]
+    // The state of the registry at a hotfix has another version of the same entity, which would contradict the comparison.
+    if (versions && caveats.some(Boolean)) return { versions, releases }
+    return { versions, points: { ...await this.#compareStates(...states), caveats }, releases }
   }
 
-  /** @param {Release} [oldRelease] @param {Release} [newRelease] @returns {Promise<Comparison>} */
-  async #comparePoints(oldRelease, newRelease) {
-    const [from, to] = await Promise.all([stateAt(this.query.from), stateAt(this.query.to)])
+  /** @param {State} from @param {State} to @returns {Promise<Omit<Comparison, 'caveats'>>} */
+  async #compareStates(from, to) {
     const period = { since: Math.min(from.revision, to.revision), until: Math.max(from.revision, to.revision) }
     const { transactions } = period.since < period.until ? await readHistory(period) : { transactions: [] }
-    const caveats = [caveat(oldRelease, from), caveat(newRelease, to)]
     const [{ releases: described }, steps] = await Promise.all([readDetails(transactions), readSteps(transactions)])
     await store.whenComplete()
     const changes = await joinRenames(difference(from, to), store.entities)
-    return { from: from.revision, to: to.revision, changes, period, transactions, described, steps, caveats }
+    return { from: from.revision, to: to.revision, changes, period, transactions, described, steps }
   }
 
   render() {
@@ -157,7 +176,9 @@ export class Compare extends View {
     patch(this.#summary,
       !this.query.from && 'Enter a release such as platform@4.3.0, a date such as 2026-12-01, or a revision, and press Enter.',
       data && [`${entities(data.changes.length)} changed in the registry from `, revisionLink(data.from), ' to ', revisionLink(data.to),
-        data.from > data.to && ', going back in time', data.caveats.map((text) => el('small', {}, text))])
+        data.from > data.to && ', going back in time',
+        [...data.caveats, dateNote(this.query.from), dateNote(this.query.to)].map((text) => el('small', {}, text))],
+      versions?.lacking && !data && el('small', {}, 'The rest of the registry is not compared, because the history has no point at which each of these versions became current.'))
     if (!this.dirty()) return
     patch(this.#versions, versions && [el('p', { class: 'count' }, pinSummary(versions)), pinTable(versions)])
     patch(this.#notice, releases.map(unreleasedNotice), data && contentsNotice(releases))

@@ -3,7 +3,7 @@
 import { filterTest, types } from '../data/entities.js'
 import { store } from '../data/store.js'
 import { el, entities, entityLink, href, patch, when } from '../parts/dom.js'
-import { List } from '../parts/list.js'
+import { List, versionCell } from '../parts/list.js'
 import { View } from '../parts/view.js'
 
 /** @typedef {import('../data/entities.js').Entity} Entity */
@@ -98,10 +98,10 @@ export class Registry extends View {
   #row([id, name, version, versioning, parent, dependents, time, actor, labels]) {
     if (!version) return el('tr', { class: 'group' }, el('th', { scope: 'rowgroup' }, name))
     const moved = Date.now() - time < 3000 // starts an animation; the cell's id restarts it for each new version
+    const cell = versionCell(moved ? 'version moved' : 'version', version, versioning && el('small', {}, versioning))
+    cell.id = `${id} ${version}`
     return el('tr', {},
-      el('th', { scope: 'row' }, entityLink(id, name)),
-      el('td', { id: `${id} ${version}`, class: moved ? 'version moved' : 'version', title: version },
-        version, versioning && el('small', {}, versioning)),
+      el('th', { scope: 'row' }, entityLink(id, name)), cell,
       el('td', { class: 'labels' }, el('div', {}, labels.map((/** @type {string} */ label) => [el('bdi', {}, label), ' ']))),
       el('td', { class: 'parent' }, parent), el('td', { class: 'dependents' }, dependents),
       el('td', { class: 'changed' }, time && [when(time), el('small', {}, actor)]))

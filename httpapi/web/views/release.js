@@ -6,6 +6,7 @@ import { Writer } from '../data/writer.js'
 import { copyButtons } from '../parts/command.js'
 import { columns, el, entities, entityLink, externalLink, fact, href, isWebAddress, patch, refLink, tag, utc, when } from '../parts/dom.js'
 import { failureText, packagesOf, statusOf, statusTag } from '../parts/progress.js'
+import { readNamed } from '../parts/receipts.js'
 import { commitLink, repositoryLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
 
@@ -17,7 +18,9 @@ const findTheCause = 'The error message is only in the job log. Fix the cause, a
 /** @type {Record<string, string>} */
 const tones = { released: 'good', uploaded: 'good', failed: 'bad' }
 
-/** @extends {View<Reservation>} */
+/** @typedef {Reservation & {named: string[]}} Data named are the entities for which ending it needs permission */
+
+/** @extends {View<Data>} */
 export class ReleaseView extends View {
   #content = el('div')
   #dialog = el('dialog', { 'aria-labelledby': 'end-title' })
@@ -35,7 +38,11 @@ export class ReleaseView extends View {
 
   async load() {
     const { reservation } = this.query
-    return reservation ? api.get(`reservations/${encodeURIComponent(reservation)}`) : undefined
+    if (!reservation) return undefined
+    /** @type {Reservation} */
+    const r = await api.get(`reservations/${encodeURIComponent(reservation)}`)
+    const named = this.data?.named ?? await readNamed(r.reservation)
+    return { ...r, named: named.includes('*') ? [r.reserved[0].entityId] : named } // a reservation outlives its receipt
   }
 
   render() {
@@ -52,24 +59,27 @@ export class ReleaseView extends View {
         el('dl', {}, facts(r))))
   }
 
-  /** Only "tesd publish" commits its releases, because it also uploads what is missing and creates the tags. @param {Reservation} r */
+  /** Only "tesd publish" commits its releases, because it also uploads what is missing and creates the tags. @param {Data} r */
   #actions(r) {
     const url = r.release?.url
-    const allowed = store.mayBump([r.reserved[0].entityId])
+    const allowed = store.mayBump(r.named)
     const open = r.state === 'open'
     const mayAbandon = allowed && (open || r.release?.status === 'failed')
+    const abandoned = statusOf(r) === 'abandoned'
+    const mayFree = allowed && abandoned && !r.release?.uploads?.length
     return [
       isWebAddress(url) && Object.assign(externalLink(url, 'Open the job'), { className: 'button main' }),
-      allowed && open && !r.release && el('button', { type: 'button', onclick: () => this.#confirm(r, 'commit') }, 'Commit'),
-      mayAbandon && el('button', { type: 'button', onclick: () => this.#confirm(r, 'abandon') }, 'Abandon'),
+      allowed && (open || abandoned) && !r.release && el('button', { type: 'button', onclick: () => this.#confirm(r, 'Commit') }, 'Commit'),
+      mayFree && el('button', { type: 'button', onclick: () => this.#confirm(r, 'Free') }, 'Free its versions'),
+      mayAbandon && el('button', { type: 'button', onclick: () => this.#confirm(r, 'Abandon') }, 'Abandon'),
       mayAbandon && el('small', {}, 'Abandon it if nobody will finish it. That takes it off the list, but does not undo any uploads.'),
     ]
   }
 
-  /** Asks for confirmation, and then ends a reservation. @param {Reservation} r @param {'commit' | 'abandon'} verb */
-  #confirm(r, verb) {
-    const commits = verb === 'commit'
-    const label = commits ? 'Commit' : 'Abandon'
+  /** Asks for confirmation, and then ends a reservation. @param {Reservation} r @param {'Commit' | 'Abandon' | 'Free'} label */
+  #confirm(r, label) {
+    const commits = label === 'Commit'
+    const verb = commits ? 'commit' : 'abandon'
     const [first] = r.reserved
     const uploaded = Boolean(r.release?.uploads?.length)
     const route = `reservations/${r.reservation}/${verb}`
@@ -90,10 +100,10 @@ export class ReleaseView extends View {
     }
     const effect = el('p', { 'aria-live': 'polite' })
     const show = () => {
-      patch(effect, commits ? 'Commit once the release is published. Entities that already have a higher version keep it.' : abandonEffect(reuse.checked),
+      patch(effect, commits ? 'Commit once the release is published. Entities that already have a higher version keep it.' : abandonEffect(r, reuse.checked),
         r.reserved.length > 1 && ` The reservation covers ${entities(r.reserved.length)}.`)
       patch(actions,
-        el('button', { type: 'button', class: 'main', onclick: send }, label),
+        el('button', { type: 'button', class: 'main', disabled: label === 'Free' && !reuse.checked, onclick: send }, label),
         copyButtons({ route, body: flags(), args: [verb, String(r.reservation)], flags: flags() }, identity),
         el('button', { type: 'button', onclick: () => this.#dialog.close() }, 'Cancel'))
     }
@@ -108,11 +118,11 @@ export class ReleaseView extends View {
 }
 customElements.define('tes-release', ReleaseView)
 
-/** Says what abandoning does. @param {boolean} reuse */
-function abandonEffect(reuse) {
-  const versions = reuse
-    ? 'Another release can then get its versions. Check the package index first: a job can upload a package without reporting it.'
-    : 'Its versions stay allocated, and it can still be finished.'
+/** Says what abandoning does. @param {Reservation} r @param {boolean} reuse */
+function abandonEffect(r, reuse) {
+  const freeing = 'Another release can then get its versions. Check the package index first: a job can upload a package without reporting it.'
+  if (statusOf(r) === 'abandoned') return freeing
+  const versions = reuse ? freeing : 'Its versions stay allocated, and it can still be finished.'
   return `This takes it off the list of running and failed releases. ${versions}`
 }
 
@@ -158,9 +168,11 @@ function verdict(r) {
       return say([failure, 'Each of its versions has since been recorded or followed by a higher one.'],
         'Nothing, unless this is a hotfix whose versions are still missing. A release of a higher line does not replace it, so run its job again.')
     case 'freed':
+      if (!r.release) return say('It was abandoned, and its versions were freed. They can be allocated again.', 'Nothing.')
       return say([failure, freed], failure ? findTheCause : 'Nothing.')
     case 'abandoned':
-      return say([failure, 'It was abandoned.'], 'Nothing.')
+      return say([failure, 'It was abandoned. Its versions were not freed, so later bumps skip them.'],
+        r.release ? 'Nothing. Running its job again would still finish it.' : 'Nothing. You can still commit it if its versions were published, or else free them.')
     case 'reverted':
       return say('It was released, and reverted later.', 'Nothing.')
     default:

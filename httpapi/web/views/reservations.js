@@ -7,24 +7,30 @@ import { failureText, packagesOf, statusOf, statusTag } from '../parts/progress.
 import { View } from '../parts/view.js'
 
 /** @typedef {import('../parts/progress.js').Reservation & {registryId: string}} Reservation */
-/** @typedef {{reservations: Reservation[], next?: string | number}} Page */
 
-const limit = 100
+const pageSize = 100 // cards
 const maxNames = 3 // on a card
 
-/** @param {string} [registry] defaults to all; else it must be the open one @param {string} [after] @returns {Promise<Page>} */
-export async function readUnfinished(registry, after) {
-  if (!registry) return api.json('/reservations' + queryString({ limit, after }))
-  const { reservations, next } = await api.get('reservations', { state: 'unfinished', limit, after })
-  return { reservations: reservations.map((/** @type {Reservation} */ r) => ({ ...r, registryId: registry })), next }
+/**
+ * Returns all unfinished reservations: the failed ones first, and then the newest. The cluster lists the oldest first.
+ * @param {string} [registry] defaults to all; else it must be the open one
+ */
+export async function readUnfinished(registry) {
+  const path = registry ? api.path('reservations') : '/reservations'
+  /** @type {Reservation[]} */
+  const found = []
+  for (let after = ''; ;) {
+    const { reservations, next } = await api.json(path + queryString({ state: 'unfinished', after }))
+    found.push(...reservations.map((/** @type {object} */ r) => ({ registryId: registry, ...r })))
+    if (!next) break
+    after = next
+  }
+  const failed = (/** @type {Reservation} */ r) => Number(statusOf(r) === 'failed')
+  return found.sort((a, b) => failed(b) - failed(a) || b.since - a.since)
 }
 
-/** Returns a card for each reservation: the failed ones first, and then the newest. @param {Reservation[]} reservations */
-export function unfinishedCards(reservations, max = limit) {
-  const failed = (/** @type {Reservation} */ r) => Number(statusOf(r) === 'failed')
-  const sorted = reservations.toSorted((a, b) => failed(b) - failed(a) || b.since - a.since)
-  return el('ul', { class: 'cards' }, sorted.slice(0, max).map(card))
-}
+/** @param {Reservation[]} reservations */
+export const unfinishedCards = (reservations) => el('ul', { class: 'cards' }, reservations.map(card))
 
 /** @param {Reservation} r */
 function card(r) {
@@ -42,7 +48,7 @@ function card(r) {
       el('small', {}, status === 'failed' ? failureText(r) : [`Started by ${r.actor}. `, el('bdi', {}, r.reason)])))
 }
 
-/** @extends {View<Page>} */
+/** @extends {View<Reservation[]>} */
 export class Reservations extends View {
   #list = el('div')
 
@@ -56,12 +62,14 @@ export class Reservations extends View {
   }
 
   load() {
-    return readUnfinished(this.across ? '' : this.query.registry, this.query.page)
+    return readUnfinished(this.across ? '' : this.query.registry)
   }
 
   render() {
     if (!this.data) return patch(this.#list)
-    const { reservations, next } = this.data
+    const first = Number(this.query.page) || 0
+    const reservations = this.data.slice(first, first + pageSize)
+    const next = first + pageSize < this.data.length && first + pageSize
     patch(this.#list,
       reservations.length === 0 ? el('p', { class: 'empty' }, 'No release is running, and none has failed.') : unfinishedCards(reservations),
       next && el('div', { class: 'actions pager' }, el('a', { class: 'button', href: this.href({ page: next }) }, 'More')))

@@ -1,13 +1,14 @@
 // One transaction: who made it and why, its tree of causes, and a form to revert it.
 
-import { api, APIError } from '../data/api.js'
+import { api } from '../data/api.js'
 import { causesFirst, isBreaking } from '../data/causes.js'
 import { store } from '../data/store.js'
-import { byCause, changeList, named, parts, versionsOf } from '../parts/changes.js'
+import { byCause, changeList, parts, versionsOf } from '../parts/changes.js'
+import { editsOf } from '../parts/definition.js'
 import { el, field, href, patch, tag, utc, when } from '../parts/dom.js'
 import { Preview } from '../parts/preview.js'
 import { statusTone } from '../parts/progress.js'
-import { proof, reservationOf, titleOf, transactionsOf, valuesOf } from '../parts/receipts.js'
+import { proof, readNamed, readRelated, reservationOf, titleOf, transactionsOf, valuesOf } from '../parts/receipts.js'
 import { pinLink } from '../parts/releases.js'
 import { commitLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
@@ -32,37 +33,10 @@ const requested = (t) => parts(t.request).filter((part) => part.scope || (part.v
 const described = (t) => (t.request.versions ?? []).map((/** @type {{entityId: string, version: string}} */ { entityId, version }) =>
   el('a', { class: 'link', href: href('version', { entity: entityId, version }) }, `${entityId} ${version}`))
 
-/** @typedef {{revision: number, plannedAt: number, reverted: boolean}} RevertState of a transaction, as of the revision plannedAt */
-
 /**
- * Finds out whether a transaction is reverted, by asking the cluster for a dry run of its revert. The states of its versions cannot
- * always tell, because a revert may skip some, or free them for another bump.
- * @param {number} revision @param {RevertState} [earlier] the previous result
- * @returns {Promise<RevertState | undefined>} undefined if the dry run does not tell
+ * @typedef {{t: Transaction, entities: string[], amended: number, details?: import('./history.js').Details}} Data
+ *   entities are those for which a revert needs permission. amended is store.amended when t was last brought up to date.
  */
-async function readRevertState(revision, earlier) {
-  if (earlier?.revision === revision && earlier.plannedAt >= store.amended) return earlier
-  if (api.stale) return undefined
-  const plannedAt = store.revision
-  try {
-    const plan = await api.json(api.path('revert'), { revision, dryRun: true })
-    return { revision, plannedAt: plan.revision, reverted: false }
-  } catch (error) {
-    const code = error instanceof APIError && error.code
-    if (code === 'REVERTED' || code === 'VERSION_CONFLICT') return { revision, plannedAt, reverted: code === 'REVERTED' }
-  }
-}
-
-/** Reports whether the first version of a transaction is reverted. It is the best guess while no dry run is possible. @param {Transaction} t */
-async function looksReverted(t) {
-  const [first] = t.allocated ?? t.changes
-  if (!first || t.kind === 'revert') return false
-  const filter = { entityId: first.entityId, version: first.newVersion, state: 'reverted' }
-  const ledger = await api.get('releases', filter).catch(() => {}) // the receipt is worth showing without it
-  return ledger?.releases.length > 0
-}
-
-/** @typedef {{t: Transaction, reverted: boolean, state?: RevertState, details?: import('./history.js').Details}} Data */
 
 /** Returns the versions of a transaction. If all have details, those tell which are causes and which are breaking. @param {Data} data */
 function rowsOf({ t, details }) {
@@ -83,11 +57,12 @@ export class TransactionView extends View {
   #reason = el('input', { id: 'reason', maxlength: 1000, placeholder: 'Optional', oninput: () => this.render() })
   #rest = el('input', { id: 'rest', type: 'checkbox', oninput: () => this.render() })
   #reuse = el('input', { id: 'reuse', type: 'checkbox', oninput: () => this.render() })
-  #preview = new Preview('Revert')
+  #reuseLabel = el('label', { class: 'check' }, this.#reuse, 'Nothing was published: allow the versions to be reused')
+  #preview = new Preview('Revert', { reason: this.#reason, reuse: this.#reuse })
   #options = el('div', { class: 'form' },
     field('Reason for the revert', this.#reason),
     el('label', { class: 'check' }, this.#rest, 'Skip entities that have changed since'),
-    el('label', { class: 'check' }, this.#reuse, 'Nothing was published: allow the versions to be reused'))
+    this.#reuseLabel)
   #taken = el('p', { class: 'quiet' }, 'The reverted versions stay allocated, so later bumps skip them.')
   #revert = el('section', { class: 'form', 'aria-label': 'Revert', hidden: true }, this.#options, this.#taken, this.#preview)
 
@@ -98,16 +73,15 @@ export class TransactionView extends View {
   }
 
   async load() {
-    // The dry run of a large transaction takes about as long as reading its receipt, so both start at once.
-    const reading = this.#read()
-    const revision = Number(this.query.revision) || (await reading).revision
-    const known = this.data?.t
-    const cannotBeReverted = known?.revision === revision && !revertibleKinds.includes(known.kind)
-    const planning = cannotBeReverted ? undefined : readRevertState(revision, this.data?.state)
-    const t = await reading
-    if (!revertibleKinds.includes(t.kind)) return { t, reverted: false }
-    const [state, details] = await Promise.all([planning, readDetails([t], undefined, this.data?.details).catch(() => undefined)])
-    return { t, reverted: state?.reverted ?? await looksReverted(t), state, details }
+    const { amended } = store
+    const t = await this.#read()
+    const known = this.data?.t.revision === t.revision ? this.data : undefined
+    const isRevertible = revertibleKinds.includes(t.kind)
+    const [related, entities, details] = await Promise.all([
+      (isRevertible || t.kind === 'put') && known?.amended !== amended ? readRelated(t.revision) : known?.t,
+      known?.entities ?? (isRevertible ? readNamed(t.revision, t) : []),
+      isRevertible ? readDetails([t], undefined, known?.details).catch(() => undefined) : undefined])
+    return { t: { ...t, reverted: related?.reverted, previousRequest: related?.previousRequest }, entities, amended, details }
   }
 
   /** Reads the transaction, unless it is known. A receipt never changes, but the state of its reservation can. */
@@ -129,21 +103,22 @@ export class TransactionView extends View {
     this.#facts.hidden = !t
     if (!t) return
     const { revision, kind, request } = t
-    const entities = named(request)
-    const revertible = revertibleKinds.includes(kind) && !request.reuse && !this.data?.reverted && store.mayBump(entities)
+    const entities = this.data?.entities ?? []
+    const revertible = revertibleKinds.includes(kind) && !request.reuse && !t.reverted && store.mayBump(entities)
     const toggle = () => {
       this.#revert.hidden = reverting
       this.#options.hidden = false
       this.render()
       if (!reverting) this.#reason.focus()
     }
-    patch(this.#title, el('h2', {}, `${titleOf(t)} · revision ${revision}`), el('span', {}, this.data?.reverted ? tag('reverted') : tag(t.status, statusTone(t.status))),
+    patch(this.#title, el('h2', {}, `${titleOf(t)} · revision ${revision}`), el('span', {}, t.reverted ? tag('reverted') : tag(t.status, statusTone(t.status))),
       el('div', { class: 'actions' },
         t.status && el('a', { class: 'button', href: href('release', { reservation: reservationOf(t) }) }, 'Show the release'),
         el('a', { class: 'button', href: href('at', { point: revision }) }, 'Snapshot'),
         el('a', { class: 'button', href: href('compare', { from: revision }) }, 'Compare with now'),
         (revertible || reverting) && el('button', { id: 'revert', 'aria-expanded': String(reverting), onclick: toggle }, reverting ? 'Close' : 'Revert…')))
     patch(this.#facts, this.#describe(t))
+    this.#reuseLabel.hidden = kind === 'record' || kind === 'revert' // neither has allocated a version
     this.#taken.hidden = this.#reuse.checked
     const flags = { rest: this.#rest.checked, reuse: this.#reuse.checked, reason: this.#reason.value || undefined }
     const write = { route: 'revert', body: { revision, ...flags }, args: ['revert', String(revision)], flags, entities }
@@ -153,8 +128,8 @@ export class TransactionView extends View {
   /** @param {Transaction} t */
   #describe(t) {
     /** @param {string} name @param {any[]} values */
-    const fact = (name, values) => values.length > 0 && [el('dt', {}, name), values.slice(0, maxFacts).map((value) => el('dd', {}, value)),
-      values.length > maxFacts && el('dd', { class: 'quiet' }, `and ${values.length - maxFacts} more`)]
+    const fact = (name, values, max = maxFacts) => values.length > 0 && [el('dt', {}, name), values.slice(0, max).map((value) => el('dd', {}, value)),
+      values.length > max && el('dd', { class: 'quiet' }, `and ${values.length - max} more`)]
     const link = (/** @type {number | undefined} */ revision) =>
       (revision ? [el('a', { class: 'link', href: href('transaction', { revision }) }, `revision ${revision}`)] : [])
     const release = t.kind === 'record' ? undefined : this.data?.details?.releases[0] // a record has versions of many commits
@@ -164,6 +139,7 @@ export class TransactionView extends View {
     return [
       fact('Reason', valuesOf(t, 'reason')),
       fact('Renamed', (t.renames ?? []).map(({ formerId, entityId }) => `${formerId} → ${entityId}`)),
+      fact('Edited', editsOf(t), Infinity),
       fact('Request', t.kind === 'contents' ? [] : requested(t)),
       fact('Commit', tagged ? [tagged] : []),
       fact('Ref', refs.map((ref) => el('a', { class: 'ref', href: href('history', { ref }) }, ref))),

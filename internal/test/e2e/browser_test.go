@@ -25,7 +25,7 @@ import (
 const axe = "../../../.node/node_modules/axe-core/axe.min.js"
 
 // newBrowser starts a headless Chromium. It skips the test in a quick run.
-func newBrowser(t *testing.T) context.Context {
+func newBrowser(t *testing.T, more ...chromedp.ExecAllocatorOption) context.Context {
 	t.Helper()
 	testenv.SkipUnlessLong(t)
 	path, err := exec.LookPath("chromium")
@@ -35,7 +35,7 @@ func newBrowser(t *testing.T) context.Context {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU, chromedp.WindowSize(1280, 800),
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("no-sandbox", os.Geteuid() == 0),
 		chromedp.Flag("screen-info", "{1600x1200}"), chromedp.Flag("force-prefers-reduced-motion", true), chromedp.StartTimeout(time.Minute))
-	allocator, cancel := chromedp.NewExecAllocator(t.Context(), options...)
+	allocator, cancel := chromedp.NewExecAllocator(t.Context(), append(options, more...)...)
 	t.Cleanup(cancel)
 	browser, cancel := chromedp.NewContext(allocator)
 	t.Cleanup(cancel)

@@ -1,9 +1,16 @@
 package e2e_test
 
 import (
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	"github.com/tesd/tesd/internal/test/e2e"
 )
@@ -84,4 +91,57 @@ func TestPageAccess(t *testing.T) {
 	p.reloadsAfter(c, func() { p.fill("#token input", team) })
 	p.click("main", "Save")
 	p.want("tes-entity h2", "Kit")
+}
+
+// TestPageSignsInOverTLS checks that a user can sign in, save and verify a receipt at a node with TLS,
+// and behind a proxy with TLS. At first, anonymous is still an administrator.
+func TestPageSignsInOverTLS(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t, chromedp.Flag("ignore-certificate-errors", true)) // both certificates are the test's own
+	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)
+	c.Run("create", "shop", "1.0.0")
+	token, _ := c.Run("token", "create", "root", "--allow", "admin")
+	node := c.Nodes[0]
+	restartWithTLS(t, c, node)
+
+	direct := newTab(t, browser, node.URL+"/#/edit?entity=shop")
+	direct.signIn(c, token)
+	direct.fill("#field-displayName", "Direct")
+	direct.click("tes-entity", "History")
+	direct.want("#revision-2 :is(.who small, .verified)", "root", "receipt verified")
+
+	if _, err := c.Client().RevokeToken(t.Context(), "anonymous"); err != nil {
+		t.Fatal(err)
+	}
+	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "https", Host: node.HTTP})
+	forward.Transport = c.HTTP().Transport
+	proxy := httptest.NewTLSServer(http.StripPrefix("/tesd", forward))
+	t.Cleanup(proxy.Close)
+	t.Cleanup(proxy.CloseClientConnections)
+
+	proxied := newTab(t, browser, proxy.URL+"/tesd/#/edit?entity=shop")
+	proxied.fill("#token input", strings.TrimSpace(token))
+	proxied.fill("#field-displayName", "Proxied")
+	proxied.click("tes-entity", "History")
+	proxied.want("#revision-3 :is(.who small, .verified)", "root", "receipt verified")
+	direct.wantPart("#revision-3", "Name: Direct → Proxied")
+}
+
+// restartWithTLS gives the HTTP port of a node a certificate that the cluster's clients trust.
+func restartWithTLS(t *testing.T, c *e2e.Cluster, node *e2e.Node) {
+	t.Helper()
+	dir := t.TempDir()
+	c.Run("cert", "ca", "--dir", dir)
+	c.Run("cert", "node", node.ID, "--dir", dir, "--host", "127.0.0.1")
+	authority, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
+	if err != nil || !c.Trusted.AppendCertsFromPEM(authority) {
+		t.Fatalf("reading the authority: %v", err)
+	}
+	if err := c.Stop(node); err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(dir, node.ID)
+	node.URL, node.Args = "https://"+node.HTTP, []string{"--tls-cert", file + ".crt", "--tls-key", file + ".key"}
+	c.Start(node)
+	c.Ready()
 }

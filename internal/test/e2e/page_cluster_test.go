@@ -22,7 +22,7 @@ func TestPageOfAFullCluster(t *testing.T) {
 	p.click("nav", "Cluster")
 	p.wantPart(".lead p", "The cluster refuses most writes.")
 	p.wantPart(".lead .warn", "The state is full, so new versions are refused")
-	p.want("#health", "Cluster full")
+	p.want("#health a", "Cluster full")
 }
 
 // TestPageWarnsOfTwoVoters checks that the page advises a third voter.
@@ -33,7 +33,7 @@ func TestPageWarnsOfTwoVoters(t *testing.T) {
 	p := newTab(t, browser, c.Nodes[0].URL)
 	p.click("nav", "Cluster")
 	p.want(".lead .warn", "One more failure stops writes, because the cluster has only two voters. Add a third voter.")
-	p.want("#health", "1 warning")
+	p.want("#health a", "1 warning")
 }
 
 // TestPageShowsTheContinuousBackup checks that the page says how far a running "tesd backup --follow" has come.

@@ -30,8 +30,8 @@ func TestPageOfAnEmptyNode(t *testing.T) {
 	const files = `performance.getEntriesByType("resource").filter((r) => r.name.includes("/web/"))`
 	size, err := strconv.Atoi(p.eval(files + `.reduce((sum, r) => sum + r.encodedBodySize, 0)`))
 	t.Logf("the first view takes %d bytes", size)
-	if err != nil || size == 0 || size > 160_000 {
-		t.Errorf("want 1 to 160,000 bytes; error: %v", err)
+	if err != nil || size == 0 || size > 152_000 {
+		t.Errorf("want 1 to 152,000 bytes; error: %v", err)
 	}
 	p.until(`!` + files + `.some((r) => /markdown-it/.test(r.name))`)
 	p.checkOnPhoneAndDesktop()
@@ -160,7 +160,7 @@ func (s site) deletesOnlyWhatItShowed() {
 	p.click("main", "Delete…")
 	s.apply(client.Entity{ID: "charts", DisplayName: "Still needed", ParentVersionID: "@harbor/ui"})
 	p.click("dialog[open]", "Delete")
-	p.wantPart(".problem", "Name has changed.")
+	p.wantPart(".problem", "Nothing was deleted. Review the changes before you delete it. Name has changed.")
 	s.wantVersion("charts", "1.0.0")
 	p.click("main", "Delete…")
 	p.click("dialog[open]", "Delete")

@@ -2,8 +2,12 @@ package e2e_test
 
 import (
 	"errors"
+	"io"
+	"maps"
 	"net/http"
+	"net/http/httptest"
 	"path"
+	"strings"
 	"sync/atomic"
 
 	"github.com/tesd/tesd/client"
@@ -68,7 +72,7 @@ func (s site) findsDetailsOnce() {
 		}
 		node.ServeHTTP(w, r)
 	})
-	p.want("#revision-3 .what", "Release 7a9d Command Line 1.0.0 → 2.0.0 breaking Rename flags")
+	p.want("#revision-3 .what", "Release reverted 7a9d Command Line 1.0.0 → 2.0.0 breaking Rename flags")
 
 	// The first transaction ends any load that began before the page knew its revision.
 	s.tesd("bump", "patch", "cli")
@@ -81,4 +85,23 @@ func (s site) findsDetailsOnce() {
 	}
 	describe("charts", "1.0.1", "- Fix axes")
 	p.want("#revision-7 .why", "Fix axes")
+}
+
+// flagsAnInvalidSignature checks that a receipt that was altered on its way is not marked as verified.
+func (s site) flagsAnInvalidSignature() {
+	s.tesd("bump", "patch", "cli", "--reason", "honest")
+	p := s.open("history", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if !r.URL.Query().Has("receipts") && !strings.Contains(r.URL.Path, "/receipts/") {
+			node.ServeHTTP(w, r)
+			return
+		}
+		r.Header.Del("Accept-Encoding")
+		response := httptest.NewRecorder()
+		node.ServeHTTP(response, r)
+		maps.Copy(w.Header(), response.Header())
+		io.WriteString(w, strings.ReplaceAll(response.Body.String(), "honest", "forged"))
+	})
+	p.want(".proof small", "The signature is invalid", "receipt verified")
+	p.click("#revision-2", "revision 2")
+	p.want("dl :is(.bad, .verified)", "The signature is invalid")
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/tesd/tesd/internal/node/readiness"
 )
 
-// survivesHiddenResends checks that a second click gets the result of a write of which the page has
-// seen only a temporary refusal. That happens if the browser has silently sent the write twice.
+// survivesHiddenResends checks that a temporary refusal counts as an unknown outcome, and that a second
+// click gets the result. The refusal may be that of a copy, if the browser has silently sent the write twice.
 func (s site) survivesHiddenResends() {
 	var refusing atomic.Bool
 	p := s.open("bump?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
@@ -25,7 +25,7 @@ func (s site) survivesHiddenResends() {
 	})
 	refusing.Store(true)
 	p.click("main", "Bump 1 entity")
-	p.want("tes-preview [role=status]", "No leader.")
+	p.want("tes-preview [role=status]", "No leader. The change may have been applied. Sending it again is safe, and keeps its original reason and ref.")
 	refusing.Store(false)
 	p.click("main", "Bump 1 entity")
 	p.wantPart("tes-preview [role=status]", "This is revision 2.")
@@ -34,7 +34,7 @@ func (s site) survivesHiddenResends() {
 	refusing.Store(true)
 	p.click("main", "Delete")
 	p.click("dialog[open]", "Delete")
-	p.want("dialog[open] .bad", "No leader.")
+	p.want("dialog[open] .bad", "No leader. The change may have been applied. Sending it again is safe.")
 	refusing.Store(false)
 	p.click("dialog[open]", "Delete")
 	p.wantNone("dialog[open]")
@@ -65,6 +65,6 @@ func (s site) countsSpareVoters() {
 			}})
 		})
 		p.wantPart(".lead", "The cluster "+test.outlook)
-		p.want("#health", test.header)
+		p.want("#health a", test.header)
 	}
 }

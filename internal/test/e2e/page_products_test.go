@@ -246,7 +246,7 @@ func (s site) editsLabels() {
 	const lastKey = "tes-label-rows li:last-child input"
 	p.until(`$(%q).validationMessage === "Another label already has this key."`, lastKey)
 	p.fill(lastKey, "Run")
-	p.wantPart(".problem", `"Run" must have`)
+	p.wantPart("#labels-error", `"Run" must have`)
 	p.fill(lastKey, "run")
 	p.want(".labels li", "docs https://docs.example/cli", "owner accounts", "run javascript:alert(1)")
 	p.want(".labels a", "https://docs.example/cli")

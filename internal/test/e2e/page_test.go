@@ -49,7 +49,7 @@ func TestPage(t *testing.T) {
 	second.click("nav", "Cluster")
 	second.wantPart("main", "n2 is unreachable. Start it before another node fails.")
 
-	second.want("#health", "2 of 3 nodes")
+	second.want("#health a", "2 of 3 nodes")
 
 	// Then the quorum is lost, and finally the last node.
 	leader, survivor := c.Leader(), c.Nodes[0]
@@ -184,6 +184,19 @@ func TestPageViews(t *testing.T) {
 		{"last-change", site.findsTheLastChange},
 		{"selection", site.revealsTheSelection},
 		{"names", site.namesReleases},
+		{"merge", site.mergesLists},
+		{"renamed-draft", site.followsARenameWhileEditing},
+		{"own-save", site.findsItsOwnSave},
+		{"all-versions", site.searchesAllVersions},
+		{"all-reservations", site.listsTheNewestReservations},
+		{"older-reverts", site.marksRevertsOnOlderPages},
+		{"hotfix", site.comparesAHotfix},
+		{"times", site.readsItsOwnTimes},
+		{"entity-errors", site.namesFieldsOfAnEntity},
+		{"preview-errors", site.namesFieldsOfAPreview},
+		{"hints", site.admitsMissingHints},
+		{"abandoned", site.finishesAbandonedReservations},
+		{"signature", site.flagsAnInvalidSignature},
 		{"rights", site.offersOnlyWhatTheTokenAllows}, // last, because it closes the cluster to anonymous writes
 	} {
 		t.Run(scenario.name, func(t *testing.T) {
@@ -519,7 +532,7 @@ func (s site) followsSchemes() {
 	p.click("main", "Snapshot")
 	p.wantPart("main", "When cli@0.9.2 was added, the current version was 1.0.0.")
 	s.visit(p, "entity?entity=cli")
-	p.want("tr[id] .links", "Snapshot", "Compare Snapshot", "Snapshot") // 1.0.0 is older than the versions below it
+	p.want("tr[id] .links", "Compare Snapshot", "Compare Snapshot", "Snapshot") // by its date, 0.9.2 came before 1.0.0
 }
 
 // answersQuestionsAboutThePast checks that links lead from a version to its commit, its transaction, a snapshot of the registry
@@ -595,8 +608,8 @@ func (s site) pages() {
 	s.visit(p, "entity?entity=cli")
 	p.click("main", "Older")
 	p.want("td.version", "1.0.5", "1.0.4", "1.0.3", "1.0.2", "1.0.1", "1.0.0")
-	p.fill("#version", "1.0.3")
-	p.want("td.version", "1.0.3")
+	p.fill("#version", "1.0.205") // a search starts at the first page
+	p.want("td.version", "1.0.205")
 }
 
 // showsAFreeze checks that a frozen registry has a banner with the reason, as plain text.
@@ -642,6 +655,10 @@ func (s site) offersOnlyWhatTheTokenAllows() {
 	s.tesd("create", "icons", "1.0.0")
 	s.tesd("reserve", "patch", "icons")
 	s.tesd("rename", "icons", "@harbor/icons")
+	s.tesd("record", "platform", "2.0.0") // revision 8
+	s.tesd("revert", "2")                 // 9
+	s.tesd("bump", "patch", "@harbor/ui") // 10, which also moves charts
+	s.tesd("revert", "10")                // 11
 	token, _ := s.cluster.Run("token", "create", "ui", "--allow", "read", "--allow", "bump:@harbor/*")
 	otherToken, _ := s.cluster.Run("token", "create", "root", "--allow", "admin")
 	earlier := s.open("registry", nil)
@@ -669,6 +686,12 @@ func (s site) offersOnlyWhatTheTokenAllows() {
 	p.want(".packages tbody th, .verdict button", "Commit", "Abandon", "icons")
 	s.visit(p, "release?reservation=3")
 	p.want(".packages tbody th, .verdict button", "Command Line cli")
+
+	// A record and a revert need the permission for the entities that their original request has named.
+	for revision, want := range map[int]string{8: "", 9: "", 11: " Revert…"} {
+		s.visit(p, fmt.Sprint("transaction?revision=", revision))
+		p.want(".title .actions", "Snapshot Compare with now"+want)
+	}
 
 	// The token is replaced while a write is under way, so its rejection causes a reload without a prompt.
 	s.visit(p, "release?reservation=4")

@@ -1,0 +1,50 @@
+// What the page calls the parts of an entity's definition, and their values.
+
+import { differences, fieldsOf, partsOf } from '../data/definition.js'
+import { el } from './dom.js'
+
+/** The label of each field. @type {Record<string, string>} */
+export const labels = {
+  id: 'Id', currentVersion: 'Current version', displayName: 'Name', description: 'Description', scheme: 'Scheme', type: 'Type',
+  displayInUi: 'Show it in the list of entities', parentVersionId: 'Parent', updateStrategy: 'Moves with its parent',
+  dependsOn: 'Depends on', group: 'Group', labels: 'Labels',
+  files: 'Files', formerly: 'Former id', apiEndpointPrefix: 'API prefix', cliCommandName: 'Command name',
+}
+
+/** The bumps that a dependent follows. @type {Record<string, string>} */
+export const steps = { patch: 'any bump', minor: 'minor or major', major: 'major only' }
+
+/** @param {string} path of a part */
+export function partName(path) {
+  const [, list, key] = /^(labels|dependsOn)\.(.*)/.exec(path) ?? []
+  if (!list) return labels[path] ?? path
+  return `${list === 'labels' ? 'Label' : 'Dependency on'} ${key}`
+}
+
+/** @param {string} path of a part @param {any} value */
+export function partValue(path, value) {
+  if (value === undefined) return 'removed'
+  if (path === 'updateStrategy') return value === 'linked-to-parent' ? 'on' : 'off'
+  if (path === 'displayInUi') return value ? 'on' : 'off'
+  if (path === 'files') return value.map((/** @type {{path: string}} */ file) => file.path).join(', ') || 'empty'
+  if (path === 'scheme') return value || 'semver'
+  return value === '' ? 'empty' : el('q', {}, el('bdi', {}, path.startsWith('dependsOn.') ? steps[value] : value))
+}
+
+/**
+ * Returns a line for each part that an edit has changed. If the history lacks the earlier
+ * definition, the lines are those of all that the edit has set.
+ * @param {import('./receipts.js').Transaction} t
+ */
+export function editsOf({ kind, changes, request, previousRequest }) {
+  if (kind !== 'put' || !changes[0]?.oldVersion) return []
+  const previous = JSON.parse(previousRequest ?? '{"files": []}')
+  const before = fieldsOf({ ...previous, id: '' })
+  const { scheme, group, formerly } = before // a put that omits one of these, or the labels, keeps it
+  const after = fieldsOf({ scheme, group, formerly, labels: before.labels, ...request, id: '' })
+  const old = partsOf(before)
+  const current = partsOf(after)
+  const lines = differences(before, after).map((path) => [
+    `${partName(path)}: `, previousRequest && old.has(path) && [partValue(path, old.get(path)), ' → '], partValue(path, current.get(path))])
+  return previousRequest ? lines : [['The history lacks its earlier definition. After this edit, it had:'], ...lines]
+}

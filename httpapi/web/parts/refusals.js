@@ -1,0 +1,35 @@
+// Words a refusal for the controls of a view. The cluster words it for the API and the command line.
+
+import { APIError } from '../data/api.js'
+
+/** The options that the cluster's advice names, and the page's words for them. @type {[RegExp, string][]} */
+const wording = [
+  [/ --from\b/, ' “Hotfix from”'],
+  [/ set rest\b/, ' check “Skip entities that have changed since”'],
+  [/ preid\b/, ' pre-release identifier'],
+  [/: for a new number, make a new request .*/, '.'],
+]
+
+/** Returns what the page calls a control. @param {HTMLElement} control */
+function nameOf(control) {
+  const label = Array.from(control.closest('label')?.childNodes ?? []).find((node) => node instanceof Text)
+  return label?.data ?? control.getAttribute('aria-label')
+}
+
+/**
+ * Marks the controls that an error is about, and returns its message with their names.
+ * @param {Error | undefined} error none removes the marks
+ * @param {Record<string, HTMLElement>} controls by the path that an error has for each, or by an error's code
+ */
+export function explainRefusal(error, controls) {
+  for (const control of Object.values(controls)) control.removeAttribute('aria-invalid')
+  if (!(error instanceof APIError)) return error?.message ?? ''
+  const findings = error.findings.filter(({ about }) => Object.hasOwn(controls, about))
+  if (findings.length === 0) findings.push({ about: error.code, text: error.message })
+  return findings.map(({ about, text }) => {
+    const control = controls[about]?.closest('[hidden]') ? undefined : controls[about]
+    control?.setAttribute('aria-invalid', 'true')
+    const message = wording.reduce((result, [theirs, ours]) => result.replace(theirs, ours), text)
+    return control ? `${nameOf(control)}: ${message}` : message
+  }).join(' ')
+}

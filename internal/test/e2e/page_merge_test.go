@@ -1,0 +1,109 @@
+package e2e_test
+
+import (
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"sync/atomic"
+
+	"github.com/chromedp/chromedp"
+	"github.com/tesd/tesd/client"
+)
+
+// mergesLists checks that a save keeps what somebody else has done to other labels and dependencies,
+// and shows their value of one that both have changed, also after a reload or an invalid save.
+func (s site) mergesLists() {
+	s.tesd("label", "cli", "owner=team-a", "old=x", "tier=2")
+	p := s.open("edit?entity=cli", nil)
+	p.write("tes-label-rows li:nth-child(3) input + input", "1") // the rows are old, owner and tier
+	p.click("main", "Add a label")
+	p.press("mine")
+	p.click("main", "Add a dependency")
+	p.press("charts")
+
+	theirs := s.entity("cli")
+	theirs.Labels = map[string]string{"owner": "team-b", "runbook": "x", "tier": "3"}
+	theirs.DependsOn = []client.Dependency{{ID: "platform", From: "major"}}
+	s.must(s.api.Put(s.t.Context(), theirs))
+	wantNotice := func() {
+		s.t.Helper()
+		p.want(".problem li", "Label old has changed. Saving keeps that change.", "Label owner has changed. Saving keeps that change.",
+			"Label tier is now 3. Saving replaces that with yours.", "Label runbook has changed. Saving keeps that change.",
+			"Dependency on platform has changed. Saving keeps that change.")
+	}
+	p.click("main", "Save")
+	wantNotice()
+
+	p.do(chromedp.Reload())
+	wantNotice()
+	p.until(`document.activeElement === $(".problem")`)
+	s.visit(p, "history")
+	p.eval("history.back()")
+	wantNotice()
+	p.fill("#field-parentVersionId", "nobody")
+	p.wantPart("#parentVersionId-error", "does not exist")
+	wantNotice()
+	p.checkOnPhoneAndDesktop()
+
+	p.fill("#field-parentVersionId", "")
+	p.until(`$("tes-entity")`)
+	got := s.entity("cli")
+	if want := map[string]string{"mine": "", "owner": "team-b", "runbook": "x", "tier": "1"}; !maps.Equal(got.Labels, want) {
+		s.t.Errorf("the labels are %v, want %v", got.Labels, want)
+	}
+	if want := []client.Dependency{{ID: "platform", From: "major"}, {ID: "charts", From: "patch"}}; !slices.Equal(got.DependsOn, want) {
+		s.t.Errorf("the dependencies are %v, want %v", got.DependsOn, want)
+	}
+
+	// The history says what each edit has changed. The first follows an apply, of which it has only a hash.
+	s.visit(p, "history")
+	p.want("#revision-4 .edit", "Label tier: 3 → 1", "Label mine: empty", "Dependency on charts: any bump")
+	p.wantPart("#revision-2", "The history lacks its earlier definition.")
+	s.visit(p, "transaction?revision=3")
+	p.wantPart("dl", "Label old: x → removed Label owner: team-a → team-b")
+}
+
+// followsARenameWhileEditing checks that a draft moves to the new id of its entity, whether the user
+// saves it or opens the form of that id.
+func (s site) followsARenameWhileEditing() {
+	p := s.open("edit?entity=cli", nil)
+	p.write("#field-description", "Mine")
+	s.tesd("rename", "cli", "tool")
+	p.click("main", "Save")
+	p.want(".problem a", "tool")
+	p.until(`location.hash.includes("entity=tool")`)
+
+	s.visit(p, "registry")
+	s.tesd("rename", "tool", "kit")
+	s.visit(p, "edit?entity=kit")
+	p.wantPart(".notice", "unsaved changes")
+	p.click("main", "Save")
+	p.want(".problem a", "kit")
+	p.click("main", "Save")
+	p.until(`$("tes-entity")`)
+	if got := s.entity("kit").Description; got != "Mine" {
+		s.t.Errorf("the description of kit is %q, want that of the draft", got)
+	}
+}
+
+// findsItsOwnSave checks that saving again after a lost response and a reload succeeds, instead of
+// blaming somebody else for the change.
+func (s site) findsItsOwnSave() {
+	var losing atomic.Bool
+	p := s.open("edit?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if isPageWrite(r) && losing.Load() {
+			w.WriteHeader(http.StatusBadGateway)
+			w = httptest.NewRecorder()
+		}
+		node.ServeHTTP(w, r)
+	})
+	losing.Store(true)
+	p.fill("#field-displayName", "Mine")
+	p.wantPart(".problem", "The change may have been applied.")
+	losing.Store(false)
+
+	p.do(chromedp.Reload())
+	p.click("main", "Save")
+	p.want("tes-entity h2", "Mine")
+}

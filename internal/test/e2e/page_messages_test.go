@@ -1,0 +1,115 @@
+package e2e_test
+
+import (
+	"net/http"
+	"strings"
+	"sync/atomic"
+
+	"github.com/chromedp/chromedp/kb"
+	"github.com/tesd/tesd/client"
+)
+
+// namesFieldsOfAnEntity checks that each error of the entity's form names its field, and marks only
+// the control that is wrong. platform is the grandparent of charts.
+func (s site) namesFieldsOfAnEntity() {
+	s.apply(client.Entity{ID: "build", Scheme: "counter", CurrentVersion: "1", Group: new("builds")})
+	p := s.open("edit?entity=platform", nil)
+	for range 2 {
+		p.click("main", "Add a dependency")
+	}
+	p.write(".dependencies li:first-child input", "cli")
+	p.click("main", "Add a label")
+	p.press("owner")
+	const secondDependency = ".dependencies li:last-child input"
+	for _, test := range []struct{ control, wrong, right, want string }{
+		{control: secondDependency, wrong: "cli", want: `Depends on: "cli" is listed twice.`},
+		{control: secondDependency, wrong: "a b", want: `Depends on: No entity has the id "a b".`},
+		{control: secondDependency, wrong: "nobody", want: `Depends on: No entity has the id "nobody".`},
+		{control: secondDependency, wrong: "platform", want: `Depends on: "platform" is this entity itself.`},
+		{control: "#field-parentVersionId", wrong: "charts", want: "Parent: It is its own ancestor"},
+		{control: "#field-scheme", wrong: "counter", want: "Scheme: The new scheme must be able to read"},
+		{control: "#field-group", wrong: "builds", want: "Group: "},
+		{control: "tes-label-rows input", wrong: "Owner", right: "owner", want: `Labels: Key "Owner" must have`},
+		{control: "tes-label-rows input + input", wrong: strings.Repeat("€", 171), want: "Label owner: Has 513 bytes"},
+	} {
+		p.fill(test.control, test.wrong)
+		p.wantPart(".field > .bad", test.want)
+		p.until(`$$("[aria-invalid]").length === 1 && document.activeElement === $(%q)`, test.control)
+		p.write(test.control, test.right)
+	}
+}
+
+// namesFieldsOfAPreview checks that a refused bump or revert speaks of the form's controls, and offers
+// no retry. Revision 2 moves platform and the entities below it, and revision 3 moves charts again.
+func (s site) namesFieldsOfAPreview() {
+	s.tesd("bump", "minor", "platform")
+	s.tesd("bump", "patch", "charts")
+	p := s.open("registry", nil)
+	for _, test := range []struct{ query, marked, want string }{
+		{query: "scope=preminor&preid=a_b", marked: "preid", want: "Pre-release identifier: "},
+		{query: "from=old", marked: "from", want: `Hotfix from: "old" is neither a version`},
+		{query: "from=0.1.x", marked: "from", want: "Hotfix from: "},
+		{query: "scope=exact&version=one", marked: "version", want: "Version: "},
+		{query: "scope=exact&version=0.9.0", marked: "version", want: "use “Hotfix from” for an older line."},
+		{query: "scope=exact&version=0.9.0&from=1.0.0", marked: "version", want: "or a lower “Hotfix from”."},
+	} {
+		s.visit(p, "bump?entity=cli&"+test.query)
+		p.wantPart("tes-preview .bad", test.want)
+		p.until(`$("[aria-invalid]").id === %q`, test.marked)
+		p.wantNone("tes-preview button")
+	}
+	p.checkOnPhoneAndDesktop()
+
+	s.visit(p, "transaction?revision=2")
+	p.click("main", "Revert…")
+	p.wantPart("tes-preview .bad", "check “Skip entities that have changed since” to revert only the others")
+
+	s.visit(p, "compare?from=1&to=soon")
+	p.wantPart("main .bad", `To: "soon" is not`)
+}
+
+// admitsMissingHints checks that the bump form says if it cannot read the owner of its entity, and
+// that a second Enter leaves the result of a bump on the page.
+func (s site) admitsMissingHints() {
+	var failing atomic.Bool
+	failing.Store(true)
+	p := s.open("bump?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if failing.Load() && strings.HasSuffix(r.URL.Path, "/owners") {
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		node.ServeHTTP(w, r)
+	})
+	p.wantPart("tes-bump .bad", "hotfixes, contents and owner could not be read")
+	failing.Store(false)
+	p.wantNone("tes-bump .bad")
+
+	p.until(`$$("tes-preview .main").some((button) => (button.focus(), true))`)
+	p.press(kb.Enter)
+	p.wantPart("tes-preview", "Done")
+	p.press(kb.Enter)
+	p.want("tes-preview [role=status]", "Done: Command Line is at 1.0.1. This is revision 2.")
+}
+
+// finishesAbandonedReservations checks that an abandoned reservation says whether its versions are
+// free, and can still be committed or freed.
+func (s site) finishesAbandonedReservations() {
+	s.tesd("reserve", "minor", "cli") // reservation 2
+	s.tesd("reserve", "major", "cli") // 3
+	s.tesd("abandon", "2")
+	s.tesd("abandon", "3")
+	p := s.open("release?reservation=2", nil)
+	p.wantPart(".happened", "Its versions were not freed")
+	p.click("main", "Commit")
+	p.click("dialog[open]", "Commit")
+	p.want(".title .tag", "committed")
+
+	s.visit(p, "release?reservation=3")
+	p.click("main", "Free its versions")
+	p.until(`$("dialog[open] .main").disabled`)
+	p.click("dialog[open]", "I have checked")
+	p.click("dialog[open]", "Free")
+	p.want(".title .tag", "freed")
+	p.wantPart(".happened", "its versions were freed")
+	p.wantNone(".verdict button")
+}
