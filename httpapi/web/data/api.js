@@ -33,8 +33,10 @@ export class APIError extends Error {
     /** What is wrong with an entity. Each finding is about a field of the request, or else has the code of a validation. */
     this.findings = [...error.details ?? [], ...error.validation?.errors ?? []]
       .map((problem) => ({ about: 'path' in problem ? problem.path : problem.code, text: sentence(problem.message) }))
-    /** Whether the node runs an older release, which lacks a query parameter. */
-    this.unknownParameter = (error.details ?? []).some(({ message }) => message.includes('is not a known parameter'))
+    // A node of the last release can answer during an upgrade. The view then tries again until it gets another.
+    if (error.details?.some(({ message }) => message.includes('is not a known parameter'))) {
+      Object.assign(this, { message: 'This view needs a node that has been upgraded. Retrying.', rejected: false, findings: [] })
+    }
   }
 }
 

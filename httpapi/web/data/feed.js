@@ -1,7 +1,7 @@
 // Reads a page of the feed of releases, and arranges it: versions that were released together form one entry, and so do
 // the build numbers between two of those.
 
-import { api, APIError, queryString } from './api.js'
+import { api, queryString } from './api.js'
 import { store } from './store.js'
 
 /**
@@ -13,7 +13,6 @@ import { store } from './store.js'
  * @property {Entry[]} entries newest first
  * @property {string} [next] the next page
  * @property {boolean} [moreBuilds] whether the period of the page has older build numbers than those that it lists
- * @property {boolean} [olderNode] whether the node can neither filter nor tell schemes and previous versions
  */
 
 const versionSchemes = 'semver,numeric,pep440,calver'
@@ -30,7 +29,7 @@ const releaseKey = (r) => `${r.registryId}-${r.revision}-${r.releaseTimestamp}`
 /** Returns the value of after that skips the rest of a version's millisecond and registry. No entity id sorts that high. @param {Release} r */
 const cursor = (r) => [Date.parse(r.releaseTimestamp), r.registryId, '\uffff', ''].join(',')
 
-/** Orders versions by time and registry, as every node does. Older nodes break ties differently. @param {Release} a @param {Release} b */
+/** Orders versions by time and registry, as the cluster does. @param {Release} a @param {Release} b */
 function compare(a, b) {
   const olderBy = Date.parse(b.releaseTimestamp) - Date.parse(a.releaseTimestamp)
   if (olderBy !== 0 || a.registryId === b.registryId) return olderBy
@@ -55,7 +54,6 @@ const openRegistry = async () => api.registry || store.homeId || (await api.json
 
 /**
  * Returns the versions that the open registry allocated during some transactions, for their steps and pre-release marks.
- * An older node knows neither.
  * @param {{timestamp: number}[]} transactions @param {string} [entityId] @returns {Promise<Release[]>}
  */
 export async function readSteps(transactions, entityId) {
@@ -64,12 +62,7 @@ export async function readSteps(transactions, entityId) {
   const registry = await openRegistry()
   const since = new Date(Math.min(...times)).toISOString()
   const after = [Math.max(...times) + 1, registry, '', ''].join(',')
-  try {
-    return (await read({ registry, entityId, since, after, state: 'all', scheme: versionSchemes, limit: maxPageSize })).releases
-  } catch (error) {
-    if (error instanceof APIError && error.unknownParameter) return []
-    throw error
-  }
+  return (await read({ registry, entityId, since, after, state: 'all', scheme: versionSchemes, limit: maxPageSize })).releases
 }
 
 /**
@@ -77,28 +70,12 @@ export async function readSteps(transactions, entityId) {
  * @param {string} ref @param {string} [entityId] @returns {Promise<Release[]>}
  */
 export async function readByRef(ref, entityId) {
-  const filter = { ref, entityId, state: 'all', details: true }
-  const page = await read({ ...filter, registry: await openRegistry(), limit: maxPageSize }).catch((error) => {
-    if (!(error instanceof APIError && error.unknownParameter)) throw error
-    return api.get('releases', filter)
-  })
-  return page.releases
-}
-
-/** @param {Filter} filter @returns {Promise<Feed>} */
-export async function readFeed(filter) {
-  try {
-    return await readFiltered(filter)
-  } catch (error) {
-    if (!(error instanceof APIError && error.unknownParameter)) throw error
-  }
-  if (filter.kind) return { entries: [], olderNode: true }
-  const { releases, next } = await readWholeReleases({ since: filter.since, after: filter.page })
-  return { entries: entriesOf(releases.filter((r) => !filter.registry || r.registryId === filter.registry)), next, olderNode: true }
+  const registry = await openRegistry()
+  return (await read({ registry, ref, entityId, state: 'all', details: true, limit: maxPageSize })).releases
 }
 
 /** Build numbers are read separately, so that any number of them leaves room for a page of releases. @param {Filter} filter @returns {Promise<Feed>} */
-async function readFiltered({ registry, kind, since, page: after }) {
+export async function readFeed({ registry, kind, since, page: after }) {
   if (kind === 'builds') {
     const { releases, next } = await read({ registry, since, after, scheme: buildSchemes, limit: maxPageSize })
     return { entries: entriesOf(releases), next }

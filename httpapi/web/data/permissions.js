@@ -12,10 +12,7 @@ export class Permissions {
 
   async refresh() {
     const { registry } = api
-    const access = await api.get('access').catch((error) => {
-      if (error.code !== 'NOT_FOUND') throw error
-      return { actor: '', allow: ['bump'] } // an older node cannot tell
-    })
+    const access = await api.get('access')
     if (registry !== api.registry) return
     this.access = access
     if (JSON.stringify(access) === this.#probedAccess) return

@@ -64,23 +64,13 @@ export async function lastCorrection({ entityId, version }) {
   return events.findLast((/** @type {any} */ e) => e.kind === 'contents' && e.reason && e.allocated[0].newVersion === version)
 }
 
-/** Explains the error of a node that lacks a route, and throws it. @param {APIError} error @returns {never} */
-function explainOlderNode(error) {
-  if (error.code === 'NOT_FOUND') error.message = 'This node runs an older release of tesd, which cannot search or compare contents. Upgrade the nodes.'
-  throw error
-}
-
 /**
  * Compares two versions, and their contents if both have some. It returns undefined unless they belong to one entity, under any of its ids.
  * @param {Release} from @param {Release} to @returns {Promise<VersionComparison | undefined>}
  */
 export async function compareVersions(from, to) {
-  const result = await api.get('compare', { from: pointOf(from), to: pointOf(to), details: true }).catch((error) => {
-    // An older node lacks the route. Comparing two points in time instead is wrong only if there are contents to compare.
-    const needsRoute = from.entityId === to.entityId && hasContents(from) && hasContents(to)
-    if (error.code !== 'NOT_FOUND' || needsRoute) explainOlderNode(error)
-  })
-  if (!result || result.unrelated) return undefined
+  const result = await api.get('compare', { from: pointOf(from), to: pointOf(to), details: true })
+  if (result.unrelated) return undefined
   return result.own ? { ...result, changes: [result.own] } : result
 }
 
@@ -112,7 +102,7 @@ export async function readContaining({ entityId, version }, pages) {
   /** @type {Containing} */
   const found = { releases: [], unknown: [] }
   for (let read = 0; read < pages; read++) {
-    const page = await api.get('containing', { component, limit: hitsPerPage, after: found.next }).catch(explainOlderNode)
+    const page = await api.get('containing', { component, limit: hitsPerPage, after: found.next })
     found.releases.push(...page.releases)
     found.unknown.push(...page.unknown)
     found.next = page.next

@@ -1,6 +1,6 @@
 // The search box in the header. It finds entities in all registries that the token may read, with one request.
 
-import { api, APIError, queryString } from '../data/api.js'
+import { api, queryString } from '../data/api.js'
 import { store } from '../data/store.js'
 import { el, href, patch } from './dom.js'
 
@@ -13,18 +13,9 @@ const typingPause = 80 // milliseconds
 
 /** @param {string} text @returns {Promise<Found>} */
 async function search(text) {
-  try {
-    const { entities, next } = await api.json('/entities' + queryString({ q: text, limit: maxMatches }))
-    const none = entities.length === 0 ? 'No entity matches in any registry that you can read.' : ''
-    return { matches: entities, note: next ? 'There are more matches. Keep typing to narrow them down.' : none }
-  } catch (error) {
-    if (!(error instanceof APIError && error.code === 'NOT_FOUND')) throw error
-  }
-  const { registryId, entities } = await api.get('registry', { q: text, limit: maxMatches })
-  return {
-    matches: entities.map((/** @type {Match} */ entity) => ({ ...entity, registryId })),
-    note: `This node runs an older release of tesd, so only the registry ${registryId} was searched.`,
-  }
+  const { entities, next } = await api.json('/entities' + queryString({ q: text, limit: maxMatches }))
+  const none = entities.length === 0 ? 'No entity matches in any registry that you can read.' : ''
+  return { matches: entities, note: next ? 'There are more matches. Keep typing to narrow them down.' : none }
 }
 
 class Search extends HTMLElement {

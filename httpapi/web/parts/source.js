@@ -6,14 +6,7 @@ import { el, externalLink } from './dom.js'
 /** @typedef {{repository?: string, commit: string, entities: string[]}} Owner */
 
 /** Returns the repositories that entities of the selected registry belong to. @returns {Promise<Owner[]>} */
-export async function readOwners() {
-  /** @type {{owners: Owner[]}} */
-  const { owners } = await api.get('owners').catch((error) => {
-    if (error.code !== 'NOT_FOUND') throw error
-    return { owners: [] } // an older node knows none
-  })
-  return owners
-}
+export const readOwners = async () => (await api.get('owners')).owners
 
 /** Returns the repository that an entity of the selected registry belongs to. @param {string} id @returns {Promise<Owner | undefined>} */
 export const ownerOf = async (id) => (await readOwners()).find((owner) => owner.entities.includes(id))

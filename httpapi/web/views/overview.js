@@ -72,13 +72,12 @@ export class Overview extends View {
 
   #renderFeed() {
     if (!this.data) return patch(this.#latest)
-    const { entries, next, moreBuilds, olderNode } = this.data.feed
+    const { entries, next, moreBuilds } = this.data.feed
     const days = Map.groupBy(entries, (entry) => entry.time.slice(0, 10))
     patch(this.#latest,
-      olderNode && el('p', { class: 'notice' }, 'This node runs an older release of tesd. It cannot filter by kind, collapse build numbers or show previous versions.'),
       moreBuilds && el('p', { class: 'notice' }, 'Only the latest build numbers of this period are listed. ',
         el('a', { class: 'link', href: this.href({ kind: 'builds' }) }, 'Show only build numbers, which go further back')),
-      entries.length === 0 && el('p', { class: 'empty' }, this.#whyEmpty(this.data.feed)),
+      entries.length === 0 && el('p', { class: 'empty' }, this.#whyEmpty()),
       Array.from(days, ([day, list]) => [
         el('h3', { class: 'day', id: `day-${day}` }, dayTitle(day)),
         el('ol', { class: 'feed', id: `releases-${day}` }, list.map((entry) => (entry.builds ? buildsRow(entry) : this.#releaseRow(entry))))]),
@@ -86,11 +85,8 @@ export class Overview extends View {
         next && el('a', { class: 'button', href: this.href({ page: next }) }, 'Older')))
   }
 
-  /** @param {import('../data/feed.js').Feed} feed */
-  #whyEmpty({ next, olderNode }) {
+  #whyEmpty() {
     const { since, page, kind } = this.query
-    if (olderNode && kind) return ''
-    if (next) return 'The newest releases are in other registries. There may be older ones in this one.'
     if (since || page) return 'No releases in this period.'
     if (kind === 'builds') return 'No build numbers. They are the versions of entities that use the counter scheme.'
     return [kind ? 'No versions have' : 'Nothing has', ' been released yet. Bump an entity, or in a checkout run ', el('code', {}, 'tesd publish'), '.']

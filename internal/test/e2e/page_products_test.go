@@ -98,19 +98,6 @@ func (s site) answersAboutProducts() {
 	s.tesd("reserve", "minor", "bundle", "--ref", "c4", s.contentsFlag("identity@1.2.0"))
 	s.visit(p, "compare?from=bundle@1.1.0&to=bundle@1.3.0")
 	p.want(".notice", "bundle@1.3.0 was not released: it is reserved.")
-
-	// An older node must give neither a comparison of times nor an all-clear.
-	p = s.open("compare?from=shop@1.1.0&to=shop@1.2.0", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		if route := path.Base(r.URL.Path); route == "compare" || route == "containing" {
-			r.URL.Path += "-unknown"
-		}
-		node.ServeHTTP(w, r)
-	})
-	p.wantPart("tes-compare", "cannot search or compare contents")
-	s.visit(p, "compare?from=cli@1.0.0&to=cli@1.1.0") // these have no contents
-	p.wantPart("tes-compare", "changed in the registry")
-	s.visit(p, "version?entity=cli&version=1.0.0")
-	p.wantPart("tes-contained-in", "cannot search or compare contents")
 }
 
 // showsOwnersAndPaths checks that a product which contains a version twice, directly and through cli, is listed once with its

@@ -154,7 +154,7 @@ func TestPageViews(t *testing.T) {
 		{"feed", site.foldsBuildNumbers},
 		{"graph", site.drawsALargeGraph},
 		{"loading", site.claimsNothingWhileLoading},
-		{"older-node", site.admitsWhatAnOlderNodeCannotDo},
+		{"older-node", site.waitsForAnUpgradedNode},
 		{"revert", site.reverts},
 		{"freeze", site.showsAFreeze},
 		{"conflict", site.keepsWhatWasTyped},

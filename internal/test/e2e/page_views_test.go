@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -142,25 +143,19 @@ func (s site) claimsNothingWhileLoading() {
 	p.want(".vertex .name", "a-root", "z-child")
 }
 
-// admitsWhatAnOlderNodeCannotDo checks that the page still lists releases and searches its own registry on an older node, and says
-// what is missing. The proxy makes the node refuse the route and the parameters that an older release lacks.
-func (s site) admitsWhatAnOlderNodeCannotDo() {
-	s.tesd("bump", "patch", "cli")
-	p := s.open("releases", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		switch r.URL.Path {
-		case "/entities":
-			r.URL.Path = "/unknown"
-		case "/releases":
-			r.URL.RawQuery = strings.NewReplacer("scheme=", "unknown=", "registry=", "other=").Replace(r.URL.RawQuery)
+// waitsForAnUpgradedNode checks that a view recovers by itself after a node of the last release has
+// refused one of its parameters.
+func (s site) waitsForAnUpgradedNode() {
+	var upgraded atomic.Bool
+	p := s.open("entity?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if !upgraded.Load() {
+			r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "previous=", "unknown=", 1)
 		}
 		node.ServeHTTP(w, r)
 	})
-	p.wantPart(".notice", "older release")
-	p.want(".feed :is(.kind, .name)", "older-node", "Command Line")
-	p.click("main", "Build numbers")
-	p.want("main :is(.feed, .notice, .empty:not(:empty))", "This node runs an older release of tesd. It cannot filter by kind, collapse build numbers or show previous versions.")
-	p.search("charts")
-	p.want(".popup", "charts 1.0.0 in the registry older-node This node runs an older release of tesd, so only the registry older-node was searched.")
+	p.want("main .bad", "This view needs a node that has been upgraded. Retrying.")
+	upgraded.Store(true)
+	p.want("td.version", "1.0.0")
 }
 
 // TestPageInTwentyTabs checks that tabs share one connection, and that each sees the changes of its own registry.
