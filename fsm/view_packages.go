@@ -10,23 +10,21 @@ func (r Registry) RequiredNames() (names []string) {
 	if !r.state.has(versionsHaveDetails) {
 		return nil
 	}
-	for key := range r.registry.ledger.records.Scan(tableDependents, "") {
-		name, _, _ := strings.Cut(key, separator)
-		if len(names) == 0 || names[len(names)-1] != name {
-			names = append(names, name)
-		}
+	for u := range r.registry.ledger.usages("") {
+		names = append(names, u.Name)
 	}
-	return names
+	return slices.Compact(names)
 }
 
-// ProvidedNames returns the names of the packages whose provider is one of the entities, according
-// to the details of their versions; see [Registry.Provider].
-func (r Registry) ProvidedNames(ids []string) (names []string) {
+// ProvidedNames returns the names for which [Registry.Provider] may return an entity: its id, and
+// the packages that details have given to it.
+func (r Registry) ProvidedNames(id string) []string {
 	if !r.state.has(versionsHaveDetails) {
 		return nil
 	}
-	for key, id := range r.registry.ledger.records.Scan(tableProviders, "") {
-		if slices.Contains(ids, r.registry.latest(string(id))) {
+	names := []string{id}
+	for key, provider := range r.registry.ledger.records.Scan(tableProviders, "") {
+		if r.registry.latest(string(provider)) == id {
 			name, _, _ := strings.Cut(key, separator)
 			names = append(names, name)
 		}

@@ -5,22 +5,17 @@ import "slices"
 // This file relates versions and transactions to others, however far away those are.
 
 // PreviousReleases returns, for each version, the next one on its line of predecessors (see
-// [Difference]), or "" if it has none. The versions must be those of one family, highest first.
-// One walk down the ledger serves them all, because each may have to pass many later hotfixes.
+// [Difference]), or "" if it has none. There must be one or more versions of one family,
+// highest first. One walk down the ledger serves them all, because each may pass many hotfixes.
 func (r Registry) PreviousReleases(versions []EntityVersion) ([]string, error) {
 	previous := make([]string, len(versions))
 	lines := make([]releaseLine, len(versions))
 	var waiting []int // the indexes of the versions whose predecessor is still to be found
 	for i, v := range versions {
 		lines[i] = r.registry.lineFrom(new(r.registry.findNamed(v)))
-		if lines[i].tip.exists() {
-			waiting = append(waiting, i)
-		}
+		waiting = append(waiting, i)
 	}
-	if len(waiting) == 0 {
-		return previous, nil
-	}
-	for e := range r.registry.versionsDownFrom(new(lines[waiting[0]].tip)) {
+	for e := range r.registry.versionsDownFrom(&lines[0].tip) {
 		if err := r.state.interrupted(); err != nil || len(waiting) == 0 {
 			return previous, err
 		}

@@ -32,11 +32,9 @@ func parseRecord(in *input) (_ fsm.Op, dryRun bool) {
 
 type releaseFilter struct {
 	fsm.VersionFilter
-	within string // a constraint; "" for any version
-	limit  int
-
-	since, until *point // or nil
-	previous     bool
+	within   string // a constraint; "" for any version
+	limit    int
+	previous bool
 }
 
 // onlyReleased reports whether the filter selects only released versions, which cannot change without a new revision.
@@ -50,8 +48,6 @@ func parseReleases(in *input) (p releaseFilter) {
 		in.Add("?range", "requires entityId")
 	}
 	p.Prefix = in.checked("prefix", "string", "Only versions that start with this text, such as 1.2. A leading v is ignored.", notEmpty)
-	p.since = in.point("since", "Only versions after this point, or from this time on")
-	p.until = in.point("until", "Only versions up to this point")
 	p.previous, _ = in.bool("previous", "Include the previousVersion of each version of entityId.")
 	if p.previous && p.EntityID == "" {
 		in.Add("?previous", "requires entityId")
@@ -103,11 +99,6 @@ func (c *call) releases(r fsm.Registry, p releaseFilter) (*response, error) {
 	if p.EntityID != "" && !r.Knows(p.EntityID) {
 		return nil, unknownEntity(p.EntityID, r.ID())
 	}
-	period, err := resolvePeriod(r, p.since, p.until)
-	if err != nil {
-		return nil, err
-	}
-	p.Period = period
 	if p.within != "" {
 		return c.releasesInRange(r, p)
 	}
@@ -135,7 +126,7 @@ func (c *call) releases(r fsm.Registry, p releaseFilter) (*response, error) {
 }
 
 func (c *call) releasesResponse(r fsm.Registry, p releaseFilter, page *releasePage) (*response, error) {
-	if p.previous {
+	if p.previous && len(page.Releases) > 0 {
 		if err := page.addPrevious(r); err != nil {
 			return nil, fmt.Errorf("reading the ledger: %w", err)
 		}

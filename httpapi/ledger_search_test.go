@@ -7,7 +7,7 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
-// TestVersionSearch checks that versions can be selected by their start and by a period, and that the
+// TestVersionSearch checks that versions can be selected by their start, and that the
 // predecessor of each follows the dates of an import. A result is written as VERSION<PREDECESSOR.
 func TestVersionSearch(t *testing.T) {
 	h := startEmpty(t, newFakeNode(keepAll))
@@ -19,13 +19,12 @@ func TestVersionSearch(t *testing.T) {
 	h.post("/version/bump", `{"entityId":"app","scope":"major"}`)
 
 	for query, want := range map[string]string{
-		"prefix=1.2":                        "1.20.0<1.2.0 1.2.1<1.2.0 1.2.0<1.0.0",
-		"prefix=v1.2.":                      "1.2.1<1.2.0 1.2.0<1.0.0",
-		"prefix=1.&limit=1":                 "1.20.0<1.2.0",
-		"prefix=3":                          "",
-		"since=2020-01-02&until=2020-01-03": "1.20.0<1.2.0 1.2.1<1.2.0",
-		"since=2":                           "2.0.0<1.20.0",
-		"until=app@1.0.0":                   "1.0.0<",
+		"prefix=1.2":        "1.20.0<1.2.0 1.2.1<1.2.0 1.2.0<1.0.0",
+		"prefix=v1.2.":      "1.2.1<1.2.0 1.2.0<1.0.0",
+		"prefix=1.&limit=1": "1.20.0<1.2.0",
+		"prefix=3":          "",
+		"prefix=1.0":        "1.0.0<",
+		"prefix=2":          "2.0.0<1.20.0",
 	} {
 		var got []string
 		for _, r := range decodeAs[client.ReleasesResponse](h.get("/version/releases?entityId=app&previous=true&" + query)).Releases {
@@ -35,7 +34,7 @@ func TestVersionSearch(t *testing.T) {
 			t.Errorf("%s gives %q, want %q", query, got, want)
 		}
 	}
-	for _, query := range []string{"previous=true", "prefix=", "since=soon"} {
+	for _, query := range []string{"previous=true", "prefix="} {
 		h.get("/version/releases?"+query).wantFailure(400, client.CodeInvalidRequest)
 	}
 }

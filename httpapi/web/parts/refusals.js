@@ -30,6 +30,7 @@ export function explainRefusal(error, controls) {
     const control = controls[about]?.closest('[hidden]') ? undefined : controls[about]
     control?.setAttribute('aria-invalid', 'true')
     const message = wording.reduce((result, [theirs, ours]) => result.replace(theirs, ours), text)
-    return control ? `${nameOf(control)}: ${message}` : message
+    const name = control && nameOf(control)
+    return !name || message.startsWith(`${name} `) ? message : `${name}: ${message}`
   }).join(' ')
 }

@@ -60,8 +60,7 @@ export async function readDetails(transactions, ids, earlier) {
   const missing = transactions.filter((t) => t.revision > askedUpTo && mayHaveDetails(t))
   const releasesOf = Object.groupBy(missing.filter((t) => t.kind === 'commit' && t.request.ref), (t) => (size(t) > 1 ? 'several' : 'one'))
   const whole = [...releasesOf.several ?? [], ...releasesOf.one ?? []].slice(0, maxDescribed) // a single version can be read by its entity
-  const single = missing.filter((t) => !whole.includes(t)).flatMap((t) => listed(t, [], ids).map((c) => ({ ...c, revision: t.revision })))
-  const others = Map.groupBy(single, (c) => c.entityId)
+  const others = Map.groupBy(missing.filter((t) => !whole.includes(t)).flatMap((t) => listed(t, [], ids)), (c) => c.entityId)
   const pages = await Promise.all([
     ...whole.map((t) => readByRef(t.request.ref, ids?.[0])),
     ...[...others.values()].slice(0, maxDescribed).map(readVersions),
@@ -73,13 +72,15 @@ export async function readDetails(transactions, ids, earlier) {
 }
 
 /**
- * Reads versions of one entity with one request, which names a single version or else the revisions that have released them.
- * @param {(import('../data/entities.js').Change & {revision: number})[]} changes newest first @returns {Promise<Release[]>}
+ * Reads versions of one entity: the newest by its name, and the others from the page below it and from the highest ones.
+ * An older page of the history needs the first of these, and a page that ends with a hotfix the second.
+ * @param {import('../data/entities.js').Change[]} changes newest first @returns {Promise<Release[]>}
  */
 async function readVersions(changes) {
-  const [{ entityId, newVersion, revision: until }] = changes
-  const which = changes.length === 1 ? { version: newVersion } : { since: changes[changes.length - 1].revision - 1, until }
-  return (await api.get('releases', { entityId, ...which, state: 'all', details: true, limit: pageSize })).releases
+  const [{ entityId, newVersion }] = changes
+  const filters = changes.length === 1 ? [{ version: newVersion }] : [{ version: newVersion }, { after: `${entityId}@${newVersion}` }, {}]
+  const pages = await Promise.all(filters.map((filter) => api.get('releases', { entityId, ...filter, state: 'all', details: true, limit: pageSize })))
+  return pages.flatMap((page) => page.releases)
 }
 
 /**
@@ -128,7 +129,7 @@ function row(t, described, steps, ids) {
     el('div', { class: 'who' }, utc(t.timestamp), el('small', {}, t.actor)),
     el('div', { class: 'what' },
       el('p', { class: 'summary' }, el('a', { class: isFailure(t) ? 'kind bad' : 'kind', href: unfinished || link }, titleOf(t), t.kind === 'revert' && ` of revision ${t.request.revision}`),
-        tag(t.reverted && 'reverted'), reasons.map((reason) => el('bdi', {}, reason)), first ? commitLink(first) : valuesOf(t, 'ref').slice(0, maxLines).map((ref) => refLink(ref))),
+        tag(t.reverted && 'reverted'), tag(t.status === 'freed' && 'freed'), reasons.map((reason) => el('bdi', {}, reason)), first ? commitLink(first) : valuesOf(t, 'ref').slice(0, maxLines).map((ref) => refLink(ref))),
       shown.map((c) => el('div', { class: 'change' },
         el('a', { class: 'name', href: href('entity', { entity: c.entityId }) }, c.displayName),
         el('span', { class: 'step' }, c.oldVersion && c.oldVersion !== c.newVersion && el('span', { class: 'old' }, `${c.oldVersion} → `),
@@ -141,6 +142,37 @@ function row(t, described, steps, ids) {
       all.length > shown.length && el('a', { class: 'quiet', href: link }, `and ${all.length - shown.length} more`)),
     el('div', { class: 'proof' }, el('a', { class: 'link', href: link }, `revision ${t.revision}`),
       t.request.reservation && el('small', {}, `reserved in ${t.request.reservation}`), proof(t)))
+}
+
+/**
+ * Returns a test for whether a release came after a point. Times are compared directly, because a recorded version can
+ * be much older than its transaction.
+ * @param {string} point @returns {Promise<(r: Release) => boolean>}
+ */
+async function after(point) {
+  const time = /^\d{4}-\d\d-\d\d(T|$)/.test(point) && Date.parse(point)
+  if (time) return (r) => Date.parse(r.releaseTimestamp ?? '') >= time
+  const { events } = await api.get('history', { until: point, last: 1 })
+  return (r) => r.revision > (events[0]?.revision ?? 0)
+}
+
+/**
+ * Returns a page of the versions that have a ref. It reads on until the period has filled the page.
+ * @param {Record<'entityId' | 'ref' | 'since' | 'until' | 'page', string | undefined>} filter
+ */
+async function searchByRef({ entityId, ref, since, until, page }) {
+  const afterStart = since ? await after(since) : () => true
+  const afterEnd = until ? await after(until) : () => false
+  /** @type {Release[]} */
+  const releases = []
+  let next = page
+  do {
+    /** @type {{releases: Release[], next?: string}} */
+    const read = await api.get('releases', { entityId, ref, state: 'all', details: true, limit: pageSize, after: next })
+    releases.push(...read.releases.filter((r) => afterStart(r) && !afterEnd(r)))
+    next = read.next
+  } while (next && releases.length < pageSize)
+  return { releases, next }
 }
 
 /**
@@ -176,7 +208,7 @@ export class History extends View {
     const since = startOf(this.query.since)
     const until = endOf(isDate(this.query.until) ? `${this.query.until} 23:59` : this.query.until) // include that day
     // The ledger knows refs for longer than the history, and also those of recorded versions.
-    if (ref) return api.get('releases', { entityId, ref, since, until, state: 'all', details: true, limit: pageSize, after: page })
+    if (ref) return searchByRef({ entityId, ref, since, until, page })
     const ids = entityId ? await allIds(entityId) : undefined
     const filter = { entityId, since, until: page || until }
     const earlier = this.data?.history

@@ -49,7 +49,7 @@ func (s site) namesFieldsOfAPreview() {
 		{query: "scope=preminor&preid=a_b", marked: "preid", want: "Pre-release identifier: "},
 		{query: "from=old", marked: "from", want: `Hotfix from: "old" is neither a version`},
 		{query: "from=0.1.x", marked: "from", want: "Hotfix from: "},
-		{query: "scope=exact&version=one", marked: "version", want: "Version: "},
+		{query: "scope=exact&version=one", marked: "version", want: `Version "one"`},
 		{query: "scope=exact&version=0.9.0", marked: "version", want: "use “Hotfix from” for an older line."},
 		{query: "scope=exact&version=0.9.0&from=1.0.0", marked: "version", want: "or a lower “Hotfix from”."},
 	} {

@@ -233,9 +233,9 @@ func TestPageOfAllRepositories(t *testing.T) {
 	libs.publish("e", "1.0.0", client.Details{Requires: &requires})
 	libs.publish("f", "1.0.0", client.Details{Requires: &requires})
 	p.eval(`location.hash = "#/graph?registry=*"`)
-	p.wantPart(".bar", "The graph shows 9 of 10 packages")
+	p.wantPart(".bar", "The graph shows 10 of 11 packages")
 	p.click("main", "List")
-	p.until(`$$(".edges tbody tr").length === 10`)
+	p.until(`$$(".edges tbody tr").length === 11`)
 
 	t.Log("a failed release leaves the list when somebody abandons it")
 	p.click("nav", "Releases")
