@@ -104,7 +104,7 @@ export class ReleaseView extends View {
         r.reserved.length > 1 && ` The reservation covers ${entities(r.reserved.length)}.`)
       patch(actions,
         el('button', { type: 'button', class: 'main', disabled: label === 'Free' && !reuse.checked, onclick: send }, label),
-        copyButtons({ route, body: flags(), args: [verb, String(r.reservation)], flags: flags() }, identity),
+        copyButtons({ route, body: flags(), args: [verb, String(r.longNumber ?? r.reservation)], flags: flags() }, identity),
         el('button', { type: 'button', onclick: () => this.#dialog.close() }, 'Cancel'))
     }
     show()
