@@ -65,7 +65,7 @@ func testReleasedExamples(t *testing.T, b *builds) {
 	}
 	for _, args := range [][]string{
 		{"mod", "edit", "-module=example.com/program", "-require=" + modulePath + "@v0.0.0", "-replace=" + modulePath + "=" + root},
-		{"test", "-mod=mod", "-vet=off", "./..."},
+		{"test", "-mod=mod", "-vet=off", "-skip=TestOtherRequestsDoNotCount", "./..."}, // it needs BumpAll, as the changelog says
 	} {
 		if _, err := output(dir, append([]string{"go"}, args...)...); err != nil {
 			t.Fatal(err)

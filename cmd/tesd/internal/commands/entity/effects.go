@@ -43,7 +43,7 @@ func CheckMerge(ctx context.Context, r *cli.Remote, c *client.Client, e client.E
 			differing = append(differing, text)
 		}
 	}
-	remedy := "Do not replace the contents of those versions."
+	remedy := "To correct one of them, name its id and pass its --ref."
 	if r.Given("dry-run") {
 		remedy = fmt.Sprintf(`To keep them apart, delete %s instead of naming it in "formerly".`, *e.Formerly)
 	}
