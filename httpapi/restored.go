@@ -23,22 +23,22 @@ const proofPeriod = 24 * time.Hour
 // restore also covers a registry that the backup lacked, or whose history has dropped that
 // transaction. The answer only changes to false, so a view that lags errs on the safe side.
 func (c *call) needsProof(view fsm.View, revision uint64) bool {
-	var restorePoint uint64
+	var fromBackup, start uint64
 	r, exists := view.Registry(c.registry)
 	if exists {
-		restorePoint = r.RestorePoint()
+		fromBackup, start = r.RestorePoint()
 	}
-	if revision <= restorePoint {
+	if revision <= fromBackup {
 		return false
 	}
 	now := c.s.now()
 	if cluster.RestoredWithin(view.Cluster().ClusterID, proofPeriod, now) {
 		return true
 	}
-	if _, isOver := c.s.pastProof.Load(c.registry); isOver || restorePoint == 0 {
+	if _, isOver := c.s.pastProof.Load(c.registry); isOver || start == 0 {
 		return false
 	}
-	first, err := r.Transaction(restorePoint + 1)
+	first, err := r.Transaction(start + 1)
 	if errors.Is(err, fsm.ErrCompacted) || err == nil && now.UnixMilli()-first.Timestamp >= proofPeriod.Milliseconds() {
 		c.s.pastProof.Store(c.registry, true)
 		return false

@@ -17,6 +17,7 @@ func TestNeedsProof(t *testing.T) {
 		name       string
 		registry   string
 		revision   uint64
+		undoes     bool          // the restore makes revision 2 itself
 		firstWrite time.Duration // 0 for none
 		now        time.Duration
 		want       bool
@@ -25,6 +26,9 @@ func TestNeedsProof(t *testing.T) {
 		{name: "after the backup", registry: "kept", revision: 2, firstWrite: time.Hour, now: 2 * time.Hour, want: true},
 		{name: "a day later", registry: "kept", revision: 2, firstWrite: time.Hour, now: day + time.Hour},
 		{name: "a late first write", registry: "kept", revision: 2, firstWrite: 5 * day, now: 5*day + time.Hour, want: true},
+		{name: "kept by an undo", registry: "kept", revision: 1, undoes: true, now: time.Hour},
+		{name: "made by an undo", registry: "kept", revision: 2, undoes: true, now: time.Hour, want: true},
+		{name: "a late write after an undo", registry: "kept", revision: 3, undoes: true, firstWrite: 5 * day, now: 5 * day, want: true},
 		{name: "no write yet", registry: "kept", revision: 2, now: 5 * day, want: true},
 		{name: "a registry that the backup lacks", registry: "lost", revision: 1, now: time.Hour, want: true},
 		{name: "a registry of a later day", registry: "lost", revision: 1, now: 2 * day},
@@ -42,9 +46,16 @@ func TestNeedsProof(t *testing.T) {
 			apply(-day, "", fsm.Genesis{ClusterID: "old", RegistryID: "kept", KeyID: "key"})
 			apply(-day, "", fsm.Upgrade{Level: fsm.MaxLevel})
 			apply(-day, "kept", fsm.Put{Entity: app})
-			if err := m.Refound(fmt.Sprintf("%032x", restoredAt.UnixMilli())); err != nil {
-				t.Fatal(err)
+			refound := func(clusterID string) {
+				if err := m.Refound(clusterID); err != nil {
+					t.Fatal(err)
+				}
 			}
+			if c.undoes {
+				refound(fsm.UndoPrefix + "0123456789abcdef")
+				apply(0, "kept", fsm.Bump{Scope: fsm.Patch, EntityID: "app"})
+			}
+			refound(fmt.Sprintf("%032x", restoredAt.UnixMilli()))
 			if c.firstWrite != 0 {
 				apply(c.firstWrite, "kept", fsm.Bump{Scope: fsm.Patch, EntityID: "app"})
 			}

@@ -177,6 +177,20 @@ func TestUndoAcrossARestoreKnowsBothClusters(t *testing.T) {
 	}
 }
 
+// TestUndoneRevisionsAreNotFromTheBackup checks that the restore point of an undo lies before the
+// transactions that the undo makes. A watcher knows other transactions by those revisions.
+func TestUndoneRevisionsAreNotFromTheBackup(t *testing.T) {
+	_, view := restoreReleasedBackup(t, "--until", beforeRename)
+	r, _ := view.Registry(view.Cluster().RegistryID)
+	fromBackup, start := r.RestorePoint()
+	kept, err := r.Transaction(fromBackup)
+	mustDo(t, err)
+
+	if start != r.Revision() || fromBackup >= start || kept.Actor == fsm.System.Actor {
+		t.Errorf("the backup ends with revision %d by %s, and the cluster starts at %d of %d", fromBackup, kept.Actor, start, r.Revision())
+	}
+}
+
 // TestTruncatedBackupIsNotCalledConverted checks that a restore blames a text conversion only if there was one. A conversion
 // replaces invalid UTF-8 with U+FFFD, but that character alone proves nothing: here, it is part of the reason for a freeze.
 func TestTruncatedBackupIsNotCalledConverted(t *testing.T) {

@@ -160,9 +160,9 @@ func (r *Report) undo(m *fsm.Machine, now int64) error {
 			r.Freezes = append(r.Freezes, later)
 		}
 	}
-	var clusterID [16]byte
-	rand.Read(clusterID[:])
-	undone, err := r.Log.Undo.Finish(m, hex.EncodeToString(clusterID[:]), now)
+	var unique [8]byte
+	rand.Read(unique[:])
+	undone, err := r.Log.Undo.Finish(m, fsm.UndoPrefix+hex.EncodeToString(unique[:]), now)
 	if err != nil {
 		return err
 	}
