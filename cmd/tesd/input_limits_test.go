@@ -13,6 +13,8 @@ func TestHugeFileIsRefused(t *testing.T) {
 	mustDo(t, os.WriteFile(image, nil, 0o600))
 	mustDo(t, os.Truncate(image, 128<<20+1))
 	wantOutput(t, nil, []string{"validate", image}, 1, "larger than 128 MiB")
+	wantOutput(t, nil, []string{"verify", "--history", "--seen", image}, 1, "larger than 128 MiB")
+	wantOutput(t, nil, []string{"serve", "--tls-cert", image, "--tls-key", image}, 2, "larger than 128 MiB")
 }
 
 // TestLongYAMLIsRefused checks that YAML with millions of values is refused before it is parsed, however they are separated.

@@ -3,6 +3,7 @@ package textfile
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"slices"
@@ -35,6 +36,19 @@ func Read(path string) ([]byte, error) {
 		return nil, &fs.PathError{Op: "read", Path: path, Err: err}
 	}
 	return text, nil
+}
+
+// MaxInput limits the files that people name, so that a disk image given by mistake does not
+// exhaust the memory. Backups are streamed, and have no limit.
+const MaxInput = 128 << 20
+
+// ReadInput is like [Read], but refuses a file that is larger than [MaxInput].
+func ReadInput(path string) ([]byte, error) {
+	info, err := os.Stat(path)
+	if err == nil && info.Size() > MaxInput {
+		return nil, fmt.Errorf("%s is larger than %d MiB", path, MaxInput>>20)
+	}
+	return Read(path)
 }
 
 // Decode returns the text of a file, and the format in which [Format.Encode] restores exactly the

@@ -4,6 +4,6 @@ import "github.com/tesd/tesd/internal/text/pemfile"
 
 // ReadPEM reads a file of certificates or keys, and applies [pemfile.Separate].
 func ReadPEM(path string) ([]byte, error) {
-	text, err := Read(path)
+	text, err := ReadInput(path)
 	return pemfile.Separate(text), err
 }

@@ -13,16 +13,12 @@ import (
 	"github.com/tesd/tesd/internal/text/textfile"
 )
 
-// maxInput limits the files that are read into memory, so that a disk image given by mistake does
-// not exhaust it. Backups are streamed, and have no limit.
-const maxInput = 128 << 20
-
-// An inputBuffer collects up to maxInput bytes.
+// An inputBuffer collects up to [textfile.MaxInput] bytes.
 type inputBuffer []byte
 
 func (b *inputBuffer) Write(p []byte) (int, error) {
-	if len(*b)+len(p) > maxInput {
-		return 0, fmt.Errorf("the file is larger than %d MiB", maxInput>>20)
+	if len(*b)+len(p) > textfile.MaxInput {
+		return 0, fmt.Errorf("the file is larger than %d MiB", textfile.MaxInput>>20)
 	}
 	*b = append(*b, p...)
 	return len(p), nil

@@ -143,7 +143,7 @@ func readSeen(path string) (client.Verified, error) {
 	if err := cli.CheckReplaceable(path); err != nil { // reading a pipe could block forever
 		return client.Verified{}, fmt.Errorf("the --seen file %w", err)
 	}
-	text, err := textfile.Read(path)
+	text, err := textfile.ReadInput(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return client.Verified{}, nil
 	}
