@@ -111,6 +111,8 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	case path == "/version/history":
 		answer(w, paged(registry, q.Get("after"), q.Get("limit"), q.Get("last"), q.Get("receipts") == "true"))
+	case path == "/version/keys":
+		answer(w, client.KeysResponse{})
 	case path == "/registries":
 		answer(w, client.RegistriesResponse{Registries: []client.RegistrySummary{
 			{RegistryID: "staging", Revision: 1, Entities: 24, Lifecycle: "TERMINATED"},
