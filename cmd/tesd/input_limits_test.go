@@ -9,10 +9,11 @@ import (
 
 // TestHugeFileIsRefused checks that a file which is given by mistake, such as a disk image, is not read to its end.
 func TestHugeFileIsRefused(t *testing.T) {
-	image := filepath.Join(t.TempDir(), "image")
+	image := filepath.Join(t.TempDir(), "tesd.yaml")
 	mustDo(t, os.WriteFile(image, nil, 0o600))
 	mustDo(t, os.Truncate(image, 128<<20+1))
 	wantOutput(t, nil, []string{"validate", image}, 1, "larger than 128 MiB")
+	wantOutput(t, nil, []string{"scan", filepath.Dir(image)}, 1, "larger than 128 MiB")
 	wantOutput(t, nil, []string{"verify", "--history", "--seen", image}, 1, "larger than 128 MiB")
 	wantOutput(t, nil, []string{"serve", "--tls-cert", image, "--tls-key", image}, 2, "larger than 128 MiB")
 }

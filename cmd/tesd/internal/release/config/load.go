@@ -46,6 +46,9 @@ func Load(dir string) (*Config, error) {
 	} else if err != nil {
 		return nil, err
 	}
+	if info.Size() > textfile.MaxInput {
+		return nil, fmt.Errorf("%s is larger than %d MiB", name, textfile.MaxInput>>20)
+	}
 	root, err := manifest.Open(dir)
 	if err != nil {
 		return nil, err
