@@ -35,12 +35,14 @@ func parseReservation(in *input) uint64 {
 	return number
 }
 
-// parseCheckedReservation returns the short number of the reservation that a write changes. It
-// makes sure that this is the reservation that the caller means.
-func parseCheckedReservation(in *input) uint64 {
-	number := parseReservation(in)
+// parseCheckedReservation returns the short number of the reservation in the path of a write.
+func parseCheckedReservation(in *input) uint64 { return in.provenReservation(parseReservation(in)) }
+
+// provenReservation makes sure that a number names the reservation that the caller means, and
+// returns its short form. The number 0 names none.
+func (in *input) provenReservation(number uint64) uint64 {
 	isProven := parseReservationID(in, number)
-	if !isProven && in.err == nil && in.describing == nil && in.c.needsLongNumber(number) {
+	if !isProven && number != 0 && in.err == nil && in.c.needsLongNumber(number) {
 		in.err = in.c.refuseShortNumber(number)
 	}
 	return wire.ShortNumber(number)

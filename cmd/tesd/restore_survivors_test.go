@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -112,6 +113,31 @@ func TestOldJobLeavesNewReservationAlone(t *testing.T) {
 	o.want(cli.ExitDone, "registry unfreeze -A")
 	o.want(cli.ExitDone, "reserve major app")
 	o.want(cli.ExitNotFound, "commit "+fresh)
+}
+
+// TestOldJobLeavesNewContentsAlone checks that a job whose reservation was lost cannot store its
+// contents on the same version of a new job, whereas a person can still record that version.
+func TestOldJobLeavesNewContentsAlone(t *testing.T) {
+	o := startBeforeOutage(t)
+	o.want(cli.ExitDone, "create lib 1.0.0")
+	o.want(cli.ExitDone, "backup "+o.backup)
+	lost, err := strconv.ParseUint(o.field("reservation", "reserve minor app"), 10, 64)
+	mustDo(t, err)
+	o.restore()
+	o.want(cli.ExitDone, "registry unfreeze -A")
+	o.want(cli.ExitDone, "reserve minor app", "1.1.0")
+	oldJob, err := client.New([]string{strings.TrimPrefix(o.env[0], "TESD_ENDPOINTS=")})
+	mustDo(t, err)
+
+	pins := []client.EntityVersion{{EntityID: "lib", Version: "1.0.0"}}
+	_, err = oldJob.SetContents(t.Context(), client.ContentsRequest{EntityID: "app", Version: "1.1.0", Ref: "old", Contents: pins, Reservation: lost})
+
+	if !errors.Is(err, client.ErrNotFound) {
+		t.Errorf("the old job's write returns %v, want a reservation that is not found", err)
+	}
+	file := filepath.Join(t.TempDir(), "pins")
+	mustDo(t, os.WriteFile(file, []byte("lib@1.0.0"), 0o600))
+	o.want(cli.ExitDone, "record app 1.1.0 --ref new --contents "+file)
 }
 
 // TestOldWatcherNoticesRestore checks that a watch does not resume from a revision that a restore has

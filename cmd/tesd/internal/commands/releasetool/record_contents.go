@@ -39,7 +39,11 @@ func recordAndStore(ctx context.Context, r *cli.Remote, c *client.Client, req cl
 	if err != nil {
 		return nil, err
 	}
-	set := client.ContentsRequest{EntityID: v.EntityID, Version: v.Version, Ref: v.Ref, Reservation: contents.PendingReservation(stored)}
+	set := client.ContentsRequest{EntityID: v.EntityID, Version: v.Version, Ref: v.Ref}
+	set.Reservation, err = contents.PendingReservation(ctx, c, stored)
+	if err != nil {
+		return nil, err
+	}
 	// The contents of a failed release can be replaced only before it is recorded. But the details of
 	// another id's release may not be those of this one, which must get none if the record fails.
 	storeFirst := stored.Commit != "" && (stored.EntityID == v.EntityID || set.Reservation != 0)
