@@ -30,8 +30,8 @@ export const sortedLabels = (labels) => Object.fromEntries([...labels].sort(([a]
 /** @param {Fields} fields */
 const labelsOf = (fields) => new Map(Object.entries(fields.labels))
 
-/** @param {Fields} fields */
-const dependenciesOf = (fields) => new Map(fields.dependsOn.map(({ id, from }) => [id, from]))
+/** @param {Fields} fields @param {Map<string, string>} [latestIds] replace the ids that they have as keys */
+const dependenciesOf = (fields, latestIds) => new Map(fields.dependsOn.map(({ id, from }) => [latestIds?.get(id) ?? id, from]))
 
 /** Returns the value of each part by its path. @param {Fields} fields @returns {Map<string, unknown>} */
 export function partsOf(fields) {
@@ -46,6 +46,9 @@ const differingKeys = (a, b) => [...new Set([...a.keys(), ...b.keys()])].filter(
 
 /** Returns the paths of the parts that differ. @param {Fields} a @param {Fields} b */
 export const differences = (a, b) => differingKeys(partsOf(a), partsOf(b))
+
+/** Returns the ids of the dependencies that differ. @param {Fields} a @param {Fields} b */
+export const differingDependencies = (a, b) => differingKeys(dependenciesOf(a), dependenciesOf(b))
 
 /**
  * Applies what has changed from base to mine to a copy of theirs.
@@ -63,10 +66,12 @@ function merge(base, mine, theirs) {
 
 /**
  * Returns the labels and the dependencies of theirs, with the edits that led from base to mine.
- * @param {Fields} base @param {Fields} mine @param {Fields} theirs @returns {Partial<Fields>}
+ * @param {Fields} base @param {Fields} mine @param {Fields} theirs
+ * @param {Map<string, string>} latestIds of the edited dependencies, which may have been renamed since
+ * @returns {Partial<Fields>}
  */
-export function mergeLists(base, mine, theirs) {
+export function mergeLists(base, mine, theirs, latestIds) {
   const labels = merge(labelsOf(base), labelsOf(mine), labelsOf(theirs))
-  const dependencies = merge(dependenciesOf(base), dependenciesOf(mine), dependenciesOf(theirs))
+  const dependencies = merge(dependenciesOf(base, latestIds), dependenciesOf(mine, latestIds), dependenciesOf(theirs))
   return { labels: sortedLabels(labels), dependsOn: Array.from(dependencies, ([id, from]) => ({ from, id })) }
 }

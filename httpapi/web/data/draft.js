@@ -1,7 +1,7 @@
 // The unsaved changes to one entity, and the conditional writes that save or delete it.
 
 import { api, APIError, fitsInPath } from './api.js'
-import { blank, differences, fieldsOf, mergeLists, same } from './definition.js'
+import { blank, differences, differingDependencies, fieldsOf, mergeLists, same } from './definition.js'
 import { Writer } from './writer.js'
 
 /** @typedef {import('./definition.js').Fields} Fields */
@@ -140,17 +140,36 @@ export class Draft {
     return this.#entities + id.split('/').map(encodeURIComponent).join('/')
   }
 
-  /** Reads base under the entity's latest id, and returns all its ids. @param {string} id @returns {Promise<string[]>} */
-  async #read(id) {
+  /** Returns an entity under its latest id. @param {string} id @returns {Promise<any>} */
+  async #fetch(id) {
     try {
-      const { entity, revision, formerIds = [] } = await api.json(this.#path(id))
-      Object.assign(this, { base: fieldsOf(entity), revision, clusterId: api.clusterId })
-      this.#id = id
-      return [id, ...formerIds]
+      return await api.json(this.#path(id))
     } catch (error) {
-      if (error instanceof APIError && error.renamedTo) return this.#read(error.renamedTo)
+      if (error instanceof APIError && error.renamedTo) return this.#fetch(error.renamedTo)
       throw error
     }
+  }
+
+  /** Reads base under the entity's latest id, and returns all its ids. @param {string} id @returns {Promise<string[]>} */
+  async #read(id) {
+    const { entity, revision, formerIds = [] } = await this.#fetch(id)
+    Object.assign(this, { base: fieldsOf(entity), revision, clusterId: api.clusterId })
+    this.#id = entity.id
+    return [entity.id, ...formerIds]
+  }
+
+  /** Returns the latest id of each edited dependency that exists. The save reports the others. */
+  async #readDependencyIds() {
+    /** @type {Map<string, string>} */
+    const latestIds = new Map()
+    for (const id of differingDependencies(this.base, this.fields).filter(fitsInPath)) {
+      try {
+        latestIds.set(id, (await this.#fetch(id)).entity.id)
+      } catch (error) {
+        if (!(error instanceof APIError && error.rejected)) throw error
+      }
+    }
+    return latestIds
   }
 
   /**
@@ -173,6 +192,7 @@ export class Draft {
 
   /** Reads the entity again, and throws a Conflict if it differs from base. */
   async #catchUp() {
+    const latestIds = await this.#readDependencyIds() // first, because nothing may fail between the read and the merge
     const { base: old, fields: mine } = this
     const oldKey = this.#storageKey()
     await this.#read(old.id).catch((error) => {
@@ -182,7 +202,7 @@ export class Draft {
     sessionStorage.removeItem(oldKey) // a rename changes the key
     const changed = differences(old, this.base)
     this.theirChanges = [...new Set([...this.theirChanges, ...changed])]
-    this.change(mergeLists(old, mine, this.base)) // also drops the changes that base now has
+    this.change(mergeLists(old, mine, this.base, latestIds)) // also drops the changes that base now has
     if (this.isNew || changed.length > 0) throw new Conflict()
   }
 

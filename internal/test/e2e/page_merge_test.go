@@ -87,6 +87,27 @@ func (s site) followsARenameWhileEditing() {
 	}
 }
 
+// followsRenamedDependencies checks that removing or adding a dependency still takes effect after
+// somebody else has renamed it.
+func (s site) followsRenamedDependencies() {
+	s.apply(client.Entity{ID: "app", DependsOn: []client.Dependency{{ID: "cli", From: "patch"}}})
+	p := s.open("edit?entity=app", nil)
+	p.click(".dependencies", "Remove")
+	p.click("main", "Add a dependency")
+	p.press("charts")
+	s.tesd("rename", "cli", "tool")
+	s.tesd("rename", "charts", "plots")
+
+	p.click("main", "Save")
+	p.wantPart(".problem", "Dependency on tool is now any bump. Saving replaces that with yours.")
+	p.click("main", "Save")
+	p.until(`$("tes-entity")`)
+
+	if got, want := s.entity("app").DependsOn, []client.Dependency{{ID: "plots", From: "patch"}}; !slices.Equal(got, want) {
+		s.t.Errorf("the dependencies are %v, want %v", got, want)
+	}
+}
+
 // findsItsOwnSave checks that saving again after a lost response and a reload succeeds, instead of
 // blaming somebody else for the change.
 func (s site) findsItsOwnSave() {

@@ -186,6 +186,7 @@ func TestPageViews(t *testing.T) {
 		{"names", site.namesReleases},
 		{"merge", site.mergesLists},
 		{"renamed-draft", site.followsARenameWhileEditing},
+		{"renamed-dependency", site.followsRenamedDependencies},
 		{"own-save", site.findsItsOwnSave},
 		{"all-versions", site.searchesAllVersions},
 		{"all-reservations", site.listsTheNewestReservations},
