@@ -10,7 +10,7 @@ import { LabelRows } from './label-rows.js'
 
 /** The field that an error or a finding without a path is about, by its code. @type {Record<string, string>} */
 const fieldOfCode = {
-  ENTITY_EXISTS: 'id', BAD_VERSION: 'currentVersion', VERSION_TAKEN: 'currentVersion', MIXED_SCHEMES: 'group',
+  ENTITY_EXISTS: 'id', FORMER_ID_IN_USE: 'id', BAD_VERSION: 'currentVersion', VERSION_TAKEN: 'currentVersion', MIXED_SCHEMES: 'group',
   MISSING_PARENT: 'parentVersionId', CYCLE: 'parentVersionId', BAD_DEPENDENCY: 'dependsOn',
 }
 

@@ -8,7 +8,11 @@ const wording = [
   [/ set rest\b/, ' check “Skip entities that have changed since”'],
   [/ preid\b/, ' pre-release identifier'],
   [/: for a new number, make a new request .*/, '.'],
+  [/: use that id, or rename the entity back .*/, '. Choose another id, or edit that entity.'],
 ]
+
+/** Puts the cluster's advice into the page's words. @param {string} text */
+export const reword = (text) => wording.reduce((result, [theirs, ours]) => result.replace(theirs, ours), text)
 
 /** Returns what the page calls a control. @param {HTMLElement} control */
 function nameOf(control) {
@@ -29,7 +33,7 @@ export function explainRefusal(error, controls) {
   return findings.map(({ about, text }) => {
     const control = controls[about]?.closest('[hidden]') ? undefined : controls[about]
     control?.setAttribute('aria-invalid', 'true')
-    const message = wording.reduce((result, [theirs, ours]) => result.replace(theirs, ours), text)
+    const message = reword(text)
     const name = control && nameOf(control)
     return !name || message.startsWith(`${name} `) ? message : `${name}: ${message}`
   }).join(' ')

@@ -8,6 +8,7 @@ import { confirmRemoval } from '../parts/confirm.js'
 import { partName, partValue } from '../parts/definition.js'
 import { el, href, patch } from '../parts/dom.js'
 import { EntityForm } from '../parts/entity-form.js'
+import { reword } from '../parts/refusals.js'
 import { View } from '../parts/view.js'
 
 /** @extends {View<Draft>} */
@@ -125,7 +126,8 @@ export default class Edit extends View {
   #report(draft, error) {
     if (error instanceof Conflict) return this.#fields.fill(draft.fields, draft.isNew)
     for (const { about, text } of findingsOf(error)) {
-      if (!this.#fields.showError(about, text)) this.#errors.push(text)
+      const message = reword(text)
+      if (!this.#fields.showError(about, message)) this.#errors.push(message)
     }
     if (draft.doubt) this.#errors.push(draft.doubt)
   }

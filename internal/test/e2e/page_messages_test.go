@@ -37,6 +37,12 @@ func (s site) namesFieldsOfAnEntity() {
 		p.until(`$$("[aria-invalid]").length === 1 && document.activeElement === $(%q)`, test.control)
 		p.write(test.control, test.right)
 	}
+
+	s.tesd("rename", "cli", "tool")
+	s.visit(p, "edit")
+	p.write("#field-currentVersion", "2.0.0")
+	p.fill("#field-id", "cli")
+	p.want("#id-error", `Id: "cli" is a former id; it is now "tool". Choose another id, or edit that entity.`)
 }
 
 // namesFieldsOfAPreview checks that a refused bump or revert speaks of the form's controls, and offers
