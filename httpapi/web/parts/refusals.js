@@ -38,3 +38,12 @@ export function explainRefusal(error, controls) {
     return !name || message.startsWith(`${name} `) ? message : `${name}: ${message}`
   }).join(' ')
 }
+
+/**
+ * Returns a handler that rethrows an error as one about an input of the view. It is for a request whose only value comes from there.
+ * @param {string} input its name @returns {(error: unknown) => never}
+ */
+export const blame = (input) => (error) => {
+  if (error instanceof APIError && error.findings.length > 0) error.findings[0].about = `?${input}`
+  throw error
+}

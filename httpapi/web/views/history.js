@@ -10,6 +10,7 @@ import { becauseOf, renamedFrom, versionsOf } from '../parts/changes.js'
 import { editsOf } from '../parts/definition.js'
 import { el, field, href, patch, refLink, tag, utc } from '../parts/dom.js'
 import { extendHistory, isFailure, pageSize, proof, readHistory, reservationOf, titleOf, valuesOf } from '../parts/receipts.js'
+import { blame } from '../parts/refusals.js'
 import { releaseTable, summaryOf, versionHref } from '../parts/releases.js'
 import { commitLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
@@ -147,12 +148,12 @@ function row(t, described, steps, ids) {
 /**
  * Returns a test for whether a release came after a point. Times are compared directly, because a recorded version can
  * be much older than its transaction.
- * @param {string} point @returns {Promise<(r: Release) => boolean>}
+ * @param {string} point @param {string} input the name of its input @returns {Promise<(r: Release) => boolean>}
  */
-async function after(point) {
+async function after(point, input) {
   const time = /^\d{4}-\d\d-\d\d(T|$)/.test(point) && Date.parse(point)
   if (time) return (r) => Date.parse(r.releaseTimestamp ?? '') >= time
-  const { events } = await api.get('history', { until: point, last: 1 })
+  const { events } = await api.get('history', { until: point, last: 1 }).catch(blame(input))
   return (r) => r.revision > (events[0]?.revision ?? 0)
 }
 
@@ -161,8 +162,8 @@ async function after(point) {
  * @param {Record<'entityId' | 'ref' | 'since' | 'until' | 'page', string | undefined>} filter
  */
 async function searchByRef({ entityId, ref, since, until, page }) {
-  const afterStart = since ? await after(since) : () => true
-  const afterEnd = until ? await after(until) : () => false
+  const afterStart = since ? await after(since, 'since') : () => true
+  const afterEnd = until ? await after(until, 'until') : () => false
   /** @type {Release[]} */
   const releases = []
   let next = page

@@ -1,7 +1,7 @@
 // The registry at a point in its history, and two points compared. A point is a revision, a time or a release.
 // Two versions of a product are compared by their contents instead.
 
-import { api, APIError } from '../data/api.js'
+import { api } from '../data/api.js'
 import { readSteps } from '../data/feed.js'
 import { endOf, isDate } from '../data/points.js'
 import { compareVersions, hasContents, pointOf, releaseAt } from '../data/products.js'
@@ -12,6 +12,7 @@ import { el, entities, entityLink, field, href, patch } from '../parts/dom.js'
 import { List, versionCell } from '../parts/list.js'
 import { pinSummary, pinTable } from '../parts/pin-changes.js'
 import { pageSize, readHistory } from '../parts/receipts.js'
+import { blame } from '../parts/refusals.js'
 import { pinLink } from '../parts/releases.js'
 import { View } from '../parts/view.js'
 import { historyRows, readDetails } from './history.js'
@@ -23,12 +24,8 @@ const pointHint = 'id@1.2.3, date or revision'
 
 /** @param {string | undefined} point defaults to now @param {string} input the name of its input @returns {Promise<State>} */
 async function stateAt(point, input) {
-  try {
-    return await api.get('at', { point: endOf(point) || String((await api.get('registry', { limit: 1 })).revision) })
-  } catch (error) {
-    if (error instanceof APIError && error.findings.length > 0) error.findings[0].about = `?${input}`
-    throw error
-  }
+  const wanted = endOf(point) || String((await api.get('registry', { limit: 1 })).revision)
+  return api.get('at', { point: wanted }).catch(blame(input))
 }
 
 /** @param {string} [point] */

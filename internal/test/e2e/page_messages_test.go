@@ -72,6 +72,8 @@ func (s site) namesFieldsOfAPreview() {
 
 	s.visit(p, "compare?from=1&to=soon")
 	p.wantPart("main .bad", `To: "soon" is not`)
+	s.visit(p, "history?ref=abc&since=soon")
+	p.wantPart("main .bad", `Since: "soon" is not`)
 }
 
 // admitsMissingHints checks that the bump form says if it cannot read the owner of its entity, and
