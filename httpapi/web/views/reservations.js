@@ -67,7 +67,8 @@ export class Reservations extends View {
 
   render() {
     if (!this.data) return patch(this.#list)
-    const first = Number(this.query.page) || 0
+    const wanted = Number(this.query.page)
+    const first = wanted < this.data.length ? wanted : 0 // the list may have become shorter
     const reservations = this.data.slice(first, first + pageSize)
     const next = first + pageSize < this.data.length && first + pageSize
     patch(this.#list,

@@ -50,6 +50,11 @@ func (s site) listsTheNewestReservations() {
 	p.click("main", "Show all")
 	p.click("main", "More")
 	p.want(".card p", "Command Line 1.0.5", "Command Line 1.0.4", "Command Line 1.0.3", "Command Line 1.0.2", "Command Line 1.0.1")
+
+	for _, reservation := range []string{"2", "3", "4", "5", "6"} {
+		s.tesd("abandon", reservation)
+	}
+	p.wantPart(".cards li:first-child", "1.0.105") // the second page is gone
 }
 
 // marksRevertsOnOlderPages checks that the history marks a transaction whose revert is on another page.
