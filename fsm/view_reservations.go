@@ -55,6 +55,11 @@ type Reservation struct {
 	Runs    []string      // Runs lists the runs with a lease on a release, oldest lease first.
 }
 
+// WasClosed reports whether an [Undo] has made the reservation [Freed], and so has freed no version.
+func (v *Reservation) WasClosed() bool {
+	return v.State == Freed && v.End != nil && (v.End.Kind == KindCommit || requestOf(v.End).Reason == undoneReason)
+}
+
 // addRelease fills in the fields of found that describe a release, if v is one. found.Made must already be set.
 func (r Registry) addRelease(found *Reservation, v *reservation) {
 	release := r.registry.ledger.release(v.number)

@@ -212,7 +212,7 @@ func reservationOf(v *fsm.Reservation) client.Reservation {
 	r := client.Reservation{
 		Reservation: made.Revision, State: v.State.String(), Actor: made.Actor, Since: made.Timestamp, Reserved: wire.Changes(made.Reserved),
 		Ref: client.RefOf(made.Request), Reason: client.ReasonOf(made.Request), TransactionID: made.ID, Release: releaseOf(v),
-		Freed: v.State == fsm.Freed,
+		Freed: v.State == fsm.Freed && !v.WasClosed(), Closed: v.WasClosed(),
 	}
 	if end := v.End; end != nil {
 		r.EndedAt = end.Timestamp

@@ -7,15 +7,16 @@ import { el, tag } from './dom.js'
  * @typedef {{source: {repository?: string, branch?: string, commit: string}, commit?: string, uploads?: {entityId: string}[],
  *   status?: string, failure?: Failure, url?: string, supersededBy?: number}} ReleaseState
  * @typedef {{reservation: number, longNumber?: number, transactionId?: string, actor: string, reason: string, ref: string, since: number, endedAt?: number,
- *   reserved: import('../data/entities.js').Change[], state: string, freed?: boolean, release?: ReleaseState}} Reservation
+ *   reserved: import('../data/entities.js').Change[], state: string, freed?: boolean, closed?: boolean, release?: ReleaseState}} Reservation
  */
 
 /**
- * Returns reserved, running, failed, superseded, overtaken, abandoned, freed, committed or reverted. An older node reports
- * only the state, and a reservation that no job holds has only that.
+ * Returns reserved, running, failed, superseded, overtaken, abandoned, freed, closed, committed or reverted.
+ * A reservation that no job holds has only a state.
  * @param {Reservation} r
  */
-export function statusOf({ state, freed, release }) {
+export function statusOf({ state, freed, closed, release }) {
+  if (closed) return 'closed'
   if (freed) return 'freed'
   if (!release || state === 'reverted') return state === 'open' ? 'reserved' : state
   if (release.status) return release.status

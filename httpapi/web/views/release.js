@@ -170,6 +170,8 @@ function verdict(r) {
     case 'freed':
       if (!r.release) return say('It was abandoned, and its versions were freed. They can be allocated again.', 'Nothing.')
       return say([failure, freed], failure ? findTheCause : 'Nothing.')
+    case 'closed':
+      return say('A restore has closed it, because its versions may have gone to another job. They stay allocated.', 'Nothing. It can no longer be finished.')
     case 'abandoned':
       return say([failure, 'It was abandoned. Its versions were not freed, so later bumps skip them.'],
         r.release ? 'Nothing. Running its job again would still finish it.' : 'Nothing. You can still commit it if its versions were published, or else free them.')

@@ -1,7 +1,10 @@
 package e2e_test
 
 import (
+	"io"
+	"maps"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 
@@ -119,5 +122,27 @@ func (s site) finishesAbandonedReservations() {
 	p.click("dialog[open]", "Free")
 	p.want(".title .tag", "freed")
 	p.wantPart(".happened", "its versions were freed")
+	p.wantNone(".verdict button")
+}
+
+// tellsClosedFromFreed checks that a reservation which a restore has closed does not claim to have freed
+// its versions. The proxy gives the answer of a restored cluster.
+func (s site) tellsClosedFromFreed() {
+	s.tesd("reserve", "minor", "cli")
+	s.tesd("abandon", "2", "--reuse")
+	p := s.open("release?reservation=2", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if !strings.HasSuffix(r.URL.Path, "/reservations/2") {
+			node.ServeHTTP(w, r)
+			return
+		}
+		answer := httptest.NewRecorder()
+		r.Header.Del("Accept-Encoding")
+		node.ServeHTTP(answer, r)
+		maps.Copy(w.Header(), answer.Header())
+		w.Header().Del("Content-Length")
+		_, _ = io.WriteString(w, strings.Replace(answer.Body.String(), `"freed":`, `"closed":`, 1))
+	})
+	p.want(".title .tag", "closed")
+	p.wantPart(".happened", "They stay allocated.")
 	p.wantNone(".verdict button")
 }

@@ -197,6 +197,7 @@ func TestPageViews(t *testing.T) {
 		{"preview-errors", site.namesFieldsOfAPreview},
 		{"hints", site.admitsMissingHints},
 		{"abandoned", site.finishesAbandonedReservations},
+		{"closed", site.tellsClosedFromFreed},
 		{"signature", site.flagsAnInvalidSignature},
 		{"rights", site.offersOnlyWhatTheTokenAllows}, // last, because it closes the cluster to anonymous writes
 	} {
