@@ -25,16 +25,30 @@ func checkProvider(text string) error {
 
 // candidates returns the names of the packages that the filter's entities may provide.
 func (f providerFilter) candidates(registries []fsm.Registry) (names []string) {
+	if slices.Contains(f, anyProvider) {
+		return providedAndRequired(registries)
+	}
 	for _, r := range registries {
 		for _, provider := range f {
-			if provider == anyProvider {
-				names = append(names, r.RequiredNames()...)
-			} else if id, ok := strings.CutPrefix(provider, r.ID()+"/"); ok {
+			if id, ok := strings.CutPrefix(provider, r.ID()+"/"); ok {
 				names = append(names, r.ProvidedNames(id)...)
 			}
 		}
 	}
 	return names
+}
+
+// providedAndRequired leaves out third-party packages and unused entities. They are the large
+// majority, and each name costs a lookup in every registry.
+func providedAndRequired(registries []fsm.Registry) (names []string) {
+	provided := make(map[string]bool)
+	for _, r := range registries {
+		names = append(names, r.RequiredNames()...)
+		for _, name := range r.ProvidedNames("") {
+			provided[name] = true
+		}
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return !provided[name] })
 }
 
 // selects reports whether the filter selects a requirement with these providers.

@@ -128,3 +128,24 @@ func BenchmarkVersionSearch(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkAllDependents sends the query of the graph of all registries. Each of 200 registries has ten
+// packages, which require one package of the next registry and 30 of 5,000 third-party ones.
+func BenchmarkAllDependents(b *testing.B) {
+	const registries, packages, requirements, thirdParty = 200, 10, 30, 5000
+	node := solo.New(solo.Config{NodeID: "n1", ClusterID: clusterID, Registry: defaultRegistry, Key: signingKey(), Now: time.Now})
+	send := serveOnLoopback(b, node)
+	for i := range registries * packages {
+		requires := fmt.Sprintf(`{"ecosystem":"npm","name":"own%d","range":"^1"}`, i+packages)
+		for k := range requirements {
+			requires += fmt.Sprintf(`,{"ecosystem":"npm","name":"other%d","range":"^1"}`, (i*requirements+k)%thirdParty)
+		}
+		registry, id := fmt.Sprintf("/registries/r%d/version/", i/packages), fmt.Sprint("own", i)
+		send("PUT", registry+"entities/"+id, fmt.Sprintf(`{"id":%q,"currentVersion":"1.0.0"}`, id))
+		send("POST", registry+"describe", fmt.Sprintf(`{"versions":[{"entityId":%[1]q,"version":"1.0.0","commit":"abc",
+			"packages":[{"ecosystem":"npm","name":%[1]q}],"requires":[%[2]s]}]}`, id, requires))
+	}
+	for b.Loop() {
+		send("GET", "/dependents?provider=*", "")
+	}
+}
