@@ -1,6 +1,9 @@
 package fsm
 
-import "slices"
+import (
+	"encoding/json"
+	"slices"
+)
 
 // This file relates versions and transactions to others, however far away those are.
 
@@ -36,24 +39,46 @@ func (r Registry) PreviousReleases(versions []EntityVersion) ([]string, error) {
 // IsReverted reports whether a transaction has been reverted, and not restored since.
 func (r Registry) IsReverted(revision uint64) bool { return r.registry.holds.reverted(revision) }
 
-// PreviousPut returns the request of the put that last defined an entity before a revision. It
-// returns nil if the history no longer has that definition, or if it came from a list of entities,
-// of which the history has only a hash.
-func (r Registry) PreviousPut(id string, before uint64) ([]byte, error) {
+// PreviousPut returns the request of the put that another one has replaced. A put keeps some fields
+// if it omits them, so the result gets those that put sets from the puts before it. It is nil if the
+// history no longer has that definition, or if it came from a list of entities, of which the history
+// has only a hash.
+func (r Registry) PreviousPut(put *Transaction) ([]byte, error) {
+	var previous map[string]json.RawMessage
+	missing := slices.DeleteFunc([]string{"scheme", "group", "labels", "formerly"}, func(name string) bool {
+		return fieldsOf(put)[name] == nil
+	})
 	reader := r.reader()
-	for _, revision := range slices.Backward(slices.Collect(r.EntityRevisions(id, 0))) {
-		if revision >= before {
+	for _, revision := range slices.Backward(slices.Collect(r.EntityRevisions(put.Changes[0].EntityID, 0))) {
+		if revision >= put.Revision {
 			continue
 		}
 		t, err := reader.transaction(revision)
 		switch {
-		case err != nil:
+		case err != nil, t.Kind == KindApply, t.Kind == KindMigrate, t.Kind == KindDelete:
 			return nil, err
-		case t.Kind == KindPut:
-			return t.Request, nil
-		case t.Kind == KindApply, t.Kind == KindMigrate, t.Kind == KindDelete:
-			return nil, nil
+		case t.Kind != KindPut:
+			continue
+		}
+		fields := fieldsOf(&t)
+		if previous == nil {
+			previous = fields
+		}
+		missing = slices.DeleteFunc(missing, func(name string) bool {
+			if fields[name] != nil {
+				previous[name] = fields[name]
+			}
+			return fields[name] != nil
+		})
+		if isCreation := t.Changes[0].OldVersion == ""; isCreation || len(missing) == 0 {
+			return json.Marshal(previous)
 		}
 	}
 	return nil, nil
+}
+
+// fieldsOf returns the fields of a transaction's request.
+func fieldsOf(t *Transaction) (fields map[string]json.RawMessage) {
+	_ = json.Unmarshal(t.Request, &fields) // the machine has written it
+	return fields
 }

@@ -75,7 +75,7 @@ func addRelated(r fsm.Registry, t *fsm.Transaction, event *client.Event) error {
 	if t.Kind != fsm.KindPut {
 		return nil
 	}
-	request, err := r.PreviousPut(t.Changes[0].EntityID, t.Revision)
+	request, err := r.PreviousPut(t)
 	event.PreviousRequest = string(request)
 	return err
 }

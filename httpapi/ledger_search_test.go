@@ -61,3 +61,20 @@ func TestRelatedTransactions(t *testing.T) {
 		t.Errorf("the put after the apply has replaced %q, want nothing that the history has", got)
 	}
 }
+
+// TestPreviousRequestHasKeptFields checks that an edit is compared with the labels and the group
+// that the entity had, even if the put before it has kept them by omitting them.
+func TestPreviousRequestHasKeptFields(t *testing.T) {
+	h := startEmpty(t, newFakeNode(keepAll))
+	h.do("PUT", "/version/entities/app", `{"id":"app","currentVersion":"1.0.0","labels":{"a":"1","b":"2"},"group":"g"}`)
+	h.do("PUT", "/version/entities/app", `{"id":"app","description":"second"}`)
+	h.do("PUT", "/version/entities/app", `{"id":"app","labels":{"a":"1"},"group":"g"}`)
+
+	got := decodeAs[client.HistoryResponse](h.get("/version/history?related=true")).Events[2].PreviousRequest
+
+	for _, want := range []string{`"description":"second"`, `"labels":{"a":"1","b":"2"}`, `"group":"g"`} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the third put has replaced %s, which lacks %s", got, want)
+		}
+	}
+}
