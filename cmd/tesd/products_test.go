@@ -394,14 +394,14 @@ func TestPatternsForPins(t *testing.T) {
 }
 
 // newDiamonds returns a registry in which top contains a0 and b0, each of those contains a1 and b1, and so on. The last two contain
-// auth, and a0 again. top also contains web.
+// auth. top also contains web.
 func newDiamonds(tb testing.TB, depth int) productSession {
 	entities := []string{"top", "auth", "web"}
 	pins := map[string][]string{"top": {"a0", "b0", "web"}}
 	for i := range depth {
 		below := []string{fmt.Sprint("a", i+1), fmt.Sprint("b", i+1)}
 		if i == depth-1 {
-			below = []string{"auth", "a0"}
+			below = []string{"auth"}
 		}
 		for _, id := range []string{fmt.Sprint("a", i), fmt.Sprint("b", i)} {
 			entities = append(entities, id)
