@@ -40,9 +40,9 @@ func (r Registry) PreviousReleases(versions []EntityVersion) ([]string, error) {
 func (r Registry) IsReverted(revision uint64) bool { return r.registry.holds.reverted(revision) }
 
 // PreviousPut returns the request of the put that another one has replaced. A put keeps some fields
-// if it omits them, so the result gets those that put sets from the puts before it. It is nil if the
-// history no longer has that definition, or if it came from a list of entities, of which the history
-// has only a hash.
+// if it omits them, so the result gets those that put sets from the puts before it, as far as the
+// history has any. It is nil if the history no longer has that definition, or if it came from a list
+// of entities, of which the history has only a hash.
 func (r Registry) PreviousPut(put *Transaction) ([]byte, error) {
 	var previous map[string]json.RawMessage
 	missing := slices.DeleteFunc([]string{"scheme", "group", "labels", "formerly"}, func(name string) bool {
@@ -54,10 +54,13 @@ func (r Registry) PreviousPut(put *Transaction) ([]byte, error) {
 			continue
 		}
 		t, err := reader.transaction(revision)
-		switch {
-		case err != nil, t.Kind == KindApply, t.Kind == KindMigrate, t.Kind == KindDelete:
+		if err != nil {
 			return nil, err
-		case t.Kind != KindPut:
+		}
+		if t.Kind == KindApply || t.Kind == KindMigrate || t.Kind == KindDelete {
+			break
+		}
+		if t.Kind != KindPut {
 			continue
 		}
 		fields := fieldsOf(&t)
@@ -70,11 +73,14 @@ func (r Registry) PreviousPut(put *Transaction) ([]byte, error) {
 			}
 			return fields[name] != nil
 		})
-		if isCreation := t.Changes[0].OldVersion == ""; isCreation || len(missing) == 0 {
-			return json.Marshal(previous)
+		if len(missing) == 0 {
+			break
 		}
 	}
-	return nil, nil
+	if previous == nil {
+		return nil, nil
+	}
+	return json.Marshal(previous)
 }
 
 // fieldsOf returns the fields of a transaction's request.
