@@ -45,8 +45,9 @@ func (r Registry) IsReverted(revision uint64) bool { return r.registry.holds.rev
 // of entities, of which the history has only a hash.
 func (r Registry) PreviousPut(put *Transaction) ([]byte, error) {
 	var previous map[string]json.RawMessage
+	set := fieldsOf(put)
 	missing := slices.DeleteFunc([]string{"scheme", "group", "labels", "formerly"}, func(name string) bool {
-		return fieldsOf(put)[name] == nil
+		return set[name] == nil
 	})
 	reader := r.reader()
 	for _, revision := range slices.Backward(slices.Collect(r.EntityRevisions(put.Changes[0].EntityID, 0))) {
