@@ -15,6 +15,7 @@ import (
 // TestPublicNodeNeedsAToken checks that an open cluster does not stay open when its node becomes
 // public, and that the refusal names a way in that works.
 func TestPublicNodeNeedsAToken(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	dir, address, raft := t.TempDir(), freeAddress(t), freeAddress(t)
 	env := []string{"TESD_ENDPOINTS=http://" + address}

@@ -5,10 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestHugeFileIsRefused checks that a file which is given by mistake, such as a disk image, is not read to its end.
 func TestHugeFileIsRefused(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	image := filepath.Join(t.TempDir(), "tesd.yaml")
 	mustDo(t, os.WriteFile(image, nil, 0o600))
 	mustDo(t, os.Truncate(image, 128<<20+1))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // An outage is a single node that is about to be lost, and later its restored successor.
@@ -118,6 +119,7 @@ func TestOldJobLeavesNewReservationAlone(t *testing.T) {
 // TestOldJobLeavesNewContentsAlone checks that a job whose reservation was lost cannot store its
 // contents on the same version of a new job, whereas a person can still record that version.
 func TestOldJobLeavesNewContentsAlone(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	o := startBeforeOutage(t)
 	o.want(cli.ExitDone, "create lib 1.0.0")
 	o.want(cli.ExitDone, "backup "+o.backup)
@@ -143,6 +145,7 @@ func TestOldJobLeavesNewContentsAlone(t *testing.T) {
 // TestOldWatcherNoticesRestore checks that a watch does not resume from a revision that a restore has
 // reused, unless the watcher has it from the new cluster.
 func TestOldWatcherNoticesRestore(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	o := startBeforeOutage(t)
 	o.want(cli.ExitDone, "backup "+o.backup)
 	o.restore()

@@ -76,7 +76,12 @@ func slowCommandScripts() []string {
 		"TestScripts/contents",
 		"TestScripts/contents_corrections",
 		"TestScripts/diff_notes",
+		"TestScripts/rename_history",
+		"TestScripts/schemes_switch",
+		"TestScripts/stamp_manifests",
+		"TestScripts/stamp_pins",
 		"TestScripts/stamp_quotes",
+		"TestScripts/taken_as_given",
 	}
 }
 

@@ -107,11 +107,18 @@ type checkoutCase struct {
 	wantRefusal string // a part of the error; empty if there must be none
 }
 
-// runCases checks each case. A case has the files of base, unless it replaces them.
+// runCases checks each case. A case has the files of base, unless it replaces them. Each needs a
+// repository of its own, so a quick run takes only a sample.
 func runCases(t *testing.T, base files, cases map[string]checkoutCase) {
 	useFakeManagers(t)
-	for name, c := range cases {
-		t.Run(name, func(t *testing.T) { c.check(t, c.open(t, base)) })
+	for i, name := range slices.Sorted(maps.Keys(cases)) {
+		t.Run(name, func(t *testing.T) {
+			if i%6 != 0 {
+				testenv.SkipUnlessWide(t)
+			}
+			c := cases[name]
+			c.check(t, c.open(t, base))
+		})
 	}
 }
 

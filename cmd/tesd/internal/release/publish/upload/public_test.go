@@ -122,6 +122,7 @@ func wantFinding(t *testing.T, got, want string) {
 // TestRulesOfPublicCargoIndex checks that a crate without a description or a license is caught when
 // it is packed.
 func TestRulesOfPublicCargoIndex(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	usePackingTool(t)
 	const crate = "[package]\nname = 'a'\nversion = '1.0.0'\n"
 	for name, c := range map[string]ruleCase{
