@@ -145,7 +145,6 @@ func TestOldJobLeavesNewContentsAlone(t *testing.T) {
 // TestOldWatcherNoticesRestore checks that a watch does not resume from a revision that a restore has
 // reused, unless the watcher has it from the new cluster.
 func TestOldWatcherNoticesRestore(t *testing.T) {
-	testenv.SkipUnlessWide(t)
 	o := startBeforeOutage(t)
 	o.want(cli.ExitDone, "backup "+o.backup)
 	o.restore()
