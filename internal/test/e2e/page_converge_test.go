@@ -89,6 +89,9 @@ const viewText = `((w) => {
 	return isLoading ? "" : shown.replace(/just now|\d+ \w+ ago|[\d.,]+ [GM]B/g, "~")
 })`
 
+// editedID is a JavaScript function that returns the id in a window's editor, or "" without one.
+const editedID = `((w) => w.document.querySelector("tes-edit")?.query.entity ?? "")`
+
 // countRequests makes viewText also wait for the parts of a view that arrive without a message.
 const countRequests = `window.requests = 0, window.fetch = ((send) => (...args) => {
 	window.requests++
@@ -137,6 +140,10 @@ func wantAgreement(fresh, opener tab, i int) {
 		case <-deadline:
 			fresh.t.Fatalf("%s is stale. The open tab shows:\n%s\n\nA new page shows:\n%s", fresh.eval("location.hash"), got, want)
 		case <-time.After(10 * time.Millisecond):
+		}
+		// A new editor follows a rename at once, but an open one only when its draft is saved.
+		if fresh.eval(`%s(window)`, editedID) != opener.eval(`%s(tabs[%d])`, editedID, i) {
+			return
 		}
 		got = opener.eval(`%s(tabs[%d])`, viewText, i)
 		want = fresh.eval(`%s(window)`, viewText)
