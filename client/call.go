@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
@@ -22,6 +21,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+	"uuid"
 
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/transport"
@@ -68,7 +68,7 @@ func write[Resp any](ctx context.Context, c *Client, method, route string, req a
 	case dryRun:
 		call.key = ""
 	case call.key == "":
-		call.key = newKey()
+		call.key = uuid.NewV4().String()
 	case !isKey(call.key):
 		return nil, invalid(fmt.Sprintf("idempotency key %q is not 1 to 255 printable ASCII characters", call.key))
 	}
@@ -115,15 +115,6 @@ func (call *call) encode(req any) (err error) {
 	}
 	call.header.Set("Content-Type", "application/json")
 	return nil
-}
-
-// newKey returns a random UUID.
-func newKey() string {
-	var u [16]byte
-	rand.Read(u[:])         // never fails
-	u[6] = u[6]&0x0f | 0x40 // version 4
-	u[8] = u[8]&0x3f | 0x80 // the variant of RFC 9562
-	return fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
 }
 
 // isKey reports whether key is 1 to 255 printable ASCII characters. It may contain spaces, but not at its ends,

@@ -554,7 +554,7 @@ func TestNodeLocalReadsAskOnce(t *testing.T) {
 	})
 }
 
-var uuid = regexp.MustCompile(`^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$`)
+var uuidPattern = regexp.MustCompile(`^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$`)
 
 // TestFailover checks that a write gets past two dead endpoints to a live one over real connections, and that each
 // write has its own UUID as its key.
@@ -582,7 +582,7 @@ func TestFailover(t *testing.T) {
 		}
 		seen = append(seen, <-keys)
 	}
-	if !uuid.MatchString(seen[0]) || !uuid.MatchString(seen[1]) || seen[0] == seen[1] {
+	if !uuidPattern.MatchString(seen[0]) || !uuidPattern.MatchString(seen[1]) || seen[0] == seen[1] {
 		t.Errorf("two writes have keys %q", seen)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"slices"
 	"strconv"
+	"uuid"
 
 	"github.com/tesd/tesd/fsm/internal/canonical"
 	"github.com/tesd/tesd/fsm/internal/codec"
@@ -170,14 +171,7 @@ func transactionID(clusterID, registryID string, revision uint64) string {
 	h := sha256.Sum256(b)
 	h[6] = h[6]&0x0f | 0x80 // the version
 	h[8] = h[8]&0x3f | 0x80 // the variant
-	var id [36]byte
-	hex.Encode(id[0:], h[0:4])
-	hex.Encode(id[9:], h[4:6])
-	hex.Encode(id[14:], h[6:8])
-	hex.Encode(id[19:], h[8:10])
-	hex.Encode(id[24:], h[10:16])
-	id[8], id[13], id[18], id[23] = '-', '-', '-', '-'
-	return string(id[:])
+	return uuid.UUID(h[:16]).String()
 }
 
 // encode writes what a history block keeps of the transaction: all that does not follow from its

@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/binary"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -16,8 +18,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/httpapi"
 	"github.com/tesd/tesd/internal/test/testenv"
 )

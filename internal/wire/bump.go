@@ -2,9 +2,9 @@ package wire
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"strconv"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/fsm"
 )
 

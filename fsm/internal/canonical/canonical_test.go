@@ -1,10 +1,10 @@
 package canonical_test
 
 import (
+	"encoding/json/jsontext"
 	"strings"
 	"testing"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/fsm/internal/canonical"
 )
 

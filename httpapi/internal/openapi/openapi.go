@@ -14,6 +14,7 @@ package openapi
 
 import (
 	"cmp"
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"net/http"
@@ -22,7 +23,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/go-json-experiment/json"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/wire"
 )

@@ -3,11 +3,11 @@ package registryfile
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
 	"errors"
 	"slices"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/yamlfile"
 	"github.com/tesd/tesd/internal/text/textfile"

@@ -2,9 +2,9 @@ package registryfile
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"slices"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/cmd/tesd/internal/yamlfile"
 	"github.com/tesd/tesd/internal/text/textfile"

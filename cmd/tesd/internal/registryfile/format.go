@@ -2,9 +2,9 @@ package registryfile
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/wire"
 )

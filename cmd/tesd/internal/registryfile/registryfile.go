@@ -4,11 +4,11 @@ package registryfile
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"fmt"
 	"regexp"
 	"slices"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/version"

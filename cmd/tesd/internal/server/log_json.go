@@ -1,13 +1,13 @@
 package server
 
 import (
+	"encoding/json/jsontext"
 	"io"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/hashicorp/go-hclog"
 )
 
