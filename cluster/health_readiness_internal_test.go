@@ -30,7 +30,7 @@ func TestReadiness(t *testing.T) {
 		},
 		{
 			name:    "waiting for peers",
-			change:  func(c *condition) { *c = condition{standing: standing{joining: "waiting for n2"}} },
+			change:  func(c *condition) { *c = condition{joining: "waiting for n2"} },
 			failing: []string{"member"}, problem: "waiting for n2", serves: false, handsOver: true,
 		},
 		{

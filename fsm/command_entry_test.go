@@ -146,7 +146,7 @@ func TestEveryFlippedBitIsDetected(t *testing.T) {
 			t.Fatal(err)
 		}
 		stride := 1 + len(b)/2000 // only some bytes of the large one
-		for at := 0; at < len(b); at++ {
+		for at := range b {
 			if at > 64 && at%stride != 0 {
 				continue
 			}

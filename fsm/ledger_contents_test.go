@@ -10,8 +10,8 @@ import (
 // TestPinsAfterUpgrade checks that a revert cannot free a version that a product contains. Contents that were stored below feature
 // level 9 give no such protection until the version is recorded. Here auth goes from 1.0.0 to 1.1.0, which shop then contains.
 func TestPinsAfterUpgrade(t *testing.T) {
-	pin := fsm.Requirement{Package: fsm.Package{Ecosystem: fsm.ContentsEcosystem, Name: "auth"}, Range: "1.1.0"}
-	product := fsm.Described{EntityID: "shop", Version: "1.0.0", Details: fsm.Details{Commit: "c", Requires: []fsm.Requirement{pin}}}
+	pin := fsm.Requirement{Ecosystem: fsm.ContentsEcosystem, Name: "auth", Range: "1.1.0"}
+	product := fsm.Described{EntityID: "shop", Version: "1.0.0", Commit: "c", Requires: []fsm.Requirement{pin}}
 	for _, c := range []struct {
 		name   string
 		level  uint64
@@ -53,8 +53,8 @@ func TestPinsAfterUpgrade(t *testing.T) {
 func TestMayHaveContents(t *testing.T) {
 	for ecosystem, want := range map[string]bool{fsm.ContentsEcosystem: true, "npm": false} {
 		original := atLevel(9, "auth", "shop")
-		requires := []fsm.Requirement{{Package: fsm.Package{Ecosystem: ecosystem, Name: "auth"}, Range: "1.0.0"}}
-		shop := fsm.Described{EntityID: "shop", Version: "1.0.0", Details: fsm.Details{Commit: "c", Requires: requires}}
+		requires := []fsm.Requirement{{Ecosystem: ecosystem, Name: "auth", Range: "1.0.0"}}
+		shop := fsm.Described{EntityID: "shop", Version: "1.0.0", Commit: "c", Requires: requires}
 		if result := apply(original, inDefault(fsm.Describe{Versions: []fsm.Described{shop}}))[0]; result.Refusal != nil {
 			t.Fatal(result.Refusal)
 		}

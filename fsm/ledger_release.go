@@ -189,7 +189,7 @@ func (d *draft) claim(c *ReleaseClaim) {
 		l.setNumber(branchKey(change.EntityID, branch), d.t.Revision)
 	}
 	d.outdatePlans()
-	r := &release{ReleaseState: ReleaseState{Source: c.Source, Arguments: c.Arguments}, number: d.t.Revision}
+	r := &release{Source: c.Source, Arguments: c.Arguments, number: d.t.Revision}
 	r.Source.Checked, r.Source.TakeOver = 0, false // they apply only to this request
 	l.grantLease(r, c.Lease)                       // also stores r
 	l.setOutcome(r.number, Outcome{URL: c.URL})

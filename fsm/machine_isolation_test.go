@@ -75,7 +75,7 @@ func TestReplacingProvider(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			m := atLevel(c.level, "lib", "mine")
 			describe := func(id string, who fsm.Caller) {
-				v := fsm.Described{EntityID: id, Version: "1.0.0", Details: fsm.Details{Commit: "c", Packages: []fsm.Package{lib}}}
+				v := fsm.Described{EntityID: id, Version: "1.0.0", Commit: "c", Packages: []fsm.Package{lib}}
 				command := fsm.Command{Registry: defaultRegistry, Actor: who.Actor, Grant: who.Grant, Op: fsm.Describe{Versions: []fsm.Described{v}}}
 				if result := m.Apply(m.View().Index()+1, fsm.Entry{Commands: []fsm.Command{command}})[0]; result.Transaction == nil {
 					t.Fatalf("describing %s: %v", id, result.Refusal)

@@ -246,9 +246,7 @@ func (m *model) changeAccess(c fsm.Command) outcome {
 		return refused
 	}
 	next := modelAccess{m.access.changes + 1, make(map[string]fsm.Grant)}
-	for name, g := range m.access.grants {
-		next.grants[name] = g
-	}
+	maps.Copy(next.grants, m.access.grants)
 	var action, subject string
 	switch op := c.Op.(type) {
 	case fsm.AllowAccess:

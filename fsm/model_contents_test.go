@@ -70,7 +70,7 @@ func (r *modelRegistry) pin(product string, pins fsm.Contents) (requires []fsm.R
 		}
 		e.kept = true
 		seen = append(seen, r.latest(pin.EntityID))
-		requires = append(requires, fsm.Requirement{Package: fsm.Package{Ecosystem: "tesd", Name: pin.EntityID}, Range: e.Version})
+		requires = append(requires, fsm.Requirement{Ecosystem: "tesd", Name: pin.EntityID, Range: e.Version})
 	}
 	slices.SortFunc(requires, func(a, b fsm.Requirement) int { return cmp.Compare(a.Name, b.Name) })
 	return requires

@@ -76,7 +76,7 @@ func (m *model) hold(r *modelRegistry, c fsm.Command, changes []fsm.Change, reus
 func (r *modelRegistry) leaveSemVer(id string) {
 	for _, e := range r.ledger {
 		if plain, _, _ := strings.Cut(e.Version, "+"); e.EntityID == id && !e.lost && r.find(id, plain) == nil {
-			r.ledger = append(r.ledger, modelEntry{VersionInfo: fsm.VersionInfo{EntityID: id, Version: plain, State: fsm.VersionAbandoned}})
+			r.ledger = append(r.ledger, modelEntry{EntityID: id, Version: plain, State: fsm.VersionAbandoned})
 		}
 	}
 }
@@ -84,7 +84,7 @@ func (r *modelRegistry) leaveSemVer(id string) {
 // enter adds a version that the next transaction releases.
 func (r *modelRegistry) enter(id, text, ref string) *modelEntry {
 	r.remove(id, text)
-	r.ledger = append(r.ledger, modelEntry{VersionInfo: fsm.VersionInfo{EntityID: id, Version: text}})
+	r.ledger = append(r.ledger, modelEntry{EntityID: id, Version: text})
 	e := &r.ledger[len(r.ledger)-1]
 	r.release(e, ref)
 	return e

@@ -27,7 +27,7 @@ func TestNewestByRef(t *testing.T) {
 			want = append(want, v.Version)
 		}
 		var got []string
-		for v, err := range fsm.Newest(timed, fsm.NewestFilter{VersionFilter: fsm.VersionFilter{Ref: ref}}) {
+		for v, err := range fsm.Newest(timed, fsm.NewestFilter{Ref: ref}) {
 			if err != nil {
 				t.Fatal(err)
 			}

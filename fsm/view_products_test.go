@@ -72,7 +72,7 @@ func (c *catalog) of(entity int) []*catalogRelease {
 
 func (c *catalog) add(entity int, op fsm.Op) *catalogRelease {
 	change := c.Do(grow.Registry, noKey, op).Transaction.Versions()[0]
-	v := &catalogRelease{EntityVersion: fsm.EntityVersion{EntityID: change.EntityID, Version: change.NewVersion}, entity: entity}
+	v := &catalogRelease{EntityID: change.EntityID, Version: change.NewVersion, entity: entity}
 	for _, earlier := range c.of(entity) {
 		if earlier.isBelow(v) && (v.follows == nil || v.follows.isBelow(earlier)) {
 			v.follows = earlier

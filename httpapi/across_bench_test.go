@@ -141,7 +141,7 @@ func addReleases(b *testing.B, node *solo.Node) (middle int64) {
 		for k := range 10 {
 			for _, required := range []string{name(r+k*n+k+1, (n+k)%packages), fmt.Sprint("library-", n+k)} {
 				within := fmt.Sprintf("^1.%d.%d", random.IntN(round+1), random.IntN(3))
-				details.Requires = append(details.Requires, fsm.Requirement{Package: fsm.Package{Ecosystem: "npm", Name: required}, Range: within})
+				details.Requires = append(details.Requires, fsm.Requirement{Ecosystem: "npm", Name: required, Range: within})
 			}
 		}
 		source := fmt.Sprintf("%x", sha1.Sum([]byte(commit)))

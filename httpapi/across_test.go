@@ -33,7 +33,7 @@ func (h *harness) publishOnDay(registry string, day int, ecosystem, release stri
 	var list []client.Requirement
 	for _, text := range requires {
 		name, within, _ := strings.Cut(text, "@")
-		list, details.Requires = append(list, client.Requirement{Package: client.Package{Ecosystem: ecosystem, Name: name}, Range: within}), &list
+		list, details.Requires = append(list, client.Requirement{Ecosystem: ecosystem, Name: name, Range: within}), &list
 	}
 	entity := client.Entity{ID: id, DisplayName: id, CurrentVersion: version, Type: "component", UpdateStrategy: "independent"}
 	_, err := c.Apply(ctx, client.ApplyRequest{Entities: []client.Entity{entity}})
@@ -355,7 +355,7 @@ func TestDescribe(t *testing.T) {
 	// Of the 500 lines, 408 fit.
 	want.Notes = "See https://docs.example.\n" + strings.Repeat(line, 408) + "\n… (cut at 16 KiB)\n"
 	want.Requires = &[]client.Requirement{
-		{Package: client.Package{Ecosystem: "npm", Name: "ui"}, Range: "git+https://git.example/ui"}, {Package: client.Package{Ecosystem: "npm", Name: "any"}},
+		{Ecosystem: "npm", Name: "ui", Range: "git+https://git.example/ui"}, {Ecosystem: "npm", Name: "any"},
 	}
 	if diff := cmp.Diff(want, read(true)); diff != "" {
 		t.Errorf("details (-want +got):\n%s", diff)

@@ -55,7 +55,7 @@ func TestReceiptWithOpenSSL(t *testing.T) {
 		t.Fatal(err)
 	}
 	var script string
-	for _, after := range strings.Split(string(page), "```sh\n") {
+	for after := range strings.SplitSeq(string(page), "```sh\n") {
 		if block, _, _ := strings.Cut(after, "```\n"); strings.Contains(block, "openssl pkeyutl") {
 			script = block
 		}

@@ -122,7 +122,7 @@ func TestReleasedBackupGoesBack(t *testing.T) {
 			}
 
 			// The cluster handed these out after the earliest time. It renamed auth to identity, so either id may have them.
-			for _, version := range strings.Fields("auth@1.1.1 auth@1.2.0 auth@1.2.1 shop@1.2.0 shop@2.0.0 lib@0.1.1 lib@0.2.0 lib@0.2.1") {
+			for version := range strings.FieldsSeq("auth@1.1.1 auth@1.2.0 auth@1.2.1 shop@1.2.0 shop@2.0.0 lib@0.1.1 lib@0.2.0 lib@0.2.1") {
 				if !slices.Contains(taken, strings.Replace(version, "auth", "identity", 1)) && !slices.Contains(taken, version) {
 					t.Errorf("%s could be handed out again, because only these versions are taken: %s", version, taken)
 				}

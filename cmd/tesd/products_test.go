@@ -414,9 +414,9 @@ func newDiamonds(tb testing.TB, depth int) productSession {
 	for id, components := range pins {
 		var requires []client.Requirement
 		for _, name := range components {
-			requires = append(requires, client.Requirement{Package: client.Package{Ecosystem: wire.ContentsEcosystem, Name: name}, Range: "1.0.0"})
+			requires = append(requires, client.Requirement{Ecosystem: wire.ContentsEcosystem, Name: name, Range: "1.0.0"})
 		}
-		described = append(described, client.DescribedVersion{EntityID: id, Version: "1.0.0", Details: client.Details{Commit: "c", Requires: &requires}})
+		described = append(described, client.DescribedVersion{EntityID: id, Version: "1.0.0", Commit: "c", Requires: &requires})
 	}
 	s.describe(described)
 	return s
@@ -516,7 +516,7 @@ func newLargeProduct(b *testing.B, versions int) productSession {
 		}
 		version := fmt.Sprintf("1.%d.0", n)
 		record.Versions = append(record.Versions, client.RecordedVersion{EntityID: "shop", Version: version})
-		described = append(described, client.DescribedVersion{EntityID: "shop", Version: version, Details: client.Details{Commit: "c", Requires: &requires}})
+		described = append(described, client.DescribedVersion{EntityID: "shop", Version: version, Commit: "c", Requires: &requires})
 	}
 	c := s.Client()
 	if _, err := c.Record(b.Context(), record); err != nil {

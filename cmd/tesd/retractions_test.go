@@ -238,7 +238,7 @@ func (r *goRepository) wantLatest(want string) {
 	r.t.Helper()
 	proxy := r.t.TempDir()
 	files := make(map[string]string)
-	for _, tag := range strings.Fields(r.sh("git tag")) {
+	for tag := range strings.FieldsSeq(r.sh("git tag")) {
 		v := "v" + strings.TrimPrefix(tag, r.tagPrefix)
 		files["list"] += v + "\n"
 		files[v+".info"] = fmt.Sprintf(`{"Version": %q}`, v)

@@ -81,7 +81,7 @@ func TestIncrement(t *testing.T) {
 
 // TestInvalid checks that malformed names of schemes are refused, and so are versions that do not fit their scheme.
 func TestInvalid(t *testing.T) {
-	for _, name := range strings.Fields("SemVer calver calver: calver:YYYY. calver:YYYY.QQ calver:0M.YYYY calver:YYYY.DD calver:MICRO calver:YYYYMM calver:YYYY.MICRO.0M") {
+	for name := range strings.FieldsSeq("SemVer calver calver: calver:YYYY. calver:YYYY.QQ calver:0M.YYYY calver:YYYY.DD calver:MICRO calver:YYYYMM calver:YYYY.MICRO.0M") {
 		if _, err := version.ParseScheme(name); err == nil {
 			t.Errorf("scheme %s is accepted", name)
 		}
@@ -144,7 +144,7 @@ func TestLines(t *testing.T) {
 		line, ok := version.ParseLine(text)
 		low, high := line.Bounds()
 		var got []string
-		for _, v := range strings.Fields("0 0.9 1a1 1 1.0.5 1.1 1.10 2.dev0 1!1") {
+		for v := range strings.FieldsSeq("0 0.9 1a1 1 1.0.5 1.1 1.10 2.dev0 1!1") {
 			if key := parse("pep440", v).Key(); ok && low < key && key < high {
 				got = append(got, v)
 			}

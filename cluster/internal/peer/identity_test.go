@@ -50,7 +50,7 @@ func TestStrayConnection(t *testing.T) {
 					defer close(closed)
 					tc.serve(theirs)
 				}()
-				to := route{Node: Node{ID: tc.meant, Address: "peer"}}
+				to := route{ID: tc.meant, Address: "peer"}
 				to.reach = func(context.Context, string) (net.Conn, error) { return ours, nil }
 
 				began := time.Now()

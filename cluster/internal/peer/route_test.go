@@ -89,7 +89,7 @@ func TestOneOfTwoAddressesIsReused(t *testing.T) {
 		servePortAt(t, network, "n2@a", "kept:9000")
 		_, hellosToStranger := servePortAt(t, network, "n2@b", "reused:9000")
 		raftDial := t.Context()
-		to := route{Node: Node{ID: "n2@a"}, unlisted: true}
+		to := route{ID: "n2@a", unlisted: true}
 		to.reach = func(ctx context.Context, _ string) (net.Conn, error) {
 			if ctx == raftDial {
 				return network.Dial(ctx, "n1", "reused:9000")

@@ -13,7 +13,7 @@ func TestLog(t *testing.T) {
 	log := keylog.StartAt[uint64](first)
 	var early keylog.Log[uint64]
 	for n := uint64(first); n < end; n++ {
-		entry := keylog.Entry[uint64]{Record: keylog.Record{Revision: n}}
+		entry := keylog.Entry[uint64]{Revision: n}
 		if n%3 == 0 {
 			entry.Saved = new(n)
 		}

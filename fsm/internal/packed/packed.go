@@ -104,7 +104,7 @@ type pageReader struct {
 }
 
 func readPage(page []byte) pageReader {
-	return pageReader{Decoder: codec.Decoder{Buf: page}, key: make([]byte, 0, 64)}
+	return pageReader{Buf: page, key: make([]byte, 0, 64)}
 }
 
 // next reads a record. It reports false at the end of the page, and for a malformed record.
@@ -226,7 +226,7 @@ func seek(page []byte, key string) (at place) {
 func splice(page []byte, at place, key string, value []byte) (spliced, old []byte) {
 	// Prefix compression needs only the part of the preceding key that it shares with key.
 	previous := []byte(key[:at.shared])
-	r := pageReader{Decoder: codec.Decoder{Buf: page[at.offset:]}, key: []byte(key)}
+	r := pageReader{Buf: page[at.offset:], key: []byte(key)}
 	hasNext := r.next()
 	if hasNext && string(r.key) == key {
 		old = r.value

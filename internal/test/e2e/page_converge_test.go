@@ -230,7 +230,7 @@ func (c *pageChanger) publish(required string) {
 
 	c.t.Logf("%s is released and described", id)
 	c.must(run.Finish(ctx, client.CommitRequest{}, client.ReleaseOptions{}, nil))
-	requires := []client.Requirement{{Package: client.Package{Ecosystem: "npm", Name: required}, Range: "^1.0.0"}}
+	requires := []client.Requirement{{Ecosystem: "npm", Name: required, Range: "^1.0.0"}}
 	details := client.Details{Commit: "c", Notes: "- Start", Requires: &requires}
 	c.must(c.api.Describe(ctx, client.DescribeRequest{Versions: []client.DescribedVersion{{EntityID: id, Version: "1.1.0", Details: details}}}))
 	c.after()

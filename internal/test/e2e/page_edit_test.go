@@ -211,9 +211,9 @@ func (s site) createsOnce() {
 func (s site) linksContents() {
 	s.tesd("bump", "minor", "@harbor/ui")
 	details := client.Details{Commit: "abc123", Requires: &[]client.Requirement{
-		{Package: client.Package{Ecosystem: "npm", Name: "icons"}, Range: "^1.0.0"},
-		{Package: client.Package{Ecosystem: "tesd", Name: "@harbor/ui"}, Range: "1.0.0"},
-		{Package: client.Package{Ecosystem: "tesd", Name: "cli"}, Range: "1.0.0"},
+		{Ecosystem: "npm", Name: "icons", Range: "^1.0.0"},
+		{Ecosystem: "tesd", Name: "@harbor/ui", Range: "1.0.0"},
+		{Ecosystem: "tesd", Name: "cli", Range: "1.0.0"},
 	}}
 	s.must(s.api.Describe(s.t.Context(), client.DescribeRequest{Versions: []client.DescribedVersion{{EntityID: "platform", Version: "1.0.0", Details: details}}}))
 	s.tesd("delete", "cli")

@@ -63,8 +63,8 @@ func TestPageOfAllRepositories(t *testing.T) {
 	libs, apps := newPublisher(t, c, "libs"), newPublisher(t, c, "apps")
 	libs.publish("ui", "1.0.0", client.Details{Notes: "- Start"})
 	apps.publish("shop", "1.0.0", client.Details{Requires: &[]client.Requirement{
-		{Package: client.Package{Ecosystem: "npm", Name: "ui"}, Range: "^1.0.0"},
-		{Package: client.Package{Ecosystem: "npm", Name: "icons"}, Range: "^1.0.0"},
+		{Ecosystem: "npm", Name: "ui", Range: "^1.0.0"},
+		{Ecosystem: "npm", Name: "icons", Range: "^1.0.0"},
 	}})
 	p := newTab(t, browser, c.Nodes[0].URL)
 	p.want(".released .name", "shop", "ui")
@@ -169,9 +169,9 @@ func TestPageOfAllRepositories(t *testing.T) {
 	var described []client.DescribedVersion
 	for _, id := range []string{"a", "b", "c", "d", "tokens"} {
 		libs.publish(id, "1.0.0", client.Details{})
-		v := client.DescribedVersion{EntityID: id, Version: "1.0.1", Details: client.Details{Commit: "0b0b0b", Notes: "### Updated Dependencies\n\n- `tokens` 2.0.0"}}
+		v := client.DescribedVersion{EntityID: id, Version: "1.0.1", Commit: "0b0b0b", Notes: "### Updated Dependencies\n\n- `tokens` 2.0.0"}
 		v.Packages = &[]client.Package{{Ecosystem: "npm", Name: id}}
-		v.Requires = &[]client.Requirement{{Package: client.Package{Ecosystem: "npm", Name: "tokens"}, Range: "^2.0.0"}}
+		v.Requires = &[]client.Requirement{{Ecosystem: "npm", Name: "tokens", Range: "^2.0.0"}}
 		if id == "tokens" {
 			v.Version, v.Notes, v.Requires = "2.0.0", "- Rename colors", nil
 		}
@@ -229,7 +229,7 @@ func TestPageOfAllRepositories(t *testing.T) {
 	checkUntrustedNotes(p, libs)
 
 	t.Log("the graph of all registries says what it leaves out, and its list has everything")
-	requires := []client.Requirement{{Package: client.Package{Ecosystem: "npm", Name: "tokens"}, Range: "^2.0.0"}}
+	requires := []client.Requirement{{Ecosystem: "npm", Name: "tokens", Range: "^2.0.0"}}
 	libs.publish("e", "1.0.0", client.Details{Requires: &requires})
 	libs.publish("f", "1.0.0", client.Details{Requires: &requires})
 	p.eval(`location.hash = "#/graph?registry=*"`)

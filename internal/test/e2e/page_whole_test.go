@@ -110,7 +110,7 @@ func TestPageGraphIgnoresTheFeed(t *testing.T) {
 	c.Run("create", "kit", "1.0.0", "--registry", "libs")
 	provided := client.Details{Commit: "abc", Packages: &[]client.Package{{Ecosystem: "npm", Name: "@acme/ui"}}}
 	libs.must(libs.api.Describe(t.Context(), client.DescribeRequest{Versions: []client.DescribedVersion{{EntityID: "kit", Version: "1.0.0", Details: provided}}}))
-	apps.publish("shop", "1.0.0", client.Details{Requires: &[]client.Requirement{{Package: client.Package{Ecosystem: "npm", Name: "@acme/ui"}, Range: "^1.0.0"}}})
+	apps.publish("shop", "1.0.0", client.Details{Requires: &[]client.Requirement{{Ecosystem: "npm", Name: "@acme/ui", Range: "^1.0.0"}}})
 	c.Run("create", "unrelated", "1.0.0")
 	for range 120 { // none of these versions names a package
 		libs.must(libs.api.Bump(t.Context(), client.BumpRequest{EntityID: "kit", Scope: client.Patch}))

@@ -218,7 +218,7 @@ func (b *book) noteAllocation(t *fsm.Transaction, bump fsm.Bump) {
 		b.find(bump.EntityID, "the bump of %s with Once got a second version in revision %d", bump.EntityID, t.Revision)
 	}
 	for _, c := range t.Versions() {
-		v := version{id: c.EntityID, text: c.NewVersion, state: pending, job: t.Revision, facts: facts{ref: bump.Ref}}
+		v := version{id: c.EntityID, text: c.NewVersion, state: pending, job: t.Revision, ref: bump.Ref}
 		if t.Kind != fsm.KindReserve {
 			b.setReleased(&v, t, "")
 		}

@@ -241,7 +241,7 @@ func otherRegistry(ctx context.Context, c *client.Client, id string) string {
 	if err != nil {
 		return ""
 	}
-	o := client.AllReleasesOptions{ReleasesOptions: client.ReleasesOptions{EntityID: id, Limit: 1}}
+	o := client.AllReleasesOptions{EntityID: id, Limit: 1}
 	for v, err := range c.AllReleases(ctx, o, client.Stale()) {
 		if published := err == nil && v.Commit != ""; published && v.RegistryID != own.RegistryID {
 			return fmt.Sprintf("; did you mean --registry %s?", v.RegistryID)

@@ -87,7 +87,7 @@ func (l List) isTooLarge(product string) bool {
 	}
 	// The version and the commit of the product may be unknown so far, so assume long ones.
 	long := strings.Repeat("0", fsm.MaxRef)
-	described := wire.Described(client.DescribedVersion{EntityID: product, Version: long, Details: client.Details{Commit: long, Requires: &requires}})
+	described := wire.Described(client.DescribedVersion{EntityID: product, Version: long, Commit: long, Requires: &requires})
 	return len(l) > fsm.MaxRequirements || described.Size() > fsm.MaxDescribeSize
 }
 

@@ -121,7 +121,7 @@ func (s exampleScript) finished(r exampleRelease, url string) {
 			details.Packages = []fsm.Package{{Ecosystem: ecosystem, Name: v.name}}
 		}
 		for words := strings.Fields(v.requires); len(words) > 0; words = words[2:] {
-			details.Requires = append(details.Requires, fsm.Requirement{Package: fsm.Package{Ecosystem: ecosystem, Name: words[0]}, Range: words[1]})
+			details.Requires = append(details.Requires, fsm.Requirement{Ecosystem: ecosystem, Name: words[0], Range: words[1]})
 		}
 		describe.Versions = append(describe.Versions, fsm.Described{EntityID: v.name, Version: v.version, Details: details})
 	}

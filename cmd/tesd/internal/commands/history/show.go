@@ -88,7 +88,7 @@ func explainPoint(ctx context.Context, r *cli.Remote, c *client.Client, point st
 	if expired { // the details outlive the transaction
 		r.Tell("The history no longer contains the transaction for %s.\n", cli.Printable(point))
 		event := client.Event{Revision: v.Revision, Timestamp: lookup.ReleaseTime(v).UnixMilli(), Ref: v.Ref, Changes: []client.Change{}}
-		e = &explanation{renamingEvent: renamingEvent{Event: event}, Reservation: v.Reservation}
+		e = &explanation{Event: event, Reservation: v.Reservation}
 	}
 	e.Reverted = e.Reverted || v.State == client.StateReverted
 	if e.Kind == client.KindRecord { // each version of a record has its own ref and date

@@ -84,7 +84,7 @@ func (ch *checker) checkPeers() {
 			problems = append(problems, fmt.Sprintf("%s: %s looks compatible, but would require the new major version %s of its peer %s",
 				d.Source().Position(), r, peer.New, peer.Base))
 			dependents = append(dependents, r.EntityID)
-			lifts = append(lifts, need{dependent: r.Base, Need: workspace.Need{Member: peer.EntityID}})
+			lifts = append(lifts, need{dependent: r.Base, Member: peer.EntityID})
 		}
 	}
 	if problems != nil {

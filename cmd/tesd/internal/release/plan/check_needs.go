@@ -123,7 +123,7 @@ func (ch *checker) checkCompanions() {
 			if !ch.isUnchecked(r.Base, a.Name) {
 				ids = append(ids, a.Name)
 				entries = append(entries, fmt.Sprintf("  %q: {dir: %q}", a.Name, a.Dir))
-				lifts = append(lifts, need{dependent: r.Base, Need: workspace.Need{Member: a.Name}})
+				lifts = append(lifts, need{dependent: r.Base, Member: a.Name})
 			}
 		}
 		if entries != nil {

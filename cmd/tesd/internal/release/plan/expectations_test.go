@@ -129,30 +129,24 @@ func TestHigherMajorTags(t *testing.T) {
 		scenario
 		warns bool
 	}{
-		{scenario: scenario{name: "after the last release", history: history}, warns: true},
-		{scenario: scenario{name: "first release", history: sinceTags("a@1.0.0 x/v2.4.0", "x/x|fix: y")}, warns: true},
+		{name: "after the last release", history: history, warns: true},
+		{name: "first release", history: sinceTags("a@1.0.0 x/v2.4.0", "x/x|fix: y"), warns: true},
 		{
-			scenario: scenario{name: "past an ignored tag", settings: "ignore-tags: [x/v3.0.0]", history: append(history[:4:4], "tag x/v3.0.0")},
-			warns:    true,
+			name: "past an ignored tag", settings: "ignore-tags: [x/v3.0.0]", history: append(history[:4:4], "tag x/v3.0.0"),
+			warns: true,
 		},
-		{scenario: scenario{name: "ignored", settings: "ignore-tags: [x/v2.*]", history: history}, warns: false},
+		{name: "ignored", settings: "ignore-tags: [x/v2.*]", history: history, warns: false},
 		{
-			scenario: scenario{
-				name: "before the last release", history: sinceTags("a@1.0.0 x/v2.4.0", "x/x|chore: x", "tag x/v1.6.0", "x/x|fix: y"),
-			},
+			name: "before the last release", history: sinceTags("a@1.0.0 x/v2.4.0", "x/x|chore: x", "tag x/v1.6.0", "x/x|fix: y"),
 			warns: false,
 		},
 		{
-			scenario: scenario{
-				name: "on another branch", history: sinceTags("a@1.0.0 x/v1.6.0", "x/x|fix: y"), tagsElsewhere: []string{"x/v2.4.0"},
-			},
+			name: "on another branch", history: sinceTags("a@1.0.0 x/v1.6.0", "x/x|fix: y"), tagsElsewhere: []string{"x/v2.4.0"},
 			warns: false,
 		},
 		{
-			scenario: scenario{
-				name: "of another module", history: history,
-				files: map[string]string{"x/go.mod": module["x/go.mod"], "x/v2/go.mod": "module example.com/m/x/v2"},
-			},
+			name: "of another module", history: history,
+			files: map[string]string{"x/go.mod": module["x/go.mod"], "x/v2/go.mod": "module example.com/m/x/v2"},
 			warns: false,
 		},
 	} {
@@ -176,14 +170,14 @@ func TestWarningOfFinalVersion(t *testing.T) {
 		scenario
 		warns bool
 	}{
-		{scenario: scenario{name: "default branch"}, warns: true},
-		{scenario: scenario{name: "listed branch", settings: "branches: ['*.x']", branch: "1.x"}, warns: true},
-		{scenario: scenario{name: "maintenance branch", branch: "1.x"}, warns: true},
-		{scenario: scenario{name: "unlisted maintenance branch", settings: "branches: [main]", branch: "1.x"}, warns: false},
-		{scenario: scenario{name: "unlisted default branch", settings: "branches: [stable]"}, warns: false},
-		{scenario: scenario{name: "feature branch", branch: "topic"}, warns: false},
-		{scenario: scenario{name: "branch of candidates", settings: "publish: {preid: {main: beta}}"}, warns: false},
-		{scenario: scenario{name: "pull requests", settings: "publish: {pull-request: true}"}, warns: false},
+		{name: "default branch", warns: true},
+		{name: "listed branch", settings: "branches: ['*.x']", branch: "1.x", warns: true},
+		{name: "maintenance branch", branch: "1.x", warns: true},
+		{name: "unlisted maintenance branch", settings: "branches: [main]", branch: "1.x", warns: false},
+		{name: "unlisted default branch", settings: "branches: [stable]", warns: false},
+		{name: "feature branch", branch: "topic", warns: false},
+		{name: "branch of candidates", settings: "publish: {preid: {main: beta}}", warns: false},
+		{name: "pull requests", settings: "publish: {pull-request: true}", warns: false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			c.history = sinceTags("v1.0.0", "a/x|feat: x")

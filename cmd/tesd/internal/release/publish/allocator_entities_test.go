@@ -17,26 +17,26 @@ func TestUnrecordedTags(t *testing.T) {
 		scenario
 		want string
 	}{
-		{name: "in ascending order", scenario: scenario{tags: "a@1.10.0=two a@1.9.0=one"}, want: "a@1.9.0=one a@1.10.0=two"},
-		{name: "released", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 released from one"}}, want: ""},
-		{name: "released offline", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 released-offline from one"}}, want: tagged},
-		{name: "abandoned, but tagged", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 abandoned from one"}}, want: tagged},
-		{name: "withdrawn", scenario: scenario{tags: tagged, ledger: []string{"a@1.1.0 withdrawn from one"}}, want: ""},
+		{name: "in ascending order", tags: "a@1.10.0=two a@1.9.0=one", want: "a@1.9.0=one a@1.10.0=two"},
+		{name: "released", tags: tagged, ledger: []string{"a@1.1.0 released from one"}, want: ""},
+		{name: "released offline", tags: tagged, ledger: []string{"a@1.1.0 released-offline from one"}, want: tagged},
+		{name: "abandoned, but tagged", tags: tagged, ledger: []string{"a@1.1.0 abandoned from one"}, want: tagged},
+		{name: "withdrawn", tags: tagged, ledger: []string{"a@1.1.0 withdrawn from one"}, want: ""},
 		{
-			name:     "in two formats",
-			scenario: scenario{tags: tagged + " a-v1.1.0=one", settings: `old-tags: ["{name}-v{version}"]`},
-			want:     tagged,
+			name: "in two formats",
+			tags: tagged + " a-v1.1.0=one", settings: `old-tags: ["{name}-v{version}"]`,
+			want: tagged,
 		},
-		{name: "on another branch", scenario: scenario{tags: "a@1.1.0=side"}, want: ""},
+		{name: "on another branch", tags: "a@1.1.0=side", want: ""},
 		{
-			name:     "on another branch, but the manifest has it",
-			scenario: scenario{tags: "a@1.1.0=side", files: map[string]string{"a/package.json": `{"name": "a", "version": "1.1.0"}`}},
-			want:     "a@1.1.0=side",
+			name: "on another branch, but the manifest has it",
+			tags: "a@1.1.0=side", files: map[string]string{"a/package.json": `{"name": "a", "version": "1.1.0"}`},
+			want: "a@1.1.0=side",
 		},
 		{
-			name:     "of the release that the run repeats",
-			scenario: scenario{tags: "a@1.1.0=head", state: history.StateContinued, repeats: "a@1.1.0 b@1.0.1"},
-			want:     "",
+			name: "of the release that the run repeats",
+			tags: "a@1.1.0=head", state: history.StateContinued, repeats: "a@1.1.0 b@1.0.1",
+			want: "",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -38,11 +38,11 @@ func mistakes() []mistake {
 			refusedBy: "publish",
 		},
 		{
-			name: "wrong branch", scenario: scenario{settings: "branches: [stable]"}, message: "only stable may publish",
+			name: "wrong branch", settings: "branches: [stable]", message: "only stable may publish",
 			refusedBy: "proposal publish", allowedReruns: "restoring superseded",
 		},
 		{
-			name: "stale clone", scenario: scenario{tags: "a@2.0.0=later"}, message: "below the released version 2.0.0",
+			name: "stale clone", tags: "a@2.0.0=later", message: "below the released version 2.0.0",
 			refusedBy: "proposal publish write", warnedOfBy: "dry-run plan", allowedReruns: "restoring superseded",
 		},
 		{
@@ -60,7 +60,7 @@ func mistakes() []mistake {
 			warnedOfBy: "dry-run plan write", allowedReruns: "continued restoring superseded",
 		},
 		{
-			name: "tag in the way", scenario: scenario{tags: "a@1.1.0/docs=one"}, message: "cannot create tag a@1.1.0",
+			name: "tag in the way", tags: "a@1.1.0/docs=one", message: "cannot create tag a@1.1.0",
 			refusedBy: "dry-run proposal publish", warnedOfBy: "plan write", allowedReruns: "continued restoring superseded",
 		},
 		{
@@ -218,11 +218,11 @@ func TestCheckTags(t *testing.T) {
 		scenario
 		want string
 	}{
-		{name: "other tags in the folder", scenario: scenario{settings: inFolder, tags: "ui/a/docs=one ui/b=one"}, want: ""},
-		{name: "tag in place of the folder", scenario: scenario{settings: inFolder, tags: "ui/a=one"}, want: "because tag ui/a exists"},
-		{name: "tag in place of an outer folder", scenario: scenario{settings: inFolder, tags: "ui=one"}, want: "because tag ui exists"},
-		{name: "folder in place of the tag", scenario: scenario{tags: "a@1.1.0/x/y=one"}, want: "because tag a@1.1.0/x/y exists"},
-		{name: "no tags", scenario: scenario{settings: "packages: {a: {tag: false}}", tags: "a@1.1.0/x=one"}, want: ""},
+		{name: "other tags in the folder", settings: inFolder, tags: "ui/a/docs=one ui/b=one", want: ""},
+		{name: "tag in place of the folder", settings: inFolder, tags: "ui/a=one", want: "because tag ui/a exists"},
+		{name: "tag in place of an outer folder", settings: inFolder, tags: "ui=one", want: "because tag ui exists"},
+		{name: "folder in place of the tag", tags: "a@1.1.0/x/y=one", want: "because tag a@1.1.0/x/y exists"},
+		{name: "no tags", settings: "packages: {a: {tag: false}}", tags: "a@1.1.0/x=one", want: ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			c.args = "a=minor"

@@ -25,39 +25,39 @@ func TestMergeIsPublishedAsItIs(t *testing.T) {
 		want, warning string
 		hasLateNotes  bool
 	}{
-		{name: "as written", scenario: scenario{files: bothRaised}, want: "a@1.1.0 b@1.0.1", hasLateNotes: true},
+		{name: "as written", files: bothRaised, want: "a@1.1.0 b@1.0.1", hasLateNotes: true},
 		{
-			name:         "a change of another package",
-			scenario:     scenario{files: oneRaised, args: "a=1.1.0 b=patch"},
+			name:  "a change of another package",
+			files: oneRaised, args: "a=1.1.0 b=patch",
 			want:         "a@1.1.0",
 			hasLateNotes: true,
 		},
 		{
-			name:     "a change that needs a higher version",
-			scenario: scenario{files: bothRaised, args: "a=2.0.0 b=1.0.1"}, want: "",
+			name:  "a change that needs a higher version",
+			files: bothRaised, args: "a=2.0.0 b=1.0.1", want: "",
 			warning: "a@1.1.0 is not released, because the merged commit needs 2.0.0", hasLateNotes: false,
 		},
 		{
-			name:         "a package with only the proposal to write",
-			scenario:     scenario{files: oneRaised, args: "a=1.1.0 b=patch", settings: "packages: {b: {version-from: tags, changelog: false}}"},
+			name:  "a package with only the proposal to write",
+			files: oneRaised, args: "a=1.1.0 b=patch", settings: "packages: {b: {version-from: tags, changelog: false}}",
 			want:         "a@1.1.0",
 			hasLateNotes: true,
 		},
 		{
-			name:         "a package with only a changelog to write",
-			scenario:     scenario{files: oneRaised, args: "a=1.1.0 b=patch", settings: "packages: {b: {version-from: tags}}"},
+			name:  "a package with only a changelog to write",
+			files: oneRaised, args: "a=1.1.0 b=patch", settings: "packages: {b: {version-from: tags}}",
 			want:         "a@1.1.0",
 			hasLateNotes: true,
 		},
 		{
-			name:         "a package with only a manifest to write",
-			scenario:     scenario{files: oneRaised, args: "a=1.1.0 b=patch", settings: "changelog: false"},
+			name:  "a package with only a manifest to write",
+			files: oneRaised, args: "a=1.1.0 b=patch", settings: "changelog: false",
 			want:         "a@1.1.0",
 			hasLateNotes: true,
 		},
 		{
 			name:         "a late changeset waits for the next release",
-			scenario:     scenario{files: changesets},
+			files:        changesets,
 			want:         "a@1.1.0",
 			hasLateNotes: false,
 		},

@@ -22,21 +22,21 @@ func TestGroupTags(t *testing.T) {
 		want     string // the groups, separated by "; "
 	}{
 		{name: "independent", versions: "b@1.1.0 a@1.1.0", want: "a@1.1.0; b@1.1.0"},
-		{name: "group", scenario: scenario{settings: group}, versions: "b@1.1.0 a@1.1.0", want: "a@1.1.0 b@1.1.0"},
+		{name: "group", settings: group, versions: "b@1.1.0 a@1.1.0", want: "a@1.1.0 b@1.1.0"},
 		{
 			name:     "closest to the root first",
-			scenario: scenario{settings: group, files: deeperA},
+			settings: group, files: deeperA,
 			versions: "a@1.1.0 b@1.1.0",
 			want:     "b@1.1.0 a@1.1.0",
 		},
 		{
 			name:     "group with one tag",
-			scenario: scenario{settings: group + "\ntag: v{version}"},
+			settings: group + "\ntag: v{version}",
 			versions: "a@1.1.0 b@1.1.0",
 			want:     "v1.1.0",
 		},
-		{name: "group with two versions", scenario: scenario{settings: group}, versions: "a@1.1.0 b@1.2.0", want: "a@1.1.0; b@1.2.0"},
-		{name: "linked", scenario: scenario{files: linked}, versions: "a@1.1.0 b@1.1.0", want: "a@1.1.0; b@1.1.0"},
+		{name: "group with two versions", settings: group, versions: "a@1.1.0 b@1.2.0", want: "a@1.1.0; b@1.2.0"},
+		{name: "linked", files: linked, versions: "a@1.1.0 b@1.1.0", want: "a@1.1.0; b@1.1.0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			groups := groupTags(c.open(t).taggedVersions(c.versions))

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish"
 )
 
@@ -51,7 +50,7 @@ func checkRecordedPlans(t *testing.T, file string) {
 			t.Fatal(err)
 		}
 		args := []string{recorded.Seed + "=" + recorded.Type}
-		plan, err := publish.Preview(t.Context(), publish.Options{Options: checkout.Options{Dir: dir, Logf: func(string, ...any) {}}, Args: args})
+		plan, err := publish.Preview(t.Context(), publish.Options{Dir: dir, Logf: func(string, ...any) {}, Args: args})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client/clienttest"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish"
 	"github.com/tesd/tesd/internal/test/testenv"
@@ -54,7 +53,7 @@ func TestRerunOnAnotherDayCreatesTheSameCommit(t *testing.T) {
 	}
 
 	// The first run creates its commit, but fails to upload.
-	o := publish.Options{Options: checkout.Options{Dir: first, Environ: env, Logf: t.Logf}, Client: clienttest.New(t).Client(), Now: time.Now(), Args: []string{"minor"}}
+	o := publish.Options{Dir: first, Environ: env, Logf: t.Logf, Client: clienttest.New(t).Client(), Now: time.Now(), Args: []string{"minor"}}
 	o.Command = []string{"git"} // any program that exists, because the runner does not start it
 	failure := errors.New("the upload failed")
 	if _, err := publish.Publish(t.Context(), o, command{err: failure}); !errors.Is(err, failure) {

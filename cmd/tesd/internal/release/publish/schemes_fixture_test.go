@@ -315,7 +315,7 @@ func (p *product) judgeOrder(name string, earlierTags []string) {
 	if isBelow || highest == "" {
 		return
 	}
-	for _, lacking := range strings.Fields(p.git("rev-list", "--no-merges", name+"@"+highest, "^HEAD")) {
+	for lacking := range strings.FieldsSeq(p.git("rev-list", "--no-merges", name+"@"+highest, "^HEAD")) {
 		if p.git("branch", "--all", "--contains", lacking, "--list", "main", "origin/main") != "" {
 			p.t.Errorf("%s@%s replaces %s, but lacks its commit %s", name, u.version, highest, lacking)
 		}

@@ -83,27 +83,27 @@ func TestMissingTags(t *testing.T) {
 		scenario
 		want string
 	}{
-		{name: "both", scenario: scenario{ledger: released}, want: versions},
-		{name: "one exists", scenario: scenario{ledger: released, tags: "a@1.1.0=two"}, want: "b@1.1.0"},
-		{name: "one gets no tags", scenario: scenario{ledger: released, settings: "packages: {b: {tag: false}}"}, want: "a@1.1.0"},
+		{name: "both", ledger: released, want: versions},
+		{name: "one exists", ledger: released, tags: "a@1.1.0=two", want: "b@1.1.0"},
+		{name: "one gets no tags", ledger: released, settings: "packages: {b: {tag: false}}", want: "a@1.1.0"},
 		{
-			name:     "one is uploaded",
-			scenario: scenario{ledger: []string{"a@1.1.0 unrecorded from one", "b@1.1.0 abandoned from one"}},
-			want:     "a@1.1.0",
+			name:   "one is uploaded",
+			ledger: []string{"a@1.1.0 unrecorded from one", "b@1.1.0 abandoned from one"},
+			want:   "a@1.1.0",
 		},
-		{name: "withdrawn", scenario: scenario{ledger: both("withdrawn from one")}, want: ""},
-		{name: "recorded by a person", scenario: scenario{ledger: both("recorded from one")}, want: ""},
-		{name: "of another branch", scenario: scenario{ledger: both("released from side")}, want: ""},
-		{name: "of a commit that the branch has lost", scenario: scenario{ledger: both("orphaned from lost")}, want: versions},
+		{name: "withdrawn", ledger: both("withdrawn from one"), want: ""},
+		{name: "recorded by a person", ledger: both("recorded from one"), want: ""},
+		{name: "of another branch", ledger: both("released from side"), want: ""},
+		{name: "of a commit that the branch has lost", ledger: both("orphaned from lost"), want: versions},
 		{
-			name:     "a restoring run handles its own tags in a later step",
-			scenario: scenario{ledger: released, state: history.StateRestoring, repeats: versions},
-			want:     "",
+			name:   "a restoring run handles its own tags in a later step",
+			ledger: released, state: history.StateRestoring, repeats: versions,
+			want: "",
 		},
 		{
-			name:     "a finished run has no later step for its own tags",
-			scenario: scenario{ledger: released, state: history.StateFinished, repeats: versions},
-			want:     versions,
+			name:   "a finished run has no later step for its own tags",
+			ledger: released, state: history.StateFinished, repeats: versions,
+			want: versions,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -232,19 +232,19 @@ func TestUnpushedTags(t *testing.T) {
 		remote *git.Remote
 		want   bool
 	}{
-		{name: "only in the clone", scenario: scenario{ledger: released, tags: "a@1.1.0=one"}, remote: remoteWith(), want: true},
+		{name: "only in the clone", ledger: released, tags: "a@1.1.0=one", remote: remoteWith(), want: true},
 		{
-			name:     "pushed, on a commit that HEAD lacks",
-			scenario: scenario{ledger: released, tags: "a@1.1.0=side"},
-			remote:   remoteWith("a@1.1.0"),
-			want:     false,
+			name:   "pushed, on a commit that HEAD lacks",
+			ledger: released, tags: "a@1.1.0=side",
+			remote: remoteWith("a@1.1.0"),
+			want:   false,
 		},
-		{name: "made by a person", scenario: scenario{tags: "a@1.1.0=one"}, remote: remoteWith(), want: false},
+		{name: "made by a person", tags: "a@1.1.0=one", remote: remoteWith(), want: false},
 		{
-			name:     "no longer gets tags",
-			scenario: scenario{ledger: released, tags: "a@1.1.0=one", settings: "tag: false"},
-			remote:   remoteWith(),
-			want:     false,
+			name:   "no longer gets tags",
+			ledger: released, tags: "a@1.1.0=one", settings: "tag: false",
+			remote: remoteWith(),
+			want:   false,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -66,23 +66,23 @@ func TestDistTagOfCommand(t *testing.T) {
 		scenario
 		env, want string
 	}{
-		{name: "the highest version", scenario: scenario{args: "a=minor"}, want: ""},
-		{name: "pre-releases", scenario: scenario{args: "a=minor b=patch", preid: "rc"}, want: "rc"},
-		{name: "backport", scenario: scenario{args: "a=patch", tags: "a@2.0.0=side"}, want: "backport"},
+		{name: "the highest version", args: "a=minor", want: ""},
+		{name: "pre-releases", args: "a=minor b=patch", preid: "rc", want: "rc"},
+		{name: "backport", args: "a=patch", tags: "a@2.0.0=side", want: "backport"},
 		{
 			// Below a higher version, npm moves "latest" only if it is told to.
-			name:     "below a withdrawn version",
-			scenario: scenario{args: "a=minor b=minor", ledger: []string{"b@2.0.0 withdrawn from one"}},
-			want:     "latest",
+			name: "below a withdrawn version",
+			args: "a=minor b=minor", ledger: []string{"b@2.0.0 withdrawn from one"},
+			want: "latest",
 		},
-		{name: "the packages differ", scenario: scenario{args: "a=1.1.0-rc.0 b=minor"}, want: ""},
+		{name: "the packages differ", args: "a=1.1.0-rc.0 b=minor", want: ""},
 		{
-			name:     "a private package differs",
-			scenario: scenario{args: "a=1.1.0-rc.0 b=minor", settings: "packages: {b: {private: true}}"},
-			want:     "rc",
+			name: "a private package differs",
+			args: "a=1.1.0-rc.0 b=minor", settings: "packages: {b: {private: true}}",
+			want: "rc",
 		},
-		{name: "another ecosystem differs", scenario: scenario{args: "a=1.1.0-rc.0 c=minor", files: crate}, want: "rc"},
-		{name: "only another ecosystem", scenario: scenario{args: "c=1.1.0-rc.0", files: crate}, env: "npm_config_tag=next", want: ""},
+		{name: "another ecosystem differs", args: "a=1.1.0-rc.0 c=minor", files: crate, want: "rc"},
+		{name: "only another ecosystem", args: "c=1.1.0-rc.0", files: crate, env: "npm_config_tag=next", want: ""},
 		{name: "the user has chosen", scenario: rc, env: "npm_config_tag=next", want: "next"},
 		{name: "latest never replaces a needed one", scenario: rc, env: "NPM_CONFIG_TAG=latest", want: "rc"},
 	} {

@@ -38,18 +38,18 @@ func TestCommandMustPassDistTag(t *testing.T) {
 		{name: "the manifest asks for latest", command: "npm publish", scenario: withField(`"publishConfig": {"tag": "latest"}`), want: refusal},
 		{name: "the user asks for latest", command: "pnpm publish", env: "npm_config_tag=latest", want: refusal},
 		{name: "the user asks for another", command: "pnpm publish", env: "npm_config_tag=next", want: "dist-tag next for a@1.1.0-rc.0"},
-		{name: "a hotfix", command: "pnpm publish", scenario: scenario{args: "a=patch", tags: "a@2.0.0=side"}, want: "backport for a@1.0.1"},
+		{name: "a hotfix", command: "pnpm publish", args: "a=patch", tags: "a@2.0.0=side", want: "backport for a@1.0.1"},
 		{name: "a member's script with --each", command: "npm run up", each: true, scenario: withScript},
 		{name: "the root lacks that script", command: "npm run up", scenario: withScript, want: refusal},
 
 		{name: "no command"},
 		{name: "true", command: "true"},
 		{name: "the setting", command: "./release.sh", setsDistTags: true},
-		{name: "a final version", command: "pnpm publish", scenario: scenario{args: "a=minor"}},
-		{name: "a private package", command: "pnpm publish", scenario: scenario{settings: "packages: {a: {private: true}}"}},
+		{name: "a final version", command: "pnpm publish", args: "a=minor"},
+		{name: "a private package", command: "pnpm publish", settings: "packages: {a: {private: true}}"},
 		{
 			name: "another ecosystem", command: "cargo publish",
-			scenario: scenario{args: "c=1.1.0-rc.0", files: map[string]string{"Cargo.toml": "[package]\nname = 'c'\nversion = '1.0.0'\n"}},
+			args: "c=1.1.0-rc.0", files: map[string]string{"Cargo.toml": "[package]\nname = 'c'\nversion = '1.0.0'\n"},
 		},
 
 		{name: "mixed", command: "npm publish", scenario: mixed, want: different},
@@ -60,8 +60,8 @@ func TestCommandMustPassDistTag(t *testing.T) {
 		{name: "mixed, with --each", command: "npm publish", each: true, scenario: mixed},
 		{
 			name: "--each names all packages", command: "bun publish", each: true,
-			scenario: scenario{args: "a=1.1.0-rc.0 b=patch", tags: "b@2.0.0=side"},
-			want:     refusal + " or it can move \"latest\".\nthe upload command must pass the dist-tag backport for b@1.0.1,",
+			args: "a=1.1.0-rc.0 b=patch", tags: "b@2.0.0=side",
+			want: refusal + " or it can move \"latest\".\nthe upload command must pass the dist-tag backport for b@1.0.1,",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

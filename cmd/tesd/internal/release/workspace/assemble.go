@@ -191,7 +191,7 @@ func (l *loader) group() {
 // sources returns the locations of m. A location without a file stands for the tags that its build backend reads.
 func (m *member) sources() []location {
 	if m.tagsOnly && m.tagFilter != "" {
-		return []location{{Span: manifest.Span{Text: m.tagFilter}}}
+		return []location{{Text: m.tagFilter}}
 	}
 	return m.locations
 }

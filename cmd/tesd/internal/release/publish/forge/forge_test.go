@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -176,9 +177,7 @@ func TestFailuresOfTheServer(t *testing.T) {
 				if c.times--; c.times < 0 {
 					return false
 				}
-				for name, values := range c.header {
-					w.Header()[name] = values
-				}
+				maps.Copy(w.Header(), c.header)
 				w.WriteHeader(c.status)
 				io.WriteString(w, c.body)
 				return true
