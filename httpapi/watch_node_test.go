@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"os"
 	"os/exec"
 	"testing"
 	"time"
@@ -19,13 +18,12 @@ import (
 // then connects twice without the right subprotocol, and once more to close the connection itself.
 func TestWatcherOfAnotherMake(t *testing.T) {
 	testenv.SkipUnlessWide(t)
-	command := nodeWithWebSocket(t)
+	testenv.Need(t, "node")
 	h := start(t)
 	h.bumpMainTimes(1)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	watcher := exec.CommandContext(ctx, command[0], append(command[1:], "testdata/watcher.mjs", h.url)...)
-	watcher.Env = append(os.Environ(), nodePath)
+	watcher := exec.CommandContext(ctx, "node", "testdata/watcher.mjs", h.url)
 	var faults bytes.Buffer
 	watcher.Stderr = &faults
 	out, err := watcher.Output()
@@ -87,20 +85,4 @@ func answersAndEvents(all []message) (parts [2][]message) {
 		parts[i] = append(parts[i], m)
 	}
 	return parts
-}
-
-// nodePath is where Debian installs modules for Node.js.
-const nodePath = "NODE_PATH=/usr/share/nodejs"
-
-// nodeWithWebSocket returns the command line of a Node.js with WebSockets, built in or from the package ws.
-func nodeWithWebSocket(t *testing.T) []string {
-	for _, command := range [][]string{{"node"}, {"node", "--experimental-websocket"}} {
-		probe := exec.Command(command[0], append(command[1:], "-e", `globalThis.WebSocket ?? require("ws")`)...)
-		probe.Env = append(os.Environ(), nodePath)
-		if probe.Run() == nil {
-			return command
-		}
-	}
-	testenv.Missing(t, "Node with WebSockets, which Debian has in its packages nodejs and node-ws")
-	return nil
 }

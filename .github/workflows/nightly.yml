@@ -15,6 +15,8 @@ jobs:
         with: {persist-credentials: false, fetch-depth: 0} # the upgrade tests build the releases from the history
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with: {go-version: 1.27.x, check-latest: true, cache: false}
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with: {node-version: 26}
       # The tests of disks, partitions and containers need root, and git refuses a checkout that belongs to another user.
       - run: sudo chown -R root .
       - run: sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" CI=true .ci/full

@@ -37,8 +37,8 @@ func TestTour(t *testing.T) {
 		t.Errorf("the tour printed (%v)\n%s\nwant\n%s\ngoreman printed\n%s", err, out, strings.Join(want, ""), log)
 	}
 
-	r.write("watch.js", "globalThis.WebSocket ??= require('ws')\n"+codeBlocks(tour, "js")[0])
-	out, err = r.shell("node --experimental-websocket watch.js 2> /dev/null || node watch.js").Output()
+	r.write("watch.js", codeBlocks(tour, "js")[0])
+	out, err = r.shell("node watch.js").Output()
 	if want := codeBlocks(tour, "json")[0] + "…\n"; err != nil || !matchesPage(want, out) {
 		t.Errorf("the WebSocket client printed (%v)\n%s\nwant\n%s", err, out, want)
 	}
@@ -136,7 +136,6 @@ func startProcfile(t *testing.T) (r *runner, relocate func(string) string, log *
 	r.env = []string{
 		"TESD_ENDPOINTS=" + strings.Join(ports.Addresses[:3], ","), "GOREMAN_RPC_PORT=" + controlPort,
 		"PATH=" + r.dir + ":" + os.Getenv("PATH"), "TESD_FORCE_TTY=120", "GORACE=atexit_sleep_ms=0",
-		"NODE_PATH=/usr/share/nodejs", "NODE_NO_WARNINGS=1",
 	}
 	r.program("tesd", "exec "+commandName+` "$@"`)
 	r.write("Procfile", relocate(r.source("Procfile")))

@@ -1,9 +1,6 @@
-// A watcher that shares no code with tesd: Node's own WebSocket, or that of the package ws.
+// A watcher that shares no code with tesd: Node's own WebSocket.
 // It is given the base URL of a node, does what a dashboard does, and prints a line of JSON
 // for each message and each end of a connection.
-import { createRequire } from "node:module";
-
-const WebSocket = globalThis.WebSocket ?? createRequire(import.meta.url)("ws");
 const base = process.argv[2].replace("http", "ws") + "/version/ws";
 const print = (line) => console.log(JSON.stringify(line));
 

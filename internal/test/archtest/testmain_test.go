@@ -6,13 +6,13 @@ import (
 	"testing"
 )
 
-// TestPackagesPrepareTheirProcess checks that a package calls testenv.Run if its tests start processes, pass on the environment or
-// use synctest. Otherwise they would inherit the variables of a CI job, or crash the race detector.
+// TestPackagesPrepareTheirProcess checks that a package calls testenv.Run if its tests start
+// processes or pass on the environment. Otherwise they would inherit the variables of a CI job.
 func TestPackagesPrepareTheirProcess(t *testing.T) {
 	_, packages := parse(t, isTest)
 	for dir, files := range packages {
 		calls := calledNames(files)
-		for _, name := range []string{"exec.Command", "exec.CommandContext", "os.Environ", "synctest.Test"} {
+		for _, name := range []string{"exec.Command", "exec.CommandContext", "os.Environ"} {
 			if calls[name] && !calls["testenv.Run"] {
 				t.Errorf("the tests of %s call %s, so they need: func TestMain(m *testing.M) { testenv.Run(m) }", dir, name)
 			}

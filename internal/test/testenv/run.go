@@ -4,7 +4,6 @@ import (
 	_ "embed"
 	"os"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 )
@@ -14,13 +13,11 @@ import (
 //go:embed ci-variables
 var ciVariables string
 
-// Run prepares this process for the tests of a package, and runs them. TestMain calls it instead of m.Run in each package
-// whose tests start programs, pass on the environment or use testing/synctest. Package archtest enforces that.
+// Run prepares this process for the tests of a package, and runs them. TestMain calls it instead of
+// m.Run in each package whose tests start programs or pass on the environment. Package archtest
+// enforces that.
 func Run(m *testing.M) int {
 	leaveCI()
-	if raceDetector {
-		useOneProcessor()
-	}
 	return m.Run()
 }
 
@@ -36,12 +33,3 @@ func leaveCI() {
 		}
 	}
 }
-
-// useOneProcessor keeps the race detector of Go 1.26 from crashing under testing/synctest.
-//
-// The runtime gives all timers of a bubble one context of the detector, which only one thread may use at a time. But a goroutine
-// that receives from a timer that is already due runs that timer on its own thread. Two such goroutines corrupt the context,
-// and the process ends with SIGSEGV or "ThreadSanitizer: CHECK failed".
-//
-// The detector still finds races on one processor, because it looks for missing synchronization and not for simultaneous access.
-func useOneProcessor() { runtime.GOMAXPROCS(1) }

@@ -121,24 +121,17 @@ func newRegistries(t *testing.T, tool, name, usersNPMRC string) *registries {
 }
 
 // useVersion puts a program such as pnpm10 or bun1.3 first into PATH, under the name of its tool,
-// and returns that name. Only the full run has other old versions than pnpm 10, and a Node.js that
-// is new enough for pnpm 11.
+// and returns that name. Only the full run has other old versions than pnpm 10.
 func useVersion(t *testing.T, program string) (tool string) {
 	tool = strings.TrimRight(program, "0123456789.")
-	links := map[string]string{tool: program}
 	if program != tool && program != "pnpm10" {
 		testenv.SkipUnlessFull(t)
 	}
-	if strings.HasPrefix(program, "pnpm11") {
-		links["node"] = "node24"
-	}
+	testenv.Need(t, program)
+	file, _ := exec.LookPath(program)
 	bin := t.TempDir()
-	for name, target := range links {
-		testenv.Need(t, target)
-		file, _ := exec.LookPath(target)
-		if err := os.Symlink(file, filepath.Join(bin, name)); err != nil {
-			t.Fatal(err)
-		}
+	if err := os.Symlink(file, filepath.Join(bin, tool)); err != nil {
+		t.Fatal(err)
 	}
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 	return tool
