@@ -37,12 +37,22 @@ func newBrowser(t *testing.T, more ...chromedp.ExecAllocatorOption) context.Cont
 		chromedp.Flag("screen-info", "{1600x1200}"), chromedp.Flag("force-prefers-reduced-motion", true), chromedp.StartTimeout(time.Minute))
 	allocator, cancel := chromedp.NewExecAllocator(t.Context(), append(options, more...)...)
 	t.Cleanup(cancel)
-	browser, cancel := chromedp.NewContext(allocator)
-	t.Cleanup(cancel)
-	if err := chromedp.Do(browser); err != nil {
-		t.Fatal(err)
+
+	// On a busy machine, Chromium sometimes crashes as it starts. No page has been opened by then,
+	// so another start cannot hide a fault of tesd.
+	const starts = 3
+	for range starts {
+		browser, cancel := chromedp.NewContext(allocator)
+		err := chromedp.Do(browser)
+		if err == nil {
+			t.Cleanup(cancel)
+			return browser
+		}
+		cancel()
+		t.Logf("starting Chromium: %v", err)
 	}
-	return browser
+	t.Fatalf("Chromium failed to start %d times", starts)
+	return nil
 }
 
 // A tab is an open page. An uncaught exception or a violation of the content security policy fails its test.
