@@ -101,7 +101,6 @@ func (c pipelineCase) newProject(t *testing.T, gitea *forgetest.Gitea, token str
 	}
 	server := c.serveForge(t, gitea.URL, token)
 	p.env = append(p.env, "DOWNLOADS="+serveDownloads(t), "URL="+server, "PROJECT="+server+"/ada/"+c.name, "ROOT="+root, "WORK="+p.dir, "INDEX="+index.URL)
-	p.useOldNPM()
 	p.sh(`mkdir secrets; cd secrets
 		sed -n 's/.*_authToken=//p' ~/.npmrc > NPM_TOKEN; sed -i /_authToken/d ~/.npmrc
 		echo $TESD_ENDPOINTS > TESD_ENDPOINTS; touch TESD_TOKEN # the node of the test needs no token
@@ -144,17 +143,6 @@ func (c pipelineCase) newProject(t *testing.T, gitea *forgetest.Gitea, token str
 // nameIndex continues a script with the step that "tesd init" has printed, if it has printed one.
 const nameIndex = `
 	eval "$(sed -n 's/.*, run "\(tesd init --index .*\)", and commit.*/\1/p' ../checklist)"; tesd init --check`
-
-// useOldNPM makes npm one that cannot stage, as in some releases of Node 24. Installing npm@11 from the index brings the
-// real one back.
-func (p *project) useOldNPM() {
-	p.sh(`mkdir old-npm new-npm; npm=$(command -v npm)
-		printf '#!/bin/sh\nexec %s "$@"' $npm > new-npm/npm
-		printf '#!/bin/sh\ncase $1 in --version) echo 11.13.0 ;; stage) exit 1 ;; *) exec %s "$@" ;; esac' $npm > old-npm/npm
-		chmod +x old-npm/npm new-npm/npm
-		cd new-npm; echo '{"name": "npm", "version": "11.15.0", "bin": "npm"}' > package.json; npm publish`)
-	p.env = append(p.env, "npm_config_prefix="+p.dir+"/global", "PATH="+p.dir+"/global/bin:"+p.dir+"/old-npm:"+os.Getenv("PATH"))
-}
 
 // read returns the text of a file, without the space around it.
 func (p *project) read(name string) string {

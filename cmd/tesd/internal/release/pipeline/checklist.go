@@ -170,7 +170,7 @@ func (v values) indexSteps(file string) Section {
 	}
 	for _, l := range v.logins {
 		s.add("%s", v.loginStep(l, publisher))
-		if oldest := map[string]string{"pnpm": "pnpm 11.3", "yarn": "Yarn 4.16"}[l.tool]; oldest != "" { // the job updates npm itself
+		if oldest := map[string]string{"pnpm": "pnpm 11.3", "yarn": "Yarn 4.16"}[l.tool]; oldest != "" { // the npm of Node.js 26 can stage
 			s.add("If you stage, name %s or later in the field packageManager of package.json.", oldest)
 		}
 	}
