@@ -190,9 +190,9 @@ func (c pipelineCase) jobScript(secrets []string) string {
 	return start + `mkdir -p $WORK/empty $WORK/tesd/packaging; cp $ROOT/action.yml $WORK/tesd; cp $ROOT/packaging/install.sh $WORK/tesd/packaging
 		echo 'runs: {using: composite, steps: [{run: "true", shell: sh}]}' > $WORK/empty/action.yml
 		cd repo; ACT_DISABLE_VERSION_CHECK=1 act push -P ubuntu-latest=-self-hosted --action-offline-mode --no-cache-server --container-daemon-socket - \
-			--local-repository acme/tesd@main=$WORK/tesd --local-repository actions/setup-node@v6=$WORK/empty \
-			--local-repository actions/setup-python@v6=$WORK/empty --local-repository dtolnay/rust-toolchain@stable=$WORK/empty \
-			--local-repository actions/setup-go@v6=$WORK/empty --artifact-server-addr 127.0.0.1 --cache-server-addr 127.0.0.1 \
+			--local-repository acme/tesd@main=$WORK/tesd --local-repository actions/setup-node@v7=$WORK/empty \
+			--local-repository actions/setup-python@v7=$WORK/empty --local-repository dtolnay/rust-toolchain@stable=$WORK/empty \
+			--local-repository actions/setup-go@v7=$WORK/empty --artifact-server-addr 127.0.0.1 --cache-server-addr 127.0.0.1 \
 			--env GITHUB_SERVER_URL=$URL --var TESD_DOWNLOADS=$DOWNLOADS ` + flags + ` -s GITHUB_TOKEN=` + jobToken + " -s " + strings.Join(secrets, " -s ")
 }
 

@@ -8,17 +8,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/extension"
-	"github.com/yuin/goldmark/renderer/html"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
+	"github.com/yuin/goldmark/v2/renderer/html"
 )
 
 // render returns the HTML that a CommonMark parser makes of a text.
 func render(t *testing.T, text string) string {
 	t.Helper()
 	var b strings.Builder
-	parser := goldmark.New(goldmark.WithExtensions(extension.Table), goldmark.WithRendererOptions(html.WithUnsafe()))
-	if err := parser.Convert([]byte(text+"\n"), &b); err != nil {
+	source := []byte(text + "\n")
+	document := parser.New(parser.WithExtensions(extension.TableParser)).Parse(source)
+	renderer := html.New(html.WithUnsafe(), html.WithExtensions(extension.TableHTMLRenderer))
+	if err := renderer.Render(&b, source, document); err != nil {
 		t.Fatal(err)
 	}
 	return b.String()
