@@ -40,9 +40,19 @@ type nodeCatalog struct {
 //	{"versions": ["1.1.0", "1.2.0"], "dist-tags": {"latest": "1.2.0"}}
 type nodeView struct {
 	Version  string                             // only Bun prints it
-	Versions []string                           // of the whole package
+	Versions textList                           // of the whole package
 	Tags     map[string]string                  `json:"dist-tags"`
 	Dist     struct{ Integrity, Shasum string } // the digests of the archive
+}
+
+// A textList is a list in JSON. Up to version 10.7, npm prints a single item without brackets.
+type textList []string
+
+func (l *textList) UnmarshalJSON(data []byte) error {
+	if data[0] == '"' {
+		data = []byte("[" + string(data) + "]")
+	}
+	return json.Unmarshal(data, (*[]string)(l))
 }
 
 // offer lists the versions of the package. The package managers describe a package only through

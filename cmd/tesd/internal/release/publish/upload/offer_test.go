@@ -49,6 +49,10 @@ func TestOffer(t *testing.T) {
 			latest: `{"versions": ["1.0.0", "2.0.0"], "dist-tags": {"latest": "1.0.0"}}`,
 			want:   upload.Offer{Versions: []string{"1.0.0", "2.0.0"}, Latest: "1.0.0"},
 		},
+		"the only version, from an older npm": {
+			latest: `{"versions": "1.0.0", "dist-tags": {"latest": "1.0.0"}}`,
+			want:   upload.Offer{Versions: []string{"1.0.0"}, Latest: "1.0.0"},
+		},
 		"an older Bun": {
 			latest: `{"version": "1.0.0", "versions": ["1.0.0", "2.0.0"]}`,
 			want:   upload.Offer{Versions: []string{"1.0.0", "2.0.0"}, Latest: "1.0.0"},
