@@ -4,7 +4,9 @@
 
 const { spawn } = require("node:child_process");
 const { readFileSync } = require("node:fs");
+const { constants } = require("node:os");
 const { join } = require("node:path");
+const { isatty } = require("node:tty");
 
 const isWindows = process.platform === "win32";
 
@@ -33,24 +35,43 @@ If the lock file lacks that package, remove @tesd/cli from the project and add i
 }
 
 /**
- * Runs the program as a child, and ends as it does. Windows cannot replace a process.
+ * Returns the signals that the program gets without the launcher's help. The launcher must not repeat them, because a second
+ * SIGINT ends tesd before it has cleaned up.
+ * @returns {NodeJS.Signals[]}
+ */
+function signalsOfTerminal() {
+  if (isWindows) return ["SIGINT", "SIGBREAK", "SIGHUP"];
+  return [0, 1, 2].some(isatty) ? ["SIGINT", "SIGQUIT"] : [];
+}
+
+/**
+ * Runs the program as a child, passes signals on to it, and ends as it does.
  * @param {string} program
  * @param {string[]} args
  */
 function supervise(program, args) {
-  // The console sends these to the program too, which needs time to clean up.
-  for (const signal of ["SIGINT", "SIGBREAK", "SIGHUP"]) process.on(signal, () => {});
+  const shared = signalsOfTerminal();
+  /** @type {NodeJS.Signals[]} */
+  const signals = isWindows ? shared : ["SIGINT", "SIGQUIT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"];
+  for (const signal of signals) {
+    process.on(signal, () => {
+      if (!shared.includes(signal)) child.kill(signal);
+    });
+  }
   const child = spawn(program, args, { stdio: "inherit" });
   child.on("error", (error) => fail(error.message));
-  child.on("exit", (code) => process.exit(code ?? 1));
+  child.on("exit", (code, signal) => {
+    if (signal === null) process.exit(code);
+    process.exitCode = 128 + constants.signals[signal]; // for a signal that does not end Node, such as SIGPIPE
+    process.removeAllListeners(signal);
+    process.kill(process.pid, signal);
+  });
 }
 
 const program = findProgram();
 const args = process.argv.slice(2);
-if (isWindows) {
-  supervise(program, args);
-} else if (process.execve) {
-  process.execve(program, [program, ...args], process.env);
+if (process.execve && !isWindows) {
+  process.execve(program, [program, ...args], process.env); // tesd replaces this process
 } else {
-  fail(`@tesd/cli needs Node.js 26 or later, but this is ${process.version}`);
+  supervise(program, args); // on Windows, and in versions of Bun without execve
 }
