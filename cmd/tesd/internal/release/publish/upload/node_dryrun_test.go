@@ -245,7 +245,7 @@ case $1 in --version) echo 12.0.0 ;; publish) echo asked >> "$HOME/requests" ;; 
 // in every hook. pnpm 8 runs hooks inside its upload.
 func TestAllowFile(t *testing.T) {
 	testenv.SkipUnlessLong(t)
-	for _, program := range []string{"npm", "npm10", "pnpm10", "pnpm8"} {
+	for _, program := range []string{"npm", "npm11", "npm10", "pnpm10", "pnpm8"} {
 		t.Run(program, func(t *testing.T) {
 			r := newRegistries(t, program, "a", "allow-file=none\n")
 			const hook = `"npm config get allow-file >> ../hooks"`
