@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	jsonv1 "encoding/json"
 	"encoding/json/jsontext"
 	jsonv2 "encoding/json/v2"
 	"fmt"
@@ -45,7 +44,7 @@ func (a *App) Print(format string, value any, table func(p *Page)) error {
 	if format == FormatJSON {
 		// The result of a batch may have hundreds of megabytes, so it is written while it is encoded.
 		out := bufio.NewWriter(a.Stdout)
-		err := jsonv2.MarshalWrite(newJSONGuard(out), value, jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false), jsontext.WithIndent("  "))
+		err := jsonv2.MarshalWrite(newJSONGuard(out), value, json.DefaultOptionsV1(), jsontext.EscapeForHTML(false), jsontext.WithIndent("  "))
 		out.WriteByte('\n')
 		if err = cmp.Or(out.Flush(), err); err != nil {
 			return fmt.Errorf("writing the output: %w", err)

@@ -1,9 +1,0 @@
-package admission_test
-
-import (
-	"testing"
-
-	"github.com/tesd/tesd/internal/test/testenv"
-)
-
-func TestMain(m *testing.M) { testenv.Run(m) }
