@@ -19,9 +19,9 @@ import (
 
 // Evidence is what the package managers know of a release.
 type Evidence struct {
-	// Ask returns what the indexes have of some artifacts, under the same keys. It leaves out the
-	// artifacts whose index cannot be asked.
-	Ask func(map[string]workspace.Artifact) map[string]Offer
+	// Ask returns what the indexes have of some artifacts, by [workspace.Artifact.Key]. It leaves
+	// out the artifacts without an answer.
+	Ask func([]workspace.Artifact) map[string]workspace.Offer
 
 	// Packed has the requirements in the archives of npm packages, by the ID of the package.
 	Packed map[string]workspace.Packed
@@ -29,15 +29,6 @@ type Evidence struct {
 	// TrustsKnown lets a known release count even if the index does not show it, as it may not to
 	// a job that has no login.
 	TrustsKnown bool
-}
-
-// An Offer is what an index has of a package.
-type Offer struct {
-	Versions []string
-	Latest   string // what a plain install gets; it can be empty
-
-	// IsPartial is set if Versions may lack some, but no final version is above Latest.
-	IsPartial bool
 }
 
 // CheckNeeds returns an error if users could not install a release of the plan.

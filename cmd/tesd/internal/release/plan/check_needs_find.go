@@ -95,13 +95,13 @@ func (f needFinder) rangeOf(n need) string {
 // judge returns those of the needs that no published version meets either.
 func (f needFinder) judge(needs []need) (unmet []need) {
 	known := f.knownReleases(needs)
-	offers := f.askIndexes(needs, known)
+	offers := f.askIndexes(needs)
 	for _, n := range needs {
 		offer, hasOffer := offers[n.Artifact.Key()]
 		switch {
 		case n.IsPrivate:
 			n.cause = isPrivate
-		case hasOffer:
+		case hasOffer && !(f.TrustsKnown && f.lastMeeting(n, known[n.member]) != ""):
 			n.cause, n.version = f.judgeByIndex(n, offer, known[n.member])
 		default:
 			n.cause, n.version = f.judgeByReleases(n, known[n.member])
@@ -115,7 +115,7 @@ func (f needFinder) judge(needs []need) (unmet []need) {
 }
 
 // judgeByIndex completes a partial offer with the known releases that it does not rule out.
-func (f needFinder) judgeByIndex(n need, offer Offer, known []string) (cause, string) {
+func (f needFinder) judgeByIndex(n need, offer workspace.Offer, known []string) (cause, string) {
 	listed := offer.Versions
 	if offer.IsPartial {
 		latest := n.member.ParseListed(offer.Latest)
@@ -220,14 +220,15 @@ func (f needFinder) knownReleases(needs []need) map[*Base][]string {
 }
 
 // askIndexes returns what the indexes have of the needed members, by [workspace.Artifact.Key].
-func (f needFinder) askIndexes(needs []need, known map[*Base][]string) map[string]Offer {
+func (f needFinder) askIndexes(needs []need) map[string]workspace.Offer {
 	if f.Ask == nil {
 		return nil
 	}
-	artifacts := make(map[string]workspace.Artifact)
+	var artifacts []workspace.Artifact
 	for _, n := range needs {
-		if f.hasIndex(n) && !(f.TrustsKnown && f.lastMeeting(n, known[n.member]) != "") {
-			artifacts[n.Artifact.Key()] = n.Artifact
+		isListed := slices.ContainsFunc(artifacts, func(a workspace.Artifact) bool { return a.Key() == n.Artifact.Key() })
+		if f.hasIndex(n) && !isListed {
+			artifacts = append(artifacts, n.Artifact)
 		}
 	}
 	return f.Ask(artifacts)

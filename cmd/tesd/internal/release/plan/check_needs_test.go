@@ -241,13 +241,14 @@ func TestNeedsWithEvidence(t *testing.T) {
 			checkRefusal(t, p.Refusals(), "")
 
 			err := p.CheckNeeds(plan.Evidence{
-				Ask: func(artifacts map[string]workspace.Artifact) map[string]plan.Offer {
-					offers := make(map[string]plan.Offer)
-					for key := range artifacts {
+				Ask: func(artifacts []workspace.Artifact) map[string]workspace.Offer {
+					offers := make(map[string]workspace.Offer)
+					for _, a := range artifacts {
+						key := a.Key()
 						if c.latest != nil {
-							offers[key] = plan.Offer{Latest: *c.latest, IsPartial: true}
+							offers[key] = workspace.Offer{Latest: *c.latest, IsPartial: true}
 						} else if c.index != nil {
-							offers[key] = plan.Offer{Versions: c.index[key]}
+							offers[key] = workspace.Offer{Versions: c.index[key]}
 						}
 					}
 					return offers

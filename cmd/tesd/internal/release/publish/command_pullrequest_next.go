@@ -11,6 +11,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
@@ -133,8 +134,8 @@ func (p *proposer) commitProposal(ctx context.Context) (*proposal, error) {
 	if err = cmp.Or(runChecks(ctx, p.Checkout, d, forProposal), err, p.RequireClean(ctx)); err != nil {
 		return nil, err
 	}
-	u := newUploader(p.Checkout, p.options, p.runner)
-	if err := cmp.Or(u.checkDistTags(d.Releases), u.checkProposal(ctx, d)); err != nil {
+	t := newTools(p.Checkout, p.options, p.runner)
+	if err := t.checkUploads(ctx, d, upload.State{Phase: upload.Proposed}); err != nil {
 		return nil, err
 	}
 	back, err := p.Repo.Visit(ctx, p.head)

@@ -37,7 +37,7 @@
 //
 // The last step makes a late upload, if the user asks for that and the release of HEAD was finished without its uploads.
 //
-// The other commands reuse the parts, and checks.go says which of them makes which check:
+// The other commands reuse the parts, and checks.go and checks_uploads.go say which makes which check:
 //
 //	command_plan.go          shows a plan, or writes it into the files
 //	command_dryrun.go        builds and packs, but stops before the push

@@ -81,7 +81,7 @@ func (i installation) serves(a workspace.Artifact) bool {
 // follows the build and the packing, because either may install the dependencies anew.
 func (c commands) checkInstallations(ctx context.Context) error {
 	for _, later := range c.laterInstallations {
-		if isReplaced := !maps.Equal(later.times, installTimes(c.root, later.lockFile)); isReplaced {
+		if isReplaced := !maps.Equal(later.times, installTimes(c.checkout.Root, later.lockFile)); isReplaced {
 			continue
 		}
 		isAffected := func(a workspace.Artifact) bool { return later.serves(a) && c.buildsOrBundles(a) }

@@ -73,7 +73,6 @@ const maxAttempts = 20
 // allocator, the delivery and the uploader.
 type run struct {
 	tools
-	checkout      *checkout.Checkout
 	planner       planner
 	allocator     allocator
 	delivery      delivery
@@ -90,7 +89,6 @@ type run struct {
 func newRun(c *checkout.Checkout, o Options, alloc allocator, d delivery, runner Runner) *run {
 	return &run{
 		tools:     newTools(c, o, runner),
-		checkout:  c,
 		planner:   newPlanner(c, o, alloc),
 		allocator: alloc,
 		delivery:  d,

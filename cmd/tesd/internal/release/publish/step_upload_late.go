@@ -111,10 +111,9 @@ func (t tools) findLateUpload(ctx context.Context, p planner, s *situation) (*la
 	if err != nil {
 		return nil, err
 	}
-	if err := m.openBatch(ctx, s.project, mapSlice(made.Releases, m.uploadOf)); err != nil {
+	if err := m.open(ctx, t.newChecker(made, upload.State{Phase: upload.Released})); err != nil {
 		return nil, err
 	}
-	m.batch.IsSpent = true
 	late := &lateUpload{release: r, plan: made}
 	for _, p := range m.batch.Packages {
 		p.SkipsUpload = r.IsUploaded(s.project.Package(p.ID))
@@ -191,7 +190,7 @@ func (t tools) checkLateUpload(ctx context.Context, late *lateUpload) error {
 		}
 		p.SkipsUpload = p.SkipsUpload || !matters
 	}
-	return t.lateUploader.batch.Check(ctx)
+	return t.lateUploader.checker.checkBeforeBuild(ctx)
 }
 
 // sendLate builds and packs the whole release, because a package may need the build of another one, and uploads what is

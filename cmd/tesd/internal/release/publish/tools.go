@@ -15,8 +15,10 @@ import (
 type tools struct {
 	runner      Runner
 	uploader    uploader
-	root        string
+	checkout    *checkout.Checkout
 	buildScript string // empty for none
+	isMerge     bool   // HEAD has merged a release pull request
+	isDryRun    bool
 
 	laterInstallations []installation // nil unless the job has checked out an earlier merge
 
@@ -25,7 +27,7 @@ type tools struct {
 }
 
 func newTools(c *checkout.Checkout, o Options, runner Runner) tools {
-	t := tools{runner: runner, uploader: newUploader(c, o, runner), root: c.Root, buildScript: o.Build}
+	t := tools{runner: runner, uploader: newUploader(c, o, runner), checkout: c, buildScript: o.Build, isMerge: o.isMerge}
 	if managers, ok := t.uploader.(*packageManagers); ok && o.UploadLate {
 		t.lateUploader = managers
 	}
@@ -45,7 +47,6 @@ type commands struct {
 	tools
 	plan     *plan.Plan
 	reserved *client.ReserveResponse
-	isDryRun bool
 
 	hasLeftovers bool // see [upload.PackOptions.HasLeftovers]
 }
@@ -62,7 +63,7 @@ func (t tools) unreserved(p *plan.Plan) commands {
 // prepare returns the function that runs the setting "prepare".
 func (c commands) prepare(ctx context.Context) checkout.Prepare {
 	return func(script string, env []string) error {
-		if err := c.runner.RunScript(ctx, c.root, script, Job{Reserved: c.reserved, Env: env}); err != nil {
+		if err := c.runner.RunScript(ctx, c.checkout.Root, script, Job{Reserved: c.reserved, Env: env}); err != nil {
 			return inStep("prepare", "", fmt.Errorf("prepare of tesd.yaml failed: %w", err))
 		}
 		return nil
@@ -95,7 +96,7 @@ func (c commands) build(ctx context.Context) error {
 	if c.buildScript == "" {
 		return nil
 	}
-	err := c.runner.RunScript(ctx, c.root, c.buildScript, Job{Reserved: c.reserved, Env: checkout.ScriptEnv(c.plan)})
+	err := c.runner.RunScript(ctx, c.checkout.Root, c.buildScript, Job{Reserved: c.reserved, Env: checkout.ScriptEnv(c.plan)})
 	if err == nil {
 		return nil
 	}

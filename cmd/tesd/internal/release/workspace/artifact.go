@@ -145,3 +145,20 @@ func (d *Dependency) pinned(versions map[string]string) string {
 	}
 	return v
 }
+
+// An Offer is what an index has of an [Artifact], in any version.
+type Offer struct {
+	// Versions are spelled as in the index, and lack those that are yanked or await approval.
+	Versions []string
+
+	// Latest is what a plain install gets: npm's dist-tag "latest", or else the highest final
+	// version. It can be empty.
+	Latest string
+
+	// IsPartial is set if Versions may lack some, but the index offers no final version above Latest.
+	// For example, uv and Cargo only name the latest.
+	IsPartial bool
+}
+
+// IsAbsent reports whether the index has no such package.
+func (o Offer) IsAbsent() bool { return o.Versions == nil && !o.IsPartial }

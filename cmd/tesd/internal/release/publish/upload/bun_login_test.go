@@ -44,7 +44,7 @@ func TestLoginOfOldBun(t *testing.T) {
 			b := checkoutCase{files: c.files, environ: append([]string{"BUN_VERSION=1.3.14", "ANSWER=" + house}, c.environ...)}.
 				open(t, files{"package.json": publishing("registry", house), "bun.lockb": "", "~/.npmrc": general})
 
-			errs := []error{b.Check(t.Context()), b.LookUp(t.Context())[0].Err, b.pack(), b.upload(upload.Options{})}
+			errs := []error{b.check(), b.LookUp(t.Context())[0].Err, b.pack(), b.upload(upload.Options{})}
 
 			if c.wantRefusal != "" {
 				for _, err := range errs {
@@ -113,7 +113,7 @@ func TestRealBunKeepsLoginsApart(t *testing.T) {
 			r.sh("repo", r.setUp)
 			b := r.batch(r.index.Environ, artifactsOf(t, r.dir+"/repo")...)
 
-			errs := []error{b.LookUp(t.Context())[0].Err, b.Check(t.Context()), b.pack(), b.upload(upload.Options{})}
+			errs := []error{b.LookUp(t.Context())[0].Err, b.check(), b.pack(), b.upload(upload.Options{})}
 
 			if !c.hasToken {
 				for _, err := range errs {

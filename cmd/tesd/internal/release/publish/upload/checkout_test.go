@@ -159,7 +159,10 @@ func (c checkoutCase) open(t *testing.T, base files) *batch {
 	b.checkout.Artifacts = artifactsOf(t, b.root)
 	b.checkout.Stages = c.stages
 	b.openUnlocated(packagesOf(b.checkout.Artifacts))
-	b.IsSpent, b.IsMerge = c.isSpent, c.isMerge
+	b.IsMerge = c.isMerge
+	if c.isSpent {
+		b.Phase = upload.Begun
+	}
 	return b
 }
 

@@ -45,7 +45,7 @@ esac
 		cancel()
 		w.Close()
 	}()
-	_, err := b.Existing(ctx)
+	_, err := b.Existing(ctx, stopAtOnce)
 	wantError(t, err, "context canceled")
 	if _, err := os.Stat(temporary); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("looking for pnpm's file after the canceled look-up: got %v, want %v", err, fs.ErrNotExist)

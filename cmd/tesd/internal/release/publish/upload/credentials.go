@@ -2,6 +2,7 @@ package upload
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -21,6 +22,30 @@ const accessDenied = `\bE40[13]\b|\b401:? \(?Unauthorized|\b403:? \(?Forbidden|H
 // requestRefused is the same for the other statuses that an index repeats on every attempt. npm's registry answers 404 to
 // credentials that may not publish a package, and 422 to provenance that names another repository.
 const requestRefused = `(\bE|HTTP Error )4(00|04|05|13|22)\b|\b4(00|04|05|13|22):? \(?(Bad|Not|Method|Payload|Request|Content|Unprocessable) `
+
+// Check returns an error if an upload is certain to fail. It follows [Batch.Locate].
+// The error matches [ErrCredentials] only if credentials are the only problem.
+func (b *Batch) Check(ctx context.Context) error {
+	loggedOut := make([]error, len(b.Packages))
+	err := b.eachArtifact(ctx, func(ctx context.Context, i int, a *artifact) (err error) {
+		if a.refusal != nil { // its package is already uploaded
+			return nil
+		}
+		if a.stager != nil {
+			err = a.stager.checkStaging(ctx)
+		}
+		if err == nil {
+			err = a.check(ctx, &a.destination)
+		}
+		if errors.Is(err, ErrCredentials) {
+			b.checkout.isLoggedOut.Store(true)
+			loggedOut[i] = err
+			return nil
+		}
+		return err
+	})
+	return cmp.Or(err, cmp.Or(loggedOut...))
+}
 
 // explainDenial turns the failure of an upload into a [RefusalError] if the index has refused it for an unknown reason.
 func explainDenial(err error) error {

@@ -3,6 +3,8 @@ package upload
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os/exec"
 	"path"
 	"slices"
 
@@ -34,7 +36,39 @@ func (b *Batch) Locate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return b.destinationError(ctx)
+	return b.destinationError(ctx, b.artifacts())
+}
+
+// locateOthers is like [Batch.Locate] for those of some artifacts that are outside the batch.
+func (b *Batch) locateOthers(ctx context.Context, wanted []workspace.Artifact) error {
+	var refused []*artifact
+	for _, w := range wanted {
+		a := withName(b.others, w)
+		if a == nil {
+			continue
+		}
+		if _, err := exec.LookPath(a.tool()); err != nil {
+			a.refusal = fmt.Errorf("%w; this job lacks %s", ErrNoIndex, a.tool())
+			continue
+		}
+		b.locate(ctx, a)
+		if a.refusal != nil {
+			refused = append(refused, a)
+		} else if sharedTokens(ctx, append(b.artifacts(), a)) != nil {
+			a.refusal = fmt.Errorf("%w; the index of %s would get the token of another host", ErrNoIndex, a.Name)
+		}
+	}
+	return b.destinationError(ctx, refused)
+}
+
+// relocate locates an artifact again after packing, because the build and the hooks can change any
+// setting.
+func (b *Batch) relocate(ctx context.Context, a *artifact, o PackOptions) {
+	before := a.destination
+	b.locate(ctx, a)
+	if now := a.destination; o.HasLeftovers && a.refusal == nil && !now.isSameAs(before) {
+		a.refusal = fmt.Errorf("%s would send %s to %s instead of %s, because untracked files are set aside", a.tool(), a.Name, now, before)
+	}
 }
 
 // locate sets the destination of an artifact and its refusal, as the settings are now.
@@ -58,7 +92,7 @@ func (b *Batch) checkStated(a *artifact) error {
 	c, x := b.checkout, &a.destination
 	i := slices.IndexFunc(a.statements, func(s statement) bool { return s.allows(c, *x) })
 	// A begun release must be able to finish even if its commit names an index that has moved.
-	overrides := func(text string) bool { return b.IsSpent && isAddress(text) && x.is(text) }
+	overrides := func(text string) bool { return b.isSpent() && isAddress(text) && x.is(text) }
 	switch {
 	case i >= 0 && isAddress(a.statements[i].index):
 		x.committed = a.statements[i].index
@@ -68,7 +102,7 @@ func (b *Batch) checkStated(a *artifact) error {
 	case !slices.ContainsFunc(c.OtherIndexes, x.is):
 		return errUnstated
 	}
-	if x.isUnconfirmed && !x.public && !b.IsSpent && !a.isObeyedByEveryVersion() {
+	if x.isUnconfirmed && !x.public && !b.isSpent() && !a.isObeyedByEveryVersion() {
 		return errUnconfirmed
 	}
 	return nil

@@ -12,11 +12,11 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// destinationError returns the refusals of all packages that are still to be uploaded, or nil.
-func (b *Batch) destinationError(ctx context.Context) error {
+// destinationError returns the refusals of some artifacts, except for those already uploaded.
+func (b *Batch) destinationError(ctx context.Context, artifacts []*artifact) error {
 	var accepted, unstated []*artifact
 	var refusals []string
-	for _, a := range b.artifacts() {
+	for _, a := range artifacts {
 		switch {
 		case a.pkg.SkipsUpload:
 		case a.refusal == nil:
@@ -51,7 +51,7 @@ func (b *Batch) explainRefusal(a *artifact) string {
 	}
 	file := a.statements[0].file
 	meant := "change " + file
-	if b.IsSpent && a.destination.address != "" {
+	if b.isSpent() && a.destination.address != "" {
 		meant = "pass its whole address with --index, or in TESD_INDEX"
 	}
 	return fmt.Sprintf("%s would send %s to %s, but %s names %s for it.\n"+
@@ -84,7 +84,13 @@ func (a *artifact) indexSettings() string {
 // explainUnstated advises a commit if one can still reach the release, and otherwise --index.
 func (b *Batch) explainUnstated(ctx context.Context, artifacts []*artifact) string {
 	if !b.isFixed() && len(b.checkout.OtherIndexes) == 0 {
-		if err := b.checkout.CheckStated(ctx); err != nil {
+		var unreleased []*artifact
+		for _, other := range b.checkout.Others {
+			if a := withName(artifacts, other); a != nil {
+				unreleased = append(unreleased, a)
+			}
+		}
+		if err := b.checkout.checkStated(ctx, unreleased); err != nil {
 			return err.Error()
 		}
 	}
@@ -102,7 +108,7 @@ func (b *Batch) explainUnstated(ctx context.Context, artifacts []*artifact) stri
 	if len(indexes) > 1 {
 		advice += " That allows each of these indexes for all of these packages, so use it only with the settings of this run."
 	}
-	if b.IsSpent {
+	if b.isSpent() {
 		advice += "\nThis release has begun, so finish it before you commit a setting."
 	}
 	return advice
@@ -111,11 +117,15 @@ func (b *Batch) explainUnstated(ctx context.Context, artifacts []*artifact) stri
 // CheckStated returns an error unless a committed file or [Permissions.OtherIndexes] names the
 // index of each of [Checkout.Artifacts]. It asks only the package managers of those that no
 // file covers, and the error says how to state what they answer.
-func (c *Checkout) CheckStated(ctx context.Context) error {
+func (c *Checkout) CheckStated(ctx context.Context) error { return c.checkStated(ctx, nil) }
+
+// checkStated also covers some of [Checkout.Others], which "tesd init" does not list.
+func (c *Checkout) checkStated(ctx context.Context, others []*artifact) error {
 	artifacts, err := c.withoutIndex(ctx)
 	if err != nil {
 		return err
 	}
+	artifacts = append(artifacts, others...)
 	b := &Batch{checkout: c}
 	for _, a := range artifacts {
 		b.locate(ctx, a)
@@ -129,7 +139,7 @@ func (c *Checkout) CheckStated(ctx context.Context) error {
 	}
 	u := groupUnstated(artifacts)
 	indexes := slices.Sorted(maps.Keys(u.names))
-	if len(indexes) == 1 { // that command lists every package which lacks an index
+	if len(indexes) == 1 && others == nil { // that command lists every package which lacks an index
 		return fmt.Errorf(`%s, run "tesd init --index %s", and commit tesd.yaml`, u, phrase.ShellQuote(indexes[0]))
 	}
 	var entries []string

@@ -127,11 +127,11 @@ func TestNamedRegistryGetsTheUpload(t *testing.T) {
 					b.checkout.Indexes[f.index.URL+"/"+folder] = []string{"*"}
 				}
 				b.open(packagesOf(artifactsOf(t, b.root)))
-				err := b.Check(t.Context())
+				err := b.check()
 				if err != nil && name == "scope and manifest" { // only the manifest's registry is stated
 					wantError(t, err, "but a/package.json names")
-					b.IsSpent, b.checkout.OtherIndexes = true, []string{f.index.URL + "/scope"}
-					must(t, cmp.Or(b.Check(t.Context()), b.pack(), b.upload(upload.Options{})))
+					b.Phase, b.checkout.OtherIndexes = upload.Begun, []string{f.index.URL + "/scope"}
+					must(t, cmp.Or(b.check(), b.pack(), b.upload(upload.Options{})))
 					if got := receiver.Load(); got != f.index.URL+"/scope" {
 						t.Errorf("tesd has refused the scope's registry, but the upload goes to %s", got)
 					}

@@ -249,7 +249,7 @@ esac
 				writeFile(t, root, name, text)
 			}
 			b := newBatch(t, root, []string{"CALLS=" + calls, "SCOPES=" + c.scopes}, packagesOf(artifactsOf(t, root)))
-			err := errors.Join(b.Check(t.Context()), b.LookUp(t.Context())[0].Err)
+			err := errors.Join(b.check(), b.LookUp(t.Context())[0].Err)
 			log, _ := os.ReadFile(calls)
 			if got := fmt.Sprint(string(log), err); !regexp.MustCompile(c.want).MatchString(got) {
 				t.Errorf("got\n%s\nwant %q", got, c.want)
@@ -386,7 +386,7 @@ func TestRefusals(t *testing.T) {
 				writeFile(t, root, name, text)
 			}
 			environ := append(c.environ, "CALLS="+os.DevNull, "HOME="+filepath.Join(root, "home"))
-			err := newBatch(t, root, environ, packagesOf(artifactsOf(t, root))).Check(t.Context())
+			err := newBatch(t, root, environ, packagesOf(artifactsOf(t, root))).check()
 			if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
@@ -406,7 +406,7 @@ func TestUnknownAnswersStopALookUp(t *testing.T) {
 	writeFile(t, root, "a/package.json", `{"name": "a", "version": "1.0.0"}`)
 	writeFile(t, root, "a/.npmrc", "")
 	lookUp := func(environ ...string) error {
-		_, err := newBatch(t, root, environ, packagesOf(artifactsOf(t, root))).Existing(t.Context())
+		_, err := newBatch(t, root, environ, packagesOf(artifactsOf(t, root))).Existing(t.Context(), stopAtOnce)
 		return err
 	}
 

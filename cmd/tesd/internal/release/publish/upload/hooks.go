@@ -36,7 +36,7 @@ func (h hookRunner) beforePacking(ctx context.Context, o packing, names ...strin
 }
 
 func (h hookRunner) afterUpload(ctx context.Context, o Options) error {
-	return h.runHooks(ctx, o.Run, distTagEnv(h.distTag(o)), []string{"publish", "postpublish"})
+	return h.runHooks(ctx, o.Run, distTagEnv(o.distTag), []string{"publish", "postpublish"})
 }
 
 // runHooks runs those of the named scripts that the package has.

@@ -48,7 +48,7 @@ func TestCargoRegistryRefuses(t *testing.T) {
 
 	// A look-up waits for the rate limit to end.
 	limitUntil(http.MethodGet, time.Now())
-	if existing, err := b.Existing(t.Context()); err != nil || len(existing) > 0 || !strings.Contains(b.log, "limits the rate") {
+	if existing, err := b.Existing(t.Context(), stopAtOnce); err != nil || len(existing) > 0 || !strings.Contains(b.log, "limits the rate") {
 		t.Fatalf("Existing() = %v, %v after\n%s", existing, err, b.log)
 	}
 	if _, err := os.Stat(f.dir + "/repo/Cargo.lock"); err == nil {
@@ -168,9 +168,9 @@ func TestLoginOfNPM(t *testing.T) {
 	})
 	checkJob := func(idToken string) error {
 		environ := slices.Concat(f.index.LoggedOut, []string{"GITLAB_CI=true", "NPM_ID_TOKEN=" + idToken})
-		return f.batch(environ, f.artifacts[0]).Check(t.Context())
+		return f.batch(environ, f.artifacts[0]).check()
 	}
-	if err := f.batch(f.index.Environ, f.artifacts[0]).Check(t.Context()); err != nil {
+	if err := f.batch(f.index.Environ, f.artifacts[0]).check(); err != nil {
 		t.Errorf("a registry that names no user: %v", err)
 	}
 	if err := checkJob("trusted"); err != nil {

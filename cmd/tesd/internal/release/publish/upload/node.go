@@ -5,19 +5,12 @@ import (
 	"context"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload/archive"
 	"github.com/tesd/tesd/internal/version"
-)
-
-// The dist-tags that keep a version away from "latest".
-const (
-	BackportTag   = "backport"
-	prereleaseTag = "next" // for a pre-release whose identifier cannot be a dist-tag
 )
 
 // What the package managers and the npm registries say.
@@ -206,14 +199,9 @@ func (p nodePackage) lacksAccess() bool {
 	return p.scope() != "" && p.Manifest.Get("publishConfig", "access") == nil && p.access() == ""
 }
 
-// distTag prefers the choice of the manifest to that of the environment, as npm does.
-func (p nodePackage) distTag(o Options) string {
-	return o.DistTagOf(p.Version, cmp.Or(p.Manifest.Str("publishConfig", "tag"), ChosenDistTag(p.getenv)))
-}
-
 // publishFlags returns the flags that all four package managers take for an upload.
 func (p nodePackage) publishFlags(o Options) []string {
-	return append(flag("tag", p.distTag(o)), flag("access", p.access())...)
+	return append(flag("tag", o.distTag), flag("access", p.access())...)
 }
 
 // publishOrAsk uploads with npm or pnpm, which fail at once if they cannot ask for a second factor. So only an upload that
@@ -259,36 +247,4 @@ func (p nodePackage) explainFailure(err error) error {
 			"in npm_config_otp. A CI job needs trusted publishing, or publish.stage in tesd.yaml."}
 	}
 	return asDuplicate(err, nodeDuplicate)
-}
-
-// LatestTag is the dist-tag of the version that npm installs by default.
-const LatestTag = "latest"
-
-// DistTagAdvice accompanies the advice to upload by hand, where tesd cannot choose the dist-tag.
-const DistTagAdvice = "A pre-release or a hotfix for npm needs its dist-tag, such as rc or backport, or it can become latest. " +
-	"Give it to your package manager with --tag"
-
-// DistTag returns the npm dist-tag of a version, or "" if the version may become "latest". For
-// example, 1.2.0-rc.1 gets "rc", and 1.2.0-0 gets "next".
-func DistTag(version string, backport bool) string {
-	version, _, _ = strings.Cut(version, "+")
-	_, prerelease, isPrerelease := strings.Cut(version, "-")
-	preid, _, _ := strings.Cut(prerelease, ".")
-	switch {
-	case isPrerelease && ValidDistTag(preid):
-		return preid
-	case isPrerelease:
-		return prereleaseTag
-	case backport:
-		return BackportTag
-	}
-	return ""
-}
-
-// ValidDistTag reports whether a name can be both a pre-release identifier and a dist-tag other than "latest". npm refuses a
-// dist-tag that it can read as a range, such as "v1" or "x".
-func ValidDistTag(name string) bool {
-	isIdentifier := regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z-]*$`).MatchString(name)
-	isRange := regexp.MustCompile(`^v?([0-9]+|[xX])$`).MatchString(name)
-	return isIdentifier && !isRange && name != LatestTag
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -57,7 +58,7 @@ func (l *textList) UnmarshalJSON(data []byte) error {
 
 // offer lists the versions of the package. The package managers describe a package only through
 // one of its versions, so one without the dist-tag "latest" takes a second question.
-func (c nodeCatalog) offer(ctx context.Context) (Offer, error) {
+func (c nodeCatalog) offer(ctx context.Context) (workspace.Offer, error) {
 	found, err := c.readView(c.client.view(ctx, LatestTag, "versions", "dist-tags"))
 	latest := cmp.Or(found.Tags[LatestTag], found.Version) // Bun 1.3 prints no dist-tags
 	if errors.Is(err, errOtherPrereleases) {
@@ -66,7 +67,7 @@ func (c nodeCatalog) offer(ctx context.Context) (Offer, error) {
 		found, err = c.readView(c.client.view(ctx, ">=0.0.0-0 || >="+final+"-0", "versions", "dist-tags"))
 	}
 	highest := highestFinal(version.SemVer{}, found.Versions)
-	return Offer{Versions: found.Versions, Latest: cmp.Or(latest, highest)}, err
+	return workspace.Offer{Versions: found.Versions, Latest: cmp.Or(latest, highest)}, err
 }
 
 // readView decodes the result of [viewer.view]. It is empty if the registry lacks the package.
@@ -121,10 +122,8 @@ func (c nodeCatalog) download(ctx context.Context, dir string, args ...string) (
 	return filepath.Join(dir, files[0].Name()), nil
 }
 
-func (c nodeCatalog) exists(ctx context.Context) (bool, error) { return c.isIn(c.offer(ctx)) }
-
 // isIn reports whether an offer has the version, which Yarn uploads with its padding.
-func (c nodeCatalog) isIn(offer Offer, err error) (bool, error) {
+func (c nodeCatalog) isIn(offer workspace.Offer, err error) (bool, error) {
 	if errors.Is(err, errOtherPrereleases) {
 		return false, nil
 	}

@@ -253,7 +253,7 @@ func TestAllowFile(t *testing.T) {
 			r.sh("repo", r.setUp)
 			b := r.batch(r.index.Environ, artifactsOf(t, r.dir+"/repo")...)
 
-			r.wantRequest("PUT user", cmp.Or(b.Check(t.Context()), b.pack(), b.upload(upload.Options{})))
+			r.wantRequest("PUT user", cmp.Or(b.check(), b.pack(), b.upload(upload.Options{})))
 
 			if got := r.sh(".", "sort -u hooks"); got != "none\n" {
 				t.Errorf("the hooks have seen the values %q, want only none", got)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
@@ -42,24 +43,24 @@ case $answer in E*) exit 1 ;; esac
 func TestOffer(t *testing.T) {
 	for name, c := range map[string]struct {
 		latest, inRange string
-		want            upload.Offer
+		want            workspace.Offer
 		wantError       bool
 	}{
 		"a dist-tag below the highest version": {
 			latest: `{"versions": ["1.0.0", "2.0.0"], "dist-tags": {"latest": "1.0.0"}}`,
-			want:   upload.Offer{Versions: []string{"1.0.0", "2.0.0"}, Latest: "1.0.0"},
+			want:   workspace.Offer{Versions: []string{"1.0.0", "2.0.0"}, Latest: "1.0.0"},
 		},
 		"the only version, from an older npm": {
 			latest: `{"versions": "1.0.0", "dist-tags": {"latest": "1.0.0"}}`,
-			want:   upload.Offer{Versions: []string{"1.0.0"}, Latest: "1.0.0"},
+			want:   workspace.Offer{Versions: []string{"1.0.0"}, Latest: "1.0.0"},
 		},
 		"an older Bun": {
 			latest: `{"version": "1.0.0", "versions": ["1.0.0", "2.0.0"]}`,
-			want:   upload.Offer{Versions: []string{"1.0.0", "2.0.0"}, Latest: "1.0.0"},
+			want:   workspace.Offer{Versions: []string{"1.0.0", "2.0.0"}, Latest: "1.0.0"},
 		},
 		"no such dist-tag": {
 			inRange: `[{"versions": ["1.10.0", "1.9.0", "2.0.0-rc.0"]}, {}]`,
-			want:    upload.Offer{Versions: []string{"1.10.0", "1.9.0", "2.0.0-rc.0"}, Latest: "1.10.0"},
+			want:    workspace.Offer{Versions: []string{"1.10.0", "1.9.0", "2.0.0-rc.0"}, Latest: "1.10.0"},
 		},
 		"no such package":         {latest: "E404"},
 		"only other pre-releases": {inRange: "E404 No match found for version", wantError: true},
@@ -68,7 +69,7 @@ func TestOffer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b, _ := offerBatch(t, "LATEST="+c.latest, "RANGE="+c.inRange)
 
-			got, err := b.Offer(t.Context(), b.checkout.Artifacts[0])
+			got, err := b.offer(b.checkout.Artifacts[0])
 
 			if (err != nil) != c.wantError || got.Latest != c.want.Latest || !slices.Equal(got.Versions, c.want.Versions) {
 				t.Errorf("got %+v, %v; want %+v", got, err, c.want)
@@ -81,17 +82,17 @@ func TestOffer(t *testing.T) {
 // each member, and that an index learns no name unless a file states it.
 func TestOfferAsksOnlyStatedIndexesOnce(t *testing.T) {
 	b, asked := offerBatch(t, "LATEST=E404")
-	_, err := b.Existing(t.Context())
+	_, err := b.Existing(t.Context(), stopAtOnce)
 	must(t, err)
 	members := b.checkout.Artifacts
 
 	for range 2 {
 		for _, stated := range members[:2] {
-			_, err := b.Offer(t.Context(), stated)
+			_, err := b.offer(stated)
 			must(t, err)
 		}
-		_, err = b.Offer(t.Context(), members[2])
-		wantError(t, err, "no committed file names its index")
+		_, err = b.offer(members[2])
+		wantError(t, err, "no committed file names the index of these packages:\n  c (")
 	}
 
 	if got := asked(); got != "a b" {

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"deps.dev/util/pypi"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -99,7 +100,7 @@ func (p poetry) emptyProject(ctx context.Context, lines string) (string, error) 
 }
 
 // offer prefers the page of the project, because Poetry's search misses some names in some indexes.
-func (p poetry) offer(ctx context.Context) (Offer, error) {
+func (p poetry) offer(ctx context.Context) (workspace.Offer, error) {
 	archives, err := p.listSource(ctx)
 	if err != nil {
 		return p.search(ctx)
@@ -112,7 +113,7 @@ func (p poetry) offer(ctx context.Context) (Offer, error) {
 			versions = append(versions, v)
 		}
 	}
-	return Offer{Versions: distinct(versions), Latest: highestFinal(version.PEP440{}, versions)}, nil
+	return workspace.Offer{Versions: distinct(versions), Latest: highestFinal(version.PEP440{}, versions)}, nil
 }
 
 // listSource reads the page of the project in its source. That fails for the default index, and
@@ -126,10 +127,10 @@ func (p poetry) listSource(ctx context.Context) ([]storedArchive, error) {
 }
 
 // search asks Poetry, which may only name the latest version and that of the artifact.
-func (p poetry) search(ctx context.Context) (Offer, error) {
+func (p poetry) search(ctx context.Context) (workspace.Offer, error) {
 	dir, err := p.emptyProject(ctx, "")
 	if err != nil {
-		return Offer{}, err
+		return workspace.Offer{}, err
 	}
 	defer os.RemoveAll(dir)
 	// A source of the project is searched by name. The default index shows a pre-release only for an exact requirement.
@@ -143,14 +144,14 @@ func (p poetry) search(ctx context.Context) (Offer, error) {
 		}
 	}
 	if versions != nil {
-		return Offer{Versions: distinct(versions), Latest: highestFinal(version.PEP440{}, versions), IsPartial: true}, nil
+		return workspace.Offer{Versions: distinct(versions), Latest: highestFinal(version.PEP440{}, versions), IsPartial: true}, nil
 	}
 	if err == nil && regexp.MustCompile(poetryUnanswered).MatchString(table) {
-		return Offer{}, fmt.Errorf("%w; the source of %s wants other credentials for reading, or has no list of its projects", ErrNoIndex, p.Name)
+		return workspace.Offer{}, fmt.Errorf("%w; the source of %s wants other credentials for reading, or has no list of its projects", ErrNoIndex, p.Name)
 	}
 	// Any other successful search counts as "absent", because its wording differs between versions of Poetry. If that is wrong,
 	// the index refuses the upload as a duplicate, and no rerun accepts a refusal of something that it cannot find.
-	return Offer{}, err
+	return workspace.Offer{}, err
 }
 
 func (p poetry) pack(ctx context.Context, dir string, o packing) error {

@@ -59,8 +59,11 @@ func (b *Batch) doubtError(doubts ...doubt) error {
 }
 
 // proveEarlierUpload returns the reason for a doubt if the index has the version of an artifact
-// that is packed. If the index cannot be asked, the upload finds out.
+// that an earlier run may have uploaded. If the index gives no answer, the upload finds out.
 func (b *Batch) proveEarlierUpload(ctx context.Context, a *artifact, o PackOptions) error {
+	if !b.isSpent() || a.pkg.SkipsUpload {
+		return nil
+	}
 	_, isCrate := a.manager.(cargo)
 	if a.files == nil && !isCrate { // packing has failed
 		return nil

@@ -14,7 +14,7 @@ import (
 // rerun packs the first artifact as a run does that follows a failed one.
 func (f *fixture) rerun(isAccepted bool) (*batch, error) {
 	b := f.batch(f.index.Environ, f.artifacts[0])
-	b.IsSpent = true
+	b.Phase = upload.Begun
 	b.Packages[0].IsAccepted = isAccepted
 	return b, b.pack()
 }
@@ -90,7 +90,7 @@ func TestRerunComparesStagedFiles(t *testing.T) {
 			b.checkout.Stages = true
 			b.open(b.Packages)
 			must(t, errors.Join(b.pack(), b.upload(upload.Options{})))
-			b.IsSpent = true
+			b.Phase = upload.Begun
 
 			must(t, b.pack())
 

@@ -18,7 +18,7 @@ import (
 func (b *Batch) applyPublicRules(ctx context.Context, a *artifact, f *archive.Findings, isDryRun bool) {
 	// Only the public registry adds provenance, whichever address leads there.
 	isPublic := a.destination.public || a.destination.addsProvenance
-	refuses := isPublic && !b.IsSpent
+	refuses := isPublic && !b.isSpent()
 	for _, mistake := range b.publicMistakes(ctx, a, *f) {
 		finding := "the public index refuses " + mistake
 		switch {

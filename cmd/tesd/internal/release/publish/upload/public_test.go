@@ -77,7 +77,7 @@ func (c ruleCase) check(t *testing.T) {
 // checkRuns packs the checkout in root as a first run, a rerun and a dry run do.
 func checkRuns(t *testing.T, root string, environ []string, want, wantDryRun string) {
 	b := newBatch(t, root, environ, packagesOf(artifactsOf(t, root)))
-	if err := b.Check(t.Context()); err != nil {
+	if err := b.check(); err != nil {
 		t.Fatal(err)
 	}
 	t.Run("first run", func(t *testing.T) {
@@ -89,7 +89,7 @@ func checkRuns(t *testing.T, root string, environ []string, want, wantDryRun str
 		}
 	})
 	t.Run("rerun", func(t *testing.T) {
-		b.IsSpent, b.log = true, ""
+		b.Phase, b.log = upload.Begun, ""
 		for _, p := range b.Packages {
 			p.IsAccepted = true // a fake tool lists every version
 		}
@@ -99,7 +99,7 @@ func checkRuns(t *testing.T, root string, environ []string, want, wantDryRun str
 		wantFinding(t, b.log, want)
 	})
 	t.Run("dry run", func(t *testing.T) {
-		b.IsSpent, b.log = false, ""
+		b.Phase, b.log = upload.Planned, ""
 		run := func(ctx context.Context, _ *upload.Package, cmd *exec.Cmd) error { return b.run(ctx, cmd) }
 		if _, err := b.Pack(t.Context(), upload.PackOptions{Dir: t.TempDir(), DryRun: true, Run: run}); err != nil {
 			t.Fatalf("got %v, want no error", err)
@@ -340,7 +340,7 @@ func TestAdviceAboutArchives(t *testing.T) {
 				packages := packagesOf(artifacts)
 				packages[0].Script = script
 				b := newBatch(t, root, []string{"PATH=" + os.Getenv("PATH"), "UV_PUBLISH_TOKEN=t", "PLATFORM=" + c.platform}, packages)
-				if err := cmp.Or(b.Check(t.Context()), b.pack()); err != nil {
+				if err := cmp.Or(b.check(), b.pack()); err != nil {
 					return err
 				}
 				return b.upload(upload.Options{})

@@ -78,12 +78,12 @@ func TestStatedIndexWithRealTools(t *testing.T) {
 			wantError(t, cmp.Or(b.Locate(t.Context()), b.pack()), "names "+r.index.URL+"/house/ for it")
 			r.wantRequest("", nil)
 
-			b.IsSpent, b.checkout.OtherIndexes = true, []string{r.index.URL + "/user/"}
+			b.Phase, b.checkout.OtherIndexes = upload.Begun, []string{r.index.URL + "/user/"}
 			r.wantRequest("PUT user", cmp.Or(b.pack(), b.upload(upload.Options{})))
 
 			r.write(c.cure)
 			b = r.batchForHouse()
-			r.wantRequest("GET house", cmp.Or(b.Check(t.Context()), b.LookUp(t.Context())[0].Err))
+			r.wantRequest("GET house", cmp.Or(b.check(), b.LookUp(t.Context())[0].Err))
 			r.wantRequest("PUT house", cmp.Or(b.pack(), b.upload(upload.Options{})))
 		})
 	}

@@ -321,7 +321,7 @@ func TestNoRequestBeforeAcceptance(t *testing.T) {
 		t.Run(tool+"/refused", func(t *testing.T) {
 			b := checkoutCase{indexes: indexes{house: {"*"}}, isSpent: true}.open(t, base)
 
-			wantError(t, b.Check(t.Context()), "but tesd.yaml names "+house)
+			wantError(t, b.check(), "but tesd.yaml names "+house)
 			wantError(t, b.pack(), "but tesd.yaml names "+house)
 			wantSilence(t, b, "names another index")
 		})
@@ -329,7 +329,7 @@ func TestNoRequestBeforeAcceptance(t *testing.T) {
 			b := checkoutCase{isSpent: true}.open(t, base)
 			b.Packages[0].SkipsUpload = true
 
-			must(t, errors.Join(b.Check(t.Context()), b.pack()))
+			must(t, errors.Join(b.check(), b.pack()))
 			wantSilence(t, b, "no committed file names its index")
 		})
 	}

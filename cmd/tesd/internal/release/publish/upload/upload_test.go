@@ -125,7 +125,7 @@ func (b *batch) openUnlocated(packages []*upload.Package) {
 	}
 	warnf := func(format string, args ...any) { logf("warning: "+format, args...) }
 	var err error
-	b.Batch, err = b.checkout.NewBatch(b.t.Context(), packages, 0, logf, warnf)
+	b.Batch, err = b.checkout.NewBatch(b.t.Context(), packages, upload.State{}, 0, logf, warnf)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -134,6 +134,22 @@ func (b *batch) openUnlocated(packages []*upload.Package) {
 func (b *batch) run(_ context.Context, cmd *exec.Cmd) error {
 	cmd.Env = slices.Concat(b.environ, cmd.Env)
 	return b.execute(cmd)
+}
+
+// check takes the steps that precede the look-ups.
+func (b *batch) check() error {
+	if err := b.Locate(b.t.Context()); err != nil {
+		return err
+	}
+	return b.Check(b.t.Context())
+}
+
+// stopAtOnce is an [upload.NoAnswer] that makes each missing answer an error.
+func stopAtOnce(_ string, err error) error { return err }
+
+func (b *batch) offer(a workspace.Artifact) (workspace.Offer, error) {
+	offers, err := b.Offers(b.t.Context(), []workspace.Artifact{a}, stopAtOnce)
+	return offers[a.Key()], err
 }
 
 func (b *batch) pack() (err error) {
@@ -172,7 +188,7 @@ func TestRealPackageManagers(t *testing.T) {
 		t.Run(tool, func(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t, tool, start(t))
-			if err := f.batch(f.index.LoggedOut, f.artifacts[0]).Check(t.Context()); !errors.Is(err, upload.ErrCredentials) {
+			if err := f.batch(f.index.LoggedOut, f.artifacts[0]).check(); !errors.Is(err, upload.ErrCredentials) {
 				t.Errorf("without a token, Check gives %v", err)
 			}
 			artifact := f.artifacts[len(f.artifacts)-1] // its name has a scope, or needs to be normalized
@@ -194,7 +210,7 @@ func TestRealPackageManagers(t *testing.T) {
 			artifact.Version = "1.0.1"
 			b.open(packagesOf([]workspace.Artifact{artifact}))
 			b.wantMissing(true)
-			offer, err := b.Offer(t.Context(), artifact)
+			offer, err := b.offer(artifact)
 			if tool == "uv" || tool == "cargo" {
 				if offer.Latest != "1.0.0" || !offer.IsPartial || err != nil {
 					t.Errorf("Offer() = %+v, %v; want only the latest version, 1.0.0", offer, err)

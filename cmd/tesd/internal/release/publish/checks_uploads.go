@@ -1,0 +1,160 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+)
+
+// A question to an index has an answer, cannot be asked, or has failed. [upload.ErrNoIndex] lists why
+// one cannot be asked. The check is then skipped for that package, and the log says so. Any other
+// error is a failure, and a check that has failed to run has not passed.
+
+// An uploadCheck is a row of [uploadChecks]. It is skipped in a phase that it does not name.
+type uploadCheck struct {
+	run   func(*uploadChecker, context.Context, upload.NoAnswer) error
+	needs prerequisite
+
+	required   []upload.Phase // a refusal stops the run, and so does a question that fails
+	ifAnswered []upload.Phase // only a refusal stops it
+
+	skipped     string // says that the check is skipped for the package %s
+	warnsOfSkip bool   // the run may then fail after its push
+}
+
+// A prerequisite is what an [uploadCheck] looks at.
+type prerequisite int
+
+const (
+	thePlan     prerequisite = iota
+	theIndexes               // tesd does not know those of the user's command
+	theArchives              // and the indexes. A proposal has no archives, so its manifests stand in
+)
+
+// uploadChecks says which check of the uploads is made in which phase, in this order. A dry run makes
+// those of the run that it rehearses. A proposal goes on after a failed question, because its job may
+// lack a login, and the merge asks again.
+func uploadChecks() []uploadCheck {
+	const (
+		proposed, planned, reserved = upload.Proposed, upload.Planned, upload.Reserved
+		begun, released, snapshot   = upload.Begun, upload.Released, upload.Snapshot
+	)
+	type phases = []upload.Phase
+	return []uploadCheck{
+		{
+			run: (*uploadChecker).checkDistTags, needs: thePlan,
+			required: phases{proposed, planned, reserved, begun, snapshot}, // a late upload runs no command
+		},
+		{
+			run: (*uploadChecker).checkDestinations, needs: theIndexes,
+			required: phases{proposed, planned, reserved, begun, released, snapshot},
+		},
+		{
+			run: (*uploadChecker).checkCredentials, needs: theIndexes,
+			required: phases{planned, reserved, begun, released, snapshot},
+		},
+		{
+			// In the other phases, an earlier run may have uploaded the version, and must prove that.
+			run: (*uploadChecker).checkExisting, needs: theIndexes,
+			required: phases{planned}, ifAnswered: phases{proposed},
+			skipped: "cannot tell whether %s is already published", warnsOfSkip: true,
+		},
+		{
+			run: (*uploadChecker).checkLatest, needs: theIndexes,
+			required: phases{planned}, ifAnswered: phases{proposed},
+			skipped: "skipping the check of the latest version of %s",
+		},
+		{
+			run: (*uploadChecker).checkNeeds, needs: theArchives,
+			required: phases{planned, reserved, released, snapshot}, ifAnswered: phases{proposed},
+			skipped: "skipping the check that the index has %s, which this release needs",
+		},
+	}
+}
+
+// An uploadChecker makes the [uploadChecks] of one plan.
+type uploadChecker struct {
+	checkout *checkout.Checkout
+	uploader uploader
+	plan     *plan.Plan
+	decision *decision // nil for a late upload and a snapshot
+	state    upload.State
+	isDryRun bool
+
+	batch       *upload.Batch    // nil for the user's command
+	archives    []upload.Archive // set once they are packed
+	isLoggedOut bool             // a dry run has said that a real one would stop for lack of credentials
+}
+
+// checkUploads opens the uploads of a decision, and makes the checks that precede the build.
+func (t tools) checkUploads(ctx context.Context, d *decision, s upload.State) error {
+	c := t.newChecker(d.Plan, s)
+	c.decision = d
+	if err := t.uploader.open(ctx, c); err != nil {
+		return err
+	}
+	return c.checkBeforeBuild(ctx)
+}
+
+func (t tools) newChecker(p *plan.Plan, s upload.State) *uploadChecker {
+	s.IsMerge = t.isMerge
+	return &uploadChecker{checkout: t.checkout, uploader: t.uploader, plan: p, state: s, isDryRun: t.isDryRun}
+}
+
+// uploadState returns the state in which a run finds the release that it is about to upload.
+func (d *decision) uploadState() upload.State {
+	s := upload.State{Phase: upload.Planned, IsRunning: d.earlier != nil && d.earlier.Status == history.Running}
+	switch {
+	case d.history.HasOldMark, d.earlier != nil && d.earlier.HasTriedUploads():
+		s.Phase = upload.Begun
+	case d.mayHaveUploaded():
+		s.Phase = upload.Reserved
+	}
+	return s
+}
+
+// checkBeforeBuild makes the checks that need no archives. For a proposal, it makes all.
+func (c *uploadChecker) checkBeforeBuild(ctx context.Context) error {
+	return c.check(ctx, func(row uploadCheck) bool { return row.needs != theArchives || c.state.Phase == upload.Proposed })
+}
+
+// checkArchives makes the remaining checks.
+func (c *uploadChecker) checkArchives(ctx context.Context, archives []upload.Archive) error {
+	c.archives = archives
+	return c.check(ctx, func(row uploadCheck) bool { return row.needs == theArchives })
+}
+
+// check makes those of the checks of its phase that are due, and returns the first error.
+func (c *uploadChecker) check(ctx context.Context, isDue func(uploadCheck) bool) error {
+	for _, row := range uploadChecks() {
+		isMade := slices.Contains(row.required, c.state.Phase) || slices.Contains(row.ifAnswered, c.state.Phase)
+		if !isMade || !isDue(row) || row.needs != thePlan && c.batch == nil {
+			continue
+		}
+		if err := row.run(c, ctx, c.reactionOf(ctx, row)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// reactionOf returns what a check does with a question that has no answer.
+func (c *uploadChecker) reactionOf(ctx context.Context, row uploadCheck) upload.NoAnswer {
+	mayFail := slices.Contains(row.ifAnswered, c.state.Phase) || c.isLoggedOut
+	say := c.checkout.Logf
+	if row.warnsOfSkip && !mayFail {
+		say = c.checkout.Warnf
+	}
+	return func(name string, err error) error {
+		if ctx.Err() != nil || !mayFail && !errors.Is(err, upload.ErrNoIndex) {
+			return err
+		}
+		say(row.skipped+": %v", name, err)
+		return nil
+	}
+}

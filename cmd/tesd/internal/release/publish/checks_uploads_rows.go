@@ -1,0 +1,124 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// checkDistTags returns an error if an upload command that is still to come could move "latest".
+func (c *uploadChecker) checkDistTags(context.Context, upload.NoAnswer) error {
+	d := c.decision
+	if d == nil || d.state != history.StateContinued {
+		return c.uploader.checkDistTags(c.plan.Releases)
+	}
+	if !slices.ContainsFunc(d.Releases, func(r *plan.Release) bool { return d.stillUploads(c.uploader, r) }) {
+		return nil
+	}
+	if err := c.uploader.checkDistTags(d.Releases); err != nil {
+		return fmt.Errorf("%w\nThis release has begun. If you cannot change the command without a commit, "+
+			"upload the remaining packages yourself with their --tag, and then run tesd with --upload=false and no command", err)
+	}
+	return nil
+}
+
+// checkDestinations returns an error unless each package goes to an index that is stated.
+func (c *uploadChecker) checkDestinations(ctx context.Context, _ upload.NoAnswer) error {
+	return c.batch.Locate(ctx)
+}
+
+// checkCredentials returns an error if an upload is certain to fail. A pull request must be able to
+// make a dry run, so that goes on without credentials, and without the answers that may need them.
+func (c *uploadChecker) checkCredentials(ctx context.Context, _ upload.NoAnswer) error {
+	err := c.batch.Check(ctx)
+	if !c.isDryRun || !errors.Is(err, upload.ErrCredentials) {
+		return err
+	}
+	c.checkout.Warnf("a real run would stop here: %v", err)
+	c.isLoggedOut = true
+	return nil
+}
+
+// checkExisting returns an error if somebody else has uploaded a planned version. Going on without an
+// answer is safe, because the index refuses a duplicate, and the run then fails with [upload.ErrTaken].
+func (c *uploadChecker) checkExisting(ctx context.Context, noAnswer upload.NoAnswer) error {
+	existing, err := c.batch.Existing(ctx, noAnswer)
+	if err != nil || existing == nil {
+		return err
+	}
+	return c.decision.alreadyUploadedError(existing, c.state.IsMerge)
+}
+
+// alreadyUploadedError says how to get past versions that somebody else has uploaded. The user chooses the next version,
+// because on a hotfix branch, the next free one can put old code on top. A raised manifest works in every mode, whereas an
+// argument leaves out the changesets, and does not change a merged release pull request. Only a later commit gets a
+// pull request that replaces the merged one.
+func (d *decision) alreadyUploadedError(existing []*upload.Package, isMerged bool) error {
+	first := existing[0]
+	p := d.project.Package(first.ID)
+	howToSkip := "write it into the manifest of " + p.ID
+	if p.TagsOnly {
+		howToSkip = "pass " + phrase.ShellQuote(p.ID+"=VERSION")
+		if isMerged {
+			howToSkip += " after you have pushed another commit, which may be empty"
+		}
+	}
+	if slices.ContainsFunc(existing, (*upload.Package).IsStaged) {
+		howToSkip += ".\nIf \"npm stage list\" shows such a version, you can also reject it, which frees its number"
+	}
+	return plan.Conflictf("the index already has %s, which this release has not uploaded, so nothing was reserved.\n"+
+		"For each such version, tag the commit that it was published from, and push the tag: git tag %s COMMIT\n"+
+		"If that commit is unknown, choose a free version for this branch, and %s.",
+		phrase.List(existing), phrase.ShellQuote(p.TagFormat.Tag(first.Version)), howToSkip)
+}
+
+// checkLatest returns an error if a new release would ignore the latest version of its index.
+func (c *uploadChecker) checkLatest(ctx context.Context, noAnswer upload.NoAnswer) error {
+	var artifacts []workspace.Artifact
+	for _, p := range c.batch.Packages {
+		artifacts = append(artifacts, p.Artifacts...)
+	}
+	offers, err := c.batch.Offers(ctx, artifacts, noAnswer)
+	var all []plan.Latest
+	for i, r := range c.plan.Releases {
+		for _, a := range c.batch.Packages[i].Artifacts {
+			all = append(all, plan.Latest{
+				Release: r, Version: offers[a.Key()].Latest, HasDistTags: isNPM(a), HasOwnTag: c.batch.HasOwnTag(ctx, a),
+			})
+		}
+	}
+	return errors.Join(c.plan.CheckLatest(all), err)
+}
+
+// checkNeeds returns an error if users could not install a release, according to the indexes and the
+// archives.
+func (c *uploadChecker) checkNeeds(ctx context.Context, noAnswer upload.NoAnswer) error {
+	var unanswered []error
+	e := plan.Evidence{Packed: make(map[string]workspace.Packed), TrustsKnown: c.state.Phase == upload.Proposed}
+	e.Ask = func(members []workspace.Artifact) map[string]workspace.Offer {
+		offers, err := c.batch.Offers(ctx, members, noAnswer)
+		if err != nil {
+			unanswered = append(unanswered, err)
+		}
+		return offers
+	}
+	for _, a := range c.archives {
+		if a.Needs != nil {
+			e.Packed[a.Package.ID] = a.Needs
+		}
+	}
+	unmet := c.plan.CheckNeeds(e)
+	if unanswered == nil {
+		return unmet
+	}
+	return fmt.Errorf("cannot tell whether users can install the members that this release needs: %w\n"+
+		"If you know that they can, pass --unchecked-dependency NAME for each, or list them in TESD_UNCHECKED_DEPENDENCY",
+		errors.Join(unanswered...))
+}

@@ -1,0 +1,91 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+)
+
+// A NoAnswer is told of a question about a package that cannot be asked, or has failed. It returns
+// nil to go on without the answer. It must be safe for concurrent use.
+type NoAnswer func(name string, err error) error
+
+// Existing returns the packages whose version is already in an index. It warns about those that are
+// new to the public index and may become private there.
+func (b *Batch) Existing(ctx context.Context, noAnswer NoAnswer) ([]*Package, error) {
+	listings, err := b.lookUp(ctx, kept, func(a *artifact, err error) error {
+		if err := noAnswer(a.pkg.String(), err); err != nil {
+			return fmt.Errorf("asking the index for %s: %w", a.pkg, err)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, a := range b.artifacts() {
+		if b.mayBecomePrivate(ctx, a) {
+			b.warnf("%s is new and has a scope, so the index may make it private or refuse it. "+
+				`Set publishConfig.access in %s to "public" or "restricted"`, a.Name, a.Manifest.File.Path)
+		}
+	}
+	var existing []*Package
+	for _, l := range listings {
+		if l.found {
+			existing = append(existing, l.Package)
+		}
+	}
+	return existing, nil
+}
+
+// mayBecomePrivate reports whether the upload creates a package in the public index, which has a
+// scope but no access.
+func (b *Batch) mayBecomePrivate(ctx context.Context, a *artifact) bool {
+	m, isNode := a.manager.(nodeManager)
+	if !isNode || !a.destination.public || !m.node().lacksAccess() {
+		return false
+	}
+	offer, err := b.offerOf(ctx, a, kept)
+	return err == nil && offer.IsAbsent()
+}
+
+// A Listing is what the indexes say about the version of a package.
+type Listing struct {
+	Package *Package
+	Missing bool  // an index lacks it
+	Err     error // why an index cannot be asked; Missing is then false
+
+	found bool // an index has it; a package in several ecosystems can be both found and missing
+}
+
+// IsComplete reports whether every index of the package has said that it has the version.
+func (l Listing) IsComplete() bool { return l.found && !l.Missing && l.Err == nil }
+
+// LookUp returns a listing for each package of the batch. That of a package with a script says nothing.
+func (b *Batch) LookUp(ctx context.Context) []Listing {
+	listings, _ := b.lookUp(ctx, fresh, func(*artifact, error) error { return nil }) // the listings have the errors
+	return listings
+}
+
+// lookUp asks the indexes in parallel. It calls failed for each look-up that fails, and stops if that returns an error.
+func (b *Batch) lookUp(ctx context.Context, isFresh bool, failed func(*artifact, error) error) ([]Listing, error) {
+	listings := make([]Listing, len(b.Packages))
+	for i, p := range b.Packages {
+		listings[i].Package = p
+	}
+	err := b.eachArtifact(ctx, func(ctx context.Context, i int, a *artifact) error {
+		var exists bool
+		err := b.patiently(ctx, a.pkg, func() (err error) {
+			exists, err = b.exists(ctx, a, isFresh)
+			return err
+		})
+		l := &listings[i]
+		l.Err = cmp.Or(l.Err, err)
+		l.Missing = l.Err == nil && (l.Missing || !exists)
+		l.found = l.found || exists
+		if err != nil {
+			return failed(a, err)
+		}
+		return nil
+	})
+	return listings, err
+}
