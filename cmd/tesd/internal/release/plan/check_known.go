@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -47,31 +48,50 @@ type Latest struct {
 // CheckLatest returns an error if an index has a latest version that the plan has not taken into
 // account. The release would then replace newer code, or start again at 0.1.0.
 func (p *Plan) CheckLatest(all []Latest) error {
-	var problems, tags []string
+	var problems, tags, firsts []string
 	for _, l := range all {
 		r, b := l.Release, l.Release.Base
 		latest := b.ParseListed(l.Version)
 		isBelow := r.New.Compare(latest) < 0
 		isHotfix := r.Backport || isBelow && !l.HasDistTags && !p.Bases.Branch.IsDefault
 		leavesLatest := r.New.IsPrerelease() || isHotfix || l.HasOwnTag
+		isFirst := b.Last.IsZero() && !l.HasDistTags // such an upload replaces nothing
 		switch {
 		case r.knows(latest):
 		case latest.IsPrerelease() && !l.HasDistTags && !b.Last.IsZero(): // no plain install gets it
 		case r.isStated && !isBelow:
+		case isFirst && p.hasExactArgument(r): // a private index can forward a stranger's package
 		case leavesLatest && (r.isStated || !b.Last.IsZero()):
 		default:
 			problems = append(problems, fmt.Sprintf("%s would ignore %s@%s", r, b, latest))
 			tags = append(tags, "git tag "+phrase.ShellQuote(b.TagFormat.Tag(latest.String()))+" COMMIT")
+			if isFirst {
+				firsts = append(firsts, phrase.ShellQuote(b.ID+"="+r.NewVersion))
+			}
 		}
 	}
 	if problems == nil {
 		return nil
 	}
+	namesake := ""
+	if firsts != nil {
+		namesake = "\nIf your index only forwards somebody else's package of that name, state your first version with an argument: " +
+			strings.Join(sortedSet(firsts), " ")
+	}
 	return Conflictf("the latest version in the index is no release that this clone knows: %s.\n"+
 		"Fetch all branches and tags. If that release has no tag, tag the commit that has its code, and push the tag:\n  %s\n"+
 		"If the code of this commit should replace it, state a higher version: in the manifest, in a Release-As footer, "+
-		"or with an argument of the form PACKAGE=VERSION.",
-		phrase.AllOf(sortedSet(problems)), strings.Join(sortedSet(tags), "\n  "))
+		"or with an argument of the form PACKAGE=VERSION.%s",
+		phrase.AllOf(sortedSet(problems)), strings.Join(sortedSet(tags), "\n  "), namesake)
+}
+
+// hasExactArgument reports whether an argument has stated the version, in this run or in the one that
+// wrote the proposal.
+func (p *Plan) hasExactArgument(r *Release) bool {
+	isExact := func(i intent.Intent) bool { return i.Exact != "" }
+	return p.Bases.proposed(r.Base).Named || slices.ContainsFunc(SoleGroup([]*Package{r.Base.Package}), func(member *Package) bool {
+		return slices.ContainsFunc(p.Bases.Arguments.intents[member], isExact)
+	})
 }
 
 // knows reports whether the plan of r has taken a version into account, or needs not. Before the

@@ -40,6 +40,10 @@ func TestLatestOfIndex(t *testing.T) {
 		{name: "default branch without dist-tags", latest: "3.2.0", isPython: true, want: refusal},
 		{name: "moved package", latest: "3.2.0", changes: []action{isFirst}, want: refusal},
 		{name: "candidate of a moved package", latest: "3.2.0", changes: []action{isFirst, passPreid("rc")}, want: refusal},
+		{name: "first version below a namesake", latest: "3.2.0", changes: []action{isFirst}, isPython: true, want: "with an argument: a="},
+		{name: "stated below a namesake", latest: "3.2.0", changes: []action{isFirst, pass("a=1.0.0")}, isPython: true},
+		{name: "scope below a namesake", latest: "3.2.0", changes: []action{isFirst, pass("a=minor")}, isPython: true, want: refusal},
+		{name: "stated first version would become latest", latest: "3.2.0", changes: []action{isFirst, pass("a=1.0.0")}, want: refusal},
 		{name: "reserved name", latest: "0.0.1", changes: []action{isFirst}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

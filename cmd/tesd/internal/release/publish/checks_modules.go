@@ -52,9 +52,13 @@ func checkModules(ctx context.Context, repo *git.Repo, d *decision) error {
 		&problems, config.FileName)
 }
 
-// moduleFiles returns those of the tracked files that are below the directory of a module.
+// moduleFiles returns those of the tracked files that are below the directory of a module. Go
+// adds the LICENSE of the repository to a module that has none.
 func moduleFiles(root, dir string, tracked []string) (files []zip.File) {
 	prefix := dir + "/"
+	if slices.Contains(tracked, "LICENSE") && !slices.Contains(tracked, path.Join(dir, "LICENSE")) {
+		files = append(files, moduleFile{root, "LICENSE"})
+	}
 	root = filepath.Join(root, dir)
 	for _, name := range tracked {
 		if rest, isInside := strings.CutPrefix(name, prefix); isInside || dir == "." {

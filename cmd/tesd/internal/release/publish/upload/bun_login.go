@@ -28,7 +28,10 @@ func (b bun) tokenVariable() string {
 // a flag or a variable names another registry. The error says that tesd cannot prevent that.
 func (b bun) loginEnv(ctx context.Context, to index) ([]string, error) {
 	version, _ := b.sharedQuery(ctx, command{dir: b.Root, args: []string{"bun", "--version"}})
-	isOld := semver.IsValid("v"+version) && semver.Compare("v"+version, "v1.4") < 0
+	if !semver.IsValid("v" + version) {
+		version = "of an unknown version"
+	}
+	isOld := semver.Compare("v"+version, "v1.4") < 0 // an unknown one is below all others
 	if !isOld || b.tokenVariable() != "" || to.address == "" || to.isAt(b.scopeRegistry()) {
 		return nil, nil
 	}

@@ -28,6 +28,7 @@ func TestLoginOfOldBun(t *testing.T) {
 		wantRefusal string
 	}{
 		"no token of its own":      {wantRefusal: refusal},
+		"an unknown version":       {environ: []string{"BUN_VERSION=hello"}, wantRefusal: refusal},
 		"a token of another path":  {files: files{".npmrc": "//house.example/lab/:_authToken=lab"}, wantRefusal: refusal},
 		"an unset variable":        {files: files{".npmrc": "//house.example/:_authToken=${T}"}, wantRefusal: refusal},
 		".npmrc beats bunfig.toml": {files: files{"bunfig.toml": "install.registry = '" + house + "'"}, wantRefusal: refusal},

@@ -66,7 +66,7 @@ case "${0##*/} $*" in
   "yarn config get npmRegistries"*) echo "$YARN_REGISTRIES" ;;
   "yarn config get npmScopes"*) echo "$YARN_SCOPES" ;;
   "yarn config --json") echo '{"default":"` + yarnsPublic + `"}' ;;
-  *" config "*) ;;
+  *" config "*) exit "${CONFIG_STATUS:-0}" ;;
   *) echo "${0##*/} $*" >> "$HOME/requests"; echo "$SAYS"; exit "${STATUS:-0}" ;;
 esac
 `

@@ -20,6 +20,11 @@ func sharedTokens(ctx context.Context, artifacts []*artifact) (refusals []string
 	}
 	readers := make(map[string][]*artifact)
 	for _, a := range artifacts {
+		if y, isYarn := a.manager.(yarn); isYarn {
+			if _, err := y.registryLogins(ctx); err != nil {
+				return []string{fmt.Sprintf("cannot tell which token Yarn would send with %s: %v", a.Name, err)}
+			}
+		}
 		if name := a.secretVariable(ctx, a.destination); name != "" {
 			readers[name] = append(readers[name], a)
 		}
@@ -107,8 +112,7 @@ func (y yarn) secretVariable(ctx context.Context, to index) string {
 	if scope, _ := y.scopeSettings(ctx); scope != nil && scope.yarnLogin != (yarnLogin{}) {
 		return y.firstSet(variableIn(file.Str("npmScopes", strings.TrimPrefix(y.scope(), "@"), "npmAuthToken")))
 	}
-	var registries map[string]yarnLogin
-	y.setting(ctx, "npmRegistries", &registries) // after an error, the general token counts
+	registries, _ := y.registryLogins(ctx) // [sharedTokens] has reported an error, and [yarn.index] that of the scopes
 	for key := range registries {
 		if to.isAt(key) || to.isAt(parseAddress(to.address).Scheme+":"+key) { // the key can be //HOST
 			entry := cmp.Or(file.Get("npmRegistries", key), file.Get("npmRegistries", key+"/"))
@@ -116,4 +120,9 @@ func (y yarn) secretVariable(ctx context.Context, to index) string {
 		}
 	}
 	return y.firstSet("YARN_NPM_AUTH_TOKEN", variableIn(file.Str("npmAuthToken")), "YARN_NPM_AUTH_IDENT")
+}
+
+func (y yarn) registryLogins(ctx context.Context) (logins map[string]yarnLogin, err error) {
+	err = y.setting(ctx, "npmRegistries", &logins)
+	return logins, err
 }

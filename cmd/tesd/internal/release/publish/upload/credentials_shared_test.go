@@ -62,6 +62,9 @@ func TestOneVariableForTwoHosts(t *testing.T) {
 			environ:     []string{`YARN_REGISTRIES={"//house.example": {}, "//mirror.example": {}}`},
 			wantRefusal: refusal("T"),
 		},
+		"Yarn with unreadable logins": {
+			files: node(mirror, ".yarnrc.yml", ""), environ: []string{"YARN_REGISTRIES=hello"}, wantRefusal: "cannot tell which token Yarn would send",
+		},
 		"Yarn with a login for one host": {
 			files:   node(mirror, ".yarnrc.yml", ""),
 			environ: []string{"YARN_NPM_AUTH_TOKEN=t", `YARN_REGISTRIES={"//mirror.example": {"npmAuthToken": "********"}}`},

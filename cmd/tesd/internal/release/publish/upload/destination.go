@@ -74,6 +74,9 @@ func (b *Batch) relocate(ctx context.Context, a *artifact, o PackOptions) {
 // locate sets the destination of an artifact and its refusal, as the settings are now.
 func (b *Batch) locate(ctx context.Context, a *artifact) {
 	x, err := a.index(ctx)
+	if err == nil && !b.isSpent() { // otherwise no commit could repair the file
+		err = a.checkSettings(b.checkout)
+	}
 	if err != nil {
 		a.refusal = err
 		return

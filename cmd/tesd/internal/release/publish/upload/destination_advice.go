@@ -39,7 +39,7 @@ func (b *Batch) destinationError(ctx context.Context, artifacts []*artifact) err
 
 func (b *Batch) explainRefusal(a *artifact) string {
 	if errors.Is(a.refusal, errUnconfirmed) {
-		return fmt.Sprintf("tesd cannot ask this %s where it would send %s, because it may be a wrapper or a version that tesd does not know.\n"+
+		return fmt.Sprintf("tesd cannot ask this %s where it would send %s, because it may be a wrapper, broken, or a version that tesd does not know.\n"+
 			"Name the index in publishConfig.registry, or for a scope in the workspace's .npmrc.", a.tool(), a.Name)
 	}
 	if !errors.Is(a.refusal, errOtherIndex) {

@@ -127,11 +127,11 @@ func (a *artifact) chosenTag(ctx context.Context) string {
 		return ""
 	case pnpm:
 		if !m.isKnownToUseNPM(ctx) {
-			return ""
+			return cmp.Or(m.getenv("pnpm_config_tag"), m.getenv("PNPM_CONFIG_TAG"), m.workspaceSetting(ctx, "tag"))
 		}
 		like, _ = m.likeNPM(ctx) // [pnpm.index] has reported an error
 	}
-	if tag := p.askNPM(ctx, like, "tag"); tag != LatestTag {
+	if tag, _ := p.askNPM(ctx, like, "tag"); tag != LatestTag { // after an error, it is from the files
 		return tag
 	}
 	return p.readSetting(like.dir, "tag") // npm's default is no choice

@@ -15,9 +15,12 @@ import (
 
 // What the package managers and the npm registries say.
 const (
-	nodeAbsent    = `E404|FETCH_404|404 Not Found|Response Code: 404`
+	nodeAbsent    = `E404|FETCH_404|404 Not Found|Response Code: 404|` + nodeUnpublished
 	nodeDuplicate = `(?i)EPUBLISHCONFLICT|cannot\s+publish\s+over|package is already present|package version already exists`
 	nodeLoggedOut = `ENEEDAUTH|E401|WHOAMI_UNAUTHORIZED|401 Unauthorized|YN0033|YN0041|missing authentication`
+
+	// For a name whose versions were all unpublished, pnpm has words of its own, and Yarn crashes.
+	nodeUnpublished = `because it was unpublished|undefined or null to object\\n +at (Function|Object)\.keys`
 
 	nodeOtherVersions = `No match(ing| found for) version` // the registry has the package, but not this version
 	nodeAnonymous     = `GET 200 \S+/-/whoami`             // the registry accepts the token, but names no user
@@ -126,11 +129,13 @@ func flag(name, value string) []string {
 	return []string{"--" + name + "=" + value}
 }
 
-// withShortRetries returns a command that soon reports that a registry is down. By default, npm and pnpm retry for more
-// than a minute.
+// withShortRetries returns a command that asks the registry itself, and soon reports that it is down. By
+// default, npm and pnpm retry for more than a minute. The settings that let them answer from their
+// cache, however old, beat the flag --prefer-online.
 func withShortRetries(c command) command {
 	for _, prefix := range []string{"npm_config_", "pnpm_config_"} {
-		c.env = append(c.env, prefix+"fetch_retry_mintimeout=1000", prefix+"fetch_retry_maxtimeout=3000")
+		c.env = append(c.env, prefix+"fetch_retry_mintimeout=1000", prefix+"fetch_retry_maxtimeout=3000",
+			prefix+"prefer_offline=false", prefix+"offline=false", prefix+"cache_min=0")
 	}
 	return c
 }

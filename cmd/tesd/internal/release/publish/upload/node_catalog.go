@@ -17,7 +17,7 @@ import (
 
 // errOtherPrereleases means that a registry has the package, but neither the version of the
 // artifact nor one through which the package manager could list the others.
-var errOtherPrereleases = fmt.Errorf("%w; the index has only pre-releases, which the package manager cannot list", ErrNoIndex)
+var errOtherPrereleases = errors.New("the index has only pre-releases, which the package manager cannot list")
 
 // A viewer is a [nodeManager], seen as a client of its registry.
 type viewer interface {
@@ -65,6 +65,9 @@ func (c nodeCatalog) offer(ctx context.Context) (workspace.Offer, error) {
 		// A range accepts only the pre-releases of the final versions that it mentions.
 		final, _, _ := strings.Cut(c.listedVersion(), "-")
 		found, err = c.readView(c.client.view(ctx, ">=0.0.0-0 || >="+final+"-0", "versions", "dist-tags"))
+	}
+	if errors.Is(err, errOtherPrereleases) {
+		return workspace.Offer{IsPartial: true}, nil
 	}
 	highest := highestFinal(version.SemVer{}, found.Versions)
 	return workspace.Offer{Versions: found.Versions, Latest: cmp.Or(latest, highest)}, err
@@ -124,9 +127,6 @@ func (c nodeCatalog) download(ctx context.Context, dir string, args ...string) (
 
 // isIn reports whether an offer has the version, which Yarn uploads with its padding.
 func (c nodeCatalog) isIn(offer workspace.Offer, err error) (bool, error) {
-	if errors.Is(err, errOtherPrereleases) {
-		return false, nil
-	}
 	isOurs := func(v string) bool { return version.WithoutPadding(version.WithoutBuild(v)) == c.listedVersion() }
 	return slices.ContainsFunc(offer.Versions, isOurs), err
 }

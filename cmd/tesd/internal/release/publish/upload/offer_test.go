@@ -63,7 +63,7 @@ func TestOffer(t *testing.T) {
 			want:    workspace.Offer{Versions: []string{"1.10.0", "1.9.0", "2.0.0-rc.0"}, Latest: "1.10.0"},
 		},
 		"no such package":         {latest: "E404"},
-		"only other pre-releases": {inRange: "E404 No match found for version", wantError: true},
+		"only other pre-releases": {inRange: "E404 No match found for version", want: workspace.Offer{IsPartial: true}},
 		"an outage":               {latest: "E503", wantError: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -71,7 +71,7 @@ func TestOffer(t *testing.T) {
 
 			got, err := b.offer(b.checkout.Artifacts[0])
 
-			if (err != nil) != c.wantError || got.Latest != c.want.Latest || !slices.Equal(got.Versions, c.want.Versions) {
+			if (err != nil) != c.wantError || got.Latest != c.want.Latest || got.IsPartial != c.want.IsPartial || !slices.Equal(got.Versions, c.want.Versions) {
 				t.Errorf("got %+v, %v; want %+v", got, err, c.want)
 			}
 		})

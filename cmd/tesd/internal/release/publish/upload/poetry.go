@@ -3,6 +3,7 @@ package upload
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -63,7 +64,7 @@ func (p poetry) mayUseKeyring(ctx context.Context) bool {
 }
 
 func (p poetry) exists(ctx context.Context) (bool, error) {
-	offer, err := p.offer(ctx)
+	offer, err := p.list(ctx, true)
 	return slices.ContainsFunc(offer.Versions, p.isVersion), err
 }
 
@@ -99,18 +100,25 @@ func (p poetry) emptyProject(ctx context.Context, lines string) (string, error) 
 	return temporaryFolder(map[string]string{"pyproject.toml": project, "poetry.toml": string(localSettings)})
 }
 
-// offer prefers the page of the project, because Poetry's search misses some names in some indexes.
-func (p poetry) offer(ctx context.Context) (workspace.Offer, error) {
-	archives, err := p.listSource(ctx)
-	if err != nil {
-		return p.search(ctx)
+func (p poetry) offer(ctx context.Context) (workspace.Offer, error) { return p.list(ctx, false) }
+
+// list prefers the page of the project, because Poetry's search misses some names in some indexes.
+func (p poetry) list(ctx context.Context, withYanked bool) (workspace.Offer, error) {
+	archives, pageErr := p.listSource(ctx)
+	if pageErr != nil {
+		offer, err := p.search(ctx)
+		// An empty search does not outweigh an outage, or a page for signing in that Poetry gets too.
+		hasLogin := p.mayHaveCredentials(credentialSources{variables: `^$`, settings: `http-basic|client-cert`, files: p.settingsFiles()})
+		if offer.IsAbsent() && (errors.Is(pageErr, errOutage) || errors.Is(pageErr, errOtherPage) && !hasLogin) {
+			return offer, fmt.Errorf("%w\nIf it needs a login for reading, set POETRY_HTTP_BASIC_NAME_USERNAME and "+
+				"POETRY_HTTP_BASIC_NAME_PASSWORD, where NAME is the name of the source, in capitals", pageErr)
+		}
+		return offer, err
 	}
 	var versions []string
 	for _, a := range archives {
-		if wheel, err := pypi.ParseWheelName(a.name); err == nil {
-			versions = append(versions, wheel.Version)
-		} else if _, v, err := pypi.SdistVersion(pypi.CanonPackageName(p.Name), a.name); err == nil {
-			versions = append(versions, v)
+		if withYanked || !a.isYanked {
+			versions = append(versions, versionOfArchive(p.Name, a.name))
 		}
 	}
 	return workspace.Offer{Versions: distinct(versions), Latest: highestFinal(version.PEP440{}, versions)}, nil

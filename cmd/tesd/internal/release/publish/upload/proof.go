@@ -27,6 +27,8 @@ type storedArchive struct {
 	name   string // of the file; empty if a version can have only one
 	digest string // in one of the forms of [digestsOf]; it can be empty
 
+	isYanked bool // only known for Python
+
 	// download returns the path of the archive. It can use the empty folder dir.
 	download func(ctx context.Context, dir string) (string, error)
 }

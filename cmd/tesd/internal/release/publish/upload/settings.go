@@ -13,6 +13,8 @@ import (
 	"syscall"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // path returns the path of a name in the checkout. An absolute name stays as it is.
@@ -28,7 +30,8 @@ func (c *Checkout) has(dir, base string) bool {
 	return err == nil
 }
 
-// settings returns the content of a file. It returns nil for a missing or broken one, which the package manager reports.
+// settings returns the content of a file. It returns nil for a missing or broken one.
+// [artifact.checkSettings] reports the latter.
 func (c *Checkout) settings(dir, base string) *manifest.Value {
 	return readSettings(c.path(path.Join(dir, base)), base)
 }
@@ -40,6 +43,25 @@ func (c *Checkout) PackageJSON(dir string) *manifest.Value { return c.settings(d
 func readSettings(name, like string) *manifest.Value {
 	settings, _ := parseSettings(name, like)
 	return settings
+}
+
+// checkSettings returns an error if tesd cannot read a file of the checkout that may state or choose
+// the index of an artifact, or its login.
+func (a *artifact) checkSettings(c *Checkout) error {
+	base := map[string]string{"pnpm": "pnpm-workspace.yaml", "yarn": ".yarnrc.yml", "uv": "uv.toml", "poetry": "poetry.toml"}[a.tool()]
+	for _, dir := range foldersUp(a.Dir) {
+		var err error
+		if base != "" {
+			_, err = parseSettings(c.path(path.Join(dir, base)), base)
+		}
+		if npmrc := c.path(path.Join(dir, ".npmrc")); err == nil && a.Ecosystem == workspace.NPM && !isAbsent(npmrc) {
+			_, err = textfile.Read(npmrc)
+		}
+		if err != nil {
+			return fmt.Errorf("cannot tell to which index %s goes: %w.\nRepair that file", a.Name, err)
+		}
+	}
+	return nil
 }
 
 // isAbsent reports whether there is no such file. As for the package managers, there is none in a folder that the user
