@@ -68,6 +68,10 @@ func TestQuestionsInEveryWayToUpload(t *testing.T) {
 			uiFails: outcome{stops: true, says: "cannot tell what the index lacks"}, coreIsMissing: lacksCore, coreFails: stopsForCore,
 		},
 		{name: "a release that has begun", before: "! FAIL=ui tesd publish --upload", command: "--upload"},
+		{
+			name: "one that has begun without a record", before: "! FAIL=ui tesd publish --offline --upload", command: "--offline --upload",
+			coreIsMissing: lacksCore, coreFails: skipsNeeds,
+		},
 	} {
 		for fault, answer := range answers {
 			wants := map[string]outcome{"ui": way.uiFails, "core": way.coreFails}

@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -42,21 +43,22 @@ const (
 func uploadChecks() []uploadCheck {
 	const (
 		proposed, planned, reserved = upload.Proposed, upload.Planned, upload.Reserved
-		begun, released, snapshot   = upload.Begun, upload.Released, upload.Snapshot
+		built, begun                = upload.Built, upload.Begun
+		released, snapshot          = upload.Released, upload.Snapshot
 	)
 	type phases = []upload.Phase
 	return []uploadCheck{
 		{
 			run: (*uploadChecker).checkDistTags, needs: thePlan,
-			required: phases{proposed, planned, reserved, begun, snapshot}, // a late upload runs no command
+			required: phases{proposed, planned, reserved, built, begun, snapshot}, // a late upload runs no command
 		},
 		{
 			run: (*uploadChecker).checkDestinations, needs: theIndexes,
-			required: phases{proposed, planned, reserved, begun, released, snapshot},
+			required: phases{proposed, planned, reserved, built, begun, released, snapshot},
 		},
 		{
 			run: (*uploadChecker).checkCredentials, needs: theIndexes,
-			required: phases{planned, reserved, begun, released, snapshot},
+			required: phases{planned, reserved, built, begun, released, snapshot},
 		},
 		{
 			// In the other phases, an earlier run may have uploaded the version, and must prove that.
@@ -71,7 +73,7 @@ func uploadChecks() []uploadCheck {
 		},
 		{
 			run: (*uploadChecker).checkNeeds, needs: theArchives,
-			required: phases{planned, reserved, released, snapshot}, ifAnswered: phases{proposed},
+			required: phases{planned, reserved, released, snapshot}, ifAnswered: phases{proposed, built},
 			skipped: "skipping the check that the index has %s, which this release needs",
 		},
 	}
@@ -112,6 +114,8 @@ func (d *decision) uploadState() upload.State {
 	switch {
 	case d.history.HasOldMark, d.earlier != nil && d.earlier.HasTriedUploads():
 		s.Phase = upload.Begun
+	case d.earlier != nil && cmp.Or(d.earlier.Commit, d.earlier.Tree) != "":
+		s.Phase = upload.Built
 	case d.mayHaveUploaded():
 		s.Phase = upload.Reserved
 	}

@@ -47,7 +47,8 @@ type keptOffer struct {
 // without an answer. They need not be part of the batch, but their indexes must be stated. Each index
 // is asked once for each name.
 func (b *Batch) Offers(ctx context.Context, wanted []workspace.Artifact, noAnswer NoAnswer) (map[string]workspace.Offer, error) {
-	if err := b.locateOthers(ctx, wanted); err != nil {
+	// Once a release may have begun, no commit can state an index, so that only leaves no answer.
+	if err := b.locateOthers(ctx, wanted); err != nil && b.Phase != Built {
 		return nil, err
 	}
 	var mu sync.Mutex

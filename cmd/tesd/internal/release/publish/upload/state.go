@@ -1,12 +1,13 @@
 package upload
 
-// A Phase says how far a release had come when this run found it. The first four follow each other.
+// A Phase says how far a release had come when this run found it. The first five follow each other.
 // The later the phase, the less a refusal can save.
 type Phase int
 
 const (
 	Planned  Phase = iota // no run has used the versions
-	Reserved              // an earlier run has used them up, but is not known to have tried an upload
+	Reserved              // an earlier run has used them up, but has not got past its build
+	Built                 // it has, so it may have tried an upload of which nobody has a record
 	Begun                 // an earlier run has started to upload, so the release must be able to end
 	Released              // it has ended without its uploads, and this run makes up for them
 
