@@ -112,8 +112,8 @@ func projectWithFailingNPM(t *testing.T) *project {
 	return p
 }
 
-// TestFailingIndexes checks that tesd sees through each real package manager when an index fails to
-// answer the question for the latest version, and stops.
+// TestFailingIndexes checks that tesd sees through each real package manager when an index fails, and
+// stops at its first question. TestRealPackageManagers in package upload covers the later ones.
 func TestFailingIndexes(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

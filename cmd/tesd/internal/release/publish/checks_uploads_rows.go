@@ -101,11 +101,15 @@ func (c *uploadChecker) checkLatest(ctx context.Context, noAnswer upload.NoAnswe
 // archives.
 func (c *uploadChecker) checkNeeds(ctx context.Context, noAnswer upload.NoAnswer) error {
 	var unanswered []error
+	var flags []string
 	e := plan.Evidence{Packed: make(map[string]workspace.Packed), TrustsKnown: c.state.Phase == upload.Proposed}
 	e.Ask = func(members []workspace.Artifact) map[string]workspace.Offer {
 		offers, err := c.batch.Offers(ctx, members, noAnswer)
-		if err != nil {
-			unanswered = append(unanswered, err)
+		unanswered = append(unanswered, err)
+		for _, a := range members {
+			if _, isAnswered := offers[a.Key()]; err != nil && !isAnswered {
+				flags = append(flags, "--unchecked-dependency", a.Name)
+			}
 		}
 		return offers
 	}
@@ -115,10 +119,10 @@ func (c *uploadChecker) checkNeeds(ctx context.Context, noAnswer upload.NoAnswer
 		}
 	}
 	unmet := c.plan.CheckNeeds(e)
-	if unanswered == nil {
+	if flags == nil {
 		return unmet
 	}
 	return fmt.Errorf("cannot tell whether users can install the members that this release needs: %w\n"+
-		"If you know that they can, pass --unchecked-dependency NAME for each, or list them in TESD_UNCHECKED_DEPENDENCY",
-		errors.Join(unanswered...))
+		"Run the command again once that is resolved. If you know that they can, pass %s, or list them in TESD_UNCHECKED_DEPENDENCY",
+		errors.Join(unanswered...), phrase.ShellCommand(flags...))
 }

@@ -40,8 +40,9 @@ func (b *Batch) Locate(ctx context.Context) error {
 }
 
 // locateOthers is like [Batch.Locate] for those of some artifacts that are outside the batch.
+// They are only looked up, so it refuses only an index that nobody has stated.
 func (b *Batch) locateOthers(ctx context.Context, wanted []workspace.Artifact) error {
-	var refused []*artifact
+	var unstated []*artifact
 	for _, w := range wanted {
 		a := withName(b.others, w)
 		if a == nil {
@@ -52,13 +53,16 @@ func (b *Batch) locateOthers(ctx context.Context, wanted []workspace.Artifact) e
 			continue
 		}
 		b.locate(ctx, a)
-		if a.refusal != nil {
-			refused = append(refused, a)
-		} else if sharedTokens(ctx, append(b.artifacts(), a)) != nil {
-			a.refusal = fmt.Errorf("%w; the index of %s would get the token of another host", ErrNoIndex, a.Name)
+		switch {
+		case errors.Is(a.refusal, errUnstated):
+			unstated = append(unstated, a)
+		case errors.Is(a.refusal, errOtherIndex), errors.Is(a.refusal, errUnconfirmed):
+			a.refusal = fmt.Errorf("%w; %s may not ask the index that is named for %s", ErrNoIndex, a.tool(), a.Name)
+		case a.refusal == nil && sharedTokens(ctx, append(b.artifacts(), a)) != nil:
+			a.refusal = fmt.Errorf("%w; the index of %s could get the token of another host", ErrNoIndex, a.Name)
 		}
 	}
-	return b.destinationError(ctx, refused)
+	return b.destinationError(ctx, unstated)
 }
 
 // relocate locates an artifact again after packing, because the build and the hooks can change any

@@ -27,6 +27,9 @@ const poetryDefaultRepository = "pypi"
 // poetryUnanswered is what Poetry logs about an index that it cannot search, before it reports success without a result.
 const poetryUnanswered = `Authorization error accessing|Unable to retrieve package listing`
 
+// poetryAbsent is what Poetry says after a search without a result. Older versions say nothing.
+const poetryAbsent = "No matching packages"
+
 func poetryTokenVariable(repository string) string {
 	return "POETRY_PYPI_TOKEN_" + inVariable(cmp.Or(repository, poetryDefaultRepository))
 }
@@ -107,11 +110,8 @@ func (p poetry) list(ctx context.Context, withYanked bool) (workspace.Offer, err
 	archives, pageErr := p.listSource(ctx)
 	if pageErr != nil {
 		offer, err := p.search(ctx)
-		// An empty search does not outweigh an outage, or a page for signing in that Poetry gets too.
-		hasLogin := p.mayHaveCredentials(credentialSources{variables: `^$`, settings: `http-basic|client-cert`, files: p.settingsFiles()})
-		if offer.IsAbsent() && (errors.Is(pageErr, errOutage) || errors.Is(pageErr, errOtherPage) && !hasLogin) {
-			return offer, fmt.Errorf("%w\nIf it needs a login for reading, set POETRY_HTTP_BASIC_NAME_USERNAME and "+
-				"POETRY_HTTP_BASIC_NAME_PASSWORD, where NAME is the name of the source, in capitals", pageErr)
+		if offer.IsAbsent() { // an empty search does not outweigh an outage or a page for signing in
+			err = cmp.Or(p.explainPage(pageErr), err)
 		}
 		return offer, err
 	}
@@ -122,6 +122,20 @@ func (p poetry) list(ctx context.Context, withYanked bool) (workspace.Offer, err
 		}
 	}
 	return workspace.Offer{Versions: distinct(versions), Latest: highestFinal(version.PEP440{}, versions)}, nil
+}
+
+// explainPage returns an error if the failure to read a page leaves open whether the project exists.
+func (p poetry) explainPage(err error) error {
+	switch {
+	case errors.Is(err, errOutage):
+		return err
+	case !errors.Is(err, errOtherPage):
+		return nil
+	case p.mayHaveCredentials(credentialSources{variables: `^$`, settings: `http-basic|client-cert`, files: p.settingsFiles()}):
+		return fmt.Errorf("%w; Poetry does not find %s, but may lack the right login", ErrNoIndex, p.Name)
+	}
+	return fmt.Errorf("%w\nTo log in for reading, set POETRY_HTTP_BASIC_NAME_USERNAME and POETRY_HTTP_BASIC_NAME_PASSWORD, "+
+		"where NAME is the name of the source, in capitals", err)
 }
 
 // listSource reads the page of the project in its source. That fails for the default index, and
@@ -157,8 +171,9 @@ func (p poetry) search(ctx context.Context) (workspace.Offer, error) {
 	if err == nil && regexp.MustCompile(poetryUnanswered).MatchString(table) {
 		return workspace.Offer{}, fmt.Errorf("%w; the source of %s wants other credentials for reading, or has no list of its projects", ErrNoIndex, p.Name)
 	}
-	// Any other successful search counts as "absent", because its wording differs between versions of Poetry. If that is wrong,
-	// the index refuses the upload as a duplicate, and no rerun accepts a refusal of something that it cannot find.
+	if err == nil && table != "" && !strings.Contains(table, poetryAbsent) {
+		err = fmt.Errorf("poetry has printed %.200q, which is not a list of versions", p.printable(table))
+	}
 	return workspace.Offer{}, err
 }
 

@@ -12,12 +12,12 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
 	"deps.dev/util/pypi"
 	"golang.org/x/net/html"
+	"golang.org/x/net/html/atom"
 )
 
 // downloadTimeout limits a request of tesd itself to an index.
@@ -51,7 +51,7 @@ func (r pythonReader) list(ctx context.Context, project string) (archives []stor
 		return nil, err
 	}
 	name := regexp.MustCompile(`(?i)\b` + strings.ReplaceAll(regexp.QuoteMeta(project), "-", "[-_.]+") + `\b`)
-	var leadsOn, namesProject bool
+	var isActive, hasLink, namesProject bool
 	for node := range tree.Descendants() {
 		attributes := make(map[string]string)
 		for _, a := range node.Attr {
@@ -62,13 +62,14 @@ func (r pythonReader) list(ctx context.Context, project string) (archives []stor
 			_, a.isYanked = attributes["data-yanked"]
 			archives = append(archives, a)
 		}
-		leadsOn = leadsOn || node.Type == html.ElementNode && slices.Contains([]string{"a", "form", "script"}, node.Data)
+		isActive = isActive || node.DataAtom == atom.Form || node.DataAtom == atom.Script || strings.EqualFold(attributes["http-equiv"], "refresh")
+		hasLink = hasLink || node.DataAtom == atom.A
 		namesProject = namesProject || node.Type == html.TextNode && name.MatchString(node.Data)
 	}
 	switch {
 	case archives != nil:
 		return archives, nil
-	case leadsOn && !namesProject: // an empty project has a blank page, or one with "Links for ui"
+	case isActive, hasLink && !namesProject: // an empty project has a blank page, or one with "Links for ui"
 		return nil, errOtherPage
 	}
 	return nil, errors.New("the page of the project lists no archives")

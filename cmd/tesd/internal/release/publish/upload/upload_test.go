@@ -225,6 +225,21 @@ func TestRealPackageManagers(t *testing.T) {
 			if l := b.LookUp(t.Context())[0]; l.Err == nil {
 				t.Errorf("after status 401, LookUp() = %+v", l)
 			}
+
+			// For a member outside the release, only a missing login is no failure.
+			b.checkout.Artifacts = []workspace.Artifact{artifact}
+			for status, cannotBeAsked := range map[int]bool{http.StatusUnauthorized: true, http.StatusNotImplemented: false, http.StatusOK: false} {
+				f.index.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
+					w.Header().Set("Content-Type", "text/html")
+					w.WriteHeader(status)
+					fmt.Fprint(w, `<a href="/in">Sign in</a>`)
+					return true
+				})
+				b.open(nil)
+				if offer, err := b.offer(artifact); err == nil || errors.Is(err, upload.ErrNoIndex) != cannotBeAsked {
+					t.Errorf("after status %d, got %+v, %v; want an error that is ErrNoIndex: %t", status, offer, err, cannotBeAsked)
+				}
+			}
 		})
 	}
 }
