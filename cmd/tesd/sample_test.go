@@ -23,6 +23,7 @@ func quickSample() []string {
 		"TestUpload/failed_upload_is_continued",
 
 		// Per second of run time, these scripts cover the most statements that the other quick tests miss.
+		"TestPublish/announced_break",
 		"TestPublish/backport_by_pull_request",
 		"TestPublish/changelog_in_manual",
 		"TestPublish/check_release_pull_request",
@@ -33,7 +34,6 @@ func quickSample() []string {
 		"TestPublish/python_tags_shared_with_assets",
 		"TestPublish/snapshot_without_npm",
 		"TestPublish/towncrier_shared_fragments",
-		"TestPublish/unreleased_notes_understate",
 		"TestPublish/write_checks_prepare",
 	}
 }

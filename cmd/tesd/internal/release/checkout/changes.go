@@ -254,7 +254,7 @@ func (c *Checkout) filesForGit(w *workspace.Workspace, folder string) (files []s
 	return files
 }
 
-// checkChangesetFolder returns a warning for each file or block that looks like a changeset, but is not read as one.
+// checkChangesetFolder returns a warning for each file that looks like a changeset, but is not read as one.
 // It also warns of a changeset that counts only in this clone, because git ignores it.
 func (c *Checkout) checkChangesetFolder(w *workspace.Workspace, folder string) (warnings []string) {
 	names, _ := doublestar.Glob(os.DirFS(filepath.Join(c.Root, folder)), "**", doublestar.WithNoFollow())
@@ -272,12 +272,6 @@ func (c *Checkout) checkChangesetFolder(w *workspace.Workspace, folder string) (
 		case !isRead && s.Lines != nil:
 			warnings = append(warnings, fmt.Sprintf("%s looks like a changeset, but its name keeps it from being read. "+
 				"If it should count, give it a name such as %s/my-change.md", s.Path, folder))
-		case isRead && s.SecondBlock != 0:
-			warnings = append(warnings, fmt.Sprintf("%s:%d: a second block of front matter is only read as text. "+
-				"If it should count, move it to a file of its own", s.Path, s.SecondBlock))
-		case isRead && s.StrayLine != 0:
-			warnings = append(warnings, fmt.Sprintf("%s:%d: an entry below the front matter is only read as text. "+
-				"If it should count, move it between the two lines of ---", s.Path, s.StrayLine))
 		}
 	}
 	return warnings

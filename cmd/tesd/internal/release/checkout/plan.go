@@ -16,8 +16,8 @@ func (c *Checkout) MakePlan(ctx context.Context, pr *plan.Project, r plan.Reques
 	if pr.Changesets != nil {
 		p.Warnings = append(p.Warnings, c.checkChangesetFolder(pr.Workspace, pr.Changesets.Dir)...)
 	}
-	warnings, err := c.checkUnreleased(ctx, p)
-	p.Warnings = append(p.Warnings, warnings...)
+	breaks, err := c.findUnreleasedBreaks(ctx, p)
+	p.RefuseBreaks(breaks)
 	return p, err
 }
 

@@ -10,35 +10,32 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 )
 
-// checkUnreleased returns a warning for each changelog whose notes under "Unreleased" will go under a version that is too
-// low for their headings. These notes start no release, so nothing else shows that they were overlooked.
-func (c *Checkout) checkUnreleased(ctx context.Context, p *plan.Plan) (warnings []string, err error) {
-	checked := make(map[string]bool)
+// findUnreleasedBreaks returns the releases that look compatible, but would take over notes under a
+// heading such as "Breaking changes" from the section "Unreleased" of their changelog.
+func (c *Checkout) findUnreleasedBreaks(ctx context.Context, p *plan.Plan) (breaks []plan.Break, err error) {
 	for _, r := range p.Releases {
 		settings := r.Base.Changelog
-		takesNotes := settings.Path != "" && settings.Label == "" && !settings.MarkersOnly && !r.New.IsPrerelease()
-		if !takesNotes || checked[settings.Path] {
+		takesNotes := settings.Path != "" && settings.Label == "" && !settings.MarkersOnly
+		if !takesNotes || !p.MayHideBreak(r) {
 			continue
 		}
-		checked[settings.Path] = true
 		name := changelog.Page(settings.Path, r.NewVersion)
 		text, err := c.peekFile(p.Bases.Workspace, name)
 		if err != nil {
 			return nil, err
 		}
 		log := changelog.ParseFile(name, text)
-		heading := r.Understates(log.UnreleasedHeadings())
+		heading := log.UnreleasedBreak()
 		if heading == "" || log.Has(r.NewVersion) {
 			continue
 		}
 		if isStale, err := c.hasOnlyStaleNotes(ctx, r.Base, log); err != nil {
 			return nil, err
 		} else if !isStale {
-			warnings = append(warnings, fmt.Sprintf(`%s lists %q under "Unreleased", but these notes go under %s. If that version is too low, ask for a higher one`,
-				settings.Path, heading, r))
+			breaks = append(breaks, plan.Break{Release: r, Sign: fmt.Sprintf(`%s lists %q under "Unreleased"`, name, heading)})
 		}
 	}
-	return warnings, nil
+	return breaks, nil
 }
 
 // hasOnlyStaleNotes reports whether all notes under "Unreleased" were there at the last final release, so that they stay.

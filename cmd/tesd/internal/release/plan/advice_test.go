@@ -233,15 +233,9 @@ func TestFollowingAdviceOnChanges(t *testing.T) {
 	two := []string{"a 1.0.0", "b 1.0.0"}
 	after := func(commits ...string) []string { return sinceTags("a@1.0.0 b@1.0.0", commits...) }
 
-	squash := scenario{
-		name: "feature in the body", packages: two, history: after("b/x|fix: x (#4)\n\n* fix: x\n\n* feat: y"),
-		want: "b@1.0.1", warning: `add an empty commit such as "feat(b): ..."`,
-	}
-	followAdvice(t, squash, inGit("|feat(b): y"), "b@1.1.0")
-
 	misspelled := scenario{
 		name: "misspelled breaking change", packages: two, history: after("b/x|fix: x\n\nBREAKING: y"),
-		want: "b@1.0.1", warning: `add an empty commit such as "feat(b)!: ..."`,
+		want: "b@1.0.1", refusal: "git commit --allow-empty -m 'feat(b)!: WHAT BREAKS'",
 	}
 	followAdvice(t, misspelled, inGit("|feat(b)!: y"), "b@2.0.0")
 

@@ -58,8 +58,9 @@ func (r *PastRelease) consumedChangesets() bool {
 }
 
 // checkChangesets returns an error that lists every problem of the changesets with its line, so that one round fixes
-// them all. An unknown package is a problem, because a typo in its name would drop a release.
-func (pr *Project) checkChangesets(sets []*intent.Changeset) error {
+// them all. An unknown package is a problem, because a typo in its name would drop a release. So is an entry below
+// the front matter, except for a rerun, which already has its versions.
+func (pr *Project) checkChangesets(sets []*intent.Changeset, isRerun bool) error {
 	var errs []error
 	for _, s := range sets {
 		errs = append(errs, s.Errors...)
@@ -68,13 +69,19 @@ func (pr *Project) checkChangesets(sets []*intent.Changeset) error {
 				errs = append(errs, fmt.Errorf("%s:%d: %s", s.Path, line.Number, pr.unknownPackage(line.Package)))
 			}
 		}
+		for _, line := range s.Strays {
+			if !isRerun && pr.byName(line.Package) != nil { // "display: none" is prose
+				errs = append(errs, fmt.Errorf("%s:%d: this entry for %s is below the front matter. "+
+					"Move it between the first two lines of ---, or put it into a block of code", s.Path, line.Number, line.Package))
+			}
+		}
 	}
 	return errors.Join(errs...)
 }
 
 // readChangesets collects the intents of the changesets.
 func (p *planner) readChangesets() error {
-	if err := p.checkChangesets(p.changes.Changesets); err != nil {
+	if err := p.checkChangesets(p.changes.Changesets, p.Pinned != nil); err != nil {
 		return err
 	}
 	for _, parsed := range p.changes.Changesets {

@@ -38,6 +38,7 @@ func (ch *checker) check() error {
 	}
 	ch.checkNeeds()
 	ch.checkPeers()
+	ch.checkBreaks()
 	ch.checkCompanions()
 	ch.checkFirstVersions()
 	ch.checkDates()

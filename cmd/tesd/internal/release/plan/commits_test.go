@@ -74,7 +74,7 @@ func TestSquashes(t *testing.T) {
 		{name: "the body lists the commits", history: topic(first), want: "v1.1.0", notes: "x (3333333); y (3333333)"},
 		{
 			name: "a conventional title decides", history: topic("squash topic|fix: all\n\n* feat: x\n\n* fix: y"),
-			want: "v1.0.1", warning: `counts by its title, but its body has "feat: x"`,
+			want: "v1.0.1",
 		},
 		{name: "squashed again", history: topic(first, "tag v1.1.0", second), want: "v1.1.1", notes: "z (4444444)"},
 		{

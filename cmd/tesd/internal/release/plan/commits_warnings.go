@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
@@ -37,7 +36,6 @@ func (ch *checker) warnOfCommits() {
 		return
 	}
 	unclear := 0
-	corrected := make(map[*Base]intent.Level) // by later empty commits, such as "feat(ui)!: ..."
 	for _, c := range w.commits {
 		if c.lacksPackage && c.hasChanges() && c.imported == nil {
 			ch.warnOfNoPackage(c)
@@ -49,22 +47,11 @@ func (ch *checker) warnOfCommits() {
 		if !c.isMerge() && !c.Intent.Understood && w.describingMerge(c.Commit) == nil {
 			unclear++
 		}
-		if c.isEmpty {
-			for _, b := range bases {
-				corrected[b] = max(corrected[b], c.Intent.Changes[0].Level)
-			}
-		}
 		if ch.Ancestry.Shallow && w.reappliesMissing(c.Commit) {
 			ch.refuse("commit %.7s brings back a commit that this shallow clone lacks, so the plan may miss a breaking change. "+
 				`Run "git fetch --unshallow --tags"`, c.ID)
 		}
-		ch.warnOfCanceledBreak(c, bases, corrected)
-		if line := c.Intent.Uncounted; line != nil {
-			isCorrected := func(b *Base) bool { return corrected[b] >= line.Level }
-			if bases = slices.DeleteFunc(bases, isCorrected); len(bases) > 0 {
-				ch.warnOfUncounted(c.Commit, bases)
-			}
-		}
+		ch.warnOfCanceledBreak(c, bases)
 	}
 	const advice = `no conventional title, and will not start a release; "tesd plan --explain" lists all commits. ` +
 		`If that is normal here, set commits.types to {"*": none} in ` + config.FileName
@@ -106,37 +93,15 @@ func (w *Work) describingMerge(c *Commit) *Commit {
 	return merge
 }
 
-// warnOfUncounted reports a line of a commit that asks for more than the commit gives its packages, such as "feat: x"
-// in the body of a squash "fix: y". It is silent if all of the packages get that level anyway, unless the line is a
-// breaking change, which the notes should announce.
-func (ch *checker) warnOfUncounted(c *Commit, bases []*Base) {
-	uncounted := c.Intent.Uncounted
-	getsLess := func(b *Base) bool { return ch.moves[b] == nil || ch.moves[b].level < uncounted.Level }
-	example := bases[0]
-	if i := slices.IndexFunc(bases, getsLess); i >= 0 {
-		example = bases[i]
-	} else if uncounted.Level != intent.Major {
-		return
-	}
-	titles := map[intent.Level]string{intent.Patch: "fix(%s)", intent.Minor: "feat(%s)", intent.Major: "feat(%s)!"}
-	advice := fmt.Sprintf(`add an empty commit such as "`+titles[uncounted.Level]+`: ..."`, example)
-	if uncounted.Squashed {
-		ch.Warnings.add("commit %.7s counts by its title, but its body has %.80q. If that should count, %s",
-			c.ID, uncounted.Line, advice)
-	} else {
-		ch.Warnings.add("commit %.7s looks like a breaking change, but %.80q does not mark one. If it is one, %s",
-			c.ID, uncounted.Line, advice)
-	}
-}
-
 // warnOfCanceledBreak reports a squash that lists a breaking change and its revert. Their separate
 // diffs are lost, so nothing shows whether the revert was complete.
-func (ch *checker) warnOfCanceledBreak(c *workCommit, bases []*Base, corrected map[*Base]intent.Level) {
+func (ch *checker) warnOfCanceledBreak(c *workCommit, bases []*Base) {
 	if c.Intent.CanceledBreak == "" || c.isEmpty {
 		return
 	}
 	getsLess := func(b *Base) bool {
-		return corrected[b] < intent.Major && (ch.moves[b] == nil || ch.moves[b].level < intent.Major)
+		m := ch.moves[b]
+		return m == nil || m.level < intent.Major && !m.isBreaking
 	}
 	if i := slices.IndexFunc(bases, getsLess); i >= 0 {
 		ch.Warnings.add("commit %.7s squashes the breaking change %.80q with its revert, so neither counts. "+

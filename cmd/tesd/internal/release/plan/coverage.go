@@ -86,7 +86,7 @@ type Coverage struct {
 
 // Check finds the packages that the pull request changes without saying how. An invalid changeset is an error.
 func (r *PullRequest) Check() (*Coverage, error) {
-	if err := r.project.checkChangesets(r.Changesets); err != nil {
+	if err := r.project.checkChangesets(r.Changesets, false); err != nil {
 		return nil, err
 	}
 	described := r.described()

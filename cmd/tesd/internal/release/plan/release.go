@@ -44,6 +44,7 @@ type Release struct {
 	level     intent.Level     // of its biggest change
 	isLate    bool             // its merged release pull request lacks some of the notes
 	isStated  bool             // an argument, a footer or the files have stated the version
+	hasBreak  bool             // a commit marks a breaking change
 
 	// isBelowMark is set for a hotfix below a version that only the mark of another branch shows.
 	// The default branch ignores such marks, because a backport there would be refused.
@@ -75,20 +76,6 @@ func (r *Release) ShownOld() string {
 	return r.OldVersion
 }
 
-// Understates returns the heading of a changelog that promises more than the new version gives, or "". The caller
-// passes the headings that announce breaking changes and features, or "" for none. After 1.2.0, breaking changes need
-// 2.0.0 and features need 1.3.0. Below 1.0, a patch may have features.
-func (r *Release) Understates(breaking, features string) string {
-	last := r.Base.LastFinal()
-	switch {
-	case last.IsZero(), !r.New.HasLines(), !sameLine(last, r.New): // nothing to compare, or a new line allows anything
-		return ""
-	case breaking == "" && last.Part(0) > 0 && last.Part(1) == r.New.Part(1): // only a patch
-		return features
-	}
-	return breaking
-}
-
 // AsOf returns a copy of the release with the Current and Backport that some facts give. Both depend on the releases of
 // all branches, so they can change between the plan and the upload.
 func (r Release) AsOf(facts *Facts) *Release {
@@ -109,7 +96,7 @@ func (p *planner) newRelease(b *Base) *Release {
 	m := p.moves[b]
 	r := &Release{
 		EntityID: b.ID, Dir: b.Dir, Private: !b.IsDistributed(), Notes: []string{},
-		Base: b, Old: b.current(), New: m.version, level: m.level, isLate: m.isLate,
+		Base: b, Old: b.current(), New: m.version, level: m.level, isLate: m.isLate, hasBreak: m.isBreaking,
 		isStated: slices.ContainsFunc(p.members(b.VersionGroup), p.hasStatedVersion),
 	}
 	if b.Replaced() != "" {

@@ -18,6 +18,8 @@ type move struct {
 	cause  *Base           // the package that brought it along, or nil
 	why    string          // for people
 
+	isBreaking bool // a commit marks a breaking change, whichever level the settings give that
+
 	// What the solver gives it:
 	version version.Version
 	skipped withdrawal // the withdrawn version whose line is left out
@@ -64,6 +66,7 @@ func combineIntents(b *Base, intents []intent.Intent) (*move, error) {
 	m := &move{}
 	for _, i := range intents {
 		m.level = max(m.level, i.Level)
+		m.isBreaking = m.isBreaking || i.Breaking
 		if i.Exact == "" {
 			continue
 		}

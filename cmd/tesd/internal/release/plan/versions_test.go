@@ -24,7 +24,7 @@ func TestScopes(t *testing.T) {
 		},
 		{
 			name: "breaking, but not marked", history: sinceTags("v1.0.0", "a/x|fix: x\n\nBreaking: y"), want: "v1.0.1",
-			warning: "add an empty commit",
+			refusal: "a@1.0.1 looks compatible",
 		},
 		{name: "corrected by an empty commit", history: sinceTags("v1.0.0", "a/x|fix: x\n\nBreaking: y", "|feat(a)!: y"), want: "v2.0.0"},
 		{name: "released commit", history: []string{"a/x|feat: x", "tag v1.0.0"}, want: noRelease},

@@ -223,13 +223,13 @@ func (l Log) unreleasedPart() (start, end int) {
 }
 
 var (
-	breakingTitle = lazyregexp.New(`(?i)^\W*(breaking|major|removed|removals|(backwards?.)?incompatible)\b`)
-	featureTitle  = lazyregexp.New(`(?i)^\W*(added|additions|(new )?features?|minor changes|deprecated|deprecations)\b`)
+	breakingTitle = lazyregexp.New(`(?i)^\W*(breaking|(backwards?.)?incompatible)\b`)
+	denial        = lazyregexp.New(`(?i)^\W*(none|nothing|n/a|no( breaking changes)?)\W*$`)
 )
 
-// UnreleasedHeadings returns the first heading below "Unreleased" that announces breaking changes, and the first that
-// announces features. Either can be empty. A heading without notes does not count.
-func (l Log) UnreleasedHeadings() (breaking, features string) {
+// UnreleasedBreak returns a heading below "Unreleased" that announces breaking changes, or "". A
+// heading without notes does not count, nor one with a note such as "None".
+func (l Log) UnreleasedBreak() string {
 	start, end := l.unreleasedPart()
 	var inner []heading
 	for h := range l.headings() {
@@ -241,15 +241,15 @@ func (l Log) UnreleasedHeadings() (breaking, features string) {
 		}
 	}
 	for _, h := range slices.Backward(inner) {
-		hasNotes := len(noteLines(l.text[h.end:end])) > 0
-		end = h.start
-		if hasNotes && breakingTitle.MatchString(h.words()) {
-			breaking = h.title
-		} else if hasNotes && featureTitle.MatchString(h.words()) {
-			features = h.title
+		notes := slices.DeleteFunc(noteLines(l.text[h.end:end]), denial.MatchString)
+		if len(notes) > 0 && breakingTitle.MatchString(h.words()) {
+			return h.title
+		}
+		if len(notes) == 0 || h.level == inner[0].level { // otherwise its notes are those of the heading above too
+			end = h.start
 		}
 	}
-	return breaking, features
+	return ""
 }
 
 // Announced returns the versions above last that already have notes under an undated heading, such

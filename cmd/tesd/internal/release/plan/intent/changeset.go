@@ -1,7 +1,6 @@
 package intent
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -82,11 +81,8 @@ type Changeset struct {
 	Lines   []ChangesetLine
 	Errors  []error // each names its line; the valid lines are still in Lines
 
-	// SecondBlock is the number of a line in a second block of front matter, which is read as text, or 0.
-	SecondBlock int
-
-	// StrayLine is the number of the first line of the summary that has the form of front matter, or 0.
-	StrayLine int
+	// Strays are the lines of the summary that have the form of front matter, without their levels.
+	Strays []ChangesetLine
 }
 
 // A ChangesetLine gives a level to one package.
@@ -154,21 +150,15 @@ func ParseChangeset(name string, content []byte) *Changeset {
 	s.Summary = redact.URLs(strings.TrimSpace(changelog.Printable(strings.Join(lines[end+1:], "\n"))))
 	s.readFrontMatter(strings.Join(lines[start:end], "\n"), start)
 	for i, l := range splitBody(strings.Join(lines[end:], "\n")) {
-		if l.place != inProse || !levelLine.MatchString(l.text) {
-			continue
-		}
-		if !proseLabel.MatchString(l.text) { // such as "Impact: none"
-			s.StrayLine = cmp.Or(s.StrayLine, end+i+1)
-		}
-		if below := lines[end+i+1:]; slices.ContainsFunc(below, isFence) {
-			s.SecondBlock = cmp.Or(s.SecondBlock, end+i+1)
+		if found := levelLine.FindStringSubmatch(l.text); found != nil && l.place == inProse {
+			s.Strays = append(s.Strays, ChangesetLine{Package: strings.Trim(found[1], `"'`), Number: end + i + 1})
 		}
 	}
 	return s
 }
 
 // levelLine matches a line of front matter.
-var levelLine = lazyregexp.New(`^\s*\S+: +["']?(?:major|minor|patch|none)["']?\s*(?:#.*)?$`)
+var levelLine = lazyregexp.New(`^\s*(\S+): +["']?(?:major|minor|patch|none)["']?\s*(?:#.*)?$`)
 
 // readFrontMatter adds YAML lines such as `"@acme/ui": minor` to s.Lines. offset is the number of
 // lines that precede text in the file.

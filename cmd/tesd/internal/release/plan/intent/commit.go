@@ -26,8 +26,9 @@ type Commit struct {
 	// Understood is set if the message has a conventional title with a known type, or if a setting covers it.
 	Understood bool
 
-	// Uncounted is a line that asks for more than Changes do, or nil.
-	Uncounted *Uncounted
+	// UncountedBreak is a line that announces a breaking change in a form that does not count, such
+	// as "* feat!: drop tabs" below the title "fix: a leak". It is empty if the commit is breaking.
+	UncountedBreak string
 
 	// CanceledBreak is a breaking title that a squash lists together with its revert. It is empty if
 	// the commit is breaking anyway.
@@ -63,13 +64,6 @@ type Change struct {
 
 	wrapped     string // continues Description
 	explanation string // of a breaking change, in Markdown
-}
-
-// An Uncounted is a line of a message that does not count, although its author may have expected it to.
-type Uncounted struct {
-	Line     string
-	Level    Level
-	Squashed bool // it is a title in the body; otherwise it is a malformed mark of a breaking change
 }
 
 // StartsRelease reports whether a change is a reason to release.
@@ -185,14 +179,23 @@ func (r *CommitRules) Parse(text string, parents int) *Commit {
 	} else {
 		c.Changes, c.Understood = r.squashedChanges(m), true
 	}
-	c.Uncounted = r.uncounted(m, c.Changes, parents)
-	isBreaking := slices.ContainsFunc(c.Changes, func(change Change) bool { return change.Breaking })
-	for _, t := range m.canceled {
-		if t.breaking && !isBreaking && parents == 1 { // the commits of a merge count by themselves
-			c.CanceledBreak = t.line
-		}
+	if slices.ContainsFunc(c.Changes, func(change Change) bool { return change.Breaking }) {
+		return c
+	}
+	c.UncountedBreak = m.suspect
+	if parents == 1 { // the commits of a merge count by themselves
+		c.UncountedBreak = cmp.Or(c.UncountedBreak, firstBreaking(m.squashed))
+		c.CanceledBreak = firstBreaking(m.canceled)
 	}
 	return c
+}
+
+// firstBreaking returns the first of the titles that marks a breaking change, or "".
+func firstBreaking(titles []*title) string {
+	if i := slices.IndexFunc(titles, func(t *title) bool { return t.breaking }); i >= 0 {
+		return titles[i].line
+	}
+	return ""
 }
 
 // knows reports whether a type is a usual one, or one that the settings name.
@@ -259,28 +262,4 @@ func (r *CommitRules) squashedChanges(m *message) (changes []Change) {
 		}
 	}
 	return changes
-}
-
-// uncounted returns a line that asks for a higher level than the commit gets, or nil. Examples are
-// "* feat: add tabs" below the title "fix: a leak", and the misspelled footer
-// "Breaking change: ...".
-func (r *CommitRules) uncounted(m *message, changes []Change, parents int) (most *Uncounted) {
-	level := None
-	for _, c := range changes {
-		if c.Breaking {
-			return nil
-		}
-		level = max(level, c.Level)
-	}
-	if parents == 1 { // the titles in a merge commit are those of commits that count by themselves
-		for _, t := range m.squashed {
-			if asked := r.change(t, 1).Level; asked > level {
-				level, most = asked, &Uncounted{t.line, asked, true}
-			}
-		}
-	}
-	if m.suspect != "" && level < Major {
-		return &Uncounted{m.suspect, Major, false}
-	}
-	return most
 }

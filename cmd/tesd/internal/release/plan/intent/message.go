@@ -15,7 +15,7 @@ type message struct {
 	squashed []*title // the conventional titles in the body
 	sources  []string // of those, including reverted ones
 	canceled []*title // the titles in the body that a later one reverts
-	suspect  string   // the first line that resembles the mark of a breaking change, but is none
+	suspect  string   // the first line that announces a breaking change, but does not mark one
 
 	reverts, copies []string // ids of commits
 	listed          bool     // the body has a list of squashed commits
@@ -73,10 +73,18 @@ var (
 	// trailer matches the lines that end the text of a breaking change. "Before:" and "Migration: ..." belong to that text.
 	trailer = lazyregexp.New(`(?i)^(?:[a-z-]+-(?:by|to|id|on|url|origin-revid):\s|tesd-\w+: |(?:refs?|references|close[sd]?|fix(?:e[sd])?|resolve[sd]?|issues?|ticket|jira|cc|pr|bug):\s+\S+(?:,? \S*\d\S*)*\s*$|[\w-]+:? #\d+(?:(?:[\s,]|and|\w+ )*#\d+)*[.\s]*$|-{5,}\s*$)`)
 
-	// These match attempts to mark a breaking change.
-	suspectTitle = lazyregexp.New(`^\w+(?:!\(|(?:\(.*?\))? *! *:|(?:\(.*?\))?:!)|(?:^|[^-\w])BREAKING\b|(?i:^\W*breaking\b)`)
-	suspectLine  = lazyregexp.New(`^[\s*_#\x60-]*(?:(?i:\[x\]) +(?i:breaking)|BREAKING\b|(?i:breaking(?:[ _-]changes?)?[\s*_]*(?::|$)))`)
-	noBreaking   = lazyregexp.New(`(?i)^\W*(?:breaking(?:[ _-]changes?)?\W*)?(?:none|no|n/a)\b`)
+	// misplacedMark matches the start of titles such as "feat!(ui): a" and "feat(ui):! a".
+	misplacedMark = lazyregexp.New(`^(\w+)(?:!(\(.*?\))!?:|(\(.*?\))?(?: *! *:|:! ))\s*`)
+
+	// suspectLine matches a line that starts with BREAKING, and the label "Breaking change:", also
+	// as a heading or a ticked box. A sentence that wraps before "breaking change" has no capital.
+	suspectLine = lazyregexp.New(`^[\s*_#\x60-]*(?:(?i:\[x\] +breaking)|BREAKING\b|` +
+		`(?i:breaking(?:[ _-]changes?)?)[\s*_]*:|B(?i:reaking(?:[ _-]changes?)?)[\s*_]*$)`)
+
+	// noBreaking matches what people fill into a template if nothing breaks, also after its label.
+	noBreaking = lazyregexp.New(`(?i)^\W*(?:breaking(?:[ _-]changes?)?\W*)?(?:x\] +)?` +
+		`(?:(?:none|nothing|n/?a|not applicable)\b|no(?:[,.]|\W*$| changes?\b)|(?:there (?:are|is) )?no (?:\w+ )?breaking)`)
+	untickedBox = lazyregexp.New(`^\W*\[ \]`)
 )
 
 // parseMessage splits a commit message into its title, its footers and any squashed titles:
@@ -93,8 +101,8 @@ func (r *CommitRules) parseMessage(text string, isMerge bool) *message {
 			m.pull = cmp.Or(found[1:]...)
 		}
 	}
-	if mayBeSuspect(first) && (suspectTitle.MatchString(first) || suspectTitle.MatchString(titlePrefix.ReplaceAllString(first, ""))) {
-		m.suspect = m.title.line
+	if mayBeSuspect(first) {
+		m.noteSuspect(titlePrefix.ReplaceAllString(first, ""), nil)
 	}
 	if isMerge {
 		m.pullTitle, _, _ = strings.Cut(strings.TrimSpace(body), "\n")
@@ -147,7 +155,7 @@ func (r *CommitRules) parseTitle(text string) *title {
 	if parts := revertTitle.FindStringSubmatch(rest); parts != nil {
 		return r.parseRevert(t, parts[1] == "Reapply", parts[2])
 	}
-	parts := conventionalTitle.FindStringSubmatch(rest)
+	parts := conventionalTitle.FindStringSubmatch(r.withMarkInPlace(rest))
 	if parts == nil && r.prefix != nil { // the pattern may have matched the type itself
 		parts = conventionalTitle.FindStringSubmatch(text)
 	}
@@ -159,6 +167,19 @@ func (r *CommitRules) parseTitle(text string) *title {
 		t.reverts = strings.Trim(TitleKey(t.description), `"`)
 	}
 	return t
+}
+
+// withMarkInPlace turns a title such as "feat!(ui): a" into "feat(ui)!: a". The type must be known,
+// because "vec!(): accept a comma" is about a macro.
+func (r *CommitRules) withMarkInPlace(text string) string {
+	if !strings.Contains(text, "!") { // spares most titles the regular expression
+		return text
+	}
+	found := misplacedMark.FindStringSubmatch(text)
+	if found == nil || !r.knows(strings.ToLower(found[1])) {
+		return text
+	}
+	return found[1] + found[2] + found[3] + "!: " + text[len(found[0]):]
 }
 
 // parseRevert fills in t for a title such as `Revert "feat: add tabs"`. The revert of that revert,
@@ -202,7 +223,10 @@ func (b *bodyParser) parse(body string) {
 		case mayBeSpecial && b.readFooter(l.text):
 		case b.inMigration:
 			b.current.migration = append(b.current.migration, l)
-		case l.place == inProse, l.place == inUnclosed:
+		case (l.place == inProse || l.place == inUnclosed) && mayBeSuspect(l.text):
+			if t := b.rules.parseTitle(strings.TrimSpace(l.text)); t.breaking && b.rules.knows(t.kind) {
+				b.suspect = cmp.Or(b.suspect, t.line)
+			}
 			b.noteSuspect(l.text, lines[i+1:])
 		}
 		if l.place == inProse {
@@ -317,22 +341,25 @@ func (b *bodyParser) addReverts(text string) {
 	}
 }
 
-// noteSuspect records the first line that seems meant to mark a breaking change but does not, such
-// as "## Breaking changes". It ignores the line if "None" or the like follows, as in a pull request
-// template.
-func (b *bodyParser) noteSuspect(text string, below []line) {
-	if b.suspect != "" || !mayBeSuspect(text) {
+// noteSuspect records the first line that announces a breaking change but does not mark one, such
+// as "## Breaking changes". It ignores what a pull request template leaves behind: a line that
+// "None" or the like follows, and a heading without text.
+func (m *message) noteSuspect(text string, below []line) {
+	if m.suspect != "" || !suspectLine.MatchString(text) || noBreaking.MatchString(text) {
 		return
 	}
-	if t := b.rules.parseTitle(strings.TrimSpace(text)); t.breaking && b.rules.knows(t.kind) {
-		b.suspect = t.line
-		return
+	isText := func(l line) bool {
+		return l.place != inComment && strings.TrimSpace(l.text) != "" && !untickedBox.MatchString(l.text)
 	}
-	if !suspectLine.MatchString(text) || noBreaking.MatchString(text) {
-		return
+	next := ""
+	if i := slices.IndexFunc(below, isText); i >= 0 && !trailer.MatchString(below[i].text) {
+		next = below[i].text
 	}
-	i := slices.IndexFunc(below, func(l line) bool { return l.place != inComment && strings.TrimSpace(l.text) != "" })
-	if i < 0 || !noBreaking.MatchString(below[i].text) {
-		b.suspect = strings.TrimSpace(text)
+	isHeading := func(text string) bool {
+		return strings.HasPrefix(text, "#") || strings.HasPrefix(text, "**") && strings.HasSuffix(strings.TrimRight(text, ": "), "**")
+	}
+	isEmptySection := isHeading(text) && (next == "" || isHeading(next))
+	if !isEmptySection && !noBreaking.MatchString(next) {
+		m.suspect = strings.TrimSpace(text)
 	}
 }

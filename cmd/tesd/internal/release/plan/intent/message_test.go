@@ -8,11 +8,11 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 )
 
-// TestWhatAMessageAsksFor checks the level and the description of each change in a commit message, and which lines look
-// like a change but do not count.
+// TestWhatAMessageAsksFor checks the level and the description of each change in a commit message, and which lines
+// announce a break but do not count.
 //
-// For example, "patch a ? feat: b" expects one patch with the description "a", and the line "feat: b" to be reported as not
-// counted.
+// For example, "patch a ? feat!: b" expects one patch with the description "a", and the line
+// "feat!: b" to be reported as not counted.
 func TestWhatAMessageAsksFor(t *testing.T) {
 	for message, want := range map[string]string{ // the changes, and after ? the line that does not count
 		"Merged PR 12: feat(ui): a":        "minor a",
@@ -31,22 +31,38 @@ func TestWhatAMessageAsksFor(t *testing.T) {
 		"Squashed commit of the following:\n\ncommit " + strings.Repeat("a", 40) + "\nAuthor: A\n\n    feat: a": "minor a",
 
 		// With a conventional title, only a proper BREAKING CHANGE footer raises the level.
-		"fix: a\n\n* feat: b":                          "patch a ? feat: b",
-		"feat: a\n\n* fix: b":                          "minor a",
-		"fix: a\n\n* feat: b\n\nBREAKING CHANGE: c":    "major a",
-		"fix: a\n\n```\nBREAKING CHANGE: b\n```":       "patch a",
-		"fix: a\n\n> BREAKING CHANGE: b":               "patch a",
-		"fix: a\n\n<!--\nBREAKING CHANGE: b\n-->":      "patch a",
-		"fix: a\n\n<details>\n\nfeat!: b\n</details>":  "patch a",
-		"fix: a\n\nSee <details>.\nBREAKING CHANGE: b": "major a",
-		"fix: a\n\n```\nBREAKING CHANGE: b":            "patch a ? BREAKING CHANGE: b",
-		"fix: a\n\nBREAKING CHANGE\nb":                 "patch a ? BREAKING CHANGE",
-		"fix: a\n\nbreaking change: b":                 "patch a ? breaking change: b",
-		"fix: a\n\n## Breaking changes\n\nNone.":       "patch a",
-		"fix: a\n\n- [ ] Breaking change":              "patch a",
-		"feat!(ui): a":                                 "none feat!(ui): a ? feat!(ui): a",
-		"BREAKING CHANGE: a":                           "none BREAKING CHANGE: a ? BREAKING CHANGE: a",
-		"fix: a non-breaking space":                    "patch a non-breaking space",
+		"fix: a\n\n* feat: b":                                           "patch a",
+		"fix: a\n\n* feat!: b":                                          "patch a ? feat!: b",
+		"fix: a\n\nIt is no\nbreaking change":                           "patch a",
+		"fix: a\n\n## Breaking changes\n\n## Tests\nb":                  "patch a",
+		"fix: a\n\n## Breaking changes\n\nb":                            "patch a ? ## Breaking changes",
+		"fix: stop BREAKING words":                                      "patch stop BREAKING words",
+		"Breaking up the parser":                                        "none Breaking up the parser",
+		"feat: a\n\n* fix: b":                                           "minor a",
+		"fix: a\n\n* feat: b\n\nBREAKING CHANGE: c":                     "major a",
+		"fix: a\n\n```\nBREAKING CHANGE: b\n```":                        "patch a",
+		"fix: a\n\n> BREAKING CHANGE: b":                                "patch a",
+		"fix: a\n\n<!--\nBREAKING CHANGE: b\n-->":                       "patch a",
+		"fix: a\n\n<details>\n\nfeat!: b\n</details>":                   "patch a",
+		"fix: a\n\nSee <details>.\nBREAKING CHANGE: b":                  "major a",
+		"fix: a\n\n```\nBREAKING CHANGE: b":                             "patch a ? BREAKING CHANGE: b",
+		"fix: a\n\nBREAKING CHANGE\nb":                                  "patch a ? BREAKING CHANGE",
+		"fix: a\n\nbreaking change: b":                                  "patch a ? breaking change: b",
+		"fix: a\n\n## Breaking changes\n\nNone.":                        "patch a",
+		"fix: a\n\nBreaking change: no more PNG":                        "patch a ? Breaking change: no more PNG",
+		"fix: a\n\nBreaking changes: No.":                               "patch a",
+		"fix: a\n\n## Breaking changes\n- [ ] Yes\n- [x] No":            "patch a",
+		"fix: a\n\n## Breaking changes\n- [x] Yes\n- [ ] No":            "patch a ? ## Breaking changes",
+		"fix: a\n\n## Breaking changes\nThere are no breaking changes.": "patch a",
+		"fix: a\n\n**Breaking changes:**\n\nCo-authored-by: A <a@b.c>":  "patch a",
+		"fix: a\n\nBreaking change: no longer changes b":                "patch a ? Breaking change: no longer changes b",
+		"fix: a\n\n- [ ] Breaking change":                               "patch a",
+		"feat!(ui): a":                                                  "major a",
+		"feat(ui):! a":                                                  "major a",
+		"fix: !important is lost":                                       "patch !important is lost",
+		"vec!(): a":                                                     "none vec!(): a",
+		"BREAKING CHANGE: a":                                            "none BREAKING CHANGE: a ? BREAKING CHANGE: a",
+		"fix: a non-breaking space":                                     "patch a non-breaking space",
 
 		// A footer that only says "None" marks nothing.
 		"fix: a\n\nBREAKING CHANGE: None":                       "patch a",
@@ -64,8 +80,8 @@ func TestWhatAMessageAsksFor(t *testing.T) {
 			changes = append(changes, fmt.Sprint(change.Level, " ", change.Description))
 		}
 		got := strings.Join(changes, ", ")
-		if c.Uncounted != nil {
-			got += " ? " + c.Uncounted.Line
+		if c.UncountedBreak != "" {
+			got += " ? " + c.UncountedBreak
 		}
 		if got != want {
 			t.Errorf("%q: got %q, want %q", message, got, want)
