@@ -93,10 +93,9 @@ func (p editor) versionEdits(ctx context.Context, actions *plan.Actions) ([]work
 	}
 	options := workspace.EditOptions{
 		Raise: true, KeepBounds: settings.Ranges == config.Keep, Copies: copies, OnlyCheck: p.onlyCheck,
-		Releases: make(map[string][]string), Predecessors: make(map[string]string),
+		Predecessors: make(map[string]string),
 	}
 	for _, b := range p.Bases.List {
-		options.Releases[b.ID] = b.ReleasedVersions()
 		if !b.Predecessor.IsZero() {
 			options.Predecessors[b.ID] = b.Predecessor.String()
 		}

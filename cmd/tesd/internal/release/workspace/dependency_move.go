@@ -38,6 +38,9 @@ func (d *Dependency) RangeAfter(s Standing, next string, o RangeOptions) string 
 	case d.movableAt(s) && (next != "" || v != s.Version): // the files may lag behind a release
 		text, _ = d.moved(s, v, raise && next != "")
 	}
+	if raise && !o.KeepFiles && text == d.Range {
+		text = d.raisedBound(s, cmp.Or(next, s.Released))
+	}
 	return text
 }
 

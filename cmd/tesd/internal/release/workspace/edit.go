@@ -39,7 +39,8 @@ func (w *Workspace) Spelling(name string) string {
 type EditOptions struct {
 	// Raise also moves a range that accepts the new version, if the version of its own package changes too: that
 	// release may rely on the new version. Peer dependencies and lists of alternatives stay, and so do the
-	// placeholders in Go modules that are not released.
+	// placeholders in Go modules that are not released. The bounds on earlier releases of siblings
+	// rise too; see [editor.raiseLowBounds].
 	Raise bool
 
 	// KeepBounds restricts Raise to the ranges that are among Copies. A Go module that is not released then keeps its
@@ -48,10 +49,6 @@ type EditOptions struct {
 
 	// Copies are more places that repeat a version. Raise also applies to a range that contains one.
 	Copies []Copy
-
-	// Releases has the versions that each package has released, by ID. With Raise, there is a warning about the ranges
-	// that accept an older one.
-	Releases map[string][]string
 
 	// Predecessors has the last release that a Go module had under the path of a lower major version, by ID.
 	Predecessors map[string]string
@@ -113,7 +110,7 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 	}
 	cyclic := e.cyclicDevRanges()
 	if opts.Raise {
-		e.fillGoPlaceholders()
+		e.fillGoRequirements()
 	}
 	for _, m := range w.members {
 		for _, d := range m.requires {
@@ -134,8 +131,8 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 		}
 	}
 	e.warnOfCycles(cyclic)
-	if opts.Raise && !opts.KeepBounds && !opts.OnlyCheck {
-		e.warnOfLowBounds()
+	if !opts.OnlyCheck {
+		e.raiseLowBounds()
 	}
 	e.moveCopies(opts.Copies)
 	if !opts.OnlyCheck { // a problem with a lock file is only a note

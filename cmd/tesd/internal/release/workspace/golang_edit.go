@@ -9,10 +9,11 @@ import (
 
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version/ranges"
+	"golang.org/x/mod/semver"
 )
 
 // updateLock updates vendor folders. It notes the requirements that stay because go.sum would need the checksum of an
-// unpublished version. The plan has already warned of the direct requirements of a module that is released.
+// unpublished version. The direct requirements of a module that is released have a check of their own.
 func (golang) updateLock(e *editor, _ string, members []*member) {
 	for _, m := range members {
 		e.updateGoVendor(m)
@@ -69,9 +70,10 @@ func (e *editor) updateGoVendor(m *member) {
 	}
 }
 
-// fillGoPlaceholders gives real versions to the placeholders in the public modules that are released, because their
-// users ignore replace directives. The go command then wants these versions in the local users of those modules too.
-func (e *editor) fillGoPlaceholders() {
+// fillGoRequirements replaces the placeholders and the low bounds in the public modules that are
+// released, because their users ignore replace directives. The go command then wants these versions
+// in the local users of those modules too.
+func (e *editor) fillGoRequirements() {
 	type requirement struct{ from, to *member }
 	filled := make(map[requirement]bool)
 	for again := true; again; {
@@ -80,11 +82,13 @@ func (e *editor) fillGoPlaceholders() {
 			isPublished := e.releases(m) && !m.pkg.Private
 			for _, d := range m.requires {
 				v := cmp.Or(e.versions[d.On.ID], d.On.Released)
-				if !d.IsGoPlaceholder() || v == "" || filled[requirement{m, d.to}] {
+				if d.syntax != ranges.Go || v == "" || filled[requirement{m, d.to}] {
 					continue
 				}
 				hasFilled := func(used *Dependency) bool { return used.hasPath() && filled[requirement{used.to, d.to}] }
-				if isPublished || slices.ContainsFunc(m.requires, hasFilled) {
+				isLow := isPublished && d.IsGoPlaceholder() || e.raisedBound(m, d) != d.Range
+				canFollow := d.IsGoPlaceholder() || d.linked && semver.Compare(d.Range, "v"+v) < 0
+				if isLow || canFollow && slices.ContainsFunc(m.requires, hasFilled) {
 					e.setRange(d, "v"+v)
 					filled[requirement{m, d.to}] = true
 					again = true
