@@ -91,7 +91,7 @@ func TestBuildRecipes(t *testing.T) {
 	}
 }
 
-// TestGoModuleThatNeedsItsWorkspace checks that the recipe for Go stops a module that compiles only inside its workspace: app
+// TestGoModuleThatNeedsItsWorkspace checks that tesd stops a module that compiles only inside its workspace: app
 // uses the new lib.New, but still requires lib v1.0.0. After either repair in the manual, a user must be able to build app.
 //
 // The shell function serve copies a tag into the folder that the go command uses as its proxy.
@@ -117,8 +117,10 @@ func TestGoModuleThatNeedsItsWorkspace(t *testing.T) {
 			p := openRecipe(t, "Go", &indextest.Index{Environ: append(environ, "GOTELEMETRY=off")})
 			p.sh(serve + `git tag lib/v1.0.0; serve lib v1.0.0
 				go mod tidy -C app; git add -A; git commit -qm 'chore: add the checksums'; git tag app/v1.0.0`)
-			p.refusesMistake("only-in-workspace", "undefined: lib.New")
-			p.sh("tesd plan", "example.test/r/lib v1.0.0). To let tesd move these requirements")
+			p.sh(`sh -e ../only-in-workspace.sh; git commit -qam 'feat: use a new constant'; before=$(git show-ref)
+				if tesd publish --dry-run || tesd publish; then exit 1; fi
+				test "$before" = "$(git show-ref)"; test -z "$(git status --porcelain)"`,
+				"example.test/r/app@1.1.0 compiles in go.work, but not", "undefined: lib.New")
 			p.sh(serve + repair + `
 				serve app v1.1.0; mkdir ../user; cd ../user
 				go mod init user; go get example.test/r/app@v1.1.0; go build example.test/r/app`)

@@ -60,7 +60,7 @@ type Config struct {
 
 	Dependents     string `key:"dependents" enum:"out-of-range never always" doc:"When a release also releases its dependents. With always, they move whatever their range, and so do development dependents; peers still move only when their range is left."`
 	Ranges         string `key:"ranges" enum:"raise keep" doc:"Whether a released package raises a lower bound that still accepts the new version of a dependency. With keep, a Go module that is not released also keeps its requirements."`
-	GoRequirements string `key:"go-requirements" enum:"keep move" doc:"Whether a requirement on a local Go module moves although go.sum has its checksum and nothing replaces it."`
+	GoRequirements string `key:"go-requirements" enum:"keep move" doc:"Whether a requirement on a local Go module moves although go.sum has its checksum and nothing replaces it. If you write keep, tesd does not compile a module against the siblings that it requires."`
 	VersionFrom    string `key:"version-from" enum:"files tags" doc:"With tags, the manifests keep a placeholder such as 0.0.0. They have the real versions only during the uploads, uncommitted."`
 
 	Tag        TagFormat   `key:"tag" or:"false" doc:"The format of release tags, or false for none. It does not apply to Go modules."`

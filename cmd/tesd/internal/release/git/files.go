@@ -2,8 +2,11 @@ package git
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,6 +31,22 @@ func (r *Repo) FilesAt(ctx context.Context, commit string, wanted func(path stri
 		files[path] = blobs[ids[i]]
 	}
 	return files, err
+}
+
+// Export writes the regular files that a commit has in a folder to the same paths below root. It
+// writes none if commit is empty.
+func (r *Repo) Export(ctx context.Context, commit, dir, root string) error {
+	if commit == "" {
+		return nil
+	}
+	files, err := r.FilesAt(ctx, commit, func(path string) bool {
+		return filepath.IsLocal(path) && (dir == "." || strings.HasPrefix(path, dir+"/"))
+	})
+	for path, content := range files {
+		name := filepath.Join(root, path)
+		err = cmp.Or(err, os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, content, 0o600))
+	}
+	return err
 }
 
 // Blobs returns the contents of files that are named as "COMMIT:PATH". It leaves out those that do

@@ -171,6 +171,9 @@ func (r *Repo) records(ctx context.Context, stdin string, args []string, visit f
 	})
 }
 
+// Environ returns the environment in which git runs.
+func (r *Repo) Environ() []string { return slices.Clone(r.env) }
+
 // Getenv returns a variable of the environment in which git runs.
 func (r *Repo) Getenv(name string) string {
 	for _, pair := range slices.Backward(r.env) {

@@ -44,7 +44,6 @@ func (ch *checker) check() error {
 	ch.checkDates()
 	ch.checkLeavingRange()
 
-	ch.warnOfStuckRequirements()
 	ch.warnOfCommits()
 	ch.warnOfPins()
 	for _, r := range ch.Releases {

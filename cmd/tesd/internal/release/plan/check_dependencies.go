@@ -2,9 +2,9 @@ package plan
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 
-	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
@@ -36,31 +36,35 @@ func (ch *checker) warnOfPins() {
 	}
 }
 
-// warnOfStuckRequirements reports the Go modules that are tagged together with a sibling, but go on requiring an older version
-// of it. Within go.work, such a module compiles against the new code. Its users get the old code, and a tag cannot be repaired.
-func (ch *checker) warnOfStuckRequirements() {
-	var stuck []string
-	for _, r := range ch.Releases {
-		for _, d := range r.Base.Dependencies {
-			on := ch.target(d)
-			m := ch.moves[on]
-			if r.Private || m == nil || d.Kind == workspace.Dev || ch.reported[d.Source()] {
+// EarlierSiblings returns the siblings of a Go module in go.work that its users get from earlier
+// releases, each with the version that r will require. Within go.work, the module is built with the
+// checkout instead.
+func (p *Plan) EarlierSiblings(r *Release) map[*Package]string {
+	if r.Private || !p.Bases.Workspace.IsInGoWork(r.Base.Package.Package) {
+		return nil
+	}
+	f := needFinder{Bases: p.Bases, run: p.byBase()}
+	required := make(map[*Package]string)
+	current := make(map[*Package]bool) // those that users get as this run releases them
+	var visit func(b *Base)
+	visit = func(b *Base) {
+		for _, d := range b.Dependencies {
+			on := f.target(d)
+			if on.ModulePath() == "" || on.Private || current[on.Package] || f.isUnchecked(b, on.ID) {
 				continue
 			}
-			if d.IsStuckAt(on.Standing) && !d.AcceptsAt(on.Standing, m.version.String()) {
-				stuck = append(stuck, fmt.Sprintf("%s (%s %s)", d.Position(), on, d.Range))
+			text := f.rangeOf(need{Dependency: d, dependent: b, release: f.run[b], member: on})
+			if next := f.run[on]; next != nil && text == "v"+next.NewVersion {
+				current[on.Package] = true
+				visit(on) // Go takes the highest version that any module requires
+			} else if b == r.Base {
+				required[on.Package] = text
 			}
 		}
 	}
-	if stuck == nil {
-		return
-	}
-	advice := "require the last release of each sibling"
-	if ch.Config.GoRequirements != config.Move {
-		advice += `, and set "go-requirements: move" in ` + config.FileName
-	}
-	ch.Warnings.add("the released modules will still require older siblings, so they may not compile for their users: %s. "+
-		"To let tesd move these requirements, %s", phrase.List(stuck), advice)
+	visit(r.Base)
+	maps.DeleteFunc(required, func(sibling *Package, _ string) bool { return current[sibling] })
+	return required
 }
 
 // checkPeers refuses the releases that look compatible, but whose users must upgrade a peer to a

@@ -201,40 +201,51 @@ func TestMergedGoRequirements(t *testing.T) {
 	}
 }
 
-// TestStuckGoRequirements checks that a Go module gets a warning if it is released together with a sibling, but its
-// go.mod keeps requiring an older version of that sibling.
-func TestStuckGoRequirements(t *testing.T) {
-	app := func(requirement, sum string) map[string]string {
-		return map[string]string{
-			"lib/go.mod": "module example.com/m/lib",
-			"app/go.mod": "module example.com/m/app\nrequire example.com/m/lib " + requirement,
-			"app/go.sum": sum,
-		}
+// TestEarlierSiblings checks which version of lib the Go module app must compile with, if that is
+// not the one that the same run releases.
+func TestEarlierSiblings(t *testing.T) {
+	const (
+		replace       = "\nreplace example.com/m/lib => ../lib"
+		sum           = "example.com/m/lib v1.0.0 h1:x"
+		both, onlyApp = "lib/x app/x|feat: x", "app/x|feat: x"
+	)
+	for _, c := range []struct {
+		name, requirement, sum, settings, commit string
+		isOutside                                bool // of go.work
+		want                                     string
+	}{
+		{name: "go.sum has the checksum", requirement: "v1.0.0", sum: sum, commit: both, want: "v1.0.0"},
+		{name: "outside go.work", requirement: "v1.0.0", sum: sum, commit: both, isOutside: true},
+		{name: "setting", requirement: "v1.0.0", sum: sum, settings: "go-requirements: move", commit: both},
+		{name: "older version despite the setting", requirement: "v0.9.0", settings: "go-requirements: move", commit: both, want: "v0.9.0"},
+		{name: "replaced", requirement: "v1.0.0" + replace, sum: sum, commit: both},
+		{name: "raised by hand", requirement: "v1.1.0", sum: sum, commit: both},
+		{name: "lib is not released", requirement: "v1.0.0", sum: sum, commit: onlyApp, want: "v1.0.0"},
+		{name: "placeholder", requirement: "v0.0.0" + replace, commit: onlyApp, want: "v1.0.0"},
+		{name: "bound that tesd raises", requirement: "v0.9.0" + replace, commit: onlyApp, want: "v1.0.0"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := scenario{
+				settings: c.settings, history: sinceTags("a@1.0.0 lib/v0.9.0 lib/v1.0.0 app/v1.0.0", c.commit),
+				files: map[string]string{
+					"go.work":    "use ./lib\nuse ./app",
+					"lib/go.mod": "module example.com/m/lib",
+					"app/go.mod": "module example.com/m/app\nrequire example.com/m/lib " + c.requirement,
+					"app/go.sum": c.sum,
+				},
+			}
+			if c.isOutside {
+				s.files["go.work"] = "use ./lib"
+			}
+
+			p := mustPlan(t, s)
+
+			app := p.Releases[len(p.Releases)-1]
+			if got := p.EarlierSiblings(app)[p.Bases.Package("example.com/m/lib")]; got != c.want {
+				t.Errorf("%s needs lib %q, want %q", app, got, c.want)
+			}
+		})
 	}
-	const sum, both, stuck = "example.com/m/lib v1.0.0 h1:x", "lib/v1.1.0 app/v1.1.0", "may not compile for their users: app/go.mod:2"
-	const tags, replace = "a@1.0.0 lib/v0.9.0 lib/v1.0.0 app/v1.0.0", "\nreplace example.com/m/lib => ../lib"
-	history := sinceTags(tags, "lib/x app/x|feat: x")
-	several := app("v1.0.0", sum)
-	several["cli/go.mod"] = "module example.com/m/cli\nrequire example.com/m/lib v0.9.0"
-	checkPlans(t, []scenario{
-		{
-			name: "go.sum has a checksum of the old version", files: app("v1.0.0", sum), history: history, want: both,
-			warning: stuck + " (example.com/m/lib v1.0.0). ",
-		},
-		{
-			name: "several modules", files: several, history: sinceTags(tags+" cli/v1.0.0", "lib/x app/x cli/x|feat: x"),
-			want:    both + " cli/v1.1.0",
-			warning: stuck + " (example.com/m/lib v1.0.0), cli/go.mod:2 (example.com/m/lib v0.9.0). ",
-		},
-		{name: "older version", files: app("v0.9.0", ""), history: history, want: both, warning: stuck},
-		{name: "setting", settings: "go-requirements: move", files: app("v1.0.0", sum), history: history, want: both},
-		{name: "older version despite the setting", settings: "go-requirements: move", files: app("v0.9.0", ""), history: history, want: both,
-			warning: "require the last release of each sibling"},
-		{name: "replaced", files: app("v1.0.0"+replace, sum), history: history, want: both},
-		{name: "placeholder", files: app("v0.0.0"+replace, ""), history: history, want: both},
-		{name: "raised by hand", files: app("v1.1.0", sum), history: history, want: both},
-		{name: "only the sibling", files: app("v1.0.0", sum), history: sinceTags(tags, "lib/x|feat: x"), want: "lib/v1.1.0"},
-	})
 }
 
 // TestMajorVersionOfPeer checks that a compatible version cannot start to require a new major

@@ -193,6 +193,30 @@ func loadGoWork(l *loader, dir string, f *manifest.File) []goReplace {
 	return goReplaces(f, dir, work.Replace)
 }
 
+// ModulePath returns the path of a Go module, and "" for any other package.
+func (p *Package) ModulePath() string {
+	for _, m := range p.members {
+		if m.ecosystem == (golang{}) {
+			return m.name
+		}
+	}
+	return ""
+}
+
+// IsInGoWork reports whether p is a Go module that the nearest go.work lists.
+func (w *Workspace) IsInGoWork(p *Package) bool {
+	for dir := p.Dir; p.ModulePath() != ""; dir = path.Dir(dir) {
+		if f, err := w.dir.Read(path.Join(dir, "go.work")); err == nil {
+			work, err := modfile.ParseWork(f.Path, []byte(f.Text), nil) // a broken one stops the release
+			return err == nil && slices.ContainsFunc(work.Use, func(use *modfile.Use) bool { return path.Join(dir, use.Path) == p.Dir })
+		}
+		if dir == "." {
+			break
+		}
+	}
+	return false
+}
+
 // isPlaceholder reports whether v is a dummy version for a replaced module: v0.0.0, or a
 // pseudo-version that follows no tag, such as v0.0.0-00010101000000-000000000000.
 func isPlaceholder(v string) bool {
