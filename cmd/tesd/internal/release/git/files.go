@@ -109,3 +109,18 @@ func (r *Repo) Grep(ctx context.Context, pattern string, pathspecs []string, vis
 	}
 	return err
 }
+
+// Sizes returns the sizes of the files in HEAD, by path. Git lists each as
+// "100644 blob ID    SIZE\tPATH". It returns none for a sparse checkout of a partial clone, which
+// would have to fetch each hidden file.
+func (r *Repo) Sizes(ctx context.Context) (map[string]int64, error) {
+	if hidden, err := r.Hidden(ctx); err != nil || hidden != nil && r.isPartial() {
+		return nil, err
+	}
+	sizes := make(map[string]int64)
+	err := r.records(ctx, "", []string{"ls-tree", "-r", "-z", "--long", "HEAD"}, func(entry string) {
+		info, path, _ := strings.Cut(entry, "\t")
+		sizes[path], _ = strconv.ParseInt(info[strings.LastIndexByte(info, ' ')+1:], 10, 64) // a submodule has "-"
+	})
+	return sizes, err
+}
