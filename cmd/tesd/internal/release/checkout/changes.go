@@ -37,12 +37,15 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 		return changes, err
 	}
 	if c.Repo != nil {
-		changes.ReadOld = func(names []string) plan.OldFiles {
-			// A partial clone fetches these files, but a faulty remote must not stop the plan.
+		changes.ReadOld = func(names []string) (plan.OldFiles, error) {
+			if !bases.OnlyPlans {
+				return c.Repo.Unattended().SiblingBlobs(ctx, names)
+			}
+			// A partial clone fetches these files, but a faulty remote must not stop a mere plan.
 			ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 			defer cancel()
 			files, _ := c.Repo.Unattended().SiblingBlobs(ctx, names)
-			return files
+			return files, nil
 		}
 	}
 	if changes.Reverts, err = c.readFiles(ctx, bases.RevertDiffs(), git.DiffOptions{}); err != nil {

@@ -32,7 +32,7 @@ func (c *Checkout) decide(ctx context.Context, pr *plan.Project, r plan.Request)
 		return nil, err
 	}
 	p, err := plan.Make(bases, changes)
-	if ctx.Err() != nil { // changes.ReadOld reports no errors, not even an interruption
+	if ctx.Err() != nil { // changes.ReadOld does not always report an interruption
 		return nil, ctx.Err()
 	}
 	if err != nil && pr.Changesets != nil { // a changeset may name a package that is not found

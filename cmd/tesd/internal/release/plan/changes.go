@@ -48,8 +48,8 @@ type Changes struct {
 	Old OldFiles
 
 	// ReadOld, if set, returns further old files. The releases decide which ones are needed, and
-	// reading all in advance would be slow. It skips what it cannot read.
-	ReadOld func(names []string) OldFiles
+	// reading all in advance would be slow.
+	ReadOld func(names []string) (OldFiles, error)
 
 	// Replaced has the section of [Base.Replaced] in the changelog of a package.
 	Replaced map[*Package]changelog.Body

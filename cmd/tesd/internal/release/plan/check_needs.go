@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -32,7 +33,10 @@ type Evidence struct {
 }
 
 // CheckNeeds returns an error if users could not install a release of the plan.
-func (p *Plan) CheckNeeds(e Evidence) error { return p.unmetError(p.findUnmet(e)) }
+func (p *Plan) CheckNeeds(e Evidence) error {
+	unmet, err := p.findUnmet(e)
+	return cmp.Or(err, p.unmetError(unmet))
+}
 
 // checkNeeds is like [Plan.CheckNeeds], without evidence. A merge that lacks what the whole plan
 // would provide is not refused, but [Plan.Outdated].
@@ -42,7 +46,8 @@ func (ch *checker) checkNeeds() {
 	}
 	whole := ch.byBase()
 	var unmet []need
-	for _, n := range ch.run.findUnmet(Evidence{}) {
+	found, err := ch.run.findUnmet(Evidence{})
+	for _, n := range found {
 		ch.reported[n.Source()] = true
 		if ch.IsMerge && n.isMetByPlan(whole) {
 			ch.Outdated = fmt.Errorf("%s is not released, because %s needs a version of %s "+
@@ -51,7 +56,7 @@ func (ch *checker) checkNeeds() {
 			unmet = append(unmet, n)
 		}
 	}
-	if err := ch.run.unmetError(unmet); err != nil {
+	if err := cmp.Or(err, ch.run.unmetError(unmet)); err != nil {
 		ch.refusals = append(ch.refusals, err)
 	}
 }

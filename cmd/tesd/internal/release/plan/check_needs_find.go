@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -19,7 +20,7 @@ type needFinder struct {
 // findUnmet returns the unmet needs of the releases. Those of a missing member follow, because the
 // user would otherwise learn of them only after mending the first. The search ends at a published
 // member, whose users get the manifest of its release, and not today's.
-func (p *Plan) findUnmet(e Evidence) (unmet []need) {
+func (p *Plan) findUnmet(e Evidence) (unmet []need, err error) {
 	f := needFinder{Bases: p.Bases, Evidence: e, plan: p, run: p.byBase()}
 	var open []need
 	for _, r := range p.Releases {
@@ -29,7 +30,10 @@ func (p *Plan) findUnmet(e Evidence) (unmet []need) {
 	}
 	seen := make(map[*Base]bool)
 	for open != nil {
-		found := f.judge(open)
+		found, err := f.judge(open)
+		if err != nil {
+			return nil, err
+		}
 		unmet = append(unmet, found...)
 		open = nil
 		for _, n := range found {
@@ -39,7 +43,7 @@ func (p *Plan) findUnmet(e Evidence) (unmet []need) {
 			}
 		}
 	}
-	return unmet
+	return unmet, nil
 }
 
 // openNeeds returns the needs of a package that the run does not meet by itself.
@@ -93,8 +97,11 @@ func (f needFinder) rangeOf(n need) string {
 }
 
 // judge returns those of the needs that no published version meets either.
-func (f needFinder) judge(needs []need) (unmet []need) {
-	known := f.knownReleases(needs)
+func (f needFinder) judge(needs []need) (unmet []need, err error) {
+	known, err := f.knownReleases(needs)
+	if err != nil {
+		return nil, err
+	}
 	offers := f.askIndexes(needs)
 	for _, n := range needs {
 		offer, hasOffer := offers[n.Artifact.Key()]
@@ -111,7 +118,7 @@ func (f needFinder) judge(needs []need) (unmet []need) {
 			unmet = append(unmet, n)
 		}
 	}
-	return unmet
+	return unmet, nil
 }
 
 // judgeByIndex completes a partial offer with the known releases that it does not rule out.
@@ -197,7 +204,7 @@ func (f needFinder) predatesReleases(n need, known []string) bool {
 
 // knownReleases returns the released versions of the needed members. A member has none if its
 // manifest was private at its last release, because that has uploaded nothing.
-func (f needFinder) knownReleases(needs []need) map[*Base][]string {
+func (f needFinder) knownReleases(needs []need) (map[*Base][]string, error) {
 	known := make(map[*Base][]string)
 	members := make(map[string]*Base) // by the name of their released manifest
 	for _, n := range needs {
@@ -209,14 +216,20 @@ func (f needFinder) knownReleases(needs []need) map[*Base][]string {
 			members[last.ID+":"+n.member.Manifest] = n.member
 		}
 	}
-	if readOld := f.plan.changes.ReadOld; readOld != nil && len(members) > 0 {
-		for name, content := range readOld(slices.Sorted(maps.Keys(members))) {
-			if members[name].HasBecomePublic(content) {
-				known[members[name]] = nil
-			}
+	if f.plan.changes.ReadOld == nil || len(members) == 0 {
+		return known, nil
+	}
+	old, err := f.plan.changes.ReadOld(slices.Sorted(maps.Keys(members)))
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the manifests of earlier releases, which show whether users can install this one: %v\n"+
+			"If this is a partial clone, make sure that it can reach its remote, or use a full clone", err)
+	}
+	for name, content := range old {
+		if members[name].HasBecomePublic(content) {
+			known[members[name]] = nil
 		}
 	}
-	return known
+	return known, nil
 }
 
 // askIndexes returns what the indexes have of the needed members, by [workspace.Artifact.Key].

@@ -224,12 +224,12 @@ func (s scenario) addLedgers(facts *plan.Facts) {
 
 func (s scenario) changes(bases *plan.Bases, repo *repository) (plan.Changes, error) {
 	changes := plan.Changes{Old: make(plan.OldFiles), Reverts: repo.files(bases.RevertDiffs())}
-	changes.ReadOld = func(names []string) plan.OldFiles {
+	changes.ReadOld = func(names []string) (plan.OldFiles, error) {
 		files := make(plan.OldFiles)
 		for _, name := range names {
 			files[name] = changes.Old[name]
 		}
-		return files
+		return files, nil
 	}
 	if bases.Changesets != nil {
 		if text, ok := s.files[".changeset/x.md"]; ok && bases.NeedChangesets() {

@@ -19,6 +19,7 @@ type Request struct {
 	NextFree   bool      // skips the versions of other commits instead of failing
 	IsMerge    bool      // the run releases only [Plan.Written], and moves no range
 	IsSnapshot bool      // the run uploads the packages under another version, and releases nothing
+	OnlyPlans  bool      // the command releases nothing, so it need not wait for a slow remote
 	Now        time.Time // for calendar versions
 
 	// ExpectsUploads is set if tesd itself will upload the planned versions. For a command that only

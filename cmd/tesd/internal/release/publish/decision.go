@@ -127,7 +127,7 @@ func (p planner) decide(ctx context.Context, s *situation) (*decision, error) {
 	}
 	request := plan.Request{
 		Arguments: s.arguments, NextFree: p.nextFree, Taken: p.taken,
-		Unchecked: p.unchecked, IsMerge: p.isMerge, IsSnapshot: p.isSnapshot, Now: p.now,
+		Unchecked: p.unchecked, IsMerge: p.isMerge, IsSnapshot: p.isSnapshot, OnlyPlans: p.onlyPlans, Now: p.now,
 		ExpectsUploads: p.uploads || p.onlyPlans && p.checkout.Config.Publish.Upload,
 	}
 	if s.earlier != nil {
