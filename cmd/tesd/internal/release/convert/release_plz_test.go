@@ -34,7 +34,7 @@ func TestConvertReleasePlz(t *testing.T) {
 		name: "one format for different versions",
 		file: "[workspace]\ngit_tag_name = 'v{{ version }}'\n",
 		unconverted: []string{`workspace.git_tag_name is not converted: a and b would both have the tags "v{version}"; ` +
-			`give one another format, such as "{name}@{version}", or put both into one of the groups`},
+			`give another format, such as "{name}@{version}", to the one that has no such tags yet, in packages.ID.tag, or put both into one of the groups`},
 	}, {
 		name:       "other ecosystems keep their tags",
 		file:       "[workspace]\ngit_tag_name = '{{ package }}/{{ version }}'\n",

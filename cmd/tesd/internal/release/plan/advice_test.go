@@ -209,7 +209,7 @@ func TestFollowingAdviceOnTags(t *testing.T) {
 	shared := scenario{
 		name: "shared format", settings: "infer: false\ntag: 'v{version}'", packages: two,
 		history: sinceTags("v1.0.0 b@1.0.0", "a/x|fix: x"),
-		err:     `give one another format, such as "{name}@{version}", or put both into one of the groups`,
+		err:     `give another format, such as "{name}@{version}", to the one that has no such tags yet, in packages.ID.tag, or put both into one of the groups`,
 	}
 	followAdvice(t, shared, configure(shared.settings+"\npackages: {b: {tag: '{name}@{version}'}}"), "v1.0.1")
 	followAdvice(t, shared, configure(shared.settings+"\ngroups: [[a, b]]"), "v1.0.1 v1.0.1")

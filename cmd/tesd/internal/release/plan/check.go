@@ -41,6 +41,7 @@ func (ch *checker) check() error {
 	ch.checkBreaks()
 	ch.checkCompanions()
 	ch.checkFirstVersions()
+	ch.checkOldTags()
 	ch.checkDates()
 	ch.checkLeavingRange()
 

@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"cmp"
+	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -148,13 +150,51 @@ func (ch *checker) warnOfPresumedReleases() {
 // hasOtherTag reports whether the commit of a release has a tag that ends in its version, with whichever prefix.
 func (pr *Project) hasOtherTag(r *PastRelease) bool {
 	for name, tag := range pr.Tags.ByName {
-		prefix, hasSuffix := strings.CutSuffix(name, r.Version.String())
-		hasVersion := hasSuffix && strings.TrimRight(prefix, "0123456789") == prefix // v11.3.0 does not have 1.3.0
-		if hasVersion && r.Commit != nil && tag.Commit == r.Commit.ID {
+		if _, hasVersion := cutVersion(name, r.Version); hasVersion && r.Commit != nil && tag.Commit == r.Commit.ID {
 			return true
 		}
 	}
 	return false
+}
+
+// cutVersion returns what precedes a version at the end of a tag. v11.3.0 does not end in 1.3.0.
+func cutVersion(tag string, v version.Version) (prefix string, ok bool) {
+	prefix, ok = strings.CutSuffix(tag, v.String())
+	return prefix, ok && strings.TrimRight(prefix, "0123456789") == prefix
+}
+
+// checkOldTags refuses to replace a release that only looks failed, because the format of its tag
+// has changed since. Without a cluster, nothing but that tag shows that a release has ended.
+func (ch *checker) checkOldTags() {
+	var problems, settings []string
+	for _, r := range ch.Releases {
+		b := r.Base
+		for _, a := range b.History {
+			if b.Untagged || !a.Is(Abandoned) || a.HasReservation() || a.Version.Compare(b.Last) <= 0 {
+				continue
+			}
+			commit := cmp.Or(ch.Ancestry.ReleaseCommit(b.Package, a.Version), ch.Ancestry.Get(a.Ref))
+			for name, tag := range ch.Tags.ByName {
+				prefix, hasVersion := cutVersion(name, a.Version)
+				if hasVersion && commit != nil && tag.Commit == commit.ID && !ch.knowsTag(name, a.Version) {
+					problems = append(problems, fmt.Sprintf("the release of %s@%s looks failed, but its commit has the tag %s", b, a.Version, name))
+					settings = append(settings, fmt.Sprintf("  %q: {old-tags: [%q]}", b.ID, prefix+config.WholeVersion))
+				}
+			}
+		}
+	}
+	if problems != nil {
+		ch.refuse("%s.\nIf the format of the tags has changed, add this under packages in %s:\n%s\nIf such a tag is no release, add it to ignore-tags.",
+			strings.Join(sortedSet(problems), ", and\n"), config.FileName, strings.Join(sortedSet(settings), "\n"))
+	}
+}
+
+// knowsTag reports whether a tag of a version is that of a package, or is ignored.
+func (pr *Project) knowsTag(name string, v version.Version) bool {
+	return pr.IgnoresTag(name) || slices.ContainsFunc(pr.Packages, func(p *Package) bool {
+		own, _ := p.FindTag(p.Parse(v.String()))
+		return own.Name == name
+	})
 }
 
 // suggestFirstRelease says how to release the public packages that were never released, if the plan is empty. A version

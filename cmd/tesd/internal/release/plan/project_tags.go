@@ -211,7 +211,8 @@ func (pr *Project) CheckTagFormats() error {
 }
 
 func sameTagsError(position string, a, b *Package, format config.TagFormat) error {
-	return fmt.Errorf("%s: %s and %s would both have the tags %q; give one another format, such as %q, or put both into one of the groups",
+	return fmt.Errorf("%s: %s and %s would both have the tags %q; "+
+		"give another format, such as %q, to the one that has no such tags yet, in packages.ID.tag, or put both into one of the groups",
 		position, a, b, format, config.NamedTag)
 }
 

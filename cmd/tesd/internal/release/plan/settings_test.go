@@ -60,7 +60,7 @@ func TestTagFormats(t *testing.T) {
 			name: "of a group", settings: "tag: 'v{version}'\ngroups: [['@acme/ui', b]]", packages: two,
 			history: sinceTags("v1.0.0", fix), want: "v1.0.1 v1.0.1",
 		},
-		{name: "shared by default", settings: "infer: false\ntag: 'v{version}'", packages: two, err: `tesd.yaml:2: @acme/ui and b would both have the tags "v{version}"; give one`},
+		{name: "shared by default", settings: "infer: false\ntag: 'v{version}'", packages: two, err: `tesd.yaml:2: @acme/ui and b would both have the tags "v{version}"; give another`},
 		{
 			name: "shared by exceptions", settings: "packages:\n  '@acme/ui': {tag: 'v{version}'}\n  b: {tag: 'v{version}'}", packages: two,
 			err: "tesd.yaml:3: @acme/ui and b would both have",
