@@ -2,13 +2,15 @@ package publish
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
-	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 func permissionsOf(settings *config.Config, o Options) upload.Permissions {
@@ -35,15 +37,31 @@ func openUploads(pr *plan.Project, environ []string, permissions upload.Permissi
 }
 
 // ListUnder adds each package that lacks an index to a proposal, under the index that the user has
-// named.
+// named. It returns an error if that index would get no package, although another one does.
 func ListUnder(ctx context.Context, p *checkout.Proposal, environ []string, index string) error {
-	names, elsewhere, err := openOffline(p.Project, environ, nil).WithoutIndex(ctx, index)
-	if elsewhere != nil {
-		p.Caveats = append(p.Caveats, "these are not listed as public, because their settings may choose another index: "+phrase.AllOf(elsewhere)+
-			". If everybody may see one, add it to publish.indexes yourself")
+	l, err := openOffline(p.Project, environ, nil).List(ctx, index)
+	if err != nil {
+		return err
 	}
-	p.AddIndex(index, names)
-	return err
+	if l.Elsewhere != nil && len(l.Names) == 0 && !l.IsInUse {
+		return fmt.Errorf("no package would go to %s, so nothing was written:\n  %s\n"+
+			"If a package belongs there, correct its setting first", index, strings.Join(l.Elsewhere, "\n  "))
+	}
+	for _, reason := range l.Elsewhere {
+		p.Caveats = append(p.Caveats, "--index leaves out "+reason)
+	}
+	p.AddIndex(index, l.Names)
+	return nil
+}
+
+// CheckIndexes is like [CheckStated], but also asks the package managers whether they agree with
+// the statements. That takes too long for a plan.
+func CheckIndexes(ctx context.Context, pr *plan.Project, environ []string) error {
+	if !pr.Config.Publish.Upload {
+		return nil
+	}
+	c := openOffline(pr, environ, nil)
+	return errors.Join(c.CheckStated(ctx), c.CheckStatements(ctx))
 }
 
 // CheckStated returns an error if the settings turn uploads on, and neither a committed file nor

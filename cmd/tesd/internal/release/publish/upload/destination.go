@@ -8,7 +8,6 @@ import (
 	"path"
 	"slices"
 
-	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
 
@@ -122,49 +121,4 @@ func (a *artifact) isObeyedByEveryVersion() bool {
 	p := a.manager.(nodeManager).node()
 	ofScope := p.npmrcValue(p.path(path.Join(p.Root, ".npmrc")), p.scopeKey())
 	return a.destination.isAt(p.ownRegistry()) || a.destination.isAt(ofScope)
-}
-
-// WithoutIndex returns the names of those of [Checkout.Artifacts] for which no committed file names
-// an index, and which may be listed under one.
-//
-// For the public index, elsewhere has those whose settings choose another one. Listed as public,
-// they would leak from the first machine that lacks those settings. npm's general registry is no
-// such choice, because it may be a mirror.
-func (c *Checkout) WithoutIndex(ctx context.Context, index string) (names, elsewhere []string, err error) {
-	artifacts, err := c.withoutIndex(ctx)
-	for _, a := range artifacts {
-		if index == PublicIndex && a.mayBelongElsewhere(ctx) {
-			elsewhere = append(elsewhere, a.Name)
-		} else {
-			names = append(names, a.Name)
-		}
-	}
-	return names, elsewhere, err
-}
-
-// mayBelongElsewhere reports whether the settings keep an artifact from being listed as public.
-func (a *artifact) mayBelongElsewhere(ctx context.Context) bool {
-	x, err := a.index(ctx)
-	if err != nil {
-		// For Python, the list also chooses the index, so an unknown one must not become public.
-		return a.Ecosystem == workspace.Python
-	}
-	return !x.public && !x.isGeneral
-}
-
-// withoutIndex counts each file that git does not ignore, because the user may be about to commit
-// it.
-func (c *Checkout) withoutIndex(ctx context.Context) (unstated []*artifact, err error) {
-	tree := c.newWorkTree()
-	err = tree.add(ctx, ".", func(string, ...any) {})
-	if err != nil && !errors.Is(err, git.ErrNoRepository) { // "tesd plan" works without git
-		return nil, err
-	}
-	for _, own := range c.Artifacts {
-		a := &artifact{Artifact: own, manager: c.manager(own)}
-		if len(c.statementsOf(a, func(file string) bool { return topmostIn(tree.ignored, file) == "" })) == 0 {
-			unstated = append(unstated, a)
-		}
-	}
-	return unstated, nil
 }

@@ -142,6 +142,14 @@ func (c *Checkout) checkStated(ctx context.Context, others []*artifact) error {
 	if len(indexes) == 1 && others == nil { // that command lists every package which lacks an index
 		return fmt.Errorf(`%s, run "tesd init --index %s", and commit tesd.yaml`, u, phrase.ShellQuote(indexes[0]))
 	}
+	for _, a := range artifacts {
+		isParted := func(other *artifact) bool {
+			return listedName(a.Artifact, other.Name) == listedName(a.Artifact, a.Name) && other.destination.shortName() != a.destination.shortName()
+		}
+		if slices.ContainsFunc(artifacts, isParted) {
+			return fmt.Errorf("the packages named %s go to different indexes, but %s", a.Name, namesakeAdvice)
+		}
+	}
 	var entries []string
 	for _, index := range distinct(slices.AppendSeq(indexes, maps.Keys(c.Indexes))) {
 		entries = append(entries, strconv.Quote(index)+": "+inYAML(slices.Concat(c.Indexes[index], u.names[index])))

@@ -1,7 +1,6 @@
 package upload
 
 import (
-	"cmp"
 	"maps"
 	"math"
 	"path"
@@ -24,7 +23,8 @@ type Permissions struct {
 type statement struct {
 	index string // as it is written, with its variables
 	file  string
-	rank  int // how specific it is; a pattern has its length
+	field string // in that file
+	rank  int    // how specific it is; a pattern has its length
 
 	isName bool // index is a name in the package manager's settings, even if it is "public"
 }
@@ -83,11 +83,14 @@ func (a *artifact) ownStatements(isCommitted func(file string) bool) (all []stat
 	switch m := a.manager.(type) {
 	case nodeManager:
 		p := m.node()
-		own := statement{index: cmp.Or(p.ownScopeRegistry(), p.ownRegistry()), file: file, rank: rankOfManifest}
+		own := statement{index: p.ownRegistry(), file: file, field: "publishConfig.registry", rank: rankOfManifest}
+		if address := p.ownScopeRegistry(); address != "" {
+			own.index, own.field = address, p.ownScopeField()
+		}
 		return []statement{own, p.scopeStatement(isCommitted)}
 	case cargo:
 		for _, name := range m.packageField("publish").All() {
-			all = append(all, statement{index: name.Text, file: file, rank: rankOfManifest, isName: true})
+			all = append(all, statement{index: name.Text, file: file, field: "publish", rank: rankOfManifest, isName: true})
 		}
 	case uv:
 		return append(m.statementsIn(m.Dir, rankOfManifest, isCommitted), m.statementsIn(m.Root, rankOfWorkspace, isCommitted)...)
@@ -95,13 +98,16 @@ func (a *artifact) ownStatements(isCommitted func(file string) bool) (all []stat
 	return all
 }
 
+// ownScopeField names the field of [nodePackage.ownScopeRegistry].
+func (p nodePackage) ownScopeField() string { return `publishConfig["` + p.scopeKey() + `"]` }
+
 // scopeStatement returns the registry of the package's scope in the nearest committed .npmrc that
 // has one. It counts as the pattern "@scope/*".
 func (p nodePackage) scopeStatement(isCommitted func(file string) bool) statement {
 	for _, dir := range foldersUp(p.Dir) {
 		file := path.Join(dir, ".npmrc")
 		if address := npmrcText(p.path(file), p.scopeKey()); address != "" && isCommitted(file) {
-			return statement{index: address, file: file, rank: len(p.scope() + "/*")}
+			return statement{index: address, file: file, field: p.scopeKey(), rank: len(p.scope() + "/*")}
 		}
 	}
 	return statement{}
@@ -110,30 +116,32 @@ func (p nodePackage) scopeStatement(isCommitted func(file string) bool) statemen
 // statementsIn returns the top-level publish-url of the files in a folder.
 func (u uv) statementsIn(dir string, rank int, isCommitted func(file string) bool) []statement {
 	all := []statement{
-		{index: u.settings(dir, "pyproject.toml").Str("tool", "uv", "publish-url"), file: path.Join(dir, "pyproject.toml"), rank: rank},
-		{index: u.settings(dir, "uv.toml").Str("publish-url"), file: path.Join(dir, "uv.toml"), rank: rank},
+		{index: u.settings(dir, "pyproject.toml").Str("tool", "uv", "publish-url"), file: path.Join(dir, "pyproject.toml"), field: "publish-url", rank: rank},
+		{index: u.settings(dir, "uv.toml").Str("publish-url"), file: path.Join(dir, "uv.toml"), field: "publish-url", rank: rank},
 	}
 	return slices.DeleteFunc(all, func(s statement) bool { return !isCommitted(s.file) })
 }
 
 // listedStatements returns the entries of publish.indexes that cover an artifact.
 func (c *Checkout) listedStatements(a workspace.Artifact) (all []statement) {
-	// A wildcard also matches the slash after a scope, and Python has several spellings of a name.
-	normalize := func(name string) string {
-		if a.Ecosystem == workspace.Python {
-			return regexp.MustCompile(`[-_.]+`).ReplaceAllString(strings.ToLower(name), "-")
-		}
-		return strings.ReplaceAll(name, "/", " ")
-	}
-	name := normalize(a.Name)
+	name := listedName(a, a.Name)
 	for _, index := range slices.Sorted(maps.Keys(c.Indexes)) {
 		for _, pattern := range c.Indexes[index] {
-			if normalize(pattern) == name {
-				all = append(all, statement{index: index, file: "tesd.yaml", rank: rankOfName})
-			} else if doublestar.MatchUnvalidated(normalize(pattern), name) {
-				all = append(all, statement{index: index, file: "tesd.yaml", rank: len(pattern)})
+			if listedName(a, pattern) == name {
+				all = append(all, statement{index: index, file: "tesd.yaml", field: "publish.indexes", rank: rankOfName})
+			} else if doublestar.MatchUnvalidated(listedName(a, pattern), name) {
+				all = append(all, statement{index: index, file: "tesd.yaml", field: "publish.indexes", rank: len(pattern)})
 			}
 		}
 	}
 	return all
+}
+
+// listedName returns a name or a pattern in the form in which it is compared with an artifact. A
+// wildcard also matches the slash after a scope, and Python has several spellings of a name.
+func listedName(a workspace.Artifact, name string) string {
+	if a.Ecosystem == workspace.Python {
+		return regexp.MustCompile(`[-_.]+`).ReplaceAllString(strings.ToLower(name), "-")
+	}
+	return strings.ReplaceAll(name, "/", " ")
 }

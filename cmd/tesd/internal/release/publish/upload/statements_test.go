@@ -4,7 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
+	"reflect"
 	"testing"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
@@ -355,9 +355,9 @@ func TestAdviceForUnstatedIndex(t *testing.T) {
 	})
 }
 
-// TestWithoutIndex checks which packages "tesd init" may list under an index: those that no file
-// covers, but as public none whose own settings choose another index.
-func TestWithoutIndex(t *testing.T) {
+// TestList checks which packages "tesd init" may list under an index: those that no file covers,
+// but as public none whose own settings choose another index. It names the others.
+func TestList(t *testing.T) {
 	useFakeManagers(t)
 	b := checkoutCase{indexes: indexes{"public": {"listed"}}, flags: []string{"public"}}.open(t, files{
 		"~/.npmrc":       "registry=" + mirror + "\n@lab:registry=" + house,
@@ -367,27 +367,32 @@ func TestWithoutIndex(t *testing.T) {
 		"c/package.json": `{"name": "new", "version": "1.0.0"}`,
 		"d/package.json": `{"name": "@lab/new", "version": "1.0.0"}`,
 	})
-	for index, want := range map[string]struct{ names, elsewhere []string }{
-		"public": {names: []string{"new"}, elsewhere: []string{"@lab/new"}},
-		house:    {names: []string{"new", "@lab/new"}},
+	for index, want := range map[string]upload.Coverage{
+		"public": {Names: []string{"new"}, IsInUse: true, Elsewhere: []string{
+			"@co/a: publishConfig.registry in a/package.json names " + house, "@lab/new: its settings may choose another index",
+		}},
+		house: {Names: []string{"new", "@lab/new"}, IsInUse: true, Elsewhere: []string{"listed: publish.indexes in tesd.yaml names public"}},
 	} {
-		names, elsewhere, err := b.checkout.WithoutIndex(t.Context(), index)
+		got, err := b.checkout.List(t.Context(), index)
 
-		if err != nil || !slices.Equal(names, want.names) || !slices.Equal(elsewhere, want.elsewhere) {
-			t.Errorf("for %s: got %q, %q and the error %v; want %q", index, names, elsewhere, err, want)
+		if err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("for %s: got %+v and the error %v; want %+v", index, got, err, want)
 		}
 	}
 }
 
 // TestUnknownIndexIsNotListedAsPublic checks that a project with two indexes for uploads is not
-// listed as public, which would send it to neither.
+// listed as public, which would send it to neither. Nor is its namesake, whose entry would cover it.
 func TestUnknownIndexIsNotListedAsPublic(t *testing.T) {
 	useFakeManagers(t)
-	b := checkoutCase{}.open(t, files{"pyproject.toml": pyproject + uvEntry("lab", mirror) + uvEntry("own", house)})
+	b := checkoutCase{}.open(t, files{
+		"pyproject.toml": pyproject + uvEntry("lab", mirror) + uvEntry("own", house),
+		"package.json":   `{"name": "a", "version": "1.0.0"}`,
+	})
 
-	names, elsewhere, err := b.checkout.WithoutIndex(t.Context(), "public")
+	got, err := b.checkout.List(t.Context(), "public")
 
-	if err != nil || names != nil || !slices.Equal(elsewhere, []string{"a"}) {
-		t.Errorf("got %q, %q and the error %v; want a to be left out", names, elsewhere, err)
+	if err != nil || len(got.Names) != 0 || len(got.Elsewhere) != 2 {
+		t.Errorf("got %+v and the error %v; want both packages to be left out", got, err)
 	}
 }
