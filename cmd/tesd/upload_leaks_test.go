@@ -208,3 +208,17 @@ func TestCheckURLOfAnotherIndex(t *testing.T) {
 		t.Errorf("the other index has got these requests:\n%s", got)
 	}
 }
+
+// TestAdviceMovesOneMember checks that the advice for one member of a scope leaves the others where
+// they are.
+func TestAdviceMovesOneMember(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	m := realManagers()["npm"]
+	m.project += `npm pkg set name=@elm/sdk publishConfig.registry=$INDEX; echo @elm:registry=http://127.0.0.1:1/ > .npmrc`
+	p := m.start(t, "npm", m.index(t))
+
+	p.sh(inRepo+"refuse --dry-run", `at that index with publishConfig["@elm:registry"]`)
+	p.sh(inRepo+`npm pkg set "publishConfig[@elm:registry]=$INDEX"; git commit -qam 'chore: follow the advice'
+		tesd publish`, "uploaded @elm/sdk@1.0.1 with npm")
+}

@@ -71,8 +71,9 @@ func (a *artifact) indexSettings() string {
 	case yarn:
 		return "publishConfig.registry or YARN_NPM_PUBLISH_REGISTRY"
 	case nodeManager:
+		// A committed .npmrc is no advice, because it would state that index for the whole scope.
 		if p := m.node(); p.scope() != "" {
-			return p.scopeKey() + " in .npmrc or in ~/.npmrc"
+			return p.ownScopeField() + " or, for the whole scope, " + p.scopeKey() + " in ~/.npmrc"
 		}
 	}
 	if a.tool() == "pnpm" {
