@@ -23,7 +23,7 @@ func UsualPublish(build string) []config.Setting {
 		{Key: []string{"publish", "push"}, Value: true, Evidence: `A protected branch needs "pull-request: true" instead.`},
 	}
 	if build != "" {
-		settings = append(settings, config.Setting{Key: []string{"publish", "build"}, Value: build, Evidence: "This script builds the packages before they are packed."})
+		settings = append(settings, config.Setting{Key: []string{"publish", "build"}, Value: build, Evidence: `This script builds the packages. tesd refuses built files without it; write false if an earlier step builds.`})
 	}
 	return settings
 }

@@ -19,7 +19,7 @@ type PackOptions struct {
 	Dir         string    // an empty folder outside the checkout, which must exist until the uploads have ended
 	Uncommitted bool      // the versions are written into the manifests, but not committed
 	Started     time.Time // when the run began; an ignored file that is older was not built by it
-	HasBuild    bool      // the user has said what builds the packages, so old ignored files deserve no warning
+	HasBuild    bool      // the user has said what builds the packages, so old ignored files may be packed
 	DryRun      bool      // nothing will be uploaded, so the rules of the public indexes only warn
 
 	// HasLeftovers is set if untracked files were set aside after [Batch.Check]. One of them may

@@ -12,7 +12,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/rogpeppe/go-internal/txtar"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
@@ -154,7 +153,7 @@ func (b *batch) offer(a workspace.Artifact) (workspace.Offer, error) {
 
 func (b *batch) pack() (err error) {
 	run := func(ctx context.Context, _ *upload.Package, cmd *exec.Cmd) error { return b.run(ctx, cmd) }
-	b.archives, err = b.Pack(b.t.Context(), upload.PackOptions{Dir: b.t.TempDir(), Uncommitted: true, Started: time.Now(), Run: run})
+	b.archives, err = b.Pack(b.t.Context(), upload.PackOptions{Dir: b.t.TempDir(), Uncommitted: true, HasBuild: true, Run: run})
 	return err
 }
 

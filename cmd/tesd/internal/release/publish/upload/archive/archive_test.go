@@ -97,11 +97,13 @@ func TestNodePackages(t *testing.T) {
 		{`"name": "reef"`, "", `refusal: .*"reef"`},
 		{`"version": "1.0.0+7"`, "", good},
 
-		// An archive without any of its entry points is refused. It gets a warning if it may still work.
+		// An archive without any of its entry points is refused. So is one without a file that Node.js loads.
 		{`"main": "dist/a.js"`, "src/a.ts", noCode + "dist/a.js"},
 		{`"main": "./dist/a"`, "dist/a.js", good},
 		{`"exports": {"import": "./a.mjs", "require": "./a.cjs"}`, "a.mjs", "defect: .*: a.cjs"},
-		{`"exports": {".": {"source": "./a.ts", "default": "./a.js"}, "./b": "./b.js"}`, "a.js", partial + "a.ts, b.js"},
+		{`"exports": {".": {"source": "./a.ts", "default": "./a.js"}, "./b": "./b.js"}`, "a.js", `defect: .*: b.js\.`},
+		{`"exports": {".": "./a.js", "./b": {"source": "./b.js", "types": "./b.d.ts", "node": {"import": "./b.mjs"}}}`, "a.js", `defect: .*: b.mjs\.`},
+		{`"exports": {".": "./a.js", "./b": "./b.js", "./c": "./c.ts", "./d/*": "./d/*.js"}`, "a.js b.ts", good},
 		{`"main": "a.ts", "publishConfig": {"main": "a.js"}`, "a.ts a.js", "defect: .* has ignored publishConfig.main"},
 		{`"main": "a.js", "publishConfig": {"main": "a.js"}`, "a.js", good},
 		{`"dependencies": {"reef": "1"}, "bundleDependencies": ["reef"]`, "", "defect: the archive lacks reef"},
@@ -111,7 +113,7 @@ func TestNodePackages(t *testing.T) {
 		{`"main": "dist"`, "dist/a.js", noCode + "dist"},
 		{`"main": "."`, "index.js", good},
 		{`"main": "../a.js"`, "a.js", noCode},
-		{`"main": "dist/a.js"`, "index.js", partial + "dist/a.js"},
+		{`"main": "dist/a.js"`, "index.js", "warning: the archive lacks dist/a.js"},
 		{`"main": "dist/a.js", "exports": "./dist/a.js"`, "index.js", noCode + "dist/a.js"},
 		{`"main": "./index.js"`, "", good},
 		{`"main": "index.js", "bin": "cli.js"`, "", noCode + "cli.js"},
@@ -122,7 +124,7 @@ func TestNodePackages(t *testing.T) {
 		{`"main": "a.js", "scripts": {"prepack": "make"}`, "", noCode},
 
 		{`"exports": "./a"`, "a.js", noCode},
-		{`"exports": {".": {"import": "./a.mjs", "require": ["./a.cjs"]}, "./x": null}`, "a.mjs", partial + "a.cjs$"},
+		{`"exports": {".": {"import": "./a.mjs", "require": ["./a.cjs"]}, "./x": null}`, "a.mjs", good},
 		{`"exports": {".": "./a.js", "./package.json": "./package.json", "./*": "./*"}`, "", noCode + `a.js\.`},
 		{`"exports": {"./*": "./dist/*.js"}`, "dist/deep/a.js", good},
 		{`"exports": {"./*": "./dist/*.js"}`, "dist/a.ts", noCode},

@@ -79,14 +79,19 @@ func (a *Archive) inspectEntryPoints(m nodeManifest, f *Findings) {
 		note(path.Clean(program), a.has(path.Join(".", program)))
 	}
 
-	isMissing := func(name string) bool { return slices.Contains(missing, path.Clean(name)) }
+	isSpared := func(name string) bool { return !slices.Contains(missing, name) }
+	essential := slices.DeleteFunc(a.essentialFiles(m), isSpared)
 	switch {
 	case missing == nil:
-	case usable && !a.hasInstallScript(m) && slices.ContainsFunc(essentialFiles(m), isMissing):
-		f.defect("the archive lacks these files, which main, exports or bin name: %s. "+
-			`Build them with --build SCRIPT or the setting publish.build, add them to "files", or remove their entries`, phrase.List(missing))
-	case usable || a.hasInstallScript(m):
+	case a.hasInstallScript(m):
 		f.warn("the archive lacks these files, which main, exports or bin name: %s", phrase.List(missing))
+	case usable && len(essential) > 0:
+		slices.Sort(essential)
+		f.defect("the archive lacks these files, which main, exports or bin name: %s. "+
+			`Build them with --build SCRIPT or the setting publish.build, add them to "files", or remove their entries`, phrase.List(slices.Compact(essential)))
+	case usable && m["exports"] == nil: // a program often has a field "main" that nobody uses
+		f.warn("the archive lacks %s, which main names", phrase.List(missing))
+	case usable:
 	default:
 		f.refuse("the archive has no code, because it lacks every file that main, exports or bin name: %s. "+
 			`Build them with --build SCRIPT or the setting publish.build, or add them to "files". `+
@@ -94,19 +99,44 @@ func (a *Archive) inspectEntryPoints(m nodeManifest, f *Findings) {
 	}
 }
 
-// essentialFiles returns the programs of a package, and the files that Node.js loads for its bare
-// name. Other exports can be meant only for the workspace, as with the condition "source".
-func essentialFiles(m nodeManifest) []string {
-	files := textsIn(m["bin"])
-	for pending := []any{m["exports"]}; len(pending) > 0; pending = pending[1:] {
-		switch target := pending[0].(type) {
-		case string:
-			files = append(files, target)
-		case map[string]any:
-			pending = append(pending, target["."], target["node"], target["import"], target["require"], target["default"])
+// essentialFiles returns the programs of a package, the files that Node.js loads for its bare name,
+// and the JavaScript that it loads for a subpath such as "./extra". Other exports can be meant only
+// for the workspace, as with the condition "source".
+func (a *Archive) essentialFiles(m nodeManifest) []string {
+	files := append(textsIn(m["bin"]), targetsForNode(m["exports"])...)
+	for subpath, value := range m.object("exports") {
+		if !strings.HasPrefix(subpath, "./") || strings.Contains(subpath, "*") {
+			continue
+		}
+		for _, target := range targetsForNode(value) {
+			stem := strings.TrimSuffix(path.Clean(target), path.Ext(target))
+			isSource := func(extension string) bool { return a.has(stem + extension) } // which bundlers take in its place
+			if isJavaScript(target) && !slices.ContainsFunc([]string{".ts", ".tsx", ".mts", ".cts"}, isSource) {
+				files = append(files, target)
+			}
+		}
+	}
+	for i, name := range files {
+		files[i] = path.Clean(name)
+	}
+	return files
+}
+
+// targetsForNode returns the files that Node.js can load for a value in "exports", without its subpaths.
+func targetsForNode(value any) (files []string) {
+	switch value := value.(type) {
+	case string:
+		return []string{value}
+	case map[string]any:
+		for _, key := range []string{".", "node", "import", "require", "default"} {
+			files = append(files, targetsForNode(value[key])...)
 		}
 	}
 	return files
+}
+
+func isJavaScript(name string) bool {
+	return slices.Contains([]string{".js", ".mjs", ".cjs", ".jsx"}, path.Ext(name))
 }
 
 // inspectOverrides finds entry points in publishConfig that the package manager has not applied.
