@@ -123,6 +123,14 @@ func TestNodePackages(t *testing.T) {
 		{`"main": "build/a.node"`, "binding.gyp", partial + "build/a.node"},
 		{`"main": "a.js", "scripts": {"prepack": "make"}`, "", noCode},
 
+		// TypeScript needs an entry point, unless there is JavaScript.
+		{`"type": "module"`, "src/a.ts", "defect: the archive has TypeScript sources, but no entry point"},
+		{`"type": "module"`, "src/a.ts karma.conf.js ng-package.json", "defect: the archive has TypeScript sources"},
+		{`"type": "module"`, "src/a.ts lib/a.js", good},
+		{`"type": "module"`, "index.ts", good},
+		{`"type": "module"`, "a.d.ts", good},
+		{`"exports": "./src/a.ts"`, "src/a.ts", good},
+
 		{`"exports": "./a"`, "a.js", noCode},
 		{`"exports": {".": {"import": "./a.mjs", "require": ["./a.cjs"]}, "./x": null}`, "a.mjs", good},
 		{`"exports": {".": "./a.js", "./package.json": "./package.json", "./*": "./*"}`, "", noCode + `a.js\.`},

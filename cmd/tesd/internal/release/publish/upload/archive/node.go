@@ -38,6 +38,7 @@ func inspectNode(a *Archive, name, want string) (f Findings) {
 		f.refuseIdentity(m.text("name"), m.text("version"), name, want, generatedManifestAdvice)
 	}
 	a.inspectEntryPoints(m, &f)
+	a.inspectSources(m, &f)
 	a.inspectRanges(m, &f)
 	inspectOverrides(m, &f)
 	a.inspectNeeds(m, &f)
@@ -137,6 +138,22 @@ func targetsForNode(value any) (files []string) {
 
 func isJavaScript(name string) bool {
 	return slices.Contains([]string{".js", ".mjs", ".cjs", ".jsx"}, path.Ext(name))
+}
+
+// inspectSources refuses TypeScript that nobody can import. The build has then written the real
+// package to another folder, as Angular's does. Its sources may have JavaScript for their tools.
+func (a *Archive) inspectSources(m nodeManifest, f *Findings) {
+	isSource := func(name string) bool {
+		return slices.Contains([]string{".ts", ".tsx", ".mts", ".cts"}, path.Ext(name)) && !strings.Contains(path.Base(name), ".d.")
+	}
+	hasCode := slices.ContainsFunc(a.Files, isJavaScript) && !a.has("ng-package.json") || a.resolves(".") || a.has("index.ts") || a.has("index.tsx")
+	entryFields := []string{"main", "exports", "bin", "module", "browser", "types", "typings", "react-native", "svelte"}
+	hasEntry := slices.ContainsFunc(entryFields, func(field string) bool { return m[field] != nil })
+	if slices.ContainsFunc(a.Files, isSource) && !hasCode && !hasEntry {
+		f.defect("the archive has TypeScript sources, but no entry point. " +
+			"If the build writes the package to another folder, give it an upload command in tesd.yaml that publishes that folder. " +
+			`If users import the sources, name them in "exports"`)
+	}
 }
 
 // inspectOverrides finds entry points in publishConfig that the package manager has not applied.
