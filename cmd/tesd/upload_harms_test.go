@@ -25,3 +25,23 @@ include = ["oak/ignored/*"]' pyproject.toml; rm pyproject.toml.ignored`
 		git commit -qam 'fix: pack the page'; tesd publish --index local
 		cd ..; uv pip install -q --target user oak==1.0.1; test -f user/oak/ignored/page.html`)
 }
+
+// TestProvenanceByHand checks that a release which cannot be signed stops before it uses a version,
+// and that the advised variable lets each package manager upload it.
+func TestProvenanceByHand(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	for _, tool := range []string{"npm", "pnpm", "yarn"} {
+		t.Run(tool, func(t *testing.T) {
+			t.Parallel()
+			m := realManagers()[tool]
+			m.project += "\nnpm pkg set --json publishConfig.provenance=true"
+			p := m.start(t, tool, m.index(t))
+			const refusal = "the settings of oak ask for provenance, which cannot be signed here"
+
+			p.sh(inRepo+"tesd publish --index $INDEX --dry-run", "a real run would stop here: "+refusal)
+			p.sh(inRepo+"refuse --index $INDEX; grep -q 1.0.0 package.json", refusal, "npm_config_provenance=false")
+			p.sh(inRepo+"npm_config_provenance=false tesd publish --index $INDEX", "uploaded oak@1.0.1 with "+tool)
+		})
+	}
+}

@@ -61,6 +61,10 @@ func uploadChecks() []uploadCheck {
 			required: phases{planned, reserved, built, begun, released, snapshot},
 		},
 		{
+			run: (*uploadChecker).checkProvenance, needs: theIndexes,
+			required: phases{planned, reserved, released, snapshot}, // a begun release may have nothing left to sign
+		},
+		{
 			// In the other phases, an earlier run may have uploaded the version, and must prove that.
 			run: (*uploadChecker).checkExisting, needs: theIndexes,
 			required: phases{planned}, ifAnswered: phases{proposed},

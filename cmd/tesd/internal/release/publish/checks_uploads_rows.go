@@ -46,6 +46,16 @@ func (c *uploadChecker) checkCredentials(ctx context.Context, _ upload.NoAnswer)
 	return nil
 }
 
+// checkProvenance returns an error if npm would refuse to sign. As with credentials, a dry run goes on.
+func (c *uploadChecker) checkProvenance(ctx context.Context, _ upload.NoAnswer) error {
+	err := c.batch.CheckProvenance(ctx)
+	if err != nil && c.isDryRun {
+		c.checkout.Warnf("a real run would stop here: %v", err)
+		return nil
+	}
+	return err
+}
+
 // checkExisting returns an error if somebody else has uploaded a planned version. Going on without an
 // answer is safe, because the index refuses a duplicate, and the run then fails with [upload.ErrTaken].
 func (c *uploadChecker) checkExisting(ctx context.Context, noAnswer upload.NoAnswer) error {

@@ -206,7 +206,11 @@ func (p nodePackage) lacksAccess() bool {
 
 // publishFlags returns the flags that all four package managers take for an upload.
 func (p nodePackage) publishFlags(o Options) []string {
-	return append(flag("tag", o.distTag), flag("access", p.access())...)
+	flags := append(flag("tag", o.distTag), flag("access", p.access())...)
+	if o.omitsProvenance {
+		flags = append(flags, "--no-provenance")
+	}
+	return flags
 }
 
 // publishOrAsk uploads with npm or pnpm, which fail at once if they cannot ask for a second factor. So only an upload that
@@ -247,6 +251,8 @@ func (p nodePackage) explainFailure(err error) error {
 		return &RefusalError{err, "A new package with a scope is private by default. If the whole release is meant for everyone, run the command again " +
 			"with npm_config_access=public in the environment. That applies to every package. " +
 			`To make only this one public, set its publishConfig.access to "public", and commit that.`}
+	case failedWith(err, nodeCannotSign):
+		return &RefusalError{err, provenanceAdvice}
 	case failedWith(err, nodeSecondFactor):
 		return &RefusalError{err, "The index wants a second factor. To keep these versions, run the command on a terminal, or give npm the code " +
 			"in npm_config_otp. A CI job needs trusted publishing, or publish.stage in tesd.yaml."}

@@ -165,7 +165,7 @@ func (p pnpm) publishCommand(ctx context.Context, file string) (command, error) 
 	}
 	c, err := p.registryCommand(ctx, append(p.publishArgs(file), "--no-git-checks")...)
 	// pnpm 12 does not apply every setting in the manifest of an archive.
-	if p.Manifest.Str("publishConfig", "provenance") == "true" {
+	if p.Manifest.Str("publishConfig", "provenance") == "true" && !p.declinesProvenance() {
 		c.args = append(c.args, "--provenance")
 	}
 	return c, err

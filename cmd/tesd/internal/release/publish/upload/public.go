@@ -44,20 +44,11 @@ func (b *Batch) publicMistakes(ctx context.Context, a *artifact, f archive.Findi
 		rule(lacks("description"), `a crate without a description. Add "description" to the table [package]`)
 		rule(lacks("license") && lacks("license-file"), `a crate without a license. Add "license" or "license-file" to the table [package]`)
 	}
-	rule(f.LacksRepository && a.hasProvenance(ctx), `provenance without the field "repository". Set that field to the address of this repository`)
+	rule(f.LacksRepository && b.hasProvenance(ctx, a), `provenance without the field "repository". Set that field to the address of this repository`)
 	rule(f.URLRequirements != nil, "a URL as the requirement of "+phrase.List(distinct(f.URLRequirements))+". Require a version instead")
 	rule(slices.ContainsFunc(a.files, isPlainLinuxWheel), "a wheel for plain linux_*. Build one for manylinux, with an upload command in tesd.yaml")
 	rule(b.reusesIDToken(a), "an ID token that an earlier package has used, and this job has only one. Set UV_PUBLISH_TOKEN")
 	return mistakes
-}
-
-// hasProvenance reports whether the upload is signed with provenance, which Bun cannot do. The manifest beats the settings.
-func (a *artifact) hasProvenance(ctx context.Context) bool {
-	signer, canSign := a.manager.(interface{ asksForProvenance(context.Context) bool })
-	if choice := a.Manifest.Str("publishConfig", "provenance"); choice != "" {
-		return canSign && choice == "true"
-	}
-	return canSign && (a.destination.addsProvenance || signer.asksForProvenance(ctx))
 }
 
 // isPlainLinuxWheel reports whether the name of a wheel has a platform such as linux_x86_64, which does not say what libraries
