@@ -45,3 +45,21 @@ func TestProvenanceByHand(t *testing.T) {
 		})
 	}
 }
+
+// TestUnreadableSubmodule checks that only the committed files of a submodule are uploaded if git
+// takes it for another user's.
+func TestUnreadableSubmodule(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	m := realManagers()["npm"]
+	m.project += `
+		git init -q ../vendor; touch ../vendor/index.js; git -C ../vendor add .; git -C ../vendor commit -qm start
+		git init -qb main; git -c protocol.file.allow=always submodule -q add ../vendor vendor
+		git config -f .gitmodules submodule.vendor.ignore all; npm pkg set 'files[]=vendor'`
+	p := m.start(t, "npm", m.index(t))
+	p.env = append(p.env, "GIT_TEST_ASSUME_DIFFERENT_OWNER=1", "GIT_CONFIG_GLOBAL="+p.dir+"/trust")
+	p.sh(`git config --global safe.directory "$(pwd -P)/repo"; ! git -C repo/vendor status`, "dubious ownership")
+
+	p.sh(inRepo+"echo secret > vendor/key.pem; refuse --index $INDEX", "move them out of the package: vendor/key.pem\n")
+	p.sh(inRepo+"rm vendor/key.pem; tesd publish --index $INDEX", "uploaded oak@1.0.1")
+}

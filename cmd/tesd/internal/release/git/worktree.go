@@ -127,6 +127,22 @@ func (r *Repo) Submodules(ctx context.Context) (paths []string, err error) {
 	return paths, err
 }
 
+// SubmoduleFiles returns the files of the commit that HEAD has for a submodule, or nil if they cannot
+// be read. It borrows only the objects of the submodule, because the settings of a repository that
+// belongs to another user could run programs.
+func (r *Repo) SubmoduleFiles(ctx context.Context, submodule string) (names []string) {
+	gitDir, err := r.run(ctx, "", "rev-parse", "--resolve-git-dir", filepath.Join(r.Root, submodule, ".git"))
+	if err != nil {
+		return nil
+	}
+	borrowing := r.with("GIT_ALTERNATE_OBJECT_DIRECTORIES=" + filepath.Join(gitDir, "objects"))
+	args := []string{"ls-tree", "-r", "-z", "--name-only", "HEAD:" + submodule}
+	if borrowing.records(ctx, "", args, func(name string) { names = append(names, name) }) != nil {
+		return nil
+	}
+	return names
+}
+
 // Ignored returns the untracked files that git ignores. A folder that has no other files stands for all of them.
 func (r *Repo) Ignored(ctx context.Context) (map[string]bool, error) {
 	paths := make(map[string]bool)

@@ -111,7 +111,7 @@ func (c *Checkout) withoutIndex(ctx context.Context) ([]*artifact, error) {
 // does not ignore, because the user may be about to commit it.
 func (c *Checkout) statedArtifacts(ctx context.Context) (artifacts []*artifact, err error) {
 	tree := c.newWorkTree()
-	err = tree.add(ctx, ".", func(string, ...any) {})
+	err = tree.add(ctx, ".")
 	if err != nil && !errors.Is(err, git.ErrNoRepository) { // "tesd plan" works without git
 		return nil, err
 	}

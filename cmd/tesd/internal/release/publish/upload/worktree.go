@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 
@@ -24,7 +25,7 @@ func (c *Checkout) newWorkTree() *workTree {
 }
 
 // add reads the repository in a folder, and its submodules at any depth.
-func (t *workTree) add(ctx context.Context, dir string, warnf func(format string, args ...any)) error {
+func (t *workTree) add(ctx context.Context, dir string) error {
 	repo, err := git.Open(ctx, t.path(dir), t.environ)
 	if err != nil {
 		return err
@@ -55,15 +56,36 @@ func (t *workTree) add(ctx context.Context, dir string, warnf func(format string
 		if entries, _ := os.ReadDir(t.path(submodule)); len(entries) == 0 {
 			t.emptySubmodules = append(t.emptySubmodules, submodule)
 		} else if t.has(submodule, ".git") {
-			err := t.add(ctx, submodule, warnf)
+			err := t.add(ctx, submodule)
 			// Git never reads a submodule of another user, or a copy without its repository, as containers often have.
-			// Such a checkout could not be released at all, although nothing suggests that it lacks a file.
 			if errors.Is(err, git.ErrOtherOwner) || errors.Is(err, git.ErrNoRepository) {
-				warnf("cannot check the files within %s: %v", submodule, err)
-			} else if err != nil {
+				err = t.addUnreadable(submodule, repo.SubmoduleFiles(ctx, name))
+			}
+			if err != nil {
 				return fmt.Errorf("checking the files within %s: %w", submodule, err)
 			}
 		}
 	}
 	return nil
+}
+
+// addUnreadable counts everything in a submodule as ignored, except for the files of its commit.
+func (t *workTree) addUnreadable(submodule string, committed []string) error {
+	known := map[string]bool{".": true}
+	for _, name := range committed {
+		t.tracked[path.Join(submodule, name)] = true
+		for _, above := range foldersUp(name) {
+			known[above] = true
+		}
+	}
+	return fs.WalkDir(os.DirFS(t.path(submodule)), ".", func(name string, entry fs.DirEntry, err error) error {
+		if known[name] {
+			return err
+		}
+		t.ignored[path.Join(submodule, name)] = true
+		if entry.IsDir() {
+			return fs.SkipDir
+		}
+		return nil
+	})
 }
