@@ -57,6 +57,11 @@ func uploadChecks() []uploadCheck {
 			required: phases{proposed, planned, reserved, built, begun, released, snapshot},
 		},
 		{
+			// In the other phases, checkDestinations is enough, which counts the release's own packages.
+			run: (*uploadChecker).checkTokens, needs: theIndexes,
+			required: phases{proposed, planned, snapshot},
+		},
+		{
 			run: (*uploadChecker).checkCredentials, needs: theIndexes,
 			required: phases{planned, reserved, built, begun, released, snapshot},
 		},

@@ -34,6 +34,15 @@ func (c *uploadChecker) checkDestinations(ctx context.Context, _ upload.NoAnswer
 	return c.batch.Locate(ctx)
 }
 
+// checkTokens returns an error if this release and a later one would give one token to two hosts. A
+// job whose arguments name its packages may have a token only for those.
+func (c *uploadChecker) checkTokens(ctx context.Context, _ upload.NoAnswer) error {
+	if c.plan.Bases.NamePackages() {
+		return nil
+	}
+	return c.batch.CheckTokensOfAll(ctx)
+}
+
 // checkCredentials returns an error if an upload is certain to fail. A pull request must be able to
 // make a dry run, so that goes on without credentials, and without the answers that may need them.
 func (c *uploadChecker) checkCredentials(ctx context.Context, _ upload.NoAnswer) error {

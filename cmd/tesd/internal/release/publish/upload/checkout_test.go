@@ -64,6 +64,7 @@ case "${0##*/} $*" in
   *" --version") echo 11.15.0 ;;
   "npm config get registry --global"*) echo ` + npmsPublic + ` ;;
   "yarn config get npmRegistries"*) echo "$YARN_REGISTRIES" ;;
+  "yarn config get npmAuthToken"*) echo "$YARN_GENERAL" ;;
   "yarn config get npmScopes"*) echo "$YARN_SCOPES" ;;
   "yarn config --json") echo '{"default":"` + yarnsPublic + `"}' ;;
   *" config "*) exit "${CONFIG_STATUS:-0}" ;;

@@ -38,6 +38,29 @@ func sharedTokens(ctx context.Context, artifacts []*artifact) (refusals []string
 	return refusals
 }
 
+// CheckTokensOfAll is like the check of [Batch.Locate] for shared tokens, but also counts the packages
+// that are not due. The job would give them its token with their next release.
+func (b *Batch) CheckTokensOfAll(ctx context.Context) error {
+	all := b.artifacts()
+	var exposed []string // the ecosystems with a token that serves any host
+	for _, a := range all {
+		if a.secretVariable(ctx, a.destination) != "" {
+			exposed = append(exposed, a.Ecosystem)
+		}
+	}
+	for _, other := range b.checkout.Artifacts {
+		if a := withName(b.others, other); a != nil && slices.Contains(exposed, a.Ecosystem) {
+			if b.locate(ctx, a); a.refusal == nil { // otherwise its own release is refused
+				all = append(all, a)
+			}
+		}
+	}
+	if refusals := sharedTokens(ctx, all); refusals != nil {
+		return fmt.Errorf("%s\nIf each host has a job of its own, name that job's packages in the arguments.", strings.Join(refusals, "\n"))
+	}
+	return nil
+}
+
 func hostsOf(artifacts []*artifact) (hosts []string) {
 	for _, a := range artifacts {
 		hosts = append(hosts, cmp.Or(a.destination.host(), a.destination.String()))
@@ -107,6 +130,7 @@ func (b bun) secretVariable(ctx context.Context, to index) string {
 
 // secretVariable returns the variable in the token of the scope, of the registry, or else in
 // Yarn's general token. Yarn shows which of them has a login, but only the file shows a variable.
+// The general token serves any host even if it is spelled out, so its setting counts as a variable.
 func (y yarn) secretVariable(ctx context.Context, to index) string {
 	file := y.settings(y.Root, ".yarnrc.yml")
 	if scope, _ := y.scopeSettings(ctx); scope != nil && scope.yarnLogin != (yarnLogin{}) {
@@ -119,7 +143,16 @@ func (y yarn) secretVariable(ctx context.Context, to index) string {
 			return y.firstSet(variableIn(entry.Str("npmAuthToken")))
 		}
 	}
-	return y.firstSet("YARN_NPM_AUTH_TOKEN", variableIn(file.Str("npmAuthToken")), "YARN_NPM_AUTH_IDENT")
+	if name := y.firstSet("YARN_NPM_AUTH_TOKEN", variableIn(file.Str("npmAuthToken")), "YARN_NPM_AUTH_IDENT"); name != "" {
+		return name
+	}
+	for _, name := range []string{"npmAuthToken", "npmAuthIdent"} {
+		var stars string
+		if y.setting(ctx, name, &stars) == nil && stars != "" {
+			return name
+		}
+	}
+	return ""
 }
 
 func (y yarn) registryLogins(ctx context.Context) (logins map[string]yarnLogin, err error) {

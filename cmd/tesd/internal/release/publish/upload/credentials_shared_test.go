@@ -57,6 +57,9 @@ func TestOneVariableForTwoHosts(t *testing.T) {
 			files: node(mirror, ".yarnrc.yml", ""), environ: []string{"YARN_NPM_AUTH_TOKEN=t"}, wantRefusal: refusal("YARN_NPM_AUTH_TOKEN"),
 		},
 		"Yarn, in its file": {files: node(mirror, ".yarnrc.yml", "npmAuthToken: ${T}"), wantRefusal: refusal("T")},
+		"Yarn, spelled out": {
+			files: node(mirror, ".yarnrc.yml", ""), environ: []string{`YARN_GENERAL="********"`}, wantRefusal: refusal("npmAuthToken"),
+		},
 		"Yarn with one variable for each host": {
 			files:       node(mirror, ".yarnrc.yml", `npmRegistries: {//house.example: {npmAuthToken: "${T}"}, //mirror.example/: {npmAuthToken: "${T}"}}`),
 			environ:     []string{`YARN_REGISTRIES={"//house.example": {}, "//mirror.example": {}}`},
