@@ -56,15 +56,18 @@ func TestRerunComparesFiles(t *testing.T) {
 	}
 }
 
-// TestPoetryComparesByItsLockFile checks that a rerun recognizes its upload even if only Poetry can
-// read the index, as is so with the default one.
-func TestPoetryComparesByItsLockFile(t *testing.T) {
+// TestPoetryFetchesNoArchive checks that a rerun leaves a doubt if only Poetry can read the index.
+// Poetry would run the build code of whatever archive it finds there.
+func TestPoetryFetchesNoArchive(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	f := newFixture(t, "poetry", indextest.Python(t))
 	first := f.batch(f.index.Environ, f.artifacts[0])
 	must(t, errors.Join(first.pack(), first.upload(upload.Options{})))
 	f.index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		if strings.HasSuffix(r.URL.Path, ".whl") || strings.HasSuffix(r.URL.Path, ".tar.gz") {
+			t.Errorf("%s has fetched %s", r.UserAgent(), r.URL.Path)
+		}
 		isTesd := strings.HasPrefix(r.UserAgent(), "Go-")
 		if isTesd {
 			w.WriteHeader(http.StatusUnauthorized)
@@ -74,7 +77,7 @@ func TestPoetryComparesByItsLockFile(t *testing.T) {
 
 	_, err := f.rerun(false)
 
-	must(t, err)
+	wantError(t, err, "if it needs a login, set POETRY_HTTP_BASIC_")
 }
 
 // TestRerunComparesStagedFiles checks that a rerun recognizes its own stage, and doubts another.

@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"path/filepath"
 	"regexp"
+
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // stored takes the archives from a lock file that uv prints, which has entries such as:
@@ -37,30 +38,38 @@ func (u uv) reader(ctx context.Context) pythonReader {
 	return pythonReader{address, cmp.Or(u.loginIn("UV_INDEX_", name), forUploads.loginIn("UV_INDEX_", name))}
 }
 
-// stored falls back to the digests in a lock file if it cannot read the page of the project.
+// stored reads the page of the project itself. "poetry lock" could name the digests too, but it
+// runs the build code of a source archive, which may be a stranger's.
 func (p poetry) stored(ctx context.Context) ([]storedArchive, error) {
-	if archives, err := p.listSource(ctx); err == nil {
-		return archives, nil
+	name, address, err := p.source(ctx)
+	if err == nil && address == "" {
+		address, err = p.defaultSource(ctx)
 	}
-	python := cmp.Or(p.Manifest.Str("tool", "poetry", "dependencies", "python"), p.Manifest.Str("project", "requires-python"), "*")
-	dir, err := p.emptyProject(ctx, fmt.Sprintf("dependencies = {python = %q, %q = %q}\n", python, p.Name, p.Version))
 	if err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(dir)
-	args := []string{"poetry", "lock", "--directory", dir, "--no-cache", "--no-ansi"}
-	if _, err := p.query(ctx, command{dir: p.Dir, args: args, env: []string{"POETRY_VIRTUALENVS_CREATE=false"}}); err != nil {
-		return nil, err
-	}
-	lock, err := os.ReadFile(filepath.Join(dir, "poetry.lock"))
-	download := func(context.Context, string) (string, error) {
-		return "", errors.New("the digest of an archive differs, and Poetry cannot download it")
-	}
-	var archives []storedArchive
-	for _, match := range regexp.MustCompile(`file = "([^"]+)", hash = "sha256:(\w+)"`).FindAllStringSubmatch(string(lock), -1) {
-		archives = append(archives, storedArchive{name: match[1], digest: match[2], download: download})
+	archives, err := pythonReader{address, p.loginIn("POETRY_HTTP_BASIC_", name)}.list(ctx, p.Name)
+	if err != nil && name != "" {
+		err = fmt.Errorf("%w; if it needs a login, set %s", err, phrase.AllOf(loginVariables("POETRY_HTTP_BASIC_", name)))
 	}
 	return archives, err
+}
+
+// defaultSource returns the address of Poetry's default index. Poetry names it only in its log:
+//
+//	[urllib3:urllib3.connectionpool] Starting new HTTPS connection (1): index.example:443
+func (p poetry) defaultSource(ctx context.Context) (string, error) {
+	dir, err := p.emptyProject(ctx, "")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(dir)
+	args := []string{"poetry", "search", "-vvv", "--directory", dir, "--no-cache", "--no-ansi", p.Name + "==" + p.Version}
+	log, err := p.query(ctx, command{dir: p.Dir, args: args, withStderr: true})
+	if match := regexp.MustCompile(`Starting new HTTPS connection \(1\): (\S+)`).FindStringSubmatch(log); match != nil {
+		return "https://" + match[1] + "/simple/", nil
+	}
+	return "", cmp.Or(err, errors.New("poetry has not named its default index"))
 }
 
 // loginIn returns the login in variables such as UV_INDEX_HOUSE_USERNAME and its password, or nil.
