@@ -81,6 +81,12 @@ func uploadChecks() []uploadCheck {
 			skipped: "skipping the check of the latest version of %s",
 		},
 		{
+			// It may be that only the command can reach the index.
+			run: (*uploadChecker).checkOwnCommands, needs: thePlan,
+			ifAnswered: phases{proposed, planned},
+			skipped:    "skipping a check of %s against its index",
+		},
+		{
 			run: (*uploadChecker).checkNeeds, needs: theArchives,
 			required: phases{planned, reserved, released, snapshot}, ifAnswered: phases{proposed, built},
 			skipped: "skipping the check that the index has %s, which this release needs",
@@ -96,6 +102,9 @@ type uploadChecker struct {
 	decision *decision // nil for a late upload and a snapshot
 	state    upload.State
 	isDryRun bool
+
+	environ     []string // of the package managers
+	permissions upload.Permissions
 
 	batch       *upload.Batch    // nil for the user's command
 	archives    []upload.Archive // set once they are packed
@@ -114,7 +123,10 @@ func (t tools) checkUploads(ctx context.Context, d *decision, s upload.State) er
 
 func (t tools) newChecker(p *plan.Plan, s upload.State) *uploadChecker {
 	s.IsMerge = t.isMerge
-	return &uploadChecker{checkout: t.checkout, uploader: t.uploader, plan: p, state: s, isDryRun: t.isDryRun}
+	return &uploadChecker{
+		checkout: t.checkout, uploader: t.uploader, plan: p, state: s, isDryRun: t.isDryRun,
+		environ: t.environ, permissions: t.permissions,
+	}
 }
 
 // uploadState returns the state in which a run finds the release that it is about to upload.

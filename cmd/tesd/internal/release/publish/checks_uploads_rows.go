@@ -116,6 +116,33 @@ func (c *uploadChecker) checkLatest(ctx context.Context, noAnswer upload.NoAnswe
 	return errors.Join(c.plan.CheckLatest(all), err)
 }
 
+// checkOwnCommands checks the versions that a command of the user's own uploads against their stated
+// indexes. Such a command may skip a version that is taken, or move "latest" back.
+func (c *uploadChecker) checkOwnCommands(ctx context.Context, noAnswer upload.NoAnswer) (err error) {
+	own := *c
+	if own.batch, err = c.observe(ctx, c.uploader.isOwnCommand); err != nil {
+		return err
+	}
+	if err := own.checkExisting(ctx, noAnswer); err != nil {
+		return err
+	}
+	return own.checkLatest(ctx, noAnswer)
+}
+
+// observe returns a batch with a package for each release. It asks only about the wanted ones.
+func (c *uploadChecker) observe(ctx context.Context, isWanted func(*plan.Release) bool) (*upload.Batch, error) {
+	packages := mapSlice(c.plan.Releases, func(r *plan.Release) *upload.Package {
+		p := &upload.Package{ID: r.EntityID, Version: r.NewVersion, Dir: r.Dir}
+		if isWanted(r) {
+			p.Artifacts = r.Base.Artifacts(r.NewVersion)
+		}
+		return p
+	})
+	uploads := upload.Open(c.checkout.Root, c.environ)
+	uploads.Permissions = c.permissions
+	return uploads.Observe(ctx, packages, c.checkout.Logf)
+}
+
 // checkNeeds returns an error if users could not install a release, according to the indexes and the
 // archives.
 func (c *uploadChecker) checkNeeds(ctx context.Context, noAnswer upload.NoAnswer) error {

@@ -20,6 +20,9 @@ type tools struct {
 	isMerge     bool   // HEAD has merged a release pull request
 	isDryRun    bool
 
+	environ     []string // of the package managers
+	permissions upload.Permissions
+
 	laterInstallations []installation // nil unless the job has checked out an earlier merge
 
 	// lateUploader makes a late upload. It is the uploader, or nil if the user has not asked for that.
@@ -28,6 +31,7 @@ type tools struct {
 
 func newTools(c *checkout.Checkout, o Options, runner Runner) tools {
 	t := tools{runner: runner, uploader: newUploader(c, o, runner), checkout: c, buildScript: o.Build, isMerge: o.isMerge}
+	t.environ, t.permissions = WithoutForgeToken(o.Environ), permissionsOf(c.Config, o)
 	if managers, ok := t.uploader.(*packageManagers); ok && o.UploadLate {
 		t.lateUploader = managers
 	}

@@ -1,0 +1,59 @@
+package upload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+)
+
+// Observe returns a batch that only asks about packages which somebody else uploads, such as a
+// command of the user's own. It removes the artifacts whose index is not stated, because no other
+// index may learn their names. The questions about the rest can return [ErrNoIndex].
+func (c *Checkout) Observe(ctx context.Context, packages []*Package, logf func(format string, args ...any)) (*Batch, error) {
+	b := &Batch{Packages: packages, checkout: c, jobs: DefaultJobs, logf: logf, warnf: logf}
+	if !slices.ContainsFunc(packages, func(p *Package) bool { return p.Artifacts != nil }) {
+		return b, nil
+	}
+	tree := c.newWorkTree()
+	if err := tree.add(ctx, "."); err != nil {
+		return nil, err
+	}
+	for _, p := range packages {
+		p.Artifacts = slices.DeleteFunc(p.Artifacts, func(own workspace.Artifact) bool {
+			a := &artifact{Artifact: own, manager: c.manager(own), pkg: p}
+			a.statements = c.statementsOf(a, func(file string) bool { return tree.tracked[file] })
+			isStated := b.locateToAsk(ctx, a)
+			if isStated {
+				p.artifacts = append(p.artifacts, a)
+			}
+			return !isStated
+		})
+	}
+	if sharedTokens(ctx, b.artifacts()) != nil {
+		for _, a := range b.artifacts() {
+			a.refusal = fmt.Errorf("%w; two hosts would get the same token", ErrNoIndex)
+		}
+	}
+	return b, context.Cause(ctx)
+}
+
+// locateToAsk locates an artifact that tesd does not upload, and reports whether its index is stated.
+func (b *Batch) locateToAsk(ctx context.Context, a *artifact) (isStated bool) {
+	if len(a.statements) == 0 && len(b.checkout.OtherIndexes) == 0 {
+		return false
+	}
+	if _, a.refusal = exec.LookPath(a.tool()); a.refusal == nil {
+		b.locate(ctx, a)
+	}
+	if errors.Is(a.refusal, errOtherIndex) {
+		a.refusal = fmt.Errorf("%s would ask another index than %s names", a.tool(), a.statements[0].file)
+	}
+	if a.refusal != nil {
+		a.refusal = fmt.Errorf("%w; %v", ErrNoIndex, a.refusal)
+	}
+	return a.refusal == nil || len(a.statements) > 0
+}
