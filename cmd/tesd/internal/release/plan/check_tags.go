@@ -74,21 +74,61 @@ func (bs *Bases) manifestsAtJumps() (names []string) {
 	return names
 }
 
-// warnOfJump reports a [Bases.jumpTag] at whose commit the manifest had another version, because a real release would
-// have changed the manifest. An argument with an exact version makes the tag irrelevant. So does a member of the group that
-// has reached the tag, as when Lerna leaves an unchanged package at 5.4.1 and tags the others as v5.6.1.
-func (ch *checker) warnOfJump(b *Base) {
-	tag, jumps := ch.jumpTag(b)
-	old := ch.changes.Old[tag.Commit+":"+b.versionFile()]
-	hasReachedTag := func(member *Package) bool { return ch.Of(member).Declared.Compare(b.Last) >= 0 }
-	if !jumps || old == nil || b.declares(old, b.Last.String()) || ch.moves[b].named || slices.ContainsFunc(b.VersionGroup.Members, hasReachedTag) {
-		return
+// DoubtsTag reports whether a release counts from a [Bases.jumpTag] in a higher major version than its
+// manifest, which had another version there too. That tag may be of a deployment, or of a tool that
+// never committed its versions. Only the index can tell, so see [Plan.CheckDoubtfulTags].
+//
+// A placeholder raises no doubt, and a stated version makes the tag irrelevant. So does a member of the group that
+// has reached the tag, as when Lerna leaves an unchanged package at 4.4.1 and tags the others as v5.6.1.
+func (p *Plan) DoubtsTag(r *Release) bool {
+	b := r.Base
+	isPlaceholder := hasOnlyZeros(b.Declared) || IsDevelopment(b.Declared)
+	if r.Private || r.isStated || isPlaceholder || b.Last.Part(0) <= b.Declared.Part(0) {
+		return false
 	}
-	advice := "If the tag is no release, add it to ignore-tags in " + config.FileName
-	if len(b.VersionGroup.Members) == 1 { // the setting can take a package out of its group, and so away from the shared tags
-		advice += `. If the version exists only in tags, set "version-from: tags" under packages.` + b.ID
+	tag, jumps := p.Bases.jumpTag(b)
+	old := p.changes.Old[tag.Commit+":"+b.versionFile()]
+	hasReachedTag := func(member *Package) bool { return p.Bases.Of(member).Declared.Compare(b.Last) >= 0 }
+	return jumps && old != nil && !b.declares(old, b.Last.String()) && !slices.ContainsFunc(b.VersionGroup.Members, hasReachedTag)
+}
+
+// CheckDoubtfulTags returns an error unless an index has the major version of each doubtful tag.
+// offers has the answers of the indexes, by [workspace.Artifact.Key].
+func (p *Plan) CheckDoubtfulTags(offers map[string]workspace.Offer) error {
+	var problems []string
+	for _, r := range p.Releases {
+		b := r.Base
+		hasMajor := func(a workspace.Artifact) bool {
+			offer := offers[a.Key()]
+			return slices.ContainsFunc(append([]string{offer.Latest}, offer.Versions...), func(text string) bool {
+				major := b.ParseListed(text).Part(0)
+				return major == b.Last.Part(0) || offer.IsPartial && major > b.Last.Part(0)
+			})
+		}
+		if !p.DoubtsTag(r) || slices.ContainsFunc(b.Artifacts(r.NewVersion), hasMajor) {
+			continue
+		}
+		advice := "write that version into the manifest"
+		if len(b.VersionGroup.Members) == 1 { // the setting can take a package out of its group, and so away from the shared tags
+			advice = `set "version-from: tags" under packages.` + b.ID
+		}
+		tag, _ := b.Tags.Find(b.Last)
+		problems = append(problems, fmt.Sprintf("%s counts from the tag %s, although %s has another version there, and no index shows that major version.\n"+
+			"If the tag is no release, add it to ignore-tags in %s. If it is one, %s.", r, tag.Name, b.versionFile(), config.FileName, advice))
 	}
-	ch.Warnings.add("%s counts from the tag %s, although %s has another version there. %s", b, tag.Name, b.versionFile(), advice)
+	if problems == nil {
+		return nil
+	}
+	return Conflictf("%s", strings.Join(problems, "\n"))
+}
+
+// warnOfDoubtfulTag stands in for [Plan.CheckDoubtfulTags] in a command that asks no index.
+func (ch *checker) warnOfDoubtfulTag(r *Release) {
+	if ch.OnlyPlans && ch.DoubtsTag(r) {
+		tag, _ := r.Base.Tags.Find(r.Base.Last)
+		ch.Warnings.add(`%s counts from the tag %s, which "tesd publish" refuses unless the index has that major version. `+
+			"If the tag is no release, add it to ignore-tags in %s", r, tag.Name, config.FileName)
+	}
 }
 
 // higherMajorTag returns a tag that has come after the last release of a Go module, but has a higher major version than

@@ -57,20 +57,29 @@ func TestNewMembers(t *testing.T) {
 	}
 }
 
-// TestTagAboveTheManifest checks that a tag far above the manifest's version counts as the last release, with a warning
-// unless the manifest had that version at the tagged commit.
+// TestTagAboveTheManifest checks when a tag above the manifest's version raises a doubt.
 func TestTagAboveTheManifest(t *testing.T) {
-	history := sinceTags("v1.0.0", "a/x|chore: x", "tag v2024.1.5", "a/x|fix: y")
-	then := func(content string) func(*plan.Bases, *plan.Changes) {
-		return fileAtCommit(1, "a/package.json", content)
+	for _, c := range []struct {
+		name, declared, tag string
+		then                string // the manifest at the tag
+		want                bool
+	}{
+		{name: "manifest had it", declared: "1.0.0", tag: "v2024.1.5", then: `{"name": "a", "version": "2024.1.5"}`},
+		{name: "only a dependency had it", declared: "1.0.0", tag: "v2024.1.5", then: `{"dependencies": {"zones": "2024.1.5"}}`, want: true},
+		{name: "same major version", declared: "1.0.0", tag: "v1.4.0", then: `{"name": "a", "version": "1.0.0"}`},
+		{name: "placeholder", declared: "0.0.0-development", tag: "v3.2.0", then: `{"name": "a", "version": "0.0.0-development"}`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			p := mustPlan(t, scenario{
+				packages: []string{"a " + c.declared}, history: sinceTags("v1.0.0", "a/x|chore: x", "tag "+c.tag, "a/x|fix: y"),
+				adjustChanges: fileAtCommit(1, "a/package.json", c.then),
+			})
+
+			if got := p.DoubtsTag(p.Releases[0]); got != c.want {
+				t.Errorf("got a doubt about %s: %t, want %t", c.tag, got, c.want)
+			}
+		})
 	}
-	checkPlans(t, []scenario{
-		{name: "manifest had it", history: history, adjustChanges: then(`{"name": "a", "version": "2024.1.5"}`), want: "v2024.1.6"},
-		{
-			name: "only a dependency had it", history: history, want: "v2024.1.6", warning: "counts from the tag v2024.1.5",
-			adjustChanges: then(`{"name": "a", "version": "1.0.0", "dependencies": {"zones": "2024.1.5"}}`),
-		},
-	})
 }
 
 // TestFurtherCandidates checks what can follow 1.1.0-rc.0 without a new change of its own: another candidate, one with

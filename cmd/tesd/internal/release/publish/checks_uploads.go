@@ -81,6 +81,10 @@ func uploadChecks() []uploadCheck {
 			skipped: "skipping the check of the latest version of %s",
 		},
 		{
+			run: (*uploadChecker).checkDoubtfulTags, needs: thePlan,
+			required: phases{proposed, planned},
+		},
+		{
 			// It may be that only the command can reach the index.
 			run: (*uploadChecker).checkOwnCommands, needs: thePlan,
 			ifAnswered: phases{proposed, planned},

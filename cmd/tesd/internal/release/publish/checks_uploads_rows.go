@@ -129,6 +129,25 @@ func (c *uploadChecker) checkOwnCommands(ctx context.Context, noAnswer upload.No
 	return own.checkLatest(ctx, noAnswer)
 }
 
+// checkDoubtfulTags returns an error if a release counts from a tag that may be no release, unless its
+// index ends that doubt. So it refuses without an answer too. A proposal must do the same, because
+// it writes the version into the manifest, and its merge then sees no doubt.
+func (c *uploadChecker) checkDoubtfulTags(ctx context.Context, _ upload.NoAnswer) error {
+	b, err := c.observe(ctx, c.plan.DoubtsTag)
+	if err != nil {
+		return err
+	}
+	var artifacts []workspace.Artifact
+	for _, p := range b.Packages {
+		artifacts = append(artifacts, p.Artifacts...)
+	}
+	offers, unanswered := b.Offers(ctx, artifacts, func(_ string, err error) error { return err })
+	if err := c.plan.CheckDoubtfulTags(offers); err != nil {
+		return errors.Join(unanswered, err)
+	}
+	return nil
+}
+
 // observe returns a batch with a package for each release. It asks only about the wanted ones.
 func (c *uploadChecker) observe(ctx context.Context, isWanted func(*plan.Release) bool) (*upload.Batch, error) {
 	packages := mapSlice(c.plan.Releases, func(r *plan.Release) *upload.Package {
