@@ -104,7 +104,14 @@ func (b *Batch) distTag(ctx context.Context, a *artifact, t Tagging) string {
 		return ""
 	}
 	ask := func() (workspace.Offer, error) { return b.offerOf(ctx, a, t.BackportByMark) } // fresh for a mark
-	return t.decide(a.Version, a.chosenTag(ctx), ask)
+	chosen := a.chosenTag(ctx)
+	// A late upload is not refused for an unknown latest version, because its own is fixed.
+	if b.Phase == Released && !t.BelowWithdrawn && cmp.Or(chosen, LatestTag) == LatestTag {
+		offer, _ := ask() // the index has just said that it lacks the version
+		scheme := version.SemVer{}
+		t.Backport = t.Backport || offer.Latest != "" && version.Adopt(scheme, a.Version).Compare(version.Adopt(scheme, offer.Latest)) < 0
+	}
+	return t.decide(a.Version, chosen, ask)
 }
 
 // HasOwnTag reports whether the user has chosen another dist-tag than "latest" for an artifact of
