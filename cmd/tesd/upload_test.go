@@ -37,7 +37,7 @@ case $1 in
     versions=$(for file in "$INDEX/$name"@*; do [ ! -e "$file" ] || echo "${file##*@}"; done | sort -t. -k1,1n -k2,2n -k3,3n)
     [ -n "$versions" ] || { echo E404; exit 1; }
     latest=$(cat "$INDEX/$name.latest" 2> /dev/null || echo "$versions" | grep -v -- - | tail -n 1)
-    echo "{\"versions\": [$(printf '"%s"\n' $versions | paste -sd, -)], \"dist-tags\": {\"latest\": \"$latest\"}}" ;;
+    echo "{\"versions\": [$(printf '"%s"\n' $versions | paste -sd, -)], \"dist-tags\": {\"latest\": \"$latest\"}, \"repository\": \"$REPOSITORY\"}" ;;
   pack)
     [ "$3" != --ignore-scripts ] || exec cp "$INDEX/archives/$2" ./package.tgz
     [ $# = 2 ] || exit 1 # tesd then packs each workspace alone

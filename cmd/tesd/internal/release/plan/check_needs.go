@@ -30,6 +30,13 @@ type Evidence struct {
 	// TrustsKnown lets a known release count even if the index does not show it, as it may not to
 	// a job that has no login.
 	TrustsKnown bool
+
+	// IsLoggedOut is set for a dry run without credentials, which must do without some answers.
+	IsLoggedOut bool
+
+	// IsRerun is set if an earlier run has pushed the release. A mere doubt about a member, such as
+	// a namesake in its index, must then not keep it from finishing.
+	IsRerun bool
 }
 
 // CheckNeeds returns an error if users could not install a release of the plan.
@@ -68,6 +75,8 @@ type need struct {
 	release   *Release // of the dependent; nil if the dependent is itself a missing member
 	member    *Base    // nil if the member is no package
 
+	awaitsOtherJob bool // the run releases a version that meets it, but does not upload that
+
 	// These are set if the need is unmet.
 	cause    cause
 	version  string // that the cause is about, if any
@@ -78,13 +87,15 @@ type need struct {
 type cause int
 
 const (
-	isMet        cause = iota
-	isPrivate          // the member is never uploaded
-	wasPrivate         // its last release was not
-	isUnknown          // no known release is in the range
-	isUnlisted         // the index has no version in the range
-	isAwaited          // the index lacks a known release that is in the range
-	isPrerelease       // only a pre-release is in the range
+	isMet         cause = iota
+	isPrivate           // the member is never uploaded
+	wasPrivate          // its last release was not
+	isUnknown           // no known release is in the range
+	isUnlisted          // the index has no version in the range
+	isAwaited           // the index lacks a known release that is in the range
+	isNotUploaded       // the member has "upload: false", and no index is known to have it
+	isStrangers         // the member has no known release, and the index names another repository
+	isPrerelease        // only a pre-release is in the range
 )
 
 // isMetByPlan reports whether the run lacks a member that a pull request with all the planned

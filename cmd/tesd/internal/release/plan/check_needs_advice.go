@@ -51,6 +51,10 @@ func (n need) describe() string {
 		problem = fmt.Sprintf("%s needs %s, which neither this run nor a known release provides", dependent, required)
 	case isUnlisted, isAwaited:
 		problem = fmt.Sprintf("%s needs %s, which neither this run nor the index provides", dependent, required)
+	case isNotUploaded:
+		problem = fmt.Sprintf(`%s needs %s, which has "upload: false", and whose last release no index is known to have`, dependent, n.Member)
+	case isStrangers:
+		problem = fmt.Sprintf("%s needs %s, which has no known release, and whose namesake in the index does not name this repository", dependent, n.Member)
 	case isPrerelease:
 		problem = fmt.Sprintf("the final %s would require the pre-release %s@%s", dependent, n.Member, n.version)
 	}
@@ -64,6 +68,11 @@ func (p *Plan) adviseOn(n need) string {
 	case n.cause == isPrivate:
 		return fmt.Sprintf("If your build copies %s into %s, make it a development dependency. If %[2]s goes to no index, mark it as private too. "+
 			"If everybody may see %[1]s, make it public, and release it.", n.Member, n.dependent)
+	case n.cause == isNotUploaded:
+		return fmt.Sprintf("If another job uploads %s, release it alone first, and wait for that job. "+
+			"Otherwise, if everybody who uses %s may see it, remove that setting, and release it.", on, n.dependent)
+	case n.cause == isStrangers:
+		return fmt.Sprintf("If the %s in the index is somebody else's, rename yours. If it is yours, tag that release, or set a baseline in %s.", on, config.FileName)
 	case n.cause == isAwaited:
 		return fmt.Sprintf("%s@%s is tagged or recorded. If it is staged, approve it first, and if it was only just uploaded, wait for the index. "+
 			"If it was never uploaded, %s.", on, n.version, p.adviseOnChange([]string{on.ID}))

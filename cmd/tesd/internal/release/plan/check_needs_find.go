@@ -58,7 +58,8 @@ func (f needFinder) openNeeds(b *Base) (open []need) {
 			n.Text = f.rangeOf(n)
 		}
 		isMetByRun := !n.IsPrivate && f.lastMeeting(n, f.newVersions(n.member)) != ""
-		if !isMetByRun && !f.isUnchecked(b, n.Member) {
+		n.awaitsOtherJob = isMetByRun && f.hasIndex(n) && !f.usesPackageManager(n.member)
+		if (!isMetByRun || n.awaitsOtherJob) && !f.isUnchecked(b, n.Member) {
 			open = append(open, n)
 		}
 	}
@@ -108,6 +109,11 @@ func (f needFinder) judge(needs []need) (unmet []need, err error) {
 		switch {
 		case n.IsPrivate:
 			n.cause = isPrivate
+		case f.lacksProofOfUpload(n, offer, hasOffer):
+			n.cause = isNotUploaded
+		case n.awaitsOtherJob:
+		case hasOffer && !f.IsRerun && !offer.IsAbsent() && known[n.member] == nil && !offer.IsFromRepositoryOf(n.Artifact):
+			n.cause = isStrangers
 		case hasOffer && !(f.TrustsKnown && f.lastMeeting(n, known[n.member]) != ""):
 			n.cause, n.version = f.judgeByIndex(n, offer, known[n.member])
 		default:
@@ -119,6 +125,19 @@ func (f needFinder) judge(needs []need) (unmet []need, err error) {
 		}
 	}
 	return unmet, nil
+}
+
+// lacksProofOfUpload reports whether a member has "upload: false", and no index is known to have it. Its
+// tags prove nothing, because they do not show whether another job uploads it.
+func (f needFinder) lacksProofOfUpload(n need, offer workspace.Offer, hasOffer bool) bool {
+	switch {
+	case f.Ask == nil, f.TrustsKnown, !f.hasIndex(n), f.usesPackageManager(n.member):
+		return false
+	case !hasOffer:
+		return !f.IsLoggedOut
+	}
+	// Another job can upload the version of this run only afterwards, so its last one stands in.
+	return offer.IsAbsent() || n.awaitsOtherJob && n.member.ParseListed(offer.Latest).Compare(n.member.LastFinal()) < 0
 }
 
 // judgeByIndex completes a partial offer with the known releases that it does not rule out.
@@ -247,10 +266,13 @@ func (f needFinder) askIndexes(needs []need) map[string]workspace.Offer {
 	return f.Ask(artifacts)
 }
 
-// hasIndex reports whether tesd uploads a needed member with a package manager, and so knows its
-// index.
+// hasIndex reports whether the index decides about a needed member. It does if tesd uploads with package
+// managers, unless the member has a command of its own.
 func (f needFinder) hasIndex(n need) bool {
-	return !n.IsPrivate && n.Artifact.Name != "" && f.usesPackageManager(n.member)
+	if n.IsPrivate || n.Artifact.Name == "" {
+		return false
+	}
+	return f.usesPackageManager(n.member) || f.ExpectsUploads && !f.IsRerun && f.Config.Packages[n.member.ID].Upload == config.Off
 }
 
 func (bs *Bases) usesPackageManager(b *Base) bool {

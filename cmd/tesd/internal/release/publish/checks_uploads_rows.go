@@ -167,7 +167,10 @@ func (c *uploadChecker) observe(ctx context.Context, isWanted func(*plan.Release
 func (c *uploadChecker) checkNeeds(ctx context.Context, noAnswer upload.NoAnswer) error {
 	var unanswered []error
 	var flags []string
-	e := plan.Evidence{Packed: make(map[string]workspace.Packed), TrustsKnown: c.state.Phase == upload.Proposed}
+	e := plan.Evidence{
+		Packed: make(map[string]workspace.Packed), TrustsKnown: c.state.Phase == upload.Proposed,
+		IsLoggedOut: c.isLoggedOut, IsRerun: c.state.Phase == upload.Reserved || c.state.Phase == upload.Built,
+	}
 	e.Ask = func(members []workspace.Artifact) map[string]workspace.Offer {
 		offers, err := c.batch.Offers(ctx, members, noAnswer)
 		unanswered = append(unanswered, err)

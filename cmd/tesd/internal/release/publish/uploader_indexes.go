@@ -25,9 +25,9 @@ func openUploads(pr *plan.Project, environ []string, permissions upload.Permissi
 	c := upload.Open(pr.Workspace.Root(), environ)
 	c.Permissions = permissions
 	for _, p := range pr.Packages {
-		switch {
-		case pr.Config.Packages[p.ID].Upload != "":
-		case p.Excluded:
+		switch script := pr.Config.Packages[p.ID].Upload; {
+		case script != "" && script != config.Off:
+		case script == config.Off, p.Excluded:
 			c.Others = append(c.Others, p.Artifacts(p.Version)...)
 		default:
 			c.Artifacts = append(c.Artifacts, p.Artifacts(p.Version)...)

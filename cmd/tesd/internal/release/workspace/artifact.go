@@ -2,7 +2,9 @@ package workspace
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 )
@@ -158,7 +160,28 @@ type Offer struct {
 	// IsPartial is set if Versions may lack some, but the index offers no final version above Latest.
 	// For example, uv and Cargo only name the latest.
 	IsPartial bool
+
+	// Repository is the field of that name in the latest version of an npm package, or "".
+	Repository string
 }
 
 // IsAbsent reports whether the index has no such package.
 func (o Offer) IsAbsent() bool { return o.Versions == nil && !o.IsPartial }
+
+// IsFromRepositoryOf reports whether the offer names the same repository as an npm artifact. It does
+// if the artifact names none, or is of another ecosystem, because then nothing tells the two apart.
+func (o Offer) IsFromRepositoryOf(a Artifact) bool {
+	own := cmp.Or(a.Manifest.Str("repository", "url"), a.Manifest.Str("repository"))
+	if a.Ecosystem != NPM || own == "" {
+		return true
+	}
+	ours, theirs := repositoryPath(own), repositoryPath(o.Repository)
+	return strings.HasSuffix(ours, theirs) || strings.HasSuffix(theirs, ours) // a short form has no host
+}
+
+// repositoryPath returns "/forge.example/acme/ui" for "git+ssh://git@forge.example/acme/ui.git" and for
+// "https://forge.example/acme/ui/tree/main/lib". For "github:acme/ui", it returns "/acme/ui".
+func repositoryPath(address string) string {
+	around := regexp.MustCompile(`^[\w+]+:(//)?|[^/]*@|:\d+\b|(\.git|/(-/)?tree/.*)?/*(#.*)?$`)
+	return "/" + strings.ReplaceAll(around.ReplaceAllString(strings.ToLower(address), ""), ":", "/")
+}

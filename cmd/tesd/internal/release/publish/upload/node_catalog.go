@@ -44,6 +44,8 @@ type nodeView struct {
 	Versions textList                           // of the whole package
 	Tags     map[string]string                  `json:"dist-tags"`
 	Dist     struct{ Integrity, Shasum string } // the digests of the archive
+
+	Repository any // an address, or an object that has it as "url"
 }
 
 // A textList is a list in JSON. Up to version 10.7, npm prints a single item without brackets.
@@ -59,18 +61,22 @@ func (l *textList) UnmarshalJSON(data []byte) error {
 // offer lists the versions of the package. The package managers describe a package only through
 // one of its versions, so one without the dist-tag "latest" takes a second question.
 func (c nodeCatalog) offer(ctx context.Context) (workspace.Offer, error) {
-	found, err := c.readView(c.client.view(ctx, LatestTag, "versions", "dist-tags"))
+	found, err := c.readView(c.client.view(ctx, LatestTag, "versions", "dist-tags", "repository"))
 	latest := cmp.Or(found.Tags[LatestTag], found.Version) // Bun 1.3 prints no dist-tags
 	if errors.Is(err, errOtherPrereleases) {
 		// A range accepts only the pre-releases of the final versions that it mentions.
 		final, _, _ := strings.Cut(c.listedVersion(), "-")
-		found, err = c.readView(c.client.view(ctx, ">=0.0.0-0 || >="+final+"-0", "versions", "dist-tags"))
+		found, err = c.readView(c.client.view(ctx, ">=0.0.0-0 || >="+final+"-0", "versions", "dist-tags", "repository"))
 	}
 	if errors.Is(err, errOtherPrereleases) {
 		return workspace.Offer{IsPartial: true}, nil
 	}
 	highest := highestFinal(version.SemVer{}, found.Versions)
-	return workspace.Offer{Versions: found.Versions, Latest: cmp.Or(latest, highest)}, err
+	if object, ok := found.Repository.(map[string]any); ok {
+		found.Repository = object["url"]
+	}
+	repository, _ := found.Repository.(string)
+	return workspace.Offer{Versions: found.Versions, Latest: cmp.Or(latest, highest), Repository: repository}, err
 }
 
 // readView decodes the result of [viewer.view]. It is empty if the registry lacks the package.
