@@ -1,0 +1,43 @@
+package upload_test
+
+import (
+	"os/exec"
+	"testing"
+	"testing/synctest"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+)
+
+// TestUploadIsConfirmed checks that an upload fails if a private index lists earlier versions, but
+// never the new one. The package manager always reports success.
+func TestUploadIsConfirmed(t *testing.T) {
+	const earlier = `SAYS={"versions": ["0.9.0"], "dist-tags": {"latest": "0.9.0"}}`
+	for name, c := range map[string]checkoutCase{
+		"it never appears":  {environ: []string{earlier}, wantRefusal: "does not list @co/a@1.0.0"},
+		"nor in a rerun":    {environ: []string{earlier}, isSpent: true, wantRefusal: "--accept-upload @co/a@1.0.0"},
+		"the index fails":   {environ: []string{"SAYS=E503", "STATUS=1"}, isSpent: true, wantRefusal: "E503"},
+		"it is accepted":    {environ: []string{earlier}, isSpent: true, isAccepted: true},
+		"it appears":        {environ: []string{`SAYS={"versions": ["0.9.0", "1.0.0"]}`}},
+		"nothing is listed": {environ: []string{"SAYS=E404", "STATUS=1"}},
+		"the public index":  {environ: []string{earlier}, files: files{"package.json": packageJSON}, flags: []string{"public"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			useFakeManagers(t)
+			synctest.Test(t, func(t *testing.T) {
+				b := c.open(t, files{"package.json": publishing("registry", house)})
+				b.Packages[0].IsAccepted = c.isAccepted
+				must(t, b.Locate(t.Context()))
+				must(t, b.pack())
+				b.execute = func(*exec.Cmd) error { return nil }
+
+				err := b.upload(upload.Options{Rerun: c.isSpent})
+
+				if c.wantRefusal == "" {
+					must(t, err)
+				} else {
+					wantError(t, err, c.wantRefusal)
+				}
+			})
+		})
+	}
+}
