@@ -132,7 +132,7 @@ func TestNodePackages(t *testing.T) {
 		{`"exports": "./src/a.ts"`, "src/a.ts", good},
 
 		{`"exports": "./a"`, "a.js", noCode},
-		{`"exports": {".": {"import": "./a.mjs", "require": ["./a.cjs"]}, "./x": null}`, "a.mjs", good},
+		{`"exports": {".": {"import": "./a.mjs", "require": ["./a.cjs"]}, "./x": null}`, "a.mjs", "defect: .*: a.cjs"},
 		{`"exports": {".": "./a.js", "./package.json": "./package.json", "./*": "./*"}`, "", noCode + `a.js\.`},
 		{`"exports": {"./*": "./dist/*.js"}`, "dist/deep/a.js", good},
 		{`"exports": {"./*": "./dist/*.js"}`, "dist/a.ts", noCode},

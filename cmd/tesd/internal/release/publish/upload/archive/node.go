@@ -128,8 +128,12 @@ func targetsForNode(value any) (files []string) {
 	switch value := value.(type) {
 	case string:
 		return []string{value}
+	case []any: // Node.js takes the first item, whether or not its file exists
+		if len(value) > 0 {
+			return targetsForNode(value[0])
+		}
 	case map[string]any:
-		for _, key := range []string{".", "node", "import", "require", "default"} {
+		for _, key := range []string{".", "node", "module-sync", "import", "require", "default"} {
 			files = append(files, targetsForNode(value[key])...)
 		}
 	}
@@ -147,12 +151,12 @@ func (a *Archive) inspectSources(m nodeManifest, f *Findings) {
 		return slices.Contains([]string{".ts", ".tsx", ".mts", ".cts"}, path.Ext(name)) && !strings.Contains(path.Base(name), ".d.")
 	}
 	hasCode := slices.ContainsFunc(a.Files, isJavaScript) && !a.has("ng-package.json") || a.resolves(".") || a.has("index.ts") || a.has("index.tsx")
-	entryFields := []string{"main", "exports", "bin", "module", "browser", "types", "typings", "react-native", "svelte"}
+	entryFields := []string{"main", "exports", "bin", "module", "browser", "types", "typings", "react-native", "svelte", "style", "sass", "unpkg", "jsdelivr"}
 	hasEntry := slices.ContainsFunc(entryFields, func(field string) bool { return m[field] != nil })
 	if slices.ContainsFunc(a.Files, isSource) && !hasCode && !hasEntry {
 		f.defect("the archive has TypeScript sources, but no entry point. " +
 			"If the build writes the package to another folder, give it an upload command in tesd.yaml that publishes that folder. " +
-			`If users import the sources, name them in "exports"`)
+			`If users import the sources, name them in "exports", where {"./*": "./*"} allows every file`)
 	}
 }
 
