@@ -48,7 +48,6 @@ func (ch *checker) check() error {
 	ch.warnOfCommits()
 	ch.warnOfPins()
 	for _, r := range ch.Releases {
-		ch.warnOfDoubtfulTag(r)
 		ch.warnOfHigherMajor(r)
 		ch.warnOfUnreadRetractions(r)
 		ch.warnOfSelfRetraction(r)

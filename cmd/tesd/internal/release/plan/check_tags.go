@@ -113,22 +113,13 @@ func (p *Plan) CheckDoubtfulTags(offers map[string]workspace.Offer) error {
 			advice = `set "version-from: tags" under packages.` + b.ID
 		}
 		tag, _ := b.Tags.Find(b.Last)
-		problems = append(problems, fmt.Sprintf("%s counts from the tag %s, although %s has another version there, and no index shows that major version.\n"+
+		problems = append(problems, fmt.Sprintf("%s counts from the tag %s, although %s has another version there, and no index has confirmed that major version.\n"+
 			"If the tag is no release, add it to ignore-tags in %s. If it is one, %s.", r, tag.Name, b.versionFile(), config.FileName, advice))
 	}
 	if problems == nil {
 		return nil
 	}
 	return Conflictf("%s", strings.Join(problems, "\n"))
-}
-
-// warnOfDoubtfulTag stands in for [Plan.CheckDoubtfulTags] in a command that asks no index.
-func (ch *checker) warnOfDoubtfulTag(r *Release) {
-	if ch.OnlyPlans && ch.DoubtsTag(r) {
-		tag, _ := r.Base.Tags.Find(r.Base.Last)
-		ch.Warnings.add(`%s counts from the tag %s, which "tesd publish" refuses unless the index has that major version. `+
-			"If the tag is no release, add it to ignore-tags in %s", r, tag.Name, config.FileName)
-	}
 }
 
 // higherMajorTag returns a tag that has come after the last release of a Go module, but has a higher major version than
