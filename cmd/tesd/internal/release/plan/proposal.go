@@ -89,6 +89,12 @@ func (p *Plan) isNamed(b *Base) bool {
 	return p.Bases.hasArgument(b) || p.Bases.proposed(b).Named
 }
 
+// FollowsArguments reports whether arguments say what to release, in this run or in the one that
+// wrote the proposal.
+func (p *Plan) FollowsArguments() bool {
+	return slices.ContainsFunc(p.Releases, func(r *Release) bool { return p.isNamed(r.Base) })
+}
+
 // hasArgument reports whether an argument of this run names a package, or one with which it shares
 // its version.
 func (bs *Bases) hasArgument(b *Base) bool {

@@ -37,7 +37,7 @@ func (c *uploadChecker) checkDestinations(ctx context.Context, _ upload.NoAnswer
 // checkTokens returns an error if this release and a later one would give one token to two hosts. A
 // job whose arguments name its packages may have a token only for those.
 func (c *uploadChecker) checkTokens(ctx context.Context, _ upload.NoAnswer) error {
-	if c.plan.Bases.NamePackages() {
+	if c.plan.FollowsArguments() {
 		return nil
 	}
 	return c.batch.CheckTokensOfAll(ctx)

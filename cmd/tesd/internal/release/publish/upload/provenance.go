@@ -37,6 +37,9 @@ type signer interface{ asksForProvenance(context.Context) bool }
 // wantsProvenance reports whether the manifest asks for provenance, or else the settings.
 func (a *artifact) wantsProvenance(ctx context.Context) bool {
 	s, canSign := a.manager.(signer)
+	if y, isYarn := a.manager.(yarn); isYarn && a.Manifest.Get("publishConfig", "provenance") != nil {
+		canSign = y.setting(ctx, "npmPublishProvenance", new(bool)) == nil // an older Yarn ignores the field
+	}
 	if choice := a.Manifest.Str("publishConfig", "provenance"); choice != "" {
 		return canSign && choice == "true"
 	}
