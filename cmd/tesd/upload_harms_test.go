@@ -3,8 +3,29 @@ package main
 import (
 	"testing"
 
+	"github.com/tesd/tesd/internal/test/indextest"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
+
+// TestPackageInAnotherFolder checks that sources without an entry point are refused, and that users
+// can import the package with the manual's upload command.
+func TestPackageInAnotherFolder(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	m := realManagers()["npm"]
+	m.code = "projects/oak/src/api.ts"
+	m.project = `echo '{"private": true, "workspaces": ["projects/*"]}' > package.json; echo dist >> .gitignore
+		echo '{"name": "oak", "version": "1.0.0"}' > projects/oak/package.json
+		echo 'mkdir -p dist/oak; cp projects/oak/package.json dist/oak; echo "exports.a = 1" > dist/oak/index.js' > build.sh
+		printf '%s\n' '  build: sh build.sh' 'tag: v{version}' >> tesd.yaml`
+	p := m.start(t, "npm", indextest.SharedNPM(t)(t))
+
+	p.sh(inRepo+"refuse --index $INDEX", "the archive has TypeScript sources, but no entry point")
+
+	p.sh(inRepo + `echo 'packages: {oak: {upload: cd ../../dist/oak && npm publish}}' >> tesd.yaml
+		git commit -qam 'chore: upload the build'; tesd publish
+		mkdir ../user; cd ../user; npm install --prefix . oak@1.0.1; test "$(node -p 'require("oak").a')" = 1`)
+}
 
 // TestWheelHasItsBuiltFiles checks that a wheel is refused without the ignored files that its
 // manifest names, and that users get them after the advised change.
