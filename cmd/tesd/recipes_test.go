@@ -91,8 +91,9 @@ func TestBuildRecipes(t *testing.T) {
 	}
 }
 
-// TestGoModuleThatNeedsItsWorkspace checks that tesd stops a module that compiles only inside its workspace: app
-// uses the new lib.New, but still requires lib v1.0.0. After either repair in the manual, a user must be able to build app.
+// TestGoModuleThatNeedsItsWorkspace checks that tesd stops a module that compiles only inside its
+// workspace: app uses the new lib.New, but still requires lib v1.0.0. After either repair in the
+// manual, a user must be able to build app.
 //
 // The shell function serve copies a tag into the folder that the go command uses as its proxy.
 func TestGoModuleThatNeedsItsWorkspace(t *testing.T) {

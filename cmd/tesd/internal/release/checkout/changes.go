@@ -257,8 +257,8 @@ func (c *Checkout) filesForGit(w *workspace.Workspace, folder string) (files []s
 	return files
 }
 
-// checkChangesetFolder returns a warning for each file that looks like a changeset, but is not read as one.
-// It also warns of a changeset that counts only in this clone, because git ignores it.
+// checkChangesetFolder returns a warning for each file that looks like a changeset, but is not read
+// as one. It also warns of a changeset that counts only in this clone, because git ignores it.
 func (c *Checkout) checkChangesetFolder(w *workspace.Workspace, folder string) (warnings []string) {
 	names, _ := doublestar.Glob(os.DirFS(filepath.Join(c.Root, folder)), "**", doublestar.WithNoFollow())
 	for _, name := range names {

@@ -200,7 +200,8 @@ func (r *Repo) Patches(ctx context.Context, rev string, paths []string, visit fu
 	})
 }
 
-// IsUnchangedSince reports whether a folder is known to have the same files in a commit and in HEAD.
+// IsUnchangedSince reports whether a folder is known to have the same files in a commit and in
+// HEAD.
 func (r *Repo) IsUnchangedSince(ctx context.Context, commit, dir string) bool {
 	_, err := r.run(ctx, "", "diff-tree", "--quiet", commit, "HEAD", "--", ":(literal)"+dir)
 	return err == nil

@@ -127,9 +127,9 @@ func (r *Repo) Submodules(ctx context.Context) (paths []string, err error) {
 	return paths, err
 }
 
-// SubmoduleFiles returns the files of the commit that HEAD has for a submodule, or nil if they cannot
-// be read. It borrows only the objects of the submodule, because the settings of a repository that
-// belongs to another user could run programs.
+// SubmoduleFiles returns the files of the commit that HEAD has for a submodule, or nil if they
+// cannot be read. It borrows only the objects of the submodule, because the settings of a
+// repository that belongs to another user could run programs.
 func (r *Repo) SubmoduleFiles(ctx context.Context, submodule string) (names []string) {
 	gitDir, err := r.run(ctx, "", "rev-parse", "--resolve-git-dir", filepath.Join(r.Root, submodule, ".git"))
 	if err != nil {

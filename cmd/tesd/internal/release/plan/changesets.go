@@ -57,9 +57,10 @@ func (r *PastRelease) consumedChangesets() bool {
 	return r.unpushed == BareCommand && !r.Version.IsPrerelease()
 }
 
-// checkChangesets returns an error that lists every problem of the changesets with its line, so that one round fixes
-// them all. An unknown package is a problem, because a typo in its name would drop a release. So is an entry below
-// the front matter, except for a rerun, which already has its versions.
+// checkChangesets returns an error that lists every problem of the changesets with its line, so
+// that one round fixes them all. An unknown package is a problem, because a typo in its name would
+// drop a release. So is an entry below the front matter, except for a rerun, which already has its
+// versions.
 func (pr *Project) checkChangesets(sets []*intent.Changeset, isRerun bool) error {
 	var errs []error
 	for _, s := range sets {

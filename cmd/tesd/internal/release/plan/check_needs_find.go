@@ -127,8 +127,8 @@ func (f needFinder) judge(needs []need) (unmet []need, err error) {
 	return unmet, nil
 }
 
-// lacksProofOfUpload reports whether a member has "upload: false", and no index is known to have it. Its
-// tags prove nothing, because they do not show whether another job uploads it.
+// lacksProofOfUpload reports whether a member has "upload: false", and no index is known to have
+// it. Its tags prove nothing, because they do not show whether another job uploads it.
 func (f needFinder) lacksProofOfUpload(n need, offer workspace.Offer, hasOffer bool) bool {
 	switch {
 	case f.Ask == nil, f.TrustsKnown, !f.hasIndex(n), f.usesPackageManager(n.member):
@@ -266,8 +266,8 @@ func (f needFinder) askIndexes(needs []need) map[string]workspace.Offer {
 	return f.Ask(artifacts)
 }
 
-// hasIndex reports whether the index decides about a needed member. It does if tesd uploads with package
-// managers, unless the member has a command of its own.
+// hasIndex reports whether the index decides about a needed member. It does if tesd uploads with
+// package managers, unless the member has a command of its own.
 func (f needFinder) hasIndex(n need) bool {
 	if n.IsPrivate || n.Artifact.Name == "" {
 		return false

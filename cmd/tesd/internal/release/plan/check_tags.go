@@ -74,12 +74,13 @@ func (bs *Bases) manifestsAtJumps() (names []string) {
 	return names
 }
 
-// DoubtsTag reports whether a release counts from a [Bases.jumpTag] in a higher major version than its
-// manifest, which had another version there too. That tag may be of a deployment, or of a tool that
-// never committed its versions. Only the index can tell, so see [Plan.CheckDoubtfulTags].
+// DoubtsTag reports whether a release counts from a [Bases.jumpTag] in a higher major version than
+// its manifest, which had another version there too. That tag may be of a deployment, or of a tool
+// that never committed its versions. Only the index can tell, so see [Plan.CheckDoubtfulTags].
 //
-// A placeholder raises no doubt, and a stated version makes the tag irrelevant. So does a member of the group that
-// has reached the tag, as when Lerna leaves an unchanged package at 4.4.1 and tags the others as v5.6.1.
+// A placeholder raises no doubt, and a stated version makes the tag irrelevant. So does a member of
+// the group that has reached the tag, as when Lerna leaves an unchanged package at 4.4.1 and tags
+// the others as v5.6.1.
 func (p *Plan) DoubtsTag(r *Release) bool {
 	b := r.Base
 	isPlaceholder := hasOnlyZeros(b.Declared) || IsDevelopment(b.Declared)

@@ -95,9 +95,9 @@ func compileModule(ctx context.Context, repo *git.Repo, pr *plan.Project, p *pla
 	return build.CombinedOutput()
 }
 
-// goModWith returns the go.mod of p, with replace directives for its siblings. It copies the required
-// versions from their tags into scratch, because the job may be unable to download them. Go downloads
-// only those without a tag.
+// goModWith returns the go.mod of p, with replace directives for its siblings. It copies the
+// required versions from their tags into scratch, because the job may be unable to download them.
+// Go downloads only those without a tag.
 func goModWith(ctx context.Context, repo *git.Repo, pr *plan.Project, p *plan.Package, required map[*plan.Package]string, scratch string) ([]byte, error) {
 	name := filepath.Join(repo.Root, p.Dir, "go.mod")
 	content, err := os.ReadFile(name)

@@ -57,7 +57,8 @@ func uploadChecks() []uploadCheck {
 			required: phases{proposed, planned, reserved, built, begun, released, snapshot},
 		},
 		{
-			// In the other phases, checkDestinations is enough, which counts the release's own packages.
+			// In the other phases, checkDestinations is enough, which counts the release's own
+			// packages.
 			run: (*uploadChecker).checkTokens, needs: theIndexes,
 			required: phases{proposed, planned, snapshot},
 		},

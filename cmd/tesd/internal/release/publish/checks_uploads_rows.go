@@ -55,7 +55,8 @@ func (c *uploadChecker) checkCredentials(ctx context.Context, _ upload.NoAnswer)
 	return nil
 }
 
-// checkProvenance returns an error if npm would refuse to sign. As with credentials, a dry run goes on.
+// checkProvenance returns an error if npm would refuse to sign. As with credentials, a dry run goes
+// on.
 func (c *uploadChecker) checkProvenance(ctx context.Context, _ upload.NoAnswer) error {
 	err := c.batch.CheckProvenance(ctx)
 	if err != nil && c.isDryRun {
@@ -116,8 +117,8 @@ func (c *uploadChecker) checkLatest(ctx context.Context, noAnswer upload.NoAnswe
 	return errors.Join(c.plan.CheckLatest(all), err)
 }
 
-// checkOwnCommands checks the versions that a command of the user's own uploads against their stated
-// indexes. Such a command may skip a version that is taken, or move "latest" back.
+// checkOwnCommands checks the versions that a command of the user's own uploads against their
+// stated indexes. Such a command may skip a version that is taken, or move "latest" back.
 func (c *uploadChecker) checkOwnCommands(ctx context.Context, noAnswer upload.NoAnswer) (err error) {
 	own := *c
 	if own.batch, err = c.observe(ctx, c.uploader.isOwnCommand); err != nil {
@@ -129,9 +130,9 @@ func (c *uploadChecker) checkOwnCommands(ctx context.Context, noAnswer upload.No
 	return own.checkLatest(ctx, noAnswer)
 }
 
-// checkDoubtfulTags returns an error if a release counts from a tag that may be no release, unless its
-// index ends that doubt. So it refuses without an answer too. A proposal must do the same, because
-// it writes the version into the manifest, and its merge then sees no doubt.
+// checkDoubtfulTags returns an error if a release counts from a tag that may be no release, unless
+// its index ends that doubt. So it refuses without an answer too. A proposal must do the same,
+// because it writes the version into the manifest, and its merge then sees no doubt.
 func (c *uploadChecker) checkDoubtfulTags(ctx context.Context, _ upload.NoAnswer) error {
 	b, err := c.observe(ctx, c.plan.DoubtsTag)
 	if err != nil {

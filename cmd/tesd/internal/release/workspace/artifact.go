@@ -168,8 +168,9 @@ type Offer struct {
 // IsAbsent reports whether the index has no such package.
 func (o Offer) IsAbsent() bool { return o.Versions == nil && !o.IsPartial }
 
-// IsFromRepositoryOf reports whether the offer names the same repository as an npm artifact. It does
-// if the artifact names none, or is of another ecosystem, because then nothing tells the two apart.
+// IsFromRepositoryOf reports whether the offer names the same repository as an npm artifact. It
+// does if the artifact names none, or is of another ecosystem, because then nothing tells the two
+// apart.
 func (o Offer) IsFromRepositoryOf(a Artifact) bool {
 	own := cmp.Or(a.Manifest.Str("repository", "url"), a.Manifest.Str("repository"))
 	if a.Ecosystem != NPM || own == "" {
@@ -179,8 +180,8 @@ func (o Offer) IsFromRepositoryOf(a Artifact) bool {
 	return strings.HasSuffix(ours, theirs) || strings.HasSuffix(theirs, ours) // a short form has no host
 }
 
-// repositoryPath returns "/forge.example/acme/ui" for "git+ssh://git@forge.example/acme/ui.git" and for
-// "https://forge.example/acme/ui/tree/main/lib". For "github:acme/ui", it returns "/acme/ui".
+// repositoryPath returns "/forge.example/acme/ui" for "git+ssh://git@forge.example/acme/ui.git" and
+// for "https://forge.example/acme/ui/tree/main/lib". For "github:acme/ui", it returns "/acme/ui".
 func repositoryPath(address string) string {
 	around := regexp.MustCompile(`^[\w+]+:(//)?|[^/]*@|:\d+\b|(\.git|/(-/)?tree/.*)?/*(#.*)?$`)
 	return "/" + strings.ReplaceAll(around.ReplaceAllString(strings.ToLower(address), ""), ":", "/")

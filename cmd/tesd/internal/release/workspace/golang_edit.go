@@ -12,8 +12,9 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// updateLock updates vendor folders. It notes the requirements that stay because go.sum would need the checksum of an
-// unpublished version. The direct requirements of a module that is released have a check of their own.
+// updateLock updates vendor folders. It notes the requirements that stay because go.sum would need
+// the checksum of an unpublished version. The direct requirements of a module that is released have
+// a check of their own.
 func (golang) updateLock(e *editor, _ string, members []*member) {
 	for _, m := range members {
 		e.updateGoVendor(m)

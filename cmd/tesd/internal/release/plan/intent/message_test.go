@@ -8,8 +8,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 )
 
-// TestWhatAMessageAsksFor checks the level and the description of each change in a commit message, and which lines
-// announce a break but do not count.
+// TestWhatAMessageAsksFor checks the level and the description of each change in a commit message,
+// and which lines announce a break but do not count.
 //
 // For example, "patch a ? feat!: b" expects one patch with the description "a", and the line
 // "feat!: b" to be reported as not counted.

@@ -18,8 +18,9 @@ import (
 // confirmTimeout is how long an index may take to list an upload.
 const confirmTimeout = time.Minute
 
-// canConfirm reports whether the index of an artifact should list its upload, because it lists earlier
-// versions. The public indexes need no such check, and may hide a version while they scan it.
+// canConfirm reports whether the index of an artifact should list its upload, because it lists
+// earlier versions. The public indexes need no such check, and may hide a version while they scan
+// it.
 func (b *Batch) canConfirm(ctx context.Context, a *artifact) bool {
 	isAccepted := func(other *artifact) bool { return other.pkg.IsAccepted && other.destination.isSameAs(a.destination) }
 	if a.destination.public || a.stager != nil || slices.ContainsFunc(b.artifacts(), isAccepted) {

@@ -38,8 +38,8 @@ func sharedTokens(ctx context.Context, artifacts []*artifact) (refusals []string
 	return refusals
 }
 
-// CheckTokensOfAll is like the check of [Batch.Locate] for shared tokens, but also counts the packages
-// that are not due. The job would give them its token with their next release.
+// CheckTokensOfAll is like the check of [Batch.Locate] for shared tokens, but also counts the
+// packages that are not due. The job would give them its token with their next release.
 func (b *Batch) CheckTokensOfAll(ctx context.Context) error {
 	all := b.artifacts()
 	var exposed []string // the ecosystems with a token that serves any host

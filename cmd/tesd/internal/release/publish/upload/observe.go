@@ -41,7 +41,8 @@ func (c *Checkout) Observe(ctx context.Context, packages []*Package, logf func(f
 	return b, context.Cause(ctx)
 }
 
-// locateToAsk locates an artifact that tesd does not upload, and reports whether its index is stated.
+// locateToAsk locates an artifact that tesd does not upload, and reports whether its index is
+// stated.
 func (b *Batch) locateToAsk(ctx context.Context, a *artifact) (isStated bool) {
 	if len(a.statements) == 0 && len(b.checkout.OtherIndexes) == 0 {
 		return false

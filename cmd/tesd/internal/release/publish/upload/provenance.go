@@ -13,8 +13,8 @@ const nodeCannotSign = `(?i)provenance generation (not supported|is only support
 const provenanceAdvice = `Release from a job of GitHub Actions with "id-token: write", or from one of GitLab CI with SIGSTORE_ID_TOKEN. ` +
 	"To upload without provenance, run the command with npm_config_provenance=false in the environment."
 
-// CheckProvenance returns an error if an upload asks for provenance, which this job cannot sign. The
-// error matches [ErrCredentials].
+// CheckProvenance returns an error if an upload asks for provenance, which this job cannot sign.
+// The error matches [ErrCredentials].
 func (b *Batch) CheckProvenance(ctx context.Context) error {
 	c := b.checkout
 	onGitHub := c.getenv("GITHUB_ACTIONS") != "" && c.getenv("ACTIONS_ID_TOKEN_REQUEST_URL") != ""

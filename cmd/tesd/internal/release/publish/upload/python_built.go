@@ -18,7 +18,8 @@ import (
 const builtFilesAdvice = `For Hatchling, list them in "artifacts" under [tool.hatch.build]. ` +
 	`For Poetry, give their entry the format ["sdist", "wheel"]. If users don't need them, remove the entry`
 
-// lostFromWheel returns the entries of the manifest that name ignored files, none of which the wheel has.
+// lostFromWheel returns the entries of the manifest that name ignored files, none of which the
+// wheel has.
 func (t *workTree) lostFromWheel(a *artifact, wheel []string) (lost []string) {
 	if wheel == nil {
 		return nil

@@ -382,7 +382,8 @@ func TestList(t *testing.T) {
 }
 
 // TestUnknownIndexIsNotListedAsPublic checks that a project with two indexes for uploads is not
-// listed as public, which would send it to neither. Nor is its namesake, whose entry would cover it.
+// listed as public, which would send it to neither. Nor is its namesake, whose entry would cover
+// it.
 func TestUnknownIndexIsNotListedAsPublic(t *testing.T) {
 	useFakeManagers(t)
 	b := checkoutCase{}.open(t, files{

@@ -97,7 +97,8 @@ func TestNodePackages(t *testing.T) {
 		{`"name": "reef"`, "", `refusal: .*"reef"`},
 		{`"version": "1.0.0+7"`, "", good},
 
-		// An archive without any of its entry points is refused. So is one without a file that Node.js loads.
+		// An archive without any of its entry points is refused. So is one without a file that
+		// Node.js loads.
 		{`"main": "dist/a.js"`, "src/a.ts", noCode + "dist/a.js"},
 		{`"main": "./dist/a"`, "dist/a.js", good},
 		{`"exports": {"import": "./a.mjs", "require": "./a.cjs"}`, "a.mjs", "defect: .*: a.cjs"},

@@ -123,7 +123,8 @@ func (a *Archive) essentialFiles(m nodeManifest) []string {
 	return files
 }
 
-// targetsForNode returns the files that Node.js can load for a value in "exports", without its subpaths.
+// targetsForNode returns the files that Node.js can load for a value in "exports", without its
+// subpaths.
 func targetsForNode(value any) (files []string) {
 	switch value := value.(type) {
 	case string:
