@@ -85,14 +85,27 @@ func (a *artifact) mayBelongElsewhere(ctx context.Context) bool {
 }
 
 // CheckStatements returns an error if a package manager would send one of [Checkout.Artifacts] to
-// another index than a committed file names.
+// another index than a committed file names, even if its manifest outranks that file. npm's general
+// registry does not contradict the public index, because it may be the mirror of this machine.
 func (c *Checkout) CheckStatements(ctx context.Context) error {
 	artifacts, err := c.statedArtifacts(ctx)
 	b := &Batch{checkout: c}
 	var refusals []string
 	for _, a := range artifacts {
-		if b.locate(ctx, a); errors.Is(a.refusal, errOtherIndex) {
+		b.locate(ctx, a)
+	}
+	for _, a := range artifacts {
+		if errors.Is(a.refusal, errOtherIndex) && !(a.destination.isGeneral && a.statements[0].index == PublicIndex) {
 			refusals = append(refusals, b.explainRefusal(a))
+		}
+		for _, entry := range c.listedStatements(a.Artifact) {
+			isUsed := func(other *artifact) bool { // by a namesake, for example
+				return other.Name == a.Name && (other.refusal != nil || entry.allows(c, other.destination))
+			}
+			if s := a.statements[0]; entry.rank == rankOfName && s.rank > entry.rank && !slices.ContainsFunc(artifacts, isUsed) {
+				refusals = append(refusals, fmt.Sprintf("tesd.yaml lists %s under %s, but it goes to %s, which %s in %s names. Correct one of the two.",
+					a.Name, withoutLogin(entry.index), a.destination, s.field, s.file))
+			}
 		}
 	}
 	if refusals == nil {
