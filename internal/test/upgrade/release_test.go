@@ -25,6 +25,7 @@ type release struct {
 // releases returns the releases, newest first.
 func releases() []release {
 	return []release{
+		{"0.12.0", "e0ec26309ab4ee2960127b7883bef6cb43ac3548", 10},
 		{"0.11.6", "c6259947863fbc21677439164c98dc502db99844", 9},
 		{"0.11.5", "1a883287bb294a760db4d5142c49422541b7d7a9", 9},
 		{"0.11.4", "48bcf0890bde6e191e0c63e1853964ac4c04fad7", 9},
