@@ -87,7 +87,13 @@ func (c *call) authenticate(behind error) error {
 	if c.s.needsGrant && !grants.HasGrant(fsm.Anonymous) {
 		return cmp.Or[error](behind, &failure{code: client.CodeUnauthenticated, message: needsFirstToken})
 	}
-	err = c.checkHost()
+	if c.s.localOnly && !grants.HasGrant(fsm.Anonymous) {
+		if err := c.checkLocal(); err != nil {
+			return cmp.Or(behind, err)
+		}
+	}
+	// If a proxy has replaced the host, only the origin shows a foreign page.
+	err = cmp.Or(c.checkHost(), c.checkOrigin())
 	if err != nil && token != "" {
 		return cmp.Or(behind, err)
 	}

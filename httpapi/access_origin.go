@@ -22,8 +22,9 @@ import (
 
 // origins tracks the origins, other than this node's own, whose pages may use the API.
 type origins struct {
-	allowed []string // see Config.AllowedOrigins
-	hosts   []string // the hosts of allowed, and of this node's advertised address
+	allowed     []string // see Config.AllowedOrigins
+	listedHosts []string // the hosts of allowed
+	ownHost     string   // the host of this node's advertised address
 
 	mu        sync.Mutex
 	nodes     map[string]string // the advertised origin of each member by node id, even if it is now down
@@ -60,7 +61,8 @@ func (c *call) checkHost() error {
 	}
 	host := hostOf(c.r.Host)
 	isPrivate := !strings.Contains(host, ".") || strings.HasSuffix(host, ".localhost") || strings.HasSuffix(host, ".internal")
-	if isPrivate || net.ParseIP(host) != nil || slices.Contains(c.s.origins.hosts, host) {
+	isKnown := host == c.s.origins.ownHost || slices.Contains(c.s.origins.listedHosts, host)
+	if isPrivate || isKnown || net.ParseIP(host) != nil {
 		return nil
 	}
 	message := fmt.Sprintf("a request for the host %q needs a valid token, because a website could point that name at this node; "+
@@ -69,8 +71,31 @@ func (c *call) checkHost() error {
 	return failureAt(client.CodeForbidden, "Host", message)
 }
 
-// hostOf returns the host of an address in lower case, without the port and a final dot.
+// checkLocal keeps a proxy from opening a node on loopback to the network. A proxy shows in the
+// host that it passes on, or in a header that it adds.
+func (c *call) checkLocal() error {
+	host := hostOf(c.r.Host)
+	isLoopback := net.ParseIP(host).IsLoopback() || host == "localhost" ||
+		strings.HasSuffix(host, ".localhost") || host == "host.docker.internal"
+	isForwarded := c.r.Header["Forwarded"] != nil || c.r.Header["X-Forwarded-For"] != nil
+	if isLoopback && !isForwarded || slices.Contains(c.s.origins.listedHosts, host) {
+		return nil
+	}
+	request := "a request"
+	if isForwarded {
+		request = "a forwarded request"
+	}
+	message := fmt.Sprintf("%s for the host %q needs a valid token, because this node is open only to its own machine; "+
+		`create one there with "tesd token create"; to give full access to everyone who can reach that host, `+
+		"start the nodes with --allowed-origins http://%s", request, wire.Shorten(host), wire.Shorten(c.r.Host))
+	return failureAt(client.CodeForbidden, "Host", message)
+}
+
+// hostOf returns the host of an address or an origin in lower case, without the port and a final dot.
 func hostOf(address string) string {
+	if _, rest, isURL := strings.Cut(address, "://"); isURL {
+		address = rest
+	}
 	host := (&url.URL{Host: address}).Hostname()
 	return strings.ToLower(strings.TrimSuffix(host, "."))
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/httpapi"
 )
 
@@ -130,4 +131,50 @@ func TestOtherHostNamesNeedAToken(t *testing.T) {
 
 	h.grant("ci", "read")
 	decodeAs[client.RegistryResponse](h.getAt(host, "/version/registry", bearer("ci")))
+}
+
+// TestNodeOnLoopbackIsOpenOnlyLocally checks that a proxy does not pass on the full access that
+// callers without a token have on the node's own machine.
+func TestNodeOnLoopbackIsOpenOnlyLocally(t *testing.T) {
+	h := startWith(t, start(t).node, func(cfg *httpapi.Config) {
+		cfg.LocalOnly, cfg.AllowedOrigins = true, []string{"http://versions.example"}
+	})
+	h.grant("ci", "admin")
+	for _, c := range []struct {
+		host, header string
+		want         int
+	}{
+		{host: "127.0.0.2:8001", want: 200},
+		{host: "[::1]", want: 200},
+		{host: "LOCALHOST.", want: 200},
+		{host: "tesd.localhost", want: 200},
+		{host: "host.docker.internal:8001", want: 200},
+		{host: "versions.example", header: "X-Forwarded-For: 192.0.2.7", want: 200},
+		{host: "192.0.2.1", header: bearer("ci"), want: 200},
+		{host: "192.0.2.1", want: 403},
+		{host: "tesd", want: 403},
+		{host: "tesd.internal", want: 403},
+		{host: "localhost", header: "X-Forwarded-For: 192.0.2.7", want: 403},
+		{host: "127.0.0.1:8001", header: "Forwarded: for=192.0.2.7", want: 403},
+	} {
+		if r := h.getAt(c.host, "/version/registry", c.header); r.status != c.want {
+			t.Errorf("a request for %s with %q gets %d, want %d", c.host, c.header, r.status, c.want)
+		}
+	}
+
+	// What an administrator grants to anonymous does not depend on where the node listens.
+	h.change(fsm.AllowAccess{Grant: fsm.Grant{Name: fsm.Anonymous, Rules: []fsm.Rule{{Verb: fsm.VerbRead}}}})
+	decodeAs[client.RegistryResponse](h.getAt("192.0.2.1", "/version/registry", "X-Forwarded-For: 192.0.2.7"))
+}
+
+// TestForeignPageNeedsAToken checks that a page which a proxy lets past the browser's own checks
+// cannot write without a token.
+func TestForeignPageNeedsAToken(t *testing.T) {
+	const bump, foreign = `{"scope":"patch","entityId":"global:main"}`, "Origin: http://site.example"
+	h := start(t)
+	h.grant("ci", "admin")
+
+	h.post("/version/bump", bump, foreign).wantFailure(403, client.CodeForbidden)
+	decodeAs[client.BumpResponse](h.post("/version/bump", bump, "Origin: "+h.url))
+	decodeAs[client.BumpResponse](h.post("/version/bump", bump, foreign, bearer("ci")))
 }

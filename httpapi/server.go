@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -91,6 +90,11 @@ type Config struct {
 	// they may do everything until there is such a grant.
 	NeedsGrant bool
 
+	// LocalOnly says that callers without a token may do everything only because the node is on
+	// loopback. Until there is a grant for anonymous, they must then use a loopback name, or a host
+	// of AllowedOrigins.
+	LocalOnly bool
+
 	// BackupSent, if not nil, is called after each complete backup; see [cluster.Node.BackupSent].
 	BackupSent func(at time.Time)
 
@@ -155,6 +159,7 @@ type Server struct {
 
 	origins          origins
 	needsGrant       bool
+	localOnly        bool
 	headers          http.Header // of every response; never changed
 	mux              *http.ServeMux
 	reader           wire.Reader
@@ -198,16 +203,15 @@ func New(cfg Config) (*Server, error) {
 		memory:           cmp.Or(cfg.Memory, new(admission.Budget)),
 		issuers:          cfg.Issuers,
 		needsGrant:       cfg.NeedsGrant,
+		localOnly:        cfg.LocalOnly,
 		tokenLookupSlots: make(chan struct{}, maxTokenLookups),
 		slow:             semaphore.NewWeighted(slowQueries),
 	}
 	for _, origin := range cfg.AllowedOrigins {
 		s.origins.allowed = append(s.origins.allowed, originOf(origin))
+		s.origins.listedHosts = append(s.origins.listedHosts, hostOf(origin))
 	}
-	for _, origin := range append([]string{originOf(cfg.Node.Status().HTTPAddress)}, s.origins.allowed...) {
-		_, address, _ := strings.Cut(origin, "://")
-		s.origins.hosts = append(s.origins.hosts, hostOf(address))
-	}
+	s.origins.ownHost = hostOf(cfg.Node.Status().HTTPAddress)
 	s.headers = http.Header{"Tes-Node": {s.nodeID}, "Cache-Control": {"no-cache"}}
 	s.watchBudget = feed.NewBudget(func() int64 { return s.memory.SoftRoom(s.node.View().Size()) })
 	s.mux = newMux(s.serve)

@@ -248,7 +248,10 @@ func newPathProxy(t *testing.T, nodeURL string, intercept interceptor) string {
 	if intercept != nil {
 		handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { intercept(w, r, node) })
 	}
-	server := httptest.NewServer(http.StripPrefix("/tesd", handler))
+	server := httptest.NewServer(http.StripPrefix("/tesd", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.Header["X-Forwarded-For"] = nil // an open node refuses forwarded requests
+		handler.ServeHTTP(w, r)
+	})))
 	t.Cleanup(server.Close)
 	t.Cleanup(server.CloseClientConnections)
 	return server.URL + "/tesd/"

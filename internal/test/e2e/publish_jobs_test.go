@@ -77,7 +77,8 @@ func newStage(t *testing.T, c *e2e.Cluster) *stage {
 	}
 	var endpoints []string
 	for _, n := range c.Nodes {
-		proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: n.HTTP})
+		// This kind of proxy adds no X-Forwarded-For, which an open node would refuse.
+		proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(&url.URL{Scheme: "http", Host: n.HTTP}) }}
 		proxy.ModifyResponse, proxy.ErrorLog = s.inspect, log.New(io.Discard, "", 0)
 		endpoints = append(endpoints, "http://"+serve(proxy))
 	}

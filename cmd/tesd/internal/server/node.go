@@ -77,6 +77,7 @@ func openMember(o options, log hclog.Logger) (*member, error) {
 	o.api.Log, o.api.Version = log, cli.ReadBuild().Version
 	o.api.BackupSent = node.BackupSent
 	o.api.Now = node.Now
+	o.api.LocalOnly = !o.security.public && !o.insecure
 	o.api.Issuers = oidc.New(log, node.Now)
 	api, err := httpapi.New(o.api)
 	if err != nil {

@@ -72,6 +72,9 @@ func advertisedHTTP(s string) (string, error) {
 }
 
 func origins(s string) (all []string, err error) {
+	if s == "none" { // an empty value would bring back the remembered one
+		return nil, nil
+	}
 	for part := range strings.SplitSeq(s, ",") {
 		origin, err := parseOrigin(strings.TrimSpace(part))
 		if err != nil {
