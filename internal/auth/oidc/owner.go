@@ -17,7 +17,9 @@ func CheckOwner(t *fsm.Trust) error {
 		example = "repository_id=ID or repository=OWNER/*"
 	case "https://gitlab.com":
 		example = "project_id=ID or project_path=GROUP/*"
-	default: // the users of a private issuer are known
+	case "https://agent.buildkite.com":
+		example = "organization_id=ID or organization_slug=NAME"
+	default: // the issuer is taken for a private one, whose users are known
 		return nil
 	}
 	if slices.ContainsFunc(t.Claims, namesOwner) {
@@ -40,7 +42,10 @@ func namesOwner(c fsm.Claim) bool {
 	}
 	switch name {
 	case "repository", "repository_id", "repository_owner", "repository_owner_id", "workflow_ref",
-		"project_path", "project_id", "namespace_path", "namespace_id":
+		"enterprise", "enterprise_id", // GitHub
+		"project_path", "project_id", "namespace_path", "namespace_id",
+		"job_project_path", "job_project_id", "job_namespace_path", "job_namespace_id", // GitLab
+		"organization", "organization_id", "organization_slug": // Buildkite
 		owner, _, _ := strings.Cut(pattern, "/")
 		return owner != "" && !strings.ContainsAny(owner, "*?")
 	}
