@@ -49,6 +49,13 @@ type Config struct {
 	// bootstraps one, whatever Peers says.
 	Join bool
 
+	// MustBeNew makes [Open] refuse storage that already belongs to a cluster.
+	MustBeNew bool
+
+	// Rescue, if not nil, gets the last copy of the state when the only member of a cluster has
+	// lost its storage.
+	Rescue func(fsm.View)
+
 	// RegistryID names the default registry. It is fixed at bootstrap.
 	RegistryID string
 

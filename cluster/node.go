@@ -71,6 +71,9 @@ func Open(cfg Config) (*Node, error) {
 	if !id.initialised() && len(cfg.Peers) == 0 && !cfg.Join {
 		return nil, errors.New("the data directory is not part of a cluster yet; start the node with --peers, or with --join to add it to one")
 	}
+	if id.initialised() && cfg.MustBeNew {
+		return nil, errors.New("the data directory already has a cluster; start the node without --init, so that a missing volume cannot start a second one")
+	}
 	if err := checkDiverged(d); err != nil {
 		return nil, err
 	}
@@ -156,6 +159,9 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	if n.health.condition().lastCopy {
 		n.log.Error("data_lost", "reason", lastCopyProblem)
+		if n.cfg.Rescue != nil {
+			n.cfg.Rescue(n.state.view())
+		}
 		<-ctx.Done()
 	}
 	if failure := n.disk.Err(); failure != nil {

@@ -20,14 +20,14 @@ func TestPublicNodeNeedsAToken(t *testing.T) {
 	dir, address, raft := t.TempDir(), freeAddress(t), freeAddress(t)
 	env := []string{"TESD_ENDPOINTS=http://" + address}
 	serve := func(more ...string) *running {
-		node := start(t, nil, append([]string{"serve", "--init", "--data-dir", dir, "--http", address, "--raft", raft,
+		node := start(t, nil, append([]string{"serve", "--data-dir", dir, "--http", address, "--raft", raft,
 			"--election-timeout", "100ms", "--http-advertise", "https://n1.example"}, more...)...)
 		node.log.await(t, `"@message":"ready"`)
 		return node
 	}
 
 	// With --insecure, the cluster is open.
-	node := serve("--insecure")
+	node := serve("--init", "--insecure")
 	tesd(t, env, "create", "app", "1.0.0")
 	node.stop()
 

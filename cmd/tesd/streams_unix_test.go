@@ -163,10 +163,10 @@ func TestAdminTokenKeepsPipe(t *testing.T) {
 	dir, data := t.TempDir(), filepath.Join(t.TempDir(), "data")
 	tesd(t, nil, "cert", "ca", "--dir", dir)
 	tesd(t, nil, "cert", "node", "n1", "--dir", dir, "--host", "127.0.0.1")
-	args := []string{"serve", "--init", "--data-dir", data, "--http", "127.0.0.1:0", "--raft", freeAddress(t), "--tls-dir", dir}
+	args := []string{"serve", "--data-dir", data, "--http", "127.0.0.1:0", "--raft", freeAddress(t), "--tls-dir", dir}
 
 	// The first start writes the file.
-	node := start(t, nil, args...)
+	node := start(t, nil, append(args, "--init")...)
 	node.log.await(t, `"admin_appointed"`)
 	node.stop()
 

@@ -82,7 +82,8 @@ func runSizing(ctx context.Context, f *flag.FlagSet, args []string, out io.Write
 func (s sizing) oneNode(tesd system) system {
 	tesd.alone = true
 	tesd.command = func(n node, dir string, _ []string) []string {
-		return []string{tesd.binary, "serve", "--init", "--node-id", n.id, "--data-dir", dir, "--http", n.api, "--raft", n.peer}
+		// Unlike --init, --peers also suits the later starts.
+		return []string{tesd.binary, "serve", "--peers", n.id + "=" + n.peer, "--node-id", n.id, "--data-dir", dir, "--http", n.api, "--raft", n.peer}
 	}
 	return tesd
 }

@@ -61,6 +61,31 @@ func TestRemovedDataDirectories(t *testing.T) {
 	wantDiskFailure(last, c.Stop(last))
 }
 
+// TestLastCopyIsSaved checks that a single node which loses its log saves a backup by itself, so
+// that stopping it loses nothing.
+func TestLastCopyIsSaved(t *testing.T) {
+	testenv.SkipUnlessWide(t)
+	t.Parallel()
+	c := e2e.NewOn(t, []*e2e.Host{nil}, binary)
+	createHotEntity(t, c)
+	n := c.Nodes[0]
+	_, wantHash, _ := strings.Cut(run(t, c, "backup", filepath.Join(c.Dir(), "before")), "state hash")
+
+	if err := os.Remove(filepath.Join(n.DataDir, "raft.db")); err != nil {
+		t.Fatal(err)
+	}
+	c.Wait("the node saves no backup", 20*time.Second, func() bool { return strings.Contains(c.Log(n), "rescue_saved") })
+	c.Kill(n)
+
+	saved, _ := filepath.Glob(filepath.Join(n.DataDir, "rescue-*.backup"))
+	if len(saved) != 1 {
+		t.Fatalf("the node has saved %q, want one file", saved)
+	}
+	if got := run(t, c, "backup", "--check", saved[0]); !strings.Contains(got, strings.TrimSpace(wantHash)) {
+		t.Errorf("the saved backup has\n%s\nwant the state hash%s", got, wantHash)
+	}
+}
+
 // TestHangups checks that a node keeps serving and stops cleanly after its log's pipe is closed and it gets SIGHUP.
 func TestHangups(t *testing.T) {
 	testenv.SkipUnlessLong(t)

@@ -13,6 +13,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/nodesettings"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/durable"
 )
 
 // lostLogFile marks a data directory whose log was lost. The node creates a new log while it waits to be added, so its next
@@ -57,6 +59,21 @@ func (o *options) checkLog(log hclog.Logger) error {
 	return fmt.Errorf("%w: %s\n%s", cluster.ErrDiskFailed, lost, startOver)
 }
 
+// rescue saves the last copy of a cluster's state as a backup in the data directory. It does not
+// create that directory again, because its volume may be gone.
+func rescue(dir string, view fsm.View, log hclog.Logger) {
+	path := filepath.Join(dir, fmt.Sprintf("rescue-%d.backup", view.Index()))
+	err := durable.ReplaceFile(path, func(f *os.File) error {
+		_, err := view.WriteTo(f)
+		return err
+	})
+	if err != nil {
+		log.Error("rescue_failed", "error", err)
+		return
+	}
+	log.Warn("rescue_saved", "file", path)
+}
+
 const lostDataAdvice = `If the node's data is lost, do not start a new cluster, because that would hand out the same versions again. ` +
 	`In docs/cluster/operations.md, follow "Replace a lost disk" if other nodes have the data, or "Disaster recovery" if none do.`
 
@@ -90,6 +107,7 @@ func (o *options) checkStart(all settings) error {
 	case o.init && (peers || o.cluster.Join):
 		return errors.New("--init creates a single-node cluster and cannot be combined with --peers or --join")
 	case o.init:
+		o.cluster.MustBeNew = true
 		o.cluster.Peers = []cluster.Peer{{ID: o.cluster.NodeID, Address: o.cluster.RaftAddress}}
 	case !peers && !o.cluster.Join && o.dataDir != "":
 		return o.checkRestart(all.named("node-id"))

@@ -29,7 +29,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/cmd/tesd/internal/nodesettings"
 	"github.com/tesd/tesd/fsm"
@@ -45,7 +44,7 @@ func Serve(a *cli.App) *cobra.Command {
 immediately.
 
 An empty data directory needs one of these flags:
-  --init   create a single-node cluster, which can grow later
+  --init   create a single-node cluster, which can grow later; omit it afterward
   --peers  bootstrap a cluster once all the listed nodes are running
   --join   wait to be added to an existing cluster with "tesd node add"
 The data directory remembers the node's id, addresses and certificate paths, so
@@ -134,9 +133,7 @@ func serve(ctx context.Context, a *cli.App, o options, remembered map[string]str
 		if o.security.keepers["http"] != nil {
 			o.cluster.Admin = func() (fsm.Grant, error) { return newAdmin(o.dataDir, "admin", log) }
 		}
-		if o.init && cluster.IsDataDir(o.dataDir) {
-			log.Warn("the data directory exists; remove --init, so that a missing volume cannot start a second cluster")
-		}
+		o.cluster.Rescue = func(view fsm.View) { rescue(o.dataDir, view, log) }
 		m, err := openMember(o, log)
 		if err != nil {
 			return err

@@ -80,7 +80,7 @@ func (o *options) settings() settings {
 		{name: "peers", kind: "id=address,...", set: store(&o.cluster.Peers, nodesettings.ParsePeers),
 			help: "initial voters and their raft addresses; must be the same on every node"},
 		{name: "init", kind: "bool", fallback: "false", set: store(&o.init, trueOrFalse),
-			help: "if the data directory is empty, create a single-node cluster; node-id defaults to n1"},
+			help: "create a single-node cluster in an empty data directory, and refuse any other; node-id defaults to n1"},
 		{name: "join", kind: "bool", fallback: "false", set: store(&o.cluster.Join, trueOrFalse),
 			help: "if the data directory is empty, wait to be added to an existing cluster and never bootstrap one"},
 		{name: "tls-dir", kind: "dir", set: cli.CheckValue,
