@@ -52,6 +52,7 @@ func (c *call) bump(cmd command) (*response, error) {
 	}
 	c.setRevision(done.Revision)
 	c.noteMissingContents(cmd.Op, &done)
+	c.hideOthers(cmd.Command, &done)
 	if done.Len() <= maxPage {
 		return &response{body: done.JSON(nil)}, nil
 	}

@@ -7,10 +7,12 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // A caller who may bump or write, but not read, must not learn about the registry from errors. So
 // this file lists the errors that are safe to tell. Any other keeps only its code and its outcome.
+// Nor may the response to a write describe the entities that have moved along.
 
 const hiddenReason = "only a token that may also read the registry is told why"
 
@@ -18,6 +20,55 @@ const hiddenReason = "only a token that may also read the registry is told why"
 func (c *call) writesBlindly() bool {
 	isWrite := c.admittedTo == fsm.VerbBump || c.admittedTo == fsm.VerbWrite
 	return isWrite && c.may(fsm.VerbRead, c.registry) != nil
+}
+
+// hideOthers leaves a caller who may not read only the id, the type and the versions of the entities
+// that its command did not name. The other fields that a response requires get their defaults.
+func (c *call) hideOthers(cmd fsm.Command, done *wire.Result) {
+	if !c.writesBlindly() {
+		return
+	}
+	isNamed := namedBy(cmd)
+	done.Entities = slices.Clone(done.Entities) // the lists are shared with the state
+	for i, e := range done.Entities {
+		if !isNamed[e.ID] {
+			done.Entities[i] = fsm.Entity{
+				ID: e.ID, Type: e.Type, CurrentVersion: e.CurrentVersion, DisplayName: e.ID, UpdateStrategy: fsm.Independent,
+			}
+		}
+	}
+	for _, list := range []*[]fsm.Change{&done.Changes, &done.Reserved, &done.Allocated} {
+		changes := slices.Clone(*list)
+		for i, change := range changes {
+			if !isNamed[change.EntityID] {
+				changes[i].DisplayName = change.EntityID
+			}
+		}
+		*list = changes
+	}
+}
+
+// namedBy returns the ids in a request. A commit or a revert has none, only a number.
+func namedBy(cmd fsm.Command) map[string]bool {
+	var bumps []fsm.Bump
+	switch op := cmd.Op.(type) {
+	case fsm.Bump:
+		bumps = append(bumps, op)
+	case fsm.Reserve:
+		bumps = append(bumps, op.Bump)
+	case fsm.Batch:
+		bumps = op.Requests
+	}
+	ids := map[string]bool{cmd.EntityID(): true}
+	for _, b := range bumps {
+		ids[b.EntityID] = true
+		if b.Targets != nil {
+			for _, t := range *b.Targets {
+				ids[t.EntityID] = true
+			}
+		}
+	}
+	return ids
 }
 
 // isBesideRegistry reports whether the errors with a code are about the caller, the headers or the

@@ -116,3 +116,40 @@ func TestForeignBatchIsNotProposed(t *testing.T) {
 		t.Error("the batch went into the log")
 	}
 }
+
+// TestResultsWithoutRead checks that a write shows a token without read the entity that it names
+// in full, but only the versions of a dependent, and of another member of its group.
+func TestResultsWithoutRead(t *testing.T) {
+	const claim = `"claim":{"source":{"commit":"c"},"basis":4,"run":"a","leaseMillis":60000}`
+	for _, token := range []string{"blind", "reader"} {
+		h := startEmpty(t, newFakeNode(keepAll))
+		h.migrate("", `[
+			{"id":"lib","currentVersion":"1.0.0","displayName":"My library","group":"libs"},
+			{"id":"lib2","currentVersion":"1.0.0","displayName":"A secret twin","group":"libs"},
+			{"id":"secret-tool","currentVersion":"2.0.0"},
+			{"id":"app","currentVersion":"7.0.0","displayName":"A secret name","description":"A secret plan",
+			 "labels":{"customer":"secret"},"dependsOn":[{"id":"lib"},{"id":"secret-tool"}]}]`)
+		h.grant("blind", "bump:lib*")
+		h.grant("reader", "read", "bump:lib*")
+		for _, step := range []struct{ route, body string }{
+			{"bump", `{"scope":"minor","entityId":"lib"}`},
+			{"revert", `{"revision":2}`},
+			{"batch", `{"requests":[{"scope":"minor","entityId":"lib"}]}`},
+			{"reservations", `{"scope":"minor","entityId":"lib",` + claim + `}`},
+			{"reservations/5/join", `{"run":"b","leaseMillis":60000}`},
+			{"reservations/5/commit", `{}`},
+		} {
+			r := h.post("/version/"+step.route, step.body, bearer(token))
+
+			if r.status != 200 || !strings.Contains(r.body, `"entityId":"app","newVersion":"7.`) {
+				t.Errorf("%s as %s: got %d %s, want the version of app", step.route, token, r.status, r.body)
+			}
+			if strings.Contains(step.body, `"lib"`) && !strings.Contains(r.body, "My library") {
+				t.Errorf("%s as %s: got %s, want the name of lib", step.route, token, r.body)
+			}
+			if got, want := strings.Contains(r.body, "secret"), token == "reader"; got != want {
+				t.Errorf("%s as %s: the response describes other entities: %t, want %t\n%s", step.route, token, got, want, r.body)
+			}
+		}
+	}
+}

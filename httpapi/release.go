@@ -59,6 +59,7 @@ func (c *call) continueRelease(cmd command) (*response, error) {
 		return nil, c.explainMissingReservation(err)
 	}
 	c.setRevision(done.Revision)
+	c.hideOthers(cmd.Command, &done)
 	return &response{body: done.JSON(nil)}, nil
 }
 

@@ -172,6 +172,13 @@ func (resp *signedResponse) versions() (bumped []client.Entity, changes, allocat
 	return bumped, changes, allocated
 }
 
-func equalChanges(a, b []client.Change) bool {
-	return slices.EqualFunc(a, b, func(x, y client.Change) bool { return reflect.DeepEqual(x, y) })
+// equalChanges compares the changes of a response with those of its receipt. A token without read
+// gets the ids of other entities in place of their names.
+func equalChanges(shown, signed []client.Change) bool {
+	return slices.EqualFunc(shown, signed, func(a, b client.Change) bool {
+		if a.DisplayName == a.EntityID {
+			a.DisplayName = b.DisplayName
+		}
+		return reflect.DeepEqual(a, b)
+	})
 }
