@@ -245,7 +245,7 @@ func (c *Client) finishRelease(ctx context.Context, r *ReserveResponse, lease Jo
 	if step, ok := errors.AsType[*StepError](failed); ok && lease.Run != "" {
 		abandon.Failure = step.failure()
 		abandon.URL = lease.URL
-		abandon.Reason = abandon.Failure.String() // for the history, and for clusters that store no failure
+		abandon.Reason = abandon.Failure.String() // for the history
 	}
 	// A version that may have been published must never be allocated again. An earlier run may have published a replayed
 	// reservation, and an interrupted upload may have succeeded.
@@ -256,7 +256,7 @@ func (c *Client) finishRelease(ctx context.Context, r *ReserveResponse, lease Jo
 		free.Exclusive = o.Key != "" || lease.Run != "" // another run may share the versions, which only the cluster knows
 		e.Reusable = c.abandonWithFallback(graceCtx, r, free) == nil
 	}
-	if !e.Reusable { // freeing may have been refused, because the key is shared or the cluster is too old to tell
+	if !e.Reusable { // freeing may have been refused, because another run shares the versions
 		e.AbandonErr = c.abandonWithFallback(graceCtx, r, abandon)
 	}
 	return nil, e
@@ -281,15 +281,10 @@ func (c *Client) commitRelease(ctx context.Context, r *ReserveResponse, contents
 	return done, nil
 }
 
-// abandonWithFallback abandons a reservation, without the failure or the URL if the cluster cannot store them.
+// abandonWithFallback abandons a reservation, without the URL if the cluster rejects it.
 func (c *Client) abandonWithFallback(ctx context.Context, r *ReserveResponse, req AbandonRequest) error {
 	id := ReservationID(r.TransactionID)
 	_, err := c.Abandon(ctx, r.Reservation, req, id)
-	if rejectsField(err, "failure") {
-		req.Failure = nil
-		req.URL = ""
-		_, err = c.Abandon(ctx, r.Reservation, req, id)
-	}
 	if rejectsField(err, "url") {
 		req.URL = ""
 		_, err = c.Abandon(ctx, r.Reservation, req, id)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -83,18 +82,17 @@ func (lease JoinRequest) withDefaults() JoinRequest {
 	return lease
 }
 
-// rejectsField reports whether a request was invalid because of a field. A cluster below feature level 8 rejects the URL
-// and the failure of a run, and every cluster rejects a URL that is too long. They only inform people, so the run repeats
-// its request without them.
+// rejectsField reports whether a request was invalid because of a field, such as a URL that is too
+// long. The URL of a job only informs people, so the run repeats its request without it.
 func rejectsField(err error, path string) bool {
 	e, ok := errors.AsType[*Error](err)
 	if !ok || !errors.Is(e, ErrInvalid) {
 		return false
 	}
-	return slices.ContainsFunc(e.Details, func(d Detail) bool { return d.Path == path || strings.HasPrefix(d.Path, path+".") })
+	return slices.ContainsFunc(e.Details, func(d Detail) bool { return d.Path == path })
 }
 
-// join acquires the run's lease through c. It omits the job's URL if the cluster cannot store it.
+// join acquires the run's lease through c. It omits the job's URL if the cluster rejects it.
 func (r *Run) join(ctx context.Context, c *Client) (*BumpResponse, error) {
 	lease := r.lease
 	joined, err := r.post(ctx, c, "/join", lease)
@@ -170,7 +168,7 @@ func (r *Run) IsFirst(ctx context.Context) (bool, error) {
 }
 
 // Report records progress: the tree before the first upload, and each upload after it has succeeded. It fails with
-// [CodeTreeMismatch] if another run has reported another tree. From feature level 8 on, an upload is also recorded if
+// [CodeTreeMismatch] if another run has reported another tree. An upload is also recorded if
 // the release was superseded or committed meanwhile.
 //
 // Like [Client.FinishRelease], it keeps retrying, and continues for a while after ctx is canceled, because an unreported
@@ -182,7 +180,7 @@ func (r *Run) Report(ctx context.Context, req ProgressRequest) error {
 	return err
 }
 
-// ReportUploads is [Run.Report] for a release that is already committed, and so has no runs. It needs feature level 8.
+// ReportUploads is [Run.Report] for a release that is already committed, and so has no runs.
 func (c *Client) ReportUploads(ctx context.Context, reservation *Reservation, req ProgressRequest) error {
 	r := &Run{client: c, Reserved: ReserveResponse{Reservation: reservation.Reservation, TransactionID: reservation.TransactionID}}
 	return r.Report(ctx, req)

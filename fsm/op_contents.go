@@ -199,7 +199,7 @@ func (op SetContents) resolve(view Registry) (namedRelease, Contents, *Refusal) 
 	reserved := r.holds.reservation(op.Reservation)
 	rerunMayReplace := reserved != nil && !reserved.final() && !e.corrected
 	isRerun := e.pending() || rerunMayReplace && !op.Replace
-	if !isRerun && view.state.checks(contentsStayWithRelease) {
+	if !isRerun && view.state.has(contentsStayWithRelease) {
 		if refusal := named.checkAmbiguity(); refusal != nil {
 			return named, nil, refusal
 		}

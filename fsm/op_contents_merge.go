@@ -41,7 +41,7 @@ func (n *namedRelease) own() ledgerEntry { return n.r.ledger.find(n.r.slot(n.id)
 // copies returns the entry together with its released copies under other ids.
 func (n *namedRelease) copies() []ledgerEntry {
 	return slices.DeleteFunc(n.r.findAll(n.entry.id, n.entry.text), func(other ledgerEntry) bool {
-		return !other.is(&n.entry) && (other.pending() || !n.isCopy(&other, n.needsProof))
+		return !other.is(&n.entry) && (other.pending() || !n.isCopy(&other))
 	})
 }
 
@@ -56,11 +56,11 @@ func (n *namedRelease) original() ledgerEntry {
 // isCopy reports whether another entry is the same build. Their refs or the history of their ids
 // can prove that. An entry without a ref may have got its commit from the other one when contents
 // were stored, so that commit counts only if the caller names it.
-func (n *namedRelease) isCopy(other *ledgerEntry, needsProof bool) bool {
+func (n *namedRelease) isCopy(other *ledgerEntry) bool {
 	if !n.r.ledger.sameRelease(other, &n.entry) {
 		return false
 	}
-	if !needsProof || n.r.continues(&n.entry, other) || n.r.continues(other, &n.entry) {
+	if !n.needsProof || n.r.continues(&n.entry, other) || n.r.continues(other, &n.entry) {
 		return true
 	}
 	bothHaveRefs := n.entry.ref != "" && other.ref != ""
@@ -69,9 +69,6 @@ func (n *namedRelease) isCopy(other *ledgerEntry, needsProof bool) bool {
 
 // checkAmbiguity refuses contents that may be meant for one build, but would go to another.
 func (n *namedRelease) checkAmbiguity() *Refusal {
-	if !n.needsProof && n.entry.details.commit == "" { // no release has anything to lose
-		return nil
-	}
 	all := n.r.findAll(n.entry.id, n.entry.text)
 	i := slices.IndexFunc(all, n.confuses)
 	if i < 0 {
@@ -79,42 +76,26 @@ func (n *namedRelease) checkAmbiguity() *Refusal {
 	}
 	at := func(id string) string { return EntityVersion{id, n.entry.text}.name() }
 	refusal, own := refuseVersion(CodeVersionTaken, n.id, n.entry.text), n.own()
-	switch {
-	case !own.exists() || own.isLeftover():
+	if !own.exists() || own.isLeftover() {
 		return refusal.because("since a merge, %s can mean %s or %s: name the one that you mean, with --replace and --reason",
 			at(n.id), at(n.entry.id), at(all[i].id))
-	case own.pending():
-		return refusal.because("since a merge, %s has been released only as %s: name that one if you mean it, with --replace and --reason",
-			at(n.id), at(n.entry.id))
 	}
-	overwritten := n.entry.id
-	if overwritten == n.id {
-		overwritten = all[i].id
-	}
-	return refusal.because("since a merge, %s cannot get other contents without overwriting those of %s: "+
-		"try again when all nodes run a newer tesd", at(n.id), at(overwritten))
+	return refusal.because("since a merge, %s has been released only as %s: name that one if you mean it, with --replace and --reason",
+		at(n.id), at(n.entry.id))
 }
 
-// confuses reports whether the contents may be meant for another entry, or would overwrite it.
+// confuses reports whether the contents may be meant for another entry.
 func (n *namedRelease) confuses(other ledgerEntry) bool {
-	const withProof = true
-	if other.is(&n.entry) || other.isLeftover() || n.isCopy(&other, withProof) {
+	if other.is(&n.entry) || other.isLeftover() || n.isCopy(&other) {
 		return false
 	}
 	own := n.own()
 	lacksOwn := !own.exists() || own.isLeftover() // so the caller may mean any former id
 	mayBeMeant := other.id == n.id || lacksOwn && !other.pending()
-	namesEntry, namesOther := n.entry.hasRef(n.ref), other.hasRef(n.ref)
-	switch {
-	case !n.r.ledger.sameRelease(&other, &n.entry):
-		return mayBeMeant && (namesOther || !namesEntry)
-	case n.needsProof: // the entry's ref alone says nothing, because it is the command line's default
-		return mayBeMeant
-	case mayBeMeant: // a caller confirms that both are one build by naming the refs of both
-		return !namesEntry || !namesOther
+	if n.r.ledger.sameRelease(&other, &n.entry) {
+		return mayBeMeant // the entry's ref alone says nothing, because it is the command line's default
 	}
-	losesDetails := !other.pending() && other.details.commit != ""
-	return losesDetails && !namesOther
+	return mayBeMeant && (other.hasRef(n.ref) || !n.entry.hasRef(n.ref))
 }
 
 // shareRef reports whether the ref of either entry also names the other.

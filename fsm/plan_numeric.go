@@ -14,7 +14,7 @@ import (
 //	2.3.0.5           next from 2.3        2.4      the version loses two numbers
 //	5.9.0.7, 5.9.1.0  patch from 5.9.0.x   5.9.2.0  old code seems to include 5.9.1.0
 func (p *planner) checkNumeric(u *unit, step version.Step, next version.Version) *Refusal {
-	if !p.checksNumeric || u.members[0].scheme != (version.Numeric{}) {
+	if !p.level.has(numericStepsAreChecked) || u.members[0].scheme != (version.Numeric{}) {
 		return nil
 	}
 	line, isLine := version.ParseLine(u.fromText)

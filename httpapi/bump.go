@@ -18,7 +18,6 @@ import (
 func parseBump(in *input) (_ fsm.Op, dryRun bool) {
 	r := listBody[client.BumpRequest](in)
 	in.limitPlainBump(r)
-	in.needContents(r.Contents)
 	return wire.Bump(r), r.DryRun
 }
 
@@ -89,7 +88,7 @@ func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 	if err != nil {
 		return wire.Result{}, err
 	}
-	view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable, Level: cmd.Level()})
+	view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable, Level: max(cmd.Level(), cmd.SafeLevel())})
 	if err != nil {
 		return wire.Result{}, err
 	}
@@ -97,9 +96,6 @@ func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 		return wire.Result{}, err
 	}
 	now := view.WithTime(c.s.now().UnixMilli()).WithContext(c.r.Context())
-	if refusal := now.Precheck(asPlanned(cmd)); refusal != nil {
-		return wire.Result{}, refusal
-	}
 	plan, refusal := now.Plan(cmd)
 	if refusal != nil {
 		return wire.Result{}, c.withHotfixAdvice(refusal)
@@ -133,7 +129,7 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 	if err := c.refuseCostlyBatch(cmd); err != nil {
 		return wire.Result{}, err
 	}
-	if err := c.precheck(cmd); err != nil {
+	if err := c.awaitLevel(cmd.SafeLevel()); err != nil {
 		return wire.Result{}, err
 	}
 	result, err := c.propose(cmd)
@@ -159,6 +155,15 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 	done.Seal = wire.Seal{TransactionID: t.ID, Signature: key.Sign(t.Payload()), KeyID: t.KeyID, Timestamp: t.Timestamp}
 	c.w.Header().Set("Tes-Sig", done.Signature)
 	return done, nil
+}
+
+// awaitLevel waits until the cluster has a feature level. The error names the members that hold it back.
+func (c *call) awaitLevel(level uint64) error {
+	if c.s.node.View().Level() >= level {
+		return nil
+	}
+	_, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable, Level: level})
+	return err
 }
 
 // refuseOversized keeps a batch out of the log if it has far too many changes. Every node would take seconds to refuse it,

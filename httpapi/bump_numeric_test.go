@@ -10,8 +10,8 @@ import (
 
 // startNumeric creates the numeric entity agent with some releases, the lowest first. The entities
 // left and right get the same releases, and form a group.
-func startNumeric(t *testing.T, level uint64, releases string) productHistory {
-	h := productHistory{startEmpty(t, newNodeAtLevel(level))}
+func startNumeric(t *testing.T, releases string) productHistory {
+	h := productHistory{startEmpty(t, newFakeNode(keepAll))}
 	versions := strings.Fields(releases)
 	h.write("PUT", "registry", `{"entities": [{"id": "agent", "scheme": "numeric", "currentVersion": %q},
 		{"id": "left", "group": "pair", "scheme": "numeric", "currentVersion": %[1]q},
@@ -22,25 +22,14 @@ func startNumeric(t *testing.T, level uint64, releases string) productHistory {
 	return h
 }
 
-// atBothLevels runs a test where the node checks a rule, and where the state machine does.
-func atBothLevels(t *testing.T, name string, test func(t *testing.T, level uint64)) {
-	for _, level := range []uint64{fsm.GuardLevel - 1, fsm.GuardLevel} {
-		t.Run(fmt.Sprint(name, "/level ", level), func(t *testing.T) { test(t, level) })
-	}
-}
-
 // wantStep posts a request as a dry run, and then for real. Both must have the status, and a body
-// that contains want. Below GuardLevel, a refusal must not reach the log.
+// that contains want.
 func (h productHistory) wantStep(route, fields string, status int, want string) {
 	h.t.Helper()
 	for _, body := range []string{`{"dryRun": true, ` + fields + `}`, `{` + fields + `}`} {
-		proposals := h.node.proposals
 		got := h.post("/version/"+route, body)
 		if got.status/100 != status/100 || status >= 400 && got.status != status || !strings.Contains(got.body, want) {
 			h.t.Errorf("%s %s: got %d %s, want %d with %s", route, body, got.status, got.body, status, want)
-		}
-		if status >= 400 && h.node.View().Level() < fsm.GuardLevel && h.node.proposals != proposals {
-			h.t.Errorf("%s %s was proposed", route, body)
 		}
 	}
 }
@@ -76,8 +65,8 @@ func TestNumericHotfixStaysInItsLine(t *testing.T) {
 			"reservation":  {"reservations", `"entityId": "agent", ` + step},
 			"batch":        {"batch", `"requests": [{"entityId": "left", "scope": "major"}, {"entityId": "agent", ` + step + `}]`},
 		} {
-			atBothLevels(t, c.name+"/"+form, func(t *testing.T, level uint64) {
-				startNumeric(t, level, c.releases).wantStep(request.route, request.fields, c.status, c.want)
+			t.Run(c.name+"/"+form, func(t *testing.T) {
+				startNumeric(t, c.releases).wantStep(request.route, request.fields, c.status, c.want)
 			})
 		}
 	}
@@ -104,8 +93,8 @@ func TestNumericStepsTogether(t *testing.T) {
 			`"requests": [{"entityId": "agent", "scope": "patch"}, {"entityId": "agent", "scope": "patch", "from": "5.9.1.0"}]`, 409, `"requests[1]"`,
 		},
 	} {
-		atBothLevels(t, c.name, func(t *testing.T, level uint64) {
-			startNumeric(t, level, "5.9.0.7 5.9.1.0").wantStep(c.route, c.fields, c.status, c.want)
+		t.Run(c.name, func(t *testing.T) {
+			startNumeric(t, "5.9.0.7 5.9.1.0").wantStep(c.route, c.fields, c.status, c.want)
 		})
 	}
 }
@@ -113,7 +102,7 @@ func TestNumericStepsTogether(t *testing.T) {
 // TestAdviceForRevertedNumericLine checks that a refusal does not advise counting from a line whose
 // only release is reverted, because that would fail too.
 func TestAdviceForRevertedNumericLine(t *testing.T) {
-	h := startNumeric(t, fsm.MaxLevel, "5.9.0.7 5.10.0.3")
+	h := startNumeric(t, "5.9.0.7 5.10.0.3")
 	h.write("POST", "revert", `{"revision": 2}`)
 
 	h.wantStep("bump", `"entityId": "agent", "scope": "next", "from": "5.10"`, 400, "to stay in that line, name the new version")
@@ -130,8 +119,8 @@ func TestNumericRefusalNeedsRead(t *testing.T) {
 		{"short from", `"scope": "next", "from": "5.9"`, "use next from 5.9.x", `"scope": "next", "from": "5.9.x"`, 400},
 		{"patch", `"scope": "patch", "from": "5.9.0.x"`, "use next instead of patch", `"scope": "next", "from": "5.9.0.x"`, 409},
 	} {
-		atBothLevels(t, c.name, func(t *testing.T, level uint64) {
-			h := startNumeric(t, level, "5.9.0.7 5.9.1.1003")
+		t.Run(c.name, func(t *testing.T) {
+			h := startNumeric(t, "5.9.0.7 5.9.1.1003")
 			h.grant("root", "admin")
 			h.grant("job", "bump")
 			h.change(fsm.RevokeAccess{Name: fsm.Anonymous})
@@ -158,8 +147,8 @@ func TestNumericRefusalNeedsRead(t *testing.T) {
 // its job has failed.
 func TestNumericPatchPassesNoReservedLine(t *testing.T) {
 	const patch = `"entityId": "agent", "scope": "patch", "from": "5.9.0.x"`
-	atBothLevels(t, "reserved", func(t *testing.T, level uint64) {
-		h := startNumeric(t, level, "5.9.0.7")
+	t.Run("reserved", func(t *testing.T) {
+		h := startNumeric(t, "5.9.0.7")
 		h.write("POST", "reservations", `{"entityId": "agent", "scope": "patch"}`)
 
 		h.wantStep("bump", patch, 409, "would be 5.9.2.0, but 5.9.1.0 is reserved")
@@ -178,8 +167,8 @@ func TestRepeatedNumericPatch(t *testing.T) {
 		"with once":   {route: "bump", more: `, "once": true, "ref": "abc"`, firstKey: "a", secondKey: "b"},
 		"reservation": {route: "reservations", firstKey: "a", secondKey: "a"},
 	} {
-		atBothLevels(t, name, func(t *testing.T, level uint64) {
-			h := startNumeric(t, level, "5.9.0.7 6.0.0.0")
+		t.Run(name, func(t *testing.T) {
+			h := startNumeric(t, "5.9.0.7 6.0.0.0")
 			h.post("/version/"+c.route, fmt.Sprintf(patch, c.more), "Idempotency-Key: "+c.firstKey)
 			h.write("POST", "bump", `{"entityId": "agent", "version": "5.9.2.0", "from": "5.9.0.x"}`)
 
@@ -195,7 +184,7 @@ func TestRepeatedNumericPatch(t *testing.T) {
 
 // TestBumpsNeedNoRead checks that a bump goes straight to the log, even if it is a numeric hotfix.
 func TestBumpsNeedNoRead(t *testing.T) {
-	h := startNumeric(t, fsm.MaxLevel, "5.9.0.7 6.0.0.0")
+	h := startNumeric(t, "5.9.0.7 6.0.0.0")
 	h.node.reads = nil
 
 	h.write("POST", "bump", `{"entityId": "agent", "scope": "patch"}`)

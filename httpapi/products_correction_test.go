@@ -70,9 +70,8 @@ func onlyNewHasContents(h productHistory) {
 func TestCorrectionAfterMerge(t *testing.T) {
 	type attempt struct {
 		release, ref string
-		refusal      string // at any level
-		oldRefusal   string // only below GuardLevel, where the correction would change both builds
-		isFirst      bool   // the release has no contents of its own, so only a correction is tried
+		refusal      string
+		isFirst      bool // the release has no contents of its own, so only a correction is tried
 	}
 	for name, test := range map[string]struct {
 		history  func(productHistory)
@@ -107,8 +106,8 @@ func TestCorrectionAfterMerge(t *testing.T) {
 		"only one has contents": {
 			history: onlyNewHasContents,
 			attempts: []attempt{
-				{release: "old@1.0.0", ref: "aaa", oldRefusal: "overwriting those of new@1.0.0", isFirst: true},
-				{release: "old@1.0.0", ref: "bbb", oldRefusal: "overwriting those of new@1.0.0", isFirst: true},
+				{release: "old@1.0.0", ref: "aaa", isFirst: true},
+				{release: "old@1.0.0", ref: "bbb", isFirst: true},
 				{release: "new@1.0.0", ref: "bbb"},
 			},
 		},
@@ -120,8 +119,8 @@ func TestCorrectionAfterMerge(t *testing.T) {
 			},
 			attempts: []attempt{
 				{release: "newest@1.0.0", ref: "bbb", refusal: "can mean old@1.0.0 or new@1.0.0"},
-				{release: "new@1.0.0", ref: "bbb", oldRefusal: "overwriting those of old@1.0.0"},
-				{release: "old@1.0.0", ref: "aaa", oldRefusal: "overwriting those of new@1.0.0"},
+				{release: "new@1.0.0", ref: "bbb"},
+				{release: "old@1.0.0", ref: "aaa"},
 				{release: "old@1.0.0", ref: "bbb"},
 			},
 		},
@@ -147,7 +146,7 @@ func TestCorrectionAfterMerge(t *testing.T) {
 				h.link("old", "new")
 			},
 			attempts: []attempt{
-				{release: "new@1.1.0", ref: "bbb", oldRefusal: "overwriting those of old@1.1.0"},
+				{release: "new@1.1.0", ref: "bbb"},
 				{release: "new@1.1.0", ref: "aaa"},
 			},
 		},
@@ -167,13 +166,10 @@ func TestCorrectionAfterMerge(t *testing.T) {
 		},
 	} {
 		for _, a := range test.attempts {
-			atBothLevels(t, name+"/"+a.release+" with "+a.ref, func(t *testing.T, level uint64) {
-				h := startProducts(t, level)
+			t.Run(name+"/"+a.release+" with "+a.ref, func(t *testing.T) {
+				h := startProducts(t, fsm.GuardLevel)
 				test.history(h)
 				refusal := a.refusal
-				if level < fsm.GuardLevel {
-					refusal += a.oldRefusal
-				}
 
 				modes := []string{asDryRun, "", replacing + asDryRun, replacing}
 				if a.isFirst && refusal == "" {
@@ -201,11 +197,14 @@ func TestCorrectionAfterMerge(t *testing.T) {
 // TestCorrectionIsRetriedAfterMerge checks that the key of an applied correction keeps its result,
 // although the same request would be refused by now.
 func TestCorrectionIsRetriedAfterMerge(t *testing.T) {
-	h := startProducts(t, fsm.GuardLevel-1)
-	request := contentsBody("old@1.0.0", "aaa", "c", replacing)
+	h := startProducts(t, fsm.GuardLevel)
+	h.create("new", "1.0.0")
+	h.link("old", "renamed")
+	request := contentsBody("renamed@1.0.0", "aaa", "c", replacing)
 	first := h.post("/version/contents", request, "Idempotency-Key: first")
 	h.write("POST", "contents", "%s", contentsBody("old@1.0.0", "aaa", "a", replacing))
-	onlyNewHasContents(h)
+	h.link("renamed", "new")
+	h.link("new", "renamed")
 
 	retry := h.post("/version/contents", request, "Idempotency-Key: first")
 	another := h.post("/version/contents", request, "Idempotency-Key: another")
@@ -218,26 +217,11 @@ func TestCorrectionIsRetriedAfterMerge(t *testing.T) {
 	}
 }
 
-// TestCorrectionAtALaggingNode checks that below GuardLevel, a node proposes no ambiguous
-// correction, even if it has not applied the merge yet.
-func TestCorrectionAtALaggingNode(t *testing.T) {
-	leader, lagging := startProducts(t, fsm.GuardLevel-1), startProducts(t, fsm.GuardLevel-1)
-	onlyNewHasContents(leader)
-	lagging.node.set(func() { lagging.node.readView = new(leader.node.View()) })
-	before := lagging.node.View().Index()
-
-	r := lagging.post("/version/contents", contentsBody("old@1.0.0", "aaa", "c", replacing))
-
-	if r.status != http.StatusConflict || lagging.node.View().Index() != before {
-		t.Errorf("got %d %s, want a refusal without a log entry", r.status, r.body)
-	}
-}
-
 // TestAmbiguousCorrectionAndPermissions checks that a missing permission is reported first, and that
 // a dry run needs only the permission to read.
 func TestAmbiguousCorrectionAndPermissions(t *testing.T) {
-	atBothLevels(t, "tokens", func(t *testing.T, level uint64) {
-		h := startProducts(t, level)
+	t.Run("tokens", func(t *testing.T) {
+		h := startProducts(t, fsm.GuardLevel)
 		onlyNewHasContents(h)
 		h.link("new", "newest")
 		h.grant("pipeline", "bump")

@@ -11,24 +11,11 @@ import (
 func parseJoin(in *input) (_ fsm.Op, dryRun bool) {
 	number, r := parseCheckedReservation(in), body[client.JoinRequest](in)
 	lease := fsm.Lease{Run: r.Run, Millis: r.LeaseMillis}
-	return fsm.Join{Reservation: number, Lease: lease, URL: in.jobURL("url", r.URL)}, false
+	return fsm.Join{Reservation: number, Lease: lease, URL: jobURL(r.URL)}, false
 }
 
 // jobURL returns the URL of a CI job without its credentials.
-func (in *input) jobURL(path, url string) string {
-	if url != "" {
-		in.requireOutcomeLevel(path)
-	}
-	return client.Details{URL: url}.Sanitized().URL
-}
-
-// requireOutcomeLevel rejects a field that the cluster cannot store yet. It does so as older nodes do, and not with NOT_READY,
-// because a job should go on without the field instead of waiting for an upgrade.
-func (in *input) requireOutcomeLevel(path string) {
-	if in.c.s.node.View().Level() < fsm.OutcomeLevel {
-		in.Add(path, "needs a newer tesd on all nodes")
-	}
-}
+func jobURL(url string) string { return client.Details{URL: url}.Sanitized().URL }
 
 func parseRenew(in *input) (_ fsm.Op, dryRun bool) {
 	number, r := parseCheckedReservation(in), body[client.RenewRequest](in)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/fsm"
 )
 
 // TestReservationID checks that a request with Tes-Reservation-Id acts only if both the id and the number are those of
@@ -32,39 +31,31 @@ func TestReservationID(t *testing.T) {
 	}
 }
 
-// TestOutcomeOfRelease checks that a failed release stores its step and the URL of its last job, without secrets. Below
-// OutcomeLevel, the run works all the same, and stores only a reason.
+// TestOutcomeOfRelease checks that a failed release stores its step and the URL of its last job,
+// without secrets.
 func TestOutcomeOfRelease(t *testing.T) {
-	for _, c := range []struct {
-		level   uint64
-		url     string
-		failure *client.Failure
-	}{
-		{level: fsm.ReleaseLevel, url: "", failure: nil},
-		{level: fsm.OutcomeLevel, url: "https://ci.example/2", failure: &client.Failure{Step: "build"}},
-	} {
-		h := startEmpty(t, newNodeAtLevel(c.level))
-		h.migrate("", example())
-		api, err := client.New([]string{h.url})
+	h := start(t)
+	api, err := client.New([]string{h.url})
+	if err != nil {
+		t.Fatal(err)
+	}
+	fail := func(run *client.Run, err error) *client.Reservation {
+		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
-		fail := func(run *client.Run, err error) *client.Reservation {
-			t.Helper()
-			if err != nil {
-				t.Fatalf("level %d: %v", c.level, err)
-			}
-			failed := &client.StepError{Step: "build", Err: errors.New("a secret")}
-			run.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, failed)
-			return new(decodeAs[client.Reservation](h.get("/version/reservations/2")))
-		}
+		failed := &client.StepError{Step: "build", Err: errors.New("a secret")}
+		run.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, failed)
+		return new(decodeAs[client.Reservation](h.get("/version/reservations/2")))
+	}
 
-		claim := client.Claim{Source: client.Source{Commit: "c"}, URL: "https://ci.example/1"}
-		v := fail(api.StartRun(t.Context(), client.BumpRequest{Scope: client.Minor, EntityID: "global:main"}, claim))
-		v = fail(api.JoinRun(t.Context(), v, client.JoinRequest{URL: "https://job:secret@ci.example/2"}))
-		if v.Release.Status != client.StatusFailed || v.Reason != "build failed" || v.Release.URL != c.url || !reflect.DeepEqual(v.Release.Failure, c.failure) {
-			t.Errorf("level %d: the release has the reason %q and the state %+v", c.level, v.Reason, v.Release)
-		}
+	claim := client.Claim{Source: client.Source{Commit: "c"}, URL: "https://ci.example/1"}
+	v := fail(api.StartRun(t.Context(), client.BumpRequest{Scope: client.Minor, EntityID: "global:main"}, claim))
+	v = fail(api.JoinRun(t.Context(), v, client.JoinRequest{URL: "https://job:secret@ci.example/2"}))
+
+	hasFailure := reflect.DeepEqual(v.Release.Failure, &client.Failure{Step: "build"})
+	if v.Release.Status != client.StatusFailed || v.Reason != "build failed" || v.Release.URL != "https://ci.example/2" || !hasFailure {
+		t.Errorf("the release has the reason %q and the state %+v", v.Reason, v.Release)
 	}
 }
 

@@ -16,12 +16,11 @@ import (
 func parseReserve(in *input) (_ fsm.Op, dryRun bool) {
 	r := listBody[client.ReserveRequest](in)
 	in.limitPlainBump(&r.BumpRequest)
-	in.needContents(r.Contents)
 	op := fsm.Reserve{Bump: wire.Bump(&r.BumpRequest)}
 	if c := r.Claim; c != nil {
 		op.Claim = &fsm.ReleaseClaim{
 			Source: wire.Source(c.Source), Arguments: c.Arguments, Basis: c.Basis,
-			Lease: fsm.Lease{Run: c.Run, Millis: c.LeaseMillis}, URL: in.jobURL("claim.url", c.URL),
+			Lease: fsm.Lease{Run: c.Run, Millis: c.LeaseMillis}, URL: jobURL(c.URL),
 		}
 	}
 	return op, r.DryRun
@@ -73,9 +72,8 @@ func parseCommit(in *input) (_ fsm.Op, dryRun bool) {
 func parseAbandon(in *input) (_ fsm.Op, dryRun bool) {
 	number, r := parseCheckedReservation(in), body[client.AbandonRequest](in)
 	op := fsm.Abandon{Reservation: number, Reuse: r.Reuse, Exclusive: r.Exclusive, Reason: r.Reason, Run: r.Run}
-	op.URL = in.jobURL("url", r.URL)
+	op.URL = jobURL(r.URL)
 	if r.Failure != nil {
-		in.requireOutcomeLevel("failure")
 		op.Failure = new(fsm.Failure(*r.Failure))
 	}
 	return op, false

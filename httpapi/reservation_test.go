@@ -3,11 +3,9 @@ package httpapi_test
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/node/solo"
+	"github.com/tesd/tesd/cluster"
 )
 
 // TestWatchReservations checks that a watcher with a filter sees the reservation of an entity and its commit, and that a
@@ -92,29 +90,40 @@ func TestReservationOfAnotherRegistry(t *testing.T) {
 	}
 }
 
-// TestReservationsDuringUpgrade checks that at feature level 3, requests that need a later level get a 503 that says
-// why, while a plain bump works.
-func TestReservationsDuringUpgrade(t *testing.T) {
-	node := newUnfoundedNode()
-	node.Node = solo.New(solo.Config{Now: time.Now})
-	h := startEmpty(t, node)
-	node.Apply(fsm.Entry{Stamp: firstStamp, Commands: []fsm.Command{
-		{Op: fsm.Genesis{ClusterID: clusterID, RegistryID: defaultRegistry, KeyID: client.KeyID(signingKey())}}, {Op: fsm.Upgrade{Level: 3}},
-	}})
-	h.migrate("", example())
-	for path, body := range map[string]string{
-		"/version/reservations":          `{"scope":"patch","entityId":"global:main"}`,
-		"/version/reservations/2/commit": "",
-		"/version/revert":                `{"revision":1}`,
-		"/version/bump":                  `{"scope":"preminor"}`,
-		"/version/batch":                 `{"requests":[{"scope":"minor","ref":"4e8f8e5"}]}`,
+// TestWritesWaitForTheirLevel checks that no write reaches a state that would apply it without its
+// checks, and that an ordinary bump does not wait for more than it needs.
+func TestWritesWaitForTheirLevel(t *testing.T) {
+	const (
+		bump     = `{"scope":"patch","entityId":"app"}`
+		hotfix   = `{"scope":"patch","entityId":"app","from":"1.0.0"}`
+		contents = `{"entityId":"app","version":"1.0.0","ref":"abc","contents":[{"entityId":"lib","version":"1.0.0"}]}`
+	)
+	for _, c := range []struct {
+		level       uint64
+		route, body string
+		waitsFor    uint64 // 0 if the write goes on at once
+	}{
+		{level: 8, route: "bump", body: bump, waitsFor: 9},
+		{level: 9, route: "bump", body: bump},
+		{level: 9, route: "bump", body: hotfix, waitsFor: 10},
+		{level: 9, route: "reservations", body: hotfix, waitsFor: 10},
+		{level: 9, route: "batch", body: `{"requests":[` + hotfix + `]}`, waitsFor: 10},
+		{level: 9, route: "contents", body: contents, waitsFor: 10},
+		{level: 10, route: "bump", body: hotfix},
 	} {
-		if e := h.post(path, body).wantFailure(503, client.CodeNotReady); !strings.Contains(e.Message, "until all nodes run a newer tesd") {
-			t.Errorf("%s: %s", path, e.Message)
+		h := startEmpty(t, newNodeAtLevel(c.level))
+		h.migrate("", `[{"id":"app","currentVersion":"1.0.0"}]`)
+		h.node.reads, h.node.proposals, h.node.readErr = nil, 0, cluster.ErrNotReady // a member is missing
+
+		r := h.post("/version/"+c.route, c.body)
+
+		var waited uint64
+		for _, read := range h.node.reads {
+			waited = max(waited, read.Level)
 		}
-	}
-	if r := h.post("/version/bump", `{"scope":"minor"}`); r.status != 200 {
-		t.Errorf("an old request returned %s", r.body)
+		if waited != c.waitsFor || (h.node.proposals == 0) != (c.waitsFor > 0) {
+			t.Errorf("%+v: it waits for level %d, makes %d proposals, and gets %s", c, waited, h.node.proposals, r.body)
+		}
 	}
 }
 

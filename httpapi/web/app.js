@@ -80,9 +80,8 @@ function navigate() {
 
   const [path, ...search] = location.hash.slice(2).split('?')
   const query = Object.fromEntries(new URLSearchParams(search.join('?')))
-  const home = query.registry || query.entity ? 'registry' : 'start'
+  const home = query.registry ? 'registry' : 'start'
   route = Object.hasOwn(routes, path) ? path : home
-  if (route === 'registry' && query.entity) route = 'entity' // links shared by earlier releases
   const { unnamed = '' } = routes[route]
   query.registry ||= unnamed
   const wasOpen = showsOneRegistry ? api.registry : all

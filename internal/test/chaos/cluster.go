@@ -125,7 +125,7 @@ func (r *run) configure(cfg *cluster.Config) {
 		cfg.HistoryKeep = 50
 	}
 	if r.o.Upgrade && !r.rollout.Load() {
-		cfg.MaxLevel = fsm.LedgerLevel - 1 + r.o.Seed%5 // any level from before the ledger to the last release
+		cfg.MaxLevel = fsm.ProductLevel + r.o.Seed%2 // the levels that a cluster of the last release can have
 	}
 	if !r.o.DefaultTiming {
 		cfg.Timing = cluster.Timing{

@@ -79,9 +79,6 @@ func unknownCommand(c *cobra.Command, args []string) error {
 	if other := lists[c.Name()]; other != "" && (args[0] == "list" || args[0] == "ls") {
 		hint = fmt.Sprintf("; did you mean %q?", other)
 	}
-	if args[0] == "journal" && !c.HasParent() {
-		hint = `; "tesd backup --follow DIR" has replaced it. To switch, see docs/cluster/journal.md`
-	}
 	return fmt.Errorf("unknown command %q for %q%s", args[0], c.CommandPath(), hint)
 }
 

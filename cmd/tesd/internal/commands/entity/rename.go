@@ -3,7 +3,6 @@ package entity
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -73,9 +72,6 @@ func (r *renamer) run(ctx context.Context) error {
 		}
 	}
 	resp, err := r.apply(ctx, c)
-	if refused, ok := errors.AsType[*client.Error](err); ok && slices.ContainsFunc(refused.Details, func(d client.Detail) bool { return d.Path == "delete" }) {
-		return errors.New("an entity can be renamed only once all nodes run a newer tesd")
-	}
 	if err != nil {
 		return cli.WithoutKeyAdvice("the rename", err)
 	}

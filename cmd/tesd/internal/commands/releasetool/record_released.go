@@ -12,7 +12,6 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/commands/internal/lookup"
 	"github.com/tesd/tesd/cmd/tesd/internal/commands/internal/product"
 	"github.com/tesd/tesd/cmd/tesd/internal/contents"
-	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -81,12 +80,6 @@ func protectedBy(ctx context.Context, r *cli.Remote, c *client.Client, req clien
 		if slices.Contains([]string{"bump", "batch", "commit"}, e.Kind) {
 			protected = append(protected, v)
 		}
-	}
-	if protected == nil {
-		return nil
-	}
-	if status, err := c.Cluster(ctx); err == nil && status.Level < fsm.ProductLevel { // such a cluster only skips them
-		return nil
 	}
 	return protected
 }
