@@ -37,8 +37,6 @@ type Checkout struct {
 	Repo   *git.Repo      // nil outside a repository
 	Config *config.Config // as written, without inferred settings
 	Logf   func(format string, args ...any)
-
-	presumed plan.Proposal // see [Checkout.PresumeProposal]
 }
 
 // Open finds the root of a checkout and reads its settings.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -17,7 +16,7 @@ import (
 func (c *Checkout) readProposal() (plan.Proposal, error) {
 	content, err := c.readFile(plan.ProposalFile)
 	if content == nil || err != nil {
-		return c.presumed, err
+		return nil, err
 	}
 	return plan.ParseProposal(content)
 }
@@ -32,21 +31,6 @@ func (c *Checkout) proposalEdit(p *plan.Plan) ([]workspace.FileEdit, error) {
 	}
 	content, err := json.MarshalIndent(proposal, "", "  ")
 	return []workspace.FileEdit{{Path: plan.ProposalFile, Old: old, New: append(content, '\n')}}, err
-}
-
-// PresumeProposal stands in for the record of a merge that lacks [plan.ProposalFile]. Later plans
-// of the checkout take the sections that the merge has added to the changelogs as proposed, with
-// the lowest scope. That is a guess, so it is only fit for a pull request, which people review.
-func (c *Checkout) PresumeProposal(ctx context.Context, pr *plan.Project, merge string) error {
-	files, err := c.readPast(ctx, pr.Packages, merge)
-	c.presumed = make(plan.Proposal)
-	for _, p := range pr.Packages {
-		v := files.version(p, merge).String()
-		if files.changelog(p, merge).Has(v) && !files.changelog(p, parentOf(merge)).Has(v) {
-			c.presumed[p.ID] = plan.Proposed{To: v, Scope: intent.Patch.String()}
-		}
-	}
-	return err
 }
 
 // readOpenProposal returns [plan.Request.OpenProposal]. pinned is [plan.Request.Pinned].

@@ -181,8 +181,6 @@ func (p *proposer) unpublishedMerge(ctx context.Context, merged *forge.PullReque
 			"the next release pull request replaces the merged one.\n"+
 			"To keep the changes of that branch in the next version, merge its tag first.", merge.ID)
 		return "", nil
-	case h.Project.Proposal == nil:
-		return merge.ID, p.PresumeProposal(ctx, h.Project, merge.ID)
 	}
 	return merge.ID, nil
 }

@@ -175,8 +175,7 @@ func TestFenceBelowAPlainHeading(t *testing.T) {
 	}
 }
 
-// TestOldComments checks that no form of the comments of earlier releases reaches the notes, or
-// outlasts the next release.
+// TestOldComments checks that no form of the comments of earlier releases reaches the notes.
 func TestOldComments(t *testing.T) {
 	const written = "## 1.0.1\n\n[//]: # \"version planned by tesd\"\n\n[//]: # \"tesd chose 1.0.1 for the scope patch\"\n\n- A\n"
 	for name, text := range map[string]string{
@@ -191,9 +190,6 @@ func TestOldComments(t *testing.T) {
 			log := Parse(DefaultName, text)
 			if notes := log.Body("1.0.1").Markdown(nil); notes != "- A" {
 				t.Errorf("got the notes %q from\n%s", notes, text)
-			}
-			if next := log.With(Entry{Version: "1.0.2"}); strings.Contains(next, "tesd") {
-				t.Errorf("the next release leaves a comment:\n%s", next)
 			}
 		})
 	}

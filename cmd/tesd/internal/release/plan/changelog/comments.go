@@ -24,14 +24,3 @@ func withoutComments(body string) string {
 	}
 	return oldComment.ReplaceAllString(body, "")
 }
-
-// withoutCommentsAfter returns the changelog without tesd's comments in the package's first version below a section.
-func (l Log) withoutCommentsAfter(s section) Log {
-	for older := range l.sections {
-		if older.version != "" && older.heading.start >= s.end {
-			l.text = l.text[:older.body] + withoutComments(l.body(older)) + l.text[older.end:]
-			break
-		}
-	}
-	return l
-}

@@ -192,7 +192,7 @@ func (l Log) With(e Entry) string {
 	if s.version == e.Version && body == old && !l.isUnreleased(s) {
 		return l.text
 	}
-	before, after := l.withoutCommentsAfter(s).surroundings(e, s, example, newline)
+	before, after := l.surroundings(e, s, example, newline)
 	if after != "" {
 		body += "\n"
 	}
