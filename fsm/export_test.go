@@ -12,3 +12,11 @@ func SetBackfillStep(m *Machine, n int) { m.backfillStep = n }
 func NewestWithFewRefs(registries []TimedRegistry, f NewestFilter, fewRefs int) iter.Seq2[RegistryVersion, error] {
 	return newest(registries, f, fewRefs)
 }
+
+// AtLevel runs f with the rules of an earlier level, to make a state that only an earlier release could.
+func AtLevel(m *Machine, level uint64, f func()) {
+	own := m.level
+	m.level = featureLevel(level)
+	f()
+	m.level = own
+}

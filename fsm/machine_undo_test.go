@@ -42,7 +42,7 @@ func machineWithApp(ops ...fsm.Op) *fsm.Machine { return machineWithAppKeeping(k
 func machineWithAppKeeping(historyKeep uint64, ops ...fsm.Op) *fsm.Machine {
 	m := smallMachine(setup{historyKeep: historyKeep})
 	m.Apply(systemEntry(m, fsm.Upgrade{Level: fsm.MaxLevel}, fsm.Put{Entity: entityAtVersion("app", "1.0.0")}))
-	m.Apply(systemEntry(m, ops...))
+	fsm.AtLevel(m, fsm.GuardLevel, func() { m.Apply(systemEntry(m, ops...)) }) // they may merge any entities
 	return m
 }
 
@@ -65,7 +65,8 @@ func applyAndUndoMaybeInGap(t *testing.T, m *fsm.Machine, inGap bool, ops ...fsm
 			t.Fatal(err)
 		}
 	} else {
-		u.Apply(systemEntry(m, ops...))
+		// An undo must also cope with the merges that earlier releases allowed.
+		fsm.AtLevel(m, fsm.GuardLevel, func() { u.Apply(systemEntry(m, ops...)) })
 	}
 	m = restore(t, kept)
 	undone, err := u.Finish(m, "after-"+m.View().Cluster().ClusterID, m.View().Stamp()+1000)

@@ -53,7 +53,7 @@ func unite(latest string, a, b []string) []string {
 //
 // A former id returns only if the request says that it replaces the latest one. Otherwise a pipeline that applies an outdated file
 // would silently undo a rename.
-func (r *registry) checkRenames(report *Report, requested []Entity, after map[string]*Entity) {
+func (r *registry) checkRenames(level featureLevel, report *Report, requested []Entity, after map[string]*Entity) {
 	united := make(map[string][]string) // the families that earlier entities of the request have changed
 	familyOf := func(id string) []string {
 		if family, ok := united[id]; ok {
@@ -72,11 +72,19 @@ func (r *registry) checkRenames(report *Report, requested []Entity, after map[st
 		}
 		family := unite(e.ID, familyOf(e.former()), familyOf(e.ID))
 		rival := slices.IndexFunc(family, func(id string) bool { return id != e.ID && after[id] != nil })
+		var shared string
+		if level.has(mergesShareNoVersion) {
+			shared = r.sharedVersion(familyOf(e.former()), familyOf(e.ID))
+		}
 		switch {
 		case rival >= 0 && family[rival] == e.former():
 			report.fail(FindingFormerExists, e.ID, "its former id %q would still exist: apply a file without it and prune, or use \"tesd rename\"", e.former())
 		case rival >= 0:
 			report.fail(FindingFormerExists, e.ID, "%q is a former id of %q, and only one entity can continue it", e.former(), family[rival])
+		case shared != "":
+			report.fail(FindingFormerExists, e.ID, "it cannot be merged with %q, because both have the version %s: "+
+				`remove "formerly" and delete %[1]q instead, whose versions stay searchable; `+
+				`to keep them from being handed out again, run "tesd record %[3]s --from-entity %[1]s"`, e.former(), shared, e.ID)
 		case len(family) > 1+maxFormerIDs:
 			report.fail(FindingFormerExists, e.ID, "it would have %d former ids, the limit is %d", len(family)-1, maxFormerIDs)
 		default:
@@ -87,14 +95,47 @@ func (r *registry) checkRenames(report *Report, requested []Entity, after map[st
 	}
 }
 
+// sharedVersion returns a version that each of two families may have built on its own, or "". After
+// a merge, that version would have two meanings. Reserved and abandoned versions count, because
+// they may have been published, but not the leftovers of an undo.
+func (r *registry) sharedVersion(former, later []string) string {
+	if slices.Contains(later, former[0]) { // they are one family already
+		return ""
+	}
+	for _, laterID := range later {
+		s := r.slot(laterID)
+		if s == nil {
+			continue
+		}
+		for _, formerID := range former {
+			for old := range r.ledger.entries(formerID+separator, "") {
+				twin := r.ledger.find(s, old.text)
+				if twin.exists() && !twin.isLeftover() && !old.isLeftover() && !r.beginsAtEndOf(&old, &twin) {
+					return old.text
+				}
+			}
+		}
+	}
+	return ""
+}
+
+// beginsAtEndOf reports whether the entity of twin was created at the last release of another, as
+// happens when a rename is declared late. The two entries are then one build. The version that an
+// entity was created with proves nothing, because unrelated ones often begin at the same.
+func (r *registry) beginsAtEndOf(old, twin *ledgerEntry) bool {
+	endsThere := !old.pending() && !old.initial && r.slot(old.id).version == old.text
+	isLater := twin.revision > old.revision || twin.revision == 0 // an undo forgets the revision
+	return endsThere && twin.initial && twin.ref == "" && isLater && r.ledger.sameRelease(old, twin)
+}
+
 // checkRename is checkRenames for a put, which deletes nothing.
-func (r *registry) checkRename(e Entity) *Refusal {
+func (r *registry) checkRename(level featureLevel, e Entity) *Refusal {
 	after := make(map[string]*Entity)
 	if s := r.live(r.latest(e.former())); s != nil {
 		after[s.def.ID] = s.def
 	}
 	var report Report
-	r.checkRenames(&report, []Entity{e}, after)
+	r.checkRenames(level, &report, []Entity{e}, after)
 	if !report.Valid() {
 		return refuseContent(e.ID, report.Errors)
 	}

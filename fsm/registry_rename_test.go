@@ -45,10 +45,16 @@ func (d dice) linkingOp(view fsm.View) fsm.Op {
 
 // TestLinkedEntities checks that no version is handed out twice, however entities are linked.
 func TestLinkedEntities(t *testing.T) {
-	linked := 0
+	// The earlier level also merges entities that have the same version.
+	if linked := linkAtRandom(t, fsm.GuardLevel) + linkAtRandom(t, fsm.MaxLevel); linked < 5 {
+		t.Errorf("only %d ids were linked", linked)
+	}
+}
+
+func linkAtRandom(t *testing.T, level uint64) (linked int) {
 	for seed := range *modelSeeds {
 		d := seededDice(seed)
-		g := grow.New(t, fsm.New(), pick[uint64](d, 0, 8))
+		g := grow.NewAt(t, fsm.New(), pick[uint64](d, 0, 8), level)
 		allocations := historycheck.Allocations{Waived: make(map[uint64]bool)}
 		history := []*fsm.Transaction{g.Do(defaultRegistry, noKey, fsm.Put{Entity: plainEntity("a", "1.0.0")}).Transaction}
 		for step := range 150 {
@@ -72,9 +78,7 @@ func TestLinkedEntities(t *testing.T) {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}
-	if linked < 5 {
-		t.Errorf("only %d ids were linked", linked)
-	}
+	return linked
 }
 
 // TestCheckerSeesRenameAtTakenVersion checks that the checker of TestLinkedEntities reports a rename that goes back to a taken

@@ -11,6 +11,9 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
+// The merges in this file are of entities that have the same version. Only GuardLevel and earlier
+// allow them, but they stay in the state.
+
 // productHistory is a registry with the components a, b and c, and the products of one test.
 type productHistory struct{ *harness }
 
@@ -303,7 +306,7 @@ func TestContentsStayWithTheirRelease(t *testing.T) {
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			h := startProducts(t, fsm.MaxLevel)
+			h := startProducts(t, fsm.GuardLevel)
 			h.create("new", "1.0.0")
 			h.link("old", "new")
 
@@ -318,7 +321,7 @@ func TestContentsStayWithTheirRelease(t *testing.T) {
 
 // TestProvenCopiesShareContents checks that a correction changes both copies of a build.
 func TestProvenCopiesShareContents(t *testing.T) {
-	h := startProducts(t, fsm.MaxLevel)
+	h := startProducts(t, fsm.GuardLevel)
 	h.create("new", "1.0.0")
 	h.record("old", "aaa")
 	h.record("new", "aaa")
@@ -335,7 +338,7 @@ func TestProvenCopiesShareContents(t *testing.T) {
 // TestFirstContentsMustNameTheirRelease checks that contents are refused if their id can mean two
 // builds, even if neither has any to lose.
 func TestFirstContentsMustNameTheirRelease(t *testing.T) {
-	h := startProducts(t, fsm.MaxLevel)
+	h := startProducts(t, fsm.GuardLevel)
 	h.create("new", "1.0.0")
 	h.link("old", "new")
 	h.link("new", "newest")

@@ -23,11 +23,13 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/client/clienttest"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestScripts runs the scripts in testdata/script, one for each command. They use the command line
-// like a user, against a fake cluster or the real node at $EMPTY. Their own commands are:
+// like a user, against a fake cluster or the real node at $EMPTY. The node at $LEVEL10 still
+// allows the merges that earlier releases have stored. The scripts' own commands are:
 //
 //	tesd ARGS…     runs tesd, which must exit with 0; its input is the file that $STDIN names
 //	exits N ARGS…  runs tesd, which must exit with N
@@ -62,6 +64,7 @@ func TestScripts(t *testing.T) {
 			e.Values["fake"] = up
 			e.Values["test"] = e.T().(scriptTest).T
 			e.Setenv("EMPTY", clienttest.New(tb, clienttest.WithClock(noon)).URL)
+			e.Setenv("LEVEL10", newNodeAtLevel(tb, fsm.GuardLevel))
 			e.Setenv("UP", up.URL)
 			e.Setenv("DOWN", "http://"+down.LocalAddr().String())
 			e.Setenv("OTHER", newOther(tb))

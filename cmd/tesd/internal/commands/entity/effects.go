@@ -1,17 +1,13 @@
 package entity
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/cmd/tesd/internal/commands/internal/lookup"
-	"github.com/tesd/tesd/cmd/tesd/internal/contents"
-	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 	"github.com/tesd/tesd/internal/wire"
 )
@@ -19,64 +15,39 @@ import (
 // This file finds the effects of an apply or a put that its response does not show. A failure to
 // read does not stop the write, because a token may lack that permission.
 
-// CheckMerge reports whether writing an entity would join two histories. It warns if their equal versions have different contents,
-// or if it cannot tell. It must be called before the write.
+// CheckMerge reports whether writing an entity would join two histories. It warns if it cannot
+// tell. It must be called before the write.
 func CheckMerge(ctx context.Context, r *cli.Remote, c *client.Client, e client.Entity) (merges bool) {
 	if e.Formerly == nil || *e.Formerly == "" || lookup.LatestID(ctx, r, c, *e.Formerly) == e.ID {
 		return false
 	}
-	var former map[string]client.ReleaseInfo
-	own, err := ownVersions(ctx, r, c, e.ID)
-	if len(own) > 0 {
-		former, err = ownVersions(ctx, r, c, *e.Formerly)
+	var former []string
+	own, err := idsWithVersions(ctx, r, c, e.ID)
+	if own != nil {
+		former, err = idsWithVersions(ctx, r, c, *e.Formerly)
 	}
 	if err != nil && (r.Given("dry-run") || !wire.HasCode(err, client.CodeForbidden)) {
 		r.WarnOnce(`cannot check whether this merges %s into %s (%v). To see if both have versions, use "tesd versions".`, *e.Formerly, e.ID, err)
 	}
-	var differing []string
-	for _, text := range slices.Sorted(maps.Keys(own)) {
-		twin, ok := former[text]
-		if twin.EntityID == own[text].EntityID { // the two ids already share their history
-			return false
-		}
-		if ok && haveOtherContents(twin, own[text]) {
-			differing = append(differing, text)
-		}
-	}
-	remedy := "To correct one of them, name its id and pass its --ref."
-	if r.Given("dry-run") {
-		remedy = fmt.Sprintf(`To keep them apart, delete %s instead of naming it in "formerly".`, *e.Formerly)
-	}
-	if differing != nil {
-		r.WarnOnce("%s and %s both have %s, with different contents, which comparisons and corrections can confuse after a merge. %s",
-			*e.Formerly, e.ID, phrase.List(differing), remedy)
-	}
-	return len(former) > 0
+	isShared := func(id string) bool { return slices.Contains(own, id) } // they are one entity already
+	return former != nil && !slices.ContainsFunc(former, isShared)
 }
 
-// haveOtherContents reports whether two versions differ in their contents. A copy with the same ref may simply lack them.
-func haveOtherContents(a, b client.ReleaseInfo) bool {
-	first, second := contents.Of(a.Details), contents.Of(b.Details)
-	isCopy := cmp.Or(a.Ref, a.Commit) == cmp.Or(b.Ref, b.Commit) && (len(first) == 0 || len(second) == 0)
-	return !isCopy && !maps.Equal(first, second)
-}
-
-// ownVersions returns the versions of an entity by their text, except those that an undo only keeps taken. If several of its ids
-// have a version, the highest id wins, so that the result is the same under each id.
-func ownVersions(ctx context.Context, r *cli.Remote, c *client.Client, id string) (map[string]client.ReleaseInfo, error) {
-	versions := make(map[string]client.ReleaseInfo)
-	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: id, State: client.StateAll, Details: true}, r.Freshness()...) {
+// idsWithVersions returns the ids under which an entity has versions, other than those that an undo
+// only keeps taken.
+func idsWithVersions(ctx context.Context, r *cli.Remote, c *client.Client, id string) (ids []string, _ error) {
+	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: id, State: client.StateAll}, r.Freshness()...) {
 		if cli.ExitCode(err) == cli.ExitNotFound {
 			break
 		} else if err != nil {
 			return nil, err
 		}
 		isLeftover := v.State == client.StateAbandoned && v.Revision == 0
-		if !isLeftover && v.EntityID > versions[v.Version].EntityID {
-			versions[v.Version] = v
+		if !isLeftover && !slices.Contains(ids, v.EntityID) {
+			ids = append(ids, v.EntityID)
 		}
 	}
-	return versions, nil
+	return ids, nil
 }
 
 // MergeText describes the merge that [CheckMerge] has found.

@@ -97,7 +97,7 @@ func (r *renamer) checkUnused(ctx context.Context, c *client.Client, old client.
 			continue
 		}
 		return cli.NewError(cli.ExitConflict, fmt.Sprintf("the id %q belongs to an existing or deleted entity, with versions up to %s; choose another one.\n"+
-			"If that entity is a copy of %s, delete %[3]s and give the copy \"formerly: %[3]s\", which merges them permanently.", r.newID, v.Version, r.oldID))
+			"If that entity continues %s, delete %[3]s and give that entity \"formerly: %[3]s\", which merges them permanently.", r.newID, v.Version, r.oldID))
 	}
 	if leftByUndo {
 		return r.checkNotMoved(ctx, c, old)

@@ -154,7 +154,7 @@ func warnOfRenames(ctx context.Context, r *cli.Remote, c *client.Client, listed 
 		if !hasOnlyInitialVersion(ctx, c, id) && lookup.LatestID(ctx, r, c, id) == id {
 			command := r.Suggest("record", []string{successor}, "--from-entity", id)
 			r.Tell("tesd: warning: %s has handed out versions, which a new entity would hand out again. "+
-				"If %s replaces it, give that entity \"formerly: %[1]s\" and apply again; after a split, run %[3]q.\n", id, successor, command)
+				"If %s replaces it, give that entity \"formerly: %[1]s\" and apply again; after a split, or if that is refused, run %[3]q.\n", id, successor, command)
 		}
 	}
 }
