@@ -130,6 +130,12 @@ func (r *release) checkNotSuperseded() *Refusal {
 		because("reservation %d was superseded by reservation %d: record any of its versions that were published", r.number, r.SupersededBy)
 }
 
+// canCommit reports whether a reservation exists, and has neither ended for good nor been superseded.
+func (r *registry) canCommit(number uint64) bool {
+	v := r.holds.reservation(number)
+	return v != nil && !v.final() && r.ledger.release(number).checkNotSuperseded() == nil
+}
+
 func branchKey(id, branch string) string { return tableBranches + id + separator + branch }
 
 // unfinished returns the reservation of the open or abandoned release that has an entity on a branch, or nil. After a rename,

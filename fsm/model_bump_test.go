@@ -374,7 +374,9 @@ func (b *modelBump) checkNumeric(u *modelUnit, step modelStep, next string) (str
 			}
 		}
 		isBetween := slices.Compare(line(from, 3), line(v, 3)) < 0 && slices.Compare(line(v, 3), line(b.parse(id, next), 3)) <= 0
-		passes = passes || isBetween && (e.State == fsm.VersionReleased || e.State == fsm.VersionReserved)
+		reservation, isKept := b.reservations[e.Reservation]
+		mayReturn := b.level >= 11 && e.State == fsm.VersionAbandoned && isKept && reservation.state == fsm.Abandoned && reservation.SupersededBy == 0
+		passes = passes || isBetween && (e.State == fsm.VersionReleased || e.State == fsm.VersionReserved || mayReturn)
 	}
 	switch {
 	case !isLine && !hasFrom && strings.Count(longest, ".") >= length:

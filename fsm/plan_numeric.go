@@ -29,7 +29,11 @@ func (p *planner) checkNumeric(u *unit, step version.Step, next version.Version)
 	}
 	_, low := u.from.Line(3).Bounds()
 	_, high := next.Line(3).Bounds()
-	for _, state := range []VersionState{VersionReleased, VersionReserved} {
+	states := []VersionState{VersionReleased, VersionReserved}
+	if p.level.has(failedReleasesHoldLines) {
+		states = append(states, VersionAbandoned)
+	}
+	for _, state := range states {
 		if passed := p.highestIn(state, u, low, high); !passed.IsZero() {
 			return refuseVersion(CodeVersionTaken, u.members[0].def.ID, next.String()).
 				because("a patch bump of %s from %s would be %v, but %v is %v: "+

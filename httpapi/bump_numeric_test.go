@@ -144,7 +144,7 @@ func TestNumericRefusalNeedsRead(t *testing.T) {
 }
 
 // TestNumericPatchPassesNoReservedLine checks that a reserved line counts like a released one, until
-// its job has failed.
+// no rerun can release it any more.
 func TestNumericPatchPassesNoReservedLine(t *testing.T) {
 	const patch = `"entityId": "agent", "scope": "patch", "from": "5.9.0.x"`
 	t.Run("reserved", func(t *testing.T) {
@@ -154,7 +154,9 @@ func TestNumericPatchPassesNoReservedLine(t *testing.T) {
 		h.wantStep("bump", patch, 409, "would be 5.9.2.0, but 5.9.1.0 is reserved")
 		h.wantStep("bump", `"entityId": "agent", "scope": "next", "from": "5.9.0.x"`, 200, `"5.9.0.8"`)
 		h.write("POST", "reservations/2/abandon", `{}`)
-		h.wantStep("bump", patch, 200, `"5.9.2.0"`)
+		h.wantStep("bump", patch, 409, "would be 5.9.2.0, but 5.9.1.0 is abandoned")
+		h.write("POST", "reservations/2/abandon", `{"reuse": true}`)
+		h.wantStep("bump", patch, 200, `"5.9.1.0"`)
 	})
 }
 
