@@ -105,7 +105,7 @@ const (
 	// CodeReservationEnded means that the reservation can no longer be committed, or can no longer
 	// be abandoned.
 	CodeReservationEnded Code = "RESERVATION_ENDED" // 409: Conflict
-	// CodeReservationShared means that another run may hold the reserved versions.
+	// CodeReservationShared means that another run holds the reserved versions, or may hold them.
 	CodeReservationShared Code = "RESERVATION_SHARED" // 409: Conflict
 	// CodeRegistryFrozen means that the registry is frozen. The same idempotency key works once the
 	// registry is unfrozen.

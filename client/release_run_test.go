@@ -234,8 +234,11 @@ func TestUploadedVersionIsNeverFreed(t *testing.T) {
 	b.wantOK(report("t", "a", "1.0.1"))
 	b.wantCode(report("other", "a", "1.0.1"), client.CodeTreeMismatch)
 
-	// An abandon does not free 1.0.1.
+	// An abandon is refused while the run lives, and does not free 1.0.1 afterwards.
 	_, err := b.Abandon(t.Context(), r.Reserved.Reservation, client.AbandonRequest{Reuse: true})
+	b.wantCode(err, client.CodeReservationShared)
+	r.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, errors.New("the upload failed"))
+	_, err = b.Abandon(t.Context(), r.Reserved.Reservation, client.AbandonRequest{Reuse: true})
 	b.wantOK(err)
 	if r = b.mustStart("c2"); r.Reserved.Version() != "1.0.2" {
 		t.Fatalf("after an abandon, the next release has %s", r.Reserved.Version())

@@ -43,11 +43,22 @@ func (v View) Leases() iter.Seq[HeldLease] {
 	}
 }
 
-// HasLeases reports whether a run holds a lease on one of the registry's releases. Only open reservations have leases, so most
-// registries need no scan of the ledger.
+// HasLeases reports whether a run holds a lease on one of the registry's releases.
 func (r Registry) HasLeases() bool {
-	open, _ := r.OpenReservations()
-	return open > 0 && r.state.has(releasesHaveState) && r.registry.ledger.uses(tableLeases)
+	return r.state.has(releasesHaveState) && r.registry.ledger.uses(tableLeases)
+}
+
+// hasLeaseOnAbandoned reports whether a lease has outlasted the abandon of its release.
+func (r *registry) hasLeaseOnAbandoned() bool {
+	if r.ledger == nil {
+		return false
+	}
+	for key, value := range r.ledger.records.Scan(tableLeases, "") {
+		if r.holds.reservation(decodeHeldLease(key, value).Reservation).state != Open {
+			return true
+		}
+	}
+	return false
 }
 
 func leaseKey(reservation uint64, run string) string {
@@ -75,8 +86,11 @@ func (l *ledger) lease(reservation uint64, run string) (HeldLease, bool) {
 	return decodeHeldLease(key[len(tableLeases):], value), value != nil
 }
 
-// runs returns the runs that hold a lease on a release, oldest lease first.
+// runs returns the runs that hold a lease on a release, oldest lease first. The ledger may be nil.
 func (l *ledger) runs(reservation uint64) (runs []string) {
+	if l == nil {
+		return nil
+	}
 	firstSerial := make(map[string]uint64)
 	for run := range l.records.Scan(leaseKey(reservation, ""), "") {
 		held, _ := l.lease(reservation, run)
@@ -103,10 +117,19 @@ func (l *ledger) grantLease(r *release, lease Lease) {
 	l.set(leaseKey(r.number, lease.Run), e.Buf)
 }
 
-// leave handles an [Abandon] from a single run, and reports whether the release stays in its current state. It stays if
-// the command is a stale expiry, whose lease has since been renewed or has ended. It also stays if other runs hold leases,
-// in which case leave ends this run's lease and stores the outcome. Otherwise the caller must abandon the release.
-func (d *draft) leave(op Abandon, outcome Outcome) (stays bool) {
+// endLeases ends all leases on a release. The ledger may be nil.
+func (l *ledger) endLeases(reservation uint64) {
+	for _, run := range l.runs(reservation) {
+		l.set(leaseKey(reservation, run), nil)
+	}
+}
+
+// leave handles an [Abandon] from a single run, and reports whether the release stays in its
+// current state. It stays if the command is a stale expiry, whose lease has since been renewed or
+// has ended. It also stays if other runs hold leases, or if this run has nothing to add to somebody
+// else's abandon. In those cases, leave ends the run's lease and stores the outcome. Otherwise the
+// caller must abandon the release.
+func (d *draft) leave(op Abandon, outcome Outcome, addsNothing bool) (stays bool) {
 	held, hasLease := d.r.ledger.lease(op.Reservation, op.Run)
 	isExpiry := op.Serial != 0
 	if isExpiry && op.Serial != held.Serial {
@@ -116,13 +139,14 @@ func (d *draft) leave(op Abandon, outcome Outcome) (stays bool) {
 	if hasLease {
 		others--
 	}
-	if others > 0 {
-		d.changeLedger(func(l *ledger) {
-			l.set(leaseKey(op.Reservation, op.Run), nil)
-			l.setOutcome(op.Reservation, outcome)
-		})
+	if others == 0 && !addsNothing {
+		return false
 	}
-	return others > 0
+	d.changeLedger(func(l *ledger) {
+		l.set(leaseKey(op.Reservation, op.Run), nil)
+		l.setOutcome(op.Reservation, outcome)
+	})
+	return true
 }
 
 // changeLedger changes the ledger without a transaction, for something like a lease that does not belong in the history.

@@ -230,7 +230,7 @@ func (l *ledger) leaveBranch(r *release, v *reservation) {
 	}
 }
 
-// endRelease ends the leases of a reservation that is being committed, abandoned or freed, and stores its outcome.
+// endRelease stores the outcome of a reservation that is being committed, abandoned or freed.
 func (d *draft) endRelease(v *reservation, state ReservationState, outcome Outcome) {
 	l := d.r.ledger
 	r := l.release(v.number)
@@ -238,9 +238,6 @@ func (d *draft) endRelease(v *reservation, state ReservationState, outcome Outco
 		return
 	}
 	l.setOutcome(v.number, outcome)
-	for _, run := range l.runs(v.number) {
-		l.set(leaseKey(v.number, run), nil)
-	}
 	if state != Abandoned { // an abandoned release keeps its branch, because it can be continued
 		l.leaveBranch(r, v)
 	}
@@ -258,6 +255,7 @@ func (l *ledger) forgetRelease(v *reservation) {
 	if !v.final() { // otherwise endRelease already did this
 		l.leaveBranch(r, v)
 	}
+	l.endLeases(v.number)
 	l.set(releaseKey(v.number), nil)
 	l.setOutcome(v.number, Outcome{})
 }

@@ -113,6 +113,7 @@ func (w *withholding) closeRequest(revision uint64) {
 	if holds.reservation(revision) == nil {
 		return
 	}
+	w.r.ledger.endLeases(revision)                                                                                 // they had ended when the versions were freed
 	if w.m.runAsSystem(w.r.id, Abandon{Reservation: revision, Reuse: true, Reason: undoneReason}).Refusal == nil { // also drops the key
 		w.u.note("Reservation %d of registry %s has ended, because its versions were freed later and may have gone to another job.", revision, w.r.id)
 	}

@@ -167,14 +167,14 @@ func (m *model) join(r *modelRegistry, op fsm.Join) outcome {
 func (r *modelRegistry) renew(op fsm.Renew) outcome {
 	v, refused := r.resumable(op.Reservation)
 	held, ok := v.leases[op.Run]
-	if refused.Code != "" {
-		return refused
-	} else if !ok {
+	if ok {
+		v.grant(held.Lease)
+		r.reservations[op.Reservation] = v
+	}
+	if refused.Code == "" && (!ok || v.state != fsm.Open) {
 		return outcome{Code: fsm.CodeLeaseLost}
 	}
-	v.grant(held.Lease)
-	r.reservations[op.Reservation] = v
-	return outcome{}
+	return refused
 }
 
 // outcomeAfter returns the outcome of a reservation if an abandon takes effect.
@@ -186,7 +186,7 @@ func (m *model) outcomeAfter(v modelReservation, op fsm.Abandon) fsm.Outcome {
 	case op.Run == "":
 		o.Dismissed = o.Dismissed || !op.Reuse
 	case op.Failure == nil:
-	case v.leases[op.Run].Serial != 0, o.Failure.Step == "" && v.state != fsm.Open && !ofOtherRun:
+	case v.leases[op.Run].Serial != 0, o.Failure.Step == "" && len(v.leases) == 0 && !ofOtherRun:
 		if ofOtherRun {
 			o.URL = ""
 		}
@@ -287,7 +287,8 @@ func checkReleases(t rapid.TB, want *modelRegistry, view fsm.View, r fsm.Registr
 		if status := want.status(number); got.Status != status || got.Outcome != v.outcome {
 			t.Fatalf("release %d is %s with %+v, and in the model %s with %+v", number, got.Status, got.Outcome, status, v.outcome)
 		}
-		if (got.State == fsm.Open) != (len(v.leases) > 0) {
+		mayKeepLeases := got.State == fsm.Abandoned && view.Level() >= 11
+		if (got.State == fsm.Open) != (len(v.leases) > 0) && !mayKeepLeases {
 			t.Fatalf("release %d is %v and has %d leases", number, got.State, len(v.leases))
 		}
 	}

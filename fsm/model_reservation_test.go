@@ -131,18 +131,27 @@ func (m *model) abandon(r *modelRegistry, id string, op fsm.Abandon) outcome {
 		return ended
 	}
 	after := m.outcomeAfter(v, op)
-	if v.state == fsm.Freed || v.state == fsm.Abandoned && !op.Reuse && after == v.outcome {
+	isRepeat := v.state == fsm.Abandoned && !op.Reuse && after == v.outcome
+	if _, hasLease := v.leases[op.Run]; hasLease && isRepeat {
+		r.leave(op, after)
+		return outcome{}
+	}
+	if v.state == fsm.Freed || isRepeat {
 		if first, kept := m.past(r, id, v.end); kept {
 			return first
 		} else if v.state == fsm.Freed {
 			return ended
 		}
 	}
-	if op.Exclusive && !v.exclusive {
+	takesFromRun := m.level >= 11 && op.Reuse && op.Run == "" && len(v.leases) > 0
+	if op.Exclusive && !v.exclusive || takesFromRun {
 		return outcome{Code: fsm.CodeReservationShared, Actual: decimal(op.Reservation)}
 	}
 	if op.Run != "" && r.leave(op, after) {
 		return outcome{}
+	}
+	if op.Run != "" { // it was the last run
+		v.leases = nil
 	}
 	v.outcome = after
 	r.reservations[op.Reservation] = v
@@ -221,7 +230,10 @@ func (m *model) noteNumbers(r *modelRegistry, op fsm.Op, o outcome, started mode
 	}
 	end := func(number uint64, state fsm.ReservationState) {
 		v := r.reservations[number]
-		v.state, v.end, v.born, v.leases = state, o.Revision, m.age, nil
+		v.state, v.end, v.born = state, o.Revision, m.age
+		if state != fsm.Abandoned || m.level < 11 {
+			v.leases = nil
+		}
 		if state == fsm.Committed {
 			v.outcome = fsm.Outcome{}
 		}

@@ -197,10 +197,15 @@ func (m *model) apply(c fsm.Command) outcome {
 	if refused := m.authorize(c); refused.Code != "" {
 		return refused
 	}
-	if _, renews := c.Op.(fsm.Renew); c.Key == "" || renews {
+	if c.Key == "" || isRenewal(c) {
 		return m.execute(c)
 	}
 	return m.executeOnce(c)
+}
+
+func isRenewal(c fsm.Command) bool {
+	_, ok := c.Op.(fsm.Renew)
+	return ok
 }
 
 // executeOnce executes a command with an idempotency key.
@@ -292,6 +297,9 @@ func (m *model) execute(c fsm.Command) outcome {
 		return o
 	}
 	if o.Code != "" {
+		if known := m.registries[c.Registry]; known != nil && isRenewal(c) {
+			known.reservations = r.reservations // even a refused run keeps its lease
+		}
 		if o.EntityID == "" {
 			o.EntityID = c.EntityID()
 		}

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/tesd/tesd/fsm/internal/canonical"
 	"github.com/tesd/tesd/fsm/internal/codec"
@@ -129,17 +130,28 @@ func decodeRenew(d *codec.Decoder) Op {
 	}
 }
 
-// execute grants the same lease again. That gives it a new serial, so an expiry that the leader has already proposed has no effect.
+// execute grants the same lease again. That gives it a new serial, so an expiry that the leader has
+// already proposed has no effect.
+//
+// If somebody has abandoned the release, the run is refused, so that it joins again or stops before
+// its next step. It may be in the middle of an upload though, so its lease is renewed all the same.
 func (op Renew) execute(d *draft) (Result, *Refusal) {
-	v, release, refusal := d.resumable(op.Reservation)
-	if refusal != nil {
-		return Result{}, refusal
+	v, _, refusal := d.resumable(op.Reservation)
+	hasLease := slices.Contains(d.r.ledger.runs(op.Reservation), op.Run)
+	if hasLease && (refusal == nil || d.m.has(leasesProtectVersions)) {
+		d.changeLedger(func(l *ledger) {
+			held, _ := l.lease(op.Reservation, op.Run)
+			l.grantLease(l.release(op.Reservation), held.Lease)
+		})
 	}
-	held, ok := d.r.ledger.lease(v.number, op.Run)
-	if !ok {
+	switch {
+	case refusal != nil:
+		return Result{}, refusal
+	case !hasLease:
 		return Result{}, refuse(CodeLeaseLost).
 			because("run %s has no lease on reservation %d: join it again", quoteShort(op.Run), v.number)
+	case v.state != Open:
+		return Result{}, refuse(CodeLeaseLost).because("reservation %d was abandoned: join it again", v.number)
 	}
-	d.changeLedger(func(l *ledger) { l.grantLease(release, held.Lease) })
 	return Result{Revision: d.r.revision}, nil
 }

@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/tesd/tesd/fsm/internal/canonical"
 	"github.com/tesd/tesd/fsm/internal/codec"
@@ -24,6 +25,9 @@ type Commit struct {
 
 // Abandon says that the job of a reservation has failed. Its versions stay allocated, and it can still be committed. With Reuse
 // nothing was published, so the versions can be allocated again.
+//
+// A run may still upload the versions while it has a lease. So an Abandon without a Run leaves the
+// leases alone, and cannot free the versions until they have ended.
 //
 // Repeating it returns the first result, unless it changes the [Outcome] of a release.
 type Abandon struct {
@@ -300,6 +304,7 @@ func (op Commit) execute(d *draft) (Result, *Refusal) {
 	if renamed && plan.Allocated == nil {
 		plan.Allocated = plan.Changes
 	}
+	d.r.ledger.endLeases(v.number)
 	d.endRelease(v, Committed, Outcome{})
 	return d.commitEnd(v, Committed, plan), nil
 }
@@ -313,17 +318,23 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 	}
 	outcome := d.outcomeAfter(op)
 	repeated := v.state == Abandoned && !op.Reuse && outcome == d.r.ledger.outcome(v.number)
+	runs := d.r.ledger.runs(v.number)
+	endsLease := slices.Contains(runs, op.Run)
 	switch {
 	case op.Run != "" && d.r.ledger.release(v.number) == nil:
 		return Result{}, refuseUnclaimed(v.number)
 	case v.state == Committed:
 		return Result{}, refuseReservation(CodeReservationEnded, v.number)
-	case v.state == Freed, repeated && v.end >= d.r.oldest:
+	case v.state == Freed, repeated && !endsLease && v.end >= d.r.oldest:
 		return d.m.replayEnd(d.r, v)
 	case op.Exclusive && !v.exclusive:
 		return Result{}, refuseReservation(CodeReservationShared, v.number)
+	case op.Reuse && op.Run == "" && len(runs) > 0 && d.m.has(leasesProtectVersions):
+		return Result{}, refuseReservation(CodeReservationShared, v.number).
+			because("reservation %d has a running job, which may still upload its versions: "+
+				"stop that job, wait until its lease has expired, and check the package index again", v.number)
 	}
-	if op.Run != "" && d.leave(op, outcome) { // other runs continue, or the command is an outdated expiry
+	if op.Run != "" && d.leave(op, outcome, repeated && endsLease) {
 		return Result{Revision: d.r.revision}, nil
 	}
 	d.begin()
@@ -334,6 +345,9 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 		for _, change := range d.t.Reserved {
 			d.free(change)
 		}
+	}
+	if op.Run != "" || !d.m.has(leasesProtectVersions) {
+		d.r.ledger.endLeases(v.number)
 	}
 	d.endRelease(v, state, outcome)
 	return d.commitEnd(v, state, &Plan{}), nil

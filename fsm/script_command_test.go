@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"bytes"
 	"crypto/sha256"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -21,6 +22,7 @@ type stage struct {
 	words   []string          // of the directive that have not been read
 	tokens  map[string]uint64 // the grants of those that were allowed last, by name
 	log     []fsm.Entry       // all that were applied
+	leases  []fsm.HeldLease   // at the last expire
 }
 
 const scriptStart = 1_700_000_000_000
@@ -42,7 +44,7 @@ func newStage(t *testing.T) *stage {
 //	record ID VERSION… [and ID VERSION…]… [ref REF]
 //	reserve …                                like bump
 //	reserve … on BRANCH [job URL]            a release, whose first run is "first"
-//	join N RUN [job URL], upload N ID VERSION, tree N
+//	join N RUN [job URL], renew N RUN, upload N ID VERSION, tree N
 //	                                         what a run of a release sends
 //	commit N [ref REF], abandon N [reuse] [exclusive] [run RUN [failing STEP [for ID] [exit STATUS] [job URL]]]
 //	                                         end a reservation
@@ -58,6 +60,7 @@ func newStage(t *testing.T) *stage {
 //	                                         a token, which "by NAME" uses from then on
 //	rotate NEW [from OLD], signing-keys      another key signs from then on; shows which signed what
 //	advance DURATION, jump DURATION          time passes, in entries ten minutes apart or at once; jump may go back
+//	expire                                   ends the leases that were not renewed since the last expire
 //	backup-level                             the level that a backup has
 //	restore-backup                           continues from a backup, at its level
 //	snapshot-and-restore, show, history [ID] [after N], receipt N, registries, keys,
@@ -76,6 +79,8 @@ func (s *stage) run(lines []string) {
 	case "jump":
 		s.now += s.duration()
 		s.apply()
+	case "expire":
+		s.expire()
 	case "snapshot-and-restore":
 		before := s.machine.View().StateHash()
 		s.machine = restore(s.t, snapshot(s.t, s.machine.View()))
@@ -108,6 +113,15 @@ func (s *stage) run(lines []string) {
 	if len(s.words) > 0 {
 		s.t.Fatalf("%q: what is %q?", lines[0], s.words)
 	}
+}
+
+// expire acts as a leader whose timers have run out.
+func (s *stage) expire() {
+	for _, held := range s.leases {
+		s.apply(held.Expiry())
+	}
+	s.leases = slices.Collect(s.machine.View().Leases())
+	s.print("%d leases", len(s.leases))
 }
 
 func (s *stage) apply(commands ...fsm.Command) {
@@ -156,6 +170,8 @@ func (s *stage) command(verb string, lines []string) fsm.Command {
 	case "join":
 		url, _ := s.named("job")
 		c.Op = fsm.Join{Reservation: s.number(s.next()), Lease: fsm.Lease{Run: s.next(), Millis: fsm.MinLease}, URL: url}
+	case "renew":
+		c.Op = fsm.Renew{Reservation: s.number(s.next()), Run: s.next()}
 	case "tree", "upload":
 		op := fsm.Progress{Reservation: s.number(s.next()), Commit: "release", Tree: "tree"}
 		if verb == "upload" {

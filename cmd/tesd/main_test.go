@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -18,6 +20,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/internal/test/loopback"
 	"github.com/tesd/tesd/internal/test/testenv"
@@ -30,7 +33,27 @@ func TestMain(m *testing.M) {
 	testenv.OverlapWaits()
 	testenv.KeepFilesInMemory()
 	testenv.CollectLessGarbage()
-	testscript.Main(suite{m}, map[string]func(){commandName: main})
+	testscript.Main(suite{m}, map[string]func(){commandName: main, "lose-lease": loseLease})
+}
+
+// loseLease is a command for the build or the upload of a script. It ends the leases on the job's
+// reservation, as the cluster does once a job has been paused for too long.
+func loseLease() {
+	check := func(err error) {
+		if err != nil {
+			log.Fatal(err)
+		}
+	}
+	c, err := client.NewFromEnv()
+	check(err)
+	number, err := strconv.ParseUint(os.Getenv("TESD_RESERVATION"), 10, 64)
+	check(err)
+	r, err := c.Reservation(context.Background(), number)
+	check(err)
+	for _, run := range r.Release.Runs {
+		_, err := c.Abandon(context.Background(), number, client.AbandonRequest{Run: run})
+		check(err)
+	}
 }
 
 // suite calls [testenv.Run] only if this process runs the tests. When it plays the command, it keeps the variables that a test

@@ -190,9 +190,12 @@ func TestTrack(t *testing.T) {
 			sent: "first", reported: "a",
 		},
 		{
-			name:   "freed",
-			before: func(r *trackedRun) { r.abandon(client.AbandonRequest{Reuse: true}) },
-			err:    "somebody has freed the versions",
+			name: "freed",
+			before: func(r *trackedRun) {
+				r.abandon(client.AbandonRequest{Run: r.read().Release.Runs[0]}) // as if its lease had expired
+				r.abandon(client.AbandonRequest{Reuse: true})
+			},
+			err: "somebody has freed the versions",
 		},
 		{
 			name: "superseded",
