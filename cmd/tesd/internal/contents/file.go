@@ -72,9 +72,13 @@ func Read(ctx context.Context, c *client.Client, product, path string, raw []byt
 		return nil, nil, &refusal{wrong[0].class, describeWrong(path, wrong)}
 	}
 	if list.isTooLarge(product) {
-		return nil, nil, fmt.Errorf("%s: a version can contain %d components at most, with %d KiB of text", path, fsm.MaxRequirements, fsm.MaxDescribeSize>>10)
+		return nil, nil, errTooLarge(path)
 	}
 	return list, remarks, nil
+}
+
+func errTooLarge(path string) error {
+	return fmt.Errorf("%s: a version can contain %d components at most, with %d KiB of text", path, fsm.MaxRequirements, fsm.MaxDescribeSize>>10)
 }
 
 // isTooLarge reports whether the list exceeds the limits for the details of a version, among which
@@ -88,7 +92,7 @@ func (l List) isTooLarge(product string) bool {
 	// The version and the commit of the product may be unknown so far, so assume long ones.
 	long := strings.Repeat("0", fsm.MaxRef)
 	described := wire.Described(client.DescribedVersion{EntityID: product, Version: long, Commit: long, Requires: &requires})
-	return len(l) > fsm.MaxRequirements || described.Size() > fsm.MaxDescribeSize
+	return described.Size() > fsm.MaxDescribeSize
 }
 
 // Parse returns the contents that a file lists, as they are written. It is for a token that cannot read the registry, and leaves the
@@ -126,21 +130,27 @@ func describeWrong(path string, wrong []*refusal) string {
 	return strings.Join(lines, "\n  ")
 }
 
-// parse returns the pins of a file with lines such as "auth@1.7.3 # comment". It skips blank lines
-// and comments, and returns an error if nothing remains.
+// parse returns the pins of a file with lines such as "auth@1.7.3 # comment". It skips blank lines,
+// repeated ones and comments, and returns an error if nothing remains.
 func parse(path string, raw []byte) (pins []pin, _ error) {
 	text, _, err := textfile.Decode(raw)
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", path, err)
 	}
-	for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), "\n") {
+	number, seen := 0, make(map[string]bool)
+	for line := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text))) {
+		number++
 		line, _, _ = strings.Cut(line, "#") // neither an id nor a version can contain it
 		// Files that were joined can have a byte order mark on any line.
 		line = strings.TrimFunc(line, func(r rune) bool { return unicode.IsSpace(r) || textfile.Hidden(r) })
-		if line == "" {
+		if line == "" || seen[line] {
 			continue
 		}
-		p := pin{place: fmt.Sprintf("%s:%d", path, i+1), text: line}
+		if len(pins) == fsm.MaxRequirements {
+			return nil, errTooLarge(path)
+		}
+		seen[line] = true
+		p := pin{place: fmt.Sprintf("%s:%d", path, number), text: line}
 		p.id, p.version, _ = wire.SplitRelease(line)
 		pins = append(pins, p)
 	}

@@ -108,3 +108,21 @@ func TestReadRefuses(t *testing.T) {
 		}
 	}
 }
+
+// TestLongFileIsRefusedAtOnce checks that a file with too many pins is refused before any is looked
+// up, and that repeated lines do not count.
+func TestLongFileIsRefusedAtOnce(t *testing.T) {
+	var atLimit strings.Builder
+	for i := range 2000 {
+		fmt.Fprintf(&atLimit, "e%d@1.0.0\ne%[1]d@1.0.0\n", i)
+	}
+	if pins, err := Parse("pins", []byte(atLimit.String())); len(pins) != 2000 || err != nil {
+		t.Errorf("at the limit, got %d pins (%v), want 2000", len(pins), err)
+	}
+
+	_, _, err := Read(t.Context(), nil, "shop", "pins", []byte(atLimit.String()+"more@1.0.0"))
+
+	if err == nil || !strings.Contains(err.Error(), "2000 components at most") {
+		t.Errorf("above the limit, got %v, want an error that names it", err)
+	}
+}

@@ -129,12 +129,42 @@ func (r receipts) verify(v client.Verifier, path string, each bool) (done client
 
 // receipts is the content of a file that verify checks.
 type receipts struct {
-	events []client.Event   // transactions with their receipts
+	events eventList        // transactions with their receipts
 	alone  []client.Receipt // receipts without the transaction
 	end    uint64           // the revision that the history must reach; 0 if the file does not say
 	oldest uint64           // the oldest revision that was kept, according to the file
 
 	responses []*signedResponse
+}
+
+// An eventList ends with the first event that lacks its receipt, where any verification fails. A
+// small file could otherwise fill the memory with empty events.
+type eventList []client.Event
+
+func (l *eventList) add(events ...client.Event) {
+	for _, e := range events {
+		if n := len(*l); n == 0 || (*l)[n-1].Payload != "" {
+			*l = append(*l, e)
+		}
+	}
+}
+
+// UnmarshalJSONFrom adds the events of an array one at a time.
+func (l *eventList) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	if d.PeekKind() != '[' {
+		return errors.ErrUnsupported // so it is decoded like any slice
+	}
+	*l = eventList{}
+	_, err := d.ReadToken()
+	for err == nil && d.PeekKind() != ']' {
+		var e client.Event
+		err = json.UnmarshalDecode(d, &e)
+		l.add(e)
+	}
+	if err == nil {
+		_, err = d.ReadToken()
+	}
+	return err
 }
 
 // checkFrame validates the unsigned metadata of a history.
@@ -173,11 +203,11 @@ func (r *receipts) add(value jsontext.Value) (problem string) {
 	}
 	var v struct {
 		client.Event
-		RegistryID string         `json:"registryId"` // of a receipt
-		Events     []client.Event `json:"events"`     // of a history, whose revision is that of the registry
-		Oldest     uint64         `json:"oldestRevision"`
-		Next       uint64         `json:"next"` // of a history that is not complete
-		Type       string         `json:"type"` // of the message of a watch
+		RegistryID string    `json:"registryId"` // of a receipt
+		Events     eventList `json:"events"`     // of a history, whose revision is that of the registry
+		Oldest     uint64    `json:"oldestRevision"`
+		Next       uint64    `json:"next"` // of a history that is not complete
+		Type       string    `json:"type"` // of the message of a watch
 	}
 	err := json.Unmarshal(value, &v, json.RejectUnknownMembers(true)) // they would not be signed
 	if errors.Is(err, json.ErrUnknownName) && json.Unmarshal(value, &v) == nil && v.Events == nil && v.Kind == "" && v.Payload == "" {
@@ -191,12 +221,12 @@ func (r *receipts) add(value jsontext.Value) (problem string) {
 		if len(r.events) == 0 {
 			r.oldest = v.Oldest
 		}
-		r.events = append(r.events, v.Events...)
+		r.events.add(v.Events...)
 		if r.end = v.Revision; v.Next != 0 {
 			r.end = 0
 		}
 	case err == nil && v.Kind != "":
-		r.events = append(r.events, v.Event)
+		r.events.add(v.Event)
 	case err == nil && v.Payload != "":
 		r.alone = append(r.alone, v.Receipt(v.RegistryID))
 	default:

@@ -72,3 +72,20 @@ func TestEveryByte(t *testing.T) {
 		}
 	}
 }
+
+// TestEmptyEventsAreNotKept checks that a small file cannot fill the memory with events that have
+// no receipt. Verification fails at the first of them.
+func TestEmptyEventsAreNotKept(t *testing.T) {
+	for _, text := range []string{
+		`{"events":[` + strings.Repeat("{},", 1000) + `{}]}`,
+		strings.Repeat(`{"kind":"bump"}`, 1000),
+	} {
+		r, err := decodeReceipts([]byte(text))
+		if err != nil || len(r.events) != 1 {
+			t.Fatalf("%.30s…: got %d events (%v), want only the first", text, len(r.events), err)
+		}
+		if _, err := r.verify(client.Verifier{}, "file", false); err == nil || !strings.Contains(err.Error(), "without its receipt") {
+			t.Errorf("%.30s…: got %v, want an error about the missing receipt", text, err)
+		}
+	}
+}
