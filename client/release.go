@@ -37,8 +37,8 @@ func (c *Client) Abandon(ctx context.Context, reservation uint64, req AbandonReq
 const reservationIDHeader = "Tes-Reservation-Id"
 
 // ReservationID makes [Client.Commit], [Client.Abandon] or [Client.SetContents] fail with [CodeReservationNotFound] unless the
-// reservation has this TransactionID. Its number alone is ambiguous, because a cluster that is restored from a backup assigns the
-// lost numbers again. An empty id has no effect.
+// reservation has this TransactionID. Its number alone is ambiguous, because another registry or cluster can
+// have the same one. An empty id has no effect.
 func ReservationID(id string) WriteOption {
 	return func(call *call) {
 		if id != "" {

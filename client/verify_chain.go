@@ -28,7 +28,7 @@ type signed struct {
 	PreviousHash  string          `json:"previousHash"`
 }
 
-// noHash is the previous hash in the receipt of revision 1.
+// noHash is the previous hash in a registry's first receipt.
 const noHash = "0000000000000000000000000000000000000000000000000000000000000000"
 
 // successColour is the hsl of all events.
@@ -167,8 +167,10 @@ func (c *chain) checkSignatures(r Receipt) error {
 }
 
 // link checks that a payload continues the chain and agrees with Seen, and then makes it the head of the chain.
+// A restore skips revisions, so only the previous hash shows that no receipt is missing.
 func (c *chain) link(p *signed, hash string) error {
 	verified, seen := &c.verified, &c.Seen
+	followsSeen := verified.Last <= seen.Last && p.Revision > seen.Last
 	switch {
 	case p.Revision == 0:
 		return unverified(0, "there is no such revision")
@@ -177,7 +179,7 @@ func (c *chain) link(p *signed, hash string) error {
 	case verified.Receipts == 0: // there is no previous receipt to compare with
 	case p.RegistryID != verified.RegistryID:
 		return unverified(p.Revision, "it belongs to registry %q, the previous ones to %q", p.RegistryID, verified.RegistryID)
-	case p.Revision != verified.Last+1:
+	case p.Revision <= verified.Last, p.Revision > verified.Last+1 && p.PreviousHash != verified.Head:
 		return unverified(p.Revision, "it follows revision %d", verified.Last)
 	case p.PreviousHash != verified.Head:
 		return unverified(p.Revision, "it does not carry the hash of revision %d", verified.Last)
@@ -186,13 +188,13 @@ func (c *chain) link(p *signed, hash string) error {
 	case seen.Head == "": // there was no earlier verification
 	case p.RegistryID != seen.RegistryID:
 		return unverified(p.Revision, "it belongs to registry %q, but %q was seen before", p.RegistryID, seen.RegistryID)
-	case verified.Receipts == 0 && p.Revision > seen.Last+1:
+	case verified.Receipts == 0 && p.Revision > seen.Last+1 && p.PreviousHash != seen.Head:
 		return unverified(p.Revision, "the history begins here, and not at revision %d, which was seen before", seen.Last)
-	case p.Revision == seen.Last && hash != seen.Head, p.Revision == seen.Last+1 && p.PreviousHash != seen.Head:
+	case p.Revision == seen.Last && hash != seen.Head, followsSeen && p.PreviousHash != seen.Head:
 		return unverified(seen.Last, "another transaction was seen before: the history was replaced")
 	}
 	if verified.Receipts == 0 {
-		verified.RegistryID, verified.First, verified.Complete = p.RegistryID, p.Revision, p.Revision == 1
+		verified.RegistryID, verified.First, verified.Complete = p.RegistryID, p.Revision, p.PreviousHash == noHash
 	}
 	verified.Receipts++
 	verified.ClusterID, verified.Last, verified.Head = p.ClusterID, p.Revision, hash

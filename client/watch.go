@@ -40,7 +40,7 @@ type WatchOptions struct {
 
 	// ClusterID is the cluster that Since belongs to. The watch ends if it finds another cluster.
 	// It may be empty if Since is the last revision that this client has received. Otherwise an
-	// empty id accepts any cluster, except one that has reused that revision after a recent restore.
+	// empty id accepts any cluster, except one that has lost that revision in a restore.
 	ClusterID string
 
 	// Verifier checks each event before Watch returns it, and their chain unless a filter leaves some out. Events

@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -20,9 +18,9 @@ import (
 // because its writes would be on only one disk. See decision 0012.
 
 // RestoreDir creates the data directory of the first node of a new cluster from a backup that has
-// been loaded, and returns the restored state. The machine must not be used afterwards. dir must be
-// empty or missing; no node starts from a partial result. peers must include nodeID. An I/O error
-// is [ErrDiskFailed].
+// been loaded and has skipped its lost revisions; see [fsm.Machine.SkipRevisions]. It returns the
+// restored state. The machine must not be used afterwards. dir must be empty or missing; no node
+// starts from a partial result. peers must include nodeID. An I/O error is [ErrDiskFailed].
 func RestoreDir(dir, nodeID string, peers []Peer, machine *fsm.Machine, logger hclog.Logger) (fsm.View, error) {
 	var view fsm.View
 	err := disk.CreateDir(dir, logger, func(storage *disk.Storage) (err error) {
@@ -40,7 +38,7 @@ func CheckRestoreDir(dir string) error { return disk.CheckEmpty(dir) }
 
 // Restore is like [RestoreDir] for open, empty storage. After an error, the storage is unusable.
 func Restore(storage *Storage, nodeID string, peers []Peer, machine *fsm.Machine) (fsm.View, error) {
-	if err := machine.Refound(restoredClusterID(time.Now())); err != nil {
+	if err := machine.Refound(newClusterID()); err != nil {
 		return fsm.View{}, fmt.Errorf("reading the backup: %w", err)
 	}
 	view := machine.View()
@@ -74,20 +72,6 @@ func Restore(storage *Storage, nodeID string, peers []Peer, machine *fsm.Machine
 }
 
 func newClusterID() string { return fmt.Sprintf("%x", randomBytes(16)) }
-
-// restoredClusterID returns an id whose first half is random, and whose second half is the time of
-// the restore. The id is the only part of the state that a restore can set without changing the
-// state hash or the format.
-func restoredClusterID(now time.Time) string {
-	return fmt.Sprintf("%x%016x", randomBytes(8), now.UnixMilli())
-}
-
-// RestoredWithin reports whether a cluster was restored less than d before or after a time. Other
-// ids are random, and the chance that one of them fits a given day is about 10⁻¹¹.
-func RestoredWithin(clusterID string, d time.Duration, of time.Time) bool {
-	millis, err := strconv.ParseInt(clusterID[len(clusterID)/2:], 16, 64)
-	return err == nil && of.Sub(time.UnixMilli(millis)).Abs() < d
-}
 
 // awaited describes the nodes that a restored cluster is still waiting for, or returns "". b.mu must be held.
 func (b *bootstrapper) awaited() string {

@@ -11,10 +11,10 @@
 //     machine was restored from a snapshot.
 //   - Stability. A command in the log has the same result in every later release; see [MaxLevel].
 //   - Atomicity. A command is executed completely or refused. A refusal changes nothing, except that it may be stored
-//     under the command's idempotency key.
+//     under the command's idempotency key, and that a refused [Renew] still extends a lease.
 //   - Uniqueness. An entity never gets a version twice, even under another id, unless a caller has freed it with Reuse.
-//   - History. Each transaction has the next revision of its registry and contains the hash of the previous one. All of
-//     them are kept, unless the cluster was bootstrapped with a limit.
+//   - History. Each transaction has the next revision of its registry, unless a restore has skipped
+//     that, and contains the hash of the previous one. All of them are kept, unless the cluster was bootstrapped with a limit.
 //   - Exactly once. For at least [KeyTTL], a repeated idempotency key returns the first result. Each registry has
 //     its own keys.
 //
@@ -26,7 +26,8 @@
 //	op        the commands, each from its encoding to its execution; op_upgrade.go has the table of features,
 //	          and op_legacy.go the algorithms that only old log entries need
 //	machine   applying an entry: permissions, idempotency keys, the draft of a transaction, and the size of the state;
-//	          machine_restored.go, machine_undo*.go and machine_legacy_journal.go edit the state of a backup
+//	          machine_restored.go, machine_skip.go, machine_undo*.go and machine_legacy_journal.go edit
+//	          the state of a backup
 //	plan      choosing new versions, without changing anything
 //	result    transactions and refusals
 //	entity    entities and their validation

@@ -76,11 +76,11 @@ func (v *violations) keys(m *Machine) (living map[uint32]uint64) {
 
 func (v *violations) history(m *Machine, r *registry) {
 	v.check(r.oldest >= 1 && r.oldest <= max(r.revision, 1), "oldest does not pass the last transaction", r.oldest)
-	v.check(r.keys.living == 0 || r.oldest <= r.keys.floor+1, "the history keeps what keys refer to", r.oldest)
+	v.check(r.keys.living == 0 || r.oldest <= r.history.Next(r.keys.floor), "the history keeps what keys refer to", r.oldest)
 	v.check(!r.deleted || r.revision == 0 && r.slots.Len() == 0 && r.holds == nil, "a tombstone is empty", r.id)
 	v.check((r.history.Open.Count == 0) == (r.revision == 0), "the last transaction is in the open block", r.id)
 	reader := Registry{&m.state, r}.reader()
-	for revision := r.oldest; revision <= r.revision; revision++ {
+	for revision := r.history.Next(r.oldest - 1); revision <= r.revision; revision = r.history.Next(revision) {
 		t, err := reader.transaction(revision)
 		v.check(err == nil, "the history has oldest to revision", err)
 		v.check(r.causes || !t.hasCauses(), "causes is set", revision)

@@ -24,7 +24,7 @@ import (
 //	11        reserve app 1.3.0     an empty record; 1.3.0 is abandoned
 //
 // The job of reservation 11 may still be running. Its version stays taken, and it cannot commit another job's release, because
-// the next reservation gets the number 12.
+// the new transactions get other revisions; see [Machine.SkipRevisions].
 type Recovery struct {
 	// Versions counts the versions that the backup lacked.
 	Versions int
@@ -34,6 +34,7 @@ type Recovery struct {
 
 	m        *Machine
 	entities map[string]map[string]*lostEntity // by registry and id
+	replaced map[transactionName]uint64        // the new revision of each lost transaction
 }
 
 // A lostEntity says what happened to an entity after the backup.
@@ -47,7 +48,7 @@ type lostEntity struct {
 // Recover starts a recovery. Call it after [Machine.Refound], and before the machine applies any log.
 func (m *Machine) Recover() *Recovery {
 	m.upgradeTo(entitiesHaveFormerIDs)
-	return &Recovery{m: m, entities: make(map[string]map[string]*lostEntity)}
+	return &Recovery{m: m, entities: make(map[string]map[string]*lostEntity), replaced: make(map[transactionName]uint64)}
 }
 
 func (rec *Recovery) entity(registry, id string) *lostEntity {
@@ -165,6 +166,7 @@ func (rec *Recovery) Enter(t Transaction) {
 	if !repeated {
 		rec.record(r, &t, request, reason)
 	}
+	rec.replaced[transactionName{r.ordinal, t.Revision}] = r.revision
 	for _, v := range request.origins(t.Reserved, t.Timestamp) { // they stay taken, because their job may have published them
 		rec.take(r, v, VersionAbandoned, unknownRevision)
 	}
@@ -183,9 +185,14 @@ func (rec *Recovery) repeat(t *Transaction, request lostRequest, reason string) 
 	case t.Kind == KindCommit:
 		op = Commit{Reservation: request.Reservation, Ref: request.Ref, Reason: reason}
 	case t.Kind == KindAbandon:
+		if r.HasLeases() { // in the releases that wrote journals, any abandon ended them
+			d := draft{m: rec.m, r: r.registry}
+			d.changeLedger(func(l *ledger) { l.endLeases(request.Reservation) })
+		}
 		op = Abandon{Reservation: request.Reservation, Reuse: request.Reuse, Reason: reason}
-	case t.Kind == KindRevert && t.Revision == next: // after a gap, the revisions no longer correspond
-		revert := Revert{Revision: request.Revision, Rest: true, Reason: reason}
+	case t.Kind == KindRevert:
+		target := cmp.Or(rec.replaced[transactionName{r.registry.ordinal, request.Revision}], request.Revision)
+		revert := Revert{Revision: target, Rest: true, Reason: reason}
 		// Edits and deletions wait for Finish, so the revert could now move an entity that it left out in the old cluster.
 		if plan, _ := revert.plan(r); plan == nil || len(plan.Changes) != len(t.Changes) {
 			return false

@@ -23,11 +23,11 @@ type withholding struct {
 	r     *registry // of the kept state; writable
 	later *laterRegistry
 
-	keptRevision uint64                 // the revision of r before the undo added any
-	copiedNotes  map[notesLocation]bool // the later notes that the history of r has too
-	created      map[EntityVersion]bool // the first versions of later entities, which r has as released
-	checkedPins  map[string]bool        // the ids that noteUnlinkedPins has seen
-	withheld     int                    // the number of versions that the kept state lacked
+	keptRevision uint64                          // the revision of r before the undo added any
+	copiedNotes  map[notesLocation]notesLocation // where the history of r has the later notes
+	created      map[EntityVersion]bool          // the first versions of later entities, which r has as released
+	checkedPins  map[string]bool                 // the ids that noteUnlinkedPins has seen
+	withheld     int                             // the number of versions that the kept state lacked
 }
 
 // keepAllTaken adds every later version to the ledger of the kept state. It first gives the later entities a slot, which the

@@ -90,6 +90,10 @@ func (op Reserve) plan(r Registry) (*Plan, *Refusal) {
 		plan.finish(r.registry)
 	}
 	if op.Claim != nil {
+		if r.Lost(op.Claim.Basis) {
+			return nil, refuse(CodePlanOutdated).
+				because("the plan is based on revision %d, which a restore has lost: plan again", op.Claim.Basis)
+		}
 		return plan, op.Claim.admit(r.registry, plan.Changes)
 	}
 	return plan, nil

@@ -205,7 +205,7 @@ func (op Revert) execute(d *draft) (Result, *Refusal) {
 // target returns the transaction to revert. It refuses one that is gone or reverted already, or whose kind cannot be undone.
 func (op Revert) target(r Registry) (t Transaction, _ *Refusal) {
 	switch {
-	case op.Revision == 0 || op.Revision > r.registry.revision:
+	case op.Revision == 0 || op.Revision > r.registry.revision || r.Skipped(op.Revision):
 		return t, refuseRevision(CodeNoRevision, op.Revision)
 	case op.Revision < r.registry.oldest:
 		return t, refuseRevision(CodeCompacted, op.Revision)

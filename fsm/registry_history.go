@@ -12,7 +12,7 @@ import (
 )
 
 // history holds the transactions of a registry, each as [Transaction.encode] writes it. The remaining fields are derived
-// from its position: revisions are consecutive, and hashes are recomputed from the hash that precedes the block.
+// from its position: revisions are consecutive within a block, and hashes are recomputed from the hash that precedes the block.
 //
 // The last transaction is always in the open block. The first block may begin below [registry.oldest], because only whole
 // blocks are dropped.

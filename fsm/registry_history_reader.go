@@ -33,7 +33,11 @@ func (h *historyReader) transaction(revision uint64) (Transaction, error) {
 	if err := h.state.interrupted(); err != nil {
 		return Transaction{}, err
 	}
-	b, err := h.readerFor(h.history.At(h.history.Find(revision)))
+	found := h.history.At(h.history.Find(revision))
+	if !found.Has(revision) {
+		return Transaction{}, ErrNoRevision
+	}
+	b, err := h.readerFor(found)
 	if err != nil {
 		return Transaction{}, fmt.Errorf("history block of revision %d: %w", revision, err)
 	}

@@ -196,6 +196,9 @@ func (s *snapshotReader) head(d *codec.Decoder) error {
 			m.noteScopedKey()
 		}
 	}
+	if m.has(restoresSkipRevisions) {
+		m.firstRevision = d.Uint()
+	}
 	return d.Err
 }
 
@@ -325,6 +328,13 @@ func (s *snapshotReader) block(d *codec.Decoder) error {
 		s.nextRevision, s.lastHash = b.First, b.Previous
 	}
 	h := &r.history
+	if n := len(h.Full); n > 0 {
+		b.Skipped = h.Full[n-1].Skipped
+	}
+	jumps := 0 < s.nextRevision && s.nextRevision < b.First
+	if jumps && b.First <= s.m.firstRevision { // a restore has skipped revisions
+		b.Skipped, s.nextRevision = b.Skipped+b.First-s.nextRevision, b.First
+	}
 	continuesChain := s.defersHashes || b.Previous == s.lastHash // Load does not compute the last hash of a full block
 	var added *block                                             // the history's copy of b
 	switch {

@@ -194,7 +194,7 @@ func (r Registry) Entities(after string) iter.Seq[Entity] {
 // Transaction returns a transaction by its revision. The error is [ErrNoRevision] if it does not exist,
 // and [ErrCompacted] if it is no longer kept.
 func (r Registry) Transaction(revision uint64) (Transaction, error) {
-	if revision == 0 || revision > r.registry.revision {
+	if revision == 0 || revision > r.registry.revision || r.Skipped(revision) {
 		return Transaction{}, ErrNoRevision
 	}
 	if revision < r.registry.oldest {

@@ -97,7 +97,7 @@ func (t Timeline) Update(r Registry) (Timeline, error) {
 	}
 	next := Timeline{revision: r.registry.revision, keys: t.keys.Clone(), lanes: t.lanes}
 	reader := r.reader()
-	for revision := t.revision + 1; revision <= next.revision; revision++ {
+	for revision := reader.history.Next(t.revision); revision <= next.revision; revision = reader.history.Next(revision) {
 		tx, err := reader.transaction(revision)
 		if err != nil {
 			return t, err

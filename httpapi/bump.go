@@ -44,11 +44,6 @@ func (c *call) bump(cmd command) (*response, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A run with a claim always sends the reservation's id, and writes the short number into git.
-	op, isReserve := cmd.Op.(fsm.Reserve)
-	if isReserve && op.Claim == nil && !cmd.dryRun && c.needsLongNumber(done.Revision) {
-		done.LongNumber = wire.LongNumber(done.Revision, done.TransactionID)
-	}
 	c.setRevision(done.Revision)
 	c.noteMissingContents(cmd.Op, &done)
 	c.hideOthers(cmd.Command, &done)
@@ -151,6 +146,7 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 		return wire.Result{}, fmt.Errorf("%w: signing the response: %w", cluster.ErrUnknownOutcome, err)
 	}
 	done.Revision, done.Changes, done.Reserved, done.Items = t.Revision, t.Changes, t.Reserved, t.Items
+	done.IsFirst = t.PreviousHash == fsm.Hash{}
 	done.Allocated, done.AllocatedItems = t.Allocated, t.AllocatedItems
 	done.Seal = wire.Seal{TransactionID: t.ID, Signature: key.Sign(t.Payload()), KeyID: t.KeyID, Timestamp: t.Timestamp}
 	c.w.Header().Set("Tes-Sig", done.Signature)

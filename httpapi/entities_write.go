@@ -70,6 +70,7 @@ func (c *call) writeEntity(cmd command) (*response, error) {
 	resp := client.EntityWriteResponse{
 		Success: true, RegistryID: c.registry, Revision: done.Revision, Changes: wire.Changes(done.Changes), HSL: wire.SuccessColour,
 		TransactionID: done.TransactionID, Timestamp: done.Timestamp, Signature: done.Signature, KeyID: done.KeyID,
+		NewRegistry: done.IsFirst,
 	}
 	if len(done.Entities) > 0 {
 		resp.Entity = new(wire.Entity(&done.Entities[0]))
@@ -101,6 +102,7 @@ func (c *call) migrate(cmd command) (*response, error) {
 		Migrated: done.TransactionID != "", EntitiesMigrated: len(done.Changes),
 		RegistryID: c.registry, Revision: done.Revision, Validation: wire.Validation(report),
 		TransactionID: done.TransactionID, Timestamp: done.Timestamp, Signature: done.Signature, KeyID: done.KeyID,
+		NewRegistry: done.IsFirst,
 	}
 	if resp.Migrated && !c.replayed {
 		c.s.log.Info("migration_complete", "source", op.Source, "target", c.registry, "entitiesMigrated", len(done.Changes), "requestId", c.id)
@@ -136,6 +138,7 @@ func (c *call) apply(cmd command) (*response, error) {
 	resp := client.ApplyResponse{
 		Success: true, DryRun: cmd.dryRun, Warning: done.Warning, RegistryID: c.registry, Revision: done.Revision, HSL: wire.SuccessColour,
 		TransactionID: done.TransactionID, Timestamp: done.Timestamp, Signature: done.Signature, KeyID: done.KeyID,
+		NewRegistry: done.IsFirst,
 	}
 	for _, change := range done.Changes {
 		switch {

@@ -84,11 +84,14 @@ func readRegistry[Resp, P any](parse func(*input) P, render func(*call, fsm.Regi
 		options cluster.ReadOptions
 		params  P
 	}
-	o := openapi.Operation{Tag: "registry", Conditional: true, Headers: "ETag Tes-Revision", Errors: readErrors + " REGISTRY_NOT_FOUND"}
+	o := openapi.Operation{Tag: "registry", Conditional: true, Headers: "ETag Tes-Revision", Errors: readErrors + " REGISTRY_NOT_FOUND REVISION_NOT_FOUND"}
 	return handle[Resp](o, func(in *input) read {
 		in.declare("header", "If-None-Match", "string", "The ETags of the client's copies, or *.")
 		return read{options: in.readOptions(), params: parse(in)}
 	}, func(c *call, p read) (*response, error) {
+		if err := c.checkNotLost(p.options.MinRevision); err != nil {
+			return nil, err
+		}
 		view, err := c.read(p.options)
 		if err != nil {
 			return nil, err

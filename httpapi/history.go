@@ -175,6 +175,9 @@ func (p *page) transactions(r fsm.Registry, after uint64) iter.Seq2[fsm.Transact
 // resolveRange converts the parameters to a range: the page covers the revisions after p.after, up to and including p.end. It
 // fails if the request explicitly asks for revisions that are no longer kept.
 func (p *page) resolveRange(r fsm.Registry) (err error) {
+	if r.Lost(p.after) {
+		return lost(client.CodeRevisionNotFound, "?after", p.after, r)
+	}
 	p.after, p.end = min(p.after, r.Revision()), r.Revision()
 	if p.since != nil {
 		since, err := p.since.resolve(r)
@@ -208,7 +211,7 @@ func (p *page) resolveRange(r fsm.Registry) (err error) {
 // skipToLast advances the start of the page so that at most p.last transactions follow.
 func (p *page) skipToLast(r fsm.Registry) {
 	if p.entityID == "" {
-		p.after = max(p.after, p.end-min(p.end, uint64(p.last)))
+		p.after = max(p.after, r.Before(p.end, uint64(p.last)))
 		return
 	}
 	var newest []uint64 // a sliding window of the entity's last p.last revisions
@@ -233,6 +236,11 @@ func compacted(path string, revision uint64, r fsm.Registry) error {
 	return f
 }
 
+// lost returns the error for a revision that a restore has skipped.
+func lost(code client.Code, path string, revision uint64, r fsm.Registry) error {
+	return failureAt(code, path, fmt.Sprintf("registry %q has no revision %d: it was lost when the cluster was restored", r.ID(), revision))
+}
+
 func parseReceipt(in *input) string {
 	return in.path("revision", "revisionOrLast", "The revision of the transaction, or last for the newest.")
 }
@@ -242,7 +250,7 @@ func (c *call) receipt(r fsm.Registry, text string) (*response, error) {
 	if text == "last" {
 		revision, ok = r.Revision(), true
 	}
-	if !ok || revision == 0 || revision > r.Revision() {
+	if !ok || revision == 0 || revision > r.Revision() || r.Skipped(revision) {
 		return nil, &failure{
 			code:    client.CodeRevisionNotFound,
 			message: "registry " + strconv.Quote(r.ID()) + " has no revision " + strconv.Quote(text),

@@ -64,6 +64,8 @@ func (p *point) resolve(r fsm.Registry) (uint64, error) {
 			err = p.dropped(r)
 		}
 		return revision, err
+	case r.Lost(p.revision):
+		return 0, lost(client.CodeRevisionNotFound, p.param, p.revision, r)
 	case p.revision > r.Revision():
 		return 0, p.fail(client.CodeRevisionNotFound, "registry %q has no revision %d; the latest is %d", r.ID(), p.revision, r.Revision())
 	}

@@ -40,20 +40,10 @@ func parseCheckedReservation(in *input) uint64 { return in.provenReservation(par
 // provenReservation makes sure that a number names the reservation that the caller means, and
 // returns its short form. The number 0 names none.
 func (in *input) provenReservation(number uint64) uint64 {
-	isProven := parseReservationID(in, number)
-	if !isProven && number != 0 && in.err == nil && in.c.needsLongNumber(number) {
-		in.err = in.c.refuseShortNumber(number)
-	}
-	return wire.ShortNumber(number)
-}
-
-// parseReservationID verifies the id of a reservation and a long number. It reports whether the
-// request has either.
-func parseReservationID(in *input, number uint64) (given bool) {
-	id, hasID := in.header("Tes-Reservation-Id", "string", "The transactionId that the reservation must have. A restored cluster can reuse its number.")
-	given = hasID || number != wire.ShortNumber(number)
-	if !given || in.err != nil {
-		return given
+	id, hasID := in.header("Tes-Reservation-Id", "string", "The transactionId that the reservation must have. Another registry can have the same number.")
+	short := wire.ShortNumber(number)
+	if in.err != nil || !hasID && number == short && !in.c.isSkipped(number) {
+		return short
 	}
 	actual, err := in.c.reservationID(number)
 	if err == nil && hasID && actual != id {
@@ -61,7 +51,7 @@ func parseReservationID(in *input, number uint64) (given bool) {
 		err = &failure{code: client.CodeReservationNotFound, message: message}
 	}
 	in.err = err
-	return true
+	return short
 }
 
 func parseCommit(in *input) (_ fsm.Op, dryRun bool) {
@@ -117,6 +107,12 @@ func (c *call) reservationID(number uint64) (string, error) {
 	return id, nil
 }
 
+// isSkipped reports whether a restore has skipped the number of a reservation.
+func (c *call) isSkipped(number uint64) bool {
+	r, exists := c.s.node.View().Registry(c.registry)
+	return exists && r.Skipped(number)
+}
+
 // findReservation returns the id of the reservation that has a short or a long number.
 func findReservation(r fsm.Registry, number uint64) (id string, exists bool) {
 	short := wire.ShortNumber(number)
@@ -133,6 +129,10 @@ func (c *call) noReservation(text string) error {
 	message := fmt.Sprintf("registry %q has no reservation %s", c.registry, strconv.Quote(text))
 	hint := ": list the reservations to find yours"
 	if number, ok := parseRevision(text); ok {
+		if c.isSkipped(wire.ShortNumber(number)) {
+			message += ": it was lost when the cluster was restored, so record the versions that it has published"
+			return &failure{code: client.CodeReservationNotFound, message: message}
+		}
 		for r := range c.s.node.View().Registries() {
 			if _, exists := findReservation(r, number); exists && r.ID() != c.registry && c.may(fsm.VerbRead, r.ID()) == nil {
 				hint = fmt.Sprintf("; registry %q has one", r.ID())
@@ -144,8 +144,7 @@ func (c *call) noReservation(text string) error {
 }
 
 func (c *call) reservation(r fsm.Registry, number uint64) (*response, error) {
-	id, exists := findReservation(r, number)
-	if !exists {
+	if _, exists := findReservation(r, number); !exists {
 		return nil, c.unknownReservation()
 	}
 	short := wire.ShortNumber(number)
@@ -156,11 +155,7 @@ func (c *call) reservation(r fsm.Registry, number uint64) (*response, error) {
 	case c.clientHasReservations(r):
 		return notModified(), nil
 	}
-	reservation := reservationOf(&found)
-	if c.needsLongNumber(short) {
-		reservation.LongNumber = wire.LongNumber(short, id)
-	}
-	return jsonResponse(reservation)
+	return jsonResponse(reservationOf(&found))
 }
 
 // clientHasReservations reports whether the client has the current reservations. The revision cannot tell that while there

@@ -13,7 +13,7 @@ import (
 )
 
 // entityTag returns the value of the ETag header: "REVISION-CLUSTER", or "REVISION-CLUSTER-VARIANT". The cluster id is
-// needed because a restored cluster can have different content at the same revision.
+// needed because another cluster can have different content at the same revision.
 func (c *call) entityTag(revision uint64) string {
 	tag := strconv.FormatUint(revision, 10) + "-" + c.s.node.View().Cluster().ClusterID
 	if c.etagVariant != "" {

@@ -165,7 +165,6 @@ type Server struct {
 	reader           wire.Reader
 	encodings        *encodings
 	timelines        timelines
-	pastProof        sync.Map // the ids of the registries for which needsProof stays false
 	quotas           *quotas
 	memory           *admission.Budget
 	issuers          *oidc.Issuers       // may be nil

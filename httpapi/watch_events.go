@@ -73,6 +73,7 @@ type sharedEvent struct {
 // An encodedEvent never changes, so all watchers send it from the same bytes. Not even a rotation of the signing key affects it,
 // because a transaction names its key.
 type encodedEvent struct {
+	name     string // the type of the message
 	revision uint64
 	frame    []byte // for a WebSocket
 	text     []byte // the JSON message, which is the end of frame
@@ -109,14 +110,25 @@ func (s *Server) encodeEvent(t *fsm.Transaction, receipts bool) (*encodedEvent, 
 	if err != nil {
 		return nil, fmt.Errorf("encoding an event: %w", err)
 	}
-	frame := newFrame(finalFrame|websocket.TextMessage, text)
-	return &encodedEvent{revision: t.Revision, frame: frame, text: frame[len(frame)-len(text):]}, nil
+	return newEncodedEvent("event", t.Revision, text), nil
 }
 
-// encode returns the events for the selected transactions. The next call overwrites the slice.
-func (n *session) encode(items []*feed.Item) ([]*encodedEvent, error) {
+func newEncodedEvent(name string, revision uint64, text []byte) *encodedEvent {
+	frame := newFrame(finalFrame|websocket.TextMessage, text)
+	return &encodedEvent{name: name, revision: revision, frame: frame, text: frame[len(frame)-len(text):]}
+}
+
+// encode returns the events for the selected transactions, which follow the revision after. A
+// bookmark leads over the revisions that a restore has skipped, so that clients can still tell a
+// missing event. The next call overwrites the slice.
+func (n *session) encode(after uint64, items []*feed.Item) ([]*encodedEvent, error) {
 	n.events = slices.Grow(n.events[:0], len(items))
 	for _, item := range items {
+		if before := item.Transaction.Revision - 1; before != after {
+			bookmark := fmt.Appendf(nil, `{"type":"bookmark","revision":%d}`, before)
+			n.events = append(n.events, newEncodedEvent("bookmark", before, bookmark))
+		}
+		after = item.Transaction.Revision
 		if !n.watch.selects(item.Transaction) {
 			continue
 		}

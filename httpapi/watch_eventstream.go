@@ -112,7 +112,7 @@ func (e eventWriter) Write(text []byte) (written int, _ error) {
 func (e eventWriter) writeEvents(events []*encodedEvent) error {
 	return e.n.server.buffers.send(e, func(w *bufio.Writer) {
 		for _, event := range events {
-			fmt.Fprintf(w, "id: %d\nevent: event\ndata: ", event.revision)
+			fmt.Fprintf(w, "id: %d\nevent: %s\ndata: ", event.revision, event.name)
 			w.Write(event.text)
 			w.WriteString("\n\n")
 		}

@@ -102,12 +102,12 @@ func (n *session) begin() (view fsm.View, err error) {
 		if !known {
 			return view, unknownRegistry(c.registry)
 		}
-		if err := n.checkSinceExists(r); err != nil && !n.unconfirmed {
+		if err := n.checkSinceExists(r); err != nil && !n.unconfirmed && !r.Lost(w.since) {
 			return view, err
 		}
 	}
-	if err := n.checkSinceIsProven(view); err != nil {
-		return view, err
+	if r.Lost(w.since) { // any node of a restored cluster can tell, even without a leader
+		return view, lost(client.CodeClusterChanged, "?since", w.since, r)
 	}
 	if !w.sinceGiven {
 		w.since = r.Revision()
@@ -169,7 +169,7 @@ func (n *session) deliver(ctx context.Context, pending <-chan struct{}, out outl
 	close(ready)
 	n.cursor.Limit(n.server.watchBudget, out.evict)
 	for {
-		changed := n.cursor.Changed()
+		changed, after := n.cursor.Changed(), n.cursor.After()
 		items, err := n.cursor.Take(ctx, eventsAtOnce)
 		if errors.Is(err, feed.ErrCompacted) {
 			r, ok := n.server.node.View().Registry(n.call.registry)
@@ -181,7 +181,7 @@ func (n *session) deliver(ctx context.Context, pending <-chan struct{}, out outl
 		if err != nil {
 			return err
 		}
-		events, err := n.encode(items)
+		events, err := n.encode(after, items)
 		if err != nil {
 			return err
 		}

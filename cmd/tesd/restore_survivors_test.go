@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -70,8 +69,8 @@ func TestRestoreOfAFileFreezes(t *testing.T) {
 	o.want(cli.ExitDone, "bump patch app", "1.0.2")
 }
 
-// TestOldJobLeavesNewReservationAlone checks that a job whose reservation was lost cannot use the
-// new one with the same number, whereas a new job needs no change.
+// TestOldJobLeavesNewReservationAlone checks that a job whose reservation was lost cannot use a
+// new one, whereas a new job needs no change.
 func TestOldJobLeavesNewReservationAlone(t *testing.T) {
 	o := startBeforeOutage(t, "--history-keep", "1")
 	kept := o.field("reservation", "reserve patch app")
@@ -82,24 +81,24 @@ func TestOldJobLeavesNewReservationAlone(t *testing.T) {
 	o.restore()
 	o.want(cli.ExitDone, "registry unfreeze -A")
 
-	// New jobs get the same revisions, and the history drops the first of them.
+	// New jobs do the same steps, and the history drops the first of them.
 	fresh := o.field("reservation", "reserve major app")
 	o.want(cli.ExitDone, "create other 1.0.0")
 	o.want(cli.ExitDone, "create tool 1.0.0 --registry later")
 	freshWithRegistry := o.field("reservation", "reserve major tool --registry later")
 
 	stamp := "stamp --root " + t.TempDir() + " --reservation "
-	o.want(cli.ExitNotFound, "commit "+lost, "use the number "+fresh)
-	o.want(cli.ExitNotFound, "abandon --reuse "+lost, "use the number "+fresh)
-	o.want(cli.ExitNotFound, stamp+lost, "use the number "+fresh)
-	o.want(cli.ExitNotFound, "commit --registry later "+lostWithRegistry, "use the number "+freshWithRegistry)
+	o.want(cli.ExitNotFound, "commit "+lost, "no reservation")
+	o.want(cli.ExitNotFound, "abandon --reuse "+lost, "no reservation")
+	o.want(cli.ExitNotFound, stamp+lost, "no reservation")
+	o.want(cli.ExitNotFound, "commit --registry later "+lostWithRegistry, "no reservation")
 
 	o.want(cli.ExitDone, "commit "+kept, "1.0.1")
 	o.want(cli.ExitDone, stamp+fresh)
 	o.want(cli.ExitDone, "commit "+fresh, "2.0.0")
 	o.want(cli.ExitDone, "commit --registry later "+freshWithRegistry, "2.0.0")
 
-	// A response with a long number can be verified and shown. Its id makes the short number work.
+	// A response with a new number can be verified and shown.
 	text := tesd(t, o.env, "reserve", "major", "app", "-o", "json")
 	var reserved client.ReserveResponse
 	mustDo(t, json.Unmarshal([]byte(text), &reserved))
@@ -109,11 +108,11 @@ func TestOldJobLeavesNewReservationAlone(t *testing.T) {
 	o.want(cli.ExitDone, fmt.Sprint("show ", reserved.Reservation), "3.0.0")
 	o.want(cli.ExitDone, fmt.Sprintf("abandon %d --reservation-id %s", reserved.Revision, reserved.TransactionID))
 
-	// After another restore of the same backup, the long number is lost too.
+	// After another restore of the same backup, the new number is lost too.
 	o.restore()
 	o.want(cli.ExitDone, "registry unfreeze -A")
 	o.want(cli.ExitDone, "reserve major app")
-	o.want(cli.ExitNotFound, "commit "+fresh)
+	o.want(cli.ExitNotFound, "commit "+fresh, "it was lost when the cluster was restored")
 }
 
 // TestOldJobLeavesNewContentsAlone checks that a job whose reservation was lost cannot store its
@@ -142,45 +141,49 @@ func TestOldJobLeavesNewContentsAlone(t *testing.T) {
 	o.want(cli.ExitDone, "record app 1.1.0 --ref new --contents "+file)
 }
 
-// TestOldWatcherNoticesRestore checks that a watch does not resume from a revision that a restore has
-// reused, unless the watcher has it from the new cluster.
-func TestOldWatcherNoticesRestore(t *testing.T) {
+// TestOldRevisionNamesNothing checks that each way to use a lost revision is refused, both before
+// and after the registry's first new transaction.
+func TestOldRevisionNamesNothing(t *testing.T) {
 	o := startBeforeOutage(t)
 	o.want(cli.ExitDone, "backup "+o.backup)
+	o.want(cli.ExitDone, "bump minor app -o json", `"revision": 2`)
 	o.restore()
 	o.want(cli.ExitDone, "registry unfreeze -A")
-	o.want(cli.ExitDone, "bump minor app") // revision 2
-	id := o.field("clusterId", "status")
-	endpoints := []string{strings.TrimPrefix(o.env[0], "TESD_ENDPOINTS=")}
-	reader, err := client.New(endpoints)
-	mustDo(t, err)
-	read, err := reader.Entity(t.Context(), "app")
-	mustDo(t, err)
 
-	// The filter makes the command read revision 2, which proves nothing about --since.
-	const watch = "watch --limit 1 --timeout 1m "
-	o.want(cli.ExitNotFound, watch+"--since 2 --filter app", id)
-	o.want(cli.ExitDone, "bump minor app")
-	o.want(cli.ExitDone, watch+"--since 1", "1.1.0")
-	o.want(cli.ExitDone, watch+"--since 2 --cluster "+id, "1.2.0")
-
-	stranger, err := client.New(endpoints)
+	for range 2 {
+		for _, command := range []string{"revert 2 --reuse", "show 2", "list --at 2", "history --after 2", "watch --since 2 --timeout 1m"} {
+			o.want(cli.ExitNotFound, command)
+		}
+		o.want(cli.ExitDone, "bump minor app")
+	}
+	reader, err := client.New([]string{strings.TrimPrefix(o.env[0], "TESD_ENDPOINTS=")})
 	mustDo(t, err)
-	if err := watchOnce(t.Context(), stranger, read.Revision); !errors.Is(err, client.ErrGap) {
-		t.Errorf("a client that has not read the revision gets %v, want a gap", err)
-	}
-	if err := watchOnce(t.Context(), reader, read.Revision); err != nil {
-		t.Errorf("the client that has read the revision gets %v, want an event", err)
-	}
-	o.want(cli.ExitDone, "bump minor app")
-	if err := watchOnce(t.Context(), reader, read.Revision+1); err != nil {
-		t.Errorf("the client that resumes after its last event gets %v, want the next one", err)
+	if _, err := reader.Entity(t.Context(), "app", client.MinRevision(2)); !errors.Is(err, client.ErrNotFound) {
+		t.Errorf("a read of the lost write returns %v, want a revision that is not found", err)
 	}
 }
 
-func watchOnce(ctx context.Context, c *client.Client, since uint64) error {
-	for _, err := range c.Watch(ctx, client.WatchOptions{Since: since}) {
-		return err
-	}
-	return nil
+// TestHistoryContinuesAfterRestore checks that watchers and verifiers follow the history across the
+// skipped revisions, but still notice that a transaction was lost.
+func TestHistoryContinuesAfterRestore(t *testing.T) {
+	o := startBeforeOutage(t)
+	kept, lost := filepath.Join(t.TempDir(), "kept"), filepath.Join(t.TempDir(), "lost")
+	o.want(cli.ExitDone, "backup "+o.backup)
+	o.want(cli.ExitDone, "verify --history --seen "+kept)
+	o.want(cli.ExitDone, "bump major app")
+	o.want(cli.ExitDone, "verify --history --seen "+lost)
+	o.restore()
+	o.want(cli.ExitDone, "registry unfreeze -A")
+	revision := o.field("revision", "bump minor app")
+
+	o.want(cli.ExitDone, "verify --history --seen "+kept)
+	o.want(cli.ExitVerification, "verify --history --seen "+lost, "the history was replaced")
+	o.want(cli.ExitDone, "history --last 2", "put", "bump")
+	padding := strings.Repeat(" ", len(revision)-1)
+	o.want(cli.ExitDone, "watch --since 0 --verify --limit 2 --timeout 1m", "1"+padding+"  20", revision+"  20")
+
+	// A registry that is new does not begin at revision 1 either.
+	o.want(cli.ExitDone, "create tool 1.0.0 --registry prdo", "Created the new registry prdo")
+	o.want(cli.ExitDone, "verify --history --registry prdo")
+	o.want(cli.ExitDone, "watch --since 0 --verify --limit 1 --timeout 1m --registry prdo", "tool")
 }

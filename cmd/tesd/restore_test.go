@@ -177,17 +177,16 @@ func TestUndoAcrossARestoreKnowsBothClusters(t *testing.T) {
 	}
 }
 
-// TestUndoneRevisionsAreNotFromTheBackup checks that the restore point of an undo lies before the
-// transactions that the undo makes. A watcher knows other transactions by those revisions.
-func TestUndoneRevisionsAreNotFromTheBackup(t *testing.T) {
+// TestUndoUsesNoLaterRevision checks that the transactions of an undo get new revisions. A watcher
+// knows other transactions by the later ones.
+func TestUndoUsesNoLaterRevision(t *testing.T) {
+	_, end := restoreReleasedBackup(t)
 	_, view := restoreReleasedBackup(t, "--until", beforeRename)
-	r, _ := view.Registry(view.Cluster().RegistryID)
-	fromBackup, start := r.RestorePoint()
-	kept, err := r.Transaction(fromBackup)
-	mustDo(t, err)
+	later, _ := end.Registry(end.Cluster().RegistryID)
+	r, _ := view.Registry(later.ID())
 
-	if start != r.Revision() || fromBackup >= start || kept.Actor == fsm.System.Actor {
-		t.Errorf("the backup ends with revision %d by %s, and the cluster starts at %d of %d", fromBackup, kept.Actor, start, r.Revision())
+	if !r.Lost(later.Revision()) || r.Revision() <= later.Revision() {
+		t.Errorf("the undo ends at revision %d, and revision %d is not lost", r.Revision(), later.Revision())
 	}
 }
 

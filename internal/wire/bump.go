@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"cmp"
 	"encoding/json/jsontext"
 	"strconv"
 
@@ -22,6 +21,7 @@ type Result struct {
 	Warning  string // of a dry run
 	Registry string
 	Revision uint64
+	IsFirst  bool // the transaction is the first of its registry
 	Changes  []fsm.Change
 	Entities []fsm.Entity // after the changes, one for each
 	Reserved []fsm.Change // of a reservation and of its end
@@ -30,8 +30,6 @@ type Result struct {
 
 	Allocated      []fsm.Change // every allocated version, or nil if Changes has them all
 	AllocatedItems []int        // as Items
-
-	LongNumber uint64 // if not 0, the job gets this number for its reservation; see [LongNumber]
 }
 
 // Len returns the number of versions in the response.
@@ -72,7 +70,7 @@ func (b *Result) JSON(send Sender) []byte {
 func (b *Result) reserveJSON(send Sender) []byte {
 	dst := b.appendHead(send)
 	if b.TransactionID != "" {
-		dst = strconv.AppendUint(append(dst, `,"reservation":`...), cmp.Or(b.LongNumber, b.Revision), 10)
+		dst = strconv.AppendUint(append(dst, `,"reservation":`...), b.Revision, 10)
 	}
 	return append(b.appendSeal(b.appendReserved(dst, send)), '}')
 }

@@ -2,8 +2,8 @@ package wire
 
 import "hash/crc32"
 
-// A restored cluster gives the numbers of lost reservations to new ones. The long number of a
-// reservation tells the two apart, and fits wherever a job passes on a number. It is a 1, nine
+// A cluster that 0.12.0 has restored gives the numbers of lost reservations to new ones. For a day,
+// that release issues long numbers to tell the two apart, and jobs may still hold one. It is a 1, nine
 // digits for the number, and six from the reservation's id: 1000000014578907 for reservation 14.
 // Long numbers keep their order, and stay below 2^53, so every reader of JSON keeps them exact.
 const (

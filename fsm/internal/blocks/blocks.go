@@ -26,8 +26,8 @@ const MaxSize = 256 << 20
 //
 // Each block has an index of type I, in which the caller keeps what it needs without decompressing the block.
 type Log[I any] struct {
-	// Each block starts with the record after the last one of the block before. Full blocks are compressed, and never
-	// change once a copy has them. The open block is not compressed, and is empty only in an empty log.
+	// Numbers ascend, and skip only between blocks. Full blocks are compressed, and never change once
+	// a copy has them. The open block is not compressed, and is empty only in an empty log.
 	Full []Block[I]
 	Open Block[I]
 
@@ -37,6 +37,7 @@ type Log[I any] struct {
 // A Block holds consecutive records.
 type Block[I any] struct {
 	First      uint64 // number of the first record
+	Skipped    uint64 // numbers below First that no record has, as far as this log has seen them
 	Count      int
 	Previous   [32]byte // hash of the record before the first
 	Size       int      // bytes of the records before compression
@@ -51,13 +52,15 @@ type Block[I any] struct {
 	Index    I
 }
 
-// Append adds the record with the next number. previous is the hash of the record before it, and encode appends its bytes.
+// Append adds a record with a higher number. previous is the hash of the record before it, and encode appends its bytes.
 // The record is then in the open block.
 //
-// If the open block was full, Append first seals it, and returns it. No copy of the log has that block yet, so the caller
-// may still change it.
+// If the open block was full, or the number skips some, Append first seals that block, and returns it.
+// No copy of the log has it yet, so the caller may still change it.
 func (l *Log[I]) Append(number uint64, previous [32]byte, encode func(dst []byte) []byte) (sealed *Block[I]) {
-	if l.Open.Count >= fullRecords || l.Open.Size >= fullBytes {
+	skipped := l.Open.Skipped + number - max(l.Open.end(), 1)
+	jumps := l.Open.Count > 0 && number != l.Open.end()
+	if jumps || l.Open.Count >= fullRecords || l.Open.Size >= fullBytes {
 		l.Open.compress()
 		l.Full = append(l.Full, l.Open)
 		sealed = &l.Full[len(l.Full)-1]
@@ -65,7 +68,7 @@ func (l *Log[I]) Append(number uint64, previous [32]byte, encode func(dst []byte
 	}
 	b := &l.Open
 	if b.Count == 0 {
-		b.First = number
+		b.First, b.Skipped = number, skipped
 		b.Previous = previous
 	}
 	b.Data = encode(b.Data)
@@ -98,9 +101,26 @@ func (l *Log[I]) Drop(oldest uint64) (dropped []Block[I]) {
 	return dropped
 }
 
-// Find returns the position of the block that contains a record, for [Log.At].
+// Find returns the position of the block that contains a record, for [Log.At]. For a skipped number,
+// that is the block after it.
 func (l *Log[I]) Find(number uint64) int {
 	return sort.Search(len(l.Full), func(i int) bool { return l.Full[i].end() > number })
+}
+
+// Next returns the number of the first record above a number, or number+1 if there is none yet.
+func (l *Log[I]) Next(number uint64) uint64 { return max(number+1, l.At(l.Find(number+1)).First) }
+
+// Rank counts the records up to a number. Once blocks were dropped, only the difference of two
+// ranks has a meaning.
+func (l *Log[I]) Rank(number uint64) uint64 {
+	next := l.Next(number)
+	return next - 1 - l.At(l.Find(next)).Skipped
+}
+
+// Number returns the number of the record with a rank.
+func (l *Log[I]) Number(rank uint64) uint64 {
+	i := sort.Search(len(l.Full), func(i int) bool { return l.Full[i].end()-l.Full[i].Skipped > rank })
+	return rank + l.At(i).Skipped
 }
 
 // At returns the block at a position. The open block comes after the full ones.
@@ -110,6 +130,9 @@ func (l *Log[I]) At(i int) *Block[I] {
 	}
 	return &l.Open
 }
+
+// Has reports whether the block has the record with a number.
+func (b *Block[I]) Has(number uint64) bool { return b.First <= number && number < b.end() }
 
 // end returns the number after that of the block's last record.
 func (b *Block[I]) end() uint64 { return b.First + uint64(b.Count) }

@@ -87,7 +87,7 @@ export class ReleaseView extends View {
     const problem = el('p', { class: 'bad', role: 'status' })
     const actions = el('div', { class: 'actions' })
     const flags = () => (reuse.checked ? { reuse: true } : {})
-    /** A restored cluster can assign this number to another reservation. @type {Record<string, string>} */
+    /** Another cluster can have this number too. @type {Record<string, string>} */
     const identity = r.transactionId ? { 'Tes-Reservation-Id': r.transactionId } : {}
     const send = async () => {
       try {

@@ -98,13 +98,19 @@ func (c *Cursor) Take(ctx context.Context, limit int) ([]*Item, error) {
 	}
 	c.admit(&p)
 	for _, i := range p.items {
-		if i.Transaction.Revision != c.after+1 {
+		if i.Transaction.Revision != c.after+1 && !c.skipsTo(i.Transaction.Revision) {
 			return nil, fmt.Errorf("revision %d of registry %s follows revision %d", i.Transaction.Revision, c.registry, c.after)
 		}
-		c.after++
+		c.after = i.Transaction.Revision
 	}
 	c.taken = p.items
 	return p.items, nil
+}
+
+// skipsTo reports whether a restore has skipped the revisions between the cursor and a later one.
+func (c *Cursor) skipsTo(revision uint64) bool {
+	r, ok := c.feed.view.Load().Registry(c.registry)
+	return ok && revision > c.after && r.CountAfter(c.after) == r.CountAfter(revision-1)
 }
 
 // admit claims the memory for a portion. If there is none, it shortens the portion to what needs no claim. If that leaves nothing,
@@ -168,7 +174,7 @@ func (c *Cursor) takeOlder(ctx context.Context, p *portion) error {
 	if c.after+1 < r.OldestRevision() {
 		return ErrCompacted
 	}
-	behind := r.Revision() - c.after
+	behind := r.CountAfter(c.after)
 	if behind > maxLiveDistance {
 		c.class = catchingUp
 	}

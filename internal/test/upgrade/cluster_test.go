@@ -332,7 +332,7 @@ func testReleasedBackup(t *testing.T, b *builds) {
 }
 
 // restoreCluster destroys the cluster, and restores a backup on its first node. That node then runs the binary that has restored it.
-func restoreCluster(t *testing.T, c *e2e.Cluster, binary, backup string) {
+func restoreCluster(t *testing.T, c *e2e.Cluster, binary, backup string, flags ...string) {
 	t.Helper()
 	c.Kill(c.Nodes...)
 	for _, n := range c.Nodes {
@@ -341,7 +341,8 @@ func restoreCluster(t *testing.T, c *e2e.Cluster, binary, backup string) {
 		}
 	}
 	first := c.Nodes[0]
-	if _, err := output(".", binary, "restore", backup, "--frozen=false", "--node-id", first.ID, "--data-dir", first.DataDir, "--peers", c.Peers()); err != nil {
+	command := []string{binary, "restore", backup, "--frozen=false", "--node-id", first.ID, "--data-dir", first.DataDir, "--peers", c.Peers()}
+	if _, err := output(".", append(command, flags...)...); err != nil {
 		t.Fatal(err)
 	}
 	first.Binary = binary

@@ -113,7 +113,9 @@ func (s *site) restore(view fsm.View) fsm.View {
 		peers = append(peers, cluster.Peer{ID: n.ID, Address: n.ID + ":9000"})
 	}
 	n := s.Nodes[0]
-	return must(cluster.Restore(&cluster.Storage{Log: n.Log, Stable: n.Store, Snapshots: n.Snapshots}, n.ID, peers, must(fsm.Restore(backupOf(view)))))
+	m := must(fsm.Restore(backupOf(view)))
+	m.SkipRevisions(time.Now().UnixMilli())
+	return must(cluster.Restore(&cluster.Storage{Log: n.Log, Stable: n.Store, Snapshots: n.Snapshots}, n.ID, peers, m))
 }
 
 // startAll starts the nodes that do not run.

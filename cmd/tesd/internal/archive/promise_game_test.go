@@ -22,6 +22,9 @@ type game struct {
 	first *oracle
 }
 
+// gameStart is when the simulations begin, in Unix milliseconds. A restore needs a plausible time.
+const gameStart = 1_800_000_000_000
+
 // execute applies a command a moment after the last one.
 func execute(m *fsm.Machine, c fsm.Command) fsm.Result {
 	view := m.View()
@@ -41,7 +44,7 @@ func upgraded(view fsm.View) *fsm.Machine {
 func (g *game) found(historyKeep uint64) {
 	m := fsm.New()
 	genesis := fsm.Genesis{ClusterID: "first", RegistryID: client.DefaultRegistry, KeyID: "key", HistoryKeep: historyKeep}
-	m.Apply(1, fsm.Entry{Stamp: 1_700_000_000_000, Commands: []fsm.Command{system("", genesis)}})
+	m.Apply(1, fsm.Entry{Stamp: gameStart, Commands: []fsm.Command{system("", genesis)}})
 	m = upgraded(m.View())
 	for len(m.View().Grants()) < 2 {
 		execute(m, allowTeam(m.View()))
@@ -61,6 +64,7 @@ func (g *game) run(c fsm.Command) fsm.Result {
 	r := response{c, result, view}
 	g.log = append(g.log, truth{fsm.Entry{Stamp: view.Stamp(), Commands: []fsm.Command{c}}, view, []response{r}})
 	g.oracle.note(r)
+	g.checkRevision(g.verdict, result)
 	g.remember(result)
 	return result
 }
@@ -72,7 +76,7 @@ func (g *game) work() {
 	g.oracle.checkListings(g.machine.View())
 }
 
-// play alternates between work and undos. Before it goes on from an undo, it tries others on the same log.
+// play alternates between work and restores. Before it goes on from one, it tries undos on the same log.
 func (g *game) play(rounds int) {
 	for range rounds {
 		g.work()
@@ -81,9 +85,31 @@ func (g *game) play(rounds int) {
 			other.undo()
 			other.rerunAll()
 		}
-		g.undo()
+		if g.chance(3) {
+			g.loseTwice()
+		} else {
+			g.undo()
+		}
 	}
 	g.work()
+}
+
+// loseTwice restores a backup from some place in the log, and loses the work that follows too. The
+// teams still hold the numbers of both lost clusters.
+func (g *game) loseTwice() {
+	cut := g.random.IntN(len(g.log))
+	backup, oracle := g.log[cut].view, g.first.after(g.log[:cut+1])
+	for range 2 {
+		now := g.machine.View().Stamp() + 1
+		m := must(fsm.Restore(backupOf(backup)))
+		m.ResetClock(now)
+		m.SkipRevisions(now)
+		check(m.Refound(fmt.Sprint("cluster-", now)))
+		g.counts["restores with a loss"]++
+		g.start(m, oracle.after(nil))
+		g.work()
+		g.rerunAll()
+	}
 }
 
 // rerunAll lets the recent jobs try to get their versions again, and then to free them.

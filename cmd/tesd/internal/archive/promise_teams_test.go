@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -33,6 +34,31 @@ type teams struct {
 	reservations, releases []*fsm.Transaction
 	jobs                   []fsm.Command // that can safely be repeated
 	seen                   []fsm.Change
+
+	issued map[number]fsm.Hash // the transaction that each revision has named, in any cluster so far
+}
+
+// A number is a revision of a registry.
+type number struct {
+	registry string
+	revision uint64
+}
+
+// checkRevision checks that no revision is issued twice.
+func (m *teams) checkRevision(v *verdict, result fsm.Result) {
+	t := result.Transaction
+	if t == nil {
+		return
+	}
+	n := number{t.RegistryID, t.Revision}
+	if earlier, ok := m.issued[n]; ok && earlier != t.Hash {
+		v.find("revision %d of registry %s was issued twice", n.revision, n.registry)
+	}
+	m.issued[n] = t.Hash
+}
+
+func newTeams(random *rand.Rand) teams {
+	return teams{random: random, issued: make(map[number]fsm.Hash)}
 }
 
 func pick[T any](random *rand.Rand, from ...T) T { return from[random.IntN(len(from))] }
@@ -46,6 +72,7 @@ func (m *teams) chance(oneIn int) bool { return m.random.IntN(oneIn) == 0 }
 
 func (m *teams) clone() teams {
 	c := *m
+	c.issued = maps.Clone(m.issued)
 	c.reservations, c.releases = slices.Clip(m.reservations), slices.Clip(m.releases)
 	c.jobs, c.seen = slices.Clip(m.jobs), slices.Clip(m.seen)
 	return c

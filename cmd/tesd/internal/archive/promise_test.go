@@ -30,7 +30,8 @@ import (
 var seeds = flag.Int("seeds", testenv.Scale(2, 4, 100), "number of seeds in TestPromise")
 
 // TestPromise checks that a restore from a continuous backup loses no write that was acknowledged before the time that it
-// reports, and that an undo to an earlier time never lets a version be handed out twice.
+// reports, and that an undo to an earlier time never lets a version be handed out twice. No restore may
+// issue a revision again.
 //
 // Each seed sends random commands to three nodes while nodes and the follower crash. It then destroys and restores the cluster,
 // and does all that a second time. A restored state must equal a replay of the nodes' own Raft log. An undo must agree with an
@@ -50,7 +51,7 @@ func TestPromise(t *testing.T) {
 	// The seeds prove little unless they have reached each of these situations.
 	t.Log(counts)
 	for _, name := range []string{
-		"restores", "refused with VERSION_TAKEN", "renames and merges", "repeated responses", "versions that a token may not free",
+		"restores", "restores with a loss", "refused with VERSION_TAKEN", "renames and merges", "repeated responses", "versions that a token may not free",
 		"versions that their job has lost", "releases that came back", "undos of only one registry", "undos by restore.Run",
 	} {
 		if counts[name] == 0 {
@@ -94,7 +95,8 @@ func playSeed(t *testing.T, seed int, b bug, counts map[string]int) []finding {
 	v := &verdict{counts: counts}
 	random := rand.New(rand.NewPCG(uint64(seed), 0))
 	synctest.Test(t, func(t *testing.T) {
-		d := &disaster{site: newSite(t), verdict: v, teams: teams{random: random}, bug: b, oracle: newOracle(v)}
+		time.Sleep(time.Until(time.UnixMilli(gameStart)))
+		d := &disaster{site: newSite(t), verdict: v, teams: newTeams(random), bug: b, oracle: newOracle(v)}
 		d.historyKeep = uint64(seed % 2 * 5)
 		d.runsRestore = (seed%4 == 1 || seed%4 == 2) && b.unseen == nil // that bug is planted in the steps by hand
 		d.baseEvery = pick(d.random, 2*time.Second, 10*time.Second, time.Hour)
@@ -120,7 +122,7 @@ func playSeed(t *testing.T, seed int, b bug, counts map[string]int) []finding {
 func playGames(v *verdict, seed int, b bug) {
 	random := rand.New(rand.NewPCG(uint64(seed), 1))
 	for _, historyKeep := range []uint64{0, 3, 20} {
-		g := &game{verdict: v, teams: teams{random: random}, bug: b}
+		g := &game{verdict: v, teams: newTeams(random), bug: b}
 		g.found(historyKeep)
 		g.play(3)
 	}
@@ -190,6 +192,7 @@ func (d *disaster) send(n *clustertest.Node, c fsm.Command) {
 	if err == nil && result.Refusal == nil {
 		d.counts[c.Kind().String()]++
 	}
+	d.checkRevision(d.verdict, result)
 	d.remember(result)
 }
 

@@ -43,7 +43,7 @@ func (o *oracle) checkListings(view fsm.View) {
 			b.find("", "nothing is left")
 			continue
 		}
-		if r.Revision() < b.revision {
+		if r.Revision() < b.revision && !r.Skipped(b.revision) {
 			b.find("", "the number %d is free again", b.revision)
 		}
 		b.oldest = max(b.oldest, r.OldestRevision())

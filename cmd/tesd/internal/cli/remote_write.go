@@ -44,7 +44,7 @@ func ReportWrite[T any](r *Remote, resp T, replayNote string, table func(*Page, 
 	o := outcomeOf(resp)
 	if o.replayed {
 		r.Tell("%s\n", replayNote)
-	} else if o.revision == 1 && o.transactionID != "" && r.NamesRegistry() { // the id may be a typo
+	} else if isNewRegistry(resp) && r.NamesRegistry() { // the id may be a typo
 		r.Tell("Created the new registry %s.\n", Printable(o.registry))
 	} else if o.revision == 0 && r.Given("dry-run") && r.NamesRegistry() {
 		r.Tell("This would create the new registry %s.\n", Printable(o.registry))
@@ -84,6 +84,19 @@ func outcomeOf(resp any) outcome {
 		return outcome{r.RegistryID, r.Revision, r.TransactionID, r.KeyID, r.Replayed}
 	}
 	panic(fmt.Sprintf("%T is not the response to a write", resp))
+}
+
+// isNewRegistry reports whether a write has created its registry.
+func isNewRegistry(resp any) bool {
+	switch r := resp.(type) {
+	case *client.MigrateResponse:
+		return r.NewRegistry
+	case *client.ApplyResponse:
+		return r.NewRegistry
+	case *client.EntityWriteResponse:
+		return r.NewRegistry
+	}
+	return false
 }
 
 // warningOf returns the warning in the response to a dry run, or "".

@@ -58,7 +58,7 @@ func Replay(m *fsm.Machine, journal io.Reader, secrets ...[]byte) (*Replayed, er
 	for _, secret := range append(secrets, backup.Cluster().Key) {
 		r.keys[signing.ID(secret)] = signing.New(secret)
 	}
-	// The old cluster signed other transactions with the revisions that follow.
+	// The old cluster did not sign the transactions that follow.
 	var id [16]byte
 	rand.Read(id[:])
 	if err := m.Refound(hex.EncodeToString(id[:])); err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/archive"
+	"github.com/tesd/tesd/fsm"
 )
 
 // Options say what to restore, and where.
@@ -66,6 +67,10 @@ func (o Options) check() error {
 		if _, err := os.Stat(o.Journal); err != nil {
 			return fmt.Errorf("the journal %s: %w", o.Journal, err)
 		}
+	}
+	now := time.Now()
+	if err := fsm.CheckRestoreTime(now.UnixMilli()); err != nil {
+		return fmt.Errorf("this machine's clock shows %s; set it first, because %w", now.Format(time.DateOnly), err)
 	}
 	return cluster.CheckRestoreDir(o.DataDir)
 }

@@ -123,6 +123,10 @@ func (r *Report) applyOptions(m *fsm.Machine, o Options) (err error) {
 	if o.ResetClock {
 		m.ResetClock(now)
 	}
+	isUndo := r.Log != nil && r.Log.Undo != nil
+	if !isUndo { // an undo skips them itself
+		m.SkipRevisions(now)
+	}
 	if o.Journal != "" {
 		m.FreezeAll(now, cluster.RestoredReason) // also advances the clock, so that the records of the journal get the present time
 		r.Journal, err = replayJournal(m, o.Journal, o.SigningKeys)
@@ -135,7 +139,7 @@ func (r *Report) applyOptions(m *fsm.Machine, o Options) (err error) {
 			return OptionError{"--history-keep", err}
 		}
 	}
-	if r.Log != nil && r.Log.Undo != nil {
+	if isUndo {
 		if err := r.undo(m, now); err != nil {
 			return err
 		}
@@ -160,9 +164,9 @@ func (r *Report) undo(m *fsm.Machine, now int64) error {
 			r.Freezes = append(r.Freezes, later)
 		}
 	}
-	var unique [8]byte
+	var unique [16]byte
 	rand.Read(unique[:])
-	undone, err := r.Log.Undo.Finish(m, fsm.UndoPrefix+hex.EncodeToString(unique[:]), now)
+	undone, err := r.Log.Undo.Finish(m, hex.EncodeToString(unique[:]), now)
 	if err != nil {
 		return err
 	}

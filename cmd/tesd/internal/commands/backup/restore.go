@@ -49,10 +49,11 @@ raise each counter. If no version can be missing, pass --frozen=false.
 Exit code 3 means that something is missing from the backup. If a restore fails,
 its last line says whether it wrote a usable data directory.
 
-Revisions, receipts and idempotency keys are preserved; only the cluster id
-changes. The new nodes need the signing key that was in use when the backup was
-taken. The output names that key. If it is lost, --new-signing-key keeps
-everything except the signatures of the existing receipts.`
+Revisions, receipts and idempotency keys are preserved. The cluster gets a new
+id, and its next revisions are taken from this machine's clock, so that none of
+the lost ones is used again. The new nodes need the signing key that was in use
+when the backup was taken. The output names that key. If it is lost,
+--new-signing-key keeps everything except the signatures of existing receipts.`
 
 const restoreExamples = `  tesd restore /var/backups/tesd --data-dir data
   tesd restore /var/backups/tesd --only team --data-dir data

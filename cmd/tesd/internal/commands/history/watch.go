@@ -51,10 +51,9 @@ The exit code is 5 if --timeout expires, 8 if --verify fails, and 3 if the watch
 would miss transactions. That happens if the --since revision has been compacted
 or is in the future, or if the cluster is replaced during the watch.
 
-A restored cluster gets a new id, and reuses the revision numbers that came
-after its backup. Whenever you save a revision, also save the cluster id from
-"tesd status", and pass it to --cluster when you resume. For a day after a
-restore, --since needs --cluster for such a revision.`,
+A restored cluster gets a new id, and skips the revisions that it has lost, so
+--since refuses those. To notice any other cluster too, save its id from
+"tesd status" along with the revision, and pass it to --cluster.`,
 		Example: `  tesd watch
   tesd watch --since 0 -o json
   tesd watch --filter 'component:*' --exec 'jq -r .changes[].newVersion'

@@ -92,7 +92,7 @@ type ender func(ctx context.Context, c *client.Client, n uint64, options ...clie
 // endReservation completes the commands commit and abandon. They ignore TESD_IDEMPOTENCY_KEY: a job's key belongs to
 // its reserve, and both are idempotent without one.
 func endReservation(r *cli.Remote, c *cobra.Command, end ender, table func(*cli.Page, *client.BumpResponse)) *cobra.Command {
-	id := c.Flags().String("reservation-id", "", "fail unless the reservation has this transaction `id`; a restored cluster reuses reservation numbers")
+	id := c.Flags().String("reservation-id", "", "fail unless the reservation has this transaction `id`; each registry has its own numbers")
 	c.Flags().Lookup("idempotency-key").Usage = "idempotency `key` for this request; the command is safe to repeat without one"
 	return r.Command(c, func(ctx context.Context, args []string) error {
 		n, err := cli.ParseNumber("reservation", args[0])

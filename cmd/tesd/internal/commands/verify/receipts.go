@@ -54,7 +54,7 @@ func verifyHistory(ctx context.Context, r *cli.Remote, v *verifier) (whole clien
 	case wanted != "" && whole.Receipts > 0 && whole.RegistryID != wanted:
 		return whole, &client.VerificationError{Revision: whole.First,
 			Reason: fmt.Sprintf("it belongs to registry %q, not %q", whole.RegistryID, wanted)}
-	case whole.Receipts > 0 && whole.First > max(first.OldestRevision, 1):
+	case whole.Receipts > 0 && !whole.Complete && whole.First > max(first.OldestRevision, 1):
 		return whole, &client.VerificationError{Revision: whole.First - 1,
 			Reason: fmt.Sprintf("it is missing: the cluster keeps the history only from revision %d onward", first.OldestRevision)}
 	}
