@@ -1,24 +1,13 @@
 package history
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"os/exec"
-	"runtime"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
-	"github.com/tesd/tesd/cmd/tesd/internal/commands/internal/lookup"
 	"github.com/tesd/tesd/cmd/tesd/internal/commands/verify"
-	"github.com/tesd/tesd/cmd/tesd/internal/shell"
-	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/text/glob"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
@@ -78,164 +67,34 @@ A restored cluster gets a new id, and skips the revisions that it has lost, so
 	c.Flags().BoolVar(&o.verify, "verify", false, "verify the receipts, and their signatures if a key is available")
 	o.keys.Add(c)
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		o.Now = !r.Given("since")
-		for _, kind := range o.kinds {
-			if !slices.Contains(kinds, kind) {
-				return cli.Usagef("--kind %q is not %s", kind, phrase.AnyOf(kinds))
-			}
-		}
-		switch {
-		case r.Given("kind") && len(o.kinds) == 0:
-			return cli.Usagef("--kind is empty")
-		case r.Given("limit") && o.limit < 1:
-			return cli.Usagef("--limit must be positive, not %d", o.limit)
-		case !o.verify && o.keys.AnyGiven(r):
-			return cli.Usagef("a key was given without --verify")
-		}
-		if err := watchCommand(o.exec).Err; err != nil && o.exec != "" {
-			return cli.Usagef("--exec: %v", err)
-		}
-		if o.verify {
-			v, err := o.keys.Verifier(r)
-			if err != nil {
-				return err
-			}
-			o.Verifier = v
+		if err := o.check(r, kinds); err != nil {
+			return err
 		}
 		return watch(ctx, r, o)
 	})
 }
 
-// watch shows transactions. Being interrupted is not an error.
-func watch(ctx context.Context, r *cli.Remote, o watchOptions) error {
-	c, err := r.Client()
-	if err != nil {
-		return err
-	}
-	told := make(map[string]time.Time)
-	o.Trouble = func(err error) { // repeats the same message once a minute at most
-		text := cli.Printable(err.Error())
-		if now := time.Now(); now.Sub(told[text]) > time.Minute {
-			told[text] = now
-			r.Tell("Disconnected, retrying: %s\n", text)
+// check validates the flags, and derives the rest of the options from them.
+func (o *watchOptions) check(r *cli.Remote, kinds []string) (err error) {
+	for _, kind := range o.kinds {
+		if !slices.Contains(kinds, kind) {
+			return cli.Usagef("--kind %q is not %s", kind, phrase.AnyOf(kinds))
 		}
 	}
-	if cli.Terminal(r.Stderr) != nil { // else it looks as if nothing happened until the next transaction
-		started := false
-		o.Progress = func(revision uint64) {
-			if !started {
-				started = true
-				r.Tell("Watching %s after revision %d. Press Ctrl-C to stop.\n", cmp.Or(r.RegistryID(), "the default registry"), revision)
-			}
-		}
-		if !o.Now {
-			o.Progress(o.Since)
-		}
-	}
-	interrupted, shown := ctx, 0
-	if r.Given("timeout") {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, r.Timeout)
-		defer cancel()
-	}
-	// This comes before any lookup, whose revision the client could take for the source of --since.
-	events := c.Watch(ctx, o.WatchOptions)
-	if fsm.CheckEntityID(o.Entity) == nil { // it is not a pattern
-		warnOfOutdatedFilter(ctx, r, c, o.Entity, rename{EntityID: o.Entity, FormerID: o.Entity})
-	}
-	for event, err := range events {
-		switch {
-		case err != nil && interrupted.Err() != nil:
-			return nil
-		case errors.Is(err, context.DeadlineExceeded):
-			text := fmt.Sprintf("the watch saw %s in %v", cli.Count(shown, "transaction", "transactions"), r.Timeout)
-			return cli.NewError(cli.ExitUnavailable, text)
-		case err != nil:
-			return err
-		}
-		e := renamingEvent{Event: event}
-		printsText := o.exec == "" && r.Format != cli.FormatJSON
-		if printsText || o.Entity != "" {
-			e.Renames = renamesIn(ctx, r, c, event)
-		}
-		for _, renamed := range e.Renames {
-			warnOfOutdatedFilter(ctx, r, c, o.Entity, renamed)
-		}
-		if len(o.kinds) > 0 && !slices.Contains(o.kinds, e.Kind) {
-			continue
-		}
-		err = showEvent(r, e, o)
-		if err != nil && o.exec != "" {
-			return fmt.Errorf("%w; to retry it, use %s", err, retryFlags(interrupted, c, e.Revision))
-		} else if err != nil {
-			return err
-		}
-		if shown++; shown == o.limit || interrupted.Err() != nil {
-			break
-		}
-	}
-	return nil
-}
-
-// retryFlags returns the flags with which a watch begins at a revision.
-func retryFlags(ctx context.Context, c *client.Client, revision uint64) string {
-	since := fmt.Sprint("--since ", revision-1)
-	health, err := c.Health(ctx)
-	if err != nil {
-		return since
-	}
-	return since + " --cluster " + cli.Printable(health.ClusterID)
-}
-
-// warnOfOutdatedFilter warns if a filter matches the former id of an entity, but not the one that it has now. The entity may have
-// been renamed again, so it asks for that id, but does not hold up the watch for long.
-func warnOfOutdatedFilter(ctx context.Context, r *cli.Remote, c *client.Client, filter string, n rename) {
-	if !glob.Match(filter, n.FormerID) {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	if latest := lookup.LatestID(ctx, r, c, n.EntityID); !glob.Match(filter, latest) {
-		r.WarnOnce("%s was renamed to %s, so --filter misses its later transactions. Restart the watch with a filter that matches the new id.", n.FormerID, latest)
-	}
-}
-
-// showEvent prints a transaction, or runs the command of --exec for it.
-func showEvent(r *cli.Remote, e renamingEvent, o watchOptions) error {
-	text, err := cli.EncodeJSON(e.Event, "")
 	switch {
-	case err != nil:
-		return err
-	case o.exec != "":
-		return execute(r.App, o.exec, e.Revision, text)
-	case r.Format == cli.FormatJSON:
-		return r.Write(text)
+	case r.Given("kind") && len(o.kinds) == 0:
+		return cli.Usagef("--kind is empty")
+	case r.Given("limit") && o.limit < 1:
+		return cli.Usagef("--limit must be positive, not %d", o.limit)
+	case !o.verify && o.keys.AnyGiven(r):
+		return cli.Usagef("a key was given without --verify")
 	}
-	// A table cannot be aligned before all rows are known, so the columns have fixed widths.
-	line := fmt.Sprintf("%-6d  %s  %-7s  %s", e.Revision, cli.TimeText(e.Timestamp), e.Kind, e.text(o.Entity))
-	if e.Reason != "" {
-		line += "  " + e.Reason
+	if err := watchCommand(o.exec).Err; err != nil && o.exec != "" {
+		return cli.Usagef("--exec: %v", err)
 	}
-	return r.Write([]byte(cli.Printable(line) + "\n"))
-}
-
-// watchCommand returns the process for the script of --exec. Outside Windows, its shell does not depend on PATH.
-func watchCommand(script string) *exec.Cmd {
-	if runtime.GOOS == "windows" {
-		return shell.Command(script)
+	o.Now = !r.Given("since")
+	if o.verify {
+		o.Verifier, err = o.keys.Verifier(r)
 	}
-	return exec.Command("/bin/sh", "-c", script)
-}
-
-// execute runs a shell command for a transaction. An interrupted watch waits for it, so that no transaction is left half
-// handled.
-func execute(a *cli.App, command string, revision uint64, event []byte) error {
-	cmd := watchCommand(command)
-	cmd.Env = append(a.Environ, "TESD_REVISION="+cli.Number(revision))
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(event), a.Stdout, a.Stderr
-	a.Graceful()
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("the command for revision %d failed: %w", revision, err)
-	}
-	return nil
+	return err
 }
