@@ -308,8 +308,8 @@ func (b *bumps) check(t *testing.T, c *e2e.Cluster) {
 	t.Logf("%d bumps", len(recorded))
 }
 
-// TestReleasedBackup restores a backup of the released version on an upgraded node. The other nodes of
-// the new cluster still run the released version. They get the state as a snapshot that they can read.
+// TestReleasedBackup restores a backup of the released version on an upgraded node. That raises the
+// level, so the new cluster waits for its other nodes to be upgraded, and says so.
 func TestReleasedBackup(t *testing.T) { withLastRelease(t, testReleasedBackup) }
 
 func testReleasedBackup(t *testing.T, b *builds) {
@@ -321,18 +321,36 @@ func testReleasedBackup(t *testing.T, b *builds) {
 		}
 	}
 	before, _ := c.Run("export")
-	restoreCluster(t, c, b.current, file)
+	startRestored(t, c, b.current, file)
+	if b.level < fsm.MaxLevel {
+		c.Wait("the status does not say what to do", 30*time.Second, func() bool {
+			status, _ := c.Run("status")
+			return strings.Contains(status, "upgrade it first")
+		})
+		for _, n := range c.Nodes[1:] {
+			must(t, c.Stop(n))
+			n.Binary = b.current
+			c.Start(n)
+		}
+	}
+	c.Ready()
 	after, _ := c.Run("export")
 	if diff := cmp.Diff(before, after); diff != "" {
 		t.Errorf("the restored registry differs (-before +after):\n%s", diff)
 	}
-	checkOldCommandLine(t, c)
-	checkData(b.old)
-	c.Status() // fails unless all nodes reach the same state
+	checkData(b.current) // 0.12.0 cannot verify a history that skips revisions
+	c.Status()           // fails unless all nodes reach the same state
 }
 
 // restoreCluster destroys the cluster, and restores a backup on its first node. That node then runs the binary that has restored it.
 func restoreCluster(t *testing.T, c *e2e.Cluster, binary, backup string, flags ...string) {
+	t.Helper()
+	startRestored(t, c, binary, backup, flags...)
+	c.Ready()
+}
+
+// startRestored is restoreCluster without the wait.
+func startRestored(t *testing.T, c *e2e.Cluster, binary, backup string, flags ...string) {
 	t.Helper()
 	c.Kill(c.Nodes...)
 	for _, n := range c.Nodes {
@@ -349,5 +367,4 @@ func restoreCluster(t *testing.T, c *e2e.Cluster, binary, backup string, flags .
 	for _, n := range c.Nodes {
 		c.Start(n)
 	}
-	c.Ready()
 }
