@@ -2,11 +2,9 @@
 
 import { api, APIError, fitsInPath } from './api.js'
 import { blank, differences, differingDependencies, fieldsOf, mergeLists, same } from './definition.js'
-import { Writer } from './writer.js'
+import { Conflict, Writer } from './writer.js'
 
 /** @typedef {import('./definition.js').Fields} Fields */
-
-const maxTries = 10 // of one write, while other entities keep changing
 
 /** Returns the body of a put. @param {Fields} fields */
 const requestOf = (fields) => ({
@@ -17,9 +15,6 @@ const requestOf = (fields) => ({
   parentVersionId: fields.parentVersionId || undefined,
   updateStrategy: fields.parentVersionId ? fields.updateStrategy : 'independent',
 })
-
-/** Somebody else has changed or deleted the entity. The draft continues from their state, and keeps its own changes. */
-export class Conflict extends Error {}
 
 /** The id cannot be part of a URL. */
 export class BadID extends Error {}
@@ -101,7 +96,7 @@ export class Draft {
   async save() {
     const body = requestOf(this.fields)
     try {
-      if (this.isNew) await this.#send('PUT', body, { 'If-None-Match': '*' })
+      if (this.isNew) await this.#writer.send('PUT', this.#path(body.id), body, { 'If-None-Match': '*' })
       else await this.#sendIfUnchanged('PUT', body)
     } catch (error) {
       // The entity may already have all the edits, as it does after a save whose response was lost.
@@ -172,26 +167,17 @@ export class Draft {
     return latestIds
   }
 
-  /**
-   * Sends a write on condition that the entity still equals base. If-Match compares the revision of the whole registry,
-   * so the write is repeated if only versions or other entities have changed.
-   * @param {string} method @param {object} [body]
-   */
+  /** Sends a write on condition that the entity still equals base. @param {string} method @param {object} [body] */
   async #sendIfUnchanged(method, body) {
-    if (this.clusterId !== api.clusterId) await this.#catchUp() // the draft has outlasted a restore
-    for (let tries = 0; tries < maxTries; tries++) {
-      try {
-        return await this.#send(method, body, api.ifMatch(this.revision))
-      } catch (error) {
-        if (!(error instanceof APIError && error.settles && error.code === 'REVISION_MISMATCH')) throw error
-      }
-      await this.#catchUp()
-    }
-    throw new Error('Not applied, because the registry kept changing. Try again.')
+    if (this.clusterId !== api.clusterId) await this.catchUp() // the draft has outlasted a restore
+    await this.#writer.sendIfUnchanged(this, method, this.#path(this.fields.id), body)
   }
 
-  /** Reads the entity again, and throws a Conflict if it differs from base. */
-  async #catchUp() {
+  /**
+   * Reads the entity again, and throws a Conflict if it differs from base. The draft then continues
+   * from the stored state, and keeps its own changes.
+   */
+  async catchUp() {
     const latestIds = await this.#readDependencyIds() // first, because nothing may fail between the read and the merge
     const { base: old, fields: mine } = this
     const oldKey = this.#storageKey()
@@ -204,10 +190,5 @@ export class Draft {
     this.theirChanges = [...new Set([...this.theirChanges, ...changed])]
     this.change(mergeLists(old, mine, this.base, latestIds)) // also drops the changes that base now has
     if (this.isNew || changed.length > 0) throw new Conflict()
-  }
-
-  /** @param {string} method @param {object | undefined} body @param {Record<string, string>} condition */
-  #send(method, body, condition) {
-    return this.#writer.send(method, this.#path(this.fields.id), body, condition)
   }
 }

@@ -2,6 +2,18 @@
 
 import { api, APIError, newKey } from './api.js'
 
+const maxTries = 10 // of one write, while the rest of the registry keeps changing
+
+/** What a write is about has changed since the page showed it. */
+export class Conflict extends Error {}
+
+/**
+ * What a write is about, as the page has shown it.
+ * @typedef {object} Basis
+ * @property {number} revision of the registry, at which it was in that state, or 0 if none is known
+ * @property {() => Promise<void>} catchUp advances revision, or throws a Conflict
+ */
+
 export const earlierDoubt = 'Your earlier attempt may have been applied.'
 
 /** Says what to do about a write that may have been applied. @param {unknown} error of its last attempt */
@@ -37,5 +49,24 @@ export class Writer {
       }
       throw error
     }
+  }
+
+  /**
+   * Sends a write on condition that its basis has not changed. If-Match compares the revision of
+   * the whole registry, so the write is repeated if only other things have changed.
+   * @param {Basis} basis @param {string} method @param {string} path @param {object} [body]
+   * @param {Record<string, string>} [headers]
+   */
+  async sendIfUnchanged(basis, method, path, body, headers) {
+    if (basis.revision === 0) await basis.catchUp()
+    for (let tries = 0; tries < maxTries; tries++) {
+      try {
+        return await this.send(method, path, body, { ...headers, ...api.ifMatch(basis.revision) })
+      } catch (error) {
+        if (!(error instanceof APIError && error.settles && error.code === 'REVISION_MISMATCH')) throw error
+      }
+      await basis.catchUp()
+    }
+    throw new Error('Not applied, because the registry kept changing. Try again.')
   }
 }

@@ -1,9 +1,10 @@
 // For administrators: the tokens, the trusted issuers and the audit log.
 
 import { api } from '../data/api.js'
+import { same } from '../data/definition.js'
 import { store } from '../data/store.js'
-import { Writer } from '../data/writer.js'
-import { confirmRemoval } from '../parts/confirm.js'
+import { Conflict, Writer } from '../data/writer.js'
+import { ask, conflictNotice } from '../parts/confirm.js'
 import { columns, el, patch, tag, utc } from '../parts/dom.js'
 import { View } from '../parts/view.js'
 
@@ -26,13 +27,15 @@ const meanings = {
 
 /** @extends {View<Data>} */
 export default class Access extends View {
+  #conflict = conflictNotice()
   #content = el('div')
   #maxEntries = entriesPerStep
 
   constructor() {
     super()
     const refresh = el('button', { type: 'button', onclick: () => this.#refresh() }, 'Refresh')
-    this.append(el('div', { class: 'title' }, el('h2', {}, 'Access'), el('div', { class: 'actions' }, refresh)), this.status, this.#content)
+    this.append(el('div', { class: 'title' }, el('h2', {}, 'Access'), el('div', { class: 'actions' }, refresh)),
+      this.#conflict.element, this.status, this.#content)
   }
 
   connectedCallback() {
@@ -45,15 +48,12 @@ export default class Access extends View {
   }
 
   #refresh() {
+    this.#conflict.hide()
     this.set({}, { keepData: true })
   }
 
   async load() {
-    /** @type {Data} */
-    const data = Object.assign({}, ...await Promise.all(['tokens', 'trusts', 'audit'].map((list) => api.json(`/cluster/${list}`))))
-    // Until somebody limits anonymous, it may do everything. Nodes up to 0.5.0 omit it once there is another token.
-    if (!data.tokens.some(({ name }) => name === anonymous)) data.tokens.unshift({ name: anonymous, allow: ['admin'] })
-    return data
+    return Object.assign({}, ...await Promise.all(['tokens', 'trusts', 'audit'].map((list) => api.json(`/cluster/${list}`))))
   }
 
   render() {
@@ -76,7 +76,7 @@ export default class Access extends View {
   /** @param {Token} token */
   #tokenRow(token) {
     const { name, expiresAt, allow = [] } = token
-    const revoke = el('button', { type: 'button', class: 'danger', 'aria-label': `Revoke ${name}`, onclick: () => this.#confirmRevocation(name) }, 'Revoke…')
+    const revoke = el('button', { type: 'button', class: 'danger', 'aria-label': `Revoke ${name}`, onclick: () => this.#confirmRevocation(token) }, 'Revoke…')
     return el('tr', { id: `token:${name}` },
       el('th', { scope: 'row' }, name, ' ', tag(name === store.access?.actor && 'you', 'busy'), name === anonymous && el('small', {}, 'Requests without a token')),
       el('td', { 'data-label': 'Permissions:' }, rights(token)),
@@ -85,24 +85,48 @@ export default class Access extends View {
       el('td', { class: 'revoke' }, allow.length > 0 && revoke))
   }
 
-  /** @param {string} name */
-  #confirmRevocation(name) {
+  /** @param {Token} token */
+  #confirmRevocation(token) {
+    const { name } = token
     const own = name === store.access?.actor
     const writer = new Writer()
-    const act = async () => {
-      await writer.send('DELETE', `/cluster/tokens/${encodeURIComponent(name)}`).catch((error) => {
-        if (error.code !== 'NOT_FOUND') throw error // else somebody was faster, or the response to an earlier try was lost
-      })
-      if (own) api.signOut()
-      else this.#refresh()
-    }
-    const effect = [
-      name === anonymous ? 'Every request will need a token.' : 'Anyone who uses this token loses access immediately. A revoked token cannot be restored.',
-      own && ' That includes you: you will be signed out.']
-    confirmRemoval(this, { verb: 'Revoke', subject: name, effect, act, writer })
+    ask(this, {
+      verb: 'Revoke',
+      subject: el('bdi', {}, name),
+      effect: () => [
+        name === anonymous ? 'Every request will need a token.' : 'Anyone who uses this token loses access immediately. A revoked token cannot be restored.',
+        own && ' That includes you: you will be signed out.'],
+      removes: true,
+      writer,
+      act: async () => {
+        await revokeIfUnchanged(token, writer)
+        if (own) api.signOut()
+        else this.#refresh()
+      },
+      onConflict: () => {
+        this.#refresh()
+        this.#conflict.show(`The token ${name} was replaced in the meantime.`, writer.doubt)
+      },
+    })
   }
 }
 customElements.define('tes-access', Access)
+
+/**
+ * Revokes a token, unless another has taken its name. The route has no precondition, so this reads
+ * the token first. One that is gone needs no request: somebody was faster, or a response was lost.
+ * @param {Token} shown @param {Writer} writer
+ */
+async function revokeIfUnchanged(shown, writer) {
+  /** @type {Pick<Data, 'tokens'>} */
+  const { tokens } = await api.json('/cluster/tokens')
+  const stored = tokens.find(({ name }) => name === shown.name)
+  if (!stored?.allow?.length) return
+  if (!same(stored, shown)) throw new Conflict()
+  await writer.send('DELETE', `/cluster/tokens/${encodeURIComponent(shown.name)}`).catch((error) => {
+    if (error.code !== 'NOT_FOUND') throw error
+  })
+}
 
 /** @param {string} title @param {any} hint @param {string[]} titles of the columns @param {HTMLElement[]} rows */
 const section = (title, hint, titles, rows) => el('section', { 'aria-label': title }, el('h3', {}, title), el('p', { class: 'quiet' }, hint),

@@ -2,9 +2,10 @@
 
 import { APIError } from '../data/api.js'
 import { differences, partsOf } from '../data/definition.js'
-import { BadID, Conflict, Draft } from '../data/draft.js'
+import { BadID, Draft } from '../data/draft.js'
 import { store } from '../data/store.js'
-import { confirmRemoval } from '../parts/confirm.js'
+import { Conflict } from '../data/writer.js'
+import { ask } from '../parts/confirm.js'
 import { partName, partValue } from '../parts/definition.js'
 import { el, href, patch } from '../parts/dom.js'
 import { EntityForm } from '../parts/entity-form.js'
@@ -99,21 +100,24 @@ export default class Edit extends View {
 
   /** @param {Draft} draft */
   #confirmDeletion(draft) {
-    const act = async () => {
-      try {
+    ask(this, {
+      verb: 'Delete',
+      subject: el('bdi', {}, draft.base.id),
+      effect: () => 'Its history is kept. Its versions stay allocated, and products still list them. The id can be recreated only at a higher version.',
+      removes: true,
+      writer: draft,
+      act: async () => {
         await draft.delete()
         if (this.isCurrent) leaveFor()
-      } catch (error) {
-        if (!(error instanceof Conflict)) throw error
+      },
+      onConflict: () => {
         this.#clearErrors()
         this.#notDeleted = true
-        this.#report(draft, error)
+        this.#fields.fill(draft.fields, draft.isNew)
         this.render()
-        this.#problem.scrollIntoView({ block: 'center' })
-      }
-    }
-    const effect = 'Its history is kept. Its versions stay allocated, and products still list them. The id can be recreated only at a higher version.'
-    confirmRemoval(this, { verb: 'Delete', subject: draft.base.id, effect, act, writer: draft })
+        this.#problem.focus()
+      },
+    })
   }
 
   #clearErrors() {

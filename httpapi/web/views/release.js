@@ -1,9 +1,11 @@
 // One reservation: the state of each package, why it has failed, and what to do next.
 
 import { api } from '../data/api.js'
+import { same } from '../data/definition.js'
 import { store } from '../data/store.js'
-import { Writer } from '../data/writer.js'
+import { Conflict, Writer } from '../data/writer.js'
 import { copyButtons } from '../parts/command.js'
+import { ask, conflictNotice } from '../parts/confirm.js'
 import { columns, el, entities, entityLink, externalLink, fact, href, isWebAddress, patch, refLink, tag, utc, when } from '../parts/dom.js'
 import { failureText, packagesOf, statusOf, statusTag } from '../parts/progress.js'
 import { readNamed } from '../parts/receipts.js'
@@ -23,17 +25,11 @@ const tones = { released: 'good', uploaded: 'good', failed: 'bad' }
 /** @extends {View<Data>} */
 export class ReleaseView extends View {
   #content = el('div')
-  #dialog = el('dialog', { 'aria-labelledby': 'end-title' })
-  #writer = new Writer()
+  #conflict = conflictNotice()
 
   constructor() {
     super()
-    this.append(this.#content, this.status, this.#dialog)
-  }
-
-  disconnectedCallback() {
-    super.disconnectedCallback()
-    this.#dialog.close()
+    this.append(this.#conflict.element, this.#content, this.status)
   }
 
   async load() {
@@ -76,47 +72,70 @@ export class ReleaseView extends View {
     ]
   }
 
-  /** Asks for confirmation, and then ends a reservation. @param {Reservation} r @param {'Commit' | 'Abandon' | 'Free'} label */
-  #confirm(r, label) {
-    const commits = label === 'Commit'
-    const verb = commits ? 'commit' : 'abandon'
+  /** Asks for confirmation, and then ends a reservation. @param {Data} r @param {'Commit' | 'Abandon' | 'Free'} verb */
+  #confirm(r, verb) {
+    const commits = verb === 'Commit'
+    const command = commits ? 'commit' : 'abandon'
     const [first] = r.reserved
-    const uploaded = Boolean(r.release?.uploads?.length)
-    const route = `reservations/${r.reservation}/${verb}`
-    const reuse = el('input', { type: 'checkbox', id: 'reuse', onchange: () => show() })
-    const problem = el('p', { class: 'bad', role: 'status' })
-    const actions = el('div', { class: 'actions' })
-    const flags = () => (reuse.checked ? { reuse: true } : {})
-    /** Another cluster can have this number too. @type {Record<string, string>} */
+    const mayReuse = !commits && !r.release?.uploads?.length
+    const route = `reservations/${r.reservation}/${command}`
+    const path = api.path(route)
+    const flags = (/** @type {boolean} */ reuse) => (reuse ? { reuse } : {})
+    /** A restored cluster can assign this number to another reservation. @type {Record<string, string>} */
     const identity = r.transactionId ? { 'Tes-Reservation-Id': r.transactionId } : {}
-    const send = async () => {
-      try {
-        await this.#writer.send('POST', api.path(route), flags(), identity)
-        this.#dialog.close()
-        this.closest('main')?.focus() // the button that opened the dialog disappears
-      } catch (error) {
-        patch(problem, /** @type {Error} */ (error).message, ' ', this.#writer.doubt)
-      }
-    }
-    const effect = el('p', { 'aria-live': 'polite' })
-    const show = () => {
-      patch(effect, commits ? 'Commit once the release is published. Entities that already have a higher version keep it.' : abandonEffect(r, reuse.checked),
-        r.reserved.length > 1 && ` The reservation covers ${entities(r.reserved.length)}.`)
-      patch(actions,
-        el('button', { type: 'button', class: 'main', disabled: label === 'Free' && !reuse.checked, onclick: send }, label),
-        copyButtons({ route, body: flags(), args: [verb, String(r.longNumber ?? r.reservation)], flags: flags() }, identity),
-        el('button', { type: 'button', onclick: () => this.#dialog.close() }, 'Cancel'))
-    }
-    show()
-    this.#dialog.replaceChildren(
-      el('h2', { id: 'end-title' }, `${label} `, el('bdi', {}, first.displayName), ` ${first.newVersion}?`),
-      effect,
-      commits || uploaded ? '' : el('label', { class: 'check' }, reuse, 'I have checked that nothing was published: allow the versions to be reused'),
-      problem, actions)
-    this.#dialog.showModal()
+    const basis = new ShownReservation(r)
+    const writer = new Writer()
+    this.#conflict.hide()
+    ask(this, {
+      verb,
+      subject: [el('bdi', {}, first.displayName), ` ${first.newVersion}`],
+      effect: (reuse) => [
+        commits ? 'Commit once the release is published. Entities that already have a higher version keep it.' : abandonEffect(r, reuse),
+        r.reserved.length > 1 && ` The reservation covers ${entities(r.reserved.length)}.`],
+      checkbox: mayReuse ? { label: 'I have checked that nothing was published: allow the versions to be reused', required: verb === 'Free' } : undefined,
+      buttons: (reuse) => copyButtons({ route, body: flags(reuse), args: [command, String(r.longNumber ?? r.reservation)], flags: flags(reuse) }, identity),
+      writer,
+      act: (reuse) => writer.sendIfUnchanged(basis, 'POST', path, flags(reuse), identity),
+      onConflict: () => {
+        this.data = basis.latest // the next question must be about this, even if loading is slow
+        this.reload()
+        this.#conflict.show(changeText(r, basis.latest), writer.doubt)
+      },
+    })
   }
 }
 customElements.define('tes-release', ReleaseView)
+
+/** The Basis of a write that ends a reservation. A job that has run in between changes it, even if it has failed again. */
+class ShownReservation {
+  revision = 0
+  /** The reservation as it was last read. @type {Data} */
+  latest
+  #shown
+  /** The page may show another registry by the time that the write is repeated. */
+  #routes = api.path('')
+
+  /** @param {Data} shown */
+  constructor(shown) {
+    this.#shown = this.latest = shown
+  }
+
+  async catchUp() {
+    // If the registry still has this revision at the write, it also had it at the second read.
+    const { revision } = await api.json(`${this.#routes}registry?limit=1`)
+    const stored = await api.json(`${this.#routes}reservations/${this.#shown.reservation}`)
+    this.latest = { ...stored, named: this.#shown.named }
+    if (!same(this.latest, this.#shown)) throw new Conflict()
+    this.revision = revision
+  }
+}
+
+/** Says what has happened to a reservation. @param {Reservation} shown @param {Reservation} latest */
+function changeText(shown, latest) {
+  const status = statusOf(latest)
+  const news = status === statusOf(shown) ? '' : `: its state is now “${status}”`
+  return `This ${latest.release ? 'release' : 'reservation'} has changed in the meantime${news}.`
+}
 
 /** Says what abandoning does. @param {Reservation} r @param {boolean} reuse */
 function abandonEffect(r, reuse) {
