@@ -65,13 +65,17 @@ function merge(base, mine, theirs) {
 }
 
 /**
- * Returns the labels and the dependencies of theirs, with the edits that led from base to mine.
+ * Returns theirs with the edits that led from base to mine.
  * @param {Fields} base @param {Fields} mine @param {Fields} theirs
  * @param {Map<string, string>} latestIds of the edited dependencies, which may have been renamed since
- * @returns {Partial<Fields>}
+ * @returns {Fields}
  */
-export function mergeLists(base, mine, theirs, latestIds) {
+export function rebase(base, mine, theirs, latestIds) {
+  const edited = Object.entries(mine).filter(([name, value]) => !same(value, base[name]))
   const labels = merge(labelsOf(base), labelsOf(mine), labelsOf(theirs))
   const dependencies = merge(dependenciesOf(base, latestIds), dependenciesOf(mine, latestIds), dependenciesOf(theirs))
-  return { labels: sortedLabels(labels), dependsOn: Array.from(dependencies, ([id, from]) => ({ from, id })) }
+  return {
+    ...theirs, ...Object.fromEntries(edited),
+    labels: sortedLabels(labels), dependsOn: Array.from(dependencies, ([id, from]) => ({ from, id })),
+  }
 }

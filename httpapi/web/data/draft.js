@@ -1,8 +1,8 @@
 // The unsaved changes to one entity, and the conditional writes that save or delete it.
 
 import { api, APIError, fitsInPath } from './api.js'
-import { blank, differences, differingDependencies, fieldsOf, mergeLists, same } from './definition.js'
-import { Conflict, Writer } from './writer.js'
+import { blank, differences, differingDependencies, fieldsOf, rebase, same } from './definition.js'
+import { Conflict, earlierDoubt, Writer } from './writer.js'
 
 /** @typedef {import('./definition.js').Fields} Fields */
 
@@ -15,6 +15,14 @@ const requestOf = (fields) => ({
   parentVersionId: fields.parentVersionId || undefined,
   updateStrategy: fields.parentVersionId ? fields.updateStrategy : 'independent',
 })
+
+/** Returns fields as a read returns them after they were saved. @param {Fields} fields */
+const asStored = (fields) => fieldsOf({ ...fields, displayName: fields.displayName || fields.id })
+
+/** @param {unknown} error */
+function ignoreConflict(error) {
+  if (!(error instanceof Conflict)) throw error
+}
 
 /** The id cannot be part of a URL. */
 export class BadID extends Error {}
@@ -35,6 +43,12 @@ export class Draft {
    * @type {string[]}
    */
   theirChanges = []
+  /** Whether the entity was deleted and created again since the draft began. */
+  wasRecreated = false
+  /** What the saves since the last read have sent, if they may have been applied. @type {Fields[]} */
+  attempts = []
+  /** Whether some of theirChanges may be the work of such an attempt. */
+  mayHaveSaved = false
   /** The page may show another registry by the time that a write is repeated. */
   #entities = api.path('entities/')
   #id = ''
@@ -47,7 +61,9 @@ export class Draft {
     draft.#id = id
     draft.#parent = parent
     draft.base = { ...blank, parentVersionId: parent }
-    if (draft.#restore(id) || !id) return draft
+    const isRestored = draft.#restore(id)
+    if (draft.wasDeleted && isRestored) await draft.catchUp().catch(ignoreConflict) // it may be back
+    if (isRestored || !id) return draft
     const ids = await draft.#read(id)
     ids.some((known) => draft.#restore(known)) // a draft may have begun before a rename
     return draft
@@ -69,7 +85,7 @@ export class Draft {
 
   /** Says whether a failed write may have been applied; see Writer. */
   get doubt() {
-    return this.#writer.doubt
+    return this.#writer.doubt || (this.mayHaveSaved ? earlierDoubt : '')
   }
 
   get hasChanges() {
@@ -93,17 +109,44 @@ export class Draft {
     sessionStorage.removeItem(this.#storageKey())
   }
 
+  /** Succeeds only if the stored entity is then what the form shows. */
   async save() {
-    const body = requestOf(this.fields)
+    const shown = this.fields
     try {
-      if (this.isNew) await this.#writer.send('PUT', this.#path(body.id), body, { 'If-None-Match': '*' })
-      else await this.#sendIfUnchanged('PUT', body)
+      if (this.isNew) await this.#create()
+      else await this.#replace()
     } catch (error) {
-      // The entity may already have all the edits, as it does after a save whose response was lost.
-      const isSaved = error instanceof Conflict && !this.isNew && !this.hasChanges
-      if (!isSaved) throw error
+      if (this.#writer.doubt && !(error instanceof Conflict)) this.#noteAttempt(shown)
+      throw error
     }
     this.discard()
+  }
+
+  async #create() {
+    try {
+      await this.#writer.send('PUT', this.#path(this.fields.id), requestOf(this.fields), { 'If-None-Match': '*' })
+    } catch (error) {
+      if (this.wasDeleted && error instanceof APIError && error.code === 'ENTITY_EXISTS') await this.catchUp()
+      throw error
+    }
+  }
+
+  async #replace() {
+    const shown = this.fields
+    const mayBeRepeat = this.attempts.length > 0
+    try {
+      await this.#sendIfUnchanged('PUT', requestOf(shown))
+      if (mayBeRepeat) await this.catchUp() // a repeat gets the first result, which may be outdated
+    } catch (error) {
+      const isSaved = error instanceof Conflict && !this.isNew && differences(asStored(shown), this.base).length === 0
+      if (!isSaved) throw error
+    }
+  }
+
+  /** @param {Fields} sent */
+  #noteAttempt(sent) {
+    if (!this.attempts.some((attempt) => same(attempt, sent))) this.attempts.push(sent)
+    this.change({}) // stores it
   }
 
   async delete() {
@@ -179,7 +222,7 @@ export class Draft {
    */
   async catchUp() {
     const latestIds = await this.#readDependencyIds() // first, because nothing may fail between the read and the merge
-    const { base: old, fields: mine } = this
+    const { base: old, fields: mine, attempts, isNew: wasMissing } = this
     const oldKey = this.#storageKey()
     await this.#read(old.id).catch((error) => {
       if (error.code !== 'ENTITY_NOT_FOUND') throw error
@@ -187,8 +230,16 @@ export class Draft {
     })
     sessionStorage.removeItem(oldKey) // a rename changes the key
     const changed = differences(old, this.base)
+    const isBack = wasMissing && !this.isNew
     this.theirChanges = [...new Set([...this.theirChanges, ...changed])]
-    this.change(mergeLists(old, mine, this.base, latestIds)) // also drops the changes that base now has
-    if (this.isNew || changed.length > 0) throw new Conflict()
+    this.wasRecreated ||= isBack
+    this.mayHaveSaved ||= attempts.some((sent) => differences(old, sent).some((path) => changed.includes(path)))
+    // Taking back what an attempt has sent is an edit too, although it leads back to the old base.
+    const fields = [old, ...attempts].reduce((theirs, from) => rebase(from, mine, theirs, latestIds), this.base)
+    if (!this.isNew) fields.currentVersion = undefined
+    this.attempts = []
+    this.changes = {}
+    this.change(fields)
+    if (this.isNew || isBack || changed.length > 0) throw new Conflict()
   }
 }

@@ -138,7 +138,7 @@ export default class Edit extends View {
 
   /** Says what others have done to the entity since the draft began, and what saving would do to that. @param {Draft} draft */
   #conflictNotice(draft) {
-    if (!draft.wasDeleted && draft.theirChanges.length === 0) return undefined
+    if (!draft.wasDeleted && !draft.wasRecreated && draft.theirChanges.length === 0) return undefined
     const change = draft.wasDeleted ? 'deleted' : 'changed'
     const headline = draft.doubt ? 'This entity has changed in the meantime.' : `Someone else ${change} this entity in the meantime.`
     return [
@@ -148,8 +148,9 @@ export default class Edit extends View {
   }
 
   /** Says what has become of the write that met a conflict. @param {Draft} draft */
-  #outcome({ doubt }) {
+  #outcome({ doubt, hasChanges }) {
     if (this.#notDeleted) return doubt || 'Nothing was deleted. Review the changes before you delete it.'
+    if (!hasChanges) return 'The form now shows what is stored, and none of your edits is left to save.'
     return doubt ? `${doubt} Your edits are still in the form.` : 'Nothing was applied, and your edits are still in the form.'
   }
 }
@@ -173,10 +174,10 @@ function leaveFor(entity) {
 }
 
 /** Lists what somebody else has done to each part, and what saving would do to that. @param {Draft} draft */
-function theirChanges({ base, fields, theirChanges: paths, hasChanges }) {
+function theirChanges({ base, fields, theirChanges: paths, hasChanges, wasRecreated }) {
   const theirs = partsOf(base)
   const edited = new Set(differences(base, fields))
-  return el('ul', {}, paths.map((path) => {
+  return el('ul', {}, wasRecreated && el('li', {}, 'It was deleted and created again. This form now edits the new entity.'), paths.map((path) => {
     if (path === 'id') return el('li', {}, 'It was renamed to ', el('a', { class: 'link', href: href('entity', { entity: base.id }) }, base.id), '. This form now edits that.')
     const name = el('strong', {}, partName(path))
     if (!edited.has(path)) return el('li', {}, name, ' has changed.', hasChanges && ' Saving keeps that change.')

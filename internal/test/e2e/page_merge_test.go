@@ -111,14 +111,7 @@ func (s site) followsRenamedDependencies() {
 // findsItsOwnSave checks that saving again after a lost response and a reload succeeds, instead of
 // blaming somebody else for the change.
 func (s site) findsItsOwnSave() {
-	var losing atomic.Bool
-	p := s.open("edit?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		if isPageWrite(r) && losing.Load() {
-			w.WriteHeader(http.StatusBadGateway)
-			w = httptest.NewRecorder()
-		}
-		node.ServeHTTP(w, r)
-	})
+	p, losing := s.openLosingResponses("edit?entity=cli")
 	losing.Store(true)
 	p.fill("#field-displayName", "Mine")
 	p.wantPart(".problem", "The change may have been applied.")
@@ -127,4 +120,73 @@ func (s site) findsItsOwnSave() {
 	p.do(chromedp.Reload())
 	p.click("main", "Save")
 	p.want("tes-entity h2", "Mine")
+}
+
+// openLosingResponses opens a view behind a proxy that, while the flag is set, passes each write on
+// but answers it with 502.
+func (s site) openLosingResponses(view string) (tab, *atomic.Bool) {
+	s.t.Helper()
+	var losing atomic.Bool
+	return s.open(view, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if isPageWrite(r) && losing.Load() {
+			w.WriteHeader(http.StatusBadGateway)
+			w = httptest.NewRecorder()
+		}
+		node.ServeHTTP(w, r)
+	}), &losing
+}
+
+// takesBackALostSave checks that a form does not close as saved while the stored entity differs from
+// it, and that taking an edit back counts as an edit.
+func (s site) takesBackALostSave() {
+	p, losing := s.openLosingResponses("edit?entity=cli")
+	losing.Store(true)
+	p.click("main", "Add a label")
+	p.press("owner")
+	p.fill("#field-parentVersionId", "platform")
+	p.wantPart(".problem", "The change may have been applied.")
+	losing.Store(false)
+
+	p.click("tes-label-rows", "Remove")
+	p.fill("#field-parentVersionId", "")
+	p.wantPart(".problem", "Your earlier attempt may have been applied. Your edits are still in the form.")
+	p.wantPart(".problem", "Parent is now platform. Saving replaces that with yours.")
+	p.click("main", "Save")
+	p.until(`$("tes-entity")`)
+	if got := s.entity("cli"); got.ParentVersionID != "" || len(got.Labels) > 0 {
+		s.t.Errorf("cli has the parent %q and the labels %v, want neither", got.ParentVersionID, got.Labels)
+	}
+
+	// Sending a lost save again returns its first result, although somebody has overwritten it since.
+	p.click("tes-entity", "Edit")
+	losing.Store(true)
+	p.fill("#field-displayName", "Mine")
+	p.wantPart(".problem", "The change may have been applied.")
+	losing.Store(false)
+	s.apply(client.Entity{ID: "cli", DisplayName: "Theirs"})
+	p.click("main", "Save")
+	p.want(".problem li", "Name is now Theirs. Saving replaces that with yours.")
+}
+
+// followsARecreation checks that a draft continues with an entity that was deleted and created again,
+// whether a save or a reload finds that out.
+func (s site) followsARecreation() {
+	for id, findOut := range map[string]func(tab){
+		"cli":    func(p tab) { p.fill("#field-currentVersion", "3.0.0") },
+		"charts": func(p tab) { p.do(chromedp.Reload()) },
+	} {
+		p := s.open("edit?entity="+id, nil)
+		p.write("#field-description", "Mine")
+		s.tesd("delete", id)
+		p.click("main", "Save")
+		p.wantPart(".problem", "Someone else deleted this entity")
+		s.tesd("create", id, "2.0.0")
+
+		findOut(p)
+
+		p.wantPart(".problem", "It was deleted and created again. This form now edits the new entity.")
+		p.wantNone(".field > .bad")
+		p.click("main", "Save")
+		p.want("tes-entity .head :is(.current, bdi)", "2.0.0", "Mine")
+	}
 }

@@ -191,6 +191,8 @@ func TestPageViews(t *testing.T) {
 		{"renamed-draft", site.followsARenameWhileEditing},
 		{"renamed-dependency", site.followsRenamedDependencies},
 		{"own-save", site.findsItsOwnSave},
+		{"taken-back", site.takesBackALostSave},
+		{"recreated", site.followsARecreation},
 		{"all-versions", site.searchesAllVersions},
 		{"all-reservations", site.listsTheNewestReservations},
 		{"older-reverts", site.marksRevertsOnOlderPages},
