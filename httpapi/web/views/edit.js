@@ -53,7 +53,9 @@ export default class Edit extends View {
     const draft = this.data
     const { entity: id } = this.query
     const allowed = store.mayWrite(id)
-    patch(this.#title, el('h2', {}, id ? ['Edit ', el('bdi', {}, store.name(id))] : 'New entity'), id !== store.name(id ?? '') && el('small', {}, id))
+    const latestId = id && (store.latestId(id) ?? id) // the draft follows a rename only when it is saved
+    const name = latestId && store.name(latestId)
+    patch(this.#title, el('h2', {}, id ? ['Edit ', el('bdi', {}, name)] : 'New entity'), latestId !== name && el('small', {}, latestId))
     patch(this.#refusal, store.access && !allowed && `You do not have permission to ${id ? 'change this entity' : 'create entities here'}.`)
     this.#form.hidden = !draft || !allowed
     this.#fields.inert = this.#saving // what is typed now would not be saved

@@ -25,6 +25,9 @@ var (
 // TestPageConverges checks that after any change, each open view comes to show the same as a newly loaded page. The test finds
 // the views in the page's table of routes and by following links, so a new view needs no entry here.
 //
+// Only the full run shows each kind of change to each view, because that takes many minutes. The long
+// run deals the kinds out among the groups of tabs.
+//
 // It does not run in parallel, because its many tabs would starve those of other tests.
 func TestPageConverges(t *testing.T) {
 	browser := newBrowser(t)
@@ -89,9 +92,6 @@ const viewText = `((w) => {
 	return isLoading ? "" : shown.replace(/just now|\d+ \w+ ago|[\d.,]+ [GM]B/g, "~")
 })`
 
-// editedID is a JavaScript function that returns the id in a window's editor, or "" without one.
-const editedID = `((w) => w.document.querySelector("tes-edit")?.query.entity ?? "")`
-
 // countRequests makes viewText also wait for the parts of a view that arrive without a message.
 const countRequests = `window.requests = 0, window.fetch = ((send) => (...args) => {
 	window.requests++
@@ -141,10 +141,6 @@ func wantAgreement(fresh, opener tab, i int) {
 			fresh.t.Fatalf("%s is stale. The open tab shows:\n%s\n\nA new page shows:\n%s", fresh.eval("location.hash"), got, want)
 		case <-time.After(10 * time.Millisecond):
 		}
-		// A new editor follows a rename at once, but an open one only when its draft is saved.
-		if fresh.eval(`%s(window)`, editedID) != opener.eval(`%s(tabs[%d])`, editedID, i) {
-			return
-		}
 		got = opener.eval(`%s(tabs[%d])`, viewText, i)
 		want = fresh.eval(`%s(window)`, viewText)
 	}
@@ -158,6 +154,7 @@ type pageChanger struct {
 	step   int    // makes ids, names and versions unique
 
 	reservation string // the open one
+	order       []int  // the kinds of changes that are still to come in this round
 }
 
 // play makes changes in a random order, and repeats a kind only after all others. Each leaves the registry ready for any other.
@@ -194,10 +191,13 @@ func (c *pageChanger) play(steps int) {
 		c.joinGroup,
 		c.publish,
 	}
-	order := c.random.Perm(len(changes))
-	for i := range steps {
+	for range steps {
+		if len(c.order) == 0 {
+			c.order = c.random.Perm(len(changes))
+		}
 		c.step++
-		change := changes[order[i%len(order)]]
+		change := changes[c.order[0]]
+		c.order = c.order[1:]
 		change(c.pick("api", "web"))
 	}
 }

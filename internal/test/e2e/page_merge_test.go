@@ -70,6 +70,7 @@ func (s site) followsARenameWhileEditing() {
 	p := s.open("edit?entity=cli", nil)
 	p.write("#field-description", "Mine")
 	s.tesd("rename", "cli", "tool")
+	p.want("main .title small", "tool")
 	p.click("main", "Save")
 	p.want(".problem a", "tool")
 	p.until(`location.hash.includes("entity=tool")`)
