@@ -11,12 +11,14 @@ const settlingCodes = [
 export class APIError extends Error {
   /**
    * @param {{code: string, message: string, outcome: string, details?: {path: string, message: string}[],
-   *   context?: {renamedTo?: string}, validation?: {errors: {code: string, message: string}[]}}} error
+   *   context?: {entityId?: string, renamedTo?: string}, validation?: {errors: {code: string, message: string}[]}}} error
    * @param {Response} response
    */
   constructor(error, { status, headers }) {
     super(sentence(error.message.replace(/^\?\w+: /, ''))) // the names of query parameters mean nothing on the page
     this.code = error.code
+    /** The entity that the error is about, if any. */
+    this.entityId = error.context?.entityId
     /** The entity's current id, if the request named a former one. */
     this.renamedTo = error.context?.renamedTo
     /** Whether the same request would fail again. */

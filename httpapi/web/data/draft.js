@@ -174,6 +174,7 @@ export class Draft {
 
   /** @param {string} id */
   #path(id) {
+    if (!id) throw new BadID('Is empty; enter a value.')
     if (!fitsInPath(id)) throw new BadID('No part of an id between slashes may be empty, "." or "..".')
     return this.#entities + id.split('/').map(encodeURIComponent).join('/')
   }
@@ -196,11 +197,11 @@ export class Draft {
     return [entity.id, ...formerIds]
   }
 
-  /** Returns the latest id of each edited dependency that exists. The save reports the others. */
-  async #readDependencyIds() {
+  /** Returns the latest id of the parent and of each edited dependency, if they exist. */
+  async readLatestIds() {
     /** @type {Map<string, string>} */
     const latestIds = new Map()
-    for (const id of differingDependencies(this.base, this.fields).filter(fitsInPath)) {
+    for (const id of [this.fields.parentVersionId, ...differingDependencies(this.base, this.fields)].filter(fitsInPath)) {
       try {
         latestIds.set(id, (await this.#fetch(id)).entity.id)
       } catch (error) {
@@ -221,7 +222,7 @@ export class Draft {
    * from the stored state, and keeps its own changes.
    */
   async catchUp() {
-    const latestIds = await this.#readDependencyIds() // first, because nothing may fail between the read and the merge
+    const latestIds = await this.readLatestIds() // first, because nothing may fail between the read and the merge
     const { base: old, fields: mine, attempts, isNew: wasMissing } = this
     const oldKey = this.#storageKey()
     await this.#read(old.id).catch((error) => {

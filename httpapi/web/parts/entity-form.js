@@ -5,6 +5,7 @@ import { store } from '../data/store.js'
 import { labels, partName, steps } from './definition.js'
 import { el, patch } from './dom.js'
 import { LabelRows } from './label-rows.js'
+import { mark, unmark } from './marks.js'
 
 /** @typedef {import('../data/definition.js').Fields} Fields */
 
@@ -24,15 +25,21 @@ const textInput = (attributes) => el('input', { autocomplete: 'off', autocapital
 const options = (titles) => Object.entries(titles).map(([value, title]) => el('option', { value }, title))
 
 /**
- * Marks controls as invalid and adds a line to their message. It reports whether there are any.
+ * Marks controls and adds a line to their message. It reports whether there are any.
  * @param {Element[]} controls @param {Element} message @param {string} text
  */
-function mark(controls, message, text) {
+function showAt(controls, message, text) {
   if (controls.length === 0) return false
-  for (const control of controls) control.setAttribute('aria-invalid', 'true')
-  const line = el('span', {}, text)
-  if (!message.textContent.includes(line.textContent)) message.append(line)
+  const added = el('span', {}, text)
+  const line = Array.from(message.children).find((other) => other.isEqualNode(added)) ?? message.appendChild(added)
+  for (const control of controls) mark(control, line)
   return true
+}
+
+/** Says what is wrong with a link to a former id. @param {string} id @param {Map<string, string>} latestIds */
+function formerIdProblem(id, latestIds) {
+  const latest = latestIds.get(id) ?? id
+  return latest !== id && `"${id}" is a former id; it is now "${latest}".`
 }
 
 export class EntityForm extends HTMLElement {
@@ -100,43 +107,45 @@ export class EntityForm extends HTMLElement {
   /**
    * Shows an error below its field, marks the control, and reports whether the form has one.
    * @param {string} about a path such as "dependsOn[1].id", or a code @param {string} text
+   * @param {Map<string, string>} latestIds of the entities that the form links to
    */
-  showError(about, text) {
+  showError(about, text, latestIds) {
     const path = fieldOfCode[about] ?? about
     if (path.startsWith('labels')) return this.#showLabelError(path.slice('labels.'.length), text)
-    if (path.startsWith('dependsOn')) return this.#showDependencyErrors(text)
+    if (path.startsWith('dependsOn')) return this.#showDependencyErrors(text, latestIds)
     // The version of an existing entity cannot be edited, so it is the new scheme that does not suit it.
     const name = path === 'currentVersion' && this.#onlyNew.hidden ? 'scheme' : path
     const [, control] = Object.entries(this.#texts).find(([field]) => field === name) ?? []
     if (!control || control.disabled) return false
-    return mark([control], /** @type {Element} */ (control.nextElementSibling), `${labels[name]}: ${text}`)
+    const renamed = about === 'MISSING_PARENT' && formerIdProblem(control.value.trim(), latestIds)
+    return showAt([control], /** @type {Element} */ (control.nextElementSibling), `${labels[name]}: ${renamed || text}`)
   }
 
   /** @param {string} key of the label whose value is wrong, or "" for an error about the keys @param {string} text */
   #showLabelError(key, text) {
     const name = key ? partName(`labels.${key}`) : labels.labels
-    return mark(this.#labelRows.inputsAtFault(key), this.#listErrors.labels, `${name}: ${text}`)
+    return showAt(this.#labelRows.inputsAtFault(key), this.#listErrors.labels, `${name}: ${text}`)
   }
 
   /**
    * Marks each dependency that is wrong. Not all errors have a row in their path, but the page knows all entities.
-   * @param {string} text is shown only if no row explains the error
+   * @param {string} text is shown only if no row explains the error @param {Map<string, string>} latestIds
    */
-  #showDependencyErrors(text) {
+  #showDependencyErrors(text, latestIds) {
     const inputs = Array.from(this.#dependencies.querySelectorAll('input')).filter((input) => input.value.trim())
     const ids = inputs.map((input) => input.value.trim())
     const problemAt = (/** @type {number} */ i) => {
       if (ids[i] === this.#texts.id.value.trim()) return `"${ids[i]}" is this entity itself.`
-      if (!store.entities.has(ids[i])) return `No entity has the id "${ids[i]}".`
+      if (!store.entities.has(ids[i])) return formerIdProblem(ids[i], latestIds) || `No entity has the id "${ids[i]}".`
       return ids.indexOf(ids[i]) < i ? `"${ids[i]}" is listed twice.` : ''
     }
     const wrong = [...ids.keys()].filter(problemAt)
-    for (const i of wrong) mark([inputs[i]], this.#listErrors.dependsOn, `${labels.dependsOn}: ${problemAt(i)}`)
-    return wrong.length > 0 || mark(inputs, this.#listErrors.dependsOn, `${labels.dependsOn}: ${text}`)
+    for (const i of wrong) showAt([inputs[i]], this.#listErrors.dependsOn, `${labels.dependsOn}: ${problemAt(i)}`)
+    return wrong.length > 0 || showAt(inputs, this.#listErrors.dependsOn, `${labels.dependsOn}: ${text}`)
   }
 
   clearErrors() {
-    for (const control of this.querySelectorAll('[aria-invalid]')) control.removeAttribute('aria-invalid')
+    for (const control of this.querySelectorAll('[aria-invalid]')) unmark(control)
     for (const message of this.querySelectorAll('.bad')) message.replaceChildren()
   }
 
@@ -162,6 +171,7 @@ export class EntityForm extends HTMLElement {
     const input = textInput({ list: 'ids', value: id, placeholder: 'The id of an entity', 'aria-label': 'Dependency', 'aria-describedby': 'dependsOn-error' })
     const step = Object.assign(el('select', { 'aria-label': 'The bumps that it follows' }, options(steps)), { value: from })
     const remove = () => {
+      unmark(input)
       row.remove()
       this.#changeDependencies()
       this.#add.focus()

@@ -2,6 +2,7 @@
 
 import { sortedLabels } from '../data/definition.js'
 import { el } from './dom.js'
+import { unmark } from './marks.js'
 
 const plainText = { autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false', 'aria-describedby': 'labels-error' }
 
@@ -42,6 +43,7 @@ export class LabelRows extends HTMLElement {
     const valueInput = el('input', { ...plainText, placeholder: 'Value', 'aria-label': 'Label value' })
     valueInput.defaultValue = value // el would spell out invisible characters, and saving would store that spelling
     const remove = () => {
+      for (const input of [keyInput, valueInput]) unmark(input)
       row.remove()
       this.#change()
       this.#add.focus()

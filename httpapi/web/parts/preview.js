@@ -24,6 +24,7 @@ import { explainRefusal } from './refusals.js'
  * @property {object} [unconfirmed] the body that may have been applied under that key, which a retry must repeat exactly
  * @property {'previewing' | 'ready' | 'sending' | 'done'} state
  * @property {Error} [problem] why there is no plan
+ * @property {Error} [refusal] of the write as it is now, although its plan was accepted
  */
 
 /** The part of a request that determines its plan. @param {Write} [write] */
@@ -104,7 +105,8 @@ export class Preview extends HTMLElement {
   /** Previews a write. The previous plan is withdrawn before this returns, unless it still applies. @param {Write} [write] */
   show(write) {
     const old = this.#attempt?.write
-    const mayBeRepaired = this.#attempt?.problem && JSON.stringify(write?.body) !== JSON.stringify(old?.body) // as by a shorter reason
+    const wasRefused = this.#attempt?.problem ?? this.#attempt?.refusal
+    const mayBeRepaired = wasRefused && JSON.stringify(write?.body) !== JSON.stringify(old?.body) // as by a shorter reason
     if (mayBeRepaired || effect(write) !== effect(old)) this.#preview(write)
     else if (write && this.#attempt) this.#attempt.write = write
     this.#render()
@@ -151,7 +153,7 @@ export class Preview extends HTMLElement {
     this.#shown = plan
     this.#shownIndex = store.index
     patch(this.#doubt, [...this.#failed].some((other) => other !== attempt && other.unconfirmed) && earlierDoubt)
-    const problem = explainRefusal(attempt?.problem, this.#controls)
+    const problem = explainRefusal(attempt?.problem ?? attempt?.refusal, this.#controls)
     patch(this.#message, attempt?.state === 'previewing' && 'Previewing…', attempt?.problem && el('span', { class: 'bad' }, problem),
       plan?.warning && el('span', { class: 'warn' }, `Warning: ${plan.warning}.`))
     patch(this.#actions, attempt && attempt.state !== 'previewing' && this.#buttons(attempt))
@@ -182,7 +184,7 @@ export class Preview extends HTMLElement {
   /** @param {Attempt} attempt */
   async #send(attempt) {
     if (attempt !== this.#attempt || attempt.state !== 'ready' || !attempt.plan) return
-    attempt.state = 'sending'
+    Object.assign(attempt, { state: 'sending', refusal: undefined })
     this.#render()
     try {
       const done = await this.#commit(attempt, attempt.plan)
@@ -196,6 +198,7 @@ export class Preview extends HTMLElement {
       this.dispatchEvent(new Event('done'))
     } catch (error) {
       this.#failed.add(attempt)
+      if (!attempt.unconfirmed && error instanceof APIError) attempt.refusal = error
       const advice = attempt === this.#attempt && attempt.unconfirmed &&
         doubtAfter(error, 'Sending it again is safe, and keeps its original reason and ref.')
       patch(this.#result, el('span', { class: 'bad' }, explainRefusal(/** @type {Error} */ (error), this.#controls), ' ', advice))

@@ -1,6 +1,7 @@
 // Words a refusal for the controls of a view. The cluster words it for the API and the command line.
 
 import { APIError } from '../data/api.js'
+import { mark, unmark } from './marks.js'
 
 /** The options that the cluster's advice names, and the page's words for them. @type {[RegExp, string][]} */
 const wording = [
@@ -9,6 +10,8 @@ const wording = [
   [/ preid\b/, ' pre-release identifier'],
   [/: for a new number, make a new request .*/, '.'],
   [/: use that id, or rename the entity back .*/, '. Choose another id, or edit that entity.'],
+  [/; give a value or leave it out/, '; enter a value'], // the page leaves out what is optional
+  [/; give all members the same scheme in one apply/, '. Choose another group. To change the scheme of a group, first take its other members out'],
 ]
 
 /** Puts the cluster's advice into the page's words. @param {string} text */
@@ -26,13 +29,13 @@ function nameOf(control) {
  * @param {Record<string, HTMLElement>} controls by the path that an error has for each, or by an error's code
  */
 export function explainRefusal(error, controls) {
-  for (const control of Object.values(controls)) control.removeAttribute('aria-invalid')
+  for (const control of Object.values(controls)) unmark(control)
   if (!(error instanceof APIError)) return error?.message ?? ''
   const findings = error.findings.filter(({ about }) => Object.hasOwn(controls, about))
   if (findings.length === 0) findings.push({ about: error.code, text: error.message })
   return findings.map(({ about, text }) => {
     const control = controls[about]?.closest('[hidden]') ? undefined : controls[about]
-    control?.setAttribute('aria-invalid', 'true')
+    if (control) mark(control)
     const message = reword(text)
     const name = control && nameOf(control)
     return !name || message.startsWith(`${name} `) ? message : `${name}: ${message}`

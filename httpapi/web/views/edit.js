@@ -93,7 +93,7 @@ export default class Edit extends View {
       await draft.save()
       if (this.isCurrent) leaveFor(draft.fields.id)
     } catch (error) {
-      this.#report(draft, /** @type {Error} */ (error))
+      await this.#report(draft, /** @type {Error} */ (error))
     }
     this.#saving = false
     this.render()
@@ -129,11 +129,15 @@ export default class Edit extends View {
   }
 
   /** @param {Draft} draft @param {Error} error */
-  #report(draft, error) {
+  async #report(draft, error) {
     if (error instanceof Conflict) return this.#fields.fill(draft.fields, draft.isNew)
-    for (const { about, text } of findingsOf(error)) {
+    const findings = findingsOf(error, draft.fields.id)
+    // The cluster says that an entity does not exist even if it was only renamed.
+    const lacksLink = findings.some(({ about }) => about === 'MISSING_PARENT' || about === 'BAD_DEPENDENCY')
+    const latestIds = lacksLink ? await draft.readLatestIds().catch(() => new Map()) : new Map()
+    for (const { about, text } of findings) {
       const message = reword(text)
-      if (!this.#fields.showError(about, message)) this.#errors.push(message)
+      if (!this.#fields.showError(about, message, latestIds)) this.#errors.push(message)
     }
     if (draft.doubt) this.#errors.push(draft.doubt)
   }
@@ -158,9 +162,10 @@ export default class Edit extends View {
 }
 customElements.define('tes-edit', Edit)
 
-/** Splits an error into its findings, each with the field or the code that it is about. @param {Error} error */
-function findingsOf(error) {
+/** Splits an error into its findings, each with the field or the code that it is about. @param {Error} error @param {string} id of the entity */
+function findingsOf(error, id) {
   if (!(error instanceof APIError)) return [{ about: error instanceof BadID ? 'id' : '', text: error.message }]
+  if (error.code === 'FORBIDDEN' && error.entityId === id) return [{ about: 'id', text: error.message }]
   return error.findings.length > 0 ? error.findings : [{ about: error.code, text: error.message }]
 }
 

@@ -16,6 +16,8 @@ import (
 // the control that is wrong. platform is the grandparent of charts.
 func (s site) namesFieldsOfAnEntity() {
 	s.apply(client.Entity{ID: "build", Scheme: "counter", CurrentVersion: "1", Group: new("builds")})
+	s.tesd("create", "old", "1.0.0")
+	s.tesd("rename", "old", "new")
 	p := s.open("edit?entity=platform", nil)
 	for range 2 {
 		p.click("main", "Add a dependency")
@@ -29,9 +31,11 @@ func (s site) namesFieldsOfAnEntity() {
 		{control: secondDependency, wrong: "a b", want: `Depends on: No entity has the id "a b".`},
 		{control: secondDependency, wrong: "nobody", want: `Depends on: No entity has the id "nobody".`},
 		{control: secondDependency, wrong: "platform", want: `Depends on: "platform" is this entity itself.`},
+		{control: secondDependency, wrong: "old", want: `Depends on: "old" is a former id; it is now "new".`},
+		{control: "#field-parentVersionId", wrong: "old", want: `Parent: "old" is a former id; it is now "new".`},
 		{control: "#field-parentVersionId", wrong: "charts", want: "Parent: It is its own ancestor"},
 		{control: "#field-scheme", wrong: "counter", want: "Scheme: The new scheme must be able to read"},
-		{control: "#field-group", wrong: "builds", want: "Group: "},
+		{control: "#field-group", wrong: "builds", want: "Choose another group."},
 		{control: "tes-label-rows input", wrong: "Owner", right: "owner", want: `Labels: Key "Owner" must have`},
 		{control: "tes-label-rows input + input", wrong: strings.Repeat("€", 171), want: "Label owner: Has 513 bytes"},
 	} {
@@ -39,13 +43,25 @@ func (s site) namesFieldsOfAnEntity() {
 		p.wantPart(".field > .bad", test.want)
 		p.until(`$$("[aria-invalid]").length === 1 && document.activeElement === $(%q)`, test.control)
 		p.write(test.control, test.right)
+		p.until(`!$("[aria-invalid]") && !text(".field > .bad")`)
 	}
+
+	// Each of several errors goes with its own correction.
+	const firstDependency = ".dependencies li:first-child input"
+	p.write(firstDependency, "one")
+	p.fill(secondDependency, "two")
+	p.until(`$$("[aria-invalid]").length === 2`)
+	p.write(firstDependency, "cli")
+	p.want(".field > .bad", `Depends on: No entity has the id "two".`)
 
 	s.tesd("rename", "cli", "tool")
 	s.visit(p, "edit")
 	p.write("#field-currentVersion", "2.0.0")
 	p.fill("#field-id", "cli")
 	p.want("#id-error", `Id: "cli" is a former id; it is now "tool". Choose another id, or edit that entity.`)
+	p.write("#field-id", "fresh")
+	p.fill("#field-currentVersion", "  ")
+	p.want(".field > .bad", "Current version: Is empty; enter a value.")
 }
 
 // namesFieldsOfAPreview checks that a refused bump or revert speaks of the form's controls, and offers
@@ -68,6 +84,25 @@ func (s site) namesFieldsOfAPreview() {
 		p.wantNone("tes-preview button")
 	}
 	p.checkOnPhoneAndDesktop()
+
+	// These are not part of the preview, so only the write is refused. The inputs count characters, and the cluster bytes.
+	for _, test := range []struct{ view, opener, control, verb, want string }{
+		{view: "bump?entity=cli", control: "#reason", verb: "Bump 1", want: "Reason: "},
+		{view: "bump?entity=platform", control: "#ref", verb: "Bump 3", want: "Ref: "},
+		{view: "transaction?revision=3", opener: "Revert…", control: "#reason", verb: "Revert 1", want: "Reason for the revert: "},
+	} {
+		s.visit(p, test.view)
+		if test.opener != "" {
+			p.click("main", test.opener)
+		}
+		p.wantPart("tes-preview .main", test.verb)
+		p.eval(`Object.assign($(%q), {value: "€".repeat(400)}).dispatchEvent(new Event("input"))`, test.control)
+		p.click("tes-preview", test.verb)
+		p.wantPart("tes-preview .bad", test.want)
+		p.until(`$("[aria-invalid]") === $(%q)`, test.control)
+		p.write(test.control, "short")
+		p.until(`!$("[aria-invalid]") && !text("tes-preview .bad")`)
+	}
 
 	s.visit(p, "transaction?revision=2")
 	p.click("main", "Revert…")
