@@ -20,6 +20,9 @@ const (
 	rankStartOfWord      // a word in the id or the name starts with the text: "ui" for @harbor/ui/charts
 	rankPartOfName       // the id or the name contains the text
 	rankDescription      // only the description, a label or a former id does
+
+	// rankWords is added to the rank of the best word if only the separate words of the text match.
+	rankWords = rankDescription
 )
 
 // A matchKey orders the results of a search.
@@ -33,7 +36,8 @@ func (k matchKey) compare(other matchKey) int {
 }
 
 type entitySearch struct {
-	text  string // in lower case
+	text  string   // in lower case
+	words []string // of text
 	after matchKey
 	limit int
 }
@@ -41,9 +45,14 @@ type entitySearch struct {
 // searchPage is the default size of a page of a search.
 const searchPage = 100
 
+// maxSearchWords bounds the cost of a search. A text with more words matches only as a whole.
+const maxSearchWords = 8
+
 func parseEntitySearch(in *input) (p entitySearch) {
-	text, _ := in.param("q", "string", "Only entities that have this text in their id, name or description, in a former id, or in a label as KEY=VALUE. Case is ignored.")
+	text, _ := in.param("q", "string", "Only entities that have this text in their id, name or description, in a former id, or in a label as KEY=VALUE. Case is ignored. "+
+		"They are followed by those that have each of its words, up to 8. Some words may be in the id of the registry instead.")
 	p.text = strings.ToLower(text)
+	p.words = strings.Fields(p.text)
 	if after := in.cursor(3); after != nil {
 		p.after = matchKey{rank: rank(in.cursorNumber(after[0])), registryID: after[1], entityID: after[2]}
 	}
@@ -52,16 +61,37 @@ func parseEntitySearch(in *input) (p entitySearch) {
 }
 
 func (p *entitySearch) rank(r fsm.Registry, e *fsm.Entity) rank {
+	if whole := rankOf(r, e, p.text); whole != noMatch || len(p.words) < 2 || len(p.words) > maxSearchWords {
+		return whole
+	}
+	best := noMatch
+	for _, word := range p.words {
+		found := rankOf(r, e, word)
+		switch {
+		case found != noMatch:
+			best = min(cmp.Or(best, found), found)
+		case !strings.Contains(strings.ToLower(r.ID()), word):
+			return noMatch
+		}
+	}
+	if best == noMatch {
+		return noMatch
+	}
+	return rankWords + best
+}
+
+// rankOf says how well an entity matches a text in lower case.
+func rankOf(r fsm.Registry, e *fsm.Entity, text string) rank {
 	id, name := strings.ToLower(e.ID), strings.ToLower(e.DisplayName)
 	lastPart := id[strings.LastIndexAny(id, "/:")+1:]
 	switch {
-	case p.text == id || p.text == lastPart || p.text == name:
+	case text == id || text == lastPart || text == name:
 		return rankWholeName
-	case startsWord(id, p.text) || startsWord(name, p.text):
+	case startsWord(id, text) || startsWord(name, text):
 		return rankStartOfWord
-	case strings.Contains(id, p.text) || strings.Contains(name, p.text):
+	case strings.Contains(id, text) || strings.Contains(name, text):
 		return rankPartOfName
-	case mentions(r, e, p.text):
+	case mentions(r, e, text):
 		return rankDescription
 	}
 	return noMatch
@@ -86,7 +116,7 @@ func (c *call) allEntities(registries []fsm.Registry, p entitySearch) (*response
 	}
 	// Within a rank, the loop visits the entities in result order. Each rank therefore needs to keep only one page, plus one
 	// match to show that another page follows.
-	var byRank [rankDescription + 1][]match
+	var byRank [rankWords + rankDescription + 1][]match
 	for _, r := range registries {
 		if err := c.r.Context().Err(); err != nil {
 			return nil, fmt.Errorf("searching the entities: %w", err)

@@ -211,6 +211,12 @@ func TestEntitySearch(t *testing.T) {
 		"/entities?q=Ui":      "b @acme/ui@1.0.0, c front@1.0.0, c guild/ui/charts@1.0.0, a guide@1.0.0, c build@1.0.0, a shop@1.0.0",
 		"/entities?q=nothing": "",
 	})
+	// Separate words can have any order, and can name the registry.
+	wantPages(h, map[string]string{
+		"/entities?q=charts+guild": "c guild/ui/charts@1.0.0",
+		"/entities?q=ui+c":         "b @acme/ui@1.0.0, c front@1.0.0, c guild/ui/charts@1.0.0, c build@1.0.0",
+		"/entities?q=ui+nothing":   "",
+	})
 	var found []string
 	for e, err := range h.clientOf("").AllEntities(t.Context(), client.AllEntitiesOptions{Query: "kit", Limit: 5}) {
 		found = append(found, fmt.Sprint(e.RegistryID, " ", e.DisplayName, " ", err))

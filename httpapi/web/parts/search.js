@@ -1,21 +1,25 @@
-// The search box in the header. It finds entities in all registries that the token may read, with one request.
+// The search box in the header. It finds entities in all registries that the token may read.
 
 import { api, queryString } from '../data/api.js'
 import { store } from '../data/store.js'
 import { el, href, patch } from './dom.js'
 
 /** @typedef {{registryId: string, id: string, displayName: string, currentVersion: string}} Match */
-/** @typedef {{matches: Match[], note: string}} Found */
+/** @typedef {{matches: Match[], note: string, next?: string}} Found */
 
-const maxMatches = 12
+const pageSize = 12
 const maxRegistries = 3
 const typingPause = 80 // milliseconds
 
-/** @param {string} text @returns {Promise<Found>} */
-async function search(text) {
-  const { entities, next } = await api.json('/entities' + queryString({ q: text, limit: maxMatches }))
-  const none = entities.length === 0 ? 'No entity matches in any registry that you can read.' : ''
-  return { matches: entities, note: next ? 'There are more matches. Keep typing to narrow them down.' : none }
+/** @param {string} text @param {Found} [earlier] the pages to add to @returns {Promise<Found>} */
+async function search(text, earlier = { matches: [], note: '' }) {
+  try {
+    const { entities, next } = await api.json('/entities' + queryString({ q: text, limit: pageSize, after: earlier.next }))
+    const matches = [...earlier.matches, ...entities]
+    return { matches, next, note: matches.length === 0 ? 'No entity matches in any registry that you can read.' : '' }
+  } catch (error) {
+    return { ...earlier, note: /** @type {Error} */ (error).message }
+  }
 }
 
 class Search extends HTMLElement {
@@ -36,7 +40,7 @@ class Search extends HTMLElement {
     this.#input.onblur = () => this.#show(false)
     this.#input.onkeydown = (event) => this.#key(event)
     this.#popup.onmousedown = (event) => event.preventDefault() // which would close the popup before the click
-    this.#options.onclick = () => this.#leave()
+    this.#options.onclick = ({ target }) => /** @type {Element} */ (target).closest('a') && this.#leave()
     addEventListener('keydown', (event) => {
       const typing = /** @type {HTMLElement} */ (event.target).closest?.('input, textarea, select, dialog')
       const modified = event.ctrlKey || event.metaKey
@@ -58,16 +62,25 @@ class Search extends HTMLElement {
     if (this.#options.children.length === 0) patch(this.#note, 'Searching…')
     await new Promise((resolve) => setTimeout(resolve, typingPause))
     if (text !== this.#text) return
-    const found = await search(text).catch((error) => ({ matches: [], note: error.message }))
+    const found = await search(text)
     if (text === this.#text) this.#render(text, found)
   }
 
-  /** @param {string} text @param {Found} found */
-  #render(text, { matches, note }) {
+  /** Adds the next page, and moves to its first match. @param {string} text @param {Found} earlier */
+  async #showMore(text, earlier) {
+    const found = await search(text, earlier)
+    if (text === this.#text) this.#render(text, found, earlier.matches.length)
+  }
+
+  /** @param {string} text @param {Found} found @param {number} [active] */
+  #render(text, found, active = 0) {
+    const { matches, note, next } = found
+    const showMore = () => { this.#searched = this.#showMore(text, found) }
     const registries = store.registries.filter((r) => text && r.registryId.toLowerCase().includes(text.toLowerCase())).slice(0, maxRegistries)
     const options = [
       ...matches.map(({ registryId, id, displayName, currentVersion }) => el('a', { href: href('entity', { registry: registryId, entity: id }) },
         el('bdi', {}, displayName), el('span', { class: 'version' }, currentVersion), el('small', {}, id !== displayName && `${id} `, `in the registry ${registryId}`))),
+      ...next ? [el('div', { class: 'link', onclick: showMore }, 'Show more matches')] : [],
       ...registries.map(({ registryId }) => el('a', { href: href('registry', { registry: registryId }) },
         el('bdi', {}, registryId), el('small', {}, 'Registry'))),
     ]
@@ -75,7 +88,7 @@ class Search extends HTMLElement {
     patch(this.#options, options)
     patch(this.#note, note)
     this.#options.hidden = options.length === 0
-    this.#activate(0)
+    this.#activate(active)
   }
 
   /** @param {number} index */
@@ -108,7 +121,8 @@ class Search extends HTMLElement {
     }
     if (event.key === 'Enter') {
       await this.#searched
-      this.#options.querySelectorAll('a')[this.#active]?.click()
+      const option = /** @type {HTMLElement | undefined} */ (this.#options.children[this.#active])
+      option?.click()
     }
   }
 }

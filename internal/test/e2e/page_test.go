@@ -203,6 +203,7 @@ func TestPageViews(t *testing.T) {
 		{"hints", site.admitsMissingHints},
 		{"abandoned", site.finishesAbandonedReservations},
 		{"closed", site.tellsClosedFromFreed},
+		{"phone", site.keepsNamesReadable},
 		{"signature", site.flagsAnInvalidSignature},
 		{"rights", site.offersOnlyWhatTheTokenAllows}, // last, because it closes the cluster to anonymous writes
 	} {
