@@ -38,12 +38,26 @@ const reveal = (text) => text.replace(/(?![\t\n\r])[\p{Bidi_Control}\p{Cc}\p{Zp}
 
 /**
  * Reconciles an element's children with new ones. Matching nodes are updated in place, which preserves focus and
- * selection. An id acts as a key. If the focused element is removed, the enclosing region gets the focus.
+ * selection. An id acts as a key. The focus follows a link that has moved to another place in a list. If
+ * the focused element is removed, the enclosing region gets the focus.
  * @param {Element} parent @param {...any} children
  */
 export function patch(parent, ...children) {
-  const next = present(children)
-  const focused = parent.contains(document.activeElement)
+  const focused = parent.contains(document.activeElement) ? document.activeElement : null
+  const target = focused?.getAttribute('href')
+  const text = target && focused?.textContent
+  const list = focused?.closest('ul, ol, table')
+  reconcile(parent, present(children))
+  if (!focused || (focused === document.activeElement && focused.getAttribute('href') === target)) return
+  const links = [list, parent].flatMap((scope) => (scope?.isConnected ? Array.from(scope.querySelectorAll('a[href]')) : []))
+  const moved = links.find((link) => link.getAttribute('href') === target)
+  const isGone = document.activeElement === document.body || focused.textContent !== text // or has become another link
+  const heir = /** @type {HTMLElement | null} */ (moved ?? (isGone ? parent.closest('[tabindex]') : null))
+  heir?.focus({ preventScroll: true })
+}
+
+/** @param {Element} parent @param {Node[]} next */
+function reconcile(parent, next) {
   const ids = new Set(next.map((node) => /** @type {Element} */ (node).id))
   for (const child of Array.from(parent.children)) if (child.id && !ids.has(child.id)) child.remove()
   let old = parent.firstChild
@@ -60,8 +74,6 @@ export function patch(parent, ...children) {
     old.remove()
     old = after
   }
-  const region = /** @type {HTMLElement | null} */ (focused && document.activeElement === document.body ? parent.closest('[tabindex]') : null)
-  region?.focus({ preventScroll: true })
 }
 
 /** @param {any} old @param {any} node */
@@ -76,7 +88,7 @@ export function update(old, node) {
   for (const { name } of Array.from(old.attributes)) if (!node.hasAttribute(name)) old.removeAttribute(name)
   for (const { name, value } of node.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value)
   old.onclick = node.onclick
-  patch(old, ...node.childNodes)
+  reconcile(old, [...node.childNodes])
 }
 
 /** Returns a table header. @param {...string} titles */

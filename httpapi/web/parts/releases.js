@@ -20,6 +20,10 @@ export const versionHref = ({ registryId: registry = api.registry, entityId, ver
 /** Returns a link to a version, with the name of its entity. @param {import('../data/products.js').Pin} pin */
 export const pinLink = (pin) => el('a', { class: 'link', href: versionHref(pin) }, el('bdi', {}, store.name(pin.entityId)), ` ${pin.version}`)
 
+/** Says that an entity has another id now. @param {string} id the latest one */
+export const renameNotice = (id) => el('p', { class: 'notice' }, 'This entity was renamed to ',
+  el('a', { class: 'link', href: href('entity', { entity: id }) }, id), '.')
+
 /** Sums a version up by its first note, or else by its reason and its cause in the open registry. @param {Release} r */
 export function summaryOf({ notes, reason, cause }) {
   if (notes) return firstNote(notes)

@@ -86,6 +86,16 @@ export class View extends HTMLElement {
   }
 
   /**
+   * Returns the links to the first and to the next page of a list.
+   * @param {string | number | false | undefined} next the value of the parameter page, if there is more
+   */
+  pager(next, { first = 'Newest', more = 'Older' } = {}) {
+    return el('div', { class: 'actions pager' },
+      this.query.page && el('a', { class: 'button', href: this.href({ page: '' }) }, first),
+      Boolean(next) && el('a', { class: 'button', href: this.href({ page: next }) }, more))
+  }
+
+  /**
    * Changes URL parameters without adding an entry to the browser's history.
    * @param {Record<string, string>} parameters @param {{keepData?: boolean}} [options] keepData leaves the data on screen while more loads
    */

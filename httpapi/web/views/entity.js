@@ -7,7 +7,7 @@ import { hasLines, lineOf } from '../data/schemes.js'
 import { store } from '../data/store.js'
 import { dependentBox, dependentsOf, isBehind, requirementBox, requirementsOf } from '../parts/dependencies.js'
 import { columns, el, entityLink, href, labelList, patch, tag } from '../parts/dom.js'
-import { releaseCells, releaseColumns } from '../parts/releases.js'
+import { releaseCells, releaseColumns, renameNotice } from '../parts/releases.js'
 import { ownerOf, ownerText } from '../parts/source.js'
 import { View } from '../parts/view.js'
 
@@ -71,6 +71,7 @@ export class EntityView extends View {
     const entity = store.entities.get(id)
     const { owner, identity } = this.data ?? {}
     const renamedTo = identity?.id !== id && identity?.id
+    const isMissing = identity && !identity.entity && !renamedTo // the store can lag behind a creation
     const formerly = !renamedTo && identity?.formerIds.join(', ')
     patch(this.#head,
       el('div', { class: 'title' }, el('h2', {}, store.name(id)), el('span', { class: 'current' }, entity?.currentVersion),
@@ -81,11 +82,10 @@ export class EntityView extends View {
           entity && el('a', { id: 'moves', class: 'button', href: href('graph', { entity: id }) }, 'What moves with it'),
           el('a', { class: 'button', href: href('history', { entity: id }) }, 'History'))),
       el('p', { class: 'summary quiet' }, id !== store.name(id) && el('span', {}, id),
-        entity ? [tag(entity.scheme ?? 'semver'), tag(entity.group && `group ${entity.group}`)] : tag(store.complete && !renamedTo && 'not in the registry'),
+        entity ? [tag(entity.scheme ?? 'semver'), tag(entity.group && `group ${entity.group}`)] : tag(isMissing && 'not in the registry'),
         formerly && el('span', {}, `formerly ${formerly}`),
         entity?.description && el('bdi', {}, entity.description)),
-      renamedTo && el('p', { class: 'notice' }, 'This entity was renamed to ',
-        el('a', { class: 'link', href: href('entity', { entity: renamedTo }) }, renamedTo), '.'),
+      renamedTo && renameNotice(renamedTo),
       entity?.labels && labelList(entity.labels),
       owner && el('p', { class: 'owner' }, ownerText(owner)))
     patch(this.#versions, this.#table(entity))
@@ -113,7 +113,7 @@ export class EntityView extends View {
         : el('table', { class: 'releases' }, columns(...releaseColumns), Array.from(lines, ([line, versions]) => el('tbody', { id: `line-${line}` },
           line && el('tr', { class: 'line' }, el('th', { scope: 'rowgroup', colspan: 4 }, line), el('td', { class: 'links' }, hotfix(line, versions))),
           versions.map((r) => el('tr', { id: `version-${r.version}` }, releaseCells(r, this.query.entity)))))),
-      next && el('div', { class: 'actions pager' }, el('a', { class: 'button', href: this.href({ page: next }) }, 'Older')),
+      this.pager(next),
     ]
   }
 
@@ -130,10 +130,11 @@ export class EntityView extends View {
       this.#maxNeighbors *= 20
       this.render()
     }
-    /** @param {string} kind @param {string} title @param {(() => unknown)[]} boxes */
-    const list = (kind, title, boxes) => boxes.length > 0 && el('div', { class: kind }, el('h3', {}, title), el('ul', {},
+    /** @param {string} kind @param {string} title @param {(() => unknown)[]} boxes @param {string} [note] */
+    const list = (kind, title, boxes, note) => boxes.length > 0 && el('div', { class: kind }, el('h3', {}, title), el('ul', {},
       boxes.slice(0, this.#maxNeighbors).map((content) => el('li', { class: 'box' }, content())),
-      boxes.length > this.#maxNeighbors && el('li', { class: 'box' }, el('button', { onclick: expand }, `${boxes.length - this.#maxNeighbors} more`))))
+      boxes.length > this.#maxNeighbors && el('li', { class: 'box' }, el('button', { onclick: expand }, `${boxes.length - this.#maxNeighbors} more`))),
+    note && el('p', { class: 'quiet' }, note))
     /** @param {Packages['dependents']} [all] */
     const separatePins = (all = []) => [all.filter((r) => !isComponent(r)), all.filter(isComponent)]
     const [requirements, components] = separatePins(this.data?.requirements)
@@ -152,7 +153,8 @@ export class EntityView extends View {
         : el('p', { class: 'quiet' }, this.data && store.complete ? 'No dependencies or dependents.' : 'Loading…'),
       list('downstream', behind > 0 ? `Dependents, ${behind} behind` : 'Dependents', downstream),
       list('components', 'Contains', components.map((r) => () => requirementBox(r))),
-      list('products', 'Contained in', products.map((d) => () => dependentBox(d))),
+      list('products', 'Contained in', products.map((d) => () => dependentBox(d)),
+        'Only the current version of each product. The page of a version lists all that contain it.'),
       list('peers', 'Shares its version with', group.map((e) => () => box(e))),
     ]
   }

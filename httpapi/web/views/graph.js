@@ -7,6 +7,7 @@ import { store } from '../data/store.js'
 import { all } from '../parts/choice.js'
 import { columns, count, el, entities, href, patch, svg, tag } from '../parts/dom.js'
 import { Drawing } from '../parts/drawing.js'
+import { mark } from '../parts/marks.js'
 import { readOwners } from '../parts/source.js'
 import { View } from '../parts/view.js'
 import { registryCards } from './registries.js'
@@ -34,6 +35,7 @@ export class GraphView extends View {
   #showAs = el('div', { id: 'as', class: 'choice', role: 'group', 'aria-label': 'Show as' })
   #starts = el('datalist', { id: 'starts' })
   #start = el('input', { id: 'start', list: 'starts', placeholder: 'Start at another entity', 'aria-label': 'Start at', autocomplete: 'off' })
+  #startProblem = el('p', { class: 'bad', role: 'alert' })
   #bar = el('section', { class: 'bar', 'aria-label': 'Selection' })
   #drawing = new Drawing((vertex) => this.#select(vertex))
   #below = el('div')
@@ -46,15 +48,10 @@ export class GraphView extends View {
   constructor() {
     super()
     this.#start.oninput = () => this.#suggest()
-    this.#start.onchange = () => {
-      const entity = this.#start.value.trim()
-      if (!store.entities.has(entity)) return
-      this.#start.value = ''
-      this.set({ entity, in: '', open: '' })
-    }
+    this.#start.onchange = () => this.#startAt(this.#start.value.trim())
     // The input stays in place, because moving it would take the focus from a user who is typing.
     const title = el('div', { class: 'title' }, this.#heading, el('div', { class: 'actions' }, this.#start, this.#showAs))
-    this.append(title, this.status, this.#bar, this.#drawing, this.#below, this.#registries, this.#starts)
+    this.append(title, this.#startProblem, this.status, this.#bar, this.#drawing, this.#below, this.#registries, this.#starts)
   }
 
   get across() {
@@ -110,6 +107,18 @@ export class GraphView extends View {
     const clears = key === this.#selected && !expands
     const open = (expands ? [...expanded, key] : expanded).join(',')
     this.set({ entity: clears ? '' : id, in: clears || own ? '' : registryId, open }, { keepData: true })
+  }
+
+  /** @param {string} entity */
+  #startAt(entity) {
+    if (store.entities.has(entity)) {
+      this.#start.value = ''
+      this.set({ entity, in: '', open: '' })
+    } else if (entity) {
+      const line = el('span', {}, `No entity has the id "${entity}". Choose one of the suggestions.`)
+      this.#startProblem.replaceChildren(line)
+      mark(this.#start, line)
+    }
   }
 
   #suggest() {

@@ -190,17 +190,17 @@ export class History extends View {
   constructor() {
     super()
     const point = el('input', { id: 'point', placeholder: 'Date, revision or id@1.2.3' })
-    point.addEventListener('keydown', (event) => {
-      if (event.key !== 'Enter') return
+    const showSnapshot = (/** @type {Event} */ event) => {
+      event.preventDefault()
       location.hash = href('at', { point: point.value.trim() })
       point.value = ''
-    })
+    }
     this.append(this.#title,
       el('div', { class: 'tools' },
         field('Ref', this.input('ref', { type: 'search', placeholder: 'Start of a commit or digest' })),
         field('Since', this.input('since', { placeholder: 'YYYY-MM-DD' }, 'onchange')),
         field('Until', this.input('until', { placeholder: 'YYYY-MM-DD' }, 'onchange')),
-        field('Show all versions as of', point)),
+        el('form', { onsubmit: showSnapshot }, field('Show all versions as of', point), el('button', {}, 'Show'))),
       this.status, this.#results)
   }
 
@@ -222,7 +222,7 @@ export class History extends View {
   }
 
   render() {
-    const { entity, ref, page } = this.query
+    const { entity, ref } = this.query
     patch(this.#title, el('h2', {}, 'History', entity && [' of ', el('a', { href: href('entity', { entity }) }, store.name(entity))]),
       entity && el('a', { class: 'link', href: this.href({ entity: '', page: '' }) }, 'Show all entities'),
       !entity && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('compare') }, 'Compare two points')))
@@ -238,8 +238,7 @@ export class History extends View {
       el('ol', { class: 'history' }, rows),
       releases.length > 0 && releaseTable(releases),
       rows.length + releases.length === 0 && el('p', { class: 'empty' }, ref ? 'No matching version has this ref.' : onlySteps || 'No changes in this period.'),
-      el('div', { class: 'actions pager' }, page && el('a', { class: 'button', href: this.href({ page: '' }) }, 'First page'),
-        Boolean(next) && el('a', { class: 'button', href: this.href({ page: next }) }, ref ? 'More' : 'Older')))
+      this.pager(next, { first: 'First page', more: ref ? 'More' : 'Older' }))
   }
 }
 customElements.define('tes-history', History)

@@ -81,8 +81,7 @@ export class Overview extends View {
       Array.from(days, ([day, list]) => [
         el('h3', { class: 'day', id: `day-${day}` }, dayTitle(day)),
         el('ol', { class: 'feed', id: `releases-${day}` }, list.map((entry) => (entry.builds ? buildsRow(entry) : this.#releaseRow(entry))))]),
-      el('div', { class: 'actions pager' }, this.query.page && el('a', { class: 'button', href: this.href({ page: '' }) }, 'Newest'),
-        next && el('a', { class: 'button', href: this.href({ page: next }) }, 'Older')))
+      this.pager(next))
   }
 
   #whyEmpty() {

@@ -31,6 +31,10 @@ async function stateAt(point, input) {
 /** @param {string} [point] */
 const dateNote = (point) => isDate(point) && `${point} means the start of that day, 00:00 UTC. For a later moment, add a time such as 23:59.`
 
+/** Explains a point before the first transaction. @param {string | undefined} point @param {number} revision of that point */
+const emptyNote = (point, revision) => revision === 0 && point && point !== '0' &&
+  `The registry was still empty at ${point}. Imported versions appear here only from the time they were imported.`
+
 /** @param {number} revision */
 const revisionLink = (revision) =>
   (revision > 0 ? el('a', { class: 'link', href: href('transaction', { revision }) }, `revision ${revision}`) : 'the beginning')
@@ -98,10 +102,10 @@ export class Snapshot extends View {
   render() {
     const { data, query: { point, q = '' } } = this
     patch(this.#title, el('h2', {}, 'Registry snapshot'),
-      data && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('compare', { from: point }) }, 'Compare with now')))
+      data && point && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('compare', { from: point }) }, 'Compare with now')))
     const text = q.toLowerCase()
     const versions = data?.versions.filter(({ entityId }) => !text || `${entityId} ${store.name(entityId)}`.toLowerCase().includes(text)) ?? []
-    patch(this.#summary, data && [`${entities(versions.length)} at `, revisionLink(data.revision),
+    patch(this.#summary, data && [emptyNote(point, data.revision) || [`${entities(versions.length)} at `, revisionLink(data.revision)],
       el('small', {}, dateNote(point) || caveat(data.release, data))])
     patch(this.#notice, data?.release && contentsNotice([data.release]))
     this.#list.show(versions)
@@ -172,9 +176,7 @@ export class Compare extends View {
     const { points: data, versions, releases = [] } = this.data ?? {}
     patch(this.#summary,
       !this.query.from && 'Enter a release such as platform@4.3.0, a date such as 2026-12-01, or a revision, and press Enter.',
-      data && [`${entities(data.changes.length)} changed in the registry from `, revisionLink(data.from), ' to ', revisionLink(data.to),
-        data.from > data.to && ', going back in time',
-        [...data.caveats, dateNote(this.query.from), dateNote(this.query.to)].map((text) => el('small', {}, text))],
+      data && this.#summarize(data),
       versions?.lacking && !data && el('small', {}, 'The rest of the registry is not compared, because the history has no point at which each of these versions became current.'))
     if (!this.dirty()) return
     patch(this.#versions, versions && [el('p', { class: 'count' }, pinSummary(versions)), pinTable(versions)])
@@ -185,6 +187,15 @@ export class Compare extends View {
       el('h3', {}, 'Transactions in between'),
       el('ol', { class: 'history' }, historyRows(data.transactions.filter((t) => t.kind !== 'reserve' && t.kind !== 'abandon'), data.described, data.steps)),
       data.transactions.length >= pageSize && el('a', { class: 'link', href: href('history', data.period) }, 'Show all in the history')])
+  }
+
+  /** @param {Comparison} comparison */
+  #summarize({ from, to, changes, caveats }) {
+    const bothEmpty = from === 0 && to === 0 && emptyNote(this.query.to, to)
+    const notes = [!bothEmpty && (emptyNote(this.query.from, from) || emptyNote(this.query.to, to)), ...caveats, dateNote(this.query.from), dateNote(this.query.to)]
+    return [
+      bothEmpty || [`${entities(changes.length)} changed in the registry from `, revisionLink(from), ' to ', revisionLink(to), from > to && ', going back in time'],
+      notes.map((text) => el('small', {}, text))]
   }
 }
 customElements.define('tes-compare', Compare)

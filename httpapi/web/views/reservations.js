@@ -73,7 +73,7 @@ export class Reservations extends View {
     const next = first + pageSize < this.data.length && first + pageSize
     patch(this.#list,
       reservations.length === 0 ? el('p', { class: 'empty' }, 'No release is running, and none has failed.') : unfinishedCards(reservations),
-      next && el('div', { class: 'actions pager' }, el('a', { class: 'button', href: this.href({ page: next }) }, 'More')))
+      this.pager(next, { first: 'First page', more: 'More' }))
   }
 }
 customElements.define('tes-reservations', Reservations)

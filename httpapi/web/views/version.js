@@ -2,21 +2,24 @@
 
 import { api } from '../data/api.js'
 import { isComponent, lastCorrection, pointOf } from '../data/products.js'
+import { identify } from '../data/renames.js'
 import { store } from '../data/store.js'
 import { ContainedIn } from '../parts/contained-in.js'
 import { columns, el, entityLink, externalLink, fact, href, patch, tag, utc, when } from '../parts/dom.js'
 import { markdown } from '../parts/markdown.js'
+import { renameNotice } from '../parts/releases.js'
 import { commitLink, repositoryLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
 
 /** @typedef {import('../parts/releases.js').Release} Release */
 
-/** @typedef {{release?: Release, correction?: import('../data/products.js').Correction}} Data */
+/** @typedef {{release?: Release, latestId?: string, correction?: import('../data/products.js').Correction}} Data */
 
 /** @extends {View<Data>} */
 export class VersionView extends View {
   showsNotes = true
   #title = el('div', { class: 'title' })
+  #renamed = el('div')
   #facts = el('dl')
   #details = el('div')
   #products = el('div')
@@ -25,12 +28,14 @@ export class VersionView extends View {
 
   constructor() {
     super()
-    this.append(this.#title, this.status, el('div', { class: 'columns' }, this.#facts, el('div', {}, this.#details, this.#products)))
+    this.append(this.#title, this.status, this.#renamed, el('div', { class: 'columns' }, this.#facts, el('div', {}, this.#details, this.#products)))
   }
 
   async load() {
     const { releases: [release] } = await api.get('releases', { entityId: this.query.entity, version: this.query.version, state: 'all', details: true, limit: 1 })
-    return { release, correction: release?.corrected ? await lastCorrection(release) : undefined }
+    if (!release) return {}
+    const [{ id: latestId }, correction] = await Promise.all([identify(release.entityId), release.corrected ? lastCorrection(release) : undefined])
+    return { release, latestId, correction }
   }
 
   render() {
@@ -41,6 +46,8 @@ export class VersionView extends View {
     patch(this.#title, el('h2', {}, el('a', { href: href('entity', { entity }) }, store.name(entity))), el('span', { class: 'current' }, version),
       r && tag(r.state !== 'released' && r.state),
       el('div', { class: 'actions' }, el('a', { class: 'button', href: href('entity', { entity }) }, 'Versions and dependents')))
+    const { latestId = entity } = this.data ?? {}
+    patch(this.#renamed, latestId !== entity && renameNotice(latestId))
     patch(this.#facts, r && facts(r))
     patch(this.#details, r ? [r.corrected && correctionNotice(this.data?.correction), contents(r), notes(r), requirements(r)] : this.data && el('p', { class: 'empty' }, 'There is no such version.'))
     this.#showProducts(r)
@@ -61,8 +68,9 @@ function facts(r) {
   // If the ref is the commit, it appears once: as a link to the repository if there is one, and else to the history.
   const showsCommit = r.repository || r.commit !== r.ref
   const showsRef = !r.repository || r.commit !== r.ref
+  const isUnreleased = r.state === 'reserved' || r.state === 'abandoned'
   return [
-    fact('Released', r.releaseTimestamp && [utc(r.releaseTimestamp), ', ', when(Date.parse(r.releaseTimestamp))]),
+    fact(isUnreleased ? 'Allocated' : 'Released', r.releaseTimestamp && [utc(r.releaseTimestamp), ', ', when(Date.parse(r.releaseTimestamp))]),
     fact('Repository', r.repository && repositoryLink(r.repository)),
     fact('Commit', showsCommit && commitLink(r, 12)),
     fact('Ref', showsRef && r.ref && el('a', { class: 'ref', href: href('history', { ref: r.ref }) }, r.ref)),

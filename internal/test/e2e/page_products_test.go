@@ -249,3 +249,28 @@ func (s site) editsLabels() {
 	p.click("main", "Save")
 	p.until(`$("tes-entity") && !$(".labels")`)
 }
+
+// keepsTheFocusOnItsProduct checks that the focus stays on a product when another appears above it.
+func (s site) keepsTheFocusOnItsProduct() {
+	s.tesd("bump", "minor", "platform", "--ref", "abc123", s.contentsFlag("cli@1.0.0"))
+	for view, newcomer := range map[string]string{"entity?entity=cli": "app", "version?entity=cli&version=1.0.0": "bundle"} {
+		p := s.open(view, nil)
+		const list = ":is(.products, tes-contained-in)"
+		p.until(`$$(%q).some((a) => a.hash.includes("entity=platform") && (a.focus(), true))`, list+" a")
+
+		s.tesd("create", newcomer, "1.0.0")
+		s.tesd("bump", "minor", newcomer, "--ref", "abc123", s.contentsFlag("cli@1.0.0"))
+
+		p.wantPart(list, newcomer)
+		if got := p.eval(`document.activeElement.hash`); !strings.Contains(got, "entity=platform") {
+			s.t.Errorf("in %s, the focus has moved to %q", view, got)
+		}
+	}
+
+	// If its product leaves the list, the focus does not pass to the next one.
+	p := s.open("entity?entity=cli", nil)
+	p.until(`$$(".products a").some((a) => a.textContent === "app" && (a.focus(), true))`)
+	s.tesd("bump", "minor", "app", "--ref", "abc123", s.contentsFlag("charts@1.0.0"))
+	p.want(".products a", "bundle", "platform")
+	p.until(`document.activeElement === $("aside")`)
+}

@@ -204,6 +204,9 @@ func TestPageViews(t *testing.T) {
 		{"abandoned", site.finishesAbandonedReservations},
 		{"closed", site.tellsClosedFromFreed},
 		{"phone", site.keepsNamesReadable},
+		{"focus", site.keepsTheFocusOnItsProduct},
+		{"version-facts", site.describesVersionsTruly},
+		{"empty-past", site.explainsAnEmptyPast},
 		{"signature", site.flagsAnInvalidSignature},
 		{"rights", site.offersOnlyWhatTheTokenAllows}, // last, because it closes the cluster to anonymous writes
 	} {
@@ -616,6 +619,9 @@ func (s site) pages() {
 	s.visit(p, "entity?entity=cli")
 	p.click("main", "Older")
 	p.want("td.version", "1.0.5", "1.0.4", "1.0.3", "1.0.2", "1.0.1", "1.0.0")
+	p.click("main", "Newest")
+	p.click("main", "Older")
+	p.want(".pager", "Newest")
 	p.fill("#version", "1.0.205") // a search starts at the first page
 	p.want("td.version", "1.0.205")
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
 )
@@ -122,4 +123,36 @@ func TestPageGraphIgnoresTheFeed(t *testing.T) {
 	p.want("main h2, .vertex .name", "What moves with what", "kit", "shop")
 	p.eval(`location.hash = "#/entity?registry=libs&entity=kit"`)
 	p.want(".downstream a", "shop")
+}
+
+// describesVersionsTruly checks that a version's page calls it released only if it was, and says that its entity was renamed.
+func (s site) describesVersionsTruly() {
+	s.tesd("reserve", "minor", "cli")
+	p := s.open("version?entity=cli&version=1.1.0", nil)
+	p.want(".title .tag, dt:first-child", "reserved", "Allocated")
+	s.tesd("commit", "2")
+	p.want(".title .tag, dt:first-child", "Released")
+	s.tesd("rename", "cli", "tool")
+	p.want(".notice", "This entity was renamed to tool.")
+}
+
+// explainsAnEmptyPast checks that a date before an import does not look as if the import had failed.
+func (s site) explainsAnEmptyPast() {
+	s.tesd("record", "cli", "0.8.0", "--date", "2020-03-01")
+	const explanation = "The registry was still empty at 2020-04-01. Imported versions appear here only from the time they were imported."
+	p := s.open("history", nil)
+	p.write("#point", "2020-04-01")
+	p.press(kb.Tab)
+	p.want(":focus", "Show")
+	p.press(kb.Enter)
+	p.wantPart(".count", explanation)
+	p.click("main", "Compare with now")
+	p.wantPart("tes-compare .count", explanation)
+	s.visit(p, "compare?from=2020-02-01&to=2020-04-01")
+	p.until(`text(".count").startsWith(%q)`, explanation)
+
+	// The present cannot be compared with itself.
+	s.visit(p, "at")
+	p.wantPart(".count", "4 entities at revision 2")
+	p.wantNone(".title .actions")
 }
