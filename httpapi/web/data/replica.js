@@ -15,6 +15,12 @@ const appendingKinds = ['bump', 'batch', 'progress']
 /** The kinds of transactions that change nothing of an entity but its version. */
 const movingKinds = ['bump', 'batch', 'commit', 'record', 'revert']
 
+/** A registry comes to exist with its first entity, so one that is missing is an empty one. @param {unknown} error */
+function emptyIfMissing(error) {
+  if (!(error instanceof APIError && error.code === 'REGISTRY_NOT_FOUND')) throw error
+  return { registryId: api.registry, revision: 0, entities: [] }
+}
+
 export class Replica {
   /** @type {Map<string, import('./entities.js').Entity>} */
   entities = new Map()
@@ -75,7 +81,7 @@ export class Replica {
     for (const type of Object.keys(types)) {
       for (let after = ''; ;) {
         const few = entities.size < 50
-        const page = await api.get('registry', { type, limit: few ? 50 : 1000, after })
+        const page = await api.get('registry', { type, limit: few ? 50 : 1000, after }).catch(emptyIfMissing)
         signal.throwIfAborted()
         for (const entity of page.entities) entities.set(entity.id, entity)
         if (few && entities.size >= 50) {

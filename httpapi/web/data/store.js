@@ -102,6 +102,11 @@ class Store extends EventTarget {
     return this.#permissions.access
   }
 
+  /** Whether the open registry has yet to be created, or was deleted before the page opened it. */
+  get isMissing() {
+    return this.complete && this.revision === 0 && this.registryId !== this.defaultId
+  }
+
   /** Whether the page cannot show anything until the user signs in. */
   get needsToken() {
     return this.problem !== '' && this.#wasAnonymous
@@ -270,7 +275,7 @@ class Store extends EventTarget {
     this.registries = (await api.json('/registries')).registries
     if (registry === api.registry && this.complete) {
       const listed = this.registries.find((r) => r.registryId === this.registryId)
-      if (registry && !listed) throw new Error(`The registry ${registry} does not exist, or this token is not allowed to read it.`)
+      if (registry && !listed && this.revision > 0) throw new Error(`The registry ${registry} does not exist, or this token is not allowed to read it.`)
       this.#replica.observe(listed?.revision ?? 0, at)
       this.problem = ''
       this.#pushes.follow() // the page may have failed over to another node

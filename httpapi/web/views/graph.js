@@ -183,6 +183,7 @@ export class GraphView extends View {
 
   #whyEmpty() {
     if (this.#ofAll) return 'No package has any known users.'
+    if (store.isMissing) return `The registry ${store.registryId} does not exist.`
     return store.entities.size === 0 ? 'This registry is empty.' : 'The registry has no such entity.'
   }
 

@@ -115,7 +115,8 @@ function whyEmpty(hidden, filter = '') {
   const hint = filter.includes('=') ? 'A label needs its whole value.' : 'The search at the top covers all registries.'
   if (store.entities.size > 0) return ['Nothing ', hidden > 0 && 'but hidden entities ', 'matches in this registry. ', hint]
   return el('div', { class: 'welcome' },
-    el('p', {}, el('strong', {}, 'This registry is empty.'), ' An entity is anything that has a version: a product, a service, a library.'),
+    el('p', {}, el('strong', {}, store.isMissing ? 'This registry does not exist. Unless it was deleted, its first entity creates it.' : 'This registry is empty.'),
+      ' An entity is anything that has a version: a product, a service, a library.'),
     store.mayWrite() && [
       el('a', { class: 'button main', href: href('edit') }, 'Create the first entity'),
       el('small', {}, 'To fill it from a checkout instead, run ', el('code', {}, 'tesd scan | tesd apply -'))])

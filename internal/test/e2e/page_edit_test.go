@@ -1,10 +1,12 @@
 package e2e_test
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"reflect"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -226,4 +228,28 @@ func (s site) linksContents() {
 		p.wantPart("dl", "revision 1")
 		p.eval("history.back()")
 	}
+}
+
+// createsARegistry checks that the form creates a registry with its first entity, as the command line
+// does, and that the entity's page never says that it is missing. The proxy holds back the events.
+func (s site) createsARegistry() {
+	held, proceed := context.WithCancel(s.t.Context())
+	defer proceed()
+	p := newTab(s.t, s.browser, newPathProxy(s.t, s.cluster.Nodes[0].URL, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if strings.HasSuffix(r.URL.Path, "/events") || strings.HasSuffix(r.URL.Path, "/history") {
+			<-held.Done()
+		}
+		node.ServeHTTP(w, r)
+	})+"#/registry?registry=unborn")
+	p.wantPart("main", "This registry does not exist. Unless it was deleted, its first entity creates it.")
+	p.click("main", "Create the first entity")
+	p.write("#field-id", "shop")
+	p.wantNone("#trouble p")
+
+	p.fill("#field-currentVersion", "1.0.0")
+
+	p.want("tes-entity td.version", "1.0.0")
+	p.wantNone(".head .tag")
+	proceed()
+	p.want(".head :is(.current, .tag)", "1.0.0", "semver")
 }

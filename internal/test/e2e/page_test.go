@@ -163,6 +163,7 @@ func TestPageViews(t *testing.T) {
 		{"overtaken-dialog", site.endsOnlyWhatItShowed},
 		{"replaced-token", site.revokesOnlyWhatItShowed},
 		{"lost-creation", site.createsOnce},
+		{"new-registry", site.createsARegistry},
 		{"contents", site.linksContents},
 		{"products", site.answersAboutProducts},
 		{"corrections", site.followsCorrections},

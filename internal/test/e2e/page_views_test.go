@@ -138,7 +138,7 @@ func (s site) claimsNothingWhileLoading() {
 	s.visit(p, "graph?entity=a-root")
 	p.want(".vertex .name", "a-root", "z-child")
 	p.eval(`location.hash = "#/graph?registry=missing"`)
-	p.until(`text("main .empty").includes("missing") && text("#trouble").includes(text("main .empty"))`)
+	p.wantPart("main .empty", "The registry missing does not exist.")
 	const back = `new Promise((done) => { addEventListener("hashchange", () => done(text("main .empty")), {once: true}); history.back() })`
 	if got := p.eval(back); got != "Loading…" {
 		s.t.Errorf("after Back, the graph says %q", got)
