@@ -235,7 +235,9 @@ class API {
       const result = { response, content }
       const wanted = response.status === 401 || (response.status === 403 && !token)
       if (!wanted || (this.declined && !options.method)) return result
-      const problem = token ? `${sentence(result.content.error.message)} A new token reloads the page.` : ''
+      // Without a token, a 401 says no more than the prompt. A 403 says why, as for a host name.
+      const reason = token || response.status === 403 ? sentence(content.error.message) : ''
+      const problem = token ? `${reason} A new token reloads the page.` : reason
       if (!(await this.newToken(token, problem))) return result
       if (token) return reload() // the page holds what the rejected token could read
     }

@@ -149,3 +149,18 @@ func restartWithTLS(t *testing.T, c *e2e.Cluster, node *e2e.Node) {
 	c.Start(node)
 	c.Ready()
 }
+
+// TestPageSaysWhyItsHostIsRefused checks that an open cluster does not just ask for a token, which
+// nobody has yet, if its page is opened under a name that it does not know.
+func TestPageSaysWhyItsHostIsRefused(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t, chromedp.Flag("host-resolver-rules", "MAP tesd.example 127.0.0.1"), chromedp.Flag("no-proxy-server", true))
+	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)
+
+	p := newTab(t, browser, strings.Replace(c.Nodes[0].URL, "127.0.0.1", "tesd.example", 1))
+
+	p.wantPart("#token-problem", "allowed-origins")
+	p.checkAccessibility()
+	p.click("#token", "Cancel")
+	p.wantPart("#trouble", "allowed-origins")
+}
