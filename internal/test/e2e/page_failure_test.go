@@ -3,8 +3,10 @@
 package e2e_test
 
 import (
+	"slices"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/tesd/tesd/internal/test/e2e"
 )
@@ -60,5 +62,35 @@ func TestPageSavesWhileItsNodeDies(t *testing.T) {
 				t.Errorf("the entity is %+v (error: %v), want it at revision 2, which is the only edit", saved, err)
 			}
 		})
+	}
+}
+
+// TestPageSavesWithoutAQuorum checks that a save is not reported as saved while the cluster has no
+// quorum, and that it is applied exactly once after the quorum is back.
+func TestPageSavesWithoutAQuorum(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := newCluster(t)
+	leader := c.Leader()
+	followers := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *e2e.Node) bool { return n == leader })
+	p := newTab(t, browser, leader.URL+"/#/edit?entity="+hot)
+	p.write("#field-description", "Saved once")
+
+	c.Kill(followers...)
+	p.click("main", "Save")
+	c.Wait("the save to fail", time.Minute, func() bool { return p.eval(`text(".problem")`) != "" })
+	p.wantPart(".problem", "The change may have been applied. Sending it again is safe.")
+	p.wantPart("#trouble", "No quorum")
+
+	for _, n := range followers {
+		c.Start(n)
+	}
+	c.Ready()
+	p.click("main", "Save")
+
+	p.wantPart("tes-entity .head", "Saved once")
+	saved, err := c.Client().Entity(t.Context(), hot)
+	if err != nil || saved.Revision != 2 {
+		t.Errorf("the entity is %+v (error: %v), want it at revision 2, which is the only edit", saved, err)
 	}
 }
