@@ -7,11 +7,14 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 )
 
-// StateText returns the state of a reservation. For a release that the API calls abandoned, it returns the more exact
-// status, such as "failed".
+// StateText returns the state of a reservation. For one that the API calls abandoned, it returns the
+// more exact status, such as "failed" or "freed".
 func StateText(v *client.Reservation) string {
-	if v.Release != nil && v.State == client.StateAbandoned {
+	switch {
+	case v.Release != nil && v.State == client.StateAbandoned:
 		return string(v.Status())
+	case v.Freed:
+		return string(client.StatusFreed)
 	}
 	return v.State
 }
