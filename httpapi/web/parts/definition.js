@@ -1,7 +1,7 @@
 // What the page calls the parts of an entity's definition, and their values.
 
 import { differences, fieldsOf, partsOf } from '../data/definition.js'
-import { el } from './dom.js'
+import { el, entities } from './dom.js'
 
 /** The label of each field. @type {Record<string, string>} */
 export const labels = {
@@ -37,6 +37,8 @@ export function partValue(path, value) {
  * @param {import('./receipts.js').Transaction} t
  */
 export function editsOf({ kind, changes, request, previousRequest }) {
+  const edited = changes.filter((c) => c.oldVersion && c.newVersion).length
+  if (kind === 'apply' && edited > 0) return [[`The definition of ${entities(edited)} was changed. The history has only a hash of the applied file.`]]
   if (kind !== 'put' || !changes[0]?.oldVersion) return []
   const previous = JSON.parse(previousRequest ?? '{"files": []}')
   const before = fieldsOf({ ...previous, id: '' })
@@ -46,5 +48,5 @@ export function editsOf({ kind, changes, request, previousRequest }) {
   const current = partsOf(after)
   const lines = differences(before, after).map((path) => [
     `${partName(path)}: `, previousRequest && old.has(path) && [partValue(path, old.get(path)), ' → '], partValue(path, current.get(path))])
-  return previousRequest ? lines : [['The history lacks its earlier definition. After this edit, it had:'], ...lines]
+  return previousRequest ? lines : [['Its earlier definition has expired, or came from an apply or a rename, which store only a hash. After this edit, it had:'], ...lines]
 }

@@ -59,9 +59,12 @@ func (s site) mergesLists() {
 	// The history says what each edit has changed. The first follows an apply, of which it has only a hash.
 	s.visit(p, "history")
 	p.want("#revision-4 .edit", "Label tier: 3 → 1", "Label mine: empty", "Dependency on charts: any bump")
-	p.wantPart("#revision-2", "The history lacks its earlier definition.")
+	p.wantPart("#revision-2", "came from an apply or a rename, which store only a hash.")
 	s.visit(p, "transaction?revision=3")
 	p.wantPart("dl", "Label old: x → removed Label owner: team-a → team-b")
+	s.apply(client.Entity{ID: "cli", Description: "Applied"})
+	s.visit(p, "history")
+	p.wantPart("#revision-5 .edit", "The definition of 1 entity was changed.")
 }
 
 // followsARenameWhileEditing checks that a draft moves to the new id of its entity, whether the user
