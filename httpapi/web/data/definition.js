@@ -10,7 +10,7 @@
 /** @type {Fields} */
 export const blank = {
   id: '', displayName: '', description: '', type: 'component', scheme: '', displayInUi: true,
-  parentVersionId: '', updateStrategy: 'linked-to-parent', dependsOn: [], group: '', labels: {},
+  parentVersionId: '', updateStrategy: 'linked-to-parent', dependsOn: [], group: '', labels: {}, files: [],
 }
 
 /** @param {unknown} a @param {unknown} b */

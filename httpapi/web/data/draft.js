@@ -43,8 +43,10 @@ export class Draft {
    * @type {string[]}
    */
   theirChanges = []
-  /** Whether the entity was deleted and created again since the draft began. */
-  wasRecreated = false
+  /** The version of the entity when it was last read. */
+  version = ''
+  /** Whether the form must name that version, because the entity may not be the one that it showed. */
+  mayBeAnother = false
   /** What the saves since the last read have sent, if they may have been applied. @type {Fields[]} */
   attempts = []
   /** Whether some of theirChanges may be the work of such an attempt. */
@@ -113,34 +115,40 @@ export class Draft {
   async save() {
     const shown = this.fields
     try {
-      if (this.isNew) await this.#create()
-      else await this.#replace()
+      if (this.isNew) await this.#create(shown)
+      else await this.#replace(shown)
     } catch (error) {
-      if (this.#writer.doubt && !(error instanceof Conflict)) this.#noteAttempt(shown)
-      throw error
+      const isConflict = error instanceof Conflict
+      if (!isConflict && this.#writer.doubt) this.#noteAttempt(shown)
+      if (!isConflict || !this.#isStored(shown)) throw error
     }
     this.discard()
   }
 
-  async #create() {
+  /** @param {Fields} shown */
+  async #create(shown) {
+    const attempt = this.attempts.findLast(({ id }) => id === shown.id)
     try {
-      await this.#writer.send('PUT', this.#path(this.fields.id), requestOf(this.fields), { 'If-None-Match': '*' })
+      await this.#writer.send('PUT', this.#path(shown.id), requestOf(shown), { 'If-None-Match': '*' })
+      if (!attempt) return // else this may be the result of that attempt, and outdated
     } catch (error) {
-      if (this.wasDeleted && error instanceof APIError && error.code === 'ENTITY_EXISTS') await this.catchUp()
-      throw error
+      const isTaken = error instanceof APIError && error.code === 'ENTITY_EXISTS'
+      if (!isTaken || (!attempt && shown.id !== this.#id)) throw error
     }
+    await this.catchUp(attempt && asStored(attempt))
   }
 
-  async #replace() {
-    const shown = this.fields
+  /** @param {Fields} shown */
+  async #replace(shown) {
     const mayBeRepeat = this.attempts.length > 0
-    try {
-      await this.#sendIfUnchanged('PUT', requestOf(shown))
-      if (mayBeRepeat) await this.catchUp() // a repeat gets the first result, which may be outdated
-    } catch (error) {
-      const isSaved = error instanceof Conflict && !this.isNew && differences(asStored(shown), this.base).length === 0
-      if (!isSaved) throw error
-    }
+    await this.#sendIfUnchanged(this, 'PUT', requestOf(shown))
+    if (mayBeRepeat) await this.catchUp() // a repeat gets the first result, which may be outdated
+  }
+
+  /** Reports whether the entity was as a form shows it when it was last read. @param {Fields} shown */
+  #isStored(shown) {
+    const { currentVersion = this.version } = shown
+    return !this.isNew && currentVersion === this.version && differences(asStored(shown), this.base).length === 0
   }
 
   /** @param {Fields} sent */
@@ -149,9 +157,20 @@ export class Draft {
     this.change({}) // stores it
   }
 
-  async delete() {
+  /** @param {string} version that the entity must still have, because a definition does not show that it was created again */
+  async delete(version) {
+    const basis = {
+      revision: this.revision,
+      catchUp: async () => {
+        await this.catchUp()
+        basis.revision = this.revision
+        if (this.version === version) return
+        this.mayBeAnother = true
+        throw new Conflict()
+      },
+    }
     try {
-      await this.#sendIfUnchanged('DELETE')
+      await this.#sendIfUnchanged(basis, 'DELETE')
     } catch (error) {
       if (!(error instanceof Conflict && this.wasDeleted)) throw error
     }
@@ -192,7 +211,7 @@ export class Draft {
   /** Reads base under the entity's latest id, and returns all its ids. @param {string} id @returns {Promise<string[]>} */
   async #read(id) {
     const { entity, revision, formerIds = [] } = await this.#fetch(id)
-    Object.assign(this, { base: fieldsOf(entity), revision, clusterId: api.clusterId })
+    Object.assign(this, { base: fieldsOf(entity), version: entity.currentVersion, revision, clusterId: api.clusterId })
     this.#id = entity.id
     return [entity.id, ...formerIds]
   }
@@ -211,33 +230,35 @@ export class Draft {
     return latestIds
   }
 
-  /** Sends a write on condition that the entity still equals base. @param {string} method @param {object} [body] */
-  async #sendIfUnchanged(method, body) {
-    if (this.clusterId !== api.clusterId) await this.catchUp() // the draft has outlasted a restore
-    await this.#writer.sendIfUnchanged(this, method, this.#path(this.fields.id), body)
+  /** @param {import('./writer.js').Basis} basis @param {string} method @param {object} [body] */
+  async #sendIfUnchanged(basis, method, body) {
+    if (this.clusterId !== api.clusterId) await basis.catchUp() // the draft has outlasted a restore
+    await this.#writer.sendIfUnchanged(basis, method, this.#path(this.base.id), body)
   }
 
   /**
    * Reads the entity again, and throws a Conflict if it differs from base. The draft then continues
    * from the stored state, and keeps its own changes.
+   * @param {Fields} [old] replaces base for a draft that may have created its entity
    */
-  async catchUp() {
+  async catchUp(old = this.base) {
     const latestIds = await this.readLatestIds() // first, because nothing may fail between the read and the merge
-    const { base: old, fields: mine, attempts, isNew: wasMissing } = this
+    const { fields: mine, attempts, isNew: wasMissing } = this
     const oldKey = this.#storageKey()
     await this.#read(old.id).catch((error) => {
       if (error.code !== 'ENTITY_NOT_FOUND') throw error
-      this.revision = 0
+      Object.assign(this, { base: old, revision: 0 })
+      this.#id = old.id
     })
     sessionStorage.removeItem(oldKey) // a rename changes the key
     const changed = differences(old, this.base)
     const isBack = wasMissing && !this.isNew
     this.theirChanges = [...new Set([...this.theirChanges, ...changed])]
-    this.wasRecreated ||= isBack
-    this.mayHaveSaved ||= attempts.some((sent) => differences(old, sent).some((path) => changed.includes(path)))
+    this.mayBeAnother ||= isBack
+    this.mayHaveSaved ||= attempts.some((sent) => wasMissing || differences(old, sent).some((path) => changed.includes(path)))
     // Taking back what an attempt has sent is an edit too, although it leads back to the old base.
     const fields = [old, ...attempts].reduce((theirs, from) => rebase(from, mine, theirs, latestIds), this.base)
-    if (!this.isNew) fields.currentVersion = undefined
+    if (!this.isNew) Object.assign(fields, { id: this.base.id, currentVersion: undefined }) // neither can be edited
     this.attempts = []
     this.changes = {}
     this.change(fields)

@@ -102,6 +102,8 @@ export default class Edit extends View {
 
   /** @param {Draft} draft */
   #confirmDeletion(draft) {
+    if (this.#saving) return // a conflict of that save would change the draft behind the dialog
+    const version = store.entities.get(draft.id)?.currentVersion ?? draft.version
     ask(this, {
       verb: 'Delete',
       subject: el('bdi', {}, draft.base.id),
@@ -109,7 +111,7 @@ export default class Edit extends View {
       removes: true,
       writer: draft,
       act: async () => {
-        await draft.delete()
+        await draft.delete(version)
         if (this.isCurrent) leaveFor()
       },
       onConflict: () => {
@@ -144,7 +146,7 @@ export default class Edit extends View {
 
   /** Says what others have done to the entity since the draft began, and what saving would do to that. @param {Draft} draft */
   #conflictNotice(draft) {
-    if (!draft.wasDeleted && !draft.wasRecreated && draft.theirChanges.length === 0) return undefined
+    if (!draft.wasDeleted && !draft.mayBeAnother && draft.theirChanges.length === 0) return undefined
     const change = draft.wasDeleted ? 'deleted' : 'changed'
     const headline = draft.doubt ? 'This entity has changed in the meantime.' : `Someone else ${change} this entity in the meantime.`
     return [
@@ -181,10 +183,10 @@ function leaveFor(entity) {
 }
 
 /** Lists what somebody else has done to each part, and what saving would do to that. @param {Draft} draft */
-function theirChanges({ base, fields, theirChanges: paths, hasChanges, wasRecreated }) {
+function theirChanges({ base, fields, theirChanges: paths, hasChanges, version, mayBeAnother }) {
   const theirs = partsOf(base)
   const edited = new Set(differences(base, fields))
-  return el('ul', {}, wasRecreated && el('li', {}, 'It was deleted and created again. This form now edits the new entity.'), paths.map((path) => {
+  return el('ul', {}, mayBeAnother && el('li', {}, `It now exists at version ${version}, and this form edits it.`), paths.map((path) => {
     if (path === 'id') return el('li', {}, 'It was renamed to ', el('a', { class: 'link', href: href('entity', { entity: base.id }) }, base.id), '. This form now edits that.')
     const name = el('strong', {}, partName(path))
     if (!edited.has(path)) return el('li', {}, name, ' has changed.', hasChanges && ' Saving keeps that change.')

@@ -164,6 +164,13 @@ func (s site) deletesOnlyWhatItShowed() {
 	p.click("dialog[open]", "Delete")
 	p.wantPart(".problem", "Nothing was deleted. Review the changes before you delete it. Name has changed.")
 	s.wantVersion("charts", "1.0.0")
+
+	// Only its version tells a new entity from one with the same definition.
+	p.click("main", "Delete…")
+	s.tesd("delete", "charts")
+	s.apply(client.Entity{ID: "charts", DisplayName: "Still needed", ParentVersionID: "@harbor/ui", CurrentVersion: "2.0.0"})
+	p.click("dialog[open]", "Delete")
+	p.wantPart(".problem", "Nothing was deleted. Review the changes before you delete it. It now exists at version 2.0.0")
 	p.click("main", "Delete…")
 	p.click("dialog[open]", "Delete")
 	p.want("tes-registry tbody a", "@harbor/ui", "Command Line", "Platform")

@@ -176,8 +176,11 @@ func (s site) takesBackALostSave() {
 // whether a save or a reload finds that out.
 func (s site) followsARecreation() {
 	for id, findOut := range map[string]func(tab){
-		"cli":    func(p tab) { p.fill("#field-currentVersion", "3.0.0") },
-		"charts": func(p tab) { p.do(chromedp.Reload()) },
+		"cli": func(p tab) { p.fill("#field-currentVersion", "3.0.0") },
+		"charts": func(p tab) {
+			p.write("#field-id", "platform") // the draft must not overwrite that entity
+			p.do(chromedp.Reload())
+		},
 	} {
 		p := s.open("edit?entity="+id, nil)
 		p.write("#field-description", "Mine")
@@ -188,9 +191,36 @@ func (s site) followsARecreation() {
 
 		findOut(p)
 
-		p.wantPart(".problem", "It was deleted and created again. This form now edits the new entity.")
+		p.wantPart(".problem", "It now exists at version 2.0.0, and this form edits it.")
 		p.wantNone(".field > .bad")
 		p.click("main", "Save")
 		p.want("tes-entity .head :is(.current, bdi)", "2.0.0", "Mine")
+	}
+}
+
+// continuesALostCreation checks that a form goes on to edit the entity that it has created without
+// learning so, whether the user or somebody else has changed something since.
+func (s site) continuesALostCreation() {
+	for id, change := range map[string]func(tab){
+		"ours":   func(p tab) { p.write("#field-displayName", "Mine") },
+		"theirs": func(tab) { s.apply(client.Entity{ID: "theirs", DisplayName: "Theirs"}) },
+	} {
+		p, losing := s.openLosingResponses("edit")
+		losing.Store(true)
+		p.write("#field-id", id)
+		p.fill("#field-currentVersion", "1.0.0")
+		p.wantPart(".problem", "The change may have been applied.")
+		losing.Store(false)
+		change(p)
+
+		p.click("main", "Create")
+
+		p.wantPart(".problem", "It now exists at version 1.0.0, and this form edits it.")
+		p.write("#field-description", "Edited")
+		p.click("main", "Save")
+		p.want("tes-entity .head bdi", "Edited")
+	}
+	if got := s.entity("ours").DisplayName; got != "Mine" {
+		s.t.Errorf("the name is %q, want that of the second attempt", got)
 	}
 }

@@ -194,6 +194,7 @@ func TestPageViews(t *testing.T) {
 		{"own-save", site.findsItsOwnSave},
 		{"taken-back", site.takesBackALostSave},
 		{"recreated", site.followsARecreation},
+		{"continued-creation", site.continuesALostCreation},
 		{"all-versions", site.searchesAllVersions},
 		{"all-reservations", site.listsTheNewestReservations},
 		{"older-reverts", site.marksRevertsOnOlderPages},
