@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -191,16 +192,80 @@ func modelIdentity(c fsm.Command) string {
 	return fmt.Sprintf("%T %s %s %v %s", c.Op, c.Registry, ifMatch, put.CreateOnly, modelJSON(requestObject(c.Op)))
 }
 
+// edits returns what a put or an apply has changed in the entities that existed before.
+func (m *model) edits(before, after *modelRegistry, o outcome) (edits []any) {
+	if m.level < 11 || before == nil || o.Kind != "put" && o.Kind != "apply" {
+		return nil
+	}
+	for _, c := range o.Changes {
+		e, exists := after.entities[c.EntityID]
+		old, existed := before.entities[c.EntityID]
+		if !existed && formerOf(e) != "" {
+			old, existed = before.entities[before.latest(formerOf(e))]
+		}
+		if !exists || !existed {
+			continue
+		}
+		edits = append([]any{}, edits...) // not nil, even if no field differs
+		byField := make(map[string]jsonObject)
+		for side, entity := range map[string]fsm.Entity{"old": old, "new": e} {
+			for field, value := range flatObject(entity) {
+				if byField[field] == nil {
+					byField[field] = jsonObject{"entityId": e.ID, "field": field}
+				}
+				byField[field][side] = value
+			}
+		}
+		for _, field := range slices.Sorted(maps.Keys(byField)) {
+			if edit := byField[field]; edit["old"] != edit["new"] {
+				edits = append(edits, edit)
+			}
+		}
+	}
+	return edits
+}
+
+// flatObject returns the JSON of an entity with its lists spread out, and with texts as values.
+func flatObject(e fsm.Entity) map[string]string {
+	flat := make(map[string]string)
+	for name, value := range entityObject(e) {
+		switch name {
+		case "id", "currentVersion":
+		case "labels":
+			for key, label := range e.Labels {
+				flat["labels."+key] = label
+			}
+		case "dependsOn":
+			for _, d := range e.DependsOn {
+				flat["dependsOn."+d.ID] = d.From
+			}
+		case "files":
+			for i, file := range value.([]any) {
+				flat["files."+e.Files[i].Path] += modelJSON(file)
+			}
+		default:
+			if value != "" {
+				flat[name] = fmt.Sprint(value)
+			}
+		}
+	}
+	return flat
+}
+
 // seal makes a transaction with its payload and hash.
 func (m *model) seal(c fsm.Command, r *modelRegistry, o outcome) modelTransaction {
 	previous := strings.Repeat("0", 64)
 	if len(r.log) > 0 {
 		previous = r.log[len(r.log)-1].hash
 	}
+	request := requestObject(c.Op)
+	if edits := m.edits(m.registries[c.Registry], r, o); edits != nil {
+		request["edits"] = edits
+	}
 	payload := jsonObject{
 		"clusterId": m.cluster.ClusterID, "registryId": c.Registry, "revision": o.Revision, "kind": o.Kind,
 		"transactionId": modelTransactionID(m.cluster.ClusterID, c.Registry, o.Revision), "timestamp": o.Timestamp,
-		"actor": o.Actor, "request": requestObject(c.Op), "changes": changeObjects(o.Changes), "previousHash": previous,
+		"actor": o.Actor, "request": request, "changes": changeObjects(o.Changes), "previousHash": previous,
 	}
 	if strings.Contains("reserve commit abandon join progress", o.Kind) {
 		payload["reserved"] = changeObjects(o.Reserved)

@@ -81,6 +81,7 @@ func (r Registry) PreviousPut(put *Transaction) ([]byte, error) {
 	if previous == nil {
 		return nil, nil
 	}
+	delete(previous, "edits")
 	return json.Marshal(previous)
 }
 

@@ -1,6 +1,7 @@
 package httpapi_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -76,5 +77,23 @@ func TestPreviousRequestHasKeptFields(t *testing.T) {
 		if !strings.Contains(got, want) {
 			t.Errorf("the third put has replaced %s, which lacks %s", got, want)
 		}
+	}
+}
+
+// TestEditsOfALargeApply checks that the history does not store a whole registry as edits, and says so.
+func TestEditsOfALargeApply(t *testing.T) {
+	h := startEmpty(t, newFakeNode(keepAll))
+	for _, description := range []string{"", strings.Repeat("x", 4000)} {
+		var entities []string
+		for i := range 100 {
+			entities = append(entities, fmt.Sprintf(`{"id":"e%02d","currentVersion":"1.0.0","description":%q}`, i, description))
+		}
+		h.do("PUT", "/version/registry", `{"entities":[`+strings.Join(entities, ",")+`]}`)
+	}
+
+	payload := decodeAs[client.Receipt](h.get("/version/receipts/2")).Payload
+
+	if edits := strings.Count(payload, `"field":"description"`); edits != 65 || !strings.Contains(payload, `"moreEdits":true`) {
+		t.Errorf("the receipt has %d edits, want the first 65 and moreEdits", edits)
 	}
 }

@@ -16,27 +16,50 @@ export const steps = { patch: 'any bump', minor: 'minor or major', major: 'major
 
 /** @param {string} path of a part */
 export function partName(path) {
-  const [, list, key] = /^(labels|dependsOn)\.(.*)/.exec(path) ?? []
+  const [, list, key] = /^(labels|dependsOn|files)\.(.*)/s.exec(path) ?? []
   if (!list) return labels[path] ?? path
-  return `${list === 'labels' ? 'Label' : 'Dependency on'} ${key}`
+  return `${{ labels: 'Label', dependsOn: 'Dependency on', files: 'File' }[list]} ${key}`
 }
 
 /** @param {string} path of a part @param {any} value */
 export function partValue(path, value) {
   if (value === undefined) return 'removed'
   if (path === 'updateStrategy') return value === 'linked-to-parent' ? 'on' : 'off'
-  if (path === 'displayInUi') return value ? 'on' : 'off'
+  if (path === 'displayInUi') return String(value) === 'true' ? 'on' : 'off'
   if (path === 'files') return value.map((/** @type {{path: string}} */ file) => file.path).join(', ') || 'empty'
   if (path === 'scheme') return value || 'semver'
   return value === '' ? 'empty' : el('q', {}, el('bdi', {}, path.startsWith('dependsOn.') ? steps[value] : value))
 }
 
+/** @typedef {{entityId: string, field: string, old?: string, new?: string}} Edit a value is missing if the part was not set */
+
 /**
- * Returns a line for each part that an edit has changed. If the history lacks the earlier
- * definition, the lines are those of all that the edit has set.
+ * Returns a line for each part that a put or an apply has changed.
+ * @param {import('./receipts.js').Transaction} t @param {string[]} [ids] of the only entity to list
+ */
+export function editsOf(t, ids) {
+  /** @type {Edit[] | undefined} */
+  const edits = t.request.edits
+  if (!edits) return unrecordedEdits(t)
+  const renamed = new Set(t.renames?.map((rename) => rename.entityId)) // that has a line of its own
+  const shown = edits.filter(({ entityId, field }) => (!ids || ids.includes(entityId)) && !(field === 'formerly' && renamed.has(entityId)))
+  const lines = shown.map((edit) => [t.kind === 'apply' && !ids && [el('bdi', {}, edit.entityId), ' · '], editLine(edit)])
+  return t.request.moreEdits ? [['This apply has changed more entities than the history lists.'], ...lines] : lines
+}
+
+/** @param {Edit} edit */
+function editLine({ field, ...values }) {
+  const unset = field.includes('.') ? undefined : '' // an element of a list is removed, and a field is empty
+  const { old = unset, new: current = unset } = values
+  return [`${partName(field)}: `, old !== undefined && [partValue(field, old), ' → '], partValue(field, current)]
+}
+
+/**
+ * Reads a transaction from before feature level 11, which has no edits. If the history lacks the
+ * earlier definition, the lines are those of all that the edit has set.
  * @param {import('./receipts.js').Transaction} t
  */
-export function editsOf({ kind, changes, request, previousRequest }) {
+function unrecordedEdits({ kind, changes, request, previousRequest }) {
   const edited = changes.filter((c) => c.oldVersion && c.newVersion).length
   if (kind === 'apply' && edited > 0) return [[`The definition of ${entities(edited)} was changed. The history has only a hash of the applied file.`]]
   if (kind !== 'put' || !changes[0]?.oldVersion) return []

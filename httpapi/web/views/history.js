@@ -125,7 +125,7 @@ function row(t, described, steps, ids) {
   const oneCommit = shown.every((c) => c.details?.commit === shown[0].details?.commit) // a record can have many
   const first = (t.kind !== 'record' || oneCommit) && shown[0]?.details
   const reasons = shown.some((c) => c.details?.notes) ? [] : valuesOf(t, 'reason').slice(0, maxLines)
-  const edits = editsOf(t)
+  const edits = editsOf(t, ids)
   return el('li', { id: `revision-${t.revision}` },
     el('div', { class: 'who' }, utc(t.timestamp), el('small', {}, t.actor)),
     el('div', { class: 'what' },

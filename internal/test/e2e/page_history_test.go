@@ -105,3 +105,24 @@ func (s site) flagsAnInvalidSignature() {
 	p.click("#revision-2", "revision 2")
 	p.want("dl :is(.bad, .verified)", "The signature is invalid")
 }
+
+// showsWhatEachEditChanged checks that the history has the old and the new value of each edit, whether
+// an apply has made it, or a put after an apply or a rename.
+func (s site) showsWhatEachEditChanged() {
+	s.apply(client.Entity{ID: "api", Labels: map[string]string{"owner": "core", "tier": "1"}})
+	s.apply(client.Entity{ID: "api", Description: "Bookings", Labels: map[string]string{"owner": "web", "tier": "1"}},
+		client.Entity{ID: "cli", DisplayName: "Tool"})
+	s.tesd("rename", "api", "bookings")
+	renamed := s.entity("bookings")
+	delete(renamed.Labels, "tier")
+	s.must(s.api.Put(s.t.Context(), renamed))
+
+	p := s.open("history", nil)
+	p.want("#revision-3 .edit", "api · Description: empty → Bookings", "api · Label owner: core → web", "cli · Name: Command Line → Tool")
+	p.want("#revision-5 .edit", "Label tier: 1 → removed")
+	p.checkOnPhoneAndDesktop()
+	s.visit(p, "history?entity=cli")
+	p.want(".edit", "Name: Command Line → Tool")
+	s.visit(p, "transaction?revision=3")
+	p.wantPart("dl", "api · Label owner: core → web")
+}

@@ -56,15 +56,10 @@ func (s site) mergesLists() {
 		s.t.Errorf("the dependencies are %v, want %v", got.DependsOn, want)
 	}
 
-	// The history says what each edit has changed. The first follows an apply, of which it has only a hash.
 	s.visit(p, "history")
-	p.want("#revision-4 .edit", "Label tier: 3 → 1", "Label mine: empty", "Dependency on charts: any bump")
-	p.wantPart("#revision-2", "came from an apply or a rename, which store only a hash.")
+	p.want("#revision-4 .edit", "Dependency on charts: any bump", "Label mine: empty", "Label tier: 3 → 1")
 	s.visit(p, "transaction?revision=3")
 	p.wantPart("dl", "Label old: x → removed Label owner: team-a → team-b")
-	s.apply(client.Entity{ID: "cli", Description: "Applied"})
-	s.visit(p, "history")
-	p.wantPart("#revision-5 .edit", "The definition of 1 entity was changed.")
 }
 
 // followsARenameWhileEditing checks that a draft moves to the new id of its entity, whether the user

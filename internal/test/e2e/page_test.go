@@ -147,6 +147,7 @@ func TestPageViews(t *testing.T) {
 		{"navigation", site.keepsScrollAndFocus},
 		{"reservations", site.showsEachReleaseOnce},
 		{"rerun", site.followsARerun},
+		{"edits", site.showsWhatEachEditChanged},
 		{"details", site.findsDetailsOnce},
 		{"schemes", site.followsSchemes},
 		{"past", site.answersQuestionsAboutThePast},

@@ -52,6 +52,8 @@ type explanation struct {
 	Described []string               `json:"described,omitzero"` // the versions that received details or contents, as ENTITY@VERSION
 	Contents  []client.EntityVersion `json:"contents,omitzero"`  // that the transaction has stored or corrected
 	Labels    map[string]string      `json:"labels,omitzero"`    // that a put has given to its entity
+	Edits     []edit                 `json:"edits,omitzero"`     // that a put or an apply has made
+	MoreEdits bool                   `json:"moreEdits,omitzero"` // the history does not list all of them
 
 	// Uncommitted is the release that the transaction is a part of, as it is now, unless it was committed.
 	Uncommitted *client.Reservation `json:"uncommitted,omitzero"`
@@ -61,6 +63,14 @@ type explanation struct {
 	Release          string `json:"release,omitzero"`          // as ENTITY@VERSION
 	ReleaseTimestamp string `json:"releaseTimestamp,omitzero"` // a recorded version is older than its transaction
 	Corrected        string `json:"corrected,omitzero"`        // when, by whom and why its contents were last corrected
+}
+
+// An edit is the change of one field of an entity. A value is nil if the field was not set.
+type edit struct {
+	EntityID string  `json:"entityId"`
+	Field    string  `json:"field"`
+	Old      *string `json:"old,omitzero"`
+	New      *string `json:"new,omitzero"`
 }
 
 func explainPoint(ctx context.Context, r *cli.Remote, c *client.Client, point string) (*explanation, error) {
@@ -171,12 +181,16 @@ func explainTransaction(ctx context.Context, r *cli.Remote, c *client.Client, po
 		e.Contents = request.Contents
 		return e, err
 	}
-	if e.Kind == client.KindPut {
-		request, err := requestOf[client.Entity](ctx, r, c, e.Revision)
+	if e.Kind == client.KindPut || e.Kind == client.KindApply {
+		request, err := requestOf[struct {
+			Labels    map[string]string
+			Edits     []edit
+			MoreEdits bool
+		}](ctx, r, c, e.Revision)
 		if err != nil {
-			r.WarnOnce("the receipt of revision %d cannot be read (%v), so any labels that it set are missing here.", e.Revision, err)
+			r.WarnOnce("the receipt of revision %d cannot be read (%v), so its edits and any labels that it set are missing here.", e.Revision, err)
 		}
-		e.Labels = request.Labels
+		e.Labels, e.Edits, e.MoreEdits = request.Labels, request.Edits, request.MoreEdits
 	}
 	e.Uncommitted, err = uncommittedRelease(ctx, r, c, e.Event)
 	if err != nil {
@@ -228,6 +242,9 @@ func writeExplanation(p *cli.Page, e *explanation) {
 		"ref", ref, "reason", e.Reason, "transaction", e.TransactionID,
 		"commit", e.Commit, "tag", e.Tag, "repository", e.Repository, "published by", e.URL, "details of", strings.Join(e.Described, " "),
 		"corrected", e.Corrected, "labels", render.LabelsText(e.Labels))
+	if e.Release == "" {
+		writeEdits(p, e)
+	}
 	if e.Notes != "" {
 		p.Gap()
 		render.Notes(p, e.Notes, "")
@@ -261,6 +278,27 @@ func writeExplanation(p *cli.Page, e *explanation) {
 		render.Tree(p, nil, versions)
 	}
 	render.NotCurrent(p, e.Allocated, e.Changes)
+}
+
+// writeEdits writes a line for each edit. Its first word tells it from the row of a version.
+func writeEdits(p *cli.Page, e *explanation) {
+	quote := func(value *string) string {
+		if value == nil {
+			return "-"
+		}
+		return strconv.Quote(*value)
+	}
+	var facts []string
+	for _, edit := range e.Edits {
+		facts = append(facts, "edited", fmt.Sprintf("%s %s: %s → %s", edit.EntityID, edit.Field, quote(edit.Old), quote(edit.New)))
+	}
+	if e.MoreEdits {
+		facts = append(facts, "edited", "more entities than the history lists")
+	}
+	if facts != nil {
+		p.Gap()
+		p.Facts(facts...)
+	}
 }
 
 // writeRequirements writes what a version contains and requires. Scripts rely on finding both in one table.
