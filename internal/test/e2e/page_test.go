@@ -556,7 +556,7 @@ func (s site) answersQuestionsAboutThePast() {
 	s.tesd("release", "minor", "platform", "--reason", "dark mode", "--ref", "abc123", "--", "true")
 	s.tesd("bump", "major", "cli", "--reason", "new flags")
 	s.tesd("bump", "patch", "@harbor/ui", "--reason", "contrast", "--ref", "def456")
-	p := s.open("registry?entity=@harbor/ui", nil)
+	p := s.open("entity?entity=@harbor/ui", nil)
 	back := func() {
 		p.eval("history.back()")
 		p.until(`$("tes-entity")`)
