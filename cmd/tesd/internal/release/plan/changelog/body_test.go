@@ -18,8 +18,8 @@ func render(t *testing.T, text string) string {
 	t.Helper()
 	var b strings.Builder
 	source := []byte(text + "\n")
-	document := parser.New(parser.WithExtensions(extension.TableParser)).Parse(source)
-	renderer := html.New(html.WithUnsafe(), html.WithExtensions(extension.TableHTMLRenderer))
+	document := parser.New(parser.WithExtensions(extension.NewTableParser())).Parse(source)
+	renderer := html.New(html.WithUnsafe(), html.WithExtensions(extension.NewTableHTMLRenderer()))
 	if err := renderer.Render(&b, source, document); err != nil {
 		t.Fatal(err)
 	}

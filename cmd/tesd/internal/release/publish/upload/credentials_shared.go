@@ -56,7 +56,7 @@ func (b *Batch) CheckTokensOfAll(ctx context.Context) error {
 		}
 	}
 	if refusals := sharedTokens(ctx, all); refusals != nil {
-		return fmt.Errorf("%s\nIf each host has a job of its own, name that job's packages in the arguments.", strings.Join(refusals, "\n"))
+		return fmt.Errorf("%s\nIf each host has a job of its own, name that job's packages in the arguments", strings.Join(refusals, "\n"))
 	}
 	return nil
 }
