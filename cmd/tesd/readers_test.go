@@ -45,6 +45,9 @@ type readingCommand struct {
 	command string
 	prints  string            // a part of its output
 	writes  map[string]string // a part of each file that the command edits
+
+	// utf16Refusal, if set, is the error for files in UTF-16, which another program must read too.
+	utf16Refusal string
 }
 
 const (
@@ -105,7 +108,7 @@ func checkoutReaders() []readingCommand {
 		},
 		{name: "settings of another tool", files: savedPackage + "-- .releaserc.json --\n" + `{"tagFormat": "app-${version}"}`, command: "init", prints: "app-{version}"},
 		{
-			name: "npmrc", command: "init --check", prints: "covers this checkout",
+			name: "npmrc", command: "init --check", prints: "covers this checkout", utf16Refusal: "Save .npmrc as UTF-8",
 			files: "-- package.json --\n" + `{"name": "@co/app", "version": "1.0.0"}` + "\n-- .npmrc --\n@co:registry=http://127.0.0.1:1/\n" +
 				"-- tesd.yaml --\ninfer: false\ntag: v{version}\npublish: {upload: true}\n",
 		},
@@ -120,7 +123,7 @@ func checkoutReaders() []readingCommand {
 // UTF-16. A file that the command edits must keep its encoding and its line endings.
 //
 // A case has a command line, the files that it reads, and text that it must print or write. It runs once for each of the four forms,
-// and must exit with 0. Placeholders such as $TOKEN stand for values that are known only once the test's node is running.
+// and must exit with 0 unless it names a refusal. Placeholders such as $TOKEN stand for values that are known only once the test's node is running.
 func TestReaders(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -135,11 +138,15 @@ func TestReaders(t *testing.T) {
 				env := append([]string{"HOME=" + dir, "TESD_REGISTRY=" + registry}, clusterEnv...)
 				saved := saveFiles(t, dir, expand(r.files), form)
 				runIn(t, t.TempDir(), env, []byte(savedRegistry), "migrate -") // creates app 1.0.0 and lib 2.0.0
+				wantCode, wantText := cli.ExitDone, r.prints
+				if name == "UTF-16" && r.utf16Refusal != "" {
+					wantCode, wantText = 1, r.utf16Refusal
+				}
 
-				output := runIn(t, dir, env, saved["stdin"], expand(r.command))
+				output := exitsIn(t, wantCode, dir, env, saved["stdin"], expand(r.command))
 
-				if !strings.Contains(output, r.prints) {
-					t.Errorf("the output lacks %q:\n%s", r.prints, output)
+				if !strings.Contains(output, wantText) {
+					t.Errorf("the output lacks %q:\n%s", wantText, output)
 				}
 				for name, want := range r.writes {
 					_, before, _ := textfile.Decode(saved[name])
@@ -223,9 +230,15 @@ func saveFiles(t *testing.T, dir, archive string, form savedForm) map[string][]b
 // runIn runs a command line in a directory, and returns all that it prints. The command must exit with 0.
 func runIn(t *testing.T, dir string, env []string, stdin []byte, command string) string {
 	t.Helper()
+	return exitsIn(t, cli.ExitDone, dir, env, stdin, command)
+}
+
+// exitsIn is like [runIn], but expects the given exit code.
+func exitsIn(t *testing.T, want int, dir string, env []string, stdin []byte, command string) string {
+	t.Helper()
 	var out bytes.Buffer
 	a := &cli.App{Environ: env, Dir: dir, Stdin: bytes.NewReader(stdin), Stdout: &out, Stderr: &out}
-	if code := a.Run(t.Context(), commands(a), strings.Fields(command)); code != cli.ExitDone {
+	if code := a.Run(t.Context(), commands(a), strings.Fields(command)); code != want {
 		t.Fatalf("tesd %s exited with %d:\n%s", command, code, &out)
 	}
 	return out.String()

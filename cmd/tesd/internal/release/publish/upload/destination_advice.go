@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,6 +52,9 @@ func (b *Batch) explainRefusal(a *artifact) string {
 		stated = append(stated, withoutLogin(s.index))
 	}
 	file := a.statements[0].file
+	if raw, _ := os.ReadFile(b.checkout.path(file)); path.Base(file) == ".npmrc" && slices.Contains(raw, 0) {
+		return fmt.Sprintf("%s would send %s to %s, because it cannot read UTF-16. Save %s as UTF-8.", a.tool(), a.Name, a.destination, file)
+	}
 	meant := "change " + file
 	if b.isSpent() && a.destination.address != "" {
 		meant = "pass its whole address with --index, or in TESD_INDEX"
