@@ -21,8 +21,12 @@ func TestSearchGivesNoFalseAllClear(t *testing.T) {
 	for name, merges := range map[string]bool{"ordinary history": false, "with merges": true} {
 		t.Run(name, func(t *testing.T) {
 			seen := make(map[verdict]int)
+			level := uint64(fsm.MaxLevel)
+			if merges { // later levels refuse to merge ids that share a version, but stored merges stay
+				level = fsm.GuardLevel
+			}
 			for seed := range uint64(30) {
-				c := &company{Grower: grow.New(t, fsm.New(), keepAll), dice: seededDice(seed), t: t, merges: merges, seen: seen}
+				c := &company{Grower: grow.NewAt(t, fsm.New(), keepAll, level), dice: seededDice(seed), t: t, merges: merges, seen: seen}
 				for range 30 {
 					for range 4 {
 						c.step()
