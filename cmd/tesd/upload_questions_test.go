@@ -24,8 +24,9 @@ const uiNeedsCore = `mkdir -p repo/core repo/ui; cd repo
 `
 
 // failingNPM is [fakeNPM], except that it prints $ANSWER when it is asked about the package $ASKED.
+// It recovers after an upload, which tesd could otherwise not confirm; see TestUploadIsConfirmed.
 const failingNPM = `#!/bin/sh
-case "$*" in "view "*" $ASKED@"*) echo "$ANSWER"; case $ANSWER in "npm error"*) exit 1 ;; esac; exit ;; esac
+test -e "$UPLOADS" || case "$*" in "view "*" $ASKED@"*) echo "$ANSWER"; case $ANSWER in "npm error"*) exit 1 ;; esac; exit ;; esac
 ` + fakeNPM
 
 // TestQuestionsInEveryWayToUpload checks that no way to upload takes a failed question for an answer,

@@ -66,7 +66,8 @@ func TestRangeAfter(t *testing.T) {
 		options           workspace.RangeOptions
 		want              string
 	}{
-		{name: "not released", text: "^1.0.0", options: raise, want: "^1.0.0"},
+		{name: "not released", text: "^1.0.0", want: "^1.0.0"},
+		{name: "raised to the checkout's version", text: "^1.0.0", options: raise, want: "^1.1.0"},
 		{name: "within the range", text: "^1.0.0", next: "1.2.0", want: "^1.0.0"},
 		{name: "raised", text: "^1.0.0", next: "1.2.0", options: raise, want: "^1.2.0"},
 		{name: "outside the range", text: "^1.0.0", next: "2.0.0", want: "^2.0.0"},
