@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/tesd/tesd/internal/test/indextest"
@@ -35,15 +36,21 @@ func crateLines(versions ...string) (lines string) {
 }
 
 // servePage answers each question about a package with a page. It serves no archives, and notes the
-// body of an upload to npm in the result.
+// body of an upload to npm in the result. After an upload, the page lists 1.0.1.
 func servePage(index *indextest.Index, name, page string) (uploads <-chan string) {
 	bodies := make(chan string, 1)
+	var current atomic.Value
+	current.Store(page)
 	index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
 		isAboutPackage := strings.HasSuffix(strings.TrimSuffix(r.URL.Path, "/"), "/"+name)
-		switch {
+		switch page := current.Load().(string); {
 		case isAboutPackage && r.Method == http.MethodPut:
 			body, _ := io.ReadAll(r.Body)
 			bodies <- string(body)
+			current.Store(npmPage(name, `"latest": "1.0.1"`, "1.0.1"))
+			return false
+		case r.Method == http.MethodPost: // an upload of Python
+			current.Store(wheelLink("1.0.1", ""))
 			return false
 		case isAboutPackage && r.Method == http.MethodGet:
 			w.Header().Set("Content-Type", "application/json")
