@@ -8,7 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // A package manager takes any answer with the status 200 for a success, even a page for signing in,
@@ -30,7 +32,14 @@ func (b *Batch) canConfirm(ctx context.Context, a *artifact) bool {
 	if err != nil { // after a failure, the index may well list them
 		return !errors.Is(err, ErrNoIndex)
 	}
-	return offer.Latest != "" || len(offer.Versions) > 0
+	var scheme version.Scheme = version.SemVer{}
+	if a.Ecosystem == workspace.Python {
+		scheme = version.PEP440{}
+	}
+	// Higher versions alone can be those of a stranger, which the index only forwards.
+	return slices.ContainsFunc(append([]string{offer.Latest}, offer.Versions...), func(text string) bool {
+		return text != "" && version.Adopt(scheme, text).Compare(version.Adopt(scheme, a.Version)) < 0
+	})
 }
 
 // confirm returns an error unless the index of an artifact lists the first upload that asks this.

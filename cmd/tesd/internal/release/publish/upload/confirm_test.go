@@ -18,6 +18,7 @@ func TestUploadIsConfirmed(t *testing.T) {
 		"the index fails":   {environ: []string{"SAYS=E503", "STATUS=1"}, isSpent: true, wantRefusal: "E503"},
 		"it is accepted":    {environ: []string{earlier}, isSpent: true, isAccepted: true},
 		"it appears":        {environ: []string{`SAYS={"versions": ["0.9.0", "1.0.0"]}`}},
+		"only a higher one": {environ: []string{`SAYS={"versions": ["3.0.0"], "dist-tags": {"latest": "3.0.0"}}`}},
 		"nothing is listed": {environ: []string{"SAYS=E404", "STATUS=1"}},
 		"the public index":  {environ: []string{earlier}, files: files{"package.json": packageJSON}, flags: []string{"public"}},
 	} {
