@@ -102,6 +102,7 @@ type checkoutCase struct {
 	isSpent    bool // the release has begun
 	isMerge    bool
 	isAccepted bool // by --accept-upload
+	hasRelease bool
 	stages     bool
 
 	want        string // the destination of the first package, as tesd prints it; can be empty

@@ -32,6 +32,9 @@ func (b *Batch) canConfirm(ctx context.Context, a *artifact) bool {
 	if err != nil { // after a failure, the index may well list them
 		return !errors.Is(err, ErrNoIndex)
 	}
+	if a.pkg.HasRelease && offer.Latest != "" { // for a hotfix, uv and Cargo name no lower version
+		return true
+	}
 	var scheme version.Scheme = version.SemVer{}
 	if a.Ecosystem == workspace.Python {
 		scheme = version.PEP440{}
