@@ -106,13 +106,14 @@ func (f needFinder) judge(needs []need) (unmet []need, err error) {
 	offers := f.askIndexes(needs)
 	for _, n := range needs {
 		offer, hasOffer := offers[n.Artifact.Key()]
+		isOnlyInIndex := hasOffer && !offer.IsAbsent() && known[n.member] == nil
 		switch {
 		case n.IsPrivate:
 			n.cause = isPrivate
 		case f.lacksProofOfUpload(n, offer, hasOffer):
 			n.cause = isNotUploaded
 		case n.awaitsOtherJob:
-		case hasOffer && !f.IsRerun && !offer.IsAbsent() && known[n.member] == nil && !offer.IsFromRepositoryOf(n.Artifact):
+		case isOnlyInIndex && !f.IsRerun && !offer.IsFromRepositoryOf(n.Artifact):
 			n.cause = isStrangers
 		case hasOffer && !(f.TrustsKnown && f.lastMeeting(n, known[n.member]) != ""):
 			n.cause, n.version = f.judgeByIndex(n, offer, known[n.member])

@@ -19,9 +19,12 @@ func (b *Batch) CheckProvenance(ctx context.Context) error {
 	c := b.checkout
 	onGitHub := c.getenv("GITHUB_ACTIONS") != "" && c.getenv("ACTIONS_ID_TOKEN_REQUEST_URL") != ""
 	onGitLab := c.getenv("GITLAB_CI") != "" && c.getenv("SIGSTORE_ID_TOKEN") != ""
+	if onGitHub || onGitLab || c.declinesProvenance() {
+		return nil
+	}
 	var unsigned []*artifact
 	for _, a := range b.artifacts() {
-		if !onGitHub && !onGitLab && !a.pkg.SkipsUpload && a.wantsProvenance(ctx) && !c.declinesProvenance() {
+		if !a.pkg.SkipsUpload && a.wantsProvenance(ctx) {
 			unsigned = append(unsigned, a)
 		}
 	}

@@ -151,7 +151,9 @@ func (a *Archive) inspectSources(m nodeManifest, f *Findings) {
 	isSource := func(name string) bool {
 		return slices.Contains([]string{".ts", ".tsx", ".mts", ".cts"}, path.Ext(name)) && !strings.Contains(path.Base(name), ".d.")
 	}
-	hasCode := slices.ContainsFunc(a.Files, isJavaScript) && !a.has("ng-package.json") || a.resolves(".") || a.has("index.ts") || a.has("index.tsx")
+	isCompiled := slices.ContainsFunc(a.Files, isJavaScript) && !a.has("ng-package.json")
+	hasIndex := a.resolves(".") || a.has("index.ts") || a.has("index.tsx")
+	hasCode := isCompiled || hasIndex
 	entryFields := []string{"main", "exports", "bin", "module", "browser", "types", "typings", "react-native", "svelte", "style", "sass", "unpkg", "jsdelivr"}
 	hasEntry := slices.ContainsFunc(entryFields, func(field string) bool { return m[field] != nil })
 	if slices.ContainsFunc(a.Files, isSource) && !hasCode && !hasEntry {
