@@ -1,16 +1,11 @@
 package main
 
 import (
-	"errors"
-	"fmt"
 	"net/http"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/rogpeppe/go-internal/txtar"
 	"github.com/tesd/tesd/client/clienttest"
@@ -175,54 +170,4 @@ func TestProtectedBranchOnGitea(t *testing.T) {
 			t.Errorf("there is no release of %s in %s", tag, releases)
 		}
 	}
-}
-
-// BenchmarkUploadAgainstChangesets releases 30 packages in three levels of dependencies to an index that answers after
-// 200 ms. The program changeset must be on the PATH.
-func BenchmarkUploadAgainstChangesets(b *testing.B) {
-	const perLevel, levels, latency = 10, 3, 200 * time.Millisecond
-	testenv.Need(b, "changeset", "npm")
-	index := indextest.NPM(b)
-	index.Intercept(func(http.ResponseWriter, *http.Request) bool {
-		<-time.After(latency)
-		return false
-	})
-	workspaces := 0
-	release := func(script string) time.Duration {
-		workspaces++
-		p, name := newProject(b, index), func(i int) string { return fmt.Sprintf("w%d-p%d", workspaces, i) }
-		files := map[string]string{
-			"package.json": `{"name": "root", "private": true, "workspaces": ["p/*"]}`, "package-lock.json": "{}",
-			".changeset/config.json": `{"baseBranch": "main", "access": "public"}`,
-		}
-		var tags string
-		for i := range perLevel * levels {
-			dependency := ""
-			if i >= perLevel {
-				dependency = fmt.Sprintf(`%q: "^1.0.0"`, name(i-perLevel))
-			}
-			files[fmt.Sprintf("p/%d/package.json", i)] = fmt.Sprintf(`{"name": %q, "version": "1.0.0", "dependencies": {%s}}`, name(i), dependency)
-			files[fmt.Sprintf(".changeset/c%d.md", i)] = fmt.Sprintf("---\n%s: minor\n---\n\nA change.\n", name(i))
-			tags += "; git tag " + name(i) + "@1.0.0"
-		}
-		for name, text := range files {
-			name = filepath.Join(p.dir, name)
-			if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o777), os.WriteFile(name, []byte(text), 0o666)); err != nil {
-				b.Fatal(err)
-			}
-		}
-		p.sh("git init -qb main; git add -A; git commit -qm start" + tags)
-		start := time.Now()
-		p.sh(script)
-		took := time.Since(start)
-		p.sh("cd $(mktemp -d -p .); npm install --prefix . "+name(perLevel*levels-1)+"; npm ls --prefix . --all", name(perLevel-1)+"@1.1.0")
-		return took
-	}
-	var ours, theirs time.Duration
-	for b.Loop() {
-		ours += release("tesd publish --upload --jobs 10")
-		theirs += release("changeset version; changeset publish")
-	}
-	b.ReportMetric(float64(ours)/float64(b.N), "ns/op")
-	b.ReportMetric(float64(theirs)/float64(ours), "times-as-fast")
 }

@@ -4,13 +4,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/tesd/tesd/internal/test/loopback"
@@ -47,6 +50,32 @@ func EmptyNPM(t testing.TB) *Index {
 			w.WriteHeader(http.StatusNotFound)
 		}
 		io.WriteString(w, "{}")
+	}))
+}
+
+// ReleasedNPM starts an npm registry that has version 1.0.0 of every package. It lists the versions
+// that are uploaded to it, but keeps no archives, so it needs almost no CPU time.
+func ReleasedNPM(t testing.TB) *Index {
+	var mu sync.Mutex
+	uploads := make(map[string][]string)
+	return npmIndex(t, "npm-token-of-the-test", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		name := strings.TrimPrefix(r.URL.Path, "/")
+		var upload struct{ Versions map[string]any }
+		json.NewDecoder(r.Body).Decode(&upload) // a look-up has no body
+		mu.Lock()
+		uploads[name] = slices.AppendSeq(uploads[name], maps.Keys(upload.Versions))
+		listed := append([]string{"1.0.0"}, uploads[name]...)
+		mu.Unlock()
+
+		versions := make(map[string]any)
+		for _, v := range listed {
+			versions[v] = map[string]any{"name": name, "version": v, "dist": map[string]string{"tarball": "http://" + r.Host + "/none.tgz"}}
+		}
+		w.Header().Set("Content-Type", "application/json")
+		json.NewEncoder(w).Encode(map[string]any{
+			"name": name, "versions": versions, "dist-tags": map[string]string{"latest": listed[len(listed)-1]},
+			"username": "ada", // for /-/whoami
+		})
 	}))
 }
 

@@ -23,14 +23,6 @@ type hookRunner struct {
 
 func (p nodePackage) hasScript(name string) bool { return p.Manifest.Str("scripts", name) != "" }
 
-// ignoresScripts returns a function that asks npm or pnpm whether hooks are turned off in a folder.
-func (p nodePackage) ignoresScripts(tool, dir string) func(context.Context) (bool, error) {
-	return func(ctx context.Context) (bool, error) {
-		answer, err := p.sharedQuery(ctx, command{dir: dir, args: []string{tool, "config", "get", "ignore-scripts"}})
-		return answer == "true", err
-	}
-}
-
 func (h hookRunner) beforePacking(ctx context.Context, o packing, names ...string) error {
 	return h.runHooks(ctx, o.run, nil, names)
 }

@@ -13,6 +13,7 @@ type NoAnswer func(name string, err error) error
 // Existing returns the packages whose version is already in an index. It warns about those that are
 // new to the public index and may become private there.
 func (b *Batch) Existing(ctx context.Context, noAnswer NoAnswer) ([]*Package, error) {
+	b.askTogether(ctx, b.artifacts())
 	listings, err := b.lookUp(ctx, kept, func(a *artifact, err error) error {
 		if err := noAnswer(a.pkg.String(), err); err != nil {
 			return fmt.Errorf("asking the index for %s: %w", a.pkg, err)

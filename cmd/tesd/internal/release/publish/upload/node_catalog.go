@@ -58,25 +58,35 @@ func (l *textList) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, (*[]string)(l))
 }
 
+// offerFields returns the fields of a view from which [nodeView.offer] is made.
+func offerFields() []string { return []string{"versions", "dist-tags", "repository"} }
+
 // offer lists the versions of the package. The package managers describe a package only through
 // one of its versions, so one without the dist-tag "latest" takes a second question.
 func (c nodeCatalog) offer(ctx context.Context) (workspace.Offer, error) {
-	found, err := c.readView(c.client.view(ctx, LatestTag, "versions", "dist-tags", "repository"))
-	latest := cmp.Or(found.Tags[LatestTag], found.Version) // Bun 1.3 prints no dist-tags
+	found, err := c.readView(c.client.view(ctx, LatestTag, offerFields()...))
+	latest := found.latest()
 	if errors.Is(err, errOtherPrereleases) {
 		// A range accepts only the pre-releases of the final versions that it mentions.
 		final, _, _ := strings.Cut(c.listedVersion(), "-")
-		found, err = c.readView(c.client.view(ctx, ">=0.0.0-0 || >="+final+"-0", "versions", "dist-tags", "repository"))
+		found, err = c.readView(c.client.view(ctx, ">=0.0.0-0 || >="+final+"-0", offerFields()...))
 	}
 	if errors.Is(err, errOtherPrereleases) {
 		return workspace.Offer{IsPartial: true}, nil
 	}
-	highest := highestFinal(version.SemVer{}, found.Versions)
-	if object, ok := found.Repository.(map[string]any); ok {
-		found.Repository = object["url"]
+	return found.offer(latest), err
+}
+
+// latest returns the version in a view of the dist-tag "latest". Bun 1.3 prints no dist-tags.
+func (v nodeView) latest() string { return cmp.Or(v.Tags[LatestTag], v.Version) }
+
+func (v nodeView) offer(latest string) workspace.Offer {
+	if object, ok := v.Repository.(map[string]any); ok {
+		v.Repository = object["url"]
 	}
-	repository, _ := found.Repository.(string)
-	return workspace.Offer{Versions: found.Versions, Latest: cmp.Or(latest, highest), Repository: repository}, err
+	repository, _ := v.Repository.(string)
+	latest = cmp.Or(latest, highestFinal(version.SemVer{}, v.Versions))
+	return workspace.Offer{Versions: v.Versions, Latest: latest, Repository: repository}
 }
 
 // readView decodes the result of [viewer.view]. It is empty if the registry lacks the package.

@@ -51,6 +51,14 @@ func (b *Batch) Offers(ctx context.Context, wanted []workspace.Artifact, noAnswe
 	if err := b.locateOthers(ctx, wanted); err != nil && b.Phase != Built {
 		return nil, err
 	}
+	all := slices.Concat(b.artifacts(), b.others)
+	var known []*artifact
+	for _, w := range wanted {
+		if a := withName(all, w); a != nil {
+			known = append(known, a)
+		}
+	}
+	b.askTogether(ctx, known)
 	var mu sync.Mutex
 	offers := make(map[string]workspace.Offer)
 	failures := make([]error, len(wanted))
@@ -115,7 +123,7 @@ func (b *Batch) offerOf(ctx context.Context, a *artifact, isFresh bool) (workspa
 	if a.refusal != nil {
 		return workspace.Offer{}, a.refusal
 	}
-	if isFresh || a.kept == nil || !a.kept.from.isSameAs(a.destination) { // the build can choose another index
+	if isFresh || !a.hasOffer() {
 		a.kept = &keptOffer{from: a.destination}
 		a.kept.err = b.patiently(ctx, a.pkg, func() (err error) {
 			a.kept.Offer, err = a.catalog().offer(ctx)
@@ -124,6 +132,9 @@ func (b *Batch) offerOf(ctx context.Context, a *artifact, isFresh bool) (workspa
 	}
 	return a.kept.Offer, a.kept.err
 }
+
+// hasOffer reports whether an answer is kept. It lapses if the build chooses another index.
+func (a *artifact) hasOffer() bool { return a.kept != nil && a.kept.from.isSameAs(a.destination) }
 
 // The ages that an answer may have.
 const (

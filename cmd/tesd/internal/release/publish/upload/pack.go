@@ -12,6 +12,7 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload/archive"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"golang.org/x/sync/errgroup"
 )
 
 // PackOptions configure [Batch.Pack].
@@ -158,11 +159,18 @@ func (b *Batch) packGroup(ctx context.Context, members []*artifact, o PackOption
 		return err
 	}
 	defer os.RemoveAll(dir)
+	_, packsAlone := members[0].manager.(packer)
 	var only *Package
 	if len(members) == 1 {
 		only = members[0].pkg
 	}
+	if packsAlone && only != nil {
+		return b.packApart(ctx, members, o)
+	}
 	err = members[0].manager.(groupPacker).packGroup(ctx, members, dir, o.forPackage(only))
+	if packsAlone && err != nil { // an error must name its package, and an old pnpm lacks the call
+		return b.packApart(ctx, members, o)
+	}
 	if skipped, ok := errors.AsType[*uninspectedError](err); ok {
 		b.warnf("%v, so these are uploaded without an inspection: %s", err, listPackages(skipped.artifacts))
 		rest := slices.DeleteFunc(slices.Clone(members), func(a *artifact) bool { return slices.Contains(skipped.artifacts, a) })
@@ -170,8 +178,6 @@ func (b *Batch) packGroup(ctx context.Context, members []*artifact, o PackOption
 			return nil
 		}
 		return b.packGroup(ctx, rest, o)
-	} else if _, namesPackage := errors.AsType[*PackError](err); namesPackage {
-		return err
 	} else if err != nil {
 		return &PackError{members[0].pkg, fmt.Errorf("packing %s: %w", listPackages(members), err)}
 	}
@@ -179,6 +185,21 @@ func (b *Batch) packGroup(ctx context.Context, members []*artifact, o PackOption
 	for _, a := range members {
 		errs = append(errs, a.findArchives())
 	}
+	return errors.Join(errs...)
+}
+
+// packApart packs each member of a group with a call of its own.
+func (b *Batch) packApart(ctx context.Context, members []*artifact, o PackOptions) error {
+	errs := make([]error, len(members))
+	var g errgroup.Group
+	g.SetLimit(b.jobs)
+	for i, a := range members {
+		g.Go(func() error {
+			errs[i] = a.packAlone(ctx, o.forPackage(a.pkg))
+			return nil
+		})
+	}
+	g.Wait()
 	return errors.Join(errs...)
 }
 
@@ -205,9 +226,4 @@ func (a *artifact) findArchives() error {
 		return packFailure(a.pkg, fmt.Errorf("%s has reported success, but has written no archive", a.tool()))
 	}
 	return nil
-}
-
-// take moves an archive into the folder of the artifact.
-func (a *artifact) take(file string) error {
-	return os.Rename(file, filepath.Join(a.folder, filepath.Base(file)))
 }

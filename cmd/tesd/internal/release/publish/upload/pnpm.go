@@ -75,19 +75,33 @@ func (p pnpm) asksForProvenance(ctx context.Context) bool {
 	return p.setting(ctx, p.settingsDir(), "provenance") == "true"
 }
 
-// view names only the registry of the manifest. Whether a setting for the scope beats that one
-// depends on the version of pnpm, which decides for --registry as it does for the upload.
 func (p pnpm) view(ctx context.Context, selector string, fields ...string) (string, error) {
-	args := slices.Concat([]string{"view", p.Name + "@" + selector}, fields, []string{"--json"})
+	view, err := p.viewCommand(ctx, p.Name+"@"+selector, fields)
+	if err != nil {
+		return "", err
+	}
+	return p.query(ctx, view)
+}
+
+// viewAll needs a pnpm that leaves the question to npm.
+func (p pnpm) viewAll(ctx context.Context, names []string, selector string, fields ...string) map[string]viewResult {
+	view, err := p.viewCommand(ctx, ".@"+selector, fields)
+	if err != nil || !p.isKnownToUseNPM(ctx) {
+		return nil
+	}
+	return p.viewStubs(ctx, view, names, selector)
+}
+
+// viewCommand names only the registry of the manifest. Whether a setting for the scope beats that
+// one depends on the version of pnpm, which decides for --registry as it does for the upload.
+func (p pnpm) viewCommand(ctx context.Context, spec string, fields []string) (command, error) {
+	args := slices.Concat([]string{"view", spec}, fields, []string{"--json"})
 	args = append(args, flag("registry", cmp.Or(p.ownScopeRegistry(), p.ownRegistry()))...)
 	if p.ownScopeRegistry() != "" && p.isKnownToUseNPM(ctx) {
 		args = append(args, flag(p.scopeKey(), p.ownScopeRegistry())...)
 	}
 	view, err := p.registryCommand(ctx, args...)
-	if err != nil {
-		return "", err
-	}
-	return p.query(ctx, withShortRetries(view))
+	return withShortRetries(view), err
 }
 
 // checkStaging must precede every call of "pnpm stage", for which an older pnpm would run the user's script of that name.
@@ -95,7 +109,7 @@ func (p pnpm) checkStaging(ctx context.Context) error {
 	return p.requireForStaging(ctx, "pnpm", p.settingsDir(), "11.3") // a member can pin its own
 }
 
-// listStages chooses the registry as [pnpm.view] does.
+// listStages chooses the registry as [pnpm.viewCommand] does.
 func (p pnpm) listStages(ctx context.Context, _ index) ([]stage, error) {
 	args := append([]string{"stage", "list", p.Name, "--json"}, flag("registry", cmp.Or(p.ownScopeRegistry(), p.ownRegistry()))...)
 	list, err := p.registryCommand(ctx, args...)
@@ -133,7 +147,10 @@ func (p pnpm) hooks() hookRunner {
 		runOnly: func(name string) []string {
 			return []string{"pnpm", noInstall, "--config.enable-pre-post-scripts=false", "run", "--if-present", name}
 		},
-		disabled: p.ignoresScripts("pnpm", p.Root),
+		disabled: func(ctx context.Context) (bool, error) {
+			value, err := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "config", "get", "ignore-scripts"}})
+			return value == "true", err
+		},
 	}
 }
 
@@ -142,6 +159,23 @@ func (p pnpm) pack(ctx context.Context, dir string, o packing) error {
 		return err
 	}
 	return p.run(ctx, o.run, command{dir: p.Dir, args: []string{"pnpm", "pack", "--pack-destination=" + dir}})
+}
+
+func (p pnpm) group() string {
+	isPlainMember := p.Dir != p.Root && p.settingsDir() == p.Root && p.has(p.Root, "pnpm-workspace.yaml")
+	return p.groupOfWorkspace(isPlainMember, "prepublishOnly", "prepublish")
+}
+
+// packGroup selects folders, because --filter=ui would also select @acme/ui.
+func (p pnpm) packGroup(ctx context.Context, members []*artifact, dir string, o packing) error {
+	args := []string{"pnpm", "pack", "--pack-destination=" + dir}
+	for _, a := range members {
+		args = append(args, "--filter=./"+strings.TrimPrefix(a.Dir, p.Root+"/"))
+	}
+	if err := p.run(ctx, o.run, command{dir: p.Root, args: args}); err != nil {
+		return err
+	}
+	return takeArchives(members, dir, archiveName)
 }
 
 func (p pnpm) upload(ctx context.Context, files []string, o Options) error {

@@ -1,0 +1,36 @@
+package upload
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+)
+
+// groupOfWorkspace joins the members of a workspace, because starting the package manager takes
+// longer than packing. It leaves out one that has a hook of packing, or one of the given hooks. A
+// hook needs the variables of its own package, and its dependencies packed.
+func (p nodePackage) groupOfWorkspace(isMember bool, hooks ...string) string {
+	if !isMember || slices.ContainsFunc(append(hooks, "prepack", "prepare", "postpack"), p.hasScript) {
+		return ""
+	}
+	return "node " + p.Root
+}
+
+// takeArchives moves the archive of each member from dir into its own folder. The archives of @a/b
+// and a-b can have the same name. The second one is then missing, so the whole group fails.
+func takeArchives(members []*artifact, dir string, nameOf func(workspace.Artifact) string) error {
+	for _, a := range members {
+		if err := os.Rename(filepath.Join(dir, nameOf(a.Artifact)), filepath.Join(a.folder, archiveName(a.Artifact))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// archiveName returns the name that npm gives an archive, such as acme-ui-1.2.0.tgz for @acme/ui.
+func archiveName(a workspace.Artifact) string {
+	return strings.NewReplacer("@", "", "/", "-").Replace(a.Name) + "-" + a.Version + ".tgz"
+}

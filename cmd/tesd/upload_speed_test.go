@@ -1,0 +1,211 @@
+package main
+
+import (
+	"flag"
+	"fmt"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/rogpeppe/go-internal/txtar"
+	"github.com/tesd/tesd/internal/test/indextest"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+var against = flag.String("against", "", "the `path` of another build of tesd, which BenchmarkUpload then runs in place of Changesets")
+
+// A flock is a workspace whose packages are all at 1.0.0, and each have a changeset. From the
+// eleventh on, each package depends on the one that is ten places before it.
+type flock struct {
+	program  string // npm, pnpm, yarn or bun, or an older one such as pnpm10
+	packages int
+	hasHooks bool // each package has the script prepack
+}
+
+func (f flock) tool() string { return strings.TrimRight(f.program, "0123456789") }
+
+func (flock) name(i int) string { return fmt.Sprint("@flock/p", i) }
+
+// start commits and tags the workspace in a new project.
+func (f flock) start(tb testing.TB, index *indextest.Index) *project {
+	p := newProject(tb, index)
+	p.useProgram(f.tool(), f.program)
+	var workspace txtar.Archive
+	add := func(name, text string) {
+		workspace.Files = append(workspace.Files, txtar.File{Name: name, Data: []byte(text + "\n")})
+	}
+	add("package.json", `{"name": "root", "private": true, "workspaces": ["p/*"]}`)
+	add(".changeset/config.json", `{"baseBranch": "main", "access": "public"}`)
+	add(".gitignore", "node_modules\n.yarn")
+	script := map[string]string{
+		"npm":  "echo {} > package-lock.json",
+		"pnpm": "echo 'packages: [p/*]' > pnpm-workspace.yaml",
+		"yarn": "touch .yarnrc.yml; yarn install --no-immutable",
+		"bun":  "bun install",
+	}[f.tool()] + "; git init -qb main; git add -A; git commit -qm start"
+	for i := range f.packages {
+		var dependency, hook string
+		if i >= 10 {
+			dependency = fmt.Sprintf(`%q: "^1.0.0"`, f.name(i-10))
+		}
+		if f.hasHooks {
+			hook = `"prepack": "true"`
+		}
+		const manifest = `{"name": %q, "version": "1.0.0", "dependencies": {%s}, "scripts": {%s}}`
+		add(fmt.Sprintf("p/%d/package.json", i), fmt.Sprintf(manifest, f.name(i), dependency, hook))
+		add(fmt.Sprintf("p/%d/index.js", i), fmt.Sprint("module.exports = ", i))
+		add(fmt.Sprintf(".changeset/c%d.md", i), fmt.Sprintf("---\n%q: minor\n---\n\nA change.", f.name(i)))
+		script += "; git tag " + f.name(i) + "@1.0.0"
+	}
+	if err := txtar.Write(&workspace, p.dir); err != nil {
+		tb.Fatal(err)
+	}
+	p.sh(script)
+	return p
+}
+
+// logCalls makes a tool append its first argument to a file whenever it starts. The script is in a
+// package that has the name of the tool, so that tesd does not take it for a wrapper.
+func (p *project) logCalls(tool, program, log string) {
+	file, _ := exec.LookPath(program)
+	bin := p.tb.TempDir()
+	p.env = append(p.env, "PATH="+bin+":"+p.getenv("PATH"))
+	p.sh(fmt.Sprintf(`cd '%s'; echo '{"name": "%s"}' > package.json
+		printf '%%s\n' '#!/bin/sh' 'echo %[2]s $1 >> "%s"' 'exec "%s" "$@"' > %[2]s; chmod +x %[2]s`, bin, tool, log, file))
+}
+
+func (p *project) getenv(name string) (value string) {
+	for _, pair := range p.env {
+		if text, ok := strings.CutPrefix(pair, name+"="); ok {
+			value = text
+		}
+	}
+	return value
+}
+
+// TestUploadStartsFewProcesses checks that packages share their look-ups, their packing and the
+// questions about their settings. Starting the package managers takes most of the time of a release.
+func TestUploadStartsFewProcesses(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	for _, c := range []struct {
+		name  string
+		flock flock
+		flags string
+		want  string // how often each command starts
+	}{
+		{
+			name: "a release of one package", flock: flock{program: "npm", packages: 1},
+			want: "2 npm config, 1 npm pack, 1 npm publish, 2 npm view, 1 npm whoami",
+		},
+		{
+			name: "npm", flock: flock{program: "npm", packages: 12}, flags: "--dry-run",
+			want: "2 npm config, 1 npm pack, 2 npm view, 1 npm whoami",
+		},
+		{
+			name: "the oldest npm", flock: flock{program: "npm9", packages: 12}, flags: "--dry-run",
+			want: "2 npm config, 1 npm pack, 2 npm view, 1 npm whoami",
+		},
+		{
+			name: "pnpm 10", flock: flock{program: "pnpm10", packages: 12}, flags: "--dry-run",
+			want: "2 npm config, 2 pnpm --version, 2 pnpm config, 1 pnpm pack, 2 pnpm view, 1 pnpm whoami",
+		},
+		{
+			name: "pnpm", flock: flock{program: "pnpm", packages: 12}, flags: "--dry-run",
+			want: "1 npm config, 4 pnpm --version, 2 pnpm config, 1 pnpm pack, 2 pnpm publish, 12 pnpm view, 1 pnpm whoami",
+		},
+		{
+			name: "Yarn", flock: flock{program: "yarn", packages: 12}, flags: "--dry-run",
+			want: "1 npm config, 2 yarn --version, 2 yarn config, 3 yarn npm, 1 yarn workspaces",
+		},
+		{
+			name: "Bun", flock: flock{program: "bun", packages: 12}, flags: "--dry-run",
+			want: "4 bun --version, 12 bun info, 12 bun pm, 2 bun publish, 1 npm config",
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			p, log := c.flock.start(t, indextest.ReleasedNPM(t)), filepath.Join(t.TempDir(), "calls")
+			p.logCalls("npm", "npm", log)
+			p.logCalls(c.flock.tool(), c.flock.program, log)
+
+			p.sh("tesd publish --upload " + c.flags)
+
+			counts, err := exec.Command("sh", "-c", `LC_ALL=C sort "$0" | uniq -c | paste -sd, -`, log).Output()
+			if got := strings.Join(strings.Fields(string(counts)), " "); err != nil || got != c.want {
+				t.Errorf("tesd has started these commands (%v):\n%s\nwant\n%s", err, got, c.want)
+			}
+		})
+	}
+}
+
+// BenchmarkUpload releases a [flock] to an index that answers after 200 ms, and compares that with
+// Changesets, whose program must be on the PATH. With -against, it compares two builds of tesd, and
+// their dry runs too. The CPU time is that of all processes.
+func BenchmarkUpload(b *testing.B) {
+	tesd, cleanup := testenv.Command()
+	b.Cleanup(cleanup)
+	for _, program := range []string{"npm", "pnpm10", "pnpm", "yarn", "bun"} {
+		for _, packages := range []int{1, 30, 100} {
+			for _, hasHooks := range []bool{false, true} {
+				for _, isDryRun := range []bool{false, true} {
+					name := fmt.Sprintf("%s/%d/hooks=%t/dry=%t", program, packages, hasHooks, isDryRun)
+					b.Run(name, func(b *testing.B) { compareUploads(b, tesd, flock{program, packages, hasHooks}, isDryRun) })
+				}
+			}
+		}
+	}
+}
+
+func compareUploads(b *testing.B, tesd string, f flock, isDryRun bool) {
+	args := fmt.Sprintf(" publish --upload --jobs 10 --dry-run=%t", isDryRun)
+	other := *against + args
+	if *against == "" {
+		if isDryRun || f.tool() == "yarn" || f.tool() == "bun" {
+			b.Skip("Changesets cannot do this")
+		}
+		testenv.Need(b, "changeset")
+		other = "changeset version; changeset publish"
+	}
+	var ours, theirs cost
+	for b.Loop() {
+		ours.addRelease(b, f, tesd+args, isDryRun)
+		theirs.addRelease(b, f, other, isDryRun)
+	}
+	b.ReportMetric(float64(ours.wall)/float64(b.N), "ns/op")
+	b.ReportMetric(ours.cpu.Seconds()/float64(b.N), "cpu-s")
+	b.ReportMetric(float64(ours.cpu)/float64(theirs.cpu), "cpu-ratio")
+	b.ReportMetric(float64(ours.wall)/float64(theirs.wall), "wall-ratio")
+}
+
+type cost struct{ cpu, wall time.Duration }
+
+// addRelease runs a script in a new copy of a workspace, and adds the time that it takes.
+func (c *cost) addRelease(b *testing.B, f flock, script string, isDryRun bool) {
+	index := indextest.ReleasedNPM(b)
+	p := f.start(b, index)
+	var uploads atomic.Int64
+	index.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.Method == http.MethodPut {
+			uploads.Add(1)
+		}
+		<-time.After(200 * time.Millisecond)
+		return false
+	})
+	cmd := exec.Command("sh", "-ec", script)
+	cmd.Dir = p.dir
+	cmd.Env = p.env
+
+	start := time.Now()
+	output, err := cmd.CombinedOutput()
+	c.wall += time.Since(start)
+	c.cpu += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+
+	if err != nil || !isDryRun && uploads.Load() != int64(f.packages) {
+		b.Fatalf("%s has made %d uploads: %v\n%s", script, uploads.Load(), err, output)
+	}
+}
