@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // People also announce a breaking change in forms that do not count, such as a heading in the
@@ -21,10 +23,37 @@ type Break struct {
 // MayHideBreak reports whether users would get a release as a compatible update, although nobody
 // has said that it is one. A marked break is exempt, because the settings decide its version.
 func (p *Plan) MayHideBreak(r *Release) bool {
-	last := r.Base.LastFinal()
-	looksCompatible := !last.IsZero() && r.New.HasLines() && !r.New.IsPrerelease() && sameLine(last, r.New)
 	isChosen := r.isStated || r.hasBreak || p.Bases.NamePackages() || p.isNamed(r.Base)
-	return looksCompatible && !isChosen && !r.Private
+	return r.Base.looksCompatible(r.New) && !isChosen && !r.Private
+}
+
+// looksCompatible reports whether users would get a version as a compatible update.
+func (b *Base) looksCompatible(v version.Version) bool {
+	last := b.LastFinal()
+	return !last.IsZero() && v.HasLines() && !v.IsPrerelease() && sameLine(last, v)
+}
+
+// dropOutdatedFooters takes the verdicts of one package. A footer Release-As with a compatible
+// version vouches only for the commits that its author had, so it lapses with a later break.
+func (j *judge) dropOutdatedFooters(verdicts []*verdict) {
+	var breaks []*Commit
+	for _, v := range verdicts {
+		isMarked := slices.ContainsFunc(v.changes, func(c intent.Change) bool { return c.Breaking })
+		if v.counts() && (isMarked || v.Intent != nil && v.Intent.UncountedBreak != "") {
+			breaks = append(breaks, v.Commit)
+		}
+	}
+	for _, v := range verdicts {
+		for i, change := range v.changes {
+			if change.Exact == "" || !v.base.canReach(change.Exact) {
+				continue
+			}
+			if v.base.looksCompatible(v.base.Parse(change.Exact)) && j.ancestry.between(breaks, v.Commit) != nil {
+				v.changes = slices.Clone(v.changes) // other packages share them
+				v.changes[i].Exact = ""
+			}
+		}
+	}
 }
 
 // checkBreaks refuses the releases with a commit that announces a break.

@@ -90,6 +90,7 @@ func (j *judge) verdicts() map[*Commit][]*verdict {
 	}
 	for _, verdicts := range byPackage {
 		j.cancel(verdicts)
+		j.dropOutdatedFooters(verdicts)
 	}
 	return byCommit
 }

@@ -53,6 +53,23 @@ func TestScopes(t *testing.T) {
 			history: sinceTags("v1.0.0", "a/x|chore: x\n\nRelease-As: 3.0.0", "a/x|chore: y\n\nRelease-As: 2.0.0"), want: "v2.0.0",
 		},
 		{
+			name:    "Release-As after a break",
+			history: sinceTags("v1.0.0", "a/x|feat!: x", "a/x|chore: y\n\nRelease-As: 1.0.5"), want: "v1.0.5",
+		},
+		{
+			name:    "Release-As before a break",
+			history: sinceTags("v1.0.0", "a/x|chore: x\n\nRelease-As: 1.0.5", "a/x|feat!: y"), want: "v2.0.0",
+		},
+		{
+			name:    "Release-As beside a branch with a break",
+			history: sinceTags("v1.0.0", "on topic", "a/x|feat!: x", "on main", "a/y|chore: y\n\nRelease-As: 1.0.5", "merge topic|Merge topic"),
+			want:    "v2.0.0",
+		},
+		{
+			name:    "a major Release-As before a break",
+			history: sinceTags("v1.0.0", "a/x|chore: x\n\nRelease-As: 3.0.0", "a/x|feat!: y"), want: "v3.0.0",
+		},
+		{
 			name:    "Release-As without a version",
 			history: sinceTags("v1.0.0", "a/x|chore: x\n\nRelease-As: 2.0.0", "a/x|chore: y\n\nRelease-As: soon"),
 			want:    "v2.0.0", warning: `ignoring "Release-As: soon"`,
