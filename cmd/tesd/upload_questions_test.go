@@ -125,6 +125,10 @@ func TestFailingIndexes(t *testing.T) {
 			w.Header().Set("Content-Type", "text/html")
 			w.Write([]byte(`<a href="/sign-in?next=/simple/oak/">Sign in</a>`))
 		},
+		"a refusal in plain text": func(w http.ResponseWriter) {
+			w.Header().Set("Content-Type", "text/html")
+			w.Write([]byte("Sign in to read /simple/oak/"))
+		},
 		"a lost connection": func(http.ResponseWriter) { panic(http.ErrAbortHandler) },
 	}
 	for tool, m := range realManagers() {

@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,6 +13,9 @@ type stagingBun struct{ bun }
 // index returns the registry in Bun's settings, or else npm's own. It refuses an address that npm
 // cannot be given. npm would replace an invalid one with the public registry, and a command line would show a password.
 func (b stagingBun) index(ctx context.Context) (index, error) {
+	if err := cmp.Or(b.checkBunfig(b.projectBunfig()), b.checkBunfig(b.userBunfig())); err != nil {
+		return index{}, err
+	}
 	x := b.readIndex(ctx)
 	if x.address == "" {
 		x, _ = npm{b.nodePackage}.index(ctx) // it never fails

@@ -3,6 +3,7 @@ package upload
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -12,9 +13,12 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// sharedTokens returns a refusal for each variable whose token the uploads would send to several
-// hosts. Each of those hosts could then publish to the others.
-func sharedTokens(ctx context.Context, artifacts []*artifact) (refusals []string) {
+// errTokenUnknown means that a question about the logins has failed.
+var errTokenUnknown = errors.New("cannot tell which token Yarn would send")
+
+// sharedTokens returns an error that names each variable whose token the uploads would send to
+// several hosts. Each of those hosts could then publish to the others.
+func sharedTokens(ctx context.Context, artifacts []*artifact) error {
 	if len(hostsOf(artifacts)) < 2 {
 		return nil
 	}
@@ -22,20 +26,21 @@ func sharedTokens(ctx context.Context, artifacts []*artifact) (refusals []string
 	for _, a := range artifacts {
 		if y, isYarn := a.manager.(yarn); isYarn {
 			if _, err := y.registryLogins(ctx); err != nil {
-				return []string{fmt.Sprintf("cannot tell which token Yarn would send with %s: %v", a.Name, err)}
+				return fmt.Errorf("%w with %s: %w", errTokenUnknown, a.Name, err)
 			}
 		}
 		if name := a.secretVariable(ctx, a.destination); name != "" {
 			readers[name] = append(readers[name], a)
 		}
 	}
+	var refusals []error
 	for _, name := range slices.Sorted(maps.Keys(readers)) {
 		if hosts := hostsOf(readers[name]); len(hosts) > 1 {
-			refusals = append(refusals, fmt.Sprintf("the uploads of %s would send the token in %s to both %s.\nGive each host a login of its own %s, in place of %[2]s.",
+			refusals = append(refusals, fmt.Errorf("the uploads of %s would send the token in %s to both %s.\nGive each host a login of its own %s, in place of %[2]s",
 				phrase.AllOf(namesOf(readers[name])), name, phrase.AllOf(hosts), loginPlace(readers[name][0].tool())))
 		}
 	}
-	return refusals
+	return errors.Join(refusals...)
 }
 
 // CheckTokensOfAll is like the check of [Batch.Locate] for shared tokens, but also counts the
@@ -55,8 +60,8 @@ func (b *Batch) CheckTokensOfAll(ctx context.Context) error {
 			}
 		}
 	}
-	if refusals := sharedTokens(ctx, all); refusals != nil {
-		return fmt.Errorf("%s\nIf each host has a job of its own, name that job's packages in the arguments", strings.Join(refusals, "\n"))
+	if err := sharedTokens(ctx, all); err != nil {
+		return fmt.Errorf("%w.\nIf each host has a job of its own, name that job's packages in the arguments", err)
 	}
 	return nil
 }

@@ -96,3 +96,22 @@ func TestOneVariableForTwoHosts(t *testing.T) {
 	}
 	runCases(t, nil, cases)
 }
+
+// TestFailedQuestionAboutLoginsIsNoSkip checks that the look-up of a needed member fails if Yarn
+// cannot say which token it would send.
+func TestFailedQuestionAboutLoginsIsNoSkip(t *testing.T) {
+	useFakeManagers(t)
+	b := checkoutCase{
+		files: files{
+			"package.json": `{"private": true, "workspaces": ["a", "b"]}`, ".yarnrc.yml": "",
+			"a/package.json": publishing("registry", house),
+			"b/package.json": `{"name": "b", "version": "1.0.0", "publishConfig": {"registry": "` + mirror + `"}}`,
+		},
+		environ: []string{"YARN_REGISTRIES=hello"},
+	}.open(t, nil)
+	b.open(packagesOf(b.checkout.Artifacts[:1]))
+
+	_, err := b.offer(b.checkout.Artifacts[1])
+
+	wantError(t, err, "cannot tell which token Yarn would send")
+}

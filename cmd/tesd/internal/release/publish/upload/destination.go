@@ -57,8 +57,11 @@ func (b *Batch) locateOthers(ctx context.Context, wanted []workspace.Artifact) e
 			unstated = append(unstated, a)
 		case errors.Is(a.refusal, errOtherIndex), errors.Is(a.refusal, errUnconfirmed):
 			a.refusal = fmt.Errorf("%w; %s may not ask the index that is named for %s", ErrNoIndex, a.tool(), a.Name)
-		case a.refusal == nil && sharedTokens(ctx, append(b.artifacts(), a)) != nil:
-			a.refusal = fmt.Errorf("%w; the index of %s could get the token of another host", ErrNoIndex, a.Name)
+		case a.refusal == nil:
+			a.refusal = sharedTokens(ctx, append(b.artifacts(), a))
+			if a.refusal != nil && !errors.Is(a.refusal, errTokenUnknown) {
+				a.refusal = fmt.Errorf("%w; the index of %s could get the token of another host", ErrNoIndex, a.Name)
+			}
 		}
 	}
 	return b.destinationError(ctx, unstated)

@@ -32,7 +32,10 @@ func (b *Batch) destinationError(ctx context.Context, artifacts []*artifact) err
 	if unstated != nil {
 		refusals = append(refusals, b.explainUnstated(ctx, unstated))
 	}
-	refusals = append(distinct(refusals), sharedTokens(ctx, accepted)...)
+	refusals = distinct(refusals)
+	if err := sharedTokens(ctx, accepted); err != nil {
+		refusals = append(refusals, err.Error()+".")
+	}
 	if len(refusals) == 0 {
 		return nil
 	}

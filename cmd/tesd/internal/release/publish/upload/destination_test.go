@@ -61,6 +61,12 @@ func TestDestinationOfNodePackage(t *testing.T) {
 			environ: []string{"ANSWER="}, isSpent: true, want: house,
 		},
 		"broken settings of Bun": {files: files{"bun.lockb": "", "bunfig.toml": "[install"}, wantRefusal: "bunfig.toml:1"},
+		"broken settings of Bun's user, without an answer": {
+			files: files{"bun.lockb": "", "~/.bunfig.toml": "[install"}, environ: []string{"ANSWER="}, wantRefusal: ".bunfig.toml:1",
+		},
+		"broken settings of Bun when npm stages": {
+			files: files{"bun.lockb": "", "bunfig.toml": "[install"}, stages: true, wantRefusal: "bunfig.toml:1",
+		},
 	})
 }
 

@@ -51,7 +51,7 @@ func (r pythonReader) list(ctx context.Context, project string) (archives []stor
 		return nil, err
 	}
 	name := regexp.MustCompile(`(?i)\b` + strings.ReplaceAll(regexp.QuoteMeta(project), "-", "[-_.]+") + `\b`)
-	var isActive, hasLink, namesProject bool
+	var isActive, hasContent, namesProject bool
 	for node := range tree.Descendants() {
 		attributes := make(map[string]string)
 		for _, a := range node.Attr {
@@ -63,13 +63,15 @@ func (r pythonReader) list(ctx context.Context, project string) (archives []stor
 			archives = append(archives, a)
 		}
 		isActive = isActive || node.DataAtom == atom.Form || node.DataAtom == atom.Script || strings.EqualFold(attributes["http-equiv"], "refresh")
-		hasLink = hasLink || node.DataAtom == atom.A
-		namesProject = namesProject || node.Type == html.TextNode && name.MatchString(node.Data)
+		isText := node.Type == html.TextNode && strings.TrimSpace(node.Data) != ""
+		hasContent = hasContent || isText || node.DataAtom == atom.A
+		namesProject = namesProject || isText && name.MatchString(node.Data)
 	}
+	isHTML := strings.Contains(page.String(), "<") // the parser accepts any text
 	switch {
 	case archives != nil:
 		return archives, nil
-	case isActive, hasLink && !namesProject: // an empty project has a blank page, or one with "Links for ui"
+	case isActive, hasContent && !(isHTML && namesProject): // an empty project has a blank page, or one with "Links for ui"
 		return nil, errOtherPage
 	}
 	return nil, errors.New("the page of the project lists no archives")
