@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -139,6 +140,82 @@ func TestUploadStartsFewProcesses(t *testing.T) {
 			if got := strings.Join(strings.Fields(string(counts)), " "); err != nil || got != c.want {
 				t.Errorf("tesd has started these commands (%v):\n%s\nwant\n%s", err, got, c.want)
 			}
+		})
+	}
+}
+
+// TestSharedLookUpsDecideAsSingleOnes checks that an absent package, a failure and a taken version
+// keep their meaning among the answers of one call. Only the checkout has the login for the index.
+func TestSharedLookUpsDecideAsSingleOnes(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	for _, program := range []string{"npm9", "npm", "pnpm10", "yarn"} {
+		t.Run(program, func(t *testing.T) {
+			t.Parallel()
+			index := indextest.ReleasedNPM(t)
+			p := flock{program: program, packages: 4}.start(t, index)
+			p.sh(`mv ~/.npmrc .; mkdir -p .git/info; echo .npmrc > .git/info/exclude`)
+			p.env = append(p.env, "npm_config_fetch_retries=0", "YARN_HTTP_RETRY=0")
+			answer := func(statuses map[string]int) {
+				index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+					status := statuses[path.Base(r.URL.Path)]
+					if r.Header.Get("Authorization") != "Bearer "+index.Token {
+						status = http.StatusNotFound // it hides its packages
+					}
+					if status != 0 {
+						http.Error(w, "{}", status)
+					}
+					return status != 0
+				})
+			}
+
+			answer(map[string]int{"p1": http.StatusNotFound, "p2": http.StatusServiceUnavailable})
+			p.sh("! tesd publish --upload --dry-run", "asking the index for @flock/p2@1.1.0")
+
+			answer(map[string]int{"p1": http.StatusNotFound})
+			p.sh(`cp -r p/3 ~/taken; sed -i.old s/1.0.0/1.1.0/ ~/taken/package.json; cp .npmrc ~/taken; cd ~/taken; npm publish`)
+			p.sh("! tesd publish --upload --dry-run", "the index already has @flock/p3@1.1.0, which")
+		})
+	}
+}
+
+// TestSharedLookUpsKeepTheGlobalSettings checks that a name goes to the index that npm's global
+// settings choose, although npm masks their path, which has a UUID, in its list.
+func TestSharedLookUpsKeepTheGlobalSettings(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	general, ofScope := indextest.ReleasedNPM(t), indextest.ReleasedNPM(t)
+	requests := recordRequests(general)
+	p := flock{program: "npm", packages: 2}.start(t, general)
+	p.env = append(p.env, "PREFIX="+filepath.Join(t.TempDir(), "123e4567-e89b-42d3-a456-426614174000"))
+	p.sh("mkdir -p $PREFIX/etc; echo @flock:registry=" + ofScope.URL + "/ > $PREFIX/etc/npmrc")
+
+	p.sh("tesd publish --upload --dry-run", ofScope.URL)
+
+	if got := requests(); strings.Contains(got, "flock") {
+		t.Errorf("the general index has got these requests:\n%s", got)
+	}
+}
+
+// TestSharedPackingRunsNoOtherHooks checks that tesd packs no private member along with the others.
+// One is in a folder that has the name of a public member, and one is below such a member.
+func TestSharedPackingRunsNoOtherHooks(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	for _, program := range []string{"npm", "pnpm10", "pnpm", "yarn"} {
+		t.Run(program, func(t *testing.T) {
+			t.Parallel()
+			p := flock{program: program, packages: 3}.start(t, indextest.ReleasedNPM(t))
+			p.sh(`for dir in @flock/p0 p/1/inner; do
+					mkdir -p $dir
+					echo '{"name": "'${dir##*/}'", "version": "1.0.0", "private": true, "scripts": {"prepack": "mkdir '$HOME/ran'"}}' > $dir/package.json
+				done
+				echo '{"name": "root", "private": true, "workspaces": ["p/*", "p/1/*", "@flock/*"]}' > package.json
+				test ! -e pnpm-workspace.yaml || printf '%s\n' 'packages: [p/*, p/1/*, "@flock/*"]' 'legacyDirFiltering: true' > pnpm-workspace.yaml
+				test ! -e yarn.lock || yarn install --no-immutable
+				echo inner > p/1/.npmignore; git add -A; git commit -qm 'chore: add private members'`)
+
+			p.sh("tesd publish --upload --dry-run; test ! -e ~/ran")
 		})
 	}
 }

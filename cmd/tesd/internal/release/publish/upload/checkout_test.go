@@ -63,6 +63,7 @@ case "${0##*/} $*" in
   "pnpm --version") echo "${PNPM_VERSION-12.0.0}" ;;
   *" --version") echo 11.15.0 ;;
   "npm config get registry --global"*) echo ` + npmsPublic + ` ;;
+  "npm config list"*) echo "$NPM_LISTING" ;;
   "yarn config get npmRegistries"*) echo "$YARN_REGISTRIES" ;;
   "yarn config get npmAuthToken"*) echo "$YARN_GENERAL" ;;
   "yarn config get npmScopes"*) echo "$YARN_SCOPES" ;;

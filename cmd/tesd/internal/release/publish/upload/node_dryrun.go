@@ -137,7 +137,11 @@ func (p nodePackage) dryRun(ctx context.Context) (address string, err error) {
 
 	// The name and the contents do not matter, so members with the same settings share the answer.
 	registries := map[string]string{"registry": p.ownRegistry(), p.scopeKey(): p.ownScopeRegistry()}
-	output, _ := p.once(fmt.Sprint("dry run of ", program, " in ", c.dir, registries), func() (string, error) {
+	place := c.dir
+	if b, isBun := p.manager().(bun); isBun {
+		place = b.settingsKey()
+	}
+	output, _ := p.once(fmt.Sprint("dry run of ", program, " in ", place, registries), func() (string, error) {
 		if err := p.writeEmptyArchive(file, registries); err != nil {
 			return "", err
 		}

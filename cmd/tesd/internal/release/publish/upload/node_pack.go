@@ -2,6 +2,7 @@ package upload
 
 import (
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +15,10 @@ import (
 // hook needs the variables of its own package, and its dependencies packed.
 func (p nodePackage) groupOfWorkspace(isMember bool, hooks ...string) string {
 	if !isMember || slices.ContainsFunc(append(hooks, "prepack", "prepare", "postpack"), p.hasScript) {
+		return ""
+	}
+	// npm and Yarn also take a name for a folder, and would pack what is in there.
+	if p.has(p.Root, p.Name) && path.Join(p.Root, p.Name) != p.Dir {
 		return ""
 	}
 	return "node " + p.Root

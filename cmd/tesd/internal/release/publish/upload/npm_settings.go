@@ -69,8 +69,10 @@ func (l npmListing) value(key string) (value string, isClear bool) {
 	if text = strings.TrimSpace(text); text == "true" || text == "false" {
 		return text, true
 	}
-	err := json.Unmarshal([]byte(text), &value)
-	return value, err == nil && !strings.Contains(value, "***")
+	if json.Unmarshal([]byte(text), &value) != nil || strings.Contains(value, "***") {
+		return "", false
+	}
+	return value, true
 }
 
 // defaultRegistry returns the registry that npm would use without the user's settings, or "".

@@ -20,9 +20,11 @@ import (
 //
 //	{"ui@latest": {"versions": ["1.2.0"]}, "error": {"kit": {"code": "E404", "summary": "Not Found"}}}
 func (p nodePackage) viewStubs(ctx context.Context, view command, names []string, selector string) map[string]viewResult {
-	// --prefix would hide the global settings. Without a manifest, npm takes those of a folder above.
+	// --prefix would hide the global settings, so the call must name their file.
 	global, _ := p.listNPM(ctx, command{dir: view.dir}).value("globalconfig")
-	if global == "" || !p.has(view.dir, "package.json") {
+	// Without a manifest, npm reads the .npmrc of a folder above. With devEngines, it may refuse to run.
+	root := p.PackageJSON(view.dir)
+	if global == "" || root == nil || root.Get("devEngines") != nil {
 		return nil
 	}
 	files := map[string]string{"package.json": `{"workspaces": ["*"]}`}

@@ -8,8 +8,8 @@ import (
 )
 
 // Starting npm or Yarn takes longer than a look-up, so one call asks for several packages. That may
-// only save time: [Batch.offerOf] asks again for each package that has got no clear answer, and only
-// that question can fail.
+// only save time: [Batch.offerOf] asks again for each package that has no clear answer, and only that
+// question can fail.
 
 // namesPerCall limits a shared call, because it sends its requests one after the other.
 const namesPerCall = 10
@@ -33,7 +33,7 @@ type viewResult struct {
 type viewSettings struct{ tool, dir, scope, registry, scopeRegistry string }
 
 // askTogether fills the kept offers of those artifacts that can share a call. A staged one cannot,
-// because its stages must be listed first.
+// because its stages must be listed first. No other question may run at the same time.
 func (b *Batch) askTogether(ctx context.Context, artifacts []*artifact) {
 	groups := make(map[viewSettings][]*artifact)
 	for _, a := range artifacts {

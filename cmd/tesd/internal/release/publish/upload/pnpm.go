@@ -166,9 +166,10 @@ func (p pnpm) group() string {
 	return p.groupOfWorkspace(isPlainMember, "prepublishOnly", "prepublish")
 }
 
-// packGroup selects folders, because --filter=ui would also select @acme/ui.
+// packGroup selects folders, because --filter=ui would also select @acme/ui. With the
+// legacy filtering, a folder would select the members below it too.
 func (p pnpm) packGroup(ctx context.Context, members []*artifact, dir string, o packing) error {
-	args := []string{"pnpm", "pack", "--pack-destination=" + dir}
+	args := []string{"pnpm", "pack", "--pack-destination=" + dir, "--config.legacy-dir-filtering=false"}
 	for _, a := range members {
 		args = append(args, "--filter=./"+strings.TrimPrefix(a.Dir, p.Root+"/"))
 	}
