@@ -73,6 +73,10 @@ func guessCorruption(start []byte) string {
 	switch {
 	case bytes.HasPrefix(start, []byte("\x1f\x8b")):
 		return "it is compressed with gzip; decompress it with gunzip first"
+	case bytes.HasPrefix(start, []byte("\xfd7zXZ")), bytes.HasPrefix(start, []byte("\x28\xb5\x2f\xfd")), bytes.HasPrefix(start, []byte("BZh")):
+		return "it is compressed with xz, zstd or bzip2; decompress it first"
+	case bytes.HasPrefix(start, []byte("PK\x03\x04")), bytes.HasPrefix(start[min(len(start), 257):], []byte("ustar")):
+		return "it is a ZIP or tar archive; extract the backup from it first"
 	case bytes.HasPrefix(start, []byte("\xff\xfe")), bytes.HasSuffix(firstLine, []byte("\r")), wasDecoded:
 		return "it was corrupted by a text conversion; copy the backup again in binary mode"
 	}
