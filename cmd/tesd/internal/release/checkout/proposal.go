@@ -3,6 +3,7 @@ package checkout
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -47,6 +48,10 @@ func (c *Checkout) readOpenProposal(ctx context.Context, pr *plan.Project, pinne
 		}
 		switch last := lastTag(pr, p, pinned[p]); {
 		case last.Version.Compare(p.Parse(entry.From)) <= 0:
+			if to.IsZero() {
+				return nil, fmt.Errorf(`%s is damaged: the entry for %s has %q under "to", which is not a version. Correct it, and commit the file`,
+					plan.ProposalFile, p.ID, entry.To)
+			}
 			open[p.ID] = entry
 		case last.Version.Compare(to) < 0:
 			then, err := c.readPastEntry(ctx, p, last.Commit)
