@@ -145,6 +145,7 @@ func namesNoRegistry(publish *manifest.Value) bool {
 // require fills in d from v, an entry of a dependency table, and adds d to m.
 //
 //	a = { path = "../a", version = "1.2" } # local
+//	a = { path = "../a" }                  # counts as the exact version, like workspace:* in npm
 //	b = { workspace = true }               # declared in [workspace.dependencies] of root
 //	c = "1.2"                              # local only if [patch.crates-io] gives c a path
 func (cargo) require(m *member, v, root *manifest.Value, d *Dependency) {
@@ -161,6 +162,9 @@ func (cargo) require(m *member, v, root *manifest.Value, d *Dependency) {
 	source := cmp.Or(v.Str("git"), v.Str("registry"), "crates-io")
 	if dir := v.Get("path"); dir != nil {
 		d.dir, d.linked = path.Join(from, dir.Text), true
+		if d.Range == "" && d.Kind != Dev {
+			d.implicit, d.Range = true, "="
+		}
 	} else if dir := root.Get("patch", source, d.name, "path"); dir != nil {
 		d.dir = path.Join(m.root, dir.Text)
 	} else {
