@@ -137,6 +137,7 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 	e.moveCopies(opts.Copies)
 	if !opts.OnlyCheck { // a problem with a lock file is only a note
 		e.updateLocks()
+		e.noteGoRequirements()
 	}
 	e.result.Checked = len(e.checked)
 	for _, f := range sortedFiles(e.replacements) {

@@ -2,6 +2,8 @@ package workspace
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -12,13 +14,20 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// updateLock updates vendor folders. It notes the requirements that stay because go.sum would need
-// the checksum of an unpublished version. The direct requirements of a module that is released have
-// a check of their own.
+// updateLock updates vendor folders.
 func (golang) updateLock(e *editor, _ string, members []*member) {
 	for _, m := range members {
 		e.updateGoVendor(m)
-		if m.pkg == nil || m.private {
+	}
+}
+
+// noteGoRequirements notes the requirements that stay because go.sum would need the checksum of an
+// unpublished version, once for each required module. The direct requirements of a module that is
+// released have a check of their own.
+func (e *editor) noteGoRequirements() {
+	positions := make(map[string][]string)
+	for _, m := range e.members {
+		if m.ecosystem != (golang{}) || m.pkg == nil || m.private {
 			continue
 		}
 		// A local module that requires a new version raises the indirect requirements too.
@@ -29,11 +38,14 @@ func (golang) updateLock(e *editor, _ string, members []*member) {
 			if d.Kind == Dev {
 				deservesNote = hasLocal
 			}
-			if deservesNote && d.remote && v != "" {
-				const advice = `no replace directive makes this requirement local; after the push, run "go get %s"`
-				e.result.Notes = append(e.result.Notes, d.at.Errorf(advice, phrase.ShellQuote(d.name+"@v"+v)).Error())
+			if wanted := d.name + "@v" + v; deservesNote && d.remote && v != "" {
+				positions[wanted] = append(positions[wanted], d.Position())
 			}
 		}
+	}
+	for _, wanted := range slices.Sorted(maps.Keys(positions)) {
+		const note = `%s: no replace directive makes this requirement local; after the push, run "go get %s"`
+		e.result.Notes = append(e.result.Notes, fmt.Sprintf(note, strings.Join(positions[wanted], ", "), phrase.ShellQuote(wanted)))
 	}
 }
 
