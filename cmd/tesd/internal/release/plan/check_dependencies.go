@@ -3,10 +3,13 @@ package plan
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // warnOfPins reports the ranges that a release leaves behind. pnpm can take a sibling from the index unless its range
@@ -72,7 +75,8 @@ func (p *Plan) EarlierSiblings(r *Release) map[*Package]string {
 // core moves from ^1.0.0 to ^2.0.0.
 func (ch *checker) checkPeers() {
 	run := ch.run.byBase()
-	var problems, dependents []string
+	var problems []string
+	var dependents []*Base
 	var lifts []need
 	for _, r := range ch.run.Releases {
 		last := r.Base.LastFinal()
@@ -82,12 +86,12 @@ func (ch *checker) checkPeers() {
 		}
 		for _, d := range r.Base.Dependencies {
 			peer := run[ch.target(d)]
-			if d.Kind != workspace.Peer || peer == nil || !ch.forcesMajor(d, peer) || ch.isUnchecked(r.Base, peer.EntityID) {
+			if d.Kind != workspace.Peer || peer == nil || !ch.forcesMajor(d, peer.Base, peer.New) || ch.isUnchecked(r.Base, peer.EntityID) {
 				continue
 			}
 			problems = append(problems, fmt.Sprintf("%s: %s looks compatible, but would require the new major version %s of its peer %s",
 				d.Source().Position(), r, peer.New, peer.Base))
-			dependents = append(dependents, r.EntityID)
+			dependents = append(dependents, r.Base)
 			lifts = append(lifts, need{dependent: r.Base, Member: peer.EntityID})
 		}
 	}
@@ -95,17 +99,41 @@ func (ch *checker) checkPeers() {
 		ch.refuse("%s.\nThat breaks the updates of users who have the old peer. Give %s a breaking change too. "+
 			"If the old peer still works, add the new major version to the range with \"||\".\n"+
 			"If users expect such updates, name every package in the arguments, or %s.",
-			strings.Join(problems, ", and\n"), phrase.AllOf(sortedSet(dependents)), adviseUnchecked(lifts))
+			strings.Join(problems, ", and\n"), phrase.AllOf(ch.withPeerDependents(dependents)), adviseUnchecked(lifts))
 	}
 }
 
-// forcesMajor reports whether a release of a peer moves the range d to a new major version. A range
-// with alternatives only gains another one, and a merge moves only what the upload writes.
-func (bs *Bases) forcesMajor(d *workspace.Dependency, peer *Release) bool {
-	on := peer.Base
-	if sameLine(on.current(), peer.New) || !d.TiedAt(on.Standing) || d.AcceptsAt(on.Standing, peer.NewVersion) {
+// withPeerDependents returns the IDs of some packages, and of all that [checker.checkPeers] would
+// refuse in turn once those have a breaking change.
+func (ch *checker) withPeerDependents(breaking []*Base) (ids []string) {
+	run := ch.run.byBase()
+	for i := 0; i < len(breaking); i++ {
+		peer := breaking[i]
+		ids = append(ids, peer.ID)
+		next, _ := nextLine(peer.LastFinal())
+		for _, b := range ch.List {
+			isForced := func(d *workspace.Dependency) bool {
+				return d.Kind == workspace.Peer && ch.target(d) == peer && ch.forcesMajor(d, peer, next)
+			}
+			staysCompatible := !b.Excluded && ch.Config.Dependents != config.Never
+			if r := run[b]; r != nil {
+				staysCompatible = sameLine(b.LastFinal(), r.New)
+			}
+			isExempt := b.Private || b.LastFinal().IsZero() || ch.isNamed(b) || ch.isUnchecked(b, peer.ID)
+			if staysCompatible && !isExempt && !slices.Contains(breaking, b) && slices.ContainsFunc(b.Dependencies, isForced) {
+				breaking = append(breaking, b)
+			}
+		}
+	}
+	return sortedSet(ids)
+}
+
+// forcesMajor reports whether the next version of a peer moves the range d to a new major version.
+// A range with alternatives only gains another one, and a merge moves only what the upload writes.
+func (bs *Bases) forcesMajor(d *workspace.Dependency, on *Base, next version.Version) bool {
+	if sameLine(on.current(), next) || !d.TiedAt(on.Standing) || d.AcceptsAt(on.Standing, next.String()) {
 		return false
 	}
-	text := d.RangeAfter(on.Standing, peer.NewVersion, workspace.RangeOptions{KeepFiles: bs.IsMerge})
+	text := d.RangeAfter(on.Standing, next.String(), workspace.RangeOptions{KeepFiles: bs.IsMerge})
 	return !d.RangeAccepts(text, on.current().String())
 }

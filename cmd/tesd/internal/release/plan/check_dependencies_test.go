@@ -287,3 +287,24 @@ func TestMajorVersionOfPeer(t *testing.T) {
 		})
 	}
 }
+
+// TestChainOfPeers checks that one refusal names every package that needs a breaking change. core
+// gets 2.0.0 and is a peer of web, which is a peer of hooks, which is a peer of forms.
+func TestChainOfPeers(t *testing.T) {
+	for _, c := range []struct{ name, rangeOfWeb, settings, want string }{
+		{name: "whole chain", rangeOfWeb: "^1.0.0", want: "Give forms, hooks and web a breaking"},
+		{name: "open range", rangeOfWeb: ">=1.0.0", want: "Give web a breaking"},
+		{name: "private link", rangeOfWeb: "^1.0.0", settings: "packages: {hooks: {private: true}}", want: "Give web a breaking"},
+		{name: "unchecked end", rangeOfWeb: "^1.0.0", settings: "packages: {forms: {unchecked-dependencies: [hooks]}}", want: "Give hooks and web a breaking"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := scenario{
+				packages: []string{"core 1.0.0", "web 1.0.0 peer:core:^1.0.0", "hooks 0.3.0 peer:web:" + c.rangeOfWeb, "forms 1.0.0 peer:hooks:^0.3.0"},
+				history:  sinceTags("core@1.0.0 web@1.0.0 hooks@0.3.0 forms@1.0.0", "core/x|feat!: x"),
+				settings: c.settings,
+			}
+
+			checkFindings(t, s, "refusal", c.want)
+		})
+	}
+}
