@@ -77,7 +77,8 @@ func (p *Plan) adviseOn(n need) string {
 		return fmt.Sprintf("%s@%s is tagged or recorded. If it is staged, approve it first, and if it was only just uploaded, wait for the index. "+
 			"If it was never uploaded, %s.", on, n.version, p.adviseOnChange([]string{on.ID}))
 	case n.cause == isPrerelease && p.CouldBePrerelease():
-		return "Release a final version of " + on.ID + " first. To make them all pre-releases instead, use a branch in publish.preid, or pass --preid."
+		return "Release a final version of " + on.ID + " first. To make them all pre-releases instead, use a branch in publish.preid, " +
+			"and name the pre-release only on that branch. You can also pass --preid, but the next run on a branch of final versions then makes them final."
 	case n.cause == isPrerelease:
 		return "Release a final version of " + on.ID + " first."
 	case p.byBase()[on] != nil:
