@@ -89,6 +89,12 @@ func (r *Remote) Settings() (c Connection, err error) {
 	return c, err
 }
 
+// NamesCluster reports whether the environment, tesd.yaml or a login names endpoints, or may do so.
+func (a *App) NamesCluster() bool {
+	(&Remote{App: a, Given: func(string) bool { return false }}).Settings() // the command that connects reports an error
+	return !a.namesNoCluster
+}
+
 // credentials returns the token or the CI identity that the flags or the environment supply.
 func (r *Remote) credentials() (token, identity string, err error) {
 	switch token = strings.TrimSpace(strings.TrimPrefix(r.Getenv("TESD_TOKEN"), textfile.ByteOrderMark)); {

@@ -36,6 +36,7 @@ func (ch *checker) warnOfCommits() {
 		return
 	}
 	unclear := 0
+	var arguments []string
 	for _, c := range w.commits {
 		if c.lacksPackage && c.hasChanges() && c.imported == nil {
 			ch.warnOfNoPackage(c)
@@ -46,6 +47,11 @@ func (ch *checker) warnOfCommits() {
 		}
 		if !c.isMerge() && !c.Intent.Understood && w.describingMerge(c.Commit) == nil {
 			unclear++
+			for _, b := range bases {
+				if !b.neverReleased() { // see [checker.suggestFirstRelease]
+					arguments = append(arguments, b.ID+"=patch")
+				}
+			}
 		}
 		if ch.Ancestry.Shallow && w.reappliesMissing(c.Commit) {
 			ch.refuse("commit %.7s brings back a commit that this shallow clone lacks, so the plan may miss a breaking change. "+
@@ -53,8 +59,11 @@ func (ch *checker) warnOfCommits() {
 		}
 		ch.warnOfCanceledBreak(c, bases)
 	}
-	const advice = `no conventional title, and will not start a release; "tesd plan --explain" lists all commits. ` +
-		`If that is normal here, set commits.types to {"*": none} in ` + config.FileName
+	advice := `no conventional title, and will not start a release; "tesd plan --explain" lists all commits. `
+	if len(ch.Releases) == 0 && arguments != nil { // otherwise they would replace what the other commits ask for
+		advice += `To release now, run "` + phrase.Tesd("publish", sortedSet(arguments)) + `", or choose minor or major. `
+	}
+	advice += `If such titles are normal here, set commits.types in ` + config.FileName + ` to {"*": patch}, or to {"*": none} if they need no release`
 	if unclear == 1 {
 		ch.Warnings.add("1 commit has %s", advice)
 	} else if unclear > 1 {

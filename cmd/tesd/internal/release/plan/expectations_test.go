@@ -274,7 +274,7 @@ func TestNotices(t *testing.T) {
 			name: "new package", packages: two, history: sinceTags("a@1.0.0", "b/x|chore: add b"),
 			warning: `Run "tesd publish b=1.0.0"`, want: noRelease,
 		},
-		{name: "unclear commit", history: sinceTags("v1.0.0", "a/x|Tidy up"), warning: `set commits.types to {"*": none}`, want: noRelease},
+		{name: "unclear commit", history: sinceTags("v1.0.0", "a/x|Tidy up"), warning: `run "tesd publish a=patch"`, want: noRelease},
 		{
 			name: "unclear commits are normal", settings: `commits: {types: {"*": none}}`,
 			history: sinceTags("v1.0.0", "a/x|Tidy up"), want: noRelease,
