@@ -30,6 +30,7 @@ func (l *Loan) announce(files []workspace.FileEdit) error {
 	for _, f := range files {
 		l.record.Files[f.Path] = digest(f.New)
 	}
+	l.record.edits = append(l.record.edits, files...)
 	text, err := json.Marshal(l.record)
 	if err != nil {
 		return err
@@ -107,8 +108,8 @@ func (l *Loan) Return(ctx context.Context) error {
 	return l.undoLog.discard(ctx, l.record, changes, func(string) bool { return true })
 }
 
-// Undo restores the whole work tree, except for the files that git ignores. It keeps a copy of each file that a command or a
-// person has changed.
+// Undo restores the whole work tree, except for the ignored files that a command has written. It
+// keeps a copy of each file that a command or a person has changed.
 func (l *Loan) Undo(ctx context.Context) error {
 	return l.undoLog.undo(context.WithoutCancel(ctx), l.record, func(string) bool { return true })
 }

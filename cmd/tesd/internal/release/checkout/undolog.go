@@ -70,6 +70,8 @@ const (
 type undoRecord struct {
 	Source string            `json:"source"` // the commit that was edited
 	Files  map[string]string `json:"files"`  // digests of the new contents, by path
+
+	edits []workspace.FileEdit // only the run that has made them knows them
 }
 
 func (u UndoLog) path(name string) string { return filepath.Join(u.checkout.Repo.GitDir, "tesd", name) }
@@ -213,6 +215,9 @@ func (u UndoLog) discard(ctx context.Context, record undoRecord, changes []git.C
 	if err := u.checkout.Repo.Discard(ctx, own); err != nil {
 		return err
 	}
+	if err := u.restoreIgnored(ctx, record.edits); err != nil {
+		return err
+	}
 	if saved != nil {
 		u.checkout.Logf("undid the changes of the unfinished release to %s; copies are in %s", phrase.List(saved), u.path(discardedDir))
 	}
@@ -220,6 +225,25 @@ func (u UndoLog) discard(ctx context.Context, record undoRecord, changes []git.C
 		u.checkout.Warnf("undid an unfinished release, but kept %s, which you may have changed. To keep its versions, retry on the same commit", phrase.List(kept))
 	}
 	return u.clear()
+}
+
+// restoreIgnored undoes the edits that are left because git does not know their files.
+func (u UndoLog) restoreIgnored(ctx context.Context, edits []workspace.FileEdit) error {
+	repo := u.checkout.Repo
+	var left []workspace.FileEdit
+	for _, e := range edits {
+		if content, _ := os.ReadFile(filepath.Join(repo.Root, e.Path)); bytes.Equal(content, e.New) {
+			left = append(left, workspace.FileEdit{Path: e.Path, Old: e.New, New: e.Old})
+		}
+	}
+	if left == nil {
+		return nil
+	}
+	tracked, err := repo.Tracked(ctx) // a commit may have taken the edits
+	if err != nil {
+		return err
+	}
+	return workspace.Write(repo.Root, slices.DeleteFunc(left, func(e workspace.FileEdit) bool { return slices.Contains(tracked, e.Path) }))
 }
 
 // keepCopy saves the content of a file among the discarded ones. It adds a number to the name rather than overwrite a
