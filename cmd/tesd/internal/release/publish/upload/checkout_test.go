@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
 	"github.com/tesd/tesd/internal/test/testenv"
@@ -133,6 +134,11 @@ func (c checkoutCase) check(t *testing.T, b *batch) {
 	if c.built != nil || c.inArchive != nil {
 		must(t, err)
 		b.write(c.built)
+		for name := range c.built { // the clock of a file system can lag by some milliseconds
+			if !strings.HasPrefix(name, "~/") {
+				must(t, os.Chtimes(filepath.Join(b.root, name), time.Time{}, time.Now()))
+			}
+		}
 		err = b.pack()
 	}
 

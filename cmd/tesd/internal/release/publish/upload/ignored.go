@@ -2,7 +2,6 @@ package upload
 
 import (
 	"bytes"
-	"fmt"
 	"os"
 	"path"
 	"path/filepath"
@@ -12,7 +11,6 @@ import (
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
-	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // Git ignores both the output of a build and a developer's secrets, and nothing in a file shows
@@ -48,7 +46,7 @@ func (t *workTree) unnamedFiles(ecosystem string, s selection, packed []string) 
 			unnamed = append(unnamed, file)
 		case isFromPackageManager(name) && file == path.Join(s.dir, name):
 		case slices.ContainsFunc(named, func(entry string) bool { return strings.HasPrefix(entry+"/", top+"/") }):
-		case slices.ContainsFunc(t.Generated, func(pattern string) bool { return isGenerated(pattern, file) }):
+		case isGenerated(file, t.Generated...):
 		case !declaresOneOf(file, tracked) && !t.isCopy(file, originals):
 			unnamed = append(unnamed, file)
 		}
@@ -87,13 +85,15 @@ func isEnvFile(file string) bool {
 	return base == ".env" || strings.HasPrefix(base, ".env.")
 }
 
-// isGenerated reports whether a pattern of publish.generated matches a file or one of its folders.
-// A pattern such as "*.map", with a wildcard and no slash, matches at any depth.
-func isGenerated(pattern, file string) bool {
-	if strings.ContainsAny(pattern, "*?[{") && !strings.Contains(pattern, "/") {
-		pattern = "**/" + pattern
-	}
-	return doublestar.MatchUnvalidated(path.Join(".", pattern, "**"), file)
+// isGenerated reports whether one of some entries of publish.generated matches a file or one of its
+// folders. A pattern such as "*.map", with a wildcard and no slash, matches at any depth.
+func isGenerated(file string, patterns ...string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		if strings.ContainsAny(pattern, "*?[{") && !strings.Contains(pattern, "/") {
+			pattern = "**/" + pattern
+		}
+		return doublestar.MatchUnvalidated(path.Join(".", pattern, "**"), file)
+	})
 }
 
 // declarations matches NAME.d.ts and NAME.d.ts.map, also with .mts and .cts.
@@ -131,35 +131,4 @@ func (t *workTree) isCopy(file string, originals map[int64][]string) bool {
 		original, err := os.ReadFile(t.path(name))
 		return err == nil && bytes.Equal(text, original)
 	})
-}
-
-// unnamedError refuses the unnamed files of some artifacts. Its ready line has only the files that
-// this run has built, because any other may be somebody's secret.
-func (b *Batch) unnamedError(artifacts []*artifact, files []string) error {
-	var built, others, flags []string
-	for _, file := range files {
-		if isEnvFile(file) || topmostIn(b.ignoredBefore, file) != "" {
-			others = append(others, file)
-		} else {
-			built = append(built, file)
-			flags = append(flags, "--generated", file)
-		}
-	}
-	var lines []string
-	if others != nil {
-		// The field "files" is no advice, because it would turn off .npmignore.
-		lines = append(lines, "These may hold secrets, so move them out of the package: "+strings.Join(others, ", "),
-			"If one belongs in the package, as the output of an earlier build can, and all its users may see it, "+
-				"add its path to publish.generated in tesd.yaml, or pass it with --generated or in TESD_GENERATED.")
-	}
-	const condition = "The build has written the following files. If all users of the package may see them, "
-	switch {
-	case built == nil:
-	case b.isFixed():
-		lines = append(lines, condition+"add this to the command, or their paths to the variable TESD_GENERATED:", "  "+phrase.ShellCommand(flags...))
-	default:
-		lines = append(lines, condition+commitSetting, "  generated: "+inYAML(slices.Concat(b.checkout.Generated, built)))
-	}
-	cause := fmt.Errorf("cannot upload %s with files that git ignores, and that nothing names", phrase.AllOf(namesOf(artifacts)))
-	return &PackError{artifacts[0].pkg, &RefusalError{cause, strings.Join(lines, "\n")}}
 }

@@ -1,8 +1,11 @@
 package upload_test
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // The two parts of the refusal of ignored files. Each is followed by its files.
@@ -29,7 +32,7 @@ func TestManifestNamesIgnoredFiles(t *testing.T) {
 	dist := files{"dist/a.js": "1", "dist/deep/b.js": "2"}
 	with := func(fields string) files { return files{"package.json": packageWith(fields)} }
 	cases := map[string]checkoutCase{
-		"nothing names them": {built: dist, wantRefusal: readyLine + `["dist/a.js", "dist/deep/b.js"]`},
+		"nothing names them": {built: dist, wantRefusal: readyLine + `["dist"]`},
 		"a tracked file":     {files: files{"a.js": ""}},
 		"an untracked file":  {built: files{"a.js": ""}},
 		"an unpacked file":   {built: files{"a.log": "1"}, unpacked: []string{"a.log"}},
@@ -40,7 +43,7 @@ func TestManifestNamesIgnoredFiles(t *testing.T) {
 		"nested exports":              {files: with(`"exports": {".": {"import": ["./dist/a.js"]}}`), built: dist},
 		"a map of programs":           {files: with(`"bin": {"a": "dist/a.js"}`), built: dist},
 		"module in publishConfig":     {files: with(`"publishConfig": {"module": "dist/a.js"}`), built: dist},
-		"a wildcard":                  {files: with(`"files": ["*", "*.log"]`), built: files{"a.log": "1"}, wantRefusal: readyLine + `["a.log"]`},
+		"a wildcard":                  {files: with(`"files": ["*", "*.log"]`), built: files{"a.log": "1"}, wantRefusal: readyLine + `["**/*.log"]`},
 		"a folder with a longer name": {files: with(`"files": ["distant"]`), built: dist, wantRefusal: readyLine},
 		"a tracked parent": {
 			files: files{"package.json": packageWith(`"files": ["src"]`), "src/a.js": ""},
@@ -66,12 +69,12 @@ func TestOtherManifestsNameIgnoredFiles(t *testing.T) {
 	version := files{"a/_version.py": "1"}
 	python := func(more string) files { return files{"pyproject.toml": pyproject + more, "a/__init__.py": ""} }
 	cases := map[string]checkoutCase{
-		"a crate":          {files: files{"Cargo.toml": cargoTOML}, built: files{"gen/a.rs": "1"}, wantRefusal: readyLine + `["gen/a.rs"]`},
+		"a crate":          {files: files{"Cargo.toml": cargoTOML}, built: files{"gen/a.rs": "1"}, wantRefusal: readyLine + `["gen"]`},
 		"Cargo's include":  {files: files{"Cargo.toml": cargoTOML + "include = ['/gen']"}, built: files{"gen/a.rs": "1"}},
 		"Cargo's own file": {files: files{"Cargo.toml": cargoTOML}, built: files{"Cargo.lock": "1"}},
 
 		"a version file":            {files: python(""), built: version, wantRefusal: readyLine + `["a/_version.py"]`},
-		"an ignored import package": {files: python(""), built: files{"gen/__init__.py": "1"}, wantRefusal: readyLine + `["gen/__init__.py"]`},
+		"an ignored import package": {files: python(""), built: files{"gen/__init__.py": "1"}, wantRefusal: readyLine + `["gen"]`},
 		"the files of setuptools":   {files: python(""), built: files{"a.egg-info/SOURCES.txt": "1"}},
 		"MANIFEST.in":               {files: python(""), untracked: files{"MANIFEST.in": "graft gen"}, built: files{"gen/a.c": "1"}},
 	}
@@ -159,7 +162,7 @@ func TestAdviceForIgnoredFiles(t *testing.T) {
 		"an old file is to be moved":      {untracked: old, built: built, wantRefusal: mayBeSecret + "old.log\n"},
 		"the line has only the new files": {untracked: old, built: built, wantRefusal: readyLine + `["a b.log", "new.log"]`},
 		"the line keeps the setting":      {built: built, generated: []string{"a*"}, wantRefusal: readyLine + `["a*", "new.log"]`},
-		"a rewritten file is still old":   {untracked: old, built: files{"old.log": "2"}, wantRefusal: mayBeSecret + "old.log\n"},
+		"a rewritten file is built":       {untracked: old, built: files{"old.log": "2"}, wantRefusal: readyLine + `["old.log"]`},
 		"a file in an old folder":         {untracked: files{"gen/key": "1"}, wantRefusal: mayBeSecret + "gen/key\n"},
 		"a begun release":                 {built: built, isSpent: true, wantRefusal: byFlag},
 		"a merge":                         {built: built, isMerge: true, wantRefusal: byFlag},
@@ -167,6 +170,61 @@ func TestAdviceForIgnoredFiles(t *testing.T) {
 		"a first run of a listed version": {untracked: old, environ: listed, wantRefusal: mayBeSecret},
 		"a rerun that cannot ask":         {untracked: old, environ: []string{"STATUS=1"}, isSpent: true, wantRefusal: mayBeSecret},
 	})
+}
+
+// TestAdviceLastsButAdmitsNoSecret checks that the ready line has a folder or a pattern, so that it
+// covers the next build, unless that would also cover a file that this build has not written.
+func TestAdviceLastsButAdmitsNoSecret(t *testing.T) {
+	chunks := files{"gen/a-1f.js": "1", "gen/deep/b.js": "2"}
+	const eachChunk = readyLine + `["gen/a-1f.js", "gen/deep/b.js"]`
+	texts := files{"locale/de/a.mo": "1", "locale/fr/a.mo": "2"}
+	const eachText = readyLine + `["locale/de/a.mo", "locale/fr/a.mo"]`
+	asking := func(entry string) files {
+		return files{"package.json": packageWith(`"files": ["` + entry + `"]`), "locale/de/a.po": "", "locale/fr/a.po": ""}
+	}
+	key := files{"gen/key": "secret"}
+	runBuilds(t, files{"package.json": packageJSON, ".gitignore": "gen\n*.mo\n*.key\n.venv\nlocal.json"}, map[string]checkoutCase{
+		"a new folder":             {built: chunks, wantRefusal: readyLine + `["gen"]`},
+		"its files are shown":      {built: chunks, wantRefusal: "has written gen/a-1f.js, gen/deep/b.js."},
+		"a folder as a flag":       {built: chunks, isSpent: true, wantRefusal: "  --generated gen"},
+		"a rebuilt folder":         {untracked: chunks, built: chunks, wantRefusal: readyLine + `["gen"]`},
+		"a key beside the folder":  {untracked: files{"a.key": "secret"}, built: chunks, wantRefusal: readyLine + `["gen"]`},
+		"a key in the folder":      {untracked: key, built: chunks, wantRefusal: eachChunk},
+		"an unpacked key in it":    {untracked: key, unpacked: []string{"gen/key"}, built: chunks, wantRefusal: eachChunk},
+		"a key in a rebuilt one":   {untracked: files{"gen/key": "secret", "gen/a-1f.js": "1"}, built: chunks, wantRefusal: eachChunk},
+		"a built .env file in it":  {built: files{"gen/.env": "secret", "gen/a.js": "1"}, wantRefusal: readyLine + `["gen/a.js"]`},
+		"all files of a folder":    {files: files{".gitignore": "/gen/*"}, built: chunks, wantRefusal: readyLine + `["gen"]`},
+		"a folder that git allows": {built: texts, wantRefusal: eachText},
+		"a folder in such a one":   {built: files{"out/gen/a.js": "1"}, wantRefusal: readyLine + `["out/gen"]`},
+		"a folder with a wildcard": {files: files{".gitignore": "*]"}, built: files{"[id]/a.js": "1"}, wantRefusal: readyLine + `["[id]/a.js"]`},
+
+		"a pattern":                {files: asking("*.mo"), built: texts, wantRefusal: readyLine + `["**/*.mo"]`},
+		"a pattern with folders":   {files: asking("locale/*/*.mo"), built: texts, wantRefusal: readyLine + `["locale/*/*.mo"]`},
+		"a rebuilt pattern":        {files: asking("*.mo"), untracked: texts, built: texts, wantRefusal: readyLine + `["**/*.mo"]`},
+		"an old match elsewhere":   {files: asking("*.mo"), untracked: files{".venv/b.mo": "3"}, built: texts, wantRefusal: readyLine + `["locale/**/*.mo"]`},
+		"an old match among them":  {files: asking("*.mo"), untracked: files{"locale/b.mo": "3"}, built: texts, wantRefusal: eachText},
+		"only git has the pattern": {files: asking("locale"), built: texts, wantRefusal: eachText},
+		"only the manifest has it": {files: asking("*.json"), built: files{"local.json": "1"}, wantRefusal: readyLine + `["local.json"]`},
+		"a pattern for all files":  {files: asking("*"), built: texts, wantRefusal: eachText},
+		"a pattern of one member": {
+			files: files{"package.json": `{"private": true, "workspaces": ["a"]}`, "a/package.json": packageWith(`"files": ["*.mo"]`)},
+			built: files{"a/de.mo": "1"}, wantRefusal: readyLine + `["a/**/*.mo"]`,
+		},
+	})
+}
+
+// TestFileFromTheFutureIsNotBuilt checks that a wrong clock does not put a secret into the ready line.
+func TestFileFromTheFutureIsNotBuilt(t *testing.T) {
+	useFakeManagers(t)
+	c := checkoutCase{flags: []string{"public"}, untracked: files{"gen/key": "secret"}}
+	b := c.open(t, files{"package.json": packageJSON, ".gitignore": "gen"})
+	must(t, b.Locate(t.Context()))
+	must(t, os.Chtimes(filepath.Join(b.root, "gen/key"), time.Time{}, time.Now().Add(time.Hour)))
+	b.write(files{"gen/a.js": "1"})
+
+	err := b.pack()
+
+	wantError(t, err, readyLine+`["gen/a.js"]`)
 }
 
 // TestIgnoredFileInSubmodule checks that a file needs a name if a submodule ignores it.

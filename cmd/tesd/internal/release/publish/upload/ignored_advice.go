@@ -1,0 +1,138 @@
+package upload
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bmatcuk/doublestar/v4"
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// unnamedError refuses the unnamed files of some artifacts. Its ready line covers only files that
+// this run has built, because any other may be somebody's secret.
+func (b *Batch) unnamedError(t *workTree, artifacts []*artifact, files []string) error {
+	var changelogs, built, others, lines []string
+	for _, file := range files {
+		switch {
+		case slices.ContainsFunc(b.Packages, func(p *Package) bool { return p.Changelog == file }):
+			changelogs = append(changelogs, file)
+		case b.isBuilt(file):
+			built = append(built, file)
+		default:
+			others = append(others, file)
+		}
+	}
+	if changelogs != nil {
+		lines = append(lines, "tesd itself writes "+strings.Join(changelogs, ", ")+`. Let git track each, or set "changelog" in tesd.yaml `+
+			"to false or to a tracked file. If all users of the package may see one as it is, you can also pass its path with --generated.")
+	}
+	if others != nil {
+		// The field "files" is no advice, because it would turn off .npmignore.
+		lines = append(lines, "These may hold secrets, so move them out of the package: "+strings.Join(others, ", "),
+			"If an earlier build has left one, delete it and run the command again. If one belongs in the package, and all its users may see it, "+
+				"add its path to publish.generated in tesd.yaml, or pass it with --generated or in TESD_GENERATED.")
+	}
+	entries := b.entriesFor(t, artifacts, built)
+	condition := "The build has written " + phrase.List(built) + ".\nIf all users of the package may see such files, "
+	switch {
+	case built == nil:
+	case b.isFixed():
+		var flags []string
+		for _, entry := range entries {
+			flags = append(flags, "--generated", entry)
+		}
+		lines = append(lines, condition+"add this to the command, or its values to the variable TESD_GENERATED:", "  "+phrase.ShellCommand(flags...))
+	default:
+		lines = append(lines, condition+commitSetting, "  generated: "+inYAML(slices.Concat(b.checkout.Generated, entries)))
+	}
+	cause := fmt.Errorf("cannot upload %s with files that git ignores, and that nothing names", phrase.AllOf(namesOf(artifacts)))
+	return &PackError{artifacts[0].pkg, &RefusalError{cause, strings.Join(lines, "\n")}}
+}
+
+// isBuilt reports whether this run has created or rewritten an ignored file that is no .env file.
+// A time in the future proves nothing.
+func (b *Batch) isBuilt(file string) bool {
+	info, err := os.Stat(b.checkout.path(file))
+	isRewritten := err == nil && info.ModTime().After(b.opened) && !info.ModTime().After(time.Now())
+	return !isEnvFile(file) && (isRewritten || topmostIn(b.ignoredBefore, file) == "")
+}
+
+// entriesFor returns the entries of publish.generated that admit some built files. The next build
+// may write other names, so it prefers a pattern or an ignored folder to a file. But those must not
+// cover any ignored file that is not built, even one that no archive has today.
+func (b *Batch) entriesFor(t *workTree, artifacts []*artifact, built []string) (entries []string) {
+	var selections []selection
+	for _, a := range artifacts {
+		selections = append(selections, a.selection(nil))
+	}
+	isForeign := func(file string) bool { return topmostIn(t.ignored, file) != "" && !b.isBuilt(file) }
+	tried := make(map[string]bool)
+	for _, file := range built {
+		rules := t.rulesAbove(file)
+		for _, entry := range append(patternsFor(file, selections, rules), t.folderFor(file, rules)) {
+			if tried[entry] || !isGenerated(file, entry) || isGenerated(file, entries...) {
+				continue
+			}
+			tried[entry] = true
+			covered, err := doublestar.Glob(os.DirFS(t.root), entry+"{,/**}",
+				doublestar.WithFilesOnly(), doublestar.WithNoFollow(), doublestar.WithFailOnIOErrors())
+			if err == nil && !slices.ContainsFunc(covered, isForeign) {
+				entries = append(entries, entry)
+			}
+		}
+		if !isGenerated(file, entries...) {
+			entries = append(entries, file)
+		}
+	}
+	return entries
+}
+
+// patternsFor returns patterns for the kind of a file, if a manifest asks for that kind and a
+// .gitignore lists it. For ui/locale/de/a.mo and "*.mo", they are ui/**/*.mo and ui/locale/**/*.mo.
+// The second spares the files in folders such as node_modules.
+func patternsFor(file string, selections []selection, rules []string) (patterns []string) {
+	for _, s := range selections {
+		for _, entry := range s.named {
+			kind := path.Base(entry)
+			whole := path.Join(s.dir, entry)
+			if kind == entry {
+				whole = path.Join(s.dir, "**", kind)
+			}
+			isKind := strings.Contains(kind, "*") && strings.Trim(kind, "*.") != ""
+			isIgnored := slices.ContainsFunc(rules, func(rule string) bool { return path.Base(rule) == kind })
+			if !isKind || !isIgnored || !isGenerated(file, whole) {
+				continue
+			}
+			near := s.dir + "/" + kind
+			if folder, _, isBelow := strings.Cut(strings.TrimPrefix(file, s.dir+"/"), "/"); isBelow {
+				near = path.Join(s.dir, folder, "**", kind)
+			}
+			patterns = append(patterns, whole, near)
+		}
+	}
+	return patterns
+}
+
+// folderFor returns the folder of a file that git ignores as a whole, or else the file. Git also
+// lists a folder that merely has no other files today, but then it lists those too.
+func (t *workTree) folderFor(file string, rules []string) string {
+	if top := topmostIn(t.ignored, file); slices.Contains(rules, top+"/*") || slices.Contains(rules, top+"/**") {
+		return top
+	}
+	folders := foldersUp(file)
+	return folders[slices.IndexFunc(folders, func(name string) bool { return t.ignored[name] })]
+}
+
+// rulesAbove returns the lines of each .gitignore above a file, joined to their folders.
+func (t *workTree) rulesAbove(file string) (rules []string) {
+	for _, dir := range foldersUp(path.Dir(file)) {
+		for _, line := range t.lines(dir, ".gitignore") {
+			rules = append(rules, path.Join(dir, line))
+		}
+	}
+	return rules
+}
