@@ -200,6 +200,25 @@ func TestMemberWithOnlyACandidate(t *testing.T) {
 	p.sh(uiNeedsCore+inRepo+"refuse --offline --upload", "ui@1.0.1 needs core")
 }
 
+// TestCrateWithMissingSibling checks, with the real Cargo, that a sibling which the index lacks is a
+// conflict, although Cargo fails first.
+func TestCrateWithMissingSibling(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	testenv.Need(t, "cargo")
+	t.Parallel()
+	p := newProject(t, indextest.Cargo(t))
+	p.sh(`mkdir -p repo/oak/src repo/sap/src; cd repo; echo target > .gitignore; touch oak/src/lib.rs sap/src/lib.rs
+		printf '%s\n' '[workspace]' 'members = ["oak", "sap"]' > Cargo.toml
+		for name in oak sap; do printf '%s\n' '[package]' "name = '$name'" 'version = "1.0.0"' > $name/Cargo.toml; done
+		printf '%s\n' '[dependencies]' "sap = {path = '../sap', version = '1.0.0', registry = '$CARGO_REGISTRY_DEFAULT'}" >> oak/Cargo.toml
+		cargo generate-lockfile; git init -qb main; git add -A; git commit -qm 'chore: start'; git tag oak@1.0.0; git tag sap@1.0.0
+		echo >> oak/src/lib.rs; git commit -qam 'fix: one'`)
+
+	for _, flags := range []string{"--dry-run", ""} {
+		p.sh("cd repo; tesd publish --offline --upload "+flags+" || echo exit $?", "oak@1.0.1 needs sap", "exit 4\n")
+	}
+}
+
 // TestLatestOfRealIndexes checks that a release does not ignore a higher version in the index, even
 // if the question for it fails. uv and Cargo ask that question with a command of its own.
 func TestLatestOfRealIndexes(t *testing.T) {

@@ -46,7 +46,7 @@ func (p *publisher) explain(err error) error {
 	case remedy != "":
 		return cli.NewError(cli.ExitConflict, err.Error()+"\n"+remedy)
 	case programFailed:
-		return cli.NewJobError(p.exitCodeOf(err), err.Error())
+		return cli.NewJobError(p.exitCodeOf(checkoutError(err)), err.Error())
 	}
 	return checkoutError(err)
 }
