@@ -200,8 +200,8 @@ func TestMemberWithOnlyACandidate(t *testing.T) {
 	p.sh(uiNeedsCore+inRepo+"refuse --offline --upload", "ui@1.0.1 needs core")
 }
 
-// TestCrateWithMissingSibling checks, with the real Cargo, that a sibling which the index lacks is a
-// conflict, although Cargo fails first.
+// TestCrateWithMissingSibling checks, with the real Cargo, that a sibling which the index lacks is
+// a conflict, although Cargo fails first.
 func TestCrateWithMissingSibling(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	testenv.Need(t, "cargo")

@@ -48,7 +48,7 @@ func (c *Checkout) readOpenProposal(ctx context.Context, pr *plan.Project, pinne
 		}
 		switch last := lastTag(pr, p, pinned[p]); {
 		case last.Version.Compare(p.Parse(entry.From)) <= 0:
-			if to.IsZero() {
+			if to.IsZero() && pinned == nil { // a release that has begun must be able to finish
 				return nil, fmt.Errorf(`%s is damaged: the entry for %s has %q under "to", which is not a version. Correct it, and commit the file`,
 					plan.ProposalFile, p.ID, entry.To)
 			}

@@ -213,7 +213,7 @@ func TestAdviceLastsButAdmitsNoSecret(t *testing.T) {
 	})
 }
 
-// TestFileFromTheFutureIsNotBuilt checks that a wrong clock does not put a secret into the ready line.
+// TestFileFromTheFutureIsNotBuilt checks that a wrong clock puts no secret into the ready line.
 func TestFileFromTheFutureIsNotBuilt(t *testing.T) {
 	useFakeManagers(t)
 	c := checkoutCase{flags: []string{"public"}, untracked: files{"gen/key": "secret"}}
