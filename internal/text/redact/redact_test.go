@@ -129,7 +129,7 @@ func TestURLs(t *testing.T) {
 		"https://h:1/?u=a@b.example&x=a://c&token=SECRET":  "https://b.example&x=a://c&token=",
 		"https://h.example:8080,感谢ada@example.com":         "https://example.com",
 
-		// Known limits, which docs/reference/redaction.md lists. Here the secret abc or 1234, or a part of it, stays.
+		// Known limits, which docs/reference/redaction.md describes. Here the secret abc or 1234, or a part of it, stays.
 		"https://ada@example.com:2024/abc@db.example":    "https://example.com:2024/abc@db.example",
 		"https://bot:P@ss.w:12/abc@db.example":           "https://ss.w:12/abc@db.example",
 		"https://h.example:8443/?dsn=bot:abc@db.example": "https://h.example:8443/?dsn=bot:abc@db.example",

@@ -19,6 +19,9 @@
 //
 // docs/reference/concepts.md defines the words that users see. The code has a few more:
 //
+//	declared    of a version: the manifest has it
+//	pending     of a declared version: it is not released yet, as after the merge of a proposal
+//	traces      the release commit and the mark, which show that an untagged release has started
 //	evidence    what the cluster and git show of earlier releases: reservations, traces and tags
 //	history     what became of each version and release, according to the evidence
 //	allocation  one version of a package in that history
