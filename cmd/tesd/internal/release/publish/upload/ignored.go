@@ -86,14 +86,20 @@ func isEnvFile(file string) bool {
 }
 
 // isGenerated reports whether one of some entries of publish.generated matches a file or one of its
-// folders. A pattern such as "*.map", with a wildcard and no slash, matches at any depth.
-func isGenerated(file string, patterns ...string) bool {
-	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		if strings.ContainsAny(pattern, "*?[{") && !strings.Contains(pattern, "/") {
-			pattern = "**/" + pattern
-		}
-		return doublestar.MatchUnvalidated(path.Join(".", pattern, "**"), file)
+// folders.
+func isGenerated(file string, entries ...string) bool {
+	return slices.ContainsFunc(entries, func(entry string) bool {
+		return doublestar.MatchUnvalidated(path.Join(globOf(entry), "**"), file)
 	})
+}
+
+// globOf returns an entry of publish.generated as a pattern from the root of the checkout. One such
+// as "*.map", with a wildcard and no slash, matches at any depth.
+func globOf(entry string) string {
+	if strings.ContainsAny(entry, "*?[{") && !strings.Contains(entry, "/") {
+		return "**/" + entry
+	}
+	return path.Join(".", entry)
 }
 
 // declarations matches NAME.d.ts and NAME.d.ts.map, also with .mts and .cts.

@@ -2,8 +2,10 @@ package upload
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -27,17 +29,18 @@ func (b *Batch) unnamedError(t *workTree, artifacts []*artifact, files []string)
 		}
 	}
 	if changelogs != nil {
-		lines = append(lines, "tesd itself writes "+strings.Join(changelogs, ", ")+`. Let git track each, or set "changelog" in tesd.yaml `+
-			"to false or to a tracked file. If all users of the package may see one as it is, you can also pass its path with --generated.")
+		lines = append(lines, "tesd itself writes "+strings.Join(changelogs, ", ")+`. Stop ignoring those files, or set "changelog" in tesd.yaml `+
+			"to false or to a tracked file. If all users of the package may see such a file, you can also pass its path with --generated.")
 	}
 	if others != nil {
 		// The field "files" is no advice, because it would turn off .npmignore.
 		lines = append(lines, "These may hold secrets, so move them out of the package: "+strings.Join(others, ", "),
-			"If an earlier build has left one, delete it and run the command again. If one belongs in the package, and all its users may see it, "+
+			"If an earlier build has left one, delete it first, so that tesd can advise a whole folder. "+
+				"If one belongs in the package, and all its users may see it, "+
 				"add its path to publish.generated in tesd.yaml, or pass it with --generated or in TESD_GENERATED.")
 	}
 	entries := b.entriesFor(t, artifacts, built)
-	condition := "The build has written " + phrase.List(built) + ".\nIf all users of the package may see such files, "
+	condition := "The build has written " + listByKind(built) + ".\nIf all users of the package may see such files, "
 	switch {
 	case built == nil:
 	case b.isFixed():
@@ -51,6 +54,19 @@ func (b *Batch) unnamedError(t *workTree, artifacts []*artifact, files []string)
 	}
 	cause := fmt.Errorf("cannot upload %s with files that git ignores, and that nothing names", phrase.AllOf(namesOf(artifacts)))
 	return &PackError{artifacts[0].pkg, &RefusalError{cause, strings.Join(lines, "\n")}}
+}
+
+// listByKind shortens the list of each extension by itself, so that a key among many scripts shows.
+func listByKind(files []string) string {
+	kinds := make(map[string][]string)
+	for _, file := range files {
+		kinds[path.Ext(file)] = append(kinds[path.Ext(file)], file)
+	}
+	var lists []string
+	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
+		lists = append(lists, phrase.List(kinds[kind]))
+	}
+	return strings.Join(lists, "; ")
 }
 
 // isBuilt reports whether this run has created or rewritten an ignored file that is no .env file.
@@ -73,27 +89,36 @@ func (b *Batch) entriesFor(t *workTree, artifacts []*artifact, built []string) (
 	tried := make(map[string]bool)
 	for _, file := range built {
 		rules := t.rulesAbove(file)
-		for _, entry := range append(patternsFor(file, selections, rules), t.folderFor(file, rules)) {
+		for _, entry := range append(patternsFor(file, selections, rules), entryFor(t.folderFor(file, rules))) {
 			if tried[entry] || !isGenerated(file, entry) || isGenerated(file, entries...) {
 				continue
 			}
 			tried[entry] = true
-			covered, err := doublestar.Glob(os.DirFS(t.root), entry+"{,/**}",
+			covered, err := doublestar.Glob(os.DirFS(t.root), globOf(entry)+"{,/**}",
 				doublestar.WithFilesOnly(), doublestar.WithNoFollow(), doublestar.WithFailOnIOErrors())
 			if err == nil && !slices.ContainsFunc(covered, isForeign) {
 				entries = append(entries, entry)
 			}
 		}
 		if !isGenerated(file, entries...) {
-			entries = append(entries, file)
+			entries = append(entries, entryFor(file))
 		}
 	}
 	return entries
 }
 
+// entryFor returns the entry that matches only one path, even if that is gen/[id].js.
+func entryFor(name string) string {
+	escaped := regexp.MustCompile(`[*?[\]{}\\]`).ReplaceAllString(name, `\$0`)
+	if escaped != name || strings.HasPrefix(name, "!") {
+		return "./" + escaped
+	}
+	return name
+}
+
 // patternsFor returns patterns for the kind of a file, if a manifest asks for that kind and a
 // .gitignore lists it. For ui/locale/de/a.mo and "*.mo", they are ui/**/*.mo and ui/locale/**/*.mo.
-// The second spares the files in folders such as node_modules.
+// The second spares the files in folders such as node_modules. Neither is wider than git's rule.
 func patternsFor(file string, selections []selection, rules []string) (patterns []string) {
 	for _, s := range selections {
 		for _, entry := range s.named {
@@ -103,15 +128,25 @@ func patternsFor(file string, selections []selection, rules []string) (patterns 
 				whole = path.Join(s.dir, "**", kind)
 			}
 			isKind := strings.Contains(kind, "*") && strings.Trim(kind, "*.") != ""
-			isIgnored := slices.ContainsFunc(rules, func(rule string) bool { return path.Base(rule) == kind })
-			if !isKind || !isIgnored || !isGenerated(file, whole) {
+			i := slices.IndexFunc(rules, func(rule string) bool {
+				return path.Base(rule) == kind && doublestar.MatchUnvalidated(rule, file)
+			})
+			if !isKind || i < 0 || !doublestar.MatchUnvalidated(whole, file) {
 				continue
 			}
-			near := s.dir + "/" + kind
+			near := path.Join(s.dir, kind)
 			if folder, _, isBelow := strings.Cut(strings.TrimPrefix(file, s.dir+"/"), "/"); isBelow {
 				near = path.Join(s.dir, folder, "**", kind)
 			}
-			patterns = append(patterns, whole, near)
+			for _, pattern := range []string{whole, near} {
+				if !doublestar.MatchUnvalidated(rules[i], pattern) {
+					pattern = rules[i]
+				}
+				if !strings.Contains(pattern, "/") { // it would match at any depth
+					pattern = "./" + pattern
+				}
+				patterns = append(patterns, pattern)
+			}
 		}
 	}
 	return patterns
@@ -127,11 +162,17 @@ func (t *workTree) folderFor(file string, rules []string) string {
 	return folders[slices.IndexFunc(folders, func(name string) bool { return t.ignored[name] })]
 }
 
-// rulesAbove returns the lines of each .gitignore above a file, joined to their folders.
+// rulesAbove returns what each .gitignore above a file ignores, as patterns from the root.
 func (t *workTree) rulesAbove(file string) (rules []string) {
 	for _, dir := range foldersUp(path.Dir(file)) {
 		for _, line := range t.lines(dir, ".gitignore") {
-			rules = append(rules, path.Join(dir, line))
+			switch {
+			case strings.HasPrefix(line, "!"):
+			case strings.Contains(line, "/"):
+				rules = append(rules, path.Join(dir, line))
+			default:
+				rules = append(rules, path.Join(dir, "**", line))
+			}
 		}
 	}
 	return rules

@@ -183,6 +183,13 @@ func TestAdviceLastsButAdmitsNoSecret(t *testing.T) {
 		return files{"package.json": packageWith(`"files": ["` + entry + `"]`), "locale/de/a.po": "", "locale/fr/a.po": ""}
 	}
 	key := files{"gen/key": "secret"}
+	manyAndKey := files{"gen/z.pem": "secret"}
+	for _, name := range "abcdefghijkl" {
+		manyAndKey["gen/"+string(name)+".js"] = "1"
+	}
+	ignoring := func(rules, entry string) files {
+		return files{".gitignore": rules, "package.json": packageWith(`"files": ["` + entry + `"]`), "conf/README": ""}
+	}
 	runBuilds(t, files{"package.json": packageJSON, ".gitignore": "gen\n*.mo\n*.key\n.venv\nlocal.json"}, map[string]checkoutCase{
 		"a new folder":             {built: chunks, wantRefusal: readyLine + `["gen"]`},
 		"its files are shown":      {built: chunks, wantRefusal: "has written gen/a-1f.js, gen/deep/b.js."},
@@ -196,7 +203,12 @@ func TestAdviceLastsButAdmitsNoSecret(t *testing.T) {
 		"all files of a folder":    {files: files{".gitignore": "/gen/*"}, built: chunks, wantRefusal: readyLine + `["gen"]`},
 		"a folder that git allows": {built: texts, wantRefusal: eachText},
 		"a folder in such a one":   {built: files{"out/gen/a.js": "1"}, wantRefusal: readyLine + `["out/gen"]`},
-		"a folder with a wildcard": {files: files{".gitignore": "*]"}, built: files{"[id]/a.js": "1"}, wantRefusal: readyLine + `["[id]/a.js"]`},
+		"a folder with a wildcard": {files: files{".gitignore": "*]"}, built: files{"[id]/a.js": "1"}, wantRefusal: readyLine + `["./\\[id\\]"]`},
+		"a name with a wildcard": {
+			untracked: files{"gen/d.js": "secret"}, built: files{"gen/[id].js": "1"}, wantRefusal: readyLine + `["./gen/\\[id\\].js"]`,
+		},
+		"an escaped name works":           {built: files{"gen/[id].js": "1"}, generated: []string{`./gen/\[id\].js`}},
+		"a key among many files is shown": {built: manyAndKey, wantRefusal: "more; gen/z.pem."},
 
 		"a pattern":                {files: asking("*.mo"), built: texts, wantRefusal: readyLine + `["**/*.mo"]`},
 		"a pattern with folders":   {files: asking("locale/*/*.mo"), built: texts, wantRefusal: readyLine + `["locale/*/*.mo"]`},
@@ -206,6 +218,16 @@ func TestAdviceLastsButAdmitsNoSecret(t *testing.T) {
 		"only git has the pattern": {files: asking("locale"), built: texts, wantRefusal: eachText},
 		"only the manifest has it": {files: asking("*.json"), built: files{"local.json": "1"}, wantRefusal: readyLine + `["local.json"]`},
 		"a pattern for all files":  {files: asking("*"), built: texts, wantRefusal: eachText},
+		"a pattern for the top folder": {
+			files: ignoring("*.json\n!package.json", "./*.json"), untracked: files{"conf/key.json": "secret"},
+			built: files{"schema.json": "1"}, wantRefusal: readyLine + `["./*.json"]`,
+		},
+		"git has the pattern for other files": {
+			files: ignoring("schema.json\nsecrets/*.json", "**/*.json"), built: files{"schema.json": "1"}, wantRefusal: readyLine + `["schema.json"]`,
+		},
+		"git has a narrower pattern": {
+			files: ignoring("conf/*.json", "**/*.json"), built: files{"conf/a.json": "1"}, wantRefusal: readyLine + `["conf/*.json"]`,
+		},
 		"a pattern of one member": {
 			files: files{"package.json": `{"private": true, "workspaces": ["a"]}`, "a/package.json": packageWith(`"files": ["*.mo"]`)},
 			built: files{"a/de.mo": "1"}, wantRefusal: readyLine + `["a/**/*.mo"]`,
