@@ -89,9 +89,11 @@ func (r *Remote) Settings() (c Connection, err error) {
 	return c, err
 }
 
-// NamesCluster reports whether the environment, tesd.yaml or a login names endpoints, or may do so.
+// NamesCluster reports whether the environment, tesd.yaml or a login names endpoints. Settings that
+// cannot be read count too, so that the command which connects reports their error.
 func (a *App) NamesCluster() bool {
-	(&Remote{App: a, Given: func(string) bool { return false }}).Settings() // the command that connects reports an error
+	r := &Remote{App: a, Given: func(string) bool { return false }}
+	r.Settings() // sets namesNoCluster
 	return !a.namesNoCluster
 }
 

@@ -227,7 +227,7 @@ func (u UndoLog) discard(ctx context.Context, record undoRecord, changes []git.C
 	return u.clear()
 }
 
-// restoreIgnored undoes the edits that are left because git does not know their files.
+// restoreIgnored undoes the edits to files that git does not track.
 func (u UndoLog) restoreIgnored(ctx context.Context, edits []workspace.FileEdit) error {
 	repo := u.checkout.Repo
 	var left []workspace.FileEdit

@@ -33,8 +33,9 @@ func (b *Base) looksCompatible(v version.Version) bool {
 	return !last.IsZero() && v.HasLines() && !v.IsPrerelease() && sameLine(last, v)
 }
 
-// dropOutdatedFooters takes the verdicts of one package. A footer Release-As with a compatible
-// version vouches only for the commits that its author had, so it lapses with a later break.
+// dropOutdatedFooters takes the verdicts of the packages that share a version. A footer Release-As
+// with a compatible version vouches only for the commits that its author had, so it lapses with a
+// later break.
 func (j *judge) dropOutdatedFooters(verdicts []*verdict) {
 	var breaks []*Commit
 	for _, v := range verdicts {
@@ -51,6 +52,7 @@ func (j *judge) dropOutdatedFooters(verdicts []*verdict) {
 			if v.base.looksCompatible(v.base.Parse(change.Exact)) && j.ancestry.between(breaks, v.Commit) != nil {
 				v.changes = slices.Clone(v.changes) // other packages share them
 				v.changes[i].Exact = ""
+				v.lapsed = change.Exact
 			}
 		}
 	}

@@ -56,6 +56,9 @@ func (p *planner) addCommit(v *verdict, origin changelog.Origin) {
 	if v.unpushed != nil {
 		v.reason = "already released in " + v.unpushed.Version.String()
 	}
+	if v.lapsed != "" {
+		p.Warnings.add(`commit %.7s: ignoring "Release-As: %s", because a later commit has a breaking change`, v.ID, v.lapsed)
+	}
 	for _, change := range v.changes {
 		if !p.getsNote(change, b) {
 			continue

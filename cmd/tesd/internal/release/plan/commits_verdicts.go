@@ -17,6 +17,7 @@ type verdict struct {
 	changes []intent.Change // those that count
 	reason  string          // why the commit does not count; empty if it does
 	remark  string          // why the commit counts in spite of a revert
+	lapsed  string          // the version of a footer Release-As that [judge.dropOutdatedFooters] has dropped
 }
 
 func (v *verdict) counts() bool { return v.reason == "" }
@@ -88,8 +89,13 @@ func (j *judge) verdicts() map[*Commit][]*verdict {
 			byPackage[v.base.index] = append(byPackage[v.base.index], &v)
 		}
 	}
-	for _, verdicts := range byPackage {
+	byGroup := make(map[*Group][]*verdict)
+	for i, verdicts := range byPackage {
 		j.cancel(verdicts)
+		group := j.bases.List[i].VersionGroup
+		byGroup[group] = append(byGroup[group], verdicts...)
+	}
+	for _, verdicts := range byGroup {
 		j.dropOutdatedFooters(verdicts)
 	}
 	return byCommit

@@ -61,7 +61,7 @@ func (ch *checker) warnOfCommits() {
 	}
 	advice := `no conventional title, and will not start a release; "tesd plan --explain" lists all commits. `
 	if len(ch.Releases) == 0 && arguments != nil { // otherwise they would replace what the other commits ask for
-		advice += `To release now, run "` + phrase.Tesd("publish", sortedSet(arguments)) + `", or choose minor or major. `
+		advice += `To release now, run "` + phrase.Tesd("publish", sortedSet(arguments)) + `" with your usual flags, or choose minor or major. `
 	}
 	advice += `If such titles are normal here, set commits.types in ` + config.FileName + ` to {"*": patch}, or to {"*": none} if they need no release`
 	if unclear == 1 {
