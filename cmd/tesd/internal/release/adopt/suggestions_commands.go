@@ -23,7 +23,7 @@ func UsualPublish(build string) []config.Setting {
 		{Key: []string{"publish", "push"}, Value: true, Evidence: `A protected branch needs "pull-request: true" instead.`},
 	}
 	if build != "" {
-		settings = append(settings, config.Setting{Key: []string{"publish", "build"}, Value: build, Evidence: `This script builds the packages. tesd refuses built files without it; write false if an earlier step builds.`})
+		settings = append(settings, config.Setting{Key: []string{"publish", "build"}, Value: build, Evidence: `This script builds the packages. Leave it out if a hook such as prepack builds, and write false if an earlier step does.`})
 	}
 	return settings
 }
@@ -77,8 +77,8 @@ var (
 	generateTarget = lazyregexp.New(`(?m)^generate *:`)
 )
 
-// prepareSettings suggests the scripts "version" as prepare. Without those, it suggests a script or a target "generate" if
-// earlier releases changed the omitted files.
+// prepareSettings suggests the scripts "version" or "preversion" as prepare. Without those, it
+// suggests a script or a target "generate" if earlier releases changed the omitted files.
 func prepareSettings(pr *plan.Project, omitted []string) []config.Setting {
 	w := pr.Workspace
 	dirs := []string{"."}
@@ -89,12 +89,16 @@ func prepareSettings(pr *plan.Project, omitted []string) []config.Setting {
 	}
 	var commands []string
 	for _, dir := range dirs {
-		if text := script(w, dir, "version"); text != "" && !releaseTool.MatchString(text) {
-			commands = append(commands, scriptCommand(w, dir, "version"))
+		name := "version"
+		if script(w, dir, name) == "" { // otherwise npm runs both
+			name = "preversion"
+		}
+		if text := script(w, dir, name); text != "" && !releaseTool.MatchString(text) {
+			commands = append(commands, scriptCommand(w, dir, name))
 		}
 	}
 	if commands != nil {
-		const evidence = `"npm version" and Lerna run the script "version" after they have written a version. tesd runs only this setting.`
+		const evidence = `"npm version" and Lerna run the scripts "preversion" and "version" with each new version. tesd runs only this setting.`
 		return []config.Setting{{Key: []string{"prepare"}, Value: strings.Join(commands, " && "), Evidence: evidence}}
 	}
 

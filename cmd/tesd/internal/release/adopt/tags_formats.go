@@ -55,7 +55,7 @@ func (s *tagSearch) formats() fact[config.TagFormat] {
 
 func tagEvidence(example string) string {
 	if example == "" {
-		return "There is no release tag to follow yet."
+		return "No tag has this format yet, so all commits count. If a package has been published, tag that commit, or give it a baseline."
 	}
 	return fmt.Sprintf("The highest release tag is %s.", example)
 }

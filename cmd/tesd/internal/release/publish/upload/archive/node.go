@@ -95,7 +95,7 @@ func (a *Archive) inspectEntryPoints(m nodeManifest, f *Findings) {
 	case usable:
 	default:
 		f.refuse("the archive has no code, because it lacks every file that main, exports or bin name: %s. "+
-			`Build them with --build SCRIPT or the setting publish.build, or add them to "files". `+
+			`Build them with --build SCRIPT or the setting publish.build, add them to "files", or correct those fields. `+
 			"If the build writes the package to another folder, give it an upload command in tesd.yaml that publishes that folder", phrase.List(missing))
 	}
 }
