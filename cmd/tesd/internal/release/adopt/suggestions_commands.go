@@ -77,8 +77,8 @@ var (
 	generateTarget = lazyregexp.New(`(?m)^generate *:`)
 )
 
-// prepareSettings suggests the scripts "version" or "preversion" as prepare. Without those, it
-// suggests a script or a target "generate" if earlier releases changed the omitted files.
+// prepareSettings suggests the scripts "version" as prepare. Without those, it suggests a script or
+// a target "generate" if earlier releases changed the omitted files, or else the script "preversion".
 func prepareSettings(pr *plan.Project, omitted []string) []config.Setting {
 	w := pr.Workspace
 	dirs := []string{"."}
@@ -89,26 +89,30 @@ func prepareSettings(pr *plan.Project, omitted []string) []config.Setting {
 	}
 	var commands []string
 	for _, dir := range dirs {
-		name := "version"
-		if script(w, dir, name) == "" { // otherwise npm runs both
-			name = "preversion"
-		}
-		if text := script(w, dir, name); text != "" && !releaseTool.MatchString(text) {
-			commands = append(commands, scriptCommand(w, dir, name))
+		if text := script(w, dir, "version"); text != "" && !releaseTool.MatchString(text) {
+			commands = append(commands, scriptCommand(w, dir, "version"))
 		}
 	}
+	suggest := func(command, evidence string) []config.Setting {
+		return []config.Setting{{Key: []string{"prepare"}, Value: command, Evidence: evidence}}
+	}
 	if commands != nil {
-		const evidence = `"npm version" and Lerna run the scripts "preversion" and "version" with each new version. tesd runs only this setting.`
-		return []config.Setting{{Key: []string{"prepare"}, Value: strings.Join(commands, " && "), Evidence: evidence}}
+		evidence := `"npm version" and Lerna run the script "version" after they have written a version. tesd runs only this setting.`
+		if slices.ContainsFunc(dirs, func(dir string) bool { return script(w, dir, "postversion") != "" }) {
+			evidence += ` It can also run "postversion", so first remove any push or upload from that script.`
+		}
+		return suggest(strings.Join(commands, " && "), evidence)
 	}
 
 	command := scriptCommand(w, ".", "generate")
 	if makefile := w.Read("Makefile"); command == "" && makefile != nil && generateTarget.MatchString(makefile.Text) {
 		command = "make generate"
 	}
-	if command == "" || omitted == nil {
-		return nil
+	if command != "" && omitted != nil {
+		return suggest(command, "Earlier releases also changed "+phrase.List(omitted)+". This command would run after the versions are written.")
 	}
-	evidence := "Earlier releases also changed " + phrase.List(omitted) + ". This command would run after the versions are written."
-	return []config.Setting{{Key: []string{"prepare"}, Value: command, Evidence: evidence}}
+	if text := script(w, ".", "preversion"); text != "" && !releaseTool.MatchString(text) {
+		return suggest(scriptCommand(w, ".", "preversion"), `"npm version" runs the script "preversion". tesd runs only this setting.`)
+	}
+	return nil
 }

@@ -55,7 +55,7 @@ func (s *tagSearch) formats() fact[config.TagFormat] {
 
 func tagEvidence(example string) string {
 	if example == "" {
-		return "No tag has this format yet, so all commits count. If a package has been published, tag that commit, or give it a baseline."
+		return "No tag has this format yet. If a package is already published, tag its last release or set its baseline, or old commits may count again."
 	}
 	return fmt.Sprintf("The highest release tag is %s.", example)
 }

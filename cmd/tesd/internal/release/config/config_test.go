@@ -74,7 +74,7 @@ func TestErrorsNameTheLineAndAWayOut(t *testing.T) {
 		"packages: {a: {relase: false}}":                   `did you mean release?`,
 		"commits: {zzz: 1}":                                "the keys are types, below-1.0",
 		"release: false":                                   "it belongs below packages",
-		"publish.build: make":                              `write "publish:" on a line of its own, and indent "build:" below it`,
+		"publish.build: make":                              `write "publish:" on a line of its own`,
 		"peers: keep":                                      `unknown key "peers"`,
 		"branches: ['!wip']":                               "cannot be negated",
 		"branches: []":                                     "remove the key to allow any branch",

@@ -179,9 +179,9 @@ func suggestKey(t reflect.Type, typed string) string {
 	if typed == "token" {
 		return `: this file holds no secrets; use "tesd login" or TESD_TOKEN`
 	}
-	outer, inner, _ := strings.Cut(typed, ".")
+	outer, _, _ := strings.Cut(typed, ".")
 	if _, ok := fieldByKey(t, outer); ok { // as messages name a setting
-		return fmt.Sprintf("; write %q on a line of its own, and indent %q below it", outer+":", inner+":")
+		return fmt.Sprintf("; write %q on a line of its own, and indent each further key below the one before", outer+":")
 	}
 	if _, ok := fieldByKey(reflect.TypeFor[Package](), typed); ok && t == reflect.TypeFor[Config]() {
 		return "; it belongs below packages and the name of a package"

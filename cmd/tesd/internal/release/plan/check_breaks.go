@@ -37,25 +37,32 @@ func (b *Base) looksCompatible(v version.Version) bool {
 // with a compatible version vouches only for the commits that its author had, so it lapses with a
 // later break.
 func (j *judge) dropOutdatedFooters(verdicts []*verdict) {
-	var breaks []*Commit
-	for _, v := range verdicts {
-		isMarked := slices.ContainsFunc(v.changes, func(c intent.Change) bool { return c.Breaking })
-		if v.counts() && (isMarked || v.Intent != nil && v.Intent.UncountedBreak != "") {
-			breaks = append(breaks, v.Commit)
-		}
-	}
+	breaks := slices.DeleteFunc(slices.Clone(verdicts), func(v *verdict) bool { return !v.hasBreak() })
 	for _, v := range verdicts {
 		for i, change := range v.changes {
 			if change.Exact == "" || !v.base.canReach(change.Exact) {
 				continue
 			}
-			if v.base.looksCompatible(v.base.Parse(change.Exact)) && j.ancestry.between(breaks, v.Commit) != nil {
+			var hidden []*Commit
+			for _, other := range breaks {
+				if other.base.looksCompatible(v.base.Parse(change.Exact)) {
+					hidden = append(hidden, other.Commit)
+				}
+			}
+			if j.ancestry.between(hidden, v.Commit) != nil {
 				v.changes = slices.Clone(v.changes) // other packages share them
 				v.changes[i].Exact = ""
 				v.lapsed = change.Exact
 			}
 		}
 	}
+}
+
+// hasBreak reports whether a commit that counts for a release marks or announces a break.
+func (v *verdict) hasBreak() bool {
+	isMarked := slices.ContainsFunc(v.changes, func(c intent.Change) bool { return c.Breaking })
+	isAnnounced := v.Intent != nil && v.Intent.UncountedBreak != ""
+	return v.counts() && !v.base.Excluded && (isMarked || isAnnounced)
 }
 
 // checkBreaks refuses the releases with a commit that announces a break.

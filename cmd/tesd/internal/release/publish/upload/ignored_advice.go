@@ -29,13 +29,13 @@ func (b *Batch) unnamedError(t *workTree, artifacts []*artifact, files []string)
 		}
 	}
 	if changelogs != nil {
-		lines = append(lines, "tesd itself writes "+strings.Join(changelogs, ", ")+`. Stop ignoring those files, or set "changelog" in tesd.yaml `+
+		lines = append(lines, "tesd itself writes "+strings.Join(changelogs, ", ")+`. Let git track your changelogs, or set "changelog" in tesd.yaml `+
 			"to false or to a tracked file. If all users of the package may see such a file, you can also pass its path with --generated.")
 	}
 	if others != nil {
 		// The field "files" is no advice, because it would turn off .npmignore.
 		lines = append(lines, "These may hold secrets, so move them out of the package: "+strings.Join(others, ", "),
-			"If an earlier build has left one, delete it first, so that tesd can advise a whole folder. "+
+			"If an earlier build has left one, delete it and run the command again; tesd can then suggest its folder. "+
 				"If one belongs in the package, and all its users may see it, "+
 				"add its path to publish.generated in tesd.yaml, or pass it with --generated or in TESD_GENERATED.")
 	}
@@ -139,7 +139,8 @@ func patternsFor(file string, selections []selection, rules []string) (patterns 
 				near = path.Join(s.dir, folder, "**", kind)
 			}
 			for _, pattern := range []string{whole, near} {
-				if !doublestar.MatchUnvalidated(rules[i], pattern) {
+				// A "*" of the rule would match the text "**", which stands for any depth.
+				if !doublestar.MatchUnvalidated(rules[i], strings.ReplaceAll(pattern, "**", "a/b/c/d/e/f")) {
 					pattern = rules[i]
 				}
 				if !strings.Contains(pattern, "/") { // it would match at any depth
@@ -155,8 +156,11 @@ func patternsFor(file string, selections []selection, rules []string) (patterns 
 // folderFor returns the folder of a file that git ignores as a whole, or else the file. Git also
 // lists a folder that merely has no other files today, but then it lists those too.
 func (t *workTree) folderFor(file string, rules []string) string {
-	if top := topmostIn(t.ignored, file); slices.Contains(rules, top+"/*") || slices.Contains(rules, top+"/**") {
-		return top
+	top := topmostIn(t.ignored, file)
+	for _, all := range []string{"/*", "/**", "/**/*"} {
+		if slices.Contains(rules, top+all) {
+			return top
+		}
 	}
 	folders := foldersUp(file)
 	return folders[slices.IndexFunc(folders, func(name string) bool { return t.ignored[name] })]

@@ -228,6 +228,12 @@ func TestAdviceLastsButAdmitsNoSecret(t *testing.T) {
 		"git has a narrower pattern": {
 			files: ignoring("conf/*.json", "**/*.json"), built: files{"conf/a.json": "1"}, wantRefusal: readyLine + `["conf/*.json"]`,
 		},
+		"git has the pattern for one depth": {
+			files: ignoring("conf/*/*.json", "conf/**/*.json"), built: files{"conf/a/b.json": "1"}, wantRefusal: readyLine + `["conf/*/*.json"]`,
+		},
+		"a folder that ignores itself": {
+			files: files{".gitignore": ""}, built: files{"gen/.gitignore": "*", "gen/a-1f.js": "1"}, wantRefusal: readyLine + `["gen"]`,
+		},
 		"a pattern of one member": {
 			files: files{"package.json": `{"private": true, "workspaces": ["a"]}`, "a/package.json": packageWith(`"files": ["*.mo"]`)},
 			built: files{"a/de.mo": "1"}, wantRefusal: readyLine + `["a/**/*.mo"]`,
