@@ -81,6 +81,7 @@ func TestLostSnapshotIsReplaced(t *testing.T) {
 // TestLostSnapshotCannotBeReplaced checks that a node which cannot replace its lost snapshot warns against stopping it,
 // still serves reads, and ends with ErrDiskFailed. The test puts a file where the directory of snapshots belongs.
 func TestLostSnapshotCannotBeReplaced(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	testenv.SkipOnWindows(t, "to replace a link to a directory with a file")
 	dir := restoredDir(t) // only its snapshot has the state, with api:a at 1.0.1
@@ -108,6 +109,7 @@ func TestLostSnapshotCannotBeReplaced(t *testing.T) {
 // TestLostSnapshotIsDisplaced replaces the snapshots with two of a later term. Raft keeps those instead of a new one, which
 // must count as a failure.
 func TestLostSnapshotIsDisplaced(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	dir := restoredDir(t)
 	_, stop := startAlone(t, dir)

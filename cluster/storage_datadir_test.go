@@ -127,6 +127,7 @@ func TestResultsAreReleased(t *testing.T) {
 
 // TestClientAtRaftPort checks that a client which is given the raft port as its endpoint is told so.
 func TestClientAtRaftPort(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	var address string
 	n, err := openAlone(t, t.TempDir(), "n1", func(cfg *cluster.Config) { address = cfg.RaftAddress })

@@ -19,6 +19,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // A historyNode is a node on a real directory, for tests of its history file.
@@ -87,6 +88,7 @@ func (n *historyNode) mustBackUp() []byte {
 
 // TestHistoryFileIsACache checks that the file exists only while it is needed, and that a restart fills it again.
 func TestHistoryFileIsACache(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	n := startHistoryNode(t, t.TempDir())
 	n.sealBlock()
@@ -141,6 +143,7 @@ func TestHistoryFileIsRemoved(t *testing.T) {
 
 // TestHistoryStaysInMemory gives the file no room in two ways. The node must take writes, and warn once.
 func TestHistoryStaysInMemory(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	for _, cause := range []string{"little space", "a failed write"} {
 		t.Run(cause, func(t *testing.T) {

@@ -225,6 +225,7 @@ func TestNodeWithADamagedSnapshot(t *testing.T) {
 // TestSettingsThatCameTooLate checks that a node logs that history-keep is fixed at bootstrap, but only when it
 // restarts with a different value.
 func TestSettingsThatCameTooLate(t *testing.T) {
+	testenv.SkipUnlessWide(t)
 	t.Parallel()
 	dir := t.TempDir()
 	var told atomic.Bool

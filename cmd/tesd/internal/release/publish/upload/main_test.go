@@ -6,4 +6,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-func TestMain(m *testing.M) { testenv.Run(m) }
+func TestMain(m *testing.M) {
+	testenv.KeepFilesInMemory()
+	testenv.CollectLessGarbage()
+	testenv.Run(m)
+}
