@@ -78,7 +78,8 @@ var (
 )
 
 // prepareSettings suggests the scripts "version" as prepare. Without those, it suggests a script or
-// a target "generate" if earlier releases changed the omitted files, or else the script "preversion".
+// a target "generate" if earlier releases changed the omitted files, or else the script
+// "preversion".
 func prepareSettings(pr *plan.Project, omitted []string) []config.Setting {
 	w := pr.Workspace
 	dirs := []string{"."}

@@ -3,7 +3,7 @@ package upload_test
 import "testing"
 
 // TestListedSettingsOfNPM checks that tesd takes a setting from npm's list only if that is clear.
-// Otherwise it asks for the setting, and the fake npm then leaves it to the .npmrc, which says house.
+// Otherwise it asks for the setting, which the fake npm leaves to the .npmrc. That says house.
 func TestListedSettingsOfNPM(t *testing.T) {
 	const (
 		defaults = `; "default" config from default values` + "\n" + `; registry = "` + npmsPublic + `" ; overridden by user` + "\n"

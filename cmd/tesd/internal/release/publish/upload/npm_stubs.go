@@ -13,16 +13,16 @@ import (
 )
 
 // viewStubs runs "npm view .@SELECTOR" for a scratch workspace whose members have only the names.
-// It keeps the folder and the settings of the command. The real workspace would not do: npm does not
-// know that of pnpm, and --workspace=tools also selects the private members in a folder "tools".
+// It keeps the folder and the settings of the command. The real workspace would not do: npm does
+// not know that of pnpm, and --workspace=tools also selects the private members in "tools".
 //
 // npm 9 omits the selector, and answers for nobody if one package is absent. Later versions print:
 //
-//	{"ui@latest": {"versions": ["1.2.0"]}, "error": {"kit": {"code": "E404", "summary": "Not Found"}}}
+//	{"ui@latest": {"versions": ["1.2.0"]}, "error": {"kit": {"code": "E404"}}}
 func (p nodePackage) viewStubs(ctx context.Context, view command, names []string, selector string) map[string]viewResult {
 	// --prefix would hide the global settings, so the call must name their file.
 	global, _ := p.listNPM(ctx, command{dir: view.dir}).value("globalconfig")
-	// Without a manifest, npm reads the .npmrc of a folder above. With devEngines, it may refuse to run.
+	// Without a manifest, npm reads the .npmrc of a folder above. With devEngines, it may refuse.
 	root := p.PackageJSON(view.dir)
 	if global == "" || root == nil || root.Get("devEngines") != nil {
 		return nil
