@@ -45,7 +45,7 @@ func (p nodePackage) npmConfig(ctx context.Context, like command, args ...string
 //	; "default" config from default values
 //	; registry = "https://public.example/" ; overridden by project
 //	tag = "latest"
-//	; "project" config from /work/.npmrc
+//	; "project" config from /home/ada/ui/.npmrc
 //	@acme:registry = "https://ada:***@npm.acme.example/"
 //	registry = "https://mirror.example/"
 type npmListing string
