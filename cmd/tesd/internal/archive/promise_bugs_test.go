@@ -59,7 +59,7 @@ func TestPlantedBugs(t *testing.T) {
 			}
 		}},
 		"an undo overlooks recorded versions": {unseen: fsm.Record{}, want: "handed out again"},
-		"an undo overlooks reservations":      {unseen: fsm.Reserve{}, want: "is free again"},
+		"an undo overlooks reservations":      {unseen: fsm.Reserve{}, want: "handed out again"},
 		"an undo overlooks contents":          {unseen: fsm.SetContents{}, want: "has the facts"},
 		"an undo overlooks reverts":           {unseen: fsm.Revert{}, want: "which had lost it"},
 		"an undo overlooks revocations":       {unseen: fsm.RevokeAccess{}, want: "} was revived"},
