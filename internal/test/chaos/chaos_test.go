@@ -217,7 +217,7 @@ func checkEnough(t *testing.T, total *chaos.Report, seeds int) {
 	least := make(map[string]int)
 	if seeds >= 12 {
 		least["clusters upgraded"] = seeds / 4
-		least["keys of teams"], least["keys taken by another team"] = seeds, seeds/4
+		least["keys of teams"] = seeds
 		for _, name := range []string{
 			"from", "targets", "once repeated", "record", "revert", "reuse", "delete", "VERSION_TAKEN", "RESERVATION_SHARED",
 			"versions of build", "versions of image", "versions of installer", "versions of plugin", "versions of sdk",

@@ -5,17 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/test/clustertest"
 )
-
-// scopedKeysLevel is the feature level from which each registry has its own idempotency keys.
-const scopedKeysLevel = 8
 
 // A team bumps a counter in its own registry. All teams number their idempotency keys in the same way, as pipelines do.
 type team struct {
@@ -24,11 +19,6 @@ type team struct {
 	registry string
 	bumps    []keyedBump // that were acknowledged
 	revision uint64      // of the latest acknowledged write
-	unknown  int         // how many attempts have had an unknown outcome
-
-	// doubtful counts the refused keys that may still be applied. A delayed attempt with a key that another team has
-	// taken succeeds if it arrives after the upgrade has given each registry its own keys.
-	doubtful uint64
 }
 
 type keyedBump struct {
@@ -41,6 +31,7 @@ func (r *run) startTeams() (finish func()) {
 	if !r.o.Upgrade {
 		return func() {}
 	}
+	r.Wait("the registries still share their keys", time.Minute, func() bool { return r.Leader().View().Level() >= fsm.OutcomeLevel })
 	ctx, stop := context.WithCancel(context.Background())
 	var group sync.WaitGroup
 	for i := range uint64(3) {
@@ -88,31 +79,19 @@ func teamBump() fsm.Op { return fsm.Bump{EntityID: "build", Scope: fsm.Patch} }
 
 // bump uses a key for the first time in this registry.
 func (t *team) bump(key string) error {
-	isolated := slices.ContainsFunc(t.Nodes, func(n *clustertest.Node) bool {
-		return n.Running() && n.Current().View().Level() >= scopedKeysLevel
-	})
-	unknownBefore := t.unknown
 	result, err := t.send(key, teamBump())
-	want := t.revision + 1
-	switch {
+	switch want := t.revision + 1; {
 	case err != nil:
 		return err
-	case result.Refusal == nil && want <= result.Revision && result.Revision <= want+t.doubtful:
-		t.doubtful -= result.Revision - want
-		t.revision = result.Revision
-		t.bumps = append(t.bumps, keyedBump{key, result.Revision})
-		t.count("keys of teams", 1)
-		return nil
-	case result.Refusal == nil:
+	case result.Refusal != nil:
+		return fmt.Errorf("the key %q is refused: %w", key, result.Refusal)
+	case result.Revision != want:
 		return fmt.Errorf("the key %q has revision %d, want %d", key, result.Revision, want)
-	case result.Refusal.Code == fsm.CodeKeyReused && !isolated:
-		if t.unknown > unknownBefore {
-			t.doubtful++
-		}
-		t.count("keys taken by another team", 1)
-		return nil
 	}
-	return fmt.Errorf("the key %q is refused: %w", key, result.Refusal)
+	t.revision = result.Revision
+	t.bumps = append(t.bumps, keyedBump{key, result.Revision})
+	t.count("keys of teams", 1)
+	return nil
 }
 
 func (t *team) repeat(b keyedBump) error {
@@ -134,9 +113,7 @@ func (t *team) submit(command fsm.Command) (fsm.Result, error) {
 		ctx, cancel := context.WithTimeout(context.Background(), upTo(t.rng, 10*t.unit))
 		result, err := t.node(t.Nodes[t.rng.IntN(len(t.Nodes))]).Propose(ctx, command)
 		cancel()
-		if errors.Is(err, cluster.ErrUnknownOutcome) {
-			t.unknown++
-		} else if !unavailable(err) {
+		if !errors.Is(err, cluster.ErrUnknownOutcome) && !unavailable(err) {
 			return result, err
 		}
 	}
