@@ -25,7 +25,7 @@ import (
 type historyTest func(t *testing.T, read func(name string) []byte)
 
 // forEachReleasedHistory runs test on the histories of the releases 8bf4fea (level 5), 7c0d1d6 (level 6),
-// 927ed27 (level 7), af54249 (level 8), 9be915e3 (level 9) and 0.12.0 (level 10).
+// 927ed27 (level 7), af54249 (level 8), 9be915e3 (level 9), 0.12.0 (level 10) and 0.13.0 (level 11).
 func forEachReleasedHistory(t *testing.T, test historyTest) {
 	for _, level := range []string{"level-5", "level-6", "level-7", "level-8", "level-9", "level-10", "level-11"} {
 		t.Run(level, func(t *testing.T) { forEachHistory(t, level, test) })
@@ -41,6 +41,7 @@ func forEachReleasedHistory(t *testing.T, test historyTest) {
 //	backup    the same state as a backup; from level 8 on
 //
 // The history "kept" of level 9 is not random, because random ones rarely revert a pinned or recorded version with Reuse.
+// Nor is "edits_of_all_fields" of level 11, which also passes the size limit of stored edits.
 // From level 10 on, [TestRecordHistories] writes the archive.
 func forEachHistory(t *testing.T, level string, test historyTest) {
 	archive, err := zip.OpenReader(path.Join("testdata", level, "histories.zip"))
