@@ -128,6 +128,66 @@ func TestFirstAdminIsCreatedOnce(t *testing.T) {
 	})
 }
 
+// TestNewClusterIsNeverOpen checks that one log entry founds a cluster and closes it, so that no
+// crash can come between the two.
+func TestNewClusterIsNeverOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.Prepare(t, 3, func(cfg *cluster.Config) { cfg.Admin = firstAdmin })
+		archive := clustertest.NewArchive()
+		for _, n := range c.Nodes {
+			archive.Keep(n)
+			c.Start(n)
+		}
+		c.Ready()
+
+		founded := 0
+		_, err := archive.Replay(c.Agree().Index(), func(view fsm.View, _ []fsm.Result) {
+			if !view.Founded() {
+				return
+			}
+			founded++
+			if view.Authorize(fsm.Caller{Actor: fsm.Anonymous}, 0, fsm.VerbRead, "") == nil {
+				t.Errorf("after entry %d, the cluster exists and requires no token", view.Index())
+			}
+		})
+		if err != nil || founded == 0 {
+			t.Errorf("replayed %d entries of the founded cluster, with the error %v", founded, err)
+		}
+	})
+}
+
+// TestPeersDisagreeAboutTokens checks that the access of a new cluster never depends on which node
+// is elected: the peers wait until they agree, and say why.
+func TestPeersDisagreeAboutTokens(t *testing.T) {
+	for name, odd := range map[string]int{"the coordinator is open": 0, "another peer is open": 2} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				open := []string{"n1", "n2", "n3"}[odd]
+				c := clustertest.Prepare(t, 3, func(cfg *cluster.Config) {
+					if cfg.NodeID != open {
+						cfg.Admin = firstAdmin
+					}
+				})
+				for _, n := range c.Nodes {
+					c.Start(n)
+				}
+				for _, n := range c.Nodes {
+					awaitNotMember(t, c, n, "disagree on whether a new cluster requires tokens")
+				}
+
+				// The open node is started again, like the others.
+				c.Crash(c.Nodes[odd])
+				open = ""
+				c.Start(c.Nodes[odd])
+				c.Ready()
+				if !c.Agree().HasGrant("admin") {
+					t.Error("the cluster has no admin token")
+				}
+			})
+		})
+	}
+}
+
 // TestGrantsBeforeTheStateIsLoaded checks that a member does not claim to have no grants while it
 // is still loading its data directory.
 func TestGrantsBeforeTheStateIsLoaded(t *testing.T) {

@@ -30,6 +30,9 @@ import (
 //
 // A node accepts only the decision of the coordinator incarnation that probed it last, so a delayed reply
 // from a coordinator that has since lost its disk cannot create a second set of initial voters.
+//
+// Any initial voter may become the first leader, whose settings decide whether the cluster requires
+// tokens. So a node refuses to bootstrap with a peer that would decide otherwise.
 
 // instance identifies a node together with the incarnation of its data directory.
 type instance struct {
@@ -52,8 +55,9 @@ type bootstrapper struct {
 	store   raft.StableStore
 	probe   func(ctx context.Context, to peer.Node, call probeCall) (probeReply, error)
 
-	joinOnly  bool          // see Config.Join
-	listenFor time.Duration // how long it takes an existing cluster to dial this node
+	joinOnly       bool          // see Config.Join
+	requiresTokens bool          // see Config.Admin
+	listenFor      time.Duration // how long it takes an existing cluster to dial this node
 
 	mu              sync.Mutex
 	identity        identity // equals the stored one: only adopt changes it
@@ -93,21 +97,23 @@ func (b *bootstrapper) mustJoin() bool {
 	return b.joinOnly || b.isClaimed() || !slices.ContainsFunc(b.peers, isSelf)
 }
 
-// reply returns the part of a probe reply that comes from the identity. An empty node that must join refuses a caller that wants
-// to bootstrap. Any other empty node remembers the last coordinator that probed it; see the top of this file.
+// reply returns the part of a probe reply that comes from the identity. An empty node refuses a
+// caller that wants to bootstrap if it must join, or if the two disagree about tokens. Any other
+// empty node remembers the last coordinator that probed it; see the top of this file.
 func (b *bootstrapper) reply(call probeCall) probeReply {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	wantsToBootstrap := call.Decider.ID != ""
 	if !b.identity.initialised() && wantsToBootstrap {
-		if b.mustJoin() {
-			return probeReply{Joining: b.identity.NodeID}
+		if b.mustJoin() || call.RequiresTokens != b.requiresTokens {
+			return probeReply{Joining: b.identity.NodeID, RequiresTokens: b.requiresTokens}
 		} else if call.Decider.ID == b.coordinatorID() {
 			b.lastCoordinator = call.Decider
 		}
 	}
 	return probeReply{
 		Self: b.self(), Initialised: b.identity.initialised(), Founders: b.identity.Founders, ClusterID: b.identity.ClusterID,
+		RequiresTokens: b.requiresTokens,
 	}
 }
 
@@ -191,6 +197,7 @@ func (b *bootstrapper) round(ctx context.Context) (id identity, waiting string) 
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	joining := slices.IndexFunc(replies, func(r probeReply) bool { return r.Joining != "" })
+	differing := slices.IndexFunc(replies, func(r probeReply) bool { return r.RequiresTokens != b.requiresTokens })
 	switch {
 	case b.mustJoin() && b.added: // the cluster dials this incarnation only after it has been added
 		id.Joined = true
@@ -199,6 +206,10 @@ func (b *bootstrapper) round(ctx context.Context) (id identity, waiting string) 
 		return id, waiting
 	case b.mustJoin():
 		return id, "this node is waiting to join an existing cluster; " + addCommand(self.ID, self.Address, b.isClaimed())
+	case differing >= 0:
+		other := cmp.Or(replies[differing].Joining, replies[differing].Self.ID)
+		return id, fmt.Sprintf("%s and %s disagree on whether a new cluster requires tokens; "+
+			"start all peers with the same release, and the same settings for TLS, --open and --insecure", self.ID, other)
 	case joining >= 0:
 		return id, fmt.Sprintf("%s expects an existing cluster; to bootstrap a new one, stop the old one and restart %[1]s without --join",
 			replies[joining].Joining)
@@ -231,7 +242,8 @@ func probeRank(r probeReply) int {
 func (b *bootstrapper) probePeers(ctx context.Context, self instance) (replies []probeReply, silent []string) {
 	others := slices.DeleteFunc(slices.Clone(b.peers), func(p Peer) bool { return p.ID == self.ID })
 	all := askEach(others, func(p Peer) probeReply {
-		reply, _ := b.probe(ctx, peer.Node(p), probeCall{Decider: self}) // zero if the peer does not respond
+		call := probeCall{Decider: self, RequiresTokens: b.requiresTokens}
+		reply, _ := b.probe(ctx, peer.Node(p), call) // zero if the peer does not respond
 		return reply
 	})
 	for i, p := range others {

@@ -81,8 +81,9 @@ type Config struct {
 	// default registry is at revision 0.
 	Seed func() (fsm.Migrate, error)
 
-	// Admin returns the first admin token. The leader calls it at bootstrap and disables anonymous
-	// access. If Admin is nil, anonymous callers have full access.
+	// Admin returns the first admin token of a new cluster, which then has no anonymous access. If
+	// Admin is nil, a new cluster is open. Nodes that differ in this do not form a cluster. A cluster
+	// that exists keeps its access.
 	Admin func() (fsm.Grant, error)
 
 	// Warning, if not nil, returns security warnings for the node's status.

@@ -118,19 +118,12 @@ func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 		return notReady("%s", reason)
 	}
 	if !n.state.view().Founded() {
-		result, err := n.applyOwn(ctx, c, n.genesis())
-		if err != nil {
-			return err
-		}
-		if result.Refusal != nil {
-			return fmt.Errorf("bootstrapping the cluster: %w", result.Refusal)
+		if err := n.found(ctx, c); err != nil {
+			return fmt.Errorf("bootstrapping the cluster: %w", err)
 		}
 	}
 	if !n.state.view().Begun() {
 		n.membership.raiseLevelIfSupported(ctx, c) // a new or restored cluster starts with all features
-	}
-	if err := n.createAdmin(ctx, c); err != nil {
-		return err
 	}
 	if n.condition().servingProblem() == "" { // a node that must not serve must not import its registry file either
 		if err := n.seed(ctx, c); err != nil {
@@ -184,29 +177,22 @@ func (n *Node) genesis() fsm.Genesis {
 	return g
 }
 
-// createAdmin creates the configured admin token of a new cluster and revokes anonymous access. Both
-// share one log entry, so a leader crash cannot separate them.
-func (n *Node) createAdmin(ctx context.Context, c *consensus) error {
-	view := n.state.view()
-	if n.cfg.Admin == nil || view.AccessChanges() > 0 {
-		return nil
-	}
-	for r := range view.Registries() {
-		if r.Revision() > 0 { // the cluster is not new, and has callers without tokens
-			return nil
-		}
-	}
-	admin, err := n.cfg.Admin()
-	if err != nil {
-		return fmt.Errorf("generating the admin token: %w", err)
-	}
-	var commands []fsm.Command
-	for _, op := range []fsm.Op{fsm.AllowAccess{Grant: admin}, fsm.RevokeAccess{Name: fsm.Anonymous}} {
-		command := fsm.Command{Actor: fsm.System.Actor, Grant: fsm.System.Grant, Op: op}
-		if err := n.awaitLevel(ctx, command.Level()); err != nil {
+// found commits the first entry of a cluster. If the cluster requires tokens, that entry also
+// creates the admin token and revokes anonymous access. So no crash can leave a new cluster open,
+// and a later leader never has to guess whether an open cluster is new.
+func (n *Node) found(ctx context.Context, c *consensus) error {
+	commands := []fsm.Command{{Actor: "system", Op: n.genesis()}}
+	var admin fsm.Grant
+	if n.cfg.Admin != nil {
+		var err error
+		if admin, err = n.cfg.Admin(); err != nil {
 			return err
 		}
-		commands = append(commands, command)
+		allow := fsm.Command{Actor: fsm.System.Actor, Grant: fsm.System.Grant, Op: fsm.AllowAccess{Grant: admin}}
+		revoke := fsm.Command{Actor: fsm.System.Actor, Grant: fsm.System.Grant, Op: fsm.RevokeAccess{Name: fsm.Anonymous}}
+		// Every founder supports this level, because each has said that it requires tokens.
+		upgrade := fsm.Command{Actor: "system", Op: fsm.Upgrade{Level: allow.Level()}}
+		commands = append(commands, upgrade, allow, revoke)
 	}
 	results, err := c.commitOwn(ctx, commands...)
 	if err != nil {
@@ -214,10 +200,12 @@ func (n *Node) createAdmin(ctx context.Context, c *consensus) error {
 	}
 	for _, result := range results {
 		if result.Refusal != nil {
-			return fmt.Errorf("creating the admin token: %w", result.Refusal)
+			return result.Refusal
 		}
 	}
-	n.log.Info("admin_appointed", "token", admin.Name)
+	if n.cfg.Admin != nil {
+		n.log.Info("admin_appointed", "token", admin.Name)
+	}
 	return nil
 }
 

@@ -82,6 +82,7 @@ func Open(cfg Config) (*Node, error) {
 	d.OnWrite = (&slowWrites{log: n.log, metrics: n.metrics, lease: cfg.Timing.LeaderLease}).note
 	n.bootstrap = newBootstrapper(cfg.Peers, cfg.RaftAddress, d, id)
 	n.bootstrap.joinOnly = cfg.Join
+	n.bootstrap.requiresTokens = cfg.Admin != nil
 	n.bootstrap.listenFor = dialedWithinTimeouts * cfg.Timing.Heartbeat
 	n.port, err = peer.Listen(peer.Config{
 		ID: serverID(id.NodeID, id.Incarnation), Listen: cfg.RaftListen, Address: cfg.RaftAddress, Network: cfg.Network,

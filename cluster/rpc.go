@@ -74,15 +74,20 @@ type (
 	}
 
 	// probeCall asks for a node's identity. Decider is the caller if it is trying to bootstrap.
-	probeCall  struct{ Decider instance }
+	probeCall struct {
+		Decider        instance
+		RequiresTokens bool `json:",omitzero"` // in the cluster that the caller would create
+	}
 	probeReply struct {
 		Self        instance
-		Joining     string     // the id of a node that refuses to bootstrap; all other fields are empty
+		Joining     string     // the id of a node that refuses to bootstrap; it sets only RequiresTokens too
 		Initialised bool       // it is, or was, a member of a cluster
 		Founders    []instance // set if it is an initial voter
 		ClusterID   string     // empty until it knows
 		Members     []raft.Server
 		KnowsLeader bool `json:"Led"` // it may lead itself
+
+		RequiresTokens bool `json:",omitzero"` // as in probeCall
 	}
 
 	// stateCall asks a voter for its state hash at a log index. The first release omits From and Hash.
