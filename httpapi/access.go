@@ -26,9 +26,9 @@ const tokenProtocol = "tes-token."
 // maxTokenLookups limits how many unknown tokens are looked up at the leader at once.
 const maxTokenLookups = 4
 
-// needsFirstToken names the way in to a cluster that was open until its nodes became public.
-const needsFirstToken = "the request needs a token, because other machines can reach this node; if no administrator has one, " +
-	"restart a node with --new-admin-token, which writes one to the file admin-token in its data directory"
+// firstTokenAdvice ends the message of each 401 to a request without a token.
+const firstTokenAdvice = "; only one node of a new cluster has its first token, in the file admin-token in its data directory; " +
+	"if nobody has an admin token, restart a node with --new-admin-token"
 
 // authorize authenticates the caller and checks its permission for a route.
 func (c *call) authorize(r *route) error {
@@ -85,7 +85,8 @@ func (c *call) authenticate(behind error) error {
 	// A node that is behind may not know the token or the grant yet. Its error sends the client to
 	// another node, whereas a refusal would make it give up.
 	if c.s.needsGrant && !grants.HasGrant(fsm.Anonymous) {
-		return cmp.Or[error](behind, &failure{code: client.CodeUnauthenticated, message: needsFirstToken})
+		const message = "the request needs a token, because other machines can reach this node"
+		return cmp.Or[error](behind, &failure{code: client.CodeUnauthenticated, message: message})
 	}
 	if c.s.localOnly && !grants.HasGrant(fsm.Anonymous) {
 		if err := c.checkLocal(); err != nil {

@@ -276,7 +276,7 @@ func TestAccessToEntities(t *testing.T) {
 	decodeAs[client.BumpResponse](bump("reader", dry))
 	bump("shop", dry).wantFailure(403, client.CodeForbidden)
 
-	if e := bump("", shop).wantFailure(401, client.CodeUnauthenticated); e.Message != "the request needs a token" {
+	if e := bump("", shop).wantFailure(401, client.CodeUnauthenticated); !strings.HasPrefix(e.Message, "the request needs a token;") {
 		t.Error(e.Message)
 	}
 

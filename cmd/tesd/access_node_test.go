@@ -12,6 +12,57 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
+// TestNewClusterRequiresTokens checks that a node on loopback creates a cluster that refuses callers
+// without a token, and that its log and the refusal both lead to the token.
+func TestNewClusterRequiresTokens(t *testing.T) {
+	t.Parallel()
+	dir, address := t.TempDir(), freeAddress(t)
+	env := []string{"TESD_ENDPOINTS=http://" + address}
+	node := start(t, nil, "serve", "--init", "--data-dir", dir, "--http", address, "--raft", freeAddress(t), "--election-timeout", "100ms")
+	node.log.await(t, `"@message":"ready"`)
+
+	node.log.await(t, `"admin_token_written".*"usage":"export TESD_TOKEN=\$\(cat .*admin-token'?\)"`)
+	wantOutput(t, env, []string{"create", "app", "1.0.0"}, cli.ExitNotAllowed, "only one node", "the file admin-token", "--new-admin-token")
+	wantOutput(t, env, []string{"token", "create", "stranger", "--allow", "admin"}, cli.ExitNotAllowed, "--new-admin-token")
+	tesd(t, env, "create", "app", "1.0.0", "--token-file", filepath.Join(dir, "admin-token"))
+	if log := node.log.String(); strings.Contains(log, "any program that reaches") {
+		t.Errorf("the log calls the cluster open:\n%s", log)
+	}
+
+	// --open cannot open it later.
+	node.stop()
+	node = start(t, nil, "serve", "--open", "--data-dir", dir, "--election-timeout", "100ms")
+	node.log.await(t, `"@message":"ready"`)
+	wantOutput(t, env, []string{"get", "app"}, cli.ExitNotAllowed, "needs a token")
+}
+
+// TestOpenClusterStaysOpen checks that a cluster keeps its access when it is restarted or restored
+// without --open, even if it has never been written to, and that the log warns of that access.
+func TestOpenClusterStaysOpen(t *testing.T) {
+	testenv.SkipUnlessWide(t)
+	t.Parallel()
+	dir, address, raft := t.TempDir(), freeAddress(t), freeAddress(t)
+	env := []string{"TESD_ENDPOINTS=http://" + address}
+	original, restored, backup := filepath.Join(dir, "original"), filepath.Join(dir, "restored"), filepath.Join(dir, "backup")
+	serve := func(data string, more ...string) *running {
+		node := start(t, nil, append([]string{"serve", "--data-dir", data, "--http", address, "--raft", raft,
+			"--election-timeout", "100ms"}, more...)...)
+		node.log.await(t, `"@message":"ready"`)
+		tesd(t, env, "token", "list")
+		node.log.await(t, "any program that reaches the HTTP port can change the registry")
+		return node
+	}
+
+	serve(original, "--init", "--open").stop()
+
+	node := serve(original)
+	tesd(t, env, "backup", backup)
+	node.stop()
+
+	tesd(t, env, "restore", backup, "--data-dir", restored, "--node-id", "n1", "--peers", "n1="+raft)
+	serve(restored)
+}
+
 // TestPublicNodeNeedsAToken checks that an open cluster does not stay open when its node becomes
 // public, and that the refusal names a way in that works.
 func TestPublicNodeNeedsAToken(t *testing.T) {
@@ -53,7 +104,7 @@ func TestRestartWithoutAQuorum(t *testing.T) {
 	dir, address := t.TempDir(), freeAddress(t)
 	raft1, raft2 := freeAddress(t), freeAddress(t)
 	serve := func(id, http, raft string) *running {
-		return start(t, nil, "serve", "--node-id", id, "--data-dir", filepath.Join(dir, id), "--http", http, "--raft", raft,
+		return start(t, nil, "serve", "--open", "--node-id", id, "--data-dir", filepath.Join(dir, id), "--http", http, "--raft", raft,
 			"--peers", fmt.Sprintf("n1=%s,n2=%s", raft1, raft2))
 	}
 

@@ -35,7 +35,7 @@ func TestAccess(t *testing.T) {
 	const key = "a signing key that nobody may see"
 	raft := freeAddress(t)
 	args := []string{"serve", "--node-id", "n1", "--data-dir", at("data"), "--http", "127.0.0.1:0", "--raft", raft, "--peers", "n1=" + raft,
-		"--tls-cert", at("n1.crt"), "--tls-key", at("n1.key"), "--log-level", "trace"}
+		"--tls-cert", at("n1.crt"), "--tls-key", at("n1.key"), "--log-level", "trace", "--open"} // which TLS overrules
 	serve := func(more ...string) (node *running, env []string) {
 		t.Helper()
 		node = start(t, []string{"VERSION_SIGNING_KEY=" + key}, append(args, more...)...)

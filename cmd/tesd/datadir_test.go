@@ -12,7 +12,7 @@ import (
 func TestLaterStartsOfANode(t *testing.T) {
 	t.Parallel()
 	dir, address := t.TempDir(), freeAddress(t)
-	first := []string{"serve", "--init", "--data-dir", dir, "--http", address, "--raft", freeAddress(t),
+	first := []string{"serve", "--init", "--open", "--data-dir", dir, "--http", address, "--raft", freeAddress(t),
 		"--election-timeout", "100ms", "--allowed-origins", "http://versions.example"}
 	node := start(t, nil, first...)
 	node.log.await(t, `"@message":"ready"`)

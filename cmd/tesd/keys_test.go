@@ -18,10 +18,10 @@ const (
 	newKey = "the new signing key, which is long enough"
 )
 
-// serveAlone starts the only node of a cluster, and returns it with the environment of its clients.
+// serveAlone starts the only node of an open cluster, and returns it with the environment of its clients.
 func serveAlone(t *testing.T, keys []string, args ...string) (*running, []string) {
 	t.Helper()
-	node := start(t, keys, append([]string{"serve", "--http", "127.0.0.1:0"}, args...)...)
+	node := start(t, keys, append([]string{"serve", "--open", "--http", "127.0.0.1:0"}, args...)...)
 	address := node.log.await(t, `"@message":"serving".*"http":"([^"]+)"`)[1]
 	return node, []string{"TESD_ENDPOINTS=" + address}
 }

@@ -79,7 +79,7 @@ func TestServe(t *testing.T) {
 	}
 	raft := freeAddress(t)
 	args := func(dataDir, http string) []string {
-		return []string{"serve", "--node-id", "n1", "--data-dir", filepath.Join(dir, dataDir), "--http", http,
+		return []string{"serve", "--open", "--node-id", "n1", "--data-dir", filepath.Join(dir, dataDir), "--http", http,
 			"--raft", raft, "--peers", "n1=" + raft, "--registry-file", file}
 	}
 

@@ -127,6 +127,7 @@ func (c *cluster) launch(ctx context.Context, timeout time.Duration) error {
 		}
 		defer log.Close()
 		p := exec.CommandContext(ctx, args[0], args[1:]...)
+		p.Env = append(os.Environ(), "TESD_OPEN=true") // unlike the flag, older releases ignore the variable
 		p.Stdout, p.Stderr = log, log
 		if err := p.Start(); err != nil {
 			return err

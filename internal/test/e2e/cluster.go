@@ -132,12 +132,12 @@ func (c *Cluster) end() {
 	}
 }
 
-// Start starts a node's process with the data that the node has.
+// Start starts a node's process with the data that the node has. Without TLS, a new cluster is open.
 func (c *Cluster) Start(n *Node) {
 	c.t.Helper()
 	args := append([]string{"serve", "--node-id", n.ID, "--data-dir", n.DataDir, "--http", n.HTTP, "--raft", n.Raft,
 		"--peers", c.Peers()}, slices.Concat(c.args, n.Args)...)
-	c.StartWith(n, args...)
+	c.start(n, args, "TESD_OPEN=true") // unlike the flag, older releases ignore the variable
 }
 
 // Dir returns a directory that is removed after the nodes have exited.
@@ -146,8 +146,13 @@ func (c *Cluster) Dir() string { return c.dir }
 // StartWith starts a node's process with exactly the given arguments.
 func (c *Cluster) StartWith(n *Node, args ...string) {
 	c.t.Helper()
+	c.start(n, args)
+}
+
+func (c *Cluster) start(n *Node, args []string, env ...string) {
+	c.t.Helper()
 	cmd := exec.Command(cmp.Or(n.Binary, c.binary), args...)
-	cmd.Env = append(os.Environ(), n.Env...)
+	cmd.Env = slices.Concat(os.Environ(), env, n.Env)
 	cmd.Stdout, cmd.Stderr = n.log, cmp.Or(n.Stderr, n.log)
 	start := (*exec.Cmd).Start
 	if n.host != nil {

@@ -51,7 +51,7 @@ func TestPageAccess(t *testing.T) {
 	p.reloadsAfter(c, func() { revoke(p, "anonymous") })
 	p.click("#token", "Cancel")
 	p.want("#trouble .calm, #health", "Sign in", "Sign in to use this page. The cluster requires a token.")
-	p.want("main [role=status] span:not(.bad)", "The request needs a token.")
+	p.wantPart("main [role=status] span:not(.bad)", "The request needs a token;")
 	p.signIn(c, root)
 	p.wantPart("footer", "Signed in as root.")
 	p.wantPart("[aria-label='Audit log'] tbody tr:first-child", "anonymous token.revoke anonymous")

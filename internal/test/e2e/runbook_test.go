@@ -120,7 +120,7 @@ func TestRunbookSingleNode(t *testing.T) {
 	t.Parallel()
 	c := e2e.NewOn(t, nil, binary)
 	r, n1 := runbook{t, c, c.Dir()}, c.Add("n1")
-	addresses := []string{"TESD_HTTP=" + n1.HTTP, "TESD_RAFT=" + n1.Raft}
+	addresses := []string{"TESD_HTTP=" + n1.HTTP, "TESD_RAFT=" + n1.Raft, "TESD_OPEN=true"} // the helpers send no token
 	n1.Env = addresses
 	r.run("One node", "tesd serve --data-dir data --init", n1)
 	c.Ready()
@@ -163,7 +163,7 @@ func TestRunbookThreeNodes(t *testing.T) {
 	var pairs []string
 	for _, k := range []string{"1", "2", "3"} {
 		n := c.Add("n" + k)
-		pairs = append(pairs, "127.0.0.1:800"+k, n.HTTP, "127.0.0.1:900"+k, n.Raft, "data/n"+k, n.DataDir)
+		pairs = append(pairs, "127.0.0.1:800"+k, n.HTTP, "127.0.0.1:900"+k, n.Raft, "data/n"+k, r.dir+"/data/n"+k)
 	}
 
 	// Start the nodes with the command in the manual's loop, and then run what follows the loop.
@@ -175,9 +175,9 @@ func TestRunbookThreeNodes(t *testing.T) {
 	}
 	c.Ready()
 	_, afterLoop, _ := strings.Cut(block, "\ndone\n")
-	// The block from "One node" creates app, and bumps it to 1.0.1.
-	r.shell(afterLoop + r.block("One node", "tesd bump"))
-	r.shell(`test "$(tesd get app -o version)" = 1.0.1`)
+	r.shell(afterLoop + `tesd create app 1.0.0
+		test "$(tesd bump patch app -o version)" = 1.0.1
+		! TESD_TOKEN= tesd get app`)
 }
 
 // TestRunbookRecovery checks that the manual's commands for alerts, a lost disk and a lost majority
@@ -220,10 +220,10 @@ func TestRunbookGrowWithTLS(t *testing.T) {
 	// Start one node with app at 1.0.1, and create the certificates.
 	r.run("One node", "tesd serve --data-dir data --init", single)
 	c.Ready()
-	r.run("One node", "tesd bump", single)
+	r.shell(r.block("One node", "tesd bump"))
 	r.shell(strings.ReplaceAll(r.block(heading, "tesd cert ca"), "10.0.0.$n", "127.0.0.1"))
 	c.Kill(single)
-	r.shell("mv data n1")
+	r.shell("mv data n1; ln -s n1 data") // the manual reads data/admin-token
 
 	// Start three nodes with TLS, at the test's addresses in place of the manual's.
 	add := r.block(heading, "tesd node add")

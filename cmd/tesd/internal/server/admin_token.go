@@ -12,7 +12,29 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
+
+// requiresTokens reports whether a cluster that this node creates requires tokens. Loopback is no
+// reason to leave it open, because a proxy can make any request look local.
+func (o *options) requiresTokens() bool {
+	return o.security.keepers["http"] != nil || !o.open && !o.insecure
+}
+
+// isOpen reports whether this node lets callers without a token administer the cluster.
+func (o *options) isOpen(view fsm.View) bool {
+	isShutOut := o.api.NeedsGrant && !view.HasGrant(fsm.Anonymous)
+	anonymous := fsm.Caller{Actor: fsm.Anonymous}
+	return view.Founded() && !isShutOut && view.Authorize(anonymous, 0, fsm.VerbAdmin, "") == nil
+}
+
+// warnIfOpen waits until the node knows the access of its cluster, and warns if that is open.
+func (o *options) warnIfOpen(ctx context.Context, m *member) {
+	if allReady(ctx, []*member{m}) && o.isOpen(m.node.View()) {
+		const warning = `any program that reaches the HTTP port can change the registry, until the token "anonymous" is revoked`
+		m.log.Warn(warning, "http", m.listener.Addr().String())
+	}
+}
 
 // newAdmin generates an admin token and writes it to admin-token in the data directory.
 func newAdmin(dataDir, name string, log hclog.Logger) (fsm.Grant, error) {
@@ -20,7 +42,11 @@ func newAdmin(dataDir, name string, log hclog.Logger) (fsm.Grant, error) {
 	if err := cli.ReplaceDataFile(path, []byte(token+"\n")); err != nil {
 		return fsm.Grant{}, fmt.Errorf("writing the admin token: %w", err)
 	}
-	log.Warn("admin_token_written", "file", path, "token", name)
+	if absolute, err := filepath.Abs(path); err == nil { // the reader of the log may be in another folder
+		path = absolute
+	}
+	usage := "export TESD_TOKEN=$(cat " + phrase.ShellQuote(path) + ")"
+	log.Warn("admin_token_written", "file", path, "token", name, "usage", usage)
 	return fsm.Grant{Name: name, Secret: sha256.Sum256([]byte(token)), Rules: []fsm.Rule{{Verb: fsm.VerbAdmin}}}, nil
 }
 

@@ -5,7 +5,7 @@
 //	datadir.go             whether a node may start with its data directory
 //	node.go                starting and stopping a node with its HTTP server
 //	tls.go                 the certificates of both ports
-//	admin_token.go         the admin token that a node generates
+//	admin_token.go         whether a cluster requires tokens, and its admin token
 //	log*.go                writing the log, and changing its level
 //	systemd.go             readiness and watchdog notifications
 //	garbage_collector.go   GOGC and GOMEMLIMIT
@@ -59,11 +59,13 @@ the same on every node. Without one, the cluster generates a key and stores it
 in the data directories.
 
 Non-loopback addresses require TLS or --insecure; "tesd cert" creates the files
-for --tls-dir. A cluster that is bootstrapped with TLS requires tokens: one node
-writes the admin token to admin-token in its data directory and logs that it did
-so. Any other cluster needs no token on loopback or with --insecure, until you
-run "tesd token revoke anonymous". To get a first token at a node that requires
-one, start it with --new-admin-token.
+for --tls-dir.
+
+A new cluster requires tokens. One of its nodes writes the admin token to the
+file admin-token in its data directory, and logs that it did so. Without TLS,
+--open or --insecure creates a cluster that requires none. An existing cluster
+keeps its access. If nobody has an admin token, start a node with
+--new-admin-token.
 
 SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level.
 SIGHUP is ignored.`,
@@ -119,9 +121,9 @@ SIGHUP is ignored.`,
 func serve(ctx context.Context, a *cli.App, o options, remembered map[string]string) error {
 	surviveHangups()
 	return withLog(a.Stderr, o.logJSON, o.logLevel, func(log hclog.Logger) error {
-		tuning, stopTuning := context.WithCancel(ctx)
-		defer stopTuning()
-		go tuneCollector(tuning, o.memory, a.Getenv, log)
+		background, stopBackground := context.WithCancel(ctx)
+		defer stopBackground()
+		go tuneCollector(background, o.memory, a.Getenv, log)
 		defer watchLogLevel(log, o.logLevel)()
 		if err := o.checkLog(log); err != nil {
 			return err
@@ -130,7 +132,7 @@ func serve(ctx context.Context, a *cli.App, o options, remembered map[string]str
 		if o.registryFile != "" { // it is read only if the cluster has no registry yet, and may disappear later
 			o.cluster.Seed = func() (fsm.Migrate, error) { return a.ReadRegistry(o.registryFile, "registry file", "") }
 		}
-		if o.security.keepers["http"] != nil {
+		if o.requiresTokens() {
 			o.cluster.Admin = func() (fsm.Grant, error) { return newAdmin(o.dataDir, "admin", log) }
 		}
 		o.cluster.Rescue = func(view fsm.View) { rescue(o.dataDir, view, log) }
@@ -146,6 +148,7 @@ func serve(ctx context.Context, a *cli.App, o options, remembered map[string]str
 		}
 		m.notifyAt = a.Getenv("NOTIFY_SOCKET")
 		log.Info("serving", "node", o.cluster.NodeID, "http", m.listener.Addr().String(), "raft", o.cluster.RaftAddress, "dataDir", o.dataDir)
+		go o.warnIfOpen(background, m)
 		return m.run(ctx)
 	})
 }
@@ -160,11 +163,6 @@ func surviveHangups() {
 func warnings(log hclog.Logger, o options) {
 	for _, warning := range o.misspelled {
 		log.Warn(warning)
-	}
-	if o.api.NeedsGrant {
-		log.Info("callers without a token have only what was granted to anonymous; if nobody has an admin token, restart with --new-admin-token")
-	} else if o.security.keepers["http"] == nil {
-		log.Warn("any program that reaches the HTTP port can change the registry, until the token \"anonymous\" is revoked", "http", o.http)
 	}
 	if warning := o.warning(); warning != "" {
 		for line := range strings.SplitSeq(warning, "\n") {

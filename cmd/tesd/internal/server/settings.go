@@ -31,6 +31,7 @@ type options struct {
 	logJSON       bool
 	logLevel      hclog.Level
 	init          bool
+	open          bool
 	insecure      bool
 	newAdminToken bool
 	security      security
@@ -124,8 +125,10 @@ func (o *options) settings() settings {
 			help: "format of the log, which goes to standard error"},
 		{name: "log-level", kind: "trace|debug|info|warn|error", fallback: "info", set: store(&o.logLevel, logLevel),
 			help: "lowest level to log"},
+		{name: "open", kind: "bool", fallback: "false", set: store(&o.open, trueOrFalse),
+			help: "without TLS, create a cluster that requires no token; has no effect on a cluster that exists"},
 		{name: "insecure", kind: "bool", fallback: "false", set: store(&o.insecure, trueOrFalse),
-			help: "allow non-loopback addresses without TLS; with tls-cert, also accept plain HTTP; leave anonymous its full access on such addresses"},
+			help: "allow non-loopback addresses without TLS, and leave anonymous its full access there; implies open; with tls-cert, also accept plain HTTP"},
 		{name: configName, kind: "file", set: func(string) error { return nil },
 			help: "configuration file: a JSON or YAML object whose keys are the names of these flags"},
 	}

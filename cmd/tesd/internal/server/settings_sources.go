@@ -39,7 +39,8 @@ func (all settings) misspelledVariables(environ []string) (warnings []string) {
 	for _, pair := range environ {
 		variable, _, _ := strings.Cut(pair, "=")
 		name, hasPrefix := strings.CutPrefix(variable, envPrefix)
-		if !hasPrefix || slices.Contains(known, name) {
+		isForClients := name == "TOKEN" // two letters from OPEN
+		if !hasPrefix || isForClients || slices.Contains(known, name) {
 			continue
 		}
 		if meant := phrase.Misspelling(name, known); meant != "" {

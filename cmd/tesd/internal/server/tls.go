@@ -114,8 +114,7 @@ func (o *options) warning() string {
 
 // openWarning returns a warning if remote anonymous callers have admin rights.
 func (o *options) openWarning(view fsm.View) string {
-	isShutOut := o.api.NeedsGrant && !view.HasGrant(fsm.Anonymous)
-	if !o.security.public || isShutOut || !view.Founded() || view.Authorize(fsm.Caller{Actor: fsm.Anonymous}, 0, fsm.VerbAdmin, "") != nil {
+	if !o.security.public || !o.isOpen(view) {
 		return ""
 	}
 	return "callers without a token may do everything; create a token that allows admin, and then revoke the token anonymous"
