@@ -209,24 +209,41 @@ func (m *model) edits(before, after *modelRegistry, o outcome) (edits []any) {
 		edits = append([]any{}, edits...) // not nil, even if no field differs
 		byField := make(map[string]jsonObject)
 		for side, entity := range map[string]fsm.Entity{"old": old, "new": e} {
-			for field, value := range flatObject(entity) {
+			for field, value := range m.flatObject(entity) {
 				if byField[field] == nil {
 					byField[field] = jsonObject{"entityId": e.ID, "field": field}
 				}
 				byField[field][side] = value
 			}
 		}
+		var ofFile []any // generated entities have at most one
 		for _, field := range slices.Sorted(maps.Keys(byField)) {
-			if edit := byField[field]; edit["old"] != edit["new"] {
+			edit := byField[field]
+			if edit["old"] == edit["new"] {
+				continue
+			}
+			if m.level >= 12 && edit["old"] != nil && !keptOldValues.MatchString(field) {
+				delete(edit, "old")
+				edit["oldOmitted"] = true
+			}
+			switch {
+			case !strings.HasPrefix(field, "files[0]"):
 				edits = append(edits, edit)
+			case len(e.Files) == 0:
+				ofFile = []any{jsonObject{"entityId": e.ID, "field": "files[0]", "oldOmitted": true}}
+			default:
+				ofFile = append(ofFile, edit)
 			}
 		}
+		edits = append(edits, ofFile...)
 	}
 	return edits
 }
 
+var keptOldValues = regexp.MustCompile(`^(displayInUi|formerly|parentVersionId|scheme|type|updateStrategy|dependsOn\..*|files\[0\]\.(from|required))$`)
+
 // flatObject returns the JSON of an entity with its lists spread out, and with texts as values.
-func flatObject(e fsm.Entity) map[string]string {
+func (m *model) flatObject(e fsm.Entity) map[string]string {
 	flat := make(map[string]string)
 	for name, value := range entityObject(e) {
 		switch name {
@@ -241,7 +258,15 @@ func flatObject(e fsm.Entity) map[string]string {
 			}
 		case "files":
 			for i, file := range value.([]any) {
-				flat["files."+e.Files[i].Path] += modelJSON(file)
+				if m.level < 12 {
+					flat["files."+e.Files[i].Path] += modelJSON(file)
+					continue
+				}
+				for field, value := range file.(jsonObject) {
+					if value != "" {
+						flat[fmt.Sprintf("files[%d].%s", i, field)] = fmt.Sprint(value)
+					}
+				}
 			}
 		default:
 			if value != "" {

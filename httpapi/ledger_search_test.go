@@ -93,7 +93,7 @@ func TestEditsOfALargeApply(t *testing.T) {
 
 	payload := decodeAs[client.Receipt](h.get("/version/receipts/2")).Payload
 
-	if edits := strings.Count(payload, `"field":"description"`); edits != 65 || !strings.Contains(payload, `"moreEdits":true`) {
-		t.Errorf("the receipt has %d edits, want the first 65 and moreEdits", edits)
+	if edits := strings.Count(payload, `"field":"description"`); edits != 64 || !strings.Contains(payload, `"moreEdits":true`) {
+		t.Errorf("the receipt has %d edits, want the first 64 and moreEdits", edits)
 	}
 }

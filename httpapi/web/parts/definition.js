@@ -16,22 +16,31 @@ export const steps = { patch: 'any bump', minor: 'minor or major', major: 'major
 
 /** @param {string} path of a part */
 export function partName(path) {
+  const [, index, field] = /^files\[(\d+)\]\.?(.*)/.exec(path) ?? []
+  if (index) return `File ${Number(index) + 1}${field && `, ${field}`}`
   const [, list, key] = /^(labels|dependsOn|files)\.(.*)/s.exec(path) ?? []
   if (!list) return labels[path] ?? path
   return `${{ labels: 'Label', dependsOn: 'Dependency on', files: 'File' }[list]} ${key}`
 }
 
+/** Reports whether a part is the flag of a file. @param {string} path */
+const isRequired = (path) => /^files\[\d+\]\.required$/.test(path)
+
 /** @param {string} path of a part @param {any} value */
 export function partValue(path, value) {
   if (value === undefined) return 'removed'
   if (path === 'updateStrategy') return value === 'linked-to-parent' ? 'on' : 'off'
-  if (path === 'displayInUi') return String(value) === 'true' ? 'on' : 'off'
+  if (path === 'displayInUi' || isRequired(path)) return String(value) === 'true' ? 'on' : 'off'
   if (path === 'files') return value.map((/** @type {{path: string}} */ file) => file.path).join(', ') || 'empty'
   if (path === 'scheme') return value || 'semver'
   return value === '' ? 'empty' : el('q', {}, el('bdi', {}, path.startsWith('dependsOn.') ? steps[value] : value))
 }
 
-/** @typedef {{entityId: string, field: string, old?: string, new?: string}} Edit a value is missing if the part was not set */
+/**
+ * A value is missing if the part was not set. With oldOmitted, it was set to a text that the
+ * history does not keep.
+ * @typedef {{entityId: string, field: string, old?: string, oldOmitted?: boolean, new?: string}} Edit
+ */
 
 /**
  * Returns a line for each part that a put or an apply has changed.
@@ -44,12 +53,14 @@ export function editsOf(t, ids) {
   const renamed = new Set(t.renames?.map((rename) => rename.entityId)) // that has a line of its own
   const shown = edits.filter(({ entityId, field }) => (!ids || ids.includes(entityId)) && !(field === 'formerly' && renamed.has(entityId)))
   const lines = shown.map((edit) => [t.kind === 'apply' && !ids && [el('bdi', {}, edit.entityId), ' · '], editLine(edit)])
-  return t.request.moreEdits ? [['This apply has changed more entities than the history lists.'], ...lines] : lines
+  return t.request.moreEdits ? [['More fields have changed than the history lists.'], ...lines] : lines
 }
 
 /** @param {Edit} edit */
-function editLine({ field, ...values }) {
-  const unset = field.includes('.') ? undefined : '' // an element of a list is removed, and a field is empty
+function editLine({ field, oldOmitted, ...values }) {
+  if (oldOmitted) return [`${partName(field)}: `, values.new !== undefined && 'changed to ', partValue(field, values.new)]
+  const isElement = field.includes('.') && !isRequired(field)
+  const unset = isElement ? undefined : '' // an element of a list is removed, and a field is empty
   const { old = unset, new: current = unset } = values
   return [`${partName(field)}: `, old !== undefined && [partValue(field, old), ' → '], partValue(field, current)]
 }

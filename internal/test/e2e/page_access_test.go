@@ -128,7 +128,7 @@ func TestPageSignsInOverTLS(t *testing.T) {
 	proxied.fill("#field-displayName", "Proxied")
 	proxied.click("tes-entity", "History")
 	proxied.want("#revision-3 :is(.who small, .verified)", "root", "receipt verified")
-	direct.wantPart("#revision-3", "Name: Direct → Proxied")
+	direct.wantPart("#revision-3", "Name: changed to Proxied")
 }
 
 // restartWithTLS gives the HTTP port of a node a certificate that the cluster's clients trust.

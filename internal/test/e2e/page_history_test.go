@@ -106,23 +106,24 @@ func (s site) flagsAnInvalidSignature() {
 	p.want("dl :is(.bad, .verified)", "The signature is invalid")
 }
 
-// showsWhatEachEditChanged checks that the history has the old and the new value of each edit, whether
-// an apply has made it, or a put after an apply or a rename.
+// showsWhatEachEditChanged checks that the history tells added, changed and removed values apart,
+// whether an apply has made the edit, or a put after an apply or a rename.
 func (s site) showsWhatEachEditChanged() {
 	s.apply(client.Entity{ID: "api", Labels: map[string]string{"owner": "core", "tier": "1"}})
 	s.apply(client.Entity{ID: "api", Description: "Bookings", Labels: map[string]string{"owner": "web", "tier": "1"}},
-		client.Entity{ID: "cli", DisplayName: "Tool"})
+		client.Entity{ID: "cli", DisplayName: "Tool", Files: []client.File{{Path: "VERSION", Pattern: "(.+)", Required: true}}})
 	s.tesd("rename", "api", "bookings")
 	renamed := s.entity("bookings")
 	delete(renamed.Labels, "tier")
 	s.must(s.api.Put(s.t.Context(), renamed))
 
 	p := s.open("history", nil)
-	p.want("#revision-3 .edit", "api · Description: empty → Bookings", "api · Label owner: core → web", "cli · Name: Command Line → Tool")
-	p.want("#revision-5 .edit", "Label tier: 1 → removed")
+	p.want("#revision-3 .edit", "api · Description: empty → Bookings", "api · Label owner: changed to web", "cli · Name: changed to Tool",
+		"cli · File 1, path: VERSION", "cli · File 1, pattern: (.+)", "cli · File 1, required: off → on")
+	p.want("#revision-5 .edit", "Label tier: removed")
 	p.checkOnPhoneAndDesktop()
 	s.visit(p, "history?entity=cli")
-	p.want(".edit", "Name: Command Line → Tool")
+	p.want(".edit", "Name: changed to Tool", "File 1, path: VERSION", "File 1, pattern: (.+)", "File 1, required: off → on")
 	s.visit(p, "transaction?revision=3")
-	p.wantPart("dl", "api · Label owner: core → web")
+	p.wantPart("dl", "api · Label owner: changed to web")
 }

@@ -57,9 +57,9 @@ func (s site) mergesLists() {
 	}
 
 	s.visit(p, "history")
-	p.want("#revision-4 .edit", "Dependency on charts: any bump", "Label mine: empty", "Label tier: 3 → 1")
+	p.want("#revision-4 .edit", "Dependency on charts: any bump", "Label mine: empty", "Label tier: changed to 1")
 	s.visit(p, "transaction?revision=3")
-	p.wantPart("dl", "Label old: x → removed Label owner: team-a → team-b")
+	p.wantPart("dl", "Label old: removed Label owner: changed to team-b")
 }
 
 // followsARenameWhileEditing checks that a draft moves to the new id of its entity, whether the user

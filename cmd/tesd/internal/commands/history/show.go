@@ -65,12 +65,14 @@ type explanation struct {
 	Corrected        string `json:"corrected,omitzero"`        // when, by whom and why its contents were last corrected
 }
 
-// An edit is the change of one field of an entity. A value is nil if the field was not set.
+// An edit is the change of one field of an entity. A value is nil if the field was not set, or,
+// with OldOmitted, if the history does not keep the old text.
 type edit struct {
-	EntityID string  `json:"entityId"`
-	Field    string  `json:"field"`
-	Old      *string `json:"old,omitzero"`
-	New      *string `json:"new,omitzero"`
+	EntityID   string  `json:"entityId"`
+	Field      string  `json:"field"`
+	Old        *string `json:"old,omitzero"`
+	OldOmitted bool    `json:"oldOmitted,omitzero"`
+	New        *string `json:"new,omitzero"`
 }
 
 func explainPoint(ctx context.Context, r *cli.Remote, c *client.Client, point string) (*explanation, error) {
@@ -290,10 +292,17 @@ func writeEdits(p *cli.Page, e *explanation) {
 	}
 	var facts []string
 	for _, edit := range e.Edits {
-		facts = append(facts, "edited", fmt.Sprintf("%s %s: %s → %s", edit.EntityID, edit.Field, quote(edit.Old), quote(edit.New)))
+		change := quote(edit.Old) + " → " + quote(edit.New)
+		switch {
+		case edit.OldOmitted && edit.New == nil:
+			change = "removed"
+		case edit.OldOmitted:
+			change = "changed to " + quote(edit.New)
+		}
+		facts = append(facts, "edited", fmt.Sprintf("%s %s: %s", edit.EntityID, edit.Field, change))
 	}
 	if e.MoreEdits {
-		facts = append(facts, "edited", "more entities than the history lists")
+		facts = append(facts, "edited", "more fields than the history lists")
 	}
 	if facts != nil {
 		p.Gap()
