@@ -290,38 +290,47 @@ func TestUndoOfRenamesWithAnotherScheme(t *testing.T) {
 	}
 }
 
-// TestUndoOfRaisedCounter checks that an undo warns if it frees numbers that a counter had skipped, whether it finds the
-// jump in the log or after a gap.
+// TestUndoOfRaisedCounter checks that the numbers that a counter has skipped stay taken, whether the
+// undo finds the move in the log or after a gap. The counter is created at 41 in revision 2.
 func TestUndoOfRaisedCounter(t *testing.T) {
+	type ops = []fsm.Op
 	counter := entityAtVersion("build", "41")
 	counter.Scheme = "counter"
-	create := fsm.Put{Entity: counter}
+	create := fsm.Apply{Entities: []fsm.Entity{counter}}
 	next := fsm.Bump{EntityID: "build", Scope: fsm.Next}
-	raise := fsm.Bump{EntityID: "build", Version: "1041"}
-	for _, inGap := range []bool{false, true} {
-		// The counter goes from 41 to 42, 1041 and 1042.
-		_, undone := applyAndUndoMaybeInGap(t, machineWithApp(create), inGap, next, raise, next)
-		if len(undone.Doubts) != 1 || !strings.Contains(undone.Doubts[0], "tesd record build 1042 --registry shop") {
-			t.Errorf("in a gap: %t: an undone raise gives the doubts %q, want the advice to record 1042", inGap, undone.Doubts)
-		}
+	raise := fsm.Bump{EntityID: "build", Version: "2000000000"}
+	reserve := func(number string) fsm.Op { return fsm.Reserve{Bump: fsm.Bump{EntityID: "build", Version: number}} }
+	rename := renaming("build", "ci")
+	rename.Entities[0].CurrentVersion = ""
+	for name, c := range map[string]struct {
+		kept, undone, then ops
+		want               string // the version that the last command gets
+		wantNotes          int
+	}{
+		"a move":               {kept: ops{create}, undone: ops{next, raise, next}, then: ops{next}, want: "2000000002", wantNotes: 1},
+		"a later counter":      {undone: ops{create, raise}, then: ops{create, next}, want: "2000000001", wantNotes: 1},
+		"a move that is kept":  {kept: ops{create, raise}, undone: ops{next, next}, then: ops{next}, want: "2000000003"},
+		"a reverted move":      {kept: ops{create}, undone: ops{raise, fsm.Revert{Revision: 3}}, then: ops{next}, want: "42"},
+		"a reserved move":      {kept: ops{create}, undone: ops{reserve("99")}, then: ops{next}, want: "42"},
+		"reservations between": {kept: ops{create, reserve("50"), reserve("60")}, undone: ops{raise}, then: ops{next}, want: "2000000001", wantNotes: 1},
+		"a move after a rename": {
+			kept: ops{create}, undone: ops{rename, fsm.Bump{EntityID: "ci", Version: "1000"}}, then: ops{next},
+			want: "1001", wantNotes: 2, // one for each id
+		},
+	} {
+		for _, inGap := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, in a gap: %t", name, inGap), func(t *testing.T) {
+				m, undone := applyAndUndoMaybeInGap(t, machineWithApp(c.kept...), inGap, c.undone...)
 
-		// The creation of the counter is undone too.
-		_, undone = applyAndUndoMaybeInGap(t, machineWithApp(), inGap, create, raise)
-		if len(undone.Doubts) != 1 || !strings.Contains(undone.Doubts[0], "create the counter again") {
-			t.Errorf("in a gap: %t: a later counter gives the doubts %q, want the advice to create it first", inGap, undone.Doubts)
-		}
+				results := m.Apply(systemEntry(m, c.then...))
 
-		// A jump that is kept needs no warning.
-		_, undone = applyAndUndoMaybeInGap(t, machineWithApp(create, raise), inGap, next, next)
-		if undone.Doubts != nil {
-			t.Errorf("in a gap: %t: consecutive numbers give the doubts %q, want none", inGap, undone.Doubts)
-		}
-
-		// Neither does one that was reverted or only reserved.
-		_, undone = applyAndUndoMaybeInGap(t, machineWithApp(create), inGap,
-			raise, fsm.Revert{Revision: 3}, fsm.Reserve{Bump: fsm.Bump{EntityID: "build", Version: "99"}})
-		if undone.Doubts != nil {
-			t.Errorf("in a gap: %t: a reverted and a reserved number give the doubts %q, want none", inGap, undone.Doubts)
+				if last := results[len(results)-1]; last.Refusal != nil || last.Entities[0].CurrentVersion != c.want {
+					t.Errorf("the next build gets %v (%v), want %s", last.Entities, last.Refusal, c.want)
+				}
+				if len(undone.Notes) != c.wantNotes || undone.Doubts != nil {
+					t.Errorf("the undo has the notes %q and the doubts %q, want %d notes and no doubts", undone.Notes, undone.Doubts, c.wantNotes)
+				}
+			})
 		}
 	}
 }

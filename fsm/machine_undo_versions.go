@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -31,7 +30,8 @@ type withholding struct {
 }
 
 // keepAllTaken adds every later version to the ledger of the kept state. It first gives the later entities a slot, which the
-// ledger needs. It then copies the versions of the last ledger, and finally those that are missing there because they were freed.
+// ledger needs. It then copies the versions of the last ledger, and those that are missing there
+// because they were freed. Finally, it takes the numbers that counters have skipped.
 func (w *withholding) keepAllTaken() {
 	last := w.later.last
 	if last.ledger == nil { // the registry was deleted during a gap in the log, which SkipTo has reported as a doubt
@@ -54,6 +54,9 @@ func (w *withholding) keepAllTaken() {
 			e.timestamp = last.stamp
 			w.keepTaken(e)
 		}
+	}
+	for _, id := range ids {
+		w.keepSkipped(id)
 	}
 	w.m.rehash(w.r)
 }
@@ -229,47 +232,41 @@ func (e *ledgerEntry) isLeftover() bool { return e.state == VersionAbandoned && 
 // isMereCopy reports whether an entry is a leftover, and another id of its family has the version too.
 func (r *registry) isMereCopy(e *ledgerEntry) bool { return e.isLeftover() && r.isDuplicate(e) }
 
-// raisedCounters returns the highest later number of each counter that can still hand out a lower one after keepAllTaken.
-// Operators raise a counter to skip numbers that may be in use. The undo cannot repeat that, because it may be the mistake.
-func (w *withholding) raisedCounters() (raised []EntityVersion) {
-	last := w.later.last
-	highest := make(map[string]uint64)
-	for _, v := range w.later.versions {
-		number, err := strconv.ParseUint(v.Version, 10, 64)
-		if err != nil || last.ledger == nil {
-			continue
-		}
-		if last.find(last.slot(v.EntityID), v.Version).state != VersionReleased { // the old cluster could still hand out lower numbers too
-			continue
-		}
-		for _, id := range last.ledger.family(v.EntityID) {
-			highest[id] = max(highest[id], number)
-		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(highest)) {
-		if w.hasFreeNumberBelow(id, highest[id]) {
-			raised = append(raised, EntityVersion{id, strconv.FormatUint(highest[id], 10)})
-		}
-	}
-	return raised
-}
-
-// hasFreeNumberBelow reports whether id is a counter with a free number between its version and limit.
-func (w *withholding) hasFreeNumberBelow(id string, limit uint64) bool {
+// keepSkipped keeps the numbers taken that a counter has skipped later. Operators move a counter
+// from 41 to 1000 because the numbers in between may be in use elsewhere. No ledger has those, so
+// they become a span. A move that was reverted or only reserved does not count, because the old
+// cluster could still hand out the lower numbers too.
+func (w *withholding) keepSkipped(id string) {
 	s := w.r.slot(id)
 	if s == nil || s.scheme != (version.Counter{}) || w.r.latest(id) != id {
-		return false
+		return
 	}
-	current, err := strconv.ParseUint(s.version, 10, 64)
-	if err != nil {
-		return false
-	}
-	for number := limit; number > current; number-- {
+	series, current := seriesOf(id, s.parse(s.version))
+	highest := w.later.last.ledger.highestNumber(id)
+	for number := highest; number > current; number-- {
 		if w.r.findAll(id, strconv.FormatUint(number, 10)) == nil {
-			return true
+			d := &draft{m: w.m, r: w.r}
+			d.needHolds()
+			d.takeSpan(span{series: series, first: current + 1, last: highest})
+			w.u.note("The counter %s in registry %s was moved ahead later, so it continues above %d. "+
+				"If that move was the mistake, revert it on the old cluster, and restore again.", id, w.r.id, highest)
+			return
 		}
 	}
-	return false
+}
+
+// highestNumber returns the highest release of an entity that a counter could have, or 0.
+func (l *ledger) highestNumber(id string) (highest uint64) {
+	for _, member := range l.family(id) {
+		for e := range l.entries(member+separator, "") { // highest first
+			v, err := version.Counter{}.Parse(e.text)
+			if err == nil && e.state == VersionReleased {
+				highest = max(highest, v.Part(0))
+				break
+			}
+		}
+	}
+	return highest
 }
 
 func (w *withholding) put(e ledgerEntry) {

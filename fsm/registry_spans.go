@@ -10,7 +10,8 @@ import (
 
 // A span is a range of consecutive numbers in one series (see version.Version.Series) that were reserved or reverted.
 // Spans let the planner skip thousands of reservations at once. Below [LedgerLevel] they are also the only record of the
-// allocated numbers above an entity's current version.
+// allocated numbers above an entity's current version. At any level, they are the only record of
+// the skipped numbers of a counter that an [Undo] keeps taken.
 //
 // For example, api is at 1.4.0, and three jobs have reserved 1.4.1, 1.4.2 and 1.4.3. These form one span from 1 to 3, so the next
 // patch goes straight to 1.4.4. If the second job frees its version, the span splits in two, and the next patch is 1.4.2.
@@ -52,21 +53,21 @@ func (h *holds) spanBefore(series string, number uint64) (found span, ok bool) {
 	return span{}, false
 }
 
-// take adds the new version of a change to the spans, and joins it with the spans that it touches.
+// take adds the new version of a change to the spans.
 func (d *draft) take(c Change) {
 	series, number := seriesOf(c.EntityID, d.r.slot(c.EntityID).parse(c.NewVersion))
-	before, hasBefore := d.r.holds.spanBefore(series, number)
-	if hasBefore && before.last >= number {
-		return
-	}
-	taken := span{series: series, first: number, last: number}
-	if hasBefore && before.last+1 == number {
-		d.dropSpan(before)
-		taken.first = before.first
-	}
-	if after, ok := d.r.holds.spanBefore(series, number+1); ok && after.first == number+1 {
-		d.dropSpan(after)
-		taken.last = after.last
+	d.takeSpan(span{series: series, first: number, last: number})
+}
+
+// takeSpan adds a span, and joins it with those that it overlaps or touches.
+func (d *draft) takeSpan(taken span) {
+	for {
+		other, ok := d.r.holds.spanBefore(taken.series, taken.last+1)
+		if !ok || other.last+1 < taken.first {
+			break
+		}
+		d.dropSpan(other)
+		taken.first, taken.last = min(taken.first, other.first), max(taken.last, other.last)
 	}
 	d.addSpan(taken)
 }

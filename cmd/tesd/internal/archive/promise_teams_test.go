@@ -235,6 +235,7 @@ func (m *teams) allocate(r fsm.Registry) fsm.Op {
 		{EntityID: id, Scope: fsm.Minor, Ref: m.ref(), Contents: new(m.pins(r))},
 		{EntityID: id, Scope: fsm.Patch, Ref: m.ref(), Contents: new(m.pins(r))},
 		{EntityID: counter, Scope: fsm.Next},
+		{EntityID: counter, Version: fmt.Sprint(10 * m.serial)}, // skips numbers
 	}...)
 	switch {
 	case e.Scheme == "pep440" && m.chance(3): // another build of the same source

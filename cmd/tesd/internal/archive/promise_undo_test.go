@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/restore"
@@ -92,6 +93,19 @@ func (v *verdict) takeBack(b *book, u undoing, restored fsm.View, later *oracle,
 	if r, ok := restored.Registry(b.id); ok {
 		b.noteExtras(r, end)
 		b.noteDeletedIDs(r, end)
+		b.checkCounter(restored, end)
+	}
+}
+
+// checkCounter checks that the counter continues above its last number, even if it has skipped some.
+func (b *book) checkCounter(restored fsm.View, later *book) {
+	plan, refusal := restored.Plan(system(b.id, fsm.Bump{EntityID: counter, Scope: fsm.Next}))
+	last, err := strconv.Atoi(later.places[counter].version)
+	if refusal != nil || err != nil || b.doubted { // the registry is frozen, or has no counter
+		return
+	}
+	if next := must(strconv.Atoi(plan.Changes[0].NewVersion)); next <= last {
+		b.find(counter, "the counter was at %d, but continues with %d after the undo", last, next)
 	}
 }
 
@@ -99,7 +113,6 @@ func (v *verdict) takeBack(b *book, u undoing, restored fsm.View, later *oracle,
 func (v *verdict) isDoubted(id string, u undoing, report fsm.Undone) bool {
 	for _, doubt := range report.Doubts {
 		switch {
-		case strings.Contains(doubt, "was raised later"): // the numbers that a counter has skipped were never handed out
 		case !u.hasGap:
 			v.find("the log has no gap, but the undo has a doubt: %s", doubt)
 		case strings.Contains(doubt, "registry "+id+" was deleted during a gap"), strings.Contains(doubt, "registry "+id+", so versions"):
