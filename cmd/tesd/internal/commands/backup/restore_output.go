@@ -269,18 +269,44 @@ func writeRedoCommands(p *cli.Page, u *fsm.Undone) {
 	for _, v := range u.Reverted {
 		p.Line("  %s", phrase.Tesd("revert", []string{v.EntityID + "@" + v.Version}, "--registry", v.RegistryID))
 	}
-	for _, v := range u.Released {
-		if v.DeletedAt != "" {
+	for rest := u.Released; len(rest) > 0; {
+		versions := firstRecord(rest)
+		if v := versions[0]; v.DeletedAt != "" {
 			p.Line(`  # Before the next command, create %s again at version %s with "tesd apply".`, v.EntityID, v.DeletedAt)
 		}
-		flags := []string{"--registry", v.RegistryID}
-		if v.ReleasedAt != 0 {
-			flags = append(flags, "--date", cli.TimeText(v.ReleasedAt))
-		}
-		p.Line("  %s", phrase.Tesd("record", []string{v.EntityID, v.Version}, flags...))
+		p.Line("  %s", recordCommand(versions))
+		rest = rest[len(versions):]
 	}
 	for _, v := range u.Contents {
 		flags := []string{"--registry", v.RegistryID, "--ref", v.Ref, "--contents", "-", "--replace", "--reason", "redone after a restore"}
 		p.Line(`  printf '%%s\n' %s | %s`, phrase.ShellCommand(v.Pins...), phrase.Tesd("record", []string{v.EntityID, v.Version}, flags...))
 	}
+}
+
+// firstRecord returns the versions at the start of a list that one command should record. They
+// belong to one entity. Its highest version gets a command of its own, because a revert takes back
+// a whole record, and the latest release should stay revertible.
+func firstRecord(list []fsm.UndoneVersion) []fsm.UndoneVersion {
+	const limit = 1000 // keeps a command well below the 128 KiB that Linux allows for "sh -c"
+	last := 0
+	for last < min(len(list)-1, limit) && list[last+1].RegistryID == list[0].RegistryID && list[last+1].EntityID == list[0].EntityID {
+		last++
+	}
+	return list[:max(last, 1)]
+}
+
+// recordCommand returns the command that records versions of one entity with their dates.
+func recordCommand(versions []fsm.UndoneVersion) string {
+	args, flags := []string{versions[0].EntityID}, []string{"--registry", versions[0].RegistryID}
+	for _, v := range versions {
+		switch {
+		case v.ReleasedAt == 0:
+			args = append(args, v.Version)
+		case len(versions) == 1:
+			args, flags = append(args, v.Version), append(flags, "--date", cli.TimeText(v.ReleasedAt))
+		default:
+			args = append(args, v.Version+"="+cli.TimeText(v.ReleasedAt))
+		}
+	}
+	return phrase.Tesd("record", args, flags...)
 }

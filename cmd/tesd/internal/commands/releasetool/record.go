@@ -3,7 +3,6 @@ package releasetool
 import (
 	"context"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
@@ -22,8 +21,11 @@ Versions that are already released or reverted are skipped, but from then on
 "tesd revert --reuse" does not free them.
 
 Release notes order imported versions by --date, which cannot be changed later.
-The version that an entity was created with is an exception. You can give it a
---date from before its creation once, and any --date along with its first --ref.
+To give a version a date of its own, write it as VERSION=DATE.
+
+The version that an entity was created with already has a date. You can replace
+that once, with a date from before the creation, or with any date along with the
+version's first --ref.
 
 With --contents, it also stores the components of a single product version, even
 if that version is already released. The file lists one ENTITY@VERSION per line.
@@ -43,6 +45,7 @@ first adopt tesd, and after a restore.`
 
 const recordExamples = `  tesd record api 1.4.2 1.4.3
   tesd record postgresql 15.5.38 --date 2024-10-03
+  tesd record redis 7.2.5=2024-05-19 7.4.0=2024-07-29
   tesd record shop 4.0.0 --ref "$SHA" --contents pins
   tesd record shop 4.0.0 --contents pins --replace --reason "wrong lock file"
   tesd record sessions --from-entity auth
@@ -63,9 +66,8 @@ type recordOptions struct {
 	dryRun   bool
 
 	// check sets these.
-	entity     string
-	versions   []string
-	releasedAt time.Time // zero without a date
+	entity   string
+	versions []client.RecordedVersion
 }
 
 // Record returns the command that adds versions that were released elsewhere to the ledger.
@@ -108,7 +110,7 @@ func Record(a *cli.App) *cobra.Command {
 }
 
 // check returns a usage error unless the flags and the arguments fit exactly one mode. It also parses the arguments and the date.
-func (o *recordOptions) check(args []string) (err error) {
+func (o *recordOptions) check(args []string) error {
 	hasContents, inherits := o.contentsFile != "", o.fromEntity != ""
 	switch {
 	case o.replace && (!hasContents || strings.TrimSpace(o.reason) == ""):
@@ -132,7 +134,7 @@ func (o *recordOptions) check(args []string) (err error) {
 	case len(args) < 2 && !inherits:
 		return cli.Usagef("name an entity and its versions, or pass --tags")
 	}
-	o.entity, o.versions = args[0], args[1:]
+	o.entity = args[0]
 	if err := fsm.CheckEntityID(o.entity); err != nil {
 		return cli.Usagef("%v", err)
 	}
@@ -144,17 +146,12 @@ func (o *recordOptions) check(args []string) (err error) {
 			return cli.Usagef("--from-entity needs an entity other than %s", o.entity)
 		}
 	}
-	o.releasedAt, err = parseDate(o.date)
-	return err
+	return o.parseVersions(args[1:])
 }
 
 // request returns the request that records the versions in the arguments.
 func (o *recordOptions) request() client.RecordRequest {
-	req := client.RecordRequest{DryRun: o.dryRun}
-	for _, v := range o.versions {
-		req.Versions = append(req.Versions, client.RecordedVersion{EntityID: o.entity, Version: v, Ref: o.ref, ReleasedAt: o.releasedAt})
-	}
-	return req
+	return client.RecordRequest{Versions: o.versions, DryRun: o.dryRun}
 }
 
 // recordVersions records the versions in the arguments.
@@ -167,7 +164,7 @@ func recordVersions(ctx context.Context, r *cli.Remote, o recordOptions) error {
 			return nil, err
 		}
 		if !o.dryRun {
-			warnOfIgnoredOrigins(ctx, r, c, req.Versions, true)
+			warnOfIgnoredOrigins(ctx, r, c, req.Versions, resp, true)
 			tellOfMissingDates(ctx, r, c, req.Versions[0], resp)
 		}
 		if len(resp.Allocated)+len(resp.Changes) == 0 {

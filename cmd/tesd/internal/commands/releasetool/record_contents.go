@@ -15,7 +15,7 @@ func recordContents(ctx context.Context, r *cli.Remote, o recordOptions) error {
 	send := func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
 		resp, err := recordAndStore(ctx, r, c, req, key, o.contentsFile)
 		if err == nil && !o.dryRun {
-			warnOfIgnoredOrigins(ctx, r, c, req.Versions, false) // recordAndStore has checked the ref
+			warnOfIgnoredOrigins(ctx, r, c, req.Versions, resp, false) // recordAndStore has checked the ref
 			tellOfMissingDates(ctx, r, c, req.Versions[0], resp)
 		}
 		return resp, err
@@ -77,7 +77,7 @@ func recordAndStore(ctx context.Context, r *cli.Remote, c *client.Client, req cl
 // replaceContents corrects the contents of a released version.
 func replaceContents(ctx context.Context, r *cli.Remote, o recordOptions) error {
 	req := client.ContentsRequest{
-		EntityID: o.entity, Version: o.versions[0], Ref: o.ref, Replace: true, Reason: o.reason, DryRun: o.dryRun,
+		EntityID: o.entity, Version: o.versions[0].Version, Ref: o.ref, Replace: true, Reason: o.reason, DryRun: o.dryRun,
 	}
 	return cli.WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
 		if err := completeCorrection(ctx, r, c, o.contentsFile, &req); err != nil {

@@ -12,11 +12,30 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-// parseDate reads the value of --date, which may be empty. It also accepts the zones of git and date(1), which have no colon.
-func parseDate(text string) (time.Time, error) {
-	if text == "" {
-		return time.Time{}, nil
+// parseVersions reads arguments of the form VERSION or VERSION=DATE. --date applies to the former.
+func (o *recordOptions) parseVersions(args []string) (err error) {
+	for _, arg := range args {
+		version, date, hasDate := strings.Cut(arg, "=")
+		v := client.RecordedVersion{EntityID: o.entity, Version: version, Ref: o.ref}
+		switch {
+		case hasDate && o.replace:
+			return cli.Usagef("--replace cannot change the date of %s", cli.Printable(version))
+		case hasDate:
+			v.ReleasedAt, err = parseDate(cli.Printable(version)+":", date)
+		case o.date != "":
+			v.ReleasedAt, err = parseDate("--date", o.date)
+		}
+		if err != nil {
+			return err
+		}
+		o.versions = append(o.versions, v)
 	}
+	return nil
+}
+
+// parseDate reads a date, and begins an error with where it was written. It also accepts the zones
+// of git and date(1), which have no colon.
+func parseDate(where, text string) (time.Time, error) {
 	normalized := strings.Replace(strings.TrimSpace(text), " ", "T", 1)
 	t, ok := wire.ParseTime(normalized)
 	if other, err := time.Parse("2006-01-02T15:04:05-0700", strings.Replace(normalized, " ", "", 1)); err == nil {
@@ -24,18 +43,19 @@ func parseDate(text string) (time.Time, error) {
 	}
 	switch {
 	case !ok || t.Year() < 1971:
-		return t, cli.Usagef("--date %q is not a date (2026-12-01) or a time with a zone (2026-12-01T09:00:00Z), from 1971 on", text)
+		return t, cli.Usagef("%s %q is not a date (2026-12-01) or a time with a zone (2026-12-01T09:00:00Z), from 1971 on", where, text)
 	case time.Until(t) > wire.MaxDateLead:
-		return t, cli.Usagef("--date %q is in the future", text)
+		return t, cli.Usagef("%s %q is in the future", where, text)
 	}
 	return t, nil
 }
 
 // warnOfIgnoredOrigins warns of each date and build that a record did not store, and with checkRefs also of each such ref.
-func warnOfIgnoredOrigins(ctx context.Context, r *cli.Remote, c *client.Client, versions []client.RecordedVersion, checkRefs bool) {
+func warnOfIgnoredOrigins(ctx context.Context, r *cli.Remote, c *client.Client, versions []client.RecordedVersion, resp *client.BumpResponse, checkRefs bool) {
+	storedAllDates := max(len(resp.Allocated), len(resp.Changes)) == len(versions) // which saves a request for each
 	for _, v := range versions {
 		hasDate, hasRef := !v.ReleasedAt.IsZero(), checkRefs && v.Ref != ""
-		if !hasDate && !hasRef && !strings.Contains(v.Version, "+") {
+		if (!hasDate || storedAllDates) && !hasRef && !strings.Contains(v.Version, "+") {
 			continue
 		}
 		stored, _ := contents.Find(ctx, c, v.EntityID, v.Version)
