@@ -10,6 +10,13 @@ import (
 // A FreezeRequest freezes a registry.
 type FreezeRequest struct {
 	Reason string `json:"reason,omitzero" doc:"Shown to callers whose requests are refused. Up to 1 KiB."`
+
+	General bool `json:"general,omitzero" doc:"Set the general freeze, as a restore does, and not the registry's own. Needs feature level 12; below it, every freeze is general."`
+}
+
+// An UnfreezeRequest unfreezes a registry.
+type UnfreezeRequest struct {
+	General bool `json:"general,omitzero" doc:"Lift only the general freeze, and keep the registry's own. Needs feature level 12."`
 }
 
 // A RegistryWriteResponse is the result of freezing, unfreezing or deleting a registry, which creates no transaction.
@@ -30,9 +37,14 @@ func (c *Client) Freeze(ctx context.Context, req FreezeRequest, options ...Write
 	return write(ctx, c, http.MethodPost, "/freeze", req, notDryRun, options, (*RegistryWriteResponse).replayed)
 }
 
-// Unfreeze undoes [Client.Freeze].
+// Unfreeze undoes [Client.Freeze]. It lifts both the general freeze and the registry's own.
 func (c *Client) Unfreeze(ctx context.Context, options ...WriteOption) (*RegistryWriteResponse, error) {
 	return write(ctx, c, http.MethodPost, "/unfreeze", nil, notDryRun, options, (*RegistryWriteResponse).replayed)
+}
+
+// UnfreezeGeneral lifts only the general freeze, which a restore or [FreezeRequest.General] has set.
+func (c *Client) UnfreezeGeneral(ctx context.Context, options ...WriteOption) (*RegistryWriteResponse, error) {
+	return write(ctx, c, http.MethodPost, "/unfreeze", UnfreezeRequest{General: true}, notDryRun, options, (*RegistryWriteResponse).replayed)
 }
 
 // DeleteRegistry deletes a registry with its history. The id can never be used again.

@@ -31,7 +31,7 @@ func (c *consensus) commitRequests(ctx context.Context, requests [][]byte) ([]fs
 		// The request may create the registry. If it does not, the freeze is refused, which is harmless.
 		freeze := fsm.Command{
 			Registry: request.Registry, Actor: fsm.System.Actor, Grant: fsm.System.Grant,
-			Op: fsm.Freeze{Frozen: true, Reason: RestoredReason},
+			Op: fsm.Freeze{Frozen: true, Reason: RestoredReason, General: view.Level() >= fsm.RecoveryLevel},
 		}
 		freezes = append(freezes, len(commands))
 		commands = append(commands, fsm.EncodeCommand(nil, freeze))

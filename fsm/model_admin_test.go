@@ -22,8 +22,21 @@ func auditLines(view fsm.View) (lines []string) {
 }
 
 func (m *model) freeze(r *modelRegistry, c fsm.Command, op fsm.Freeze) outcome {
-	if r.freeze != op {
+	freeze, beneath := r.freeze, r.beneath
+	op.General = op.General || m.level < fsm.RecoveryLevel
+	switch {
+	case op.Frozen && op.General && !r.freeze.General: // it covers the registry's own
+		r.freeze, r.beneath = op, r.freeze
+	case op.Frozen && op.General == r.freeze.General:
 		r.freeze = op
+	case op.Frozen:
+		r.beneath = op
+	case !op.General:
+		r.freeze, r.beneath = fsm.Freeze{}, fsm.Freeze{}
+	case r.freeze.General:
+		r.freeze, r.beneath = r.beneath, fsm.Freeze{}
+	}
+	if r.freeze != freeze || r.beneath != beneath {
 		m.audit(c, map[bool]string{true: "registry.freeze", false: "registry.unfreeze"}[op.Frozen], c.Registry)
 	}
 	return outcome{Revision: r.revision()}

@@ -323,7 +323,7 @@ func checkRegistries(t rapid.TB, m *model, view fsm.View) {
 			t.Fatalf("registry %q: revision %d, entities %d; the model has %d, %d", r.ID(),
 				r.Revision(), r.Len(), want.revision(), len(want.entities))
 		}
-		if reason, frozen := r.Frozen(); want.freeze != (fsm.Freeze{Frozen: frozen, Reason: reason}) {
+		if reason, frozen := r.Frozen(); want.freeze != (fsm.Freeze{Frozen: frozen, Reason: reason, General: r.HasGeneralFreeze()}) {
 			t.Fatalf("registry %q: frozen %v (%q); the model has %+v", r.ID(), frozen, reason, want.freeze)
 		}
 		// When a key expires, the machine drops the history up to the revision of this key, and not up to that

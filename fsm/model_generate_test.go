@@ -183,6 +183,9 @@ func (d dice) command(view fsm.View) fsm.Command {
 
 func (d dice) op(view fsm.View, registry string) fsm.Op {
 	if frozen(view, registry) && d.rarely(3) {
+		if view.Level() >= fsm.RecoveryLevel && d.rarely(2) { // the two freezes meet
+			return pick(d, fsm.Freeze{General: true}, fsm.Freeze{Frozen: true, General: true}, fsm.Freeze{Frozen: true, Reason: "own"})
+		}
 		return fsm.Freeze{}
 	}
 	if r, ok := view.Registry(registry); (!ok || r.Revision() == 0) && d.rarely(8) {

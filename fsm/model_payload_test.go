@@ -440,7 +440,10 @@ func modelLevel(op fsm.Op) (level uint64) {
 		since(8, op.Failure != nil)
 	case fsm.Apply, fsm.AllowAccess, fsm.RevokeAccess, fsm.RotateKey:
 		level = 5
-	case fsm.Freeze, fsm.DeleteRegistry, fsm.Audit:
+	case fsm.Freeze:
+		level = 6
+		since(12, op.General)
+	case fsm.DeleteRegistry, fsm.Audit:
 		level = 6
 	case fsm.Record:
 		level = 6

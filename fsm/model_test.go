@@ -30,7 +30,8 @@ type modelRegistry struct {
 	entities map[string]fsm.Entity
 	graves   map[string]fsm.Entity // deleted entities
 	renamed  map[string]string     // the latest id, by former id
-	freeze   fsm.Freeze
+	freeze   fsm.Freeze            // the one in effect
+	beneath  fsm.Freeze            // the registry's own freeze, while the one in effect is general
 	log      []modelTransaction
 	oldest   uint64 // oldest revision that must be kept
 	loose    uint64 // oldest revision that may be kept, see checkRegistries

@@ -87,8 +87,8 @@ func (op Join) execute(d *draft) (Result, *Refusal) {
 	switch {
 	case refusal != nil:
 		return Result{}, refusal
-	case v.state != Open && d.r.freeze.Frozen && d.m.has(freezeBlocksReopening):
-		return Result{}, refuseFrozen(d.r.freeze.Reason)
+	case v.state != Open && d.r.freezes.top().Frozen && d.m.has(freezeBlocksReopening):
+		return Result{}, refuseFrozen(d.r.freezes.top().Reason)
 	case len(d.r.ledger.runs(v.number)) >= MaxRuns:
 		return Result{}, refuse(CodeTooMany).because("reservation %d already has %d runs", v.number, MaxRuns)
 	case v.state != Open && d.r.holds.open.Len() >= MaxOpen:

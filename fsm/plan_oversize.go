@@ -7,7 +7,7 @@ package fsm
 // nil for every batch that the machine accepts.
 func (b Batch) oversize(r *registry) *Refusal {
 	const maxChangeWeight = changeWeight + MaxEntityID + MaxText
-	if r.freeze.Frozen || len(b.Requests)*r.entities <= maxPlan/maxChangeWeight { // refused as frozen, or too small to matter
+	if r.freezes.top().Frozen || len(b.Requests)*r.entities <= maxPlan/maxChangeWeight { // refused as frozen, or too small to matter
 		return nil
 	}
 	total := 0

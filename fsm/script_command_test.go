@@ -52,7 +52,7 @@ func newStage(t *testing.T) *stage {
 //	batch, migrate SOURCE                    with an indented line for each bump or entity, without its verb
 //	apply [pruning] [deleting ID]            likewise
 //	delete ID
-//	freeze REASON, unfreeze, delete-registry, audit
+//	freeze [generally] REASON, unfreeze [generally], delete-registry, audit
 //	plan bump …, plan batch, plan apply      a dry run
 //	lead NODE TERM, malformed                the first entry of a leader; a command that cannot be read
 //	upgrade LEVEL                            raises the level of the state
@@ -234,9 +234,9 @@ func (s *stage) command(verb string, lines []string) fsm.Command {
 		s.each(lines, func() { a.Entities = append(a.Entities, s.entity()) })
 		c.Op = a
 	case "freeze":
-		c.Op = fsm.Freeze{Frozen: true, Reason: s.next()}
+		c.Op = fsm.Freeze{Frozen: true, General: s.has("generally"), Reason: s.next()}
 	case "unfreeze":
-		c.Op = fsm.Freeze{}
+		c.Op = fsm.Freeze{General: s.has("generally")}
 	case "delete-registry":
 		c.Op = fsm.DeleteRegistry{}
 	case "delete":

@@ -269,7 +269,10 @@ func (s *snapshotReader) registry(d *codec.Decoder) error {
 	})
 	if s.m.has(registriesCanBeFrozen) { // registriesCanBeDeleted has the same level
 		r.deleted = d.Bool()
-		r.freeze = decodeFreeze(d).(Freeze)
+		r.freezes.general = decodeFreeze(d).(Freeze)
+	}
+	if s.m.has(freezesHaveLayers) {
+		r.freezes.own = decodeFreeze(d).(Freeze)
 	}
 	r.sum = r.hash()
 	s.m.sum.Add(r.sum)

@@ -12,12 +12,12 @@ import (
 )
 
 func parseFreeze(in *input) (_ fsm.Op, dryRun bool) {
-	return fsm.Freeze{Frozen: true, Reason: body[client.FreezeRequest](in).Reason}, false
+	req := body[client.FreezeRequest](in)
+	return fsm.Freeze{Frozen: true, Reason: req.Reason, General: req.General}, false
 }
 
 func parseUnfreeze(in *input) (_ fsm.Op, dryRun bool) {
-	body[none](in)
-	return fsm.Freeze{}, false
+	return fsm.Freeze{General: body[client.UnfreezeRequest](in).General}, false
 }
 
 func parseDeleteRegistry(in *input) (_ fsm.Op, dryRun bool) {

@@ -69,6 +69,26 @@ func TestRestoreOfAFileFreezes(t *testing.T) {
 	o.want(cli.ExitDone, "bump patch app", "1.0.2")
 }
 
+// TestRecoveryKeepsTheFreezeOfATeam checks that the advised unfreeze after a restore does not let the
+// waiting jobs of a frozen team release.
+func TestRecoveryKeepsTheFreezeOfATeam(t *testing.T) {
+	o := startBeforeOutage(t)
+	o.want(cli.ExitDone, "create pay 1.0.0 --registry bank")
+	o.want(cli.ExitDone, "registry freeze --registry bank --reason audit")
+	o.want(cli.ExitDone, "backup "+o.backup)
+
+	o.restore()
+	o.want(cli.ExitConflict, "bump patch pay --registry bank", "restored from a backup")
+	o.want(cli.ExitDone, "create tool 1.0.0 --registry later")
+	o.want(cli.ExitDone, "registry unfreeze -A", "bank keeps its own freeze")
+
+	o.want(cli.ExitDone, "bump patch app")
+	o.want(cli.ExitDone, "bump patch tool --registry later")
+	o.want(cli.ExitConflict, "bump patch pay --registry bank", "audit")
+	o.want(cli.ExitDone, "registry unfreeze --registry bank")
+	o.want(cli.ExitDone, "bump patch pay --registry bank")
+}
+
 // TestOldJobLeavesNewReservationAlone checks that a job whose reservation was lost cannot use a
 // new one, whereas a new job needs no change.
 func TestOldJobLeavesNewReservationAlone(t *testing.T) {

@@ -128,23 +128,6 @@ func TestLostSigningKey(t *testing.T) {
 	}
 }
 
-// TestRestoreNamesReplacedFreezes checks that an operator's freeze is not silently lost. A restore
-// replaces it with its own freeze, so the advice to unfreeze must be followed by the command that
-// brings it back. With --frozen=false, the freeze is kept, and no command is needed.
-func TestRestoreNamesReplacedFreezes(t *testing.T) {
-	backup := backupAfter(t, fsm.Freeze{Frozen: true, Reason: "moved away"})
-	const command = "tesd registry freeze --registry tes-registry-v1 --reason 'moved away'"
-
-	out := tesd(t, nil, restoreCommand(t, backup)...)
-	if _, after, _ := strings.Cut(out, "unfreeze -A\n"); !strings.Contains(after, "run: "+command+"\n") {
-		t.Errorf("the advice to unfreeze is not followed by %q:\n%s", command, out)
-	}
-	wantOutput(t, nil, restoreCommand(t, backup, "-o", "json"), cli.ExitDone, `"command": "`+command)
-	if out := tesd(t, nil, restoreCommand(t, backup, "--frozen=false")...); strings.Contains(out, command) {
-		t.Errorf("the restore names a freeze that it has kept:\n%s", out)
-	}
-}
-
 // TestRestoreNamesDeletedRegistries checks that a restore names the deleted registries that its backup could still bring back.
 // Once the new cluster has taken writes, that would lose those writes. The backup has the registries shop and team, and ends
 // with the deletion of team.

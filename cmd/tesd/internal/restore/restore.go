@@ -25,7 +25,7 @@ type Report struct {
 	View        fsm.View // the restored state
 	BackupStamp int64    // the time of the state before the edits, in Unix milliseconds
 	BackupHash  fsm.Hash // the hash of the state before the edits
-	Freezes     []Freeze // those that somebody set on purpose, and that the restore has replaced or undone; the latest come last
+	Freezes     []Freeze // the registries' own freezes that an undo has taken back
 	Deleted     []string // the registries that stay deleted, although the backup could bring them back
 	LostKeyID   string   // of the key that Options.NewKey has replaced
 
@@ -112,14 +112,12 @@ func streamBackup(view fsm.View) io.ReadCloser {
 	return r
 }
 
-// applyOptions changes the restored state m as the options ask, and records the outcome in r. That
-// includes the freezes that the restore has replaced or undone, of which the operator is warned.
+// applyOptions changes the restored state m as the options ask, and records the outcome in r.
 func (r *Report) applyOptions(m *fsm.Machine, o Options) (err error) {
 	defer catchReadFailure(&err)
 	now := time.Now().UnixMilli()
 	r.BackupStamp = m.View().Stamp()
 	r.BackupHash = m.View().StateHash()
-	r.Freezes = freezesOf(m.View())
 	if o.ResetClock {
 		m.ResetClock(now)
 	}
@@ -152,18 +150,13 @@ func (r *Report) applyOptions(m *fsm.Machine, o Options) (err error) {
 	if o.Freeze { // last, because the other edits can add registries
 		m.FreezeAll(now, cluster.RestoredReason)
 	}
-	remaining := freezesOf(m.View())
-	r.Freezes = slices.DeleteFunc(r.Freezes, func(f Freeze) bool { return slices.Contains(remaining, f) })
 	return nil
 }
 
 // undo keeps the versions taken that were handed out after the state of the machine, and the credentials withdrawn.
 func (r *Report) undo(m *fsm.Machine, now int64) error {
-	for _, later := range freezesOf(r.Log.Undo.Later()) {
-		if !slices.Contains(r.Freezes, later) {
-			r.Freezes = append(r.Freezes, later)
-		}
-	}
+	kept := freezesOf(m.View())
+	r.Freezes = slices.DeleteFunc(freezesOf(r.Log.Undo.Later()), func(f Freeze) bool { return slices.Contains(kept, f) })
 	var unique [16]byte
 	rand.Read(unique[:])
 	undone, err := r.Log.Undo.Finish(m, hex.EncodeToString(unique[:]), now)
@@ -176,10 +169,10 @@ func (r *Report) undo(m *fsm.Machine, now int64) error {
 	return nil
 }
 
-// freezesOf returns the registries that somebody froze on purpose.
+// freezesOf returns the registries that have a freeze of their own.
 func freezesOf(view fsm.View) (freezes []Freeze) {
 	for registry := range view.Registries() {
-		if reason, isFrozen := registry.Frozen(); isFrozen && reason != cluster.RestoredReason {
+		if reason, isFrozen := registry.OwnFreeze(); isFrozen {
 			freezes = append(freezes, Freeze{registry.ID(), reason})
 		}
 	}

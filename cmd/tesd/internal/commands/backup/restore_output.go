@@ -2,7 +2,6 @@ package backup
 
 import (
 	"encoding/hex"
-	"fmt"
 	"strings"
 	"time"
 
@@ -65,7 +64,6 @@ func printRestore(a *cli.App, format string, o restore.Options, r *restore.Repor
 		state.BackupStateHash = hex.EncodeToString(r.BackupHash[:])
 		warnOfRestoredFile(a, r.Journal)
 	}
-	warnOfFreezes(a, r.Freezes)
 	warnOfClock(a, r.BackupStamp, r.View.Stamp())
 	warnOfWrongKey(a, state.backupState)
 	return a.Print(format, state, func(p *cli.Page) {
@@ -86,8 +84,8 @@ func printRestore(a *cli.App, format string, o restore.Options, r *restore.Repor
 		if o.Freeze {
 			p.Line("All registries are frozen. After recording any missing versions, run: tesd registry unfreeze -A")
 		}
-		for _, f := range state.Freezes { // without an indent, because scripts run the indented commands before they unfreeze
-			p.Line("Registry %s had a freeze of its own. To bring that back afterwards, run: %s", f.RegistryID, f.Command)
+		for _, f := range state.Freezes {
+			p.Line("The undo took back a freeze of registry %s. To keep it frozen, first run: %s", f.RegistryID, f.Command)
 		}
 		if len(o.Peers) == 1 {
 			p.Line("Restored to %s. Now start node %s there: tesd serve --data-dir %s", o.DataDir, o.NodeID, phrase.ShellQuote(o.DataDir))
@@ -116,21 +114,6 @@ func warnOfRestoredFile(a *cli.App, replayed *journal.Replayed) {
 	if replayed != nil && len(replayed.Dropped) > 0 {
 		a.Tell("tesd: warning: the journal does not restore %s. Add them again with \"tesd record --contents\" or \"tesd apply\".\n",
 			cli.Printable(strings.Join(replayed.Dropped, ", ")))
-	}
-}
-
-func warnOfFreezes(a *cli.App, freezes []restore.Freeze) {
-	var list []string
-	for _, f := range freezes {
-		text := f.RegistryID
-		if f.Reason != "" {
-			text += fmt.Sprintf(" (%q)", f.Reason)
-		}
-		list = append(list, text)
-	}
-	if len(list) > 0 {
-		a.Tell("tesd: warning: the backup already contains frozen registries, so check that they are still frozen when releases resume "+
-			"(\"tesd registry unfreeze -A\" unfreezes them too): %s\n", strings.Join(list, ", "))
 	}
 }
 

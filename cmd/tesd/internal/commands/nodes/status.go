@@ -10,6 +10,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
@@ -114,7 +115,7 @@ func writeDiagnosis(p *cli.Page, d *diagnosis) {
 	for _, problem := range d.Problems {
 		p.Line("%s", problem)
 	}
-	writeFrozen(p, d.FrozenRegistries, d.frozenByRestore)
+	writeFrozen(p, d.FrozenRegistries, d.generalFreezes)
 	for _, warning := range d.warnings() {
 		p.Line("Warning: %s", warning)
 	}
@@ -139,18 +140,23 @@ func (d *diagnosis) headline() string {
 	return "The cluster accepts writes, and all its nodes are ready."
 }
 
-// writeFrozen says which registries are frozen, if any are.
-func writeFrozen(p *cli.Page, ids []string, byRestore bool) {
+// writeFrozen says which registries are frozen, if any are. general has the reasons of the general freezes.
+func writeFrozen(p *cli.Page, ids, general []string) {
 	const maxNamed = 5
 	n := len(ids)
 	if n > maxNamed {
 		ids = append(ids[:maxNamed:maxNamed], cli.Count(n-maxNamed, "other", "others"))
 	}
-	advice := "To resume: tesd registry unfreeze -A"
-	if byRestore {
+	var advice string
+	switch {
+	case slices.Contains(general, cluster.RestoredReason):
 		advice = `The cluster was restored, so first record any missing versions. Then run "tesd registry unfreeze -A", and restart your backups.`
-	} else if n == 1 {
+	case len(general) > 0:
+		advice = "To resume: tesd registry unfreeze -A"
+	case n == 1:
 		advice = "To resume: tesd registry unfreeze --registry " + ids[0]
+	default:
+		advice = "To resume one: tesd registry unfreeze --registry NAME"
 	}
 	if n == 1 {
 		p.Line("Registry %s is frozen and refuses new releases. %s", ids[0], advice)

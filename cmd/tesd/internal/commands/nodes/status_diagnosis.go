@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/internal/node/readiness"
 	"github.com/tesd/tesd/internal/text/phrase"
@@ -23,11 +22,11 @@ type diagnosis struct {
 	Problems              []string `json:"problems"`                  // what is wrong and what to do, the most important first
 	FrozenRegistries      []string `json:"frozenRegistries,omitzero"` // those that the caller may read
 
-	frozenByRestore bool     // some registry still has the freeze of a restore
-	hasReadyLeader  bool     // unlike AcceptsWrites, it is also true of a full cluster, and of endpoints of different clusters
-	mixesClusters   bool     // the endpoints belong to different clusters
-	cutOff          []string // members that answer here, but not to the node that knows most
-	outsiders       []string // nodes that answer here, but are not members according to that node
+	generalFreezes []string // the reason of each frozen registry's general freeze, if it has one
+	hasReadyLeader bool     // unlike AcceptsWrites, it is also true of a full cluster, and of endpoints of different clusters
+	mixesClusters  bool     // the endpoints belong to different clusters
+	cutOff         []string // members that answer here, but not to the node that knows most
+	outsiders      []string // nodes that answer here, but are not members according to that node
 }
 
 // askAll is the timeout for each node. A node that is not hung responds within 500 ms, or 1 s if
@@ -100,7 +99,9 @@ func addFrozen(ctx context.Context, r *cli.Remote, d *diagnosis) {
 	for _, registry := range resp.Registries {
 		if registry.Frozen {
 			d.FrozenRegistries = append(d.FrozenRegistries, registry.RegistryID)
-			d.frozenByRestore = d.frozenByRestore || registry.FrozenReason == cluster.RestoredReason
+		}
+		if registry.Frozen && !registry.OwnFreeze {
+			d.generalFreezes = append(d.generalFreezes, registry.FrozenReason)
 		}
 	}
 }

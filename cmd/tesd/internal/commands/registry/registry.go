@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
@@ -35,41 +36,45 @@ func registryFreeze(a *cli.App) *cobra.Command {
 		Short: "Refuse new bumps and reservations",
 		Long: `Makes new bumps and reservations fail with exit code 4 and the reason that you
 give. Releases that are already running can still commit or abandon, and
-"tesd record" still works.`,
+"tesd record" still works.
+
+With -A, it sets the general freeze, as a restore does. That lies above a
+registry's own freeze, which is still there after "tesd registry unfreeze -A".`,
 		Example: `  tesd registry freeze --registry ui --reason "no releases until Monday"`,
 	}
 	r := a.RemoteWrite(c)
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to show to callers that are refused")
-	r.AddAllRegistries(c, "freeze every registry that is not frozen yet")
+	r.AddAllRegistries(c, "set the general freeze of every registry that lacks it")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
+		if r.AllRegistries {
+			return setAllFrozen(ctx, r, true, req.Reason)
+		}
 		freeze := func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
 			return c.Freeze(ctx, req, key)
 		}
-		if r.AllRegistries {
-			return setAllFrozen(ctx, r, true, freeze)
-		}
-		if req.Reason != cluster.RestoredReason {
-			freeze = warnIfGuardEnds(ctx, r, freeze)
-		}
-		return cli.WriteAndPrint(r, freeze, registryWritten("froze"))
+		return cli.WriteAndPrint(r, warnIfGuardEnds(ctx, r, freeze), registryWritten("froze"))
 	})
 }
 
 func registryUnfreeze(a *cli.App) *cobra.Command {
 	c := &cobra.Command{
-		Use:     "unfreeze [flags]",
-		Short:   "Allow bumps and reservations again",
-		Long:    "Lifts a freeze. Refused jobs can be rerun with the same idempotency key.",
+		Use:   "unfreeze [flags]",
+		Short: "Allow bumps and reservations again",
+		Long: `Lifts any freeze of a registry. Refused jobs can be rerun with the same
+idempotency key.
+
+With -A, it lifts only the general freeze, which a restore or "tesd registry
+freeze -A" has set. A registry that also has a freeze of its own stays frozen.`,
 		Example: "  tesd registry unfreeze --registry ui\n  tesd registry unfreeze -A",
 	}
 	r := a.RemoteWrite(c)
-	r.AddAllRegistries(c, "unfreeze every frozen registry")
+	r.AddAllRegistries(c, "lift the general freeze of every registry")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
+		if r.AllRegistries {
+			return setAllFrozen(ctx, r, false, "")
+		}
 		unfreeze := func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
 			return c.Unfreeze(ctx, key)
-		}
-		if r.AllRegistries {
-			return setAllFrozen(ctx, r, false, unfreeze)
 		}
 		return cli.WriteAndPrint(r, warnIfGuardEnds(ctx, r, unfreeze), registryWritten("unfroze"))
 	})
@@ -78,53 +83,46 @@ func registryUnfreeze(a *cli.App) *cobra.Command {
 // A freezeWrite freezes or unfreezes the registry of a client.
 type freezeWrite = func(*client.Client, client.WriteOption) (*client.RegistryWriteResponse, error)
 
-// warnIfGuardEnds wraps a write, so that it warns if it lifts or replaces the freeze that [restoreGuard] looks for.
+// warnIfGuardEnds wraps a write, so that it warns if it lifts or replaces the freeze that [guardsNewRegistries] looks for.
 func warnIfGuardEnds(ctx context.Context, r *cli.Remote, send freezeWrite) freezeWrite {
 	return func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
-		guard, err := restoreGuard(ctx, c)
+		guarded, err := guardsNewRegistries(ctx, c)
 		if errors.Is(err, client.ErrUnavailable) { // the write would wait just as long again
 			return nil, err
 		}
 		resp, err := send(c, key)
-		if err == nil && resp.RegistryID == guard && !resp.Replayed {
+		if err != nil || !guarded {
+			return resp, err
+		}
+		if stillGuarded, err := guardsNewRegistries(ctx, c); err == nil && !stillGuarded {
 			r.Tell("tesd: warning: new registries no longer start frozen, because this command ended the restore's freeze of the default registry. " +
 				"If a registry was missing from the backup, create it and record its versions before its pipeline runs.\n")
 		}
-		return resp, err
+		return resp, nil
 	}
 }
 
-// restoreGuard returns the id of the default registry if it still has the freeze of a restore, which also freezes new registries.
-// Otherwise it returns "".
-func restoreGuard(ctx context.Context, c *client.Client) (string, error) {
-	all, err := c.Registries(ctx)
-	if err != nil {
-		return "", err
-	}
-	restored := make(map[string]bool)
-	for _, r := range all.Registries {
-		if r.FrozenReason == cluster.RestoredReason {
-			restored[r.RegistryID] = true
-		}
-	}
-	if len(restored) == 0 {
-		return "", nil
-	}
+// guardsNewRegistries reports whether the default registry still has the freeze of a restore, which
+// also freezes new registries.
+func guardsNewRegistries(ctx context.Context, c *client.Client) (bool, error) {
 	defaultRegistry, err := c.InRegistry("").Registry(ctx, client.RegistryOptions{Limit: 1})
-	if err != nil || !restored[defaultRegistry.RegistryID] {
-		return "", err
+	if err != nil {
+		return false, err
 	}
-	return defaultRegistry.RegistryID, nil
+	return defaultRegistry.FrozenReason == cluster.RestoredReason, nil
 }
 
 // registriesWritten is the result of freezing or unfreezing all registries.
 type registriesWritten struct {
 	Registries []*client.RegistryWriteResponse `json:"registries"`
+
+	// StillFrozen lists the registries that an unfreeze has left with a freeze of their own.
+	StillFrozen []string `json:"stillFrozen,omitzero"`
 }
 
-// setAllFrozen sends a freeze or an unfreeze to each registry that is not in that state yet. It stops at the first error,
-// and reports the registries that it has changed by then.
-func setAllFrozen(ctx context.Context, r *cli.Remote, frozen bool, send freezeWrite) error {
+// setAllFrozen sets or lifts the general freeze of each registry that is not in that state yet. It
+// stops at the first error, and reports the registries that it has changed by then.
+func setAllFrozen(ctx context.Context, r *cli.Remote, frozen bool, reason string) error {
 	if r.IdempotencyKey != "" {
 		return cli.Usagef("--all-registries cannot be combined with --idempotency-key; the command is safe to repeat without a key")
 	}
@@ -136,22 +134,31 @@ func setAllFrozen(ctx context.Context, r *cli.Remote, frozen bool, send freezeWr
 	if err != nil {
 		return err
 	}
-	done := registriesWritten{[]*client.RegistryWriteResponse{}}
+	hasLayers := all.Level >= fsm.RecoveryLevel // below it, every freeze is general
+	done := registriesWritten{Registries: []*client.RegistryWriteResponse{}}
 	var failed error
 	for _, registry := range all.Registries {
-		if registry.Frozen == frozen {
+		if hasGeneral := registry.Frozen && !registry.OwnFreeze; hasGeneral == frozen {
 			continue
 		}
-		c, err := r.ClientOf(registry.RegistryID)
-		if err != nil {
-			return err
+		one := c.InRegistry(registry.RegistryID)
+		var resp *client.RegistryWriteResponse
+		switch {
+		case frozen:
+			resp, err = one.Freeze(ctx, client.FreezeRequest{Reason: reason, General: hasLayers})
+		case hasLayers:
+			resp, err = one.UnfreezeGeneral(ctx)
+		default:
+			resp, err = one.Unfreeze(ctx)
 		}
-		resp, err := send(c, client.IdempotencyKey(""))
 		if err != nil {
 			failed = fmt.Errorf("registry %s: %w", registry.RegistryID, err)
 			break
 		}
 		done.Registries = append(done.Registries, resp)
+	}
+	if !frozen && failed == nil {
+		done.StillFrozen, failed = ownFreezes(ctx, c)
 	}
 	verb, nothingToDo := "unfroze", "No registry is frozen."
 	if frozen {
@@ -159,12 +166,31 @@ func setAllFrozen(ctx context.Context, r *cli.Remote, frozen bool, send freezeWr
 	}
 	return cmp.Or(failed, r.Print(r.Format, done, func(p *cli.Page) {
 		for _, resp := range done.Registries {
-			registryWritten(verb)(p, resp)
+			if !slices.Contains(done.StillFrozen, resp.RegistryID) {
+				registryWritten(verb)(p, resp)
+			}
 		}
-		if len(done.Registries) == 0 && failed == nil {
+		for _, id := range done.StillFrozen {
+			p.Line("Registry %s keeps its own freeze. To lift that too: tesd registry unfreeze --registry %[1]s", id)
+		}
+		if len(done.Registries)+len(done.StillFrozen) == 0 && failed == nil {
 			p.Line("%s", nothingToDo)
 		}
 	}))
+}
+
+// ownFreezes returns the ids of the registries that only their own freeze keeps frozen.
+func ownFreezes(ctx context.Context, c *client.Client) (ids []string, err error) {
+	all, err := c.Registries(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, registry := range all.Registries {
+		if registry.OwnFreeze {
+			ids = append(ids, registry.RegistryID)
+		}
+	}
+	return ids, nil
 }
 
 func registryDelete(a *cli.App) *cobra.Command {
