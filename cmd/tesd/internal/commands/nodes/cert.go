@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -98,7 +99,7 @@ which reloads them.`,
 			return cli.Usagef("--host is required: a name or IP address that clients use to reach the node")
 		}
 		for _, host := range hosts {
-			if !regexp.MustCompile(`^(\*\.)?[\w-]+(\.[\w-]+)*$|^[0-9a-fA-F:.]*:[0-9a-fA-F:.]*$`).MatchString(host) {
+			if !isHost(host) {
 				return cli.Usagef("--host %q is not a name or IP address; leave out the scheme and the port", host)
 			}
 		}
@@ -119,6 +120,14 @@ which reloads them.`,
 			p.Line("Clients need ca.crt; pass it with --ca-file or TESD_CA_FILE.")
 		})
 	})
+}
+
+// isHost reports whether a certificate can name a host. Whatever is not an IP address becomes a DNS
+// name, so a mistyped address such as 10.0.0.256 must not pass for one.
+func isHost(host string) bool {
+	isName := regexp.MustCompile(`^(\*\.)?[\w-]+(\.[\w-]+)*$`).MatchString(host)
+	endsWithNumber := regexp.MustCompile(`\.\d+$`).MatchString(host)
+	return net.ParseIP(host) != nil || isName && !endsWithNumber
 }
 
 // readCA reads the files that certCA wrote.
