@@ -11,7 +11,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
@@ -21,8 +20,9 @@ import (
 func TestPublishAcrossUpgrade(t *testing.T) { forEachRelease(t, testPublishAcrossUpgrade) }
 
 func testPublishAcrossUpgrade(t *testing.T, b *builds) {
-	if b.level < fsm.LedgerLevel {
-		t.Skip("the release has no publish command")
+	const claimLevel = 7 // of 0.3.0
+	if b.level < claimLevel {
+		t.Skip("this build refuses to finish what the release has begun")
 	}
 	c := e2e.New(t, b.old)
 	interrupt := func(name string) (all []*repository) {

@@ -117,7 +117,7 @@ func (alloc *clusterAllocator) start(ctx context.Context, d *decision, isRerun b
 	if err != nil {
 		return nil, err
 	}
-	r := alloc.hold(d, run, run.Reserved)
+	r := alloc.hold(d, run)
 	r.response.Replayed = isRerun
 	return r, nil
 }
@@ -125,19 +125,17 @@ func (alloc *clusterAllocator) start(ctx context.Context, d *decision, isRerun b
 // join takes a lease in the reservation of an earlier run. If the cluster answers that the reservation has ended, join
 // remembers that, so that the next attempt counts the release as freed and does not try to join it again.
 func (alloc *clusterAllocator) join(ctx context.Context, d *decision) (*reservation, error) {
-	if d.earlier.IsLegacy() {
-		return alloc.joinLegacy(ctx, d)
-	}
 	run, err := alloc.client.JoinRun(ctx, d.earlier.Reservation, client.JoinRequest{LeaseMillis: uint64(alloc.lease.Milliseconds()), URL: alloc.jobURL})
 	if err != nil {
 		alloc.refused[d.earlier.Number()] = wire.HasCode(err, client.CodeReservationEnded)
 		return nil, err
 	}
-	return alloc.hold(d, run, run.Reserved), nil
+	return alloc.hold(d, run), nil
 }
 
 // hold tells the user of a reservation in which the run has got a lease, and returns it as the steps need it.
-func (alloc *clusterAllocator) hold(d *decision, lease lease, response client.ReserveResponse) *reservation {
+func (alloc *clusterAllocator) hold(d *decision, run *client.Run) *reservation {
+	response := run.Reserved
 	switch {
 	case alloc.isTemporary: // the number of the reservation would mean nothing to the user
 		alloc.checkout.Logf("releasing %s", phrase.List(d.Releases))
@@ -150,8 +148,7 @@ func (alloc *clusterAllocator) hold(d *decision, lease lease, response client.Re
 	if d.earlier.IsOnlyInGit() {          // changelogs have the date, so the same files need that of the earlier run
 		response.Timestamp = d.earlier.Time.UnixMilli()
 	}
-	_, hasClaim := lease.(*client.Run)
-	return &reservation{registry: alloc.registry, logf: alloc.checkout.Logf, response: response, lease: lease, hasClaim: hasClaim}
+	return &reservation{registry: alloc.registry, logf: alloc.checkout.Logf, response: response, lease: run, hasClaim: true}
 }
 
 // restore returns a stand-in reservation for a release whose uploads are over. It counts as committed, so that the
@@ -181,7 +178,7 @@ func (alloc *clusterAllocator) restore(d *decision) *reservation {
 func lostRace(err error) bool {
 	codes := []client.Code{
 		client.CodeVersionTaken, client.CodeBranchBusy, client.CodePlanOutdated, client.CodeOtherRepository,
-		client.CodeReservationEnded, client.CodeReverted, client.CodeIdempotencyKeyReused,
+		client.CodeReservationEnded, client.CodeReverted,
 	}
 	return slices.ContainsFunc(codes, func(code client.Code) bool { return wire.HasCode(err, code) })
 }
@@ -190,16 +187,13 @@ func lostRace(err error) bool {
 // recorded some of its versions. The cluster would refuse to reserve those, so they are left out.
 func (d *decision) bump() client.BumpRequest {
 	var targets []client.Target
-	for _, r := range d.releasesByID() {
+	byID := func(a, b *plan.Release) int { return strings.Compare(a.EntityID, b.EntityID) }
+	for _, r := range slices.SortedFunc(slices.Values(d.Releases), byID) {
 		if !r.Base.History.Get(r.New).IsRecorded() {
 			targets = append(targets, client.Target{EntityID: r.EntityID, Version: r.NewVersion, From: startOf(r).String()})
 		}
 	}
 	return client.BumpRequest{Targets: &targets, Cascade: new(false), Ref: d.source()}
-}
-
-func (d *decision) releasesByID() []*plan.Release {
-	return slices.SortedFunc(slices.Values(d.Releases), func(a, b *plan.Release) int { return strings.Compare(a.EntityID, b.EntityID) })
 }
 
 // changesOf returns the releases as the user's command gets them: dependencies first, and with the old versions of this

@@ -15,15 +15,6 @@ import (
 // slowCommit is how long a run tries to commit its reservation before it says so.
 const slowCommit = 5 * time.Second
 
-// A lease is the part of one run in a reservation: a [*client.Run], or a [legacyLease].
-type lease interface {
-	Confirm(ctx context.Context) error
-	Rejoined() bool
-	IsFirst(ctx context.Context) (bool, error)
-	Report(ctx context.Context, req client.ProgressRequest) error
-	Finish(ctx context.Context, req client.CommitRequest, o client.ReleaseOptions, failed error) (*client.BumpResponse, error)
-}
-
 // A reservation has the versions of a run. Its methods are safe for concurrent uploads.
 type reservation struct {
 	registry *registry
@@ -31,8 +22,8 @@ type reservation struct {
 	response client.ReserveResponse
 	hasClaim bool // the cluster keeps its tree and its uploads
 
-	lease         lease // nil if the release was over before this run, and after finish
-	keepsVersions bool  // somebody may have seen the versions, so a failure no longer frees them
+	lease         *client.Run // nil if the release was over before this run, and after finish
+	keepsVersions bool        // somebody may have seen the versions, so a failure no longer frees them
 
 	// committedByOther is set if another run has committed the reservation, before this one or meanwhile. This run then uploads
 	// nothing more, and goes on to the tags.

@@ -29,7 +29,7 @@ func startTrackedRun(t *testing.T) *trackedRun {
 	must(t, allocator.createEntities(t.Context(), d.project.Packages, nil, d.Releases))
 	run := r.reserve(d.bump(), "1111111")
 	r.tracker = &reservationTracker{
-		decision: d, reservation: allocator.hold(d, run, run.Reserved), uploader: r.uploader("upload"),
+		decision: d, reservation: allocator.hold(d, run), uploader: r.uploader("upload"),
 		progress: client.ProgressRequest{Commit: "2222222", Tree: "3333333"},
 	}
 	r.printed = nil
