@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/tesd/tesd/internal/text/hostname"
 	"github.com/tesd/tesd/internal/transport"
 )
 
@@ -31,7 +32,7 @@ func WithInsecure() Option {
 func (c *Client) checkTokens() error {
 	for _, endpoint := range c.endpoints {
 		u, err := url.Parse(endpoint)
-		if err == nil && u.Scheme == "http" && !isLoopback(u.Hostname()) && c.token != nil && !c.insecure {
+		if err == nil && !hostname.IsSecure(u) && c.token != nil && !c.insecure {
 			return fmt.Errorf("endpoint %q: %w%s", endpoint, transport.ErrCleartextToken, c.tokenNote)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -14,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/tesd/tesd/internal/text/hostname"
 	"github.com/tesd/tesd/internal/text/redact"
 	"github.com/tesd/tesd/internal/transport"
 )
@@ -156,7 +156,7 @@ func parseEndpoint(endpoint string) (string, error) {
 	full := endpoint
 	if !strings.Contains(endpoint, "://") && !strings.HasPrefix(endpoint, "http:") && !strings.HasPrefix(endpoint, "https:") {
 		full = "https://" + endpoint
-		if u, err := url.Parse(full); err == nil && isLoopback(u.Hostname()) {
+		if u, err := url.Parse(full); err == nil && hostname.IsLoopback(u.Hostname()) {
 			full = "http://" + endpoint
 		}
 	}
@@ -182,10 +182,6 @@ func parseEndpoint(endpoint string) (string, error) {
 		return "", fmt.Errorf("endpoint %q: has more than host, port and path", endpoint)
 	}
 	return strings.TrimRight(u.String(), "/"), nil
-}
-
-func isLoopback(host string) bool {
-	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }
 
 func isPort(text string) bool {

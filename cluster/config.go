@@ -11,7 +11,6 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -19,6 +18,7 @@ import (
 	"github.com/tesd/tesd/cluster/internal/peer"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/node/admission"
+	"github.com/tesd/tesd/internal/text/hostname"
 )
 
 // Peer is one of the initial voters of a cluster.
@@ -251,5 +251,5 @@ func CheckReachable(address string, others ...string) error {
 func isLocal(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
 	ip, _ := netip.ParseAddr(host)
-	return strings.EqualFold(host, "localhost") || ip.Unmap().IsLoopback() || ip.IsUnspecified()
+	return hostname.IsLoopback(host) || ip.IsUnspecified()
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/internal/text/hostname"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -75,8 +76,7 @@ func (c *call) checkHost() error {
 // host that it passes on, or in a header that it adds.
 func (c *call) checkLocal() error {
 	host := hostOf(c.r.Host)
-	isLoopback := net.ParseIP(host).IsLoopback() || host == "localhost" ||
-		strings.HasSuffix(host, ".localhost") || host == "host.docker.internal"
+	isLoopback := hostname.IsLoopback(host) || strings.HasSuffix(host, ".localhost") || host == "host.docker.internal"
 	isForwarded := c.r.Header["Forwarded"] != nil || c.r.Header["X-Forwarded-For"] != nil
 	if isLoopback && !isForwarded || slices.Contains(c.s.origins.listedHosts, host) {
 		return nil

@@ -7,11 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/tesd/tesd/internal/text/hostname"
 )
 
 // DefaultAudience is the audience of OIDC tokens, unless the trust specifies another one.
@@ -32,7 +33,7 @@ func Source(setting, identity string, getenv func(string) string) (func(context.
 		return nil, fmt.Errorf("%s github works only in a job of GitHub Actions whose permissions have \"id-token: write\"", setting)
 	}
 	u, err := url.Parse(from)
-	if err != nil || !isConfidential(u) {
+	if err != nil || !hostname.IsSecure(u) {
 		return nil, errors.New("ACTIONS_ID_TOKEN_REQUEST_URL must begin with https://, except on loopback")
 	}
 	query := u.Query()
@@ -52,12 +53,6 @@ func Source(setting, identity string, getenv func(string) string) (func(context.
 			}
 		}
 	}, nil
-}
-
-// isConfidential reports whether a request to u cannot be read on the network.
-func isConfidential(u *url.URL) bool {
-	loopback := u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback()
-	return u.Scheme == "https" || u.Scheme == "http" && loopback
 }
 
 // fetchToken asks GitHub for a token. again reports whether another attempt may help.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"github.com/go-jose/go-jose/v4"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/text/hostname"
 )
 
 // An issuer has a discovery document and a key set. Anyone can send a token that names a trusted issuer, so fetching them
@@ -216,8 +216,7 @@ func CheckURL(s string) error {
 	if err != nil || u.Host == "" || u.User != nil || u.Fragment != "" {
 		return errors.New("must be a URL such as https://gitlab.example")
 	}
-	loopback := u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback()
-	if u.Scheme != "https" && !(u.Scheme == "http" && loopback) {
+	if !hostname.IsSecure(u) {
 		return errors.New("must begin with https://, except on loopback")
 	}
 	return nil

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 
+	"github.com/tesd/tesd/internal/text/hostname"
 	"github.com/tesd/tesd/internal/text/textfile"
 )
 
@@ -37,7 +37,7 @@ func canonical(endpoint string) string {
 	if strings.Contains(endpoint, "://") {
 		return endpoint
 	}
-	if u, err := url.Parse("//" + endpoint); err == nil && (strings.EqualFold(u.Hostname(), "localhost") || net.ParseIP(u.Hostname()).IsLoopback()) {
+	if u, err := url.Parse("//" + endpoint); err == nil && hostname.IsLoopback(u.Hostname()) {
 		return "http://" + endpoint
 	}
 	return "https://" + endpoint

@@ -1,6 +1,7 @@
 package git
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"testing"
@@ -13,12 +14,13 @@ import (
 func TestResolveAlias(t *testing.T) {
 	testenv.Need(t, "git", "ssh")
 	const stated, none = "https://code.example/a/b", ""
-	for _, c := range []struct{ name, host, hostName, repository, variable, want string }{
+	for _, c := range []struct{ name, user, host, hostName, repository, variable, want string }{
 		{name: "second account", host: "github.work", hostName: "github.com", want: "https://github.com/a/b"},
 		{
 			name: "alias in the settings", host: "github.work", hostName: "ssh.github.com", repository: "https://github.work/a/b",
 			want: "https://github.com/a/b",
 		},
+		{name: "a user's name with an @", user: "ada@corp.example", host: "github.work", hostName: "github.com", want: "https://github.com/a/b"},
 		{name: "port 443", host: "altssh.gitlab.com", hostName: "%h", want: "https://gitlab.com/a/b"},
 		{name: "public forge through a proxy", host: "github.com", hostName: "proxy.example", want: "https://github.com/a/b"},
 
@@ -40,7 +42,7 @@ func TestResolveAlias(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			remote, err := r.ResolveAlias(t.Context(), "git@"+c.host+":a/b.git", c.repository)
+			remote, err := r.ResolveAlias(t.Context(), cmp.Or(c.user, "git")+"@"+c.host+":a/b.git", c.repository)
 
 			if got := WebAddress(remote); got != c.want || err != nil {
 				t.Errorf("got %q, %v; want %q", got, err, c.want)

@@ -206,11 +206,25 @@ func (r *Repo) Origin(ctx context.Context) (o Origin, err error) {
 }
 
 // scpAddress matches the short form of an SSH address, such as git@git.example:acme/ui.git.
-var scpAddress = lazyregexp.New(`^(?:[^/@]+@)?([^/:@]{2,}):([^/].*|/[^/].*)$`)
+// As for ssh, the user's name ends at the last "@".
+var scpAddress = lazyregexp.New(`^(?:[^/]+@)?([^/:@]{2,}):([^/].*|/[^/].*)$`)
+
+// ParseRemote parses the URL of a remote in any form. It returns nil for a local path. The short
+// form git@example.com:acme/ui.git becomes ssh://example.com/acme/ui.git.
+func ParseRemote(remote string) *url.URL {
+	if m := scpAddress.FindStringSubmatch(remote); m != nil {
+		remote = "ssh://" + m[1] + "/" + strings.TrimPrefix(m[2], "/")
+	}
+	u, err := url.Parse(remote)
+	if err != nil || u.Host == "" || u.Scheme == "file" {
+		return nil
+	}
+	return u
+}
 
 // WebAddress returns the address of a remote's web pages, without credentials. It returns "" for a local path.
 func WebAddress(remote string) string {
-	u := parseRemote(remote)
+	u := ParseRemote(remote)
 	if u == nil {
 		return ""
 	}

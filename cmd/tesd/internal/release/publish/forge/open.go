@@ -6,12 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"path"
-	"regexp"
 	"strings"
 	"time"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
+	"github.com/tesd/tesd/internal/text/hostname"
 )
 
 // TokenVariable is the environment variable with the token for the forge.
@@ -70,7 +71,7 @@ func Open(o Options) (Forge, error) {
 	}
 	server, project := remote.locate(kind, ci.server, o.Repository)
 	root, err := url.Parse(strings.TrimSuffix(cmp.Or(ci.api, apiOf(kind, server)), "/"))
-	if err != nil || !isSecure(root) {
+	if err != nil || !hostname.IsSecure(root) {
 		return nil, fmt.Errorf("the token for %s is only sent over HTTPS, but the forge's address has no HTTPS.\n"+
 			"To release without calling the forge, use --push, and set \"forge-releases: false\" in tesd.yaml", remote.Host)
 	}
@@ -141,22 +142,14 @@ func apiOf(kind, server string) string {
 	return server + "/api/v3"
 }
 
-func isSecure(u *url.URL) bool {
-	address, _ := netip.ParseAddr(u.Hostname())
-	return u.Scheme == "https" || u.Scheme == "http" && (address.IsLoopback() || u.Hostname() == "localhost")
-}
-
 // A remote is the address of a repository, without credentials and without ".git".
 type remote struct{ *url.URL }
 
 // parseRemote normalizes the URL of a remote: git@example.com:acme/ui.git becomes
 // ssh://example.com/acme/ui. It reports false for a local path, and for a project without an owner.
 func parseRemote(text string) (remote, bool) {
-	if scp := regexp.MustCompile(`^(?:[^/@]+@)?([^/:]{2,}):([^/].*|/[^/].*)$`).FindStringSubmatch(text); scp != nil && !strings.Contains(text, "://") {
-		text = "ssh://" + scp[1] + "/" + strings.TrimPrefix(scp[2], "/")
-	}
-	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.Scheme == "file" {
+	u := git.ParseRemote(text)
+	if u == nil {
 		return remote{}, false
 	}
 	project := strings.TrimSuffix(strings.Trim(u.Path, "/"), ".git")

@@ -18,6 +18,7 @@ func TestOpen(t *testing.T) {
 	)
 	for _, c := range []struct{ remote, repository, kind, env, want string }{
 		{remote: "git@github.com:acme/ui.git", env: own, want: "https://api.github.com/repos/acme/ui [Bearer own]"},
+		{remote: "ada@corp.example@github.com:acme/ui.git", env: own, want: "https://api.github.com/repos/acme/ui [Bearer own]"},
 		{remote: "acme@acme.ghe.com:acme/ui.git", env: own, want: "https://api.acme.ghe.com/repos/acme/ui [Bearer own]"},
 		{remote: "https://x:secret@GitHub.com/acme/ui/", env: own, want: "https://api.github.com/repos/acme/ui [Bearer own]"},
 		{
