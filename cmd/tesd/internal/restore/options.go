@@ -19,7 +19,7 @@ type Options struct {
 	Backup string    // the path of the backup
 	File   io.Reader // its content, or nil if it is a continuous backup
 
-	DataDir string
+	DataDir string // empty for a dry run, which writes nothing
 	NodeID  string
 	Peers   []cluster.Peer // including NodeID
 
@@ -71,6 +71,9 @@ func (o Options) check() error {
 	now := time.Now()
 	if err := fsm.CheckRestoreTime(now.UnixMilli()); err != nil {
 		return fmt.Errorf("this machine's clock shows %s; set it first, because %w", now.Format(time.DateOnly), err)
+	}
+	if o.DataDir == "" {
+		return nil
 	}
 	return cluster.CheckRestoreDir(o.DataDir)
 }

@@ -57,10 +57,13 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	o.Progress("Writing and verifying the data directory.")
-	r.View, err = cluster.RestoreDir(o.DataDir, o.NodeID, o.Peers, m, nil)
-	if err != nil {
-		return nil, err
+	r.View = m.View()
+	if o.DataDir != "" {
+		o.Progress("Writing and verifying the data directory.")
+		r.View, err = cluster.RestoreDir(o.DataDir, o.NodeID, o.Peers, m, nil)
+		if err != nil {
+			return nil, err
+		}
 	}
 	if r.Log != nil {
 		r.Deleted = r.Log.Revivable(r.View)

@@ -38,7 +38,7 @@ later revocations stay in effect.
 
 With --only, just the named registries go back, and everything else is as it was
 at the end of the backup. To bring back a deleted registry in its last state,
-use --only without --until.
+use --only without --until. To preview any restore, add --dry-run.
 
 The backup lacks the versions that were allocated after its end. So all
 registries, including new ones, start frozen: they reject bumps and reservations
@@ -56,6 +56,7 @@ when the backup was taken. The output names that key. If it is lost,
 --new-signing-key keeps everything except the signatures of existing receipts.`
 
 const restoreExamples = `  tesd restore /var/backups/tesd --data-dir data
+  tesd restore /var/backups/tesd --only team --dry-run
   tesd restore /var/backups/tesd --only team --data-dir data
   tesd restore /var/backups/tesd --until 2026-12-01T09:00:00Z --data-dir data
   tesd restore tesd.backup --node-id n1 --data-dir /var/lib/tesd \
@@ -65,6 +66,7 @@ const restoreExamples = `  tesd restore /var/backups/tesd --data-dir data
 type restoreOptions struct {
 	restore.Options
 	format string
+	dryRun bool
 	given  func(flag string) bool // reports whether the command line has a flag
 
 	// check and complete turn these flags into fields of Options.
@@ -94,12 +96,16 @@ func Restore(a *cli.App) *cobra.Command {
 	c.Flags().BoolVar(&o.ResetClock, "reset-clock", false, "reset the cluster's time to now; use this if a node's clock was running ahead")
 	c.Flags().BoolVar(&o.hasNewKey, "new-signing-key", false, "replace a lost signing key with the one in "+cli.DefaultKeyEnv)
 	c.Flags().Uint64Var(&o.historyKeepFlag, "history-keep", 0, "keep this `number` of transactions in each registry, 0 for all (defaults to the backup's setting)")
+	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would be restored and undone, without writing a data directory")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		o.Backup = args[0]
 		if err := o.check(a); err != nil {
 			return err
 		}
 		o.complete(a)
+		if o.dryRun {
+			return previewRestore(ctx, a, o.Options, o.format)
+		}
 		return restoreAndPrint(ctx, a, o.Options, o.format)
 	})
 }
@@ -108,7 +114,7 @@ func Restore(a *cli.App) *cobra.Command {
 // default to a single node, and the time.
 func (o *restoreOptions) check(a *cli.App) (err error) {
 	switch {
-	case o.DataDir == "":
+	case o.DataDir == "" && !o.dryRun:
 		return cli.Usagef("--data-dir is required")
 	case o.NodeID == "" && o.peersFlag == "":
 		o.NodeID, o.peersFlag = nodesettings.DefaultNodeID, nodesettings.DefaultNodeID+"="+nodesettings.DefaultRaftAddress
@@ -171,7 +177,20 @@ func restoreAndPrint(ctx context.Context, a *cli.App, o restore.Options, format 
 	if err := printRestore(a, format, o, report); err != nil {
 		return failedRestore(cli.ExitCode(err), "the data directory is usable, but the report is incomplete", err)
 	}
-	return checkComplete(report)
+	return checkComplete(report, "the data directory is usable")
+}
+
+// previewRestore prints the report of a restore, but writes no data directory.
+func previewRestore(ctx context.Context, a *cli.App, o restore.Options, format string) error {
+	o.DataDir = ""
+	report, err := runRestore(ctx, a, o)
+	if err != nil {
+		return nothingRestored(adviseOnDataDir(o.Backup, err))
+	}
+	if err := printRestore(a, format, o, report); err != nil {
+		return err
+	}
+	return checkComplete(report, "the data directory would be usable")
 }
 
 // adviseOnDataDir adds the way out to the error of a restore whose source is not a backup, but a
@@ -230,12 +249,12 @@ func restoredSettings(o restore.Options, genesis fsm.Genesis) map[string]string 
 }
 
 // checkComplete returns an error if the restored state lacks something that the backup should have had.
-func checkComplete(r *restore.Report) error {
+func checkComplete(r *restore.Report, outcome string) error {
 	switch {
 	case r.Journal != nil && len(r.Journal.Gaps) > 0:
-		return cli.NewError(cli.ExitNotFound, "the data directory is usable, but the journal has gaps; record the missing versions before you unfreeze")
+		return cli.NewError(cli.ExitNotFound, outcome+", but the journal has gaps; record the missing versions before you unfreeze")
 	case r.Log != nil && len(r.Log.Problems) > 0:
-		return cli.NewError(cli.ExitNotFound, "the data directory is usable, but the restore had problems; resolve them before you unfreeze")
+		return cli.NewError(cli.ExitNotFound, outcome+", but the restore had problems; resolve them before you unfreeze")
 	}
 	return nil
 }

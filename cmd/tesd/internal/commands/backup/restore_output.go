@@ -67,15 +67,20 @@ func printRestore(a *cli.App, format string, o restore.Options, r *restore.Repor
 	warnOfClock(a, r.BackupStamp, r.View.Stamp())
 	warnOfWrongKey(a, state.backupState)
 	return a.Print(format, state, func(p *cli.Page) {
+		isDryRun := o.DataDir == ""
 		writeState(p, state.backupState)
 		p.Gap()
 		if r.Log != nil {
-			writeRestoredLog(p, r)
+			writeRestoredLog(p, r, isDryRun)
 		} else {
 			p.Line("The backup itself has the state hash %s.", state.BackupStateHash)
 		}
 		if r.Journal != nil {
 			writeRestoredJournal(p, r.Journal)
+		}
+		if isDryRun {
+			p.Line("Dry run: nothing was restored.")
+			return
 		}
 		if r.LostKeyID != "" {
 			writeLostKey(p, r.LostKeyID, state.KeyID)
@@ -168,11 +173,15 @@ func warnOfRestoredLog(a *cli.App, l *restoredLog) {
 	}
 }
 
-func writeRestoredLog(p *cli.Page, report *restore.Report) {
+// writeRestoredLog prints the result of a continuous backup. A dry run suggests no commands,
+// because they would go to the old cluster.
+func writeRestoredLog(p *cli.Page, report *restore.Report, isDryRun bool) {
 	writeReplayed(p, report.Log)
 	if report.Undone != nil {
 		writeUndone(p, report.Log, report.Undone)
-		writeRedoCommands(p, report.Undone)
+		if !isDryRun {
+			writeRedoCommands(p, report.Undone)
+		}
 		p.Gap()
 	}
 	for r := range report.View.Registries() {
@@ -187,6 +196,9 @@ func writeRestoredLog(p *cli.Page, report *restore.Report) {
 		p.Line("Decide that now. Once the new cluster has taken writes, no backup can bring these registries back without losing those writes.")
 	}
 	writeCompleteness(p, report.Log)
+	if isDryRun {
+		return
+	}
 	p.Line(`If a job got a version after that, record it with "tesd record"; otherwise it can be handed out again. Repeat any later revocations too.`)
 	if len(report.Log.Problems) > 0 {
 		for _, gap := range report.Log.Gaps {
