@@ -66,15 +66,9 @@ func (c *Client) Reservation(ctx context.Context, number uint64, options ...Read
 	return read[Reservation](ctx, c, c.path(reservationPath(number)), url.Values{}, options)
 }
 
-// VerifyReservation is [Client.Reservation] with the check of [ReservationID]. Like a write, it
-// needs the id or the long number if the cluster may have reused the number.
+// VerifyReservation is [Client.Reservation] with the check of [ReservationID].
 func (c *Client) VerifyReservation(ctx context.Context, number uint64, id string, options ...ReadOption) (*Reservation, error) {
 	r, err := c.Reservation(ctx, number, options...)
-	if err == nil && id == "" && r.LongNumber != 0 && r.LongNumber != number {
-		message := fmt.Sprintf("the cluster was restored, and has made a new reservation %d since. "+
-			"If yours is older, it is lost. If you mean the new one, use the number %d", number, r.LongNumber)
-		return nil, &Error{Status: http.StatusNotFound, Code: CodeReservationNotFound, Message: message, Outcome: OutcomeRejected}
-	}
 	if err != nil || id == "" {
 		return r, err
 	}

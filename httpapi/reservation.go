@@ -34,16 +34,15 @@ func parseReservation(in *input) uint64 {
 	return number
 }
 
-// parseCheckedReservation returns the short number of the reservation in the path of a write.
+// parseCheckedReservation returns the number of the reservation in the path of a write.
 func parseCheckedReservation(in *input) uint64 { return in.provenReservation(parseReservation(in)) }
 
 // provenReservation makes sure that a number names the reservation that the caller means, and
-// returns its short form. The number 0 names none.
+// returns it. The number 0 names none.
 func (in *input) provenReservation(number uint64) uint64 {
 	id, hasID := in.header("Tes-Reservation-Id", "string", "The transactionId that the reservation must have. Another registry can have the same number.")
-	short := wire.ShortNumber(number)
-	if in.err != nil || !hasID && number == short && !in.c.isSkipped(number) {
-		return short
+	if in.err != nil || !hasID && !in.c.isSkipped(number) {
+		return number
 	}
 	actual, err := in.c.reservationID(number)
 	if err == nil && hasID && actual != id {
@@ -51,7 +50,7 @@ func (in *input) provenReservation(number uint64) uint64 {
 		err = &failure{code: client.CodeReservationNotFound, message: message}
 	}
 	in.err = err
-	return short
+	return number
 }
 
 func parseCommit(in *input) (_ fsm.Op, dryRun bool) {
@@ -90,7 +89,7 @@ func (c *call) reservationID(number uint64) (string, error) {
 		return "", err
 	}
 	r, ok := c.s.node.View().Registry(c.registry)
-	if !ok || r.Revision() < wire.ShortNumber(number) { // this node may be lagging
+	if !ok || r.Revision() < number { // this node may be lagging
 		view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})
 		if err != nil {
 			return "", err
@@ -100,7 +99,7 @@ func (c *call) reservationID(number uint64) (string, error) {
 			return "", unknownRegistry(c.registry)
 		}
 	}
-	id, exists := findReservation(r, number)
+	id, exists := r.ReservationID(number)
 	if !exists {
 		return "", c.noReservation(strconv.FormatUint(number, 10))
 	}
@@ -113,13 +112,6 @@ func (c *call) isSkipped(number uint64) bool {
 	return exists && r.Skipped(number)
 }
 
-// findReservation returns the id of the reservation that has a short or a long number.
-func findReservation(r fsm.Registry, number uint64) (id string, exists bool) {
-	short := wire.ShortNumber(number)
-	id, exists = r.ReservationID(short)
-	return id, exists && (number == short || number == wire.LongNumber(short, id))
-}
-
 // unknownReservation is noReservation for the number in the path of the request.
 func (c *call) unknownReservation() error { return c.noReservation(c.r.PathValue("n")) }
 
@@ -129,12 +121,12 @@ func (c *call) noReservation(text string) error {
 	message := fmt.Sprintf("registry %q has no reservation %s", c.registry, strconv.Quote(text))
 	hint := ": list the reservations to find yours"
 	if number, ok := parseRevision(text); ok {
-		if c.isSkipped(wire.ShortNumber(number)) {
+		if c.isSkipped(number) {
 			message += ": it was lost when the cluster was restored, so record the versions that it has published"
 			return &failure{code: client.CodeReservationNotFound, message: message}
 		}
 		for r := range c.s.node.View().Registries() {
-			if _, exists := findReservation(r, number); exists && r.ID() != c.registry && c.may(fsm.VerbRead, r.ID()) == nil {
+			if _, exists := r.ReservationID(number); exists && r.ID() != c.registry && c.may(fsm.VerbRead, r.ID()) == nil {
 				hint = fmt.Sprintf("; registry %q has one", r.ID())
 				break
 			}
@@ -144,11 +136,10 @@ func (c *call) noReservation(text string) error {
 }
 
 func (c *call) reservation(r fsm.Registry, number uint64) (*response, error) {
-	if _, exists := findReservation(r, number); !exists {
+	if _, exists := r.ReservationID(number); !exists {
 		return nil, c.unknownReservation()
 	}
-	short := wire.ShortNumber(number)
-	found, err := r.Reservation(short)
+	found, err := r.Reservation(number)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("reading a reservation: %w", err)

@@ -6,7 +6,7 @@ import { el, tag } from './dom.js'
  * @typedef {{step: string, entityId?: string, exitStatus?: number}} Failure
  * @typedef {{source: {repository?: string, branch?: string, commit: string}, commit?: string, uploads?: {entityId: string}[],
  *   status?: string, failure?: Failure, url?: string, supersededBy?: number}} ReleaseState
- * @typedef {{reservation: number, longNumber?: number, transactionId?: string, actor: string, reason: string, ref: string, since: number, endedAt?: number,
+ * @typedef {{reservation: number, transactionId?: string, actor: string, reason: string, ref: string, since: number, endedAt?: number,
  *   reserved: import('../data/entities.js').Change[], state: string, freed?: boolean, closed?: boolean, release?: ReleaseState}} Reservation
  */
 

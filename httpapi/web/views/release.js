@@ -93,7 +93,7 @@ export class ReleaseView extends View {
         commits ? 'Commit once the release is published. Entities that already have a higher version keep it.' : abandonEffect(r, reuse),
         r.reserved.length > 1 && ` The reservation covers ${entities(r.reserved.length)}.`],
       checkbox: mayReuse ? { label: 'I have checked that nothing was published: allow the versions to be reused', required: verb === 'Free' } : undefined,
-      buttons: (reuse) => copyButtons({ route, body: flags(reuse), args: [command, String(r.longNumber ?? r.reservation)], flags: flags(reuse) }, identity),
+      buttons: (reuse) => copyButtons({ route, body: flags(reuse), args: [command, String(r.reservation)], flags: flags(reuse) }, identity),
       writer,
       act: (reuse) => writer.sendIfUnchanged(basis, 'POST', path, flags(reuse), identity),
       onConflict: () => {

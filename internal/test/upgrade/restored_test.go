@@ -14,7 +14,7 @@ import (
 )
 
 // TestRestoredClusterOf012 checks what only 0.12.0 and earlier could store: a merge of entities
-// that have the same version, an undo that has reused revisions, and a job with a long number.
+// that have the same version, an undo that has reused revisions, and a reservation from then.
 // The upgrade keeps all of it, and the cluster keeps its numbers until it is restored again.
 func TestRestoredClusterOf012(t *testing.T) {
 	i := slices.IndexFunc(releases(), func(r release) bool { return r.version == "0.12.0" })
@@ -43,9 +43,6 @@ func testRestoredCluster(t *testing.T, b *builds) {
 	restoreCluster(t, c, b.old, undone, "--until="+until)
 	var reserved client.ReserveResponse
 	must(t, json.Unmarshal([]byte(runOld(t, c, "reserve minor market -o json")), &reserved))
-	if reserved.Reservation == reserved.Revision {
-		t.Fatalf("the reservation %d has no long number", reserved.Reservation)
-	}
 	writeBackups(t, c, b, dir)
 	versions := runOld(t, c, "versions market --all")
 	must(t, os.WriteFile(filepath.Join(dir, stateHash), []byte(*c.Status().Nodes[0].StateHash), 0o600))
@@ -61,7 +58,7 @@ func testRestoredCluster(t *testing.T, b *builds) {
 			t.Errorf("the versions are\n%s\nwant both builds of 1.1.0 in\n%s", got, versions)
 		}
 		var done client.BumpResponse
-		commit := fmt.Sprintf("commit %d -o json", reserved.Reservation)
+		commit := fmt.Sprintf("commit %d -o json", reserved.Revision)
 		must(t, json.Unmarshal([]byte(run(t, c, b.old, commit)), &done))
 		if !wantRevision(done.Revision) {
 			t.Errorf("the commit of reservation %d has the revision %d", reserved.Revision, done.Revision)

@@ -105,7 +105,7 @@ func (df differ) diffContents(ctx context.Context, versions [2]client.ReleaseInf
 // warnOfUnreleased warns if v, the version that a point names, is reserved or abandoned.
 func warnOfUnreleased(r *cli.Remote, d *pointDiff, point string, v client.ReleaseInfo) {
 	isUnreleased := v.State == client.StateReserved || v.State == client.StateAbandoned
-	isOwn := v.Reservation != 0 && v.Reservation == wire.ShortNumber(r.EnclosingReservation()) // a release job is writing its notes
+	isOwn := v.Reservation != 0 && v.Reservation == r.EnclosingReservation() // a release job is writing its notes
 	if isUnreleased && !isOwn {
 		r.Tell("tesd: warning: %s was not released: it is %s.\n", cli.Printable(point), v.State)
 	}

@@ -76,10 +76,6 @@ type edit struct {
 }
 
 func explainPoint(ctx context.Context, r *cli.Remote, c *client.Client, point string) (*explanation, error) {
-	number, err := strconv.ParseUint(point, 10, 64)
-	if err == nil { // it may be the long number of a reservation
-		point = cli.Number(wire.ShortNumber(number))
-	}
 	e, historyErr := explainTransaction(ctx, r, c, point)
 	expired := wire.HasCode(historyErr, client.CodeRevisionCompacted)
 	if historyErr != nil && !expired {

@@ -40,10 +40,7 @@ func recordAndStore(ctx context.Context, r *cli.Remote, c *client.Client, req cl
 		return nil, err
 	}
 	set := client.ContentsRequest{EntityID: v.EntityID, Version: v.Version, Ref: v.Ref}
-	set.Reservation, err = contents.PendingReservation(ctx, c, stored)
-	if err != nil {
-		return nil, err
-	}
+	set.Reservation = contents.PendingReservation(stored)
 	// The contents of a failed release can be replaced only before it is recorded. But the details of
 	// another id's release may not be those of this one, which must get none if the record fails.
 	storeFirst := stored.Commit != "" && (stored.EntityID == v.EntityID || set.Reservation != 0)

@@ -6,6 +6,7 @@ import (
 	"encoding/json/v2"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"reflect"
 	"slices"
 
@@ -131,7 +132,7 @@ func (resp *signedResponse) differing(receipt *client.Receipt, p *signedPayload)
 	if p.Kind == client.KindReserve {
 		reservation = receipt.Revision
 	}
-	hasLongNumber := reservation != 0 && resp.Reservation == wire.LongNumber(reservation, p.TransactionID)
+	hasLongNumber := reservation != 0 && resp.Reservation == longNumber(reservation, p.TransactionID)
 	bumped, changes, allocated := resp.versions()
 	isBumped := func(e client.Entity, c client.Change) bool {
 		return e.ID == c.EntityID && e.CurrentVersion == cli.OrDash(c.NewVersion)
@@ -181,4 +182,12 @@ func equalChanges(shown, signed []client.Change) bool {
 		}
 		return reflect.DeepEqual(a, b)
 	})
+}
+
+// longNumber returns the number that 0.12.0 gave to a reservation for a day after a restore, which
+// saved responses can have. It is a 1, nine digits for the revision, and six from the transaction's
+// id: 1000000014578907 for revision 14.
+func longNumber(revision uint64, id string) uint64 {
+	const first, idDigits = 1e15, 1e6
+	return first + revision*idDigits + uint64(crc32.ChecksumIEEE([]byte(id))%idDigits)
 }
