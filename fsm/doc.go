@@ -59,6 +59,7 @@
 //   - A unit is whatever receives one version in a bump: a group, or an entity that is in no group.
 //   - The reach of a command is an estimate of how many entities it changes.
 //   - The holds of a registry are its reservations, its reverts, and the numbers that these keep allocated.
+//   - A run is a process with a [Lease] on a reservation. A job is a run on one that has no [ReleaseClaim].
 //   - A series is a set of versions that differ in only one number, and a span is a range of held numbers in a series.
 //   - The ledger lists every known version of every entity, even after the history has dropped its transaction.
 //   - A posting writes one transaction to the ledger. The backfill posts the transactions that are older than the ledger.

@@ -43,9 +43,17 @@ func (v View) Leases() iter.Seq[HeldLease] {
 	}
 }
 
-// HasLeases reports whether a run holds a lease on one of the registry's releases.
+// HasLeases reports whether a run holds a lease on one of the registry's reservations.
 func (r Registry) HasLeases() bool {
 	return r.state.has(releasesHaveState) && r.registry.ledger.uses(tableLeases)
+}
+
+// LedgerHash changes with the leases and outcomes of the registry, which its revision does not.
+func (r Registry) LedgerHash() Hash {
+	if r.registry.ledger == nil {
+		return Hash{}
+	}
+	return r.registry.ledger.hash()
 }
 
 // hasLeaseOnAbandoned reports whether a lease has outlasted the abandon of its release.
@@ -86,7 +94,7 @@ func (l *ledger) lease(reservation uint64, run string) (HeldLease, bool) {
 	return decodeHeldLease(key[len(tableLeases):], value), value != nil
 }
 
-// runs returns the runs that hold a lease on a release, oldest lease first. The ledger may be nil.
+// runs returns the runs that hold a lease on a reservation, oldest lease first. The ledger may be nil.
 func (l *ledger) runs(reservation uint64) (runs []string) {
 	if l == nil {
 		return nil
@@ -101,45 +109,73 @@ func (l *ledger) runs(reservation uint64) (runs []string) {
 	return runs
 }
 
-// grantLease starts or renews a lease with the release's next serial number, which invalidates any expiry in flight. A renewed
-// lease keeps its first number, by which [ledger.runs] sorts. grantLease also stores the release.
-func (l *ledger) grantLease(r *release, lease Lease) {
-	r.serial++
-	l.putRelease(r)
-	firstSerial := r.serial
-	if held, ok := l.lease(r.number, lease.Run); ok {
+// grantLease starts or renews a lease with the reservation's next serial number, which invalidates
+// any expiry in flight. A renewed lease keeps its first number, by which [ledger.runs] sorts.
+func (l *ledger) grantLease(reservation uint64, lease Lease) {
+	serial := l.nextSerial(reservation)
+	firstSerial := serial
+	if held, ok := l.lease(reservation, lease.Run); ok {
 		firstSerial = held.firstSerial
 	}
 	e := codec.Encoder{}
 	e.Uint(lease.Millis)
-	e.Uint(r.serial)
+	e.Uint(serial)
 	e.Uint(firstSerial)
-	l.set(leaseKey(r.number, lease.Run), e.Buf)
+	l.set(leaseKey(reservation, lease.Run), e.Buf)
 }
 
-// endLeases ends all leases on a release. The ledger may be nil.
+// nextSerial increments the last serial number that a lease on a reservation has got, and returns it.
+func (l *ledger) nextSerial(reservation uint64) uint64 {
+	if r := l.release(reservation); r != nil {
+		r.serial++
+		l.putRelease(r)
+		return r.serial
+	}
+	serial := l.number(jobKey(reservation)) + 1
+	l.setNumber(jobKey(reservation), serial)
+	l.essential = true // the history does not show the lease
+	return serial
+}
+
+func jobKey(reservation uint64) string {
+	return string(binary.AppendUvarint([]byte(tableJobs), reservation))
+}
+
+// hasJob reports whether a reservation is unfinished, has no claim, and has had a lease. The ledger
+// may be nil.
+func (l *ledger) hasJob(reservation uint64) bool {
+	return l != nil && l.number(jobKey(reservation)) != 0
+}
+
+// forgetJob removes all that the jobs of a reservation have stored. The ledger may be nil.
+func (l *ledger) forgetJob(reservation uint64) {
+	if l.hasJob(reservation) {
+		l.endLeases(reservation)
+		l.set(jobKey(reservation), nil)
+		l.setOutcome(reservation, Outcome{})
+	}
+}
+
+// endLeases ends all leases on a reservation. The ledger may be nil.
 func (l *ledger) endLeases(reservation uint64) {
 	for _, run := range l.runs(reservation) {
 		l.set(leaseKey(reservation, run), nil)
 	}
 }
 
-// leave handles an [Abandon] from a single run, and reports whether the release stays in its
+// leave handles an [Abandon] from a single run, and reports whether the reservation stays in its
 // current state. It stays if the command is a stale expiry, whose lease has since been renewed or
-// has ended. It also stays if other runs hold leases, or if this run has nothing to add to somebody
-// else's abandon. In those cases, leave ends the run's lease and stores the outcome. Otherwise the
-// caller must abandon the release.
+// has ended. It also stays if other runs hold leases, if this run has nothing to add to somebody
+// else's abandon, or if the lease of a job has expired. In those cases, leave ends the run's lease
+// and stores the outcome. Otherwise the caller must abandon the reservation.
 func (d *draft) leave(op Abandon, outcome Outcome, addsNothing bool) (stays bool) {
-	held, hasLease := d.r.ledger.lease(op.Reservation, op.Run)
+	held, _ := d.r.ledger.lease(op.Reservation, op.Run)
 	isExpiry := op.Serial != 0
 	if isExpiry && op.Serial != held.Serial {
 		return true
 	}
-	others := len(d.r.ledger.runs(op.Reservation))
-	if hasLease {
-		others--
-	}
-	if others == 0 && !addsNothing {
+	jobHasExpired := isExpiry && d.isForJobs(op.Reservation)
+	if !d.r.ledger.hasOtherRun(op.Reservation, op.Run) && !addsNothing && !jobHasExpired {
 		return false
 	}
 	d.changeLedger(func(l *ledger) {
@@ -147,6 +183,11 @@ func (d *draft) leave(op Abandon, outcome Outcome, addsNothing bool) (stays bool
 		l.setOutcome(op.Reservation, outcome)
 	})
 	return true
+}
+
+// hasOtherRun reports whether any run but the named one has a lease. The ledger may be nil.
+func (l *ledger) hasOtherRun(reservation uint64, run string) bool {
+	return slices.ContainsFunc(l.runs(reservation), func(other string) bool { return other != run })
 }
 
 // changeLedger changes the ledger without a transaction, for something like a lease that does not belong in the history.

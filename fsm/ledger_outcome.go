@@ -107,10 +107,10 @@ func (l *ledger) setOutcome(number uint64, o Outcome) {
 }
 
 // outcomeAfter returns the outcome that a release has after an abandon: the stored one, with the dismissal or
-// the failure that op reports. It is zero for a reservation that is not a release.
+// the failure that op reports. It is zero for a reservation without runs.
 func (d *draft) outcomeAfter(op Abandon) Outcome {
 	l := d.r.ledger
-	if !d.m.has(releasesHaveOutcomes) || l.release(op.Reservation) == nil {
+	if !d.m.has(releasesHaveOutcomes) || !l.hasRuns(op.Reservation) {
 		return Outcome{}
 	}
 	o := l.outcome(op.Reservation)
@@ -156,17 +156,28 @@ const (
 	StatusCommitted ReleaseStatus = "committed"
 )
 
-// status derives the status of a release from the state. An abandoned release counts as failed while it has a version that is still
-// worth releasing. No command depends on the status.
-func (r *registry) status(v *reservation, release *release) ReleaseStatus {
+// status derives the status of a reservation from the state. An abandoned one counts as failed
+// while it has a version that is still worth releasing. No command depends on the status.
+//
+// A reservation without a claim has a status only while a job holds it, or once that has failed.
+func (r *registry) status(v *reservation) ReleaseStatus {
+	release := r.ledger.release(v.number)
 	switch {
+	case !r.ledger.hasRuns(v.number):
+		return ""
+	case release == nil && r.ledger.runs(v.number) != nil:
+		return StatusRunning
+	case release == nil && v.state == Open && r.ledger.outcome(v.number).Failure == Failure{}:
+		return "" // its job was killed
+	case release == nil && v.state == Open:
+		return StatusFailed // a job has failed while a killed one still had its lease
 	case v.state == Open:
 		return StatusRunning
 	case v.state == Committed:
 		return StatusCommitted
 	case v.state == Freed:
 		return StatusFreed
-	case release.SupersededBy != 0:
+	case release != nil && release.SupersededBy != 0:
 		return StatusSuperseded
 	case r.ledger.outcome(v.number).Dismissed:
 		return StatusAbandoned

@@ -197,7 +197,8 @@ func (d *draft) claim(c *ReleaseClaim) {
 	d.outdatePlans()
 	r := &release{Source: c.Source, Arguments: c.Arguments, number: d.t.Revision}
 	r.Source.Checked, r.Source.TakeOver = 0, false // they apply only to this request
-	l.grantLease(r, c.Lease)                       // also stores r
+	l.putRelease(r)
+	l.grantLease(r.number, c.Lease)
 	l.setOutcome(r.number, Outcome{URL: c.URL})
 }
 
@@ -234,22 +235,30 @@ func (l *ledger) leaveBranch(r *release, v *reservation) {
 func (d *draft) endRelease(v *reservation, state ReservationState, outcome Outcome) {
 	l := d.r.ledger
 	r := l.release(v.number)
-	if r == nil {
-		return
-	}
-	l.setOutcome(v.number, outcome)
-	if state != Abandoned { // an abandoned release keeps its branch, because it can be continued
+	switch {
+	case state == Abandoned: // it can be continued, so a release keeps its branch
+		if l.hasRuns(v.number) {
+			l.setOutcome(v.number, outcome)
+		}
+	case r == nil:
+		l.forgetJob(v.number)
+	default:
+		l.setOutcome(v.number, outcome)
 		l.leaveBranch(r, v)
-	}
-	if state == Committed {
-		d.outdatePlans()
+		if state == Committed {
+			d.outdatePlans()
+		}
 	}
 }
+
+// hasRuns reports whether runs work on a reservation, or did. The ledger may be nil.
+func (l *ledger) hasRuns(number uint64) bool { return l.release(number) != nil || l.hasJob(number) }
 
 // forgetRelease removes the record of a reservation that expires.
 func (l *ledger) forgetRelease(v *reservation) {
 	r := l.release(v.number)
 	if r == nil {
+		l.forgetJob(v.number)
 		return
 	}
 	if !v.final() { // otherwise endRelease already did this
@@ -277,7 +286,7 @@ func (d *draft) resumable(number uint64) (*reservation, *release, *Refusal) {
 }
 
 func refuseUnclaimed(number uint64) *Refusal {
-	message := "reservation " + strconv.FormatUint(number, 10) + " was made without a claim, so it has no runs and no progress"
+	message := "reservation " + strconv.FormatUint(number, 10) + " was made without a claim, so it is no release"
 	return refuseShape([]Problem{{"", message}})
 }
 

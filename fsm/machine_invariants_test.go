@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -129,7 +130,16 @@ func (v *violations) ledger(m *Machine, r *registry) {
 	}
 	for key, value := range l.records.Scan(tableLeases, "") {
 		held := decodeHeldLease(key, value)
-		v.check(held.firstSerial <= held.Serial && held.Serial <= l.release(held.Reservation).serial, "serial numbers grow", held)
+		last := l.number(jobKey(held.Reservation))
+		if release := l.release(held.Reservation); release != nil {
+			last = release.serial
+		}
+		v.check(held.firstSerial <= held.Serial && held.Serial <= last, "serial numbers grow", held)
+	}
+	for key := range l.records.Scan(tableJobs, "") {
+		number, _ := binary.Uvarint([]byte(key))
+		job := r.holds.reservation(number)
+		v.check(job != nil && !job.final() && l.release(number) == nil, "a job has an unfinished reservation without a claim", number)
 	}
 }
 

@@ -60,7 +60,8 @@ func applyAndUndoMaybeInGap(t *testing.T, m *fsm.Machine, inGap bool, ops ...fsm
 	u := fsm.NewUndo(m, "noon")
 	if inGap {
 		later := restore(t, kept)
-		later.Apply(systemEntry(later, append([]fsm.Op{fsm.Upgrade{Level: fsm.MaxLevel}}, ops...)...))
+		later.Apply(systemEntry(later, fsm.Upgrade{Level: fsm.MaxLevel}))
+		fsm.AtLevel(later, fsm.GuardLevel, func() { later.Apply(systemEntry(later, ops...)) })
 		if err := u.SkipTo(later); err != nil {
 			t.Fatal(err)
 		}

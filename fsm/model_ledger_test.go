@@ -142,6 +142,7 @@ func (m *model) post(r *modelRegistry, c fsm.Command, o outcome) {
 			m.hold(r, c, o.Reserved, true)
 		}
 	case fsm.Revert:
+		op.Reuse = m.frees(r, op)
 		m.hold(r, c, slices.Concat(r.log[op.Revision-1].Changes, r.log[op.Revision-1].Reserved), op.Reuse)
 		m.postRevert(r, c, op, o)
 	}

@@ -142,10 +142,37 @@ func (r *modelRegistry) resumable(number uint64) (modelReservation, outcome) {
 	return v, outcome{}
 }
 
+// forJobs reports whether a reservation accepts runs without having a claim.
+func (m *model) forJobs(v modelReservation) bool { return m.level >= 12 && !v.claimed }
+
+// hasRuns reports whether a reservation is a release, or is unfinished and has had a job.
+func (v modelReservation) hasRuns() bool {
+	return v.claimed || v.serial > 0 && (v.state == fsm.Open || v.state == fsm.Abandoned)
+}
+
+// leasable returns a reservation that accepts runs, or why it does not.
+func (m *model) leasable(r *modelRegistry, number uint64) (modelReservation, outcome) {
+	v, refused := r.unfinished(number)
+	switch {
+	case refused.Code != "" || !m.forJobs(v):
+		return r.resumable(number)
+	case v.state == fsm.Freed:
+		return v, outcome{Code: fsm.CodeReservationEnded, Actual: decimal(number)}
+	}
+	return v, outcome{}
+}
+
 func (m *model) join(r *modelRegistry, op fsm.Join) outcome {
-	v, refused := r.resumable(op.Reservation)
-	if refused.Code != "" {
+	v, refused := m.leasable(r, op.Reservation)
+	if refused.Code != "" || v.state == fsm.Committed {
 		return refused
+	}
+	if m.forJobs(v) && v.state == fsm.Open {
+		v.exclusive = v.exclusive && (v.serial == 0 || v.outcome.Run == op.Lease.Run)
+		v.outcome = fsm.Outcome{Run: op.Lease.Run, URL: op.URL}
+		v.grant(op.Lease)
+		r.reservations[op.Reservation] = v
+		return outcome{}
 	}
 	if m.level >= fsm.OutcomeLevel && r.freeze.Frozen && v.state == fsm.Abandoned {
 		return outcome{Code: fsm.CodeRegistryFrozen, Actual: r.freeze.Reason}
@@ -164,14 +191,15 @@ func (m *model) join(r *modelRegistry, op fsm.Join) outcome {
 	return outcome{Kind: "join", Reserved: v.reserved}
 }
 
-func (r *modelRegistry) renew(op fsm.Renew) outcome {
-	v, refused := r.resumable(op.Reservation)
+func (m *model) renew(r *modelRegistry, op fsm.Renew) outcome {
+	v, refused := m.leasable(r, op.Reservation)
 	held, ok := v.leases[op.Run]
 	if ok {
 		v.grant(held.Lease)
 		r.reservations[op.Reservation] = v
 	}
-	if refused.Code == "" && (!ok || v.state != fsm.Open) {
+	mustJoin := !ok || v.claimed && v.state != fsm.Open
+	if refused.Code == "" && v.state != fsm.Committed && mustJoin {
 		return outcome{Code: fsm.CodeLeaseLost}
 	}
 	return refused
@@ -182,7 +210,7 @@ func (m *model) outcomeAfter(v modelReservation, op fsm.Abandon) fsm.Outcome {
 	o := v.outcome
 	ofOtherRun := o.Run != "" && o.Run != op.Run
 	switch {
-	case !v.claimed || m.level < fsm.OutcomeLevel:
+	case !v.hasRuns() || m.level < fsm.OutcomeLevel:
 	case op.Run == "":
 		o.Dismissed = o.Dismissed || !op.Reuse
 	case op.Failure == nil:
@@ -207,7 +235,7 @@ func (r *modelRegistry) leave(op fsm.Abandon, after fsm.Outcome) bool {
 	delete(v.leases, op.Run)
 	v.outcome = after
 	r.reservations[op.Reservation] = v
-	return len(v.leases) > 0
+	return len(v.leases) > 0 || op.Serial != 0 && !v.claimed
 }
 
 func (m *model) progress(r *modelRegistry, op fsm.Progress) (o outcome) {
@@ -274,18 +302,21 @@ func checkReleases(t rapid.TB, want *modelRegistry, view fsm.View, r fsm.Registr
 	}
 	wantLeases := make(map[string]fsm.HeldLease)
 	for number, v := range want.reservations {
-		if !v.claimed {
+		if !v.claimed && v.serial == 0 {
 			continue
 		}
 		for run, held := range v.leases {
 			wantLeases[fmt.Sprint(number, run)] = held
 		}
 		got, err := r.Reservation(number)
-		if d := diff(&v.ReleaseState, got.Release); err != nil || d != "" {
-			t.Fatalf("release %d: %v; model (-), machine (+):\n%s", number, err, d)
-		}
 		if status := want.status(number); got.Status != status || got.Outcome != v.outcome {
 			t.Fatalf("release %d is %s with %+v, and in the model %s with %+v", number, got.Status, got.Outcome, status, v.outcome)
+		}
+		if !v.claimed {
+			continue
+		}
+		if d := diff(&v.ReleaseState, got.Release); err != nil || d != "" {
+			t.Fatalf("release %d: %v; model (-), machine (+):\n%s", number, err, d)
 		}
 		mayKeepLeases := got.State == fsm.Abandoned && view.Level() >= 11
 		if (got.State == fsm.Open) != (len(v.leases) > 0) && !mayKeepLeases {
@@ -298,7 +329,7 @@ func checkReleases(t rapid.TB, want *modelRegistry, view fsm.View, r fsm.Registr
 	checkUnfinished(t, want, r)
 }
 
-// status returns the status of a reservation that has a claim.
+// status returns the status of a reservation.
 func (r *modelRegistry) status(number uint64) fsm.ReleaseStatus {
 	v := r.reservations[number]
 	outstanding := func(c fsm.Change) bool {
@@ -314,6 +345,12 @@ func (r *modelRegistry) status(number uint64) fsm.ReleaseStatus {
 		return r.find(c.EntityID, c.NewVersion).State == fsm.VersionAbandoned && !slices.ContainsFunc(r.ledger, overtakes)
 	}
 	switch {
+	case !v.claimed && len(v.leases) > 0:
+		return "running"
+	case !v.hasRuns(), !v.claimed && v.state == fsm.Open && v.outcome.Failure.Step == "":
+		return ""
+	case !v.claimed && v.state == fsm.Open:
+		return "failed"
 	case v.state != fsm.Abandoned:
 		return map[fsm.ReservationState]fsm.ReleaseStatus{fsm.Open: "running", fsm.Committed: "committed", fsm.Freed: "freed"}[v.state]
 	case v.SupersededBy != 0:
@@ -331,7 +368,7 @@ func checkUnfinished(t rapid.TB, model *modelRegistry, r fsm.Registry) {
 	var want []uint64
 	for _, number := range slices.Sorted(maps.Keys(model.reservations)) {
 		v := model.reservations[number]
-		if v.state == fsm.Open || v.claimed && model.status(number) == fsm.StatusFailed {
+		if status := model.status(number); v.state == fsm.Open || status == fsm.StatusRunning || status == fsm.StatusFailed {
 			want = append(want, number)
 		}
 	}
@@ -378,7 +415,7 @@ func (g releaseDice) failure() *fsm.Failure {
 func (g releaseDice) runStep() fsm.Op {
 	d, recent := g.dice, []fsm.Reservation{}
 	for v := range g.r.Reservations(0, true) {
-		if v.Release != nil || d.rarely(10) {
+		if v.Release != nil || d.rarely(10) || g.view.Level() >= 12 && v.State != fsm.Committed {
 			recent = append(recent, v)
 		}
 	}

@@ -124,7 +124,7 @@ func (m *model) abandon(r *modelRegistry, id string, op fsm.Abandon) outcome {
 		return refused
 	}
 	ended := outcome{Code: fsm.CodeReservationEnded, Actual: decimal(op.Reservation)}
-	if op.Run != "" && !v.claimed {
+	if op.Run != "" && !v.claimed && !m.forJobs(v) {
 		return outcome{Code: fsm.CodeInvalidRequest}
 	}
 	if v.state == fsm.Committed {
@@ -143,7 +143,9 @@ func (m *model) abandon(r *modelRegistry, id string, op fsm.Abandon) outcome {
 			return ended
 		}
 	}
-	takesFromRun := m.level >= 11 && op.Reuse && op.Run == "" && len(v.leases) > 0
+	others := maps.Clone(v.leases)
+	delete(others, op.Run)
+	takesFromRun := m.level >= 11 && op.Reuse && (op.Run == "" || !v.claimed) && len(others) > 0
 	if op.Exclusive && !v.exclusive || takesFromRun {
 		return outcome{Code: fsm.CodeReservationShared, Actual: decimal(op.Reservation)}
 	}
@@ -219,6 +221,11 @@ func (m *model) revert(r *modelRegistry, id string, op fsm.Revert) outcome {
 	return o
 }
 
+// frees reports whether the Reuse of a revert has an effect.
+func (m *model) frees(r *modelRegistry, op fsm.Revert) bool {
+	return op.Reuse && (m.level < 12 || r.log[op.Revision-1].Kind != "commit")
+}
+
 // noteNumbers notes what a transaction did to numbers, reservations and earlier transactions.
 func (m *model) noteNumbers(r *modelRegistry, op fsm.Op, o outcome, started modelRelease) {
 	give := func(changes []fsm.Change, given bool) {
@@ -234,7 +241,7 @@ func (m *model) noteNumbers(r *modelRegistry, op fsm.Op, o outcome, started mode
 		if state != fsm.Abandoned || m.level < 11 {
 			v.leases = nil
 		}
-		if state == fsm.Committed {
+		if state == fsm.Committed || !v.hasRuns() {
 			v.outcome = fsm.Outcome{}
 		}
 		r.reservations[number] = v
@@ -257,6 +264,7 @@ func (m *model) noteNumbers(r *modelRegistry, op fsm.Op, o outcome, started mode
 		end(op.Reservation, state)
 	case fsm.Revert:
 		t := r.log[op.Revision-1]
+		op.Reuse = m.frees(r, op)
 		if op.Reuse {
 			give(t.Changes, false)
 			give(t.Reserved, false)

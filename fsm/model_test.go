@@ -378,7 +378,7 @@ func (m *model) carryOut(r *modelRegistry, c fsm.Command) outcome {
 	case fsm.Join:
 		return m.join(r, op)
 	case fsm.Renew:
-		return r.renew(op)
+		return m.renew(r, op)
 	case fsm.Progress:
 		return m.progress(r, op)
 	case fsm.Revert:

@@ -38,7 +38,7 @@ type Abandon struct {
 	// Exclusive refuses Reuse if another run may have received the versions through the idempotency key.
 	Exclusive bool
 
-	// Run ends only the lease of this run of a release. The release is abandoned if no other run has a lease.
+	// Run ends only the lease of this run. The reservation is abandoned if no other run has a lease.
 	Run string
 
 	// Serial, if set, makes the command apply only to a lease with this serial; see
@@ -322,10 +322,12 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 	}
 	outcome := d.outcomeAfter(op)
 	repeated := v.state == Abandoned && !op.Reuse && outcome == d.r.ledger.outcome(v.number)
-	runs := d.r.ledger.runs(v.number)
-	endsLease := slices.Contains(runs, op.Run)
+	endsLease := slices.Contains(d.r.ledger.runs(v.number), op.Run)
+	isForJobs := d.isForJobs(v.number)
+	// A run of a release needs no such check: a second run has made the reservation shared.
+	takesFromRun := op.Reuse && (op.Run == "" || isForJobs) && d.r.ledger.hasOtherRun(v.number, op.Run)
 	switch {
-	case op.Run != "" && d.r.ledger.release(v.number) == nil:
+	case op.Run != "" && d.r.ledger.release(v.number) == nil && !isForJobs:
 		return Result{}, refuseUnclaimed(v.number)
 	case v.state == Committed:
 		return Result{}, refuseReservation(CodeReservationEnded, v.number)
@@ -333,7 +335,7 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 		return d.m.replayEnd(d.r, v)
 	case op.Exclusive && !v.exclusive:
 		return Result{}, refuseReservation(CodeReservationShared, v.number)
-	case op.Reuse && op.Run == "" && len(runs) > 0 && d.m.has(leasesProtectVersions):
+	case takesFromRun && d.m.has(leasesProtectVersions):
 		return Result{}, refuseReservation(CodeReservationShared, v.number).
 			because("reservation %d has a running job, which may still upload its versions: "+
 				"stop that job, wait until its lease has expired, and check the package index again", v.number)

@@ -175,6 +175,7 @@ func (r *registry) countOthers(t *Transaction, back []Change) string {
 }
 
 // execute moves the entities back, and keeps the reverted versions taken, or frees them with Reuse.
+// A commit says that its versions were published, so Reuse has no effect on it.
 //
 // The target may itself be a revert. Reverting that restores the original transaction, so each revert in such a chain toggles
 // whether the original is undone; see [revertMark].
@@ -186,8 +187,10 @@ func (op Revert) execute(d *draft) (Result, *Refusal) {
 	d.begin()
 	d.needHolds()
 	t := intact(d.view().reader().transaction(op.Revision))
+	isKept := t.Kind == KindCommit && d.m.has(commitsAreKept)
+	frees := op.Reuse && !isKept
 	for _, change := range append(t.Changes, t.Reserved...) {
-		if op.Reuse {
+		if frees {
 			for _, s := range d.r.familySlots(change.EntityID) { // an earlier revert may have taken it under another id
 				d.free(s.change(change.NewVersion))
 			}
@@ -198,7 +201,7 @@ func (op Revert) execute(d *draft) (Result, *Refusal) {
 	original := cmp.Or(d.r.holds.mark(op.Revision).original, op.Revision) // the target itself, unless it is a revert
 	wasUndone := d.r.holds.mark(original).undone
 	d.setMark(original, revertMark{last: d.t.Revision, undone: !wasUndone})
-	d.setMark(d.t.Revision, revertMark{original: original, final: op.Reuse})
+	d.setMark(d.t.Revision, revertMark{original: original, final: frees})
 	return d.commitPlan(plan), nil
 }
 

@@ -238,6 +238,8 @@ func (s *stage) reservations(r fsm.Registry) {
 		s.print("  reservation %d: %v%s", v.Made.Revision, v.State, end)
 		if v.Release != nil {
 			s.print("    %s, %d uploaded", v.Status, len(v.Uploads))
+		} else if v.Status != "" {
+			s.print("    %s", v.Status)
 		}
 		if v.Outcome.URL != "" {
 			s.print("    job %s", v.Outcome.URL)

@@ -49,10 +49,10 @@ type Reservation struct {
 	End *Transaction
 
 	Release *ReleaseState // Release is nil unless the reservation was made with a [ReleaseClaim].
-	Status  ReleaseStatus // Status is set only for a release.
+	Status  ReleaseStatus // Status is set for a release, and for a job that runs or has failed.
 	Outcome Outcome       // Outcome says how the latest attempt at a release went.
 	Uploads []Upload      // Uploads lists a release's uploads, in the order of its versions.
-	Runs    []string      // Runs lists the runs with a lease on a release, oldest lease first.
+	Runs    []string      // Runs lists the runs with a lease, oldest lease first.
 }
 
 // WasClosed reports whether an [Undo] has made the reservation [Freed], and so has freed no version.
@@ -60,15 +60,17 @@ func (v *Reservation) WasClosed() bool {
 	return v.State == Freed && v.End != nil && (v.End.Kind == KindCommit || requestOf(v.End).Reason == undoneReason)
 }
 
-// addRelease fills in the fields of found that describe a release, if v is one. found.Made must already be set.
+// addRelease fills in the fields of found that describe the runs of v, and its release if it is one.
+// found.Made must already be set.
 func (r Registry) addRelease(found *Reservation, v *reservation) {
+	found.Status = r.registry.status(v)
+	found.Runs = r.registry.ledger.runs(v.number)
+	found.Outcome = r.registry.ledger.outcome(v.number)
 	release := r.registry.ledger.release(v.number)
 	if release == nil {
 		return
 	}
-	found.Release, found.Runs = &release.ReleaseState, r.registry.ledger.runs(release.number)
-	found.Status = r.registry.status(v, release)
-	found.Outcome = r.registry.ledger.outcome(v.number)
+	found.Release = &release.ReleaseState
 	for _, c := range found.Made.Reserved {
 		// A version that was freed may belong to another reservation by now.
 		if e := r.registry.ledger.find(r.registry.slot(c.EntityID), c.NewVersion); e.upload != "" && e.reservation == release.number {
@@ -77,12 +79,13 @@ func (r Registry) addRelease(found *Reservation, v *reservation) {
 	}
 }
 
-// isUnfinished reports whether a reservation is open, or is a failed release.
+// isUnfinished reports whether a reservation is open, running or failed.
 func (r Registry) isUnfinished(v *reservation) bool {
-	if release := r.registry.ledger.release(v.number); release != nil && r.registry.status(v, release) == StatusFailed {
+	if v.state == Open {
 		return true
 	}
-	return v.state == Open
+	status := r.registry.status(v)
+	return status == StatusRunning || status == StatusFailed
 }
 
 // OpenReservations returns how many reservations are open, and the number of the oldest.
@@ -101,7 +104,7 @@ type ReservationFilter struct {
 	State    string // State, if set, is a result of [ReservationState.String], or [Unfinished].
 }
 
-// Unfinished selects the open reservations, and the releases with [StatusFailed].
+// Unfinished selects the open reservations, and those with [StatusRunning] or [StatusFailed].
 const Unfinished = "unfinished"
 
 func (f ReservationFilter) selects(r Registry, v *reservation) bool {
