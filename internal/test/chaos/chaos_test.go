@@ -221,6 +221,7 @@ func checkEnough(t *testing.T, total *chaos.Report, seeds int) {
 		for _, name := range []string{
 			"from", "targets", "once repeated", "record", "revert", "reuse", "delete", "VERSION_TAKEN", "RESERVATION_SHARED",
 			"versions of build", "versions of image", "versions of installer", "versions of plugin", "versions of sdk",
+			"attempt to free a job's version",
 		} {
 			least["release: "+name] = seeds
 		}

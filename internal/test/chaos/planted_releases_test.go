@@ -27,6 +27,17 @@ func freeShared(o *chaos.Options)    { rewrite(o, func(op *fsm.Abandon) { op.Exc
 func freeReverted(o *chaos.Options)  { rewrite(o, func(op *fsm.Revert) { op.Reuse = true }) }
 func ignoreOnce(o *chaos.Options)    { rewrite(o, func(op *fsm.Bump) { op.Once = false }) }
 
+// loseLeases acknowledges the joins of runs without replicating them.
+func loseLeases(o *chaos.Options) {
+	o.Direct, o.Releasers = 2, 16
+	oddly(o, odd{propose: func(n httpapi.Node, ctx context.Context, c fsm.Command) (fsm.Result, error) {
+		if c.Kind() == fsm.KindJoin {
+			return fsm.Result{}, nil
+		}
+		return n.Propose(ctx, c)
+	}})
+}
+
 // splitBranch lets releases of one branch overlap.
 func splitBranch(o *chaos.Options) {
 	rewrite(o, func(op *fsm.Reserve) {

@@ -48,6 +48,7 @@ func TestPlantedBugs(t *testing.T) {
 		{"abandoned version freed", "exclusive: ", crashes, freeAbandoned},
 		{"reverted version freed", "exclusive: ", crashes, freeReverted},
 		{"version of a shared reservation freed", "exclusive: ", crashes, freeShared},
+		{"version of a running job freed", "held: ", crashes, loseLeases},
 		{"once ignored", "once: runs of", crashes, ignoreOnce},
 		{"once matches a prefix of the ref", "exclusive: ", crashes, shortenRefs},
 		{"releases of a branch overlap", "serial: ", crashes, splitBranch},

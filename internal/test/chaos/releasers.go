@@ -45,7 +45,7 @@ func (r *run) release() *releasers {
 			for job := 0; !closed(all.ended); job++ {
 				u.name = fmt.Sprintf("job-%d/%d", i, job)
 				u.upgraded = u.upgraded || oneOf(u.rng, r.Nodes...).View().Level() >= fsm.LedgerLevel
-				oneOf(u.rng, u.reserve, u.reserve, u.reserve, u.publish, u.bump, u.bump, u.build, u.maintain)()
+				oneOf(u.rng, u.reserve, u.reserve, u.reserve, u.publish, u.releaseWithLeases, u.bump, u.bump, u.build, u.maintain)()
 				time.Sleep(upTo(u.rng, r.o.Think))
 			}
 		})

@@ -33,6 +33,8 @@ const (
 	Served Property = "served"
 	// Exclusive: no version is allocated twice, unless its first owner asked for reuse.
 	Exclusive Property = "exclusive"
+	// Held: no version is freed while a job holds a lease on it.
+	Held Property = "held"
 	// Serial: the releases of an entity on one branch follow each other, and each has one tree.
 	Serial Property = "serial"
 	// Signed: signatures match the receipts in the history.
