@@ -340,7 +340,7 @@ func TestInRegistryTakesTheIDLiterally(t *testing.T) {
 		t.Fatal(err)
 	}
 	const reservations = "/registries/" + client.DefaultRegistry + "/version/reservations"
-	if diff := cmp.Diff([]string{reservations, reservations + "/7/commit"}, paths); diff != "" {
+	if diff := cmp.Diff([]string{reservations, reservations + "/7/join", reservations + "/7/commit"}, paths); diff != "" {
 		t.Errorf("paths (-want +got):\n%s", diff)
 	}
 }

@@ -41,7 +41,7 @@ const (
 const (
 	// StateAll selects every state.
 	StateAll = "all"
-	// StateUnfinished selects the reservations that are open, or whose release failed.
+	// StateUnfinished selects the reservations that are open, or whose job runs or has failed.
 	StateUnfinished = "unfinished"
 )
 

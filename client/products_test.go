@@ -47,7 +47,7 @@ func TestReleaseCommitsItsOwnContents(t *testing.T) {
 		if err := releaseShop(ctx, c, "web", func() error { return io.EOF }); !errors.Is(err, io.EOF) {
 			t.Errorf("the second run ended with %v, want the error of its function", err)
 		}
-		wantContained("web", "abandoned")
+		wantContained("web", "reserved")
 		cancel() // the commit survives this, so the contents must too
 		return nil
 	})
@@ -86,6 +86,8 @@ func TestReleaseStoresContentsBeforeCommit(t *testing.T) {
 					switch {
 					case r.Method == http.MethodGet:
 						return answer(200, `{"reservation":7,"transactionId":"`+c.id+`"}`)(r)
+					case route == "join" || route == "renew":
+						return done(r)
 					case id != "" && id != c.id:
 						return refuse(404, client.CodeReservationNotFound, client.OutcomeRejected)(r)
 					case route == "contents" && time.Since(start) < c.duration:

@@ -137,6 +137,10 @@ type ReleaseOptions struct {
 // Release reserves the versions of a bump, calls publish, and commits the versions if publish returns nil. Otherwise it
 // abandons the reservation and returns a [*ReleaseError].
 //
+// While publish runs, Release holds a lease, so that nobody else can free the versions. It calls
+// publish even if it cannot get a lease, as during an outage or below feature level 12. If the
+// process dies, the lease expires after [DefaultLease], and the reservation stays open.
+//
 // If r.Replayed is true, an earlier run with the same key had the version and may have published it. If that run also
 // committed it, Release returns its response and does not call publish. If that run failed and the registry is frozen,
 // Release fails with [CodeRegistryFrozen].
@@ -171,12 +175,15 @@ func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions,
 			}
 		}
 	}
-	var failed error
 	if !committed || o.AlwaysRun {
-		failed = publish(ctx, r)
-	}
-	if failed != nil {
-		return c.FinishRelease(ctx, r, CommitRequest{}, o, failed)
+		job, err := c.startJob(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		defer job.stop()
+		if failed := publish(ctx, r); failed != nil {
+			return nil, job.abandonJob(ctx, o, failed)
+		}
 	}
 	var contents *ContentsRequest
 	if !committed && o.Key != "" && req.Contents != nil { // the version may have the contents of another run
@@ -206,7 +213,10 @@ func (c *Client) checkNotFrozen(ctx context.Context, req BumpRequest) error {
 //
 // Canceling ctx does not undo what was published, so FinishRelease then continues for up to the client's timeout.
 func (c *Client) FinishRelease(ctx context.Context, r *ReserveResponse, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
-	return c.finishRelease(ctx, r, JoinRequest{}, req, o, failed)
+	if failed == nil {
+		return c.commitRelease(ctx, r, nil, req, o.Patience)
+	}
+	return nil, c.abandonRelease(ctx, r, AbandonRequest{}, o, failed)
 }
 
 // withGracePeriod returns a context that ends c.timeout after ctx does, so that a canceled job can still report its result.
@@ -225,35 +235,29 @@ func (c *Client) patient(patience time.Duration) *Client {
 	return p
 }
 
-// finishRelease commits r if failed is nil. Otherwise it abandons r, and frees its versions if o.Reuse is set and that is safe.
-// lease identifies the [Run] that is finishing, and is zero if there is none.
-func (c *Client) finishRelease(ctx context.Context, r *ReserveResponse, lease JoinRequest, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
-	if failed == nil {
-		return c.commitRelease(ctx, r, nil, req, o.Patience)
-	}
+// abandonRelease abandons r, and frees its versions if o.Reuse is set and that is safe. abandon
+// names the run that has failed, if there is one.
+func (c *Client) abandonRelease(ctx context.Context, r *ReserveResponse, abandon AbandonRequest, o ReleaseOptions, failed error) *ReleaseError {
 	graceCtx, cancel := c.withGracePeriod(ctx)
 	defer cancel()
 	e := &ReleaseError{Reservation: r.Reservation, Version: r.Version(), Err: failed}
-	interrupted := ctx.Err() != nil || errors.Is(failed, context.Canceled) || errors.Is(failed, context.DeadlineExceeded)
-	abandon := AbandonRequest{Run: lease.Run}
-	if step, ok := errors.AsType[*StepError](failed); ok && lease.Run != "" {
-		abandon.Failure = step.failure()
-		abandon.URL = lease.URL
-		abandon.Reason = abandon.Failure.String() // for the history
-	}
-	// A version that may have been published must never be allocated again. An earlier run may have published a replayed
-	// reservation, and an interrupted upload may have succeeded.
-	maybePublished := r.Replayed || interrupted || errors.Is(failed, ErrMaybePublished)
-	if o.Reuse && !maybePublished {
+	if o.Reuse && !maybePublished(ctx, r, failed) {
 		free := abandon
 		free.Reuse = true
-		free.Exclusive = o.Key != "" || lease.Run != "" // another run may share the versions, which only the cluster knows
+		free.Exclusive = o.Key != "" || abandon.Run != "" // another run may share the versions, which only the cluster knows
 		e.Reusable = c.abandonWithFallback(graceCtx, r, free) == nil
 	}
 	if !e.Reusable { // freeing may have been refused, because another run shares the versions
 		e.AbandonErr = c.abandonWithFallback(graceCtx, r, abandon)
 	}
-	return nil, e
+	return e
+}
+
+// maybePublished reports whether a failed release must keep its versions. An earlier run may have
+// published a replayed reservation, and an interrupted upload may have succeeded.
+func maybePublished(ctx context.Context, r *ReserveResponse, failed error) bool {
+	interrupted := ctx.Err() != nil || errors.Is(failed, context.Canceled) || errors.Is(failed, context.DeadlineExceeded)
+	return r.Replayed || interrupted || errors.Is(failed, ErrMaybePublished)
 }
 
 // commitRelease stores the contents of a published release, unless they are nil, and commits r. Both steps share one time limit.

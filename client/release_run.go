@@ -55,7 +55,7 @@ func (c *Client) StartRun(ctx context.Context, req BumpRequest, claim Claim) (*R
 	}
 	reserved.Replayed = false // only an attempt of this call can have had the key
 	r := &Run{Reserved: *reserved, client: c, lease: lease}
-	r.startRenewing(ctx)
+	r.startRenewing(ctx, r.renew, nil)
 	return r, nil
 }
 
@@ -72,7 +72,7 @@ func (c *Client) JoinRun(ctx context.Context, reservation *Reservation, lease Jo
 		return nil, err
 	}
 	r.Reserved.RegistryID = joined.RegistryID
-	r.startRenewing(ctx)
+	r.startRenewing(ctx, r.renew, nil)
 	return r, nil
 }
 
@@ -109,27 +109,33 @@ func (r *Run) post(ctx context.Context, c *Client, route string, req any) (*Bump
 	return write(ctx, c, http.MethodPost, reservationPath(r.Reserved.Reservation)+route, req, notDryRun, options, replayed)
 }
 
-// startRenewing renews the lease in the background until r.stop is called. It ignores the cancellation of ctx, because a
-// canceled job still needs its lease while it stops.
-func (r *Run) startRenewing(ctx context.Context) {
+// renew extends the lease. A lost lease is left to [Run.Confirm], which joins again.
+func (r *Run) renew(ctx context.Context) error {
+	_, err := r.post(ctx, r.client, "/renew", RenewRequest{Run: r.lease.Run})
+	return err
+}
+
+// startRenewing calls renew in the background until r.stop is called. err is the result of the last
+// attempt to get the lease. startRenewing ignores the cancellation of ctx, because a canceled job
+// still needs its lease while it stops.
+func (r *Run) startRenewing(ctx context.Context, renew func(context.Context) error, err error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	done := make(chan struct{})
 	r.stop = func() { cancel(); <-done }
 	interval := time.Duration(r.lease.LeaseMillis) * time.Millisecond / renewalsPerLease
 	go func() {
 		defer close(done)
-		for pause := interval; ; {
+		for {
+			pause := interval
+			if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknownOutcome) {
+				pause = min(interval, maxRenewalPause)
+			}
 			select {
 			case <-ctx.Done():
 				return
 			case <-time.After(pause):
 			}
-			pause = interval
-			// Retry early only after an outage. A lost lease is left to Confirm, which joins again.
-			_, err := r.post(ctx, r.client, "/renew", RenewRequest{Run: r.lease.Run})
-			if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknownOutcome) {
-				pause = min(interval, maxRenewalPause)
-			}
+			err = renew(ctx)
 		}
 	}()
 }
@@ -192,5 +198,14 @@ func (c *Client) ReportUploads(ctx context.Context, reservation *Reservation, re
 // If failed wraps a [*StepError], the cluster records where the run failed.
 func (r *Run) Finish(ctx context.Context, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
 	defer r.stop()
-	return r.client.finishRelease(ctx, &r.Reserved, r.lease, req, o, failed)
+	if failed == nil {
+		return r.client.commitRelease(ctx, &r.Reserved, nil, req, o.Patience)
+	}
+	abandon := AbandonRequest{Run: r.lease.Run}
+	if step, ok := errors.AsType[*StepError](failed); ok {
+		abandon.Failure = step.failure()
+		abandon.URL = r.lease.URL
+		abandon.Reason = abandon.Failure.String() // for the history
+	}
+	return nil, r.client.abandonRelease(ctx, &r.Reserved, abandon, o, failed)
 }

@@ -228,7 +228,7 @@ func TestReleaseIsPatient(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cl, _ := scriptedClient(t, threeEndpoints, append([]node{answer(200, reserved)}, c.downtime...)...)
+				cl, _ := scriptedClient(t, threeEndpoints, append([]node{answer(200, reserved), done}, c.downtime...)...)
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 				start := time.Now()

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -74,6 +75,7 @@ type attempt struct {
 
 // A script lets each attempt reach the next of its nodes, and all further ones reach the last.
 type script struct {
+	mu       sync.Mutex // a job renews its lease while it commits
 	nodes    []node
 	attempts []attempt
 	start    time.Time
@@ -83,8 +85,10 @@ func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Path == "/livez" { // a probe is not an attempt
 		return done(r)
 	}
+	s.mu.Lock()
 	next := s.nodes[min(len(s.attempts), len(s.nodes)-1)]
 	s.attempts = append(s.attempts, attempt{r.URL.Host, time.Since(s.start), r.Header.Get("Idempotency-Key")})
+	s.mu.Unlock()
 	return next(r)
 }
 

@@ -209,7 +209,7 @@ type allReservationsFilter struct {
 func parseAllReservations(in *input) (p allReservationsFilter) {
 	p.EntityID = in.entityID("entityId", "Only reservations that include this entity.")
 	state := in.choice("state", "open|committed|abandoned|reverted|unfinished|all",
-		"Only reservations in this state. Default: unfinished, which are open, or are failed releases that a run can still finish.")
+		"Only reservations in this state. Default: unfinished, which are open, or have the status running or failed.")
 	if state != client.StateAll {
 		p.State = cmp.Or(state, fsm.Unfinished)
 	}

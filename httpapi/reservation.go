@@ -149,10 +149,11 @@ func (c *call) reservation(r fsm.Registry, number uint64) (*response, error) {
 	return jsonResponse(reservationOf(&found))
 }
 
-// clientHasReservations reports whether the client has the current reservations. The revision cannot tell that while there
-// are leases, because a run can leave a release without a transaction.
+// clientHasReservations reports whether the client has the current reservations. The revision alone
+// cannot tell that, because leases begin and end without a transaction.
 func (c *call) clientHasReservations(r fsm.Registry) bool {
-	return c.clientHas(r.Revision()) && !r.HasLeases()
+	c.etagVariant = fmt.Sprintf("%.8x", r.LedgerHash())
+	return c.clientHas(r.Revision())
 }
 
 type reservationFilter struct {
@@ -166,7 +167,7 @@ func parseReservations(in *input) (p reservationFilter) {
 	p.limit = cmp.Or(in.limit(), maxPage)
 	p.entityID = in.entityID("entityId", "Only reservations that include this entity.")
 	p.state = cmp.Or(in.choice("state", "open|committed|abandoned|reverted|unfinished|all",
-		"Only reservations in this state. Default: open. The unfinished ones are open, or are releases with the status failed."), client.StateOpen)
+		"Only reservations in this state. Default: open. The unfinished ones are open, or have the status running or failed."), client.StateOpen)
 	if p.state == client.StateAll {
 		p.state = ""
 	}
@@ -197,6 +198,9 @@ func reservationOf(v *fsm.Reservation) client.Reservation {
 		Reservation: made.Revision, State: v.State.String(), Actor: made.Actor, Since: made.Timestamp, Reserved: wire.Changes(made.Reserved),
 		Ref: client.RefOf(made.Request), Reason: client.ReasonOf(made.Request), TransactionID: made.ID, Release: releaseOf(v),
 		Freed: v.State == fsm.Freed && !v.WasClosed(), Closed: v.WasClosed(),
+	}
+	if v.Release == nil {
+		r.JobStatus = client.ReleaseStatus(v.Status)
 	}
 	if end := v.End; end != nil {
 		r.EndedAt = end.Timestamp

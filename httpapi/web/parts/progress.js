@@ -7,7 +7,8 @@ import { el, tag } from './dom.js'
  * @typedef {{source: {repository?: string, branch?: string, commit: string}, commit?: string, uploads?: {entityId: string}[],
  *   status?: string, failure?: Failure, url?: string, supersededBy?: number}} ReleaseState
  * @typedef {{reservation: number, transactionId?: string, actor: string, reason: string, ref: string, since: number, endedAt?: number,
- *   reserved: import('../data/entities.js').Change[], state: string, freed?: boolean, closed?: boolean, release?: ReleaseState}} Reservation
+ *   reserved: import('../data/entities.js').Change[], state: string, freed?: boolean, closed?: boolean, release?: ReleaseState,
+ *   jobStatus?: string}} Reservation
  */
 
 /**
@@ -15,7 +16,8 @@ import { el, tag } from './dom.js'
  * A reservation that no job holds has only a state.
  * @param {Reservation} r
  */
-export function statusOf({ state, freed, closed, release }) {
+export function statusOf({ state, freed, closed, release, jobStatus }) {
+  if (jobStatus) return jobStatus
   if (closed) return 'closed'
   if (freed) return 'freed'
   if (!release || state === 'reverted') return state === 'open' ? 'reserved' : state
@@ -23,6 +25,9 @@ export function statusOf({ state, freed, closed, release }) {
   if (state === 'abandoned') return release.supersededBy ? 'superseded' : 'failed'
   return state === 'open' ? 'running' : state
 }
+
+/** Reports whether a job can take or lose a lease, and so change the status without a transaction. @param {Reservation} r */
+export const dependsOnLeases = (r) => !r.release && (r.state === 'open' || r.jobStatus === 'running')
 
 /** @type {Record<string, string>} */
 const tones = { failed: 'bad', running: 'busy', committed: 'good' }
@@ -51,6 +56,7 @@ export function packagesOf(r) {
 
 /** Says why a release has failed. @param {Reservation} r */
 export function failureText({ release, reason }) {
+  if (!release) return 'Its job has failed.'
   if (!release?.failure) return reason ? ['The job stopped: ', el('bdi', {}, reason)] : 'The job stopped without recording a reason.'
   const { step, entityId, exitStatus } = release.failure
   return ['The step ', el('strong', {}, step), ' failed', entityId && [' for ', el('strong', {}, entityId)],

@@ -6,6 +6,8 @@ import { el, href, patch } from './dom.js'
 import { loadParser } from './markdown.js'
 import { explainRefusal } from './refusals.js'
 
+const leasesEvery = 5000 // milliseconds between two loads of a view that shows leases
+
 /**
  * A View shows one route. Its state lives in the URL, so every view can be shared as a link. Subclasses implement
  * render, and load if they need more than the store has. A view loads again after every transaction and freeze.
@@ -47,6 +49,11 @@ export class View extends HTMLElement {
 
   /** Whether transactions of other registries can change what load returns. */
   get across() {
+    return false
+  }
+
+  /** Whether what load has returned can change without a transaction. */
+  get showsLeases() {
     return false
   }
 
@@ -142,7 +149,8 @@ export class View extends HTMLElement {
     const others = this.across && store.registries.map((r) => [r.registryId, r.revision, r.frozen, r.frozenReason])
     const own = [store.revision, store.freeze, store.complete] // after a large edit, the entities arrive later than their revision
     const query = Object.entries(this.query).filter(([name]) => !this.filters.includes(name))
-    return JSON.stringify([query, api.registry, api.stale, sessionStorage.getItem('token'), own, others])
+    const time = this.showsLeases && Math.floor(Date.now() / leasesEvery)
+    return JSON.stringify([query, api.registry, api.stale, sessionStorage.getItem('token'), own, others, time])
   }
 
   /** Returns the message for a failed load, and marks the input of the point that has caused it. @param {Error} [error] */

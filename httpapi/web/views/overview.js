@@ -7,6 +7,7 @@ import { store } from '../data/store.js'
 import { becauseOf } from '../parts/changes.js'
 import { all } from '../parts/choice.js'
 import { count, el, href, patch, refLink, tag, utc } from '../parts/dom.js'
+import { dependsOnLeases } from '../parts/progress.js'
 import { summaryOf, versionHref } from '../parts/releases.js'
 import { commitLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
@@ -42,6 +43,10 @@ export class Overview extends View {
 
   get across() {
     return this.query.registry === all
+  }
+
+  get showsLeases() {
+    return Boolean(this.data?.unfinished.some(dependsOnLeases))
   }
 
   async load() {

@@ -7,7 +7,7 @@ import { Conflict, Writer } from '../data/writer.js'
 import { copyButtons } from '../parts/command.js'
 import { ask, conflictNotice } from '../parts/confirm.js'
 import { columns, el, entities, entityLink, externalLink, fact, href, isWebAddress, patch, refLink, tag, utc, when } from '../parts/dom.js'
-import { failureText, packagesOf, statusOf, statusTag } from '../parts/progress.js'
+import { dependsOnLeases, failureText, packagesOf, statusOf, statusTag } from '../parts/progress.js'
 import { readNamed } from '../parts/receipts.js'
 import { commitLink, repositoryLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
@@ -30,6 +30,10 @@ export class ReleaseView extends View {
   constructor() {
     super()
     this.append(this.#conflict.element, this.#content, this.status)
+  }
+
+  get showsLeases() {
+    return this.data !== undefined && dependsOnLeases(this.data)
   }
 
   async load() {
@@ -60,12 +64,12 @@ export class ReleaseView extends View {
     const url = r.release?.url
     const allowed = store.mayBump(r.named)
     const open = r.state === 'open'
-    const mayAbandon = allowed && (open || r.release?.status === 'failed')
-    const abandoned = statusOf(r) === 'abandoned'
+    const mayAbandon = allowed && (open || statusOf(r) === 'failed')
+    const abandoned = statusOf(r) === 'abandoned' || r.jobStatus === 'overtaken'
     const mayFree = allowed && abandoned && !r.release?.uploads?.length
     return [
       isWebAddress(url) && Object.assign(externalLink(url, 'Open the job'), { className: 'button main' }),
-      allowed && (open || abandoned) && !r.release && el('button', { type: 'button', onclick: () => this.#confirm(r, 'Commit') }, 'Commit'),
+      allowed && (mayAbandon || abandoned) && !r.release && el('button', { type: 'button', onclick: () => this.#confirm(r, 'Commit') }, 'Commit'),
       mayFree && el('button', { type: 'button', onclick: () => this.#confirm(r, 'Free') }, 'Free its versions'),
       mayAbandon && el('button', { type: 'button', onclick: () => this.#confirm(r, 'Abandon') }, 'Abandon'),
       mayAbandon && el('small', {}, 'Abandon it if nobody will finish it. That takes it off the list, but does not undo any uploads.'),
@@ -140,7 +144,7 @@ function changeText(shown, latest) {
 /** Says what abandoning does. @param {Reservation} r @param {boolean} reuse */
 function abandonEffect(r, reuse) {
   const freeing = 'Another release can then get its versions. Check the package index first: a job can upload a package without reporting it.'
-  if (statusOf(r) === 'abandoned') return freeing
+  if (['abandoned', 'overtaken'].includes(statusOf(r))) return freeing
   const versions = reuse ? freeing : 'Its versions stay allocated, and it can still be finished.'
   return `This takes it off the list of running and failed releases. ${versions}`
 }
@@ -174,9 +178,11 @@ function verdict(r) {
     : 'No upload was reported, and its versions can be allocated again.'
   switch (statusOf(r)) {
     case 'failed':
+      if (!r.release) return say(failureText(r), `${findTheCause} With the same idempotency key, it keeps these versions.`)
       return say(failureText(r), [`${findTheCause} `, el('code', {}, 'tesd publish'),
         ' keeps these versions and uploads only what is missing. If the fix needs a commit, push it: its release takes the place of this one.'])
     case 'running':
+      if (!r.release) return say('A job is publishing these versions.', 'Nothing. If the job dies, the reservation stays open.')
       return say('A job is working on this release.', 'Nothing. If the job dies, the release fails when its lease expires.')
     case 'reserved':
       return say('These versions are reserved, so no other release can get them.', 'Commit the reservation once they are published, or abandon it.')

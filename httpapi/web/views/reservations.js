@@ -3,7 +3,7 @@
 import { api, queryString } from '../data/api.js'
 import { all } from '../parts/choice.js'
 import { el, href, patch, when } from '../parts/dom.js'
-import { failureText, packagesOf, statusOf, statusTag } from '../parts/progress.js'
+import { dependsOnLeases, failureText, packagesOf, statusOf, statusTag } from '../parts/progress.js'
 import { View } from '../parts/view.js'
 
 /** @typedef {import('../parts/progress.js').Reservation & {registryId: string}} Reservation */
@@ -59,6 +59,10 @@ export class Reservations extends View {
 
   get across() {
     return this.query.registry === all
+  }
+
+  get showsLeases() {
+    return Boolean(this.data?.some(dependsOnLeases))
   }
 
   load() {

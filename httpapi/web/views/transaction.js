@@ -118,7 +118,7 @@ export class TransactionView extends View {
         el('a', { class: 'button', href: href('compare', { from: revision }) }, 'Compare with now'),
         (revertible || reverting) && el('button', { id: 'revert', 'aria-expanded': String(reverting), onclick: toggle }, reverting ? 'Close' : 'Revert…')))
     patch(this.#facts, this.#describe(t))
-    this.#reuseLabel.hidden = kind === 'record' || kind === 'revert' // neither has allocated a version
+    this.#reuseLabel.hidden = kind !== 'bump' && kind !== 'batch' // nothing else can be freed
     this.#taken.hidden = this.#reuse.checked
     const flags = { rest: this.#rest.checked, reuse: this.#reuse.checked, reason: this.#reason.value || undefined }
     const write = { route: 'revert', body: { revision, ...flags }, args: ['revert', String(revision)], flags, entities }

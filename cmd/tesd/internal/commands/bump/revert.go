@@ -21,7 +21,8 @@ import (
 const revertHelp = `Restores the versions from before a bump, batch, commit, record or revert.
 "tesd history" shows the revisions. If you specify a version, its whole release
 is reverted, including the other entities in it. The reverted versions stay
-allocated, because someone may have seen them.
+allocated, because someone may have seen them. --reuse frees those of a bump,
+but never those of a committed release.
 
 The command changes only the registry. For a release made with "tesd publish",
 it prints what remains to be done in git and in the package index.
@@ -161,7 +162,7 @@ func describeKept(ctx context.Context, r *cli.Remote, c *client.Client, resp *cl
 	if kept == nil {
 		return ""
 	}
-	return "--reuse did not free " + render.ListReleases(kept) + ", which a product has pinned, or which may have been published.\n"
+	return "--reuse did not free " + render.ListReleases(kept) + ", which a release has committed, a product has pinned, or which may have been published.\n"
 }
 
 // revisionOfRelease returns the transaction that has released a version. It refuses one that has only recorded the version

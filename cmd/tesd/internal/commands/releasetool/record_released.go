@@ -67,8 +67,8 @@ func warnOfOtherRef(r *cli.Remote, v client.ReleaseInfo, ref string) {
 	}
 }
 
-// protectedBy returns those versions of a record without a transaction that it keeps from being freed. Only a bump, a batch or a
-// commit can be reverted with --reuse, so the record makes no difference to other versions. It ignores errors, because a token may
+// protectedBy returns those versions of a record without a transaction that it keeps from being freed. Only the versions of a bump
+// or a batch can be freed, so the record makes no difference to other versions. It ignores errors, because a token may
 // record without the permission to read.
 func protectedBy(ctx context.Context, r *cli.Remote, c *client.Client, req client.RecordRequest) (protected []client.ReleaseInfo) {
 	for _, named := range req.Versions {
@@ -77,7 +77,7 @@ func protectedBy(ctx context.Context, r *cli.Remote, c *client.Client, req clien
 			continue
 		}
 		e, _ := lookup.EventAt(ctx, c, v.Revision)
-		if slices.Contains([]string{"bump", "batch", "commit"}, e.Kind) {
+		if e.Kind == client.KindBump || e.Kind == client.KindBatch {
 			protected = append(protected, v)
 		}
 	}

@@ -113,13 +113,12 @@ func Abandon(a *cli.App) *cobra.Command {
 		Short: "End the reservation of a failed job",
 		Long: `Ends a reservation whose job has failed. Its versions stay allocated, because
 the job may have published them, and "tesd commit" can still make them current.
-Once abandoned, a failed "tesd publish" release no longer appears in
-"tesd reservations".
+Once abandoned, a failed release no longer appears in "tesd reservations".
 
---reuse asserts that nothing was published and that no job with these versions
-is still running. They can then be allocated again, and the reservation can no
-longer be committed. Versions that "tesd publish" reported as uploaded stay
-allocated.
+--reuse asserts that nothing was published. The versions can then be allocated
+again, and the reservation can no longer be committed. Versions that
+"tesd publish" reported as uploaded stay allocated. --reuse is refused while
+"tesd publish" or "tesd release" holds a lease on the reservation.
 
 Warning: a job can die before it reports an upload. Check the package index
 before you use --reuse.`,

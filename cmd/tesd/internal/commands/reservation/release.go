@@ -43,7 +43,8 @@ COMMAND gets these environment variables:
 
 A tesd command inside COMMAND inherits the endpoints, registry, CA and
 credentials. A signal cancels the release: tesd stops all of COMMAND's processes
-and abandons the reservation.
+and abandons the reservation. While COMMAND runs, tesd holds a lease, so that
+nobody else can free the versions.
 
 A rerun with the same --idempotency-key gets the same version, and skips COMMAND
 if that version is already committed. Give each release its own key, such as the

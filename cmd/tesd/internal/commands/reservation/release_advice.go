@@ -25,6 +25,7 @@ func (r *releaser) explainCommit(err error) error {
 	finish := r.manualCommit()
 	if errors.Is(err, client.ErrConflict) || errors.Is(err, client.ErrNotFound) { // it was freed, or lost in a restore
 		finish = r.manualRecord()
+		r.Tell("tesd: the reservation is gone, so check \"tesd history\" for another job that has got %s.\n", r.version())
 	}
 	r.Tell("tesd: %s is published but not current. To finish the release: %s\n", r.version(), finish)
 	return cli.WithoutKeyAdvice("the commit", err)

@@ -13,6 +13,8 @@ func StateText(v *client.Reservation) string {
 	switch {
 	case v.Release != nil && v.State == client.StateAbandoned:
 		return string(v.Status())
+	case v.JobStatus != "" && v.JobStatus != client.StatusRunning:
+		return string(v.JobStatus)
 	case v.Freed:
 		return string(client.StatusFreed)
 	}
@@ -39,8 +41,12 @@ func FailureText(v *client.Reservation) string {
 	return ""
 }
 
-// ProgressText says how far a release has got. It returns "" for a committed one, and for other reservations.
+// ProgressText says how far a release has got. Of another reservation, it says only that a job is
+// running. It returns "" if there is nothing to say.
 func ProgressText(v *client.Reservation) string {
+	if v.JobStatus == client.StatusRunning {
+		return "running"
+	}
 	switch v.Status() {
 	case "", client.StatusCommitted:
 		return ""
