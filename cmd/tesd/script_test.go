@@ -190,7 +190,7 @@ func exitCodeOf(ts *testscript.TestScript, args []string) int {
 	for _, name := range []string{
 		"TESD_ENDPOINTS", "TESD_REGISTRY", "TESD_IDEMPOTENCY_KEY", "VERSION_SIGNING_KEY", "OTHER_KEY",
 		"TESD_NODE_ID", "TESD_HTTP", "TESD_RAFT", "TESD_CONFIG", "TESD_CACHE_TTL", "TESD_PEERS", "TESD_DATA_DIR",
-		"TESD_TOKEN", "TESD_FORCE_TTY", "XDG_CONFIG_HOME",
+		"TESD_TOKEN", "TESD_FORCE_TTY", "XDG_CONFIG_HOME", "PATH", "TESD",
 	} {
 		env = append(env, name+"="+ts.Getenv(name))
 	}
