@@ -119,7 +119,7 @@ func (s site) showsWhatEachEditChanged() {
 
 	p := s.open("history", nil)
 	p.want("#revision-3 .edit", "api · Description: empty → Bookings", "api · Label owner: changed to web", "cli · Name: changed to Tool",
-		"cli · File 1, path: VERSION", "cli · File 1, pattern: (.+)", "cli · File 1, required: off → on")
+		"cli · File 1, path: VERSION", "cli · File 1, pattern: (.+)") // "and 1 more" follows
 	p.want("#revision-5 .edit", "Label tier: removed")
 	p.checkOnPhoneAndDesktop()
 	s.visit(p, "history?entity=cli")
