@@ -46,6 +46,10 @@ const leaderSearchEvery = time.Minute
 // A LogReader reads what "tesd backup --follow" stores. It asks each endpoint at most once in a
 // call. It is not safe for concurrent use.
 type LogReader struct {
+	// Forked makes [LogReader.Next] report that the caller's directory has more than one history,
+	// of which the cluster's status then warns. Nodes before 0.14.0 refuse such a request.
+	Forked bool
+
 	c *Client // a copy, so that other calls do not change its endpoint
 
 	searchBegan time.Time // when the last search for the leader began; zero once the leader has responded
@@ -82,6 +86,9 @@ func (r *LogReader) Next(ctx context.Context, from LogPosition, stored int64) (*
 		"digest":  {from.Digest},
 		"stored":  {strconv.FormatInt(stored, 10)},
 	}}
+	if r.Forked {
+		call.query.Set("forked", "true")
+	}
 	var gone *Error
 	call.onRefusal = func(e *Error) {
 		if e.Status == http.StatusGone {

@@ -10,6 +10,7 @@
 //	read.go                      linearizable and stale reads
 //	snapshots.go                 taking, sending and restoring snapshots
 //	log_reader.go                serving committed entries to a continuous backup
+//	log_rollback.go              freezing the cluster when that backup shows a rollback
 //	apply.go                     applying committed entries and publishing views
 //	grants.go                    who may do what after a restart, before the log is applied
 //	health.go                    what a node knows about itself; health_readiness.go has the reasons for not serving

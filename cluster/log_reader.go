@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -46,7 +47,7 @@ const (
 type LogPosition struct {
 	ClusterID string
 	Index     uint64
-	Digest    string
+	Digest    string // of the entry, and possibly a mark; see log_rollback.go
 }
 
 // A LogEntry has the commands that [fsm.DecodeEntry] reads.
@@ -88,7 +89,7 @@ func (n *Node) LogPosition(view fsm.View) (LogPosition, error) {
 	if view.Index() <= n.state.start.Load().snapshot || n.disk.GetLog(view.Index(), &l) != nil {
 		return LogPosition{}, notReady("this node has applied no entry since its snapshot")
 	}
-	return LogPosition{ClusterID: view.Cluster().ClusterID, Index: l.Index, Digest: digestOf(&l)}, nil
+	return positionOf(&l, view), nil
 }
 
 func digestOf(l *raft.Log) string {
@@ -100,7 +101,7 @@ func digestOf(l *raft.Log) string {
 
 // ReadLog returns the committed entries after a position, and waits up to a second for one. It needs no quorum to return
 // entries, so the last node alive still hands out what it has. An empty page and a refusal of the position do need a quorum,
-// so that a stray node cannot make a backup start over.
+// so that a stray node cannot make a backup start over. A position that proves a rollback freezes the cluster.
 func (n *Node) ReadLog(ctx context.Context, from LogPosition) (LogPage, error) {
 	if err := n.condition().checkServing(); err != nil {
 		return LogPage{}, err
@@ -120,7 +121,11 @@ func (n *Node) ReadLog(ctx context.Context, from LogPosition) (LogPage, error) {
 	if _, err := n.Read(ctx, ReadOptions{Mode: Linearizable}); err != nil {
 		return LogPage{}, err
 	}
-	return n.logPage(from)
+	page, err := n.logPage(from)
+	if errors.Is(err, ErrOtherHistory) || errors.Is(err, ErrLogCompacted) {
+		err = n.refusePosition(ctx, from, err)
+	}
+	return page, err
 }
 
 // logPage returns the entries from a position to the published state.
@@ -132,13 +137,10 @@ func (n *Node) logPage(from LogPosition) (LogPage, error) {
 		return LogPage{}, err
 	}
 	page := LogPage{End: from}
-	size := 0
-	for i := from.Index + 1; i <= view.Index(); i++ {
+	var last *raft.Log
+	for i, size := from.Index+1, 0; i <= view.Index() && size < logPageBytes; i++ {
 		if start.snapshot < i && i < start.first { // any commands there were never committed
 			continue
-		}
-		if size >= logPageBytes {
-			return page, nil
 		}
 		l, err := n.logEntry(i)
 		if err != nil {
@@ -149,9 +151,15 @@ func (n *Node) logPage(from LogPosition) (LogPage, error) {
 		}
 		if l.Type == raft.LogCommand {
 			page.Entries = append(page.Entries, LogEntry{Index: i, Data: l.Data})
-			page.End.Index, page.End.Digest = i, digestOf(l)
+			last = l
 			size += len(l.Data)
 		}
+	}
+	if last != nil {
+		page.End = positionOf(last, view)
+	}
+	if page.End.Index < view.Index() { // the page is full
+		return page, nil
 	}
 	page.StateHash = fmt.Sprintf("%x", view.StateHash())
 	if lastRead != nil && lastRead.index <= view.Index() { // the view has every write acknowledged before that read began
@@ -170,8 +178,9 @@ func (n *Node) checkPosition(from LogPosition, view fsm.View, start *logStart) e
 		return fmt.Errorf("%w: it was rolled back to index %d", ErrOtherHistory, view.Index())
 	}
 	l, err := n.logEntry(from.Index)
+	digest, _, _ := strings.Cut(from.Digest, markSeparator)
 	switch {
-	case err != nil || digestOf(l) == from.Digest:
+	case err != nil || digestOf(l) == digest:
 		return err
 	case from.Index <= start.snapshot: // this node's entry may be an uncommitted leftover, so a mismatch proves no rollback
 		return ErrLogCompacted
@@ -209,5 +218,11 @@ func (s *survey) medianTime(now, moment time.Time) time.Time {
 	return times[(len(times)-1)/2]
 }
 
-// LogStored records, for the node's status, the time up to which a continuous backup is complete. The time is not persisted.
-func (n *Node) LogStored(until time.Time) { n.backupComplete.Store(until.UnixMilli()) }
+// LogStored records, for the node's status, the time up to which a continuous backup is complete, and
+// whether its directory has two histories. Neither is persisted.
+func (n *Node) LogStored(until time.Time, forked bool) {
+	n.backupComplete.Store(until.UnixMilli())
+	if forked {
+		n.backupForked.Store(until.UnixMilli())
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
 )
 
@@ -95,6 +96,46 @@ func TestReadLogBelowSnapshot(t *testing.T) {
 		}
 		if _, err := n.Current().ReadLog(t.Context(), page.End); err != nil {
 			t.Errorf("the last position before the restart returned %v", err)
+		}
+	})
+}
+
+// TestRollbackToLowerLevel checks a cluster whose disks go back to before an upgrade. Its positions
+// suit older nodes, and its backup must keep asking until the cluster can freeze itself.
+func TestRollbackToLowerLevel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		level := uint64(fsm.RecoveryLevel - 1)
+		c := clustertest.New(t, 1, func(cfg *cluster.Config) {
+			seeded(cfg)
+			cfg.MaxLevel = level
+		})
+		c.Ready()
+		n := c.Leader()
+		restart := func(maxLevel uint64, meanwhile func()) {
+			c.Crash(n)
+			meanwhile()
+			level = maxLevel
+			c.Start(n)
+			c.Ready()
+			c.Wait("the level stays low", time.Minute, func() bool { return n.View().Level() == level })
+		}
+		if digest := logPosition(t, n).Digest; len(digest) != 32 {
+			t.Errorf("before the upgrade, a position has the digest %q, want 32 digits", digest)
+		}
+		var rollBack func()
+		restart(fsm.RecoveryLevel, func() { rollBack = n.SnapshotDisk() })
+		mustBump(t, n, "api:a", "")
+		lost := logPosition(t, n)
+
+		restart(fsm.RecoveryLevel-1, rollBack)
+		if _, err := n.Current().ReadLog(t.Context(), lost); !errors.Is(err, cluster.ErrNotReady) {
+			t.Errorf("at the lower level, the lost position returned %v, want an outage", err)
+		}
+		restart(fsm.RecoveryLevel, func() {})
+		_, err := n.Current().ReadLog(t.Context(), lost)
+		r, _ := n.View().Registry(clustertest.Registry)
+		if _, frozen := r.Frozen(); !frozen || !errors.Is(err, cluster.ErrOtherHistory) {
+			t.Errorf("after the upgrade, got frozen=%v and %v, want a freeze and a refusal", frozen, err)
 		}
 	})
 }

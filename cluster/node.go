@@ -44,6 +44,7 @@ type Node struct {
 	consensus      atomic.Pointer[consensus] // nil until this node is a member; serve sets it once
 	lastBackup     atomic.Int64              // see BackupSent
 	backupComplete atomic.Int64              // see LogStored
+	backupForked   atomic.Int64              // likewise
 
 	life    context.Context // ends when the node stops
 	endLife context.CancelFunc

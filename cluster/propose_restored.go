@@ -11,13 +11,23 @@ import (
 // freeze that they left behind does not affect new registries.
 const RestoredReason = "restored from a backup; later versions must be recorded first, also in new registries"
 
+// RolledBackReason is the reason with which a cluster freezes its registries after a rollback.
+const RolledBackReason = "the cluster's disks were rolled back; later versions must be recorded first, also in new registries"
+
+// IsRestoreReason reports whether the reason for a freeze says that versions may be lost. A
+// rollback counts as a restore.
+func IsRestoreReason(reason string) bool {
+	return reason == RestoredReason || reason == RolledBackReason
+}
+
 // commitRequests is like commitEntry, except that new registries start frozen while a restore has frozen the default
 // one. The old cluster may have had such a registry, and its pipeline would otherwise get the same versions again.
 //
 // The freezes are ordinary commands in the same entry, so they need no feature level.
 func (c *consensus) commitRequests(ctx context.Context, requests [][]byte) ([]fsm.Result, error) {
 	view := c.view()
-	if !isFrozenByRestore(view, view.Cluster().RegistryID) {
+	reason := freezeReason(view, view.Cluster().RegistryID)
+	if !IsRestoreReason(reason) {
 		return c.commitEntry(ctx, requests)
 	}
 	var commands [][]byte
@@ -31,7 +41,7 @@ func (c *consensus) commitRequests(ctx context.Context, requests [][]byte) ([]fs
 		// The request may create the registry. If it does not, the freeze is refused, which is harmless.
 		freeze := fsm.Command{
 			Registry: request.Registry, Actor: fsm.System.Actor, Grant: fsm.System.Grant,
-			Op: fsm.Freeze{Frozen: true, Reason: RestoredReason, General: view.Level() >= fsm.RecoveryLevel},
+			Op: fsm.Freeze{Frozen: true, Reason: reason, General: view.Level() >= fsm.RecoveryLevel},
 		}
 		freezes = append(freezes, len(commands))
 		commands = append(commands, fsm.EncodeCommand(nil, freeze))
@@ -46,10 +56,14 @@ func (c *consensus) commitRequests(ctx context.Context, requests [][]byte) ([]fs
 }
 
 func isFrozenByRestore(view fsm.View, registryID string) bool {
+	return IsRestoreReason(freezeReason(view, registryID))
+}
+
+func freezeReason(view fsm.View, registryID string) string {
 	r, exists := view.Registry(registryID)
 	if !exists {
-		return false
+		return ""
 	}
 	reason, _ := r.Frozen()
-	return reason == RestoredReason
+	return reason
 }

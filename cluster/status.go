@@ -89,6 +89,9 @@ type Status struct {
 	// or 0. See [Node.LogStored].
 	BackupComplete int64
 
+	// BackupForked is the last such time of a backup whose directory had two histories, or 0.
+	BackupForked int64
+
 	// Time is the time on the node's own clock, in Unix milliseconds.
 	Time int64
 
@@ -161,6 +164,7 @@ func (n *Node) Status() Status {
 		DiskFree:        n.health.freeSpace(),
 		LastBackup:      n.lastBackup.Load(),
 		BackupComplete:  n.backupComplete.Load(),
+		BackupForked:    n.backupForked.Load(),
 		Warning:         n.warning(view),
 		Time:            n.cfg.Clock().UnixMilli(),
 		ClockAhead:      n.clock.ahead(),

@@ -103,7 +103,8 @@ func (r Registry) OwnFreeze() (reason string, frozen bool) {
 }
 
 // FreezeAll gives every registry the general freeze at a time in Unix milliseconds, first raising
-// the feature level if necessary. Call it on a machine that [Restore] made, before it applies any log.
+// the feature level if necessary. Outside a [Rollback], call it only on a machine that [Restore]
+// made, before it applies any log.
 func (m *Machine) FreezeAll(now int64, reason string) {
 	m.stamp = max(m.stamp, now)
 	m.upgradeTo(registriesCanBeFrozen)

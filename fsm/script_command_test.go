@@ -55,6 +55,7 @@ func newStage(t *testing.T) *stage {
 //	freeze [generally] REASON, unfreeze [generally], delete-registry, audit
 //	plan bump …, plan batch, plan apply      a dry run
 //	lead NODE TERM, malformed                the first entry of a leader; a command that cannot be read
+//	rollback N                               a backup shows a lost state whose first revision was N
 //	upgrade LEVEL                            raises the level of the state
 //	allow NAME RULE… [within GLOB] [for DURATION], revoke NAME
 //	                                         a token, which "by NAME" uses from then on
@@ -160,6 +161,8 @@ func (s *stage) command(verb string, lines []string) fsm.Command {
 		return fsm.Command{Op: g}
 	case "lead":
 		return fsm.Command{Op: fsm.Lead{Node: s.next(), Term: s.number(s.next())}}
+	case "rollback":
+		return fsm.Command{Actor: c.Actor, Grant: c.Grant, Op: fsm.Rollback{FirstRevision: s.number(s.next()), Reason: "rolled back"}}
 	case "upgrade":
 		return fsm.Command{Op: fsm.Upgrade{Level: s.number(s.next())}}
 	case "bump":

@@ -51,7 +51,7 @@ type loggingNode struct{ *fakeNode }
 func (loggingNode) LogPosition(fsm.View) (cluster.LogPosition, error) {
 	return cluster.LogPosition{}, nil
 }
-func (loggingNode) LogStored(time.Time) {}
+func (loggingNode) LogStored(time.Time, bool) {}
 
 func (n loggingNode) ReadLog(context.Context, cluster.LogPosition) (cluster.LogPage, error) {
 	n.reading()

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 
@@ -23,13 +24,17 @@ const (
 
 	// backupDelay is how far a continuous backup may be behind before the status warns.
 	backupDelay = 5 * time.Minute
+
+	// forkMemory is how long the status warns of two histories after the last report of them, by the
+	// progress of the backups. Another backup may be a few seconds ahead of the one that reports.
+	forkMemory = 3 * time.Second
 )
 
 // A logSource is a [Node] that has a log.
 type logSource interface {
 	LogPosition(fsm.View) (cluster.LogPosition, error)
 	ReadLog(context.Context, cluster.LogPosition) (cluster.LogPage, error)
-	LogStored(until time.Time)
+	LogStored(until time.Time, forked bool)
 }
 
 func (s *Server) logSource() (logSource, error) {
@@ -115,6 +120,7 @@ func (s *Server) baseWriter(view fsm.View) (func(io.Writer) (int64, error), erro
 type logRequest struct {
 	from        cluster.LogPosition
 	storedUntil uint64 // the time up to which the caller has saved the log, in Unix milliseconds; 0 if unknown
+	forked      bool
 }
 
 func readLog() handler {
@@ -130,6 +136,7 @@ func parseLog(in *input) (r logRequest) {
 	r.from.Digest, given = in.param("digest", "string", "The digest of the base or of the previous page.")
 	in.require(given, "digest")
 	r.storedUntil, _ = in.uint("stored", "revision", "The last completeUntil that the caller has on its disk, for the status and the metrics.")
+	r.forked, _ = in.bool("forked", "The caller's directory also has a history that this cluster does not continue, for the status.")
 	return r
 }
 
@@ -151,7 +158,7 @@ func (c *call) logPage(r logRequest) (*response, error) {
 	}
 	if r.storedUntil > 0 {
 		stored := time.UnixMilli(int64(min(r.storedUntil, uint64(c.s.now().UnixMilli()))))
-		source.LogStored(stored)
+		source.LogStored(stored, r.forked)
 		c.s.metrics.lastBackup.Set(float64(stored.Unix()))
 	}
 	resp := client.LogPage{Index: page.End.Index, Digest: page.End.Digest, StateHash: page.StateHash}
@@ -184,4 +191,14 @@ func backupWarning(members []cluster.Member, now time.Time) string {
 	}
 	return fmt.Sprintf(`The continuous backup is %v behind. Check that "tesd backup --follow" is running and can reach the cluster.`,
 		behind.Round(time.Second))
+}
+
+// forkWarning warns of a continuous backup that a restore would refuse.
+func forkWarning(members []cluster.Member) string {
+	since := max(backupCompleteUntil(members)-forkMemory.Milliseconds(), 0)
+	if !slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Status != nil && m.Status.BackupForked > since }) {
+		return ""
+	}
+	return `The continuous backup has more than one history, so a restore would refuse it. ` +
+		`Run "tesd backup --check" on its directory, and move away the generations that you do not want.`
 }

@@ -21,10 +21,23 @@ const tokenNotice = 7 * 24 * time.Hour
 func (c *call) clusterWarnings(members []cluster.Member, view fsm.View, room cluster.Room) []string {
 	isAdmin := c.may(fsm.VerbAdmin, wholeCluster) == nil
 	warnings := []string{
+		rollbackWarning(view),
 		room.Warning(view, c.audience()), votersWarning(members, view), releasesWarning(members), tokensWarning(view, c.s.now(), isAdmin),
-		backupWarning(members, c.s.now()),
+		backupWarning(members, c.s.now()), forkWarning(members),
 	}
 	return slices.DeleteFunc(warnings, func(warning string) bool { return warning == "" })
+}
+
+// rollbackWarning names the ways on for as long as a registry has the freeze of a rollback.
+func rollbackWarning(view fsm.View) string {
+	for r := range view.Registries() {
+		if reason, _ := r.Frozen(); reason == cluster.RolledBackReason {
+			return `The cluster was rolled back, as by a disk snapshot, and has lost writes that its continuous backup has. ` +
+				`Either restore that backup, or record the lost versions and run "tesd registry unfreeze -A". ` +
+				`See "After a rollback" in docs/cluster/recovery.md.`
+		}
+	}
+	return ""
 }
 
 // votersWarning warns if there are exactly two voters. A single voter is deliberate, and a voter

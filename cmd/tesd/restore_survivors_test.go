@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -87,6 +88,44 @@ func TestRecoveryKeepsTheFreezeOfATeam(t *testing.T) {
 	o.want(cli.ExitConflict, "bump patch pay --registry bank", "audit")
 	o.want(cli.ExitDone, "registry unfreeze --registry bank")
 	o.want(cli.ExitDone, "bump patch pay --registry bank")
+}
+
+// TestDiskSnapshotRepeatsNothing checks that a node whose data directory was put back repeats no
+// version and no revision once its backup has asked for the log, and that the status explains why.
+func TestDiskSnapshotRepeatsNothing(t *testing.T) {
+	t.Parallel()
+	data, snapshot := t.TempDir(), t.TempDir()
+	o := &outage{t: t}
+	o.node, o.env = serveAlone(t, nil, "--init", "--data-dir", data, "--raft", freeAddress(t), "--election-timeout", "200ms")
+	o.want(cli.ExitDone, "create app 1.0.0")
+	o.node.stop()
+	mustDo(t, os.CopyFS(snapshot, os.DirFS(data)))
+
+	// The backup gets a bump that the snapshot lacks.
+	o.node, o.env = serveAlone(t, nil, "--data-dir", data)
+	lostRevision := o.field("revision", "bump patch app")
+	var base bytes.Buffer
+	mustDo(t, o.logReader().Base(t.Context(), &base))
+	var position client.LogPosition
+	mustDo(t, json.NewDecoder(&base).Decode(&position))
+	o.node.stop()
+
+	o.node, o.env = serveAlone(t, nil, "--data-dir", snapshot)
+	if _, err := o.logReader().Next(t.Context(), position, 0); err == nil {
+		t.Fatal("the node continues a log that it has lost")
+	}
+	o.want(cli.ExitConflict, "bump patch app", "rolled back")
+	o.want(cli.ExitUnavailable, "status --strict", "was rolled back", "restore that backup", "record the lost versions")
+	o.want(cli.ExitDone, "record app 1.0.1")
+	o.want(cli.ExitDone, "registry unfreeze -A")
+	o.want(cli.ExitDone, "bump patch app", "1.0.2")
+	o.want(cli.ExitNotFound, "show "+lostRevision)
+}
+
+func (o *outage) logReader() *client.LogReader {
+	c, err := client.New([]string{strings.TrimPrefix(o.env[0], "TESD_ENDPOINTS=")})
+	mustDo(o.t, err)
+	return c.LogReader()
 }
 
 // TestOldJobLeavesNewReservationAlone checks that a job whose reservation was lost cannot use a

@@ -38,6 +38,7 @@ var toTheEnd time.Time
 // 1.0.0 in the registry shop, and its file 000002.log has the bumps to 1.1.0 and 1.2.0.
 func withRunningBackup(t *testing.T, size int, test func(*testing.T, *site)) {
 	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.UnixMilli(gameStart))) // a restore needs a plausible clock
 		s := newSite(t)
 		s.prepareCluster(size)
 		s.startAll()

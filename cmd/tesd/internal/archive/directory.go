@@ -57,6 +57,16 @@ func (g *generation) sharesChain(other *generation) bool {
 	return g.manifest.Chain != "" && g.manifest.Chain == other.manifest.Chain
 }
 
+// pathsOfChain returns the paths of the generations that belong to a chain.
+func pathsOfChain(all []*generation, chain string) (paths []string) {
+	for _, g := range all {
+		if chain != "" && g.manifest.Chain == chain {
+			paths = append(paths, g.path)
+		}
+	}
+	return paths
+}
+
 // continues reports whether the log of g goes on without a gap from an index in the previous generation.
 func (g *generation) continues(previous *generation, index uint64) bool {
 	return g.sharesChain(previous) && g.logStart() <= index

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/tesd/tesd/client"
@@ -38,6 +39,8 @@ type Follower struct {
 	// refusal says why no node continues the current generation. It is nil again as soon as one does.
 	refusal      *client.Error
 	refusedSince time.Time
+
+	forked []string // the paths of the generations of current.manifest.ForkOf
 
 	download   *download // nil unless a base is on its way
 	baseFailed time.Time // when the last download failed
@@ -77,6 +80,7 @@ func (f *Follower) resume() error {
 		return err
 	}
 	f.current = &writer{generation: g}
+	f.forked = pathsOfChain(all, g.manifest.ForkOf)
 	f.Tell("Continuing %s after index %d.", g.path, g.end.Index)
 	// The last follower may have been killed before a sync. A loss of power must not take away what the next lines build on.
 	if err := durable.SyncFile(g.lastLog()); err != nil {
@@ -143,6 +147,7 @@ func (f *Follower) step(ctx context.Context) error {
 
 // continueCurrent stores the next page, or notes that the cluster has refused to send it.
 func (f *Follower) continueCurrent(ctx context.Context) error {
+	f.pages.Forked = slices.ContainsFunc(f.forked, exists)
 	err := f.current.fetch(ctx, f.pages.Next, f.current.end.completeUntil)
 	refusal, _ := errors.AsType[*client.Error](err)
 	switch {

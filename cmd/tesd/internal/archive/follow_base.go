@@ -9,10 +9,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/durable"
 )
 
@@ -193,6 +195,10 @@ func (f *Follower) adopt(d *download) error {
 	next.manifest = manifest{Format: formatVersion, Chain: rand.Text(), Index: next.end.Index}
 	if old != nil {
 		next.manifest.Previous, next.manifest.Reached = old.base.LogPosition, old.end.Index
+		next.manifest.ForkOf = old.manifest.ForkOf
+	}
+	if f.refusal != nil && strings.Contains(f.refusal.Message, cluster.ForkedNote) {
+		next.manifest.ForkOf = old.manifest.Chain
 	}
 	if f.isContinued() {
 		next.manifest.Chain = old.manifest.Chain
@@ -214,7 +220,9 @@ func (f *Follower) adopt(d *download) error {
 	f.baseFailed = time.Time{}
 	f.Tell("Started generation %s at index %d of cluster %s.", path, next.base.Index, next.base.ClusterID)
 	f.pruneExpired()
-	return nil
+	all, err := listGenerations(f.Dir)
+	f.forked = pathsOfChain(all, next.manifest.ForkOf)
+	return err
 }
 
 // pruneExpired removes the generations that Keep no longer needs. The current generation must have been verified.

@@ -41,6 +41,10 @@ type manifest struct {
 
 	Previous client.LogPosition `json:"previous,omitzero"` // the base of the generation before, if the follower could read it
 	Reached  uint64             `json:"reached,omitzero"`  // the last index of that generation
+
+	// ForkOf is an earlier chain that this one does not descend from. The cluster has said so,
+	// because the follower cannot afford to compare their states.
+	ForkOf string `json:"forkOf,omitzero"`
 }
 
 // A line is a page of the log; see [client.LogPage]. It omits a digest and a state hash that the lines before it already have.

@@ -280,7 +280,11 @@ func (d *disaster) recover(truths []truth) fsm.View {
 	if d.bug.directory != nil {
 		d.bug.directory(d.generations())
 	}
-	if strings.Contains(d.followerLog, "rolled back") {
+	isRollback := func(e fsm.AuditEntry) bool { return e.Action == "cluster.rollback" }
+	if slices.ContainsFunc(truths[len(truths)-1].view.AuditLog(), isRollback) {
+		d.find("the cluster has frozen itself, although it was not rolled back")
+	}
+	if strings.Contains(d.followerLog, "rolled back") || strings.Contains(d.followerLog, cluster.ForkedNote) {
 		d.find("the follower mistook the cluster for one that was rolled back:\n%s", d.followerLog)
 	}
 	last, err := archive.Check(d.t.Context(), d.dir, quiet)

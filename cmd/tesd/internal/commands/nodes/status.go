@@ -149,6 +149,8 @@ func writeFrozen(p *cli.Page, ids, general []string) {
 	}
 	var advice string
 	switch {
+	case slices.Contains(general, cluster.RolledBackReason): // the cluster's own warning has the ways on
+		advice = "Before you unfreeze, read the warning below."
 	case slices.Contains(general, cluster.RestoredReason):
 		advice = `The cluster was restored, so first record any missing versions. Then run "tesd registry unfreeze -A", and restart your backups.`
 	case len(general) > 0:

@@ -109,7 +109,7 @@ func guardsNewRegistries(ctx context.Context, c *client.Client) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return defaultRegistry.FrozenReason == cluster.RestoredReason, nil
+	return cluster.IsRestoreReason(defaultRegistry.FrozenReason), nil
 }
 
 // registriesWritten is the result of freezing or unfreezing all registries.
