@@ -322,7 +322,8 @@ func testReleasedBackup(t *testing.T, b *builds) {
 	}
 	before, _ := c.Run("export")
 	startRestored(t, c, b.current, file)
-	if b.level < fsm.MaxLevel {
+	const restoredLevel = 11 // a restore skips revisions
+	if b.level < restoredLevel {
 		c.Wait("the status does not say what to do", 30*time.Second, func() bool {
 			status, _ := c.Run("status")
 			return strings.Contains(status, "upgrade it first")
