@@ -163,7 +163,7 @@ func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions,
 		if err != nil {
 			return nil, err
 		}
-		if earlier.State == StateAbandoned {
+		if earlier.State == StateAbandoned || earlier.JobStatus == StatusFailed {
 			if err := c.checkNotFrozen(ctx, req); err != nil {
 				return nil, err
 			}

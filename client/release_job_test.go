@@ -99,6 +99,21 @@ func TestJobsOfAMatrix(t *testing.T) {
 	}
 }
 
+// TestFreezeStopsTheRerunOfAFailedJob checks that a freeze also stops a rerun while the lease of a
+// killed job keeps the failed reservation open.
+func TestFreezeStopsTheRerunOfAFailedJob(t *testing.T) {
+	b := newBranch(t)
+	o := client.ReleaseOptions{Key: "job"}
+	b.wantOK(b.release(o, func(uint64) error { // its lease stands for that of the killed job
+		b.release(o, func(uint64) error { return errors.New("no compiler") })
+		_, err := b.Freeze(t.Context(), client.FreezeRequest{})
+		b.wantOK(err)
+
+		b.wantCode(b.release(o, func(uint64) error { return nil }), client.CodeRegistryFrozen)
+		return nil
+	}))
+}
+
 // TestJobBeyondTheLimitOfRuns checks that the 101st job of a matrix runs without a lease.
 func TestJobBeyondTheLimitOfRuns(t *testing.T) {
 	t.Parallel()

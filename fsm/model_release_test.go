@@ -168,6 +168,9 @@ func (m *model) join(r *modelRegistry, op fsm.Join) outcome {
 		return refused
 	}
 	if m.forJobs(v) && v.state == fsm.Open {
+		if freeze := r.freeze; freeze.Frozen && v.outcome.Failure.Step != "" {
+			return outcome{Code: fsm.CodeRegistryFrozen, Actual: freeze.Reason}
+		}
 		v.exclusive = v.exclusive && (v.serial == 0 || v.outcome.Run == op.Lease.Run)
 		v.outcome = fsm.Outcome{Run: op.Lease.Run, URL: op.URL}
 		v.grant(op.Lease)

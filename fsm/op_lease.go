@@ -89,12 +89,15 @@ func (op Join) appendRequest(dst []byte) []byte {
 // run may publish its versions.
 func (op Join) execute(d *draft) (Result, *Refusal) {
 	v, refusal := d.leasable(op.Reservation)
-	switch {
-	case refusal != nil:
+	if refusal != nil {
 		return Result{}, refusal
+	}
+	// A failed job leaves its reservation open if another one has a lease, even one that was killed.
+	hasFailed := v.state != Open || d.isForJobs(v.number) && d.r.ledger.outcome(v.number).Failure != Failure{}
+	switch {
 	case v.state == Committed:
 		return Result{Revision: d.r.revision}, nil
-	case v.state != Open && d.r.freezes.top().Frozen && d.m.has(freezeBlocksReopening):
+	case hasFailed && d.r.freezes.top().Frozen && d.m.has(freezeBlocksReopening):
 		return Result{}, refuseFrozen(d.r.freezes.top().Reason)
 	case len(d.r.ledger.runs(v.number)) >= MaxRuns:
 		return Result{}, refuse(CodeTooMany).because("reservation %d already has %d runs", v.number, MaxRuns)
