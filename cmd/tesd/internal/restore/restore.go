@@ -25,7 +25,7 @@ type Report struct {
 	View        fsm.View // the restored state
 	BackupStamp int64    // the time of the state before the edits, in Unix milliseconds
 	BackupHash  fsm.Hash // the hash of the state before the edits
-	Freezes     []Freeze // the registries' own freezes that an undo has taken back
+	Freezes     []Freeze // the freezes of teams that the restored state lacks
 	Deleted     []string // the registries that stay deleted, although the backup could bring them back
 	LostKeyID   string   // of the key that Options.NewKey has replaced
 
@@ -125,7 +125,10 @@ func (r *Report) applyOptions(m *fsm.Machine, o Options) (err error) {
 		m.ResetClock(now)
 	}
 	isUndo := r.Log != nil && r.Log.Undo != nil
-	if !isUndo { // an undo skips them itself
+	freezes := teamFreezes(m.View())
+	if isUndo { // it skips revisions itself
+		freezes = teamFreezes(r.Log.Undo.Later())
+	} else {
 		m.SkipRevisions(now)
 	}
 	if o.Journal != "" {
@@ -153,13 +156,12 @@ func (r *Report) applyOptions(m *fsm.Machine, o Options) (err error) {
 	if o.Freeze { // last, because the other edits can add registries
 		m.FreezeAll(now, cluster.RestoredReason)
 	}
+	r.Freezes = slices.DeleteFunc(freezes, func(f Freeze) bool { return !f.isLostIn(m.View()) })
 	return nil
 }
 
 // undo keeps the versions taken that were handed out after the state of the machine, and the credentials withdrawn.
 func (r *Report) undo(m *fsm.Machine, now int64) error {
-	kept := freezesOf(m.View())
-	r.Freezes = slices.DeleteFunc(freezesOf(r.Log.Undo.Later()), func(f Freeze) bool { return slices.Contains(kept, f) })
 	var unique [16]byte
 	rand.Read(unique[:])
 	undone, err := r.Log.Undo.Finish(m, hex.EncodeToString(unique[:]), now)
@@ -172,12 +174,29 @@ func (r *Report) undo(m *fsm.Machine, now int64) error {
 	return nil
 }
 
-// freezesOf returns the registries that have a freeze of their own.
-func freezesOf(view fsm.View) (freezes []Freeze) {
+// teamFreezes returns the freezes that a team may have set. Below [fsm.RecoveryLevel] they are
+// general ones, which that of a restore replaces.
+func teamFreezes(view fsm.View) (freezes []Freeze) {
 	for registry := range view.Registries() {
-		if reason, isFrozen := registry.OwnFreeze(); isFrozen {
+		reason, isFrozen := registry.OwnFreeze()
+		if view.Level() < fsm.RecoveryLevel {
+			reason, isFrozen = registry.Frozen()
+		}
+		if isFrozen && !cluster.IsRestoreReason(reason) {
 			freezes = append(freezes, Freeze{registry.ID(), reason})
 		}
 	}
 	return freezes
+}
+
+// isLostIn reports whether the registry exists in a state, but without this freeze.
+func (f Freeze) isLostIn(view fsm.View) bool {
+	registry, exists := view.Registry(f.RegistryID)
+	if !exists {
+		return false
+	}
+	own, hasOwn := registry.OwnFreeze()
+	reason, isFrozen := registry.Frozen()
+	isKept := hasOwn && own == f.Reason || isFrozen && reason == f.Reason
+	return !isKept
 }

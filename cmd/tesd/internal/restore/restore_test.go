@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,5 +27,27 @@ func TestUnreadableHistoryIsAnError(t *testing.T) {
 
 	if err == nil || !strings.Contains(err.Error(), "the block was discarded") {
 		t.Errorf("the edit returned %v, want the error of the store", err)
+	}
+}
+
+// TestRestoreNamesTheFreezesThatItReplaces checks that a team's freeze from below level 12 is not
+// dropped in silence. One from level 12 stays beneath that of the restore.
+func TestRestoreNamesTheFreezesThatItReplaces(t *testing.T) {
+	app := fsm.Entity{ID: "app", DisplayName: "app", Type: fsm.TypeComponent, UpdateStrategy: fsm.Independent, CurrentVersion: "1.0.0"}
+	for level, want := range map[uint64][]Freeze{11: {{"team", "audit"}}, 12: nil} {
+		m := fsm.New()
+		m.Apply(1, fsm.Entry{Commands: []fsm.Command{
+			{Op: fsm.Genesis{ClusterID: "old", RegistryID: "team"}},
+			{Op: fsm.Upgrade{Level: level}},
+			{Registry: "team", Op: fsm.Put{Entity: app}},
+			{Registry: "team", Op: fsm.Freeze{Frozen: true, Reason: "audit"}},
+		}})
+		var report Report
+
+		err := report.applyOptions(m, Options{Freeze: true})
+
+		if err != nil || !slices.Equal(report.Freezes, want) {
+			t.Errorf("at level %d, the restore names %v and returns %v, want %v", level, report.Freezes, err, want)
+		}
 	}
 }

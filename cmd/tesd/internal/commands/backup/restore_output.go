@@ -90,7 +90,7 @@ func printRestore(a *cli.App, format string, o restore.Options, r *restore.Repor
 			p.Line("All registries are frozen. After recording any missing versions, run: tesd registry unfreeze -A")
 		}
 		for _, f := range state.Freezes {
-			p.Line("The undo took back a freeze of registry %s. To keep it frozen, first run: %s", f.RegistryID, f.Command)
+			p.Line("Registry %s has lost an earlier freeze. To keep it frozen, first run: %s", f.RegistryID, f.Command)
 		}
 		if len(o.Peers) == 1 {
 			p.Line("Restored to %s. Now start node %s there: tesd serve --data-dir %s", o.DataDir, o.NodeID, phrase.ShellQuote(o.DataDir))
