@@ -18,7 +18,7 @@ import (
 // itself; see [fsm.Rollback]. It must never do so by mistake, so all of this must hold:
 //
 //  1. This cluster has issued the position. A restore, and so a drill, has another id. A position
-//     that was mistyped or made up fails the checksum of its mark.
+//     that was damaged or mistyped fails the checksum of its mark.
 //  2. A linearizable read came first, so the node has every entry that any node has served.
 //  3. The log contradicts the position. If that part of the log is gone, the state must contradict
 //     the mark.

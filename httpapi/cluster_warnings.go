@@ -32,7 +32,7 @@ func (c *call) clusterWarnings(members []cluster.Member, view fsm.View, room clu
 func rollbackWarning(view fsm.View) string {
 	for r := range view.Registries() {
 		if reason, _ := r.Frozen(); reason == cluster.RolledBackReason {
-			return `The cluster was rolled back, as by a disk snapshot, and has lost writes that its continuous backup has. ` +
+			return `The cluster was rolled back, as by a disk snapshot, and may have lost writes that its continuous backup has. ` +
 				`Either restore that backup, or record the lost versions and run "tesd registry unfreeze -A". ` +
 				`See "After a rollback" in docs/cluster/recovery.md.`
 		}
