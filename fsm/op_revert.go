@@ -233,7 +233,7 @@ func (op Revert) target(r Registry) (t Transaction, _ *Refusal) {
 	}
 	// What remains is a record or a revert. Neither has allocated a version, so neither has one to free.
 	if op.Reuse {
-		return t, refuseShape([]Problem{{"reuse", "applies only to a bump, a batch or a commit, not to a " + t.Kind.String()}})
+		return t, refuseShape([]Problem{{"reuse", "applies only to a bump or a batch, not to a " + t.Kind.String()}})
 	}
 	return t, nil
 }

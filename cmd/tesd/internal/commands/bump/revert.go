@@ -46,7 +46,7 @@ func Revert(a *cli.App, remainingSteps func(Withdrawal) string) *cobra.Command {
 	r := a.RemoteWrite(c)
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be reverted without changing anything")
 	c.Flags().BoolVar(&req.Rest, "rest", false, "skip the entities that have moved since then, and revert the rest")
-	c.Flags().BoolVar(&req.Reuse, "reuse", false, "assert that nothing was published, so the versions can be allocated again; cannot be undone")
+	c.Flags().BoolVar(&req.Reuse, "reuse", false, "assert that nothing was published, so the versions of a bump can be allocated again; freeing them is final")
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
 	return a.Command(c, func(ctx context.Context, args []string) (err error) {
 		if _, _, isRelease := wire.SplitRelease(args[0]); isRelease {
@@ -162,7 +162,7 @@ func describeKept(ctx context.Context, r *cli.Remote, c *client.Client, resp *cl
 	if kept == nil {
 		return ""
 	}
-	return "--reuse did not free " + render.ListReleases(kept) + ", which a release has committed, a product has pinned, or which may have been published.\n"
+	return "--reuse did not free " + render.ListReleases(kept) + ", which a product has pinned, or which may have been published.\n"
 }
 
 // revisionOfRelease returns the transaction that has released a version. It refuses one that has only recorded the version

@@ -14,19 +14,22 @@ import (
 
 // parseVersions reads arguments of the form VERSION or VERSION=DATE. --date applies to the former.
 func (o *recordOptions) parseVersions(args []string) (err error) {
+	var common time.Time
+	if o.date != "" {
+		if common, err = parseDate("--date", o.date); err != nil {
+			return err
+		}
+	}
 	for _, arg := range args {
 		version, date, hasDate := strings.Cut(arg, "=")
-		v := client.RecordedVersion{EntityID: o.entity, Version: version, Ref: o.ref}
-		switch {
-		case hasDate && o.replace:
+		v := client.RecordedVersion{EntityID: o.entity, Version: version, Ref: o.ref, ReleasedAt: common}
+		if hasDate && o.replace {
 			return cli.Usagef("--replace cannot change the date of %s", cli.Printable(version))
-		case hasDate:
-			v.ReleasedAt, err = parseDate(cli.Printable(version)+":", date)
-		case o.date != "":
-			v.ReleasedAt, err = parseDate("--date", o.date)
 		}
-		if err != nil {
-			return err
+		if hasDate {
+			if v.ReleasedAt, err = parseDate(cli.Printable(version)+":", date); err != nil {
+				return err
+			}
 		}
 		o.versions = append(o.versions, v)
 	}
