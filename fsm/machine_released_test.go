@@ -27,7 +27,7 @@ type historyTest func(t *testing.T, read func(name string) []byte)
 // forEachReleasedHistory runs test on the histories of the releases 8bf4fea (level 5), 7c0d1d6 (level 6),
 // 927ed27 (level 7), af54249 (level 8), 9be915e3 (level 9), 0.12.0 (level 10) and 0.13.0 (level 11).
 func forEachReleasedHistory(t *testing.T, test historyTest) {
-	for _, level := range []string{"level-5", "level-6", "level-7", "level-8", "level-9", "level-10", "level-11"} {
+	for _, level := range []string{"level-5", "level-6", "level-7", "level-8", "level-9", "level-10", "level-11", "level-12"} {
 		t.Run(level, func(t *testing.T) { forEachHistory(t, level, test) })
 	}
 }
@@ -193,7 +193,7 @@ func TestReleasedSnapshots(t *testing.T) {
 // A case is a directory in testdata/LEVEL/histories.zip, with a backup and a snapshot that an earlier release wrote of one state.
 // Each of the two is restored and written as a backup, which must equal the stored one byte for byte.
 func TestReleasedBackups(t *testing.T) {
-	for _, level := range []string{"level-8", "level-9", "level-10", "level-11"} {
+	for _, level := range []string{"level-8", "level-9", "level-10", "level-11", "level-12"} {
 		t.Run(level, func(t *testing.T) { forEachHistory(t, level, testReleasedBackup) })
 	}
 }
