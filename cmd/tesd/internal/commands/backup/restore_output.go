@@ -283,25 +283,29 @@ func writeRedoCommands(p *cli.Page, u *fsm.Undone) {
 // a whole record, and the latest release should stay revertible.
 func firstRecord(list []fsm.UndoneVersion) []fsm.UndoneVersion {
 	const limit = 1000 // keeps a command well below the 128 KiB that Linux allows for "sh -c"
+	isAlike := func(a, b fsm.UndoneVersion) bool { // a version without a date would get that of the first
+		return a.RegistryID == b.RegistryID && a.EntityID == b.EntityID && (a.ReleasedAt == 0) == (b.ReleasedAt == 0)
+	}
 	last := 0
-	for last < min(len(list)-1, limit) && list[last+1].RegistryID == list[0].RegistryID && list[last+1].EntityID == list[0].EntityID {
+	for last < min(len(list)-1, limit) && isAlike(list[last+1], list[0]) {
 		last++
 	}
 	return list[:max(last, 1)]
 }
 
-// recordCommand returns the command that records versions of one entity with their dates.
+// recordCommand returns the command that records the first version, and adds the others to it with
+// dates of their own.
 func recordCommand(versions []fsm.UndoneVersion) string {
-	args, flags := []string{versions[0].EntityID}, []string{"--registry", versions[0].RegistryID}
-	for _, v := range versions {
-		switch {
-		case v.ReleasedAt == 0:
-			args = append(args, v.Version)
-		case len(versions) == 1:
-			args, flags = append(args, v.Version), append(flags, "--date", cli.TimeText(v.ReleasedAt))
-		default:
-			args = append(args, v.Version+"="+cli.TimeText(v.ReleasedAt))
+	first := versions[0]
+	args, flags := []string{first.EntityID, first.Version}, []string{"--registry", first.RegistryID}
+	if first.ReleasedAt != 0 {
+		flags = append(flags, "--date", cli.TimeText(first.ReleasedAt))
+	}
+	for _, v := range versions[1:] {
+		if v.ReleasedAt != 0 {
+			v.Version += "=" + cli.TimeText(v.ReleasedAt)
 		}
+		args = append(args, v.Version)
 	}
 	return phrase.Tesd("record", args, flags...)
 }

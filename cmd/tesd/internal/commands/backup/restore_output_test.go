@@ -48,7 +48,7 @@ func TestRedoOfReleases(t *testing.T) {
 	})
 
 	want := []string{
-		"tesd record app 1.1.0=2023-11-14T22:13:20.001Z 1.2.0=2023-11-14T22:13:20.002Z --registry team",
+		"tesd record app 1.1.0 1.2.0=2023-11-14T22:13:20.002Z --registry team --date 2023-11-14T22:13:20.001Z",
 		"tesd record app 1.3.0 --registry team --date 2023-11-14T22:13:20.003Z",
 		"tesd record lib 2.0.0 --registry team",
 		"tesd record lib 3.0.0 --registry web",
