@@ -122,7 +122,7 @@ func (c *call) noReservation(text string) error {
 	hint := ": list the reservations to find yours"
 	if number, ok := parseRevision(text); ok {
 		if c.isSkipped(number) {
-			message += ": it was lost when the cluster was restored, so record the versions that it has published"
+			message += ": it was lost when the cluster was restored or rolled back, so record the versions that it has published"
 			return &failure{code: client.CodeReservationNotFound, message: message}
 		}
 		for r := range c.s.node.View().Registries() {

@@ -282,7 +282,7 @@ func writeRedoCommands(p *cli.Page, u *fsm.Undone) {
 // belong to one entity. Its highest version gets a command of its own, because a revert takes back
 // a whole record, and the latest release should stay revertible.
 func firstRecord(list []fsm.UndoneVersion) []fsm.UndoneVersion {
-	const limit = 1000 // keeps a command well below the 128 KiB that Linux allows for "sh -c"
+	const limit = 1000                             // keeps a command well below the 128 KiB that Linux allows for "sh -c"
 	isAlike := func(a, b fsm.UndoneVersion) bool { // a version without a date would get that of the first
 		return a.RegistryID == b.RegistryID && a.EntityID == b.EntityID && (a.ReleasedAt == 0) == (b.ReleasedAt == 0)
 	}
